@@ -30,20 +30,19 @@ type applier struct {
 // A rollout tracks one service while deploy writes its job and waits for its tasks.
 type rollout struct {
 	compose.Service
-	runs    chan struct{} // closed when all tasks run, healthy or not
-	done    chan struct{} // closed when the rollout has succeeded or failed
-	err     error         // why it failed; valid once done is closed
-	changed bool          // deploy has changed or restarted the job
-	stopped []string      // orphans that were stopped because they wrote to the service's data
+	started        chan struct{} // closed when all tasks run, healthy or not
+	done           chan struct{} // closed when the rollout has succeeded or failed
+	err            error         // why it failed; valid once done is closed
+	changed        bool          // deploy has changed or restarted the job
+	stoppedOrphans []string      // orphans that were stopped because they wrote to the service's data
 
 	// These are set if the job was stopped for its pre_start.
-	etag     string          // the ETag of the stopped job
-	replaces map[string]bool // the template hashes of the tasks that ran before the stop
+	etag         string          // the ETag of the stopped job
+	oldTemplates map[string]bool // the template hashes of the tasks that ran before the stop
 }
 
-// apply rolls out all services of the plan. If they all succeed, it removes moved domains from their previous jobs and cleans up the
-// orphans, which are the project's jobs that the plan no longer contains. After a failure it skips both steps, so the old jobs keep
-// serving.
+// apply rolls out all services of the plan, and then cleans up the domains and jobs that have become obsolete.
+// After a failure it skips the cleanup, so that the old jobs keep serving.
 func (a *applier) apply(ctx context.Context, c console.Client) error {
 	reportEgress := jobview.WatchEgress(ctx, a.report, c)
 	defer reportEgress()
@@ -60,17 +59,26 @@ func (a *applier) apply(ctx context.Context, c console.Client) error {
 	if err := a.releaseDomains(ctx, c, orphans); err != nil {
 		return err
 	}
+	a.reportApplied()
+	return a.cleanUpOrphans(ctx, c, orphans)
+}
 
-	result := PlanApplied{Project: a.plan.Project, Services: len(a.rollouts), NewPasswords: a.plan.newPasswords}
-	result.Rollback = a.plan.target != nil
-	for _, s := range a.rollouts {
-		if s.changed {
-			result.Changed++
+// reportApplied tells the observer that all rollouts have succeeded, and how many services have changed.
+func (a *applier) reportApplied() {
+	changed := 0
+	for _, service := range a.rollouts {
+		if service.changed {
+			changed++
 		}
 	}
-	a.observer.Observe(result)
 
-	return a.cleanUpOrphans(ctx, c, orphans)
+	a.observer.Observe(PlanApplied{
+		Project:      a.plan.Project,
+		Services:     len(a.rollouts),
+		Changed:      changed,
+		NewPasswords: a.plan.newPasswords,
+		Rollback:     a.plan.target != nil,
+	})
 }
 
 // rollOutAll rolls out all services concurrently and waits for them to finish. The results are left in a.rollouts.
@@ -79,7 +87,7 @@ func (a *applier) rollOutAll(ctx context.Context, c console.Client) {
 	a.rollouts = map[string]*rollout{}
 	for _, s := range a.plan.Services {
 		jobs = append(jobs, s.Job.Name)
-		a.rollouts[s.Name] = &rollout{Service: s, runs: make(chan struct{}), done: make(chan struct{})}
+		a.rollouts[s.Name] = &rollout{Service: s, started: make(chan struct{}), done: make(chan struct{})}
 	}
 
 	a.observer.Observe(RolloutsStarted{Jobs: jobs})
@@ -99,26 +107,34 @@ func (a *applier) rollOutAll(ctx context.Context, c console.Client) {
 func (a *applier) failures() error {
 	var errs console.ErrorList
 	for _, service := range a.plan.Services {
-		s := a.rollouts[service.Name]
-		if s.err == nil {
+		result := a.rollouts[service.Name]
+		if result.err == nil {
 			continue
 		}
-		errs = append(errs, s.err)
-		for _, orphan := range s.stopped {
-			a.observer.Observe(OldWriterKept{Orphan: orphan, Service: s.Name, Job: s.Job.Name})
+
+		errs = append(errs, result.err)
+		for _, orphan := range result.stoppedOrphans {
+			a.observer.Observe(OldWriterKept{Orphan: orphan, Service: result.Name, Job: result.Job.Name})
 		}
 	}
 	if len(errs) == 0 {
 		return nil
 	}
 
-	// withDomainsKept appends the domains that are still waiting to move after the job's own domains.
+	a.reportKeptDomains()
+	return errs
+}
+
+// reportKeptDomains tells the observer about the domains that are still waiting to move to another service.
+func (a *applier) reportKeptDomains() {
 	for _, job := range a.plan.Jobs() {
-		if kept := a.plan.withDomainsKept(job).Domains[len(job.Domains):]; len(kept) > 0 {
+		// The kept domains are listed after the job's own.
+		all := a.plan.withDomainsKept(job).Domains
+		kept := all[len(job.Domains):]
+		if len(kept) > 0 {
 			a.observer.Observe(DomainsKept{Job: job.Name, Domains: domainNames(kept)})
 		}
 	}
-	return errs
 }
 
 // rollOut deploys one service. It waits for the service's dependencies, stops obsolete jobs that write to the same data, writes the
@@ -131,35 +147,42 @@ func (a *applier) rollOut(ctx context.Context, c console.Client, s *rollout) err
 
 	// The old writers of the service's data have to be gone before its first step or task starts.
 	for _, orphan := range a.plan.stopBefore[s.Job.Name] {
-		if err := a.stopFirst(ctx, watch.Waiter, orphan, s.Name); err != nil {
+		if err := a.stopOldWriter(ctx, watch.Waiter, orphan, s.Name); err != nil {
 			return err
 		}
-		s.stopped = append(s.stopped, orphan)
+		s.stoppedOrphans = append(s.stoppedOrphans, orphan)
 	}
 
-	write := a.writeAfterPreStart
+	var oldTemplates map[string]bool
+	var err error
 	if a.plan.purpose == toPromote {
-		write = a.promote
+		oldTemplates, err = a.promote(ctx, c, s, watch)
+	} else {
+		oldTemplates, err = a.writeAfterPreStart(ctx, c, s, watch)
 	}
-	oldTemplates, err := write(ctx, c, s, watch)
 	if err != nil {
 		return err
 	}
-	if !a.watches(s) {
+
+	if !a.shouldWatch(s) {
 		watch.NotWatched()
 		return nil
 	}
-
-	err = watch.UntilReached(ctx, oldTemplates)
-	if err == nil {
-		return a.checkRequests(ctx, c, s)
+	if err := watch.UntilReached(ctx, oldTemplates); err != nil {
+		a.explainCleanExit(ctx, c, s.Job, err)
+		return err
 	}
+	return a.checkRequests(ctx, c, s)
+}
 
-	// A service counts as failed even if its task exits with code 0. Point that case out to the user.
-	if errors.Is(err, exit.Status(exit.Failed)) && s.Job.Type == api.ServiceJob && hasCleanExit(ctx, c, s.Job.Name) {
-		a.observer.Observe(ServiceExited{Job: s.Job.Name})
+// explainCleanExit tells the user if a service counts as failed although one of its tasks exited with code 0.
+func (a *applier) explainCleanExit(ctx context.Context, c console.Client, job api.Job, rolloutErr error) {
+	if !errors.Is(rolloutErr, exit.Status(exit.Failed)) {
+		return
 	}
-	return err
+	if job.Type == api.ServiceJob && hasCleanExit(ctx, c, job.Name) {
+		a.observer.Observe(ServiceExited{Job: job.Name})
+	}
 }
 
 // awaitDependencies waits until the service's depends_on conditions are met. If a dependency fails first, it returns that dependency's exit
@@ -171,13 +194,9 @@ func (a *applier) awaitDependencies(ctx context.Context, s *rollout) error {
 			continue
 		}
 
-		// Announce the wait only if the dependency is still rolling out.
-		select {
-		case <-dependency.done:
-		default:
+		if !isClosed(dependency.done) {
 			a.observer.Observe(DependencyAwaited{Job: s.Job.Name, Dependency: after.Service})
 		}
-
 		if err := dependency.awaitCondition(after.Condition); err != nil {
 			a.observer.Observe(RolloutSkipped{Job: s.Job.Name, Dependency: after.Service, Interrupted: ctx.Err() != nil})
 			return exit.Status(exit.Code(err))
@@ -195,45 +214,61 @@ func (a *applier) watch(c console.Client, s *rollout) *progress.Job {
 	j.Monitor = initialMonitorPeriod(s.Job, a.plan.stored[s.Job.Name])
 	j.Healthy = a.opts.WaitHealthy || a.plan.hasDependent(s.Name, compose.Healthy)
 	j.Ended = a.plan.hasDependent(s.Name, compose.Ended)
-	j.Runs = func() { close(s.runs) }
+	j.Runs = func() { close(s.started) }
 	return j
 }
 
-// watches reports whether the command should wait for the service's tasks. It never waits for a scheduled job, or for a stopped job in a
-// promotion. With --detach, it waits only if another service depends on this one.
-func (a *applier) watches(s *rollout) bool {
-	staysStopped := a.plan.purpose == toPromote && isStopped(a.plan.stored[s.Job.Name])
-	return s.Job.Schedule == "" && !staysStopped && (!a.opts.Detach || a.plan.hasDependent(s.Name, ""))
+// shouldWatch reports whether the command should wait for the service's tasks.
+func (a *applier) shouldWatch(s *rollout) bool {
+	if s.Job.Schedule != "" {
+		return false
+	}
+	if a.plan.purpose == toPromote && isStopped(a.plan.stored[s.Job.Name]) {
+		return false // a promotion does not start a stopped job
+	}
+	if a.opts.Detach {
+		return a.plan.hasDependent(s.Name, anyCondition)
+	}
+	return true
 }
 
 // initialMonitorPeriod returns how long the deploy command itself must monitor the job's new tasks for failures. Nodes monitor a task only
 // if it replaces a working one, so the command does it when the stored job is missing or has no running tasks.
 func initialMonitorPeriod(job, stored api.Job) time.Duration {
-	if job.Replicas == 0 || stored.Status != nil && stored.Status.Running > 0 {
+	if job.Replicas == 0 || hasRunningTasks(stored) {
 		return 0
 	}
 	return job.Monitor()
 }
 
-// awaitCondition blocks until the service meets the given depends_on condition, so that a dependent service can start. If the rollout
-// finishes without meeting the condition, until returns the rollout's error.
+// awaitCondition blocks until the service meets the given depends_on condition. If the rollout finishes without
+// meeting the condition, it returns the rollout's error.
 func (s *rollout) awaitCondition(condition string) error {
 	if condition == compose.Healthy || condition == compose.Ended {
 		<-s.done
 		return s.err
 	}
 
+	// Do not wait for health, which may require the dependent service.
 	select {
-	case <-s.runs: // do not wait for health, which may require the dependent service
+	case <-s.started:
 		return nil
 	case <-s.done:
-	}
-
-	select {
-	case <-s.runs: // both channels may be closed; tasks that have started satisfy the condition
-		return nil
-	default:
+		// Started tasks satisfy the condition even if the rollout failed afterwards.
+		if isClosed(s.started) {
+			return nil
+		}
 		return s.err
+	}
+}
+
+// isClosed reports whether the channel is closed, without blocking.
+func isClosed(signal <-chan struct{}) bool {
+	select {
+	case <-signal:
+		return true
+	default:
+		return false
 	}
 }
 

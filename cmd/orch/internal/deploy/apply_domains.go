@@ -17,31 +17,44 @@ import (
 const requestGrace = 3 * time.Second
 
 // movedDomains returns the domains that the named job currently serves, but that the plan assigns only to other jobs.
-func (p *plan) movedDomains(name string) (moved []api.Domain) {
+func (p *plan) movedDomains(name string) []api.Domain {
+	var moved []api.Domain
 	for _, domain := range p.stored[name].Domains {
-		var newOwners []string
-		for _, job := range p.Jobs() {
-			if slices.ContainsFunc(job.Spec().Domains, func(o api.Domain) bool { return o.Name == domain.Name && o.Path == domain.Path }) {
-				newOwners = append(newOwners, job.Name)
-			}
-		}
-		if len(newOwners) > 0 && !slices.Contains(newOwners, name) {
+		owners := p.plannedOwners(domain)
+		if len(owners) > 0 && !slices.Contains(owners, name) {
 			moved = append(moved, domain)
 		}
 	}
 	return moved
 }
 
-// withDomainsKept returns the job with its outgoing domains appended, which are the domains that the plan moves to other services. The job
-// keeps them until all services are running, so that a domain is never unserved or free for another project to claim. If the extra domains
-// would make the job invalid, it is returned unchanged.
+// plannedOwners returns the names of the planned jobs that serve the domain's name and path.
+func (p *plan) plannedOwners(domain api.Domain) []string {
+	sameRoute := func(other api.Domain) bool { return other.Name == domain.Name && other.Path == domain.Path }
+
+	var owners []string
+	for _, job := range p.Jobs() {
+		if slices.ContainsFunc(job.Spec().Domains, sameRoute) {
+			owners = append(owners, job.Name)
+		}
+	}
+	return owners
+}
+
+// withDomainsKept appends to the job's domains those that the plan moves to other services. The job keeps them until
+// all services are running, so that a domain is never unserved or free for another project to claim.
 func (p *plan) withDomainsKept(job api.Job) api.Job {
-	kept, moved := job, p.movedDomains(job.Name)
-	kept.Domains = slices.Concat(job.Domains, moved)
-	if len(moved) == 0 || kept.Validate() != nil {
+	moved := p.movedDomains(job.Name)
+	if len(moved) == 0 {
 		return job
 	}
-	return kept
+
+	extended := job
+	extended.Domains = slices.Concat(job.Domains, moved)
+	if extended.Validate() != nil {
+		return job // the extra domains would make the job invalid
+	}
+	return extended
 }
 
 // releaseDomains removes each domain that has moved to another service from its previous job. Orphans (jobs that are no longer in the plan)
@@ -52,16 +65,22 @@ func (a *applier) releaseDomains(ctx context.Context, c console.Client, orphans 
 			return err
 		}
 	}
+	if !a.opts.Prune {
+		return ctx.Err()
+	}
 
-	keepsDomains := func(name string) bool { return !a.opts.Prune || len(a.plan.movedDomains(name)) == 0 }
-	orphans = slices.DeleteFunc(slices.Clone(orphans), keepsDomains)
+	released := 0
 	for _, name := range orphans {
+		if len(a.plan.movedDomains(name)) == 0 {
+			continue
+		}
 		if err := a.releaseDomainsOf(ctx, c, name); err != nil {
 			return err
 		}
+		released++
 	}
 
-	if len(orphans) > 0 {
+	if released > 0 {
 		timing.Sleep(ctx, requestGrace)
 	}
 	return ctx.Err()
@@ -74,18 +93,26 @@ func (a *applier) releaseDomainsOf(ctx context.Context, c console.Client, name s
 		return nil
 	}
 
+	if err := removeDomains(ctx, c, name, moved); err != nil {
+		domains := strings.Join(domainNames(moved), ", ")
+		return fmt.Errorf("cannot remove %s from %s (deploy again to retry): %w", domains, name, err)
+	}
+	return nil
+}
+
+// removeDomains reads the named job, and writes it back without the given domains.
+func removeDomains(ctx context.Context, c console.Client, name string, domains []api.Domain) error {
 	ctx, cancel := context.WithTimeout(ctx, console.RequestTimeout)
 	defer cancel()
 	job, err := c.Job(ctx, name)
-	if err == nil {
-		spec := job.Spec()
-		spec.Domains = slices.DeleteFunc(slices.Clone(spec.Domains), func(d api.Domain) bool { return slices.Contains(moved, d) })
-		_, err = c.Put(ctx, spec, api.WriteOptions{IfMatch: job.ETag, KeepDigest: true})
-	}
 	if err != nil {
-		return fmt.Errorf("cannot remove %s from %s (deploy again to retry): %w", strings.Join(domainNames(moved), ", "), name, err)
+		return err
 	}
-	return nil
+
+	spec := job.Spec()
+	spec.Domains = without(spec.Domains, domains...)
+	_, err = c.Put(ctx, spec, api.WriteOptions{IfMatch: job.ETag, KeepDigest: true})
+	return err
 }
 
 // domainNames returns the name and path of each domain.

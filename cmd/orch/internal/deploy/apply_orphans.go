@@ -34,28 +34,50 @@ func (a *applier) cleanUpOrphans(ctx context.Context, c console.Client, orphans 
 func (a *applier) remove(ctx context.Context, c console.Client, names []string) error {
 	var errs console.ErrorList
 	for _, name := range names {
-		before, err := progress.StatusOf(ctx, c, name)
+		err := a.removeOrphan(ctx, c, name)
 		if err == nil {
-			_, err = c.Remove(ctx, name, api.WriteOptions{})
-		}
-		if api.CodeOf(err) == api.JobNotFound {
 			continue
-		}
-		if err == nil {
-			j := a.observer.Watch(c, name, a.opts.Timeout.Limit)
-			err = j.UntilGone(ctx, before)
 		}
 
-		if err != nil && !errors.As(err, new(exit.Status)) {
-			err = fmt.Errorf("cannot remove %s: %w", name, err)
-		}
-		if err != nil {
+		if isExitStatus(err) {
 			errs = append(errs, err)
-			continue
+		} else {
+			errs = append(errs, fmt.Errorf("cannot remove %s: %w", name, err))
 		}
-		a.observer.Observe(OrphanRemoved{Job: name})
 	}
 	return errs.OrNil()
+}
+
+// removeOrphan removes the named job and waits for its tasks to exit. A job that is already gone is not an error.
+func (a *applier) removeOrphan(ctx context.Context, c console.Client, name string) error {
+	before, err := progress.StatusOf(ctx, c, name)
+	if err != nil {
+		return ignoreJobNotFound(err)
+	}
+	if _, err := c.Remove(ctx, name, api.WriteOptions{}); err != nil {
+		return ignoreJobNotFound(err)
+	}
+
+	watch := a.observer.Watch(c, name, a.opts.Timeout.Limit)
+	if err := watch.UntilGone(ctx, before); err != nil {
+		return err
+	}
+	a.observer.Observe(OrphanRemoved{Job: name})
+	return nil
+}
+
+// ignoreJobNotFound returns nil if err says that a job does not exist, and err otherwise.
+func ignoreJobNotFound(err error) error {
+	if api.CodeOf(err) == api.JobNotFound {
+		return nil
+	}
+	return err
+}
+
+// isExitStatus reports whether err only carries an exit code, because the reason has already been printed.
+func isExitStatus(err error) bool {
+	var status exit.Status
+	return errors.As(err, &status)
 }
 
 // stopAdded stops the named jobs, which were added after the release that a rollback restores. It does not remove them, because their
@@ -74,10 +96,17 @@ func (a *applier) stopAdded(ctx context.Context, c console.Client, names []strin
 func (a *applier) stopFailing(ctx context.Context, c console.Client, migrations []string) error {
 	for _, name := range migrations {
 		status, err := progress.StatusOf(ctx, c, name)
-		isRetrying := slices.ContainsFunc(status.Tasks, func(t api.Task) bool { return t.MayRun() && t.Restarts > 0 })
-		if err == nil && (status.ShouldRetry() || isRetrying) && !isOver(status.Job) {
-			err = a.stop(ctx, c, name, MigrationStopped{Job: name})
+		if api.CodeOf(err) == api.JobNotFound {
+			continue
 		}
+		if err != nil {
+			return err
+		}
+		if !willBeRetried(status) {
+			continue
+		}
+
+		err = a.stop(ctx, c, name, MigrationStopped{Job: name})
 		if err != nil && api.CodeOf(err) != api.JobNotFound {
 			return err
 		}
@@ -85,15 +114,28 @@ func (a *applier) stopFailing(ctx context.Context, c console.Client, migrations 
 	return nil
 }
 
+// willBeRetried reports whether the job has failed and the cluster keeps restarting it.
+func willBeRetried(status progress.Status) bool {
+	if isOver(status.Job) {
+		return false
+	}
+	for _, task := range status.Tasks {
+		if task.MayRun() && task.Restarts > 0 {
+			return true
+		}
+	}
+	return status.ShouldRetry()
+}
+
 // stop stops the named job, sends the event to the observer, and waits for the job's tasks to exit.
 func (a *applier) stop(ctx context.Context, c console.Client, name string, event Event) error {
 	requestCtx, cancel := context.WithTimeout(ctx, console.RequestTimeout)
 	defer cancel()
 	before, err := progress.StatusOf(requestCtx, c, name)
-	if err == nil {
-		_, err = c.Stop(requestCtx, name, api.WriteOptions{})
-	}
 	if err != nil {
+		return fmt.Errorf("cannot stop %s: %w", name, err)
+	}
+	if _, err := c.Stop(requestCtx, name, api.WriteOptions{}); err != nil {
 		return fmt.Errorf("cannot stop %s: %w", name, err)
 	}
 
@@ -101,9 +143,9 @@ func (a *applier) stop(ctx context.Context, c console.Client, name string, event
 	return a.observer.Watch(c, name, a.opts.Timeout.Limit).UntilGone(ctx, before)
 }
 
-// stopFirst stops an orphan (a job that is no longer in the plan) and waits for its tasks to exit. It is called before starting a service
-// that writes to the same data. It fails if any of the orphan's tasks is on an unreachable node.
-func (a *applier) stopFirst(ctx context.Context, w *progress.Waiter, orphan, service string) error {
+// stopOldWriter stops an orphan (a job that is no longer in the plan) and waits for its tasks to exit. It is called before starting
+// a service that writes to the same data. It fails if any of the orphan's tasks is on an unreachable node.
+func (a *applier) stopOldWriter(ctx context.Context, w *progress.Waiter, orphan, service string) error {
 	before, err := progress.StatusOf(ctx, w.Service, orphan)
 	if err != nil {
 		return fmt.Errorf("cannot stop %s: %w", orphan, err)
@@ -119,7 +161,8 @@ func (a *applier) stopFirst(ctx context.Context, w *progress.Waiter, orphan, ser
 	}
 
 	a.observer.Observe(OldWriterStopped{Orphan: orphan, Service: service})
-	return (&progress.Job{Waiter: w, Name: orphan}).UntilGone(ctx, before)
+	watch := &progress.Job{Waiter: w, Name: orphan}
+	return watch.UntilGone(ctx, before)
 }
 
 // checkReachable returns an error if a job that must be stopped has a task on an unreachable node. That task may still be writing, so the

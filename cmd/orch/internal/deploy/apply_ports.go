@@ -14,7 +14,7 @@ import (
 // whose port another job holds, so the holder is rewritten without the port just before the new owner is written. That replaces none
 // of the holder's tasks.
 type portHandover struct {
-	from map[string]map[int]string // by new owner and port: the job that holds the port now
+	holders map[string]map[int]string // by new owner and port: the job that holds the port now
 
 	mu    sync.Mutex        // serializes writes, so that two rollouts never rewrite the same holder at once
 	etags map[string]string // by name: the current ETag of each holder that was rewritten
@@ -23,19 +23,21 @@ type portHandover struct {
 // plan asks the cluster for a dry run of writing the job. Ports that the job takes over from other jobs are omitted from the request,
 // because the cluster would reject them as taken, and are added back to the result.
 func (h *portHandover) plan(ctx context.Context, c console.Client, job api.Job, opts api.WriteOptions) (api.Job, error) {
-	holders, ports := h.from[job.Name], job.Spec().Ports
+	holders := h.holders[job.Name]
 	if len(holders) == 0 {
-		return c.Plan(ctx, job, false, opts)
+		return c.Plan(ctx, job, createOrUpdate, opts)
 	}
 
-	job.Ports = slices.DeleteFunc(slices.Clone(ports), func(p api.Port) bool { return p.Ingress() && holders[p.Published] != "" })
-	planned, err := c.Plan(ctx, job, false, opts)
+	allPorts := job.Spec().Ports
+	isTakenOver := func(port api.Port) bool { return port.Ingress() && holders[port.Published] != "" }
+	job.Ports = slices.DeleteFunc(slices.Clone(allPorts), isTakenOver)
+	planned, err := c.Plan(ctx, job, createOrUpdate, opts)
 	if err != nil {
 		return planned, err
 	}
 
 	// The cluster did not see the new ports, so it may wrongly consider the job unchanged.
-	planned.Ports = ports
+	planned.Ports = allPorts
 	if planned.Plan.Action == "unchanged" {
 		planned.Plan.Action = "update"
 	}
@@ -44,53 +46,79 @@ func (h *portHandover) plan(ctx context.Context, c console.Client, job api.Job, 
 
 // put writes the job. If the job takes over ingress ports, put first removes each port from the job that currently holds it. On failure, it
 // tries to restore the ports to their previous holders.
-func (h *portHandover) put(ctx context.Context, c console.Client, job api.Job, opts api.WriteOptions) (w api.Written, err error) {
-	if len(h.from) == 0 {
+func (h *portHandover) put(ctx context.Context, c console.Client, job api.Job, opts api.WriteOptions) (api.Written, error) {
+	if len(h.holders) == 0 {
 		return c.Put(ctx, job, opts)
 	}
 
 	h.mu.Lock()
 	defer h.mu.Unlock()
 
-	// On failure, undo the changes to the holders in reverse order.
-	var originals []api.Job
-	defer func() {
-		for _, holder := range slices.Backward(originals) {
-			if err != nil {
-				_ = h.rewrite(ctx, c, holder, h.etags[holder.Name]) // report the original error instead
-			}
-		}
-	}()
-
-	for _, p := range job.Ports {
-		name := h.from[job.Name][p.Published]
-		if name == "" || !p.Ingress() {
-			continue
-		}
-
-		// There is nothing to release if the holder is gone, has dropped the port, or is scaled to zero.
-		holder, err := c.Job(ctx, name)
-		if api.CodeOf(err) == api.JobNotFound || err == nil && (!holder.HasIngress(p.Published) || holder.Replicas == 0) {
-			continue
-		}
-		if err == nil {
-			withoutPort := holder
-			withoutPort.Ports = slices.DeleteFunc(slices.Clone(holder.Ports), func(q api.Port) bool {
-				return q.Ingress() && q.Published == p.Published
-			})
-			err = h.rewrite(ctx, c, withoutPort, holder.ETag)
-		}
-		if err != nil {
-			return w, fmt.Errorf("cannot release port %d from %s: %w", p.Published, name, err)
-		}
-		originals = append(originals, holder)
+	originals, err := h.releasePorts(ctx, c, job)
+	if err != nil {
+		h.restore(ctx, c, originals)
+		return api.Written{}, err
 	}
 
 	// The job itself may have been rewritten to release a port, which changed its ETag.
 	if etag := h.etags[job.Name]; etag != "" {
 		opts.IfMatch = etag
 	}
-	return c.Put(ctx, job, opts)
+	written, err := c.Put(ctx, job, opts)
+	if err != nil {
+		h.restore(ctx, c, originals)
+	}
+	return written, err
+}
+
+// releasePorts removes the ports that the job takes over from their current holders. It returns the original versions
+// of the holders that it changed, even after an error. The caller holds h.mu.
+func (h *portHandover) releasePorts(ctx context.Context, c console.Client, job api.Job) ([]api.Job, error) {
+	var originals []api.Job
+	for _, port := range job.Ports {
+		holder := h.holders[job.Name][port.Published]
+		if holder == "" || !port.Ingress() {
+			continue
+		}
+
+		original, released, err := h.releasePort(ctx, c, holder, port.Published)
+		if err != nil {
+			return originals, fmt.Errorf("cannot release port %d from %s: %w", port.Published, holder, err)
+		}
+		if released {
+			originals = append(originals, original)
+		}
+	}
+	return originals, nil
+}
+
+// releasePort rewrites the named job without an ingress port, and returns the original job. There is nothing to release
+// if the job is gone, has dropped the port, or is scaled to zero. The caller holds h.mu.
+func (h *portHandover) releasePort(ctx context.Context, c console.Client, name string,
+	published int) (original api.Job, released bool, err error) {
+	holder, err := c.Job(ctx, name)
+	if err != nil {
+		return api.Job{}, false, ignoreJobNotFound(err)
+	}
+	if !holder.HasIngress(published) || holder.Replicas == 0 {
+		return api.Job{}, false, nil
+	}
+
+	withoutPort := holder
+	withoutPort.Ports = slices.DeleteFunc(slices.Clone(holder.Ports), func(port api.Port) bool {
+		return port.Ingress() && port.Published == published
+	})
+	if err := h.rewrite(ctx, c, withoutPort, holder.ETag); err != nil {
+		return api.Job{}, false, err
+	}
+	return holder, true, nil
+}
+
+// restore undoes releasePorts by writing the original jobs back in reverse order. The caller holds h.mu.
+func (h *portHandover) restore(ctx context.Context, c console.Client, originals []api.Job) {
+	for _, holder := range slices.Backward(originals) {
+		_ = h.rewrite(ctx, c, holder, h.etags[holder.Name]) // the caller reports the original error instead
+	}
 }
 
 // noteWrite updates the ETag recorded for the named job after another part of the deploy has written that job. It does nothing unless the

@@ -2,7 +2,6 @@ package deploy
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -17,12 +16,12 @@ import (
 
 // A preStart runs the pre_start steps of one service. Each step is a batch job that must succeed before the service is updated.
 type preStart struct {
-	runner  stepRunner
-	service *rollout
-	ports   *portHandover
-	old     api.Job         // the stored job of the service, or the zero value
-	jobs    map[string]bool // names of the step jobs that may exist, including leftovers of earlier deploys
-	stopped uint64          // the service's generation after this or an earlier deploy stopped it; 0 if not stopped
+	runner            stepRunner
+	service           *rollout
+	ports             *portHandover
+	old               api.Job         // the stored job of the service, or the zero value
+	stepJobs          map[string]bool // names of the step jobs that may exist, including leftovers of earlier deploys
+	stoppedGeneration uint64          // the service's generation after this or an earlier deploy stopped it; 0 if not stopped
 }
 
 // writeAfterPreStart runs the service's pending pre_start steps, writes its job, and removes the step jobs. Like [applier.write], it
@@ -30,24 +29,33 @@ type preStart struct {
 //
 // On failure, a service that was stopped for a step is started again, unless that step may still be running.
 func (a *applier) writeAfterPreStart(ctx context.Context, c console.Client, s *rollout,
-	watch *progress.Job) (oldTemplates map[string]bool, err error) {
-	runner := stepRunner{waiter: watch.Waiter, observe: a.observer.Observe}
-	p := &preStart{runner: runner, service: s, ports: &a.plan.ports, old: a.plan.stored[s.Job.Name], jobs: map[string]bool{}}
-	p.findEarlier(a.plan.stored)
+	watch *progress.Job) (map[string]bool, error) {
+	hook := &preStart{
+		runner:   stepRunner{waiter: watch.Waiter, observe: a.observer.Observe},
+		service:  s,
+		ports:    &a.plan.ports,
+		old:      a.plan.stored[s.Job.Name],
+		stepJobs: map[string]bool{},
+	}
+	hook.findEarlier(a.plan.stored)
 
 	steps, err := a.plan.dueSteps(ctx, c, &s.Service)
-	if err == nil {
-		if err := p.run(ctx, steps); err != nil {
-			return nil, err
-		}
-		oldTemplates, err = a.write(ctx, c, s, watch)
-	}
 	if err != nil {
-		return nil, p.giveUp(ctx, fmt.Errorf("cannot deploy %s: %w", s.Job.Name, err))
+		hook.abort(ctx)
+		return nil, fmt.Errorf("cannot deploy %s: %w", s.Job.Name, err)
+	}
+	if err := hook.run(ctx, steps); err != nil {
+		return nil, err // run has already aborted, if that was safe
 	}
 
-	for _, name := range slices.Sorted(maps.Keys(p.jobs)) {
-		p.runner.remove(ctx, name)
+	oldTemplates, err := a.write(ctx, c, s, watch)
+	if err != nil {
+		hook.abort(ctx)
+		return nil, fmt.Errorf("cannot deploy %s: %w", s.Job.Name, err)
+	}
+
+	for _, name := range slices.Sorted(maps.Keys(hook.stepJobs)) {
+		hook.runner.remove(ctx, name)
 	}
 	return oldTemplates, nil
 }
@@ -57,36 +65,47 @@ func (a *applier) writeAfterPreStart(ctx context.Context, c console.Client, s *r
 func (p *preStart) run(ctx context.Context, steps []api.Job) error {
 	name := p.service.Job.Name
 	for i, step := range steps {
-		p.jobs[step.Name] = true
-		if err := p.stopFor(ctx, steps[i:]); err != nil {
-			return p.giveUp(ctx, err)
+		p.stepJobs[step.Name] = true
+		remaining := steps[i:]
+		if err := p.stopFor(ctx, remaining); err != nil {
+			p.abort(ctx)
+			return err
 		}
 
 		p.runner.observe(StepStarted{Step: step.Name, Job: name})
-		outcome, err := p.runner.run(ctx, withStopLabel(withoutDirectoryPins(step.Spec()), p.stopped))
-		if outcome == stepMayRun && p.stopped != 0 {
+		job := withoutDirectoryPins(step.Spec())
+		outcome, err := p.runner.run(ctx, withStopLabel(job, p.stoppedGeneration))
+		if outcome == stepMayRun && p.serviceIsStopped() {
 			// Starting the service now would give its data two writers.
 			p.runner.observe(ServiceLeftStopped{Job: name, Step: step.Name})
 			return err
 		}
 		if err != nil {
-			return p.giveUp(ctx, err)
+			p.abort(ctx)
+			return err
 		}
 	}
 	return nil
 }
 
+// serviceIsStopped reports whether this or an earlier deploy has stopped the service for a step.
+func (p *preStart) serviceIsStopped() bool { return p.stoppedGeneration != 0 }
+
 // findEarlier records the service's step jobs that earlier deploys left in the cluster. It also detects whether the service is still
 // stopped on behalf of one of those steps.
 func (p *preStart) findEarlier(jobs map[string]api.Job) {
-	isStopped := progress.Status{Job: p.old}.Stopped()
+	serviceStatus := progress.Status{Job: p.old}
+	generation := strconv.FormatUint(p.old.Generation, 10)
+
 	for name, job := range jobs {
 		if job.Labels[api.LabelPreStartOf] != p.service.Job.Name {
 			continue
 		}
-		p.jobs[name] = true
-		if isStopped && job.Labels[api.LabelPreStartStops] == strconv.FormatUint(p.old.Generation, 10) {
-			p.stopped = p.old.Generation
+		p.stepJobs[name] = true
+
+		// A step's label records which generation of the service was stopped for the step.
+		if serviceStatus.Stopped() && job.Labels[api.LabelPreStartStops] == generation {
+			p.stoppedGeneration = p.old.Generation
 		}
 	}
 }
@@ -101,13 +120,17 @@ func withStopLabel(step api.Job, generation uint64) api.Job {
 	return step
 }
 
-// stopFor stops the service and waits for its tasks to exit if the next pre_start step, steps[0], can write to the service's data. The
-// images of all remaining steps are pulled first, to keep the downtime short.
-func (p *preStart) stopFor(ctx context.Context, steps []api.Job) error {
+// stopFor stops the service and waits for its tasks to exit, if the first of the remaining steps can write to the
+// service's data.
+func (p *preStart) stopFor(ctx context.Context, remaining []api.Job) error {
 	name := p.service.Job.Name
-	sharedPath, err := writtenByBoth(ctx, p.runner.waiter.Service, steps[0], p.old)
-	if sharedPath == "" {
+	nextStep := remaining[0]
+	sharedPath, err := writtenByBoth(ctx, p.runner.waiter.Service, nextStep, p.old)
+	if err != nil {
 		return err
+	}
+	if sharedPath == "" {
+		return nil
 	}
 
 	readCtx, cancel := context.WithTimeout(ctx, console.RequestTimeout)
@@ -123,33 +146,42 @@ func (p *preStart) stopFor(ctx context.Context, steps []api.Job) error {
 	}
 
 	// A task on an unreachable node cannot be stopped, and may still write.
-	if err := checkReachable(before, steps[0].Name); err != nil {
+	if err := checkReachable(before, nextStep.Name); err != nil {
 		return err
 	}
 
 	if !before.Stopped() {
-		generation := before.Job.Generation + 1 // the generation that the job will have once it is stopped
-		if err := p.fetchImages(ctx, steps, generation); err != nil {
+		if err := p.stopService(ctx, before, remaining, sharedPath); err != nil {
 			return err
 		}
-
-		p.runner.observe(ServiceStopped{Job: name, Step: steps[0].Name, Data: sharedPath})
-		p.stopped = generation
-
-		// Complete the request even after Ctrl-C, because the cleanup must know whether the service was stopped.
-		writeCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), console.RequestTimeout)
-		defer cancel()
-		written, err := p.runner.waiter.Service.Stop(writeCtx, name, api.WriteOptions{IfMatch: before.Job.ETag})
-		if err != nil {
-			return fmt.Errorf("cannot stop %s: %w", name, err)
-		}
-
-		// Stopping changed the job's ETag, which the later write needs as its precondition.
-		p.service.etag = written.Job.ETag
-		p.service.replaces = before.Templates()
-		p.ports.noteWrite(name, before.Job.ETag, written.Job.ETag)
 	}
 	return p.watch().UntilGone(ctx, before)
+}
+
+// stopService stops the service's job. It pulls the images of the remaining steps first, to keep the downtime short.
+func (p *preStart) stopService(ctx context.Context, before progress.Status, remaining []api.Job, sharedPath string) error {
+	name := p.service.Job.Name
+	generation := before.Job.Generation + 1 // the generation that the job will have once it is stopped
+	if err := p.fetchImages(ctx, remaining, generation); err != nil {
+		return err
+	}
+
+	p.runner.observe(ServiceStopped{Job: name, Step: remaining[0].Name, Data: sharedPath})
+	p.stoppedGeneration = generation
+
+	// Complete the request even after Ctrl-C, because the cleanup must know whether the service was stopped.
+	writeCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), console.RequestTimeout)
+	defer cancel()
+	written, err := p.runner.waiter.Service.Stop(writeCtx, name, api.WriteOptions{IfMatch: before.Job.ETag})
+	if err != nil {
+		return fmt.Errorf("cannot stop %s: %w", name, err)
+	}
+
+	// Stopping changed the job's ETag, which the later write needs as its precondition.
+	p.service.etag = written.Job.ETag
+	p.service.oldTemplates = before.Templates()
+	p.ports.noteWrite(name, before.Job.ETag, written.Job.ETag)
+	return nil
 }
 
 // watch returns a watcher for the service's tasks. It does not redraw the screen, which is showing the progress of the rollouts.
@@ -159,92 +191,120 @@ func (p *preStart) watch() *progress.Job {
 	return &progress.Job{Waiter: &w, Name: p.service.Job.Name, Short: true}
 }
 
-// fetchImages pulls the images of all steps and of the service onto the first step's node, while the service is still running. It pulls
-// each image by running a placeholder job whose command is never executed.
-//
-// The placeholder has the first step's name and labels, and records the generation that the service will have once it is stopped. The
-// cluster therefore always has a job that explains why the service was stopped.
-func (p *preStart) fetchImages(ctx context.Context, steps []api.Job, generation uint64) error {
-	// Pin the placeholder to the node that the step's dry run chose.
-	placeholder := pullOnlyJob(steps[0])
-	for _, slot := range slices.Backward(steps[0].Plan.Slots) {
-		switch {
-		case slot.Action != "create":
-			// Only new tasks show where the step will run.
-		case slot.Node == "":
-			p.runner.observe(StepUnplaced{Step: placeholder.Name, Reason: slot.Reason})
-			return exit.Status(exit.Waiting)
-		default:
-			placeholder.Constraints = []string{placement.OnNode(slot.Node)}
-		}
+// fetchImages pulls the images of all steps and of the service onto the first step's node. It pulls each image by
+// running a placeholder job whose command is never executed.
+func (p *preStart) fetchImages(ctx context.Context, steps []api.Job, stoppedGeneration uint64) error {
+	placeholder, err := p.placeholderFor(steps[0])
+	if err != nil {
+		return err
 	}
 
+	jobs := slices.Concat(steps, []api.Job{p.service.Job})
 	fetched := map[string]bool{}
-	for _, job := range append(slices.Clip(steps), p.service.Job) {
+	for _, job := range jobs {
 		if fetched[job.Image] {
 			continue
 		}
 		fetched[job.Image] = true
-		placeholder.Image, placeholder.Digest, placeholder.Pull = job.Image, job.Digest, job.Pull
+		copyImage(&placeholder, job)
 
-		// It is not an error if no node accepts the placeholder, because the step can pull the image itself.
-		if outcome, err := p.runner.run(ctx, withStopLabel(placeholder, generation)); err != nil && outcome != stepUnplaced {
+		// With the stop label, the cluster always has a job that explains why the service was stopped.
+		outcome, err := p.runner.run(ctx, withStopLabel(placeholder, stoppedGeneration))
+		if outcome == stepUnplaced {
+			continue // the step can pull the image itself
+		}
+		if err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
+// placeholderFor returns a job that only pulls an image, pinned to the node that the dry run chose for the step's first
+// new task. It fails if any new task found no node.
+func (p *preStart) placeholderFor(step api.Job) (api.Job, error) {
+	placeholder := pullOnlyJob(step)
+
+	// Iterate backwards, so that the first slot's node is the one that remains.
+	for _, slot := range slices.Backward(step.Plan.Slots) {
+		if slot.Action != "create" {
+			continue
+		}
+		if slot.Node == "" {
+			p.runner.observe(StepUnplaced{Step: placeholder.Name, Reason: slot.Reason})
+			return api.Job{}, exit.Status(exit.Waiting)
+		}
+		placeholder.Constraints = []string{placement.OnNode(slot.Node)}
+	}
+	return placeholder, nil
+}
+
 // pullOnlyJob returns a placeholder batch job whose only effect is that a node pulls the given job's image. The placeholder has the same
 // name, resources and constraints as the job, but its command is never executed.
 func pullOnlyJob(job api.Job) api.Job {
-	idle := api.NewJob()
-	idle.Name = job.Name
-	idle.Labels = maps.Clone(job.Labels)
-	delete(idle.Labels, api.LabelPreStartImage) // the placeholder also runs other images, and has no mounts for their VOLUME paths
-	idle.Image, idle.Digest, idle.Pull = job.Image, job.Digest, job.Pull
-	idle.Resources = job.Resources
-	idle.Constraints = job.Constraints
-	idle.Type = api.BatchJob
-	idle.Restart = api.Restart{Policy: "no"}
-	idle.Attended = true
-	idle.Command = []string{"true"}
-	idle.StopTimeout = 0
-	idle.Healthcheck.Disable = true
-	return idle
+	placeholder := api.NewJob()
+	placeholder.Name = job.Name
+	placeholder.Resources = job.Resources
+	placeholder.Constraints = job.Constraints
+	copyImage(&placeholder, job)
+
+	// Drop the image label: the placeholder also runs other images, and has no mounts for their VOLUME paths.
+	placeholder.Labels = maps.Clone(job.Labels)
+	delete(placeholder.Labels, api.LabelPreStartImage)
+
+	placeholder.Type = api.BatchJob
+	placeholder.Restart = api.Restart{Policy: "no"}
+	placeholder.Attended = true
+	placeholder.Command = []string{"true"}
+	placeholder.StopTimeout = 0
+	placeholder.Healthcheck.Disable = true
+	return placeholder
 }
 
-// giveUp cleans up after a failed rollout and always returns cause. If the service was stopped for a pre_start step, giveUp starts it
-// again, even after Ctrl-C.
-func (p *preStart) giveUp(ctx context.Context, cause error) error {
-	name := p.service.Job.Name
-	if p.stopped == 0 {
-		if len(p.jobs) > 0 && p.old.Name != "" {
-			p.runner.observe(ServiceUntouched{Job: name})
-		}
-		return cause
+// copyImage gives the job the image name, digest and pull policy of the source.
+func copyImage(job *api.Job, source api.Job) {
+	job.Image = source.Image
+	job.Digest = source.Digest
+	job.Pull = source.Pull
+}
+
+// abort cleans up after a failed rollout. If the service was stopped for a pre_start step, abort starts it again.
+func (p *preStart) abort(ctx context.Context) {
+	if p.serviceIsStopped() {
+		p.restartService(ctx)
+		return
 	}
 
+	wasDeployed := p.old.Name != ""
+	if wasDeployed && len(p.stepJobs) > 0 {
+		p.runner.observe(ServiceUntouched{Job: p.service.Job.Name})
+	}
+}
+
+// restartService starts the service if it is still stopped, even after Ctrl-C. It reports the result to the observer.
+func (p *preStart) restartService(ctx context.Context) {
+	name := p.service.Job.Name
 	writeCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), console.RequestTimeout)
 	defer cancel()
+
 	status, err := progress.StatusOf(writeCtx, p.runner.waiter.Service, name)
-	if err == nil && !status.Stopped() {
-		return cause
-	}
-	if err == nil {
-		_, err = p.runner.waiter.Service.Restart(writeCtx, name, api.WriteOptions{IfMatch: status.Job.ETag})
-	}
 	if err != nil {
 		p.runner.observe(ServiceRestarted{Job: name, Err: err})
-		return cause
+		return
+	}
+	if !status.Stopped() {
+		return
 	}
 
-	p.runner.observe(ServiceRestarted{Job: name})
-	if ctx.Err() == nil {
-		err := p.watch().UntilReached(ctx, nil)
-		if err != nil && !errors.As(err, new(exit.Status)) { // for an exit status, the watcher has already printed the reason
-			notices(p.runner.observe).Warnf("%s", err)
-		}
+	_, err = p.runner.waiter.Service.Restart(writeCtx, name, api.WriteOptions{IfMatch: status.Job.ETag})
+	p.runner.observe(ServiceRestarted{Job: name, Err: err})
+	if err != nil || ctx.Err() != nil {
+		return
 	}
-	return cause
+
+	// Wait for the tasks. For an exit status, the watcher has already printed the reason.
+	err = p.watch().UntilReached(ctx, nil)
+	if err != nil && !isExitStatus(err) {
+		notices(p.runner.observe).Warnf("%s", err)
+	}
 }

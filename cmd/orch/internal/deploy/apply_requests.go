@@ -32,15 +32,24 @@ const (
 // judgeRequests compares the request statistics of a service's old and new versions. It returns onlyErrors if the new version has failed at
 // least 90% of a large enough sample, and undecided if the sample is too small but more requests are expected soon.
 func judgeRequests(oldStats, newStats api.VersionStats) verdict {
-	oldFailed := oldStats.Total > 0 && 2*oldStats.Errors >= oldStats.Total
-	successes := newStats.Total - newStats.Errors
-	switch {
-	case oldFailed, 10*successes > max(newStats.Total, minRequests):
-		// Either the old version already failed at least half of its requests, or more than 10% succeed now.
+	// The new version is not to blame if the old one already failed at least half of its requests.
+	if oldStats.Total > 0 && 2*oldStats.Errors >= oldStats.Total {
 		return noObjection
-	case newStats.Total >= minRequests:
+	}
+
+	// More than 10% of a full sample have succeeded.
+	successes := newStats.Total - newStats.Errors
+	sampleSize := max(newStats.Total, minRequests)
+	if 10*successes > sampleSize {
+		return noObjection
+	}
+
+	if newStats.Total >= minRequests {
 		return onlyErrors
-	case oldStats.Recent+newStats.Recent >= minRecent:
+	}
+
+	// The sample is too small. Waiting helps only if the service has traffic.
+	if oldStats.Recent+newStats.Recent >= minRecent {
 		return undecided
 	}
 	return noObjection
@@ -48,50 +57,63 @@ func judgeRequests(oldStats, newStats api.VersionStats) verdict {
 
 // checkRequests warns if the new version of a service answers nearly all requests with errors. With --atomic it fails instead.
 func (a *applier) checkRequests(ctx context.Context, c console.Client, s *rollout) error {
-	// Only a watched deploy that updates an existing service with a domain has two versions to compare.
-	before, existed := a.plan.stored[s.Job.Name]
-	if a.plan.purpose != toDeploy || a.opts.Detach || !existed || !s.changed || len(s.Job.Domains) == 0 {
+	if a.plan.purpose != toDeploy || a.opts.Detach {
+		return nil
+	}
+	if len(s.Job.Domains) == 0 {
+		return nil // only requests to domains are counted
+	}
+	previous, existed := a.plan.stored[s.Job.Name]
+	if !existed || !s.changed {
+		return nil // there are no two versions to compare
+	}
+
+	oldStats, newStats := awaitRequests(ctx, c, previous)
+	if judgeRequests(oldStats, newStats) != onlyErrors {
 		return nil
 	}
 
-	old, next := awaitRequests(ctx, c, before)
-	if judgeRequests(old, next) != onlyErrors {
-		return nil
+	a.observer.Observe(RequestsFailed{Job: s.Job.Name, Old: oldStats, New: newStats, Fatal: a.opts.Atomic})
+	if a.opts.Atomic {
+		return exit.Status(exit.Failed)
 	}
-
-	a.observer.Observe(RequestsFailed{Job: s.Job.Name, Old: old, New: next, Fatal: a.opts.Atomic})
-	if !a.opts.Atomic {
-		return nil
-	}
-	return exit.Status(exit.Failed)
+	return nil
 }
 
-// awaitRequests returns the request statistics of a job's previous and current versions. It polls for up to requestsWait, until there are
-// enough requests to judge the current version. Both results are empty if the deploy did not replace the tasks, or if the node does not
-// count requests.
+// awaitRequests returns the request statistics of a job's previous and current versions, or zero values if there are
+// none. It polls for up to requestsWait, until there are enough requests to judge the current version.
 func awaitRequests(ctx context.Context, c console.Client, previous api.Job) (oldStats, newStats api.VersionStats) {
 	ctx, cancel := context.WithTimeout(ctx, requestsWait)
 	defer cancel()
+
+	var none api.VersionStats
 	reader, err := console.As[api.StatsReader](c)
 	if err != nil {
-		return oldStats, newStats
+		return none, none
 	}
 	current, err := c.Job(ctx, previous.Name)
-	if err != nil || current.Template == previous.Template {
-		return oldStats, newStats
+	if err != nil {
+		return none, none
+	}
+	if current.Template == previous.Template {
+		return none, none // the deploy did not replace the tasks
 	}
 
 	for {
 		stats, err := reader.Stats(ctx, api.StatsFilter{Names: []string{previous.Name}, Versions: true})
-		for _, v := range stats.Versions {
-			switch v.TemplateHash {
+		for _, version := range stats.Versions {
+			switch version.TemplateHash {
 			case previous.Template:
-				oldStats = v
+				oldStats = version
 			case current.Template:
-				newStats = v
+				newStats = version
 			}
 		}
-		if err != nil || judgeRequests(oldStats, newStats) != undecided || !timing.Sleep(ctx, requestsEvery) {
+
+		if err != nil || judgeRequests(oldStats, newStats) != undecided {
+			return oldStats, newStats
+		}
+		if !timing.Sleep(ctx, requestsEvery) {
 			return oldStats, newStats
 		}
 	}

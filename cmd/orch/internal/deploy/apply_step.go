@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"slices"
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
@@ -44,57 +43,68 @@ func newStepRunner(observer Observer, c console.Client, timeout time.Duration) s
 	return stepRunner{waiter: observer.Waiter(c, timeout), observe: observer.Observe}
 }
 
+// noTimeout makes a waiter wait indefinitely.
+const noTimeout time.Duration = 0
+
 // run starts a new run of the step's job and waits for it to finish. The error is nil only if the outcome is stepSucceeded.
 func (r stepRunner) run(ctx context.Context, job api.Job) (stepOutcome, error) {
 	if ctx.Err() != nil {
 		return stepFailed, ctx.Err()
 	}
 
+	// A new label value makes the write start a new run.
 	job.Labels = maps.Clone(job.Labels)
 	job.Labels[labelRun] = rand.Text()
+
 	writeCtx, cancel := context.WithTimeout(ctx, console.RequestTimeout)
 	defer cancel()
 	written, err := r.waiter.Service.Put(writeCtx, job, api.WriteOptions{KeepDigest: true})
-	if err == nil {
-		return r.await(ctx, written.Job)
+	if err != nil {
+		return outcomeOfFailedWrite(err), fmt.Errorf("cannot run %s: %w", job.Name, err)
 	}
-
-	// Unless the cluster clearly rejected the job, assume that it was stored and only the response was lost.
-	outcome := stepMayRun
-	if slices.Contains([]api.Code{api.Invalid, api.Forbidden, api.NewerRelease, api.TableFull}, api.CodeOf(err)) {
-		outcome = stepFailed
-	}
-	return outcome, fmt.Errorf("cannot run %s: %w", job.Name, err)
+	return r.await(ctx, written.Job)
 }
 
-// await waits for the current run of a stored step to finish, streams its output, and reports any failure to the observer. A task on an
-// unreachable node counts as still running. An attended job, which is used here only to pull an image, succeeds as soon as its container is
-// running.
-func (r stepRunner) await(ctx context.Context, job api.Job) (stepOutcome, error) {
-	watch := &stepWatch{w: r.waiter, job: job, placedAt: r.waiter.Now(), output: newStepOutput(ctx, r)}
-	err := r.waiter.Poll(ctx, watch.poll)
-	if err == nil && watch.end != stepMayRun {
-		watch.output.drain()
+// outcomeOfFailedWrite returns stepFailed if the cluster clearly rejected the step. After any other error, the step may
+// have been stored, and only the response was lost.
+func outcomeOfFailedWrite(err error) stepOutcome {
+	switch api.CodeOf(err) {
+	case api.Invalid, api.Forbidden, api.NewerRelease, api.TableFull:
+		return stepFailed
+	default:
+		return stepMayRun
 	}
-	printed := watch.output.stop()
+}
 
-	name := job.Name
-	switch {
-	case err != nil:
-		return stepMayRun, r.leaveRunning(name, watch.state, err)
-	case watch.end == stepMayRun:
-		return stepMayRun, api.Errorf(api.Stale, "%s was restarted by another client", name).WithHint("deploy again")
-	case watch.end == stepFailed:
-		r.observe(StepFailed{Step: name, State: watch.state})
-		if !printed {
-			r.waiter.PrintFailure(ctx, name)
+// await waits for the current run of a stored step to finish, streams its output, and reports any failure to the
+// observer.
+func (r stepRunner) await(ctx context.Context, job api.Job) (stepOutcome, error) {
+	watch := &stepWatch{waiter: r.waiter, job: job, placedAt: r.waiter.Now(), output: newStepOutput(ctx, r)}
+	if err := r.waiter.Poll(ctx, watch.poll); err != nil {
+		watch.output.stop()
+		return stepMayRun, r.leaveRunning(job.Name, watch.state, err)
+	}
+	if watch.outcome == stepMayRun {
+		watch.output.stop()
+		return stepMayRun, api.Errorf(api.Stale, "%s was restarted by another client", job.Name).WithHint("deploy again")
+	}
+
+	watch.output.drain()
+	printedOutput := watch.output.stop()
+
+	switch watch.outcome {
+	case stepFailed:
+		r.observe(StepFailed{Step: job.Name, State: watch.state})
+		if !printedOutput {
+			r.waiter.PrintFailure(ctx, job.Name)
 		}
 		return stepFailed, exit.Status(exit.Failed)
-	case watch.end == stepUnplaced:
-		r.observe(StepUnplaced{Step: name, Reason: watch.state})
+	case stepUnplaced:
+		r.observe(StepUnplaced{Step: job.Name, Reason: watch.state})
 		return stepUnplaced, exit.Status(exit.Waiting)
+	default:
+		return stepSucceeded, nil
 	}
-	return stepSucceeded, nil
 }
 
 // leaveRunning tells the user that the named job is still running although the wait for it ended with err. It returns the "waiting" exit
@@ -110,97 +120,147 @@ func (r stepRunner) leaveRunning(name, state string, err error) error {
 
 // A stepWatch polls a step to determine its outcome.
 type stepWatch struct {
-	w        *progress.Waiter
+	waiter   *progress.Waiter
 	job      api.Job
 	placedAt time.Time // when the step last had a task on a node, or when the wait began
 	state    string    // the status of the step's first incomplete task, for messages
-	end      stepOutcome
+	outcome  stepOutcome
 	output   *stepOutput // nil if the output is not printed
 }
 
-// poll checks the step's tasks once and reports whether the outcome in s.end is final. If no node has accepted the step within placeWait,
-// poll stops the step's job, and a later call reports the outcome.
+// poll checks the step's job and tasks once, and reports whether s.outcome is final.
 func (s *stepWatch) poll(ctx context.Context) (bool, error) {
-	job, err := s.w.Service.Job(ctx, s.job.Name)
+	job, err := s.waiter.Service.Job(ctx, s.job.Name)
 	removed := api.CodeOf(err) == api.JobNotFound
-	switch {
-	case err != nil && !removed:
+	if err != nil && !removed {
 		return false, err
-	case !removed && job.ID != s.job.ID:
+	}
+	if !removed && job.ID != s.job.ID {
 		// This is a different run. A newer run has replaced ours; an older one means that the node has not caught up yet.
-		s.end = stepMayRun
-		return job.CreatedAt.After(s.job.CreatedAt), nil
+		s.outcome = stepMayRun
+		replaced := job.CreatedAt.After(s.job.CreatedAt)
+		return replaced, nil
 	}
 
-	tasks, err := s.w.Service.Tasks(ctx, api.TaskFilter{Job: s.job.Name, All: true})
+	tasks, err := s.waiter.Service.Tasks(ctx, api.TaskFilter{Job: s.job.Name, All: true})
 	if err != nil && api.CodeOf(err) != api.JobNotFound {
 		return false, err
 	}
-
-	// Stream the logs of this run's tasks. A task's Life is the creation time of the run that it belongs to.
-	for _, t := range tasks {
-		if s.output != nil && !s.job.Attended && t.Life == s.job.CreatedAt.UnixMilli() {
-			s.output.follow(t)
-		}
-	}
+	s.followLogs(tasks)
+	s.recordState(tasks)
 
 	cancelled := removed || progress.Status{Job: job}.Stopped()
-	done, active, pending := s.count(tasks, cancelled)
-	switch {
-	case done >= s.job.Replicas:
-		s.end = stepSucceeded
+	return s.updateOutcome(ctx, tasks, cancelled)
+}
+
+// updateOutcome derives s.outcome from the step's tasks, and reports whether it is final. A step is cancelled if its
+// job was stopped or removed.
+func (s *stepWatch) updateOutcome(ctx context.Context, tasks []api.Task, cancelled bool) (bool, error) {
+	succeeded, active, pending := s.count(tasks, cancelled)
+	if succeeded >= s.job.Replicas {
+		s.outcome = stepSucceeded
 		return true, nil
-	case active > 0:
-		s.placedAt = s.w.Now()
+	}
+	if active > 0 {
+		s.placedAt = s.waiter.Now()
 		return false, nil
-	case cancelled || pending == 0:
-		// Nothing more will run. Keep the outcome stepUnplaced if an earlier poll stopped the step.
-		s.end = cmp.Or(s.end, stepFailed)
-		s.state = cmp.Or(s.state, "stopped")
+	}
+	if cancelled || pending == 0 {
+		s.markFailed()
 		return true, nil
-	case s.w.Now().Sub(s.placedAt) < placeWait:
+	}
+
+	// The remaining tasks are waiting for a node.
+	if s.waiter.Now().Sub(s.placedAt) < placeWait {
 		return false, nil
 	}
 
 	// Stop the step, or a node could run it later, while its service is writing to the same data.
-	s.end = stepUnplaced
-	_, err = s.w.Service.Stop(ctx, s.job.Name, api.WriteOptions{})
+	// A later poll sees the stopped job and ends the wait.
+	s.outcome = stepUnplaced
+	_, err := s.waiter.Service.Stop(ctx, s.job.Name, api.WriteOptions{})
 	return false, err
 }
 
-// count returns how many tasks of the current run have succeeded, may be running, and are waiting for a node. It also stores the status of
-// the first incomplete task in s.state. A task on an unreachable node counts as active unless the job was stopped or removed, as indicated
-// by the cancelled flag.
-func (s *stepWatch) count(tasks []api.Task, cancelled bool) (done, active, pending int) {
-	for _, t := range slices.Backward(tasks) {
-		switch {
-		case t.Life != s.job.CreatedAt.UnixMilli():
-			// The task belongs to another run.
-			continue
-		case t.State == api.Complete, s.job.Attended && t.State == api.Running:
-			done++
-			continue
-		case t.MayRun(), t.State == api.Lost && !cancelled:
-			active++
-		case t.State == api.Pending:
-			pending++
-		}
+// markFailed records that nothing more will run. It keeps the outcome stepUnplaced if an earlier poll stopped the step.
+func (s *stepWatch) markFailed() {
+	if s.outcome == stepMayRun {
+		s.outcome = stepFailed
+	}
+	if s.state == "" {
+		s.state = "stopped"
+	}
+}
 
-		// Once the step has been given up, preserve the reason why no node accepted it.
-		if s.end != stepUnplaced {
-			s.state = cmp.Or(t.Reason, string(t.State))
+// followLogs streams the logs of the current run's tasks, unless the step only pulls an image.
+func (s *stepWatch) followLogs(tasks []api.Task) {
+	if s.output == nil || s.job.Attended {
+		return
+	}
+	for _, task := range tasks {
+		if s.inCurrentRun(task) {
+			s.output.follow(task)
 		}
 	}
-	return done, active, pending
+}
+
+// recordState stores the status of the current run's first incomplete task in s.state.
+func (s *stepWatch) recordState(tasks []api.Task) {
+	// Once the step has been given up, preserve the reason why no node accepted it.
+	if s.outcome == stepUnplaced {
+		return
+	}
+
+	for _, task := range tasks {
+		if s.inCurrentRun(task) && !s.hasSucceeded(task) {
+			s.state = cmp.Or(task.Reason, string(task.State))
+			return
+		}
+	}
+}
+
+// count returns how many tasks of the current run have succeeded, may be running, and are waiting for a node.
+func (s *stepWatch) count(tasks []api.Task, cancelled bool) (succeeded, active, pending int) {
+	for _, task := range tasks {
+		if !s.inCurrentRun(task) {
+			continue
+		}
+
+		switch {
+		case s.hasSucceeded(task):
+			succeeded++
+		case task.MayRun():
+			active++
+		case task.State == api.Lost && !cancelled:
+			active++ // the task may still be running on its unreachable node
+		case task.State == api.Pending:
+			pending++
+		}
+	}
+	return succeeded, active, pending
+}
+
+// inCurrentRun reports whether the task belongs to the watched run. A task's Life is the creation time of its run.
+func (s *stepWatch) inCurrentRun(task api.Task) bool {
+	return task.Life == s.job.CreatedAt.UnixMilli()
+}
+
+// hasSucceeded reports whether the task has done its work. An attended job is used here only to pull an image, so it
+// succeeds as soon as its container is running.
+func (s *stepWatch) hasSucceeded(task api.Task) bool {
+	if task.State == api.Complete {
+		return true
+	}
+	return s.job.Attended && task.State == api.Running
 }
 
 // hasEnded reports whether a stored step is known to have finished. It returns false if the step's status cannot be read.
 func (r stepRunner) hasEnded(ctx context.Context, job api.Job) bool {
 	ctx, cancel := context.WithTimeout(ctx, console.RequestTimeout)
 	defer cancel()
-	watch := &stepWatch{w: r.waiter, job: job, placedAt: r.waiter.Now()}
+	watch := &stepWatch{waiter: r.waiter, job: job, placedAt: r.waiter.Now()}
 	finished, err := watch.poll(ctx)
-	return err == nil && finished && watch.end != stepMayRun
+	return err == nil && finished && watch.outcome != stepMayRun
 }
 
 // remove removes the job of a finished step, even after Ctrl-C. It only warns if that fails.

@@ -29,21 +29,23 @@ func newStepOutput(ctx context.Context, runner stepRunner) *stepOutput {
 }
 
 // follow starts streaming the task's log in the background. It does nothing if the task has no container yet or is already being followed.
-func (o *stepOutput) follow(t api.Task) {
-	if t.ContainerID == "" || o.followed[t.Attempt] {
+func (o *stepOutput) follow(task api.Task) {
+	if task.ContainerID == "" || o.followed[task.Attempt] {
 		return
 	}
+	o.followed[task.Attempt] = true
 
-	o.followed[t.Attempt] = true
+	printLine := func(line api.LogLine) error {
+		if line.Fault == nil {
+			o.runner.observe(StepOutput{Step: task.Job, Line: line.Line})
+			o.lines.Add(1)
+		}
+		return nil
+	}
+	wholeLog := api.LogOptions{Follow: true, Tail: -1}
 	o.readers.Go(func() {
 		// The result of the step does not depend on its log, so errors are ignored.
-		_ = o.runner.waiter.Service.Logs(o.ctx, []string{t.Attempt}, api.LogOptions{Follow: true, Tail: -1}, func(l api.LogLine) error {
-			if l.Fault == nil {
-				o.runner.observe(StepOutput{Step: t.Job, Line: l.Line})
-				o.lines.Add(1)
-			}
-			return nil
-		})
+		_ = o.runner.waiter.Service.Logs(o.ctx, []string{task.Attempt}, wholeLog, printLine)
 	})
 }
 
@@ -55,12 +57,15 @@ func (o *stepOutput) drain() {
 		close(done)
 	}()
 
-	for seen := int64(-1); seen != o.lines.Load(); {
-		seen = o.lines.Load()
+	for {
+		linesBefore := o.lines.Load()
 		select {
 		case <-done:
 			return
 		case <-time.After(outputWait):
+			if o.lines.Load() == linesBefore {
+				return
+			}
 		}
 	}
 }

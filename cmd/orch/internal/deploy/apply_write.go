@@ -1,26 +1,25 @@
 package deploy
 
 import (
-	"cmp"
 	"context"
 	"maps"
 	"slices"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/cmd/orch/compose"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/progress"
 )
 
-// write stores the service's job in the cluster, and restarts the job if it was stopped, has exited permanently or has failed. It sets
-// s.changed, prepares the watcher for the rollout, and returns the template hashes of the running tasks that must be replaced.
-func (a *applier) write(ctx context.Context, c console.Client, s *rollout, watch *progress.Job) (oldTemplates map[string]bool, err error) {
+// write stores the service's job in the cluster, restarts it if necessary, and prepares the watcher for the rollout.
+// It returns the template hashes of the running tasks that must be replaced.
+func (a *applier) write(ctx context.Context, c console.Client, s *rollout, watch *progress.Job) (map[string]bool, error) {
 	ctx, cancel := context.WithTimeout(ctx, console.RequestTimeout)
 	defer cancel()
 
 	var before progress.Status
 	_, exists := a.plan.stored[s.Job.Name]
 	if exists {
+		var err error
 		before, err = progress.StatusOf(ctx, c, s.Job.Name)
 		if err != nil {
 			return nil, err
@@ -33,67 +32,113 @@ func (a *applier) write(ctx context.Context, c console.Client, s *rollout, watch
 		return nil, nil
 	}
 
-	s.KeepReservation(a.plan.stored[s.Job.Name])
-	startedAt := watch.Now()
-	opts := a.plan.writeOptions(s.Job)
-	opts.IfMatch = cmp.Or(s.etag, opts.IfMatch) // s.etag is set if the job was stopped for a pre_start step
-	w, err := a.plan.ports.put(ctx, c, a.plan.withDomainsKept(s.Job), opts)
-	if err == nil {
-		err = a.checkSecretVersions(s.Job, w.Job)
-	}
+	job, err := a.storeAndStart(ctx, c, s, before, watch)
 	if err != nil {
 		return nil, err
+	}
+	watch.Timeout = a.opts.Timeout.ForRollout(job)
+	if !exists || job.Type == api.BatchJob {
+		return nil, nil // there are no tasks to replace
 	}
 
-	// Handing a port or a domain to another service counts as a change, although that is a separate write.
-	s.changed = !exists || w.Job.ETag != before.Job.ETag || a.plan.ports.releasedPort(s.Job.Name) || len(a.plan.movedDomains(s.Job.Name)) > 0
-	watch.Retried = a.mayRetry(s.Job) && w.Job.Template == before.Job.Template && before.ShouldRetry()
-	a.notes.forgetPull(w.Job)
-	w, err = a.restartIfDue(ctx, c, s, before, w, watch)
+	// A changed secret can replace tasks even if the write itself changed nothing.
+	outdated := s.outdatedTemplates(before, job)
+	if len(outdated) > 0 || a.plan.updatedBySecret[s.Job.Name] {
+		s.changed = true
+	}
+	return outdated, nil
+}
+
+// outdatedTemplates returns the template hashes of the service's earlier tasks, except that of the new job. Tasks that
+// were stopped for pre_start are included.
+func (s *rollout) outdatedTemplates(before progress.Status, newJob api.Job) map[string]bool {
+	templates := before.Templates()
+	maps.Copy(templates, s.oldTemplates)
+	delete(templates, newJob.Template)
+	return templates
+}
+
+// storeAndStart stores the service's job, restarts it if necessary, and sets s.changed. It returns the stored job.
+func (a *applier) storeAndStart(ctx context.Context, c console.Client, s *rollout, before progress.Status,
+	watch *progress.Job) (api.Job, error) {
+	s.KeepReservation(a.plan.stored[s.Job.Name])
+	startedAt := watch.Now()
+	written, err := a.put(ctx, c, s)
 	if err != nil {
-		return nil, err
+		return api.Job{}, err
+	}
+
+	s.changed = a.hasChanged(s.Job.Name, before.Job, written.Job)
+	a.notes.forgetPull(written.Job)
+
+	// Deploying the same version of a failed job retries it.
+	sameVersion := written.Job.Template == before.Job.Template
+	watch.Retried = a.mayRetry(s.Job) && sameVersion && before.ShouldRetry()
+	result, err := a.restartIfDue(ctx, c, s, before, written, watch)
+	if err != nil {
+		return api.Job{}, err
 	}
 
 	if s.changed {
-		watch.Stored(w, watch.Now().Sub(startedAt))
+		watch.Stored(result, watch.Now().Sub(startedAt))
 	}
-
-	watch.Timeout = a.opts.Timeout.ForRollout(w.Job)
-	if !exists || w.Job.Type == api.BatchJob {
-		return nil, nil
-	}
-
-	// Every template but the new one is outdated, including those of tasks that were stopped for pre_start.
-	oldTemplates = before.Templates()
-	maps.Copy(oldTemplates, s.replaces)
-	delete(oldTemplates, w.Job.Template)
-
-	// A changed secret can replace tasks even if the write itself changed nothing.
-	s.changed = s.changed || len(oldTemplates) > 0 || a.plan.followed[s.Job.Name]
-	return oldTemplates, nil
+	return result.Job, nil
 }
 
-// restartIfDue restarts a job that was just written if the write alone will not start the desired tasks. That applies to a job that is
-// down, a failed job that is retried, and an unchanged job whose tasks must be recreated. It returns the result of the restart, or the
-// original write if there was no restart.
-func (a *applier) restartIfDue(ctx context.Context, c console.Client, s *rollout, oldStatus progress.Status, written api.Written,
-	watch *progress.Job) (api.Written, error) {
+// put sends the service's job to the cluster, and verifies that it was stored with the uploaded secrets.
+func (a *applier) put(ctx context.Context, c console.Client, s *rollout) (api.Written, error) {
+	opts := a.plan.writeOptions(s.Job)
+	if s.etag != "" { // stopping the job for a pre_start step changed its ETag
+		opts.IfMatch = s.etag
+	}
+
+	written, err := a.plan.ports.put(ctx, c, a.plan.withDomainsKept(s.Job), opts)
+	if err != nil {
+		return api.Written{}, err
+	}
+	return written, a.checkSecretVersions(s.Job, written.Job)
+}
+
+// hasChanged reports whether the deploy has changed the named job, given its versions before and after the write.
+func (a *applier) hasChanged(name string, before, after api.Job) bool {
+	if _, existed := a.plan.stored[name]; !existed {
+		return true
+	}
+	if after.ETag != before.ETag {
+		return true
+	}
+
+	// Handing a port or a domain to another service counts as a change, although that is a separate write.
+	return a.plan.ports.releasedPort(name) || len(a.plan.movedDomains(name)) > 0
+}
+
+// restartIfDue restarts a job that was just written, if the write alone will not start the desired tasks. It returns the
+// result of the restart, or the original write if there was no restart.
+func (a *applier) restartIfDue(ctx context.Context, c console.Client, s *rollout, oldStatus progress.Status,
+	written api.Written, watch *progress.Job) (api.Written, error) {
 	if oldStatus.Job.Name == "" { // the job is new
 		return written, nil
 	}
 
-	if watch.Retried || s.needsRestart(oldStatus, written.Job) {
+	job := written.Job
+	if watch.Retried || s.needsRestart(oldStatus, job) {
 		s.changed = true
-		if a.plan.purpose == toRollBack && written.Job.Schedule != "" { // a rollback resumes the schedule without starting a run
-			return c.Restart(ctx, written.Job.Name, api.WriteOptions{NoRun: true})
+		if a.plan.purpose == toRollBack && job.Schedule != "" {
+			// A rollback resumes the schedule without starting a run.
+			return c.Restart(ctx, job.Name, api.WriteOptions{NoRun: true})
 		}
-		return restartJob(ctx, c, written.Job, watch.Retried)
+		return restartJob(ctx, c, job, watch.Retried)
 	}
 
 	// Recreating tasks requires a restart only if the template is unchanged. A new template replaces them anyway.
-	if !a.plan.recreates(s.Service) || written.Job.Template != oldStatus.Job.Template {
-		return written, nil
+	if a.plan.recreates(s.Service) && job.Template == oldStatus.Job.Template {
+		return a.recreateTasks(ctx, c, s, written)
 	}
+	return written, nil
+}
+
+// recreateTasks restarts a job to replace its tasks, unless its update is paused at the canaries.
+func (a *applier) recreateTasks(ctx context.Context, c console.Client, s *rollout, written api.Written) (api.Written, error) {
 	if written.Job.Update.Canary > 0 {
 		a.observer.Observe(RecreateSkipped{Job: written.Job.Name})
 		return written, nil
@@ -109,7 +154,10 @@ func (s *rollout) needsRestart(oldStatus progress.Status, written api.Job) bool 
 	if written.ID != oldStatus.Job.ID && written.Schedule == "" {
 		return false // changing a batch job creates a new run, which is not stopped
 	}
-	return oldStatus.Stopped() || isOver(oldStatus.Job) && !s.changed && s.Job.Schedule == ""
+	if oldStatus.Stopped() {
+		return true
+	}
+	return isOver(oldStatus.Job) && !s.changed && s.Job.Schedule == ""
 }
 
 // restartJob restarts a job. When a batch job is retried, it is stopped first, so that the restart does not repeat its completed tasks.
@@ -125,18 +173,21 @@ func restartJob(ctx context.Context, c console.Client, job api.Job, isRetry bool
 // mayRetry reports whether the job may be restarted if it has failed. That applies to every existing job, except that a rollback does not
 // repeat a scheduled run.
 func (a *applier) mayRetry(job api.Job) bool {
+	if a.plan.purpose == toRollBack && job.Schedule != "" {
+		return false
+	}
 	_, exists := a.plan.stored[job.Name]
-	return exists && (a.plan.purpose != toRollBack || job.Schedule == "")
+	return exists
 }
 
 // checkSecretVersions verifies that the job as stored by the cluster uses the secret versions that this deploy uploaded. A mismatch means
 // that the secret was changed concurrently.
 func (a *applier) checkSecretVersions(requested, stored api.Job) error {
-	for _, f := range requested.Spec().Secrets {
-		uploaded := f.Version != "" && slices.ContainsFunc(a.plan.Values, func(v compose.Value) bool { return v.Name == f.Secret })
-		if uploaded && !slices.Contains(stored.Secrets, f) {
+	for _, file := range requested.Spec().Secrets {
+		uploaded := file.Version != "" && a.plan.hasValue(file.Secret)
+		if uploaded && !slices.Contains(stored.Secrets, file) {
 			return api.Errorf(api.Stale,
-				"%s differs from the uploaded version, because secret %s changed during the deploy", f.Path, f.Secret).
+				"%s differs from the uploaded version, because secret %s changed during the deploy", file.Path, file.Secret).
 				WithHint("to upload it again, run: orch deploy")
 		}
 	}
@@ -146,5 +197,5 @@ func (a *applier) checkSecretVersions(requested, stored api.Job) error {
 // rolledBackAfterSecretChange reports whether the job picked up new files from [valueSender.setSecrets] and was rolled back automatically
 // before the deploy could write it. It always returns false with --detach.
 func (a *applier) rolledBackAfterSecretChange(job api.Job) bool {
-	return job.RolledBack != nil && a.plan.followed[job.Name] && !a.opts.Detach
+	return job.RolledBack != nil && a.plan.updatedBySecret[job.Name] && !a.opts.Detach
 }

@@ -82,17 +82,23 @@ func (op *operation) applyAsRelease(ctx context.Context, c console.Client) error
 	if !op.releases.isRecording() {
 		return op.applier.apply(ctx, c)
 	}
-	if err := op.releases.begin(ctx); err != nil {
-		if err := op.releases.doWithoutReleases(c, err); err != nil {
+	if beginErr := op.releases.begin(ctx); beginErr != nil {
+		// Some failures to record the release are only a warning.
+		if err := op.releases.doWithoutReleases(c, beginErr); err != nil {
 			return err
 		}
 	}
 
-	err := op.applier.apply(ctx, c)
-	op.releases.end(ctx, op.releases.outcome(ctx, err))
-
-	if err != nil && op.plan.rollsBackOnFailure() && ctx.Err() == nil {
-		return append(console.ErrorsIn(err), console.ErrorsIn(op.undo(ctx, c))...)
+	applyErr := op.applier.apply(ctx, c)
+	outcome := op.releases.outcome(ctx, applyErr)
+	op.releases.end(ctx, outcome)
+	if applyErr == nil {
+		return nil
 	}
-	return err
+
+	if op.plan.rollsBackOnFailure() && ctx.Err() == nil {
+		undoErr := op.undo(ctx, c)
+		return append(console.ErrorsIn(applyErr), console.ErrorsIn(undoErr)...)
+	}
+	return applyErr
 }

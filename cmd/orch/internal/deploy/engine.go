@@ -53,14 +53,19 @@ func (e engine) run(ctx context.Context, env []string, stdin io.Reader, stdout i
 
 // importTree imports a directory that a service mounts read-only as an image into the local Docker engine, unless the engine has an
 // image of the same content already.
-func (e engine) importTree(ctx context.Context, t compose.Tree) error {
-	if known, err := e.output(ctx, nil, "images", "--quiet", t.Image); known != "" || err != nil {
+func (e engine) importTree(ctx context.Context, tree compose.Tree) error {
+	existingID, err := e.output(ctx, nil, "images", "--quiet", tree.Image)
+	if err != nil {
 		return err
 	}
-	r, w := io.Pipe()
-	defer r.Close()
-	go func() { w.CloseWithError(t.Archive(w)) }()
-	_, err := e.output(ctx, r, "import", "--change", "LABEL "+api.LabelFiles+"=1", "-", t.Image)
+	if existingID != "" {
+		return nil
+	}
+
+	reader, writer := io.Pipe()
+	defer reader.Close()
+	go func() { writer.CloseWithError(tree.Archive(writer)) }()
+	_, err = e.output(ctx, reader, "import", "--change", "LABEL "+api.LabelFiles+"=1", "-", tree.Image)
 	return err
 }
 
@@ -131,7 +136,8 @@ func (e engine) volumes(ctx context.Context) (localVolumes, error) {
 
 	all := localVolumes{ofOrch: map[string]bool{}, foreign: map[string]bool{}}
 	for line := range strings.Lines(listed) {
-		if name, label, _ := strings.Cut(strings.TrimSpace(line), " "); label != "" {
+		name, orchLabel, _ := strings.Cut(strings.TrimSpace(line), " ")
+		if orchLabel != "" {
 			all.ofOrch[name] = true
 		} else {
 			all.foreign[name] = true

@@ -6,14 +6,12 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"slices"
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/cmd/orch/compose"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/deploy/placement"
-	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
 )
 
@@ -25,14 +23,12 @@ const platformTimeout = 5 * time.Second
 func (d Deployer) Build(ctx context.Context, source compose.Source, options Options, push bool) error {
 	// Hold back the command line's build arguments, because the next deploy looks up the image by a hash computed without them.
 	args := options.Build.Args
-	options.Build.Args = nil // applied below, after hashing
+	options.Build.Args = nil
 	op := d.newOperation(toDeploy, source, options)
-	if err := op.files.readFor(ctx, "build", "build"); err != nil {
+	if err := op.files.readFor(ctx, "build", []string{"build"}); err != nil {
 		return err
 	}
-
-	builds := op.plan.Builds()
-	if len(builds) == 0 {
+	if len(op.plan.Builds()) == 0 {
 		op.report.Notef("nothing to build: no service has a build section")
 		return nil
 	}
@@ -44,14 +40,23 @@ func (d Deployer) Build(ctx context.Context, source compose.Source, options Opti
 		return op.plan.site.findSelf(ctx, c)
 	})
 
-	fileHashes := output.Texts(builds, hashOf)
+	return op.buildAll(ctx, args, push)
+}
+
+// buildAll builds the plan's images with the given build arguments, and records them for the next deploy.
+func (op *operation) buildAll(ctx context.Context, args []string, push bool) error {
+	builds := op.plan.Builds()
+	hashesWithoutArgs := output.Texts(builds, hashOf)
 	op.plan.SetBuildArgs(args, op.files.project.Environment)
+
 	for i, s := range builds {
-		note, err := op.preparer.builder.buildAhead(ctx, s, fileHashes[i], push)
+		note, err := op.preparer.builder.buildAhead(ctx, s, hashesWithoutArgs[i], push)
 		if err != nil {
 			return fmt.Errorf("cannot build the image of %s: %w", s.Name, err)
 		}
-		if note.Hash == "" && len(args) > 0 {
+
+		alwaysRebuilt := note.Hash == ""
+		if alwaysRebuilt && len(args) > 0 {
 			op.report.Warnf("every deploy without --no-build rebuilds %s, so pass it the same build arguments", s.Name)
 		}
 		op.report.Notef("Built %s as %s", s.Name, s.Job.Image)
@@ -63,13 +68,19 @@ func (d Deployer) Build(ctx context.Context, source compose.Source, options Opti
 // switches the services to these images. If ignoreFailures is set, a failed pull is only a warning.
 func (d Deployer) Pull(ctx context.Context, source compose.Source, options Options, ignoreFailures bool) error {
 	op := d.newOperation(toPull, source, options)
-	if err := op.files.readFor(ctx, "pull", "image", "pull_policy"); err != nil {
+	if err := op.files.readFor(ctx, "pull", []string{"image", "pull_policy"}); err != nil {
 		return err
 	}
 
-	pu := &puller{plan: op.plan, notes: op.plan.notes, observer: d.Observer, report: op.report, ignoresFailures: ignoreFailures}
+	images := &puller{
+		plan:            op.plan,
+		notes:           op.plan.notes,
+		observer:        d.Observer,
+		report:          op.report,
+		ignoresFailures: ignoreFailures,
+	}
 	return d.Session.Connect(ctx, func(ctx context.Context, c console.Client) error {
-		return inOrder(ctx, c, op.plan.readJobs, pu.pullAll)
+		return inOrder(ctx, c, op.plan.readJobs, images.pullAll)
 	})
 }
 
@@ -88,64 +99,82 @@ func (pu *puller) pullAll(ctx context.Context, c console.Client) error {
 	var errs console.ErrorList
 	for _, s := range pu.plan.Services {
 		err := pu.pullImage(ctx, c, s)
-		switch {
-		case ctx.Err() != nil:
+		if ctx.Err() != nil {
 			return ctx.Err()
-		case err == nil:
-			// The image was pulled or skipped.
-		case pu.ignoresFailures:
+		}
+		if err == nil {
+			continue
+		}
+
+		if pu.ignoresFailures {
 			pu.report.Warnf("cannot pull %s for %s: %v", s.Job.Image, s.Name, err)
-		default:
+		} else {
 			errs = append(errs, fmt.Errorf("cannot pull %s for %s: %w", s.Job.Image, s.Name, err))
 		}
 	}
 	return errs.OrNil()
 }
 
-// pullImage pulls the latest version of the service's image onto the service's nodes. If the image differs from the deployed one, it tells
-// the user and records the new digest for the next deploy.
+// pullImage pulls the latest version of the service's image onto the service's nodes.
 func (pu *puller) pullImage(ctx context.Context, c console.Client, s compose.Service) error {
-	if slices.ContainsFunc(pu.plan.Builds(), func(b *compose.Service) bool { return b.Job.Image == s.Job.Image }) {
-		pu.report.Notef("Skipped %s: its image is built locally", s.Name)
-		return nil
+	for _, built := range pu.plan.Builds() {
+		if built.Job.Image == s.Job.Image {
+			pu.report.Notef("Skipped %s: its image is built locally", s.Name)
+			return nil
+		}
 	}
-
 	if s.Job.Pull == "never" {
 		pu.report.Notef("Skipped %s: pull_policy is never", s.Name)
 		return nil
 	}
 
-	// The nodes pull the image by running a temporary job that does nothing.
-	idle := pullOnlyJob(s.Job)
-	idle.Name = pu.plan.temporaryJobName(s.Name, "pull")
-	idle.Labels = map[string]string{api.LabelProject: pu.plan.Project}
-	idle.Digest, idle.Pull, idle.Resources = "", "always", compose.DefaultReservation
-	MarkOneOff(&idle)
-
 	// A dry run resolves the tag to a digest, so that all nodes pull the same image.
+	pullJob := pu.newPullJob(s)
 	requestCtx, cancel := context.WithTimeout(ctx, console.RequestTimeout)
 	defer cancel()
-	planned, err := c.Plan(requestCtx, idle, false, api.WriteOptions{})
+	planned, err := c.Plan(requestCtx, pullJob, createOrUpdate, api.WriteOptions{})
+	if err != nil {
+		return err
+	}
+	pullJob.Digest = planned.Digest
+
+	constraintSets, err := nodeConstraintsOf(requestCtx, c, s.Job)
 	if err != nil {
 		return err
 	}
 
-	idle.Digest = planned.Digest
-	places, err := nodeConstraintsOf(requestCtx, c, s.Job)
-	if err != nil {
+	pu.report.Notef("pulling %s for %s", pullJob.Image, s.Name)
+	if err := pu.pullOnNodes(ctx, c, pullJob, constraintSets); err != nil {
 		return err
 	}
-
-	pu.report.Notef("pulling %s for %s", idle.Image, s.Name)
-	if err := pu.pullOnNodes(ctx, c, idle, places); err != nil {
-		return err
-	}
-
-	if old := pu.plan.stored[s.Job.Name]; old.Image == idle.Image && idle.Digest != "" && idle.Digest != old.Digest {
-		pu.notes.write(old.Name, pulledNote{JobID: old.ID, From: old.PinnedImage(), Digest: idle.Digest})
-		pu.report.Notef("Pulled a newer image for %s; the next deploy from this host will use it", s.Name)
-	}
+	pu.recordNewerImage(s, pullJob.Digest)
 	return nil
+}
+
+// newPullJob returns a temporary job that does nothing but make a node pull the service's image.
+func (pu *puller) newPullJob(s compose.Service) api.Job {
+	job := pullOnlyJob(s.Job)
+	job.Name = pu.plan.temporaryJobName(s.Name, "pull")
+	job.Labels = map[string]string{api.LabelProject: pu.plan.Project}
+	job.Digest = ""
+	job.Pull = "always"
+	job.Resources = compose.DefaultReservation
+	MarkOneOff(&job)
+	return job
+}
+
+// recordNewerImage saves the pulled digest for the next deploy, if it is a new version of the deployed image.
+func (pu *puller) recordNewerImage(s compose.Service, digest string) {
+	deployed := pu.plan.stored[s.Job.Name]
+	if deployed.Image != s.Job.Image {
+		return
+	}
+	if digest == "" || digest == deployed.Digest {
+		return
+	}
+
+	pu.notes.write(deployed.Name, pulledNote{JobID: deployed.ID, From: deployed.PinnedImage(), Digest: digest})
+	pu.report.Notef("Pulled a newer image for %s; the next deploy from this host will use it", s.Name)
 }
 
 // nodeConstraintsOf returns one set of constraints for each node that may be running a task of the job. Each set selects exactly that node.
@@ -172,27 +201,32 @@ func nodeConstraintsOf(ctx context.Context, c console.Client, job api.Job) (plac
 
 // pullOnNodes pulls an image onto nodes by running the placeholder job once for each set of constraints. It removes the job afterwards.
 func (pu *puller) pullOnNodes(ctx context.Context, c console.Client, placeholder api.Job, constraintSets [][]string) error {
-	runner := newStepRunner(pu.observer, c, 0)
+	runner := newStepRunner(pu.observer, c, noTimeout)
 	defer runner.remove(ctx, placeholder.Name)
 
-	// Silence the waiter, because its hints would refer to a job that is about to be removed.
-	waiter := *runner.waiter
-	waiter.Stderr = io.Discard
-	quiet := stepRunner{waiter: &waiter, observe: func(Event) {}}
-
+	// The runner's hints would refer to a job that is about to be removed.
+	quiet := runner.silenced()
 	for _, constraints := range constraintSets {
 		placeholder.Constraints = constraints
 		outcome, err := quiet.run(ctx, placeholder)
-		switch {
-		case outcome == stepUnplaced:
+		if outcome == stepUnplaced {
 			return errors.New("no node could run the service")
-		case errors.As(err, new(exit.Status)):
+		}
+		if isExitStatus(err) {
 			return whyFailed(ctx, c, placeholder.Name)
-		case err != nil:
+		}
+		if err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// silenced returns a copy of the runner that discards its messages and events.
+func (r stepRunner) silenced() stepRunner {
+	waiter := *r.waiter
+	waiter.Stderr = io.Discard
+	return stepRunner{waiter: &waiter, observe: func(Event) {}}
 }
 
 // whyFailed returns an error that describes why the named job's first task failed.

@@ -89,7 +89,12 @@ func (ns noteStore) store(job string, n note) error {
 // that image again.
 func (ns noteStore) forgetPull(job api.Job) {
 	var note pulledNote
-	if ns.read(job.Name, &note) && note.JobID == job.ID && note.Digest == job.Digest {
+	found := ns.read(job.Name, &note)
+	if !found {
+		return
+	}
+
+	if note.JobID == job.ID && note.Digest == job.Digest {
 		name, _ := ns.path(job.Name, note) // cannot fail: the note was just read
 		_ = os.Remove(name)                // a leftover note only names an image that the user asked for
 	}

@@ -1,7 +1,6 @@
 package deploy
 
 import (
-	"cmp"
 	"context"
 	"crypto/rand"
 	"fmt"
@@ -30,19 +29,29 @@ type OneOff struct {
 // PrepareOneOff returns a job that runs the requested service once, without its lifecycle hooks. The caller is responsible for running it.
 // Unless this is a dry run, PrepareOneOff first uploads the images and files, and runs the jobs that the service depends on.
 func (d Deployer) PrepareOneOff(ctx context.Context, r OneOff) (job api.Job, err error) {
-	r.Source.Services, r.Source.OneOff = []string{r.Service}, true
+	r.Source.Services = []string{r.Service}
+	r.Source.OneOff = true
 	op := d.newOperation(toDeploy, r.Source, r.Options)
-	oo := &oneOff{op: op, plan: op.plan, opts: op.opts, observer: d.Observer, report: op.report, startsDependencies: r.StartsDependencies}
+	command := &oneOff{
+		op:                 op,
+		plan:               op.plan,
+		opts:               op.opts,
+		observer:           d.Observer,
+		report:             op.report,
+		startsDependencies: r.StartsDependencies,
+	}
 
 	err = d.Session.Connect(ctx, func(ctx context.Context, c console.Client) (err error) {
-		job, err = oo.prepare(ctx, c, r.Service)
+		job, err = command.prepare(ctx, c, r.Service)
 		return err
 	})
 	if err != nil {
 		return job, err
 	}
 
-	job.PostStart, job.PreStop = nil, nil // the hooks expect the service's normal command
+	// The hooks expect the service's normal command.
+	job.PostStart = nil
+	job.PreStop = nil
 	MarkOneOff(&job)
 	return job, nil
 }
@@ -60,21 +69,17 @@ type oneOff struct {
 
 // prepare gets the cluster ready for a one-off run of the named service and returns the job to run. It makes sure that the service's
 // dependencies are ready, and uploads its images and files.
-func (oo *oneOff) prepare(ctx context.Context, c console.Client, name string) (job api.Job, err error) {
+func (oo *oneOff) prepare(ctx context.Context, c console.Client, name string) (api.Job, error) {
 	if err := oo.op.files.readToDeploy(ctx, "", ""); err != nil {
-		return job, err
+		return api.Job{}, err
 	}
-	if err := oo.plan.readJobs(ctx, c); err != nil {
-		return job, err
-	}
-
-	if err := oo.op.files.keepMounts(ctx, c); err != nil {
-		return job, err
+	if err := inOrder(ctx, c, oo.plan.readJobs, oo.op.files.keepMounts); err != nil {
+		return api.Job{}, err
 	}
 
-	toRun, toStart, err := oo.needs(name)
+	toRun, toStart, err := oo.resolveDependencies(name)
 	if err != nil {
-		return job, err
+		return api.Job{}, err
 	}
 
 	// Deploy the dependencies that are not running.
@@ -83,43 +88,56 @@ func (oo *oneOff) prepare(ctx context.Context, c console.Client, name string) (j
 	}
 	if len(toStart) > 0 {
 		if err := oo.deployDependencies(ctx, c, toStart); err != nil {
-			return job, err
+			return api.Job{}, err
 		}
 		if err := oo.plan.readJobs(ctx, c); err != nil {
-			return job, err
+			return api.Job{}, err
 		}
 	}
-
 	if err := oo.awaitConditions(ctx, c, toRun); err != nil {
-		return job, err
+		return api.Job{}, err
 	}
 
 	// From here on, the plan contains only the service and the Compose jobs that must run before it.
 	oo.plan.Keep(toRun)
 	oo.useReleaseImages()
 	if err := oo.checkAndSend(ctx, c); err != nil {
-		return job, err
+		return api.Job{}, err
 	}
+	return oo.runDependenciesOf(ctx, c, name)
+}
 
+// runDependenciesOf runs every service of the plan except the named one, whose job it returns. A dry run runs nothing.
+func (oo *oneOff) runDependenciesOf(ctx context.Context, c console.Client, name string) (api.Job, error) {
+	var job api.Job
 	for _, s := range oo.plan.Services {
 		if s.Name == name {
 			job = s.Job
-		} else if !oo.opts.DryRun {
-			if err := oo.runDependency(ctx, c, s); err != nil {
-				return job, err
-			}
+			continue
+		}
+		if oo.opts.DryRun {
+			continue
+		}
+		if err := oo.runDependency(ctx, c, s); err != nil {
+			return job, err
 		}
 	}
 
 	// Pass on the status of the deployed service. A service that is not deployed counts as stopped.
-	job.Status = cmp.Or(oo.plan.stored[job.Name].Status, &api.Status{State: api.JobStopped})
+	job.Status = oo.plan.stored[job.Name].Status
+	if job.Status == nil {
+		job.Status = &api.Status{State: api.JobStopped}
+	}
 	return job, nil
 }
 
 // checkAndSend checks the plan of a one-off command and, unless this is a dry run, uploads what its jobs need.
 func (oo *oneOff) checkAndSend(ctx context.Context, c console.Client) error {
-	if err := oo.op.planner.checkOneOff(ctx, c); err != nil || oo.opts.DryRun {
+	if err := oo.op.planner.checkOneOff(ctx, c); err != nil {
 		return err
+	}
+	if oo.opts.DryRun {
+		return nil
 	}
 	return oo.op.preparer.prepare(ctx, c)
 }
@@ -136,9 +154,13 @@ func (oo *oneOff) deployDependencies(ctx context.Context, c console.Client, serv
 		return nil
 	}
 
-	source, options := oo.op.files.source, *oo.opts
-	source.Services, source.OneOff = services, false
-	options.NoDeps, options.Timeout = true, progress.Timeout{Limit: DefaultTimeout}
+	source := oo.op.files.source
+	source.Services = services
+	source.OneOff = false
+
+	options := *oo.opts
+	options.NoDeps = true
+	options.Timeout = progress.Timeout{Limit: DefaultTimeout}
 
 	deployOp := oo.op.deployer.newOperation(toDeploy, source, options)
 	deployOp.files.project = oo.op.files.project // a file on stdin cannot be read again
@@ -149,40 +171,10 @@ func (oo *oneOff) deployDependencies(ctx context.Context, c console.Client, serv
 	return deployOp.locked(ctx, c, deployOp.deploy)
 }
 
-// needs walks the dependencies of a one-off command. The set toRun contains the named service and the Compose jobs that it depends on, each
-// of which is run once. The list toStart contains the required services that are stopped or not deployed.
-func (oo *oneOff) needs(name string) (toRun map[string]bool, toStart []string, err error) {
+// resolveDependencies returns what a one-off run of the named service requires. The set toRun contains the service and
+// the Compose jobs that it depends on. The list toStart contains the required services that are stopped or not deployed.
+func (oo *oneOff) resolveDependencies(name string) (toRun map[string]bool, toStart []string, err error) {
 	toRun = map[string]bool{}
-	needed := map[string]bool{name: true}
-
-	// The plan lists dependencies first, so a single backward pass finds the indirect dependencies too.
-	for _, s := range slices.Backward(oo.plan.Services) {
-		stored, deployed := oo.plan.stored[s.Job.Name]
-		switch {
-		case !needed[s.Name]:
-			continue
-		case s.Name == name || s.IsJob:
-			if err := CheckManual(s.Job); err != nil {
-				return nil, nil, err
-			}
-			toRun[s.Name] = true
-		case !deployed || isStopped(stored):
-			toStart = append(toStart, s.Name)
-		default:
-			// The service is already deployed, so its own dependencies are not examined.
-			continue
-		}
-
-		for _, after := range s.After {
-			needed[after.Service] = true
-		}
-	}
-	return toRun, toStart, nil
-}
-
-// exitedDependencies returns the direct and indirect dependencies of the named service whose tasks have all exited. It omits batch jobs,
-// because their completed tasks are never repeated.
-func (oo *oneOff) exitedDependencies(name string) (exited []string) {
 	needed := map[string]bool{name: true}
 
 	// The plan lists dependencies first, so a single backward pass finds the indirect dependencies too.
@@ -190,13 +182,49 @@ func (oo *oneOff) exitedDependencies(name string) (exited []string) {
 		if !needed[s.Name] {
 			continue
 		}
-		for _, after := range s.After {
-			needed[after.Service] = true
+
+		runsOnce := s.Name == name || s.IsJob
+		if runsOnce {
+			if err := CheckManual(s.Job); err != nil {
+				return nil, nil, err
+			}
+			toRun[s.Name] = true
+			addDependencies(needed, s)
+		} else if oo.plan.isNewOrStopped(s.Job.Name) {
+			toStart = append(toStart, s.Name)
+			addDependencies(needed, s)
+		}
+	}
+	return toRun, toStart, nil
+}
+
+// addDependencies adds the names of the service's direct dependencies to the set.
+func addDependencies(set map[string]bool, s compose.Service) {
+	for _, after := range s.After {
+		set[after.Service] = true
+	}
+}
+
+// exitedDependencies returns the direct and indirect dependencies of the named service whose tasks have all exited.
+func (oo *oneOff) exitedDependencies(name string) []string {
+	var exited []string
+	needed := map[string]bool{name: true}
+
+	// The plan lists dependencies first, so a single backward pass finds the indirect dependencies too.
+	for _, s := range slices.Backward(oo.plan.Services) {
+		if !needed[s.Name] {
+			continue
+		}
+		addDependencies(needed, s)
+		if s.Name == name {
+			continue
 		}
 
 		stored := oo.plan.stored[s.Job.Name]
-		complete := stored.Status != nil && stored.Status.State == api.JobComplete
-		if s.Name != name && stored.Type == api.ServiceJob && (complete || isOver(stored)) {
+		if stored.Type != api.ServiceJob {
+			continue // the completed tasks of a batch job are never repeated
+		}
+		if isComplete(stored) || isOver(stored) {
 			exited = append(exited, s.Name)
 		}
 	}
@@ -206,17 +234,17 @@ func (oo *oneOff) exitedDependencies(name string) (exited []string) {
 // awaitConditions waits for deployed services to become healthy or to complete, wherever a service in toRun requires that through
 // depends_on. It does not wait in a dry run.
 func (oo *oneOff) awaitConditions(ctx context.Context, c console.Client, toRun map[string]bool) error {
+	required := oo.conditionsOf(toRun)
 	for _, s := range oo.plan.Services {
-		isRequired := func(condition string) bool {
-			return slices.ContainsFunc(oo.plan.Services, func(o compose.Service) bool {
-				return toRun[o.Name] && slices.Contains(o.After, compose.Condition{Service: s.Name, Condition: condition})
-			})
-		}
 		watch := oo.observer.Watch(c, s.Job.Name, DefaultTimeout)
-		watch.Healthy, watch.Ended = isRequired(compose.Healthy), isRequired(compose.Ended)
+		watch.Healthy = slices.Contains(required[s.Name], compose.Healthy)
+		watch.Ended = slices.Contains(required[s.Name], compose.Ended)
+		if !watch.Healthy && !watch.Ended {
+			continue
+		}
 
 		// Services in toRun have not started yet. The caller runs them later, in dependency order.
-		if toRun[s.Name] || oo.opts.DryRun || !watch.Healthy && !watch.Ended {
+		if toRun[s.Name] || oo.opts.DryRun {
 			continue
 		}
 		if err := watch.UntilReached(ctx, nil); err != nil {
@@ -226,14 +254,36 @@ func (oo *oneOff) awaitConditions(ctx context.Context, c console.Client, toRun m
 	return nil
 }
 
-// useReleaseImages makes a one-off command run the same code as the current release. If a service uses an image that another service
-// builds, it gets the exact image with which that other service is deployed. This is skipped if the user forces a new build.
+// conditionsOf returns the depends_on conditions of the named services, by the dependency that must meet them.
+func (oo *oneOff) conditionsOf(names map[string]bool) map[string][]string {
+	conditions := map[string][]string{}
+	for _, s := range oo.plan.Services {
+		if !names[s.Name] {
+			continue
+		}
+		for _, after := range s.After {
+			conditions[after.Service] = append(conditions[after.Service], after.Condition)
+		}
+	}
+	return conditions
+}
+
+// useReleaseImages makes a one-off command run the same code as the current release. A service that uses another
+// service's build gets the deployed image of that build, unless the user forces a new one.
 func (oo *oneOff) useReleaseImages() {
+	if oo.opts.Build.Force {
+		return
+	}
+
 	for _, builder := range oo.plan.Builders {
 		stored, deployed := oo.plan.stored[builder.Job.Name]
+		if !deployed {
+			continue
+		}
 		for i := range oo.plan.Services {
-			if s := &oo.plan.Services[i]; deployed && !oo.opts.Build.Force && s.Build == nil && builder.BuildsFor(*s) {
-				s.Job.Image, s.Job.Digest, s.Job.Pull = stored.Image, stored.Digest, stored.Pull
+			s := &oo.plan.Services[i]
+			if s.Build == nil && builder.BuildsFor(*s) {
+				copyImage(&s.Job, stored)
 			}
 		}
 	}
@@ -244,14 +294,15 @@ func (oo *oneOff) useReleaseImages() {
 func (oo *oneOff) runDependency(ctx context.Context, c console.Client, s compose.Service) error {
 	job := s.Job
 	job.Name = oo.plan.temporaryJobName(s.Name, "run")
-	job.Schedule, job.TimeZone = "", ""
+	job.Schedule = ""
+	job.TimeZone = ""
 	job.Ports = nil
 	job.Domains = nil
 	job.Aliases = nil
 	job.Copies = 0
 	MarkOneOff(&job)
 
-	runner := newStepRunner(oo.observer, c, 0)
+	runner := newStepRunner(oo.observer, c, noTimeout)
 	oo.report.Notef("Running dependency %s as %s", s.Name, job.Name)
 	if _, err := runner.run(ctx, job); err != nil {
 		return err
@@ -281,9 +332,14 @@ func IsOneOff(job api.Job) bool { return job.Labels[api.LabelOneOff] != "" }
 // and only if it is no longer running.
 func (p *plan) keepsOneOff(name string) bool {
 	job := p.stored[name]
-	complete := job.Status != nil && job.Status.State == api.JobComplete
-	mayRun := !complete && !isOver(job) && !isStopped(job)
-	return IsOneOff(job) && (!p.opts.Prune || mayRun)
+	if !IsOneOff(job) {
+		return false
+	}
+	if !p.opts.Prune {
+		return true
+	}
+	finished := isComplete(job) || isOver(job) || isStopped(job)
+	return !finished
 }
 
 // FileMayDefine reports whether the Compose file in the working directory may define a service or job with the given name. It also returns

@@ -43,31 +43,69 @@ type operation struct {
 // newOperation creates an operation and wires up its components. If the operation reads no Compose files, the source needs only the project
 // name.
 func (d Deployer) newOperation(goal purpose, source compose.Source, options Options) *operation {
-	env, observer, opts := d.Session.Env, d.Observer, &options
-	report := notices(observer.Observe)
-	docker := engine{env: env}
-	notes := noteStore{env: env, report: report}
-	location := &site{}
+	env := d.Session.Env
+	opts := &options
+	report := notices(d.Observer.Observe)
 
-	p := &plan{purpose: goal, opts: opts, site: location, notes: notes, named: source.Services, isOneOff: source.OneOff}
-	p.Project = source.Project
+	p := &plan{
+		Plan:     compose.Plan{Project: source.Project},
+		purpose:  goal,
+		opts:     opts,
+		site:     &site{},
+		notes:    noteStore{env: env, report: report},
+		named:    source.Services,
+		isOneOff: source.OneOff,
+	}
 
 	op := &operation{deployer: d, opts: opts, report: report, plan: p}
-	op.releases = &releaseLog{plan: p, opts: opts, env: env, observer: observer, report: report}
-	op.files = &projectFiles{plan: p, opts: opts, site: location, engine: docker, notes: notes, report: report, source: source}
-	op.planner = &planner{
-		plan: p, opts: opts, site: location, observer: observer, report: report, files: op.files, releases: op.releases,
-		placer: &placer{plan: p, opts: opts, site: location, env: env, engine: docker, report: report},
-		data:   &dataChecker{plan: p, opts: opts, site: location, notes: notes, report: report},
+	op.releases = &releaseLog{plan: p, opts: opts, env: env, observer: d.Observer, report: report}
+	op.files = &projectFiles{
+		plan:   p,
+		opts:   opts,
+		site:   p.site,
+		engine: engine{env: env},
+		notes:  p.notes,
+		report: report,
+		source: source,
 	}
-	op.preparer = &preparer{
-		plan: p, opts: opts, site: location, notes: notes, report: report,
-		builder:  &builder{plan: p, opts: opts, site: location, engine: docker, notes: notes, report: report},
-		uploader: &uploader{site: location, engine: docker, observer: observer, report: report},
-		values:   &valueSender{plan: p, opts: opts, observer: observer, report: report},
-	}
-	op.applier = &applier{plan: p, opts: opts, notes: notes, observer: observer, report: report}
+	op.planner = newPlanner(op)
+	op.preparer = newPreparer(op)
+	op.applier = &applier{plan: p, opts: opts, notes: p.notes, observer: d.Observer, report: report}
 	return op
+}
+
+// newPlanner creates the planner of an operation whose files and releases are set.
+func newPlanner(op *operation) *planner {
+	p := op.plan
+	env := op.deployer.Session.Env
+	return &planner{
+		plan:     p,
+		opts:     op.opts,
+		site:     p.site,
+		observer: op.deployer.Observer,
+		report:   op.report,
+		files:    op.files,
+		releases: op.releases,
+		placer:   &placer{plan: p, opts: op.opts, site: p.site, env: env, engine: engine{env: env}, report: op.report},
+		data:     &dataChecker{plan: p, opts: op.opts, site: p.site, notes: p.notes, report: op.report},
+	}
+}
+
+// newPreparer creates the preparer of an operation.
+func newPreparer(op *operation) *preparer {
+	p := op.plan
+	observer := op.deployer.Observer
+	docker := engine{env: op.deployer.Session.Env}
+	return &preparer{
+		plan:     p,
+		opts:     op.opts,
+		site:     p.site,
+		notes:    p.notes,
+		report:   op.report,
+		builder:  &builder{plan: p, opts: op.opts, site: p.site, engine: docker, notes: p.notes, report: op.report},
+		uploader: &uploader{site: p.site, engine: docker, observer: observer, report: op.report},
+		values:   &valueSender{plan: p, opts: op.opts, observer: observer, report: op.report},
+	}
 }
 
 // A stage is a piece of an operation that needs the cluster.
@@ -113,7 +151,11 @@ var checkedAs = map[purpose]jobview.Command{
 // check runs one stage of the checklist that is shared by commands that write jobs (see [jobview.Write]) on the jobs of the plan.
 func (op *operation) check(ctx context.Context, c console.Client, checkStage jobview.Stage) {
 	write := jobview.Write{
-		By: checkedAs[op.plan.purpose], Jobs: op.plan.Jobs(), Before: op.plan.storedJobs(), Detached: op.opts.Detach, Report: op.report,
+		By:       checkedAs[op.plan.purpose],
+		Jobs:     op.plan.Jobs(),
+		Before:   op.plan.storedJobs(),
+		Detached: op.opts.Detach,
+		Report:   op.report,
 	}
 	write.Check(ctx, c, checkStage)
 }

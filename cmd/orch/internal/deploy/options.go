@@ -71,7 +71,8 @@ const (
 func ParseScale(text string) (service string, tasks int, _ error) {
 	service, number, _ := strings.Cut(text, "=")
 	tasks, err := strconv.Atoi(number)
-	if service == "" || err != nil || tasks < 0 || tasks > api.MaxReplicas {
+	inRange := tasks >= 0 && tasks <= api.MaxReplicas
+	if service == "" || err != nil || !inRange {
 		return "", 0, fmt.Errorf("expected SERVICE=N with N from 0 to %d, such as web=3", api.MaxReplicas)
 	}
 	return service, tasks, nil

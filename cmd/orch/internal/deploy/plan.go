@@ -49,8 +49,8 @@ type plan struct {
 	ports      portHandover
 
 	// What the preparer has changed already.
-	followed     map[string]bool // jobs that were updated because a secret changed; see [valueSender.setSecrets]
-	newPasswords bool            // a secret used by a domain's auth option has a new value
+	updatedBySecret map[string]bool // jobs that were updated because a secret changed; see [valueSender.setSecrets]
+	newPasswords    bool            // a secret used by a domain's auth option has a new value
 }
 
 // finish prepares the plan for the applier: it separates the pre_start steps from the services, and keeps completed batch jobs from running
@@ -76,13 +76,13 @@ func (p *plan) readJobs(ctx context.Context, c console.Client) error {
 	p.stored = map[string]api.Job{}
 	p.others = nil
 	for _, job := range all {
-		inProject := job.Labels[api.LabelProject] == p.Project
-		if inProject {
+		if job.Labels[api.LabelProject] == p.Project {
 			p.stored[job.Name] = job
-		} else {
-			p.others = append(p.others, job)
+			continue
 		}
-		if !inProject && p.Has(job.Name) {
+
+		p.others = append(p.others, job)
+		if p.Has(job.Name) {
 			return api.Errorf(api.JobExists, "job %s already exists and does not belong to project %s", job.Name, p.Project).
 				WithHint("choose another project name with -p, or remove the job: orch rm %s", job.Name)
 		}
@@ -103,13 +103,34 @@ func (p *plan) storedJobs() []api.Job {
 func (p *plan) orphans() []string {
 	var names []string
 	for name, job := range p.stored {
-		if !job.Attended && !slices.Contains(p.Disabled, name) && !p.Has(name) && !p.isStepOfFile(job) {
+		if job.Attended {
+			continue
+		}
+		inFiles := p.Has(name) || slices.Contains(p.Disabled, name) || p.isStepOfFile(job)
+		if !inFiles {
 			names = append(names, name)
 		}
 	}
 	slices.Sort(names)
 	return names
 }
+
+// isNewOrStopped reports whether the named job does not exist in the cluster, or is stopped.
+func (p *plan) isNewOrStopped(name string) bool {
+	stored, exists := p.stored[name]
+	return !exists || isStopped(stored)
+}
+
+// hasValue reports whether the Compose files provide the named file, config or secret.
+func (p *plan) hasValue(name string) bool {
+	return slices.ContainsFunc(p.Values, func(value compose.Value) bool { return value.Name == name })
+}
+
+// The kinds of write that a dry run (Client.Plan) can simulate.
+const (
+	createOrUpdate = false
+	createOnly     = true
+)
 
 // writeOptions returns the options for writing the job. The write succeeds only if nobody has created or changed the job since the deploy
 // read it. The image digest is kept unless the image name has changed or must be pulled again. A rollback always keeps the digest from its
@@ -135,74 +156,120 @@ func (p *plan) jobsAfter() []api.Job {
 	return append(untouched, p.Jobs()...)
 }
 
-// hasDependent reports whether a service of the plan depends on the named service with the given condition. The condition "" matches any.
+// anyCondition matches every depends_on condition in [plan.hasDependent].
+const anyCondition = ""
+
+// hasDependent reports whether a service of the plan depends on the named service with the given condition.
 func (p *plan) hasDependent(name, condition string) bool {
-	matches := func(a compose.Condition) bool {
-		return a.Service == name && (condition == "" || a.Condition == condition)
+	for _, s := range p.Services {
+		for _, after := range s.After {
+			if after.Service != name {
+				continue
+			}
+			if condition == anyCondition || after.Condition == condition {
+				return true
+			}
+		}
 	}
-	return slices.ContainsFunc(p.Services, func(s compose.Service) bool { return slices.ContainsFunc(s.After, matches) })
+	return false
 }
 
 // asksRegistry reports whether the pull policy requires resolving the job's image in the registry even if the image name is unchanged.
 func (p *plan) asksRegistry(job api.Job) bool {
-	return p.opts.Pull == PullAlways || p.opts.Pull == PullAsWritten && job.Pull == "always"
+	if p.opts.Pull == PullAsWritten {
+		return job.Pull == "always"
+	}
+	return p.opts.Pull == PullAlways
 }
 
-// chooseImage sets the image digest and pull policy of the service's job. If the image name is unchanged, the job keeps its deployed
-// digest, unless a standalone pull found a newer one or the pull policy requires a registry lookup.
+// chooseImage sets the image digest and pull policy of the service's job. If the image name is unchanged, the job gets
+// the known digest, unless the pull policy requires a registry lookup.
 func (p *plan) chooseImage(s *compose.Service) {
 	job := &s.Job
 	old, exists := p.stored[job.Name]
-	sameName := exists && old.Image == job.Image
+	isNewImage := !exists || old.Image != job.Image
+	isStep := s.StepOf != ""
 
-	// Apply --pull never only if the image is new to the job or the job already has that policy. Otherwise the flag alone would change the
-	// job and replace its tasks.
-	if p.opts.Pull == PullNever && s.StepOf == "" && (!sameName || old.Pull == "never") {
-		job.Pull = "never"
+	if p.opts.Pull == PullNever && !isStep {
+		// The flag alone must not change a job, because that would replace its tasks.
+		if isNewImage || old.Pull == "never" {
+			job.Pull = "never"
+		}
 	}
 
-	if !sameName || p.asksRegistry(*job) {
+	if isNewImage || p.asksRegistry(*job) {
 		return
 	}
-
-	job.Digest = old.Digest
-
-	// Prefer the digest from a standalone pull, if the job's image has not changed since that pull.
-	var note pulledNote
-	fromFiles := p.purpose == toDeploy || p.purpose == toPull
-	if fromFiles && p.notes.read(job.Name, &note) && note.JobID == old.ID && note.From == old.PinnedImage() {
-		job.Digest = note.Digest
-	}
+	job.Digest = p.knownDigest(old)
 }
 
-// recreates reports whether the service's tasks must be replaced even if its job is unchanged, because of --force-recreate or a change to
-// the volumes in its volumes_from. Batch jobs are exempt, because replacing their tasks would start a run. As in docker compose,
-// --force-recreate does not affect services that are included only as dependencies.
+// knownDigest returns the digest that a standalone pull has found for the stored job, or else the deployed digest.
+func (p *plan) knownDigest(stored api.Job) string {
+	if p.purpose != toDeploy && p.purpose != toPull {
+		return stored.Digest
+	}
+
+	var note pulledNote
+	found := p.notes.read(stored.Name, &note)
+	if !found {
+		return stored.Digest
+	}
+	if note.JobID != stored.ID || note.From != stored.PinnedImage() {
+		return stored.Digest // the job or its image has changed since the pull
+	}
+	return note.Digest
+}
+
+// recreates reports whether the service's tasks must be replaced even if its job is unchanged, because of
+// --force-recreate or a change to the volumes in its volumes_from.
 func (p *plan) recreates(s compose.Service) bool {
-	_, exists := p.stored[s.Job.Name]
-	named := len(p.named) == 0 || slices.Contains(p.named, s.Name)
-	return exists && s.Job.Type != api.BatchJob && (p.opts.Recreate && named || p.changesSharedVolumes(s.Job))
+	if _, exists := p.stored[s.Job.Name]; !exists {
+		return false
+	}
+	if s.Job.Type == api.BatchJob {
+		return false // replacing the tasks would start a run
+	}
+
+	// As in docker compose, --force-recreate does not affect services that are included only as dependencies.
+	requested := len(p.named) == 0 || slices.Contains(p.named, s.Name)
+	if p.opts.Recreate && requested {
+		return true
+	}
+	return p.changesSharedVolumes(s.Job)
 }
 
 // changesSharedVolumes reports whether the plan may change the anonymous volumes that the job inherits through volumes_from. A running
 // container would not see the new volumes.
 func (p *plan) changesSharedVolumes(job api.Job) bool {
-	return slices.ContainsFunc(p.Services, func(source compose.Service) bool {
-		if !slices.ContainsFunc(job.VolumesFrom(), func(from api.VolumeSource) bool { return from.Job == source.Job.Name }) {
-			return false
+	for _, from := range job.VolumesFrom() {
+		for _, source := range p.Services {
+			if source.Job.Name == from.Job && mayChangeAnonymousVolumes(p.stored[from.Job], source.Job) {
+				return true
+			}
 		}
+	}
+	return false
+}
 
-		old := p.stored[source.Job.Name]
-		sameMounts := slices.EqualFunc(old.AnonymousVolumes(), source.Job.AnonymousVolumes(), func(a, b api.Volume) bool {
-			return a.Source == b.Source
-		})
-
-		// A different image may declare different VOLUME paths.
-		return !sameMounts || old.Image != source.Job.Image
-	})
+// mayChangeAnonymousVolumes reports whether the planned job may have other anonymous volumes than the stored one.
+func mayChangeAnonymousVolumes(stored, planned api.Job) bool {
+	if stored.Image != planned.Image {
+		return true // a different image may declare different VOLUME paths
+	}
+	sameName := func(a, b api.Volume) bool { return a.Source == b.Source }
+	return !slices.EqualFunc(stored.AnonymousVolumes(), planned.AnonymousVolumes(), sameName)
 }
 
 func isStopped(j api.Job) bool { return j.Status != nil && j.Status.State == api.JobStopped }
 
+func isComplete(j api.Job) bool { return j.Status != nil && j.Status.State == api.JobComplete }
+
+func hasRunningTasks(j api.Job) bool { return j.Status != nil && j.Status.Running > 0 }
+
 // isOver reports whether the job has no running tasks and will not start any on its own.
-func isOver(j api.Job) bool { return j.Over() || j.Status != nil && j.Status.Over }
+func isOver(job api.Job) bool {
+	if job.Over() {
+		return true
+	}
+	return job.Status != nil && job.Status.Over
+}

@@ -31,24 +31,28 @@ func (pc *placer) checkAllowances(ctx context.Context, c console.Client) error {
 	}
 
 	node := pc.site.host
-	if len(unmet) > 0 && node.ID == "" {
+	if len(unmet) > 0 && node.ID == "" { // no earlier stage has looked up the host
 		node, err = c.Node(ctx, "self")
 		if err != nil {
 			return fmt.Errorf("cannot identify the connected node: %w", err)
 		}
 	}
 
-	needs := slices.Compact(slices.Sorted(slices.Values(slices.Concat(pc.needs, unmet))))
+	needs := sortedUnique(pc.needs, unmet)
 	reason := api.Lacks(needs, node.Allow)
 	if reason == "" {
 		return nil
 	}
 
-	// Build the setting that grants the permissions. NoNetworkVolumes is a prohibition, so it must not be added.
-	needs = slices.DeleteFunc(needs, func(need string) bool { return need == api.NoNetworkVolumes })
-	setting := "ORCH_ALLOW=" + strings.Join(slices.Compact(slices.Sorted(slices.Values(slices.Concat(node.Allow, needs)))), ",")
-	if granted, err := pc.offerToAllow(ctx, c, node, needs, setting); granted || err != nil {
-		return err
+	// NoNetworkVolumes is a prohibition, so it must not be added to the node's setting.
+	toGrant := without(needs, api.NoNetworkVolumes)
+	setting := "ORCH_ALLOW=" + strings.Join(sortedUnique(node.Allow, toGrant), ",")
+	accepted := pc.offerToAllow(ctx, node, toGrant)
+	if accepted {
+		if err := pc.reconfigureAgent(ctx, node, setting); err != nil {
+			return err
+		}
+		return awaitPermissions(ctx, c, toGrant)
 	}
 
 	return api.Errorf(api.Invalid, "%s cannot be deployed: %s %s", pc.plan.Project, node.Name, reason).
@@ -56,77 +60,111 @@ func (pc *placer) checkAllowances(ctx context.Context, c console.Client) error {
 			node.Name, setting, pc.env.AgentEnvFile(), console.ReloadCommand(node.Version))
 }
 
-// missingPermissions returns the permissions required by services that no live node would permit to run. It ignores services that are tied
-// to the project's host, because their requirements are collected when they are placed.
-func (pc *placer) missingPermissions(ctx context.Context, c console.Client) (needs []string, err error) {
-	var nodes []api.Node
+// missingPermissions returns the permissions required by services that no live node would permit to run.
+func (pc *placer) missingPermissions(ctx context.Context, c console.Client) ([]string, error) {
+	var missing []string
+	var nodes []api.Node // loaded on first use
 	for _, s := range pc.plan.Services {
+		if mountsHostPath(s) {
+			continue // its requirements were collected when it was pinned to the project's host
+		}
 		required := s.Job.Access().Needs()
-		if len(required) == 0 || s.Here() != "" {
+		if len(required) == 0 {
 			continue
 		}
 
 		if nodes == nil {
-			ctx, cancel := context.WithTimeout(ctx, console.RequestTimeout)
-			defer cancel()
-			nodes, err = c.Nodes(ctx)
+			var err error
+			nodes, err = listNodes(ctx, c)
 			if err != nil {
 				return nil, fmt.Errorf("cannot read the permissions of the nodes: %w", err)
 			}
 		}
-
-		if !slices.ContainsFunc(nodes, func(n api.Node) bool { return check.IsAlive(n) && api.Lacks(required, n.Allow) == "" }) {
-			needs = append(needs, required...)
+		if !anyNodeAllows(nodes, required) {
+			missing = append(missing, required...)
 		}
 	}
-	return needs, nil
+	return missing, nil
 }
 
-// offerToAllow asks the user whether to grant the needed permissions on the node, and reports whether they were granted. It asks only if
-// root is deploying interactively on that node and systemd manages the agent. If the user agrees, it writes the ORCH_ALLOW setting to the
-// agent's environment file, restarts the agent, and waits for the change to take effect.
-func (pc *placer) offerToAllow(ctx context.Context, c console.Client, node api.Node, needs []string, setting string) (bool, error) {
-	canAsk := pc.opts.MayAsk && pc.env.IsTerminal(pc.env.Stdin) && pc.env.IsTerminal(pc.env.Stderr)
-	if pc.opts.DryRun || !canAsk || os.Geteuid() != 0 || !isLocal(node) {
-		return false, nil
+// listNodes returns the cluster's nodes, within the usual request timeout.
+func listNodes(ctx context.Context, c console.Client) ([]api.Node, error) {
+	ctx, cancel := context.WithTimeout(ctx, console.RequestTimeout)
+	defer cancel()
+	return c.Nodes(ctx)
+}
+
+// anyNodeAllows reports whether a live node grants all the permissions.
+func anyNodeAllows(nodes []api.Node, permissions []string) bool {
+	return slices.ContainsFunc(nodes, func(node api.Node) bool { return check.IsAlive(node) && allows(node, permissions) })
+}
+
+// allows reports whether the node grants all the permissions.
+func allows(node api.Node, permissions []string) bool {
+	return api.Lacks(permissions, node.Allow) == ""
+}
+
+// offerToAllow asks the user whether to grant the needed permissions on the node, and reports whether the user agrees.
+// It asks only if root is deploying interactively on that node and systemd manages the agent.
+func (pc *placer) offerToAllow(ctx context.Context, node api.Node, needs []string) bool {
+	interactive := pc.opts.MayAsk && pc.env.IsTerminal(pc.env.Stdin) && pc.env.IsTerminal(pc.env.Stderr)
+	if pc.opts.DryRun || !interactive {
+		return false
+	}
+	if os.Geteuid() != 0 || !isLocal(node) {
+		return false
 	}
 
-	missing := slices.DeleteFunc(slices.Clone(needs), func(need string) bool { return slices.Contains(node.Allow, need) })
-	if len(missing) == 0 || exec.CommandContext(ctx, "systemctl", "is-active", "--quiet", "orch").Run() != nil {
-		return false, nil // the node forbids something explicitly, or systemd does not run the agent
+	missing := without(needs, node.Allow...)
+	if len(missing) == 0 {
+		return false // the node forbids something explicitly
 	}
+	if err := exec.CommandContext(ctx, "systemctl", "is-active", "--quiet", "orch").Run(); err != nil {
+		return false // systemd does not run the agent
+	}
+	return pc.confirmPermissions(node, missing)
+}
 
+// confirmPermissions prompts the user to grant the missing permissions, and reports whether the answer is yes.
+func (pc *placer) confirmPermissions(node api.Node, missing []string) bool {
 	risk := " A container with this permission can become root on the host."
 	if slices.Equal(missing, []string{api.AllowNetRaw}) {
 		risk = ""
 	}
-
 	question := fmt.Sprintf("%s does not allow %s yet.%s Allow it? The agent will restart; tasks keep running. [y/N] ",
 		node.Name, strings.Join(missing, ", "), risk)
 	output.Prompt(pc.env.Stderr, question)
-	answer, _ := bufio.NewReader(pc.env.Stdin).ReadString('\n') // a read error counts as no answer
-	answer = strings.ToLower(strings.TrimSpace(answer))
-	if answer != "y" && answer != "yes" {
-		return false, nil
-	}
 
+	line, _ := bufio.NewReader(pc.env.Stdin).ReadString('\n') // a read error counts as no answer
+	answer := strings.ToLower(strings.TrimSpace(line))
+	return answer == "y" || answer == "yes"
+}
+
+// reconfigureAgent writes the ORCH_ALLOW setting to the local agent's environment file, and restarts the agent.
+func (pc *placer) reconfigureAgent(ctx context.Context, node api.Node, setting string) error {
 	if err := setAllow(pc.env.AgentEnvFile(), setting); err != nil {
-		return false, fmt.Errorf("cannot update the agent's configuration: %w", err)
-	}
-	if out, err := exec.CommandContext(ctx, "systemctl", console.ReloadVerb(node.Version), "orch").CombinedOutput(); err != nil {
-		return false, fmt.Errorf("cannot restart the agent: %w: %s", err, strings.TrimSpace(string(out)))
+		return fmt.Errorf("cannot update the agent's configuration: %w", err)
 	}
 
+	restart := exec.CommandContext(ctx, "systemctl", console.ReloadVerb(node.Version), "orch")
+	if out, err := restart.CombinedOutput(); err != nil {
+		return fmt.Errorf("cannot restart the agent: %w: %s", err, strings.TrimSpace(string(out)))
+	}
+	return nil
+}
+
+// awaitPermissions waits for up to restartTimeout until the connected node grants the permissions.
+func awaitPermissions(ctx context.Context, c console.Client, permissions []string) error {
 	ctx, cancel := context.WithTimeout(ctx, restartTimeout)
 	defer cancel()
 
 	for {
 		self, err := c.Node(ctx, "self")
-		if err == nil && api.Lacks(needs, self.Allow) == "" {
-			return true, nil
+		if err == nil && allows(self, permissions) {
+			return nil
 		}
 		if !timing.Sleep(ctx, 200*time.Millisecond) {
-			return false, errors.New("timed out waiting for the agent to apply the permission; for details, run: systemctl status orch")
+			return errors.New("timed out waiting for the agent to apply the permission; for details, run: systemctl status orch")
 		}
 	}
 }
@@ -145,9 +183,11 @@ func setAllow(file, line string) error {
 			lines = append(lines, old)
 		}
 	}
+	lines = append(lines, line)
+	updated := strings.Join(lines, "\n") + "\n"
 
 	temp := file + ".new"
-	if err := os.WriteFile(temp, []byte(strings.Join(append(lines, line), "\n")+"\n"), 0o600); err != nil { // may hold the token
+	if err := os.WriteFile(temp, []byte(updated), 0o600); err != nil { // may hold the token
 		return err
 	}
 	return os.Rename(temp, file)

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/cmd/orch/compose"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/jobspec"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
@@ -90,9 +89,13 @@ func (pl *planner) continueProject(ctx context.Context, c console.Client) error 
 	}
 
 	// Warn only on the first deploy. After that, it is too late to choose another name.
-	if name := pl.plan.Hidden(); name != "" && len(pl.plan.stored) == 0 {
-		pl.report.Warnf("this project name hides internet hosts such as %s from all containers; choose another name with -p", name)
+	isFirstDeploy := len(pl.plan.stored) == 0
+	hiddenHost := pl.plan.Hidden()
+	if isFirstDeploy && hiddenHost != "" {
+		pl.report.Warnf("this project name hides internet hosts such as %s from all containers; choose another name with -p",
+			hiddenHost)
 	}
+
 	pl.keepCopies()
 	pl.noteFormerAuthPorts()
 	return nil
@@ -108,40 +111,34 @@ func (pl *planner) keepMountOrder(context.Context, console.Client) error {
 func (pl *planner) keepCopies() {
 	for i := range pl.plan.Services {
 		s := &pl.plan.Services[i]
-		failoverAfter := s.Job.FailoverAfter
-
-		// Writing a lower number would delete copies, and omitting the setting is not a request to do that.
-		if s.NamesCopies || !jobspec.KeepCopies(&s.Job, pl.plan.stored[s.Job.Name]) {
+		if s.NamesCopies {
 			continue
 		}
 
-		// Keep the failover delay from the Compose file if it is at least a minute, the minimum for a job with copies.
-		if time.Duration(failoverAfter) >= time.Minute {
-			s.Job.FailoverAfter = failoverAfter
+		// Writing a lower number would delete copies, and omitting the setting is not a request to do that.
+		delayInFile := s.Job.FailoverAfter
+		kept := jobspec.KeepCopies(&s.Job, pl.plan.stored[s.Job.Name])
+		if !kept {
+			continue
+		}
+
+		// KeepCopies also sets the failover delay. The Compose file wins if it meets the minimum for a job with copies.
+		if time.Duration(delayInFile) >= time.Minute {
+			s.Job.FailoverAfter = delayInFile
 		}
 		pl.report.Notef("%s keeps the copies of its data. To delete them, set x-orch-copies: 0", s.Name)
 	}
 }
 
-// checkWrites asks the cluster for a dry run of the jobs that it might refuse, so that deploy does not fail after it has changed
-// some services. It fails if a job changes the driver or options of an existing volume, asks for a port or a domain that is taken, or
-// needs more rights than the token has.
+// checkWrites asks the cluster for a dry run of the jobs that it might reject, so that the deploy does not fail after it
+// has changed some services. Without an admin token, any job might be rejected.
 func (pl *planner) checkWrites(ctx context.Context, c console.Client) error {
-	hasDriverConfig := func(v api.Volume) bool { return v.Named() && (v.Driver != "" || len(v.Options) > 0) }
 	limitedToken := notAdmin(ctx, c)
 	for _, s := range pl.plan.Services {
-		old := pl.plan.stored[s.Job.Name]
-
-		// The cluster may reject a new ingress port, changed domains, or the first use of hooks or priority, which older nodes do not
-		// support.
-		risky := slices.ContainsFunc(s.Job.Ports, func(p api.Port) bool { return p.Ingress() && !old.HasIngress(p.Published) })
-		risky = risky || !slices.Equal(s.Job.Spec().Domains, old.Domains)
-		risky = risky || len(s.Job.PostStart)+len(s.Job.PreStop) > 0 && old.Format() < api.FormatFive
-		risky = risky || s.Job.Priority != 0 && old.Priority == 0
-		if !limitedToken && !risky && !slices.ContainsFunc(slices.Concat(s.Job.Volumes, old.Volumes), hasDriverConfig) {
+		needsCheck := limitedToken || mayBeRejected(s.Job, pl.plan.stored[s.Job.Name])
+		if !needsCheck {
 			continue
 		}
-
 		if err := pl.checkWrite(ctx, c, s.Job); err != nil {
 			return fmt.Errorf("cannot deploy %s (nothing was changed): %w", s.Job.Name, err)
 		}
@@ -149,17 +146,56 @@ func (pl *planner) checkWrites(ctx context.Context, c console.Client) error {
 	return nil
 }
 
+// mayBeRejected reports whether the cluster might refuse to replace the old job with the new one.
+func mayBeRejected(job, old api.Job) bool {
+	// A new ingress port or domain may be taken.
+	for _, port := range job.Ports {
+		if port.Ingress() && !old.HasIngress(port.Published) {
+			return true
+		}
+	}
+	if !slices.Equal(job.Spec().Domains, old.Domains) {
+		return true
+	}
+
+	// Older nodes support neither hooks nor priorities, so their first use may fail.
+	hasHooks := len(job.PostStart) > 0 || len(job.PreStop) > 0
+	if hasHooks && old.Format() < api.FormatFive {
+		return true
+	}
+	if job.Priority != 0 && old.Priority == 0 {
+		return true
+	}
+
+	// The driver and options of an existing volume must not change.
+	return slices.ContainsFunc(job.Volumes, hasDriverConfig) || slices.ContainsFunc(old.Volumes, hasDriverConfig)
+}
+
+// hasDriverConfig reports whether the mount is a named volume with a driver or driver options.
+func hasDriverConfig(mount api.Volume) bool {
+	if !mount.Named() {
+		return false
+	}
+	return mount.Driver != "" || len(mount.Options) > 0
+}
+
 // checkWrite does a dry run of writing the job. It fails only on problems that the rest of the deploy cannot resolve, such as a port that
 // is taken, missing permissions, or a missing password secret.
 func (pl *planner) checkWrite(ctx context.Context, c console.Client, job api.Job) error {
 	ctx, cancel := context.WithTimeout(ctx, console.RequestTimeout)
 	defer cancel()
+
 	_, err := pl.plan.ports.plan(ctx, c, job, pl.plan.writeOptions(job))
-	if slices.Contains([]api.Code{api.VolumeDiffers, api.PortTaken, api.Forbidden, api.NewerRelease}, api.CodeOf(err)) ||
-		len(job.Domains) > 0 && refusesDomains(job, err) {
+	switch api.CodeOf(err) {
+	case api.VolumeDiffers, api.PortTaken, api.Forbidden, api.NewerRelease:
 		return err
 	}
-	return pl.checkPasswords(ctx, c, job) // any other error is reported when the job is written
+	if len(job.Domains) > 0 && refusesDomains(job, err) {
+		return err
+	}
+
+	// Any other error is reported when the job is written.
+	return pl.checkPasswords(ctx, c, job)
 }
 
 // refusesDomains reports whether the error from a dry run of the job should be attributed to its domains. A missing secret counts only if
@@ -189,33 +225,39 @@ func (pl *planner) checkExternalSecrets(ctx context.Context, c console.Client) e
 	defer cancel()
 
 	for _, name := range slices.Sorted(maps.Keys(pl.plan.External)) {
-		users := slices.DeleteFunc(pl.plan.Jobs(), func(j api.Job) bool { return !j.UsesSecret(name) })
-		if _, err := c.Secret(ctx, name); api.CodeOf(err) != api.SecretNotFound || len(users) == 0 {
+		if _, err := c.Secret(ctx, name); api.CodeOf(err) != api.SecretNotFound {
+			continue
+		}
+		users := filter(pl.plan.Jobs(), func(job api.Job) bool { return job.UsesSecret(name) })
+		if len(users) == 0 {
 			continue
 		}
 
-		missing := pl.plan.External[name]
-		missing.Text = fmt.Sprintf("the external secret %q does not exist", name)
-		if pl.opts.Detach || !slices.ContainsFunc(users, startsAtOnce) {
-			pl.report.Warnf("%s. Tasks wait until you create it: orch secret create %s FILE", missing, name)
-			continue
+		finding := pl.plan.External[name]
+		finding.Text = fmt.Sprintf("the external secret %q does not exist", name)
+		deployWouldWait := !pl.opts.Detach && slices.ContainsFunc(users, startsAtOnce)
+		if deployWouldWait {
+			return api.Errorf(api.SecretNotFound, "cannot deploy %s (nothing was changed): %s", pl.plan.Project, finding).
+				WithHint("check the name with orch secret ls, or create it: orch secret create %s FILE", name)
 		}
-		return api.Errorf(api.SecretNotFound, "cannot deploy %s (nothing was changed): %s", pl.plan.Project, missing).
-			WithHint("check the name with orch secret ls, or create it: orch secret create %s FILE", name)
+		pl.report.Warnf("%s. Tasks wait until you create it: orch secret create %s FILE", finding, name)
 	}
 	return nil
 }
 
 // startsAtOnce reports whether the job starts tasks as soon as it is written.
 func startsAtOnce(job api.Job) bool {
-	return job.Schedule == "" && (job.Replicas > 0 || job.Type == api.GlobalJob)
+	if job.Schedule != "" {
+		return false
+	}
+	return job.Replicas > 0 || job.Type == api.GlobalJob
 }
 
 // checkPasswords returns an error if the auth option of any of the job's domains refers to a secret that exists neither in the Compose
 // files nor in the cluster.
 func (pl *planner) checkPasswords(ctx context.Context, c console.Client, job api.Job) error {
 	for _, domain := range job.Domains {
-		if domain.Auth == "" || slices.ContainsFunc(pl.plan.Values, func(v compose.Value) bool { return v.Name == domain.Auth }) {
+		if domain.Auth == "" || pl.plan.hasValue(domain.Auth) {
 			continue
 		}
 		if _, err := c.Secret(ctx, domain.Auth); api.CodeOf(err) == api.SecretNotFound {

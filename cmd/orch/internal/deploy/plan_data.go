@@ -33,19 +33,26 @@ type dataChecker struct {
 func (dc *dataChecker) checkData(ctx context.Context, c console.Client) error {
 	var writes []preview.Write
 	for _, s := range dc.plan.Services {
+		job := s.Job
 		if len(s.Adopts) > 0 { // the cluster does not know yet that these volumes are on the project's host
-			s.Job.Constraints = append(slices.Clip(s.Job.Constraints), placement.OnNode(dc.site.host.ID))
+			job.Constraints = append(slices.Clip(job.Constraints), placement.OnNode(dc.site.host.ID))
 		}
-		writes = append(writes, preview.Write{Job: s.Job, Old: dc.plan.stored[s.Job.Name], NamesCopies: s.NamesCopies})
+		writes = append(writes, preview.Write{Job: job, Old: dc.plan.stored[job.Name], NamesCopies: s.NamesCopies})
 	}
-	err := preview.Check(ctx, dc.report, c, preview.Flags{DryRun: dc.opts.DryRun, WithoutData: dc.opts.WithoutData}, writes...)
+
+	flags := preview.Flags{DryRun: dc.opts.DryRun, WithoutData: dc.opts.WithoutData}
+	if err := preview.Check(ctx, dc.report, c, flags, writes...); err != nil {
+		return fmt.Errorf("cannot deploy %s: %w", dc.plan.Project, err)
+	}
+	if dc.opts.WithoutData {
+		return nil
+	}
 
 	// The next check reads the local file system, so it works only when deploying from the project's host.
-	isOnHost := !dc.site.remote && dc.site.host.ID == dc.site.self.ID
-	if err == nil && !dc.opts.WithoutData && isOnHost {
-		err = dc.checkPlaceholders()
+	if dc.site.remote || dc.site.host.ID != dc.site.self.ID {
+		return nil
 	}
-	if err != nil {
+	if err := dc.checkPlaceholders(); err != nil {
 		return fmt.Errorf("cannot deploy %s: %w", dc.plan.Project, err)
 	}
 	return nil
@@ -55,20 +62,26 @@ func (dc *dataChecker) checkData(ctx context.Context, c console.Client) error {
 // of the volume and not the primary. The cluster cannot detect this if the project has been both moved and renamed.
 func (dc *dataChecker) checkPlaceholders() error {
 	for _, s := range dc.plan.Services {
-		var dirs []string
-		if _, exists := dc.plan.stored[s.Job.Name]; !exists {
-			dirs = s.Job.Data()
-		}
-		for _, v := range s.Adopts {
-			dirs = append(dirs, v.Directory())
-		}
-		if i := slices.IndexFunc(dirs, isPlaceholder); i >= 0 {
-			return preview.OtherData(fmt.Sprintf("%s would start with an empty %s: this host has a copy of the data, not the primary",
-				s.Name, dirs[i]),
-				"deploy the project from its previous path, with x-orch-copies set on the service")
+		for _, dir := range dc.newDataDirs(s) {
+			if isPlaceholder(dir) {
+				text := fmt.Sprintf("%s would start with an empty %s: this host has a copy of the data, not the primary", s.Name, dir)
+				return preview.OtherData(text, "deploy the project from its previous path, with x-orch-copies set on the service")
+			}
 		}
 	}
 	return nil
+}
+
+// newDataDirs returns the directories that the service starts to use: the data of a new job, and adopted volumes.
+func (dc *dataChecker) newDataDirs(s compose.Service) []string {
+	var dirs []string
+	if _, exists := dc.plan.stored[s.Job.Name]; !exists {
+		dirs = s.Job.Data()
+	}
+	for _, volume := range s.Adopts {
+		dirs = append(dirs, volume.Directory())
+	}
+	return dirs
 }
 
 // isPlaceholder reports whether the directory is the placeholder of a volume copy: it is empty, and the copy is stored next to it.
@@ -95,9 +108,16 @@ func (locationNote) kind() string { return "placed" }
 // checkDataElsewhere keeps a service from starting with an empty directory while its data is somewhere else. Given a newly mounted path
 // that is empty or missing, it fails if the corresponding path has files on another node or in the project's previous node directory.
 func (dc *dataChecker) checkDataElsewhere(ctx context.Context, c console.Client, mount hostPath) error {
-	// Only a writable path in a node directory can have earlier data. If the stored job already has a mount at this target,
-	// hostPath.refusal has checked it.
-	if !dc.plan.hasNodeDir() || dc.opts.WithoutData || mount.before != "" || mount.readOnly || mount.original == "" {
+	if dc.opts.WithoutData {
+		return nil
+	}
+	if mount.oldPath != "" {
+		return nil // the stored job has a mount at this target, which hostPath.checkContent has checked
+	}
+
+	// Only a writable path in a node directory can have earlier data.
+	inNodeDir := dc.plan.hasNodeDir() && mount.localPath != ""
+	if !inNodeDir || mount.readOnly {
 		return nil
 	}
 
@@ -108,32 +128,39 @@ func (dc *dataChecker) checkDataElsewhere(ctx context.Context, c console.Client,
 		return fmt.Errorf("cannot look for the data of %s: %w", mount.service, err)
 	}
 
-	rel, _ := filepath.Rel(dc.plan.NodeDir.Dir, mount.path) // both are absolute
-	places := dc.otherLocations(nodes)
-	found := make([]api.PathContent, len(places))
-	var group errgroup.Group
-	group.SetLimit(maxParallelQueries)
-	for i, place := range places {
-		group.Go(func() error {
-			candidate := hostPath{node: place.node, path: path.Join(place.dir, rel)}
-			found[i], _ = inspectPath(ctx, c, candidate, false) // ignore errors, so that one failing node does not block every new service
-			return nil
-		})
-	}
-
-	_ = group.Wait() // the goroutines return no errors
-
-	// PathDirectory means a directory that is not empty.
-	i := slices.Index(found, api.PathDirectory)
-	if i < 0 {
+	subdir, _ := filepath.Rel(dc.plan.NodeDir.Dir, mount.path) // both are absolute
+	other, found := firstWithFiles(ctx, c, dc.otherLocations(nodes), subdir)
+	if !found {
 		return nil
 	}
 
-	name, dir := places[i].node.Name, places[i].dir
-	return preview.OtherData(
-		fmt.Sprintf("%s would start with an empty %s on %s, while %s on %s has files",
-			mount.service, mount.path, mount.node.Name, path.Join(dir, rel), name),
-		fmt.Sprintf("to use those files, add --node-directory %s:%s", name, dir))
+	text := fmt.Sprintf("%s would start with an empty %s on %s, while %s on %s has files",
+		mount.service, mount.path, mount.node.Name, path.Join(other.dir, subdir), other.node.Name)
+	hint := fmt.Sprintf("to use those files, add --node-directory %s:%s", other.node.Name, other.dir)
+	return preview.OtherData(text, hint)
+}
+
+// firstWithFiles inspects the subdirectory in all locations concurrently, and returns the first location where it has
+// files. Errors are ignored, so that one failing node does not block every new service.
+func firstWithFiles(ctx context.Context, c console.Client, locations []projectLocation, subdir string) (projectLocation, bool) {
+	contents := make([]api.PathContent, len(locations))
+	var group errgroup.Group
+	group.SetLimit(maxParallelQueries)
+	for i, location := range locations {
+		group.Go(func() error {
+			request := api.PathRequest{Node: string(location.node.ID), Path: path.Join(location.dir, subdir)}
+			contents[i], _ = inspectPath(ctx, c, request)
+			return nil
+		})
+	}
+	_ = group.Wait() // the goroutines return no errors
+
+	for i, content := range contents {
+		if content == api.PathDirectory { // a directory that is not empty
+			return locations[i], true
+		}
+	}
+	return projectLocation{}, false
 }
 
 // A projectLocation is a project directory on a specific node.
@@ -144,19 +171,23 @@ type projectLocation struct {
 
 // otherLocations returns the locations where the project may have left data. The node directory of the last deploy comes first, followed by
 // the current directory on every other node. Only live nodes that allow host mounts are considered.
-func (dc *dataChecker) otherLocations(nodes []api.Node) (places []projectLocation) {
-	var last locationNote
-	dc.notes.read(dc.plan.Project, &last)
-	for _, n := range nodes {
-		if !check.IsAlive(n) || !slices.Contains(n.Allow, api.AllowHostMounts) {
+func (dc *dataChecker) otherLocations(nodes []api.Node) []projectLocation {
+	var lastDeploy locationNote // matches no node if there is no note
+	dc.notes.read(dc.plan.Project, &lastDeploy)
+	hasMoved := lastDeploy.NodeDir != dc.plan.NodeDir
+
+	var locations []projectLocation
+	for _, node := range nodes {
+		if !check.IsAlive(node) || !slices.Contains(node.Allow, api.AllowHostMounts) {
 			continue
 		}
-		if isNamed(n, last.NodeDir.Node) && last.NodeDir != dc.plan.NodeDir {
-			places = slices.Insert(places, 0, projectLocation{n, last.NodeDir.Dir})
+
+		if hasMoved && isNamed(node, lastDeploy.NodeDir.Node) {
+			locations = slices.Insert(locations, 0, projectLocation{node: node, dir: lastDeploy.NodeDir.Dir})
 		}
-		if n.ID != dc.site.host.ID {
-			places = append(places, projectLocation{n, dc.plan.NodeDir.Dir})
+		if node.ID != dc.site.host.ID {
+			locations = append(locations, projectLocation{node: node, dir: dc.plan.NodeDir.Dir})
 		}
 	}
-	return places
+	return locations
 }

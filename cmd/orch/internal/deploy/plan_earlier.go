@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -17,42 +16,39 @@ import (
 	"github.com/exitae337/orchestergo/cmd/orch/internal/progress"
 )
 
-// awaitEarlier waits for migrations that earlier deploys left running, and reloads the jobs if it had to wait. A migration is a pre_start
-// step, or a service that must complete before another starts. The timeout applies to each migration separately. A failed migration is not
-// an error, because every deploy runs its own.
+// awaitEarlier waits for migrations and pre_start steps that earlier deploys left running, each for up to the timeout.
+// A failed migration is not an error, because every deploy runs its own.
 func (pl *planner) awaitEarlier(ctx context.Context, c console.Client, timeout time.Duration) error {
 	if pl.opts.DryRun {
 		return nil
 	}
 
-	awaited, err := pl.awaitedJobs(ctx, c)
+	isMigration, err := pl.awaitedJobs(ctx, c)
 	if err != nil {
 		return fmt.Errorf("cannot find the migrations of %s: %w", pl.plan.Project, err)
 	}
 
 	runner := newStepRunner(pl.observer, c, timeout)
-	waited := false
-	for _, name := range slices.Sorted(maps.Keys(pl.plan.stored)) {
-		announce := func() {
-			waited = true
-			pl.observer.Observe(EarlierStepAwaited{Step: name})
+	jobsAreStale := false
+	for _, job := range pl.plan.storedJobs() {
+		var waited bool
+		if isMigration[job.Name] {
+			waited, err = runner.awaitCurrentRuns(ctx, job.Name)
+		} else if job.Labels[api.LabelPreStartOf] != "" {
+			waited, err = runner.awaitEarlier(ctx, job)
 		}
-		switch job := pl.plan.stored[name]; {
-		case awaited[name]:
-			if err := runner.awaitCurrentRuns(ctx, name, announce); err != nil {
-				return err
-			}
-		case job.Labels[api.LabelPreStartOf] != "":
-			if err := runner.awaitEarlier(ctx, job, announce); err != nil {
-				return err
-			}
+		if err != nil {
+			return err
+		}
+		if waited {
+			jobsAreStale = true
 		}
 	}
 
-	if !waited {
-		return nil
+	if jobsAreStale {
+		return pl.plan.readJobs(ctx, c)
 	}
-	return pl.plan.readJobs(ctx, c)
+	return nil
 }
 
 // awaitedJobs returns the deployed jobs that act as migrations, meaning that another service waits for them to complete. It consults the
@@ -79,47 +75,63 @@ func isAwaited(r api.ProjectRelease, s api.ReleasedService) bool {
 	return slices.ContainsFunc(r.Services, func(o api.ReleasedService) bool { return o.Service.DependsOn[s.Service.Name] == compose.Ended })
 }
 
-// awaitCurrentRuns waits until the running tasks of the named job have exited, and calls announce if there are any. It does not wait
-// for their restarts, since a failing migration restarts forever.
-func (r stepRunner) awaitCurrentRuns(ctx context.Context, name string, announce func()) error {
-	var initial []api.Task
+// awaitCurrentRuns waits until the running tasks of the named job have exited, and reports whether there were any. It
+// does not wait for their restarts, since a failing migration restarts forever.
+func (r stepRunner) awaitCurrentRuns(ctx context.Context, name string) (bool, error) {
+	var initial []api.Task // the tasks that were running at the first poll
 	err := r.waiter.Poll(ctx, func(ctx context.Context) (bool, error) {
 		tasks, err := r.waiter.Service.Tasks(ctx, api.TaskFilter{Job: name, All: true})
 		if err != nil && api.CodeOf(err) != api.JobNotFound {
 			return false, err
 		}
 
-		tasks = slices.DeleteFunc(tasks, func(t api.Task) bool {
-			awaitsRestart := t.State == api.Starting && t.ExitCode != nil
-			return !t.MayRun() || awaitsRestart
-		})
-		if initial == nil && len(tasks) > 0 {
-			initial = tasks
-			announce()
+		running := filter(tasks, isExecuting)
+		if initial == nil && len(running) > 0 {
+			initial = running
+			r.observe(EarlierStepAwaited{Step: name})
 		}
-
-		// Wait only for the executions seen first. A different attempt or restart count means that the task has exited since.
-		stillRuns := func(t api.Task) bool {
-			return slices.ContainsFunc(initial, func(f api.Task) bool { return f.Attempt == t.Attempt && f.Restarts == t.Restarts })
-		}
-		return !slices.ContainsFunc(tasks, stillRuns), nil
+		return allExited(initial, running), nil
 	})
+
+	waited := len(initial) > 0
 	if err != nil {
-		return r.leaveRunning(name, string(api.Running), err)
+		return waited, r.leaveRunning(name, string(api.Running), err)
 	}
-	return nil
+	return waited, nil
 }
 
-// AwaitPreStart waits until it is safe to start the named jobs. A stopped service must not start while one of its pre_start steps is
-// running, because both may write to the same data. AwaitPreStart first waits for any deploy in progress, which may start further steps,
-// and then for the steps themselves.
+// isExecuting reports whether the task may be running, and is not just waiting to be restarted.
+func isExecuting(task api.Task) bool {
+	awaitsRestart := task.State == api.Starting && task.ExitCode != nil
+	return task.MayRun() && !awaitsRestart
+}
+
+// allExited reports whether none of the initial tasks is still running. A different attempt or restart count means that
+// a task has exited since.
+func allExited(initial, running []api.Task) bool {
+	for _, before := range initial {
+		for _, now := range running {
+			if before.Attempt == now.Attempt && before.Restarts == now.Restarts {
+				return false
+			}
+		}
+	}
+	return true
+}
+
+// AwaitPreStart waits until it is safe to start the named jobs. A stopped service must not start while one of its
+// pre_start steps is running, because both may write to the same data.
 func (d Deployer) AwaitPreStart(ctx context.Context, c console.Client, names []string, timeout time.Duration) error {
 	runner := newStepRunner(d.Observer, c, timeout)
 	steps, err := stepsOfStopped(ctx, c, names)
-	if err != nil || len(steps) == 0 {
+	if err != nil {
 		return err
 	}
+	if len(steps) == 0 {
+		return nil
+	}
 
+	// First wait for any deploy in progress, which may start further steps.
 	for _, step := range steps {
 		if err := runner.awaitDeploy(ctx, c, step.Project()); err != nil {
 			return err
@@ -131,18 +143,16 @@ func (d Deployer) AwaitPreStart(ctx context.Context, c console.Client, names []s
 	if err != nil {
 		return err
 	}
-
 	for _, step := range steps {
-		if err := runner.awaitEarlier(ctx, step, func() { d.Observer.Observe(EarlierStepAwaited{Step: step.Name}) }); err != nil {
+		if _, err := runner.awaitEarlier(ctx, step); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// stepsOfStopped returns the stored pre_start steps of each named job that is stopped. Batch jobs are always included, because a deploy
-// runs their steps without stopping them if they are between runs.
-func stepsOfStopped(ctx context.Context, c console.Client, names []string) (steps []api.Job, _ error) {
+// stepsOfStopped returns the stored pre_start steps of each named job that is stopped or is a batch job.
+func stepsOfStopped(ctx context.Context, c console.Client, names []string) ([]api.Job, error) {
 	ctx, cancel := context.WithTimeout(ctx, console.RequestTimeout)
 	defer cancel()
 	jobs, err := c.Jobs(ctx)
@@ -150,17 +160,29 @@ func stepsOfStopped(ctx context.Context, c console.Client, names []string) (step
 		return nil, fmt.Errorf("cannot restart %s: %w", output.Shorten(strings.Join(names, ", "), 80), err)
 	}
 
-	for _, service := range jobs {
-		if !slices.Contains(names, service.Name) || !isStopped(service) && service.Type != api.BatchJob {
+	var steps []api.Job
+	for _, job := range jobs {
+		if !slices.Contains(names, job.Name) {
 			continue
 		}
-		for _, step := range jobs {
-			if step.Labels[api.LabelPreStartOf] == service.Name && step.Project() == service.Project() {
-				steps = append(steps, step)
-			}
+
+		// If a batch job is between runs, a deploy runs its steps without stopping it.
+		if isStopped(job) || job.Type == api.BatchJob {
+			steps = append(steps, stepsOf(job, jobs)...)
 		}
 	}
 	return steps, nil
+}
+
+// stepsOf returns the jobs that are pre_start steps of the service.
+func stepsOf(service api.Job, jobs []api.Job) []api.Job {
+	var steps []api.Job
+	for _, job := range jobs {
+		if job.Labels[api.LabelPreStartOf] == service.Name && job.Project() == service.Project() {
+			steps = append(steps, job)
+		}
+	}
+	return steps
 }
 
 // awaitDeploy waits until the newest release of a project is no longer being deployed.
@@ -188,16 +210,20 @@ func (r stepRunner) awaitDeploy(ctx context.Context, c console.Client, project s
 	return err
 }
 
-// awaitEarlier waits for a step from an earlier deploy to finish, and calls announce first if it has to wait. It returns an error only if
-// the step may still be running, not if the step failed.
-func (r stepRunner) awaitEarlier(ctx context.Context, step api.Job, announce func()) error {
-	if step.Attended || r.hasEnded(ctx, step) { // an attended step only pulls an image
-		return nil
+// awaitEarlier waits for a step from an earlier deploy to finish, and reports whether it had to wait. It returns an
+// error only if the step may still be running, not if the step failed.
+func (r stepRunner) awaitEarlier(ctx context.Context, step api.Job) (waited bool, err error) {
+	if step.Attended { // an attended step only pulls an image
+		return false, nil
+	}
+	if r.hasEnded(ctx, step) {
+		return false, nil
 	}
 
-	announce()
-	if end, err := r.await(ctx, step); end == stepMayRun {
-		return err
+	r.observe(EarlierStepAwaited{Step: step.Name})
+	outcome, err := r.await(ctx, step)
+	if outcome == stepMayRun {
+		return true, err
 	}
-	return nil
+	return true, nil
 }

@@ -39,23 +39,33 @@ func (pf *projectFiles) readToDeploy(ctx context.Context, policyOrService, usage
 	}
 
 	if len(pf.plan.Services) == 0 {
-		return &exit.UsageError{Text: pf.plan.Project + " has no services to run", Hint: "to enable the services of a profile, " +
-			"use --profile"}
+		return &exit.UsageError{
+			Text: pf.plan.Project + " has no services to run",
+			Hint: "to enable the services of a profile, use --profile",
+		}
 	}
 	return pf.overrideCanaries()
 }
 
 // readFor loads the Compose files for an operation that starts no services, such as a build. The verb names the operation in error
 // messages. Findings are ignored unless they concern one of the given service keys, such as "image".
-func (pf *projectFiles) readFor(ctx context.Context, verb string, keys ...string) error {
+func (pf *projectFiles) readFor(ctx context.Context, verb string, keys []string) error {
 	if err := pf.load(ctx, ""); err != nil {
 		return exit.Usagef("cannot %s: %s", verb, err)
 	}
 
-	pf.plan.Findings = slices.DeleteFunc(pf.plan.Findings, func(f compose.Finding) bool {
-		return !slices.ContainsFunc(keys, func(key string) bool { return strings.Contains(f.Key+".", "."+key+".") })
-	})
+	pf.plan.Findings = filter(pf.plan.Findings, func(finding compose.Finding) bool { return concernsAny(finding, keys) })
 	return pf.reportFaults("used")
+}
+
+// concernsAny reports whether the finding's dotted path, such as "services.web.build.args", includes one of the keys.
+func concernsAny(finding compose.Finding, keys []string) bool {
+	for _, key := range keys {
+		if strings.Contains(finding.Key+".", "."+key+".") {
+			return true
+		}
+	}
+	return false
 }
 
 // load reads the Compose project, applies the options that override its files, and builds the plan.
@@ -71,7 +81,7 @@ func (pf *projectFiles) load(ctx context.Context, policyOrService string) (err e
 	// In "--pull never", the word is a pull policy unless the project has a service with that name.
 	if policyOrService != "" && !slices.Contains(pf.project.ServiceNames(), policyOrService) {
 		pf.opts.Pull = PullPolicy(policyOrService)
-		pf.plan.named = slices.DeleteFunc(slices.Clone(pf.plan.named), func(name string) bool { return name == policyOrService })
+		pf.plan.named = without(pf.plan.named, policyOrService)
 	}
 
 	for _, name := range slices.Sorted(maps.Keys(pf.opts.Scale)) {
@@ -79,6 +89,7 @@ func (pf *projectFiles) load(ctx context.Context, policyOrService string) (err e
 			return fmt.Errorf("--scale: %w", err)
 		}
 	}
+
 	pf.findPrebuilt(ctx)
 	if pf.opts.NoRestart {
 		pf.project.RestartOnlyAsWritten()
@@ -125,6 +136,11 @@ func (pf *projectFiles) makePlanFor(deployed compose.Deployed) error {
 		return err
 	}
 
+	return pf.checkScaledServices()
+}
+
+// checkScaledServices fails if --scale names a service that is not part of the plan.
+func (pf *projectFiles) checkScaledServices() error {
 	for _, name := range slices.Sorted(maps.Keys(pf.opts.Scale)) {
 		if !pf.plan.Has(compose.JobName(pf.plan.Project, name)) {
 			return fmt.Errorf("--scale: %s is not part of this deploy; add it to the list of services", name)
@@ -152,8 +168,10 @@ func (pf *projectFiles) reportFindings(action string) error {
 		pf.report.Errorf("%s", f)
 	}
 	if count := len(pf.plan.Refused()); count > 0 {
-		return &exit.UsageError{Text: fmt.Sprintf("%s cannot be %s: %s", pf.plan.Project, action, output.Count(count, "error")),
-			Hint: "nothing was changed"}
+		return &exit.UsageError{
+			Text: fmt.Sprintf("%s cannot be %s: %s", pf.plan.Project, action, output.Count(count, "error")),
+			Hint: "nothing was changed",
+		}
 	}
 	return nil
 }

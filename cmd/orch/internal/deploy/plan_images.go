@@ -27,47 +27,68 @@ func (pf *projectFiles) findPrebuilt(ctx context.Context) {
 	}
 
 	for _, name := range pf.project.ServiceNames() {
-		p := prebuiltImage{service: compose.Service{Name: name}}
-		job := &p.service.Job
-		job.Name = compose.JobName(pf.project.Name, name)
-		job.Image = cmp.Or(pf.project.Services[name].Image, job.Name)
-		if pf.notes.read(job.Name, &p.note) && pf.engine.hasImage(ctx, job.Image, p.note.ID) {
-			pf.project.UseImage(name, job.Image)
-			pf.plan.prebuilt = append(pf.plan.prebuilt, p)
+		jobName := compose.JobName(pf.project.Name, name)
+		var note builtNote
+		found := pf.notes.read(jobName, &note)
+		if !found {
+			continue
 		}
+
+		// The image is named after the job if the Compose file does not name it.
+		image := cmp.Or(pf.project.Services[name].Image, jobName)
+		if !pf.engine.hasImage(ctx, image, note.ID) {
+			continue
+		}
+
+		pf.project.UseImage(name, image)
+		service := compose.Service{Name: name, Job: api.Job{Name: jobName, Image: image}}
+		pf.plan.prebuilt = append(pf.plan.prebuilt, prebuiltImage{service: service, note: note})
 	}
 }
 
-// checkPrebuilt reduces plan.prebuilt to the local images that the plan uses and that can be uploaded. Uploading to a remote node requires
-// an admin token. Without one, the nodes pull from the registry instead, and it is an error if a service has no image name to pull.
+// checkPrebuilt reduces plan.prebuilt to the local images that the plan uses. If they may not be uploaded, the nodes
+// pull from the registry instead, which fails for a service that has no image name.
 func (pl *planner) checkPrebuilt(ctx context.Context, c console.Client) error {
-	pl.plan.prebuilt = slices.DeleteFunc(pl.plan.prebuilt, func(p prebuiltImage) bool {
-		return !slices.ContainsFunc(pl.plan.Services, func(s compose.Service) bool { return s.Job.Image == p.service.Job.Image })
-	})
-	if len(pl.plan.prebuilt) == 0 || !pl.site.remote || !notAdmin(ctx, c) {
+	pl.plan.prebuilt = filter(pl.plan.prebuilt, pl.plan.usesPrebuilt)
+	if len(pl.plan.prebuilt) == 0 {
+		return nil
+	}
+	if !pl.site.uploadForbidden(ctx, c) {
 		return nil
 	}
 
-	for _, p := range pl.plan.prebuilt {
+	for _, prebuilt := range pl.plan.prebuilt {
+		s := prebuilt.service
+
 		// The image is named after the job if the Compose file does not name it.
-		if p.service.Job.Image == p.service.Job.Name {
-			return pl.adminRequiredError(p.service.Name)
+		if s.Job.Image == s.Job.Name {
+			return pl.adminRequiredError(s.Name)
 		}
 		pl.report.Notef("%s will pull %s from the registry, because uploading a local image requires an admin token",
-			p.service.Name, p.service.Job.Image)
+			s.Name, s.Job.Image)
 	}
 
 	pl.plan.prebuilt = nil
 	return nil
 }
 
+// usesPrebuilt reports whether any service of the plan runs the image.
+func (p *plan) usesPrebuilt(image prebuiltImage) bool {
+	return slices.ContainsFunc(p.Services, func(s compose.Service) bool { return s.Job.Image == image.service.Job.Image })
+}
+
+// uploadForbidden reports whether local images would have to be uploaded, but the client has no admin token.
+func (st *site) uploadForbidden(ctx context.Context, c console.Client) bool {
+	return st.remote && notAdmin(ctx, c)
+}
+
 // checkUpload fails if a locally built image must be uploaded to a remote node and the client has no admin token.
 func (pl *planner) checkUpload(ctx context.Context, c console.Client) error {
 	builds := pl.plan.Builds()
-	if len(builds) == 0 || !pl.site.remote || !notAdmin(ctx, c) {
-		return nil
+	if len(builds) > 0 && pl.site.uploadForbidden(ctx, c) {
+		return pl.adminRequiredError(builds[0].Name)
 	}
-	return pl.adminRequiredError(builds[0].Name)
+	return nil
 }
 
 // adminRequiredError returns an error explaining that uploading the service's image requires an admin token.

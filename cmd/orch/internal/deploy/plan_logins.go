@@ -13,17 +13,18 @@ import (
 // noteFormerAuthPorts records the ports of each login (forward-auth) service that domains used before but no longer use, in the label
 // [api.LabelFormerAuthPorts]. Later deploys carry the label over, so that the service does not appear changed.
 func (pl *planner) noteFormerAuthPorts() {
-	before := jobspec.LoginUses(pl.plan.storedJobs())
-	after := jobspec.LoginUses(pl.plan.jobsAfter())
+	usesBefore := jobspec.LoginUses(pl.plan.storedJobs())
+	usesAfter := jobspec.LoginUses(pl.plan.jobsAfter())
 
 	for i := range pl.plan.Services {
 		job := &pl.plan.Services[i].Job
-		current := authPorts(after, job.Name)
-		former := slices.Concat(authPorts(before, job.Name), strings.Fields(pl.plan.stored[job.Name].Labels[api.LabelFormerAuthPorts]))
-		former = slices.DeleteFunc(former, func(port string) bool { return slices.Contains(current, port) })
+		oldLabel := pl.plan.stored[job.Name].Labels[api.LabelFormerAuthPorts]
+		everUsed := sortedUnique(authPorts(usesBefore, job.Name), strings.Fields(oldLabel))
+		stillUsed := authPorts(usesAfter, job.Name)
+
+		former := without(everUsed, stillUsed...)
 		if len(former) > 0 {
-			slices.Sort(former)
-			job.Labels[api.LabelFormerAuthPorts] = strings.Join(slices.Compact(former), " ")
+			job.Labels[api.LabelFormerAuthPorts] = strings.Join(former, " ")
 		}
 	}
 }
@@ -41,20 +42,33 @@ func authPorts(uses []jobspec.LoginUse, login string) (ports []string) {
 // warnOfAccess warns about URL paths that lose their access protection in this deploy, and about paths that will reject all requests
 // because their login service is missing. It runs before the first write, because the command may be interrupted later.
 func (pl *planner) warnOfAccess() {
-	orphans := pl.plan.orphans()
-	jobsAfter := slices.DeleteFunc(pl.plan.jobsAfter(), func(j api.Job) bool { return pl.opts.Prune && slices.Contains(orphans, j.Name) })
-	jobsAfter = append(jobsAfter, pl.plan.others...)
-	for _, lost := range jobview.LostGuards(slices.Concat(pl.plan.storedJobs(), pl.plan.others), jobsAfter) {
-		pl.report.Warnf("with this deploy, %s is no longer protected by %s", lost.Path, lost.Guards)
+	projectJobs := pl.plan.jobsAfter()
+	if pl.opts.Prune {
+		orphans := pl.plan.orphans()
+		projectJobs = slices.DeleteFunc(projectJobs, func(job api.Job) bool { return slices.Contains(orphans, job.Name) })
 	}
 
-	uses := jobspec.LoginUses(jobsAfter)
+	before := slices.Concat(pl.plan.storedJobs(), pl.plan.others)
+	after := slices.Concat(projectJobs, pl.plan.others)
+	for _, lost := range jobview.LostGuards(before, after) {
+		pl.report.Warnf("with this deploy, %s is no longer protected by %s", lost.Path, lost.Guards)
+	}
+	pl.warnOfMissingLogins(jobspec.LoginUses(after))
+}
+
+// warnOfMissingLogins warns about each planned domain whose forward-auth option matches no login service.
+func (pl *planner) warnOfMissingLogins(uses []jobspec.LoginUse) {
 	for _, job := range pl.plan.Jobs() {
 		for _, domain := range job.Domains {
-			hasLogin := slices.ContainsFunc(uses, func(u jobspec.LoginUse) bool { return u.Job == job.Name && u.Domain == domain })
-			if domain.ForwardAuth != "" && !hasLogin {
-				pl.report.Warnf("%s will reject all requests: no service matches forward-auth=%s", domain.Name+domain.Path, domain.ForwardAuth)
+			if domain.ForwardAuth != "" && !hasLogin(uses, job.Name, domain) {
+				pl.report.Warnf("%s will reject all requests: no service matches forward-auth=%s",
+					domain.Name+domain.Path, domain.ForwardAuth)
 			}
 		}
 	}
+}
+
+// hasLogin reports whether a login service was found for the domain of the named job.
+func hasLogin(uses []jobspec.LoginUse, job string, domain api.Domain) bool {
+	return slices.ContainsFunc(uses, func(use jobspec.LoginUse) bool { return use.Job == job && use.Domain == domain })
 }

@@ -18,7 +18,7 @@ func (pf *projectFiles) keepMounts(ctx context.Context, c console.Client) error 
 	if err != nil {
 		return err
 	}
-	if len(deployed.Jobs)+len(deployed.Data) == 0 {
+	if len(deployed.Jobs) == 0 && len(deployed.Data) == 0 {
 		return nil
 	}
 
@@ -26,17 +26,24 @@ func (pf *projectFiles) keepMounts(ctx context.Context, c console.Client) error 
 	if err := pf.makePlanFor(deployed); err != nil {
 		return err
 	}
+
+	// Apply --canary and the image digests again. Both plans list the services in the same order.
 	for i := range pf.plan.Services {
 		s := &pf.plan.Services[i]
-		s.Job.Update.Canary = oldPlan.Services[i].Job.Update.Canary // from --canary
+		s.Job.Update.Canary = oldPlan.Services[i].Job.Update.Canary
 		pf.plan.chooseImage(s)
 	}
 
-	// Report only the findings that were not already printed for the first plan.
-	pf.plan.Findings = slices.DeleteFunc(pf.plan.Findings, func(f compose.Finding) bool {
-		return slices.ContainsFunc(oldPlan.Findings, func(o compose.Finding) bool { return o.Key == f.Key && o.Text == f.Text })
-	})
+	alreadyPrinted := func(finding compose.Finding) bool { return containsFinding(oldPlan.Findings, finding) }
+	pf.plan.Findings = slices.DeleteFunc(pf.plan.Findings, alreadyPrinted)
 	return pf.reportFindings("deployed")
+}
+
+// containsFinding reports whether the list has a finding with the same key and text.
+func containsFinding(list []compose.Finding, finding compose.Finding) bool {
+	return slices.ContainsFunc(list, func(other compose.Finding) bool {
+		return other.Key == finding.Key && other.Text == finding.Text
+	})
 }
 
 // readDeployed collects the cluster state that affects the project's mounts: the stored jobs, whether they use the current directory as
@@ -45,16 +52,15 @@ func (pf *projectFiles) readDeployed(ctx context.Context, c console.Client) (com
 	ctx, cancel := context.WithTimeout(ctx, console.RequestTimeout)
 	defer cancel()
 
-	deployed := compose.Deployed{Jobs: map[string]api.Job{}, Data: map[string]string{}, OneOff: pf.source.OneOff}
-	hadNodeDir := false
+	deployed := compose.Deployed{Jobs: map[string]api.Job{}, OneOff: pf.source.OneOff}
 	for name, job := range pf.plan.stored {
 		if !IsOneOff(job) {
 			deployed.Jobs[name] = job
 		}
-		hadNodeDir = hadNodeDir || job.Labels[labelNodeDir] != ""
 	}
 
-	if hadNodeDir && !pf.plan.hasNodeDir() {
+	// A plan without a node directory may inherit that of the stored jobs.
+	if !pf.plan.hasNodeDir() && slices.ContainsFunc(pf.plan.storedJobs(), usesNodeDir) {
 		if err := pf.site.findSelf(ctx, c); err != nil {
 			return deployed, err
 		}
@@ -62,51 +68,54 @@ func (pf *projectFiles) readDeployed(ctx context.Context, c console.Client) (com
 		deployed.InNodeDir = pf.plan.hasNodeDir()
 	}
 
+	var err error
+	deployed.Data, err = pf.dataFileWriters(ctx, c)
+	return deployed, err
+}
+
+// dataFileWriters maps each file in which a service of the project has stored data to the name of that service's job.
+func (pf *projectFiles) dataFileWriters(ctx context.Context, c console.Client) (map[string]string, error) {
 	services := pf.plan.allServices
-	if services == nil {
+	if services == nil { // the plan has all services
 		services = pf.plan.Services
 	}
+
+	writers := map[string]string{}
 	for _, s := range services {
 		files, err := pf.formerData(ctx, c, s)
 		if err != nil {
-			return deployed, fmt.Errorf("cannot determine which files %s has written to: %w", s.Name, err)
+			return writers, fmt.Errorf("cannot determine which files %s has written to: %w", s.Name, err)
 		}
 		for _, file := range files {
-			deployed.Data[file] = s.Job.Name
+			writers[file] = s.Job.Name
 		}
 	}
-	return deployed, nil
+	return writers, nil
 }
 
-// formerData returns the files that the plan would upload as writable copies for the service, although a job of the same name has stored
-// data in them.
-//
-// The cluster remembers such files for weeks after the job is removed. To find them, formerData does a dry run of a probe job that
-// bind-mounts the files.
-func (pf *projectFiles) formerData(ctx context.Context, c console.Client, s compose.Service) (files []string, err error) {
-	old, exists := pf.plan.stored[s.Job.Name]
-	probe := api.NewJob()
-	probe.Name, probe.Image, probe.Labels = s.Job.Name, s.Job.Image, s.Job.Labels
-	probe.Pull = "never"
-	for _, file := range s.Copies {
-		if !file.ReadOnly && pathAt(old, file.Target()) != file.Path {
-			probe.Volumes = append(probe.Volumes, api.Volume{Type: "bind", Source: file.Path, Target: file.Target()})
-		}
+// formerData returns the files that the plan would upload as writable copies, although an earlier job of the service
+// has stored data in them. The cluster remembers such files for weeks, and reveals them in the dry run of a probe job.
+func (pf *projectFiles) formerData(ctx context.Context, c console.Client, s compose.Service) ([]string, error) {
+	if s.StepOf != "" || s.Job.Type == api.GlobalJob {
+		return nil, nil
 	}
-	if len(probe.Volumes) == 0 || s.StepOf != "" || s.Job.Type == api.GlobalJob {
+	old, exists := pf.plan.stored[s.Job.Name]
+	probe := dataProbe(s, old)
+	if len(probe.Volumes) == 0 {
 		return nil, nil
 	}
 
-	planned, err := c.Plan(ctx, probe, !exists, api.WriteOptions{KeepDigest: true})
-
-	// A rejected probe is not an error. For example, a token that may not mount host paths must still be able to deploy copies.
-	if _, refused := errors.AsType[*api.Error](err); refused {
+	isNewJob := !exists
+	planned, err := c.Plan(ctx, probe, isNewJob, api.WriteOptions{KeepDigest: true})
+	if _, rejected := errors.AsType[*api.Error](err); rejected {
+		// This is not an error. For example, a token that may not mount host paths must still be able to deploy copies.
 		return nil, nil
 	}
 	if err != nil {
 		return nil, err
 	}
 
+	var files []string
 	for _, data := range planned.Plan.Data {
 		isKnown := data.Effect == api.DataKept || data.Effect == api.DataAwaited
 		if isKnown && slices.Contains(probe.Data(), data.Source) {
@@ -114,6 +123,25 @@ func (pf *projectFiles) formerData(ctx context.Context, c console.Client, s comp
 		}
 	}
 	return files, nil
+}
+
+// dataProbe returns a job that bind-mounts the files of which the service would get writable copies. Files that the
+// stored job already mounts are left out.
+func dataProbe(s compose.Service, stored api.Job) api.Job {
+	probe := api.NewJob()
+	probe.Name = s.Job.Name
+	probe.Image = s.Job.Image
+	probe.Labels = s.Job.Labels
+	probe.Pull = "never"
+
+	for _, file := range s.Copies {
+		alreadyMounted := pathAt(stored, file.Target()) == file.Path
+		if file.ReadOnly || alreadyMounted {
+			continue
+		}
+		probe.Volumes = append(probe.Volumes, api.Volume{Type: "bind", Source: file.Path, Target: file.Target()})
+	}
+	return probe
 }
 
 // nameAnonymous assigns the plan's anonymous volumes their names in the cluster.

@@ -12,7 +12,6 @@ import (
 	"github.com/exitae337/orchestergo/cmd/orch/compose"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/deploy/placement"
-	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
 )
 
 // All bind mounts of a project refer to one node, the project's host. That is either this machine or the node named by a [compose.NodeDir]
@@ -38,13 +37,23 @@ func isNamed(node api.Node, name string) bool {
 // keepNodeDir inherits the node directory (NODE:DIR) of the stored jobs if the plan has none and the deploy is running in that same
 // directory on that node. All paths are then identical, so alternating between deploys from the node and from a laptop changes no job.
 func (p *plan) keepNodeDir() {
+	if p.site.remote {
+		return
+	}
+
 	for _, job := range p.storedJobs() {
+		if p.hasNodeDir() {
+			return
+		}
 		previous, _ := compose.ParseNodeDir(job.Labels[labelNodeDir]) // an invalid label matches no directory
-		if !p.hasNodeDir() && !p.site.remote && previous.Dir == p.dir && isNamed(p.site.self, previous.Node) {
+		if previous.Dir == p.dir && isNamed(p.site.self, previous.Node) {
 			p.NodeDir = previous
 		}
 	}
 }
+
+// usesNodeDir reports whether the job is labeled with a node directory.
+func usesNodeDir(job api.Job) bool { return job.Labels[labelNodeDir] != "" }
 
 // hostName returns the name of the project's host for use in messages.
 func (p *plan) hostName() string {
@@ -54,8 +63,7 @@ func (p *plan) hostName() string {
 	return "this host"
 }
 
-// findHost sets site.host to the node whose paths the project mounts. If the node directory names an unknown node, that is an error only if
-// a service needs the node, because volumes with copies can outlive it.
+// findHost sets site.host to the node whose paths the project mounts. The default is the connected node.
 func (pc *placer) findHost(ctx context.Context, c console.Client) error {
 	pc.site.host = pc.site.self
 	if !pc.plan.hasNodeDir() {
@@ -63,32 +71,50 @@ func (pc *placer) findHost(ctx context.Context, c console.Client) error {
 	}
 
 	host, err := c.Node(ctx, pc.plan.NodeDir.Node)
-	mountsHostPath := func(s compose.Service) bool { return s.Here() != "" }
-	isNeeded := slices.ContainsFunc(pc.plan.Services, needsHost) || slices.ContainsFunc(pc.plan.allServices, mountsHostPath)
-	switch {
-	case err == nil:
-		pc.site.host = host
-	case api.CodeOf(err) != api.NodeNotFound, isNeeded:
+	if api.CodeOf(err) == api.NodeNotFound && !pc.plan.anyServiceNeedsHost() {
+		return nil // volumes with copies can outlive the node
+	}
+	if err != nil {
 		return fmt.Errorf("cannot deploy %s to the directory %s: %w", pc.plan.Project, pc.plan.NodeDir, err)
 	}
+
+	pc.site.host = host
 	return nil
 }
 
-// needsHost reports whether the service must run, or at least start, on the project's host because of a path or volume there.
-func needsHost(s compose.Service) bool { return s.Here() != "" || len(s.Adopts) > 0 }
+// anyServiceNeedsHost reports whether any service needs the project's host, including services outside this deploy.
+func (p *plan) anyServiceNeedsHost() bool {
+	return slices.ContainsFunc(p.Services, needsHost) || slices.ContainsFunc(p.allServices, mountsHostPath)
+}
 
-// labelNodeDir labels the service's job with the project's node directory if the job mounts host paths. An existing batch job keeps its
-// current label, because any change would run it again.
+// needsHost reports whether the service must run, or at least start, on the project's host because of a path or volume there.
+func needsHost(s compose.Service) bool { return mountsHostPath(s) || len(s.Adopts) > 0 }
+
+// mountsHostPath reports whether the service mounts a path that only the project's host has.
+func mountsHostPath(s compose.Service) bool { return s.Here() != "" }
+
+// labelNodeDir labels the service's job with the project's node directory if the job mounts host paths.
 func (pc *placer) labelNodeDir(s *compose.Service) {
 	value := ""
 	if pc.plan.hasNodeDir() && len(hostPaths(s.Job)) > 0 {
 		value = pc.plan.NodeDir.String()
 	}
-	if old, exists := pc.plan.stored[s.Job.Name]; exists && s.Job.Type == api.BatchJob {
-		value = old.Labels[labelNodeDir]
+	pc.plan.setLabel(&s.Job, labelNodeDir, value)
+}
+
+// setLabel sets a label on a planned job, unless the value is empty. An existing batch job keeps its stored value
+// instead, because any change would run the job again.
+func (p *plan) setLabel(job *api.Job, key, value string) {
+	stored, exists := p.stored[job.Name]
+	if exists && job.Type == api.BatchJob {
+		if storedValue := stored.Labels[key]; storedValue != "" {
+			job.Labels[key] = storedValue
+		}
+		return
 	}
+
 	if value != "" {
-		s.Job.Labels[labelNodeDir] = value
+		job.Labels[key] = value
 	}
 }
 
@@ -109,31 +135,49 @@ func (pc *placer) wrongHostError(ctx context.Context, c console.Client, s *compo
 // otherwise proposes a directory under /srv.
 func (pc *placer) likelyNodeDir(ctx context.Context, c console.Client, s *compose.Service) string {
 	old := pc.plan.stored[s.Job.Name]
-	node := pc.site.self
-	if id := placement.NodeOf(old.Constraints); id != "" {
-		if stored, err := c.Node(ctx, string(id)); err == nil {
-			node = stored
+	node := pc.site.pinnedNodeOrSelf(ctx, c, old)
+	if usesNodeDir(old) {
+		return old.Labels[labelNodeDir]
+	}
+
+	// If the service was deployed from the node itself, its stored mounts start with the project directory.
+	for _, mount := range hostPaths(s.Job) {
+		relativePath, _ := filepath.Rel(pc.plan.dir, pathOf(mount)) // both are absolute
+		storedPath := pathAt(old, mount.Target)
+		if projectDir, ok := strings.CutSuffix(storedPath, "/"+relativePath); ok {
+			return node.Name + ":" + projectDir
 		}
 	}
 
-	// If the service was deployed from the node itself, its stored mounts reveal the project directory.
-	for _, v := range hostPaths(s.Job) {
-		rel, _ := filepath.Rel(pc.plan.dir, pathOf(v)) // both are absolute
-		if dir, ok := strings.CutSuffix(pathAt(old, v.Target), "/"+rel); ok && old.Labels[labelNodeDir] == "" {
-			return node.Name + ":" + dir // the stored path without its project-relative part
+	for _, job := range pc.plan.storedJobs() {
+		if usesNodeDir(job) {
+			return job.Labels[labelNodeDir]
 		}
 	}
-
-	known := output.Texts(pc.plan.storedJobs(), func(j api.Job) string { return j.Labels[labelNodeDir] })
-	return cmp.Or(old.Labels[labelNodeDir], cmp.Or(known...), node.Name+":/srv/"+pc.plan.Project)
+	return node.Name + ":/srv/" + pc.plan.Project
 }
 
-// hostPaths returns the job's mounts that are backed by a path on the node, either as a bind mount or as a volume with a directory. System
-// paths that exist on every machine are omitted.
-func hostPaths(job api.Job) []api.Volume {
-	return slices.DeleteFunc(slices.Clone(job.Volumes), func(v api.Volume) bool {
-		return !v.OfNode() && v.Directory() == "" || compose.IsSystemPath(pathOf(v))
-	})
+// pinnedNodeOrSelf returns the node that the job is pinned to, or the connected node if there is no such node.
+func (st *site) pinnedNodeOrSelf(ctx context.Context, c console.Client, job api.Job) api.Node {
+	id := placement.NodeOf(job.Constraints)
+	if id == "" {
+		return st.self
+	}
+	node, err := c.Node(ctx, string(id))
+	if err != nil {
+		return st.self
+	}
+	return node
+}
+
+// hostPaths returns the job's mounts that are backed by a path on the node. See [isHostPath].
+func hostPaths(job api.Job) []api.Volume { return filter(job.Volumes, isHostPath) }
+
+// isHostPath reports whether the mount is a bind mount or a volume with a directory. System paths that exist on every
+// machine do not count.
+func isHostPath(mount api.Volume) bool {
+	hasPath := mount.OfNode() || mount.Directory() != ""
+	return hasPath && !compose.IsSystemPath(pathOf(mount))
 }
 
 // pathOf returns the host path behind a mount. For a named volume without a directory, it returns the volume name.
@@ -141,9 +185,10 @@ func pathOf(v api.Volume) string { return cmp.Or(v.Directory(), v.Source) }
 
 // pathAt returns the host path that the job mounts at the target path, or "" if there is none.
 func pathAt(job api.Job, target string) string {
-	all := hostPaths(job)
-	if i := slices.IndexFunc(all, func(v api.Volume) bool { return v.Target == target }); i >= 0 {
-		return pathOf(all[i])
+	for _, mount := range hostPaths(job) {
+		if mount.Target == target {
+			return pathOf(mount)
+		}
 	}
 	return ""
 }

@@ -14,31 +14,22 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/cmd/orch/compose"
-	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
 )
 
-// checkOrigin labels each job with the project's origin, which is a git remote or a host and directory. It fails if the project is named
-// only after its directory and a project with that name was deployed from another origin, because the two are often unrelated. The
-// --take-over flag disables this check.
+// checkOrigin labels each job with the project's origin, which is a git remote or a host and directory. Without
+// --take-over, it fails if the stored jobs may belong to an unrelated project whose directory has the same name.
 func (pf *projectFiles) checkOrigin() error {
-	jobs := pf.plan.storedJobs()
-	if pf.opts.TakeOver {
-		jobs = nil
+	var jobsToCheck []api.Job
+	if !pf.opts.TakeOver {
+		jobsToCheck = pf.plan.storedJobs()
 	}
-
-	origin, err := originFor(pf.project, jobs)
+	origin, err := originFor(pf.project, jobsToCheck)
 	if err != nil {
 		return err
 	}
 
-	for _, s := range pf.plan.Services {
-		label := origin
-		if old, exists := pf.plan.stored[s.Job.Name]; exists && s.Job.Type == api.BatchJob { // changing a batch job would rerun it
-			label = old.Labels[api.LabelOrigin]
-		}
-		if label != "" {
-			s.Job.Labels[api.LabelOrigin] = label
-		}
+	for i := range pf.plan.Services {
+		pf.plan.setLabel(&pf.plan.Services[i].Job, api.LabelOrigin, origin)
 	}
 	return nil
 }
@@ -51,18 +42,27 @@ func CheckOrigin(p *compose.Project, jobs []api.Job) error {
 
 // originFor returns the origin label for the project's jobs, given the jobs already stored under the project's name. It fails if the stored
 // jobs come from a different origin and nothing indicates that they belong to the same project.
-func originFor(p *compose.Project, jobs []api.Job) (string, error) {
-	known := output.Texts(jobs, func(j api.Job) string { return j.Labels[api.LabelOrigin] })
-	known = slices.DeleteFunc(known, func(label string) bool { return label == "" })
-	origin := originOf(p.WorkingDir)
-	switch {
-	case len(known) == 0 || slices.Contains(known, origin):
+func originFor(project *compose.Project, jobs []api.Job) (string, error) {
+	var known []string
+	for _, job := range jobs {
+		if label := job.Labels[api.LabelOrigin]; label != "" {
+			known = append(known, label)
+		}
+	}
+
+	origin := originOf(project.WorkingDir)
+	if len(known) == 0 || slices.Contains(known, origin) {
 		return origin, nil
-	case p.Named || slices.ContainsFunc(jobs, func(j api.Job) bool { return hasSameDirectory(p, j) }):
-		// An explicit project name or a matching directory shows that this is the same project.
+	}
+
+	// An explicit project name or a matching directory shows that this is the same project.
+	inSameDirectory := func(job api.Job) bool { return hasSameDirectory(project, job) }
+	if project.Named || slices.ContainsFunc(jobs, inSameDirectory) {
 		return known[0], nil // keep the label, so that deploying from several places changes no job
 	}
-	return "", api.Errorf(api.JobExists, "project %s already exists: it was deployed from %s, not from %s", p.Name, known[0], origin).
+
+	return "", api.Errorf(api.JobExists, "project %s already exists: it was deployed from %s, not from %s",
+		project.Name, known[0], origin).
 		WithHint("choose another name with -p NAME or name: NAME in the Compose file; if the same project has moved, use --take-over")
 }
 
@@ -85,23 +85,33 @@ func originOf(dir string) string {
 		dir = resolved
 	}
 
-	host, _ := os.Hostname()
-	origin := host + ":" + dir
 	if root := checkoutOf(dir); root != "" {
-		subdir, _ := filepath.Rel(root, dir)
 		if remote := remoteOf(root); remote != "" {
-			origin = path.Join(remote, filepath.ToSlash(subdir))
+			subdir, _ := filepath.Rel(root, dir)
+			origin := path.Join(remote, filepath.ToSlash(subdir))
+			return toLabelValue(origin)
 		}
 	}
 
-	// A label value is limited in length and must not contain control characters.
+	host, _ := os.Hostname()
+	return toLabelValue(host + ":" + dir)
+}
+
+// toLabelValue makes the text a valid label value. It keeps the end of a text that is too long, and drops control
+// characters and invalid UTF-8.
+func toLabelValue(text string) string {
 	const maxBytes = 256
-	return strings.Map(func(r rune) rune {
-		if r == utf8.RuneError || unicode.IsControl(r) {
-			return -1
+	if len(text) > maxBytes {
+		text = text[len(text)-maxBytes:]
+	}
+
+	var value strings.Builder
+	for _, r := range text {
+		if r != utf8.RuneError && !unicode.IsControl(r) {
+			value.WriteRune(r)
 		}
-		return r
-	}, origin[max(0, len(origin)-maxBytes):])
+	}
+	return value.String()
 }
 
 // checkoutOf returns the root of the git checkout that contains the directory, or "" if there is none.
@@ -120,14 +130,21 @@ func checkoutOf(dir string) string {
 // It returns "" if there is no remote or the remote is a local path.
 func remoteOf(root string) string {
 	// With --git-dir, git does not mind if the checkout belongs to another user.
-	out, err := exec.Command("git", "--git-dir", filepath.Join(root, ".git"), "config", "--get-regexp", `^remote\..*\.url$`).Output()
+	gitDir := filepath.Join(root, ".git")
+	out, err := exec.Command("git", "--git-dir", gitDir, "config", "--get-regexp", `^remote\..*\.url$`).Output()
 	if err != nil {
 		return ""
 	}
+
+	// Each line has the form "remote.NAME.url URL".
 	lines := strings.Split(strings.TrimSpace(string(out)), "\n")
-	i := slices.IndexFunc(lines, func(line string) bool { return strings.HasPrefix(line, "remote.origin.url ") })
-	_, remote, _ := strings.Cut(lines[max(0, i)], " ")
-	return plainRemote(remote)
+	for _, line := range lines {
+		if origin, ok := strings.CutPrefix(line, "remote.origin.url "); ok {
+			return plainRemote(origin)
+		}
+	}
+	_, first, _ := strings.Cut(lines[0], " ")
+	return plainRemote(first)
 }
 
 // sshRemote matches me@github.com:me/shop.git, which is the short form of an address for ssh.
@@ -136,14 +153,30 @@ var sshRemote = regexp.MustCompile(`^(?:[^/]*@)?([^/:@]+):(.+)$`)
 // plainRemote reduces a git remote to its host and path, which are the same over SSH and HTTPS. It strips the user, password and port. It
 // returns "" for a local directory, or if the result could still contain part of a password.
 func plainRemote(remote string) string {
-	host, repoPath := "", ""
-	if short := sshRemote.FindStringSubmatch(remote); short != nil && !strings.Contains(remote, "://") {
-		host, repoPath = short[1], short[2]
-	} else if u, err := url.Parse(remote); err == nil {
-		host, repoPath = u.Hostname(), u.Path
-	}
-	if host == "" || strings.Contains(repoPath, "@") { // the text before an @ could be part of a password
+	host, repoPath := splitRemote(remote)
+	if host == "" {
 		return ""
 	}
-	return path.Join(strings.ToLower(host), strings.TrimSuffix(strings.TrimSuffix(repoPath, "/"), ".git"))
+	if strings.Contains(repoPath, "@") { // the text before an @ could be part of a password
+		return ""
+	}
+
+	repoPath = strings.TrimSuffix(repoPath, "/")
+	repoPath = strings.TrimSuffix(repoPath, ".git")
+	return path.Join(strings.ToLower(host), repoPath)
+}
+
+// splitRemote returns the host and path of a git remote, which is a URL or has the short form for SSH.
+func splitRemote(remote string) (host, repoPath string) {
+	if !strings.Contains(remote, "://") {
+		if match := sshRemote.FindStringSubmatch(remote); match != nil {
+			return match[1], match[2]
+		}
+	}
+
+	parsed, err := url.Parse(remote)
+	if err != nil {
+		return "", ""
+	}
+	return parsed.Hostname(), parsed.Path
 }

@@ -1,7 +1,6 @@
 package deploy
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"os"
@@ -20,16 +19,16 @@ type hostPath struct {
 	service   string
 	node      api.Node
 	path      string
-	found     api.PathContent // what the node found at the path; empty if unknown
+	content   api.PathContent // what the node found at the path; empty if unknown
 	readOnly  bool
 	mayCreate bool   // the directory may be created if it is missing
-	original  string // the corresponding path on this machine, or ""
-	before    string // the stored job already mounts this path on this node
-	same      bool   // that is this very path, on this node
+	localPath string // the corresponding path on this machine, or ""
+	oldPath   string // the path that the stored job mounts at the same target, or ""
+	unchanged bool   // the stored job already mounts this path on this node
 }
 
 // moves reports whether this path replaces a different one in the stored job, or the same path on a different node.
-func (p hostPath) moves() bool { return p.before != "" && !p.same }
+func (p hostPath) moves() bool { return p.oldPath != "" && !p.unchanged }
 
 // isAt reports whether p and o are the same path of the same node.
 func (p hostPath) isAt(o hostPath) bool { return p.path == o.path && p.node.ID == o.node.ID }
@@ -38,38 +37,49 @@ func (p hostPath) isAt(o hostPath) bool { return p.path == o.path && p.node.ID =
 // would silently lose its data, and records the directories to create in plan.newDirs.
 func (dc *dataChecker) checkPaths(ctx context.Context, c console.Client) error {
 	var checked []hostPath
-	nodeDirOmitted := dc.plan.purpose == toDeploy && !dc.plan.hasNodeDir() && !dc.opts.WithoutData
 	for _, s := range dc.plan.Services {
 		old := dc.plan.stored[s.Job.Name]
-		if !dc.plan.hasNodeDir() && old.Labels[labelNodeDir] == "" && s.Job.Labels[labelNodeDir] == "" {
+		involvesNodeDir := dc.plan.hasNodeDir() || usesNodeDir(old) || usesNodeDir(s.Job)
+		if !involvesNodeDir {
 			continue
 		}
 
 		dc.noteNewCopies(s)
-		paths, err := dc.pathsOf(ctx, c, s)
+		mounts, err := dc.pathsOf(ctx, c, s)
 		if err != nil {
 			return fmt.Errorf("cannot locate the data of %s: %w", s.Name, err)
 		}
 
-		for _, p := range paths {
-			isInUse := p.same && old.Status != nil && old.Status.Running > 0
-			isShared := slices.ContainsFunc(checked, p.isAt) // for example, by a service and its pre_start step
-			checked = append(checked, p)
-
-			// Skip a new mount of a path that was already checked, and a path that a running task uses, which must have its data.
-			if isShared && p.before == "" || isInUse {
-				continue
+		for _, mount := range mounts {
+			if err := dc.checkMount(ctx, c, mount, old, checked); err != nil {
+				return err
 			}
-
-			// A forgotten --node-directory must not swap the data of the service for the files of this machine.
-			if p.moves() && nodeDirOmitted {
-				return p.missingNodeDirError(old.Labels[labelNodeDir], dc.plan.dir)
-			}
-
-			if err := dc.checkPath(ctx, c, p); err != nil {
-				return fmt.Errorf("cannot %s %s: %w", dc.plan.purpose, dc.plan.Project, err)
-			}
+			checked = append(checked, mount)
 		}
+	}
+	return nil
+}
+
+// checkMount checks one host path of a service, given its stored job and the paths that were already checked.
+func (dc *dataChecker) checkMount(ctx context.Context, c console.Client, mount hostPath, old api.Job, checked []hostPath) error {
+	// A new mount may share its path with another one, as a pre_start step does with its service.
+	if mount.oldPath == "" && slices.ContainsFunc(checked, mount.isAt) {
+		return nil
+	}
+
+	// A path that a running task uses must have its data.
+	if mount.unchanged && hasRunningTasks(old) {
+		return nil
+	}
+
+	// A forgotten --node-directory must not swap the data of the service for the files of this machine.
+	nodeDirOmitted := dc.plan.purpose == toDeploy && !dc.plan.hasNodeDir()
+	if nodeDirOmitted && mount.moves() && !dc.opts.WithoutData {
+		return mount.missingNodeDirError(old.Labels[labelNodeDir], dc.plan.dir)
+	}
+
+	if err := dc.checkPath(ctx, c, mount); err != nil {
+		return fmt.Errorf("cannot %s %s: %w", dc.plan.purpose, dc.plan.Project, err)
 	}
 	return nil
 }
@@ -84,107 +94,202 @@ func (dc *dataChecker) noteNewCopies(s compose.Service) {
 	}
 }
 
-// pathsOf returns the host paths that the service will mount, or nil if the service is not tied to a known node. It omits the directories
-// of volumes that the cluster already manages.
-func (dc *dataChecker) pathsOf(ctx context.Context, c console.Client, s compose.Service) (paths []hostPath, err error) {
+// pathsOf returns the host paths that the service will mount, or nil if the service is not tied to a known node.
+func (dc *dataChecker) pathsOf(ctx context.Context, c console.Client, s compose.Service) ([]hostPath, error) {
 	ctx, cancel := context.WithTimeout(ctx, console.RequestTimeout)
 	defer cancel()
-	plannedNode := placement.NodeOf(s.Job.Constraints)
-	if len(s.Adopts) > 0 {
-		plannedNode = dc.site.host.ID
-	}
-
-	// The node that holds the service's data takes precedence over the planned node.
 	dataNode, _, err := dc.plan.dataNode(ctx, c, &s)
-	if err != nil || cmp.Or(dataNode, plannedNode) == "" {
+	if err != nil {
 		return nil, err
 	}
 
-	node, err := c.Node(ctx, string(cmp.Or(dataNode, plannedNode)))
+	nodeID := dc.expectedNode(s, dataNode)
+	if nodeID == "" {
+		return nil, nil
+	}
+	node, err := c.Node(ctx, string(nodeID))
 	if api.CodeOf(err) == api.NodeNotFound { // the task will stay pending and report the reason
 		return nil, nil
 	}
-
-	old := dc.plan.stored[s.Job.Name]
-	for _, v := range hostPaths(s.Job) {
-		adopted := slices.ContainsFunc(s.Adopts, func(a api.Volume) bool { return a.Source == v.Source })
-		if v.Named() && !adopted {
-			continue
-		}
-
-		p := hostPath{service: s.Name, node: node, path: pathOf(v), readOnly: v.ReadOnly, before: pathAt(old, v.Target)}
-		p.mayCreate = adopted || slices.Contains(s.Dirs, p.path)
-		p.same = p.before == p.path && cmp.Or(dataNode, placement.NodeOf(old.Constraints), node.ID) == node.ID
-		if i := slices.IndexFunc(s.Originals, func(o compose.Original) bool { return o.There == p.path }); i >= 0 {
-			p.original = s.Originals[i].Here
-		}
-		paths = append(paths, p)
+	if err != nil {
+		return nil, err
 	}
-	return paths, err
+	return dc.pathsOnNode(s, node, dataNode), nil
 }
 
-// checkPath asks a node to inspect a path that a service will mount. It fails if the service would start without its data or files, and
-// tells the user if a new path is empty or cannot be checked. A missing directory that may be created is added to plan.newDirs.
-func (dc *dataChecker) checkPath(ctx context.Context, c console.Client, p hostPath) (err error) {
-	p.found, err = inspectPath(ctx, c, p, false)
-	switch code := api.CodeOf(err); {
-	case code == api.NodeUnreachable && p.same:
-		// The mount is unchanged, so an unreachable node need not block the deploy.
-		return nil
-	case err != nil && code != api.NotSupported:
-		return fmt.Errorf("cannot inspect %s on %s: %w", p.path, p.node.Name, err)
+// expectedNode returns the node on which the service will start, or "" if the cluster is free to choose. The node that
+// holds the service's data takes precedence.
+func (dc *dataChecker) expectedNode(s compose.Service, dataNode api.NodeID) api.NodeID {
+	if dataNode != "" {
+		return dataNode
 	}
+	if len(s.Adopts) > 0 {
+		return dc.site.host.ID
+	}
+	return placement.NodeOf(s.Job.Constraints)
+}
 
-	if err := p.refusal(dc.opts.WithoutData); err != nil {
+// pathsOnNode returns the host paths that the service will mount on the node, each compared with the stored job.
+func (dc *dataChecker) pathsOnNode(s compose.Service, node api.Node, dataNode api.NodeID) []hostPath {
+	old := dc.plan.stored[s.Job.Name]
+	oldNode := dataNode
+	if oldNode == "" {
+		oldNode = placement.NodeOf(old.Constraints)
+	}
+	changesNode := oldNode != "" && oldNode != node.ID
+
+	var paths []hostPath
+	for _, mount := range hostPaths(s.Job) {
+		adopted := slices.ContainsFunc(s.Adopts, func(volume api.Volume) bool { return volume.Source == mount.Source })
+		if mount.Named() && !adopted {
+			continue // the cluster already manages this volume's directory
+		}
+
+		newPath := pathOf(mount)
+		oldPath := pathAt(old, mount.Target)
+		paths = append(paths, hostPath{
+			service:   s.Name,
+			node:      node,
+			path:      newPath,
+			readOnly:  mount.ReadOnly,
+			mayCreate: adopted || slices.Contains(s.Dirs, newPath),
+			localPath: localPathOf(s, newPath),
+			oldPath:   oldPath,
+			unchanged: oldPath == newPath && !changesNode,
+		})
+	}
+	return paths
+}
+
+// localPathOf returns the path on this machine that corresponds to a path in the node directory, or "" if there is none.
+func localPathOf(s compose.Service, nodePath string) string {
+	for _, original := range s.Originals {
+		if original.There == nodePath {
+			return original.Here
+		}
+	}
+	return ""
+}
+
+// checkPath asks a node to inspect a path that a service will mount. It fails if the service would start without its
+// data or files. A missing directory that may be created is added to plan.newDirs.
+func (dc *dataChecker) checkPath(ctx context.Context, c console.Client, mount hostPath) error {
+	content, err := inspectPath(ctx, c, api.PathRequest{Node: string(mount.node.ID), Path: mount.path})
+	if api.CodeOf(err) == api.NodeUnreachable && mount.unchanged {
+		return nil // an unchanged mount need not block the deploy
+	}
+	if err != nil && api.CodeOf(err) != api.NotSupported {
+		return fmt.Errorf("cannot inspect %s on %s: %w", mount.path, mount.node.Name, err)
+	}
+	mount.content = content
+
+	if err := mount.checkFileExists(); err != nil {
 		return err
 	}
-
-	// An empty directory may mean that the project has left its data in another place.
-	if p.found == api.PathEmpty || p.found == api.PathMissing {
-		if err := dc.checkDataElsewhere(ctx, c, p); err != nil {
+	if !dc.opts.WithoutData {
+		if err := mount.checkContent(); err != nil {
 			return err
 		}
 	}
 
-	switch {
-	case p.found == "" && !p.same:
+	// An empty directory may mean that the project has left its data in another place.
+	if mount.isEmptyOrMissing() {
+		if err := dc.checkDataElsewhere(ctx, c, mount); err != nil {
+			return err
+		}
+	}
+
+	dc.noteNewPath(mount)
+	dc.planMissingDir(mount)
+	return nil
+}
+
+// pathUnknown is the content of a path on a node that is too old to inspect it.
+const pathUnknown api.PathContent = ""
+
+// noteNewPath tells the user if a newly mounted path is empty or could not be inspected.
+func (dc *dataChecker) noteNewPath(mount hostPath) {
+	if mount.unchanged {
+		return
+	}
+
+	switch mount.content {
+	case pathUnknown:
 		dc.report.Warnf("%s requires %s on %s, and an older version of orch cannot create it; if it is missing, run on that node: "+
 			"mkdir -p %[2]s",
-			p.service, p.path, p.node.Name)
-	case p.found == api.PathEmpty && !p.same:
-		dc.report.Notef("%s is empty on %s%s", p.path, p.node.Name, p.notUploadedNote())
-	case p.found == api.PathMissing && p.mayCreate && dc.plan.hasNodeDir() && !slices.ContainsFunc(dc.plan.newDirs, p.isAt):
-		dc.plan.newDirs = append(dc.plan.newDirs, p)
+			mount.service, mount.path, mount.node.Name)
+	case api.PathEmpty:
+		dc.report.Notef("%s is empty on %s%s", mount.path, mount.node.Name, mount.notUploadedNote())
+	}
+}
+
+// planMissingDir adds the path to plan.newDirs, if it is missing and the node has to create it.
+func (dc *dataChecker) planMissingDir(mount hostPath) {
+	if mount.content != api.PathMissing || !mount.mayCreate {
+		return
+	}
+	if dc.plan.hasNodeDir() && !slices.ContainsFunc(dc.plan.newDirs, mount.isAt) {
+		dc.plan.newDirs = append(dc.plan.newDirs, mount)
+	}
+}
+
+func (p hostPath) isEmptyOrMissing() bool {
+	return p.content == api.PathEmpty || p.content == api.PathMissing
+}
+
+// location returns the path and its node, for use in messages.
+func (p hostPath) location() string { return p.path + " on " + p.node.Name }
+
+// checkFileExists fails if the path is a file on this machine, but is missing on the node. The service would get a
+// directory in place of its file.
+func (p hostPath) checkFileExists() error {
+	info, err := os.Stat(p.localPath)
+	isLocalFile := err == nil && !info.IsDir()
+	if isLocalFile && p.content == api.PathMissing {
+		return api.Errorf(api.Invalid, "%s mounts the file %s, which does not exist. Nothing was changed", p.service, p.location()).
+			WithHint("copy %s to the node; files that may hold a task's data are not uploaded", p.localPath)
 	}
 	return nil
 }
 
-// refusal returns an error if mounting the path would leave the service without its existing data, or without files that exist only on this
-// machine. If withoutData is set, the user has accepted an empty directory, and only a missing file is an error.
-func (p hostPath) refusal(withoutData bool) error {
-	place := p.path + " on " + p.node.Name
-	missing := p.found == api.PathMissing
-	info, err := os.Stat(p.original)
-	switch {
-	case missing && err == nil && !info.IsDir(): // the service would get a directory in place of its file
-		return api.Errorf(api.Invalid, "%s mounts the file %s, which does not exist. Nothing was changed", p.service, place).
-			WithHint("copy %s to the node; files that may hold a task's data are not uploaded", p.original)
-	case withoutData:
+// checkContent fails if mounting the path would leave the service without its existing data, or without files that
+// exist only on this machine.
+func (p hostPath) checkContent() error {
+	if p.moves() {
+		return p.checkMove()
+	}
+	if p.content != api.PathMissing {
 		return nil
-	case p.moves() && (missing || p.found == api.PathEmpty): // its data would stay behind at the old path
-		return preview.OtherData(fmt.Sprintf("%s would start with an empty %s instead of its current %s", p.service, place, p.before),
-			"set --node-directory to its previous value, or stop the service and copy the files")
-	case p.moves() && p.found == "": // a path that cannot be checked may be empty
-		return preview.OtherData(fmt.Sprintf("%s would mount %s instead of its current %s, "+
-			"and an older version of orch cannot check whether the new path is empty",
-			p.service, place, p.before), "set --node-directory to its previous value")
-	case p.same && missing: // a new directory would hide the loss, such as a disk that is not mounted
-		return preview.OtherData(fmt.Sprintf("%s would start without its data, because %s no longer exists", p.service, place),
-			"restore the files, or set --node-directory to their new location")
-	case missing && p.readOnly && hasFiles(p.original): // the service cannot fill a read-only directory itself
-		return preview.OtherData(fmt.Sprintf("%s would read an empty %s: the local %s is not uploaded, because it is private, "+
+	}
+
+	// A new directory would hide the loss of the data, such as a disk that is not mounted.
+	if p.unchanged {
+		text := fmt.Sprintf("%s would start without its data, because %s no longer exists", p.service, p.location())
+		return preview.OtherData(text, "restore the files, or set --node-directory to their new location")
+	}
+
+	// The service cannot fill a read-only directory itself.
+	if p.readOnly && hasFiles(p.localPath) {
+		text := fmt.Sprintf("%s would read an empty %s: the local %s is not uploaded, because it is private, "+
 			"too large, or written to by a service",
-			p.service, place, p.original), "copy the directory to the node")
+			p.service, p.location(), p.localPath)
+		return preview.OtherData(text, "copy the directory to the node")
+	}
+	return nil
+}
+
+// checkMove fails if a path that replaces another one is empty, or may be. The data would stay behind at the old path.
+func (p hostPath) checkMove() error {
+	if p.isEmptyOrMissing() {
+		text := fmt.Sprintf("%s would start with an empty %s instead of its current %s", p.service, p.location(), p.oldPath)
+		return preview.OtherData(text, "set --node-directory to its previous value, or stop the service and copy the files")
+	}
+
+	if p.content == pathUnknown {
+		text := fmt.Sprintf("%s would mount %s instead of its current %s, "+
+			"and an older version of orch cannot check whether the new path is empty",
+			p.service, p.location(), p.oldPath)
+		return preview.OtherData(text, "set --node-directory to its previous value")
 	}
 	return nil
 }
@@ -193,7 +298,7 @@ func (p hostPath) refusal(withoutData bool) error {
 // if the new path has files, because a developer's local directory may contain data too.
 func (p hostPath) missingNodeDirError(nodeDir, projectDir string) error {
 	return api.Errorf(api.VolumeDiffers, "%s would mount %s on %s instead of its current %s. Nothing was changed",
-		p.service, p.path, p.node.Name, p.before).
+		p.service, p.path, p.node.Name, p.oldPath).
 		WithHint("use --node-directory %s as in the last deploy, or add %s: %[1]s at the top of the Compose file. "+
 			"If the data has moved here, use --node-directory %[3]s:%s", nodeDir, compose.NodeDirKey, p.node.Name, projectDir)
 }
@@ -201,10 +306,10 @@ func (p hostPath) missingNodeDirError(nodeDir, projectDir string) error {
 // notUploadedNote returns a sentence to append to a message, explaining that the local files for this path are not uploaded. It returns ""
 // if there are no local files.
 func (p hostPath) notUploadedNote() string {
-	if !hasFiles(p.original) {
+	if !hasFiles(p.localPath) {
 		return ""
 	}
-	return fmt.Sprintf(". The local files in %s are uploaded only if you mount the directory with :ro", p.original)
+	return fmt.Sprintf(". The local files in %s are uploaded only if you mount the directory with :ro", p.localPath)
 }
 
 // hasFiles reports whether the directory contains anything other than git files such as .gitkeep.
@@ -213,19 +318,19 @@ func hasFiles(dir string) bool {
 	return slices.ContainsFunc(entries, func(e os.DirEntry) bool { return !strings.HasPrefix(e.Name(), ".git") })
 }
 
-// inspectPath asks a node what exists at a host path. If create is set, the node also creates a missing directory, and the result describes
-// the path before that.
-func inspectPath(ctx context.Context, c console.Client, p hostPath, create bool) (api.PathContent, error) {
+// inspectPath asks a node what exists at a host path. If request.Create is set, the node also creates a missing
+// directory, and the result describes the path before that.
+func inspectPath(ctx context.Context, c console.Client, request api.PathRequest) (api.PathContent, error) {
 	preparer, err := console.As[api.PathPreparer](c)
 	if err != nil {
-		return "", err
+		return pathUnknown, err
 	}
+
 	ctx, cancel := context.WithTimeout(ctx, console.RequestTimeout)
 	defer cancel()
-
-	answer, err := preparer.PreparePath(ctx, api.PathRequest{Node: string(p.node.ID), Path: p.path, Create: create})
+	answer, err := preparer.PreparePath(ctx, request)
 	if api.CodeOf(err) == api.NotFound {
-		err = api.Errorf(api.NotSupported, "the connected node runs an older version of orch")
+		return answer.Found, api.Errorf(api.NotSupported, "the connected node runs an older version of orch")
 	}
 	return answer.Found, err
 }

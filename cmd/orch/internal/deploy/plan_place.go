@@ -25,17 +25,10 @@ type placer struct {
 	needs []string // what the host has to allow (orch start --allow) for the services placed on it
 }
 
-// placeLocal pins a service to the project's host if it mounts a path there, or shares a network namespace with a service that does. It
-// tells the user, and records the permissions that the node must grant in pc.needs.
-//
-// The project's host is the node named by the node directory, or else this machine. placeLocal fails if a service needs this machine but
-// the connected node is a different host.
+// placeLocal looks up the project's host, and places the services that need its paths or volumes there. The host is the
+// node named by the node directory, or else this machine.
 func (pc *placer) placeLocal(ctx context.Context, c console.Client) error {
-	mayNeedHost := func(s compose.Service) bool {
-		return s.Here() != "" || len(s.Trees) > 0 || slices.ContainsFunc(s.Job.Volumes, api.Volume.Named)
-	}
-	sendsImages := len(pc.plan.Builds())+len(pc.plan.prebuilt) > 0
-	if !sendsImages && !pc.plan.hasNodeDir() && !slices.ContainsFunc(pc.plan.Services, mayNeedHost) {
+	if !pc.needsHostLookup() {
 		return nil
 	}
 
@@ -44,67 +37,100 @@ func (pc *placer) placeLocal(ctx context.Context, c console.Client) error {
 	if err := pc.site.findSelf(ctx, c); err != nil {
 		return err
 	}
-
 	pc.plan.keepNodeDir()
-	nodeUsesLocalEngine := !pc.site.remote && slices.Contains(pc.site.self.Drivers, "docker")
-	if err := pc.findVolumes(ctx, c, nodeUsesLocalEngine && pc.isHost(pc.site.self)); err != nil {
+	if err := pc.findVolumes(ctx, c); err != nil {
 		return err
 	}
-
 	if err := pc.findHost(ctx, c); err != nil {
 		return err
 	}
 
 	for i := range pc.plan.Services {
-		s := &pc.plan.Services[i]
-		if pc.site.remote && !pc.plan.hasNodeDir() && needsHost(*s) {
-			return pc.wrongHostError(ctx, c, s)
-		}
-
-		pc.labelNodeDir(s)
-		reason := cmp.Or(s.Here(), pc.localByNetwork(s))
-		if reason == "" {
-			pc.noteAdoption(s)
-			continue
-		}
-
-		if !pc.plan.hasNodeDir() {
-			pc.plan.MountLive(s)
-		}
-
-		pc.needs = append(pc.needs, s.Job.Access().Needs()...)
-		s.Job.Constraints = append(s.Job.Constraints, placement.OnNode(pc.site.host.ID))
-		if err := pc.notePlace(ctx, c, s, reason); err != nil {
+		if err := pc.placeService(ctx, c, &pc.plan.Services[i]); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// notePlace tells the user where a service will run that was pinned to the project's host for the given reason. Existing data on another
-// node overrides the pin. That is an error if the service is already deployed and the user chose the host explicitly with a node directory.
+// needsHostLookup reports whether the plan has images, paths or volumes for which the host must be known.
+func (pc *placer) needsHostLookup() bool {
+	sendsImages := len(pc.plan.Builds()) > 0 || len(pc.plan.prebuilt) > 0
+	if sendsImages || pc.plan.hasNodeDir() {
+		return true
+	}
+
+	for _, s := range pc.plan.Services {
+		if mountsHostPath(s) || len(s.Trees) > 0 || hasNamedVolume(s) {
+			return true
+		}
+	}
+	return false
+}
+
+// placeService pins the service to the project's host if it mounts a path there, or shares a network namespace with a
+// service that does. It fails if the service needs this machine, but the connected node is a different host.
+func (pc *placer) placeService(ctx context.Context, c console.Client, s *compose.Service) error {
+	hostIsThisMachine := !pc.plan.hasNodeDir()
+	if needsHost(*s) && hostIsThisMachine && pc.site.remote {
+		return pc.wrongHostError(ctx, c, s)
+	}
+	pc.labelNodeDir(s)
+
+	pinReason := s.Here()
+	if pinReason == "" {
+		pinReason = pc.localByNetwork(s)
+	}
+	if pinReason == "" {
+		pc.noteAdoption(s)
+		return nil
+	}
+
+	if hostIsThisMachine {
+		pc.plan.MountLive(s)
+	}
+	pc.needs = append(pc.needs, s.Job.Access().Needs()...)
+	s.Job.Constraints = append(s.Job.Constraints, placement.OnNode(pc.site.host.ID))
+	return pc.notePlace(ctx, c, s, pinReason)
+}
+
+// notePlace tells the user where a service will run that was pinned to the project's host for the given reason.
+// Existing data on another node overrides the pin.
 func (pc *placer) notePlace(ctx context.Context, c console.Client, s *compose.Service, reason string) error {
 	dataNode, nodeName, err := pc.plan.dataNode(ctx, c, s)
-	elsewhere := dataNode != "" && dataNode != pc.site.host.ID
-	_, exists := pc.plan.stored[s.Job.Name]
-	switch {
-	case err != nil:
+	if err != nil {
 		return fmt.Errorf("cannot determine which node has the data of %s: %w", s.Name, err)
-	case elsewhere && pc.plan.hasNodeDir() && !exists:
-		pc.report.Warnf("%s starts on %s, where its data is, instead of %s: %s. Specify %[2]s in later deploys; "+
-			"to move the service to %[3]s, see: orch move --help", s.Name, nodeName, pc.site.host.Name, reason)
-	case elsewhere && pc.plan.hasNodeDir(): // the task would stay with its data, while the user expects the files of the named node
-		return api.Errorf(api.VolumeDiffers, "cannot deploy %s: %s has its data on %s, not on %s. Nothing was changed",
-			pc.plan.Project, s.Name, nodeName, pc.site.host.Name).
-			WithHint("to keep using that data, add --node-directory %s:%s. To use the files on %s instead, deploy again after running: "+
-				"orch stop %s && orch move %[4]s.0 %[3]s",
-				nodeName, pc.plan.NodeDir.Dir, pc.site.host.Name, s.Job.Name)
-	case elsewhere:
-		pc.report.Notef("%s has its data on %s, not on this host: %s", s.Name, nodeName, reason)
-	case pc.shouldReportPin(*s, pc.site.host.ID):
+	}
+	if dataNode != "" && dataNode != pc.site.host.ID {
+		return pc.reportDataOnOtherNode(s, nodeName, reason)
+	}
+
+	if pc.shouldReportPin(*s, pc.site.host.ID) {
 		pc.report.Notef("%s runs only on %s: %s", s.Name, pc.site.host.Name, reason)
 	}
 	return nil
+}
+
+// reportDataOnOtherNode tells the user that the service's data is on the named node instead of the project's host. That
+// is an error if the user chose the host with a node directory, and the service is already deployed.
+func (pc *placer) reportDataOnOtherNode(s *compose.Service, nodeName, reason string) error {
+	if !pc.plan.hasNodeDir() {
+		pc.report.Notef("%s has its data on %s, not on this host: %s", s.Name, nodeName, reason)
+		return nil
+	}
+
+	if _, deployed := pc.plan.stored[s.Job.Name]; !deployed {
+		pc.report.Warnf("%s starts on %s, where its data is, instead of %s: %s. Specify %[2]s in later deploys; "+
+			"to move the service to %[3]s, see: orch move --help", s.Name, nodeName, pc.site.host.Name, reason)
+		return nil
+	}
+
+	// The task would stay with its data, while the user expects the files of the host.
+	return api.Errorf(api.VolumeDiffers, "cannot deploy %s: %s has its data on %s, not on %s. Nothing was changed",
+		pc.plan.Project, s.Name, nodeName, pc.site.host.Name).
+		WithHint("to keep using that data, add --node-directory %s:%s. To use the files on %s instead, deploy again after running: "+
+			"orch stop %s && orch move %[4]s.0 %[3]s",
+			nodeName, pc.plan.NodeDir.Dir, pc.site.host.Name, s.Job.Name)
 }
 
 // shouldReportPin reports whether to tell the user that the service is pinned to the node. A pin is reported when it is new, and in every
@@ -113,33 +139,46 @@ func (pc *placer) shouldReportPin(s compose.Service, node api.NodeID) bool {
 	return pc.opts.DryRun || !slices.Contains(pc.plan.storedService(s).Constraints, placement.OnNode(node))
 }
 
-// dataNode returns the ID and name of the node that holds the service's bind-mounted data from an earlier deploy, even if that job has
-// since been removed. The ID is empty if there is no such node. A task that was moved with its directory stays on the new node regardless
-// of its constraints.
+// dataNode returns the ID and name of the node that holds the service's bind-mounted data from an earlier deploy, even
+// if that job has since been removed. The ID is empty if there is no such node.
 func (p *plan) dataNode(ctx context.Context, c console.Client, s *compose.Service) (id api.NodeID, name string, err error) {
-	isStillMounted := func(v api.Volume) bool { return slices.Contains(s.Job.Data(), pathOf(v)) }
 	old, exists := p.stored[s.Job.Name]
 	if !exists {
 		id, name = formerDataNode(ctx, c, s.Job)
 		return id, name, nil
 	}
-
-	if old.Type == api.GlobalJob || !slices.ContainsFunc(old.Volumes, isStillMounted) {
+	if old.Type == api.GlobalJob {
+		return "", "", nil
+	}
+	isStillMounted := func(mount api.Volume) bool { return slices.Contains(s.Job.Data(), pathOf(mount)) }
+	if !slices.ContainsFunc(old.Volumes, isStillMounted) {
 		return "", "", nil
 	}
 
-	t, err := c.Task(ctx, api.TaskID{Job: old.Name}.Slot())
-	if err != nil && api.CodeOf(err) != api.TaskNotFound {
+	// Ask the task, because one that was moved with its directory stays on the new node regardless of its constraints.
+	task, err := firstTask(ctx, c, old.Name)
+	if err != nil {
 		return "", "", err
 	}
+	return task.Home, dataNodeName(ctx, c, task), nil
+}
 
-	// Home is the node with the task's data. Its name needs a lookup only if the task is not assigned to that node.
-	if t.Home == "" || t.Node == t.Home {
-		return t.Home, t.NodeName, nil
+// firstTask returns the task in the first slot of the named job, or the zero value if there is none.
+func firstTask(ctx context.Context, c api.Service, job string) (api.Task, error) {
+	task, err := c.Task(ctx, api.TaskID{Job: job}.Slot())
+	if api.CodeOf(err) == api.TaskNotFound {
+		return task, nil
 	}
+	return task, err
+}
 
-	n, _ := c.Node(ctx, string(t.Home)) // fall back to the ID if the node is gone
-	return t.Home, cmp.Or(n.Name, t.Home.Short()), nil
+// dataNodeName returns the name of the node with the task's data, which is task.Home.
+func dataNodeName(ctx context.Context, c console.Client, task api.Task) string {
+	if task.Home == "" || task.Node == task.Home {
+		return task.NodeName
+	}
+	node, _ := c.Node(ctx, string(task.Home)) // fall back to the ID if the node is gone
+	return cmp.Or(node.Name, task.Home.Short())
 }
 
 // formerDataNode returns the ID and name of the node on which a removed job of the same name left data directories that the new job mounts.
@@ -150,11 +189,22 @@ func formerDataNode(ctx context.Context, c console.Client, job api.Job) (id api.
 	}
 
 	// These could make the dry run fail, because the deploy may still have to create them or take them from another job.
-	job.Secrets, job.Ports, job.Domains = nil, nil, nil
-	planned, err := c.Plan(ctx, job, true, api.WriteOptions{KeepDigest: true})
-	isKept := func(d api.PlanData) bool { return d.Effect == api.DataKept && slices.Contains(job.Data(), d.Source) }
-	if err != nil || len(planned.Plan.Slots) == 0 || !slices.ContainsFunc(planned.Plan.Data, isKept) { // a later check reports the error
+	job.Secrets = nil
+	job.Ports = nil
+	job.Domains = nil
+	planned, err := c.Plan(ctx, job, createOnly, api.WriteOptions{KeepDigest: true})
+	if err != nil {
+		return "", "" // a later check reports the error
+	}
+	if len(planned.Plan.Slots) == 0 {
 		return "", ""
 	}
-	return planned.Plan.Slots[0].Node, planned.Plan.Slots[0].NodeName
+
+	slot := planned.Plan.Slots[0]
+	for _, data := range planned.Plan.Data {
+		if data.Effect == api.DataKept && slices.Contains(job.Data(), data.Source) {
+			return slot.Node, slot.NodeName
+		}
+	}
+	return "", ""
 }

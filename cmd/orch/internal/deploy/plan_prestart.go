@@ -20,42 +20,51 @@ import (
 // The step jobs remain in the cluster until the service is written. If a deploy is killed, they tell the next deploy what to wait for, and
 // tell the nodes why the service is stopped.
 
-// extractSteps moves the pre_start steps from the plan's list of services to p.steps. Each service inherits the prerequisites of its steps:
-// their dependencies, and the obsolete jobs that must be stopped first.
+// extractSteps moves the pre_start steps from the plan's list of services to p.steps.
 func (p *plan) extractSteps() {
 	p.steps = map[string][]api.Job{}
-	serviceOf := map[string]string{}
+	ownerOfStep := map[string]string{}
 	var services []compose.Service
 	for _, s := range p.Services {
 		// A dependency on a step becomes a dependency on the step's service.
 		for i, after := range s.After {
-			if name, isStep := serviceOf[after.Service]; isStep {
-				s.After[i].Service = name
+			if owner, ok := ownerOfStep[after.Service]; ok {
+				s.After[i].Service = owner
 			}
 		}
 
-		if s.StepOf == "" {
+		if s.StepOf == "" { // an ordinary service
 			services = append(services, s)
 			continue
 		}
 
-		serviceOf[s.Name] = s.StepOf
+		ownerOfStep[s.Name] = s.StepOf
 		owner := &services[len(services)-1] // steps directly follow their service in the plan
-		name := owner.Job.Name
-		p.steps[name] = append(p.steps[name], s.Job)
-		owner.After = append(owner.After, slices.DeleteFunc(s.After, func(a compose.Condition) bool { return a.Service == s.StepOf })...)
-		for _, orphan := range p.stopBefore[s.Job.Name] {
-			if !slices.Contains(p.stopBefore[name], orphan) {
-				p.stopBefore[name] = append(p.stopBefore[name], orphan)
-			}
-		}
-
-		// Carry over the record of the last run, so that the job is unchanged if no step has to run.
-		if lastRun := p.stored[name].Labels[api.LabelPreStart]; lastRun != "" {
-			owner.Job.Labels[api.LabelPreStart] = lastRun
-		}
+		p.attachStep(owner, s)
 	}
 	p.Services = services
+}
+
+// attachStep records a pre_start step under the service that owns it. The owner inherits the step's prerequisites: its
+// dependencies, and the obsolete jobs that must be stopped first.
+func (p *plan) attachStep(owner *compose.Service, step compose.Service) {
+	name := owner.Job.Name
+	p.steps[name] = append(p.steps[name], step.Job)
+
+	isOwner := func(after compose.Condition) bool { return after.Service == step.StepOf }
+	dependencies := slices.DeleteFunc(step.After, isOwner)
+	owner.After = append(owner.After, dependencies...)
+
+	for _, orphan := range p.stopBefore[step.Job.Name] {
+		if !slices.Contains(p.stopBefore[name], orphan) {
+			p.stopBefore[name] = append(p.stopBefore[name], orphan)
+		}
+	}
+
+	// Carry over the record of the last run, so that the job is unchanged if no step has to run.
+	if lastRun := p.stored[name].Labels[api.LabelPreStart]; lastRun != "" {
+		owner.Job.Labels[api.LabelPreStart] = lastRun
+	}
 }
 
 // isStepOfFile reports whether the stored job is a pre_start step of a service that is still defined in the Compose files.
@@ -64,12 +73,9 @@ func (p *plan) isStepOfFile(job api.Job) bool {
 	return p.Has(service) || slices.Contains(p.Disabled, service)
 }
 
-// dueSteps returns the pre_start steps that must run before the service's job is written, each with the result of its dry run. All steps
-// run if the service is new, its tasks will be replaced, or any step has changed. Otherwise none do.
-//
-// If the steps must run, dueSteps also labels the service's job with their fingerprint, and pins the job to the image digest that the steps
-// were planned with.
-func (p *plan) dueSteps(ctx context.Context, c console.Client, s *compose.Service) (steps []api.Job, err error) {
+// dueSteps returns the service's pre_start steps, each with the result of its dry run, or nil if they need not run.
+// They run if the service gets new tasks, or if any step has changed.
+func (p *plan) dueSteps(ctx context.Context, c console.Client, s *compose.Service) ([]api.Job, error) {
 	if len(p.steps[s.Job.Name]) == 0 {
 		return nil, nil
 	}
@@ -77,52 +83,95 @@ func (p *plan) dueSteps(ctx context.Context, c console.Client, s *compose.Servic
 	ctx, cancel := context.WithTimeout(ctx, console.RequestTimeout)
 	defer cancel()
 
-	old, exists := p.stored[s.Job.Name]
+	old := p.stored[s.Job.Name]
 	s.KeepReservation(old)
 	opts := p.writeOptions(s.Job)
-	if len(p.ports.from) > 0 {
+	if len(p.ports.holders) > 0 {
 		opts.IfMatch = "" // releasing a port may have changed the job's ETag
 	}
-
 	newJob, err := p.ports.plan(ctx, c, p.withDomainsKept(s.Job), opts)
 	if err != nil {
 		return nil, err
 	}
 
-	// The fingerprint has two parts: a hash of the steps' specifications and a hash of their image digests.
-	specs, digests := sha256.New(), sha256.New()
-	pulls := false
-	for _, step := range p.steps[s.Job.Name] {
-		filePolicy := step.Pull
+	declared := p.steps[s.Job.Name]
+	steps, err := p.planSteps(ctx, c, declared, old, newJob)
+	if err != nil {
+		return nil, err
+	}
+
+	fingerprint := fingerprintOf(declared, steps)
+	isDue := p.stepsChanged(s.Job.Name, fingerprint) || p.getsNewTasks(*s, newJob)
+	if !isDue {
+		return nil, nil
+	}
+
+	// Record the run in the service's job, and pin the job to the image that the steps were planned with.
+	s.Job.Labels = maps.Clone(s.Job.Labels) // the plan shares them with other rollouts
+	s.Job.Labels[api.LabelPreStart] = fingerprint.full
+	s.Job.Digest = newJob.Digest
+	return steps, nil
+}
+
+// getsNewTasks reports whether the service is new or its tasks will be replaced, given the dry run of its job.
+func (p *plan) getsNewTasks(s compose.Service, newJob api.Job) bool {
+	old, exists := p.stored[s.Job.Name]
+	if !exists {
+		return true
+	}
+	return newJob.TemplateHash(0) != old.TemplateHash(0) || p.recreates(s)
+}
+
+// A stepsFingerprint identifies one version of a service's pre_start steps.
+type stepsFingerprint struct {
+	specPrefix string // a hash of the steps' specifications
+	full       string // specPrefix, followed by a hash of the steps' image digests
+}
+
+// fingerprintOf hashes a service's steps, given as declared in the Compose file and as returned by their dry runs.
+func fingerprintOf(declared, planned []api.Job) stepsFingerprint {
+	specs := sha256.New()
+	digests := sha256.New()
+	for i, step := range planned {
+		fmt.Fprintln(digests, step.Digest)
+
+		// Neither the digest nor the --pull flag may affect the hash of the specifications.
+		step.Digest = ""
+		step.Pull = declared[i].Pull
+		fmt.Fprintln(specs, step.TemplateHash(0), step.Replicas)
+	}
+
+	prefix := fmt.Sprintf("%.6x-", specs.Sum(nil))
+	full := fmt.Sprintf("%s%.6x", prefix, digests.Sum(nil))
+	return stepsFingerprint{specPrefix: prefix, full: full}
+}
+
+// stepsChanged reports whether the named job's steps differ from those that ran last.
+func (p *plan) stepsChanged(name string, fingerprint stepsFingerprint) bool {
+	lastRun := p.stored[name].Labels[api.LabelPreStart]
+
+	// As with services, a new image under the same name counts as a change only if the user asked for a pull.
+	if slices.ContainsFunc(p.steps[name], p.asksRegistry) {
+		return lastRun != fingerprint.full
+	}
+	return !strings.HasPrefix(lastRun, fingerprint.specPrefix)
+}
+
+// planSteps returns the dry run of each pre_start step, given the stored and the new job of their service.
+func (p *plan) planSteps(ctx context.Context, c console.Client, steps []api.Job, oldService, newService api.Job) ([]api.Job, error) {
+	var results []api.Job
+	for _, step := range steps {
 		if p.opts.Pull == PullNever {
 			step.Pull = "never"
 		}
 
-		planned, err := planStep(ctx, c, step, old, newJob)
+		planned, err := planStep(ctx, c, step, oldService, newService)
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", step.Name, err)
 		}
-		steps = append(steps, planned)
-		pulls = pulls || p.asksRegistry(step)
-
-		fmt.Fprintln(digests, planned.Digest)
-		planned.Digest, planned.Pull = "", filePolicy // the --pull flag must not affect the hash
-		fmt.Fprintln(specs, planned.TemplateHash(0), planned.Replicas)
+		results = append(results, planned)
 	}
-
-	// As with services, a new image under the same name counts as a change only if the user asked for a pull.
-	specPrefix := fmt.Sprintf("%.6x-", specs.Sum(nil))
-	fingerprint := fmt.Sprintf("%s%.6x", specPrefix, digests.Sum(nil))
-	lastRun := old.Labels[api.LabelPreStart]
-	sameSteps := lastRun == fingerprint || !pulls && strings.HasPrefix(lastRun, specPrefix)
-	if exists && sameSteps && newJob.TemplateHash(0) == old.TemplateHash(0) && !p.recreates(*s) {
-		return nil, nil
-	}
-
-	s.Job.Labels = maps.Clone(s.Job.Labels) // the plan shares them with other rollouts
-	s.Job.Labels[api.LabelPreStart] = fingerprint
-	s.Job.Digest = newJob.Digest
-	return steps, nil
+	return results, nil
 }
 
 // planStep does a dry run of a pre_start step, given the stored and the new job of its service. A step that uses the service's image gets
@@ -136,23 +185,26 @@ func planStep(ctx context.Context, c console.Client, step, oldService, newServic
 	if err := pinStepToData(ctx, c, &step, oldService); err != nil {
 		return step, err
 	}
-	return c.Plan(ctx, step, false, api.WriteOptions{KeepDigest: sameImage})
+	return c.Plan(ctx, step, createOrUpdate, api.WriteOptions{KeepDigest: sameImage})
 }
 
 // pinStepToData pins a pre_start step to the node that holds the service's data, if the step bind-mounts any of that data. A named volume
 // would attract the step automatically, but a directory ties only the job that wrote it to its node.
 func pinStepToData(ctx context.Context, c console.Client, step *api.Job, service api.Job) error {
-	isServiceData := func(v api.Volume) bool { return v.OfNode() && slices.Contains(service.Data(), v.Source) }
-	if service.Type == api.GlobalJob || !slices.ContainsFunc(step.Volumes, isServiceData) {
+	if service.Type == api.GlobalJob {
+		return nil
+	}
+	isServiceData := func(mount api.Volume) bool { return mount.OfNode() && slices.Contains(service.Data(), mount.Source) }
+	if !slices.ContainsFunc(step.Volumes, isServiceData) {
 		return nil
 	}
 
-	t, err := c.Task(ctx, api.TaskID{Job: service.Name}.Slot())
-	if err != nil && api.CodeOf(err) != api.TaskNotFound {
+	task, err := firstTask(ctx, c, service.Name)
+	if err != nil {
 		return err
 	}
-	if t.Home != "" {
-		step.Constraints = []string{placement.OnNode(t.Home)}
+	if dataNode := task.Home; dataNode != "" {
+		step.Constraints = []string{placement.OnNode(dataNode)}
 	}
 	return nil
 }
@@ -161,37 +213,55 @@ func pinStepToData(ctx context.Context, c console.Client, step *api.Job, service
 // node. Such a tie would outlive the step. If the service later moved, the next release's step would still run on the old files.
 func withoutDirectoryPins(step api.Job) api.Job {
 	data := step.Data()
-	for _, v := range step.Volumes {
-		// Scratch applies to everything below a path. Skip a directory with a named volume mounted inside it, because that volume must
-		// still determine the step's node.
-		holdsVolume := slices.ContainsFunc(step.Volumes, func(o api.Volume) bool {
-			return o.Named() && strings.HasPrefix(o.Target, v.Target+"/") && !slices.Contains(step.Scratch, o.Target)
-		})
-		if v.OfNode() && slices.Contains(data, v.Source) && !holdsVolume {
-			step.Scratch = append(slices.Clip(step.Scratch), v.Target)
+	for _, mount := range step.Volumes {
+		isDataDir := mount.OfNode() && slices.Contains(data, mount.Source)
+		if !isDataDir {
+			continue
 		}
+
+		// Scratch applies to everything below a path, but a named volume must still determine the step's node.
+		if hasDataVolumeInside(step, mount.Target) {
+			continue
+		}
+		step.Scratch = append(slices.Clip(step.Scratch), mount.Target)
 	}
 	return step
+}
+
+// hasDataVolumeInside reports whether the job mounts a named volume that is not scratch inside the directory.
+func hasDataVolumeInside(job api.Job, dir string) bool {
+	for _, mount := range job.Volumes {
+		isDataVolume := mount.Named() && !slices.Contains(job.Scratch, mount.Target)
+		if isDataVolume && strings.HasPrefix(mount.Target, dir+"/") {
+			return true
+		}
+	}
+	return false
 }
 
 // writtenByBoth returns a volume or directory that both a pre_start step and its deployed service write to, and that allows only one writer
 // at a time. It returns "" if there is none.
 func writtenByBoth(ctx context.Context, c api.Service, step, service api.Job) (string, error) {
-	if data := step.BothWrite(service); data != "" || service.Name == "" || service.Type == api.GlobalJob {
+	if data := step.BothWrite(service); data != "" {
 		return data, nil
+	}
+	isDeployed := service.Name != ""
+	if !isDeployed || service.Type == api.GlobalJob {
+		return "", nil
 	}
 
 	// Volumes declared by the image are not part of the job's specification, so look them up in the service's first task.
 	ctx, cancel := context.WithTimeout(ctx, console.RequestTimeout)
 	defer cancel()
-	t, err := c.Task(ctx, api.TaskID{Job: service.Name}.Slot())
-	if err != nil && api.CodeOf(err) != api.TaskNotFound {
+	task, err := firstTask(ctx, c, service.Name)
+	if err != nil {
 		return "", fmt.Errorf("cannot determine which volumes %s has: %w", service.Name, err)
 	}
 
-	for _, s := range t.Storage {
-		if s.Declared && !s.ReadOnly && step.Keeps(s) {
-			return s.Path, nil
+	for _, storage := range task.Storage {
+		isWritableImageVolume := storage.Declared && !storage.ReadOnly
+		if isWritableImageVolume && step.Keeps(storage) {
+			return storage.Path, nil
 		}
 	}
 	return "", nil

@@ -63,21 +63,31 @@ func (pl *planner) previewService(ctx context.Context, c console.Client, s compo
 		return err
 	}
 
-	change, slots := planned.Plan.Action+" "+s.Job.Name, planned.Plan.Slots
-	switch {
-	case pl.plan.recreates(s) && planned.Template == stored.Template:
-		change, slots = "restart "+s.Job.Name, pl.asReplaced(slots)
-	case planned.Plan.Action == "update", planned.Plan.Action == "replace":
+	// The cluster does not know that the deploy would restart a job to recreate its tasks.
+	if pl.plan.recreates(s) && planned.Template == stored.Template {
+		result.Changes = append(result.Changes, "restart "+s.Job.Name)
+		result.Slots = append(result.Slots, pl.asReplaced(planned.Plan.Slots)...)
+		return nil
+	}
+
+	action := planned.Plan.Action
+	change := action + " " + s.Job.Name
+	if action == "update" || action == "replace" {
 		change += ": " + strings.Join(stored.Differs(planned), ", ")
 	}
 	result.Changes = append(result.Changes, change)
-	result.Slots = append(result.Slots, slots...)
+	result.Slots = append(result.Slots, planned.Plan.Slots...)
 	return nil
 }
 
 // describeSteps returns one line of dry-run output for each pre_start step that the service would run.
-func (pl *planner) describeSteps(ctx context.Context, c console.Client, s *compose.Service) (lines []string, err error) {
+func (pl *planner) describeSteps(ctx context.Context, c console.Client, s *compose.Service) ([]string, error) {
 	steps, err := pl.plan.dueSteps(ctx, c, s)
+	if err != nil {
+		return nil, err
+	}
+
+	var lines []string
 	for _, step := range steps {
 		data, err := writtenByBoth(ctx, c, step, pl.plan.stored[s.Job.Name])
 		if err != nil {
@@ -90,7 +100,7 @@ func (pl *planner) describeSteps(ctx context.Context, c console.Client, s *compo
 		}
 		lines = append(lines, line)
 	}
-	return lines, err
+	return lines, nil
 }
 
 // asReplaced adjusts the slots of a dry run for a job whose tasks will be recreated. It returns a copy in which every task that the cluster
@@ -103,8 +113,9 @@ func (pl *planner) asReplaced(slots []api.PlanSlot) []api.PlanSlot {
 
 	slots = slices.Clone(slots)
 	for i := range slots {
-		if slot := &slots[i]; slot.Action == "keep" {
-			slot.Action, slot.Reason = "move", reason
+		if slots[i].Action == "keep" {
+			slots[i].Action = "move"
+			slots[i].Reason = reason
 		}
 	}
 	return slots

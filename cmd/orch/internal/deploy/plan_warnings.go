@@ -28,7 +28,8 @@ func (pl *planner) noteCopies() {
 	var names, writable []string
 	for _, s := range pl.plan.Services {
 		for _, file := range s.Copies {
-			if !pl.opts.DryRun && file.IsIn(pl.plan.storedService(s)) {
+			alreadyReported := file.IsIn(pl.plan.storedService(s))
+			if alreadyReported && !pl.opts.DryRun {
 				continue
 			}
 			names = append(names, file.Name)
@@ -40,7 +41,7 @@ func (pl *planner) noteCopies() {
 
 	if len(names) > 0 {
 		pl.report.Notef("Tasks use a copy of %s. To apply later edits, run: orch deploy",
-			strings.Join(slices.Compact(slices.Sorted(slices.Values(names))), ", "))
+			strings.Join(sortedUnique(names), ", "))
 	}
 
 	if len(writable) > 0 {
@@ -50,27 +51,37 @@ func (pl *planner) noteCopies() {
 	}
 }
 
-// warnOfDowntime warns if all replicas of a public service must run on one node because they write to the same volume. A user who runs
-// several replicas expects to avoid downtime. The warning is not repeated if the deployed job already has several replicas and writes data.
+// warnOfDowntime warns if all replicas of a public service must run on one node because they write to the same volume.
+// A user who runs several replicas expects to avoid downtime.
 func (pl *planner) warnOfDowntime() {
 	for _, s := range pl.plan.Services {
+		isPublic := len(s.Job.Domains) > 0 || hasIngressPort(s.Job)
+		if !isPublic || s.Job.Replicas < 2 {
+			continue
+		}
 		old := pl.plan.stored[s.Job.Name]
-		isPublic := len(s.Job.Domains) > 0 || slices.ContainsFunc(s.Job.Ports, api.Port.Ingress)
-		wasWarned := old.Replicas > 1 && old.Writes()
+		if old.Replicas > 1 && old.Writes() {
+			continue // an earlier deploy has warned
+		}
 		data := sharedData(s.Job)
-		if !isPublic || s.Job.Replicas < 2 || wasWarned || data == "" {
+		if data == "" {
 			continue
 		}
 
 		pl.report.Warnf("all replicas of %s run on one node, because they write to %s. Expect downtime if that node fails. "+
 			"To avoid it, use object storage or an NFS volume", s.Name, data)
-
-		stopsService := func(step compose.Service) bool { return step.StepOf == s.Name && step.Job.BothWrite(s.Job) != "" }
-		if slices.ContainsFunc(pl.plan.Services, stopsService) {
+		if stopsForPreStart(s, pl.plan.Services) {
 			pl.report.Warnf("each deploy causes downtime, because %s stops while its pre_start can write to %s. To avoid it, "+
 				"mount the volume with :ro in the step", s.Name, data)
 		}
 	}
+}
+
+// stopsForPreStart reports whether one of the planned pre_start steps of the service writes to the service's data.
+func stopsForPreStart(s compose.Service, planned []compose.Service) bool {
+	return slices.ContainsFunc(planned, func(step compose.Service) bool {
+		return step.StepOf == s.Name && step.Job.BothWrite(s.Job) != ""
+	})
 }
 
 // sharedData returns the name of a writable volume that ties all of the job's tasks to one node, or "" if there is none.
@@ -84,16 +95,17 @@ func sharedData(job api.Job) string {
 	return ""
 }
 
-// warnOfMissingImages warns if a service cannot start because its pull policy is "never" and no node has its image. It checks only images
-// that are new to the service and that this deploy does not provide.
+// warnOfMissingImages warns if a service cannot start because its pull policy is "never" and no node has its image.
 func (pl *planner) warnOfMissingImages(ctx context.Context, c console.Client) {
-	builders := slices.Concat(pl.plan.Services, pl.plan.Builders)
-	toCheck := slices.DeleteFunc(slices.Clone(pl.plan.Services), func(s compose.Service) bool {
-		isBuilt := slices.ContainsFunc(builders, func(b compose.Service) bool { return b.Build != nil && b.Job.Image == s.Job.Image })
-		return s.Job.Pull != "never" || isBuilt || s.Job.Image == pl.plan.storedService(s).Image
-	})
+	if len(pl.plan.prebuilt) > 0 {
+		return
+	}
+	toCheck := filter(pl.plan.Services, pl.expectsImageOnNode)
+	if len(toCheck) == 0 {
+		return
+	}
 	lister, err := console.As[api.ImageLister](c)
-	if err != nil || len(toCheck) == 0 || len(pl.plan.prebuilt) > 0 {
+	if err != nil {
 		return
 	}
 
@@ -105,65 +117,97 @@ func (pl *planner) warnOfMissingImages(ctx context.Context, c console.Client) {
 	}
 
 	for _, s := range toCheck {
-		// Only references by tag can be compared with the list.
-		name, err := reference.ParseDockerRef(s.Job.Image)
-		tagged, isTag := name.(reference.NamedTagged)
-		if err != nil || !isTag || strings.HasPrefix(s.Job.Image, "sha256:") {
-			continue
-		}
-		matches := func(i api.NodeImage) bool {
-			return i.Repository == reference.FamiliarName(tagged) && i.Tag == tagged.Tag()
-		}
-		if !slices.ContainsFunc(list.Images, matches) {
+		if isImageMissing(s.Job.Image, list.Images) {
 			pl.report.Warnf("%s cannot start: no node has the image %s, and its pull policy is never", s.Name, s.Job.Image)
 		}
 	}
 }
 
+// expectsImageOnNode reports whether the service gets a new image that is neither pulled nor built.
+func (pl *planner) expectsImageOnNode(s compose.Service) bool {
+	if s.Job.Pull != "never" {
+		return false
+	}
+	for _, other := range slices.Concat(pl.plan.Services, pl.plan.Builders) {
+		if other.Build != nil && other.Job.Image == s.Job.Image {
+			return false
+		}
+	}
+	return s.Job.Image != pl.plan.storedService(s).Image
+}
+
+// isImageMissing reports whether the image is known to be absent from the list. Only references by tag can be compared.
+func isImageMissing(image string, available []api.NodeImage) bool {
+	if strings.HasPrefix(image, "sha256:") {
+		return false
+	}
+	name, err := reference.ParseDockerRef(image)
+	if err != nil {
+		return false
+	}
+	tagged, ok := name.(reference.NamedTagged)
+	if !ok {
+		return false
+	}
+
+	for _, candidate := range available {
+		if candidate.Repository == reference.FamiliarName(tagged) && candidate.Tag == tagged.Tag() {
+			return false
+		}
+	}
+	return true
+}
+
 // warnOfUnplaceable warns about services whose constraints or reservations no node could satisfy, even with no other tasks. This is not an
 // error, because a suitable node may be about to join.
 func (pl *planner) warnOfUnplaceable(ctx context.Context, c console.Client) error {
-	ctx, cancel := context.WithTimeout(ctx, console.RequestTimeout)
-	defer cancel()
-	nodes, err := c.Nodes(ctx)
+	nodes, err := listNodes(ctx, c)
 	if err != nil {
 		return fmt.Errorf("cannot list nodes: %w", err)
 	}
+	if len(nodes) == 0 {
+		return nil
+	}
 
 	for _, s := range pl.plan.Services {
-		allowed := slices.DeleteFunc(slices.Clone(nodes), func(n api.Node) bool { return s.Job.Misfit(n.Traits()) != "" })
-		switch {
-		case !startsAtOnce(s.Job) || len(nodes) == 0:
-			// No task needs a node yet, or there are no nodes to compare.
-		case len(allowed) == 0:
-			pl.report.Warnf("%s cannot start: no node meets its constraints (%s: %s)", s.Name, nodes[0].Name, s.Job.Misfit(nodes[0].Traits()))
-		case !slices.ContainsFunc(allowed, func(n api.Node) bool { return s.Job.Resources.Fits(n.Capacity) }):
+		if !startsAtOnce(s.Job) {
+			continue
+		}
+
+		suitable := filter(nodes, func(node api.Node) bool { return meetsConstraints(node, s.Job) })
+		if len(suitable) == 0 {
+			example := nodes[0]
+			reason := s.Job.Misfit(example.Traits())
+			pl.report.Warnf("%s cannot start: no node meets its constraints (%s: %s)", s.Name, example.Name, reason)
+			continue
+		}
+
+		hasCapacity := func(node api.Node) bool { return s.Job.Resources.Fits(node.Capacity) }
+		if !slices.ContainsFunc(suitable, hasCapacity) {
 			pl.report.Warnf("%s cannot start: it reserves more CPUs or memory than any suitable node has", s.Name)
 		}
 	}
 	return nil
 }
 
+// meetsConstraints reports whether the node could run the job, regardless of its capacity.
+func meetsConstraints(node api.Node, job api.Job) bool { return job.Misfit(node.Traits()) == "" }
+
 // checkPlatforms warns about services that require a platform that no node has.
 func (pl *planner) checkPlatforms(ctx context.Context, c console.Client) error {
-	if !slices.ContainsFunc(pl.plan.Services, func(s compose.Service) bool { return s.Platform != "" }) {
+	withPlatform := filter(pl.plan.Services, func(s compose.Service) bool { return s.Platform != "" })
+	if len(withPlatform) == 0 {
 		return nil
 	}
 
-	ctx, cancel := context.WithTimeout(ctx, console.RequestTimeout)
-	defer cancel()
-	nodes, err := c.Nodes(ctx)
+	nodes, err := listNodes(ctx, c)
 	if err != nil {
 		return fmt.Errorf("cannot read the platforms of the nodes: %w", err)
 	}
 
-	for _, s := range pl.plan.Services {
-		fits := func(n api.Node) bool {
-			return !slices.ContainsFunc(s.Job.Constraints, func(c string) bool {
-				return strings.HasPrefix(c, "node.platform.") && c != "node.platform.os=="+n.OS && c != "node.platform.arch=="+n.Arch
-			})
-		}
-		if s.Platform != "" && !slices.ContainsFunc(nodes, fits) {
+	for _, s := range withPlatform {
+		supported := slices.ContainsFunc(nodes, func(node api.Node) bool { return hasPlatformFor(node, s.Job) })
+		if !supported {
 			pl.report.Warnf("no node has platform %s, so %s cannot run; if its image supports other platforms, "+
 				"remove platform from the Compose file", s.Platform, s.Name)
 		}
@@ -171,12 +215,20 @@ func (pl *planner) checkPlatforms(ctx context.Context, c console.Client) error {
 	return nil
 }
 
-// noteIsolation warns if the Compose files declare networks but the cluster does not enforce network isolation. If isolation is enforced,
-// it instead reports the existing networks that become internal. It always returns nil, and prints nothing if the node is unreachable.
-func (pl *planner) noteIsolation(ctx context.Context, c console.Client) error {
-	declaresNetworks := func(s compose.Service) bool {
-		return s.Job.Labels[api.LabelNetworks] != "" || len(s.Job.InternalNetworks()) > 0
+// hasPlatformFor reports whether each platform constraint of the job names the node's OS or architecture.
+func hasPlatformFor(node api.Node, job api.Job) bool {
+	satisfied := []string{"node.platform.os==" + node.OS, "node.platform.arch==" + node.Arch}
+	for _, constraint := range job.Constraints {
+		if strings.HasPrefix(constraint, "node.platform.") && !slices.Contains(satisfied, constraint) {
+			return false
+		}
 	}
+	return true
+}
+
+// noteIsolation warns if the Compose files declare networks but the cluster does not enforce network isolation. If
+// isolation is enforced, it reports the existing networks that become internal. It never fails.
+func (pl *planner) noteIsolation(ctx context.Context, c console.Client) error {
 	if !slices.ContainsFunc(pl.plan.Services, declaresNetworks) {
 		return nil
 	}
@@ -184,26 +236,43 @@ func (pl *planner) noteIsolation(ctx context.Context, c console.Client) error {
 	ctx, cancel := context.WithTimeout(ctx, console.RequestTimeout)
 	defer cancel()
 	list, err := console.AskNetworks(ctx, c, api.NetworkServer.Networks)
-	switch {
-	case list.Isolated:
+	if list.Isolated {
 		pl.noteInternal(list)
-	case err == nil, api.CodeOf(err) == api.NotSupported:
+		return nil
+	}
+
+	// A node without support for networks does not enforce them. After any other error, the answer is unknown.
+	isOpen := err == nil || api.CodeOf(err) == api.NotSupported
+	if isOpen {
 		pl.report.Warnf("the networks of %s are not enforced: the cluster is open, "+
 			"so every container can reach every service and the internet; to enforce them, run: orch network isolate", pl.plan.Project)
 	}
 	return nil
 }
 
+func declaresNetworks(s compose.Service) bool {
+	return s.Job.Labels[api.LabelNetworks] != "" || len(s.Job.InternalNetworks()) > 0
+}
+
 // noteInternal tells the user which existing networks become internal with this deploy.
 func (pl *planner) noteInternal(list api.NetworkList) {
 	for _, network := range list.Networks {
-		makesInternal := func(s compose.Service) bool {
-			wasInternal := slices.Contains(pl.plan.stored[s.Job.Name].InternalNetworks(), network.Name)
-			return slices.Contains(s.Job.InternalNetworks(), network.Name) && !wasInternal
-		}
-		if network.InternalBy == "" && slices.ContainsFunc(pl.plan.Services, makesInternal) {
+		alreadyInternal := network.InternalBy != ""
+		if !alreadyInternal && pl.makesInternal(network.Name) {
 			pl.report.Notef("note: the network %s becomes internal: services that are only on internal networks lose outbound access",
 				network.Name)
 		}
 	}
+}
+
+// makesInternal reports whether a planned service declares the network as internal, while its stored job does not.
+func (pl *planner) makesInternal(network string) bool {
+	for _, s := range pl.plan.Services {
+		wasInternal := slices.Contains(pl.plan.stored[s.Job.Name].InternalNetworks(), network)
+		isInternal := slices.Contains(s.Job.InternalNetworks(), network)
+		if isInternal && !wasInternal {
+			return true
+		}
+	}
+	return false
 }

@@ -1,7 +1,6 @@
 package deploy
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"path/filepath"
@@ -26,48 +25,55 @@ const composeTimeout = 6 * time.Second
 // maxParallelQueries limits how many nodes are queried concurrently.
 const maxParallelQueries = 8
 
-// checkWriters prevents two programs from writing to the same data, which would corrupt a database. It fails if a new or stopped service
-// shares writable data with a docker compose container, or with an orphan (a job that is no longer in the Compose files). With --prune, the
-// orphan is recorded in plan.stopBefore instead. Services that are already running are never rejected.
+// checkWriters prevents two programs from writing to the same data, which would corrupt a database. It checks each new
+// or stopped service against the project's orphans and against docker compose containers.
 func (dc *dataChecker) checkWriters(ctx context.Context, c console.Client) error {
 	starting := dc.startingWriters()
+	if len(starting) == 0 {
+		return nil
+	}
 	for i := range starting {
 		starting[i].Job.Volumes = followLinks(starting[i].Job.Volumes)
 	}
 
-	if len(starting) == 0 {
-		return nil
-	}
-
 	dc.plan.stopBefore = map[string][]string{}
 	for _, s := range starting {
-		for _, name := range dc.plan.orphans() {
-			orphan := dc.plan.stored[name]
-			orphan.Volumes = followLinks(orphan.Volumes)
-			data := s.Job.BothWrite(orphan)
-
-			// A stopped orphan still counts, since somebody may start it again. One that is complete has finished writing.
-			if data == "" || orphan.Status != nil && orphan.Status.State == api.JobComplete || onOtherNode(s.Job, orphan) {
-				continue
-			}
-
-			// Only --prune permits stopping the orphan, which has to happen before the service starts.
-			if !dc.opts.Prune {
-				return api.Errorf(api.Invalid,
-					"%s cannot be deployed: %s would write to %s at the same time as %s, which is no longer in the Compose file",
-					dc.plan.Project, s.Name, data, name).
-					WithHint("to stop %s first and then remove it, use --prune; its data is kept", name)
-			}
-			dc.plan.stopBefore[s.Job.Name] = append(dc.plan.stopBefore[s.Job.Name], name)
+		if err := dc.checkOrphanWriters(s); err != nil {
+			return err
 		}
 	}
 	return dc.checkComposeWriters(ctx, c, starting)
 }
 
-// checkOtherProjects detects a project that is being deployed a second time under a different name. It looks for an active job of another
-// project that writes to the same data as a starting service, and has the same service name or image repository.
-//
-// A match is an error if either project uses a node directory and the other job mounts host paths. Otherwise it is a warning.
+// checkOrphanWriters fails if the service shares writable data with an orphan (a job that is no longer in the Compose
+// files). With --prune, it records that the orphan must stop before the service starts instead.
+func (dc *dataChecker) checkOrphanWriters(s compose.Service) error {
+	for _, name := range dc.plan.orphans() {
+		// A complete orphan has finished writing. A stopped one still counts, since somebody may start it again.
+		orphan := dc.plan.stored[name]
+		if isComplete(orphan) {
+			continue
+		}
+
+		orphan.Volumes = followLinks(orphan.Volumes)
+		data := s.Job.BothWrite(orphan)
+		if data == "" || onOtherNode(s.Job, orphan) {
+			continue
+		}
+
+		if !dc.opts.Prune {
+			return api.Errorf(api.Invalid,
+				"%s cannot be deployed: %s would write to %s at the same time as %s, which is no longer in the Compose file",
+				dc.plan.Project, s.Name, data, name).
+				WithHint("to stop %s first and then remove it, use --prune; its data is kept", name)
+		}
+		dc.plan.stopBefore[s.Job.Name] = append(dc.plan.stopBefore[s.Job.Name], name)
+	}
+	return nil
+}
+
+// checkOtherProjects detects a project that is being deployed a second time under a different name. It compares each
+// starting service that writes data with the active jobs of other projects.
 func (dc *dataChecker) checkOtherProjects(ctx context.Context, c console.Client) error {
 	starting := dc.startingWriters()
 	if len(starting) == 0 {
@@ -81,40 +87,62 @@ func (dc *dataChecker) checkOtherProjects(ctx context.Context, c console.Client)
 		return fmt.Errorf("cannot deploy %s: %w", dc.plan.Project, err)
 	}
 
-	others := slices.DeleteFunc(slices.Clone(all), func(j api.Job) bool {
-		return j.Project() == "" || j.Project() == dc.plan.Project || isStopped(j) || isOver(j)
-	})
+	others := filter(all, dc.isActiveInOtherProject)
 	for _, s := range starting {
 		for _, other := range others {
-			data := s.Job.BothWrite(other)
-			sameImage := compose.Repository(other.Image) == compose.Repository(s.Job.Image)
-			sameProgram := sameImage || other.Name == compose.JobName(other.Project(), s.Name)
-
-			// Different programs may share data on purpose, as a backup does with a database.
-			if data == "" || !sameProgram || onOtherNode(s.Job, other) {
-				continue
+			if err := dc.checkDuplicate(s, other); err != nil {
+				return err
 			}
-
-			text := fmt.Sprintf("%s would write to %s at the same time as %s", s.Name, data, other.Name)
-			// A node directory stays the same when a project is renamed, so there the clash is unlikely to be intended.
-			if !dc.plan.hasNodeDir() && other.Labels[labelNodeDir] == "" || len(hostPaths(other)) == 0 {
-				dc.report.Warnf("%s (project %s)", text, other.Project())
-				continue
-			}
-
-			return api.Errorf(api.Invalid, "%s cannot be deployed: %s", dc.plan.Project, text).
-				WithHint("to update that project, use -p %s; to use a separate directory, set --node-directory. To rename the project, "+
-					"first run: orch stop -p %[1]s", other.Project())
 		}
 	}
 	return nil
 }
 
+// isActiveInOtherProject reports whether the job belongs to another project, and may have running tasks.
+func (dc *dataChecker) isActiveInOtherProject(job api.Job) bool {
+	if job.Project() == "" || job.Project() == dc.plan.Project {
+		return false
+	}
+	return !isStopped(job) && !isOver(job)
+}
+
+// checkDuplicate warns if another project's job runs the same program on the same data as the service. It fails instead
+// if a node directory is involved.
+func (dc *dataChecker) checkDuplicate(s compose.Service, other api.Job) error {
+	data := s.Job.BothWrite(other)
+	if data == "" || onOtherNode(s.Job, other) {
+		return nil
+	}
+
+	// Different programs may share data on purpose, as a backup does with a database.
+	sameServiceName := other.Name == compose.JobName(other.Project(), s.Name)
+	if !sameServiceName && !sameRepository(other.Image, s.Job.Image) {
+		return nil
+	}
+
+	text := fmt.Sprintf("%s would write to %s at the same time as %s", s.Name, data, other.Name)
+
+	// A node directory stays the same when a project is renamed, so there the clash is unlikely to be intended.
+	involvesNodeDir := dc.plan.hasNodeDir() || usesNodeDir(other)
+	if involvesNodeDir && len(hostPaths(other)) > 0 {
+		return api.Errorf(api.Invalid, "%s cannot be deployed: %s", dc.plan.Project, text).
+			WithHint("to update that project, use -p %s; to use a separate directory, set --node-directory. To rename the project, "+
+				"first run: orch stop -p %[1]s", other.Project())
+	}
+
+	dc.report.Warnf("%s (project %s)", text, other.Project())
+	return nil
+}
+
+// sameRepository reports whether two image names refer to versions of the same program.
+func sameRepository(a, b string) bool { return compose.Repository(a) == compose.Repository(b) }
+
 // startingWriters returns the services that write data, and are new or stopped.
 func (dc *dataChecker) startingWriters() []compose.Service {
-	return slices.DeleteFunc(slices.Clone(dc.plan.Services), func(s compose.Service) bool {
+	return filter(dc.plan.Services, func(s compose.Service) bool {
 		old := dc.plan.storedService(s)
-		return !s.Job.Writes() || old.Name != "" && !isStopped(old)
+		starts := old.Name == "" || isStopped(old)
+		return starts && s.Job.Writes()
 	})
 }
 
@@ -123,8 +151,11 @@ func (dc *dataChecker) startingWriters() []compose.Service {
 func followLinks(volumes []api.Volume) []api.Volume {
 	volumes = slices.Clone(volumes)
 	for i, v := range volumes {
-		if to, err := filepath.EvalSymlinks(v.Source); err == nil && v.OfNode() {
-			volumes[i].Source = to
+		if !v.OfNode() {
+			continue
+		}
+		if resolved, err := filepath.EvalSymlinks(v.Source); err == nil {
+			volumes[i].Source = resolved
 		}
 	}
 	return volumes
@@ -148,51 +179,77 @@ func (dc *dataChecker) checkComposeWriters(ctx context.Context, c console.Client
 		return fmt.Errorf("cannot deploy %s: %w", dc.plan.Project, err)
 	}
 
-	var mu sync.Mutex // guards conflict and unreachable
-	var conflict error
+	candidates := filter(nodes, func(node api.Node) bool { return len(eligibleOn(node, starting)) > 0 })
 	var unreachable []string
-	var group errgroup.Group
-	group.SetLimit(maxParallelQueries)
-	for _, n := range nodes {
-		eligible := slices.DeleteFunc(slices.Clone(starting), func(s compose.Service) bool {
-			return s.Job.Misfit(n.Traits()) != ""
-		})
-		if len(eligible) == 0 || !check.IsAlive(n) || !slices.Contains(n.Drivers, "docker") {
-			continue
+	for _, listing := range listComposeContainers(ctx, c, candidates) {
+		if listing.err != nil {
+			unreachable = append(unreachable, listing.node.Name)
 		}
 
-		group.Go(func() error {
-			containers, err := c.NodeCompose(ctx, string(n.ID))
-			mu.Lock()
-			defer mu.Unlock()
-			if err != nil {
-				unreachable = append(unreachable, n.Name)
+		eligible := eligibleOn(listing.node, starting)
+		for _, container := range listing.containers {
+			if err := dc.writerConflict(eligible, container, listing.node); err != nil {
+				return err
 			}
-			for _, container := range containers {
-				conflict = cmp.Or(conflict, dc.writerConflict(eligible, container, n))
-			}
-			return nil
-		})
+		}
 	}
 
-	_ = group.Wait() // the goroutines return no errors
-	if conflict == nil && len(unreachable) > 0 {
+	if len(unreachable) > 0 {
 		slices.Sort(unreachable)
 		dc.report.Warnf("cannot check whether docker compose is still running this project on %s; if so, "+
 			"two programs may write to the same data. To stop it, run there: docker compose down",
 			strings.Join(unreachable, ", "))
 	}
-	return conflict
+	return nil
+}
+
+// eligibleOn returns the services whose constraints allow them to run on the node.
+func eligibleOn(node api.Node, services []compose.Service) []compose.Service {
+	return filter(services, func(s compose.Service) bool { return meetsConstraints(node, s.Job) })
+}
+
+// A composeListing is one node's response to a query for its docker compose containers.
+type composeListing struct {
+	node       api.Node
+	containers []api.ComposeContainer
+	err        error
+}
+
+// listComposeContainers concurrently queries the live nodes that have Docker, and returns their responses.
+func listComposeContainers(ctx context.Context, c console.Client, nodes []api.Node) []composeListing {
+	var mu sync.Mutex // guards listings
+	var listings []composeListing
+	var group errgroup.Group
+	group.SetLimit(maxParallelQueries)
+	for _, node := range nodes {
+		if !check.IsAlive(node) || !slices.Contains(node.Drivers, "docker") {
+			continue
+		}
+
+		group.Go(func() error {
+			containers, err := c.NodeCompose(ctx, string(node.ID))
+			mu.Lock()
+			defer mu.Unlock()
+			listings = append(listings, composeListing{node: node, containers: containers, err: err})
+			return nil
+		})
+	}
+
+	_ = group.Wait() // the goroutines return no errors
+	return listings
 }
 
 // writerConflict returns an error if a docker compose container writes to the same data as a starting service, and belongs to the same
 // project or runs the same image. Unrelated programs are allowed to share the data.
 func (dc *dataChecker) writerConflict(starting []compose.Service, other api.ComposeContainer, node api.Node) error {
+	sameProject := other.Project == dc.plan.Project || other.Dir == dc.plan.dir
 	for _, s := range starting {
+		related := sameProject || sameRepository(other.Image, s.Job.Image)
+		if !related {
+			continue
+		}
 		data := s.Job.BothWrite(api.Job{Volumes: other.Volumes})
-		related := other.Project == dc.plan.Project || other.Dir == dc.plan.dir ||
-			compose.Repository(other.Image) == compose.Repository(s.Job.Image)
-		if data == "" || !related {
+		if data == "" {
 			continue
 		}
 
@@ -209,18 +266,27 @@ func (dc *dataChecker) writerConflict(starting []compose.Service, other api.Comp
 }
 
 // downCommand returns the shell command that the user can run to remove a docker compose container.
-func (dc *dataChecker) downCommand(c api.ComposeContainer) string {
-	command := "docker compose down"
+func (dc *dataChecker) downCommand(container api.ComposeContainer) string {
+	// Omit -p if docker compose would derive the project name from the directory or the Compose file.
+	namedByDir := container.Project == loader.NormalizeProjectName(filepath.Base(container.Dir))
+	namedByFile := container.Project == dc.plan.Project && container.Dir == dc.plan.dir
+	command := "docker compose -p " + container.Project + " down"
+	if namedByDir || namedByFile {
+		command = "docker compose down"
+	}
 
-	// Add -p unless docker compose would derive the project name from the directory or the Compose file.
-	if c.Project != loader.NormalizeProjectName(filepath.Base(c.Dir)) && (c.Project != dc.plan.Project || c.Dir != dc.plan.dir) {
-		command = "docker compose -p " + c.Project + " down"
+	if !containsService(dc.plan.Services, container.Service) {
+		command += " --remove-orphans"
 	}
-	if !slices.ContainsFunc(dc.plan.Services, func(s compose.Service) bool { return s.Name == c.Service }) {
-		command += " --remove-orphans" // the plan has no service with that name
+
+	if container.Dir == "" {
+		return command
 	}
-	if c.Dir != "" {
-		command = "cd '" + strings.ReplaceAll(c.Dir, "'", `'\''`) + "' && " + command
-	}
-	return command
+	escapedDir := strings.ReplaceAll(container.Dir, "'", `'\''`)
+	return "cd '" + escapedDir + "' && " + command
+}
+
+// containsService reports whether one of the services has the given name.
+func containsService(services []compose.Service, name string) bool {
+	return slices.ContainsFunc(services, func(s compose.Service) bool { return s.Name == name })
 }

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"slices"
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/cmd/orch/compose"
@@ -66,18 +65,23 @@ func (pr *preparer) prepare(ctx context.Context, c console.Client) error {
 // makeDirs creates the missing directories that services mount. If the project has a node directory, the node creates the directories in
 // plan.newDirs. Otherwise they are created on this machine.
 func (pr *preparer) makeDirs(ctx context.Context, c console.Client) error {
-	for _, p := range pr.plan.newDirs {
-		if _, err := inspectPath(ctx, c, p, true); err != nil {
-			return fmt.Errorf("cannot create the directory that %s mounts: %w", p.service, err)
+	for _, dir := range pr.plan.newDirs {
+		request := api.PathRequest{Node: string(dir.node.ID), Path: dir.path, Create: true}
+		if _, err := inspectPath(ctx, c, request); err != nil {
+			return fmt.Errorf("cannot create the directory that %s mounts: %w", dir.service, err)
 		}
-		pr.report.Notef("%s did not exist on %s: created an empty directory%s", p.path, p.node.Name, p.notUploadedNote())
+		pr.report.Notef("%s did not exist on %s: created an empty directory%s", dir.path, dir.node.Name, dir.notUploadedNote())
 	}
 
 	if pr.plan.hasNodeDir() {
 		pr.rememberLocation()
 		return nil
 	}
+	return pr.makeLocalDirs()
+}
 
+// makeLocalDirs creates the missing directories that services mount on this machine.
+func (pr *preparer) makeLocalDirs() error {
 	for _, s := range pr.plan.Services {
 		for _, dir := range s.Dirs {
 			if _, err := os.Stat(dir); !errors.Is(err, os.ErrNotExist) {
@@ -98,54 +102,75 @@ func (pr *preparer) rememberLocation() {
 	_ = pr.notes.store(pr.plan.Project, locationNote{pr.plan.NodeDir})
 }
 
-// adopt registers the services' existing volumes on the project's host with the cluster. If the node refuses, because it runs an older
-// version of orch or the token lacks permission, the service is pinned to the host instead.
+// adopt registers the services' existing volumes on the project's host with the cluster.
 func (pr *preparer) adopt(ctx context.Context, c console.Client) error {
 	for i := range pr.plan.Services {
-		s := &pr.plan.Services[i]
-		for _, v := range s.Adopts {
-			_, err := c.CreateVolume(ctx, api.VolumeCreation{Name: v.Source, Node: string(pr.site.host.ID), Driver: v.Driver, Options: v.Options})
-			// A volume of that name with another driver or other options may show other data.
-			if api.CodeOf(err) == api.VolumeDiffers || ctx.Err() != nil {
-				return fmt.Errorf("cannot use the volume %s of %s: %w", v.Source, pr.plan.hostName(), err)
-			}
-			if err != nil {
-				pr.report.Warnf("%s can run only on %s, because the cluster failed to adopt its volume: %v", s.Name, pr.plan.hostName(), err)
-				s.Job.Constraints = append(s.Job.Constraints, placement.OnNode(pr.site.host.ID))
-				break
-			}
+		if err := pr.adoptVolumesOf(ctx, c, &pr.plan.Services[i]); err != nil {
+			return err
 		}
 	}
 	return nil
+}
+
+// adoptVolumesOf registers the existing volumes of one service. If the node refuses, the service is pinned to the
+// project's host instead.
+func (pr *preparer) adoptVolumesOf(ctx context.Context, c console.Client, s *compose.Service) error {
+	for _, volume := range s.Adopts {
+		_, err := c.CreateVolume(ctx, volumeCreation(volume, pr.site.host.ID))
+
+		// A volume of that name with another driver or other options may show other data.
+		if api.CodeOf(err) == api.VolumeDiffers || ctx.Err() != nil {
+			return fmt.Errorf("cannot use the volume %s of %s: %w", volume.Source, pr.plan.hostName(), err)
+		}
+		if err != nil {
+			// The node may run an older version of orch, or the token may lack permission.
+			pr.report.Warnf("%s can run only on %s, because the cluster failed to adopt its volume: %v",
+				s.Name, pr.plan.hostName(), err)
+			s.Job.Constraints = append(s.Job.Constraints, placement.OnNode(pr.site.host.ID))
+			return nil
+		}
+	}
+	return nil
+}
+
+// volumeCreation returns the request that creates the volume on the node.
+func volumeCreation(volume api.Volume, node api.NodeID) api.VolumeCreation {
+	return api.VolumeCreation{Name: volume.Source, Node: string(node), Driver: volume.Driver, Options: volume.Options}
 }
 
 // createVolumes creates plan.newVolumes. If the cluster refuses, because the token lacks the right or the node is unreachable, the
 // services are kept on one machine by the order in which they start, or by constraints.
 func (pr *preparer) createVolumes(ctx context.Context, c console.Client) {
 	for _, group := range pr.plan.newVolumes {
-		ok := group.Node != ""
-		for _, v := range group.Volumes {
-			if ok {
-				creation := api.VolumeCreation{Name: v.Source, Node: string(group.Node), Driver: v.Driver,
-					Options: v.Options, Project: pr.plan.Project}
-				if v.External { // the project must not own it
-					creation.Project = ""
-				}
-				_, err := c.CreateVolume(ctx, creation)
-				ok = err == nil
-			}
-		}
-
-		if !ok {
+		created := pr.createVolumeGroup(ctx, c, group)
+		if !created {
 			pr.plan.placement().NotCreated(group)
 		}
 	}
 }
 
+// createVolumeGroup creates the volumes on their chosen node, and reports whether all were created.
+func (pr *preparer) createVolumeGroup(ctx context.Context, c console.Client, group placement.NewVolumes) bool {
+	if group.Node == "" {
+		return false
+	}
+
+	for _, volume := range group.Volumes {
+		request := volumeCreation(volume, group.Node)
+		if !volume.External { // the project must not own an external volume
+			request.Project = pr.plan.Project
+		}
+		if _, err := c.CreateVolume(ctx, request); err != nil {
+			return false
+		}
+	}
+	return true
+}
+
 // prepareImages builds the plan's images, distributes them to the nodes, and updates the jobs to use the resulting image names.
 func (pr *preparer) prepareImages(ctx context.Context, c console.Client) error {
 	inCluster := pr.clusterHasBuilds(ctx, c)
-	built, err := pr.sendPrebuilt(ctx, c) // maps image names in the Compose file to their final names
+	finalNames, err := pr.sendPrebuilt(ctx, c) // by image name in the Compose file
 	if err != nil {
 		return err
 	}
@@ -155,7 +180,9 @@ func (pr *preparer) prepareImages(ctx context.Context, c console.Client) error {
 		if err != nil {
 			return fmt.Errorf("cannot build the image of %s: %w", s.Name, err)
 		}
-		built[s.Job.Image], s.Job.Image = image, image
+		finalNames[s.Job.Image] = image
+		s.Job.Image = image
+
 		if err := pr.uploader.distributeImage(ctx, c, image, s.Name); err != nil {
 			return fmt.Errorf("cannot distribute the image of %s: %w", s.Name, err)
 		}
@@ -163,8 +190,10 @@ func (pr *preparer) prepareImages(ctx context.Context, c console.Client) error {
 
 	// A service without a build section may use an image that another service builds.
 	for i := range pr.plan.Services {
-		if job := &pr.plan.Services[i].Job; built[job.Image] != "" {
-			job.Image, job.Pull = built[job.Image], "never"
+		job := &pr.plan.Services[i].Job
+		if image := finalNames[job.Image]; image != "" {
+			job.Image = image
+			job.Pull = "never"
 		}
 	}
 	return nil
@@ -174,38 +203,56 @@ func (pr *preparer) prepareImages(ctx context.Context, c console.Client) error {
 // the Compose files to its name on the nodes.
 func (pr *preparer) sendPrebuilt(ctx context.Context, c console.Client) (map[string]string, error) {
 	names := map[string]string{}
-	for _, p := range pr.plan.prebuilt {
-		image, err := pr.builder.tag(ctx, &p.service, p.note.ID)
-		if err == nil {
-			err = pr.uploader.distributeImage(ctx, c, image, p.service.Name)
-		}
+	for _, prebuilt := range pr.plan.prebuilt {
+		s := &prebuilt.service
+		image, err := pr.builder.tag(ctx, s, prebuilt.note.ID)
 		if err != nil {
-			return nil, fmt.Errorf("cannot distribute the image of %s: %w", p.service.Name, err)
+			return nil, fmt.Errorf("cannot distribute the image of %s: %w", s.Name, err)
 		}
-		names[p.service.Job.Image] = image
+		if err := pr.uploader.distributeImage(ctx, c, image, s.Name); err != nil {
+			return nil, fmt.Errorf("cannot distribute the image of %s: %w", s.Name, err)
+		}
+		names[s.Job.Image] = image
 	}
 	return names, nil
 }
 
-// clusterHasBuilds reports whether a remote deploy can skip building, because the connected node already has every image, built from the
-// same inputs. This matters on fresh machines such as CI runners, where a rebuild could produce a different image and replace the tasks.
-// The result covers all images together, because one image may be based on another.
+// clusterHasBuilds reports whether a remote deploy can skip building, because the connected node has every image from
+// the same inputs. On a fresh CI runner, a rebuild could produce a different image and replace the tasks.
 func (pr *preparer) clusterHasBuilds(ctx context.Context, c console.Client) bool {
-	return pr.site.remote && !pr.opts.forcesRebuild() && !slices.ContainsFunc(pr.plan.Builds(), func(s *compose.Service) bool {
-		old := pr.plan.stored[s.Job.Name]
-		hash := hashOf(s)
+	if !pr.site.remote || pr.opts.forcesRebuild() {
+		return false
+	}
 
-		// Pushing an image to the connected node itself tests whether the node has it.
-		return hash == "" || hash != old.Labels[api.LabelBuild] ||
-			c.PushImage(ctx, api.ImagePush{Image: old.Image, Nodes: []string{"self"}}, func(api.ImageCopy) error { return nil }) != nil
-	})
+	// All images must qualify, because one image may be based on another.
+	for _, s := range pr.plan.Builds() {
+		old := pr.plan.stored[s.Job.Name]
+		if !isBuiltFrom(old, hashOf(s)) {
+			return false
+		}
+		if !connectedNodeHasImage(ctx, c, old.Image) {
+			return false
+		}
+	}
+	return true
+}
+
+// connectedNodeHasImage tests whether the connected node has the image, by asking it to push the image to itself.
+func connectedNodeHasImage(ctx context.Context, c console.Client, image string) bool {
+	ignoreProgress := func(api.ImageCopy) error { return nil }
+	err := c.PushImage(ctx, api.ImagePush{Image: image, Nodes: []string{"self"}}, ignoreProgress)
+	return err == nil
 }
 
 // noteFewerTasks tells the user which services the deploy scales down to match the Compose files, for example after orch scale.
 func (pr *preparer) noteFewerTasks() {
 	for _, s := range pr.plan.Services {
-		_, hasScaleFlag := pr.opts.Scale[s.Name]
-		if old := pr.plan.stored[s.Job.Name]; s.Job.Type == api.ServiceJob && old.Replicas > s.Job.Replicas && !hasScaleFlag {
+		if _, hasScaleFlag := pr.opts.Scale[s.Name]; hasScaleFlag {
+			continue
+		}
+
+		old := pr.plan.stored[s.Job.Name]
+		if s.Job.Type == api.ServiceJob && old.Replicas > s.Job.Replicas {
 			pr.report.Notef("Scaling %s down from %d to %d to match the Compose file. To keep the previous scale, "+
 				"set deploy.replicas: %[2]d",
 				s.Job.Name, old.Replicas, s.Job.Replicas)

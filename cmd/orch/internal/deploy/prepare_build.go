@@ -33,14 +33,15 @@ func (b *builder) image(ctx context.Context, s *compose.Service, inCluster bool)
 		return b.tag(ctx, s, note.ID)
 	}
 
-	old := b.plan.stored[s.Job.Name]
 	if hash != "" {
 		s.Job.Labels[api.LabelBuild] = hash
 	}
 
 	// Reuse the deployed image if its inputs are unchanged. A rebuild could produce a different image and replace the tasks.
-	if hash != "" && old.Labels[api.LabelBuild] == hash && !b.opts.forcesRebuild() {
-		if inCluster || b.engine.hasName(ctx, old.Image) {
+	old := b.plan.stored[s.Job.Name]
+	if isBuiltFrom(old, hash) && !b.opts.forcesRebuild() {
+		available := inCluster || b.engine.hasName(ctx, old.Image)
+		if available {
 			return old.Image, nil
 		}
 	}
@@ -52,74 +53,110 @@ func (b *builder) image(ctx context.Context, s *compose.Service, inCluster bool)
 	return b.tag(ctx, s, id)
 }
 
-// buildAhead builds the service's image and saves a note from which a later deploy can find it. The filesHash is the hash of the build
-// inputs without the command line's build arguments. If push is set and the Compose file names the image, it is also pushed to its
-// registry.
-func (b *builder) buildAhead(ctx context.Context, s *compose.Service, filesHash string, push bool) (note builtNote, err error) {
-	note = builtNote{OfFiles: filesHash, Hash: hashOf(s), Platform: b.site.platformOf(s)}
-	note.ID, err = b.build(ctx, s)
-	if err == nil && push && s.Job.Image != s.Job.Name {
-		err = b.engine.run(ctx, nil, nil, b.engine.env.RawStderr(), "push", s.Job.Image)
-	}
+// isBuiltFrom reports whether the job's image was built from inputs with the given hash. An empty hash never matches.
+func isBuiltFrom(job api.Job, hash string) bool {
+	return hash != "" && job.Labels[api.LabelBuild] == hash
+}
+
+// buildAhead builds the service's image, optionally pushes it, and saves a note from which a later deploy can find it.
+// The filesHash is the hash of the build inputs without the command line's build arguments.
+func (b *builder) buildAhead(ctx context.Context, s *compose.Service, filesHash string, push bool) (builtNote, error) {
+	note := builtNote{OfFiles: filesHash, Hash: hashOf(s), Platform: b.site.platformOf(s)}
+	id, err := b.build(ctx, s)
 	if err != nil {
 		return note, err
+	}
+	note.ID = id
+
+	namedInFile := s.Job.Image != s.Job.Name // by default, an image is named after its job
+	if push && namedInFile {
+		if err := b.engine.run(ctx, nil, nil, b.engine.env.RawStderr(), "push", s.Job.Image); err != nil {
+			return note, err
+		}
 	}
 
 	b.notes.write(s.Job.Name, note)
 	return note, nil
 }
 
-// builtBefore looks up an earlier standalone build of the service's image and reports whether it can be reused. The input hash and the
-// platform must match, the image must still be tagged locally, and the user must not have forced a rebuild.
-func (b *builder) builtBefore(ctx context.Context, s *compose.Service, hash string) (note builtNote, ok bool) {
-	if hash == "" || b.opts.Build.Force || b.opts.Build.NoCache || !b.notes.read(s.Job.Name, &note) {
+// builtBefore looks up an earlier standalone build of the service's image and reports whether it can be reused.
+func (b *builder) builtBefore(ctx context.Context, s *compose.Service, hash string) (builtNote, bool) {
+	mustRebuild := hash == "" || b.opts.Build.Force || b.opts.Build.NoCache
+	if mustRebuild {
+		return builtNote{}, false
+	}
+
+	var note builtNote
+	found := b.notes.read(s.Job.Name, &note)
+	if !found {
 		return note, false
 	}
-	if hash != note.OfFiles && hash != note.Hash || note.Platform != b.site.platformOf(s) {
+
+	sameInputs := hash == note.OfFiles || hash == note.Hash
+	samePlatform := note.Platform == b.site.platformOf(s)
+	if !sameInputs || !samePlatform {
 		return note, false
 	}
-	return note, b.engine.hasImage(ctx, s.Job.Image, note.ID)
+
+	stillTagged := b.engine.hasImage(ctx, s.Job.Image, note.ID)
+	return note, stillTagged
 }
 
 // build runs docker build for a service, and returns the ID of the image.
 func (b *builder) build(ctx context.Context, s *compose.Service) (string, error) {
 	b.report.Notef("building the image of %s", s.Name)
-	args, env := s.BuildArgs()
-	if b.site.remote {
-		args = slices.Insert(args, 2, "--platform", b.site.platformOf(s))
-	}
-
-	if b.opts.Build.NoCache && !s.Build.NoCache {
-		args = slices.Insert(args, 2, "--no-cache")
-	}
-	if b.opts.Build.PullBases && !s.Build.Pull {
-		args = slices.Insert(args, 2, "--pull")
-	}
-
-	printed, err := b.engine.outputWith(ctx, env, strings.NewReader(s.Build.DockerfileInline), args...)
-	if err == nil && printed == "" { // a containerized builder exports the image only with --load
-		printed, err = b.engine.outputWith(ctx, env, strings.NewReader(s.Build.DockerfileInline), slices.Insert(args, 1, "--load")...)
-	}
-	if err == nil && printed == "" {
-		err = errors.New("the builder did not load the image into Docker; to switch builders, run: docker buildx use default")
-	}
+	args, env := b.buildCommand(s)
+	printedHash, err := b.engine.outputWith(ctx, env, strings.NewReader(s.Build.DockerfileInline), args...)
 	if err != nil {
 		return "", err
 	}
-	return b.engine.imageID(ctx, s.Job.Image) // the hash that docker build prints is not always the image ID
+
+	// A containerized builder exports the image only with --load.
+	if printedHash == "" {
+		withLoad := slices.Insert(args, 1, "--load")
+		printedHash, err = b.engine.outputWith(ctx, env, strings.NewReader(s.Build.DockerfileInline), withLoad...)
+		if err != nil {
+			return "", err
+		}
+	}
+	if printedHash == "" {
+		return "", errors.New("the builder did not load the image into Docker; to switch builders, run: docker buildx use default")
+	}
+
+	// The hash that docker build prints is not always the image ID.
+	return b.engine.imageID(ctx, s.Job.Image)
 }
 
-// tag tags the service's image with a prefix of the image ID and returns the new name, so that the job changes exactly when the image does.
-//
-// With the containerd image store, every build gets a new ID because of its attestation. If the content is identical to the deployed image,
-// tag therefore returns the deployed name instead.
-func (b *builder) tag(ctx context.Context, s *compose.Service, id string) (string, error) {
-	repository := compose.Repository(s.Job.Image)
-	hash := strings.TrimPrefix(id, "sha256:")
-	name := repository + ":" + hash[:min(12, len(hash))]
+// buildCommand returns the arguments and environment of the docker command that builds the service's image.
+func (b *builder) buildCommand(s *compose.Service) (args, env []string) {
+	// Add the flags that the Compose file does not already ask for.
+	var flags []string
+	if b.opts.Build.PullBases && !s.Build.Pull {
+		flags = append(flags, "--pull")
+	}
+	if b.opts.Build.NoCache && !s.Build.NoCache {
+		flags = append(flags, "--no-cache")
+	}
+	if b.site.remote {
+		flags = append(flags, "--platform", b.site.platformOf(s))
+	}
 
+	const flagsPosition = 2 // after "build --quiet"
+	args, env = s.BuildArgs()
+	return slices.Insert(args, flagsPosition, flags...), env
+}
+
+// tag tags the service's image with a prefix of the image ID and returns the new name, so that the job changes exactly
+// when the image does.
+func (b *builder) tag(ctx context.Context, s *compose.Service, id string) (string, error) {
+	hash := strings.TrimPrefix(id, "sha256:")
+	shortHash := hash[:min(12, len(hash))]
+	name := compose.Repository(s.Job.Image) + ":" + shortHash
+
+	// With the containerd image store, every build gets a new ID because of its attestation.
+	// Keep the deployed name if the content is identical.
 	deployed := b.plan.stored[s.Job.Name].Image
-	isEarlierBuild := deployed != name && compose.Repository(deployed) == repository && buildTag.MatchString(deployed)
+	isEarlierBuild := deployed != name && sameRepository(deployed, s.Job.Image) && buildTag.MatchString(deployed)
 	if isEarlierBuild && b.engine.hasSameContent(ctx, deployed, id) {
 		return deployed, nil
 	}

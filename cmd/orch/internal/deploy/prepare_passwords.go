@@ -60,8 +60,11 @@ func (vs *valueSender) storePasswords(ctx context.Context, c console.Client, v c
 	}
 
 	after, err := c.Secret(ctx, v.Name)
-	if err != nil || after.Version == before.Version {
+	if err != nil {
 		return err
+	}
+	if after.Version == before.Version {
+		return nil
 	}
 
 	vs.plan.newPasswords = true

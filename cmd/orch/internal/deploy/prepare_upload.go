@@ -3,7 +3,6 @@ package deploy
 import (
 	"bufio"
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -11,7 +10,6 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/cmd/orch/compose"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
-	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
 	"github.com/exitae337/orchestergo/runtime/oci"
 )
@@ -72,14 +70,16 @@ func (u *uploader) uploadNewLayers(ctx context.Context, c console.Client, load a
 	if err != nil {
 		return false
 	}
-	if uploadWithout(ctx, c, load, archive, present) == nil {
+	if err := uploadWithout(ctx, c, load, archive, present); err == nil {
 		return true
 	}
 
 	// After a reverted change, the node has every layer. It may have received the top layer from another node with different compression,
 	// though, so retry with that layer included.
-	if present == total && total > 1 && uploadWithout(ctx, c, load, archive, total-1) == nil {
-		return true
+	if present == total && total > 1 {
+		if err := uploadWithout(ctx, c, load, archive, total-1); err == nil {
+			return true
+		}
 	}
 
 	u.report.Notef("%s could not reuse its existing layers; uploading the whole image", u.site.self.Name)
@@ -119,21 +119,39 @@ func uploadWithout(ctx context.Context, c console.Client, load api.ImageLoad, ar
 // identifies the image in messages.
 func (u *uploader) distribute(ctx context.Context, c console.Client, image, description string, upload func() error) error {
 	push := api.ImagePush{Image: image, Temporary: true}
-	err := u.observer.Waiter(c, 0).PushImage(ctx, push, description)
-	if api.CodeOf(err) == api.ImageNotFound || u.site.remote && err != nil && !errors.As(err, new(exit.Status)) {
+	pushErr := u.observer.Waiter(c, noTimeout).PushImage(ctx, push, description)
+	if u.needsUpload(pushErr) {
 		u.report.Notef("sending %s to %s", description, u.site.self.Name)
-		if err := upload(); api.CodeOf(err) == api.NotFound {
-			return api.Errorf(api.NotSupported, "%s runs an older version of orch that does not accept uploads", u.site.self.Name).
-				WithHint("upgrade the node, or deploy from a node")
-		} else if err != nil {
-			return err
+		if err := upload(); err != nil {
+			return u.explainUploadError(err)
 		}
-		err = u.observer.Waiter(c, 0).PushImage(ctx, push, description)
+		pushErr = u.observer.Waiter(c, noTimeout).PushImage(ctx, push, description)
 	}
-	if err != nil {
+
+	if pushErr != nil {
 		u.report.Notef("Some nodes do not have %s yet; they will download on demand", description)
 	}
 	return nil
+}
+
+// needsUpload reports whether the result of pushing an image suggests that the connected node lacks the image.
+func (u *uploader) needsUpload(pushErr error) bool {
+	if pushErr == nil {
+		return false
+	}
+	if api.CodeOf(pushErr) == api.ImageNotFound {
+		return true
+	}
+	return u.site.remote && !isExitStatus(pushErr)
+}
+
+// explainUploadError replaces a NotFound error with an explanation that the node is too old to accept uploads.
+func (u *uploader) explainUploadError(err error) error {
+	if api.CodeOf(err) != api.NotFound {
+		return err
+	}
+	return api.Errorf(api.NotSupported, "%s runs an older version of orch that does not accept uploads", u.site.self.Name).
+		WithHint("upgrade the node, or deploy from a node")
 }
 
 // upload streams the archive produced by the write function to the connected node, which loads it as an image.
@@ -158,7 +176,7 @@ func upload(ctx context.Context, c console.Client, load api.ImageLoad, write fun
 		return err
 	}
 
-	err = loader.LoadImage(ctx, load, archive)
+	loadErr := loader.LoadImage(ctx, load, archive)
 
 	// If producing the archive failed, report that as the cause.
 	select {
@@ -166,7 +184,7 @@ func upload(ctx context.Context, c console.Client, load api.ImageLoad, write fun
 		if writeErr != nil {
 			return fmt.Errorf("cannot create the archive: %w", writeErr)
 		}
-	default:
+	default: // the writer has not finished
 	}
-	return err
+	return loadErr
 }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"os"
 	"slices"
 	"time"
@@ -30,40 +29,53 @@ type valueSender struct {
 // send uploads the project's files, configs and secrets to the cluster, and records their versions in the planned jobs. Tasks do not see a
 // new value until their job is written. A dry run stores nothing. If a node is too old to support this, send falls back to setSecrets.
 func (vs *valueSender) send(ctx context.Context, c console.Client) error {
-	values, err := readValues(vs.plan.Values)
+	all, err := readValues(vs.plan.Values)
 	if err != nil {
 		return err
 	}
+	values := vs.extractPasswords(all)
 
-	values = vs.extractPasswords(values)
 	versions := map[string]string{}
-	for _, v := range values {
-		sent, err := vs.sendValue(ctx, c, v)
-		switch code := api.CodeOf(err); {
-		case err == nil:
-			versions[v.Name] = sent.Version
-		case code == api.NewerRelease:
-			return vs.setSecrets(ctx, c, values, err.Error())
-		case code == api.NotFound, code == api.NotSupported:
-			view, _ := c.View() // on error, the message only lacks the node name
-			return vs.setSecrets(ctx, c, values, "node "+view.Name+" runs an older version of orch")
-		default:
-			return fmt.Errorf("cannot store %s: %w", v.Name, err)
+	for _, value := range values {
+		sent, err := vs.sendValue(ctx, c, value)
+		if reason, tooOld := oldNodeReason(c, err); tooOld {
+			return vs.setSecrets(ctx, c, values, reason)
 		}
+		if err != nil {
+			return fmt.Errorf("cannot store %s: %w", value.Name, err)
+		}
+		versions[value.Name] = sent.Version
 	}
 
-	for i := range vs.plan.Services {
-		job := &vs.plan.Services[i].Job
-		job.Secrets = slices.Clone(job.Secrets)
-		for k, f := range job.Secrets {
-			job.Secrets[k].Version = versions[f.Secret]
-		}
-	}
-
+	vs.setVersions(versions)
 	if !vs.plan.isOneOff {
 		vs.noteOldValues(versions)
 	}
 	return nil
+}
+
+// oldNodeReason reports whether sending a value failed because a node is too old, and returns the reason for the user.
+func oldNodeReason(c console.Client, err error) (reason string, tooOld bool) {
+	switch api.CodeOf(err) {
+	case api.NewerRelease:
+		return err.Error(), true
+	case api.NotFound, api.NotSupported:
+		view, _ := c.View() // on error, the message only lacks the node name
+		return "node " + view.Name + " runs an older version of orch", true
+	default:
+		return "", false
+	}
+}
+
+// setVersions makes the planned jobs use the given version of each secret.
+func (vs *valueSender) setVersions(versions map[string]string) {
+	for i := range vs.plan.Services {
+		job := &vs.plan.Services[i].Job
+		job.Secrets = slices.Clone(job.Secrets)
+		for k, file := range job.Secrets {
+			job.Secrets[k].Version = versions[file.Secret]
+		}
+	}
 }
 
 // readValues returns a copy of the values with the content of each file-based value loaded from disk.
@@ -99,14 +111,16 @@ func (vs *valueSender) sendValue(ctx context.Context, c console.Client, v compos
 // noteOldValues tells the user about jobs that keep an older version of a secret because they are not part of this deploy. The map holds
 // the uploaded version of each secret.
 func (vs *valueSender) noteOldValues(newVersions map[string]string) {
-	for _, name := range slices.Sorted(maps.Keys(vs.plan.stored)) {
-		job := vs.plan.stored[name]
-		if vs.plan.Has(name) || job.Type == api.BatchJob && job.Schedule == "" {
+	for _, job := range vs.plan.storedJobs() {
+		runsOnce := job.Type == api.BatchJob && job.Schedule == ""
+		if runsOnce || vs.plan.Has(job.Name) {
 			continue
 		}
-		for _, f := range job.Secrets {
-			if version, ok := newVersions[f.Secret]; ok && version != f.Version {
-				vs.report.Notef("%s is not part of this deploy and keeps its current version of %s", name, f.Path)
+
+		for _, file := range job.Secrets {
+			newVersion, uploaded := newVersions[file.Secret]
+			if uploaded && newVersion != file.Version {
+				vs.report.Notef("%s is not part of this deploy and keeps its current version of %s", job.Name, file.Path)
 			}
 		}
 	}
@@ -118,61 +132,59 @@ func (vs *valueSender) setSecrets(ctx context.Context, c console.Client, values 
 	if vs.opts.DryRun {
 		return nil
 	}
-
-	for _, v := range values {
-		// A one-off command must not change other jobs, so it skips secrets that are in use.
-		if vs.plan.isOneOff {
-			s, err := c.Secret(ctx, v.Name)
-			if err != nil && api.CodeOf(err) != api.SecretNotFound {
-				return fmt.Errorf("cannot determine who uses %s: %w", v.Name, err)
-			}
-			if len(s.Jobs) > 0 {
-				continue
-			}
-		}
-
-		if err := c.SetSecret(ctx, v.Name, v.Content); err != nil {
-			return fmt.Errorf("cannot store %s: %w", v.Name, err)
+	for _, value := range values {
+		if err := vs.setSecret(ctx, c, value); err != nil {
+			return err
 		}
 	}
 
 	err := vs.awaitSecretUpdates(ctx, c)
-	if len(vs.plan.followed) > 0 {
+	if len(vs.plan.updatedBySecret) > 0 {
 		vs.report.Warnf("%s. Until it is upgraded, changed files reach all services at once, and cannot be rolled back", reason)
 	}
 	return err
 }
 
+// setSecret overwrites one secret. A one-off command must not change other jobs, so it skips a secret that is in use.
+func (vs *valueSender) setSecret(ctx context.Context, c console.Client, value compose.Value) error {
+	if vs.plan.isOneOff {
+		secret, err := c.Secret(ctx, value.Name)
+		if err != nil && api.CodeOf(err) != api.SecretNotFound {
+			return fmt.Errorf("cannot determine who uses %s: %w", value.Name, err)
+		}
+		if len(secret.Jobs) > 0 {
+			return nil
+		}
+	}
+
+	if err := c.SetSecret(ctx, value.Name, value.Content); err != nil {
+		return fmt.Errorf("cannot store %s: %w", value.Name, err)
+	}
+	return nil
+}
+
 // awaitSecretUpdates waits up to secretUpdateWait for the cluster to update the jobs whose secrets were just changed. It reloads the stored
-// jobs and records the updated ones in plan.followed.
+// jobs and records the updated ones in plan.updatedBySecret.
 func (vs *valueSender) awaitSecretUpdates(ctx context.Context, c console.Client) error {
 	secrets, err := c.Secrets(ctx)
 	if err != nil {
 		return fmt.Errorf("cannot determine which files have changed: %w", err)
 	}
 
-	outdated := func(f api.SecretFile) bool {
-		return slices.ContainsFunc(secrets, func(s api.Secret) bool { return s.Name == f.Secret && s.Version != f.Version })
+	var outdated []api.Job
+	for _, job := range vs.plan.stored {
+		if job.Type != api.BatchJob && hasOutdatedSecret(job, secrets) {
+			outdated = append(outdated, job)
+		}
 	}
-	oldJobs := vs.plan.stored
-	vs.plan.followed = map[string]bool{}
-	err = vs.observer.Waiter(c, secretUpdateWait).Poll(ctx, func(ctx context.Context) (done bool, err error) {
+
+	vs.plan.updatedBySecret = map[string]bool{}
+	err = vs.observer.Waiter(c, secretUpdateWait).Poll(ctx, func(ctx context.Context) (bool, error) {
 		if err := vs.plan.readJobs(ctx, c); err != nil {
 			return false, err
 		}
-
-		done = true
-		for name, oldJob := range oldJobs {
-			switch {
-			case oldJob.Type == api.BatchJob || !slices.ContainsFunc(oldJob.Secrets, outdated):
-				// No update is expected for this job.
-			case vs.plan.stored[name].ETag == oldJob.ETag:
-				done = false
-			default:
-				vs.plan.followed[name] = true
-			}
-		}
-		return done, nil
+		pending := vs.recordUpdates(outdated)
+		return pending == 0, nil
 	})
 
 	// A timeout is not an error, because the cluster does not update a job to a value that has made it fail before.
@@ -180,6 +192,31 @@ func (vs *valueSender) awaitSecretUpdates(ctx context.Context, c console.Client)
 		return nil
 	}
 	return err
+}
+
+// hasOutdatedSecret reports whether the job mounts an earlier version of any of the secrets.
+func hasOutdatedSecret(job api.Job, secrets []api.Secret) bool {
+	for _, file := range job.Secrets {
+		for _, secret := range secrets {
+			if secret.Name == file.Secret && secret.Version != file.Version {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// recordUpdates records which of the outdated jobs the cluster has updated, and returns how many are still pending.
+func (vs *valueSender) recordUpdates(outdated []api.Job) int {
+	pending := 0
+	for _, old := range outdated {
+		if vs.plan.stored[old.Name].ETag == old.ETag {
+			pending++
+		} else {
+			vs.plan.updatedBySecret[old.Name] = true
+		}
+	}
+	return pending
 }
 
 // secretUpdateWait is how long a deploy waits for jobs to pick up changed secrets. If a job is updated later, the deploy's own write of

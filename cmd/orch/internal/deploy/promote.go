@@ -19,57 +19,68 @@ import (
 func (d Deployer) Promote(ctx context.Context, project string, services []string, options Options) error {
 	op := d.newOperation(toPromote, compose.Source{Project: project}, options)
 	return d.Session.Connect(ctx, func(ctx context.Context, c console.Client) error {
-		// Record the canaries before waiting for the lock. The user approved the ones running now, and another deploy may replace them in
-		// the meantime.
+		// Record the canaries before waiting for the lock. The user approved the ones running now, and another deploy
+		// may replace them in the meantime.
 		approved, err := op.planner.findCanaries(ctx, c, services)
 		if err != nil {
 			return err
 		}
 
 		return op.locked(ctx, c, func(ctx context.Context, c console.Client) error {
-			if err := op.planner.planPromotion(ctx, c, services, approved); err != nil {
-				return err
-			}
-			defer op.releases.read(ctx, c)
-
-			err := op.applier.apply(ctx, c)
-			op.checkResult(ctx, c, err)
-			if err != nil {
-				return err
-			}
-			return op.showJobs(ctx, c)
+			return op.promote(ctx, c, services, approved)
 		})
 	})
 }
 
-// findCanaries reloads the project's jobs and returns the template hash of each job that has canaries, by job name. If services are named,
-// only they are considered, and each must have canaries. It fails if no canaries are found.
+// promote plans and applies the promotion of the approved canaries. The caller holds the project's lock.
+func (op *operation) promote(ctx context.Context, c console.Client, services []string, approved map[string]string) error {
+	if err := op.planner.planPromotion(ctx, c, services, approved); err != nil {
+		return err
+	}
+	defer op.releases.read(ctx, c) // for the summary, which is shown even after a failure
+
+	err := op.applier.apply(ctx, c)
+	op.checkResult(ctx, c, err)
+	if err != nil {
+		return err
+	}
+	return op.showJobs(ctx, c)
+}
+
+// findCanaries reloads the project's jobs and returns the template hash of each job that has canaries, by job name. If
+// services are named, only they are considered. It fails if no canaries are found.
 func (pl *planner) findCanaries(ctx context.Context, c console.Client, services []string) (map[string]string, error) {
 	project := pl.plan.Project
 	names, err := console.InProject(ctx, c, project, services)
-	if err == nil {
-		err = pl.plan.readJobs(ctx, c)
-	}
 	if err != nil {
 		return nil, err
 	}
-
-	noCanariesError := func(subject string) error {
-		return api.Errorf(api.Stale, "%s has no canaries", subject).WithHint("to list the tasks, run: orch ps -o wide -p %s", project)
+	if err := pl.plan.readJobs(ctx, c); err != nil {
+		return nil, err
 	}
+
 	templates := map[string]string{}
 	for _, name := range names {
-		if job := pl.plan.stored[name]; job.Update.Canary > 0 {
+		job := pl.plan.stored[name]
+		if job.Update.Canary > 0 {
 			templates[name] = job.Template
-		} else if len(services) > 0 {
-			return nil, noCanariesError(name)
+			continue
+		}
+		if len(services) > 0 { // each service that the user named must have canaries
+			return nil, noCanariesError(name, project)
 		}
 	}
 
 	if len(templates) == 0 {
-		return nil, noCanariesError("the project " + project)
+		return nil, noCanariesError("the project "+project, project)
 	}
 	return templates, nil
+}
+
+// noCanariesError returns the error for a subject, a job or the whole project, that has nothing to promote.
+func noCanariesError(subject, project string) error {
+	return api.Errorf(api.Stale, "%s has no canaries", subject).
+		WithHint("to list the tasks, run: orch ps -o wide -p %s", project)
 }
 
 // planPromotion fills the plan with the services whose canaries will be promoted. The approved map holds the canaries' template hashes from
@@ -99,14 +110,16 @@ func (pl *planner) planPromotion(ctx context.Context, c console.Client, services
 
 	for _, name := range slices.Sorted(maps.Keys(canaries)) {
 		s := compose.Service{Name: name, Job: pl.plan.stored[name].Spec()}
-		if i := indexOfJob(released, name); i >= 0 {
-			s.Name = released[i].Service.Name
+		if record, found := findService(released, name); found {
+			s.Name = record.Service.Name
 		}
 		pl.plan.Services = append(pl.plan.Services, s)
 	}
 
 	// Mark all other jobs as disabled, so that they are not treated as removed from the project.
-	pl.plan.Disabled = slices.DeleteFunc(slices.Collect(maps.Keys(pl.plan.stored)), pl.plan.Has)
+	storedNames := slices.Collect(maps.Keys(pl.plan.stored))
+	pl.plan.Disabled = slices.DeleteFunc(storedNames, pl.plan.Has)
+
 	orderServices(pl.plan.Services, released)
 	return nil
 }
@@ -138,39 +151,56 @@ func (a *applier) promote(ctx context.Context, c console.Client, s *rollout, wat
 
 // PromoteJob resumes a stored job's update past its canaries. It fails if the job has changed since it was read.
 func PromoteJob(ctx context.Context, c console.Client, job api.Job) (api.Written, error) {
-	job.Update.Canary, job.Update.Paused = 0, false
+	job.Update.Canary = 0
+	job.Update.Paused = false
 	return c.Put(ctx, job, api.WriteOptions{IfMatch: job.ETag, KeepDigest: true})
 }
 
-// showCanaries reports which jobs are paused at their canaries after a deploy, and how the canaries are performing. It warns about jobs
-// that requested canaries but were updated completely because they have too few working tasks.
+// showCanaries reports which jobs are paused at their canaries after a deploy, and how the canaries are performing.
 func (a *applier) showCanaries(ctx context.Context, c console.Client) error {
-	withCanaries := slices.DeleteFunc(a.plan.Jobs(), func(j api.Job) bool { return j.Update.Canary == 0 })
 	var paused []api.Job
-	for _, planned := range withCanaries {
+	for _, planned := range a.plan.Jobs() {
+		if planned.Update.Canary == 0 {
+			continue
+		}
+
 		requestCtx, cancel := context.WithTimeout(ctx, console.RequestTimeout)
 		job, err := c.Job(requestCtx, planned.Name)
 		cancel()
-		old, existed := a.plan.stored[planned.Name]
-		switch {
-		case err != nil:
+		if err != nil {
 			return fmt.Errorf("cannot show the canaries of %s: %w", planned.Name, err)
-		case job.Update.Canary > 0:
+		}
+
+		if job.Update.Canary > 0 {
 			paused = append(paused, job)
-		case existed && old.Update.Canary == 0 && old.Template != job.Template && job.Type != api.BatchJob:
-			a.report.Warnf("all tasks of %s get the new version, because it has no more than %s",
-				job.Name, output.Count(planned.Update.Canary, "working task"))
+		} else {
+			a.warnOfSkippedCanaries(planned, job)
 		}
 	}
-
 	if len(paused) == 0 {
 		return nil
 	}
+
 	if !a.opts.Detach {
 		jobview.WatchCanaries(ctx, a.report, c, paused...)
 	}
-
-	names := output.Texts(paused, func(j api.Job) string { return j.Name })
+	names := output.Texts(paused, func(job api.Job) string { return job.Name })
 	a.observer.Observe(CanariesWaiting{Project: a.plan.Project, Jobs: names})
 	return nil
+}
+
+// warnOfSkippedCanaries warns if a job that requested canaries was updated completely, because it has too few working
+// tasks.
+func (a *applier) warnOfSkippedCanaries(planned, current api.Job) {
+	if current.Type == api.BatchJob {
+		return
+	}
+
+	old, existed := a.plan.stored[planned.Name]
+	wasUpdated := existed && old.Template != current.Template
+	hadCanaries := old.Update.Canary != 0
+	if wasUpdated && !hadCanaries {
+		a.report.Warnf("all tasks of %s get the new version, because it has no more than %s",
+			current.Name, output.Count(planned.Update.Canary, "working task"))
+	}
 }

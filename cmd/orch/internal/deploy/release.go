@@ -33,7 +33,8 @@ func (rl *releaseLog) isRecording() bool { return rl.lock != nil }
 func (rl *releaseLog) begin(ctx context.Context) error {
 	begin := api.ReleaseBegin{Deploy: rl.lock.deploy, Commit: rl.plan.commit, Subject: rl.plan.subject}
 	if rl.plan.purpose == toRollBack {
-		begin.BackTo, begin.Commit = rl.plan.target.Number, rl.plan.target.Commit
+		begin.BackTo = rl.plan.target.Number
+		begin.Commit = rl.plan.target.Commit
 		begin.Subject = rl.plan.target.Subject
 	}
 
@@ -65,18 +66,28 @@ func (rl *releaseLog) end(ctx context.Context, outcome api.DeployOutcome) {
 
 // outcome converts the error from applying the plan into the outcome of the release. If the command merely stopped waiting, the outcome is
 // DeployUnwatched, because the release may still succeed.
-func (rl *releaseLog) outcome(ctx context.Context, err error) api.DeployOutcome {
-	// A timeout or a lost connection counts as a failure only in an atomic deploy.
-	isFailure := func(err error) bool {
-		return rl.plan.rollsBackOnFailure() || exit.Code(err) != exit.Waiting && exit.Code(err) != exit.Unreachable
-	}
-	switch {
-	case err == nil && !rl.opts.Detach:
+func (rl *releaseLog) outcome(ctx context.Context, applyErr error) api.DeployOutcome {
+	if applyErr == nil && !rl.opts.Detach {
 		return api.DeploySucceeded
-	case ctx.Err() == nil && slices.ContainsFunc(console.ErrorsIn(err), isFailure):
+	}
+	if ctx.Err() != nil {
+		return api.DeployUnwatched
+	}
+	if slices.ContainsFunc(console.ErrorsIn(applyErr), rl.failsRelease) {
 		return api.DeployFailed
 	}
 	return api.DeployUnwatched
+}
+
+// failsRelease reports whether the error marks the release as failed. A timeout or a lost connection does so only in an
+// atomic deploy.
+func (rl *releaseLog) failsRelease(err error) bool {
+	switch exit.Code(err) {
+	case exit.Waiting, exit.Unreachable:
+		return rl.plan.rollsBackOnFailure()
+	default:
+		return true
+	}
 }
 
 // describe captures the git commit and each service's image and dependencies for the release record. It must run before builds rename the

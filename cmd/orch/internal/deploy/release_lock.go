@@ -18,10 +18,10 @@ import (
 )
 
 const (
-	renewEvery      = api.ProjectLockTime / 5
-	askEvery        = time.Second            // the polling interval while another deploy holds the lock
-	propagationTime = 200 * time.Millisecond // how long to wait for a competing grant from another node to arrive
-	closeTimeout    = 10 * time.Second       // the timeout of each cleanup request, which is sent even after Ctrl-C
+	renewEvery       = api.ProjectLockTime / 5
+	lockPollInterval = time.Second            // the polling interval while another deploy holds the lock
+	propagationTime  = 200 * time.Millisecond // how long to wait for a competing grant from another node to arrive
+	closeTimeout     = 10 * time.Second       // the timeout of each cleanup request, which is sent even after Ctrl-C
 )
 
 // A projectLock is one command's handle for taking, renewing and releasing a project's lock.
@@ -32,8 +32,8 @@ type projectLock struct {
 	by      string // the user and host, as shown to other deploys
 }
 
-// ask sends one lock request to the cluster and returns the resulting state of the lock.
-func (l *projectLock) ask(ctx context.Context, action api.LockAction, timeout time.Duration) (api.ProjectLock, error) {
+// request sends one lock request to the cluster and returns the resulting state of the lock.
+func (l *projectLock) request(ctx context.Context, action api.LockAction, timeout time.Duration) (api.ProjectLock, error) {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	return l.LockProject(ctx, l.project, api.LockRequest{Deploy: l.deploy, Action: action, By: l.by})
@@ -42,55 +42,36 @@ func (l *projectLock) ask(ctx context.Context, action api.LockAction, timeout ti
 // try attempts once to take the lock. Two nodes can grant the lock to different deploys at the same time, so try waits for any competing
 // grant to propagate and then confirms its own by renewing it.
 func (l *projectLock) try(ctx context.Context) (api.ProjectLock, error) {
-	lock, err := l.ask(ctx, api.LockTake, console.RequestTimeout)
+	lock, err := l.request(ctx, api.LockTake, console.RequestTimeout)
 	if err != nil || !lock.Granted {
 		return lock, err
 	}
 	timing.Sleep(ctx, propagationTime)
-	return l.ask(ctx, api.LockRenew, console.RequestTimeout)
+	return l.request(ctx, api.LockRenew, console.RequestTimeout)
 }
 
 // keepRenewing renews the lock periodically until the context is canceled. It returns an error as soon as it finds that another deploy has
 // taken the lock. Failed requests are ignored, because the deploy itself also waits for an unreachable node.
 func (l *projectLock) keepRenewing(ctx context.Context) error {
-	for {
-		if !timing.Sleep(ctx, renewEvery) {
-			return nil
+	for timing.Sleep(ctx, renewEvery) {
+		lock, err := l.request(ctx, api.LockRenew, 2*renewEvery)
+		if err != nil {
+			continue
 		}
-		if lock, err := l.ask(ctx, api.LockRenew, 2*renewEvery); err == nil && !lock.Granted && !lock.Since.IsZero() {
+
+		hasHolder := !lock.Since.IsZero()
+		if hasHolder && !lock.Granted {
 			return api.Errorf(api.Stale,
 				"a deploy by %s took the lock of %s while this deploy was disconnected", holderOf(lock), l.project).
 				WithHint("deploy again if your version is newer; to compare, run: orch history -p %s", l.project)
 		}
 	}
+	return nil
 }
 
-func holderOf(lock api.ProjectLock) string { return cmp.Or(lock.By, "an unknown user") }
-
-// withLock waits for the project's lock, sets rl.lock, and calls fn while holding the lock. The context passed to fn is canceled if the
-// lock is lost. In a dry run, or if the node cannot store locks and the operation does not require one, fn runs without the lock.
-func (rl *releaseLog) withLock(ctx context.Context, c console.Client, fn func(context.Context) error) error {
-	deployer, ok := c.(api.Deployer)
-	if !ok || rl.opts.DryRun {
-		return fn(ctx)
-	}
-
-	l := &projectLock{Deployer: deployer, project: rl.plan.Project, deploy: rand.Text(), by: whoAmI(rl.env)}
-	err := rl.awaitLock(ctx, l)
-
-	// An interrupted request may still have been granted, so release the lock in that case too.
-	if err == nil || ctx.Err() != nil {
-		defer func() { _, _ = l.ask(context.WithoutCancel(ctx), api.LockGiveUp, closeTimeout) }() // on error, the lock expires
-	}
-	if err != nil {
-		if err := rl.doWithoutReleases(c, err); err != nil {
-			return err
-		}
-		return fn(ctx)
-	}
-
-	// Renew the lock in the background while fn runs.
-	rl.lock = l
+// renewDuring calls fn, and renews the lock in the background until fn returns. If the lock is lost, it cancels fn's
+// context and returns an error that says so.
+func (l *projectLock) renewDuring(ctx context.Context, fn func(context.Context) error) error {
 	lockCtx, cancel := context.WithCancel(ctx)
 	var lostErr error
 	var renewer sync.WaitGroup
@@ -99,13 +80,47 @@ func (rl *releaseLog) withLock(ctx context.Context, c console.Client, fn func(co
 		cancel()
 	})
 
-	err = fn(lockCtx)
+	err := fn(lockCtx)
 	cancel()
 	renewer.Wait()
 	if lostErr != nil {
 		return lostErr
 	}
 	return err
+}
+
+// release gives up the lock, even after Ctrl-C. If that fails, the lock expires.
+func (l *projectLock) release(ctx context.Context) {
+	_, _ = l.request(context.WithoutCancel(ctx), api.LockGiveUp, closeTimeout)
+}
+
+func holderOf(lock api.ProjectLock) string { return cmp.Or(lock.By, "an unknown user") }
+
+// withLock waits for the project's lock, sets rl.lock, and calls fn while holding the lock. A dry run takes no lock.
+func (rl *releaseLog) withLock(ctx context.Context, c console.Client, fn func(context.Context) error) error {
+	deployer, supportsLocks := c.(api.Deployer)
+	if !supportsLocks || rl.opts.DryRun {
+		return fn(ctx)
+	}
+
+	lock := &projectLock{Deployer: deployer, project: rl.plan.Project, deploy: rand.Text(), by: whoAmI(rl.env)}
+	lockErr := rl.awaitLock(ctx, lock)
+	if lockErr == nil {
+		defer lock.release(ctx)
+		rl.lock = lock
+		return lock.renewDuring(ctx, fn)
+	}
+
+	// An interrupted request may still have been granted.
+	if ctx.Err() != nil {
+		defer lock.release(ctx)
+	}
+
+	// Continue without the lock if the node cannot store one and the operation does not require one.
+	if err := rl.doWithoutReleases(c, lockErr); err != nil {
+		return err
+	}
+	return fn(ctx)
 }
 
 // awaitLock polls until it acquires the project's lock, and tells the user who is holding it. It waits indefinitely unless the user set
@@ -116,8 +131,11 @@ func (rl *releaseLog) awaitLock(ctx context.Context, l *projectLock) error {
 	var announcedSince time.Time
 	for {
 		lock, err := l.try(ctx)
-		if err != nil || lock.Granted {
+		if err != nil {
 			return err
+		}
+		if lock.Granted {
+			return nil
 		}
 
 		// Announce each holder only once.
@@ -130,24 +148,37 @@ func (rl *releaseLog) awaitLock(ctx context.Context, l *projectLock) error {
 			rl.observer.Observe(LockTimedOut{Project: l.project, After: rl.opts.Timeout.Limit})
 			return exit.Status(exit.Waiting)
 		}
-		timing.Sleep(ctx, askEvery)
+		timing.Sleep(ctx, lockPollInterval)
 	}
 }
 
-// doWithoutReleases decides whether the operation can continue after failing to store a lock or a release. If the node is unable to store
-// them, it warns and returns nil, because a deploy may be the way to fix a full disk. It returns an error for any other failure, and always
-// for atomic deploys and rollbacks, which depend on releases.
-func (rl *releaseLog) doWithoutReleases(c console.Client, err error) error {
-	err = explainOldNode(c, err)
-	apiErr, isAPIError := errors.AsType[*api.Error](err)
-	if isAPIError && !rl.opts.Atomic && rl.plan.purpose != toRollBack {
-		switch apiErr.Code {
-		case api.NotSupported, api.TableFull, api.TooLarge, api.Internal:
-			rl.report.Warnf("this deploy is not recorded, and may overlap with another: %v", err)
-			return nil
-		}
+// doWithoutReleases decides whether the operation can continue after failing to store a lock or a release. If so, it
+// warns and returns nil.
+func (rl *releaseLog) doWithoutReleases(c console.Client, cause error) error {
+	err := explainOldNode(c, cause)
+	needsReleases := rl.opts.Atomic || rl.plan.purpose == toRollBack
+
+	// A node that is unable to store releases must not block a deploy, which may be the way to fix a full disk.
+	if isUnableToStore(err) && !needsReleases {
+		rl.report.Warnf("this deploy is not recorded, and may overlap with another: %v", err)
+		return nil
 	}
 	return fmt.Errorf("cannot %s %s (nothing was changed): %w", rl.plan.purpose, rl.plan.Project, err)
+}
+
+// isUnableToStore reports whether the node responded that it cannot store a lock or a release.
+func isUnableToStore(err error) bool {
+	apiErr, ok := errors.AsType[*api.Error](err)
+	if !ok {
+		return false
+	}
+
+	switch apiErr.Code {
+	case api.NotSupported, api.TableFull, api.TooLarge, api.Internal:
+		return true
+	default:
+		return false
+	}
 }
 
 // explainOldNode replaces a NotFound error from the release endpoints with an explanation that the node runs an older version of orch.

@@ -63,59 +63,86 @@ func (rl *releaseLog) summarize(ctx context.Context, c console.Client) {
 		rl.report.Warnf("cannot determine which services are stopped: %v", err)
 	}
 
+	filesOverwritten := len(rl.plan.updatedBySecret) > 0
+	goodReleaseStillRuns := stillRunning(rl.history, jobs) != nil
 	summary := Summary{
-		Project: rl.plan.Project, Newest: rl.history[0], WayBack: defaultRollbackTarget(rl.history),
-		Groups: groupByRelease(rl.history, jobs), KeptImages: rl.kept, FilesStay: len(rl.plan.followed) > 0,
+		Project:    rl.plan.Project,
+		Newest:     rl.history[0],
+		WayBack:    defaultRollbackTarget(rl.history),
+		Unaffected: goodReleaseStillRuns && !filesOverwritten,
+		Groups:     groupByRelease(rl.history, jobs),
+		KeptImages: rl.kept,
+		FilesStay:  filesOverwritten,
 	}
-	summary.Unaffected = stillRunning(rl.history, jobs) != nil && !summary.FilesStay
-	if good := currentOf(rl.history); good != nil {
-		summary.Current = good.Number
+	if current := currentOf(rl.history); current != nil {
+		summary.Current = current.Number
 	}
 	rl.observer.Observe(summary)
 }
 
-// groupByRelease groups the services of the newest release by the release that they actually run. The releases must be ordered newest
-// first. A service whose version is part of several releases is listed under the newest, and services that match none form a final group
-// with the number 0.
-func groupByRelease(releases []api.ProjectRelease, jobs []api.Job) (groups []ServiceGroup) {
-	stateOf := func(s api.ReleasedService) ServiceState {
-		return ServiceState{Name: s.Service.Name, Caveat: caveatOf(s.Service.Job, jobs)}
-	}
-
-	remaining := slices.Clone(releases[0].Services)
-	for _, r := range releases {
-		group := ServiceGroup{Release: r.Number}
-		for _, s := range r.Services {
-			if i := indexOfJob(remaining, s.Service.Job); i >= 0 && s.Active {
-				group.Services = append(group.Services, stateOf(s))
-				remaining = slices.Delete(remaining, i, i+1)
-			}
+// groupByRelease groups the services of the newest release by the release that they actually run. The releases must be
+// ordered newest first. Services that run no release form a final group with the number 0.
+func groupByRelease(releases []api.ProjectRelease, jobs []api.Job) []ServiceGroup {
+	groups := []ServiceGroup{}
+	remaining := releases[0].Services
+	for _, release := range releases {
+		active, others := splitByActive(remaining, release)
+		remaining = others
+		if len(active) == 0 {
+			continue
 		}
-		slices.SortFunc(group.Services, func(a, b ServiceState) int { return cmp.Compare(a.Name, b.Name) })
-		groups = append(groups, group)
+
+		states := statesOf(active, jobs)
+		slices.SortFunc(states, func(a, b ServiceState) int { return cmp.Compare(a.Name, b.Name) })
+		groups = append(groups, ServiceGroup{Release: release.Number, Services: states})
 	}
 
-	var unreleased ServiceGroup
-	for _, s := range remaining {
-		unreleased.Services = append(unreleased.Services, stateOf(s))
+	if len(remaining) > 0 {
+		groups = append(groups, ServiceGroup{Services: statesOf(remaining, jobs)})
 	}
-	groups = append(groups, unreleased)
-	return slices.DeleteFunc(groups, func(g ServiceGroup) bool { return len(g.Services) == 0 })
+	return groups
+}
+
+// splitByActive returns the release's records of the services that currently run that release, and the other services.
+func splitByActive(services []api.ReleasedService, release api.ProjectRelease) (active, others []api.ReleasedService) {
+	for _, s := range services {
+		released, found := findService(release.Services, s.Service.Job)
+		if found && released.Active {
+			active = append(active, released)
+		} else {
+			others = append(others, s)
+		}
+	}
+	return active, others
+}
+
+// statesOf returns the name and caveat of each service.
+func statesOf(services []api.ReleasedService, jobs []api.Job) []ServiceState {
+	var states []ServiceState
+	for _, s := range services {
+		states = append(states, ServiceState{Name: s.Service.Name, Caveat: caveatOf(s.Service.Job, jobs)})
+	}
+	return states
 }
 
 // caveatOf returns the reason why the named job is not fully running, or "" if there is none.
 func caveatOf(name string, jobs []api.Job) Caveat {
-	switch i := slices.IndexFunc(jobs, func(j api.Job) bool { return j.Name == name }); {
-	case i < 0:
-		// Nothing is known about the job.
-	case isStopped(jobs[i]):
-		return CaveatStopped
-	case jobs[i].Status != nil && jobs[i].Status.State == api.JobPending:
-		return CaveatPending
-	case jobs[i].Update.Canary > 0:
-		return CaveatCanaries
+	i := slices.IndexFunc(jobs, func(job api.Job) bool { return job.Name == name })
+	if i < 0 {
+		return ""
 	}
-	return ""
+
+	job := jobs[i]
+	switch {
+	case isStopped(job):
+		return CaveatStopped
+	case job.Status != nil && job.Status.State == api.JobPending:
+		return CaveatPending
+	case job.Update.Canary > 0:
+		return CaveatCanaries
+	default:
+		return ""
+	}
 }
 
 // currentOf returns the current release, which is the most recent successful one, or nil if there is none.
@@ -126,51 +153,75 @@ func currentOf(releases []api.ProjectRelease) *api.ProjectRelease {
 	return nil
 }
 
-// defaultRollbackTarget returns the number of the release that a rollback restores by default, or 0 if there is none. That is the last
-// successful release before the newest one. The releases must be ordered newest first.
-//
-// A successful rollback counts as the release that it restored, so repeated rollbacks go further back instead of undoing each other.
+// defaultRollbackTarget returns the number of the last successful release before the newest one, or 0 if there is none.
+// The releases must be ordered newest first.
 func defaultRollbackTarget(releases []api.ProjectRelease) int {
 	if len(releases) == 0 {
 		return 0
 	}
 
 	// If the newest release is a rollback that has not succeeded, retry its target.
-	if !releases[0].State.Good() && releases[0].BackTo != 0 {
-		return releases[0].BackTo
+	newest := releases[0]
+	if isRollback(newest) && !newest.State.Good() {
+		return newest.BackTo
 	}
 
-	position := releases[0].Number
-	for _, r := range releases {
-		switch {
-		case !r.State.Good():
-			// An unsuccessful release is never a target.
-		case r.Number == position && r.BackTo != 0:
-			position = r.BackTo
-		case r.Number < position:
-			return r.Number
+	running := newest.Number
+	for _, release := range releases {
+		if !release.State.Good() {
+			continue
+		}
+		if release.Number < running {
+			return release.Number
+		}
+
+		// A rollback counts as the release that it restored, so repeated rollbacks do not undo each other.
+		if release.Number == running && isRollback(release) {
+			running = release.BackTo
 		}
 	}
 	return 0
 }
 
-// stillRunning detects a failed deploy that left nothing to roll back. If the newest release is a failed deploy and all of its services
-// still run the last successful release, it returns that successful release. Otherwise it returns nil. The releases must be ordered newest
-// first.
+// isRollback reports whether the release restores an earlier one.
+func isRollback(release api.ProjectRelease) bool { return release.BackTo != 0 }
+
+// stillRunning returns the last successful release if all services still run it after a failed deploy, and otherwise
+// nil. The releases must be ordered newest first.
 func stillRunning(releases []api.ProjectRelease, jobs []api.Job) *api.ProjectRelease {
-	newest, good := releases[0], currentOf(releases)
-	if good == nil || newest.State != api.ReleaseFailed || newest.BackTo != 0 {
+	newest := releases[0]
+	if newest.State != api.ReleaseFailed || isRollback(newest) {
 		return nil
 	}
+	good := currentOf(releases)
+	if good == nil {
+		return nil
+	}
+
 	for _, s := range newest.Services {
-		i := indexOfJob(good.Services, s.Service.Job)
-		if i < 0 || !good.Services[i].Active || caveatOf(s.Service.Job, jobs) != "" {
+		goodVersion, found := findService(good.Services, s.Service.Job)
+		if !found || !goodVersion.Active {
+			return nil
+		}
+		if caveatOf(s.Service.Job, jobs) != "" {
 			return nil
 		}
 	}
 	return good
 }
 
-func indexOfJob(services []api.ReleasedService, job string) int {
-	return slices.IndexFunc(services, func(s api.ReleasedService) bool { return s.Service.Job == job })
+// findService returns the service that has the named job, if there is one.
+func findService(services []api.ReleasedService, job string) (api.ReleasedService, bool) {
+	for _, s := range services {
+		if s.Service.Job == job {
+			return s, true
+		}
+	}
+	return api.ReleasedService{}, false
+}
+
+// containsJob reports whether the named job is part of the release.
+func containsJob(release api.ProjectRelease, job string) bool {
+	_, found := findService(release.Services, job)
+	return found
 }

@@ -90,8 +90,9 @@ func (op *operation) undo(ctx context.Context, c console.Client) error {
 	err := rollback.rollBack(ctx, c, migrationTimeout)
 
 	// The summary of the deploy is about what runs after the rollback.
-	if after := rollback.releases; after.history != nil {
-		op.releases.history, op.releases.kept = after.history, after.kept
+	if rollback.releases.history != nil {
+		op.releases.history = rollback.releases.history
+		op.releases.kept = rollback.releases.kept
 	}
 	return err
 }

@@ -1,7 +1,6 @@
 package deploy
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -28,31 +27,13 @@ type rollbackPlanner struct {
 // makePlan loads the target release and builds the rollback plan from it. It fails if the release was never fully deployed, or needs images
 // or files that are no longer available.
 func (rp *rollbackPlanner) makePlan(ctx context.Context, c console.Client) error {
-	project := rp.plan.Project
-	releases, err := Releases(ctx, c, project, api.ReleaseQuery{})
+	releases, err := Releases(ctx, c, rp.plan.Project, api.ReleaseQuery{})
 	if err != nil {
 		return err
 	}
-
-	number := cmp.Or(rp.plan.target.Number, defaultRollbackTarget(releases))
-	if number == 0 {
-		return api.Errorf(api.JobNotFound, "no earlier successful release found").
-			WithHint("to list releases, run: orch history -p %s; to roll back a single job, run: orch rollback JOB", project)
-	}
-
-	found, err := Releases(ctx, c, project, api.ReleaseQuery{Number: number, Check: true})
-	switch {
-	case err != nil:
+	if err := rp.loadTarget(ctx, c, releases); err != nil {
 		return err
-	case len(found) == 0:
-		return api.Errorf(api.JobNotFound, "release %d not found", number).
-			WithHint("to list the last %[2]d releases, run: orch history -p %[1]s", project, api.ProjectReleasesKept)
-	case !found[0].State.Good():
-		return api.Errorf(api.Invalid, "release %d was never fully deployed (state: %s)", number, found[0].State).
-			WithHint("deploy its files again, or choose another release: orch history -p %s", project)
 	}
-	rp.plan.target = &found[0]
-
 	if err := rp.checkFailedValues(ctx, c); err != nil {
 		return err
 	}
@@ -67,15 +48,43 @@ func (rp *rollbackPlanner) makePlan(ctx context.Context, c console.Client) error
 	return rp.checkContents(ctx, c)
 }
 
-// skipsRollback reports whether the rollback is unnecessary because the target release is still running after a failed deploy. If so, it
-// tells the user, who may have meant the release before that. The automatic rollback of an atomic deploy is never skipped.
-func (rp *rollbackPlanner) skipsRollback(ctx context.Context, c console.Client) bool {
-	needsWrite := func(job api.Job) bool {
-		stored := rp.plan.stored[job.Name]
-		isWorking := stored.Status != nil && stored.Status.State == api.JobRunning || stored.Schedule != ""
-		return !isWorking || len(job.Differs(stored)) > 0
+// loadTarget loads the release to restore into plan.target. It fails if that release was never fully deployed.
+func (rp *rollbackPlanner) loadTarget(ctx context.Context, c console.Client, releases []api.ProjectRelease) error {
+	project := rp.plan.Project
+	number := rp.plan.target.Number
+	if number == 0 { // the user did not name a release
+		number = defaultRollbackTarget(releases)
 	}
-	if rp.opts.Atomic || len(rp.plan.orphans()) > 0 || slices.ContainsFunc(rp.plan.Jobs(), needsWrite) {
+	if number == 0 {
+		return api.Errorf(api.JobNotFound, "no earlier successful release found").
+			WithHint("to list releases, run: orch history -p %s; to roll back a single job, run: orch rollback JOB", project)
+	}
+
+	found, err := Releases(ctx, c, project, api.ReleaseQuery{Number: number, Check: true})
+	if err != nil {
+		return err
+	}
+	if len(found) == 0 {
+		return api.Errorf(api.JobNotFound, "release %d not found", number).
+			WithHint("to list the last %[2]d releases, run: orch history -p %[1]s", project, api.ProjectReleasesKept)
+	}
+
+	target := &found[0]
+	if !target.State.Good() {
+		return api.Errorf(api.Invalid, "release %d was never fully deployed (state: %s)", number, target.State).
+			WithHint("deploy its files again, or choose another release: orch history -p %s", project)
+	}
+	rp.plan.target = target
+	return nil
+}
+
+// skipsRollback reports whether the rollback is unnecessary because the target release is still running after a failed
+// deploy. If so, it tells the user.
+func (rp *rollbackPlanner) skipsRollback(ctx context.Context, c console.Client) bool {
+	if rp.opts.Atomic {
+		return false // the automatic rollback of an atomic deploy is never skipped
+	}
+	if len(rp.plan.orphans()) > 0 || slices.ContainsFunc(rp.plan.Jobs(), rp.needsWrite) {
 		return false
 	}
 
@@ -83,49 +92,67 @@ func (rp *rollbackPlanner) skipsRollback(ctx context.Context, c console.Client) 
 	if err != nil || len(releases) == 0 {
 		return false
 	}
-	good := stillRunning(releases, rp.plan.storedJobs())
-	if good == nil || good.Number != rp.plan.target.Number {
+	running := stillRunning(releases, rp.plan.storedJobs())
+	if running == nil || running.Number != rp.plan.target.Number {
 		return false
 	}
 
-	i := slices.IndexFunc(releases, func(r api.ProjectRelease) bool { return r.Number == good.Number })
-	rp.observer.Observe(RollbackSkipped{Project: rp.plan.Project, Release: good.Number, Earlier: defaultRollbackTarget(releases[i:])})
+	// The user may have meant the release before the running one.
+	runningIndex := slices.IndexFunc(releases, func(r api.ProjectRelease) bool { return r.Number == running.Number })
+	earlier := defaultRollbackTarget(releases[runningIndex:])
+	rp.observer.Observe(RollbackSkipped{Project: rp.plan.Project, Release: running.Number, Earlier: earlier})
 	return true
 }
 
-// checkFailedValues handles jobs that were rolled back automatically because the current value of a secret made them fail. Writing such a
-// job would give it the bad value again. If the job already matches the target release and is not stopped, it is added to rp.keptValues and
-// left alone. Otherwise the rollback fails.
+// needsWrite reports whether the stored job is neither running nor scheduled, or differs from the planned one.
+func (rp *rollbackPlanner) needsWrite(planned api.Job) bool {
+	stored := rp.plan.stored[planned.Name]
+	isRunning := stored.Status != nil && stored.Status.State == api.JobRunning
+	if !isRunning && stored.Schedule == "" {
+		return true
+	}
+	return len(planned.Differs(stored)) > 0
+}
+
+// checkFailedValues handles jobs that were rolled back automatically because the current value of a secret made them
+// fail. Writing such a job would give it the bad value again, so the rollback must leave it alone or fail.
 func (rp *rollbackPlanner) checkFailedValues(ctx context.Context, c console.Client) error {
 	ctx, cancel := context.WithTimeout(ctx, console.RequestTimeout)
 	defer cancel()
 
-	for _, s := range rp.plan.target.Services {
-		stored := rp.plan.stored[s.Service.Job]
-		if stored.RolledBack == nil || s.Spec == nil {
+	for _, target := range rp.plan.target.Services {
+		stored := rp.plan.stored[target.Service.Job]
+		if stored.RolledBack == nil || target.Spec == nil {
 			continue
 		}
 
-		// Check only the secrets that the target release also uses.
-		probe := stored
-		probe.Secrets = slices.DeleteFunc(slices.Clone(stored.Secrets), func(f api.SecretFile) bool {
-			return !slices.ContainsFunc(s.Spec.Secrets, func(o api.SecretFile) bool { return o.Secret == f.Secret })
-		})
-		notes, err := jobspec.CheckValues(ctx, c, probe)
-		switch {
-		case err != nil:
+		changes, err := jobspec.CheckValues(ctx, c, withCommonSecrets(stored, *target.Spec))
+		if err != nil {
 			return err
-		case len(notes) == 0:
-			// Writing the job would not change any of these values.
-		case len(stored.Differs(*s.Spec)) == 0 && !isStopped(stored):
-			rp.keptValues = append(rp.keptValues, stored.Name)
-			rp.report.Notef("%s was already rolled back automatically and is unchanged; %s", s.Service.Name, notes[0])
-		default:
-			return api.Errorf(api.Stale, "%s would get the same file or secret that made it fail", s.Service.Name).
-				WithHint("%s; for a file of the project, restore it and run: orch deploy", notes[0])
 		}
+		if len(changes) == 0 {
+			continue // writing the job would not change any value
+		}
+
+		mustBeWritten := len(stored.Differs(*target.Spec)) > 0 || isStopped(stored)
+		if mustBeWritten {
+			return api.Errorf(api.Stale, "%s would get the same file or secret that made it fail", target.Service.Name).
+				WithHint("%s; for a file of the project, restore it and run: orch deploy", changes[0])
+		}
+		rp.keptValues = append(rp.keptValues, stored.Name)
+		rp.report.Notef("%s was already rolled back automatically and is unchanged; %s", target.Service.Name, changes[0])
 	}
 	return nil
+}
+
+// withCommonSecrets returns the job with only the secrets that the other job also mounts.
+func withCommonSecrets(job, other api.Job) api.Job {
+	inOther := map[string]bool{}
+	for _, file := range other.Secrets {
+		inOther[file.Secret] = true
+	}
+	job.Secrets = filter(job.Secrets, func(file api.SecretFile) bool { return inOther[file.Secret] })
+	return job
 }
 
 // checkContents fails if an image, directory or file that the planned jobs need is no longer available.

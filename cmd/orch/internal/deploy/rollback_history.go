@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/cmd/orch/compose"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
 	"github.com/exitae337/orchestergo/runtime"
 )
@@ -19,38 +18,46 @@ type rollbackFacts struct {
 	tasks   map[string][]api.Task // by job: the tasks of the target release's services, including exited tasks
 }
 
-// readFacts loads the state needed to plan a rollback: the job specifications of every release back to the target, the cluster's volumes,
-// and the tasks of the target's services. The releases must be ordered newest first.
-func (rp *rollbackPlanner) readFacts(ctx context.Context, c console.Client,
-	releases []api.ProjectRelease) (facts rollbackFacts, err error) {
-	facts = rollbackFacts{jobs: rp.plan.stored, tasks: map[string][]api.Task{}}
-	for _, r := range releases {
-		if r.Number <= rp.plan.target.Number {
-			break
-		}
-		withSpecs, err := Releases(ctx, c, rp.plan.Project, api.ReleaseQuery{Number: r.Number})
-		if err != nil {
-			return facts, err
-		}
-		facts.history = append(facts.history, withSpecs...)
+// readFacts loads the state needed to plan a rollback: the release history, the cluster's volumes, and the tasks of the
+// target's services.
+func (rp *rollbackPlanner) readFacts(ctx context.Context, c console.Client, releases []api.ProjectRelease) (rollbackFacts, error) {
+	history, err := rp.readHistory(ctx, c, releases)
+	if err != nil {
+		return rollbackFacts{}, err
 	}
-	facts.history = append(facts.history, *rp.plan.target)
 
 	ctx, cancel := context.WithTimeout(ctx, console.RequestTimeout)
 	defer cancel()
-	facts.volumes, err = readVolumes(ctx, c)
+	volumes, err := readVolumes(ctx, c)
 	if err != nil {
-		return facts, fmt.Errorf("cannot list the volumes: %w", err)
+		return rollbackFacts{}, fmt.Errorf("cannot list the volumes: %w", err)
 	}
 
+	tasks := map[string][]api.Task{}
 	for _, s := range rp.plan.target.Services {
 		name := s.Service.Job
-		facts.tasks[name], err = c.Tasks(ctx, api.TaskFilter{Job: name, All: true})
+		tasks[name], err = c.Tasks(ctx, api.TaskFilter{Job: name, All: true})
 		if err != nil && api.CodeOf(err) != api.JobNotFound {
-			return facts, fmt.Errorf("cannot list the tasks of %s: %w", name, err)
+			return rollbackFacts{}, fmt.Errorf("cannot list the tasks of %s: %w", name, err)
 		}
 	}
-	return facts, nil
+	return rollbackFacts{history: history, jobs: rp.plan.stored, volumes: volumes, tasks: tasks}, nil
+}
+
+// readHistory loads the job specifications of every release back to the target. The releases must be ordered newest first.
+func (rp *rollbackPlanner) readHistory(ctx context.Context, c console.Client, releases []api.ProjectRelease) (releaseHistory, error) {
+	var history releaseHistory
+	for _, release := range releases {
+		if release.Number <= rp.plan.target.Number {
+			break
+		}
+		withSpecs, err := Releases(ctx, c, rp.plan.Project, api.ReleaseQuery{Number: release.Number})
+		if err != nil {
+			return nil, err
+		}
+		history = append(history, withSpecs...)
+	}
+	return append(history, *rp.plan.target), nil
 }
 
 // imageData returns the VOLUME paths of the job's image at which the job has data. See [api.Job.ImageData].
@@ -58,31 +65,42 @@ func (f rollbackFacts) imageData(job api.Job) []string {
 	return job.ImageData(f.tasks[job.Name], f.volumes)
 }
 
-// serviceOf pairs a service of the target release with its current version. If the service has since been renamed, the current storage is
-// taken from the job with the new name.
+// serviceOf pairs a service of the target release with its current version.
 func (f rollbackFacts) serviceOf(released api.ReleasedService) *rollbackService {
 	name := released.Service.Job
 	stored, exists := f.jobs[name]
-	s := &rollbackService{name: released.Service.Name, exists: exists, target: released.Spec.Spec(), imageData: f.imageData(stored)}
-	s.current = f.currentVersion(name)
-
-	// If the job was removed, find the anonymous volumes that it left behind.
-	for _, v := range f.volumes {
-		if !exists && v.Path != "" && runtime.IsTaskVolumeName(v.Name, name, 0) {
-			s.left = append(s.left, v)
-		}
+	s := &rollbackService{
+		name:      released.Service.Name,
+		exists:    exists,
+		target:    released.Spec.Spec(),
+		imageData: f.imageData(stored),
+		current:   f.currentVersion(name),
+	}
+	if !exists {
+		s.leftoverVolumes = f.anonymousVolumesOf(name)
 	}
 
-	// The image of a renamed service is checked when it takes over the data, see [rollbackPlanner.checkImagesOfData].
-	if renamed := f.history.renamed(s.current); renamed != "" {
-		s.current = withStorageOf(f.currentVersion(renamed), s.target, nil, nil)
+	// If the service has been renamed, take the current storage from the job with the new name.
+	// The image is checked later, by [rollbackPlanner.checkImagesOfData].
+	if newName := f.history.renamed(s.current); newName != "" {
+		s.current = withStorageOf(f.currentVersion(newName), s.target, nil, nil)
 	}
 	return s
 }
 
-// currentVersion returns the version of the named job whose storage a rollback must preserve. That is the stored job without the storage
-// changes made by failed releases; changes that a user made directly are kept. For a removed job, it is the last successfully released
-// version. The job must be part of a successful release.
+// anonymousVolumesOf returns the anonymous volumes of the named job's first task.
+func (f rollbackFacts) anonymousVolumesOf(job string) []api.VolumeCopy {
+	var found []api.VolumeCopy
+	for _, volume := range f.volumes {
+		if volume.Path != "" && runtime.IsTaskVolumeName(volume.Name, job, 0) {
+			found = append(found, volume)
+		}
+	}
+	return found
+}
+
+// currentVersion returns the version of the named job whose storage a rollback must preserve. The job must be part of a
+// successful release.
 func (f rollbackFacts) currentVersion(name string) api.Job {
 	lastGood := f.history.lastGood(name)
 	stored, exists := f.jobs[name]
@@ -90,21 +108,27 @@ func (f rollbackFacts) currentVersion(name string) api.Job {
 		return lastGood
 	}
 
-	job := stored.Spec()
+	// Undo the storage changes of failed releases. Changes that a user made directly are kept.
+	restored := stored.Spec()
 	for _, failed := range f.history.failedVersions(name) {
-		job = withoutStorageOf(failed, job, lastGood)
+		restored = withoutStorageOf(failed, restored, lastGood)
 	}
 
-	// If the failed release's image has never run on the restored data, use the last successful version instead. The failed image might
-	// convert the data.
-	isDataInUse := func(v api.Volume) bool {
-		return isWritable(v) && !isScratch(job, v) && sameSource(v, mountAt(stored, v.Target))
+	// A failed image that has never run on the restored data might convert it, so use the last successful version.
+	if restored.Writes() && !f.hasRunOnDataOf(stored, restored) {
+		return withStorageOf(restored, lastGood, nil, nil)
 	}
-	keepsData := slices.ContainsFunc(job.Volumes, isDataInUse) || job.BothWrite(stored) != "" || len(f.imageData(stored)) > 0
-	if job.Writes() && !keepsData {
-		return withStorageOf(job, lastGood, nil, nil)
+	return restored
+}
+
+// hasRunOnDataOf reports whether the stored job uses any of the data that the restored version has.
+func (f rollbackFacts) hasRunOnDataOf(stored, restored api.Job) bool {
+	for _, mount := range restored.Volumes {
+		if isDataMount(restored, mount) && hasMount(stored, mount) {
+			return true
+		}
 	}
-	return job
+	return restored.BothWrite(stored) != "" || len(f.imageData(stored)) > 0
 }
 
 // A releaseHistory lists the releases from the newest back to the target of a rollback, including their job specifications.
@@ -123,49 +147,46 @@ func (h releaseHistory) lastGoodIndex() int {
 
 // lastGood returns the job's specification from the most recent successful release that contains it, or the zero value if there is none.
 func (h releaseHistory) lastGood(job string) api.Job {
-	for _, r := range h {
-		if i := indexOfJob(r.Services, job); i >= 0 && r.State.Good() && r.Services[i].Spec != nil {
-			return r.Services[i].Spec.Spec()
+	for _, release := range h {
+		version, found := versionIn(release, job)
+		if found && release.State.Good() {
+			return version.Spec.Spec()
 		}
 	}
 	return api.Job{}
 }
 
+// versionIn returns the release's record of the named job, if there is one and it includes the job's specification.
+func versionIn(release api.ProjectRelease, job string) (api.ReleasedService, bool) {
+	version, found := findService(release.Services, job)
+	return version, found && version.Spec != nil
+}
+
 // failedVersions returns the job's versions from all releases after the last successful one, newest first.
-func (h releaseHistory) failedVersions(job string) (versions []api.ReleasedService) {
-	for _, r := range h[:h.lastGoodIndex()] {
-		if i := indexOfJob(r.Services, job); i >= 0 && r.Services[i].Spec != nil {
-			versions = append(versions, r.Services[i])
+func (h releaseHistory) failedVersions(job string) []api.ReleasedService {
+	var versions []api.ReleasedService
+	for _, release := range h[:h.lastGoodIndex()] {
+		if version, found := versionIn(release, job); found {
+			versions = append(versions, version)
 		}
 	}
 	return versions
 }
 
 // renamed returns the job's new name if it appears to have been renamed by the last successful release, and otherwise "".
-//
-// Compose files do not record renames, so this is a heuristic. A candidate has the same job type, was never in a successful release
-// together with the old job, and has a writable mount at the same path. It must also use the same image repository or write to the same
-// data. There must be exactly one candidate.
+// Compose files do not record renames, so it looks for exactly one similar job that never coexisted with the old one.
 func (h releaseHistory) renamed(oldJob api.Job) string {
-	good := h[h.lastGoodIndex()]
-	if indexOfJob(good.Services, oldJob.Name) >= 0 {
+	lastGood := h[h.lastGoodIndex()]
+	if containsJob(lastGood, oldJob.Name) {
 		return ""
 	}
 
 	var candidates []string
-	for _, s := range good.Services {
-		hasBoth := func(r api.ProjectRelease) bool {
-			return r.State.Good() && indexOfJob(r.Services, oldJob.Name) >= 0 && indexOfJob(r.Services, s.Service.Job) >= 0
-		}
-		if s.Spec == nil || s.Spec.Type != oldJob.Type || slices.ContainsFunc(h, hasBoth) {
+	for _, s := range lastGood.Services {
+		if s.Spec == nil {
 			continue
 		}
-
-		samePath := slices.ContainsFunc(oldJob.Volumes, func(v api.Volume) bool {
-			return isWritable(v) && isWritable(mountAt(*s.Spec, v.Target))
-		})
-		sameProgram := compose.Repository(s.Spec.Image) == compose.Repository(oldJob.Image)
-		if samePath && (sameProgram || oldJob.BothWrite(*s.Spec) != "") {
+		if looksLikeSuccessor(*s.Spec, oldJob) && !h.releasedTogether(oldJob.Name, s.Service.Job) {
 			candidates = append(candidates, s.Service.Job)
 		}
 	}
@@ -176,12 +197,37 @@ func (h releaseHistory) renamed(oldJob api.Job) string {
 	return candidates[0]
 }
 
+// releasedTogether reports whether a successful release contains both jobs.
+func (h releaseHistory) releasedTogether(jobA, jobB string) bool {
+	return slices.ContainsFunc(h, func(release api.ProjectRelease) bool {
+		return release.State.Good() && containsJob(release, jobA) && containsJob(release, jobB)
+	})
+}
+
+// looksLikeSuccessor reports whether the candidate could be the old job under a new name.
+func looksLikeSuccessor(candidate, oldJob api.Job) bool {
+	if candidate.Type != oldJob.Type {
+		return false
+	}
+
+	writesToSamePath := slices.ContainsFunc(oldJob.Volumes, func(mount api.Volume) bool {
+		return isWritable(mount) && isWritable(mountAt(candidate, mount.Target))
+	})
+	if !writesToSamePath {
+		return false
+	}
+
+	writesSameData := oldJob.BothWrite(candidate) != ""
+	return writesSameData || sameRepository(candidate.Image, oldJob.Image)
+}
+
 // imageAsWritten returns the job's image name as it appeared in the Compose file. For a built image, that differs from the generated name
 // in the job.
 func (h releaseHistory) imageAsWritten(job api.Job) string {
-	for _, r := range h {
-		if i := indexOfJob(r.Services, job.Name); i >= 0 && r.Services[i].Spec != nil && r.Services[i].Spec.Image == job.Image {
-			return r.Services[i].Service.Image
+	for _, release := range h {
+		version, found := versionIn(release, job.Name)
+		if found && version.Spec.Image == job.Image {
+			return version.Service.Image
 		}
 	}
 	return job.Image

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/cmd/orch/compose"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
 )
 
@@ -15,49 +16,72 @@ import (
 // checkWithImage fails if --with-image names a service that does not appear in any release of the history.
 func (rp *rollbackPlanner) checkWithImage(history releaseHistory) error {
 	for _, name := range rp.opts.WithImage {
-		matchesName := func(s api.ReleasedService) bool { return s.Service.Name == name || s.Service.Job == name }
-		containsService := func(r api.ProjectRelease) bool { return slices.ContainsFunc(r.Services, matchesName) }
-		if !slices.ContainsFunc(history, containsService) {
+		if !history.mentions(name) {
 			return exit.Usagef("--with-image: release %d has no service %.80q", rp.plan.target.Number, name)
 		}
 	}
 	return nil
 }
 
-// mayGetImage reports whether the job's image may run on data that was written by lastWriter. It may if both jobs use the same image, or if
+// mentions reports whether any release has a service or job with the given name.
+func (h releaseHistory) mentions(name string) bool {
+	for _, release := range h {
+		for _, s := range release.Services {
+			if s.Service.Name == name || s.Service.Job == name {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// mayRunImage reports whether the job's image may run on data that was written by lastWriter. It may if both jobs use the same image, or if
 // the user listed the service in --with-image.
-func (rp *rollbackPlanner) mayGetImage(service string, job, lastWriter api.Job) bool {
+func (rp *rollbackPlanner) mayRunImage(service string, job, lastWriter api.Job) bool {
 	isAccepted := slices.Contains(rp.opts.WithImage, service) || slices.Contains(rp.opts.WithImage, job.Name)
 	return isAccepted || job.PinnedImage() == lastWriter.PinnedImage()
 }
 
-// keepImages marks the services that must keep their current image in a rollback because they have data. It fails if services that share an
-// image would end up on different versions. In the automatic rollback of an atomic deploy the user cannot be asked, so all services that
-// share the image keep it.
+// keepImages marks the services that must keep their current image in a rollback because they have data. It fails if
+// services that share an image would end up on different versions.
 func (rp *rollbackPlanner) keepImages(services []*rollbackService, history releaseHistory) error {
 	for _, s := range services {
-		hasData := s.current.Writes() || s.exists && s.next.Writes() || len(s.imageData) > 0
 		// The newer image may have converted the data, so only --with-image lets an older one run on it.
-		if hasData && !rp.mayGetImage(s.name, s.target, s.current) {
-			s.stays = true
+		if s.hasData() && !rp.mayRunImage(s.name, s.target, s.current) {
+			s.keepsImage = true
 			rp.keptImages = append(rp.keptImages, s.name)
 		}
 	}
 
+	// The automatic rollback of an atomic deploy cannot ask the user, so all services that share such an image keep it.
 	if rp.opts.Atomic {
 		keepGroups(services, history)
 		return nil
 	}
+	return rp.checkSharedImages(services, history)
+}
 
+// hasData reports whether the service has data that its current image may have changed.
+func (s *rollbackService) hasData() bool {
+	if s.current.Writes() || len(s.imageData) > 0 {
+		return true
+	}
+	return s.exists && s.next.Writes()
+}
+
+// checkSharedImages fails if services that share an image would run different versions after the rollback.
+func (rp *rollbackPlanner) checkSharedImages(services []*rollbackService, history releaseHistory) error {
 	var keptNames, revertedNames []string
 	for kept, reverted := range mismatchedPairs(services, history) {
-		keptNames, revertedNames = append(keptNames, kept.name), append(revertedNames, reverted.name)
+		keptNames = append(keptNames, kept.name)
+		revertedNames = append(revertedNames, reverted.name)
 	}
 	if len(keptNames) == 0 {
 		return nil
 	}
 
-	keptNames, revertedNames = slices.Compact(keptNames), slices.Compact(slices.Sorted(slices.Values(revertedNames)))
+	keptNames = slices.Compact(keptNames)
+	revertedNames = sortedUnique(revertedNames)
 	return api.Errorf(api.VolumeDiffers,
 		"services that share an image would run different versions: %s would roll back, but not %s, because of its data",
 		strings.Join(revertedNames, ", "), strings.Join(keptNames, ", ")).
@@ -67,25 +91,30 @@ func (rp *rollbackPlanner) keepImages(services []*rollbackService, history relea
 // keepGroups excludes a service from the rollback if it shares an image with a service that is already excluded, so that both keep running
 // the same version. It repeats until no more services are affected.
 func keepGroups(services []*rollbackService, history releaseHistory) {
-	for changed := true; changed; {
-		changed = false
+	for {
+		excluded := 0
 		for kept, other := range mismatchedPairs(services, history) {
-			if !sameImage(other.current, other.target) {
-				other.stays, other.staysWith = true, kept.name
-				changed = true
+			if sameImage(other.current, other.target) {
+				continue // the rollback does not change this image
 			}
+			other.keepsImage = true
+			other.sharesImageWith = kept.name
+			excluded++
+		}
+
+		if excluded == 0 {
+			return
 		}
 	}
 }
 
-// mismatchedPairs yields each pair of services that share an image but would run different versions after the rollback. The first service
-// of a pair keeps its current image, and the second is rolled back.
+// mismatchedPairs yields each pair of services that share an image but would run different versions after the rollback.
+// The first service of a pair keeps its current image, and the second is rolled back.
 func mismatchedPairs(services []*rollbackService, history releaseHistory) iter.Seq2[*rollbackService, *rollbackService] {
 	return func(yield func(kept, reverted *rollbackService) bool) {
-		for _, a := range services {
-			for _, b := range services {
-				isSplit := a.stays && !b.stays && !sameImage(a.current, b.target) && shareImage(a, b, history)
-				if isSplit && !yield(a, b) {
+		for _, kept := range services {
+			for _, reverted := range divergingFrom(kept, services, history) {
+				if !yield(kept, reverted) {
 					return
 				}
 			}
@@ -93,9 +122,28 @@ func mismatchedPairs(services []*rollbackService, history releaseHistory) iter.S
 	}
 }
 
-// shareImage reports whether two services are meant to run the same image, where the first keeps its image in a rollback and the second is
-// reverted. They are if they share an image now or shared one in the target release. The exception is when a successful release changed
-// only the first service's image, because the rollback then leaves both as the user deployed them.
+// divergingFrom returns the services that share an image with the given one, but would be rolled back to a different
+// version while it keeps its image.
+func divergingFrom(s *rollbackService, services []*rollbackService, history releaseHistory) []*rollbackService {
+	if !s.keepsImage {
+		return nil
+	}
+
+	var diverging []*rollbackService
+	for _, other := range services {
+		if other.keepsImage {
+			continue
+		}
+		endsOnSameImage := sameImage(s.current, other.target)
+		if !endsOnSameImage && shareImage(s, other, history) {
+			diverging = append(diverging, other)
+		}
+	}
+	return diverging
+}
+
+// shareImage reports whether two services are meant to run the same image. The first keeps its image in the rollback,
+// and the second is reverted.
 func shareImage(kept, reverted *rollbackService, history releaseHistory) bool {
 	if sameImage(kept.current, reverted.current) {
 		return true
@@ -103,63 +151,99 @@ func shareImage(kept, reverted *rollbackService, history releaseHistory) bool {
 	if !sameImage(kept.target, reverted.target) {
 		return false
 	}
-	if !reverted.exists || !sameImage(reverted.current, reverted.target) {
-		return true
-	}
 
-	// Only the kept service has changed its image. That was unintended if a failed deploy specified one image for both.
-	newest := history[0]
-	a, b := indexOfJob(newest.Services, kept.target.Name), indexOfJob(newest.Services, reverted.target.Name)
-	return !newest.State.Good() && a >= 0 && b >= 0 && newest.Services[a].Service.Image == newest.Services[b].Service.Image
+	// The services shared an image in the target release, but do not now. If only the kept one has changed since, the
+	// rollback leaves both as the user deployed them, unless the difference comes from a failed deploy.
+	onlyKeptChanged := reverted.exists && sameImage(reverted.current, reverted.target)
+	if onlyKeptChanged {
+		newest := history[0]
+		return !newest.State.Good() && declaresSameImage(newest, kept.target.Name, reverted.target.Name)
+	}
+	return true
+}
+
+// declaresSameImage reports whether the Compose files of the release specified one image for both jobs.
+func declaresSameImage(release api.ProjectRelease, jobA, jobB string) bool {
+	a, foundA := findService(release.Services, jobA)
+	b, foundB := findService(release.Services, jobB)
+	return foundA && foundB && a.Service.Image == b.Service.Image
 }
 
 // sameImage reports whether two jobs run the same image. It also compares build IDs, because services that build an image from the same
 // files each give it a different name.
 func sameImage(a, b api.Job) bool {
-	return a.PinnedImage() == b.PinnedImage() || a.BuildID() != "" && a.BuildID() == b.BuildID()
+	if a.PinnedImage() == b.PinnedImage() {
+		return true
+	}
+	return a.BuildID() != "" && a.BuildID() == b.BuildID()
 }
 
 // noteImage tells the user why a service is not rolled back to the image of the target release.
 func (rp *rollbackPlanner) noteImage(s *rollbackService) {
+	if !s.keepsImage {
+		return
+	}
+
 	image := s.current.Image
-	switch {
-	case !s.stays:
-		// The image is rolled back, so there is nothing to explain.
-	case s.staysWith != "":
-		rp.report.Warnf("%s is not rolled back and keeps %s, because it shares that image with %s", s.name, image, s.staysWith)
-	case s.exists && rp.plan.stored[s.target.Name].Image == image:
+	if s.sharesImageWith != "" {
+		rp.report.Warnf("%s is not rolled back and keeps %s, because it shares that image with %s",
+			s.name, image, s.sharesImageWith)
+		return
+	}
+
+	alreadyRunsImage := s.exists && rp.plan.stored[s.target.Name].Image == image
+	if alreadyRunsImage {
 		rp.report.Notef("%s is not rolled back and keeps %s, because it has data", s.name, image)
-	default:
+	} else {
 		rp.report.Notef("%s gets %s, the last image that has run on its data", s.name, image)
 	}
 }
 
-// checkImagesOfData fails if the rollback needs confirmation with --with-image. That happens in two cases: a service would take over the
-// data of a job that the rollback stops and that runs a different image, or keeping the current images leaves nothing to roll back.
+// checkImagesOfData fails if the rollback needs confirmation with --with-image. It does if a service would take over
+// data from a different image, or if keeping the current images leaves nothing to roll back.
 func (rp *rollbackPlanner) checkImagesOfData() error {
-	orphans := rp.plan.orphans()
-	hasChanges, takesOverData := len(orphans) > 0, false
-	for _, s := range rp.plan.Services {
-		stored, exists := rp.plan.stored[s.Job.Name]
-		starts := !exists || isStopped(stored)
-		hasChanges = hasChanges || starts || len(s.Job.Differs(stored)) > 0
-
-		wroteWithOtherImage := func(name string) bool {
-			return s.Job.BothWrite(rp.plan.stored[name]) != "" && !rp.mayGetImage(s.Name, s.Job, rp.plan.stored[name])
-		}
-		// The service would open data that another image has written last.
-		if starts && slices.ContainsFunc(orphans, wroteWithOtherImage) {
-			takesOverData = true
-			if !slices.Contains(rp.keptImages, s.Name) {
-				rp.keptImages = append(rp.keptImages, s.Name)
-			}
+	takingOver := filter(rp.plan.Services, rp.takesOverData)
+	for _, s := range takingOver {
+		if !slices.Contains(rp.keptImages, s.Name) {
+			rp.keptImages = append(rp.keptImages, s.Name)
 		}
 	}
 
-	if takesOverData || len(rp.keptImages) > 0 && !hasChanges {
+	nothingLeft := len(rp.keptImages) > 0 && !rp.hasChanges()
+	if len(takingOver) > 0 || nothingLeft {
 		return api.Errorf(api.VolumeDiffers,
 			"an older image may be unable to read the newer data of %s", strings.Join(rp.keptImages, ", ")).
 			WithHint("if the older image can read the data, run: %s", rp.withImageCommand(rp.keptImages))
 	}
 	return nil
+}
+
+// takesOverData reports whether the service would start on the data of a job that the rollback stops and that runs a
+// different image, without the user's consent.
+func (rp *rollbackPlanner) takesOverData(s compose.Service) bool {
+	if !rp.plan.isNewOrStopped(s.Job.Name) {
+		return false
+	}
+
+	for _, name := range rp.plan.orphans() {
+		orphan := rp.plan.stored[name]
+		sharesData := s.Job.BothWrite(orphan) != ""
+		if sharesData && !rp.mayRunImage(s.Name, s.Job, orphan) {
+			return true
+		}
+	}
+	return false
+}
+
+// hasChanges reports whether the plan starts, changes or stops any job.
+func (rp *rollbackPlanner) hasChanges() bool {
+	for _, job := range rp.plan.Jobs() {
+		if rp.plan.isNewOrStopped(job.Name) {
+			return true
+		}
+		if changes := job.Differs(rp.plan.stored[job.Name]); len(changes) > 0 {
+			return true
+		}
+	}
+	return len(rp.plan.orphans()) > 0
 }

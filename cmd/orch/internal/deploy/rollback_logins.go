@@ -10,20 +10,28 @@ import (
 // keepLogins prevents a rollback from stopping a login (forward-auth) service that a remaining domain still needs. The dependencies of the
 // login service keep running too.
 func (rp *rollbackPlanner) keepLogins(history releaseHistory) {
-	jobs := slices.DeleteFunc(slices.Concat(rp.plan.jobsAfter(), rp.plan.others), isStopped)
-	uses := jobspec.LoginUses(jobs)
+	allJobs := slices.Concat(rp.plan.jobsAfter(), rp.plan.others)
+	activeJobs := slices.DeleteFunc(allJobs, isStopped)
+	uses := jobspec.LoginUses(activeJobs)
 
 	// A job that is kept may have domains that need another login service, so repeat until nothing changes.
 	for {
-		stopping := rp.plan.orphans()
-		i := slices.IndexFunc(uses, func(u jobspec.LoginUse) bool {
-			return slices.Contains(stopping, u.Login) && !slices.Contains(stopping, u.Job)
-		})
-		if i < 0 {
+		use, found := firstBrokenLogin(uses, rp.plan.orphans())
+		if !found {
 			return
 		}
-		rp.keepRunning(uses[i].Login, uses[i].Domain, history)
+		rp.keepRunning(use.Login, use.Domain, history)
 	}
+}
+
+// firstBrokenLogin returns the first use of a login service that is about to stop by a job that keeps running.
+func firstBrokenLogin(uses []jobspec.LoginUse, stopping []string) (jobspec.LoginUse, bool) {
+	for _, use := range uses {
+		if slices.Contains(stopping, use.Login) && !slices.Contains(stopping, use.Job) {
+			return use, true
+		}
+	}
+	return jobspec.LoginUse{}, false
 }
 
 // keepRunning prevents the rollback from stopping the named job and, recursively, its dependencies, because the domain's login needs them.
@@ -36,14 +44,27 @@ func (rp *rollbackPlanner) keepRunning(job string, domain api.Domain, history re
 	rp.plan.Disabled = append(rp.plan.Disabled, job)
 	rp.report.Notef("%s keeps running, because the login of %s needs it", job, domain.Name+domain.Path)
 
-	for _, r := range history.later() {
-		i := indexOfJob(r.Services, job)
-		for _, s := range r.Services {
-			if i >= 0 && r.Services[i].Service.DependsOn[s.Service.Name] != "" {
-				rp.keepRunning(s.Service.Job, domain, history)
-			}
+	for _, release := range history.later() {
+		for _, dependency := range dependenciesIn(release, job) {
+			rp.keepRunning(dependency, domain, history)
 		}
 	}
+}
+
+// dependenciesIn returns the names of the jobs on which the named job directly depends in the release.
+func dependenciesIn(release api.ProjectRelease, job string) []string {
+	dependent, found := findService(release.Services, job)
+	if !found {
+		return nil
+	}
+
+	var jobs []string
+	for _, s := range release.Services {
+		if dependent.Service.DependsOn[s.Service.Name] != "" {
+			jobs = append(jobs, s.Service.Job)
+		}
+	}
+	return jobs
 }
 
 // laterJobs returns the job versions that are newer than the rollback's target, in this order: the given current job, all stored jobs of

@@ -23,59 +23,82 @@ func (rp *rollbackPlanner) skipOneTime(s api.ReleasedService, facts rollbackFact
 	case oneTime:
 		rp.migrations = append(rp.migrations, s.Service.Job)
 		rp.report.Notef("%s is not run again, and its changes to data are not undone", s.Service.Name)
+		return true
 	case maybeOneTime: // repeating an import could damage data, while a service that stays down cannot
 		rp.report.Warnf("%s is not started, because release %d does not record whether it runs only once. To start it: orch deploy %[1]s",
 			s.Service.Name, rp.plan.target.Number)
+		return true
 	default:
 		return false
 	}
-	return true
 }
 
 // kindOf classifies a service of the target release as long-running or one-time. It returns maybeOneTime if there is no evidence either
 // way.
 func (f rollbackFacts) kindOf(s api.ReleasedService) serviceKind {
-	spec, target := s.Spec, f.history.target()
-	isBatch := spec.Type == api.BatchJob
-	switch {
-	case isBatch && spec.Schedule == "", !isBatch && isAwaited(target, s):
-		return oneTime
-	case isBatch, len(spec.Ports)+len(spec.Domains) > 0:
+	spec := s.Spec
+	if spec.Type == api.BatchJob {
+		if spec.Schedule == "" {
+			return oneTime
+		}
 		return longRunning
 	}
 
-	// The specification is inconclusive, so check whether the service has run to completion.
-	end := f.lastFinalState(spec.Name)
-	_, exists := f.jobs[spec.Name]
-	switch {
-	case s.End == api.ServiceCompleted, end == api.ServiceCompleted:
+	if isAwaited(f.history.target(), s) {
+		return oneTime // another service waits for it to complete
+	}
+	if len(spec.Ports) > 0 || len(spec.Domains) > 0 {
+		return longRunning
+	}
+	return f.kindFromPastRuns(s)
+}
+
+// kindFromPastRuns classifies a service whose specification is inconclusive, by whether it has run to completion.
+func (f rollbackFacts) kindFromPastRuns(s api.ReleasedService) serviceKind {
+	finalState := f.lastFinalState(s.Spec.Name)
+	if s.End == api.ServiceCompleted || finalState == api.ServiceCompleted {
 		return oneTime
-	case exists, end != "", looksLongRunning(target, s):
+	}
+
+	// The job is known not to have completed if it still exists, or was stopped.
+	_, exists := f.jobs[s.Spec.Name]
+	if exists || finalState != "" {
+		return longRunning
+	}
+
+	if looksLongRunning(f.history.target(), s) {
 		return longRunning
 	}
 	return maybeOneTime
 }
 
-// lastFinalState returns whether the named job last completed or was stopped, or "" if it is still running or the answer is unknown. It
-// checks the job, then its tasks, and then the release history. The cluster remembers the tasks of a removed job for a while, which helps
-// on nodes that do not record this information in releases.
+// lastFinalState returns whether the named job last completed or was stopped, or "" if it is still running or the
+// answer is unknown. It checks the job, then its tasks, and then the release history.
 func (f rollbackFacts) lastFinalState(job string) api.ServiceEnd {
-	stored, exists := f.jobs[job]
+	if stored, exists := f.jobs[job]; exists {
+		if isComplete(stored) {
+			return api.ServiceCompleted
+		}
+		if !isStopped(stored) {
+			return ""
+		}
+	}
+
+	// The cluster remembers the tasks of a removed job for a while, which helps if the releases lack the final state.
 	tasks := f.tasks[job]
-	switch {
-	case exists && stored.Status != nil && stored.Status.State == api.JobComplete:
-		return api.ServiceCompleted
-	case exists && !isStopped(stored):
-		return ""
-	case slices.ContainsFunc(tasks, func(t api.Task) bool { return t.State == api.Complete }):
-		return api.ServiceCompleted
-	case len(tasks) > 0:
+	for _, task := range tasks {
+		if task.State == api.Complete {
+			return api.ServiceCompleted
+		}
+	}
+	if len(tasks) > 0 {
 		return api.ServiceStopped
 	}
 
-	for _, r := range f.history {
-		if i := indexOfJob(r.Services, job); i >= 0 && r.Services[i].End != "" {
-			return r.Services[i].End
+	for _, release := range f.history {
+		version, found := findService(release.Services, job)
+		if found && version.End != "" {
+			return version.End
 		}
 	}
 	return ""

@@ -17,16 +17,16 @@ type rollbackService struct {
 	current api.Job // its present version, or its last one, with the storage of the last good release
 	next    api.Job // the target version combined with the current storage
 
-	left []api.VolumeCopy // anonymous volumes left by the service's removed job, which a new job does not reuse
+	leftoverVolumes []api.VolumeCopy // anonymous volumes left by the service's removed job, which a new job does not reuse
 
-	imageData []string // see [api.Job.ImageData]
-	stays     bool     // the service keeps its current version, because its image must not change
-	staysWith string   // the service whose image this one shares, if that is the reason for keeping it
+	imageData       []string // see [api.Job.ImageData]
+	keepsImage      bool     // the service keeps its current version, because its image must not change
+	sharesImageWith string   // the service whose image this one shares, if that is the reason for keeping it
 }
 
 // result returns the version that the service has after the rollback.
 func (s *rollbackService) result() api.Job {
-	if s.stays {
+	if s.keepsImage {
 		return s.current
 	}
 	return s.next
@@ -52,31 +52,54 @@ func (rp *rollbackPlanner) planServices(facts rollbackFacts) error {
 
 	// Protect all other jobs from being stopped by listing them as disabled.
 	for name, job := range rp.plan.stored {
-		_, released := rp.plan.described[name]
-		added := !released && hasService(facts.history.later(), name, func(s api.ReleasedService) bool { return s.Added })
-		if !rp.plan.Has(name) && (!added || isOver(job) || isStopped(job)) {
-			rp.plan.Disabled = append(rp.plan.Disabled, name)
+		if rp.plan.Has(name) || rp.mustStop(job, facts.history) {
+			continue
 		}
+		rp.plan.Disabled = append(rp.plan.Disabled, name)
 	}
 	rp.keepLogins(facts.history)
+
 	orderServices(rp.plan.Services, rp.plan.target.Services)
 	return rp.checkImagesOfData()
 }
 
-// servicesToRollBack returns the services of the target release, each combined with its current storage. It omits one-time services such as
-// migrations, and jobs that would get a bad secret value if they were written (rp.keptValues).
-func (rp *rollbackPlanner) servicesToRollBack(facts rollbackFacts) (services []*rollbackService, _ error) {
+// mustStop reports whether the stored job is active, and was added by a release after the target.
+func (rp *rollbackPlanner) mustStop(job api.Job, history releaseHistory) bool {
+	if isOver(job) || isStopped(job) {
+		return false
+	}
+	if _, inTarget := rp.plan.described[job.Name]; inTarget {
+		return false
+	}
+	return hasService(history.later(), job.Name, func(s api.ReleasedService) bool { return s.Added })
+}
+
+// servicesToRollBack returns the services of the target release that may be written, each combined with its current
+// storage. It records all services of the release in plan.described.
+func (rp *rollbackPlanner) servicesToRollBack(facts rollbackFacts) ([]*rollbackService, error) {
+	var services []*rollbackService
 	rp.plan.described = map[string]api.DeployedService{}
 	for _, released := range rp.plan.target.Services {
 		if released.Spec == nil {
 			return nil, rp.unavailableError("its version of " + released.Service.Name)
 		}
 		rp.plan.described[released.Service.Job] = released.Service
-		if !slices.Contains(rp.keptValues, released.Service.Job) && !rp.skipOneTime(released, facts) {
-			services = append(services, facts.serviceOf(released))
+
+		if slices.Contains(rp.keptValues, released.Service.Job) {
+			continue // writing the job would give it a bad secret value
 		}
+		if skipped := rp.skipOneTime(released, facts); skipped {
+			continue
+		}
+		services = append(services, facts.serviceOf(released))
 	}
 
+	rp.combineWithStorage(services)
+	return services, nil
+}
+
+// combineWithStorage sets each service's next version, which is its target version with its current storage.
+func (rp *rollbackPlanner) combineWithStorage(services []*rollbackService) {
 	writers := rp.plan.storedJobs() // includes jobs that the rollback stops, because they have written data too
 	for _, s := range services {
 		writers = append(writers, s.current)
@@ -84,11 +107,9 @@ func (rp *rollbackPlanner) servicesToRollBack(facts rollbackFacts) (services []*
 	for _, s := range services {
 		s.next = withStorageOf(s.current, s.target, s.imageData, writers)
 	}
-	return services, nil
 }
 
-// planService adds a service to the rollback plan, and tells the user which of its settings are not rolled back. A service that keeps its
-// current image and needs no other change is left out of the plan.
+// planService adds a service to the rollback plan, and tells the user which of its settings are not rolled back.
 func (rp *rollbackPlanner) planService(s *rollbackService, history releaseHistory) {
 	job := s.result()
 	stored := rp.plan.stored[job.Name]
@@ -96,9 +117,9 @@ func (rp *rollbackPlanner) planService(s *rollbackService, history releaseHistor
 	rp.noteStorage(s, stored)
 	rp.warnOfLeftVolumes(s)
 
-	if s.stays {
+	if s.keepsImage {
 		if s.exists && len(job.Differs(stored)) == 0 {
-			return
+			return // there is nothing to write
 		}
 
 		// The new release must record the image that the service actually keeps.
@@ -107,94 +128,134 @@ func (rp *rollbackPlanner) planService(s *rollbackService, history releaseHistor
 		rp.plan.described[job.Name] = described
 	}
 
-	// A rollback must not delete volume copies or remove access protection from domains.
-	if jobspec.KeepCopies(&job, stored) || job.Copies > s.target.Copies {
-		rp.report.Notef("%s keeps the copies of its data. To delete the extra copies: orch update %s --copies %d",
-			s.name, job.Name, s.target.Copies)
-	}
-	restored := jobspec.RestoreGuards(&job, rp.laterJobs(stored, history))
-	if jobspec.KeepGuards(&job, stored, rp.plan.storedJobs()...) || restored {
-		rp.report.Notef(jobspec.KeptGuards, job.Name)
-	}
+	rp.keepCopies(s, &job, stored)
+	rp.keepGuards(&job, stored, history)
 	if warning := jobspec.UnpinnedWarning(job, stored); warning != "" {
 		rp.report.Warnf("%s", warning)
 	}
+
 	job.Replicas = rp.planScale(s, job, history)
 	rp.plan.Services = append(rp.plan.Services, compose.Service{Name: s.name, Job: job})
 }
 
-// planScale returns the number of replicas that the job gets in a rollback, and explains the choice to the user. The earlier count is
-// restored only if a later release set the current count. The current count is kept if it was set outside a release, or if scaling up would
-// add writers to data that the target release did not have.
+// keepCopies adjusts the job so that the rollback deletes no volume copies, and tells the user.
+func (rp *rollbackPlanner) keepCopies(s *rollbackService, job *api.Job, stored api.Job) {
+	kept := jobspec.KeepCopies(job, stored)
+	if kept || job.Copies > s.target.Copies {
+		rp.report.Notef("%s keeps the copies of its data. To delete the extra copies: orch update %s --copies %d",
+			s.name, job.Name, s.target.Copies)
+	}
+}
+
+// keepGuards adjusts the job so that the rollback removes no access protection from its domains, and tells the user.
+func (rp *rollbackPlanner) keepGuards(job *api.Job, stored api.Job, history releaseHistory) {
+	restored := jobspec.RestoreGuards(job, rp.laterJobs(stored, history))
+	kept := jobspec.KeepGuards(job, stored, rp.plan.storedJobs()...)
+	if restored || kept {
+		rp.report.Notef(jobspec.KeptGuards, job.Name)
+	}
+}
+
+// planScale returns the number of replicas that the job gets in a rollback, and explains the choice to the user. The
+// earlier count is restored only if a later release set the current count.
 func (rp *rollbackPlanner) planScale(s *rollbackService, job api.Job, history releaseHistory) int {
 	stored := rp.plan.stored[job.Name]
 	if stored.Type != job.Type || stored.Replicas == job.Replicas {
 		return job.Replicas
 	}
 
-	scaledByRelease := hasService(history.later(), job.Name, func(r api.ReleasedService) bool {
-		return slices.Contains(r.Changed, "replicas") && r.Spec != nil && r.Spec.Replicas == stored.Replicas
-	})
-	// The scale of the target release was chosen for tasks without data.
-	addsWriters := job.Replicas > stored.Replicas && job.Writes() && !s.target.Writes()
-	switch {
-	case addsWriters:
+	// Do not scale up to a count that was chosen for tasks without data.
+	scalesUp := job.Replicas > stored.Replicas
+	gainedData := job.Writes() && !s.target.Writes()
+	if scalesUp && gainedData {
 		rp.report.Notef("%s stays scaled to %d, because more tasks would write to the same data", s.name, stored.Replicas)
-	case scaledByRelease:
-		rp.report.Notef("Scaling %s from %d back to %d", s.name, stored.Replicas, job.Replicas)
-		return job.Replicas
-	default:
+		return stored.Replicas
+	}
+
+	if !history.scaledTo(job.Name, stored.Replicas) {
 		rp.report.Notef("%s stays scaled to %d, as set outside a release. To change: orch scale %s=%d",
 			s.name, stored.Replicas, job.Name, job.Replicas)
+		return stored.Replicas
 	}
-	return stored.Replicas
+
+	rp.report.Notef("Scaling %s from %d back to %d", s.name, stored.Replicas, job.Replicas)
+	return job.Replicas
+}
+
+// scaledTo reports whether a release after the target changed the named job to the given number of replicas.
+func (h releaseHistory) scaledTo(job string, replicas int) bool {
+	return hasService(h.later(), job, func(version api.ReleasedService) bool {
+		return slices.Contains(version.Changed, "replicas") && version.Spec != nil && version.Spec.Replicas == replicas
+	})
 }
 
 // hasService reports whether any of the releases contains a version of the named job that satisfies the predicate.
 func hasService(releases []api.ProjectRelease, job string, predicate func(api.ReleasedService) bool) bool {
-	return slices.ContainsFunc(releases, func(r api.ProjectRelease) bool {
-		i := indexOfJob(r.Services, job)
-		return i >= 0 && predicate(r.Services[i])
-	})
+	for _, release := range releases {
+		version, found := findService(release.Services, job)
+		if found && predicate(version) {
+			return true
+		}
+	}
+	return false
 }
 
-// orderServices sets the start order of the planned services from the dependencies recorded in a release. A dependency that is not in the
-// plan is replaced by its own dependencies. Cycles, which can result from deploying single services from different files, are broken.
+// orderServices sets the start order of the planned services from the dependencies recorded in a release.
 func orderServices(planned []compose.Service, released []api.ReleasedService) {
-	dependsOn := map[string]map[string]string{}
+	graph := dependencyGraph{
+		planned:  planned,
+		declared: map[string]map[string]string{},
+		resolved: map[string]map[string]string{},
+		visiting: map[string]bool{},
+	}
 	for _, s := range released {
-		dependsOn[s.Service.Name] = s.Service.DependsOn
+		graph.declared[s.Service.Name] = s.Service.DependsOn
 	}
 
-	// waitsFor maps each service to the planned services that it waits for, with their conditions. An entry is nil while its service is
-	// being visited, so reaching a nil entry indicates a cycle.
-	waitsFor := map[string]map[string]string{}
-	var visit func(name string)
-	visit = func(name string) {
-		if _, seen := waitsFor[name]; seen {
-			return
-		}
-
-		waitsFor[name] = nil
-		direct, all := map[string]string{}, map[string]string{}
-		for _, dependency := range slices.Sorted(maps.Keys(dependsOn[name])) {
-			visit(dependency)
-			if waitsFor[dependency] != nil && slices.ContainsFunc(planned, func(s compose.Service) bool { return s.Name == dependency }) {
-				direct[dependency] = dependsOn[name][dependency]
-			} else {
-				maps.Copy(all, waitsFor[dependency])
-			}
-		}
-
-		// The condition of a direct dependency overrides an inherited one.
-		maps.Copy(all, direct)
-		waitsFor[name] = all
-	}
 	for i := range planned {
 		s := &planned[i]
-		visit(s.Name)
-		for _, dependency := range slices.Sorted(maps.Keys(waitsFor[s.Name])) {
-			s.After = append(s.After, compose.Condition{Service: dependency, Condition: waitsFor[s.Name][dependency]})
+		conditions := graph.resolve(s.Name)
+		for _, dependency := range slices.Sorted(maps.Keys(conditions)) {
+			s.After = append(s.After, compose.Condition{Service: dependency, Condition: conditions[dependency]})
 		}
 	}
+}
+
+// A dependencyGraph reduces the dependencies recorded in a release to those between the planned services.
+type dependencyGraph struct {
+	planned  []compose.Service
+	declared map[string]map[string]string // by service and dependency: the depends_on condition
+	resolved map[string]map[string]string // caches the results of resolve
+	visiting map[string]bool              // the services that are being resolved
+}
+
+// resolve returns the planned services that the named service waits for, with their conditions. A dependency that is
+// not in the plan is replaced by its own dependencies.
+func (g *dependencyGraph) resolve(name string) map[string]string {
+	if cached, ok := g.resolved[name]; ok {
+		return cached
+	}
+	g.visiting[name] = true
+	defer delete(g.visiting, name)
+
+	direct := map[string]string{}
+	conditions := map[string]string{}
+	for _, dependency := range slices.Sorted(maps.Keys(g.declared[name])) {
+		// Break cycles, which can result from deploying single services from different files.
+		if g.visiting[dependency] {
+			continue
+		}
+
+		inherited := g.resolve(dependency)
+		if containsService(g.planned, dependency) {
+			direct[dependency] = g.declared[name][dependency]
+		} else {
+			maps.Copy(conditions, inherited)
+		}
+	}
+
+	// The condition of a direct dependency overrides an inherited one.
+	maps.Copy(conditions, direct)
+	g.resolved[name] = conditions
+	return conditions
 }

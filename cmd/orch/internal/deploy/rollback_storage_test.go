@@ -135,7 +135,7 @@ func TestWhichServicesARollbackWouldSplit(t *testing.T) {
 			return &rollbackService{exists: true, target: api.Job{Image: images[0]}, current: api.Job{Image: images[1], Pull: "never"}}
 		}
 		web := service(c.web)
-		web.stays = true
+		web.keepsImage = true
 
 		got := false
 		for range mismatchedPairs([]*rollbackService{web, service(c.worker)}, releaseHistory{{State: api.ReleaseCurrent}}) {

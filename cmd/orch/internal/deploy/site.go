@@ -45,8 +45,12 @@ func isLocal(node api.Node) bool {
 		return false
 	}
 
+	if ip.IsLoopback() {
+		return true
+	}
+
 	localAddrs, _ := net.InterfaceAddrs() // on error, only loopback addresses match
-	return ip.IsLoopback() || slices.ContainsFunc(localAddrs, func(a net.Addr) bool {
+	return slices.ContainsFunc(localAddrs, func(a net.Addr) bool {
 		n, ok := a.(*net.IPNet)
 		return ok && n.IP.Equal(ip)
 	})
