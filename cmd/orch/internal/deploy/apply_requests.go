@@ -37,7 +37,7 @@ func judgeRequests(oldStats, newStats api.VersionStats) verdict {
 		return noObjection
 	}
 
-	// More than 10% of a full sample have succeeded.
+	// Accept the new version once more than 10% of a full sample has succeeded.
 	successes := newStats.Total - newStats.Errors
 	sampleSize := max(newStats.Total, minRequests)
 	if 10*successes > sampleSize {
@@ -65,7 +65,7 @@ func (a *applier) checkRequests(ctx context.Context, c console.Client, s *rollou
 	}
 	previous, existed := a.plan.stored[s.Job.Name]
 	if !existed || !s.changed {
-		return nil // there are no two versions to compare
+		return nil // there is only one version, so nothing to compare
 	}
 
 	oldStats, newStats := awaitRequests(ctx, c, previous)

@@ -51,7 +51,7 @@ func mountPaths(jobs ...api.Job) (paths []string) {
 // isWritable reports whether tasks can store files in the mount, including scratch files. It is false for a socket, a device or the zero
 // value.
 func isWritable(v api.Volume) bool {
-	return v.Target != "" && api.Job{Volumes: []api.Volume{v}}.Writes()
+	return isMounted(v) && api.Job{Volumes: []api.Volume{v}}.Writes()
 }
 
 // isWrittenBy reports whether any of the jobs writes to the data behind the mount. A mount of a volume's copy counts as the volume itself.

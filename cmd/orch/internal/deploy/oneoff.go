@@ -183,6 +183,7 @@ func (oo *oneOff) resolveDependencies(name string) (toRun map[string]bool, toSta
 			continue
 		}
 
+		// Follow the dependencies only of services that are about to run or start.
 		runsOnce := s.Name == name || s.IsJob
 		if runsOnce {
 			if err := CheckManual(s.Job); err != nil {

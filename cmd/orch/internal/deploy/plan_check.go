@@ -122,7 +122,8 @@ func (pl *planner) keepCopies() {
 			continue
 		}
 
-		// KeepCopies also sets the failover delay. The Compose file wins if it meets the minimum for a job with copies.
+		// KeepCopies may have raised the failover delay. Restore the delay from the Compose file if it is at least a
+		// minute, the minimum for a job with copies.
 		if time.Duration(delayInFile) >= time.Minute {
 			s.Job.FailoverAfter = delayInFile
 		}

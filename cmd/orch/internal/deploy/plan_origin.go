@@ -19,7 +19,7 @@ import (
 // checkOrigin labels each job with the project's origin, which is a git remote or a host and directory. Without
 // --take-over, it fails if the stored jobs may belong to an unrelated project whose directory has the same name.
 func (pf *projectFiles) checkOrigin() error {
-	var jobsToCheck []api.Job
+	var jobsToCheck []api.Job // with --take-over, the stored jobs are ignored
 	if !pf.opts.TakeOver {
 		jobsToCheck = pf.plan.storedJobs()
 	}

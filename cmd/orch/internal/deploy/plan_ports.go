@@ -90,7 +90,8 @@ func (pl *planner) checkHandover(newOwner string, port int, holder string) error
 	if pl.plan.Has(holder) {
 		return nil
 	}
-	if !slices.Contains(pl.plan.orphans(), holder) {
+	isOrphan := slices.Contains(pl.plan.orphans(), holder)
+	if !isOrphan {
 		return api.PortHeld(newOwner, port, holder)
 	}
 	if !pl.opts.Prune {

@@ -74,7 +74,7 @@ func (p *plan) isStepOfFile(job api.Job) bool {
 }
 
 // dueSteps returns the service's pre_start steps, each with the result of its dry run, or nil if they need not run.
-// They run if the service gets new tasks, or if any step has changed.
+// They run if the service gets new tasks, or if any step has changed. In that case it also updates s.Job.
 func (p *plan) dueSteps(ctx context.Context, c console.Client, s *compose.Service) ([]api.Job, error) {
 	if len(p.steps[s.Job.Name]) == 0 {
 		return nil, nil

@@ -79,7 +79,8 @@ func sameConstraints(group []*compose.Service) bool {
 	return len(first) > 0
 }
 
-// commonNode returns a node on which all services in the group can run together, or the zero Node if there is none.
+// commonNode returns a node on which all services in the group can run together. It returns the zero Node if there is
+// none, or if the group may not be pinned.
 func (pc *placer) commonNode(ctx context.Context, c console.Client, group []*compose.Service) (api.Node, error) {
 	tiedNodes, mayPin := pc.tiedNodes(group)
 	if !mayPin {

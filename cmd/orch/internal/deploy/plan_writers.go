@@ -46,7 +46,7 @@ func (dc *dataChecker) checkWriters(ctx context.Context, c console.Client) error
 }
 
 // checkOrphanWriters fails if the service shares writable data with an orphan (a job that is no longer in the Compose
-// files). With --prune, it records that the orphan must stop before the service starts instead.
+// files). With --prune it does not fail, but schedules the orphan to be stopped before the service starts.
 func (dc *dataChecker) checkOrphanWriters(s compose.Service) error {
 	for _, name := range dc.plan.orphans() {
 		// A complete orphan has finished writing. A stopped one still counts, since somebody may start it again.
@@ -107,7 +107,7 @@ func (dc *dataChecker) isActiveInOtherProject(job api.Job) bool {
 }
 
 // checkDuplicate warns if another project's job runs the same program on the same data as the service. It fails instead
-// if a node directory is involved.
+// if either project uses a node directory and the other job mounts host paths.
 func (dc *dataChecker) checkDuplicate(s compose.Service, other api.Job) error {
 	data := s.Job.BothWrite(other)
 	if data == "" || onOtherNode(s.Job, other) {
@@ -134,7 +134,7 @@ func (dc *dataChecker) checkDuplicate(s compose.Service, other api.Job) error {
 	return nil
 }
 
-// sameRepository reports whether two image names refer to versions of the same program.
+// sameRepository reports whether two image names differ at most in their tag or digest.
 func sameRepository(a, b string) bool { return compose.Repository(a) == compose.Repository(b) }
 
 // startingWriters returns the services that write data, and are new or stopped.

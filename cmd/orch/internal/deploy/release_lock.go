@@ -96,7 +96,8 @@ func (l *projectLock) release(ctx context.Context) {
 
 func holderOf(lock api.ProjectLock) string { return cmp.Or(lock.By, "an unknown user") }
 
-// withLock waits for the project's lock, sets rl.lock, and calls fn while holding the lock. A dry run takes no lock.
+// withLock waits for the project's lock, sets rl.lock, and calls fn while holding the lock. The context passed to
+// fn is canceled if the lock is lost. A dry run takes no lock.
 func (rl *releaseLog) withLock(ctx context.Context, c console.Client, fn func(context.Context) error) error {
 	deployer, supportsLocks := c.(api.Deployer)
 	if !supportsLocks || rl.opts.DryRun {

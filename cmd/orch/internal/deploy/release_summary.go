@@ -86,6 +86,7 @@ func groupByRelease(releases []api.ProjectRelease, jobs []api.Job) []ServiceGrou
 	groups := []ServiceGroup{}
 	remaining := releases[0].Services
 	for _, release := range releases {
+		// A service whose version is part of several releases is listed only under the newest.
 		active, others := splitByActive(remaining, release)
 		remaining = others
 		if len(active) == 0 {
@@ -103,7 +104,8 @@ func groupByRelease(releases []api.ProjectRelease, jobs []api.Job) []ServiceGrou
 	return groups
 }
 
-// splitByActive returns the release's records of the services that currently run that release, and the other services.
+// splitByActive splits the services into those that currently run the given release, and all others. The active ones
+// are returned as that release recorded them.
 func splitByActive(services []api.ReleasedService, release api.ProjectRelease) (active, others []api.ReleasedService) {
 	for _, s := range services {
 		released, found := findService(release.Services, s.Service.Job)

@@ -131,7 +131,7 @@ func (rp *rollbackPlanner) checkFailedValues(ctx context.Context, c console.Clie
 			return err
 		}
 		if len(changes) == 0 {
-			continue // writing the job would not change any value
+			continue // writing the job would not change any of these secrets
 		}
 
 		mustBeWritten := len(stored.Differs(*target.Spec)) > 0 || isStopped(stored)

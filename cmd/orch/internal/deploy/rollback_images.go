@@ -152,14 +152,16 @@ func shareImage(kept, reverted *rollbackService, history releaseHistory) bool {
 		return false
 	}
 
-	// The services shared an image in the target release, but do not now. If only the kept one has changed since, the
-	// rollback leaves both as the user deployed them, unless the difference comes from a failed deploy.
+	// The services shared an image in the target release, but do not now.
 	onlyKeptChanged := reverted.exists && sameImage(reverted.current, reverted.target)
-	if onlyKeptChanged {
-		newest := history[0]
-		return !newest.State.Good() && declaresSameImage(newest, kept.target.Name, reverted.target.Name)
+	if !onlyKeptChanged {
+		return true
 	}
-	return true
+
+	// The rollback leaves both images as the user deployed them. The difference was unintended only if a failed deploy
+	// specified one image for both.
+	newest := history[0]
+	return !newest.State.Good() && declaresSameImage(newest, kept.target.Name, reverted.target.Name)
 }
 
 // declaresSameImage reports whether the Compose files of the release specified one image for both jobs.

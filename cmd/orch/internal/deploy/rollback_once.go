@@ -60,7 +60,7 @@ func (f rollbackFacts) kindFromPastRuns(s api.ReleasedService) serviceKind {
 		return oneTime
 	}
 
-	// The job is known not to have completed if it still exists, or was stopped.
+	// A job that has not completed counts as long-running if it still exists, or if it ended by being stopped.
 	_, exists := f.jobs[s.Spec.Name]
 	if exists || finalState != "" {
 		return longRunning

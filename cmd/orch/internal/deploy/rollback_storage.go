@@ -14,12 +14,13 @@ import (
 // settings: scratch paths, constraints, the node directory and volume copies.
 
 // withStorageOf returns an old version of a job combined with the storage of its current version, so that a rollback
-// runs the old code on the newest data. The arguments are described in [mountMerger].
+// runs the old code on the newest data. For imageData and writers, see [mountMerger].
 func withStorageOf(current, old api.Job, imageData []string, writers []api.Job) api.Job {
 	merger := mountMerger{current: current, old: old, imageData: imageData, writers: writers}
 	job := withMounts(old, merger.merge(), current, old)
 	keepPlacement(&job, current, old)
 
+	// The replication settings belong to the data, so they are rolled back only if the data mounts are.
 	sameData := slices.Equal(job.Data(), old.Data()) && reflect.DeepEqual(job.WrittenVolumes(), old.WrittenVolumes())
 	if !sameData {
 		keepReplication(&job, current)
@@ -72,6 +73,7 @@ func (m *mountMerger) choose(oldMount api.Volume) (api.Volume, bool) {
 		return currentMount, true
 	}
 
+	// Restore the old mount. A writable one must not interfere with the current data.
 	if isWritable(oldMount) {
 		return oldMount, mayRestoreMount(oldMount, m.current, m.imageData)
 	}
@@ -84,6 +86,8 @@ func (m *mountMerger) mustKeepAdded(mount api.Volume) bool {
 	if isWritable(mount) {
 		return true
 	}
+
+	// A read-only mount stays only if it holds data and has replaced an uploaded file.
 	wasUploaded := slices.ContainsFunc(m.old.Secrets, func(file api.SecretFile) bool { return file.Path == mount.Target })
 	return wasUploaded && m.holdsData(mount)
 }

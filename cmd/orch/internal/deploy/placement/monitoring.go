@@ -93,6 +93,8 @@ func (p *Planner) existingPlacement(g Group, primaries []api.VolumeCopy, nodes [
 		if !monitorsMachine(old) {
 			continue
 		}
+
+		// A deployed monitor stays where it is, unless its node has left the cluster.
 		if pinnedNode == "" || isMember(pinnedNode, nodes) {
 			return pinnedNode, true
 		}
