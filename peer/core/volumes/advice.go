@@ -14,16 +14,20 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
-// OutdatedOn lists the slot's replicated volumes whose data on the node is outdated, because the tasks moved or a user abandoned it. A
-// migration to that node sets such data aside even if it has changed since, because users do not copy replicated volumes by hand.
-func OutdatedOn(w *world.World, k record.SlotKey, node api.NodeID) (names []string) {
-	replicas, n := w.ReplicasOf(k), w.Node(node)
-	if replicas == nil || !n.SetsAside {
+// OutdatedOn lists the slot's replicated volumes whose data on the node is outdated.
+//
+// A migration to that node sets such data aside even if it was modified, because users do not copy replicated
+// volumes by hand.
+func OutdatedOn(w *world.World, key record.SlotKey, id api.NodeID) (names []string) {
+	replicas := w.ReplicasOf(key)
+	node := w.Node(id)
+	if replicas == nil || !node.SetsAside {
 		return nil
 	}
+
 	for _, name := range replicas.Volumes {
-		v := w.Index.Volume(record.VolumeKey{Name: name, Engine: n.Engine()})
-		if v.IsOutdated() {
+		volume := w.Index.Volume(record.VolumeKey{Name: name, Engine: node.Engine()})
+		if volume.IsOutdated() {
 			names = append(names, name)
 		}
 	}
@@ -33,20 +37,26 @@ func OutdatedOn(w *world.World, k record.SlotKey, node api.NodeID) (names []stri
 // VolumesLeftBehind returns a message for users that lists the directories, and the volumes on live nodes, that a migration does not
 // transfer. It returns "" if there are none.
 func VolumesLeftBehind(w *world.World, plan *Migration) string {
-	k, node := plan.Slot, plan.To
-	j := w.Index.Jobs[k.Job]
-	if j == nil || node == "" {
+	job := w.Index.Jobs[plan.Slot.Job]
+	if job == nil || plan.To == "" {
 		return ""
 	}
 
 	var messages []string
 	for _, name := range plan.Behind {
-		if primary := w.PrimaryOf(name); primary != nil && w.IsReachable(primary) {
-			messages = append(messages, reason.New(reason.StaysBehind, name, w.NameOf(w.NodeOfVolume(primary))).String())
+		primary := w.PrimaryOf(name)
+		if primary != nil && w.IsReachable(primary) {
+			nodeName := w.NameOf(w.NodeOfVolume(primary))
+			messages = append(messages, reason.New(reason.StaysBehind, name, nodeName).String())
 		}
 	}
-	if pin := w.Pin(j, k); pin != nil && pin.Node != node && len(pin.PinnedPaths(&j.Spec)) > 0 {
-		messages = append(messages, reason.New(reason.DirsStayBehind, reason.List(pin.PinnedPaths(&j.Spec)), w.NameOf(node)).String())
+
+	pin := w.Pin(job, plan.Slot)
+	if pin != nil && pin.Node != plan.To {
+		dirs := reason.List(pin.PinnedPaths(&job.Spec))
+		if len(dirs) > 0 {
+			messages = append(messages, reason.New(reason.DirsStayBehind, dirs, w.NameOf(plan.To)).String())
+		}
 	}
 	return reason.Join(messages...)
 }
@@ -57,64 +67,116 @@ func VolumesLeftBehind(w *world.World, plan *Migration) string {
 // It prefers an intact copy on the target, and then the newest intact copy. It chooses a damaged copy only if that copy is on the target
 // and no other can be intact. The error tells the user what to do.
 func PickReplica(
-	w *world.World, k record.SlotKey, copies *world.Replicas, states map[api.NodeID]effect.ReplicaState, target api.NodeID,
+	w *world.World, key record.SlotKey, copies *world.Replicas, states map[api.NodeID]effect.ReplicaState, target api.NodeID,
 ) (api.NodeID, error) {
-	var best, silent, damaged api.NodeID
-	for _, id := range copies.Nodes {
-		state, answered := states[id]
-		switch {
-		case !answered && !w.Node(id).Left:
-			silent = id
-		case state.SnapshotTime.IsZero(): // no complete snapshot
-		case state.Damaged && (damaged == "" || sameEngine(w, id, target)):
-			damaged = id
-		case state.Damaged: // another damaged copy was already found
-		case sameEngine(w, id, target):
-			return target, nil
-		case best == "" || state.Compare(states[best]) > 0:
-			best = id
-		}
+	nodes := classifyReplicas(w, copies.Nodes, states)
+	if anySharesEngine(w, nodes.intact, target) {
+		return target, nil
 	}
 
 	names := strings.Join(copies.Volumes, ", ")
-	startEmpty := policy.Recovery(w).AdviseEmpty(w.Index.Jobs[k.Job], k).String()
-	tooOld := w.WhyCannotRead(w.Node(best), k)
-	switch {
-	case tooOld != nil: // that node could neither run the task nor send the volumes elsewhere
-		return "", api.Errorf(api.NotMovable, "cannot use the newest copy of %s: %s", names, tooOld)
-	case best != "":
-		return best, nil
-	case silent != "": // its copy may be intact, so do not settle for a damaged one
-		return "", api.Errorf(api.NotMovable, "%s has a copy of %s but is not responding", w.NameOf(silent), names).
-			WithHint("%s", reason.Join("bring "+w.NameOf(silent)+" back online, then move the task", startEmpty))
-	case damaged != "" && sameEngine(w, damaged, target):
-		return target, nil
-	case damaged != "":
-		return "", api.Errorf(api.NotMovable, "no copy of %s is intact", names).
-			WithHint("%s", reason.Join(reason.New(reason.ReplicaDamaged, w.NameOf(damaged), names, k).String(), startEmpty))
+	best := bestReplica(nodes.intact, states)
+
+	// A node that cannot read the job could neither run the task nor send the volumes elsewhere.
+	if why := w.WhyCannotRead(w.Node(best), key); why != nil {
+		return "", api.Errorf(api.NotMovable, "cannot use the newest copy of %s: %s", names, why)
 	}
-	return "", api.Errorf(api.NotMovable, "no node has a complete copy of %s", names).
-		WithHint(reason.TryRepairReplicas, k, w.NameOf(copies.Nodes[0]))
+	if best != "" {
+		return best, nil
+	}
+
+	// An unresponsive node may have an intact copy, so do not settle for a damaged one.
+	startEmptyHint := policy.Recovery(w).AdviseEmpty(w.Index.Jobs[key.Job], key).String()
+	if nodes.unresponsive != "" {
+		nodeName := w.NameOf(nodes.unresponsive)
+		return "", api.Errorf(api.NotMovable, "%s has a copy of %s but is not responding", nodeName, names).
+			WithHint("%s", reason.Join("bring "+nodeName+" back online, then move the task", startEmptyHint))
+	}
+
+	if len(nodes.damaged) == 0 {
+		return "", api.Errorf(api.NotMovable, "no node has a complete copy of %s", names).
+			WithHint(reason.TryRepairReplicas, key, w.NameOf(copies.Nodes[0]))
+	}
+	if anySharesEngine(w, nodes.damaged, target) {
+		return target, nil
+	}
+
+	damagedHint := reason.New(reason.ReplicaDamaged, w.NameOf(nodes.damaged[0]), names, key).String()
+	return "", api.Errorf(api.NotMovable, "no copy of %s is intact", names).
+		WithHint("%s", reason.Join(damagedHint, startEmptyHint))
+}
+
+// nodesByCondition groups nodes by the condition of their volume copies.
+type nodesByCondition struct {
+	intact       []api.NodeID
+	damaged      []api.NodeID
+	unresponsive api.NodeID // one of the members that did not respond, or ""
+}
+
+// classifyReplicas groups the nodes by the state that they reported for their copies.
+func classifyReplicas(w *world.World, ids []api.NodeID, states map[api.NodeID]effect.ReplicaState) nodesByCondition {
+	var nodes nodesByCondition
+	for _, id := range ids {
+		state, responded := states[id]
+		if !responded && !w.Node(id).Left {
+			nodes.unresponsive = id
+			continue
+		}
+		if state.SnapshotTime.IsZero() {
+			continue // no complete snapshot
+		}
+
+		if state.Damaged {
+			nodes.damaged = append(nodes.damaged, id)
+		} else {
+			nodes.intact = append(nodes.intact, id)
+		}
+	}
+	return nodes
+}
+
+// bestReplica returns the node with the best copy to promote, or "" if the list is empty.
+func bestReplica(nodes []api.NodeID, states map[api.NodeID]effect.ReplicaState) api.NodeID {
+	var best api.NodeID
+	for _, id := range nodes {
+		if best == "" || states[id].Compare(states[best]) > 0 {
+			best = id
+		}
+	}
+	return best
 }
 
 // sameEngine reports whether two nodes are the same or share a container engine, and so have the same volumes.
 func sameEngine(w *world.World, a, b api.NodeID) bool {
-	return a == b || w.Node(a).Engine() != "" && w.Node(a).Engine() == w.Node(b).Engine()
+	if a == b {
+		return true
+	}
+	engine := w.Node(a).Engine()
+	return engine != "" && engine == w.Node(b).Engine()
+}
+
+// anySharesEngine reports whether any of the nodes is the target, or shares its container engine.
+func anySharesEngine(w *world.World, nodes []api.NodeID, target api.NodeID) bool {
+	return slices.ContainsFunc(nodes, func(id api.NodeID) bool { return sameEngine(w, id, target) })
 }
 
 // OnEngineOf reports whether the node is in the given list, or shares a container engine with a node in the list.
 func OnEngineOf(w *world.World, node api.NodeID, nodes ...api.NodeID) bool {
-	return node != "" && slices.ContainsFunc(nodes, func(id api.NodeID) bool { return sameEngine(w, id, node) })
+	return node != "" && anySharesEngine(w, nodes, node)
 }
 
 // NodeWithoutData returns a node on which the slot would start with empty volumes. If there is none, it returns an error with advice.
-func NodeWithoutData(w *world.World, k record.SlotKey) (api.NodeID, error) {
-	j := w.Index.Jobs[k.Job]
-	if free := policy.Recovery(w).NodeWithoutData(j, k, policy.Recovery(w).OldDataOf(j, k)); free != "" {
-		return free, nil
+func NodeWithoutData(w *world.World, key record.SlotKey) (api.NodeID, error) {
+	job := w.Index.Jobs[key.Job]
+	recovery := policy.Recovery(w)
+	oldData := recovery.OldDataOf(job, key)
+
+	node := recovery.NodeWithoutData(job, key, oldData)
+	if node == "" {
+		return "", api.Errorf(api.NotMovable, "every node that can run %s already has some of its data", key).
+			WithHint("%s", recovery.AdviseReplica(key))
 	}
-	return "", api.Errorf(api.NotMovable, "every node that can run %s already has some of its data", k).
-		WithHint("%s", policy.Recovery(w).AdviseReplica(k))
+	return node, nil
 }
 
 // KeepPrimary returns the records for a user's decision to keep the primary's current data. The records start a new [Manager.Term],
@@ -122,7 +184,7 @@ func NodeWithoutData(w *world.World, k record.SlotKey) (api.NodeID, error) {
 func (m *Manager) KeepPrimary(volumes []string, now time.Time) ([]gossip.Record, error) {
 	var out []*record.Volume
 	for _, name := range volumes {
-		if primary := record.PrimaryOf(m.index.Volumes[name]); primary != nil {
+		if primary := m.primaryOf(name); primary != nil {
 			next := *primary
 			next.Outrank(primary)
 			next.Stamp = m.writer.Next(primary.Stamp)
@@ -133,9 +195,9 @@ func (m *Manager) KeepPrimary(volumes []string, now time.Time) ([]gossip.Record,
 }
 
 // LostAtPrimary returns the error for a user who moves a slot to its primary node after that node has lost the listed volumes.
-func LostAtPrimary(w *world.World, k record.SlotKey, primary api.NodeID, lost []string) error {
+func LostAtPrimary(w *world.World, key record.SlotKey, primary api.NodeID, lost []string) error {
 	return api.Errorf(api.NotMovable, "%s has lost its volume %s", w.NameOf(primary), strings.Join(lost, ", ")).
-		WithHint("%s; %s", policy.Recovery(w).AdviseReplica(k), reason.New(reason.HintStartEmpty, k, w.NameOf(primary)))
+		WithHint("%s; %s", policy.Recovery(w).AdviseReplica(key), reason.New(reason.HintStartEmpty, key, w.NameOf(primary)))
 }
 
 // MountsLeftOut returns a warning that file systems mounted inside a task's volumes stay on the node when the task moves. It returns "" if
@@ -148,13 +210,16 @@ func MountsLeftOut(w *world.World, mounts []string, node api.NodeID) string {
 }
 
 // MountsLeftOutOf returns the [MountsLeftOut] warning for the mount points recorded inside the volumes of the slot's group, or "".
-func MountsLeftOutOf(w *world.World, k record.SlotKey) string {
-	g := w.GroupOf(k)
-	if mounts := mountsOf(w, g); len(mounts) > 0 {
-		for _, name := range g.Volumes {
-			if primary := w.PrimaryOf(name); primary != nil {
-				return MountsLeftOut(w, mounts, w.NodeOfVolume(primary))
-			}
+func MountsLeftOutOf(w *world.World, key record.SlotKey) string {
+	group := w.GroupOf(key)
+	mounts := mountsOf(w, group)
+	if len(mounts) == 0 {
+		return ""
+	}
+
+	for _, name := range group.Volumes {
+		if primary := w.PrimaryOf(name); primary != nil {
+			return MountsLeftOut(w, mounts, w.NodeOfVolume(primary))
 		}
 	}
 	return ""
@@ -172,69 +237,94 @@ func mountsOf(w *world.World, group record.VolumeGroup) (all reason.List) {
 
 // OwnReplicas lists the volumes that this node keeps copies of. It returns one list per volume group, because a group's copies share one
 // snapshot.
-func OwnReplicas(w *world.World) (out [][]string) {
+func OwnReplicas(w *world.World) (groups [][]string) {
 	seen := map[string]bool{}
 	for _, name := range w.Index.ReplicatedVolumes() {
 		if seen[name] || !w.Index.HasReplica(name, w.Engine) {
 			continue
 		}
 
-		names := []string{name}
-		if slots := w.Index.SlotsMounting(name); len(slots) > 0 && w.HasData(name) && !w.Index.IsSplit(slots[0]) {
-			names = w.GroupOf(slots[0]).Volumes
+		group := volumesGroupedWith(w, name)
+		for _, member := range group {
+			seen[member] = true
 		}
-
-		for _, name := range names {
-			seen[name] = true
-		}
-		out = append(out, names)
+		groups = append(groups, group)
 	}
-	return out
+	return groups
 }
 
-// RefuseMove returns an error if a user must not move the slot to the target, which may be "". The target must be able to read the job.
-// Unless withoutData is set, the task must also be able to start there: no volume may be partly restored, and [refuseLeavingDirectories]
-// must pass.
-func RefuseMove(w *world.World, k record.SlotKey, target api.NodeID, withoutData bool) error {
-	if why := w.WhyCannotRead(w.Node(target), w.GroupOf(k).Slots...); why != nil && !hasAllData(w, k, target) {
-		return api.Errorf(api.NotMovable, "%s", why)
+// volumesGroupedWith lists the volumes in the named volume's group. A volume stands alone if no slot mounts it, if it
+// has no data, or if its group is split.
+func volumesGroupedWith(w *world.World, name string) []string {
+	slots := w.Index.SlotsMounting(name)
+	if len(slots) == 0 || !w.HasData(name) || w.Index.IsSplit(slots[0]) {
+		return []string{name}
 	}
-	if held := policy.GateAtHolder(w, w.Job(k.Job), k).In(policy.DataUnfilled); held != nil && !withoutData {
-		return api.Errorf(api.NotMovable, "%s %s", k, held.Why)
-	}
-	if withoutData || target == "" {
-		return nil
-	}
-	return refuseLeavingDirectories(w, k, target)
+	return w.GroupOf(slots[0]).Volumes
 }
 
-// refuseLeavingDirectories returns an error if moving the slot would stop a running task of its group that cannot start on the target. This
-// affects tasks that are constrained to the node with their host directories, as orch deploy does for bind mounts. The directories would
-// immediately count as moved, but the named volumes would never follow.
-func refuseLeavingDirectories(w *world.World, k record.SlotKey, to api.NodeID) error {
-	g := w.GroupOf(k)
-	if len(g.Volumes) == 0 {
+// RefuseMove returns an error if a user must not move the slot to the target, which may be "".
+func RefuseMove(w *world.World, key record.SlotKey, target api.NodeID, withoutData bool) error {
+	// Data must not move to a node that cannot read the group's jobs.
+	unreadable := w.WhyCannotRead(w.Node(target), w.GroupOf(key).Slots...)
+	if unreadable != nil && !hasAllData(w, key, target) {
+		return api.Errorf(api.NotMovable, "%s", unreadable)
+	}
+	if withoutData {
 		return nil
 	}
 
-	for _, slot := range g.Slots {
-		j, a := w.Job(slot.Job), w.Slots(slot)
+	// The task could not start with a partly restored volume.
+	verdicts := policy.GateAtHolder(w, w.Job(key.Job), key)
+	if unfilled := verdicts.In(policy.DataUnfilled); unfilled != nil {
+		return api.Errorf(api.NotMovable, "%s %s", key, unfilled.Why)
+	}
 
-		// Only tasks that are running with host directories on another live node are affected.
-		if j == nil || a == nil || a.State != api.Running || a.Owner() == to || !w.Node(a.Owner()).Up() || w.Pin(j, slot) == nil {
+	if target == "" {
+		return nil
+	}
+	return refuseLeavingDirectories(w, key, target)
+}
+
+// refuseLeavingDirectories returns an error if a running task in the slot's group mounts host directories, and its
+// constraints rule out the target. orch deploy adds such constraints for bind mounts.
+func refuseLeavingDirectories(w *world.World, key record.SlotKey, target api.NodeID) error {
+	group := w.GroupOf(key)
+	if len(group.Volumes) == 0 {
+		return nil
+	}
+
+	for _, slot := range group.Slots {
+		job := w.Job(slot.Job)
+		task := w.Slots(slot)
+		if job == nil || !runsOnOtherNode(w, task, target) {
 			continue
 		}
+		if w.Pin(job, slot) == nil {
+			continue // no host directories
+		}
 
-		if misfit := w.WhyConstraintUnmet(j, w.Node(to)); misfit != nil {
-			return api.Errorf(api.NotMovable, "%s mounts host directories on %s, and %s %s", slot, w.NameOf(a.Owner()), w.NameOf(to), misfit).
-				WithHint("stop %s, copy the directories to %s, move the task, and deploy it there", slot.Job, w.NameOf(to))
+		// The directories would immediately count as moved, but the named volumes would never follow.
+		if unmet := w.WhyConstraintUnmet(job, w.Node(target)); unmet != nil {
+			from := w.NameOf(task.Owner())
+			to := w.NameOf(target)
+			return api.Errorf(api.NotMovable, "%s mounts host directories on %s, and %s %s", slot, from, to, unmet).
+				WithHint("stop %s, copy the directories to %s, move the task, and deploy it there", slot.Job, to)
 		}
 	}
 	return nil
 }
 
+// runsOnOtherNode reports whether the task, which may be nil, is running on a live node other than the given one.
+func runsOnOtherNode(w *world.World, task *record.Assignment, node api.NodeID) bool {
+	if task == nil || task.State != api.Running {
+		return false
+	}
+	return task.Owner() != node && w.Node(task.Owner()).Up()
+}
+
 // hasAllData reports whether the node has all of the slot's data.
-func hasAllData(w *world.World, k record.SlotKey, node api.NodeID) bool {
-	h := w.DataHolders(w.Job(k.Job), k)
-	return h != nil && slices.Contains(h.Nodes, node)
+func hasAllData(w *world.World, key record.SlotKey, node api.NodeID) bool {
+	holders := w.DataHolders(w.Job(key.Job), key)
+	return holders != nil && slices.Contains(holders.Nodes, node)
 }

@@ -18,24 +18,21 @@ import (
 
 // RecordAnonymous records in the table that this node stores the anonymous volumes of the assignment's container. It writes nothing if the
 // record is already up to date.
-func (m *Manager) RecordAnonymous(a *record.Assignment, container *runtime.Container, now time.Time) {
-	j := m.index.Jobs[a.Key.Job]
-
-	// Only a container that has started, and whose job still exists, has volumes worth recording.
-	if j == nil || j.Removed || j.Incarnation() != a.Key.Incarnation || container.StartedAt.IsZero() || m.engine == "" {
+func (m *Manager) RecordAnonymous(task *record.Assignment, container *runtime.Container, now time.Time) {
+	job := m.index.Jobs[task.Key.Job]
+	if job == nil || job.Removed || job.Incarnation() != task.Key.Incarnation {
+		return // the task's job no longer exists
+	}
+	if container.StartedAt.IsZero() || m.engine == "" {
 		return
 	}
 
-	spec := j.SpecFor(a)
-	if len(container.Anonymous) == 0 && m.index.Anonymous[a.Key.Pin()] == nil || !world.RecordsAnonymous(spec, a.Key.Slot) {
-		return
-	}
-	if !world.IsPreStartStep(spec) && m.isRecorded(a, container, spec) {
+	spec := job.SpecFor(task)
+	if !m.needsRecording(task, container, spec) {
 		return
 	}
 
-	w := m.host.World(now)
-	next := m.nextAnonymous(w, a, container, spec)
+	next := m.nextAnonymous(m.host.World(now), task, container, spec)
 	if next == nil {
 		return
 	}
@@ -43,34 +40,55 @@ func (m *Manager) RecordAnonymous(a *record.Assignment, container *runtime.Conta
 	m.claimNamed(next, now)
 }
 
-// isRecorded reports whether the slot's record of anonymous volumes needs no update for the assignment's container.
-func (m *Manager) isRecorded(a *record.Assignment, container *runtime.Container, spec *api.Job) bool {
-	set := m.index.Anonymous[a.Key.Pin()]
-	switch {
-	case !set.Exists():
-		return len(m.mountedBy(container, spec)) == 0
-	case set.Predates(a):
+// needsRecording reports whether the container may change a record of anonymous volumes.
+func (m *Manager) needsRecording(task *record.Assignment, container *runtime.Container, spec *api.Job) bool {
+	hasRecord := m.index.Anonymous[task.Key.Pin()] != nil
+	if len(container.Anonymous) == 0 && !hasRecord {
 		return false
-	case set.Node != m.self:
-		// The volumes were migrated to another node. That record stands unless the same attempt is running here again, which happens if the
-		// new node fails immediately.
-		sameAttempt := set.Incarnation == a.Key.Incarnation && set.Epoch == a.RunEpoch()
-		return !sameAttempt || container.State != runtime.Running || m.host.Busy(a.Key)
+	}
+	if !world.RecordsAnonymous(spec, task.Key.Slot) {
+		return false
+	}
+	if world.IsPreStartStep(spec) {
+		return true // a step writes to its service's record, which isRecorded does not check
+	}
+	return !m.isRecorded(task, container, spec)
+}
+
+// isRecorded reports whether the slot's record of anonymous volumes needs no update for the assignment's container.
+func (m *Manager) isRecorded(task *record.Assignment, container *runtime.Container, spec *api.Job) bool {
+	set := m.index.Anonymous[task.Key.Pin()]
+	if !set.Exists() {
+		return len(m.mountedBy(container, spec)) == 0
+	}
+	if set.Predates(task) {
+		return false
 	}
 
-	return !slices.ContainsFunc(m.mountedBy(container, spec), func(v record.AnonymousVolume) bool {
-		known, _ := set.At(v.Path)
-		return known.Name != v.Name || known.Idle
-	})
+	// The volumes were migrated to another node. That record stands unless the same attempt is running here again,
+	// which happens if the new node fails immediately.
+	if set.Node != m.self {
+		sameAttempt := set.Incarnation == task.Key.Incarnation && set.Epoch == task.RunEpoch()
+		runsHereAgain := sameAttempt && container.State == runtime.Running && !m.host.Busy(task.Key)
+		return !runsHereAgain
+	}
+
+	for _, mounted := range m.mountedBy(container, spec) {
+		recorded, _ := set.At(mounted.Path)
+		if recorded.Name != mounted.Name || recorded.Idle {
+			return false
+		}
+	}
+	return true
 }
 
 // mountedBy lists the container's own anonymous volumes that the spec preserves. Volumes shared from other tasks are left out.
 func (m *Manager) mountedBy(container *runtime.Container, spec *api.Job) (all []record.AnonymousVolume) {
 	for _, mount := range container.Anonymous {
-		v := record.AnonymousVolume{Path: mount.Path, Name: mount.Volume, Declared: mount.Declared}
-		v.Named = m.OwnRecord(v.Name).Exists()
-		if !mount.Shared && spec.Keeps(v.Storage()) {
-			all = append(all, v)
+		volume := record.AnonymousVolume{Path: mount.Path, Name: mount.Volume, Declared: mount.Declared}
+		volume.Named = m.OwnRecord(volume.Name).Exists()
+		if !mount.Shared && spec.Keeps(volume.Storage()) {
+			all = append(all, volume)
 		}
 	}
 	return all
@@ -78,36 +96,27 @@ func (m *Manager) mountedBy(container *runtime.Container, spec *api.Job) (all []
 
 // nextAnonymous builds the updated record of a slot's anonymous volumes from the mounts of its local container. It returns nil if there is
 // nothing to write.
-func (m *Manager) nextAnonymous(w *world.World, a *record.Assignment, c *runtime.Container, spec *api.Job) *record.AnonymousSet {
-	owner := w.AnonymousOwner(spec, a.Key)
-	old, inherited := m.index.Anonymous[owner.Pin()], w.AnonymousFor(spec, a.Key)
-	mounted := m.mountedBy(c, spec)
+func (m *Manager) nextAnonymous(
+	w *world.World, task *record.Assignment, container *runtime.Container, spec *api.Job,
+) *record.AnonymousSet {
+	owner := w.AnonymousOwner(spec, task.Key)
+	old := m.index.Anonymous[owner.Pin()]
+	inherited := w.AnonymousFor(spec, task.Key)
+	mounted := m.mountedBy(container, spec)
 
-	// Start a new record, unless this node already has the volumes. In that case keep the volumes, and keep the other fields too if the job
-	// was not recreated.
-	next := &record.AnonymousSet{Node: m.self, Engine: m.engine, Project: spec.Project(), Key: owner.Pin()}
-	next.Stamp = m.writer.First(nextTerm(old, a.Key.Incarnation))
-	if inherited != nil && inherited.Node == m.self {
-		next.Volumes = inherited.Volumes
-		next.Stamp = m.writer.Next(old.Stamp)
-	}
-	if inherited != nil && inherited.Node == m.self && inherited.Incarnation == owner.Incarnation {
-		*next = *inherited
-		next.Stamp = m.writer.Next(old.Stamp)
-	}
-
+	next := m.baseAnonymous(task, spec, owner, inherited)
 	if world.IsPreStartStep(spec) {
 		return m.withStepVolumes(w, next, owner, mounted, inherited)
 	}
 
-	next.Incarnation = a.Key.Incarnation
-	next.Epoch = a.RunEpoch()
+	next.Incarnation = task.Key.Incarnation
+	next.Epoch = task.RunEpoch()
 
-	// Volumes that the container no longer mounts stay in the record, marked as idle.
+	// Mark all volumes as idle, then overwrite those that the container still mounts.
 	for i := range next.Volumes {
 		next.Volumes[i].Idle = true
 	}
-	next.Volumes = merged(next.Volumes, mounted)
+	next.Volumes = mergeByPath(next.Volumes, mounted)
 
 	if old.Exists() && old.Node != m.self {
 		next.Left = leftBehind(w, old, next)
@@ -115,43 +124,84 @@ func (m *Manager) nextAnonymous(w *world.World, a *record.Assignment, c *runtime
 	return next
 }
 
-// withStepVolumes adds the anonymous volumes that a pre_start step has created to the next record of its service, and returns that record.
-// The owner is the service's slot, and the inherited set holds the volumes that existed before the step. It returns nil if the step created
-// no volumes, or must not write the record.
-func (m *Manager) withStepVolumes(
-	w *world.World, next *record.AnonymousSet, owner record.SlotKey, mounted []record.AnonymousVolume, inherited *record.AnonymousSet,
+// baseAnonymous returns the starting point for the owner slot's next record of anonymous volumes. It contains the
+// inherited volumes only if they are already on this node.
+func (m *Manager) baseAnonymous(
+	task *record.Assignment, spec *api.Job, owner record.SlotKey, inherited *record.AnonymousSet,
 ) *record.AnonymousSet {
-	// Never overwrite the record of another project, or of volumes that are stored on another live node.
-	if service := w.Job(owner.Job); owner.Incarnation != 0 && service.Spec.Project() != next.Project {
-		return nil
+	old := m.index.Anonymous[owner.Pin()]
+	fresh := &record.AnonymousSet{Node: m.self, Engine: m.engine, Project: spec.Project(), Key: owner.Pin()}
+	if inherited == nil || inherited.Node != m.self {
+		fresh.Stamp = m.writer.First(nextTerm(old, task.Key.Incarnation))
+		return fresh
 	}
-	if old := m.index.Anonymous[owner.Pin()]; old.Exists() && old.Project != next.Project {
-		return nil
+
+	// A recreated job keeps the volumes, but none of the other fields.
+	if inherited.Incarnation != owner.Incarnation {
+		fresh.Volumes = inherited.Volumes
+		fresh.Stamp = m.writer.Next(old.Stamp)
+		return fresh
 	}
-	if inherited != nil && inherited.Node != m.self && w.Node(inherited.Node).Up() {
+
+	next := *inherited
+	next.Stamp = m.writer.Next(old.Stamp)
+	return &next
+}
+
+// withStepVolumes adds the anonymous volumes that a pre_start step has created to its service's next record, and returns
+// that record. It returns nil if the step must not write the record, or created no volumes.
+func (m *Manager) withStepVolumes(
+	w *world.World, next *record.AnonymousSet, service record.SlotKey,
+	mounted []record.AnonymousVolume, inherited *record.AnonymousSet,
+) *record.AnonymousSet {
+	if m.belongsToOtherProject(w, service, next.Project) || m.mayHaveVolumesElsewhere(w, service, inherited) {
 		return nil
 	}
 
-	// The service may have volumes on another node that an earlier release has not recorded.
-	a := w.Slots(owner)
-	if inherited == nil && a != nil && a.Owner() != m.self && (a.AnonymousVolumes != "" || !w.Node(a.Owner()).MovesAnonymous) {
-		return nil
+	var created []record.AnonymousVolume
+	for _, volume := range mounted {
+		recorded, _ := next.At(volume.Path)
+		if recorded.Name != volume.Name {
+			created = append(created, volume)
+		}
 	}
-
-	created := slices.DeleteFunc(mounted, func(v record.AnonymousVolume) bool {
-		known, _ := next.At(v.Path)
-		return known.Name == v.Name
-	})
 	if len(created) == 0 {
 		return nil
 	}
 
-	next.Volumes = merged(next.Volumes, created)
-	next.Incarnation = owner.Incarnation
-	if a != nil {
-		next.Epoch = a.RunEpoch()
+	next.Volumes = mergeByPath(next.Volumes, created)
+	next.Incarnation = service.Incarnation
+	if task := w.Slots(service); task != nil {
+		next.Epoch = task.RunEpoch()
 	}
 	return next
+}
+
+// belongsToOtherProject reports whether the slot's job, or its record of anonymous volumes, is in another project.
+func (m *Manager) belongsToOtherProject(w *world.World, key record.SlotKey, project string) bool {
+	jobExists := key.Incarnation != 0
+	if jobExists && w.Job(key.Job).Spec.Project() != project {
+		return true
+	}
+
+	set := m.index.Anonymous[key.Pin()]
+	return set.Exists() && set.Project != project
+}
+
+// mayHaveVolumesElsewhere reports whether the slot may have anonymous volumes on another node. The recorded set may be nil.
+func (m *Manager) mayHaveVolumesElsewhere(w *world.World, key record.SlotKey, recorded *record.AnonymousSet) bool {
+	if recorded != nil {
+		return recorded.Node != m.self && w.Node(recorded.Node).Up()
+	}
+
+	task := w.Slots(key)
+	if task == nil || task.Owner() == m.self {
+		return false
+	}
+
+	// Earlier releases do not record anonymous volumes.
+	runsOldRelease := !w.Node(task.Owner()).MovesAnonymous
+	return task.AnonymousVolumes != "" || runsOldRelease
 }
 
 // nextTerm returns the major stamp number with which a node takes over a slot's record of anonymous volumes. The old record may be nil. The
@@ -160,42 +210,75 @@ func nextTerm(old *record.AnonymousSet, incarnation int64) uint64 {
 	return record.NextIncarnation(incarnation, old)
 }
 
-// merged combines two lists of anonymous volumes, sorted by path. If both have a volume at the same path, the newer one wins.
-func merged(older, newer []record.AnonymousVolume) []record.AnonymousVolume {
+// mergeByPath combines two lists of anonymous volumes, sorted by path. If both have a volume at the same path, the newer one wins.
+func mergeByPath(older, newer []record.AnonymousVolume) []record.AnonymousVolume {
 	all := slices.Concat(newer, older)
 	slices.SortStableFunc(all, func(a, b record.AnonymousVolume) int { return cmp.Compare(a.Path, b.Path) })
 	return slices.CompactFunc(all, func(a, b record.AnonymousVolume) bool { return a.Path == b.Path })
 }
 
-// leftBehind compares a slot's old and next records, and describes the anonymous volumes that stayed on the old node and were replaced with
-// new ones. It returns nil if there are none, or if the old node failed, which raises a separate alert.
+// leftBehind describes the anonymous volumes that stayed on a slot's old node and were replaced with new ones. It
+// returns nil if there is nothing to report.
 func leftBehind(w *world.World, old, next *record.AnonymousSet) *record.LeftVolumes {
-	left := old.Only(func(v record.AnonymousVolume) bool {
-		current, ok := next.At(v.Path)
-		sameVolume := old.Engine == next.Engine && current.Name == v.Name
-		return ok && !v.Idle && !sameVolume && v.Name != "" && (v.Named || old.Incarnation == next.Incarnation)
-	})
-
+	replaced := old.Only(func(volume record.AnonymousVolume) bool { return wasReplaced(volume, old, next) })
 	why := policy.Anonymous(w).WhyStay(old)
-	if left == nil || why == nil || !w.Node(old.Node).Up() && !old.GivenUp {
+	if replaced == nil || why == nil {
 		return nil
 	}
-	return &record.LeftVolumes{Node: old.Node, Paths: left.Paths(), Why: reason.Cut(why.String(), maxStatusText), At: w.Now.UTC()}
+	if !w.Node(old.Node).Up() && !old.GivenUp {
+		return nil // a failed node raises a separate alert
+	}
+
+	return &record.LeftVolumes{
+		Node:  old.Node,
+		Paths: replaced.Paths(),
+		Why:   reason.Cut(why.String(), maxStatusText),
+		At:    w.Now.UTC(),
+	}
 }
 
-// claimNamed makes this node the primary of the anonymous volumes in the set that also have a volume record. It applies only to a job's
-// first task. That task may have been rescheduled here, and the volume list should show which volume it uses.
-func (m *Manager) claimNamed(set *record.AnonymousSet, now time.Time) {
-	for _, v := range set.Volumes {
-		w := m.host.World(now)
-		own, primary := m.OwnRecord(v.Name), w.PrimaryOf(v.Name)
+// wasReplaced reports whether the next record has a different volume in place of one that it should have inherited.
+func wasReplaced(volume record.AnonymousVolume, old, next *record.AnonymousSet) bool {
+	if volume.Idle || volume.Name == "" {
+		return false // the volume was not in use
+	}
+	if old.Incarnation != next.Incarnation && !volume.Named {
+		return false // a recreated job inherits only volumes with a name
+	}
 
-		// Never take the primary away from a job that mounts the volume by name.
-		if set.Key.Slot != 0 || !v.Named || v.Idle || primary == nil || primary == own || len(m.index.SlotsMounting(v.Name)) > 0 {
+	current, ok := next.At(volume.Path)
+	if !ok {
+		return false
+	}
+	return old.Engine != next.Engine || current.Name != volume.Name
+}
+
+// claimNamed makes this node the primary of the set's volumes that also have a volume record. The volume list then
+// shows the right node after the task was rescheduled here.
+func (m *Manager) claimNamed(set *record.AnonymousSet, now time.Time) {
+	if set.Key.Slot != 0 {
+		return // only a job's first task claims volumes
+	}
+
+	self := api.Node{ID: m.self, Name: m.name}
+	for _, volume := range set.Volumes {
+		if !volume.Named || volume.Idle {
 			continue
 		}
 
-		for _, next := range m.movedVolume(w, v.Name, primary, api.Node{ID: m.self, Name: m.name}, own.Incarnation) {
+		w := m.host.World(now)
+		local := m.OwnRecord(volume.Name)
+		primary := w.PrimaryOf(volume.Name)
+		if primary == nil || primary == local {
+			continue
+		}
+
+		// Never take the primary away from a job that mounts the volume by name.
+		if len(m.index.SlotsMounting(volume.Name)) > 0 {
+			continue
+		}
+
+		for _, next := range m.recordsForMove(w, volume.Name, primary, self, local.Incarnation) {
 			m.host.Put(next.Record, now)
 		}
 	}
@@ -204,43 +287,63 @@ func (m *Manager) claimNamed(set *record.AnonymousSet, now time.Time) {
 // recordListed scans the local containers and records anonymous volumes that task reports have missed. That happens if a task has been
 // running since before an upgrade, or if its record was lost or overwritten during a partition.
 func (m *Manager) recordListed(now time.Time) {
-	var bySlot map[record.SlotKey][]action.Container
-	for _, c := range m.host.Listing().Containers {
-		a := m.index.Mine[c.Key()]
-		if len(c.Anonymous) == 0 || a == nil || a.Owner() != m.self || a.ContainerID != c.ID {
+	var bySlot map[record.SlotKey][]action.Container // built on first use
+	for _, container := range m.host.Listing().Containers {
+		if len(container.Anonymous) == 0 {
 			continue
 		}
-		if j := m.index.Jobs[a.Key.Job]; j == nil || world.IsPreStartStep(&j.Spec) {
+		task := m.taskToRecord(container)
+		if task == nil {
 			continue
 		}
 
 		if bySlot == nil {
 			bySlot = action.BySlot(m.host.Listing().Containers)
 		}
-		if own := action.ContainerOf(a, bySlot[a.Key]); own == nil || own.ID != c.ID {
+		current := action.ContainerOf(task, bySlot[task.Key])
+		if current == nil || current.ID != container.ID {
 			continue
 		}
 
-		if a.State.Final() {
-			c.State = runtime.Exited // the listing may be older than the handover
+		if task.State.Final() {
+			container.State = runtime.Exited // the listing may be older than the handover
 		}
-		m.RecordAnonymous(a, &c.Container, now)
+		m.RecordAnonymous(task, &container.Container, now)
 	}
+}
+
+// taskToRecord returns the local task that a container belongs to. It returns nil if there is none, or if the task's
+// job is unknown or a pre_start step.
+func (m *Manager) taskToRecord(container action.Container) *record.Assignment {
+	task := m.index.Mine[container.Key()]
+	if task == nil || task.Owner() != m.self || task.ContainerID != container.ID {
+		return nil
+	}
+
+	job := m.index.Jobs[task.Key.Job]
+	if job == nil || world.IsPreStartStep(&job.Spec) {
+		return nil
+	}
+	return task
 }
 
 // ForgetAnonymous removes the records of anonymous volumes that no task can inherit anymore. The caller must know all jobs.
 func (m *Manager) ForgetAnonymous(w *world.World) {
-	var gone []*record.AnonymousSet
+	var orphans []*record.AnonymousSet
 	for key, set := range m.index.Anonymous {
-		if !set.Removed && m.isOrphan(set) && w.Duty(key.Job, api.FormatTwo).IsFirst() {
-			gone = append(gone, set)
+		if set.Removed || !m.isOrphan(set) {
+			continue
+		}
+		isResponsible := w.Duty(key.Job, api.FormatTwo).IsFirst()
+		if isResponsible {
+			orphans = append(orphans, set)
 		}
 	}
 
-	slices.SortFunc(gone, func(a, b *record.AnonymousSet) int {
-		return cmp.Or(cmp.Compare(a.Key.Job, b.Key.Job), a.Key.Slot-b.Key.Slot)
+	slices.SortFunc(orphans, func(a, b *record.AnonymousSet) int {
+		return cmp.Or(cmp.Compare(a.Key.Job, b.Key.Job), cmp.Compare(a.Key.Slot, b.Key.Slot))
 	})
-	for _, set := range gone {
+	for _, set := range orphans {
 		removal := &record.AnonymousSet{Key: set.Key, Stamp: m.writer.Removal(set.Stamp), Removed: true}
 		m.host.Put(removal.Record, w.Now)
 	}
@@ -249,17 +352,23 @@ func (m *Manager) ForgetAnonymous(w *world.World) {
 // isOrphan reports whether a record of anonymous volumes is obsolete: its job and the job's pre_start steps were removed, and none of its
 // volumes still exists as a named volume.
 func (m *Manager) isOrphan(set *record.AnonymousSet) bool {
-	if j := m.index.Jobs[set.Key.Job]; j != nil && !j.Removed || !m.index.CanRead(set.Key.Job) {
+	job := m.index.Jobs[set.Key.Job]
+	if job != nil && !job.Removed {
 		return false
 	}
+	if !m.index.CanRead(set.Key.Job) {
+		return false // the job may still exist
+	}
 
-	for _, v := range set.Volumes {
-		if v.Named && m.index.Volume(record.VolumeKey{Name: v.Name, Engine: set.Engine}).Exists() {
+	for _, volume := range set.Volumes {
+		key := record.VolumeKey{Name: volume.Name, Engine: set.Engine}
+		if volume.Named && m.index.Volume(key).Exists() {
 			return false
 		}
 	}
-	for _, j := range m.index.Jobs {
-		if !j.Removed && j.Spec.Labels[api.LabelPreStartOf] == set.Key.Job {
+
+	for _, step := range m.index.Jobs {
+		if !step.Removed && step.Spec.Labels[api.LabelPreStartOf] == set.Key.Job {
 			return false
 		}
 	}

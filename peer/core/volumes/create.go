@@ -35,71 +35,113 @@ type ToMake struct {
 
 // VolumesToMake lists the named volumes that may have to be created before the task with the given slot and epoch starts. It returns an
 // [action.ElsewhereError] if a volume's primary is on another engine. It returns nothing if the task is no longer assigned to this node.
-func (m *Manager) VolumesToMake(k record.SlotKey, epoch uint64, now time.Time) ([]ToMake, error) {
-	a, j := m.index.Slot(k), m.index.Jobs[k.Job]
-	own := a != nil && a.Owner() == m.self && a.Epoch() == epoch
-	if !own || j == nil || j.Incarnation() != k.Incarnation {
+func (m *Manager) VolumesToMake(key record.SlotKey, epoch uint64, now time.Time) ([]ToMake, error) {
+	task := m.index.Slot(key)
+	if task == nil || task.Owner() != m.self || task.Epoch() != epoch {
+		return nil, nil
+	}
+	job := m.index.Jobs[key.Job]
+	if job == nil || job.Incarnation() != key.Incarnation {
 		return nil, nil
 	}
 
-	// Use the version of the job that this assignment runs, without the anonymous volumes that get a different name.
-	version := *j
-	version.Spec = *j.SpecFor(a)
+	// Use the version of the job that this task runs.
+	version := *job
+	version.Spec = *job.SpecFor(task)
+
+	// Leave out the anonymous volumes that get a different name.
 	if len(version.Spec.AnonymousVolumes()) > 0 {
-		version.Spec.Volumes = policy.MountsByName(&version.Spec, policy.Anonymous(m.host.World(now)).Mounts(&version, k))
+		w := m.host.World(now)
+		anonymous := policy.Anonymous(w).Mounts(&version, key)
+		version.Spec.Volumes = policy.MountsByName(&version.Spec, anonymous)
 	}
-	return m.volumesFor(&version.Spec, k.Slot, now)
+	return m.volumesFor(&version.Spec, key.Slot, now)
 }
 
 // volumesFor lists the named volumes that may have to be created on this node's engine for one slot of a job. It returns an
 // [action.ElsewhereError] if a volume's primary is on another engine.
 func (m *Manager) volumesFor(spec *api.Job, slot int, now time.Time) ([]ToMake, error) {
 	binding := spec.BindingVolumes(slot)
-	var out []ToMake
-	for _, v := range spec.NamedVolumes(slot) {
+
+	var requests []ToMake
+	for _, mount := range spec.NamedVolumes(slot) {
+		name := mount.Source
 		if m.engine == "" {
-			return nil, fmt.Errorf("volume %s: the container engine has not responded yet", v.Source)
+			return nil, fmt.Errorf("volume %s: the container engine has not responded yet", name)
 		}
 
-		key, records := record.VolumeKey{Name: v.Source, Engine: m.engine}, m.index.Volumes[v.Source]
-		own := m.index.Volume(key)
-		primary := record.PrimaryOf(records)
-		hadData := false
-		if slices.Contains(binding, v.Source) && primary != nil && m.bug != planted.SkipsGate { // only the simulator plants bugs
-			if primary.Key != key {
-				return nil, action.ElsewhereError{Why: m.host.World(now).DescribeVolume(primary)}
-			}
-			hadData = !primary.MayBeEmpty
-			if hadData && primary.Driver != "" {
-				continue // the volume exists and is fully recorded
-			}
+		primary := m.bindingPrimary(name, binding)
+		if primary != nil && !m.isLocal(primary) {
+			return nil, action.ElsewhereError{Why: m.host.World(now).DescribeVolume(primary)}
+		}
+		hasData := primary != nil && !primary.MayBeEmpty
+		if hasData && primary.Driver != "" {
+			continue // the volume exists and is fully recorded
 		}
 
-		todo := ToMake{
-			Volume: v, Project: spec.Project(), Origin: originFor(spec, v), Incarnation: m.index.NextVolumeIncarnation(key, now),
-			Unbound: !slices.Contains(binding, v.Source), OnlyRead: !spec.WritesVolume(v.Source),
-		}
-
-		// A copy can be neither updated nor promoted while a task writes to its volume.
-		if todo.Unbound && !todo.OnlyRead && own.IsReplica() {
-			return nil, action.ElsewhereError{Why: reason.New(reason.WritesToReplica, v.Source)}
-		}
+		request := m.creationRequest(spec, mount, now)
+		request.Unbound = !slices.Contains(binding, name)
 
 		// Creating a volume that should already exist would start the task without its data.
-		shared := len(records) > 0 && records[0].Shared
-		todo.Find = hadData || shared && !v.Anywhere() && !spec.StaysOnNode(v.Source)
+		request.Find = hasData || m.mustExistOnNetwork(spec, mount)
 
-		switch {
-		case own == nil: // the volume is new on this engine
-		case own.Removed && m.index.JobMissedByRemoval(own) == nil: // delete the removed volume first, so that its data is not reused
-			todo.Discard = action.DiscardOf(own)
-		case own.Removed: // a job still uses it, so RestoreRemoved is about to undo the removal
-		default:
-			todo.Incarnation = int64(own.Stamp.Major)
+		// A copy can be neither updated nor promoted while a task writes to its volume.
+		isUnboundWriter := request.Unbound && !request.OnlyRead
+		if isUnboundWriter && m.OwnRecord(name).IsReplica() {
+			return nil, action.ElsewhereError{Why: reason.New(reason.WritesToReplica, name)}
 		}
-		out = append(out, todo)
+		requests = append(requests, request)
 	}
-	return out, nil
+	return requests, nil
+}
+
+// bindingPrimary returns the named volume's primary if the volume is among those that bind a task to a node, or nil.
+func (m *Manager) bindingPrimary(name string, binding []string) *record.Volume {
+	if m.bug == planted.SkipsGate { // simulated fault: ignore where the data is
+		return nil
+	}
+	if !slices.Contains(binding, name) {
+		return nil
+	}
+	return m.primaryOf(name)
+}
+
+// mustExistOnNetwork reports whether the volume is recorded as network storage, and the mount itself
+// specifies neither network nor local storage.
+func (m *Manager) mustExistOnNetwork(spec *api.Job, mount api.Volume) bool {
+	records := m.index.Volumes[mount.Source]
+	if len(records) == 0 || !records[0].Shared {
+		return false
+	}
+	return !mount.Anywhere() && !spec.StaysOnNode(mount.Source)
+}
+
+// creationRequest returns the request to create a job's volume on this node's engine.
+func (m *Manager) creationRequest(spec *api.Job, mount api.Volume, now time.Time) ToMake {
+	key := record.VolumeKey{Name: mount.Source, Engine: m.engine}
+	request := ToMake{
+		Volume:      mount,
+		Project:     spec.Project(),
+		Origin:      originFor(spec, mount),
+		Incarnation: m.index.NextVolumeIncarnation(key, now),
+		OnlyRead:    !spec.WritesVolume(mount.Source),
+	}
+
+	existing := m.index.Volume(key)
+	if existing == nil {
+		return request
+	}
+	if !existing.Removed {
+		request.Incarnation = int64(existing.Stamp.Major)
+		return request
+	}
+	if m.index.JobMissedByRemoval(existing) != nil {
+		return request // a job still uses the volume, so RestoreRemoved is about to undo the removal
+	}
+
+	// Delete the removed volume first, so that its data is not reused.
+	request.Discard = action.DiscardOf(existing)
+	return request
 }
 
 // CreatedVolume pairs a request to create a volume with the volume that the engine returned.
@@ -108,89 +150,115 @@ type CreatedVolume struct {
 	runtime.Volume
 }
 
+// isNew reports whether the engine has just created the volume. An existing volume keeps its earlier incarnation.
+func (c CreatedVolume) isNew() bool { return c.Made == c.Incarnation }
+
 // RecordVolumes returns the new or changed records for volumes that this node's engine has just created or found. The caller must
 // store them durably before the task starts.
-func (m *Manager) RecordVolumes(made []CreatedVolume) (out []*record.Volume) {
-	for _, got := range made {
-		v := &record.Volume{
-			Node: m.self, NodeName: m.name, Shared: got.Shared, Incarnation: got.Made,
-			Key: record.VolumeKey{Name: got.Source, Engine: m.engine}, Driver: cmp.Or(got.Driver, "local"), Options: got.Options,
-		}
-		if v.Driver != "local" && len(v.Options) == 0 {
-			v.Options = got.ToMake.Options // Docker does not know how its plugins created volumes from other machines
-		}
-		v.Stamp = m.writer.First(uint64(got.Incarnation))
-		m.setOwner(v, got)
-
-		old := m.index.Volume(v.Key)
-		justCreated := got.Made == got.Incarnation // an existing volume keeps its earlier incarnation
-		switch {
-		case !old.Exists() && justCreated:
-			v.MarkUnused()
-			v.ForReaders = got.Unbound && got.OnlyRead
-		case !old.Exists(): // the engine had it already
-		case m.keepsRecord(old, got):
+func (m *Manager) RecordVolumes(volumes []CreatedVolume) (records []*record.Volume) {
+	for _, created := range volumes {
+		old := m.OwnRecord(created.Source)
+		if old.Exists() && m.keepsRecord(old, created) {
 			continue
-		default:
-			v.TakeOverFrom(old)
-			v.Stamp = m.writer.Next(old.Stamp)
 		}
-		out = append(out, v)
+
+		next := m.newVolumeRecord(created)
+		if old.Exists() {
+			next.TakeOverFrom(old)
+			next.Stamp = m.writer.Next(old.Stamp)
+		} else if created.isNew() {
+			next.MarkUnused()
+			next.ForReaders = created.Unbound && created.OnlyRead
+		}
+		records = append(records, next)
 	}
-	return out
+	return records
+}
+
+// newVolumeRecord returns a fresh record for a volume on this node's engine.
+func (m *Manager) newVolumeRecord(created CreatedVolume) *record.Volume {
+	volume := &record.Volume{
+		Node:        m.self,
+		NodeName:    m.name,
+		Shared:      created.Shared,
+		Incarnation: created.Made,
+		Key:         record.VolumeKey{Name: created.Source, Engine: m.engine},
+		Driver:      cmp.Or(created.Driver, "local"),
+		Options:     created.Options,
+		Stamp:       m.writer.First(uint64(created.Incarnation)),
+	}
+
+	// Docker reports no options for a plugin's volume that was created from another machine. Use the requested ones.
+	if volume.Driver != "local" && len(volume.Options) == 0 {
+		volume.Options = created.ToMake.Options
+	}
+
+	m.setOwner(volume, created)
+	return volume
 }
 
 // keepsRecord reports whether the existing record of a local volume should stay unchanged when a task starts with the volume.
-func (m *Manager) keepsRecord(old *record.Volume, got CreatedVolume) bool {
-	switch {
-	case got.Unbound && old.IsReplica():
-		// The task mounts the empty volume that is stored next to the copy. If it were recorded as a regular volume, it would take over the
-		// copy's files and end the copy's snapshot history.
-		return m.bug != planted.ReadersReplaceReplicas // only the simulator plants bugs
-	case got.Unbound && got.OnlyRead && old.IsGivenUp(): // a reader does not revive abandoned data
+func (m *Manager) keepsRecord(old *record.Volume, created CreatedVolume) bool {
+	// The task mounts the empty volume that is stored next to a copy. Recording that as a regular volume would take
+	// over the copy's files and end its snapshot history.
+	if created.Unbound && old.IsReplica() {
+		return m.bug != planted.ReadersReplaceReplicas // always true, except under this simulated fault
+	}
+
+	// A reader does not revive abandoned data.
+	isReader := created.Unbound && created.OnlyRead
+	if isReader && old.IsGivenUp() {
 		return true
-	case old.IsPlaceholder() && !got.OnlyRead: // the volume gets its first writer
+	}
+
+	// A placeholder becomes a regular volume when it gets its first writer.
+	if old.IsPlaceholder() && !created.OnlyRead {
 		return false
 	}
-	return old.IsSettled() && old.Driver != "" && old.Shared == got.Shared
+
+	fullyRecorded := old.IsSettled() && old.Driver != ""
+	return fullyRecorded && old.Shared == created.Shared
 }
 
-// WithdrawVolumes resolves a race in which another node created one of the slot's volumes first, and so became its primary. It returns
-// records that remove the volumes just created here, which would otherwise tie the task to this node. Volumes that other tasks may use are
-// kept.
-func (m *Manager) WithdrawVolumes(k record.SlotKey, made []CreatedVolume) (out []*record.Volume) {
-	hasPrimaryElsewhere := func(got CreatedVolume) bool {
-		primary := record.PrimaryOf(m.index.Volumes[got.Source])
-		return primary != nil && primary.Key.Engine != m.engine
-	}
-	if !slices.ContainsFunc(made, hasPrimaryElsewhere) {
+// WithdrawVolumes returns records that remove the volumes just created for the slot, if another node has won the race to
+// create any of them. The local volumes would otherwise tie the task to this node.
+func (m *Manager) WithdrawVolumes(key record.SlotKey, volumes []CreatedVolume) (records []*record.Volume) {
+	lostRace := slices.ContainsFunc(volumes, func(created CreatedVolume) bool {
+		primary := m.primaryOf(created.Source)
+		return primary != nil && !m.isLocal(primary)
+	})
+	if !lostRace {
 		return nil
 	}
 
-	for _, got := range made {
-		v := m.index.Volume(record.VolumeKey{Name: got.Source, Engine: m.engine})
-		justMade := v.Exists() && got.Made == got.Incarnation && int64(v.Stamp.Major) == got.Incarnation
-		if !justMade || m.index.OthersMount(k, v.Key) {
+	for _, created := range volumes {
+		if !created.isNew() {
 			continue
 		}
-		out = append(out, m.writer.Withdraw(v))
+		local := m.OwnRecord(created.Source)
+		if !local.Exists() || int64(local.Stamp.Major) != created.Incarnation {
+			continue // the record does not describe the volume that was just created
+		}
+		if m.index.OthersMount(key, local.Key) {
+			continue // another task may be using it
+		}
+		records = append(records, m.writer.Withdraw(local))
 	}
-	return out
+	return records
 }
 
 // VolumesHere lists the named volumes of the given slots that must exist on this node's engine, because it is their primary.
-func (m *Manager) VolumesHere(job string, slots []int) (names []string) {
-	j := m.index.Jobs[job]
-	if j == nil || m.engine == "" {
+func (m *Manager) VolumesHere(jobName string, slots []int) (names []string) {
+	job := m.index.Jobs[jobName]
+	if job == nil || m.engine == "" {
 		return nil
 	}
 
-	for _, i := range slots {
-		for _, name := range j.Spec.BindingVolumes(i) {
-			primary := record.PrimaryOf(m.index.Volumes[name])
-			hasDataHere := primary != nil && primary.Key.Engine == m.engine && !primary.MayBeEmpty
-			if hasDataHere && !slices.Contains(names, name) {
-				names = append(names, name)
+	for _, slot := range slots {
+		for _, name := range job.Spec.BindingVolumes(slot) {
+			primary := m.primaryOf(name)
+			if m.isLocal(primary) && !primary.MayBeEmpty {
+				names = appendUnique(names, name)
 			}
 		}
 	}
@@ -200,10 +268,10 @@ func (m *Manager) VolumesHere(job string, slots []int) (names []string) {
 // NewVolumes lists the named volumes that the auctioned slots depend on and that have no record in the table. An engine may still have such
 // a volume from before the cluster was created.
 func (m *Manager) NewVolumes(call bidding.Call) (names []string) {
-	for _, i := range call.Slots {
-		for _, name := range call.Job.BindingVolumes(i) {
-			if len(m.index.Volumes[name]) == 0 && !slices.Contains(names, name) {
-				names = append(names, name)
+	for _, slot := range call.Slots {
+		for _, name := range call.Job.BindingVolumes(slot) {
+			if len(m.index.Volumes[name]) == 0 {
+				names = appendUnique(names, name)
 			}
 		}
 	}
@@ -213,73 +281,90 @@ func (m *Manager) NewVolumes(call bidding.Call) (names []string) {
 // Unrecorded is like [Manager.NewVolumes], but leaves out the volumes that this cluster has removed from this node's engine.
 func (m *Manager) Unrecorded(call bidding.Call) []string {
 	return slices.DeleteFunc(m.NewVolumes(call), func(name string) bool {
-		return m.index.Volume(record.VolumeKey{Name: name, Engine: m.engine}) != nil
+		return m.OwnRecord(name) != nil
 	})
 }
 
-// makeVolumes creates the volumes that listNeeded returns, and stores their records. It calls listNeeded again after waiting for I/O,
-// because the table may have changed. If another node created one of the volumes first, it removes the new local volumes and fails.
-func (f *volumeFlow) makeVolumes(driver string, job *record.Job, k record.SlotKey, listNeeded func() ([]ToMake, error)) error {
-	m := f.m
-	if todo, err := listNeeded(); err != nil || len(todo) == 0 {
+// makeVolumes creates the volumes that listNeeded returns, and stores their records. If another node created one of
+// the volumes first, it withdraws the new local volumes and fails.
+func (f *volumeFlow) makeVolumes(driver string, job *record.Job, key record.SlotKey, listNeeded func() ([]ToMake, error)) error {
+	needed, err := listNeeded()
+	if err != nil {
 		return err
+	}
+	if len(needed) == 0 {
+		return nil
 	}
 
 	if err := f.Do(effect.AskEngine{Driver: driver}); err != nil {
 		return err
 	}
-	todo, err := listNeeded()
+
+	// The table may have changed during the call to the engine.
+	needed, err = listNeeded()
+	if err != nil {
+		return err
+	}
+	created, err := f.makeOnEngine(driver, job, needed)
 	if err != nil {
 		return err
 	}
 
-	var made []CreatedVolume
-	for _, v := range todo {
-		got, err := f.makeVolume(driver, v)
-		if err != nil {
-			return fmt.Errorf("volume %s: %w", v.Source, err)
-		}
-		if err := mayMount(m.index, job, CreatedVolume{v, got}, m.engine); err != nil {
-			return err
-		}
-		made = append(made, CreatedVolume{v, got})
-	}
-
-	recs := m.RecordVolumes(made)
-	if len(recs) == 0 {
+	records := f.m.RecordVolumes(created)
+	if len(records) == 0 {
 		return nil
 	}
-	if _, err := f.StoreVolumes(recs...); err != nil {
+	if _, err := f.StoreVolumes(records...); err != nil {
 		return err
 	}
 
-	// Another node may have created one of the volumes at the same time.
-	if _, err = listNeeded(); errors.As(err, new(action.ElsewhereError)) {
-		if _, storeErr := f.StoreVolumes(m.WithdrawVolumes(k, made)...); storeErr != nil {
-			return storeErr
+	// Another node may have created one of the volumes at the same time, which listNeeded reports as an ElsewhereError.
+	_, listErr := listNeeded()
+	if errors.As(listErr, new(action.ElsewhereError)) {
+		withdrawals := f.m.WithdrawVolumes(key, created)
+		if _, err := f.StoreVolumes(withdrawals...); err != nil {
+			return err
 		}
 	}
-	return err
+	return listErr
+}
+
+// makeOnEngine creates the requested volumes on the engine, and checks that the job may mount each of them.
+func (f *volumeFlow) makeOnEngine(driver string, job *record.Job, requests []ToMake) ([]CreatedVolume, error) {
+	var all []CreatedVolume
+	for _, request := range requests {
+		volume, err := f.makeVolume(driver, request)
+		if err != nil {
+			return nil, fmt.Errorf("volume %s: %w", request.Source, err)
+		}
+
+		created := CreatedVolume{ToMake: request, Volume: volume}
+		if err := mayMount(f.m.index, job, created, f.m.engine); err != nil {
+			return nil, err
+		}
+		all = append(all, created)
+	}
+	return all, nil
 }
 
 // MakeVolumes creates and records the named volumes for the task with the given slot and epoch, as a step of the caller's flow. The job's
 // creator must be permitted to use the volumes; a nil job skips that check. It returns an [action.ElsewhereError] if another node is the
 // primary of one of the volumes.
-func (m *Manager) MakeVolumes(f *flow.Flow, driver string, job *record.Job, k record.SlotKey, epoch uint64) error {
-	return (&volumeFlow{f, m}).makeVolumes(driver, job, k, func() ([]ToMake, error) { return m.VolumesToMake(k, epoch, f.Now) })
+func (m *Manager) MakeVolumes(f *flow.Flow, driver string, job *record.Job, key record.SlotKey, epoch uint64) error {
+	return (&volumeFlow{f, m}).makeVolumes(driver, job, key, func() ([]ToMake, error) { return m.VolumesToMake(key, epoch, f.Now) })
 }
 
 // makeVolume creates one volume on the engine. If a removed volume with the same name is still there, it is deleted first.
-func (f *volumeFlow) makeVolume(driver string, v ToMake) (runtime.Volume, error) {
-	if v.Discard.Incarnation != 0 {
-		if err := f.Do(effect.DeleteOf(v.Discard)); err != nil {
+func (f *volumeFlow) makeVolume(driver string, request ToMake) (runtime.Volume, error) {
+	if request.Discard.Incarnation != 0 {
+		if err := f.Do(effect.DeleteOf(request.Discard)); err != nil {
 			return runtime.Volume{}, fmt.Errorf("failed to delete a removed volume with the same name: %w", err)
 		}
 	}
 
 	// A volume that should already exist must not be silently created empty.
-	if v.Find {
-		find := &effect.FindVolumes{Driver: driver, Names: []string{v.Source}}
+	if request.Find {
+		find := &effect.FindVolumes{Driver: driver, Names: []string{request.Source}}
 		if err := f.Do(find); err != nil {
 			return runtime.Volume{}, err
 		}
@@ -288,7 +373,7 @@ func (f *volumeFlow) makeVolume(driver string, v ToMake) (runtime.Volume, error)
 		}
 	}
 
-	create := &effect.MakeVolume{Driver: driver, Volume: v.Volume, Incarnation: v.Incarnation}
+	create := &effect.MakeVolume{Driver: driver, Volume: request.Volume, Incarnation: request.Incarnation}
 	err := f.Do(create)
 	return create.Made, err
 }
@@ -296,103 +381,51 @@ func (f *volumeFlow) makeVolume(driver string, v ToMake) (runtime.Volume, error)
 // CreateVolume returns a flow that creates a named volume on this node before any task needs it, or records a volume that the engine
 // already has. Tasks that mount the volume will then run here. The Compose project may be "". The flow passes its result to done, which is
 // an [action.ElsewhereError] if another node has a volume with that name.
-func (m *Manager) CreateVolume(driver string, v api.Volume, project string, done func(error)) *flow.Flow {
-	return m.flow(func(f *volumeFlow) { done(f.createVolume(driver, v, project)) })
+func (m *Manager) CreateVolume(driver string, volume api.Volume, project string, done func(error)) *flow.Flow {
+	return m.flow(func(f *volumeFlow) { done(f.createVolume(driver, volume, project)) })
 }
 
 // createVolume implements [Manager.CreateVolume]. It creates the volume as if for a job with that single mount, and marks it as used.
-func (f *volumeFlow) createVolume(driver string, v api.Volume, project string) error {
-	spec := &api.Job{Volumes: []api.Volume{v}, Replicas: 1, Labels: map[string]string{api.LabelProject: project}}
-	err := f.makeVolumes(driver, nil, record.SlotKey{}, func() ([]ToMake, error) { return f.m.volumesFor(spec, 0, f.Now) })
-	if err != nil {
+func (f *volumeFlow) createVolume(driver string, mount api.Volume, project string) error {
+	const onlySlot = 0
+	spec := &api.Job{
+		Volumes:  []api.Volume{mount},
+		Replicas: 1,
+		Labels:   map[string]string{api.LabelProject: project},
+	}
+	listNeeded := func() ([]ToMake, error) { return f.m.volumesFor(spec, onlySlot, f.Now) }
+	if err := f.makeVolumes(driver, nil, record.SlotKey{}, listNeeded); err != nil {
 		return err
 	}
 
-	made := f.m.index.Volume(record.VolumeKey{Name: v.Source, Engine: f.m.engine})
-	if made == nil || !made.Unused {
+	created := f.m.OwnRecord(mount.Source)
+	if created == nil || !created.Unused {
 		return nil
 	}
 
-	next := *made
-	next.MarkUsed() // otherwise the volume would be removed if its first task failed to start
-	next.Stamp = f.m.writer.Next(made.Stamp)
-	_, err = f.StoreVolumes(&next)
+	// An unused volume would be removed if its first task failed to start.
+	next := *created
+	next.MarkUsed()
+	next.Stamp = f.m.writer.Next(created.Stamp)
+	_, err := f.StoreVolumes(&next)
 	return err
 }
 
 // mayMount returns an error if the token that created the job is not permitted to use the volume as it exists on the engine. A nil job, or
 // a job without a recorded creator, may mount anything.
-func mayMount(x *index.Index, j *record.Job, m CreatedVolume, engine string) error {
-	if j == nil || j.Creator() == nil {
+func mayMount(idx *index.Index, job *record.Job, created CreatedVolume, engine string) error {
+	if job == nil || job.Creator() == nil {
 		return nil
 	}
-	old := x.Volume(record.VolumeKey{Name: m.Source, Engine: engine})
-	known := m.Find || old.Exists() && !old.MayBeEmpty
 
-	// A volume without an incarnation was not created by orch. It is foreign unless the cluster already uses it.
-	v := rights.Volume{Foreign: m.Made == 0 && !known, As: []api.Volume{{Type: "volume", Driver: m.Driver, Options: m.Options}}}
-	return v.Permit(*j.Creator(), m.Source)
-}
+	old := idx.Volume(record.VolumeKey{Name: created.Source, Engine: engine})
+	hasRecordedData := old.Exists() && !old.MayBeEmpty
+	usedByCluster := created.Find || hasRecordedData
+	createdByOrch := created.Made != 0
 
-// A node records a pin or a volume before the first task starts there. If that task never runs, for example because its port is taken,
-// there is no data. The node then releases the records, so that another node may start the task.
-
-// unusedData returns the pin and the volume records that this node created for the assignment's slot, and that no task has used yet. The
-// pin may be nil.
-func (m *Manager) unusedData(a *record.Assignment) (pin *record.Pin, volumes []*record.Volume) {
-	if h := m.index.Pins[a.Key.Pin()]; h != nil && h.Unused && h.Node == m.self {
-		pin = h
+	volume := rights.Volume{
+		Foreign: !createdByOrch && !usedByCluster,
+		As:      []api.Volume{{Type: "volume", Driver: created.Driver, Options: created.Options}},
 	}
-	if j := m.index.Jobs[a.Key.Job]; j != nil {
-		for _, name := range j.SpecFor(a).BindingVolumes(a.Key.Slot) {
-			if v := m.index.Volume(record.VolumeKey{Name: name, Engine: m.engine}); v.IsOriginal() && v.Unused {
-				volumes = append(volumes, v)
-			}
-		}
-	}
-	return pin, volumes
-}
-
-// SettleData confirms or releases the records that tie a slot to this node. Once the task has run, it marks the slot's pin and volumes as
-// used. If the assignment ended without ever running, it releases the unused ones, so that the task can start elsewhere. It is called for
-// every status report of a local task.
-func (m *Manager) SettleData(a *record.Assignment, now time.Time) {
-	ran := !a.StartedAt.IsZero() || slices.ContainsFunc(m.host.Listing().Containers, func(candidate action.Container) bool {
-		return candidate.Key() == a.Key && !candidate.StartedAt.IsZero()
-	})
-	if !ran && !a.State.Final() {
-		return
-	}
-
-	if ran {
-		m.noteFilled(a, now)
-	}
-
-	pin, volumes := m.unusedData(a)
-	if pin != nil {
-		// A pin without a node releases the slot.
-		next := &record.Pin{Left: pin.Left, Key: pin.Key, Stamp: pin.Stamp}
-		if ran {
-			*next = *pin
-			next.Unused = false
-		}
-		next.Stamp = m.writer.Next(pin.Stamp)
-		m.host.Put(next.Record, now)
-	}
-
-	for _, v := range volumes {
-		next := *v
-		next.MarkUsed()
-		next.Stamp = m.writer.Next(v.Stamp)
-		switch {
-		case ran:
-			m.host.Put(next.Record, now)
-		case m.index.OthersMount(a.Key, v.Key): // another task may be writing to it
-		// The volume predates this agent, so a task may have written to it without that being recorded. Withdrawing it preserves such data.
-		case int64(v.Stamp.Major) < m.started.UnixMilli():
-			m.host.Put(m.writer.Withdraw(v).Record, now)
-		default: // the volume contains at most what the engine copied from the image
-			m.host.Put(m.writer.Remove(v).Record, now)
-		}
-	}
+	return volume.Permit(*job.Creator(), created.Source)
 }

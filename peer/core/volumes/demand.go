@@ -13,17 +13,32 @@ import (
 
 // settingsOf returns the replication settings of a volume group, which are the strictest settings among its volumes. The count is 0 if none
 // of the volumes should have copies.
-func settingsOf(w *world.World, group record.VolumeGroup) (strictest settings) {
+func settingsOf(w *world.World, group record.VolumeGroup) settings {
+	var strictest settings
 	for _, name := range group.Volumes {
 		demand, _ := policy.Replicas(w).DemandOf(name)
-		own := settings{demand.Count, time.Duration(demand.Every), time.Duration(demand.MaxPause)}
-		if strictest.count == 0 {
-			strictest = own
-		} else if own.count > 0 {
-			strictest = settings{max(strictest.count, own.count), min(strictest.every, own.every), min(strictest.maxPause, own.maxPause)}
-		}
+		strictest = stricterSettings(strictest, settings{
+			count:    demand.Count,
+			interval: time.Duration(demand.Every),
+			maxPause: time.Duration(demand.MaxPause),
+		})
 	}
 	return strictest
+}
+
+// stricterSettings returns settings that satisfy both a and b. Settings that request no copies are ignored.
+func stricterSettings(a, b settings) settings {
+	if a.count == 0 {
+		return b
+	}
+	if b.count <= 0 {
+		return a
+	}
+	return settings{
+		count:    max(a.count, b.count),
+		interval: min(a.interval, b.interval),
+		maxPause: min(a.maxPause, b.maxPause),
+	}
 }
 
 // isLowered reports whether a user has lowered the number of copies for any of the volumes, and the surplus has not been removed yet.
@@ -45,37 +60,48 @@ func (m *Manager) saveDemands(w *world.World, volumes []string) {
 	}
 }
 
-// outdateRemovals stops past removals of a volume's copies from counting as a user's wish for fewer copies. It marks them as withdrawn by
-// orch while a job requests more copies than exist. Otherwise they would lower the number of copies as soon as that job is removed.
+// outdateRemovals marks a volume's user-removed copies as withdrawn by orch, if a job requests more copies than exist.
+// Otherwise those old removals would lower the number of copies as soon as the job is removed.
 func (m *Manager) outdateRemovals(w *world.World, name string) {
-	if d := w.PrimaryOf(name).Demand; d == nil || d.Job == "" || d.Count <= len(ReplicaNodes(w, []string{name})) {
+	demand := w.PrimaryOf(name).Demand
+	if demand == nil || demand.Job == "" {
+		return
+	}
+	if replicaCount(w, name) >= demand.Count {
 		return
 	}
 
-	// Find the copies that a user removed and that their engines have already deleted.
-	var removed []*record.Volume
-	for k, v := range m.index.VolumeRecords {
-		if k.Name == name && v.Removed && v.Replica && !v.Unfinished && v.Incarnation == 0 {
-			removed = append(removed, v)
+	var deleted []*record.Volume
+	for key, volume := range m.index.VolumeRecords {
+		if key.Name == name && isReplicaDeletedByUser(volume) {
+			deleted = append(deleted, volume)
 		}
 	}
 
-	slices.SortFunc(removed, record.PrimaryFirst)
-	for _, v := range removed {
-		m.host.Put(m.writer.Withdraw(v).Record, w.Now)
+	slices.SortFunc(deleted, record.PrimaryFirst)
+	for _, volume := range deleted {
+		m.host.Put(m.writer.Withdraw(volume).Record, w.Now)
 	}
+}
+
+// isReplicaDeletedByUser reports whether the volume is a copy that a user removed and that its engine has deleted.
+func isReplicaDeletedByUser(volume *record.Volume) bool {
+	removedByUser := volume.Removed && !volume.Unfinished
+	deletedFromEngine := volume.Incarnation == 0
+	return volume.Replica && removedByUser && deletedFromEngine
 }
 
 // recordDemands saves the requested replication settings of each volume in the group to its primary's record.
 func (m *Manager) recordDemands(group record.VolumeGroup, now time.Time) {
-	m.updatePrimaries(group, now, func(v *record.Volume) {
-		d, _ := policy.Replicas(m.host.World(now)).DemandOf(v.Key.Name)
+	m.updatePrimaries(group, now, func(volume *record.Volume) {
+		w := m.host.World(now)
+		demand, _ := policy.Replicas(w).DemandOf(volume.Key.Name)
 
 		// Remember the group, so that its volumes keep sharing a snapshot after their jobs are removed.
 		if len(group.Slots) > 0 {
-			d.Group = group.Volumes[0]
+			demand.Group = group.Volumes[0]
 		}
-		v.Demand = &d
+		volume.Demand = &demand
 	})
 }
 
@@ -83,57 +109,86 @@ func (m *Manager) recordDemands(group record.VolumeGroup, now time.Time) {
 // number changes again in the meantime, both steps are left to the next round.
 func (f *volumeFlow) dropReplicas(state *replication) error {
 	m := f.m
-	countUnchanged := func() bool { return settingsOf(m.host.World(f.Now), state.VolumeGroup).count == state.count }
-	if isLowered(m.host.World(f.Now), state.Volumes...) || m.bug == planted.DropsReplicas { // only the simulator plants bugs
-		surplus, ok := f.surplusReplicas(state)
-		if !ok || !countUnchanged() {
+	lowered := isLowered(m.host.World(f.Now), state.Volumes...)
+	if m.bug == planted.DropsReplicas { // simulated fault: drop copies without a user's request
+		lowered = true
+	}
+
+	if lowered {
+		surplus, safe := f.surplusReplicas(state)
+		if !safe || f.wantedCountChanged(state) {
 			return nil
 		}
-
-		var recs []*record.Volume
-		for _, engine := range surplus {
-			remove := m.writer.Remove
-			if state.newer[engine] || state.snapshotTimes[engine].IsZero() {
-				remove = m.writer.Withdraw // the copy may have data that this node lacks, so its node sets that data aside
-			}
-			recs = append(recs, m.forgetReplicas(state, engine, remove)...)
-		}
-		if _, err := f.storeReplicas(state, recs); err != nil {
+		if err := f.removeReplicas(state, surplus); err != nil {
 			return err
 		}
 	}
 
-	if countUnchanged() {
+	if !f.wantedCountChanged(state) {
 		m.recordDemands(state.VolumeGroup, f.Now)
 	}
 	return nil
 }
 
-// surplusReplicas lists the engines whose copies exceed the wanted number. The second result reports whether it is safe to remove them,
-// which requires that the remaining copies are up to date and intact.
-func (f *volumeFlow) surplusReplicas(state *replication) (surplus []string, ok bool) {
-	if state.count == 0 && f.updateReplicas(state) != nil { // only an update tells whether a copy has newer data
-		return nil, false
-	}
-
-	engines, usable := f.m.replicaEngines(f.m.host.World(f.Now), state)
-	switch {
-	case state.count == 0:
-		return engines, true
-	case len(engines) <= state.count:
-		return nil, true
-	case usable < state.count, state.snapshotTimes[engines[state.count-1]].IsZero(), len(f.m.newerReplicas(state.VolumeGroup, f.Now)) > 0:
-		// A surplus copy may still be the best one.
-		return nil, false
-	}
-	return engines[state.count:], f.intact(state, engines[:state.count])
+// wantedCountChanged reports whether the wanted number of copies has changed since this round of replication began.
+func (f *volumeFlow) wantedCountChanged(state *replication) bool {
+	current := settingsOf(f.m.host.World(f.Now), state.VolumeGroup)
+	return current.count != state.count
 }
 
-// intact reports whether the copies of a volume group on the engines match their checksums.
-func (f *volumeFlow) intact(state *replication, engines []string) bool {
-	e := effect.VerifyReplicas{Volumes: state.Volumes}
+// removeReplicas removes a volume group's copies from the given engines.
+func (f *volumeFlow) removeReplicas(state *replication, engines []string) error {
+	m := f.m
+	var removals []*record.Volume
 	for _, engine := range engines {
-		e.On = append(e.On, f.m.host.World(f.Now).NodeOfEngine(engine).ID)
+		mayHaveUniqueData := state.hasNewerData[engine] || state.snapshotTimes[engine].IsZero()
+		if mayHaveUniqueData {
+			// The data of a withdrawn copy is set aside instead of deleted.
+			removals = append(removals, m.forgetReplicas(state, engine, m.writer.Withdraw)...)
+		} else {
+			removals = append(removals, m.forgetReplicas(state, engine, m.writer.Remove)...)
+		}
 	}
-	return f.Do(e) == nil
+	return f.storeReplicas(state, removals)
+}
+
+// surplusReplicas lists the engines whose copies exceed the wanted number. The second result reports whether it is safe to remove them,
+// which requires that the remaining copies are up to date and intact.
+func (f *volumeFlow) surplusReplicas(state *replication) (surplus []string, safe bool) {
+	m := f.m
+	if state.count == 0 {
+		// All copies are surplus. Update them first, because only an update shows whether one has newer data.
+		if err := f.updateReplicas(state); err != nil {
+			return nil, false
+		}
+		all, _ := m.replicaEngines(m.host.World(f.Now), state)
+		return all, true
+	}
+
+	bestFirst, usable := m.replicaEngines(m.host.World(f.Now), state)
+	if len(bestFirst) <= state.count {
+		return nil, true
+	}
+	kept := bestFirst[:state.count]
+	worstKept := kept[len(kept)-1]
+
+	// In these cases, a surplus copy may still be the best one.
+	if usable < state.count || state.snapshotTimes[worstKept].IsZero() {
+		return nil, false
+	}
+	if len(m.newerReplicas(state.VolumeGroup, f.Now)) > 0 {
+		return nil, false
+	}
+
+	return bestFirst[state.count:], f.replicasAreIntact(state, kept)
+}
+
+// replicasAreIntact reports whether the copies of a volume group on the engines match their checksums.
+func (f *volumeFlow) replicasAreIntact(state *replication, engines []string) bool {
+	verify := effect.VerifyReplicas{Volumes: state.Volumes}
+	for _, engine := range engines {
+		node := f.m.host.World(f.Now).NodeOfEngine(engine)
+		verify.On = append(verify.On, node.ID)
+	}
+	return f.Do(verify) == nil
 }

@@ -21,147 +21,206 @@ import (
 
 // dueDemotions returns a Demote action for each volume group whose former primaries on this node are ready to become copies. A group is
 // ready once no container writes to it.
-func (m *Manager) dueDemotions(w *world.World) (out []action.Action) {
-	var due []string
-	for k, v := range m.index.VolumeRecords {
-		if k.Engine == m.engine && m.awaitsDemotion(k.Name) && w.NodeOfVolume(v) == m.self && !w.Now.Before(m.demoteAt[k.Name]) {
-			due = append(due, k.Name)
-		}
-	}
-
-	slices.Sort(due)
+func (m *Manager) dueDemotions(w *world.World) (actions []action.Action) {
+	due := m.volumesToDemote(w)
 	for _, name := range due {
-		g := policy.Replicas(w).CopyGroupOf(name)
-		names := slices.DeleteFunc(slices.Clone(g.Volumes), func(name string) bool { return !slices.Contains(due, name) })
-
-		// Demote each group once, and only when nothing writes to it and its disk is mounted.
-		if names[0] == name && !slices.ContainsFunc(names, m.usesVolume) && m.missingDiskOf(g) == "" {
-			out = append(out, action.Demote{Volumes: names})
+		group := policy.Replicas(w).CopyGroupOf(name)
+		dueInGroup := intersection(group.Volumes, due)
+		if name != dueInGroup[0] {
+			continue // handle each group once, under its first volume
 		}
+		if slices.ContainsFunc(dueInGroup, m.usesVolume) {
+			continue
+		}
+		if m.missingDiskOf(group) != "" {
+			continue
+		}
+		actions = append(actions, action.Demote{Volumes: dueInGroup})
 	}
-	return out
+	return actions
+}
+
+// volumesToDemote lists the former primaries on this node whose next demotion attempt is due, sorted by name.
+func (m *Manager) volumesToDemote(w *world.World) (names []string) {
+	for key, volume := range m.index.VolumeRecords {
+		if key.Engine != m.engine || !m.awaitsDemotion(key.Name) {
+			continue
+		}
+		if w.NodeOfVolume(volume) != m.self {
+			continue // another node on this engine manages the volume
+		}
+		if w.Now.Before(m.demoteAt[key.Name]) {
+			continue
+		}
+		names = append(names, key.Name)
+	}
+
+	slices.Sort(names)
+	return names
 }
 
 // awaitsDemotion reports whether the local volume is a former primary that still has to be converted into a copy, now that another node is
 // the primary.
 func (m *Manager) awaitsDemotion(name string) bool {
-	v := m.index.Volume(record.VolumeKey{Name: name, Engine: m.engine})
-	primary := record.PrimaryOf(m.index.Volumes[name])
-	if !v.Exists() || !v.AwaitsDemotion {
+	local := m.OwnRecord(name)
+	if !local.Exists() || !local.AwaitsDemotion {
 		return false
 	}
-	return primary != nil && primary.Key != v.Key && !primary.WasLeft()
+
+	primary := m.primaryOf(name)
+	return primary != nil && primary.Key != local.Key && !primary.WasLeft()
 }
 
 // usesVolume reports whether a container of this node may still write to a volume.
 func (m *Manager) usesVolume(name string) bool {
-	return slices.ContainsFunc(m.host.Listing().Containers, func(container action.Container) bool {
-		j := m.index.Jobs[container.Labels.Job]
+	for _, container := range m.host.Listing().Containers {
+		if container.State == runtime.Exited {
+			continue
+		}
 
-		// If the job is unknown, assume that its container writes to the volume.
-		return container.State != runtime.Exited && (j == nil || slices.Contains(j.Spec.BindingVolumes(container.Labels.Slot), name))
-	})
+		job := m.index.Jobs[container.Labels.Job]
+		if job == nil {
+			return true // assume that the container of an unknown job writes to the volume
+		}
+		if slices.Contains(job.Spec.BindingVolumes(container.Labels.Slot), name) {
+			return true
+		}
+	}
+	return false
 }
 
 // demotionFlow returns a flow that makes one attempt to convert former primaries on this node into copies.
 func (m *Manager) demotionFlow(a action.Demote) *flow.Flow {
 	return m.flow(func(f *volumeFlow) {
-		deferNextTry := func(pause time.Duration) {
-			for _, name := range a.Volumes {
-				m.demoteAt[name] = f.Now.Add(pause)
-			}
-		}
-		deferNextTry(inProgressPause)
-		if err := f.demote(a); err != nil {
+		// Prevent a second attempt while this one is running.
+		m.postponeDemotion(a.Volumes, f.Now.Add(inProgressPause))
+
+		if err := f.demote(a.Volumes); err != nil {
 			m.log.WithError(err).WithField("volumes", strings.Join(a.Volumes, ", ")).
 				Warn("failed to turn the former primary into a copy, retrying")
 		}
-		deferNextTry(discardPause)
+		m.postponeDemotion(a.Volumes, f.Now.Add(discardPause))
 	})
+}
+
+// postponeDemotion sets the earliest time for the next attempt to demote the volumes.
+func (m *Manager) postponeDemotion(volumes []string, until time.Time) {
+	for _, name := range volumes {
+		m.demoteAt[name] = until
+	}
 }
 
 // demote converts former primaries on this node into copies, in place, and updates their records. If the volumes should have no copies, it
 // leaves their data alone and only clears the pending demotion.
-func (f *volumeFlow) demote(a action.Demote) error {
-	m, w := f.m, f.m.host.World(f.Now)
-	if slices.ContainsFunc(a.Volumes, func(name string) bool { return !m.awaitsDemotion(name) }) {
-		return errors.New("the volume was moved by another operation")
+func (f *volumeFlow) demote(volumes []string) error {
+	m := f.m
+	w := m.host.World(f.Now)
+	for _, name := range volumes {
+		if !m.awaitsDemotion(name) {
+			return errors.New("the volume was moved by another operation")
+		}
 	}
 
-	own := m.index.Volume(record.VolumeKey{Name: a.Volumes[0], Engine: m.engine})
-	demotion := &effect.DemoteVolumes{Volumes: a.Volumes, Left: own.LeftAt, Sent: own.SnapshotTime}
-	if settingsOf(w, policy.Replicas(w).CopyGroupOf(a.Volumes[0])).count > 0 {
+	first := m.OwnRecord(volumes[0])
+	demotion := &effect.DemoteVolumes{Volumes: volumes, Left: first.LeftAt, Sent: first.SnapshotTime}
+	group := policy.Replicas(w).CopyGroupOf(volumes[0])
+	if settingsOf(w, group).count > 0 {
 		if err := f.Do(demotion); err != nil {
 			return err
 		}
 	}
 
-	var next []*record.Volume
-	for _, name := range slices.DeleteFunc(slices.Clone(a.Volumes), func(name string) bool { return !m.awaitsDemotion(name) }) {
-		v, _ := m.replicaRecord(name, w.Node(m.self), f.Now)
-		if !slices.Contains(demotion.Demoted, name) { // the volume was not converted, so it keeps its role
-			unchanged := *m.index.Volume(v.Key)
-			unchanged.Stamp = v.Stamp
-			v = &unchanged
+	var records []*record.Volume
+	for _, name := range volumes {
+		if m.awaitsDemotion(name) { // the table may have changed during the conversion
+			records = append(records, m.recordAfterDemotion(name, w.Node(m.self), demotion, f.Now))
 		}
-		v.EndDemotion(!demotion.Sent.IsZero())
-		next = append(next, v)
 	}
 
-	_, _ = f.StoreVolumes(next...) // even if too few nodes store the records, the local table has them
+	_, _ = f.StoreVolumes(records...) // even if too few nodes store the records, the local table has them
 	return nil
+}
+
+// recordAfterDemotion returns the record that ends a local volume's pending demotion.
+func (m *Manager) recordAfterDemotion(name string, self *world.Node, demotion *effect.DemoteVolumes, now time.Time) *record.Volume {
+	allSent := !demotion.Sent.IsZero()
+	replica, _ := m.replicaRecord(name, self, now)
+	if slices.Contains(demotion.Demoted, name) {
+		replica.EndDemotion(allSent)
+		return replica
+	}
+
+	// The volume was not converted into a copy, so it keeps its role.
+	next := *m.index.Volume(replica.Key)
+	next.Stamp = replica.Stamp
+	next.EndDemotion(allSent)
+	return &next
 }
 
 // AsideName returns an unused name, such as "pgdata.n1-20261222-120410", for a new volume that preserves data from the given volume. It is
 // used for diverged data that replication would overwrite, for example.
 func (m *Manager) AsideName(volume string, now time.Time) string {
-	for m.index.Volume(record.VolumeKey{Name: policy.AsideName(volume, m.name, now), Engine: m.engine}) != nil {
-		now = now.Add(time.Second)
+	for timestamp := now; ; timestamp = timestamp.Add(time.Second) {
+		name := policy.AsideName(volume, m.name, timestamp)
+		if m.OwnRecord(name) == nil {
+			return name
+		}
 	}
-	return policy.AsideName(volume, m.name, now)
 }
 
 // RecordSetAside returns the record for a volume that this node created to preserve data. The incarnation is the one that the engine stores
 // with the volume, and the origin describes where the data came from and why it was set aside.
-func (m *Manager) RecordSetAside(v api.Volume, incarnation int64, origin record.Aside, now time.Time) ([]gossip.Record, error) {
-	key := record.VolumeKey{Name: v.Source, Engine: m.engine}
-	next := &record.Volume{
-		Node: m.self, NodeName: m.name, Driver: "local", Options: v.Options, Incarnation: incarnation, Origin: api.OriginManual, Key: key,
-		Stamp: m.writer.First(uint64(m.index.NextVolumeIncarnation(key, now))),
-	}
+func (m *Manager) RecordSetAside(volume api.Volume, incarnation int64, origin record.Aside, now time.Time) ([]gossip.Record, error) {
+	key := record.VolumeKey{Name: volume.Source, Engine: m.engine}
+
+	var next record.Volume
 	if old := m.index.Volume(key); old.Exists() {
-		*next = *old
+		next = *old
 		next.Stamp = m.writer.Next(old.Stamp)
+	} else {
+		next = record.Volume{
+			Node:        m.self,
+			NodeName:    m.name,
+			Driver:      "local",
+			Options:     volume.Options,
+			Incarnation: incarnation,
+			Origin:      api.OriginManual,
+			Key:         key,
+			Stamp:       m.firstStamp(key, now),
+		}
 	}
 
 	origin.Why = reason.Cut(origin.Why, maxStatusText)
 	next.Aside = &origin
-	return record.EncodeVolumes([]*record.Volume{next}, now)
+	return record.EncodeVolumes([]*record.Volume{&next}, now)
 }
 
 // OwnSetAsideVolumes lists the volumes in which this node's engine keeps data that was set aside, sorted by name. Only a user removes them.
 func OwnSetAsideVolumes(w *world.World) (out []*record.Volume) {
 	for _, name := range slices.Sorted(maps.Keys(w.Index.Volumes)) {
-		if v := w.Index.Volume(record.VolumeKey{Name: name, Engine: w.Engine}); v.Exists() && v.Aside != nil {
-			out = append(out, v)
+		if volume := w.Index.Volume(record.VolumeKey{Name: name, Engine: w.Engine}); volume.Exists() && volume.Aside != nil {
+			out = append(out, volume)
 		}
 	}
 	return out
 }
 
-// NoteFault records a persistent failure with a volume, such as a failing demotion, so that every node can report it. An empty text
-// clears the fault. Nothing is written unless this node is the primary and holds the lease, or is awaiting demotion.
+// NoteFault records a persistent failure with a volume, such as a failing demotion, so that every node can report it.
+// An empty text clears the fault.
 func (m *Manager) NoteFault(volume, text string, now time.Time) {
-	own := m.index.Volume(record.VolumeKey{Name: volume, Engine: m.engine})
-	text = reason.Cut(text, maxStatusText)
-	if !own.Exists() || own.Fault == text {
-		return
-	}
-	if !m.awaitsDemotion(volume) && !m.holdsLeases(m.host.World(now), []string{volume}) { // other nodes may be writing the record
+	local := m.OwnRecord(volume)
+	fault := reason.Cut(text, maxStatusText)
+	if !local.Exists() || local.Fault == fault {
 		return
 	}
 
-	next := *own
-	next.Fault, next.Stamp = text, m.writer.Next(own.Stamp)
+	ownsRecord := m.awaitsDemotion(volume) || m.holdsLeases(m.host.World(now), []string{volume})
+	if !ownsRecord {
+		return // other nodes may be writing the record
+	}
+
+	next := *local
+	next.Fault = fault
+	next.Stamp = m.writer.Next(local.Stamp)
 	m.host.Put(next.Record, now)
 }

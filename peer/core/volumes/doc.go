@@ -22,8 +22,8 @@
 // # Creation
 //
 // Before a task starts, its node creates the task's volumes and stores their records. If two nodes do so at once, the later one withdraws
-// its volumes. Volumes that no task ever ran with are released again. See create.go. A record also notes for whom the volume was created,
-// which determines whether it is deleted with its jobs: see origin.go.
+// its volumes. Volumes that no task ever ran with are released again. See create.go and settle.go. A record also notes for whom the volume
+// was created, which determines whether it is deleted with its jobs: see origin.go.
 //
 // # Migration
 //
@@ -31,7 +31,7 @@
 // sends the last changes, and records the target as the primary. Until that record is written it is the primary itself, and starts
 // the tasks again if anything goes wrong. So there is never a second writer, and no task finds only a part of its data. A user names
 // the target in [record.Volume.MigrateTo]. For a node that drains or leaves, a dry auction, which awards nothing, finds one. See
-// migrate.go and migrate_flow.go.
+// migrate.go, migrate_flow.go and migrate_handover.go.
 //
 // A primary that has lost data sends nothing: a volume is gone, its disk is not mounted, or it is behind a copy. If a user moves
 // its tasks, it stops them and hands over to a copy, see fallback.go. A user can also move a task without the primary's help, to a
@@ -49,8 +49,8 @@
 // [policy.ReplicaRules.CopyGroupOf] determines which volumes share a snapshot.
 //
 // The primary chooses the nodes for the copies, sends them snapshots periodically, and replaces copies whose nodes stay unreachable. The
-// table records which engines have copies, but records their age only while the primary is unreachable. See replicate.go and
-// replicate_flow.go.
+// table records which engines have copies, but records their age only while the primary is unreachable. See replicate.go,
+// replicate_flow.go and replicate_placement.go.
 //
 // A copy has a history of snapshots that no other machine has. So it is deleted only if a user removes it, or lowers the number
 // in the job that asked for it. It stays if that job is removed and another one asks for fewer, or if it is surplus because its node
@@ -85,7 +85,7 @@
 // When the primary has been unreachable for its lease time, the node with the newest copies promotes them. It asks the other copies for
 // their snapshot times, asks the voters for grants, turns its copies into plain volumes, and records itself as the primary. Once
 // more than half of the voters have granted it the lease under that record, an ordinary auction starts the tasks there. See
-// failover.go.
+// failover.go and failover_votes.go.
 //
 // A node that would bid for none of the tasks promotes nothing, and neither does one on which a container uses the volume. A node
 // that cannot read their jobs gets no votes. See failover_fit.go.

@@ -1,7 +1,6 @@
 package volumes
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -19,17 +18,20 @@ import (
 // inspectPrimary checks a group's volumes on the engine. It records which volumes are missing, and which file systems are mounted inside
 // them. It records nothing while the group's disk is unmounted.
 func (f *volumeFlow) inspectPrimary(group record.VolumeGroup) (*effect.InspectVolumes, error) {
-	m, found := f.m, &effect.InspectVolumes{Volumes: group.Volumes}
-	if err := f.Do(found); err != nil || m.missingDiskOf(group) != "" {
+	found := &effect.InspectVolumes{Volumes: group.Volumes}
+	if err := f.Do(found); err != nil {
 		return found, err
 	}
+	if f.m.missingDiskOf(group) != "" {
+		return found, nil
+	}
 
-	m.updatePrimaries(group, f.Now, func(v *record.Volume) {
-		v.Lost = slices.Contains(found.Lost, v.Key.Name)
-		v.Mounts = found.Mounts[v.Key.Name]
-		if !v.Lost {
-			v.MarkPresent()
-			v.Reinstate() // it may be the primary again, since a user has removed its successor
+	f.m.updatePrimaries(group, f.Now, func(primary *record.Volume) {
+		primary.Lost = slices.Contains(found.Lost, primary.Key.Name)
+		primary.Mounts = found.Mounts[primary.Key.Name]
+		if !primary.Lost {
+			primary.MarkPresent()
+			primary.Reinstate() // a former primary is current again if a user has removed its successor
 		}
 	})
 	return found, nil
@@ -38,69 +40,79 @@ func (f *volumeFlow) inspectPrimary(group record.VolumeGroup) (*effect.InspectVo
 // whyLost returns a reason, with advice for users, if this node is missing the data of a group that it is the primary of. Either a disk is
 // not mounted, or a volume has disappeared. It returns nil if the data is present.
 func (m *Manager) whyLost(group record.VolumeGroup, found *effect.InspectVolumes, now time.Time) *reason.Reason {
-	w, k := m.host.World(now), m.index.LeadingSlot(group)
-	self := w.NameOf(w.Self)
-	if point := m.missingDiskOf(group); point != "" {
-		return reason.New(reason.PrimaryNoDisk, point, self)
+	w := m.host.World(now)
+	nodeName := w.NameOf(w.Self)
+	if mountPoint := m.missingDiskOf(group); mountPoint != "" {
+		return reason.New(reason.PrimaryNoDisk, mountPoint, nodeName)
 	}
-	if len(found.Lost) == 0 {
-		return nil
+	if len(found.Lost) > 0 {
+		return policy.Recovery(w).WhyVolumeLost(m.index.LeadingSlot(group), nodeName, found.Lost[0])
 	}
-	return policy.Recovery(w).WhyVolumeLost(k, self, found.Lost[0])
+	return nil
 }
 
-// unsendable lists the volumes of a group that this node has lost, or that may be on a disk which is not mounted.
-func (m *Manager) unsendable(group record.VolumeGroup, found *effect.InspectVolumes) []string {
-	return slices.DeleteFunc(slices.Clone(group.Volumes), func(name string) bool {
-		primary := record.PrimaryOf(m.index.Volumes[name])
+// unsendableVolumes lists the volumes of a group that this node has lost, or that may be on a disk which is not mounted.
+func (m *Manager) unsendableVolumes(group record.VolumeGroup, found *effect.InspectVolumes) (names []string) {
+	for _, name := range group.Volumes {
 		if slices.Contains(found.Lost, name) {
-			return false
+			names = append(names, name)
+			continue
 		}
 
-		mayBeUnmounted := primary != nil && len(primary.Options) > 0 && m.missingDiskOf(group) != ""
-		return !mayBeUnmounted
-	})
+		primary := m.primaryOf(name)
+		storedOutsideEngine := primary != nil && len(primary.Options) > 0
+		if storedOutsideEngine && m.missingDiskOf(group) != "" {
+			names = append(names, name)
+		}
+	}
+	return names
 }
 
-// whyNoSource returns a reason if this node must not send a volume group to another node, because it has lost data or because a copy has
+// whyCannotSend returns a reason if this node must not send a volume group to another node, because it has lost data or because a copy has
 // newer data. Otherwise it returns nil.
-func (m *Manager) whyNoSource(group record.VolumeGroup, found *effect.InspectVolumes, now time.Time) *reason.Reason {
-	why := m.whyLost(group, found, now)
-	if newer := m.newerReplicas(group, now); why == nil && len(newer) > 0 {
+func (m *Manager) whyCannotSend(group record.VolumeGroup, found *effect.InspectVolumes, now time.Time) *reason.Reason {
+	if why := m.whyLost(group, found, now); why != nil {
+		return why
+	}
+	if newer := m.newerReplicas(group, now); len(newer) > 0 {
 		return whyBehind(m.host.World(now), m.index.LeadingSlot(group), newer[0])
 	}
-	return why
+	return nil
 }
 
 // whyBehind explains that the copy on the given node has newer data for the slot than this primary, and what a user can do about it.
-func whyBehind(w *world.World, k record.SlotKey, newer api.NodeID) *reason.Reason {
-	if n := w.Node(newer); n.Up() && !n.SetsAside {
+func whyBehind(w *world.World, key record.SlotKey, newer api.NodeID) *reason.Reason {
+	if node := w.Node(newer); node.Up() && !node.SetsAside {
 		return reason.New(reason.ReplicaAheadOfPrimary, w.NameOf(newer))
 	}
-	return reason.New(reason.PrimaryBehind, w.NameOf(newer), w.NameOf(w.Self), k)
+	return reason.New(reason.PrimaryBehind, w.NameOf(newer), w.NameOf(w.Self), key)
 }
 
 // newerReplicas lists the nodes whose copies of a volume group have data that this node never sent, sorted.
-func (m *Manager) newerReplicas(group record.VolumeGroup, now time.Time) (out []api.NodeID) {
+func (m *Manager) newerReplicas(group record.VolumeGroup, now time.Time) (nodes []api.NodeID) {
 	state := m.replications[group.Volumes[0]]
 	if state == nil {
 		return nil
 	}
 
 	w := m.host.World(now)
-	for engine, newer := range state.newer {
-		if n := w.NodeOfEngine(engine); newer && n != nil && m.index.HasReplica(group.Volumes[0], engine) {
-			out = append(out, n.ID)
+	for engine, isNewer := range state.hasNewerData {
+		if !isNewer || !m.index.HasReplica(group.Volumes[0], engine) {
+			continue
+		}
+		if node := w.NodeOfEngine(engine); node != nil {
+			nodes = append(nodes, node.ID)
 		}
 	}
-	slices.Sort(out)
-	return out
+
+	slices.Sort(nodes)
+	return nodes
 }
 
 // missingDiskOf returns the mount point of a disk that held the group's data and is no longer mounted, or "".
 func (m *Manager) missingDiskOf(group record.VolumeGroup) string {
-	for _, k := range group.Slots {
-		if point := m.host.MissingDisk(k); point != "" {
+	for _, key := range group.Slots {
+		if point := m.host.MissingDisk(key); point != "" {
 			return point
 		}
 	}
@@ -109,149 +121,200 @@ func (m *Manager) missingDiskOf(group record.VolumeGroup) string {
 
 // WarnedOfDamage reports whether the user has already been told that no copy is intact. That is the case if the slot's pending migration to
 // the target has failed with that message.
-func WarnedOfDamage(w *world.World, k record.SlotKey, target api.NodeID) bool {
-	return slices.ContainsFunc(w.GroupOf(k).Slots, func(k record.SlotKey) bool {
-		a, j := w.Slots(k), w.Index.Jobs[k.Job]
-		return a != nil && j != nil && policy.Moves(w).MigratesTo(j, k) == target && a.MigrationKind == reason.KindNoWholeCopy
-	})
+func WarnedOfDamage(w *world.World, key record.SlotKey, target api.NodeID) bool {
+	for _, slot := range w.GroupOf(key).Slots {
+		task := w.Slots(slot)
+		job := w.Index.Jobs[slot.Job]
+		if task == nil || job == nil {
+			continue
+		}
+		if policy.Moves(w).MigratesTo(job, slot) == target && task.MigrationKind == reason.KindNoWholeCopy {
+			return true
+		}
+	}
+	return false
 }
 
 // A fallbackReplica is the copy that a volume group's tasks continue with after the primary has lost its data.
 type fallbackReplica struct {
-	on      api.NodeID
+	node    api.NodeID
 	volumes []string // the volumes of the group that it has from one snapshot
 	damaged bool
 }
 
-// fallBack completes a user's move by promoting a copy, because this primary's data is lost or outdated. Volumes that the copy lacks are
-// sent as usual. If candidates is not empty, only the copies on those nodes are considered.
-//
-// A migration for a drain fails with the given cause instead, because only a user may accept older data.
-func (f *volumeFlow) fallBack(a action.Migrate, state *migration, cause *reason.Reason, candidates []api.NodeID, lost []string) error {
-	m := f.m
-	replicas := m.host.World(f.Now).ReplicasOf(m.index.LeadingSlot(a.VolumeGroup))
-	if a.To == "" || replicas == nil {
+// fallBack completes a user's move by promoting a copy, because this primary's data is lost or outdated. If candidates
+// is not empty, only the copies on those nodes are considered.
+func (f *volumeFlow) fallBack(move action.Migrate, state *migration, cause *reason.Reason, candidates []api.NodeID, lost []string) error {
+	w := f.m.host.World(f.Now)
+	key := f.m.index.LeadingSlot(move.VolumeGroup)
+	replicas := w.ReplicasOf(key)
+	if replicas == nil {
 		return cause.Err()
+	}
+	if move.To == "" {
+		return cause.Err() // this is a drain, and only a user may accept older data
 	}
 
 	if len(candidates) > 0 {
 		replicas.Nodes = candidates
 	}
-	from, err := f.findFallback(a, replicas, lost)
+	fallback, err := f.findFallback(move, replicas, lost)
 	if err != nil {
 		return err
 	}
-
-	missing := slices.DeleteFunc(slices.Clone(a.Volumes), func(name string) bool { return slices.Contains(from.volumes, name) })
-	rest := m.migrateEffect(a.VolumeGroup, missing, from.on, f.Now)
-	rest.HasReplicas = false
-	rest.Chosen = true
-	sendRest := func() error {
-		if len(rest.Volumes) == 0 {
-			return nil
-		}
-		return f.Do(rest)
-	}
-	if err := sendRest(); err != nil {
-		return fmt.Errorf("%s: %w", m.host.World(f.Now).NameOf(from.on), err)
+	if err := f.m.checkDamageAccepted(move, key, fallback, f.Now); err != nil {
+		return err
 	}
 
-	return f.handOver(a, state, from.on, func() error {
-		promote := &effect.PromoteReplicas{Volumes: from.volumes, On: from.on, Damaged: from.damaged}
-		rest.Last = true
-		if err := sendRest(); err != nil {
-			return err
-		}
-		if err := f.Do(promote); err != nil {
-			return err
-		}
+	// Volumes that the copy lacks are sent as usual.
+	missing := Without(move.Volumes, fallback.volumes)
+	send := f.m.migrateEffect(move.VolumeGroup, missing, fallback.node, f.Now)
+	send.HasReplicas = false
+	send.Chosen = true
+	if err := f.sendNamed(send); err != nil {
+		return fmt.Errorf("%s: %w", f.m.host.World(f.Now).NameOf(fallback.node), err)
+	}
 
-		return f.recordHandover(a, from.on, &anonymousTransfer{}, func(w *world.World, primary *record.Volume, on api.Node) []*record.Volume {
-			if !slices.Contains(from.volumes, primary.Key.Name) {
-				return m.migratedVolume(w, primary, on, rest)
-			}
-			own := cmp.Or(m.index.Volume(record.VolumeKey{Name: primary.Key.Name, Engine: w.Node(from.on).Engine()}), primary)
-
-			// If the copy is not on the node that the user chose, the volume migrates there afterwards.
-			nextTarget := a.To
-			if from.on == a.To {
-				nextTarget = ""
-			}
-			return m.movedToReplica(w, primary, own, on, promote.SnapshotTime, nextTarget)
-		})
+	return f.handOver(move, state, fallback.node, func() error {
+		return f.finishFallback(move, fallback, send)
 	})
 }
 
-// findFallback returns the best copy that contains all of the lost volumes. It returns a damaged copy only if the user has accepted that.
-func (f *volumeFlow) findFallback(a action.Migrate, replicas *world.Replicas, lost []string) (fallbackReplica, error) {
-	m, k := f.m, f.m.index.LeadingSlot(a.VolumeGroup)
-	find := &effect.AskReplicas{Volumes: a.Volumes, At: replicas.Nodes}
-	if err := f.Do(find); err != nil {
+// finishFallback sends the last changes of the volumes that the fallback copy lacks, promotes the copy, and records its
+// node as the primary.
+func (f *volumeFlow) finishFallback(move action.Migrate, fallback fallbackReplica, send *effect.MigrateVolumes) error {
+	send.Last = true
+	if err := f.sendNamed(send); err != nil {
+		return err
+	}
+
+	promotion := &effect.PromoteReplicas{Volumes: fallback.volumes, On: fallback.node, Damaged: fallback.damaged}
+	if err := f.Do(promotion); err != nil {
+		return err
+	}
+
+	recordsFor := func(w *world.World, primary *record.Volume, target api.Node) []*record.Volume {
+		if slices.Contains(fallback.volumes, primary.Key.Name) {
+			return f.m.recordsForFallback(w, primary, target, promotion.SnapshotTime, move.To)
+		}
+		return f.m.recordsForMigration(w, primary, target, send)
+	}
+	return f.recordHandover(move, fallback.node, &anonymousTransfer{}, recordsFor)
+}
+
+// recordsForFallback returns the records that make the promoted copy on the given node a volume's primary. If the user
+// requested another node, the volume migrates there afterwards.
+func (m *Manager) recordsForFallback(
+	w *world.World, primary *record.Volume, node api.Node, snapshotTime time.Time, requested api.NodeID,
+) []*record.Volume {
+	replica := m.index.Volume(record.VolumeKey{Name: primary.Key.Name, Engine: w.Node(node.ID).Engine()})
+	if replica == nil {
+		replica = primary // the copy has no record, so take the name and incarnation from the primary's
+	}
+
+	records := m.recordsForPromotion(w, primary, replica, node, snapshotTime)
+	if node.ID != requested {
+		newPrimaryIn(records).MigrateTo = requested
+	}
+	return records
+}
+
+// findFallback returns the best copy that contains all of the lost volumes. The copy may be damaged.
+func (f *volumeFlow) findFallback(move action.Migrate, replicas *world.Replicas, lost []string) (fallbackReplica, error) {
+	key := f.m.index.LeadingSlot(move.VolumeGroup)
+	query := &effect.AskReplicas{Volumes: move.Volumes, At: replicas.Nodes}
+	if err := f.Do(query); err != nil {
 		return fallbackReplica{}, err
 	}
 
-	id, err := PickReplica(m.host.World(f.Now), k, replicas, find.Found, a.To)
-	volumes := a.Volumes
-
-	// If no node has a usable copy of the whole group, settle for one that covers the lost volumes.
-	if err != nil && len(a.Volumes) > 1 {
-		parts, found, partsErr := f.findPartialReplicas(a.Volumes, replicas.Nodes, lost)
-		if partsErr != nil {
-			return fallbackReplica{}, partsErr
-		}
-		id, partsErr = PickReplica(m.host.World(f.Now), k, replicas, found, a.To)
-		if partsErr == nil {
-			volumes = parts[id]
-			find.Found = found
-			err = nil
-		}
+	node, wholeGroupErr := PickReplica(f.m.host.World(f.Now), key, replicas, query.Found, move.To)
+	if wholeGroupErr == nil {
+		return fallbackReplica{node: node, volumes: move.Volumes, damaged: query.Found[node].Damaged}, nil
 	}
+	if len(move.Volumes) <= 1 {
+		return fallbackReplica{}, wholeGroupErr
+	}
+
+	// No node has a usable copy of the whole group. Settle for one that covers the lost volumes.
+	partial, err := f.queryPartialReplicas(move.Volumes, replicas.Nodes)
 	if err != nil {
 		return fallbackReplica{}, err
 	}
+	partial.require(lost)
 
-	w, damaged := m.host.World(f.Now), find.Found[id].Damaged
-	acceptsDamage := func(name string) bool {
-		primary := w.PrimaryOf(name)
-		return primary != nil && primary.AcceptDamaged
+	node, err = PickReplica(f.m.host.World(f.Now), key, replicas, partial.states, move.To)
+	if err != nil {
+		return fallbackReplica{}, wholeGroupErr // report the original problem
 	}
-	if damaged && !slices.ContainsFunc(a.Volumes, acceptsDamage) {
-		names := strings.Join(volumes, ", ")
-		return fallbackReplica{}, reason.New(reason.NoIntactReplica, names, reason.New(reason.ReplicaDamaged, w.NameOf(id), names, k)).Err()
-	}
-	return fallbackReplica{id, volumes, damaged}, nil
+	return fallbackReplica{node: node, volumes: partial.volumes[node], damaged: partial.states[node].Damaged}, nil
 }
 
-// findPartialReplicas looks for partial copies of a group by querying each volume separately. For each node, it returns the volumes in that
-// node's newest snapshot, and their combined state. If that snapshot lacks any of the lost volumes, its time is zeroed to mark it as
-// unusable.
-func (f *volumeFlow) findPartialReplicas(
-	volumes []string, nodes []api.NodeID, lost []string,
-) (map[api.NodeID][]string, map[api.NodeID]effect.ReplicaState, error) {
-	parts, found := map[api.NodeID][]string{}, map[api.NodeID]effect.ReplicaState{}
+// checkDamageAccepted returns an error if the fallback copy is damaged and the user has not accepted that.
+func (m *Manager) checkDamageAccepted(move action.Migrate, key record.SlotKey, fallback fallbackReplica, now time.Time) error {
+	if !fallback.damaged {
+		return nil
+	}
+
+	w := m.host.World(now)
+	for _, name := range move.Volumes {
+		primary := w.PrimaryOf(name)
+		if primary != nil && primary.AcceptDamaged {
+			return nil
+		}
+	}
+
+	names := strings.Join(fallback.volumes, ", ")
+	advice := reason.New(reason.ReplicaDamaged, w.NameOf(fallback.node), names, key)
+	return reason.New(reason.NoIntactReplica, names, advice).Err()
+}
+
+// partialReplicas describes each node's newest snapshot, which may cover only a part of a volume group.
+type partialReplicas struct {
+	volumes map[api.NodeID][]string            // the volumes in the snapshot
+	states  map[api.NodeID]effect.ReplicaState // their combined state
+}
+
+// queryPartialReplicas looks for partial copies of a group by querying each volume separately.
+func (f *volumeFlow) queryPartialReplicas(volumes []string, nodes []api.NodeID) (*partialReplicas, error) {
+	partial := &partialReplicas{
+		volumes: map[api.NodeID][]string{},
+		states:  map[api.NodeID]effect.ReplicaState{},
+	}
+
 	for _, name := range volumes {
-		find := &effect.AskReplicas{Volumes: []string{name}, At: nodes}
-		if err := f.Do(find); err != nil {
-			return nil, nil, err
+		query := &effect.AskReplicas{Volumes: []string{name}, At: nodes}
+		if err := f.Do(query); err != nil {
+			return nil, err
 		}
-
-		for id, state := range find.Found {
-			best, known := found[id]
-			switch {
-			case !known || state.SnapshotTime.After(best.SnapshotTime):
-				parts[id], found[id] = []string{name}, state
-			case state.SnapshotTime.Equal(best.SnapshotTime):
-				best.Damaged = best.Damaged || state.Damaged
-				parts[id], found[id] = append(parts[id], name), best
-			}
+		for node, state := range query.Found {
+			partial.add(node, name, state)
 		}
 	}
+	return partial, nil
+}
 
-	for id, state := range found {
-		if slices.ContainsFunc(lost, func(name string) bool { return !slices.Contains(parts[id], name) }) {
+// add notes a node's copy of one volume. Only the copies from the node's newest snapshot are kept.
+func (p *partialReplicas) add(node api.NodeID, volume string, state effect.ReplicaState) {
+	newest, ok := p.states[node]
+	if !ok || state.SnapshotTime.After(newest.SnapshotTime) {
+		p.volumes[node] = []string{volume}
+		p.states[node] = state
+		return
+	}
+
+	if state.SnapshotTime.Equal(newest.SnapshotTime) {
+		newest.Damaged = newest.Damaged || state.Damaged
+		p.volumes[node] = append(p.volumes[node], volume)
+		p.states[node] = newest
+	}
+}
+
+// require marks each snapshot that lacks any of the volumes as unusable, by clearing its time.
+func (p *partialReplicas) require(volumes []string) {
+	for node, state := range p.states {
+		if missing := Without(volumes, p.volumes[node]); len(missing) > 0 {
 			state.SnapshotTime = time.Time{}
-			found[id] = state
+			p.states[node] = state
 		}
 	}
-	return parts, found, nil
 }

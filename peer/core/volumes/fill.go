@@ -20,10 +20,11 @@ import (
 // ToBeFilled lists the local volumes that were created empty to replace missing ones, and that must be filled from a backup before the
 // auctioned slots may start.
 func (m *Manager) ToBeFilled(call bidding.Call) (names []string) {
-	for _, i := range call.Slots {
-		for _, name := range call.Job.BindingVolumes(i) {
-			if v := m.OwnRecord(name); v.Exists() && slices.Contains(v.FillFor, call.Job.Name) && !slices.Contains(names, name) {
-				names = append(names, name)
+	for _, slot := range call.Slots {
+		for _, name := range call.Job.BindingVolumes(slot) {
+			local := m.OwnRecord(name)
+			if local.Exists() && slices.Contains(local.FillFor, call.Job.Name) {
+				names = appendUnique(names, name)
 			}
 		}
 	}
@@ -32,44 +33,67 @@ func (m *Manager) ToBeFilled(call bidding.Call) (names []string) {
 
 // noteFilled updates the restore progress ([record.Filling]) of the volumes that the assignment's task has run with. It skips attended
 // tasks, see [Manager.NoteFillProgress].
-func (m *Manager) noteFilled(a *record.Assignment, now time.Time) {
-	if j := m.index.Jobs[a.Key.Job]; j != nil && !j.Spec.Attended {
-		m.NoteFillProgress(a.Key, a.State == api.Complete, now)
+func (m *Manager) noteFilled(task *record.Assignment, now time.Time) {
+	if job := m.index.Jobs[task.Key.Job]; job != nil && !job.Spec.Attended {
+		m.NoteFillProgress(task.Key, task.State == api.Complete, now)
 	}
 }
 
 // NoteFillProgress updates the restore progress of volumes that are being filled from a backup, when the slot's task runs or succeeds. It
 // must be called directly for attended tasks, because orch run --rm removes its job before the table shows the outcome.
-func (m *Manager) NoteFillProgress(k record.SlotKey, succeeded bool, now time.Time) {
-	j, a := m.index.Jobs[k.Job], m.index.Slot(k)
-	if j == nil || a == nil || len(j.Spec.Volumes) == 0 {
+func (m *Manager) NoteFillProgress(key record.SlotKey, succeeded bool, now time.Time) {
+	job := m.index.Jobs[key.Job]
+	task := m.index.Slot(key)
+	if job == nil || task == nil || len(job.Spec.Volumes) == 0 {
 		return
 	}
 
-	spec := j.SpecFor(a)
-	for _, name := range spec.BindingVolumes(k.Slot) {
-		v := m.OwnRecord(name)
-		if !v.Exists() {
+	spec := job.SpecFor(task)
+	for _, name := range spec.BindingVolumes(key.Slot) {
+		volume := m.OwnRecord(name)
+		if !volume.Exists() {
+			continue
+		}
+		progress, changed := nextFillProgress(volume, job, spec, succeeded)
+		if !changed {
 			continue
 		}
 
-		next := *v
-		switch {
-		case slices.Contains(v.FillFor, k.Job): // a waiting job has started, so the volume may be empty from now on
-			next.Filling = record.Filling{}
-		case j.Removed || !policy.Fills(j, v): // not a restore job
-			continue
-		case !succeeded && v.Filler == "": // a restore has begun
-			next.Filler, next.Program = k.Job, commandHash(spec)
-		case succeeded && (v.Filler == k.Job || v.Program == commandHash(spec)): // the restore, or a retry of the same command, has succeeded
-			next.Filler, next.Program = "", ""
-		default:
-			continue
-		}
-
-		next.Stamp = m.writer.Next(v.Stamp)
+		next := *volume
+		next.Filling = progress
+		next.Stamp = m.writer.Next(volume.Stamp)
 		m.host.Put(next.Record, now)
 	}
+}
+
+// nextFillProgress returns a volume's restore progress after a task of the job has started or succeeded, and whether
+// the progress has changed.
+func nextFillProgress(volume *record.Volume, job *record.Job, spec *api.Job, succeeded bool) (record.Filling, bool) {
+	progress := volume.Filling
+
+	// A job that was waiting for the restore has started, so the volume may be empty from now on.
+	if slices.Contains(progress.FillFor, job.Spec.Name) {
+		return record.Filling{}, true
+	}
+	if job.Removed || !policy.Fills(job, volume) {
+		return progress, false // not a restore job
+	}
+
+	// A restore has begun.
+	if !succeeded && progress.Filler == "" {
+		progress.Filler = job.Spec.Name
+		progress.Program = commandHash(spec)
+		return progress, true
+	}
+
+	// The restore, or a retry of the same command, has succeeded.
+	sameRestore := progress.Filler == job.Spec.Name || progress.Program == commandHash(spec)
+	if succeeded && sameRestore {
+		progress.Filler = ""
+		progress.Program = ""
+		return progress, true
+	}
+	return progress, false
 }
 
 // commandHash returns a hash of the job's image and command, for [record.Filling.Program]. It identifies retries of the same restore.
@@ -80,11 +104,15 @@ func commandHash(spec *api.Job) string {
 
 // slotsMounting returns the slots that the named volume binds to its node.
 func (m *Manager) slotsMounting(name string) (slots []record.SlotKey) {
-	for _, job := range m.index.JobsMounting(name) {
-		j := m.index.Jobs[job]
-		for i := range j.Spec.Replicas {
-			if !j.Lifecycle().Global && slices.Contains(j.Spec.BindingVolumes(i), name) {
-				slots = append(slots, j.Slot(i))
+	for _, jobName := range m.index.JobsMounting(name) {
+		job := m.index.Jobs[jobName]
+		if job.Lifecycle().Global {
+			continue
+		}
+
+		for i := range job.Spec.Replicas {
+			if slices.Contains(job.Spec.BindingVolumes(i), name) {
+				slots = append(slots, job.Slot(i))
 			}
 		}
 	}
@@ -94,16 +122,23 @@ func (m *Manager) slotsMounting(name string) (slots []record.SlotKey) {
 // refuseSplit returns an error if creating the named volume here would split a task's volumes across nodes. That is the case if another
 // member has already created an empty replacement for one of the task's volumes.
 func (m *Manager) refuseSplit(name string) error {
-	for _, k := range m.slotsMounting(name) {
-		for _, other := range m.index.Jobs[k.Job].Spec.BindingVolumes(k.Slot) {
-			v := record.PrimaryOf(m.index.Volumes[other])
-			if v == nil || !v.TakenEmpty || v.Key.Engine == m.engine {
-				continue
-			}
-			if member := m.index.Members[v.Node]; member != nil && !member.Removed {
-				return reason.New(reason.OtherVolumeElsewhere, k, other, v.NodeName, name).Err()
+	for _, key := range m.slotsMounting(name) {
+		job := m.index.Jobs[key.Job]
+		for _, sibling := range job.Spec.BindingVolumes(key.Slot) {
+			primary := m.primaryOf(sibling)
+			if m.isEmptyReplacementElsewhere(primary) {
+				return reason.New(reason.OtherVolumeElsewhere, key, sibling, primary.NodeName, name).Err()
 			}
 		}
 	}
 	return nil
+}
+
+// isEmptyReplacementElsewhere reports whether the primary, which may be nil, was created empty on another member's engine.
+func (m *Manager) isEmptyReplacementElsewhere(primary *record.Volume) bool {
+	if primary == nil || !primary.TakenEmpty || m.isLocal(primary) {
+		return false
+	}
+	member := m.index.Members[primary.Node]
+	return member != nil && !member.Removed
 }

@@ -26,8 +26,8 @@ const renewSoon = time.Second
 // renewShare is the minimum number of renewals that a primary attempts per lease time.
 const renewShare = 12
 
-// A givenGrant is what a voter remembers of the last lease of a volume that it has granted.
-type givenGrant struct {
+// A issuedGrant is what a voter remembers of the last lease of a volume that it has granted.
+type issuedGrant struct {
 	engine   string // the engine of the node that got the grant
 	until    time.Time
 	failover bool // that node was not the primary, and asked in order to be promoted
@@ -35,74 +35,126 @@ type givenGrant struct {
 
 // Grant votes on a node's lease requests, and returns the names of the volumes whose leases it grants. It grants a lease only if both
 // nodes have the same record of the volume's primary. The caller must sync those records to disk before it responds.
-func (m *Manager) Grant(requester api.NodeID, requests []effect.LeaseRequest, now time.Time) (out []string) {
+func (m *Manager) Grant(requester api.NodeID, requests []effect.LeaseRequest, now time.Time) (granted []string) {
 	w := m.host.World(now)
 	if w.NotReady != nil {
 		return nil // this node's table may be outdated
 	}
 
-	maps.DeleteFunc(m.given, func(_ string, grant givenGrant) bool { return !now.Before(grant.until) })
-	engine := w.Node(requester).Engine()
+	isExpired := func(_ string, grant issuedGrant) bool { return !now.Before(grant.until) }
+	maps.DeleteFunc(m.grantsIssued, isExpired)
+
+	node := w.Node(requester)
 	for _, request := range requests {
-		primary := record.PrimaryOf(m.index.Volumes[request.Volume])
-		sameQuorum := primary != nil && primary.Quorum != nil && primary.Stamp == request.Stamp
-		if engine == "" || !sameQuorum || !m.mayGrant(w, engine, primary, request.Failover) {
-			continue
-		}
-		if request.Failover && cannotReadAnyJob(w, w.Node(requester), request.Volume) {
+		primary := m.primaryOf(request.Volume)
+		if !m.mayGrantRequest(w, node, primary, request) {
 			continue
 		}
 
-		until := now.Add(time.Duration(primary.Quorum.LeaseTime))
+		duration := time.Duration(primary.Quorum.LeaseTime)
 		if request.Failover {
-			until = now.Add(primary.Quorum.Margin())
+			duration = primary.Quorum.Margin()
 		}
-		m.given[request.Volume] = givenGrant{engine, until, request.Failover}
-		out = append(out, request.Volume)
+		m.grantsIssued[request.Volume] = issuedGrant{
+			engine:   node.Engine(),
+			until:    now.Add(duration),
+			failover: request.Failover,
+		}
+		granted = append(granted, request.Volume)
 	}
-	return out
+	return granted
 }
 
-// mayGrant reports whether this voter may grant a volume's lease to a node on the given engine. Failover is set if that node wants to
-// be promoted. A failover is refused while the primary is reachable or another engine may still hold a grant.
-func (m *Manager) mayGrant(w *world.World, engine string, primary *record.Volume, failover bool) bool {
-	last := m.given[primary.Key.Name]
-	grantedElsewhere := last.engine != engine && w.Now.Before(last.until) && m.bug != planted.GrantsTwice // only the simulator plants bugs
-
-	// Grants are kept only in memory, so one from before a restart may still be valid.
-	mayHaveForgotten := w.Now.Sub(m.started) < time.Duration(primary.Quorum.LeaseTime) && m.bug != planted.GrantsAfterRestart
-	free := !grantedElsewhere && !mayHaveForgotten
-
-	switch {
-	case failover:
-		return primary.Key.Engine != engine && !w.IsReachable(primary) && free
-	case primary.Key.Engine != engine: // only the primary may renew
+// mayGrantRequest reports whether this voter may grant a node's request for a volume's lease. The primary may be nil.
+func (m *Manager) mayGrantRequest(w *world.World, requester *world.Node, primary *record.Volume, request effect.LeaseRequest) bool {
+	if requester.Engine() == "" {
 		return false
-	case primary.Quorum.Unconfirmed: // a newly promoted primary must wait out earlier grants too
-		return free
+	}
+	if primary == nil || primary.Quorum == nil {
+		return false
+	}
+	if primary.Stamp != request.Stamp {
+		return false // the two nodes have different records of the primary
+	}
+
+	if request.Failover {
+		return m.mayGrantFailover(w, requester, primary)
+	}
+	return m.mayGrantRenewal(w, requester.Engine(), primary)
+}
+
+// mayGrantFailover reports whether this voter may agree to promote the candidate's copy of a volume.
+func (m *Manager) mayGrantFailover(w *world.World, candidate *world.Node, primary *record.Volume) bool {
+	if primary.Key.Engine == candidate.Engine() || w.IsReachable(primary) {
+		return false
+	}
+	if m.otherEngineMayHoldGrant(primary, candidate.Engine(), w.Now) {
+		return false
+	}
+	return !cannotReadAnyJob(w, candidate, primary.Key.Name)
+}
+
+// mayGrantRenewal reports whether this voter may renew a volume's lease for a node on the given engine.
+func (m *Manager) mayGrantRenewal(w *world.World, engine string, primary *record.Volume) bool {
+	if primary.Key.Engine != engine {
+		return false // only the primary may renew
+	}
+
+	// A newly promoted primary must wait until earlier grants have expired.
+	if primary.Quorum.Unconfirmed {
+		return !m.otherEngineMayHoldGrant(primary, engine, w.Now)
 	}
 
 	// An established primary is refused only while a vote for another node's failover is valid.
-	return !grantedElsewhere || !last.failover
+	last := m.grantsIssued[primary.Key.Name]
+	votedForFailover := last.failover && m.isHeldByOtherEngine(last, engine, w.Now)
+	return !votedForFailover
+}
+
+// otherEngineMayHoldGrant reports whether an engine other than the given one may still hold this voter's grant for a volume.
+func (m *Manager) otherEngineMayHoldGrant(primary *record.Volume, engine string, now time.Time) bool {
+	last := m.grantsIssued[primary.Key.Name]
+	if m.isHeldByOtherEngine(last, engine, now) {
+		return true
+	}
+	if m.bug == planted.GrantsAfterRestart { // simulated fault: ignore grants from before a restart
+		return false
+	}
+
+	// Grants are kept only in memory, so one from before a restart may still be valid.
+	uptime := now.Sub(m.started)
+	return uptime < time.Duration(primary.Quorum.LeaseTime)
+}
+
+// isHeldByOtherEngine reports whether the grant is still valid and belongs to an engine other than the given one.
+func (m *Manager) isHeldByOtherEngine(grant issuedGrant, engine string, now time.Time) bool {
+	if m.bug == planted.GrantsTwice { // simulated fault: ignore earlier grants
+		return false
+	}
+	return grant.engine != engine && now.Before(grant.until)
 }
 
 // A receivedGrant is a voter's grant of a volume's lease to this node. It is timed from when this node sent the request, so it expires here
 // before it expires on the voter.
 type receivedGrant struct {
-	asked time.Time
-	lasts time.Duration
-	stamp gossip.Stamp // of the primary's record, which both nodes had
+	requestedAt time.Time
+	duration    time.Duration
+	stamp       gossip.Stamp // of the primary's record, which both nodes had
 }
 
-// withQuorum lists the records of the primaries on this node's engine that have a quorum, sorted by name.
-func (m *Manager) withQuorum() (out []*record.Volume) {
+// primariesWithQuorum lists the records of the primaries on this node's engine that have a quorum, sorted by name.
+func (m *Manager) primariesWithQuorum() (primaries []*record.Volume) {
+	if m.engine == "" {
+		return nil
+	}
+
 	for _, records := range m.index.Volumes {
-		if primary := record.PrimaryOf(records); m.engine != "" && m.hasQuorumHere(primary) {
-			out = append(out, primary)
+		if primary := record.PrimaryOf(records); m.hasQuorumHere(primary) {
+			primaries = append(primaries, primary)
 		}
 	}
-	slices.SortFunc(out, func(a, b *record.Volume) int { return strings.Compare(a.Key.Name, b.Key.Name) })
-	return out
+	slices.SortFunc(primaries, func(a, b *record.Volume) int { return strings.Compare(a.Key.Name, b.Key.Name) })
+	return primaries
 }
 
 // hasQuorumHere reports whether the primary is on this node's engine and has a quorum. The primary may be nil.
@@ -122,100 +174,147 @@ func (m *Manager) leaseExpiry(w *world.World, primary *record.Volume) time.Time 
 // holdsLeases reports whether this node is the primary of all the volumes, and has a valid lease for each that has a quorum. Otherwise a
 // copy may have been promoted, or be about to be, and this node must not change the copies.
 func (m *Manager) holdsLeases(w *world.World, volumes []string) bool {
-	return !slices.ContainsFunc(volumes, func(name string) bool {
-		primary := record.PrimaryOf(m.index.Volumes[name])
-		return primary == nil || primary.Key.Engine != m.engine || primary.Quorum != nil && !m.leaseExpiry(w, primary).After(w.Now)
-	})
+	for _, name := range volumes {
+		primary := m.primaryOf(name)
+		if !m.isLocal(primary) {
+			return false
+		}
+		if primary.Quorum != nil && !m.leaseExpiry(w, primary).After(w.Now) {
+			return false
+		}
+	}
+	return true
 }
 
 // grantedUntil returns the time until which enough of the given voters have granted this node the volume's lease. If currentOnly is set, it
 // counts only grants for the current version of the primary's record.
 func (m *Manager) grantedUntil(w *world.World, primary *record.Volume, voters []api.NodeID, currentOnly bool) time.Time {
-	leaseTime, expiries := time.Duration(primary.Quorum.LeaseTime), []time.Time{}
-	for _, id := range voters {
-		grant, expiry := m.received[primary.Key.Name][id], time.Time{}
-		switch {
-		case m.index.IsRemovedNode(id):
-			continue
-		case id == m.self && m.mayGrant(w, m.engine, primary, false): // this node's own vote needs no request
-			expiry = w.Now.Add(leaseTime)
-		case !currentOnly || grant.stamp == primary.Stamp:
-			expiry = grant.asked.Add(min(grant.lasts, leaseTime))
+	var expiries []time.Time
+	for _, voter := range voters {
+		if !m.index.IsRemovedNode(voter) {
+			expiries = append(expiries, m.grantExpiry(w, primary, voter, currentOnly))
 		}
-		expiries = append(expiries, expiry)
+	}
+
+	needsMajority := primary.Quorum.Unconfirmed
+	if m.bug == planted.PromotesWithHalf { // simulated fault: half of the votes confirm a promotion
+		needsMajority = false
+	}
+	needed := policy.QuorumSize(len(voters), len(expiries), needsMajority)
+	if needed <= 0 {
+		return w.Now.Add(time.Duration(primary.Quorum.LeaseTime))
 	}
 
 	// Sort the latest expiry first. If n votes are needed, the lease lasts until the nth expiry.
 	slices.SortFunc(expiries, func(a, b time.Time) int { return b.Compare(a) })
-	needsMajority := primary.Quorum.Unconfirmed && m.bug != planted.PromotesWithHalf // only the simulator plants bugs
-	if need := policy.QuorumSize(len(voters), len(expiries), needsMajority); need > 0 {
-		return expiries[need-1]
+	return expiries[needed-1]
+}
+
+// grantExpiry returns when one voter's grant to this node expires, or the zero time if there is no grant. If currentOnly
+// is set, it ignores a grant for another version of the primary's record.
+func (m *Manager) grantExpiry(w *world.World, primary *record.Volume, voter api.NodeID, currentOnly bool) time.Time {
+	leaseTime := time.Duration(primary.Quorum.LeaseTime)
+
+	// This node's own vote needs no request.
+	if voter == m.self && m.mayGrantRenewal(w, m.engine, primary) {
+		return w.Now.Add(leaseTime)
 	}
-	return w.Now.Add(leaseTime)
+
+	grant := m.grantsReceived[primary.Key.Name][voter]
+	if currentOnly && grant.stamp != primary.Stamp {
+		return time.Time{}
+	}
+	return grant.requestedAt.Add(min(grant.duration, leaseTime))
 }
 
 // dueRenewal returns a single action that renews all of this node's volume leases, as soon as any of them is due. It returns nothing while
 // a renewal is in progress.
 func (m *Manager) dueRenewal(w *world.World) []action.Action {
-	var a action.RenewLeases
-	due := false
-	for _, primary := range m.withQuorum() {
-		leaseTime := time.Duration(primary.Quorum.LeaseTime)
-		pause := min(renewPause, leaseTime/renewShare)
-		quorumChanging := primary.Quorum.Unconfirmed || primary.Quorum.OldVoters != nil
-		if quorumChanging || m.leaseExpiry(w, primary).Before(w.Now.Add(leaseTime/2)) {
-			pause = min(pause, renewSoon)
-		}
-		due = due || w.Now.Sub(m.renewedAt) >= pause
-		a.Volumes = append(a.Volumes, primary.Key.Name)
-	}
-
-	if !due || m.renewing {
+	if m.renewing {
 		return nil
 	}
-	return []action.Action{a}
+
+	primaries := m.primariesWithQuorum()
+	anyDue := slices.ContainsFunc(primaries, func(primary *record.Volume) bool {
+		return w.Now.Sub(m.renewedAt) >= m.renewalInterval(w, primary)
+	})
+	if !anyDue {
+		return nil
+	}
+
+	var renewal action.RenewLeases
+	for _, primary := range primaries {
+		renewal.Volumes = append(renewal.Volumes, primary.Key.Name)
+	}
+	return []action.Action{renewal}
+}
+
+// renewalInterval returns the time between two renewals of a volume's lease. It is shorter while the quorum is changing
+// or the lease is more than half over.
+func (m *Manager) renewalInterval(w *world.World, primary *record.Volume) time.Duration {
+	leaseTime := time.Duration(primary.Quorum.LeaseTime)
+	interval := min(renewPause, leaseTime/renewShare)
+
+	quorumChanging := primary.Quorum.Unconfirmed || primary.Quorum.OldVoters != nil
+	halfOver := m.leaseExpiry(w, primary).Before(w.Now.Add(leaseTime / 2))
+	if quorumChanging || halfOver {
+		return min(interval, renewSoon)
+	}
+	return interval
 }
 
 // renewalFlow returns the flow that sends lease requests for all of this node's volumes to their voters, and notes the grants.
 func (m *Manager) renewalFlow() *flow.Flow {
 	m.renewing = true
 	return m.flow(func(f *volumeFlow) {
-		w := m.host.World(f.Now)
-		primaries := m.withQuorum()
-		ask := &effect.RequestLeases{}
-		for _, primary := range primaries {
-			ask.Requests = append(ask.Requests, effect.LeaseRequest{Volume: primary.Key.Name, Stamp: primary.Stamp})
-			ask.To = append(ask.To, m.otherVoters(w, primary.Quorum)...)
-		}
-		slices.Sort(ask.To)
-		ask.To = slices.Compact(ask.To)
+		primaries := m.primariesWithQuorum()
+		request := m.leaseRequest(m.host.World(f.Now), primaries)
 
-		asked := f.Now
-		m.renewedAt = asked
-		_ = f.Do(ask) // a voter that does not respond grants nothing
+		requestedAt := f.Now
+		m.renewedAt = requestedAt
+		_ = f.Do(request) // a voter that does not respond grants nothing
 		m.renewing = false
 
-		for id, names := range ask.Granted {
+		for voter, granted := range request.Granted {
 			for _, primary := range primaries {
-				if slices.Contains(names, primary.Key.Name) {
-					m.noteGrant(primary, id, asked)
+				if slices.Contains(granted, primary.Key.Name) {
+					m.noteGrant(primary, voter, requestedAt)
 				}
 			}
 		}
 	})
 }
 
-// otherVoters lists the quorum's live voters, both old and new, except for this node. The list may contain duplicates.
-func (m *Manager) otherVoters(w *world.World, q *record.Quorum) []api.NodeID {
-	return slices.DeleteFunc(slices.Concat(q.Voters, q.OldVoters), func(id api.NodeID) bool { return id == m.self || !w.Node(id).Alive })
+// leaseRequest returns the effect that requests the volumes' leases from all other live voters, both old and new.
+func (m *Manager) leaseRequest(w *world.World, primaries []*record.Volume) *effect.RequestLeases {
+	var requests []effect.LeaseRequest
+	var voters []api.NodeID
+	for _, primary := range primaries {
+		requests = append(requests, effect.LeaseRequest{Volume: primary.Key.Name, Stamp: primary.Stamp})
+
+		for _, id := range slices.Concat(primary.Quorum.Voters, primary.Quorum.OldVoters) {
+			if id != m.self && w.Node(id).Alive {
+				voters = append(voters, id)
+			}
+		}
+	}
+
+	slices.Sort(voters)
+	return &effect.RequestLeases{To: slices.Compact(voters), Requests: requests}
 }
 
 // noteGrant remembers that a voter has granted a volume's lease. The grant is timed from when the request was sent.
 func (m *Manager) noteGrant(primary *record.Volume, voter api.NodeID, requestedAt time.Time) {
-	if m.received[primary.Key.Name] == nil {
-		m.received[primary.Key.Name] = map[api.NodeID]receivedGrant{}
+	name := primary.Key.Name
+	if m.grantsReceived[name] == nil {
+		m.grantsReceived[name] = map[api.NodeID]receivedGrant{}
 	}
-	m.received[primary.Key.Name][voter] = receivedGrant{requestedAt, time.Duration(primary.Quorum.LeaseTime), primary.Stamp}
+
+	m.grantsReceived[name][voter] = receivedGrant{
+		requestedAt: requestedAt,
+		duration:    time.Duration(primary.Quorum.LeaseTime),
+		stamp:       primary.Stamp,
+	}
 }
 
 // graceShare sets the grace period after an agent starts or stalls, which is the lease time divided by graceShare. Running tasks may
@@ -224,46 +323,58 @@ const graceShare = 8
 
 // quorumVolumesOf lists the volumes whose leases the slot's task needs. These are the local primaries that have a quorum and that the task
 // uses, either by name or through a bind mount.
-func (m *Manager) quorumVolumesOf(k record.SlotKey) (out []*record.Volume) {
-	j, a := m.index.Jobs[k.Job], m.index.Slot(k)
-	if j == nil || a == nil || m.engine == "" {
+func (m *Manager) quorumVolumesOf(key record.SlotKey) (primaries []*record.Volume) {
+	job := m.index.Jobs[key.Job]
+	task := m.index.Slot(key)
+	if job == nil || task == nil || m.engine == "" {
 		return nil
 	}
 
-	spec := j.SpecFor(a)
-	for _, name := range spec.BindingVolumes(k.Slot) {
-		if primary := record.PrimaryOf(m.index.Volumes[name]); m.hasQuorumHere(primary) {
-			out = append(out, primary)
+	spec := job.SpecFor(task)
+	for _, name := range spec.BindingVolumes(key.Slot) {
+		if primary := m.primaryOf(name); m.hasQuorumHere(primary) {
+			primaries = append(primaries, primary)
 		}
+	}
+
+	if m.bug == planted.DirectoryNeedsNoLease { // simulated fault: ignore bind mounts
+		return primaries
 	}
 
 	// A bind mount of a volume's directory writes to the same data, which the other nodes may fail over.
 	directories := spec.Data()
-	if len(directories) == 0 || m.bug == planted.DirectoryNeedsNoLease { // only the simulator plants bugs
-		return out
+	if len(directories) == 0 {
+		return primaries
 	}
-	for _, primary := range m.withQuorum() {
-		if containsAnyPath(primary, directories) && !slices.Contains(out, primary) {
-			out = append(out, primary)
+	for _, primary := range m.primariesWithQuorum() {
+		if containsAnyPath(primary, directories) {
+			primaries = appendUnique(primaries, primary)
 		}
 	}
-	return out
+	return primaries
 }
 
 // containsAnyPath reports whether the volume is backed by a host directory that equals or contains one of the paths.
-func containsAnyPath(v *record.Volume, paths []string) bool {
-	dir := api.Volume{Type: "volume", Driver: v.Driver, Options: v.Options}.Directory()
+func containsAnyPath(volume *record.Volume, paths []string) bool {
+	dir := api.Volume{Type: "volume", Driver: volume.Driver, Options: volume.Options}.Directory()
 	return dir != "" && slices.ContainsFunc(paths, func(path string) bool { return strings.HasPrefix(path+"/", dir+"/") })
 }
 
 // MayWrite reports whether this node holds the leases that the slot's task needs to write to its volumes, with a safety margin to spare. A
 // task that is already running gets a short grace period after the agent starts or stalls.
-func (m *Manager) MayWrite(w *world.World, k record.SlotKey, isRunning bool) bool {
-	for _, primary := range m.quorumVolumesOf(k) {
-		graceEnd := m.collectsSince.Add(time.Duration(primary.Quorum.LeaseTime) / graceShare)
-		inGrace := isRunning && graceEnd.After(w.Now)
-		hasLease := m.leaseExpiry(w, primary).Add(-primary.Quorum.Margin()).After(w.Now)
-		if !hasLease && !inGrace && m.bug != planted.WritesWithoutLease { // only the simulator plants bugs
+func (m *Manager) MayWrite(w *world.World, key record.SlotKey, isRunning bool) bool {
+	if m.bug == planted.WritesWithoutLease { // simulated fault: ignore the leases
+		return true
+	}
+
+	for _, primary := range m.quorumVolumesOf(key) {
+		grace := time.Duration(primary.Quorum.LeaseTime) / graceShare
+		if isRunning && w.Now.Before(m.collectsSince.Add(grace)) {
+			continue
+		}
+
+		safeUntil := m.leaseExpiry(w, primary).Add(-primary.Quorum.Margin())
+		if !safeUntil.After(w.Now) {
 			return false
 		}
 	}

@@ -1,7 +1,6 @@
 package volumes
 
 import (
-	"maps"
 	"slices"
 	"time"
 
@@ -25,70 +24,106 @@ const (
 
 // leaseOf returns the deadline at which the fence process must stop the slot's containers, or the zero time if there is none. It is based
 // on the earliest lease among the slot's volumes that can fail over.
-func (m *Manager) leaseOf(w *world.World, k record.SlotKey) (until time.Time) {
-	for _, primary := range m.quorumVolumesOf(k) {
-		// This is later than MayWrite turns false, so a live agent stops the task first.
-		end := m.leaseExpiry(w, primary).Add(-primary.Quorum.Margin() / 2)
-		if primary.Quorum.AllowsFailover() && (until.IsZero() || end.Before(until)) {
-			until = end
+func (m *Manager) leaseOf(w *world.World, key record.SlotKey) time.Time {
+	var earliest time.Time
+	for _, primary := range m.quorumVolumesOf(key) {
+		if !primary.Quorum.AllowsFailover() {
+			continue
+		}
+
+		// MayWrite subtracts the full margin, so a live agent stops the task before the fence does.
+		deadline := m.leaseExpiry(w, primary).Add(-primary.Quorum.Margin() / 2)
+		if earliest.IsZero() || deadline.Before(earliest) {
+			earliest = deadline
 		}
 	}
-	return until
+	return earliest
 }
 
 // FirstLease returns the initial lease deadline for a container that is about to start, or the zero time if it needs no lease. It returns
 // [runtime.ErrNoLease] if the container must not start, because the volume's lease expired while the image was being pulled.
 func (m *Manager) FirstLease(labels runtime.Labels, now time.Time) (time.Time, error) {
-	k := record.SlotKey{Job: labels.Job, Incarnation: labels.Incarnation, Slot: labels.Slot}
-	if len(m.quorumVolumesOf(k)) == 0 || m.bug == planted.StartsWithoutLease { // only the simulator plants bugs
+	if m.bug == planted.StartsWithoutLease { // simulated fault: start the container unfenced
 		return time.Time{}, nil
 	}
 
+	key := record.SlotKey{Job: labels.Job, Incarnation: labels.Incarnation, Slot: labels.Slot}
+	if len(m.quorumVolumesOf(key)) == 0 {
+		return time.Time{}, nil
+	}
+
+	const isRunning = false
 	w := m.host.World(now)
-	if !m.MayWrite(w, k, false) {
+	if !m.MayWrite(w, key, isRunning) {
 		return time.Time{}, runtime.ErrNoLease
 	}
-	return m.leaseOf(w, k), nil
+	return m.leaseOf(w, key), nil
 }
 
-// dueExtensions returns an action that sends new lease deadlines to the fence process, for the containers whose deadlines have changed
-// enough. It never sends an expired deadline, because all leases appear expired after an agent restart until the voters respond.
+// dueExtensions returns an action that sends the containers' changed lease deadlines to the fence process. It also
+// forgets the leases of containers that have exited or disappeared.
 func (m *Manager) dueExtensions(w *world.World) []action.Action {
-	if m.extending || w.Now.Before(m.extendAt) || len(m.index.Volumes) == 0 && len(m.leases) == 0 {
+	if m.extending || w.Now.Before(m.extendAt) {
+		return nil
+	}
+	if len(m.index.Volumes) == 0 && len(m.leases) == 0 {
 		return nil
 	}
 
-	var extend action.ExtendLeases
-	listed := make(map[string]bool, len(m.host.Listing().Containers))
-	for _, container := range m.host.Listing().Containers {
+	var batches []action.Lease
+	containers := m.host.Listing().Containers
+	listed := make(map[string]bool, len(containers))
+	for _, container := range containers {
 		listed[container.ID] = true
-		last, known := m.leases[container.ID] // an unknown container may have a lease from its start, or from an earlier agent
-		until := m.leaseOf(w, container.Key())
 		if container.State == runtime.Exited {
 			delete(m.leases, container.ID) // it may start again, with another lease
 			continue
 		}
 
-		expired := !until.IsZero() && !until.After(w.Now)
-		unchanged := known && last.IsZero() == until.IsZero() && until.Sub(last).Abs() < leasePause
-		if expired || unchanged {
-			continue
+		deadline := m.leaseOf(w, container.Key())
+		if m.shouldSendDeadline(container.ID, deadline, w.Now) {
+			batches = addToBatch(batches, container.ID, deadline)
 		}
-
-		// Batch the containers that have the same deadline.
-		i := slices.IndexFunc(extend.Leases, func(l action.Lease) bool { return l.Until.Equal(until) })
-		if i < 0 {
-			i = len(extend.Leases)
-			extend.Leases = append(extend.Leases, action.Lease{Until: until})
-		}
-		extend.Leases[i].Containers = append(extend.Leases[i].Containers, container.ID)
 	}
 
-	maps.DeleteFunc(m.leases, func(id string, _ time.Time) bool { return !listed[id] })
-	if len(extend.Leases) == 0 {
+	for id := range m.leases {
+		if !listed[id] {
+			delete(m.leases, id)
+		}
+	}
+
+	if len(batches) == 0 {
 		return nil
 	}
-	return []action.Action{extend}
+	return []action.Action{action.ExtendLeases{Leases: batches}}
+}
+
+// shouldSendDeadline reports whether the fence needs a container's new lease deadline. The zero time means no deadline.
+func (m *Manager) shouldSendDeadline(containerID string, deadline, now time.Time) bool {
+	// Never send an expired deadline: after an agent restart, all leases appear expired until the voters respond.
+	if !deadline.IsZero() && !deadline.After(now) {
+		return false
+	}
+
+	previous, ok := m.leases[containerID]
+	if !ok {
+		return true // the container may have a lease from its start, or from an earlier agent
+	}
+
+	// Setting or clearing a deadline also counts as a large change.
+	change := deadline.Sub(previous).Abs()
+	return change >= leasePause
+}
+
+// addToBatch adds a container to the batch with the given deadline, which it creates if necessary.
+func addToBatch(batches []action.Lease, containerID string, deadline time.Time) []action.Lease {
+	for i := range batches {
+		if batches[i].Until.Equal(deadline) {
+			batches[i].Containers = append(batches[i].Containers, containerID)
+			return batches
+		}
+	}
+	return append(batches, action.Lease{Until: deadline, Containers: []string{containerID}})
 }
 
 // extensionFlow returns the flow that passes the leases of containers to the fence. Only one runs at a time, so that an earlier lease
@@ -96,31 +131,41 @@ func (m *Manager) dueExtensions(w *world.World) []action.Action {
 func (m *Manager) extensionFlow(a action.ExtendLeases) *flow.Flow {
 	m.extending = true
 	return m.flow(func(f *volumeFlow) {
-		for _, l := range a.Leases {
-			if err := f.Do(l); err != nil {
+		for _, lease := range a.Leases {
+			if err := f.Do(lease); err != nil {
 				m.extendAt = f.Now.Add(leaseRetry)
 				m.log.WithError(err).Warn("failed to extend the leases of tasks with replicated volumes, retrying")
 				continue
 			}
-			for _, id := range l.Containers {
-				m.leases[id] = l.Until
+			for _, id := range lease.Containers {
+				m.leases[id] = lease.Until
 			}
 		}
 		m.extending = false
 	})
 }
 
-// leased reports whether the fence has a lease forevery local container that writes to the volume. It returns false while such a
-// container is starting or stopping.
-func (m *Manager) leased(volume string) bool {
-	slots := m.index.SlotsMounting(volume)
-	if m.bug == planted.OpensFailoverEarly { // only the simulator plants bugs
+// allWritersFenced reports whether the fence has a lease for every local container that writes to the volume.
+func (m *Manager) allWritersFenced(volume string) bool {
+	if m.bug == planted.OpensFailoverEarly { // simulated fault: do not wait for the fence
 		return true
 	}
 
-	lacksLease := func(c action.Container) bool {
-		unfenced := c.State != runtime.Exited && m.leases[c.ID].IsZero()
-		return unfenced && slices.Contains(slots, c.Key()) && len(m.quorumVolumesOf(c.Key())) > 0
+	slots := m.index.SlotsMounting(volume)
+	if slices.ContainsFunc(slots, m.host.Busy) {
+		return false // a container is starting or stopping
 	}
-	return !slices.ContainsFunc(slots, m.host.Busy) && !slices.ContainsFunc(m.host.Listing().Containers, lacksLease)
+
+	for _, container := range m.host.Listing().Containers {
+		hasLease := !m.leases[container.ID].IsZero()
+		if hasLease || container.State == runtime.Exited {
+			continue
+		}
+
+		needsLease := slices.Contains(slots, container.Key()) && len(m.quorumVolumesOf(container.Key())) > 0
+		if needsLease {
+			return false
+		}
+	}
+	return true
 }

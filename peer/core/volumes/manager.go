@@ -87,11 +87,11 @@ type Manager struct {
 	replicaCheckAt time.Time               // when to check the copies again
 	timeRecorded   map[string]bool         // the first volumes of groups whose copies here have their snapshot time in the table
 
-	given         map[string]givenGrant                   // by volume: the lease that this node has granted as a voter
-	received      map[string]map[api.NodeID]receivedGrant // by volume and voter: the grants that this node has as the primary
-	collectsSince time.Time                               // since when this node collects grants: its start, or the end of its last stall
-	renewedAt     time.Time                               // when this node last asked the voters for grants
-	renewing      bool                                    // a request for grants is in progress
+	grantsIssued   map[string]issuedGrant                  // by volume: the lease that this node has granted as a voter
+	grantsReceived map[string]map[api.NodeID]receivedGrant // by volume and voter: the grants that this node has as the primary
+	collectsSince  time.Time                               // since when this node collects grants: its start, or the end of its last stall
+	renewedAt      time.Time                               // when this node last asked the voters for grants
+	renewing       bool                                    // a request for grants is in progress
 
 	leases    map[string]time.Time // by container: the end of the lease that its fence is known to have; zero is never
 	extending bool                 // a flow is passing leases to the fence
@@ -105,17 +105,23 @@ type Manager struct {
 // New returns the Manager of a node that has just started.
 func New(cfg Config, host Host) *Manager {
 	return &Manager{
-		host: host, self: cfg.Self, name: cfg.Name, started: cfg.Started, writer: cfg.Writer, index: cfg.Index, log: cfg.Log,
-		deletions:     map[record.VolumeKey]*deletion{},
-		migrations:    map[string]*migration{},
-		replications:  map[string]*replication{},
-		timeRecorded:  map[string]bool{},
-		given:         map[string]givenGrant{},
-		received:      map[string]map[api.NodeID]receivedGrant{},
-		collectsSince: cfg.Started,
-		leases:        map[string]time.Time{},
-		candidacies:   map[string]candidacy{},
-		demoteAt:      map[string]time.Time{},
+		host:           host,
+		self:           cfg.Self,
+		name:           cfg.Name,
+		started:        cfg.Started,
+		writer:         cfg.Writer,
+		index:          cfg.Index,
+		log:            cfg.Log,
+		deletions:      map[record.VolumeKey]*deletion{},
+		migrations:     map[string]*migration{},
+		replications:   map[string]*replication{},
+		timeRecorded:   map[string]bool{},
+		grantsIssued:   map[string]issuedGrant{},
+		grantsReceived: map[string]map[api.NodeID]receivedGrant{},
+		collectsSince:  cfg.Started,
+		leases:         map[string]time.Time{},
+		candidacies:    map[string]candidacy{},
+		demoteAt:       map[string]time.Time{},
 	}
 }
 
@@ -128,7 +134,7 @@ func (m *Manager) Plant(b planted.Bug) { m.bug = b }
 // NoteStall forgets the grants that this node has received, since the agent's process has not run for a while and they may have expired.
 func (m *Manager) NoteStall(now time.Time) {
 	m.collectsSince = now
-	clear(m.received)
+	clear(m.grantsReceived)
 }
 
 // Reconcile returns the actions that the node should take for its volumes now. Before the next call, the caller must execute each action
@@ -136,8 +142,16 @@ func (m *Manager) NoteStall(now time.Time) {
 func (m *Manager) Reconcile(w *world.World) []action.Action {
 	m.recordListed(w.Now)
 	m.claimVolumes(w)
-	return slices.Concat(m.dueDiscards(w.Now), m.dueMigrations(w), m.checkReplicas(w), m.dueRenewal(w), m.dueExtensions(w),
-		m.duePromotions(w), m.dueDemotions(w))
+
+	return slices.Concat(
+		m.dueDiscards(w.Now),
+		m.dueMigrations(w),
+		m.checkReplicas(w),
+		m.dueRenewal(w),
+		m.dueExtensions(w),
+		m.duePromotions(w),
+		m.dueDemotions(w),
+	)
 }
 
 // Flow returns the flow that executes an action of Reconcile, or nil for any other action.
@@ -188,10 +202,20 @@ func (m *Manager) OwnRecord(volume string) *record.Volume {
 	return m.index.Volume(record.VolumeKey{Name: volume, Engine: m.engine})
 }
 
+// primaryOf returns the record of a volume's primary, or nil. It must not be changed.
+func (m *Manager) primaryOf(volume string) *record.Volume {
+	return record.PrimaryOf(m.index.Volumes[volume])
+}
+
+// isLocal reports whether the volume, which may be nil, is on this node's engine.
+func (m *Manager) isLocal(volume *record.Volume) bool {
+	return volume != nil && volume.Key.Engine == m.engine
+}
+
 // Term returns a token for the term of a volume's primary, like a term in Raft: it differs after each move and failover. It is "" if
 // the volume has no primary.
 func (m *Manager) Term(volume string) string {
-	primary := record.PrimaryOf(m.index.Volumes[volume])
+	primary := m.primaryOf(volume)
 	if primary == nil {
 		return ""
 	}

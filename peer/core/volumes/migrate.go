@@ -24,63 +24,105 @@ const (
 // A migration is the state of moving a volume group from this node to another one. All volumes of the group share it.
 type migration struct {
 	action.Migrate
-	flow        *flow.Flow // nil between tries
-	handingOver bool       // the quorums of the volumes are to be dissolved, so that this node can give them away
-	committed   bool       // the tasks are being stopped, and it is too late to cancel
-	intruder    error      // names a slot outside the group that has needed its volumes since the migration was committed; may be nil
-	tries       int        // consecutive failed tries
-	retryAt     time.Time
-	excluded    map[api.NodeID]bool       // nodes ruled out as targets, because they have different volumes with the same names
-	quorums     map[string]*record.Quorum // by volume: its quorum before the handover, for the new primary
+	flow          *flow.Flow // nil between tries
+	handingOver   bool       // the quorums of the volumes are to be dissolved, so that this node can give them away
+	committed     bool       // the tasks are being stopped, and it is too late to cancel
+	outsideUseErr error      // names a slot outside the group that has needed its volumes since the migration was committed; may be nil
+	tries         int        // consecutive failed tries
+	retryAt       time.Time
+	excluded      map[api.NodeID]bool       // nodes ruled out as targets, because they have different volumes with the same names
+	quorums       map[string]*record.Quorum // by volume: its quorum before the handover, for the new primary
 
-	unsent    int        // how many tries have failed to send the anonymous volumes
-	avoided   api.NodeID // the target of the last failed transfer; other nodes are tried first
-	nameTaken bool       // a target had somebody else's volume under the name of one of them
+	failedTransfers  int        // how many tries have failed to send the anonymous volumes
+	lastFailedTarget api.NodeID // the target of the last failed transfer; other nodes are tried first
+	nameTaken        bool       // a target had somebody else's volume under the name of one of them
 }
 
 // dueMigrations returns the migrations that should begin now, and cancels and forgets those that are no longer wanted.
-func (m *Manager) dueMigrations(w *world.World) (out []action.Action) {
+func (m *Manager) dueMigrations(w *world.World) (actions []action.Action) {
 	wanted := map[string]bool{}
-	for _, a := range m.wantedMigrations(w) {
-		keys := a.Keys()
-		if slices.ContainsFunc(keys, func(key string) bool { return wanted[key] }) {
+	isWanted := func(key string) bool { return wanted[key] }
+
+	for _, move := range m.wantedMigrations(w) {
+		keys := move.Keys()
+		if slices.ContainsFunc(keys, isWanted) {
 			continue // another slot of the same group has already added this migration
 		}
 		for _, key := range keys {
 			wanted[key] = true
 		}
 
-		state := m.migrations[keys[0]]
-		if state == nil || !state.matches(a) {
-			if m.cancelMigrations(keys) {
-				continue // wait until the previous migration has ended
-			}
-			state = &migration{Migrate: a, excluded: map[api.NodeID]bool{}, quorums: map[string]*record.Quorum{}}
-			for _, key := range keys {
-				m.migrations[key] = state
-			}
+		state := m.ensureMigration(move, keys)
+		if state == nil || !state.isDue(w.Now) {
+			continue
+		}
+		if !m.hasTurn(w, move, actions) {
+			continue
 		}
 
-		isDue := state.flow == nil && !w.Now.Before(state.retryAt)
-		if isDue && m.hasTurn(w, a, out) && m.cancelReplication(a.Volumes) {
-			out = append(out, a)
+		// Replication of the volumes has to end first.
+		wasReplicating := m.cancelReplication(move.Volumes)
+		if !wasReplicating {
+			actions = append(actions, move)
 		}
 	}
 
-	// Clean up the migrations that are no longer wanted. One that is already stopping its tasks has to finish.
-	for _, name := range slices.Sorted(maps.Keys(m.migrations)) {
-		state := m.migrations[name]
-		state.failOnOutsideUse(w, name)
-		switch {
-		case wanted[name]: // keep it
-		case state.flow == nil:
-			m.noteMigration(state.VolumeGroup, "", nil, w.Now)
-			delete(m.migrations, name)
-		case !state.committed:
-			state.flow.Cancel()
-		}
+	m.pruneMigrations(w, wanted)
+	return actions
+}
+
+// ensureMigration returns the state of a migration, which it creates under the given keys if necessary. It cancels other
+// migrations with those keys, and returns nil until they have ended.
+func (m *Manager) ensureMigration(move action.Migrate, keys []string) *migration {
+	existing := m.migrations[keys[0]]
+	if existing != nil && existing.matches(move) {
+		return existing
 	}
-	return out
+
+	stillRunning := m.cancelMigrations(keys)
+	if stillRunning {
+		return nil
+	}
+
+	state := &migration{
+		Migrate:  move,
+		excluded: map[api.NodeID]bool{},
+		quorums:  map[string]*record.Quorum{},
+	}
+	for _, key := range keys {
+		m.migrations[key] = state
+	}
+	return state
+}
+
+// pruneMigrations checks all migrations for outside use of their volumes, and ends those that are no longer wanted.
+func (m *Manager) pruneMigrations(w *world.World, wanted map[string]bool) {
+	for _, key := range slices.Sorted(maps.Keys(m.migrations)) {
+		state := m.migrations[key]
+		state.failOnOutsideUse(w, key)
+		if wanted[key] {
+			continue
+		}
+
+		if state.flow != nil {
+			state.cancelUnlessCommitted()
+			continue
+		}
+		m.noteMigration(state.VolumeGroup, "", nil, w.Now) // clear the progress and the error
+		delete(m.migrations, key)
+	}
+}
+
+// isDue reports whether the migration's next attempt may start.
+func (t *migration) isDue(now time.Time) bool {
+	return t.flow == nil && !now.Before(t.retryAt)
+}
+
+// cancelUnlessCommitted cancels the running attempt. An attempt that is already stopping its tasks has to finish.
+func (t *migration) cancelUnlessCommitted() {
+	if !t.committed {
+		t.flow.Cancel()
+	}
 }
 
 // failOnOutsideUse makes the migration fail if a slot outside its group starts to use the named volume during the final handover. That
@@ -92,27 +134,28 @@ func (t *migration) failOnOutsideUse(w *world.World, name string) {
 		return
 	}
 
-	for _, k := range policy.Moves(w).SlotsNeeding(primary) {
-		if !slices.Contains(t.Slots, k) {
-			t.intruder = fmt.Errorf("%s started using volume %s during the move", k, name)
+	for _, key := range policy.Moves(w).SlotsNeeding(primary) {
+		if !slices.Contains(t.Slots, key) {
+			t.outsideUseErr = fmt.Errorf("%s started using volume %s during the move", key, name)
 		}
 	}
 }
 
 // matches reports whether the action describes this migration, with the same target, slots and volumes.
-func (t *migration) matches(a action.Migrate) bool {
-	return t.To == a.To && t.Forced == a.Forced && slices.Equal(t.Slots, a.Slots) && slices.Equal(t.Keys(), a.Keys())
+func (t *migration) matches(move action.Migrate) bool {
+	sameTarget := t.To == move.To && t.Forced == move.Forced
+	return sameTarget && slices.Equal(t.Slots, move.Slots) && slices.Equal(t.Keys(), move.Keys())
 }
 
 // cancelMigrations cancels the running migrations with the given keys, unless they are already stopping their tasks. It reports whether any
 // of the migrations is still running.
-func (m *Manager) cancelMigrations(keys []string) (anyRunning bool) {
+func (m *Manager) cancelMigrations(keys []string) bool {
+	anyRunning := false
 	for _, key := range keys {
-		if state := m.migrations[key]; state != nil && state.flow != nil {
+		state := m.migrations[key]
+		if state != nil && state.flow != nil {
+			state.cancelUnlessCommitted()
 			anyRunning = true
-			if !state.committed {
-				state.flow.Cancel()
-			}
 		}
 	}
 	return anyRunning
@@ -134,70 +177,117 @@ func (m *Manager) wantedMigrations(w *world.World) []action.Migrate {
 
 // namedMigrations lists the groups of named volumes that must leave this node. Moves requested by users come first. If the node is draining
 // or leaving, they are followed by every other group that a job needs.
-func (m *Manager) namedMigrations(w *world.World) (out []action.Migrate) {
+func (m *Manager) namedMigrations(w *world.World) []action.Migrate {
+	moves := m.requestedMigrations(w)
+	if w.Node(m.self).IsEvacuating() && !m.host.AbandonsTasks(w.Now) {
+		moves = append(moves, m.drainMigrations(w)...)
+	}
+	return moves
+}
+
+// requestedMigrations lists the local volume groups that users have asked to move.
+func (m *Manager) requestedMigrations(w *world.World) (moves []action.Migrate) {
 	for _, name := range slices.Sorted(maps.Keys(m.index.Volumes)) {
-		primary := record.PrimaryOf(m.index.Volumes[name])
+		primary := m.primaryOf(name)
 		if !m.manages(w, primary) || primary.MigrateTo == "" {
 			continue
 		}
-		if g := policy.Moves(w).GroupAt(primary); len(g.Volumes) > 0 {
-			out = append(out, action.Migrate{VolumeGroup: g, To: primary.MigrateTo})
-		}
-	}
 
-	if !w.Node(m.self).IsEvacuating() || m.host.AbandonsTasks(w.Now) {
-		return out
-	}
-	for _, primary := range policy.Moves(w).NeededOn(m.self) {
-		if g := policy.Moves(w).GroupAt(primary); len(g.Volumes) > 0 && senderOf(w, g, primary) == m.self && shouldTryMigration(w, g) {
-			out = append(out, action.Migrate{VolumeGroup: g})
+		group := policy.Moves(w).GroupAt(primary)
+		if len(group.Volumes) > 0 {
+			moves = append(moves, action.Migrate{VolumeGroup: group, To: primary.MigrateTo})
 		}
 	}
-	return out
+	return moves
+}
+
+// drainMigrations lists the volume groups that this node has to send away when it drains. They have no target yet.
+func (m *Manager) drainMigrations(w *world.World) (moves []action.Migrate) {
+	for _, primary := range policy.Moves(w).NeededOn(m.self) {
+		group := policy.Moves(w).GroupAt(primary)
+		if len(group.Volumes) == 0 {
+			continue
+		}
+		if senderOf(w, group, primary) == m.self && shouldTryMigration(w, group) {
+			moves = append(moves, action.Migrate{VolumeGroup: group})
+		}
+	}
+	return moves
 }
 
 // senderOf returns the node that sends a volume group when several nodes share the primary's engine. It prefers the node that runs the
 // group's tasks, because the sender has to stop them.
 func senderOf(w *world.World, group record.VolumeGroup, primary *record.Volume) api.NodeID {
-	for _, k := range group.Slots {
-		if w.IsActiveOn(k, primary.Key.Engine) && w.Node(w.Slots(k).Owner()).Up() {
-			return w.Slots(k).Owner()
+	for _, key := range group.Slots {
+		if !w.IsActiveOn(key, primary.Key.Engine) {
+			continue
+		}
+		if owner := w.Slots(key).Owner(); w.Node(owner).Up() {
+			return owner
 		}
 	}
 	return w.NodeOfVolume(primary)
 }
 
-// shouldTryMigration reports whether a draining node should try to migrate the group. Even a blocked group is tried if one of its active
-// tasks could migrate alone, so that the failure is reported on that task.
+// shouldTryMigration reports whether a draining node should try to migrate the group.
 func shouldTryMigration(w *world.World, group record.VolumeGroup) bool {
-	return policy.Moves(w).WhyGroupStays(group, "") == nil || slices.ContainsFunc(group.Slots, func(k record.SlotKey) bool {
-		return w.IsActiveOn(k, w.Engine) && policy.Moves(w).WhyNotMigratable(w.Index.Jobs[k.Job], k) == nil
-	})
+	const anyTarget = ""
+	rules := policy.Moves(w)
+	if rules.WhyGroupStays(group, anyTarget) == nil {
+		return true
+	}
+
+	// The group is blocked. Try anyway if an active task could migrate alone, so that this task shows the failure.
+	for _, key := range group.Slots {
+		job := w.Index.Jobs[key.Job]
+		if w.IsActiveOn(key, w.Engine) && rules.WhyNotMigratable(job, key) == nil {
+			return true
+		}
+	}
+	return false
 }
 
 // targetLot prepares a dry auction, which awards nothing, to find a node that would accept all slots of a migrating group. It returns a
 // reason if there is no node to ask.
-func (m *Manager) targetLot(a action.Migrate, now time.Time) (lot bidding.Lot, why *reason.Reason) {
-	j, slot := m.index.CombinedJob(a.Slots)
+func (m *Manager) targetLot(move action.Migrate, now time.Time) (bidding.Lot, *reason.Reason) {
+	combined, slot := m.index.CombinedJob(move.Slots)
 	w := m.host.World(now)
-	for _, k := range a.Slots {
-		if pin := w.Pin(m.index.Jobs[k.Job], k); pin != nil && pin.Node == a.To {
-			j.Spec.Constraints = nil // the slot's host directories are on the target, which overrides constraints
+	for _, key := range move.Slots {
+		pin := w.Pin(m.index.Jobs[key.Job], key)
+		if pin != nil && pin.Node == move.To {
+			combined.Spec.Constraints = nil // the slot's host directories are on the target, which overrides constraints
 		}
 	}
 
-	state := m.migrations[a.Keys()[0]]
-	lot, hasCandidates := m.host.DryLot(j, slot, "to move it with its data", now, func(n *world.Node) bool {
-		wanted := a.To == "" && n.ID != state.avoided || a.To == n.ID
-		other := n.Engine() != m.engine || len(a.Volumes) == 0 && n.ID != m.self // anonymous volumes belong to a node, not to its engine
-		return wanted && n.CanMigrate() && other && !state.excluded[n.ID]
-	})
-
-	switch {
-	case hasCandidates:
+	state := m.migrations[move.Keys()[0]]
+	isCandidate := func(node *world.Node) bool { return m.isPossibleTarget(move, state, node) }
+	lot, hasCandidates := m.host.DryLot(combined, slot, "to move it with its data", now, isCandidate)
+	if hasCandidates {
 		return lot, nil
-	case a.To != "":
-		return lot, reason.New(reason.TargetUnavailable, w.NameOf(a.To))
+	}
+
+	if move.To != "" {
+		return lot, reason.New(reason.TargetUnavailable, w.NameOf(move.To))
 	}
 	return lot, reason.New(reason.NoTarget)
+}
+
+// isPossibleTarget reports whether the node may be asked to receive a migrating group.
+func (m *Manager) isPossibleTarget(move action.Migrate, state *migration, node *world.Node) bool {
+	if move.To != "" && node.ID != move.To {
+		return false
+	}
+	if move.To == "" && node.ID == state.lastFailedTarget {
+		return false
+	}
+	if !node.CanMigrate() || state.excluded[node.ID] {
+		return false
+	}
+	if node.Engine() != m.engine {
+		return true
+	}
+
+	// Only anonymous volumes can move within an engine, because they belong to a node.
+	onlyAnonymous := len(move.Volumes) == 0
+	return onlyAnonymous && node.ID != m.self
 }

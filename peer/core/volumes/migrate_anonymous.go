@@ -24,9 +24,9 @@ const (
 
 // anonymousIn returns the subset of the slots whose anonymous volumes this node must send when they move.
 func (m *Manager) anonymousIn(w *world.World, slots []record.SlotKey) (out []record.SlotKey) {
-	for _, k := range slots {
-		if set := policy.Anonymous(w).Following(m.jobOf(k), k); set != nil && set.Node == m.self {
-			out = append(out, k)
+	for _, key := range slots {
+		if set := policy.Anonymous(w).Following(m.jobOf(key), key); set != nil && set.Node == m.self {
+			out = append(out, key)
 		}
 	}
 	return out
@@ -35,112 +35,166 @@ func (m *Manager) anonymousIn(w *world.World, slots []record.SlotKey) (out []rec
 // jobOf returns the version of the job that the slot should run, or nil.
 func (m *Manager) jobOf(k record.SlotKey) *record.Job { return m.index.Jobs[k.Job].ForSlot(k.Slot) }
 
-// anonymousMigrations lists the migrations needed for anonymous volumes on this node. It skips slots that are part of the given migrations
-// of named volumes, which carry anonymous volumes along. If a task no longer has to move, it clears the errors recorded by earlier
-// attempts.
-func (m *Manager) anonymousMigrations(w *world.World, named []action.Migrate) (out []action.Migrate) {
-	for _, k := range policy.Anonymous(w).SlotsOn(m.self) {
-		j := m.jobOf(k)
-		set := w.AnonymousOf(j, k)
-		if w.Stale != nil || slices.ContainsFunc(named, func(a action.Migrate) bool { return slices.Contains(a.Slots, k) }) {
+// anonymousMigrations lists the migrations needed for anonymous volumes on this node. It skips the slots in the given
+// migrations of named volumes, which carry anonymous volumes along.
+func (m *Manager) anonymousMigrations(w *world.World, named []action.Migrate) (moves []action.Migrate) {
+	if w.Stale != nil {
+		return nil
+	}
+
+	for _, key := range policy.Anonymous(w).SlotsOn(m.self) {
+		if includesSlot(named, key) {
 			continue
 		}
 
-		a, wanted := m.migrationOf(w, j, k, set)
-		switch {
-		case !wanted:
-			m.updateAnonymous(k, w.Now, func(set *record.AnonymousSet) {
-				set.Error = ""
-				set.GivenUp = false
-			})
-		case policy.Anonymous(w).Following(j, k) != nil && !policy.Moves(w).IsRunningAtMostOnce(j, k):
-			a.VolumeGroup = policy.Moves(w).GroupFrom([]record.SlotKey{k}, m.engine)
-			out = append(out, a)
+		job := m.jobOf(key)
+		move, wanted := m.migrationOf(w, job, key, w.AnonymousOf(job, key))
+		if !wanted {
+			m.setTransferStatus(key, transferStatus{}, w.Now) // clear the errors of earlier attempts
+			continue
 		}
+
+		if policy.Anonymous(w).Following(job, key) == nil {
+			continue // the volumes do not follow the task
+		}
+		if policy.Moves(w).IsRunningAtMostOnce(job, key) {
+			continue // the task must not be interrupted
+		}
+		move.VolumeGroup = policy.Moves(w).GroupFrom([]record.SlotKey{key}, m.engine)
+		moves = append(moves, move)
 	}
-	return out
+	return moves
+}
+
+// includesSlot reports whether any of the migrations moves the slot.
+func includesSlot(moves []action.Migrate, key record.SlotKey) bool {
+	return slices.ContainsFunc(moves, func(move action.Migrate) bool { return slices.Contains(move.Slots, key) })
 }
 
 // migrationOf reports whether the slot's anonymous volumes should leave this node. The returned action has only its target set, which is
 // empty if an auction should choose.
-func (m *Manager) migrationOf(w *world.World, j *record.Job, k record.SlotKey, set *record.AnonymousSet) (action.Migrate, bool) {
-	target, mustLeave := policy.Anonymous(w).MustLeave(j, k, set)
-	switch {
-	case target != "": // the slot is tied to another node
-		return action.Migrate{To: target, Forced: true}, true
-	case w.Holders(j, k) != nil: // the volumes move only together with the slot's other data
-		return action.Migrate{}, false
-	case set.MoveTo != "": // a user requested the move
-		return action.Migrate{To: set.MoveTo}, true
+func (m *Manager) migrationOf(w *world.World, job *record.Job, key record.SlotKey, set *record.AnonymousSet) (action.Migrate, bool) {
+	requiredNode, mustLeave := policy.Anonymous(w).MustLeave(job, key, set)
+	if requiredNode != "" {
+		return action.Migrate{To: requiredNode, Forced: true}, true
 	}
-	return action.Migrate{}, mustLeave || m.cannotRun(w, j, k, set)
+	if w.Holders(job, key) != nil {
+		return action.Migrate{}, false // the volumes move only together with the slot's other data
+	}
+	if set.MoveTo != "" {
+		return action.Migrate{To: set.MoveTo}, true // a user requested the move
+	}
+
+	shouldLeave := mustLeave || m.cannotRun(w, job, key, set)
+	return action.Migrate{}, shouldLeave
 }
 
 // cannotRun reports whether the slot needs a new task that this node cannot start, so that its anonymous volumes should move elsewhere.
-func (m *Manager) cannotRun(w *world.World, j *record.Job, k record.SlotKey, set *record.AnonymousSet) bool {
-	a := w.Slots(k)
-	unserved := w.Condition(j, k) == world.Unserved
-	outdated := a != nil && a.State.Live() && !a.IsCurrent(j) && !j.Spec.Update.Paused
-	if !w.Wants(j, k.Slot) || !unserved && !outdated {
+func (m *Manager) cannotRun(w *world.World, job *record.Job, key record.SlotKey, set *record.AnonymousSet) bool {
+	task := w.Slots(key)
+	unserved := w.Condition(job, key) == world.Unserved
+	needsNewTask := unserved || awaitsUpdate(job, task)
+	if !w.Wants(job, key.Slot) || !needsNewTask {
 		return false
 	}
 
-	// A start may fail for a local reason, such as a port in use by another program, so move once, after the second failure. If it fails on
-	// the next node too, the job is at fault and its data should not keep moving. A volume that the image declares with VOLUME may be too
-	// large to move on suspicion.
-	failsHere := unserved && a != nil && a.Owner() == m.self && a.State == api.Failed && a.StartedAt.IsZero()
-	if failsHere && a.Failures == 2 && !set.HasDeclared() {
+	// A start may fail for a local reason, such as a port in use by another program. But a volume that the image
+	// declares with VOLUME may be too large to move on suspicion.
+	if unserved && m.isSecondFailedStart(task) && !set.HasDeclared() {
 		return true
 	}
 
-	refusal := m.host.Refusal(j, k.Slot, w.Now)
-	lasting := []string{bidding.CodeNoRoom, bidding.CodePortTaken, bidding.CodeNotAllowed, bidding.CodeNoAddress, bidding.CodeNoPlatform}
-	return refusal != nil && slices.Contains(lasting, refusal.Code)
+	refusal := m.host.Refusal(job, key.Slot, w.Now)
+	return refusal != nil && isLastingRefusal(refusal.Code)
 }
 
-// hasTurn reports whether the migration may start, given the actions already begun in this tick. Migrating only anonymous volumes takes the
-// place of a rolling move, so it interrupts at most max_parallel tasks of a job at a time.
-func (m *Manager) hasTurn(w *world.World, a action.Migrate, begun []action.Action) bool {
-	if len(a.Volumes) > 0 || a.To != "" {
+// awaitsUpdate reports whether the task, which may be nil, is live and is to be replaced with the job's current version.
+func awaitsUpdate(job *record.Job, task *record.Assignment) bool {
+	if task == nil || !task.State.Live() {
+		return false
+	}
+	return !task.IsCurrent(job) && !job.Spec.Update.Paused
+}
+
+// isSecondFailedStart reports whether the task, which may be nil, failed to start here as its slot's second failure.
+// Later failures do not count: if the next node fails too, the job is at fault and its data should not keep moving.
+func (m *Manager) isSecondFailedStart(task *record.Assignment) bool {
+	if task == nil || task.Owner() != m.self {
+		return false
+	}
+	failedToStart := task.State == api.Failed && task.StartedAt.IsZero()
+	return failedToStart && task.Failures == 2
+}
+
+// isLastingRefusal reports whether a refusal with this code is unlikely to go away by itself.
+func isLastingRefusal(code string) bool {
+	switch code {
+	case bidding.CodeNoRoom, bidding.CodePortTaken, bidding.CodeNotAllowed, bidding.CodeNoAddress, bidding.CodeNoPlatform:
+		return true
+	}
+	return false
+}
+
+// hasTurn reports whether the migration may start without interrupting more than max_parallel tasks of a job. The
+// actions already begun in this tick count toward that limit.
+func (m *Manager) hasTurn(w *world.World, move action.Migrate, begun []action.Action) bool {
+	// The limit applies only to migrations that replace a rolling move: those without named volumes or a fixed target.
+	if len(move.Volumes) > 0 || move.To != "" {
 		return true
 	}
 
-	for _, k := range a.Anonymous {
-		j, moving := m.index.Jobs[k.Job], 0
-		for i := range w.Wanted(j) {
-			other := j.Slot(i)
-			if !slices.Contains(a.Slots, other) && (m.isSending(other, begun) || isStartingOrMoving(w, other, k)) {
-				moving++
-			}
-		}
-		if moving >= max(1, j.Spec.MaxParallel) && w.IsActiveOn(k, m.engine) {
+	for _, key := range move.Anonymous {
+		limit := max(1, m.index.Jobs[key.Job].Spec.MaxParallel)
+		limitReached := m.countMovingSiblings(w, move, key, begun) >= limit
+		if limitReached && w.IsActiveOn(key, m.engine) {
 			return false
 		}
 	}
 	return true
 }
 
-// isSending reports whether this node is sending the slot's anonymous volumes, or is about to because of an action begun in this tick.
-func (m *Manager) isSending(k record.SlotKey, begun []action.Action) bool {
-	if state := m.migrations[action.AnonymousKey(k)]; state != nil && state.flow != nil {
-		return true
+// countMovingSiblings counts the tasks of the slot's job that are moving or starting, apart from those in the migration.
+func (m *Manager) countMovingSiblings(w *world.World, move action.Migrate, key record.SlotKey, begun []action.Action) int {
+	job := m.index.Jobs[key.Job]
+	count := 0
+	for i := range w.Wanted(job) {
+		sibling := job.Slot(i)
+		if slices.Contains(move.Slots, sibling) {
+			continue
+		}
+		if m.isSending(sibling, begun) || isStartingOrMoving(w, sibling, key) {
+			count++
+		}
 	}
-	return slices.ContainsFunc(begun, func(a action.Action) bool { return slices.Contains(a.(action.Migrate).Anonymous, k) })
+	return count
 }
 
-// isStartingOrMoving reports whether a slot's task is moving or starting, in which case the waiting slot must not be interrupted yet. If
-// both migrate from different nodes, the lower slot goes first.
-func isStartingOrMoving(w *world.World, k, waiting record.SlotKey) bool {
-	a := w.Slots(k)
-	switch {
-	case a == nil || a.Over || !w.Node(a.Owner()).Up():
-		return false
-	case a.State == api.Stopped: // a task that stopped recently may be about to start on its new node
-		return w.Now.Sub(w.Changed(k)) < arriveTime
-	case a.State == api.Running:
-		return a.Health == runtime.HealthStarting || a.Migration != "" && k.Slot < waiting.Slot
+// isSending reports whether this node is sending the slot's anonymous volumes, or is about to because of an action begun in this tick.
+func (m *Manager) isSending(key record.SlotKey, begun []action.Action) bool {
+	if state := m.migrations[action.AnonymousKey(key)]; state != nil && state.flow != nil {
+		return true
 	}
-	return !a.State.Final() && !a.RestartPending()
+	return slices.ContainsFunc(begun, func(a action.Action) bool { return slices.Contains(a.(action.Migrate).Anonymous, key) })
+}
+
+// isStartingOrMoving reports whether a slot's task is starting or moving, so that the waiting slot must not be interrupted yet.
+func isStartingOrMoving(w *world.World, key, waiting record.SlotKey) bool {
+	task := w.Slots(key)
+	if task == nil || task.Over || !w.Node(task.Owner()).Up() {
+		return false
+	}
+
+	switch task.State {
+	case api.Stopped:
+		// A task that stopped recently may be about to start on its new node.
+		return w.Now.Sub(w.Changed(key)) < arriveTime
+	case api.Running:
+		// If both slots migrate from different nodes, the lower slot goes first.
+		migratesFirst := task.Migration != "" && key.Slot < waiting.Slot
+		return task.Health == runtime.HealthStarting || migratesFirst
+	default:
+		return !task.State.Final() && !task.RestartPending()
+	}
 }
 
 // A transferError marks a failure to transfer anonymous volumes, as opposed to a failure to find a node for their task.
@@ -148,63 +202,88 @@ type transferError struct{ error }
 
 func (e transferError) Unwrap() error { return e.error }
 
-// asObstacle classifies an error that prevents a migration from starting. If the migration has only anonymous volumes, the error is wrapped
-// in an [transferError], which counts toward abandoning them. It is not wrapped while an at-most-once task uses the volumes, because that
-// obstacle disappears when the task exits.
-func (m *Manager) asObstacle(a action.Migrate, err error, now time.Time) error {
-	w := m.host.World(now)
-	isTemporary := slices.ContainsFunc(a.Slots, func(k record.SlotKey) bool { return policy.Moves(w).IsRunningAtMostOnce(m.jobOf(k), k) })
-	if len(a.Volumes) > 0 || isTemporary {
+// asObstacle classifies an error that prevents a migration from starting. If only anonymous volumes are migrating, it
+// returns a [transferError], which counts toward abandoning them.
+func (m *Manager) asObstacle(move action.Migrate, err error, now time.Time) error {
+	if len(move.Volumes) > 0 {
 		return err
+	}
+
+	w := m.host.World(now)
+	for _, key := range move.Slots {
+		if policy.Moves(w).IsRunningAtMostOnce(m.jobOf(key), key) {
+			return err // this obstacle disappears when the task exits
+		}
 	}
 	return transferError{err}
 }
 
 // noteTransferError stores a migration's error in the records of its anonymous volumes. If the transfer itself keeps failing, it lets the
 // tasks move without those volumes, unless a user chose the target.
-func (m *Manager) noteTransferError(a action.Migrate, state *migration, err error, now time.Time) {
-	unsent := errors.As(err, new(transferError))
-	if unsent {
-		state.unsent++
+func (m *Manager) noteTransferError(move action.Migrate, state *migration, err error, now time.Time) {
+	transferFailed := errors.As(err, new(transferError))
+	if transferFailed {
+		state.failedTransfers++
 	}
 
-	isPermanent := unsent && errors.As(err, new(runtime.HiddenError))
-	if state.tries <= 1 && !isPermanent { // a single failure may be transient
-		return
+	isPermanent := transferFailed && errors.As(err, new(runtime.HiddenError))
+	if state.tries <= 1 && !isPermanent {
+		return // a single failure may be transient
 	}
 
-	givesUp := (isPermanent || state.unsent >= maxFailedTransfers) && (a.To == "" || a.Forced)
-	for _, k := range a.Anonymous {
-		w, j := m.host.World(now), m.jobOf(k)
-		own := w.AnonymousOf(j, k)
-		if own == nil {
+	keepsFailing := isPermanent || state.failedTransfers >= maxFailedTransfers
+	for _, key := range move.Anonymous {
+		w := m.host.World(now)
+		set := w.AnonymousOf(m.jobOf(key), key)
+		if set == nil {
 			continue
 		}
 
-		// A task that merely lacks capacity here waits, rather than abandon a volume that its image declares with VOLUME.
-		_, mustLeave := policy.Anonymous(w).MustLeave(j, k, own)
-		mayLeave := mustLeave || len(a.Volumes) > 0 || !own.HasDeclared()
-		m.updateAnonymous(k, now, func(set *record.AnonymousSet) {
-			set.Error = reason.Cut(reason.FromError(err).String(), maxStatusText)
-			set.GivenUp = givesUp && mayLeave
-		})
+		status := transferStatus{
+			message:   reason.Cut(reason.FromError(err).String(), maxStatusText),
+			abandoned: keepsFailing && m.mayAbandon(w, move, key, set),
+		}
+		m.setTransferStatus(key, status, now)
 	}
 }
 
-// updateAnonymous applies a change to the record of a slot's anonymous volumes, if this node stores them. It writes the record only if
-// Error or GivenUp has changed.
-func (m *Manager) updateAnonymous(k record.SlotKey, now time.Time, change func(*record.AnonymousSet)) {
-	old := m.index.Anonymous[k.Pin()]
+// mayAbandon reports whether the slot's task may move without its anonymous volumes if they cannot be transferred.
+func (m *Manager) mayAbandon(w *world.World, move action.Migrate, key record.SlotKey, set *record.AnonymousSet) bool {
+	if userChoseTarget(move) {
+		return false
+	}
+
+	_, mustLeave := policy.Anonymous(w).MustLeave(m.jobOf(key), key, set)
+	if mustLeave || len(move.Volumes) > 0 {
+		return true
+	}
+
+	// A task that merely lacks capacity here waits, rather than abandon a volume that its image declares with VOLUME.
+	return !set.HasDeclared()
+}
+
+// userChoseTarget reports whether the migration's target was named by a user.
+func userChoseTarget(move action.Migrate) bool { return move.To != "" && !move.Forced }
+
+// A transferStatus describes a failed transfer of anonymous volumes. The zero value means that nothing has failed.
+type transferStatus struct {
+	message   string
+	abandoned bool // the task may move without the volumes
+}
+
+// setTransferStatus writes the status to the record of a slot's anonymous volumes, if this node stores them.
+func (m *Manager) setTransferStatus(key record.SlotKey, status transferStatus, now time.Time) {
+	old := m.index.Anonymous[key.Pin()]
 	if !old.Exists() || old.Node != m.self {
 		return
 	}
-
-	next := *old
-	change(&next)
-	if next.Error == old.Error && next.GivenUp == old.GivenUp {
-		return
+	if old.Error == status.message && old.GivenUp == status.abandoned {
+		return // already up to date
 	}
 
+	next := *old
+	next.Error = status.message
+	next.GivenUp = status.abandoned
 	next.Stamp = m.writer.Next(old.Stamp)
 	m.host.Put(next.Record, now)
 }

@@ -26,62 +26,72 @@ type anonymousTransfer struct {
 
 // inspectAnonymous prepares the transfer of a migration's anonymous volumes, and checks which of them still exist. It fails if this node
 // cannot read them.
-func (f *volumeFlow) inspectAnonymous(a action.Migrate) (*anonymousTransfer, error) {
+func (f *volumeFlow) inspectAnonymous(move action.Migrate) (*anonymousTransfer, error) {
 	w := f.m.host.World(f.Now)
 	transfer := &anonymousTransfer{sets: map[record.SlotKey]*record.AnonymousSet{}}
-	found := &effect.InspectVolumes{}
 
-	for _, k := range a.Anonymous {
-		set := w.AnonymousOf(f.m.jobOf(k), k)
-		if set == nil {
-			continue
-		}
-
-		transfer.sets[k] = set
-		for _, v := range set.Volumes {
-			if v.Name != "" && !set.WithoutData {
-				found.Volumes = append(found.Volumes, v.Name)
-			}
+	var names []string
+	for _, key := range move.Anonymous {
+		if set := w.AnonymousOf(f.m.jobOf(key), key); set != nil {
+			transfer.sets[key] = set
+			names = append(names, namesToSend(set)...)
 		}
 	}
-	if len(found.Volumes) == 0 {
+	if len(names) == 0 {
 		return transfer, nil
 	}
 
-	if err := f.Do(found); err != nil {
+	inspection := &effect.InspectVolumes{Volumes: names}
+	if err := f.Do(inspection); err != nil {
 		return nil, transferError{err}
 	}
-	transfer.lost = found.Lost
+	transfer.lost = inspection.Lost
 	return transfer, nil
 }
 
+// namesToSend lists the set's volumes that have been created. It returns nil if the task moves without its data.
+func namesToSend(set *record.AnonymousSet) (names []string) {
+	if set.WithoutData {
+		return nil
+	}
+
+	for _, volume := range set.Volumes {
+		if volume.Name != "" {
+			names = append(names, volume.Name)
+		}
+	}
+	return names
+}
+
 // plan chooses the names that the anonymous volumes will have on the target, and builds the effect that sends them.
-func (tr *anonymousTransfer) plan(m *Manager, a action.Migrate, state *migration, target api.NodeID, now time.Time) {
+func (tr *anonymousTransfer) plan(m *Manager, move action.Migrate, state *migration, target api.NodeID, now time.Time) {
 	w := m.host.World(now)
-	engine := w.Node(target).Engine()
-	send := m.migrateEffect(a.VolumeGroup, nil, target, now)
+	sharesEngine := w.Node(target).Engine() == m.engine // if so, the target already has the volumes
+	mayKeepNames := !state.nameTaken
+
+	// Start with an effect that sends no volumes.
+	send := m.migrateEffect(move.VolumeGroup, nil, target, now)
 	send.HasReplicas = false
 	send.Outdated = nil
 	send.Unnamed = map[string]runtime.TaskVolume{}
-	tr.moved = map[record.SlotKey][]record.AnonymousVolume{}
 
-	for _, k := range a.Anonymous {
-		set := tr.sets[k]
+	tr.moved = map[record.SlotKey][]record.AnonymousVolume{}
+	for _, key := range move.Anonymous {
+		set := tr.sets[key]
 		if set == nil {
 			continue
 		}
 
-		for _, v := range set.Volumes {
-			source := v.Name
-			switch {
-			case source == "" || set.WithoutData || slices.Contains(tr.lost, source): // no data to send, so the task gets a new volume
-				v.Name = ""
-				v.Named = false
-			case engine == m.engine: // the two nodes have the same volumes
-			default:
-				v = m.addToTransfer(w, send, k, set, v, !state.nameTaken)
+		for _, volume := range set.Volumes {
+			onTarget := volume
+			if !tr.hasData(set, volume) {
+				// Without a name, the task gets a new volume.
+				onTarget.Name = ""
+				onTarget.Named = false
+			} else if !sharesEngine {
+				onTarget = m.addToTransfer(w, send, key, set, volume, mayKeepNames)
 			}
-			tr.moved[k] = append(tr.moved[k], v)
+			tr.moved[key] = append(tr.moved[key], onTarget)
 		}
 	}
 
@@ -90,129 +100,176 @@ func (tr *anonymousTransfer) plan(m *Manager, a action.Migrate, state *migration
 	}
 }
 
-// addToTransfer adds one of the slot's anonymous volumes to the transfer, and returns the volume as it will be recorded on the target. A
-// volume of the job's first task keeps its name if mayKeepName is set and nothing else uses that name. Any other volume gets a generated
-// name.
+// hasData reports whether one of the set's volumes has data that should follow the task.
+func (tr *anonymousTransfer) hasData(set *record.AnonymousSet, volume record.AnonymousVolume) bool {
+	return volume.Name != "" && !set.WithoutData && !slices.Contains(tr.lost, volume.Name)
+}
+
+// addToTransfer adds one of the slot's anonymous volumes to the transfer. It returns the volume as it will be recorded
+// on the target, under either its current name or a generated one.
 func (m *Manager) addToTransfer(
-	w *world.World, send *effect.MigrateVolumes, k record.SlotKey, set *record.AnonymousSet, v record.AnonymousVolume, mayKeepName bool,
+	w *world.World, send *effect.MigrateVolumes, key record.SlotKey,
+	set *record.AnonymousSet, volume record.AnonymousVolume, mayKeepName bool,
 ) record.AnonymousVolume {
-	targetKey := record.VolumeKey{Name: v.Name, Engine: w.Node(send.To).Engine()}
-	send.Volumes[v.Name] = m.index.NextVolumeIncarnation(targetKey, w.Now)
-	if m.othersUse(k, v.Name) {
-		send.InUse = append(send.InUse, v.Name)
+	targetKey := record.VolumeKey{Name: volume.Name, Engine: w.Node(send.To).Engine()}
+	send.Volumes[volume.Name] = m.index.NextVolumeIncarnation(targetKey, w.Now)
+	if m.othersUse(key, volume.Name) {
+		send.InUse = append(send.InUse, volume.Name)
 	}
 
-	_, _, usedThere := policy.Anonymous(w).SlotWith(targetKey.Name, targetKey.Engine)
-	keepsName := v.Named && k.Slot == 0 && mayKeepName
-	if keepsName && !usedThere && len(m.index.SlotsMounting(v.Name)) == 0 {
+	// Only the job's first task can keep a volume's name.
+	ownsName := volume.Named && key.Slot == 0
+	if mayKeepName && ownsName && m.isNameFree(w, targetKey) {
 		// The target sets aside any old data that it has under this name.
 		if m.index.Volume(targetKey).Exists() {
-			send.Outdated = append(send.Outdated, v.Name)
+			send.Outdated = append(send.Outdated, volume.Name)
 		}
-		return v
+		return volume
 	}
 
-	unnamed := runtime.TaskVolume{Job: k.Job, Incarnation: k.Incarnation, Slot: k.Slot, Path: v.Path}
-	unnamed.Name = runtime.TaskVolumeName(unnamed, fmt.Sprint(send.To, " ", set.Stamp.Major))
-	send.Unnamed[v.Name] = unnamed
-	return record.AnonymousVolume{Path: v.Path, Name: unnamed.Name, Declared: v.Declared}
+	renamed := runtime.TaskVolume{Job: key.Job, Incarnation: key.Incarnation, Slot: key.Slot, Path: volume.Path}
+	salt := fmt.Sprint(send.To, " ", set.Stamp.Major)
+	renamed.Name = runtime.TaskVolumeName(renamed, salt)
+	send.Unnamed[volume.Name] = renamed
+	return record.AnonymousVolume{Path: volume.Path, Name: renamed.Name, Declared: volume.Declared}
+}
+
+// isNameFree reports whether no slot uses the volume, either as an anonymous volume on that engine or by name.
+func (m *Manager) isNameFree(w *world.World, key record.VolumeKey) bool {
+	_, _, usedAnonymously := policy.Anonymous(w).SlotWith(key.Name, key.Engine)
+	return !usedAnonymously && len(m.index.SlotsMounting(key.Name)) == 0
 }
 
 // othersUse reports whether another slot of the same job also uses the named anonymous volume on this node. Versions up to 0.5.0 gave all
 // tasks of a service on one node the same volume.
-func (m *Manager) othersUse(k record.SlotKey, name string) bool {
-	for key, set := range m.index.Anonymous {
-		uses := slices.ContainsFunc(set.Volumes, func(v record.AnonymousVolume) bool { return v.Name == name && !v.Idle })
-		if uses && key.Job == k.Job && key.Slot != k.Slot && set.Node == m.self {
-			return true
+func (m *Manager) othersUse(key record.SlotKey, name string) bool {
+	for other, set := range m.index.Anonymous {
+		isSibling := other.Job == key.Job && other.Slot != key.Slot
+		if !isSibling || set.Node != m.self {
+			continue
+		}
+
+		for _, volume := range set.Volumes {
+			if volume.Name == name && !volume.Idle {
+				return true
+			}
 		}
 	}
 	return false
 }
 
-// sendAnonymous sends the transfer's volumes to the target. The final pass sends only what has changed. After a failure, it updates the
-// migration so that the next attempt prefers another node or avoids the conflicting name.
-func (f *volumeFlow) sendAnonymous(transfer *anonymousTransfer, state *migration, finalPass bool) error {
+// sendAnonymous sends the transfer's volumes to the target. After a failure, it updates the migration so that the next
+// attempt prefers another node or avoids the conflicting name.
+func (f *volumeFlow) sendAnonymous(transfer *anonymousTransfer, state *migration) error {
 	send := transfer.effect
 	if send == nil {
 		return nil
 	}
 
-	send.Last = finalPass
 	err := f.Do(send)
 	target := f.m.host.World(f.Now).NameOf(send.To)
-	switch {
-	case err != nil && send.Unprepared: // the task could not start there, with or without its data
-		state.avoided = send.To
-		return fmt.Errorf("%s: %w", target, err)
-	case err != nil:
-		state.avoided = send.To
+	if err != nil {
+		state.lastFailedTarget = send.To
+		if send.Unprepared {
+			// The transfer is not at fault: the task could not start there, with or without its data.
+			return fmt.Errorf("%s: %w", target, err)
+		}
 		return transferError{fmt.Errorf("%s: %w", target, err)}
-	case len(send.Existing) > 0:
+	}
+
+	if len(send.Existing) > 0 {
 		state.nameTaken = true
 		return transferError{fmt.Errorf("%s already has a different volume named %s", target, send.Existing[0])}
 	}
 	return nil
 }
 
+// markLastPass makes the transfer's next pass the final one, which sends only what has changed.
+func (tr *anonymousTransfer) markLastPass() {
+	if tr.effect != nil {
+		tr.effect.Last = true
+	}
+}
+
 // records returns the records that hand the anonymous volumes over to the target. It fails if the set of volumes has changed since the
 // attempt began.
-func (tr *anonymousTransfer) records(m *Manager, a action.Migrate, target api.Node, now time.Time) ([]gossip.Record, error) {
+func (tr *anonymousTransfer) records(m *Manager, move action.Migrate, target api.Node, now time.Time) ([]gossip.Record, error) {
 	w := m.host.World(now)
 	var volumes []*record.Volume
-	var sets []gossip.Record
+	var encodedSets []gossip.Record
 
-	for _, k := range a.Anonymous {
-		sent := tr.sets[k]
+	for _, key := range move.Anonymous {
+		sent := tr.sets[key]
 		if sent == nil {
 			continue
 		}
-		if err := checkUnchanged(w, a, m.jobOf(k), k, sent); err != nil {
+		if err := checkUnchanged(w, move, m.jobOf(key), key, sent); err != nil {
 			return nil, err
 		}
 
-		for _, v := range tr.moved[k] {
-			if v.Named && tr.effect != nil {
-				volumes = append(volumes, m.movedVolume(w, v.Name, w.PrimaryOf(v.Name), target, tr.effect.Incarnations[v.Name])...)
-			}
-		}
+		volumes = append(volumes, tr.primaryRecords(m, w, key, target)...)
 
-		r, err := m.handedOver(w, k, tr.moved[k], target.ID).Record(now)
+		set := m.handoverRecord(w, key, tr.moved[key], target.ID)
+		encoded, err := set.Record(now)
 		if err != nil {
 			return nil, err
 		}
-		sets = append(sets, r)
+		encodedSets = append(encodedSets, encoded)
 	}
 
-	recs, err := record.EncodeVolumes(volumes, now)
-	return append(recs, sets...), err
+	encodedVolumes, err := record.EncodeVolumes(volumes, now)
+	return append(encodedVolumes, encodedSets...), err
+}
+
+// primaryRecords returns the records that make the target the primary of the slot's volumes that kept their names.
+func (tr *anonymousTransfer) primaryRecords(m *Manager, w *world.World, key record.SlotKey, target api.Node) (records []*record.Volume) {
+	if tr.effect == nil {
+		return nil // nothing was sent
+	}
+
+	for _, volume := range tr.moved[key] {
+		if !volume.Named {
+			continue
+		}
+		primary := w.PrimaryOf(volume.Name)
+		incarnation := tr.effect.Incarnations[volume.Name]
+		records = append(records, m.recordsForMove(w, volume.Name, primary, target, incarnation)...)
+	}
+	return records
 }
 
 // checkUnchanged returns an error if the slot's anonymous volumes are no longer the ones that were sent, or if a task outside the migration
 // has started to use them.
-func checkUnchanged(w *world.World, a action.Migrate, j *record.Job, k record.SlotKey, sent *record.AnonymousSet) error {
-	current := w.AnonymousOf(j, k)
+func checkUnchanged(w *world.World, move action.Migrate, job *record.Job, key record.SlotKey, sent *record.AnonymousSet) error {
+	current := w.AnonymousOf(job, key)
 	if current == nil || current.Node != sent.Node || !slices.Equal(current.Volumes, sent.Volumes) {
 		return errors.New("the task's anonymous volumes changed during the move")
 	}
 
-	for _, sharer := range policy.Moves(w).SharersOf(k) {
-		if !slices.Contains(a.Slots, sharer) {
-			return fmt.Errorf("%s started using the anonymous volumes of %s during the move", sharer, k)
+	for _, sharer := range policy.Moves(w).SharersOf(key) {
+		if !slices.Contains(move.Slots, sharer) {
+			return fmt.Errorf("%s started using the anonymous volumes of %s during the move", sharer, key)
 		}
 	}
 	return nil
 }
 
-// handedOver returns the record that assigns the slot's anonymous volumes to the target node.
-func (m *Manager) handedOver(w *world.World, k record.SlotKey, volumes []record.AnonymousVolume, target api.NodeID) *record.AnonymousSet {
-	old := m.index.Anonymous[k.Pin()]
+// handoverRecord returns the record that assigns the slot's anonymous volumes to the target node.
+func (m *Manager) handoverRecord(
+	w *world.World, key record.SlotKey, volumes []record.AnonymousVolume, target api.NodeID,
+) *record.AnonymousSet {
+	old := m.index.Anonymous[key.Pin()]
 	next := &record.AnonymousSet{
-		Node: target, Engine: w.Node(target).Engine(), Project: old.Project, Incarnation: k.Incarnation, Volumes: volumes,
-		Key: old.Key, Stamp: m.writer.First(nextTerm(old, k.Incarnation)),
+		Node:        target,
+		Engine:      w.Node(target).Engine(),
+		Project:     old.Project,
+		Incarnation: key.Incarnation,
+		Volumes:     volumes,
+		Key:         old.Key,
+		Stamp:       m.writer.First(nextTerm(old, key.Incarnation)),
 	}
-	if a := w.Slots(k); a != nil {
-		next.Epoch = a.RunEpoch()
+	if task := w.Slots(key); task != nil {
+		next.Epoch = task.RunEpoch()
 	}
 	return next
 }

@@ -32,47 +32,76 @@ type Source struct {
 
 // MigrationOf plans a move of the slot to the given node. It sorts the slot's volumes into three kinds: already on the target, to be sent,
 // and left behind.
-func MigrationOf(w *world.World, k record.SlotKey, to api.NodeID) *Migration {
-	plan := &Migration{Slot: k, To: to}
-	j, target := w.Index.Jobs[k.Job], w.Node(to)
-	if j == nil || j.Incarnation() != k.Incarnation {
+func MigrationOf(w *world.World, key record.SlotKey, to api.NodeID) *Migration {
+	plan := &Migration{Slot: key, To: to}
+	job := w.Index.Jobs[key.Job]
+	if job == nil || job.Incarnation() != key.Incarnation {
 		return plan
 	}
 
-	own := j.Spec.BindingVolumes(k.Slot)
-	var along []string // volumes without data, which are reassigned together with the sent ones
-	for _, name := range own {
-		primary := w.PrimaryFor(j, k, name)
-		switch {
-		case primary == nil: // the volume is not tied to any node
-		case primary.Key.Engine == target.Engine():
-			plan.There = append(plan.There, name)
-			plan.Cancels = plan.Cancels || len(pendingWith(w, primary)) > 0
-		case !target.CanMigrate(), !canSend(w, name), primary.Unused && len(own) == 1:
-			plan.Behind = append(plan.Behind, name)
-		default:
-			g := policy.Moves(w).GroupAt(primary)
-			along = append(along, g.Unmade...)
-			plan.add(w.NodeOfVolume(primary), slices.DeleteFunc(g.Volumes, func(name string) bool { return !canSend(w, name) }))
+	target := w.Node(to)
+	names := job.Spec.BindingVolumes(key.Slot)
+	var reassigned []string
+	for _, name := range names {
+		primary := w.PrimaryFor(job, key, name)
+		if primary == nil {
+			continue // the volume is not tied to any node
 		}
+		if primary.Key.Engine == target.Engine() {
+			plan.addAlreadyThere(w, primary)
+			continue
+		}
+
+		canTransfer := target.CanMigrate() && canSend(w, name)
+		nothingToTransfer := primary.Unused && len(names) == 1
+		if !canTransfer || nothingToTransfer {
+			plan.Behind = append(plan.Behind, name)
+			continue
+		}
+
+		group := policy.Moves(w).GroupAt(primary)
+		plan.add(w.NodeOfVolume(primary), sendableVolumes(w, group))
+		reassigned = append(reassigned, group.Unmade...)
 	}
 
-	plan.Behind = Without(plan.Behind, along)
-	if len(plan.There) > 0 && w.Bug == planted.MovesAllOrNothing { // only the simulator plants bugs
+	// Volumes without data are not sent, but they follow their group and so do not stay behind.
+	plan.Behind = Without(plan.Behind, reassigned)
+
+	if w.Bug == planted.MovesAllOrNothing && len(plan.There) > 0 { // simulated fault: never complete a partial move
 		plan.LeaveBehind(plan.Sent())
 	}
 	return plan
 }
 
+// addAlreadyThere notes that a volume's primary is already on the target.
+func (s *Migration) addAlreadyThere(w *world.World, primary *record.Volume) {
+	s.There = append(s.There, primary.Key.Name)
+	s.Cancels = s.Cancels || len(pendingMovesInGroup(w, primary)) > 0
+}
+
+// sendableVolumes filters the group's list of volumes in place, and returns those that can be sent.
+func sendableVolumes(w *world.World, group record.VolumeGroup) []string {
+	cannotSend := func(name string) bool { return !canSend(w, name) }
+	return slices.DeleteFunc(group.Volumes, cannotSend)
+}
+
 // canSend reports whether the named volume has data, and its node is able to send it.
 func canSend(w *world.World, name string) bool {
 	primary := w.PrimaryOf(name)
-	return primary != nil && !w.LacksPrimary(name) && w.HasData(name) && policy.Moves(w).WhyNotSendable(primary) == nil
+	if primary == nil || w.LacksPrimary(name) {
+		return false
+	}
+	return w.HasData(name) && policy.Moves(w).WhyNotSendable(primary) == nil
 }
 
-// pendingWith lists the volumes in the primary's group that have a pending move request from a user.
-func pendingWith(w *world.World, primary *record.Volume) []string {
-	return slices.DeleteFunc(policy.Moves(w).GroupAt(primary).Volumes, func(name string) bool { return w.PrimaryOf(name).MigrateTo == "" })
+// pendingMovesInGroup lists the volumes in the primary's group that have a pending move request from a user.
+func pendingMovesInGroup(w *world.World, primary *record.Volume) (names []string) {
+	for _, name := range policy.Moves(w).GroupAt(primary).Volumes {
+		if w.PrimaryOf(name).MigrateTo != "" {
+			names = append(names, name)
+		}
+	}
+	return names
 }
 
 // Without returns a copy of the names with the excluded ones removed.
@@ -82,12 +111,13 @@ func Without(names, excluded []string) []string {
 
 // add notes that a node sends the named volumes, merging them into the node's entry if it has one.
 func (s *Migration) add(from api.NodeID, names []string) {
-	if i := slices.IndexFunc(s.Sources, func(src Source) bool { return src.From == from }); i >= 0 {
-		names = Without(names, s.Sources[i].Volumes)
-		s.Sources[i].Volumes = append(s.Sources[i].Volumes, names...)
-		return
+	for i, source := range s.Sources {
+		if source.From == from {
+			s.Sources[i].Volumes = append(s.Sources[i].Volumes, Without(names, source.Volumes)...)
+			return
+		}
 	}
-	s.Sources = append(s.Sources, Source{from, names})
+	s.Sources = append(s.Sources, Source{From: from, Volumes: names})
 }
 
 // Sent lists the volumes of all sources.
@@ -113,80 +143,113 @@ func (s *Migration) LeaveBehind(names []string) {
 // LeavesData reports whether the slot has volumes or directories that the target lacks, and that no node sends.
 func (s *Migration) LeavesData(w *world.World) bool {
 	pin := w.Pin(w.Index.Jobs[s.Slot.Job], s.Slot)
-	return len(s.Behind) > 0 || pin != nil && pin.Node != s.To
+	leavesDirectories := pin != nil && pin.Node != s.To
+	return len(s.Behind) > 0 || leavesDirectories
 }
 
 // Check returns an error for the user if the sources cannot send their volumes.
 func (s *Migration) Check(w *world.World) error {
-	j := w.Index.Jobs[s.Slot.Job]
-	for _, src := range s.Sources {
-		if policy.Moves(w).IsRunningAtMostOnce(j, s.Slot) {
-			return api.Errorf(api.NotMovable, "%s runs at most once and is still using its volumes", s.Slot).
-				WithHint("move the task after it exits")
-		}
+	if len(s.Sources) == 0 {
+		return nil
+	}
 
-		// Older versions of orch support only the simple case, in which one node sends all data of an ordinary job.
-		singleSource := len(s.Sources) == 1 && len(s.There) == 0 && !slices.ContainsFunc(s.Behind, w.HasData)
-		isSimple := singleSource && w.Pin(j, s.Slot) == nil && !j.Lifecycle().AtMostOnce && j.Spec.Replicas > 0
-		if !isSimple && !w.Node(src.From).MovesByVolume {
-			return api.Errorf(api.NotMovable, "%s", reason.New(reason.UpgradeToMove, w.NameOf(src.From)))
+	job := w.Index.Jobs[s.Slot.Job]
+	if policy.Moves(w).IsRunningAtMostOnce(job, s.Slot) {
+		return api.Errorf(api.NotMovable, "%s runs at most once and is still using its volumes", s.Slot).
+			WithHint("move the task after it exits")
+	}
+
+	// Every version of orch supports a simple migration. Any other needs up-to-date sources.
+	if s.isSimple(w, job) {
+		return nil
+	}
+	for _, source := range s.Sources {
+		if !w.Node(source.From).MovesByVolume {
+			return api.Errorf(api.NotMovable, "%s", reason.New(reason.UpgradeToMove, w.NameOf(source.From)))
 		}
 	}
 	return nil
+}
+
+// isSimple reports whether a single node sends all data of an ordinary job.
+func (s *Migration) isSimple(w *world.World, job *record.Job) bool {
+	if len(s.Sources) != 1 || len(s.There) > 0 {
+		return false
+	}
+	if slices.ContainsFunc(s.Behind, w.HasData) || w.Pin(job, s.Slot) != nil {
+		return false // some volumes or directories are not sent
+	}
+	return !job.Lifecycle().AtMostOnce && job.Spec.Replicas > 0
 }
 
 // Migrate returns the records that start a planned migration. They ask each source to send its volumes, and cancel pending moves of volumes
 // that are already on the target. The caller writes the records to the table.
 func (m *Manager) Migrate(plan *Migration, now time.Time) ([]gossip.Record, error) {
 	w := m.host.World(now)
-	names := plan.Sent()
-	for _, name := range plan.There {
-		if primary := w.PrimaryOf(name); primary != nil {
-			names = append(names, Without(pendingWith(w, primary), names)...)
-		}
-	}
 
-	var out []*record.Volume
-	for _, name := range names {
+	var records []*record.Volume
+	for _, name := range plan.affectedVolumes(w) {
 		primary := w.PrimaryOf(name)
 		if primary == nil {
 			return nil, world.VolumeNotFound(name)
 		}
-
-		next := *primary
-		next.MigrateTo = plan.To
-		if primary.Key.Engine == w.Node(plan.To).Engine() {
-			next.MigrateTo = ""
-		}
-
-		// The volume is known to exist: its node has confirmed that, or a task is running with it.
-		if slices.Contains(plan.Sent(), name) && primary.MayBeEmpty {
-			next.MarkPresent()
-			next.Options = optionsOf(w, primary)
-		}
-
-		next.MigrationError = ""
-		next.AcceptDamaged = plan.Damaged
-		next.Stamp = m.writer.Next(primary.Stamp)
-		out = append(out, &next)
+		records = append(records, m.migrationRequest(w, plan, primary))
 	}
-	return record.EncodeVolumes(out, now)
+	return record.EncodeVolumes(records, now)
 }
 
-// SplitByReachability splits the volumes that move with the slot by whether their primary is reachable. Volumes without data is left out.
-func SplitByReachability(w *world.World, k record.SlotKey) (reachable, unreachable []string) {
-	names := w.GroupOf(k).Volumes
-	if j := w.Index.Jobs[k.Job]; j != nil {
-		names = append(names, Without(j.Spec.BindingVolumes(k.Slot), names)...)
+// affectedVolumes lists the volumes to send, followed by the volumes whose pending moves the plan cancels.
+func (s *Migration) affectedVolumes(w *world.World) []string {
+	names := s.Sent()
+	for _, name := range s.There {
+		if primary := w.PrimaryOf(name); primary != nil {
+			pending := pendingMovesInGroup(w, primary)
+			names = append(names, Without(pending, names)...)
+		}
+	}
+	return names
+}
+
+// migrationRequest returns the primary's record with a request to migrate to the plan's target.
+func (m *Manager) migrationRequest(w *world.World, plan *Migration, primary *record.Volume) *record.Volume {
+	next := *primary
+	if primary.Key.Engine == w.Node(plan.To).Engine() {
+		next.MigrateTo = "" // already there, so cancel any pending move
+	} else {
+		next.MigrateTo = plan.To
+	}
+
+	// A volume that is sent is known to exist: its node has confirmed that, or a task is running with it.
+	isSent := slices.Contains(plan.Sent(), primary.Key.Name)
+	if isSent && primary.MayBeEmpty {
+		next.MarkPresent()
+		next.Options = optionsOf(w, primary)
+	}
+
+	next.MigrationError = ""
+	next.AcceptDamaged = plan.Damaged
+	next.Stamp = m.writer.Next(primary.Stamp)
+	return &next
+}
+
+// SplitByReachability splits the volumes that move with the slot by whether their primary is reachable. Volumes without
+// data are left out.
+func SplitByReachability(w *world.World, key record.SlotKey) (reachable, unreachable []string) {
+	names := w.GroupOf(key).Volumes
+	if job := w.Index.Jobs[key.Job]; job != nil {
+		outsideGroup := Without(job.Spec.BindingVolumes(key.Slot), names)
+		names = append(names, outsideGroup...)
 	}
 
 	for _, name := range names {
-		switch {
-		case !w.HasData(name): // nothing to move
-		case !w.LacksPrimary(name) && w.IsReachable(w.PrimaryOf(name)):
-			reachable = append(reachable, name)
-		default:
+		if !w.HasData(name) {
+			continue
+		}
+
+		if w.LacksPrimary(name) || !w.IsReachable(w.PrimaryOf(name)) {
 			unreachable = append(unreachable, name)
+		} else {
+			reachable = append(reachable, name)
 		}
 	}
 	return reachable, unreachable
@@ -195,9 +258,9 @@ func SplitByReachability(w *world.World, k record.SlotKey) (reachable, unreachab
 // ReplicaNodes lists the nodes with a copy of one of the named volumes, sorted.
 func ReplicaNodes(w *world.World, names []string) (nodes []api.NodeID) {
 	for _, name := range names {
-		for _, v := range w.Volumes(name) {
-			if v.IsReplica() {
-				nodes = append(nodes, w.NodeOfVolume(v))
+		for _, volume := range w.Volumes(name) {
+			if volume.IsReplica() {
+				nodes = append(nodes, w.NodeOfVolume(volume))
 			}
 		}
 	}
@@ -207,8 +270,8 @@ func ReplicaNodes(w *world.World, names []string) (nodes []api.NodeID) {
 
 // Unconfirmed lists the primaries in the slot's group that a user has chosen but no task has used since. Only their nodes know whether they
 // contain data, which a user may have copied there by hand.
-func Unconfirmed(w *world.World, k record.SlotKey) (out []*record.Volume) {
-	for _, name := range w.GroupOf(k).Unmade {
+func Unconfirmed(w *world.World, key record.SlotKey) (out []*record.Volume) {
+	for _, name := range w.GroupOf(key).Unmade {
 		if primary := w.PrimaryOf(name); primary != nil {
 			out = append(out, primary)
 		}
@@ -217,15 +280,15 @@ func Unconfirmed(w *world.World, k record.SlotKey) (out []*record.Volume) {
 }
 
 // WithPresent returns a copy of the world in which the given primary volume is known to exist on its engine.
-func WithPresent(w *world.World, v *record.Volume) *world.World {
-	present := *v
+func WithPresent(w *world.World, volume *record.Volume) *world.World {
+	present := *volume
 	present.MarkPresent()
-	records := slices.Clone(w.Volumes(v.Key.Name))
-	records[slices.Index(records, v)] = &present
+	records := slices.Clone(w.Volumes(volume.Key.Name))
+	records[slices.Index(records, volume)] = &present
 
 	next := *w
 	next.Volumes = func(name string) []*record.Volume {
-		if name == v.Key.Name {
+		if name == volume.Key.Name {
 			return records
 		}
 		return w.Volumes(name)
@@ -234,13 +297,13 @@ func WithPresent(w *world.World, v *record.Volume) *world.World {
 }
 
 // optionsOf returns a volume's driver options. If its record does not include them, they are taken from a job that mounts the volume.
-func optionsOf(w *world.World, v *record.Volume) map[string]string {
-	if v.Driver != "" {
-		return v.Options
+func optionsOf(w *world.World, volume *record.Volume) map[string]string {
+	if volume.Driver != "" {
+		return volume.Options
 	}
-	for _, k := range policy.Moves(w).SlotsNeeding(v) {
-		for _, mount := range w.Index.Jobs[k.Job].Spec.NamedVolumes(k.Slot) {
-			if mount.Source == v.Key.Name {
+	for _, key := range policy.Moves(w).SlotsNeeding(volume) {
+		for _, mount := range w.Index.Jobs[key.Job].Spec.NamedVolumes(key.Slot) {
+			if mount.Source == volume.Key.Name {
 				return mount.Options
 			}
 		}

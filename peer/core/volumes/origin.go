@@ -13,63 +13,77 @@ import (
 
 // originFor returns the origin to record if the volume is created for the given job: a Compose project, or manual. It returns "" if the
 // mount does not show who owns the volume.
-func originFor(spec *api.Job, v api.Volume) string {
-	switch {
-	case !spec.DeclaresVolume(v.Source):
+func originFor(spec *api.Job, mount api.Volume) string {
+	if !spec.DeclaresVolume(mount.Source) {
 		return ""
-	case spec.Project() != "":
+	}
+	if spec.Project() != "" {
 		return api.OriginProject
-	case v.Directory() != "": // a deploy registers such a volume without naming its project
-		return ""
-	case !spec.WritesVolume(v.Source): // a reader can start before the project that writes the volume
-		return ""
+	}
+
+	// The job has no project, but the volume may still belong to one.
+	if mount.Directory() != "" {
+		return "" // a deploy registers directory-backed volumes without naming their project
+	}
+	if !spec.WritesVolume(mount.Source) {
+		return "" // a reader can start before the project that writes the volume
 	}
 	return api.OriginManual
 }
 
 // setOwner fills in the project and origin of a new volume record. Values in the volume's existing records take precedence over the values
 // of the job that it was created for.
-func (m *Manager) setOwner(v *record.Volume, got CreatedVolume) {
-	others := m.index.Volumes[got.Source]
+func (m *Manager) setOwner(volume *record.Volume, created CreatedVolume) {
+	others := m.index.Volumes[created.Source]
 	if len(others) == 0 {
-		v.Origin = got.Origin
+		volume.Origin = created.Origin
 	}
 
-	v.Inherit(slices.Concat(others, []*record.Volume{v}))
-	v.Project = cmp.Or(m.index.ProjectOfVolume(got.Source), got.Project)
+	volume.Inherit(slices.Concat(others, []*record.Volume{volume}))
+	volume.Project = cmp.Or(m.index.ProjectOfVolume(created.Source), created.Project)
 }
 
 // claimVolumes fills in the missing origin of volumes whose primary is on this node. Such a volume belongs to the project that used it
 // first, once a service of that project declares it.
 func (m *Manager) claimVolumes(w *world.World) {
 	var names []string
-	for k, v := range m.index.VolumeRecords {
-		if k.Engine == m.engine && v.IsOriginal() && v.Origin == "" && m.isClaimed(w, v) {
-			names = append(names, k.Name)
+	for key, volume := range m.index.VolumeRecords {
+		if key.Engine != m.engine || !volume.IsOriginal() {
+			continue
+		}
+		if volume.Origin == "" && m.isClaimed(w, volume) {
+			names = append(names, key.Name)
 		}
 	}
 
 	slices.Sort(names)
 	for _, name := range names {
-		m.updatePrimaries(record.VolumeGroup{Volumes: []string{name}}, w.Now, func(v *record.Volume) {
-			v.Inherit(m.index.Volumes[name])
-			v.Origin = cmp.Or(v.Origin, api.OriginProject)
+		group := record.VolumeGroup{Volumes: []string{name}}
+		m.updatePrimaries(group, w.Now, func(primary *record.Volume) {
+			primary.Inherit(m.index.Volumes[name]) // another record of the volume may have the origin
+			if primary.Origin == "" {
+				primary.Origin = api.OriginProject
+			}
 		})
 	}
 }
 
 // isClaimed reports whether the volume is a primary that this node manages, and a job in the volume's recorded project declares it. It
 // returns false while this node's view is stale.
-func (m *Manager) isClaimed(w *world.World, v *record.Volume) bool {
-	name := v.Key.Name
+func (m *Manager) isClaimed(w *world.World, volume *record.Volume) bool {
+	name := volume.Key.Name
 	project := m.index.ProjectOfVolume(name)
-	if project == "" || v != record.PrimaryOf(m.index.Volumes[name]) {
+	if project == "" || volume != m.primaryOf(name) {
 		return false
 	}
+	return m.projectDeclares(project, name) && m.manages(w, volume) && w.IsCurrent()
+}
 
-	for _, j := range m.index.Jobs {
-		if !j.Removed && j.Spec.Project() == project && j.Spec.DeclaresVolume(name) {
-			return m.manages(w, v) && w.IsCurrent()
+// projectDeclares reports whether any job of the project declares the volume.
+func (m *Manager) projectDeclares(project, volume string) bool {
+	for _, job := range m.index.Jobs {
+		if !job.Removed && job.Spec.Project() == project && job.Spec.DeclaresVolume(volume) {
+			return true
 		}
 	}
 	return false

@@ -21,25 +21,30 @@ type OtherClusters struct {
 // WhyUsedByOtherCluster returns a reason if this node must not touch a mount's data because another cluster on the same engine uses it.
 // Otherwise it returns nil.
 func (m *Manager) WhyUsedByOtherCluster(mount runtime.Mount, others OtherClusters) *reason.Reason {
-	data := cmp.Or(mount.Volume, mount.Path)
-	var users []string // clusters with exited containers that mounted the data
-	for _, c := range others.Containers {
-		if !slices.ContainsFunc(c.Mounts, func(theirs runtime.Mount) bool { return collide(mount, theirs) }) {
+	source := cmp.Or(mount.Volume, mount.Path)
+	collides := func(other runtime.Mount) bool { return collide(mount, other) }
+
+	var pastUsers []string // clusters with exited containers that mounted the data
+	for _, container := range others.Containers {
+		if !slices.ContainsFunc(container.Mounts, collides) {
 			continue
 		}
-		if c.Running {
-			return reason.New(reason.FormerHasData, m.name, reason.New(reason.OtherClusterRuns, c.Name, c.Cluster, data))
+		if container.Running {
+			detail := reason.New(reason.OtherClusterRuns, container.Name, container.Cluster, source)
+			return reason.New(reason.FormerHasData, m.name, detail)
 		}
-		users = append(users, c.Cluster)
+		pastUsers = append(pastUsers, container.Cluster)
 	}
 
-	// No container is using the data now. Unless this cluster already owns the volume, another cluster's agent may still use it again.
 	if m.hasAdopted(mount.Volume) {
-		return nil
+		return nil // this cluster already owns the volume
 	}
+
+	// No container is using the data now, but another cluster's agent may start one.
 	for _, agent := range others.Agents {
-		if mount.Exists || slices.Contains(users, agent.Cluster) {
-			return reason.New(reason.FormerHasData, m.name, reason.New(reason.OtherClusterAgent, data, agent.Cluster, agent.DataDir))
+		if mount.Exists || slices.Contains(pastUsers, agent.Cluster) {
+			detail := reason.New(reason.OtherClusterAgent, source, agent.Cluster, agent.DataDir)
+			return reason.New(reason.FormerHasData, m.name, detail)
 		}
 	}
 	return nil
@@ -48,8 +53,14 @@ func (m *Manager) WhyUsedByOtherCluster(mount runtime.Mount, others OtherCluster
 // hasAdopted reports whether this cluster has created or adopted the named volume on this node's engine. A record written by a user's move
 // alone does not count.
 func (m *Manager) hasAdopted(name string) bool {
-	own := m.OwnRecord(name)
-	return own != nil && (own.Incarnation != 0 || own.Driver != "" && !own.Removed)
+	local := m.OwnRecord(name)
+	if local == nil {
+		return false
+	}
+
+	created := local.Incarnation != 0
+	adopted := local.Driver != "" && !local.Removed
+	return created || adopted
 }
 
 // collide reports whether two mounts refer to the same named volume, or both write to the same files.

@@ -51,9 +51,9 @@ func WaitsForFormerCluster(mounts []api.Volume) bool { return api.Job{Volumes: m
 
 // ExclusiveMounts returns the mounts that two clusters must not share: named volumes, and writable host directories.
 func ExclusiveMounts(mounts []api.Volume) []api.Volume {
-	return slices.DeleteFunc(slices.Clone(mounts), func(v api.Volume) bool {
-		writesToNode := v.OfNode() && !v.ReadOnly
-		return !v.Named() && !writesToNode
+	return slices.DeleteFunc(slices.Clone(mounts), func(volume api.Volume) bool {
+		writesToNode := volume.OfNode() && !volume.ReadOnly
+		return !volume.Named() && !writesToNode
 	})
 }
 
@@ -79,7 +79,8 @@ func (l LocalVolume) ShouldFillFromReplica() (whole, damaged bool) {
 // MayHoldFormerData reports whether any data under this volume name would belong to the cluster from whose backup this one was restored.
 // [LocalVolume.MayReplace] needs the volume's contents only in that case.
 func (l LocalVolume) MayHoldFormerData() bool {
-	return l.Restored && (l.Record == nil || l.Record.Removed)
+	unrecorded := l.Record == nil || l.Record.Removed
+	return l.Restored && unrecorded
 }
 
 // MayReplace returns an error if a migration would replace a volume or a copy that the former cluster has left.
@@ -111,9 +112,9 @@ func (l LocalVolume) MayAdopt(use ForeignUse, writer string) error {
 // any of these records, because after a restart the node would not know that it has the data.
 func DataRecords(task runtime.Labels, mounts []api.Volume) []string {
 	keys := []string{record.PinKey{Job: task.Job, Slot: task.Slot}.Record()}
-	for _, v := range mounts {
-		if v.Named() {
-			keys = append(keys, record.VolumePrefix+v.Source+"/")
+	for _, volume := range mounts {
+		if volume.Named() {
+			keys = append(keys, record.VolumePrefix+volume.Source+"/")
 		}
 	}
 	return keys

@@ -44,120 +44,163 @@ type slotPreview struct {
 }
 
 // bindingMounts lists the volumes and host directories that tie a slot to a node, with one mount per source. The job may be nil.
-func bindingMounts(j *record.Job, slot int) (out []api.Volume) {
-	if j == nil || j.Lifecycle().Global {
+func bindingMounts(job *record.Job, slot int) (mounts []api.Volume) {
+	if job == nil || job.Lifecycle().Global {
 		return nil
 	}
-	sources := slices.Concat(j.Spec.BindingVolumes(slot), j.Spec.Data())
-	for _, v := range j.Spec.Volumes {
-		if v := v.For(slot); !v.OfCopy() && slices.Contains(sources, v.Source) && !hasSource(out, v.Source) {
-			out = append(out, v)
+
+	bindingSources := slices.Concat(job.Spec.BindingVolumes(slot), job.Spec.Data())
+	for _, template := range job.Spec.Volumes {
+		mount := template.For(slot)
+		if mount.OfCopy() || !slices.Contains(bindingSources, mount.Source) {
+			continue
+		}
+		if !hasSource(mounts, mount.Source) {
+			mounts = append(mounts, mount)
 		}
 	}
-	return out
+	return mounts
 }
 
 func hasSource(mounts []api.Volume, source string) bool {
-	return slices.ContainsFunc(mounts, func(v api.Volume) bool { return v.Source == source })
+	return slices.ContainsFunc(mounts, func(volume api.Volume) bool { return volume.Source == source })
 }
 
-// placeOf returns the host directory behind a mount, or the volume's name if there is no such directory.
-func placeOf(v api.Volume) string { return cmp.Or(v.Directory(), v.Source) }
+// locationOf returns the host directory behind a mount, or the volume's name if there is no such directory.
+func locationOf(v api.Volume) string { return cmp.Or(v.Directory(), v.Source) }
 
 // describeMount returns a mount's description for users, such as "volume data" or "directory /srv".
-func describeMount(v api.Volume) string {
-	if place := placeOf(v); record.IsPath(place) {
+func describeMount(volume api.Volume) string {
+	if place := locationOf(volume); record.IsPath(place) {
 		return "directory " + place
 	}
-	return "volume " + v.Source
+	return "volume " + volume.Source
 }
 
-func (p slotPreview) entry(effect api.DataEffect, v api.Volume, detail, hint *reason.Reason) api.PlanData {
-	return api.PlanData{Effect: effect, Source: v.Source, Task: p.slot.String(), Detail: detail.String(), Hint: hint.String()}
+func (p slotPreview) entry(effect api.DataEffect, volume api.Volume, detail, hint *reason.Reason) api.PlanData {
+	return api.PlanData{Effect: effect, Source: volume.Source, Task: p.slot.String(), Detail: detail.String(), Hint: hint.String()}
 }
 
 // mountEntries returns a preview entry for each persistent mount in the job's next version.
-func (p slotPreview) mountEntries() (out []api.PlanData) {
+func (p slotPreview) mountEntries() (entries []api.PlanData) {
 	mounts := bindingMounts(p.next, p.slot.Slot)
 	if len(mounts) == 0 {
 		return nil
 	}
 
 	// If no node has everything that the slot needs, a single entry explains the wait.
-	if h := p.w.Holders(p.next, p.slot); h != nil && len(h.Nodes) == 0 {
-		return []api.PlanData{p.entry(api.DataAwaited, mounts[0], reason.New(reason.PlanAwaited, p.slot, "its data", h.Why), nil)}
+	holders := p.w.Holders(p.next, p.slot)
+	if holders != nil && len(holders.Nodes) == 0 {
+		detail := reason.New(reason.PlanAwaited, p.slot, "its data", holders.Why)
+		return []api.PlanData{p.entry(api.DataAwaited, mounts[0], detail, nil)}
 	}
 
 	nodes := p.candidates()
-	for _, v := range mounts {
-		out = append(out, p.mountEntry(v, nodes))
+	for _, mount := range mounts {
+		entries = append(entries, p.mountEntry(mount, nodes))
 	}
-	return out
+	return entries
 }
 
 // candidates returns the sorted nodes on which the slot could start, including nodes that are currently unreachable.
-func (p slotPreview) candidates() []api.NodeID {
-	if h := p.w.Holders(p.next, p.slot); h != nil {
-		return h.Nodes
+func (p slotPreview) candidates() (nodes []api.NodeID) {
+	if holders := p.w.Holders(p.next, p.slot); holders != nil {
+		return holders.Nodes
 	}
-	return slices.DeleteFunc(slices.Sorted(maps.Keys(p.w.Nodes)), func(id api.NodeID) bool {
-		return p.w.Node(id).Left || p.w.WhyConstraintUnmet(p.next, p.w.Node(id)) != nil
-	})
+
+	for _, id := range slices.Sorted(maps.Keys(p.w.Nodes)) {
+		node := p.w.Node(id)
+		if !node.Left && p.w.WhyConstraintUnmet(p.next, node) == nil {
+			nodes = append(nodes, id)
+		}
+	}
+	return nodes
 }
 
 // mountEntry predicts what the task would find in a mount if it started on one of the nodes: its existing data, no data, or different data.
 // If it could start on none of them, the entry explains why.
-func (p slotPreview) mountEntry(v api.Volume, nodes []api.NodeID) api.PlanData {
-	allowed := slices.DeleteFunc(slices.Clone(nodes), func(id api.NodeID) bool { return p.whyGateBlocks(v, id) != nil })
-	if len(allowed) == 0 && len(nodes) > 0 {
-		return p.blockedEntry(v, nodes[0])
-	}
-
-	dataNode := p.nodeWithData(v)
-
-	// If the same directory used to be mounted in another way, warn if the task could start on a node without that data.
-	if former, ok := p.formerName(v, allowed); ok && p.w.Node(p.nodeWithData(former)).IsMember() {
-		dataNode = p.nodeWithData(former)
-		isOther := func(id api.NodeID) bool { return !sameEngine(p.w, id, dataNode) }
-		if i := slices.IndexFunc(allowed, isOther); i >= 0 {
-			detail := reason.New(reason.PlanOutdatedData, p.slot, p.w.NameOf(allowed[i]), placeOf(v), placeOf(former), p.w.NameOf(dataNode))
-			return p.entry(api.DataOther, v, detail, p.adviseKeeping(former, v))
+func (p slotPreview) mountEntry(mount api.Volume, nodes []api.NodeID) api.PlanData {
+	var allowed []api.NodeID
+	for _, id := range nodes {
+		if p.whyGateBlocks(mount, id) == nil {
+			allowed = append(allowed, id)
 		}
 	}
-
-	if dataNode == "" {
-		return p.entry(api.DataNew, v, reason.New(reason.PlanNew, p.slot, describeMount(v)), nil)
+	if len(allowed) == 0 && len(nodes) > 0 {
+		return p.blockedEntry(mount, nodes[0])
 	}
-	return p.entry(api.DataKept, v, reason.New(reason.PlanKept, p.slot, describeMount(v), p.w.NameOf(dataNode)), nil)
+
+	// The same directory may have been mounted in another way before.
+	if former, ok := p.formerMount(mount, allowed); ok {
+		formerNode := p.w.Node(p.nodeWithData(former))
+		if formerNode.IsMember() {
+			return p.remountEntry(mount, former, allowed)
+		}
+	}
+	return p.newOrKeptEntry(mount, p.nodeWithData(mount))
+}
+
+// remountEntry returns the preview entry for a mount that replaces a former mount of the same directory. It warns if any
+// of the nodes lacks the former mount's data.
+func (p slotPreview) remountEntry(mount, former api.Volume, nodes []api.NodeID) api.PlanData {
+	dataNode := p.nodeWithData(former)
+	for _, id := range nodes {
+		if sameEngine(p.w, id, dataNode) {
+			continue
+		}
+		detail := reason.New(reason.PlanOutdatedData,
+			p.slot, p.w.NameOf(id), locationOf(mount), locationOf(former), p.w.NameOf(dataNode))
+		return p.entry(api.DataOther, mount, detail, p.adviseKeeping(former, mount))
+	}
+	return p.newOrKeptEntry(mount, dataNode)
+}
+
+// newOrKeptEntry returns the preview entry for a mount that keeps its data on dataNode, or starts empty if that is "".
+func (p slotPreview) newOrKeptEntry(mount api.Volume, dataNode api.NodeID) api.PlanData {
+	if dataNode == "" {
+		detail := reason.New(reason.PlanNew, p.slot, describeMount(mount))
+		return p.entry(api.DataNew, mount, detail, nil)
+	}
+	detail := reason.New(reason.PlanKept, p.slot, describeMount(mount), p.w.NameOf(dataNode))
+	return p.entry(api.DataKept, mount, detail, nil)
 }
 
 // whyGateBlocks returns a reason if [policy.Gate] would block the slot on the node because of the given mount, or nil.
-func (p slotPreview) whyGateBlocks(v api.Volume, node api.NodeID) *reason.Reason {
+func (p slotPreview) whyGateBlocks(volume api.Volume, node api.NodeID) *reason.Reason {
 	for _, verdict := range policy.Gate(p.w, p.next, p.slot, node, policy.EngineFindings{}) {
-		if verdict.Source == v.Source && verdict.Why != nil {
+		if verdict.Source == volume.Source && verdict.Why != nil {
 			return verdict.Why
 		}
 	}
 	return nil
 }
 
-// blockedEntry returns the preview entry for a mount that blocks the task on every node. Normally the task waits for its data. Waiting is
-// pointless if the mount is a host directory whose data has moved to another node as a volume, because no move brings the data back to a
-// job that does not mount that volume.
-func (p slotPreview) blockedEntry(v api.Volume, node api.NodeID) api.PlanData {
-	if volume, ok := p.volumeContaining(v.Source); ok && !sameEngine(p.w, node, p.nodeWithData(volume)) {
-		detail := reason.New(reason.PlanDataElsewhere, p.slot, p.w.NameOf(node), v.Source, volume.Source, p.w.NameOf(p.nodeWithData(volume)))
-		return p.entry(api.DataBarred, v, detail, p.adviseVolume(volume))
+// blockedEntry returns the preview entry for a mount that blocks the task on every node. Normally the task waits for its data.
+func (p slotPreview) blockedEntry(mount api.Volume, node api.NodeID) api.PlanData {
+	// Waiting is pointless if a host directory has moved to another node as a volume. No move brings the data back to
+	// a job that does not mount that volume.
+	if volume, ok := p.volumeContaining(mount.Source); ok {
+		dataNode := p.nodeWithData(volume)
+		if !sameEngine(p.w, node, dataNode) {
+			detail := reason.New(reason.PlanDataElsewhere,
+				p.slot, p.w.NameOf(node), mount.Source, volume.Source, p.w.NameOf(dataNode))
+			return p.entry(api.DataBarred, mount, detail, p.adviseVolume(volume))
+		}
 	}
-	return p.entry(api.DataAwaited, v, reason.New(reason.PlanAwaited, p.slot, describeMount(v), p.whyGateBlocks(v, node)), nil)
+
+	detail := reason.New(reason.PlanAwaited, p.slot, describeMount(mount), p.whyGateBlocks(mount, node))
+	return p.entry(api.DataAwaited, mount, detail, nil)
 }
 
 // nodeWithData returns the node with the newest data for one of the slot's mounts, or "" if the table knows of none.
-func (p slotPreview) nodeWithData(v api.Volume) api.NodeID {
-	if primary := p.w.PrimaryOf(v.Source); primary != nil {
+func (p slotPreview) nodeWithData(mount api.Volume) api.NodeID {
+	if primary := p.w.PrimaryOf(mount.Source); primary != nil {
 		return p.w.NodeOfVolume(primary)
 	}
-	if pin := p.w.Pins(p.slot.Pin()); pin != nil && v.OfNode() && slices.Contains(pin.Sources, v.Source) {
+
+	// The slot's pin records the location of host directories.
+	pin := p.w.Pins(p.slot.Pin())
+	if pin != nil && mount.OfNode() && slices.Contains(pin.Sources, mount.Source) {
 		return pin.Node
 	}
 	return ""
@@ -170,56 +213,85 @@ func (p slotPreview) volumeContaining(dir string) (api.Volume, bool) {
 		if primary == nil {
 			continue
 		}
-		v := api.Volume{Type: "volume", Source: name, Options: primary.Options}
-		if v.Directory() != "" && strings.HasPrefix(dir+"/", v.Directory()+"/") {
-			return v, true
+		volume := api.Volume{Type: "volume", Source: name, Options: primary.Options}
+		if volume.Directory() != "" && strings.HasPrefix(dir+"/", volume.Directory()+"/") {
+			return volume, true
 		}
 	}
 	return api.Volume{}, false
 }
 
-// formerName returns another mount under which the given mount's directory may have been used before. This happens when x-orch-copies is
+// formerMount returns another mount under which the given mount's directory may have been used before. This happens when x-orch-copies is
 // added or removed, or when the project's directory is renamed on a node. The gate treats the two mounts as different data, although the
 // user means the same.
-func (p slotPreview) formerName(v api.Volume, nodes []api.NodeID) (api.Volume, bool) {
-	dir, oldMounts := placeOf(v), bindingMounts(p.old, p.slot.Slot)
-	if !record.IsPath(dir) || hasSource(oldMounts, v.Source) {
+func (p slotPreview) formerMount(mount api.Volume, nodes []api.NodeID) (api.Volume, bool) {
+	dir := locationOf(mount)
+	if !record.IsPath(dir) {
 		return api.Volume{}, false
 	}
+	oldMounts := bindingMounts(p.old, p.slot.Slot)
+	if hasSource(oldMounts, mount.Source) {
+		return api.Volume{}, false // the mount has not changed
+	}
 
-	mayBeRenamed := p.next.Spec.Project() != "" && p.nodeWithData(v) == ""
 	for _, former := range oldMounts {
-		alike := former.Target == v.Target && record.IsPath(placeOf(former)) && path.Base(placeOf(former)) == path.Base(dir)
-		if placeOf(former) == dir || mayBeRenamed && alike && p.isOutdatedOn(former, nodes) {
+		if locationOf(former) == dir {
+			return former, true
+		}
+		if p.looksRenamed(former, mount) && p.isOutdatedOn(former, nodes) {
 			return former, true
 		}
 	}
 
-	// The previous version has no match. Try the same directory as a bind mount instead of a volume, or the other way around.
-	if v.Named() {
+	// The previous version has no match. A volume may have been a bind mount of the same directory.
+	if mount.Named() {
 		return api.Volume{Type: "bind", Source: dir}, true
 	}
-	volume, ok := p.volumeContaining(dir)
-	return volume, ok && p.old != nil && p.next.Spec.Project() != "" // for any other job, a path means what its own node has there
+
+	// A bind mount may have been a volume, but only in an existing service of a project. For any other job, a path
+	// refers to whatever its node has there.
+	if p.old == nil || p.next.Spec.Project() == "" {
+		return api.Volume{}, false
+	}
+	return p.volumeContaining(dir)
+}
+
+// looksRenamed reports whether a mount without data appears to be the former mount in a renamed project directory.
+func (p slotPreview) looksRenamed(former, mount api.Volume) bool {
+	if p.next.Spec.Project() == "" || p.nodeWithData(mount) != "" {
+		return false
+	}
+
+	formerDir := locationOf(former)
+	sameBaseName := record.IsPath(formerDir) && path.Base(formerDir) == path.Base(locationOf(mount))
+	return former.Target == mount.Target && sameBaseName
 }
 
 // isOutdatedOn reports whether any of the nodes has outdated data for the mount, or only the empty volume that accompanies a copy.
-func (p slotPreview) isOutdatedOn(v api.Volume, nodes []api.NodeID) bool {
-	if pin := p.w.Pins(p.slot.Pin()); pin != nil && v.OfNode() {
-		return slices.ContainsFunc(pin.Left, func(l record.LeftData) bool {
-			return slices.Contains(l.Sources, v.Source) && OnEngineOf(p.w, l.Node, nodes...)
+func (p slotPreview) isOutdatedOn(mount api.Volume, nodes []api.NodeID) bool {
+	// For host directories, the slot's pin lists the old data.
+	pin := p.w.Pins(p.slot.Pin())
+	if pin != nil && mount.OfNode() {
+		return slices.ContainsFunc(pin.Left, func(oldData record.LeftData) bool {
+			return slices.Contains(oldData.Sources, mount.Source) && OnEngineOf(p.w, oldData.Node, nodes...)
 		})
 	}
-	return slices.ContainsFunc(p.w.Volumes(v.Source), func(o *record.Volume) bool {
-		return o != p.w.PrimaryOf(v.Source) && OnEngineOf(p.w, p.w.NodeOfVolume(o), nodes...)
-	})
+
+	// For volumes, only the primary is current.
+	primary := p.w.PrimaryOf(mount.Source)
+	for _, volume := range p.w.Volumes(mount.Source) {
+		if volume != primary && OnEngineOf(p.w, p.w.NodeOfVolume(volume), nodes...) {
+			return true
+		}
+	}
+	return false
 }
 
 // adviseKeeping tells a user how to keep using the data of a former mount that the next version would replace with another mount.
 func (p slotPreview) adviseKeeping(former, replacement api.Volume) *reason.Reason {
 	switch {
-	case placeOf(former) != placeOf(replacement):
-		return reason.New(reason.PlanKeepPath, placeOf(former))
+	case locationOf(former) != locationOf(replacement):
+		return reason.New(reason.PlanKeepPath, locationOf(former))
 	case former.Named():
 		return p.adviseVolume(former)
 	case p.nodeWithData(replacement) == "":
@@ -229,34 +301,59 @@ func (p slotPreview) adviseKeeping(former, replacement api.Volume) *reason.Reaso
 }
 
 // adviseVolume advises a user to mount the volume with its current number of copies, so that no copy is deleted.
-func (p slotPreview) adviseVolume(v api.Volume) *reason.Reason {
-	return reason.New(reason.PlanKeepVolume, v.Source, policy.Replicas(p.w).Wanted(v.Source))
+func (p slotPreview) adviseVolume(volume api.Volume) *reason.Reason {
+	return reason.New(reason.PlanKeepVolume, volume.Source, policy.Replicas(p.w).Wanted(volume.Source))
 }
 
 // formerMountEntries returns a preview entry for each volume or directory that the slot uses now and the next version would leave behind.
-func (p slotPreview) formerMountEntries() (out []api.PlanData) {
-	for _, was := range bindingMounts(p.old, p.slot.Slot) {
-		same := func(v api.Volume) bool {
-			v = v.For(p.slot.Slot)
-			return !v.OfCopy() && (v.Source == was.Source || placeOf(v) == placeOf(was))
+func (p slotPreview) formerMountEntries() (entries []api.PlanData) {
+	for _, former := range bindingMounts(p.old, p.slot.Slot) {
+		node := p.nodeWithData(former)
+		if node == "" || p.stillMounts(former) {
+			continue
 		}
-		stillMounted := p.slot.Slot < p.next.Spec.Replicas && slices.ContainsFunc(p.next.Spec.Volumes, same)
-		if node := p.nodeWithData(was); node != "" && !stillMounted {
-			out = append(out, p.entry(api.DataLeft, was, reason.New(reason.PlanLeft, p.slot, describeMount(was), p.w.NameOf(node)), nil))
+
+		detail := reason.New(reason.PlanLeft, p.slot, describeMount(former), p.w.NameOf(node))
+		entries = append(entries, p.entry(api.DataLeft, former, detail, nil))
+	}
+	return entries
+}
+
+// stillMounts reports whether the slot mounts the same volume or directory in the job's next version.
+func (p slotPreview) stillMounts(former api.Volume) bool {
+	if p.slot.Slot >= p.next.Spec.Replicas {
+		return false // the job is scaled down
+	}
+
+	for _, template := range p.next.Spec.Volumes {
+		mount := template.For(p.slot.Slot)
+		if mount.OfCopy() {
+			continue
+		}
+		if mount.Source == former.Source || locationOf(mount) == locationOf(former) {
+			return true
 		}
 	}
-	return out
+	return false
 }
 
 // DataLeftOut tells users which data the slot leaves behind if it moves to the target and only the listed volumes are sent. The target may
 // be "". It returns "" if nothing is left behind.
-func DataLeftOut(w *world.World, k record.SlotKey, target api.NodeID, sent []string) string {
-	p := slotPreview{w: w, slot: k}
+func DataLeftOut(w *world.World, key record.SlotKey, target api.NodeID, sent []string) string {
+	preview := slotPreview{w: w, slot: key}
+
 	var messages []string
-	for _, v := range bindingMounts(w.Index.Jobs[k.Job], k.Slot) {
-		if node := p.nodeWithData(v); node != "" && !OnEngineOf(w, target, node) && !slices.Contains(sent, v.Source) {
-			messages = append(messages, reason.New(reason.MovesWithoutData, describeMount(v), w.NameOf(node)).String())
+	for _, mount := range bindingMounts(w.Index.Jobs[key.Job], key.Slot) {
+		if slices.Contains(sent, mount.Source) {
+			continue
 		}
+		node := preview.nodeWithData(mount)
+		if node == "" || OnEngineOf(w, target, node) {
+			continue // there is no data, or the target already has it
+		}
+
+		message := reason.New(reason.MovesWithoutData, describeMount(mount), w.NameOf(node))
+		messages = append(messages, message.String())
 	}
 	return reason.Join(messages...)
 }

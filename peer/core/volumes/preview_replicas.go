@@ -14,83 +14,108 @@ import (
 
 // previewReplicas predicts what would happen to volume copies if the job's next version were deployed. It covers the volumes that either
 // version mounts, and all volumes that are replicated together with them.
-func previewReplicas(w *world.World, next *record.Job) (out []api.PlanData) {
+func previewReplicas(w *world.World, next *record.Job) (entries []api.PlanData) {
+	current := w.Index.Jobs[next.Spec.Name]
 	after := withJob(w, next)
-	names := map[string]bool{}
-	for _, j := range []*record.Job{w.Index.Jobs[next.Spec.Name], next} {
-		if j == nil || j.Removed {
+
+	seen := map[string]bool{}
+	for _, mounted := range bindingVolumesOf(current, next) {
+		if next.Spec.Copies == 0 && replicaCount(w, mounted) == 0 {
+			continue // the volume has no copies, and the job requests none
+		}
+
+		group := policy.Replicas(after).CopyGroupOf(mounted).Volumes
+		for _, name := range group {
+			if seen[name] {
+				continue
+			}
+			seen[name] = true
+
+			if entry := replicasAfter(after, name, group); entry.Effect != "" {
+				entries = append(entries, entry)
+			}
+		}
+	}
+	return entries
+}
+
+// bindingVolumesOf lists the volumes that tie any of the jobs' slots to a node, sorted by name.
+func bindingVolumesOf(jobs ...*record.Job) []string {
+	var names []string
+	for _, job := range jobs {
+		if job == nil || job.Removed {
 			continue
 		}
-		for i := range j.Spec.Replicas {
-			for _, name := range j.Spec.BindingVolumes(i) {
-				names[name] = true
-			}
+		for slot := range job.Spec.Replicas {
+			names = append(names, job.Spec.BindingVolumes(slot)...)
 		}
 	}
 
-	// If the job requests no copies, only volumes that already have some are affected.
-	if next.Spec.Copies == 0 {
-		maps.DeleteFunc(names, func(name string, _ bool) bool { return len(ReplicaNodes(w, []string{name})) == 0 })
-	}
-
-	done := map[string]bool{}
-	for _, first := range slices.Sorted(maps.Keys(names)) {
-		group := policy.Replicas(after).CopyGroupOf(first).Volumes
-		for _, name := range group {
-			if d := replicasAfter(after, name, group); d.Effect != "" && !done[name] {
-				out = append(out, d)
-			}
-			done[name] = true
-		}
-	}
-	return out
+	slices.Sort(names)
+	return slices.Compact(names)
 }
 
 // withJob returns a copy of the world whose index contains the given job. Nothing else is updated, which is enough to compute replication
 // settings.
-func withJob(w *world.World, j *record.Job) *world.World {
-	after, x := *w, *w.Index
-	x.Jobs = maps.Clone(x.Jobs)
-	x.Jobs[j.Spec.Name] = j
-	after.Index = &x
+func withJob(w *world.World, job *record.Job) *world.World {
+	idx := *w.Index
+	idx.Jobs = maps.Clone(idx.Jobs)
+	idx.Jobs[job.Spec.Name] = job
+
+	after := *w
+	after.Index = &idx
 	return &after
 }
 
 // replicasAfter predicts what the primary would do with the copies of one volume in a group. The entry's Effect is "" if the volume has no
 // copies and none are requested.
 func replicasAfter(w *world.World, name string, group []string) api.PlanData {
-	var nodes, commands []string
-	for _, v := range w.Volumes(name) {
-		if v.IsReplica() {
-			node := w.NameOf(w.NodeOfVolume(v))
-			nodes = append(nodes, node)
-			commands = append(commands, reason.New(reason.PlanDeleteCopy, name, node).String())
+	var nodes []string
+	for _, volume := range w.Volumes(name) {
+		if volume.IsReplica() {
+			nodes = append(nodes, w.NameOf(w.NodeOfVolume(volume)))
 		}
 	}
 
-	entry := func(effect api.DataEffect, detail, hint *reason.Reason) api.PlanData {
-		return api.PlanData{Effect: effect, Source: name, Detail: detail.String(), Hint: hint.String()}
+	// Copies are deleted only if a user has lowered their number.
+	surplus := len(nodes) - policy.Replicas(w).Wanted(group...)
+	if surplus > 0 && isLowered(w, group...) {
+		detail := reason.New(reason.PlanCopiesDeleted, name, surplus, strings.Join(nodes, ", "))
+		return api.PlanData{Effect: api.CopiesEnded, Source: name, Detail: detail.String()}
 	}
-	nodeList, ask := strings.Join(nodes, ", "), highestRequest(w, group)
-	kept := reason.New(reason.PlanCopiesKept, name, nodeList)
-	switch surplus := len(nodes) - policy.Replicas(w).Wanted(group...); {
-	case surplus > 0 && isLowered(w, group...):
-		return entry(api.CopiesEnded, reason.New(reason.PlanCopiesDeleted, name, surplus, nodeList), nil)
-	case len(nodes) > 0 && ask.Count == 0:
-		return entry(api.CopiesKept, kept, reason.New(reason.PlanDeleteCopies, strings.Join(commands, " && ")))
-	case len(nodes) > ask.Count:
-		return entry(api.CopiesKept, kept, reason.New(reason.PlanSurplusCopies))
-	case ask.Count > 0:
-		return entry(api.CopiesAsked, reason.New(reason.PlanCopiesAsked, name, ask.Job, ask.Count), nil)
+
+	request := highestRequest(w, group)
+	if len(nodes) > request.Count {
+		detail := reason.New(reason.PlanCopiesKept, name, strings.Join(nodes, ", "))
+		hint := adviseDeletingCopies(name, nodes, request.Count)
+		return api.PlanData{Effect: api.CopiesKept, Source: name, Detail: detail.String(), Hint: hint.String()}
+	}
+	if request.Count > 0 {
+		detail := reason.New(reason.PlanCopiesAsked, name, request.Job, request.Count)
+		return api.PlanData{Effect: api.CopiesAsked, Source: name, Detail: detail.String()}
 	}
 	return api.PlanData{}
+}
+
+// adviseDeletingCopies returns the hint for a volume with more copies than requested. If none are requested, the hint
+// contains the commands that delete them all.
+func adviseDeletingCopies(name string, nodes []string, requested int) *reason.Reason {
+	if requested > 0 {
+		return reason.New(reason.PlanSurplusCopies)
+	}
+
+	var commands []string
+	for _, node := range nodes {
+		commands = append(commands, reason.New(reason.PlanDeleteCopy, name, node).String())
+	}
+	return reason.New(reason.PlanDeleteCopies, strings.Join(commands, " && "))
 }
 
 // highestRequest returns the largest request for copies that any job makes for any of the volumes.
 func highestRequest(w *world.World, volumes []string) (highest record.Ask) {
 	for _, name := range volumes {
-		d, _ := policy.Replicas(w).DemandOf(name)
-		for _, ask := range d.Asks {
+		demand, _ := policy.Replicas(w).DemandOf(name)
+		for _, ask := range demand.Asks {
 			if ask.Count > highest.Count {
 				highest = ask
 			}

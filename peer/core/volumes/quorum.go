@@ -3,8 +3,8 @@ package volumes
 import (
 	"cmp"
 	"errors"
+	"maps"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
@@ -18,88 +18,128 @@ import (
 // UpdateQuorums advances the quorum of each volume whose primary is this node. Each call takes one step toward forming, confirming,
 // changing or dissolving a quorum. It also records the volumes' replication settings. It is called at every tick.
 func (m *Manager) UpdateQuorums(w *world.World) {
-	m.dropLeftQuorums(w)
+	m.dropFormerQuorums(w)
 	replicated := m.index.ReplicatedVolumes()
 	m.saveDemands(w, replicated)
+	needQuorum := m.withGroups(w, replicated)
 
-	replicated = m.withGroups(w, replicated)
-
-	// Include the volumes that are no longer replicated, so that their quorums are dissolved.
-	names := slices.Clone(replicated)
-	for _, primary := range m.withQuorum() {
+	// Also visit the volumes that are no longer replicated, so that their quorums are dissolved.
+	names := slices.Clone(needQuorum)
+	for _, primary := range m.primariesWithQuorum() {
 		names = append(names, primary.Key.Name)
 	}
 	slices.Sort(names)
 
 	for _, name := range slices.Compact(names) {
-		primary := record.PrimaryOf(m.index.Volumes[name])
+		primary := m.primaryOf(name)
 		if m.engine == "" || !m.manages(w, primary) {
 			continue
 		}
 
-		failover := slices.Contains(replicated, name) && m.mayFailOver(w, primary) && !m.handingOver(name)
-		quorum, confirmed := m.nextQuorum(w, primary, failover)
-		if quorum == primary.Quorum {
-			continue
+		// Without failover, the quorum shrinks to this node and is then dissolved.
+		voters := []api.NodeID{m.self}
+		wantsFailover := slices.Contains(needQuorum, name) && m.mayFailOver(w, primary) && !m.handingOver(name)
+		if wantsFailover {
+			voters = m.votersOf(w, primary.Quorum)
 		}
-
-		next := *primary
-		next.Quorum, next.Stamp = quorum, m.writer.Next(primary.Stamp)
-		if confirmed {
-			next.Outrank(primary) // the record wins over that of another node which was promoted at the same time
-		}
-		m.host.Put(next.Record, w.Now)
+		m.advanceQuorum(w, primary, voters)
 	}
+}
+
+// advanceQuorum moves a local primary's quorum one step toward the wanted voters, and records any change.
+func (m *Manager) advanceQuorum(w *world.World, primary *record.Volume, voters []api.NodeID) {
+	quorum := m.nextQuorum(w, primary, voters)
+	if quorum == primary.Quorum {
+		return
+	}
+
+	next := *primary
+	next.Quorum = quorum
+	next.Stamp = m.writer.Next(primary.Stamp)
+
+	// The first step after a failover confirms the promotion. This record must then win over that of any other node
+	// that was promoted at the same time.
+	if primary.Quorum != nil && primary.Quorum.Unconfirmed {
+		next.Outrank(primary)
+	}
+	m.host.Put(next.Record, w.Now)
 }
 
 // withGroups extends a list of volumes with all volumes that are replicated together with a local primary in the list. This ensures that a
 // volume which has just joined a group gets its quorum before its first copy.
 func (m *Manager) withGroups(w *world.World, volumes []string) []string {
 	all := slices.Clone(volumes)
+	if m.bug == planted.JoinsWithoutLease { // simulated fault: ignore the groups
+		return all
+	}
+
 	for _, name := range volumes {
-		if m.isSource(w, name) && m.bug != planted.JoinsWithoutLease { // only the simulator plants bugs
-			all = append(all, policy.Replicas(w).CopyGroupOf(name).Volumes...)
+		if m.isSource(w, name) {
+			group := policy.Replicas(w).CopyGroupOf(name)
+			all = append(all, group.Volumes...)
 		}
 	}
 	return all
 }
 
-// dropLeftQuorums removes the quorum from the records of old primaries on this node, once no container writes to them. That tells the new
+// dropFormerQuorums removes the quorum from the records of old primaries on this node, once no container writes to them. That tells the new
 // primary that it need not wait for their leases to expire.
-func (m *Manager) dropLeftQuorums(w *world.World) {
+func (m *Manager) dropFormerQuorums(w *world.World) {
 	if !m.host.Listing().Complete() {
-		return
+		return // a container may be missing from the list
 	}
 
 	var names []string
-	for k, v := range m.index.VolumeRecords {
-		leftWithQuorum := v.Quorum != nil && !v.Removed && v.WasLeft()
-		if leftWithQuorum && m.manages(w, v) && v != record.PrimaryOf(m.index.Volumes[k.Name]) {
-			names = append(names, k.Name)
+	for key, volume := range m.index.VolumeRecords {
+		if volume.Quorum != nil && m.managesFormerPrimary(w, volume) {
+			names = append(names, key.Name)
 		}
 	}
 
 	slices.Sort(names)
 	for _, name := range names {
-		if m.usesVolume(name) || slices.ContainsFunc(m.index.SlotsMounting(name), m.host.Busy) {
+		if m.usesVolume(name) {
 			continue
+		}
+		if slices.ContainsFunc(m.index.SlotsMounting(name), m.host.Busy) {
+			continue // a container may be starting
 		}
 
 		next := *m.OwnRecord(name)
-		next.Quorum, next.Stamp = nil, m.writer.Next(next.Stamp)
+		next.Quorum = nil
+		next.Stamp = m.writer.Next(next.Stamp)
 		m.host.Put(next.Record, w.Now)
 	}
 }
 
-// mayFailOver reports whether a volume's copy may be promoted automatically. That is not allowed if the group should have no copies (they
-// go stale), if no task could use a copy, or if a file system is mounted inside the volume (copies lack its data).
-//
-// It is also not allowed if the nodes with copies are too old, or if only bind mounts write to the volume's directory. The tasks could not
-// fail over in these cases, so a lease would only stop them.
+// managesFormerPrimary reports whether the volume is a former primary that this node is responsible for.
+func (m *Manager) managesFormerPrimary(w *world.World, volume *record.Volume) bool {
+	if volume.Removed || !volume.WasLeft() {
+		return false
+	}
+	return m.manages(w, volume) && volume != m.primaryOf(volume.Key.Name)
+}
+
+// mayFailOver reports whether a volume's copy may be promoted automatically.
 func (m *Manager) mayFailOver(w *world.World, primary *record.Volume) bool {
-	g := policy.Replicas(w).CopyGroupOf(primary.Key.Name)
-	usable := len(g.Slots) == 0 || len(policy.Replicas(w).FailoverSlots(g)) > 0
-	return len(primary.Mounts) == 0 && usable && settingsOf(w, g).count > 0 && !awaitsUpgrade(w, g) && !m.onlyBindMountsWrite(primary)
+	if len(primary.Mounts) > 0 {
+		return false // copies lack the file systems that are mounted inside the volume
+	}
+
+	rules := policy.Replicas(w)
+	group := rules.CopyGroupOf(primary.Key.Name)
+	if len(group.Slots) > 0 && len(rules.FailoverSlots(group)) == 0 {
+		return false // none of the tasks could use a copy
+	}
+	if settingsOf(w, group).count <= 0 {
+		return false // copies that are no longer wanted go stale
+	}
+
+	// In these two cases the tasks could not fail over, so a lease would only stop them.
+	if awaitsUpgrade(w, group) {
+		return false
+	}
+	return !m.onlyBindMountsWrite(primary)
 }
 
 // onlyBindMountsWrite reports whether jobs write to the volume's host directory through bind mounts, while no job writes to the volume by
@@ -109,86 +149,126 @@ func (m *Manager) onlyBindMountsWrite(primary *record.Volume) bool {
 		return false
 	}
 
-	found := false
-	for _, j := range m.index.Jobs {
-		if j.Removed {
+	hasBindMount := false
+	for _, job := range m.index.Jobs {
+		if job.Removed {
 			continue
 		}
-		if j.Spec.WritesVolume(primary.Key.Name) {
+		if job.Spec.WritesVolume(primary.Key.Name) {
 			return false
 		}
-		found = found || containsAnyPath(primary, j.Spec.Data())
+		hasBindMount = hasBindMount || containsAnyPath(primary, job.Spec.Data())
 	}
-	return found
+	return hasBindMount
 }
 
 // awaitsUpgrade reports whether no job requests the group's copies, and all of them are on nodes with an older version of orch. Those
 // versions never promote an unrequested copy, so a lease would only stop the tasks of a partitioned primary.
 func awaitsUpgrade(w *world.World, group record.VolumeGroup) bool {
-	requestsCopies := func(k record.SlotKey) bool { return w.Index.Jobs[k.Job].Spec.Copies > 0 }
-	if slices.ContainsFunc(group.Slots, requestsCopies) {
-		return false
+	for _, key := range group.Slots {
+		if w.Index.Jobs[key.Job].Spec.Copies > 0 {
+			return false
+		}
 	}
+
 	nodes := ReplicaNodes(w, group.Volumes)
-	return len(nodes) > 0 && !slices.ContainsFunc(nodes, func(id api.NodeID) bool {
-		n := w.Node(id)
-		return n.MovesByVolume || n.Version == "" // the release of a node that was not seen is unknown
-	})
+	for _, id := range nodes {
+		node := w.Node(id)
+		upToDate := node.MovesByVolume
+		versionUnknown := node.Version == ""
+		if upToDate || versionUnknown {
+			return false
+		}
+	}
+	return len(nodes) > 0
 }
 
-// nextQuorum returns the next state of a local primary's quorum: the same pointer if nothing changes, or nil for no quorum. Voters change
-// through a joint quorum of the old and new sets, as in Raft. If failover is not wanted, the quorum shrinks to this node and is then
-// dissolved. The second result reports that a majority has just acknowledged this node's promotion.
-func (m *Manager) nextQuorum(w *world.World, primary *record.Volume, wantsFailover bool) (next *record.Quorum, confirmed bool) {
-	q, onlySelf := primary.Quorum, []api.NodeID{m.self}
-	voters, leaseTime := onlySelf, m.leaseTimeOf(primary)
-	if wantsFailover {
-		voters = m.votersOf(w, q)
+// nextQuorum returns the next state of a local primary's quorum on its way to the wanted voters. It returns the current
+// quorum if nothing changes, and nil for no quorum.
+func (m *Manager) nextQuorum(w *world.World, primary *record.Volume, voters []api.NodeID) *record.Quorum {
+	current := primary.Quorum
+	if current == nil {
+		return m.firstQuorum(primary, voters)
 	}
 
-	switch {
-	case q == nil && len(voters) > 1: // form the first quorum
-		return &record.Quorum{Voters: voters, OldVoters: onlySelf, LeaseTime: leaseTime}, false
-	case q == nil || !m.leaseExpiry(w, primary).After(w.Now): // without the lease, a failover may be in progress
-		return q, false
-	case q.Unconfirmed: // holding the lease proves that a majority knows of the promotion
-		return &record.Quorum{Voters: q.Voters, OldVoters: q.OldVoters, LeaseTime: q.LeaseTime}, true
-	case q.OldVoters != nil && (!m.grantedUntil(w, primary, q.OldVoters, true).After(w.Now) ||
-		!m.grantedUntil(w, primary, q.Voters, true).After(w.Now)):
-		// Both the old and the new voters must have seen the joint quorum.
-		return q, false
-	case q.OpensFailover() && !m.leased(primary.Key.Name):
-		// A container without a lease would keep writing after a failover.
-		return q, false
-	case q.OldVoters != nil && slices.Equal(q.Voters, onlySelf): // only this node is left, so dissolve the quorum
-		return nil, false
-	case q.OldVoters != nil: // complete the change of voters
-		return &record.Quorum{Voters: q.Voters, LeaseTime: q.LeaseTime}, false
-	case !slices.Equal(voters, q.Voters) && m.bug == planted.SkipsJointQuorum: // only the simulator plants bugs
-		return &record.Quorum{Voters: voters, LeaseTime: q.LeaseTime}, false
-	case !slices.Equal(voters, q.Voters): // begin a change of voters
-		return &record.Quorum{Voters: voters, OldVoters: q.Voters, LeaseTime: q.LeaseTime}, false
-	case leaseTime != q.LeaseTime:
-		return &record.Quorum{Voters: q.Voters, LeaseTime: leaseTime}, false
+	// Without the lease, a failover may be in progress.
+	if !m.leaseExpiry(w, primary).After(w.Now) {
+		return current
 	}
-	return q, false
+
+	// Holding the lease proves that a majority knows of this node's promotion, so drop the Unconfirmed flag.
+	if current.Unconfirmed {
+		return &record.Quorum{Voters: current.Voters, OldVoters: current.OldVoters, LeaseTime: current.LeaseTime}
+	}
+
+	if current.OldVoters != nil {
+		return m.finishVoterChange(w, primary)
+	}
+	if !slices.Equal(voters, current.Voters) {
+		return m.beginVoterChange(current, voters)
+	}
+	if leaseTime := m.leaseTimeOf(primary); leaseTime != current.LeaseTime {
+		return &record.Quorum{Voters: current.Voters, LeaseTime: leaseTime}
+	}
+	return current
+}
+
+// firstQuorum returns a volume's initial quorum, which grows from this node to the voters. A single voter needs none.
+func (m *Manager) firstQuorum(primary *record.Volume, voters []api.NodeID) *record.Quorum {
+	if len(voters) <= 1 {
+		return nil
+	}
+	return &record.Quorum{Voters: voters, OldVoters: []api.NodeID{m.self}, LeaseTime: m.leaseTimeOf(primary)}
+}
+
+// beginVoterChange returns a joint quorum of the current and the new voters, as in Raft.
+func (m *Manager) beginVoterChange(current *record.Quorum, voters []api.NodeID) *record.Quorum {
+	if m.bug == planted.SkipsJointQuorum { // simulated fault: switch to the new voters at once
+		return &record.Quorum{Voters: voters, LeaseTime: current.LeaseTime}
+	}
+	return &record.Quorum{Voters: voters, OldVoters: current.Voters, LeaseTime: current.LeaseTime}
+}
+
+// finishVoterChange drops the old voters from the primary's joint quorum. It returns the joint quorum unchanged until
+// that is safe.
+func (m *Manager) finishVoterChange(w *world.World, primary *record.Volume) *record.Quorum {
+	joint := primary.Quorum
+	if !m.haveAcknowledged(w, primary, joint.OldVoters) || !m.haveAcknowledged(w, primary, joint.Voters) {
+		return joint
+	}
+
+	// A container without a lease would keep writing after a failover.
+	if joint.OpensFailover() && !m.allWritersFenced(primary.Key.Name) {
+		return joint
+	}
+
+	if slices.Equal(joint.Voters, []api.NodeID{m.self}) {
+		return nil // only this node is left, so dissolve the quorum
+	}
+	return &record.Quorum{Voters: joint.Voters, LeaseTime: joint.LeaseTime}
+}
+
+// haveAcknowledged reports whether enough of the voters have granted the lease for the primary's current record.
+func (m *Manager) haveAcknowledged(w *world.World, primary *record.Volume, voters []api.NodeID) bool {
+	const currentOnly = true
+	return m.grantedUntil(w, primary, voters, currentOnly).After(w.Now)
 }
 
 // maxVoters limits the voters of a volume. More would only mean more requests.
 const maxVoters = 15
 
-// votersOf returns the sorted voters for a volume whose primary is here. It keeps the voters of the current quorum (which may be nil)
-// that are still members, and adds the oldest other members up to maxVoters. Nodes too old to grant leases are not added.
+// votersOf returns the sorted voters that a local primary should have. The current quorum may be nil.
 func (m *Manager) votersOf(w *world.World, current *record.Quorum) []api.NodeID {
 	voters := []api.NodeID{m.self}
-	if current != nil { // unreachable voters are kept
+	if current != nil {
+		// Keep the current voters that are still members, even if they are unreachable.
 		voters = slices.DeleteFunc(slices.Clone(current.Voters), m.index.IsRemovedNode)
 	}
 
-	for _, n := range nodesByAge(w) {
-		canVote := n.Member && n.Coordinates() && n.CanRead(api.FormatThree)
-		if canVote && len(voters) < maxVoters && !slices.Contains(voters, n.ID) {
-			voters = append(voters, n.ID)
+	// Fill the remaining seats with the oldest members.
+	for _, node := range nodesByAge(w) {
+		if len(voters) < maxVoters && canBeVoter(node) {
+			voters = appendUnique(voters, node.ID)
 		}
 	}
 
@@ -196,39 +276,54 @@ func (m *Manager) votersOf(w *world.World, current *record.Quorum) []api.NodeID 
 	return voters
 }
 
-// nodesByAge lists the nodes in the order in which they joined.
-func nodesByAge(w *world.World) (out []*world.Node) {
-	for _, n := range w.Nodes {
-		out = append(out, n)
-	}
-	slices.SortFunc(out, func(a, b *world.Node) int {
-		if a.Joined != b.Joined {
-			return int(min(max(a.Joined-b.Joined, -1), 1))
-		}
-		return strings.Compare(string(a.ID), string(b.ID))
-	})
-	return out
+// canBeVoter reports whether the node is a coordinating member whose version of orch can grant leases.
+func canBeVoter(node *world.Node) bool {
+	return node.Member && node.Coordinates() && node.CanRead(api.FormatThree)
 }
 
-// leaseTimeOf returns a volume's lease time, which is the longest FailoverAfter among the jobs that mount it and request copies. Read-only
-// jobs count only if all copies exist for their sake. If there is no such job, it returns the current lease time, or two minutes by
-// default.
-func (m *Manager) leaseTimeOf(primary *record.Volume) (out api.Duration) {
-	if primary.Quorum != nil {
-		out = primary.Quorum.LeaseTime
-	}
+// nodesByAge lists the nodes in the order in which they joined.
+func nodesByAge(w *world.World) []*world.Node {
+	nodes := slices.Collect(maps.Values(w.Nodes))
+	slices.SortFunc(nodes, func(a, b *world.Node) int {
+		if a.Joined != b.Joined {
+			return cmp.Compare(a.Joined, b.Joined)
+		}
+		return cmp.Compare(a.ID, b.ID)
+	})
+	return nodes
+}
 
-	forWriters := primary.Demand != nil && primary.Demand.Count > primary.Demand.ForReaders
-	longest := api.Duration(0)
-	for _, name := range m.index.JobsMounting(primary.Key.Name) {
-		j := m.index.Jobs[name]
-		counts := !forWriters || j.Spec.WritesVolume(primary.Key.Name)
-		if j.Spec.Copies > 0 && counts {
-			longest = max(longest, j.Spec.FailoverAfter)
+// defaultLeaseTime is the lease time of a new quorum if no job specifies one.
+const defaultLeaseTime = api.Duration(2 * time.Minute)
+
+// leaseTimeOf returns the lease time that a volume should have: the one that its jobs request, or else the current one.
+func (m *Manager) leaseTimeOf(primary *record.Volume) api.Duration {
+	if requested := m.longestFailoverAfter(primary); requested != 0 {
+		return requested
+	}
+	if primary.Quorum != nil && primary.Quorum.LeaseTime != 0 {
+		return primary.Quorum.LeaseTime
+	}
+	return defaultLeaseTime
+}
+
+// longestFailoverAfter returns the longest FailoverAfter among the jobs that mount the volume and request copies, or 0.
+func (m *Manager) longestFailoverAfter(primary *record.Volume) api.Duration {
+	// Read-only jobs count only if all copies exist for their sake.
+	demand := primary.Demand
+	ignoreReaders := demand != nil && demand.Count > demand.ForReaders
+
+	var longest api.Duration
+	for _, jobName := range m.index.JobsMounting(primary.Key.Name) {
+		job := m.index.Jobs[jobName]
+		if ignoreReaders && !job.Spec.WritesVolume(primary.Key.Name) {
+			continue
+		}
+		if job.Spec.Copies > 0 {
+			longest = max(longest, job.Spec.FailoverAfter)
 		}
 	}
-
-	return cmp.Or(longest, out, api.Duration(2*time.Minute))
+	return longest
 }
 
 // handingOver reports whether a volume is in the last phase of a migration, in which it must have no quorum.
@@ -242,12 +337,13 @@ func (m *Manager) handingOver(name string) bool {
 func (f *volumeFlow) awaitNoQuorum(group record.VolumeGroup) error {
 	m := f.m
 	hasQuorum := func(name string) bool {
-		primary := record.PrimaryOf(m.index.Volumes[name])
+		primary := m.primaryOf(name)
 		return primary != nil && primary.Quorum != nil
 	}
 
-	for until := f.Now.Add(handoverWait); slices.ContainsFunc(group.Volumes, hasQuorum); {
-		if !f.Now.Before(until) {
+	deadline := f.Now.Add(handoverWait)
+	for slices.ContainsFunc(group.Volumes, hasQuorum) {
+		if !f.Now.Before(deadline) {
 			return errors.New("too few nodes are reachable")
 		}
 		if err := f.Do(effect.Pause{For: pollPause}); err != nil {
@@ -261,10 +357,12 @@ func (f *volumeFlow) awaitNoQuorum(group record.VolumeGroup) error {
 // they see the first copy. A timeout is not an error.
 func (f *volumeFlow) awaitQuorum(group record.VolumeGroup) error {
 	isForming := func(name string) bool {
-		primary := record.PrimaryOf(f.m.index.Volumes[name])
+		primary := f.m.primaryOf(name)
 		return primary != nil && primary.Quorum != nil && primary.Quorum.OpensFailover()
 	}
-	for until := f.Now.Add(quorumWait); slices.ContainsFunc(group.Volumes, isForming) && f.Now.Before(until); {
+
+	deadline := f.Now.Add(quorumWait)
+	for slices.ContainsFunc(group.Volumes, isForming) && f.Now.Before(deadline) {
 		if err := f.Do(effect.Pause{For: pollPause}); err != nil {
 			return err
 		}

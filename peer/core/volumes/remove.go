@@ -2,7 +2,6 @@ package volumes
 
 import (
 	"cmp"
-	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -28,80 +27,134 @@ type deletion struct {
 
 // dueDiscards returns a Discard action for each removed volume that may still exist on this node's engine. If another node has restored the
 // record of a volume that is already deleted, it records the deletion again.
-func (m *Manager) dueDiscards(now time.Time) (out []action.Action) {
+func (m *Manager) dueDiscards(now time.Time) (actions []action.Action) {
 	var restoredTooLate []*record.Volume
-	for k, v := range m.index.VolumeRecords {
-		d := m.deletions[k]
-		attempted := d != nil && d.incarnation == v.Incarnation
-		deleted := attempted && d.retryAt.IsZero()
+	for key, volume := range m.index.VolumeRecords {
+		if !m.isDeletableHere(volume) {
+			continue
+		}
 
-		switch {
-		case k.Engine != m.engine || v.Incarnation == 0: // the volume is on another engine, already deleted, or not created by orch
-		case !v.Removed && deleted: // another node has restored the record, and did not know yet that the volume is gone
-			restoredTooLate = append(restoredTooLate, v)
-		case !v.Removed, deleted: // nothing to delete
-		case attempted && now.Before(d.retryAt): // too early to retry
-		case m.index.JobMissedByRemoval(v) != nil: // a job still uses the volume, so its removal will be undone
-		default:
-			m.deletions[k] = &deletion{v.Incarnation, now.Add(discardPause)}
-			out = append(out, action.DiscardOf(v))
+		if !volume.Removed && m.wasDeleted(volume) {
+			restoredTooLate = append(restoredTooLate, volume)
+		} else if m.isDeletionDue(volume, now) {
+			m.deletions[key] = &deletion{incarnation: volume.Incarnation, retryAt: now.Add(discardPause)}
+			actions = append(actions, action.DiscardOf(volume))
 		}
 	}
 
-	maps.DeleteFunc(m.deletions, func(k record.VolumeKey, _ *deletion) bool { return m.index.VolumeRecords[k] == nil })
-	slices.SortFunc(restoredTooLate, record.PrimaryFirst)
-	for _, v := range restoredTooLate {
-		m.host.Put(m.writer.Deleted(v).Record, now)
+	// Forget the deletions of volumes that have left the table.
+	for key := range m.deletions {
+		if m.index.VolumeRecords[key] == nil {
+			delete(m.deletions, key)
+		}
 	}
 
-	slices.SortFunc(out, func(a, b action.Action) int { return cmp.Compare(a.String(), b.String()) })
-	return out
+	slices.SortFunc(restoredTooLate, record.PrimaryFirst)
+	for _, volume := range restoredTooLate {
+		m.host.Put(m.writer.Deleted(volume).Record, now)
+	}
+
+	slices.SortFunc(actions, func(a, b action.Action) int { return cmp.Compare(a.String(), b.String()) })
+	return actions
+}
+
+// isDeletableHere reports whether orch created the volume on this node's engine, and has not recorded its deletion.
+func (m *Manager) isDeletableHere(volume *record.Volume) bool {
+	return m.isLocal(volume) && volume.Incarnation != 0
+}
+
+// deletionOf returns the progress of deleting this incarnation of the volume, or nil if that has not been attempted.
+func (m *Manager) deletionOf(volume *record.Volume) *deletion {
+	attempt := m.deletions[volume.Key]
+	if attempt == nil || attempt.incarnation != volume.Incarnation {
+		return nil
+	}
+	return attempt
+}
+
+// wasDeleted reports whether this node has deleted the volume from its engine.
+func (m *Manager) wasDeleted(volume *record.Volume) bool {
+	attempt := m.deletionOf(volume)
+	return attempt != nil && attempt.retryAt.IsZero()
+}
+
+// awaitsDeletion reports whether the volume was removed and has yet to be deleted from the engine.
+func (m *Manager) awaitsDeletion(volume *record.Volume) bool {
+	if !volume.Removed || m.wasDeleted(volume) {
+		return false
+	}
+
+	// If a job still uses the volume, its removal will be undone.
+	return m.index.JobMissedByRemoval(volume) == nil
+}
+
+// isDeletionDue reports whether the engine should be asked to delete the volume now.
+func (m *Manager) isDeletionDue(volume *record.Volume, now time.Time) bool {
+	attempt := m.deletionOf(volume)
+	if attempt != nil && now.Before(attempt.retryAt) {
+		return false
+	}
+	return m.awaitsDeletion(volume)
 }
 
 // RestoreRemoved undoes the removal of each volume that a job still uses, if the removing node had not heard of that job. Only the job's
 // coordinator does so. It is called at each tick.
 func (m *Manager) RestoreRemoved(w *world.World) {
-	var missed []*record.Volume
-	for _, v := range m.index.VolumeRecords {
-		if j := m.index.JobMissedByRemoval(v); j != nil && w.Coordinator(j) == m.self {
-			missed = append(missed, v)
+	var stillUsed []*record.Volume
+	for _, volume := range m.index.VolumeRecords {
+		job := m.index.JobMissedByRemoval(volume)
+		if job != nil && w.Coordinator(job) == m.self {
+			stillUsed = append(stillUsed, volume)
 		}
 	}
 
-	slices.SortFunc(missed, record.PrimaryFirst)
-	for _, v := range missed {
-		next := m.writer.Restore(v)
-		if len(m.index.Volumes[v.Key.Name]) > 0 && !m.index.OthersMount(record.SlotKey{}, v.Key) {
-			// Make this the newer volume, so that tasks keep using the one on the other engine.
-			next.Stamp.Major = uint64(m.index.NextVolumeIncarnation(v.Key, w.Now))
-		}
-
-		m.log.WithField("volume", v.Key.Name).WithField("job", m.index.JobMissedByRemoval(v).Spec.Name).
-			Warn("keeping a removed volume: the node that removed it did not know that a job uses it")
-		m.host.Put(next.Record, w.Now)
+	slices.SortFunc(stillUsed, record.PrimaryFirst)
+	for _, volume := range stillUsed {
+		m.undoRemoval(volume, w.Now)
 	}
+}
+
+// undoRemoval restores the record of a removed volume that a job still uses.
+func (m *Manager) undoRemoval(volume *record.Volume, now time.Time) {
+	next := m.writer.Restore(volume)
+
+	// The older of two volumes is the primary. Make this the newer one, so that tasks keep using the other.
+	existsElsewhere := len(m.index.Volumes[volume.Key.Name]) > 0
+	if existsElsewhere && !m.anyTaskMounts(volume) {
+		next.Stamp.Major = uint64(m.index.NextVolumeIncarnation(volume.Key, now))
+	}
+
+	job := m.index.JobMissedByRemoval(volume)
+	m.log.WithField("volume", volume.Key.Name).WithField("job", job.Spec.Name).
+		Warn("keeping a removed volume: the node that removed it did not know that a job uses it")
+	m.host.Put(next.Record, now)
+}
+
+// anyTaskMounts reports whether any task may have the volume mounted.
+func (m *Manager) anyTaskMounts(volume *record.Volume) bool {
+	return m.index.OthersMount(record.SlotKey{}, volume.Key) // the zero key excludes no slot
 }
 
 // Undeleted lists the removed volumes that may still exist on the engine, including volumes whose deletion has just failed.
-func (m *Manager) Undeleted() (out []action.Discard) {
-	for k, v := range m.index.VolumeRecords {
-		if !v.Removed || k.Engine != m.engine || v.Incarnation == 0 || m.index.JobMissedByRemoval(v) != nil {
-			continue
-		}
-		if d := m.deletions[k]; d == nil || d.incarnation != v.Incarnation || !d.retryAt.IsZero() {
-			out = append(out, action.DiscardOf(v))
+func (m *Manager) Undeleted() (discards []action.Discard) {
+	for _, volume := range m.index.VolumeRecords {
+		if m.isDeletableHere(volume) && m.awaitsDeletion(volume) {
+			discards = append(discards, action.DiscardOf(volume))
 		}
 	}
-	return out
+	return discards
 }
 
 // NoteDiscarded notes that the engine does not have a removed volume anymore.
-func (m *Manager) NoteDiscarded(a action.Discard, now time.Time) {
-	if d := m.deletions[a.Volume]; d != nil && d.incarnation == a.Incarnation {
-		d.retryAt = time.Time{}
+func (m *Manager) NoteDiscarded(discard action.Discard, now time.Time) {
+	attempt := m.deletions[discard.Volume]
+	if attempt != nil && attempt.incarnation == discard.Incarnation {
+		attempt.retryAt = time.Time{} // marks the deletion as complete
 	}
-	if v := m.index.Volume(a.Volume); v != nil && v.Removed && v.Incarnation == a.Incarnation {
-		m.host.Put(m.writer.Deleted(v).Record, now)
+
+	volume := m.index.Volume(discard.Volume)
+	if volume != nil && volume.Removed && volume.Incarnation == discard.Incarnation {
+		m.host.Put(m.writer.Deleted(volume).Record, now)
 	}
 }
 
@@ -109,61 +162,78 @@ func (m *Manager) NoteDiscarded(a action.Discard, now time.Time) {
 // complete data, its node sets the data aside instead of deleting it.
 func (m *Manager) WithdrawVolume(name string, now time.Time) ([]gossip.Record, error) {
 	var out []*record.Volume
-	for _, v := range m.index.Volumes[name] {
-		out = append(out, m.writer.Withdraw(v))
+	for _, volume := range m.index.Volumes[name] {
+		out = append(out, m.writer.Withdraw(volume))
 	}
 	return record.EncodeVolumes(out, now)
 }
 
 // WithdrawReplica is like [Manager.WithdrawVolume], but removes only the copy with the given key.
-func (m *Manager) WithdrawReplica(k record.VolumeKey, now time.Time) ([]gossip.Record, error) {
-	v := m.index.Volume(k)
-	if !v.IsReplica() {
-		return nil, world.VolumeNotFound(k.Name)
+func (m *Manager) WithdrawReplica(key record.VolumeKey, now time.Time) ([]gossip.Record, error) {
+	volume := m.index.Volume(key)
+	if !volume.IsReplica() {
+		return nil, world.VolumeNotFound(key.Name)
 	}
-	return record.EncodeVolumes([]*record.Volume{m.writer.Withdraw(v)}, now)
+	return record.EncodeVolumes([]*record.Volume{m.writer.Withdraw(volume)}, now)
 }
 
-// RemoveVolume returns the records that remove a named volume from one node, or from all nodes if node is "". It refuses to remove
-// data that a job uses. If node is a former primary with writes that were never replicated, that node sets them aside.
+// RemoveVolume returns the records that remove a named volume from one node, or from all nodes if node is "". It refuses
+// to remove data that a job uses.
 func (m *Manager) RemoveVolume(name string, node api.NodeID, now time.Time) ([]gossip.Record, error) {
 	if len(m.index.Unreadable) > 0 {
 		return nil, api.Errorf(api.NewerRelease, "node %s cannot read some jobs, so volume %s may still be in use", m.name, name).
 			WithHint("upgrade this node, or connect to a node with the latest version of orch")
 	}
 
-	w, users := m.host.World(now), m.index.JobsMounting(name)
-	var out []*record.Volume
-	for _, v := range m.index.Volumes[name] {
-		if node != "" && !slices.Contains(w.NodesWith(v), node) {
+	w := m.host.World(now)
+	jobs := m.index.JobsMounting(name)
+	singleNode := node != ""
+
+	var removals []*record.Volume
+	for _, volume := range m.index.Volumes[name] {
+		if singleNode && !slices.Contains(w.NodesWith(volume), node) {
 			continue
 		}
 
-		if len(users) > 0 && policy.Replicas(w).IsUsed(v) {
-			return nil, api.Errorf(api.VolumeInUse, "volume %s is used by %s", name, strings.Join(users, ", ")).
-				WithHint(reason.TryRemoveJob)
-		}
-
-		// Even outdated data may still be mounted by a task that has not stopped yet.
-		if !v.IsReplica() && len(users) > 0 && w.IsReachable(v) && m.index.OthersMount(record.SlotKey{}, v.Key) {
-			return nil, api.Errorf(api.VolumeInUse, "a task on %s is still using volume %s", w.NameOf(w.NodeOfVolume(v)), name).
-				WithHint("to find the task, run: orch ps")
-		}
-
-		removal := m.writer.Remove(v)
-		if len(users) > 0 {
+		removal := m.writer.Remove(volume)
+		if len(jobs) > 0 {
+			if err := m.checkNotInUse(w, volume, jobs); err != nil {
+				return nil, err
+			}
 			removal.MarkUnused()
 		}
-		if node != "" && v.IsOriginal() && policy.Replicas(w).HasLateWrites(v, nil) {
-			removal.Unfinished = true // makes the node set the data aside instead of deleting it
+
+		// A former primary may have writes that were never replicated. Make its node set them aside.
+		if singleNode && volume.IsOriginal() && policy.Replicas(w).HasLateWrites(volume, nil) {
+			removal.Unfinished = true
 		}
-		out = append(out, removal)
+		removals = append(removals, removal)
 	}
 
-	if len(out) == 0 {
+	if len(removals) == 0 {
 		return nil, world.VolumeNotFound(name)
 	}
-	return record.EncodeVolumes(out, now)
+	return record.EncodeVolumes(removals, now)
+}
+
+// checkNotInUse returns an error if the given jobs, which mount the volume's name, use its data on this particular engine.
+func (m *Manager) checkNotInUse(w *world.World, volume *record.Volume, jobs []string) error {
+	name := volume.Key.Name
+	if policy.Replicas(w).IsUsed(volume) {
+		return api.Errorf(api.VolumeInUse, "volume %s is used by %s", name, strings.Join(jobs, ", ")).
+			WithHint(reason.TryRemoveJob)
+	}
+	if volume.IsReplica() {
+		return nil
+	}
+
+	// Even outdated data may still be mounted by a task that has not stopped yet.
+	if w.IsReachable(volume) && m.anyTaskMounts(volume) {
+		nodeName := w.NameOf(w.NodeOfVolume(volume))
+		return api.Errorf(api.VolumeInUse, "a task on %s is still using volume %s", nodeName, name).
+			WithHint("to find the task, run: orch ps")
+	}
+	return nil
 }
 
 // discard deletes a removed volume from the engine, and records the deletion.

@@ -19,14 +19,20 @@ import (
 // has no volume with that name.
 func (m *Manager) Replaces(name string, missing bool, now time.Time) bool {
 	w := m.host.World(now)
-	primary := w.PrimaryOf(name)
-	if primary != nil && primary.Key.Engine == m.engine {
-		return missing && !primary.MayBeEmpty && policy.Recovery(w).CanRecreate(name)
+	if primary := w.PrimaryOf(name); m.isLocal(primary) {
+		lostHere := missing && !primary.MayBeEmpty
+		return lostHere && policy.Recovery(w).CanRecreate(name)
 	}
-	// A restore into old data would mix the two, and a volume that is being deleted would take the new data along.
-	own := m.OwnRecord(name)
-	hasOld := own != nil && (!own.Removed || own.Incarnation != 0)
-	return policy.Recovery(w).IsGone(name) && !hasOld
+
+	if local := m.OwnRecord(name); local != nil {
+		if !local.Removed {
+			return false // a restore would mix with the old data
+		}
+		if local.Incarnation != 0 {
+			return false // the pending deletion would also delete the new data
+		}
+	}
+	return policy.Recovery(w).IsGone(name)
 }
 
 // RefuseBesideReplicas returns an error if a user tries to recreate a volume that this node, its primary, has lost while other nodes
@@ -34,16 +40,22 @@ func (m *Manager) Replaces(name string, missing bool, now time.Time) bool {
 func (m *Manager) RefuseBesideReplicas(name string, now time.Time) error {
 	w := m.host.World(now)
 	primary := w.PrimaryOf(name)
-	if primary == nil || primary.Key.Engine != m.engine {
+	if !m.isLocal(primary) || primary.MayBeEmpty {
+		return nil // this node had no data to lose
+	}
+	if len(primary.Options) > 0 {
+		return nil // the data is stored outside the engine
+	}
+	if policy.Recovery(w).CanRecreate(name) {
 		return nil
 	}
 
-	hadData := !primary.MayBeEmpty && len(primary.Options) == 0 // with options, the data is stored outside the engine
 	slots := m.slotsMounting(name)
-	if !hadData || policy.Recovery(w).CanRecreate(name) || len(slots) == 0 {
+	if len(slots) == 0 {
 		return nil
 	}
-	return api.Errorf(api.VolumeDiffers, "%s", policy.Recovery(w).WhyVolumeLost(slots[0], m.name, name)).WithHint(reason.TryBackupInstead)
+	why := policy.Recovery(w).WhyVolumeLost(slots[0], m.name, name)
+	return api.Errorf(api.VolumeDiffers, "%s", why).WithHint(reason.TryBackupInstead)
 }
 
 // Replace returns the records that replace a lost volume with a volume on this node's engine. If the lost volume's node returns, its data
@@ -51,23 +63,26 @@ func (m *Manager) RefuseBesideReplicas(name string, now time.Time) error {
 func (m *Manager) Replace(name string, replacement runtime.Volume, contents Contents, now time.Time) ([]gossip.Record, error) {
 	w := m.host.World(now)
 	primary := w.PrimaryOf(name)
-	if primary == nil || primary.Key.Engine != m.engine && !policy.Recovery(w).IsGone(name) {
+	claimedElsewhere := primary != nil && !m.isLocal(primary) && !policy.Recovery(w).IsGone(name)
+	if primary == nil || claimedElsewhere {
 		return nil, api.Errorf(api.VolumeDiffers, "volume %s was just claimed or removed by another node", name)
 	}
 	if err := m.MayAdoptAsReplacement(name, contents); err != nil {
 		return nil, err
 	}
 
-	next := m.movedVolume(w, name, primary, api.Node{ID: m.self, Name: m.name}, replacement.Made)
-	own := next[len(next)-1]
-	own.Driver = cmp.Or(replacement.Driver, "local")
-	own.Options = replacement.Options
-	own.Shared = replacement.Shared
+	self := api.Node{ID: m.self, Name: m.name}
+	records := m.recordsForMove(w, name, primary, self, replacement.Made)
+	local := newPrimaryIn(records)
+	local.Driver = cmp.Or(replacement.Driver, "local")
+	local.Options = replacement.Options
+	local.Shared = replacement.Shared
 
-	// If the replacement is empty, its jobs wait until it is filled from a backup.
-	own.Filling = record.Filling{}
 	if contents == NoData {
-		own.Filling = record.Filling{TakenEmpty: true, FillFor: m.index.JobsMounting(name)}
+		// The volume's jobs wait until it is filled from a backup.
+		local.Filling = record.Filling{TakenEmpty: true, FillFor: m.index.JobsMounting(name)}
+	} else {
+		local.Filling = record.Filling{}
 	}
-	return record.EncodeVolumes(next, now)
+	return record.EncodeVolumes(records, now)
 }

@@ -2,7 +2,6 @@ package volumes
 
 import (
 	"cmp"
-	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -29,25 +28,25 @@ const (
 // settings holds a volume group's replication settings: the number of copies, the interval between snapshots, and how long tasks may be
 // paused for a snapshot.
 type settings struct {
-	count           int
-	every, maxPause time.Duration
+	count              int
+	interval, maxPause time.Duration
 }
 
 // A replication is what a primary remembers about the copies of one volume group.
 type replication struct {
 	record.VolumeGroup
 	settings
-	flow    *flow.Flow // nil between tries
-	stopped bool       // the flow was canceled
-	began   time.Time  // when this node began to replicate the group
-	due     time.Time  // when the next update is due
+	flow      *flow.Flow // nil between tries
+	canceled  bool       // the flow was canceled
+	startedAt time.Time  // when this node began to replicate the group
+	due       time.Time  // when the next update is due
 
 	// By the id of a copy's engine.
 
 	snapshotTimes map[string]time.Time // the time of the last snapshot that the copy has received
 	failures      map[string]string    // why the last update of the copy failed, or ""
 	refusedUntil  map[string]time.Time // the engine has refused a copy, and is not asked again until then
-	newer         map[string]bool      // the copy has data that this node never sent
+	hasNewerData  map[string]bool      // the copy has data that this node never sent
 }
 
 // checkReplicas returns the due replication actions: updates from this node's primaries, and publishing the snapshot times of its copies.
@@ -61,193 +60,255 @@ func (m *Manager) checkReplicas(w *world.World) []action.Action {
 }
 
 // dueReplications returns a Replicate action for each local primary volume group whose next update is due, or whose settings have changed.
-func (m *Manager) dueReplications(w *world.World) (out []action.Action) {
+func (m *Manager) dueReplications(w *world.World) (actions []action.Action) {
 	seen := map[string]bool{}
 	for _, name := range m.index.ReplicatedVolumes() {
 		if seen[name] || !m.isSource(w, name) {
 			continue
 		}
 
-		g := policy.Replicas(w).CopyGroupOf(name)
-		for _, name := range g.Volumes {
-			seen[name] = true
+		group := policy.Replicas(w).CopyGroupOf(name)
+		for _, member := range group.Volumes {
+			seen[member] = true
 		}
-
-		migrating := slices.ContainsFunc(g.Volumes, func(name string) bool { return m.isMigrating(name, w.Now) })
-		if !m.holdsLeases(w, g.Volumes) || len(m.replicating(g.Volumes)) > 0 || migrating {
+		if !m.canStartReplication(w, group) {
 			continue
 		}
 
-		state := m.ensureReplication(g, w.Now)
+		state := m.ensureReplication(group, w.Now)
+		m.expediteIfDiverged(w, state)
 
-		// A former primary sets its unreplicated writes aside only during an update, so do not wait for a long interval.
-		if soon := w.Now.Add(divergedPause); state.due.After(soon) && m.hasUntriedDiverged(w, state) {
-			state.due = soon
-		}
-		if next := settingsOf(w, g); next != state.settings || !w.Now.Before(state.due) {
-			state.VolumeGroup, state.settings = g, next
-			out = append(out, action.Replicate{VolumeGroup: g})
+		wanted := settingsOf(w, group)
+		isDue := !w.Now.Before(state.due)
+		if isDue || wanted != state.settings {
+			state.VolumeGroup = group
+			state.settings = wanted
+			actions = append(actions, action.Replicate{VolumeGroup: group})
 		}
 	}
 
-	maps.DeleteFunc(m.replications, func(name string, state *replication) bool { return !seen[name] && state.flow == nil })
-	return out
+	// Forget the groups that this node no longer replicates.
+	for name, state := range m.replications {
+		if !seen[name] && state.flow == nil {
+			delete(m.replications, name)
+		}
+	}
+	return actions
+}
+
+// canStartReplication reports whether this node holds the group's leases, and is neither migrating nor replicating it.
+func (m *Manager) canStartReplication(w *world.World, group record.VolumeGroup) bool {
+	for _, name := range group.Volumes {
+		if m.isMigrating(name, w.Now) {
+			return false
+		}
+	}
+	return m.holdsLeases(w, group.Volumes) && len(m.runningReplications(group.Volumes)) == 0
+}
+
+// expediteIfDiverged brings the group's next update forward if a former primary is waiting for one. That node sets its
+// unreplicated writes aside only during an update.
+func (m *Manager) expediteIfDiverged(w *world.World, state *replication) {
+	soon := w.Now.Add(divergedPause)
+	if state.due.After(soon) && m.hasUntriedDiverged(w, state) {
+		state.due = soon
+	}
 }
 
 // hasUntriedDiverged reports whether a reachable former primary has become a copy of the group and has not been sent an update yet.
 func (m *Manager) hasUntriedDiverged(w *world.World, state *replication) bool {
-	return slices.ContainsFunc(state.Volumes, func(name string) bool {
-		return slices.ContainsFunc(m.index.Volumes[name], func(v *record.Volume) bool {
-			_, tried := state.failures[v.Key.Engine]
-			return v.Role() == record.RoleDiverged && !tried && w.IsReachable(v)
-		})
-	})
+	for _, name := range state.Volumes {
+		for _, volume := range m.index.Volumes[name] {
+			if _, tried := state.failures[volume.Key.Engine]; tried {
+				continue // every update leaves an entry, even if it succeeds
+			}
+			if volume.Role() == record.RoleDiverged && w.IsReachable(volume) {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 // isMigrating reports whether an attempt to migrate the named volume is due or in progress. It returns false between attempts, so that
 // replication continues even if the migration never succeeds.
 func (m *Manager) isMigrating(name string, now time.Time) bool {
 	state := m.migrations[name]
-	return state != nil && (state.flow != nil || !now.Before(state.retryAt))
+	if state == nil {
+		return false
+	}
+	return state.flow != nil || state.isDue(now)
 }
 
 // isSource reports whether this node manages the named volume's primary, and the primary holds current data to replicate.
 func (m *Manager) isSource(w *world.World, name string) bool {
-	primary := record.PrimaryOf(m.index.Volumes[name])
-	return m.manages(w, primary) && !primary.Unused && !w.LacksPrimary(name) && w.HasData(name)
+	primary := m.primaryOf(name)
+	if !m.manages(w, primary) || primary.Unused {
+		return false
+	}
+	return !w.LacksPrimary(name) && w.HasData(name)
 }
+
+// replicaCount returns the number of nodes with a copy of the named volume.
+func replicaCount(w *world.World, name string) int { return len(ReplicaNodes(w, []string{name})) }
 
 // manages reports whether this node is responsible for the volume, which may be nil. If several nodes share the volume's engine, only one
 // of them is responsible.
-func (m *Manager) manages(w *world.World, v *record.Volume) bool {
-	return v != nil && v.Key.Engine == m.engine && w.NodeOfVolume(v) == m.self
+func (m *Manager) manages(w *world.World, volume *record.Volume) bool {
+	return volume != nil && volume.Key.Engine == m.engine && w.NodeOfVolume(volume) == m.self
 }
 
 // ensureReplication returns the group's replication state. It creates a fresh state if there is none, or if the group's volumes have
 // changed.
 func (m *Manager) ensureReplication(group record.VolumeGroup, now time.Time) *replication {
-	state := m.replications[group.Volumes[0]]
-	if state == nil || !slices.Equal(state.Volumes, group.Volumes) {
-		state = &replication{
-			began: now, snapshotTimes: map[string]time.Time{}, failures: map[string]string{},
-			refusedUntil: map[string]time.Time{}, newer: map[string]bool{},
-		}
-		m.replications[group.Volumes[0]] = state
+	existing := m.replications[group.Volumes[0]]
+	if existing != nil && slices.Equal(existing.Volumes, group.Volumes) {
+		return existing
 	}
+
+	state := &replication{
+		startedAt:     now,
+		snapshotTimes: map[string]time.Time{},
+		failures:      map[string]string{},
+		refusedUntil:  map[string]time.Time{},
+		hasNewerData:  map[string]bool{},
+	}
+	m.replications[group.Volumes[0]] = state
 	return state
 }
 
-// replicating lists the replications with a running flow that include one of the volumes.
-func (m *Manager) replicating(volumes []string) (out []*replication) {
-	for _, t := range m.replications {
-		if t.flow != nil && slices.ContainsFunc(volumes, func(name string) bool { return slices.Contains(t.Volumes, name) }) {
-			out = append(out, t)
+// runningReplications lists the replications with a running flow that include one of the volumes.
+func (m *Manager) runningReplications(volumes []string) (running []*replication) {
+	for _, state := range m.replications {
+		if state.flow != nil && slices.ContainsFunc(volumes, state.includes) {
+			running = append(running, state)
 		}
 	}
-	return out
+	return running
 }
 
-// cancelReplication cancels the flows that replicate any of the volumes, and reports whether none was running.
+// includes reports whether the named volume is in the replicated group.
+func (r *replication) includes(volume string) bool { return slices.Contains(r.Volumes, volume) }
+
+// cancelReplication cancels the flows that replicate any of the volumes, and reports whether there were any.
 func (m *Manager) cancelReplication(volumes []string) bool {
-	all := m.replicating(volumes)
-	for _, t := range all {
-		t.stopped = true
-		t.flow.Cancel()
+	running := m.runningReplications(volumes)
+	for _, state := range running {
+		state.canceled = true
+		state.flow.Cancel()
 	}
-	return len(all) == 0
+	return len(running) > 0
 }
 
-// replicaEngines lists the engines that have copies of a volume group, best first, and counts the usable ones. A copy is usable if its node
-// could run the group's tasks. Usable copies come first. Ties go to the newest snapshot, and then to the oldest copy, which has the longest
-// history.
-func (m *Manager) replicaEngines(w *world.World, state *replication) (engines []string, usable int) {
+// replicaEngines lists the engines that have copies of a volume group, best first, and counts the usable ones. A copy is
+// usable if its node could run the group's tasks. Usable copies come first.
+func (m *Manager) replicaEngines(w *world.World, state *replication) (engines []string, usableCount int) {
+	var usable, unusable []string
+	for _, engine := range m.enginesByFreshness(state) {
+		node := w.NodeOfEngine(engine)
+		if node != nil && m.canHoldReplica(w, state.VolumeGroup, node) {
+			usable = append(usable, engine)
+		} else {
+			unusable = append(unusable, engine)
+		}
+	}
+	return slices.Concat(usable, unusable), len(usable)
+}
+
+// enginesByFreshness lists the engines that have copies of a volume group, starting with the newest snapshot. Ties go to
+// the oldest copy, which has the longest history.
+func (m *Manager) enginesByFreshness(state *replication) (engines []string) {
 	for _, name := range state.Volumes {
-		for _, v := range m.index.Volumes[name] {
-			if v.IsReplica() && !slices.Contains(engines, v.Key.Engine) {
-				engines = append(engines, v.Key.Engine)
+		for _, volume := range m.index.Volumes[name] {
+			if volume.IsReplica() {
+				engines = appendUnique(engines, volume.Key.Engine)
 			}
 		}
 	}
 
-	isUsable := map[string]bool{}
-	for _, engine := range engines {
-		if n := w.NodeOfEngine(engine); n != nil && m.canHoldReplica(w, state.VolumeGroup, n) {
-			isUsable[engine] = true
-		}
-	}
-
 	slices.SortFunc(engines, func(a, b string) int {
-		switch {
-		case isUsable[a] && !isUsable[b]:
-			return -1
-		case isUsable[b] && !isUsable[a]:
-			return 1
-		}
-		return cmp.Or(state.snapshotTimes[b].Compare(state.snapshotTimes[a]),
-			cmp.Compare(m.index.VolumeCreatedAt(state.Volumes[0], a), m.index.VolumeCreatedAt(state.Volumes[0], b)), strings.Compare(a, b))
+		name := state.Volumes[0]
+		newestSnapshotFirst := state.snapshotTimes[b].Compare(state.snapshotTimes[a])
+		oldestCopyFirst := cmp.Compare(m.index.VolumeCreatedAt(name, a), m.index.VolumeCreatedAt(name, b))
+		return cmp.Or(newestSnapshotFirst, oldestCopyFirst, strings.Compare(a, b))
 	})
-	return engines, len(isUsable)
+	return engines
 }
 
-// AcceptsReplica reports whether this node should accept a snapshot of the volume from the sender. The table must list this engine as a
-// copy and the sender as the primary. Otherwise a late message could revive a removed copy, or an old primary could overwrite newer data.
-// It also returns the incarnation that the engine should store with the copy.
-//
-// A node that is not ready accepts nothing. An update converts a copy written by an older version of orch, and an upgrade rolls back to
-// that version if the node does not become ready.
+// AcceptsReplica reports whether this node should accept a snapshot of the volume from the sender. It also returns the
+// incarnation that the engine should store with the copy.
 func (m *Manager) AcceptsReplica(volume string, sender api.NodeID, now time.Time) (incarnation int64, ok bool) {
-	own := m.index.Volume(record.VolumeKey{Name: volume, Engine: m.engine})
-	primary := record.PrimaryOf(m.index.Volumes[volume])
-	if m.bug == planted.AcceptsAnyReplica { // only the simulator plants bugs
+	if m.bug == planted.AcceptsAnyReplica { // simulated fault: skip all checks
 		return 1, true
 	}
+
+	// A late message must not revive a removed copy.
+	primary := m.primaryOf(volume)
 	if primary == nil || !m.index.HasReplica(volume, m.engine) {
 		return 0, false
 	}
 
-	if w := m.host.World(now); w.NotReady != nil || w.Node(sender).Engine() != primary.Key.Engine {
+	// Until the node is ready, an upgrade may still be rolled back. An update would already have converted the copy
+	// from the older version's format.
+	w := m.host.World(now)
+	if w.NotReady != nil {
 		return 0, false
 	}
-	return own.Incarnation, true
+
+	// An old primary must not overwrite newer data.
+	if w.Node(sender).Engine() != primary.Key.Engine {
+		return 0, false
+	}
+	return m.OwnRecord(volume).Incarnation, true
 }
 
-// canHoldReplica reports whether the node is suitable for a copy of the volume group. It must be a member that is not leaving and has not
-// been unreachable for long. It must also be able to run the group's writing tasks after a failover.
-func (m *Manager) canHoldReplica(w *world.World, group record.VolumeGroup, n *world.Node) bool {
-	longAway := !n.Up() && w.Now.Sub(n.AbsentSince) >= replaceAfter
-	if !n.IsMember() || n.State == world.StateLeaving || longAway {
+// canHoldReplica reports whether the node is suitable for a copy of the volume group.
+func (m *Manager) canHoldReplica(w *world.World, group record.VolumeGroup, node *world.Node) bool {
+	if !node.IsMember() || node.State == world.StateLeaving {
 		return false
 	}
-	return !slices.ContainsFunc(policy.Replicas(w).WriterSlots(group), func(k record.SlotKey) bool {
-		j := m.index.Jobs[k.Job]
-		lacksDriver := !slices.Contains(n.Drivers, j.Spec.Driver) && n.Up()
-		return lacksDriver || w.WhyConstraintUnmet(j, n) != nil || w.WhyCannotRead(n, k) != nil
-	})
+	if !node.Up() && w.Now.Sub(node.AbsentSince) >= replaceAfter {
+		return false // unreachable for too long
+	}
+
+	// The node must be able to run the group's writers after a failover.
+	for _, key := range policy.Replicas(w).WriterSlots(group) {
+		job := m.index.Jobs[key.Job]
+		if node.Up() && !slices.Contains(node.Drivers, job.Spec.Driver) {
+			return false
+		}
+		if w.WhyConstraintUnmet(job, node) != nil || w.WhyCannotRead(node, key) != nil {
+			return false
+		}
+	}
+	return true
 }
 
 // replicaRecord returns the record of a copy of the named volume on a node's engine, and whether that record has yet to be stored.
-func (m *Manager) replicaRecord(name string, node *world.Node, now time.Time) (v *record.Volume, isNew bool) {
+func (m *Manager) replicaRecord(name string, node *world.Node, now time.Time) (replica *record.Volume, isNew bool) {
 	key := record.VolumeKey{Name: name, Engine: node.Engine()}
 	old := m.index.Volume(key)
 	if old.IsReplica() {
 		return old, false
 	}
 
-	incarnation := m.index.NextVolumeIncarnation(key, now)
-	if old != nil && old.Replica && old.Incarnation != 0 {
-		// The node has not confirmed the removal, so it may yet promote that copy. [record.Overruling] has to win then.
-		incarnation = int64(old.Stamp.Major) + 1
-	}
-
-	next := record.Volume{
-		Node: node.ID, NodeName: node.Name, Driver: "local", Incarnation: incarnation, Key: key, Stamp: m.writer.First(uint64(incarnation)),
-	}
-	if old.Exists() { // an old primary, which its tasks have left
+	var next record.Volume
+	if old.Exists() { // a former primary
 		next = *old
 		next.Stamp = m.writer.Next(old.Stamp)
+	} else {
+		incarnation := m.newReplicaIncarnation(key, now)
+		next = record.Volume{
+			Node:        node.ID,
+			NodeName:    node.Name,
+			Driver:      "local",
+			Incarnation: incarnation,
+			Key:         key,
+			Stamp:       m.writer.First(uint64(incarnation)),
+		}
 	}
 
-	if primary := record.PrimaryOf(m.index.Volumes[name]); primary != nil {
+	if primary := m.primaryOf(name); primary != nil {
 		next.Options = primary.Options
 	}
 	next.Inherit(m.index.Volumes[name])
@@ -255,54 +316,42 @@ func (m *Manager) replicaRecord(name string, node *world.Node, now time.Time) (v
 	return &next, true
 }
 
+// newReplicaIncarnation returns the incarnation for a new copy on an engine where the volume is absent or removed.
+func (m *Manager) newReplicaIncarnation(key record.VolumeKey, now time.Time) int64 {
+	old := m.index.Volume(key)
+	deletionUnconfirmed := old != nil && old.Replica && old.Incarnation != 0
+	if deletionUnconfirmed {
+		// The node may yet promote the removed copy. Stay low enough for [record.Overruling] to win in that case.
+		return int64(old.Stamp.Major) + 1
+	}
+	return m.index.NextVolumeIncarnation(key, now)
+}
+
 // refusedReplica returns the record that cancels a copy whose engine refused the first snapshot. A former primary, or a volume that was
 // created for read-only tasks, becomes a regular volume again and keeps its data.
-func (m *Manager) refusedReplica(v *record.Volume) *record.Volume {
-	if !v.WasLeft() && !v.ForReaders {
-		return m.writer.Withdraw(v)
+func (m *Manager) refusedReplica(volume *record.Volume) *record.Volume {
+	if !volume.WasLeft() && !volume.ForReaders {
+		return m.writer.Withdraw(volume)
 	}
-	next := *v
+	next := *volume
 	next.UndoReplica()
-	next.Stamp = m.writer.Next(v.Stamp)
+	next.Stamp = m.writer.Next(volume.Stamp)
 	return &next
 }
 
 // whyNotReplicated returns the most important problem with a volume group's copies, for display to users, or nil if there is none. The
 // placement failure, if not nil, explains why no further copy could be added.
 func (m *Manager) whyNotReplicated(w *world.World, state *replication, placementFailure *reason.Reason) *reason.Reason {
-	engines, usable := m.replicaEngines(w, state)
 	if newer := m.newerReplicas(state.VolumeGroup, w.Now); len(newer) > 0 {
 		return whyBehind(w, m.index.LeadingSlot(state.VolumeGroup), newer[0])
 	}
+
+	engines, usable := m.replicaEngines(w, state)
 	if usable < state.count && placementFailure != nil {
 		return reason.New(reason.FewReplicas, usable, state.count, placementFailure)
 	}
-
-	// A copy is reported as stale once it has missed two updates and the grace period has passed.
-	staleBefore := w.Now.Add(-2*state.every - staleGrace)
-	for i, engine := range engines {
-		n, snapshotTime := w.NodeOfEngine(engine), state.snapshotTimes[engine]
-		if n == nil || snapshotTime.After(staleBefore) || state.began.After(staleBefore) {
-			continue
-		}
-
-		keepsFailing := state.failures[engine] != "" && staysUp(n) && w.Now.Sub(n.Since) > staleGrace
-
-		// An unreachable surplus copy is harmless. A reachable one that keeps failing is reported, because tasks can read it.
-		if i >= state.count && !keepsFailing {
-			continue
-		}
-
-		_, obstacle := m.blocksGroup(w, state, n)
-		why := cmp.Or(obstacle.String(), state.failures[engine], "the node has not responded")
-		if !n.Up() {
-			why = reason.New(reason.ReplicaNodeUnreachable, n.AbsentSince.UTC().Format(time.RFC3339)).String()
-		}
-
-		if snapshotTime.IsZero() {
-			return reason.New(reason.NoReplicaYet, w.NameOf(n.ID), why)
-		}
-		return reason.New(reason.StaleReplica, w.NameOf(n.ID), snapshotTime.UTC().Format(time.RFC3339), why)
+	if why := m.firstStaleReplica(w, state, engines); why != nil {
+		return why
 	}
 
 	if mounts := mountsOf(w, state.VolumeGroup); len(mounts) > 0 {
@@ -311,21 +360,76 @@ func (m *Manager) whyNotReplicated(w *world.World, state *replication, placement
 	return nil
 }
 
+// firstStaleReplica describes the first stale copy that users should know about, or returns nil. The engines must be
+// sorted best first.
+func (m *Manager) firstStaleReplica(w *world.World, state *replication, engines []string) *reason.Reason {
+	// A copy is stale once it has missed two updates and the grace period has passed.
+	maxAge := 2*state.interval + staleGrace
+	cutoff := w.Now.Add(-maxAge)
+	if state.startedAt.After(cutoff) {
+		return nil
+	}
+
+	for rank, engine := range engines {
+		node := w.NodeOfEngine(engine)
+		snapshotTime := state.snapshotTimes[engine]
+		if node == nil || snapshotTime.After(cutoff) {
+			continue
+		}
+
+		// A surplus copy matters only if it is reachable and keeps failing, because tasks can read it.
+		isSurplus := rank >= state.count
+		steadilyUp := staysUp(node) && w.Now.Sub(node.Since) > staleGrace
+		keepsFailing := steadilyUp && state.failures[engine] != ""
+		if isSurplus && !keepsFailing {
+			continue
+		}
+
+		cause := m.causeOfStaleness(w, state, node, engine)
+		if snapshotTime.IsZero() {
+			return reason.New(reason.NoReplicaYet, w.NameOf(node.ID), cause)
+		}
+		return reason.New(reason.StaleReplica, w.NameOf(node.ID), snapshotTime.UTC().Format(time.RFC3339), cause)
+	}
+	return nil
+}
+
+// causeOfStaleness explains why the copy on a node's engine is not being updated.
+func (m *Manager) causeOfStaleness(w *world.World, state *replication, node *world.Node, engine string) string {
+	if !node.Up() {
+		since := node.AbsentSince.UTC().Format(time.RFC3339)
+		return reason.New(reason.ReplicaNodeUnreachable, since).String()
+	}
+	if _, obstacle := m.blocksGroup(w, state, node); obstacle != nil {
+		return obstacle.String()
+	}
+	if failure := state.failures[engine]; failure != "" {
+		return failure
+	}
+	return "the node has not responded"
+}
+
 // ReplicateNow schedules an update of a volume's copies for the next tick, because the given node has found its copy damaged. It reports
 // whether this node currently replicates the volume, whether an update is in progress, and why the last update of that node's copy failed.
 func (m *Manager) ReplicateNow(volume string, node api.NodeID, now time.Time) (replicated, busy bool, fault string) {
-	if m.isMigrating(volume, now) { // a migration repairs the target's copy, and the new primary the others
+	// A migration repairs the target's copy, and the new primary then repairs the others.
+	if m.isMigrating(volume, now) {
 		return false, false, ""
 	}
 
-	for _, t := range m.replications {
-		if !slices.Contains(t.Volumes, volume) {
+	for _, state := range m.replications {
+		if !state.includes(volume) {
 			continue
 		}
-		t.due, m.replicaCheckAt = time.Time{}, time.Time{}
+
+		// The zero time makes both the update and the next check due immediately.
+		state.due = time.Time{}
+		m.replicaCheckAt = time.Time{}
+
+		engine := m.host.World(now).Node(node).Engine()
 		replicated = true
-		busy = t.flow != nil
-		fault = t.failures[m.host.World(now).Node(node).Engine()]
+		busy = state.flow != nil
+		fault = state.failures[engine]
 	}
 	return replicated, busy, fault
 }

@@ -2,7 +2,6 @@ package volumes
 
 import (
 	"cmp"
-	"slices"
 	"strings"
 	"time"
 
@@ -31,16 +30,16 @@ const (
 func (m *Manager) Awaits(name string) bool { return record.PrimaryOf(m.index.Volumes[name]).Awaited() }
 
 // WithFormerOptions fills in the driver and options that a lost or awaited volume used to have, unless the caller has specified either.
-func (m *Manager) WithFormerOptions(v api.Volume) api.Volume {
-	if v.Driver != "" || len(v.Options) > 0 {
-		return v
+func (m *Manager) WithFormerOptions(volume api.Volume) api.Volume {
+	if volume.Driver != "" || len(volume.Options) > 0 {
+		return volume
 	}
-	before := record.PrimaryOf(m.index.Volumes[v.Source])
-	v.Options = before.Options
+	before := m.primaryOf(volume.Source)
+	volume.Options = before.Options
 	if before.Driver != "local" {
-		v.Driver = before.Driver
+		volume.Driver = before.Driver
 	}
-	return v
+	return volume
 }
 
 // MayAdoptAsReplacement checks whether this node may replace a lost or awaited volume with a local one. A volume with data is always
@@ -51,78 +50,122 @@ func (m *Manager) MayAdoptAsReplacement(name string, contents Contents) error {
 		return nil
 	}
 
-	starting := slices.DeleteFunc(m.index.JobsMounting(name), func(job string) bool {
-		j := m.index.Jobs[job]
-		return !j.ShouldRun() || j.Lifecycle().Global
-	})
-	if len(starting) > 0 {
-		return reason.New(reason.WouldBeEmpty, strings.Join(starting, ", "), strings.Join(starting, " ")).Err()
+	var wouldStart []string
+	for _, jobName := range m.index.JobsMounting(name) {
+		job := m.index.Jobs[jobName]
+		if job.ShouldRun() && !job.Lifecycle().Global {
+			wouldStart = append(wouldStart, jobName)
+		}
+	}
+	if len(wouldStart) > 0 {
+		return reason.New(reason.WouldBeEmpty, strings.Join(wouldStart, ", "), strings.Join(wouldStart, " ")).Err()
 	}
 	return m.refuseSplit(name)
 }
 
-// AdoptAwaited adopts a local volume in place of one that a restored cluster is waiting for. Each call returns the next record to store, or
-// nil when done. The awaited record is deleted last, because a node that saw no record at all would start the task with an empty volume.
+// AdoptAwaited adopts a local volume in place of one that a restored cluster is waiting for. Each call returns the next
+// record to store: first the local volume's record, then the deletion of the awaited record, and finally nil.
 //
-// If the engine has only a copy, AdoptAwaited records it as a copy and the tasks keep waiting, because a promotion would
-// discard its snapshots.
+// The order matters, because a node that saw no record at all would start the task with an empty volume.
 func (m *Manager) AdoptAwaited(name string, local runtime.Volume, contents Contents, now time.Time) (*record.Volume, error) {
-	key := record.VolumeKey{Name: name, Engine: m.engine}
 	former := m.index.Volume(record.VolumeKey{Name: name, Engine: record.FormerEngine})
-	primary := record.PrimaryOf(m.index.Volumes[name])
-	own := m.index.Volume(key)
-	taken := own.IsOriginal()
 
-	switch {
-	case taken && former.Awaited(): // an earlier call has recorded the local volume
-		return m.writer.Deleted(former), nil
-	case taken, contents == OnlyReplica && m.index.HasReplica(name, m.engine):
+	alreadyRecorded := m.OwnRecord(name).IsOriginal()
+	if alreadyRecorded {
+		if former.Awaited() {
+			return m.writer.Deleted(former), nil
+		}
 		return nil, nil
-	case !primary.Awaited():
-		return nil, api.Errorf(api.VolumeDiffers, "volume %s was just claimed by another node", name)
+	}
+	if contents == OnlyReplica && m.index.HasReplica(name, m.engine) {
+		return nil, nil // adopting a copy does not end the wait, so the awaited record stays
 	}
 
+	if !m.Awaits(name) {
+		return nil, api.Errorf(api.VolumeDiffers, "volume %s was just claimed by another node", name)
+	}
 	if err := m.MayAdoptAsReplacement(name, contents); err != nil {
 		return nil, err
 	}
+	return m.adoptionRecord(former, local, contents, now), nil
+}
 
-	own = &record.Volume{
-		Node: m.self, NodeName: m.name, Shared: local.Shared, Incarnation: local.Made, Project: former.Project, Origin: former.Origin,
-		Driver: cmp.Or(local.Driver, "local"), Options: local.Options,
-		Key: key, Stamp: m.writer.First(uint64(m.index.NextVolumeIncarnation(key, now))),
+// adoptionRecord returns the record for a local volume that takes the place of the former cluster's volume.
+func (m *Manager) adoptionRecord(former *record.Volume, local runtime.Volume, contents Contents, now time.Time) *record.Volume {
+	key := record.VolumeKey{Name: former.Key.Name, Engine: m.engine}
+	adopted := &record.Volume{
+		Node:        m.self,
+		NodeName:    m.name,
+		Shared:      local.Shared,
+		Incarnation: local.Made,
+		Project:     former.Project,
+		Origin:      former.Origin,
+		Driver:      cmp.Or(local.Driver, "local"),
+		Options:     local.Options,
+		Key:         key,
+		Stamp:       m.firstStamp(key, now),
 	}
-	own.Outrank(former)
+	adopted.Outrank(former)
 
 	switch contents {
 	case NoData:
-		own.Filling = record.Filling{TakenEmpty: true, FillFor: m.index.JobsMounting(name)}
+		// The volume's jobs wait until it is filled from a backup.
+		adopted.Filling = record.Filling{TakenEmpty: true, FillFor: m.index.JobsMounting(key.Name)}
 	case OnlyReplica:
-		own.AdoptReplica()
+		// The copy stays a copy and the tasks keep waiting, because a promotion would discard its snapshots.
+		adopted.AdoptReplica()
 	}
-	return own, nil
+	return adopted
 }
 
 // TargetOfAwaited returns the target for a user's move of a slot that is waiting for its data after a cluster restore. The requested node
 // may be "". Unless withoutData is set, it fails if the task might start without some of its data. It returns "" if the move has to choose
 // among the copies.
-func TargetOfAwaited(w *world.World, k record.SlotKey, a *policy.Awaited, target api.NodeID, withoutData bool) (api.NodeID, error) {
-	j, replicas := w.Index.Jobs[k.Job], w.ReplicasOf(k)
-	refused := api.Errorf(api.NotMovable, "%s %s", k, policy.Recovery(w).WhyAwaits(j, k))
-	if withoutData {
-		target = cmp.Or(target, a.Rest, policy.Recovery(w).NodeWithoutData(j, k, nil))
-		if target == "" {
-			return "", refused
+func TargetOfAwaited(
+	w *world.World, key record.SlotKey, awaited *policy.Awaited, requested api.NodeID, withoutData bool,
+) (api.NodeID, error) {
+	job := w.Index.Jobs[key.Job]
+	errAwaitsData := api.Errorf(api.NotMovable, "%s %s", key, policy.Recovery(w).WhyAwaits(job, key))
+
+	if !withoutData {
+		if mayLackAwaitedData(w, key, awaited, requested) {
+			return "", errAwaitsData
 		}
-		return target, nil
+		return requested, nil
 	}
 
-	byReplica := replicas != nil && replicas.Primary == ""
-	elsewhere := target != "" && w.Node(target).Engine() != w.Node(a.Rest).Engine()
-	lacksVolumes := len(a.Anonymous) > 0 || len(a.Volumes) > 0 && !byReplica
-	lacksDirs := len(a.Dirs) > 0 && target == ""
-	leavesRest := a.Rest != "" && elsewhere
-	if lacksVolumes || lacksDirs || leavesRest {
-		return "", refused
+	if requested != "" {
+		return requested, nil
 	}
-	return target, nil
+	if awaited.Rest != "" {
+		return awaited.Rest, nil // this node has the slot's other volumes
+	}
+	if node := policy.Recovery(w).NodeWithoutData(job, key, nil); node != "" {
+		return node, nil
+	}
+	return "", errAwaitsData
+}
+
+// mayLackAwaitedData reports whether a waiting slot might start without some of its data after a move to the target,
+// which may be "".
+func mayLackAwaitedData(w *world.World, key record.SlotKey, awaited *policy.Awaited, target api.NodeID) bool {
+	if len(awaited.Anonymous) > 0 {
+		return true
+	}
+
+	// Awaited volumes can only come from copies.
+	replicas := w.ReplicasOf(key)
+	canUseReplicas := replicas != nil && replicas.Primary == ""
+	if len(awaited.Volumes) > 0 && !canUseReplicas {
+		return true
+	}
+
+	// Awaited directories need the user to name their node.
+	if target == "" {
+		return len(awaited.Dirs) > 0
+	}
+
+	// The volumes that are already restored must be on the target's engine.
+	restoredOn := awaited.Rest
+	return restoredOn != "" && w.Node(restoredOn).Engine() != w.Node(target).Engine()
 }

@@ -1,0 +1,247 @@
+package volumes
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/core/action"
+	"github.com/exitae337/orchestergo/peer/core/effect"
+	"github.com/exitae337/orchestergo/peer/core/planted"
+	"github.com/exitae337/orchestergo/peer/core/reason"
+	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/world"
+	"github.com/exitae337/orchestergo/runtime"
+)
+
+// handOver runs the final phase of a migration. It dissolves the volumes' quorums, stops the group's tasks, and calls switchPrimary while
+// no task is running. That callback must make the target the primary.
+func (f *volumeFlow) handOver(move action.Migrate, state *migration, target api.NodeID, switchPrimary func() error) error {
+	m := f.m
+	if current := m.migrations[move.Keys()[0]]; current != state {
+		return errors.New("the move was canceled")
+	}
+	if err := f.dissolveQuorums(move.VolumeGroup, state); err != nil {
+		return err
+	}
+
+	state.committed = true
+	progress := "to " + m.host.World(f.Now).NameOf(target) + ": stopping the task to finish the move"
+	m.noteMigration(move.VolumeGroup, progress, nil, f.Now)
+
+	if err := f.lockSlots(move.Slots); err != nil {
+		return err
+	}
+	err := f.stopAndSwitch(move, switchPrimary)
+	f.unlockSlots(move.Slots)
+	return err
+}
+
+// dissolveQuorums dissolves the quorums of a migrating group, so that no failover can race with the handover.
+func (f *volumeFlow) dissolveQuorums(group record.VolumeGroup, state *migration) error {
+	// Save the quorums, so that the new primary can inherit them.
+	for _, name := range group.Volumes {
+		primary := f.m.primaryOf(name)
+		if primary != nil && primary.Quorum.Fences() {
+			state.quorums[name] = primary.Quorum
+		}
+	}
+
+	// UpdateQuorums sees this flag and does the work.
+	state.handingOver = true
+	return f.awaitNoQuorum(group)
+}
+
+// stopAndSwitch stops the tasks of a migrating group, and then calls switchPrimary. The slots must be locked.
+func (f *volumeFlow) stopAndSwitch(move action.Migrate, switchPrimary func() error) error {
+	// Check again, because a task that runs at most once may have started.
+	if err := f.m.checkMigration(move, f.Now); err != nil {
+		return err
+	}
+	if err := f.stopAll(move.Slots); err != nil {
+		return err
+	}
+	return switchPrimary()
+}
+
+// lockSlots waits until no flow works on the containers of the slots, and then marks them all as busy. Unless it fails,
+// the caller must call unlockSlots.
+func (f *volumeFlow) lockSlots(slots []record.SlotKey) error {
+	deadline := f.Now.Add(handoverWait)
+	for slices.ContainsFunc(slots, f.m.host.Busy) {
+		if !f.Now.Before(deadline) {
+			return errors.New("timed out waiting for the volume's tasks to start or stop")
+		}
+		if err := f.Do(effect.Pause{For: pollPause}); err != nil {
+			return err
+		}
+	}
+
+	for _, key := range slots {
+		f.m.host.BeginWork(key)
+	}
+	return nil
+}
+
+// unlockSlots undoes lockSlots.
+func (f *volumeFlow) unlockSlots(slots []record.SlotKey) {
+	_ = f.Do(effect.List{}) // refresh the container list before the reconciler sees these slots again
+	for _, key := range slots {
+		f.m.host.EndWork(key)
+	}
+}
+
+// A recordsFunc returns the records that make the target the primary of one volume, with the new primary's record last.
+type recordsFunc func(w *world.World, primary *record.Volume, target api.Node) []*record.Volume
+
+// stopAll stops all containers of the slots, one after the other.
+func (f *volumeFlow) stopAll(slots []record.SlotKey) error {
+	if f.m.bug == planted.MigratesRunning { // simulated fault: leave the tasks running
+		return nil
+	}
+	if err := f.Do(effect.List{}); err != nil {
+		return err
+	}
+
+	for _, container := range slices.Clone(f.m.host.Listing().Containers) {
+		if container.State == runtime.Exited || !slices.Contains(slots, container.Key()) {
+			continue
+		}
+		err := f.m.host.Stop(f.Flow, container)
+		if err != nil && !errors.Is(err, runtime.ErrNotFound) {
+			return fmt.Errorf("failed to stop %s: %w", container.Labels.Task(), err)
+		}
+	}
+	return nil
+}
+
+// recordHandover records the target as the new owner of the group's named and anonymous volumes, and reports the local
+// tasks as stopped.
+func (f *volumeFlow) recordHandover(move action.Migrate, targetID api.NodeID, anonymous *anonymousTransfer, recordsFor recordsFunc) error {
+	m := f.m
+	w := m.host.World(f.Now)
+	target := api.Node{ID: targetID, Name: w.NameOf(targetID)}
+
+	// A target that leaves may be gone before it hears of the volumes.
+	if m.targetIsLeaving(w.Node(targetID)) {
+		return fmt.Errorf("%s is leaving the cluster", target.Name)
+	}
+
+	named, err := m.namedHandoverRecords(w, move.VolumeGroup, target, recordsFor)
+	if err != nil {
+		return err
+	}
+	encodedAnonymous, err := anonymous.records(m, move, target, f.Now)
+	if err != nil {
+		return err
+	}
+	encodedNamed, err := record.EncodeVolumes(named, f.Now)
+	if err != nil {
+		return err
+	}
+
+	// The local table decides the outcome. Once it names the new node, the handover stands even if Store failed.
+	_, storeErr := f.Store(append(encodedAnonymous, encodedNamed...)...)
+	if m.stillOwnsAny(move, anonymous) {
+		return errors.Join(errors.New("failed to record the new location of the volumes"), storeErr)
+	}
+
+	for _, key := range move.Slots {
+		m.reportMoved(key, target.Name, f.Now)
+	}
+	return nil
+}
+
+// targetIsLeaving reports whether a migration's target is leaving the cluster or has left it.
+func (m *Manager) targetIsLeaving(target *world.Node) bool {
+	if m.bug == planted.MigratesToLeaver { // simulated fault: skip this check
+		return false
+	}
+	return !target.IsMember() || target.State == world.StateLeaving
+}
+
+// namedHandoverRecords returns the records that hand a group's named volumes over to the target. It fails if a volume
+// has moved in the meantime, or if a task outside the group has used it.
+func (m *Manager) namedHandoverRecords(
+	w *world.World, group record.VolumeGroup, target api.Node, recordsFor recordsFunc,
+) ([]*record.Volume, error) {
+	all := m.recordsForUnmade(w, group.Unmade, target)
+	for _, name := range group.Volumes {
+		primary := w.PrimaryOf(name)
+		if !m.isLocal(primary) {
+			return nil, errors.New("the volume was moved by another operation")
+		}
+
+		state := m.migrations[name]
+		state.failOnOutsideUse(w, name)
+		if state.outsideUseErr != nil {
+			return nil, state.outsideUseErr
+		}
+
+		records := recordsFor(w, primary, target)
+		m.passQuorum(newPrimaryIn(records), target.ID)
+		all = append(all, records...)
+	}
+	return all, nil
+}
+
+// stillOwnsAny reports whether the table still lists this node as the owner of any volume that the migration has sent.
+func (m *Manager) stillOwnsAny(move action.Migrate, anonymous *anonymousTransfer) bool {
+	for key := range anonymous.sets {
+		set := m.index.Anonymous[key.Pin()]
+		if set.Exists() && set.Node == m.self {
+			return true
+		}
+	}
+
+	for _, name := range move.Volumes {
+		if m.isLocal(m.primaryOf(name)) {
+			return true
+		}
+	}
+	return false
+}
+
+// reportMoved reports the slot's local task as stopped because its data has moved to the target node.
+func (m *Manager) reportMoved(key record.SlotKey, targetName string, now time.Time) {
+	task := m.index.Slot(key)
+	if task == nil {
+		return
+	}
+
+	job := m.index.Jobs[key.Job]
+	isService := job != nil && !job.Lifecycle().Batch
+	m.host.UpdateSlot(key, task.Epoch(), now, func(next *record.Assignment) {
+		next.Earlier = nil
+		if isService && !next.IsCurrent(job) {
+			next.Replaces = next.LastGood() // the next attempt is an update, which can be rolled back
+		}
+	})
+
+	m.host.Report(action.Report{
+		Key:    key,
+		Epoch:  task.Epoch(),
+		State:  api.Stopped,
+		Reason: reason.New(reason.HasMoved, targetName).String(),
+	}, now)
+}
+
+// passQuorum copies a migrated volume's previous quorum into the new primary's record, so that its tasks run under a lease from the start.
+// The new primary would take a few seconds to form its own quorum, and could not do so if it were cut off in the meantime.
+func (m *Manager) passQuorum(newPrimary *record.Volume, target api.NodeID) {
+	if m.bug == planted.DropsQuorumOnMove { // simulated fault: the new primary starts without a quorum
+		return
+	}
+
+	state := m.migrations[newPrimary.Key.Name]
+	if state == nil || newPrimary.MayBeEmpty {
+		return
+	}
+
+	previous := state.quorums[newPrimary.Key.Name]
+	if previous != nil && slices.Contains(previous.Voters, target) {
+		newPrimary.Quorum = &record.Quorum{Voters: previous.Voters, LeaseTime: previous.LeaseTime}
+	}
+}

@@ -1,0 +1,157 @@
+package volumes
+
+import (
+	"time"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/gossip"
+	"github.com/exitae337/orchestergo/peer/core/planted"
+	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/world"
+)
+
+// notMigrated is passed instead of an incarnation when the new primary has not received the old primary's data.
+const notMigrated = -1
+
+// recordsForMove returns the records that make the target the primary of a volume, with the new primary's record last.
+// The old primary may be nil. The incarnation is that of the volume on the target, or notMigrated if no data was sent.
+func (m *Manager) recordsForMove(
+	w *world.World, name string, oldPrimary *record.Volume, target api.Node, incarnation int64,
+) []*record.Volume {
+	records := m.supersededRecords(w, name, oldPrimary, target.ID)
+	if target.ID == "" {
+		return records // without a target, the volume is abandoned on all nodes
+	}
+
+	// The existing records are sorted by priority, and the new primary must outrank them all.
+	highestPriority := max(0, w.Volumes(name)[0].Priority)
+	key := record.VolumeKey{Name: name, Engine: w.Node(target.ID).Engine()}
+	newPrimary := m.primaryRecord(key, target, highestPriority+1, w.Now)
+
+	hasData := incarnation != notMigrated
+	if hasData {
+		newPrimary.Incarnation = incarnation
+		newPrimary.MarkPresent()
+		newPrimary.Driver = "local"
+	}
+
+	if oldPrimary != nil {
+		newPrimary.Demand = oldPrimary.Demand
+		if hasData {
+			newPrimary.Options = oldPrimary.Options
+			newPrimary.Filling = oldPrimary.Filling
+		}
+	}
+	return append(records, newPrimary)
+}
+
+// newPrimaryIn returns the new primary's record from the records of one volume's move.
+func newPrimaryIn(records []*record.Volume) *record.Volume { return records[len(records)-1] }
+
+// supersededRecords returns the records that a volume's move changes on engines other than the target's. These are the
+// old primary, and the volumes that are abandoned if the target is "".
+func (m *Manager) supersededRecords(w *world.World, name string, oldPrimary *record.Volume, target api.NodeID) (records []*record.Volume) {
+	targetKey := record.VolumeKey{Name: name, Engine: w.Node(target).Engine()}
+	for _, volume := range w.Volumes(name) {
+		if volume.Key == targetKey {
+			continue
+		}
+
+		next := m.supersede(volume, oldPrimary, target, w.Now)
+		justAbandoned := !volume.Shared && next.Priority != volume.Priority
+		if volume == oldPrimary || justAbandoned {
+			records = append(records, next)
+		}
+	}
+	return records
+}
+
+// supersede returns a volume's record as it should be after the primary has moved to the target, which may be "".
+func (m *Manager) supersede(volume, oldPrimary *record.Volume, target api.NodeID, now time.Time) *record.Volume {
+	if volume.Awaited() {
+		return m.writer.Deleted(volume) // the move ends a restored cluster's wait for the volume
+	}
+
+	// Quorum is kept, in case the old primary receives this record before the new primary's.
+	next := *volume
+	next.Stamp = m.writer.Next(volume.Stamp)
+	next.MigrateTo = ""
+	next.MigrationError = ""
+	next.AcceptDamaged = false
+	next.Failover = nil
+
+	if volume == oldPrimary {
+		next.Leave(now.UTC())
+	}
+	if target == "" {
+		next.GiveUp()
+	}
+	return &next
+}
+
+// recordsForUnmade returns the records that reassign volumes without data to the target.
+func (m *Manager) recordsForUnmade(w *world.World, names []string, target api.Node) (records []*record.Volume) {
+	for _, name := range names {
+		if primary := w.PrimaryOf(name); primary != nil {
+			records = append(records, m.recordsForMove(w, name, primary, target, notMigrated)...)
+		}
+	}
+	return records
+}
+
+// recordsForPromotion returns the records that make a promoted copy on the target the volume's primary, and that mark
+// the old primary for demotion. The old primary may be nil.
+func (m *Manager) recordsForPromotion(
+	w *world.World, oldPrimary, promoted *record.Volume, target api.Node, snapshotTime time.Time,
+) []*record.Volume {
+	records := m.recordsForMove(w, promoted.Key.Name, oldPrimary, target, promoted.Incarnation)
+	if oldPrimary == nil || oldPrimary.Awaited() {
+		return records // there is no primary to demote
+	}
+
+	oldNode := w.Node(w.NodesWith(oldPrimary)[0])
+	newPrimaryIn(records).Failover = &record.Failover{
+		Engine:       oldPrimary.Key.Engine,
+		Node:         oldNode.ID,
+		SnapshotTime: snapshotTime,
+		Seen:         oldNode.AbsentSince,
+		At:           w.Now.UTC(),
+	}
+	for _, volume := range records {
+		if volume.Key == oldPrimary.Key {
+			volume.BeginDemotion(time.Time{}) // no final snapshot was sent
+		}
+	}
+
+	if m.bug == planted.YieldsToOldPrimary { // simulated fault: use ordinary stamps
+		return records
+	}
+
+	// The old primary may be cut off and still writing both records, so these stamps must override its writes.
+	for _, volume := range records {
+		volume.Stamp = record.Overruling(volume.Stamp)
+	}
+	return records
+}
+
+// primaryRecord returns a record that makes the volume on the node's engine the primary, with the given priority. If the engine does not
+// have the volume, tasks will start with an empty one.
+func (m *Manager) primaryRecord(key record.VolumeKey, node api.Node, priority int, now time.Time) *record.Volume {
+	var next record.Volume
+	if old := m.index.Volume(key); old.Exists() {
+		next = *old
+		next.Stamp = m.writer.Next(old.Stamp)
+	} else {
+		next = record.Volume{Node: node.ID, NodeName: node.Name, Key: key, Stamp: m.firstStamp(key, now)}
+	}
+
+	next.Inherit(m.index.Volumes[key.Name])
+	next.Promote(priority)
+	return &next
+}
+
+// firstStamp returns the stamp for the first record of a new volume.
+func (m *Manager) firstStamp(key record.VolumeKey, now time.Time) gossip.Stamp {
+	incarnation := m.index.NextVolumeIncarnation(key, now)
+	return m.writer.First(uint64(incarnation))
+}

@@ -1,0 +1,284 @@
+package volumes
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/bidding"
+	"github.com/exitae337/orchestergo/peer/core/effect"
+	"github.com/exitae337/orchestergo/peer/core/planted"
+	"github.com/exitae337/orchestergo/peer/core/reason"
+	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/volumes/policy"
+	"github.com/exitae337/orchestergo/peer/core/world"
+)
+
+// addReplicas chooses nodes for the missing copies of a volume group, and stores their records. It returns why it could not place all
+// of them, or nil.
+func (f *volumeFlow) addReplicas(state *replication) *reason.Reason {
+	m := f.m
+
+	// Nodes that already have copies also get any volume that has joined the group.
+	existing := m.replicasToComplete(m.host.World(f.Now), state)
+	if why := f.assignReplicas(state, existing...); why != nil {
+		return why
+	}
+
+	// Add one node at a time until there are enough.
+	for range state.count {
+		engines, usableCount := m.replicaEngines(m.host.World(f.Now), state)
+		if usableCount >= state.count {
+			break
+		}
+
+		usableEngines := engines[:usableCount]
+		id, why := f.nodeForReplica(state, usableEngines)
+		if why != nil {
+			return why
+		}
+
+		node := m.host.World(f.Now).Node(id)
+		if why := f.assignReplicas(state, node); why != nil {
+			return why
+		}
+	}
+	return nil
+}
+
+// replicasToComplete lists the nodes with copies of a group that should also get copies of any volume added to it. A
+// node accepts no update until it has all of the group's volumes.
+func (m *Manager) replicasToComplete(w *world.World, state *replication) (nodes []*world.Node) {
+	bestFirst, usable := m.replicaEngines(w, state)
+	required := min(usable, state.count)
+
+	for rank, engine := range bestFirst {
+		node := w.NodeOfEngine(engine)
+		if node == nil {
+			continue
+		}
+		if rank < required {
+			nodes = append(nodes, node)
+			continue
+		}
+
+		// Include surplus copies where possible: a former primary sets its unreplicated writes aside only during an update.
+		blocked, _ := m.blocksGroup(w, state, node)
+		if staysUp(node) && !blocked {
+			nodes = append(nodes, node)
+		}
+	}
+	return nodes
+}
+
+// staysUp reports whether the node is up and is not leaving the cluster.
+func staysUp(n *world.Node) bool { return n.Up() && n.State != world.StateLeaving }
+
+// blocksGroup reports whether an existing volume on the node prevents it from storing a copy of the group. It returns the first obstacle
+// that [blocksReplica] finds.
+func (m *Manager) blocksGroup(w *world.World, state *replication, node *world.Node) (bool, *reason.Reason) {
+	for _, name := range state.Volumes {
+		existing := m.index.Volume(record.VolumeKey{Name: name, Engine: node.Engine()})
+		if blocks, why := blocksReplica(existing, w.NameOf(node.ID)); blocks {
+			return true, why
+		}
+	}
+	return false, nil
+}
+
+// assignReplicas records that each of the nodes keeps a copy of every volume in the group. It returns a reason if the records could not be
+// stored, or nil.
+func (f *volumeFlow) assignReplicas(state *replication, nodes ...*world.Node) *reason.Reason {
+	var records []*record.Volume
+	for _, node := range nodes {
+		for _, name := range state.Volumes {
+			if f.m.mustDemoteItself(name, node) {
+				continue
+			}
+			if replica, isNew := f.m.replicaRecord(name, node, f.Now); isNew {
+				records = append(records, replica)
+			}
+		}
+	}
+
+	if err := f.storeReplicas(state, records); err != nil {
+		return reason.FromText(err.Error())
+	}
+	return nil
+}
+
+// mustDemoteItself reports whether the node is a former primary of the volume that has yet to demote itself. If it were
+// recorded as an ordinary copy, it could be deleted with its unreplicated writes.
+func (m *Manager) mustDemoteItself(name string, node *world.Node) bool {
+	if m.bug == planted.SkipsDemotion { // simulated fault: treat it as an ordinary copy
+		return false
+	}
+	volume := m.index.Volume(record.VolumeKey{Name: name, Engine: node.Engine()})
+	return volume.Role() == record.RoleDemoting
+}
+
+// nodeForReplica picks a node for one more copy, skipping the engines that already have one. It holds dry auctions with
+// ever weaker requirements until a node bids.
+func (f *volumeFlow) nodeForReplica(state *replication, copyEngines []string) (api.NodeID, *reason.Reason) {
+	var lastRefusal *reason.Reason
+	for _, need := range []replicaNeed{capacityForAll, fitForAll, fitForWriters} {
+		w := f.m.host.World(f.Now)
+		candidates, obstacle := f.m.replicaCandidates(w, state, copyEngines)
+		if len(candidates) == 0 {
+			return "", obstacle
+		}
+
+		slots := policy.Replicas(w).FailoverSlots(state.VolumeGroup)
+		if len(slots) == 0 {
+			// There is no task to bid for, so no auction is needed.
+			if id := firstAcceptingTasks(w, candidates); id != "" {
+				return id, nil
+			}
+			return "", obstacle
+		}
+
+		if need == fitForWriters {
+			writers := policy.Replicas(w).WriterSlots(state.VolumeGroup)
+			if len(writers) == len(slots) {
+				break // this would repeat the previous auction
+			}
+			slots = writers
+		}
+
+		auction := &effect.DryAuction{Lot: f.m.replicaLot(w, slots, candidates, copyEngines, need)}
+		if err := f.Do(auction); err != nil {
+			return "", reason.FromText(err.Error())
+		}
+		if len(auction.Result.Placed) > 0 {
+			return auction.Result.Placed[0].Node, nil
+		}
+		lastRefusal = reason.New(reason.NoBidder, refusalOf(auction.Result))
+	}
+	return "", lastRefusal
+}
+
+// firstAcceptingTasks returns the first of the nodes that accepts new tasks, or "".
+func firstAcceptingTasks(w *world.World, nodes []api.NodeID) api.NodeID {
+	for _, id := range nodes {
+		if w.Node(id).TakesTasks() {
+			return id
+		}
+	}
+	return ""
+}
+
+// A replicaNeed is a level of requirements for the node of a new copy. The levels are ordered from strictest to weakest.
+type replicaNeed int
+
+const (
+	capacityForAll replicaNeed = iota // the node has free capacity for all of the group's tasks
+	fitForAll                         // it could run all of them if it had capacity
+	fitForWriters                     // it could run just the writers
+)
+
+// refusalOf returns why an auction has found no node.
+func refusalOf(r bidding.Result) string {
+	refused := "no node responded"
+	for _, left := range r.Unplaced {
+		refused = cmp.Or(left.Why, refused)
+	}
+	return refused
+}
+
+// replicaLot prepares a dry auction, which awards nothing, that asks which candidates could run the slots after a failover.
+func (m *Manager) replicaLot(
+	w *world.World, slots []record.SlotKey, candidates []api.NodeID, copyEngines []string, need replicaNeed,
+) bidding.Lot {
+	job, slot := m.index.CombinedJob(slots)
+	if need != capacityForAll {
+		// Free capacity is not required.
+		job.Spec.Resources = api.Resources{}
+		job.Spec.Ports = nil
+	}
+
+	isCandidate := func(node *world.Node) bool { return slices.Contains(candidates, node.ID) }
+	lot, _ := m.host.DryLot(job, slot, "to copy its data", w.Now, isCandidate)
+
+	// Count the zones that already have the data, so that the auction prefers other zones.
+	enginesWithData := append([]string{m.engine}, copyEngines...)
+	for _, engine := range enginesWithData {
+		node := w.NodeOfEngine(engine)
+		if node == nil {
+			continue
+		}
+		if zone := node.ZoneOf(job); zone != "" {
+			lot.Call.Zones[zone]++
+		}
+	}
+	return lot
+}
+
+// replicaCandidates lists the nodes that could store a new copy of a volume group, oldest first. It also returns the
+// last reason for which a node was ruled out, to show if no copy can be placed.
+func (m *Manager) replicaCandidates(w *world.World, state *replication, copyEngines []string) ([]api.NodeID, *reason.Reason) {
+	var candidates []api.NodeID
+	lastObstacle := reason.New(reason.NoTarget)
+
+	for _, node := range nodesByAge(w) {
+		engine := node.Engine()
+		if engine == "" || !node.Up() {
+			continue
+		}
+		if engine == m.engine || slices.Contains(copyEngines, engine) {
+			continue // the node already has the data
+		}
+
+		ok, obstacle := m.canTakeNewReplica(w, state, node)
+		if ok {
+			candidates = append(candidates, node.ID)
+		} else if obstacle != nil {
+			lastObstacle = obstacle
+		}
+	}
+	return candidates, lastObstacle
+}
+
+// canTakeNewReplica reports whether a live node can store a new copy of the group. If not, it may give a reason for users.
+func (m *Manager) canTakeNewReplica(w *world.World, state *replication, node *world.Node) (bool, *reason.Reason) {
+	if !node.CanMigrate() {
+		return false, reason.New(reason.TooOldToMigrate, w.NameOf(node.ID))
+	}
+	if !m.canHoldReplica(w, state.VolumeGroup, node) {
+		writers := policy.Replicas(w).WriterSlots(state.VolumeGroup)
+		return false, w.WhyCannotRead(node, writers...)
+	}
+
+	refusedRecently := w.Now.Before(state.refusedUntil[node.Engine()])
+	if refusedRecently {
+		return false, reason.New(reason.OfTask, w.NameOf(node.ID), state.failures[node.Engine()])
+	}
+	if blocked, why := m.blocksGroup(w, state, node); blocked {
+		return false, why
+	}
+	return true, nil
+}
+
+// blocksReplica reports whether an existing volume, which may be nil, prevents its node from storing a copy under the
+// same name. If so, it may give a reason for users.
+func blocksReplica(volume *record.Volume, nodeName string) (blocks bool, why *reason.Reason) {
+	if volume == nil || volume.Replica {
+		return false, nil
+	}
+	if volume.Removed {
+		// A removed volume keeps its incarnation until the engine has deleted it.
+		deletionPending := volume.Incarnation != 0
+		return deletionPending, nil
+	}
+	if volume.IsPlaceholder() {
+		return false, nil
+	}
+
+	hasOwnData := volume.Incarnation != 0 && !volume.WasLeft()
+	if hasOwnData {
+		return true, reason.New(reason.BlockedByUnusedVolume, nodeName, volume.Key.Name)
+	}
+	if volume.AwaitsDemotion {
+		return true, reason.New(reason.NotDemoted, nodeName, volume.Key.Name)
+	}
+	return false, nil
+}

@@ -1,0 +1,102 @@
+package volumes
+
+import (
+	"time"
+
+	"github.com/exitae337/orchestergo/peer/core/record"
+)
+
+// A node records a pin or a volume before the first task starts there. If that task never runs, for example because its port is taken,
+// there is no data. The node then releases the records, so that another node may start the task.
+
+// SettleData confirms or releases the records that tie a slot to this node. Once the task has run, it marks the slot's pin and volumes as
+// used. If the assignment ended without ever running, it releases the unused ones, so that the task can start elsewhere. It is called for
+// every status report of a local task.
+func (m *Manager) SettleData(task *record.Assignment, now time.Time) {
+	if m.hasStarted(task) {
+		m.noteFilled(task, now)
+		m.markDataUsed(task, now)
+	} else if task.State.Final() {
+		m.releaseUnusedData(task, now)
+	}
+}
+
+// hasStarted reports whether the task, or any local container of its slot, has ever started.
+func (m *Manager) hasStarted(task *record.Assignment) bool {
+	if !task.StartedAt.IsZero() {
+		return true
+	}
+
+	for _, container := range m.host.Listing().Containers {
+		if container.Key() == task.Key && !container.StartedAt.IsZero() {
+			return true
+		}
+	}
+	return false
+}
+
+// markDataUsed records that the task's pin and volumes have been used.
+func (m *Manager) markDataUsed(task *record.Assignment, now time.Time) {
+	if pin := m.unusedPin(task); pin != nil {
+		next := *pin
+		next.Unused = false
+		next.Stamp = m.writer.Next(pin.Stamp)
+		m.host.Put(next.Record, now)
+	}
+
+	for _, volume := range m.unusedVolumes(task) {
+		next := *volume
+		next.MarkUsed()
+		next.Stamp = m.writer.Next(volume.Stamp)
+		m.host.Put(next.Record, now)
+	}
+}
+
+// releaseUnusedData releases the pin and removes the volumes that were created for a task that never ran.
+func (m *Manager) releaseUnusedData(task *record.Assignment, now time.Time) {
+	if pin := m.unusedPin(task); pin != nil {
+		// A pin without a node releases the slot.
+		released := &record.Pin{Left: pin.Left, Key: pin.Key, Stamp: m.writer.Next(pin.Stamp)}
+		m.host.Put(released.Record, now)
+	}
+
+	for _, volume := range m.unusedVolumes(task) {
+		if m.index.OthersMount(task.Key, volume.Key) {
+			continue // another task may be writing to it
+		}
+
+		createdAt := int64(volume.Stamp.Major)
+		if createdAt < m.started.UnixMilli() {
+			// The volume predates this agent, so it may have unrecorded writes. Withdrawing it preserves them.
+			m.host.Put(m.writer.Withdraw(volume).Record, now)
+		} else {
+			// The volume contains at most what the engine copied from the image.
+			m.host.Put(m.writer.Remove(volume).Record, now)
+		}
+	}
+}
+
+// unusedPin returns the pin that ties the task's slot to this node if no task has used it yet, or nil.
+func (m *Manager) unusedPin(task *record.Assignment) *record.Pin {
+	pin := m.index.Pins[task.Key.Pin()]
+	if pin != nil && pin.Unused && pin.Node == m.self {
+		return pin
+	}
+	return nil
+}
+
+// unusedVolumes lists the task's local volumes that no task has used yet.
+func (m *Manager) unusedVolumes(task *record.Assignment) (unused []*record.Volume) {
+	job := m.index.Jobs[task.Key.Job]
+	if job == nil {
+		return nil
+	}
+
+	for _, name := range job.SpecFor(task).BindingVolumes(task.Key.Slot) {
+		volume := m.OwnRecord(name)
+		if volume.IsOriginal() && volume.Unused {
+			unused = append(unused, volume)
+		}
+	}
+	return unused
+}
