@@ -14,7 +14,8 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
-// OutdatedOn lists the slot's replicated volumes whose data on the node is outdated.
+// OutdatedOn lists the slot's replicated volumes whose data on the node is outdated, because the tasks moved or a
+// user abandoned the data.
 //
 // A migration to that node sets such data aside even if it was modified, because users do not copy replicated
 // volumes by hand.
@@ -70,7 +71,7 @@ func PickReplica(
 	w *world.World, key record.SlotKey, copies *world.Replicas, states map[api.NodeID]effect.ReplicaState, target api.NodeID,
 ) (api.NodeID, error) {
 	nodes := classifyReplicas(w, copies.Nodes, states)
-	if anySharesEngine(w, nodes.intact, target) {
+	if OnEngineOf(w, target, nodes.intact...) {
 		return target, nil
 	}
 
@@ -97,7 +98,7 @@ func PickReplica(
 		return "", api.Errorf(api.NotMovable, "no node has a complete copy of %s", names).
 			WithHint(reason.TryRepairReplicas, key, w.NameOf(copies.Nodes[0]))
 	}
-	if anySharesEngine(w, nodes.damaged, target) {
+	if OnEngineOf(w, target, nodes.damaged...) {
 		return target, nil
 	}
 
@@ -155,14 +156,9 @@ func sameEngine(w *world.World, a, b api.NodeID) bool {
 	return engine != "" && engine == w.Node(b).Engine()
 }
 
-// anySharesEngine reports whether any of the nodes is the target, or shares its container engine.
-func anySharesEngine(w *world.World, nodes []api.NodeID, target api.NodeID) bool {
-	return slices.ContainsFunc(nodes, func(id api.NodeID) bool { return sameEngine(w, id, target) })
-}
-
 // OnEngineOf reports whether the node is in the given list, or shares a container engine with a node in the list.
 func OnEngineOf(w *world.World, node api.NodeID, nodes ...api.NodeID) bool {
-	return node != "" && anySharesEngine(w, nodes, node)
+	return node != "" && slices.ContainsFunc(nodes, func(id api.NodeID) bool { return sameEngine(w, id, node) })
 }
 
 // NodeWithoutData returns a node on which the slot would start with empty volumes. If there is none, it returns an error with advice.

@@ -154,6 +154,7 @@ func (m *Manager) withStepVolumes(
 	w *world.World, next *record.AnonymousSet, service record.SlotKey,
 	mounted []record.AnonymousVolume, inherited *record.AnonymousSet,
 ) *record.AnonymousSet {
+	// Never overwrite the record of another project, or of volumes that are stored on another node.
 	if m.belongsToOtherProject(w, service, next.Project) || m.mayHaveVolumesElsewhere(w, service, inherited) {
 		return nil
 	}
@@ -188,7 +189,8 @@ func (m *Manager) belongsToOtherProject(w *world.World, key record.SlotKey, proj
 	return set.Exists() && set.Project != project
 }
 
-// mayHaveVolumesElsewhere reports whether the slot may have anonymous volumes on another node. The recorded set may be nil.
+// mayHaveVolumesElsewhere reports whether the slot has recorded anonymous volumes on another live node, or may have
+// unrecorded ones on any other node. The recorded set may be nil.
 func (m *Manager) mayHaveVolumesElsewhere(w *world.World, key record.SlotKey, recorded *record.AnonymousSet) bool {
 	if recorded != nil {
 		return recorded.Node != m.self && w.Node(recorded.Node).Up()

@@ -116,7 +116,7 @@ func (m *Manager) mustExistOnNetwork(spec *api.Job, mount api.Volume) bool {
 	return !mount.Anywhere() && !spec.StaysOnNode(mount.Source)
 }
 
-// creationRequest returns the request to create a job's volume on this node's engine.
+// creationRequest returns the request to create a job's volume on this node's engine. The caller sets Unbound and Find.
 func (m *Manager) creationRequest(spec *api.Job, mount api.Volume, now time.Time) ToMake {
 	key := record.VolumeKey{Name: mount.Source, Engine: m.engine}
 	request := ToMake{

@@ -261,7 +261,8 @@ func (m *Manager) outranks(own, rival effect.ReplicaState, rivalID api.NodeID) b
 	return m.self < rivalID
 }
 
-// checkWait returns the first reason to wait as an error, until betterReplicaWait has passed for each of the reasons.
+// checkWait returns the first reason to wait as an error, or nil if there is none or the wait has timed out. Each
+// reason adds betterReplicaWait to the timeout.
 func (c *candidacy) checkWait(reasons []*reason.Reason, now time.Time) error {
 	if len(reasons) == 0 {
 		c.waitsSince = now
@@ -350,7 +351,8 @@ func (m *Manager) dueSnapshotTimes(w *world.World) (actions []action.Action) {
 	return actions
 }
 
-// hasOrphanedReplica reports whether this node has a copy of a mounted volume whose primary is removed or unreachable.
+// hasOrphanedReplica reports whether this node has a copy of a volume that some slot mounts, and whose primary is
+// removed or unreachable.
 func (m *Manager) hasOrphanedReplica(w *world.World, name string) bool {
 	if len(m.index.SlotsMounting(name)) == 0 || !m.index.HasReplica(name, m.engine) {
 		return false

@@ -86,9 +86,13 @@ func nextFillProgress(volume *record.Volume, job *record.Job, spec *api.Job, suc
 		return progress, true
 	}
 
+	if !succeeded {
+		return progress, false
+	}
+
 	// The restore, or a retry of the same command, has succeeded.
 	sameRestore := progress.Filler == job.Spec.Name || progress.Program == commandHash(spec)
-	if succeeded && sameRestore {
+	if sameRestore {
 		progress.Filler = ""
 		progress.Program = ""
 		return progress, true

@@ -26,7 +26,7 @@ const renewSoon = time.Second
 // renewShare is the minimum number of renewals that a primary attempts per lease time.
 const renewShare = 12
 
-// A issuedGrant is what a voter remembers of the last lease of a volume that it has granted.
+// An issuedGrant is what a voter remembers of the last lease of a volume that it has granted.
 type issuedGrant struct {
 	engine   string // the engine of the node that got the grant
 	until    time.Time
@@ -159,7 +159,7 @@ func (m *Manager) primariesWithQuorum() (primaries []*record.Volume) {
 
 // hasQuorumHere reports whether the primary is on this node's engine and has a quorum. The primary may be nil.
 func (m *Manager) hasQuorumHere(primary *record.Volume) bool {
-	return primary != nil && primary.Quorum != nil && primary.Key.Engine == m.engine
+	return m.isLocal(primary) && primary.Quorum != nil
 }
 
 // leaseExpiry returns when this node's lease on a volume expires, based on the grants received so far. While the set of voters is changing,
@@ -256,8 +256,12 @@ func (m *Manager) renewalInterval(w *world.World, primary *record.Volume) time.D
 	interval := min(renewPause, leaseTime/renewShare)
 
 	quorumChanging := primary.Quorum.Unconfirmed || primary.Quorum.OldVoters != nil
+	if quorumChanging {
+		return min(interval, renewSoon)
+	}
+
 	halfOver := m.leaseExpiry(w, primary).Before(w.Now.Add(leaseTime / 2))
-	if quorumChanging || halfOver {
+	if halfOver {
 		return min(interval, renewSoon)
 	}
 	return interval

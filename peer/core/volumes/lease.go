@@ -110,7 +110,7 @@ func (m *Manager) shouldSendDeadline(containerID string, deadline, now time.Time
 		return true // the container may have a lease from its start, or from an earlier agent
 	}
 
-	// Setting or clearing a deadline also counts as a large change.
+	// The zero time is far from any real deadline, so setting or clearing a deadline always passes this test.
 	change := deadline.Sub(previous).Abs()
 	return change >= leasePause
 }

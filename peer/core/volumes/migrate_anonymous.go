@@ -138,7 +138,7 @@ func isLastingRefusal(code string) bool {
 // hasTurn reports whether the migration may start without interrupting more than max_parallel tasks of a job. The
 // actions already begun in this tick count toward that limit.
 func (m *Manager) hasTurn(w *world.World, move action.Migrate, begun []action.Action) bool {
-	// The limit applies only to migrations that replace a rolling move: those without named volumes or a fixed target.
+	// The limit applies only to migrations that replace a rolling move. These have no named volumes and no fixed target.
 	if len(move.Volumes) > 0 || move.To != "" {
 		return true
 	}

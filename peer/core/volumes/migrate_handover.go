@@ -93,9 +93,6 @@ func (f *volumeFlow) unlockSlots(slots []record.SlotKey) {
 	}
 }
 
-// A recordsFunc returns the records that make the target the primary of one volume, with the new primary's record last.
-type recordsFunc func(w *world.World, primary *record.Volume, target api.Node) []*record.Volume
-
 // stopAll stops all containers of the slots, one after the other.
 func (f *volumeFlow) stopAll(slots []record.SlotKey) error {
 	if f.m.bug == planted.MigratesRunning { // simulated fault: leave the tasks running
@@ -116,6 +113,9 @@ func (f *volumeFlow) stopAll(slots []record.SlotKey) error {
 	}
 	return nil
 }
+
+// A recordsFunc returns the records that make the target the primary of one volume, with the new primary's record last.
+type recordsFunc func(w *world.World, primary *record.Volume, target api.Node) []*record.Volume
 
 // recordHandover records the target as the new owner of the group's named and anonymous volumes, and reports the local
 // tasks as stopped.

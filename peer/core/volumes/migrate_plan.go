@@ -79,10 +79,10 @@ func (s *Migration) addAlreadyThere(w *world.World, primary *record.Volume) {
 	s.Cancels = s.Cancels || len(pendingMovesInGroup(w, primary)) > 0
 }
 
-// sendableVolumes filters the group's list of volumes in place, and returns those that can be sent.
+// sendableVolumes lists the group's volumes that can be sent.
 func sendableVolumes(w *world.World, group record.VolumeGroup) []string {
 	cannotSend := func(name string) bool { return !canSend(w, name) }
-	return slices.DeleteFunc(group.Volumes, cannotSend)
+	return slices.DeleteFunc(slices.Clone(group.Volumes), cannotSend)
 }
 
 // canSend reports whether the named volume has data, and its node is able to send it.

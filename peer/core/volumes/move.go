@@ -161,7 +161,8 @@ func (m *Manager) movedPin(w *world.World, job *record.Job, key record.SlotKey, 
 	return next
 }
 
-// pinIsRelevant reports whether the pin still binds the slot or, if it was released, the job has directories to pin.
+// pinIsRelevant reports whether a move has to update the pin. A released pin matters only if the job has directories
+// to pin. Any other pin matters only while it binds the slot.
 func pinIsRelevant(w *world.World, job *record.Job, key record.SlotKey, pin *record.Pin) bool {
 	if pin.Node == "" {
 		return len(job.Spec.Data()) > 0

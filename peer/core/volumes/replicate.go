@@ -155,7 +155,7 @@ func replicaCount(w *world.World, name string) int { return len(ReplicaNodes(w, 
 // manages reports whether this node is responsible for the volume, which may be nil. If several nodes share the volume's engine, only one
 // of them is responsible.
 func (m *Manager) manages(w *world.World, volume *record.Volume) bool {
-	return volume != nil && volume.Key.Engine == m.engine && w.NodeOfVolume(volume) == m.self
+	return m.isLocal(volume) && w.NodeOfVolume(volume) == m.self
 }
 
 // ensureReplication returns the group's replication state. It creates a fresh state if there is none, or if the group's volumes have
@@ -248,8 +248,8 @@ func (m *Manager) AcceptsReplica(volume string, sender api.NodeID, now time.Time
 		return 0, false
 	}
 
-	// Until the node is ready, an upgrade may still be rolled back. An update would already have converted the copy
-	// from the older version's format.
+	// Receiving a snapshot converts a copy that an older version of orch wrote. An upgrade rolls back to that version
+	// if the node does not become ready, so accept nothing until then.
 	w := m.host.World(now)
 	if w.NotReady != nil {
 		return 0, false
@@ -293,7 +293,7 @@ func (m *Manager) replicaRecord(name string, node *world.Node, now time.Time) (r
 	}
 
 	var next record.Volume
-	if old.Exists() { // a former primary
+	if old.Exists() { // for example, a former primary
 		next = *old
 		next.Stamp = m.writer.Next(old.Stamp)
 	} else {
@@ -367,7 +367,7 @@ func (m *Manager) firstStaleReplica(w *world.World, state *replication, engines 
 	maxAge := 2*state.interval + staleGrace
 	cutoff := w.Now.Add(-maxAge)
 	if state.startedAt.After(cutoff) {
-		return nil
+		return nil // replication began too recently for any copy to be stale
 	}
 
 	for rank, engine := range engines {

@@ -27,7 +27,7 @@ const (
 )
 
 // Awaits reports whether the cluster was restored from a backup and is still waiting for a node to provide the named volume.
-func (m *Manager) Awaits(name string) bool { return record.PrimaryOf(m.index.Volumes[name]).Awaited() }
+func (m *Manager) Awaits(name string) bool { return m.primaryOf(name).Awaited() }
 
 // WithFormerOptions fills in the driver and options that a lost or awaited volume used to have, unless the caller has specified either.
 func (m *Manager) WithFormerOptions(volume api.Volume) api.Volume {
