@@ -33,15 +33,15 @@ func OfAddress(ip netip.Addr, r addresses.Role, heldAgo time.Duration) (out []Co
 
 // addressAlerts returns an alert for each floating address that has no holder or is in conflict.
 func addressAlerts(in Input) (out []api.Alert) {
-	for _, a := range in.World.Index.SortedAddresses() {
-		kind, why := addressFault(in, a)
+	for _, address := range in.World.Index.SortedAddresses() {
+		kind, why := addressFault(in, address)
 		if why == nil {
 			continue
 		}
 
-		ip := a.IP.String()
+		ip := address.IP.String()
 		alert := api.Alert{ID: ID(kind, ip), Kind: kind, About: "address " + ip, Message: why.String(), Command: reason.ShowAddresses}
-		if a.Off {
+		if address.Off {
 			alert.Command = fmt.Sprintf(reason.RunAddressAdd, ip)
 		}
 		out = append(out, alert)
@@ -51,45 +51,68 @@ func addressAlerts(in Input) (out []api.Alert) {
 
 // addressFault returns the alert kind and the reason if a floating address is disabled, used by another device, held by several nodes, or
 // not held at all. Otherwise the reason is nil.
-func addressFault(in Input, a *record.Address) (api.AlertKind, *reason.Reason) {
-	ip := a.IP.String()
-	held, holders := holdersOfAddress(in, ip)
-	rivals := rivalsOfAddress(in, ip)
-	switch {
-	case a.Off:
+func addressFault(in Input, address *record.Address) (api.AlertKind, *reason.Reason) {
+	ip := address.IP.String()
+	if address.Off {
 		return api.AlertAddressUnheld, reason.New(reason.AddressDisabled, ip)
-	case len(rivals) > 0 && !held:
+	}
+
+	held := isAddressHeld(in, ip)
+	if rivals := rivalsOfAddress(in, ip); len(rivals) > 0 {
+		if held {
+			return api.AlertAddressConflict, reason.New(reason.AddressInUse, ip, formatNames(rivals))
+		}
 		return api.AlertAddressConflict, reason.New(reason.AddressLost, ip, formatNames(rivals))
-	case len(rivals) > 0:
-		return api.AlertAddressConflict, reason.New(reason.AddressInUse, ip, formatNames(rivals))
-	case len(holders) > 1:
+	}
+
+	if holders := longTermHolders(in, ip); len(holders) > 1 {
 		return api.AlertAddressConflict, reason.New(reason.AddressHeldBySeveral, ip, formatNames(holders))
-	case !held && hasLasted(in.World, a.Added(), addressGrace):
+	}
+	if !held && hasLasted(in.World, address.Added(), addressGrace) {
 		return api.AlertAddressUnheld, reason.New(reason.AddressUnheld, ip)
 	}
 	return "", nil
 }
 
-// holdersOfAddress reports whether any node holds the address or held it moments ago. It also returns the names of the live nodes that have
-// held the address for at least holdersGrace.
-func holdersOfAddress(in Input, ip string) (held bool, lasting []string) {
-	w := in.World
-	isOld := func(t time.Time) bool { return hasLasted(w, t, holdersGrace) }
-	for id, conditions := range in.Reports {
-		n := w.Node(id)
-		for f, since := range facts[HeldAddress](conditions) {
-			if f.Address != ip {
-				continue
-			}
-			held = held || n.Alive || !hasLasted(w, n.Since, addressGrace)
+// isAddressHeld reports whether any node holds the address or held it moments ago.
+func isAddressHeld(in Input, ip string) bool {
+	for id, report := range in.Reports {
+		node := in.World.Node(id)
+		if !node.Alive && hasLasted(in.World, node.Since, addressGrace) {
+			continue // the node has been down for too long
+		}
 
-			// Skip a node that has just returned, because its report may predate its outage.
-			if n.Alive && isOld(since) && isOld(n.Since) && isOld(n.Contact.ActingSince) {
-				lasting = append(lasting, w.NameOf(id))
+		for held := range facts[HeldAddress](report) {
+			if held.Address == ip {
+				return true
 			}
 		}
 	}
-	return held, lasting
+	return false
+}
+
+// longTermHolders returns the names of the live nodes that have held the address for at least holdersGrace.
+func longTermHolders(in Input, ip string) (names []string) {
+	w := in.World
+	for id, report := range in.Reports {
+		node := w.Node(id)
+		if !node.Alive {
+			continue
+		}
+
+		// Skip a node that has just returned, because its report may predate its outage.
+		stable := hasLasted(w, node.Since, holdersGrace) && hasLasted(w, node.Contact.ActingSince, holdersGrace)
+		if !stable {
+			continue
+		}
+
+		for held, since := range facts[HeldAddress](report) {
+			if held.Address == ip && hasLasted(w, since, holdersGrace) {
+				names = append(names, w.NameOf(id))
+			}
+		}
+	}
+	return names
 }
 
 // rivalsOfAddress returns the MAC addresses of other devices that use the floating address, as reported by live nodes.

@@ -10,82 +10,105 @@ import (
 )
 
 // NodeAlarms returns the alarms about the given node that every node can derive from gossip.
-func NodeAlarms(w *world.World, n *world.Node) (out []Alarm) {
+func NodeAlarms(w *world.World, node *world.Node) (out []Alarm) {
 	add := func(cause Cause, why *reason.Reason) {
-		if why != nil {
-			out = append(out, Alarm{Cause: cause, Node: n.ID, Since: w.Now, Detail: why.String(), Event: why.String()})
-		}
-	}
-	add(CauseClone, cloneAlarm(w, n))
-	add(CauseTableLost, lossAlarm(w, n))
-	add(CauseDisk, diskAlarm(w, n))
-
-	if n.Alive && n.Snap {
-		add(CauseSnap, reason.FromText(status.SnapWarning(w.NameOf(n.ID))))
+		out = append(out, Alarm{Cause: cause, Node: node.ID, Since: w.Now, Detail: why.String(), Event: why.String()})
 	}
 
-	for name, since := range n.LostDrivers {
-		driver := reason.Cut(name, 64)
+	if why := cloneAlarm(w, node); why != nil {
+		add(CauseClone, why)
+	}
+	if why := lossAlarm(w, node); why != nil {
+		add(CauseTableLost, why)
+	}
+	if why := diskAlarm(w, node); why != nil {
+		add(CauseDisk, why)
+	}
+	if node.Alive && node.Snap {
+		warning := status.SnapWarning(w.NameOf(node.ID))
+		add(CauseSnap, reason.FromText(warning))
+	}
+	return append(out, lostDriverAlarms(node)...)
+}
+
+// lostDriverAlarms returns an alarm for each driver that has become unavailable on the node.
+func lostDriverAlarms(node *world.Node) (out []Alarm) {
+	const maxNameLength = 64
+	for name, since := range node.LostDrivers {
+		driver := reason.Cut(name, maxNameLength)
 		out = append(out, Alarm{
-			Cause: CauseDriver, Node: n.ID, Subject: driver, Since: since,
-			Event: "driver " + driver + " is unavailable; its tasks will move after " + world.DriverGrace.String(),
+			Cause:   CauseDriver,
+			Node:    node.ID,
+			Subject: driver,
+			Since:   since,
+			Event:   "driver " + driver + " is unavailable; its tasks will move after " + world.DriverGrace.String(),
 		})
 	}
 	return out
 }
 
 // cloneAlarm returns a warning, with advice, if other agents are running with the node's identity. Otherwise it returns nil.
-func cloneAlarm(w *world.World, n *world.Node) *reason.Reason {
-	if n.ID == w.Self && w.NotReady.Is(reason.IsClone) {
-		return w.NotReady
+func cloneAlarm(w *world.World, node *world.Node) *reason.Reason {
+	if node.ID == w.Self && w.NotReady.Is(reason.IsClone) {
+		return w.NotReady // this agent is the clone
 	}
 
-	var all []string
-	for _, m := range w.Clones {
-		switch {
-		case m.ID != string(n.ID):
-			// This is a clone of a different node.
-		case m.Standing == members.Rival:
-			all = append(all, reason.New(reason.HasRival, m.GossipAddr(), w.NameOf(n.ID), reason.New(reason.RemoteCloneSteps)).String())
-		default:
-			all = append(all, reason.New(reason.HasClone, m.GossipAddr(), w.NameOf(n.ID), reason.New(reason.RemoteCloneSteps)).String())
+	var warnings []string
+	for _, clone := range w.Clones {
+		if clone.ID != string(node.ID) {
+			continue
 		}
-	}
 
-	if len(all) == 0 {
+		code := reason.HasClone
+		if clone.Standing == members.Rival {
+			code = reason.HasRival
+		}
+		advice := reason.New(reason.RemoteCloneSteps)
+		warning := reason.New(code, clone.GossipAddr(), w.NameOf(node.ID), advice)
+		warnings = append(warnings, warning.String())
+	}
+	if len(warnings) == 0 {
 		return nil
 	}
-	return reason.FromText(reason.Join(slices.Compact(all)...))
+
+	warnings = slices.Compact(warnings)
+	return reason.FromText(reason.Join(warnings...))
 }
 
-// lossAlarm returns a warning, with advice, if the node has lost its stored cluster state. Otherwise it returns nil. The details of the
-// loss are known only for the local node.
-func lossAlarm(w *world.World, n *world.Node) *reason.Reason {
-	loss := w.Loss
-	switch {
-	case n.ID != w.Self && n.Alive && n.TableLost:
-		return reason.New(reason.OtherTableLost, w.NameOf(n.ID))
-	case n.ID != w.Self || loss == nil:
+// lossAlarm returns a warning, with advice, if the node has lost its stored cluster state. Otherwise it returns nil.
+func lossAlarm(w *world.World, node *world.Node) *reason.Reason {
+	if node.ID != w.Self {
+		if node.Alive && node.TableLost {
+			return reason.New(reason.OtherTableLost, w.NameOf(node.ID))
+		}
 		return nil
-	case loss.Damaged != "":
-		return reason.New(reason.TableLost, w.NodeName, reason.New(reason.TableDamaged, loss.Damaged), loss.Dir)
-	default:
-		return reason.New(reason.TableLost, w.NodeName, reason.New(reason.TableMissing), loss.Dir)
 	}
+
+	// The details of a loss are known only for the local node.
+	loss := w.Loss
+	if loss == nil {
+		return nil
+	}
+	if loss.Damaged != "" {
+		return reason.New(reason.TableLost, w.NodeName, reason.New(reason.TableDamaged, loss.Damaged), loss.Dir)
+	}
+	return reason.New(reason.TableLost, w.NodeName, reason.New(reason.TableMissing), loss.Dir)
 }
 
 // diskAlarm returns a warning, with advice, if the node is alive and its disk is full. Otherwise it returns nil.
-func diskAlarm(w *world.World, n *world.Node) *reason.Reason {
-	if !n.Alive || n.Shortage == "" {
+func diskAlarm(w *world.World, node *world.Node) *reason.Reason {
+	if !node.Alive || node.Shortage == "" {
 		return nil
 	}
 
-	detail := reason.New(reason.DiskFreeBytes, n.DiskFree, n.DiskSize)
-	switch n.Shortage {
+	var detail *reason.Reason
+	switch node.Shortage {
 	case world.NoInodes:
 		detail = reason.New(reason.DiskNoInodes)
 	case world.Unwritten:
 		detail = reason.New(reason.DiskUnwritten)
+	default:
+		detail = reason.New(reason.DiskFreeBytes, node.DiskFree, node.DiskSize)
 	}
-	return reason.New(reason.DiskFull, w.NameOf(n.ID), detail)
+	return reason.New(reason.DiskFull, w.NameOf(node.ID), detail)
 }

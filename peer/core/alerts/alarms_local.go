@@ -39,30 +39,39 @@ func (l LocalObservations) Conditions(w *world.World) (out []Condition) {
 
 // alarms returns the alarms that only this node can see, in the order of [api.Cluster].
 func (l LocalObservations) alarms(w *world.World) (out []Alarm) {
-	name := w.NodeName
 	if l.View.Isolated {
-		detail := fmt.Sprintf("node %s cannot reach any of the %d other nodes", name, l.View.Known-1)
+		detail := fmt.Sprintf("node %s cannot reach any of the %d other nodes", w.NodeName, l.View.Known-1)
 		out = append(out, Alarm{Cause: CauseIsolated, Detail: detail})
 	}
 
 	faults := slices.Concat(l.machineAlarms(w), l.membershipAlarms(w), serviceAlarms(w, l.Services))
-	slices.SortFunc(faults, func(a, b Alarm) int { return cmp.Compare(a.Cause.Names().Code+a.Detail, b.Cause.Names().Code+b.Detail) })
+	slices.SortFunc(faults, byCodeAndDetail)
 	out = append(out, faults...)
 
 	if l.Quarantined > 0 {
-		jobs := fmt.Sprintf("%d jobs", l.Quarantined)
-		if l.Quarantined == 1 {
-			jobs = "1 job"
-		}
-		detail := reason.New(reason.QuarantineAlarm, name, jobs).String()
-		out = append(out, Alarm{Cause: CauseQuarantine, Detail: detail})
+		out = append(out, quarantineAlarm(w, l.Quarantined))
 	}
 
 	for i := range out {
 		out[i].Node = w.Self
-		out[i].Since = cmp.Or(out[i].Since, w.Now)
+		if out[i].Since.IsZero() {
+			out[i].Since = w.Now
+		}
 	}
 	return out
+}
+
+func byCodeAndDetail(a, b Alarm) int {
+	return cmp.Compare(a.Cause.Names().Code+a.Detail, b.Cause.Names().Code+b.Detail)
+}
+
+// quarantineAlarm builds the alarm about the number of jobs that this node has quarantined.
+func quarantineAlarm(w *world.World, count int) Alarm {
+	jobs := fmt.Sprintf("%d jobs", count)
+	if count == 1 {
+		jobs = "1 job"
+	}
+	return Alarm{Cause: CauseQuarantine, Detail: reason.New(reason.QuarantineAlarm, w.NodeName, jobs).String()}
 }
 
 // machineAlarms returns the alarms about this node's clock, table and drivers.
@@ -70,7 +79,8 @@ func (l LocalObservations) machineAlarms(w *world.World) (out []Alarm) {
 	if l.ClockOff > record.ClockLimit {
 		off := l.ClockOff.Round(time.Second)
 		out = append(out, Alarm{
-			Cause: CauseClock, fact: WrongClock{l.ClockOff},
+			Cause:  CauseClock,
+			fact:   WrongClock{l.ClockOff},
 			Detail: fmt.Sprintf("the clock of node %s is off by %s", w.NodeName, off),
 			Event:  fmt.Sprintf("the clock is off by %s, so the node cannot create jobs", off),
 		})
@@ -78,7 +88,9 @@ func (l LocalObservations) machineAlarms(w *world.World) (out []Alarm) {
 
 	if !l.TableFullSince.IsZero() {
 		out = append(out, Alarm{
-			Cause: CauseTableFull, Since: l.TableFullSince, fact: FullTable{},
+			Cause:  CauseTableFull,
+			Since:  l.TableFullSince,
+			fact:   FullTable{},
 			Detail: reason.New(reason.TableFullAlarm, w.NodeName).String(),
 			Event:  reason.New(reason.TableFullEvent).String(),
 		})
@@ -100,19 +112,23 @@ func (l LocalObservations) membershipAlarms(w *world.World) (out []Alarm) {
 	if w.NotReady != nil {
 		out = append(out, Alarm{Cause: CauseNotReady, Detail: node + " is not ready: " + w.NotReady.String()})
 	}
-	for _, c := range l.Conflicts {
-		out = append(out, Alarm{Cause: CauseVersions, Detail: c.String(), fact: VersionConflict{api.NodeID(c.Node.ID), c.String()}})
+
+	for _, conflict := range l.Conflicts {
+		fact := VersionConflict{Node: api.NodeID(conflict.Node.ID), Why: conflict.String()}
+		out = append(out, Alarm{Cause: CauseVersions, Detail: fact.Why, fact: fact})
 	}
 
-	unreadable := UnreadableJobs{formatNames(slices.Collect(maps.Keys(w.Index.Unreadable)))}
+	jobNames := slices.Collect(maps.Keys(w.Index.Unreadable))
+	unreadable := UnreadableJobs{Jobs: formatNames(jobNames)}
 	for _, why := range status.UnreadableJobs(w) {
 		out = append(out, Alarm{Cause: CauseUnreadable, Detail: node + " " + why, fact: unreadable})
 	}
 
 	if l.OtherSecret {
 		out = append(out, Alarm{
-			Cause: CauseOtherSecret, fact: OtherSecret{},
+			Cause:  CauseOtherSecret,
 			Detail: node + " is isolated because the other nodes use a different cluster secret; rejoin with the new token: orch join PEER",
+			fact:   OtherSecret{},
 		})
 	}
 	return out

@@ -12,8 +12,7 @@
 //
 // # Terms
 //
-// An outage is a period in which a service has no ready task. A spell is one continuous period of a fault that flaps. A report has all
-// conditions of one node.
+// An outage is a period in which a service has no ready task. A report has all conditions of one node.
 package alerts
 
 import (
@@ -46,42 +45,64 @@ func List(in Input) []api.Alert {
 
 // currentAlerts returns the alerts that follow from the current state alone, without history. The result is unordered and never nil.
 func currentAlerts(in Input, away absences, events []Event) []api.Alert {
-	all := append([]api.Alert{}, nodeAlerts(in, away)...)
-	all = append(all, slices.Concat(receiverAlerts(in.World), addressAlerts(in), domainAlerts(in), projectAlerts(in.World))...)
+	all := []api.Alert{}
+	all = append(all, nodeAlerts(in, away)...)
+	all = append(all, receiverAlerts(in.World)...)
+	all = append(all, addressAlerts(in)...)
+	all = append(all, domainAlerts(in)...)
+	all = append(all, projectAlerts(in.World)...)
 
 	// Job alerts are dropped if they only repeat the alert about an unreachable node.
 	jobAlerts := withFailingRequests(in, jobAndDataAlerts(in, events))
-	jobAlerts = slices.DeleteFunc(jobAlerts, func(a api.Alert) bool { return away.covers(in.World, a) })
+	jobAlerts = slices.DeleteFunc(jobAlerts, func(alert api.Alert) bool { return away.covers(in.World, alert) })
 	return append(all, mergeWaitingJobs(in.World, jobAlerts)...)
 }
 
 // dateAndSort sets the start time of each alert and sorts the alerts in place. An alert that was in the previous list keeps its start time.
 // A missing or future start time becomes the current time.
 func dateAndSort(in Input, all []api.Alert) []api.Alert {
-	began := make(map[string]time.Time, len(in.Before))
-	for _, a := range in.Before {
-		began[a.ID] = a.Since
+	previousStart := make(map[string]time.Time, len(in.Before))
+	for _, alert := range in.Before {
+		previousStart[alert.ID] = alert.Since
 	}
 
 	for i := range all {
-		a := &all[i]
-		if since, ok := began[a.ID]; ok {
-			a.Since = since
+		alert := &all[i]
+		if since, ok := previousStart[alert.ID]; ok {
+			alert.Since = since
 		}
-		if a.Since.IsZero() || a.Since.After(in.World.Now) {
-			a.Since = in.World.Now
+		if alert.Since.IsZero() || alert.Since.After(in.World.Now) {
+			alert.Since = in.World.Now
 		}
-		a.Since = a.Since.UTC().Truncate(time.Second)
+		alert.Since = alert.Since.UTC().Truncate(time.Second)
 	}
 
-	slices.SortStableFunc(all, func(a, b api.Alert) int {
-		// The found-data alerts of a volume are already ordered newest first. Keep that order.
-		if a.Kind == api.AlertDataFound && b.Kind == a.Kind {
-			return cmp.Compare(a.About, b.About)
-		}
-		return cmp.Or(cmp.Compare(section(a.Kind), section(b.Kind)), cmp.Compare(a.About, b.About), cmp.Compare(a.ID, b.ID))
-	})
+	slices.SortStableFunc(all, compareAlerts)
 	return all
+}
+
+// compareAlerts orders alerts by section, then by subject, then by id.
+func compareAlerts(a, b api.Alert) int {
+	// The found-data alerts of a volume are already ordered newest first. Ignore the ids to keep that order.
+	if a.Kind == api.AlertDataFound && b.Kind == api.AlertDataFound {
+		return cmp.Compare(a.About, b.About)
+	}
+
+	return cmp.Or(
+		cmp.Compare(section(a.Kind), section(b.Kind)),
+		cmp.Compare(a.About, b.About),
+		cmp.Compare(a.ID, b.ID),
+	)
+}
+
+// containsID reports whether the list has an alert with the given id.
+func containsID(list []api.Alert, id string) bool {
+	return slices.ContainsFunc(list, func(alert api.Alert) bool { return alert.ID == id })
+}
+
+// indexOfKind returns the index of the first alert of the given kind, or -1.
+func indexOfKind(list []api.Alert, kind api.AlertKind) int {
+	return slices.IndexFunc(list, func(alert api.Alert) bool { return alert.Kind == kind })
 }
 
 // section returns the sort rank of an alert kind. Alerts about nodes come first, then data, then jobs.

@@ -16,15 +16,15 @@ import (
 // Uncopied lists this node's anonymous volumes that belong to tasks whose other data is, or should be, copied to other nodes. Anonymous
 // volumes are not part of those copies, so the node reports the ones that contain files.
 func Uncopied(w *world.World) (all []UncopiedData) {
-	for _, k := range policy.Anonymous(w).SlotsOn(w.Self) {
-		j := w.Job(k.Job).ForSlot(k.Slot)
-		if !hasCopies(w, j, k) {
+	for _, slot := range policy.Anonymous(w).SlotsOn(w.Self) {
+		job := w.Job(slot.Job).ForSlot(slot.Slot)
+		if !hasCopies(w, job, slot) {
 			continue
 		}
 
-		for _, v := range w.AnonymousOf(j, k).Volumes {
-			if v.Name != "" {
-				all = append(all, UncopiedData{Volume: v.Name, Job: k.Job, Slot: k.Slot, Path: v.Path})
+		for _, volume := range w.AnonymousOf(job, slot).Volumes {
+			if volume.Name != "" {
+				all = append(all, UncopiedData{Volume: volume.Name, Job: slot.Job, Slot: slot.Slot, Path: volume.Path})
 			}
 		}
 	}
@@ -32,59 +32,86 @@ func Uncopied(w *world.World) (all []UncopiedData) {
 }
 
 // hasCopies reports whether the job requests copies of its volumes, or the slot writes to a volume that should have copies.
-func hasCopies(w *world.World, j *record.Job, k record.SlotKey) bool {
-	return j.Spec.Copies > 0 || slices.ContainsFunc(j.Spec.WrittenVolumes(), func(v api.Volume) bool {
-		return policy.Replicas(w).Wanted(v.For(k.Slot).Source) > 0
-	})
-}
-
-// uncopiedAlerts returns an alert for each job that uses volume copies but keeps files in anonymous volumes, which are not copied. The
-// alert names the affected volumes of the first task that is reported.
-func uncopiedAlerts(in Input) (out []api.Alert) {
-	type finding struct {
-		slot    record.SlotKey
-		since   time.Time
-		volumes []string
+func hasCopies(w *world.World, job *record.Job, slot record.SlotKey) bool {
+	if job.Spec.Copies > 0 {
+		return true
 	}
 
-	w, byJob := in.World, map[string]*finding{}
-	for _, id := range slices.Sorted(maps.Keys(in.Reports)) {
-		for f, since := range facts[UncopiedData](in.Reports[id]) {
-			j := w.Job(f.Job)
-			if j == nil || j.Removed {
-				continue
-			}
-
-			// Ignore a report that no longer matches the table.
-			k := j.Slot(f.Slot)
-			set := w.AnonymousOf(j, k)
-			if v, _ := set.At(f.Path); v.Name != f.Volume || set.Node != id || !hasCopies(w, j, k) {
-				continue
-			}
-
-			if byJob[f.Job] == nil {
-				byJob[f.Job] = &finding{slot: k, since: since}
-			}
-			if found := byJob[f.Job]; found.slot == k {
-				found.volumes = append(found.volumes, reason.New(reason.AnonymousVolumeAt, f.Path, f.Volume).String())
-			}
+	for _, volume := range job.Spec.WrittenVolumes() {
+		name := volume.For(slot.Slot).Source
+		if policy.Replicas(w).Wanted(name) > 0 {
+			return true
 		}
 	}
+	return false
+}
 
-	for _, job := range slices.Sorted(maps.Keys(byJob)) {
-		found := byJob[job]
-		slices.Sort(found.volumes)
-		message := reason.New(reason.AnonymousNoCopies, found.slot, strings.Join(found.volumes, ", "))
-		alert := newJobAlert(api.AlertDataNotCopied, w.Job(job), found.since, message, reason.RunVolumes)
-		alert.Task = found.slot.String()
+// uncopiedAlerts returns an alert for each job that uses volume copies but keeps files in anonymous volumes, which are not copied.
+func uncopiedAlerts(in Input) (out []api.Alert) {
+	byJob := uncopiedTasks(in)
+	for _, name := range slices.Sorted(maps.Keys(byJob)) {
+		task := byJob[name]
+		slices.Sort(task.volumes)
+		message := reason.New(reason.AnonymousNoCopies, task.slot, strings.Join(task.volumes, ", "))
+
+		alert := newJobAlert(api.AlertDataNotCopied, in.World.Job(name), task.since, message, reason.RunVolumes)
+		alert.Task = task.slot.String()
 		out = append(out, alert)
 	}
 	return out
 }
 
-// leftInMoves adds an event to the map for each job whose task left anonymous volumes behind when it moved. Only the latest event of each
-// job is kept.
-func leftInMoves(w *world.World, byJob map[string]Event) {
+// An uncopiedTask is a task with files in anonymous volumes.
+type uncopiedTask struct {
+	slot    record.SlotKey
+	since   time.Time
+	volumes []string // formatted for display
+}
+
+// uncopiedTasks returns the first task of each job that is reported to have uncopied data, keyed by job name.
+func uncopiedTasks(in Input) map[string]*uncopiedTask {
+	byJob := map[string]*uncopiedTask{}
+	for _, id := range slices.Sorted(maps.Keys(in.Reports)) {
+		for data, since := range facts[UncopiedData](in.Reports[id]) {
+			if !isStillUncopied(in.World, id, data) {
+				continue
+			}
+
+			slot := in.World.Job(data.Job).Slot(data.Slot)
+			first := byJob[data.Job]
+			if first == nil {
+				first = &uncopiedTask{slot: slot, since: since}
+				byJob[data.Job] = first
+			}
+
+			// List only the volumes of the first task.
+			if slot == first.slot {
+				description := reason.New(reason.AnonymousVolumeAt, data.Path, data.Volume)
+				first.volumes = append(first.volumes, description.String())
+			}
+		}
+	}
+	return byJob
+}
+
+// isStillUncopied reports whether a node's report of uncopied data still matches the table.
+func isStillUncopied(w *world.World, reporter api.NodeID, data UncopiedData) bool {
+	job := w.Job(data.Job)
+	if job == nil || job.Removed {
+		return false
+	}
+
+	slot := job.Slot(data.Slot)
+	set := w.AnonymousOf(job, slot)
+	volume, _ := set.At(data.Path)
+	if volume.Name != data.Volume || set.Node != reporter {
+		return false // the task now uses another volume
+	}
+	return hasCopies(w, job, slot)
+}
+
+// addDataLeftByMoves adds an event to the map for each job whose task left anonymous volumes behind when it moved.
+func addDataLeftByMoves(w *world.World, byJob map[string]Event) {
 	var sets []*record.AnonymousSet
 	for _, set := range w.Index.Anonymous {
 		if set.Left != nil {
@@ -94,17 +121,30 @@ func leftInMoves(w *world.World, byJob map[string]Event) {
 	slices.SortFunc(sets, func(a, b *record.AnonymousSet) int { return a.Key.Slot - b.Key.Slot })
 
 	for _, set := range sets {
-		// Skip jobs that were removed or recreated, or that already have an event at least as recent.
-		j, left := w.Job(set.Key.Job), set.Left
-		if j == nil || j.Removed || j.Incarnation() != set.Incarnation || left.At.UnixMilli() <= byJob[set.Key.Job].At {
+		name := set.Key.Job
+		job := jobOfIncarnation(w, name, set.Incarnation)
+		if job == nil {
 			continue
 		}
 
-		k := j.Slot(set.Key.Slot)
-		message := reason.New(reason.AnonymousLeft, k, w.NameOf(set.Node), reason.List(left.Paths), w.NameOf(left.Node), left.Why)
-		alert := newJobAlert(api.AlertDataLeft, j, left.At, message, reason.RunVolumes)
-		alert.Node = w.NameOf(left.Node)
-		alert.Task = k.String()
-		byJob[k.Job] = Event{alert, record.DismissalKey{Kind: alert.Kind, Name: k.Job}, left.At.UnixMilli()}
+		// Keep only the latest event of each job.
+		movedAt := set.Left.At.UnixMilli()
+		if movedAt > byJob[name].At {
+			byJob[name] = newEvent(leftByMoveAlert(w, job, set), name, movedAt)
+		}
 	}
+}
+
+// leftByMoveAlert builds the alert about the anonymous volumes that a task left on its previous node.
+func leftByMoveAlert(w *world.World, job *record.Job, set *record.AnonymousSet) api.Alert {
+	slot := job.Slot(set.Key.Slot)
+	leftover := set.Left
+	oldNode := w.NameOf(leftover.Node)
+	newNode := w.NameOf(set.Node)
+	message := reason.New(reason.AnonymousLeft, slot, newNode, reason.List(leftover.Paths), oldNode, leftover.Why)
+
+	alert := newJobAlert(api.AlertDataLeft, job, leftover.At, message, reason.RunVolumes)
+	alert.Node = oldNode
+	alert.Task = slot.String()
+	return alert
 }

@@ -10,45 +10,50 @@ import (
 // domainAlerts returns an alert for each domain whose certificate is missing, overdue for renewal, or issued by a staging authority, and
 // for each domain whose access rules lock everyone out.
 func domainAlerts(in Input) (out []api.Alert) {
-	for _, d := range in.Domains {
-		a := api.Alert{About: "domain " + d.Name, Project: d.Project, Command: reason.RunDomains}
-		switch d.State {
+	for _, domain := range in.Domains {
+		alert := api.Alert{About: "domain " + domain.Name, Project: domain.Project, Command: reason.RunDomains}
+		switch domain.State {
 		case api.DomainUncertified:
-			a.Kind, a.Message = api.AlertCertificateMissing, reason.New(reason.DomainUncertified, d.Name, d.Reason).String()
+			alert.Kind = api.AlertCertificateMissing
+			alert.Message = reason.New(reason.DomainUncertified, domain.Name, domain.Reason).String()
 		case api.DomainExpiring:
-			a.Kind, a.Message = api.AlertCertificateLate, reason.New(reason.DomainExpiring, d.Name, d.Reason).String()
+			alert.Kind = api.AlertCertificateLate
+			alert.Message = reason.New(reason.DomainExpiring, domain.Name, domain.Reason).String()
 		case api.DomainStaging:
-			a.Kind, a.Message = api.AlertCertificateStaging, reason.New(reason.DomainStaging, d.Name, d.Reason).String()
-			if d.Source == api.SourceAuthority && domains.IsStaging(domains.Authority(in.World)) {
-				a.Command = reason.RunLeaveStaging
+			alert.Kind = api.AlertCertificateStaging
+			alert.Message = reason.New(reason.DomainStaging, domain.Name, domain.Reason).String()
+			if domain.Source == api.SourceAuthority && domains.IsStaging(domains.Authority(in.World)) {
+				alert.Command = reason.RunLeaveStaging
 			}
 		case api.DomainLocked:
-			a.Kind, a.Message = api.AlertDomainLocked, d.Reason
+			alert.Kind = api.AlertDomainLocked
+			alert.Message = domain.Reason
 		default:
 			continue
 		}
 
-		a.ID, a.Job = ID(a.Kind, d.Name), d.Routes[0].Job
-		out = append(out, a)
+		alert.ID = ID(alert.Kind, domain.Name)
+		alert.Job = domain.Routes[0].Job
+		out = append(out, alert)
 	}
 	return out
 }
 
-// unservedDomain returns the first of the job's domains whose port the assignment's task does not listen on, or nil. It checks only tasks
-// that run the current version, are otherwise ready, and have their own network namespace.
-func unservedDomain(j *record.Job, a *record.Assignment) *api.Domain {
-	if len(j.Spec.Domains) == 0 || a.Hash != j.Hash || !a.Good() || j.Spec.NetworkOf() != "" {
+// unservedDomain returns the first of the job's domains whose port the task should listen on but does not, or nil.
+func unservedDomain(job *record.Job, task *record.Assignment) *api.Domain {
+	if len(job.Spec.Domains) == 0 || !shouldListen(job, task) {
 		return nil
 	}
 
-	if d := a.MissingDomain(&j.Spec); d.Port != 0 {
-		return &d
+	if missing := task.MissingDomain(&job.Spec); missing.Port != 0 {
+		return &missing
 	}
 
-	task := api.ServiceTask{Ready: true, Ports: record.ParsePorts(a.Listens)}
-	for i, d := range j.Spec.Domains {
-		if d.ReachesTasks() && domains.Target(d, task) == 0 {
-			return &j.Spec.Domains[i]
+	// Look for a domain for which the proxy would find no port on the task.
+	backend := api.ServiceTask{Ready: true, Ports: record.ParsePorts(task.Listens)}
+	for i, domain := range job.Spec.Domains {
+		if domain.ReachesTasks() && domains.Target(domain, backend) == 0 {
+			return &job.Spec.Domains[i]
 		}
 	}
 	return nil

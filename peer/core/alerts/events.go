@@ -27,102 +27,154 @@ type Event struct {
 // Events lists the past events that no user has dismissed, such as failovers, crashes, rollbacks and failed runs. The result is unordered.
 func Events(in Input) []Event {
 	w := in.World
-	out := slices.Concat(foundData(in), leftData(in), failovers(w), onlyRelays(in), crashes(in))
-	add := func(a api.Alert, name string, at time.Time) {
-		out = append(out, Event{a, record.DismissalKey{Kind: a.Kind, Name: name}, at.UnixMilli()})
-	}
-
-	// Add rollbacks, and runs that failed or were missed.
-	for name, j := range w.Index.Jobs {
-		if !isActive(j) {
-			continue
-		}
-
-		if j.Rollback != nil && !deploys.Of(w, j.Spec.Project()).HasConfirmed(j) {
-			message := reason.New(reason.UpdateRolledBack, name, j.Rollback.From)
-			add(newJobAlert(api.AlertRolledBack, j, j.UpdatedAt, message, reason.RunHistory), name, j.UpdatedAt)
-		}
-
-		if !isRun(j) {
-			continue
-		}
-		if failed := failedTask(w, j); failed != nil {
-			add(failedRunAlert(j, failed), name, time.UnixMilli(failed.Key.Incarnation))
-		} else if at := unfinishedRun(w, j); !at.IsZero() {
-			add(newJobAlert(api.AlertRunFailed, j, at, reason.New(reason.RunsUnfinished, name), reason.RunTasks), name, at)
-		}
-		if a, at := missedRun(w, j); !at.IsZero() {
-			add(a, name, at)
+	events := slices.Concat(foundData(in), leftData(in), failovers(w), onlyRelays(in), crashes(in))
+	for _, job := range w.Index.Jobs {
+		if isActive(job) {
+			events = append(events, jobEvents(w, job)...)
 		}
 	}
+	events = append(events, setAsideEvents(w)...)
 
-	// Add volumes that preserve set-aside data, unless a job has started to use them.
-	for name, records := range w.Index.Volumes {
-		if v := records[0]; v.Aside != nil && v.Aside.Filled && !isMounted(w, name) {
-			a := setAsideAlert(w, v)
-			add(a, name, a.Since)
-		}
+	for i := range events {
+		events[i].Alert.Dismissible = true
 	}
-
-	for i := range out {
-		out[i].Alert.Dismissible = true
-	}
-	return slices.DeleteFunc(out, func(e Event) bool { return w.Index.IsDismissed(e.Key, e.At) })
+	return slices.DeleteFunc(events, func(event Event) bool { return w.Index.IsDismissed(event.Key, event.At) })
 }
 
-// isRun reports whether the job is scheduled or runs at most once. A task failure in such a job is reported as a past event rather than as
-// an ongoing problem.
-func isRun(j *record.Job) bool { return j.Lifecycle().Scheduled || j.Lifecycle().AtMostOnce }
+// newEvent returns an event that is dismissed under the alert's kind and the given name.
+func newEvent(alert api.Alert, name string, at int64) Event {
+	return Event{Alert: alert, Key: record.DismissalKey{Kind: alert.Kind, Name: name}, At: at}
+}
 
-// hasFailed reports whether a task of a batch run has failed, in this attempt or an earlier one, and has not completed since. A task that
-// runs at most once also counts as failed if its node is lost.
-func hasFailed(w *world.World, j *record.Job, a *record.Assignment) bool {
-	if a.Key.Incarnation == j.Incarnation() && j.Lifecycle().AtMostOnce && !a.State.Final() {
-		return w.Condition(j, a.Key) == world.Spent
+// jobEvents returns the events of one job: a rollback, a failed run and a missed run.
+func jobEvents(w *world.World, job *record.Job) (out []Event) {
+	name := job.Spec.Name
+	if job.Rollback != nil && !deploys.Of(w, job.Spec.Project()).HasConfirmed(job) {
+		message := reason.New(reason.UpdateRolledBack, name, job.Rollback.From)
+		alert := newJobAlert(api.AlertRolledBack, job, job.UpdatedAt, message, reason.RunHistory)
+		out = append(out, newEvent(alert, name, job.UpdatedAt.UnixMilli()))
 	}
-	return a.State == api.Failed || a.Failures > 0 && a.State != api.Complete
+
+	if !reportsRuns(job) {
+		return out
+	}
+	if event, ok := failedRunEvent(w, job); ok {
+		out = append(out, event)
+	}
+	if alert, due := missedRun(w, job); !due.IsZero() {
+		out = append(out, newEvent(alert, name, due.UnixMilli()))
+	}
+	return out
+}
+
+// failedRunEvent returns an event if a run of the job has failed, or if its runs never finish.
+func failedRunEvent(w *world.World, job *record.Job) (Event, bool) {
+	name := job.Spec.Name
+	if task := failedTask(w, job); task != nil {
+		return newEvent(failedRunAlert(job, task), name, task.Key.Incarnation), true
+	}
+
+	startedAt := unfinishedRun(w, job)
+	if startedAt.IsZero() {
+		return Event{}, false
+	}
+	alert := newJobAlert(api.AlertRunFailed, job, startedAt, reason.New(reason.RunsUnfinished, name), reason.RunTasks)
+	return newEvent(alert, name, startedAt.UnixMilli()), true
+}
+
+// setAsideEvents returns an event for each volume that preserves data set aside from another volume.
+func setAsideEvents(w *world.World) (out []Event) {
+	for name, records := range w.Index.Volumes {
+		volume := records[0]
+		if volume.Aside == nil || !volume.Aside.Filled {
+			continue
+		}
+		if isMounted(w, name) {
+			continue // a job has started to use the data
+		}
+
+		alert := setAsideAlert(w, volume)
+		out = append(out, newEvent(alert, name, alert.Since.UnixMilli()))
+	}
+	return out
+}
+
+// reportsRuns reports whether the job is scheduled or runs at most once. A task failure in such a job is reported as a past event
+// rather than as an ongoing problem.
+func reportsRuns(j *record.Job) bool { return j.Lifecycle().Scheduled || j.Lifecycle().AtMostOnce }
+
+// hasFailed reports whether a task of a batch run has failed, in this attempt or an earlier one, and has not completed since.
+func hasFailed(w *world.World, job *record.Job, task *record.Assignment) bool {
+	// An unfinished task that runs at most once counts as failed if its node is lost.
+	inCurrentRun := task.Key.Incarnation == job.Incarnation()
+	if inCurrentRun && job.Lifecycle().AtMostOnce && !task.State.Final() {
+		return w.Condition(job, task.Key) == world.Spent
+	}
+
+	if task.State == api.Complete {
+		return false
+	}
+	return task.State == api.Failed || task.Failures > 0
 }
 
 // earlierRuns returns the job's recorded runs before the current run, oldest first. It returns nil if the current run has succeeded.
-func earlierRuns(w *world.World, j *record.Job) []record.EarlierRun {
-	r := w.Index.Runs[j.Spec.Name]
-	if r == nil || r.Removed {
+func earlierRuns(w *world.World, job *record.Job) []record.EarlierRun {
+	history := w.Index.Runs[job.Spec.Name]
+	if history == nil || history.Removed {
 		return nil
 	}
 
 	// The history does not match if the job was recreated or the updated record has not arrived yet.
-	if int64(r.Stamp.Major) != j.Incarnation() {
+	if int64(history.Stamp.Major) != job.Incarnation() {
 		return nil
 	}
 
-	for i := range w.Wanted(j) {
-		if a := w.Slots(j.Slot(i)); a == nil || a.State != api.Complete {
-			return r.Runs
-		}
+	if allTasksComplete(w, job) {
+		return nil
 	}
-	return nil
+	return history.Runs
 }
 
-// isGood reports whether all tasks of an earlier run have completed.
-func isGood(run record.EarlierRun) bool {
-	return len(run.Tasks) > 0 && !slices.ContainsFunc(run.Tasks, func(t record.RunTask) bool { return t.Ended.State != api.Complete })
+// allTasksComplete reports whether every wanted task of the job's current run has completed.
+func allTasksComplete(w *world.World, job *record.Job) bool {
+	for i := range w.Wanted(job) {
+		task := w.Slots(job.Slot(i))
+		if task == nil || task.State != api.Complete {
+			return false
+		}
+	}
+	return true
+}
+
+// hasSucceeded reports whether an earlier run had tasks and all of them completed.
+func hasSucceeded(run record.EarlierRun) bool {
+	for _, task := range run.Tasks {
+		if task.Ended.State != api.Complete {
+			return false
+		}
+	}
+	return len(run.Tasks) > 0
 }
 
 // failedTask returns a failed task from the job's most recent failed run. It returns nil if no run has failed or a later run has succeeded.
-func failedTask(w *world.World, j *record.Job) *record.Assignment {
-	for i := range w.Wanted(j) {
-		if a := w.Slots(j.Slot(i)); a != nil && hasFailed(w, j, a) {
-			return a
+func failedTask(w *world.World, job *record.Job) *record.Assignment {
+	// Search the current run.
+	for i := range w.Wanted(job) {
+		task := w.Slots(job.Slot(i))
+		if task != nil && hasFailed(w, job, task) {
+			return task
 		}
 	}
 
-	for _, run := range slices.Backward(earlierRuns(w, j)) {
-		if isGood(run) {
-			break
+	// Search the earlier runs, newest first.
+	for _, run := range slices.Backward(earlierRuns(w, job)) {
+		if hasSucceeded(run) {
+			return nil
 		}
 		for i := range run.Tasks {
-			if a := &run.Tasks[i].Ended; hasFailed(w, j, a) {
-				return a
+			task := &run.Tasks[i].Ended
+			if hasFailed(w, job, task) {
+				return task
 			}
 		}
 	}
@@ -130,82 +182,115 @@ func failedTask(w *world.World, j *record.Job) *record.Assignment {
 }
 
 // failedRunAlert builds the alert for a failed run of the job, given the assignment that failed.
-func failedRunAlert(j *record.Job, a *record.Assignment) api.Alert {
+func failedRunAlert(job *record.Job, task *record.Assignment) api.Alert {
 	// Suggest the logs only if the task ran and exited. A lost node cannot provide logs.
+	ran := task.Crashes.Ran || !task.StartedAt.IsZero()
+	exited := task.State.Final() || task.Failures > 0
 	command := reason.RunTasks
-	if (a.Crashes.Ran || !a.StartedAt.IsZero()) && (a.State.Final() || a.Failures > 0) {
+	if ran && exited {
 		command = reason.RunLogs
 	}
 
-	code := reason.RunFailed
-	if a.ReasonKind == reason.KindTimeLimit {
-		code = reason.RunTooLong
-	}
-
-	message := reason.New(code, j.Spec.Name, timestamp(time.UnixMilli(a.Key.Incarnation)))
-	if code == reason.RunFailed {
-		message = withExit(message, a.Crashes)
-	}
-
-	alert := newJobAlert(api.AlertRunFailed, j, cmp.Or(a.Crashes.First, a.FinishedAt), message, command)
-	alert.Task = a.Key.String()
+	since := cmp.Or(task.Crashes.First, task.FinishedAt)
+	alert := newJobAlert(api.AlertRunFailed, job, since, describeFailedRun(job, task), command)
+	alert.Task = task.Key.String()
 	return alert
+}
+
+// describeFailedRun returns the message about a run in which the given task failed or exceeded its time limit.
+func describeFailedRun(job *record.Job, task *record.Assignment) *reason.Reason {
+	startedAt := timestamp(time.UnixMilli(task.Key.Incarnation))
+	if task.ReasonKind == reason.KindTimeLimit {
+		return reason.New(reason.RunTooLong, job.Spec.Name, startedAt)
+	}
+	return withExit(reason.New(reason.RunFailed, job.Spec.Name, startedAt), task.Crashes)
 }
 
 // missedRun returns an alert if a scheduled run of the job is overdue, was skipped, or was never placed on a node. It also returns when the
 // latest missed run was due, or the zero time if no run was missed.
-func missedRun(w *world.World, j *record.Job) (a api.Alert, due time.Time) {
-	if !j.Lifecycle().Scheduled {
-		return a, due
-	}
-	alert := func(code reason.Code, since, due time.Time, command string) (api.Alert, time.Time) {
-		return newJobAlert(api.AlertRunMissed, j, since, reason.New(code, j.Spec.Name, timestamp(due)), command), due
+func missedRun(w *world.World, job *record.Job) (api.Alert, time.Time) {
+	if !job.Lifecycle().Scheduled {
+		return api.Alert{}, time.Time{}
 	}
 
-	if late := w.Now.Add(-runGrace); !j.Due.IsZero() && j.Due.Before(late) && w.Clock.Usable() {
-		a, due = alert(reason.RunOverdue, j.Due, j.Schedule.Last(j.Due, late), reason.RunInspect)
-		if lacksAwarder(w, j) {
-			a.Message = reason.New(reason.RunAwaitsAwarder, j.Spec.Name, timestamp(due), w.NameOf(j.Awarder.Node)).String()
-		}
-		return a, due
+	cutoff := w.Now.Add(-runGrace)
+	overdue := !job.Due.IsZero() && job.Due.Before(cutoff)
+	if overdue && w.Clock.Usable() {
+		due := job.Schedule.Last(job.Due, cutoff)
+		message := describeOverdueRun(w, job, due)
+		return newJobAlert(api.AlertRunMissed, job, job.Due, message, reason.RunInspect), due
 	}
 
-	runs := earlierRuns(w, j)
-	if skipped := j.Timer.Skipped; !skipped.IsZero() {
-		return alert(reason.RunOverlaps, skipped, skipped, reason.RunTasks)
+	if skipped := job.Timer.Skipped; !skipped.IsZero() {
+		message := reason.New(reason.RunOverlaps, job.Spec.Name, timestamp(skipped))
+		return newJobAlert(api.AlertRunMissed, job, skipped, message, reason.RunTasks), skipped
+	}
+	return unplacedRun(w, job)
+}
+
+// describeOverdueRun returns the message about a scheduled run that has not started.
+func describeOverdueRun(w *world.World, job *record.Job, due time.Time) *reason.Reason {
+	if lacksAwarder(w, job) {
+		return reason.New(reason.RunAwaitsAwarder, job.Spec.Name, timestamp(due), w.NameOf(job.Awarder.Node))
+	}
+	return reason.New(reason.RunOverdue, job.Spec.Name, timestamp(due))
+}
+
+// unplacedRun returns an alert and the due time of the job's previous run if no node accepted that run. Otherwise it returns zero values.
+func unplacedRun(w *world.World, job *record.Job) (api.Alert, time.Time) {
+	runs := earlierRuns(w, job)
+	if len(runs) == 0 {
+		return api.Alert{}, time.Time{}
+	}
+	previous := runs[len(runs)-1]
+	if len(previous.Tasks) > 0 {
+		return api.Alert{}, time.Time{}
 	}
 
-	// If the previous run has no tasks, no node accepted it.
-	if len(runs) > 0 && len(runs[len(runs)-1].Tasks) == 0 {
-		due := time.UnixMilli(runs[len(runs)-1].Incarnation)
-		return alert(reason.RunUnplaced, time.UnixMilli(j.Incarnation()), due, reason.RunExplain)
-	}
-	return a, due
+	// The incarnation of a run is its start time.
+	due := time.UnixMilli(previous.Incarnation)
+	since := time.UnixMilli(job.Incarnation())
+	message := reason.New(reason.RunUnplaced, job.Spec.Name, timestamp(due))
+	return newJobAlert(api.AlertRunMissed, job, since, message, reason.RunExplain), due
 }
 
 // isMounted reports whether some job mounts the named volume.
 func isMounted(w *world.World, volume string) bool {
-	for _, j := range w.Index.Jobs {
-		if !j.Removed && len(j.Spec.Volumes) > 0 && j.Spec.Mounts(volume) {
+	for _, job := range w.Index.Jobs {
+		if mountsVolume(job, volume) {
 			return true
 		}
 	}
 	return false
 }
 
+// mountsVolume reports whether the job exists and mounts the named volume.
+func mountsVolume(job *record.Job, volume string) bool {
+	return !job.Removed && len(job.Spec.Volumes) > 0 && job.Spec.Mounts(volume)
+}
+
 // setAsideAlert builds the alert for a volume that preserves data set aside from another volume.
-func setAsideAlert(w *world.World, v *record.Volume) api.Alert {
-	name, node := v.Key.Name, w.NameOf(w.NodeOfVolume(v))
+func setAsideAlert(w *world.World, volume *record.Volume) api.Alert {
+	name := volume.Key.Name
+	node := w.NameOf(w.NodeOfVolume(volume))
 	return api.Alert{
-		ID: ID(api.AlertDataSetAside, name), Kind: api.AlertDataSetAside, About: "volume " + name, Volume: name, Node: node,
-		Since:   time.UnixMilli(int64(v.Stamp.Major)),
-		Message: reason.New(reason.HoldsSetAsideData, name, node, v.Aside.Volume).String(), Command: fmt.Sprintf(reason.RunVolumesOnNode, node),
+		ID:      ID(api.AlertDataSetAside, name),
+		Kind:    api.AlertDataSetAside,
+		About:   "volume " + name,
+		Volume:  name,
+		Node:    node,
+		Since:   time.UnixMilli(int64(volume.Stamp.Major)),
+		Message: reason.New(reason.HoldsSetAsideData, name, node, volume.Aside.Volume).String(),
+		Command: fmt.Sprintf(reason.RunVolumesOnNode, node),
 	}
 }
 
 // lacksAwarder reports whether a scheduled at-most-once job is blocked because its awarder, the only node that may start its runs, is
 // unreachable.
-func lacksAwarder(w *world.World, j *record.Job) bool {
-	kind := j.Lifecycle()
-	return kind.Scheduled && kind.AtMostOnce && w.AwarderRemains(j) && !w.Node(j.Awarder.Node).Up()
+func lacksAwarder(w *world.World, job *record.Job) bool {
+	lifecycle := job.Lifecycle()
+	if !lifecycle.Scheduled || !lifecycle.AtMostOnce {
+		return false
+	}
+	return w.AwarderRemains(job) && !w.Node(job.Awarder.Node).Up()
 }

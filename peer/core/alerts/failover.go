@@ -13,33 +13,48 @@ import (
 // notifications.
 const failoverListed = 10 * time.Minute
 
-// failovers returns an event for each volume that failed over automatically, including dismissed events. An event ends when the former
-// primary returns and can set its unreplicated writes aside, or when a user removes that node or its volume.
+// failovers returns an event for each volume that failed over automatically, including dismissed events.
 func failovers(w *world.World) (out []Event) {
 	for name, records := range w.Index.Volumes {
 		primary := record.PrimaryOf(records)
-
-		// A failover that no quorum voted for was not automatic.
-		if primary == nil || primary.Failover == nil || primary.Failover.Agreed == 0 {
+		if primary == nil || primary.Failover == nil {
 			continue
 		}
 
-		f := primary.Failover
-		old := w.Index.Volume(record.VolumeKey{Name: name, Engine: f.Engine})
-		hasReturned := w.Node(f.Node).Up() || old.Exists() && !old.AwaitsDemotion
-		mayReturn := old.Exists() && w.Node(f.Node).IsMember()
-		recent := w.Now.Sub(f.At) < failoverListed
-		if hasReturned || !mayReturn && !recent {
+		failover := primary.Failover
+		if failover.Agreed == 0 {
+			continue // no quorum voted for the failover, so it was not automatic
+		}
+		former := w.Index.Volume(record.VolumeKey{Name: name, Engine: failover.Engine})
+		if isFailoverResolved(w, primary, former) {
 			continue
 		}
 
-		from, to := formerName(w, f.Node, old), w.NameOf(w.NodeOfVolume(primary))
-		message := reason.New(reason.VolumeFailedOver, name, from, to, timestamp(f.SnapshotTime))
-		a := newVolumeAlert(api.AlertFailedOver, name, demand{}, f.At, message)
-		a.Node = to
-		out = append(out, Event{a, record.DismissalKey{Kind: a.Kind, Name: name}, f.At.UnixMilli()})
+		from := formerName(w, failover.Node, former)
+		to := w.NameOf(w.NodeOfVolume(primary))
+		message := reason.New(reason.VolumeFailedOver, name, from, to, timestamp(failover.SnapshotTime))
+		alert := newVolumeAlert(api.AlertFailedOver, name, demand{}, failover.At, message)
+		alert.Node = to
+		out = append(out, newEvent(alert, name, failover.At.UnixMilli()))
 	}
 	return out
+}
+
+// isFailoverResolved reports whether the failover from the former primary, which may be nil, no longer needs an alert.
+func isFailoverResolved(w *world.World, primary, former *record.Volume) bool {
+	formerNode := w.Node(primary.Failover.Node)
+	if formerNode.Up() {
+		return true // the node has returned and can set its unreplicated writes aside
+	}
+	if former.Exists() && !former.AwaitsDemotion {
+		return true // the former primary has been demoted
+	}
+	if former.Exists() && formerNode.IsMember() {
+		return false // the node may still return
+	}
+
+	// A user has removed the node or its volume. Leave time to send notifications.
+	return w.Now.Sub(primary.Failover.At) >= failoverListed
 }
 
 // formerName returns the name of a former primary's node. The cluster forgets the names of removed members, so for such a node the name

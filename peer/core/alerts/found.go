@@ -27,15 +27,23 @@ func VolumesElsewhere(w *world.World) []string {
 // on the given engine. An ordinary copy is no explanation, because a copy is stored outside the volume.
 func isElsewhere(w *world.World, name, engine string) bool {
 	primary := w.PrimaryOf(name)
-	if engine == "" || primary == nil || primary.Shared || primary.MigrateTo != "" {
+	if engine == "" || primary == nil {
 		return false
 	}
-
-	own := w.Index.Volume(record.VolumeKey{Name: name, Engine: engine})
-	if own == nil {
-		return true
+	if primary.Shared || primary.MigrateTo != "" {
+		return false // a shared or migrating volume may have data on several engines
 	}
-	return own.Replica && !own.Removed && !own.Diverged && own.LeftAt.IsZero()
+
+	local := w.Index.Volume(record.VolumeKey{Name: name, Engine: engine})
+	return local == nil || isOrdinaryCopy(local)
+}
+
+// isOrdinaryCopy reports whether the record is an existing copy that has not diverged and was not left behind by a move.
+func isOrdinaryCopy(volume *record.Volume) bool {
+	if !volume.Replica || volume.Removed {
+		return false
+	}
+	return !volume.Diverged && volume.LeftAt.IsZero()
 }
 
 // A finding is data left by a previous cluster (see [FoundData]), together with the node that reported it.
@@ -49,32 +57,46 @@ type finding struct {
 // findings collects the nodes' reports of data left by a previous cluster, keyed by volume name. Each volume has at most one finding per
 // engine.
 func findings(in Input) map[string][]finding {
-	w := in.World
-	out := map[string][]finding{}
+	byVolume := map[string][]finding{}
 	for _, id := range slices.Sorted(maps.Keys(in.Reports)) {
-		n := w.Node(id)
+		node := in.World.Node(id)
+		engine := node.Engine()
 		for data, since := range facts[FoundData](in.Reports[id]) {
-			if !isElsewhere(w, data.Volume, n.Engine()) || w.Index.OnEachNode(data.Volume) {
+			if !isUnexpectedData(in.World, data, engine) {
 				continue
 			}
-
-			f := finding{
-				Found: bidding.Found{Volume: data.Volume, Engine: n.Engine(), Replica: data.Replica, Changed: data.Changed},
-				node:  n, incarnation: data.Incarnation, since: since,
+			if findingOn(byVolume[data.Volume], engine) != nil {
+				continue // nodes that share an engine report the same data
 			}
 
-			// Nodes that share an engine report the same data.
-			if slices.ContainsFunc(out[f.Volume], func(other finding) bool { return other.Engine == f.Engine }) {
-				continue
-			}
-
-			// Ignore a copy that this cluster has a record of.
-			if !f.Replica || !w.Index.HasReplica(f.Volume, f.Engine) {
-				out[f.Volume] = append(out[f.Volume], f)
-			}
+			byVolume[data.Volume] = append(byVolume[data.Volume], finding{
+				Found:       bidding.Found{Volume: data.Volume, Engine: engine, Replica: data.Replica, Changed: data.Changed},
+				node:        node,
+				incarnation: data.Incarnation,
+				since:       since,
+			})
 		}
 	}
-	return out
+	return byVolume
+}
+
+// isUnexpectedData reports whether no record of this cluster accounts for the data found on the engine.
+func isUnexpectedData(w *world.World, data FoundData, engine string) bool {
+	if !isElsewhere(w, data.Volume, engine) || w.Index.OnEachNode(data.Volume) {
+		return false
+	}
+	isKnownCopy := data.Replica && w.Index.HasReplica(data.Volume, engine)
+	return !isKnownCopy
+}
+
+// findingOn returns the finding on the given engine, or nil.
+func findingOn(all []finding, engine string) *finding {
+	for i := range all {
+		if all[i].Engine == engine {
+			return &all[i]
+		}
+	}
+	return nil
 }
 
 // foundData returns an event for each volume and engine with data left by a previous cluster, including dismissed events. The events of one
@@ -84,50 +106,58 @@ func foundData(in Input) (out []Event) {
 	byVolume := findings(in)
 	for _, name := range slices.Sorted(maps.Keys(byVolume)) {
 		all := byVolume[name]
+		slices.SortStableFunc(all, newestFindingFirst)
 
-		// A move preserves file times, so ties go to the volume that was created later, which is the target of the move.
-		slices.SortStableFunc(all, func(a, b finding) int {
-			return cmp.Or(bidding.NewestFirst(a.Found, b.Found), cmp.Compare(b.incarnation, a.incarnation))
-		})
-
-		for i, f := range all {
-			a := foundDataAlert(w, f.node, f.Found)
-			a.Since = f.since
+		for i, found := range all {
+			alert := foundDataAlert(w, found.node, found.Found)
+			alert.Since = found.since
 
 			// Rank the findings only while the volume still awaits its data. Otherwise the volume in use may be the newest.
-			if len(all) > 1 && w.PrimaryOf(name).Awaited() {
-				a.Message = withAgeRank(w, all, i, a.Message)
+			awaitsData := w.PrimaryOf(name).Awaited()
+			if awaitsData && len(all) > 1 {
+				alert.Message = withAgeRank(w, all, i, alert.Message)
 			}
-			if w.PrimaryOf(name).Awaited() && someNodeStillSearches(w, all) {
-				a.Message = reason.New(reason.FoundSoFar, a.Message).String()
+			if awaitsData && someNodeStillSearches(w, all) {
+				alert.Message = reason.New(reason.FoundSoFar, alert.Message).String()
 			}
-			out = append(out, Event{a, record.DismissalKey{Kind: a.Kind, Name: name, Engine: f.Engine}, f.incarnation})
+
+			key := record.DismissalKey{Kind: alert.Kind, Name: name, Engine: found.Engine}
+			out = append(out, Event{Alert: alert, Key: key, At: found.incarnation})
 		}
 	}
 	return out
 }
 
-// NodeWithNewerData returns the name of the node with the newest data that a previous cluster left in the named volume. It returns ""
-// unless that data is known to be newer than the data found on the given engine, or if the newest data is only a copy.
+// newestFindingFirst orders findings by the age of their data. A move preserves file times, so ties go to the volume that was created
+// later, which is the target of the move.
+func newestFindingFirst(a, b finding) int {
+	return cmp.Or(bidding.NewestFirst(a.Found, b.Found), cmp.Compare(b.incarnation, a.incarnation))
+}
+
+// NodeWithNewerData returns the name of the node on which a previous cluster left newer data of the named volume than on the given
+// engine. It returns "" if no such node is known.
 func NodeWithNewerData(in Input, name, engine string) string {
 	all := findings(in)[name]
-	i := slices.IndexFunc(all, func(f finding) bool { return f.Engine == engine })
-	if i < 0 || all[i].Changed.IsZero() {
-		return ""
+	local := findingOn(all, engine)
+	if local == nil || local.Changed.IsZero() {
+		return "" // there is no time to compare with
 	}
 
 	newest := slices.MinFunc(all, func(a, b finding) int { return bidding.NewestFirst(a.Found, b.Found) })
-	if newest.Replica || !newest.Changed.After(all[i].Changed) {
-		return ""
+	if newest.Replica {
+		return "" // a mere copy does not count
 	}
-	return in.World.NameOf(newest.node.ID)
+	if newest.Changed.After(local.Changed) {
+		return in.World.NameOf(newest.node.ID)
+	}
+	return ""
 }
 
 // someNodeStillSearches reports whether a node without a finding joined so recently that it may not have searched its volumes yet.
 func someNodeStillSearches(w *world.World, all []finding) bool {
-	for _, n := range w.Nodes {
-		reported := slices.ContainsFunc(all, func(f finding) bool { return f.Engine == n.Engine() })
-		if n.Up() && !reported && !hasLasted(w, n.Since, redetectTime) {
+	for _, node := range w.Nodes {
+		justJoined := node.Up() && !hasLasted(w, node.Since, redetectTime)
+		if justJoined && findingOn(all, node.Engine()) == nil {
 			return true
 		}
 	}
@@ -137,56 +167,90 @@ func someNodeStillSearches(w *world.World, all []finding) bool {
 // withAgeRank extends the alert message for the finding at index i with how its age compares to the other findings. The slice must hold at
 // least two findings of one volume, sorted newest first.
 func withAgeRank(w *world.World, all []finding, i int, message string) string {
-	first := all[0]
-	tiesWithFirst := func(f finding) bool { return bidding.NewestFirst(first.Found, f.Found) == 0 }
-	isLater := func(f finding) bool { return !f.Changed.Before(first.Changed) && f.Replica != first.Replica }
-	undated := slices.ContainsFunc(all, func(f finding) bool { return f.Changed.IsZero() })
-
-	switch {
-	case undated, tiesWithFirst(all[1]) && tiesWithFirst(all[i]):
+	if isRankUnknown(all, all[i]) {
 		return reason.New(reason.FoundUnranked, len(all), message).String()
-	case isLater(all[i]):
+	}
+
+	first := all[0]
+	if mayBeNewer(all[i], first) {
 		return message
-	case i > 0:
+	}
+	if i > 0 {
 		return reason.New(reason.FoundOlder, w.NameOf(first.node.ID), message).String()
 	}
 
+	// This finding ranks first. Mention another one that may nevertheless be newer.
 	newest := reason.New(reason.FoundNewest, len(all), message)
-	if at := slices.IndexFunc(all, isLater); at >= 0 {
-		newest = reason.New(reason.FoundLater, newest, w.NameOf(all[at].node.ID))
+	for _, other := range all {
+		if mayBeNewer(other, first) {
+			return reason.New(reason.FoundLater, newest, w.NameOf(other.node.ID)).String()
+		}
 	}
 	return newest.String()
 }
 
+// isRankUnknown reports whether the finding has no definite place among the sorted findings. That is the case if any finding has no date,
+// or if this one shares the first place.
+func isRankUnknown(all []finding, found finding) bool {
+	for _, other := range all {
+		if other.Changed.IsZero() {
+			return true
+		}
+	}
+
+	firstPlaceShared := bidding.NewestFirst(all[0].Found, all[1].Found) == 0
+	inFirstPlace := bidding.NewestFirst(all[0].Found, found.Found) == 0
+	return firstPlaceShared && inFirstPlace
+}
+
+// mayBeNewer reports whether a finding is at least as recent as the first-ranked one, and only one of the two is a copy.
+func mayBeNewer(found, first finding) bool {
+	return !found.Changed.Before(first.Changed) && found.Replica != first.Replica
+}
+
 // foundDataAlert builds the alert for data, or a copy, that a previous cluster left in a volume on the given node. The alert explains how
 // to start using that data.
-func foundDataAlert(w *world.World, n *world.Node, found bidding.Found) api.Alert {
+func foundDataAlert(w *world.World, node *world.Node, found bidding.Found) api.Alert {
 	name := found.Volume
-	node, primary := w.NameOf(n.ID), w.PrimaryOf(name)
-	a := api.Alert{ID: ID(api.AlertDataFound, name, n.ID.Short()), Kind: api.AlertDataFound, About: "volume " + name, Volume: name, Node: node}
+	alert := api.Alert{
+		ID:     ID(api.AlertDataFound, name, node.ID.Short()),
+		Kind:   api.AlertDataFound,
+		About:  "volume " + name,
+		Volume: name,
+		Node:   w.NameOf(node.ID),
+	}
 
-	summary := reason.New(reason.FoundData, node, name, found.Age())
-	flag := ""
+	code := reason.FoundData
 	if found.Replica {
-		summary = reason.New(reason.FoundReplica, node, name, found.Age())
+		code = reason.FoundReplica
 	}
+	summary := reason.New(code, alert.Node, name, found.Age())
 
-	// A plain move would bring the task's current data along.
-	if found.Replica || w.Index.HasReplica(name, n.Engine()) {
-		flag = " --without-data"
-	}
-
+	primary := w.PrimaryOf(name)
 	if primary.Awaited() {
-		a.Message = reason.New(reason.FoundAwaited, summary, primary.NodeName).String()
-		a.Command = fmt.Sprintf(reason.RunVolumeCreate, name, nodeArgument(w, n))
-		return a
+		alert.Message = reason.New(reason.FoundAwaited, summary, primary.NodeName).String()
+		alert.Command = fmt.Sprintf(reason.RunVolumeCreate, name, nodeArgument(w, node))
+		return alert
 	}
 
-	task := "TASK"
-	if slots := w.Index.SlotsMounting(name); len(slots) > 0 {
-		task = slots[0].String()
+	// The volume is in use on another node, so its task would have to move.
+	primaryNode := w.NameOf(w.NodeOfVolume(primary))
+	task, target := moveArguments(w, node, found)
+	alert.Message = reason.New(reason.FoundUnused, summary, primaryNode, task, target).String()
+	alert.Command = fmt.Sprintf(reason.RunDismiss, name)
+	return alert
+}
+
+// moveArguments returns the arguments of the command that moves a task to the data found on the node.
+func moveArguments(w *world.World, node *world.Node, found bidding.Found) (task, target string) {
+	target = nodeArgument(w, node)
+	if found.Replica || w.Index.HasReplica(found.Volume, node.Engine()) {
+		target += " --without-data" // a plain move would bring the task's current data along
 	}
-	a.Message = reason.New(reason.FoundUnused, summary, w.NameOf(w.NodeOfVolume(primary)), task, nodeArgument(w, n)+flag).String()
-	a.Command = fmt.Sprintf(reason.RunDismiss, name)
-	return a
+
+	slots := w.Index.SlotsMounting(found.Volume)
+	if len(slots) == 0 {
+		return "TASK", target
+	}
+	return slots[0].String(), target
 }

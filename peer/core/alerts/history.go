@@ -1,8 +1,6 @@
 package alerts
 
 import (
-	"cmp"
-	"maps"
 	"slices"
 	"time"
 
@@ -25,15 +23,15 @@ const (
 // A History records what one node has observed in the last hour, in order to detect flapping alerts and services that stay without a ready
 // task. The zero value is ready to use.
 type History struct {
-	looked   time.Time
-	minority bool                  // most members were unreachable at the last check
-	alerts   map[string]*pastAlert // by id
-	outages  map[string]*downtime  // by job
+	lastCheck time.Time
+	minority  bool                  // most members were unreachable at the last check
+	alerts    map[string]*pastAlert // by id
+	outages   map[string]*downtime  // by job
 }
 
 // A pastAlert is the latest version of an alert, with the periods during which it was active.
 type pastAlert struct {
-	spells
+	periods
 	alert api.Alert
 	hash  string // the template hash of its job, if it has one
 	event Event  // if it can be dismissed
@@ -49,76 +47,102 @@ func (h *History) List(in Input) []api.Alert {
 	all := currentAlerts(in, away, events)
 	all = h.withFlapping(w, all, events)
 	all = h.withOutages(in, away, all)
-	h.looked = w.Now
+	h.lastCheck = w.Now
 	return dateAndSort(in, all)
 }
 
-// dropUnreliable drops history that cannot be trusted. After a long gap between two calls, it drops everything. When this node reconnects
-// to the majority, it keeps only the cut-off alerts, because the other faults may have been artifacts of the partition.
+// dropUnreliable drops the history that cannot be trusted after a long gap between checks or after a partition.
 func (h *History) dropUnreliable(in Input) {
-	if in.World.Now.Sub(h.looked).Abs() > historyGap {
+	if in.World.Now.Sub(h.lastCheck).Abs() > historyGap {
 		*h = History{alerts: map[string]*pastAlert{}, outages: map[string]*downtime{}}
 	}
 
-	minority := inMinority(in)
-	if h.minority && !minority {
-		maps.DeleteFunc(h.alerts, func(_ string, p *pastAlert) bool { return p.alert.Kind != api.AlertNodeCutOff })
+	wasInMinority := h.minority
+	h.minority = inMinority(in)
+	if wasInMinority && !h.minority {
+		// Keep only the cut-off alerts, because the other faults may have been artifacts of the partition.
+		for id, past := range h.alerts {
+			if past.alert.Kind != api.AlertNodeCutOff {
+				delete(h.alerts, id)
+			}
+		}
 		clear(h.outages)
 	}
-	h.minority = minority
 }
 
 // withFlapping records the current alerts and adds the flapping alerts that are resolved at the moment. A flapping alert keeps its id,
 // so receivers and Prometheus see one continuous alert.
 func (h *History) withFlapping(w *world.World, all []api.Alert, events []Event) []api.Alert {
-	maps.DeleteFunc(h.alerts, func(_ string, p *pastAlert) bool {
-		p.expire(w.Now)
-		return len(p.spells) == 0 || p.isDealtWith(w)
-	})
+	h.expireAlerts(w)
 
 	// Record the active alerts, and mark the ones that are flapping.
 	active := map[string]bool{}
-	for i, a := range all {
-		if !canFlap(a.Kind) || isOfUnplacedRun(w, a) {
+	for i, alert := range all {
+		if !canFlap(alert.Kind) || isOfUnplacedRun(w, alert) {
 			continue
 		}
 
-		p := cmp.Or(h.alerts[a.ID], &pastAlert{})
-		h.alerts[a.ID], active[a.ID] = p, true
-		p.alert = a
-		if j := w.Index.Jobs[a.Job]; j != nil {
-			p.hash = j.Hash
-		}
-
-		p.note(h.looked, w.Now)
-		if p.isFlapping(w.Now) {
-			all[i].Message = reason.New(reason.FlappingActive, a.Message, len(p.spells)).String()
+		active[alert.ID] = true
+		past := h.recordAlert(w, alert)
+		if past.isFlapping(w.Now) {
+			all[i].Message = reason.New(reason.FlappingActive, alert.Message, len(past.periods)).String()
 		}
 	}
 
 	// Remember the event behind each alert, so that a later dismissal is recognized.
-	for _, e := range events {
-		if p := h.alerts[e.Alert.ID]; p != nil {
-			p.event = e
+	for _, event := range events {
+		if past := h.alerts[event.Alert.ID]; past != nil {
+			past.event = event
 		}
+	}
+	return append(all, h.inactiveFlappingAlerts(active, w.Now)...)
+}
+
+// expireAlerts forgets the alerts that ended long ago or that a user has dealt with.
+func (h *History) expireAlerts(w *world.World) {
+	for id, past := range h.alerts {
+		past.expire(w.Now)
+		if len(past.periods) == 0 || past.isDealtWith(w) {
+			delete(h.alerts, id)
+		}
+	}
+}
+
+// recordAlert records that the alert is active now, and returns its history.
+func (h *History) recordAlert(w *world.World, alert api.Alert) *pastAlert {
+	past := h.alerts[alert.ID]
+	if past == nil {
+		past = &pastAlert{}
+		h.alerts[alert.ID] = past
 	}
 
-	// Keep listing flapping alerts between their occurrences.
-	for id, p := range h.alerts {
-		if !active[id] && p.isFlapping(w.Now) {
-			a := p.alert
-			a.Message = reason.New(reason.FlappingResolved, a.Message, len(p.spells)).String()
-			a.Dismissible = false // no event is left to dismiss
-			all = append(all, a)
-		}
+	past.alert = alert
+	if job := w.Index.Jobs[alert.Job]; job != nil {
+		past.hash = job.Hash
 	}
-	return all
+	past.note(h.lastCheck, w.Now)
+	return past
+}
+
+// inactiveFlappingAlerts returns the flapping alerts that are between two occurrences, given the ids of the active alerts.
+func (h *History) inactiveFlappingAlerts(active map[string]bool, now time.Time) (out []api.Alert) {
+	for id, past := range h.alerts {
+		if active[id] || !past.isFlapping(now) {
+			continue
+		}
+
+		alert := past.alert
+		alert.Message = reason.New(reason.FlappingResolved, alert.Message, len(past.periods)).String()
+		alert.Dismissible = false // no event is left to dismiss
+		out = append(out, alert)
+	}
+	return out
 }
 
 // isFlapping reports whether the alert keeps clearing and returning. Frequent node outages count however short they are, because each
 // outage interrupts the node's tasks.
 func (p *pastAlert) isFlapping(now time.Time) bool {
-	if p.alert.Kind == api.AlertNodeAway && len(p.spells) >= manyAbsences {
+	if p.alert.Kind == api.AlertNodeAway && len(p.periods) >= manyAbsences {
 		return p.flaps(now, 0)
 	}
 	return p.flaps(now, flapTotal)
@@ -147,42 +171,45 @@ func (p *pastAlert) isDealtWith(w *world.World) bool {
 		return true
 	}
 	if p.alert.Job != "" {
-		j := w.Index.Jobs[p.alert.Job]
-		return j == nil || !isActive(j) || j.Hash != p.hash
+		job := activeJob(w, p.alert.Job)
+		return job == nil || job.Hash != p.hash
 	}
+	return !hasMemberNamed(w, p.alert.Node)
+}
 
-	for id, n := range w.Nodes {
-		if n.IsMember() && w.NameOf(id) == p.alert.Node {
-			return false
+func hasMemberNamed(w *world.World, name string) bool {
+	for id, node := range w.Nodes {
+		if node.IsMember() && w.NameOf(id) == name {
+			return true
 		}
 	}
-	return true
+	return false
 }
 
 // A faultPeriod is a period during which every check saw a fault.
 type faultPeriod struct{ first, last time.Time }
 
-// spells lists the periods of one fault, oldest first.
-type spells []faultPeriod
+// periods lists the periods of one fault, oldest first.
+type periods []faultPeriod
 
 // note records that the current check saw the fault. It extends the latest period if the previous check saw the fault too, and starts a new
 // period otherwise.
-func (s *spells) note(previousCheck, now time.Time) {
-	if n := len(*s); n > 0 && (*s)[n-1].last.Equal(previousCheck) {
-		(*s)[n-1].last = now
+func (s *periods) note(previousCheck, now time.Time) {
+	if len(*s) > 0 && s.latest().last.Equal(previousCheck) {
+		s.latest().last = now
 		return
 	}
-	*s = append(*s, faultPeriod{now, now})
+	*s = append(*s, faultPeriod{first: now, last: now})
 }
 
 // expire drops the periods that ended more than historyKept ago.
-func (s *spells) expire(now time.Time) {
+func (s *periods) expire(now time.Time) {
 	*s = slices.DeleteFunc(*s, func(one faultPeriod) bool { return now.Sub(one.last) > historyKept })
 }
 
 // flaps reports whether the fault is flapping: it has occurred several times, has lasted at least minTotal altogether, and was seen
 // recently.
-func (s *spells) flaps(now time.Time, minTotal time.Duration) bool {
+func (s *periods) flaps(now time.Time, minTotal time.Duration) bool {
 	var total time.Duration
 	for _, period := range *s {
 		total += period.last.Sub(period.first)
@@ -191,4 +218,4 @@ func (s *spells) flaps(now time.Time, minTotal time.Duration) bool {
 }
 
 // latest returns the most recent period. The list must not be empty.
-func (s *spells) latest() *faultPeriod { return &(*s)[len(*s)-1] }
+func (s *periods) latest() *faultPeriod { return &(*s)[len(*s)-1] }

@@ -13,79 +13,104 @@ import (
 
 // One node searches the cluster and the registries for images, and reports a [MissingImage] for each that it finds nowhere.
 
-// ImagesToSearch returns the images whose availability this node should check, mapped to whether any job allows pulling the image. It
-// covers the jobs that use the driver, need to start tasks, and have no running task.
-//
-// Only one node searches: the node with the lowest id among the live nodes that have the driver and run the same release. On all other
-// nodes the result is nil.
+// ImagesToSearch returns the images whose availability this node should check, mapped to whether any job allows pulling the image. Only
+// one node searches for each driver. On all other nodes the result is nil.
 func ImagesToSearch(w *world.World, driver string) (mayPull map[string]bool) {
-	self := w.Node(w.Self)
-	for id, n := range w.Nodes {
-		if id < w.Self && n.Coordinates() && n.Version == self.Version && n.HasDriver(driver) {
-			return nil
-		}
-	}
-	if !self.HasDriver(driver) {
+	if !isImageSearcher(w, driver) {
 		return nil
 	}
 
 	mayPull = map[string]bool{}
-	for _, j := range w.Index.Jobs {
-		if j.Spec.Driver == driver && needsImages(w, j) {
-			for _, image := range j.Spec.Images() {
-				mayPull[image] = mayPull[image] || j.Spec.Pull != "never"
-			}
+	for _, job := range w.Index.Jobs {
+		if job.Spec.Driver != driver || !needsImages(w, job) {
+			continue
+		}
+
+		allowsPull := job.Spec.Pull != "never"
+		for _, image := range job.Spec.Images() {
+			mayPull[image] = mayPull[image] || allowsPull
 		}
 	}
 	return mayPull
 }
 
-// needsImages reports whether the job will have to start tasks and has no running task of its current version. A running task would prove
-// that some node has the images.
-func needsImages(w *world.World, j *record.Job) bool {
-	if !isActive(j) {
-		return false
-	}
-
-	needs := j.Lifecycle().Scheduled
-	for i := range w.Wanted(j) {
-		k := j.Slot(i)
-		a := w.Slots(k)
-		switch {
-		case a != nil && a.State == api.Running && a.Hash == j.Hash && w.Node(a.Owner()).Up():
+// isImageSearcher reports whether this node has the lowest id among the live nodes that have the driver and run the same release.
+func isImageSearcher(w *world.World, driver string) bool {
+	self := w.Node(w.Self)
+	for id, node := range w.Nodes {
+		if id >= w.Self {
+			continue
+		}
+		if node.Coordinates() && node.Version == self.Version && node.HasDriver(driver) {
 			return false
-		case a == nil:
-			needs = needs || hasLasted(w, j.UpdatedAt, placeGrace)
-		case a.State == api.Complete, w.Condition(j, k) == world.Spent:
-			// This task will not be started again.
-		case a.Failures > 0, a.Hash != j.Hash, w.Condition(j, k) != world.Served:
-			needs = true
 		}
 	}
-	return needs
+	return self.HasDriver(driver)
+}
+
+// needsImages reports whether the job will have to start tasks and has no running task of its current version.
+func needsImages(w *world.World, job *record.Job) bool {
+	if !isActive(job) {
+		return false
+	}
+	if runsCurrentVersion(w, job) {
+		return false // a running task proves that some node has the images
+	}
+	if job.Lifecycle().Scheduled {
+		return true
+	}
+
+	for i := range w.Wanted(job) {
+		if needsNewTask(w, job, job.Slot(i)) {
+			return true
+		}
+	}
+	return false
+}
+
+// runsCurrentVersion reports whether a task of the job's current version is running on a live node.
+func runsCurrentVersion(w *world.World, job *record.Job) bool {
+	for i := range w.Wanted(job) {
+		task := w.Slots(job.Slot(i))
+		if task == nil || task.State != api.Running {
+			continue
+		}
+		if task.Hash == job.Hash && w.Node(task.Owner()).Up() {
+			return true
+		}
+	}
+	return false
+}
+
+// needsNewTask reports whether a task will have to be started in the slot.
+func needsNewTask(w *world.World, job *record.Job, slot record.SlotKey) bool {
+	task := w.Slots(slot)
+	if task == nil {
+		return hasLasted(w, job.UpdatedAt, placeGrace)
+	}
+	if task.State == api.Complete || w.Condition(job, slot) == world.Spent {
+		return false // the task will not be started again
+	}
+
+	outdated := task.Hash != job.Hash
+	return task.Failures > 0 || outdated || w.Condition(job, slot) != world.Served
 }
 
 // imageAlerts returns an alert for each job that needs an image that a live node has reported as unavailable.
 func imageAlerts(in Input) (out []api.Alert) {
-	w, missing := in.World, map[string]time.Time{}
-	for id, report := range in.Reports {
-		for f, since := range facts[MissingImage](report) {
-			if w.Node(id).Up() {
-				missing[f.Image] = since
-			}
-		}
-	}
+	missing := missingImages(in)
 	if len(missing) == 0 {
 		return nil
 	}
 
-	for _, j := range w.Index.Jobs {
-		if j.Spec.Image == "" {
+	for _, job := range in.World.Index.Jobs {
+		if job.Spec.Image == "" {
 			continue
 		}
-		for _, image := range j.Spec.Images() {
-			if since, ok := missing[image]; ok && needsImages(w, j) {
-				out = append(out, missingImageAlert(j, image, since))
+		for _, image := range job.Spec.Images() {
+			since, isMissing := missing[image]
+			if isMissing && needsImages(in.World, job) {
+				out = append(out, missingImageAlert(job, image, since))
 				break
 			}
 		}
@@ -93,19 +118,32 @@ func imageAlerts(in Input) (out []api.Alert) {
 	return out
 }
 
+// missingImages returns the images that live nodes report as unavailable, with the start time of each report.
+func missingImages(in Input) map[string]time.Time {
+	missing := map[string]time.Time{}
+	for id, report := range in.Reports {
+		for fact, since := range facts[MissingImage](report) {
+			if in.World.Node(id).Up() {
+				missing[fact.Image] = since
+			}
+		}
+	}
+	return missing
+}
+
 // missingImageAlert builds the alert for a job's missing image. The suggested command must be run on a host that has the image or can build
 // it.
-func missingImageAlert(j *record.Job, image string, since time.Time) api.Alert {
+func missingImageAlert(job *record.Job, image string, since time.Time) api.Alert {
 	name, _, pinned := strings.Cut(image, "@")
-	message := reason.New(reason.ImageNotFound, j.Spec.Name, name)
-	command := fmt.Sprintf(reason.RunPush, name)
 	if strings.HasPrefix(image, api.FilesImage) {
-		command = reason.RunRedeploy
-	} else if pinned {
-		message = reason.New(reason.PinnedImageNotFound, j.Spec.Name, name)
+		message := reason.New(reason.ImageNotFound, job.Spec.Name, name)
+		return jobAlertWithCommand(api.AlertImageMissing, job, since, message, reason.RunRedeploy)
 	}
 
-	a := newJobAlert(api.AlertImageMissing, j, since, message, reason.RunTasks)
-	a.Command = command
-	return a
+	code := reason.ImageNotFound
+	if pinned {
+		code = reason.PinnedImageNotFound
+	}
+	message := reason.New(code, job.Spec.Name, name)
+	return jobAlertWithCommand(api.AlertImageMissing, job, since, message, fmt.Sprintf(reason.RunPush, name))
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
 // Alert messages about jobs contain only names, states and times. They omit the reasons stored in records, which may quote the output of a
@@ -15,43 +16,92 @@ import (
 
 // jobAndDataAlerts returns the alerts about jobs and volumes, together with the alerts of the given events. The result is unordered.
 func jobAndDataAlerts(in Input, events []Event) []api.Alert {
-	out := slices.Concat(replicationAlerts(in), stuckDataAlerts(in), imageAlerts(in), serviceAlerts(in),
-		overlapAlerts(in), preStartAlerts(in.World))
-	out = append(out, uncopiedAlerts(in)...)
-	for _, e := range events {
-		out = append(out, e.Alert)
+	w := in.World
+	out := slices.Concat(
+		replicationAlerts(in),
+		stuckDataAlerts(in),
+		imageAlerts(in),
+		serviceAlerts(in),
+		overlapAlerts(in),
+		preStartAlerts(w),
+		uncopiedAlerts(in),
+	)
+	for _, event := range events {
+		out = append(out, event.Alert)
 	}
 
-	queue := &batchQueue{w: in.World}
-	for _, j := range in.World.Index.Jobs {
-		if isActive(j) {
-			taskAlerts := jobTaskAlerts(in, j, queue)
-
-			// Report a stalled update or a slow run only if no task alert already explains it.
-			if len(taskAlerts) == 0 {
-				taskAlerts = slices.Concat(stalledUpdateAlerts(in.World, j), slowRunAlerts(in.World, j))
-			}
-			out = append(out, taskAlerts...)
-			out = append(out, preemptionAlerts(in.World, j)...)
-			out = append(out, canaryAlerts(in.World, j)...)
+	queue := &batchQueue{w: w}
+	for _, job := range w.Index.Jobs {
+		if !isActive(job) {
+			continue
 		}
+
+		taskAlerts := jobTaskAlerts(in, job, queue)
+		out = append(out, taskAlerts...)
+
+		// Report a stalled update or a slow run only if no task alert already explains it.
+		if len(taskAlerts) == 0 {
+			out = append(out, stalledUpdateAlerts(w, job)...)
+			out = append(out, slowRunAlerts(w, job)...)
+		}
+		out = append(out, preemptionAlerts(w, job)...)
+		out = append(out, canaryAlerts(w, job)...)
 	}
 	return out
 }
 
 // isActive reports whether the job should run tasks, either now or on its schedule.
-func isActive(j *record.Job) bool {
-	return !j.Removed && !j.Stopped && (j.Spec.Replicas > 0 || j.Lifecycle().Global)
+func isActive(job *record.Job) bool {
+	if job.Removed || job.Stopped {
+		return false
+	}
+	return job.Spec.Replicas > 0 || job.Lifecycle().Global
 }
 
-// newJobAlert builds an alert about the job. The command is a format string that takes the job's name. A job has at most one alert of each
-// kind.
-func newJobAlert(kind api.AlertKind, j *record.Job, since time.Time, message *reason.Reason, command string) api.Alert {
-	name := j.Spec.Name
-	return api.Alert{
-		ID: ID(kind, name), Kind: kind, About: "job " + name, Job: name, Project: j.Spec.Project(), Since: since,
-		Message: message.String(), Command: fmt.Sprintf(command, name),
+// activeJob returns the named job if it exists and should run tasks, or nil.
+func activeJob(w *world.World, name string) *record.Job {
+	job := w.Index.Jobs[name]
+	if job == nil || !isActive(job) {
+		return nil
 	}
+	return job
+}
+
+// jobOfIncarnation returns the named job, or nil if that incarnation has been removed or replaced.
+func jobOfIncarnation(w *world.World, name string, incarnation int64) *record.Job {
+	job := w.Job(name)
+	if job == nil || job.Removed || job.Incarnation() != incarnation {
+		return nil
+	}
+	return job
+}
+
+// newJobAlert builds an alert about the job. The command is a format string that takes the job's name.
+func newJobAlert(kind api.AlertKind, job *record.Job, since time.Time, message *reason.Reason, command string) api.Alert {
+	return jobAlertWithCommand(kind, job, since, message, fmt.Sprintf(command, job.Spec.Name))
+}
+
+// jobAlertWithCommand builds an alert about the job that suggests the command as given. A job has at most one alert of each kind.
+func jobAlertWithCommand(kind api.AlertKind, job *record.Job, since time.Time, message *reason.Reason, command string) api.Alert {
+	name := job.Spec.Name
+	return api.Alert{
+		ID:      ID(kind, name),
+		Kind:    kind,
+		About:   "job " + name,
+		Job:     name,
+		Project: job.Spec.Project(),
+		Since:   since,
+		Message: message.String(),
+		Command: command,
+	}
+}
+
+// earliest returns the earlier of two times. A zero soFar means that no time has been seen yet.
+func earliest(soFar, t time.Time) time.Time {
+	if soFar.IsZero() || t.Before(soFar) {
+		return t
+	}
+	return soFar
 }
 
 // latest returns the latest of the times.

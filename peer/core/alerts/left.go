@@ -17,9 +17,14 @@ import (
 // MayHaveLeftData reports whether this node may hold anonymous volumes of a replacement task that was discarded. That is possible if
 // another node has taken back a slot with anonymous volumes, as happens after a partition.
 func MayHaveLeftData(w *world.World) bool {
-	for _, slots := range w.Index.Slots {
-		for _, a := range slots {
-			if a.AnonymousVolumes != "" && a.Owner() != w.Self && a.Epoch() > a.OwnedSince()+1 {
+	for _, tasks := range w.Index.Slots {
+		for _, task := range tasks {
+			if task.AnonymousVolumes == "" || task.Owner() == w.Self {
+				continue
+			}
+
+			// Losing a slot and taking it back advances the epoch at least twice.
+			if task.Epoch() > task.OwnedSince()+1 {
 				return true
 			}
 		}
@@ -29,35 +34,48 @@ func MayHaveLeftData(w *world.World) bool {
 
 // LeftDataIn checks whether one of this node's anonymous volumes was left behind because its task continues on another node with an older
 // volume. If so, it returns the fact to report.
-func LeftDataIn(w *world.World, v runtime.TaskVolume) (fact LeftData, ok bool) {
-	k := record.SlotKey{Job: v.Job, Incarnation: v.Incarnation, Slot: v.Slot}
-	a := w.Slots(k)
-	if a == nil || a.Owner() == w.Self || v.Since <= a.OwnedSince() {
+func LeftDataIn(w *world.World, volume runtime.TaskVolume) (fact LeftData, ok bool) {
+	slot := record.SlotKey{Job: volume.Job, Incarnation: volume.Incarnation, Slot: volume.Slot}
+	task := w.Slots(slot)
+	if task == nil || task.Owner() == w.Self || volume.Since <= task.OwnedSince() {
 		return fact, false
 	}
-	return LeftData{Volume: v.Name, Slot: k, Path: v.Path, Made: v.Made}, true
+	return LeftData{Volume: volume.Name, Slot: slot, Path: volume.Path, Made: volume.Made}, true
 }
 
 // leftData returns an event for each job that left data behind in anonymous volumes, after a partition or in a move. Each event describes
 // the job's latest such case. Dismissed events are included.
 func leftData(in Input) []Event {
-	w := in.World
 	byJob := map[string]Event{}
+	addDataLeftByPartitions(in, byJob)
+	addDataLeftByMoves(in.World, byJob)
+	return slices.Collect(maps.Values(byJob))
+}
+
+// addDataLeftByPartitions adds an event to the map for each job for which a node reports the volume of a discarded replacement task.
+func addDataLeftByPartitions(in Input, byJob map[string]Event) {
+	w := in.World
 	for _, id := range slices.Sorted(maps.Keys(in.Reports)) {
-		for f, since := range facts[LeftData](in.Reports[id]) {
-			j, a := w.Job(f.Slot.Job), w.Slots(f.Slot)
-			current := j != nil && !j.Removed && j.Incarnation() == f.Slot.Incarnation && a != nil
-			if !current || f.Made.UnixMilli() <= byJob[f.Slot.Job].At {
+		for data, since := range facts[LeftData](in.Reports[id]) {
+			slot := data.Slot
+			job := jobOfIncarnation(w, slot.Job, slot.Incarnation)
+			task := w.Slots(slot)
+			if job == nil || task == nil {
 				continue
 			}
 
-			message := reason.New(reason.PartitionLeftData, f.Slot, w.NameOf(a.Owner()), f.Path, w.NameOf(id), f.Volume)
-			alert := newJobAlert(api.AlertDataLeft, j, since, message, reason.RunVolumes)
-			alert.Node, alert.Task = w.NameOf(id), f.Slot.String()
-			byJob[f.Slot.Job] = Event{alert, record.DismissalKey{Kind: alert.Kind, Name: f.Slot.Job}, f.Made.UnixMilli()}
+			// Keep only the latest event of each job.
+			createdAt := data.Made.UnixMilli()
+			if createdAt <= byJob[slot.Job].At {
+				continue
+			}
+
+			reporter := w.NameOf(id)
+			message := reason.New(reason.PartitionLeftData, slot, w.NameOf(task.Owner()), data.Path, reporter, data.Volume)
+			alert := newJobAlert(api.AlertDataLeft, job, since, message, reason.RunVolumes)
+			alert.Node = reporter
+			alert.Task = slot.String()
+			byJob[slot.Job] = newEvent(alert, slot.Job, createdAt)
 		}
 	}
-
-	leftInMoves(w, byJob)
-	return slices.Collect(maps.Values(byJob))
 }

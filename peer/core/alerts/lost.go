@@ -2,7 +2,6 @@ package alerts
 
 import (
 	"fmt"
-	"maps"
 	"slices"
 	"time"
 
@@ -18,30 +17,53 @@ import (
 // IdleVolumes returns the sorted names of the volumes that a job needs but no running task uses. It considers only volumes whose primary is
 // on this node's engine and holds data.
 func IdleVolumes(w *world.World) []string {
-	idle := map[string]bool{}
-	for _, j := range w.Index.Jobs {
-		if j.Removed || len(j.Spec.Volumes) == 0 {
+	var idle []string
+	for name, users := range localVolumeUsers(w) {
+		if users == 0 {
+			idle = append(idle, name)
+		}
+	}
+	slices.Sort(idle)
+	return idle
+}
+
+// localVolumeUsers maps each local primary that a job needs to the number of running tasks that mount it, which may be 0.
+func localVolumeUsers(w *world.World) map[string]int {
+	users := map[string]int{}
+	for _, job := range w.Index.Jobs {
+		if job.Removed || len(job.Spec.Volumes) == 0 {
 			continue
 		}
-		for i := range j.Spec.Replicas {
-			a := w.Slots(j.Slot(i))
-			for _, name := range j.Spec.BindingVolumes(i) {
-				if v := w.PrimaryOf(name); v != nil && v.Key.Engine == w.Engine && !v.Unused && !v.MayBeEmpty {
-					// A volume is idle only if none of the slots that mount it is running.
-					idleSoFar, seen := idle[name]
-					idle[name] = (idleSoFar || !seen) && (a == nil || a.State != api.Running)
+
+		for i := range job.Spec.Replicas {
+			task := w.Slots(job.Slot(i))
+			running := 0
+			if task != nil && task.State == api.Running {
+				running = 1
+			}
+
+			for _, name := range job.Spec.BindingVolumes(i) {
+				if hasLocalData(w, name) {
+					users[name] += running
 				}
 			}
 		}
 	}
+	return users
+}
 
-	maps.DeleteFunc(idle, func(_ string, isIdle bool) bool { return !isIdle })
-	return slices.Sorted(maps.Keys(idle))
+// hasLocalData reports whether the named volume's primary is on this node's engine and holds data.
+func hasLocalData(w *world.World, name string) bool {
+	primary := w.PrimaryOf(name)
+	if primary == nil || primary.Key.Engine != w.Engine {
+		return false
+	}
+	return !primary.Unused && !primary.MayBeEmpty
 }
 
 // isLost reports whether the primary volume is missing from its engine, according to either its record or its node's report.
 func isLost(in Input, primary *record.Volume) bool {
-	_, _, gone := reported[LostVolume](in, primary)
+	_, _, gone := findVolumeFact[LostVolume](in, primary)
 	return gone || primary.Lost
 }
 
@@ -49,24 +71,32 @@ func isLost(in Input, primary *record.Volume) bool {
 func lostVolumeAlert(w *world.World, primary *record.Volume) api.Alert {
 	name := primary.Key.Name
 	node := w.NameOf(w.NodeOfVolume(primary))
-	message := reason.New(reason.VolumeMissingNoCopies, name, node)
-	if slices.ContainsFunc(w.Volumes(name), func(v *record.Volume) bool { return v.Replica }) {
-		message = reason.New(reason.VolumeMissingHasCopies, name, node)
+
+	hasCopy := slices.ContainsFunc(w.Volumes(name), func(volume *record.Volume) bool { return volume.Replica })
+	code := reason.VolumeMissingNoCopies
+	if hasCopy {
+		code = reason.VolumeMissingHasCopies
 	}
 
-	// Attribute the alert to the first job, by name, that mounts the volume.
-	var d demand
-	for _, j := range w.Index.Jobs {
-		mounts := !j.Removed && len(j.Spec.Volumes) > 0 && j.Spec.Mounts(name)
-		if mounts && (d.job == nil || j.Spec.Name < d.job.Spec.Name) {
-			d.job = j
+	job := firstJobMounting(w, name)
+	alert := newVolumeAlert(api.AlertCopyMissing, name, demand{job: job}, time.Time{}, reason.New(code, name, node))
+	alert.Node = node
+	if job == nil {
+		alert.Command = fmt.Sprintf(reason.RunVolumesOnNode, node)
+	}
+	return alert
+}
+
+// firstJobMounting returns the first job, by name, that mounts the volume, or nil.
+func firstJobMounting(w *world.World, volume string) *record.Job {
+	var first *record.Job
+	for _, job := range w.Index.Jobs {
+		if !mountsVolume(job, volume) {
+			continue
+		}
+		if first == nil || job.Spec.Name < first.Spec.Name {
+			first = job
 		}
 	}
-
-	a := newVolumeAlert(api.AlertCopyMissing, name, d, time.Time{}, message)
-	a.Node = node
-	if d.job == nil {
-		a.Command = fmt.Sprintf(reason.RunVolumesOnNode, node)
-	}
-	return a
+	return first
 }

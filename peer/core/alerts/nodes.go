@@ -1,7 +1,6 @@
 package alerts
 
 import (
-	"cmp"
 	"maps"
 	"slices"
 	"strconv"
@@ -24,81 +23,118 @@ const (
 func nodeAlerts(in Input, away absences) []api.Alert {
 	w := in.World
 	out := slices.Concat(away.alerts(w), cutOffAlerts(in), narrowPathsAlert(in), versionsAlert(in), conflictAlerts(in))
-	for _, n := range w.Nodes {
-		if n.IsMember() {
-			report := in.Reports[n.ID]
-			alarms := NodeAlarms(w, n)
-			out = append(out, slices.Concat(gossipAlerts(w, n, alarms), conditionAlerts(w, n, report), diskAlerts(w, n, alarms, report))...)
+	for _, node := range w.Nodes {
+		if !node.IsMember() {
+			continue
 		}
+
+		report := in.Reports[node.ID]
+		alarms := NodeAlarms(w, node)
+		out = append(out, gossipAlerts(w, node, alarms)...)
+		out = append(out, conditionAlerts(w, node, report)...)
+		out = append(out, diskAlerts(w, node, alarms, report)...)
 	}
-	return append(out, unconfirmed(in, out)...)
+	return append(out, carriedOverAlerts(in, out)...)
 }
 
 // nodeAlert builds an alert about the node. The caller fills in the message and the command. The parts are appended to the id to
 // distinguish several alerts of one kind about the same node.
-func nodeAlert(w *world.World, n *world.Node, kind api.AlertKind, parts ...string) api.Alert {
-	name := w.NameOf(n.ID)
-	return api.Alert{ID: ID(kind, append([]string{n.ID.Short()}, parts...)...), Kind: kind, About: "node " + name, Node: name}
+func nodeAlert(w *world.World, node *world.Node, kind api.AlertKind, parts ...string) api.Alert {
+	name := w.NameOf(node.ID)
+	idParts := append([]string{node.ID.Short()}, parts...)
+	return api.Alert{ID: ID(kind, idParts...), Kind: kind, About: "node " + name, Node: name}
+}
+
+// clusterAlert builds an alert about the whole cluster that suggests listing the nodes. The parts are appended to the id.
+func clusterAlert(kind api.AlertKind, since time.Time, message *reason.Reason, parts ...string) api.Alert {
+	return api.Alert{
+		ID:      ID(kind, parts...),
+		Kind:    kind,
+		About:   "cluster",
+		Since:   since,
+		Message: message.String(),
+		Command: reason.ShowNodes,
+	}
 }
 
 // nodeArgument returns the command-line argument that identifies the node in a suggested command. This is the node's name, or its short id
 // if the name is ambiguous or not usable as an argument.
-func nodeArgument(w *world.World, n *world.Node) string {
-	name := w.NameOf(n.ID)
+func nodeArgument(w *world.World, node *world.Node) string {
+	name := w.NameOf(node.ID)
 	for _, other := range w.Nodes {
-		if other.ID != n.ID && !other.Left && other.Name == name {
-			return n.ID.Short()
+		if other.ID != node.ID && !other.Left && other.Name == name {
+			return node.ID.Short()
 		}
 	}
 	if !api.ValidNodeName(name) || name == "self" || strings.HasPrefix(name, "-") {
-		return n.ID.Short()
+		return node.ID.Short()
 	}
 	return name
 }
 
 // gossipAlerts returns the alerts derived from what the node gossips about itself. Unlike reports, gossip is also available from nodes that
 // run earlier releases.
-func gossipAlerts(w *world.World, n *world.Node, alarms []Alarm) (out []api.Alert) {
-	add := func(kind api.AlertKind, code reason.Code, facts ...any) *api.Alert {
-		a := nodeAlert(w, n, kind)
-		a.Message, a.Command = reason.New(code, append([]any{a.Node}, facts...)...).String(), reason.ShowNode+nodeArgument(w, n)
-		out = append(out, a)
-		return &out[len(out)-1]
-	}
-
+func gossipAlerts(w *world.World, node *world.Node, alarms []Alarm) (out []api.Alert) {
+	name := w.NameOf(node.ID)
 	for _, alarm := range alarms {
-		kind := alarm.Cause.Names().Alert
+		var message *reason.Reason
 		switch alarm.Cause {
 		case CauseClone:
-			add(kind, reason.KeyShared, twinsOf(w, n))
+			message = reason.New(reason.KeyShared, name, cloneAddresses(w, node))
 		case CauseSnap:
-			add(kind, reason.DockerFromSnap)
+			message = reason.New(reason.DockerFromSnap, name)
 		case CauseTableLost:
-			add(kind, reason.TableGone)
+			message = reason.New(reason.TableGone, name)
+		default:
+			continue
 		}
+		out = append(out, newGossipAlert(w, node, alarm.Cause.Names().Alert, message))
 	}
 
 	// The remaining checks apply only to live nodes.
-	if !n.Alive {
+	if !node.Alive {
 		return out
 	}
 
-	if lost := slices.Sorted(maps.Keys(n.LostDrivers)); n.Fault != "" || len(lost) > 0 {
-		fault := cmp.Or(n.Fault, strings.Join(lost, ", "))
-		a := add(api.AlertEngineDown, driverFaultCode(fault), strings.TrimPrefix(fault, "docker: "))
-		if len(lost) > 0 {
-			a.Since = n.LostDrivers[lost[0]]
-		}
+	if node.Fault != "" || len(node.LostDrivers) > 0 {
+		out = append(out, engineDownAlert(w, node))
 	}
 
-	if n.Up() && n.State == world.StateStarting && hasLasted(w, n.Since, startGrace) {
-		add(api.AlertNodeNotReady, reason.StaysUnready).Since = n.Since
+	starting := node.Up() && node.State == world.StateStarting
+	if starting && hasLasted(w, node.Since, startGrace) {
+		alert := newGossipAlert(w, node, api.AlertNodeNotReady, reason.New(reason.StaysUnready, name))
+		alert.Since = node.Since
+		out = append(out, alert)
 	}
 	return out
 }
 
-// twinsOf returns the gossip addresses of the other agents that use the node's key.
-func twinsOf(w *world.World, n *world.Node) (twins reason.List) {
+// newGossipAlert builds an alert about the node that suggests inspecting the node.
+func newGossipAlert(w *world.World, node *world.Node, kind api.AlertKind, message *reason.Reason) api.Alert {
+	alert := nodeAlert(w, node, kind)
+	alert.Message = message.String()
+	alert.Command = reason.ShowNode + nodeArgument(w, node)
+	return alert
+}
+
+// engineDownAlert builds the alert for a node that reports a driver fault or has lost drivers.
+func engineDownAlert(w *world.World, node *world.Node) api.Alert {
+	lostDrivers := slices.Sorted(maps.Keys(node.LostDrivers))
+	fault := node.Fault
+	if fault == "" {
+		fault = strings.Join(lostDrivers, ", ")
+	}
+
+	message := reason.New(driverFaultCode(fault), w.NameOf(node.ID), strings.TrimPrefix(fault, "docker: "))
+	alert := newGossipAlert(w, node, api.AlertEngineDown, message)
+	if len(lostDrivers) > 0 {
+		alert.Since = node.LostDrivers[lostDrivers[0]]
+	}
+	return alert
+}
+
+// cloneAddresses returns the gossip addresses of the other agents that use the node's key.
+func cloneAddresses(w *world.World, n *world.Node) (twins reason.List) {
 	for _, m := range w.Clones {
 		if m.ID == string(n.ID) {
 			twins = append(twins, m.GossipAddr().String())
@@ -107,21 +143,24 @@ func twinsOf(w *world.World, n *world.Node) (twins reason.List) {
 	return slices.Compact(twins)
 }
 
-// unconfirmed carries over the previous gossip-based alerts of members that are down or starting, since such a member cannot report that
+// carriedOverAlerts returns the previous gossip-based alerts of members that are down or starting, since such a member cannot report that
 // the fault is over. It skips the alerts that are already in the current list.
-func unconfirmed(in Input, current []api.Alert) (out []api.Alert) {
+func carriedOverAlerts(in Input, current []api.Alert) (out []api.Alert) {
 	if len(in.Before) == 0 {
 		return nil
 	}
 
-	for _, n := range in.World.Nodes {
-		silent := !n.Alive || n.State == world.StateStarting
-		if !n.IsMember() || !silent {
+	for _, node := range in.World.Nodes {
+		if !node.IsMember() {
 			continue
 		}
-		for _, a := range in.Before {
-			if isGossipOf(n, a) && !slices.ContainsFunc(current, func(p api.Alert) bool { return p.ID == a.ID }) {
-				out = append(out, a)
+		if node.Alive && node.State != world.StateStarting {
+			continue // the node reports its own state
+		}
+
+		for _, alert := range in.Before {
+			if isGossipOf(node, alert) && !containsID(current, alert.ID) {
+				out = append(out, alert)
 			}
 		}
 	}
@@ -142,65 +181,77 @@ func isGossipOf(n *world.Node, a api.Alert) bool {
 
 // conditionAlerts converts the conditions reported by one node into alerts. It handles only the conditions that map directly to an alert
 // about that node, and skips the rest.
-func conditionAlerts(w *world.World, n *world.Node, conditions []Condition) (out []api.Alert) {
-	for _, c := range conditions {
-		a := nodeAlert(w, n, c.kind())
-		var message *reason.Reason
-		switch f := c.Fact.(type) {
-		case WrongClock:
-			message = reason.New(reason.ClockDiffers, a.Node, wholeMinutes(f.Off))
-			a.Command = reason.SetClock
-		case ClosedPort:
-			j := w.Job(f.Job)
-			if j == nil || j.Removed {
-				continue
-			}
-			a = nodeAlert(w, n, a.Kind, strconv.Itoa(f.Port))
-			a.Job, a.Project = f.Job, j.Spec.Project()
-			message = reason.New(reason.PortNotOpen, a.Node, f.Job, f.Why)
-			a.Command = reason.ShowService + f.Job
-			if j.HasDomainPort(f.Port) {
-				a.Command = reason.RunDomains
-			}
-		case FailedReload:
-			message = reason.New(reason.ReloadFailed, a.Node)
-			a.Command = reason.ShowAgentLog
-		case UnfilteredJobs:
-			message = reason.New(reason.NotIsolated, f.Jobs, a.Node)
-			a.Command = reason.ShowTasksOn + nodeArgument(w, n)
-		case UnlimitedMemory:
-			message = reason.New(reason.MemoryUnlimited, a.Node, f.Jobs)
-			a.Command = reason.ShowTasksOn + nodeArgument(w, n)
-		case UnreadableJobs:
-			if !hasLasted(w, c.Since, unreadableGrace) {
-				continue
-			}
-			message = reason.New(reason.JobsTooNew, a.Node, f.Jobs)
-			a.Command = reason.ShowNodes
-		case OtherSecret:
-			// Only the affected node raises this alert, because the others may have excluded it on purpose.
-			if n.ID != w.Self || !hasLasted(w, c.Since, secretGrace) {
-				continue
-			}
-			message = reason.New(reason.SecretDiffers, a.Node)
-			a.Command = reason.ShowJoining
-		case LowMemory:
-			message = reason.New(reason.MemoryLow, a.Node, f.Free, f.Size, f.Users)
-			a.Command = reason.ShowStatsOn + nodeArgument(w, n)
-		case FullTable:
-			message = reason.New(reason.TableRefuses, a.Node)
-			a.Command = reason.ShowJobs
-		case QuarantinedJobs:
-			message = reason.New(reason.Quarantines, a.Node, f.Jobs)
-			a.Command = reason.ShowAsideOn + nodeArgument(w, n)
-		default:
+func conditionAlerts(w *world.World, node *world.Node, conditions []Condition) (out []api.Alert) {
+	for _, condition := range conditions {
+		if port, ok := condition.Fact.(ClosedPort); ok {
+			out = append(out, closedPortAlerts(w, node, port, condition.Since)...)
 			continue
 		}
 
-		a.Since, a.Message = c.Since, message.String()
-		out = append(out, a)
+		message, command := describeCondition(w, node, condition)
+		if message == nil {
+			continue
+		}
+
+		alert := nodeAlert(w, node, condition.kind())
+		alert.Since = condition.Since
+		alert.Message = message.String()
+		alert.Command = command
+		out = append(out, alert)
 	}
 	return out
+}
+
+// closedPortAlerts returns the alert about an ingress port that the node cannot open, or nil if the port's job has been removed.
+func closedPortAlerts(w *world.World, node *world.Node, closed ClosedPort, since time.Time) []api.Alert {
+	job := w.Job(closed.Job)
+	if job == nil || job.Removed {
+		return nil
+	}
+
+	alert := nodeAlert(w, node, api.AlertPortClosed, strconv.Itoa(closed.Port))
+	alert.Job = closed.Job
+	alert.Project = job.Spec.Project()
+	alert.Since = since
+	alert.Message = reason.New(reason.PortNotOpen, alert.Node, closed.Job, closed.Why).String()
+	if job.HasDomainPort(closed.Port) {
+		alert.Command = reason.RunDomains
+	} else {
+		alert.Command = reason.ShowService + closed.Job
+	}
+	return []api.Alert{alert}
+}
+
+// describeCondition returns the alert message and the suggested command for a condition of the node. The message is nil if the condition
+// needs no alert about the node.
+func describeCondition(w *world.World, node *world.Node, condition Condition) (message *reason.Reason, command string) {
+	name := w.NameOf(node.ID)
+	switch fact := condition.Fact.(type) {
+	case WrongClock:
+		return reason.New(reason.ClockDiffers, name, wholeMinutes(fact.Off)), reason.SetClock
+	case FailedReload:
+		return reason.New(reason.ReloadFailed, name), reason.ShowAgentLog
+	case UnfilteredJobs:
+		return reason.New(reason.NotIsolated, fact.Jobs, name), reason.ShowTasksOn + nodeArgument(w, node)
+	case UnlimitedMemory:
+		return reason.New(reason.MemoryUnlimited, name, fact.Jobs), reason.ShowTasksOn + nodeArgument(w, node)
+	case LowMemory:
+		return reason.New(reason.MemoryLow, name, fact.Free, fact.Size, fact.Users), reason.ShowStatsOn + nodeArgument(w, node)
+	case FullTable:
+		return reason.New(reason.TableRefuses, name), reason.ShowJobs
+	case QuarantinedJobs:
+		return reason.New(reason.Quarantines, name, fact.Jobs), reason.ShowAsideOn + nodeArgument(w, node)
+	case UnreadableJobs:
+		if hasLasted(w, condition.Since, unreadableGrace) {
+			return reason.New(reason.JobsTooNew, name, fact.Jobs), reason.ShowNodes
+		}
+	case OtherSecret:
+		// Only the affected node raises this alert, because the others may have excluded it on purpose.
+		if node.ID == w.Self && hasLasted(w, condition.Since, secretGrace) {
+			return reason.New(reason.SecretDiffers, name), reason.ShowJoining
+		}
+	}
+	return nil, ""
 }
 
 // JobsSetAside returns the condition that this node has quarantined the named jobs.
@@ -210,7 +261,13 @@ func JobsSetAside(jobs []string) Condition {
 
 // formatNames formats names for a message. It sorts them, removes duplicates, and shows only the first few.
 func formatNames(names []string) string {
-	return reason.List(slices.Compact(slices.Sorted(slices.Values(names)))).String()
+	return reason.List(sortedUnique(names)).String()
+}
+
+// sortedUnique returns a sorted copy of the names without duplicates.
+func sortedUnique(names []string) []string {
+	ordered := slices.Sorted(slices.Values(names))
+	return slices.Compact(ordered)
 }
 
 // driverFaultCode selects the message for a driver fault that a node has gossiped. The fault text starts with the driver's name.

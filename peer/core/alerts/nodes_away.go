@@ -24,10 +24,16 @@ func Ready(w *world.World) error {
 	if err := w.Ready(); err != nil {
 		return err
 	}
-	for _, n := range w.Nodes {
-		missed := n.IsMember() && !n.Alive && !n.Restarting && !drained(n)
-		if missed && w.Now.Before(n.UnknownUntil) {
-			return world.NotReadyError(w.NodeName, reason.New(reason.MemberUnheard, w.NameOf(n.ID)))
+
+	for _, node := range w.Nodes {
+		if !node.IsMember() || node.Alive {
+			continue
+		}
+		if node.Restarting || isDrained(node) {
+			continue // the node is expected to be silent
+		}
+		if w.Now.Before(node.UnknownUntil) {
+			return world.NotReadyError(w.NodeName, reason.New(reason.MemberUnheard, w.NameOf(node.ID)))
 		}
 	}
 	return nil
@@ -38,11 +44,11 @@ func Ready(w *world.World) error {
 type blockedWork struct {
 	jobs     reason.List // the jobs that the tasks belong to, sorted
 	failOver int         // tasks whose volumes are about to fail over
-	tied     int         // tasks that will not move without user action
-	free     int         // tasks that can move to any node with capacity
+	pinned   int         // tasks that will not move without user action
+	movable  int         // tasks that can move to any node with capacity
 
-	waiting []string       // the jobs with an unplaced task that only the unreachable node can run, sorted
-	needed  *reason.Reason // why the node is needed apart from its tasks, or nil
+	waitingJobs []string       // the jobs with an unplaced task that only the unreachable node can run, sorted
+	whyNeeded   *reason.Reason // why the node is needed apart from its tasks, or nil
 }
 
 // absences maps each unreachable node to the work that it blocks.
@@ -52,13 +58,13 @@ type absences map[api.NodeID]*blockedWork
 func unreachableNodes(in Input) absences {
 	w := in.World
 	away := absences{}
-	for id, n := range w.Nodes {
-		if isUnreachable(in, n) {
-			away[id] = &blockedWork{needed: whyNeeded(in, n)}
+	for id, node := range w.Nodes {
+		if isUnreachable(in, node) {
+			away[id] = &blockedWork{whyNeeded: whyNeeded(in, node)}
 		}
 	}
 	if len(away) > 0 {
-		away.count(w)
+		away.collectBlockedWork(w)
 	}
 	return away
 }
@@ -66,38 +72,52 @@ func unreachableNodes(in Input) absences {
 // fewJobs is the maximum number of jobs that get their own alerts for tasks on one unreachable node. More alerts would bury the cause.
 const fewJobs = 3
 
-// covers reports whether a job alert is redundant because the alert about an unreachable node already explains it. That applies to
-// scheduled runs that wait for the node, and to the node's tasks if more than fewJobs jobs are affected.
-func (away absences) covers(w *world.World, a api.Alert) bool {
-	if (a.Kind == api.AlertTaskUnserved || a.Kind == api.AlertRunMissed) && away.holdsUpRun(w, a.Job) {
-		return true
-	}
-	if len(away) == 0 || a.Kind != api.AlertTaskUnserved {
+// covers reports whether a job alert is redundant because the alert about an unreachable node already explains it.
+func (away absences) covers(w *world.World, alert api.Alert) bool {
+	if len(away) == 0 {
 		return false
 	}
 
-	id, err := api.ParseTaskID(a.Task)
+	switch alert.Kind {
+	case api.AlertRunMissed:
+		return away.blocksScheduledRun(w, alert.Job)
+	case api.AlertTaskUnserved:
+		return away.blocksScheduledRun(w, alert.Job) || away.isOneOfManyStranded(w, alert)
+	}
+	return false
+}
+
+// isOneOfManyStranded reports whether the alert's task is on an unreachable node that has tasks of more than fewJobs jobs.
+func (away absences) isOneOfManyStranded(w *world.World, alert api.Alert) bool {
+	id, err := api.ParseTaskID(alert.Task)
 	if err != nil { // the alert is not about a specific task
 		return false
 	}
-	attempt := w.Slots(w.Job(a.Job).Slot(id.Index))
-	return attempt != nil && !attempt.State.Final() && away[attempt.Owner()] != nil && len(away[attempt.Owner()].jobs) > fewJobs
+
+	slot := w.Job(alert.Job).Slot(id.Index)
+	task := w.Slots(slot)
+	if task == nil || task.State.Final() {
+		return false
+	}
+
+	blocked := away[task.Owner()]
+	return blocked != nil && len(blocked.jobs) > fewJobs
 }
 
-// holdsUpRun reports whether the named job is scheduled and its run is waiting for an unreachable node.
-func (away absences) holdsUpRun(w *world.World, job string) bool {
-	for _, s := range away {
-		if slices.Contains(s.waiting, job) {
+// blocksScheduledRun reports whether the named job is scheduled and its run is waiting for an unreachable node.
+func (away absences) blocksScheduledRun(w *world.World, job string) bool {
+	for _, blocked := range away {
+		if slices.Contains(blocked.waitingJobs, job) {
 			return w.Job(job).Lifecycle().Scheduled
 		}
 	}
 	return false
 }
 
-// names reports whether the named job has tasks stranded on an unreachable node, so that the node's alert already covers them.
-func (away absences) names(job string) bool {
-	for _, s := range away {
-		if slices.Contains(s.jobs, job) {
+// hasStrandedTasks reports whether the named job has tasks stranded on an unreachable node, so that the node's alert already covers them.
+func (away absences) hasStrandedTasks(job string) bool {
+	for _, blocked := range away {
+		if slices.Contains(blocked.jobs, job) {
 			return true
 		}
 	}
@@ -106,116 +126,144 @@ func (away absences) names(job string) bool {
 
 // alerts returns an alert for each unreachable node. The message describes what depends on the node.
 func (away absences) alerts(w *world.World) (out []api.Alert) {
-	for id, s := range away {
-		n := w.Nodes[id]
-		a := nodeAlert(w, n, api.AlertNodeAway)
-		var message *reason.Reason
-		switch {
-		case len(s.jobs) > 0:
-			message = reason.New(reason.UnreachableWithTasks, a.Node, s)
-			a.Command = reason.ShowTasksOn + nodeArgument(w, n)
-		case s.needed != nil:
-			message = s.needed
-			a.Command = reason.ShowNodes
-		case w.SeesHalfOfMembers() && len(s.waiting) == 0:
-			message = reason.New(reason.UnreachableIdle, a.Node)
-			a.Command = reason.ShowNode + nodeArgument(w, n)
-		default:
-			// Do not call the node idle: tasks are waiting for it, or the local node may be the one that is cut off.
-			message = reason.New(reason.NodeUnreachable, a.Node)
-			a.Command = reason.ShowNodes
+	for id, blocked := range away {
+		node := w.Nodes[id]
+		message, command := describeUnreachable(w, node, blocked)
+		if len(blocked.waitingJobs) > 0 {
+			message = reason.New(reason.WithWaiting, message, formatNames(blocked.waitingJobs))
 		}
 
-		if len(s.waiting) > 0 {
-			message = reason.New(reason.WithWaiting, message, formatNames(s.waiting))
-		}
-
-		a.Since, a.Message = n.AbsentSince, message.String()
-		out = append(out, a)
+		alert := nodeAlert(w, node, api.AlertNodeAway)
+		alert.Since = node.AbsentSince
+		alert.Message = message.String()
+		alert.Command = command
+		out = append(out, alert)
 	}
 	return out
 }
 
-// count fills in the work that each unreachable node blocks. It classifies the node's tasks by whether they will fail over, stay or move,
-// and records the jobs that are waiting for the node.
-func (away absences) count(w *world.World) {
-	for _, j := range w.CurrentJobs() {
-		away.noteAwarder(w, j)
-		for i := range w.Wanted(j) {
-			k := j.Slot(i)
-			a := w.Slots(k)
-			if a == nil || a.State.Final() {
-				away.noteWaiting(w, j, k)
+// describeUnreachable returns the alert message and the suggested command for an unreachable node.
+func describeUnreachable(w *world.World, node *world.Node, blocked *blockedWork) (message *reason.Reason, command string) {
+	name := w.NameOf(node.ID)
+	if len(blocked.jobs) > 0 {
+		return reason.New(reason.UnreachableWithTasks, name, blocked), reason.ShowTasksOn + nodeArgument(w, node)
+	}
+	if blocked.whyNeeded != nil {
+		return blocked.whyNeeded, reason.ShowNodes
+	}
+
+	// Do not call the node idle if the local node may be the one that is cut off, or if tasks are waiting for it.
+	if !w.SeesHalfOfMembers() || len(blocked.waitingJobs) > 0 {
+		return reason.New(reason.NodeUnreachable, name), reason.ShowNodes
+	}
+	return reason.New(reason.UnreachableIdle, name), reason.ShowNode + nodeArgument(w, node)
+}
+
+// collectBlockedWork records, for each unreachable node, the tasks that are stranded on it and the jobs that are waiting for it.
+func (away absences) collectBlockedWork(w *world.World) {
+	for _, job := range w.CurrentJobs() {
+		away.noteAwarder(w, job)
+
+		for i := range w.Wanted(job) {
+			slot := job.Slot(i)
+			task := w.Slots(slot)
+			if task == nil || task.State.Final() {
+				away.noteWaiting(w, job, slot)
 				continue
 			}
-			if away[a.Owner()] == nil {
-				continue
-			}
-
-			s := away[a.Owner()]
-			if len(s.jobs) == 0 || s.jobs[len(s.jobs)-1] != j.Spec.Name {
-				s.jobs = append(s.jobs, j.Spec.Name)
-			}
-
-			dataUnreachable := w.AbsentHolders(j, k) != nil
-			switch {
-			case dataUnreachable && status.FailsOver(w, j, k):
-				s.failOver++
-			case dataUnreachable || j.Spec.Frozen() || j.Lifecycle().AtMostOnce:
-				s.tied++
-			default:
-				s.free++
+			if blocked := away[task.Owner()]; blocked != nil {
+				blocked.addTask(w, job, slot)
 			}
 		}
 	}
+}
+
+// addTask counts a task on the unreachable node by whether it will fail over, stay or move.
+func (b *blockedWork) addTask(w *world.World, job *record.Job, slot record.SlotKey) {
+	b.jobs = appendUnlessLast(b.jobs, job.Spec.Name)
+
+	dataUnreachable := w.AbsentHolders(job, slot) != nil
+	switch {
+	case dataUnreachable && status.FailsOver(w, job, slot):
+		b.failOver++
+	case dataUnreachable || job.Spec.Frozen() || job.Lifecycle().AtMostOnce:
+		b.pinned++
+	default:
+		b.movable++
+	}
+}
+
+// appendUnlessLast appends the name unless the list already ends with it.
+func appendUnlessLast(names []string, name string) []string {
+	if len(names) > 0 && names[len(names)-1] == name {
+		return names
+	}
+	return append(names, name)
 }
 
 // noteAwarder records that an unreachable node is needed because it is the only node that may start the job's scheduled runs. It does not
 // overwrite a reason that is already recorded.
-func (away absences) noteAwarder(w *world.World, j *record.Job) {
-	if j.Due.IsZero() || !lacksAwarder(w, j) {
+func (away absences) noteAwarder(w *world.World, job *record.Job) {
+	if job.Due.IsZero() || !lacksAwarder(w, job) {
 		return
 	}
-	if s := away[j.Awarder.Node]; s != nil && s.needed == nil {
-		s.needed = reason.New(reason.UnreachableWithRuns, w.NameOf(j.Awarder.Node), j.Spec.Name)
+	if blocked := away[job.Awarder.Node]; blocked != nil && blocked.whyNeeded == nil {
+		blocked.whyNeeded = reason.New(reason.UnreachableWithRuns, w.NameOf(job.Awarder.Node), job.Spec.Name)
 	}
 }
 
-// noteWaiting handles a slot that is not running on any node. If only an unreachable node could run the slot, the job is added to that
-// node's waiting list. Global jobs and finished tasks are ignored.
-func (away absences) noteWaiting(w *world.World, j *record.Job, k record.SlotKey) {
-	if a := w.Slots(k); j.Lifecycle().Global || a != nil && (a.State == api.Complete || a.IsOver(j)) {
+// noteWaiting adds the job to the waiting list of an unreachable node if only that node could run the unplaced slot.
+func (away absences) noteWaiting(w *world.World, job *record.Job, slot record.SlotKey) {
+	if job.Lifecycle().Global {
 		return
 	}
-	if n := awaitedNode(w, j, k); n != nil && away[n.ID] != nil {
-		s := away[n.ID]
-		s.waiting = slices.Compact(append(s.waiting, j.Spec.Name))
+	task := w.Slots(slot)
+	if task != nil && isFinished(job, task) {
+		return
+	}
+
+	node := awaitedNode(w, job, slot)
+	if node == nil {
+		return
+	}
+	if blocked := away[node.ID]; blocked != nil {
+		blocked.waitingJobs = appendUnlessLast(blocked.waitingJobs, job.Spec.Name)
 	}
 }
 
 // String summarizes how many tasks are stranded and what will happen to them.
-func (s blockedWork) String() string {
-	total := s.failOver + s.tied + s.free
-	var parts []string
-	add := func(count int, outcome string) {
-		if count == total {
-			parts = append(parts, "which will "+outcome)
-		} else if count > 0 {
-			parts = append(parts, fmt.Sprintf("%d will %s", count, outcome))
-		}
-	}
-
-	add(s.tied, reason.WillStay)
-	add(s.failOver, reason.WillFailOver)
-	add(s.free, reason.WillMove)
-
+func (b *blockedWork) String() string {
+	total := b.failOver + b.pinned + b.movable
 	tasks := fmt.Sprintf("%d tasks", total)
 	if total == 1 {
 		tasks = "1 task"
 	}
-	tasks += " (" + s.jobs.String() + ")"
-	if len(parts) == 1 {
-		return tasks + ", " + parts[0]
+	summary := tasks + " (" + b.jobs.String() + ")"
+
+	outcomes := b.describeOutcomes(total)
+	if len(outcomes) == 1 {
+		return summary + ", " + outcomes[0]
 	}
-	return tasks + ": " + strings.Join(parts, ", ")
+	return summary + ": " + strings.Join(outcomes, ", ")
+}
+
+// describeOutcomes returns a phrase for each outcome that applies to some of the tasks. The count is omitted if it equals the total.
+func (b *blockedWork) describeOutcomes(total int) (phrases []string) {
+	groups := []struct {
+		count   int
+		outcome string
+	}{
+		{b.pinned, reason.WillStay},
+		{b.failOver, reason.WillFailOver},
+		{b.movable, reason.WillMove},
+	}
+
+	for _, group := range groups {
+		if group.count == total {
+			phrases = append(phrases, "which will "+group.outcome)
+		} else if group.count > 0 {
+			phrases = append(phrases, fmt.Sprintf("%d will %s", group.count, group.outcome))
+		}
+	}
+	return phrases
 }

@@ -6,7 +6,6 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core/reason"
-	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
 // crashMemory is how long a crash alert stays listed unless it is dismissed. Further crashes cause no notifications during that time.
@@ -23,41 +22,50 @@ func Crashed(c Crash, now time.Time) []Condition {
 
 // crashes returns an event for the latest crash of each member.
 func crashes(in Input) (out []Event) {
-	for _, n := range in.World.Nodes {
-		c, since := latestCrash(in.Reports[n.ID])
-		if c.At.IsZero() || !n.IsMember() {
+	for _, node := range in.World.Nodes {
+		if !node.IsMember() {
+			continue
+		}
+		crash, since := latestCrash(in.Reports[node.ID])
+		if crash.At.IsZero() {
 			continue
 		}
 
-		a := nodeAlert(in.World, n, api.AlertAgentCrashed)
-		a.Since = since
-
-		// An agent that left no stack trace was killed from outside.
-		when := timestamp(c.At)
-		if c.Trace == "" {
-			a.Message = reason.New(reason.AgentKilled, a.Node, when).String()
-			a.Command = reason.ShowKernelLog
-		} else {
-			code := reason.AgentCrashed
-			if c.Stuck {
-				code = reason.AgentStuck
-			}
-			a.Message = reason.New(code, a.Node, when, c.Trace).String()
-			a.Command = reason.ShowTrace + "'" + strings.ReplaceAll(c.Trace, "'", `'\''`) + "'"
-		}
-
-		out = append(out, Event{a, record.DismissalKey{Kind: a.Kind, Name: string(n.ID)}, c.At.UnixMilli()})
+		alert := nodeAlert(in.World, node, api.AlertAgentCrashed)
+		message, command := describeAgentCrash(alert.Node, crash)
+		alert.Since = since
+		alert.Message = message.String()
+		alert.Command = command
+		out = append(out, newEvent(alert, string(node.ID), crash.At.UnixMilli()))
 	}
 	return out
 }
 
+// describeAgentCrash returns the alert message and the suggested command for a crash of the named node's agent.
+func describeAgentCrash(node string, crash Crash) (message *reason.Reason, command string) {
+	when := timestamp(crash.At)
+
+	// An agent that left no stack trace was killed from outside.
+	if crash.Trace == "" {
+		return reason.New(reason.AgentKilled, node, when), reason.ShowKernelLog
+	}
+
+	code := reason.AgentCrashed
+	if crash.Stuck {
+		code = reason.AgentStuck
+	}
+	shellQuotedPath := "'" + strings.ReplaceAll(crash.Trace, "'", `'\''`) + "'"
+	return reason.New(code, node, when, crash.Trace), reason.ShowTrace + shellQuotedPath
+}
+
 // latestCrash returns the most recent crash in a report and the start time of its condition, or zero values if there is none. A report can
 // contain several crashes, because it keeps the previous agent's conditions for a moment after a restart.
-func latestCrash(report []Condition) (latest Crash, since time.Time) {
-	for c, began := range facts[Crash](report) {
-		if c.At.After(latest.At) {
-			latest, since = c, began
+func latestCrash(report []Condition) (newest Crash, since time.Time) {
+	for crash, start := range facts[Crash](report) {
+		if crash.At.After(newest.At) {
+			newest = crash
+			since = start
 		}
 	}
-	return latest, since
+	return newest, since
 }

@@ -21,7 +21,7 @@ const DataDisk = "data"
 
 // scarceResource returns the resource that the disk is running out of, bytes or inodes, or "" if it has enough of both. If the disk was
 // already low, the threshold is 25% higher to prevent flapping.
-func scarceResource(d world.Disk, wasLow bool) world.Shortage {
+func scarceResource(disk world.Disk, wasLow bool) world.Shortage {
 	isLow := func(free, total, maxLimit int64) bool {
 		limit := min(total/lowShare, maxLimit)
 		if wasLow {
@@ -31,9 +31,9 @@ func scarceResource(d world.Disk, wasLow bool) world.Shortage {
 	}
 
 	switch {
-	case isLow(d.Free, d.Size, lowBytes):
+	case isLow(disk.Free, disk.Size, lowBytes):
 		return world.NoBytes
-	case isLow(d.FreeInodes, d.Inodes, lowInodes):
+	case isLow(disk.FreeInodes, disk.Inodes, lowInodes):
 		return world.NoInodes
 	}
 	return ""
@@ -59,29 +59,47 @@ func hasLowDisk(conditions []Condition, dir string) bool {
 }
 
 // diskAlerts returns an alert for each of the node's disks that is full or nearly full.
-func diskAlerts(w *world.World, n *world.Node, alarms []Alarm, report []Condition) (out []api.Alert) {
-	// Gossip announces a full data disk sooner than a report does, and also works while the node is not ready.
-	full := slices.ContainsFunc(alarms, func(a Alarm) bool { return a.Cause == CauseDisk })
-	if full && !hasLowDisk(report, DataDisk) {
-		report = append(slices.Clone(report), Condition{Fact: LowDisk{Dir: DataDisk}})
+func diskAlerts(w *world.World, node *world.Node, alarms []Alarm, report []Condition) (out []api.Alert) {
+	dataDiskFull := slices.ContainsFunc(alarms, func(alarm Alarm) bool { return alarm.Cause == CauseDisk })
+	for disk, since := range facts[LowDisk](report) {
+		var alert api.Alert
+		if disk.Dir == DataDisk && dataDiskFull {
+			alert = fullDiskAlert(w, node)
+		} else {
+			alert = lowDiskAlert(w, node, disk)
+		}
+		alert.Since = since
+		out = append(out, alert)
 	}
 
-	for d, since := range facts[LowDisk](report) {
-		a := nodeAlert(w, n, api.AlertDiskLow, DataDisk)
-		message := reason.New(reason.DataDiskLow, a.Node, describeFreeSpace(d.Free, d.Size, d.Lacks))
-		if d.Dir != DataDisk {
-			a = nodeAlert(w, n, api.AlertDiskLow, "docker"+d.Dir)
-			message = reason.New(reason.EngineDiskLow, a.Node, d.Dir, describeFreeSpace(d.Free, d.Size, d.Lacks))
-		} else if full {
-			message = reason.New(reason.DataDiskFull, a.Node, describeFreeSpace(n.DiskFree, n.DiskSize, n.Shortage))
-		}
-
-		a.Since = since
-		a.Message = message.String()
-		a.Command = reason.ShowVolumesOn + nodeArgument(w, n)
-		out = append(out, a)
+	// Gossip announces a full data disk sooner than a report does, and also works while the node is not ready.
+	if dataDiskFull && !hasLowDisk(report, DataDisk) {
+		out = append(out, fullDiskAlert(w, node))
 	}
 	return out
+}
+
+// fullDiskAlert builds the alert for a node whose gossip says that its data disk is full.
+func fullDiskAlert(w *world.World, node *world.Node) api.Alert {
+	space := describeFreeSpace(node.DiskFree, node.DiskSize, node.Shortage)
+	return newDiskAlert(w, node, DataDisk, reason.New(reason.DataDiskFull, w.NameOf(node.ID), space))
+}
+
+// lowDiskAlert builds the alert for a disk that the node reports as nearly full.
+func lowDiskAlert(w *world.World, node *world.Node, disk LowDisk) api.Alert {
+	name := w.NameOf(node.ID)
+	space := describeFreeSpace(disk.Free, disk.Size, disk.Lacks)
+	if disk.Dir == DataDisk {
+		return newDiskAlert(w, node, DataDisk, reason.New(reason.DataDiskLow, name, space))
+	}
+	return newDiskAlert(w, node, "docker"+disk.Dir, reason.New(reason.EngineDiskLow, name, disk.Dir, space))
+}
+
+func newDiskAlert(w *world.World, node *world.Node, disk string, message *reason.Reason) api.Alert {
+	alert := nodeAlert(w, node, api.AlertDiskLow, disk)
+	alert.Message = message.String()
+	alert.Command = reason.ShowVolumesOn + nodeArgument(w, node)
+	return alert
 }
 
 // describeFreeSpace describes a low disk: either that few inodes are left, or how many bytes are free.

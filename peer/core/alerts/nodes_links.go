@@ -15,85 +15,96 @@ const cutOffAfter = 30 * time.Second
 // Links tracks this node's broken links. A link is broken if gossip considers the other node alive but there is no connection to it, or if
 // a relay has replaced a failed direct connection. The zero value is ready to use.
 type Links struct {
-	at     time.Time // of the last call of Observe
-	broken map[api.NodeID]outage
+	lastCheck time.Time // of the last call of Observe
+	broken    map[api.NodeID]linkOutage
 }
 
-// An outage tracks a broken link to one boot of a node.
-type outage struct {
-	boot   string
-	lasted time.Duration // counts only time when the node is alive; a firewalled node alternates between dead and alive
+// A linkOutage tracks a broken link to one boot of a node.
+type linkOutage struct {
+	boot     string
+	duration time.Duration // counts only time when the node is alive; a firewalled node alternates between dead and alive
 }
 
 // Observe updates the state of this node's links to the other members, and returns a condition for each link that has been broken for at
 // least cutOffAfter.
 func (l *Links) Observe(w *world.World, connected func(api.NodeID) bool) (out []Condition) {
-	broken := map[api.NodeID]outage{}
-	for id, n := range w.Nodes {
-		link, known := l.broken[id]
-		known = known && link.boot == n.Boot
-		switch {
-		case id == w.Self || !n.IsMember():
+	broken := map[api.NodeID]linkOutage{}
+	for id, node := range w.Nodes {
+		if id == w.Self || !node.IsMember() {
 			continue
-		case !n.Alive && !known, connected(id) && !n.LinkBroken:
-			// Either the node is simply down, or the link works.
-			continue
-		case !known:
-			link = outage{boot: n.Boot}
-		case n.Alive:
-			// Cap the increment, because a longer gap between calls means that this agent stalled.
-			link.lasted += min(w.Now.Sub(l.at), cutOffAfter/3)
+		}
+		if !node.Alive && !l.wasBroken(node) {
+			continue // the node is simply down
+		}
+		if connected(id) && !node.LinkBroken {
+			continue // the link works
 		}
 
-		broken[id] = link
-		if link.lasted >= cutOffAfter {
-			out = append(out, Condition{Fact: BrokenLink{id, n.Boot}, Since: w.Now.Add(-link.lasted)})
+		duration := l.outageDuration(node, w.Now)
+		broken[id] = linkOutage{boot: node.Boot, duration: duration}
+		if duration >= cutOffAfter {
+			out = append(out, Condition{Fact: BrokenLink{To: id, Boot: node.Boot}, Since: w.Now.Add(-duration)})
 		}
 	}
 
-	l.at, l.broken = w.Now, broken
+	l.lastCheck = w.Now
+	l.broken = broken
 	return out
 }
 
+// wasBroken reports whether the link to the node's current boot was broken at the last check.
+func (l *Links) wasBroken(node *world.Node) bool {
+	outage, ok := l.broken[node.ID]
+	return ok && outage.boot == node.Boot
+}
+
+// outageDuration returns how long a broken link has been down, counting only the time during which the node was alive.
+func (l *Links) outageDuration(node *world.Node, now time.Time) time.Duration {
+	if !l.wasBroken(node) {
+		return 0
+	}
+
+	duration := l.broken[node.ID].duration
+	if node.Alive {
+		// Cap the increment, because a longer gap between checks means that this agent stalled.
+		duration += min(now.Sub(l.lastCheck), cutOffAfter/3)
+	}
+	return duration
+}
+
 // cutOffAlerts returns alerts about nodes that are alive but cannot reach other nodes.
-//
-// Each broken link is blamed on the end that has more broken links, or on the lower id in a tie. A node behind a firewall therefore
-// produces a single alert, even though every other node reports the problem and its own report reaches nobody.
 func cutOffAlerts(in Input) (out []api.Alert) {
 	w := in.World
 	links := brokenLinks(in)
-	for id, others := range links {
-		var names []string
-		var since time.Time
-		for other, began := range others {
-			if more := len(others) - len(links[other]); more > 0 || more == 0 && id < other {
-				names = append(names, w.NameOf(other))
-				if since.IsZero() || began.Before(since) {
-					since = began
-				}
-			}
-		}
-
-		// If the local node is in the minority, it gets a different alert below.
-		if len(names) == 0 || id == w.Self && inMinority(in) {
+	for id := range links {
+		peers, since := links.blamedOn(w, id)
+		if len(peers) == 0 {
 			continue
 		}
+		if id == w.Self && inMinority(in) {
+			continue // the local node gets a different alert below
+		}
 
-		slices.Sort(names)
-		a := nodeAlert(w, w.Nodes[id], api.AlertNodeCutOff)
-		a.Message = reason.New(reason.LinksBroken, a.Node, reason.List(names)).String()
-		a.Since, a.Command = since, reason.ShowNodes
-		out = append(out, a)
+		alert := nodeAlert(w, w.Nodes[id], api.AlertNodeCutOff)
+		alert.Since = since
+		alert.Message = reason.New(reason.LinksBroken, alert.Node, peers).String()
+		alert.Command = reason.ShowNodes
+		out = append(out, alert)
 	}
 
 	if inMinority(in) {
-		alive, all := w.MembersAlive()
-		a := nodeAlert(w, w.Node(w.Self), api.AlertNodeCutOff)
-		a.Message = reason.New(reason.InMinority, a.Node, alive-1, all-1).String()
-		a.Command = reason.ShowNodes
-		out = append(out, a)
+		out = append(out, minorityAlert(w))
 	}
 	return out
+}
+
+// minorityAlert builds the alert that the local node cannot reach most of the other members.
+func minorityAlert(w *world.World) api.Alert {
+	alive, all := w.MembersAlive() // both include the local node
+	alert := nodeAlert(w, w.Node(w.Self), api.AlertNodeCutOff)
+	alert.Message = reason.New(reason.InMinority, alert.Node, alive-1, all-1).String()
+	alert.Command = reason.ShowNodes
+	return alert
 }
 
 // inMinority reports whether more than half of the members are unreachable from this node.
@@ -109,31 +120,64 @@ func inMinority(in Input) bool {
 	return 2*away > all
 }
 
-// brokenLinks collects the reported broken links between members that are up, with the earliest start time of each. The result is
-// symmetric: every link is stored under both of its ends. Reports about an earlier boot of a node are ignored.
-func brokenLinks(in Input) map[api.NodeID]map[api.NodeID]time.Time {
-	links := map[api.NodeID]map[api.NodeID]time.Time{}
-	up := func(id api.NodeID) bool {
-		n := in.World.Nodes[id]
-		return n != nil && n.IsMember() && n.Up()
-	}
-	add := func(from, to api.NodeID, since time.Time) {
-		if links[from] == nil {
-			links[from] = map[api.NodeID]time.Time{}
+// brokenLinks collects the reported broken links between members that are up.
+func brokenLinks(in Input) linkGraph {
+	w := in.World
+	links := linkGraph{}
+	for id, report := range in.Reports {
+		if !isLiveMember(w, id) {
+			continue
 		}
-		if known, ok := links[from][to]; !ok || since.Before(known) {
-			links[from][to] = since
-		}
-	}
 
-	for id, conditions := range in.Reports {
-		for link, since := range facts[BrokenLink](conditions) {
-			other := link.To
-			if other != id && up(id) && up(other) && in.World.Nodes[other].Boot == link.Boot {
-				add(id, other, since)
-				add(other, id, since)
+		for link, since := range facts[BrokenLink](report) {
+			if link.To == id || !isLiveMember(w, link.To) {
+				continue
 			}
+			if link.Boot != w.Nodes[link.To].Boot {
+				continue // the report is about an earlier boot of the other node
+			}
+			links.add(id, link.To, since)
+			links.add(link.To, id, since)
 		}
 	}
 	return links
+}
+
+func isLiveMember(w *world.World, id api.NodeID) bool {
+	node := w.Nodes[id]
+	return node != nil && node.IsMember() && node.Up()
+}
+
+// A linkGraph holds the time at which each link broke. Every link is stored under both of its ends.
+type linkGraph map[api.NodeID]map[api.NodeID]time.Time
+
+// add records one direction of a broken link, keeping the earliest start time.
+func (g linkGraph) add(from, to api.NodeID, since time.Time) {
+	if g[from] == nil {
+		g[from] = map[api.NodeID]time.Time{}
+	}
+	if known, ok := g[from][to]; !ok || since.Before(known) {
+		g[from][to] = since
+	}
+}
+
+// blamedOn finds the broken links that are blamed on the node. It returns the sorted names of their other ends, and when the first broke.
+func (g linkGraph) blamedOn(w *world.World, id api.NodeID) (peers reason.List, since time.Time) {
+	for peer, brokeAt := range g[id] {
+		if g.isToBlame(id, peer) {
+			peers = append(peers, w.NameOf(peer))
+			since = earliest(since, brokeAt)
+		}
+	}
+	slices.Sort(peers)
+	return peers, since
+}
+
+// isToBlame reports whether the node has more broken links than its peer, or the lower id in a tie. A node behind a firewall therefore
+// produces a single alert, even though every other node reports the problem and its own report reaches nobody.
+func (g linkGraph) isToBlame(id, peer api.NodeID) bool {
+	if len(g[id]) == len(g[peer]) {
+		return id < peer
+	}
+	return len(g[id]) > len(g[peer])
 }

@@ -24,70 +24,88 @@ const (
 
 // MemoryWatch detects a sustained memory shortage on this node. The zero value is ready to use.
 type MemoryWatch struct {
-	since  time.Time // when the shortage began, or zero
-	fact   LowMemory
-	factAt time.Time // when fact was made; zero while the shortage is not reported
+	since       time.Time // when the shortage began, or zero
+	fact        LowMemory
+	refreshedAt time.Time // when fact was made; zero while the shortage is not reported
 }
 
 // Observe takes the node's latest memory sample and returns a condition if memory has been low for at least lowMemoryGrace. Otherwise it
 // returns nil.
-func (m *MemoryWatch) Observe(s world.MemorySample, capacity api.Bytes, listing action.Listing, now time.Time) []Condition {
-	// Prefer the kernel's numbers if they apply, because working sets include caches that the kernel can drop.
-	free := s.Free(capacity)
-	if s.Total > 0 && s.Total <= capacity {
-		free, capacity = s.Available, s.Total
-	}
-
-	// Raise the threshold once the shortage is reported, to prevent flapping.
-	limit := min(capacity/lowShare, lowMemory)
-	if !m.factAt.IsZero() {
-		limit += limit / 4
-	}
-
-	if free >= limit {
+func (m *MemoryWatch) Observe(sample world.MemorySample, capacity api.Bytes, listing action.Listing, now time.Time) []Condition {
+	free, total := freeMemory(sample, capacity)
+	if free >= m.threshold(total) {
 		*m = MemoryWatch{}
 		return nil
 	}
 
-	m.since = cmp.Or(m.since, now)
+	if m.since.IsZero() {
+		m.since = now
+	}
 	if now.Sub(m.since) < lowMemoryGrace {
 		return nil
 	}
 
 	// Refresh the numbers only occasionally, because each change is sent to all nodes.
-	if now.Sub(m.factAt) >= lowMemoryRefresh {
-		m.fact = LowMemory{Free: free, Size: capacity, Users: largestUsers(s, capacity, listing)}
-		m.factAt = now
+	if now.Sub(m.refreshedAt) >= lowMemoryRefresh {
+		m.fact = LowMemory{Free: free, Size: total, Users: largestUsers(sample, total, listing)}
+		m.refreshedAt = now
 	}
 	return []Condition{{Fact: m.fact, Since: m.since}}
 }
 
-// largestUsers names the jobs and other programs that use most of a node's memory: "db (900MiB), programs outside orch (80MiB)".
-func largestUsers(s world.MemorySample, capacity api.Bytes, listing action.Listing) string {
-	uses := map[string]api.Bytes{}
-	if s.Other(capacity) > 0 {
-		uses["programs outside orch"] = s.Other(s.Total)
+// freeMemory returns the node's free and total memory.
+func freeMemory(sample world.MemorySample, capacity api.Bytes) (free, total api.Bytes) {
+	// Prefer the kernel's numbers if they apply, because working sets include caches that the kernel can drop.
+	if sample.Total > 0 && sample.Total <= capacity {
+		return sample.Available, sample.Total
 	}
-	for _, c := range listing.Containers {
-		if b := s.Tasks[c.ID]; b > 0 {
-			uses[c.Labels.Job] += b
+	return sample.Free(capacity), capacity
+}
+
+// threshold returns the amount of free memory below which the node is short of memory.
+func (m *MemoryWatch) threshold(total api.Bytes) api.Bytes {
+	limit := min(total/lowShare, lowMemory)
+	if m.refreshedAt.IsZero() {
+		return limit
+	}
+
+	// The shortage has been reported. Raise the threshold to prevent flapping.
+	return limit + limit/4
+}
+
+// largestUsers names the jobs and other programs that use most of a node's memory: "db (900MiB), programs outside orch (80MiB)".
+func largestUsers(sample world.MemorySample, capacity api.Bytes, listing action.Listing) string {
+	usage := map[string]api.Bytes{}
+	if sample.Other(capacity) > 0 {
+		usage["programs outside orch"] = sample.Other(sample.Total)
+	}
+	for _, container := range listing.Containers {
+		if used := sample.Tasks[container.ID]; used > 0 {
+			usage[container.Labels.Job] += used
 		}
 	}
 
-	names := slices.SortedFunc(maps.Keys(uses), func(a, b string) int { return cmp.Or(cmp.Compare(uses[b], uses[a]), cmp.Compare(a, b)) })
-	var words []string
-	for _, name := range names[:min(len(names), namedUsers)] {
-		words = append(words, fmt.Sprintf("%s (%s)", name, uses[name]))
+	largestFirst := func(a, b string) int {
+		return cmp.Or(cmp.Compare(usage[b], usage[a]), cmp.Compare(a, b))
 	}
-	return strings.Join(words, ", ")
+	names := slices.SortedFunc(maps.Keys(usage), largestFirst)
+	if len(names) > namedUsers {
+		names = names[:namedUsers]
+	}
+
+	var parts []string
+	for _, name := range names {
+		parts = append(parts, fmt.Sprintf("%s (%s)", name, usage[name]))
+	}
+	return strings.Join(parts, ", ")
 }
 
 // NoMemoryLimit returns the condition to report when this node's engine ignores memory limits. The condition lists the Docker jobs that set
 // a limit and run on this node. If there are none, the result is nil.
 func NoMemoryLimit(w *world.World) []Condition {
 	var jobs []string
-	for name, j := range w.Index.Jobs {
-		hasLimit := j.Spec.Driver == "docker" && j.Spec.Limits.Memory > 0
+	for name, job := range w.Index.Jobs {
+		hasLimit := job.Spec.Driver == "docker" && job.Spec.Limits.Memory > 0
 		if hasLimit && runsHere(w, name) {
 			jobs = append(jobs, name)
 		}

@@ -14,30 +14,38 @@ import (
 // started later and never saw the node, it assumes that the shutdown was clean.
 func isOffOnPurpose(in Input, n *world.Node) bool {
 	saidGoodbye := n.Contact.GoodbyeBoot == n.Boot || !n.Contact.Seen
-	return drained(n) && saidGoodbye && whyNeeded(in, n) == nil
+	return isDrained(n) && saidGoodbye && whyNeeded(in, n) == nil
 }
 
-func drained(n *world.Node) bool { return n.Record != nil && n.Record.Draining && n.Tasks == 0 }
+func isDrained(n *world.Node) bool { return n.Record != nil && n.Record.Draining && n.Tasks == 0 }
 
 // whyNeeded explains why an unreachable node is needed apart from its tasks: clients connect through it, or it was the relay for members
 // that are now unreachable too. It returns nil if neither applies.
-func whyNeeded(in Input, n *world.Node) *reason.Reason {
+func whyNeeded(in Input, node *world.Node) *reason.Reason {
 	w := in.World
-	hadClients := slices.ContainsFunc(in.Reports[n.ID], func(c Condition) bool { return c.Fact == HasClients{} })
-	if (hadClients || isLastPublic(w, n)) && takesClients(w) {
-		return reason.New(reason.UnreachableIngress, w.NameOf(n.ID))
+	hadClients := slices.ContainsFunc(in.Reports[node.ID], func(c Condition) bool { return c.Fact == HasClients{} })
+	isEntryPoint := hadClients || isLastPublic(w, node)
+	if isEntryPoint && hasIngress(w) {
+		return reason.New(reason.UnreachableIngress, w.NameOf(node.ID))
 	}
 
-	var behind []string
-	for id, other := range w.Nodes {
-		if other.Via == n.ID && other.IsMember() && !other.Alive && !drained(other) {
-			behind = append(behind, w.NameOf(id))
-		}
-	}
-	if len(behind) > 0 {
-		return reason.New(reason.UnreachableRelay, w.NameOf(n.ID), formatNames(behind))
+	if behind := unreachableBehind(w, node); len(behind) > 0 {
+		return reason.New(reason.UnreachableRelay, w.NameOf(node.ID), formatNames(behind))
 	}
 	return nil
+}
+
+// unreachableBehind returns the names of the unreachable members that used the relay. Drained members are left out.
+func unreachableBehind(w *world.World, relay *world.Node) (names []string) {
+	for id, node := range w.Nodes {
+		if node.Via != relay.ID || !node.IsMember() {
+			continue
+		}
+		if !node.Alive && !isDrained(node) {
+			names = append(names, w.NameOf(id))
+		}
+	}
+	return names
 }
 
 // isLastPublic reports whether the given node has a public address while no live node has one.
@@ -55,37 +63,49 @@ func isPublic(n *world.Node) bool {
 	return err == nil && address.Addr().IsGlobalUnicast() && !address.Addr().IsPrivate()
 }
 
-// takesClients reports whether a job that should run has a domain or an ingress port.
-func takesClients(w *world.World) bool {
-	for _, j := range w.Index.Jobs {
-		if isActive(j) && (len(j.Spec.Domains) > 0 || slices.ContainsFunc(j.Spec.Ports, api.Port.Ingress)) {
+// hasIngress reports whether a job that should run has a domain or an ingress port.
+func hasIngress(w *world.World) bool {
+	for _, job := range w.Index.Jobs {
+		if !isActive(job) {
+			continue
+		}
+		if len(job.Spec.Domains) > 0 || slices.ContainsFunc(job.Spec.Ports, api.Port.Ingress) {
 			return true
 		}
 	}
 	return false
 }
 
-// awaitedNode returns the unreachable member that the slot is waiting for. A slot waits if every suitable node is down. A node is suitable
-// if it holds the slot's data or, for a slot without such ties, is in service and meets the job's constraints. If several nodes qualify,
-// the lowest id wins. The result is nil if a suitable node is up or none exists.
-func awaitedNode(w *world.World, j *record.Job, k record.SlotKey) (first *world.Node) {
-	holders := w.Holders(j, k)
-	suits := func(n *world.Node) bool {
-		if holders != nil {
-			return slices.Contains(holders.Nodes, n.ID)
-		}
-		return !drained(n) && !n.Cordoned() && w.WhyConstraintUnmet(j, n) == nil && w.LacksReplicas(j, k, n.ID) == nil
-	}
+// awaitedNode returns the unreachable member that the slot is waiting for: the one with the lowest id among those that could run it. The
+// result is nil if any such member is up, or if there is none.
+func awaitedNode(w *world.World, job *record.Job, slot record.SlotKey) *world.Node {
+	holders := w.Holders(job, slot)
 
-	for _, n := range w.Nodes {
-		switch {
-		case !n.IsMember() || !suits(n):
-			// This node could not run the slot anyway.
-		case n.Up():
+	var first *world.Node
+	for _, node := range w.Nodes {
+		if !couldRun(w, node, job, slot, holders) {
+			continue
+		}
+		if node.Up() {
 			return nil
-		case first == nil || n.ID < first.ID:
-			first = n
+		}
+		if first == nil || node.ID < first.ID {
+			first = node
 		}
 	}
 	return first
+}
+
+// couldRun reports whether the node could run the slot if it were up. The holders are the nodes with the slot's data, or nil.
+func couldRun(w *world.World, node *world.Node, job *record.Job, slot record.SlotKey, holders *world.Holders) bool {
+	if !node.IsMember() {
+		return false
+	}
+	if holders != nil {
+		return slices.Contains(holders.Nodes, node.ID)
+	}
+	if isDrained(node) || node.Cordoned() {
+		return false
+	}
+	return w.WhyConstraintUnmet(job, node) == nil && w.LacksReplicas(job, slot, node.ID) == nil
 }

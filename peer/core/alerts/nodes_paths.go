@@ -1,6 +1,8 @@
 package alerts
 
 import (
+	"time"
+
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/world"
@@ -21,25 +23,24 @@ func NarrowPaths(w *world.World) (out []Condition) {
 func narrowPathsAlert(in Input) []api.Alert {
 	w := in.World
 	isMember := func(id api.NodeID) bool { return w.Nodes[id] != nil && w.Nodes[id].IsMember() }
-	a := api.Alert{ID: ID(api.AlertPathMTU), Kind: api.AlertPathMTU, About: "cluster", Command: reason.ShowNodes}
 
 	var pairs []string
-	for id, conditions := range in.Reports {
-		for path, since := range facts[NarrowPath](conditions) {
-			if !isMember(id) || !isMember(path.To) {
-				continue
-			}
-			from, to := w.NameOf(id), w.NameOf(path.To)
-			pairs = append(pairs, min(from, to)+" and "+max(from, to))
-			if a.Since.IsZero() || since.Before(a.Since) {
-				a.Since = since
+	var since time.Time
+	for id, report := range in.Reports {
+		for path, start := range facts[NarrowPath](report) {
+			if isMember(id) && isMember(path.To) {
+				pairs = append(pairs, formatPair(w.NameOf(id), w.NameOf(path.To)))
+				since = earliest(since, start)
 			}
 		}
 	}
-
 	if len(pairs) == 0 {
 		return nil
 	}
-	a.Message = reason.New(reason.LargePacketsDropped, formatNames(pairs)).String()
-	return []api.Alert{a}
+
+	message := reason.New(reason.LargePacketsDropped, formatNames(pairs))
+	return []api.Alert{clusterAlert(api.AlertPathMTU, since, message)}
 }
+
+// formatPair joins two node names in alphabetical order, so that both directions of a path read the same.
+func formatPair(a, b string) string { return min(a, b) + " and " + max(a, b) }

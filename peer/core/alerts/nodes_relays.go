@@ -6,7 +6,6 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core/reason"
-	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
@@ -31,29 +30,39 @@ const (
 // Routes returns conditions that list the members this node reaches through a relay, the relays it uses, and the members it can dial
 // directly. It returns nil if this node uses no relay.
 func Routes(w *world.World) (out []Condition) {
-	lists := map[string][]string{}
-	for id, n := range w.Nodes {
-		switch {
-		case id == w.Self || !n.IsMember() || n.LinkBroken:
-			// Leave the node out. A broken link has its own alert.
-		case n.Via != "":
-			lists[listRelayed], lists[listRelays] = append(lists[listRelayed], id.Short()), append(lists[listRelays], n.Via.Short())
-		case !n.Undialable && n.Contact.Seen:
-			lists[listDialable] = append(lists[listDialable], id.Short())
-		}
-	}
+	lists := routeLists(w)
 	if len(lists[listRelayed]) == 0 {
 		return nil
 	}
 
 	// Split each list into chunks that fit in a condition.
 	for name, ids := range lists {
-		slices.Sort(ids)
-		for chunk := range slices.Chunk(slices.Compact(ids), idsPerCondition) {
-			out = append(out, Condition{Fact: RouteList{name, chunk}})
+		for chunk := range slices.Chunk(sortedUnique(ids), idsPerCondition) {
+			out = append(out, Condition{Fact: RouteList{Name: name, ShortIDs: chunk}})
 		}
 	}
 	return sorted(out)
+}
+
+// routeLists groups the short ids of the other members by how this node reaches them. The keys are the names of the lists.
+func routeLists(w *world.World) map[string][]string {
+	lists := map[string][]string{}
+	for id, node := range w.Nodes {
+		if id == w.Self || !node.IsMember() {
+			continue
+		}
+		if node.LinkBroken {
+			continue // a broken link has its own alert
+		}
+
+		if node.Via != "" {
+			lists[listRelayed] = append(lists[listRelayed], id.Short())
+			lists[listRelays] = append(lists[listRelays], node.Via.Short())
+		} else if node.Contact.Seen && !node.Undialable {
+			lists[listDialable] = append(lists[listDialable], id.Short())
+		}
+	}
+	return lists
 }
 
 // decodeRouteList reassembles the named route list from one node's conditions and returns its short node ids.
@@ -69,18 +78,24 @@ func decodeRouteList(conditions []Condition, name string) (ids []string) {
 // RelayedBy maps each relay to the sorted names of the live members that report using it.
 func RelayedBy(w *world.World, reports map[api.NodeID][]Condition) map[api.NodeID][]string {
 	present := presentMembers(w)
-	out := map[api.NodeID][]string{}
-	for id, conditions := range reports {
-		for _, short := range slices.Compact(slices.Sorted(slices.Values(decodeRouteList(conditions, listRelays)))) {
-			if relay := present[short]; relay != nil && w.Node(id).Alive {
-				out[relay.ID] = append(out[relay.ID], w.NameOf(id))
+	users := map[api.NodeID][]string{}
+	for id, report := range reports {
+		if !w.Node(id).Alive {
+			continue
+		}
+
+		relayIDs := decodeRouteList(report, listRelays)
+		for _, shortID := range sortedUnique(relayIDs) {
+			if relay := present[shortID]; relay != nil {
+				users[relay.ID] = append(users[relay.ID], w.NameOf(id))
 			}
 		}
 	}
-	for _, names := range out {
+
+	for _, names := range users {
 		slices.Sort(names)
 	}
-	return out
+	return users
 }
 
 // presentMembers returns the members that do not count as dead, by their short ids.
@@ -96,31 +111,32 @@ func presentMembers(w *world.World) map[string]*world.Node {
 
 // onlyRelays returns an event for each member that is the only possible relay between some pair of nodes, including dismissed events.
 func onlyRelays(in Input) (out []Event) {
-	w := in.World
-	add := func(relay *world.Node, a api.Alert) {
-		out = append(out, Event{a, record.DismissalKey{Kind: a.Kind, Name: string(relay.ID)}, lastJoined(w)})
-	}
-
 	// While membership or routes are changing, the reports contradict each other. Keep the previous alerts.
 	if !routesSettled(in) {
-		for _, a := range in.Before {
-			if a.Kind != api.AlertOnlyRelay {
-				continue
-			}
-			for short, relay := range presentMembers(w) {
-				if a.ID == ID(a.Kind, short) {
-					add(relay, a)
-				}
-			}
-		}
-		return out
+		return previousRelayEvents(in)
 	}
 
+	w := in.World
 	for relay, dependents := range dependentsOfRelays(in) {
-		a := nodeAlert(w, relay, api.AlertOnlyRelay)
-		a.Message = reason.New(reason.OnlyRelay, a.Node, namesOf(w, dependents)).String()
-		a.Command = reason.ShowNodes
-		add(relay, a)
+		alert := nodeAlert(w, relay, api.AlertOnlyRelay)
+		alert.Message = reason.New(reason.OnlyRelay, alert.Node, namesOf(w, dependents)).String()
+		alert.Command = reason.ShowNodes
+		out = append(out, newEvent(alert, string(relay.ID), lastJoined(w)))
+	}
+	return out
+}
+
+// previousRelayEvents returns an event for each only-relay alert of the previous list whose relay is still present.
+func previousRelayEvents(in Input) (out []Event) {
+	for _, alert := range in.Before {
+		if alert.Kind != api.AlertOnlyRelay {
+			continue
+		}
+		for shortID, relay := range presentMembers(in.World) {
+			if alert.ID == ID(api.AlertOnlyRelay, shortID) {
+				out = append(out, newEvent(alert, string(relay.ID), lastJoined(in.World)))
+			}
+		}
 	}
 	return out
 }
@@ -132,7 +148,7 @@ func OnlyRelayOf(in Input, relay api.NodeID) reason.List {
 }
 
 // namesOf returns the sorted names of nodes.
-func namesOf(w *world.World, nodes map[*world.Node]bool) (names reason.List) {
+func namesOf(w *world.World, nodes nodeSet) (names reason.List) {
 	for n := range nodes {
 		names = append(names, w.NameOf(n.ID))
 	}
@@ -140,15 +156,24 @@ func namesOf(w *world.World, nodes map[*world.Node]bool) (names reason.List) {
 	return names
 }
 
-// routesSettled reports whether routes are stable: no member is restarting, and no member has come up, gone down or reported different
-// routes within routesSettle.
+// routesSettled reports whether the members and their routes have been stable for routesSettle.
 func routesSettled(in Input) bool {
-	w := in.World
-	recent := func(t time.Time) bool { return w.Now.Sub(t) < routesSettle }
-	changed := func(c Condition) bool { return recent(c.Since) && c.kind() == api.AlertOnlyRelay }
-	for id, n := range w.Nodes {
-		if n.IsMember() && (n.PresenceAt(w.Now, 0) == world.Unknown || recent(n.Since) || slices.ContainsFunc(in.Reports[id], changed)) {
-			return false
+	now := in.World.Now
+	for id, node := range in.World.Nodes {
+		if !node.IsMember() {
+			continue
+		}
+		if node.PresenceAt(now, 0) == world.Unknown {
+			return false // the member is restarting
+		}
+		if now.Sub(node.Since) < routesSettle {
+			return false // the member has just come up or gone down
+		}
+
+		for _, condition := range in.Reports[id] {
+			if now.Sub(condition.Since) < routesSettle && condition.kind() == api.AlertOnlyRelay {
+				return false // the member has just reported different routes
+			}
 		}
 	}
 	return true
@@ -156,40 +181,48 @@ func routesSettled(in Input) bool {
 
 // dependentsOfRelays finds the relays that are single points of failure, and maps each one to the members that depend on it. Two members
 // that need a relay depend on a node if it is the only node that both can dial.
-func dependentsOfRelays(in Input) map[*world.Node]map[*world.Node]bool {
+func dependentsOfRelays(in Input) map[*world.Node]nodeSet {
 	present := presentMembers(in.World)
-	dialable := map[*world.Node]map[*world.Node]bool{} // for each node, the nodes that it can dial
-	for _, n := range present {
-		for _, short := range decodeRouteList(in.Reports[n.ID], listDialable) {
-			if present[short] != nil {
-				insert(dialable, n, present[short])
-			}
-		}
-	}
+	dialable := dialableMembers(in, present)
 
-	out := map[*world.Node]map[*world.Node]bool{}
-	for a := range dialable {
-		for _, short := range decodeRouteList(in.Reports[a.ID], listRelayed) {
-			b := present[short]
-			if relay := onlyCommon(dialable[a], dialable[b]); relay != nil {
-				insert(out, relay, a)
-				insert(out, relay, b)
+	dependents := map[*world.Node]nodeSet{}
+	for node := range dialable {
+		for _, shortID := range decodeRouteList(in.Reports[node.ID], listRelayed) {
+			peer := present[shortID]
+			if relay := onlyCommon(dialable[node], dialable[peer]); relay != nil {
+				insert(dependents, relay, node)
+				insert(dependents, relay, peer)
 			}
 		}
 	}
-	return out
+	return dependents
 }
 
+// dialableMembers maps each present member to the present members that it can dial directly.
+func dialableMembers(in Input, present map[string]*world.Node) map[*world.Node]nodeSet {
+	dialable := map[*world.Node]nodeSet{}
+	for _, node := range present {
+		for _, shortID := range decodeRouteList(in.Reports[node.ID], listDialable) {
+			if peer := present[shortID]; peer != nil {
+				insert(dialable, node, peer)
+			}
+		}
+	}
+	return dialable
+}
+
+type nodeSet map[*world.Node]bool
+
 // insert adds the node to the set stored under the key, creating the set if needed.
-func insert(sets map[*world.Node]map[*world.Node]bool, key, n *world.Node) {
+func insert(sets map[*world.Node]nodeSet, key, n *world.Node) {
 	if sets[key] == nil {
-		sets[key] = map[*world.Node]bool{}
+		sets[key] = nodeSet{}
 	}
 	sets[key][n] = true
 }
 
 // onlyCommon returns the node that is in both sets, or nil unless there is exactly one.
-func onlyCommon(a, b map[*world.Node]bool) (only *world.Node) {
+func onlyCommon(a, b nodeSet) (only *world.Node) {
 	for n := range a {
 		if !b[n] {
 			continue

@@ -50,44 +50,53 @@ func VersionsVary(since, now time.Time) []Condition {
 
 // versionsAlert returns an alert if the members run different versions and a live node reports that this has lasted too long.
 func versionsAlert(in Input) []api.Alert {
-	a := api.Alert{ID: ID(api.AlertVersionsVary), Kind: api.AlertVersionsVary, About: "cluster", Command: reason.ShowNodes}
-	for id, conditions := range in.Reports {
-		for _, since := range facts[MixedVersions](conditions) {
-			if in.World.Node(id).Alive && (a.Since.IsZero() || since.Before(a.Since)) {
-				a.Since = since
+	var since time.Time
+	for id, report := range in.Reports {
+		for _, start := range facts[MixedVersions](report) {
+			if in.World.Node(id).Alive {
+				since = earliest(since, start)
 			}
 		}
 	}
-	if a.Since.IsZero() {
+	if since.IsZero() {
 		return nil
 	}
 
-	all := versions(in.World)
-	if len(all) < 2 {
+	nodesByVersion := versions(in.World)
+	if len(nodesByVersion) < 2 {
 		return nil
 	}
 
+	message := reason.New(reason.VersionsDiffer, formatVersions(nodesByVersion))
+	return []api.Alert{clusterAlert(api.AlertVersionsVary, since, message)}
+}
+
+// formatVersions lists each version with the nodes that run it.
+func formatVersions(nodesByVersion map[string][]string) string {
 	var parts []string
-	for _, version := range slices.Sorted(maps.Keys(all)) {
-		parts = append(parts, version+" on "+reason.List(slices.Sorted(slices.Values(all[version]))).String())
+	for _, version := range slices.Sorted(maps.Keys(nodesByVersion)) {
+		nodes := slices.Sorted(slices.Values(nodesByVersion[version]))
+		parts = append(parts, version+" on "+reason.List(nodes).String())
 	}
-	a.Message = reason.New(reason.VersionsDiffer, strings.Join(parts, "; ")).String()
-	return []api.Alert{a}
+	return strings.Join(parts, "; ")
 }
 
 // conflictAlerts returns an alert for each node that a live member rejects because their protocol versions are incompatible.
 func conflictAlerts(in Input) (out []api.Alert) {
 	seen := map[api.NodeID]bool{}
 	for _, id := range slices.Sorted(maps.Keys(in.Reports)) {
-		for c, since := range facts[VersionConflict](in.Reports[id]) {
-			if seen[c.Node] || !in.World.Node(id).Alive {
+		if !in.World.Node(id).Alive {
+			continue
+		}
+
+		for conflict, since := range facts[VersionConflict](in.Reports[id]) {
+			if seen[conflict.Node] {
 				continue
 			}
-			seen[c.Node] = true
-			out = append(out, api.Alert{
-				ID: ID(api.AlertVersionConflict, c.Node.Short()), Kind: api.AlertVersionConflict, About: "cluster", Since: since,
-				Message: reason.New(reason.NodeCannotJoin, c.Why).String(), Command: reason.ShowNodes,
-			})
+			seen[conflict.Node] = true
+
+			message := reason.New(reason.NodeCannotJoin, conflict.Why)
+			out = append(out, clusterAlert(api.AlertVersionConflict, since, message, conflict.Node.Short()))
 		}
 	}
 	return out

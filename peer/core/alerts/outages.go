@@ -1,8 +1,6 @@
 package alerts
 
 import (
-	"cmp"
-	"maps"
 	"slices"
 	"time"
 
@@ -18,57 +16,103 @@ const outageGrace = 5 * time.Minute
 
 // A downtime records the periods during which a service had no ready task.
 type downtime struct {
-	spells
+	periods
 	hash   string // the template hash of the job
 	listed bool   // the outage's alert was in the previous list
 }
 
 // withOutages records which services have no ready task, and adds alerts to the list for outages that have lasted too long.
-//
-// An outage produces one alert. If the alert about its cause came first, that alert represents the outage. A later cause is appended to the
-// outage's message instead, so that alternating causes do not keep opening and closing alerts.
 func (h *History) withOutages(in Input, away absences, all []api.Alert) []api.Alert {
 	w := in.World
+	causes := outageCauses(all)
+	h.expireOutages(w)
 	h.noteOutages(w, away)
+	h.selectListedOutages(w, causes)
 
-	causes := map[string]api.Alert{} // by job
-	for _, a := range all {
-		if explainsOutage(a) {
-			causes[a.Job] = a
+	mergedIDs := map[string]bool{}
+	for name, outage := range h.outages {
+		if !outage.listed {
+			continue
+		}
+		job := w.Index.Jobs[name]
+		alert := outage.alert(job, whyDown(w, job))
+
+		// Merge the cause into the outage's alert, so that alternating causes do not keep opening and closing alerts.
+		if cause, ok := causes[name]; ok {
+			alert.Message = reason.Join(alert.Message, cause.Message)
+			alert.Command = cause.Command
+			mergedIDs[cause.ID] = true
+		}
+		all = append(all, alert)
+	}
+	return slices.DeleteFunc(all, func(alert api.Alert) bool { return mergedIDs[alert.ID] })
+}
+
+// outageCauses returns the alerts that explain why a job's tasks are not ready, keyed by job name.
+func outageCauses(all []api.Alert) map[string]api.Alert {
+	causes := map[string]api.Alert{}
+	for _, alert := range all {
+		if explainsOutage(alert) {
+			causes[alert.Job] = alert
 		}
 	}
+	return causes
+}
 
-	replaced := map[string]bool{} // by id
-	for name, o := range h.outages {
-		j := w.Index.Jobs[name]
-		cause, explained := causes[name]
-		why := whyDown(w, j)
-
-		o.listed = o.isDue(w, j) && (o.listed || !explained)
-		if !o.listed {
-			// Forget the outage once the service is back, or its alert would appear when the alert about the cause clears.
-			if explained && why == nil && o.isDue(w, j) {
-				delete(h.outages, name)
-			}
+// selectListedOutages decides which outages get an alert of their own.
+func (h *History) selectListedOutages(w *world.World, causes map[string]api.Alert) {
+	for name, outage := range h.outages {
+		job := w.Index.Jobs[name]
+		if !outage.isDue(w, job) {
+			outage.listed = false
+			continue
+		}
+		if outage.listed {
+			continue
+		}
+		if _, hasCause := causes[name]; !hasCause {
+			outage.listed = true
 			continue
 		}
 
-		a := o.alert(j, why)
-		if explained {
-			a.Message, a.Command = reason.Join(a.Message, cause.Message), cause.Command
-			replaced[cause.ID] = true
+		// The alert about the cause came first, so it represents the outage. Forget the outage once the service is back,
+		// or it would be listed when that alert clears.
+		if whyDown(w, job) == nil {
+			delete(h.outages, name)
 		}
-		all = append(all, a)
 	}
-	return slices.DeleteFunc(all, func(a api.Alert) bool { return replaced[a.ID] })
+}
+
+// expireOutages forgets the outages that ended long ago, or whose job has been stopped, removed or updated.
+func (h *History) expireOutages(w *world.World) {
+	hasEnded := func(period faultPeriod) bool { return !period.last.Equal(h.lastCheck) }
+
+	for name, outage := range h.outages {
+		job := activeJob(w, name)
+		if job == nil {
+			delete(h.outages, name)
+			continue
+		}
+
+		// After an update, keep only the ongoing period, so that the interruptions of several updates do not add up.
+		if job.Hash != outage.hash {
+			outage.hash = job.Hash
+			outage.periods = slices.DeleteFunc(outage.periods, hasEnded)
+		}
+
+		outage.expire(w.Now)
+		if len(outage.periods) == 0 {
+			delete(h.outages, name)
+		}
+	}
 }
 
 // alert builds the service_down alert for the job. A non-nil reason explains why the service is down now. A nil reason means that the
 // service is flapping and currently up.
 func (o *downtime) alert(j *record.Job, why *reason.Reason) api.Alert {
 	if why == nil {
-		return newJobAlert(api.AlertServiceDown, j, o.spells[0].first,
-			reason.New(reason.ServiceFlaps, j.Spec.Name, len(o.spells)), reason.RunTasks)
+		return newJobAlert(api.AlertServiceDown, j, o.periods[0].first,
+			reason.New(reason.ServiceFlaps, j.Spec.Name, len(o.periods)), reason.RunTasks)
 	}
 	return newJobAlert(api.AlertServiceDown, j, o.latest().first, reason.New(reason.ServiceDown, j.Spec.Name, why), reason.RunTasks)
 }
@@ -78,112 +122,114 @@ func explainsOutage(a api.Alert) bool {
 	return a.Kind == api.AlertTaskUnserved || a.Kind == api.AlertTaskUnhealthy || a.Kind == api.AlertTaskCrashing
 }
 
-// noteOutages updates the outage history: it drops obsolete entries and records each service that has no ready task now. It does not start
-// an outage that the alert about an unreachable node already covers.
+// noteOutages starts or extends an outage for each service that has no ready task now.
 func (h *History) noteOutages(w *world.World, away absences) {
-	maps.DeleteFunc(h.outages, func(name string, o *downtime) bool {
-		j := w.Index.Jobs[name]
-		if j == nil || !isActive(j) {
-			return true
-		}
-
-		// After an update, keep only the ongoing period, so that the interruptions of several updates do not add up.
-		if j.Hash != o.hash {
-			o.hash = j.Hash
-			o.spells = slices.DeleteFunc(o.spells, func(s faultPeriod) bool { return !s.last.Equal(h.looked) })
-		}
-		o.expire(w.Now)
-		return len(o.spells) == 0
-	})
-
-	for name, j := range w.Index.Jobs {
-		if whyDown(w, j) == nil {
-			continue
-		}
-		o := cmp.Or(h.outages[name], &downtime{hash: j.Hash})
-		if !o.listed && away.names(name) {
+	for name, job := range w.Index.Jobs {
+		if whyDown(w, job) == nil {
 			continue
 		}
 
-		h.outages[name] = o
-		o.note(h.looked, w.Now)
+		outage := h.outages[name]
+		if outage == nil {
+			outage = &downtime{hash: job.Hash}
+		}
+		if !outage.listed && away.hasStrandedTasks(name) {
+			continue // the alert about the unreachable node already covers the outage
+		}
+		h.outages[name] = outage
+		outage.note(h.lastCheck, w.Now)
 
 		// The first check has no history, so estimate the start of the outage from the task records.
-		if h.looked.IsZero() {
-			o.latest().first = startingSince(w, j)
+		if h.lastCheck.IsZero() {
+			outage.latest().first = startingSince(w, job)
 		}
 	}
 }
 
 // isDue reports whether the job's outage warrants an alert, because it has exceeded the grace period or keeps recurring.
-func (o *downtime) isDue(w *world.World, j *record.Job) bool {
-	grace := max(outageGrace, time.Duration(j.Spec.StartTimeout), time.Duration(j.Spec.Healthcheck.StartPeriod))
-	s := o.latest()
-	return s.last.Equal(w.Now) && s.last.Sub(s.first) >= grace || o.flaps(w.Now, grace)
+func (o *downtime) isDue(w *world.World, job *record.Job) bool {
+	grace := max(outageGrace, time.Duration(job.Spec.StartTimeout), time.Duration(job.Spec.Healthcheck.StartPeriod))
+	period := o.latest()
+	ongoing := period.last.Equal(w.Now)
+	if ongoing && period.last.Sub(period.first) >= grace {
+		return true
+	}
+	return o.flaps(w.Now, grace)
 }
 
 // whyDown explains why a service has no ready task, using the reason of its first affected slot. It returns nil if any task is ready, if no
 // task should be running, or if the tasks are only waiting for another job.
-func whyDown(w *world.World, j *record.Job) (first *reason.Reason) {
-	if !isActive(j) || j.Lifecycle().Batch {
+func whyDown(w *world.World, job *record.Job) *reason.Reason {
+	if !isActive(job) || job.Lifecycle().Batch {
 		return nil
 	}
 
-	for i := range w.Wanted(j) {
-		k := j.Slot(i)
-
-		// A task that has exited for good without failing is not an outage.
-		if a := w.Slots(k); a != nil && a.IsOver(j) && a.State != api.Failed {
+	var firstReason *reason.Reason
+	for i := range w.Wanted(job) {
+		slot := job.Slot(i)
+		task := w.Slots(slot)
+		if task != nil && exitedNormally(job, task) {
 			continue
 		}
-		why := whyUnready(w, j, k)
+
+		why := whyUnready(w, job, slot)
 		if why == nil {
-			return nil
+			return nil // one ready task is enough
 		}
-		if first == nil && !waitsForOtherJob(w, j, k) {
-			first = why
+		if firstReason == nil && !waitsForOtherJob(w, job, slot) {
+			firstReason = why
 		}
 	}
-	return first
+	return firstReason
 }
 
 // whyUnready explains why the slot has no ready instance, or returns nil if it has one. A task does not have to listen on a port to be
 // ready, because many tasks are only clients.
-func whyUnready(w *world.World, j *record.Job, k record.SlotKey) *reason.Reason {
+func whyUnready(w *world.World, job *record.Job, slot record.SlotKey) *reason.Reason {
 	// The previous instance keeps serving while it is being replaced.
-	if e := w.Earlier(j, k); e != nil && w.Node(e.Node).Up() {
+	if previous := w.Earlier(job, slot); previous != nil && w.Node(previous.Node).Up() {
 		return nil
 	}
 
-	a := w.Slots(k)
+	task := w.Slots(slot)
 	switch {
-	case a == nil || !a.Accepted() || a.State.Final():
-		return reason.New(reason.UnreadyUnplaced, k)
-	case !w.Node(a.Owner()).Up():
-		return reason.New(reason.UnreadyUnreachable, k, w.NameOf(a.Owner()))
-	case a.State != api.Running:
-		return reason.New(reason.UnreadyState, k, a.State, w.NameOf(a.Owner()))
-	case a.Paused():
-		return reason.New(reason.TaskPaused, k, w.NameOf(a.Owner()))
-	case a.WhyUnhealthy() != nil:
-		return reason.New(reason.UnreadyHealth, k)
+	case task == nil || !task.Accepted() || task.State.Final():
+		return reason.New(reason.UnreadyUnplaced, slot)
+	case !w.Node(task.Owner()).Up():
+		return reason.New(reason.UnreadyUnreachable, slot, w.NameOf(task.Owner()))
+	case task.State != api.Running:
+		return reason.New(reason.UnreadyState, slot, task.State, w.NameOf(task.Owner()))
+	case task.Paused():
+		return reason.New(reason.TaskPaused, slot, w.NameOf(task.Owner()))
+	case task.WhyUnhealthy() != nil:
+		return reason.New(reason.UnreadyHealth, slot)
 	}
 	return nil
 }
 
 // startingSince returns the time since which all of the job's tasks have been starting, according to their records. It returns the current
 // time if the records do not show that. This estimate lets an outage alert survive a restart of the agent.
-func startingSince(w *world.World, j *record.Job) (since time.Time) {
-	for i := range w.Wanted(j) {
-		a := w.Slots(j.Slot(i))
-		if a == nil || !a.State.Live() || !w.Node(a.Owner()).Up() || a.AcceptedAt.After(w.Now) {
+func startingSince(w *world.World, job *record.Job) time.Time {
+	var since time.Time
+	for i := range w.Wanted(job) {
+		task := w.Slots(job.Slot(i))
+		if task == nil || !isStarting(w, task) {
 			return w.Now
 		}
-		awaitsHealth := a.Health == runtime.HealthStarting && a.HealthyAt.IsZero()
-		if !a.StartedAt.IsZero() && !awaitsHealth {
-			return w.Now
-		}
-		since = latest(since, a.AcceptedAt, a.StartedAt)
+		since = latest(since, task.AcceptedAt, task.StartedAt)
 	}
 	return since
+}
+
+// isStarting reports whether the task is on a live node and has yet to start or to pass its first health check.
+func isStarting(w *world.World, task *record.Assignment) bool {
+	if !isLiveTask(w, task) {
+		return false
+	}
+	if task.AcceptedAt.After(w.Now) {
+		return false // the record was written by a clock that is ahead
+	}
+
+	awaitsHealth := task.Health == runtime.HealthStarting && task.HealthyAt.IsZero()
+	return task.StartedAt.IsZero() || awaitsHealth
 }

@@ -13,45 +13,56 @@ import (
 const preStartGrace = 30 * time.Second
 
 // preStartAlerts returns an alert for each service that a deploy stopped to run a pre_start step and never restarted, for example because
-// the deploy command was killed. While the service is still stopping or the step is still running, the longer updateGrace applies.
+// the deploy command was killed.
 func preStartAlerts(w *world.World) (out []api.Alert) {
-	lastStep := map[*record.Job]*record.Job{} // the latest step of each stopped service
-	for _, step := range w.Index.Jobs {
-		j := w.Index.StoppedFor(step)
-		if j != nil && (lastStep[j] == nil || record.CompareAges(lastStep[j], step) < 0) {
-			lastStep[j] = step
-		}
-	}
+	for service, step := range latestPreStartSteps(w) {
+		stoppedAt, serviceStopping := lastActivity(w, service)
+		ranAt, stepActive := lastActivity(w, step)
+		stepRunning := stepActive && !step.Spec.Attended // an attended step has only fetched an image
 
-	for j, step := range lastStep {
-		stoppedAt, stopping := lastActivity(w, j)
-		ranAt, stepRunning := lastActivity(w, step)
-		stepRunning = stepRunning && !step.Spec.Attended // an attended step has only fetched an image
+		// Wait longer while the deploy may still be in progress.
 		grace := preStartGrace
-		if stopping || stepRunning {
+		if serviceStopping || stepRunning {
 			grace = updateGrace
 		}
-
-		if hasLasted(w, latest(stoppedAt, ranAt), grace) {
-			why := reason.New(reason.StoppedForPreStart, j.Spec.Name, step.Spec.Name)
-			a := newJobAlert(api.AlertTaskUnserved, j, j.UpdatedAt, why, reason.RunExplain)
-			a.Command = reason.RunRedeploy
-			if stepRunning { // the service must not start while the step is running
-				a.Message = reason.New(reason.AwaitsPreStart, j.Spec.Name, step.Spec.Name).String()
-			}
-			out = append(out, a)
+		if !hasLasted(w, latest(stoppedAt, ranAt), grace) {
+			continue
 		}
+
+		code := reason.StoppedForPreStart
+		if stepRunning { // the service must not start while the step is running
+			code = reason.AwaitsPreStart
+		}
+		message := reason.New(code, service.Spec.Name, step.Spec.Name)
+		out = append(out, jobAlertWithCommand(api.AlertTaskUnserved, service, service.UpdatedAt, message, reason.RunRedeploy))
 	}
 	return out
 }
 
+// latestPreStartSteps maps each service that was stopped for pre_start steps to the latest of those steps.
+func latestPreStartSteps(w *world.World) map[*record.Job]*record.Job {
+	steps := map[*record.Job]*record.Job{}
+	for _, step := range w.Index.Jobs {
+		service := w.Index.StoppedFor(step)
+		if service == nil {
+			continue
+		}
+
+		newest := steps[service]
+		if newest == nil || record.CompareAges(newest, step) < 0 {
+			steps[service] = step
+		}
+	}
+	return steps
+}
+
 // lastActivity returns the last time that the job was updated or one of its tasks exited. It also reports whether any task is still active.
-func lastActivity(w *world.World, j *record.Job) (at time.Time, active bool) {
-	at = j.UpdatedAt
-	for k, a := range w.Index.Slots[j.Spec.Name] {
-		if k.Incarnation == j.Incarnation() {
-			at = latest(at, a.FinishedAt)
-			active = active || !a.State.Final()
+func lastActivity(w *world.World, job *record.Job) (at time.Time, active bool) {
+	at = job.UpdatedAt
+	for slot, task := range w.Index.Slots[job.Spec.Name] {
+		if slot.Incarnation == job.Incarnation() {
+			at = latest(at, task.FinishedAt)
+			active = active || !task.State.Final()
 		}
 	}
 	return at, active

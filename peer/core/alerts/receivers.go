@@ -17,13 +17,23 @@ const receiverGrace = 5 * time.Minute
 // receiverAlerts returns an alert for each notification receiver whose webhook keeps failing. Otherwise the failure would go unnoticed
 // until a notification is missed.
 func receiverAlerts(w *world.World) (out []api.Alert) {
-	for _, r := range w.Index.SortedReceivers() {
-		if since := notifications.FailingSince(w, r); !r.Off && !since.IsZero() && hasLasted(w, since, receiverGrace) {
-			out = append(out, api.Alert{
-				ID: ID(api.AlertReceiverDown, r.Name), Kind: api.AlertReceiverDown, About: "receiver " + r.Name, Since: since,
-				Message: reason.New(reason.ReceiverFails, r.Name, r.Host).String(), Command: fmt.Sprintf(reason.RunNotifyTest, r.Name),
-			})
+	for _, receiver := range w.Index.SortedReceivers() {
+		if receiver.Off {
+			continue
 		}
+		since := notifications.FailingSince(w, receiver)
+		if since.IsZero() || !hasLasted(w, since, receiverGrace) {
+			continue
+		}
+
+		out = append(out, api.Alert{
+			ID:      ID(api.AlertReceiverDown, receiver.Name),
+			Kind:    api.AlertReceiverDown,
+			About:   "receiver " + receiver.Name,
+			Since:   since,
+			Message: reason.New(reason.ReceiverFails, receiver.Name, receiver.Host).String(),
+			Command: fmt.Sprintf(reason.RunNotifyTest, receiver.Name),
+		})
 	}
 	return out
 }

@@ -41,24 +41,29 @@ func NewReport(boot string, seq uint64, conditions []Condition, now time.Time) R
 // CarryOver returns the newly found conditions, sorted and truncated to the limits of a report. A condition that is also in the previous
 // list, which must be sorted, keeps its start time. A new condition without a start time starts now.
 func CarryOver(previous, found []Condition, now time.Time) []Condition {
-	// Pass each fact through its wire encoding, so that the reporting node builds the same alert as the other nodes.
 	out := slices.Clone(found)
 	for i := range out {
-		e := out[i].Fact.encode()
-		e.Subject = reason.Shorten(e.Subject, maxText)
-		e.Detail = reason.Shorten(e.Detail, maxText)
-		out[i].Fact = e.decode()
+		out[i].Fact = normalizeFact(out[i].Fact)
 	}
-
 	out = capConditions(sorted(out))
-	for i := range out {
-		if at, ok := slices.BinarySearchFunc(previous, out[i], compareConditions); ok {
-			out[i].Since = previous[at].Since
-		} else if out[i].Since.IsZero() {
+
+	for i, condition := range out {
+		index, existed := slices.BinarySearchFunc(previous, condition, compareConditions)
+		if existed {
+			out[i].Since = previous[index].Since
+		} else if condition.Since.IsZero() {
 			out[i].Since = now
 		}
 	}
 	return out
+}
+
+// normalizeFact passes a fact through its wire encoding, so that the reporting node builds the same alert as the other nodes.
+func normalizeFact(fact Fact) Fact {
+	encoded := fact.encode()
+	encoded.Subject = reason.Shorten(encoded.Subject, maxText)
+	encoded.Detail = reason.Shorten(encoded.Detail, maxText)
+	return encoded.decode()
 }
 
 // sorted sorts the conditions in place and removes duplicates, keeping the first of each.
@@ -74,22 +79,29 @@ func capConditions(all []Condition) []Condition {
 		return all
 	}
 
-	taken := map[api.AlertKind]int{}
-	for _, c := range all {
-		taken[c.kind()] = 0
+	kinds := map[api.AlertKind]bool{}
+	for _, condition := range all {
+		kinds[condition.kind()] = true
 	}
+	quota := MaxConditions / len(kinds)
 
-	quota := MaxConditions / len(taken)
-	return slices.DeleteFunc(all, func(c Condition) bool {
-		taken[c.kind()]++
-		return taken[c.kind()] > quota
-	})
+	kept := all[:0]
+	counts := map[api.AlertKind]int{}
+	for _, condition := range all {
+		kind := condition.kind()
+		if counts[kind] < quota {
+			counts[kind]++
+			kept = append(kept, condition)
+		}
+	}
+	return kept
 }
 
 func (c Condition) kind() api.AlertKind { return c.Fact.encode().Kind }
 
 func compareConditions(a, b Condition) int {
-	x, y := a.Fact.encode(), b.Fact.encode()
+	x := a.Fact.encode()
+	y := b.Fact.encode()
 	return cmp.Or(cmp.Compare(x.Kind, y.Kind), cmp.Compare(x.Subject, y.Subject))
 }
 
@@ -106,42 +118,50 @@ const redetectTime = 20 * time.Second
 type ReceivedConditions struct {
 	Boot string // of the latest report
 
-	seq       uint64
-	latest    []Condition
-	earlier   []Condition // the previous boot's conditions, which still apply until restarted + redetectTime
-	restarted time.Time   // when the first report of Boot came
+	seq           uint64
+	latest        []Condition
+	beforeRestart []Condition // the previous boot's conditions, which still apply until restartedAt + redetectTime
+	restartedAt   time.Time   // when the first report of Boot came
 }
 
-// With returns the state updated with a newly received report. It ignores a report that is out of date or was sent before the node's first
-// check.
-func (h ReceivedConditions) With(r Report, now time.Time) ReceivedConditions {
-	if r.Seq == 0 || r.Boot == h.Boot && r.Seq <= h.seq {
-		return h
+// With returns the state updated with a newly received report.
+func (h ReceivedConditions) With(report Report, now time.Time) ReceivedConditions {
+	if report.Seq == 0 {
+		return h // the report was sent before the node's first check
+	}
+	if report.Boot == h.Boot && report.Seq <= h.seq {
+		return h // the report is out of date
 	}
 
 	// If the agent has restarted, keep its old conditions until it has had time to detect them again.
-	before := h.Conditions(now)
-	if r.Boot != h.Boot {
-		h.earlier, h.restarted = before[:min(len(before), MaxConditions)], now
+	previous := h.Conditions(now)
+	if report.Boot != h.Boot {
+		h.beforeRestart = previous[:min(len(previous), MaxConditions)]
+		h.restartedAt = now
 	}
 
-	// Convert the ages to start times on the local clock.
-	var found []Condition
-	for _, c := range r.Conditions {
-		age := time.Duration(min(max(c.Age, 0), int64(maxAge/time.Second))) * time.Second
-		found = append(found, Condition{c.Encoded, now.Add(-age)})
-	}
-
-	h.Boot, h.seq = r.Boot, r.Seq
-	h.latest = CarryOver(before, found, now)
+	h.Boot = report.Boot
+	h.seq = report.Seq
+	h.latest = CarryOver(previous, report.localConditions(now), now)
 	return h
+}
+
+// localConditions returns the report's conditions, with their ages converted to start times on the local clock.
+func (r Report) localConditions(now time.Time) (out []Condition) {
+	const maxSeconds = int64(maxAge / time.Second)
+	for _, aged := range r.Conditions {
+		seconds := min(max(aged.Age, 0), maxSeconds)
+		age := time.Duration(seconds) * time.Second
+		out = append(out, Condition{Fact: aged.Encoded, Since: now.Add(-age)})
+	}
+	return out
 }
 
 // Conditions returns the node's current conditions, sorted. For redetectTime after its agent restarts, the result includes the conditions
 // of the previous boot. The caller must not modify the result.
 func (h ReceivedConditions) Conditions(now time.Time) []Condition {
-	if len(h.earlier) == 0 || now.Sub(h.restarted) >= redetectTime {
+	if len(h.beforeRestart) == 0 || now.Sub(h.restartedAt) >= redetectTime {
 		return h.latest
 	}
-	return sorted(slices.Concat(h.latest, h.earlier))
+	return sorted(slices.Concat(h.latest, h.beforeRestart))
 }

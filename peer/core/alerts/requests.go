@@ -47,108 +47,140 @@ type minute struct {
 func (r *Requests) Observe(w *world.World, totals map[string]RequestCount) (out []Condition) {
 	jobs := make(map[string]*traffic, len(totals))
 	for name, total := range totals {
-		j := w.Index.Jobs[name]
-		if j == nil || !isActive(j) && !servesWithoutTasks(j) {
+		job := w.Index.Jobs[name]
+		if job == nil {
+			continue
+		}
+		if !isActive(job) && !servesWithoutTasks(job) {
 			continue
 		}
 
-		// Start over if the job is new or its counters were reset.
-		t := r.jobs[name]
-		if t == nil || total.All < t.total.All || total.Failed < t.total.Failed {
-			t = &traffic{total: total}
-		}
-		jobs[name] = t
-
-		if total.All > t.total.All {
+		stats := r.trafficOf(name, total)
+		if total.All > stats.total.All {
 			r.servedAt = w.Now
 		}
+		stats.update(w, job, total)
+		jobs[name] = stats
 
-		// Count requests only while the job should be able to answer. Otherwise a more specific alert explains the failures.
-		if shouldAnswer(w, name) || servesWithoutTasks(j) {
-			t.current.All += total.All - t.total.All
-			t.current.Failed += total.Failed - t.total.Failed
-		}
-
-		t.total = total
-		if !w.Now.Before(t.current.end) {
-			t.endMinute(w.Now)
-		}
-		if t.failing {
-			out = append(out, Condition{Fact: FailingRequests{name}})
+		if stats.failing {
+			out = append(out, Condition{Fact: FailingRequests{Job: name}})
 		}
 	}
-
 	r.jobs = jobs
+
 	if w.Now.Sub(r.servedAt) < historyKept {
 		out = append(out, Condition{Fact: HasClients{}})
 	}
 	return out
 }
 
-// endMinute closes the current one-minute window, starts the next, and decides from the recent windows whether the job's requests count as
-// failing.
+// trafficOf returns the statistics of the named job. They start over if the job is new or its counters were reset.
+func (r *Requests) trafficOf(job string, total RequestCount) *traffic {
+	stats := r.jobs[job]
+	if stats == nil || total.All < stats.total.All || total.Failed < stats.total.Failed {
+		return &traffic{total: total}
+	}
+	return stats
+}
+
+// update adds the requests since the last check to the current minute, and evaluates the minute if it is over.
+func (t *traffic) update(w *world.World, job *record.Job, total RequestCount) {
+	// Count requests only while the job should be able to answer. Otherwise a more specific alert explains the failures.
+	if shouldAnswer(w, job.Spec.Name) || servesWithoutTasks(job) {
+		t.current.All += total.All - t.total.All
+		t.current.Failed += total.Failed - t.total.Failed
+	}
+	t.total = total
+
+	if w.Now.Before(t.current.end) {
+		return
+	}
+	t.endMinute(w.Now)
+	t.failing = t.isFailing(w.Now)
+}
+
+// endMinute closes the current one-minute window, starts the next, and drops the old ones.
 func (t *traffic) endMinute(now time.Time) {
 	if t.current.All > 0 {
 		t.minutes = append(t.minutes, t.current)
 	}
 	t.current = minute{end: now.Add(time.Minute)}
-	t.minutes = t.minutes[max(0, len(t.minutes)-minutesJudged):]
+
+	if excess := len(t.minutes) - minutesJudged; excess > 0 {
+		t.minutes = t.minutes[excess:]
+	}
 	t.minutes = slices.DeleteFunc(t.minutes, func(m minute) bool { return now.Sub(m.end) > historyKept })
-
-	// A minute is bad if at least half of its requests failed.
-	var bad, failures uint64
-	var lastBad, lastGood time.Time
-	for _, m := range t.minutes {
-		if 2*m.Failed < m.All {
-			lastGood = m.end
-			continue
-		}
-		bad++
-		failures += m.Failed
-		lastBad = m.end
-	}
-
-	// If neither threshold is reached, the state stays as it is.
-	switch {
-	case bad == 0, lastGood.After(lastBad) && now.Sub(lastBad) >= failingCalm:
-		t.failing = false
-	case bad >= minBadMinutes && failures >= minFailures:
-		t.failing = true
-	}
 }
 
-// withFailingRequests appends an alert for each job whose requests are mostly failing on some node. It skips a job that has no healthy task
-// if an alert in the list already explains why.
+// isFailing decides from the recent minutes whether the job's requests count as failing.
+func (t *traffic) isFailing(now time.Time) bool {
+	var badMinutes, failures uint64
+	var lastBad, lastGood time.Time
+	for _, window := range t.minutes {
+		if 2*window.Failed >= window.All { // at least half of the requests failed
+			badMinutes++
+			failures += window.Failed
+			lastBad = window.end
+		} else {
+			lastGood = window.end
+		}
+	}
+
+	recovered := lastGood.After(lastBad) && now.Sub(lastBad) >= failingCalm
+	if badMinutes == 0 || recovered {
+		return false
+	}
+	if badMinutes >= minBadMinutes && failures >= minFailures {
+		return true
+	}
+
+	// Neither threshold is reached, so the state stays as it is.
+	return t.failing
+}
+
+// withFailingRequests appends an alert for each job whose requests are mostly failing on some node.
 func withFailingRequests(in Input, all []api.Alert) []api.Alert {
 	w := in.World
-	nodes := map[string][]string{}
-	began := map[string][]time.Time{}
+	for name, failure := range failingJobs(in) {
+		job := w.Index.Jobs[name]
+		if job == nil {
+			continue
+		}
+		domains := servedDomains(job)
+		if len(domains) == 0 {
+			continue
+		}
+		if !shouldAnswer(w, name) && hasOutageCause(all, name) {
+			continue // the job has no healthy task, and another alert explains why
+		}
+
+		message := reason.New(reason.RequestsFail, name, formatNames(domains), formatNames(failure.nodes))
+		alert := newJobAlert(api.AlertDomainFailing, job, failure.since, message, reason.RunRequestLog)
+
+		// Name a reporting node, so that the alert is not considered resolved just because that node is unreachable.
+		alert.Node = slices.Min(failure.nodes)
+		all = append(all, alert)
+	}
+	return all
+}
+
+// failingJobs collects the reports of failing requests by job name. It ignores nodes that count as dead.
+func failingJobs(in Input) reportedFaults {
+	w := in.World
+	faults := reportedFaults{}
 	for id, report := range in.Reports {
-		for f, since := range facts[FailingRequests](report) {
+		for failing, since := range facts[FailingRequests](report) {
 			if w.Node(id).PresenceAt(w.Now, 0) != world.Gone {
-				nodes[f.Job] = append(nodes[f.Job], w.NameOf(id))
-				began[f.Job] = append(began[f.Job], since)
+				faults.add(failing.Job, w.NameOf(id), since)
 			}
 		}
 	}
+	return faults
+}
 
-	for name := range nodes {
-		j := w.Index.Jobs[name]
-		if j == nil || len(servedDomains(j)) == 0 {
-			continue
-		}
-		if !shouldAnswer(w, name) && slices.ContainsFunc(all, func(a api.Alert) bool { return a.Job == name && explainsOutage(a) }) {
-			continue
-		}
-
-		message := reason.New(reason.RequestsFail, name, formatNames(servedDomains(j)), formatNames(nodes[name]))
-		a := newJobAlert(api.AlertDomainFailing, j, slices.MinFunc(began[name], time.Time.Compare), message, reason.RunRequestLog)
-
-		// Name a reporting node, so that the alert is not considered resolved just because that node is unreachable.
-		a.Node = slices.Min(nodes[name])
-		all = append(all, a)
-	}
-	return all
+// hasOutageCause reports whether an alert in the list explains why the named job's tasks are not ready.
+func hasOutageCause(list []api.Alert, job string) bool {
+	return slices.ContainsFunc(list, func(alert api.Alert) bool { return alert.Job == job && explainsOutage(alert) })
 }
 
 // servedDomains returns the job's domains, including their paths, whose requests are proxied to its tasks or to an external server.
@@ -168,15 +200,25 @@ func servesWithoutTasks(j *record.Job) bool {
 
 // MarkFailing updates a domain's status from the domain_failing alerts of the jobs that serve it. It appends their messages to the reason,
 // and changes the state from ready to failing.
-func MarkFailing(s *api.DomainStatus, list []api.Alert) {
-	for _, a := range list {
-		leadsToJob := func(r api.DomainRoute) bool { return r.Job == a.Job && !r.Domain.Redirects() }
-		if a.Kind != api.AlertDomainFailing || !slices.ContainsFunc(s.Routes, leadsToJob) {
+func MarkFailing(domain *api.DomainStatus, list []api.Alert) {
+	for _, alert := range list {
+		if alert.Kind != api.AlertDomainFailing || !proxiesToJob(domain, alert.Job) {
 			continue
 		}
-		s.Reason = reason.Join(s.Reason, a.Message)
-		if s.State == api.DomainReady {
-			s.State = api.DomainFailing
+
+		domain.Reason = reason.Join(domain.Reason, alert.Message)
+		if domain.State == api.DomainReady {
+			domain.State = api.DomainFailing
 		}
 	}
+}
+
+// proxiesToJob reports whether the domain has a route to the named job that is not a redirect.
+func proxiesToJob(domain *api.DomainStatus, job string) bool {
+	for _, route := range domain.Routes {
+		if route.Job == job && !route.Domain.Redirects() {
+			return true
+		}
+	}
+	return false
 }

@@ -19,28 +19,42 @@ const (
 // minUnfinished is the number of consecutive unfinished runs that raises an alert. A user may have stopped one or two on purpose.
 const minUnfinished = 3
 
-// slowRunAlerts returns an alert if the current run of a scheduled job is taking much longer than usual. It ignores jobs with an explicit
-// time limit, and jobs that have skipped a run, which already have an alert.
-func slowRunAlerts(w *world.World, j *record.Job) []api.Alert {
-	if !j.Lifecycle().Scheduled || j.Spec.TimeLimit > 0 || !j.Timer.Skipped.IsZero() {
+// slowRunAlerts returns an alert if the current run of a scheduled job without a time limit is taking much longer than usual.
+func slowRunAlerts(w *world.World, job *record.Job) []api.Alert {
+	if !job.Lifecycle().Scheduled || job.Spec.TimeLimit > 0 {
 		return nil
 	}
+	if !job.Timer.Skipped.IsZero() {
+		return nil // the skipped run already has an alert
+	}
 
-	usual := longestGoodRun(w, j)
+	usual := longestGoodRun(w, job)
 	if usual == 0 {
 		return nil
 	}
 
 	limit := max(slowFactor*usual, usual+slowMargin)
-	for i := range w.Wanted(j) {
-		a := w.Slots(j.Slot(i))
-		if a == nil || a.State != api.Running || a.StartedAt.IsZero() || w.Now.Sub(a.StartedAt) < limit {
+	task := taskRunningFor(w, job, limit)
+	if task == nil {
+		return nil
+	}
+
+	message := reason.New(reason.RunSlow, job.Spec.Name, timestamp(task.StartedAt), usual.Round(time.Second))
+	alert := newJobAlert(api.AlertRunSlow, job, task.StartedAt.Add(limit), message, reason.RunLogs)
+	alert.Task = task.Key.String()
+	return []api.Alert{alert}
+}
+
+// taskRunningFor returns the job's first task that has been running for at least the given duration, or nil.
+func taskRunningFor(w *world.World, job *record.Job, duration time.Duration) *record.Assignment {
+	for i := range w.Wanted(job) {
+		task := w.Slots(job.Slot(i))
+		if task == nil || task.State != api.Running {
 			continue
 		}
-		message := reason.New(reason.RunSlow, j.Spec.Name, timestamp(a.StartedAt), usual.Round(time.Second))
-		alert := newJobAlert(api.AlertRunSlow, j, a.StartedAt.Add(limit), message, reason.RunLogs)
-		alert.Task = a.Key.String()
-		return []api.Alert{alert}
+		if !task.StartedAt.IsZero() && w.Now.Sub(task.StartedAt) >= duration {
+			return task
+		}
 	}
 	return nil
 }
@@ -58,12 +72,16 @@ func longestGoodRun(w *world.World, j *record.Job) (longest time.Duration) {
 	return longest
 }
 
-// unfinishedRun detects a job whose runs never finish. It returns the start time of the previous run if that run was placed, at least
-// minUnfinished runs are recorded, and none of them succeeded. Otherwise it returns the zero time.
-func unfinishedRun(w *world.World, j *record.Job) time.Time {
-	runs := earlierRuns(w, j)
-	if len(runs) < minUnfinished || slices.ContainsFunc(runs, isGood) || len(runs[len(runs)-1].Tasks) == 0 {
+// unfinishedRun returns the start time of the previous run if the job's runs never finish. Otherwise it returns the zero time.
+func unfinishedRun(w *world.World, job *record.Job) time.Time {
+	runs := earlierRuns(w, job)
+	if len(runs) < minUnfinished || slices.ContainsFunc(runs, hasSucceeded) {
 		return time.Time{}
 	}
-	return time.UnixMilli(runs[len(runs)-1].Incarnation)
+
+	previous := runs[len(runs)-1]
+	if len(previous.Tasks) == 0 {
+		return time.Time{} // a run that was never placed is reported as missed
+	}
+	return time.UnixMilli(previous.Incarnation)
 }

@@ -1,7 +1,6 @@
 package alerts
 
 import (
-	"slices"
 	"strings"
 	"time"
 
@@ -26,40 +25,65 @@ type Service struct {
 
 // serviceAlarms returns an alarm for each service for which this node cannot listen or has recently refused a connection.
 func serviceAlarms(w *world.World, services []Service) (out []Alarm) {
-	for _, s := range services {
-		a := Alarm{Cause: CauseService, Subject: s.Name}
-		refuses := s.Refusal != "" && w.Now.Sub(s.RefusedAt) < refusalLasts
-		why := strings.Join(s.ListenErrors, "; ")
-		if why == "" && refuses {
-			why, a.Since = s.Refusal, s.RefusedAt
-		}
+	const maxEventLength = 300
+	for _, service := range services {
+		why, since := service.fault(w.Now)
 		if why == "" {
 			continue
 		}
 
-		a.Event = reason.Cut("connections to "+s.Name+" are refused: "+why, 300)
-
-		// Report the problem to other nodes only if no more specific alert covers it.
-		if s.Inner || refuses && shouldAnswer(w, s.Name) {
-			a.fact = RefusedConnections{s.Name}
+		alarm := Alarm{
+			Cause:   CauseService,
+			Subject: service.Name,
+			Since:   since,
+			Event:   reason.Cut("connections to "+service.Name+" are refused: "+why, maxEventLength),
 		}
-		out = append(out, a)
+		if service.needsOwnAlert(w) {
+			alarm.fact = RefusedConnections{Service: service.Name}
+		}
+		out = append(out, alarm)
 	}
 	return out
 }
 
+// fault returns why connections to the service fail, or "" if they do not. The time is zero if it is unknown.
+func (s Service) fault(now time.Time) (why string, since time.Time) {
+	if listenErrors := strings.Join(s.ListenErrors, "; "); listenErrors != "" {
+		return listenErrors, time.Time{}
+	}
+	if s.refusedRecently(now) {
+		return s.Refusal, s.RefusedAt
+	}
+	return "", time.Time{}
+}
+
+func (s Service) refusedRecently(now time.Time) bool {
+	return s.Refusal != "" && now.Sub(s.RefusedAt) < refusalLasts
+}
+
+// needsOwnAlert reports whether the service's fault must be reported to other nodes, because no more specific alert covers it.
+func (s Service) needsOwnAlert(w *world.World) bool {
+	if s.Inner {
+		return true
+	}
+	return s.refusedRecently(w.Now) && shouldAnswer(w, s.Name)
+}
+
 // shouldAnswer reports whether the named job has a task that appears healthy, so that connections should succeed. A job without such a task
 // is stopped, is starting, or has a more specific alert.
-func shouldAnswer(w *world.World, job string) bool {
-	j := w.Index.Jobs[job]
-	if j == nil || !isActive(j) {
+func shouldAnswer(w *world.World, name string) bool {
+	job := activeJob(w, name)
+	if job == nil {
 		return false
 	}
-	for i := range w.Wanted(j) {
-		if a := w.Slots(j.Slot(i)); a != nil && a.Good() && w.Node(a.Owner()).Up() {
-			if trouble, _ := problemOf(w, j, a.Key); trouble == "" {
-				return true
-			}
+
+	for i := range w.Wanted(job) {
+		task := w.Slots(job.Slot(i))
+		if task == nil || !task.Good() {
+			continue
+		}
+		if w.Node(task.Owner()).Up() && problemOf(w, job, task.Key) == nil {
+			return true
 		}
 	}
 	return false
@@ -67,29 +91,54 @@ func shouldAnswer(w *world.World, job string) bool {
 
 // serviceAlerts returns an alert for each service to which live nodes have been refusing connections for at least refusalGrace.
 func serviceAlerts(in Input) (out []api.Alert) {
+	for name, refusal := range refusingServices(in) {
+		alert := api.Alert{
+			ID:      ID(api.AlertConnectionsRefused, name),
+			Kind:    api.AlertConnectionsRefused,
+			About:   "service " + name,
+			Since:   refusal.since,
+			Message: reason.New(reason.ServiceRefuses, name, formatNames(refusal.nodes)).String(),
+			Command: reason.ShowRefusals,
+		}
+		if job := in.World.Index.Jobs[name]; job != nil {
+			alert.About = "job " + name
+			alert.Job = name
+			alert.Project = job.Spec.Project()
+		}
+		out = append(out, alert)
+	}
+	return out
+}
+
+// refusingServices collects the live nodes' reports of refused connections that have lasted for refusalGrace, by service name.
+func refusingServices(in Input) reportedFaults {
 	w := in.World
-	nodes := map[string][]string{}
-	began := map[string][]time.Time{}
+	faults := reportedFaults{}
 	for id, report := range in.Reports {
-		for f, since := range facts[RefusedConnections](report) {
+		for refused, since := range facts[RefusedConnections](report) {
 			if w.Node(id).Up() && hasLasted(w, since, refusalGrace) {
-				nodes[f.Service] = append(nodes[f.Service], w.NameOf(id))
-				began[f.Service] = append(began[f.Service], since)
+				faults.add(refused.Service, w.NameOf(id), since)
 			}
 		}
 	}
+	return faults
+}
 
-	for name := range nodes {
-		a := api.Alert{
-			ID: ID(api.AlertConnectionsRefused, name), Kind: api.AlertConnectionsRefused, About: "service " + name,
-			Since:   slices.MinFunc(began[name], time.Time.Compare),
-			Message: reason.New(reason.ServiceRefuses, name, formatNames(nodes[name])).String(), Command: reason.ShowRefusals,
-		}
-		if j := w.Index.Jobs[name]; j != nil {
-			a.About = "job " + name
-			a.Job, a.Project = name, j.Spec.Project()
-		}
-		out = append(out, a)
+// A reportedFault is a fault of one job or service that several nodes may report.
+type reportedFault struct {
+	nodes []string  // the names of the reporting nodes
+	since time.Time // the earliest start time among their reports
+}
+
+// reportedFaults holds faults by the name of their job or service.
+type reportedFaults map[string]reportedFault
+
+// add records one node's report about the named job or service.
+func (f reportedFaults) add(name, node string, since time.Time) {
+	fault, ok := f[name]
+	if !ok || since.Before(fault.since) {
+		fault.since = since
 	}
-	return out
+	fault.nodes = append(fault.nodes, node)
+	f[name] = fault
 }

@@ -7,6 +7,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/status"
+	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
 // stuckDataAlerts returns alerts for volumes that cannot be promoted or demoted, and for primaries that should move to another node but
@@ -14,46 +15,60 @@ import (
 func stuckDataAlerts(in Input) (out []api.Alert) {
 	w := in.World
 	for name, records := range w.Index.Volumes {
-		for _, v := range records {
-			if why := whyBlocked(in, v); why != nil {
-				var d demand
-				if jobs := w.Index.JobsMounting(name); len(jobs) > 0 {
-					d.job = w.Job(jobs[0])
-				}
-				a := newVolumeAlert(api.AlertCopyBlocked, name, d, time.Time{}, why)
-				a.ID = ID(a.Kind, name, w.NodesWith(v)[0].Short())
-				a.Node = w.NameOf(w.NodeOfVolume(v))
-				out = append(out, a)
+		for _, volume := range records {
+			if why := whyBlocked(in, volume); why != nil {
+				out = append(out, blockedCopyAlert(w, volume, why))
 			}
 		}
-
-		primary := w.PrimaryOf(name)
-		if primary == nil {
-			continue
-		}
-		if k, why := status.WhyStuck(w, primary); why != nil {
-			node := w.NameOf(w.NodeOfVolume(primary))
-			message := reason.New(reason.MoveStuck, name, k.Job, node, why)
-			a := newVolumeAlert(api.AlertMoveStuck, name, demand{job: w.Job(k.Job)}, time.Time{}, message)
-			a.Node = node
-			out = append(out, a)
-		}
+		out = append(out, stuckMoveAlerts(w, name)...)
 	}
 	return out
 }
 
-// whyBlocked explains why a volume cannot change its role: demoting a former primary fails, or a running container prevents a copy from
-// being promoted. It returns nil if the volume is not blocked.
-func whyBlocked(in Input, v *record.Volume) *reason.Reason {
-	w := in.World
-	if v.Role() == record.RoleDemoting && v.Fault != "" && w.IsReachable(v) {
-		return reason.New(reason.DemotionFails, v.Key.Name, w.NameOf(w.NodeOfVolume(v)))
+// blockedCopyAlert builds the alert for a volume that cannot be promoted or demoted.
+func blockedCopyAlert(w *world.World, volume *record.Volume, why *reason.Reason) api.Alert {
+	name := volume.Key.Name
+	var job *record.Job
+	if jobs := w.Index.JobsMounting(name); len(jobs) > 0 {
+		job = w.Job(jobs[0])
 	}
-	if !v.IsReplica() {
+
+	alert := newVolumeAlert(api.AlertCopyBlocked, name, demand{job: job}, time.Time{}, why)
+	alert.ID = copyAlertID(w, alert.Kind, volume)
+	alert.Node = w.NameOf(w.NodeOfVolume(volume))
+	return alert
+}
+
+// stuckMoveAlerts returns an alert if the named volume's primary should move to another node but cannot.
+func stuckMoveAlerts(w *world.World, name string) []api.Alert {
+	primary := w.PrimaryOf(name)
+	if primary == nil {
 		return nil
 	}
-	if f, _, ok := reported[BlockedReplica](in, v); ok {
-		return reason.New(reason.CopyInUse, f.Container, w.NameOf(w.NodeOfVolume(v)), v.Key.Name)
+	slot, why := status.WhyStuck(w, primary)
+	if why == nil {
+		return nil
+	}
+
+	node := w.NameOf(w.NodeOfVolume(primary))
+	message := reason.New(reason.MoveStuck, name, slot.Job, node, why)
+	alert := newVolumeAlert(api.AlertMoveStuck, name, demand{job: w.Job(slot.Job)}, time.Time{}, message)
+	alert.Node = node
+	return []api.Alert{alert}
+}
+
+// whyBlocked explains why a volume cannot change its role: demoting a former primary fails, or a running container prevents a copy from
+// being promoted. It returns nil if the volume is not blocked.
+func whyBlocked(in Input, volume *record.Volume) *reason.Reason {
+	w := in.World
+	if volume.Role() == record.RoleDemoting && volume.Fault != "" && w.IsReachable(volume) {
+		return reason.New(reason.DemotionFails, volume.Key.Name, w.NameOf(w.NodeOfVolume(volume)))
+	}
+	if !volume.IsReplica() {
+		return nil
+	}
+	if blocked, _, ok := findVolumeFact[BlockedReplica](in, volume); ok {
+		return reason.New(reason.CopyInUse, blocked.Container, w.NameOf(w.NodeOfVolume(volume)), volume.Key.Name)
 	}
 	return nil
 }

@@ -2,15 +2,12 @@ package alerts
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/peer/core/capacity"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
-	"github.com/exitae337/orchestergo/peer/core/status"
 	"github.com/exitae337/orchestergo/peer/core/volumes/policy"
 	"github.com/exitae337/orchestergo/peer/core/world"
 	"github.com/exitae337/orchestergo/runtime"
@@ -24,50 +21,72 @@ const (
 	minCalm     = 30 * time.Second // a task that has crashed counts as crashing for at least this long after the last time
 )
 
-// jobTaskAlerts returns the alerts about the job's wanted tasks. Each task contributes at most one problem. Tasks with the same kind of
-// problem share one alert, which describes the first task and states how many are affected.
-func jobTaskAlerts(in Input, j *record.Job, queue *batchQueue) (out []api.Alert) {
-	var counts []int // the number of affected tasks for each alert in out
-	w, wanted := in.World, 0
-	for i := range w.Wanted(j) {
-		wanted++
-		k := j.Slot(i)
-		kind, since := problemOf(w, j, k)
+// jobTaskAlerts returns the alerts about the job's wanted tasks. Tasks with the same kind of problem share one alert, which describes the
+// first task and states how many are affected.
+func jobTaskAlerts(in Input, job *record.Job, queue *batchQueue) (out []api.Alert) {
+	w := in.World
+	if lacksEligibleNode(w, job) {
+		message := reason.New(reason.JobHasNoEligibleNode, job.Spec.Name)
+		return []api.Alert{newJobAlert(api.AlertTaskUnserved, job, job.UpdatedAt, message, reason.RunExplain)}
+	}
 
-		// Check for occasional crashes last. That alert lasts for hours and must not hide a worse problem.
-		if a := w.Slots(k); kind == "" && relapses(w, j, a) {
-			kind, since = api.AlertTaskCrashing, a.Crashes.First
-		}
-
-		// Skip healthy tasks, and batch tasks that are only waiting their turn.
-		if kind == "" || kind == api.AlertTaskUnserved && queue.willServe(j, k) {
+	affected := map[api.AlertKind]int{}
+	for i := range w.Wanted(job) {
+		slot := job.Slot(i)
+		problem := problemToReport(w, job, slot, queue)
+		if problem == nil {
 			continue
 		}
 
-		at := slices.IndexFunc(out, func(a api.Alert) bool { return a.Kind == kind })
-		if at < 0 {
-			out = append(out, newTaskAlert(in, j, k, kind, since))
-			counts = append(counts, 1)
-			continue
-		}
-		counts[at]++
-		if since.Before(out[at].Since) {
-			out[at].Since = since
+		affected[problem.kind]++
+		existing := indexOfKind(out, problem.kind)
+		if existing < 0 {
+			out = append(out, newTaskAlert(in, job, slot, problem))
+		} else if problem.since.Before(out[existing].Since) {
+			out[existing].Since = problem.since
 		}
 	}
 
-	for i, n := range counts {
-		if n > 1 {
-			out[i].Message = reason.New(reason.WithTaskCount, out[i].Message, n).String()
+	for i, alert := range out {
+		if count := affected[alert.Kind]; count > 1 {
+			out[i].Message = reason.New(reason.WithTaskCount, alert.Message, count).String()
 		}
-	}
-
-	// A global job has no slots if no node is eligible to run it.
-	if wanted == 0 && j.Lifecycle().Global && hasLasted(w, j.UpdatedAt, placeGrace) {
-		return []api.Alert{newJobAlert(api.AlertTaskUnserved, j, j.UpdatedAt,
-			reason.New(reason.JobHasNoEligibleNode, j.Spec.Name), reason.RunExplain)}
 	}
 	return out
+}
+
+// lacksEligibleNode reports whether no node is eligible to run a global job, placeGrace after its last update.
+func lacksEligibleNode(w *world.World, job *record.Job) bool {
+	if !job.Lifecycle().Global {
+		return false
+	}
+	for range w.Wanted(job) {
+		return false // a global job has a slot for each eligible node
+	}
+	return hasLasted(w, job.UpdatedAt, placeGrace)
+}
+
+// A taskProblem says that a task is unserved, crashing or unhealthy, and since when.
+type taskProblem struct {
+	kind  api.AlertKind
+	since time.Time
+}
+
+// problemToReport returns the problem for which a wanted slot needs an alert, or nil.
+func problemToReport(w *world.World, job *record.Job, slot record.SlotKey, queue *batchQueue) *taskProblem {
+	if problem := problemOf(w, job, slot); problem != nil {
+		if problem.kind == api.AlertTaskUnserved && queue.willServe(job, slot) {
+			return nil // a batch task that is only waiting its turn
+		}
+		return problem
+	}
+
+	// Check for occasional crashes last. That alert lasts for hours and must not hide a worse problem.
+	task := w.Slots(slot)
+	if task != nil && crashesOccasionally(w, job, task) {
+		return &taskProblem{kind: api.AlertTaskCrashing, since: task.Crashes.First}
+	}
+	return nil
 }
 
 // hasLasted reports whether at least the given duration has passed since the start time. A start time equally far in the future also
@@ -76,324 +95,257 @@ func hasLasted(w *world.World, start time.Time, d time.Duration) bool {
 	return w.Now.Sub(start).Abs() >= d
 }
 
-// problemOf classifies the problem of a wanted slot as unserved, crashing or unhealthy, and returns when the problem began. The kind is ""
-// if the slot needs no alert.
-func problemOf(w *world.World, j *record.Job, k record.SlotKey) (kind api.AlertKind, since time.Time) {
-	a := w.Slots(k)
-	switch {
-	case a == nil:
-		// The slot has not been placed. This is handled below.
-	case a.State == api.Complete, a.IsOver(j) && a.State != api.Failed, isRun(j) && hasFailed(w, j, a):
-		// The task has finished normally, or belongs to a failed run, which is reported as an event.
-		return "", since
-	case a.IsOver(j):
-		// The task has failed and will not be restarted.
-		return api.AlertTaskUnserved, a.FinishedAt
-	case !a.State.Final() && isGone(w, a):
-		// The node is down, so the record is out of date. This is handled below. While a node merely restarts, its record is still trusted.
-	case isOnUnresponsiveEngine(w, j, a):
-		return api.AlertTaskUnserved, w.Node(a.Owner()).LostDrivers[j.Spec.Driver]
-	case isCrashing(w, j, a):
-		return api.AlertTaskCrashing, cmp.Or(a.Crashes.First, a.AcceptedAt)
-	case a.State == api.Running && a.Health == runtime.Unhealthy && !earlierVersionServes(w, j, k):
-		return api.AlertTaskUnhealthy, w.Changed(k)
-	case a.State == api.Running && !earlierVersionServes(w, j, k):
-		return problemOfRunning(w, j, a)
+// problemOf returns the current problem of a wanted slot, or nil if it has none.
+func problemOf(w *world.World, job *record.Job, slot record.SlotKey) *taskProblem {
+	task := w.Slots(slot)
+	if task == nil {
+		return problemOfWaiting(w, job, slot)
 	}
 
-	if since, ok := unservedSince(w, j, k); ok && hasLasted(w, since, placeGrace) && !waitsForOtherJob(w, j, k) {
-		return api.AlertTaskUnserved, since
+	if task.State == api.Complete || exitedNormally(job, task) {
+		return nil
 	}
-	return "", since
+	if reportsRuns(job) && hasFailed(w, job, task) {
+		return nil // a failed run is reported as an event
+	}
+	if task.IsOver(job) { // the task has failed and will not be restarted
+		return &taskProblem{kind: api.AlertTaskUnserved, since: task.FinishedAt}
+	}
+	return problemOfUnfinished(w, job, task)
+}
+
+// problemOfUnfinished returns the problem of a task that has been placed and should be running, or nil.
+func problemOfUnfinished(w *world.World, job *record.Job, task *record.Assignment) *taskProblem {
+	// If the node is down, the record is out of date. While a node merely restarts, its record is still trusted.
+	if !task.State.Final() && isGone(w, task) {
+		return problemOfWaiting(w, job, task.Key)
+	}
+
+	if isOnUnresponsiveEngine(w, job, task) {
+		lostAt := w.Node(task.Owner()).LostDrivers[job.Spec.Driver]
+		return &taskProblem{kind: api.AlertTaskUnserved, since: lostAt}
+	}
+	if isCrashing(w, job, task) {
+		return &taskProblem{kind: api.AlertTaskCrashing, since: cmp.Or(task.Crashes.First, task.AcceptedAt)}
+	}
+	if task.State == api.Running && !earlierVersionServes(w, job, task.Key) {
+		return problemOfRunning(w, job, task)
+	}
+	return problemOfWaiting(w, job, task.Key)
+}
+
+// problemOfWaiting returns a problem if no task has served the slot for placeGrace, unless the slot is waiting for another job.
+func problemOfWaiting(w *world.World, job *record.Job, slot record.SlotKey) *taskProblem {
+	since, unserved := unservedSince(w, job, slot)
+	if !unserved {
+		return nil
+	}
+	if !hasLasted(w, since, placeGrace) || waitsForOtherJob(w, job, slot) {
+		return nil
+	}
+	return &taskProblem{kind: api.AlertTaskUnserved, since: since}
+}
+
+// exitedNormally reports whether the task has exited for good without failing.
+func exitedNormally(job *record.Job, task *record.Assignment) bool {
+	return task.IsOver(job) && task.State != api.Failed
+}
+
+// isFinished reports whether the task has completed or will not be restarted.
+func isFinished(job *record.Job, task *record.Assignment) bool {
+	return task.State == api.Complete || task.IsOver(job)
+}
+
+// isLiveTask reports whether the task is in a live state and its node is up.
+func isLiveTask(w *world.World, task *record.Assignment) bool {
+	return task.State.Live() && w.Node(task.Owner()).Up()
 }
 
 // isGone reports whether the assignment's node is unreachable and is not expected back shortly.
-func isGone(w *world.World, a *record.Assignment) bool {
-	return w.Node(a.Owner()).PresenceAt(w.Now, 0) == world.Gone
+func isGone(w *world.World, task *record.Assignment) bool {
+	return w.Node(task.Owner()).PresenceAt(w.Now, 0) == world.Gone
 }
 
 // earlierVersionServes reports whether the slot is still served by an instance of a different job version, as during an update. An earlier
 // instance of the same version, as after a move, does not count, because it is no better than the latest attempt.
-func earlierVersionServes(w *world.World, j *record.Job, k record.SlotKey) bool {
-	e := w.Earlier(j, k)
-	return e != nil && e.Hash != j.HashFor(k.Slot)
+func earlierVersionServes(w *world.World, job *record.Job, slot record.SlotKey) bool {
+	previous := w.Earlier(job, slot)
+	return previous != nil && previous.Hash != job.HashFor(slot.Slot)
 }
 
 // isOnUnresponsiveEngine reports whether the task is stuck on a live node whose engine has been unresponsive for a long time. This applies
 // only to tasks that their data ties to the node, since other tasks have been started elsewhere by then.
-func isOnUnresponsiveEngine(w *world.World, j *record.Job, a *record.Assignment) bool {
-	engineLost := !a.State.Final() && w.Node(a.Owner()).Up() && w.WhyDriverLost(j, a) != nil
-	return engineLost && !j.Lifecycle().Global && w.BoundNodes(j, a.Key) != nil
+func isOnUnresponsiveEngine(w *world.World, job *record.Job, task *record.Assignment) bool {
+	engineLost := !task.State.Final() && w.Node(task.Owner()).Up() && w.WhyDriverLost(job, task) != nil
+	return engineLost && !job.Lifecycle().Global && w.BoundNodes(job, task.Key) != nil
 }
 
-// problemOfRunning checks whether a task that is running on a live node nevertheless fails to serve, and returns the alert kind and start
-// time if so. That is the case if the task has been paused for longer than a snapshot takes, or does not listen on the port behind its
-// ingress ports or one of its domains.
-func problemOfRunning(w *world.World, j *record.Job, a *record.Assignment) (kind api.AlertKind, since time.Time) {
-	changed := w.Changed(a.Key)
-	switch {
-	case a.Paused() && hasLasted(w, changed, placeGrace+time.Duration(j.Spec.MaxPause)):
-		return api.AlertTaskUnserved, changed
-	case (unservedPort(j, a) != nil || unservedDomain(j, a) != nil) && hasLasted(w, a.StartedAt, listenGrace):
-		return api.AlertTaskUnserved, latest(changed, a.StartedAt.Add(listenGrace))
-	}
-	return "", since
-}
-
-// unservedPort returns an ingress port of the job that the assignment's task should listen on but does not, or nil. It checks only tasks
-// that run the current version, are otherwise ready, and have their own network namespace.
-func unservedPort(j *record.Job, a *record.Assignment) (first *api.Port) {
-	if a.Hash != j.Hash || !a.Good() || j.Spec.NetworkOf() != "" {
-		return nil
+// problemOfRunning returns a problem if a running task is unhealthy, stays paused, or does not listen on a required port.
+func problemOfRunning(w *world.World, job *record.Job, task *record.Assignment) *taskProblem {
+	changedAt := w.Changed(task.Key)
+	if task.Health == runtime.Unhealthy {
+		return &taskProblem{kind: api.AlertTaskUnhealthy, since: changedAt}
 	}
 
-	// A port that an update is waiting for is always required.
-	awaited := a.MissingPort(&j.Spec)
-	if i := slices.IndexFunc(j.Spec.Ports, func(p api.Port) bool { return p.Ingress() && record.TargetOf(p) == awaited }); i >= 0 {
-		return &j.Spec.Ports[i]
+	// A snapshot pauses the task, so allow for the time that it may take.
+	pauseGrace := placeGrace + time.Duration(job.Spec.MaxPause)
+	if task.Paused() && hasLasted(w, changedAt, pauseGrace) {
+		return &taskProblem{kind: api.AlertTaskUnserved, since: changedAt}
 	}
 
-	// Otherwise one open TCP port is enough, since many Compose files publish ports that only some configurations use.
-	for i, p := range j.Spec.Ports {
-		if !p.Ingress() || !record.IsTCP(p) {
-			continue
-		}
-		if slices.Contains(record.ParsePorts(a.Listens), record.TargetOf(p)) {
-			return nil
-		}
-		first = cmp.Or(first, &j.Spec.Ports[i])
-	}
-	return first
-}
-
-// isCrashing reports whether the assignment's task is in a crash loop.
-//
-// To count as recovered, a task must stay up for twice as long as its series of crashes lasted, within fixed bounds. A task that crashes
-// every few minutes thus keeps its alert, while a task that only had to wait for its database recovers quickly.
-func isCrashing(w *world.World, j *record.Job, a *record.Assignment) bool {
-	crashes := a.Crashes
-	switch {
-	case !a.IsCurrent(j), a.State == api.Stopping, a.State == api.Stopped:
-		return false
-	case crashes.Count == 0 && w.Node(a.Owner()).Version != w.Node(w.Self).Version:
-		// The node may run an earlier release, which does not record crashes. Use the failure and restart counters instead.
-		return (a.Failures > 0 || a.Restarts >= minCrashes) && (a.State != api.Running || w.Now.Sub(a.StartedAt) < minCalm)
-	case crashes.Count < minCrashes:
-		return false
-	}
-
-	recoveryTime := min(max(2*crashes.Last.Sub(crashes.First), minCalm), record.SteadyAfter)
-
-	// The counters distinguish a task that is still down after a crash from one that was merely moved.
-	down := a.State != api.Running && a.StartedAt.Before(crashes.Last) && (a.Failures > 0 || a.Restarts > 0)
-	return down || !hasLasted(w, crashes.Last, recoveryTime)
-}
-
-// relapses reports whether the task crashes several times a day while running steadily in between. To count as recovered, it must stay up
-// for twice the longest interval between its crashes. The assignment may be nil.
-func relapses(w *world.World, j *record.Job, a *record.Assignment) bool {
-	if a == nil || !a.IsCurrent(j) || a.IsOver(j) || a.State == api.Complete || isRun(j) {
-		return false
-	}
-	return a.Crashes.Relapses >= minRelapses && !hasLasted(w, a.Crashes.Last, 2*a.Crashes.LongestGap)
-}
-
-// unservedSince returns the time since which no task has served a wanted slot. It returns false if the slot is served, or if a live node is
-// starting or stopping its task normally.
-func unservedSince(w *world.World, j *record.Job, k record.SlotKey) (since time.Time, ok bool) {
-	a := w.Slots(k)
-	switch {
-	case a == nil && j.Lifecycle().Global:
-		// The slot of a global job cannot have been waiting for longer than its node has been up.
-		return latest(j.UpdatedAt, w.Node(w.Holders(j, k).Nodes[0]).Since), true
-	case a == nil:
-		return j.UpdatedAt, true
-	case w.Earlier(j, k) != nil:
-		// The previous instance is still serving.
-		return since, false
-	case a.State.Final():
-		return latest(a.FinishedAt, j.UpdatedAt), true
-	}
-
-	// A global job's task is not reported when its node is down, because the node's alert is enough.
-	if n := w.Node(a.Owner()); !n.Up() {
-		return n.AbsentSince, n.PresenceAt(w.Now, 0) == world.Gone && !j.Lifecycle().Global
-	}
-	return w.Changed(k), a.AwaitsDisk() || a.AwaitsQuorum() || a.AwaitsNetwork() || w.Condition(j, k) == world.Unserved
-}
-
-// waitsForOtherJob reports whether the slot is only waiting for another job: either for the task whose network it joins, or for the first
-// copy of a volume that it reads. If that job has a problem, it gets its own alert.
-func waitsForOtherJob(w *world.World, j *record.Job, k record.SlotKey) bool {
-	if h := w.AbsentHolders(j, k); h != nil && h.Why.Is(reason.AwaitsNetworkOwner) {
-		return true
-	}
-	return policy.Replicas(w).WhyNoReplica(j, k).Is(reason.ReplicaPending)
-}
-
-// newTaskAlert builds an alert of the given kind about one slot of the job.
-func newTaskAlert(in Input, j *record.Job, k record.SlotKey, kind api.AlertKind, since time.Time) api.Alert {
-	w := in.World
-	a := w.Slots(k)
-	message, command := describeTask(in, j, k, kind)
-	if earlierVersionServes(w, j, k) {
-		message = reason.New(reason.PreviousVersionRuns, message)
-	}
-
-	alert := newJobAlert(kind, j, since, message, reason.RunTasks)
-	alert.Task = k.String()
-	if a != nil && !a.State.Final() {
-		alert.Node = w.NameOf(a.Owner())
-	}
-	alert.Command = command
-	return alert
-}
-
-// describeTask returns the message and the suggested command for an alert of the given kind about the slot.
-func describeTask(in Input, j *record.Job, k record.SlotKey, kind api.AlertKind) (*reason.Reason, string) {
-	w := in.World
-	a := w.Slots(k)
-	logs := fmt.Sprintf(reason.RunLogs, k.Job)
-	tasks := fmt.Sprintf(reason.RunTasks, k.Job)
-	runs := a != nil && a.State == api.Running && !isGone(w, a)
-
-	switch {
-	case a == nil:
-		// The slot has not been placed, so it is described as waiting below.
-	case kind == api.AlertTaskCrashing:
-		return describeCrashes(a)
-	case kind == api.AlertTaskUnhealthy:
-		// Suggest inspecting the task, because only the task has the output of the health check.
-		return reason.New(reason.TaskUnhealthy, k), fmt.Sprintf(reason.RunInspect, k)
-	case isOnUnresponsiveEngine(w, j, a):
-		return reason.New(reason.TaskEngineUnresponsive, k, w.NameOf(a.Owner())), tasks
-	case runs && a.Paused():
-		return reason.New(reason.TaskPaused, k, w.NameOf(a.Owner())), fmt.Sprintf(reason.RunRestart, k)
-	case runs && unservedPort(j, a) != nil:
-		p := unservedPort(j, a)
-		return reason.New(reason.TaskNotListening, k, record.TargetOf(*p), p.Published), reason.RunServices
-	case runs && unservedDomain(j, a) != nil:
-		d := unservedDomain(j, a)
-		return reason.New(reason.DomainTargetNotListening, k, cmp.Or(d.Port, api.HTTPPort), d.Name+d.Path), reason.RunServices
-	case a.IsOver(j):
-		return withExit(reason.New(reason.TaskStaysDown, k, k.Job), a.Crashes), logs
-	case !a.State.Final() && !w.Node(a.Owner()).Up() && waitsForItsNode(w, j, k):
-		return reason.New(reason.TaskNodeUnreachable, k, w.NameOf(a.Owner()), describeOutlook(w, j, k)), tasks
-	}
-	return describeWaiting(in, j, k)
-}
-
-// describeCrashes returns the alert message and the suggested command for a crashing task. It distinguishes tasks that never start, tasks
-// that crash occasionally, and crash loops.
-func describeCrashes(a *record.Assignment) (*reason.Reason, string) {
-	c, logs := a.Crashes, fmt.Sprintf(reason.RunLogs, a.Key.Job)
-	switch {
-	case !c.Ran && a.StartedAt.IsZero():
-		return reason.New(reason.TaskNeverStarts, a.Key), fmt.Sprintf(reason.RunTasks, a.Key.Job)
-	case c.Count < minCrashes && c.Relapses >= minRelapses:
-		return withExit(reason.New(reason.TaskRelapses, a.Key, wholeMinutes(c.LongestGap)), c), logs
-	}
-	return withExit(reason.New(reason.TaskCrashes, a.Key), c), logs
-}
-
-// withExit extends the message with the exit code of the last crash and whether the task ran out of memory, if known.
-func withExit(message *reason.Reason, c record.Crashes) *reason.Reason {
-	switch {
-	case c.OOM:
-		return reason.New(reason.WithOOM, message, c.ExitCode)
-	case c.ExitCode != 0:
-		return reason.New(reason.WithExitCode, message, c.ExitCode)
-	}
-	return message
-}
-
-// describeWaiting returns the alert message and the suggested command for a slot that is not running on any node.
-func describeWaiting(in Input, j *record.Job, k record.SlotKey) (*reason.Reason, string) {
-	w, tasks := in.World, fmt.Sprintf(reason.RunTasks, k.Job)
-	if j.Lifecycle().AtMostOnce && w.Condition(j, k) == world.Spent {
-		return reason.New(reason.TaskWaits, k, reason.New(reason.NotRepeated, k.Job)), tasks
-	}
-	waits := reason.New(reason.TaskWaits, k, whyUnserved(in, j, k))
-	if policy.Recovery(w).Awaited(j, k) != nil {
-		return waits, tasks
-	}
-	return waits, fmt.Sprintf(reason.RunExplain, k.Job)
-}
-
-// waitsForItsNode reports whether the slot is waiting for its unreachable node to return, rather than being offered to other nodes.
-func waitsForItsNode(w *world.World, j *record.Job, k record.SlotKey) bool {
-	if w.Condition(j, k) == world.Undecided {
-		return true
-	}
-	h := w.AbsentHolders(j, k)
-	return h != nil && slices.Contains(h.Nodes, w.Slots(k).Owner())
-}
-
-// describeOutlook explains what will happen to the slot if its node remains unreachable: it fails over, stays, or moves after a delay.
-func describeOutlook(w *world.World, j *record.Job, k record.SlotKey) *reason.Reason {
-	switch {
-	case w.AbsentHolders(j, k) != nil && w.BoundNodes(j, k) != nil && !j.Lifecycle().AtMostOnce:
-		return cmp.Or(status.WhyNoFailoverYet(w, j, k), reason.New(reason.StaysWithData))
-	case j.Lifecycle().AtMostOnce:
-		return reason.New(reason.NotReplacedAtMostOnce)
-	case j.Spec.Frozen():
-		return reason.New(reason.StaysFrozen)
-	}
-	return reason.New(reason.MovesAfter, j.FailoverAfter())
-}
-
-// whyUnserved explains why the slot is not running. It uses only information that every node has, and not auction results, which only the
-// job's coordinator knows.
-func whyUnserved(in Input, j *record.Job, k record.SlotKey) *reason.Reason {
-	w := in.World
-	a, holders := w.Slots(k), w.AbsentHolders(j, k)
-	if why := cmp.Or(w.WhyNoSecret(j), policy.Replicas(w).WhyNoReplica(j, k), whyLost(in, j, k), w.WhyDataMisplaced(j, k)); why != nil {
-		return why
-	}
-
-	held := policy.GateAtHolder(w, j, k).FirstBlocking()
-	switch {
-	case policy.Recovery(w).Awaited(j, k) != nil:
-		return reason.New(reason.DataAwaited)
-	case a != nil && a.AwaitsDisk():
-		return reason.New(reason.AwaitsMount, w.NameOf(a.Owner()))
-	case a != nil && a.AwaitsQuorum():
-		return reason.New(reason.AwaitsLease, w.NameOf(a.Owner()))
-	case holders != nil && len(holders.Nodes) > 0 && !holders.Sidecar:
-		return reason.New(reason.HolderUnreachable, holders.Why)
-	case holders != nil:
-		return holders.Why
-	case held != nil:
-		return held.Why
-	case j.Lifecycle().AtMostOnce && !w.Node(j.Awarder.Node).IsAwarderOf(j):
-		return reason.New(reason.AwaitsAwarder)
-	case a != nil && a.State == api.Failed:
-		return reason.New(reason.LastFailed)
-	case lacksCapacity(w, j, k):
-		return reason.New(reason.NoCapacity)
-	}
-
-	if n := awaitedNode(w, j, k); n != nil {
-		return reason.New(reason.AwaitsNode, w.NameOf(n.ID))
-	}
-	return reason.New(reason.NoNodeAccepts)
-}
-
-// whyLost returns a reason if the primary of one of the slot's volumes is missing from its engine, or nil otherwise.
-func whyLost(in Input, j *record.Job, k record.SlotKey) *reason.Reason {
-	w := in.World
-	for _, name := range j.Spec.BindingVolumes(k.Slot) {
-		if primary := w.PrimaryOf(name); primary != nil && isLost(in, primary) {
-			return reason.New(reason.DataLostOn, w.NameOf(w.NodeOfVolume(primary)), name)
-		}
+	portClosed := unservedPort(job, task) != nil || unservedDomain(job, task) != nil
+	if portClosed && hasLasted(w, task.StartedAt, listenGrace) {
+		deadline := task.StartedAt.Add(listenGrace)
+		return &taskProblem{kind: api.AlertTaskUnserved, since: latest(changedAt, deadline)}
 	}
 	return nil
 }
 
-// lacksCapacity reports whether capacity is all that keeps the slot from being placed: no node can take it now, but some node could if the
-// job reserved no resources.
-func lacksCapacity(w *world.World, j *record.Job, k record.SlotKey) bool {
-	unreserved := *j
-	unreserved.Spec.Resources = api.Resources{}
-	return !capacity.Preemption(w).AnyHasCapacity(j, k) && capacity.Preemption(w).AnyHasCapacity(&unreserved, k)
+// shouldListen reports whether the task runs the current version, is otherwise ready, and has its own network namespace.
+func shouldListen(job *record.Job, task *record.Assignment) bool {
+	return task.Hash == job.Hash && task.Good() && job.Spec.NetworkOf() == ""
+}
+
+// unservedPort returns an ingress port of the job that the task should listen on but does not, or nil.
+func unservedPort(job *record.Job, task *record.Assignment) *api.Port {
+	if !shouldListen(job, task) {
+		return nil
+	}
+
+	// A port that an update is waiting for is always required.
+	awaited := task.MissingPort(&job.Spec)
+	for i, port := range job.Spec.Ports {
+		if port.Ingress() && record.TargetOf(port) == awaited {
+			return &job.Spec.Ports[i]
+		}
+	}
+
+	// Otherwise one open TCP port is enough, since many Compose files publish ports that only some configurations use.
+	var firstClosed *api.Port
+	for i, port := range job.Spec.Ports {
+		if !port.Ingress() || !record.IsTCP(port) {
+			continue
+		}
+
+		openPorts := record.ParsePorts(task.Listens)
+		if slices.Contains(openPorts, record.TargetOf(port)) {
+			return nil
+		}
+		if firstClosed == nil {
+			firstClosed = &job.Spec.Ports[i]
+		}
+	}
+	return firstClosed
+}
+
+// isCrashing reports whether the task is in a crash loop.
+func isCrashing(w *world.World, job *record.Job, task *record.Assignment) bool {
+	if !task.IsCurrent(job) {
+		return false
+	}
+	if task.State == api.Stopping || task.State == api.Stopped {
+		return false
+	}
+
+	// The task's node may run an earlier release, which does not record crashes.
+	crashes := task.Crashes
+	if crashes.Count == 0 && w.Node(task.Owner()).Version != w.Node(w.Self).Version {
+		return countersShowCrashLoop(task, w.Now)
+	}
+
+	if crashes.Count < minCrashes {
+		return false
+	}
+	if isDownAfterCrash(task) {
+		return true
+	}
+	return !hasLasted(w, crashes.Last, recoveryTime(crashes))
+}
+
+// countersShowCrashLoop detects a crash loop from the task's failure and restart counters alone.
+func countersShowCrashLoop(task *record.Assignment, now time.Time) bool {
+	crashed := task.Failures > 0 || task.Restarts >= minCrashes
+	recovered := task.State == api.Running && now.Sub(task.StartedAt) >= minCalm
+	return crashed && !recovered
+}
+
+// isDownAfterCrash reports whether the task has not started since its last crash.
+func isDownAfterCrash(task *record.Assignment) bool {
+	down := task.State != api.Running && task.StartedAt.Before(task.Crashes.Last)
+
+	// The counters distinguish a task that has crashed from one that was merely moved.
+	crashed := task.Failures > 0 || task.Restarts > 0
+	return down && crashed
+}
+
+// recoveryTime returns how long a task must stay up to count as recovered: twice as long as its series of crashes, within fixed bounds. A
+// task that crashes every few minutes thus keeps its alert, while a task that only had to wait for its database recovers quickly.
+func recoveryTime(crashes record.Crashes) time.Duration {
+	series := crashes.Last.Sub(crashes.First)
+	return min(max(2*series, minCalm), record.SteadyAfter)
+}
+
+// crashesOccasionally reports whether the task crashes several times a day while running steadily in between.
+func crashesOccasionally(w *world.World, job *record.Job, task *record.Assignment) bool {
+	if !task.IsCurrent(job) || isFinished(job, task) {
+		return false
+	}
+	if reportsRuns(job) {
+		return false // a failed run is reported as an event
+	}
+	if task.Crashes.Relapses < minRelapses {
+		return false
+	}
+
+	// To count as recovered, the task must stay up for twice the longest interval between its crashes.
+	recovered := hasLasted(w, task.Crashes.Last, 2*task.Crashes.LongestGap)
+	return !recovered
+}
+
+// unservedSince returns the time since which no task has served a wanted slot. It returns false if the slot is served, or if a live node is
+// starting or stopping its task normally.
+func unservedSince(w *world.World, job *record.Job, slot record.SlotKey) (since time.Time, ok bool) {
+	task := w.Slots(slot)
+	if task == nil {
+		return unplacedSince(w, job, slot), true
+	}
+	if w.Earlier(job, slot) != nil {
+		return time.Time{}, false // the previous instance is still serving
+	}
+	if task.State.Final() {
+		return latest(task.FinishedAt, job.UpdatedAt), true
+	}
+
+	if node := w.Node(task.Owner()); !node.Up() {
+		if job.Lifecycle().Global {
+			return time.Time{}, false // the alert about the node is enough
+		}
+		return node.AbsentSince, isGone(w, task)
+	}
+
+	blocked := task.AwaitsDisk() || task.AwaitsQuorum() || task.AwaitsNetwork()
+	if blocked || w.Condition(job, slot) == world.Unserved {
+		return w.Changed(slot), true
+	}
+	return time.Time{}, false
+}
+
+// unplacedSince returns the time since which a slot without an assignment has been waiting.
+func unplacedSince(w *world.World, job *record.Job, slot record.SlotKey) time.Time {
+	if !job.Lifecycle().Global {
+		return job.UpdatedAt
+	}
+
+	// The slot of a global job cannot have been waiting for longer than its node has been up.
+	node := w.Node(w.Holders(job, slot).Nodes[0])
+	return latest(job.UpdatedAt, node.Since)
+}
+
+// waitsForOtherJob reports whether the slot is only waiting for another job: either for the task whose network it joins, or for the first
+// copy of a volume that it reads. If that job has a problem, it gets its own alert.
+func waitsForOtherJob(w *world.World, job *record.Job, slot record.SlotKey) bool {
+	if holders := w.AbsentHolders(job, slot); holders != nil && holders.Why.Is(reason.AwaitsNetworkOwner) {
+		return true
+	}
+	return policy.Replicas(w).WhyNoReplica(job, slot).Is(reason.ReplicaPending)
 }

@@ -1,7 +1,6 @@
 package alerts
 
 import (
-	"cmp"
 	"maps"
 	"slices"
 	"time"
@@ -26,54 +25,75 @@ type Overlaps struct {
 // Observe checks this node's containers and returns a condition for each one that has kept running for too long after its replacement
 // became ready.
 func (o *Overlaps) Observe(w *world.World, listing action.Listing) (out []Condition) {
-	since := map[string]time.Time{}
-	for _, c := range listing.Containers {
-		if c.State != runtime.Running || listing.Unlisted[c.Driver] {
+	overlapping := map[string]time.Time{}
+	for _, container := range listing.Containers {
+		if container.State != runtime.Running || listing.Unlisted[container.Driver] {
 			continue
 		}
 
-		// There is no overlap if the slot has no ready task, or if this container is that task.
-		if a := goodAttempt(w, c.Labels.Job, c.Labels.Slot); a == nil || a.Owner() == w.Self && a.ContainerID == c.ID {
-			continue
+		labels := container.Labels
+		task := readyTask(w, labels.Job, labels.Slot)
+		if task == nil {
+			continue // no replacement is ready
+		}
+		if task.Owner() == w.Self && task.ContainerID == container.ID {
+			continue // this container is the ready task
 		}
 
-		since[c.ID] = cmp.Or(o.since[c.ID], w.Now)
-		if hasLasted(w, since[c.ID], overlapGrace+time.Duration(c.Labels.StopTimeout)) {
-			out = append(out, Condition{SecondInstance{c.Labels.Job, c.Labels.Slot}, since[c.ID]})
+		since, ok := o.since[container.ID]
+		if !ok {
+			since = w.Now
+		}
+		overlapping[container.ID] = since
+
+		if hasLasted(w, since, overlapGrace+time.Duration(labels.StopTimeout)) {
+			out = append(out, Condition{Fact: SecondInstance{Job: labels.Job, Slot: labels.Slot}, Since: since})
 		}
 	}
 
-	o.since = since
+	o.since = overlapping
 	return out
 }
 
-// goodAttempt returns the assignment of a slot of the named job if its task is ready and its node is not considered dead. Otherwise it
+// readyTask returns the assignment of a slot of the named job if its task is ready and its node is not considered dead. Otherwise it
 // returns nil.
-func goodAttempt(w *world.World, job string, slot int) *record.Assignment {
-	j := w.Index.Jobs[job]
-	if j == nil || !isActive(j) {
+func readyTask(w *world.World, name string, slot int) *record.Assignment {
+	job := activeJob(w, name)
+	if job == nil {
 		return nil
 	}
-	if a := w.Slots(j.Slot(slot)); a != nil && a.Good() && !a.Unreadable && !isGone(w, a) {
-		return a
+
+	task := w.Slots(job.Slot(slot))
+	if task == nil || task.Unreadable {
+		return nil
 	}
-	return nil
+	if !task.Good() || isGone(w, task) {
+		return nil
+	}
+	return task
 }
 
 // overlapAlerts returns an alert for each job with a task that runs twice. It describes the first such task.
 func overlapAlerts(in Input) (out []api.Alert) {
 	w := in.World
+	listedJobs := map[string]bool{}
 	for _, id := range slices.Sorted(maps.Keys(in.Reports)) {
-		for f, since := range facts[SecondInstance](in.Reports[id]) {
-			attempt := goodAttempt(w, f.Job, f.Slot)
-			listed := slices.ContainsFunc(out, func(a api.Alert) bool { return a.Job == f.Job })
-			if attempt == nil || listed || !w.Node(id).IsMember() {
+		if !w.Node(id).IsMember() {
+			continue
+		}
+
+		for duplicate, since := range facts[SecondInstance](in.Reports[id]) {
+			task := readyTask(w, duplicate.Job, duplicate.Slot)
+			if task == nil || listedJobs[duplicate.Job] {
 				continue
 			}
-			message := reason.New(reason.RunsTwice, attempt.Key, w.NameOf(id), w.NameOf(attempt.Owner()))
-			a := newJobAlert(api.AlertTaskTwice, w.Index.Jobs[f.Job], since, message, reason.RunTasks)
-			a.Task, a.Node = attempt.Key.String(), w.NameOf(id)
-			out = append(out, a)
+			listedJobs[duplicate.Job] = true
+
+			message := reason.New(reason.RunsTwice, task.Key, w.NameOf(id), w.NameOf(task.Owner()))
+			alert := newJobAlert(api.AlertTaskTwice, w.Index.Jobs[duplicate.Job], since, message, reason.RunTasks)
+			alert.Task = task.Key.String()
+			alert.Node = w.NameOf(id)
+			out = append(out, alert)
 		}
 	}
 	return out

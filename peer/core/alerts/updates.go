@@ -25,64 +25,93 @@ func canaryAlerts(w *world.World, j *record.Job) []api.Alert {
 	if !j.HasCanaries() || !hasLasted(w, j.UpdatedAt, canaryGrace) {
 		return nil
 	}
-	return []api.Alert{newJobAlert(api.AlertCanaryWaiting, j, j.UpdatedAt, reason.New(reason.CanariesForgotten, j.Spec.Name), reason.RunStats)}
+	message := reason.New(reason.CanariesForgotten, j.Spec.Name)
+	return []api.Alert{newJobAlert(api.AlertCanaryWaiting, j, j.UpdatedAt, message, reason.RunStats)}
 }
 
 // stalledUpdateAlerts returns an alert if the job's rolling update has stalled, for example because no node has capacity for the new
-// version. An update does not count as stalled if a user has paused it or a new task is still starting.
-func stalledUpdateAlerts(w *world.World, j *record.Job) []api.Alert {
-	if j.Lifecycle().Batch || j.Spec.Update.Paused || !hasLasted(w, j.UpdatedAt, updateGrace) {
+// version.
+func stalledUpdateAlerts(w *world.World, job *record.Job) []api.Alert {
+	if job.Lifecycle().Batch || job.Spec.Update.Paused {
+		return nil
+	}
+	if !hasLasted(w, job.UpdatedAt, updateGrace) {
 		return nil
 	}
 
-	// Find the first outdated task, and the last time that a task of the new version started.
-	var outdated *record.Assignment
-	lastProgress := j.UpdatedAt
-	for i := range w.Wanted(j) {
-		a := w.Slots(j.Slot(i))
-		switch {
-		case a == nil || a.State.Final() || !w.Node(a.Owner()).Up():
-			// Ignore slots that have no task on a live node.
-		case a.IsCurrent(j) && (!a.Good() || a.AwaitsRequiredPort(j)):
-			return nil
-		case a.IsCurrent(j):
-			lastProgress = latest(lastProgress, a.StartedAt)
-		case outdated == nil:
-			outdated = a
-		}
+	progress := progressOfUpdate(w, job)
+	if progress.firstOutdated == nil || progress.taskStarting {
+		return nil // the update is complete or still advancing
 	}
 
 	grace := updateGrace
-	if monitor := j.Spec.Update.Monitor; monitor != nil {
+	if monitor := job.Spec.Update.Monitor; monitor != nil {
 		grace += time.Duration(*monitor)
 	}
-	if outdated == nil || !hasLasted(w, lastProgress, grace) {
+	if !hasLasted(w, progress.advancedAt, grace) {
 		return nil
 	}
 
-	a := newJobAlert(api.AlertUpdateStuck, j, lastProgress, reason.New(reason.UpdateStuck, j.Spec.Name, outdated.Key), reason.RunExplain)
-	a.Task = outdated.Key.String()
-	return []api.Alert{a}
+	slot := progress.firstOutdated.Key
+	message := reason.New(reason.UpdateStuck, job.Spec.Name, slot)
+	alert := newJobAlert(api.AlertUpdateStuck, job, progress.advancedAt, message, reason.RunExplain)
+	alert.Task = slot.String()
+	return []api.Alert{alert}
+}
+
+// updateProgress describes how far a rolling update has come.
+type updateProgress struct {
+	firstOutdated *record.Assignment // the first task of an earlier version, or nil
+	taskStarting  bool               // a task of the new version is not ready yet
+	advancedAt    time.Time          // when the update began, or a task of the new version last started
+}
+
+// progressOfUpdate determines the progress of the job's update from its tasks on live nodes.
+func progressOfUpdate(w *world.World, job *record.Job) updateProgress {
+	progress := updateProgress{advancedAt: job.UpdatedAt}
+	for i := range w.Wanted(job) {
+		task := w.Slots(job.Slot(i))
+		if task == nil || task.State.Final() || !w.Node(task.Owner()).Up() {
+			continue
+		}
+
+		if !task.IsCurrent(job) {
+			if progress.firstOutdated == nil {
+				progress.firstOutdated = task
+			}
+			continue
+		}
+
+		progress.advancedAt = latest(progress.advancedAt, task.StartedAt)
+		if !task.Good() || task.AwaitsRequiredPort(job) {
+			progress.taskStarting = true
+		}
+	}
+	return progress
 }
 
 // projectAlerts returns an alert for each project whose services were left on different releases.
 func projectAlerts(w *world.World) (out []api.Alert) {
-	for _, p := range deploys.All(w) {
-		split := p.Split()
+	for _, project := range deploys.All(w) {
+		split := project.Split()
 		if split == nil {
 			continue
 		}
 
-		var parts []string
+		var releases []string
 		for _, number := range slices.Sorted(maps.Keys(split.Services)) {
-			parts = append(parts, reason.New(reason.ReleaseHas, number, strings.Join(split.Services[number], ", ")).String())
+			services := strings.Join(split.Services[number], ", ")
+			releases = append(releases, reason.New(reason.ReleaseHas, number, services).String())
 		}
 
 		out = append(out, api.Alert{
-			ID: ID(api.AlertBetweenReleases, p.Name), Kind: api.AlertBetweenReleases, About: "project " + p.Name, Project: p.Name,
+			ID:      ID(api.AlertBetweenReleases, project.Name),
+			Kind:    api.AlertBetweenReleases,
+			About:   "project " + project.Name,
+			Project: project.Name,
 			Since:   split.Since,
-			Message: reason.New(reason.PartlyDeployed, p.Name, strings.Join(parts, "; "), split.Good).String(),
-			Command: fmt.Sprintf(reason.RunProjectRollback, p.Name, split.Good),
+			Message: reason.New(reason.PartlyDeployed, project.Name, strings.Join(releases, "; "), split.Good).String(),
+			Command: fmt.Sprintf(reason.RunProjectRollback, project.Name, split.Good),
 		})
 	}
 	return out

@@ -24,12 +24,11 @@ const (
 // A demand describes the copies that a volume should have, along with the job details that its alerts need.
 type demand struct {
 	record.ReplicaDemand
-	job   *record.Job        // the job that requests the copies, or else the first that mounts the volume, or nil
-	fault *record.Assignment // a live assignment in which the primary has recorded a replication error, or nil
+	job        *record.Job        // the job that requests the copies, or else the first that mounts the volume, or nil
+	faultyTask *record.Assignment // a live assignment in which the primary has recorded a replication error, or nil
 }
 
-// demands returns the replication requirements of every volume that should have copies, keyed by volume name. Each entry also has the job
-// to name in alerts, and an assignment with a replication error if there is one.
+// demands returns the replication requirements of every volume that should have copies, keyed by volume name.
 func demands(w *world.World) map[string]demand {
 	out := map[string]demand{}
 	for _, name := range w.Index.ReplicatedVolumes() {
@@ -38,16 +37,35 @@ func demands(w *world.World) map[string]demand {
 			continue
 		}
 
-		d := demand{ReplicaDemand: wanted, job: w.Index.Jobs[wanted.Job]}
-		for _, k := range w.Index.SlotsMounting(name) {
-			d.job = cmp.Or(d.job, w.Index.Jobs[k.Job])
-			if a := w.Slots(k); a != nil && a.State.Live() && a.ReplicationError != "" {
-				d.fault = cmp.Or(d.fault, a)
-			}
+		slots := w.Index.SlotsMounting(name)
+		job := w.Index.Jobs[wanted.Job]
+		if job == nil {
+			job = firstJobOf(w, slots)
 		}
-		out[name] = d
+		out[name] = demand{ReplicaDemand: wanted, job: job, faultyTask: taskWithReplicationError(w, slots)}
 	}
 	return out
+}
+
+// firstJobOf returns the job of the first slot whose job is known, or nil.
+func firstJobOf(w *world.World, slots []record.SlotKey) *record.Job {
+	for _, slot := range slots {
+		if job := w.Index.Jobs[slot.Job]; job != nil {
+			return job
+		}
+	}
+	return nil
+}
+
+// taskWithReplicationError returns the first live task in the slots that has a replication error, or nil.
+func taskWithReplicationError(w *world.World, slots []record.SlotKey) *record.Assignment {
+	for _, slot := range slots {
+		task := w.Slots(slot)
+		if task != nil && task.State.Live() && task.ReplicationError != "" {
+			return task
+		}
+	}
+	return nil
 }
 
 // requestingJob returns the name of the job that requests the copies, for use in a message. Without such a job it returns "it", meaning the
@@ -64,23 +82,25 @@ type Replica struct {
 }
 
 // ReplicaConditions returns a condition for each of this node's volume copies that is blocked by a container, damaged, or out of date. The
-// map is keyed by volume name, and the result is unordered. The copy of an idle volume does not become outdated, because the primary takes
-// a snapshot at every interval even if nothing was written.
+// map is keyed by volume name, and the result is unordered.
 func ReplicaConditions(w *world.World, copies map[string]Replica) (out []Condition) {
 	if len(copies) == 0 {
 		return nil
 	}
 
-	wanted := demands(w)
-	for name, r := range copies {
-		if r.Writer != "" {
-			out = append(out, Condition{Fact: BlockedReplica{name, r.Writer}})
+	byVolume := demands(w)
+	for name, replica := range copies {
+		if replica.Writer != "" {
+			out = append(out, Condition{Fact: BlockedReplica{Volume: name, Container: replica.Writer}})
 		}
-		if r.Damaged {
-			out = append(out, Condition{Fact: DamagedReplica{name}})
+		if replica.Damaged {
+			out = append(out, Condition{Fact: DamagedReplica{Volume: name}})
 		}
-		if d, ok := wanted[name]; ok && r.Unchanged > d.MaxReplicaAge() {
-			out = append(out, Condition{Fact: OldReplica{name, r.SnapshotTime}})
+
+		// The primary takes a snapshot at every interval, so even the copy of an idle volume keeps changing.
+		wanted, ok := byVolume[name]
+		if ok && replica.Unchanged > wanted.MaxReplicaAge() {
+			out = append(out, Condition{Fact: OldReplica{Volume: name, Snapshot: replica.SnapshotTime}})
 		}
 	}
 	return out
@@ -89,46 +109,82 @@ func ReplicaConditions(w *world.World, copies map[string]Replica) (out []Conditi
 // replicationAlerts returns the replication alerts of all volumes: damaged copies, lost primaries, and copies that are missing or out of
 // date.
 func replicationAlerts(in Input) (out []api.Alert) {
-	w, wanted := in.World, demands(in.World)
+	w := in.World
+	wanted := demands(w)
 	for name, records := range w.Index.Volumes {
-		d := wanted[name]
-		for _, v := range records {
-			if !v.Replica {
-				continue
-			}
-			if _, since, ok := reported[DamagedReplica](in, v); ok || v.Damaged {
-				node := w.NameOf(w.NodeOfVolume(v))
-				a := newVolumeAlert(api.AlertCopyDamaged, name, d, since, reason.New(reason.CopyHasDamage, name, node))
-				a.ID = ID(a.Kind, name, w.NodesWith(v)[0].Short())
-				a.Node = node
-				a.Command = fmt.Sprintf(reason.RunVerify, name)
-				out = append(out, a)
-			}
-		}
+		out = append(out, damagedCopyAlerts(in, records, wanted[name])...)
 
 		primary := w.PrimaryOf(name)
-		if primary != nil && isLost(in, primary) {
-			out = append(out, lostVolumeAlert(w, primary))
+		if primary == nil {
 			continue
 		}
-
-		// While the primary is unreachable, nothing is written or copied, and the alert about its tasks explains what happens next.
-		if d.Count > 0 && primary != nil && !primary.Unused && w.IsReachable(primary) {
-			// Add at most one alert of each kind. A missing copy must not hide that the remaining copies are outdated.
-			first := len(out)
-			for _, a := range []*api.Alert{fewCopies(in, primary, d), faultyCopies(w, primary, d), oldCopies(in, primary, d)} {
-				if a != nil && !slices.ContainsFunc(out[first:], func(b api.Alert) bool { return b.Kind == a.Kind }) {
-					out = append(out, *a)
-				}
-			}
+		if isLost(in, primary) {
+			out = append(out, lostVolumeAlert(w, primary))
+		} else {
+			out = append(out, unmetDemandAlerts(in, primary, wanted[name])...)
 		}
 	}
 	return out
 }
 
-// reported looks up a fact of type F about the volume in the reports of the nodes on the volume's engine. It returns the fact, its start
-// time, and whether it was found.
-func reported[F volumeFact](in Input, v *record.Volume) (F, time.Time, bool) {
+// damagedCopyAlerts returns an alert for each copy of a volume that is damaged, according to its record or its node's report.
+func damagedCopyAlerts(in Input, records []*record.Volume, wanted demand) (out []api.Alert) {
+	w := in.World
+	for _, volume := range records {
+		if !volume.Replica {
+			continue
+		}
+		_, since, reportedDamaged := findVolumeFact[DamagedReplica](in, volume)
+		if !reportedDamaged && !volume.Damaged {
+			continue
+		}
+
+		name := volume.Key.Name
+		node := w.NameOf(w.NodeOfVolume(volume))
+		alert := newVolumeAlert(api.AlertCopyDamaged, name, wanted, since, reason.New(reason.CopyHasDamage, name, node))
+		alert.ID = copyAlertID(w, alert.Kind, volume)
+		alert.Node = node
+		alert.Command = fmt.Sprintf(reason.RunVerify, name)
+		out = append(out, alert)
+	}
+	return out
+}
+
+// copyAlertID returns the id of an alert about one copy of a volume. The id includes the copy's node.
+func copyAlertID(w *world.World, kind api.AlertKind, volume *record.Volume) string {
+	node := w.NodesWith(volume)[0]
+	return ID(kind, volume.Key.Name, node.Short())
+}
+
+// unmetDemandAlerts returns alerts if the copies of a volume are missing or out of date.
+func unmetDemandAlerts(in Input, primary *record.Volume, wanted demand) (out []api.Alert) {
+	if wanted.Count <= 0 || primary.Unused {
+		return nil
+	}
+
+	// While the primary is unreachable, nothing is written or copied, and the alert about its tasks explains what happens next.
+	if !in.World.IsReachable(primary) {
+		return nil
+	}
+
+	candidates := []*api.Alert{
+		tooFewCopiesAlert(in, primary, wanted),
+		replicationErrorAlert(in.World, primary, wanted),
+		outdatedCopiesAlert(in, primary, wanted),
+	}
+
+	// Keep the first alert of each kind. A missing copy must not hide that the remaining copies are outdated.
+	for _, alert := range candidates {
+		if alert != nil && indexOfKind(out, alert.Kind) < 0 {
+			out = append(out, *alert)
+		}
+	}
+	return out
+}
+
+// findVolumeFact looks up a fact of type F about the volume in the reports of the nodes on the volume's engine. It returns the fact,
+// its start time, and whether it was found.
+func findVolumeFact[F volumeFact](in Input, v *record.Volume) (F, time.Time, bool) {
 	for id, report := range in.Reports {
 		for f, since := range facts[F](report) {
 			if f.volume() == v.Key.Name && in.World.Node(id).Engine() == v.Key.Engine {
@@ -142,26 +198,41 @@ func reported[F volumeFact](in Input, v *record.Volume) (F, time.Time, bool) {
 
 // newVolumeAlert builds an alert about the named volume. If the demand names a job, the alert and its suggested command refer to that job.
 // The demand may be the zero value.
-func newVolumeAlert(kind api.AlertKind, name string, d demand, since time.Time, message *reason.Reason) api.Alert {
-	a := api.Alert{ID: ID(kind, name), Kind: kind, About: "volume " + name, Volume: name, Since: since, Message: message.String()}
-	a.Command = reason.RunAllVolumes
-	if d.job != nil {
-		a.Job, a.Project = d.job.Spec.Name, d.job.Spec.Project()
-		a.Command = fmt.Sprintf(reason.RunVolumes, d.job.Spec.Name)
+func newVolumeAlert(kind api.AlertKind, name string, wanted demand, since time.Time, message *reason.Reason) api.Alert {
+	alert := api.Alert{
+		ID:      ID(kind, name),
+		Kind:    kind,
+		About:   "volume " + name,
+		Volume:  name,
+		Since:   since,
+		Message: message.String(),
+		Command: reason.RunAllVolumes,
 	}
-	return a
+	if job := wanted.job; job != nil {
+		alert.Job = job.Spec.Name
+		alert.Project = job.Spec.Project()
+		alert.Command = fmt.Sprintf(reason.RunVolumes, job.Spec.Name)
+	}
+	return alert
 }
 
 // usableReplicas lists the copies of the named volume whose node is a member and is either up or has been unreachable for less than
 // unreachableGrace.
-func usableReplicas(w *world.World, name string) []*record.Volume {
-	return slices.DeleteFunc(slices.Clone(w.Volumes(name)), func(v *record.Volume) bool {
-		if !v.Replica {
-			return true
+func usableReplicas(w *world.World, name string) (usable []*record.Volume) {
+	for _, volume := range w.Volumes(name) {
+		if !volume.Replica {
+			continue
 		}
-		n := w.Node(w.NodeOfVolume(v))
-		return n.Left || !n.Member || !n.Up() && w.Now.Sub(n.AbsentSince) >= unreachableGrace
-	})
+
+		node := w.Node(w.NodeOfVolume(volume))
+		if node.Left || !node.Member {
+			continue
+		}
+		if node.Up() || w.Now.Sub(node.AbsentSince) < unreachableGrace {
+			usable = append(usable, volume)
+		}
+	}
+	return usable
 }
 
 // primarySince returns the time since which the primary has been able to update its copies. This is the latest of its creation, its node
@@ -177,84 +248,104 @@ func primarySince(w *world.World, primary *record.Volume) time.Time {
 	return since
 }
 
-// fewCopies returns an alert if the volume has fewer usable copies than requested, or nil. The primary gets copyGrace to place the copies,
-// unless it has reported an error. Once the alert is listed, a move or a job update does not restart the grace period.
-func fewCopies(in Input, primary *record.Volume, d demand) *api.Alert {
-	w, name := in.World, primary.Key.Name
-	since := primarySince(w, primary)
-
-	// Ignore the update time of a scheduled job, because every run updates the job.
-	if d.job != nil && !d.job.Lifecycle().Scheduled {
-		since = latest(since, d.job.UpdatedAt)
-	}
-
-	has := len(usableReplicas(w, name))
-	wants := d.Count
-	if has >= wants {
+// tooFewCopiesAlert returns an alert if the volume has fewer usable copies than requested, or nil.
+func tooFewCopiesAlert(in Input, primary *record.Volume, wanted demand) *api.Alert {
+	name := primary.Key.Name
+	usable := len(usableReplicas(in.World, name))
+	if usable >= wanted.Count || inCopyGrace(in, primary, wanted) {
 		return nil
 	}
 
-	id := ID(api.AlertCopyMissing, name)
-	listed := slices.ContainsFunc(in.Before, func(a api.Alert) bool { return a.ID == id })
-	if !listed && d.fault == nil && !hasLasted(w, since, copyGrace) {
-		return nil
-	}
-
-	a := newVolumeAlert(api.AlertCopyMissing, name, d, time.Time{}, reason.New(reason.TooFewCopies, name, has, wants, d.requestingJob()))
-	return &a
+	message := reason.New(reason.TooFewCopies, name, usable, wanted.Count, wanted.requestingJob())
+	alert := newVolumeAlert(api.AlertCopyMissing, name, wanted, time.Time{}, message)
+	return &alert
 }
 
-// faultyCopies returns an alert for the replication error that the primary's node has recorded in a task's assignment, or nil if there is
-// none.
-func faultyCopies(w *world.World, primary *record.Volume, d demand) *api.Alert {
-	if d.fault == nil || !slices.Contains(w.NodesWith(primary), d.fault.Owner()) {
-		return nil
+// inCopyGrace reports whether the primary still has time to place its copies.
+func inCopyGrace(in Input, primary *record.Volume, wanted demand) bool {
+	if wanted.faultyTask != nil {
+		return false // the primary has already reported an error
 	}
 
-	kind, name := api.AlertCopyOld, primary.Key.Name
-	if d.fault.ReplicationKind == reason.KindLacksReplica {
+	// Once the alert is listed, a move or a job update does not restart the grace period.
+	if containsID(in.Before, ID(api.AlertCopyMissing, primary.Key.Name)) {
+		return false
+	}
+
+	// Ignore the update time of a scheduled job, because every run updates the job.
+	start := primarySince(in.World, primary)
+	if wanted.job != nil && !wanted.job.Lifecycle().Scheduled {
+		start = latest(start, wanted.job.UpdatedAt)
+	}
+	return !hasLasted(in.World, start, copyGrace)
+}
+
+// replicationErrorAlert returns an alert for the replication error that the primary's node has recorded in a task, or nil.
+func replicationErrorAlert(w *world.World, primary *record.Volume, wanted demand) *api.Alert {
+	task := wanted.faultyTask
+	if task == nil {
+		return nil
+	}
+	if !slices.Contains(w.NodesWith(primary), task.Owner()) {
+		return nil // the error is not from the primary's node
+	}
+
+	kind := api.AlertCopyOld
+	if task.ReplicationKind == reason.KindLacksReplica {
 		kind = api.AlertCopyMissing
 	}
 
-	why := reason.New(reason.TaskIs, d.fault.Key, d.fault.ReplicationError)
-	a := newVolumeAlert(kind, name, d, time.Time{}, reason.New(reason.CopiesFault, name, d.requestingJob(), why))
-	return &a
+	name := primary.Key.Name
+	why := reason.New(reason.TaskIs, task.Key, task.ReplicationError)
+	message := reason.New(reason.CopiesFault, name, wanted.requestingJob(), why)
+	alert := newVolumeAlert(kind, name, wanted, time.Time{}, message)
+	return &alert
 }
 
-// oldCopies returns an alert if outdated or incomplete copies leave the volume with fewer current copies than requested, or nil. It relies
-// on the reports of the nodes that store the copies. Surplus copies may be outdated without raising an alert.
-func oldCopies(in Input, primary *record.Volume, d demand) *api.Alert {
-	w, name := in.World, primary.Key.Name
+// outdatedCopiesAlert returns an alert about the first copy that its node reports as outdated or incomplete. It returns nil if enough
+// copies are current, so surplus copies may be outdated.
+func outdatedCopiesAlert(in Input, primary *record.Volume, wanted demand) *api.Alert {
+	w := in.World
 	if !hasLasted(w, primarySince(w, primary), copyGrace) {
 		return nil
 	}
 
-	// Count the current copies, and prepare an alert about the first outdated one.
-	var first *api.Alert
+	var firstOutdated *record.Volume
 	current := 0
-	for _, v := range usableReplicas(w, name) {
-		fact, since, old := reported[OldReplica](in, v)
-		if !old {
+	for _, replica := range usableReplicas(w, primary.Key.Name) {
+		_, _, outdated := findVolumeFact[OldReplica](in, replica)
+		if !outdated {
 			current++
-			continue
+		} else if firstOutdated == nil {
+			firstOutdated = replica
 		}
-		if first != nil {
-			continue
-		}
-
-		node := w.NameOf(w.NodeOfVolume(v))
-		a := newVolumeAlert(api.AlertCopyOld, name, d, since, reason.New(reason.CopyStale, name, node, timestamp(fact.Snapshot)))
-		if fact.Snapshot.IsZero() {
-			a = newVolumeAlert(api.AlertCopyMissing, name, d, since, reason.New(reason.CopyIncomplete, name, node))
-		}
-		if !primary.Demand.OutlastsJobs() {
-			a.Message = reason.Join(a.Message, reason.New(reason.UpgradePrimary, w.NameOf(w.NodeOfVolume(primary))).String())
-		}
-		a.Node, first = node, &a
 	}
-
-	if current >= d.Count {
+	if firstOutdated == nil || current >= wanted.Count {
 		return nil
 	}
-	return first
+
+	alert := newOutdatedCopyAlert(in, firstOutdated, wanted)
+	if !primary.Demand.OutlastsJobs() {
+		advice := reason.New(reason.UpgradePrimary, w.NameOf(w.NodeOfVolume(primary)))
+		alert.Message = reason.Join(alert.Message, advice.String())
+	}
+	return &alert
+}
+
+// newOutdatedCopyAlert builds the alert for a copy that its node reports as outdated. A copy without a snapshot counts as missing.
+func newOutdatedCopyAlert(in Input, replica *record.Volume, wanted demand) api.Alert {
+	name := replica.Key.Name
+	node := in.World.NameOf(in.World.NodeOfVolume(replica))
+	fact, since, _ := findVolumeFact[OldReplica](in, replica)
+
+	var alert api.Alert
+	if fact.Snapshot.IsZero() {
+		message := reason.New(reason.CopyIncomplete, name, node)
+		alert = newVolumeAlert(api.AlertCopyMissing, name, wanted, since, message)
+	} else {
+		message := reason.New(reason.CopyStale, name, node, timestamp(fact.Snapshot))
+		alert = newVolumeAlert(api.AlertCopyOld, name, wanted, since, message)
+	}
+	alert.Node = node
+	return alert
 }

@@ -1,0 +1,257 @@
+package alerts
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/core/capacity"
+	"github.com/exitae337/orchestergo/peer/core/reason"
+	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/status"
+	"github.com/exitae337/orchestergo/peer/core/volumes/policy"
+	"github.com/exitae337/orchestergo/peer/core/world"
+)
+
+// newTaskAlert builds the alert about a problem in one slot of the job.
+func newTaskAlert(in Input, job *record.Job, slot record.SlotKey, problem *taskProblem) api.Alert {
+	w := in.World
+	message, command := describeTask(in, job, slot, problem.kind)
+	if earlierVersionServes(w, job, slot) {
+		message = reason.New(reason.PreviousVersionRuns, message)
+	}
+
+	alert := jobAlertWithCommand(problem.kind, job, problem.since, message, command)
+	alert.Task = slot.String()
+
+	task := w.Slots(slot)
+	if task != nil && !task.State.Final() {
+		alert.Node = w.NameOf(task.Owner())
+	}
+	return alert
+}
+
+// describeTask returns the message and the suggested command for an alert of the given kind about the slot.
+func describeTask(in Input, job *record.Job, slot record.SlotKey, kind api.AlertKind) (*reason.Reason, string) {
+	task := in.World.Slots(slot)
+	if task == nil {
+		return describeWaiting(in, job, slot)
+	}
+
+	switch kind {
+	case api.AlertTaskCrashing:
+		return describeCrashes(task)
+	case api.AlertTaskUnhealthy:
+		// Suggest inspecting the task, because only the task has the output of the health check.
+		return reason.New(reason.TaskUnhealthy, slot), fmt.Sprintf(reason.RunInspect, slot)
+	default:
+		return describeUnserved(in, job, task)
+	}
+}
+
+// describeUnserved returns the alert message and the suggested command for a task that has been placed but does not serve.
+func describeUnserved(in Input, job *record.Job, task *record.Assignment) (*reason.Reason, string) {
+	w := in.World
+	slot := task.Key
+	node := w.NameOf(task.Owner())
+	listTasks := fmt.Sprintf(reason.RunTasks, slot.Job)
+
+	if isOnUnresponsiveEngine(w, job, task) {
+		return reason.New(reason.TaskEngineUnresponsive, slot, node), listTasks
+	}
+
+	if task.State == api.Running && !isGone(w, task) {
+		if task.Paused() {
+			return reason.New(reason.TaskPaused, slot, node), fmt.Sprintf(reason.RunRestart, slot)
+		}
+		if message := describeClosedPort(job, task); message != nil {
+			return message, reason.RunServices
+		}
+	}
+
+	if task.IsOver(job) {
+		message := reason.New(reason.TaskStaysDown, slot, slot.Job)
+		return withExit(message, task.Crashes), fmt.Sprintf(reason.RunLogs, slot.Job)
+	}
+
+	stranded := !task.State.Final() && !w.Node(task.Owner()).Up()
+	if stranded && waitsForItsNode(w, job, slot) {
+		return reason.New(reason.TaskNodeUnreachable, slot, node, describeOutlook(w, job, slot)), listTasks
+	}
+	return describeWaiting(in, job, slot)
+}
+
+// describeClosedPort returns a message about an ingress port or a domain for which the task does not listen, or nil.
+func describeClosedPort(job *record.Job, task *record.Assignment) *reason.Reason {
+	if port := unservedPort(job, task); port != nil {
+		return reason.New(reason.TaskNotListening, task.Key, record.TargetOf(*port), port.Published)
+	}
+	if domain := unservedDomain(job, task); domain != nil {
+		port := cmp.Or(domain.Port, api.HTTPPort)
+		return reason.New(reason.DomainTargetNotListening, task.Key, port, domain.Name+domain.Path)
+	}
+	return nil
+}
+
+// describeCrashes returns the alert message and the suggested command for a crashing task. It distinguishes tasks that never start, tasks
+// that crash occasionally, and crash loops.
+func describeCrashes(task *record.Assignment) (*reason.Reason, string) {
+	crashes := task.Crashes
+	if !crashes.Ran && task.StartedAt.IsZero() {
+		return reason.New(reason.TaskNeverStarts, task.Key), fmt.Sprintf(reason.RunTasks, task.Key.Job)
+	}
+
+	showLogs := fmt.Sprintf(reason.RunLogs, task.Key.Job)
+	occasional := crashes.Count < minCrashes && crashes.Relapses >= minRelapses
+	if occasional {
+		message := reason.New(reason.TaskRelapses, task.Key, wholeMinutes(crashes.LongestGap))
+		return withExit(message, crashes), showLogs
+	}
+	return withExit(reason.New(reason.TaskCrashes, task.Key), crashes), showLogs
+}
+
+// withExit extends the message with the exit code of the last crash and whether the task ran out of memory, if known.
+func withExit(message *reason.Reason, c record.Crashes) *reason.Reason {
+	switch {
+	case c.OOM:
+		return reason.New(reason.WithOOM, message, c.ExitCode)
+	case c.ExitCode != 0:
+		return reason.New(reason.WithExitCode, message, c.ExitCode)
+	}
+	return message
+}
+
+// describeWaiting returns the alert message and the suggested command for a slot that is not running on any node.
+func describeWaiting(in Input, job *record.Job, slot record.SlotKey) (*reason.Reason, string) {
+	w := in.World
+	listTasks := fmt.Sprintf(reason.RunTasks, slot.Job)
+	if job.Lifecycle().AtMostOnce && w.Condition(job, slot) == world.Spent {
+		why := reason.New(reason.NotRepeated, slot.Job)
+		return reason.New(reason.TaskWaits, slot, why), listTasks
+	}
+
+	message := reason.New(reason.TaskWaits, slot, whyUnserved(in, job, slot))
+	if policy.Recovery(w).Awaited(job, slot) != nil {
+		return message, listTasks
+	}
+	return message, fmt.Sprintf(reason.RunExplain, slot.Job)
+}
+
+// waitsForItsNode reports whether the slot is waiting for its unreachable node to return, rather than being offered to other nodes.
+func waitsForItsNode(w *world.World, job *record.Job, slot record.SlotKey) bool {
+	if w.Condition(job, slot) == world.Undecided {
+		return true
+	}
+	holders := w.AbsentHolders(job, slot)
+	return holders != nil && slices.Contains(holders.Nodes, w.Slots(slot).Owner())
+}
+
+// describeOutlook explains what will happen to the slot if its node remains unreachable: it fails over, stays, or moves after a delay.
+func describeOutlook(w *world.World, job *record.Job, slot record.SlotKey) *reason.Reason {
+	if job.Lifecycle().AtMostOnce {
+		return reason.New(reason.NotReplacedAtMostOnce)
+	}
+
+	dataUnreachable := w.AbsentHolders(job, slot) != nil && w.BoundNodes(job, slot) != nil
+	if dataUnreachable {
+		if why := status.WhyNoFailoverYet(w, job, slot); why != nil {
+			return why
+		}
+		return reason.New(reason.StaysWithData)
+	}
+
+	if job.Spec.Frozen() {
+		return reason.New(reason.StaysFrozen)
+	}
+	return reason.New(reason.MovesAfter, job.FailoverAfter())
+}
+
+// whyUnserved explains why the slot is not running. It uses only information that every node has, and not auction results, which only the
+// job's coordinator knows.
+func whyUnserved(in Input, job *record.Job, slot record.SlotKey) *reason.Reason {
+	w := in.World
+	if why := w.WhyNoSecret(job); why != nil {
+		return why
+	}
+	if why := whyDataUnavailable(in, job, slot); why != nil {
+		return why
+	}
+
+	if task := w.Slots(slot); task != nil {
+		if task.AwaitsDisk() {
+			return reason.New(reason.AwaitsMount, w.NameOf(task.Owner()))
+		}
+		if task.AwaitsQuorum() {
+			return reason.New(reason.AwaitsLease, w.NameOf(task.Owner()))
+		}
+	}
+
+	// The slot may be tied to nodes that are down or cannot start it yet.
+	if holders := w.AbsentHolders(job, slot); holders != nil {
+		if len(holders.Nodes) > 0 && !holders.Sidecar {
+			return reason.New(reason.HolderUnreachable, holders.Why)
+		}
+		return holders.Why
+	}
+	if blocker := policy.GateAtHolder(w, job, slot).FirstBlocking(); blocker != nil {
+		return blocker.Why
+	}
+	return whyUnplaced(w, job, slot)
+}
+
+// whyDataUnavailable returns a reason if the data of the slot's volumes is not copied yet, lost, misplaced or awaited, or nil otherwise.
+func whyDataUnavailable(in Input, job *record.Job, slot record.SlotKey) *reason.Reason {
+	w := in.World
+	if why := policy.Replicas(w).WhyNoReplica(job, slot); why != nil {
+		return why
+	}
+	if why := whyLost(in, job, slot); why != nil {
+		return why
+	}
+	if why := w.WhyDataMisplaced(job, slot); why != nil {
+		return why
+	}
+	if policy.Recovery(w).Awaited(job, slot) != nil {
+		return reason.New(reason.DataAwaited)
+	}
+	return nil
+}
+
+// whyUnplaced explains why no node has taken a slot whose secrets and data are available.
+func whyUnplaced(w *world.World, job *record.Job, slot record.SlotKey) *reason.Reason {
+	if job.Lifecycle().AtMostOnce && !w.Node(job.Awarder.Node).IsAwarderOf(job) {
+		return reason.New(reason.AwaitsAwarder)
+	}
+
+	task := w.Slots(slot)
+	if task != nil && task.State == api.Failed {
+		return reason.New(reason.LastFailed)
+	}
+	if lacksCapacity(w, job, slot) {
+		return reason.New(reason.NoCapacity)
+	}
+	if node := awaitedNode(w, job, slot); node != nil {
+		return reason.New(reason.AwaitsNode, w.NameOf(node.ID))
+	}
+	return reason.New(reason.NoNodeAccepts)
+}
+
+// whyLost returns a reason if the primary of one of the slot's volumes is missing from its engine, or nil otherwise.
+func whyLost(in Input, job *record.Job, slot record.SlotKey) *reason.Reason {
+	w := in.World
+	for _, name := range job.Spec.BindingVolumes(slot.Slot) {
+		if primary := w.PrimaryOf(name); primary != nil && isLost(in, primary) {
+			return reason.New(reason.DataLostOn, w.NameOf(w.NodeOfVolume(primary)), name)
+		}
+	}
+	return nil
+}
+
+// lacksCapacity reports whether capacity is all that keeps the slot from being placed: no node can take it now, but some node could if the
+// job reserved no resources.
+func lacksCapacity(w *world.World, job *record.Job, slot record.SlotKey) bool {
+	unreserved := *job
+	unreserved.Spec.Resources = api.Resources{}
+	return !capacity.Preemption(w).AnyHasCapacity(job, slot) && capacity.Preemption(w).AnyHasCapacity(&unreserved, slot)
+}
