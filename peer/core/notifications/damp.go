@@ -23,14 +23,22 @@ func (t Times) resolveDelay(n record.Notice) time.Duration {
 	return t.Clear
 }
 
-// suppresses reports whether a new notification for a flapping alert is suppressed. That is the case if the alert was announced recently
-// and its latest occurrence is shorter than DampedHold. Urgent alerts and alerts that are raised late are never suppressed.
-func (v *watch) suppresses(n record.Notice) bool {
-	s := v.seen[n.Alert.ID]
-	if s == nil || n.Open || n.Relapses < dampedAfter || isUrgent(n.Alert) || isListedLate(n.Alert) {
+// suppresses reports whether a new notification for the notice's alert is suppressed because the alert is flapping.
+func (v *watch) suppresses(notice record.Notice) bool {
+	if notice.Open || notice.Relapses < dampedAfter {
+		return false // only a closed notice that has recurred often is damped
+	}
+	if isUrgent(notice.Alert) || isListedLate(notice.Alert) {
 		return false
 	}
-	return v.looked.Sub(n.SaidAt) < v.times.Memory && s.last.Sub(s.since) < v.times.DampedHold
+	sighting := v.sightings[notice.Alert.ID]
+	if sighting == nil {
+		return false
+	}
+
+	announcedRecently := v.lastCheck.Sub(notice.SaidAt) < v.times.Memory
+	brief := sighting.lastSeen.Sub(sighting.since) < v.times.DampedHold
+	return announcedRecently && brief
 }
 
 // isListedLate reports whether the alert is of a kind that is raised only after the fault has affected users for minutes.
@@ -42,13 +50,13 @@ func isListedLate(a api.Alert) bool {
 // or concern this node's unstable connection and are left for the other members to report.
 func (v *watch) coveredIDs(notices []record.Notice) map[string]bool {
 	covered := openIDs(notices)
-	for _, n := range notices {
-		if v.suppresses(n) {
-			covered[n.Alert.ID] = true
+	for _, notice := range notices {
+		if v.suppresses(notice) {
+			covered[notice.Alert.ID] = true
 		}
 	}
 	if v.othersReportOwnLink(notices) {
-		covered[v.flaky.alert.ID] = true
+		covered[v.unstableLink.alert.ID] = true
 	}
 	return covered
 }
@@ -56,8 +64,8 @@ func (v *watch) coveredIDs(notices []record.Notice) map[string]bool {
 // othersReportOwnLink reports whether this node should keep quiet about its own unstable connection, because the other members have already
 // reported it or still have time to do so.
 func (v *watch) othersReportOwnLink(notices []record.Notice) bool {
-	if v.flaky == nil {
+	if v.unstableLink == nil {
 		return false
 	}
-	return v.looked.Sub(v.flaky.since) < 2*v.times.Hold || slices.ContainsFunc(notices, v.isAboutOwnLink)
+	return v.lastCheck.Sub(v.unstableLink.since) < 2*v.times.Hold || slices.ContainsFunc(notices, v.isAboutOwnLink)
 }

@@ -53,9 +53,15 @@ type Times struct {
 func DefaultTimes(speedup int) Times {
 	second := time.Second / time.Duration(speedup)
 	return Times{
-		Poll: 10 * second, Hold: 120 * second, Gather: 30 * second, Clear: 60 * second,
-		Memory: 3600 * second, Remind: 86400 * second,
-		Heartbeat: 60 * second, Retry: 300 * second,
-		DampedHold: 420 * second, DampedClear: 210 * second,
+		Poll:        10 * second,
+		Hold:        120 * second,
+		Gather:      30 * second,
+		Clear:       60 * second,
+		Memory:      3600 * second,
+		Remind:      86400 * second,
+		Heartbeat:   60 * second,
+		Retry:       300 * second,
+		DampedHold:  420 * second,
+		DampedClear: 210 * second,
 	}
 }

@@ -28,31 +28,51 @@ type Item struct {
 // dueItems returns an item for each notice with news for the receiver: an alert that has begun, recurred or been resolved since the last
 // message.
 func dueItems(w *world.World, notices []record.Notice) (items []Item) {
-	// Collect the subjects that still have a problem. An only-relay alert does not mean that the relay is faulty.
-	troubled := map[string]bool{}
-	for _, n := range notices {
-		if n.Open && !isDoubtful(w, n) && n.Alert.Kind != api.AlertOnlyRelay {
-			troubled[n.Alert.About] = true
-		}
-	}
-
-	for _, n := range notices {
-		// Skip a notice if the receiver is up to date. The planted bug, which only the simulator sets, also skips recurrences.
-		if n.Times == 0 && n.Open == n.Told || w.Bug == planted.HidesRelapses && n.Open && !n.SaidAt.IsZero() {
+	troubled := troubledSubjects(w, notices)
+	for _, notice := range notices {
+		if !hasNews(notice) {
 			continue
 		}
 
-		item := Item{Alert: n.Alert, Over: !n.Open, Times: n.Times, Again: !n.SaidAt.IsZero()}
-		if n.Open {
-			item.Times = max(n.Times, 1)
+		announcedBefore := !notice.SaidAt.IsZero()
+		if w.Bug == planted.HidesRelapses && notice.Open && announcedBefore {
+			continue // injected fault: a recurrence is not announced
+		}
+
+		item := Item{Alert: notice.Alert, Again: announcedBefore}
+		if notice.Open {
+			item.Times = max(notice.Times, 1) // an active alert has occurred at least once
 		} else {
-			item.Partly = troubled[n.Alert.About]
-			item.Lasted = max(n.EndedAt.Sub(n.Alert.Since), 0)
-			item.SeenBy = w.Node(n.SeenBy).Name
+			item.Over = true
+			item.Times = notice.Times
+			item.Partly = troubled[notice.Alert.About]
+			item.Lasted = max(notice.EndedAt.Sub(notice.Alert.Since), 0)
+			item.SeenBy = w.Node(notice.SeenBy).Name
 		}
 		items = append(items, item)
 	}
 	return items
+}
+
+// hasNews reports whether the notice has unreported occurrences, or its state differs from what the receiver was last told.
+func hasNews(notice record.Notice) bool {
+	opened := notice.Open && !notice.Told
+	resolved := !notice.Open && notice.Told
+	return notice.Times != 0 || opened || resolved
+}
+
+// troubledSubjects returns the subjects (the About fields) that still have a problem.
+func troubledSubjects(w *world.World, notices []record.Notice) map[string]bool {
+	subjects := map[string]bool{}
+	for _, notice := range notices {
+		if notice.Alert.Kind == api.AlertOnlyRelay {
+			continue // this alert does not mean that the relay is faulty
+		}
+		if notice.Open && !isDoubtful(w, notice) {
+			subjects[notice.Alert.About] = true
+		}
+	}
+	return subjects
 }
 
 // isDoubtful reports whether the notice may be an artifact of a partition and should not be announced. That is the case if only a cut-off
@@ -64,23 +84,20 @@ func isDoubtful(w *world.World, n record.Notice) bool {
 // week is both the number of daily reminders and the number of days between later reminders.
 const week = 7
 
-// reminders returns the reminders that are due, along with any that will be due within half of Remind. Batching them keeps the number of
-// daily messages low.
+// reminders returns the reminders to send. Once one is due, it includes all that will be due soon, to keep the number of messages low.
 func (v *watch) reminders(notices []record.Notice) (items []Item) {
 	anyDue := false
-	for _, n := range notices {
-		// Remind only of announced alerts that are still active and have no other news pending.
-		if !n.Open || !n.Told || n.Times > 0 || v.present(n.Alert.ID) == nil {
+	for _, notice := range notices {
+		if !v.needsReminders(notice) {
 			continue
 		}
 
-		pause := v.times.Remind
-		if n.Reminders >= week {
-			pause *= week
+		dueIn := v.times.reminderInterval(notice) - v.lastCheck.Sub(notice.SaidAt)
+		if dueIn <= 0 {
+			anyDue = true
 		}
-		if left := pause - v.looked.Sub(n.SaidAt); left <= v.times.Remind/2 {
-			items = append(items, Item{Alert: n.Alert, Again: true, Reminder: true})
-			anyDue = anyDue || left <= 0
+		if dueIn <= v.times.Remind/2 {
+			items = append(items, Item{Alert: notice.Alert, Again: true, Reminder: true})
 		}
 	}
 
@@ -90,36 +107,57 @@ func (v *watch) reminders(notices []record.Notice) (items []Item) {
 	return items
 }
 
-// confirmed drops the items about open alerts that this node no longer sees. It refreshes the message and command of the other items,
-// since a notification may have waited for a long time.
-func (v *watch) confirmed(items []Item) (out []Item) {
+// needsReminders reports whether the notice's alert has been announced, is still active, and has no other news pending.
+func (v *watch) needsReminders(notice record.Notice) bool {
+	if notice.Times > 0 {
+		return false
+	}
+	return notice.Open && notice.Told && v.activeSighting(notice.Alert.ID) != nil
+}
+
+// reminderInterval returns the time between two reminders: daily at first, then weekly.
+func (t Times) reminderInterval(notice record.Notice) time.Duration {
+	if notice.Reminders >= week {
+		return week * t.Remind
+	}
+	return t.Remind
+}
+
+// refreshItems brings the items up to date, since a notification may have waited for a long time. It drops the items about open alerts
+// that this node no longer sees, and updates the text of the others.
+func (v *watch) refreshItems(items []Item) (out []Item) {
 	for _, item := range items {
-		s := v.present(item.Alert.ID)
-		if s == nil && !item.Over && item.Alert.ID != tooMany.ID {
+		sighting := v.activeSighting(item.Alert.ID)
+		if sighting == nil {
+			// Resolved alerts and the overflow placeholder are not expected to be seen.
+			if item.Over || item.Alert.ID == overflowAlert.ID {
+				out = append(out, item)
+			}
 			continue
 		}
 
 		// Refresh the text only if that at most doubles the item's size.
-		if s != nil && size(s.alert) <= 2*size(item.Alert) {
-			since := item.Alert.Since
-			item.Alert = s.alert
-			item.Alert.Since = since
+		current := sighting.alert
+		if jsonSize(current) <= 2*jsonSize(item.Alert) {
+			current.Since = item.Alert.Since
+			item.Alert = current
 		}
 		out = append(out, item)
 	}
 	return out
 }
 
-// ordered sorts the items of a message in place. Active alerts come before resolved ones, and each group is ordered by section.
-func ordered(items []Item) []Item {
-	order := func(i Item) int {
-		if i.Over {
-			return section(i.Alert) + aboutJobs + 1
+// sortItems sorts the items of a message in place. Active alerts come before resolved ones, and each group is ordered by section.
+func sortItems(items []Item) {
+	slices.SortStableFunc(items, func(a, b Item) int {
+		switch {
+		case !a.Over && b.Over:
+			return -1
+		case a.Over && !b.Over:
+			return 1
 		}
-		return section(i.Alert)
-	}
-	slices.SortStableFunc(items, func(a, b Item) int { return cmp.Compare(order(a), order(b)) })
-	return items
+		return cmp.Compare(section(a.Alert), section(b.Alert))
+	})
 }
 
 // The sections of a message.
@@ -144,27 +182,33 @@ func section(a api.Alert) int {
 // it.
 func markSent(notices []record.Notice, items []Item, now time.Time) []record.Notice {
 	for _, item := range items {
-		i := slices.IndexFunc(notices, func(n record.Notice) bool { return n.Alert.ID == item.Alert.ID })
+		i := slices.IndexFunc(notices, func(notice record.Notice) bool { return notice.Alert.ID == item.Alert.ID })
 		if i < 0 { // another sender has removed the notice in the meantime
-			i, notices = len(notices), append(notices, record.Notice{Alert: item.Alert})
+			i = len(notices)
+			notices = append(notices, record.Notice{Alert: item.Alert})
 		}
-
-		n := &notices[i]
-		switch {
-		case item.Over:
-			n.Reminders = 0
-		case item.Reminder:
-			n.Reminders++
-		case item.Again && !n.Told:
-			n.Relapses++
-		}
-
-		n.Told = !item.Over
-		n.Unsure = false
-		n.Times = max(n.Times-item.Times, 0)
-		if !item.Over {
-			n.SaidAt = recordTime(now)
-		}
+		markItemSent(&notices[i], item, now)
 	}
 	return notices
+}
+
+// markItemSent records in the notice that the receiver has accepted the item.
+func markItemSent(notice *record.Notice, item Item, now time.Time) {
+	notice.Unsure = false
+	notice.Times = max(notice.Times-item.Times, 0) // the occurrences that remain to be reported
+
+	if item.Over {
+		notice.Told = false
+		notice.Reminders = 0
+		return
+	}
+
+	isRecurrence := item.Again && !notice.Told
+	if item.Reminder {
+		notice.Reminders++
+	} else if isRecurrence {
+		notice.Relapses++
+	}
+	notice.Told = true
+	notice.SaidAt = recordTime(now)
 }

@@ -9,90 +9,113 @@ import (
 
 // merge combines the delivery records that different sender nodes wrote for one receiver into a single view of what the receiver has been
 // told. The caller owns the result.
-func merge(records []*record.Delivery) (out record.Delivery) {
-	var ids []string // alert ids, in order of first appearance
-	versions := map[string][]record.Notice{}
-	for i, d := range records {
-		// The most recently written record provides the sender and the error state.
-		if i == 0 || d.WrittenAt.After(out.WrittenAt) {
-			out.WrittenAt = d.WrittenAt
-			out.Sender = d.Sender
-			out.FailingSince = d.FailingSince
-			out.Error = d.Error
-		}
-		out.SentAt = later(out.SentAt, d.SentAt)
-		out.PausedUntil = later(out.PausedUntil, d.PausedUntil)
+func merge(records []*record.Delivery) record.Delivery {
+	if len(records) == 0 {
+		return record.Delivery{}
+	}
 
-		for _, n := range d.Notices {
-			id := n.Alert.ID
-			if versions[id] == nil {
-				ids = append(ids, id)
-			}
-			versions[id] = append(versions[id], n)
-		}
+	newest := slices.MaxFunc(records, func(a, b *record.Delivery) int { return a.WrittenAt.Compare(b.WrittenAt) })
+	merged := record.Delivery{WrittenAt: newest.WrittenAt, Sender: newest.Sender, Notices: mergeNotices(records)}
+	for _, delivery := range records {
+		merged.SentAt = later(merged.SentAt, delivery.SentAt)
+		merged.PausedUntil = later(merged.PausedUntil, delivery.PausedUntil)
 	}
 
 	// The receiver counts as failing only if every sender failed. Otherwise the fault may be one sender's own network connection.
-	if slices.ContainsFunc(records, func(d *record.Delivery) bool { return d.Error == "" }) {
-		out.FailingSince = time.Time{}
-		out.Error = ""
+	anySucceeded := slices.ContainsFunc(records, func(delivery *record.Delivery) bool { return delivery.Error == "" })
+	if !anySucceeded {
+		merged.FailingSince = newest.FailingSince
+		merged.Error = newest.Error
+	}
+	return merged
+}
+
+// mergeNotices returns one notice for each alert in the records, in order of first appearance.
+func mergeNotices(records []*record.Delivery) (merged []record.Notice) {
+	var ids []string
+	versions := map[string][]record.Notice{}
+	for _, delivery := range records {
+		for _, notice := range delivery.Notices {
+			id := notice.Alert.ID
+			if versions[id] == nil {
+				ids = append(ids, id)
+			}
+			versions[id] = append(versions[id], notice)
+		}
 	}
 
 	for _, id := range ids {
-		out.Notices = append(out.Notices, mergeNotice(versions[id], len(records)))
+		current := withoutOutdated(versions[id])
+		merged = append(merged, mergeNotice(current, len(records)))
 	}
-	return out
+	return merged
 }
 
 // mergeNotice combines the versions of one notice that different senders wrote. The sender count includes senders that have no version of
 // the notice.
-//
-// The result is Open if any version is open, and Told if any version was announced. If the senders disagree, it is marked Unsure, because
-// the receiver's last message is unknown: a sender that considers the alert resolved may have announced that.
 func mergeNotice(versions []record.Notice, senderCount int) record.Notice {
-	versions = withoutOutdated(versions)
+	// Start from the version that describes the alert best.
 	merged := slices.MaxFunc(versions, func(a, b record.Notice) int { return weight(a) - weight(b) })
-
-	var open, told int
-	for _, n := range versions {
-		if n.Open {
-			open++
-		}
-		if n.Told {
-			told++
-		}
-		merged.Unsure = merged.Unsure || n.Unsure
-		merged.Times = max(merged.Times, n.Times)
-		merged.SaidAt = later(merged.SaidAt, n.SaidAt)
-		merged.EndedAt = later(merged.EndedAt, n.EndedAt)
-		merged.Relapses = max(merged.Relapses, n.Relapses)
-		merged.Reminders = max(merged.Reminders, n.Reminders)
+	for _, version := range versions {
+		merged.Open = merged.Open || version.Open
+		merged.Told = merged.Told || version.Told
+		merged.Unsure = merged.Unsure || version.Unsure
+		merged.Times = max(merged.Times, version.Times)
+		merged.SaidAt = later(merged.SaidAt, version.SaidAt)
+		merged.EndedAt = later(merged.EndedAt, version.EndedAt)
+		merged.Relapses = max(merged.Relapses, version.Relapses)
+		merged.Reminders = max(merged.Reminders, version.Reminders)
 	}
 
-	merged.Open = open > 0
-	merged.Told = told > 0
-
-	partlyOpen := merged.Open && open < len(versions)
-	partlyTold := merged.Told && told < senderCount
-	if partlyOpen || partlyTold {
+	// A sender that considers the alert resolved may have announced that, so the receiver's last message is unknown.
+	if sendersDisagree(versions, senderCount) {
 		merged.Unsure = true
 	}
 	return merged
 }
 
-// withoutOutdated drops each version whose last notification another sender has already reported as resolved.
+// sendersDisagree reports whether only some versions of a notice are open, or only some senders have announced its alert.
+func sendersDisagree(versions []record.Notice, senderCount int) bool {
+	var open, announced int
+	for _, version := range versions {
+		if version.Open {
+			open++
+		}
+		if version.Told {
+			announced++
+		}
+	}
+
+	partlyOpen := open > 0 && open < len(versions)
+	partlyAnnounced := announced > 0 && announced < senderCount
+	return partlyOpen || partlyAnnounced
+}
+
+// withoutOutdated returns the versions of a notice that are not outdated.
 func withoutOutdated(versions []record.Notice) []record.Notice {
-	return slices.DeleteFunc(slices.Clone(versions), func(n record.Notice) bool {
-		endsIt := func(o record.Notice) bool { return settled(o) && o.SaidAt.Equal(n.SaidAt) }
-		return n.Told && n.Times == 0 && slices.ContainsFunc(versions, endsIt)
-	})
+	return slices.DeleteFunc(slices.Clone(versions), func(version record.Notice) bool { return isOutdated(version, versions) })
+}
+
+// isOutdated reports whether another sender has already reported the version's last notification as resolved.
+func isOutdated(version record.Notice, all []record.Notice) bool {
+	fullyAnnounced := version.Told && version.Times == 0
+	if !fullyAnnounced {
+		return false
+	}
+
+	for _, other := range all {
+		if isFinished(other) && other.SaidAt.Equal(version.SaidAt) {
+			return true
+		}
+	}
+	return false
 }
 
 // weight ranks the versions of a notice for merging. The version with the highest weight describes the alert best. A finished notice ranks
 // lowest, followed by a notice from a node that was cut off.
 func weight(n record.Notice) int {
 	switch {
-	case settled(n):
+	case isFinished(n):
 		return 0
 	case n.CutOff:
 		return 1

@@ -19,157 +19,245 @@ const (
 	maxSentence   = 400
 )
 
-// tooMany is a placeholder for all alerts that exceed the size limit of the notices.
-var tooMany = api.Alert{
-	ID: "more", Kind: "more", About: "the cluster", Message: "too many alerts to report individually", Command: "orch status",
+// overflowAlert is a placeholder for all alerts that exceed the size limit of the notices.
+var overflowAlert = api.Alert{
+	ID:      "more",
+	Kind:    "more",
+	About:   "the cluster",
+	Message: "too many alerts to report individually",
+	Command: "orch status",
 }
 
 // update reconciles a receiver's notices with the alerts that this node has observed. It opens notices for new alerts, closes the notices
 // of resolved alerts, and drops notices that are no longer needed. It modifies the slice in place and returns it.
 func (v *watch) update(w *world.World, notices []record.Notice) []record.Notice {
 	for i := range notices {
-		n := &notices[i]
-		if n.SaidAt.Sub(w.Now) > record.ClockLimit { // written by a clock that was ahead
-			n.SaidAt = recordTime(w.Now)
+		notice := &notices[i]
+		if notice.SaidAt.Sub(w.Now) > record.ClockLimit { // written by a clock that was ahead
+			notice.SaidAt = recordTime(w.Now)
 		}
-
-		// Reopen the notice if the alert returned before its resolution was known to be delivered.
-		s := v.present(n.Alert.ID)
-		if s != nil && !n.Open && (n.Told || n.Times > 0) {
-			n.Open, n.Unsure = true, n.Told
-		}
-
-		// Announce the alert again if its cause has changed.
-		if s != nil && hasNewCause(*n, s.alert) {
-			n.Alert.Message = reason.Cut(s.alert.Message, maxSentence)
-			n.Alert.Command = s.alert.Command
-			n.Times = 1
-			n.Relapses++
-		}
-
-		// Announce the alert again if the receiver may believe that it is resolved.
-		if s != nil && n.Open && n.Unsure && v.isOldEnough(s) {
-			n.Unsure, n.Times = false, max(n.Times, 1)
+		if sighting := v.activeSighting(notice.Alert.ID); sighting != nil {
+			v.updateActiveNotice(notice, sighting)
 		}
 	}
 
-	notices, overflows := v.begin(w, notices)
-	v.end(w, notices, overflows)
+	updated, overflows := v.openNotices(w, notices)
+	v.closeNotices(w, updated, overflows)
+	return slices.DeleteFunc(updated, func(notice record.Notice) bool { return v.canForget(notice, w.Now) })
+}
 
-	// Keep a finished notice only while it is needed to recognize a recurrence or to damp flapping.
-	return slices.DeleteFunc(notices, func(n record.Notice) bool {
-		mayRelapse := !n.SaidAt.IsZero() && w.Now.Sub(later(n.SaidAt, n.EndedAt)).Abs() < v.times.Memory
-		staysDamped := n.Relapses >= dampedAfter && v.seen[n.Alert.ID] != nil
-		return settled(n) && !mayRelapse && !staysDamped
-	})
+// updateActiveNotice updates the existing notice of an alert that is active now. Setting Times makes the next message announce the alert.
+func (v *watch) updateActiveNotice(notice *record.Notice, current *sighting) {
+	// Reopen the notice if the alert returned before its resolution was known to be delivered.
+	resolutionPending := notice.Told || notice.Times > 0
+	if !notice.Open && resolutionPending {
+		notice.Open = true
+		notice.Unsure = notice.Told
+	}
+
+	// Announce the alert again if its cause has changed.
+	if hasNewCause(*notice, current.alert) {
+		notice.Alert.Message = reason.Cut(current.alert.Message, maxSentence)
+		notice.Alert.Command = current.alert.Command
+		notice.Times = 1
+		notice.Relapses++
+	}
+
+	// Announce the alert again if the receiver may believe that it is resolved.
+	if notice.Open && notice.Unsure && v.isOldEnough(current) {
+		notice.Unsure = false
+		notice.Times = max(notice.Times, 1)
+	}
+}
+
+// canForget reports whether the notice is finished and no longer needed.
+func (v *watch) canForget(notice record.Notice, now time.Time) bool {
+	if !isFinished(notice) {
+		return false
+	}
+	if notice.Relapses >= dampedAfter && v.sightings[notice.Alert.ID] != nil {
+		return false // the notice still damps a flapping alert
+	}
+	if notice.SaidAt.IsZero() {
+		return true // the alert was never announced
+	}
+
+	// Keep the notice for a while to recognize a recurrence.
+	lastActivity := later(notice.SaidAt, notice.EndedAt)
+	return now.Sub(lastActivity).Abs() >= v.times.Memory
 }
 
 // hasNewCause reports whether an announced run_missed alert now suggests a different command, which makes the advice sent earlier obsolete.
-// Each change counts as a recurrence, so alternating causes produce only a few messages.
-func hasNewCause(n record.Notice, a api.Alert) bool {
-	told := n.Open && n.Told && n.Times == 0
-	return told && a.Kind == api.AlertRunMissed && a.Command != n.Alert.Command && n.Relapses < dampedAfter
+func hasNewCause(notice record.Notice, alert api.Alert) bool {
+	if alert.Kind != api.AlertRunMissed {
+		return false
+	}
+
+	// Each change counts as a recurrence, so alternating causes produce only a few messages.
+	if notice.Relapses >= dampedAfter {
+		return false
+	}
+
+	announced := notice.Open && notice.Told && notice.Times == 0
+	return announced && alert.Command != notice.Alert.Command
 }
 
-// begin opens a notice for each alert that is ready to be announced, and returns the updated notices. It also reports whether any alert was
-// left out because of the size limit. A single placeholder notice represents such alerts.
-func (v *watch) begin(w *world.World, notices []record.Notice) (_ []record.Notice, overflows bool) {
+// openNotices opens a notice for each alert that is ready to be announced, and returns the updated notices. It also reports whether any
+// alert was left out because of the size limit.
+func (v *watch) openNotices(w *world.World, notices []record.Notice) ([]record.Notice, bool) {
 	covered := v.coveredIDs(notices)
-	alerts := v.begun(covered)
+	alerts := v.alertsToAnnounce(covered)
 	if len(alerts) == 0 {
 		return notices, false
 	}
 
-	// Near the size limit, drop finished notices. Repeating a flapping alert is better than missing a new one.
-	used := size(notices)
-	if used > maxJobNotices-maxJobNotices/8 {
-		notices = slices.DeleteFunc(notices, settled)
-		used = size(notices)
-	}
-
-	indexByID := make(map[string]int, len(notices))
-	for i, n := range notices {
-		indexByID[n.Alert.ID] = i
-	}
-
-	// openNotice opens or reopens the alert's notice. It returns false if a new notice is needed and the limit is reached.
-	openNotice := func(a api.Alert, limit int) bool {
-		a.Message = reason.Cut(a.Message, maxSentence)
-		i, known := indexByID[a.ID]
-		if !known {
-			if used >= limit {
-				return false
-			}
-			used += size(record.Notice{Alert: a, SeenBy: w.Self, Open: true, Told: true, Unsure: true, Times: 1, SaidAt: w.Now})
-			i, notices = len(notices), append(notices, record.Notice{})
+	list := newNoticeList(notices)
+	overflows := false
+	for _, alert := range alerts {
+		if list.fits(alert) {
+			v.openNotice(w, list, alert)
+		} else {
+			overflows = true
 		}
-
-		n := &notices[i]
-		n.Alert = a
-		n.SeenBy = w.Self
-		n.Open = true
-
-		// Mark an alert that has been seen only during a partition, unless it is the alert about the partition itself.
-		n.CutOff = v.cutOff != "" && v.cutOff != a.ID && (n.CutOff || n.Times == 0)
-		n.Times++
-		return true
 	}
 
-	for _, a := range alerts {
-		limit := maxNotices
-		if section(a) == aboutJobs {
-			limit = maxJobNotices
-		}
-		overflows = !openNotice(a, limit) || overflows
+	// One placeholder, which is exempt from the limit, represents the alerts that were left out.
+	if overflows && !covered[overflowAlert.ID] {
+		placeholder := overflowAlert
+		placeholder.Since = recordTime(w.Now)
+		v.openNotice(w, list, placeholder)
 	}
-
-	if overflows && !covered[tooMany.ID] {
-		a := tooMany
-		a.Since = recordTime(w.Now)
-		openNotice(a, used+1) // the placeholder is exempt from the limit
-	}
-	return notices, overflows
+	return list.notices, overflows
 }
 
-// end closes the notices of alerts that have been absent for long enough to count as resolved. To batch messages, it then also closes the
-// notices that would be resolved within Gather. The placeholder for omitted alerts stays open while the notices overflow.
-func (v *watch) end(w *world.World, notices []record.Notice, overflows bool) {
-	ending := map[int]time.Time{} // the end time of each alert, by notice index
-	anyOver := false
+// openNotice opens or reopens the alert's notice, and counts one more occurrence to report.
+func (v *watch) openNotice(w *world.World, list *noticeList, alert api.Alert) {
+	alert.Message = reason.Cut(alert.Message, maxSentence)
+	notice := list.findOrAdd(w, alert)
+	notice.Alert = alert
+	notice.SeenBy = w.Self
+	notice.Open = true
 
-	// Keep a notice open while its subject has another alert that is not announced yet. The fault may only have changed its kind.
-	unannounced := v.recentSubjects(openIDs(notices))
-	for _, n := range notices {
-		if v.suppresses(n) && v.present(n.Alert.ID) != nil {
-			unannounced[n.Alert.About] = true
-		}
+	// Mark an alert that has been seen only during a partition, unless it is the alert about the partition itself.
+	seenInPartition := v.cutOffID != "" && v.cutOffID != alert.ID
+	seenWhileConnected := notice.Times != 0 && !notice.CutOff
+	notice.CutOff = seenInPartition && !seenWhileConnected
+
+	notice.Times++
+}
+
+// A noticeList holds a receiver's notices while new ones are added, and tracks their size.
+type noticeList struct {
+	notices   []record.Notice
+	indexByID map[string]int // of the notices that the list started with
+	size      int            // in bytes of JSON
+}
+
+// newNoticeList returns a list of the given notices. It may modify the slice.
+func newNoticeList(notices []record.Notice) *noticeList {
+	list := &noticeList{notices: notices, size: jsonSize(notices)}
+
+	// Near the size limit, drop finished notices. Repeating a flapping alert is better than missing a new one.
+	const nearlyFull = maxJobNotices - maxJobNotices/8
+	if list.size > nearlyFull {
+		list.notices = slices.DeleteFunc(list.notices, isFinished)
+		list.size = jsonSize(list.notices)
 	}
 
-	for i, n := range notices {
-		if !n.Open || unannounced[n.Alert.About] || overflows && n.Alert.ID == tooMany.ID {
-			continue
-		}
-		needed := v.times.resolveDelay(n)
-		if missing := v.missingFor(w, n); missing >= needed-v.times.Gather {
-			ending[i] = w.Now.Add(-min(missing, needed)) // the alert could not be observed before then
-			anyOver = anyOver || missing >= needed
-		}
+	list.indexByID = make(map[string]int, len(list.notices))
+	for i, notice := range list.notices {
+		list.indexByID[notice.Alert.ID] = i
+	}
+	return list
+}
+
+// fits reports whether the alert already has a notice, or the size limit allows a new one.
+func (l *noticeList) fits(alert api.Alert) bool {
+	if _, ok := l.indexByID[alert.ID]; ok {
+		return true
+	}
+	if section(alert) == aboutJobs {
+		return l.size < maxJobNotices
+	}
+	return l.size < maxNotices
+}
+
+// findOrAdd returns the alert's notice, appending an empty one if there is none.
+func (l *noticeList) findOrAdd(w *world.World, alert api.Alert) *record.Notice {
+	if i, ok := l.indexByID[alert.ID]; ok {
+		return &l.notices[i]
 	}
 
-	// Close nothing until at least one alert is fully resolved. Only the simulator sets the planted bug.
-	if !anyOver || w.Bug == planted.NeverEndsAlerts {
+	// Reserve space for the fields that are set later.
+	filled := record.Notice{Alert: alert, SeenBy: w.Self, Open: true, Told: true, Unsure: true, Times: 1, SaidAt: w.Now}
+	l.size += jsonSize(filled)
+
+	l.notices = append(l.notices, record.Notice{})
+	return &l.notices[len(l.notices)-1]
+}
+
+// closeNotices closes the notices of resolved alerts. To batch messages, it waits until one alert has been absent for long enough, and
+// then also closes the notices that would follow within Gather.
+func (v *watch) closeNotices(w *world.World, notices []record.Notice, overflows bool) {
+	if w.Bug == planted.NeverEndsAlerts {
+		return // injected fault: no alert is ever resolved
+	}
+
+	candidates := v.closableNotices(notices, overflows)
+	isResolved := func(notice *record.Notice) bool { return v.missingFor(w, *notice) >= v.times.resolveDelay(*notice) }
+	if !slices.ContainsFunc(candidates, isResolved) {
 		return
 	}
 
-	for i, at := range ending {
-		n := &notices[i]
-		n.Open = false
-		n.EndedAt = recordTime(at)
-
-		// Drop the pending announcement if the alert was an artifact of a partition, or another sender has already delivered it.
-		if n.CutOff || n.Told && n.Times == 1 {
-			n.Times = 0
+	for _, notice := range candidates {
+		absence := v.missingFor(w, *notice)
+		delay := v.times.resolveDelay(*notice)
+		if absence >= delay-v.times.Gather {
+			endedAgo := min(absence, delay) // the alert could not be observed before then
+			closeNotice(notice, w.Now.Add(-endedAgo))
 		}
+	}
+}
+
+// closableNotices returns the open notices that may be closed once their alerts have disappeared.
+func (v *watch) closableNotices(notices []record.Notice, overflows bool) []*record.Notice {
+	unannounced := v.unannouncedSubjects(notices)
+	closable := make([]*record.Notice, 0, len(notices))
+	for i, notice := range notices {
+		if !notice.Open {
+			continue
+		}
+		if unannounced[notice.Alert.About] {
+			continue // the subject has a new alert, so the fault may only have changed its kind
+		}
+		if overflows && notice.Alert.ID == overflowAlert.ID {
+			continue // the placeholder stays open while alerts are left out
+		}
+		closable = append(closable, &notices[i])
+	}
+	return closable
+}
+
+// unannouncedSubjects returns the subjects of the active alerts that are too recent to be announced or are suppressed.
+func (v *watch) unannouncedSubjects(notices []record.Notice) map[string]bool {
+	subjects := v.recentSubjects(openIDs(notices))
+	for _, notice := range notices {
+		if v.suppresses(notice) && v.activeSighting(notice.Alert.ID) != nil {
+			subjects[notice.Alert.About] = true
+		}
+	}
+	return subjects
+}
+
+// closeNotice marks the notice's alert as resolved.
+func closeNotice(notice *record.Notice, endedAt time.Time) {
+	notice.Open = false
+	notice.EndedAt = recordTime(endedAt)
+
+	// Drop the pending announcement if the alert was an artifact of a partition, or another sender has already delivered it.
+	alreadyDelivered := notice.Told && notice.Times == 1
+	if notice.CutOff || alreadyDelivered {
+		notice.Times = 0
 	}
 }
 
@@ -184,8 +272,8 @@ func openIDs(notices []record.Notice) map[string]bool {
 	return open
 }
 
-// size returns the length of the value's JSON encoding.
-func size(v any) int {
+// jsonSize returns the length of the value's JSON encoding.
+func jsonSize(v any) int {
 	b, _ := json.Marshal(v) // a value that cannot be encoded fails again as a record
 	return len(b)
 }
@@ -193,5 +281,5 @@ func size(v any) int {
 // recordTime converts a time to the form stored in records: UTC, in whole seconds.
 func recordTime(t time.Time) time.Time { return t.UTC().Truncate(time.Second) }
 
-// settled reports whether the notice is finished: its alert is resolved and nothing remains to be sent.
-func settled(n record.Notice) bool { return !n.Open && !n.Told && n.Times == 0 }
+// isFinished reports whether the notice is finished: its alert is resolved and nothing remains to be sent.
+func isFinished(n record.Notice) bool { return !n.Open && !n.Told && n.Times == 0 }

@@ -25,16 +25,28 @@ func Ranks(w *world.World) []api.NodeID {
 // IsFirst reports whether this node should be the one to send notifications, given its own readiness. The most ready node sends, and ties
 // go to the node that comes first in the ranking. IsFirst queries as few other nodes as possible.
 func IsFirst(self api.NodeID, own Readiness, ranks []api.NodeID, readinessOf func(api.NodeID) Readiness) bool {
-	at := slices.Index(ranks, self)
-	switch {
-	case at < 0, own == Idle:
-		return false
-	case slices.ContainsFunc(ranks[:at], func(id api.NodeID) bool { return readinessOf(id) >= own }):
+	position := slices.Index(ranks, self)
+	if position < 0 || own == Idle {
 		return false
 	}
 
+	// A higher-ranked node wins if it is at least as ready.
+	for _, id := range ranks[:position] {
+		if readinessOf(id) >= own {
+			return false
+		}
+	}
+
 	// A lower-ranked node wins only if it is more ready, which is impossible if this node is Warm.
-	return own == Warm || !slices.ContainsFunc(ranks[at+1:], func(id api.NodeID) bool { return readinessOf(id) > own })
+	if own == Warm {
+		return true
+	}
+	for _, id := range ranks[position+1:] {
+		if readinessOf(id) > own {
+			return false
+		}
+	}
+	return true
 }
 
 // Route lists the nodes that should try to deliver a message, in order. Normally the node that last reached the receiver comes first, then
@@ -42,19 +54,29 @@ func IsFirst(self api.NodeID, own Readiness, ranks []api.NodeID, readinessOf fun
 func Route(w *world.World, send Send) []api.NodeID {
 	// Rotate the other nodes with each consecutive failure, so that all get a turn although only a few are tried each time.
 	others := slices.DeleteFunc(Ranks(w), func(id api.NodeID) bool { return id == w.Self })
-	if len(others) > 0 {
-		k := send.Failures % len(others)
-		others = slices.Concat(others[k:], others[:k])
-	}
+	others = rotateLeft(others, send.Failures)
 
 	// Delivery stops at the first node that gets no answer, so every second such attempt starts with another node.
 	if send.unanswered%2 == 1 {
 		return append(others, w.Self)
 	}
 
-	d := merge(inTable(w, send.Receiver))
-	if i := slices.IndexFunc(others, func(id api.NodeID) bool { return w.NameOf(id) == d.Sender }); i >= 0 && d.Error == "" {
-		return slices.Concat(others[i:i+1], []api.NodeID{w.Self}, others[:i], others[i+1:])
+	delivery := merge(storedDeliveries(w, send.Receiver))
+	i := slices.IndexFunc(others, func(id api.NodeID) bool { return w.NameOf(id) == delivery.Sender })
+	if i < 0 || delivery.Error != "" { // no other node is known to reach the receiver
+		return append([]api.NodeID{w.Self}, others...)
 	}
-	return append([]api.NodeID{w.Self}, others...)
+
+	lastSender := others[i]
+	rest := slices.Delete(others, i, i+1)
+	return append([]api.NodeID{lastSender, w.Self}, rest...)
+}
+
+// rotateLeft returns the ids rotated to the left by the given number of places.
+func rotateLeft(ids []api.NodeID, places int) []api.NodeID {
+	if len(ids) == 0 {
+		return ids
+	}
+	start := places % len(ids)
+	return slices.Concat(ids[start:], ids[:start])
 }

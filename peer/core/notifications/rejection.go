@@ -10,7 +10,10 @@ import (
 // probe is the alert that is sent in place of a rejected message. It tells the reader where to look, and its delivery proves that the
 // receiver works.
 var probe = api.Alert{
-	ID: "rejected", Kind: "rejected", About: "this receiver", Command: "orch status",
+	ID:      "rejected",
+	Kind:    "rejected",
+	About:   "this receiver",
+	Command: "orch status",
 	Message: "this receiver rejected a message and may miss alerts",
 }
 
@@ -33,7 +36,9 @@ func (r *rejection) choose(due []Item, now time.Time) []Item {
 	if r.limit > 0 {
 		return due[:min(len(due), r.limit)]
 	}
-	if others := slices.DeleteFunc(due, func(item Item) bool { return r.held[item.Alert.ID] }); len(others) > 0 {
+
+	others := slices.DeleteFunc(due, func(item Item) bool { return r.held[item.Alert.ID] })
+	if len(others) > 0 {
 		return others
 	}
 
@@ -53,9 +58,9 @@ func (r *rejection) noteAccepted(items []Item) {
 	}
 }
 
-// rejected records that the receiver rejected a message with the given items, and reports whether the receiver is known to accept other
+// noteRejected records that the receiver rejected a message with the given items, and reports whether the receiver is known to accept other
 // messages. If so, the batch size is halved. Otherwise the items are held back until another message succeeds.
-func (r *rejection) rejected(items []Item) (works bool) {
+func (r *rejection) noteRejected(items []Item) (works bool) {
 	if r.limit > 0 {
 		r.limit = max(len(items)/2, 1)
 		return true

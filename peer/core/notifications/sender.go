@@ -1,8 +1,6 @@
 package notifications
 
 import (
-	"cmp"
-	"slices"
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
@@ -15,27 +13,27 @@ import (
 // Step. It calls Done with the result of each Send, and stores [Sender.Unstored] after Step and after Done. A Sender is not safe for
 // concurrent use.
 type Sender struct {
-	times   Times
-	writer  record.Writer
-	watch   watch
-	first   bool                // this node was the elected sender at the last step
-	alive   int                 // how many members were up at the last step
-	version uint64              // the Minor of the last record that this boot has written for itself
-	calls   map[string]*attempt // by receiver
+	times        Times
+	writer       record.Writer
+	watch        watch
+	wasFirst     bool                   // this node was the elected sender at the last step
+	membersAlive int                    // how many members were up at the last step
+	version      uint64                 // the Minor of the last record that this boot has written for itself
+	retries      map[string]*retryState // by receiver
 
-	// written holds this sender's records that are not in the table yet. They take effect anyway, so messages are not repeated when the
+	// pending holds this sender's records that are not in the table yet. They take effect anyway, so messages are not repeated when the
 	// table rejects writes.
-	written map[record.DeliveryKey]*record.Delivery
+	pending map[record.DeliveryKey]*record.Delivery
 }
 
-// An attempt holds the retry state for one receiver.
-type attempt struct {
-	of         uint64    // the incarnation of the receiver
-	busy       bool      // a Send is under way
-	next       time.Time // no Send begins before this
-	failures   int       // the number of consecutive failures
-	unanswered int       // how many of these failures were calls without an answer
-	rejection  rejection
+// A retryState holds the retry state for one receiver.
+type retryState struct {
+	incarnation uint64    // the incarnation of the receiver
+	busy        bool      // a Send is under way
+	nextCall    time.Time // no Send begins before this
+	failures    int       // the number of consecutive failures
+	unanswered  int       // how many of these failures were calls without an answer
+	rejection   rejection
 }
 
 // A Send is a request to call a receiver's webhook once.
@@ -45,9 +43,9 @@ type Send struct {
 	Others   int    // the number of active alerts that are not in Items
 	Failures int    // how many calls before it have failed in a row
 
-	began      time.Time
-	unanswered int           // see [attempt]
-	rest       time.Duration // the delay before the next Send if this one succeeds
+	startedAt  time.Time
+	unanswered int           // see [retryState]
+	delayAfter time.Duration // the delay before the next Send if this one succeeds
 }
 
 // A Result is the outcome of a Send.
@@ -65,14 +63,19 @@ const maxPause = 24 * time.Hour
 // NewSender returns a Sender that stamps its records with the given writer.
 func NewSender(times Times, writer record.Writer) *Sender {
 	return &Sender{
-		times: times, writer: writer, watch: watch{times: times},
-		calls: map[string]*attempt{}, written: map[record.DeliveryKey]*record.Delivery{},
+		times:   times,
+		writer:  writer,
+		watch:   watch{times: times},
+		retries: map[string]*retryState{},
+		pending: map[record.DeliveryKey]*record.Delivery{},
 	}
 }
 
 // Look records the current alerts. The list must be complete, and this node must be ready.
 func (s *Sender) Look(w *world.World, alerts []api.Alert) {
-	s.first = s.first && s.Readiness(w.Now) != Idle // after a stall, another node has taken over
+	if s.Readiness(w.Now) == Idle {
+		s.wasFirst = false // after a stall, another node has taken over
+	}
 	s.watch.observe(w, alerts)
 }
 
@@ -80,45 +83,36 @@ func (s *Sender) Look(w *world.World, alerts []api.Alert) {
 // come first. If it is chosen anyway, it still sends every message.
 func (s *Sender) Readiness(now time.Time) Readiness {
 	r := s.watch.readiness(now)
-	if r == Warm && now.Sub(s.watch.cutTo) < s.times.DampedHold {
+	if r == Warm && now.Sub(s.watch.lastCutOff) < s.times.DampedHold {
 		return Cold
 	}
 	return r
 }
 
-// Step returns the webhook calls to make now. The isFirst argument is the result of [IsFirst]. A node sends only once it has been first for
-// two consecutive steps. This keeps a single late answer from creating a second sender, and gives the previous sender's records time to
-// arrive.
+// Step returns the webhook calls to make now. The isFirst argument is the result of [IsFirst].
 func (s *Sender) Step(w *world.World, isFirst bool) (sends []Send) {
-	isSender := isFirst && s.first
-	s.first = isFirst
+	// A node sends only once it has been first for two consecutive steps. This keeps a single late answer from creating
+	// a second sender, and gives the previous sender's records time to arrive.
+	isSender := isFirst && s.wasFirst
+	s.wasFirst = isFirst
+
 	s.tidy(w)
 	s.noteReconnections(w)
 
-	var covered []map[string]bool
-	for _, r := range w.Index.SortedReceivers() {
-		if r.Off {
+	var covered []map[string]bool // for each alert receiver, the alerts that need no new notice
+	for _, receiver := range w.Index.SortedReceivers() {
+		if receiver.Off {
 			continue
 		}
 
-		retry := s.attempt(r)
-		send := Send{Receiver: r, Failures: retry.failures, began: w.Now, unanswered: retry.unanswered}
-		delivery := merge(s.deliveries(w, r))
-		var wanted bool
-		if r.Format == api.ReceiverHeartbeat {
-			// Heartbeats stop while alerts cannot be delivered to any receiver.
-			wanted = !s.times.allFail(w, s.deliveries)
-		} else {
-			if isSender && s.watch.looked.Equal(w.Now) {
-				s.compose(w, &delivery, &send)
+		delivery := merge(s.deliveries(w, receiver))
+		if isSender {
+			if send, ok := s.startSend(w, receiver, &delivery); ok {
+				sends = append(sends, send)
 			}
-			covered = append(covered, s.watch.coveredIDs(delivery.Notices))
-			wanted = len(send.Items) > 0
 		}
-
-		if wanted && isSender && !retry.busy && !w.Now.Before(retry.next) && !isPaused(delivery, w.Now) {
-			retry.busy = true
-			sends = append(sends, send)
+		if receiver.Format != api.ReceiverHeartbeat {
+			covered = append(covered, s.watch.coveredIDs(delivery.Notices))
 		}
 	}
 
@@ -126,80 +120,68 @@ func (s *Sender) Step(w *world.World, isFirst bool) (sends []Send) {
 	return sends
 }
 
-// noteReconnections shortens the retry delays when a member has become reachable again, because the calls may have failed due to this
-// node's own network connection. It skips receivers whose failures were all timeouts.
-func (s *Sender) noteReconnections(w *world.World) {
-	alive, _ := w.MembersAlive()
-	soon := w.Now.Add(s.times.Gather) // the other members are back by then
-	for _, a := range s.calls {
-		if alive > s.alive && a.failures > a.unanswered && a.next.After(soon) {
-			a.next = soon
+// startSend updates the receiver's delivery record and returns the call to make. It returns false if there is nothing to send or the
+// receiver may not be called yet.
+func (s *Sender) startSend(w *world.World, receiver *record.Receiver, delivery *record.Delivery) (Send, bool) {
+	retry := s.retryStateOf(receiver)
+	send := Send{Receiver: receiver, Failures: retry.failures, startedAt: w.Now, unanswered: retry.unanswered}
+
+	if receiver.Format == api.ReceiverHeartbeat {
+		// Heartbeats stop while alerts cannot be delivered to any receiver.
+		if s.times.allFail(w, s.deliveries) {
+			return Send{}, false
+		}
+	} else {
+		s.compose(w, delivery, &send)
+		if len(send.Items) == 0 {
+			return Send{}, false
 		}
 	}
-	s.alive = alive
+
+	if retry.busy || w.Now.Before(retry.nextCall) || isPaused(*delivery, w.Now) {
+		return Send{}, false
+	}
+	retry.busy = true
+	return send, true
 }
 
-// compose updates a receiver's delivery record from the observed alerts, queues the record for storage, and fills in the message to send. A
-// node that is not Warm sends only urgent alerts.
-func (s *Sender) compose(w *world.World, d *record.Delivery, send *Send) {
-	r := send.Receiver
-	var items []Item
-	switch {
-	case s.watch.readiness(w.Now) == Warm:
-		d.Notices = s.watch.update(w, d.Notices)
-		items = append(dueItems(w, d.Notices), s.watch.reminders(d.Notices)...)
-		items = slices.DeleteFunc(items, func(i Item) bool { return announcesReceiverDown(i, r) })
-
-		// With nothing to send, no call could ever clear the error, so clear it here.
-		if len(items) == 0 {
-			d.FailingSince = time.Time{}
-			d.Error = ""
-		}
-		items = s.attempt(r).rejection.choose(ordered(s.watch.confirmed(items)), w.Now)
-	case s.watch.seesUrgent():
-		d.Notices, _ = s.watch.begin(w, d.Notices)
-		items = slices.DeleteFunc(s.watch.confirmed(dueItems(w, d.Notices)), func(i Item) bool { return i.Over || !isUrgent(i.Alert) })
-	default:
+// noteReconnections shortens the retry delays when a member has become reachable again, because the calls may have failed due to this
+// node's own network connection.
+func (s *Sender) noteReconnections(w *world.World) {
+	alive, _ := w.MembersAlive()
+	reconnected := alive > s.membersAlive
+	s.membersAlive = alive
+	if !reconnected {
 		return
 	}
 
-	s.write(w, r, s.deliveries(w, r), *d)
-
-	// When this node's connection recovers, it may reach the receiver before it reaches the other members. Send only the alert about being
-	// cut off, and give the members time to show that they are healthy.
-	if at := slices.IndexFunc(items, func(i Item) bool { return i.Alert.ID == s.watch.cutOff }); at >= 0 && send.Failures > 0 {
-		items = items[at : at+1]
-		send.rest = s.times.Clear
+	soon := w.Now.Add(s.times.Gather) // the other members are back by then
+	for _, retry := range s.retries {
+		if retry.failures <= retry.unanswered {
+			continue // all failures, if any, were timeouts
+		}
+		if retry.nextCall.After(soon) {
+			retry.nextCall = soon
+		}
 	}
-
-	// Count the active alerts that this message does not mention.
-	others := openIDs(slices.DeleteFunc(slices.Clone(d.Notices), func(n record.Notice) bool { return isDoubtful(w, n) }))
-	for _, item := range items {
-		delete(others, item.Alert.ID)
-	}
-	send.Items = items
-	send.Others = len(others)
-}
-
-// announcesReceiverDown reports whether the item announces that the given receiver is down. Such an item is not sent to that receiver,
-// because it would be false on arrival.
-func announcesReceiverDown(item Item, r *record.Receiver) bool {
-	return !item.Over && item.Alert.Kind == api.AlertReceiverDown && item.Alert.About == "receiver "+r.Name
 }
 
 // allFail reports whether every enabled alert receiver has been failing for at least one heartbeat interval. It returns false if there is
 // no such receiver. The callback supplies each receiver's delivery records.
-func (t Times) allFail(w *world.World, recordsOf func(*world.World, *record.Receiver) []*record.Delivery) (fail bool) {
-	for _, r := range w.Index.SortedReceivers() {
-		if r.Off || r.Format == api.ReceiverHeartbeat {
+func (t Times) allFail(w *world.World, recordsOf func(*world.World, *record.Receiver) []*record.Delivery) bool {
+	failing := 0
+	for _, receiver := range w.Index.SortedReceivers() {
+		if receiver.Off || receiver.Format == api.ReceiverHeartbeat {
 			continue
 		}
-		if since := merge(recordsOf(w, r)).FailingSince; since.IsZero() || w.Now.Sub(since).Abs() < t.Heartbeat {
+
+		since := merge(recordsOf(w, receiver)).FailingSince
+		if since.IsZero() || w.Now.Sub(since).Abs() < t.Heartbeat {
 			return false
 		}
-		fail = true
+		failing++
 	}
-	return fail
+	return failing > 0
 }
 
 // isPaused reports whether a pause that the receiver requested is still in effect. A pause longer than maxPause is ignored, because it was
@@ -209,91 +191,144 @@ func isPaused(d record.Delivery, now time.Time) bool {
 	return left > 0 && left <= maxPause+record.ClockLimit
 }
 
-// attempt returns the retry state for the receiver. The state starts fresh if the receiver is new or was recreated.
-func (s *Sender) attempt(r *record.Receiver) *attempt {
-	if a := s.calls[r.Name]; a == nil || a.of != r.Stamp.Major {
-		s.calls[r.Name] = &attempt{of: r.Stamp.Major}
+// retryStateOf returns the retry state for the receiver. The state starts fresh if the receiver is new or was recreated.
+func (s *Sender) retryStateOf(r *record.Receiver) *retryState {
+	if a := s.retries[r.Name]; a == nil || a.incarnation != r.Stamp.Major {
+		s.retries[r.Name] = &retryState{incarnation: r.Stamp.Major}
 	}
-	return s.calls[r.Name]
+	return s.retries[r.Name]
 }
 
 // Done records the result of a Send and schedules the next call to the receiver. A failed message is not queued: a later step sends
 // whatever is due at that time.
 func (s *Sender) Done(w *world.World, send Send, result Result) {
 	// Ignore the result if the receiver was removed or recreated during the call.
-	r := w.Index.Receiver(send.Receiver.Name)
-	if r == nil || r.Stamp.Major != send.Receiver.Stamp.Major {
+	receiver := w.Index.Receiver(send.Receiver.Name)
+	if receiver == nil || receiver.Stamp.Major != send.Receiver.Stamp.Major {
 		return
 	}
 
-	retry, records := s.attempt(r), s.deliveries(w, r)
-	d := merge(records)
+	retry := s.retryStateOf(receiver)
 	retry.busy = false
+	records := s.deliveries(w, receiver)
+	delivery := merge(records)
 
-	// If the receiver accepts other messages, this message is at fault and the receiver is not failing.
-	if result.Rejected && send.Items != nil && retry.rejection.rejected(send.Items) {
-		// Give up on an alert that is rejected on its own, by treating it as delivered.
-		if len(send.Items) == 1 {
-			d.Notices = markSent(d.Notices, send.Items, w.Now)
+	if result.Rejected && !send.isHeartbeat() {
+		acceptsOthers := retry.rejection.noteRejected(send.Items)
+		if acceptsOthers {
+			recordBadMessage(&delivery, send.Items, w.Now)
+			s.write(w, receiver, records, delivery)
+			return
 		}
-		d.Error = ""
-		d.FailingSince = time.Time{}
-		s.write(w, r, records, d)
-		return
-	}
-
-	d.Sender, d.Error = result.Node, result.Error
-	d.PausedUntil = time.Time{}
-	if result.Pause > 0 {
-		d.PausedUntil = w.Now.Add(min(result.Pause, maxPause)).UTC()
-	}
-
-	wait := send.rest
-	if result.Error != "" {
-		wait = timing.Backoff{Min: s.times.Poll, Max: s.times.Retry}.At(retry.failures)
-		d.FailingSince = cmp.Or(d.FailingSince, recordTime(w.Now))
-		retry.failures = retry.failures + 1
-	} else {
-		d.FailingSince, retry.failures = time.Time{}, 0
-		retry.unanswered = 0
-	}
-
-	// A call that timed out may have been delivered. Wait as long as possible, because each retry may create a duplicate.
-	if result.Unanswered {
-		wait = s.times.Retry
-		retry.unanswered++
-	}
-
-	// A Send without items is a heartbeat.
-	switch {
-	case send.Items == nil && result.Error == "":
-		wait = s.times.Heartbeat
-	case send.Items == nil:
-		wait = min(wait, s.times.Heartbeat)
-	case result.Error == "":
-		d.Notices, d.SentAt = markSent(d.Notices, send.Items, w.Now), recordTime(w.Now)
-		retry.rejection.noteAccepted(send.Items)
 	}
 
 	// Subtract half a poll interval to round to the nearest step.
-	retry.next = send.began.Add(wait - s.times.Poll/2)
-	s.write(w, r, records, d)
+	delay := s.times.nextCallDelay(send, result, retry.failures)
+	retry.nextCall = send.startedAt.Add(delay - s.times.Poll/2)
+
+	retry.noteResult(send, result)
+	recordResult(&delivery, send, result, w.Now)
+	s.write(w, receiver, records, delivery)
+}
+
+func (s Send) isHeartbeat() bool { return s.Items == nil }
+
+// recordBadMessage updates the delivery record after a working receiver has rejected a message. The receiver does not count as failing.
+func recordBadMessage(delivery *record.Delivery, items []Item, now time.Time) {
+	// Give up on an alert that is rejected on its own, by treating it as delivered.
+	if len(items) == 1 {
+		delivery.Notices = markSent(delivery.Notices, items, now)
+	}
+	delivery.Error = ""
+	delivery.FailingSince = time.Time{}
+}
+
+// recordResult updates the delivery record with the result of a call.
+func recordResult(delivery *record.Delivery, send Send, result Result, now time.Time) {
+	delivery.Sender = result.Node
+	delivery.Error = result.Error
+	delivery.PausedUntil = time.Time{}
+	if result.Pause > 0 {
+		delivery.PausedUntil = now.Add(min(result.Pause, maxPause)).UTC()
+	}
+
+	if result.Error != "" {
+		if delivery.FailingSince.IsZero() {
+			delivery.FailingSince = recordTime(now)
+		}
+		return
+	}
+
+	delivery.FailingSince = time.Time{}
+	if !send.isHeartbeat() {
+		delivery.Notices = markSent(delivery.Notices, send.Items, now)
+		delivery.SentAt = recordTime(now)
+	}
+}
+
+// noteResult counts a failed call, or resets the counters after a successful one.
+func (r *retryState) noteResult(send Send, result Result) {
+	if result.Error != "" {
+		r.failures++
+	} else {
+		r.failures = 0
+		r.unanswered = 0
+		if !send.isHeartbeat() {
+			r.rejection.noteAccepted(send.Items)
+		}
+	}
+
+	if result.Unanswered {
+		r.unanswered++
+	}
+}
+
+// nextCallDelay returns how long to wait after a call, given the number of consecutive failures before it.
+func (t Times) nextCallDelay(send Send, result Result, failures int) time.Duration {
+	if send.isHeartbeat() && result.Error == "" {
+		return t.Heartbeat
+	}
+
+	var delay time.Duration
+	switch {
+	case result.Unanswered:
+		// A call that timed out may have been delivered. Wait as long as possible, because each retry may create a duplicate.
+		delay = t.Retry
+	case result.Error != "":
+		delay = timing.Backoff{Min: t.Poll, Max: t.Retry}.At(failures)
+	default:
+		delay = send.delayAfter
+	}
+
+	// Retry a failed heartbeat no later than the next one is due.
+	if send.isHeartbeat() {
+		return min(delay, t.Heartbeat)
+	}
+	return delay
 }
 
 // FailingSince returns when calls to the receiver started failing, or the zero time if the last call succeeded.
 func FailingSince(w *world.World, r *record.Receiver) time.Time {
-	return merge(inTable(w, r)).FailingSince
+	return merge(storedDeliveries(w, r)).FailingSince
 }
 
 // Show returns the API representation of the receiver, including its delivery status.
-func Show(w *world.World, r *record.Receiver, times Times) api.Receiver {
-	d := merge(inTable(w, r))
-	if r.Format == api.ReceiverHeartbeat && !r.Off && times.allFail(w, inTable) {
-		d.Error = "heartbeats are paused because all alert receivers are failing"
+func Show(w *world.World, receiver *record.Receiver, times Times) api.Receiver {
+	delivery := merge(storedDeliveries(w, receiver))
+	if receiver.Format == api.ReceiverHeartbeat && !receiver.Off && times.allFail(w, storedDeliveries) {
+		delivery.Error = "heartbeats are paused because all alert receivers are failing"
 	}
 	return api.Receiver{
-		Name: r.Name, Format: r.Format, Host: r.Host, Off: r.Off, CreatedAt: time.UnixMilli(int64(r.Stamp.Major)).UTC(),
-		SentAt: record.TimeOrNil(d.SentAt), Sender: d.Sender, Waiting: len(dueItems(w, d.Notices)),
-		FailingSince: record.TimeOrNil(d.FailingSince), Error: d.Error, ClusterName: r.ClusterName,
+		Name:         receiver.Name,
+		Format:       receiver.Format,
+		Host:         receiver.Host,
+		Off:          receiver.Off,
+		CreatedAt:    time.UnixMilli(int64(receiver.Stamp.Major)).UTC(),
+		SentAt:       record.TimeOrNil(delivery.SentAt),
+		Sender:       delivery.Sender,
+		Waiting:      len(dueItems(w, delivery.Notices)),
+		FailingSince: record.TimeOrNil(delivery.FailingSince),
+		Error:        delivery.Error,
+		ClusterName:  receiver.ClusterName,
 	}
 }

@@ -14,59 +14,105 @@ const requestCountWarmup = 5 * time.Minute
 
 // missingFor returns how long the notice's alert has been absent, counting only time during which this node would have seen the alert. It
 // returns 0 if the absence does not prove that the problem is resolved.
-func (v *watch) missingFor(w *world.World, n record.Notice) time.Duration {
-	// If this node and the node that saw the alert cannot query each other, both act as senders, and the other may still see it.
-	if observer := w.Node(n.SeenBy); n.SeenBy != w.Self && observer.Alive && (observer.Unsynced || observer.GossipOnly) {
+func (v *watch) missingFor(w *world.World, notice record.Notice) time.Duration {
+	if v.mayStillBeActive(w, notice) {
 		return 0
 	}
-	if isUnproven(w, n.Alert) || lacksPrimary(w, n.Alert) || v.isAboutOwnLink(n) {
-		return 0
+
+	// Exclude the time when this node's view was stale.
+	alert := notice.Alert
+	start := later(v.absentSince(alert.ID), v.lastStale)
+
+	// Exclude the time when the affected node was unreachable.
+	downAt, wasDown := v.lastDown[alert.Node]
+	if wasDown && needsItsNode(alert) {
+		start = later(start, downAt)
+	}
+
+	// A relay may only be idle because the nodes behind it have failed.
+	if alert.Kind == api.AlertOnlyRelay {
+		start = later(start, v.lastRelayedDown)
+	}
+	return v.lastCheck.Sub(start)
+}
+
+// mayStillBeActive reports whether the notice's problem may persist even if this node does not list its alert.
+func (v *watch) mayStillBeActive(w *world.World, notice record.Notice) bool {
+	// If this node and the node that saw the alert cannot query each other, both act as senders, and the other may still see it.
+	observer := w.Node(notice.SeenBy)
+	disconnected := observer.Unsynced || observer.GossipOnly
+	if notice.SeenBy != w.Self && observer.Alive && disconnected {
+		return true
 	}
 
 	// A restarted agent needs time to detect failing requests again.
-	if n.Alert.Kind == api.AlertDomainFailing && v.looked.Sub(v.booted) < requestCountWarmup {
-		return 0
-	}
-
-	// Count from the last sighting if it is recent enough. Otherwise count from when this node learned of the notice, because the other
-	// side of a partition may have seen the alert until then.
-	start := cmp.Or(v.openAt[n.Alert.ID], v.looked)
-	if s := v.seen[n.Alert.ID]; s != nil && start.Sub(s.last) <= v.times.Hold+v.times.Clear {
-		start = s.last
-	}
-
-	// Exclude the time when this node's view was stale or the affected node was unreachable.
-	missing := v.looked.Sub(later(start, v.stale))
-	if at, ok := v.awayAt[n.Alert.Node]; ok && needsItsNode(n.Alert) {
-		missing = min(missing, v.looked.Sub(at))
-	}
-	if n.Alert.Kind == api.AlertOnlyRelay { // the relay may only be idle because the nodes behind it have failed
-		missing = min(missing, v.looked.Sub(v.relayedAwayAt))
-	}
-	return missing
-}
-
-// isUnproven reports whether the alert is about a wanted task that has not yet proved to be healthy. The task is still starting, is on an
-// unreachable node, or was unhealthy and has not passed a health check since.
-func isUnproven(w *world.World, a api.Alert) bool {
-	id, err := api.ParseTaskID(a.Task)
-	if a.Dismissible || err != nil {
-		return false
-	}
-
-	j := w.Job(id.Job)
-	if j == nil || j.Removed || !w.Wants(j, id.Index) {
-		return false
-	}
-
-	attempt := w.Slots(j.Slot(id.Index))
-	switch {
-	case attempt == nil, attempt.IsOver(j):
-		return false
-	case a.Kind == api.AlertTaskUnhealthy && (attempt.State != api.Running || attempt.WhyUnhealthy() != nil):
+	if notice.Alert.Kind == api.AlertDomainFailing && v.lastCheck.Sub(v.lastBoot) < requestCountWarmup {
 		return true
 	}
-	return !attempt.State.Final() && (attempt.State != api.Running || !w.Node(attempt.Owner()).Up())
+	return isUnproven(w, notice.Alert) || lacksPrimary(w, notice.Alert) || v.isAboutOwnLink(notice)
+}
+
+// absentSince returns the time from which the absence of an alert with an open notice is counted.
+func (v *watch) absentSince(id string) time.Time {
+	learnedAt := v.learnedAt(id)
+	sighting := v.sightings[id]
+	if sighting != nil && learnedAt.Sub(sighting.lastSeen) <= v.times.Hold+v.times.Clear {
+		return sighting.lastSeen
+	}
+
+	// There is no recent sighting. The other side of a partition may have seen the alert until this node learned of the notice.
+	return learnedAt
+}
+
+// learnedAt returns when this node learned of the alert's open notice. For a new notice, that is the last check.
+func (v *watch) learnedAt(id string) time.Time {
+	return cmp.Or(v.openSince[id], v.lastCheck)
+}
+
+// isUnproven reports whether the alert is about a wanted task that has not yet proved to be healthy.
+func isUnproven(w *world.World, alert api.Alert) bool {
+	if alert.Dismissible {
+		return false // the alert is about a past event
+	}
+	task := wantedTask(w, alert.Task)
+	if task == nil {
+		return false
+	}
+
+	// A task that was unhealthy must pass a health check first.
+	running := task.State == api.Running
+	if alert.Kind == api.AlertTaskUnhealthy {
+		healthy := running && task.WhyUnhealthy() == nil
+		if !healthy {
+			return true
+		}
+	}
+
+	if task.State.Final() {
+		return false
+	}
+
+	// The task is unproven while it is starting or its node is unreachable.
+	return !running || !w.Node(task.Owner()).Up()
+}
+
+// wantedTask returns the assignment of the task with the given id, or nil unless the task exists and should run.
+func wantedTask(w *world.World, taskID string) *record.Assignment {
+	id, err := api.ParseTaskID(taskID)
+	if err != nil {
+		return nil
+	}
+
+	job := w.Job(id.Job)
+	if job == nil || job.Removed || !w.Wants(job, id.Index) {
+		return nil
+	}
+
+	task := w.Slots(job.Slot(id.Index))
+	if task == nil || task.IsOver(job) {
+		return nil
+	}
+	return task
 }
 
 // lacksPrimary reports whether the alert is about missing or outdated copies of a volume whose primary is unreachable. The copies cannot
@@ -85,7 +131,10 @@ func lacksPrimary(w *world.World, a api.Alert) bool {
 
 // needsItsNode reports whether the alert's resolution can be observed only while the node that it names is up. Other alerts about jobs and
 // data can also be resolved by another node taking over.
-func needsItsNode(a api.Alert) bool {
-	ofCopy := a.Kind == api.AlertCopyDamaged || a.Kind == api.AlertCopyBlocked
-	return section(a) == aboutNodes || a.Kind == api.AlertPortClosed || a.Kind == api.AlertDomainFailing || ofCopy
+func needsItsNode(alert api.Alert) bool {
+	switch alert.Kind {
+	case api.AlertPortClosed, api.AlertDomainFailing, api.AlertCopyDamaged, api.AlertCopyBlocked:
+		return true
+	}
+	return section(alert) == aboutNodes
 }

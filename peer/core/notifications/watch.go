@@ -1,7 +1,6 @@
 package notifications
 
 import (
-	"cmp"
 	"maps"
 	"slices"
 	"time"
@@ -15,151 +14,210 @@ import (
 // A watch tracks how long this node has observed each alert. It uses only the local clock and ignores the alerts' Since fields, which may
 // come from other nodes' clocks.
 type watch struct {
-	times         Times
-	began         time.Time             // the start of the current uninterrupted series of checks
-	looked        time.Time             // the time of the last check
-	stale         time.Time             // the last check at which this node's view was stale
-	seen          map[string]*sighting  // by alert id; includes recently ended alerts
-	listed        []*sighting           // the values of seen in list order, followed by the ended alerts
-	awayAt        map[string]time.Time  // when each member was last unreachable or starting, by name
-	relayedAwayAt time.Time             // when a member behind NAT was last unreachable
-	openAt        map[string]time.Time  // when this node learned of each open notice, by alert id
-	boots         map[api.NodeID]string // the boot id of each node
-	booted        time.Time             // when a new boot id was last seen
-	cutOff        string                // the id of the alert that this node cannot reach most members, or ""
-	cutAt         time.Time             // when the current cutOff began
-	cutTo         time.Time             // the last check at which cutOff was set
-	flaky         *sighting             // the cut-off alert if it is still listed although the members are back, or nil
+	times           Times
+	startedAt       time.Time             // the start of the current uninterrupted series of checks
+	lastCheck       time.Time             // the time of the last check
+	lastStale       time.Time             // the last check at which this node's view was stale
+	sightings       map[string]*sighting  // by alert id; includes recently ended alerts
+	inOrder         []*sighting           // the values of sightings in list order, followed by the ended alerts
+	lastDown        map[string]time.Time  // when each member was last unreachable or starting, by name
+	lastRelayedDown time.Time             // when a member behind NAT was last unreachable
+	openSince       map[string]time.Time  // when this node learned of each open notice, by alert id
+	boots           map[api.NodeID]string // the boot id of each node
+	lastBoot        time.Time             // when a new boot id was last seen
+	cutOffID        string                // the id of the alert that this node cannot reach most members, or ""
+	cutOffSince     time.Time             // when the current partition began
+	lastCutOff      time.Time             // the last check at which cutOffID was set
+	unstableLink    *sighting             // the cut-off alert if it is still listed although the members are back, or nil
 }
 
 // A sighting records when this node observed one alert.
 type sighting struct {
-	alert api.Alert
-	since time.Time // the start of the alert's latest uninterrupted occurrence
-	last  time.Time // the last check that saw the alert
-	// lasted is the start of an occurrence that has lasted for Hold and should be announced. It is reset to zero once the notices of all
-	// receivers cover that occurrence.
-	lasted time.Time
+	alert    api.Alert
+	since    time.Time // the start of the alert's latest uninterrupted occurrence
+	lastSeen time.Time // the last check that saw the alert
+	// pendingSince is the start of an occurrence that has lasted for Hold and should be announced. It is reset to zero once the notices
+	// of all receivers cover that occurrence.
+	pendingSince time.Time
 }
 
-// observe records the current alerts, tracks how long each one has been continuously active, and marks the alerts that have lasted long
-// enough to be announced. After a long gap between calls, it starts from scratch.
+// observe records the current alerts and the state of the members. After a long gap between calls, it starts from scratch.
 func (v *watch) observe(w *world.World, alerts []api.Alert) {
-	now := w.Now
-	if v.readiness(now) == Idle {
-		*v = watch{times: v.times, began: now, seen: map[string]*sighting{}, awayAt: map[string]time.Time{}}
+	if v.readiness(w.Now) == Idle {
+		*v = watch{
+			times:     v.times,
+			startedAt: w.Now,
+			sightings: map[string]*sighting{},
+			lastDown:  map[string]time.Time{},
+		}
 	}
 	if !w.IsCurrent() {
-		v.stale = now
+		v.lastStale = w.Now
 	}
 
-	listed := make([]*sighting, 0, len(v.listed))
-	for _, a := range alerts {
-		s := v.seen[a.ID]
+	active := v.recordSightings(w, alerts)
+	ended := v.expireSightings(w.Now)
+	v.inOrder = slices.Concat(active, ended)
+	v.lastCheck = w.Now
+
+	v.noteOwnLink(w, alerts)
+	v.noteBoots(w)
+	v.noteMembers(w)
+}
+
+// recordSightings records that the alerts are active now, marks the ones that should be announced, and returns their sightings.
+func (v *watch) recordSightings(w *world.World, alerts []api.Alert) []*sighting {
+	active := make([]*sighting, 0, len(alerts))
+	for _, alert := range alerts {
+		current := v.sightings[alert.ID]
 		switch {
-		case s == nil:
-			s = &sighting{since: now}
-			v.seen[a.ID] = s
-		case s.last.Equal(now):
+		case current == nil:
+			current = &sighting{since: w.Now}
+			v.sightings[alert.ID] = current
+		case current.lastSeen.Equal(w.Now):
 			continue // the list has the id twice
-		case !s.last.Equal(v.looked):
+		case !current.lastSeen.Equal(v.lastCheck):
 			// The alert was absent at the previous check, so a new occurrence starts.
-			s.since = now
+			current.since = w.Now
 		}
 
-		s.alert = a
-		s.last = now
-		listed = append(listed, s)
-
-		// Mark the alert as ready to be announced. Only the simulator sets the planted bug.
-		if isUrgent(a) || v.isOldEnough(s) && w.IsCurrent() || w.Bug == planted.SaysAlertsAtOnce {
-			s.lasted = s.since
+		current.alert = alert
+		current.lastSeen = w.Now
+		if v.shouldAnnounce(w, current) {
+			current.pendingSince = current.since
 		}
+		active = append(active, current)
 	}
+	return active
+}
 
-	// Remember ended alerts for a while.
-	for _, s := range v.listed {
+// shouldAnnounce reports whether an active alert is urgent, or has lasted long enough and this node's view is current.
+func (v *watch) shouldAnnounce(w *world.World, current *sighting) bool {
+	if w.Bug == planted.SaysAlertsAtOnce {
+		return true // injected fault: an alert is announced however short it is
+	}
+	if isUrgent(current.alert) {
+		return true
+	}
+	return v.isOldEnough(current) && w.IsCurrent()
+}
+
+// expireSightings forgets the alerts that ended long ago, and returns the sightings of the ended alerts that are still remembered.
+func (v *watch) expireSightings(now time.Time) (ended []*sighting) {
+	for _, sighting := range v.inOrder {
+		if sighting.lastSeen.Equal(now) {
+			continue // the alert is still active
+		}
+
+		absence := now.Sub(sighting.lastSeen)
+		if absence > v.times.Memory {
+			delete(v.sightings, sighting.alert.ID)
+			continue
+		}
+
 		// Drop the pending announcement. If the sender had died, this node would have taken over by now.
-		if now.Sub(s.last) > v.times.Hold+v.times.Clear {
-			s.lasted = time.Time{}
+		if absence > v.times.Hold+v.times.Clear {
+			sighting.pendingSince = time.Time{}
 		}
-		if now.Sub(s.last) > v.times.Memory {
-			delete(v.seen, s.alert.ID)
-		} else if !s.last.Equal(now) {
-			listed = append(listed, s)
-		}
+		ended = append(ended, sighting)
 	}
-
-	v.looked, v.listed = now, listed
-	v.noteMembers(w, alerts)
+	return ended
 }
 
-// noteMembers records which members are unreachable or have restarted, and whether this node is cut off from the majority.
-func (v *watch) noteMembers(w *world.World, alerts []api.Alert) {
-	if v.cutOff == "" {
-		v.cutAt = w.Now
+// noteOwnLink records whether this node is cut off from the majority or has an unstable connection.
+func (v *watch) noteOwnLink(w *world.World, alerts []api.Alert) {
+	// If the node was connected at the previous check, a partition found below begins now.
+	if v.cutOffID == "" {
+		v.cutOffSince = w.Now
 	}
 
-	v.cutOff = ""
-	v.flaky = nil
-	for _, a := range alerts {
-		switch {
-		case a.Kind != api.AlertNodeCutOff || a.Node != w.NameOf(w.Self):
-			// The alert is not about this node being cut off.
-		case w.SeesHalfOfMembers():
+	v.cutOffID = ""
+	v.unstableLink = nil
+	for _, alert := range alerts {
+		if alert.Kind != api.AlertNodeCutOff || alert.Node != w.NameOf(w.Self) {
+			continue
+		}
+
+		if w.SeesHalfOfMembers() {
 			// The members are reachable but the alert is still listed, so the connection counts as unstable.
-			v.flaky = v.seen[a.ID]
-		default:
-			v.cutOff = a.ID
-			v.cutTo = w.Now
-		}
-	}
-
-	maps.DeleteFunc(v.awayAt, func(_ string, at time.Time) bool { return w.Now.Sub(at) > v.times.Memory })
-
-	before := v.boots
-	v.boots = map[api.NodeID]string{}
-	for id, n := range w.Nodes {
-		if boot, known := before[id]; !known || boot != n.Boot {
-			v.booted = w.Now
-		}
-		v.boots[id] = n.Boot
-		if n.IsMember() && (!n.Up() || n.State == world.StateStarting) {
-			v.awayAt[w.NameOf(id)] = w.Now
-			if n.Undialable || n.Via != "" {
-				v.relayedAwayAt = w.Now
-			}
+			v.unstableLink = v.sightings[alert.ID]
+		} else {
+			v.cutOffID = alert.ID
+			v.lastCutOff = w.Now
 		}
 	}
 }
 
-// noteOpen takes one set of alert ids per receiver: the alerts that have an open notice or are suppressed. It records when this node first
-// saw each id, and clears the pending announcement of every alert that is in all of the sets.
-func (v *watch) noteOpen(opens []map[string]bool) {
-	openAt := map[string]time.Time{}
-	for _, open := range opens {
-		for id := range open {
-			openAt[id] = cmp.Or(v.openAt[id], v.looked)
+// noteBoots records the boot id of each node, and the time if any node is new or has restarted.
+func (v *watch) noteBoots(w *world.World) {
+	boots := map[api.NodeID]string{}
+	for id, node := range w.Nodes {
+		previous, known := v.boots[id]
+		if !known || previous != node.Boot {
+			v.lastBoot = w.Now
 		}
+		boots[id] = node.Boot
 	}
-	v.openAt = openAt
+	v.boots = boots
+}
 
-	for _, s := range v.listed {
-		if !slices.ContainsFunc(opens, func(open map[string]bool) bool { return !open[s.alert.ID] }) {
-			s.lasted = time.Time{}
+// noteMembers records which members are unreachable or starting, and forgets old entries.
+func (v *watch) noteMembers(w *world.World) {
+	maps.DeleteFunc(v.lastDown, func(_ string, at time.Time) bool { return w.Now.Sub(at) > v.times.Memory })
+
+	for id, node := range w.Nodes {
+		if !node.IsMember() {
+			continue
+		}
+		if node.Up() && node.State != world.StateStarting {
+			continue
+		}
+
+		v.lastDown[w.NameOf(id)] = w.Now
+		behindNAT := node.Undialable || node.Via != ""
+		if behindNAT {
+			v.lastRelayedDown = w.Now
 		}
 	}
 }
 
-// readiness returns how well prepared this node is to send. It is Idle if it has not checked the alerts recently. It is Cold if it has
-// watched for less than Hold, has a stale view, or was cut off less than Hold ago. Otherwise it is Warm.
+// noteOpen records which alerts have an open notice or are suppressed, given one set of alert ids per receiver.
+func (v *watch) noteOpen(coveredByReceiver []map[string]bool) {
+	openSince := map[string]time.Time{}
+	for _, covered := range coveredByReceiver {
+		for id := range covered {
+			openSince[id] = v.learnedAt(id)
+		}
+	}
+	v.openSince = openSince
+
+	// An announcement is no longer pending once the notices of all receivers cover it.
+	for _, sighting := range v.inOrder {
+		if allContain(coveredByReceiver, sighting.alert.ID) {
+			sighting.pendingSince = time.Time{}
+		}
+	}
+}
+
+func allContain(sets []map[string]bool, id string) bool {
+	for _, set := range sets {
+		if !set[id] {
+			return false
+		}
+	}
+	return true
+}
+
+// readiness returns how well prepared this node is to send.
 func (v *watch) readiness(now time.Time) Readiness {
-	switch {
-	case v.looked.IsZero() || now.Sub(v.looked) > v.times.Clear:
-		return Idle
-	case now.Sub(v.began) < v.times.Hold, v.stale.Equal(v.looked):
-		return Cold
-	case v.cutOff != "" && v.looked.Sub(v.cutAt) < v.times.Hold:
+	if v.lastCheck.IsZero() || now.Sub(v.lastCheck) > v.times.Clear {
+		return Idle // the alerts have not been checked recently
+	}
+
+	justStarted := now.Sub(v.startedAt) < v.times.Hold
+	staleView := v.lastStale.Equal(v.lastCheck)
+	justCutOff := v.cutOffID != "" && v.lastCheck.Sub(v.cutOffSince) < v.times.Hold
+	if justStarted || staleView || justCutOff {
 		return Cold
 	}
 	return Warm
@@ -167,13 +225,16 @@ func (v *watch) readiness(now time.Time) Readiness {
 
 // isAboutOwnLink reports whether the notice is the other members' open report that this node is unreachable, while this node's connection
 // is still unstable.
-func (v *watch) isAboutOwnLink(n record.Notice) bool {
-	return v.flaky != nil && n.Open && n.Alert.Kind == api.AlertNodeAway && n.Alert.Node == v.flaky.alert.Node
+func (v *watch) isAboutOwnLink(notice record.Notice) bool {
+	if v.unstableLink == nil || !notice.Open {
+		return false
+	}
+	return notice.Alert.Kind == api.AlertNodeAway && notice.Alert.Node == v.unstableLink.alert.Node
 }
 
 // isOldEnough reports whether an alert is old enough to be announced: its latest occurrence has lasted for Hold, or it is urgent.
 func (v *watch) isOldEnough(s *sighting) bool {
-	return isUrgent(s.alert) || s.last.Sub(s.since) >= v.times.Hold
+	return isUrgent(s.alert) || s.lastSeen.Sub(s.since) >= v.times.Hold
 }
 
 // isUrgent reports whether the alert is announced immediately, even by a Cold node. Agent crashes are urgent, because agents that keep
@@ -182,50 +243,59 @@ func isUrgent(a api.Alert) bool { return a.Kind == api.AlertAgentCrashed }
 
 // seesUrgent reports whether the node has lately seen an urgent alert.
 func (v *watch) seesUrgent() bool {
-	return slices.ContainsFunc(v.listed, func(s *sighting) bool { return isUrgent(s.alert) })
+	return slices.ContainsFunc(v.inOrder, func(s *sighting) bool { return isUrgent(s.alert) })
 }
 
-// present returns the sighting of the alert with the given id, or nil if the alert was not active at the last check.
-func (v *watch) present(id string) *sighting {
-	if s := v.seen[id]; s != nil && s.last.Equal(v.looked) {
+// activeSighting returns the sighting of the alert with the given id, or nil if the alert was not active at the last check.
+func (v *watch) activeSighting(id string) *sighting {
+	if s := v.sightings[id]; s != nil && s.lastSeen.Equal(v.lastCheck) {
 		return s
 	}
 	return nil
 }
 
-// begun returns the alerts that have lasted long enough and have no open notice. To batch notifications, it returns nothing while an
-// alert that began at about the same time is still too young, unless some alert is urgent.
-func (v *watch) begun(open map[string]bool) (alerts []api.Alert) {
+// alertsToAnnounce returns the alerts that have lasted long enough and are not covered by a notice yet.
+func (v *watch) alertsToAnnounce(covered map[string]bool) (alerts []api.Alert) {
 	var oldest time.Time
-	for _, s := range v.listed {
-		if !s.lasted.IsZero() && !open[s.alert.ID] {
-			alerts = append(alerts, s.alert)
-			if oldest.IsZero() || s.lasted.Before(oldest) {
-				oldest = s.lasted
-			}
+	for _, sighting := range v.inOrder {
+		if sighting.pendingSince.IsZero() || covered[sighting.alert.ID] {
+			continue
+		}
+
+		alerts = append(alerts, sighting.alert)
+		if oldest.IsZero() || sighting.pendingSince.Before(oldest) {
+			oldest = sighting.pendingSince
 		}
 	}
-
 	if slices.ContainsFunc(alerts, isUrgent) {
 		return alerts
 	}
 
-	for _, s := range v.listed {
-		if s.last.Equal(v.looked) && !v.isOldEnough(s) && !open[s.alert.ID] && s.since.Sub(oldest) <= v.times.Gather {
+	// To batch notifications, wait for any alert that began at about the same time and is still too recent.
+	for _, sighting := range v.inOrder {
+		if covered[sighting.alert.ID] {
+			continue
+		}
+		if v.isTooRecent(sighting) && sighting.since.Sub(oldest) <= v.times.Gather {
 			return nil
 		}
 	}
 	return alerts
 }
 
+// isTooRecent reports whether an alert is active but not yet old enough to be announced.
+func (v *watch) isTooRecent(s *sighting) bool {
+	return s.lastSeen.Equal(v.lastCheck) && !v.isOldEnough(s)
+}
+
 // recentSubjects returns the subjects (the About fields) of the active alerts that have no open notice and are still too recent to be
 // announced.
 func (v *watch) recentSubjects(open map[string]bool) map[string]bool {
-	about := map[string]bool{}
-	for _, s := range v.listed {
-		if s.last.Equal(v.looked) && !v.isOldEnough(s) && !open[s.alert.ID] {
-			about[s.alert.About] = true
+	subjects := map[string]bool{}
+	for _, sighting := range v.inOrder {
+		if v.isTooRecent(sighting) && !open[sighting.alert.ID] {
+			subjects[sighting.alert.About] = true
 		}
 	}
-	return about
+	return subjects
 }
