@@ -44,7 +44,7 @@ func localVolumeUsers(w *world.World) map[string]int {
 
 			for _, name := range job.Spec.BindingVolumes(i) {
 				if hasLocalData(w, name) {
-					users[name] += running
+					users[name] += running // adding 0 still creates the entry
 				}
 			}
 		}

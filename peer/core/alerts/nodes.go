@@ -134,13 +134,13 @@ func engineDownAlert(w *world.World, node *world.Node) api.Alert {
 }
 
 // cloneAddresses returns the gossip addresses of the other agents that use the node's key.
-func cloneAddresses(w *world.World, n *world.Node) (twins reason.List) {
-	for _, m := range w.Clones {
-		if m.ID == string(n.ID) {
-			twins = append(twins, m.GossipAddr().String())
+func cloneAddresses(w *world.World, node *world.Node) (addresses reason.List) {
+	for _, clone := range w.Clones {
+		if clone.ID == string(node.ID) {
+			addresses = append(addresses, clone.GossipAddr().String())
 		}
 	}
-	return slices.Compact(twins)
+	return slices.Compact(addresses)
 }
 
 // carriedOverAlerts returns the previous gossip-based alerts of members that are down or starting, since such a member cannot report that

@@ -95,6 +95,7 @@ func lowDiskAlert(w *world.World, node *world.Node, disk LowDisk) api.Alert {
 	return newDiskAlert(w, node, "docker"+disk.Dir, reason.New(reason.EngineDiskLow, name, disk.Dir, space))
 }
 
+// newDiskAlert builds an alert about one disk of the node. The disk's name becomes part of the id.
 func newDiskAlert(w *world.World, node *world.Node, disk string, message *reason.Reason) api.Alert {
 	alert := nodeAlert(w, node, api.AlertDiskLow, disk)
 	alert.Message = message.String()

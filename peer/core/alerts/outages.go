@@ -83,7 +83,7 @@ func (h *History) selectListedOutages(w *world.World, causes map[string]api.Aler
 	}
 }
 
-// expireOutages forgets the outages that ended long ago, or whose job has been stopped, removed or updated.
+// expireOutages forgets the outages that ended long ago or before an update, and those of stopped or removed jobs.
 func (h *History) expireOutages(w *world.World) {
 	hasEnded := func(period faultPeriod) bool { return !period.last.Equal(h.lastCheck) }
 

@@ -113,6 +113,7 @@ func mergeWaitingJobs(w *world.World, all []api.Alert) []api.Alert {
 	})
 }
 
+// isAboutUnplacedBatchJob reports whether the alert is about a batch task that no node has taken.
 func isAboutUnplacedBatchJob(w *world.World, alert api.Alert) bool {
 	if alert.Kind != api.AlertTaskUnserved || alert.Node != "" {
 		return false

@@ -61,7 +61,7 @@ func lacksEligibleNode(w *world.World, job *record.Job) bool {
 		return false
 	}
 	for range w.Wanted(job) {
-		return false // a global job has a slot for each eligible node
+		return false // any slot proves that a node is eligible, since a global job has one per eligible node
 	}
 	return hasLasted(w, job.UpdatedAt, placeGrace)
 }

@@ -27,6 +27,7 @@ func (s *Sender) compose(w *world.World, delivery *record.Delivery, send *Send) 
 	}
 	s.write(w, receiver, s.deliveries(w, receiver), *delivery)
 
+	// Failed calls may mean that this node's own connection was down.
 	if send.Failures > 0 {
 		s.limitToCutOffAlert(send)
 	}

@@ -281,5 +281,5 @@ func jsonSize(v any) int {
 // recordTime converts a time to the form stored in records: UTC, in whole seconds.
 func recordTime(t time.Time) time.Time { return t.UTC().Truncate(time.Second) }
 
-// isFinished reports whether the notice is finished: its alert is resolved and nothing remains to be sent.
+// isFinished reports whether the notice's alert is resolved and nothing remains to be sent.
 func isFinished(n record.Notice) bool { return !n.Open && !n.Told && n.Times == 0 }

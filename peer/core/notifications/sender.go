@@ -26,7 +26,7 @@ type Sender struct {
 	pending map[record.DeliveryKey]*record.Delivery
 }
 
-// A retryState holds the retry state for one receiver.
+// A retryState tracks the failed calls to one receiver, and when the next call may begin.
 type retryState struct {
 	incarnation uint64    // the incarnation of the receiver
 	busy        bool      // a Send is under way
@@ -216,6 +216,7 @@ func (s *Sender) Done(w *world.World, send Send, result Result) {
 	if result.Rejected && !send.isHeartbeat() {
 		acceptsOthers := retry.rejection.noteRejected(send.Items)
 		if acceptsOthers {
+			// The message is at fault, not the receiver, so do not back off.
 			recordBadMessage(&delivery, send.Items, w.Now)
 			s.write(w, receiver, records, delivery)
 			return
