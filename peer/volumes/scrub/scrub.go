@@ -67,53 +67,64 @@ type run struct {
 // New returns a Scrubber that does nothing by itself until Run is called.
 func New(cfg Config) *Scrubber { return &Scrubber{cfg: cfg, running: map[string]*run{}} }
 
-// Verify reads the replica of a volume at full speed, and returns what it has found. With repair, it also has damaged blocks fetched
-// again, and waits for that. Until it returns, it calls each with the progress several times a second, and stops if each fails. The
-// reports do not name the node. The error says why the replica could not be verified.
-func (s *Scrubber) Verify(ctx context.Context, volume string, repair bool, each func(api.Verification) error) (api.Verification, error) {
+// Verify reads the replica of a volume at full speed, and returns what it has found. With repair, it also has damaged
+// blocks fetched again, and waits for that. The error says why the replica could not be verified.
+//
+// Verify calls onProgress several times a second, and stops if that fails. The reports do not name the node.
+func (s *Scrubber) Verify(
+	ctx context.Context, volume string, repair bool, onProgress func(api.Verification) error,
+) (api.Verification, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	r := &report{now: api.Verification{Volume: volume, State: api.CopyReading}}
+
+	progress := &report{current: api.Verification{Volume: volume, State: api.CopyReading}}
 	done := make(chan error, 1)
 	go func() {
-		end, err := s.begin(ctx, volume, nil)
-		if err == nil {
-			err = s.verify(ctx, r, repair, atFullSpeed)
-			end()
-		}
-		done <- err
+		done <- s.runRequested(ctx, volume, progress, repair)
 	}()
-	ticks := time.NewTicker(reportEvery)
-	defer ticks.Stop()
+
+	ticker := time.NewTicker(reportEvery)
+	defer ticker.Stop()
 	for {
 		select {
 		case err := <-done:
 			if err != nil {
-				r.change(func(v *api.Verification) { v.State, v.Reason = api.CopyUnverified, err.Error() })
+				progress.fail(api.CopyUnverified, err.Error())
 			}
-			return r.get(), err
-		case <-ticks.C:
-			if v := r.get(); !v.State.Final() && each(v) != nil {
+			return progress.get(), err
+		case <-ticker.C:
+			current := progress.get()
+			if current.State.Final() {
+				continue
+			}
+			if err := onProgress(current); err != nil {
 				cancel()
 			}
 		}
 	}
 }
 
-// begin waits until no other verification of the volume's replica is running, and registers a new one. It cancels a background run
-// instead of waiting for its end. A background run passes its own cancel function as preempt, others nil. The caller must call end.
+// runRequested runs a verification that a user has asked for. It reads at full speed, and cannot be preempted.
+func (s *Scrubber) runRequested(ctx context.Context, volume string, progress *report, repair bool) error {
+	end, err := s.begin(ctx, volume, nil)
+	if err != nil {
+		return err
+	}
+	defer end()
+	return s.verify(ctx, progress, verifyOptions{repair: repair, newPace: atFullSpeed})
+}
+
+// begin waits until no other verification of the volume's replica is running, and registers a new one. A background run
+// passes its cancel function as preempt, and other runs pass nil. The caller must call end.
 func (s *Scrubber) begin(ctx context.Context, volume string, preempt context.CancelFunc) (end func(), err error) {
-	own := &run{preempt, make(chan struct{})}
+	own := &run{preempt: preempt, done: make(chan struct{})}
 	for {
-		s.mu.Lock()
-		other := s.running[volume]
+		other := s.tryRegister(volume, own)
 		if other == nil {
-			s.running[volume] = own
+			return func() { s.unregister(volume, own) }, nil
 		}
-		s.mu.Unlock()
-		if other == nil {
-			break
-		}
+
+		// Cancel a background run instead of waiting for it to complete.
 		if other.preempt != nil {
 			other.preempt()
 		}
@@ -123,30 +134,56 @@ func (s *Scrubber) begin(ctx context.Context, volume string, preempt context.Can
 			return nil, ctx.Err()
 		}
 	}
-	return func() {
-		s.mu.Lock()
-		delete(s.running, volume)
-		s.mu.Unlock()
-		close(own.done)
-	}, nil
+}
+
+// tryRegister registers own as the run for a volume and returns nil. If there already is a run, it returns that instead.
+func (s *Scrubber) tryRegister(volume string, own *run) *run {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+
+	if other := s.running[volume]; other != nil {
+		return other
+	}
+	s.running[volume] = own
+	return nil
+}
+
+// unregister ends a run, and wakes those that wait for it.
+func (s *Scrubber) unregister(volume string, own *run) {
+	s.mu.Lock()
+	delete(s.running, volume)
+	s.mu.Unlock()
+	close(own.done)
 }
 
 // A report holds the progress of a verification. It is safe for concurrent use.
 type report struct {
-	mu  sync.Mutex
-	now api.Verification
+	mu      sync.Mutex
+	current api.Verification
 }
 
 func (r *report) change(do func(*api.Verification)) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	do(&r.now)
+	do(&r.current)
+}
+
+func (r *report) setState(state api.VerificationState) {
+	r.change(func(v *api.Verification) { v.State = state })
+}
+
+// fail sets a final state together with the reason for it.
+func (r *report) fail(state api.VerificationState, reason string) {
+	r.change(func(v *api.Verification) {
+		v.State = state
+		v.Reason = reason
+	})
 }
 
 func (r *report) get() api.Verification {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return r.now
+	return r.current
 }
 
 // A pace limits the rate of a verification. It is called with the bytes read so far and the total, and sleeps as long as necessary. An
@@ -155,82 +192,94 @@ type pace func(read, size int64) error
 
 func atFullSpeed(ctx context.Context) pace { return func(int64, int64) error { return ctx.Err() } }
 
-// verify reads the replica that r names, repairs it if asked to, and gives r a final state unless it returns an error. It calls speed for
-// the pace of each pass over the replica.
-func (s *Scrubber) verify(ctx context.Context, r *report, repair bool, speed func(context.Context) pace) error {
-	volume := r.get().Volume
-	read := func() ([]string, error) {
-		wait := speed(ctx)
-		return s.cfg.Verify(ctx, volume, func(read, size int64) error {
-			r.change(func(v *api.Verification) {
-				v.State = api.CopyReading
-				v.Read = read
-				v.Size = size
-			})
-			return wait(read, size)
-		})
-	}
-	damaged, err := read()
+// verifyOptions configures one verification.
+type verifyOptions struct {
+	repair  bool                       // have damaged blocks fetched again
+	newPace func(context.Context) pace // returns the pace of one pass over the replica
+}
+
+// verify reads the replica that progress names, and repairs it if asked to. It gives progress a final state unless it
+// returns an error.
+func (s *Scrubber) verify(ctx context.Context, progress *report, opts verifyOptions) error {
+	volume := progress.get().Volume
+	damaged, err := s.readReplica(ctx, volume, progress, opts.newPace(ctx))
 	if err != nil {
 		return err
 	}
-	r.change(func(v *api.Verification) {
+	progress.change(func(v *api.Verification) {
 		v.Damaged = len(damaged)
 		v.Files = slices.Clone(damaged[:min(len(damaged), maxFiles)])
 	})
-	finish := func(state api.VerificationState, why string) {
-		r.change(func(v *api.Verification) { v.State, v.Reason = state, why })
-	}
 	if len(damaged) == 0 {
-		finish(api.CopyIntact, "")
+		progress.setState(api.CopyIntact)
 		return nil
 	}
-	if !repair {
-		finish(api.CopyDamaged, "")
+	if !opts.repair {
+		progress.setState(api.CopyDamaged)
 		return nil
 	}
-	r.change(func(v *api.Verification) { v.State = api.CopyRepairing })
+
+	progress.setState(api.CopyRepairing)
 	if failure := s.repair(ctx, volume); failure != nil {
-		finish(api.CopyDamaged, failure.Error())
+		progress.fail(api.CopyDamaged, failure.Error())
 		return nil
 	}
-	damaged, err = read()
+
+	stillDamaged, err := s.readReplica(ctx, volume, progress, opts.newPace(ctx))
 	if err != nil {
 		return err
 	}
-	if len(damaged) > 0 {
-		why := fmt.Sprintf("%.200q is still damaged after the repair: the node's disk may be failing", damaged[0])
-		finish(api.CopyDamaged, why)
+	if len(stillDamaged) > 0 {
+		reason := fmt.Sprintf("%.200q is still damaged after the repair: the node's disk may be failing", stillDamaged[0])
+		progress.fail(api.CopyDamaged, reason)
 		return nil
 	}
-	finish(api.CopyRepaired, "")
+	progress.setState(api.CopyRepaired)
 	return nil
+}
+
+// readReplica makes one pass over the replica of a volume, and returns the paths of its damaged files.
+func (s *Scrubber) readReplica(ctx context.Context, volume string, progress *report, throttle pace) ([]string, error) {
+	return s.cfg.Verify(ctx, volume, func(read, size int64) error {
+		progress.change(func(v *api.Verification) {
+			v.State = api.CopyReading
+			v.Read = read
+			v.Size = size
+		})
+		return throttle(read, size)
+	})
 }
 
 // repair asks the volume's primary for updates until the replica has no recorded damage left. That takes more than one update: the first
 // only tells the primary of the damage.
 func (s *Scrubber) repair(ctx context.Context, volume string) error {
-	failure, since := "", time.Now()
+	var lastFault string
+	lastProgress := time.Now()
 	backoff := timing.Backoff{Min: minRetryDelay, Max: maxRetryDelay}
-	for try := 0; ; try++ {
+	for attempt := 0; ; attempt++ {
 		primary, err := s.cfg.Update(ctx, volume)
 		if err != nil {
 			return err
 		}
-		if primary.Busy || primary.Fault != failure {
-			failure, since = primary.Fault, time.Now()
+		// A running update and a changed status both count as progress.
+		if primary.Busy || primary.Fault != lastFault {
+			lastFault = primary.Fault
+			lastProgress = time.Now()
 		}
-		if !timing.Sleep(ctx, backoff.At(try)) {
+
+		if !timing.Sleep(ctx, backoff.At(attempt)) {
 			return ctx.Err()
 		}
-		switch err := s.cfg.Check(ctx, volume); {
-		case err == nil:
+		checkErr := s.cfg.Check(ctx, volume)
+		if checkErr == nil {
 			return nil
-		case time.Since(since) < repairTimeout:
-		case failure != "":
-			return errors.New(failure)
-		default:
-			return err
+		}
+
+		if time.Since(lastProgress) >= repairTimeout {
+			if lastFault != "" {
+				return errors.New(lastFault)
+			}
+			return checkErr
 		}
 	}
 }

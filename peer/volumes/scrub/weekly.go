@@ -22,50 +22,69 @@ const (
 
 // Run verifies and repairs each replica once a week, slowly and one at a time, until ctx ends.
 func (s *Scrubber) Run(ctx context.Context) {
-	known := map[string]*schedule{}
-	for pause := firstCheck; timing.Sleep(ctx, pause); pause = checkInterval {
-		before := known
-		known = map[string]*schedule{}
-		for _, volume := range s.cfg.Volumes() {
-			known[volume] = before[volume]
-			if known[volume] == nil {
-				known[volume] = &schedule{}
-			}
-			s.runIfDue(ctx, volume, known[volume])
+	schedules := map[string]*schedule{}
+	pause := firstCheck
+	for timing.Sleep(ctx, pause) {
+		schedules = s.runAllDue(ctx, schedules)
+		pause = checkInterval
+	}
+}
+
+// runAllDue verifies the replicas that are due. It takes the schedules of the previous round, and returns those of the
+// volumes that exist now.
+func (s *Scrubber) runAllDue(ctx context.Context, previous map[string]*schedule) map[string]*schedule {
+	schedules := map[string]*schedule{}
+	for _, volume := range s.cfg.Volumes() {
+		sched := previous[volume]
+		if sched == nil {
+			sched = &schedule{}
 		}
+		schedules[volume] = sched
+		s.runIfDue(ctx, volume, sched)
 	}
+	return schedules
 }
 
-// A schedule decides when one replica is due for verification. seen and notBefore use the monotonic clock, which cannot be set.
+// A schedule decides when one replica is due for verification. observedAt and notBefore use the monotonic clock, which cannot be set.
 type schedule struct {
-	verified  time.Time // the time of the last verification, as stored with the replica
-	seen      time.Time // when this process first saw that value of verified
-	notBefore time.Time // the replica is not due before this time, whatever verified says
+	verified   time.Time // the time of the last verification, as stored with the replica
+	observedAt time.Time // when this process first saw that value of verified
+	notBefore  time.Time // the replica is not due before this time, whatever verified says
 }
 
-// due reports whether a replica has to be verified now, given the stored time of its last verification. The wall clock may be wrong now
-// or may have been wrong then. So a replica is also due if the stored time is in the future, or has not changed for a week.
-func (d *schedule) due(verified, now time.Time) bool {
-	if d.seen.IsZero() || !verified.Equal(d.verified) {
-		d.verified, d.seen = verified, now
+// due reports whether a replica has to be verified now, given the stored time of its last verification.
+func (s *schedule) due(verified, now time.Time) bool {
+	// Remember when this process first saw the stored time.
+	if s.observedAt.IsZero() || !verified.Equal(s.verified) {
+		s.verified = verified
+		s.observedAt = now
 	}
-	if now.Before(d.notBefore) {
+
+	if now.Before(s.notBefore) {
 		return false
 	}
-	return verified.After(now) || now.Sub(verified) >= period || now.Sub(d.seen) >= period
+	if now.Sub(verified) >= period {
+		return true
+	}
+
+	// The wall clock may be wrong now, or may have been wrong when the time was stored.
+	inFuture := verified.After(now)
+	unchangedForPeriod := now.Sub(s.observedAt) >= period
+	return inFuture || unchangedForPeriod
 }
 
 // runIfDue verifies and repairs the replica of a volume if its schedule says so.
-func (s *Scrubber) runIfDue(ctx context.Context, volume string, d *schedule) {
+func (s *Scrubber) runIfDue(ctx context.Context, volume string, sched *schedule) {
 	log := s.cfg.Log.WithField("volume", volume)
 	verified, err := s.cfg.Verified(ctx, volume)
 	if err != nil {
 		log.WithError(err).Debug("a copy cannot be verified now")
 		return
 	}
-	if !d.due(verified, time.Now()) {
+	if !sched.due(verified, time.Now()) {
 		return
 	}
+
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	end, err := s.begin(ctx, volume, cancel)
@@ -73,30 +92,35 @@ func (s *Scrubber) runIfDue(ctx context.Context, volume string, d *schedule) {
 		return
 	}
 	defer end()
-	r := &report{now: api.Verification{Volume: volume}}
-	err = s.verify(ctx, r, true, slowly)
-	v := r.get()
-	switch {
-	case ctx.Err() != nil:
-	case err != nil:
-		d.notBefore = time.Now().Add(errorDelay)
-		log.WithError(err).Warn("a copy could not be verified")
-	default:
-		d.notBefore = time.Now().Add(period)
-		log.WithField("state", v.State).WithField("reason", v.Reason).Info("checked a copy against its checksums")
+
+	progress := &report{current: api.Verification{Volume: volume}}
+	err = s.verify(ctx, progress, verifyOptions{repair: true, newPace: slowly})
+	if ctx.Err() != nil {
+		return // the run was interrupted, so leave the schedule as it is
 	}
+	if err != nil {
+		sched.notBefore = time.Now().Add(errorDelay)
+		log.WithError(err).Warn("a copy could not be verified")
+		return
+	}
+
+	sched.notBefore = time.Now().Add(period)
+	result := progress.get()
+	log.WithField("state", result.State).WithField("reason", result.Reason).Info("checked a copy against its checksums")
 }
 
-// slowly returns the pace of a background run.
+// slowly returns the pace of a background run: slowRate, or as fast as is needed to finish within maxDuration.
 func slowly(ctx context.Context) pace {
-	var paid int64 // the bytes for which it has already slept
+	var readAtLastSleep int64
 	return func(read, size int64) error {
-		rate := max(slowRate, float64(size)/maxDuration.Seconds())
-		wait := time.Duration(float64(read-paid) / rate * float64(time.Second))
+		bytesPerSecond := max(slowRate, float64(size)/maxDuration.Seconds())
+		seconds := float64(read-readAtLastSleep) / bytesPerSecond
+		wait := time.Duration(seconds * float64(time.Second))
 		if wait < 10*time.Millisecond { // timers are not precise enough for less
 			return ctx.Err()
 		}
-		paid = read
+
+		readAtLastSleep = read
 		timing.Sleep(ctx, wait)
 		return ctx.Err()
 	}

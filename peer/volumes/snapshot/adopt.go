@@ -27,43 +27,65 @@ import (
 // root must be empty, or hold what an earlier Adopt has left. If that is a complete replica with the same time, Adopt does nothing, since
 // the caller may already have removed a part of the tree.
 func Adopt(root *os.Root, volume *os.Root, at time.Time, alive func() error) error {
-	if current, err := readTime(root, indexFile); err != nil {
+	current, err := readTime(root, indexFile)
+	if err != nil {
 		return err
-	} else if current.Equal(at) && !at.IsZero() {
-		return syncFile(root, ".")
-	} else if !current.IsZero() {
+	}
+	if !current.IsZero() {
+		if current.Equal(at) {
+			return syncFile(root, ".")
+		}
 		return fmt.Errorf("%s already has a copy from %s", root.Name(), current.Format(time.RFC3339))
 	}
-	s, err := Open(root, alive)
+
+	store, err := Open(root, alive)
 	if err != nil {
 		return err
 	}
-	err = s.inOrder(s.remove(erase.Unfinished, preparedFile), s.remove(erase.Unfinished, committedFile),
-		s.remove(erase.Unfinished, filesDir),
-		func() error { return root.Mkdir(filesDir, 0o700) })
+
+	// Remove what an earlier attempt has left.
+	err = store.inOrder(
+		store.remove(erase.Unfinished, preparedFile),
+		store.remove(erase.Unfinished, committedFile),
+		store.remove(erase.Unfinished, filesDir),
+		func() error { return root.Mkdir(filesDir, 0o700) },
+	)
 	if err != nil {
 		return err
 	}
-	a := &adoption{store: s, names: map[string]dirsync.Entry{}, ids: map[inode]uint64{}, taken: map[uint64]bool{0: true}}
-	a.mounted, err = mountinfo.PointsBelow(volume.Name())
+	return store.adoptVolume(volume, at)
+}
+
+// adoptVolume links the files of a volume into an empty replica, and writes an index with the snapshot time at.
+func (s *Store) adoptVolume(volume *os.Root, at time.Time) error {
+	mounted, err := mountinfo.PointsBelow(volume.Name())
 	if err != nil {
 		return err
 	}
-	a.files, err = root.Open(filesDir)
+	files, err := s.root.Open(filesDir)
 	if err != nil {
 		return err
 	}
-	defer a.files.Close()
-	a.names["."], err = dirsync.Attributes(volume, ".")
+	defer files.Close()
+	rootEntry, err := dirsync.Attributes(volume, ".")
 	if err != nil {
 		return err
 	}
-	x := &index{}
+
+	a := &adoption{
+		store:   s,
+		files:   files,
+		mounted: mounted,
+		names:   map[string]dirsync.Entry{".": rootEntry},
+		ids:     map[inode]uint64{},
+		usedIDs: map[uint64]bool{0: true}, // 0 is not a valid file ID
+	}
+	idx := &index{}
 	return s.inOrder(
 		func() error { return a.walk(volume, ".") },
-		func() error { return dirsync.SyncFS(root) },
-		func() error { return x.fill(at, a.names) },
-		func() error { return s.replaceIndex(x, at) },
+		func() error { return dirsync.SyncFS(s.root) },
+		func() error { return idx.fill(at, a.names) },
+		func() error { return s.replaceIndex(idx, at) },
 	)
 }
 
@@ -75,71 +97,107 @@ type adoption struct {
 	mounted []string
 	names   map[string]dirsync.Entry
 	ids     map[inode]uint64
-	taken   map[uint64]bool // the file IDs that are in use
+	usedIDs map[uint64]bool // the file IDs that are in use
 }
 
-// walk adopts the contents of dir, whose path in the volume is at.
-func (a *adoption) walk(dir *os.Root, at string) error {
-	f, err := dir.Open(".")
+// walk adopts the contents of dir, whose path in the volume is dirPath. It skips mount points.
+func (a *adoption) walk(dir *os.Root, dirPath string) error {
+	dirFile, err := dir.Open(".")
 	if err != nil {
 		return err
 	}
-	defer f.Close()
-	names, err := f.Readdirnames(-1)
-	for i := 0; i < len(names) && err == nil; i++ {
-		if name := path.Join(at, names[i]); !slices.Contains(a.mounted, name) {
-			err = a.store.inOrder(func() error { return a.take(dir, f, name) })
-		}
-	}
-	return err
-}
-
-// take adopts one entry of dir, whose path in the volume is name. f is the same directory as an open file.
-func (a *adoption) take(dir *os.Root, f *os.File, name string) error {
-	base := path.Base(name)
-	info, err := dir.Lstat(base)
-	if err != nil || info.Mode()&fs.ModeSocket != 0 {
+	defer dirFile.Close()
+	children, err := dirFile.Readdirnames(-1)
+	if err != nil {
 		return err
 	}
-	e, err := dirsync.Attributes(dir, base)
+
+	for _, child := range children {
+		name := path.Join(dirPath, child)
+		if slices.Contains(a.mounted, name) {
+			continue
+		}
+		if err := a.store.alive(); err != nil {
+			return err
+		}
+		if err := a.adoptEntry(dir, dirFile, name); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// adoptEntry adopts one entry of dir, unless it is a socket. name is the entry's path in the volume, and dirFile is dir
+// as an open file.
+func (a *adoption) adoptEntry(dir *os.Root, dirFile *os.File, name string) error {
+	base := path.Base(name)
+	info, err := dir.Lstat(base)
+	if err != nil {
+		return err
+	}
+	if info.Mode()&fs.ModeSocket != 0 {
+		return nil
+	}
+
+	entry, err := dirsync.Attributes(dir, base)
 	if err != nil {
 		return err
 	}
 	switch {
 	case info.Mode().IsRegular():
-		e.ID, err = a.link(dir, f, base, info)
+		entry.ID, err = a.link(dir, dirFile, base, info)
 	case info.Mode()&fs.ModeSymlink != 0:
-		e.Link, err = dir.Readlink(base)
+		entry.Link, err = dir.Readlink(base)
 	case info.IsDir():
-		var below *os.Root
-		below, err = dir.OpenRoot(base)
-		if err == nil {
-			err = errors.Join(a.walk(below, name), below.Close())
-		}
+		err = a.walkSubdir(dir, name)
 	}
-	a.names[name] = e
-	return err
+	if err != nil {
+		return err
+	}
+
+	a.names[name] = entry
+	return nil
+}
+
+// walkSubdir adopts the contents of a subdirectory of parent. name is the subdirectory's path in the volume.
+func (a *adoption) walkSubdir(parent *os.Root, name string) error {
+	dir, err := parent.OpenRoot(path.Base(name))
+	if err != nil {
+		return err
+	}
+	err = a.walk(dir, name)
+	return errors.Join(err, dir.Close())
 }
 
 // link hard-links a regular file into the replica, or copies it if that is impossible, and returns its ID. A file with several names is
 // linked once.
-func (a *adoption) link(dir *os.Root, f *os.File, base string, info fs.FileInfo) (uint64, error) {
-	st := info.Sys().(*syscall.Stat_t)
-	key := inode{uint64(st.Dev), st.Ino} //nolint:unconvert // the type differs among systems
+func (a *adoption) link(dir *os.Root, dirFile *os.File, base string, info fs.FileInfo) (uint64, error) {
+	stat := info.Sys().(*syscall.Stat_t)
+	key := inode{device: uint64(stat.Dev), number: stat.Ino} //nolint:unconvert // the type differs among systems
 	if id, ok := a.ids[key]; ok {
 		return id, nil
 	}
-	id := st.Ino
-	for a.taken[id] {
-		id += 1<<40 + 1
-	}
-	a.ids[key], a.taken[id] = id, true
-	err := unix.Linkat(int(f.Fd()), base, int(a.files.Fd()), formatID(id), 0)
+
+	id := a.assignID(key)
+	err := unix.Linkat(int(dirFile.Fd()), base, int(a.files.Fd()), formatID(id), 0)
 	if errors.Is(err, unix.EXDEV) || errors.Is(err, unix.EMLINK) {
-		return id, copyFile(a.store.root, fileOf(id), dir, base, false)
+		return id, copyFile(a.store.root, fileOf(id), dir, base, withoutSync)
 	}
 	if err != nil {
 		return 0, &os.LinkError{Op: "link", Old: path.Join(dir.Name(), base), New: fileOf(id), Err: err}
 	}
 	return id, nil
+}
+
+// assignID gives an inode an unused file ID: its inode number, if that is still free.
+func (a *adoption) assignID(key inode) uint64 {
+	const collisionStep = 1<<40 + 1
+
+	id := key.number
+	for a.usedIDs[id] {
+		id += collisionStep
+	}
+	a.ids[key] = id
+	a.usedIDs[id] = true
+	return id
 }

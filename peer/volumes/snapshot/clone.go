@@ -21,9 +21,9 @@ const (
 	cloneFile = "clone" // a marker: the files of this replica are links to those of another one
 )
 
-// Clone makes the empty directory to a clone of the replica in the directory from, with all its snapshots. Both are paths below above, on
-// one file system. They share their files by hard links until one of them changes a file. The original may be updated meanwhile. The
-// error is ErrIncomplete if it is not complete.
+// Clone clones the replica in the directory "from", with all its snapshots, into the empty directory "to". Both paths are
+// relative to above, and on one file system. The two share their files by hard links until one of them changes a file.
+// The original may be updated meanwhile. The error is ErrIncomplete if it is not complete.
 //
 // A clone is meant for [Store.Rollback], and its history is never pruned.
 func Clone(ctx context.Context, above *os.Root, from, to string) error {
@@ -32,14 +32,18 @@ func Clone(ctx context.Context, above *os.Root, from, to string) error {
 		return err
 	}
 	defer root.Close()
+
 	c := cloner{above: above, root: root, from: from, to: to}
-	for began := time.Now(); ; {
+	start := time.Now()
+	for {
 		if err := ctx.Err(); err != nil {
 			return err
 		}
-		if same, err := c.try(time.Since(began) < cloneWait); err != nil {
+		consistent, err := c.try(time.Since(start))
+		if err != nil {
 			return err
-		} else if same {
+		}
+		if consistent {
 			return above.WriteFile(path.Join(to, cloneFile), nil, 0o600)
 		}
 		timing.Sleep(ctx, clonePause)
@@ -52,30 +56,43 @@ type cloner struct {
 	committed   bool // the original has a committed delta that is not fully applied
 }
 
-// try links the replica's files into the clone, and reports whether the replica stayed unchanged meanwhile. If patient, it gives up at
-// once when a committed delta is being applied, which is the only time at which files change. Links from an earlier attempt stay if they
-// are still right, so later attempts are quicker.
-func (c cloner) try(patient bool) (same bool, err error) {
+// try links the replica's files into the clone, and reports whether the replica stayed unchanged meanwhile. elapsed is
+// the time since the first attempt.
+func (c cloner) try(elapsed time.Duration) (bool, error) {
 	before, err := stateKey(c.root)
 	if err != nil {
 		return false, err
 	}
+
+	// Files change only while a committed delta is being applied. Give that some time to finish.
 	c.committed, err = exists(c.root, committedFile)
-	if err != nil || c.committed && patient {
+	if err != nil {
 		return false, err
 	}
-	if complete, err := exists(c.root, indexFile); err != nil || !complete {
+	if c.committed && elapsed < cloneWait {
+		return false, nil
+	}
+
+	complete, err := exists(c.root, indexFile)
+	if err != nil {
 		return false, errors.Join(err, ErrIncomplete)
 	}
+	if !complete {
+		return false, ErrIncomplete
+	}
+
 	if err := c.mirror("."); err != nil {
 		return false, unlessMissing(err)
 	}
 	after, err := stateKey(c.root)
-	return after == before, err
+	if err != nil {
+		return false, err
+	}
+	return after == before, nil
 }
 
-// cloned reports whether the path name in the replica's directory belongs in a clone.
-func (c cloner) cloned(name string) bool {
+// belongsInClone reports whether the path name in the replica's directory belongs in a clone.
+func (c cloner) belongsInClone(name string) bool {
 	switch name {
 	case indexFile, filesDir, historyDir, legacyDir, damageDir:
 		return true
@@ -87,60 +104,75 @@ func (c cloner) cloned(name string) bool {
 	return strings.HasPrefix(name, basePrefix) || strings.Contains(name, "/")
 }
 
-// mirror makes the directory dir of the clone contain hard links to the files in that of the original, and nothing else.
+// mirror fills a directory of the clone with hard links to the original's files, and removes everything else from it.
 func (c cloner) mirror(dir string) error {
-	from, to := path.Join(c.from, dir), path.Join(c.to, dir)
-	if err := c.above.MkdirAll(to, 0o700); err != nil {
+	dstDir := path.Join(c.to, dir)
+	if err := c.above.MkdirAll(dstDir, 0o700); err != nil {
 		return err
 	}
-	names, err := list(c.above, to)
+	names, err := list(c.above, dstDir)
 	if err != nil {
 		return err
 	}
-	has := map[string]bool{}
+	leftovers := map[string]bool{} // from an earlier attempt
 	for _, name := range names {
-		has[name] = true
+		leftovers[name] = true
 	}
-	entries, err := fs.ReadDir(c.above.FS(), from) // sorted, so a file that moves from files/ to history/ is seen in at least one
+
+	// ReadDir sorts, so a file that moves from files/ to history/ is seen in at least one of them.
+	entries, err := fs.ReadDir(c.above.FS(), path.Join(c.from, dir))
 	if err != nil {
 		return err
 	}
-	for _, e := range entries {
-		name := path.Join(dir, e.Name())
-		switch {
-		case !c.cloned(name):
+	for _, entry := range entries {
+		name := path.Join(dir, entry.Name())
+		if !c.belongsInClone(name) {
 			continue
-		case e.IsDir():
-			err = c.mirror(name)
-		default:
-			err = c.link(name, has[e.Name()])
 		}
-		if err != nil {
+		if err := c.mirrorEntry(name, entry, leftovers); err != nil {
 			return err
 		}
-		delete(has, e.Name())
+		delete(leftovers, entry.Name())
 	}
-	for name := range has {
-		if err := erase.Tree(erase.Scratch, c.above, path.Join(to, name)); err != nil {
+
+	for name := range leftovers {
+		if err := erase.Tree(erase.Scratch, c.above, path.Join(dstDir, name)); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func (c cloner) link(name string, linked bool) error {
-	from, to := path.Join(c.from, name), path.Join(c.to, name)
-	if linked {
-		a, err := c.above.Lstat(from)
-		if err != nil {
-			return err
-		}
-		if b, err := c.above.Lstat(to); err != nil || os.SameFile(a, b) {
-			return err
-		}
-		if err := erase.File(erase.Scratch, c.above, to); err != nil {
-			return err
-		}
+// mirrorEntry mirrors one file or directory. leftovers has the names that already exist in the clone's directory.
+func (c cloner) mirrorEntry(name string, entry fs.DirEntry, leftovers map[string]bool) error {
+	if entry.IsDir() {
+		return c.mirror(name)
 	}
-	return c.above.Link(from, to)
+
+	src := path.Join(c.from, name)
+	dst := path.Join(c.to, name)
+	if leftovers[entry.Name()] {
+		return c.relink(src, dst)
+	}
+	return c.above.Link(src, dst)
+}
+
+// relink replaces dst with a hard link to src. It keeps a link that is still right, which makes later attempts quicker.
+func (c cloner) relink(src, dst string) error {
+	srcInfo, err := c.above.Lstat(src)
+	if err != nil {
+		return err
+	}
+	dstInfo, err := c.above.Lstat(dst)
+	if err != nil {
+		return err
+	}
+	if os.SameFile(srcInfo, dstInfo) {
+		return nil
+	}
+
+	if err := erase.File(erase.Scratch, c.above, dst); err != nil {
+		return err
+	}
+	return c.above.Link(src, dst)
 }

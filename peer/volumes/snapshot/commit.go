@@ -19,31 +19,44 @@ func CommitOrAbort(all []*Store) error {
 	if err != nil {
 		return err
 	}
-	for _, s := range all { // no replica may change before all have committed
-		if next, err := readTimeOrZero(s.root, preparedFile); err != nil {
+
+	// No replica may change before all have committed.
+	for _, store := range all {
+		if err := store.commitIfPrepared(at); err != nil {
 			return err
-		} else if !next.IsZero() && next.Equal(at) {
-			if err := s.inOrder(s.rename(preparedFile, committedFile), s.sync(".")); err != nil {
-				return err
-			}
 		}
 	}
+
 	var changed []*Store
-	for _, s := range all {
-		applied, err := s.applyOrDiscard()
+	for _, store := range all {
+		applied, err := store.applyOrDiscard()
 		if err != nil {
 			return err
 		}
 		if applied {
-			changed = append(changed, s)
+			changed = append(changed, store)
 		}
 	}
-	for _, s := range changed { // last, so that trouble with one history leaves no replica behind the others
-		if err := s.prune(false); err != nil {
+
+	// Prune last, so that trouble with one history leaves no replica behind the others.
+	for _, store := range changed {
+		if err := store.prune(volumeChanged); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// commitIfPrepared commits the store's prepared snapshot, if it has one with the given time.
+func (s *Store) commitIfPrepared(at time.Time) error {
+	prepared, err := readTimeOrZero(s.root, preparedFile)
+	if err != nil {
+		return err
+	}
+	if prepared.IsZero() || !prepared.Equal(at) {
+		return nil
+	}
+	return s.inOrder(s.rename(preparedFile, committedFile), s.sync("."))
 }
 
 // applyOrDiscard applies the store's delta if it is committed, and discards it otherwise.
@@ -54,57 +67,84 @@ func (s *Store) applyOrDiscard() (applied bool, err error) {
 	if err != nil {
 		return false, err
 	}
-	applied, err = exists(s.root, committedFile)
+
+	committed, err := exists(s.root, committedFile)
 	if err != nil {
 		return false, err
 	}
 	if err := s.importLegacy(); err != nil {
 		return false, err
 	}
-	if applied {
-		if err = s.apply(); errors.Is(err, ErrDamaged) { // the files may be in any state between two snapshots
-			applied, err = false, s.invalidateIndex()
+	if !committed {
+		return false, s.discardDelta()
+	}
+
+	err = s.apply()
+	if errors.Is(err, ErrDamaged) {
+		// The files may be in any state between two snapshots.
+		if err := s.invalidateIndex(); err != nil {
+			return false, err
 		}
+		return false, s.discardDelta()
 	}
 	if err != nil {
 		return false, err
 	}
-	return applied, s.discardDelta()
+	return true, s.discardDelta()
 }
 
 // apply applies the committed delta to the files, and makes its index the current one. It can be repeated after a crash.
 func (s *Store) apply() error {
 	defer s.release()
-	if err := s.inOrder(s.prepareLegacy, s.checkDelta, func() error { return s.retryIfFull(s.publish) }, s.fixSizes); err != nil {
+
+	// The undo record must be in the history before any file changes.
+	err := s.inOrder(
+		s.prepareLegacy,
+		s.checkDelta,
+		func() error { return s.retryIfFull(s.publish) },
+		s.fixSizes,
+	)
+	if err != nil {
 		return err
 	}
-	err := readSteps(s.root, func(step dirsync.Step) error {
-		return s.retryIfFull(func() error { return s.files.apply(erase.Replicated, step) })
+
+	err = readSteps(s.root, func(step dirsync.Step) error {
+		return s.applyStep(erase.Replicated, step)
 	})
 	if err != nil {
 		return err
 	}
-	if err := s.inOrder(s.files.close, s.files.sync, s.rename(committedFile, indexFile), s.sync(".")); err != nil {
+
+	// Replace the index only once the files are durable.
+	err = s.inOrder(s.files.close, s.files.sync, s.rename(committedFile, indexFile), s.sync("."))
+	if err != nil {
 		return err
 	}
-	s.release()
+	s.release() // the cached index is out of date
 	s.complete = true
 	return s.inOrder(s.remove(erase.Replicated, damagedIndexFile), s.dropRepaired)
 }
 
 // checkDelta returns an ErrDamaged if the file of the committed delta is shorter than its index says.
 func (s *Store) checkDelta() error {
-	var h indexMeta
-	if err := readJSON(s.root, committedFile, &h); errors.Is(err, sstable.ErrNoTable) { // release 585abb0 does not record the size
-		return nil
-	} else if err != nil {
+	var meta indexMeta
+	err := readJSON(s.root, committedFile, &meta)
+	if errors.Is(err, sstable.ErrNoTable) {
+		return nil // release 585abb0 does not record the size
+	}
+	if err != nil {
 		return err
 	}
-	size, err := sizeOf(s.root, deltaFile)
-	if err == nil && size < h.Difference && h.Difference > 0 {
+
+	expectedSize := meta.Difference
+	actualSize, err := sizeOf(s.root, deltaFile)
+	if err != nil {
+		return err
+	}
+	if expectedSize > 0 && actualSize < expectedSize {
 		return fmt.Errorf("%w: its last update is incomplete", ErrDamaged)
 	}
-	return err
+	return nil
 }
 
 // invalidateIndex gives up an index that cannot be trusted. The replica is then like one whose initial sync was interrupted: the primary
@@ -128,8 +168,15 @@ func (s *Store) invalidateIndex() error {
 // discardDelta removes the delta and the temporary files that belong to it. It removes preparedFile first, since that file vouches that
 // the delta is complete.
 func (s *Store) discardDelta() error {
-	return s.inOrder(s.files.close, s.closeDelta, s.remove(erase.Unfinished, preparedFile), s.remove(erase.Unfinished, deltaFile),
-		s.remove(erase.Unfinished, draftFile), s.remove(erase.Unfinished, mergedFile), s.dropBases)
+	return s.inOrder(
+		s.files.close,
+		s.closeDelta,
+		s.remove(erase.Unfinished, preparedFile),
+		s.remove(erase.Unfinished, deltaFile),
+		s.remove(erase.Unfinished, draftFile),
+		s.remove(erase.Unfinished, mergedFile),
+		s.dropBases,
+	)
 }
 
 // dropBases removes the base files that the current index does not refer to.
@@ -138,15 +185,18 @@ func (s *Store) dropBases() error {
 	if err != nil {
 		return err
 	}
-	var h indexMeta
-	if err := readJSON(s.root, indexFile, &h); err != nil {
-		if errors.Is(err, ErrDamaged) { // or the index has the format of release 585abb0, without a base
-			return nil
-		}
+
+	var meta indexMeta
+	err = readJSON(s.root, indexFile, &meta)
+	if errors.Is(err, ErrDamaged) {
+		return nil // the index is damaged, or has the format of release 585abb0, without a base
+	}
+	if err != nil {
 		return unlessMissing(err)
 	}
+
 	for _, name := range names {
-		if strings.HasPrefix(name, basePrefix) && name != h.Base {
+		if strings.HasPrefix(name, basePrefix) && name != meta.Base {
 			if err := s.inOrder(s.remove(erase.Scratch, name)); err != nil {
 				return err
 			}
@@ -160,8 +210,9 @@ func (s *Store) dropBases() error {
 func (s *Store) replaceIndex(x *index, unchangedUntil time.Time) error {
 	defer s.release()
 	return s.inOrder(
-		func() error { return s.retryIfFull(func() error { return x.save(s.root, newFile) }) },
+		func() error { return s.saveNewIndex(x) },
 		func() error { return s.root.Chtimes(newFile, unchangedUntil, unchangedUntil) },
-		s.rename(newFile, indexFile), s.sync("."),
+		s.rename(newFile, indexFile),
+		s.sync("."),
 	)
 }

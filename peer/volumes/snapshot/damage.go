@@ -29,93 +29,137 @@ type span struct{ From, To int64 }
 // spans is a set of blocks, as sorted ranges that neither overlap nor touch.
 type spans []span
 
-func (s spans) with(one span) spans {
-	from := sort.Search(len(s), func(i int) bool { return s[i].To >= one.From })
-	to := sort.Search(len(s), func(i int) bool { return s[i].From > one.To })
-	if from < to {
-		one = span{min(one.From, s[from].From), max(one.To, s[to-1].To)}
+// with adds a range to the set, and merges it with the ranges that it overlaps or touches. It may change s in place.
+func (s spans) with(added span) spans {
+	first := sort.Search(len(s), func(i int) bool { return s[i].To >= added.From })
+	end := sort.Search(len(s), func(i int) bool { return s[i].From > added.To })
+
+	merged := added
+	if first < end {
+		merged.From = min(added.From, s[first].From)
+		merged.To = max(added.To, s[end-1].To)
 	}
-	return slices.Replace(s, from, to, one)
+	return slices.Replace(s, first, end, merged)
 }
 
 // damage lists the damaged blocks of files, by file ID. A file that is listed without blocks is missing or has the wrong size.
 type damage map[uint64]spans
 
-func (d damage) add(id uint64, b int64) { d[id] = d[id].with(span{b, b + 1}) }
+func (d damage) add(id uint64, blockNum int64) { d.addSpan(id, span{From: blockNum, To: blockNum + 1}) }
 
-func (d damage) join(other damage) {
-	for id, all := range other {
-		blocks := d[id]
-		for _, one := range all {
-			blocks = blocks.with(one)
-		}
-		d[id] = blocks
+func (d damage) addSpan(id uint64, blockRange span) { d[id] = d[id].with(blockRange) }
+
+// addFile lists a file as damaged, without adding any blocks.
+func (d damage) addFile(id uint64) {
+	if _, ok := d[id]; !ok {
+		d[id] = nil
 	}
 }
 
-// confirm rereads the suspected blocks in d, and returns those that really differ from the checksums in x.
-func (d damage) confirm(root *os.Root, x *index) (damage, error) {
-	bad, buf := damage{}, make([]byte, block)
-	for id, blocks := range d {
-		f, err := x.file(id)
-		if err == nil && f.exists {
-			err = bad.addConfirmed(root, x, id, f, blocks, buf)
+// join adds all files and blocks of other.
+func (d damage) join(other damage) {
+	for id, blocks := range other {
+		d.addFile(id)
+		for _, blockRange := range blocks {
+			d.addSpan(id, blockRange)
 		}
-		if err != nil {
+	}
+}
+
+// confirm rereads the suspected blocks in d, and returns those that really differ from the checksums in the index.
+func (d damage) confirm(root *os.Root, idx *index) (damage, error) {
+	checker := damageChecker{root: root, index: idx, confirmed: damage{}, buf: make([]byte, block)}
+	for id, blocks := range d {
+		if err := checker.checkFile(id, blocks); err != nil {
 			return nil, err
 		}
 	}
-	return bad, nil
+	return checker.confirmed, nil
 }
 
-func (d damage) addConfirmed(root *os.Root, x *index, id uint64, f file, blocks spans, buf []byte) error {
-	c, err := openContent(root, fileOf(id), f.size)
+// damageChecker compares suspected files and blocks with an index, and collects the differences in confirmed.
+type damageChecker struct {
+	root      *os.Root
+	index     *index
+	confirmed damage
+	buf       []byte
+}
+
+// checkFile checks the size of a file and its suspected blocks.
+func (c *damageChecker) checkFile(id uint64, suspect spans) error {
+	expected, err := c.index.file(id)
 	if err != nil {
 		return err
 	}
-	defer c.close()
-	if c.has != f.size {
-		d[id] = nil
-	}
-	if f.unsummed {
+	if !expected.exists {
 		return nil
 	}
-	var want sums
-	for _, one := range blocks {
-		for b := one.From; b < min(one.To, blocksIn(f.size)); b++ {
-			if b == one.From || b%chunkBlocks == 0 {
-				want, err = x.sums(id, b/chunkBlocks)
-				if err != nil {
-					return err
-				}
-			}
-			if _, good, err := c.block(buf, b, want.at(b%chunkBlocks)); err != nil {
-				return err
-			} else if !good {
-				d.add(id, b)
-			}
+
+	reader, err := openContent(c.root, fileOf(id), expected.size)
+	if err != nil {
+		return err
+	}
+	defer reader.close()
+	if reader.actualSize != expected.size {
+		c.confirmed.addFile(id)
+	}
+
+	if expected.unsummed {
+		return nil // there are no checksums to compare with
+	}
+	for _, blockRange := range suspect {
+		if err := c.checkBlocks(reader, id, blockRange); err != nil {
+			return err
 		}
 	}
 	return nil
 }
 
-// damageError returns an ErrDamaged that names the damaged files by their paths in x.
-func damageError(x *index, bad damage) error {
-	names, err := x.namesOf(bad)
+// checkBlocks checks a range of a file's blocks against their checksums.
+func (c *damageChecker) checkBlocks(reader *content, id uint64, blockRange span) error {
+	var chunkSums sums
+	end := min(blockRange.To, blocksIn(reader.size))
+	for blockNum := blockRange.From; blockNum < end; blockNum++ {
+		// Load the checksums for the first block, and again at the start of each chunk.
+		position := blockNum % chunkBlocks
+		if blockNum == blockRange.From || position == 0 {
+			var err error
+			chunkSums, err = c.index.sums(id, blockNum/chunkBlocks)
+			if err != nil {
+				return err
+			}
+		}
+
+		_, intact, err := reader.readBlock(c.buf, blockNum, chunkSums.at(position))
+		if err != nil {
+			return err
+		}
+		if !intact {
+			c.confirmed.add(id, blockNum)
+		}
+	}
+	return nil
+}
+
+// damageError returns an ErrDamaged that names the damaged files by their paths in the index.
+func damageError(idx *index, damaged damage) error {
+	names, err := idx.namesOf(damaged)
 	if err != nil {
 		return err
 	}
 	if len(names) == 0 {
 		return ErrDamaged
 	}
-	more := ""
+
+	suffix := ""
 	if len(names) > maxNamed {
-		names, more = names[:maxNamed], fmt.Sprintf(" and %d more", len(names)-maxNamed)
+		suffix = fmt.Sprintf(" and %d more", len(names)-maxNamed)
+		names = names[:maxNamed]
 	}
 	for i, name := range names {
 		names[i] = fmt.Sprintf("%.300q", name)
 	}
-	return fmt.Errorf("%w in %s%s", ErrDamaged, strings.Join(names, ", "), more)
+	return fmt.Errorf("%w in %s%s", ErrDamaged, strings.Join(names, ", "), suffix)
 }
 
 func damageNotes(root *os.Root) ([]string, error) {
@@ -123,27 +167,33 @@ func damageNotes(root *os.Root) ([]string, error) {
 	return slices.DeleteFunc(names, func(name string) bool { return strings.HasSuffix(name, tempSuffix) }), err
 }
 
-// readDamage returns the union of all damage notes, and their file names. A note that is itself damaged counts as empty.
-func readDamage(root *os.Root) (all damage, notes []string, err error) {
+// readDamage returns the union of all damage notes, and their file names.
+func readDamage(root *os.Root) (damage, []string, error) {
 	for {
-		notes, err = damageNotes(root)
+		notes, err := damageNotes(root)
 		if err != nil {
 			return nil, nil, err
 		}
-		all = damage{}
-		for _, name := range notes {
-			var one damage
-			if err = readJSON(root, path.Join(damageDir, name), &one); errors.Is(err, ErrDamaged) {
-				err = nil
-			} else if err != nil {
-				break
-			}
-			all.join(one)
+		union, err := readNotes(root, notes)
+		if errors.Is(err, os.ErrNotExist) {
+			continue // a note was replaced meanwhile, so list them again
 		}
-		if !errors.Is(err, os.ErrNotExist) { // otherwise a note was replaced meanwhile, so list them again
-			return all, notes, err
-		}
+		return union, notes, err
 	}
+}
+
+// readNotes returns the union of the given damage notes. A note that is itself damaged counts as empty.
+func readNotes(root *os.Root, notes []string) (damage, error) {
+	union := damage{}
+	for _, name := range notes {
+		var note damage
+		err := readJSON(root, path.Join(damageDir, name), &note)
+		if err != nil && !errors.Is(err, ErrDamaged) {
+			return nil, err
+		}
+		union.join(note)
+	}
+	return union, nil
 }
 
 func noteDamage(root *os.Root, bad damage) error { return writeDamage(root, rand.Text(), bad) }
@@ -159,83 +209,118 @@ func writeDamage(root *os.Root, note string, bad damage) error {
 	return errors.Join(syncFile(root, damageDir), syncFile(root, "."))
 }
 
-// replaceNotes replaces the given damage notes with a single one that lists bad, and returns its name. If bad is empty, it only removes
-// them and returns "".
-func (s *Store) replaceNotes(notes []string, bad damage) (note string, err error) {
-	if len(bad) > 0 {
-		note = rand.Text()
-		if err := s.retryIfFull(func() error { return writeDamage(s.root, note, bad) }); err != nil {
+// replaceNotes replaces the old damage notes with a single one that lists damaged, and returns its name. If damaged is
+// empty, it only removes the old notes and returns "".
+func (s *Store) replaceNotes(oldNotes []string, damaged damage) (string, error) {
+	var newNote string
+	if len(damaged) > 0 {
+		newNote = rand.Text()
+		err := s.retryIfFull(func() error { return writeDamage(s.root, newNote, damaged) })
+		if err != nil {
 			return "", err
 		}
 	}
-	for _, name := range notes {
+
+	for _, name := range oldNotes {
 		if err := s.inOrder(s.remove(erase.Scratch, path.Join(damageDir, name))); err != nil {
 			return "", err
 		}
 	}
-	return note, nil
+	return newNote, nil
 }
 
 // checkNewDamage returns an ErrDamaged if there is a damage note that is not among the known ones, and damage is confirmed.
 func (s *Store) checkNewDamage(known map[string]bool) error {
 	notes, err := damageNotes(s.root)
-	if err != nil || !s.complete || !slices.ContainsFunc(notes, func(note string) bool { return !known[note] }) {
-		return err
-	}
-	bad, notes, err := s.confirmedDamage()
 	if err != nil {
 		return err
 	}
-	if len(bad) > 0 {
-		return damageError(s.current, bad)
+	if !s.complete {
+		return nil
 	}
-	x, err := openIndex(s.root, indexFile) // a note that lists no files is about the index
+
+	for _, note := range notes {
+		if !known[note] {
+			return s.checkNotedDamage()
+		}
+	}
+	return nil
+}
+
+// checkNotedDamage returns an ErrDamaged if the damage in the notes is confirmed. Otherwise it removes the notes.
+func (s *Store) checkNotedDamage() error {
+	damaged, notes, err := s.confirmedDamage()
 	if err != nil {
 		return err
 	}
-	defer x.close()
-	if err := x.verify(); err != nil {
+	if len(damaged) > 0 {
+		return damageError(s.current, damaged)
+	}
+
+	// A note that lists no files is about the index.
+	idx, err := openIndex(s.root, indexFile)
+	if err != nil {
 		return err
 	}
+	defer idx.close()
+	if err := idx.verify(); err != nil {
+		return err
+	}
+
 	_, err = s.replaceNotes(notes, nil)
 	return err
 }
 
 // confirmedDamage returns the damage that the notes list and that is still there, and the file names of the notes.
-func (s *Store) confirmedDamage() (bad damage, notes []string, err error) {
+func (s *Store) confirmedDamage() (damage, []string, error) {
 	suspect, notes, err := readDamage(s.root)
-	if err != nil || len(notes) == 0 {
-		return nil, nil, err
-	}
-	x, err := s.index()
 	if err != nil {
 		return nil, nil, err
 	}
-	bad, err = suspect.confirm(s.root, x)
-	return bad, notes, err
+	if len(notes) == 0 {
+		return nil, nil, nil
+	}
+
+	idx, err := s.index()
+	if err != nil {
+		return nil, nil, err
+	}
+	damaged, err := suspect.confirm(s.root, idx)
+	return damaged, notes, err
 }
 
 // dropRepaired removes the blocks that a delta has repaired from the damage notes. What remains counts as not yet reported to the primary.
 func (s *Store) dropRepaired() error {
 	s.reported = nil
-	bad, notes, err := s.confirmedDamage()
-	if err == nil {
-		_, err = s.replaceNotes(notes, bad)
+	damaged, notes, err := s.confirmedDamage()
+	if err != nil {
+		return err
 	}
+	_, err = s.replaceNotes(notes, damaged)
 	return err
 }
 
 // fixSizes gives the files in damage notes the sizes that the index has for them, since the delta was computed against those.
 func (s *Store) fixSizes() error {
 	suspect, _, err := readDamage(s.root)
-	if err != nil || len(suspect) == 0 || !s.complete {
+	if err != nil {
 		return err
 	}
-	x, err := s.index()
+	if len(suspect) == 0 {
+		return nil
+	}
+	if !s.complete {
+		return nil // there is no index yet
+	}
+
+	idx, err := s.index()
+	if err != nil {
+		return err
+	}
 	for id := range suspect {
-		if err == nil {
-			err = s.fixSize(x, id)
+		if err := s.fixSize(idx, id); err != nil {
+			return err
 		}
 	}
-	return err
+	return nil
 }

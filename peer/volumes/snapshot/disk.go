@@ -25,17 +25,25 @@ func create(root *os.Root, name string, fill func(io.Writer) error) error {
 	if err != nil {
 		return err
 	}
-	out := bufio.NewWriterSize(f, 64<<10)
-	if err = fill(out); err == nil {
-		err = out.Flush()
-	}
-	if err == nil {
-		err = f.Sync()
-	}
-	if err = errors.Join(err, f.Close()); err != nil {
+
+	writeErr := fillAndSync(f, fill)
+	closeErr := f.Close()
+	if err := errors.Join(writeErr, closeErr); err != nil {
 		return errors.Join(err, erase.File(erase.Scratch, root, name))
 	}
 	return nil
+}
+
+// fillAndSync lets fill write to f through a buffer, and makes the data durable.
+func fillAndSync(f *os.File, fill func(io.Writer) error) error {
+	out := bufio.NewWriterSize(f, 64<<10)
+	if err := fill(out); err != nil {
+		return err
+	}
+	if err := out.Flush(); err != nil {
+		return err
+	}
+	return f.Sync()
 }
 
 // writeTable writes an sstable with the keys that fill adds, and meta as JSON. meta is encoded last, so fill may still change it.
@@ -70,23 +78,26 @@ func (t *tables) open(root *os.Root, name string, meta any) error {
 	return t.add(f, name, meta)
 }
 
-// add is like open for a file that is already open. It takes ownership of f, even if it fails.
+// add adds the sstable in an open file at the bottom of the stack, and decodes its JSON metadata into meta unless that is
+// nil. It takes ownership of f, even if it fails.
 func (t *tables) add(f *os.File, name string, meta any) error {
 	t.files = append(t.files, f)
+
 	info, err := f.Stat()
 	if err != nil {
 		return err
 	}
-	one, err := sstable.Open(f, info.Size())
+	table, err := sstable.Open(f, info.Size())
 	if err != nil {
 		return fmt.Errorf("%s: %w", name, err)
 	}
+
 	if meta != nil {
-		if err := json.Unmarshal(one.Meta, meta); err != nil {
+		if err := json.Unmarshal(table.Meta, meta); err != nil {
 			return unreadable(name, err)
 		}
 	}
-	t.Stack = append(t.Stack, one)
+	t.Stack = append(t.Stack, table)
 	return nil
 }
 
@@ -94,8 +105,12 @@ func (t *tables) close() {
 	for _, f := range t.files {
 		_ = f.Close() // it was only read
 	}
-	t.Stack, t.files = nil, nil
+	t.Stack = nil
+	t.files = nil
 }
+
+// tableAt returns a stack that has only the table at the given position.
+func tableAt(stack sstable.Stack, rank int) sstable.Stack { return stack[rank : rank+1] }
 
 // writeJSON atomically replaces the file name with an empty sstable whose metadata is value, which gives the JSON a checksum. It writes
 // to the file temp first.
@@ -114,7 +129,8 @@ func readJSON(root *os.Root, name string, value any) error {
 
 // unreadable returns the error for a file that cannot be decoded: an ErrDamaged, unless a system call failed with another error than EIO.
 func unreadable(name string, err error) error {
-	if errno := syscall.Errno(0); errors.As(err, &errno) && errno != syscall.EIO {
+	var errno syscall.Errno
+	if errors.As(err, &errno) && errno != syscall.EIO {
 		return err
 	}
 	return fmt.Errorf("%w: its file %s cannot be read: %s", ErrDamaged, name, err.Error())
@@ -141,6 +157,12 @@ func list(root *os.Root, name string) ([]string, error) {
 func exists(root *os.Root, name string) (bool, error) {
 	_, err := root.Lstat(name)
 	return err == nil, unlessMissing(err)
+}
+
+// isMissing reports whether a file is known not to exist. It returns false after any other error.
+func isMissing(root *os.Root, name string) bool {
+	_, err := root.Lstat(name)
+	return errors.Is(err, fs.ErrNotExist)
 }
 
 func unlessMissing(err error) error {

@@ -24,12 +24,12 @@
 // # Files
 //
 //   - store.go, prepare.go, commit.go, time.go: from one snapshot to the next
-//   - steps.go, files.go, pending.go: storing steps, applying them, and computing their checksums
+//   - steps.go, files.go, pending.go, partial.go: storing steps, applying them, and computing their checksums
 //   - index.go, keys.go, sums.go, disk.go: entries and checksums on the disk, in the format of package sstable
 //   - state.go: what the replica tells its primary
 //   - damage.go, observer.go, verify.go: finding damage
-//   - history.go, undo.go, merge.go, legacy.go: undo records
-//   - prune.go: dropping earlier snapshots, by the policy of package retain
+//   - history.go, undo.go, draft.go, merge.go, legacy.go: undo records
+//   - prune.go, evict.go: dropping earlier snapshots, by the policy of package retain
 //   - clone.go, rollback.go: restoring an earlier snapshot
 //   - tree.go, view.go, export.go, adopt.go: from a replica to a plain tree, and back
 package snapshot

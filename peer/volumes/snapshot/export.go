@@ -24,89 +24,122 @@ func (s *Store) Export(to *os.Root, only func(name string) bool) error {
 	if Consumed(s.root) {
 		return ErrIncomplete
 	}
-	x, err := openIndex(s.root, indexFile)
+	idx, err := openIndex(s.root, indexFile)
 	if errors.Is(err, fs.ErrNotExist) {
 		return ErrIncomplete
 	}
 	if err != nil {
 		return err
 	}
-	defer x.close()
-	if names, err := list(to, "."); err != nil {
+	defer idx.close()
+
+	existing, err := list(to, ".")
+	if err != nil {
 		return err
-	} else if len(names) > 0 {
+	}
+	if len(existing) > 0 {
 		return fmt.Errorf("%s is not empty", to.Name())
 	}
-	if only != nil {
-		only, err = withParents(x, only)
-		if err != nil {
-			return err
-		}
+	include, err := withParents(idx, only)
+	if err != nil {
+		return err
 	}
-	work := ".orch-export-" + rand.Text() // a dirsync.Target needs room for directories of its own
+
+	// Build the tree in a subdirectory first, since a dirsync.Target needs room for directories of its own.
+	workDir := ".orch-export-" + rand.Text()
 	return s.inOrder(
-		func() error { return to.Mkdir(work, 0o700) },
-		func() error { return s.copyTree(x, to, work, only) },
-		func() error { return hoist(to, path.Join(work, Tree)) },
-		func() error { return erase.Tree(erase.Scratch, to, work) },
-		func() error { return setRoot(to, x) },
+		func() error { return to.Mkdir(workDir, 0o700) },
+		func() error { return s.copyTree(idx, to, workDir, include) },
+		func() error { return moveEntriesUp(to, path.Join(workDir, Tree)) },
+		func() error { return erase.Tree(erase.Scratch, to, workDir) },
+		func() error { return setRootAttributes(to, idx) },
 		func() error { return dirsync.SyncFS(to) },
 	)
 }
 
-// withParents returns a filter that accepts the paths of x that only accepts, and all their parent directories.
-func withParents(x *index, only func(string) bool) (func(string) bool, error) {
-	chosen := map[string]bool{".": true}
-	return func(name string) bool { return chosen[name] }, x.eachName(func(name string, _ dirsync.Entry) error {
-		for wanted := only(name); wanted && !chosen[name]; name = path.Dir(name) {
-			chosen[name] = true
+// withParents extends a filter of the paths in idx, so that it also accepts their parent directories. A nil filter
+// accepts all paths.
+func withParents(idx *index, filter func(string) bool) (func(string) bool, error) {
+	if filter == nil {
+		return allPaths, nil
+	}
+
+	accepted := map[string]bool{".": true}
+	err := idx.eachName(func(name string, _ dirsync.Entry) error {
+		if !filter(name) {
+			return nil
+		}
+		for current := name; !accepted[current]; current = path.Dir(current) {
+			accepted[current] = true
 		}
 		return nil
 	})
+	if err != nil {
+		return nil, err
+	}
+	return func(name string) bool { return accepted[name] }, nil
 }
 
-// copyTree builds the tree that x describes at Tree in the subdirectory dir of to, with copies of the replica's files.
-func (s *Store) copyTree(x *index, to *os.Root, dir string, only func(string) bool) error {
-	work, err := to.OpenRoot(dir)
+// copyTree builds the tree that idx describes at workDir/Tree in dst, with copies of the replica's files.
+func (s *Store) copyTree(idx *index, dst *os.Root, workDir string, include func(string) bool) error {
+	workRoot, err := dst.OpenRoot(workDir)
 	if err != nil {
 		return err
 	}
-	defer work.Close()
-	first := map[uint64]string{}
-	return s.buildTree(x, work, only, func(t *dirsync.Target, name string, id uint64) error {
-		if from, ok := first[id]; ok {
-			return t.Apply(dirsync.Step{Do: dirsync.Hardlink, Name: name, From: from})
+	defer workRoot.Close()
+
+	// A file with several names is copied once, and hard-linked for its other names.
+	copiedTo := map[uint64]string{}
+	copyOrLink := func(target *dirsync.Target, name string, id uint64) error {
+		if firstName, ok := copiedTo[id]; ok {
+			return target.Apply(dirsync.Step{Do: dirsync.Hardlink, Name: name, From: firstName})
 		}
-		err := copyFile(work, path.Join(Tree, name), s.root, fileOf(id), false)
-		if err == nil {
-			first[id] = name
+		if err := copyFile(workRoot, path.Join(Tree, name), s.root, fileOf(id), withoutSync); err != nil {
+			return err
 		}
-		return err
-	})
+		copiedTo[id] = name
+		return nil
+	}
+	return s.buildTree(idx, workRoot, include, copyOrLink)
 }
 
-// hoist moves all entries of the subdirectory dir up into root.
-func hoist(root *os.Root, dir string) error {
+// moveEntriesUp moves all entries of the subdirectory dir up into root.
+func moveEntriesUp(root *os.Root, dir string) error {
 	names, err := list(root, dir)
-	for i := 0; i < len(names) && err == nil; i++ {
-		err = root.Rename(path.Join(dir, names[i]), names[i])
-	}
-	return err
-}
-
-// setRoot gives root the attributes that x has for the volume's root directory.
-func setRoot(root *os.Root, x *index) error {
-	b, err := x.Get(nameKey("."))
-	if err != nil || len(b) == 0 {
-		return err
-	}
-	e, err := decodeEntry(b)
 	if err != nil {
 		return err
 	}
-	var extended map[string][]byte
-	if e.Extended != "" {
-		if err := json.Unmarshal([]byte(e.Extended), &extended); err != nil {
+	for _, name := range names {
+		if err := root.Rename(path.Join(dir, name), name); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// setRootAttributes gives root the attributes that the index has for the volume's root directory, if it has any.
+func setRootAttributes(root *os.Root, idx *index) error {
+	value, err := idx.Get(nameKey("."))
+	if err != nil {
+		return err
+	}
+	if len(value) == 0 {
+		return nil
+	}
+
+	entry, err := decodeEntry(value)
+	if err != nil {
+		return err
+	}
+	return applyAttributes(root, entry)
+}
+
+// applyAttributes gives a directory the owner, mode, extended attributes and time of entry. It tries all of them, even
+// if one fails.
+func applyAttributes(root *os.Root, entry dirsync.Entry) error {
+	var xattrs map[string][]byte
+	if entry.Extended != "" {
+		if err := json.Unmarshal([]byte(entry.Extended), &xattrs); err != nil {
 			return err
 		}
 	}
@@ -115,9 +148,14 @@ func setRoot(root *os.Root, x *index) error {
 		return err
 	}
 	defer dir.Close()
-	err = errors.Join(dir.Chown(int(e.UID), int(e.GID)), dir.Chmod(e.Mode))
-	for name, value := range extended {
-		err = errors.Join(err, unix.Fsetxattr(int(dir.Fd()), name, value, 0))
+
+	errs := []error{
+		dir.Chown(int(entry.UID), int(entry.GID)),
+		dir.Chmod(entry.Mode),
 	}
-	return errors.Join(err, dirsync.SetTime(dir, ".", e))
+	for name, value := range xattrs {
+		errs = append(errs, unix.Fsetxattr(int(dir.Fd()), name, value, 0))
+	}
+	errs = append(errs, dirsync.SetTime(dir, ".", entry))
+	return errors.Join(errs...)
 }

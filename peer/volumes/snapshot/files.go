@@ -24,20 +24,34 @@ func parseID(name string) (uint64, bool) {
 }
 
 // idOf returns the ID of the file that a step changes, or an error if the step is not valid for a replica.
-func idOf(s dirsync.Step) (uint64, error) {
-	id, ok := parseID(s.Name)
-	switch {
-	case !ok:
-		return 0, fmt.Errorf("invalid file name %.300q in a copy", s.Name)
-	case s.Do != dirsync.Create && s.Do != dirsync.Remove && s.Do != dirsync.Resize && s.Do != dirsync.Write:
-		return 0, fmt.Errorf("this node does not support copy operation %d", s.Do)
-	case min(s.Offset, s.Entry.Size) < 0 || max(s.Offset, s.Entry.Size) > maxFileSize/2:
-		return 0, fmt.Errorf("invalid file size %d or offset %d", s.Entry.Size, s.Offset)
-	case len(s.Name)+len(s.Data) > maxStepBytes:
+func idOf(step dirsync.Step) (uint64, error) {
+	id, ok := parseID(step.Name)
+	if !ok {
+		return 0, fmt.Errorf("invalid file name %.300q in a copy", step.Name)
+	}
+	if !isSupported(step.Do) {
+		return 0, fmt.Errorf("this node does not support copy operation %d", step.Do)
+	}
+	if !isValidOffset(step.Offset) || !isValidOffset(step.Entry.Size) {
+		return 0, fmt.Errorf("invalid file size %d or offset %d", step.Entry.Size, step.Offset)
+	}
+	if len(step.Name)+len(step.Data) > maxStepBytes {
 		return 0, errors.New("a copy operation is too large")
 	}
 	return id, nil
 }
+
+// isSupported reports whether a replica can apply steps with this operation.
+func isSupported(operation dirsync.Do) bool {
+	switch operation {
+	case dirsync.Create, dirsync.Remove, dirsync.Resize, dirsync.Write:
+		return true
+	default:
+		return false
+	}
+}
+
+func isValidOffset(offset int64) bool { return 0 <= offset && offset <= maxFileSize/2 }
 
 // files applies steps to the files of a replica. Steps are idempotent, so a delta can be replayed after a crash.
 type files struct {
@@ -57,13 +71,15 @@ func (f *files) sync() error {
 		if err := dirsync.SyncFS(f.root); err != nil {
 			return err
 		}
-		clear(f.written)
-	}
-	for id := range f.written {
-		if err := unlessMissing(syncFile(f.root, fileOf(id))); err != nil {
-			return err
+	} else {
+		for id := range f.written {
+			err := syncFile(f.root, fileOf(id))
+			if err != nil && !errors.Is(err, os.ErrNotExist) {
+				return err
+			}
 		}
 	}
+
 	clear(f.written)
 	return syncFile(f.root, filesDir)
 }
@@ -73,79 +89,113 @@ func (f *files) close() error {
 		return nil
 	}
 	err := f.file.Close()
-	f.file, f.id = nil, 0
+	f.file = nil
+	f.id = 0
 	return err
 }
 
 // unshare replaces a file that has other hard links with a private copy, so that writes to it do not reach a view or a clone.
 func (f *files) unshare(name string) error {
 	info, err := f.root.Lstat(name)
-	if err != nil || dirsync.Links(info) == 1 {
+	if err != nil {
 		return unlessMissing(err)
 	}
+	if dirsync.Links(info) == 1 {
+		return nil
+	}
+
+	// Copy the file to a temporary name, and rename the copy over the original.
 	if err := erase.File(erase.Scratch, f.root, unshareFile); err != nil {
 		return err
 	}
-	if err := copyFile(f.root, unshareFile, f.root, name, !f.disposable); err != nil {
+	durable := !f.disposable
+	if err := copyFile(f.root, unshareFile, f.root, name, durable); err != nil {
 		return errors.Join(err, erase.File(erase.Scratch, f.root, unshareFile))
 	}
 	return erase.Do(erase.Scratch, name, func() error { return f.root.Rename(unshareFile, name) })
 }
 
-// copyFile copies the file name in from to the new file as in to, and preserves holes. With durable, it syncs the new file.
-func copyFile(to *os.Root, as string, from *os.Root, name string, durable bool) error {
-	in, err := from.Open(name)
+// withoutSync is the durable argument of copyFile for callers that sync the whole file system afterwards.
+const withoutSync = false
+
+// copyFile copies a file to a new one, and preserves holes. If durable is set, it syncs the new file.
+func copyFile(dstRoot *os.Root, dstName string, srcRoot *os.Root, srcName string, durable bool) error {
+	src, err := srcRoot.Open(srcName)
 	if err != nil {
 		return err
 	}
-	defer in.Close()
-	out, err := to.OpenFile(as, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
+	defer src.Close()
+	dst, err := dstRoot.OpenFile(dstName, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
 	if err != nil {
 		return err
 	}
-	if err = dirsync.CopySparse(out, in); err == nil && durable {
-		err = out.Sync()
+
+	if err := dirsync.CopySparse(dst, src); err != nil {
+		return errors.Join(err, dst.Close())
 	}
-	return errors.Join(err, out.Close())
+	if durable {
+		return errors.Join(dst.Sync(), dst.Close())
+	}
+	return dst.Close()
 }
 
 // apply applies one step. why is the reason to destroy the data that the step replaces.
-func (f *files) apply(why erase.Reason, s dirsync.Step) error {
-	id, err := idOf(s)
+func (f *files) apply(why erase.Reason, step dirsync.Step) error {
+	id, err := idOf(step)
 	if err != nil {
 		return err
 	}
-	anew := s.Do == dirsync.Remove || s.Do == dirsync.Create || s.Do == dirsync.Resize && s.Entry.Size == 0
-	if f.id != id || anew {
-		if err := f.close(); err != nil {
+	if step.Do == dirsync.Remove {
+		return f.remove(why, id)
+	}
+
+	truncatesAll := step.Do == dirsync.Resize && step.Entry.Size == 0
+	if step.Do == dirsync.Create || truncatesAll {
+		// Replace the file with a new, empty one.
+		if err := f.remove(why, id); err != nil {
 			return err
 		}
+		return f.open(id)
 	}
-	if anew {
-		if err := erase.File(why, f.root, fileOf(id)); err != nil || s.Do == dirsync.Remove {
-			return err
-		}
-	}
-	if err := f.open(id); err != nil || anew {
+	return f.modify(why, id, step)
+}
+
+// remove closes the open file, and deletes the file with this ID.
+func (f *files) remove(why erase.Reason, id uint64) error {
+	if err := f.close(); err != nil {
 		return err
 	}
-	s, err = f.compressor.Decompress(s)
+	return erase.File(why, f.root, fileOf(id))
+}
+
+// modify applies a Resize or Write step to a file in place.
+func (f *files) modify(why erase.Reason, id uint64, compressed dirsync.Step) error {
+	if err := f.open(id); err != nil {
+		return err
+	}
+	step, err := f.compressor.Decompress(compressed)
 	if err != nil {
 		return unreadable(deltaFile, err)
 	}
-	return erase.Do(why, s.Name, func() error {
-		if s.Do == dirsync.Resize {
-			return f.file.Truncate(s.Entry.Size)
+
+	return erase.Do(why, step.Name, func() error {
+		if step.Do == dirsync.Resize {
+			return f.file.Truncate(step.Entry.Size)
 		}
-		_, err := f.file.WriteAt(s.Data, s.Offset)
+		_, err := f.file.WriteAt(step.Data, step.Offset)
 		return err
 	})
 }
 
+// open makes the file with this ID the one that is open for writing. It creates or unshares the file as needed.
 func (f *files) open(id uint64) error {
-	if f.file != nil {
+	if f.file != nil && f.id == id {
 		return nil
 	}
+	if err := f.close(); err != nil {
+		return err
+	}
+
 	if err := f.unshare(fileOf(id)); err != nil {
 		return err
 	}
@@ -153,7 +203,10 @@ func (f *files) open(id uint64) error {
 	if err != nil {
 		return err
 	}
-	f.file, f.id = file, id
+	f.file = file
+	f.id = id
+
+	// With manyFiles the whole file system is synced, so further IDs are not needed.
 	if len(f.written) < manyFiles {
 		f.written[id] = true
 	}

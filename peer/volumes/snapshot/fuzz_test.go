@@ -20,7 +20,7 @@ import (
 func FuzzValues(f *testing.F) {
 	f.Add(encodeEntry(dirsync.Entry{ID: 7, Mode: 0o600, Size: 5, Modified: -1, Link: "a", Extended: "{}"}))
 	f.Add(file{exists: true, size: 1 << 40}.encode())
-	f.Add(undo{renamed: true, size: 9, keptBlocks: 1, from: -5, digest: 7}.encode())
+	f.Add(undo{renamed: true, size: 9, keptBlocks: 1, renamedAt: -5, digest: 7}.encode())
 	f.Add(sums{1, zeroSum, 2}.encode())
 	f.Add(encodeData(nil, new(dirsync.Compressor).Compress(dirsync.Step{Data: zeros})))
 	f.Add(partKey(dataKind, 1, 2))

@@ -12,6 +12,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/exitae337/orchestergo/peer/volumes/snapshot/sstable"
 )
 
 // The history is a chain of undo records, each of which leads from a snapshot back to an earlier one. The name of a record has both
@@ -36,103 +38,179 @@ type undoRecord struct {
 
 func recordName(at, next int64) string { return fmt.Sprintf("%s/%d_%d", historyDir, at, next) }
 
-func renamedOf(at int64) string { return path.Join(renamedDir, strconv.FormatInt(at, 10)) }
+func renamedDirOf(at int64) string { return path.Join(renamedDir, strconv.FormatInt(at, 10)) }
 
 // markDamaged marks an undo record as damaged by removing its write permission. That needs no disk space, and through a hard link in a
 // [Clone] it marks the original too.
 func markDamaged(root *os.Root, name string) error { return root.Chmod(name, 0o400) }
 
 // recordsOf lists the undo records of a replica by their file names alone, the oldest first.
-func recordsOf(root *os.Root) (all []undoRecord, err error) {
+func recordsOf(root *os.Root) ([]undoRecord, error) {
 	names, err := list(root, historyDir)
 	if err != nil {
 		return nil, err
 	}
+
+	var records []undoRecord
 	for _, name := range names {
-		r := undoRecord{name: path.Join(historyDir, name)}
-		name, r.legacy = strings.CutSuffix(name, legacySuffix)
-		at, next, _ := strings.Cut(name, "_")
-		var bad [2]error
-		r.at, bad[0] = strconv.ParseInt(at, 10, 64)
-		r.next, bad[1] = strconv.ParseInt(next, 10, 64)
-		if bad[0] == nil && bad[1] == nil {
-			all = append(all, r)
+		if record, ok := parseRecordName(name); ok {
+			records = append(records, record)
 		}
 	}
-	all, err = withLegacy(root, all)
+	records, err = withLegacy(root, records)
 	if err != nil {
 		return nil, err
 	}
-	slices.SortFunc(all, func(a, b undoRecord) int {
-		return cmp.Or(cmp.Compare(a.at, b.at), cmp.Compare(b.next, a.next), cmp.Compare(bit(a.legacy), bit(b.legacy)))
-	})
-	for i, cover := 1, 0; i < len(all); i++ {
-		all[i].covered = all[i].next <= all[cover].next
-		if !all[i].covered {
-			cover = i
-		}
-	}
-	return all, nil
+
+	slices.SortFunc(records, compareRecords)
+	markCovered(records)
+	return records, nil
 }
 
-// historyOf is like recordsOf, but also reads the size, the damage mark and the metadata of each record. known caches the metadata by
-// file name, and is updated.
-func historyOf(root *os.Root, known map[string]recordMeta) (all []undoRecord, err error) {
+// parseRecordName parses the name of a file in historyDir. It returns false if the file is not an undo record.
+func parseRecordName(name string) (undoRecord, bool) {
+	times, legacy := strings.CutSuffix(name, legacySuffix)
+	atText, nextText, _ := strings.Cut(times, "_")
+
+	at, err := strconv.ParseInt(atText, 10, 64)
+	if err != nil {
+		return undoRecord{}, false
+	}
+	next, err := strconv.ParseInt(nextText, 10, 64)
+	if err != nil {
+		return undoRecord{}, false
+	}
+	return undoRecord{name: path.Join(historyDir, name), at: at, next: next, legacy: legacy}, true
+}
+
+// compareRecords orders undo records from the oldest to the newest.
+func compareRecords(a, b undoRecord) int {
+	if a.at != b.at {
+		return cmp.Compare(a.at, b.at)
+	}
+	// A merged record comes before the shorter records that it covers.
+	if a.next != b.next {
+		return cmp.Compare(b.next, a.next)
+	}
+	// A converted record comes before its legacy original.
+	return cmp.Compare(bit(a.legacy), bit(b.legacy))
+}
+
+// markCovered marks each record whose time range lies within that of an earlier one. The records must be sorted.
+func markCovered(records []undoRecord) {
+	if len(records) == 0 {
+		return
+	}
+
+	coveredUntil := records[0].next
+	for i := 1; i < len(records); i++ {
+		if records[i].next <= coveredUntil {
+			records[i].covered = true
+		} else {
+			coveredUntil = records[i].next
+		}
+	}
+}
+
+// historyOf lists the undo records of a replica with their sizes, damage marks and metadata, the oldest first. It caches
+// the metadata in cache, by file name.
+func historyOf(root *os.Root, cache map[string]recordMeta) ([]undoRecord, error) {
 	for {
-		all, err = recordsOf(root)
+		records, err := recordsOf(root)
 		if err != nil {
 			return nil, err
 		}
-		for i := 0; i < len(all) && err == nil; i++ {
-			err = all[i].describe(root, known)
+		err = loadAllDetails(root, records, cache)
+		if errors.Is(err, fs.ErrNotExist) {
+			continue // the history was pruned meanwhile, so list it again
 		}
-		if !errors.Is(err, fs.ErrNotExist) { // otherwise the history was pruned meanwhile, so list it again
-			break
+
+		// Reset the cache once most of its records no longer exist.
+		if len(cache) > 2*len(records) {
+			clear(cache)
 		}
+		return records, err
 	}
-	if len(known) > 2*len(all) {
-		clear(known)
-	}
-	return all, err
 }
 
-func (r *undoRecord) describe(root *os.Root, known map[string]recordMeta) error {
+func loadAllDetails(root *os.Root, records []undoRecord, cache map[string]recordMeta) error {
+	for i := range records {
+		if err := records[i].loadDetails(root, cache); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// loadDetails reads the size, the damage mark and the metadata of the record.
+func (r *undoRecord) loadDetails(root *os.Root, cache map[string]recordMeta) error {
 	info, err := root.Lstat(r.name)
 	if err != nil {
 		return err
 	}
-	r.size, r.damaged = info.Size(), info.Mode()&0o200 == 0
-	var ok bool
-	r.recordMeta, ok = known[r.name]
-	if ok || r.legacy {
+	r.size = info.Size()
+	r.damaged = info.Mode()&0o200 == 0 // markDamaged removes the write permission
+
+	if meta, ok := cache[r.name]; ok {
+		r.recordMeta = meta
 		return nil
 	}
-	err = readJSON(root, r.name, &r.recordMeta)
-	misnamed := err == nil && (r.At != r.at || r.Next != r.next)
-	if errors.Is(err, ErrDamaged) || misnamed || !info.Mode().IsRegular() {
-		r.damaged, r.recordMeta = true, recordMeta{}
+	if r.legacy {
+		return nil // the legacy format has no metadata
+	}
+
+	meta, err := r.readMeta(root)
+	if errors.Is(err, ErrDamaged) || !info.Mode().IsRegular() {
+		r.damaged = true
 		return nil
 	}
-	if err == nil {
-		known[r.name] = r.recordMeta
+	if err != nil {
+		return err
 	}
-	return err
+	r.recordMeta = meta
+	cache[r.name] = meta
+	return nil
 }
 
-// chain returns the undo records that lead back from the snapshot time from without a gap, the oldest first. It stops before a damaged
-// record unless withDamaged is set.
-func chain(all []undoRecord, from int64, withDamaged bool) (out []undoRecord) {
-	for _, r := range slices.Backward(all) {
-		if r.covered || r.next != from {
+// readMeta reads the metadata of the record. The error is ErrDamaged if its times differ from those in the file name.
+func (r *undoRecord) readMeta(root *os.Root) (recordMeta, error) {
+	var meta recordMeta
+	if err := readJSON(root, r.name, &meta); err != nil {
+		return recordMeta{}, err
+	}
+	if meta.At != r.at || meta.Next != r.next {
+		return recordMeta{}, ErrDamaged
+	}
+	return meta, nil
+}
+
+// chain returns the undo records that lead back from the snapshot time newest without a gap, the oldest first. It
+// includes damaged records.
+func chain(records []undoRecord, newest int64) []undoRecord {
+	var linked []undoRecord
+	reached := newest
+	for _, record := range slices.Backward(records) {
+		if record.covered {
 			continue
 		}
-		if r.damaged && !withDamaged {
-			break
+		if record.next == reached {
+			linked = append(linked, record)
+			reached = record.at
 		}
-		out, from = append(out, r), r.at
 	}
-	slices.Reverse(out)
-	return out
+	slices.Reverse(linked)
+	return linked
+}
+
+// usableChain is like chain, but returns only the records that are newer than all damaged ones.
+func usableChain(records []undoRecord, newest int64) []undoRecord {
+	linked := chain(records, newest)
+	for i, record := range slices.Backward(linked) {
+		if record.damaged {
+			return linked[i+1:]
+		}
+	}
+	return linked
 }
 
 // List returns the times of the snapshots that [Store.Rollback] can restore, the oldest first. The last is the current snapshot.
@@ -140,51 +218,71 @@ func chain(all []undoRecord, from int64, withDamaged bool) (out []undoRecord) {
 // It leaves out snapshots that need a part of the history that is known to be damaged or missing. Damage to the replica's current files
 // does not count, since the primary repairs that.
 func List(root *os.Root) (times []time.Time, err error) {
+	// Repeat until the replica has not changed during the listing.
 	for {
 		before, err := stateKey(root)
 		if err != nil {
 			return nil, err
 		}
-		times, failure := listOnce(root)
-		if after, err := stateKey(root); err != nil || after == before {
-			return times, errors.Join(failure, err)
+		times, listErr := listOnce(root)
+
+		after, err := stateKey(root)
+		if err != nil {
+			return times, errors.Join(listErr, err)
+		}
+		if after == before {
+			return times, listErr
 		}
 	}
 }
 
 // stateKey returns a string that changes whenever the replica applies a delta or its set of undo records changes.
 func stateKey(root *os.Root) (string, error) {
-	s, err := versionOf(root)
+	version, err := versionOf(root)
 	if err != nil {
 		return "", err
 	}
-	all, err := recordsOf(root)
-	var b strings.Builder
-	for _, r := range all {
-		b.WriteString(r.name)
+	records, err := recordsOf(root)
+	if err != nil {
+		return "", err
 	}
-	return fmt.Sprint(s, b.String()), err
+
+	var names strings.Builder
+	for _, record := range records {
+		names.WriteString(record.name)
+	}
+	return fmt.Sprint(version, names.String()), nil
 }
 
+// listOnce returns the times of the snapshots that can be restored, the oldest first. The result is only valid if the
+// replica does not change meanwhile.
 func listOnce(root *os.Root) ([]time.Time, error) {
-	at, err := readTime(root, indexFile)
-	if err != nil || at.IsZero() {
-		return nil, err
-	}
-	all, err := historyOf(root, map[string]recordMeta{})
+	current, err := readTime(root, indexFile)
 	if err != nil {
 		return nil, err
 	}
-	times, gaps := []time.Time{at}, damage{}
-	for _, r := range slices.Backward(chain(all, at.UnixNano(), false)) {
-		gaps, err = r.gaps(root, gaps)
+	if current.IsZero() {
+		return nil, nil
+	}
+	records, err := historyOf(root, map[string]recordMeta{})
+	if err != nil {
+		return nil, err
+	}
+
+	// Walk back from the current snapshot, and track the blocks that cannot be restored.
+	usable := usableChain(records, current.UnixNano())
+	times := []time.Time{current}
+	gaps := damage{}
+	for _, record := range slices.Backward(usable) {
+		gaps, err = record.gaps(root, gaps)
 		if errors.Is(err, ErrDamaged) {
 			break
-		} else if err != nil {
+		}
+		if err != nil {
 			return nil, err
 		}
 		if len(gaps) == 0 {
-			times = append(times, time.Unix(0, r.at).UTC())
+			times = append(times, time.Unix(0, record.at).UTC())
 		}
 	}
 	slices.Reverse(times)
@@ -192,30 +290,42 @@ func listOnce(root *os.Root) ([]time.Time, error) {
 }
 
 // gaps returns the blocks that cannot be restored for the snapshot of r, given those of the next snapshot.
-func (r undoRecord) gaps(root *os.Root, later damage) (damage, error) {
-	if r.legacy || len(later) == 0 && r.Renamed == 0 {
-		gaps := maps.Clone(later)
+func (r undoRecord) gaps(root *os.Root, laterGaps damage) (damage, error) {
+	// The record's table only matters for later gaps and for renamed files. A legacy record has no table.
+	metadataSuffices := len(laterGaps) == 0 && r.Renamed == 0
+	if r.legacy || metadataSuffices {
+		gaps := maps.Clone(laterGaps)
 		gaps.join(r.Gaps)
 		return gaps, nil
 	}
-	var t tables
-	defer t.close()
-	if err := t.open(root, r.name, nil); err != nil {
+
+	var table tables
+	defer table.close()
+	if err := table.open(root, r.name, nil); err != nil {
 		return nil, err
 	}
-	gaps, err := propagateGaps(t.Stack, r.Gaps, later)
+	gaps, err := propagateGaps(table.Stack, r.Gaps, laterGaps)
 	if err != nil {
 		return nil, err
 	}
-	return gaps, eachUndo(t.Stack, func(id uint64, u undo) error {
-		if !u.renamed || u.damaged {
+	err = addLostRenamedFiles(root, table.Stack, gaps)
+	return gaps, err
+}
+
+// addLostRenamedFiles adds to gaps each renamed file of an undo record that is missing or has the wrong size.
+func addLostRenamedFiles(root *os.Root, record sstable.Stack, gaps damage) error {
+	return eachUndo(record, func(id uint64, u undo) error {
+		if !u.renamedIntact() {
 			return nil
 		}
-		has, err := sizeOf(root, u.file(id))
-		if has != u.fileSize {
-			gaps.join(damage{id: {{0, max(1, u.keptBlocks)}}})
+		actualSize, err := sizeOf(root, u.renamedPath(id))
+		if err != nil {
+			return err
 		}
-		return err
+		if actualSize != u.fileSize {
+			gaps.addSpan(id, span{From: 0, To: max(1, u.keptBlocks)})
+		}
+		return nil
 	})
 }
 

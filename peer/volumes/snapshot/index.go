@@ -55,59 +55,100 @@ func openIndex(root *os.Root, name string) (*index, error) {
 	return x, nil
 }
 
+// load opens an index file, and its base file if it has one.
 func (x *index) load(root *os.Root, name string) error {
 	err := x.open(root, name, &x.indexMeta)
-	x.legacy = errors.Is(err, sstable.ErrNoTable)
-	if err != nil && !x.legacy {
+	if errors.Is(err, sstable.ErrNoTable) {
+		return x.loadLegacy(name)
+	}
+	if err != nil {
 		return err
 	}
-	decode := gob.NewDecoder(bufio.NewReader(x.files[0]))
+
+	// The file also has the snapshot time as a gob value, before the table.
 	var at time.Time
-	if err := decode.Decode(&at); err != nil {
+	if err := x.gobDecoder().Decode(&at); err != nil {
 		return unreadable(name, err)
 	}
-	switch {
-	case x.legacy:
-		var names map[string]dirsync.Entry
-		if err := decode.Decode(&names); err != nil {
-			return unreadable(name, err)
-		}
-		return x.fill(at, names)
-	case at.UnixNano() != x.At:
+	if at.UnixNano() != x.At {
 		return fmt.Errorf("%w: its file %s has conflicting snapshot times", ErrDamaged, name)
-	case x.Base == "":
+	}
+
+	if x.Base == "" {
 		return nil
 	}
-	if err = x.open(root, x.Base, nil); errors.Is(err, fs.ErrNotExist) {
+	err = x.open(root, x.Base, nil)
+	if errors.Is(err, fs.ErrNotExist) {
 		return fmt.Errorf("%w: its file %s is missing", ErrDamaged, x.Base)
 	}
 	return err
 }
 
-// fill builds an empty index in memory from the entries of a snapshot. Its files have no checksums yet.
+// loadLegacy reads an open index file of release 585abb0, which has only the snapshot time and the entries.
+func (x *index) loadLegacy(name string) error {
+	x.legacy = true
+	decoder := x.gobDecoder()
+
+	var at time.Time
+	if err := decoder.Decode(&at); err != nil {
+		return unreadable(name, err)
+	}
+	var names map[string]dirsync.Entry
+	if err := decoder.Decode(&names); err != nil {
+		return unreadable(name, err)
+	}
+	return x.fill(at, names)
+}
+
+// gobDecoder returns a decoder for the gob values at the beginning of the index file, which must just have been opened.
+func (x *index) gobDecoder() *gob.Decoder { return gob.NewDecoder(bufio.NewReader(x.files[0])) }
+
+// fill populates an empty index, in memory, from the entries of a snapshot. Its files have no checksums yet.
 func (x *index) fill(at time.Time, names map[string]dirsync.Entry) error {
 	x.indexMeta = indexMeta{At: at.UnixNano(), Unsummed: true}
-	sizes := map[uint64]int64{}
-	for _, e := range names {
-		if e.ID != 0 {
-			sizes[e.ID] = e.Size
-		}
-	}
-	var b bytes.Buffer
-	err := writeTable(&b, nil, func(w *sstable.Writer) error {
-		for _, id := range slices.Sorted(maps.Keys(sizes)) {
-			if err := w.Add(idKey(fileKind, id), file{exists: true, size: sizes[id], unsummed: true}.encode()); err != nil {
-				return err
-			}
+
+	var buf bytes.Buffer
+	err := writeTable(&buf, nil, func(w *sstable.Writer) error {
+		if err := addUnsummedFiles(w, names); err != nil {
+			return err
 		}
 		return addNames(w, names)
 	})
 	if err != nil {
 		return err
 	}
-	t, err := sstable.Open(bytes.NewReader(b.Bytes()), int64(b.Len()))
-	x.Stack = sstable.Stack{t}
+
+	table, err := sstable.Open(bytes.NewReader(buf.Bytes()), int64(buf.Len()))
+	x.Stack = sstable.Stack{table}
 	return err
+}
+
+// addUnsummedFiles writes the key of each regular file among the entries, without checksums.
+func addUnsummedFiles(w *sstable.Writer, names map[string]dirsync.Entry) error {
+	sizes := map[uint64]int64{}
+	for _, entry := range names {
+		if entry.ID != 0 { // only regular files have an ID
+			sizes[entry.ID] = entry.Size
+		}
+	}
+
+	for _, id := range slices.Sorted(maps.Keys(sizes)) {
+		f := file{exists: true, size: sizes[id], unsummed: true}
+		if err := writeFileKey(w, id, f); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// writeFileKey adds the description of a file to an index table.
+func writeFileKey(w *sstable.Writer, id uint64, f file) error {
+	return w.Add(idKey(fileKind, id), f.encode())
+}
+
+// writeChunkKey adds the checksums of one chunk of a file to an index table.
+func writeChunkKey(w *sstable.Writer, id uint64, chunkNum int64, checksums sums) error {
+	return w.Add(partKey(fileKind, id, chunkNum), checksums.encode())
 }
 
 func addNames(w *sstable.Writer, names map[string]dirsync.Entry) error {
@@ -141,10 +182,14 @@ func (x *index) eachName(do func(name string, e dirsync.Entry) error) error {
 // eachFile calls do for all files, sorted by ID.
 func (x *index) eachFile(do func(id uint64, f file) error) error {
 	return x.Scan([]byte{fileKind}, func(key, value []byte) error {
-		id, n, err := splitKey(key)
-		if err != nil || n >= 0 {
+		id, chunkNum, err := splitKey(key)
+		if err != nil {
 			return err
 		}
+		if chunkNum >= 0 {
+			return nil // this key has the checksums of a chunk
+		}
+
 		f, err := decodeFile(value)
 		if err != nil {
 			return err
@@ -169,28 +214,42 @@ func (x *index) sums(id uint64, n int64) (sums, error) {
 	return decodeSums(b)
 }
 
-// eachChunk calls do, in order, with the checksums of each chunk of a file that is not all zeros, from the chunk number first on.
-func (x *index) eachChunk(id uint64, first int64, do func(n int64, s sums) error) error {
-	return x.Changes(idKey(fileKind, id), partKey(fileKind, id, first), func(key, value []byte) error {
-		_, n, err := splitKey(key)
-		if err != nil || len(value) == 0 {
-			return err
-		}
-		s, err := decodeSums(value)
+// eachChunk calls do, in order, with the checksums of each chunk of a file that is not all zeros.
+func (x *index) eachChunk(id uint64, do func(chunkNum int64, checksums sums) error) error {
+	return x.eachChunkFrom(id, 0, do)
+}
+
+// eachChunkFrom calls do, in order, with the checksums of each chunk of a file, starting at firstChunk. It skips chunks
+// that are all zeros.
+func (x *index) eachChunkFrom(id uint64, firstChunk int64, do func(chunkNum int64, checksums sums) error) error {
+	prefix := idKey(fileKind, id)
+	firstKey := partKey(fileKind, id, firstChunk)
+	return x.Changes(prefix, firstKey, func(key, value []byte) error {
+		_, chunkNum, err := splitKey(key)
 		if err != nil {
 			return err
 		}
-		return do(n, s)
+		if len(value) == 0 {
+			return nil
+		}
+
+		checksums, err := decodeSums(value)
+		if err != nil {
+			return err
+		}
+		return do(chunkNum, checksums)
 	})
 }
 
-// namesOf returns the sorted paths of the files whose IDs are keys of files.
-func (x *index) namesOf(files damage) (names []string, err error) {
-	if len(files) == 0 {
+// namesOf returns the sorted paths of the damaged files.
+func (x *index) namesOf(damaged damage) ([]string, error) {
+	if len(damaged) == 0 {
 		return nil, nil
 	}
-	err = x.eachName(func(name string, e dirsync.Entry) error {
-		if _, ok := files[e.ID]; ok {
+
+	var names []string
+	err := x.eachName(func(name string, entry dirsync.Entry) error {
+		if _, ok := damaged[entry.ID]; ok {
 			names = append(names, name)
 		}
 		return nil
@@ -200,68 +259,107 @@ func (x *index) namesOf(files damage) (names []string, err error) {
 
 // save writes the index to a file, and sets the file's mtime to the snapshot time. It writes a new base if the overlay has grown too large.
 func (x *index) save(root *os.Root, name string) error {
-	delta := x.Stack
-	h := x.indexMeta
-	most := int64(minOverlayBytes)
-	if h.Base != "" {
-		delta = delta[:len(delta)-1]
-		most = max(most, x.Stack[len(delta)].Size/overlayShare)
-	}
-	for _, t := range delta {
-		most -= t.Size
-	}
-	if most < 0 {
-		delta, h.Base = nil, basePrefix+rand.Text()
-		if err := createTable(root, h.Base, nil, func(w *sstable.Writer) error { return x.Scan(nil, w.Add) }); err != nil {
+	meta := x.indexMeta
+	overlay := x.overlay()
+	newBase := x.overlayTooLarge()
+	if newBase {
+		meta.Base = basePrefix + rand.Text()
+		writeAllKeys := func(w *sstable.Writer) error { return x.Scan(nil, w.Add) }
+		if err := createTable(root, meta.Base, nil, writeAllKeys); err != nil {
 			return err
 		}
+		overlay = nil // the new base has everything
 	}
+
 	names, err := x.legacyNames()
 	if err != nil {
 		return err
 	}
-	at := time.Unix(0, h.At).UTC()
 	err = create(root, name, func(out io.Writer) error {
-		encode := gob.NewEncoder(out)
-		if err := errors.Join(encode.Encode(at), encode.Encode(names)); err != nil {
-			return err
-		}
-		return writeTable(out, h, func(w *sstable.Writer) error {
-			if h.Base == "" {
-				return delta.Scan(nil, w.Add)
-			}
-			return delta.Changes(nil, nil, w.Add)
-		})
+		return writeIndex(out, meta, names, overlay)
 	})
-	if err == nil && h.Base != x.Base {
-		err = syncFile(root, ".") // the base must be durable before an index refers to it
-	}
 	if err != nil {
 		return err
 	}
+
+	// The base must be durable before an index refers to it.
+	if newBase {
+		if err := syncFile(root, "."); err != nil {
+			return err
+		}
+	}
+	at := time.Unix(0, meta.At).UTC()
 	return root.Chtimes(name, at, at)
+}
+
+// overlay returns the tables of the index without the base, which is the last one.
+func (x *index) overlay() sstable.Stack {
+	if x.Base == "" {
+		return x.Stack
+	}
+	return x.Stack[:len(x.Stack)-1]
+}
+
+// overlayTooLarge reports whether the overlay has grown enough to be merged into a new base.
+func (x *index) overlayTooLarge() bool {
+	var size int64
+	for _, table := range x.overlay() {
+		size += table.Size
+	}
+	if size <= minOverlayBytes {
+		return false
+	}
+	if x.Base == "" {
+		return true
+	}
+
+	base := x.Stack[len(x.Stack)-1]
+	return size > base.Size/overlayShare
+}
+
+// writeIndex writes the content of an index file: the snapshot time and legacyNames as gob values, and then the overlay
+// as one table.
+func writeIndex(out io.Writer, meta indexMeta, legacyNames any, overlay sstable.Stack) error {
+	at := time.Unix(0, meta.At).UTC()
+	encoder := gob.NewEncoder(out)
+	if err := errors.Join(encoder.Encode(at), encoder.Encode(legacyNames)); err != nil {
+		return err
+	}
+
+	return writeTable(out, meta, func(w *sstable.Writer) error {
+		if meta.Base == "" {
+			return overlay.Scan(nil, w.Add)
+		}
+		// Include the tombstones, which hide keys of the base.
+		return overlay.Changes(nil, nil, w.Add)
+	})
 }
 
 // legacyNames returns the second gob value of an index file: the map of all entries, or a string if there are more than maxLegacyNames.
 func (x *index) legacyNames() (any, error) {
-	n := 0
+	count := 0
 	err := x.Scan([]byte{nameKind}, func(_, _ []byte) error {
-		n++
-		if n > maxLegacyNames {
+		count++
+		if count > maxLegacyNames {
 			return sstable.ErrStop
 		}
 		return nil
 	})
-	if err != nil || n > maxLegacyNames {
-		return "the names are in the table", err
+	if err != nil {
+		return nil, err
+	}
+
+	if count > maxLegacyNames {
+		return "the names are in the table", nil
 	}
 	return x.names()
 }
 
 func (x *index) names() (map[string]dirsync.Entry, error) {
 	names := map[string]dirsync.Entry{}
-	return names, x.eachName(func(name string, e dirsync.Entry) error {
-		names[name] = e
+	err := x.eachName(func(name string, entry dirsync.Entry) error {
+		names[name] = entry
 		return nil
 	})
+	return names, err
 }

@@ -27,24 +27,31 @@ var errValue = fmt.Errorf("%w: an index table has a malformed value", ErrDamaged
 func nameKey(name string) []byte { return append([]byte{nameKind}, name...) }
 
 func idKey(kind byte, id uint64) []byte {
-	return binary.BigEndian.AppendUint64(append(make([]byte, 0, partKeySize), kind), id)
+	key := make([]byte, 0, partKeySize)
+	key = append(key, kind)
+	return binary.BigEndian.AppendUint64(key, id)
 }
 
 func partKey(kind byte, id uint64, n int64) []byte {
 	return binary.BigEndian.AppendUint64(idKey(kind, id), uint64(n))
 }
 
-// splitKey returns the file ID in a key, and the block or chunk number n. n is negative if the key has only an ID.
-func splitKey(key []byte) (id uint64, n int64, err error) {
-	switch len(key) {
-	case idKeySize:
-		return binary.BigEndian.Uint64(key[1:]), -1, nil
-	case partKeySize:
-		if n := binary.BigEndian.Uint64(key[idKeySize:]); n <= maxFileSize/block {
-			return binary.BigEndian.Uint64(key[1:]), int64(n), nil
-		}
+// splitKey returns the file ID in a key, and the block or chunk number. The number is -1 if the key has only an ID.
+func splitKey(key []byte) (id uint64, number int64, err error) {
+	if len(key) != idKeySize && len(key) != partKeySize {
+		return 0, 0, errValue
 	}
-	return 0, 0, errValue
+
+	id = binary.BigEndian.Uint64(key[1:]) // the first byte is the kind
+	if len(key) == idKeySize {
+		return id, -1, nil
+	}
+
+	part := binary.BigEndian.Uint64(key[idKeySize:])
+	if part > maxFileSize/block {
+		return 0, 0, errValue
+	}
+	return id, int64(part), nil
 }
 
 func appendNumbers(b []byte, numbers ...uint64) []byte {
@@ -54,16 +61,18 @@ func appendNumbers(b []byte, numbers ...uint64) []byte {
 	return b
 }
 
-// readNumbers fills numbers with uvarints from the beginning of b, and returns the rest of b.
-func readNumbers(b []byte, numbers []uint64) (rest []byte, err error) {
-	for i := range numbers {
-		value, n := binary.Uvarint(b)
-		if n <= 0 {
+// readNumbers decodes one uvarint from the beginning of b into each of numbers, and returns the rest of b.
+func readNumbers(b []byte, numbers ...*uint64) ([]byte, error) {
+	rest := b
+	for _, number := range numbers {
+		value, length := binary.Uvarint(rest)
+		if length <= 0 {
 			return nil, errValue
 		}
-		numbers[i], b = value, b[n:]
+		*number = value
+		rest = rest[length:]
 	}
-	return b, nil
+	return rest, nil
 }
 
 func bit(set bool) uint64 {
@@ -74,24 +83,39 @@ func bit(set bool) uint64 {
 }
 
 // encodeEntry encodes an Entry as a table value. The zero Entry stands for a deleted path, and becomes the empty value.
-func encodeEntry(e dirsync.Entry) []byte {
-	if e == (dirsync.Entry{}) {
+func encodeEntry(entry dirsync.Entry) []byte {
+	if entry == (dirsync.Entry{}) {
 		return nil
 	}
-	b := appendNumbers(make([]byte, 0, 48),
-		e.ID, uint64(e.Mode), uint64(e.UID), uint64(e.GID), uint64(e.Size), uint64(e.Modified), e.Device, uint64(len(e.Link)))
-	return append(append(b, e.Link...), e.Extended...)
+
+	value := make([]byte, 0, 48)
+	value = appendNumbers(value, entry.ID, uint64(entry.Mode), uint64(entry.UID), uint64(entry.GID))
+	value = appendNumbers(value, uint64(entry.Size), uint64(entry.Modified), entry.Device, uint64(len(entry.Link)))
+	value = append(value, entry.Link...)
+	return append(value, entry.Extended...)
 }
 
-func decodeEntry(b []byte) (dirsync.Entry, error) {
-	var n [8]uint64
-	b, err := readNumbers(b, n[:])
-	if err != nil || n[7] > uint64(len(b)) {
+// decodeEntry decodes a table value that encodeEntry has written.
+func decodeEntry(value []byte) (dirsync.Entry, error) {
+	var id, mode, uid, gid, size, modified, device, linkLen uint64
+	rest, err := readNumbers(value, &id, &mode, &uid, &gid, &size, &modified, &device, &linkLen)
+	if err != nil {
+		return dirsync.Entry{}, err
+	}
+	if linkLen > uint64(len(rest)) {
 		return dirsync.Entry{}, errValue
 	}
+
 	return dirsync.Entry{
-		ID: n[0], Mode: fs.FileMode(n[1]), UID: uint32(n[2]), GID: uint32(n[3]), Size: int64(n[4]), Modified: int64(n[5]), Device: n[6],
-		Link: string(b[:n[7]]), Extended: string(b[n[7]:]),
+		ID:       id,
+		Mode:     fs.FileMode(mode),
+		UID:      uint32(uid),
+		GID:      uint32(gid),
+		Size:     int64(size),
+		Modified: int64(modified),
+		Device:   device,
+		Link:     string(rest[:linkLen]),
+		Extended: string(rest[linkLen:]),
 	}, nil
 }
 
@@ -109,15 +133,20 @@ func (f file) encode() []byte {
 	return appendNumbers(nil, uint64(f.size), bit(f.unsummed))
 }
 
-func decodeFile(b []byte) (file, error) {
-	if len(b) == 0 {
+// decodeFile decodes a table value that file.encode has written. The empty value is a file that does not exist.
+func decodeFile(value []byte) (file, error) {
+	if len(value) == 0 {
 		return file{}, nil
 	}
-	var n [2]uint64
-	if _, err := readNumbers(b, n[:]); err != nil || n[0] > maxFileSize {
+
+	var size, unsummed uint64
+	if _, err := readNumbers(value, &size, &unsummed); err != nil {
+		return file{}, err
+	}
+	if size > maxFileSize {
 		return file{}, errValue
 	}
-	return file{exists: true, size: int64(n[0]), unsummed: n[1] != 0}, nil
+	return file{exists: true, size: int64(size), unsummed: unsummed != 0}, nil
 }
 
 // encode encodes the checksums as a table value, without trailing blocks of zeros. So a hole takes no room in the index.

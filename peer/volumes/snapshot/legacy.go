@@ -27,107 +27,175 @@ const (
 	legacySuffix = ".legacy"
 )
 
-// withLegacy appends the files in legacyDir to all, the undo records of a replica.
-func withLegacy(root *os.Root, all []undoRecord) ([]undoRecord, error) {
+// withLegacy appends the files in legacyDir to the undo records of a replica.
+func withLegacy(root *os.Root, records []undoRecord) ([]undoRecord, error) {
 	names, err := list(root, legacyDir)
-	if err != nil || len(names) == 0 {
-		return all, err
+	if err != nil {
+		return nil, err
 	}
-	var own, times []int64
-	for _, name := range names {
-		if at, err := strconv.ParseInt(name, 10, 64); err == nil {
-			own = append(own, at)
+	if len(names) == 0 {
+		return records, nil
+	}
+
+	legacyTimes := parseTimes(names)
+	otherTimes, err := snapshotTimes(root, records)
+	if err != nil {
+		return nil, err
+	}
+	allTimes := slices.Concat(otherTimes, legacyTimes)
+	slices.Sort(allTimes)
+
+	// A legacy file is named only after its own snapshot. It leads back from the next later one.
+	for _, at := range legacyTimes {
+		nextIndex, _ := slices.BinarySearch(allTimes, at+1)
+		if nextIndex == len(allTimes) {
+			continue
 		}
+		records = append(records, undoRecord{
+			name:   path.Join(legacyDir, strconv.FormatInt(at, 10)),
+			at:     at,
+			next:   allTimes[nextIndex],
+			legacy: true,
+		})
 	}
-	for _, r := range all {
-		times = append(times, r.at)
+	return records, nil
+}
+
+// snapshotTimes returns the snapshot times of the records, of the committed index and of the current index.
+func snapshotTimes(root *os.Root, records []undoRecord) ([]int64, error) {
+	var times []int64
+	for _, record := range records {
+		times = append(times, record.at)
 	}
+
 	for _, name := range []string{committedFile, indexFile} {
-		if at, err := readTimeOrZero(root, name); err != nil {
+		at, err := readTimeOrZero(root, name)
+		if err != nil {
 			return nil, err
-		} else if !at.IsZero() {
+		}
+		if !at.IsZero() {
 			times = append(times, at.UnixNano())
 		}
 	}
-	times = append(times, own...)
-	slices.Sort(times)
-	for _, at := range own {
-		if i, _ := slices.BinarySearch(times, at+1); i < len(times) {
-			all = append(all, undoRecord{name: path.Join(legacyDir, strconv.FormatInt(at, 10)), at: at, next: times[i], legacy: true})
-		}
-	}
-	return all, nil
+	return times, nil
 }
 
 // importLegacy moves the files in legacyDir to historyDir, named as undo records, and removes legacyDir once it is empty.
 func (s *Store) importLegacy() error {
-	if there, err := exists(s.root, legacyDir); err != nil || !there {
-		return err
-	}
-	all, err := recordsOf(s.root)
+	hasLegacyDir, err := exists(s.root, legacyDir)
 	if err != nil {
 		return err
 	}
-	for _, r := range all {
-		if path.Dir(r.name) != legacyDir {
+	if !hasLegacyDir {
+		return nil
+	}
+
+	records, err := recordsOf(s.root)
+	if err != nil {
+		return err
+	}
+	for _, record := range records {
+		if path.Dir(record.name) != legacyDir {
 			continue
 		}
-		err := s.retryIfFull(func() error {
-			if err := s.root.MkdirAll(historyDir, 0o700); err != nil {
-				return err
-			}
-			return unlessMissing(s.root.Rename(r.name, recordName(r.at, r.next)+legacySuffix))
-		})
-		if err != nil {
+		if err := s.moveLegacyRecord(record); err != nil {
 			return err
 		}
 	}
-	syncHistory := func() error { return unlessMissing(syncFile(s.root, historyDir)) }
-	if err := s.inOrder(s.remove(erase.Unfinished, path.Join(legacyDir, newFile)), syncHistory); err != nil {
+	return s.cleanUpLegacyDir()
+}
+
+// moveLegacyRecord moves a file from legacyDir to historyDir.
+func (s *Store) moveLegacyRecord(record undoRecord) error {
+	newName := recordName(record.at, record.next) + legacySuffix
+	return s.retryIfFull(func() error {
+		if err := s.root.MkdirAll(historyDir, 0o700); err != nil {
+			return err
+		}
+		return unlessMissing(s.root.Rename(record.name, newName))
+	})
+}
+
+// cleanUpLegacyDir removes an unfinished file from legacyDir, makes the moved records durable, and removes legacyDir if
+// it is empty.
+func (s *Store) cleanUpLegacyDir() error {
+	err := s.inOrder(
+		s.remove(erase.Unfinished, path.Join(legacyDir, newFile)),
+		func() error { return unlessMissing(syncFile(s.root, historyDir)) },
+	)
+	if err != nil {
 		return err
 	}
-	if left, err := list(s.root, legacyDir); err != nil || len(left) > 0 {
+
+	remaining, err := list(s.root, legacyDir)
+	if err != nil {
 		return err
+	}
+	if len(remaining) > 0 {
+		return nil
 	}
 	return s.inOrder(s.remove(erase.Scratch, legacyDir))
 }
 
-// prepareLegacy writes the index and the undo record for a delta that release 585abb0 has committed, as Prepare would have. It does
-// nothing if that release has already saved what the delta replaces.
+// prepareLegacy writes the index and the undo record for a delta that release 585abb0 has committed, as Prepare would have.
 func (s *Store) prepareLegacy() error {
 	committed, err := openIndex(s.root, committedFile)
 	if err != nil {
 		return err
 	}
 	defer committed.close()
-	if !committed.legacy || !s.complete {
+	if !committed.legacy {
 		return nil
 	}
-	all, err := recordsOf(s.root)
-	if err != nil || slices.ContainsFunc(all, func(r undoRecord) bool { return r.next == committed.At }) {
-		return err
+	if !s.complete {
+		return nil // there is no snapshot to lead back to
 	}
-	x, err := s.checksummedIndex()
+
+	records, err := recordsOf(s.root)
 	if err != nil {
 		return err
 	}
-	s.pending, err = readPending(s.root, x)
+	for _, record := range records {
+		if record.next == committed.At {
+			return nil // that release has already saved what the delta replaces
+		}
+	}
+	return s.upgradeCommitted(committed)
+}
+
+// upgradeCommitted replaces a committed legacy index with one that has checksums, and drafts the undo record.
+func (s *Store) upgradeCommitted(committed *index) error {
+	current, err := s.checksummedIndex()
 	if err != nil {
 		return err
 	}
-	if bad, err := s.pending.completeFromSteps(s.root); err != nil || len(bad) > 0 {
-		return err // the replica goes on without checksums, which are computed later
+	s.pending, err = readPending(s.root, current)
+	if err != nil {
+		return err
 	}
+	damaged, err := s.pending.completeFromSteps(s.root)
+	if err != nil {
+		return err
+	}
+	if len(damaged) > 0 {
+		return nil // the replica continues without checksums, which are computed later
+	}
+
 	names, err := committed.names()
 	if err != nil {
 		return err
 	}
-	change, err := changeTo(x, names)
+	change, err := changeTo(current, names)
 	if err != nil {
 		return err
 	}
-	s.size = 0
-	return s.inOrder(func() error { return s.writeNext(time.Unix(0, committed.At), change) }, s.rename(newFile, committedFile), s.sync("."))
+
+	s.deltaBytes = 0 // reserve no disk space for the delta
+	return s.inOrder(
+		func() error { return s.writeNext(time.Unix(0, committed.At), change) },
+		s.rename(newFile, committedFile),
+		s.sync("."),
+	)
 }
 
 // legacyRecord is a parsed history file of release 585abb0, without the data of its blocks.
@@ -138,95 +206,175 @@ type legacyRecord struct {
 }
 
 type legacyBlock struct {
-	id           uint64
-	n, offset    int64 // the block's number in its file, and the offset of its data in the history file
-	size, packed int
+	id             uint64
+	number, offset int64 // the block's number in its file, and the offset of its data in the history file
+	size, packed   int
 }
 
-func readLegacy(f io.ReadSeeker, name string) (l legacyRecord, err error) {
+// readLegacy parses a history file of release 585abb0. name is the name of the file, for errors.
+func readLegacy(f io.ReadSeeker, name string) (legacyRecord, error) {
+	record := legacyRecord{undos: map[uint64]undo{}}
+
+	// gob does not read ahead, since a bufio.Reader is an io.ByteReader.
 	in := bufio.NewReaderSize(f, bufferSize)
-	if err := gob.NewDecoder(in).Decode(&l.names); err != nil { // gob does not read ahead, since in is an io.ByteReader
-		return l, unreadable(name, err)
+	if err := gob.NewDecoder(in).Decode(&record.names); err != nil {
+		return legacyRecord{}, unreadable(name, err)
 	}
-	l.undos = map[uint64]undo{}
-	err = eachStep(name, in, func(step dirsync.Step) error {
+
+	// The first step of a file gives its undo, and the others its old blocks.
+	err := eachStep(name, in, func(step dirsync.Step) error {
 		id, _ := parseID(step.Name)
-		_, known := l.undos[id]
-		switch {
-		case !known && step.Do == dirsync.Remove:
-			l.undos[id] = undo{absent: true, unsummed: true}
-		case !known && step.Do == dirsync.Resize:
-			l.undos[id] = undo{size: step.Entry.Size, keptBlocks: blocksIn(step.Entry.Size), unsummed: true}
-		case !known || !writesOneBlock(step):
-			return unreadable(name, errors.New("unknown operation in the snapshot history"))
-		case len(step.Data) > 0:
-			read, err := f.Seek(0, io.SeekCurrent)
-			offset := read - int64(in.Buffered()+len(step.Data))
-			l.blocks = append(l.blocks, legacyBlock{id, step.Offset / block, offset, len(step.Data), step.Packed})
-			return err
+		if _, ok := record.undos[id]; !ok {
+			return record.addUndo(id, step, name)
 		}
-		return nil
+		if !writesOneBlock(step) {
+			return unreadable(name, errLegacyOperation)
+		}
+		return record.addBlock(id, step, f, in)
 	})
-	order := func(a, b legacyBlock) int { return cmp.Or(cmp.Compare(a.id, b.id), cmp.Compare(a.n, b.n)) }
-	slices.SortStableFunc(l.blocks, order)
-	l.blocks = slices.CompactFunc(l.blocks, func(a, b legacyBlock) bool { return order(a, b) == 0 })
-	return l, err
+	if err != nil {
+		return legacyRecord{}, err
+	}
+
+	record.sortBlocks()
+	return record, nil
+}
+
+var errLegacyOperation = errors.New("unknown operation in the snapshot history")
+
+// addUndo adds the undo that the first step of a file stands for. name is the name of the history file, for errors.
+func (l *legacyRecord) addUndo(id uint64, step dirsync.Step, name string) error {
+	switch step.Do {
+	case dirsync.Remove:
+		l.undos[id] = undo{absent: true, unsummed: true}
+	case dirsync.Resize:
+		l.undos[id] = undo{size: step.Entry.Size, keptBlocks: blocksIn(step.Entry.Size), unsummed: true}
+	default:
+		return unreadable(name, errLegacyOperation)
+	}
+	return nil
+}
+
+// addBlock records where the data of a step is in the history file f. The step must just have been read from buffered.
+func (l *legacyRecord) addBlock(id uint64, step dirsync.Step, f io.Seeker, buffered *bufio.Reader) error {
+	if len(step.Data) == 0 {
+		return nil
+	}
+	position, err := f.Seek(0, io.SeekCurrent)
+	if err != nil {
+		return err
+	}
+
+	stepEnd := position - int64(buffered.Buffered())
+	l.blocks = append(l.blocks, legacyBlock{
+		id:     id,
+		number: step.Offset / block,
+		offset: stepEnd - int64(len(step.Data)),
+		size:   len(step.Data),
+		packed: step.Packed,
+	})
+	return nil
+}
+
+// sortBlocks sorts the blocks by file ID and block number, and keeps only the first of any duplicates.
+func (l *legacyRecord) sortBlocks() {
+	slices.SortStableFunc(l.blocks, func(a, b legacyBlock) int {
+		return cmp.Or(cmp.Compare(a.id, b.id), cmp.Compare(a.number, b.number))
+	})
+	l.blocks = slices.CompactFunc(l.blocks, func(a, b legacyBlock) bool {
+		return a.id == b.id && a.number == b.number
+	})
 }
 
 // writesOneBlock reports whether step writes at most a block, from the start of one.
 func writesOneBlock(step dirsync.Step) bool {
-	return step.Do == dirsync.Write && step.Offset%block == 0 && step.Len() <= block && step.Packed >= 0
+	if step.Do != dirsync.Write || step.Packed < 0 {
+		return false
+	}
+	return step.Offset%block == 0 && step.Len() <= block
 }
 
-func (l legacyRecord) write(w *sstable.Writer, f io.ReaderAt) error {
-	buf, value := make([]byte, block), []byte(nil)
-	for _, b := range l.blocks {
-		if _, err := f.ReadAt(buf[:b.size], b.offset); err != nil {
-			return err
-		}
-		value = encodeData(value, dirsync.Step{Packed: b.packed, Data: buf[:b.size]})
-		if err := w.Add(partKey(dataKind, b.id, b.n), value); err != nil {
-			return err
-		}
+// write writes the record in the current format, in key order: old blocks, files, names and undos. f is the history file.
+func (l *legacyRecord) write(w *sstable.Writer, f io.ReaderAt) error {
+	if err := l.writeBlocks(w, f); err != nil {
+		return err
 	}
+
 	ids := slices.Sorted(maps.Keys(l.undos))
 	for _, id := range ids {
-		old := file{exists: !l.undos[id].absent, size: l.undos[id].size, unsummed: true}
-		if err := w.Add(idKey(fileKind, id), old.encode()); err != nil {
+		u := l.undos[id]
+		old := file{exists: !u.absent, size: u.size, unsummed: true}
+		if err := writeFileKey(w, id, old); err != nil {
 			return err
 		}
 	}
-	err := addNames(w, l.names)
-	for i := 0; i < len(ids) && err == nil; i++ {
-		err = w.Add(idKey(undoKind, ids[i]), l.undos[ids[i]].encode())
+
+	if err := addNames(w, l.names); err != nil {
+		return err
 	}
-	return err
+
+	for _, id := range ids {
+		if err := w.Add(idKey(undoKind, id), l.undos[id].encode()); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
-// convert replaces a history file of release 585abb0 with an undo record in the current format, and updates r.
-func (s *Store) convert(r *undoRecord) error {
-	name := recordName(r.at, r.next)
-	if done, err := exists(s.root, name); err != nil {
-		return err
-	} else if !done {
-		f, err := s.root.Open(r.name)
-		if err != nil {
+// writeBlocks copies the old blocks from the history file f to w.
+func (l *legacyRecord) writeBlocks(w *sstable.Writer, f io.ReaderAt) error {
+	buf := make([]byte, block)
+	var value []byte
+	for _, old := range l.blocks {
+		data := buf[:old.size]
+		if _, err := f.ReadAt(data, old.offset); err != nil {
 			return err
 		}
-		defer f.Close()
-		l, err := readLegacy(f, r.name)
-		if err != nil {
-			return err
-		}
-		meta := recordMeta{Transition: retain.Transition{At: r.at}, Next: r.next, Undated: true}
-		write := func() error {
-			return createTable(s.root, mergedFile, meta, func(w *sstable.Writer) error { return l.write(w, f) })
-		}
-		if err := s.inOrder(write, s.rename(mergedFile, name), s.sync(historyDir)); err != nil {
+
+		value = encodeData(value, dirsync.Step{Packed: old.packed, Data: data})
+		if err := w.Add(partKey(dataKind, old.id, old.number), value); err != nil {
 			return err
 		}
 	}
-	err := s.inOrder(s.remove(erase.Scratch, r.name))
-	r.name, r.legacy = name, false
-	return err
+	return nil
+}
+
+// convert replaces a history file of release 585abb0 with an undo record in the current format, and updates record.
+func (s *Store) convert(record *undoRecord) error {
+	newName := recordName(record.at, record.next)
+	converted, err := exists(s.root, newName)
+	if err != nil {
+		return err
+	}
+	if !converted {
+		if err := s.writeConverted(record, newName); err != nil {
+			return err
+		}
+	}
+
+	legacyName := record.name
+	record.name = newName
+	record.legacy = false
+	return s.inOrder(s.remove(erase.Scratch, legacyName))
+}
+
+// writeConverted reads a legacy record, and writes it to the file newName in the current format.
+func (s *Store) writeConverted(record *undoRecord, newName string) error {
+	f, err := s.root.Open(record.name)
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	parsed, err := readLegacy(f, record.name)
+	if err != nil {
+		return err
+	}
+
+	meta := recordMeta{Transition: retain.Transition{At: record.at}, Next: record.next, Undated: true}
+	writeKeys := func(w *sstable.Writer) error { return parsed.write(w, f) }
+	return s.inOrder(
+		func() error { return createTable(s.root, mergedFile, meta, writeKeys) },
+		s.rename(mergedFile, newName),
+		s.sync(historyDir),
+	)
 }

@@ -3,106 +3,159 @@ package snapshot
 import (
 	"errors"
 	"path"
+	"slices"
 	"strconv"
 
 	"github.com/exitae337/orchestergo/peer/volumes/erase"
 	"github.com/exitae337/orchestergo/peer/volumes/snapshot/sstable"
 )
 
-// then combines two undos of one file into one that has the effect of applying later first, and then u.
-func (u undo) then(later undo) undo {
-	u.unsummed = u.unsummed || later.unsummed
+// combine merges two undos of one file into one that has the effect of applying later first, and then u.
+func (u undo) combine(later undo) undo {
+	merged := u
+	merged.unsummed = u.unsummed || later.unsummed
 	if u.absent || u.renamed {
-		return u
+		return merged // u replaces the whole file, whatever later has restored
 	}
-	u.keptBlocks = min(u.keptBlocks, later.keptBlocks)
-	if u.keptBlocks > 0 && later.renamed {
-		later.size = u.size
-		later.keptBlocks = u.keptBlocks
-		later.unsummed = u.unsummed
-		return later
+
+	merged.keptBlocks = min(u.keptBlocks, later.keptBlocks)
+	if merged.keptBlocks > 0 && later.renamed {
+		// The kept blocks come from the renamed file of later, so refer to that file.
+		fromRenamed := later
+		fromRenamed.size = merged.size
+		fromRenamed.keptBlocks = merged.keptBlocks
+		fromRenamed.unsummed = merged.unsummed
+		return fromRenamed
 	}
-	return u
+	return merged
 }
 
-// propagateGaps returns the blocks that cannot be restored for the snapshot of the undo record t: its own gaps, and those gaps of the
-// next snapshot, later, for which it has no data.
-func propagateGaps(t sstable.Stack, own, later damage) (damage, error) {
+// propagateGaps returns the blocks that cannot be restored for the snapshot of an undo record: its own gaps, and the gaps
+// of the next snapshot for which the record has no data.
+func propagateGaps(record sstable.Stack, ownGaps, laterGaps damage) (damage, error) {
 	gaps := damage{}
-	gaps.join(own)
-	for id, blocks := range later {
-		u, ok, err := undoOf(t, id)
+	gaps.join(ownGaps)
+
+	for id, blocks := range laterGaps {
+		u, found, err := undoOf(record, id)
 		if err != nil {
 			return nil, err
 		}
-		if !ok {
+		if !found { // the file is the same in both snapshots
 			gaps.join(damage{id: blocks})
 			continue
 		}
-		for _, one := range blocks {
-			for b := one.From; b < one.To && u.needs(b); b++ {
-				if data, err := t.Get(partKey(dataKind, id, b)); err != nil {
-					return nil, err
-				} else if len(data) == 0 {
-					gaps.add(id, b)
-				}
+		for _, blockRange := range blocks {
+			if err := gaps.addUnsaved(record, id, u, blockRange); err != nil {
+				return nil, err
 			}
 		}
 	}
 	return gaps, nil
 }
 
-// merge writes one undo record that covers several consecutive ones, so that only the snapshot of the first remains. If one of them is
-// damaged, merge marks it and returns an ErrDamaged.
-func (s *Store) merge(group []undoRecord) error {
-	var t tables
-	defer t.close()
-	err := s.openRecords(&t, group)
-	if err == nil {
-		err = s.writeMerged(t.Stack, group)
-	}
-	if errors.Is(err, ErrDamaged) {
-		return errors.Join(err, s.markRecords(group))
-	}
-	if err != nil {
-		return err
-	}
-	return s.inOrder(s.rename(mergedFile, recordName(group[0].at, group[len(group)-1].next)), s.sync(historyDir))
-}
-
-// openRecords opens undo records as the stack t, the first on top. It first converts those in the format of release 585abb0.
-func (s *Store) openRecords(t *tables, group []undoRecord) error {
-	for i := range group {
-		r := &group[i]
-		if r.legacy {
-			if err := s.convert(r); err != nil {
-				return err
-			}
+// addUnsaved adds the blocks of a range that a file's undo keeps, and for which the record has no old data.
+func (d damage) addUnsaved(record sstable.Stack, id uint64, u undo, blockRange span) error {
+	for blockNum := blockRange.From; blockNum < blockRange.To; blockNum++ {
+		if !u.keepsBlock(blockNum) {
+			break // no later block is kept either
 		}
-		if err := t.open(s.root, r.name, &r.recordMeta); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// markRecords reads undo records in full, and marks those that are damaged.
-func (s *Store) markRecords(group []undoRecord) error {
-	for _, r := range group {
-		var t tables
-		err := s.openRecords(&t, []undoRecord{r})
-		if err == nil {
-			err = t.verify()
-		}
-		t.close()
-		if errors.Is(err, ErrDamaged) {
-			err = markDamaged(s.root, r.name)
-		}
+		data, err := record.Get(partKey(dataKind, id, blockNum))
 		if err != nil {
 			return err
 		}
+		if len(data) == 0 {
+			d.add(id, blockNum)
+		}
 	}
 	return nil
+}
+
+// mergeGroups returns the runs of records that consist of one kept record followed by one or more that are not kept.
+// isKept is called with an index into records.
+func mergeGroups(records []undoRecord, isKept func(i int) bool) [][]undoRecord {
+	var groups [][]undoRecord
+	for start := range records {
+		if !isKept(start) {
+			continue
+		}
+
+		end := start + 1
+		for end < len(records) && !isKept(end) {
+			end++
+		}
+		if group := records[start:end]; len(group) > 1 {
+			groups = append(groups, group)
+		}
+	}
+	return groups
+}
+
+// merge writes one undo record that covers several consecutive ones, so that only the snapshot of the first remains. If one of them is
+// damaged, merge marks it and returns an ErrDamaged.
+func (s *Store) merge(group []undoRecord) error {
+	var recordTables tables
+	defer recordTables.close()
+	if err := s.openRecords(&recordTables, group); err != nil {
+		return s.markIfDamaged(group, err)
+	}
+	if err := s.writeMerged(recordTables.Stack, group); err != nil {
+		return s.markIfDamaged(group, err)
+	}
+
+	name := recordName(group[0].at, group[len(group)-1].next)
+	return s.inOrder(s.rename(mergedFile, name), s.sync(historyDir))
+}
+
+// openRecords opens undo records and adds them to stack, the first on top. It converts legacy records before it opens them.
+func (s *Store) openRecords(stack *tables, records []undoRecord) error {
+	for i := range records {
+		record := &records[i]
+		if record.legacy {
+			if err := s.convert(record); err != nil {
+				return err
+			}
+		}
+		if err := stack.open(s.root, record.name, &record.recordMeta); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// markIfDamaged returns err, a failure to use the records. If it is an ErrDamaged, the damaged records are marked first.
+func (s *Store) markIfDamaged(records []undoRecord, err error) error {
+	if errors.Is(err, ErrDamaged) {
+		return errors.Join(err, s.markRecords(records))
+	}
+	return err
+}
+
+// markRecords reads undo records in full, and marks those that are damaged.
+func (s *Store) markRecords(records []undoRecord) error {
+	for _, record := range records {
+		err := s.checkRecord(record)
+		if err == nil {
+			continue
+		}
+		if !errors.Is(err, ErrDamaged) {
+			return err
+		}
+		if err := markDamaged(s.root, record.name); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// checkRecord reads an undo record in full, and returns an ErrDamaged if it is damaged.
+func (s *Store) checkRecord(record undoRecord) error {
+	var table tables
+	defer table.close()
+	if err := s.openRecords(&table, []undoRecord{record}); err != nil {
+		return err
+	}
+	return table.verify()
 }
 
 // fileMerge is the state of one file while several undo records are merged.
@@ -111,93 +164,126 @@ type fileMerge struct {
 	cuts []cut // at most one for each record, in the order of the records
 }
 
-// cut says that in the records from the index first on, only a file's blocks below the number left matter to the merged record.
+// cut says that in the records from firstRank on, only a file's blocks below blockLimit matter to the merged record.
 type cut struct {
-	first int
-	left  int64
+	firstRank  int
+	blockLimit int64
 }
 
-func (s *Store) writeMerged(t sstable.Stack, group []undoRecord) error {
+// writeMerged writes the merge of a group of undo records to mergedFile. stack has the open tables of the records.
+func (s *Store) writeMerged(stack sstable.Stack, group []undoRecord) error {
+	gaps, err := mergeGaps(stack, group)
+	if err != nil {
+		return err
+	}
+	merges, err := mergeUndos(stack)
+	if err != nil {
+		return err
+	}
+
 	meta := group[0].recordMeta
 	meta.Next = group[len(group)-1].next
-	meta.Renamed = 0
-	meta.Gaps = nil
-	for i := len(group) - 1; i >= 0; i-- {
+	meta.Gaps = gaps
+	meta.Renamed = 0 // writeMergedKeys counts these bytes again
+	return createTable(s.root, mergedFile, &meta, func(w *sstable.Writer) error {
+		return s.writeMergedKeys(w, stack, merges, &meta)
+	})
+}
+
+// mergeGaps returns the blocks that a group of undo records cannot restore for its oldest snapshot.
+func mergeGaps(stack sstable.Stack, group []undoRecord) (damage, error) {
+	var gaps damage
+	for rank, record := range slices.Backward(group) {
 		var err error
-		meta.Gaps, err = propagateGaps(t[i:i+1], group[i].Gaps, meta.Gaps)
+		gaps, err = propagateGaps(tableAt(stack, rank), record.Gaps, gaps)
 		if err != nil {
-			return err
+			return nil, err
 		}
 	}
-	files := map[uint64]*fileMerge{}
-	for i := range t {
-		err := eachUndo(t[i:i+1], func(id uint64, u undo) error {
-			f := files[id]
-			if f == nil {
-				f = &fileMerge{undo: u}
-				files[id] = f
+	return gaps, nil
+}
+
+// mergeUndos combines the undos that the records have for each file, and returns the results by file ID.
+func mergeUndos(records sstable.Stack) (map[uint64]*fileMerge, error) {
+	merges := map[uint64]*fileMerge{}
+	for rank := range records {
+		err := eachUndo(tableAt(records, rank), func(id uint64, u undo) error {
+			if merge, ok := merges[id]; ok {
+				merge.undo = merge.undo.combine(u)
 			} else {
-				f.undo = f.undo.then(u)
+				merges[id] = &fileMerge{undo: u}
 			}
-			left := f.undo.keptBlocks
-			if f.undo.absent || f.undo.renamed {
-				left = 0
-			}
-			if len(f.cuts) == 0 || left < f.cuts[len(f.cuts)-1].left {
-				f.cuts = append(f.cuts, cut{i + 1, left})
-			}
+			merges[id].cutAfter(rank)
 			return nil
 		})
 		if err != nil {
-			return err
+			return nil, err
 		}
 	}
-	return createTable(s.root, mergedFile, &meta, func(w *sstable.Writer) error {
-		return t.Ranked(nil, nil, func(rank int, key, value []byte) error {
-			if key[0] != dataKind && key[0] != undoKind {
-				return w.Add(key, value)
-			}
-			id, b, err := splitKey(key)
-			f := files[id]
-			switch {
-			case err != nil || f == nil:
-				return errValue
-			case key[0] == undoKind:
-				meta.Renamed += f.undo.bytes
-				value = f.undo.encode()
-			case !f.keepsBlock(rank, b):
-				return nil
-			}
-			return errors.Join(s.alive(), w.Add(key, value))
-		})
+	return merges, nil
+}
+
+// cutAfter notes that the records after rank only matter for the blocks that the undo so far inherits.
+func (f *fileMerge) cutAfter(rank int) {
+	limit := f.undo.inheritedBlocks()
+	if len(f.cuts) > 0 && f.cuts[len(f.cuts)-1].blockLimit <= limit {
+		return // an earlier cut is at least as strict
+	}
+	f.cuts = append(f.cuts, cut{firstRank: rank + 1, blockLimit: limit})
+}
+
+// writeMergedKeys writes the keys of the merged record, and adds the bytes of its renamed files to meta.
+func (s *Store) writeMergedKeys(w *sstable.Writer, records sstable.Stack, merges map[uint64]*fileMerge, meta *recordMeta) error {
+	return records.Ranked(nil, nil, func(rank int, key, value []byte) error {
+		kind := key[0]
+		if kind != dataKind && kind != undoKind {
+			return w.Add(key, value) // an index key keeps the value from the oldest record
+		}
+
+		id, blockNum, err := splitKey(key)
+		if err != nil {
+			return err
+		}
+		merge := merges[id]
+		if merge == nil {
+			return errValue
+		}
+
+		if kind == undoKind {
+			meta.Renamed += merge.undo.bytes
+			return errors.Join(s.alive(), w.Add(key, merge.undo.encode()))
+		}
+		if !merge.keepsBlock(rank, blockNum) {
+			return nil
+		}
+		return errors.Join(s.alive(), w.Add(key, value))
 	})
 }
 
 // keepsBlock reports whether block b of the record with the index rank is part of the oldest snapshot, and so goes into the merge.
 func (f *fileMerge) keepsBlock(rank int, b int64) bool {
 	for _, c := range f.cuts {
-		if rank >= c.first && b >= c.left {
+		if rank >= c.firstRank && b >= c.blockLimit {
 			return false
 		}
 	}
 	return true
 }
 
-// dropCovered removes the undo records that a merged record covers, after the renamed files that only they needed.
-func (s *Store) dropCovered(all []undoRecord) error {
-	for first, end := 0, 1; first < len(all); first, end = end, end+1 {
-		for end < len(all) && all[end].covered {
-			end++
-		}
-		if end == first+1 {
-			continue
-		}
+// dropCovered removes the undo records that a merged record covers. It first removes the renamed files that only they
+// needed.
+func (s *Store) dropCovered(records []undoRecord) error {
+	isKept := func(i int) bool { return !records[i].covered }
+	for _, group := range mergeGroups(records, isKept) {
 		// If the merged record is damaged, the files stay until it is dropped.
-		if err := s.dropUnneeded(all[first]); err != nil && !errors.Is(err, ErrDamaged) {
+		merged := group[0]
+		err := s.dropUnneeded(merged)
+		if err != nil && !errors.Is(err, ErrDamaged) {
 			return err
 		}
-		for _, r := range all[first+1 : end] {
-			if err := s.inOrder(s.remove(erase.Pruned, r.name)); err != nil {
+
+		for _, covered := range group[1:] {
+			if err := s.inOrder(s.remove(erase.Pruned, covered.name)); err != nil {
 				return err
 			}
 		}
@@ -205,57 +291,91 @@ func (s *Store) dropCovered(all []undoRecord) error {
 	return nil
 }
 
-// renamedIn lists the snapshot times from first up to but excluding end that have a directory in renamedDir.
-func (s *Store) renamedIn(first, end int64) (times []int64, err error) {
+// renamedDirTimes lists the snapshot times in the range [first, end) that have a directory in renamedDir.
+func (s *Store) renamedDirTimes(first, end int64) ([]int64, error) {
 	names, err := list(s.root, renamedDir)
-	for _, name := range names {
-		if at, err := strconv.ParseInt(name, 10, 64); err == nil && first <= at && at < end {
+	if err != nil {
+		return nil, err
+	}
+
+	var times []int64
+	for _, at := range parseTimes(names) {
+		if first <= at && at < end {
 			times = append(times, at)
 		}
 	}
-	return times, err
+	return times, nil
 }
 
-// dropUnneeded removes the renamed files of the snapshots that the merged record r skips, unless r needs them.
-func (s *Store) dropUnneeded(r undoRecord) error {
-	times, err := s.renamedIn(r.at+1, r.next)
-	if err != nil || len(times) == 0 {
-		return err
-	}
-	var t tables
-	defer t.close()
-	if err := t.open(s.root, r.name, nil); err != nil {
-		return err
-	}
-	needed := map[uint64]int64{}
-	err = eachUndo(t.Stack, func(id uint64, u undo) error {
-		if u.renamed {
-			needed[id] = u.from
+// parseTimes parses file names as snapshot times, and skips those that are not numbers.
+func parseTimes(names []string) []int64 {
+	var times []int64
+	for _, name := range names {
+		if at, err := strconv.ParseInt(name, 10, 64); err == nil {
+			times = append(times, at)
 		}
-		return nil
-	})
-	for i := 0; i < len(times) && err == nil; i++ {
-		err = s.dropFiles(times[i], needed)
 	}
-	return err
+	return times
 }
 
-func (s *Store) dropFiles(at int64, needed map[uint64]int64) error {
-	names, err := list(s.root, renamedOf(at))
+// dropUnneeded removes the renamed files of the snapshots that a merged record skips, unless the record needs them.
+func (s *Store) dropUnneeded(merged undoRecord) error {
+	skipped, err := s.renamedDirTimes(merged.at+1, merged.next)
 	if err != nil {
 		return err
 	}
-	empty := true
-	for _, name := range names {
-		id, _ := parseID(name)
-		if from, ok := needed[id]; ok && from == at {
-			empty = false
-		} else if err := s.inOrder(s.remove(erase.Pruned, path.Join(renamedOf(at), name))); err != nil {
+	if len(skipped) == 0 {
+		return nil
+	}
+
+	var table tables
+	defer table.close()
+	if err := table.open(s.root, merged.name, nil); err != nil {
+		return err
+	}
+	needed := map[uint64]int64{}
+	err = eachUndo(table.Stack, func(id uint64, u undo) error {
+		if u.renamed {
+			needed[id] = u.renamedAt
+		}
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+
+	for _, at := range skipped {
+		if err := s.dropFiles(at, needed); err != nil {
 			return err
 		}
 	}
-	if !empty {
+	return nil
+}
+
+// dropFiles removes the unneeded renamed files of one snapshot, and their directory if it becomes empty. needed maps a
+// file ID to the snapshot time whose version of the file must stay.
+func (s *Store) dropFiles(at int64, needed map[uint64]int64) error {
+	dir := renamedDirOf(at)
+	names, err := list(s.root, dir)
+	if err != nil {
+		return err
+	}
+
+	kept := 0
+	for _, name := range names {
+		id, _ := parseID(name)
+		neededAt, ok := needed[id]
+		if ok && neededAt == at {
+			kept++
+			continue
+		}
+		if err := s.inOrder(s.remove(erase.Pruned, path.Join(dir, name))); err != nil {
+			return err
+		}
+	}
+
+	if kept > 0 {
 		return nil
 	}
-	return s.inOrder(s.remove(erase.Scratch, renamedOf(at)))
+	return s.inOrder(s.remove(erase.Scratch, dir))
 }

@@ -18,93 +18,143 @@ type observer struct {
 
 // stateVersion changes whenever a replica begins or finishes applying a delta, or gets another index.
 type stateVersion struct {
-	committed, names int64 // the snapshot times in committedFile and indexFile, in ns since 1970
-	isCommitted      bool
-	base             string
+	committed, current int64 // the snapshot times in committedFile and indexFile, in ns since 1970
+	isCommitted        bool
+	base               string
 }
 
-func versionOf(root *os.Root) (s stateVersion, err error) {
+// versionOf reads the current stateVersion of a replica.
+func versionOf(root *os.Root) (stateVersion, error) {
 	committed, err := readTime(root, committedFile) // first, since it is renamed to indexFile
 	if err != nil {
-		return s, err
+		return stateVersion{}, err
 	}
-	names, err := readTime(root, indexFile)
+	current, err := readTime(root, indexFile)
 	if err != nil {
-		return s, err
+		return stateVersion{}, err
 	}
-	var h indexMeta
-	if err := unlessMissing(readJSON(root, indexFile, &h)); err != nil && !errors.Is(err, ErrDamaged) {
-		return s, err
+
+	// A missing or damaged index counts as one without a base.
+	var meta indexMeta
+	err = unlessMissing(readJSON(root, indexFile, &meta))
+	if err != nil && !errors.Is(err, ErrDamaged) {
+		return stateVersion{}, err
 	}
-	return stateVersion{committed.UnixNano(), names.UnixNano(), !committed.IsZero(), h.Base}, nil
+
+	return stateVersion{
+		committed:   committed.UnixNano(),
+		current:     current.UnixNano(),
+		isCommitted: !committed.IsZero(),
+		base:        meta.Base,
+	}, nil
 }
 
 func (o *observer) close() {
 	if o.index != nil {
 		o.index.close()
 	}
-	o.index, o.inFlight = nil, nil
+	o.index = nil
+	o.inFlight = nil
 }
 
-func (o *observer) open() (err error) {
-	o.index, err = openIndex(o.root, indexFile)
+// open opens the replica's index, and reads the committed delta if there is one. The observer must be closed.
+func (o *observer) open() error {
+	idx, err := openIndex(o.root, indexFile)
 	if errors.Is(err, fs.ErrNotExist) {
 		if invalidated, _ := exists(o.root, damagedIndexFile); invalidated {
 			return fmt.Errorf("%w: its file index is unreadable, and the primary has not sent a new index yet", ErrDamaged)
 		}
 		return ErrIncomplete
 	}
-	if err == nil && o.version.isCommitted {
-		o.inFlight, err = readPending(o.root, o.index)
+	if err != nil {
+		return err
 	}
+	o.index = idx
+
+	if !o.version.isCommitted {
+		return nil
+	}
+	o.inFlight, err = readPending(o.root, idx)
 	if err != nil {
 		o.close()
+		return err
 	}
-	return err
+	return nil
 }
 
 // readConsistent calls read with o.index open, and repeats that until the replica has not changed during the call.
 func (o *observer) readConsistent(read func() error) error {
-	now, err := versionOf(o.root)
-	for err == nil {
-		if now != o.version || o.index == nil {
-			o.close()
-			o.version = now
-			err = o.open()
-		}
-		if err == nil {
-			err = read()
-		}
-		failure := err
-		now, err = versionOf(o.root)
-		if err == nil && now == o.version {
-			return failure
-		}
+	before, err := versionOf(o.root)
+	if err != nil {
+		return err
 	}
-	return err
-}
 
-// confirm is like damage.confirm, but ignores the blocks that a delta in flight is changing.
-func (o *observer) confirm(suspect damage) (bad damage, err error) {
-	err = o.readConsistent(func() error {
-		bad, err = suspect.confirm(o.root, o.index)
-		if err != nil || o.inFlight == nil {
+	for {
+		readErr := o.readVersion(before, read)
+
+		after, err := versionOf(o.root)
+		if err != nil {
 			return err
 		}
-		for id, f := range o.inFlight.files {
-			blocks := bad[id]
-			delete(bad, id)
-			for _, one := range blocks {
-				for b := one.From; b < one.To; b++ {
-					if !f.touches(b) {
-						bad.add(id, b)
-					}
-				}
-			}
+		if after == before {
+			return readErr
+		}
+		before = after
+	}
+}
+
+// readVersion reopens the index unless it is already open at the given version, and then calls read.
+func (o *observer) readVersion(version stateVersion, read func() error) error {
+	if o.index == nil || o.version != version {
+		o.close()
+		o.version = version
+		if err := o.open(); err != nil {
+			return err
+		}
+	}
+	return read()
+}
+
+// confirm rereads the suspected blocks, and returns those that are really damaged. It ignores the blocks that a delta in
+// flight is changing.
+func (o *observer) confirm(suspect damage) (damage, error) {
+	var damaged damage
+	err := o.readConsistent(func() (err error) {
+		damaged, err = suspect.confirm(o.root, o.index)
+		if err != nil {
+			return err
+		}
+		if o.inFlight != nil {
+			damaged.removeTouched(o.inFlight)
 		}
 		return nil
 	})
-	return bad, err
+	return damaged, err
+}
+
+// removeTouched removes the blocks that a delta changes. A file of the delta stays listed only if it has other damaged
+// blocks.
+func (d damage) removeTouched(delta *pending) {
+	for id, f := range delta.files {
+		if remaining := f.untouched(d[id]); len(remaining) > 0 {
+			d[id] = remaining
+		} else {
+			delete(d, id)
+		}
+	}
+}
+
+// untouched returns those of the blocks that the delta does not change.
+func (f *pendingFile) untouched(blocks spans) spans {
+	var result spans
+	for _, blockRange := range blocks {
+		for blockNum := blockRange.From; blockNum < blockRange.To; blockNum++ {
+			if !f.touches(blockNum) {
+				result = result.with(span{From: blockNum, To: blockNum + 1})
+			}
+		}
+	}
+	return result
 }
 
 // quickCheck returns the files that are missing, have the wrong size, or have confirmed damage notes. It reads the whole index, but of
@@ -114,20 +164,26 @@ func (o *observer) quickCheck() (damage, error) {
 	if err != nil {
 		return nil, err
 	}
+
+	// An empty read opens o.index.
 	if err := o.readConsistent(func() error { return nil }); err != nil {
 		return nil, err
 	}
 	err = o.index.eachFile(func(id uint64, f file) error {
-		has, err := sizeOf(o.root, fileOf(id))
-		if has != f.size {
-			suspect.join(damage{id: nil})
+		actualSize, err := sizeOf(o.root, fileOf(id))
+		if err != nil {
+			return err
 		}
-		return err
+		if actualSize != f.size {
+			suspect.addFile(id)
+		}
+		return nil
 	})
-	if err == nil {
-		err = o.index.verify()
-	}
 	if err != nil {
+		return nil, err
+	}
+
+	if err := o.index.verify(); err != nil {
 		return nil, err
 	}
 	return o.confirm(suspect)
@@ -137,17 +193,22 @@ func (o *observer) quickCheck() (damage, error) {
 // yet. It changes nothing, reads only the blocks that were found damaged, and may be called while the replica is updated. The error is
 // ErrDamaged if the index cannot be read. A replica that has no index yet, or is [Store.Detached], has no damage.
 func Check(root *os.Root) (damaged []string, err error) {
-	if detached, err := exists(root, DetachedTree); err != nil || detached {
+	detached, err := exists(root, DetachedTree)
+	if err != nil {
 		return nil, err
 	}
-	o := observer{root: root}
-	defer o.close()
-	bad, err := o.quickCheck()
+	if detached {
+		return nil, nil
+	}
+
+	replica := observer{root: root}
+	defer replica.close()
+	found, err := replica.quickCheck()
 	if errors.Is(err, ErrIncomplete) {
 		return nil, nil
 	}
 	if err != nil {
 		return nil, err
 	}
-	return o.index.namesOf(bad)
+	return replica.index.namesOf(found)
 }

@@ -16,7 +16,7 @@ import (
 //
 // The error is ErrDamaged if damage was found that [Store.SparseState] has not reported.
 func (s *Store) Prepare(at time.Time, names map[string]dirsync.Entry) error {
-	if err := s.inOrder(s.begin); err != nil {
+	if err := s.inOrder(s.beginDelta); err != nil {
 		return err
 	}
 	change, err := changeTo(s.current, names)
@@ -26,76 +26,109 @@ func (s *Store) Prepare(at time.Time, names map[string]dirsync.Entry) error {
 	return s.PrepareChange(at, change)
 }
 
-// changeTo returns the entries in which names differs from the index x. A removed path has the zero Entry.
-func changeTo(x *index, names map[string]dirsync.Entry) (map[string]dirsync.Entry, error) {
-	if len(x.Stack) == 0 {
+// changeTo returns the entries in which names differs from the index. A removed path has the zero Entry.
+func changeTo(idx *index, names map[string]dirsync.Entry) (map[string]dirsync.Entry, error) {
+	if len(idx.Stack) == 0 {
 		return names, nil
 	}
-	change, known := map[string]dirsync.Entry{}, 0
-	err := x.eachName(func(name string, old dirsync.Entry) error {
-		now, ok := names[name]
+
+	// Find the changed and the removed paths.
+	change := map[string]dirsync.Entry{}
+	unmatched := len(names)
+	err := idx.eachName(func(name string, old dirsync.Entry) error {
+		entry, ok := names[name]
 		if ok {
-			known++
+			unmatched--
 		}
-		if now != old {
-			change[name] = now
+		if entry != old {
+			change[name] = entry
 		}
 		return nil
 	})
-	for name, e := range names {
-		if err != nil || known == len(names) {
+	if err != nil {
+		return nil, err
+	}
+
+	// The unmatched paths are new. Stop the lookups as soon as all of them are found.
+	for name, entry := range names {
+		if unmatched == 0 {
 			break
 		}
-		var old []byte
-		old, err = x.Get(nameKey(name))
+		old, err := idx.Get(nameKey(name))
+		if err != nil {
+			return nil, err
+		}
 		if len(old) == 0 {
-			change[name] = e
-			known++
+			change[name] = entry
+			unmatched--
 		}
 	}
-	return change, err
+	return change, nil
 }
 
 // PrepareChange is like [Store.Prepare], but takes only the entries that differ from those of [Store.Names]. The zero Entry stands for a
 // removed path.
 func (s *Store) PrepareChange(at time.Time, change map[string]dirsync.Entry) error {
-	if err := s.inOrder(s.begin, func() error { return s.checkNewDamage(s.reported) }, s.files.close); err != nil {
+	err := s.inOrder(
+		s.beginDelta,
+		func() error { return s.checkNewDamage(s.reported) },
+		s.files.close,
+	)
+	if err != nil {
 		return err
 	}
-	if current := time.Unix(0, s.current.At); s.complete && !at.After(current) {
+
+	current := time.Unix(0, s.current.At)
+	if s.complete && !at.After(current) {
 		return fmt.Errorf("the copy's latest snapshot is from %s, and %s is not newer",
 			current.UTC().Format(time.RFC3339Nano), at.UTC().Format(time.RFC3339Nano))
 	}
-	err := s.inOrder(s.flushDelta, func() error { return s.writeNext(at, change) }, s.closeDelta,
-		s.rename(newFile, preparedFile), s.sync("."))
-	s.prepared = err == nil
-	return err
+
+	err = s.inOrder(
+		s.flushDelta,
+		func() error { return s.writeNext(at, change) },
+		s.closeDelta,
+		s.rename(newFile, preparedFile),
+		s.sync("."),
+	)
+	if err != nil {
+		return err
+	}
+	s.prepared = true
+	return nil
 }
 
 // flushDelta makes all steps so far durable, and computes the checksums of the blocks that they have written only in part.
 func (s *Store) flushDelta() error {
 	if !s.complete {
-		return errors.Join(s.pending.completeFromFiles(s.root), dirsync.SyncFS(s.root)) // an initial sync has written many files
+		// An initial sync has written many files, so sync the whole file system.
+		err := s.pending.completeFromFiles(s.root)
+		return errors.Join(err, dirsync.SyncFS(s.root))
 	}
-	if s.delta == nil {
-		s.size = 0
+	if s.delta == nil { // the delta has no steps
+		s.deltaBytes = 0
 		return nil
 	}
+
 	if err := s.inOrder(s.buffer.Flush, s.delta.Sync); err != nil {
 		return err
 	}
-	bad, err := s.pending.completeFromSteps(s.root)
-	if err != nil || len(bad) == 0 {
+	damaged, err := s.pending.completeFromSteps(s.root)
+	if err != nil {
 		return err
 	}
-	return errors.Join(noteDamage(s.root, bad), damageError(s.current, bad))
+	if len(damaged) > 0 {
+		noteErr := noteDamage(s.root, damaged)
+		return errors.Join(noteErr, damageError(s.current, damaged))
+	}
+	return nil
 }
 
 // writeNext writes the index of the next snapshot to newFile, and the draft of the undo record that leads back from it.
 func (s *Store) writeNext(at time.Time, change map[string]dirsync.Entry) error {
-	var grown, fresh int64
+	var growth, allocation int64
 	changes, err := s.writeChange(func(w *sstable.Writer) (err error) {
-		grown, fresh, err = s.pending.writeFiles(w)
+		growth, allocation, err = s.pending.writeFiles(w)
 		if err != nil {
 			return err
 		}
@@ -105,38 +138,50 @@ func (s *Store) writeNext(at time.Time, change map[string]dirsync.Entry) error {
 		return err
 	}
 	defer changes.close()
-	next := s.current.withChanges(changes.Stack)
-	next.At, next.Bytes = at.UnixNano(), next.Bytes+grown
-	next.Difference, err = sizeOf(s.root, deltaFile)
+
+	deltaFileSize, err := sizeOf(s.root, deltaFile)
 	if err != nil {
 		return err
 	}
+	next := s.current.withChanges(changes.Stack)
+	next.At = at.UnixNano()
+	next.Bytes += growth
+	next.Difference = deltaFileSize
+
 	// There must be room to apply a committed delta, even on a copy-on-write file system.
-	fresh = min(fresh, s.size)
+	neededBytes := min(allocation, s.deltaBytes)
 	return s.inOrder(
-		func() error { return s.ensureFree(fresh, s.size) },
-		func() error { return s.retryIfFull(func() error { return next.save(s.root, newFile) }) },
-		func() error { return s.writeDraft(changes.Stack, next.indexMeta, fresh) },
+		func() error { return s.ensureFree(neededBytes, s.deltaBytes) },
+		func() error { return s.saveNewIndex(next) },
+		func() error { return s.writeDraft(changes.Stack, next.indexMeta, neededBytes) },
 	)
+}
+
+// saveNewIndex writes an index to newFile, and drops old snapshots if the disk is full.
+func (s *Store) saveNewIndex(idx *index) error {
+	return s.retryIfFull(func() error { return idx.save(s.root, newFile) })
 }
 
 // writeChange returns a temporary sstable with the changes to the index that fill adds. Its file is already unlinked, and the caller must
 // close it.
 func (s *Store) writeChange(fill func(*sstable.Writer) error) (*tables, error) {
-	t := &tables{}
+	changes := &tables{}
 	err := s.retryIfFull(func() error {
 		f, err := s.root.Create(changeFile)
 		if err != nil {
 			return err
 		}
-		if err = errors.Join(erase.File(erase.Scratch, s.root, changeFile), writeTable(f, nil, fill)); err != nil {
+
+		unlinkErr := erase.File(erase.Scratch, s.root, changeFile)
+		writeErr := writeTable(f, nil, fill)
+		if err := errors.Join(unlinkErr, writeErr); err != nil {
 			return errors.Join(err, f.Close())
 		}
-		return t.add(f, changeFile, nil)
+		return changes.add(f, changeFile, nil)
 	})
 	if err != nil {
-		t.close()
+		changes.close()
 		return nil, err
 	}
-	return t, nil
+	return changes, nil
 }

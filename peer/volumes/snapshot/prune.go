@@ -5,8 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"os"
 	"slices"
-	"syscall"
 	"time"
 
 	"github.com/exitae337/orchestergo/peer/volumes/erase"
@@ -35,30 +35,43 @@ type ledger struct {
 	Broken  string         `json:",omitempty"` // the newest unusable undo record that Store.Notify was told about
 }
 
-// ledger reads the replica's ledger and advances its clock. A missing or damaged ledger is replaced by a new one, whose clock begins at
-// that of the newest undo record.
+// ledger reads the replica's ledger and advances its clock.
 func (s *Store) ledger() (*ledger, error) {
-	l := &ledger{}
-	if err := readJSON(s.root, ledgerFile, l); errors.Is(err, ErrDamaged) {
-		l = &ledger{}
-	} else if unlessMissing(err) != nil {
+	ledger, err := readLedger(s.root)
+	if err != nil {
 		return nil, err
 	}
+
 	uptime := time.Since(started)
-	if l.Process == process {
-		l.Clock += max(0, uptime-l.Uptime)
-	}
-	if l.Process == "" {
-		all, err := historyOf(s.root, map[string]recordMeta{})
+	switch ledger.Process {
+	case process: // only the time within this process counts
+		ledger.Clock += max(0, uptime-ledger.Uptime)
+	case "": // a new ledger begins at the clock of the newest undo record
+		records, err := historyOf(s.root, map[string]recordMeta{})
 		if err != nil {
 			return nil, err
 		}
-		for _, r := range all {
-			l.Clock = max(l.Clock, r.Clock)
+		for _, record := range records {
+			ledger.Clock = max(ledger.Clock, record.Clock)
 		}
 	}
-	l.Process, l.Uptime = process, uptime
-	return l, nil
+
+	ledger.Process = process
+	ledger.Uptime = uptime
+	return ledger, nil
+}
+
+// readLedger reads the ledger of a replica. It returns a new one if the file is missing or damaged.
+func readLedger(root *os.Root) (*ledger, error) {
+	stored := &ledger{}
+	err := readJSON(root, ledgerFile, stored)
+	if errors.Is(err, ErrDamaged) || errors.Is(err, os.ErrNotExist) {
+		return &ledger{}, nil
+	}
+	if err != nil {
+		return nil, err
+	}
+	return stored, nil
 }
 
 // history is the ledger and the undo records of a replica, as pruning needs them.
@@ -69,60 +82,101 @@ type history struct {
 }
 
 // loadHistory finishes an interrupted merge, lets the ledger observe new undo records, and returns the history.
-func (s *Store) loadHistory(l *ledger) (*history, error) {
+func (s *Store) loadHistory(ledger *ledger) (*history, error) {
 	if s.metas == nil {
 		s.metas = map[string]recordMeta{}
 	}
-	all, err := historyOf(s.root, s.metas)
-	if err == nil {
-		err = s.dropCovered(all)
-	}
+	records, err := historyOf(s.root, s.metas)
 	if err != nil {
 		return nil, err
 	}
-	all = slices.DeleteFunc(all, func(r undoRecord) bool { return r.covered })
-	l.assignClocks(all)
+
+	if err := s.dropCovered(records); err != nil {
+		return nil, err
+	}
+	records = slices.DeleteFunc(records, func(record undoRecord) bool { return record.covered })
+	ledger.observeRecords(records)
+	ledger.assignClocks(records)
+
 	current, err := readTimeOrZero(s.root, indexFile)
 	if err != nil {
 		return nil, err
 	}
-	newest := current.UnixNano()
-	if n := len(all); n > 0 && all[n-1].at == newest { // the delta of that record is being applied
-		newest = all[n-1].next
-	}
-	h := &history{ledger: l, usable: chain(all, newest, false)}
-	for i, n := 0, 0; i < len(all); i++ {
-		if n < len(h.usable) && h.usable[n].name == all[i].name {
-			n++
-		} else {
-			h.broken = append(h.broken, all[i])
-		}
-	}
-	return h, nil
+	newest := newestSnapshot(records, current.UnixNano())
+	usable := usableChain(records, newest)
+	return &history{ledger: ledger, usable: usable, broken: recordsExcept(records, usable)}, nil
 }
 
-// assignClocks lets the ledger observe new undo records, and sets the Clock of legacy and damaged ones, which have none. It errs on the
-// late side, so that they are kept longer.
-func (l *ledger) assignClocks(all []undoRecord) {
-	for i, r := range all {
-		all[i].Undated = r.Undated || r.legacy
-		if !all[i].Undated && r.Next != 0 {
-			l.Observe(r.Transition)
+// newestSnapshot returns the snapshot time from which the records lead back, given that of the current index.
+func newestSnapshot(records []undoRecord, current int64) int64 {
+	if len(records) == 0 {
+		return current
+	}
+	last := records[len(records)-1]
+	if last.at == current { // the delta of that record is being applied
+		return last.next
+	}
+	return current
+}
+
+// recordsExcept returns the records that are not in excluded. Both lists must be in the same order.
+func recordsExcept(records, excluded []undoRecord) []undoRecord {
+	var others []undoRecord
+	for _, record := range records {
+		if len(excluded) > 0 && excluded[0].name == record.name {
+			excluded = excluded[1:]
+			continue
+		}
+		others = append(others, record)
+	}
+	return others
+}
+
+// hasMeta reports whether the record's metadata has been read. Legacy and unreadable records have none.
+func (r *undoRecord) hasMeta() bool { return r.Next != 0 }
+
+// observeRecords passes the transitions of the dated records to the retention policy, and marks legacy records as undated.
+func (l *ledger) observeRecords(records []undoRecord) {
+	for i := range records {
+		record := &records[i]
+		if record.legacy {
+			record.Undated = true
+		}
+		if record.Undated {
+			continue
+		}
+		if record.hasMeta() {
+			l.Observe(record.Transition)
 		}
 	}
-	if !slices.ContainsFunc(all, func(r undoRecord) bool { return r.Undated }) {
+}
+
+// assignClocks sets the Clock of undated and unreadable records, which have none. It errs on the late side, so that they
+// are kept longer.
+func (l *ledger) assignClocks(records []undoRecord) {
+	l.updateUndatedClock(records)
+
+	successorClock := l.Clock
+	for i := range slices.Backward(records) {
+		record := &records[i]
+		if record.Undated {
+			record.Clock = *l.Undated
+		} else if !record.hasMeta() {
+			record.Clock = successorClock
+		}
+		successorClock = record.Clock
+	}
+}
+
+// updateUndatedClock remembers the clock at which undated records were first seen, for as long as there are any.
+func (l *ledger) updateUndatedClock(records []undoRecord) {
+	anyUndated := slices.ContainsFunc(records, func(record undoRecord) bool { return record.Undated })
+	if !anyUndated {
 		l.Undated = nil
-	} else if l.Undated == nil {
-		l.Undated = new(l.Clock)
+		return
 	}
-	later := l.Clock
-	for i, r := range slices.Backward(all) {
-		if r.Undated {
-			all[i].Clock = *l.Undated
-		} else if r.Next == 0 {
-			all[i].Clock = later
-		}
-		later = all[i].Clock
+	if l.Undated == nil {
+		l.Undated = new(l.Clock)
 	}
 }
 
@@ -135,105 +189,151 @@ func (h *history) snapshots() (all []retain.Snapshot) {
 
 // bytes returns the disk space of the history: that of its undo records, and that of the files that were renamed into it.
 func (h *history) bytes() (copied, renamed int64) {
-	for _, r := range slices.Concat(h.broken, h.usable) {
-		copied, renamed = copied+r.size, renamed+r.Renamed
+	for _, record := range slices.Concat(h.broken, h.usable) {
+		copied += record.size
+		renamed += record.Renamed
 	}
 	return copied, renamed
 }
+
+// volumeActivity says whether a volume has changed since the last snapshot.
+type volumeActivity int
+
+const (
+	volumeChanged volumeActivity = iota
+	volumeIdle
+)
 
 func (s *Store) pruneIdle() error {
 	if !s.prunedAt.IsZero() && time.Since(s.prunedAt) < idlePruneInterval {
 		return nil
 	}
-	return s.prune(true)
+	return s.prune(volumeIdle)
 }
 
-// prune drops the snapshots that the retention policy does not keep, or that take too much space. idle says that the volume has not
-// changed since the last snapshot.
-func (s *Store) prune(idle bool) error {
+// prune drops the snapshots that the retention policy does not keep, or that take too much space.
+func (s *Store) prune(activity volumeActivity) error {
 	s.prunedAt = time.Now()
 	if s.clone {
 		return nil
 	}
-	l, err := s.ledger()
+	ledger, err := s.updateLedger(activity)
 	if err != nil {
 		return err
 	}
-	h, err := s.loadHistory(l)
+
+	// Load the history afresh: on a full disk, writing the ledger may have dropped records.
+	hist, err := s.loadHistory(ledger)
 	if err != nil {
 		return err
 	}
-	if idle {
-		l.ObserveIdle()
-	}
-	if n := len(h.broken); n > 0 && h.broken[n-1].name != l.Broken && !l.Expired(h.broken[n-1].Clock) {
-		l.Broken = h.broken[n-1].name
-		s.notify(fmt.Sprintf("a file of the copy was damaged or lost, so snapshots up to %s can no longer be restored",
-			formatTime(h.broken[n-1].at)))
-	}
-	if err := s.retryIfFull(func() error { return writeJSON(s.root, ledgerFile+tempSuffix, ledgerFile, l) }); err != nil {
+	err = s.pruneByAge(hist)
+	if err != nil && !isFull(err) { // a merge can wait until there is room
 		return err
 	}
-	h, err = s.loadHistory(l)
-	if err != nil { // on a full disk, writing the ledger may have dropped records
-		return err
-	}
-	if err := s.pruneByAge(h); err != nil && !isFull(err) { // a merge can wait until there is room
-		return err
-	}
-	return s.evict("the snapshot history exceeded its space limit", func(h *history) bool { return h.fits(s.free()) })
+
+	withinLimit := func(h *history) bool { return h.fits(s.free()) }
+	return s.evict("the snapshot history exceeded its space limit", withinLimit)
 }
 
-// fits is [retain.Ledger.Fits] for this history. The ledger does not know how large the volume was under release 585abb0, which enforced
-// that limit itself. So the records of that release count only against the free disk space.
+// updateLedger brings the ledger up to date with the history, saves it, and returns it.
+func (s *Store) updateLedger(activity volumeActivity) (*ledger, error) {
+	ledger, err := s.ledger()
+	if err != nil {
+		return nil, err
+	}
+	hist, err := s.loadHistory(ledger)
+	if err != nil {
+		return nil, err
+	}
+
+	if activity == volumeIdle {
+		ledger.ObserveIdle()
+	}
+	s.reportBroken(ledger, hist.broken)
+
+	err = s.retryIfFull(func() error {
+		return writeJSON(s.root, ledgerFile+tempSuffix, ledgerFile, ledger)
+	})
+	return ledger, err
+}
+
+// reportBroken notifies users of the newest broken undo record, once, unless it has expired anyway.
+func (s *Store) reportBroken(ledger *ledger, broken []undoRecord) {
+	if len(broken) == 0 {
+		return
+	}
+	newest := broken[len(broken)-1]
+	if newest.name == ledger.Broken { // already reported
+		return
+	}
+	if ledger.Expired(newest.Clock) {
+		return
+	}
+
+	ledger.Broken = newest.name
+	s.notify(fmt.Sprintf("a file of the copy was damaged or lost, so snapshots up to %s can no longer be restored",
+		formatTime(newest.at)))
+}
+
+// fits reports whether the history is within its space limit, given the free bytes on the disk.
 func (h *history) fits(free int64) bool {
-	copied, renamed := h.bytes()
-	for _, r := range slices.Concat(h.broken, h.usable) {
-		if r.Undated {
-			copied, free = copied-r.size, free-r.size
+	var undatedBytes int64
+	for _, record := range slices.Concat(h.broken, h.usable) {
+		if record.Undated {
+			undatedBytes += record.size
 		}
 	}
-	return h.Fits(copied, renamed, free)
+
+	// Undated records count only against the free disk space. They come from release 585abb0, which enforced the
+	// limit itself, and the ledger does not know how large the volume was then.
+	copied, renamed := h.bytes()
+	return h.Fits(copied-undatedBytes, renamed, free-undatedBytes)
 }
 
-func (s *Store) pruneByAge(h *history) error {
-	for _, r := range h.broken {
-		if !h.Expired(r.Clock) {
+// pruneByAge drops the broken records that have expired, and the snapshots that the retention policy does not keep.
+func (s *Store) pruneByAge(hist *history) error {
+	for _, record := range hist.broken {
+		if !hist.Expired(record.Clock) {
 			break
 		}
-		if err := s.drop(r); err != nil {
+		if err := s.drop(record); err != nil {
 			return err
 		}
 	}
-	return s.keepOnly(h, h.Keep(h.snapshots()))
+
+	keep := hist.Keep(hist.snapshots())
+	return s.keepOnly(hist, keep)
 }
 
-// keepOnly drops the usable snapshots for which keep is false. The undo record of such a snapshot is merged into that of the kept one
-// before it, or removed if there is none. keepOnly stops without an error at a record that turns out to be damaged, and marks it.
-func (s *Store) keepOnly(h *history, keep []bool) error {
-	for first, end := 0, 1; first < len(keep); first, end = end, end+1 {
-		if !keep[first] {
-			if err := s.drop(h.usable[first]); err != nil {
-				return err
-			}
-			continue
+// keepOnly drops the usable snapshots for which keep is false.
+func (s *Store) keepOnly(hist *history, keep []bool) error {
+	// Nothing needs the records that are older than the first kept snapshot.
+	for i, record := range hist.usable {
+		if keep[i] {
+			break
 		}
-		for end < len(keep) && !keep[end] {
-			end++
-		}
-		if end == first+1 {
-			continue
-		}
-		if err := s.merge(h.usable[first:end]); errors.Is(err, ErrDamaged) {
-			return s.alive()
-		} else if err != nil {
+		if err := s.drop(record); err != nil {
 			return err
 		}
-		all, err := recordsOf(s.root)
-		if err == nil {
-			err = s.dropCovered(all)
+	}
+
+	// Any other unwanted record is merged into that of the kept snapshot before it.
+	isKept := func(i int) bool { return keep[i] }
+	for _, group := range mergeGroups(hist.usable, isKept) {
+		err := s.merge(group)
+		if errors.Is(err, ErrDamaged) {
+			return s.alive() // merge has marked the damaged record, so stop without reporting it
 		}
 		if err != nil {
+			return err
+		}
+
+		records, err := recordsOf(s.root)
+		if err != nil {
+			return err
+		}
+		if err := s.dropCovered(records); err != nil {
 			return err
 		}
 	}
@@ -241,114 +341,39 @@ func (s *Store) keepOnly(h *history, keep []bool) error {
 }
 
 // drop removes an undo record with its renamed files. No usable record may be older than it.
-func (s *Store) drop(r undoRecord) error {
+func (s *Store) drop(record undoRecord) error {
+	times, err := s.renamedDirsOwnedBy(record)
+	if err != nil {
+		return err
+	}
+
+	// Mark the record first, so that List omits it while its files are removed.
+	if len(times) > 0 {
+		mark := func() error { return markDamaged(s.root, record.name) }
+		if err := s.inOrder(mark, s.sync(record.name)); err != nil {
+			return err
+		}
+	}
+
+	for _, at := range times {
+		if err := s.inOrder(s.remove(erase.Pruned, renamedDirOf(at))); err != nil {
+			return err
+		}
+	}
+	return s.inOrder(s.remove(erase.Pruned, record.name))
+}
+
+// renamedDirsOwnedBy returns the snapshot times of the directories in renamedDir that are removed along with a record.
+func (s *Store) renamedDirsOwnedBy(record undoRecord) ([]int64, error) {
 	all, err := recordsOf(s.root)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	first := r.at
-	if len(all) > 0 && all[0].name == r.name { // the oldest record also takes along files whose record was lost
-		first = math.MinInt64
-	}
-	times, err := s.renamedIn(first, r.next)
-	if err != nil {
-		return err
-	}
-	if len(times) > 0 { // mark it first, so that List omits it while its files are removed
-		if err := s.inOrder(func() error { return markDamaged(s.root, r.name) }, s.sync(r.name)); err != nil {
-			return err
-		}
-	}
-	for _, at := range times {
-		if err := s.inOrder(s.remove(erase.Pruned, renamedOf(at))); err != nil {
-			return err
-		}
-	}
-	return s.inOrder(s.remove(erase.Pruned, r.name))
-}
 
-// evict drops snapshots before their time, until enough returns true or none is left. If it has dropped any, it calls Notify with a
-// sentence that begins with why.
-func (s *Store) evict(why string, enough func(*history) bool) error {
-	l, err := s.ledger()
-	if err != nil || s.clone { // a clone's history is only hard links, so dropping it frees nothing
-		return err
+	isOldest := len(all) > 0 && all[0].name == record.name
+	if isOldest {
+		// Include all older directories, whose records were lost.
+		return s.renamedDirTimes(math.MinInt64, record.next)
 	}
-	had, has := -1, 0
-	defer func() {
-		if has < had {
-			s.notify(fmt.Sprintf("%s, so %d of %d earlier snapshots were deleted ahead of schedule", why, had-has, had))
-		}
-	}()
-	for before := ""; ; {
-		h, err := s.loadHistory(l)
-		if err != nil {
-			return err
-		}
-		has = len(h.usable)
-		had = max(had, has)
-		if enough(h) || has+len(h.broken) == 0 {
-			return nil
-		}
-		now := fmt.Sprint(has, len(h.broken))
-		if now == before {
-			return fmt.Errorf("%w: its snapshots cannot be pruned", ErrDamaged)
-		}
-		before = now
-		if len(h.broken) > 0 {
-			err = s.drop(h.broken[0])
-		} else if err = s.keepOnly(h, h.KeepUnderPressure(h.snapshots())); isFull(err) { // there is no room to merge
-			h, err = s.loadHistory(l)
-			if err == nil && len(h.usable) > 0 {
-				err = s.drop(h.usable[0])
-			}
-		}
-		if err != nil {
-			return err
-		}
-	}
-}
-
-const diskFull = "the copy's disk is full"
-
-// dropAll drops the whole history, because the disk has no room for the undo record that would lead to it.
-func (s *Store) dropAll() error { return s.evict(diskFull, func(*history) bool { return false }) }
-
-// retryIfFull calls do. While that fails because the disk is full, it drops old snapshots and calls do again, until none is left.
-func (s *Store) retryIfFull(do func() error) error {
-	if err := s.alive(); err != nil {
-		return err
-	}
-	err := do()
-	if !isFull(err) {
-		return err
-	}
-	pruned := false
-	failure := s.evict(diskFull, func(*history) bool {
-		if pruned {
-			err = do()
-		}
-		pruned = true
-		return !isFull(err)
-	})
-	return errors.Join(err, failure)
-}
-
-// ensureFree drops old snapshots until the disk has need bytes free. It fails and keeps them if the disk would have less than worst bytes
-// free even without any. worst must not be less than need.
-func (s *Store) ensureFree(need, worst int64) error {
-	if s.free() >= worst {
-		return nil
-	}
-	hopeless := false
-	err := s.evict(diskFull, func(h *history) bool {
-		copied, renamed := h.bytes()
-		free := s.free()
-		hopeless = free+copied+renamed < worst
-		return hopeless || free >= need
-	})
-	if err == nil && hopeless {
-		return fmt.Errorf("the disk has only %d MB free, but the update may need %d MB: %w", s.free()>>20, worst>>20, syscall.ENOSPC)
-	}
-	return err
+	return s.renamedDirTimes(record.at, record.next)
 }

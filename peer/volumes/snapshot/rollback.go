@@ -3,6 +3,7 @@ package snapshot
 import (
 	"errors"
 	"fmt"
+	"io/fs"
 	"slices"
 	"time"
 
@@ -20,7 +21,8 @@ func (s *Store) Rollback(to time.Time) error {
 		return errors.New("only a clone can be rolled back to an earlier snapshot")
 	}
 	defer s.release()
-	x, err := s.index()
+
+	current, err := s.index()
 	if err != nil {
 		return err
 	}
@@ -28,184 +30,279 @@ func (s *Store) Rollback(to time.Time) error {
 	if err != nil {
 		return err
 	}
-	back := chain(all, x.At, true)
-	first := slices.IndexFunc(back, func(r undoRecord) bool { return r.at == to.UnixNano() })
-	if !s.complete || first < 0 && x.At != to.UnixNano() {
+	records, found := recordsBackTo(all, current.At, to.UnixNano())
+	if !s.complete || !found {
 		return fmt.Errorf("the copy no longer has snapshot %s", to.Format(time.RFC3339))
 	}
-	if first < 0 {
-		first = len(back)
+
+	var recordTables tables
+	defer recordTables.close()
+	if err := s.openRecords(&recordTables, records); err != nil {
+		return s.markIfDamaged(records, err)
 	}
-	back = back[first:]
-	var t tables
-	defer t.close()
-	if err = s.openRecords(&t, back); err == nil {
-		err = s.rollback(x, back, t.Stack, to)
-	}
-	if errors.Is(err, ErrDamaged) {
-		err = errors.Join(err, s.markRecords(back))
-	}
-	if err != nil {
-		return err
+	if err := s.rollback(current, records, recordTables.Stack, to); err != nil {
+		return s.markIfDamaged(records, err)
 	}
 	return s.inOrder(s.remove(erase.Scratch, historyDir), s.remove(erase.Scratch, damageDir), s.dropBases)
 }
 
-// rollback applies the undo records back, which are open as records, from the last to the first. It then verifies the files, and writes
-// the index of the snapshot to.
-func (s *Store) rollback(x *index, back []undoRecord, records sstable.Stack, to time.Time) error {
-	then := x.withChanges(records)
-	r := &undoer{store: s, from: map[uint64]int{}, unsummed: map[uint64]bool{}, buf: make([]byte, chunk)}
-	for i := range records {
-		err := eachUndo(records[i:i+1], func(id uint64, u undo) error {
-			if u.unsummed {
-				r.unsummed[id] = true
-			}
-			if _, known := r.from[id]; !known && (u.absent || u.renamed || u.keptBlocks == 0) {
-				r.from[id] = i
-			}
-			return nil
-		})
-		if err != nil {
-			return err
+// recordsBackTo returns the undo records that lead from the snapshot time current back to target, the oldest first. It
+// returns false if target cannot be reached.
+func recordsBackTo(all []undoRecord, current, target int64) ([]undoRecord, bool) {
+	linked := chain(all, current)
+	for i, record := range linked {
+		if record.at == target {
+			return linked[i:], true
 		}
 	}
-	for i := range slices.Backward(records) {
-		if err := r.undo(records[i:i+1], i); err != nil {
-			return err
-		}
-	}
-	if err := s.files.close(); err != nil {
+	return nil, current == target
+}
+
+// rollback applies undo records to the files, verifies the result, and writes the index of the restored snapshot. stack
+// has the open tables of the records.
+func (s *Store) rollback(current *index, records []undoRecord, stack sstable.Stack, to time.Time) error {
+	undoer := newUndoer(s)
+	if err := undoer.applyAll(stack); err != nil {
 		return err
 	}
-	bad := damage{}
-	rewound := &index{indexMeta: indexMeta{At: to.UnixNano()}}
-	changes, err := s.writeChange(func(w *sstable.Writer) error {
-		rewound.Bytes = 0
-		err := then.eachFile(func(id uint64, f file) error {
-			f.unsummed = f.unsummed || x.Unsummed || r.unsummed[id]
-			return errors.Join(r.check(then, id, f, bad), rewound.addFile(w, then, id, f))
-		})
-		if err != nil {
-			return err
-		}
-		return then.Scan([]byte{nameKind}, w.Add)
+
+	// The records on top of the current index describe the earlier snapshot. Flatten them into one table.
+	earlier := current.withChanges(stack)
+	restored := &index{indexMeta: indexMeta{At: to.UnixNano()}}
+	damaged := damage{}
+	table, err := s.writeChange(func(w *sstable.Writer) error {
+		return undoer.verifyAndWriteIndex(w, earlier, restored, damaged)
 	})
 	if err != nil {
 		return err
 	}
-	defer changes.close()
-	if len(bad) > 0 {
-		return errors.Join(damageError(then, bad), r.blame(bad, back, records))
+	defer table.close()
+
+	if len(damaged) > 0 {
+		err := damageError(earlier, damaged)
+		return errors.Join(err, undoer.markDamagedRecords(damaged, records, stack))
 	}
-	rewound.Stack = changes.Stack
-	return s.replaceIndex(rewound, to)
+	restored.Stack = table.Stack
+	return s.replaceIndex(restored, to)
 }
 
-// addFile writes a file of the index from to w, with its checksums, and adds it to the totals of x.
-func (x *index) addFile(w *sstable.Writer, from *index, id uint64, f file) error {
-	x.Unsummed = x.Unsummed || f.unsummed
-	if err := w.Add(idKey(fileKind, id), f.encode()); err != nil || f.unsummed {
+// addFile writes a file of the index source to w, with its checksums, and adds it to the totals of x.
+func (x *index) addFile(w *sstable.Writer, source *index, id uint64, f file) error {
+	if f.unsummed {
+		x.Unsummed = true
+		return writeFileKey(w, id, f)
+	}
+
+	if err := writeFileKey(w, id, f); err != nil {
 		return err
 	}
-	return from.eachChunk(id, 0, func(n int64, s sums) error {
-		x.Bytes += s.bytes()
-		return w.Add(partKey(fileKind, id, n), s.encode())
+	return source.eachChunk(id, func(chunkNum int64, checksums sums) error {
+		x.Bytes += checksums.bytes()
+		return writeChunkKey(w, id, chunkNum, checksums)
 	})
 }
 
+// undoer applies undo records to the files of a clone. The rank of a record is its position among them; 0 is the oldest.
 type undoer struct {
 	store      *Store
-	from       map[uint64]int // by file ID, the rank of the oldest record that replaces the whole file; later ones are skipped
-	unsummed   map[uint64]bool
+	replacedBy map[uint64]int  // by file ID, the rank of the oldest record that replaces the whole file
+	unsummed   map[uint64]bool // the IDs of the files whose old checksums are not known
 	compressor dirsync.Compressor
 	buf        []byte
 }
 
-// do applies a step to a file of the clone. Nothing is lost, since the original replica has all the data.
-func (r *undoer) do(step dirsync.Step) error {
-	return r.store.inOrder(func() error { return r.store.files.apply(erase.Scratch, step) })
+func newUndoer(store *Store) *undoer {
+	return &undoer{
+		store:      store,
+		replacedBy: map[uint64]int{},
+		unsummed:   map[uint64]bool{},
+		buf:        make([]byte, chunk),
+	}
 }
 
-// undo applies the undo record t, whose position among the records is rank; 0 is the oldest.
-func (r *undoer) undo(t sstable.Stack, rank int) error {
-	s := r.store
-	return eachUndo(t, func(id uint64, u undo) error {
-		if from, ok := r.from[id]; ok && rank > from {
-			return nil
-		}
-		if u.absent || u.renamed {
-			if err := r.do(dirsync.Step{Do: dirsync.Remove, Name: formatID(id)}); err != nil || u.absent {
-				return err
-			}
-			if err := unlessMissing(s.root.Rename(u.file(id), fileOf(id))); err != nil {
-				return err
-			}
-		}
-		has, err := sizeOf(s.root, fileOf(id))
-		if err == nil && has > u.keptBlocks*block {
-			err = r.do(resizeStep(id, u.keptBlocks*block))
-		}
-		if err != nil {
+// applyAll scans the undo records, and then applies them from the newest to the oldest.
+func (r *undoer) applyAll(records sstable.Stack) error {
+	for rank := range records {
+		if err := r.scanRecord(tableAt(records, rank), rank); err != nil {
 			return err
 		}
-		err = t.Scan(idKey(dataKind, id), func(key, value []byte) error {
-			_, b, err := splitKey(key)
-			if err != nil {
-				return err
-			}
-			data, err := decodeData(value, &r.compressor)
-			if err != nil {
-				return err
-			}
-			return r.do(dirsync.Step{Do: dirsync.Write, Name: formatID(id), Offset: b * block, Data: data})
-		})
-		if err != nil {
+	}
+
+	for rank := range slices.Backward(records) {
+		if err := r.applyRecord(tableAt(records, rank), rank); err != nil {
 			return err
 		}
-		return r.do(resizeStep(id, u.size))
+	}
+	return r.store.files.close()
+}
+
+// scanRecord notes which files an undo record has no checksums for, and which it replaces entirely. Records must be
+// scanned from the oldest to the newest.
+func (r *undoer) scanRecord(record sstable.Stack, rank int) error {
+	return eachUndo(record, func(id uint64, u undo) error {
+		if u.unsummed {
+			r.unsummed[id] = true
+		}
+		if _, ok := r.replacedBy[id]; ok {
+			return nil // an older record already replaces the file
+		}
+		if u.inheritedBlocks() == 0 {
+			r.replacedBy[id] = rank
+		}
+		return nil
 	})
 }
 
-// blame marks as damaged the undo records whose renamed files have turned out to be damaged.
-func (r *undoer) blame(bad damage, back []undoRecord, records sstable.Stack) error {
-	for id := range bad {
-		rank, ok := r.from[id]
-		if !ok || slices.ContainsFunc(back, func(r undoRecord) bool { return len(r.Gaps[id]) > 0 }) {
-			continue
+// applyStep applies a step to a file of the clone. Nothing is lost, since the original replica has all the data.
+func (r *undoer) applyStep(step dirsync.Step) error {
+	return r.store.inOrder(func() error { return r.store.files.apply(erase.Scratch, step) })
+}
+
+// applyRecord applies one undo record. It skips the files that an older record replaces entirely.
+func (r *undoer) applyRecord(record sstable.Stack, rank int) error {
+	return eachUndo(record, func(id uint64, u undo) error {
+		replacingRank, replaced := r.replacedBy[id]
+		if replaced && replacingRank < rank {
+			return nil
 		}
-		u, _, err := undoOf(records[rank:rank+1], id)
-		if err == nil && u.renamed && !u.damaged {
-			err = markDamaged(r.store.root, back[rank].name)
+		return r.restoreFile(record, id, u)
+	})
+}
+
+// restoreFile turns a file back into what it was at the snapshot of an undo record.
+func (r *undoer) restoreFile(record sstable.Stack, id uint64, u undo) error {
+	if u.absent {
+		return r.removeFile(id)
+	}
+
+	root := r.store.root
+	if u.renamed { // move the old file back from the history
+		if err := r.removeFile(id); err != nil {
+			return err
 		}
+		err := root.Rename(u.renamedPath(id), fileOf(id))
+		if err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return err
+		}
+	}
+
+	// Cut off the blocks that are not kept.
+	size, err := sizeOf(root, fileOf(id))
+	if err != nil {
+		return err
+	}
+	if keptBytes := u.keptBlocks * block; size > keptBytes {
+		if err := r.applyStep(resizeStep(id, keptBytes)); err != nil {
+			return err
+		}
+	}
+
+	if err := r.writeOldBlocks(record, id); err != nil {
+		return err
+	}
+	return r.applyStep(resizeStep(id, u.size))
+}
+
+func (r *undoer) removeFile(id uint64) error {
+	return r.applyStep(dirsync.Step{Do: dirsync.Remove, Name: formatID(id)})
+}
+
+// writeOldBlocks writes the blocks that an undo record has saved for a file back to the file.
+func (r *undoer) writeOldBlocks(record sstable.Stack, id uint64) error {
+	return record.Scan(idKey(dataKind, id), func(key, value []byte) error {
+		_, blockNum, err := splitKey(key)
 		if err != nil {
 			return err
+		}
+		data, err := decodeData(value, &r.compressor)
+		if err != nil {
+			return err
+		}
+		return r.applyStep(dirsync.Step{Do: dirsync.Write, Name: formatID(id), Offset: blockNum * block, Data: data})
+	})
+}
+
+// markDamagedRecords marks the undo records whose renamed files have turned out to be damaged. stack has the open tables
+// of the records.
+func (r *undoer) markDamagedRecords(damaged damage, records []undoRecord, stack sstable.Stack) error {
+	for id := range damaged {
+		rank, replaced := r.replacedBy[id]
+		if !replaced {
+			continue
+		}
+		if hasGaps(records, id) {
+			continue // a known gap may explain the damage
+		}
+
+		u, _, err := undoOf(tableAt(stack, rank), id)
+		if err != nil {
+			return err
+		}
+		if u.renamedIntact() { // so the file was damaged while it was in the history
+			if err := markDamaged(r.store.root, records[rank].name); err != nil {
+				return err
+			}
 		}
 	}
 	return nil
 }
 
-// check unshares a file of the clone, and adds it to bad unless it matches the size and checksums in x.
-func (r *undoer) check(x *index, id uint64, f file, bad damage) error {
-	s := r.store
-	if err := s.inOrder(func() error { return s.files.unshare(fileOf(id)) }); err != nil {
-		return err
-	}
-	c, err := openContent(s.root, fileOf(id), f.size)
+// hasGaps reports whether any of the records lacks old blocks of a file.
+func hasGaps(records []undoRecord, id uint64) bool {
+	return slices.ContainsFunc(records, func(record undoRecord) bool { return len(record.Gaps[id]) > 0 })
+}
+
+// verifyAndWriteIndex writes the files and names of the index earlier to w, and computes the totals of restored. It
+// verifies each file on the way, and adds what it finds to damaged.
+func (r *undoer) verifyAndWriteIndex(w *sstable.Writer, earlier, restored *index, damaged damage) error {
+	restored.Bytes = 0 // this may be a retry after the disk was full
+	err := earlier.eachFile(func(id uint64, f file) error {
+		if earlier.Unsummed || r.unsummed[id] {
+			f.unsummed = true
+		}
+		verifyErr := r.verifyFile(earlier, id, f, damaged)
+		writeErr := restored.addFile(w, earlier, id, f)
+		return errors.Join(verifyErr, writeErr)
+	})
 	if err != nil {
 		return err
 	}
-	defer c.close()
-	for n := int64(0); n == 0 || n < c.end(); n++ {
-		var found damage
-		n, found, err = compareChunk(c, x, id, f, n, r.buf)
-		if err != nil || len(found) > 0 {
-			bad.join(found)
+	return earlier.Scan([]byte{nameKind}, w.Add)
+}
+
+// verifyFile unshares a file of the clone, and compares it with the index. It adds the first difference to damaged.
+func (r *undoer) verifyFile(idx *index, id uint64, f file, damaged damage) error {
+	store := r.store
+	if err := store.alive(); err != nil {
+		return err
+	}
+	if err := store.files.unshare(fileOf(id)); err != nil {
+		return err
+	}
+	reader, err := openContent(store.root, fileOf(id), f.size)
+	if err != nil {
+		return err
+	}
+	defer reader.close()
+
+	// Even an empty file is compared once, which checks its size.
+	var nextChunk int64
+	for {
+		chunkNum, found, err := compareChunk(reader, idx, id, f, nextChunk, r.buf)
+		damaged.join(found)
+		if err != nil {
 			return err
 		}
-		if err := s.alive(); err != nil {
+		if len(found) > 0 {
+			return nil
+		}
+		if err := store.alive(); err != nil {
 			return err
+		}
+
+		nextChunk = chunkNum + 1
+		if nextChunk >= reader.chunkCount() {
+			return nil
 		}
 	}
-	return nil
 }

@@ -32,17 +32,31 @@ func (s *Store) verifiedIndex() (*index, error) {
 	if s.pending == nil {
 		s.release() // drop the cached index, so that all is read from the disk
 	}
-	x, err := s.index()
+	err := s.verifyCurrentIndex()
 	if err == nil {
-		err = x.verify()
+		return s.current, nil
 	}
-	if !errors.Is(err, ErrDamaged) || s.delta != nil || s.prepared {
-		return x, err
+	if !errors.Is(err, ErrDamaged) {
+		return nil, err
+	}
+
+	deltaInProgress := s.delta != nil || s.prepared
+	if deltaInProgress {
+		return nil, err
 	}
 	if err := s.invalidateIndex(); err != nil {
 		return nil, err
 	}
 	return s.index()
+}
+
+// verifyCurrentIndex opens s.current if necessary, and reads all its pages.
+func (s *Store) verifyCurrentIndex() error {
+	idx, err := s.index()
+	if err != nil {
+		return err
+	}
+	return idx.verify()
 }
 
 // SparseState returns the files and block checksums of the replica, for the primary's [dirsync.NewStoreSource]. It must not be called
@@ -51,50 +65,71 @@ func (s *Store) verifiedIndex() (*index, error) {
 // It reads only files that have no checksums yet, and checks the sizes of the others. Blocks that are known to be damaged or missing get
 // the checksum 0, so that the primary sends them again. Files with large holes are in Sparse.
 func (s *Store) SparseState() (dirsync.State, error) {
-	r := stateBuilder{State: dirsync.State{Entries: map[string]dirsync.Entry{".": {Mode: fs.ModeDir}}, Sums: map[uint64][]uint64{}}}
+	builder := newStateBuilder()
 	if _, err := s.verifiedIndex(); err != nil {
-		return r.State, err
+		return builder.State, err
 	}
-	if err := s.begin(); err != nil {
-		return r.State, err
+	if err := s.beginDelta(); err != nil {
+		return builder.State, err
 	}
+
+	// During the initial sync there is no index yet.
 	if !s.complete {
-		for id, f := range s.pending.files {
-			if f.removed {
-				continue
-			}
-			r.begin(f.size)
-			for _, c := range f.chunks {
-				r.add(c.n, c.sums)
-			}
-			r.end(id, nil)
-		}
-		return r.State, nil
+		builder.addPendingFiles(s.pending)
+		return builder.State, nil
 	}
-	bad, err := s.findDamage()
+
+	damaged, err := s.findDamage()
 	if err != nil {
-		return r.State, err
+		return builder.State, err
 	}
-	err = s.current.eachFile(func(id uint64, f file) error {
-		r.begin(f.size)
-		err := s.current.eachChunk(id, 0, func(n int64, s sums) error {
-			r.add(n, s)
-			return nil
-		})
-		r.end(id, bad[id])
-		return err
-	})
-	return r.State, err
+	err = builder.addIndexedFiles(s.current, damaged)
+	return builder.State, err
 }
 
-// stateBuilder builds a dirsync.State, one file after the other: begin, add for each chunk, and end.
+// stateBuilder builds a dirsync.State, one file after the other: beginFile, addChunk for each chunk, and endFile.
 type stateBuilder struct {
 	dirsync.State
 	size  int64              // the size of the current file
 	parts map[int64][]uint64 // the checksums of the current file, in the form of dirsync.State.Sparse
 }
 
-func (sb *stateBuilder) begin(size int64) {
+func newStateBuilder() *stateBuilder {
+	return &stateBuilder{State: dirsync.State{
+		Entries: map[string]dirsync.Entry{".": {Mode: fs.ModeDir}},
+		Sums:    map[uint64][]uint64{},
+	}}
+}
+
+// addPendingFiles adds the files that a pending delta has written.
+func (sb *stateBuilder) addPendingFiles(delta *pending) {
+	for id, f := range delta.files {
+		if f.removed {
+			continue
+		}
+		sb.beginFile(f.size)
+		for _, written := range f.chunks {
+			sb.addChunk(written.number, written.sums)
+		}
+		sb.endFile(id)
+	}
+}
+
+// addIndexedFiles adds all files of an index. Damaged blocks get the checksum unknown.
+func (sb *stateBuilder) addIndexedFiles(idx *index, damaged damage) error {
+	return idx.eachFile(func(id uint64, f file) error {
+		sb.beginFile(f.size)
+		err := idx.eachChunk(id, func(chunkNum int64, checksums sums) error {
+			sb.addChunk(chunkNum, checksums)
+			return nil
+		})
+		sb.markUnknown(damaged[id])
+		sb.endFile(id)
+		return err
+	})
+}
+
+func (sb *stateBuilder) beginFile(size int64) {
 	sb.size = size
 	if sb.parts == nil {
 		sb.parts = map[int64][]uint64{}
@@ -102,82 +137,122 @@ func (sb *stateBuilder) begin(size int64) {
 	clear(sb.parts)
 }
 
-// from returns the current file's checksums from block b to the end of its list in parts, for the caller to change.
-func (sb *stateBuilder) from(b int64) []uint64 {
-	n := b / partBlocks
-	if b >= blocksIn(sb.size) {
+// sumsFrom returns the current file's checksums from the given block to the end of that block's part. The caller may
+// change them in place. The result is nil for a block beyond the end of the file.
+func (sb *stateBuilder) sumsFrom(blockNum int64) []uint64 {
+	fileBlocks := blocksIn(sb.size)
+	if blockNum >= fileBlocks {
 		return nil
 	}
-	if sb.parts[n] == nil {
-		sb.parts[n] = slices.Repeat([]uint64{zeroSum}, int(min(partBlocks, blocksIn(sb.size)-n*partBlocks)))
+
+	partNum := blockNum / partBlocks
+	if sb.parts[partNum] == nil {
+		// A new part starts out as blocks of zeros. The last part of a file may be shorter.
+		remainingBlocks := fileBlocks - partNum*partBlocks
+		length := min(partBlocks, remainingBlocks)
+		sb.parts[partNum] = slices.Repeat([]uint64{zeroSum}, int(length))
 	}
-	return sb.parts[n][b%partBlocks:]
+	return sb.parts[partNum][blockNum%partBlocks:]
 }
 
-func (sb *stateBuilder) add(n int64, s sums) { copy(sb.from(n*chunkBlocks), s) }
+func (sb *stateBuilder) addChunk(chunkNum int64, checksums sums) {
+	copy(sb.sumsFrom(chunkNum*chunkBlocks), checksums)
+}
 
-func (sb *stateBuilder) end(id uint64, bad spans) {
-	if short := sb.from(sb.size / block); len(short) > 0 && short[0] == zeroSum {
-		short[0] = xxhash.Sum64(zeros[:sb.size%block])
-	}
-	for _, one := range bad {
-		for b := one.From; b < min(one.To, blocksIn(sb.size)); b++ {
-			sb.from(b)[0] = unknown
+// markUnknown gives blocks of the current file the checksum unknown, so that the primary sends them again.
+func (sb *stateBuilder) markUnknown(blocks spans) {
+	for _, blockRange := range blocks {
+		end := min(blockRange.To, blocksIn(sb.size))
+		for blockNum := blockRange.From; blockNum < end; blockNum++ {
+			sb.sumsFrom(blockNum)[0] = unknown
 		}
 	}
+}
+
+// endFile adds the current file to the state. Its checksums go into Sparse if it has large holes, otherwise into Sums.
+func (sb *stateBuilder) endFile(id uint64) {
+	sb.convertShortBlock()
 	sb.Entries[formatID(id)] = dirsync.Entry{ID: id, Size: sb.size}
-	n := int64(len(sb.parts))
-	if n*partBlocks < blocksIn(sb.size) {
+
+	partCount := int64(len(sb.parts))
+	hasHoles := partCount*partBlocks < blocksIn(sb.size)
+	if hasHoles {
 		if sb.Sparse == nil {
 			sb.Sparse = map[uint64]map[int64][]uint64{}
 		}
-		sb.Sparse[id], sb.parts = sb.parts, nil
+		sb.Sparse[id] = sb.parts
+		sb.parts = nil // the state owns the map now
 		return
 	}
-	all := make([]uint64, 0, blocksIn(sb.size))
-	for i := range n {
-		all = append(all, sb.parts[i]...)
+
+	checksums := make([]uint64, 0, blocksIn(sb.size))
+	for partNum := range partCount {
+		checksums = append(checksums, sb.parts[partNum]...)
 	}
-	sb.Sums[id] = all
+	sb.Sums[id] = checksums
 }
 
-// findDamage returns the blocks that are known to be damaged or are missing, and replaces all damage notes with one. It resizes a file
-// that has the wrong size but lacks no data at once, since the primary would send nothing for it.
+// convertShortBlock gives a short last block of zeros the checksum that package dirsync expects. See zeroSum.
+func (sb *stateBuilder) convertShortBlock() {
+	tail := sb.sumsFrom(sb.size / block)
+	if len(tail) > 0 && tail[0] == zeroSum {
+		tail[0] = xxhash.Sum64(zeros[:sb.size%block])
+	}
+}
+
+// findDamage returns the blocks that are known to be damaged or are missing, and replaces all damage notes with one.
 func (s *Store) findDamage() (damage, error) {
-	x := s.current
+	idx := s.current
 	suspect, notes, err := readDamage(s.root)
 	if err != nil {
 		return nil, err
 	}
-	err = x.eachFile(func(id uint64, f file) error {
-		has, err := sizeOf(s.root, fileOf(id))
-		if err != nil || has == f.size {
-			return errors.Join(err, s.alive())
-		}
-		suspect.join(damage{id: nil})
-		return x.eachChunk(id, max(0, has)/chunk, func(n int64, s sums) error {
-			suspect.join(damage{id: {{n * chunkBlocks, n*chunkBlocks + int64(len(s))}}})
-			return nil
-		})
+	err = idx.eachFile(func(id uint64, f file) error {
+		return s.suspectIfWrongSize(suspect, id, f.size)
 	})
 	if err != nil {
 		return nil, err
 	}
-	bad, err := suspect.confirm(s.root, x)
+	damaged, err := suspect.confirm(s.root, idx)
 	if err != nil {
 		return nil, err
 	}
-	for id, blocks := range bad {
-		if len(blocks) == 0 {
-			delete(bad, id)
-			if err := s.inOrder(func() error { return s.fixSize(x, id) }, s.files.close); err != nil {
-				return nil, err
-			}
+
+	for id, blocks := range damaged {
+		if len(blocks) > 0 {
+			continue
+		}
+		// Only the size is wrong. The primary would send nothing for this file, so fix it here.
+		delete(damaged, id)
+		fixSize := func() error { return s.fixSize(idx, id) }
+		if err := s.inOrder(fixSize, s.files.close); err != nil {
+			return nil, err
 		}
 	}
-	note, err := s.replaceNotes(notes, bad)
+
+	note, err := s.replaceNotes(notes, damaged)
 	s.reported = map[string]bool{note: true}
-	return bad, err
+	return damaged, err
+}
+
+// suspectIfWrongSize adds a file to suspect if it does not have the expected size, together with the chunks that it may
+// have lost.
+func (s *Store) suspectIfWrongSize(suspect damage, id uint64, expectedSize int64) error {
+	actualSize, err := sizeOf(s.root, fileOf(id))
+	if err != nil {
+		return errors.Join(err, s.alive())
+	}
+	if actualSize == expectedSize {
+		return s.alive()
+	}
+
+	suspect.addFile(id)
+	firstLostChunk := max(0, actualSize) / chunk // a missing file has the size -1
+	return s.current.eachChunkFrom(id, firstLostChunk, func(chunkNum int64, checksums sums) error {
+		firstBlock := chunkNum * chunkBlocks
+		suspect.addSpan(id, span{From: firstBlock, To: firstBlock + int64(len(checksums))})
+		return nil
+	})
 }
 
 // sizeOf returns the size of a file, or -1 if it does not exist.
@@ -189,84 +264,106 @@ func sizeOf(root *os.Root, name string) (int64, error) {
 	return info.Size(), nil
 }
 
-// fixSize truncates or extends a file to the size that the index x has for it.
-func (s *Store) fixSize(x *index, id uint64) error {
-	f, err := x.file(id)
-	if err != nil || !f.exists {
+// fixSize truncates or extends a file to the size that the index has for it.
+func (s *Store) fixSize(idx *index, id uint64) error {
+	expected, err := idx.file(id)
+	if err != nil {
 		return err
 	}
-	if has, err := sizeOf(s.root, fileOf(id)); err != nil || has == f.size {
+	if !expected.exists {
+		return nil
+	}
+
+	actualSize, err := sizeOf(s.root, fileOf(id))
+	if err != nil {
 		return err
 	}
-	return s.retryIfFull(func() error { return s.files.apply(erase.Replicated, resizeStep(id, f.size)) })
+	if actualSize == expected.size {
+		return nil
+	}
+	return s.applyStep(erase.Replicated, resizeStep(id, expected.size))
 }
 
 // checksummedIndex returns the current index. It first computes and saves the checksums of files that have none yet.
 func (s *Store) checksummedIndex() (*index, error) {
-	x, err := s.index()
-	if err != nil || !x.Unsummed {
-		return x, err
+	idx, err := s.index()
+	if err != nil {
+		return nil, err
+	}
+	if !idx.Unsummed {
+		return idx, nil
 	}
 	info, err := s.root.Stat(indexFile)
 	if err != nil {
 		return nil, err
 	}
-	var grown int64
-	buf := make([]byte, chunk)
-	changes, err := s.writeChange(func(w *sstable.Writer) error {
-		grown = 0
-		return x.eachFile(func(id uint64, f file) error {
-			if !f.unsummed {
-				return nil
-			}
-			if err := w.Add(idKey(fileKind, id), file{exists: true, size: f.size}.encode()); err != nil {
-				return err
-			}
-			return s.readSums(buf, id, f.size, func(n int64, all sums) error {
-				grown += all.bytes()
-				return errors.Join(s.alive(), w.Add(partKey(fileKind, id, n), all.encode()))
-			})
-		})
+
+	var addedBytes int64
+	changes, err := s.writeChange(func(w *sstable.Writer) (err error) {
+		addedBytes, err = s.writeMissingSums(w, idx)
+		return err
 	})
 	if err != nil {
 		return nil, err
 	}
 	defer changes.close()
-	next := x.withChanges(changes.Stack)
-	next.Bytes, next.Unsummed = next.Bytes+grown, false
-	if err := s.replaceIndex(next, info.ModTime()); err != nil {
+
+	updated := idx.withChanges(changes.Stack)
+	updated.Bytes += addedBytes
+	updated.Unsummed = false
+	if err := s.replaceIndex(updated, info.ModTime()); err != nil {
 		return nil, err
 	}
 	return s.index()
 }
 
+// writeMissingSums computes the checksums of the files that have none in idx, and writes them to w. It returns the bytes
+// of data in those files.
+func (s *Store) writeMissingSums(w *sstable.Writer, idx *index) (int64, error) {
+	var dataBytes int64
+	buf := make([]byte, chunk)
+	err := idx.eachFile(func(id uint64, f file) error {
+		if !f.unsummed {
+			return nil
+		}
+		if err := writeFileKey(w, id, file{exists: true, size: f.size}); err != nil {
+			return err
+		}
+		return s.readSums(buf, id, f.size, func(chunkNum int64, checksums sums) error {
+			dataBytes += checksums.bytes()
+			return errors.Join(s.alive(), writeChunkKey(w, id, chunkNum, checksums))
+		})
+	})
+	return dataBytes, err
+}
+
 // readSums reads a file that should have the given size, and calls do with the checksums of each chunk that is not a hole. Blocks beyond
 // the file's real end get the checksum unknown.
-func (s *Store) readSums(buf []byte, id uint64, size int64, do func(n int64, s sums) error) error {
-	c, err := openContent(s.root, fileOf(id), size)
+func (s *Store) readSums(buf []byte, id uint64, size int64, do func(chunkNum int64, checksums sums) error) error {
+	reader, err := openContent(s.root, fileOf(id), size)
 	if err != nil {
 		return err
 	}
-	defer c.close()
-	lacks := blocksIn(size) // the first block that the file lacks
-	if c.has < size {
-		lacks = max(0, c.has) / block
-	}
-	next := func(n int64) int64 {
-		if c.has < size {
-			return min(c.nextData(n), max(n, lacks/chunkBlocks))
-		}
-		return c.nextData(n)
-	}
-	for n := next(0); n < c.end(); n = next(n + 1) {
-		all, err := c.sums(buf, n)
+	defer reader.close()
+
+	firstMissing := reader.firstMissingBlock()
+	chunkNum := reader.nextDataOrMissing(0)
+	for chunkNum < reader.chunkCount() {
+		checksums, err := reader.sums(buf, chunkNum)
 		if err != nil {
 			return err
 		}
-		clear(all[min(int64(len(all)), max(0, lacks-n*chunkBlocks)):])
-		if err := do(n, all); err != nil {
+		for i := range checksums {
+			blockNum := chunkNum*chunkBlocks + int64(i)
+			if blockNum >= firstMissing {
+				checksums[i] = unknown
+			}
+		}
+
+		if err := do(chunkNum, checksums); err != nil {
 			return err
 		}
+		chunkNum = reader.nextDataOrMissing(chunkNum + 1)
 	}
 	return nil
 }

@@ -21,42 +21,67 @@ const maxStepBytes = 1 << 20
 var stepBuffers = sync.Pool{New: func() any { return new([maxStepBytes]byte) }}
 
 // writeStep appends a step to a delta file, with only the fields that a replica needs.
-func writeStep(out *bufio.Writer, s dirsync.Step) error {
-	head := out.AvailableBuffer()
-	for _, n := range []int64{int64(s.Do), s.Offset, s.Entry.Size, int64(s.Packed), int64(len(s.Name)), int64(len(s.Data))} {
-		head = binary.AppendVarint(head, n)
-	}
-	_, _ = out.Write(append(head, s.Name...)) // an error is sticky, so the next Write returns it
-	_, err := out.Write(s.Data)
+func writeStep(out *bufio.Writer, step dirsync.Step) error {
+	header := out.AvailableBuffer()
+	header = binary.AppendVarint(header, int64(step.Do))
+	header = binary.AppendVarint(header, step.Offset)
+	header = binary.AppendVarint(header, step.Entry.Size)
+	header = binary.AppendVarint(header, int64(step.Packed))
+	header = binary.AppendVarint(header, int64(len(step.Name)))
+	header = binary.AppendVarint(header, int64(len(step.Data)))
+	header = append(header, step.Name...)
+
+	_, _ = out.Write(header) // an error is sticky, so the next Write returns it
+	_, err := out.Write(step.Data)
 	return err
 }
 
 // readStep reads one step of a delta file. Its data point into buf. The error is io.EOF if the file ends before the step begins.
-func readStep(in *bufio.Reader, buf []byte) (s dirsync.Step, err error) {
+func readStep(in *bufio.Reader, buf []byte) (dirsync.Step, error) {
 	if _, err := in.Peek(1); err != nil {
-		return s, err
+		return dirsync.Step{}, err
 	}
-	var head [6]int64
-	for i := 0; i < len(head) && err == nil; i++ {
-		head[i], err = binary.ReadVarint(in)
+
+	var operation, offset, size, packed, nameLen, dataLen int64
+	if err := readVarints(in, &operation, &offset, &size, &packed, &nameLen, &dataLen); err != nil {
+		return dirsync.Step{}, unexpectedIfEOF(err)
 	}
-	name, data := head[4], head[5]
-	if err == nil && (name < 0 || data < 0 || name > int64(len(buf))-data) {
-		err = errors.New("a copy operation is too large")
+	if nameLen < 0 || dataLen < 0 || nameLen > int64(len(buf))-dataLen {
+		return dirsync.Step{}, errors.New("a copy operation is too large")
 	}
-	if err == nil {
-		_, err = io.ReadFull(in, buf[:name+data])
-	}
-	if errors.Is(err, io.EOF) {
-		err = io.ErrUnexpectedEOF
-	}
-	if err != nil {
-		return s, err
+
+	payload := buf[:nameLen+dataLen]
+	if _, err := io.ReadFull(in, payload); err != nil {
+		return dirsync.Step{}, unexpectedIfEOF(err)
 	}
 	return dirsync.Step{
-		Do: dirsync.Do(head[0]), Offset: head[1], Entry: dirsync.Entry{Size: head[2]}, Packed: int(head[3]),
-		Name: string(buf[:name]), Data: buf[name : name+data],
+		Do:     dirsync.Do(operation),
+		Offset: offset,
+		Entry:  dirsync.Entry{Size: size},
+		Packed: int(packed),
+		Name:   string(payload[:nameLen]),
+		Data:   payload[nameLen:],
 	}, nil
+}
+
+// readVarints reads one varint into each of numbers.
+func readVarints(in *bufio.Reader, numbers ...*int64) error {
+	for _, number := range numbers {
+		value, err := binary.ReadVarint(in)
+		if err != nil {
+			return err
+		}
+		*number = value
+	}
+	return nil
+}
+
+// unexpectedIfEOF turns io.EOF into io.ErrUnexpectedEOF, for reads in the middle of a step.
+func unexpectedIfEOF(err error) error {
+	if errors.Is(err, io.EOF) {
+		return io.ErrUnexpectedEOF
+	}
+	return err
 }
 
 // readSteps calls do with each step of the replica's delta file, if there is one. The data of a step are valid only until do returns.
@@ -73,17 +98,19 @@ func readSteps(root *os.Root, do func(dirsync.Step) error) error {
 func eachStep(name string, in *bufio.Reader, do func(dirsync.Step) error) error {
 	buf := stepBuffers.Get().(*[maxStepBytes]byte)
 	defer stepBuffers.Put(buf)
+
 	for {
 		step, err := readStep(in, buf[:])
 		if errors.Is(err, io.EOF) {
 			return nil
 		}
-		if err == nil {
-			_, err = idOf(step)
-		}
 		if err != nil {
 			return unreadable(name, err)
 		}
+		if _, err := idOf(step); err != nil { // validates the step
+			return unreadable(name, err)
+		}
+
 		if err := do(step); err != nil {
 			return err
 		}

@@ -3,7 +3,6 @@ package snapshot
 import (
 	"bufio"
 	"errors"
-	"io/fs"
 	"os"
 	"time"
 
@@ -37,15 +36,15 @@ type Store struct {
 	alive func() error
 	free  func() int64 // returns the free bytes on the disk
 
-	clone    bool // the replica was made by Clone
-	complete bool // the replica has an index, and so a snapshot
-	files    files
-	current  *index        // the index of the current snapshot; nil until it is needed
-	pending  *pending      // tracks the steps of the next delta; nil until it is needed
-	prepared bool          // Prepare has succeeded, and CommitOrAbort has not been called since
-	delta    *os.File      // the delta file while it is being written, or nil
-	buffer   *bufio.Writer // buffers the writes to delta
-	size     int64         // the uncompressed bytes that the delta writes
+	clone      bool // the replica was made by Clone
+	complete   bool // the replica has an index, and so a snapshot
+	files      files
+	current    *index        // the index of the current snapshot; nil until it is needed
+	pending    *pending      // tracks the steps of the next delta; nil until it is needed
+	prepared   bool          // Prepare has succeeded, and CommitOrAbort has not been called since
+	delta      *os.File      // the delta file while it is being written, or nil
+	buffer     *bufio.Writer // buffers the writes to delta
+	deltaBytes int64         // the uncompressed bytes that the delta writes
 
 	reported map[string]bool       // the damage notes that SparseState has reported to the primary
 	metas    map[string]recordMeta // caches the metadata of undo records, by file name
@@ -56,22 +55,28 @@ type Store struct {
 // that returns an error. [CommitOrAbort] must be called before anything else, to recover from a crash.
 func Open(root *os.Root, alive func() error) (*Store, error) {
 	// Remove what a crash may have left.
-	if err := errors.Join(erase.Tree(erase.Scratch, root, Tree), erase.File(erase.Scratch, root, unshareFile)); err != nil {
+	treeErr := erase.Tree(erase.Scratch, root, Tree)
+	unshareErr := erase.File(erase.Scratch, root, unshareFile)
+	if err := errors.Join(treeErr, unshareErr); err != nil {
 		return nil, err
 	}
-	if _, err := root.Lstat(indexFile); errors.Is(err, fs.ErrNotExist) {
+
+	if isMissing(root, indexFile) {
 		if err := root.MkdirAll(filesDir, 0o700); err != nil {
 			return nil, err
 		}
 	}
-	clone, err := exists(root, cloneFile)
+
+	isClone, err := exists(root, cloneFile)
 	if err != nil {
 		return nil, err
 	}
-	free := func() int64 { return dirsync.FreeBytes(root) }
 	return &Store{
-		root: root, alive: alive, free: free, clone: clone,
-		files: files{root: root, written: map[uint64]bool{}, disposable: clone},
+		root:  root,
+		alive: alive,
+		free:  func() int64 { return dirsync.FreeBytes(root) },
+		clone: isClone,
+		files: files{root: root, written: map[uint64]bool{}, disposable: isClone},
 	}, nil
 }
 
@@ -86,13 +91,21 @@ func (s *Store) Close() error {
 }
 
 // index returns the index of the current snapshot. It is empty while the replica is not complete.
-func (s *Store) index() (x *index, err error) {
-	if s.current == nil && s.complete {
-		s.current, err = openIndex(s.root, indexFile)
-	} else if s.current == nil {
-		s.current = &index{}
+func (s *Store) index() (*index, error) {
+	if s.current != nil {
+		return s.current, nil
 	}
-	return s.current, err
+	if !s.complete {
+		s.current = &index{}
+		return s.current, nil
+	}
+
+	idx, err := openIndex(s.root, indexFile)
+	if err != nil {
+		return nil, err
+	}
+	s.current = idx
+	return idx, nil
 }
 
 // release closes the cached index, and forgets the pending steps.
@@ -100,61 +113,78 @@ func (s *Store) release() {
 	if s.current != nil {
 		s.current.close()
 	}
-	s.current, s.pending = nil, nil
+	s.current = nil
+	s.pending = nil
 }
 
-// begin makes the store ready for the steps of a delta: all files get checksums, and s.pending is set.
-func (s *Store) begin() error {
+// beginDelta makes the store ready for the steps of a delta: all files get checksums, and s.pending is set.
+func (s *Store) beginDelta() error {
 	if s.prepared {
 		return errors.New("the copy has a prepared snapshot that is still pending")
 	}
 	if s.pending != nil {
-		return nil
+		return nil // the delta has already begun
 	}
-	x, err := s.checksummedIndex()
+
+	idx, err := s.checksummedIndex()
 	if err != nil {
 		return err
 	}
 	if s.complete {
-		s.pending = newPending(x)
+		s.pending = newPending(idx)
 		return nil
 	}
-	s.pending, err = scanFiles(s.root, x, s.alive)
+
+	// An initial sync resumes with the files that are already on the disk.
+	s.pending, err = scanFiles(s.root, idx, s.alive)
 	return err
 }
 
 // Add adds a step to the next delta. While the replica is not complete, it applies the step at once. After an error, [CommitOrAbort] must
 // be called before anything else.
 func (s *Store) Add(step dirsync.Step) error {
-	if err := s.inOrder(s.begin); err != nil {
+	if err := s.inOrder(s.beginDelta); err != nil {
 		return err
 	}
 	if err := s.pending.add(step); err != nil {
 		return err
 	}
 	if !s.complete {
-		return s.retryIfFull(func() error { return s.files.apply(erase.Unfinished, step) })
+		return s.applyStep(erase.Unfinished, step)
 	}
+
 	if s.delta == nil {
-		err := s.retryIfFull(func() (err error) {
-			s.delta, err = s.root.Create(deltaFile)
-			return err
-		})
-		if err != nil {
+		if err := s.retryIfFull(s.createDelta); err != nil {
 			return err
 		}
-		s.size, s.buffer = 0, bufio.NewWriterSize(deltaWriter{s}, bufferSize)
+		s.deltaBytes = 0
+		s.buffer = bufio.NewWriterSize(deltaWriter{store: s}, bufferSize)
 	}
-	s.size += step.Len()
+	s.deltaBytes += step.Len()
 	return writeStep(s.buffer, step)
 }
 
-// deltaWriter writes to the delta file of a store, and drops old snapshots if the disk is full.
-type deltaWriter struct{ s *Store }
+// applyStep applies a step to the replica's files, and drops old snapshots if the disk is full.
+func (s *Store) applyStep(why erase.Reason, step dirsync.Step) error {
+	return s.retryIfFull(func() error { return s.files.apply(why, step) })
+}
 
-func (a deltaWriter) Write(b []byte) (written int, err error) {
-	err = a.s.retryIfFull(func() error {
-		n, err := a.s.delta.Write(b[written:])
+func (s *Store) createDelta() error {
+	delta, err := s.root.Create(deltaFile)
+	if err != nil {
+		return err
+	}
+	s.delta = delta
+	return nil
+}
+
+// deltaWriter writes to the delta file of a store, and drops old snapshots if the disk is full.
+type deltaWriter struct{ store *Store }
+
+func (w deltaWriter) Write(b []byte) (int, error) {
+	written := 0
+	err := w.store.retryIfFull(func() error {
+		n, err := w.store.delta.Write(b[written:])
 		written += n
 		return err
 	})
@@ -166,7 +196,8 @@ func (s *Store) closeDelta() error {
 		return nil
 	}
 	err := s.delta.Close()
-	s.delta, s.buffer = nil, nil
+	s.delta = nil
+	s.buffer = nil
 	return err
 }
 

@@ -38,6 +38,15 @@ func sumOf(b []byte) uint64 {
 // blocksIn returns how many blocks a file of that size has.
 func blocksIn(size int64) int64 { return (size + block - 1) / block }
 
+// blocksInChunk returns how many blocks a file of that size has in the given chunk.
+func blocksInChunk(size, chunkNum int64) int64 {
+	remaining := blocksIn(size) - chunkNum*chunkBlocks
+	if remaining < 0 {
+		return 0
+	}
+	return min(chunkBlocks, remaining)
+}
+
 // sums are the checksums of the first blocks of a chunk. The remaining blocks are zeros.
 type sums []uint64
 
@@ -61,30 +70,34 @@ func (s sums) bytes() (n int64) {
 // digest is one checksum for a whole file. The zero digest is that of a file of zeros.
 type digest uint64
 
-// add adds the checksums of chunk n to the digest. Chunks must be added in ascending order.
-func (d *digest) add(n int64, s sums) {
-	if b := s.encode(); len(b) > 0 {
-		*d = digest(xxhash.Sum64(binary.AppendVarint(binary.AppendUvarint(b, uint64(*d)), n)))
+// add adds the checksums of a chunk to the digest. Chunks must be added in ascending order.
+func (d *digest) add(chunkNum int64, checksums sums) {
+	input := checksums.encode()
+	if len(input) == 0 {
+		return
 	}
+	input = binary.AppendUvarint(input, uint64(*d))
+	input = binary.AppendVarint(input, chunkNum)
+	*d = digest(xxhash.Sum64(input))
 }
 
 // content reads a file as if it had a given size. Bytes that it lacks read as zeros, even if the whole file is missing.
 type content struct {
-	file *os.File // nil if the file is missing
-	size int64    // the size that the file should have
-	has  int64    // the size that it really has; negative if it is missing
+	file       *os.File // nil if the file is missing
+	size       int64    // the size that the file should have
+	actualSize int64    // the size that it really has; negative if it is missing
 }
 
 func openContent(root *os.Root, name string, size int64) (*content, error) {
 	f, err := root.Open(name)
 	if err != nil {
-		return &content{size: size, has: -1}, unlessMissing(err)
+		return &content{size: size, actualSize: -1}, unlessMissing(err)
 	}
 	info, err := f.Stat()
 	if err != nil {
 		return nil, errors.Join(err, f.Close())
 	}
-	return &content{file: f, size: size, has: info.Size()}, nil
+	return &content{file: f, size: size, actualSize: info.Size()}, nil
 }
 
 func (c *content) close() {
@@ -93,71 +106,115 @@ func (c *content) close() {
 	}
 }
 
-// read reads from offset into buf, up to the expected size of the file. ok is false if the disk reports an I/O error.
-func (c *content) read(buf []byte, offset int64) (b []byte, ok bool, err error) {
-	b = buf[:max(0, min(int64(len(buf)), c.size-offset))]
-	n := 0
-	if c.file != nil {
-		n, err = c.file.ReadAt(b, offset)
+// read reads from offset into buf, up to the expected size of the file. Bytes that the file lacks read as zeros.
+// readable is false if the disk reports an I/O error.
+func (c *content) read(buf []byte, offset int64) (data []byte, readable bool, err error) {
+	remaining := max(0, c.size-offset)
+	data = buf[:min(int64(len(buf)), remaining)]
+	if c.file == nil {
+		clear(data)
+		return data, true, nil
 	}
-	clear(b[n:])
+
+	n, err := c.file.ReadAt(data, offset)
+	clear(data[n:])
 	if errors.Is(err, syscall.EIO) {
-		return b, false, nil
+		return data, false, nil
 	}
 	if errors.Is(err, io.EOF) {
-		err = nil
+		return data, true, nil
 	}
-	return b, true, err
+	return data, true, err
 }
 
-// block reads block n into buf, and reports whether it has the checksum want.
-func (c *content) block(buf []byte, n int64, want uint64) (b []byte, good bool, err error) {
-	b, ok, err := c.read(buf[:block], n*block)
-	return b, ok && sumOf(b) == want, err
+// readBlock reads a block into buf, and reports whether it has the checksum wantSum.
+func (c *content) readBlock(buf []byte, blockNum int64, wantSum uint64) (data []byte, intact bool, err error) {
+	data, readable, err := c.read(buf[:block], blockNum*block)
+	return data, readable && sumOf(data) == wantSum, err
 }
 
-// sums reads chunk n into buf, which must hold a chunk, and returns its checksums. Blocks with an I/O error get the checksum unknown.
-func (c *content) sums(buf []byte, n int64) (sums, error) {
-	all, whole, err := c.read(buf, n*chunk)
-	out := make(sums, blocksIn(int64(len(all))))
-	for i := 0; i < len(out) && err == nil; i++ {
-		b, ok := all[i*block:min(len(all), (i+1)*block)], whole
-		if !ok {
-			b, ok, err = c.read(b, n*chunk+int64(i)*block)
-		}
-		if ok {
-			out[i] = sumOf(b)
-		}
+// sums reads a chunk into buf, which must be large enough, and returns its checksums. Blocks that cannot be read get the
+// checksum unknown.
+func (c *content) sums(buf []byte, chunkNum int64) (sums, error) {
+	data, readable, err := c.read(buf, chunkNum*chunk)
+	checksums := make(sums, blocksIn(int64(len(data)))) // all are unknown at first
+	if err != nil {
+		return checksums, err
 	}
-	return out, err
+	if !readable {
+		err := c.sumReadableBlocks(buf, chunkNum, checksums)
+		return checksums, err
+	}
+
+	for i := range checksums {
+		start := i * block
+		end := min(start+block, len(data))
+		checksums[i] = sumOf(data[start:end])
+	}
+	return checksums, nil
 }
 
-// end returns the number of chunks that the file should have.
-func (c *content) end() int64 { return (c.size + chunk - 1) / chunk }
-
-// nextData returns the number of the first chunk from n on that is not a hole, or c.end() if there is none.
-func (c *content) nextData(n int64) int64 {
-	if c.file == nil || n >= c.end() {
-		return c.end()
-	}
-	at, err := c.file.Seek(n*chunk, unix.SEEK_DATA)
-	switch {
-	case errors.Is(err, syscall.ENXIO):
-		return c.end()
-	case err != nil: // the file system does not report holes
-		return n
-	}
-	return min(at/chunk, c.end())
-}
-
-// each calls do with the checksums of all chunks that are not holes.
-func (c *content) each(buf []byte, do func(n int64, s sums) error) error {
-	for n := c.nextData(0); n < c.end(); n = c.nextData(n + 1) {
-		s, err := c.sums(buf, n)
-		if err == nil {
-			err = do(n, s)
+// sumReadableBlocks rereads a chunk block by block after an I/O error, and sets the checksums of the readable blocks.
+func (c *content) sumReadableBlocks(buf []byte, chunkNum int64, checksums sums) error {
+	for i := range checksums {
+		offset := chunkNum*chunk + int64(i)*block
+		data, readable, err := c.read(buf[:block], offset)
+		if readable {
+			checksums[i] = sumOf(data)
 		}
 		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// chunkCount returns the number of chunks that the file should have.
+func (c *content) chunkCount() int64 { return (c.size + chunk - 1) / chunk }
+
+// nextData returns the number of the first chunk from firstChunk on that is not a hole, or c.chunkCount() if there is none.
+func (c *content) nextData(firstChunk int64) int64 {
+	end := c.chunkCount()
+	if c.file == nil || firstChunk >= end {
+		return end
+	}
+
+	offset, err := c.file.Seek(firstChunk*chunk, unix.SEEK_DATA)
+	if errors.Is(err, syscall.ENXIO) {
+		return end // no more data follows
+	}
+	if err != nil {
+		return firstChunk // the file system does not report holes
+	}
+	return min(offset/chunk, end)
+}
+
+// nextDataOrMissing is like nextData, but also stops at the chunks that a file lacks because it is too short.
+func (c *content) nextDataOrMissing(firstChunk int64) int64 {
+	nextData := c.nextData(firstChunk)
+	if c.actualSize >= c.size {
+		return nextData
+	}
+	nextMissing := max(firstChunk, c.firstMissingBlock()/chunkBlocks)
+	return min(nextData, nextMissing)
+}
+
+// firstMissingBlock returns the first block that the file lacks in whole or in part, or its block count if it lacks none.
+func (c *content) firstMissingBlock() int64 {
+	if c.actualSize >= c.size {
+		return blocksIn(c.size)
+	}
+	return max(0, c.actualSize) / block
+}
+
+// eachChunk calls do with the checksums of all chunks that are not holes.
+func (c *content) eachChunk(buf []byte, do func(chunkNum int64, checksums sums) error) error {
+	for chunkNum := c.nextData(0); chunkNum < c.chunkCount(); chunkNum = c.nextData(chunkNum + 1) {
+		checksums, err := c.sums(buf, chunkNum)
+		if err != nil {
+			return err
+		}
+		if err := do(chunkNum, checksums); err != nil {
 			return err
 		}
 	}

@@ -25,68 +25,97 @@ func TimeOfStores(all []*Store) (time.Time, error) {
 }
 
 // newestCommon returns the latest snapshot time that all replicas have prepared, committed or applied, or the zero time.
-func newestCommon(replicas []*os.Root) (last time.Time, err error) {
-	count := map[time.Time]int{}
+func newestCommon(replicas []*os.Root) (time.Time, error) {
+	replicaCounts := map[time.Time]int{}
 	for _, root := range replicas {
-		own := map[time.Time]bool{}
-		for _, name := range []string{preparedFile, committedFile, indexFile} { // the order of the renames, so that none is missed
-			at, err := readTimeOrZero(root, name)
-			if err != nil {
-				return last, err
-			}
-			if !at.IsZero() && !own[at] {
-				own[at] = true
-				count[at]++
-			}
+		times, err := indexTimes(root)
+		if err != nil {
+			return time.Time{}, err
+		}
+		for at := range times {
+			replicaCounts[at]++
 		}
 	}
-	for at, n := range count {
-		if n == len(replicas) && at.After(last) {
-			last = at
+
+	var newest time.Time
+	for at, count := range replicaCounts {
+		if count == len(replicas) && at.After(newest) {
+			newest = at
 		}
 	}
-	return last, nil
+	return newest, nil
+}
+
+// indexTimes returns the set of snapshot times that a replica has prepared, committed or applied.
+func indexTimes(root *os.Root) (map[time.Time]bool, error) {
+	times := map[time.Time]bool{}
+	// An index is renamed in this order, so a concurrent rename cannot hide it.
+	for _, name := range []string{preparedFile, committedFile, indexFile} {
+		at, err := readTimeOrZero(root, name)
+		if err != nil {
+			return nil, err
+		}
+		if !at.IsZero() {
+			times[at] = true
+		}
+	}
+	return times, nil
 }
 
 // Time returns the snapshot time that the replicas of one volume group share, or the zero time if they share none. It changes nothing,
 // and may be called while the replicas are updated. The error is ErrDamaged if the time cannot be read.
 func Time(replicas []*os.Root) (time.Time, error) {
-	at, err := newestCommon(replicas)
+	common, err := newestCommon(replicas)
 	if err != nil {
-		return at, err
+		return time.Time{}, err
 	}
-	if at.IsZero() {
-		for _, root := range replicas {
-			if _, err := readTime(root, indexFile); err != nil {
-				return at, err
-			}
-		}
-		return at, nil
+	if !common.IsZero() {
+		return lastUnchangedTime(replicas, common)
 	}
-	var unchangedUntil time.Time // the latest time at which all volumes were known to be unchanged, see Store.MarkUnchanged
+
+	// newestCommon skips damaged indexes. Report the damage if there is any.
 	for _, root := range replicas {
-		names, err := readTimeOrZero(root, indexFile)
-		if err != nil || !names.Equal(at) {
-			return at, err // the index is about to be replaced by that of at
+		if _, err := readTime(root, indexFile); err != nil {
+			return time.Time{}, err
 		}
+	}
+	return time.Time{}, nil
+}
+
+// lastUnchangedTime returns the latest time at which all volumes were known to be still as in the given snapshot. That
+// is the earliest mtime of their indexes, which Store.MarkUnchanged sets.
+func lastUnchangedTime(replicas []*os.Root, snapshotTime time.Time) (time.Time, error) {
+	var earliest time.Time
+	for _, root := range replicas {
+		current, err := readTimeOrZero(root, indexFile)
+		if err != nil {
+			return snapshotTime, err
+		}
+		if !current.Equal(snapshotTime) {
+			return snapshotTime, nil // this replica has not applied the snapshot yet
+		}
+
 		info, err := root.Stat(indexFile)
 		if err != nil {
-			return at, err
+			return snapshotTime, err
 		}
-		if mod := info.ModTime().UTC(); unchangedUntil.IsZero() || mod.Before(unchangedUntil) {
-			unchangedUntil = mod
+		modified := info.ModTime().UTC()
+		if earliest.IsZero() || modified.Before(earliest) {
+			earliest = modified
 		}
 	}
-	return unchangedUntil, nil
+	return earliest, nil
 }
 
 // readTime returns the snapshot time in an index file, or the zero time if the file does not exist.
-func readTime(root *os.Root, name string) (at time.Time, err error) {
+func readTime(root *os.Root, name string) (time.Time, error) {
 	f, err := root.Open(name)
 	if err != nil {
-		return at, unlessMissing(err)
+		return time.Time{}, unlessMissing(err)
 	}
 	defer f.Close()
+
+	var at time.Time
 	if err := gob.NewDecoder(f).Decode(&at); err != nil {
 		return time.Time{}, unreadable(name, err)
 	}

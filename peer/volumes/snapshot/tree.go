@@ -2,7 +2,6 @@ package snapshot
 
 import (
 	"errors"
-	"io/fs"
 	"os"
 	"slices"
 
@@ -20,73 +19,122 @@ const DetachedTree = "whole"
 // those of the replica, and are not shared with any view. A tree from an earlier call is replaced. Damaged files are used as they are,
 // and missing ones are left out: see [Check].
 func (s *Store) BuildTree() error {
-	x, err := openIndex(s.root, indexFile)
+	idx, err := openIndex(s.root, indexFile)
 	if err != nil {
 		return err
 	}
-	defer x.close()
+	defer idx.close()
+
 	if err := erase.Tree(erase.Scratch, s.root, Tree); err != nil {
 		return err
 	}
-	err = x.eachFile(func(id uint64, _ file) error {
+	err = idx.eachFile(func(id uint64, _ file) error {
 		return s.retryIfFull(func() error { return s.files.unshare(fileOf(id)) })
 	})
 	if err != nil {
 		return err
 	}
-	return s.link(x, s.root)
+	return s.link(idx, s.root)
 }
 
-// link builds the tree that x describes at Tree in the directory to, with hard links to the replica's files.
-func (s *Store) link(x *index, to *os.Root) error {
+// link builds the tree that idx describes at Tree in the directory dst, with hard links to the replica's files.
+func (s *Store) link(idx *index, dst *os.Root) error {
 	files, err := s.root.Open(filesDir)
 	if err != nil {
 		return err
 	}
 	defer files.Close()
-	return s.buildTree(x, to, nil, func(t *dirsync.Target, name string, id uint64) error { return t.Link(files, formatID(id), name) })
+
+	linkFile := func(target *dirsync.Target, name string, id uint64) error {
+		return target.Link(files, formatID(id), name)
+	}
+	return s.buildTree(idx, dst, allPaths, linkFile)
 }
 
-// buildTree builds the tree that x describes at Tree in the directory to, with the paths for which only returns true, or all if only is
-// nil. It calls put to create each regular file, and skips the file if that returns fs.ErrNotExist.
-func (s *Store) buildTree(x *index, to *os.Root, only func(string) bool, put func(t *dirsync.Target, name string, id uint64) error) error {
-	t, err := dirsync.OpenTarget(to)
+// allPaths is the filter that accepts every path.
+func allPaths(string) bool { return true }
+
+// A createFileFunc creates the replica's file with this ID at the path name in a tree. If it returns fs.ErrNotExist, the
+// file is left out.
+type createFileFunc func(target *dirsync.Target, name string, id uint64) error
+
+// buildTree builds the tree that idx describes at Tree in the directory dst, with the paths that include accepts.
+func (s *Store) buildTree(idx *index, dst *os.Root, include func(string) bool, createFile createFileFunc) error {
+	target, err := dirsync.OpenTarget(dst)
 	if err != nil {
 		return err
 	}
-	special := dirsync.SpecialLinks{}
-	var dirs []dirsync.Step // directories get their attributes last, when their contents no longer change
-	err = x.eachName(func(name string, e dirsync.Entry) error {
-		if only != nil && !only(name) {
+
+	builder := treeBuilder{target: target, createFile: createFile, special: dirsync.SpecialLinks{}}
+	err = idx.eachName(func(name string, entry dirsync.Entry) error {
+		if !include(name) {
 			return nil
 		}
-		set := dirsync.Step{Do: dirsync.SetAttributes, Name: name, Entry: e}
-		err := s.alive()
-		switch {
-		case err != nil:
-		case name == ".":
-			dirs = slices.Insert(dirs, 0, set)
-			return nil
-		case e.ID == 0:
-			err = t.Apply(special.Create(name, e))
-		default:
-			if err = put(t, name, e.ID); errors.Is(err, fs.ErrNotExist) {
-				return nil
-			}
-		}
-		if err != nil {
+		if err := s.alive(); err != nil {
 			return err
 		}
-		if e.Mode.IsDir() {
-			dirs = append(dirs, set)
-			return nil
-		}
-		return t.Apply(set)
+		return builder.add(name, entry)
 	})
-	for i := len(dirs) - 1; i >= 0 && err == nil; i-- {
-		err = t.Apply(dirs[i])
+	if err != nil {
+		return errors.Join(err, target.Close())
 	}
-	return errors.Join(err, t.Close())
+
+	err = builder.setDirAttributes()
+	return errors.Join(err, target.Close())
+}
+
+// treeBuilder creates the entries of a plain tree.
+type treeBuilder struct {
+	target     *dirsync.Target
+	createFile createFileFunc
+	special    dirsync.SpecialLinks
+	dirSteps   []dirsync.Step // the steps that set the attributes of directories, parents first
+}
+
+// add creates one entry and sets its attributes. Directories get theirs later, when their contents no longer change.
+func (b *treeBuilder) add(name string, entry dirsync.Entry) error {
+	setAttributes := dirsync.Step{Do: dirsync.SetAttributes, Name: name, Entry: entry}
+	if name == "." {
+		// The root exists already, and is the parent of all other directories.
+		b.dirSteps = slices.Insert(b.dirSteps, 0, setAttributes)
+		return nil
+	}
+
+	created, err := b.create(name, entry)
+	if err != nil {
+		return err
+	}
+	if !created {
+		return nil
+	}
+
+	if entry.Mode.IsDir() {
+		b.dirSteps = append(b.dirSteps, setAttributes)
+		return nil
+	}
+	return b.target.Apply(setAttributes)
+}
+
+// create creates one entry. It returns false for a regular file that is missing from the replica.
+func (b *treeBuilder) create(name string, entry dirsync.Entry) (bool, error) {
+	if entry.ID == 0 { // not a regular file
+		return true, b.target.Apply(b.special.Create(name, entry))
+	}
+
+	if err := b.createFile(b.target, name, entry.ID); err != nil {
+		return false, unlessMissing(err)
+	}
+	return true, nil
+}
+
+// setDirAttributes sets the attributes of all directories, children first.
+func (b *treeBuilder) setDirAttributes() error {
+	for _, step := range slices.Backward(b.dirSteps) {
+		if err := b.target.Apply(step); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // Detach renames the tree that BuildTree has built to [DetachedTree], and removes the replica's own links to the files. The snapshot time
@@ -108,15 +156,12 @@ func (s *Store) Detached() bool {
 
 // Consumed reports whether the replica in root has been detached or has lost its files, so that it can no longer be updated or read.
 func Consumed(root *os.Root) bool {
-	_, detached := root.Lstat(DetachedTree)
-	_, files := root.Lstat(filesDir)
-	return detached == nil || errors.Is(files, fs.ErrNotExist)
+	detached, _ := exists(root, DetachedTree)
+	filesLost := isMissing(root, filesDir)
+	return detached || filesLost
 }
 
 // WasComplete reports whether a replica without a snapshot may have had one before it lost its index.
 func WasComplete(root *os.Root) bool {
-	return slices.ContainsFunc([]string{damagedIndexFile, historyDir}, func(name string) bool {
-		_, err := root.Lstat(name)
-		return !errors.Is(err, fs.ErrNotExist)
-	})
+	return !isMissing(root, damagedIndexFile) || !isMissing(root, historyDir)
 }

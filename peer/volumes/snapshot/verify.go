@@ -4,7 +4,6 @@ import (
 	"context"
 	"crypto/rand"
 	"errors"
-	"maps"
 	"os"
 	"time"
 
@@ -28,65 +27,78 @@ func Verified(root *os.Root) (at time.Time) {
 // The replica may be updated meanwhile. progress, unless nil, is called after each MiB and each file. It may block, and its error ends
 // Verify. The error is ErrIncomplete if the replica is not complete, and ErrDamaged if its index cannot be read.
 func Verify(ctx context.Context, root *os.Root, progress func(read, size int64) error) (damaged []string, err error) {
-	v := &verifier{observer: observer{root: root}, buf: make([]byte, chunk), found: damage{}}
+	v := newVerifier(ctx, root, progress)
 	defer v.close()
-	v.progress = func(read int64) error {
-		v.stop = ctx.Err()
-		if v.stop == nil && progress != nil {
-			v.stop = progress(min(read, v.size), v.size)
-		}
-		return v.stop
-	}
-	if err = v.run(); v.stop != nil {
+
+	err = v.run()
+	if v.stopErr != nil { // the caller has stopped the run
 		return nil, err
-	} else if Consumed(root) {
+	}
+	if Consumed(root) {
 		return nil, ErrIncomplete
-	} else if errors.Is(err, ErrDamaged) {
-		err = errors.Join(err, noteDamage(root, damage{})) // an empty note makes the Store check its index
+	}
+	if errors.Is(err, ErrDamaged) {
+		// An empty note makes the Store check its index.
+		return nil, errors.Join(err, noteDamage(root, damage{}))
 	}
 	if err != nil {
 		return nil, err
 	}
-	bad, err := v.confirm(v.found) // some blocks may have been repaired meanwhile
+
+	// Some blocks may have been repaired meanwhile.
+	confirmed, err := v.confirm(v.found)
 	if err != nil {
 		return nil, err
 	}
-	damaged, err = v.index.namesOf(bad)
+	damaged, err = v.index.namesOf(confirmed)
 	if err != nil {
 		return nil, err
 	}
-	return damaged, writeJSON(root, verifiedFile+"."+rand.Text(), verifiedFile, time.Now().UTC())
+
+	tempName := verifiedFile + "." + rand.Text()
+	return damaged, writeJSON(root, tempName, verifiedFile, time.Now().UTC())
 }
 
+// verifier is the state of one call of Verify.
 type verifier struct {
 	observer
 	buf        []byte
 	found      damage
 	read, size int64 // the bytes that are verified so far, and the total
 	progress   func(read int64) error
-	stop       error // the error of progress or of the context, which ends the run
+	stopErr    error // the error of progress or of the context, which ends the run
 }
 
+// newVerifier returns a verifier that stops when ctx ends or progress fails. progress may be nil.
+func newVerifier(ctx context.Context, root *os.Root, progress func(read, size int64) error) *verifier {
+	v := &verifier{observer: observer{root: root}, buf: make([]byte, chunk), found: damage{}}
+	v.progress = func(read int64) error {
+		v.stopErr = ctx.Err()
+		if v.stopErr != nil {
+			return v.stopErr
+		}
+		if progress != nil {
+			v.stopErr = progress(min(read, v.size), v.size)
+		}
+		return v.stopErr
+	}
+	return v
+}
+
+// run makes a quick check of the replica, and then verifies all its files and undo records.
 func (v *verifier) run() error {
 	if Consumed(v.root) {
 		return ErrIncomplete
 	}
-	bad, err := v.quickCheck()
-	if err == nil {
-		err = v.note(bad)
-	}
+	damaged, err := v.quickCheck()
 	if err != nil {
 		return err
 	}
-	type sized struct {
-		id   uint64
-		size int64
+	if err := v.recordDamage(damaged); err != nil {
+		return err
 	}
-	var all []sized
-	err = v.index.eachFile(func(id uint64, f file) error {
-		all, v.size = append(all, sized{id, f.size}), v.size+f.size
-		return nil
-	})
+
+	files, err := v.listFiles()
 	if err != nil {
 		return err
 	}
@@ -94,23 +106,49 @@ func (v *verifier) run() error {
 	if err != nil {
 		return err
 	}
-	for _, r := range records {
-		v.size += r.size + r.Renamed
-	}
-	for _, f := range all {
-		if err := v.file(f.id, f.size); err != nil {
+	v.size = totalSize(files, records)
+
+	for _, f := range files {
+		if err := v.verifyFile(f.id, f.size); err != nil {
 			return err
 		}
 	}
-	for _, r := range records {
-		if err := v.record(r); err != nil {
+	for _, record := range records {
+		if err := v.verifyRecord(record); err != nil {
 			return err
 		}
 	}
 	return v.progress(v.size)
 }
 
-func (v *verifier) note(bad damage) error {
+// sizedFile is a file with the size that it had when Verify began.
+type sizedFile struct {
+	id   uint64
+	size int64
+}
+
+func (v *verifier) listFiles() ([]sizedFile, error) {
+	var files []sizedFile
+	err := v.index.eachFile(func(id uint64, f file) error {
+		files = append(files, sizedFile{id: id, size: f.size})
+		return nil
+	})
+	return files, err
+}
+
+// totalSize returns the bytes in the files, in the undo records, and in the records' renamed files.
+func totalSize(files []sizedFile, records []undoRecord) int64 {
+	var total int64
+	for _, f := range files {
+		total += f.size
+	}
+	for _, record := range records {
+		total += record.size + record.Renamed
+	}
+	return total
+}
+
+func (v *verifier) recordDamage(bad damage) error {
 	if len(bad) == 0 {
 		return nil
 	}
@@ -121,126 +159,203 @@ func (v *verifier) note(bad damage) error {
 	return noteDamage(v.root, bad)
 }
 
-// file verifies one file, which had the given size when Verify began, and writes a damage note if necessary.
-func (v *verifier) file(id uint64, size int64) error {
-	bad := damage{}
-	for n, more := int64(0), true; more; n++ {
-		var suspect damage
-		var err error
-		n, suspect, more, err = v.compare(id, n)
-		if err == nil && len(suspect) > 0 { // an update may also have changed the blocks
-			suspect, err = v.confirm(suspect)
-			maps.DeleteFunc(suspect, func(id uint64, blocks spans) bool { _, known := v.found[id]; return known && len(blocks) == 0 })
-			bad.join(suspect)
-		}
-		if err == nil {
-			err = v.progress(v.read + min(size, (n+1)*chunk))
-		}
-		if err != nil {
-			return errors.Join(err, v.note(bad))
-		}
+// verifyFile verifies one file, which had the given size when Verify began, and writes a damage note if necessary.
+func (v *verifier) verifyFile(id uint64, size int64) error {
+	damaged := damage{}
+	if err := v.verifyChunks(id, size, damaged); err != nil {
+		return errors.Join(err, v.recordDamage(damaged))
 	}
 	v.read += size
-	return v.note(bad)
+	return v.recordDamage(damaged)
 }
 
-// compare verifies the first chunk of a file, from the number first on, that has data or should have some. It returns the chunk's number,
-// the blocks that differ from the index, and whether more chunks follow.
-func (v *verifier) compare(id uint64, first int64) (n int64, suspect damage, more bool, err error) {
-	f, err := v.index.file(id)
-	if err != nil || !f.exists {
-		return first, nil, false, err
-	}
-	c, err := openContent(v.root, fileOf(id), f.size)
-	if err != nil {
-		return first, nil, false, err
-	}
-	defer c.close()
-	n, suspect, err = compareChunk(c, v.index, id, f, first, v.buf)
-	return n, suspect, n+1 < c.end(), err
-}
+// verifyChunks verifies a file chunk by chunk, reports the progress, and adds what it finds to damaged.
+func (v *verifier) verifyChunks(id uint64, size int64, damaged damage) error {
+	var nextChunk int64
+	for {
+		chunkNum, suspect, more, err := v.compare(id, nextChunk)
+		if err != nil {
+			return err
+		}
+		if err := v.addConfirmed(damaged, suspect); err != nil {
+			return err
+		}
 
-// compareChunk verifies the first chunk of c, from the number first on, that has data or should have some. It returns the chunk's number
-// and the blocks that differ from the index x.
-func compareChunk(c *content, x *index, id uint64, f file, first int64, buf []byte) (n int64, bad damage, err error) {
-	var want sums
-	n, bad = c.nextData(first), damage{}
-	if !f.unsummed {
-		err = x.eachChunk(id, first, func(stored int64, s sums) error {
-			if stored <= n {
-				n, want = stored, s
-			}
-			return sstable.ErrStop
-		})
-	}
-	if err != nil {
-		return n, nil, err
-	}
-	if c.has != f.size {
-		bad[id] = nil
-	}
-	got, err := c.sums(buf, n)
-	for i := range int64(len(got)) {
-		if got[i] == unknown || !f.unsummed && got[i] != want.at(i) {
-			bad.add(id, n*chunkBlocks+i)
+		nextChunk = chunkNum + 1
+		verifiedBytes := min(size, nextChunk*chunk)
+		if err := v.progress(v.read + verifiedBytes); err != nil {
+			return err
+		}
+		if !more {
+			return nil
 		}
 	}
-	return n, bad, err
 }
 
-// record verifies an undo record and its renamed files, and marks the record if any of them is damaged.
-func (v *verifier) record(r undoRecord) error {
-	end := v.read + r.size + r.Renamed
-	defer func() { v.read = end }()
-	if r.legacy || r.damaged {
+// addConfirmed adds the suspected damage to damaged if a second reading confirms it. A block may also differ because an
+// update has changed it.
+func (v *verifier) addConfirmed(damaged, suspect damage) error {
+	if len(suspect) == 0 {
 		return nil
 	}
-	var t tables
-	defer t.close()
-	err := t.open(v.root, r.name, nil)
-	if err == nil {
-		told := v.read
-		err = t.Changes(nil, nil, func(key, value []byte) error {
-			v.read += int64(len(key) + len(value))
-			if v.read < told+chunk {
-				return nil
-			}
-			told = v.read
-			return v.progress(min(v.read, end))
-		})
+
+	confirmed, err := v.confirm(suspect)
+	for id, blocks := range confirmed {
+		_, alreadyFound := v.found[id]
+		if alreadyFound && len(blocks) == 0 {
+			continue // a wrong size alone adds nothing new
+		}
+		damaged.join(damage{id: blocks})
 	}
-	if err == nil {
-		err = eachUndo(t.Stack, func(id uint64, u undo) error {
-			if !u.renamed || u.damaged {
-				return nil
-			}
-			return v.renamed(id, u, end)
-		})
-	}
-	if v.stop != nil {
-		return v.stop
-	}
-	if !errors.Is(err, ErrDamaged) {
-		return unlessMissing(err) // a missing record was pruned meanwhile
-	}
-	// Pruning removes a record's files only once it is marked or covered by a merged one, so marking it then does no harm.
-	return unlessMissing(markDamaged(v.root, r.name))
+	return err
 }
 
-func (v *verifier) renamed(id uint64, u undo, end int64) error {
-	c, err := openContent(v.root, u.file(id), u.fileSize)
+// compare opens a file and verifies its next chunk, starting at firstChunk and skipping holes. It returns the chunk's
+// number, the blocks that differ from the index, and whether more chunks follow.
+func (v *verifier) compare(id uint64, firstChunk int64) (chunkNum int64, suspect damage, more bool, err error) {
+	f, err := v.index.file(id)
+	if err != nil {
+		return firstChunk, nil, false, err
+	}
+	if !f.exists { // an update has removed the file
+		return firstChunk, nil, false, nil
+	}
+
+	reader, err := openContent(v.root, fileOf(id), f.size)
+	if err != nil {
+		return firstChunk, nil, false, err
+	}
+	defer reader.close()
+
+	chunkNum, suspect, err = compareChunk(reader, v.index, id, f, firstChunk, v.buf)
+	more = chunkNum+1 < reader.chunkCount()
+	return chunkNum, suspect, more, err
+}
+
+// compareChunk verifies the size of a file and its next chunk, starting at firstChunk and skipping holes. It returns the
+// chunk's number and the differences from the index.
+func compareChunk(reader *content, idx *index, id uint64, f file, firstChunk int64, buf []byte) (int64, damage, error) {
+	chunkNum, wantSums, err := nextChunkToVerify(reader, idx, id, f, firstChunk)
+	if err != nil {
+		return chunkNum, nil, err
+	}
+
+	damaged := damage{}
+	if reader.actualSize != f.size {
+		damaged.addFile(id)
+	}
+
+	gotSums, err := reader.sums(buf, chunkNum)
+	for i := range int64(len(gotSums)) {
+		if f.isBlockDamaged(gotSums[i], wantSums.at(i)) {
+			damaged.add(id, chunkNum*chunkBlocks+i)
+		}
+	}
+	return chunkNum, damaged, err
+}
+
+// isBlockDamaged reports whether a block of the file is damaged, given its actual checksum and the one in the index.
+func (f file) isBlockDamaged(gotSum, wantSum uint64) bool {
+	if gotSum == unknown { // the block cannot be read
+		return true
+	}
+	if f.unsummed {
+		return false
+	}
+	return gotSum != wantSum
+}
+
+// nextChunkToVerify returns the first chunk from firstChunk on that has data on the disk or checksums in the index. It
+// also returns those checksums, if there are any.
+func nextChunkToVerify(reader *content, idx *index, id uint64, f file, firstChunk int64) (int64, sums, error) {
+	chunkNum := reader.nextData(firstChunk)
+	if f.unsummed {
+		return chunkNum, nil, nil
+	}
+
+	var wantSums sums
+	err := idx.eachChunkFrom(id, firstChunk, func(indexedChunk int64, checksums sums) error {
+		if indexedChunk <= chunkNum {
+			chunkNum = indexedChunk
+			wantSums = checksums
+		}
+		return sstable.ErrStop // only the first chunk matters
+	})
+	return chunkNum, wantSums, err
+}
+
+// verifyRecord verifies an undo record and its renamed files, and marks the record if any of them is damaged.
+func (v *verifier) verifyRecord(record undoRecord) error {
+	// The record counts in full towards the progress, however much of it is read.
+	progressEnd := v.read + record.size + record.Renamed
+	defer func() { v.read = progressEnd }()
+	if record.legacy || record.damaged {
+		return nil
+	}
+
+	err := v.readRecord(record.name, progressEnd)
+	if v.stopErr != nil {
+		return v.stopErr
+	}
+	if errors.Is(err, ErrDamaged) {
+		// Pruning may have removed the renamed files. But then the record is already marked or covered by a merged
+		// one, so marking it does no harm.
+		return unlessMissing(markDamaged(v.root, record.name))
+	}
+	return unlessMissing(err) // a missing record was pruned meanwhile
+}
+
+// readRecord reads an undo record and its renamed files, and returns an ErrDamaged if any of them is damaged. The
+// reported progress does not exceed progressEnd.
+func (v *verifier) readRecord(name string, progressEnd int64) error {
+	var table tables
+	defer table.close()
+	if err := table.open(v.root, name, nil); err != nil {
+		return err
+	}
+
+	// Reading all keys verifies the table's checksums.
+	lastReported := v.read
+	err := table.Changes(nil, nil, func(key, value []byte) error {
+		v.read += int64(len(key) + len(value))
+		if v.read < lastReported+chunk {
+			return nil
+		}
+		lastReported = v.read
+		return v.progress(min(v.read, progressEnd))
+	})
 	if err != nil {
 		return err
 	}
-	defer c.close()
-	var got digest
-	err = c.each(v.buf, func(n int64, s sums) error {
-		got.add(n, s)
-		v.read += s.bytes()
-		return v.progress(min(v.read, end))
+
+	return eachUndo(table.Stack, func(id uint64, u undo) error {
+		if !u.renamedIntact() {
+			return nil
+		}
+		return v.verifyRenamed(id, u, progressEnd)
 	})
-	if err == nil && (got != u.digest || c.has != u.fileSize) {
+}
+
+// verifyRenamed returns ErrDamaged unless a renamed file has the digest and the size that its undo has recorded.
+func (v *verifier) verifyRenamed(id uint64, u undo, progressEnd int64) error {
+	reader, err := openContent(v.root, u.renamedPath(id), u.fileSize)
+	if err != nil {
+		return err
+	}
+	defer reader.close()
+
+	var actualDigest digest
+	err = reader.eachChunk(v.buf, func(chunkNum int64, checksums sums) error {
+		actualDigest.add(chunkNum, checksums)
+		v.read += checksums.bytes()
+		return v.progress(min(v.read, progressEnd))
+	})
+	if err != nil {
+		return err
+	}
+
+	if actualDigest != u.digest || reader.actualSize != u.fileSize {
 		return ErrDamaged
 	}
-	return err
+	return nil
 }

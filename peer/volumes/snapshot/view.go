@@ -16,9 +16,11 @@ var ErrIncomplete = errors.New("the copy is incomplete")
 //
 // If [Check] would find damaged files, the error is an ErrDamaged that names them.
 func (s *Store) View(to *os.Root) error {
-	if committed, err := exists(s.root, committedFile); err != nil {
+	committed, err := exists(s.root, committedFile)
+	if err != nil {
 		return err
-	} else if committed { // the node has crashed while it applied a delta
+	}
+	if committed { // the node has crashed while it applied a delta
 		if _, err := s.applyOrDiscard(); err != nil {
 			return err
 		}
@@ -26,38 +28,52 @@ func (s *Store) View(to *os.Root) error {
 	if Consumed(s.root) {
 		return ErrIncomplete
 	}
-	o := observer{root: s.root}
-	defer o.close()
-	bad, err := o.quickCheck()
+
+	replica := observer{root: s.root}
+	defer replica.close()
+	damaged, err := replica.quickCheck()
 	if err != nil {
 		return err
 	}
-	if len(bad) > 0 {
-		return damageError(o.index, bad)
+	if len(damaged) > 0 {
+		return damageError(replica.index, damaged)
 	}
-	err = o.index.eachName(func(_ string, e dirsync.Entry) error {
-		return s.inOrder(func() error { return s.files.unshareIfDifferent(e) })
+
+	err = replica.index.eachName(func(_ string, entry dirsync.Entry) error {
+		if err := s.alive(); err != nil {
+			return err
+		}
+		return s.files.unshareIfDifferent(entry)
 	})
 	if err != nil {
 		return err
 	}
-	return s.link(o.index, to)
+	return s.link(replica.index, to)
 }
 
-// unshareIfDifferent unshares a file unless it already has the attributes of e. All hard links share their attributes, so setting others
-// for a new view would change the older views.
-func (f *files) unshareIfDifferent(e dirsync.Entry) error {
-	if e.ID == 0 {
+// unshareIfDifferent unshares a file unless it already has the wanted attributes. All hard links share their attributes,
+// so changing them for a new view would also change the older views.
+func (f *files) unshareIfDifferent(want dirsync.Entry) error {
+	if want.ID == 0 { // not a regular file
 		return nil
 	}
-	info, err := f.root.Lstat(fileOf(e.ID))
-	if err != nil || dirsync.Links(info) == 1 {
+
+	name := fileOf(want.ID)
+	info, err := f.root.Lstat(name)
+	if err != nil {
 		return err
 	}
-	has, err := dirsync.Attributes(f.root, fileOf(e.ID))
-	has.ID = e.ID
-	if err != nil || has == e {
+	if dirsync.Links(info) == 1 {
+		return nil
+	}
+
+	actual, err := dirsync.Attributes(f.root, name)
+	if err != nil {
 		return err
 	}
-	return f.unshare(fileOf(e.ID))
+	actual.ID = want.ID // compare only the attributes
+	if actual == want {
+		return nil
+	}
+	return f.unshare(name)
 }

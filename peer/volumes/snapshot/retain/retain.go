@@ -69,94 +69,204 @@ type Loss struct {
 // weight says how valuable the snapshot before the loss is. It is 0 unless the loss is large. Deleted data count more than overwritten
 // ones, and of those only the first hour counts, since a database overwrites all day.
 func (l Loss) weight() int64 {
-	if l.Bytes < l.First.Before/largeShare {
+	sizeBefore := l.First.Before
+	if l.Bytes < sizeBefore/largeShare {
 		return 0
 	}
-	return min(l.Early, l.First.Before) + 2*(l.First.Before-l.Least)
+	lostInFirstHour := min(l.Early, sizeBefore)
+	deleted := sizeBefore - l.Least
+	return lostInFirstHour + 2*deleted
 }
 
 // Observe updates the peaks and losses with a transition. It ignores one that is not later than the last that it has seen.
 func (l *Ledger) Observe(t Transition) {
-	var before Transition
+	var previous Transition // zero before the first transition
 	if l.Last != nil {
-		before = *l.Last
-		if t.At <= before.At {
+		previous = *l.Last
+		if t.At <= previous.At {
 			return
 		}
 	}
-	l.Last, l.Clock = &t, max(l.Clock, t.Clock)
+	l.Last = &t
+	l.Clock = max(l.Clock, t.Clock)
 	l.observePeak(t.Clock, max(t.Before, t.After))
-	usual := int64(0)
-	for _, loss := range l.Losses {
-		if !loss.Ended {
-			usual = max(usual, loss.Most)
-		}
-	}
-	jump := t.Lost > jumpFactor*usual || t.Lost >= t.Before/largeShare && t.Lost > 2*before.Lost
+
+	jump := l.isJump(previous, t)
 	for i := range l.Losses {
-		l.Losses[i].follow(before, t, jump)
+		l.Losses[i].follow(previous, t, jump)
 	}
-	shrinks := t.shrinkage() > t.Before/shrinkShare && t.shrinkage() > jumpFactor*before.shrinkage()
-	if t.Lost > 0 && (jump || shrinks || t.Clock-before.Clock > maxLossGap) {
-		l.Losses = append(l.Losses, Loss{
-			First: t, Last: t.At, Clock: t.Clock, Most: t.Lost, Bytes: t.Lost, Early: t.Lost, Least: min(t.Before, t.After),
-		})
+	if startsLoss(previous, t, jump) {
+		l.Losses = append(l.Losses, newLoss(t))
 	}
 	l.prune()
 }
 
-// follow adds the transition t, which came after before, to the loss, or ends the loss. jump says that t lost far more than usual. That
-// ends the loss, unless the loss may be the start of the same event, or is a deletion that goes on.
-func (l *Loss) follow(before, t Transition, jump bool) {
-	deletion := 2*l.First.shrinkage() > l.First.Lost && t.shrinkage() >= l.First.shrinkage()/jumpFactor && t.Clock-l.Clock <= maxLossGap
-	beginning := t.Clock-l.First.Clock <= maxLossGap && l.Last == before.At
-	switch {
-	case l.Ended:
-	case jump && !deletion && !beginning:
-		l.Ended = true
-	case t.Lost >= l.First.Lost/jumpFactor:
-		l.Last = t.At
-		l.Clock = t.Clock
-		l.Most = max(l.Most, t.Lost)
-		l.Bytes = l.Bytes + t.Lost
-		l.Least = min(l.Least, t.After)
-		if t.Clock-l.First.Clock <= time.Hour {
-			l.Early = l.Bytes
+// isJump reports whether t lost far more data than usual.
+func (l *Ledger) isJump(previous, t Transition) bool {
+	var usualLost int64 // the most bytes that one transition of an ongoing loss has lost
+	for _, loss := range l.Losses {
+		if !loss.Ended {
+			usualLost = max(usualLost, loss.Most)
 		}
-	case t.Clock-l.Clock > maxLossGap:
+	}
+	if t.Lost > jumpFactor*usualLost {
+		return true
+	}
+
+	largeShareOfVolume := t.Lost >= t.Before/largeShare
+	moreThanDoubled := t.Lost > 2*previous.Lost
+	return largeShareOfVolume && moreThanDoubled
+}
+
+// startsLoss reports whether t begins a new loss. jump says that t lost far more data than usual.
+func startsLoss(previous, t Transition, jump bool) bool {
+	if t.Lost <= 0 {
+		return false
+	}
+	if jump {
+		return true
+	}
+	if pause := t.Clock - previous.Clock; pause > maxLossGap {
+		return true
+	}
+
+	shrinksNoticeably := t.shrinkage() > t.Before/shrinkShare
+	shrinksMuchFaster := t.shrinkage() > jumpFactor*previous.shrinkage()
+	return shrinksNoticeably && shrinksMuchFaster
+}
+
+// newLoss returns a loss that consists of one transition.
+func newLoss(t Transition) Loss {
+	return Loss{
+		First: t,
+		Last:  t.At,
+		Clock: t.Clock,
+		Most:  t.Lost,
+		Bytes: t.Lost,
+		Early: t.Lost,
+		Least: min(t.Before, t.After),
+	}
+}
+
+// follow updates an ongoing loss with the next transition t, which may extend or end it. jump says that t lost far more
+// data than usual.
+func (l *Loss) follow(previous, t Transition, jump bool) {
+	if l.Ended {
+		return
+	}
+	if jump && !l.isSameEvent(previous, t) {
+		l.Ended = true
+		return
+	}
+
+	keepsLosing := t.Lost >= l.First.Lost/jumpFactor
+	if keepsLosing {
+		l.extend(t)
+		return
+	}
+	if l.pausedTooLong(t.Clock) {
 		l.Ended = true
 	}
 }
 
-func (l *Ledger) observePeak(clock time.Duration, size int64) {
-	if n := len(l.Peaks); n > 0 && l.Peaks[n-1].Clock/(24*time.Hour) == clock/(24*time.Hour) {
-		l.Peaks[n-1] = Peak{clock, max(size, l.Peaks[n-1].Bytes)}
-	} else {
-		l.Peaks = append(l.Peaks, Peak{clock, size})
+// isSameEvent reports whether t may have the same cause as the loss, although it lost far more data.
+func (l *Loss) isSameEvent(previous, t Transition) bool {
+	// The loss so far may be just the start of the event.
+	startedRecently := t.Clock-l.First.Clock <= maxLossGap
+	uninterrupted := l.Last == previous.At
+	if startedRecently && uninterrupted {
+		return true
+	}
+
+	// Otherwise it must be a deletion that continues.
+	if l.pausedTooLong(t.Clock) {
+		return false
+	}
+	mostlyDeleted := 2*l.First.shrinkage() > l.First.Lost
+	stillShrinking := t.shrinkage() >= l.First.shrinkage()/jumpFactor
+	return mostlyDeleted && stillShrinking
+}
+
+// pausedTooLong reports whether the last transition of the loss was more than maxLossGap before clock.
+func (l *Loss) pausedTooLong(clock time.Duration) bool { return clock-l.Clock > maxLossGap }
+
+// extend adds a transition to the loss.
+func (l *Loss) extend(t Transition) {
+	l.Last = t.At
+	l.Clock = t.Clock
+	l.Most = max(l.Most, t.Lost)
+	l.Bytes += t.Lost
+	l.Least = min(l.Least, t.After)
+	if t.Clock-l.First.Clock <= time.Hour {
+		l.Early = l.Bytes
 	}
 }
+
+// observePeak updates the peak of the current day with a size of the volume, or starts the peak of a new day.
+func (l *Ledger) observePeak(clock time.Duration, size int64) {
+	if len(l.Peaks) > 0 {
+		last := &l.Peaks[len(l.Peaks)-1]
+		if sameDay(last.Clock, clock) {
+			last.Clock = clock
+			last.Bytes = max(last.Bytes, size)
+			return
+		}
+	}
+	l.Peaks = append(l.Peaks, Peak{Clock: clock, Bytes: size})
+}
+
+func sameHour(a, b time.Duration) bool { return a/time.Hour == b/time.Hour }
+
+func sameDay(a, b time.Duration) bool { return a/(24*time.Hour) == b/(24*time.Hour) }
 
 // ObserveIdle is called when the volume has not changed since the last transition. It ends the losses that have paused for too long.
 func (l *Ledger) ObserveIdle() {
-	for i, loss := range l.Losses {
-		l.Losses[i].Ended = loss.Ended || l.Clock-loss.Clock > maxLossGap
+	for i := range l.Losses {
+		if l.Losses[i].pausedTooLong(l.Clock) {
+			l.Losses[i].Ended = true
+		}
 	}
 	l.prune()
 }
 
 // prune forgets the peaks and losses that are too old or too small to matter.
 func (l *Ledger) prune() {
-	l.Peaks = slices.DeleteFunc(l.Peaks, func(p Peak) bool { return l.Expired(p.Clock) })
-	l.Losses = slices.DeleteFunc(l.Losses, func(loss Loss) bool { return l.Expired(loss.First.Clock) || loss.Ended && loss.weight() == 0 })
-	for _, ended := range []bool{false, true} {
-		alike := slices.DeleteFunc(slices.Clone(l.Losses), func(loss Loss) bool { return loss.Ended != ended })
-		if !ended { // ongoing losses of the last hour are exempt: they have had no time to grow
-			alike = slices.DeleteFunc(alike, func(loss Loss) bool { return l.Clock-loss.First.Clock < time.Hour })
+	l.Peaks = slices.DeleteFunc(l.Peaks, func(peak Peak) bool { return l.Expired(peak.Clock) })
+	l.Losses = slices.DeleteFunc(l.Losses, l.isObsolete)
+
+	var ongoing, ended []Loss
+	for _, loss := range l.Losses {
+		if loss.Ended {
+			ended = append(ended, loss)
+			continue
 		}
-		slices.SortStableFunc(alike, func(a, b Loss) int { return cmp.Compare(a.weight(), b.weight()) })
-		light := alike[:max(0, len(alike)-maxLosses)]
-		l.Losses = slices.DeleteFunc(l.Losses, func(loss Loss) bool { return slices.Contains(light, loss) })
+		// Ongoing losses of the last hour are exempt from the limit: they have had no time to grow.
+		if age := l.Clock - loss.First.Clock; age >= time.Hour {
+			ongoing = append(ongoing, loss)
+		}
 	}
+	l.limitLosses(ongoing)
+	l.limitLosses(ended)
+}
+
+// isObsolete reports whether a loss has expired, or has ended without becoming large.
+func (l *Ledger) isObsolete(loss Loss) bool {
+	if l.Expired(loss.First.Clock) {
+		return true
+	}
+	return loss.Ended && loss.weight() == 0
+}
+
+// limitLosses removes the candidates with the least weight from the ledger, so that at most maxLosses of them remain.
+func (l *Ledger) limitLosses(candidates []Loss) {
+	excess := len(candidates) - maxLosses
+	if excess <= 0 {
+		return
+	}
+
+	slices.SortStableFunc(candidates, func(a, b Loss) int { return cmp.Compare(a.weight(), b.weight()) })
+	lightest := candidates[:excess]
+	l.Losses = slices.DeleteFunc(l.Losses, func(loss Loss) bool { return slices.Contains(lightest, loss) })
 }
 
 // Expired reports whether a snapshot that was replaced at that value of Clock is too old to be kept.
@@ -169,8 +279,8 @@ type Snapshot struct {
 	Pinned bool          // it is kept until it expires or disk space is short
 }
 
-// loss returns the loss that began right after a snapshot, if there is one that is large or may still become so.
-func (l *Ledger) loss(m Snapshot) (Loss, bool) {
+// lossAfter returns the loss that began right after a snapshot, if there is one that is large or may still become so.
+func (l *Ledger) lossAfter(m Snapshot) (Loss, bool) {
 	i := slices.IndexFunc(l.Losses, func(loss Loss) bool { return loss.First.At == m.At })
 	if i < 0 {
 		return Loss{}, false
@@ -182,59 +292,99 @@ func (l *Ledger) loss(m Snapshot) (Loss, bool) {
 // one per hour for a day, one per day for a week, and those before large losses.
 func (l *Ledger) Keep(all []Snapshot) []bool {
 	keep := make([]bool, len(all))
-	for i, m := range all {
-		span := 24 * time.Hour
-		if l.Clock-m.Clock < hourly {
-			span = time.Hour
+	for i, snapshot := range all {
+		if l.Expired(snapshot.Clock) {
+			continue
 		}
-		recent := l.Clock.Truncate(time.Hour)-m.Clock <= time.Hour
-		first := i == 0 || all[i-1].Clock/span != m.Clock/span // it was the current snapshot when the hour or day began
-		_, beforeLoss := l.loss(m)
-		wanted := recent || first || beforeLoss || m.Pinned
-		keep[i] = wanted && !l.Expired(m.Clock)
+		firstOfPeriod := i == 0 || l.startsPeriod(all[i-1], snapshot)
+		keep[i] = firstOfPeriod || l.isProtected(snapshot)
 	}
 	return keep
+}
+
+// startsPeriod reports whether a snapshot was the current one when an hour began or, for older snapshots, a day.
+func (l *Ledger) startsPeriod(previous, snapshot Snapshot) bool {
+	if age := l.Clock - snapshot.Clock; age < hourly {
+		return !sameHour(previous.Clock, snapshot.Clock)
+	}
+	return !sameDay(previous.Clock, snapshot.Clock)
+}
+
+// isProtected reports whether a snapshot is pinned, is from this hour or the previous one, or comes right before a loss.
+func (l *Ledger) isProtected(snapshot Snapshot) bool {
+	if snapshot.Pinned {
+		return true
+	}
+	startOfPreviousHour := l.Clock.Truncate(time.Hour) - time.Hour
+	if snapshot.Clock >= startOfPreviousHour {
+		return true
+	}
+	_, beforeLoss := l.lossAfter(snapshot)
+	return beforeLoss
 }
 
 // KeepUnderPressure is like Keep for when disk space is short: it drops at least one snapshot. Those before large losses are dropped
 // last, and the one before the largest loss is the very last.
 func (l *Ledger) KeepUnderPressure(all []Snapshot) []bool {
-	keep := slices.Repeat([]bool{true}, len(all))
-	var plain []int
-	lightest, least := 0, int64(-1)
-	for i, m := range all {
-		loss, ok := l.loss(m)
-		if !ok {
-			plain = append(plain, i)
-		} else if least < 0 || loss.weight() < least {
-			lightest, least = i, loss.weight()
+	var ordinary []int // the indexes of the snapshots that no loss follows
+	for i, snapshot := range all {
+		if _, beforeLoss := l.lossAfter(snapshot); !beforeLoss {
+			ordinary = append(ordinary, i)
 		}
 	}
+
+	keep := slices.Repeat([]bool{true}, len(all))
 	switch {
-	case len(plain) > fewSnapshots:
-		for i := 1; i < len(plain); i += 2 {
-			keep[plain[i]] = false
+	case len(ordinary) > fewSnapshots: // drop every second one
+		for i := 1; i < len(ordinary); i += 2 {
+			keep[ordinary[i]] = false
 		}
-	case len(plain) > 0:
-		keep[plain[0]] = false
+	case len(ordinary) > 0: // drop the oldest
+		keep[ordinary[0]] = false
 	case len(all) > 0:
-		keep[lightest] = false
+		keep[l.beforeLightestLoss(all)] = false
 	}
 	return keep
 }
 
-// Fits reports whether a history may stay as large as it is. copied is the bytes in its undo records, renamed those in files that were
-// moved into it, and free those that are free on the disk. Together, copied and renamed are bounded by the volume's largest size in the
-// last week, at least 1 GiB, plus its largest loss. copied alone may take half of the space that would be free without it.
-func (l *Ledger) Fits(copied, renamed, free int64) bool {
-	room, lost := int64(minBudget), int64(0)
-	for _, p := range l.Peaks {
-		room = max(room, p.Bytes)
-	}
-	for _, loss := range l.Losses {
-		if loss.weight() > 0 {
-			lost = max(lost, min(loss.Bytes, loss.First.Before))
+// beforeLightestLoss returns the index of the snapshot whose loss has the least weight. A loss must follow each snapshot.
+func (l *Ledger) beforeLightestLoss(snapshots []Snapshot) int {
+	lightest := 0
+	leastWeight := int64(-1) // none yet
+	for i, snapshot := range snapshots {
+		loss, _ := l.lossAfter(snapshot)
+		if leastWeight < 0 || loss.weight() < leastWeight {
+			lightest = i
+			leastWeight = loss.weight()
 		}
 	}
-	return copied+renamed <= room+lost && copied <= free
+	return lightest
+}
+
+// Fits reports whether a history may stay as large as it is. The arguments are the bytes in its undo records, the bytes in
+// files that were moved into it, and the free bytes on the disk.
+func (l *Ledger) Fits(copied, renamed, free int64) bool {
+	// Undo records may take half of the space that would be free without them.
+	if copied > free {
+		return false
+	}
+	return copied+renamed <= l.budget()
+}
+
+// budget returns the bytes that a history may take: the volume's largest size in the last week, at least minBudget, plus
+// its largest loss.
+func (l *Ledger) budget() int64 {
+	largestSize := int64(minBudget)
+	for _, peak := range l.Peaks {
+		largestSize = max(largestSize, peak.Bytes)
+	}
+
+	var largestLoss int64
+	for _, loss := range l.Losses {
+		if loss.weight() > 0 {
+			lost := min(loss.Bytes, loss.First.Before) // at most the whole volume
+			largestLoss = max(largestLoss, lost)
+		}
+	}
+	return largestSize + largestLoss
 }

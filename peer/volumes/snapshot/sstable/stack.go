@@ -45,36 +45,56 @@ func (s Stack) Changes(prefix, from []byte, do func(key, value []byte) error) er
 
 // Ranked is like Changes, and also passes the index in the stack of the table that has the value.
 func (s Stack) Ranked(prefix, from []byte, do func(rank int, key, value []byte) error) error {
-	open := make([]*cursor, 0, len(s)) // sorted in reverse, so the cursor with the next key is last
-	put := func(c *cursor) {
-		if c.key != nil && bytes.HasPrefix(c.key, prefix) {
-			i, _ := slices.BinarySearchFunc(open, c, func(a, b *cursor) int { return cmp.Or(bytes.Compare(b.key, a.key), b.rank-a.rank) })
-			open = slices.Insert(open, i, c)
-		}
-	}
-	for rank, t := range s {
-		c := &cursor{table: t, rank: rank}
+	queue := make(cursorQueue, 0, len(s))
+	for rank, table := range s {
+		c := &cursor{table: table, rank: rank}
 		if err := c.seek(from); err != nil {
 			return err
 		}
-		put(c)
+		queue = queue.push(c, prefix)
 	}
-	var done []byte
-	for len(open) > 0 {
-		c := open[len(open)-1]
-		open = open[:len(open)-1]
-		if done == nil || !bytes.Equal(c.key, done) {
-			done = c.key
-			if err := do(c.rank, c.key, c.value); errors.Is(err, ErrStop) {
+
+	var lastKey []byte
+	for len(queue) > 0 {
+		c := queue[len(queue)-1]
+		queue = queue[:len(queue)-1]
+
+		// Of several tables with the same key, only the first one counts.
+		duplicate := lastKey != nil && bytes.Equal(c.key, lastKey)
+		if !duplicate {
+			lastKey = c.key
+			err := do(c.rank, c.key, c.value)
+			if errors.Is(err, ErrStop) {
 				return nil
-			} else if err != nil {
+			}
+			if err != nil {
 				return err
 			}
 		}
+
 		if err := c.next(); err != nil {
 			return err
 		}
-		put(c)
+		queue = queue.push(c, prefix)
 	}
 	return nil
+}
+
+// cursorQueue has the cursors of a scan in descending order of key and rank, so the one to read next is last.
+type cursorQueue []*cursor
+
+// push returns the queue with the cursor in its place, unless the cursor has no more keys with the prefix.
+func (q cursorQueue) push(c *cursor, prefix []byte) cursorQueue {
+	if c.key == nil || !bytes.HasPrefix(c.key, prefix) {
+		return q
+	}
+	i, _ := slices.BinarySearchFunc(q, c, compareDescending)
+	return slices.Insert(q, i, c)
+}
+
+func compareDescending(a, b *cursor) int {
+	if order := bytes.Compare(b.key, a.key); order != 0 {
+		return order
+	}
+	return cmp.Compare(b.rank, a.rank)
 }

@@ -43,7 +43,7 @@ type Table struct {
 	in                   io.ReaderAt
 	begin, dirAt, dirEnd int64  // file offsets: the first page, and both ends of the directory
 	pages                []page // nil until the directory is needed
-	last                 int    // the index of the page that is in cached
+	cachedPage           int    // the index of the page that is in cached
 	cached               []byte
 }
 
@@ -54,40 +54,72 @@ type page struct {
 
 // Open opens the table that ends at the offset end.
 func Open(in io.ReaderAt, end int64) (*Table, error) {
-	var trailer [trailerSize]byte
-	end -= trailerSize
-	if end < 0 {
-		return nil, ErrNoTable
-	}
-	if err := readAt(in, trailer[:], end); err != nil {
-		return nil, err
-	}
-	if string(trailer[3*8:]) != magic {
-		return nil, ErrNoTable
-	}
-	at := [4]int64{3: end} // the offsets of the pages, the directory, the meta and the trailer
-	for i := 2; i >= 0; i-- {
-		n := binary.LittleEndian.Uint64(trailer[8*i:])
-		if n > uint64(at[i+1]) {
-			return nil, fmt.Errorf("%w: an index table is longer than its file", ErrDamaged)
-		}
-		at[i] = at[i+1] - int64(n)
-	}
-	t := &Table{Size: end + trailerSize - at[0], in: in, begin: at[0], dirAt: at[1], dirEnd: at[2]}
-	var err error
-	t.Meta, err = t.read(at[2], end)
+	trailerAt := end - trailerSize
+	lengths, err := readTrailer(in, trailerAt)
 	if err != nil {
 		return nil, err
 	}
-	return t, nil
+
+	// Each part ends where the next one begins.
+	metaAt, err := startOfPart(trailerAt, lengths.meta)
+	if err != nil {
+		return nil, err
+	}
+	dirAt, err := startOfPart(metaAt, lengths.directory)
+	if err != nil {
+		return nil, err
+	}
+	begin, err := startOfPart(dirAt, lengths.pages)
+	if err != nil {
+		return nil, err
+	}
+
+	table := &Table{Size: end - begin, in: in, begin: begin, dirAt: dirAt, dirEnd: metaAt}
+	table.Meta, err = table.read(metaAt, trailerAt)
+	if err != nil {
+		return nil, err
+	}
+	return table, nil
 }
 
-func readAt(in io.ReaderAt, b []byte, at int64) error {
-	n, err := in.ReadAt(b, at)
-	switch {
-	case n == len(b):
+// partLengths has the lengths of a table's parts, in bytes.
+type partLengths struct{ pages, directory, meta uint64 }
+
+// readTrailer reads the trailer at an offset. The error is ErrNoTable if there is none.
+func readTrailer(in io.ReaderAt, offset int64) (partLengths, error) {
+	if offset < 0 {
+		return partLengths{}, ErrNoTable
+	}
+	var trailer [trailerSize]byte
+	if err := readAt(in, trailer[:], offset); err != nil {
+		return partLengths{}, err
+	}
+	if string(trailer[24:]) != magic {
+		return partLengths{}, ErrNoTable
+	}
+
+	return partLengths{
+		pages:     binary.LittleEndian.Uint64(trailer[0:8]),
+		directory: binary.LittleEndian.Uint64(trailer[8:16]),
+		meta:      binary.LittleEndian.Uint64(trailer[16:24]),
+	}, nil
+}
+
+// startOfPart returns the offset at which a part of a table begins, given its end and its length.
+func startOfPart(end int64, length uint64) (int64, error) {
+	if length > uint64(end) {
+		return 0, fmt.Errorf("%w: an index table is longer than its file", ErrDamaged)
+	}
+	return end - int64(length), nil
+}
+
+// readAt fills buf from an offset. The error is an ErrDamaged if the file is too short, or the disk reports an I/O error.
+func readAt(in io.ReaderAt, buf []byte, offset int64) error {
+	n, err := in.ReadAt(buf, offset)
+	if n == len(buf) {
 		return nil
-	case errors.Is(err, io.EOF), errors.Is(err, syscall.EIO):
+	}
+	if errors.Is(err, io.EOF) || errors.Is(err, syscall.EIO) {
 		return fmt.Errorf("%w: %s", ErrDamaged, err.Error())
 	}
 	return err
@@ -95,15 +127,26 @@ func readAt(in io.ReaderAt, b []byte, at int64) error {
 
 // read reads a range of the file, verifies the checksum at its end, and returns the bytes before that.
 func (t *Table) read(begin, end int64) ([]byte, error) {
-	b := make([]byte, end-begin)
-	if err := readAt(t.in, b, begin); err != nil {
+	buf := make([]byte, end-begin)
+	if err := readAt(t.in, buf, begin); err != nil {
 		return nil, err
 	}
-	n := len(b) - sumSize
-	if n < 0 || xxhash.Sum64(b[:n]) != binary.LittleEndian.Uint64(b[n:]) {
+
+	data, ok := cutChecksum(buf)
+	if !ok {
 		return nil, fmt.Errorf("%w: an index table has a wrong checksum at offset %d", ErrDamaged, begin)
 	}
-	return b[:n], nil
+	return data, nil
+}
+
+// cutChecksum returns buf without the checksum at its end, and whether that checksum is right.
+func cutChecksum(buf []byte) ([]byte, bool) {
+	if len(buf) < sumSize {
+		return nil, false
+	}
+	data := buf[:len(buf)-sumSize]
+	storedSum := binary.LittleEndian.Uint64(buf[len(data):])
+	return data, xxhash.Sum64(data) == storedSum
 }
 
 var errMalformed = fmt.Errorf("%w: an index table is malformed", ErrDamaged)
@@ -118,29 +161,62 @@ func cut(b []byte) (field, rest []byte, err error) {
 	return b[n:end:end], b[end:], nil
 }
 
+// readDirectory loads t.pages, unless that has been done.
 func (t *Table) readDirectory() error {
 	if t.pages != nil {
 		return nil
 	}
-	b, err := t.read(t.dirAt, t.dirEnd)
+	directory, err := t.read(t.dirAt, t.dirEnd)
 	if err != nil {
 		return err
 	}
-	pages, at := []page{}, t.begin
-	for len(b) > 0 {
-		size, n := binary.Uvarint(b)
-		if n <= 0 || size > uint64(t.dirAt-at) {
+
+	// Each entry has the size of a page, and then its first key.
+	pages := []page{}
+	offset := t.begin
+	for len(directory) > 0 {
+		size, n := binary.Uvarint(directory)
+		if n <= 0 {
 			return errMalformed
 		}
-		p := page{begin: at, end: at + int64(size)}
-		p.first, b, err = cut(b[n:])
+		if size > uint64(t.dirAt-offset) { // the page would overlap the directory
+			return errMalformed
+		}
+		firstKey, rest, err := cut(directory[n:])
 		if err != nil {
 			return err
 		}
-		pages, at = append(pages, p), p.end
+
+		end := offset + int64(size)
+		pages = append(pages, page{first: firstKey, begin: offset, end: end})
+		offset = end
+		directory = rest
 	}
 	t.pages = pages
 	return nil
+}
+
+// findPage returns the index of the last page whose first key is not greater than key, or 0 if there is none.
+func (t *Table) findPage(key []byte) int {
+	firstGreater := sort.Search(len(t.pages), func(i int) bool {
+		return bytes.Compare(t.pages[i].first, key) > 0
+	})
+	return max(0, firstGreater-1)
+}
+
+// readPage returns the content of a page. It caches the page that was read last.
+func (t *Table) readPage(index int) ([]byte, error) {
+	if t.cached != nil && t.cachedPage == index {
+		return t.cached, nil
+	}
+
+	var err error
+	t.cached, err = t.read(t.pages[index].begin, t.pages[index].end)
+	if err != nil {
+		return nil, err
+	}
+	t.cachedPage = index
+	return t.cached, nil
 }
 
 // cursor iterates over the keys of a table. Its key is nil at the end.
@@ -152,38 +228,46 @@ type cursor struct {
 	key, value []byte
 }
 
-// seek puts c at the first key that is not less than from.
-func (c *cursor) seek(from []byte) error {
-	t := c.table
-	if err := t.readDirectory(); err != nil {
+// seek moves the cursor to the first key that is not less than target.
+func (c *cursor) seek(target []byte) error {
+	if err := c.table.readDirectory(); err != nil {
 		return err
 	}
-	c.page = max(0, sort.Search(len(t.pages), func(i int) bool { return bytes.Compare(t.pages[i].first, from) > 0 })-1)
+
+	c.page = c.table.findPage(target)
 	for {
-		if err := c.next(); err != nil || c.key == nil || bytes.Compare(c.key, from) >= 0 {
+		if err := c.next(); err != nil {
 			return err
+		}
+		if c.key == nil { // the end of the table
+			return nil
+		}
+		if bytes.Compare(c.key, target) >= 0 {
+			return nil
 		}
 	}
 }
 
-func (c *cursor) next() (err error) {
-	for t := c.table; len(c.rest) == 0; c.page++ {
-		if c.page == len(t.pages) {
+// next moves the cursor to the next key. At the end of the table, it sets the key to nil.
+func (c *cursor) next() error {
+	for len(c.rest) == 0 {
+		if c.page == len(c.table.pages) {
 			c.key = nil
 			return nil
 		}
-		if t.cached == nil || t.last != c.page {
-			t.cached, err = t.read(t.pages[c.page].begin, t.pages[c.page].end)
-			if err != nil {
-				return err
-			}
-			t.last = c.page
+		content, err := c.table.readPage(c.page)
+		if err != nil {
+			return err
 		}
-		c.rest = t.cached
+		c.rest = content
+		c.page++
 	}
+
+	var err error
 	c.key, c.rest, err = cut(c.rest)
-	if err == nil {
-		c.value, c.rest, err = cut(c.rest)
+	if err != nil {
+		return err
 	}
+	c.value, c.rest, err = cut(c.rest)
 	return err
 }

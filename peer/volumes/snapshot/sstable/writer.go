@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 
 	"github.com/cespare/xxhash/v2"
 )
@@ -34,44 +35,58 @@ func (w *Writer) Add(key, value []byte) error {
 		return fmt.Errorf("index key %.300q is out of order after %.300q", key, w.last)
 	}
 	w.last = append(w.last[:0], key...)
-	w.keys++
-	if w.keys == 1 {
+	if w.keys == 0 {
 		w.first = append(w.first[:0], key...)
 	}
-	w.page = appendField(appendField(w.page, key), value)
-	if len(w.page) < pageSize && w.keys < pageKeys {
-		return nil
+
+	w.page = appendField(w.page, key)
+	w.page = appendField(w.page, value)
+	w.keys++
+
+	if len(w.page) >= pageSize || w.keys >= pageKeys {
+		return w.endPage()
 	}
-	return w.endPage()
+	return nil
 }
 
 func appendField(b, field []byte) []byte {
 	return append(binary.AppendUvarint(b, uint64(len(field))), field...)
 }
 
-func seal(b []byte) []byte { return binary.LittleEndian.AppendUint64(b, xxhash.Sum64(b)) }
+func appendChecksum(b []byte) []byte { return binary.LittleEndian.AppendUint64(b, xxhash.Sum64(b)) }
 
+// endPage adds the current page to the directory, writes it, and starts a new one. It does nothing if the page is empty.
 func (w *Writer) endPage() error {
 	if w.keys == 0 {
 		return nil
 	}
-	w.page = seal(w.page)
-	w.directory = appendField(binary.AppendUvarint(w.directory, uint64(len(w.page))), w.first)
-	w.written += uint64(len(w.page))
+
+	w.page = appendChecksum(w.page)
+	size := uint64(len(w.page))
+	w.directory = binary.AppendUvarint(w.directory, size)
+	w.directory = appendField(w.directory, w.first)
+	w.written += size
+
 	_, err := w.out.Write(w.page)
-	w.page, w.keys = w.page[:0], 0
+	w.page = w.page[:0]
+	w.keys = 0
 	return err
 }
 
 // Close finishes the table, with meta as its [Table.Meta]. It does not close the underlying writer.
 func (w *Writer) Close(meta []byte) error {
-	failure := w.endPage()
-	directory := seal(w.directory)
-	meta = seal(bytes.Clone(meta))
-	end := bytes.Join([][]byte{directory, meta}, nil)
-	for _, n := range []uint64{w.written, uint64(len(directory)), uint64(len(meta))} {
-		end = binary.LittleEndian.AppendUint64(end, n)
-	}
-	_, err := w.out.Write(append(end, magic...))
-	return errors.Join(failure, err)
+	pageErr := w.endPage()
+
+	directoryPart := appendChecksum(w.directory)
+	metaPart := appendChecksum(bytes.Clone(meta))
+	tail := slices.Concat(directoryPart, metaPart)
+
+	// The trailer has the lengths of the three parts, and the magic number.
+	tail = binary.LittleEndian.AppendUint64(tail, w.written)
+	tail = binary.LittleEndian.AppendUint64(tail, uint64(len(directoryPart)))
+	tail = binary.LittleEndian.AppendUint64(tail, uint64(len(metaPart)))
+	tail = append(tail, magic...)
+
+	_, err := w.out.Write(tail)
+	return errors.Join(pageErr, err)
 }

@@ -1,0 +1,138 @@
+package snapshot
+
+import (
+	"errors"
+	"fmt"
+	"syscall"
+)
+
+// evict drops snapshots before their time, until enough returns true or none is left. If it has dropped any, it calls Notify with a
+// sentence that begins with why.
+func (s *Store) evict(why string, enough func(*history) bool) error {
+	ledger, err := s.ledger()
+	if err != nil {
+		return err
+	}
+	if s.clone {
+		return nil // a clone's history is only hard links, so dropping it frees nothing
+	}
+
+	var total, remaining int // numbers of usable snapshots
+	defer func() { s.reportEvicted(why, total-remaining, total) }()
+
+	var previous *history
+	for {
+		hist, err := s.loadHistory(ledger)
+		if err != nil {
+			return err
+		}
+		remaining = len(hist.usable)
+		total = max(total, remaining)
+
+		if enough(hist) || hist.isEmpty() {
+			return nil
+		}
+		if previous != nil && hist.sameLength(previous) { // the last round made no progress
+			return fmt.Errorf("%w: its snapshots cannot be pruned", ErrDamaged)
+		}
+
+		if err := s.evictOnce(hist); err != nil {
+			return err
+		}
+		previous = hist
+	}
+}
+
+func (h *history) isEmpty() bool { return len(h.usable) == 0 && len(h.broken) == 0 }
+
+func (h *history) sameLength(other *history) bool {
+	return len(h.usable) == len(other.usable) && len(h.broken) == len(other.broken)
+}
+
+func (s *Store) reportEvicted(why string, evicted, total int) {
+	if evicted > 0 {
+		s.notify(fmt.Sprintf("%s, so %d of %d earlier snapshots were deleted ahead of schedule", why, evicted, total))
+	}
+}
+
+// evictOnce drops the oldest broken record. If there is none, it drops the least valuable snapshots.
+func (s *Store) evictOnce(hist *history) error {
+	if len(hist.broken) > 0 {
+		return s.drop(hist.broken[0])
+	}
+
+	keep := hist.KeepUnderPressure(hist.snapshots())
+	err := s.keepOnly(hist, keep)
+	if isFull(err) { // there is no room to merge records
+		return s.dropOldest(hist.ledger)
+	}
+	return err
+}
+
+// dropOldest drops the oldest usable snapshot, if there is one.
+func (s *Store) dropOldest(ledger *ledger) error {
+	hist, err := s.loadHistory(ledger)
+	if err != nil {
+		return err
+	}
+	if len(hist.usable) == 0 {
+		return nil
+	}
+	return s.drop(hist.usable[0])
+}
+
+const diskFull = "the copy's disk is full"
+
+// dropAll drops the whole history, because the disk has no room for the undo record that would lead to it.
+func (s *Store) dropAll() error { return s.evict(diskFull, func(*history) bool { return false }) }
+
+// retryIfFull calls do. While that fails because the disk is full, it drops old snapshots and calls do again, until none is left.
+func (s *Store) retryIfFull(do func() error) error {
+	if err := s.alive(); err != nil {
+		return err
+	}
+	lastErr := do()
+	if !isFull(lastErr) {
+		return lastErr
+	}
+
+	firstCall := true
+	enoughSpace := func(*history) bool {
+		if firstCall { // evict has not dropped anything yet
+			firstCall = false
+			return false
+		}
+		lastErr = do()
+		return !isFull(lastErr)
+	}
+	evictErr := s.evict(diskFull, enoughSpace)
+	return errors.Join(lastErr, evictErr)
+}
+
+// ensureFree drops old snapshots until the disk has needed bytes free. If even dropping all of them would leave less than
+// worstCase bytes free, it keeps them and fails. worstCase must be at least needed.
+func (s *Store) ensureFree(needed, worstCase int64) error {
+	if s.free() >= worstCase {
+		return nil
+	}
+
+	diskTooSmall := false
+	err := s.evict(diskFull, func(hist *history) bool {
+		copied, renamed := hist.bytes()
+		free := s.free()
+		if free+copied+renamed < worstCase {
+			diskTooSmall = true
+			return true // stop, since dropping snapshots cannot help
+		}
+		return free >= needed
+	})
+	if err != nil {
+		return err
+	}
+
+	if diskTooSmall {
+		return fmt.Errorf("the disk has only %d MB free, but the update may need %d MB: %w",
+			s.free()>>20, worstCase>>20, syscall.ENOSPC)
+	}
+	return nil
+}
