@@ -125,7 +125,7 @@ func (f *pendingFile) set(blockNum int64, sum uint64) {
 }
 
 // touches reports whether the delta changes block b of the file.
-func (f *pendingFile) touches(b int64) bool { return b >= blocksIn(f.minSize) || f.sum(b) != unwritten }
+func (f *pendingFile) touches(b int64) bool { return !f.keepsOldData(b) || f.sum(b) != unwritten }
 
 // resize tracks a change of the file's size.
 func (f *pendingFile) resize(size int64) {

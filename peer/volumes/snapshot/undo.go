@@ -109,7 +109,7 @@ func (u undo) inheritedBlocks() int64 {
 func (u undo) renamedIntact() bool { return u.renamed && !u.damaged }
 
 // keepsBlock reports whether block b keeps the content that it has in the next snapshot, unless the record has old data for it.
-func (u undo) keepsBlock(b int64) bool { return !u.absent && !u.renamed && b < u.keptBlocks }
+func (u undo) keepsBlock(b int64) bool { return b < u.inheritedBlocks() }
 
 // eachUndo calls do with the undo of each file in a record, sorted by ID.
 func eachUndo(record sstable.Stack, do func(id uint64, u undo) error) error {
