@@ -67,9 +67,11 @@ func (p *pending) completeFromSteps(root *os.Root) (damage, error) {
 		return nil, nil
 	}
 
-	patchErr := p.patchBlocks(root, blocksByFile)
-	damaged := p.setPatchedSums(blocksByFile)
-	return damaged, patchErr
+	// After an error the blocks may lack some steps, so their checksums must not be stored.
+	if err := p.patchBlocks(root, blocksByFile); err != nil {
+		return nil, err
+	}
+	return p.setPatchedSums(blocksByFile), nil
 }
 
 // patchBlocks applies the steps of the delta file to blocks in memory.
@@ -85,10 +87,13 @@ func (p *pending) patchBlocks(root *os.Root, blocksByFile map[uint64][]*patchedB
 		}
 
 		step, err := p.compressor.Decompress(compressed)
+		if err != nil {
+			return err
+		}
 		for _, patched := range blocks {
 			patched.apply(step)
 		}
-		return err
+		return nil
 	})
 }
 
