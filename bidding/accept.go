@@ -51,8 +51,23 @@ type SlotView struct {
 }
 
 // servedByOther reports whether the slot's record says that a node other than self runs or starts the task.
-func (st SlotView) servedByOther(self api.NodeID) bool {
-	return st.Known && st.Served && st.Owner != self
+func (v SlotView) servedByOther(self api.NodeID) bool {
+	return v.Known && v.Served && v.Owner != self
+}
+
+// highestEpoch returns the highest epoch in the slot's record and in the labels of its containers. The labels can be
+// ahead of the record, for example after a lost disk.
+func (v SlotView) highestEpoch() uint64 {
+	if !v.Known {
+		return v.LabelEpoch
+	}
+	return max(v.LabelEpoch, v.Epoch)
+}
+
+// alreadyAccepted reports whether this node serves the slot under the given epoch, and knows of no later epoch.
+func (v SlotView) alreadyAccepted(epoch uint64, self api.NodeID) bool {
+	servedHere := v.Known && v.Served && v.Owner == self
+	return servedHere && v.Epoch == epoch && v.highestEpoch() == epoch
 }
 
 // Verdict is a bidder's decision about one awarded slot.
@@ -67,33 +82,27 @@ type Verdict struct {
 // stopsHere reports whether this node must stop an old instance or preempt tasks before the new task can start.
 func (v Verdict) stopsHere() bool { return v.StopFirst || len(v.Victims) > 0 }
 
-// DecideAward decides whether the bidder accepts one slot of an award. The order of the checks is part of the protocol, because the
-// auctioneer acts on the first reason for a refusal:
+// DecideAward decides whether the bidder accepts one slot of an award. The order of the checks is part of the protocol,
+// because the auctioneer acts on the first reason for a refusal.
 //
-//   - Is this the latest award that the auctioneer has sent for the slot?
-//   - Do both nodes have the same version of the job, and does it want the slot?
-//   - Is the epoch higher than all that are known?
-//   - Can this node run the task? This comes last, so that no instance is asked to stop for one
-//     that no node could start.
-//
-// If the slot is accepted, the caller must store the slot's record and the job's record together before it responds. It must also hold
-// the lock described at [SlotView] until the ledger includes the slot.
+// If the slot is accepted, the caller must store the slot's record and the job's record together before it responds.
+// It must also hold the lock described at [SlotView] until the ledger includes the slot.
 func DecideAward(award Award, slot AwardSlot, view SlotView, b Bidder) Verdict {
 	if refusal := CheckWire(award.Wire); refusal != nil {
 		return Verdict{Refusal: refusal}
 	}
-
-	switch {
-	case award.Seq < view.LastSeq:
-		return Verdict{Refusal: refuseFor(time.Second, CodeStaleAward, "award %d arrived after award %d", award.Seq, view.LastSeq)}
-	case !view.SameJob:
-		return Verdict{Refusal: refuseFor(time.Second, CodeStaleJob, "has a different version of the job")}
-	case !view.Wanted:
-		return Verdict{Refusal: refuse(CodeNotWanted, RetryNever, "%s is no longer needed", taskName(view, slot))}
+	if refusal := checkAwardCurrent(award, slot, view); refusal != nil {
+		return Verdict{Refusal: refusal}
+	}
+	if view.Complete {
+		return Verdict{Refusal: refuse(CodeComplete, RetryNever, "%s is complete", taskName(view, slot))}
 	}
 
-	if verdict, decided := decideByEpoch(slot, view, b.ID); decided {
-		return verdict
+	if view.alreadyAccepted(slot.Epoch, b.ID) {
+		return Verdict{Accept: true, Already: true}
+	}
+	if refusal := checkNewAttempt(slot, view); refusal != nil {
+		return Verdict{Refusal: refusal}
 	}
 
 	// This is a duplicate of a message that was refused. Another node may have the slot by now.
@@ -101,126 +110,188 @@ func DecideAward(award Award, slot AwardSlot, view SlotView, b Bidder) Verdict {
 		return Verdict{Refusal: refuseFor(time.Second, CodeStaleAward, "award %d was already answered", award.Seq)}
 	}
 
-	// Starting here would give the task empty or outdated data.
-	if view.DataElsewhere != nil {
-		return Verdict{Refusal: view.DataElsewhere}
+	if refusal := checkOtherNodes(slot, view, b.ID); refusal != nil {
+		return Verdict{Refusal: refusal}
 	}
-
-	// The owner may have accepted the slot without the auctioneer's knowledge.
-	if view.Job.Frozen() && view.servedByOther(b.ID) && view.OwnerUnreachable {
-		const format = "%s may still be running on %s, which is unreachable"
-		return Verdict{Refusal: refuseFor(time.Second, CodeFrozen, format, taskName(view, slot), view.Owner.Short())}
-	}
-	if view.Rival != "" {
-		const format = "%s is also scheduling %s and may have assigned it"
-		return Verdict{Refusal: refuseFor(time.Second, CodeRival, format, view.Rival.Short(), taskName(view, slot))}
-	}
-
 	if refusal := b.whyIneligible(view.Job); refusal != nil {
 		return Verdict{Refusal: refusal}
 	}
 
-	v := decideByCapacity(slot, view, b)
-	runsElsewhere := view.Job.StopFirst() && view.servedByOther(b.ID) && view.OwnerAlive
-	switch {
-	case !v.Accept:
-		// Return the refusal for lack of capacity.
-	case (v.stopsHere() || runsElsewhere) && view.NotPrepared != nil:
-		// Stop nothing until the image is here: the pull may fail.
-		return Verdict{Refusal: view.NotPrepared}
-	case runsElsewhere:
-		return Verdict{
-			Refusal: refuseFor(time.Second, CodeAfterStop, "%s is running on %s and must stop first",
-				taskName(view, slot), view.Owner.Short()),
+	verdict := decideByCapacity(slot, view, b)
+	if !verdict.Accept {
+		return verdict
+	}
+
+	// This comes last, so that no instance is asked to stop for a task that this node could not start.
+	if refusal := checkRequiredStops(verdict, slot, view, b.ID); refusal != nil {
+		return Verdict{Refusal: refusal}
+	}
+	return verdict
+}
+
+// checkAwardCurrent returns a refusal if a later award or a change of the job has made the award obsolete.
+func checkAwardCurrent(award Award, slot AwardSlot, view SlotView) *api.Refusal {
+	if award.Seq < view.LastSeq {
+		return refuseFor(time.Second, CodeStaleAward, "award %d arrived after award %d", award.Seq, view.LastSeq)
+	}
+	if !view.SameJob {
+		return refuseFor(time.Second, CodeStaleJob, "has a different version of the job")
+	}
+	if !view.Wanted {
+		return refuse(CodeNotWanted, RetryNever, "%s is no longer needed", taskName(view, slot))
+	}
+	return nil
+}
+
+// checkNewAttempt returns a refusal if the awarded epoch is not usable, or if the task must not run again.
+func checkNewAttempt(slot AwardSlot, view SlotView) *api.Refusal {
+	highestEpoch := view.highestEpoch()
+	if slot.Epoch <= highestEpoch { // this includes an award without an epoch
+		const format = "epoch %d of %s already exists, so the award of epoch %d is stale"
+		return refuseFor(time.Second, CodeStaleEpoch, format, highestEpoch, taskName(view, slot), slot.Epoch)
+	}
+	if slot.Epoch >= MaxEpoch {
+		return refuse(CodeStaleEpoch, RetryNever, "no epoch above %d can be awarded", uint64(MaxEpoch-1))
+	}
+	if view.MayHaveRun {
+		return refuse(CodeMayHaveRun, RetryNever, "%s runs at most once and may already have run", taskName(view, slot))
+	}
+	return nil
+}
+
+// checkOtherNodes returns a refusal if another node has the slot's data, or may be running a task that must not run twice.
+func checkOtherNodes(slot AwardSlot, view SlotView, self api.NodeID) *api.Refusal {
+	// Starting here would give the task empty or outdated data.
+	if view.DataElsewhere != nil {
+		return view.DataElsewhere
+	}
+
+	// The owner may have accepted the slot without the auctioneer's knowledge.
+	onUnreachableNode := view.servedByOther(self) && view.OwnerUnreachable
+	if view.Job.Frozen() && onUnreachableNode {
+		const format = "%s may still be running on %s, which is unreachable"
+		return refuseFor(time.Second, CodeFrozen, format, taskName(view, slot), view.Owner.Short())
+	}
+
+	if view.Rival != "" {
+		const format = "%s is also scheduling %s and may have assigned it"
+		return refuseFor(time.Second, CodeRival, format, view.Rival.Short(), taskName(view, slot))
+	}
+	return nil
+}
+
+// checkRequiredStops returns a refusal if something must stop before the new task starts, and this node cannot stop it now.
+func checkRequiredStops(verdict Verdict, slot AwardSlot, view SlotView, self api.NodeID) *api.Refusal {
+	runsElsewhere := view.servedByOther(self) && view.OwnerAlive
+	mustStopElsewhere := view.Job.StopFirst() && runsElsewhere
+	needsStop := verdict.stopsHere() || mustStopElsewhere
+	if !needsStop {
+		return nil
+	}
+
+	// Stop nothing until the image is here: the pull may fail.
+	if view.NotPrepared != nil {
+		return view.NotPrepared
+	}
+
+	if mustStopElsewhere {
+		const format = "%s is running on %s and must stop first"
+		return refuseFor(time.Second, CodeAfterStop, format, taskName(view, slot), view.Owner.Short())
+	}
+	return nil
+}
+
+// decideByCapacity accepts the awarded slot if the bidder has capacity for its task, or can free enough.
+func decideByCapacity(slot AwardSlot, view SlotView, b Bidder) Verdict {
+	claim := Claim{
+		Job:         view.Job.Name,
+		Incarnation: view.Incarnation,
+		Slot:        slot.Slot,
+		Epoch:       slot.Epoch,
+		Resources:   view.Job.Resources,
+		Ports:       view.Job.Ports,
+		MaxPerNode:  b.MaxPerNode,
+	}
+
+	// The running container is reused, so it must not be counted twice.
+	if view.CanKeep {
+		refusal := b.fitsInsteadOfOld(claim)
+		return Verdict{Accept: refusal == nil, Refusal: refusal}
+	}
+
+	if view.RunsOldInstance {
+		return decideReplacement(claim, slot, view, b)
+	}
+	return decideNewInstance(claim, slot, b)
+}
+
+// decideReplacement decides on a slot whose old instance runs on this node. If possible, the new instance starts beside
+// the old one. Otherwise the old one is stopped first.
+func decideReplacement(claim Claim, slot AwardSlot, view SlotView, b Bidder) Verdict {
+	mayOverlap := !view.Job.StopFirst()
+	if mayOverlap {
+		refusal := b.fitsWithoutStopping(claim, slot.After)
+		if refusal == nil {
+			return Verdict{Accept: true}
+		}
+		if !slot.StopFirst {
+			return Verdict{Refusal: refusal} // the award does not permit stopping the old instance
 		}
 	}
-	return v
+
+	if refusal := b.fitsInsteadOfOld(claim); refusal != nil {
+		return Verdict{Refusal: refusal}
+	}
+	return Verdict{Accept: true, StopFirst: true}
 }
 
-// decideByEpoch decides the awards that the slot's history alone settles. It refuses a stale epoch and a slot that must not run again,
-// and confirms an award that this node has already accepted. In all other cases decided is false, and [DecideAward] continues with its
-// checks.
-func decideByEpoch(slot AwardSlot, view SlotView, self api.NodeID) (v Verdict, decided bool) {
-	// Container labels can show a later epoch than the record, for example after a lost disk.
-	highestEpoch := view.LabelEpoch
-	if view.Known {
-		highestEpoch = max(highestEpoch, view.Epoch)
-	}
-
-	acceptedBefore := view.Known && view.Epoch == slot.Epoch && view.Owner == self && view.Served
-	switch {
-	case view.Complete:
-		return Verdict{Refusal: refuse(CodeComplete, RetryNever, "%s is complete", taskName(view, slot))}, true
-	case acceptedBefore && highestEpoch == slot.Epoch:
-		return Verdict{Accept: true, Already: true}, true
-	case slot.Epoch <= highestEpoch: // this includes an award without an epoch
-		return Verdict{
-			Refusal: refuseFor(time.Second, CodeStaleEpoch, "epoch %d of %s already exists, so the award of epoch %d is stale",
-				highestEpoch, taskName(view, slot), slot.Epoch),
-		}, true
-	case slot.Epoch >= MaxEpoch:
-		return Verdict{Refusal: refuse(CodeStaleEpoch, RetryNever, "no epoch above %d can be awarded", uint64(MaxEpoch-1))}, true
-	case view.MayHaveRun:
-		refusal := refuse(CodeMayHaveRun, RetryNever, "%s runs at most once and may already have run", taskName(view, slot))
-		return Verdict{Refusal: refusal}, true
-	}
-	return Verdict{}, false
-}
-
-// decideByCapacity accepts the awarded slot if its task fits into the bidder's ledger. An existing instance of the slot on this node is
-// not counted if it will be reused or stopped first. If the task does not fit, the award may allow stopping the old instance first, or
+// decideNewInstance decides on a slot that has no instance on this node. If the task does not fit, the award may permit
 // preempting other tasks.
-func decideByCapacity(slot AwardSlot, st SlotView, b Bidder) Verdict {
-	claim := Claim{
-		Job: st.Job.Name, Incarnation: st.Incarnation, Slot: slot.Slot, Epoch: slot.Epoch, Resources: st.Job.Resources, Ports: st.Job.Ports,
-		MaxPerNode: b.MaxPerNode,
-	}
-	ledger := b.Ledger
-	withoutOld := ledger.Without(claim.Job, claim.Incarnation, claim.Slot)
-	verdictFor := func(l Ledger, stopFirst bool) Verdict {
-		refusal := l.Fits(claim)
-		return Verdict{Accept: refusal == nil, StopFirst: stopFirst && refusal == nil, Refusal: refusal}
-	}
-
-	switch {
-	case st.CanKeep:
-		return verdictFor(withoutOld, false)
-	case st.RunsOldInstance && st.Job.StopFirst():
-		return verdictFor(withoutOld, true)
-	}
-
-	// Try to fit the task next to everything that runs, without using capacity that is withheld for waiting tasks.
-	beside := verdictFor(ledger, false)
-	if kept := b.Kept.refusal(claim.Resources, ledger.Free(), slot.After); beside.Accept && kept != nil {
-		beside = Verdict{Refusal: kept}
-	}
-
-	switch {
-	case beside.Accept && !st.RunsOldInstance:
+func decideNewInstance(claim Claim, slot AwardSlot, b Bidder) Verdict {
+	refusal := b.fitsWithoutStopping(claim, slot.After)
+	if refusal == nil {
 		return decideByMemoryUse(slot, b)
-	case beside.Accept:
-		// The task fits next to its old instance.
-	case st.RunsOldInstance && slot.StopFirst:
-		return verdictFor(withoutOld, true)
-	case !st.RunsOldInstance && slot.MayPreempt && len(b.Kept.applicableTo(slot.After)) == 0:
-		return decideByPreemption(claim, b, beside)
 	}
-	return beside
+
+	if !slot.MayPreempt || b.withholdsCapacity(slot.After) {
+		return Verdict{Refusal: refusal}
+	}
+
+	victims, ok := b.victimsFor(claim)
+	if !ok {
+		return Verdict{Refusal: refusal}
+	}
+	return Verdict{Accept: true, Victims: victims}
+}
+
+// fitsWithoutStopping returns nil if the claim fits beside all running tasks without using withheld capacity, and a
+// refusal otherwise.
+func (b Bidder) fitsWithoutStopping(claim Claim, precedingInstances int) *api.Refusal {
+	if refusal := b.Ledger.Fits(claim); refusal != nil {
+		return refusal
+	}
+	return b.Kept.refusal(claim.Resources, b.Ledger.Free(), precedingInstances)
+}
+
+// fitsInsteadOfOld returns nil if the claim fits in place of its slot's existing instances, and a refusal otherwise.
+func (b Bidder) fitsInsteadOfOld(claim Claim) *api.Refusal {
+	withoutOld := b.Ledger.Without(claim.Job, claim.Incarnation, claim.Slot)
+	return withoutOld.Fits(claim)
 }
 
 // decideByMemoryUse is the last check for a task whose reservation fits. It refuses the slot if the bidder's spare memory or headroom has
 // dropped below the minimum in the award, so that the auctioneer can rank the bids again.
 func decideByMemoryUse(slot AwardSlot, b Bidder) Verdict {
-	switch {
-	case slot.IfSpare > b.spareMemory():
+	if spare := b.spareMemory(); spare < slot.IfSpare {
 		const format = "now has only %s of memory available, but the task needs %s"
-		return Verdict{Refusal: refuseFor(time.Second, CodeOverfills, format, b.spareMemory(), slot.IfSpare)}
-	case slot.IfHeadroom > b.Headroom():
+		return Verdict{Refusal: refuseFor(time.Second, CodeOverfills, format, spare, slot.IfSpare)}
+	}
+	if b.Headroom() < slot.IfHeadroom {
 		return Verdict{Refusal: refuseFor(time.Second, CodeOutbid, "has less free capacity than when it bid")}
 	}
 	return Verdict{Accept: true}
 }
 
-func taskName(st SlotView, slot AwardSlot) string {
-	return api.TaskID{Job: st.Job.Name, Index: slot.Slot}.Slot()
+func taskName(view SlotView, slot AwardSlot) string {
+	return api.TaskID{Job: view.Job.Name, Index: slot.Slot}.Slot()
 }

@@ -51,34 +51,31 @@ type Placement struct {
 	Outranked     string      // as in [api.SheetRow]
 }
 
-// Allocate assigns each slot to the node with the best offer for one more instance. Offers are ranked by the job's volumes that the
-// node already has, then by zone (see [Rules.Instances]), then by how much of the task fits into spare memory, and finally by score.
-// Slots are processed in the given order, and placements are returned in the order in which they were decided. Slots that no node can
-// take are omitted.
+// Allocate assigns each slot to the node with the best offer, and omits the slots that no node can take. Slots are tried
+// in the given order, and placements are returned in the order in which they were decided.
 //
-// A node that would have to stop its old instance of a slot ([Curve.StopFirst]) gets the slot only if no other node can take it. Even
-// then, its offers for additional instances are used first.
-//
+// Offers are ranked by existing volumes, then by zone (see [Rules.Instances]), then by spare memory, and finally by score.
 // The running time is O((slots + nodes) log nodes), multiplied by the number of zones if [Rules.Instances] is set.
 func Allocate(slots []int, curves []Curve, rules Rules) []Placement {
-	a := newAllocation(curves, rules)
+	alloc := newAllocation(curves, rules)
 	placed := make([]Placement, 0, len(slots))
 
-	// Prefer the nodes that need not stop an old instance.
+	// First avoid the nodes that may have to stop their old instance of the slot.
 	var unplaced []int
 	for _, slot := range slots {
-		if p, ok := a.placeWithoutStopping(slot, a.stopFirstOffers[slot]); ok {
-			placed = append(placed, p)
+		avoided := alloc.stopFirstOffers[slot]
+		if placement, ok := alloc.placeWithoutStopping(slot, avoided); ok {
+			placed = append(placed, placement)
 		} else {
 			unplaced = append(unplaced, slot)
 		}
 	}
 
-	// Next, try to place the task beside its old instance.
+	// Next, avoid no node: the task may fit beside its old instance.
 	var needStop []int
 	for _, slot := range unplaced {
-		if p, ok := a.placeWithoutStopping(slot, nil); ok {
-			placed = append(placed, p)
+		if placement, ok := alloc.placeWithoutStopping(slot, nil); ok {
+			placed = append(placed, placement)
 		} else {
 			needStop = append(needStop, slot)
 		}
@@ -86,8 +83,8 @@ func Allocate(slots []int, curves []Curve, rules Rules) []Placement {
 
 	// Stopping the old instance first causes downtime, so it is the last resort.
 	for _, slot := range needStop {
-		if p, ok := a.placeStopFirst(slot); ok {
-			placed = append(placed, p)
+		if placement, ok := alloc.placeStopFirst(slot); ok {
+			placed = append(placed, placement)
 		}
 	}
 	return placed
@@ -104,7 +101,7 @@ type allocation struct {
 type zoneOffers struct {
 	instances int // instances of the job in the zone
 	curves    curveHeap
-	passed    []*curveHead // curves removed from the heap while one slot is placed; see restore
+	setAside  []*curveHead // curves removed from the heap while one slot is placed; see restore
 }
 
 // offer is a node's score for the next instance.
@@ -112,7 +109,7 @@ type offer struct {
 	node      api.NodeID
 	score     float64
 	tie       uint64    // orders nodes with equal scores
-	luck      float64   // random bonus; see [Rules.NearTie]
+	bonus     float64   // random bonus; see [Rules.NearTie]
 	volumes   float64   // as in [Curve]
 	shortfall api.Bytes // see [Shortfall]
 }
@@ -120,15 +117,23 @@ type offer struct {
 // compare returns a negative number if this offer is better than the other, and a positive number if it is worse. More existing volumes
 // win, then a smaller memory shortfall, then a higher score.
 func (o offer) compare(other offer) int {
-	switch {
-	case o.volumes != other.volumes:
+	if o.volumes != other.volumes {
 		return cmp.Compare(other.volumes, o.volumes)
-	case o.shortfall != other.shortfall:
-		return cmp.Compare(o.shortfall, other.shortfall)
-	case o.score+o.luck != other.score+other.luck:
-		return cmp.Compare(other.score+other.luck, o.score+o.luck)
 	}
-	return cmp.Or(cmp.Compare(o.tie, other.tie), cmp.Compare(o.node, other.node))
+	if o.shortfall != other.shortfall {
+		return cmp.Compare(o.shortfall, other.shortfall)
+	}
+
+	ownScore := o.score + o.bonus
+	otherScore := other.score + other.bonus
+	if ownScore != otherScore {
+		return cmp.Compare(otherScore, ownScore)
+	}
+
+	if o.tie != other.tie {
+		return cmp.Compare(o.tie, other.tie)
+	}
+	return cmp.Compare(o.node, other.node)
 }
 
 // Clauses for [api.SheetRow.Outranked].
@@ -140,137 +145,197 @@ const (
 // outranks explains to users why this offer beat the loser for a reason other than its score. The result is a clause to follow the
 // losing node's name, or "" if the score decided.
 func (o offer) outranks(loser offer) string {
-	switch {
-	case o.volumes > loser.volumes:
+	if o.volumes > loser.volumes {
 		return lacksVolumes
-	case o.shortfall < loser.shortfall:
+	}
+	if o.shortfall < loser.shortfall {
 		return shortOfMemory
-	case o.score < loser.score && o.compare(loser) < 0:
+	}
+
+	wonByRandomBonus := o.score < loser.score && o.compare(loser) < 0
+	if wonByRandomBonus {
 		return "which scored about the same"
 	}
 	return ""
 }
 
-// newAllocation groups the offers by zone, and builds a heap for each zone with the best offer on top.
+// newAllocation indexes the nodes' offers: regular offers by zone, and stop-first offers by slot.
 func newAllocation(curves []Curve, rules Rules) *allocation {
-	a := &allocation{rules: rules, stopFirstOffers: map[int][]offer{}}
+	bySlot := map[int][]offer{}
+	for _, curve := range curves {
+		for _, scored := range curve.StopFirst {
+			stopFirst := offer{node: curve.Node, score: scored.Score, tie: tieBreak(rules.Seed, curve.Node)}
+			bySlot[scored.Slot] = append(bySlot[scored.Slot], stopFirst)
+		}
+	}
+	return &allocation{rules: rules, zones: groupByZone(curves, rules), stopFirstOffers: bySlot}
+}
 
+// groupByZone builds a heap of offers for each zone, with the best offer on top.
+func groupByZone(curves []Curve, rules Rules) []*zoneOffers {
+	var zones []*zoneOffers
 	byName := map[string]*zoneOffers{}
-	for _, c := range curves {
-		tie := tieBreak(rules.Seed, c.Node)
-		if rules.Instances == nil {
-			c.Zone = ""
+	for _, curve := range curves {
+		if len(curve.Scores) == 0 {
+			continue
 		}
 
-		if len(c.Scores) > 0 {
-			z := byName[c.Zone]
-			if z == nil {
-				z = &zoneOffers{instances: rules.Instances[c.Zone]}
-				byName[c.Zone], a.zones = z, append(a.zones, z)
-			}
-			first := offer{node: c.Node, score: c.Scores[0], tie: tie, volumes: c.Volumes, shortfall: Shortfall(rules.Size, c.Spare)}
-			first.luck = rules.tieBreakBonus(tie)
-			z.curves = append(z.curves, &curveHead{offer: first, rest: c.Scores[1:], spare: c.Spare})
+		name := rules.zoneOf(curve)
+		zone := byName[name]
+		if zone == nil {
+			zone = &zoneOffers{instances: rules.Instances[name]}
+			byName[name] = zone
+			zones = append(zones, zone)
 		}
-
-		for _, s := range c.StopFirst {
-			a.stopFirstOffers[s.Slot] = append(a.stopFirstOffers[s.Slot], offer{node: c.Node, score: s.Score, tie: tie})
-		}
+		zone.curves = append(zone.curves, newCurveHead(curve, rules))
 	}
 
-	for _, z := range a.zones {
-		heap.Init(&z.curves)
+	for _, zone := range zones {
+		heap.Init(&zone.curves)
 	}
-	return a
+	return zones
+}
+
+// zoneOf returns the zone in which a node competes. If instances are not counted by zone, all nodes share the zone "".
+func (r Rules) zoneOf(curve Curve) string {
+	if r.Instances == nil {
+		return ""
+	}
+	return curve.Zone
 }
 
 // before reports whether this zone should get the next slot in preference to the other zone. Existing volumes decide first, then the
 // lower instance count, then the better offer. Both zones must have an offer left.
 func (z *zoneOffers) before(other *zoneOffers) bool {
-	if z.instances != other.instances && z.curves[0].volumes == other.curves[0].volumes {
+	ownBest := z.curves[0]
+	otherBest := other.curves[0]
+	if ownBest.volumes == otherBest.volumes && z.instances != other.instances {
 		return z.instances < other.instances
 	}
-	return z.curves[0].compare(other.curves[0].offer) < 0
+	return ownBest.compare(otherBest.offer) < 0
 }
 
-// placeWithoutStopping assigns the slot to the best node that can run one more instance without stopping anything. It skips the nodes that
-// the rules exclude for the slot, and the nodes of the avoided offers. It returns false if no node remains.
+// popBest removes the zone's best offer from the heap and returns it.
+func (z *zoneOffers) popBest() *curveHead { return heap.Pop(&z.curves).(*curveHead) }
+
+// placeWithoutStopping assigns the slot to the best node that can run one more instance without stopping anything.
+// It skips the nodes of the avoided offers, and returns false if no node remains.
 func (a *allocation) placeWithoutStopping(slot int, avoided []offer) (Placement, bool) {
-	barred := a.rules.Barred[slot]
-	isExcluded := func(node api.NodeID) bool {
-		return slices.Contains(barred, node) || slices.ContainsFunc(avoided, func(o offer) bool { return o.node == node })
-	}
+	defer a.restore() // puts back the offers that are set aside below
 
-	// bestZone sets excluded nodes aside, and returns the zone that should get the slot.
-	bestZone := func() (best *zoneOffers) {
-		for _, z := range a.zones {
-			for len(z.curves) > 0 && isExcluded(z.curves[0].node) {
-				z.passed = append(z.passed, heap.Pop(&z.curves).(*curveHead))
-			}
-			if len(z.curves) > 0 && (best == nil || z.before(best)) {
-				best = z
-			}
-		}
-		return best
-	}
-
-	defer a.restore()
-	zone := bestZone()
+	zone := a.bestZone(slot, avoided)
 	if zone == nil {
 		return Placement{}, false
 	}
+	winner := zone.popBest()
+	placement := Placement{Slot: slot, Node: winner.node, Score: winner.score, Overfills: winner.shortfall > 0}
 
-	winner := heap.Pop(&zone.curves).(*curveHead)
-	p := Placement{Slot: slot, Node: winner.node, Score: winner.score, Overfills: winner.shortfall > 0}
-	if second := bestZone(); second != nil {
-		p.RunnerUp, p.RunnerUpScore = second.curves[0].node, second.curves[0].score
-		p.Outranked = winner.outranks(second.curves[0].offer)
+	// With the winner removed, the best offer is the runner-up.
+	if nextZone := a.bestZone(slot, avoided); nextZone != nil {
+		runnerUp := nextZone.curves[0].offer
+		placement.RunnerUp = runnerUp.node
+		placement.RunnerUpScore = runnerUp.score
+		placement.Outranked = winner.outranks(runnerUp)
 	}
 
 	zone.instances++
 
 	// The winner competes for the next slot with its next score.
-	if len(winner.rest) > 0 {
-		winner.score, winner.rest = winner.rest[0], winner.rest[1:]
-		winner.spare -= a.rules.Size
-		winner.shortfall = Shortfall(a.rules.Size, winner.spare)
-		zone.passed = append(zone.passed, winner)
+	if len(winner.laterScores) > 0 {
+		winner.advance(a.rules.Size)
+		zone.setAside = append(zone.setAside, winner)
 	}
-	return p, true
+	return placement, true
+}
+
+// bestZone returns the zone that should get the slot, or nil if no zone has a usable offer. It sets aside the offers of
+// barred and avoided nodes, so the offer on top of the returned zone's heap is usable.
+func (a *allocation) bestZone(slot int, avoided []offer) *zoneOffers {
+	barred := a.rules.Barred[slot]
+
+	var best *zoneOffers
+	for _, zone := range a.zones {
+		for len(zone.curves) > 0 && isExcluded(zone.curves[0].node, barred, avoided) {
+			zone.setAside = append(zone.setAside, zone.popBest())
+		}
+		if len(zone.curves) == 0 {
+			continue
+		}
+
+		if best == nil || zone.before(best) {
+			best = zone
+		}
+	}
+	return best
+}
+
+// isExcluded reports whether the node is barred, or has made one of the avoided offers.
+func isExcluded(node api.NodeID, barred []api.NodeID, avoided []offer) bool {
+	if slices.Contains(barred, node) {
+		return true
+	}
+	return slices.ContainsFunc(avoided, func(o offer) bool { return o.node == node })
 }
 
 // restore pushes the curves that placeWithoutStopping set aside back onto their heaps.
 func (a *allocation) restore() {
-	for _, z := range a.zones {
-		for _, h := range z.passed {
-			heap.Push(&z.curves, h)
+	for _, zone := range a.zones {
+		for _, head := range zone.setAside {
+			heap.Push(&zone.curves, head)
 		}
-		z.passed = z.passed[:0]
+		zone.setAside = zone.setAside[:0]
 	}
 }
 
 // placeStopFirst assigns the slot to the best node that can take it after stopping its own old instance. It returns false if there is
 // no such node.
 func (a *allocation) placeStopFirst(slot int) (Placement, bool) {
-	p := Placement{Slot: slot, StopFirst: true}
-	for _, o := range slices.SortedFunc(slices.Values(a.stopFirstOffers[slot]), offer.compare) {
-		switch {
-		case slices.Contains(a.rules.Barred[slot], o.node):
-			// The node must not get this slot.
-		case p.Node == "":
-			p.Node, p.Score = o.node, o.score
-		case p.RunnerUp == "":
-			p.RunnerUp, p.RunnerUpScore = o.node, o.score
+	var offers []offer
+	for _, candidate := range a.stopFirstOffers[slot] {
+		if !slices.Contains(a.rules.Barred[slot], candidate.node) {
+			offers = append(offers, candidate)
 		}
 	}
-	return p, p.Node != ""
+	if len(offers) == 0 {
+		return Placement{}, false
+	}
+
+	slices.SortFunc(offers, offer.compare)
+	placement := Placement{Slot: slot, Node: offers[0].node, Score: offers[0].score, StopFirst: true}
+	if len(offers) > 1 {
+		placement.RunnerUp = offers[1].node
+		placement.RunnerUpScore = offers[1].score
+	}
+	return placement, true
 }
 
 // curveHead is a node's next offer, together with its remaining scores.
 type curveHead struct {
 	offer
-	rest  []float64 // scores of the instances after the next one
-	spare api.Bytes // the node's spare memory before the next instance is placed
+	laterScores []float64 // scores of the instances after the next one
+	spare       api.Bytes // the node's spare memory before the next instance is placed
+}
+
+// newCurveHead returns a node's offer for its first instance. The curve must have at least one score.
+func newCurveHead(curve Curve, rules Rules) *curveHead {
+	tie := tieBreak(rules.Seed, curve.Node)
+	first := offer{
+		node:      curve.Node,
+		score:     curve.Scores[0],
+		tie:       tie,
+		bonus:     rules.tieBreakBonus(tie),
+		volumes:   curve.Volumes,
+		shortfall: Shortfall(rules.Size, curve.Spare),
+	}
+	return &curveHead{offer: first, laterScores: curve.Scores[1:], spare: curve.Spare}
+}
+
+// advance moves on to the node's next score after the node has won a task of the given size.
+func (h *curveHead) advance(taskSize api.Bytes) {
+	h.score = h.laterScores[0]
+	h.laterScores = h.laterScores[1:]
+	h.spare -= taskSize
+	h.shortfall = Shortfall(taskSize, h.spare)
 }
 
 // curveHeap has the best next score on top.

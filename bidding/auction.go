@@ -32,17 +32,17 @@ const maxEpochRaises = 3
 // and reads no clock: tell it what happens, and send the messages that it returns. It is not
 // safe for concurrent use.
 type Auction struct {
-	lot       Lot
-	seq       *Sequence
-	bidders   map[api.NodeID]*bidder
-	order     []*bidder // the bidders in the order of the lot
-	slots     map[int]*slotState
-	open      []int                 // slots to be awarded, ascending
-	unsettled map[uint64]*sentAward // awards without a response, by Award.Seq
-	rows      []api.SheetRow        // for the auction record: a row for each slot of each award
+	lot           Lot
+	seq           *Sequence
+	bidders       map[api.NodeID]*bidder
+	bidderList    []*bidder // the bidders in the order of the lot
+	slots         map[int]*slotState
+	openSlots     []int                 // slots to be awarded, ascending
+	pendingAwards map[uint64]*sentAward // awards without a response, by Award.Seq
+	rows          []api.SheetRow        // for the auction record: a row for each slot of each award
 
 	started       time.Time
-	called        time.Time // when the latest round of calls for bids began
+	roundStarted  time.Time // when the latest round of calls for bids began
 	biddingClosed time.Time // when bidding closed; zero while it is open
 	ended         time.Time // when the auction ended; zero while it runs
 	extended      bool      // the lot's deadline has passed, but the bids do not cover all slots yet
@@ -56,10 +56,10 @@ type bidder struct {
 	answered      bool
 	late          bool // the bid arrived after bidding had closed
 	bid           Bid
-	took          time.Duration // time from the call to the bid
+	latency       time.Duration // time from the call to the bid
 	usedBeside    int           // how many of its scores for additional instances were awarded
 	usedStopFirst map[int]bool  // slots of Bid.StopFirst that it was awarded
-	withdrawn     *api.Refusal  // why the node gets no more awards; nil while it is eligible
+	exclusion     *api.Refusal  // why the node gets no more awards; nil while it is eligible
 
 	usedPreemptions int // how many of Bid.Preemptions were awarded
 
@@ -70,28 +70,28 @@ type bidder struct {
 // slotState is the progress of one slot in an auction.
 type slotState struct {
 	LotSlot
-	placed      *Placed // nil until a node has accepted it
-	done        bool    // the slot is not offered again in this auction
-	epochRaises int     // how often a bidder knew a later epoch
-	unanswered  uint64  // the highest epoch that was awarded without a response
-	refusals    []NodeRefusal
+	placed          *Placed // nil until a node has accepted it
+	done            bool    // the slot is not offered again in this auction
+	epochRaises     int     // how often a bidder knew a later epoch
+	unansweredEpoch uint64  // the highest epoch that was awarded without a response
+	refusals        []NodeRefusal
 }
 
 // sentAward is an award that has not been answered yet.
 type sentAward struct {
-	to      api.NodeID
-	slots   []sentSlot
-	at      time.Time     // when it was first sent
-	due     time.Time     // when the auction stops waiting, or sends it again
-	timeout time.Duration // time from the latest sending until due
+	to        api.NodeID
+	slots     []sentSlot
+	firstSent time.Time     // when it was first sent
+	due       time.Time     // when the auction stops waiting, or sends it again
+	timeout   time.Duration // time from the latest sending until due
 }
 
 // sentSlot is one slot of a sentAward.
 type sentSlot struct {
 	Placement
-	row        int     // its index in Auction.rows
-	after      int     // as in [AwardSlot]
-	ifHeadroom float64 // as in [AwardSlot]
+	row             int     // its index in Auction.rows
+	precedingAwards int     // as in [AwardSlot.After]
+	minHeadroom     float64 // as in [AwardSlot.IfHeadroom]
 }
 
 // NewAuction returns an auction for the lot, which takes its award numbers from the given sequence. Call Start to begin it.
@@ -101,66 +101,85 @@ func NewAuction(lot Lot, seq *Sequence) *Auction {
 	}
 	lot.Deadline = min(lot.Deadline, MaxDeadline)
 
-	lot.Call.Wire = wire.MaxVersion
-	lot.Call.Auction = lot.ID
-	lot.Call.Dry = lot.Dry
-	lot.Call.Slots = nil
-
-	a := &Auction{lot: lot, seq: seq, bidders: map[api.NodeID]*bidder{}, slots: map[int]*slotState{}, unsettled: map[uint64]*sentAward{}}
-	for _, s := range lot.Slots {
-		if a.slots[s.Slot] == nil {
-			s.Barred = slices.Clone(s.Barred)
-			a.slots[s.Slot] = &slotState{LotSlot: s}
-			a.open = append(a.open, s.Slot)
-		}
+	a := &Auction{
+		lot:           lot,
+		seq:           seq,
+		bidders:       map[api.NodeID]*bidder{},
+		slots:         map[int]*slotState{},
+		pendingAwards: map[uint64]*sentAward{},
 	}
-	slices.Sort(a.open)
-	a.lot.Call.Slots = slices.Clone(a.open)
-
-	for _, c := range lot.Candidates {
-		a.admit(c)
+	for _, candidate := range lot.Candidates {
+		a.addBidder(candidate)
 	}
+	for _, slot := range lot.Slots {
+		a.addSlot(slot)
+	}
+	slices.Sort(a.openSlots)
+
+	// Complete the call for bids.
+	a.lot.Call.Wire = wire.MaxVersion
+	a.lot.Call.Auction = lot.ID
+	a.lot.Call.Dry = lot.Dry
+	a.lot.Call.Slots = slices.Clone(a.openSlots)
 	return a
 }
 
-// admit adds the candidate to the bidders, unless it is already among them.
-func (a *Auction) admit(c Candidate) {
-	if a.bidders[c.ID] == nil {
-		b := &bidder{Candidate: c, usedStopFirst: map[int]bool{}}
-		a.bidders[c.ID], a.order = b, append(a.order, b)
+// addSlot adds an open slot to the auction, unless the auction already has it.
+func (a *Auction) addSlot(slot LotSlot) {
+	if a.slots[slot.Slot] != nil {
+		return
 	}
+
+	slot.Barred = slices.Clone(slot.Barred) // the auction appends to this list
+	a.slots[slot.Slot] = &slotState{LotSlot: slot}
+	a.openSlots = append(a.openSlots, slot.Slot)
 }
 
-// askMore starts another round of bidding if slots are still open, and returns the calls to send. Each round at most doubles the number
-// of bidders, using nodes from [Lot.More].
+// addBidder adds the candidate to the bidders, unless it is already among them.
+func (a *Auction) addBidder(candidate Candidate) {
+	if a.bidders[candidate.ID] != nil {
+		return
+	}
+
+	node := &bidder{Candidate: candidate, usedStopFirst: map[int]bool{}}
+	a.bidders[candidate.ID] = node
+	a.bidderList = append(a.bidderList, node)
+}
+
+// askMore starts another round of bidding with nodes from [Lot.More] if slots are still open. It returns the calls to send.
 func (a *Auction) askMore(now time.Time) []Effect {
-	if len(a.open) == 0 || len(a.lot.More) == 0 {
+	reserve := a.lot.More
+	if len(a.openSlots) == 0 || len(reserve) == 0 {
 		return nil
 	}
 
-	next := a.lot.More[:min(len(a.order), len(a.lot.More))]
-	a.lot.More = a.lot.More[len(next):]
-	a.called = now
+	// Each round at most doubles the number of bidders.
+	newBidders := firstN(reserve, len(a.bidderList))
+	a.lot.More = reserve[len(newBidders):]
+
+	// Reopen the bidding.
+	a.roundStarted = now
 	a.biddingClosed = time.Time{}
 	a.extended = false
 
 	var effects []Effect
-	for _, c := range next {
-		a.admit(c)
-		effects = append(effects, Effect{To: c.ID, Call: &a.lot.Call})
+	for _, candidate := range newBidders {
+		a.addBidder(candidate)
+		effects = append(effects, Effect{To: candidate.ID, Call: &a.lot.Call})
 	}
 	return effects
 }
 
 // Start begins the auction and returns the calls for bids to send.
 func (a *Auction) Start(now time.Time) []Effect {
-	a.started, a.called = now, now
+	a.started = now
+	a.roundStarted = now
 	a.dropOversized()
 
 	var effects []Effect
-	if len(a.open) > 0 {
-		for _, b := range a.order {
-			effects = append(effects, Effect{To: b.ID, Call: &a.lot.Call})
+	if len(a.openSlots) > 0 {
+		for _, node := range a.bidderList {
+			effects = append(effects, Effect{To: node.ID, Call: &a.lot.Call})
 		}
 	}
 	return append(effects, a.advance(now)...)
@@ -169,74 +188,87 @@ func (a *Auction) Start(now time.Time) []Effect {
 // Bid records a node's bid, or the error if the call failed, and returns the messages to send next. A bid that arrives after bidding
 // has closed is still used for slots that need another node.
 func (a *Auction) Bid(node api.NodeID, bid Bid, err error, now time.Time) []Effect {
-	b := a.bidders[node]
-	if b == nil || b.answered || a.Done() {
+	if a.Done() {
+		return nil
+	}
+	sender := a.bidders[node]
+	if sender == nil || sender.answered {
 		return nil
 	}
 
-	b.answered = true
-	b.late = !a.biddingClosed.IsZero()
-	b.took = now.Sub(a.called)
+	sender.answered = true
+	sender.late = !a.isBiddingOpen()
+	sender.latency = now.Sub(a.roundStarted)
 
-	switch {
-	case err != nil:
-		b.withdrawn = refuseFor(time.Second, CodeNoAnswer, "no bid: %v", err)
-	case CheckWire(bid.Wire) != nil:
-		// The protocol versions are incompatible. Prefer the bidder's own explanation.
-		b.withdrawn = bid.Refusal
-		if b.withdrawn == nil {
-			b.withdrawn = CheckWire(bid.Wire)
-		}
-	default:
-		if err := a.checkBid(bid); err != nil {
-			b.withdrawn = refuse(CodeMalformed, RetryNever, "invalid bid: %v", err)
-			break
-		}
-		b.bid = bid
+	if refusal := a.whyBidUnusable(bid, err); refusal != nil {
+		sender.exclusion = refusal
+	} else {
+		sender.bid = bid
 		a.dropTaken(node, bid.Taken)
 	}
 	return a.advance(now)
 }
 
-// dropTaken removes slots from the auction that a bidder reports as already assigned, under an epoch that the auctioneer had not seen.
-// The map holds the bidder's epoch for each assigned slot.
-func (a *Auction) dropTaken(reporter api.NodeID, taken map[int]uint64) {
-	a.open = slices.DeleteFunc(a.open, func(slot int) bool {
-		state := a.slots[slot]
-		if epoch, ok := taken[slot]; ok && epoch >= state.Epoch {
-			state.refuse(reporter, refuseFor(time.Second, CodeStaleEpoch, "the task is already assigned to another node (epoch %d)", epoch))
-			state.done = true
+// whyBidUnusable returns a refusal if the call for the bid failed, or if the bid is incompatible or invalid.
+func (a *Auction) whyBidUnusable(bid Bid, callErr error) *api.Refusal {
+	if callErr != nil {
+		return refuseFor(time.Second, CodeNoAnswer, "no bid: %v", callErr)
+	}
+
+	if incompatible := CheckWire(bid.Wire); incompatible != nil {
+		// Prefer the bidder's own explanation.
+		if bid.Refusal != nil {
+			return bid.Refusal
 		}
-		return state.done
-	})
+		return incompatible
+	}
+
+	if err := a.checkBid(bid); err != nil {
+		return refuse(CodeMalformed, RetryNever, "invalid bid: %v", err)
+	}
+	return nil
 }
 
-// Settled records a node's response to the award with the given sequence number, and returns the messages to send next. If the award
-// was resent, only the response to the latest message counts, because the node may have decided differently each time.
+// dropTaken removes the open slots that a bidder reports as already assigned, under an epoch that the auctioneer had not seen.
+func (a *Auction) dropTaken(reporter api.NodeID, assignedEpochs map[int]uint64) {
+	for _, index := range a.openSlots {
+		epoch, assigned := assignedEpochs[index]
+		if !assigned {
+			continue
+		}
+
+		slot := a.slots[index]
+		if epoch >= slot.Epoch {
+			const format = "the task is already assigned to another node (epoch %d)"
+			slot.addRefusal(reporter, refuseFor(time.Second, CodeStaleEpoch, format, epoch))
+			slot.done = true
+		}
+	}
+	a.removeDoneSlots()
+}
+
+// removeDoneSlots removes the slots that are marked as done from the open slots.
+func (a *Auction) removeDoneSlots() {
+	a.openSlots = slices.DeleteFunc(a.openSlots, func(slot int) bool { return a.slots[slot].done })
+}
+
+// Settled records a node's response to the award with the given sequence number, and returns the messages to send next.
 func (a *Auction) Settled(node api.NodeID, seq uint64, outcomes []Outcome, now time.Time) []Effect {
-	award := a.unsettled[seq]
+	// Only the latest message of a resent award is pending, because the node may have decided differently each time.
+	award := a.pendingAwards[seq]
 	if award == nil || award.to != node {
 		return nil
 	}
 
-	bySlot := make(map[int]Outcome, len(outcomes))
-	for _, o := range outcomes {
-		bySlot[o.Slot] = o
-	}
-
-	var omitted []sentSlot
-	for _, sent := range award.slots {
-		if o, ok := bySlot[sent.Slot]; ok {
-			a.settleSlot(sent, o, now.Sub(award.at))
-		} else {
-			omitted = append(omitted, sent)
-		}
-	}
-
-	award.slots = omitted
+	omitted := a.settleSlots(award, outcomes, now)
 	if len(omitted) == 0 {
-		delete(a.unsettled, seq)
-	} else if !a.lot.StopFirst { // if the task must not run twice, Tick resends the award instead
+		delete(a.pendingAwards, seq)
+		return a.advance(now)
+	}
+
+	// The omitted slots count as unanswered.
+	award.slots = omitted
+	if !a.resendsAwards() {
 		a.giveUp(seq, "the response omits the task", now)
 	}
 	return a.advance(now)
@@ -245,10 +277,14 @@ func (a *Auction) Settled(node api.NodeID, seq uint64, outcomes []Outcome, now t
 // Unanswered records that an award or its response was lost, and returns the messages to send next. The node may still have received
 // and accepted the award.
 func (a *Auction) Unanswered(node api.NodeID, seq uint64, err error, now time.Time) []Effect {
-	award := a.unsettled[seq]
-	if award == nil || award.to != node || a.lot.StopFirst {
-		return nil // if the task must not run twice, Tick resends the award
+	award := a.pendingAwards[seq]
+	if award == nil || award.to != node {
+		return nil
 	}
+	if a.resendsAwards() {
+		return nil // Tick resends the award when it is due
+	}
+
 	a.giveUp(seq, err.Error(), now)
 	return a.advance(now)
 }
@@ -256,18 +292,20 @@ func (a *Auction) Unanswered(node api.NodeID, seq uint64, err error, now time.Ti
 // NotAlive records that a node is dead, and returns the messages to send next. The node gets no more awards. The slots of its
 // unanswered awards are offered to other nodes under a higher epoch, unless the lot is frozen.
 func (a *Auction) NotAlive(node api.NodeID, now time.Time) []Effect {
-	b := a.bidders[node]
-	if b == nil || a.Done() {
+	dead := a.bidders[node]
+	if dead == nil || a.Done() {
 		return nil
 	}
 
-	if !b.answered {
-		b.answered, b.took = true, now.Sub(a.started)
+	// Stop waiting for the node's bid.
+	if !dead.answered {
+		dead.answered = true
+		dead.latency = now.Sub(a.started)
 	}
-	b.withdrawn = refuseFor(time.Second, CodeNoAnswer, "node is down")
+	dead.exclusion = refuseFor(time.Second, CodeNoAnswer, "node is down")
 
-	for _, seq := range slices.Sorted(maps.Keys(a.unsettled)) {
-		if a.unsettled[seq].to == node {
+	for _, seq := range a.pendingSeqs() {
+		if a.pendingAwards[seq].to == node {
 			a.giveUp(seq, "node is down", now)
 		}
 	}
@@ -277,9 +315,17 @@ func (a *Auction) NotAlive(node api.NodeID, now time.Time) []Effect {
 // Tick handles expired deadlines and returns the messages to send. Call it no later than the time that Next returns.
 func (a *Auction) Tick(now time.Time) []Effect {
 	var effects []Effect
-	for _, seq := range slices.Sorted(maps.Keys(a.unsettled)) {
-		if s := a.unsettled[seq]; !now.Before(s.due) {
-			effects = append(effects, a.timedOut(seq, "timed out after "+now.Sub(s.at).Round(time.Millisecond).String(), now)...)
+	for _, seq := range a.pendingSeqs() {
+		award := a.pendingAwards[seq]
+		if now.Before(award.due) {
+			continue
+		}
+
+		if a.resendsAwards() {
+			effects = append(effects, a.resend(seq, now))
+		} else {
+			waited := now.Sub(award.firstSent).Round(time.Millisecond)
+			a.giveUp(seq, "timed out after "+waited.String(), now)
 		}
 	}
 	return append(effects, a.advance(now)...)
@@ -290,50 +336,69 @@ func (a *Auction) Cancel(now time.Time) {
 	if a.Done() {
 		return
 	}
-	for _, seq := range slices.Sorted(maps.Keys(a.unsettled)) {
+
+	for _, seq := range a.pendingSeqs() {
 		a.giveUp(seq, "the auction was cancelled", now)
 	}
-	for _, slot := range a.open {
-		a.slots[slot].refuse("", refuseFor(time.Second, CodeCancelled, "the auction was cancelled"))
+	for _, slot := range a.openSlots {
+		a.slots[slot].addRefusal(byAuctioneer, refuseFor(time.Second, CodeCancelled, "the auction was cancelled"))
 	}
 	a.ended = now
 }
 
 // Next returns the auction's next deadline, at which Tick has to be called. It is zero once the auction is done.
 func (a *Auction) Next() time.Time {
-	switch {
-	case a.Done():
+	if a.Done() {
 		return time.Time{}
-	case a.biddingClosed.IsZero():
-		if a.extended {
-			return a.called.Add(a.lastDeadline())
-		}
-		return a.called.Add(a.lot.Deadline)
 	}
 
-	var next time.Time
-	for _, s := range a.unsettled {
-		if next.IsZero() || s.due.Before(next) {
-			next = s.due
+	if a.isBiddingOpen() {
+		if a.extended {
+			return a.roundStarted.Add(a.maxBidWait())
+		}
+		return a.roundStarted.Add(a.lot.Deadline)
+	}
+
+	var earliest time.Time
+	for _, award := range a.pendingAwards {
+		if earliest.IsZero() || award.due.Before(earliest) {
+			earliest = award.due
 		}
 	}
-	return next
+	return earliest
 }
 
 // Done reports whether every slot is placed or given up.
 func (a *Auction) Done() bool { return !a.ended.IsZero() }
 
-// Waiting returns the nodes that still owe a bid or a response to an award, in the order of the lot.
+// Waiting returns the nodes whose bid or response to an award is still outstanding, in the order of the lot.
 func (a *Auction) Waiting() []api.NodeID {
 	var ids []api.NodeID
-	for _, b := range a.order {
-		waits := a.biddingClosed.IsZero() && !b.answered
-		for _, s := range a.unsettled {
-			waits = waits || s.to == b.ID
-		}
-		if waits {
-			ids = append(ids, b.ID)
+	for _, node := range a.bidderList {
+		awaitsBid := a.isBiddingOpen() && !node.answered
+		if awaitsBid || a.hasPendingAward(node.ID) {
+			ids = append(ids, node.ID)
 		}
 	}
 	return ids
 }
+
+// hasPendingAward reports whether an award to the node is still unanswered.
+func (a *Auction) hasPendingAward(node api.NodeID) bool {
+	for _, award := range a.pendingAwards {
+		if award.to == node {
+			return true
+		}
+	}
+	return false
+}
+
+// pendingSeqs returns the sequence numbers of the unanswered awards, in ascending order.
+func (a *Auction) pendingSeqs() []uint64 { return slices.Sorted(maps.Keys(a.pendingAwards)) }
+
+// isBiddingOpen reports whether the current round is still collecting bids.
+func (a *Auction) isBiddingOpen() bool { return a.biddingClosed.IsZero() }
+
+// resendsAwards reports whether an unanswered award is resent to the same node instead of going to another one. This
+// applies to tasks that must not run twice, because the node may have accepted the award.
+func (a *Auction) resendsAwards() bool { return a.lot.StopFirst }

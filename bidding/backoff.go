@@ -19,6 +19,9 @@ func Backoff(failures int, jitter float64) time.Duration {
 	if failures <= 0 {
 		return 0
 	}
+
 	wait := timing.Backoff{Min: BackoffMin, Max: BackoffMax}.At(failures - 1)
-	return time.Duration(float64(wait) * (0.5 + max(0, min(1, jitter))/2))
+	clampedJitter := max(0, min(1, jitter))
+	scale := 0.5 + clampedJitter/2
+	return time.Duration(float64(wait) * scale)
 }

@@ -47,13 +47,8 @@ type Bidder struct {
 	Use          Use
 }
 
-// MakeBid computes a node's bid in response to a call. It does not reserve any capacity.
-//
-// Each score is for one more instance, assuming that the preceding instances have been placed. Scores never increase. If a later
-// instance would score higher, as in a job that packs its tasks, it gets the preceding score, because it cannot be placed alone.
-//
-// The node may already run old instances of some slots. If an old instance has to stop first, to free capacity or because the task must
-// not run twice, the slot is scored as if that instance were gone. These scores come last.
+// MakeBid computes a node's bid in response to a call. It does not reserve any capacity. Each score in the bid is for
+// one more instance, assuming that the preceding instances have been placed.
 func MakeBid(call Call, b Bidder) Bid {
 	bid := Bid{
 		Wire:      wire.MaxVersion,
@@ -75,16 +70,18 @@ func MakeBid(call Call, b Bidder) Bid {
 		return bid
 	}
 
-	// A call without a task size is scored by reservations alone.
 	if call.Size > 0 {
 		bid.Spare = b.spareMemoryFor(&call)
 	} else {
-		b.Use = Use{}
+		b.Use = Use{} // a call without a task size is scored by reservations alone
 	}
 
+	// Score the instances that fit into free capacity.
 	builder := bidBuilder{call: call, bidder: b, bid: bid, used: b.Ledger.Used()}
-	builder.addWithoutStopping()
-	builder.bid.Contested = builder.instances > 0 && b.Kept.refusal(call.Job.Resources, bid.Free, 1) != nil
+	builder.bid.Refusal = builder.addWithoutStopping()
+	builder.bid.Contested = builder.isContested()
+
+	// Offer more instances in place of lower-priority tasks, or of the job's own old instances.
 	builder.bid.Preemptions = builder.preemptions()
 	builder.addStopFirst()
 	return builder.bid
@@ -96,32 +93,39 @@ func (b Bidder) whyIneligible(job api.Job) *api.Refusal {
 		return b.NotAccepting
 	}
 
-	why, has := b.Drivers[job.Driver]
-	switch {
-	case !has:
+	fault, hasDriver := b.Drivers[job.Driver]
+	if !hasDriver {
 		return refuse(CodeNoDriver, RetryNever, "no driver %s", job.Driver)
-	case why != "":
-		return refuseFor(driverRetry, CodeNoDriver, "driver %s: %s", job.Driver, why)
+	}
+	if fault != "" {
+		return refuseFor(driverRetry, CodeNoDriver, "driver %s: %s", job.Driver, fault)
 	}
 
-	if lacks := api.Lacks(job.Access().Needs(), b.Allow); lacks != "" {
-		return refuse(CodeNotAllowed, RetryNever, "%s", lacks)
+	privileges := job.Access().Needs()
+	if missing := api.Lacks(privileges, b.Allow); missing != "" {
+		return refuse(CodeNotAllowed, RetryNever, "%s", missing)
 	}
 	if b.Misfit != nil {
 		return b.Misfit
 	}
-	if p := b.missingAddress(job.Ports); p != nil {
-		return refuseFor(addressRetry, CodeNoAddress, "has no address %s to publish port %d/%s on", p.HostIP, p.Published, transport(*p))
+	if port := b.missingAddress(job.Ports); port != nil {
+		const format = "has no address %s to publish port %d/%s on"
+		return refuseFor(addressRetry, CodeNoAddress, format, port.HostIP, port.Published, transport(*port))
 	}
-	return b.Excluded
+	return b.Excluded // nil unless the job's tasks have failed here
 }
 
 // missingAddress returns the first port that would be published on an IP address that the node does not have. It returns nil if there
 // is no such port, or if the node's addresses are unknown.
 func (b Bidder) missingAddress(ports []api.Port) *api.Port {
-	for _, p := range ports {
-		if ip, specific := machineAddress(p); specific && b.Addresses != nil && !slices.Contains(b.Addresses, ip) {
-			return &p
+	if b.Addresses == nil {
+		return nil
+	}
+
+	for _, port := range ports {
+		ip, ok := machineAddress(port)
+		if ok && !slices.Contains(b.Addresses, ip) {
+			return &port
 		}
 	}
 	return nil
@@ -129,9 +133,14 @@ func (b Bidder) missingAddress(ports []api.Port) *api.Port {
 
 // machineAddress returns the host IP on which the port is published. It reports false if the port has no host IP, or an address that
 // every host has, such as 127.0.0.1.
-func machineAddress(p api.Port) (ip netip.Addr, ok bool) {
-	ip, err := netip.ParseAddr(p.HostIP)
-	return ip.Unmap(), err == nil && !ip.IsLoopback() && !ip.IsUnspecified()
+func machineAddress(port api.Port) (netip.Addr, bool) {
+	ip, err := netip.ParseAddr(port.HostIP)
+	if err != nil {
+		return netip.Addr{}, false
+	}
+
+	onEveryHost := ip.IsLoopback() || ip.IsUnspecified()
+	return ip.Unmap(), !onEveryHost
 }
 
 // bidBuilder makes a bid, instance by instance.
@@ -143,67 +152,83 @@ type bidBuilder struct {
 	instances int           // how many the bid has scores for so far
 }
 
-// addWithoutStopping adds a score for each new instance that fits on the node without stopping anything. If fewer instances fit than the
-// call asks for, it records the reason in the bid. All instances are the same size, so it keeps a running total instead of adding them to a
-// ledger.
-func (c *bidBuilder) addWithoutStopping() {
+// addWithoutStopping adds a score for each new instance that fits on the node without stopping anything. If fewer
+// instances fit than the call asks for, it returns the reason.
+func (c *bidBuilder) addWithoutStopping() *api.Refusal {
 	wanted := len(c.call.Slots)
 	if c.call.Job.StopFirst() {
 		// These slots cannot run next to their old instances. addStopFirst scores them.
 		wanted -= len(c.ownOldSlots())
 	}
 	if wanted == 0 {
-		return
+		return nil
 	}
 
+	// All instances are the same size, so one claim stands for each of them.
+	ledger := c.bidder.Ledger
 	claim := c.claim(c.call.Slots[0])
-	c.bid.Refusal = c.bidder.Ledger.Fits(claim)
-	existing := c.bidder.Ledger.count(claim)
-	for c.bid.Refusal == nil {
-		c.bid.Refusal = c.bidder.Kept.refusal(claim.Resources, c.bidder.Ledger.capacity.Sub(c.used), c.instances)
-		if c.bid.Refusal != nil {
-			return
+	if refusal := ledger.Fits(claim); refusal != nil {
+		return refusal
+	}
+
+	existingTasks := ledger.countSiblings(claim)
+	for {
+		free := ledger.capacity.Sub(c.used)
+		if refusal := c.bidder.Kept.refusal(claim.Resources, free, c.instances); refusal != nil {
+			return refusal
 		}
 
 		c.used = c.used.Add(claim.Resources)
 		c.addScore()
+		if c.instances == wanted {
+			return nil
+		}
 
-		// Check whether one more instance would fit.
-		rest := Ledger{capacity: c.bidder.Ledger.capacity, used: c.used}
-		switch {
-		case c.instances == wanted:
-			return
-		case len(claim.Ports) > 0:
-			c.bid.Refusal = refuse(CodePortTaken, RetryCapacity, "limited to one task per node: each task needs port %s/%s",
-				claim.Ports[0].HostPort(), transport(claim.Ports[0]))
-		case claim.MaxPerNode > 0 && existing+c.instances >= claim.MaxPerNode:
-			c.bid.Refusal = refuseMaxPerNode(claim)
-		default:
-			c.bid.Refusal = rest.fitsFree(claim.Resources)
+		if refusal := c.fitsAnother(claim, existingTasks); refusal != nil {
+			return refusal
 		}
 	}
+}
+
+// fitsAnother returns nil if another instance fits after those that the bid already offers, and a refusal otherwise.
+func (c *bidBuilder) fitsAnother(claim Claim, existingTasks int) *api.Refusal {
+	if len(claim.Ports) > 0 {
+		port := claim.Ports[0]
+		const format = "limited to one task per node: each task needs port %s/%s"
+		return refuse(CodePortTaken, RetryCapacity, format, port.HostPort(), transport(port))
+	}
+	if claim.isAtNodeLimit(existingTasks + c.instances) {
+		return refuseMaxPerNode(claim)
+	}
+
+	totals := Ledger{capacity: c.bidder.Ledger.capacity, used: c.used}
+	return totals.fitsFree(claim.Resources)
+}
+
+// isContested reports whether the bid's first instance would use capacity that another service needs just as urgently.
+func (c *bidBuilder) isContested() bool {
+	if c.instances == 0 {
+		return false
+	}
+
+	// Only a first instance may use such capacity, so check whether a later one would be refused.
+	const precedingInstances = 1
+	return c.bidder.Kept.refusal(c.call.Job.Resources, c.bid.Free, precedingInstances) != nil
 }
 
 // addStopFirst adds a score for each slot that the node could take after stopping its own old instance of that slot. It does nothing if
 // the bid already covers all slots.
 func (c *bidBuilder) addStopFirst() {
-	job := c.call.Job
 	if c.instances == len(c.call.Slots) {
 		return
 	}
 
-	// Account for the instances that addWithoutStopping offered. Negative slot numbers cannot collide with real claims.
-	ledger := c.bidder.Ledger
-	added := make([]Claim, c.instances) // placeholders
-	for i := range added {
-		added[i] = c.claim(-1 - i)
-	}
-	ledger = ledger.With(added...)
-
+	ledger := c.ledgerWithOffers()
 	for _, slot := range c.ownOldSlots() {
 		claim := c.claim(slot)
-		without := ledger.Without(job.Name, c.call.Incarnation, slot)
-		if refusal := without.Fits(claim); refusal != nil {
+		withoutOld := ledger.Without(claim.Job, claim.Incarnation, slot)
+		if refusal := withoutOld.Fits(claim); refusal != nil {
+			// The bid reports only the first refusal.
 			if c.bid.Refusal == nil {
 				c.bid.Refusal = refusal
 			}
@@ -211,17 +236,28 @@ func (c *bidBuilder) addStopFirst() {
 		}
 
 		c.bid.StopFirst = append(c.bid.StopFirst, slot)
-		c.used = without.used.Add(claim.Resources)
+		c.used = withoutOld.used.Add(claim.Resources)
 		c.addScore()
 
-		// If the old instance is larger than the new one, do not offer the difference to the next slot. The node may win only the next
-		// slot, in which case this old instance keeps running.
-		claim.Resources = claim.Resources.Max(ledger.used.Sub(without.used))
-		ledger = without.With(claim)
+		// For the next slot, count the larger of the old and the new instance. The old one keeps running if the node
+		// does not win this slot.
+		oldResources := ledger.used.Sub(withoutOld.used)
+		claim.Resources = claim.Resources.Max(oldResources)
+		ledger = withoutOld.With(claim)
 	}
+
 	if c.instances >= len(c.call.Slots) {
-		c.bid.Refusal = nil
+		c.bid.Refusal = nil // the bid now covers all slots
 	}
+}
+
+// ledgerWithOffers returns the node's ledger plus a placeholder claim for each instance that the bid offers so far.
+func (c *bidBuilder) ledgerWithOffers() Ledger {
+	placeholders := make([]Claim, c.instances)
+	for i := range placeholders {
+		placeholders[i] = c.claim(-1 - i) // negative slot numbers cannot collide with real claims
+	}
+	return c.bidder.Ledger.With(placeholders...)
 }
 
 // ownOldSlots returns the slots in the call for which the node already runs an instance, in ascending order.
@@ -240,51 +276,69 @@ func (c *bidBuilder) ownOldSlots() []int {
 // ledger.
 func (c *bidBuilder) claim(slot int) Claim {
 	return Claim{
-		Job: c.call.Job.Name, Incarnation: c.call.Incarnation, Slot: slot, Resources: c.call.Job.Resources, Ports: c.call.Job.Ports,
-		MaxPerNode: c.bidder.MaxPerNode,
+		Job:         c.call.Job.Name,
+		Incarnation: c.call.Incarnation,
+		Slot:        slot,
+		Resources:   c.call.Job.Resources,
+		Ports:       c.call.Job.Ports,
+		MaxPerNode:  c.bidder.MaxPerNode,
 	}
 }
 
 // addScore appends the score for one more instance to the bid, and returns the terms of that score. The caller must already have added
 // the instance's resources to c.used.
 func (c *bidBuilder) addScore() []api.Term {
-	b, call := &c.bidder, &c.call
+	input := c.nextFitnessInput()
+	terms := input.terms()
 
-	// Stop-first instances add no memory use, because they replace instances that are already counted.
-	added := c.instances + 1 - len(c.bid.StopFirst)
-	in := fitnessInput{
-		job:        &call.Job,
-		weights:    call.Weights,
-		capacity:   b.Ledger.capacity,
-		used:       c.used,
-		unreserved: b.Use.total() + b.presumedMemory() + api.Bytes(added)*call.excess(),
-		busy:       b.Use.CPUs,
-		siblings:   call.Siblings[b.ID] + c.instances,
-		zone:       b.Zone,
-		zones:      call.Zones,
-		inZone:     c.instances,
-		hasImage:   b.HasImage,
-		volumes:    [2]int{b.HasVolumes, b.NewVolumes},
-		starting:   b.Starting,
-		gpus:       [2]int{b.UsingGPUs + c.instances, b.GPUs},
-		maxStarts:  b.MaxStarts,
-		failures:   b.RecentFailures,
-	}
-
-	terms := in.terms()
-	s := score(terms)
 	if c.instances == 0 {
-		terms[0].Note = b.describeUse(call)
+		fit := &terms[0]
+		fit.Note = c.bidder.describeUse(&c.call)
 		c.bid.Terms = terms
+		c.bid.Scores = append(c.bid.Scores, score(terms))
 	} else {
-		// Scores must never increase.
-		s = min(s, c.bid.Scores[c.instances-1])
-	}
-	if c.instances > 0 && c.instances < maxRecordScores {
-		c.bid.LaterTerms = append(c.bid.LaterTerms, valuesOf(terms))
+		// A later instance cannot be placed alone, so its score never exceeds the previous one, even if the job packs.
+		capped := min(score(terms), c.lastScore())
+		c.bid.Scores = append(c.bid.Scores, capped)
+		if c.instances < maxRecordScores {
+			c.bid.LaterTerms = append(c.bid.LaterTerms, valuesOf(terms))
+		}
 	}
 
-	c.bid.Scores = append(c.bid.Scores, s)
 	c.instances++
 	return terms
+}
+
+// lastScore returns the most recently added score.
+func (c *bidBuilder) lastScore() float64 { return c.bid.Scores[c.instances-1] }
+
+// nextFitnessInput collects the inputs for scoring the next instance of the bid.
+func (c *bidBuilder) nextFitnessInput() fitnessInput {
+	node := &c.bidder
+	call := &c.call
+
+	// Stop-first instances add no memory use, because they replace instances that are already counted.
+	addedInstances := c.instances + 1 - len(c.bid.StopFirst)
+	addedMemory := api.Bytes(addedInstances) * call.excess()
+
+	return fitnessInput{
+		job:          &call.Job,
+		weights:      call.Weights,
+		capacity:     node.Ledger.capacity,
+		used:         c.used,
+		unreserved:   node.unreservedMemory() + addedMemory,
+		busyCPUs:     node.Use.CPUs,
+		siblings:     call.Siblings[node.ID] + c.instances,
+		zone:         node.Zone,
+		zones:        call.Zones,
+		earlierInBid: c.instances,
+		hasImage:     node.HasImage,
+		localVolumes: node.HasVolumes,
+		newVolumes:   node.NewVolumes,
+		gpus:         node.GPUs,
+		gpuTasks:     node.UsingGPUs + c.instances,
+		starting:     node.Starting,
+		maxStarts:    node.MaxStarts,
+		failures:     node.RecentFailures,
+	}
 }

@@ -30,13 +30,10 @@ func (f Found) Age() string {
 // NewestFirst orders the leftovers of one volume from newest to oldest. Copies always come last: their timestamp is the snapshot time,
 // which is later than the last write to the original data.
 func NewestFirst(a, b Found) int {
-	switch {
-	case a.Replica == b.Replica:
-		return b.Changed.Compare(a.Changed)
-	case a.Replica:
-		return 1
+	if order := FalseFirst(a.Replica, b.Replica); order != 0 {
+		return order
 	}
-	return -1
+	return b.Changed.Compare(a.Changed)
 }
 
 // foundRetry is the retry delay for a slot that waits for a user to choose among leftover volumes.
@@ -52,66 +49,89 @@ const (
 		"to start without that data, run for the node that lacks it: orch volume create %[1]s --node NODE"
 )
 
-// excludeByFoundVolumes keeps tasks from starting on the wrong data when bidders report volumes left by a previous cluster. If a single
-// engine has the volumes of an open slot, all nodes on other engines are excluded from the slot. If several engines have them, or one has a
-// copy, every node is excluded until a user chooses.
+// excludeByFoundVolumes keeps tasks from starting on the wrong data when bidders report volumes left by a previous cluster.
 func (a *Auction) excludeByFoundVolumes() {
-	withVolumes := slices.DeleteFunc(slices.Clone(a.order), func(b *bidder) bool { return len(b.bid.Found) == 0 })
+	var withVolumes []*bidder
+	for _, node := range a.bidderList {
+		if len(node.bid.Found) > 0 {
+			withVolumes = append(withVolumes, node)
+		}
+	}
 	if len(withVolumes) == 0 {
 		return
 	}
 
 	slices.SortStableFunc(withVolumes, func(x, y *bidder) int { return NewestFirst(x.bid.Found[0], y.bid.Found[0]) })
-	for _, slot := range a.open {
-		state := a.slots[slot]
-		names := a.lot.Call.Job.BindingVolumes(slot)
-		var found []Found
-		for _, b := range withVolumes {
-			found = append(found, b.foundVolumesNamed(names)...)
-		}
-		if len(found) == 0 {
+	for _, slot := range a.openSlots {
+		a.barNodesWithWrongData(a.slots[slot], withVolumes)
+	}
+}
+
+// barNodesWithWrongData restricts a slot to the container engine that has its leftover volumes, if there are any. If several
+// engines have them, or one has a copy, every node is barred until a user chooses.
+func (a *Auction) barNodesWithWrongData(slot *slotState, withVolumes []*bidder) {
+	names := a.lot.Call.Job.BindingVolumes(slot.Slot)
+	var found []Found
+	for _, node := range withVolumes {
+		found = append(found, node.foundVolumesNamed(names)...)
+	}
+	if len(found) == 0 {
+		return
+	}
+
+	engine := onlyEngine(found)
+
+	// Visit the nodes with data first, so that their refusals come first in the message for users.
+	for _, node := range slices.Concat(withVolumes, a.bidderList) {
+		if slices.Contains(slot.Barred, node.ID) {
 			continue
 		}
-
-		engine := onlyEngine(found)
-
-		// Visit the nodes with data first, so that their refusals come first in the message for users.
-		for _, b := range slices.Concat(withVolumes, a.order) {
-			if why := b.refuseForFoundVolumes(names, found[0].Volume, engine); why != nil && !slices.Contains(state.Barred, b.ID) {
-				state.Barred = append(state.Barred, b.ID)
-				state.refuse(b.ID, why)
-			}
+		if refusal := node.refuseForFoundVolumes(names, found[0].Volume, engine); refusal != nil {
+			slot.Barred = append(slot.Barred, node.ID)
+			slot.addRefusal(node.ID, refusal)
 		}
 	}
 }
 
 // foundVolumesNamed returns the bidder's leftover volumes that have one of the given names.
 func (b *bidder) foundVolumesNamed(names []string) []Found {
-	return slices.DeleteFunc(slices.Clone(b.bid.Found), func(f Found) bool { return !slices.Contains(names, f.Volume) })
+	var matches []Found
+	for _, found := range b.bid.Found {
+		if slices.Contains(names, found.Volume) {
+			matches = append(matches, found)
+		}
+	}
+	return matches
 }
 
 // onlyEngine returns the single engine that has all the leftover volumes. It returns "" if they are on several engines or include a
 // copy, because only a user can then choose the right data.
 func onlyEngine(found []Found) string {
-	if slices.ContainsFunc(found, func(f Found) bool { return f.Replica || f.Engine != found[0].Engine }) {
-		return ""
+	engine := found[0].Engine
+	for _, volume := range found {
+		if volume.Replica || volume.Engine != engine {
+			return ""
+		}
 	}
-	return found[0].Engine
+	return engine
 }
 
-// refuseForFoundVolumes returns why the bidder must not get a slot that needs the named volumes, some of which a previous cluster left
-// behind. It returns nil if the bidder has the data on the chosen engine, which is "" if a user must choose. The example volume is named in
-// the refusal of a bidder that has no data.
+// refuseForFoundVolumes returns a refusal unless the bidder has leftovers of the named volumes on the chosen engine.
+// The chosen engine is "" if a user must choose.
 func (b *bidder) refuseForFoundVolumes(names []string, exampleVolume, chosenEngine string) *api.Refusal {
-	own := b.foundVolumesNamed(names)
-	copyIndex := slices.IndexFunc(own, func(f Found) bool { return f.Replica })
-	switch {
-	case len(own) == 0:
+	local := b.foundVolumesNamed(names)
+	if len(local) == 0 {
 		return refuseFor(foundRetry, CodeDataFound, foundElsewhere, exampleVolume)
-	case own[0].Engine == chosenEngine:
-		return nil
-	case copyIndex >= 0:
-		return refuseFor(foundRetry, CodeDataFound, foundReplica, own[copyIndex].Volume, own[copyIndex].Age())
 	}
-	return refuseFor(foundRetry, CodeDataFound, foundAmongOthers, own[0].Volume, own[0].Age())
+	if local[0].Engine == chosenEngine {
+		return nil
+	}
+
+	// The bidder has data, but it is either a copy or one of several candidates.
+	for _, found := range local {
+		if found.Replica {
+			return refuseFor(foundRetry, CodeDataFound, foundReplica, found.Volume, found.Age())
+		}
+	}
+	return refuseFor(foundRetry, CodeDataFound, foundAmongOthers, local[0].Volume, local[0].Age())
 }

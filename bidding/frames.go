@@ -1,10 +1,6 @@
 package bidding
 
-import (
-	"slices"
-
-	"github.com/exitae337/orchestergo/gossip/wire"
-)
+import "github.com/exitae337/orchestergo/gossip/wire"
 
 // MaxAwardSlots is how many slots one award can have.
 const MaxAwardSlots = 256
@@ -19,30 +15,40 @@ const (
 
 // splitByFrame divides the slots of one node into awards that each fit into a frame.
 func (a *Auction) splitByFrame(slots []sentSlot) [][]sentSlot {
-	var out [][]sentSlot
-	size := 0
-	for _, s := range slots {
-		need := a.slots[s.Slot].frameSize()
-		if len(out) == 0 || size+need > wire.MaxFrame || len(out[len(out)-1]) == MaxAwardSlots {
-			out, size = append(out, nil), a.jobFrameSize()
+	var batches [][]sentSlot
+	var batch []sentSlot
+	size := a.jobFrameSize()
+
+	for _, slot := range slots {
+		slotSize := a.slots[slot.Slot].frameSize()
+		isFull := size+slotSize > wire.MaxFrame || len(batch) == MaxAwardSlots
+		if isFull && len(batch) > 0 {
+			batches = append(batches, batch)
+			batch = nil
+			size = a.jobFrameSize()
 		}
-		out[len(out)-1] = append(out[len(out)-1], s)
-		size += need
+		batch = append(batch, slot)
+		size += slotSize
 	}
-	return out
+
+	if len(batch) > 0 {
+		batches = append(batches, batch)
+	}
+	return batches
 }
 
 // dropOversized removes a slot from the auction if an award of that slot alone would exceed the frame size.
 func (a *Auction) dropOversized() {
-	a.open = slices.DeleteFunc(a.open, func(slot int) bool {
-		s := a.slots[slot]
-		if size := a.jobFrameSize() + s.frameSize(); size > wire.MaxFrame {
-			s.refuse("", refuse(CodeTooLarge, RetryNever, "the job specification is too large to send (%d bytes, limit %d)",
-				size, wire.MaxFrame))
-			s.done = true
+	for _, index := range a.openSlots {
+		slot := a.slots[index]
+		size := a.jobFrameSize() + slot.frameSize()
+		if size > wire.MaxFrame {
+			const format = "the job specification is too large to send (%d bytes, limit %d)"
+			slot.addRefusal(byAuctioneer, refuse(CodeTooLarge, RetryNever, format, size, wire.MaxFrame))
+			slot.done = true
 		}
-		return s.done
-	})
+	}
+	a.removeDoneSlots()
 }
 
 // jobFrameSize estimates the size in bytes of an award without any slot.
@@ -51,7 +57,9 @@ func (a *Auction) jobFrameSize() int { return awardOverhead + sizeInJSON(len(a.l
 // frameSize estimates how many bytes the slot adds to an award or to its response, whichever is larger.
 func (s *slotState) frameSize() int {
 	const escaped = 6 // bytes that JSON needs for a control character
-	return slotOverhead + sizeInJSON(max(typicalRecord, len(s.Record)+len(s.Pin))) + escaped*len(s.Reason) + len(s.ReasonCode)
+	recordBytes := max(typicalRecord, len(s.Record)+len(s.Pin))
+	reasonBytes := escaped*len(s.Reason) + len(s.ReasonCode)
+	return slotOverhead + sizeInJSON(recordBytes) + reasonBytes
 }
 
 // sizeInJSON returns the length of a byte slice of that size as a quoted base64 string.

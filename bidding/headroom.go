@@ -15,38 +15,57 @@ const headroomTolerance = 1.0 / 32
 
 // Headroom returns the free fraction of the node's scarcer resource, as the score term "fit" measures it before any new task is added.
 func (b *Bidder) Headroom() float64 {
-	in := fitnessInput{capacity: b.Ledger.capacity, used: b.Ledger.used, unreserved: b.Use.total() + b.presumedMemory(), busy: b.Use.CPUs}
-	return round4(in.headroom())
+	input := fitnessInput{
+		capacity:   b.Ledger.capacity,
+		used:       b.Ledger.used,
+		unreserved: b.unreservedMemory(),
+		busyCPUs:   b.Use.CPUs,
+	}
+	return round4(input.headroom())
 }
 
 // fitShare returns the weight of the score term "fit" as a fraction of all weights in the bid, or 0 if the bid has no such term.
 func (b *Bid) fitShare() float64 {
-	var fit, all float64
-	for _, t := range b.Terms {
-		all += t.Weight
-		if t.Name == fitTerm {
-			fit = t.Weight
+	var fitWeight, totalWeight float64
+	for _, term := range b.Terms {
+		totalWeight += term.Weight
+		if term.Name == fitTerm {
+			fitWeight = term.Weight
 		}
 	}
-	if fit <= 0 {
+
+	if fitWeight <= 0 {
 		return 0
 	}
-	return fraction(fit, all)
+	return fraction(fitWeight, totalWeight)
 }
 
-// requiredHeadroom returns the minimum headroom (free fraction of capacity) that the winner of a placement needs to keep its lead over
-// the runner-up, or 0 if no check is needed. See [AwardSlot.IfHeadroom]. Call it before the placement is awarded. Only a node's first
-// slot is checked, because that slot itself reduces the headroom.
-func (a *Auction) requiredHeadroom(p Placement) float64 {
-	b := a.bidders[p.Node]
-	share := b.bid.fitShare()
-	if a.requiredSpareMemory(p) == 0 || a.lot.Call.Job.Pack || b.awarded() > 0 || share == 0 {
+// requiredHeadroom returns the headroom (free fraction of capacity) that the winner of a placement needs to stay ahead of
+// the runner-up, or 0 if no check is needed. Call it before the placement is awarded.
+func (a *Auction) requiredHeadroom(placement Placement) float64 {
+	// Headroom is checked only together with spare memory.
+	if a.requiredSpareMemory(placement) == 0 {
+		return 0
+	}
+	if a.lot.Call.Job.Pack {
+		return 0 // the job prefers full nodes
+	}
+
+	// Only a node's first slot is checked, because that slot itself reduces the headroom.
+	winner := a.bidders[placement.Node]
+	if winner.awardCount() > 0 {
 		return 0
 	}
 
-	// Convert the lead in score to a lead in headroom.
-	lead := max(0, p.Score-p.RunnerUpScore) / share
-	return max(0, round4(b.headroom()-lead-headroomTolerance))
+	scorePerHeadroom := winner.bid.fitShare()
+	if scorePerHeadroom == 0 {
+		return 0
+	}
+
+	scoreLead := max(0, placement.Score-placement.RunnerUpScore)
+	headroomLead := scoreLead / scorePerHeadroom
+	required := round4(winner.headroom() - headroomLead - headroomTolerance)
+	return max(0, required)
 }
 
 // headroom returns the bidder's most recently reported headroom.
@@ -67,11 +86,11 @@ func (b *bidder) adjustedScores(scores []float64) []float64 {
 	}
 
 	loss := b.headroomLost * b.bid.fitShare()
-	scores = slices.Clone(scores)
-	for i := range scores {
-		scores[i] = max(0, round4(scores[i]-loss))
+	adjusted := slices.Clone(scores)
+	for i, original := range scores {
+		adjusted[i] = max(0, round4(original-loss))
 	}
-	return scores
+	return adjusted
 }
 
 // tieBreakBonus scales a node's [tieBreak] value to a score bonus between 0 and NearTie.

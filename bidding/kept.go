@@ -34,14 +34,19 @@ func (r WithheldCapacity) applicableTo(preceding int) WithheldCapacity {
 	return slices.DeleteFunc(slices.Clone(r), func(k Withholding) bool { return k.ExceptFirst })
 }
 
-// refusal returns a refusal if a new instance would need capacity that is withheld for a waiting task, and nil otherwise. The last
-// argument is the number of new instances that precede this one.
-func (r WithheldCapacity) refusal(need, free api.Resources, preceding int) *api.Refusal {
-	for _, k := range r.applicableTo(preceding) {
-		free = free.Sub(k.Resources).Max(api.Resources{})
-		if !need.Fits(free) {
-			return refuse(CodeRoomKept, RetryCapacity, "is reserving capacity for %s, %s", k.Task, k.Why)
+// refusal returns a refusal if a new instance would need capacity that is withheld for a waiting task, and nil otherwise.
+func (r WithheldCapacity) refusal(need, free api.Resources, precedingInstances int) *api.Refusal {
+	available := free
+	for _, withheld := range r.applicableTo(precedingInstances) {
+		available = nonNegative(available.Sub(withheld.Resources))
+		if !need.Fits(available) {
+			return refuse(CodeRoomKept, RetryCapacity, "is reserving capacity for %s, %s", withheld.Task, withheld.Why)
 		}
 	}
 	return nil
+}
+
+// withholdsCapacity reports whether the node withholds any capacity from a new instance, in favor of a more urgent task.
+func (b Bidder) withholdsCapacity(precedingInstances int) bool {
+	return len(b.Kept.applicableTo(precedingInstances)) > 0
 }

@@ -33,9 +33,14 @@ func (h *LatestSeq) Highest(key SeqKey) uint64 {
 // Note records the sequence number of a received award, and returns the highest number previously received for the key.
 func (h *LatestSeq) Note(key SeqKey, seq uint64) (before uint64) {
 	before = h.Highest(key)
-	if _, ok := h.recent[key]; !ok && len(h.recent) >= h.limit {
-		h.older, h.recent = h.recent, make(map[SeqKey]uint64, h.limit)
+
+	// If a new key does not fit, evict the older generation and start a new one.
+	_, exists := h.recent[key]
+	if !exists && len(h.recent) >= h.limit {
+		h.older = h.recent
+		h.recent = make(map[SeqKey]uint64, h.limit)
 	}
+
 	h.recent[key] = max(before, seq)
 	return before
 }

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -33,15 +34,23 @@ func (c Claim) key() []byte {
 	return strconv.AppendUint(slotPrefix(c.Job, c.Incarnation, c.Slot), c.Epoch, 10)
 }
 
+// isAtNodeLimit reports whether a node with that many tasks of the claim's job has reached the job's per-node limit.
+func (c Claim) isAtNodeLimit(tasks int) bool { return c.MaxPerNode > 0 && tasks >= c.MaxPerNode }
+
 // slotPrefix returns the key prefix of all claims of a slot. It is unambiguous because job names contain no slash.
 func slotPrefix(job string, incarnation int64, slot int) []byte {
-	return append(strconv.AppendInt(jobPrefix(job, incarnation), int64(slot), 10), '/')
+	key := jobPrefix(job, incarnation)
+	key = strconv.AppendInt(key, int64(slot), 10)
+	return append(key, '/')
 }
 
 // jobPrefix returns the key prefix of all claims of one incarnation of a job.
 func jobPrefix(job string, incarnation int64) []byte {
 	key := make([]byte, 0, len(job)+64) // leave space for the suffix: each recount builds thousands of keys
-	return append(strconv.AppendInt(append(append(key, job...), '/'), incarnation, 10), '/')
+	key = append(key, job...)
+	key = append(key, '/')
+	key = strconv.AppendInt(key, incarnation, 10)
+	return append(key, '/')
 }
 
 // portClaim is a port that a claim takes.
@@ -88,90 +97,109 @@ func (l Ledger) Used() api.Resources { return l.used }
 
 // Free returns what is left of the capacity. It is never negative.
 func (l Ledger) Free() api.Resources {
-	return l.capacity.Sub(l.used).Max(api.Resources{})
+	return nonNegative(l.capacity.Sub(l.used))
 }
+
+// nonNegative returns the resources with negative amounts replaced by zero.
+func nonNegative(r api.Resources) api.Resources { return r.Max(api.Resources{}) }
 
 // With returns a copy of the ledger with the claims added, whether or not they fit.
 func (l Ledger) With(claims ...Claim) Ledger {
-	l = l.initialized()
-	all, ports := l.claims.Txn(), l.ports.Txn()
-	for _, c := range claims {
-		c.Resources = c.Resources.Max(api.Resources{})
-		key := c.key()
-		if v, ok := all.Get(key); ok {
-			// Merge with the existing claim for the same attempt.
-			old := v.(Claim)
-			l.used = l.used.Sub(old.Resources)
-			c.Resources = c.Resources.Max(old.Resources)
-			c.Ports = append(append([]api.Port{}, old.Ports...), c.Ports...)
+	result := l.initialized()
+	claimsTxn := result.claims.Txn()
+	portsTxn := result.ports.Txn()
+
+	for _, claim := range claims {
+		claim.Resources = nonNegative(claim.Resources)
+		key := claim.key()
+
+		// Merge with an existing claim for the same attempt.
+		if value, ok := claimsTxn.Get(key); ok {
+			existing := value.(Claim)
+			result.used = result.used.Sub(existing.Resources)
+			claim.Resources = claim.Resources.Max(existing.Resources)
+			claim.Ports = slices.Concat(existing.Ports, claim.Ports)
 		}
 
-		l.used = l.used.Add(c.Resources)
-		all.Insert(key, c)
-		for _, p := range c.Ports {
-			ports.Insert(portKey(p, key), portClaim{p, c, string(key)})
+		result.used = result.used.Add(claim.Resources)
+		claimsTxn.Insert(key, claim)
+		for _, port := range claim.Ports {
+			portsTxn.Insert(portKey(port, key), portClaim{Port: port, claim: claim, claimKey: string(key)})
 		}
 	}
 
-	l.claims, l.ports = all.Commit(), ports.Commit()
-	return l
+	result.claims = claimsTxn.Commit()
+	result.ports = portsTxn.Commit()
+	return result
 }
 
 // Without returns a copy of the ledger with all claims of the slot removed, regardless of their epoch.
 func (l Ledger) Without(job string, incarnation int64, slot int) Ledger {
-	l = l.initialized()
+	result := l.initialized()
 	prefix := slotPrefix(job, incarnation, slot)
-	l.claims.Root().WalkPrefix(prefix, func(key []byte, v any) bool {
-		c := v.(Claim)
-		l.used = l.used.Sub(c.Resources)
-		for _, p := range c.Ports {
-			l.ports, _, _ = l.ports.Delete(portKey(p, key))
+
+	// Release the resources and ports of each claim.
+	result.claims.Root().WalkPrefix(prefix, func(key []byte, value any) (stop bool) {
+		claim := value.(Claim)
+		result.used = result.used.Sub(claim.Resources)
+		for _, port := range claim.Ports {
+			result.ports, _, _ = result.ports.Delete(portKey(port, key))
 		}
 		return false
 	})
-	l.claims, _ = l.claims.DeletePrefix(prefix)
-	return l
+
+	result.claims, _ = result.claims.DeletePrefix(prefix)
+	return result
 }
 
-// Fits returns nil if the claim can be added to the ledger, and a refusal otherwise. It checks resources, the per-node task limit and
-// host ports. If the ledger already has a claim for the same attempt, only the difference has to fit.
+// Fits returns nil if the claim can be added to the ledger, and a refusal otherwise. It checks resources, the per-node
+// task limit and host ports.
 func (l Ledger) Fits(claim Claim) *api.Refusal {
-	l = l.initialized()
+	ledger := l.initialized()
 	key := claim.key()
-	need := claim.Resources
-	if v, ok := l.claims.Get(key); ok {
-		need = need.Sub(v.(Claim).Resources).Max(api.Resources{})
-	}
 
-	if refusal := l.fitsFree(need); refusal != nil {
+	// If the ledger already has a claim for the same attempt, only the difference has to fit.
+	need := claim.Resources
+	if value, ok := ledger.claims.Get(key); ok {
+		existing := value.(Claim)
+		need = nonNegative(need.Sub(existing.Resources))
+	}
+	if refusal := ledger.fitsFree(need); refusal != nil {
 		return refusal
 	}
-	if claim.MaxPerNode > 0 && l.count(claim) >= claim.MaxPerNode {
+
+	if claim.isAtNodeLimit(ledger.countSiblings(claim)) {
 		return refuseMaxPerNode(claim)
 	}
-	for _, p := range claim.Ports {
-		if holder, taken := l.portHolder(p, key); taken {
-			return refuse(CodePortTaken, RetryCapacity, "port %s/%s is in use by %s", p.HostPort(), transport(p),
-				api.TaskID{Job: holder.Job, Index: holder.Slot})
+
+	for _, port := range claim.Ports {
+		if holder, taken := ledger.portHolder(port, key); taken {
+			task := api.TaskID{Job: holder.Job, Index: holder.Slot}
+			return refuse(CodePortTaken, RetryCapacity, "port %s/%s is in use by %s", port.HostPort(), transport(port), task)
 		}
 	}
 	return nil
 }
 
-// count returns the number of other claims in the ledger that belong to the same job as the given claim. If the job has no per-node
-// limit, it returns 0 without counting.
-func (l Ledger) count(c Claim) (n int) {
-	if c.MaxPerNode == 0 {
+// countSiblings counts the other claims of the same job, for checking the per-node limit. If the job has no such limit,
+// it returns 0 without counting.
+func (l Ledger) countSiblings(claim Claim) int {
+	if claim.MaxPerNode == 0 {
 		return 0
 	}
-	own := c.key()
-	l.initialized().claims.Root().WalkPrefix(jobPrefix(c.Job, c.Incarnation), func(key []byte, _ any) bool {
-		if !bytes.Equal(key, own) {
-			n++
+
+	ownKey := claim.key()
+	prefix := jobPrefix(claim.Job, claim.Incarnation)
+	claims := l.initialized().claims
+
+	count := 0
+	claims.Root().WalkPrefix(prefix, func(key []byte, _ any) (stop bool) {
+		if !bytes.Equal(key, ownKey) {
+			count++
 		}
 		return false
 	})
-	return n
+	return count
 }
 
 // refuseMaxPerNode returns the refusal for a claim that would exceed its job's per-node task limit.
@@ -202,21 +230,26 @@ func (l Ledger) fitsFree(need api.Resources) *api.Refusal {
 	return refuse(CodeNoRoom, RetryCapacity, "%s", reason)
 }
 
-// portHolder returns a claim whose host port collides with the given port. It ignores the claim with the given key.
-func (l Ledger) portHolder(p api.Port, key []byte) (found Claim, taken bool) {
-	l.ports.Root().WalkPrefix(portPrefix(p), func(_ []byte, v any) bool {
-		h := v.(portClaim)
-		taken = h.claimKey != string(key) && h.Collides(p)
-		found = h.claim
-		return taken
+// portHolder returns a claim whose host port collides with the given port. It ignores the claim with ownKey.
+func (l Ledger) portHolder(port api.Port, ownKey []byte) (holder Claim, taken bool) {
+	l.ports.Root().WalkPrefix(portPrefix(port), func(_ []byte, value any) (stop bool) {
+		other := value.(portClaim)
+		if other.claimKey == string(ownKey) || !other.Collides(port) {
+			return false
+		}
+
+		holder = other.claim
+		taken = true
+		return true
 	})
-	return found, taken
+	return holder, taken
 }
 
 // initialized returns the ledger with its trees allocated. This makes the zero Ledger usable as a node without capacity.
 func (l Ledger) initialized() Ledger {
 	if l.claims == nil {
-		l.claims, l.ports = iradix.New(), iradix.New()
+		l.claims = iradix.New()
+		l.ports = iradix.New()
 	}
 	return l
 }

@@ -2,9 +2,7 @@ package bidding
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/exitae337/orchestergo/api"
 )
@@ -31,29 +29,28 @@ type Preemption struct {
 
 // PreemptionOf summarizes the cost of stopping the victims. Victims that are already stopping cost nothing. The score is left unset.
 func PreemptionOf(victims []Victim) Preemption {
-	p := Preemption{Priority: -api.MaxPriority}
+	cost := Preemption{Priority: -api.MaxPriority} // start from the lowest priority
 	var names []string
-	for _, v := range victims {
-		if v.Leaving {
+	for _, victim := range victims {
+		if victim.Leaving {
 			continue
 		}
-		p.Priority = max(p.Priority, v.Priority)
-		p.HasData = p.HasData || v.HasData
-		p.IsLast = p.IsLast || v.IsLast
-		p.Repeats = max(p.Repeats, v.Repeats)
-		for _, t := range v.Tasks {
-			names = append(names, api.TaskID{Job: t.Job, Index: t.Slot}.Slot())
+
+		cost.Priority = max(cost.Priority, victim.Priority)
+		cost.Repeats = max(cost.Repeats, victim.Repeats)
+		cost.HasData = cost.HasData || victim.HasData
+		cost.IsLast = cost.IsLast || victim.IsLast
+		for _, task := range victim.Tasks {
+			id := api.TaskID{Job: task.Job, Index: task.Slot}
+			names = append(names, id.Slot())
 		}
 	}
 
 	const maxListed = 3
 	slices.Sort(names)
-	p.Stops = len(names)
-	p.Names = strings.Join(names[:min(maxListed, len(names))], ", ")
-	if len(names) > maxListed {
-		p.Names += fmt.Sprintf(" and %d more", len(names)-maxListed)
-	}
-	return p
+	cost.Stops = len(names)
+	cost.Names = joinNames(names, maxListed)
+	return cost
 }
 
 // String names the victims for users: "in place of worker.1, worker.4".
@@ -70,35 +67,47 @@ func (p Preemption) Compare(other Preemption) int {
 
 // compareLoss compares two offers like Compare, but ignores their scores. It also returns a clause that tells users why the worse offer
 // lost, or "" for a tie.
-func (p Preemption) compareLoss(q Preemption) (order int, why string) {
-	for _, rule := range []struct {
-		order int
-		why   string
-	}{
-		{FalseFirst(p.HasData, q.HasData), "which would stop a task with data"},
-		{cmp.Compare(p.Priority, q.Priority), "which would stop a higher-priority task"},
-		{FalseFirst(p.IsLast, q.IsLast), "which would stop the last task of a service"},
-		{cmp.Compare(p.Repeats, q.Repeats), "which would preempt the same task again"},
-		{cmp.Compare(p.Stops, q.Stops), "which would stop more tasks"},
-		{cmp.Compare(p.Shortfall, q.Shortfall), shortOfMemory},
-	} {
-		if rule.order != 0 {
-			return rule.order, rule.why
-		}
+func (p Preemption) compareLoss(other Preemption) (int, string) {
+	if order := FalseFirst(p.HasData, other.HasData); order != 0 {
+		return order, "which would stop a task with data"
+	}
+	if order := cmp.Compare(p.Priority, other.Priority); order != 0 {
+		return order, "which would stop a higher-priority task"
+	}
+	if order := FalseFirst(p.IsLast, other.IsLast); order != 0 {
+		return order, "which would stop the last task of a service"
+	}
+	if order := cmp.Compare(p.Repeats, other.Repeats); order != 0 {
+		return order, "which would preempt the same task again"
+	}
+	if order := cmp.Compare(p.Stops, other.Stops); order != 0 {
+		return order, "which would stop more tasks"
+	}
+	if order := cmp.Compare(p.Shortfall, other.Shortfall); order != 0 {
+		return order, shortOfMemory
 	}
 	return 0, ""
 }
 
-// lacksOnlyCapacity reports whether nothing but CPU or memory could keep the node from taking the claim, so that preemption would help. The
-// last argument is the number of new instances that precede this one. A node never preempts to free a port, or while it withholds
-// capacity for a more urgent task.
-func (b Bidder) lacksOnlyCapacity(claim Claim, preceding int) bool {
-	portTaken := preceding > 0 && len(claim.Ports) > 0
-	tooMany := claim.MaxPerNode > 0 && b.Ledger.count(claim)+preceding >= claim.MaxPerNode
+// lacksOnlyCapacity reports whether the node could take the claim if it had more CPU and memory, so that preemption would
+// help. The node is assumed to get precedingInstances new instances of the job first.
+func (b Bidder) lacksOnlyCapacity(claim Claim, precedingInstances int) bool {
+	// A preceding instance takes the host ports, and a node never preempts to free a port.
+	if precedingInstances > 0 && len(claim.Ports) > 0 {
+		return false
+	}
+
+	tasks := b.Ledger.countSiblings(claim) + precedingInstances
+	if claim.isAtNodeLimit(tasks) {
+		return false
+	}
+	if b.withholdsCapacity(precedingInstances) {
+		return false
+	}
 
 	// With the resources cleared, Fits checks only ports and the per-node limit.
 	claim.Resources = api.Resources{}
-	return !portTaken && !tooMany && len(b.Kept.applicableTo(preceding)) == 0 && b.Ledger.Fits(claim) == nil
+	return b.Ledger.Fits(claim) == nil
 }
 
 // victims returns the tasks that the node may preempt for the job.
@@ -111,118 +120,181 @@ func (b Bidder) victims() []Victim {
 
 // preemptions returns offers to run the instances that do not fit into free capacity, by stopping lower-priority tasks. It returns nil
 // unless the call allows preemption and capacity is what limited the bid.
-func (c bidBuilder) preemptions() (offers []Preemption) {
-	if !c.call.MayPreempt || c.bid.Refusal == nil || c.bid.Refusal.Code != CodeNoRoom {
+func (c *bidBuilder) preemptions() []Preemption {
+	if !c.call.MayPreempt {
+		return nil
+	}
+	limitedByCapacity := c.bid.Refusal != nil && c.bid.Refusal.Code == CodeNoRoom
+	if !limitedByCapacity {
 		return nil
 	}
 
-	// The receiver is a copy. Clone its slices too, so that scoring leaves the real bid unchanged.
-	c.bid.Scores = slices.Clone(c.bid.Scores)
-	c.bid.LaterTerms = slices.Clone(c.bid.LaterTerms)
+	// Score on a copy, so that the real bid is unchanged.
+	trial := *c
+	trial.bid.Scores = slices.Clone(c.bid.Scores)
+	trial.bid.LaterTerms = slices.Clone(c.bid.LaterTerms)
+	return trial.addByPreempting()
+}
 
+// addByPreempting adds instances for as long as stopping other tasks frees enough capacity. It returns an offer for each.
+func (c *bidBuilder) addByPreempting() []Preemption {
 	claim := c.claim(c.call.Slots[0])
 	candidates := c.bidder.victims()
-	wanted := min(len(c.call.Slots)-len(c.ownOldSlots()), c.instances+maxPreemptions)
-	for c.instances < wanted && c.bidder.lacksOnlyCapacity(claim, c.instances) {
-		c.used = c.used.Add(claim.Resources)
-		chosen, rest, ok := ChooseVictims(c.used.Sub(c.bidder.Ledger.capacity), candidates)
-		if !ok {
+	newSlots := len(c.call.Slots) - len(c.ownOldSlots())
+
+	var offers []Preemption
+	for c.instances < newSlots && len(offers) < maxPreemptions {
+		if !c.bidder.lacksOnlyCapacity(claim, c.instances) {
 			break
 		}
 
-		candidates = rest
-		c.used = c.used.Sub(TotalReserved(chosen...))
-		terms := c.addScore()
-
-		p := PreemptionOf(chosen)
-		if len(offers) < maxRecordPreemptions {
-			p.Terms = terms
+		shortage := c.used.Add(claim.Resources).Sub(c.bidder.Ledger.capacity)
+		victims, spared, ok := ChooseVictims(shortage, candidates)
+		if !ok {
+			break
 		}
-		p.Score = c.bid.Scores[c.instances-1]
-		p.Volumes = c.bid.volumes()
-		p.Shortfall = Shortfall(c.call.Size, c.bidder.Ledger.capacity.Sub(c.used).Add(claim.Resources).Memory-c.bidder.Use.total())
-		offers = append(offers, p)
+		candidates = spared
+
+		preemption := c.addInPlaceOf(victims)
+		if len(offers) >= maxRecordPreemptions {
+			preemption.Terms = nil // the auction record would not keep them
+		}
+		offers = append(offers, preemption)
 	}
 	return offers
 }
 
-// decideByPreemption accepts a claim that does not fit, provided that the node can preempt enough tasks for it. Otherwise it returns the
-// given refusal.
-func decideByPreemption(claim Claim, b Bidder, refusal Verdict) Verdict {
-	if !b.lacksOnlyCapacity(claim, 0) {
-		return refusal
+// addInPlaceOf scores one more instance as if the victims were stopped, and returns the resulting offer.
+func (c *bidBuilder) addInPlaceOf(victims []Victim) Preemption {
+	usedAfterStop := c.used.Sub(TotalReserved(victims...))
+	freeAfterStop := c.bidder.Ledger.capacity.Sub(usedAfterStop)
+	spareMemory := freeAfterStop.Memory - c.bidder.Use.total()
+
+	c.used = usedAfterStop.Add(c.call.Job.Resources)
+	terms := c.addScore()
+
+	preemption := PreemptionOf(victims)
+	preemption.Terms = terms
+	preemption.Score = c.lastScore()
+	preemption.Volumes = c.bid.volumes()
+	preemption.Shortfall = Shortfall(c.call.Size, spareMemory)
+	return preemption
+}
+
+// victimsFor chooses the tasks to preempt so that the claim fits. It returns false if preemption cannot make it fit.
+func (b Bidder) victimsFor(claim Claim) ([]Victim, bool) {
+	const precedingInstances = 0 // slots that were accepted earlier are already in the ledger
+	if !b.lacksOnlyCapacity(claim, precedingInstances) {
+		return nil, false
 	}
-	chosen, _, ok := ChooseVictims(b.Ledger.used.Add(claim.Resources).Sub(b.Ledger.capacity), b.victims())
-	if !ok {
-		return refusal
-	}
-	return Verdict{Accept: true, Victims: chosen}
+
+	shortage := b.Ledger.used.Add(claim.Resources).Sub(b.Ledger.capacity)
+	victims, _, ok := ChooseVictims(shortage, b.victims())
+	return victims, ok
 }
 
 // mayPreemptFor reports whether the bidder has an unused preemption offer that may be used for the slot.
-func (b *bidder) mayPreemptFor(s *slotState) bool {
-	return s.MayPreempt && b.withdrawn == nil && b.usedPreemptions < len(b.bid.Preemptions) && !slices.Contains(s.Barred, b.ID)
+func (b *bidder) mayPreemptFor(slot *slotState) bool {
+	if !slot.MayPreempt {
+		return false
+	}
+	if b.exclusion != nil || slices.Contains(slot.Barred, b.ID) {
+		return false
+	}
+	return b.usedPreemptions < len(b.bid.Preemptions)
 }
 
-// volumesByPreempting returns the largest share of the job's new volumes among the nodes that offer to preempt for the first open slot.
-// Checking one slot is enough, because slots with such volumes are auctioned one at a time.
-func (a *Auction) volumesByPreempting() (most float64) {
-	for _, b := range a.order {
-		if b.mayPreemptFor(a.slots[a.open[0]]) {
-			most = max(most, b.bid.Preemptions[0].Volumes)
+// volumesByPreempting returns the largest share of the job's new volumes among the nodes that offer to preempt.
+func (a *Auction) volumesByPreempting() float64 {
+	// Checking one slot is enough, because slots with such volumes are auctioned one at a time.
+	slot := a.slots[a.openSlots[0]]
+
+	largest := 0.0
+	for _, node := range a.bidderList {
+		if node.mayPreemptFor(slot) {
+			largest = max(largest, node.bid.Preemptions[0].Volumes)
 		}
 	}
-	return most
+	return largest
 }
 
-// allocatePreempting matches the open slots that may preempt with the bidders' preemption offers. It prefers nodes that already have
-// the job's volumes, then the zone with the fewest instances (if the job is spread over a label), and then the better offer.
-func (a *Auction) allocatePreempting() (placed []Placement) {
+// preemptor is a bidder together with its next unused preemption offer.
+type preemptor struct {
+	node          *bidder
+	offer         *Preemption
+	zoneInstances int // instances of the job in the node's zone; 0 unless the job is spread over a label
+}
+
+// allocatePreempting assigns each open slot that may preempt to the bidder with the best preemption offer.
+func (a *Auction) allocatePreempting() []Placement {
 	zones := a.instancesByZone()
-	taken := map[*bidder]int{}
-	unusedOffers := func(b *bidder) []Preemption { return b.bid.Preemptions[b.usedPreemptions+taken[b]:] }
-	for _, slot := range a.open {
-		s := a.slots[slot]
-		eligible := slices.DeleteFunc(slices.Clone(a.order), func(b *bidder) bool {
-			return !b.mayPreemptFor(s) || len(unusedOffers(b)) == 0
-		})
-		if len(eligible) == 0 {
+	wins := map[*bidder]int{}
+
+	var placed []Placement
+	for _, slot := range a.openSlots {
+		ranked := a.rankPreemptors(a.slots[slot], wins, zones)
+		if len(ranked) == 0 {
 			continue
 		}
 
-		slices.SortFunc(eligible, func(x, y *bidder) int {
-			p, q := unusedOffers(x)[0], unusedOffers(y)[0]
-			return cmp.Or(cmp.Compare(q.Volumes, p.Volumes), zones[x.Zone]-zones[y.Zone], p.Compare(q),
-				cmp.Compare(tieBreak(a.lot.Seed, x.ID), tieBreak(a.lot.Seed, y.ID)))
-		})
-
-		best := eligible[0]
-		p := Placement{Slot: slot, Node: best.ID, Score: unusedOffers(best)[0].Score, Preemption: &unusedOffers(best)[0]}
-		if len(eligible) > 1 {
-			second := unusedOffers(eligible[1])[0]
-			p.RunnerUp = eligible[1].ID
-			p.RunnerUpScore = second.Score
-			p.Outranked = p.Preemption.outranks(second, zones[best.Zone] != zones[eligible[1].Zone])
+		winner := ranked[0]
+		placement := Placement{Slot: slot, Node: winner.node.ID, Score: winner.offer.Score, Preemption: winner.offer}
+		if len(ranked) > 1 {
+			runnerUp := ranked[1]
+			placement.RunnerUp = runnerUp.node.ID
+			placement.RunnerUpScore = runnerUp.offer.Score
+			placement.Outranked = winner.outranks(runnerUp)
 		}
-		placed = append(placed, p)
+		placed = append(placed, placement)
 
-		taken[best]++
+		wins[winner.node]++
 		if zones != nil {
-			zones[best.Zone]++
+			zones[winner.node.Zone]++
 		}
 	}
 	return placed
 }
 
-// outranks explains to users why this offer beat the loser for a reason other than its score. The result is a clause to follow the
-// losing node's name, or "". The flag tells whether the two nodes' zones have different instance counts.
-func (p Preemption) outranks(loser Preemption, zonesDiffer bool) string {
-	switch {
-	case p.Volumes != loser.Volumes:
+// rankPreemptors returns the bidders that can preempt for the slot, best first. The wins are the offers of each bidder
+// that are already allocated but not yet awarded.
+func (a *Auction) rankPreemptors(slot *slotState, wins map[*bidder]int, zones map[string]int) []preemptor {
+	var ranked []preemptor
+	for _, node := range a.bidderList {
+		if !node.mayPreemptFor(slot) {
+			continue
+		}
+
+		used := node.usedPreemptions + wins[node]
+		unused := node.bid.Preemptions[used:]
+		if len(unused) > 0 {
+			ranked = append(ranked, preemptor{node: node, offer: &unused[0], zoneInstances: zones[node.Zone]})
+		}
+	}
+
+	slices.SortFunc(ranked, a.comparePreemptors)
+	return ranked
+}
+
+// comparePreemptors prefers the node with more of the job's volumes, then the zone with fewer instances, and then the
+// better offer.
+func (a *Auction) comparePreemptors(x, y preemptor) int {
+	return cmp.Or(
+		cmp.Compare(y.offer.Volumes, x.offer.Volumes),
+		cmp.Compare(x.zoneInstances, y.zoneInstances),
+		x.offer.Compare(*y.offer),
+		cmp.Compare(tieBreak(a.lot.Seed, x.node.ID), tieBreak(a.lot.Seed, y.node.ID)),
+	)
+}
+
+// outranks explains to users why this bidder beat the loser. The result is a clause to follow the losing node's name,
+// or "" if the score decided.
+func (p preemptor) outranks(loser preemptor) string {
+	if p.offer.Volumes != loser.offer.Volumes {
 		return lacksVolumes
-	case zonesDiffer:
+	}
+	if p.zoneInstances != loser.zoneInstances {
 		return "whose zone has more tasks of the job"
 	}
-	_, why := p.compareLoss(loser)
+	_, why := p.offer.compareLoss(*loser.offer)
 	return why
 }

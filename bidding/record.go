@@ -16,15 +16,17 @@ const maxRecordPreemptions = 4
 
 // Record returns the auction's record so far: the nodes that were asked, their bids, and the awards. Bids are sorted best first.
 func (a *Auction) Record(now time.Time) api.Sheet {
+	// Phases that are still running are measured up to now.
+	auctionEnd := now
 	if a.Done() {
-		now = a.ended
+		auctionEnd = a.ended
 	}
-	closed := a.biddingClosed
-	if closed.IsZero() {
-		closed = now
+	biddingEnd := a.biddingClosed
+	if a.isBiddingOpen() {
+		biddingEnd = auctionEnd
 	}
 
-	s := api.Sheet{
+	return api.Sheet{
 		ID:             a.lot.ID,
 		Job:            a.lot.Call.Job.Name,
 		Life:           a.lot.Call.Incarnation,
@@ -34,99 +36,137 @@ func (a *Auction) Record(now time.Time) api.Sheet {
 		AuctioneerName: a.lot.AuctioneerName,
 		StartedAt:      a.started,
 		Known:          a.lot.Known,
-		Bids:           make([]api.SheetBid, 0, len(a.order)),
+		Bids:           a.recordBids(),
 		NotAsked:       a.notAsked(),
 		Awards:         append([]api.SheetRow{}, a.rows...),
-		CallMS:         milliseconds(closed.Sub(a.started)),
-		AwardMS:        milliseconds(now.Sub(closed)),
-		TotalMS:        milliseconds(now.Sub(a.started)),
+		CallMS:         milliseconds(biddingEnd.Sub(a.started)),
+		AwardMS:        milliseconds(auctionEnd.Sub(biddingEnd)),
+		TotalMS:        milliseconds(auctionEnd.Sub(a.started)),
 	}
-
-	for _, b := range a.order {
-		s.Bids = append(s.Bids, b.recordBid(a.lot.Call.Size))
-	}
-
-	// Rank each bid by its first offer. The value -1 puts bids without a score last.
-	firstOffer := func(b api.SheetBid) offer {
-		o := offer{node: b.Node, score: -1, volumes: -1, tie: tieBreak(a.lot.Seed, b.Node)}
-		if len(b.Scores) > 0 {
-			bid := &a.bidders[b.Node].bid
-			o.score = b.Scores[0]
-			o.volumes = bid.volumes()
-			o.shortfall = Shortfall(a.lot.Call.Size, bid.Spare)
-		}
-		return o
-	}
-	slices.SortFunc(s.Bids, func(x, y api.SheetBid) int { return firstOffer(x).compare(firstOffer(y)) })
-	return s
 }
 
-// notAsked returns the nodes that were not asked.
+// recordBids returns the bids for the auction record, ranked by their first offers.
+func (a *Auction) recordBids() []api.SheetBid {
+	bids := make([]api.SheetBid, 0, len(a.bidderList))
+	for _, node := range a.bidderList {
+		bids = append(bids, node.recordBid(a.lot.Call.Size))
+	}
+
+	slices.SortFunc(bids, func(x, y api.SheetBid) int {
+		return a.firstOffer(x.Node).compare(a.firstOffer(y.Node))
+	})
+	return bids
+}
+
+// firstOffer returns a bidder's offer for its first instance. A bid without scores gets an offer that ranks last.
+func (a *Auction) firstOffer(node api.NodeID) offer {
+	bid := &a.bidders[node].bid
+	tie := tieBreak(a.lot.Seed, node)
+	if len(bid.Scores) == 0 {
+		return offer{node: node, score: -1, volumes: -1, tie: tie}
+	}
+
+	return offer{
+		node:      node,
+		score:     bid.Scores[0],
+		volumes:   bid.volumes(),
+		shortfall: Shortfall(a.lot.Call.Size, bid.Spare),
+		tie:       tie,
+	}
+}
+
+// notAsked returns the nodes that were not asked in any round.
 func (a *Auction) notAsked() []api.NotAsked {
-	return slices.DeleteFunc(append([]api.NotAsked{}, a.lot.NotAsked...), func(n api.NotAsked) bool { return a.bidders[n.Node] != nil })
+	nodes := make([]api.NotAsked, 0, len(a.lot.NotAsked))
+	for _, skipped := range a.lot.NotAsked {
+		if a.bidders[skipped.Node] == nil {
+			nodes = append(nodes, skipped)
+		}
+	}
+	return nodes
 }
 
-// recordBid returns the bidder's entry in the auction record, with long lists truncated. The size is the expected memory use of one
-// task.
-func (b *bidder) recordBid(size api.Bytes) api.SheetBid {
+// recordBid returns the bidder's entry in the auction record, with long lists truncated.
+func (b *bidder) recordBid(taskSize api.Bytes) api.SheetBid {
+	bid := &b.bid
+	regularScores, _ := bid.splitScores()
 	entry := api.SheetBid{
 		Node:      b.ID,
 		NodeName:  b.Name,
-		Scores:    append([]float64{}, b.bid.Scores[:min(maxRecordScores, len(b.bid.Scores))]...),
-		Terms:     append([]api.Term{}, b.bid.Terms...),
-		Free:      b.bid.Free,
-		HasImage:  b.bid.HasImage,
-		StopFirst: len(b.bid.StopFirst) > 0,
-		Refusal:   b.bid.Refusal,
-		TookMS:    milliseconds(b.took),
-		Overfills: len(b.bid.Scores) > len(b.bid.StopFirst) && size > b.bid.Spare,
+		Scores:    append([]float64{}, firstN(bid.Scores, maxRecordScores)...),
+		Terms:     append([]api.Term{}, bid.Terms...),
+		Free:      bid.Free,
+		HasImage:  bid.HasImage,
+		StopFirst: len(bid.StopFirst) > 0,
+		Refusal:   b.recordRefusal(),
+		TookMS:    milliseconds(b.latency),
+		Overfills: len(regularScores) > 0 && taskSize > bid.Spare,
 	}
 
-	for _, values := range b.bid.LaterTerms[:min(maxRecordScores-1, len(b.bid.LaterTerms))] {
-		entry.LaterTerms = append(entry.LaterTerms, values[:min(len(values), len(entry.Terms))])
+	// LaterTerms begins with the second score.
+	for _, values := range firstN(bid.LaterTerms, maxRecordScores-1) {
+		entry.LaterTerms = append(entry.LaterTerms, firstN(values, len(entry.Terms)))
 	}
-	for _, p := range b.bid.Preemptions[:min(maxRecordPreemptions, len(b.bid.Preemptions))] {
+
+	for _, preemption := range firstN(bid.Preemptions, maxRecordPreemptions) {
 		entry.Preemptions = append(entry.Preemptions, api.SheetPreemption{
-			Score: p.Score, Terms: p.Terms, Stops: p.Names, Priority: p.Priority,
+			Score:    preemption.Score,
+			Terms:    preemption.Terms,
+			Stops:    preemption.Names,
+			Priority: preemption.Priority,
 		})
-	}
-
-	if entry.Refusal == nil {
-		entry.Refusal = b.refusal()
-	}
-	if len(b.bid.Preemptions) > 0 && entry.Refusal != nil {
-		refusal := *entry.Refusal
-		refusal.Reason += "; would run the task " + b.bid.Preemptions[0].String()
-		entry.Refusal = &refusal
-	}
-	if b.late && entry.Refusal == nil {
-		entry.Refusal = refuseFor(time.Second, CodeNoAnswer, "bid after the deadline")
 	}
 	return entry
 }
 
+// recordRefusal returns the refusal that the auction record shows for the bidder, or nil.
+func (b *bidder) recordRefusal() *api.Refusal {
+	// The bidder's own reason takes precedence over the auctioneer's.
+	if b.bid.Refusal != nil {
+		return b.withPreemptionNote(b.bid.Refusal)
+	}
+	if refusal := b.refusal(); refusal != nil {
+		return b.withPreemptionNote(refusal)
+	}
+	if b.late {
+		return refuseFor(time.Second, CodeNoAnswer, "bid after the deadline")
+	}
+	return nil
+}
+
+// withPreemptionNote returns the refusal with the bidder's first preemption offer, if any, added to its reason.
+func (b *bidder) withPreemptionNote(refusal *api.Refusal) *api.Refusal {
+	if len(b.bid.Preemptions) == 0 {
+		return refusal
+	}
+
+	annotated := *refusal
+	annotated.Reason += "; would run the task " + b.bid.Preemptions[0].String()
+	return &annotated
+}
+
 // recordRow returns the row of the auction record for a slot that is about to be awarded.
-func (a *Auction) recordRow(p Placement) api.SheetRow {
-	r := api.SheetRow{
-		Slot:          p.Slot,
-		Epoch:         a.slots[p.Slot].Epoch,
-		Node:          p.Node,
-		NodeName:      a.bidders[p.Node].Name,
-		Score:         p.Score,
-		RunnerUp:      p.RunnerUp,
-		RunnerUpScore: p.RunnerUpScore,
-		Outranked:     p.Outranked,
+func (a *Auction) recordRow(placement Placement) api.SheetRow {
+	row := api.SheetRow{
+		Slot:          placement.Slot,
+		Epoch:         a.slots[placement.Slot].Epoch,
+		Node:          placement.Node,
+		NodeName:      a.bidders[placement.Node].Name,
+		Score:         placement.Score,
+		RunnerUp:      placement.RunnerUp,
+		RunnerUpScore: placement.RunnerUpScore,
+		Outranked:     placement.Outranked,
 		Outcome:       "silent", // until answered
 	}
 
-	if p.Preemption != nil {
-		r.Preempts = true
-		r.Reason = p.Preemption.String()
+	if placement.Preemption != nil {
+		row.Preempts = true
+		row.Reason = placement.Preemption.String()
 	}
-	if b := a.bidders[p.RunnerUp]; b != nil {
-		r.RunnerUpName = b.Name
+	if runnerUp := a.bidders[placement.RunnerUp]; runnerUp != nil {
+		row.RunnerUpName = runnerUp.Name
 	}
-	return r
+	return row
 }
 
 func milliseconds(d time.Duration) float64 { return float64(d.Microseconds()) / 1000 }

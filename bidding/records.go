@@ -29,24 +29,27 @@ func NewAuctionRecords() *AuctionRecords {
 
 // Add stores an auction record, and evicts the oldest records if the store is over its limits. The new record is never evicted by this
 // call.
-func (k *AuctionRecords) Add(s api.Sheet) {
+func (k *AuctionRecords) Add(record api.Sheet) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 
-	if _, ok := k.byID[s.ID]; ok {
+	if _, ok := k.byID[record.ID]; ok {
 		return
 	}
 
-	k.order = append(k.order, s.ID)
-	k.byID[s.ID] = s
-	k.rows += recordSize(s)
+	k.order = append(k.order, record.ID)
+	k.byID[record.ID] = record
+	k.rows += recordSize(record)
 
-	for len(k.order) > 1 && (len(k.order) > maxRecords || k.rows > maxRows) {
-		k.rows -= recordSize(k.byID[k.order[0]])
-		delete(k.byID, k.order[0])
+	for len(k.order) > 1 && k.isOverLimit() {
+		oldest := k.order[0]
+		k.rows -= recordSize(k.byID[oldest])
+		delete(k.byID, oldest)
 		k.order = slices.Delete(k.order, 0, 1)
 	}
 }
+
+func (k *AuctionRecords) isOverLimit() bool { return len(k.order) > maxRecords || k.rows > maxRows }
 
 func recordSize(s api.Sheet) int { return len(s.Slots) + len(s.Awards) }
 
@@ -63,24 +66,27 @@ func (k *AuctionRecords) Get(id string) (api.Sheet, bool) {
 func (k *AuctionRecords) Of(job string, incarnation int64, slot int) []api.Sheet {
 	k.mu.RLock()
 	defer k.mu.RUnlock()
-	var out []api.Sheet
+
+	var records []api.Sheet
 	for _, id := range slices.Backward(k.order) {
-		if s := k.byID[id]; s.Job == job && s.Life == incarnation && slices.Contains(s.Slots, slot) {
-			out = append(out, s)
+		record := k.byID[id]
+		sameJob := record.Job == job && record.Life == incarnation
+		if sameJob && slices.Contains(record.Slots, slot) {
+			records = append(records, record)
 		}
 	}
-	return out
+	return records
 }
 
 // RecordForSlot trims an auction record to the parts about one slot, so that it fits into a message.
-func RecordForSlot(s api.Sheet, slot int) api.Sheet {
-	s.Slots = []int{slot}
-	rows := []api.SheetRow{}
-	for _, row := range s.Awards {
+func RecordForSlot(record api.Sheet, slot int) api.Sheet {
+	trimmed := record
+	trimmed.Slots = []int{slot}
+	trimmed.Awards = []api.SheetRow{}
+	for _, row := range record.Awards {
 		if row.Slot == slot {
-			rows = append(rows, row)
+			trimmed.Awards = append(trimmed.Awards, row)
 		}
 	}
-	s.Awards = rows
-	return s
+	return trimmed
 }

@@ -50,6 +50,9 @@ type NodeRefusal struct {
 	Refusal api.Refusal
 }
 
+// byAuctioneer is the [NodeRefusal.Node] of a refusal that the auctioneer itself made.
+const byAuctioneer api.NodeID = ""
+
 // SlotEpoch is one epoch of a slot.
 type SlotEpoch struct {
 	Slot  int
@@ -58,32 +61,36 @@ type SlotEpoch struct {
 
 // Result returns how the auction ended. Call it once the auction is done.
 func (a *Auction) Result() Result {
-	r := Result{Auction: a.lot.ID}
 	general := a.generalRefusals()
-	common := a.unplacedSlot(0, general) // made once: thousands of slots can be left for the same reasons
 
-	for _, slot := range a.lot.Call.Slots {
-		o := a.slots[slot]
-		if o.unanswered > 0 {
-			r.Unanswered = append(r.Unanswered, SlotEpoch{Slot: slot, Epoch: o.unanswered})
+	// Build this explanation only once: thousands of slots can be unplaced for the same reasons.
+	generalSummary := a.summarizeRefusals(general)
+
+	result := Result{Auction: a.lot.ID}
+	for _, index := range a.lot.Call.Slots {
+		slot := a.slots[index]
+		if slot.unansweredEpoch > 0 {
+			result.Unanswered = append(result.Unanswered, SlotEpoch{Slot: index, Epoch: slot.unansweredEpoch})
 		}
-		switch {
-		case o.placed != nil:
-			r.Placed = append(r.Placed, *o.placed)
-		case len(o.refusals) == 0:
-			common.Slot = slot
-			r.Unplaced = append(r.Unplaced, common)
-		default:
-			r.Unplaced = append(r.Unplaced, a.unplacedSlot(slot, overrideRefusals(general, o.refusals)))
+		if slot.placed != nil {
+			result.Placed = append(result.Placed, *slot.placed)
+			continue
 		}
+
+		unplaced := generalSummary
+		if len(slot.refusals) > 0 {
+			unplaced = a.summarizeRefusals(overrideRefusals(general, slot.refusals))
+		}
+		unplaced.Slot = index
+		result.Unplaced = append(result.Unplaced, unplaced)
 	}
-	return r
+	return result
 }
 
 // generalRefusals returns the refusals that apply to every slot: for each bidder, the reason why it accepts no more tasks.
 func (a *Auction) generalRefusals() []NodeRefusal {
 	var out []NodeRefusal
-	for _, b := range a.order {
+	for _, b := range a.bidderList {
 		if refusal := b.refusal(); refusal != nil {
 			out = append(out, NodeRefusal{Node: b.ID, Refusal: *refusal})
 		}
@@ -94,8 +101,8 @@ func (a *Auction) generalRefusals() []NodeRefusal {
 // refusal returns why the bidder accepts no more slots, or nil.
 func (b *bidder) refusal() *api.Refusal {
 	switch {
-	case b.withdrawn != nil:
-		return b.withdrawn
+	case b.exclusion != nil:
+		return b.exclusion
 	case !b.answered:
 		return refuseFor(time.Second, CodeNoAnswer, "did not bid in time")
 	}
@@ -105,34 +112,58 @@ func (b *bidder) refusal() *api.Refusal {
 // overrideRefusals merges the general refusals with the refusals of one slot, and returns a new list. If a node appears in both, its
 // refusal of the slot wins.
 func overrideRefusals(general, ofSlot []NodeRefusal) []NodeRefusal {
-	out := slices.Clone(general)
-	for _, r := range ofSlot {
-		at := slices.IndexFunc(out, func(g NodeRefusal) bool { return g.Node == r.Node })
-		if at >= 0 {
-			out[at] = r
+	merged := slices.Clone(general)
+	for _, refusal := range ofSlot {
+		i := slices.IndexFunc(merged, func(other NodeRefusal) bool { return other.Node == refusal.Node })
+		if i >= 0 {
+			merged[i] = refusal
 		} else {
-			out = append(out, r)
+			merged = append(merged, refusal)
 		}
 	}
-	return out
+	return merged
 }
 
-// unplacedSlot builds the result for a slot that no node accepted, with an explanation and advice on when to retry. The shortest timed
-// refusal sets the delay. The advice is never to retry only if all nodes were asked and every refusal is permanent.
-func (a *Auction) unplacedSlot(slot int, refusals []NodeRefusal) UnplacedSlot {
-	result := UnplacedSlot{Slot: slot, Refusals: refusals, Retry: RetryCapacity, Why: a.explainUnplaced(refusals)}
-	permanent := len(refusals) > 0 && len(a.notAsked()) == 0
-	for _, r := range refusals {
-		permanent = permanent && r.Refusal.Retry == RetryNever
+// summarizeRefusals builds the result for a slot that no node accepted, with an explanation and advice on when to retry.
+// The caller sets the slot number.
+func (a *Auction) summarizeRefusals(refusals []NodeRefusal) UnplacedSlot {
+	why := a.explainUnplaced(refusals)
+	if a.isRefusedPermanently(refusals) {
+		return UnplacedSlot{Refusals: refusals, Why: why, Retry: RetryNever}
+	}
+	if delay, ok := shortestRetryDelay(refusals); ok {
+		return UnplacedSlot{Refusals: refusals, Why: why, Retry: RetryAfter, After: delay}
+	}
+	return UnplacedSlot{Refusals: refusals, Why: why, Retry: RetryCapacity}
+}
 
-		after := time.Duration(r.Refusal.After)
-		isSoonest := result.Retry != RetryAfter || after < result.After
-		if r.Refusal.Retry == RetryAfter && isSoonest {
-			result.Retry, result.After = RetryAfter, after
+// isRefusedPermanently reports whether every refusal is permanent and all nodes were asked.
+func (a *Auction) isRefusedPermanently(refusals []NodeRefusal) bool {
+	if len(refusals) == 0 {
+		return false
+	}
+	for _, entry := range refusals {
+		if entry.Refusal.Retry != RetryNever {
+			return false
 		}
 	}
-	if permanent {
-		result.Retry = RetryNever
+	return len(a.notAsked()) == 0
+}
+
+// shortestRetryDelay returns the shortest delay among the temporary refusals, or false if there are none.
+func shortestRetryDelay(refusals []NodeRefusal) (time.Duration, bool) {
+	var shortest time.Duration
+	found := false
+	for _, entry := range refusals {
+		if entry.Refusal.Retry != RetryAfter {
+			continue
+		}
+
+		delay := time.Duration(entry.Refusal.After)
+		if !found || delay < shortest {
+			shortest = delay
+			found = true
+		}
 	}
-	return result
+	return shortest, found
 }

@@ -35,113 +35,151 @@ type Candidate struct {
 	Zone          string // as in [Bidder]
 }
 
-// Shortlist chooses the nodes to ask for bids, and gives a reason for each node that is not asked.
+// Shortlist chooses the nodes to ask for bids, and gives a reason for each node that is not asked. The function rnd
+// returns random numbers in [0,1).
 //
-// It skips nodes that cannot run the task: nodes that are dead, not ready, cordoned, too small, excluded by a constraint, or missing a
-// required driver or privilege. If few nodes remain, it asks them all. Otherwise it picks the best nodes according to gossip until they
-// appear to have twice the needed capacity, and adds a few at random.
-//
-// All eligible nodes are asked if the job publishes a port on a specific host address, because gossip does not show which node has it.
-// The same applies if the job is spread over a label, because the best nodes may all share one value.
-//
-// The function rnd returns random numbers in [0,1), which break ties. The third result lists, best first, the remaining nodes that
-// appear to have free or preemptible capacity. Gossip can be out of date, so the auction falls back to these nodes if slots stay open.
+// The choice relies on gossip, which can be out of date. The third result therefore lists, best first, more nodes to ask
+// if slots stay open.
 func Shortlist(call Call, all []Candidate, rnd func() float64) (ask []Candidate, notAsked []api.NotAsked, more []Candidate) {
-	needs := call.Job.Access().Needs()
-	ask, notAsked = make([]Candidate, 0, len(all)), make([]api.NotAsked, 0, len(all))
-	for i := range all {
-		c := &all[i]
-		if why := c.whyIneligible(&call.Job, needs); why != "" {
-			notAsked = append(notAsked, c.notAsked(why))
-		} else if why := c.tooSmall(&call.Job); why != "" {
-			small := c.notAsked(why)
-			small.Code = CodeNoRoom
-			notAsked = append(notAsked, small)
-		} else {
-			ask = append(ask, *c)
+	eligible, notAsked := filterEligible(&call.Job, all)
+	if shouldAskAll(&call.Job, len(eligible)) {
+		return eligible, notAsked, nil
+	}
+
+	// Take the best nodes, and a few random ones in case gossip is wrong about them.
+	ranked := rankByGossip(&call, eligible, rnd)
+	bestCount := howManyToAsk(&call, ranked)
+	randomCount := moveRandomToFront(ranked[bestCount:], rnd)
+	count := bestCount + randomCount
+
+	ask = make([]Candidate, count)
+	for i, node := range ranked[:count] {
+		ask[i] = *node
+	}
+
+	why := fmt.Sprintf("not among the %d best candidates", count)
+	for _, node := range ranked[count:] {
+		notAsked = append(notAsked, node.notAsked(why))
+		if len(more) < shortlistMore && node.mayFitByPreempting(&call) {
+			more = append(more, *node)
 		}
 	}
-
-	if len(ask) <= ShortlistBest+ShortlistRandom || needsAddress(call.Job) || call.Job.SpreadOver != "" {
-		return ask, notAsked, nil
-	}
-
-	order := rankByGossip(&call, ask, rnd)
-	n := howManyToAsk(&call, ask, order)
-
-	// Add a few random nodes, in case gossip is wrong about them.
-	for range min(ShortlistRandom, len(ask)-n) {
-		other := n + min(len(ask)-n-1, int(rnd()*float64(len(ask)-n)))
-		order[n], order[other] = order[other], order[n]
-		n++
-	}
-
-	chosen := make([]Candidate, n)
-	for i, at := range order[:n] {
-		chosen[i] = ask[at]
-	}
-
-	why := fmt.Sprintf("not among the %d best candidates", n)
-	for _, at := range order[n:] {
-		notAsked = append(notAsked, ask[at].notAsked(why))
-
-		// Estimate the node's capacity as if all preemptible tasks were stopped.
-		emptied := ask[at]
-		emptied.Free = emptied.Free.Add(emptied.Preemptible)
-		if len(more) < shortlistMore && emptied.estimateInstances(&call) > 0 {
-			more = append(more, ask[at])
-		}
-	}
-	return chosen, notAsked, more
+	return ask, notAsked, more
 }
 
-// howManyToAsk returns how many of the best candidates to ask, so that together they appear to have twice the capacity that the slots
-// need. The order holds the candidates' indexes, best first. The target must be met by reservations, and also by actual memory use as
-// long as the next candidate has spare memory.
-func howManyToAsk(call *Call, all []Candidate, order []int) int {
+// filterEligible returns the nodes that can run a task of the job, and a reason for each of the others.
+func filterEligible(job *api.Job, all []Candidate) ([]Candidate, []api.NotAsked) {
+	privileges := job.Access().Needs()
+	eligible := make([]Candidate, 0, len(all))
+	notAsked := make([]api.NotAsked, 0, len(all))
+
+	for i := range all {
+		node := &all[i]
+		if why := node.whyIneligible(job, privileges); why != "" {
+			notAsked = append(notAsked, node.notAsked(why))
+			continue
+		}
+		if why := node.tooSmall(job); why != "" {
+			entry := node.notAsked(why)
+			entry.Code = CodeNoRoom
+			notAsked = append(notAsked, entry)
+			continue
+		}
+		eligible = append(eligible, *node)
+	}
+	return eligible, notAsked
+}
+
+// shouldAskAll reports whether every eligible node is asked for a bid, instead of only the best ones.
+func shouldAskAll(job *api.Job, eligibleNodes int) bool {
+	if eligibleNodes <= ShortlistBest+ShortlistRandom {
+		return true
+	}
+
+	// Gossip does not show which node has a specific host address.
+	if needsAddress(*job) {
+		return true
+	}
+
+	// If the job is spread over a label, the best nodes may all share one value.
+	return job.SpreadOver != ""
+}
+
+// moveRandomToFront moves up to [ShortlistRandom] random nodes to the front of the list, and returns how many it moved.
+func moveRandomToFront(nodes []*Candidate, rnd func() float64) int {
+	count := min(ShortlistRandom, len(nodes))
+	for i := range count {
+		j := i + randomIndex(len(nodes)-i, rnd)
+		nodes[i], nodes[j] = nodes[j], nodes[i]
+	}
+	return count
+}
+
+// randomIndex returns a random integer in [0,n).
+func randomIndex(n int, rnd func() float64) int { return min(n-1, int(rnd()*float64(n))) }
+
+// howManyToAsk returns how many of the ranked candidates to ask, so that together they appear to have twice the capacity
+// that the slots need.
+func howManyToAsk(call *Call, ranked []*Candidate) int {
 	wanted := 2 * len(call.Slots)
-	byReservation, byUse := 0, 0
-	for n, at := range order {
-		fits := all[at].estimateFitting(call)
-		if n >= ShortlistBest && byReservation >= wanted && (byUse >= wanted || fits == 0) {
-			return n
+
+	// These count the instances that fit on the nodes taken so far.
+	var fitByReservation, fitByMemoryUse int
+	for count, next := range ranked {
+		fitOnNext := next.estimateFitting(call)
+
+		if count >= ShortlistBest && fitByReservation >= wanted {
+			// The reservations fit. Continue only while spare memory is short and the next node has some.
+			nextHelps := fitByMemoryUse < wanted && fitOnNext != 0
+			if !nextHelps {
+				return count
+			}
 		}
-		byReservation += all[at].estimateInstances(call)
-		byUse += fits
+
+		fitByReservation += next.estimateInstances(call)
+		fitByMemoryUse += fitOnNext
 	}
-	return len(order)
+	return len(ranked)
 }
 
-// rankByGossip returns the candidates' indexes, sorted best first by their estimated scores. Ties go to the node with fewer tasks, and
-// are then broken at random.
-func rankByGossip(call *Call, all []Candidate, rnd func() float64) []int {
-	type standing struct {
-		at, tie int
-		score   float64
-	}
-	ranks := make([]standing, len(all))
+// scoredCandidate is a candidate with its estimated score.
+type scoredCandidate struct {
+	node  *Candidate
+	score float64
+	tie   int // random position that orders equal candidates
+}
+
+// compare puts the higher score first, and then the node with fewer tasks.
+func (s scoredCandidate) compare(other scoredCandidate) int {
+	return cmp.Or(
+		cmp.Compare(other.score, s.score),
+		cmp.Compare(s.node.Tasks, other.node.Tasks),
+		cmp.Compare(s.tie, other.tie),
+	)
+}
+
+// rankByGossip returns the candidates sorted by their estimated scores, best first.
+func rankByGossip(call *Call, all []Candidate, rnd func() float64) []*Candidate {
+	scored := make([]scoredCandidate, len(all))
 	for i := range all {
-		ranks[i] = standing{at: i, score: all[i].estimateScore(call)}
+		scored[i] = scoredCandidate{node: &all[i], score: all[i].estimateScore(call)}
 	}
 
-	// Shuffle, so that concurrent auctions do not all ask the same nodes.
-	for i := len(ranks) - 1; i > 0; i-- {
-		j := min(i, int(rnd()*float64(i+1)))
-		ranks[i], ranks[j] = ranks[j], ranks[i]
+	// Break ties by a shuffle, so that concurrent auctions do not all ask the same nodes.
+	for i := len(scored) - 1; i > 0; i-- {
+		j := randomIndex(i+1, rnd)
+		scored[i], scored[j] = scored[j], scored[i]
 	}
-	for i := range ranks {
-		ranks[i].tie = i
+	for i := range scored {
+		scored[i].tie = i
 	}
+	slices.SortFunc(scored, scoredCandidate.compare)
 
-	slices.SortFunc(ranks, func(x, y standing) int {
-		return cmp.Or(cmp.Compare(y.score, x.score), all[x.at].Tasks-all[y.at].Tasks, x.tie-y.tie)
-	})
-
-	order := make([]int, len(ranks))
-	for i, r := range ranks {
-		order[i] = r.at
+	ranked := make([]*Candidate, len(scored))
+	for i, entry := range scored {
+		ranked[i] = entry.node
 	}
-	return order
+	return ranked
 }
 
 // needsAddress reports whether the job publishes a port on an IP address that only some hosts have.
@@ -192,29 +230,42 @@ func (c *Candidate) notAsked(why string) api.NotAsked {
 	return api.NotAsked{Node: c.ID, NodeName: c.Name, Reason: why, Free: c.Free, Capacity: c.Capacity}
 }
 
-// estimateScore predicts the candidate's bid from gossiped data, using only the score terms "fit" and "siblings". A node that appears
-// full gets -1. A node where the reservation fits but spare memory is short gets between -0.5 and 0.
+// estimateScore predicts the candidate's bid from gossiped data, using only the score terms "fit" and "siblings".
+// The result is negative if the task does not appear to fit.
 func (c *Candidate) estimateScore(call *Call) float64 {
-	used := c.Capacity.Sub(c.Free).Add(call.Job.Resources)
-	if !used.Fits(c.Capacity) || c.maxNewInstances(call) == 0 {
+	// A full node ranks last.
+	reserved := c.Capacity.Sub(c.Free)
+	withTask := reserved.Add(call.Job.Resources)
+	if !withTask.Fits(c.Capacity) || c.maxNewInstances(call) == 0 {
 		return -1
 	}
 
-	s := fitnessInput{job: &call.Job, capacity: c.Capacity, used: used, siblings: call.Siblings[c.ID]}
-	if short := Shortfall(call.Size, c.spareMemory()); short > 0 {
-		return -float64(short) / float64(2*call.Size)
-	}
-	if call.Size > 0 {
-		s.unreserved = c.Use.total() + call.excess()
-		s.busy = c.Use.CPUs
+	// If the reservation fits but spare memory is short, the node gets between -0.5 and 0.
+	if shortfall := Shortfall(call.Size, c.spareMemory()); shortfall > 0 {
+		return -float64(shortfall) / float64(2*call.Size)
 	}
 
+	input := fitnessInput{job: &call.Job, capacity: c.Capacity, used: withTask, siblings: call.Siblings[c.ID]}
+	if call.Size > 0 {
+		input.unreserved = c.Use.total() + call.excess()
+		input.busyCPUs = c.Use.CPUs
+	}
+
+	// Take the weighted mean of the two terms, with the same weights as in a bid.
 	fitWeight := call.Weights.of(fitTerm, 2)
-	siblingsWeight := call.Weights.of("siblings", 2*s.spread())
-	if fitWeight+siblingsWeight == 0 {
+	siblingsWeight := call.Weights.of("siblings", 2*input.spread())
+	totalWeight := fitWeight + siblingsWeight
+	if totalWeight == 0 {
 		return 0
 	}
-	return (fitWeight*s.fit() + siblingsWeight*s.siblingsTerm()) / (fitWeight + siblingsWeight)
+	return (fitWeight*input.fit() + siblingsWeight*input.siblingsValue()) / totalWeight
+}
+
+// mayFitByPreempting reports whether a task appears to fit on the candidate if all preemptible tasks were stopped.
+func (c *Candidate) mayFitByPreempting(call *Call) bool {
+	emptied := *c
+	emptied.Free = c.Free.Add(c.Preemptible)
+	return emptied.estimateInstances(call) > 0
 }
 
 // estimateInstances estimates how many of the call's slots fit into the candidate's unreserved capacity.
@@ -236,8 +287,11 @@ func (c *Candidate) estimateInstances(call *Call) int {
 
 // maxNewInstances returns how many of the call's slots the candidate may get without exceeding the job's per-node limit.
 func (c *Candidate) maxNewInstances(call *Call) int {
-	if limit := call.Job.MaxPerNode; limit > 0 {
-		return min(len(call.Slots), max(0, limit-call.Siblings[c.ID]))
+	limit := call.Job.MaxPerNode
+	if limit <= 0 {
+		return len(call.Slots)
 	}
-	return len(call.Slots)
+
+	allowed := max(0, limit-call.Siblings[c.ID])
+	return min(len(call.Slots), allowed)
 }

@@ -43,16 +43,20 @@ func (b *Bidder) spareMemory() api.Bytes { return b.Use.Spare(b.Ledger.Free()) }
 // presumedMemory estimates the memory that the node's new tasks of unknown size will use. The estimate affects only the score. Without it,
 // all jobs of a new project would go to the least loaded node.
 func (b *Bidder) presumedMemory() api.Bytes {
-	left := math.Pow(1-presumedShare, float64(b.Use.Unsized))
-	return api.Bytes(float64(b.spareMemory()) * (1 - left))
+	remainingShare := math.Pow(1-presumedShare, float64(b.Use.Unsized))
+	return api.Bytes(float64(b.spareMemory()) * (1 - remainingShare))
 }
 
-// spareMemoryFor returns the spare memory to report in a bid. If the task replaces an instance on this node, any shortage lasts only until
-// the old instance stops. The node then reports a shortage of at most one byte, which ranks it below nodes with enough memory but above
-// nodes with a lasting shortage.
+// unreservedMemory returns the node's measured and presumed memory use beyond reservations.
+func (b *Bidder) unreservedMemory() api.Bytes { return b.Use.total() + b.presumedMemory() }
+
+// spareMemoryFor returns the spare memory to report in a bid.
 func (b *Bidder) spareMemoryFor(call *Call) api.Bytes {
 	spare := b.spareMemory()
-	if spare > 0 && len(b.OldInstances) > 0 {
+	replacesInstance := len(b.OldInstances) > 0
+	if spare > 0 && replacesInstance {
+		// Any shortage lasts only until the old instance stops, so report a shortage of at most one byte. This ranks the
+		// node below nodes with enough memory, but above nodes with a lasting shortage.
 		return max(spare, call.Size-1)
 	}
 	return spare
@@ -85,13 +89,14 @@ func (b *Bidder) describeUse(call *Call) string {
 	return memory + ", " + cpus
 }
 
-// describeMemory is the part of [Bidder.describeUse] about memory.
+// describeMemory describes the node's memory use for users. It returns "" if nothing is used beyond reservations.
 func (b *Bidder) describeMemory(call *Call) string {
-	if b.Use.total()+b.presumedMemory()+call.excess() == 0 {
+	if b.unreservedMemory()+call.excess() == 0 {
 		return ""
 	}
 
-	note := fmt.Sprintf("%s of %s in use", b.Ledger.used.Memory+b.Use.total(), b.Ledger.capacity.Memory)
+	inUse := b.Ledger.used.Memory + b.Use.total()
+	note := fmt.Sprintf("%s of %s in use", inUse, b.Ledger.capacity.Memory)
 	if b.Use.Other > 0 {
 		note += fmt.Sprintf(" (%s outside orch)", b.Use.Other)
 	}
@@ -99,11 +104,11 @@ func (b *Bidder) describeMemory(call *Call) string {
 		note += fmt.Sprintf(", %s estimated for new tasks", presumed)
 	}
 
-	switch {
-	case call.Size > b.spareMemory():
-		note += fmt.Sprintf(", not enough for a task of %s", call.Size)
-	case call.excess() > 0:
-		note += fmt.Sprintf(", the task counts as %s", call.Size)
+	if call.Size > b.spareMemory() {
+		return note + fmt.Sprintf(", not enough for a task of %s", call.Size)
+	}
+	if call.excess() > 0 {
+		return note + fmt.Sprintf(", the task counts as %s", call.Size)
 	}
 	return note
 }
@@ -111,18 +116,31 @@ func (b *Bidder) describeMemory(call *Call) string {
 // awaitsBetterFit reports whether missing bids are worth waiting for: a placement exceeds its node's spare memory, and a node that
 // appears to have enough has not bid yet.
 func (a *Auction) awaitsBetterFit(placements []Placement) bool {
-	overfills := func(p Placement) bool { return p.Overfills }
-	mayFit := func(b *bidder) bool { return !b.answered && b.estimateFitting(&a.lot.Call) > 0 }
-	return slices.ContainsFunc(placements, overfills) && slices.ContainsFunc(a.order, mayFit)
+	anyOverfills := slices.ContainsFunc(placements, func(p Placement) bool { return p.Overfills })
+	if !anyOverfills {
+		return false
+	}
+
+	for _, node := range a.bidderList {
+		if !node.answered && node.estimateFitting(&a.lot.Call) > 0 {
+			return true
+		}
+	}
+	return false
 }
 
-// requiredSpareMemory returns the spare memory that the winner of a placement must still have when the award arrives, or 0 for no check.
-// Concurrent auctions are all offered the same spare memory, so the winner has to check it again. The check is skipped if there is no
-// runner-up, or if losing a second award would freeze the slot.
-func (a *Auction) requiredSpareMemory(p Placement) api.Bytes {
-	fitsBeside := !p.Overfills && !p.StopFirst && p.Preemption == nil
-	if !fitsBeside || p.RunnerUp == "" || a.lot.Frozen {
-		return 0
+// requiredSpareMemory returns the spare memory that the winner must still have when the award arrives, or 0 for no check.
+// Concurrent auctions are all offered the same spare memory, so the winner has to check it again.
+func (a *Auction) requiredSpareMemory(placement Placement) api.Bytes {
+	stopsTasks := placement.StopFirst || placement.Preemption != nil
+	if placement.Overfills || stopsTasks {
+		return 0 // the placement does not rely on spare memory
+	}
+	if placement.RunnerUp == "" {
+		return 0 // no other node could take the slot
+	}
+	if a.lot.Frozen {
+		return 0 // a second award could be lost, which would freeze the slot
 	}
 	return a.lot.Call.Size
 }

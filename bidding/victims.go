@@ -27,7 +27,8 @@ func TotalReserved(victims ...Victim) (sum api.Resources) {
 	return sum
 }
 
-// compareLoss orders victims by the harm of stopping them, least harmful first.
+// compareLoss orders victims by the harm of stopping them, least harmful first. Tasks that are already stopping come first.
+// Of the rest, tasks with data are avoided most, then higher priorities, the last task of a service, and repeat victims.
 func compareLoss(v, w Victim) int {
 	return cmp.Or(
 		FalseFirst(w.Leaving, v.Leaving),
@@ -49,29 +50,36 @@ func FalseFirst(a, b bool) int {
 	return 1
 }
 
-// ChooseVictims selects the candidates to stop in order to cover a resource shortage, and also returns the remaining candidates. It
-// returns false if stopping all of them would not be enough.
-//
-// Tasks with data is chosen only if tasks without data cannot cover the shortage. In the same way it avoids higher priorities, then
-// the last task of a service, and then recently preempted tasks. Among equals it prefers the victim that covers most of the shortage,
-// then the smallest, then the first. Every chosen victim is necessary.
+// ChooseVictims selects the least harmful candidates to stop in order to cover a resource shortage, and also returns the
+// rest. Every chosen victim is necessary. It returns false if stopping all candidates would not be enough.
 func ChooseVictims(shortage api.Resources, candidates []Victim) (chosen, rest []Victim, ok bool) {
 	if !shortage.Fits(TotalReserved(candidates...)) {
 		return nil, candidates, false
 	}
 
-	// Go through groups of equal cost, costliest first. Take from each group only what all cheaper candidates together cannot free.
-	remaining := slices.SortedStableFunc(slices.Values(candidates), compareLoss)
-	for len(remaining) > 0 {
-		at, _ := slices.BinarySearchFunc(remaining, remaining[len(remaining)-1], compareLoss)
-		cheaper, costliest := remaining[:at], remaining[at:]
-		needed, spared := smallestCover(shortage.Sub(TotalReserved(cheaper...)), costliest)
+	undecided := slices.Clone(candidates)
+	slices.SortStableFunc(undecided, compareLoss)
+
+	uncovered := shortage
+	for len(undecided) > 0 {
+		// Take from the costliest group only what all cheaper candidates together cannot free.
+		cheaper, costliest := splitOffCostliest(undecided)
+		beyondCheaper := uncovered.Sub(TotalReserved(cheaper...))
+		needed, spared := smallestCover(beyondCheaper, costliest)
+
 		chosen = append(chosen, needed...)
 		rest = append(rest, spared...)
-		shortage = shortage.Sub(TotalReserved(needed...))
-		remaining = cheaper
+		uncovered = uncovered.Sub(TotalReserved(needed...))
+		undecided = cheaper
 	}
 	return chosen, rest, true
+}
+
+// splitOffCostliest splits a list that is sorted by [compareLoss] before its last group of equally costly victims.
+func splitOffCostliest(sorted []Victim) (cheaper, costliest []Victim) {
+	last := sorted[len(sorted)-1]
+	groupStart, _ := slices.BinarySearchFunc(sorted, last, compareLoss)
+	return sorted[:groupStart], sorted[groupStart:]
 }
 
 // smallestCover greedily picks a small set of victims that covers the shortage, and also returns the rest. The caller must ensure that all
@@ -79,23 +87,19 @@ func ChooseVictims(shortage api.Resources, candidates []Victim) (chosen, rest []
 func smallestCover(shortage api.Resources, victims []Victim) (chosen, rest []Victim) {
 	rest = slices.Clone(victims)
 
-	// Pick until neither resource is short.
-	for !shortage.Fits(api.Resources{}) {
-		best := 0
-		for i := range rest {
-			if compareFreed(shortage, TotalReserved(rest[i]), TotalReserved(rest[best])) < 0 {
-				best = i
-			}
-		}
+	var freed api.Resources
+	for !shortage.Fits(freed) {
+		best := bestVictimIndex(shortage.Sub(freed), rest)
 		chosen = append(chosen, rest[best])
-		shortage = shortage.Sub(TotalReserved(rest[best]))
+		freed = freed.Add(TotalReserved(rest[best]))
 		rest = slices.Delete(rest, best, best+1)
 	}
 
 	// With two resources, later picks can make an earlier pick unnecessary.
 	for i := len(chosen) - 1; i >= 0; i-- {
-		if without := shortage.Add(TotalReserved(chosen[i])); without.Fits(api.Resources{}) {
-			shortage = without
+		freedByOthers := freed.Sub(TotalReserved(chosen[i]))
+		if shortage.Fits(freedByOthers) {
+			freed = freedByOthers
 			rest = append(rest, chosen[i])
 			chosen = slices.Delete(chosen, i, i+1)
 		}
@@ -103,21 +107,39 @@ func smallestCover(shortage api.Resources, victims []Victim) (chosen, rest []Vic
 	return chosen, rest
 }
 
+// bestVictimIndex finds the victim that covers most of the shortage. Ties go to the smallest, and then to the first.
+func bestVictimIndex(shortage api.Resources, victims []Victim) int {
+	best := 0
+	for i, victim := range victims {
+		if compareFreed(shortage, TotalReserved(victim), TotalReserved(victims[best])) < 0 {
+			best = i
+		}
+	}
+	return best
+}
+
 // compareFreed orders two amounts of freed resources. The one that covers more of the shortage comes first, and the smaller one wins a
 // tie.
 func compareFreed(shortage, a, b api.Resources) int {
-	return cmp.Or(cmp.Compare(CoveredFraction(shortage, b), CoveredFraction(shortage, a)),
-		cmp.Compare(a.Memory, b.Memory), cmp.Compare(a.CPUs, b.CPUs))
+	return cmp.Or(
+		cmp.Compare(CoveredFraction(shortage, b), CoveredFraction(shortage, a)),
+		cmp.Compare(a.Memory, b.Memory),
+		cmp.Compare(a.CPUs, b.CPUs),
+	)
 }
 
 // CoveredFraction returns the fraction of the needed resources that is available. It is the mean of the fractions for CPU and memory, each
 // capped at 1.
 func CoveredFraction(need, available api.Resources) float64 {
-	part := func(need, has float64) float64 {
-		if need <= 0 {
-			return 1
-		}
-		return min(1, has/need)
+	cpus := coveredShare(float64(need.CPUs), float64(available.CPUs))
+	memory := coveredShare(float64(need.Memory), float64(available.Memory))
+	return (cpus + memory) / 2
+}
+
+// coveredShare returns available/need, capped at 1. It returns 1 if nothing is needed.
+func coveredShare(need, available float64) float64 {
+	if need <= 0 {
+		return 1
 	}
-	return (part(float64(need.CPUs), float64(available.CPUs)) + part(float64(need.Memory), float64(available.Memory))) / 2
+	return min(1, available/need)
 }

@@ -43,40 +43,54 @@ func (b Bid) version() int    { return b.Wire }
 func (a Award) version() int  { return a.Wire }
 func (a Answer) version() int { return a.Wire }
 
-// Check implements [Message].
+// Check validates the call's ID, job and slots. It implements [Message].
 func (c Call) Check() error {
-	r := c.Job.Resources
-	switch {
-	case c.Auction == "" || len(c.Auction) > maxID:
+	if !isValidID(c.Auction) {
 		return fmt.Errorf("auction id of %d bytes (1 to %d are allowed)", len(c.Auction), maxID)
-	case !api.ValidJobName(c.Job.Name):
+	}
+	if !api.ValidJobName(c.Job.Name) {
 		return fmt.Errorf("invalid job name %.80q", c.Job.Name)
-	case r.CPUs < 0 || r.Memory < 0 || r.CPUs > 1e9 || r.Memory > 1<<50, c.Size < 0 || c.Size > 1<<50:
+	}
+	if !c.hasValidResources() {
 		return errors.New("resources out of range")
-	case len(c.Job.Ports) > api.MaxPorts:
+	}
+	if len(c.Job.Ports) > api.MaxPorts {
 		return fmt.Errorf("%d ports (at most %d)", len(c.Job.Ports), api.MaxPorts)
-	case len(c.Slots) == 0:
+	}
+	if len(c.Slots) == 0 {
 		return errors.New("no slots in the call for bids")
 	}
 
-	last := -1
+	previous := -1
 	for _, slot := range c.Slots {
-		if slot <= last || !api.ValidIndex(slot) {
+		if slot <= previous || !api.ValidIndex(slot) {
 			return fmt.Errorf("slot %d out of order or range", slot)
 		}
-		last = slot
+		previous = slot
 	}
 	return nil
 }
 
-// Check implements [Message].
+// hasValidResources reports whether the task's reservation and expected size are within range.
+func (c Call) hasValidResources() bool {
+	const (
+		maxCPUs   = 1e9
+		maxMemory = 1 << 50
+	)
+
+	reserved := c.Job.Resources
+	validCPUs := reserved.CPUs >= 0 && reserved.CPUs <= maxCPUs
+	validMemory := reserved.Memory >= 0 && reserved.Memory <= maxMemory
+	validSize := c.Size >= 0 && c.Size <= maxMemory
+	return validCPUs && validMemory && validSize
+}
+
+func isValidID(id string) bool { return id != "" && len(id) <= maxID }
+
+// Check validates the bid's scores, slots and preemption offers. It implements [Message].
 func (b Bid) Check() error {
-	last := 1.0
-	for _, s := range b.Scores {
-		if !(s >= 0 && s <= last) {
-			return fmt.Errorf("invalid score %v: scores must be between 0 and 1 and must not increase", s)
-		}
-		last = s
+	if err := checkScores(b.Scores); err != nil {
+		return err
 	}
 
 	seen := make(map[int]bool, len(b.StopFirst))
@@ -86,50 +100,77 @@ func (b Bid) Check() error {
 		}
 		seen[slot] = true
 	}
-
-	switch {
-	case len(b.StopFirst) > len(b.Scores):
+	if len(b.StopFirst) > len(b.Scores) {
 		return fmt.Errorf("%d scores for %d slots", len(b.Scores), len(b.StopFirst))
-	case len(b.Preemptions) > maxPreemptions:
+	}
+
+	if len(b.Preemptions) > maxPreemptions {
 		return fmt.Errorf("%d offers to preempt (at most %d)", len(b.Preemptions), maxPreemptions)
-	case slices.ContainsFunc(b.Preemptions, Preemption.isOutOfRange):
+	}
+	if slices.ContainsFunc(b.Preemptions, Preemption.isOutOfRange) {
 		return errors.New("an offer to preempt is out of range")
-	case len(b.Terms) > maxTerms:
+	}
+	if len(b.Terms) > maxTerms {
 		return fmt.Errorf("%d terms (at most %d)", len(b.Terms), maxTerms)
 	}
 	return nil
 }
 
-func (p Preemption) isOutOfRange() bool {
-	return p.Score < 0 || p.Score > 1 || len(p.Names) > maxNames || len(p.Terms) > maxTerms
+// checkScores returns an error unless the scores are between 0 and 1 and never increase.
+func checkScores(scores []float64) error {
+	limit := 1.0
+	for _, value := range scores {
+		inRange := value >= 0 && value <= limit // false for NaN
+		if !inRange {
+			return fmt.Errorf("invalid score %v: scores must be between 0 and 1 and must not increase", value)
+		}
+		limit = value
+	}
+	return nil
 }
 
-// Check implements [Message].
+func (p Preemption) isOutOfRange() bool {
+	if p.Score < 0 || p.Score > 1 {
+		return true
+	}
+	return len(p.Names) > maxNames || len(p.Terms) > maxTerms
+}
+
+// Check validates the award's IDs, job record and slots. It implements [Message].
 func (a Award) Check() error {
-	switch {
-	case a.Auction == "" || len(a.Auction) > maxID:
+	if !isValidID(a.Auction) {
 		return fmt.Errorf("auction id of %d bytes (1 to %d are allowed)", len(a.Auction), maxID)
-	case a.Boot == "" || len(a.Boot) > maxID:
+	}
+	if !isValidID(a.Boot) {
 		return fmt.Errorf("boot id of %d bytes (1 to %d are allowed)", len(a.Boot), maxID)
-	case a.Seq == 0:
+	}
+	if a.Seq == 0 {
 		return errors.New("award without a sequence number")
-	case len(a.Job) == 0:
+	}
+	if len(a.Job) == 0 {
 		return errors.New("award without the job's record")
-	case len(a.Slots) == 0 || len(a.Slots) > MaxAwardSlots:
-		return fmt.Errorf("%d slots (1 to %d are allowed)", len(a.Slots), MaxAwardSlots)
+	}
+	return checkAwardSlots(a.Slots)
+}
+
+// checkAwardSlots validates the number of slots in an award, and the index, epoch and failure count of each.
+func checkAwardSlots(slots []AwardSlot) error {
+	if len(slots) == 0 || len(slots) > MaxAwardSlots {
+		return fmt.Errorf("%d slots (1 to %d are allowed)", len(slots), MaxAwardSlots)
 	}
 
-	seen := make(map[int]bool, len(a.Slots))
-	for _, s := range a.Slots {
-		switch {
-		case !api.ValidIndex(s.Slot) || seen[s.Slot]:
-			return fmt.Errorf("slot %d out of range or duplicated", s.Slot)
-		case s.Epoch == 0 || s.Epoch >= MaxEpoch:
-			return fmt.Errorf("epoch %d (1 to %d are allowed)", s.Epoch, uint64(MaxEpoch-1))
-		case s.Failures < 0:
-			return fmt.Errorf("invalid failure count %d", s.Failures)
+	seen := make(map[int]bool, len(slots))
+	for _, slot := range slots {
+		if !api.ValidIndex(slot.Slot) || seen[slot.Slot] {
+			return fmt.Errorf("slot %d out of range or duplicated", slot.Slot)
 		}
-		seen[s.Slot] = true
+		if slot.Epoch == 0 || slot.Epoch >= MaxEpoch {
+			return fmt.Errorf("epoch %d (1 to %d are allowed)", slot.Epoch, uint64(MaxEpoch-1))
+		}
+		if slot.Failures < 0 {
+			return fmt.Errorf("invalid failure count %d", slot.Failures)
+		}
+		seen[slot.Slot] = true
 	}
 	return nil
 }
@@ -149,26 +190,29 @@ func (a Answer) Check() error {
 
 // Matches checks that the response lists the same slots as the award in the same order, and that this node can read its protocol
 // version.
-func (a Answer) Matches(aw Award) error {
-	if len(a.Slots) != len(aw.Slots) {
-		return fmt.Errorf("the response has %d slots, expected %d", len(a.Slots), len(aw.Slots))
+func (a Answer) Matches(award Award) error {
+	if len(a.Slots) != len(award.Slots) {
+		return fmt.Errorf("the response has %d slots, expected %d", len(a.Slots), len(award.Slots))
 	}
-	for i, s := range a.Slots {
-		if s.Slot != aw.Slots[i].Slot {
-			return fmt.Errorf("the response has slot %d, expected slot %d", s.Slot, aw.Slots[i].Slot)
+	for i, answered := range a.Slots {
+		if expected := award.Slots[i].Slot; answered.Slot != expected {
+			return fmt.Errorf("the response has slot %d, expected slot %d", answered.Slot, expected)
 		}
 	}
-	if CheckWire(a.Wire) != nil && !refusesWire(a) {
+
+	// A refusal of the award's protocol version is readable in all versions.
+	readable := CheckWire(a.Wire) == nil || refusesWire(a)
+	if !readable {
 		return fmt.Errorf("the response has unsupported protocol version %d", a.Wire)
 	}
 	return nil
 }
 
-// refusesWire reports whether the response refuses every slot because of the award's protocol version. This kind of refusal is readable
-// in all versions.
+// refusesWire reports whether the response refuses every slot because of the award's protocol version, and has no slot records.
 func refusesWire(answer Answer) bool {
-	for _, s := range answer.Slots {
-		if s.Refusal == nil || s.Refusal.Code != CodeWire || s.Record != nil {
+	for _, slot := range answer.Slots {
+		isVersionRefusal := slot.Refusal != nil && slot.Refusal.Code == CodeWire
+		if !isVersionRefusal || slot.Record != nil {
 			return false
 		}
 	}

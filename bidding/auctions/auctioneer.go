@@ -83,8 +83,13 @@ func (a *Auctioneer) Hold(ctx context.Context, lot bidding.Lot) (bidding.Result,
 	}
 
 	a.cfg.Log.WithFields(logrus.Fields{
-		"auction": lot.ID, "job": lot.Call.Job.Name, "slots": len(lot.Slots), "asked": len(record.Bids),
-		"placed": len(result.Placed), "left": len(result.Unplaced), "ms": record.TotalMS,
+		"auction": lot.ID,
+		"job":     lot.Call.Job.Name,
+		"slots":   len(lot.Slots),
+		"asked":   len(record.Bids),
+		"placed":  len(result.Placed),
+		"left":    len(result.Unplaced),
+		"ms":      record.TotalMS,
 	}).Debug("auction held")
 	return result, record
 }
@@ -92,45 +97,62 @@ func (a *Auctioneer) Hold(ctx context.Context, lot bidding.Lot) (bidding.Result,
 // An event applies the result of one RPC to an auction, and returns the messages that the auction wants sent.
 type event func(auction *bidding.Auction, now time.Time) []bidding.Effect
 
-// run drives the auction's state machine until it is done. It sends each message in a separate goroutine, and passes responses,
-// timeouts and node failures back to the auction.
+// run drives the auction's state machine until it is done. It passes responses, timeouts and node failures to the auction,
+// and sends the messages that the auction returns.
 func (a *Auctioneer) run(ctx context.Context, auction *bidding.Auction) {
-	var senders sync.WaitGroup
-	defer senders.Wait()
+	// On return, cancel the outstanding requests and then wait for their goroutines.
+	sender := &asyncSender{auctioneer: a, responses: make(chan event)}
+	defer sender.running.Wait()
 	sendCtx, cancel := context.WithCancelCause(ctx)
 	defer cancel(errEnded)
 
-	events := make(chan event)
-	send := func(effects []bidding.Effect) {
-		for _, e := range effects {
-			senders.Go(func() {
-				select {
-				case events <- a.send(sendCtx, e):
-				case <-sendCtx.Done():
-				}
-			})
-		}
-	}
-
-	send(auction.Start(time.Now()))
+	sender.send(sendCtx, auction.Start(time.Now()))
 	timer := time.NewTimer(0)
 	defer timer.Stop()
 
 	for !auction.Done() {
-		timer.Reset(min(aliveInterval, max(0, time.Until(auction.Next()))))
+		untilDeadline := max(0, time.Until(auction.Next()))
+		timer.Reset(min(aliveInterval, untilDeadline))
+
 		select {
 		case <-ctx.Done():
 			auction.Cancel(time.Now())
-		case apply := <-events:
-			send(apply(auction, time.Now()))
+		case applyResponse := <-sender.responses:
+			sender.send(sendCtx, applyResponse(auction, time.Now()))
 		case <-timer.C:
-			for _, node := range auction.Waiting() {
-				if node != a.cfg.Self && !a.cfg.Alive(node) {
-					send(auction.NotAlive(node, time.Now()))
-				}
-			}
-			send(auction.Tick(time.Now()))
+			a.reportDeadNodes(sendCtx, auction, sender)
+			sender.send(sendCtx, auction.Tick(time.Now()))
 		}
+	}
+}
+
+// reportDeadNodes tells the auction which of the nodes that it waits for are dead, and sends the resulting messages.
+func (a *Auctioneer) reportDeadNodes(ctx context.Context, auction *bidding.Auction, sender *asyncSender) {
+	for _, node := range auction.Waiting() {
+		if node == a.cfg.Self || a.cfg.Alive(node) {
+			continue
+		}
+		sender.send(ctx, auction.NotAlive(node, time.Now()))
+	}
+}
+
+// asyncSender sends the messages of one auction concurrently.
+type asyncSender struct {
+	auctioneer *Auctioneer
+	responses  chan event
+	running    sync.WaitGroup
+}
+
+// send sends each message in its own goroutine, and delivers the result to s.responses unless ctx is done.
+func (s *asyncSender) send(ctx context.Context, messages []bidding.Effect) {
+	for _, message := range messages {
+		s.running.Go(func() {
+			response := s.auctioneer.send(ctx, message)
+			select {
+			case s.responses <- response:
+			case <-ctx.Done():
+			}
+		})
 	}
 }
 
@@ -182,21 +204,22 @@ func (a *Auctioneer) award(ctx context.Context, to api.NodeID, award bidding.Awa
 	}
 
 	award.Wire = a.wireFor(to)
-	var answer bidding.Answer
-	if to == a.cfg.Self {
-		answer = a.cfg.Local.handleAward(ctx, to, award)
-	} else {
-		var err error
-		answer, err = exchange[bidding.Award, bidding.Answer](ctx, a.sendAward, to, award)
-		if err != nil {
-			return nil, err
-		}
+	answer, err := a.deliverAward(ctx, to, award)
+	if err != nil {
+		return nil, err
 	}
-
 	if err := answer.Matches(award); err != nil {
 		return nil, err
 	}
 	return a.cfg.Settle(ctx, to, award, answer), nil
+}
+
+// deliverAward passes an award to a node and returns its response. The local node is called directly, without a stream.
+func (a *Auctioneer) deliverAward(ctx context.Context, to api.NodeID, award bidding.Award) (bidding.Answer, error) {
+	if to == a.cfg.Self {
+		return a.cfg.Local.handleAward(ctx, to, award), nil
+	}
+	return exchange[bidding.Award, bidding.Answer](ctx, a.sendAward, to, award)
 }
 
 // sendAward sends an award on a new stream. Streams are not reused here, because the bidder limits their lifetime and one award may

@@ -37,51 +37,66 @@ const (
 var frameLimits = wire.Limits{Bytes: wire.MaxFrame, Elements: 1 << 17}
 
 // exchange sends a request to a node through the given function, and returns the validated response.
-func exchange[Q, A bidding.Message](
-	ctx context.Context, send func(context.Context, peer.ID, any, any) error, to api.NodeID, request Q,
-) (answer A, err error) {
+func exchange[Request, Response bidding.Message](
+	ctx context.Context, send func(context.Context, peer.ID, any, any) error, to api.NodeID, request Request,
+) (Response, error) {
+	var response Response
 	id, err := peer.Decode(string(to))
 	if err != nil {
-		return answer, fmt.Errorf("invalid node id %.80q: %w", string(to), err)
+		return response, fmt.Errorf("invalid node id %.80q: %w", string(to), err)
 	}
-	if err := send(ctx, id, request, &answer); err != nil {
-		return answer, err
+
+	if err := send(ctx, id, request, &response); err != nil {
+		return response, err
 	}
-	return answer, bidding.Check(answer)
+	return response, bidding.Check(response)
 }
 
 // Serve registers the handlers for other nodes' calls and awards on the host. The caller must close the returned server.
 func Serve(h host.Host, handlers Handlers, log logrus.FieldLogger) *p2p.Server {
-	s := p2p.NewServer(h, log)
-	limit := p2p.NewStreamLimit(maxServed, maxServedPerPeer)
-	handler := p2p.Handler{Streams: limit, Limits: frameLimits, Timeout: serveTimeout}
-	handler.Serve = respondWith(handlers.handleCall)
-	s.Handle(BidProtocol, handler)
-	handler.Serve = respondWith(handlers.handleAward)
-	s.Handle(AwardProtocol, handler)
-	return s
+	server := p2p.NewServer(h, log)
+	sharedLimit := p2p.NewStreamLimit(maxServed, maxServedPerPeer)
+
+	server.Handle(BidProtocol, p2p.Handler{
+		Streams: sharedLimit,
+		Limits:  frameLimits,
+		Timeout: serveTimeout,
+		Serve:   respondWith(handlers.handleCall),
+	})
+	server.Handle(AwardProtocol, p2p.Handler{
+		Streams: sharedLimit,
+		Limits:  frameLimits,
+		Timeout: serveTimeout,
+		Serve:   respondWith(handlers.handleAward),
+	})
+	return server
 }
 
 // respondWith returns a stream handler that validates each request, passes it to the given function, and sends back the result. The
 // handler runs until the stream is closed or an error occurs.
-func respondWith[Q, A bidding.Message](
-	decide func(ctx context.Context, from api.NodeID, request Q) A,
+func respondWith[Request, Response bidding.Message](
+	handle func(ctx context.Context, from api.NodeID, request Request) Response,
 ) func(context.Context, *p2p.Stream) error {
-	return func(ctx context.Context, s *p2p.Stream) (err error) {
-		from := api.NodeID(s.Conn().RemotePeer().String())
-		for err == nil {
-			var request Q
-			if err = s.Receive(&request); errors.Is(err, io.EOF) {
+	return func(ctx context.Context, stream *p2p.Stream) error {
+		from := api.NodeID(stream.Conn().RemotePeer().String())
+		for {
+			var request Request
+			err := stream.Receive(&request)
+			if errors.Is(err, io.EOF) {
 				return nil
 			}
-			if err == nil {
-				err = bidding.Check(request)
+			if err != nil {
+				return err
 			}
-			if err == nil {
-				err = s.Send(decide(ctx, from, request))
+			if err := bidding.Check(request); err != nil {
+				return err
+			}
+
+			response := handle(ctx, from, request)
+			if err := stream.Send(response); err != nil {
+				return err
 			}
 		}
-		return err
 	}
 }
 
@@ -106,16 +121,15 @@ func (h Handlers) handleCall(ctx context.Context, from api.NodeID, call bidding.
 // handleAward responds in the protocol version of the award, or refuses all its slots if this node does not support
 // that version.
 func (h Handlers) handleAward(ctx context.Context, from api.NodeID, award bidding.Award) bidding.Answer {
-	refusal := bidding.CheckWire(award.Wire)
-	if refusal == nil {
-		answer := h.Award(ctx, from, award)
-		answer.Wire = award.Wire
-		return answer
+	if refusal := bidding.CheckWire(award.Wire); refusal != nil {
+		refused := []bidding.AnswerSlot{}
+		for _, slot := range award.Slots {
+			refused = append(refused, bidding.AnswerSlot{Slot: slot.Slot, Refusal: refusal})
+		}
+		return bidding.Answer{Wire: wire.MaxVersion, Slots: refused}
 	}
 
-	answer := bidding.Answer{Wire: wire.MaxVersion, Slots: []bidding.AnswerSlot{}}
-	for _, slot := range award.Slots {
-		answer.Slots = append(answer.Slots, bidding.AnswerSlot{Slot: slot.Slot, Refusal: refusal})
-	}
+	answer := h.Award(ctx, from, award)
+	answer.Wire = award.Wire
 	return answer
 }

@@ -1,0 +1,166 @@
+package bidding
+
+import (
+	"slices"
+	"time"
+
+	"github.com/exitae337/orchestergo/api"
+)
+
+// settleSlots applies the outcomes in a response to the slots of its award. It returns the slots that the response omits.
+func (a *Auction) settleSlots(award *sentAward, outcomes []Outcome, now time.Time) []sentSlot {
+	bySlot := make(map[int]Outcome, len(outcomes))
+	for _, outcome := range outcomes {
+		bySlot[outcome.Slot] = outcome
+	}
+
+	var omitted []sentSlot
+	for _, sent := range award.slots {
+		if outcome, ok := bySlot[sent.Slot]; ok {
+			a.settleSlot(sent, outcome, now.Sub(award.firstSent))
+		} else {
+			omitted = append(omitted, sent)
+		}
+	}
+	return omitted
+}
+
+// settleSlot records whether a node accepted or refused one slot of an award. A refused slot is offered again if that
+// can help.
+func (a *Auction) settleSlot(sent sentSlot, outcome Outcome, latency time.Duration) {
+	slot := a.slots[sent.Slot]
+	row := &a.rows[sent.row]
+	row.TookMS = milliseconds(latency)
+
+	if outcome.Accepted {
+		row.Outcome = "accepted"
+		slot.place(sent.Placement)
+		return
+	}
+
+	refusal := outcome.Refusal
+	if refusal == nil {
+		refusal = refuseFor(time.Second, CodeStaleEpoch, "has a conflicting record of the task")
+	}
+	row.Outcome = "refused"
+	row.Reason = refusal.Reason
+	slot.addRefusal(sent.Node, refusal)
+
+	node := a.bidders[sent.Node]
+	node.releaseOffer(sent.Placement)
+	if !isAboutSlot(refusal.Code) {
+		node.exclusion = refusal // the node gets no more awards
+	}
+
+	if !slot.isWorthRetrying(outcome, refusal.Code) {
+		slot.done = true
+		return
+	}
+	a.prepareRetry(sent, outcome, refusal.Code)
+	a.reopen(slot)
+}
+
+// isWorthRetrying reports whether this auction should offer the slot again after a refusal.
+func (s *slotState) isWorthRetrying(outcome Outcome, refusalCode string) bool {
+	switch refusalCode {
+	case CodeStaleAward, CodeNotWanted, CodeRival, CodeMayHaveRun, CodeTooFewDisks:
+		return false // another auction has the slot, or every other node would refuse as well
+	case CodeAfterStop, CodePreparing:
+		return false // the bidder will take the slot later, so no other node needs to pull the image
+	}
+
+	if outcome.Epoch < s.Epoch {
+		return true // the awarded epoch is still unused
+	}
+	if outcome.Unserved {
+		// No task runs under the used epoch, so retry as long as the epoch can be raised.
+		return outcome.Epoch < MaxEpoch-1 && s.epochRaises < maxEpochRaises
+	}
+	return false // another node has the slot
+}
+
+// prepareRetry updates the slot or the bidder after a refusal, so that the next award is not refused for the same reason.
+func (a *Auction) prepareRetry(sent sentSlot, outcome Outcome, refusalCode string) {
+	slot := a.slots[sent.Slot]
+	node := a.bidders[sent.Node]
+
+	// The awarded epoch has been used already. Retry with the next one.
+	if outcome.Epoch >= slot.Epoch {
+		slot.Epoch = outcome.Epoch + 1
+		slot.epochRaises++
+		return
+	}
+
+	// The node has less spare memory than the award required.
+	if refusalCode == CodeOverfills && a.requiredSpareMemory(sent.Placement) > 0 {
+		// Record less than one task needs. Later awards to the node then require none, so the auction terminates.
+		spare := min(outcome.Spare, a.lot.Call.Size-1)
+		node.spareLeft = &spare
+		return
+	}
+
+	// The node has less headroom than the award required.
+	if refusalCode == CodeOutbid && sent.minHeadroom > 0 {
+		a.noteOutbid(node, min(outcome.Headroom, sent.minHeadroom))
+		return
+	}
+
+	slot.Barred = append(slot.Barred, sent.Node)
+}
+
+// giveUp stops waiting for the response to an award, and excludes the node from further awards. The slots are offered
+// to other nodes, unless the lot is frozen.
+func (a *Auction) giveUp(seq uint64, why string, now time.Time) {
+	award := a.pendingAwards[seq]
+	delete(a.pendingAwards, seq)
+
+	refusal := refuseFor(time.Second, CodeNoAnswer, "no response to the award: %s", why)
+	if node := a.bidders[award.to]; node.exclusion == nil {
+		node.exclusion = refusal
+	}
+
+	for _, sent := range award.slots {
+		row := &a.rows[sent.row]
+		row.Outcome = "silent"
+		row.Reason = why
+		row.TookMS = milliseconds(now.Sub(award.firstSent))
+
+		slot := a.slots[sent.Slot]
+		slot.addRefusal(award.to, refusal)
+
+		// The node may have accepted this epoch, so the next award needs a higher one.
+		slot.unansweredEpoch = slot.Epoch
+		slot.Epoch++
+		if a.lot.Frozen || slot.Epoch >= MaxEpoch {
+			slot.done = true
+			continue
+		}
+		a.reopen(slot)
+	}
+}
+
+// reopen offers a slot to the bidders again, unless the auction is done with it.
+func (a *Auction) reopen(slot *slotState) {
+	if slot.done {
+		return
+	}
+	position, _ := slices.BinarySearch(a.openSlots, slot.Slot)
+	a.openSlots = slices.Insert(a.openSlots, position, slot.Slot)
+}
+
+// place records the slot's final placement.
+func (s *slotState) place(p Placement) {
+	s.placed = &Placed{
+		Slot:       p.Slot,
+		Epoch:      s.Epoch,
+		Node:       p.Node,
+		Score:      p.Score,
+		StopFirst:  p.StopFirst,
+		Preemption: p.Preemption,
+	}
+}
+
+// addRefusal records why a node did not take the slot.
+func (s *slotState) addRefusal(node api.NodeID, refusal *api.Refusal) {
+	s.refusals = append(s.refusals, NodeRefusal{Node: node, Refusal: *refusal})
+}
