@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
 	"time"
 
@@ -17,6 +16,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/change"
 	"github.com/exitae337/orchestergo/peer/core/effect"
+	"github.com/exitae337/orchestergo/peer/core/flow"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/world"
 	"github.com/exitae337/orchestergo/peer/internal/rpc"
@@ -27,9 +27,16 @@ import (
 func (l *Loop) openAuctions() {
 	handlers := auctions.Handlers{Bid: l.bid, Award: l.award}
 	l.Auctioneer = auctions.New(auctions.Config{
-		Host: l.state.RPC.Host, Self: l.state.ID, Boot: l.state.Boot, Name: l.cfg.Name, Local: handlers, BeforeSend: l.beforeAward,
-		Settle: l.handleAwardAnswer, Alive: l.mayAnswer,
-		VersionsOf: l.protocolsOf, Log: l.log,
+		Host:       l.state.RPC.Host,
+		Self:       l.state.ID,
+		Boot:       l.state.Boot,
+		Name:       l.cfg.Name,
+		Local:      handlers,
+		BeforeSend: l.beforeAward,
+		Settle:     l.handleAwardAnswer,
+		Alive:      l.mayAnswer,
+		VersionsOf: l.protocolsOf,
+		Log:        l.log,
 	})
 	l.auctions = auctions.Serve(l.state.RPC.Host, handlers, l.log)
 }
@@ -56,32 +63,33 @@ func (l *Loop) beginAuction(c *core.Core, w *world.World, auction action.Auction
 	}
 
 	l.state.Tracker(c).TimeRepairs(w, auction)
-	return func(ctx context.Context) {
-		began := time.Now()
-		result, _ := l.Auctioneer.Hold(ctx, lot)
-		l.state.Metrics.Auctioned(time.Since(began), len(auction.Slots), result)
+	return func(ctx context.Context) { l.holdAuction(ctx, auction, lot) }
+}
 
-		// The result may require more work, which has to run after the lock is released.
-		followUp := func(context.Context) {}
-		l.update(func(c *core.Core) {
-			if f := c.Auctioneer.EndAuction(auction, lot.ID, result, time.Now()); f != nil {
-				followUp = l.startFlow(f)
-			}
-		})
-		followUp(ctx)
-	}
+// holdAuction holds an auction, reports the result to the core, and runs any follow-up work that the core returns.
+func (l *Loop) holdAuction(ctx context.Context, auction action.Auction, lot bidding.Lot) {
+	began := time.Now()
+	result, _ := l.Auctioneer.Hold(ctx, lot)
+	l.state.Metrics.Auctioned(time.Since(began), len(auction.Slots), result)
+
+	l.RunFlow(ctx, func(c *core.Core) *flow.Flow {
+		return c.Auctioneer.EndAuction(auction, lot.ID, result, time.Now())
+	})
 }
 
 // serveRelease handles a request to give up a slot. If the request names an owner, this node only relays it to that owner. Otherwise this
 // node releases the slot itself.
 func (l *Loop) serveRelease(ctx context.Context, req rpc.ReleaseRequest) (rpc.Empty, error) {
-	if owner := req.Owner; owner != "" {
-		req.Owner = ""
-		return rpc.Release.Call(ctx, l.state.RPC, owner, req)
+	if req.Owner != "" {
+		relayed := req
+		relayed.Owner = "" // so that the owner does not relay it again
+		return rpc.Release.Call(ctx, l.state.RPC, req.Owner, relayed)
 	}
 
 	release := action.Release{
-		Key: record.SlotKey{Job: req.Job, Incarnation: req.Incarnation, Slot: req.Slot}, Epoch: req.Epoch, Job: req.Stamp,
+		Key:   record.SlotKey{Job: req.Job, Incarnation: req.Incarnation, Slot: req.Slot},
+		Epoch: req.Epoch,
+		Job:   req.Stamp,
 	}
 	l.state.Update(func(c *core.Core) { c.Tasks.Release(release, time.Now()) })
 	l.state.Wake()
@@ -101,51 +109,75 @@ func (l *Loop) beginRewrite(c *core.Core, rewrite action.Rewrite) func(context.C
 	}
 }
 
-// serveCoordinates reports whether this node coordinates a job. If the core is too busy to respond in time, it reports true, because a
-// second coordinator would only add load. The watchdog handles a core that is stuck.
-func (l *Loop) serveCoordinates(_ context.Context, req rpc.JobRequest) (resp rpc.CoordinatesResponse, _ error) {
+// serveCoordinates reports whether this node coordinates a job. It polls for the core's lock, so that it responds in time
+// even if the core is busy.
+func (l *Loop) serveCoordinates(_ context.Context, req rpc.JobRequest) (rpc.CoordinatesResponse, error) {
 	deadline := time.Now().Add(rpc.Timeout / 2)
 	retry := time.NewTicker(rpc.Timeout / 100)
 	defer retry.Stop()
 
-	for !l.state.TryRead(func(c *core.Core) { resp.Coordinates = c.Auctioneer.Coordinates(req.Job, req.Incarnation, time.Now()) }) {
+	for {
+		var resp rpc.CoordinatesResponse
+		gotLock := l.state.TryRead(func(c *core.Core) {
+			resp.Coordinates = c.Auctioneer.Coordinates(req.Job, req.Incarnation, time.Now())
+		})
+		if gotLock {
+			return resp, nil
+		}
+
 		if time.Now().After(deadline) {
+			// Report true, because a second coordinator would only add load. The watchdog handles a stuck core.
 			return rpc.CoordinatesResponse{Coordinates: true}, nil
 		}
 		<-retry.C
 	}
-	return resp, nil
 }
 
-// beforeAward prepares an award, the message that assigns slots to the winner of an auction. It returns the award to send, or a refusal if
-// the award must not be sent. For tasks that run at most once, it first records the award on the disks of enough nodes.
-func (l *Loop) beforeAward(ctx context.Context, winner api.NodeID, award bidding.Award) (bidding.Award, *api.Refusal) {
+// beforeAward prepares an award, the message that assigns slots to the winner of an auction. It returns the award to send,
+// and a refusal if the award must not be sent.
+func (l *Loop) beforeAward(ctx context.Context, winner api.NodeID, draft bidding.Award) (bidding.Award, *api.Refusal) {
 	var (
+		award      bidding.Award
 		refusal    *api.Refusal
 		job        string
 		atMostOnce bool
-		keys       []string
 	)
 	l.state.Update(func(c *core.Core) {
-		award, refusal = c.Auctioneer.AwardToSend(winner, award)
+		award, refusal = c.Auctioneer.AwardToSend(winner, draft)
 		job, atMostOnce = c.Auctioneer.AwardsOnce(award)
 	})
-	if refusal != nil || !atMostOnce {
+	if refusal != nil {
 		return award, refusal
 	}
 
+	if atMostOnce {
+		return l.persistAward(ctx, job, winner, award)
+	}
+	return award, nil
+}
+
+// persistAward records the award of an at-most-once task on the disks of enough nodes, and returns the award to send.
+// The record must survive a failure of this node, or the next coordinator could award the task again.
+func (l *Loop) persistAward(ctx context.Context, job string, winner api.NodeID, award bidding.Award) (bidding.Award, *api.Refusal) {
 	// Check that enough nodes are storing records, to avoid writing an award record that they would not receive.
 	if refusal := l.awaitDisks(ctx, record.JobKey(job)); refusal != nil {
-		return award, refusal // nothing has been written yet
+		return award, refusal
 	}
 
-	// The record of the award must survive a failure of this node, or the next coordinator could award the task again.
-	l.state.Update(func(c *core.Core) { award, keys, refusal = c.Auctioneer.NoteAward(winner, award, time.Now()) })
-	if refusal == nil {
-		// If this fails, the award is never sent, and the winner declines the recorded award after a while.
-		refusal = l.awaitDisks(ctx, keys...)
+	var (
+		recorded bidding.Award
+		keys     []string
+		refusal  *api.Refusal
+	)
+	l.state.Update(func(c *core.Core) {
+		recorded, keys, refusal = c.Auctioneer.NoteAward(winner, award, time.Now())
+	})
+	if refusal != nil {
+		return recorded, refusal
 	}
-	return award, refusal
+
+	// If this fails, the award is never sent, and the winner declines the recorded award after a while.
+	return recorded, l.awaitDisks(ctx, keys...)
 }
 
 // awaitDisks waits until the records with the given keys are stored on as many nodes as an at-most-once award requires. It returns a
@@ -158,7 +190,9 @@ func (l *Loop) awaitDisks(ctx context.Context, keys ...string) *api.Refusal {
 	}
 
 	return &api.Refusal{
-		Code: bidding.CodeTooFewDisks, Retry: bidding.RetryAfter, After: api.Duration(time.Second),
+		Code:  bidding.CodeTooFewDisks,
+		Retry: bidding.RetryAfter,
+		After: api.Duration(time.Second),
 		Reason: fmt.Sprintf("the task runs at most once, so %d nodes must record its placement, but only %d did; "+
 			"to run a command in a running task, use orch exec; to remove a node that is permanently down, use orch node rm",
 			wanted, ack.Disks),
@@ -167,62 +201,92 @@ func (l *Loop) awaitDisks(ctx context.Context, keys ...string) *api.Refusal {
 
 // handleAwardAnswer processes the winner's answer to an award. It merges the records from the answer into the table, and returns the
 // outcome for each awarded slot.
-func (l *Loop) handleAwardAnswer(
-	_ context.Context, winner api.NodeID, award bidding.Award, answer bidding.Answer,
-) (outcomes []bidding.Outcome) {
-	if peerID, err := l.state.RPC.PeerID(winner); err == nil && winner != l.state.ID {
-		recs := core.AnswerRecords(answer)
-		l.state.Table.ReceiveAsync(peerID, recs...) // if the table rejects the records, the next sync delivers them
-		l.state.CatchUp(recs)
+func (l *Loop) handleAwardAnswer(_ context.Context, winner api.NodeID, award bidding.Award, answer bidding.Answer) []bidding.Outcome {
+	peerID, err := l.state.RPC.PeerID(winner)
+	fromOtherNode := err == nil && winner != l.state.ID
+	if fromOtherNode {
+		records := core.AnswerRecords(answer)
+		l.state.Table.ReceiveAsync(peerID, records...) // if the table rejects the records, the next sync delivers them
+		l.state.CatchUp(records)
 	}
+
+	var outcomes []bidding.Outcome
 	l.state.Update(func(c *core.Core) { outcomes = c.Auctioneer.Outcomes(winner, award, answer, time.Now()) })
 	return outcomes
 }
 
 // bid returns this node's response to a call for bids. It gathers local facts about volumes, images and addresses, and lets the core
 // compute the bid.
-func (l *Loop) bid(ctx context.Context, auctioneer api.NodeID, call bidding.Call) (bid bidding.Bid) {
-	driver := l.state.Drivers[call.Job.Driver]
-
+func (l *Loop) bid(ctx context.Context, auctioneer api.NodeID, call bidding.Call) bidding.Bid {
 	// Gather the facts before locking the core, because they may require calls to the container engine.
-	lacksImage := func(image string) bool { return !driver.HasImage(image) }
 	facts := l.volumes.BidFacts(ctx, call)
-	facts.Image = driver != nil && !slices.ContainsFunc(call.Job.Images(), lacksImage)
+	facts.Image = l.hasImages(call.Job)
 	if len(call.Job.Ports) > 0 {
 		l.lookUpAddresses()
 	}
 
 	l.state.Metrics.Bids.Inc()
+
+	var bid bidding.Bid
 	l.state.Update(func(c *core.Core) { bid = c.Bidder.Bid(auctioneer, call, facts, time.Now()) })
 	return bid
 }
 
-// award handles an award of slots to this node. The core accepts or refuses each slot, and the accepted slots are written to disk. The
-// answer carries this node's records for the slots.
-func (l *Loop) award(ctx context.Context, auctioneer api.NodeID, aw bidding.Award) (answer bidding.Answer) {
-	job, refusal := l.mergeAward(auctioneer, aw)
-	name := strings.TrimPrefix(job.Key, record.JobPrefix)
-	if refusal == nil {
-		refusal = l.volumes.RefuseAward(ctx, name, aw)
+// hasImages reports whether this node has the job's driver and all of the job's images.
+func (l *Loop) hasImages(job api.Job) bool {
+	driver := l.state.Drivers[job.Driver]
+	if driver == nil {
+		return false
 	}
 
-	// A refusal up to this point applies to all slots. Otherwise the core decides slot by slot.
-	refusals := core.RefuseAll(aw, refusal)
-	if refusal == nil {
-		l.prepareFor(aw, job)
-		if l.hasPorts(name) {
-			l.lookUpAddresses()
+	for _, image := range job.Images() {
+		if !driver.HasImage(image) {
+			return false
 		}
+	}
+	return true
+}
 
-		lost := l.volumes.LostVolumes(ctx, name, awardedSlots(aw))
-		var recs []gossip.Record
-		l.update(func(c *core.Core) { recs, refusals = c.Bidder.Accept(auctioneer, aw, job, lost, time.Now()) })
-		l.storeAccepted(ctx, recs)
+// award handles an award of slots to this node. The answer carries this node's records for the slots, and the reason for
+// each slot that was refused.
+func (l *Loop) award(ctx context.Context, auctioneer api.NodeID, award bidding.Award) bidding.Answer {
+	job, mergeRefusal := l.mergeAward(auctioneer, award)
+
+	var refusals []*api.Refusal
+	if mergeRefusal != nil {
+		refusals = core.RefuseAll(award, mergeRefusal)
+	} else {
+		refusals = l.acceptSlots(ctx, auctioneer, award, job)
+	}
+	l.state.Metrics.Awarded(refusals)
+
+	var answer bidding.Answer
+	l.state.Update(func(c *core.Core) { answer = c.Bidder.Answer(award, job, refusals, time.Now()) })
+	return answer
+}
+
+// acceptSlots lets the core accept or refuse each slot of an award, and writes the accepted slots to disk. It returns
+// the refusals.
+func (l *Loop) acceptSlots(ctx context.Context, auctioneer api.NodeID, award bidding.Award, job gossip.Record) []*api.Refusal {
+	jobName := strings.TrimPrefix(job.Key, record.JobPrefix)
+	if refusal := l.volumes.RefuseAward(ctx, jobName, award); refusal != nil {
+		return core.RefuseAll(award, refusal)
 	}
 
-	l.state.Metrics.Awarded(refusals)
-	l.state.Update(func(c *core.Core) { answer = c.Bidder.Answer(aw, job, refusals, time.Now()) })
-	return answer
+	// Check the image, the addresses and the volumes first, because the core does no I/O.
+	l.prepareFor(award, job)
+	if l.hasPorts(jobName) {
+		l.lookUpAddresses()
+	}
+	lostVolumes := l.volumes.LostVolumes(ctx, jobName, awardedSlots(award))
+
+	var accepted []gossip.Record
+	var refusals []*api.Refusal
+	l.update(func(c *core.Core) {
+		accepted, refusals = c.Bidder.Accept(auctioneer, award, job, lostVolumes, time.Now())
+	})
+	l.storeAccepted(ctx, accepted)
+	return refusals
 }
 
 // hasPorts reports whether a job publishes ports.
@@ -240,55 +304,72 @@ func awardedSlots(aw bidding.Award) (slots []int) {
 	return slots
 }
 
-// mergeAward merges the records that came with an award into the table. It returns the job's record, which is the first of them. It refuses
-// the award if the sender has not synced its table with this node yet.
-func (l *Loop) mergeAward(sender api.NodeID, award bidding.Award) (job gossip.Record, refusal *api.Refusal) {
-	recs, refusal := core.AwardRecords(award, state.Zone)
-	if len(recs) == 0 {
+// mergeAward merges the records that came with an award into the table, and returns the job's record. It refuses the
+// award if the sender has not synced its table with this node yet.
+func (l *Loop) mergeAward(sender api.NodeID, award bidding.Award) (gossip.Record, *api.Refusal) {
+	records, refusal := core.AwardRecords(award, state.Zone)
+	if len(records) == 0 {
 		return gossip.Record{}, refusal
 	}
 
-	// There is nothing to merge if the award is already refused, or comes from this node.
-	if refusal != nil || sender == l.state.ID {
-		return recs[0], refusal
+	job := records[0]
+	if refusal != nil {
+		return job, refusal
+	}
+	if sender == l.state.ID {
+		return job, nil // the records came from this node's table
 	}
 
 	peerID, err := l.state.RPC.PeerID(sender)
-	if err != nil || award.Unsynced || !l.state.Table.ReceiveAsync(peerID, recs...) {
-		return recs[0], core.NotSynced()
+	if err != nil || award.Unsynced {
+		return job, core.NotSynced()
+	}
+	received := l.state.Table.ReceiveAsync(peerID, records...)
+	if !received {
+		return job, core.NotSynced()
 	}
 
-	l.state.CatchUp(recs)
-	return recs[0], nil
+	l.state.CatchUp(records)
+	return job, nil
 }
 
-// storeAccepted writes the records of accepted slots to disk, in a single batch if possible. It ignores the cancellation of ctx, because
-// this node will start the tasks even if the auctioneer has stopped waiting.
-func (l *Loop) storeAccepted(ctx context.Context, recs []gossip.Record) {
-	if len(recs) == 0 {
+// storeAccepted writes the records of accepted slots to disk, in a single batch if possible.
+func (l *Loop) storeAccepted(ctx context.Context, records []gossip.Record) {
+	if len(records) == 0 {
 		return
 	}
 
+	// Ignore cancellation: this node will start the tasks even if the auctioneer has stopped waiting.
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), state.WriteWait)
 	defer cancel()
 
-	delay := state.Get(l.state, func(c *core.Core) time.Duration { return c.SendDelay(recs...) })
-	waitForDisk, err := l.state.Table.Post(delay, recs...)
-	if err == nil {
-		err = waitForDisk(ctx)
-	}
-
-	batchRejected := errors.Is(err, gossip.ErrStale) || errors.Is(err, gossip.ErrNotKept) || errors.Is(err, gossip.ErrFull)
-	if batchRejected {
+	err := l.storeBatch(ctx, records)
+	if isRejectedByTable(err) {
 		// Retry the records one by one, so that a stale record does not block the others.
-		for _, r := range recs {
-			l.state.HandlePutError(r, l.state.Table.Put(ctx, r))
+		for _, rec := range records {
+			putErr := l.state.Table.Put(ctx, rec)
+			l.state.HandlePutError(rec, putErr)
 		}
 	} else if err != nil {
 		l.log.WithError(err).Warn("failed to store an accepted award")
 	}
 
 	l.state.Wake()
+}
+
+// storeBatch writes the records to the table together, and waits until they are on disk.
+func (l *Loop) storeBatch(ctx context.Context, records []gossip.Record) error {
+	delay := state.Get(l.state, func(c *core.Core) time.Duration { return c.SendDelay(records...) })
+	waitForDisk, err := l.state.Table.Post(delay, records...)
+	if err != nil {
+		return err
+	}
+	return waitForDisk(ctx)
+}
+
+// isRejectedByTable reports whether a write failed because the table did not accept one of the records.
+func isRejectedByTable(err error) bool {
+	return errors.Is(err, gossip.ErrStale) || errors.Is(err, gossip.ErrNotKept) || errors.Is(err, gossip.ErrFull)
 }
 
 // prepareWait is how long the handling of an award waits for the job's image. It is long enough to find an image that is already on this
@@ -298,32 +379,35 @@ const prepareWait = 300 * time.Millisecond
 // prepareFor starts fetching the image for the tasks of an award, and waits up to prepareWait for the fetch to finish. A slower fetch
 // continues in the background.
 func (l *Loop) prepareFor(award bidding.Award, job gossip.Record) {
-	var done chan struct{}
+	var done <-chan struct{}
 	l.update(func(c *core.Core) {
-		fetch := c.Prefetcher.Prepare(award, job, time.Now())
-		if fetch == nil {
-			return
+		if fetch := c.Prefetcher.Prepare(award, job, time.Now()); fetch != nil {
+			done = l.queueFlow(fetch)
 		}
-
-		// Queue the fetch for the next tick, so that it can outlive this call.
-		run := l.startFlow(fetch)
-		done = make(chan struct{})
-		l.queued = append(l.queued, func(ctx context.Context) {
-			defer close(done)
-			run(ctx)
-		})
 	})
 	if done == nil {
-		return
+		return // no fetch was started
 	}
-
 	l.state.Wake()
+
 	timeout := time.NewTimer(prepareWait)
 	defer timeout.Stop()
 	select {
 	case <-done:
 	case <-timeout.C:
 	}
+}
+
+// queueFlow starts a flow and leaves the rest to the next tick, so that the flow can outlive the caller. The returned channel
+// is closed when the flow has finished. The core must be locked.
+func (l *Loop) queueFlow(f *flow.Flow) <-chan struct{} {
+	run := l.startFlow(f)
+	done := make(chan struct{})
+	l.queued = append(l.queued, func(ctx context.Context) {
+		defer close(done)
+		run(ctx)
+	})
+	return done
 }
 
 // dryAuction holds an auction that awards nothing, to find out which nodes would take slots.

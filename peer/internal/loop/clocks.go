@@ -33,25 +33,32 @@ func (l *Loop) watchClocks(ctx context.Context) error {
 			continue
 		}
 
-		// If there are peers but none of them responds, the previous result stays valid.
 		peers := l.state.Alive()
-		if offsets := l.compareClocks(ctx, peers); len(offsets) > 0 || len(peers) == 0 {
-			l.state.Update(func(c *core.Core) { c.Clock.SetComparison(offsets, began) })
+		offsets := l.compareClocks(ctx, peers)
+		if len(peers) > 0 && len(offsets) == 0 {
+			continue // no peer responded, so the previous result stays valid
 		}
+
+		// Report the offsets together, because a single one may come from a peer whose own clock is wrong.
+		l.state.Update(func(c *core.Core) { c.Clock.SetComparison(offsets, began) })
 	}
 	return nil
 }
 
-// compareClocks queries a few random peers for their time, and returns how far each peer's clock is ahead of the local clock. A small
-// sample is enough for a median, and querying all peers would cost more than gossip does. The offsets are returned together because a
-// single offset may come from a peer whose own clock is wrong.
-func (l *Loop) compareClocks(ctx context.Context, peers []string) (offsets []time.Duration) {
+// compareClocks queries a few random peers for their time, and returns how far each peer's clock is ahead of the local clock.
+func (l *Loop) compareClocks(ctx context.Context, peers []string) []time.Duration {
+	// A small sample is enough for a median, and querying all peers would cost more than gossip does.
 	rand.Shuffle(len(peers), func(i, j int) { peers[i], peers[j] = peers[j], peers[i] })
-	for _, id := range peers[:min(clockPeers, len(peers))] {
+	sample := peers[:min(clockPeers, len(peers))]
+
+	var offsets []time.Duration
+	for _, id := range sample {
 		sent := time.Now()
 		err := rpc.Time.Stream(ctx, l.state.RPC, api.NodeID(id), rpc.Empty{}, func(resp rpc.TimeResponse) error {
 			// Assume that the peer read its clock halfway through the round trip.
-			offsets = append(offsets, time.UnixMilli(resp.Time).Sub(sent.Add(time.Since(sent)/2)))
+			localTime := sent.Add(time.Since(sent) / 2)
+			peerTime := time.UnixMilli(resp.Time)
+			offsets = append(offsets, peerTime.Sub(localTime))
 			return nil
 		})
 		if err != nil {

@@ -33,77 +33,99 @@ func (l *Loop) watchTwins(ctx context.Context) error {
 
 	for {
 		// If an operator has deleted the clone marker, start the check over.
-		if _, markerExists := l.cfg.Dir.CloneOf(); marked && !markerExists {
+		_, markerExists := l.cfg.Dir.CloneOf()
+		if marked && !markerExists {
 			marked = false
 			l.state.Update(func(c *core.Core) { c.CloneCheck.Begin(nil, time.Now()) })
 		}
 
-		standing, original, wasActive := l.judgeTwins(ctx)
-		if standing == members.Clone && !marked {
-			marked = l.noteClone(original, wasActive)
+		verdict := l.judgeTwins(ctx)
+		if verdict.standing == members.Clone && !marked {
+			marked = l.markAsClone(verdict)
 		}
 		l.stopCloned(ctx)
 
-		// Poll faster while the result is open, because the agent is inactive until then.
-		var running bool
-		if standing == members.Checking {
-			running = timing.Sleep(ctx, checkingEvery)
-		} else {
-			running = await(ctx, tick)
-		}
-		if !running {
+		if !awaitTwinCheck(ctx, tick, verdict.standing) {
 			return nil
 		}
 	}
 }
 
-// judgeTwins checks once for other agents that use this node's key, and lets the core decide whether this agent is a clone. It returns that
-// decision, the address of the original agent, and whether this agent was acting as the node before the check.
-func (l *Loop) judgeTwins(ctx context.Context) (standing members.Standing, original string, wasActive bool) {
-	membership := l.state.Membership
-
-	// Contact the addresses where the original may be running, so that gossip can discover it.
-	var addresses []string
-	l.state.Update(func(c *core.Core) { addresses = c.CloneCheck.OriginalAddresses() })
-	if len(addresses) > 0 {
-		joinCtx, cancel := context.WithTimeout(ctx, originalTimeout)
-		if err := membership.Join(joinCtx, addresses); err != nil {
-			l.log.WithError(err).Debug("clone check: no agent responded at the possible addresses of the original")
-		}
-		cancel()
+// awaitTwinCheck waits until the next check for twins is due. It returns false if ctx is done.
+func awaitTwinCheck(ctx context.Context, tick *timing.Ticker, standing members.Standing) bool {
+	// Poll faster while the result is open, because the agent is inactive until then.
+	if standing == members.Checking {
+		return timing.Sleep(ctx, checkingEvery)
 	}
+	return await(ctx, tick)
+}
 
-	twins, clones := membership.Twins(), membership.Clones()
+// cloneVerdict is the result of one check for twins.
+type cloneVerdict struct {
+	standing  members.Standing
+	original  string // the address of the original agent
+	wasActive bool   // this agent was acting as the node before the check
+}
+
+// judgeTwins checks once for other agents that use this node's key, and lets the core decide whether this agent is a clone.
+func (l *Loop) judgeTwins(ctx context.Context) cloneVerdict {
+	addresses := l.contactOriginal(ctx)
+	twins := l.state.Membership.Twins()
+	clones := l.state.Membership.Clones()
+
+	var verdict cloneVerdict
 	l.state.Update(func(c *core.Core) {
 		previous, _ := c.CloneCheck.Standing()
-		wasActive = c.Phase.Ready() == nil
+		verdict.wasActive = c.Phase.Ready() == nil
 
 		c.CloneCheck.SetClones(clones)
 		c.CloneCheck.JudgeTwins(twins, addresses, time.Now())
-		standing, original = c.CloneCheck.Standing()
-		membership.SetStanding(standing)
+		verdict.standing, verdict.original = c.CloneCheck.Standing()
 
-		if standing != previous {
-			l.state.Wake()
-		}
-		if standing != previous && standing == members.Clone {
-			why := c.World(time.Now()).NotReady.String()
-			l.log.Error(why)
-			l.state.AddCloneAlarm(why)
+		l.state.Membership.SetStanding(verdict.standing)
+		if verdict.standing != previous {
+			l.reportNewStanding(c, verdict.standing)
 		}
 	})
-	return standing, original, wasActive
+	return verdict
 }
 
-// noteClone marks the data directory as a clone of the original agent, and reports whether the marker was written. If this agent was
-// already acting as the node, it is restarted to cancel all work in progress.
-func (l *Loop) noteClone(original string, wasActive bool) bool {
-	if err := l.cfg.Dir.SetCloneOf(original); err != nil {
+// contactOriginal contacts the addresses where the original agent may be running, so that gossip can discover it.
+// It returns the addresses that it tried.
+func (l *Loop) contactOriginal(ctx context.Context) []string {
+	var addresses []string
+	l.state.Update(func(c *core.Core) { addresses = c.CloneCheck.OriginalAddresses() })
+	if len(addresses) == 0 {
+		return addresses
+	}
+
+	ctx, cancel := context.WithTimeout(ctx, originalTimeout)
+	defer cancel()
+	if err := l.state.Membership.Join(ctx, addresses); err != nil {
+		l.log.WithError(err).Debug("clone check: no agent responded at the possible addresses of the original")
+	}
+	return addresses
+}
+
+// reportNewStanding wakes the loop, and raises an alarm if this agent has turned out to be a clone.
+func (l *Loop) reportNewStanding(c *core.Core, standing members.Standing) {
+	l.state.Wake()
+	if standing == members.Clone {
+		why := c.World(time.Now()).NotReady.String()
+		l.log.Error(why)
+		l.state.AddCloneAlarm(why)
+	}
+}
+
+// markAsClone marks the data directory as a clone of the original agent, and reports whether the marker was written.
+func (l *Loop) markAsClone(verdict cloneVerdict) bool {
+	if err := l.cfg.Dir.SetCloneOf(verdict.original); err != nil {
 		l.log.WithError(err).Warn("after a restart this agent may not know that it is a clone")
 		return false
 	}
 
-	if wasActive && l.cfg.Restart != nil {
+	// If this agent was already acting as the node, restart it to cancel all work in progress.
+	if verdict.wasActive && l.cfg.Restart != nil {
 		l.cfg.Restart()
 	}
 	return true
@@ -113,35 +135,46 @@ func (l *Loop) noteClone(original string, wasActive bool) bool {
 // The stopped containers are kept, with their logs and volumes.
 func (l *Loop) stopCloned(ctx context.Context) {
 	containers := state.Get(l.state, func(c *core.Core) []action.Container { return c.CloneCheck.MustStop() })
+	containers = slices.DeleteFunc(containers, l.belongsToOriginal)
 
 	var stopping sync.WaitGroup
-	for _, container := range slices.DeleteFunc(containers, l.belongsToOriginal) {
-		stopping.Go(func() {
-			grace := time.Duration(container.Labels.StopTimeout)
-			log := l.log.WithField("task", container.Labels.Task().String())
-			stopCtx, cancel := context.WithTimeout(ctx, grace+state.EngineWait)
-			defer cancel()
-
-			if err := l.state.Drivers[container.Driver].Stop(stopCtx, container.ID, grace); err != nil && !errors.Is(err, runtime.ErrNotFound) {
-				log.WithError(err).Warn("failed to stop a task on this clone, trying again")
-				return
-			}
-
-			log.Warn("stopped a task on this clone because it may also be running on the original host")
-			state.Signal(l.relist)
-		})
+	for _, container := range containers {
+		stopping.Go(func() { l.stopClonedContainer(ctx, container) })
 	}
 	stopping.Wait()
+}
+
+// stopClonedContainer stops one container of a clone. A failure is only logged, because the next check tries again.
+func (l *Loop) stopClonedContainer(ctx context.Context, container action.Container) {
+	log := l.log.WithField("task", container.Labels.Task().String())
+	grace := time.Duration(container.Labels.StopTimeout)
+	ctx, cancel := context.WithTimeout(ctx, grace+state.EngineWait)
+	defer cancel()
+
+	err := l.state.Drivers[container.Driver].Stop(ctx, container.ID, grace)
+	if err != nil && !errors.Is(err, runtime.ErrNotFound) {
+		log.WithError(err).Warn("failed to stop a task on this clone, trying again")
+		return
+	}
+
+	log.Warn("stopped a task on this clone because it may also be running on the original host")
+	state.Signal(l.relist)
 }
 
 // belongsToOriginal reports whether a container was started by an agent with a different data directory on this host. In that case only the
 // directory was cloned, not the host, and the container belongs to the original agent. The directories are told apart by their lock files.
 func (l *Loop) belongsToOriginal(container action.Container) bool {
 	containerLock, err := os.Stat(container.Labels.LockFile)
+	if errors.Is(err, fs.ErrNotExist) {
+		return false
+	}
 	if err != nil {
-		return !errors.Is(err, fs.ErrNotExist) // when in doubt, leave the container running
+		return true // when in doubt, leave the container running
 	}
 
 	ownLock, err := os.Stat(l.cfg.Dir.LockPath())
-	return err == nil && !os.SameFile(ownLock, containerLock)
+	if err != nil {
+		return false
+	}
+	return !os.SameFile(ownLock, containerLock)
 }

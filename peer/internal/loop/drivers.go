@@ -19,123 +19,149 @@ import (
 // Timing of the calls to the drivers.
 const (
 	relistEvery = 5 * time.Second
-	checkEvery  = 10 * time.Second // noteList can trigger an earlier check
+	checkEvery  = 10 * time.Second // a listing can trigger an earlier check
 
 	listShare    = 3                      // the pause after a list is this many times its duration
 	listPauseMax = 200 * time.Millisecond // upper limit of that pause
 )
 
-// ListContainers lists the containers of all drivers and passes the result to the core.
-//
-// Only one listing runs at a time, so an older result never replaces a newer one. All callers that are waiting when a listing starts share
-// its result, so a hung engine costs them only one timeout. A short pause between listings leaves the engines time for other work, and lets
-// more callers share a listing when many containers start at once.
+// ListContainers lists the containers of all drivers and passes the result to the core. All callers that are waiting when
+// a listing starts share its result, so a hung engine costs them only one timeout.
 func (l *Loop) ListContainers(ctx context.Context) {
-	// Number this request, then wait for the running listing to finish.
-	request := l.listAsked.Add(1)
+	request := l.listRequests.Add(1)
+
+	// Only one listing runs at a time, so an older result never replaces a newer one.
 	select {
-	case l.listing <- struct{}{}:
-		defer func() { <-l.listing }()
+	case l.listLock <- struct{}{}:
+		defer func() { <-l.listLock }()
 	case <-ctx.Done():
 		return
 	}
 
-	if l.listBegun >= request { // a list that began after this call has already finished
-		return
+	if request <= l.listServedUpTo {
+		return // a listing that began after this call has already finished
 	}
-	if !timing.Sleep(ctx, time.Until(l.listNext)) {
+	if !timing.Sleep(ctx, time.Until(l.nextListAt)) {
 		return
 	}
 
 	// This listing serves every request made so far.
-	l.listBegun = l.listAsked.Load()
+	l.listServedUpTo = l.listRequests.Load()
 	began := time.Now()
-	defer func() {
-		now := time.Now()
-		l.listNext = now.Add(min(listShare*now.Sub(began), listPauseMax) + l.state.CrowdPause())
-	}()
+	defer l.scheduleNextList(began)
 
-	// Query the drivers concurrently, so that a hung driver does not delay the others.
+	listings := l.listAllDrivers(ctx)
+	if ctx.Err() != nil {
+		return
+	}
+	l.reportListings(listings, began)
+}
+
+// scheduleNextList sets the pause after a listing. The pause leaves the engines time for other work, and lets more callers
+// share a listing when many containers start at once.
+func (l *Loop) scheduleNextList(lastBegan time.Time) {
+	now := time.Now()
+	pause := min(listShare*now.Sub(lastBegan), listPauseMax)
+	l.nextListAt = now.Add(pause + l.state.CrowdPause())
+}
+
+// driverListing is the result of listing one driver's containers.
+type driverListing struct {
+	driver     string
+	containers []runtime.Container
+	err        error
+}
+
+// listAllDrivers lists the containers of each driver. It queries them concurrently, so that a hung driver does not delay
+// the others.
+func (l *Loop) listAllDrivers(ctx context.Context) []driverListing {
 	names := slices.Sorted(maps.Keys(l.state.Drivers))
-	lists, errs := make([][]runtime.Container, len(names)), make([]error, len(names))
+	listings := make([]driverListing, len(names))
+
 	var calls sync.WaitGroup
 	for i, name := range names {
 		calls.Go(func() {
 			listCtx, cancel := context.WithTimeout(ctx, state.EngineWait)
 			defer cancel()
-			lists[i], errs[i] = l.state.Drivers[name].List(listCtx)
+			containers, err := l.state.Drivers[name].List(listCtx)
+			listings[i] = driverListing{driver: name, containers: containers, err: err}
 		})
 	}
 	calls.Wait()
-	if ctx.Err() != nil {
-		return
-	}
+	return listings
+}
 
+// reportListings merges the drivers' listings and passes this node's containers to the core.
+func (l *Loop) reportListings(listings []driverListing, began time.Time) {
 	var containers []action.Container
-	unlisted := map[string]bool{}
-	for i, name := range names {
-		l.noteList(name, errs[i])
-		if errs[i] != nil {
-			previous, listed := l.lastContainers(name)
-			if !listed {
+	failedDrivers := map[string]bool{}
+	for _, listing := range listings {
+		l.recheckIfUnexpected(listing)
+
+		if listing.err != nil {
+			// Keep the driver's previous list, so that its tasks do not count as gone.
+			previous, ok := l.lastContainers(listing.driver)
+			if !ok {
 				return // there is no previous list to fall back on
 			}
-
-			// Keep the previous list, so that the tasks do not count as gone.
-			unlisted[name] = true
+			failedDrivers[listing.driver] = true
 			containers = append(containers, previous...)
 			continue
 		}
 
-		// Keep only the containers that belong to this node.
-		containers = slices.Grow(containers, len(lists[i]))
-		for _, c := range l.state.Claim(name, lists[i]) {
-			containers = append(containers, action.Container{Driver: name, Container: c})
+		ownContainers := l.state.Claim(listing.driver, listing.containers)
+		containers = slices.Grow(containers, len(listing.containers))
+		for _, container := range ownContainers {
+			containers = append(containers, action.Container{Driver: listing.driver, Container: container})
 		}
 	}
 
-	l.state.Update(func(c *core.Core) { c.Machine.SetContainers(containers, unlisted, began) })
+	l.state.Update(func(c *core.Core) { c.Machine.SetContainers(containers, failedDrivers, began) })
 	l.network.TasksChanged()
 	l.state.Wake()
 }
 
-// noteList takes the outcome of listing a driver's containers, and triggers a health check if the outcome is unexpected: either a healthy
-// driver failed, or a faulty driver succeeded.
-func (l *Loop) noteList(driver string, err error) {
-	usable := state.Get(l.state, func(c *core.Core) bool { return c.Machine.DriverFault(driver) == "" })
-	if (err == nil) == usable {
-		return
-	}
+// recheckIfUnexpected triggers a health check if a healthy driver failed to list its containers, or a faulty one succeeded.
+func (l *Loop) recheckIfUnexpected(listing driverListing) {
+	healthy := state.Get(l.state, func(c *core.Core) bool { return c.Machine.DriverFault(listing.driver) == "" })
 
-	if err != nil {
-		l.log.WithError(err).WithField("driver", driver).Warn("failed to list containers")
+	if healthy && listing.err != nil {
+		l.log.WithError(listing.err).WithField("driver", listing.driver).Warn("failed to list containers")
+		state.Signal(l.recheck)
 	}
-	state.Signal(l.recheck)
+	if !healthy && listing.err == nil {
+		state.Signal(l.recheck)
+	}
 }
 
 // lastContainers returns a driver's containers from the most recent listing. It returns false if no listing has completed yet.
 func (l *Loop) lastContainers(driver string) (containers []action.Container, listed bool) {
 	l.state.Read(func(c *core.Core) {
 		last := c.Machine.Listing()
-		containers = slices.Clone(last.Containers)
 		listed = !last.At.IsZero()
+		for _, container := range last.Containers {
+			if container.Driver == driver {
+				containers = append(containers, container)
+			}
+		}
 	})
-	return slices.DeleteFunc(containers, func(h action.Container) bool { return h.Driver != driver }), listed
+	return containers, listed
 }
 
 // watchContainers keeps the core's container list and the health of the drivers up to date. It lists the containers periodically and
 // whenever a driver reports a change. It runs until ctx is done or watching a driver fails.
 func (l *Loop) watchContainers(ctx context.Context) error {
-	errs := make(chan error, len(l.state.Drivers))
 	var watchers sync.WaitGroup
 	defer watchers.Wait()
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel() // must run before watchers.Wait
 
-	for _, d := range l.state.Drivers {
+	watchErrs := make(chan error, len(l.state.Drivers))
+	for _, driver := range l.state.Drivers {
 		watchers.Go(func() {
-			if err := d.Watch(ctx, func() { state.Signal(l.relist) }); err != nil && ctx.Err() == nil {
-				errs <- fmt.Errorf("watch %s: %w", d.Name(), err)
+			err := driver.Watch(ctx, func() { state.Signal(l.relist) })
+			if err != nil && ctx.Err() == nil {
+				watchErrs <- fmt.Errorf("watch %s: %w", driver.Name(), err)
 			}
 		})
 	}
@@ -143,16 +169,21 @@ func (l *Loop) watchContainers(ctx context.Context) error {
 	l.checkDrivers(ctx)
 	l.ListContainers(ctx)
 
-	// Health checks get their own goroutine, because a hung engine blocks the loop below.
+	// Health checks get their own goroutine, because a hung engine blocks the listings.
 	watchers.Go(func() { l.watchDrivers(ctx) })
+	return l.keepListing(ctx, watchErrs)
+}
 
+// keepListing lists the containers periodically and on request, until ctx is done or a watcher reports an error.
+func (l *Loop) keepListing(ctx context.Context, watchErrs <-chan error) error {
 	ticker := timing.NewTicker(relistEvery)
 	defer ticker.Stop()
+
 	for {
 		select {
 		case <-ctx.Done():
 			return nil
-		case err := <-errs:
+		case err := <-watchErrs:
 			return err
 		case <-l.relist:
 			l.ListContainers(ctx)
@@ -177,31 +208,15 @@ func (l *Loop) watchDrivers(ctx context.Context) {
 	}
 }
 
-// checkDrivers checks whether each driver is able to start tasks, and reports any fault to the core. It also refreshes the id of the
-// container engine.
+// checkDrivers checks whether each driver is able to start tasks, and reports any fault to the core.
 func (l *Loop) checkDrivers(ctx context.Context) {
 	for name, driver := range l.state.Drivers {
-		checkCtx, cancel := context.WithTimeout(ctx, state.EngineWait)
-		err := driver.Check(checkCtx)
-		if volumeDriver, ok := driver.(runtime.VolumeDriver); ok && err == nil {
-			if err := l.volumes.NoteEngine(checkCtx, volumeDriver); err != nil && checkCtx.Err() == nil {
-				l.log.WithError(err).Debug("failed to get the id of the container engine")
-			}
-		}
-		cancel()
+		err := l.probeDriver(ctx, driver)
 		if ctx.Err() != nil {
 			return
 		}
 
-		// The driver that provides the task network also depends on a working network filter.
-		if _, ok := driver.(runtime.NetworkDriver); ok && err == nil {
-			err = l.network.FilterFault()
-		}
-		fault := ""
-		if err != nil {
-			fault = err.Error()
-		}
-
+		fault := l.driverFault(driver, err)
 		l.state.Update(func(c *core.Core) {
 			if c.Machine.DriverFault(name) != fault {
 				l.log.WithField("driver", name).WithField("fault", fault).Info("driver changed")
@@ -209,6 +224,39 @@ func (l *Loop) checkDrivers(ctx context.Context) {
 			c.Machine.SetDriverFault(name, fault)
 		})
 	}
+}
+
+// probeDriver runs a driver's health check. For a healthy driver with volumes, it also refreshes the id of the container engine.
+func (l *Loop) probeDriver(ctx context.Context, driver runtime.Driver) error {
+	ctx, cancel := context.WithTimeout(ctx, state.EngineWait)
+	defer cancel()
+
+	if err := driver.Check(ctx); err != nil {
+		return err
+	}
+
+	if volumeDriver, ok := driver.(runtime.VolumeDriver); ok {
+		err := l.volumes.NoteEngine(ctx, volumeDriver)
+		if err != nil && ctx.Err() == nil {
+			l.log.WithError(err).Debug("failed to get the id of the container engine")
+		}
+	}
+	return nil
+}
+
+// driverFault returns why a driver cannot start tasks, given the result of its health check. It returns "" if the driver works.
+func (l *Loop) driverFault(driver runtime.Driver, probeErr error) string {
+	if probeErr != nil {
+		return probeErr.Error()
+	}
+
+	// The driver that provides the task network also depends on a working network filter.
+	if _, ok := driver.(runtime.NetworkDriver); ok {
+		if err := l.network.FilterFault(); err != nil {
+			return err.Error()
+		}
+	}
+	return ""
 }
 
 // lookUpAddresses gives the core the host's current IP addresses, which can change while the node runs.

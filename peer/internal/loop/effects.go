@@ -20,47 +20,55 @@ const progressPause = time.Second
 // A worker executes the effects (I/O steps) that one flow requests, in order.
 type worker struct {
 	*Loop
-	flow         *flow.Flow
-	hasStartSlot bool                                       // whether the worker holds a token in startSlots
-	executeData  func(context.Context, effect.Effect) error // executes the effects that concern volumes
+	flow          *flow.Flow
+	hasStartSlot  bool                                       // whether the worker holds a token in startSlots
+	executeData   func(context.Context, effect.Effect) error // executes the effects that concern volumes
+	endVolumeFlow func()                                     // tells the volume manager that the flow has finished
 }
 
 // startFlow takes the first step of a flow, and returns a function that runs the remaining steps. Call startFlow inside [Loop.update],
 // and the returned function outside. When the node stops, the flow stops after its current effect.
 func (l *Loop) startFlow(f *flow.Flow) func(context.Context) { return l.startFlowIn(l.state.Ctx, f) }
 
-// startFlowIn starts a flow, a coroutine of the core that requests I/O one effect at a time. It takes the first step immediately, so the
-// core must be locked. The returned function runs the remaining steps, and must be called without the lock. Canceling the parent context
-// aborts the flow.
+// startFlowIn starts a flow, a coroutine of the core that requests I/O one effect at a time. Canceling parent aborts the flow.
+// The core must be locked for this call, and unlocked for the returned function, which runs the flow to its end.
 func (l *Loop) startFlowIn(parent context.Context, f *flow.Flow) func(context.Context) {
-	ctx, cancel := context.WithCancel(parent)
+	flowCtx, cancel := context.WithCancel(parent)
 	f.Cancel = cancel
 	pending := f.Resume(nil, time.Now())
 
 	return func(loopCtx context.Context) {
 		defer cancel()
-		w := &worker{Loop: l, flow: f}
-		execute, cleanup := l.volumes.BeginFlow(w.progress)
-		w.executeData = execute
+		w := l.newWorker(f)
 		defer w.releaseStartSlot()
-		defer cleanup()
+		defer w.endVolumeFlow()
 
 		for pending != nil {
-			var err error
-			if _, ok := pending.(effect.List); ok {
-				l.ListContainers(loopCtx) // uses the loop's context, so it works even if the flow was canceled
-			} else {
-				err = w.execute(ctx, pending)
-			}
-
-			// Abandon the flow on shutdown. Any other error is passed to the flow, which handles it.
+			err := w.step(flowCtx, loopCtx, pending)
 			if err != nil && parent.Err() != nil {
-				return
+				return // abandon the flow on shutdown
 			}
 
+			// The flow handles any other error itself, and requests its next effect.
 			l.update(func(*core.Core) { pending = f.Resume(err, time.Now()) })
 		}
 	}
+}
+
+// newWorker returns a worker for the flow. The caller must call its endVolumeFlow when the flow has finished.
+func (l *Loop) newWorker(f *flow.Flow) *worker {
+	w := &worker{Loop: l, flow: f}
+	w.executeData, w.endVolumeFlow = l.volumes.BeginFlow(w.progress)
+	return w
+}
+
+// step executes one effect of the flow. A listing uses the loop's context, so that it works even if the flow was canceled.
+func (w *worker) step(flowCtx, loopCtx context.Context, e effect.Effect) error {
+	if _, ok := e.(effect.List); ok {
+		w.ListContainers(loopCtx)
+		return nil
+	}
+	return w.execute(flowCtx, e)
 }
 
 // execute performs the I/O that one effect describes. Any results other than the error are stored in the effect's fields. Effects that are
@@ -96,10 +104,7 @@ func (w *worker) execute(ctx context.Context, e effect.Effect) error {
 		_, err := w.state.Table.CountDisks(ctx, 1, e.Key)
 		return err
 	case *effect.Locate:
-		// Find the paths that are not stored locally.
-		d := w.state.Drivers[e.Driver]
-		e.Shared = slices.DeleteFunc(slices.Clone(e.Paths), func(path string) bool { return d.Local(ctx, path) })
-		return ctx.Err()
+		return w.findSharedPaths(ctx, e)
 	case *effect.DryAuction:
 		return w.dryAuction(ctx, e)
 	case *effect.AskCoordinates:
@@ -113,30 +118,50 @@ func (w *worker) execute(ctx context.Context, e effect.Effect) error {
 	return w.executeData(ctx, e)
 }
 
-// askCoordinates asks another node whether it acts as the coordinator of a job.
+// askCoordinates asks another node whether it acts as the coordinator of a job, and stores the response in the effect.
 func (w *worker) askCoordinates(ctx context.Context, e *effect.AskCoordinates) error {
 	ctx, cancel := context.WithTimeout(ctx, e.Within)
 	defer cancel()
-	resp, err := rpc.Coordinates.Call(ctx, w.state.RPC, e.Node, rpc.JobRequest{Job: e.Job, Incarnation: e.Incarnation})
 
-	// On an overloaded node, a timeout says nothing about the coordinator. Stepping in would start its tasks twice.
-	if err != nil && w.state.Membership.IsOverloaded() && w.state.RPC.Connected(e.Node) {
-		e.Coordinates = true
+	req := rpc.JobRequest{Job: e.Job, Incarnation: e.Incarnation}
+	resp, err := rpc.Coordinates.Call(ctx, w.state.RPC, e.Node, req)
+	e.Coordinates = resp.Coordinates
+	if err == nil {
 		return nil
 	}
 
-	e.Coordinates = resp.Coordinates
+	// If this node is overloaded, a timeout says nothing about a connected coordinator. Assume that it is still
+	// active, because stepping in would start its tasks twice.
+	if w.state.Membership.IsOverloaded() && w.state.RPC.Connected(e.Node) {
+		e.Coordinates = true
+		return nil
+	}
 	return err
 }
 
 // askRelease asks the owner of a slot to give it up, directly or through another node.
 func (w *worker) askRelease(ctx context.Context, e effect.AskRelease) error {
-	req := rpc.ReleaseRequest{Job: e.Key.Job, Incarnation: e.Key.Incarnation, Slot: e.Key.Slot, Epoch: e.Epoch, Stamp: e.Job}
-	if e.Node != e.Owner {
-		req.Owner = e.Owner
+	req := rpc.ReleaseRequest{
+		Job:         e.Key.Job,
+		Incarnation: e.Key.Incarnation,
+		Slot:        e.Key.Slot,
+		Epoch:       e.Epoch,
+		Stamp:       e.Job,
 	}
+	if e.Node != e.Owner {
+		req.Owner = e.Owner // the recipient relays the request to the owner
+	}
+
 	_, err := rpc.Release.Call(ctx, w.state.RPC, e.Node, req)
 	return err
+}
+
+// findSharedPaths stores in the effect those of its paths that are not on local storage.
+func (w *worker) findSharedPaths(ctx context.Context, e *effect.Locate) error {
+	driver := w.state.Drivers[e.Driver]
+	isLocal := func(path string) bool { return driver.Local(ctx, path) }
+	e.Shared = slices.DeleteFunc(slices.Clone(e.Paths), isLocal)
+	return ctx.Err()
 }
 
 // acquireStartSlot limits the number of concurrent task starts. It blocks until fewer than [state.MaxStarts] tasks are starting, and then
@@ -183,7 +208,8 @@ func (w *worker) run(ctx context.Context, e *effect.Run) error {
 		return err
 	}
 
-	driver, report := w.state.Drivers[e.Driver], w.progress()
+	driver := w.state.Drivers[e.Driver]
+	report := w.progress()
 	if err := w.fetchImages(ctx, driver, e.Job, e.Spec, report); err != nil {
 		return err
 	}
@@ -196,36 +222,42 @@ func (w *worker) run(ctx context.Context, e *effect.Run) error {
 
 	e.Container, err = driver.Start(ctx, e.Spec, report)
 	startDone()
-	if err == nil {
-		w.state.Metrics.Starts.WithLabelValues(e.Driver).Inc()
+	if err != nil {
+		return err
 	}
-	return err
+
+	w.state.Metrics.Starts.WithLabelValues(e.Driver).Inc()
+	return nil
 }
 
 // stopContainer stops a container.
 func (w *worker) stopContainer(ctx context.Context, e effect.End) error {
-	err := w.state.Drivers[e.Container.Driver].Stop(ctx, e.Container.ID, e.Grace)
-	if err == nil {
-		w.state.Metrics.Stops.WithLabelValues(e.Container.Driver).Inc()
+	driver := w.state.Drivers[e.Container.Driver]
+	if err := driver.Stop(ctx, e.Container.ID, e.Grace); err != nil {
+		return err
 	}
-	return err
+
+	w.state.Metrics.Stops.WithLabelValues(e.Container.Driver).Inc()
+	return nil
 }
 
 // fetch gets the images of a task, without starting it.
 func (w *worker) fetch(ctx context.Context, e effect.Fetch) error {
-	d, report := w.state.Drivers[e.Driver], w.progress()
-	if err := w.fetchImages(ctx, d, e.Job, e.Spec, report); err != nil {
+	driver := w.state.Drivers[e.Driver]
+	report := w.progress()
+	if err := w.fetchImages(ctx, driver, e.Job, e.Spec, report); err != nil {
 		return err
 	}
-	return d.Prepare(ctx, e.Spec, report)
+	return driver.Prepare(ctx, e.Spec, report)
 }
 
 // fetchImages fetches the images for a task that is about to start. It does nothing if the driver uses no images, or if this node does not
 // transfer images.
 func (l *Loop) fetchImages(
-	ctx context.Context, d runtime.Driver, job string, spec runtime.Spec, progress func(api.TaskState, string),
+	ctx context.Context, driver runtime.Driver, job string, spec runtime.Spec, progress func(api.TaskState, string),
 ) error {
-	if _, ok := d.(runtime.ImageDriver); !ok || l.images == nil {
+	_, usesImages := driver.(runtime.ImageDriver)
+	if !usesImages || l.images == nil {
 		return nil
 	}
 	return l.images.Fetch(ctx, job, spec, progress)

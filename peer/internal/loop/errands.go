@@ -29,24 +29,29 @@ func (l *Loop) runSubmitted(ctx context.Context) error {
 
 // RunFlow calls start with the core locked, and runs the returned flow, if any, to completion. It implements [state.Executor].
 func (l *Loop) RunFlow(ctx context.Context, start func(*core.Core) *flow.Flow) {
-	run := func(context.Context) {}
+	var run func(context.Context)
 	l.update(func(c *core.Core) {
 		if f := start(c); f != nil {
 			run = l.startFlow(f)
 		}
 	})
-	run(ctx)
+
+	if run != nil {
+		run(ctx)
+	}
 }
 
 // PrepareJob fetches the images of a job ahead of time, so that its tasks can start without delay. It implements [state.Executor].
 func (l *Loop) PrepareJob(ctx context.Context, job string) error {
-	err := state.ErrStopping // overwritten with the result if the flow completes
+	result := state.ErrStopping // returned if the node stops before the flow completes
+	setResult := func(err error) { result = err }
+
 	var run func(context.Context)
-	var cancel func()
+	var cancelFlow func()
 	l.update(func(c *core.Core) {
-		if f := c.Prefetcher.PrepareJob(job, func(result error) { err = result }); f != nil {
-			run = l.startFlow(f)
-			cancel = f.Cancel
+		if fetch := c.Prefetcher.PrepareJob(job, setResult); fetch != nil {
+			run = l.startFlow(fetch)
+			cancelFlow = fetch.Cancel
 		}
 	})
 	if run == nil {
@@ -54,27 +59,34 @@ func (l *Loop) PrepareJob(ctx context.Context, job string) error {
 	}
 
 	// Cancel the flow if the caller gives up.
-	defer context.AfterFunc(ctx, cancel)()
+	unregister := context.AfterFunc(ctx, cancelFlow)
+	defer unregister()
+
 	run(ctx)
-	return err
+	return result
 }
 
-// serveRestart handles a request to restart a task on this node, and returns the task's status without waiting. The next tick runs the flow
-// that stops and starts the task. No other action touches the slot until that flow has finished.
-func (l *Loop) serveRestart(_ context.Context, req rpc.AttemptRequest) (_ rpc.TaskResponse, err error) {
-	slot := record.SlotKey{Job: req.Job, Incarnation: req.Incarnation, Slot: req.Slot}
+// serveRestart handles a request to restart a task on this node, and returns the task's status without waiting.
+func (l *Loop) serveRestart(_ context.Context, req rpc.AttemptRequest) (rpc.TaskResponse, error) {
 	now := time.Now()
 
 	var task api.Task
-	l.update(func(c *core.Core) {
-		var restart *flow.Flow
-		restart, err = c.Tasks.RestartTask(slot, req.Epoch, req.StopTimeout, now)
-		if err == nil {
-			l.queued = append(l.queued, l.startFlow(restart))
-			task = status.Task(c.World(now), c.Table.Job(slot.Job), slot)
-		}
-	})
+	var err error
+	l.update(func(c *core.Core) { task, err = l.queueRestart(c, req, now) })
 
 	l.state.Wake()
 	return rpc.TaskResponse{Task: &task}, err
+}
+
+// queueRestart queues the restart of a task for the next tick, and returns the task's status. No other action touches the
+// slot until the restart has finished. The core must be locked.
+func (l *Loop) queueRestart(c *core.Core, req rpc.AttemptRequest, now time.Time) (api.Task, error) {
+	slot := record.SlotKey{Job: req.Job, Incarnation: req.Incarnation, Slot: req.Slot}
+	restart, err := c.Tasks.RestartTask(slot, req.Epoch, req.StopTimeout, now)
+	if err != nil {
+		return api.Task{}, err
+	}
+
+	l.queued = append(l.queued, l.startFlow(restart))
+	return status.Task(c.World(now), c.Table.Job(slot.Job), slot), nil
 }

@@ -20,23 +20,35 @@ func (w *worker) runHooks(ctx context.Context, e effect.RunHooks) error {
 	ctx, cancel := context.WithTimeout(ctx, e.Within)
 	defer cancel()
 
-	driver := w.state.Drivers[e.Container.Driver]
 	for _, hook := range e.Hooks {
-		// Validate the hook here, because jobs are not validated again once they are stored.
-		if err := hook.Exec().Validate(); err != nil {
+		if err := w.runHook(ctx, e, hook); err != nil {
 			return err
 		}
+	}
+	return nil
+}
 
-		var out tailBuffer
-		exit, err := driver.Exec(ctx, e.Container.ID, hook.Exec(), api.ExecClient{Stdout: &out, Stderr: &out})
-		switch {
-		case err != nil && errors.Is(ctx.Err(), context.DeadlineExceeded):
-			return fmt.Errorf("%.80s timed out after %s", hook.Command[0], e.Within)
-		case err != nil:
-			return fmt.Errorf("%.80s: %w", hook.Command[0], err)
-		case exit.ExitCode != 0:
-			return fmt.Errorf("%.80s exited with code %d: %s", hook.Command[0], exit.ExitCode, cmp.Or(exit.Reason, out.String(), "no output"))
+// runHook executes one hook command in the effect's container. It fails unless the command exits with code 0.
+func (w *worker) runHook(ctx context.Context, e effect.RunHooks, hook api.Hook) error {
+	// Validate the hook here, because jobs are not validated again once they are stored.
+	if err := hook.Exec().Validate(); err != nil {
+		return err
+	}
+	program := hook.Command[0]
+
+	var output tailBuffer
+	driver := w.state.Drivers[e.Container.Driver]
+	exit, err := driver.Exec(ctx, e.Container.ID, hook.Exec(), api.ExecClient{Stdout: &output, Stderr: &output})
+	if err != nil {
+		if errors.Is(ctx.Err(), context.DeadlineExceeded) {
+			return fmt.Errorf("%.80s timed out after %s", program, e.Within)
 		}
+		return fmt.Errorf("%.80s: %w", program, err)
+	}
+
+	if exit.ExitCode != 0 {
+		detail := cmp.Or(exit.Reason, output.String(), "no output")
+		return fmt.Errorf("%.80s exited with code %d: %s", program, exit.ExitCode, detail)
 	}
 	return nil
 }
@@ -50,14 +62,25 @@ type tailBuffer struct {
 func (t *tailBuffer) Write(b []byte) (int, error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.last = append(t.last, b[max(0, len(b)-hookOutputLimit):]...)
-	t.last = t.last[max(0, len(t.last)-hookOutputLimit):]
+
+	t.last = append(t.last, outputTail(b)...)
+	t.last = outputTail(t.last)
 	return len(b), nil
+}
+
+// outputTail returns the last hookOutputLimit bytes of the output.
+func outputTail(output []byte) []byte {
+	if len(output) <= hookOutputLimit {
+		return output
+	}
+	return output[len(output)-hookOutputLimit:]
 }
 
 // String returns the retained output as a single line of valid UTF-8.
 func (t *tailBuffer) String() string {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	return strings.Join(strings.Fields(strings.ToValidUTF8(string(t.last), "")), " ")
+
+	text := strings.ToValidUTF8(string(t.last), "")
+	return strings.Join(strings.Fields(text), " ")
 }

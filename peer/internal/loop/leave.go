@@ -9,6 +9,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/effect"
 	"github.com/exitae337/orchestergo/peer/internal/rpc"
 	"github.com/exitae337/orchestergo/peer/internal/state"
@@ -31,14 +32,7 @@ func (w *worker) removeContainers(ctx context.Context, e effect.EndAll) error {
 	var wg sync.WaitGroup
 	for i, container := range e.Containers {
 		wg.Go(func() {
-			driver, grace := w.state.Drivers[container.Driver], time.Duration(container.Labels.StopTimeout)
-			ctx, cancel := context.WithTimeout(ctx, grace+state.EngineWait)
-			defer cancel()
-
-			err := driver.Stop(ctx, container.ID, grace)
-			if err == nil {
-				err = driver.Remove(ctx, container.ID)
-			}
+			err := w.stopAndRemove(ctx, container)
 			if err != nil && !errors.Is(err, runtime.ErrNotFound) {
 				errs[i] = fmt.Errorf("%s: %w", container.Labels.Task(), err)
 			}
@@ -49,25 +43,50 @@ func (w *worker) removeContainers(ctx context.Context, e effect.EndAll) error {
 	return errors.Join(errs...)
 }
 
-// withdraw announces in gossip that this node is leaving the cluster. It then removes the task network and the volume snapshots that tasks
-// were reading, even if the announcement failed.
+// stopAndRemove stops a container within its grace period, and then removes it.
+func (w *worker) stopAndRemove(ctx context.Context, container action.Container) error {
+	grace := time.Duration(container.Labels.StopTimeout)
+	ctx, cancel := context.WithTimeout(ctx, grace+state.EngineWait)
+	defer cancel()
+
+	driver := w.state.Drivers[container.Driver]
+	if err := driver.Stop(ctx, container.ID, grace); err != nil {
+		return err
+	}
+	return driver.Remove(ctx, container.ID)
+}
+
+// withdraw announces in gossip that this node is leaving the cluster. It then cleans up the host, even if the announcement failed.
 func (w *worker) withdraw(ctx context.Context) error {
 	leaveCtx, cancel := context.WithTimeout(ctx, leaveTimeout)
 	defer cancel()
-	err := w.state.Membership.Leave(leaveCtx)
-	if err != nil {
-		err = fmt.Errorf("failed to notify the other nodes: %w", err)
+
+	var leaveErr error
+	if err := w.state.Membership.Leave(leaveCtx); err != nil {
+		leaveErr = fmt.Errorf("failed to notify the other nodes: %w", err)
 	}
 
-	ctx, cancel = context.WithTimeout(ctx, state.EngineWait)
-	defer cancel()
-	w.volumes.DropViews(ctx)
-	if d := state.DriverWith[runtime.NetworkDriver](w.state); d != nil {
-		if removeErr := d.RemoveNetwork(ctx); removeErr != nil {
-			err = errors.Join(err, fmt.Errorf("failed to remove the task network: %w", removeErr))
-		}
+	if err := w.cleanUpHost(ctx); err != nil {
+		return errors.Join(leaveErr, err)
 	}
-	return err
+	return leaveErr
+}
+
+// cleanUpHost removes the volume snapshots that tasks were reading, and the task network.
+func (w *worker) cleanUpHost(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, state.EngineWait)
+	defer cancel()
+
+	w.volumes.DropViews(ctx)
+
+	driver := state.DriverWith[runtime.NetworkDriver](w.state)
+	if driver == nil {
+		return nil
+	}
+	if err := driver.RemoveNetwork(ctx); err != nil {
+		return fmt.Errorf("failed to remove the task network: %w", err)
+	}
+	return nil
 }
 
 // SayGoodbye tells all live nodes that this agent is stopping and expects to return, so that they wait before moving its tasks. Set

@@ -59,11 +59,11 @@ type Loop struct {
 	recheck  chan struct{}  // signaled when a driver may have failed or recovered
 	ops      sync.WaitGroup // goroutines that execute actions
 
-	startSlots chan struct{} // semaphore with one token for each task start in progress
-	listAsked  atomic.Uint64 // number of container listings requested so far
-	listing    chan struct{} // held while containers are listed; guards listBegun and listNext
-	listBegun  uint64        // value of listAsked when the last listing started
-	listNext   time.Time     // earliest start of the next listing
+	startSlots     chan struct{} // semaphore with one token for each task start in progress
+	listRequests   atomic.Uint64 // number of container listings requested so far
+	listLock       chan struct{} // held while containers are listed; guards listServedUpTo and nextListAt
+	listServedUpTo uint64        // value of listRequests when the last listing started
+	nextListAt     time.Time     // earliest start of the next listing
 
 	observedMu sync.Mutex // guards observed; never held for long
 	observed   []func()   // functions for the next tick, see observe
@@ -77,14 +77,22 @@ type Loop struct {
 // New returns the loop of a node, registers its RPC handlers, and begins to answer auctions.
 func New(s *state.State, volumes Volumes, network Network, transfers *images.Images) *Loop {
 	l := &Loop{
-		state: s, cfg: &s.Config, log: s.Log, volumes: volumes, network: network, images: transfers,
-		Left: make(chan struct{}, 1), relist: make(chan struct{}, 1), recheck: make(chan struct{}, 1),
-		startSlots: make(chan struct{}, state.MaxStarts()), listing: make(chan struct{}, 1),
+		Left:       make(chan struct{}, 1),
+		state:      s,
+		cfg:        &s.Config,
+		log:        s.Log,
+		volumes:    volumes,
+		network:    network,
+		images:     transfers,
+		relist:     make(chan struct{}, 1),
+		recheck:    make(chan struct{}, 1),
+		startSlots: make(chan struct{}, state.MaxStarts()),
+		listLock:   make(chan struct{}, 1),
 	}
 
-	for _, d := range s.Drivers {
-		if r, ok := d.(runtime.RegistryDriver); ok {
-			r.UseLogins(l.registryCredentials)
+	for _, driver := range s.Drivers {
+		if registryDriver, ok := driver.(runtime.RegistryDriver); ok {
+			registryDriver.UseLogins(l.registryCredentials)
 		}
 	}
 
@@ -98,13 +106,15 @@ func New(s *state.State, volumes Volumes, network Network, transfers *images.Ima
 
 // Run runs the tick loop and the background watchers for containers, clocks and clones. It returns when ctx is done or any of them fails.
 func (l *Loop) Run(ctx context.Context) error {
-	work, ctx := errgroup.WithContext(ctx)
-	for _, f := range []func(context.Context) error{
-		l.runTicks, l.watchContainers, l.watchLeftovers, l.watchClocks, l.watchdog, l.watchTwins, l.runSubmitted,
-	} {
-		work.Go(func() error { return f(ctx) })
-	}
-	return work.Wait()
+	group, ctx := errgroup.WithContext(ctx)
+	group.Go(func() error { return l.runTicks(ctx) })
+	group.Go(func() error { return l.watchContainers(ctx) })
+	group.Go(func() error { return l.watchLeftovers(ctx) })
+	group.Go(func() error { return l.watchClocks(ctx) })
+	group.Go(func() error { return l.watchdog(ctx) })
+	group.Go(func() error { return l.watchTwins(ctx) })
+	group.Go(func() error { return l.runSubmitted(ctx) })
+	return group.Wait()
 }
 
 // Finish waits for the actions that are still in progress after Run has returned, and delivers their last reports to the core.

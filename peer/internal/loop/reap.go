@@ -24,44 +24,72 @@ const reapShare = 20
 // which containers are leftovers. It runs until ctx is done.
 func (l *Loop) watchLeftovers(ctx context.Context) error {
 	var searchTime time.Duration
-
-	// The jitter keeps the nodes on one host from all searching at the same time.
-	for timing.Sleep(ctx, reapEvery+rand.N(reapEvery)+reapShare*searchTime) {
-		searchTime = 0
-		anyLeftovers := state.Get(l.state, func(c *core.Core) bool { return c.AnyLeftovers(time.Now()) })
-		for name, d := range l.state.Drivers {
-			reaper, ok := d.(runtime.Reaper)
-			if !ok || !anyLeftovers {
-				continue
-			}
-
-			listCtx, cancel := context.WithTimeout(ctx, state.EngineWait)
-			began := time.Now()
-			siblings, err := reaper.Siblings(listCtx)
-			searchTime += time.Since(began)
-			cancel()
-			if err != nil && ctx.Err() == nil {
-				l.log.WithError(err).WithField("driver", name).Warn("failed to list the containers of other nodes on this host")
-			}
-
-			for _, c := range siblings {
-				l.reap(ctx, reaper, c)
-			}
+	for {
+		// The jitter keeps the nodes on one host from all searching at the same time.
+		jitter := rand.N(reapEvery)
+		pause := reapEvery + jitter + reapShare*searchTime
+		if !timing.Sleep(ctx, pause) {
+			return nil
 		}
+
+		searchTime = l.reapLeftovers(ctx)
 	}
-	return nil
 }
 
-// reap stops a container of another node on this host if the core considers it a leftover. The container is left alone while that node's
-// lock file is held, because its agent is then still running.
+// reapLeftovers stops the containers that dead nodes have left on this host. It returns the time spent listing containers.
+func (l *Loop) reapLeftovers(ctx context.Context) time.Duration {
+	anyLeftovers := state.Get(l.state, func(c *core.Core) bool { return c.AnyLeftovers(time.Now()) })
+	if !anyLeftovers {
+		return 0
+	}
+
+	var searchTime time.Duration
+	for name, driver := range l.state.Drivers {
+		reaper, ok := driver.(runtime.Reaper)
+		if !ok {
+			continue
+		}
+
+		containers, duration := l.listSiblings(ctx, name, reaper)
+		searchTime += duration
+		for _, container := range containers {
+			l.reap(ctx, reaper, container)
+		}
+	}
+	return searchTime
+}
+
+// listSiblings returns the containers of other nodes on this host, and how long the listing took. Errors are only logged.
+func (l *Loop) listSiblings(ctx context.Context, driver string, reaper runtime.Reaper) ([]runtime.Container, time.Duration) {
+	listCtx, cancel := context.WithTimeout(ctx, state.EngineWait)
+	defer cancel()
+
+	began := time.Now()
+	containers, err := reaper.Siblings(listCtx)
+	duration := time.Since(began)
+	if err != nil && ctx.Err() == nil {
+		l.log.WithError(err).WithField("driver", driver).Warn("failed to list the containers of other nodes on this host")
+	}
+	return containers, duration
+}
+
+// reap stops a container of another node on this host if the core considers it a leftover.
 func (l *Loop) reap(ctx context.Context, reaper runtime.Reaper, container runtime.Container) {
-	labels := container.Labels
 	why := state.Get(l.state, func(c *core.Core) *reason.Reason { return c.WhyLeftover(container, time.Now()) })
-	if why == nil || !identity.LockFree(labels.LockFile) {
+	if why == nil {
 		return
 	}
 
-	log := l.log.WithField("task", labels.Task().String()).WithField("of", l.state.NameOf(labels.Node)).WithField("why", why.String())
+	// While the other node's lock file is held, its agent is still running.
+	labels := container.Labels
+	if !identity.LockFree(labels.LockFile) {
+		return
+	}
+
+	log := l.log.WithField("task", labels.Task().String()).
+		WithField("of", l.state.NameOf(labels.Node)).
+		WithField("why", why.String())
+
 	reapCtx, cancel := context.WithTimeout(ctx, state.EngineWait)
 	defer cancel()
 	if err := reaper.Reap(reapCtx, container); err != nil {

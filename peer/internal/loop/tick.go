@@ -29,12 +29,10 @@ func (l *Loop) runTicks(ctx context.Context) error {
 	ticker := timing.NewTicker(tickEvery)
 	defer ticker.Stop()
 
-	var next time.Time // when the next tick may begin
-	var tickDuration time.Duration
-	var pauseEnds time.Time
-	for l.awaitChange(ctx, ticker.C(), max(tickDelay, tickDelayShare*tickDuration)) {
+	var pacer tickPacer
+	for l.awaitChange(ctx, ticker.C(), pacer.nudgeDelay()) {
 		// Pause before a tick rather than after it, so that an idle agent is not woken just to finish a pause.
-		if !timing.Sleep(ctx, time.Until(pauseEnds)) {
+		if !timing.Sleep(ctx, time.Until(pacer.pauseEnds)) {
 			break
 		}
 		l.forgetChanges()
@@ -42,16 +40,36 @@ func (l *Loop) runTicks(ctx context.Context) error {
 		began := time.Now()
 		l.tick(ctx, began)
 		l.ticks.Add(1)
-
-		// Schedule the next tick. Idle time, up to tickCredit, is deducted from the pauses, which allows a short burst of ticks.
-		if earliest := began.Add(-tickCredit); next.Before(earliest) {
-			next = earliest
-		}
-		tickDuration = time.Since(began)
-		next = next.Add(tickDuration + tickPause + min(tickShare*tickDuration, tickPauseMax) + l.state.CrowdPause())
-		pauseEnds = time.Now().Add(max(time.Until(next), tickPauseMin))
+		pacer.scheduleNext(began, time.Since(began), l.state.CrowdPause())
 	}
 	return nil
+}
+
+// tickPacer limits the rate of ticks. Its zero value allows the first tick immediately.
+type tickPacer struct {
+	lastDuration time.Duration // how long the last tick took
+	next         time.Time     // when the rate limit allows the next tick; in the past after idling
+	pauseEnds    time.Time     // like next, but at least tickPauseMin after the last tick
+}
+
+// nudgeDelay returns how long to delay the tick after a change that needs no action from this node.
+func (p *tickPacer) nudgeDelay() time.Duration { return max(tickDelay, tickDelayShare*p.lastDuration) }
+
+// scheduleNext sets the pause after a tick. The pause grows with the tick's duration.
+func (p *tickPacer) scheduleNext(began time.Time, duration, extraPause time.Duration) {
+	p.lastDuration = duration
+
+	// A schedule that has fallen behind while idling allows a burst of ticks. Limit that backlog to tickCredit.
+	earliest := began.Add(-tickCredit)
+	if p.next.Before(earliest) {
+		p.next = earliest
+	}
+
+	loadPause := min(tickShare*duration, tickPauseMax)
+	p.next = p.next.Add(duration + tickPause + loadPause + extraPause)
+
+	remaining := max(time.Until(p.next), tickPauseMin)
+	p.pauseEnds = time.Now().Add(remaining)
 }
 
 // await waits for the ticker to fire. It returns false if ctx is done.
@@ -63,23 +81,23 @@ func await(ctx context.Context, t *timing.Ticker) bool {
 	return ctx.Err() == nil
 }
 
-// awaitChange blocks until the next tick is due, and returns false if ctx is done. A tick is due when the ticker fires or the loop is
-// woken. A nudge, which signals a change that needs no action from this node, makes a tick due only after the delay.
-func (l *Loop) awaitChange(ctx context.Context, tick <-chan time.Time, delay time.Duration) bool {
-	var delayElapsed <-chan time.Time
-	for nudged := l.state.Nudged; ; {
+// awaitChange blocks until the ticker fires, the loop is woken, or the delay after a nudge has passed. A nudge signals a
+// change that needs no action from this node. It returns false if ctx is done.
+func (l *Loop) awaitChange(ctx context.Context, tick <-chan time.Time, nudgeDelay time.Duration) bool {
+	select {
+	case <-ctx.Done():
+	case <-tick:
+	case <-l.state.Woken:
+	case <-l.state.Nudged:
+		// Keep waiting for up to nudgeDelay. Further nudges do not extend the delay.
 		select {
-		case <-nudged:
-			// Start the delay, and ignore further nudges so that they cannot extend it.
-			nudged, delayElapsed = nil, time.After(delay)
-			continue
 		case <-ctx.Done():
 		case <-tick:
-		case <-delayElapsed:
 		case <-l.state.Woken:
+		case <-time.After(nudgeDelay):
 		}
-		return ctx.Err() == nil
 	}
+	return ctx.Err() == nil
 }
 
 // forgetChanges drops the pending signals of changes, which the next tick sees anyway.
@@ -92,8 +110,7 @@ func (l *Loop) forgetChanges() {
 	}
 }
 
-// tick runs one pass of the loop: it asks the core for actions, and starts each in its own goroutine. It normally locks the core once. When
-// the node is about to become ready, tick releases the lock midway to store the cluster membership on disk.
+// tick runs one pass of the loop: it asks the core for actions, and starts each in its own goroutine.
 func (l *Loop) tick(ctx context.Context, now time.Time) {
 	var work []func(context.Context)
 	var becomesReady bool
@@ -105,26 +122,34 @@ func (l *Loop) tick(ctx context.Context, now time.Time) {
 		}
 	})
 
+	// Becoming ready writes to the disk, which may be slow, so it happens outside the core's lock.
 	if becomesReady {
-		// The disk may be slow, so write without holding the core's lock.
-		storeErr := l.storeMembership(ctx)
-		if storeErr == nil {
-			l.BeforeReady(ctx)
-		}
-
-		l.update(func(c *core.Core) {
-			now = time.Now()
-			c.Begin(now, storeErr)
-			work = l.decide(c, now)
-		})
+		work = l.becomeReadyAndDecide(ctx)
 	}
 
-	for _, f := range work {
+	for _, run := range work {
 		l.ops.Go(func() {
-			f(ctx)
+			run(ctx)
 			l.state.Wake()
 		})
 	}
+}
+
+// becomeReadyAndDecide stores the cluster membership on disk and reports the result to the core. It then runs a tick of the
+// core, and returns the work to run in the background.
+func (l *Loop) becomeReadyAndDecide(ctx context.Context) []func(context.Context) {
+	storeErr := l.storeMembership(ctx)
+	if storeErr == nil {
+		l.BeforeReady(ctx)
+	}
+
+	var work []func(context.Context)
+	l.update(func(c *core.Core) {
+		now := time.Now()
+		c.Begin(now, storeErr)
+		work = l.decide(c, now)
+	})
+	return work
 }
 
 // storeMembership records in the data directory that this node is a member of the cluster. It fails if the node may not join yet.
@@ -139,27 +164,35 @@ func (l *Loop) storeMembership(ctx context.Context) error {
 // locked. The caller runs the functions in the background after releasing the lock.
 func (l *Loop) begin(c *core.Core, w *world.World, actions []action.Action) []func(context.Context) {
 	var work []func(context.Context)
-	for _, a := range actions {
-		var run func(context.Context)
-		switch a := a.(type) {
-		case action.Auction:
-			run = l.beginAuction(c, w, a)
-		case action.Rewrite:
-			run = l.beginRewrite(c, a)
-		case action.Relist:
-			state.Signal(l.relist)
-		default:
-			if flow := c.Flow(a); flow != nil {
-				run = l.startFlow(flow)
-			}
+	for _, act := range actions {
+		run := l.beginAction(c, w, act)
+		if run == nil {
+			continue
 		}
 
-		if run != nil {
-			l.log.WithField("action", a.String()).Debug("begin")
-			work = append(work, run)
-		}
+		l.log.WithField("action", act.String()).Debug("begin")
+		work = append(work, run)
 	}
 	return work
+}
+
+// beginAction starts one action, and returns the function that completes it, or nil if there is nothing to run.
+func (l *Loop) beginAction(c *core.Core, w *world.World, act action.Action) func(context.Context) {
+	switch act := act.(type) {
+	case action.Auction:
+		return l.beginAuction(c, w, act)
+	case action.Rewrite:
+		return l.beginRewrite(c, act)
+	case action.Relist:
+		state.Signal(l.relist)
+		return nil
+	}
+
+	flow := c.Flow(act)
+	if flow == nil {
+		return nil
+	}
+	return l.startFlow(flow)
 }
 
 // observe queues a callback that reports something to the core. The next tick runs the queued callbacks in order, with the core locked. If
@@ -185,17 +218,19 @@ func (l *Loop) runObserved() {
 
 // decide runs one tick of the core, which must be locked. It returns the work to run in the background: the flows queued since the last
 // tick, the new actions, and any pending write of the job history.
-func (l *Loop) decide(c *core.Core, now time.Time) (work []func(context.Context)) {
-	l.state.Membership.RequireIsolation(c.Table.Isolated())
-	if tags := c.Publisher.TagsToGossip(now); tags != nil {
-		_ = l.state.Membership.SetTags(tags) // on failure, SetTags logs the error and keeps the old tags
-	}
+func (l *Loop) decide(c *core.Core, now time.Time) []func(context.Context) {
+	l.updateGossip(c, now)
 
-	if w, actions := c.Tick(now); w != nil {
+	var work []func(context.Context)
+	w, actions := c.Tick(now)
+	if w != nil { // nil until the node is ready
 		l.state.KeepViewCurrent(c, now)
 		l.state.AddTickEvents(c, w, l.network)
-		work = append(l.queued, l.begin(c, w, actions)...)
+
+		newWork := l.begin(c, w, actions)
+		work = append(l.queued, newWork...)
 		l.queued = nil
+
 		if c.Departure.HasLeft() {
 			state.Signal(l.Left)
 		}
@@ -205,6 +240,14 @@ func (l *Loop) decide(c *core.Core, now time.Time) (work []func(context.Context)
 		work = append(work, saveHistory)
 	}
 	return work
+}
+
+// updateGossip passes the cluster's isolation setting and this node's tags to the membership protocol.
+func (l *Loop) updateGossip(c *core.Core, now time.Time) {
+	l.state.Membership.RequireIsolation(c.Table.Isolated())
+	if tags := c.Publisher.TagsToGossip(now); tags != nil {
+		_ = l.state.Membership.SetTags(tags) // on failure, SetTags logs the error and keeps the old tags
+	}
 }
 
 // update is like [state.State.Update], but first tells the core which disks are unmounted, since the core does no I/O. Use it for ticks,

@@ -24,8 +24,8 @@ func (l *Loop) historyPath(job string) string {
 	return filepath.Join(l.cfg.Dir.Path, identity.Replaced, job+".json")
 }
 
-// loadHistories reads the earlier versions of jobs from disk into the core. It deletes every file in the history directory that does not
-// belong to a job in the table. Errors are only logged, because a node can run without the history.
+// loadHistories reads the earlier versions of jobs from disk into the core, and deletes the files that are no longer needed.
+// Errors are only logged, because a node can run without the history.
 func (l *Loop) loadHistories(c *core.Core) {
 	dir := filepath.Join(l.cfg.Dir.Path, identity.Replaced)
 	files, err := os.ReadDir(dir)
@@ -38,25 +38,30 @@ func (l *Loop) loadHistories(c *core.Core) {
 		log := l.log.WithField("file", path)
 
 		// A file that is not named after a job is left over from a crash.
-		job, needed := strings.CutSuffix(file.Name(), ".json")
-		needed = needed && api.ValidJobName(job)
-		if needed {
-			data, err := os.ReadFile(path)
-			if err == nil {
-				needed, err = c.Table.LoadHistory(job, data)
-			}
+		job, isJSON := strings.CutSuffix(file.Name(), ".json")
+		if isJSON && api.ValidJobName(job) {
+			keep, err := loadHistoryFile(c, job, path)
 			if err != nil {
 				log.WithError(err).Warn("some earlier versions of job " + job + " cannot be read")
 			}
-		}
-		if needed {
-			continue
+			if keep {
+				continue
+			}
 		}
 
 		if err := atomicfile.Wipe(path); err != nil {
 			log.WithError(err).Warn("failed to remove an obsolete file")
 		}
 	}
+}
+
+// loadHistoryFile reads one job's history into the core. It reports whether to keep the file, even if it returns an error.
+func loadHistoryFile(c *core.Core, job, path string) (keep bool, err error) {
+	data, err := os.ReadFile(path)
+	if err != nil {
+		return true, err
+	}
+	return c.Table.LoadHistory(job, data)
 }
 
 // beginSaveHistories returns a function that writes the changed job histories to disk. It returns nil if no history has changed, or if a

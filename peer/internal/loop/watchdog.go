@@ -16,31 +16,34 @@ const (
 
 // watchdogState holds the watchdog's counters between checks.
 type watchdogState struct {
-	ticks, locks uint64 // the counts at the last check
-	still, held  int    // consecutive checks without a tick (still), and without a lock acquisition (held)
+	ticks, locks      uint64 // the counts at the last check
+	checksWithoutTick int    // consecutive checks without a tick
+	checksWithoutLock int    // consecutive checks without an acquisition of the core's lock
 }
 
-// check reports whether the node has just become stuck. It is called once a second with the total numbers of ticks and of acquisitions of
-// the core's lock. The node is stuck if neither number has changed for stuckAfter checks, or if the loop has not ticked for noTickLimit
-// checks.
+// check reports whether the node has just become stuck. It is called once a second with the total numbers of ticks and of
+// acquisitions of the core's lock.
 func (s *watchdogState) check(ticks, locks uint64, overloaded bool) (stuck bool) {
+	// A tick proves progress, and resets both counters.
 	if ticks != s.ticks {
 		*s = watchdogState{ticks: ticks, locks: locks}
 		return false
 	}
+	s.checksWithoutTick++
 
-	s.still++
-	s.held++
-
-	// On an overloaded node, the lock holder may just be waiting for CPU time, so only the longer limit applies.
+	// On an overloaded node, the lock holder may just be waiting for CPU time, so only noTickLimit applies.
 	if locks != s.locks || overloaded {
-		s.locks, s.held = locks, 0
+		s.checksWithoutLock = 0
+	} else {
+		s.checksWithoutLock++
 	}
+	s.locks = locks
 
-	// Compare for equality, so that a hang is reported only once.
-	lockStuck := s.held == stuckAfter
-	loopStuck := s.still == noTickLimit && s.held < stuckAfter
-	return lockStuck || loopStuck
+	// Report a hang only once, at the check that reaches a limit.
+	if s.checksWithoutLock > stuckAfter {
+		return false
+	}
+	return s.checksWithoutLock == stuckAfter || s.checksWithoutTick == noTickLimit
 }
 
 // watchdog calls Config.Stuck if the loop hangs, and runs until ctx is done. It counts its own checks instead of measuring time, so that a
@@ -57,7 +60,8 @@ func (l *Loop) watchTicks(ctx context.Context, isOverloaded func() bool) error {
 	defer tick.Stop()
 
 	for await(ctx, tick) {
-		if counters.check(l.ticks.Load(), l.state.LockCount(), isOverloaded()) && l.cfg.Stuck != nil {
+		stuck := counters.check(l.ticks.Load(), l.state.LockCount(), isOverloaded())
+		if stuck && l.cfg.Stuck != nil {
 			l.cfg.Stuck()
 		}
 	}
