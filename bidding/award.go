@@ -164,7 +164,7 @@ func (b *bidder) awardCount() int { return b.usedBeside + len(b.usedStopFirst) +
 func (b *bidder) unusedOffers(taskSize api.Bytes) Curve {
 	curve := Curve{Node: b.ID, Zone: b.Zone, Volumes: b.bid.volumes(), Spare: b.remainingSpare(taskSize)}
 	if b.exclusion != nil || !b.answered {
-		return curve // without any scores
+		return curve // the bidder offers nothing
 	}
 
 	regularScores, stopFirstScores := b.bid.splitScores()
@@ -179,7 +179,8 @@ func (b *bidder) unusedOffers(taskSize api.Bytes) Curve {
 	return curve
 }
 
-// splitScores divides the scores of a valid bid into those for additional instances and those for [Bid.StopFirst].
+// splitScores divides the scores of a valid bid into two parts. The scores for additional instances come first, followed
+// by one score for each slot in [Bid.StopFirst].
 func (b *Bid) splitScores() (regular, stopFirst []float64) {
 	boundary := len(b.Scores) - len(b.StopFirst)
 	return b.Scores[:boundary], b.Scores[boundary:]

@@ -292,6 +292,7 @@ func (c *bidBuilder) addScore() []api.Term {
 	terms := input.terms()
 
 	if c.instances == 0 {
+		// The bid reports the first instance's terms in full. The term "fit" is always the first.
 		fit := &terms[0]
 		fit.Note = c.bidder.describeUse(&c.call)
 		c.bid.Terms = terms

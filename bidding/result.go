@@ -150,7 +150,7 @@ func (a *Auction) isRefusedPermanently(refusals []NodeRefusal) bool {
 	return len(a.notAsked()) == 0
 }
 
-// shortestRetryDelay returns the shortest delay among the temporary refusals, or false if there are none.
+// shortestRetryDelay returns the shortest delay among the refusals with [RetryAfter], or false if there are none.
 func shortestRetryDelay(refusals []NodeRefusal) (time.Duration, bool) {
 	var shortest time.Duration
 	found := false

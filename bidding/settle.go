@@ -73,7 +73,8 @@ func (s *slotState) isWorthRetrying(outcome Outcome, refusalCode string) bool {
 		return true // the awarded epoch is still unused
 	}
 	if outcome.Unserved {
-		// No task runs under the used epoch, so retry as long as the epoch can be raised.
+		// No task runs under the used epoch, so retry with a higher one. Give up if no epoch is left, or if the
+		// epoch rises faster than this auction can follow.
 		return outcome.Epoch < MaxEpoch-1 && s.epochRaises < maxEpochRaises
 	}
 	return false // another node has the slot
@@ -105,6 +106,7 @@ func (a *Auction) prepareRetry(sent sentSlot, outcome Outcome, refusalCode strin
 		return
 	}
 
+	// After any other refusal, offer the slot only to other nodes.
 	slot.Barred = append(slot.Barred, sent.Node)
 }
 

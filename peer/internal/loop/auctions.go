@@ -266,7 +266,7 @@ func (l *Loop) award(ctx context.Context, auctioneer api.NodeID, award bidding.A
 }
 
 // acceptSlots lets the core accept or refuse each slot of an award, and writes the accepted slots to disk. It returns
-// the refusals.
+// one refusal per slot, which is nil if the slot was accepted.
 func (l *Loop) acceptSlots(ctx context.Context, auctioneer api.NodeID, award bidding.Award, job gossip.Record) []*api.Refusal {
 	jobName := strings.TrimPrefix(job.Key, record.JobPrefix)
 	if refusal := l.volumes.RefuseAward(ctx, jobName, award); refusal != nil {

@@ -107,7 +107,7 @@ func (l *Loop) contactOriginal(ctx context.Context) []string {
 	return addresses
 }
 
-// reportNewStanding wakes the loop, and raises an alarm if this agent has turned out to be a clone.
+// reportNewStanding wakes the loop, and raises an alarm if this agent has turned out to be a clone. The core must be locked.
 func (l *Loop) reportNewStanding(c *core.Core, standing members.Standing) {
 	l.state.Wake()
 	if standing == members.Clone {

@@ -59,7 +59,7 @@ func (l *Loop) loadHistories(c *core.Core) {
 func loadHistoryFile(c *core.Core, job, path string) (keep bool, err error) {
 	data, err := os.ReadFile(path)
 	if err != nil {
-		return true, err
+		return true, err // keep a file that cannot be read
 	}
 	return c.Table.LoadHistory(job, data)
 }
