@@ -1,7 +1,6 @@
 package record
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"strconv"
@@ -84,15 +83,15 @@ func parseAnonymousKey(key string) (PinKey, error) {
 }
 
 func decodeAnonymousSet(r gossip.Record) (*AnonymousSet, error) {
-	s, key, err := decode[AnonymousSet](r, parseAnonymousKey)
+	set, key, err := decode[AnonymousSet](r, parseAnonymousKey)
 	if err != nil {
 		return nil, err
 	}
 
-	s.Key = key
-	s.Stamp = r.Stamp
-	s.Removed = r.Removed
-	return s, nil
+	set.Key = key
+	set.Stamp = r.Stamp
+	set.Removed = r.Removed
+	return set, nil
 }
 
 // Exists reports whether the set is neither nil nor removed.
@@ -100,7 +99,10 @@ func (s *AnonymousSet) Exists() bool { return s != nil && !s.Removed }
 
 // Predates reports whether the set was recorded for an earlier attempt at the slot than the given assignment.
 func (s *AnonymousSet) Predates(a *Assignment) bool {
-	return cmp.Or(cmp.Compare(s.Incarnation, a.Key.Incarnation), cmp.Compare(s.Epoch, a.RunEpoch())) < 0
+	if s.Incarnation != a.Key.Incarnation {
+		return s.Incarnation < a.Key.Incarnation
+	}
+	return s.Epoch < a.RunEpoch()
 }
 
 // Paths lists the paths of the volumes.
@@ -117,11 +119,12 @@ func (s *AnonymousSet) At(path string) (AnonymousVolume, bool) {
 		return AnonymousVolume{}, false
 	}
 
-	i := slices.IndexFunc(s.Volumes, func(v AnonymousVolume) bool { return v.Path == path })
-	if i < 0 {
-		return AnonymousVolume{}, false
+	for _, volume := range s.Volumes {
+		if volume.Path == path {
+			return volume, true
+		}
 	}
-	return s.Volumes[i], true
+	return AnonymousVolume{}, false
 }
 
 // Only returns a copy of the set with only the volumes that pass the filter, or nil if none do. The set may be nil.
@@ -130,11 +133,18 @@ func (s *AnonymousSet) Only(keep func(AnonymousVolume) bool) *AnonymousSet {
 		return nil
 	}
 
-	filtered := *s
-	filtered.Volumes = slices.DeleteFunc(slices.Clone(s.Volumes), func(v AnonymousVolume) bool { return !keep(v) })
-	if len(filtered.Volumes) == 0 {
+	kept := make([]AnonymousVolume, 0, len(s.Volumes))
+	for _, volume := range s.Volumes {
+		if keep(volume) {
+			kept = append(kept, volume)
+		}
+	}
+	if len(kept) == 0 {
 		return nil
 	}
+
+	filtered := *s
+	filtered.Volumes = kept
 	return &filtered
 }
 

@@ -3,7 +3,6 @@ package record
 import (
 	"cmp"
 	"fmt"
-	"strconv"
 	"strings"
 	"time"
 
@@ -12,48 +11,6 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/runtime"
 )
-
-// SlotPrefix begins the key of every slot in the table.
-const SlotPrefix = "a/"
-
-// SlotKey names a slot of one incarnation of a job. Slot is the index of its task.
-type SlotKey struct {
-	Job         string `json:"Job"`
-	Incarnation int64  `json:"Life"`
-	Slot        int    `json:"Slot"`
-}
-
-// Compare orders slots by job, incarnation and index.
-func (k SlotKey) Compare(o SlotKey) int {
-	return cmp.Or(cmp.Compare(k.Job, o.Job), cmp.Compare(k.Incarnation, o.Incarnation), cmp.Compare(k.Slot, o.Slot))
-}
-
-// String returns the name of the slot as users see it, without the incarnation.
-func (k SlotKey) String() string { return api.TaskID{Job: k.Job, Index: k.Slot}.Slot() }
-
-// Record returns the key of the slot's record in the table.
-func (k SlotKey) Record() string {
-	return SlotPrefix + k.Job + "/" + strconv.FormatInt(k.Incarnation, 10) + "/" + strconv.Itoa(k.Slot)
-}
-
-// ParseSlotKey parses what SlotKey.Record returns. It accepts no other spelling, so that the table
-// never has two records of one slot.
-func ParseSlotKey(key string) (SlotKey, error) {
-	parts := strings.Split(key, "/")
-	if len(parts) != 4 || PrefixOf(key) != SlotPrefix || !api.ValidJobName(parts[1]) {
-		return SlotKey{}, fmt.Errorf("%.80q is not the key of a slot", key)
-	}
-
-	incarnation, errIncarnation := strconv.ParseInt(parts[2], 10, 64)
-	slot, errSlot := strconv.Atoi(parts[3])
-	k := SlotKey{Job: parts[1], Incarnation: incarnation, Slot: slot}
-	parsed := errIncarnation == nil && errSlot == nil
-	inRange := incarnation >= 0 && api.ValidIndex(slot)
-	if !parsed || !inRange || k.Record() != key {
-		return SlotKey{}, fmt.Errorf("%.80q is not the key of a slot", key)
-	}
-	return k, nil
-}
 
 // Awarded is the state of a slot that has been offered to a node, which has neither accepted nor declined yet. Only at-most-once jobs
 // record this state. See [Awarder].
@@ -197,22 +154,28 @@ type Earlier struct {
 }
 
 // SetReason records why the attempt is in its state. Nil clears the reason.
-func (a *Assignment) SetReason(why *reason.Reason) { a.Reason, a.ReasonKind = why.String(), why.Kind() }
+func (a *Assignment) SetReason(why *reason.Reason) {
+	a.Reason = why.String()
+	a.ReasonKind = why.Kind()
+}
 
 // SetAuctionReason records why the slot was auctioned.
 func (a *Assignment) SetAuctionReason(why *reason.Reason) {
-	a.AuctionReason, a.AuctionKind = why.String(), why.Kind()
+	a.AuctionReason = why.String()
+	a.AuctionKind = why.Kind()
 }
 
 // SetMigrationError records why the task's volumes cannot migrate, truncating the message after maxBytes. Nil clears the error.
 func (a *Assignment) SetMigrationError(why *reason.Reason, maxBytes int) {
-	a.MigrationError, a.MigrationKind = reason.Cut(why.String(), maxBytes), why.Kind()
+	a.MigrationError = reason.Cut(why.String(), maxBytes)
+	a.MigrationKind = why.Kind()
 }
 
 // SetReplicationError records a problem with the copies of the task's volumes, truncating the message after maxBytes. Nil clears the
 // error.
 func (a *Assignment) SetReplicationError(why *reason.Reason, maxBytes int) {
-	a.ReplicationError, a.ReplicationKind = reason.Cut(why.String(), maxBytes), why.Kind()
+	a.ReplicationError = reason.Cut(why.String(), maxBytes)
+	a.ReplicationKind = why.Kind()
 }
 
 // Paused reports whether the attempt's container is paused.
@@ -220,8 +183,11 @@ func (a *Assignment) Paused() bool { return a.ReasonKind == reason.KindPaused }
 
 // WhyEnded returns the attempt's reason without the "restarted in place: " prefix, if it has one.
 func (a *Assignment) WhyEnded() string {
-	if _, why, ok := strings.Cut(a.Reason, ": "); ok && a.ReasonKind == reason.KindRestarted {
-		return why
+	if a.ReasonKind != reason.KindRestarted {
+		return a.Reason
+	}
+	if _, cause, ok := strings.Cut(a.Reason, ": "); ok {
+		return cause
 	}
 	return a.Reason
 }
@@ -246,7 +212,10 @@ func (a *Assignment) OwnedSince() uint64 { return cmp.Or(a.Since, a.RunEpoch()) 
 
 // Involves reports whether the node owns the slot, or has the old instance that serves it until the current attempt is good.
 func (a *Assignment) Involves(id api.NodeID) bool {
-	return a.Owner() == id || a.Earlier != nil && a.Earlier.Node == id
+	if a.Owner() == id {
+		return true
+	}
+	return a.Earlier != nil && a.Earlier.Node == id
 }
 
 // Accepted reports whether the owner has accepted the award. Before that, nobody has the slot.
@@ -258,7 +227,10 @@ func (a *Assignment) IsFirst() bool { return a.Epoch() <= 1 && a.State.Live() &&
 // Good reports whether the task is ready to replace an old instance. It must be running, be past the monitoring period of an update, pass
 // any health checks, and listen on the old instance's ports.
 func (a *Assignment) Good() bool {
-	return a.State == api.Running && a.Replaces == "" && a.passesChecks() && !a.MissesPorts()
+	if a.State != api.Running || a.Unproven() {
+		return false
+	}
+	return a.passesChecks() && !a.MissesPorts()
 }
 
 // passesChecks reports whether the task is healthy, or has no health checks.
@@ -266,10 +238,13 @@ func (a *Assignment) passesChecks() bool { return a.Health == "" || a.Health == 
 
 // LastGood returns the template hash of the last good task of the slot, or "" if none is known.
 func (a *Assignment) LastGood() string {
-	if a.Replaces == "" && a.State == api.Running && !a.Unreadable {
+	if a.Replaces != "" {
+		return a.Replaces
+	}
+	if a.State == api.Running && !a.Unreadable {
 		return a.Hash
 	}
-	return a.Replaces
+	return ""
 }
 
 // Unproven reports whether the task is running as the replacement of a good task, and is still in its monitoring period.
@@ -294,18 +269,21 @@ func (a *Assignment) RestartPending() bool { return a.State == api.Starting && !
 
 // AwaitsDisk reports whether the attempt's start waits until the disk with its data is mounted.
 func (a *Assignment) AwaitsDisk() bool {
-	return (a.State == api.Starting || a.State == api.Accepted) && a.ReasonKind == reason.KindAwaitsDisk
+	return a.isAboutToStart() && a.ReasonKind == reason.KindAwaitsDisk
 }
 
 // AwaitsQuorum reports whether the attempt's start waits until a quorum of voters grants its node the lease of its volumes.
 func (a *Assignment) AwaitsQuorum() bool {
-	return (a.State == api.Starting || a.State == api.Accepted) && a.ReasonKind == reason.KindAwaitsQuorum
+	return a.isAboutToStart() && a.ReasonKind == reason.KindAwaitsQuorum
 }
 
 // AwaitsNetwork reports whether the attempt is a sidecar whose start waits until the task whose network it joins is running.
 func (a *Assignment) AwaitsNetwork() bool {
-	return (a.State == api.Starting || a.State == api.Accepted) && a.ReasonKind == reason.KindAwaitsNetwork
+	return a.isAboutToStart() && a.ReasonKind == reason.KindAwaitsNetwork
 }
+
+// isAboutToStart reports whether the attempt is accepted or starting.
+func (a *Assignment) isAboutToStart() bool { return a.State == api.Starting || a.State == api.Accepted }
 
 // AwaitsPreemption reports whether the attempt's start waits until the tasks that it preempts are gone.
 func (a *Assignment) AwaitsPreemption() bool {
@@ -315,24 +293,31 @@ func (a *Assignment) AwaitsPreemption() bool {
 // Preempted reports whether the attempt is stopping, or was stopped, for a task of a higher priority.
 func (a *Assignment) Preempted() bool { return a.ReasonKind == reason.KindPreempted }
 
-// Stuck reports whether the task is taking so long to start, or to finish its monitoring period, that a coordinator may give up on it.
-// The duration is the time since the assignment last changed.
-//
-// A task that is waiting for capacity, a disk, a quorum or a network is never stuck. Neither is a task of a job with on_partition
-// "freeze".
+// Stuck reports whether the assignment has been unchanged for so long that a coordinator may give up on the task.
+// The tasks of a job with on_partition "freeze" are never stuck.
 func (a *Assignment) Stuck(spec api.Job, unchangedFor time.Duration) bool {
+	if spec.Frozen() || a.awaitsResource() {
+		return false
+	}
+
 	timeout := 2 * time.Duration(spec.StartTimeout)
 	if a.RestartPending() {
-		timeout += runtime.AfterExit(spec, -1, a.Restarts).Delay
+		const unknownExitCode = -1
+		timeout += runtime.AfterExit(spec, unknownExitCode, a.Restarts).Delay
 	}
-	pending := a.State.Live() && a.State != api.Running
 
 	// The owner of a healthy task should update the record when the monitoring period is over.
 	if a.Unproven() && a.passesChecks() {
-		pending, timeout = true, timeout+spec.Monitor()
+		return unchangedFor > timeout+spec.Monitor()
 	}
-	waits := a.AwaitsDisk() || a.AwaitsQuorum() || a.AwaitsNetwork() || a.AwaitsPreemption()
-	return !spec.Frozen() && !waits && pending && unchangedFor > timeout
+
+	notRunningYet := a.State.Live() && a.State != api.Running
+	return notRunningYet && unchangedFor > timeout
+}
+
+// awaitsResource reports whether the attempt's start is waiting for a disk, a quorum, a network or capacity.
+func (a *Assignment) awaitsResource() bool {
+	return a.AwaitsDisk() || a.AwaitsQuorum() || a.AwaitsNetwork() || a.AwaitsPreemption()
 }
 
 // CurrentReason returns the attempt's reason if it describes an ongoing condition, such as being paused. It returns nil if the reason
@@ -346,28 +331,39 @@ func (a *Assignment) CurrentReason() *reason.Reason {
 
 // EarlierStillRuns reports whether the slot's old instance is still running and has the template that the job now wants. This happens
 // when a failed update is rolled back. The assignment may be nil.
-func (a *Assignment) EarlierStillRuns(j *Job) bool {
-	return a != nil && a.Earlier != nil && a.Earlier.Hash == j.HashFor(a.Key.Slot) && !a.Earlier.StartedAt.IsZero()
+func (a *Assignment) EarlierStillRuns(job *Job) bool {
+	if a == nil || a.Earlier == nil {
+		return false
+	}
+	isRunning := !a.Earlier.StartedAt.IsZero()
+	return a.Earlier.Hash == job.HashFor(a.Key.Slot) && isRunning
 }
 
 // AdoptEarlier clears the Earlier field if the attempt's container is the old instance itself. A healthy attempt inherits the time at
 // which that instance became healthy.
-func (a *Assignment) AdoptEarlier(c *runtime.Container) {
-	if e := a.Earlier; e != nil && e.ContainerID == c.ID {
-		a.Earlier = nil
-		if a.Health == runtime.Healthy && !e.HealthyAt.IsZero() {
-			a.HealthyAt = e.HealthyAt
-		}
+func (a *Assignment) AdoptEarlier(container *runtime.Container) {
+	oldInstance := a.Earlier
+	if oldInstance == nil || oldInstance.ContainerID != container.ID {
+		return
+	}
+
+	a.Earlier = nil
+	if a.Health == runtime.Healthy && !oldInstance.HealthyAt.IsZero() {
+		a.HealthyAt = oldInstance.HealthyAt
 	}
 }
 
-// AnonymousVolumesOf returns the AnonymousVolumes value to record for the attempt's container. A container that lists no volumes may not
-// have been inspected yet, so the recorded value is kept unless it belongs to a different container.
-func (a *Assignment) AnonymousVolumesOf(c *runtime.Container) string {
-	if len(c.Kept) == 0 && (a.ContainerID == c.ID || a.ContainerID == "") {
-		return a.AnonymousVolumes
+// AnonymousVolumesOf returns the AnonymousVolumes value to record for the attempt's container.
+func (a *Assignment) AnonymousVolumesOf(container *runtime.Container) string {
+	if paths := container.Kept; len(paths) > 0 {
+		return strings.Join(paths, ":")
 	}
-	return strings.Join(c.Kept, ":")
+	if a.ContainerID != "" && a.ContainerID != container.ID {
+		return "" // the recorded value belongs to a different container
+	}
+
+	// A container that lists no volumes may not have been inspected yet, so keep the recorded value.
+	return a.AnonymousVolumes
 }
 
 // AnonymousPaths lists the paths in a.AnonymousVolumes.
@@ -382,33 +378,51 @@ func (a *Assignment) Record(now time.Time) (gossip.Record, error) {
 
 // DecodeAssignment reads the record of a slot.
 func DecodeAssignment(r gossip.Record) (*Assignment, error) {
-	a, key, err := decode[Assignment](r, ParseSlotKey)
+	task, key, err := decode[Assignment](r, ParseSlotKey)
 	if err != nil {
 		return nil, err
 	}
-	if !a.State.Live() && !a.State.Final() && a.State != api.Stopping && a.State != Awarded {
-		return nil, fmt.Errorf("decode %s: state %.40q is unknown to this version of orch", r.Key, a.State)
+	if !isKnownState(task.State) {
+		return nil, fmt.Errorf("decode %s: state %.40q is unknown to this version of orch", r.Key, task.State)
 	}
-	if len(a.Hash) > maxHash {
-		return nil, fmt.Errorf("decode %s: template hash is too long: %d bytes (limit %d)", r.Key, len(a.Hash), maxHash)
+	if len(task.Hash) > maxHash {
+		return nil, fmt.Errorf("decode %s: template hash is too long: %d bytes (limit %d)", r.Key, len(task.Hash), maxHash)
 	}
 
-	a.Failures, a.Restarts = max(a.Failures, 0), max(a.Restarts, 0)
-	a.WorkingSet = plausibleMemory(a.WorkingSet)
-	a.Key, a.Stamp = key, r.Stamp
-	a.deriveKinds()
-	return a, nil
+	// Clamp numbers that are out of range.
+	task.Failures = max(task.Failures, 0)
+	task.Restarts = max(task.Restarts, 0)
+	task.WorkingSet = plausibleMemory(task.WorkingSet)
+
+	task.Key = key
+	task.Stamp = r.Stamp
+	task.deriveKinds()
+	return task, nil
 }
 
-// UnreadableSlot returns a placeholder for an assignment that cannot be decoded, with the epoch and owner from its stamp. The owner is
-// assumed to be running the task for as long as it is alive, and the task is not replaced as outdated. The result is nil if the key is
-// malformed too.
+// isKnownState reports whether this version of orch accepts the state in an assignment.
+func isKnownState(state api.TaskState) bool {
+	if state == api.Stopping || state == Awarded {
+		return true
+	}
+	return state.Live() || state.Final()
+}
+
+// UnreadableSlot returns a placeholder for an assignment that cannot be decoded, or nil if its key is malformed too.
 func UnreadableSlot(r gossip.Record, why error) *Assignment {
+	const maxReasonBytes = 200
+
 	key, err := ParseSlotKey(r.Key)
 	if err != nil {
 		return nil
 	}
-	return &Assignment{State: api.Running, Reason: reason.Cut(why.Error(), 200), Key: key, Stamp: r.Stamp, Unreadable: true}
+	return &Assignment{
+		State:      api.Running, // assumed for as long as the owner is alive
+		Reason:     reason.Cut(why.Error(), maxReasonBytes),
+		Key:        key,
+		Stamp:      r.Stamp, // has the epoch and the owner
+		Unreadable: true,    // keeps the task from being replaced as outdated
+	}
 }
 
 // An exited container that no slot wants is kept for its logs while its job exists, within these limits. They keep a task that

@@ -10,18 +10,33 @@ import (
 // SteadyAfter is how long a task must run before its earlier failures stop counting.
 const SteadyAfter = 10 * time.Minute
 
-// healthOf returns the health status and report to record for the attempt's container. The recorded report changes only when the status
-// does, not after every check.
-func (a *Assignment) healthOf(c *runtime.Container) (runtime.Health, string) {
-	// The container has no result if it was not inspected, or if the health checker has restarted. The recorded status then stays.
-	noResult := c.Health == "" && c.HealthReport == "" || c.Health == runtime.HealthStarting
-	switch {
-	case a.Health != "" && a.sameStart(c) && (noResult || a.Health == c.Health):
+// healthOf returns the health status and report to record for the attempt's container.
+func (a *Assignment) healthOf(container *runtime.Container) (runtime.Health, string) {
+	if a.keepsRecordedHealth(container) {
 		return a.Health, a.HealthReport
-	case c.Health == "", c.Health == runtime.Unhealthy:
-		return c.Health, c.HealthReport
 	}
-	return c.Health, ""
+
+	// A report is recorded only if the task cannot be checked or is unhealthy.
+	if container.Health == "" || container.Health == runtime.Unhealthy {
+		return container.Health, container.HealthReport
+	}
+	return container.Health, ""
+}
+
+// keepsRecordedHealth reports whether the recorded health status and report still apply to the container.
+func (a *Assignment) keepsRecordedHealth(container *runtime.Container) bool {
+	if a.Health == "" || !a.sameStart(container) {
+		return false
+	}
+	if container.Health == "" && container.HealthReport == "" {
+		return true // the container was not inspected
+	}
+	if container.Health == runtime.HealthStarting {
+		return true // the health checker has restarted, and has no result yet
+	}
+
+	// The recorded report changes only when the status does, not after every check.
+	return a.Health == container.Health
 }
 
 // sameStart reports whether the assignment describes this container, and the container has not been restarted since.
@@ -30,18 +45,25 @@ func (a *Assignment) sameStart(c *runtime.Container) bool {
 }
 
 // NoteHealth updates the assignment's health fields from its container.
-func (a *Assignment) NoteHealth(c *runtime.Container, now time.Time) {
-	health, report := a.healthOf(c)
-	switch {
-	case health == a.Health && a.sameStart(c):
-		// Nothing has changed.
-	case health == runtime.Healthy:
-		a.HealthyAt = now
-	case health != runtime.Unhealthy:
-		// An unhealthy task keeps HealthyAt, which TurnedUnhealthy relies on.
-		a.HealthyAt = time.Time{}
+func (a *Assignment) NoteHealth(container *runtime.Container, now time.Time) {
+	health, report := a.healthOf(container)
+	if health != a.Health || !a.sameStart(container) {
+		a.HealthyAt = a.nextHealthyAt(health, now)
 	}
-	a.Health, a.HealthReport = health, report
+	a.Health = health
+	a.HealthReport = report
+}
+
+// nextHealthyAt returns the HealthyAt time to record when the task gets a new health status.
+func (a *Assignment) nextHealthyAt(health runtime.Health, now time.Time) time.Time {
+	switch health {
+	case runtime.Healthy:
+		return now
+	case runtime.Unhealthy:
+		return a.HealthyAt // TurnedUnhealthy needs to know that the task was healthy before
+	default:
+		return time.Time{}
+	}
 }
 
 // HealthChanged reports whether the container's health differs from what the assignment records.

@@ -8,15 +8,18 @@ import "slices"
 // HasCanaries reports whether the job is in a canary update, where only some slots run its current version. The job may be nil.
 func (j *Job) HasCanaries() bool { return j != nil && j.Spec.Update.Canary > 0 && j.Previous != nil }
 
-// HoldsAtStable reports whether a slot stays on the stable version during a canary update. The canaries are the lowest-numbered slots. A
-// global job lists its canaries explicitly, because its slots come and go with nodes. The job may be nil.
+// HoldsAtStable reports whether a slot stays on the stable version during a canary update. The job may be nil.
 func (j *Job) HoldsAtStable(slot int) bool {
-	switch {
-	case !j.HasCanaries():
+	if !j.HasCanaries() {
 		return false
-	case j.Lifecycle().Global:
+	}
+
+	// A global job lists its canaries explicitly, because its slots come and go with nodes.
+	if j.Lifecycle().Global {
 		return !slices.Contains(j.CanarySlots, slot)
 	}
+
+	// In other jobs, the canaries are the lowest-numbered slots.
 	return slot >= j.Spec.Update.Canary
 }
 
@@ -28,19 +31,23 @@ func (j *Job) HashFor(slot int) string {
 	return j.Hash
 }
 
-// ForSlot returns the job version to place and start in the given slot. If a canary update holds the slot at the stable version, the
-// result is a copy with the current and previous specs swapped, and must not be stored. The job may be nil.
+// ForSlot returns the job version to run in the given slot. For a slot that a canary update holds at the stable
+// version, the result is a modified copy, which must not be stored. The job may be nil.
 func (j *Job) ForSlot(slot int) *Job {
 	if !j.HoldsAtStable(slot) {
 		return j
 	}
+
+	// Swap the current and the previous spec.
 	stable := *j
 	stable.Spec = j.Previous.Spec()
+	stable.Hash = j.Previous.Template
+	stable.Previous = j.PublicSpec()
+
+	// The copy keeps the current replica count and priority, and has no canaries of its own.
 	stable.Spec.Replicas = j.Spec.Replicas
 	stable.Spec.Priority = j.Spec.Priority
 	stable.Spec.Update.Canary = 0
-	stable.Hash = j.Previous.Template
-	stable.Previous = j.PublicSpec()
 	return &stable
 }
 

@@ -20,16 +20,17 @@ func Encode(key string, value any, stamp gossip.Stamp, removed bool, now time.Ti
 }
 
 // decode parses a table record's key with the given function, and unmarshals its JSON value into a new T.
-func decode[T, K any](r gossip.Record, parse func(string) (K, error)) (v *T, key K, err error) {
-	key, err = parse(r.Key)
+func decode[T, K any](r gossip.Record, parseKey func(string) (K, error)) (*T, K, error) {
+	key, err := parseKey(r.Key)
 	if err != nil {
 		return nil, key, err
 	}
-	v = new(T)
-	if err := wire.Unmarshal(r.Value, v); err != nil {
+
+	value := new(T)
+	if err := wire.Unmarshal(r.Value, value); err != nil {
 		return nil, key, fmt.Errorf("decode %s: %w", r.Key, err)
 	}
-	return v, key, nil
+	return value, key, nil
 }
 
 // Marshal encodes a whole table record, with key and stamp, so that it can be sent in an award or a response.

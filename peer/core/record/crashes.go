@@ -33,35 +33,50 @@ type Crashes struct {
 // NoteCrash adds a crash to the assignment's current series, or starts a new series if the last crash was long ago. The container may be
 // nil.
 func (a *Assignment) NoteCrash(now time.Time, container *runtime.Container) {
-	// A restart of the host or the engine is not a crash.
-	if container != nil && container.State == runtime.Exited && container.Interrupted {
-		return
+	exited := container != nil && container.State == runtime.Exited
+	if exited && container.Interrupted {
+		return // a restart of the host or the engine is not a crash
 	}
 
 	crashes := &a.Crashes
-	gap := now.Sub(crashes.Last).Abs()
-	if crashes.Count <= 0 || gap > crashGap {
-		crashes.Count, crashes.First = 0, now.UTC()
-	}
-
-	crashes.ExitCode, crashes.OOM = 0, false
-	if container != nil && container.State == runtime.Exited {
-		crashes.ExitCode, crashes.OOM = max(container.ExitCode, 0), KilledForMemory(container)
-	}
-
-	// Count failures that follow a period of steady running. Exit code 0 is ignored, because many workers exit periodically on purpose in
-	// order to be restarted.
-	switch {
-	case gap > relapseGap:
-		crashes.Relapses, crashes.LongestGap = 0, 0
-	case gap >= SteadyAfter && crashes.ExitCode != 0: // a relapse
-		crashes.Relapses++
-		crashes.LongestGap = max(crashes.LongestGap, gap)
-	}
-
-	crashes.Count = crashes.Count + 1
-	crashes.Last = now.UTC()
 	crashes.Ran = !a.StartedAt.IsZero()
+	if exited {
+		crashes.ExitCode = max(container.ExitCode, 0)
+		crashes.OOM = KilledForMemory(container)
+	} else {
+		crashes.ExitCode = 0
+		crashes.OOM = false
+	}
+
+	sinceLastCrash := now.Sub(crashes.Last).Abs()
+	if crashes.Count > 0 && sinceLastCrash <= crashGap {
+		crashes.Count++
+	} else {
+		crashes.Count = 1
+		crashes.First = now.UTC()
+	}
+	crashes.Last = now.UTC()
+	crashes.updateRelapses(sinceLastCrash)
+}
+
+// updateRelapses counts the latest crash as a relapse if the task had run steadily since the crash before.
+// After a very long gap between the two, it resets the count instead.
+func (c *Crashes) updateRelapses(gap time.Duration) {
+	if gap > relapseGap {
+		c.Relapses = 0
+		c.LongestGap = 0
+		return
+	}
+
+	// Many workers exit periodically on purpose, in order to be restarted.
+	if c.ExitCode == 0 {
+		return
+	}
+
+	if gap >= SteadyAfter {
+		c.Relapses++
+		c.LongestGap = max(c.LongestGap, gap)
+	}
 }
 
 // exitKilled is the exit code of a process that got SIGKILL, as from the kernel when memory runs out.

@@ -33,39 +33,59 @@ type Zones func(name string) (*time.Location, error)
 
 // ParseSchedule parses the schedule and the time zone of a job. The error is an [api.Error] that names the invalid field.
 func ParseSchedule(job api.Job, zones Zones) (Schedule, error) {
-	invalid := func(field, format string, args ...any) (Schedule, error) {
-		fields := []api.FieldError{{Pointer: "#/" + field, Detail: fmt.Sprintf(format, args...)}}
-		return Schedule{}, &api.Error{Code: api.Invalid, Detail: "the job is not valid", Fields: fields}
+	zone, err := zones(job.TimeZone) // "" is UTC
+	if err != nil || job.TimeZone == "Local" {
+		return Schedule{}, invalidFieldf("time_zone", "unknown time zone %.80q: expected a name such as Europe/Berlin", job.TimeZone)
 	}
 
-	text := NormalizeSchedule(job.Schedule)
-	loc, err := zones(job.TimeZone) // "" is UTC
-	if err != nil || job.TimeZone == "Local" {
-		return invalid("time_zone", "unknown time zone %.80q: expected a name such as Europe/Berlin", job.TimeZone)
+	fields, err := parseCronFields(job.Schedule)
+	if err != nil {
+		return Schedule{}, err
 	}
+
+	schedule := Schedule{fields: fields, zone: zone}
+	firstRun := schedule.Next(time.Unix(0, 0))
+	if firstRun.IsZero() {
+		return Schedule{}, invalidFieldf("schedule", "%.80q would never run: no such date exists", NormalizeSchedule(job.Schedule))
+	}
+	return schedule, nil
+}
+
+// cronFieldCount is the number of fields in a cron expression.
+const cronFieldCount = 5
+
+// parseCronFields parses a cron expression into fields that are evaluated in UTC.
+func parseCronFields(expression string) (*cron.SpecSchedule, error) {
+	text := NormalizeSchedule(expression)
 	if strings.HasPrefix(text, "TZ=") || strings.HasPrefix(text, "CRON_TZ=") {
-		return invalid("schedule", "set the time zone with --time-zone, not in the schedule")
+		return nil, invalidFieldf("schedule", "set the time zone with --time-zone, not in the schedule")
 	}
 	if strings.HasPrefix(text, "@every") {
-		return invalid("schedule", `@every is not supported: use "*/5 * * * *" for every five minutes`)
+		return nil, invalidFieldf("schedule", `@every is not supported: use "*/5 * * * *" for every five minutes`)
 	}
 
-	read, err := crontab.Parse(text)
-	fields, ok := read.(*cron.SpecSchedule)
-	if err != nil && len(strings.Fields(text)) == 5 {
-		return invalid("schedule", "invalid schedule %.80q: %.200v", job.Schedule, err)
-	}
-	if err != nil || !ok {
-		return invalid("schedule", `%.80q is not a valid schedule: use five fields (minute, hour, day of the month, month, day of the week), `+
-			`such as "0 3 * * *", or @daily`, text)
+	const usage = `%.80q is not a valid schedule: use five fields (minute, hour, day of the month, month, day of the week), ` +
+		`such as "0 3 * * *", or @daily`
+	parsed, err := crontab.Parse(text)
+	if err != nil {
+		if len(strings.Fields(text)) != cronFieldCount {
+			return nil, invalidFieldf("schedule", usage, text)
+		}
+		return nil, invalidFieldf("schedule", "invalid schedule %.80q: %.200v", expression, err)
 	}
 
+	fields, ok := parsed.(*cron.SpecSchedule)
+	if !ok {
+		return nil, invalidFieldf("schedule", usage, text)
+	}
 	fields.Location = time.UTC
-	s := Schedule{fields, loc}
-	if s.Next(time.Unix(0, 0)).IsZero() {
-		return invalid("schedule", "%.80q would never run: no such date exists", text)
-	}
-	return s, nil
+	return fields, nil
+}
+
+// invalidFieldf returns the API error for a job with an invalid field.
+func invalidFieldf(field, format string, args ...any) error {
+	fields := []api.FieldError{{Pointer: "#/" + field, Detail: fmt.Sprintf(format, args...)}}
+	return &api.Error{Code: api.Invalid, Detail: "the job is not valid", Fields: fields}
 }
 
 // A cycle describes a cron field whose values wrap around, such as the day of the week.
@@ -87,60 +107,80 @@ var cycles = []cycle{
 // wraps around, such as fri-sun, becomes a list. Jobs are stored in this form, so that older nodes run them at the same times.
 func NormalizeSchedule(schedule string) string {
 	fields := strings.Fields(schedule)
-	if len(fields) != 5 {
+	if len(fields) != cronFieldCount {
 		return schedule
 	}
 
+	normalized := slices.Clone(fields)
 	for _, c := range cycles {
 		items := strings.Split(fields[c.field], ",")
 		for i, item := range items {
 			items[i] = c.unwrap(item)
 		}
-		fields[c.field] = strings.Join(items, ",")
+		normalized[c.field] = strings.Join(items, ",")
 	}
 
-	if slices.Equal(fields, strings.Fields(schedule)) {
-		return schedule
+	if slices.Equal(normalized, fields) {
+		return schedule // keep the original spacing
 	}
-	return strings.Join(fields, " ")
+	return strings.Join(normalized, " ")
 }
 
-// unwrap expands an item of a cron field that goes past the field's last value into a list, so "fri-sun" becomes "5,6,0". Other items are
-// returned unchanged, including invalid ones, which package cron rejects later.
+// unwrap expands an item of a cron field that goes past the field's last value into a list, so "fri-sun" becomes
+// "5,6,0". Other items are returned unchanged.
 func (c cycle) unwrap(item string) string {
-	span, stepText, hasStep := strings.Cut(item, "/")
-	if !hasStep {
-		stepText = "1"
+	span, ok := c.parseRange(item)
+	if !ok {
+		return item // package cron handles or rejects it later
 	}
-
-	from, to, isRange := strings.Cut(span, "-")
-	if !isRange {
-		to = from
-	}
-
-	start, startOK := c.parse(from)
-	end, endOK := c.parse(to)
-	step, err := strconv.Atoi(stepText)
-	if !startOK || !endOK || err != nil || step < 1 {
-		return item
-	}
-
-	length := c.last - c.first + 1
-	if end < start {
-		end += length
-	}
-	if end <= c.last {
+	if span.end <= c.last {
 		return item
 	}
 
 	var values []string
-	for v := start; v <= end; v++ {
-		if (v-start)%step == 0 {
-			values = append(values, strconv.Itoa(c.first+(v-c.first)%length))
-		}
+	for offset := 0; offset <= span.end-span.start; offset += span.step {
+		value := c.wrap(span.start + offset)
+		values = append(values, strconv.Itoa(value))
 	}
 	return strings.Join(values, ",")
 }
+
+// A cronRange is a parsed item of a cron field, such as "1-5/2". It includes both ends.
+type cronRange struct{ start, end, step int }
+
+// parseRange parses an item of the form START[-END][/STEP], and reports whether it is valid.
+func (c cycle) parseRange(item string) (cronRange, bool) {
+	bounds, stepText, hasStep := strings.Cut(item, "/")
+	if !hasStep {
+		stepText = "1"
+	}
+	step, err := strconv.Atoi(stepText)
+	if err != nil || step < 1 {
+		return cronRange{}, false
+	}
+
+	startText, endText, hasEnd := strings.Cut(bounds, "-")
+	if !hasEnd {
+		endText = startText
+	}
+	start, startOK := c.parse(startText)
+	end, endOK := c.parse(endText)
+	if !startOK || !endOK {
+		return cronRange{}, false
+	}
+
+	// A range that wraps around ends in the next cycle: the hours 22-2 become 22-26.
+	if end < start {
+		end += c.length()
+	}
+	return cronRange{start: start, end: end, step: step}, true
+}
+
+// length returns the number of distinct values of the field.
+func (c cycle) length() int { return c.last - c.first + 1 }
+
+// wrap maps a value into the field's range, so that hour 26 becomes 2.
+func (c cycle) wrap(value int) int { return c.first + (value-c.first)%c.length() }
 
 // parse converts a number or a name such as "mon" to its value, and reports whether it is valid for the field.
 func (c cycle) parse(text string) (int, bool) {
@@ -157,13 +197,16 @@ func (s Schedule) Next(t time.Time) time.Time {
 		return s.nextElapsed(t)
 	}
 
-	for wall := wallClockAsUTC(t.In(s.zone)); ; {
+	wall := s.wallClockAt(t)
+	for {
 		wall = s.fields.Next(wall)
 		if wall.IsZero() {
-			return wall
+			return time.Time{}
 		}
-		if at := s.at(wall); at.After(t) {
-			return at
+
+		// In an hour that daylight saving time repeats, a later wall clock time may already have passed.
+		if next := s.instantOf(wall); next.After(t) {
+			return next
 		}
 	}
 }
@@ -171,66 +214,92 @@ func (s Schedule) Next(t time.Time) time.Time {
 // nextElapsed implements Next for a schedule whose hour field is "*". It follows elapsed time, so there are no runs for an hour that
 // daylight saving time skips, and a repeated hour gets its runs twice.
 func (s Schedule) nextElapsed(t time.Time) time.Time {
+	from := t
 	for {
-		local := t.In(s.zone)
-		wall := s.fields.Next(wallClockAsUTC(local))
-		if wall.IsZero() {
-			return wall
+		wall := s.wallClockAt(from)
+		nextWall := s.fields.Next(wall)
+		if nextWall.IsZero() {
+			return time.Time{}
 		}
-		candidate := t.Add(wall.Sub(wallClockAsUTC(local)))
-		_, transition := local.ZoneBounds()
-		if transition.IsZero() || candidate.Before(transition) {
+
+		// The candidate is right if the zone's UTC offset stays the same until then.
+		candidate := from.Add(nextWall.Sub(wall))
+		_, offsetChange := from.In(s.zone).ZoneBounds()
+		if offsetChange.IsZero() || candidate.Before(offsetChange) {
 			return candidate.UTC()
 		}
 
-		// The UTC offset changes before the candidate time. Check the instant of the change, and then search on from there.
-		if first := wallClockAsUTC(transition.In(s.zone)); s.fields.Next(first.Add(-time.Second)).Equal(first) {
-			return transition.UTC()
+		// Otherwise continue the search at the change, which may itself be a scheduled time.
+		if s.matches(offsetChange) {
+			return offsetChange.UTC()
 		}
-		t = transition
+		from = offsetChange
 	}
+}
+
+// matches reports whether the wall clock time at t matches the cron fields.
+func (s Schedule) matches(t time.Time) bool {
+	wall := s.wallClockAt(t)
+	justBefore := wall.Add(-time.Second)
+	return s.fields.Next(justBefore).Equal(wall)
 }
 
 // Last returns the latest scheduled time that is not after now. The lower bound must itself be a scheduled time, and is returned if there
 // is no later one.
 func (s Schedule) Last(lowerBound, now time.Time) time.Time {
 	// A schedule can only be searched forward, so look back over a window that doubles until it contains a run.
-	for window := time.Hour; ; window *= 2 {
-		from, last := now.Add(-window), time.Time{}
-		if !from.After(lowerBound) {
-			from, last = lowerBound, lowerBound
-		}
-		for next := s.Next(from); !next.IsZero() && !next.After(now); next = s.Next(next) {
-			last = next
-		}
-		if !last.IsZero() {
+	for window := time.Hour; now.Add(-window).After(lowerBound); window *= 2 {
+		if last := s.lastBetween(now.Add(-window), now); !last.IsZero() {
 			return last
 		}
 	}
+
+	// The window has reached the lower bound.
+	if last := s.lastBetween(lowerBound, now); !last.IsZero() {
+		return last
+	}
+	return lowerBound
 }
 
-// wallClockAsUTC returns the local date and time of day of its argument, relabeled as UTC.
-func wallClockAsUTC(t time.Time) time.Time {
-	_, offset := t.Zone()
-	return t.UTC().Add(time.Duration(offset) * time.Second)
+// lastBetween returns the latest scheduled time in the interval (from, to], or the zero time if there is none.
+func (s Schedule) lastBetween(from, to time.Time) time.Time {
+	var last time.Time
+	next := s.Next(from)
+	for !next.IsZero() && !next.After(to) {
+		last = next
+		next = s.Next(next)
+	}
+	return last
 }
 
-// at converts a wall clock time in the schedule's zone to an instant. A time that daylight saving repeats maps to its first occurrence,
-// and a skipped time maps to the end of the gap.
-func (s Schedule) at(wall time.Time) time.Time {
+// offsetAt returns the UTC offset of the schedule's zone at t.
+func (s Schedule) offsetAt(t time.Time) time.Duration {
+	_, seconds := t.In(s.zone).Zone()
+	return time.Duration(seconds) * time.Second
+}
+
+// wallClockAt returns the date and time of day in the schedule's zone at t, relabeled as UTC.
+func (s Schedule) wallClockAt(t time.Time) time.Time { return t.UTC().Add(s.offsetAt(t)) }
+
+// instantOf converts a wall clock time in the schedule's zone to an instant. A time that daylight saving repeats maps
+// to its first occurrence, and a skipped time maps to the end of the gap.
+func (s Schedule) instantOf(wall time.Time) time.Time {
 	const day = 24 * time.Hour // no zone is further from UTC
-	var t time.Time
 
-	// Try the UTC offset of the day before, and then of the day after. This order finds the first occurrence first.
-	for _, near := range []time.Duration{day, -day} {
-		_, offset := wall.Add(-near).In(s.zone).Zone()
-		t = wall.Add(-time.Duration(offset) * time.Second)
-		if wallClockAsUTC(t.In(s.zone)).Equal(wall) {
-			return t.UTC()
-		}
+	// Try the UTC offset of the day before first, to find the first occurrence of a repeated time.
+	oldOffset := s.offsetAt(wall.Add(-day))
+	withOldOffset := wall.Add(-oldOffset)
+	if s.wallClockAt(withOldOffset).Equal(wall) {
+		return withOldOffset.UTC()
 	}
 
-	// Neither offset fits, so the time was skipped. With the later offset, the instant falls just before the gap.
-	_, gap := t.In(s.zone).ZoneBounds()
-	return gap.UTC()
+	newOffset := s.offsetAt(wall.Add(day))
+	withNewOffset := wall.Add(-newOffset)
+	if s.wallClockAt(withNewOffset).Equal(wall) {
+		return withNewOffset.UTC()
+	}
+
+	// Neither offset fits, so the time was skipped. With the new offset, the instant falls just before the gap.
+	_, endOfGap := withNewOffset.In(s.zone).ZoneBounds()
+	return endOfGap.UTC()
 }

@@ -11,24 +11,32 @@ func (a *Assignment) RequiresPorts() bool {
 	return a.RequiredPorts != "" || a.RequiredTargets != "" || a.RequiredAuth != ""
 }
 
-// DeferPorts lets the task become good before it listens on its required ports. The rolling update waits for those ports instead, without
-// a timeout. Only domain and ingress ports remain required, and only if the filter accepts their container port.
+// DeferPorts lets the task become good before it listens on its required ports. The rolling update waits for the
+// ports instead, without a timeout. A port remains required only if keep accepts its number in the container.
 //
-// Two kinds of task need this. One starts after its predecessor has stopped, and may spend hours converting data. The other has sidecars,
-// which may own the ports and start only once the task is good.
+// A task needs this if it starts after its predecessor has stopped, since it may spend hours converting data. So does
+// a task with sidecars, which may own the ports and start only once the task is good.
 func (a *Assignment) DeferPorts(spec *api.Job, keep func(target int) bool) {
-	var published []uint16
-	required := ParsePorts(a.RequiredPorts)
-	for _, p := range spec.Ports {
-		if p.Ingress() && IsTCP(p) && slices.Contains(required, p.Published) && keep(TargetOf(p)) {
-			published = append(published, uint16(p.Published))
-		}
-	}
-
-	a.RequiredPorts = formatPorts(published)
+	a.RequiredPorts = a.requiredIngressPorts(spec, keep)
 	a.RequiredTargets = filterPorts(a.RequiredTargets, keep)
 	a.RequiredAuth = filterPorts(a.RequiredAuth, keep)
 	a.PortsDeferred = a.RequiresPorts()
+}
+
+// requiredIngressPorts lists the TCP ingress ports in RequiredPorts whose container port passes the filter.
+func (a *Assignment) requiredIngressPorts(spec *api.Job, keep func(target int) bool) string {
+	required := ParsePorts(a.RequiredPorts)
+
+	var kept []uint16
+	for _, port := range spec.Ports {
+		if !port.Ingress() || !IsTCP(port) {
+			continue
+		}
+		if slices.Contains(required, port.Published) && keep(TargetOf(port)) {
+			kept = append(kept, uint16(port.Published))
+		}
+	}
+	return formatPorts(kept)
 }
 
 // AwaitsRequiredPort reports whether the task has yet to listen on a port that its update waits for. See [Assignment.DeferPorts].
@@ -43,6 +51,9 @@ func (a *Assignment) DefersDomainPort() bool {
 
 // HoldsUpUpdate reports whether the job's rolling update is waiting for this running task, either to finish its monitoring period or to
 // open a required port.
-func (a *Assignment) HoldsUpUpdate(j *Job) bool {
-	return a.Unproven() || a.State == api.Running && a.AwaitsRequiredPort(j)
+func (a *Assignment) HoldsUpUpdate(job *Job) bool {
+	if a.State != api.Running {
+		return false
+	}
+	return a.Unproven() || a.AwaitsRequiredPort(job)
 }

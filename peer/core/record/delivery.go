@@ -83,13 +83,13 @@ func (d *Delivery) Record(now time.Time) (gossip.Record, error) {
 
 // decodeDelivery decodes the record of a delivery.
 func decodeDelivery(r gossip.Record) (*Delivery, error) {
-	d, key, err := decode[Delivery](r, ParseDeliveryKey)
+	delivery, key, err := decode[Delivery](r, ParseDeliveryKey)
 	if err != nil {
 		return nil, err
 	}
-	d.Key = key
-	d.Stamp = r.Stamp
-	d.Removed = r.Removed
-	d.WrittenAt = time.UnixMilli(r.Time)
-	return d, nil
+	delivery.Key = key
+	delivery.Stamp = r.Stamp
+	delivery.Removed = r.Removed
+	delivery.WrittenAt = time.UnixMilli(r.Time)
+	return delivery, nil
 }

@@ -37,29 +37,37 @@ func (k DismissalKey) Record() string {
 	return strings.TrimSuffix(DismissalPrefix+string(k.Kind)+"/"+k.Name+"/"+k.Engine, "/")
 }
 
-// ParseDismissalKey parses what DismissalKey.Record returns. It refuses kinds of later releases, whose subjects may be anything.
+// ParseDismissalKey parses a table key of the form d/KIND/NAME, or d/KIND/NAME/ENGINE for the kind data_found.
 func ParseDismissalKey(key string) (DismissalKey, error) {
-	rest, ok := strings.CutPrefix(key, DismissalPrefix)
-	kind, name, _ := strings.Cut(rest, "/")
-	k := DismissalKey{Kind: api.AlertKind(kind), Name: name}
-	switch k.Kind {
-	case api.AlertRolledBack, api.AlertRunFailed, api.AlertRunMissed, api.AlertDataLeft:
-		ok = ok && api.ValidJobName(name)
-	case api.AlertDataSetAside, api.AlertFailedOver:
-		ok = ok && api.ValidVolumeName(name)
-	case api.AlertDataFound:
-		k.Name, k.Engine, _ = strings.Cut(name, "/")
-		ok = ok && api.ValidVolumeName(k.Name) && ValidEngine(k.Engine)
-	case api.AlertOnlyRelay, api.AlertAgentCrashed:
-		ok = ok && memberKey.MatchString(MemberKey(api.NodeID(name)))
-	default:
-		ok = false
+	rest, hasPrefix := strings.CutPrefix(key, DismissalPrefix)
+	kind, subject, _ := strings.Cut(rest, "/")
+
+	parsed := DismissalKey{Kind: api.AlertKind(kind), Name: subject}
+	if parsed.Kind == api.AlertDataFound {
+		parsed.Name, parsed.Engine, _ = strings.Cut(subject, "/")
 	}
 
-	if !ok {
+	if !hasPrefix || !parsed.hasValidSubject() {
 		return DismissalKey{}, fmt.Errorf("%.80q is not the key of a dismissal", key)
 	}
-	return k, nil
+	return parsed, nil
+}
+
+// hasValidSubject reports whether the key has a well-formed job name, volume name or node ID, as its kind requires.
+func (k DismissalKey) hasValidSubject() bool {
+	switch k.Kind {
+	case api.AlertRolledBack, api.AlertRunFailed, api.AlertRunMissed, api.AlertDataLeft:
+		return api.ValidJobName(k.Name)
+	case api.AlertDataSetAside, api.AlertFailedOver:
+		return api.ValidVolumeName(k.Name)
+	case api.AlertDataFound:
+		return api.ValidVolumeName(k.Name) && ValidEngine(k.Engine)
+	case api.AlertOnlyRelay, api.AlertAgentCrashed:
+		node := api.NodeID(k.Name)
+		return memberKey.MatchString(MemberKey(node))
+	default:
+		return false // a kind from a later release may have any subject
+	}
 }
 
 // Dismissal is the record that a user has seen an alert about a past event. It silences that event alone, so the next one alerts again.
@@ -90,11 +98,13 @@ func (d *Dismissal) Record(now time.Time) (gossip.Record, error) {
 
 // decodeDismissal decodes the record of a dismissal.
 func decodeDismissal(r gossip.Record) (*Dismissal, error) {
-	d, key, err := decode[Dismissal](r, ParseDismissalKey)
-	if err == nil {
-		d.Key = key
-		d.Stamp = r.Stamp
-		d.Removed = r.Removed
+	dismissal, key, err := decode[Dismissal](r, ParseDismissalKey)
+	if err != nil {
+		return nil, err
 	}
-	return d, err
+
+	dismissal.Key = key
+	dismissal.Stamp = r.Stamp
+	dismissal.Removed = r.Removed
+	return dismissal, nil
 }

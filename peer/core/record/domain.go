@@ -65,13 +65,15 @@ func (c *Certificate) Record(now time.Time) (gossip.Record, error) {
 
 // decodeCertificate decodes the record of a certificate.
 func decodeCertificate(r gossip.Record) (*Certificate, error) {
-	c, name, err := decode[Certificate](r, domainKeyParser(CertificatePrefix))
-	if err == nil {
-		c.Name = name
-		c.Stamp = r.Stamp
-		c.Removed = r.Removed
+	certificate, name, err := decode[Certificate](r, domainKeyParser(CertificatePrefix))
+	if err != nil {
+		return nil, err
 	}
-	return c, err
+
+	certificate.Name = name
+	certificate.Stamp = r.Stamp
+	certificate.Removed = r.Removed
+	return certificate, nil
 }
 
 // Order records the attempts to obtain the next certificate for a domain name. A node stores it before each attempt, so that the attempt
@@ -111,13 +113,15 @@ func (o *Order) Record(now time.Time) (gossip.Record, error) {
 
 // decodeOrder decodes the record of an order.
 func decodeOrder(r gossip.Record) (*Order, error) {
-	o, name, err := decode[Order](r, domainKeyParser(OrderPrefix))
-	if err == nil {
-		o.Name = name
-		o.Stamp = r.Stamp
-		o.Removed = r.Removed
+	order, name, err := decode[Order](r, domainKeyParser(OrderPrefix))
+	if err != nil {
+		return nil, err
 	}
-	return o, err
+
+	order.Name = name
+	order.Stamp = r.Stamp
+	order.Removed = r.Removed
+	return order, nil
 }
 
 // domainKeyParser returns a parser for keys that consist of the prefix and a domain name.
@@ -161,9 +165,11 @@ func (s *DomainSettings) Record(now time.Time) (gossip.Record, error) {
 
 // decodeDomainSettings decodes the record of the settings of all domains.
 func decodeDomainSettings(r gossip.Record) (*DomainSettings, error) {
-	s, _, err := decode[DomainSettings](r, nameIn[string])
-	if err == nil {
-		s.Stamp = r.Stamp
+	settings, _, err := decode[DomainSettings](r, nameIn[string])
+	if err != nil {
+		return nil, err
 	}
-	return s, err
+
+	settings.Stamp = r.Stamp
+	return settings, nil
 }

@@ -1,7 +1,6 @@
 package record
 
 import (
-	"cmp"
 	"slices"
 
 	"github.com/exitae337/orchestergo/api"
@@ -10,14 +9,21 @@ import (
 
 // DomainTarget picks the open port of a task that receives a domain's requests, or returns 0 if there is none. For a domain without an
 // explicit port, it prefers port 80, then the previously used port ([Assignment.DomainPort], or 0), and then the lowest open port.
-func DomainTarget(d api.Domain, previousPort int, open []int) int {
-	want := cmp.Or(d.Port, api.HTTPPort)
-	switch {
-	case slices.Contains(open, want):
-		return want
-	case d.Port != 0 || len(open) == 0:
+func DomainTarget(domain api.Domain, previousPort int, open []int) int {
+	if len(open) == 0 {
 		return 0
-	case slices.Contains(open, previousPort):
+	}
+	if domain.Port != 0 {
+		if slices.Contains(open, domain.Port) {
+			return domain.Port
+		}
+		return 0
+	}
+
+	if slices.Contains(open, api.HTTPPort) {
+		return api.HTTPPort
+	}
+	if slices.Contains(open, previousPort) {
 		return previousPort
 	}
 	return slices.Min(open)
@@ -38,28 +44,44 @@ func (a *Assignment) KeepDomainPort(spec *api.Job, openPorts string) {
 	}
 }
 
-// RequireDomains records in RequiredTargets the ports that a new task must open before it replaces the old instance. These are the ports
-// of all the job's domains that the old instance serves, judging by its spec and its open ports.
-func (a *Assignment) RequireDomains(j *Job, oldSpec *api.Job, oldPorts string) {
-	open := ParsePorts(oldPorts)
-	served := map[string]bool{}
-	for _, d := range oldSpec.Domains {
-		served[d.Name+d.Path] = d.ReachesTasks() && DomainTarget(d, 0, open) != 0
-	}
+// RequireDomains records in RequiredTargets the ports of the job's domains that the old instance serves.
+// The new task must open these ports before it replaces the old instance.
+func (a *Assignment) RequireDomains(job *Job, oldSpec *api.Job, oldPorts string) {
+	served := servedRoutes(oldSpec, ParsePorts(oldPorts))
 
 	var ports []uint16
-	for _, d := range j.Spec.Domains {
-		port := d.Port
-
-		// A rollback does not have to listen on the port that the failed version used.
-		if port == 0 && j.Rollback == nil {
-			port = a.DomainPort
+	for _, domain := range job.Spec.Domains {
+		if !domain.ReachesTasks() || !served[domain.Name+domain.Path] {
+			continue
 		}
-		if port != 0 && d.ReachesTasks() && served[d.Name+d.Path] {
+		if port := a.requiredPortFor(job, domain); port != 0 {
 			ports = append(ports, uint16(port))
 		}
 	}
 	a.RequiredTargets = formatPorts(ports)
+}
+
+// servedRoutes returns which of the spec's domains a task with the given open ports serves, keyed by name and path.
+func servedRoutes(spec *api.Job, open []int) map[string]bool {
+	const noPreviousPort = 0
+
+	served := map[string]bool{}
+	for _, domain := range spec.Domains {
+		hasOpenPort := DomainTarget(domain, noPreviousPort, open) != 0
+		served[domain.Name+domain.Path] = domain.ReachesTasks() && hasOpenPort
+	}
+	return served
+}
+
+// requiredPortFor returns the port that the task must open for a domain, or 0 if no particular port is required.
+func (a *Assignment) requiredPortFor(job *Job, domain api.Domain) int {
+	if domain.Port != 0 {
+		return domain.Port
+	}
+	if job.Rollback != nil {
+		return 0 // a rollback does not have to listen on the port that the failed version used
+	}
+	return a.DomainPort
 }
 
 // MissingDomain returns a domain whose required port the task has not opened yet, with that port filled in. It returns the zero value if
@@ -69,14 +91,23 @@ func (a *Assignment) MissingDomain(spec *api.Job) api.Domain {
 		return api.Domain{}
 	}
 
-	required, open := ParsePorts(a.RequiredTargets), ParsePorts(a.Listens)
-	for _, d := range spec.Domains {
-		// For a domain without an explicit port, port 80 is always enough. Otherwise the previously used port is needed.
-		if d.Port == 0 && !slices.Contains(open, api.HTTPPort) {
-			d.Port = a.DomainPort
+	required := ParsePorts(a.RequiredTargets)
+	open := ParsePorts(a.Listens)
+	for _, domain := range spec.Domains {
+		if !domain.ReachesTasks() {
+			continue
 		}
-		if d.ReachesTasks() && slices.Contains(required, d.Port) && !slices.Contains(open, d.Port) {
-			return d
+
+		// A domain without an explicit port needs either port 80 or the previously used port.
+		if domain.Port == 0 {
+			if slices.Contains(open, api.HTTPPort) {
+				continue
+			}
+			domain.Port = a.DomainPort
+		}
+
+		if slices.Contains(required, domain.Port) && !slices.Contains(open, domain.Port) {
+			return domain
 		}
 	}
 	return api.Domain{}
@@ -97,29 +128,43 @@ func (a *Assignment) MissingAuthPort() int {
 	return 0
 }
 
-// DomainPortsOnNode returns the ports named by the job's domains if the container uses the host's network. Such a task publishes no
-// ports, so only its domains show where it listens. Ports 80 and 443 are omitted, because the proxy would connect to itself. The job may
-// be nil.
-func (j *Job) DomainPortsOnNode(c *runtime.Container) (ports []uint16) {
+// DomainPortsOnNode returns the ports named by the job's domains if the container uses the host's network.
+// Such a task publishes no ports, so only its domains show where it listens. The job may be nil.
+func (j *Job) DomainPortsOnNode(container *runtime.Container) []uint16 {
 	if j == nil || len(j.Spec.Domains) == 0 {
 		return nil
 	}
 
-	spec := cmp.Or(j.SpecOf(c.Labels.TemplateHash), &j.Spec)
-	if spec.Driver != "process" && !slices.Contains(spec.HostNamespaces, "network") {
+	spec := j.SpecOf(container.Labels.TemplateHash)
+	if spec == nil {
+		spec = &j.Spec
+	}
+	usesHostNetwork := spec.Driver == "process" || slices.Contains(spec.HostNamespaces, "network")
+	if !usesHostNetwork {
 		return nil
 	}
 
-	for _, d := range spec.Domains {
-		if d.Port != 0 && d.Port != api.HTTPPort && d.Port != api.HTTPSPort {
-			ports = append(ports, uint16(d.Port))
+	var ports []uint16
+	for _, domain := range spec.Domains {
+		if domain.Port == api.HTTPPort || domain.Port == api.HTTPSPort {
+			continue // the proxy would connect to itself
+		}
+		if domain.Port != 0 {
+			ports = append(ports, uint16(domain.Port))
 		}
 	}
 	return ports
 }
 
-// Serves reports whether nodes should serve the given domain of the job. A domain that routes to a server outside the cluster is served
-// even if the job has no tasks.
-func (j *Job) Serves(d api.Domain) bool {
-	return j.ShouldRun() || !j.Removed && !j.Stopped && (d.To != "" || j.Spec.OnlyRoutes())
+// Serves reports whether nodes should serve the given domain of the job.
+func (j *Job) Serves(domain api.Domain) bool {
+	if j.Removed || j.Stopped {
+		return false
+	}
+	if j.ShouldRun() {
+		return true
+	}
+
+	// A domain that routes to a server outside the cluster is served even if the job has no tasks.
+	return domain.To != "" || j.Spec.OnlyRoutes()
 }

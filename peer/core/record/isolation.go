@@ -32,9 +32,11 @@ func (i *Isolation) Record(now time.Time) (gossip.Record, error) {
 }
 
 func decodeIsolation(r gossip.Record) (*Isolation, error) {
-	i, _, err := decode[Isolation](r, nameIn[string])
-	if err == nil {
-		i.Stamp = r.Stamp
+	isolation, _, err := decode[Isolation](r, nameIn[string])
+	if err != nil {
+		return nil, err
 	}
-	return i, err
+
+	isolation.Stamp = r.Stamp
+	return isolation, nil
 }

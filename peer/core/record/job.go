@@ -1,17 +1,13 @@
 package record
 
 import (
-	"bytes"
 	"cmp"
-	"crypto/sha256"
-	"encoding/json"
 	"fmt"
 	"strings"
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip"
-	"github.com/exitae337/orchestergo/gossip/wire"
 )
 
 // JobPrefix begins the key of every job in the table.
@@ -113,17 +109,25 @@ func (j *Job) Slot(i int) SlotKey {
 	return SlotKey{Job: j.Spec.Name, Incarnation: j.Incarnation(), Slot: i}
 }
 
-// Wants reports whether the job wants the given slot to be running or complete. For a global job this is true of every node's slot, and
-// [world.World.Wants] narrows it to the eligible nodes. A nil job wants nothing.
+// Wants reports whether the job wants the given slot to be running or complete. A nil job wants nothing.
 func (j *Job) Wants(slot int) bool {
-	if j == nil || j.Removed || j.Stopped || j.Timer.Waits {
+	if j == nil || j.Removed || j.Stopped {
 		return false
 	}
+	if j.Timer.Waits {
+		return false // the first scheduled run has yet to come
+	}
+	return j.hasSlot(slot)
+}
+
+// hasSlot reports whether the index is that of one of the job's slots. A global job has a slot for every node;
+// [world.World.Wants] narrows them to the eligible nodes.
+func (j *Job) hasSlot(index int) bool {
 	if j.Lifecycle().Global {
 		// Per-node slots are numbered from MaxReplicas upward.
-		return slot >= api.MaxReplicas
+		return index >= api.MaxReplicas
 	}
-	return slot < j.Spec.Replicas
+	return index < j.Spec.Replicas
 }
 
 // ShouldRun reports whether the job should have tasks: it is neither removed, nor stopped, nor scaled to zero.
@@ -135,22 +139,32 @@ func (j *Job) FailoverAfter() time.Duration { return time.Duration(j.Spec.Failov
 // NetworkSlot returns the slot of this job whose network namespace a sidecar's slot joins. That is the slot with the same index, or slot
 // 0 if the job has no such slot.
 func (j *Job) NetworkSlot(index int) SlotKey {
-	// The slots of a global job are numbered from MaxReplicas upward.
-	if index >= j.Spec.Replicas && !j.Lifecycle().Global || index < api.MaxReplicas && j.Lifecycle().Global {
-		index = 0
+	if j.hasSlot(index) {
+		return j.Slot(index)
 	}
-	return j.Slot(index)
+	return j.Slot(0)
 }
 
-// MayRollBack reports whether the job rolls back automatically if tasks of its current version fail. A rollback is never rolled back, and
-// a job never returns to a canary version that was not promoted.
+// MayRollBack reports whether the job rolls back automatically if tasks of its current version fail.
 func (j *Job) MayRollBack() bool {
-	hasTarget := j.Previous != nil && j.Previous.Update.Canary == 0
-	return j.Rollback == nil && hasTarget && !j.Lifecycle().Scheduled && j.Spec.Update.FailureAction != api.FailurePause
+	if j.Previous == nil {
+		return false
+	}
+	if j.Previous.Update.Canary != 0 {
+		return false // never return to a canary version that was not promoted
+	}
+	if j.Rollback != nil {
+		return false // a rollback is never rolled back
+	}
+	if j.Lifecycle().Scheduled {
+		return false
+	}
+	return j.Spec.Update.FailureAction != api.FailurePause
 }
 
 // SpecOf returns the job's current or previous spec, whichever matches the template hash. It returns nil if neither does.
 func (j *Job) SpecOf(hash string) *api.Job {
+	// Try the stored hashes first.
 	if hash == j.Hash {
 		return &j.Spec
 	}
@@ -158,15 +172,23 @@ func (j *Job) SpecOf(hash string) *api.Job {
 		return j.Previous
 	}
 
-	// A restart changes the hash of an unchanged spec, so also try the hash from before the last restart.
-	for _, spec := range []*api.Job{&j.Spec, j.Previous} {
-		for restartsAgo := range min(j.RestartSeq, 1) + 1 {
-			if spec != nil && spec.TemplateHash(j.RestartSeq-restartsAgo) == hash {
-				return spec
-			}
-		}
+	if j.matchesComputedHash(&j.Spec, hash) {
+		return &j.Spec
+	}
+	if j.Previous != nil && j.matchesComputedHash(j.Previous, hash) {
+		return j.Previous
 	}
 	return nil
+}
+
+// matchesComputedHash computes the template hash of one of the job's specs, and compares it with the given hash.
+func (j *Job) matchesComputedHash(spec *api.Job, hash string) bool {
+	if spec.TemplateHash(j.RestartSeq) == hash {
+		return true
+	}
+
+	// A restart changes the hash of an unchanged spec, so also try the hash from before the last restart.
+	return j.RestartSeq > 0 && spec.TemplateHash(j.RestartSeq-1) == hash
 }
 
 // SpecFor returns the spec that the assignment's task runs, even if the job has changed since. It falls back to the current spec if that
@@ -191,22 +213,32 @@ func (j *Job) PublicSpec() *api.Job {
 // Rehash sets the template hash of a new job version. The hash changes only if the tasks must be replaced. The old version is nil for a
 // new job.
 func (j *Job) Rehash(old *Job) {
+	// A rollback gets the hash of the version that it returns to, even if the job was restarted since.
 	if j.Rollback != nil && old.Previous.Template != "" {
-		j.Hash = old.Previous.Template // also if the job was restarted since
+		j.Hash = old.Previous.Template
 		return
 	}
 
-	if old != nil && old.Incarnation() == j.Incarnation() && (old.Lifecycle().Scheduled || j.Lifecycle().Scheduled) {
-		j.Hash = old.Hash // the next run uses the new specification, and the current run continues
-		return
-	}
-
-	// Keep the stored hash of an unchanged template, since another version of orch may have computed it differently.
-	if old != nil && old.Incarnation() == j.Incarnation() && old.Spec.TemplateHash(old.RestartSeq) == j.Spec.TemplateHash(j.RestartSeq) {
+	if j.inheritsHash(old) {
 		j.Hash = old.Hash
 		return
 	}
 	j.Hash = j.Spec.TemplateHash(j.RestartSeq)
+}
+
+// inheritsHash reports whether this job version keeps the template hash of the old version, which may be nil.
+func (j *Job) inheritsHash(old *Job) bool {
+	if old == nil || old.Incarnation() != j.Incarnation() {
+		return false
+	}
+
+	// The current run of a scheduled job continues. Only the next run uses the new spec.
+	if old.Lifecycle().Scheduled || j.Lifecycle().Scheduled {
+		return true
+	}
+
+	// An unchanged template keeps its stored hash, which another version of orch may have computed differently.
+	return old.Spec.TemplateHash(old.RestartSeq) == j.Spec.TemplateHash(j.RestartSeq)
 }
 
 // SetFormat sets Format to the oldest record format that can express the job. The previous spec counts too, because tasks may still be
@@ -221,42 +253,60 @@ func (j *Job) SetFormat() {
 	}
 }
 
-// Follows reports whether this job version was written with knowledge of the old version, that is, derived from it or from a later one.
+// Follows reports whether this job version was derived from the old version, directly or through later ones.
 func (j *Job) Follows(old *Job) bool {
-	// A version written by the schedule records which user write it is based on.
-	if j.Timer.Follows != (gossip.Stamp{}) {
+	// A version written by the schedule follows the old one unless it has missed a user's write.
+	if j.writtenBySchedule() {
 		return !j.Overrules(old)
 	}
-	if j.Lifecycle().Scheduled && old.Lifecycle().Scheduled && j.Version() > old.Version() {
-		return true // each run of a job with a schedule is a new incarnation, but its version numbers continue
-	}
 
-	prev := j.Previous
-	if prev == nil {
-		return false
+	// Each run of a scheduled job is a new incarnation, but the version numbers continue.
+	bothScheduled := j.Lifecycle().Scheduled && old.Lifecycle().Scheduled
+	if bothScheduled && j.Version() > old.Version() {
+		return true
 	}
-	if incarnation := prev.CreatedAt.UnixMilli(); incarnation != old.Incarnation() {
-		return incarnation > old.Incarnation()
+	return j.Previous != nil && isSameOrLater(j.Previous, old)
+}
+
+// isSameOrLater reports whether a spec belongs to the given version of a job, or to a later one.
+func isSameOrLater(spec *api.Job, job *Job) bool {
+	incarnation := spec.CreatedAt.UnixMilli()
+	if incarnation != job.Incarnation() {
+		return incarnation > job.Incarnation()
 	}
-	return prev.Generation > old.Version() || prev.ETag == old.ETag
+	return spec.Generation > job.Version() || spec.ETag == job.ETag
 }
 
 // Conflicting reports whether the winning version of a job was written without knowledge of the losing one, either concurrently or across
 // a partition. The loser's change is then discarded.
 func Conflicting(loser, winner *Job) bool {
-	switch {
-	case loser == nil || loser.Removed:
+	if loser == nil || loser.Removed {
 		return false
-	case winner.Timer.Follows != (gossip.Stamp{}):
-		// The winner was written by the job's schedule.
+	}
+	if winner.writtenBySchedule() {
 		return winner.Overrules(loser)
-	case len(loser.Keys) > 0 && winner.HasKey(loser.Keys[len(loser.Keys)-1]):
-		// Both versions come from the same request, for example one that was retried on another node.
+	}
+
+	// Both versions may come from the same request, for example one that was retried on another node.
+	if winner.hasLatestKeyOf(loser) {
 		return false
-	case loser.Incarnation() == winner.Incarnation():
+	}
+
+	// Within an incarnation, concurrent writes get the same version number. A removal is not a conflict.
+	if loser.Incarnation() == winner.Incarnation() {
 		return loser.Version() == winner.Version() && !winner.Removed
 	}
+
+	// A later incarnation conflicts unless it was derived from the loser.
 	return loser.Incarnation() < winner.Incarnation() && !winner.Follows(loser)
+}
+
+// hasLatestKeyOf reports whether this job version has the latest idempotency key of the other version.
+func (j *Job) hasLatestKeyOf(other *Job) bool {
+	if len(other.Keys) == 0 {
+		return false
+	}
+	return j.HasKey(other.Keys[len(other.Keys)-1])
 }
 
 // CompareJobs orders two jobs by name, for sorting.
@@ -265,101 +315,3 @@ func CompareJobs(a, b *Job) int { return strings.Compare(a.Spec.Name, b.Spec.Nam
 // IsExclusive reports whether a task of the job must never have two instances running at once. Auctions for such a job wait for every
 // requested bid, so that two concurrent auctions cannot both award the same slot.
 func IsExclusive(j api.Job) bool { return j.StopFirst() || j.Frozen() }
-
-// Records returns the table records to write for this job version: the job itself, followed by its run history if the version starts a
-// new run.
-func (j *Job) Records(now time.Time) ([]gossip.Record, error) {
-	r, err := j.Record(now)
-	if err != nil || j.EarlierRuns == nil {
-		return []gossip.Record{r}, err
-	}
-	history, err := j.EarlierRuns.Record(now)
-	return []gossip.Record{r, history}, err
-}
-
-// Record encodes the job for the table. The previous spec is omitted if the record would be too large, and a removed job is stored
-// without its environment variables.
-func (j *Job) Record(now time.Time) (gossip.Record, error) {
-	if j.Removed { // its variables may be secret, and nobody needs them any more
-		gone := *j
-		gone.Spec.Env, gone.Previous = map[string]string{}, nil
-		gone.Spec.PostStart, gone.Spec.PreStop = nil, nil // they have variables too
-		j = &gone
-	}
-
-	r, err := Encode(JobKey(j.Spec.Name), j, j.Stamp, j.Removed, now)
-	if len(r.Value) > gossip.MaxValue && j.Previous != nil {
-		without := *j
-		without.Previous = nil // two of the largest specifications do not fit into one record
-		return Encode(r.Key, &without, r.Stamp, r.Removed, now)
-	}
-	return r, err
-}
-
-// DecodeJob decodes the record of a job, and checks everything that the scheduler relies on. The value of a removed job's record
-// need not be readable.
-func DecodeJob(r gossip.Record, zones Zones) (*Job, error) {
-	j, err := ReadJob(r.Value)
-	if err != nil && r.Removed {
-		j = &Job{Spec: api.NewJob()}
-		j.Spec.Name = strings.TrimPrefix(r.Key, JobPrefix)
-		err = nil
-	}
-
-	if err != nil {
-		return nil, fmt.Errorf("decode %.80q: %w", r.Key, err)
-	}
-	if r.Key != JobKey(j.Spec.Name) || !api.ValidJobName(j.Spec.Name) || r.Stamp.Major > 1<<62 {
-		return nil, fmt.Errorf("decode %.80q: invalid record for job %.80q", r.Key, j.Spec.Name)
-	}
-
-	j.Spec = j.Spec.Spec()
-	j.Stamp, j.Removed = r.Stamp, r.Removed
-	if j.Hash == "" {
-		j.Hash = j.Spec.TemplateHash(j.RestartSeq)
-	}
-
-	j.ETag = ETagOf(r)
-	if len(j.Keys) > KeysKept {
-		j.Keys = j.Keys[len(j.Keys)-KeysKept:]
-	}
-	if err := j.SetDue(zones); err != nil {
-		return nil, fmt.Errorf("decode %.80q: %w", r.Key, err)
-	}
-	return j, nil
-}
-
-// ReadJob decodes only the value of a job record. If the value has a field that this version of orch does not know, Job.Unknown names the
-// field, and [change.Editor.Next] refuses to overwrite the record.
-func ReadJob(b []byte) (*Job, error) {
-	j := &Job{Spec: api.NewJob()}
-	strict := json.NewDecoder(bytes.NewReader(b))
-	strict.DisallowUnknownFields()
-
-	// Decode strictly first. If that fails but lenient decoding works, the strict error names the unknown field.
-	if err := strict.Decode(j); err != nil || strict.InputOffset() != int64(len(b)) {
-		j = &Job{Spec: api.NewJob()}
-		if err := wire.Unmarshal(b, j); err != nil {
-			return nil, err
-		}
-		if err != nil {
-			j.Unknown = strings.TrimPrefix(err.Error(), "json: unknown field ")
-		}
-	}
-
-	if j.Format > Format {
-		return nil, fmt.Errorf("unsupported format %d (this version of orch reads up to %d): upgrade this node", j.Format, Format)
-	}
-	if len(j.Hash) > maxHash {
-		return nil, fmt.Errorf("template hash is too long: %d bytes (limit %d)", len(j.Hash), maxHash)
-	}
-	return j, j.Spec.Workable()
-}
-
-// ETagOf returns the ETag of a job's record: its version number and a hash of its stamp and value. The two sides of a partition
-// can write the same version number, but not the same ETag.
-func ETagOf(r gossip.Record) string {
-	stamp, _ := json.Marshal(r.Stamp) // plain values: cannot fail
-	sum := sha256.Sum256(append(stamp, r.Value...))
-	return fmt.Sprintf("%d-%x", r.Stamp.Minor, sum[:4])
-}

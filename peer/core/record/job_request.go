@@ -35,9 +35,17 @@ func digest(b []byte) string {
 }
 
 // WithKey returns a copy of the list with the key appended. The oldest entries beyond [KeysKept] are dropped.
-func WithKey(keys []UsedKey, k UsedKey) []UsedKey {
-	keys = append(slices.Clone(keys), k)
-	return keys[max(0, len(keys)-KeysKept):]
+func WithKey(keys []UsedKey, key UsedKey) []UsedKey {
+	extended := append(slices.Clone(keys), key)
+	return latestKeys(extended)
+}
+
+// latestKeys returns the last [KeysKept] entries of the list.
+func latestKeys(keys []UsedKey) []UsedKey {
+	if len(keys) <= KeysKept {
+		return keys
+	}
+	return keys[len(keys)-KeysKept:]
 }
 
 // HasKey reports whether the request with this idempotency key has already been applied to the job. The job may be nil.

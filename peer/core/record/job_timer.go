@@ -62,9 +62,7 @@ func (j *Job) HasRun(due, now time.Time) bool {
 	return missed && !began.Before(due) && !began.After(now)
 }
 
-// KeepsRun reports whether a batch job can take a new spec without interrupting its current run. That is possible if only the priority
-// changes. It is also possible if the job has or gains a schedule and keeps its type, task count and at-most-once setting. The new spec
-// then applies from the next run.
+// KeepsRun reports whether a batch job can take a new spec without interrupting its current run.
 func (j *Job) KeepsRun(spec *api.Job) bool {
 	old := &j.Spec
 	if old.Priority != spec.Priority && old.ChangesOnlyPriority(*spec) {
@@ -72,14 +70,27 @@ func (j *Job) KeepsRun(spec *api.Job) bool {
 	}
 
 	sameTasks := old.Type == spec.Type && old.Replicas == spec.Replicas && old.Once() == spec.Once()
-	hasRun := j.Lifecycle().Scheduled && !j.Timer.Waits
-	return sameTasks && (LifecycleOf(spec).Scheduled || hasRun)
+	if !sameTasks {
+		return false
+	}
+
+	// A spec with a schedule applies from the next run.
+	if LifecycleOf(spec).Scheduled {
+		return true
+	}
+
+	// A job that loses its schedule keeps a run that has already begun.
+	awaitsFirstRun := j.Timer.Waits
+	return j.Lifecycle().Scheduled && !awaitsFirstRun
 }
+
+// writtenBySchedule reports whether a coordinator wrote this version for the job's schedule.
+func (j *Job) writtenBySchedule() bool { return j.Timer.Follows != (gossip.Stamp{}) }
 
 // UserStamp returns the stamp of the last user write to the job. For a version written by the schedule, that is the stamp of the version
 // it is based on. For any other version, it is the version's own stamp.
 func (j *Job) UserStamp() gossip.Stamp {
-	if j.Timer.Follows != (gossip.Stamp{}) {
+	if j.writtenBySchedule() {
 		return j.Timer.Follows
 	}
 	return j.Stamp
@@ -88,5 +99,8 @@ func (j *Job) UserStamp() gossip.Stamp {
 // Overrules reports whether this version was written by the schedule without knowledge of a user write contained in the old version. That
 // write must then be reapplied on top of this version.
 func (j *Job) Overrules(old *Job) bool {
-	return old != nil && j.Timer.Follows != (gossip.Stamp{}) && old.UserStamp().Compare(j.Timer.Follows) > 0
+	if old == nil || !j.writtenBySchedule() {
+		return false
+	}
+	return old.UserStamp().Compare(j.UserStamp()) > 0
 }

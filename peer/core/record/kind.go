@@ -77,15 +77,19 @@ type anyKind interface {
 var kinds = map[string]anyKind{}
 
 // declare registers a record kind. It panics if the prefix is taken or the declaration is inconsistent.
-func declare[K comparable, V Pointer](k Kind[K, V]) *Kind[K, V] {
-	if kinds[k.Prefix] != nil {
-		panic("two kinds of records have the prefix " + k.Prefix)
+func declare[K comparable, V Pointer](kind Kind[K, V]) *Kind[K, V] {
+	if kinds[kind.Prefix] != nil {
+		panic("two kinds of records have the prefix " + kind.Prefix)
 	}
-	if (k.Seal != nil) != (k.Sealed != "") {
-		panic("the kind of record " + k.Prefix + " has only one of Seal and Sealed")
+
+	onlySeal := kind.Seal != nil && kind.Sealed == ""
+	onlySealed := kind.Seal == nil && kind.Sealed != ""
+	if onlySeal || onlySealed {
+		panic("the kind of record " + kind.Prefix + " has only one of Seal and Sealed")
 	}
-	kinds[k.Prefix] = &k
-	return &k
+
+	kinds[kind.Prefix] = &kind
+	return &kind
 }
 
 func (t *Traits) traits() *Traits { return t }
@@ -137,16 +141,21 @@ func (k *Kind[K, V]) Read(r gossip.Record) (V, error) {
 // Reseal re-encrypts the encrypted parts of a value, and returns the result as the next version of its record. It returns nil if nothing
 // changed, or if the value is nil or removed.
 func (w Writer) Reseal(key string, old Value, seal Sealer, now time.Time) (*gossip.Record, error) {
-	next, changed := kinds[PrefixOf(key)].reseal(old, seal)
+	kind := kinds[PrefixOf(key)]
+	next, changed := kind.reseal(old, seal)
 	if !changed {
 		return nil, nil
 	}
+
 	*next.stamp() = w.Next(*old.stamp())
-	r, err := next.Record(now)
-	if err != nil || r.Removed {
+	encoded, err := next.Record(now)
+	if err != nil {
 		return nil, err
 	}
-	return &r, nil
+	if encoded.Removed {
+		return nil, nil
+	}
+	return &encoded, nil
 }
 
 func (k *Kind[K, V]) reseal(v Value, seal Sealer) (Value, bool) {
@@ -169,6 +178,8 @@ func Restore(r gossip.Record, seal Sealer, fresh gossip.Stamp) (Value, error) {
 	return k.restore(r, seal, fresh)
 }
 
+// restore decodes a record from a backup, re-encrypts it and adapts it to the new cluster.
+// It returns nil for a transient kind.
 func (k *Kind[K, V]) restore(r gossip.Record, seal Sealer, fresh gossip.Stamp) (Value, error) {
 	if k.Transient {
 		return nil, nil
@@ -177,20 +188,20 @@ func (k *Kind[K, V]) restore(r gossip.Record, seal Sealer, fresh gossip.Stamp) (
 		return nil, errUnknownKind
 	}
 
-	v, err := k.Decode(r)
+	value, err := k.Decode(r)
 	if err != nil {
 		return nil, err
 	}
 	if k.Seal != nil {
-		sealed, ok := k.Seal(v, seal)
+		resealed, ok := k.Seal(value, seal)
 		if !ok {
 			return nil, fmt.Errorf("no cluster secret can decrypt %s", k.Sealed)
 		}
-		v = sealed
+		value = resealed
 	}
 
-	k.Restore(v, fresh)
-	return v, nil
+	k.Restore(value, fresh)
+	return value, nil
 }
 
 // nameIn returns the part of a key after its prefix. It serves as Kind.Key for kinds whose keys need no further parsing.

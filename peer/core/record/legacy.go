@@ -18,6 +18,7 @@ func (a *Assignment) deriveKinds() {
 	a.MigrationKind = cmp.Or(a.MigrationKind, kindOfMigrationError(a.MigrationError))
 }
 
+// kindOfReason derives the kind of a task's reason from its text. It returns "" for an unknown text.
 func kindOfReason(text string) reason.Kind {
 	switch {
 	case text == "paused":
@@ -36,16 +37,24 @@ func kindOfReason(text string) reason.Kind {
 	return ""
 }
 
+// kindOfAuctionReason derives the kind of an auction reason from its text. It returns "" for an unknown text.
 func kindOfAuctionReason(text string) reason.Kind {
 	if text == "first placement" {
 		return reason.KindFirstPlacement
 	}
-	// "n1 failed" or "n1 failed (how at when)", but not "attempt @2 failed: why" or "its last award was declined: it failed".
-	if node, rest, ok := strings.Cut(text, " failed"); ok &&
-		!strings.Contains(node, ": ") && (rest == "" || strings.HasPrefix(rest, " (")) {
-		return reason.KindOwnerFailed(node)
+
+	// A node's failure reads "n1 failed" or "n1 failed (how at when)".
+	node, details, found := strings.Cut(text, " failed")
+	if !found {
+		return ""
 	}
-	return ""
+	if strings.Contains(node, ": ") {
+		return "" // as in "its last award was declined: it failed"
+	}
+	if details != "" && !strings.HasPrefix(details, " (") {
+		return "" // as in "attempt @2 failed: why"
+	}
+	return reason.KindOwnerFailed(node)
 }
 
 func kindOfMigrationError(text string) reason.Kind {

@@ -70,10 +70,21 @@ var MemberKind = declare(Kind[api.NodeID, *Member]{
 func (m *Member) stamp() *gossip.Stamp { return &m.Stamp }
 
 // Same reports whether two records of a member have the same content, whatever their stamps.
-func (m *Member) Same(o *Member) bool {
-	return m.Name == o.Name && m.Address == o.Address && m.OS == o.OS && m.Arch == o.Arch && m.Removed == o.Removed &&
-		m.Draining == o.Draining && m.DrainBy.Equal(o.DrainBy) && m.Cordoned == o.Cordoned && m.Engine == o.Engine && m.GPUs == o.GPUs &&
-		m.OtherMemory == o.OtherMemory && m.BusyCPUs == o.BusyCPUs && maps.Equal(m.Labels, o.Labels) && maps.Equal(m.Given, o.Given)
+func (m *Member) Same(other *Member) bool {
+	return m.Name == other.Name &&
+		m.Address == other.Address &&
+		m.OS == other.OS &&
+		m.Arch == other.Arch &&
+		m.Removed == other.Removed &&
+		m.Draining == other.Draining &&
+		m.DrainBy.Equal(other.DrainBy) &&
+		m.Cordoned == other.Cordoned &&
+		m.Engine == other.Engine &&
+		m.GPUs == other.GPUs &&
+		m.OtherMemory == other.OtherMemory &&
+		m.BusyCPUs == other.BusyCPUs &&
+		maps.Equal(m.Labels, other.Labels) &&
+		maps.Equal(m.Given, other.Given)
 }
 
 // Record encodes the member for the table.
@@ -83,20 +94,20 @@ func (m *Member) Record(now time.Time) (gossip.Record, error) {
 
 // DecodeMember reads the record of a member.
 func DecodeMember(r gossip.Record) (*Member, error) {
-	m, id, err := decode[Member](r, parseMemberKey)
+	member, id, err := decode[Member](r, parseMemberKey)
 	if err != nil {
 		return nil, err
 	}
 
-	m.OtherMemory = plausibleMemory(m.OtherMemory)
-	m.ID = id
-	m.Stamp = r.Stamp
-	m.Removed = r.Removed
-	m.By = SignerOf(r)
-	if m.Labels == nil {
-		m.Labels = map[string]string{}
+	member.OtherMemory = plausibleMemory(member.OtherMemory)
+	member.ID = id
+	member.Stamp = r.Stamp
+	member.Removed = r.Removed
+	member.By = SignerOf(r)
+	if member.Labels == nil {
+		member.Labels = map[string]string{}
 	}
-	return m, nil
+	return member, nil
 }
 
 // unreadableMember returns a placeholder for a member record that cannot be decoded, so that the node is still counted as a current or

@@ -31,16 +31,32 @@ func (k PinKey) Record() string { return PinPrefix + k.Job + "/" + strconv.Itoa(
 // IsPin reports whether a key in the table is that of a pin.
 func IsPin(key string) bool { return strings.HasPrefix(key, PinPrefix) }
 
-// ParsePinKey parses what PinKey.Record returns, and accepts no other spelling.
+// ParsePinKey parses a table key of the form h/JOB/SLOT.
 func ParsePinKey(key string) (PinKey, error) {
 	parts := strings.Split(key, "/")
-	if len(parts) == 3 && IsPin(key) && api.ValidJobName(parts[1]) {
-		slot, err := strconv.Atoi(parts[2])
-		if k := (PinKey{parts[1], slot}); err == nil && api.ValidIndex(slot) && k.Record() == key {
-			return k, nil
-		}
+	if len(parts) != 3 || !IsPin(key) {
+		return PinKey{}, invalidPinKey(key)
 	}
-	return PinKey{}, fmt.Errorf("%.80q is not the key of a task's data location", key)
+
+	job := parts[1]
+	if !api.ValidJobName(job) {
+		return PinKey{}, invalidPinKey(key)
+	}
+	slot, err := strconv.Atoi(parts[2])
+	if err != nil || !api.ValidIndex(slot) {
+		return PinKey{}, invalidPinKey(key)
+	}
+
+	// Reject other spellings, such as leading zeros.
+	parsed := PinKey{Job: job, Slot: slot}
+	if parsed.Record() != key {
+		return PinKey{}, invalidPinKey(key)
+	}
+	return parsed, nil
+}
+
+func invalidPinKey(key string) error {
+	return fmt.Errorf("%.80q is not the key of a task's data location", key)
 }
 
 // Pin ties a slot to the node that has its data in host directories. Only that node takes the slot, for as long as the job mounts
@@ -117,18 +133,27 @@ func (p *Pin) PinnedPaths(spec *api.Job) []string {
 	if p == nil || p.Node == "" {
 		return nil
 	}
-	dirs := slices.DeleteFunc(spec.Data(), func(path string) bool { return !slices.Contains(p.Sources, path) })
+
+	isUnpinned := func(path string) bool { return !slices.Contains(p.Sources, path) }
+	dirs := slices.DeleteFunc(spec.Data(), isUnpinned)
 	return append(dirs, p.AnonymousOf(spec)...)
 }
 
-// MovedAway lists the pinned directories that the slot now mounts as named volumes, and that have migrated with the slot to the target
-// node. The pin must follow them, because the job may mount them as directories again.
-func (p *Pin) MovedAway(spec *api.Job, slot int, target api.NodeID) (dirs []string) {
+// MovedAway lists the pinned directories that have migrated to the target node as named volumes of the slot.
+// The pin must follow them, because the job may mount them as directories again.
+func (p *Pin) MovedAway(spec *api.Job, slot int, target api.NodeID) []string {
 	if p == nil || p.Node == "" || p.Node == target {
 		return nil
 	}
-	for _, v := range spec.NamedVolumes(slot) {
-		if dir := v.Directory(); slices.Contains(p.Sources, dir) && slices.Contains(spec.BindingVolumes(slot), v.Source) {
+
+	var dirs []string
+	for _, volume := range spec.NamedVolumes(slot) {
+		dir := volume.Directory()
+		if !slices.Contains(p.Sources, dir) {
+			continue // not pinned
+		}
+		movesWithSlot := slices.Contains(spec.BindingVolumes(slot), volume.Source)
+		if movesWithSlot {
 			dirs = append(dirs, dir)
 		}
 	}
@@ -144,28 +169,48 @@ func (p *Pin) Describe(spec *api.Job) *reason.Reason {
 // because jobs with unique names come and go by the thousand.
 const pinWeeks = 4
 
-// Expire advances the pin's expiry, and returns the updated pin, or nil if nothing changes. The expiry time (Forget) is set when the job
-// is removed, and cleared if the job is recreated. The job may be nil. The week argument is the unit of the retention period. The caller
-// must give the result a new stamp.
-func (p *Pin) Expire(j *Job, week time.Duration, now time.Time) *Pin {
-	next := *p
-	exists := j != nil && !j.Removed
-	switch {
-	case p.Removed, exists && p.Forget.IsZero():
-		return nil
-	case exists:
-		next.Forget = time.Time{}
-	case p.Node == "" && len(p.Left) == 0, !p.Forget.IsZero() && now.After(p.Forget):
-		// The job is gone, and the pin either points to no data or has expired.
-		next = Pin{Removed: true, Key: p.Key, Stamp: p.Stamp}
-	case p.Forget.IsZero() && j != nil && j.Lifecycle().Batch:
-		next.Forget = now.Add(week).UTC()
-	case p.Forget.IsZero():
-		next.Forget = now.Add(pinWeeks * week).UTC()
-	default:
+// Expire starts, cancels or completes the pin's expiry, depending on whether its job exists. It returns the updated
+// pin, which needs a new stamp, or nil if nothing changes. The week argument is the unit of the retention period.
+func (p *Pin) Expire(job *Job, week time.Duration, now time.Time) *Pin {
+	if p.Removed {
 		return nil
 	}
+	if job == nil || job.Removed {
+		return p.advanceExpiry(pinRetention(job, week), now)
+	}
+	if p.Forget.IsZero() {
+		return nil
+	}
+
+	// The job was recreated, so cancel the expiry.
+	next := *p
+	next.Forget = time.Time{}
 	return &next
+}
+
+// advanceExpiry returns the next version of a pin whose job is gone, or nil if nothing changes.
+func (p *Pin) advanceExpiry(retention time.Duration, now time.Time) *Pin {
+	hasExpiry := !p.Forget.IsZero()
+	expired := hasExpiry && now.After(p.Forget)
+	pointsToData := p.Node != "" || len(p.Left) > 0
+	if expired || !pointsToData {
+		return &Pin{Removed: true, Key: p.Key, Stamp: p.Stamp}
+	}
+	if hasExpiry {
+		return nil
+	}
+
+	next := *p
+	next.Forget = now.Add(retention).UTC()
+	return &next
+}
+
+// pinRetention returns how long a pin outlives the given job, which may be nil.
+func pinRetention(job *Job, week time.Duration) time.Duration {
+	if job.Lifecycle().Batch {
+		return week
+	}
+	return pinWeeks * week
 }
 
 // Record encodes the pin for the table.
@@ -175,11 +220,13 @@ func (p *Pin) Record(now time.Time) (gossip.Record, error) {
 
 // DecodePin decodes the record of a pin.
 func DecodePin(r gossip.Record) (*Pin, error) {
-	p, key, err := decode[Pin](r, ParsePinKey)
-	if err == nil {
-		p.Key = key
-		p.Stamp = r.Stamp
-		p.Removed = r.Removed
+	pin, key, err := decode[Pin](r, ParsePinKey)
+	if err != nil {
+		return nil, err
 	}
-	return p, err
+
+	pin.Key = key
+	pin.Stamp = r.Stamp
+	pin.Removed = r.Removed
+	return pin, nil
 }

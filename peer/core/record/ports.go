@@ -19,33 +19,46 @@ const ListenWait = 30 * time.Second
 const maxListens = 100
 
 // ListensOn returns the Listens value to record for the attempt's container: the TCP ports on which the task can be reached.
-func (a *Assignment) ListensOn(j *Job, c *runtime.Container) string {
-	ports := slices.Clone(c.Listens)
-	switch {
-	case c.Listens != nil:
-		// The driver has reported the ports.
-	case !c.Address.IsValid():
-		// The driver cannot see the ports of a container outside the service network. Assume the published ports and the domain ports.
-		for _, p := range c.Labels.Ports {
-			if cmp.Or(p.Protocol, "tcp") == "tcp" {
-				ports = append(ports, uint16(cmp.Or(p.Target, p.Published)))
-			}
-		}
-		ports = append(ports, j.DomainPortsOnNode(c)...)
-	case a.ContainerID == c.ID:
-		// The driver has not reported any ports, so keep the recorded value.
+func (a *Assignment) ListensOn(job *Job, container *runtime.Container) string {
+	if container.Listens != nil {
+		return formatPorts(slices.Clone(container.Listens))
+	}
+
+	// The driver cannot see the ports of a container outside the service network.
+	if !container.Address.IsValid() {
+		return formatPorts(assumedPorts(job, container))
+	}
+
+	// The driver has not reported any ports, so keep what was recorded for this container.
+	if a.ContainerID == container.ID {
 		return a.Listens
 	}
-	return formatPorts(ports)
+	return ""
+}
+
+// assumedPorts returns the ports on which a container should listen: those behind its published TCP ports, and those
+// of its domains.
+func assumedPorts(job *Job, container *runtime.Container) []uint16 {
+	var ports []uint16
+	for _, port := range container.Labels.Ports {
+		if IsTCP(port) {
+			ports = append(ports, uint16(TargetOf(port)))
+		}
+	}
+	return append(ports, job.DomainPortsOnNode(container)...)
 }
 
 // formatPorts formats ports as a sorted list such as "80 443", keeping only the lowest maxListens. It modifies the slice.
 func formatPorts(ports []uint16) string {
 	slices.Sort(ports)
-	ports = slices.Compact(ports)
-	words := make([]string, 0, len(ports))
-	for _, p := range ports[:min(len(ports), maxListens)] {
-		words = append(words, strconv.Itoa(int(p)))
+	unique := slices.Compact(ports)
+	if len(unique) > maxListens {
+		unique = unique[:maxListens]
+	}
+
+	words := make([]string, 0, len(unique))
+	for _, port := range unique {
+		words = append(words, strconv.Itoa(int(port)))
 	}
 	return strings.Join(words, " ")
 }
@@ -64,24 +77,41 @@ func filterPorts(list string, keep func(port int) bool) string {
 // ParsePorts parses a port list such as "80 443", as in Assignment.Listens. It skips other words, which a newer version of orch may
 // write.
 func ParsePorts(listens string) []int {
-	out := []int{}
+	ports := []int{}
 	for _, word := range strings.Fields(listens) {
-		if n, err := strconv.ParseUint(word, 10, 16); err == nil && n > 0 {
-			out = append(out, int(n))
+		port, err := strconv.ParseUint(word, 10, 16)
+		if err != nil || port == 0 {
+			continue
 		}
+		ports = append(ports, int(port))
 	}
-	return out
+	return ports
 }
 
 // MissesPorts reports whether the task has yet to open a port on which the slot's old instance listens. The old instance keeps running
 // until then, so that no request fails.
 func (a *Assignment) MissesPorts() bool {
-	// With sidecars, the old ports may not be the task's own. A new template may use different ports, so any open port is enough.
-	if a.Earlier == nil || a.OwnsNetwork || a.Listens != "" && a.Earlier.Hash != a.Hash {
+	oldInstance := a.Earlier
+	if oldInstance == nil {
 		return false
 	}
+	if a.OwnsNetwork {
+		return false // the old ports may belong to sidecars
+	}
+
+	// A new template may use different ports, so any open port is enough.
+	templateChanged := oldInstance.Hash != a.Hash
+	if templateChanged && a.Listens != "" {
+		return false
+	}
+
 	open := ParsePorts(a.Listens)
-	return slices.ContainsFunc(ParsePorts(a.Earlier.Listens), func(port int) bool { return !slices.Contains(open, port) })
+	for _, port := range ParsePorts(oldInstance.Listens) {
+		if !slices.Contains(open, port) {
+			return true
+		}
+	}
+	return false
 }
 
 // MissingPort returns a required container port that the task has not opened yet, or 0 if there is none. A port is required if the old
@@ -89,12 +119,18 @@ func (a *Assignment) MissesPorts() bool {
 func (a *Assignment) MissingPort(spec *api.Job) int {
 	required := ParsePorts(a.RequiredPorts)
 	open := ParsePorts(a.Listens)
-	for _, p := range spec.Ports {
-		if IsTCP(p) && slices.Contains(required, p.Published) && !slices.Contains(open, TargetOf(p)) {
-			return TargetOf(p)
+	for _, port := range spec.Ports {
+		isRequired := IsTCP(port) && slices.Contains(required, port.Published)
+		target := TargetOf(port)
+		if isRequired && !slices.Contains(open, target) {
+			return target
 		}
 	}
-	return cmp.Or(a.MissingDomain(spec).Port, a.MissingAuthPort())
+
+	if domain := a.MissingDomain(spec); domain.Port != 0 {
+		return domain.Port
+	}
+	return a.MissingAuthPort()
 }
 
 // IsTCP reports whether p is a TCP port, as it is by default.
@@ -105,30 +141,36 @@ func TargetOf(p api.Port) int { return cmp.Or(p.Target, p.Published) }
 
 // PortsOn returns a copy of ports in which each host port without an address is bound to ip. Ingress ports stay as they are.
 func PortsOn(ip string, ports []api.Port) []api.Port {
-	out := slices.Clone(ports)
-	for i := range out {
-		if !out[i].Ingress() {
-			out[i].HostIP = cmp.Or(out[i].HostIP, ip)
+	bound := slices.Clone(ports)
+	for i, port := range bound {
+		if !port.Ingress() && port.HostIP == "" {
+			bound[i].HostIP = ip
 		}
 	}
-	return out
+	return bound
 }
 
 // IngressOwners maps each ingress port (a port published on all nodes) to the job that owns it. If several active jobs claim a port, as
 // can happen after a partition, the oldest wins. The jobs must be sorted by name.
 func IngressOwners(jobs []*Job) map[int]*Job {
-	out := map[int]*Job{}
-	for _, j := range jobs {
-		if !j.ShouldRun() {
+	owners := map[int]*Job{}
+	for _, job := range jobs {
+		if !job.ShouldRun() {
 			continue
 		}
-		for _, p := range j.Spec.Ports {
-			if old := out[p.Published]; p.Ingress() && (old == nil || j.Incarnation() < old.Incarnation()) {
-				out[p.Published] = j // among jobs of equal age, the first by name wins
+		for _, port := range job.Spec.Ports {
+			if !port.Ingress() {
+				continue
+			}
+
+			// Among jobs of equal age, the first by name wins.
+			owner := owners[port.Published]
+			if owner == nil || job.Incarnation() < owner.Incarnation() {
+				owners[port.Published] = job
 			}
 		}
 	}
-	return out
+	return owners
 }
 
 // HasDomainPort reports whether the job's domains currently require the given port to be open on all nodes.

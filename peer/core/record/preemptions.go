@@ -19,26 +19,25 @@ type Preemptions struct {
 
 // Recent returns the number of preemptions in the series, or 0 if the last one was so long ago that the series has ended.
 func (p Preemptions) Recent(now time.Time) int {
-	quietPeriod := maxPreemptionCalm
-	if p.Count > 1 {
-		meanGap := p.Last.Sub(p.First) / time.Duration(p.Count-1)
-		quietPeriod = min(max(2*meanGap, minPreemptionCalm), maxPreemptionCalm)
-	}
-
-	if now.Sub(p.Last).Abs() >= quietPeriod {
+	if now.Sub(p.Last).Abs() >= p.quietPeriod() {
 		return 0
 	}
 	return p.Count
 }
 
+// quietPeriod returns how long after the last preemption the series ends.
+func (p Preemptions) quietPeriod() time.Duration {
+	if p.Count <= 1 {
+		return maxPreemptionCalm
+	}
+	meanGap := p.Last.Sub(p.First) / time.Duration(p.Count-1)
+	return min(max(2*meanGap, minPreemptionCalm), maxPreemptionCalm)
+}
+
 // With returns the series after one more preemption for the named job.
 func (p Preemptions) With(job string, now time.Time) Preemptions {
 	if p.Recent(now) == 0 {
-		p = Preemptions{First: now}
+		return Preemptions{Count: 1, First: now, Last: now, For: job}
 	}
-
-	p.Count++
-	p.Last = now
-	p.For = job
-	return p
+	return Preemptions{Count: p.Count + 1, First: p.First, Last: now, For: job}
 }

@@ -75,11 +75,15 @@ func (r *ProjectRelease) Record(now time.Time) (gossip.Record, error) {
 }
 
 func decodeProjectRelease(rec gossip.Record) (*ProjectRelease, error) {
-	r, key, err := decode[ProjectRelease](rec, parseProjectKey)
-	if err == nil {
-		r.Key, r.Stamp, r.Removed = key, rec.Stamp, rec.Removed
+	release, key, err := decode[ProjectRelease](rec, parseProjectKey)
+	if err != nil {
+		return nil, err
 	}
-	return r, err
+
+	release.Key = key
+	release.Stamp = rec.Stamp
+	release.Removed = rec.Removed
+	return release, nil
 }
 
 // ReleasedJob is a job spec stored for a release. Releases with an identical spec share the record. Specs are stored separately because a
@@ -109,15 +113,17 @@ func (j *ReleasedJob) Record(now time.Time) (gossip.Record, error) {
 }
 
 func decodeReleasedJob(r gossip.Record) (*ReleasedJob, error) {
-	j, key, err := decode[ReleasedJob](r, parseProjectKey)
+	job, key, err := decode[ReleasedJob](r, parseProjectKey)
 	if err != nil {
 		return nil, err
 	}
-	if j.Format > Format {
-		return nil, fmt.Errorf("decode %s: unsupported format %d (this version of orch reads up to %d)", r.Key, j.Format, Format)
+	if job.Format > Format {
+		return nil, fmt.Errorf("decode %s: unsupported format %d (this version of orch reads up to %d)", r.Key, job.Format, Format)
 	}
-	j.Key, j.Stamp, j.Removed = key, r.Stamp, r.Removed
-	return j, nil
+	job.Key = key
+	job.Stamp = r.Stamp
+	job.Removed = r.Removed
+	return job, nil
 }
 
 // ProjectLock is the record of the deploy that has the lock of a project. Its tombstone names the deploy that had it last.
@@ -152,9 +158,13 @@ func (l *ProjectLock) Held(now time.Time) bool {
 }
 
 func decodeProjectLock(r gossip.Record) (*ProjectLock, error) {
-	l, project, err := decode[ProjectLock](r, nameIn[string])
-	if err == nil {
-		l.Project, l.Stamp, l.Removed = project, r.Stamp, r.Removed
+	lock, project, err := decode[ProjectLock](r, nameIn[string])
+	if err != nil {
+		return nil, err
 	}
-	return l, err
+
+	lock.Project = project
+	lock.Stamp = r.Stamp
+	lock.Removed = r.Removed
+	return lock, nil
 }

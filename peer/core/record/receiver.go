@@ -32,8 +32,11 @@ type Receiver struct {
 // because the unreadable write may have disabled the receiver.
 var ReceiverKind = declare(Kind[string, *Receiver]{
 	Traits: Traits{
-		Prefix: ReceiverPrefix, Subject: subjectWithNoun("receiver"), Created: incarnationOf,
-		Sealed: "its URL", ResealWhenReady: true,
+		Prefix:          ReceiverPrefix,
+		Subject:         subjectWithNoun("receiver"),
+		Created:         incarnationOf,
+		Sealed:          "its URL",
+		ResealWhenReady: true,
 	},
 	Key:        nameIn[string],
 	Decode:     decodeReceiver,

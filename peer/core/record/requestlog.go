@@ -41,13 +41,13 @@ func (l *RequestLog) Settings() api.RequestLogSettings {
 }
 
 func decodeRequestLog(r gossip.Record) (*RequestLog, error) {
-	l, _, err := decode[RequestLog](r, nameIn[string])
+	settings, _, err := decode[RequestLog](r, nameIn[string])
 	if err != nil {
 		return nil, err
 	}
-	if err := l.Validate(); err != nil {
+	if err := settings.Validate(); err != nil {
 		return nil, err
 	}
-	l.Stamp = r.Stamp
-	return l, nil
+	settings.Stamp = r.Stamp
+	return settings, nil
 }

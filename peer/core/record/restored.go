@@ -31,9 +31,13 @@ func (p *Pin) AnonymousOf(spec *api.Job) []string {
 	if p == nil || !p.Unused {
 		return nil
 	}
-	return slices.DeleteFunc(slices.Clone(p.Anonymous), func(target string) bool {
-		return slices.ContainsFunc(spec.Volumes, func(v api.Volume) bool { return path.Clean(v.Target) == target })
-	})
+	isMounted := func(target string) bool { return mountsAt(spec, target) }
+	return slices.DeleteFunc(slices.Clone(p.Anonymous), isMounted)
+}
+
+// mountsAt reports whether the spec mounts something at the given path in the container.
+func mountsAt(spec *api.Job, target string) bool {
+	return slices.ContainsFunc(spec.Volumes, func(v api.Volume) bool { return path.Clean(v.Target) == target })
 }
 
 // OriginKey is the key of the [Origin] in the table. Only restored clusters have one, and it never changes.
@@ -65,9 +69,11 @@ func (o *Origin) Record(now time.Time) (gossip.Record, error) {
 
 // DecodeOrigin decodes the record of a cluster's origin.
 func DecodeOrigin(r gossip.Record) (*Origin, error) {
-	o, _, err := decode[Origin](r, nameIn[string])
-	if err == nil {
-		o.Stamp = r.Stamp
+	origin, _, err := decode[Origin](r, nameIn[string])
+	if err != nil {
+		return nil, err
 	}
-	return o, err
+
+	origin.Stamp = r.Stamp
+	return origin, nil
 }

@@ -20,15 +20,19 @@ func parentOf(key string) string {
 	return parent
 }
 
-// keeps reports whether a record should stay in the table. A record that depends on a parent stays only while that parent exists with the
-// same incarnation. A missing parent is passed as the zero value.
+// keeps reports whether a record should stay in the table. A record that depends on a parent stays only while that
+// parent exists with the same incarnation.
 func keeps(r, parent gossip.Record) bool {
-	t := traitsOf(r.Key)
-	if t.Parent == nil {
+	traits := traitsOf(r.Key)
+	if traits.Parent == nil {
 		return true
 	}
-	_, incarnation, err := t.Parent(r.Key)
-	return err == nil && parent.Key != "" && incarnationOf(parent) == incarnation
+	if parent.Key == "" {
+		return false // the parent is missing
+	}
+
+	_, incarnation, err := traits.Parent(r.Key)
+	return err == nil && incarnationOf(parent) == incarnation
 }
 
 // createdAt returns when the object that a record describes was created. It returns false if the record cannot be quarantined.

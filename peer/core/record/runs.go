@@ -48,40 +48,54 @@ type RunTask struct {
 	Ended Assignment   `json:"ended"` // the last record of the slot
 }
 
-// Record encodes the run history for the table. If the history is too large, it is trimmed in place: first the oldest runs are dropped,
-// and then tasks of the remaining run.
+// Record encodes the run history for the table. A history that is too large is trimmed in place until it fits.
 func (r *Runs) Record(now time.Time) (gossip.Record, error) {
-	b, err := json.Marshal(r)
-	for err == nil && len(b) > gossip.MaxValue {
-		if len(r.Runs) > 1 {
-			r.Runs = r.Runs[1:]
-		} else {
-			r.Runs[0].Tasks = r.Runs[0].Tasks[:len(r.Runs[0].Tasks)/2]
+	for {
+		value, err := json.Marshal(r)
+		if err != nil {
+			return gossip.Record{}, fmt.Errorf("encode the earlier runs of %s: %w", r.Job, err)
 		}
-		b, err = json.Marshal(r)
+		if len(value) <= gossip.MaxValue {
+			return gossip.Record{
+				Key:     RunsPrefix + r.Job,
+				Value:   value,
+				Stamp:   r.Stamp,
+				Removed: r.Removed,
+				Time:    now.UnixMilli(),
+			}, nil
+		}
+		r.trim()
 	}
-
-	if err != nil {
-		return gossip.Record{}, fmt.Errorf("encode the earlier runs of %s: %w", r.Job, err)
-	}
-	return gossip.Record{Key: RunsPrefix + r.Job, Value: b, Stamp: r.Stamp, Removed: r.Removed, Time: now.UnixMilli()}, nil
 }
 
-func decodeRuns(rec gossip.Record) (*Runs, error) {
-	r, job, err := decode[Runs](rec, nameIn[string])
+// trim drops the oldest run. If only one run is left, it drops the second half of that run's tasks instead.
+func (r *Runs) trim() {
+	if len(r.Runs) > 1 {
+		r.Runs = r.Runs[1:]
+		return
+	}
+	run := &r.Runs[0]
+	run.Tasks = run.Tasks[:len(run.Tasks)/2]
+}
+
+// decodeRuns decodes the record of a job's run history.
+func decodeRuns(r gossip.Record) (*Runs, error) {
+	history, job, err := decode[Runs](r, nameIn[string])
 	if err != nil {
 		return nil, err
 	}
 
-	r.Job = job
-	r.Stamp = rec.Stamp
-	r.Removed = rec.Removed
-	for _, run := range r.Runs {
+	history.Job = job
+	history.Stamp = r.Stamp
+	history.Removed = r.Removed
+
+	// Fill in the key and stamp of each task's final assignment, which are not part of its JSON.
+	for _, run := range history.Runs {
 		for i := range run.Tasks {
-			t := &run.Tasks[i]
-			t.Ended.Key = SlotKey{Job: job, Incarnation: run.Incarnation, Slot: t.Slot}
-			t.Ended.Stamp = t.Stamp
+			task := &run.Tasks[i]
+			task.Ended.Key = SlotKey{Job: job, Incarnation: run.Incarnation, Slot: task.Slot}
+			task.Ended.Stamp = task.Stamp
 		}
 	}
-	return r, nil
+	return history, nil
 }

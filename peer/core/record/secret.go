@@ -46,12 +46,13 @@ var SecretKind = declare(Kind[string, *Secret]{
 	Key:    nameIn[string],
 	Decode: DecodeSecret,
 	Seal: func(s *Secret, seal Sealer) (*Secret, bool) {
-		next, changed := *s, false
+		changed := false
+		next := *s
 		next.Values = slices.Clone(s.Values)
 		for i, v := range s.Values {
-			if again, ok := seal(s.Name, v); ok {
-				again.Length = len(again.Sealed)
-				next.Values[i] = again
+			if resealed, ok := seal(s.Name, v); ok {
+				resealed.Length = len(resealed.Sealed)
+				next.Values[i] = resealed
 				changed = true
 			}
 		}
@@ -102,49 +103,78 @@ func (s *Secret) Record(now time.Time) (gossip.Record, error) {
 
 // RecordWith encodes the secret for the table, together with as many of the earlier values as fit into a record.
 func (s *Secret) RecordWith(earlier []SealedValue, now time.Time) (*gossip.Record, error) {
-	r, err := s.Record(now)
-	for _, v := range earlier {
-		if s.Value(v.Version) != nil {
-			continue // it has just been set again
+	secret := s
+	for _, value := range earlier {
+		if secret.Value(value.Version) != nil {
+			continue // the value has just been set again
 		}
-		extended := *s
-		extended.Values = append(slices.Clone(s.Values), v)
-		if bigger, err := extended.Record(now); err == nil && len(bigger.Value) <= gossip.MaxValue {
-			s, r = &extended, bigger
+
+		extended := *secret
+		extended.Values = append(slices.Clone(secret.Values), value)
+		if extended.fitsInRecord(now) {
+			secret = &extended
 		}
 	}
-	return &r, err
+
+	encoded, err := secret.Record(now)
+	return &encoded, err
 }
 
-// DecodeSecret decodes the record of a secret. The value of a removed secret's record need not be readable.
+// fitsInRecord reports whether the secret can be encoded within the size limit of a record.
+func (s *Secret) fitsInRecord(now time.Time) bool {
+	encoded, err := s.Record(now)
+	return err == nil && len(encoded.Value) <= gossip.MaxValue
+}
+
+// DecodeSecret decodes the record of a secret.
 func DecodeSecret(r gossip.Record) (*Secret, error) {
 	name := strings.TrimPrefix(r.Key, SecretPrefix)
 	if err := api.CheckSecretName(name); err != nil {
 		return nil, fmt.Errorf("%.80q is not the key of a secret", r.Key)
 	}
 
-	s := &Secret{}
-	head, sealed, _ := bytes.Cut(r.Value, []byte("\n"))
-	err := wire.Unmarshal(head, s)
-	for i := range s.Values {
-		v := &s.Values[i]
-		if v.Length < 0 || v.Length > len(sealed) {
-			err = errors.Join(err, errors.New("a value is truncated"))
-			break
-		}
-		v.Sealed, sealed = sealed[:v.Length:v.Length], sealed[v.Length:]
-	}
-
-	if err == nil && len(s.Values) == 0 && !r.Removed {
-		err = errors.New("secret has no value")
-	}
+	// The value of a removed secret need not be readable.
+	secret := &Secret{}
+	err := secret.unmarshal(r.Value)
 	if err != nil && !r.Removed {
 		return nil, fmt.Errorf("decode %s: %w", r.Key, err)
 	}
 
-	s.Name = name
-	s.Stamp = r.Stamp
-	s.Removed = r.Removed
-	s.By = SignerOf(r)
-	return s, nil
+	secret.Name = name
+	secret.Stamp = r.Stamp
+	secret.Removed = r.Removed
+	secret.By = SignerOf(r)
+	return secret, nil
+}
+
+// unmarshal fills in the secret from a line of JSON, followed by the sealed bytes of all its values.
+// On an error, the secret keeps what could be read.
+func (s *Secret) unmarshal(data []byte) error {
+	header, sealed, _ := bytes.Cut(data, []byte("\n"))
+	headerErr := wire.Unmarshal(header, s)
+	if err := splitSealed(sealed, s.Values); err != nil {
+		return errors.Join(headerErr, err)
+	}
+	if headerErr != nil {
+		return headerErr
+	}
+
+	if len(s.Values) == 0 {
+		return errors.New("secret has no value")
+	}
+	return nil
+}
+
+// splitSealed gives each value its part of the concatenated sealed bytes.
+func splitSealed(sealed []byte, values []SealedValue) error {
+	rest := sealed
+	for i := range values {
+		length := values[i].Length
+		if length < 0 || length > len(rest) {
+			return errors.New("a value is truncated")
+		}
+		values[i].Sealed = slices.Clip(rest[:length])
+		rest = rest[length:]
+	}
+	return nil
 }

@@ -29,12 +29,16 @@ func (k DeployedKey) Record() string {
 	return DeployedPrefix + k.Project + "/" + k.Secret + "/" + k.Version
 }
 
+// parseDeployedKey parses a table key of the form f/PROJECT/SECRET/VERSION.
 func parseDeployedKey(key string) (DeployedKey, error) {
 	parts := strings.Split(strings.TrimPrefix(key, DeployedPrefix), "/")
-	if len(parts) != 3 || !api.ValidProjectName(parts[0]) || !api.ValidSecretName(parts[1]) || parts[2] == "" {
-		return DeployedKey{}, fmt.Errorf("%.80q is not the key of a deployed value", key)
+	if len(parts) == 3 {
+		parsed := DeployedKey{Project: parts[0], Secret: parts[1], Version: parts[2]}
+		if api.ValidProjectName(parsed.Project) && api.ValidSecretName(parsed.Secret) && parsed.Version != "" {
+			return parsed, nil
+		}
 	}
-	return DeployedKey{parts[0], parts[1], parts[2]}, nil
+	return DeployedKey{}, fmt.Errorf("%.80q is not the key of a deployed value", key)
 }
 
 // Deployed is the record of a secret value sent by a deploy. A job of the project that refers to this version stays pinned to it until a
@@ -56,9 +60,10 @@ var DeployedKind = declare(Kind[DeployedKey, *Deployed]{
 	Key:    parseDeployedKey,
 	Decode: DecodeDeployed,
 	Seal: func(d *Deployed, seal Sealer) (*Deployed, bool) {
-		again, changed := seal(d.Key.Secret, d.Value)
+		resealed, changed := seal(d.Key.Secret, d.Value)
 		next := *d
-		next.Value.Sealed, next.Value.Length = again.Sealed, len(again.Sealed)
+		next.Value.Sealed = resealed.Sealed
+		next.Value.Length = len(resealed.Sealed)
 		return &next, changed
 	},
 	Restore: func(d *Deployed, fresh gossip.Stamp) { d.Stamp.Writer = fresh.Writer },
@@ -85,21 +90,22 @@ func DecodeDeployed(r gossip.Record) (*Deployed, error) {
 		return nil, err
 	}
 
-	d := &Deployed{Key: key, Stamp: r.Stamp, Removed: r.Removed}
+	deployed := &Deployed{Key: key, Stamp: r.Stamp, Removed: r.Removed}
 	if r.Removed {
-		return d, nil
+		return deployed, nil
 	}
 
-	head, sealed, _ := bytes.Cut(r.Value, []byte("\n"))
-	if err := wire.Unmarshal(head, d); err != nil {
+	header, sealed, _ := bytes.Cut(r.Value, []byte("\n"))
+	if err := wire.Unmarshal(header, deployed); err != nil {
 		return nil, fmt.Errorf("decode %.200q: %w", r.Key, err)
 	}
-	if len(sealed) == 0 || d.Value.Length != len(sealed) || d.Value.Version != key.Version {
+	truncated := len(sealed) == 0 || deployed.Value.Length != len(sealed)
+	if truncated || deployed.Value.Version != key.Version {
 		return nil, fmt.Errorf("decode %.200q: value is truncated or has the wrong version", r.Key)
 	}
 
-	d.Value.Sealed = sealed
-	return d, nil
+	deployed.Value.Sealed = sealed
+	return deployed, nil
 }
 
 // LastSet returns when a user last set the secret directly, rather than through a deploy. It is zero if that never happened or the secret

@@ -15,11 +15,19 @@ const signedBy = `{"by":"`
 // Sign inserts the name of the writing API token as the first JSON field of the record's value. This is for the audit trail, and is not
 // cryptographic. The record is returned unchanged if the name is empty or does not fit. Jobs use [SignatureOf] instead.
 func Sign(r gossip.Record, token string) gossip.Record {
-	rest, ok := bytes.CutPrefix(r.Value, []byte("{"))
-	if token == "" || !ok || len(r.Value)+len(signedBy)+len(token)+len(`",`) > gossip.MaxValue {
+	if token == "" {
+		return r
+	}
+	fields, isObject := bytes.CutPrefix(r.Value, []byte("{"))
+	if !isObject {
+		return r
+	}
+
+	header := signedBy + token + `",`
+	if len(header)+len(r.Value) > gossip.MaxValue {
 		return r // a secret can be so large that the name does not fit
 	}
-	r.Value = slices.Concat([]byte(signedBy+token+`",`), rest)
+	r.Value = slices.Concat([]byte(header), fields)
 	return r
 }
 

@@ -26,8 +26,10 @@ func (w Writer) First(incarnation uint64) gossip.Stamp {
 
 // Next returns the stamp for the version after the given one.
 func (w Writer) Next(old gossip.Stamp) gossip.Stamp {
-	old.Minor, old.Writer = old.Minor+1, string(w)
-	return old
+	next := old
+	next.Minor++
+	next.Writer = string(w)
+	return next
 }
 
 // Removal returns the stamp for a tombstone that follows the given version.

@@ -21,22 +21,30 @@ type VolumeKey struct{ Name, Engine string }
 // Record returns the key of the volume record in the table.
 func (k VolumeKey) Record() string { return VolumePrefix + k.Name + "/" + k.Engine }
 
-// ParseVolumeKey parses what VolumeKey.Record returns.
+// ParseVolumeKey parses a table key of the form v/NAME/ENGINE.
 func ParseVolumeKey(key string) (VolumeKey, error) {
-	parts := strings.Split(key, "/")
-	if len(parts) != 3 || parts[0]+"/" != VolumePrefix || !api.ValidVolumeName(parts[1]) || !ValidEngine(parts[2]) {
+	rest, hasPrefix := strings.CutPrefix(key, VolumePrefix)
+	name, engine, _ := strings.Cut(rest, "/")
+	if !hasPrefix || !api.ValidVolumeName(name) || !ValidEngine(engine) {
 		return VolumeKey{}, fmt.Errorf("%.80q is not the key of a volume", key)
 	}
-	return VolumeKey{parts[1], parts[2]}, nil
+	return VolumeKey{Name: name, Engine: engine}, nil
 }
 
 // ValidEngine reports whether s can be the id of an engine: 8 to 64 letters and digits.
 func ValidEngine(s string) bool {
-	return len(s) >= 8 && len(s) <= 64 && !strings.ContainsFunc(s, func(r rune) bool {
-		letter := 'a' <= r && r <= 'z' || 'A' <= r && r <= 'Z'
-		digit := '0' <= r && r <= '9'
-		return !letter && !digit
-	})
+	if len(s) < 8 || len(s) > 64 {
+		return false
+	}
+	for _, r := range s {
+		isLower := 'a' <= r && r <= 'z'
+		isUpper := 'A' <= r && r <= 'Z'
+		isDigit := '0' <= r && r <= '9'
+		if !isLower && !isUpper && !isDigit {
+			return false
+		}
+	}
+	return true
 }
 
 // GivenUp is the Volume.Priority of a volume on which no task may start: a copy, or a volume that a user does not want to wait
@@ -181,22 +189,27 @@ func PrimaryFirst(a, b *Volume) int {
 // PrimaryOf returns the primary among the records of one volume name, which must be sorted by [PrimaryFirst]. It returns nil if
 // all are given up, copies, or on network storage.
 func PrimaryOf(records []*Volume) *Volume {
+	// Given-up volumes sort last, so if the first is given up, all are.
 	if len(records) == 0 || records[0].IsGivenUp() {
 		return nil
 	}
-	at := slices.IndexFunc(records, func(v *Volume) bool { return !v.Shared && !v.Replica })
-	if at < 0 {
-		return nil
+	for _, volume := range records {
+		if !volume.Shared && !volume.Replica {
+			return volume
+		}
 	}
-	return records[at]
+	return nil
 }
 
 // LacksPrimary reports whether a volume has copies, but no primary that its tasks still use. The records are those of one name,
 // sorted by [PrimaryFirst].
 func LacksPrimary(records []*Volume) bool {
+	hasCopies := slices.ContainsFunc(records, func(v *Volume) bool { return v.Replica })
+	if !hasCopies {
+		return false
+	}
 	primary := PrimaryOf(records)
-	lacks := primary == nil || primary.WasLeft() || primary.IsPlaceholder()
-	return lacks && slices.ContainsFunc(records, func(v *Volume) bool { return v.Replica })
+	return primary == nil || primary.WasLeft() || primary.IsPlaceholder()
 }
 
 // MayHaveLateWrites reports whether the volume was the primary until a failover, and may still contain writes that the new primary lacks.
@@ -223,11 +236,12 @@ func (v *Volume) DescribeSetAside(hasArrived bool) *reason.Reason {
 // DescribeSetAsideLost returns a message for users that the data preserved in this volume is missing from the node. Set engineHasVolume if
 // only the volume's directory is missing. The Aside field must be set.
 func (v *Volume) DescribeSetAsideLost(node string, engineHasVolume bool) *reason.Reason {
-	dir := (api.Volume{Type: "volume", Options: v.Options}).Directory()
-	switch {
-	case engineHasVolume:
+	if engineHasVolume {
 		return reason.New(reason.AsideNoDisk, v.Aside.Why)
-	case dir != "":
+	}
+
+	mount := api.Volume{Type: "volume", Options: v.Options}
+	if dir := mount.Directory(); dir != "" {
 		return reason.New(reason.AsideInDir, dir, v.Key.Name, node)
 	}
 	return reason.New(reason.AsideGone, v.Key.Name, node)
@@ -236,7 +250,8 @@ func (v *Volume) DescribeSetAsideLost(node string, engineHasVolume bool) *reason
 // Remove returns the tombstone of a volume record.
 func (w Writer) Remove(v *Volume) *Volume {
 	next := *v
-	next.Removed, next.Stamp = true, w.Removal(v.Stamp)
+	next.Removed = true
+	next.Stamp = w.Removal(v.Stamp)
 	return &next
 }
 
@@ -273,14 +288,16 @@ func EncodeVolumes(all []*Volume, now time.Time) (out []gossip.Record, err error
 
 // DecodeVolume decodes a volume record.
 func DecodeVolume(r gossip.Record) (*Volume, error) {
-	v, key, err := decode[Volume](r, ParseVolumeKey)
-	if err == nil {
-		v.Key = key
-		v.Stamp = r.Stamp
-		v.Removed = r.Removed
-		v.By = SignerOf(r)
+	volume, key, err := decode[Volume](r, ParseVolumeKey)
+	if err != nil {
+		return nil, err
 	}
-	return v, err
+
+	volume.Key = key
+	volume.Stamp = r.Stamp
+	volume.Removed = r.Removed
+	volume.By = SignerOf(r)
+	return volume, nil
 }
 
 // Filling tracks the progress of filling a [Volume] from a backup. It is cleared once a job listed in FillFor has run with the volume.

@@ -1,7 +1,6 @@
 package record
 
 import (
-	"cmp"
 	"slices"
 
 	"github.com/exitae337/orchestergo/api"
@@ -9,29 +8,57 @@ import (
 
 // OriginOf determines a volume's origin from all its records, or returns "" if it is unknown. "Adopted" takes precedence over other
 // origins, because the data of adopted volumes is kept.
-func OriginOf(records []*Volume) (origin string) {
-	createdByOrch := slices.ContainsFunc(records, func(v *Volume) bool { return v.Incarnation != 0 })
-	for _, v := range records {
-		// A network volume has orch's label only on the engine that created it, so it merely looks adopted on the others.
-		unlabelledPlugin := v.Shared && createdByOrch
-		if v.Origin == api.OriginAdopted || v.existedBefore() && !unlabelledPlugin {
-			return api.OriginAdopted
-		}
-		origin = cmp.Or(origin, v.Origin)
+func OriginOf(records []*Volume) string {
+	if isAdopted(records) {
+		return api.OriginAdopted
 	}
-	return origin
+	for _, volume := range records {
+		if volume.Origin != "" {
+			return volume.Origin
+		}
+	}
+	return ""
 }
 
-// existedBefore reports whether the volume exists on its engine without having been created by orch. It is false for a copy, whose record
-// can be written before the volume exists.
+// isAdopted reports whether any record of a volume shows that the volume was created outside orch.
+func isAdopted(records []*Volume) bool {
+	createdByOrch := slices.ContainsFunc(records, (*Volume).createdByOrch)
+	for _, volume := range records {
+		if volume.Origin == api.OriginAdopted {
+			return true
+		}
+
+		// A network volume has orch's label only on the engine that created it, so it merely looks adopted elsewhere.
+		if volume.Shared && createdByOrch {
+			continue
+		}
+		if volume.existedBefore() {
+			return true
+		}
+	}
+	return false
+}
+
+// createdByOrch reports whether the volume has the incarnation that orch gives to the volumes it creates.
+func (v *Volume) createdByOrch() bool { return v.Incarnation != 0 }
+
+// existedBefore reports whether the volume exists on its engine without having been created by orch.
 func (v *Volume) existedBefore() bool {
-	return v.Incarnation == 0 && !v.MayBeEmpty && !v.Replica && !v.Awaited()
+	// These records can be written before the volume exists.
+	if v.MayBeEmpty || v.Replica || v.Awaited() {
+		return false
+	}
+	return !v.createdByOrch()
 }
 
 // Inherit copies the project and origin from the volume's other records, so that this information survives the removal of any one record.
 func (v *Volume) Inherit(records []*Volume) {
 	for _, other := range records {
-		v.Project = cmp.Or(v.Project, other.Project)
+		if v.Project == "" {
+			v.Project = other.Project
+		}
 	}
-	v.Origin = cmp.Or(OriginOf(records), v.Origin)
+	if origin := OriginOf(records); origin != "" {
+		v.Origin = origin
+	}
 }

@@ -71,7 +71,12 @@ func (v *Volume) IsOriginal() bool { return v.Exists() && !v.IsReplica() }
 func (v *Volume) IsPlaceholder() bool { return v.IsOriginal() && v.ForReaders && v.Unused }
 
 // IsOutdated reports whether the volume is a former primary that tasks have left or a user has given up. It is false for copies.
-func (v *Volume) IsOutdated() bool { return v.IsOriginal() && (v.WasLeft() || v.IsGivenUp()) }
+func (v *Volume) IsOutdated() bool {
+	if !v.IsOriginal() {
+		return false
+	}
+	return v.WasLeft() || v.IsGivenUp()
+}
 
 // WasLeft reports whether tasks were moved away from the volume, regardless of its current role.
 func (v *Volume) WasLeft() bool { return !v.LeftAt.IsZero() }
@@ -87,16 +92,23 @@ func (v *Volume) IsSettled() bool { return !v.MayBeEmpty && !v.IsGivenUp() }
 func (v *Volume) Promote(priority int) {
 	v.Priority = priority
 	v.MayBeEmpty = true
+
+	// Clear how the volume was used.
 	v.Filling = Filling{}
-	v.Replica = false
 	v.Shared = false
 	v.Unused = false
 	v.ForReaders = false
+
+	// Clear the state of a copy.
+	v.Replica = false
 	v.Damaged = false
 	v.Refusal = ""
 	v.Diverged = false
+	v.SnapshotTime = time.Time{}
+
+	// Clear the state of a former primary.
 	v.Lost = false
-	v.SnapshotTime, v.LeftAt = time.Time{}, time.Time{}
+	v.LeftAt = time.Time{}
 	v.MigrateTo = ""
 	v.AcceptDamaged = false
 	v.AwaitsDemotion = false
