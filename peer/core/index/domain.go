@@ -14,16 +14,21 @@ func (x *Index) Certificate(name string) *record.Certificate {
 }
 
 // DomainPortOwner returns the oldest job whose domains require the given port to be open on all nodes, or nil.
-func (x *Index) DomainPortOwner(port int) (owner *record.Job) {
+func (x *Index) DomainPortOwner(port int) *record.Job {
 	if port != api.HTTPPort && port != api.HTTPSPort {
 		return nil
 	}
-	for _, j := range x.Jobs {
-		if j.HasDomainPort(port) && (owner == nil || record.CompareAges(j, owner) < 0) {
-			owner = j
+
+	var oldest *record.Job
+	for _, job := range x.Jobs {
+		if !job.HasDomainPort(port) {
+			continue
+		}
+		if oldest == nil || record.CompareAges(job, oldest) < 0 {
+			oldest = job
 		}
 	}
-	return owner
+	return oldest
 }
 
 func (x *Index) domainSettings(string) *record.DomainSettings { return new(x.DomainSettings) }

@@ -20,19 +20,27 @@ func (x *Index) AuthJob(project string, d api.Domain) string {
 }
 
 // AuthPorts returns the ports of a login service to which the currently served domains send forward-auth requests.
-func (x *Index) AuthPorts(login *record.Job) (ports []int) {
-	former := record.ParsePorts(login.Spec.Labels[api.LabelFormerAuthPorts])
-	for _, j := range x.SortedJobs() {
-		for _, d := range j.Spec.Domains {
-			if d.ForwardAuth == "" || !j.Serves(d) {
+func (x *Index) AuthPorts(login *record.Job) []int {
+	formerPorts := record.ParsePorts(login.Spec.Labels[api.LabelFormerAuthPorts])
+
+	var ports []int
+	for _, job := range x.SortedJobs() {
+		for _, domain := range job.Spec.Domains {
+			if domain.ForwardAuth == "" || !job.Serves(domain) {
+				continue
+			}
+			_, port, _ := domain.AuthService()
+			if slices.Contains(ports, port) {
 				continue
 			}
 
-			_, port, _ := d.AuthService()
+			// Within its own project, skip the ports that the login service has marked as former ones.
+			project := job.Spec.Project()
+			if project == login.Spec.Project() && slices.Contains(formerPorts, port) {
+				continue
+			}
 
-			// Skip ports that the service's label marks as former ones, if the domain is in the same project.
-			isChanging := j.Spec.Project() == login.Spec.Project() && slices.Contains(former, port)
-			if !isChanging && !slices.Contains(ports, port) && x.AuthJob(j.Spec.Project(), d) == login.Spec.Name {
+			if x.AuthJob(project, domain) == login.Spec.Name {
 				ports = append(ports, port)
 			}
 		}

@@ -133,11 +133,12 @@ type UnreadableJob struct {
 
 // New returns an empty index for the given node. The time is the start time of the node's agent.
 func New(self api.NodeID, started time.Time, zones record.Zones, log logrus.FieldLogger) *Index {
-	o := Owned{}
+	owned := Owned{}
 	x := &Index{
-		Owned:   o,
-		self:    self,
-		started: started, zones: zones,
+		Owned:         owned,
+		self:          self,
+		started:       started,
+		zones:         zones,
 		Jobs:          map[string]*record.Job{},
 		Sidecars:      map[string][]string{},
 		Unreadable:    map[string]UnreadableJob{},
@@ -150,10 +151,11 @@ func New(self api.NodeID, started time.Time, zones record.Zones, log logrus.Fiel
 		Members:       map[api.NodeID]*record.Member{},
 		Forgotten:     map[api.NodeID]bool{},
 		Overruled:     map[string]*record.Job{},
-		Versions:      versions{Of: map[string][]Version{}, Changed: map[string]bool{}, owned: o},
+		Versions:      versions{Of: map[string][]Version{}, Changed: map[string]bool{}, owned: owned},
 		log:           log,
 	}
 
+	// The stores create the remaining maps.
 	for _, s := range stores {
 		if s.init != nil {
 			s.init(x)
@@ -196,16 +198,23 @@ func (x *Index) Get(key string) record.Value {
 
 // applyProjectLock indexes a project's deploy lock, and records when it arrived, since the lock expires relative to that time.
 func (x *Index) applyProjectLock(r gossip.Record, receivedAt time.Time) (bool, error) {
-	l, err := record.ProjectLockKind.Decode(r)
-	if err != nil || !record.Supersedes(r.Stamp, x.ProjectLocks[l.Project]) {
+	lock, err := record.ProjectLockKind.Decode(r)
+	if err != nil {
 		return false, err
 	}
-	l.SeenAt = receivedAt
-
-	// The lock was loaded from disk, so only the writer's timestamp is known.
-	if receivedAt.IsZero() {
-		l.SeenAt = time.UnixMilli(min(r.Time, x.started.UnixMilli()))
+	if !record.Supersedes(r.Stamp, x.ProjectLocks[lock.Project]) {
+		return false, nil
 	}
-	Own(x.Owned, &x.ProjectLocks)[l.Project] = l
+
+	if receivedAt.IsZero() {
+		// The lock was loaded from disk. Use the writer's timestamp, but no time after this agent's start.
+		arrivalMillis := min(r.Time, x.started.UnixMilli())
+		lock.SeenAt = time.UnixMilli(arrivalMillis)
+	} else {
+		lock.SeenAt = receivedAt
+	}
+
+	locks := Own(x.Owned, &x.ProjectLocks)
+	locks[lock.Project] = lock
 	return true, nil
 }

@@ -18,18 +18,22 @@ func (x *Index) Job(name string) *record.Job { return x.Jobs[name] }
 
 // SortedJobs lists the jobs that are not removed, by name.
 func (x *Index) SortedJobs() []*record.Job {
-	names := x.jobNames
-	if len(names) != len(x.Jobs) { // a preview has added a job to its copy of the index
-		names = slices.Sorted(maps.Keys(x.Jobs))
-	}
-
-	out := make([]*record.Job, 0, len(names))
-	for _, name := range names {
-		if j := x.Jobs[name]; !j.Removed {
-			out = append(out, j)
+	jobs := make([]*record.Job, 0, len(x.Jobs))
+	for _, name := range x.sortedJobNames() {
+		if job := x.Jobs[name]; !job.Removed {
+			jobs = append(jobs, job)
 		}
 	}
-	return out
+	return jobs
+}
+
+// sortedJobNames returns the keys of Jobs in order.
+func (x *Index) sortedJobNames() []string {
+	// The cached list is incomplete if a preview has added a job to its copy of the index.
+	if len(x.jobNames) != len(x.Jobs) {
+		return slices.Sorted(maps.Keys(x.Jobs))
+	}
+	return x.jobNames
 }
 
 // CanRead reports whether this release can decode the latest record of a job. It is true of a job that does not exist.
@@ -48,51 +52,64 @@ func (x *Index) SidecarsOf(name string) (jobs []*record.Job) {
 
 // WasDone reports whether the request with the given idempotency key has already been applied to the named job. It returns an error if
 // the key was used for a different request to any job.
-func (x *Index) WasDone(name string, k record.UsedKey) (bool, error) {
-	if x.Jobs[name].HasKey(k) {
+func (x *Index) WasDone(name string, request record.UsedKey) (bool, error) {
+	if x.Jobs[name].HasKey(request) {
 		return true, nil
 	}
-	for _, j := range x.Jobs {
-		if slices.ContainsFunc(j.Keys, func(u record.UsedKey) bool { return u.Key == k.Key }) {
-			return false, api.Errorf(api.KeyReused, "the idempotency key was used for another request, which changed job %s", j.Spec.Name).
-				WithHint("use a new key for each request, and reuse a key only for retries")
+
+	for _, job := range x.Jobs {
+		for _, used := range job.Keys {
+			if used.Key == request.Key {
+				return false, api.Errorf(api.KeyReused, "the idempotency key was used for another request, which changed job %s", job.Spec.Name).
+					WithHint("use a new key for each request, and reuse a key only for retries")
+			}
 		}
 	}
 	return false, nil
 }
 
-// PortOwner returns the job from which an update would take an ingress port. It returns nil if there is no conflict: the port is free or
-// not an ingress port, the next version should not run, or the old version already runs with the port.
-func (x *Index) PortOwner(p api.Port, old, next *record.Job) *record.Job {
-	if !p.Ingress() || !next.ShouldRun() {
+// PortOwner returns the job that owns an ingress port which the next version of a job wants to publish.
+// It returns nil if there is no conflict. The old version may be nil.
+func (x *Index) PortOwner(port api.Port, old, next *record.Job) *record.Job {
+	if !port.Ingress() || !next.ShouldRun() {
 		return nil
 	}
-	if old != nil && old.ShouldRun() && old.Spec.HasIngress(p.Published) {
+	alreadyPublished := old != nil && old.ShouldRun() && old.Spec.HasIngress(port.Published)
+	if alreadyPublished {
 		return nil
 	}
 
-	var others []*record.Job
-	for _, j := range x.Jobs {
-		if j.Spec.HasIngress(p.Published) {
-			others = append(others, j)
+	var claimants []*record.Job
+	for _, job := range x.Jobs {
+		if job.Spec.HasIngress(port.Published) {
+			claimants = append(claimants, job)
 		}
 	}
+	slices.SortFunc(claimants, record.CompareJobs)
 
-	slices.SortFunc(others, record.CompareJobs)
-	return record.IngressOwners(others)[p.Published]
+	owners := record.IngressOwners(claimants)
+	return owners[port.Published]
 }
 
-// DropTakenPorts removes from an automatic rollback the ingress ports that other jobs have taken in the meantime. The rollback is still
-// useful without them, and no user would see a refusal. It returns a clause for the rollback message that names the last dropped port, or
-// "".
-func (x *Index) DropTakenPorts(old, next *record.Job) (clause string) {
-	next.Spec.Ports = slices.DeleteFunc(slices.Clone(next.Spec.Ports), func(p api.Port) bool {
-		owner := x.PortOwner(p, old, next)
-		if owner != nil {
-			clause = fmt.Sprintf("; port %d stays with %s", p.Published, owner.Spec.Name)
+// DropTakenPorts removes from an automatic rollback the ingress ports that other jobs have taken in the meantime.
+// It returns a clause for the rollback message that names the last dropped port, or "".
+func (x *Index) DropTakenPorts(old, next *record.Job) string {
+	if len(next.Spec.Ports) == 0 {
+		return ""
+	}
+
+	var clause string
+	kept := make([]api.Port, 0, len(next.Spec.Ports))
+	for _, port := range next.Spec.Ports {
+		if owner := x.PortOwner(port, old, next); owner != nil {
+			// The rollback is still useful without the port, and no user would see a refusal.
+			clause = fmt.Sprintf("; port %d stays with %s", port.Published, owner.Spec.Name)
+			continue
 		}
-		return owner != nil
-	})
+		kept = append(kept, port)
+	}
+
+	next.Spec.Ports = kept
 	return clause
 }
 
@@ -100,39 +117,61 @@ func (x *Index) DropTakenPorts(old, next *record.Job) (clause string) {
 // a warning if the two were written concurrently.
 func (x *Index) applyJob(r gossip.Record, _ time.Time) (changed bool, err error) {
 	name := strings.TrimPrefix(r.Key, record.JobPrefix)
-	old := x.Jobs[name]
-	if !record.Supersedes(r.Stamp, old) {
+	if !x.isNewerJobRecord(name, r.Stamp) {
 		return false, nil
 	}
-	if u, ok := x.Unreadable[name]; ok && u.Stamp.Compare(r.Stamp) >= 0 {
-		return false, nil
-	}
+
+	// Invalidate cached resource sums, which depend on the specs of jobs with tasks.
 	if len(x.Slots[name]) > 0 {
 		x.Commitments++
 	}
 
-	j, err := record.DecodeJob(r, x.zones)
+	job, err := record.DecodeJob(r, x.zones)
 	if err != nil {
-		Own(x.Owned, &x.Unreadable)[name] = UnreadableJob{r.Stamp, slices.Clone(r.Value), err}
-		if old != nil && old.Stamp.Major != r.Stamp.Major {
-			x.setJob(name, nil) // that incarnation is over, whatever has followed it
-		}
+		x.setUnreadableJob(name, r, err)
 		return false, err
 	}
 
-	if record.Conflicting(old, j) {
-		x.log.WithField("job", name).WithField("lost", x.WriterName(old.Stamp)).WithField("won", x.WriterName(j.Stamp)).
+	old := x.Jobs[name]
+	if record.Conflicting(old, job) {
+		x.log.WithField("job", name).
+			WithField("lost", x.WriterName(old.Stamp)).
+			WithField("won", x.WriterName(job.Stamp)).
 			Warn("job.conflict: two nodes changed the job at the same time; one change was discarded")
 	}
 
-	// A scheduled run has overwritten a user's write. Keep that write for the core to reapply.
-	if j.Overrules(old) {
-		Own(x.Owned, &x.Overruled)[name] = old
+	// If a scheduled run has overwritten a user's write, keep that write for the core to reapply.
+	if job.Overrules(old) {
+		overruled := Own(x.Owned, &x.Overruled)
+		overruled[name] = old
 	}
 
-	x.Versions.add(old, j)
-	x.setReadableJob(name, j)
+	x.Versions.add(old, job)
+	x.setReadableJob(name, job)
 	return true, nil
+}
+
+// isNewerJobRecord reports whether a stamp wins over all known records of the named job, readable or not.
+func (x *Index) isNewerJobRecord(name string, stamp gossip.Stamp) bool {
+	if !record.Supersedes(stamp, x.Jobs[name]) {
+		return false
+	}
+	if unreadable, ok := x.Unreadable[name]; ok {
+		return stamp.Compare(unreadable.Stamp) > 0
+	}
+	return true
+}
+
+// setUnreadableJob remembers that the latest record of the named job cannot be decoded.
+func (x *Index) setUnreadableJob(name string, r gossip.Record, why error) {
+	unreadable := Own(x.Owned, &x.Unreadable)
+	unreadable[name] = UnreadableJob{Stamp: r.Stamp, Value: slices.Clone(r.Value), Why: why}
+
+	// A new incarnation ends the old one, even if its record is unreadable.
+	old := x.Jobs[name]
+	if old != nil && old.Stamp.Major != r.Stamp.Major {
+		x.setJob(name, nil)
+	}
 }
 
 // setReadableJob is like setJob, and also forgets an unreadable record of the job.
@@ -142,76 +181,120 @@ func (x *Index) setReadableJob(name string, j *record.Job) {
 }
 
 // setJob replaces the named job, or deletes it if given nil. It keeps Sidecars and Reserved up to date.
-func (x *Index) setJob(name string, j *record.Job) {
-	// Reservations depend on the job's spec, so subtract them now and add them back after the change.
-	x.reserveJob(name, -1)
-	defer x.reserveJob(name, +1)
+func (x *Index) setJob(name string, job *record.Job) {
+	// Reservations depend on the job's spec, so release them now and add them back after the change.
+	x.releaseJob(name)
+	defer x.reserveJob(name)
+
 	jobs := Own(x.Owned, &x.Jobs)
-	if old := jobs[name]; old != nil && old.Spec.NetworkOf() != "" {
-		networkOwner := old.Spec.NetworkOf()
-		sidecars := Own(x.Owned, &x.Sidecars)
-		sidecars[networkOwner] = slices.DeleteFunc(slices.Clone(sidecars[networkOwner]), func(o string) bool { return o == name })
-		if len(sidecars[networkOwner]) == 0 {
-			delete(sidecars, networkOwner)
-		}
+	if old := jobs[name]; old != nil {
+		x.removeSidecar(name, old)
 	}
 
-	delete(jobs, name)
-	x.listJobName(name, j != nil)
-	if j == nil {
+	if job == nil {
+		delete(jobs, name)
+		x.removeJobName(name)
 		return
 	}
 
-	jobs[name] = j
-	if networkOwner := j.Spec.NetworkOf(); networkOwner != "" && !j.Removed {
-		sidecars := Own(x.Owned, &x.Sidecars)
-		sidecars[networkOwner] = append(slices.Clone(sidecars[networkOwner]), name)
-		slices.Sort(sidecars[networkOwner])
+	jobs[name] = job
+	x.addJobName(name)
+	x.addSidecar(name, job)
+}
+
+// addSidecar lists a job in Sidecars if it joins the network of another job.
+func (x *Index) addSidecar(name string, job *record.Job) {
+	networkOwner := job.Spec.NetworkOf()
+	if networkOwner == "" || job.Removed {
+		return
+	}
+
+	sidecars := Own(x.Owned, &x.Sidecars)
+	names := slices.Clone(sidecars[networkOwner])
+	names = append(names, name)
+	slices.Sort(names)
+	sidecars[networkOwner] = names
+}
+
+// removeSidecar removes a job from Sidecars, if it is listed there.
+func (x *Index) removeSidecar(name string, job *record.Job) {
+	networkOwner := job.Spec.NetworkOf()
+	if networkOwner == "" {
+		return
+	}
+
+	sidecars := Own(x.Owned, &x.Sidecars)
+	names := slices.Clone(sidecars[networkOwner])
+	names = slices.DeleteFunc(names, func(other string) bool { return other == name })
+	if len(names) == 0 {
+		delete(sidecars, networkOwner)
+		return
+	}
+	sidecars[networkOwner] = names
+}
+
+// addJobName inserts a name into the sorted list of job names, unless it is there already.
+func (x *Index) addJobName(name string) {
+	if i, found := slices.BinarySearch(x.jobNames, name); !found {
+		x.ownJobNames()
+		x.jobNames = slices.Insert(x.jobNames, i, name)
 	}
 }
 
-// listJobName adds a name to x.jobNames, or removes it. Like the maps, the list is copied first if a view may share it.
-func (x *Index) listJobName(name string, exists bool) {
-	at, isListed := slices.BinarySearch(x.jobNames, name)
-	if isListed == exists {
-		return
+// removeJobName deletes a name from the sorted list of job names.
+func (x *Index) removeJobName(name string) {
+	if i, found := slices.BinarySearch(x.jobNames, name); found {
+		x.ownJobNames()
+		x.jobNames = slices.Delete(x.jobNames, i, i+1)
 	}
+}
 
+// ownJobNames clones the list of job names if a read-only view may share it, as [Own] does for maps.
+func (x *Index) ownJobNames() {
 	if !x.Owned[&x.jobNames] {
 		x.jobNames = slices.Clone(x.jobNames)
 		x.Owned[&x.jobNames] = true
-	}
-	if exists {
-		x.jobNames = slices.Insert(x.jobNames, at, name)
-	} else {
-		x.jobNames = slices.Delete(x.jobNames, at, at+1)
 	}
 }
 
 // StoppedFor returns the service that a deploy stopped in order to run the given pre_start step. It returns nil if there is no such
 // service, or if the job is not a pre_start step.
 func (x *Index) StoppedFor(step *record.Job) *record.Job {
-	j := x.Jobs[step.Spec.Labels[api.LabelPreStartOf]]
-	if step.Removed || j == nil || j.Removed || !j.Stopped || j.Spec.Project() != step.Spec.Project() {
+	if step.Removed {
 		return nil
 	}
 
-	// The deploy adds one version to the one in the label. Any more means that a user has changed the service since.
-	version, err := strconv.ParseUint(step.Spec.Labels[api.LabelPreStartStops], 10, 64)
-	if err != nil || j.Version() > version+1 { // a manual start and stop add two versions
+	serviceName := step.Spec.Labels[api.LabelPreStartOf]
+	service := x.Jobs[serviceName]
+	if service == nil || service.Removed || !service.Stopped {
 		return nil
 	}
-	return j
+	if service.Spec.Project() != step.Spec.Project() {
+		return nil
+	}
+
+	versionBeforeStop, err := strconv.ParseUint(step.Spec.Labels[api.LabelPreStartStops], 10, 64)
+	if err != nil {
+		return nil
+	}
+
+	// The deploy's stop adds one version. Any more means that a user has changed the service since, for example by
+	// starting and stopping it.
+	if service.Version() > versionBeforeStop+1 {
+		return nil
+	}
+	return service
 }
 
-// AwaitsPreStart reports whether a deploy has stopped the job of that name for its pre_start.
+// AwaitsPreStart reports whether a deploy has stopped the named service in order to run a pre_start step.
 func (x *Index) AwaitsPreStart(name string) bool {
-	j := x.Jobs[name]
-	if j == nil || !j.Stopped {
+	service := x.Jobs[name]
+	if service == nil || !service.Stopped {
 		return false
 	}
+
 	for _, step := range x.Jobs {
-		if x.StoppedFor(step) == j {
+		if x.StoppedFor(step) == service {
 			return true
 		}
 	}

@@ -8,8 +8,11 @@ import (
 
 // IsRemovedNode reports whether a node was removed from the cluster, even if its tombstone has left the table since.
 func (x *Index) IsRemovedNode(id api.NodeID) bool {
-	m := x.Members[id]
-	return x.Forgotten[id] || m != nil && m.Removed
+	if x.Forgotten[id] {
+		return true
+	}
+	member := x.Members[id]
+	return member != nil && member.Removed
 }
 
 // WriterName returns the name of the node that wrote a stamp, or its short ID if the name is unknown.
@@ -24,12 +27,15 @@ func (x *Index) WriterName(s gossip.Stamp) string {
 func (x *Index) member(id api.NodeID) *record.Member { return x.Members[id] }
 
 // setMember replaces a member's record, or deletes it if given nil. Deleted members are remembered in Forgotten.
-func (x *Index) setMember(id api.NodeID, m *record.Member) {
-	if m == nil {
-		delete(Own(x.Owned, &x.Members), id)
-		Own(x.Owned, &x.Forgotten)[id] = true
+func (x *Index) setMember(id api.NodeID, member *record.Member) {
+	members := Own(x.Owned, &x.Members)
+	forgotten := Own(x.Owned, &x.Forgotten)
+	if member == nil {
+		delete(members, id)
+		forgotten[id] = true
 		return
 	}
-	Own(x.Owned, &x.Members)[id] = m
-	delete(Own(x.Owned, &x.Forgotten), id)
+
+	members[id] = member
+	delete(forgotten, id)
 }

@@ -11,7 +11,8 @@ type Owned map[any]bool
 // clone, and marks the clone as owned.
 func Own[K comparable, V any](owned Owned, m *map[K]V) map[K]V {
 	if !owned[m] {
-		*m, owned[m] = maps.Clone(*m), true
+		*m = maps.Clone(*m)
+		owned[m] = true
 	}
 	return *m
 }

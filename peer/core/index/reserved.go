@@ -13,35 +13,69 @@ type Reserved struct {
 	Excess    api.Bytes // by how much the working sets of attempts exceed their reservations
 }
 
-// reserve adds an assignment's resources to its node's total in Reserved if sign is +1, and subtracts them if sign is -1. The amounts
-// come from the job as currently indexed. Nil, finished and not yet accepted assignments are ignored.
-func (x *Index) reserve(a *record.Assignment, sign int) {
-	if a == nil || a.State.Final() || a.State == record.Awarded {
+// reserve adds a task's reservation, if it has one, to the total of its node.
+func (x *Index) reserve(task *record.Assignment) {
+	reservation, ok := x.reservationOf(task)
+	if !ok {
 		return
 	}
 
-	j := x.Jobs[a.Key.Job]
-	if j == nil || j.Incarnation() != a.Key.Incarnation {
+	total := x.Reserved[task.Owner()]
+	total.Resources = total.Resources.Add(reservation.Resources)
+	total.Tasks += reservation.Tasks
+	total.Excess += reservation.Excess
+	x.setReserved(task.Owner(), total)
+}
+
+// release subtracts a task's reservation, if it has one, from the total of its node.
+func (x *Index) release(task *record.Assignment) {
+	reservation, ok := x.reservationOf(task)
+	if !ok {
 		return
 	}
 
-	sum, resources := x.Reserved[a.Owner()], j.SpecFor(a).Resources
-	excess := max(0, a.WorkingSet-resources.Memory)
-	if sign < 0 {
-		excess = -excess
-		resources = api.Resources{}.Sub(resources)
+	total := x.Reserved[task.Owner()]
+	total.Resources = total.Resources.Sub(reservation.Resources)
+	total.Tasks -= reservation.Tasks
+	total.Excess -= reservation.Excess
+	x.setReserved(task.Owner(), total)
+}
+
+// reservationOf returns what a task reserves, according to its job as currently indexed.
+// It returns false if the task is nil, finished or not yet accepted, or if its job is gone.
+func (x *Index) reservationOf(task *record.Assignment) (Reserved, bool) {
+	if task == nil || task.State.Final() || task.State == record.Awarded {
+		return Reserved{}, false
+	}
+	job := x.Jobs[task.Key.Job]
+	if job == nil || job.Incarnation() != task.Key.Incarnation {
+		return Reserved{}, false
 	}
 
-	sum = Reserved{sum.Resources.Add(resources), sum.Tasks + sign, sum.Excess + excess}
-	x.Reserved[a.Owner()] = sum
-	if sum.Tasks == 0 {
-		delete(x.Reserved, a.Owner())
+	resources := job.SpecFor(task).Resources
+	excessMemory := max(0, task.WorkingSet-resources.Memory)
+	return Reserved{Resources: resources, Tasks: 1, Excess: excessMemory}, true
+}
+
+// setReserved stores a node's total, or deletes it if the node has no tasks.
+func (x *Index) setReserved(node api.NodeID, total Reserved) {
+	if total.Tasks == 0 {
+		delete(x.Reserved, node)
+		return
+	}
+	x.Reserved[node] = total
+}
+
+// reserveJob adds the reservations of all tasks of the named job.
+func (x *Index) reserveJob(name string) {
+	for _, task := range x.Slots[name] {
+		x.reserve(task)
 	}
 }
 
-// reserveJob adds (sign +1) or subtracts (sign -1) the reservations of all assignments of the named job.
-func (x *Index) reserveJob(name string, sign int) {
-	for _, a := range x.Slots[name] {
-		x.reserve(a, sign)
+// releaseJob subtracts the reservations of all tasks of the named job.
+func (x *Index) releaseJob(name string) {
+	for _, task := range x.Slots[name] {
+		x.release(task)
 	}
 }

@@ -1,7 +1,6 @@
 package index
 
 import (
-	"cmp"
 	"maps"
 	"slices"
 
@@ -12,119 +11,218 @@ import (
 
 // Rights describes the jobs, volumes, secrets and projects of the table to package rights, which decides what a token may do.
 func (x *Index) Rights() *rights.Cluster {
-	cluster := &rights.Cluster{Volumes: map[string]rights.Volume{}, Secrets: map[string]string{}, Isolated: x.Isolation.Isolated}
+	cluster := &rights.Cluster{
+		Volumes:  map[string]rights.Volume{},
+		Secrets:  map[string]string{},
+		Isolated: x.Isolation.Isolated,
+	}
+
 	for _, name := range slices.Sorted(maps.Keys(x.Jobs)) {
 		cluster.Jobs = append(cluster.Jobs, x.IncarnationsOf(x.Jobs[name])...)
 	}
-
-	for name, records := range x.Volumes {
-		v := rights.Volume{Project: x.ProjectOfVolume(name)}
-		for _, c := range records {
-			// A volume that exists but has no incarnation was created outside orch.
-			v.Foreign = v.Foreign || c.Incarnation == 0 && !c.MayBeEmpty
-			v.As = append(v.As, api.Volume{Type: "volume", Driver: c.Driver, Options: c.Options})
-		}
-		cluster.Volumes[name], cluster.Projects = v, append(cluster.Projects, v.Project)
+	for name := range x.Volumes {
+		cluster.Volumes[name] = x.describeVolume(name)
 	}
-
-	for name, s := range x.Secrets {
-		if !s.Removed {
-			cluster.Secrets[name], cluster.Projects = s.Project, append(cluster.Projects, s.Project)
+	for name, secret := range x.Secrets {
+		if !secret.Removed {
+			cluster.Secrets[name] = secret.Project
 		}
 	}
 
-	for _, t := range x.Tokens {
-		if !t.Removed {
-			cluster.Projects = append(cluster.Projects, t.Projects...)
-		}
-	}
-
-	slices.Sort(cluster.Projects)
-	cluster.Projects = slices.DeleteFunc(slices.Compact(cluster.Projects), func(p string) bool { return p == "" })
+	cluster.Projects = x.referencedProjects()
 	return cluster
+}
+
+// describeVolume describes the named volume for permission checks.
+func (x *Index) describeVolume(name string) rights.Volume {
+	description := rights.Volume{Project: x.ProjectOfVolume(name)}
+	for _, volume := range x.Volumes[name] {
+		// A volume that exists but has no incarnation was created outside orch.
+		exists := !volume.MayBeEmpty
+		if exists && volume.Incarnation == 0 {
+			description.Foreign = true
+		}
+
+		definition := api.Volume{Type: "volume", Driver: volume.Driver, Options: volume.Options}
+		description.As = append(description.As, definition)
+	}
+	return description
+}
+
+// referencedProjects lists the projects of all volumes, secrets and tokens, sorted and without duplicates.
+func (x *Index) referencedProjects() []string {
+	var projects []string
+	for name := range x.Volumes {
+		projects = append(projects, x.ProjectOfVolume(name))
+	}
+	for _, secret := range x.Secrets {
+		if !secret.Removed {
+			projects = append(projects, secret.Project)
+		}
+	}
+	for _, token := range x.Tokens {
+		if !token.Removed {
+			projects = append(projects, token.Projects...)
+		}
+	}
+
+	projects = slices.DeleteFunc(projects, func(project string) bool { return project == "" })
+	slices.Sort(projects)
+	return slices.Compact(projects)
 }
 
 // IncarnationsOf describes a job for permission checks. It returns the current incarnation, unless the job is removed, followed by each
 // past incarnation that may still have a task.
-func (x *Index) IncarnationsOf(j *record.Job) (out []rights.Job) {
-	// Collect the template hashes that tasks run or may return to, by incarnation.
-	hashes := map[int64][]string{}
-	for k, a := range x.Slots[j.Spec.Name] {
-		if !a.State.Final() {
-			hashes[k.Incarnation] = append(hashes[k.Incarnation], a.Hash)
+func (x *Index) IncarnationsOf(job *record.Job) []rights.Job {
+	hashes := x.hashesByIncarnation(job)
+
+	var incarnations []rights.Job
+	if !job.Removed {
+		current := x.describeCurrentIncarnation(job, hashes[job.Incarnation()])
+		incarnations = append(incarnations, current)
+		delete(hashes, job.Incarnation())
+	}
+
+	// The remaining hashes belong to past incarnations.
+	for _, incarnation := range slices.Sorted(maps.Keys(hashes)) {
+		past := x.VersionsWith(job, incarnation, hashes[incarnation])
+		if len(past.Versions) > 0 {
+			past.Gone = true
+			incarnations = append(incarnations, past)
 		}
-		if k.Incarnation != j.Incarnation() || j.Removed && a.State.Final() {
+	}
+	return incarnations
+}
+
+// describeCurrentIncarnation describes a job by its current spec, followed by the specs with the given hashes.
+func (x *Index) describeCurrentIncarnation(job *record.Job, hashes []string) rights.Job {
+	current := x.VersionsWith(job, job.Incarnation(), hashes)
+	specs := append([]*api.Job{&job.Spec}, current.Versions...)
+	current.Versions = slices.Compact(specs)
+	current.Runs = job.ShouldRun()
+	return current
+}
+
+// hashesByIncarnation collects the template hashes that the job's tasks run or may return to.
+func (x *Index) hashesByIncarnation(job *record.Job) map[int64][]string {
+	hashes := map[int64][]string{}
+	for slot, task := range x.Slots[job.Spec.Name] {
+		incarnation := slot.Incarnation
+		finished := task.State.Final()
+		if finished && job.Removed {
 			continue
 		}
-		if a.Earlier != nil { // the old instance can start again, also after a stop
-			hashes[k.Incarnation] = append(hashes[k.Incarnation], a.Earlier.Hash)
+		if !finished {
+			hashes[incarnation] = append(hashes[incarnation], task.Hash)
 		}
-		if a.Replaces != "" { // the job is rolled back to that template if the task fails
-			hashes[k.Incarnation] = append(hashes[k.Incarnation], a.Replaces)
-		}
-	}
 
-	if !j.Removed {
-		current := x.VersionsWith(j, j.Incarnation(), hashes[j.Incarnation()])
-		current.Versions, current.Runs = slices.Compact(append([]*api.Job{&j.Spec}, current.Versions...)), j.ShouldRun()
-		out = append(out, current)
-		delete(hashes, j.Incarnation())
-	}
-
-	for _, incarnation := range slices.Sorted(maps.Keys(hashes)) {
-		if ended := x.VersionsWith(j, incarnation, hashes[incarnation]); len(ended.Versions) > 0 {
-			ended.Gone = true
-			out = append(out, ended)
+		// Only a task of the current incarnation can return to an older template.
+		if incarnation != job.Incarnation() {
+			continue
+		}
+		if task.Earlier != nil {
+			// The old instance can start again, even after a stop.
+			hashes[incarnation] = append(hashes[incarnation], task.Earlier.Hash)
+		}
+		if task.Replaces != "" {
+			// The job rolls back to the replaced template if the task fails.
+			hashes[incarnation] = append(hashes[incarnation], task.Replaces)
 		}
 	}
-	return out
+	return hashes
 }
 
 // restartsKnown is the number of past restarts that [Index.VersionsWith] tries when it matches a template hash. Each restart changes the
 // hash of a spec.
 const restartsKnown = 16
 
-// VersionsWith finds the specs that match the given template hashes in one incarnation of a job. The result is marked Unknown if some
-// hash matches no known spec. A hash can match several specs, because a scheduled job keeps its hash when it changes. The hashes slice is
-// modified.
-func (x *Index) VersionsWith(j *record.Job, incarnation int64, hashes []string) (out rights.Job) {
+// VersionsWith finds the specs that match the given template hashes in one incarnation of a job.
+// The result is marked Unknown if some hash has no confirmed match. The hashes slice is modified.
+func (x *Index) VersionsWith(job *record.Job, incarnation int64, hashes []string) rights.Job {
 	slices.Sort(hashes)
+	isCurrentService := incarnation == job.Incarnation() && !job.Lifecycle().Batch
+
+	var result rights.Job
 	for _, hash := range slices.Compact(hashes) {
-		if hash == j.Hash && incarnation == j.Incarnation() && !j.Lifecycle().Batch {
-			out.Versions = append(out.Versions, &j.Spec)
+		if isCurrentService && hash == job.Hash {
+			result.Versions = append(result.Versions, &job.Spec)
 			continue
 		}
-		known := false
-		addIfMatching := func(spec *api.Job, storedHash string) {
-			// The stored hash of a scheduled job does not identify its spec, so only a recomputed hash confirms a match.
-			confirmed := storedHash == hash && !record.LifecycleOf(spec).Scheduled
-			for back := uint64(0); !confirmed && back <= min(j.RestartSeq, restartsKnown); back++ {
-				confirmed = spec.TemplateHash(j.RestartSeq-back) == hash
-			}
-			known = known || confirmed
-			if confirmed || storedHash == hash {
-				out.Versions = append(out.Versions, spec)
-			}
+
+		specs, confirmed := x.specsWithHash(job, incarnation, hash)
+		result.Versions = append(result.Versions, specs...)
+		if !confirmed {
+			result.Unknown = true
 		}
-		addIfMatching(&j.Spec, j.Hash)
-		if j.Previous != nil {
-			addIfMatching(j.Previous, j.Previous.Template)
-		}
-		for _, v := range x.Versions.Of[j.Spec.Name] {
-			if v.Incarnation() == incarnation {
-				addIfMatching(&v.Spec, v.Hash)
-			}
-		}
-		out.Unknown = out.Unknown || !known
 	}
-	return out
+	return result
+}
+
+// specsWithHash returns the known specs of a job that match a template hash, and whether any match is confirmed.
+func (x *Index) specsWithHash(job *record.Job, incarnation int64, hash string) ([]*api.Job, bool) {
+	var specs []*api.Job
+	confirmed := false
+	for _, candidate := range x.knownSpecs(job, incarnation) {
+		if candidate.confirmsHash(hash, job.RestartSeq) {
+			specs = append(specs, candidate.spec)
+			confirmed = true
+			continue
+		}
+
+		// A scheduled job keeps its stored hash when its spec changes, so this is only a possible match.
+		if candidate.storedHash == hash {
+			specs = append(specs, candidate.spec)
+		}
+	}
+	return specs, confirmed
+}
+
+// A hashedSpec is a job's spec with the template hash that was stored for it.
+type hashedSpec struct {
+	spec       *api.Job
+	storedHash string
+}
+
+// knownSpecs lists a job's current and previous spec, followed by the history of the given incarnation.
+func (x *Index) knownSpecs(job *record.Job, incarnation int64) []hashedSpec {
+	specs := []hashedSpec{{spec: &job.Spec, storedHash: job.Hash}}
+	if job.Previous != nil {
+		specs = append(specs, hashedSpec{spec: job.Previous, storedHash: job.Previous.Template})
+	}
+	for _, version := range x.Versions.Of[job.Spec.Name] {
+		if version.Incarnation() == incarnation {
+			specs = append(specs, hashedSpec{spec: &version.Spec, storedHash: version.Hash})
+		}
+	}
+	return specs
+}
+
+// confirmsHash reports whether the template hash certainly belongs to the spec, given the job's restart count.
+func (s hashedSpec) confirmsHash(hash string, restartCount uint64) bool {
+	// The stored hash identifies the spec, except in a scheduled job.
+	if s.storedHash == hash && !record.LifecycleOf(s.spec).Scheduled {
+		return true
+	}
+
+	// Each restart changes the hash, so compute it for each recent restart.
+	limit := min(restartCount, restartsKnown)
+	for restartsAgo := uint64(0); restartsAgo <= limit; restartsAgo++ {
+		if s.spec.TemplateHash(restartCount-restartsAgo) == hash {
+			return true
+		}
+	}
+	return false
 }
 
 // KnowsVolume reports whether the table has a record of the named volume. A removed volume still counts if orch created it and has not
 // deleted its data yet.
 func (x *Index) KnowsVolume(name string) bool {
-	for k, v := range x.VolumeRecords {
-		if k.Name == name && (!v.Removed || v.Incarnation != 0) {
+	for key, volume := range x.VolumeRecords {
+		if key.Name != name {
+			continue
+		}
+		awaitsDeletion := volume.Removed && volume.Incarnation != 0
+		if volume.Exists() || awaitsDeletion {
 			return true
 		}
 	}
@@ -132,9 +230,11 @@ func (x *Index) KnowsVolume(name string) bool {
 }
 
 // ProjectOfVolume returns the project that the records of the named volume have, or "" if none has one.
-func (x *Index) ProjectOfVolume(name string) (project string) {
-	for _, v := range x.Volumes[name] {
-		project = cmp.Or(project, v.Project)
+func (x *Index) ProjectOfVolume(name string) string {
+	for _, volume := range x.Volumes[name] {
+		if volume.Project != "" {
+			return volume.Project
+		}
 	}
-	return project
+	return ""
 }

@@ -12,13 +12,25 @@ const runHistoryWait = 2 * record.ClockLimit
 
 // AwaitsRuns reports whether a job's run history may still be on its way to this node. The history is written together with the job, but
 // the message that awards a task carries only the job, and may arrive first.
-func (x *Index) AwaitsRuns(job string, now time.Time) bool {
-	j, r := x.Jobs[job], x.Runs[job]
-	if j == nil || j.Removed || !j.Lifecycle().AtMostOnce && !j.Lifecycle().Scheduled {
+func (x *Index) AwaitsRuns(name string, now time.Time) bool {
+	job := x.Jobs[name]
+	if job == nil || job.Removed {
 		return false
 	}
-	return (r == nil || int64(r.Stamp.Major) < j.Incarnation()) && now.Sub(j.UpdatedAt).Abs() < runHistoryWait
+	expectsHistory := job.Lifecycle().AtMostOnce || job.Lifecycle().Scheduled
+	if !expectsHistory {
+		return false
+	}
+
+	history := x.Runs[name]
+	if history != nil && latestIncarnation(history) >= job.Incarnation() {
+		return false // the history has arrived
+	}
+	return now.Sub(job.UpdatedAt).Abs() < runHistoryWait
 }
+
+// latestIncarnation returns the job incarnation with which a run history was written. It follows the listed runs.
+func latestIncarnation(history *record.Runs) int64 { return int64(history.Stamp.Major) }
 
 // IsRun reports whether an incarnation of a batch job belongs to the job's run history. It also returns true while the history may still
 // be on its way.
@@ -26,23 +38,32 @@ func (x *Index) IsRun(job string, incarnation int64, now time.Time) bool {
 	if x.AwaitsRuns(job, now) {
 		return true
 	}
-	r := x.Runs[job]
-	matches := func(run record.EarlierRun) bool { return run.Incarnation == incarnation }
-	return r != nil && !r.Removed && (incarnation == int64(r.Stamp.Major) || slices.ContainsFunc(r.Runs, matches))
+
+	history := x.Runs[job]
+	if history == nil || history.Removed {
+		return false
+	}
+	if incarnation == latestIncarnation(history) {
+		return true
+	}
+	return slices.ContainsFunc(history.Runs, func(run record.EarlierRun) bool { return run.Incarnation == incarnation })
 }
 
 // slotInRunHistory looks up a slot in its job's run history, and returns the slot's final assignment, or nil.
-func (x *Index) slotInRunHistory(k record.SlotKey) *record.Assignment {
-	r := x.Runs[k.Job]
-	if r == nil || r.Removed {
+func (x *Index) slotInRunHistory(key record.SlotKey) *record.Assignment {
+	history := x.Runs[key.Job]
+	if history == nil || history.Removed {
 		return nil
 	}
 
-	for i := range r.Runs {
-		tasks := r.Runs[i].Tasks
-		at := slices.IndexFunc(tasks, func(t record.RunTask) bool { return t.Slot == k.Slot })
-		if at >= 0 && r.Runs[i].Incarnation == k.Incarnation {
-			return &tasks[at].Ended
+	for _, run := range history.Runs {
+		if run.Incarnation != key.Incarnation {
+			continue
+		}
+		for i := range run.Tasks {
+			if run.Tasks[i].Slot == key.Slot {
+				return &run.Tasks[i].Ended
+			}
 		}
 	}
 	return nil

@@ -4,6 +4,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
@@ -17,32 +18,50 @@ func (x *Index) Secret(name string) *record.Secret {
 
 // SecretNames lists the names of the secrets that are not removed, sorted.
 func (x *Index) SecretNames() []string {
-	return slices.DeleteFunc(slices.Sorted(maps.Keys(x.Secrets)), func(name string) bool { return x.Secrets[name].Removed })
+	names := slices.Sorted(maps.Keys(x.Secrets))
+	return slices.DeleteFunc(names, func(name string) bool { return x.Secrets[name].Removed })
 }
 
 // ValuesInUse returns the values of the secret that some job's current spec refers to. During a canary update, the stable spec counts
 // too.
-func (x *Index) ValuesInUse(s *record.Secret) []record.SealedValue {
-	used := map[string]bool{}
-	for _, j := range x.SortedJobs() {
-		files := j.Spec.Secrets
-		if j.HasCanaries() {
-			files = slices.Concat(files, j.Previous.Secrets)
-		}
-		for _, f := range files {
-			used[f.Version] = used[f.Version] || f.Secret == s.Name
+func (x *Index) ValuesInUse(secret *record.Secret) []record.SealedValue {
+	usedVersions := map[string]bool{}
+	for _, job := range x.SortedJobs() {
+		for _, file := range secretFilesOf(job) {
+			if file.Secret == secret.Name {
+				usedVersions[file.Version] = true
+			}
 		}
 	}
-	return slices.DeleteFunc(slices.Clone(s.Values), func(v record.SealedValue) bool { return !used[v.Version] })
+
+	isUnused := func(value record.SealedValue) bool { return !usedVersions[value.Version] }
+	return slices.DeleteFunc(slices.Clone(secret.Values), isUnused)
+}
+
+// secretFilesOf lists the secret files of a job's current spec and, during a canary update, of its stable spec.
+func secretFilesOf(job *record.Job) []api.SecretFile {
+	if job.HasCanaries() {
+		return slices.Concat(job.Spec.Secrets, job.Previous.Secrets)
+	}
+	return job.Spec.Secrets
 }
 
 // JobsWithSecret lists the names of the jobs that use the named secret, sorted.
-func (x *Index) JobsWithSecret(name string) (out []string) {
-	for _, j := range x.SortedJobs() {
-		stableUses := j.HasCanaries() && j.Previous.UsesSecret(name)
-		if stableUses || j.Spec.UsesSecret(name) || j.Spec.HasCertificate(name) || j.Spec.HasPasswords(name) {
-			out = append(out, j.Spec.Name)
+func (x *Index) JobsWithSecret(name string) []string {
+	var jobs []string
+	for _, job := range x.SortedJobs() {
+		if usesSecret(job, name) {
+			jobs = append(jobs, job.Spec.Name)
 		}
 	}
-	return out
+	return jobs
+}
+
+// usesSecret reports whether the job's tasks or domains use the named secret.
+func usesSecret(job *record.Job, name string) bool {
+	// During a canary update, some tasks still run the previous spec.
+	if job.HasCanaries() && job.Previous.UsesSecret(name) {
+		return true
+	}
+	return job.Spec.UsesSecret(name) || job.Spec.HasCertificate(name) || job.Spec.HasPasswords(name)
 }

@@ -29,11 +29,12 @@ func (x *Index) DeployedValues(name string) (out []*record.Deployed) {
 }
 
 // ValueInForce is like [Index.DeployedValue], but also returns nil if a user has set the secret since the value was sent.
-func (x *Index) ValueInForce(k record.DeployedKey) *record.Deployed {
-	if d := x.DeployedValue(k); d != nil && !x.Secret(k.Secret).Overrides(d) {
-		return d
+func (x *Index) ValueInForce(key record.DeployedKey) *record.Deployed {
+	deployed := x.DeployedValue(key)
+	if deployed == nil || x.Secret(key.Secret).Overrides(deployed) {
+		return nil
 	}
-	return nil
+	return deployed
 }
 
 // SealedValue returns the encrypted secret value for the key, or nil. It looks for a deployed value first, and then in the secret's own
@@ -45,52 +46,79 @@ func (x *Index) SealedValue(k record.DeployedKey) *record.SealedValue {
 	return x.Secret(k.Secret).Value(k.Version)
 }
 
-// CurrentSecrets returns a copy of the spec's secret files, with the versions that tasks should use. A file keeps a deployed value until
-// a user sets the secret directly. Other files get the secret's current version, or stay unchanged if the secret does not exist.
+// CurrentSecrets returns a copy of the spec's secret files, each updated to the current version of its secret.
+// A file stays unchanged if it is pinned to a deployed value, or if its secret does not exist.
 func (x *Index) CurrentSecrets(spec *api.Job) []api.SecretFile {
 	files := slices.Clone(spec.Secrets)
-	for i, f := range files {
-		_, kept := x.pinsDeployedValue(spec, f)
-		if s := x.Secret(f.Secret); s != nil && !kept {
-			files[i].Version = s.Version()
+	for i, file := range files {
+		if _, pinned := x.pinsDeployedValue(spec, file); pinned {
+			continue
+		}
+		if secret := x.Secret(file.Secret); secret != nil {
+			files[i].Version = secret.Version()
 		}
 	}
 	return files
 }
 
-// KeptValues computes the Deployed field of a job version with the given spec. It has an entry for each secret that is pinned to a
-// deployed value, and is nil if there are none.
+// KeptValues returns the [record.Deployed.After] time of each secret that the spec pins to a deployed value, or nil
+// if there are none. A job stores the result in its Deployed field.
 func (x *Index) KeptValues(spec *api.Job) map[string]time.Time {
-	all := map[string]time.Time{}
-	for _, f := range spec.Secrets {
-		if after, kept := x.pinsDeployedValue(spec, f); kept {
-			all[f.Secret] = after
+	bySecret := map[string]time.Time{}
+	for _, file := range spec.Secrets {
+		if after, pinned := x.pinsDeployedValue(spec, file); pinned {
+			bySecret[file.Secret] = after
 		}
 	}
-	if len(all) == 0 {
+
+	if len(bySecret) == 0 {
 		return nil
 	}
-	return all
+	return bySecret
 }
 
-// pinsDeployedValue reports whether a secret file of the spec is pinned to a deployed value that no user has overridden since. It also
-// returns the value's After time: when the secret had last been set directly, as of that deploy.
-func (x *Index) pinsDeployedValue(spec *api.Job, f api.SecretFile) (after time.Time, kept bool) {
-	key := record.DeployedKeyOf(spec, f)
+// pinsDeployedValue reports whether a secret file of the spec is pinned to a deployed value.
+// If so, it also returns the value's [record.Deployed.After] time.
+func (x *Index) pinsDeployedValue(spec *api.Job, file api.SecretFile) (time.Time, bool) {
+	after, isDeployed := x.deployedAfter(spec.Name, record.DeployedKeyOf(spec, file))
+	if !isDeployed {
+		return time.Time{}, false
+	}
 
-	// The job record has this information too, and may arrive before the value's own record.
-	if j := x.Jobs[spec.Name]; j != nil && !j.Removed && referencesValue(&j.Spec, key) {
-		after, kept = j.Deployed[f.Secret]
+	// A user who sets the secret directly overrides the deployed value.
+	overridden := x.Secret(file.Secret).LastSet().After(after)
+	return after, !overridden
+}
+
+// deployedAfter returns the [record.Deployed.After] time of a deployed value, and whether the value is known.
+func (x *Index) deployedAfter(jobName string, key record.DeployedKey) (time.Time, bool) {
+	// The job's record has the time too, and may arrive before the value's own record. The later time wins.
+	fromJob, jobHasTime := deployedAfterInJob(x.Jobs[jobName], key)
+	deployed := x.DeployedValue(key)
+	if deployed == nil || deployed.After.Before(fromJob) {
+		return fromJob, jobHasTime
 	}
-	if d := x.DeployedValue(key); d != nil && !d.After.Before(after) {
-		after, kept = d.After, true
+	return deployed.After, true
+}
+
+// deployedAfterInJob returns the After time that a job has stored for a deployed value, if any. The job may be nil.
+func deployedAfterInJob(job *record.Job, key record.DeployedKey) (time.Time, bool) {
+	if job == nil || job.Removed || !referencesValue(&job.Spec, key) {
+		return time.Time{}, false
 	}
-	return after, kept && !x.Secret(f.Secret).LastSet().After(after)
+	after, ok := job.Deployed[key.Secret]
+	return after, ok
 }
 
 // JobsWithValue lists the jobs whose current specification names that value, sorted by name.
-func (x *Index) JobsWithValue(k record.DeployedKey) []*record.Job {
-	return slices.DeleteFunc(x.SortedJobs(), func(j *record.Job) bool { return !referencesValue(&j.Spec, k) })
+func (x *Index) JobsWithValue(key record.DeployedKey) []*record.Job {
+	jobs := []*record.Job{}
+	for _, job := range x.SortedJobs() {
+		if referencesValue(&job.Spec, key) {
+			jobs = append(jobs, job)
+		}
+	}
+	return jobs
 }
 
 func referencesValue(spec *api.Job, k record.DeployedKey) bool {

@@ -59,13 +59,16 @@ func (x *Index) SortedReceivers() (all []*record.Receiver) {
 }
 
 // IsDismissed reports whether a user has dismissed the alert about the given event.
-func (x *Index) IsDismissed(k record.DismissalKey, event int64) bool {
-	d := x.Dismissals[k]
-	if d == nil || d.Removed {
+func (x *Index) IsDismissed(key record.DismissalKey, event int64) bool {
+	dismissal := x.Dismissals[key]
+	if dismissal == nil || dismissal.Removed {
 		return false
 	}
 
-	// For an only-relay alert, the event is the time when the latest member joined. That time decreases when the member is forgotten,
-	// which must not bring the alert back.
-	return d.Event == event || k.Kind == api.AlertOnlyRelay && d.Event > event
+	// For an only-relay alert, the event is the time when the latest member joined. That time decreases when the
+	// member is forgotten, which must not bring the alert back.
+	if key.Kind == api.AlertOnlyRelay {
+		return event <= dismissal.Event
+	}
+	return event == dismissal.Event
 }

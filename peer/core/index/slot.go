@@ -12,11 +12,14 @@ import (
 )
 
 // Slot returns a slot's assignment, or nil. For a slot of an earlier batch run, it returns the final assignment from the run history.
-func (x *Index) Slot(k record.SlotKey) *record.Assignment {
-	if a := x.Slots[k.Job][k]; a != nil || len(x.Runs) == 0 {
-		return a
+func (x *Index) Slot(key record.SlotKey) *record.Assignment {
+	if task := x.Slots[key.Job][key]; task != nil {
+		return task
 	}
-	return x.slotInRunHistory(k)
+	if len(x.Runs) == 0 {
+		return nil
+	}
+	return x.slotInRunHistory(key)
 }
 
 // ChangedAt returns when this node last saw the slot's assignment change. If it has seen no change, it returns the agent's start time.
@@ -28,18 +31,19 @@ func (x *Index) ChangedAt(k record.SlotKey) time.Time {
 }
 
 // PossibleSlots yields the index of every slot that the job may have. A global job has one slot per known member, in no fixed order.
-func (x *Index) PossibleSlots(j *record.Job) iter.Seq[int] {
+func (x *Index) PossibleSlots(job *record.Job) iter.Seq[int] {
 	return func(yield func(int) bool) {
-		if !j.Lifecycle().Global {
-			for i := range j.Spec.Replicas {
-				if !yield(i) {
+		if job.Lifecycle().Global {
+			for node := range x.Members {
+				if !yield(api.NodeIndex(node)) {
 					return
 				}
 			}
 			return
 		}
-		for id := range x.Members {
-			if !yield(api.NodeIndex(id)) {
+
+		for slot := range job.Spec.Replicas {
+			if !yield(slot) {
 				return
 			}
 		}
@@ -52,71 +56,100 @@ func (x *Index) Pin(k record.PinKey) *record.Pin { return x.Pins[k] }
 // AnonymousSet returns the record of a slot's anonymous volumes, even if it is removed, or nil.
 func (x *Index) AnonymousSet(k record.PinKey) *record.AnonymousSet { return x.Anonymous[k] }
 
-// applySlot indexes an assignment record, and reports whether it is newer than the known one. An unreadable record is indexed as a
-// placeholder, and the decoding error is returned too.
+// applySlot indexes an assignment record, and reports whether it is newer than the known one.
+// A record with a malformed key is ignored.
 func (x *Index) applySlot(r gossip.Record, receivedAt time.Time) (changed bool, err error) {
-	k, err := record.ParseSlotKey(r.Key)
-	isNew := err == nil && record.Supersedes(r.Stamp, x.Slots[k.Job][k])
-	if !isNew {
+	key, keyErr := record.ParseSlotKey(r.Key)
+	isNewer := keyErr == nil && record.Supersedes(r.Stamp, x.Slots[key.Job][key])
+	if !isNewer {
 		return false, nil
 	}
-	a, err := record.SlotKind.Read(r)
-	a.SeenAt = receivedAt
-	x.setSlot(k, a)
-	return true, err
+
+	// For an unreadable record, Read returns a placeholder along with the error. The placeholder is indexed too.
+	task, readErr := record.SlotKind.Read(r)
+	task.SeenAt = receivedAt
+	x.setSlot(key, task)
+	return true, readErr
 }
 
 // setSlot replaces a slot's assignment, or deletes it if given nil. It keeps Mine, Displaced and Reserved up to date.
-func (x *Index) setSlot(k record.SlotKey, a *record.Assignment) {
-	old := x.Slots[k.Job][k]
-	if a == nil {
-		delete(x.Mine, k)
-		x.reserve(old, -1)
-		delete(x.slotsOf(k.Job), k)
-		if len(x.Slots[k.Job]) == 0 {
-			delete(x.Slots, k.Job)
-		}
+func (x *Index) setSlot(key record.SlotKey, task *record.Assignment) {
+	if task == nil {
+		x.deleteSlot(key)
 		return
 	}
 
-	x.noteDisplaced(old, a)
-	x.reserve(old, -1)
-	x.reserve(a, +1)
-	x.slotsOf(a.Key.Job)[a.Key] = a
-	if a.Involves(x.self) || old != nil && old.Involves(x.self) {
-		x.Commitments++
-		delete(x.Mine, a.Key)
-	}
+	old := x.Slots[key.Job][key]
+	x.noteDisplaced(old, task)
+	x.release(old)
+	x.reserve(task)
 
-	if a.Involves(x.self) {
-		x.Mine[a.Key] = a
+	slots := x.slotsOf(task.Key.Job)
+	slots[task.Key] = task
+	x.updateMine(old, task)
+}
+
+// deleteSlot removes a slot's assignment from Slots, Mine and Reserved.
+func (x *Index) deleteSlot(key record.SlotKey) {
+	delete(x.Mine, key)
+	x.release(x.Slots[key.Job][key])
+
+	slots := x.slotsOf(key.Job)
+	delete(slots, key)
+	if len(slots) == 0 {
+		delete(x.Slots, key.Job)
+	}
+}
+
+// updateMine adds a slot to Mine if it involves this node, and removes it if it no longer does.
+func (x *Index) updateMine(old, next *record.Assignment) {
+	if next.Involves(x.self) {
+		x.Mine[next.Key] = next
+		x.Commitments++
+		return
+	}
+	if old != nil && old.Involves(x.self) {
+		delete(x.Mine, next.Key)
+		x.Commitments++
 	}
 }
 
 // noteDisplaced records in Displaced that a working task on this node has lost its slot to another node, so that the core can decide
 // whether to reclaim the slot.
 func (x *Index) noteDisplaced(old, next *record.Assignment) {
-	isSpareElsewhere := next.AuctionKind == reason.KindSpare && next.Owner() != x.self
-	switch {
-	case next.Involves(x.self) && !isSpareElsewhere:
-		// The slot stays here, or is being moved on purpose with this node's task as the old instance. A spare, which is started because
-		// this node seemed unresponsive, is not such a move.
+	if !x.displacesLocalTask(next) {
 		delete(x.Displaced, next.Key)
-	case old != nil && old.Owner() == x.self && old.Good():
+		return
+	}
+
+	ranWellHere := old != nil && old.Owner() == x.self && old.Good()
+	if ranWellHere {
 		x.Displaced[next.Key] = old
 	}
+}
+
+// displacesLocalTask reports whether an assignment gives its slot to another node, other than by a planned move.
+func (x *Index) displacesLocalTask(next *record.Assignment) bool {
+	if next.Owner() == x.self {
+		return false
+	}
+	if next.AuctionKind == reason.KindSpare {
+		return true // a spare is started because this node seemed unresponsive
+	}
+
+	// A planned move names this node's task as the old instance.
+	return !next.Involves(x.self)
 }
 
 // slotsOf returns the map of a job's slots, ready to be changed in place: it is cloned first if a read-only view (a World) may
 // share it.
 func (x *Index) slotsOf(job string) map[record.SlotKey]*record.Assignment {
-	all := Own(x.Owned, &x.Slots)
-	switch {
-	case all[job] == nil:
-		all[job] = map[record.SlotKey]*record.Assignment{}
-	case !x.Owned[job]:
-		all[job] = maps.Clone(all[job])
+	slotsByJob := Own(x.Owned, &x.Slots)
+	if slotsByJob[job] == nil {
+		slotsByJob[job] = map[record.SlotKey]*record.Assignment{}
+	} else if !x.Owned[job] {
+		slotsByJob[job] = maps.Clone(slotsByJob[job])
 	}
 	x.Owned[job] = true
-	return all[job]
+	return slotsByJob[job]
 }

@@ -34,54 +34,73 @@ type Version struct {
 	size int  // bytes of the specification, as JSON
 }
 
-// add appends a replaced job version to the history. Replacements made by the job's schedule are not recorded.
+// add appends a replaced job version to the history.
 func (v *versions) add(old, successor *record.Job) {
-	if old == nil || old.Removed || successor.UserStamp() == old.UserStamp() { // no user wrote anything
+	if old == nil || old.Removed {
 		return
 	}
-
-	slim := *old
-	slim.Previous, slim.Keys = nil, record.Signatures(old.Keys)
-	v.Append(Version{Job: &slim, Void: record.Conflicting(old, successor)})
-
-	// If the job was removed or recreated, its whole history belongs to a job that is gone.
-	if successor.Removed || successor.Incarnation() != old.Incarnation() && !successor.Follows(old) {
-		name := old.Spec.Name
-		all := slices.Clone(v.Of[name])
-		for i := range all {
-			all[i].Gone = true
-		}
-		Own(v.owned, &v.Of)[name] = all
+	if successor.UserStamp() == old.UserStamp() {
+		return // the job's schedule made the change, not a user
 	}
+
+	// The history needs neither the previous spec nor the idempotency keys.
+	trimmed := *old
+	trimmed.Previous = nil
+	trimmed.Keys = record.Signatures(old.Keys)
+	lostConflict := record.Conflicting(old, successor)
+	v.Append(Version{Job: &trimmed, Void: lostConflict})
+
+	recreated := successor.Incarnation() != old.Incarnation() && !successor.Follows(old)
+	if successor.Removed || recreated {
+		v.markGone(old.Spec.Name)
+	}
+}
+
+// markGone marks all versions in a job's history as belonging to a job that no longer exists.
+func (v *versions) markGone(name string) {
+	history := slices.Clone(v.Of[name])
+	for i := range history {
+		history[i].Gone = true
+	}
+
+	byJob := Own(v.owned, &v.Of)
+	byJob[name] = history
 }
 
 // Append adds a version to the end of its job's history, and evicts the oldest versions that exceed the limits.
 func (v *versions) Append(version Version) {
-	b, _ := json.Marshal(version.Spec) // plain values: cannot fail
-	version.size = len(b)
-	name := version.Spec.Name
-	Own(v.owned, &v.Of)[name] = append(v.Of[name], version)
-	v.order, v.bytes = append(v.order, name), v.bytes+version.size
-	v.Changed[name] = true
-	if len(v.Of[name]) > versionsKept {
-		v.drop(slices.Index(v.order, name))
-	}
+	encoded, _ := json.Marshal(version.Spec) // plain values: cannot fail
+	version.size = len(encoded)
 
+	name := version.Spec.Name
+	byJob := Own(v.owned, &v.Of)
+	byJob[name] = append(byJob[name], version)
+	v.order = append(v.order, name)
+	v.bytes += version.size
+	v.Changed[name] = true
+
+	// Enforce the limit per job, and then the limits for all jobs together.
+	if len(byJob[name]) > versionsKept {
+		v.dropOldest(name)
+	}
 	for len(v.order) > versionsAll || v.bytes > versionsMemory {
-		v.drop(0)
+		v.dropOldest(v.order[0])
 	}
 }
 
-// drop forgets the version at order[i], the oldest of its job.
-func (v *versions) drop(i int) {
-	name := v.order[i]
-	v.Changed[name] = true
-	v.bytes -= v.Of[name][0].size
-	of := Own(v.owned, &v.Of)
-	of[name], v.order = of[name][1:], slices.Delete(v.order, i, i+1)
-	if len(of[name]) == 0 {
-		delete(of, name)
+// dropOldest forgets the oldest version of the named job.
+func (v *versions) dropOldest(name string) {
+	byJob := Own(v.owned, &v.Of)
+	oldest := byJob[name][0]
+	byJob[name] = byJob[name][1:]
+	if len(byJob[name]) == 0 {
+		delete(byJob, name)
 	}
+
+	i := slices.Index(v.order, name)
+	v.order = slices.Delete(v.order, i, i+1)
+	v.bytes -= oldest.size
+	v.Changed[name] = true
 }
 
 // Replaced has the earlier versions of one job, oldest first, to be saved in a file. It never changes.
@@ -103,13 +122,14 @@ type savedVersion struct {
 
 // Encode returns the versions as the JSON of a [ReplacedFile] that belongs to the given cluster.
 func (r Replaced) Encode(cluster string) ([]byte, error) {
-	f := ReplacedFile{Cluster: cluster}
-	for _, v := range r {
-		b, err := json.Marshal(v.Job)
+	file := ReplacedFile{Cluster: cluster}
+	for _, version := range r {
+		encoded, err := json.Marshal(version.Job)
 		if err != nil {
-			return nil, fmt.Errorf("encode version %d of job %s: %w", v.Version(), v.Spec.Name, err)
+			return nil, fmt.Errorf("encode version %d of job %s: %w", version.Version(), version.Spec.Name, err)
 		}
-		f.Versions = append(f.Versions, savedVersion{v.Stamp, v.ETag, v.Void, b})
+		saved := savedVersion{Stamp: version.Stamp, ETag: version.ETag, Void: version.Void, Record: encoded}
+		file.Versions = append(file.Versions, saved)
 	}
-	return json.Marshal(f)
+	return json.Marshal(file)
 }

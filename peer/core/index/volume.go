@@ -40,23 +40,34 @@ func (x *Index) HasReplica(volume, engine string) bool {
 // ReplicatedVolumes lists the names of the volumes that have copies, or are to have some, sorted.
 func (x *Index) ReplicatedVolumes() []string {
 	names := map[string]bool{}
-	for _, j := range x.Jobs {
-		if j.Removed || j.Spec.Copies == 0 {
+	for _, job := range x.Jobs {
+		if job.Removed || job.Spec.Copies == 0 {
 			continue
 		}
-		for i := range max(1, j.Spec.Replicas) {
-			for _, name := range j.Spec.BindingVolumes(i) {
+
+		// The first slot counts even if the job is scaled to zero.
+		slotCount := max(1, job.Spec.Replicas)
+		for slot := range slotCount {
+			for _, name := range job.Spec.BindingVolumes(slot) {
 				names[name] = true
 			}
 		}
 	}
 
 	for name, records := range x.Volumes {
-		if slices.ContainsFunc(records, func(v *record.Volume) bool { return v.Replica || v.Demand != nil && v.Demand.Count > 0 }) {
+		if slices.ContainsFunc(records, isReplicated) {
 			names[name] = true
 		}
 	}
 	return slices.Sorted(maps.Keys(names))
+}
+
+// isReplicated reports whether the volume is a copy, or a primary that should have copies.
+func isReplicated(volume *record.Volume) bool {
+	if volume.Replica {
+		return true
+	}
+	return volume.Demand != nil && volume.Demand.Count > 0
 }
 
 // JobsMounting lists the names of the jobs that mount the named volume, sorted.
@@ -70,12 +81,19 @@ func (x *Index) JobsMounting(name string) (out []string) {
 }
 
 // OthersMount reports whether any slot other than the given one has an unfinished task that mounts the volume on the volume's engine.
-func (x *Index) OthersMount(k record.SlotKey, v record.VolumeKey) bool {
-	for _, j := range x.Jobs {
-		for otherSlot, a := range x.Slots[j.Spec.Name] {
-			owner := x.Members[a.Owner()]
-			onEngine := owner != nil && owner.Engine == v.Engine
-			if otherSlot != k && onEngine && !a.State.Final() && slices.Contains(j.SpecFor(a).BindingVolumes(otherSlot.Slot), v.Name) {
+func (x *Index) OthersMount(except record.SlotKey, volume record.VolumeKey) bool {
+	for _, job := range x.Jobs {
+		for key, task := range x.Slots[job.Spec.Name] {
+			if key == except || task.State.Final() {
+				continue
+			}
+			node := x.Members[task.Owner()]
+			if node == nil || node.Engine != volume.Engine {
+				continue
+			}
+
+			mounted := job.SpecFor(task).BindingVolumes(key.Slot)
+			if slices.Contains(mounted, volume.Name) {
 				return true
 			}
 		}
@@ -91,52 +109,89 @@ func (x *Index) OnEachNode(name string) bool {
 // IsScratch reports whether all the given jobs treat the named volume as scratch space, so that their tasks can start on another node
 // without its data. The jobs must mount the volume. It returns false if there are no jobs.
 func (x *Index) IsScratch(name string, jobs []string) bool {
-	return len(jobs) > 0 && !slices.ContainsFunc(jobs, func(job string) bool {
-		// Reduce the spec to the mounts whose data matters, and check whether the volume is among them.
-		spec := x.Jobs[job].Spec
-		binding := spec.BindingVolumes(0)
-		spec.Volumes = slices.DeleteFunc(slices.Clone(spec.Volumes), func(v api.Volume) bool {
-			return !v.Anywhere() && !slices.Contains(binding, v.For(0).Source)
-		})
-		return x.Jobs[job].Lifecycle().Global || spec.Mounts(name)
-	})
+	if len(jobs) == 0 {
+		return false
+	}
+	for _, job := range jobs {
+		if needsVolumeData(x.Jobs[job], name) {
+			return false
+		}
+	}
+	return true
 }
 
-// JobMissedByRemoval returns a job that still needs a removed volume, and that the removing node did not know about. The removal must then
-// be undone. If there are several such jobs, it returns the first by name. If there are none, it returns nil.
-func (x *Index) JobMissedByRemoval(v *record.Volume) *record.Job {
-	// Only a removed volume whose data was in use and still exists can be missed. Copies do not count.
-	if !v.Removed || v.Incarnation == 0 || v.Unused || v.Replica {
+// needsVolumeData reports whether the data of the named volume matters to a job that mounts it.
+func needsVolumeData(job *record.Job, name string) bool {
+	if job.Lifecycle().Global {
+		return true
+	}
+
+	// Collect the mounts whose data matters. The first slot stands for all slots.
+	const firstSlot = 0
+	binding := job.Spec.BindingVolumes(firstSlot)
+	var dataMounts []api.Volume
+	for _, mount := range job.Spec.Volumes {
+		bindsToNode := slices.Contains(binding, mount.For(firstSlot).Source)
+		if bindsToNode || mount.Anywhere() {
+			dataMounts = append(dataMounts, mount)
+		}
+	}
+
+	// Look for the volume in a copy of the spec that has only those mounts.
+	spec := job.Spec
+	spec.Volumes = dataMounts
+	return spec.Mounts(name)
+}
+
+// JobMissedByRemoval returns the first job by name that still needs a removed volume, or nil.
+// The removing node did not know about such a job, so the removal must be undone.
+func (x *Index) JobMissedByRemoval(volume *record.Volume) *record.Job {
+	if !volume.Removed {
 		return nil
+	}
+	if volume.Unused || volume.Replica {
+		return nil // no task was using the data
+	}
+	if volume.Incarnation == 0 {
+		return nil // the data is already deleted, or orch did not create the volume
 	}
 
 	var first *record.Job
-	for _, j := range x.Jobs {
-		// A job that lists the volume in RemovedVolumes already knew of the removal.
-		sortsFirst := first == nil || j.Spec.Name < first.Spec.Name
-		if !j.Removed && sortsFirst && j.Spec.Mounts(v.Key.Name) && !slices.Contains(j.RemovedVolumes, v.Incarnation) {
-			first = j
+	for _, job := range x.Jobs {
+		if job.Removed || !job.Spec.Mounts(volume.Key.Name) {
+			continue
+		}
+		if slices.Contains(job.RemovedVolumes, volume.Incarnation) {
+			continue // the job was written with knowledge of the removal
+		}
+		if first == nil || job.Spec.Name < first.Spec.Name {
+			first = job
 		}
 	}
 	return first
 }
 
 // setVolume replaces a volume record, or deletes it if given nil. It keeps the per-name lists in Volumes up to date.
-func (x *Index) setVolume(k record.VolumeKey, v *record.Volume) {
+func (x *Index) setVolume(key record.VolumeKey, volume *record.Volume) {
 	records := Own(x.Owned, &x.VolumeRecords)
-	volumes := Own(x.Owned, &x.Volumes)
-	delete(records, k)
-	remaining := slices.DeleteFunc(slices.Clone(volumes[k.Name]), func(o *record.Volume) bool { return o.Key == k })
-	if v != nil {
-		records[k] = v
-		if !v.Removed {
-			remaining = append(remaining, v)
-			slices.SortFunc(remaining, record.PrimaryFirst)
-		}
+	if volume == nil {
+		delete(records, key)
+	} else {
+		records[key] = volume
 	}
 
-	volumes[k.Name] = remaining
-	if len(remaining) == 0 {
-		delete(volumes, k.Name)
+	// Replace the record in a copy of the list, since read-only views may share the original.
+	byName := Own(x.Owned, &x.Volumes)
+	list := slices.Clone(byName[key.Name])
+	list = slices.DeleteFunc(list, func(other *record.Volume) bool { return other.Key == key })
+	if volume.Exists() {
+		list = append(list, volume)
+		slices.SortFunc(list, record.PrimaryFirst)
 	}
+
+	if len(list) == 0 {
+		delete(byName, key.Name)
+		return
+	}
+	byName[key.Name] = list
 }

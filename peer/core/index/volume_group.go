@@ -1,7 +1,6 @@
 package index
 
 import (
-	"cmp"
 	"slices"
 
 	"github.com/exitae337/orchestergo/api"
@@ -9,83 +8,115 @@ import (
 )
 
 // SlotsMounting lists the slots that must run on the node with the named volume, including slots of stopped jobs.
-//
-// A slot whose volumes are split across engines cannot run, and must not block replication or migration for the other slots. Such slots
-// are returned only if there are no others.
-func (x *Index) SlotsMounting(volume string) (out []record.SlotKey) {
+// Slots whose volumes are split across engines are returned only if there are no others.
+func (x *Index) SlotsMounting(volume string) []record.SlotKey {
+	var slots []record.SlotKey
 	for _, name := range x.JobsMounting(volume) {
-		j := x.Jobs[name]
-		for i := range j.Spec.Replicas {
-			if slices.Contains(j.Spec.BindingVolumes(i), volume) {
-				out = append(out, j.Slot(i))
+		job := x.Jobs[name]
+		for i := range job.Spec.Replicas {
+			if slices.Contains(job.Spec.BindingVolumes(i), volume) {
+				slots = append(slots, job.Slot(i))
 			}
 		}
 	}
 
-	if runnable := slices.DeleteFunc(slices.Clone(out), x.IsSplit); len(runnable) > 0 {
-		return runnable
+	// A split slot cannot run, and must not block replication or migration for the other slots.
+	runnable := slices.DeleteFunc(slices.Clone(slots), x.IsSplit)
+	if len(runnable) == 0 {
+		return slots
 	}
-	return out
+	return runnable
 }
 
 // IsSplit reports whether no node has all the volumes that the slot needs. Either their primaries are on different engines, or one volume
 // has copies but no primary.
-func (x *Index) IsSplit(k record.SlotKey) bool {
-	engine := ""
-	for _, name := range x.Jobs[k.Job].Spec.BindingVolumes(k.Slot) {
-		if record.LacksPrimary(x.Volumes[name]) {
+func (x *Index) IsSplit(key record.SlotKey) bool {
+	job := x.Jobs[key.Job]
+
+	var previousEngine string
+	for _, name := range job.Spec.BindingVolumes(key.Slot) {
+		records := x.Volumes[name]
+		if record.LacksPrimary(records) {
 			return true
 		}
-		if primary := record.PrimaryOf(x.Volumes[name]); primary != nil && !primary.MayBeEmpty {
-			engine = cmp.Or(engine, primary.Key.Engine)
-			if engine != primary.Key.Engine {
-				return true
-			}
+
+		primary := record.PrimaryOf(records)
+		if primary == nil || primary.MayBeEmpty {
+			continue
 		}
+		if previousEngine != "" && primary.Key.Engine != previousEngine {
+			return true
+		}
+		previousEngine = primary.Key.Engine
 	}
 	return false
 }
 
 // HasReplicas reports whether an engine has a copy of each volume of a group. It is false for a group without volumes.
-func (x *Index) HasReplicas(g record.VolumeGroup, engine string) bool {
-	return len(g.Volumes) > 0 && !slices.ContainsFunc(g.Volumes, func(name string) bool { return !x.HasReplica(name, engine) })
+func (x *Index) HasReplicas(group record.VolumeGroup, engine string) bool {
+	if len(group.Volumes) == 0 {
+		return false
+	}
+	for _, name := range group.Volumes {
+		if !x.HasReplica(name, engine) {
+			return false
+		}
+	}
+	return true
 }
 
-// LeadingSlot picks the slot that represents a volume group in hints for users. It prefers the first slot of an unscheduled job, because
-// a scheduled job has no task between runs. It returns a placeholder if the group has no slots.
-func (x *Index) LeadingSlot(g record.VolumeGroup) record.SlotKey {
-	if len(g.Slots) == 0 {
+// LeadingSlot picks the slot that represents a volume group in hints for users.
+// It returns a placeholder if the group has no slots.
+func (x *Index) LeadingSlot(group record.VolumeGroup) record.SlotKey {
+	if len(group.Slots) == 0 {
 		return record.SlotKey{Job: "JOB"}
 	}
-	i := slices.IndexFunc(g.Slots, func(k record.SlotKey) bool { j := x.Jobs[k.Job]; return j != nil && !j.Lifecycle().Scheduled })
-	return g.Slots[max(i, 0)]
+
+	// Prefer a job without a schedule, because a scheduled job has no task between runs.
+	for _, slot := range group.Slots {
+		job := x.Jobs[slot.Job]
+		if job != nil && !job.Lifecycle().Scheduled {
+			return slot
+		}
+	}
+	return group.Slots[0]
 }
 
 // CombinedJob returns a synthetic job whose task needs the combined resources, host ports and constraints of the given slots, along with
 // that task's index. Auctioning the task finds a node with capacity for a whole volume group.
 func (x *Index) CombinedJob(slots []record.SlotKey) (*record.Job, int) {
-	combined := *x.Jobs[slots[0].Job]
+	// Start from a copy of the first job, with its requirements reset.
+	first := slots[0]
+	combined := *x.Jobs[first.Job]
 	combined.Spec.Volumes = nil
 	combined.Spec.Ports = nil
 	combined.Spec.Resources = api.Resources{}
 	combined.Spec.NetworkMode = ""
 	combined.Spec.Priority = api.MaxPriority
-	for _, k := range slots {
-		j := x.Jobs[k.Job]
-		combined.Format = max(combined.Format, j.Format) // also of a job that does not run now
-		if !j.Wants(k.Slot) {
-			continue
-		}
 
-		// Use the lowest priority, because every one of the tasks must be able to get its capacity.
-		combined.Spec.Priority = min(combined.Spec.Priority, j.Spec.Priority)
-		combined.Spec.Ports = append(combined.Spec.Ports, j.Spec.HostPorts()...)
-		combined.Spec.Resources = combined.Spec.Resources.Add(j.Spec.Resources)
-		for _, rule := range j.Spec.Constraints {
-			if !slices.Contains(combined.Spec.Constraints, rule) {
-				combined.Spec.Constraints = append(slices.Clip(combined.Spec.Constraints), rule)
-			}
+	for _, key := range slots {
+		job := x.Jobs[key.Job]
+
+		// The record format counts even for a job that is not running now.
+		combined.Format = max(combined.Format, job.Format)
+		if job.Wants(key.Slot) {
+			addRequirements(&combined.Spec, &job.Spec)
 		}
 	}
-	return &combined, slots[0].Slot
+	return &combined, first.Slot
+}
+
+// addRequirements adds the host ports, resources and constraints of one task to a combined spec.
+func addRequirements(combined, spec *api.Job) {
+	// Use the lowest priority, because every one of the tasks must be able to get its capacity.
+	combined.Priority = min(combined.Priority, spec.Priority)
+	combined.Ports = append(combined.Ports, spec.HostPorts()...)
+	combined.Resources = combined.Resources.Add(spec.Resources)
+
+	for _, rule := range spec.Constraints {
+		if !slices.Contains(combined.Constraints, rule) {
+			// Clip forces a copy, since the list may still be shared with a stored job.
+			combined.Constraints = append(slices.Clip(combined.Constraints), rule)
+		}
+	}
 }
