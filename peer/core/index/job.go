@@ -273,14 +273,14 @@ func (x *Index) StoppedFor(step *record.Job) *record.Job {
 		return nil
 	}
 
-	versionBeforeStop, err := strconv.ParseUint(step.Spec.Labels[api.LabelPreStartStops], 10, 64)
+	stoppedVersion, err := strconv.ParseUint(step.Spec.Labels[api.LabelPreStartStops], 10, 64)
 	if err != nil {
 		return nil
 	}
 
-	// The deploy's stop adds one version. Any more means that a user has changed the service since, for example by
-	// starting and stopping it.
-	if service.Version() > versionBeforeStop+1 {
+	// The deploy may add one version to the one in the label. Any more means that a user has changed the service
+	// since: a manual start and stop add two versions.
+	if service.Version() > stoppedVersion+1 {
 		return nil
 	}
 	return service

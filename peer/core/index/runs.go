@@ -29,7 +29,7 @@ func (x *Index) AwaitsRuns(name string, now time.Time) bool {
 	return now.Sub(job.UpdatedAt).Abs() < runHistoryWait
 }
 
-// latestIncarnation returns the job incarnation with which a run history was written. It follows the listed runs.
+// latestIncarnation returns the job incarnation with which a run history was written. It is later than the listed runs.
 func latestIncarnation(history *record.Runs) int64 { return int64(history.Stamp.Major) }
 
 // IsRun reports whether an incarnation of a batch job belongs to the job's run history. It also returns true while the history may still

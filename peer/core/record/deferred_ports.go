@@ -17,6 +17,7 @@ func (a *Assignment) RequiresPorts() bool {
 // A task needs this if it starts after its predecessor has stopped, since it may spend hours converting data. So does
 // a task with sidecars, which may own the ports and start only once the task is good.
 func (a *Assignment) DeferPorts(spec *api.Job, keep func(target int) bool) {
+	// Of the published ports, only ingress ports remain required.
 	a.RequiredPorts = a.requiredIngressPorts(spec, keep)
 	a.RequiredTargets = filterPorts(a.RequiredTargets, keep)
 	a.RequiredAuth = filterPorts(a.RequiredAuth, keep)

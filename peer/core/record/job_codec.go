@@ -46,7 +46,8 @@ func (j *Job) Record(now time.Time) (gossip.Record, error) {
 	return encoded, nil
 }
 
-// withoutVariables returns a copy of the job without the parts that hold environment variables.
+// withoutVariables returns a copy of the job without its environment variables. It also drops the hooks and the
+// previous spec, which have variables too.
 func (j *Job) withoutVariables() *Job {
 	stripped := *j
 	stripped.Spec.Env = map[string]string{}

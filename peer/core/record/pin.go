@@ -171,6 +171,7 @@ const pinWeeks = 4
 
 // Expire starts, cancels or completes the pin's expiry, depending on whether its job exists. It returns the updated
 // pin, which needs a new stamp, or nil if nothing changes. The week argument is the unit of the retention period.
+// The job may be nil.
 func (p *Pin) Expire(job *Job, week time.Duration, now time.Time) *Pin {
 	if p.Removed {
 		return nil
@@ -179,7 +180,7 @@ func (p *Pin) Expire(job *Job, week time.Duration, now time.Time) *Pin {
 		return p.advanceExpiry(pinRetention(job, week), now)
 	}
 	if p.Forget.IsZero() {
-		return nil
+		return nil // the job exists, and no expiry time is set
 	}
 
 	// The job was recreated, so cancel the expiry.
