@@ -29,10 +29,10 @@ import (
 // ErrNewer is the error in Updated.Failed for a node whose replicas have data that the primary never had or has lost.
 var ErrNewer = errors.New("the copy has data that is missing from the primary")
 
-// following is the persistent state of a replica, kept in [paths.ReplicaStateFile].
+// replicaState is the persistent state of a replica, kept in [paths.ReplicaStateFile].
 //
 // It is encoded with gob, so the names and types of its fields must not change.
-type following struct {
+type replicaState struct {
 	Tenure   string            // the primary's Known.Tenure when the replica last followed it or refused to
 	Timeline ancestry.Timeline // the ancestry of the replica's data; its last span implicitly extends to the current snapshot
 	Unproven bool              // the replica is a demoted primary, and may have writes that no snapshot included
@@ -48,29 +48,48 @@ type following struct {
 }
 
 // updateReplicaState loads the persistent state of a volume's replica, calls change, and saves the result.
-func updateReplicaState(p *paths.Parent, change func(*following)) error {
-	var f following
-	if _, err := p.LoadMeta(paths.ReplicaStateFile, &f); err != nil {
+func updateReplicaState(parent *paths.Parent, change func(*replicaState)) error {
+	state, err := loadReplicaState(parent)
+	if err != nil {
 		return err
 	}
-	change(&f)
-	return p.SaveMeta(paths.ReplicaStateFile, f)
+
+	change(&state)
+	return parent.SaveMeta(paths.ReplicaStateFile, state)
 }
 
-// admit makes sure that the replicas in all lose no data by following the primary whose first message is m. It sets diverged files aside,
-// or fails with ErrNewer.
-func (rep *Replicator) admit(ctx context.Context, m message, primary peer.ID, all []*snapshot.Store) error {
-	for i, name := range m.Volumes {
-		at, err := snapshot.TimeOfStores(all[i : i+1])
+// loadReplicaState returns the persistent state of a volume's replica, or the zero state if none was saved.
+func loadReplicaState(parent *paths.Parent) (replicaState, error) {
+	var state replicaState
+	_, err := parent.LoadMeta(paths.ReplicaStateFile, &state)
+	return state, err
+}
+
+// admit makes sure that no replica loses data by following a primary that has just connected.
+// It sets diverged files aside, or fails with ErrNewer.
+func (rep *Replicator) admit(ctx context.Context, first message, primary peer.ID, stores []*snapshot.Store) error {
+	for i, name := range first.Volumes {
+		store := stores[i]
+		snapshotTime, err := snapshot.TimeOfStores([]*snapshot.Store{store})
 		if err != nil {
 			return err
 		}
-		if at.IsZero() {
+		if snapshotTime.IsZero() { // the replica has no snapshot to lose
 			rep.reportIfLost(name)
 			continue
 		}
-		err = rep.withParent(ctx, name, func(p *paths.Parent) error {
-			return rep.admitOne(ctx, admission{name, p, all[i], at, primary, m.Timelines != nil, m.timeline(i), m.lineage(i)})
+
+		err = rep.withParent(ctx, name, func(parent *paths.Parent) error {
+			return rep.admitOne(ctx, admission{
+				volume:       name,
+				parent:       parent,
+				store:        store,
+				snapshotTime: snapshotTime,
+				primary:      primary,
+				hasTimeline:  first.Timelines != nil,
+				timeline:     first.timeline(i),
+				lineage:      first.lineage(i),
+			})
 		})
 		if err != nil {
 			return err
@@ -91,81 +110,160 @@ type admission struct {
 	lineage      ancestry.Lineage
 }
 
-func (rep *Replicator) admitOne(ctx context.Context, a admission) error {
-	var f following
-	if _, err := a.parent.LoadMeta(paths.ReplicaStateFile, &f); err != nil {
+// admitOne checks one replica for files that the primary lacks. It sets such files aside if the primary was chosen
+// in place of the replica's data, and otherwise fails with ErrNewer.
+func (rep *Replicator) admitOne(ctx context.Context, replica admission) error {
+	state, err := loadReplicaState(replica.parent)
+	if err != nil {
 		return err
 	}
-	inTimeline := !f.Unproven && (!a.hasTimeline || a.timeline.Has(a.snapshotTime))
-	if inTimeline || a.lineage.Has(f.SentIn) || f.Cleared.Equal(a.snapshotTime) {
+	if replica.isSafeToOverwrite(state) {
 		return nil
 	}
-	known := rep.known(a.volume)
-	tenure, former := known.Tenure, !strings.HasPrefix(f.Tenure, known.Restored) // a restore is no choice between the data
-	decided := f.Unproven || f.Tenure != "" && f.Tenure != tenure && !former
-	if !decided && f.Refused.Equal(a.snapshotTime) { // refused before; comparing again would read all files
-		return ErrNewer
+
+	cluster := rep.known(replica.volume)
+	mustFollow := state.mustFollowPrimary(cluster)
+	refusedBefore := state.Refused.Equal(replica.snapshotTime)
+	if refusedBefore && !mustFollow {
+		return ErrNewer // comparing again would read all files
 	}
-	files, lacking, err := rep.divergedFiles(ctx, a)
-	switch {
-	case err != nil:
+
+	files, diverged, err := rep.divergedFiles(ctx, replica)
+	if err != nil {
 		return err
-	case len(lacking) == 0:
+	}
+	if len(diverged) == 0 {
 		return nil
-	case !decided:
-		f.Tenure, f.Refused = tenure, a.snapshotTime
-		return errors.Join(ErrNewer, a.parent.SaveMeta(paths.ReplicaStateFile, f))
 	}
-	if err := rep.saveDiverged(ctx, a, files, lacking, f.Unproven); err != nil {
+
+	if !mustFollow {
+		// The primary has lost data. Keep the replica as it is, and remember the refusal.
+		state.Tenure = cluster.Tenure
+		state.Refused = replica.snapshotTime
+		saveErr := replica.parent.SaveMeta(paths.ReplicaStateFile, state)
+		return errors.Join(ErrNewer, saveErr)
+	}
+
+	if err := rep.saveDiverged(ctx, replica, files, diverged, replica.describe(state)); err != nil {
 		return err
 	}
-	f.Cleared = a.snapshotTime
-	return a.parent.SaveMeta(paths.ReplicaStateFile, f)
+	state.Cleared = replica.snapshotTime
+	return replica.parent.SaveMeta(paths.ReplicaStateFile, state)
+}
+
+// isSafeToOverwrite reports whether the replica can follow the primary without a comparison of their files.
+func (a admission) isSafeToOverwrite(state replicaState) bool {
+	if a.lineage.Has(state.SentIn) {
+		return true // the primary's data descends from this data through a move
+	}
+	if state.Cleared.Equal(a.snapshotTime) {
+		return true // the diverged files have already been set aside
+	}
+	if state.Unproven {
+		return false // a demoted primary may have writes that no snapshot included
+	}
+	if !a.hasTimeline {
+		return true // the primary's release is too old for this check
+	}
+	return a.timeline.Has(a.snapshotTime)
+}
+
+// describe returns a description of the replica's data for users.
+func (a admission) describe(state replicaState) string {
+	if state.Unproven {
+		return a.volume + " as its tasks left it on this node"
+	}
+	return a.volume + " as it was at " + a.snapshotTime.Format(time.RFC3339)
+}
+
+// mustFollowPrimary reports whether a failover or a user has chosen a new primary since the state was saved.
+func (s replicaState) mustFollowPrimary(cluster Known) bool {
+	if s.Unproven {
+		return true // this node was the primary, and has been replaced
+	}
+	if s.Tenure == "" {
+		return false // no earlier primary is recorded
+	}
+	if !strings.HasPrefix(s.Tenure, cluster.Restored) {
+		return false // the tenure changed because the cluster was restored, not because a primary was chosen
+	}
+	return s.Tenure != cluster.Tenure
 }
 
 // smallVolume is the size in bytes up to which a diverged replica is set aside in full, however little of it differs.
 const smallVolume = 1 << 30
 
-// saveDiverged exports a diverged replica to a new volume. lacking names the files that the primary lacks. Programs need all their files,
-// so it exports the others too, unless these are far larger or the disk is too small. left says that the replica is a demoted primary,
-// and only affects the description.
-func (rep *Replicator) saveDiverged(ctx context.Context, a admission, files dirsync.Manifest, lacking []string, left bool) error {
-	var all, needed int64
-	for _, item := range files {
-		all += item.Size
-	}
-	for _, name := range lacking {
-		needed += files[name].Size
-	}
-	what := a.volume + " as it was at " + a.snapshotTime.Format(time.RFC3339)
-	if left {
-		what = a.volume + " as its tasks left it on this node"
-	}
-	why := fmt.Sprintf("%s, because the primary is missing data in %s", what, quoteFew(lacking))
-	var only func(string) bool
-	if all > max(smallVolume, 10*needed) || all > dirsync.FreeBytes(a.parent.Root)/2 {
-		why = fmt.Sprintf("part of %s (only the files with data missing from the primary): %s", what, quoteFew(lacking))
-		only = func(name string) bool { _, found := slices.BinarySearch(lacking, name); return found }
-	}
-	return rep.cfg.Aside.Put(ctx, a.volume, a.parent, why, func(to *paths.Parent) error {
-		dir := to.Sibling(paths.PartialDir)
-		if err := errors.Join(erase.Tree(erase.Unfinished, to.Root, dir), to.MkdirAll(path.Join(dir, dirsync.Dir), 0o700)); err != nil {
-			return err
+// saveDiverged exports a diverged replica to a new volume. If a full export would be too large, it exports only
+// the diverged paths, which must be sorted.
+func (rep *Replicator) saveDiverged(
+	ctx context.Context, replica admission, files dirsync.Manifest, diverged []string, description string,
+) error {
+	var reason string
+	var filter func(string) bool // nil selects all files
+	if canExportAll(replica.parent, files, diverged) {
+		reason = fmt.Sprintf("%s, because the primary is missing data in %s", description, quoteFew(diverged))
+	} else {
+		reason = fmt.Sprintf("part of %s (only the files with data missing from the primary): %s",
+			description, quoteFew(diverged))
+		filter = func(name string) bool {
+			_, found := slices.BinarySearch(diverged, name)
+			return found
 		}
-		err := withRoot(to.Root, path.Join(dir, dirsync.Dir), func(root *os.Root) error { return a.store.Export(root, only) })
-		if err == nil {
-			err = errors.Join(to.Install(path.Join(dir, dirsync.Dir)), to.MarkForeign())
-		}
-		return errors.Join(err, erase.Tree(erase.Unfinished, to.Root, dir))
+	}
+
+	return rep.cfg.Aside.Put(ctx, replica.volume, replica.parent, reason, func(target *paths.Parent) error {
+		return exportToVolume(replica.store, target, filter)
 	})
+}
+
+// canExportAll reports whether a diverged replica is small enough to be set aside in full.
+// A full export is preferred, because programs need all their files.
+func canExportAll(parent *paths.Parent, files dirsync.Manifest, diverged []string) bool {
+	var totalSize, divergedSize int64
+	for _, item := range files {
+		totalSize += item.Size
+	}
+	for _, name := range diverged {
+		divergedSize += files[name].Size
+	}
+
+	if totalSize > smallVolume && totalSize > 10*divergedSize {
+		return false // the replica is large, and little of it differs
+	}
+	return totalSize <= dirsync.FreeBytes(parent.Root)/2
+}
+
+// exportToVolume exports the files that filter selects to a staging directory, and installs them as the data of
+// the target volume.
+func exportToVolume(store *snapshot.Store, target *paths.Parent, filter func(string) bool) error {
+	staging := target.Sibling(paths.PartialDir)
+	tree := path.Join(staging, dirsync.Dir)
+	err := errors.Join(
+		erase.Tree(erase.Unfinished, target.Root, staging),
+		target.MkdirAll(tree, 0o700),
+	)
+	if err != nil {
+		return err
+	}
+
+	err = withRoot(target.Root, tree, func(root *os.Root) error {
+		return store.Export(root, filter)
+	})
+	if err == nil {
+		err = errors.Join(target.Install(tree), target.MarkForeign())
+	}
+
+	cleanupErr := erase.Tree(erase.Unfinished, target.Root, staging)
+	return errors.Join(err, cleanupErr)
 }
 
 // quoteFew formats the first three names for a message, and says how many more there are.
 func quoteFew(names []string) string {
-	text := fmt.Sprintf("%.60q", names[:min(3, len(names))])
-	text = text[1 : len(text)-1]
-	if len(names) > 3 {
-		text += fmt.Sprintf(" and %d more", len(names)-3)
+	const limit = 3
+	shown := names[:min(limit, len(names))]
+	text := strings.Trim(fmt.Sprintf("%.60q", shown), "[]")
+	if len(names) > limit {
+		text += fmt.Sprintf(" and %d more", len(names)-limit)
 	}
 	return text
 }
@@ -178,50 +276,77 @@ type follower struct {
 	dirs    map[string]string // the data directories of the volumes, once their replicas have followed
 }
 
-// checkPromotable fails if somebody has put data into one of the volumes since the primary connected. Its replica could then not be
-// promoted, since that needs an empty volume.
+// checkPromotable fails if data has appeared in one of the volumes since the primary connected.
+// A replica can only be promoted into an empty volume.
 func (f *follower) checkPromotable() error {
 	for _, dir := range f.dirs {
-		p, err := paths.Open(dir)
+		parent, err := paths.Open(dir)
 		if err != nil {
 			return err
 		}
-		defer p.Close()
-		if !p.IsEmpty(p.Data) {
-			return foreignDataError(errHidden, p)
+		defer parent.Close()
+
+		if !parent.IsEmpty(parent.Data) {
+			return foreignDataError(errReplicaUnusable, parent)
 		}
 	}
 	return nil
 }
 
-// recordFollowing saves the primary's tenure and timeline with each replica, if they are new. It is called when the replicas have
-// prepared the snapshot at, and before the primary gets the reply.
-func (f *follower) recordFollowing(ctx context.Context, at time.Time) error {
+// acceptSnapshot checks that the replicas may still follow the primary, and prepares the snapshot that msg ends.
+func (f *follower) acceptSnapshot(ctx context.Context, primary peer.ID, stores []*snapshot.Store, msg message) error {
+	for _, name := range f.first.Volumes {
+		if _, err := f.accepts(name, primary); err != nil {
+			return err
+		}
+	}
+	if err := f.checkPromotable(); err != nil {
+		return err
+	}
+
+	if err := prepareSnapshot(stores, msg); err != nil {
+		return err
+	}
+	return f.recordFollowing(ctx, time.Unix(0, msg.At))
+}
+
+// recordFollowing saves with each replica which primary it follows. It is called after the replicas have prepared
+// a snapshot, and before the primary gets the reply.
+func (f *follower) recordFollowing(ctx context.Context, snapshotTime time.Time) error {
 	for i, name := range f.first.Volumes {
 		tenure := f.known(name).Tenure
-		was, saved := f.tenures[name]
-		if saved && was == tenure {
+		savedTenure, savedBefore := f.tenures[name]
+		if savedBefore && savedTenure == tenure {
 			continue
 		}
-		err := f.withParent(ctx, name, func(p *paths.Parent) error {
-			f.dirs[name] = filepath.Join(p.Name(), p.Data)
-			return updateReplicaState(p, func(state *following) {
-				if !saved {
-					*state = following{Lineage: f.first.lineage(i), LineageAt: at}
-				}
-				state.Tenure = tenure
-				if !saved && f.first.Timelines != nil {
-					state.Timeline = f.first.timeline(i).Resume(at)
-				}
-			})
+
+		update := func(state *replicaState) {
+			if !savedBefore { // this is the first snapshot of the connection
+				*state = f.initialState(i, snapshotTime)
+			}
+			state.Tenure = tenure
+		}
+		err := f.withParent(ctx, name, func(parent *paths.Parent) error {
+			f.dirs[name] = filepath.Join(parent.Name(), parent.Data)
+			return updateReplicaState(parent, update)
 		})
 		if err != nil {
 			return err
 		}
+
 		f.tenures[name] = tenure
 		f.markComplete(name)
 	}
 	return nil
+}
+
+// initialState returns the state of replica i after the first snapshot of a connection: the primary's ancestry.
+func (f *follower) initialState(i int, snapshotTime time.Time) replicaState {
+	state := replicaState{Lineage: f.first.lineage(i), LineageAt: snapshotTime}
+	if f.first.Timelines != nil {
+		state.Timeline = f.first.timeline(i).Resume(snapshotTime)
+	}
+	return state
 }
 
 // timeline returns the timeline of volume i in a primary's first message, or nil if the primary has sent none.

@@ -17,6 +17,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/volumes/internal/dirsync"
 	"github.com/exitae337/orchestergo/peer/volumes/internal/stream"
 	"github.com/exitae337/orchestergo/peer/volumes/paths"
+	"github.com/exitae337/orchestergo/peer/volumes/snapshot"
 )
 
 const compareProtocol protocol.ID = "/orch/compare/1" // one stream per comparison, on a data connection
@@ -29,133 +30,181 @@ type comparison struct {
 	Files  dirsync.Manifest // the replica's regular files and symbolic links, with checksums
 }
 
-// compared is the response to a comparison. Busy and Error are as in reply, so that a keepalive can be decoded as either.
+// comparisonResult is the response to a comparison. Busy and Error are as in reply, so that a keepalive can be decoded as either.
 //
 // It is encoded with gob, so the names and types of its fields must not change.
-type compared struct {
+type comparisonResult struct {
 	Busy    bool
 	Error   string
 	Lacking []string
 }
 
-// taken is the content of [paths.PromotionFile]: the checksums that a new primary read from its disk right after its promotion, before
+// promotionChecksums is the content of [paths.PromotionFile]: the checksums that a new primary read from its disk right after its promotion, before
 // any task wrote to it.
 //
 // It is encoded with gob, so the names and types of its fields must not change.
-type taken struct {
+type promotionChecksums struct {
 	Identity string // the paths.Parent.Identity of the data directory that the checksums belong to
 	Files    dirsync.Manifest
 }
 
-// divergedFiles returns all files of a replica, and the sorted paths of those that its primary lacks. If the primary is too old to
-// compare files, all count as lacking.
-func (rep *Replicator) divergedFiles(ctx context.Context, a admission) (files dirsync.Manifest, lacking []string, err error) {
-	files, err = manifestOf(a)
+// divergedFiles returns all files of a replica, and the sorted paths of the files that the primary lacks.
+func (rep *Replicator) divergedFiles(ctx context.Context, replica admission) (dirsync.Manifest, []string, error) {
+	files, err := manifestOf(replica.store)
 	if err != nil {
 		return nil, nil, err
 	}
-	if !a.hasTimeline {
+	if !replica.hasTimeline {
+		// The primary's release cannot compare files, so assume that all have diverged.
 		return files, slices.Sorted(maps.Keys(files)), nil
 	}
-	client, err := stream.Open(ctx, rep.cfg.Tunnel, a.primary, compareProtocol)
+
+	client, err := stream.Open(ctx, rep.cfg.Tunnel, replica.primary, compareProtocol)
 	if err != nil {
 		return nil, nil, err
 	}
 	defer client.Close()
-	var response compared
-	err = client.Call(ctx, comparison{a.volume, files}, &response)
-	for err == nil && response.Busy {
-		response = compared{}
-		err = client.Receive(ctx, &response)
+
+	result, err := requestComparison(ctx, client, comparison{Volume: replica.volume, Files: files})
+	slices.Sort(result.Lacking)
+	return files, result.Lacking, err
+}
+
+// requestComparison sends a request to the primary and waits for the result, skipping keepalives.
+func requestComparison(ctx context.Context, client *stream.Client, request comparison) (comparisonResult, error) {
+	var result comparisonResult
+	if err := client.Call(ctx, request, &result); err != nil {
+		return result, err
 	}
-	if err == nil && response.Error != "" {
-		err = fmt.Errorf("%.500s", response.Error)
+	for result.Busy {
+		result = comparisonResult{}
+		if err := client.Receive(ctx, &result); err != nil {
+			return result, err
+		}
 	}
-	slices.Sort(response.Lacking)
-	return files, response.Lacking, err
+
+	if result.Error != "" {
+		return result, fmt.Errorf("%.500s", result.Error)
+	}
+	return result, nil
 }
 
 // manifestOf returns the regular files and symbolic links of a replica, with their checksums.
-func manifestOf(a admission) (dirsync.Manifest, error) {
-	names, err := a.store.Names()
+func manifestOf(store *snapshot.Store) (dirsync.Manifest, error) {
+	entries, err := store.Names()
 	if err != nil {
 		return nil, err
 	}
-	state, err := a.store.SparseState()
+	state, err := store.SparseState()
 	if err != nil {
 		return nil, err
 	}
+
 	files := dirsync.Manifest{}
-	for name, e := range names {
-		item := dirsync.Item{Entry: dirsync.Entry{Mode: e.Mode.Type(), Size: e.Size, Link: e.Link}}
+	for name, entry := range entries {
+		metadata := dirsync.Entry{Mode: entry.Mode.Type(), Size: entry.Size, Link: entry.Link}
 		switch {
-		case e.Mode.IsRegular():
-			item.Sum = state.FileSum(fmt.Sprint(e.ID))
-		case e.Mode&fs.ModeSymlink == 0:
-			continue
+		case entry.Mode.IsRegular():
+			storeName := fmt.Sprint(entry.ID)
+			files[name] = dirsync.Item{Entry: metadata, Sum: state.FileSum(storeName)}
+		case entry.Mode&fs.ModeSymlink != 0:
+			files[name] = dirsync.Item{Entry: metadata}
 		}
-		files[name] = item
 	}
 	return files, nil
 }
 
-// serveComparison runs on the primary, and answers one comparison.
-func (rep *Replicator) serveComparison(ctx context.Context, s *p2p.Stream) error {
-	if _, ok := rep.cfg.Tunnel.NodeOf(s); !ok {
+// serveComparison runs on the primary. It reports to a replica which of the replica's files the primary lacks.
+func (rep *Replicator) serveComparison(ctx context.Context, conn *p2p.Stream) error {
+	if _, ok := rep.cfg.Tunnel.NodeOf(conn); !ok {
 		return errors.New("volume comparisons require a data connection from a node")
 	}
+
 	var request comparison
-	if err := stream.NewDecoder(s.Stream).Decode(&request); err != nil {
+	if err := stream.NewDecoder(conn.Stream).Decode(&request); err != nil {
 		return err
 	}
-	out := gob.NewEncoder(s.Stream)
+	out := gob.NewEncoder(conn.Stream)
 	if !api.ValidVolumeName(request.Volume) {
-		return out.Encode(compared{Error: fmt.Sprintf("invalid volume name %.80q", request.Volume)})
+		return out.Encode(comparisonResult{Error: fmt.Sprintf("invalid volume name %.80q", request.Volume)})
 	}
-	var response compared
-	done := startKeepalive(out)
-	err := rep.withParent(ctx, request.Volume, func(p *paths.Parent) (err error) {
-		response.Lacking, err = missingFiles(ctx, p, request.Files)
-		return err
-	})
-	done()
+
+	stopKeepalive := startKeepalive(out)
+	missing, err := rep.missingFiles(ctx, request.Volume, request.Files)
+	stopKeepalive()
 	if err != nil {
-		response = compared{Error: err.Error()}
+		return out.Encode(comparisonResult{Error: err.Error()})
 	}
-	return out.Encode(response)
+	return out.Encode(comparisonResult{Lacking: missing})
 }
 
-// missingFiles returns the paths of those files that the volume neither has now, nor had when it was promoted. It removes all others from
-// the map files.
-func missingFiles(ctx context.Context, p *paths.Parent, files dirsync.Manifest) ([]string, error) {
-	id, err := p.Identity()
+// missingFiles returns the paths in files that the volume neither has now, nor had when it was promoted.
+// It deletes all other paths from files.
+func (rep *Replicator) missingFiles(ctx context.Context, volume string, files dirsync.Manifest) ([]string, error) {
+	parent, err := rep.openParent(ctx, volume)
 	if err != nil {
 		return nil, err
 	}
-	var began taken
-	if ok, err := p.LoadMeta(paths.PromotionFile, &began); err != nil {
+	defer parent.Close()
+
+	promoted, err := loadPromotionChecksums(parent)
+	if err != nil {
 		return nil, err
-	} else if ok && began.Identity == id {
-		dropEqual(files, began.Files)
 	}
-	err = withRoot(p.Root, p.Data, func(data *os.Root) error {
-		now, err := dirsync.Checksums(ctx, data, func(name string, size int64) bool {
-			item, ok := files[name]
-			return ok && item.Size == size
-		})
-		dropEqual(files, now)
+	dropEqual(files, promoted)
+
+	// Only files of the same size can be equal, so no others are read.
+	hasSameSize := func(name string, size int64) bool {
+		item, ok := files[name]
+		return ok && item.Size == size
+	}
+	err = withRoot(parent.Root, parent.Data, func(data *os.Root) error {
+		current, err := dirsync.Checksums(ctx, data, hasSameSize)
+		dropEqual(files, current)
 		return err
 	})
 	return slices.Collect(maps.Keys(files)), err
 }
 
+// loadPromotionChecksums returns the checksums that were saved when a volume was promoted.
+// It returns nil if there are none for the current data directory.
+func loadPromotionChecksums(parent *paths.Parent) (dirsync.Manifest, error) {
+	identity, err := parent.Identity()
+	if err != nil {
+		return nil, err
+	}
+
+	var saved promotionChecksums
+	found, err := parent.LoadMeta(paths.PromotionFile, &saved)
+	if err != nil {
+		return nil, err
+	}
+	if !found || saved.Identity != identity {
+		return nil, nil
+	}
+	return saved.Files, nil
+}
+
 // dropEqual deletes from files each path that others has with the same type and content.
 func dropEqual(files, others dirsync.Manifest) {
-	maps.DeleteFunc(files, func(name string, item dirsync.Item) bool {
+	for name, item := range files {
 		other, ok := others[name]
-		if !ok || other.Mode.Type() != item.Mode.Type() || other.Link != item.Link {
-			return false
+		if ok && hasSameContent(item, other) {
+			delete(files, name)
 		}
-		return !item.Mode.IsRegular() || item.Sum != 0 && item.Sum == other.Sum
-	})
+	}
+}
+
+// hasSameContent reports whether two items are known to have the same type and content.
+func hasSameContent(a, b dirsync.Item) bool {
+	if a.Mode.Type() != b.Mode.Type() || a.Link != b.Link {
+		return false
+	}
+	if !a.Mode.IsRegular() {
+		return true
+	}
+	if a.Sum == 0 { // the file was not read
+		return false
+	}
+	return a.Sum == b.Sum
 }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strings"
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/volumes/erase"
@@ -12,97 +11,166 @@ import (
 	"github.com/exitae337/orchestergo/runtime"
 )
 
-// Delete deletes a volume with its replica and snapshots, if the engine has labelled it with this incarnation. A host directory that the
-// volume is bound to stays. Unless why is [erase.Named], only incomplete data are deleted, and complete ones are set aside. After an
-// error, Delete can be called again.
+// Delete deletes the given incarnation of a volume with its replica and snapshots, but keeps a bound host directory.
+// Unless the reason is [erase.Named], complete data is set aside instead of being deleted.
+// Delete can be called again after an error.
 func (rep *Replicator) Delete(ctx context.Context, volume string, incarnation int64, why erase.Reason) error {
-	named := why == erase.Named
 	files, err := rep.cfg.Engine.VolumeFiles(ctx, volume)
-	// Recreate a missing data directory, since a replica may lie next to it.
-	if errors.Is(err, runtime.ErrNoDirectory) && incarnation != 0 && files.Made == incarnation && files.BoundDir() == "" {
+	if errors.Is(err, runtime.ErrNoDirectory) && canRecreateDir(files, incarnation) {
+		// Recreate the missing data directory, since a replica may be stored next to it.
 		if _, err := rep.cfg.Engine.MakeVolume(ctx, api.NamedVolume(volume, ""), incarnation); err != nil {
 			return err
 		}
 		files, err = rep.cfg.Engine.VolumeFiles(ctx, volume)
 	}
-	hidden := errors.As(err, new(runtime.HiddenError))
-	switch {
-	case hidden && !named:
-		return rep.reportHidden(ctx, volume, err)
-	case hidden, errors.Is(err, runtime.ErrNoDirectory):
-		return erase.Do(why, volume, func() error { return rep.cfg.Engine.RemoveVolume(ctx, volume, incarnation) })
-	case errors.Is(err, runtime.ErrNoVolume):
-		return nil
-	case err != nil:
+	if err != nil {
+		return rep.deleteInaccessible(ctx, volume, incarnation, why, err)
+	}
+
+	allowed, err := rep.mayDelete(ctx, volume, incarnation, files, why)
+	if err != nil {
 		return err
-	case incarnation == 0, files.Made != incarnation && files.Made != 0: // the volume is not the one that orch has created
+	}
+	if !allowed {
 		return nil
-	case files.Made == 0 && !named: // of a user's volume, only the replica that a demotion has made is set aside
-		if unproven, err := rep.IsUnproven(ctx, volume); err != nil || !unproven {
-			return err
-		}
 	}
 	return rep.deleteFiles(ctx, volume, incarnation, files, why)
 }
 
-// deleteFiles is [Replicator.Delete] for a volume that may be deleted, and whose files this node sees.
+// canRecreateDir reports whether orch created the volume with this incarnation, and without a host directory.
+func canRecreateDir(files runtime.VolumeFiles, incarnation int64) bool {
+	return incarnation != 0 && files.Made == incarnation && files.BoundDir() == ""
+}
+
+// deleteInaccessible handles the deletion of a volume whose files could not be located because of accessErr.
+func (rep *Replicator) deleteInaccessible(
+	ctx context.Context, volume string, incarnation int64, why erase.Reason, accessErr error,
+) error {
+	removeFromEngine := func() error { return rep.cfg.Engine.RemoveVolume(ctx, volume, incarnation) }
+
+	var hidden runtime.HiddenError
+	switch {
+	case errors.As(accessErr, &hidden):
+		// The volume may contain data, so it is only deleted if a user has named it.
+		if why != erase.Named {
+			return rep.reportHidden(ctx, volume, accessErr)
+		}
+		return erase.Do(why, volume, removeFromEngine)
+	case errors.Is(accessErr, runtime.ErrNoDirectory):
+		return erase.Do(why, volume, removeFromEngine)
+	case errors.Is(accessErr, runtime.ErrNoVolume):
+		return nil
+	default:
+		return accessErr
+	}
+}
+
+// mayDelete reports whether a request to delete an incarnation applies to the volume that the engine has.
+func (rep *Replicator) mayDelete(
+	ctx context.Context, volume string, incarnation int64, files runtime.VolumeFiles, why erase.Reason,
+) (bool, error) {
+	if incarnation == 0 { // the request is not for a volume that orch has created
+		return false, nil
+	}
+
+	createdByOrch := files.Made != 0
+	if createdByOrch {
+		return files.Made == incarnation, nil
+	}
+
+	// A user's volume is left alone, unless the user has named it or a demotion has turned it into a replica.
+	if why == erase.Named {
+		return true, nil
+	}
+	return rep.IsUnproven(ctx, volume)
+}
+
+// deleteFiles deletes a volume whose files this node can access, together with its replica.
 func (rep *Replicator) deleteFiles(
 	ctx context.Context, volume string, incarnation int64, files runtime.VolumeFiles, why erase.Reason,
 ) error {
-	remove := func() error { return rep.cfg.Engine.RemoveVolume(ctx, volume, incarnation) }
-	stays := files.BoundDir() != "" || files.Made == 0 // the engine deletes neither a host directory nor a volume that orch has not created
-	if len(files.Writers) > 0 && !stays {
-		return fmt.Errorf("container %s is using volume %s", strings.Join(files.Writers, ", "), volume)
+	if len(files.Writers) > 0 && !dataSurvivesRemoval(files) {
+		return volumeInUseError(volume, files)
 	}
-	_, end := rep.cfg.Locks.Acquire(ctx, volume)
-	defer end()
-	p, err := paths.Open(files.Dir)
+
+	_, unlock := rep.cfg.Locks.Acquire(ctx, volume)
+	defer unlock()
+	parent, err := paths.Open(files.Dir)
 	if err != nil {
 		return err
 	}
-	defer p.Close()
-	if why != erase.Named {
-		if err := rep.rescue(ctx, volume, p, stays); err != nil {
+	defer parent.Close()
+
+	if why != erase.Named { // no user has asked for this data to be deleted
+		if err := rep.setAsideBeforeDelete(ctx, volume, parent, files); err != nil {
 			return err
 		}
 	}
+
+	// Remove the replica first, since an exited container can block the removal of the volume for a day.
 	rep.markGone(volume)
-	if err := p.RemoveSiblings(why); err != nil { // first, since an exited container can block the removal of the volume for a day
+	if err := parent.RemoveSiblings(why); err != nil {
 		return err
 	}
-	if stays {
-		return erase.Do(why, volume, remove)
+
+	removeFromEngine := func() error { return rep.cfg.Engine.RemoveVolume(ctx, volume, incarnation) }
+	if dataSurvivesRemoval(files) {
+		return erase.Do(why, volume, removeFromEngine)
 	}
-	err = erase.Dir(why, files.Dir, remove)
+	err = erase.Dir(why, files.Dir, removeFromEngine)
 	if errors.Is(err, erase.ErrMounted) {
-		if _, published := rep.undeleted.LoadOrStore(fmt.Sprint(volume, "/", incarnation), true); !published {
-			rep.notify(volume, api.EventVolumeRemoved, "cannot delete the volume yet: %v; unmount the file system first", err)
-		}
+		rep.reportMounted(volume, incarnation, err)
 	}
 	return err
 }
 
-// reportHidden publishes an event that a volume is not deleted because this node cannot read it, and so cannot tell whether it has data.
-func (rep *Replicator) reportHidden(ctx context.Context, volume string, why error) error {
+// dataSurvivesRemoval reports whether the engine keeps the data directory when it is asked to remove the volume.
+// The engine deletes neither a host directory nor a volume that orch has not created.
+func dataSurvivesRemoval(files runtime.VolumeFiles) bool {
+	return files.BoundDir() != "" || files.Made == 0
+}
+
+// reportMounted publishes an event that a mount blocks the deletion of a volume, once per incarnation.
+func (rep *Replicator) reportMounted(volume string, incarnation int64, err error) {
+	key := fmt.Sprint(volume, "/", incarnation)
+	_, published := rep.undeleted.LoadOrStore(key, true)
+	if !published {
+		rep.notify(volume, api.EventVolumeRemoved, "cannot delete the volume yet: %v; unmount the file system first", err)
+	}
+}
+
+// reportHidden publishes an event that a volume was kept because this node cannot check it for data.
+func (rep *Replicator) reportHidden(ctx context.Context, volume string, accessErr error) error {
 	lost, err := rep.cfg.Engine.LostVolumes(ctx, []string{volume})
-	if err == nil && len(lost) == 0 {
-		rep.notify(volume, api.EventVolumeRemoved,
-			"the volume is no longer needed, but was kept because orch cannot check it for data (%v). To delete it, run on the node: "+
-				"docker volume rm %s",
-			why, volume)
+	if err != nil {
+		return err
 	}
-	return err
+	if len(lost) > 0 { // the volume is already gone
+		return nil
+	}
+
+	rep.notify(volume, api.EventVolumeRemoved,
+		"the volume is no longer needed, but was kept because orch cannot check it for data (%v). To delete it, run on the node: "+
+			"docker volume rm %s",
+		accessErr, volume)
+	return nil
 }
 
-// rescue sets aside the complete replica and the data of a volume that is about to be deleted. stays says that the data directory
-// survives the deletion, so that its data can stay where they are.
-func (rep *Replicator) rescue(ctx context.Context, volume string, p *paths.Parent, stays bool) error {
-	if err := rep.removeReplica(ctx, volume, p); err != nil || stays || p.IsEmpty(p.Data) {
+// setAsideBeforeDelete sets aside the complete replica and the data of a volume that is about to be deleted.
+func (rep *Replicator) setAsideBeforeDelete(
+	ctx context.Context, volume string, parent *paths.Parent, files runtime.VolumeFiles,
+) error {
+	// removeReplica sets the replica aside if it is complete.
+	if err := rep.removeReplica(ctx, volume, parent); err != nil {
 		return err
 	}
-	if err := p.CheckReplaceable(); err != nil {
+	if dataSurvivesRemoval(files) || parent.IsEmpty(parent.Data) {
+		return nil // no data is at risk
+	}
+
+	if err := parent.CheckReplaceable(); err != nil {
 		return err
 	}
-	return rep.cfg.Aside.Move(ctx, volume, p, p.Data,
-		"unexpected data found in volume "+volume+" on this node, which orch no longer needs")
+	reason := "unexpected data found in volume " + volume + " on this node, which orch no longer needs"
+	return rep.cfg.Aside.Move(ctx, volume, parent, parent.Data, reason)
 }

@@ -40,6 +40,7 @@
 //
 //   - receive.go: receiving deltas
 //   - replica.go: the replica next to a volume, and its life cycle
+//   - remove.go: removing a replica, and setting its data aside
 //   - markers.go: noticing that a replica has vanished
 //   - verify.go: reading a replica against its checksums; package scrub says when
 //   - restore.go: restoring an earlier snapshot to a new volume

@@ -18,21 +18,33 @@ type failureCounts struct {
 	count map[string]int
 }
 
-// reportAttempt counts the outcome of one attempt at background work on a volume. It reports repeated failures through Config.Fault, with
-// the text what before the error, and clears the report after a success.
-func (rep *Replicator) reportAttempt(volume, what string, err error) {
-	rep.failures.mu.Lock()
-	n := rep.failures.count[volume] + 1
-	rep.failures.count[volume] = n
+// reportAttempt records the outcome of one attempt at background work on a volume.
+// It reports repeated failures through Config.Fault, and clears the report after a success.
+func (rep *Replicator) reportAttempt(volume, description string, err error) {
+	failures := rep.failures.record(volume, err)
+	if rep.cfg.Fault == nil {
+		return
+	}
 	if err == nil {
-		delete(rep.failures.count, volume)
+		rep.cfg.Fault(volume, "") // an empty text clears the report
+		return
 	}
-	rep.failures.mu.Unlock()
-	switch {
-	case rep.cfg.Fault == nil:
-	case err == nil:
-		rep.cfg.Fault(volume, "")
-	case n%faultEvery == faultAfter:
-		rep.cfg.Fault(volume, fmt.Sprintf("%s: %v", what, err))
+
+	// Report after faultAfter failures, and then once per faultEvery further failures.
+	if failures%faultEvery == faultAfter {
+		rep.cfg.Fault(volume, fmt.Sprintf("%s: %v", description, err))
 	}
+}
+
+// record counts the outcome of an attempt, and returns the number of consecutive failures.
+func (c *failureCounts) record(volume string, err error) int {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+
+	if err == nil {
+		delete(c.count, volume)
+		return 0
+	}
+	c.count[volume]++
+	return c.count[volume]
 }

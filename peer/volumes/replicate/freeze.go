@@ -17,49 +17,62 @@ import (
 // maxPauseBytes limits the changed data that are buffered in memory while containers are frozen.
 const maxPauseBytes = 256 << 20
 
-// finalPass freezes the containers that write to the volumes, reads the last changes, and resumes them. It returns the steps for each
-// volume, the snapshot time and the length of the pause. The caller must send the steps even after an error, since the sources count them
-// as sent. With u.Last, the steps are sent at once instead.
-func (g *volumeGroup) finalPass(
-	ctx context.Context, u Update, watched watchers,
-) (found [][]dirsync.Step, at time.Time, pause time.Duration, err error) {
-	frozen, err := g.freeze(ctx, u.MaxPause)
+// finalPass freezes the containers that write to the volumes, reads the last changes, and resumes the containers.
+// The caller must send the buffered steps even after an error, since the sources count them as sent.
+func (g *volumeGroup) finalPass(ctx context.Context, request Update, watched watchers) (passResult, error) {
+	volumes := strings.Join(g.names, ", ")
+	frozen, err := g.freeze(ctx, request.MaxPause)
 	if err != nil {
-		return nil, at, 0, fmt.Errorf("cannot pause the containers that write to %s: %w", strings.Join(g.names, ", "), err)
+		return passResult{}, fmt.Errorf("cannot pause the containers that write to %s: %w", volumes, err)
 	}
-	at = g.nextSnapshotTime()
-	if u.Last {
-		err = g.lastRound(ctx)
+
+	result := passResult{snapshotTime: g.nextSnapshotTime()}
+	var roundErr error
+	if request.Last { // the tasks have stopped, so the steps are sent without buffering
+		roundErr = g.lastRound(ctx)
 	} else {
-		found, err = g.pausedRound(ctx, u.MaxPause, watched, frozen)
+		result.steps, roundErr = g.pausedRound(ctx, request.MaxPause, watched, frozen)
 	}
-	pause, failure := frozen.Resume()
-	if failure != nil && err == nil {
-		err = fmt.Errorf("the containers that write to %s did not stay paused: %w", strings.Join(g.names, ", "), failure)
+
+	pause, resumeErr := frozen.Resume()
+	result.pause = pause
+	if roundErr != nil {
+		return result, roundErr
 	}
-	return found, at, pause, err
+	if resumeErr != nil {
+		return result, fmt.Errorf("the containers that write to %s did not stay paused: %w", volumes, resumeErr)
+	}
+	return result, nil
 }
 
-// freeze freezes the containers that write to the volumes, for at most longest. frozen.Processes is nil unless the Freezer can list their
-// processes.
-func (g *volumeGroup) freeze(ctx context.Context, longest time.Duration) (frozen runtime.Frozen, err error) {
-	switch f := g.cfg.Freezer.(type) {
-	case nil:
-		frozen.Resume = func() (time.Duration, error) { return 0, nil }
-	case runtime.ProcessFreezer:
-		return f.FreezeProcesses(ctx, g.names, longest)
-	default:
-		frozen.Resume, err = f.Freeze(ctx, g.names, longest)
+// passResult is the outcome of a final pass.
+type passResult struct {
+	steps        [][]dirsync.Step // the buffered steps of each volume
+	snapshotTime time.Time
+	pause        time.Duration // how long the containers were frozen
+}
+
+// freeze freezes the containers that write to the volumes, for at most maxPause.
+// The result has a Processes function only if the Freezer can list processes.
+func (g *volumeGroup) freeze(ctx context.Context, maxPause time.Duration) (runtime.Frozen, error) {
+	if g.cfg.Freezer == nil {
+		noop := func() (time.Duration, error) { return 0, nil }
+		return runtime.Frozen{Resume: noop}, nil
 	}
-	return frozen, err
+	if freezer, ok := g.cfg.Freezer.(runtime.ProcessFreezer); ok {
+		return freezer.FreezeProcesses(ctx, g.names, maxPause)
+	}
+
+	resume, err := g.cfg.Freezer.Freeze(ctx, g.names, maxPause)
+	return runtime.Frozen{Resume: resume}, err
 }
 
 // lastRound sends everything that the replicas lack, after the tasks have stopped.
 func (g *volumeGroup) lastRound(ctx context.Context) error {
 	g.dirty = true // even a round that fails may have sent steps
-	for i, s := range g.sources {
-		s.Progress = func(dirsync.Round) error { return ctx.Err() }
-		if _, err := s.Round(true, g.send(i)); err != nil {
+	for i, source := range g.sources {
+		source.Progress = func(dirsync.Round) error { return ctx.Err() }
+		if _, err := source.Round(writersStopped, g.stepSender(i)); err != nil {
 			return err
 		}
 	}
@@ -69,50 +82,55 @@ func (g *volumeGroup) lastRound(ctx context.Context) error {
 // errPauseExceeded is wrapped by the error of a paused round that would have taken too much time or memory.
 var errPauseExceeded = errors.New("could not collect the latest changes within the pause")
 
-// pausedRound reads the changes of all volumes while the containers are frozen, and returns them as steps in memory, by volume. It fails
-// with errPauseExceeded after the time longest, or beyond maxPauseBytes.
+// pausedRound reads the changes of each volume into memory while the containers are frozen.
+// It fails with errPauseExceeded if that takes longer than maxPause, or more than maxPauseBytes.
 func (g *volumeGroup) pausedRound(
-	ctx context.Context, longest time.Duration, watched watchers, frozen runtime.Frozen,
+	ctx context.Context, maxPause time.Duration, watched watchers, frozen runtime.Frozen,
 ) ([][]dirsync.Step, error) {
-	found := make([][]dirsync.Step, len(g.sources))
-	size := 0
-	end := time.Now().Add(longest)
-	for i, s := range g.sources {
-		report, unwatched := watched[i].report(frozen, s.Len())
-		s.Progress = func(dirsync.Round) error {
-			switch {
-			case time.Now().After(end):
+	steps := make([][]dirsync.Step, len(g.sources))
+	bufferedBytes := 0
+	deadline := time.Now().Add(maxPause)
+	volumes := strings.Join(g.names, ", ")
+
+	for i, source := range g.sources {
+		// A watch error is not fatal: without a report, the round walks the whole volume.
+		report, watchErr := watched[i].report(frozen, source.Len())
+
+		source.Progress = func(dirsync.Round) error {
+			if time.Now().After(deadline) {
 				return fmt.Errorf("%w: containers may be paused for at most %s, but %s needs longer (--max-pause)%s",
-					errPauseExceeded, longest, strings.Join(g.names, ", "), whySlow(g.names[i], s, unwatched))
-			case size > maxPauseBytes:
+					errPauseExceeded, maxPause, volumes, whySlow(g.names[i], source, watchErr))
+			}
+			if bufferedBytes > maxPauseBytes {
 				return fmt.Errorf("%w: more than %s of %s changed at once",
-					errPauseExceeded, api.Bytes(maxPauseBytes), strings.Join(g.names, ", "))
+					errPauseExceeded, api.Bytes(maxPauseBytes), volumes)
 			}
 			return ctx.Err()
 		}
-		_, err := s.PausedRound(report, func(step dirsync.Step) error {
+
+		bufferStep := func(step dirsync.Step) error {
 			step.Data = bytes.Clone(step.Data)
-			found[i], size = append(found[i], step), size+len(step.Data)
+			steps[i] = append(steps[i], step)
+			bufferedBytes += len(step.Data)
 			return nil
-		})
-		if err != nil {
-			return found, err
+		}
+		if _, err := source.PausedRound(report, bufferStep); err != nil {
+			return steps, err
 		}
 	}
-	return found, nil
+	return steps, nil
 }
 
-// whySlow returns a clause for an error message that explains a long pause, or "" if the only cause is that much has changed. unwatched
-// is the reason why the kernel has not reported the volume's changes, or nil.
-func whySlow(volume string, s *dirsync.Source, unwatched error) string {
-	switch {
-	case s.CtimeUnreliable():
+// whySlow explains a long pause, as a suffix for an error message. It returns "" if there is no special cause.
+func whySlow(volume string, source *dirsync.Source, watchErr error) string {
+	if source.CtimeUnreliable() {
 		return fmt.Sprintf(": every pause must read all files of %s, because file timestamps are reliable only on ext4, "+
 			"XFS, btrfs and F2FS", volume)
-	case unwatched != nil:
+	}
+	if watchErr != nil {
 		return fmt.Sprintf(": all %d files in %s had to be checked during the pause, "+
 			"because the kernel did not report which had changed (%v)",
-			s.Len(), volume, unwatched)
+			source.Len(), volume, watchErr)
 	}
 	return ""
 }
@@ -132,25 +150,31 @@ type pauseBackoff struct {
 	err      error
 }
 
-// blocked returns the last error if it is too early to try again, or nil. A longer limit for the pause than before is tried at once.
-func (b *pauseBackoff) blocked(now time.Time, longest time.Duration) error {
-	if longest > b.maxPause || !now.Before(b.until) {
-		return nil
+// blocked returns the last error if it is too early to try again, or nil.
+func (b *pauseBackoff) blocked(now time.Time, maxPause time.Duration) error {
+	if maxPause > b.maxPause {
+		return nil // a higher limit is tried at once
 	}
-	return b.err
+	if now.Before(b.until) {
+		return b.err
+	}
+	return nil
 }
 
-// record records the outcome of a paused round with the limit longest. It reports whether the replicas should be reconnected.
-func (b *pauseBackoff) record(now time.Time, longest time.Duration, err error) bool {
-	if !errors.Is(err, errPauseExceeded) {
-		if err == nil {
-			*b = pauseBackoff{}
-		}
+// record updates the backoff with the outcome of a paused round. It reports whether to reconnect the replicas.
+func (b *pauseBackoff) record(now time.Time, maxPause time.Duration, err error) bool {
+	if err == nil {
+		*b = pauseBackoff{}
 		return false
 	}
-	b.tries++
-	b.until = now.Add(timing.Backoff{Min: minBackoff, Max: maxBackoff}.At(b.tries - 1))
-	b.maxPause = longest
+	if !errors.Is(err, errPauseExceeded) {
+		return false
+	}
+
+	delays := timing.Backoff{Min: minBackoff, Max: maxBackoff}
+	b.until = now.Add(delays.At(b.tries))
+	b.maxPause = maxPause
 	b.err = err
+	b.tries++
 	return b.tries%resyncAfter == 0
 }

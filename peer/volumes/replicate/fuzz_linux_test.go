@@ -109,9 +109,9 @@ func FuzzComparison(f *testing.F) {
 	f.Fuzz(func(t *testing.T, b []byte) {
 		stream := testkit.WholeGob(slices.Concat(types, b))
 		_, response := sendToNode(t, compareProtocol, stream)
-		got := compared{Busy: true}
+		got := comparisonResult{Busy: true}
 		for got.Busy {
-			got = compared{}
+			got = comparisonResult{}
 			if response.Decode(&got) != nil || got.Error != "" {
 				return
 			}

@@ -52,95 +52,148 @@ type volume struct {
 	lineage  ancestry.Lineage
 }
 
-func (v *volume) close() { _, _ = v.data.Close(), v.parent.Close() }
-
-// lockGroup locks the volume group of an update, opens its volumes, and starts to connect to the nodes in u.To. The caller must call end
-// to unlock the group.
-func (rep *Replicator) lockGroup(ctx context.Context, u Update) (g *volumeGroup, end func(), err error) {
-	names := slices.Sorted(slices.Values(u.Volumes))
-	if !isValidGroup(names) {
-		return nil, nil, fmt.Errorf("%.300q cannot be copied together", names)
-	}
-	for {
-		g, err = rep.groupOf(names)
-		if err != nil {
-			return nil, nil, err
-		}
-		select {
-		case g.lock <- struct{}{}:
-		case <-ctx.Done():
-			return nil, nil, ctx.Err()
-		}
-		if g.ctx.Err() == nil {
-			break
-		}
-		<-g.lock // the group was closed while this call waited
-	}
-	g.expire.Stop()
-	end = func() {
-		g.expire.Reset(idleTimeout)
-		<-g.lock
-	}
-	if err = g.open(ctx); err != nil {
-		g.cancel()
-		end()
-		return nil, nil, err
-	}
-	g.setPeers(u)
-	return g, end, nil
+func (v *volume) close() {
+	_ = v.data.Close()
+	_ = v.parent.Close()
 }
 
-// groupOf returns the group with exactly these volumes. It creates one if there is none, or if the volumes have had another primary
-// since. That closes all other groups with one of the volumes: if such a group were used again, its timeline would lack snapshots, or
-// claim those of another primary.
+// lockGroup locks the volume group of an update, opens its volumes, and starts to connect to the target nodes.
+// The caller must unlock the group.
+func (rep *Replicator) lockGroup(ctx context.Context, request Update) (*volumeGroup, error) {
+	names := slices.Sorted(slices.Values(request.Volumes))
+	if !isValidGroup(names) {
+		return nil, fmt.Errorf("%.300q cannot be copied together", names)
+	}
+
+	group, err := rep.acquireGroup(ctx, names)
+	if err != nil {
+		return nil, err
+	}
+	if err := group.open(ctx); err != nil {
+		group.cancel()
+		group.unlock()
+		return nil, err
+	}
+
+	group.setPeers(request)
+	return group, nil
+}
+
+// acquireGroup waits for the lock of the group with these volumes, and stops the group's idle timer.
+func (rep *Replicator) acquireGroup(ctx context.Context, names []string) (*volumeGroup, error) {
+	for {
+		group, err := rep.groupOf(names)
+		if err != nil {
+			return nil, err
+		}
+
+		select {
+		case group.lock <- struct{}{}:
+		case <-ctx.Done():
+			return nil, ctx.Err()
+		}
+		if group.isActive() {
+			group.expire.Stop()
+			return group, nil
+		}
+
+		// The group was closed during the wait. Release its lock, and retry with a new group.
+		<-group.lock
+	}
+}
+
+// unlock restarts the idle timer and releases the lock of the group.
+func (g *volumeGroup) unlock() {
+	g.expire.Reset(idleTimeout)
+	<-g.lock
+}
+
+// isActive reports whether the group can still be used.
+func (g *volumeGroup) isActive() bool { return g.ctx.Err() == nil }
+
+// groupOf returns the group with exactly these volumes. It creates a new group if there is none, or if the volumes
+// have had another primary in the meantime.
 func (rep *Replicator) groupOf(names []string) (*volumeGroup, error) {
-	key, tenures := strings.Join(names, " "), ""
+	var tenures string
 	for _, name := range names {
 		tenures += rep.known(name).Tenure + " "
 	}
+
 	rep.mu.Lock()
 	defer rep.mu.Unlock()
 	if rep.closed {
 		return nil, errClosed
 	}
-	if g := rep.groups[key]; g != nil && g.ctx.Err() == nil && g.tenures == tenures {
-		return g, nil
+
+	key := strings.Join(names, " ")
+	existing := rep.groups[key]
+	if existing != nil && existing.isActive() && existing.tenures == tenures {
+		return existing, nil
 	}
+
+	// Close overlapping groups. If one were used again, its timeline would lack snapshots, or claim those of
+	// another primary.
 	for _, other := range rep.groups {
-		if slices.ContainsFunc(other.names, func(name string) bool { return slices.Contains(names, name) }) {
+		if other.hasAnyVolume(names) {
 			other.cancel()
 		}
 	}
-	g := &volumeGroup{
-		Replicator: rep, names: names, tenures: tenures,
-		lock: make(chan struct{}, 1), remotes: map[peer.ID]*remote{}, caughtUp: make(chan struct{}, 1),
-	}
-	g.ctx, g.cancel = context.WithCancel(context.Background())
-	g.expire = time.AfterFunc(idleTimeout, g.cancel)
-	rep.open.Add(1)
-	context.AfterFunc(g.ctx, func() {
-		defer rep.open.Done()
-		rep.mu.Lock()
-		if rep.groups[key] == g {
-			delete(rep.groups, key)
+	return rep.addGroup(key, names, tenures), nil
+}
+
+func (g *volumeGroup) hasAnyVolume(names []string) bool {
+	for _, name := range g.names {
+		if slices.Contains(names, name) {
+			return true
 		}
-		rep.mu.Unlock()
-		g.lock <- struct{}{}
-		g.close()
-		<-g.lock
+	}
+	return false
+}
+
+// addGroup registers a new group, which is removed when it is cancelled or idle. The caller must hold rep.mu.
+func (rep *Replicator) addGroup(key string, names []string, tenures string) *volumeGroup {
+	group := &volumeGroup{
+		Replicator: rep,
+		names:      names,
+		tenures:    tenures,
+		lock:       make(chan struct{}, 1),
+		remotes:    map[peer.ID]*remote{},
+		caughtUp:   make(chan struct{}, 1),
+	}
+	group.ctx, group.cancel = context.WithCancel(context.Background())
+	group.expire = time.AfterFunc(idleTimeout, group.cancel)
+
+	rep.open.Add(1)
+	context.AfterFunc(group.ctx, func() {
+		defer rep.open.Done()
+		rep.removeGroup(key, group)
 	})
-	rep.groups[key] = g
-	return g, nil
+	rep.groups[key] = group
+	return group
+}
+
+// removeGroup unregisters a group, and closes it as soon as no update holds its lock.
+func (rep *Replicator) removeGroup(key string, group *volumeGroup) {
+	rep.mu.Lock()
+	if rep.groups[key] == group { // a newer group may have taken the key
+		delete(rep.groups, key)
+	}
+	rep.mu.Unlock()
+
+	group.lock <- struct{}{}
+	group.close()
+	<-group.lock
 }
 
 func (g *volumeGroup) close() {
-	for _, r := range g.remotes {
-		r.close()
+	for _, node := range g.remotes {
+		node.close()
 	}
-	for _, v := range g.volumes {
-		v.close()
+	for _, volume := range g.volumes {
+		volume.close()
 	}
-	g.volumes, g.sources = nil, nil
+	g.volumes = nil
+	g.sources = nil
 }
 
 // open opens the group's volumes. If they are open already, it checks that their data directories have not been replaced.
@@ -150,88 +203,124 @@ func (g *volumeGroup) open(ctx context.Context) error {
 		if err != nil {
 			return fmt.Errorf("volume %s: %w", name, err)
 		}
-		if i == len(g.volumes) {
-			v, err := g.openVolume(ctx, name, files)
-			if err != nil {
+
+		alreadyOpen := i < len(g.volumes)
+		if alreadyOpen {
+			if err := g.volumes[i].checkSameDir(name, files.Dir); err != nil {
 				return err
 			}
-			if last := v.timeline.Last(); last.After(g.latest) {
-				g.latest = last
-			}
-			g.volumes = append(g.volumes, v)
 			continue
 		}
-		now, err := os.Stat(files.Dir)
+
+		volume, err := g.openVolume(ctx, name, files)
 		if err != nil {
 			return err
 		}
-		if before, err := g.volumes[i].data.Stat("."); err != nil || !os.SameFile(before, now) {
-			return fmt.Errorf("volume %s was replaced since it was last copied and will be copied again", name)
-		}
+		g.advanceLatest(volume.timeline.Last())
+		g.volumes = append(g.volumes, volume)
 	}
 	return nil
 }
 
-func (rep *Replicator) openVolume(ctx context.Context, name string, files runtime.VolumeFiles) (*volume, error) {
-	p, err := paths.Open(files.Dir)
-	if err != nil {
-		return nil, err
+// advanceLatest records that a replica may have a snapshot with the given time.
+func (g *volumeGroup) advanceLatest(snapshotTime time.Time) {
+	if snapshotTime.After(g.latest) {
+		g.latest = snapshotTime
 	}
-	data, err := p.OpenRoot(p.Data)
-	if err != nil {
-		_ = p.Close()
-		return nil, err
-	}
-	v := &volume{parent: p, data: data, dir: files.BoundDir()}
-	v.timeline, err = ancestry.LoadTimeline(p)
-	if err == nil {
-		v.lineage, err = ancestry.LoadLineage(p)
-	}
-	if err == nil {
-		err = rep.removeReplica(ctx, name, p) // left over from when this node held a replica
-	}
-	if err != nil {
-		v.close()
-		return nil, err
-	}
-	return v, nil
 }
 
-// setPeers starts to connect to the nodes in u.To that are new, and disconnects from those that are no longer in it.
-func (g *volumeGroup) setPeers(u Update) {
-	for id, r := range g.remotes {
-		if !slices.Contains(u.To, id) {
-			r.close()
+// checkSameDir fails if dir is no longer the data directory that was opened for the volume.
+func (v *volume) checkSameDir(name, dir string) error {
+	current, err := os.Stat(dir)
+	if err != nil {
+		return err
+	}
+
+	opened, err := v.data.Stat(".")
+	if err != nil || !os.SameFile(opened, current) {
+		return fmt.Errorf("volume %s was replaced since it was last copied and will be copied again", name)
+	}
+	return nil
+}
+
+// openVolume opens a volume of which this node is the primary. The caller must close it.
+func (rep *Replicator) openVolume(ctx context.Context, name string, files runtime.VolumeFiles) (*volume, error) {
+	parent, err := paths.Open(files.Dir)
+	if err != nil {
+		return nil, err
+	}
+	data, err := parent.OpenRoot(parent.Data)
+	if err != nil {
+		_ = parent.Close()
+		return nil, err
+	}
+
+	opened := &volume{parent: parent, data: data, dir: files.BoundDir()}
+	if err := opened.loadAncestry(); err != nil {
+		opened.close()
+		return nil, err
+	}
+
+	// A replica may be left over from before this node became the primary.
+	if err := rep.removeReplica(ctx, name, parent); err != nil {
+		opened.close()
+		return nil, err
+	}
+	return opened, nil
+}
+
+// loadAncestry reads the timeline and the lineage of the volume from the disk.
+func (v *volume) loadAncestry() error {
+	var err error
+	v.timeline, err = ancestry.LoadTimeline(v.parent)
+	if err != nil {
+		return err
+	}
+	v.lineage, err = ancestry.LoadLineage(v.parent)
+	return err
+}
+
+// setPeers disconnects from the nodes that are no longer targets of the update, and starts to connect to new ones.
+func (g *volumeGroup) setPeers(request Update) {
+	for id, node := range g.remotes {
+		if !slices.Contains(request.To, id) {
+			node.close()
 			delete(g.remotes, id)
 		}
 	}
-	for _, id := range u.To {
+
+	for _, id := range request.To {
 		if g.remotes[id] == nil {
-			g.remotes[id] = g.connect(id, u)
+			g.remotes[id] = g.connect(id, request)
 		}
 	}
 }
 
 // reconnect connects again to the nodes that were in sync and whose connection broke. It reports whether there were such nodes.
-func (g *volumeGroup) reconnect(u Update) bool {
-	some := false
-	for id, r := range g.remotes {
-		if r.isCaughtUp() && r.err != nil && r.sources == nil && r.made != nil {
-			r.close()
-			g.remotes[id], some = g.connect(id, u), true
+func (g *volumeGroup) reconnect(request Update) bool {
+	reconnected := false
+	for id, node := range g.remotes {
+		if node.hasFailed() && node.wasInSync() {
+			node.close()
+			g.remotes[id] = g.connect(id, request)
+			reconnected = true
 		}
 	}
-	if some && len(g.inSync()) == 0 {
-		g.sources = nil
+	if !reconnected {
+		return false
 	}
-	return some
+
+	if len(g.inSync()) == 0 {
+		g.sources = nil // no node uses the shared sources any more
+	}
+	return true
 }
 
 // dropFailed closes and forgets the remotes that have failed, so that the next update connects to them again.
 func (g *volumeGroup) dropFailed() {
-	for id, r := range g.remotes {
-		if r.isCaughtUp() && r.err != nil {
-			r.close()
+	for id, node := range g.remotes {
+		if node.hasFailed() {
+			node.close()
 			delete(g.remotes, id)
 		}
 	}

@@ -38,10 +38,15 @@ func (rep *Replicator) markedIncarnation(volume string) string {
 	return string(b)
 }
 
+// writeMarker updates the marker file of a volume. A failure is only logged.
 func (rep *Replicator) writeMarker(volume, incarnation string) {
-	if rep.cfg.Dir == "" || rep.markedIncarnation(volume) == incarnation {
+	if rep.cfg.Dir == "" { // markers are disabled
 		return
 	}
+	if rep.markedIncarnation(volume) == incarnation {
+		return
+	}
+
 	err := os.MkdirAll(rep.cfg.Dir, 0o700)
 	if err == nil {
 		err = atomicfile.Save(filepath.Join(rep.cfg.Dir, volume), []byte(incarnation))

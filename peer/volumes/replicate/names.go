@@ -11,24 +11,33 @@ import (
 // message for as long as the connection lasts.
 var namesPerMessage = 4096
 
-// namesMessage returns a function that builds, for a node that is in sync, the message with the entries of the last round. A node that
-// has just connected, or speaks protocol version 0, gets all entries. The others get only the changes.
+// namesMessage returns a function that builds, for one node, the message with the entries of the last round.
 func (g *volumeGroup) namesMessage() func(*remote) message {
 	var changes []map[string]dirsync.Entry
-	for _, s := range g.sources {
-		changes = append(changes, s.Changes())
+	for _, source := range g.sources {
+		changes = append(changes, source.Changes())
 	}
-	return func(r *remote) (m message) {
-		for i, s := range g.sources {
-			if r.hasNames && r.version > 0 {
-				m.Changes = append(m.Changes, r.ids[i].Names(changes[i]))
-			} else {
-				m.Names = append(m.Names, r.sendNames(i, s))
-			}
+	return func(node *remote) message { return node.namesMessage(g.sources, changes) }
+}
+
+// namesMessage builds the message with the directory entries of a snapshot. It has only the changed entries,
+// unless the node has just connected or speaks protocol version 0.
+func (r *remote) namesMessage(sources []*dirsync.Source, changes []map[string]dirsync.Entry) message {
+	changesSuffice := r.hasNames && r.version > 0
+
+	var msg message
+	for i, source := range sources {
+		if changesSuffice {
+			withRemoteIDs := r.ids[i].Names(changes[i])
+			msg.Changes = append(msg.Changes, withRemoteIDs)
+		} else {
+			unsent := r.sendNames(i, source) // full batches are sent ahead of the message
+			msg.Names = append(msg.Names, unsent)
 		}
-		r.hasNames = true
-		return m
 	}
+
+	r.hasNames = true
+	return msg
 }
 
 // countNames returns the number of paths that all volumes of the group had in the last round.
@@ -39,20 +48,23 @@ func (g *volumeGroup) countNames() (names int) {
 	return names
 }
 
-// sendNames sends the entries of a volume in full batches, and returns the rest for the message that ends the delta. It stores a failure
-// in r.err.
-func (r *remote) sendNames(volume int, s *dirsync.Source) map[string]dirsync.Entry {
-	names := map[string]dirsync.Entry{}
-	s.Each(func(name string, e dirsync.Entry) {
-		names[name] = e
-		if r.version > 0 && len(names) == namesPerMessage {
+// sendNames sends the entries of a volume in full batches, and returns the entries that are left over.
+// It stores a failure in r.err.
+func (r *remote) sendNames(volume int, source *dirsync.Source) map[string]dirsync.Entry {
+	remoteIDs := r.ids[volume]
+	supportsBatches := r.version > 0
+
+	batch := map[string]dirsync.Entry{}
+	source.Each(func(name string, entry dirsync.Entry) {
+		batch[name] = entry
+		if supportsBatches && len(batch) == namesPerMessage {
 			if r.err == nil {
-				r.err = r.client.Send(message{Volume: volume, Part: r.ids[volume].Names(names)})
+				r.err = r.client.Send(message{Volume: volume, Part: remoteIDs.Names(batch)})
 			}
-			clear(names)
+			clear(batch)
 		}
 	})
-	return r.ids[volume].Names(names)
+	return remoteIDs.Names(batch)
 }
 
 // nameBatches collects the entries that a primary has sent ahead of a snapshot, by the index of the volume.

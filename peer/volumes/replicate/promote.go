@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"os"
 	"path"
 	"slices"
@@ -45,111 +44,163 @@ func (rep *Replicator) Promote(ctx context.Context, volumes []string) (time.Time
 
 // PromoteWith is [Replicator.Promote] with options, for a planned move or for damaged replicas.
 func (rep *Replicator) PromoteWith(ctx context.Context, volumes []string, how PromoteOptions) (at time.Time, err error) {
-	volumes = slices.Sorted(slices.Values(volumes))
-	_, end := rep.lockVolumes(ctx, volumes) // an old primary that reconnects has to wait
-	defer end()
-	at, err = rep.SnapshotTime(ctx, volumes)
+	names := slices.Sorted(slices.Values(volumes))
+	_, unlock := rep.lockVolumes(ctx, names) // an old primary that reconnects has to wait
+	defer unlock()
+
+	at, err = rep.SnapshotTime(ctx, names)
 	if err != nil {
 		return at, err
 	}
 	if at.IsZero() {
-		return at, fmt.Errorf("this node has no complete copy of %s", strings.Join(volumes, ", "))
+		return at, fmt.Errorf("this node has no complete copy of %s", strings.Join(names, ", "))
 	}
-	var parents []*paths.Parent
-	var all []*snapshot.Store
-	defer func() {
-		closeAll(all)
-		for _, p := range parents {
-			_ = p.Close()
-		}
-	}()
-	for _, name := range volumes {
-		files, err := rep.cfg.Engine.VolumeFiles(ctx, name)
-		if err != nil {
+
+	group := &promotion{volumes: names, snapshotTime: at, options: how}
+	defer group.close()
+	for _, name := range names {
+		if err := rep.openForPromotion(ctx, group, name); err != nil {
 			return at, err
 		}
-		p, err := paths.Open(files.Dir)
-		if err != nil {
-			return at, err
-		}
-		parents = append(parents, p)
-		if err := p.CheckReplaceable(); err != nil {
-			return at, err
-		}
-		if has, err := p.Content(); err != nil {
-			return at, err
-		} else if has == paths.Empty && len(files.Writers) > 0 {
-			return at, fmt.Errorf("container %s is using volume %s", strings.Join(files.Writers, ", "), name)
-		}
-		s, err := openStore(p, ctx.Err)
-		if err != nil {
-			return at, err
-		}
-		all = append(all, s)
 	}
-	return at, rep.promoteOpened(ctx, volumes, parents, all, at, how)
+	return at, rep.promoteOpened(ctx, group)
 }
 
-// promoteOpened checks the replicas of volumes for damage, and makes their snapshots of the time at the volumes' data.
-// The caller has locked the volumes, and opened a parent and a store for each.
-func (rep *Replicator) promoteOpened(
-	ctx context.Context, volumes []string, parents []*paths.Parent, all []*snapshot.Store, at time.Time, how PromoteOptions,
-) error {
-	rep.changing.RLock()
-	defer rep.changing.RUnlock()
-	if err := snapshot.CommitOrAbort(all); err != nil {
-		return err
+// promotion holds the replicas of a volume group while they are promoted.
+type promotion struct {
+	volumes      []string
+	parents      []*paths.Parent   // one for each volume
+	stores       []*snapshot.Store // one for each volume
+	snapshotTime time.Time
+	options      PromoteOptions
+	damaged      bool // a replica has damaged or missing files
+}
+
+func (p *promotion) close() {
+	closeStores(p.stores)
+	for _, parent := range p.parents {
+		_ = parent.Close()
 	}
-	bad, err := rep.damaged(ctx, volumes, !how.Planned)
+}
+
+// openForPromotion checks that the data directory of a volume can be replaced. It adds the volume's open parent
+// directory and store to the group, which closes them.
+func (rep *Replicator) openForPromotion(ctx context.Context, group *promotion, name string) error {
+	files, err := rep.cfg.Engine.VolumeFiles(ctx, name)
 	if err != nil {
 		return err
 	}
-	if len(bad) > 0 && !how.Damaged {
-		return fmt.Errorf("%w: %s", snapshot.ErrDamaged, quoteFew(bad))
+	parent, err := paths.Open(files.Dir)
+	if err != nil {
+		return err
 	}
-	if len(bad) > 0 {
-		rep.notify(strings.Join(volumes, ", "), api.EventVolumeDamaged,
-			"tasks will use a copy with damaged or missing files: %s", quoteFew(bad))
+	group.parents = append(group.parents, parent)
+
+	if err := parent.CheckReplaceable(); err != nil {
+		return err
 	}
-	for i, p := range parents {
-		if status, _, _ := statusOf(p); status == complete {
-			rep.notifyHistoryEnds(volumes[i], p)
-		}
-		if err := updateReplicaState(p, func(f *following) { f.TakenAt = rep.now() }); err != nil {
+	content, err := parent.Content()
+	if err != nil {
+		return err
+	}
+	awaitsInstall := content == paths.Empty
+	if awaitsInstall && len(files.Writers) > 0 {
+		return volumeInUseError(name, files)
+	}
+
+	store, err := openStore(parent, ctx.Err)
+	if err != nil {
+		return err
+	}
+	group.stores = append(group.stores, store)
+	return nil
+}
+
+// promoteOpened checks the replicas of a group for damage, and installs them as the data of their volumes.
+// The caller must hold the locks of the volumes.
+func (rep *Replicator) promoteOpened(ctx context.Context, group *promotion) error {
+	rep.changing.RLock()
+	defer rep.changing.RUnlock()
+
+	if err := snapshot.CommitOrAbort(group.stores); err != nil {
+		return err
+	}
+	if err := rep.checkDamage(ctx, group); err != nil {
+		return err
+	}
+	for i, parent := range group.parents {
+		if err := rep.recordPromotion(group.volumes[i], parent); err != nil {
 			return err
 		}
 	}
-	if err := installTrees(parents, all); err != nil {
+
+	if err := installTrees(group.parents, group.stores); err != nil {
 		return err
 	}
-	for i, p := range parents {
-		rep.markGone(volumes[i])
-		if err := rep.initPrimary(ctx, p, at, !how.Planned, len(bad) > 0); err != nil {
+
+	for i, parent := range group.parents {
+		rep.markGone(group.volumes[i])
+		if err := group.initPrimary(ctx, parent); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// Revive repairs a volume of which this node is the primary, but which has a complete replica next to it. That happens when the machine
-// is restored from a backup made while it held a replica. If the volume is empty, Revive promotes the replica; its data are old then, and
-// newer replicas refuse to follow it. If the volume has data, Revive sets the replica aside, since no listing would show it.
-func (rep *Replicator) Revive(ctx context.Context, volume string, how PromoteOptions) error {
-	hollow, hidden := false, false
-	_ = rep.withParent(ctx, volume, func(p *paths.Parent) error { // whoever uses the volume next reports the error
-		status, _, err := statusOf(p)
-		empty := p.IsEmpty(p.Data)
-		hollow, hidden = status == complete && empty, status == complete && !empty
+// checkDamage fails if a replica of the group has damaged files. If the user accepts the damage, it marks the group
+// as damaged and publishes an event instead.
+func (rep *Replicator) checkDamage(ctx context.Context, group *promotion) error {
+	verify := !group.options.Planned // a planned move has just verified the replicas
+	damaged, err := rep.damagedFiles(ctx, group.volumes, verify)
+	if err != nil {
 		return err
-	})
-	if hidden {
-		_, end := rep.cfg.Locks.Acquire(ctx, volume)
-		defer end()
-		return rep.Vacate(ctx, volume)
 	}
-	if !hollow {
+	if len(damaged) == 0 {
 		return nil
 	}
+
+	acceptsDamage := group.options.Damaged
+	if !acceptsDamage {
+		return fmt.Errorf("%w: %s", snapshot.ErrDamaged, quoteFew(damaged))
+	}
+
+	group.damaged = true
+	rep.notify(strings.Join(group.volumes, ", "), api.EventVolumeDamaged,
+		"tasks will use a copy with damaged or missing files: %s", quoteFew(damaged))
+	return nil
+}
+
+// recordPromotion announces that the older snapshots of a replica will be dropped, and saves the promotion time.
+func (rep *Replicator) recordPromotion(name string, parent *paths.Parent) error {
+	if hasCompleteReplica(parent) {
+		rep.notifyHistoryEnds(name, parent)
+	}
+	return updateReplicaState(parent, func(state *replicaState) {
+		state.TakenAt = rep.now()
+	})
+}
+
+// Revive repairs a primary volume that has a complete replica next to it. That happens when the node is restored
+// from a backup that was made while it held the replica.
+func (rep *Replicator) Revive(ctx context.Context, volume string, how PromoteOptions) error {
+	var hasReplica, hasData bool
+	_ = rep.withParent(ctx, volume, func(parent *paths.Parent) error { // the next use of the volume reports any error
+		hasReplica = hasCompleteReplica(parent)
+		hasData = !parent.IsEmpty(parent.Data)
+		return nil
+	})
+	if !hasReplica {
+		return nil
+	}
+
+	if hasData {
+		// Keep the data. Set the replica aside, since no listing would show it here.
+		_, unlock := rep.cfg.Locks.Acquire(ctx, volume)
+		defer unlock()
+		return rep.Vacate(ctx, volume)
+	}
+
+	// Fill the empty volume from the replica. This data is old, so newer replicas will refuse to follow it.
 	if _, err := rep.PromoteWith(ctx, []string{volume}, how); err != nil {
 		return fmt.Errorf("volume %s is empty, possibly because this node was restored to an earlier state, "+
 			"and the local copy cannot be used: %w", volume, err)
@@ -157,81 +208,101 @@ func (rep *Replicator) Revive(ctx context.Context, volume string, how PromoteOpt
 	return nil
 }
 
-// installTrees turns each replica into a plain tree, and installs that as the data directory of its volume. It can be called again after
-// an error.
-func installTrees(parents []*paths.Parent, all []*snapshot.Store) error {
-	var rest []int // the volumes that an earlier call has not installed
-	for i, p := range parents {
-		has, err := p.Content()
+// installTrees turns each replica into a plain tree, and installs the tree as the data directory of its volume.
+// It can be called again after an error.
+func installTrees(parents []*paths.Parent, stores []*snapshot.Store) error {
+	// Build all trees before the first one is installed.
+	var pending []int
+	for i, parent := range parents {
+		content, err := parent.Content()
 		if err != nil {
 			return err
 		}
-		if has == paths.Transferred {
-			continue
+		if content == paths.Transferred {
+			continue // an earlier call has installed the tree
 		}
-		rest = append(rest, i)
-		if !all[i].Detached() {
-			if err := all[i].BuildTree(); err != nil {
-				return err
-			}
+
+		pending = append(pending, i)
+		if stores[i].Detached() {
+			continue // an earlier call has built the tree
 		}
-	}
-	for _, i := range rest {
-		if err := all[i].Detach(); err != nil {
+		if err := stores[i].BuildTree(); err != nil {
 			return err
 		}
-		if err := parents[i].Install(path.Join(parents[i].Sibling(replicaDir), snapshot.DetachedTree)); err != nil {
+	}
+
+	for _, i := range pending {
+		if err := stores[i].Detach(); err != nil {
+			return err
+		}
+		tree := path.Join(parents[i].Sibling(replicaDir), snapshot.DetachedTree)
+		if err := parents[i].Install(tree); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// CheckPromotable returns why the replica of one of the volumes can be neither promoted nor updated: somebody has put data into the
-// volume itself, or its directory is missing. It returns nil if neither is the case.
+// CheckPromotable returns an error if the replica of one of the volumes can be neither promoted nor updated.
+// If several volumes have a problem, it returns the last one.
 func (rep *Replicator) CheckPromotable(ctx context.Context, volumes []string) (why error) {
+	var lastErr error
 	for _, name := range volumes {
-		err := rep.withParent(ctx, name, func(p *paths.Parent) error {
-			if status, _, _ := statusOf(p); status == complete && !p.IsEmpty(p.Data) {
-				why = foreignDataError(errHidden, p)
-			}
-			return nil
-		})
-		if errors.Is(err, runtime.ErrNoDirectory) { // other errors are reported elsewhere
-			why = fmt.Errorf("the directory of %s does not exist on the node: mount its disk", name)
+		if err := rep.checkVolumePromotable(ctx, name); err != nil {
+			lastErr = err
 		}
 	}
-	return why
+	return lastErr
+}
+
+// checkVolumePromotable fails if the directory of a volume is missing, or if data in the volume blocks its replica.
+func (rep *Replicator) checkVolumePromotable(ctx context.Context, name string) error {
+	parent, err := rep.openParent(ctx, name)
+	if err != nil {
+		if errors.Is(err, runtime.ErrNoDirectory) {
+			return fmt.Errorf("the directory of %s does not exist on the node: mount its disk", name)
+		}
+		return nil // other errors are reported elsewhere
+	}
+	defer parent.Close()
+
+	if hasCompleteReplica(parent) && !parent.IsEmpty(parent.Data) {
+		return foreignDataError(errReplicaUnusable, parent)
+	}
+	return nil
 }
 
 // Damaged lists the files in the replicas of the volumes that are missing, have the wrong size, or are known to differ from their
 // checksums. It does not verify the other files.
 func (rep *Replicator) Damaged(ctx context.Context, volumes []string) ([]string, error) {
-	return rep.damaged(ctx, volumes, false)
+	return rep.damagedFiles(ctx, volumes, false)
 }
 
-// Promotion reads at most quickBytes of a volume to verify it, and as much of at most quickNames files to record checksums. More would
+// Promotion limits what it reads of a volume, both to verify it and to record checksums. Reading more would
 // keep the tasks waiting.
 const (
-	quickBytes = 256 << 20
-	quickNames = 20_000
+	maxPromotionBytes = 256 << 20
+	maxPromotionFiles = 20_000
 )
 
 var errLarge = errors.New("the copy is too large to be read now")
 
-// damaged implements [Replicator.Damaged]. With read, it first verifies the replicas of up to quickBytes against their checksums.
-func (rep *Replicator) damaged(ctx context.Context, volumes []string, read bool) (all []string, err error) {
+// damagedFiles lists the files in the replicas that are known to be damaged.
+// If verify is set, it first reads small replicas to discover new damage.
+func (rep *Replicator) damagedFiles(ctx context.Context, volumes []string, verify bool) ([]string, error) {
 	roots, err := rep.openReplicas(ctx, volumes)
+	if err != nil {
+		return nil, err
+	}
 	defer closeRoots(roots)
-	for _, root := range slices.DeleteFunc(slices.Clone(roots), snapshot.Consumed) {
-		if read {
-			_, err := snapshot.Verify(ctx, root, func(_, size int64) error {
-				if size > quickBytes {
-					return errLarge
-				}
-				return nil
-			})
-			if err != nil && !errors.Is(err, errLarge) {
+
+	// A consumed replica has no files left to check.
+	unconsumed := slices.DeleteFunc(slices.Clone(roots), snapshot.Consumed)
+
+	var damaged []string
+	for _, root := range unconsumed {
+		if verify {
+			if err := verifyIfSmall(ctx, root); err != nil {
 				return nil, err
 			}
 		}
@@ -239,48 +310,98 @@ func (rep *Replicator) damaged(ctx context.Context, volumes []string, read bool)
 		if err != nil {
 			return nil, err
 		}
-		all = append(all, names...)
+		damaged = append(damaged, names...)
 	}
-	return all, err
+	return damaged, nil
 }
 
-// initPrimary saves the timeline and lineage of a volume that has just been promoted at the snapshot at, before any task writes. With read
-// it also saves checksums of its files, for later comparisons with diverged replicas. If the data are damaged, the timeline includes
-// no earlier snapshot, so that every other replica sets aside the files that it has intact.
-func (rep *Replicator) initPrimary(ctx context.Context, p *paths.Parent, at time.Time, read, damaged bool) error {
-	var f following
-	if _, err := p.LoadMeta(paths.ReplicaStateFile, &f); err != nil {
-		return err
+// verifyIfSmall verifies a replica against its checksums, unless it is larger than maxPromotionBytes.
+// Any damage is recorded with the replica.
+func verifyIfSmall(ctx context.Context, root *os.Root) error {
+	abortIfLarge := func(_, totalSize int64) error {
+		if totalSize > maxPromotionBytes {
+			return errLarge
+		}
+		return nil
 	}
-	timeline := f.Timeline.Extend(at)
-	if damaged {
-		timeline = ancestry.Timeline(nil).Resume(at.Add(time.Millisecond))
+
+	_, err := snapshot.Verify(ctx, root, abortIfLarge)
+	if errors.Is(err, errLarge) {
+		return nil
 	}
-	moves := f.Lineage
-	if damaged || at.Before(f.LineageAt) {
-		moves = nil
-	}
-	if err := errors.Join(ancestry.SaveTimeline(p, timeline), ancestry.SaveLineage(p, moves)); err != nil || !read {
-		return errors.Join(err, p.RemoveMeta(paths.PromotionFile))
-	}
-	id, err := p.Identity()
+	return err
+}
+
+// initPrimary saves the ancestry of a volume that has just been promoted, before any task writes to it.
+// After a failover, it also saves checksums of the files.
+func (p *promotion) initPrimary(ctx context.Context, parent *paths.Parent) error {
+	state, err := loadReplicaState(parent)
 	if err != nil {
 		return err
 	}
-	return withRoot(p.Root, p.Data, func(data *os.Root) error {
-		room, names := int64(quickBytes), quickNames
-		files, err := dirsync.Checksums(ctx, data, func(_ string, size int64) bool {
-			names--
-			if names < 0 || size > room {
-				return false
-			}
-			room -= size
-			return true
-		})
-		if err != nil {
-			return err
+
+	timeline, lineage := p.ancestryOf(state)
+	err = errors.Join(
+		ancestry.SaveTimeline(parent, timeline),
+		ancestry.SaveLineage(parent, lineage),
+	)
+	if err == nil && !p.options.Planned {
+		return savePromotionChecksums(ctx, parent)
+	}
+
+	// No checksums are saved, so remove those of an earlier promotion.
+	removeErr := parent.RemoveMeta(paths.PromotionFile)
+	return errors.Join(err, removeErr)
+}
+
+// ancestryOf returns the timeline and the lineage that a promoted volume inherits from its replica.
+func (p *promotion) ancestryOf(state replicaState) (ancestry.Timeline, ancestry.Lineage) {
+	if p.damaged {
+		// Start a new timeline just after the snapshot, so that other replicas set their intact files aside.
+		var empty ancestry.Timeline
+		return empty.Resume(p.snapshotTime.Add(time.Millisecond)), nil
+	}
+
+	timeline := state.Timeline.Extend(p.snapshotTime)
+	if p.snapshotTime.Before(state.LineageAt) {
+		return timeline, nil // the saved lineage only applies to later snapshots
+	}
+	return timeline, state.Lineage
+}
+
+// savePromotionChecksums saves checksums of a promoted volume, for later comparisons with diverged replicas.
+// It reads at most maxPromotionFiles files and maxPromotionBytes bytes.
+func savePromotionChecksums(ctx context.Context, parent *paths.Parent) error {
+	identity, err := parent.Identity()
+	if err != nil {
+		return err
+	}
+	data, err := parent.OpenRoot(parent.Data)
+	if err != nil {
+		return err
+	}
+	defer data.Close()
+
+	bytesLeft := int64(maxPromotionBytes)
+	fileCount := 0
+	shouldRead := func(_ string, size int64) bool {
+		fileCount++
+		if fileCount > maxPromotionFiles || size > bytesLeft {
+			return false
 		}
-		maps.DeleteFunc(files, func(_ string, item dirsync.Item) bool { return item.Sum == 0 && item.Link == "" })
-		return p.SaveMeta(paths.PromotionFile, taken{id, files})
-	})
+		bytesLeft -= size
+		return true
+	}
+	files, err := dirsync.Checksums(ctx, data, shouldRead)
+	if err != nil {
+		return err
+	}
+
+	// An item with neither a checksum nor a link target cannot be compared.
+	for name, item := range files {
+		if item.Sum == 0 && item.Link == "" {
+			delete(files, name)
+		}
+	}
+	return parent.SaveMeta(paths.PromotionFile, promotionChecksums{Identity: identity, Files: files})
 }

@@ -23,13 +23,14 @@ import (
 const replicaDir = paths.ReplicaDir
 
 // serve handles the stream on which a primary replicates one volume group to this node.
-func (rep *Replicator) serve(ctx context.Context, s *p2p.Stream) error {
-	primary, ok := rep.cfg.Tunnel.NodeOf(s)
+func (rep *Replicator) serve(ctx context.Context, conn *p2p.Stream) error {
+	primary, ok := rep.cfg.Tunnel.NodeOf(conn)
 	if !ok {
 		return errors.New("volume transfers require a data connection from a node")
 	}
-	in := stream.NewDecoder(s.Stream)
-	out := gob.NewEncoder(s.Stream)
+
+	in := stream.NewDecoder(conn.Stream)
+	out := gob.NewEncoder(conn.Stream)
 	var first message
 	if err := in.Decode(&first); err != nil {
 		return err
@@ -37,57 +38,67 @@ func (rep *Replicator) serve(ctx context.Context, s *p2p.Stream) error {
 	if !isValidGroup(first.Volumes) || len(first.Dirs) != len(first.Volumes) {
 		return out.Encode(reply{Error: "these volumes cannot be copied together"})
 	}
-	ctx, end := rep.lockVolumes(ctx, first.Volumes)
-	defer end()
-	defer context.AfterFunc(ctx, func() { _ = s.Reset() })()
+
+	// Lock the volumes, and reset the stream if another operation preempts a lock.
+	ctx, unlock := rep.lockVolumes(ctx, first.Volumes)
+	defer unlock()
+	cancelReset := context.AfterFunc(ctx, func() { _ = conn.Reset() })
+	defer cancelReset()
+
 	stopKeepalive := startKeepalive(out)
-	r, has, err := rep.receive(ctx, first, primary)
+	stores, response, err := rep.handleFirstMessage(ctx, first, primary)
 	stopKeepalive()
 	if err != nil {
-		return out.Encode(reply{Error: err.Error(), Refused: errors.Is(err, errForeign), Newer: errors.Is(err, ErrNewer)})
+		return out.Encode(reply{
+			Error:   err.Error(),
+			Refused: errors.Is(err, errForeign),
+			Newer:   errors.Is(err, ErrNewer),
+		})
 	}
-	defer closeAll(r)
-	has.Clock = rep.now().UnixNano()
-	if err := out.Encode(has); err != nil {
+	defer closeStores(stores)
+
+	response.Clock = rep.now().UnixNano()
+	if err := out.Encode(response); err != nil {
 		return err
 	}
-	f := &follower{rep, first, map[string]string{}, map[string]string{}}
-	return rep.receiveDeltas(r, in, out, func(m message) error {
-		for _, name := range first.Volumes {
-			if _, err := rep.accepts(name, primary); err != nil {
-				return err
-			}
-		}
-		if err := f.checkPromotable(); err != nil {
-			return err
-		}
-		if err := prepare(r, m); err != nil {
-			return err
-		}
-		return f.recordFollowing(ctx, time.Unix(0, m.At))
+
+	replicas := &follower{
+		Replicator: rep,
+		first:      first,
+		tenures:    map[string]string{},
+		dirs:       map[string]string{},
+	}
+	return rep.receiveDeltas(stores, in, out, func(msg message) error {
+		return replicas.acceptSnapshot(ctx, primary, stores, msg)
 	})
 }
 
 // keepaliveInterval is how often a node that is still working on a request says so.
 var keepaliveInterval = stream.IdleTimeout / 20
 
-// startKeepalive sends a reply with Busy every keepaliveInterval, until end is called. The caller must not use out before that.
-func startKeepalive(out *gob.Encoder) (end func()) {
-	over, ended := make(chan struct{}), make(chan struct{})
+// startKeepalive sends a Busy reply every keepaliveInterval. The caller must call stop before it uses out again.
+func startKeepalive(out *gob.Encoder) (stop func()) {
+	quit := make(chan struct{})
+	done := make(chan struct{})
 	go func() {
-		defer close(ended)
-		ticks := time.NewTicker(keepaliveInterval)
-		defer ticks.Stop()
+		defer close(done)
+		ticker := time.NewTicker(keepaliveInterval)
+		defer ticker.Stop()
+
 		for {
 			select {
-			case <-over:
+			case <-quit:
 				return
-			case <-ticks.C:
+			case <-ticker.C:
 				_ = out.Encode(reply{Busy: true}) // after an error, sending the real reply fails too
 			}
 		}
 	}()
-	return func() { close(over); <-ended }
+
+	return func() {
+		close(quit)
+		<-done
+	}
 }
 
 // accepts returns the incarnation of a volume if this node should hold a replica of it for that primary, and an error otherwise.
@@ -99,153 +110,234 @@ func (rep *Replicator) accepts(name string, primary peer.ID) (incarnation int64,
 	return incarnation, nil
 }
 
-// lockVolumes acquires the locks of several volumes, in the given order. The returned context ends when one of them is preempted.
-func (rep *Replicator) lockVolumes(ctx context.Context, volumes []string) (own context.Context, end func()) {
-	var ends []func()
+// lockVolumes locks several volumes in the given order. It returns a context that ends when one of the locks is
+// preempted, and a function that releases all locks.
+func (rep *Replicator) lockVolumes(ctx context.Context, volumes []string) (context.Context, func()) {
+	var unlocks []func()
 	for _, name := range volumes {
-		ctx, end = rep.cfg.Locks.Acquire(ctx, name)
-		ends = append(ends, end)
+		var unlock func()
+		ctx, unlock = rep.cfg.Locks.Acquire(ctx, name) // each context derives from the previous one
+		unlocks = append(unlocks, unlock)
 	}
-	return ctx, func() {
-		for _, end := range ends {
-			end()
+
+	unlockAll := func() {
+		for _, unlock := range unlocks {
+			unlock()
 		}
 	}
+	return ctx, unlockAll
 }
 
-func closeAll(all []*snapshot.Store) {
+func closeStores(all []*snapshot.Store) {
 	for _, s := range all {
 		_ = s.Close()
 	}
 }
 
-// receive handles a primary's first message: it opens or creates the replicas, checks that they may follow the primary, and returns them
-// with the reply that describes them. The caller must close the stores unless there is an error.
-func (rep *Replicator) receive(ctx context.Context, m message, primary peer.ID) (all []*snapshot.Store, has reply, err error) {
-	for _, job := range m.Jobs {
+// handleFirstMessage opens or creates the replicas for a primary, and checks that they may follow it.
+// It returns their stores, which the caller must close, and the reply that describes them.
+func (rep *Replicator) handleFirstMessage(
+	ctx context.Context, first message, primary peer.ID,
+) (_ []*snapshot.Store, _ reply, retErr error) {
+	for _, job := range first.Jobs {
 		if err := rep.cfg.Prepare(ctx, job); err != nil {
-			return nil, has, err
+			return nil, reply{}, err
 		}
+	}
+
+	stores, response, err := rep.openStores(ctx, first, primary)
+	if err != nil {
+		return nil, reply{}, err
 	}
 	defer func() {
-		if err != nil {
-			closeAll(all)
+		if retErr != nil {
+			closeStores(stores)
 		}
 	}()
-	for i, name := range m.Volumes {
-		p, made, err := rep.prepareVolume(ctx, api.NamedVolume(name, m.Dirs[i]), primary, m.lineage(i))
-		if err != nil {
-			return all, has, err
-		}
-		has.Made, has.Free = append(has.Made, made), dirsync.FreeBytes(p.Root)
-		s, err := openStore(p, ctx.Err)
-		_ = p.Close()
-		if err != nil {
-			return all, has, err
-		}
-		s.Notify = rep.historyNotifier(name)
-		all = append(all, s)
+
+	if err := rep.commitOrAbort(stores); err != nil {
+		return nil, reply{}, err
 	}
-	if err := rep.commitOrAbort(all); err != nil {
-		return all, has, err
+	if err := rep.admit(ctx, first, primary, stores); err != nil {
+		return nil, reply{}, err
 	}
-	if err := rep.admit(ctx, m, primary, all); err != nil {
-		return all, has, err
+	if err := response.describeAll(stores, first.Version); err != nil {
+		return nil, reply{}, err
 	}
-	for _, s := range all {
-		if err := has.describe(s, m.Version); err != nil {
-			return all, has, err
-		}
-	}
-	at, err := snapshot.TimeOfStores(all) // only now: describe may have found an index damaged, and then there is no snapshot
-	if err == nil && !at.IsZero() {
-		has.At = at.UnixNano()
-	}
-	return all, has, err
+	return stores, response, nil
 }
 
-// describe adds the state of one replica to the first reply, in a form that a primary with that protocol version understands.
-func (r *reply) describe(s *snapshot.Store, primary int) error {
-	state, err := s.SparseState()
+// openStores opens or creates the replica of each volume in the first message.
+// It also returns a partial reply, with the incarnations of the volumes and the free disk space.
+func (rep *Replicator) openStores(ctx context.Context, first message, primary peer.ID) ([]*snapshot.Store, reply, error) {
+	var stores []*snapshot.Store
+	var response reply
+	for i, name := range first.Volumes {
+		spec := api.NamedVolume(name, first.Dirs[i])
+		parent, incarnation, err := rep.prepareVolume(ctx, spec, primary, first.lineage(i))
+		if err != nil {
+			closeStores(stores)
+			return nil, reply{}, err
+		}
+		response.Made = append(response.Made, incarnation)
+		response.Free = dirsync.FreeBytes(parent.Root)
+
+		store, err := openStore(parent, ctx.Err)
+		_ = parent.Close()
+		if err != nil {
+			closeStores(stores)
+			return nil, reply{}, err
+		}
+		store.Notify = rep.historyNotifier(name)
+		stores = append(stores, store)
+	}
+	return stores, response, nil
+}
+
+// describeAll adds the state and the snapshot time of the replicas to the first reply.
+func (r *reply) describeAll(stores []*snapshot.Store, primaryVersion int) error {
+	for _, store := range stores {
+		if err := r.describe(store, primaryVersion); err != nil {
+			return err
+		}
+	}
+
+	// Read the time last: if describe has found a damaged index, there is no snapshot any more.
+	snapshotTime, err := snapshot.TimeOfStores(stores)
 	if err != nil {
 		return err
 	}
-	if primary == 0 {
+	if !snapshotTime.IsZero() {
+		r.At = snapshotTime.UnixNano()
+	}
+	return nil
+}
+
+// describe adds the state of one replica to the first reply, in the form that the primary's protocol version needs.
+func (r *reply) describe(store *snapshot.Store, primaryVersion int) error {
+	state, err := store.SparseState()
+	if err != nil {
+		return err
+	}
+	if primaryVersion == 0 { // this version supports neither sparse states nor names
 		r.Has = append(r.Has, state.Dense())
 		return nil
 	}
-	names, err := s.Names()
+
+	names, err := store.Names()
+	if err != nil {
+		return err
+	}
 	r.Version = version
 	r.Has = append(r.Has, state)
 	r.Names = append(r.Names, names)
-	return err
+	return nil
 }
 
-func openStore(p *paths.Parent, alive func() error) (*snapshot.Store, error) {
-	dir := p.Sibling(replicaDir)
-	if err := p.Mkdir(dir, 0o700); err != nil && !errors.Is(err, fs.ErrExist) {
+// openStore opens the replica next to a volume, and creates its directory if that is missing.
+func openStore(parent *paths.Parent, checkCancelled func() error) (*snapshot.Store, error) {
+	dir := parent.Sibling(replicaDir)
+	if err := parent.Mkdir(dir, 0o700); err != nil && !errors.Is(err, fs.ErrExist) {
 		return nil, err
 	}
-	root, err := p.OpenRoot(dir)
+	root, err := parent.OpenRoot(dir)
 	if err != nil {
 		return nil, err
 	}
-	s, err := snapshot.Open(root, alive)
+
+	store, err := snapshot.Open(root, checkCancelled)
 	if err != nil {
 		_ = root.Close()
 	}
-	return s, err
+	return store, err
 }
 
-// receiveDeltas stores the steps that the primary sends, until the stream ends or fails. For each message that ends a delta it calls
-// prepare, replies, and then commits the snapshot.
-func (rep *Replicator) receiveDeltas(all []*snapshot.Store, in *stream.Decoder, out *gob.Encoder, prepare func(message) error) error {
-	var failure error // kept until the end of the delta, since the primary reads no reply before
-	var data []byte   // a buffer that all steps reuse
-	ahead := nameBatches{}
+// receiveDeltas receives one delta after another, until the stream ends or fails.
+// For each delta it calls prepare, replies to the primary, and commits the snapshot.
+func (rep *Replicator) receiveDeltas(
+	stores []*snapshot.Store, in *stream.Decoder, out *gob.Encoder, prepare func(message) error,
+) error {
+	deltas := deltaReader{in: in, stores: stores, batches: nameBatches{}}
 	for {
-		m := message{Step: dirsync.Step{Data: data[:0]}}
-		if err := in.Decode(&m); err != nil {
+		end, err := deltas.readDelta()
+		if err != nil {
 			return err
 		}
-		data = m.Step.Data
-		named := 0
-		switch {
-		case !m.fits(len(all)):
-			return errors.New("received a message for an unknown volume")
-		case m.Part != nil:
-			ahead.add(m.Volume, m.Part)
-			continue
-		case m.At == 0:
-			if failure == nil {
-				failure = all[m.Volume].Add(m.Step)
-			}
-			continue
-		case failure == nil:
-			stopKeepalive := startKeepalive(out) // saving the old blocks for the history may take long
-			named = ahead.complete(m.Names)
-			failure, m.Names = prepare(m), nil
-			stopKeepalive()
+		if deltas.storeErr != nil {
+			return rep.replyWithError(out, deltas.storeErr)
 		}
-		r := reply{Clock: rep.now().UnixNano()}
-		if failure != nil {
-			r.Error = failure.Error()
+
+		stopKeepalive := startKeepalive(out) // saving the old blocks for the history may take long
+		nameCount := deltas.batches.complete(end.Names)
+		err = prepare(*end)
+		stopKeepalive()
+		if err != nil {
+			return rep.replyWithError(out, err)
 		}
-		if err := out.Encode(r); err != nil || failure != nil {
+
+		// The prepared snapshot is already durable, so the reply need not wait for the commit.
+		if err := out.Encode(reply{Clock: rep.now().UnixNano()}); err != nil {
 			return err
 		}
-		if err := rep.commitOrAbort(all); err != nil { // after the reply, since the prepared snapshot is already durable
+		if err := rep.commitOrAbort(stores); err != nil {
 			return err
 		}
-		releaseMemory(named)
+
+		end.Names = nil // lets the entries be garbage collected
+		releaseMemory(nameCount)
 	}
 }
 
-// fits reports whether m is about one of n volumes, and each list that it has is for all n.
-func (m message) fits(n int) bool {
-	namesFit := m.Names == nil || len(m.Names) == n
-	changesFit := m.Changes == nil || len(m.Changes) == n
-	return 0 <= m.Volume && m.Volume < n && namesFit && changesFit
+// replyWithError reports to the primary that a delta has failed.
+func (rep *Replicator) replyWithError(out *gob.Encoder, failure error) error {
+	return out.Encode(reply{Clock: rep.now().UnixNano(), Error: failure.Error()})
+}
+
+// deltaReader reads the deltas that a primary sends into the stores of a volume group.
+type deltaReader struct {
+	in       *stream.Decoder
+	stores   []*snapshot.Store
+	batches  nameBatches
+	buffer   []byte // reused for the data of all steps
+	storeErr error  // the first failure to store a step
+}
+
+// readDelta stores the steps and the batches of entries of one delta, and returns the message that ends the delta.
+func (d *deltaReader) readDelta() (*message, error) {
+	for {
+		msg := &message{Step: dirsync.Step{Data: d.buffer[:0]}}
+		if err := d.in.Decode(msg); err != nil {
+			return nil, err
+		}
+		d.buffer = msg.Step.Data // reuse the buffer for the next message
+		if !msg.isValidFor(len(d.stores)) {
+			return nil, errors.New("received a message for an unknown volume")
+		}
+
+		if msg.Part != nil {
+			d.batches.add(msg.Volume, msg.Part)
+			continue
+		}
+		if msg.At != 0 { // only the last message has a snapshot time
+			return msg, nil
+		}
+
+		// Keep reading after a failure, since the primary reads no reply before the end of the delta.
+		if d.storeErr == nil {
+			d.storeErr = d.stores[msg.Volume].Add(msg.Step)
+		}
+	}
+}
+
+// isValidFor reports whether the volume index and the lists of the message fit a group of the given size.
+func (m message) isValidFor(volumeCount int) bool {
+	if m.Names != nil && len(m.Names) != volumeCount {
+		return false
+	}
+	if m.Changes != nil && len(m.Changes) != volumeCount {
+		return false
+	}
+	return m.Volume >= 0 && m.Volume < volumeCount
 }
 
 // commitOrAbort calls [snapshot.CommitOrAbort] while no view is being created.
@@ -255,18 +347,18 @@ func (rep *Replicator) commitOrAbort(all []*snapshot.Store) error {
 	return snapshot.CommitOrAbort(all)
 }
 
-// prepare prepares the snapshot that m ends in each replica. When it returns, the deltas are durable.
-func prepare(all []*snapshot.Store, m message) error {
-	at := time.Unix(0, m.At).UTC()
-	for i, s := range all {
+// prepareSnapshot makes the received delta of each replica durable. msg is the last message of the delta.
+func prepareSnapshot(stores []*snapshot.Store, msg message) error {
+	snapshotTime := time.Unix(0, msg.At).UTC()
+	for i, store := range stores {
 		var err error
 		switch {
-		case m.Names != nil:
-			err = s.Prepare(at, m.Names[i])
-		case m.Changes != nil:
-			err = s.PrepareChange(at, m.Changes[i])
+		case msg.Names != nil:
+			err = store.Prepare(snapshotTime, msg.Names[i])
+		case msg.Changes != nil:
+			err = store.PrepareChange(snapshotTime, msg.Changes[i])
 		default:
-			err = s.MarkUnchanged(at)
+			err = store.MarkUnchanged(snapshotTime)
 		}
 		if err != nil {
 			return err
@@ -294,23 +386,27 @@ func closeRoots(roots []*os.Root) {
 	}
 }
 
+// replicaRoot opens the replica directory of a volume. It returns nil without an error if the volume is missing,
+// contains foreign data, or has no replica.
 func (rep *Replicator) replicaRoot(ctx context.Context, name string) (*os.Root, error) {
-	files, err := rep.cfg.Engine.VolumeFiles(ctx, name)
+	parent, err := rep.openParent(ctx, name)
 	if errors.Is(err, runtime.ErrNoVolume) {
 		return nil, nil
 	}
 	if err != nil {
 		return nil, err
 	}
-	p, err := paths.Open(files.Dir)
+	defer parent.Close()
+
+	content, err := parent.Content()
 	if err != nil {
 		return nil, err
 	}
-	defer p.Close()
-	if has, err := p.Content(); err != nil || has == paths.Foreign {
-		return nil, err
+	if content == paths.Foreign {
+		return nil, nil
 	}
-	root, err := p.OpenRoot(p.Sibling(replicaDir))
+
+	root, err := parent.OpenRoot(parent.Sibling(replicaDir))
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
 	}

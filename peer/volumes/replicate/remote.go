@@ -24,15 +24,15 @@ const (
 // remote is the primary's state for one node that has or gets replicas of a volume group. It first catches up in a goroutine, which owns
 // the remote until it closes caughtUp. The next update then merges its sources into those of the group, and it is in sync.
 type remote struct {
-	caughtUp chan struct{}          // closed when little is left to send, or after an error
-	detail   atomic.Pointer[string] // the progress of catching up, for users
-	cancel   context.CancelFunc
-	now      func() time.Time // this node's wall clock
-	began    time.Time        // when this node began to connect
+	caughtUp    chan struct{}          // closed when little is left to send, or after an error
+	detail      atomic.Pointer[string] // the progress of catching up, for users
+	cancel      context.CancelFunc
+	now         func() time.Time // this node's wall clock
+	connectedAt time.Time        // when this node began to connect
 
 	client       *stream.Client
 	compressor   dirsync.Compressor
-	made         []int64           // for each volume, the incarnation with which the node's engine has labelled it
+	incarnations []int64           // for each volume, the incarnation with which the node's engine has labelled it
 	snapshotTime time.Time         // the snapshot time of the node's replicas when it connected
 	sources      []*dirsync.Source // its own sources while it catches up; nil once it is in sync
 	ids          []*dirsync.IDMap  // for each volume, maps the primary's file IDs to those of the replica
@@ -43,26 +43,41 @@ type remote struct {
 }
 
 // connect returns a remote for a node, and starts a goroutine that connects to it and lets its replicas catch up.
-func (g *volumeGroup) connect(to peer.ID, u Update) *remote {
-	r := &remote{now: g.now, began: time.Now(), caughtUp: make(chan struct{})}
+func (g *volumeGroup) connect(to peer.ID, request Update) *remote {
 	ctx, cancel := context.WithCancel(g.ctx)
-	r.cancel = cancel
-	first := message{Volumes: g.names, Jobs: u.Jobs, Version: version}
-	for _, v := range g.volumes {
-		first.Dirs, first.Timelines = append(first.Dirs, v.dir), append(first.Timelines, v.timeline)
-		first.Lineages = append(first.Lineages, v.lineage)
+	node := &remote{
+		now:         g.now,
+		connectedAt: time.Now(),
+		caughtUp:    make(chan struct{}),
+		cancel:      cancel,
 	}
+	node.setDetail("comparing files")
+
+	// Read the group's state now, since the goroutine does not hold the group's lock.
+	first := g.firstMessage(request.Jobs)
 	volumes := g.volumes
-	r.setDetail("comparing files")
 	go func() {
-		r.err = r.catchUp(ctx, g.cfg, to, first, volumes)
-		close(r.caughtUp)
+		node.err = node.catchUp(ctx, g.cfg, to, first, volumes)
+		close(node.caughtUp)
+
+		// Wake up an update that is waiting for a replica.
 		select {
 		case g.caughtUp <- struct{}{}:
 		default:
 		}
 	}()
-	return r
+	return node
+}
+
+// firstMessage builds the message that describes the group at the start of a connection.
+func (g *volumeGroup) firstMessage(jobs []string) message {
+	first := message{Volumes: g.names, Jobs: jobs, Version: version}
+	for _, volume := range g.volumes {
+		first.Dirs = append(first.Dirs, volume.dir)
+		first.Timelines = append(first.Timelines, volume.timeline)
+		first.Lineages = append(first.Lineages, volume.lineage)
+	}
+	return first
 }
 
 func (r *remote) setDetail(detail string) { r.detail.Store(&detail) }
@@ -77,7 +92,16 @@ func (r *remote) isCaughtUp() bool {
 }
 
 // awaitsMerge reports whether the node has caught up, and is not in sync yet.
-func (r *remote) awaitsMerge() bool { return r.isCaughtUp() && r.err == nil && r.sources != nil }
+func (r *remote) awaitsMerge() bool { return r.isReady() && r.sources != nil }
+
+// isReady reports whether the node has caught up, and has had no error.
+func (r *remote) isReady() bool { return r.isCaughtUp() && r.err == nil }
+
+// hasFailed reports whether an error has stopped the updates of the node.
+func (r *remote) hasFailed() bool { return r.isCaughtUp() && r.err != nil }
+
+// wasInSync reports whether a failed node has answered the first message, and has no sources of its own.
+func (r *remote) wasInSync() bool { return r.sources == nil && r.incarnations != nil }
 
 // staleReason returns why the node's replicas are not current, or nil if they are in sync.
 func (r *remote) staleReason() error {
@@ -94,102 +118,169 @@ func (r *remote) close() {
 }
 
 // catchUp opens the stream, sends the first message, and then sends what the replicas lack until little is left.
-func (r *remote) catchUp(ctx context.Context, cfg Config, to peer.ID, first message, volumes []*volume) (err error) {
-	r.client, err = stream.Open(ctx, cfg.Tunnel, to, replicateProtocol)
+func (r *remote) catchUp(ctx context.Context, cfg Config, to peer.ID, first message, volumes []*volume) error {
+	client, err := stream.Open(ctx, cfg.Tunnel, to, replicateProtocol)
 	if err != nil {
 		return err
 	}
-	context.AfterFunc(ctx, r.client.Close)
-	has, err := r.call(ctx, first)
+	r.client = client
+	context.AfterFunc(ctx, client.Close)
+
+	response, err := r.handshake(ctx, first)
 	if err != nil {
 		return err
 	}
-	if len(has.Has) != len(volumes) || len(has.Made) != len(volumes) || has.Version > 0 && len(has.Names) != len(volumes) {
-		return fmt.Errorf("the node responded for %d of %d volumes", len(has.Has), len(volumes))
-	}
-	r.made, r.snapshotTime = has.Made, time.Unix(0, has.At)
-	if has.Version == 0 && has.At > 0 &&
-		slices.ContainsFunc(first.Timelines, func(t ancestry.Timeline) bool { return !t.Has(r.snapshotTime) }) {
-		return fmt.Errorf("%w, and its node runs an older version of orch that would overwrite this data: upgrade the node", ErrNewer)
-	}
-	empty := !slices.ContainsFunc(has.Has, func(s dirsync.State) bool { return sizeOf(s) > 0 })
-	for i, v := range volumes {
-		s := dirsync.NewStoreSource(v.data, has.Has[i])
-		s.Throttled = true
-		s.Progress = r.progress(ctx, first.Volumes[i], has.Free, empty)
-		var names map[string]dirsync.Entry // nil for protocol version 0: files are then matched by their IDs
-		r.version = has.Version
-		if r.version > 0 {
-			names = has.Names[i]
-		}
-		r.sources, r.ids = append(r.sources, s), append(r.ids, s.Match(names))
-	}
+	r.createSources(ctx, first.Volumes, volumes, response)
+
 	for range maxRounds {
-		began := time.Now()
+		start := time.Now()
 		if err := r.round(); err != nil {
 			return err
 		}
-		if time.Since(began) < shortRound {
+		if time.Since(start) < shortRound {
 			break
 		}
 	}
-	for _, s := range r.sources {
-		s.Progress = nil
+
+	for _, source := range r.sources {
+		source.Progress = nil
 	}
 	return nil
 }
 
-// progress returns the Progress function for catching up one volume. It updates r.detail, and ends the round if the node's free bytes are
-// too few. empty says that the node has no data of any volume of the group; the error is an ErrRefused then.
-func (r *remote) progress(ctx context.Context, name string, free int64, empty bool) func(dirsync.Round) error {
-	return func(now dirsync.Round) error {
-		if now.Read == 0 && now.Allocated-now.Present > free {
-			err := fmt.Errorf("the target disk has only %s free, but volume %s needs %s", api.Bytes(free), name, api.Bytes(now.Allocated))
-			if empty {
-				err = fmt.Errorf("%w: %w", ErrRefused, err)
+// handshake sends the first message, and validates and records the node's reply.
+func (r *remote) handshake(ctx context.Context, first message) (reply, error) {
+	response, err := r.call(ctx, first)
+	if err != nil {
+		return reply{}, err
+	}
+	if !response.coversVolumes(len(first.Volumes)) {
+		return reply{}, fmt.Errorf("the node responded for %d of %d volumes", len(response.Has), len(first.Volumes))
+	}
+	r.incarnations = response.Made
+	r.snapshotTime = time.Unix(0, response.At)
+
+	// A node with protocol version 0 does not check whether its replicas have diverged, so the primary does.
+	hasSnapshot := response.At > 0
+	if response.Version == 0 && hasSnapshot {
+		if err := checkInTimelines(first.Timelines, r.snapshotTime); err != nil {
+			return reply{}, err
+		}
+	}
+
+	r.version = response.Version
+	return response, nil
+}
+
+// checkInTimelines fails with ErrNewer if a timeline lacks the snapshot of a node that runs an older release.
+func checkInTimelines(timelines []ancestry.Timeline, snapshotTime time.Time) error {
+	for _, timeline := range timelines {
+		if !timeline.Has(snapshotTime) {
+			return fmt.Errorf("%w, and its node runs an older version of orch that would overwrite this data: upgrade the node", ErrNewer)
+		}
+	}
+	return nil
+}
+
+// coversVolumes reports whether the lists of a first reply have one element for each volume.
+func (r reply) coversVolumes(count int) bool {
+	if r.Version > 0 && len(r.Names) != count {
+		return false
+	}
+	return len(r.Has) == count && len(r.Made) == count
+}
+
+// createSources creates the node's own source for each volume, from the state that the node has reported.
+func (r *remote) createSources(ctx context.Context, names []string, volumes []*volume, response reply) {
+	states := response.Has
+	nodeIsEmpty := !slices.ContainsFunc(states, containsData)
+
+	for i, volume := range volumes {
+		source := dirsync.NewStoreSource(volume.data, states[i])
+		source.Throttled = true
+		source.Progress = r.progress(ctx, names[i], response.Free, nodeIsEmpty)
+		r.sources = append(r.sources, source)
+
+		// Protocol version 0 reports no entries. Files are then matched by their IDs.
+		var entries map[string]dirsync.Entry
+		if r.version > 0 {
+			entries = response.Names[i]
+		}
+		r.ids = append(r.ids, source.Match(entries))
+	}
+}
+
+// progress returns the Progress callback for catching up one volume.
+// The callback updates r.detail, and aborts the round if the volume does not fit on the node's disk.
+func (r *remote) progress(ctx context.Context, name string, freeBytes int64, nodeIsEmpty bool) func(dirsync.Round) error {
+	return func(round dirsync.Round) error {
+		total := api.Bytes(round.Allocated)
+		missingBytes := round.Allocated - round.Present
+		isStarting := round.Read == 0
+		if isStarting && missingBytes > freeBytes {
+			err := fmt.Errorf("the target disk has only %s free, but volume %s needs %s", api.Bytes(freeBytes), name, total)
+			if nodeIsEmpty { // only a new replica counts as refused
+				return fmt.Errorf("%w: %w", ErrRefused, err)
 			}
 			return err
 		}
-		r.setDetail(fmt.Sprintf("%d%% of %s in %s", min(99, 100*now.Read/max(1, now.Allocated)), api.Bytes(now.Allocated), name))
+
+		percent := 100 * round.Read / max(1, round.Allocated)
+		r.setDetail(fmt.Sprintf("%d%% of %s in %s", min(99, percent), total, name))
 		return ctx.Err()
 	}
 }
 
-func sizeOf(s dirsync.State) (n int64) {
-	for _, e := range s.Entries {
-		n += e.Size
+// containsData reports whether the files of a replica have any content.
+func containsData(state dirsync.State) bool {
+	var size int64
+	for _, entry := range state.Entries {
+		size += entry.Size
 	}
-	return n
+	return size > 0
 }
 
 // round runs one sync round for this node alone, with the remote's own sources.
 func (r *remote) round() error {
-	for i, s := range r.sources {
-		if _, err := s.Round(false, r.send(i)); err != nil {
+	for i, source := range r.sources {
+		if _, err := source.Round(writersRunning, r.stepSender(i)); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// send returns a function that compresses a step of the volume with that index, and sends it to this node.
-func (r *remote) send(volume int) func(dirsync.Step) error {
-	return func(s dirsync.Step) error {
-		return r.client.Send(message{Volume: volume, Step: r.ids[volume].Step(r.compressor.Compress(s))})
+// stepSender returns a function that compresses a step of the volume with that index, and sends it to this node.
+func (r *remote) stepSender(volume int) func(dirsync.Step) error {
+	return func(step dirsync.Step) error {
+		return r.sendStep(volume, r.compressor.Compress(step))
 	}
 }
 
-func (r *remote) call(ctx context.Context, m message) (has reply, err error) {
-	err = r.client.Call(ctx, m, &has)
-	for err == nil && has.Busy {
-		has = reply{}
-		err = r.client.Receive(ctx, &has)
+// sendStep maps the file ID of a step to that of the node's replica, and sends the step.
+func (r *remote) sendStep(volume int, step dirsync.Step) error {
+	return r.client.Send(message{Volume: volume, Step: r.ids[volume].Step(step)})
+}
+
+// call sends a message and waits for the reply, skipping keepalives. It records the clock reading in the reply.
+func (r *remote) call(ctx context.Context, msg message) (reply, error) {
+	var response reply
+	if err := r.client.Call(ctx, msg, &response); err != nil {
+		return response, err
 	}
-	if err != nil {
-		return has, err
+	for response.Busy {
+		response = reply{}
+		if err := r.client.Receive(ctx, &response); err != nil {
+			return response, err
+		}
 	}
-	if has.Clock != 0 {
-		r.clock = clockSample{time.Unix(0, has.Clock), time.Now(), r.now()}
+
+	if response.Clock != 0 {
+		r.clock = clockSample{
+			remote:   time.Unix(0, response.Clock),
+			received: time.Now(),
+			local:    r.now(),
+		}
 	}
-	return has, has.err()
+	return response, response.err()
 }

@@ -170,52 +170,66 @@ type Updated struct {
 	Failed map[peer.ID]error            // the nodes whose replicas are stale or not complete yet, and why
 }
 
-// Update takes a snapshot of a volume group and sends it to the replicas. If no replica is in sync yet, it waits for the initial sync of
-// the first. Further initial syncs that take long go on in the background, and Updated.Failed has their progress.
+// Update takes a snapshot of a volume group and sends it to the replicas. If no replica is in sync yet, it waits for
+// one. Other slow initial syncs continue in the background, and Updated.Failed has their progress.
 func (rep *Replicator) Update(ctx context.Context, u Update) (out Updated, err error) {
-	g, end, err := rep.lockGroup(ctx, u)
+	group, err := rep.lockGroup(ctx, u)
 	if err != nil {
-		return out, err
+		return Updated{}, err
 	}
-	defer end()
+	defer group.unlock()
+
 	if u.Last {
-		if err := g.markTransferred(ctx); err != nil {
-			return out, err
+		if err := group.markTransferred(ctx); err != nil {
+			return Updated{}, err
 		}
 	}
-	g.sent = 0
-	g.awaitReplicas(ctx, u.Progress)
-	out.At, out.Pause, err = g.update(ctx, u)
-	if g.reconnect(u) { // only an update finds out that a stream has ended, as by a reload of the other agent
-		g.awaitReplicas(ctx, u.Progress)
-		if g.needsRepeat() {
-			out.At, out.Pause, err = g.update(ctx, u)
-		}
+
+	group.sent = 0
+	snapshotTime, pause, err := group.updateWithRetry(ctx, u)
+	result := Updated{
+		At:     snapshotTime,
+		Pause:  pause,
+		Sent:   group.sent,
+		Made:   map[peer.ID]map[string]int64{},
+		Failed: map[peer.ID]error{},
 	}
-	out.Sent = g.sent
-	out.Made = map[peer.ID]map[string]int64{}
-	out.Failed = map[peer.ID]error{}
 	for _, id := range u.To {
-		r := g.remotes[id]
-		if r.isCaughtUp() && r.made != nil {
-			out.Made[id] = map[string]int64{}
-			for i, name := range g.names {
-				out.Made[id][name] = r.made[i]
-			}
-		}
-		if why := r.staleReason(); why != nil {
-			out.Failed[id] = why
-		} else if err != nil {
-			out.Failed[id] = err
-		}
+		group.addNodeResult(&result, id, err)
 	}
-	g.dropFailed()
-	return out, err
+
+	group.dropFailed()
+	return result, err
+}
+
+// addNodeResult adds one node to the result of an update: the incarnations of its volumes, and its error if any.
+func (g *volumeGroup) addNodeResult(result *Updated, id peer.ID, updateErr error) {
+	node := g.remotes[id]
+	if node.isCaughtUp() && node.incarnations != nil {
+		incarnations := map[string]int64{}
+		for i, name := range g.names {
+			incarnations[name] = node.incarnations[i]
+		}
+		result.Made[id] = incarnations
+	}
+
+	if nodeErr := node.staleReason(); nodeErr != nil {
+		result.Failed[id] = nodeErr
+	} else if updateErr != nil {
+		result.Failed[id] = updateErr
+	}
 }
 
 // isValidGroup reports whether names can be the volumes of a group: 1 to 256 names, sorted and distinct.
 func isValidGroup(names []string) bool {
-	return len(names) > 0 && len(names) <= 256 && slices.IsSorted(names) && len(slices.Compact(slices.Clone(names))) == len(names)
+	if len(names) == 0 || len(names) > 256 {
+		return false
+	}
+	if !slices.IsSorted(names) {
+		return false
+	}
+	distinct := slices.Compact(slices.Clone(names))
+	return len(distinct) == len(names)
 }
 
 var errClosed = errors.New("this node is stopping")

@@ -19,20 +19,33 @@ import (
 // Snapshots returns the times of the snapshots of a volume that [Replicator.Restore] can restore on this node, the oldest first. It
 // returns none if this node has no complete replica.
 func (rep *Replicator) Snapshots(ctx context.Context, volume string) ([]time.Time, error) {
-	var times []time.Time
-	err := rep.withParent(ctx, volume, func(p *paths.Parent) error {
-		if status, _, err := statusOf(p); status != complete {
-			return err
-		}
-		return withRoot(p.Root, p.Sibling(replicaDir), func(root *os.Root) (err error) {
-			times, err = snapshot.List(root)
-			return err
-		})
-	})
+	parent, err := rep.openParent(ctx, volume)
 	if errors.Is(err, runtime.ErrNoVolume) {
 		return nil, nil
 	}
-	return times, err
+	if err != nil {
+		return nil, err
+	}
+	defer parent.Close()
+
+	status, _, err := statusOf(parent)
+	if err != nil {
+		return nil, err
+	}
+	if status != complete {
+		return nil, nil
+	}
+	return listSnapshots(parent)
+}
+
+// listSnapshots returns the snapshot times of the replica next to a volume, the oldest first.
+func listSnapshots(parent *paths.Parent) ([]time.Time, error) {
+	root, err := parent.OpenRoot(parent.Sibling(replicaDir))
+	if err != nil {
+		return nil, err
+	}
+	defer root.Close()
+	return snapshot.List(root)
 }
 
 // OnSameDisk returns the definition of a volume named as, whose data will be on the same disk as those of the given volume.
@@ -41,68 +54,86 @@ func (rep *Replicator) OnSameDisk(ctx context.Context, volume, as string) (api.V
 	return aside.OnSameDisk(files, as), err
 }
 
-// Restore fills the empty volume named as with the snapshot that this node's replica of volume has for the time at. The replica does not
-// change, and can be updated meanwhile. The caller must have created the new volume as [Replicator.OnSameDisk] defines it.
-func (rep *Replicator) Restore(ctx context.Context, volume, as string, at time.Time) error {
-	ctx, end := rep.cfg.Locks.Acquire(ctx, as)
-	defer end()
-	from, err := rep.cfg.Engine.VolumeFiles(ctx, volume)
+// Restore fills the empty volume newVolume with a snapshot from this node's replica of volume. The replica can be
+// updated meanwhile. The caller must have created newVolume as [Replicator.OnSameDisk] defines it.
+func (rep *Replicator) Restore(ctx context.Context, volume, newVolume string, at time.Time) error {
+	ctx, unlock := rep.cfg.Locks.Acquire(ctx, newVolume)
+	defer unlock()
+
+	sourceFiles, err := rep.cfg.Engine.VolumeFiles(ctx, volume)
 	if err != nil {
 		return err
 	}
-	to, err := rep.cfg.Engine.VolumeFiles(ctx, as)
+	targetFiles, err := rep.cfg.Engine.VolumeFiles(ctx, newVolume)
 	if err != nil {
 		return err
 	}
-	source, err := paths.Open(from.Dir)
+
+	source, err := paths.Open(sourceFiles.Dir)
 	if err != nil {
 		return err
 	}
 	defer source.Close()
-	p, err := paths.Open(to.Dir)
+	target, err := paths.Open(targetFiles.Dir)
 	if err != nil {
 		return err
 	}
-	defer p.Close()
-	has, err := p.Content()
+	defer target.Close()
+
+	content, err := target.Content()
 	if err != nil {
 		return err
 	}
-	if has != paths.Empty || !p.IsEmpty(p.Sibling(replicaDir)) || len(to.Writers) > 0 {
-		return fmt.Errorf("volume %s already contains data or is in use", as)
+	cloneDir := target.Sibling(replicaDir)
+	isEmpty := content == paths.Empty && target.IsEmpty(cloneDir)
+	if !isEmpty || len(targetFiles.Writers) > 0 {
+		return fmt.Errorf("volume %s already contains data or is in use", newVolume)
 	}
-	err = restoreInto(ctx, p, source, at)
-	return errors.Join(err, erase.Tree(erase.Scratch, p.Root, p.Sibling(replicaDir)))
+
+	restoreErr := restoreInto(ctx, target, source, at)
+	cleanupErr := erase.Tree(erase.Scratch, target.Root, cloneDir)
+	return errors.Join(restoreErr, cleanupErr)
 }
 
-// restoreInto clones the replica in source next to the empty volume in p, rolls the clone back to the snapshot at, and installs it as the
-// volume's data.
-func restoreInto(ctx context.Context, p, source *paths.Parent, at time.Time) error {
-	dir := p.Sibling(replicaDir)
-	if err := errors.Join(erase.Tree(erase.Scratch, p.Root, dir), p.Mkdir(dir, 0o700)); err != nil {
+// restoreInto clones the source's replica, rolls the clone back to a snapshot, and installs it as the target's data.
+func restoreInto(ctx context.Context, target, source *paths.Parent, snapshotTime time.Time) error {
+	if err := cloneReplica(ctx, target, source); err != nil {
 		return err
 	}
-	original := filepath.Join(source.Name(), source.Sibling(replicaDir))
-	err := paths.InCommonRoot(original, filepath.Join(p.Name(), dir), func(above *os.Root, from, to string) error {
-		return snapshot.Clone(ctx, above, from, to)
+	clone, err := openStore(target, ctx.Err)
+	if err != nil {
+		return err
+	}
+	defer clone.Close()
+
+	stores := []*snapshot.Store{clone}
+	if err := snapshot.CommitOrAbort(stores); err != nil {
+		return err
+	}
+	if err := clone.Rollback(snapshotTime); err != nil {
+		return err
+	}
+
+	if err := installTrees([]*paths.Parent{target}, stores); err != nil {
+		return err
+	}
+	return target.MarkForeign()
+}
+
+// cloneReplica replaces the replica directory of the target with a clone of the source's replica.
+func cloneReplica(ctx context.Context, target, source *paths.Parent) error {
+	dir := target.Sibling(replicaDir)
+	err := errors.Join(
+		erase.Tree(erase.Scratch, target.Root, dir),
+		target.Mkdir(dir, 0o700),
+	)
+	if err != nil {
+		return err
+	}
+
+	sourcePath := filepath.Join(source.Name(), source.Sibling(replicaDir))
+	targetPath := filepath.Join(target.Name(), dir)
+	return paths.InCommonRoot(sourcePath, targetPath, func(root *os.Root, from, to string) error {
+		return snapshot.Clone(ctx, root, from, to)
 	})
-	if err != nil {
-		return err
-	}
-	s, err := openStore(p, ctx.Err)
-	if err != nil {
-		return err
-	}
-	all := []*snapshot.Store{s}
-	defer closeAll(all)
-	if err := snapshot.CommitOrAbort(all); err != nil {
-		return err
-	}
-	if err := s.Rollback(at); err != nil {
-		return err
-	}
-	if err := installTrees([]*paths.Parent{p}, all); err != nil {
-		return err
-	}
-	return p.MarkForeign()
 }

@@ -3,7 +3,6 @@ package replicate
 import (
 	"context"
 	"errors"
-	"slices"
 	"sync"
 	"time"
 
@@ -13,13 +12,19 @@ import (
 // joinTime is how long after connecting to a node an update waits for it to catch up. One that needs longer gets the next snapshot.
 var joinTime = 5 * time.Second
 
+// Values for the first argument of [dirsync.Source.Round].
+const (
+	writersRunning = false
+	writersStopped = true
+)
+
 // awaitReplicas waits for the nodes that the next snapshot should reach: for the first one, and for each other one during its joinTime.
 func (g *volumeGroup) awaitReplicas(ctx context.Context, progress func(string)) {
 	g.awaitFirstReplica(ctx, progress)
 	for _, r := range g.remotes {
 		select {
 		case <-r.caughtUp:
-		case <-time.After(joinTime - time.Since(r.began)):
+		case <-time.After(joinTime - time.Since(r.connectedAt)):
 		case <-ctx.Done():
 		}
 	}
@@ -35,108 +40,192 @@ func (g *volumeGroup) needsRepeat() bool {
 	return len(g.inSync()) == 0
 }
 
-// awaitFirstReplica returns at once if a replica is in sync. Otherwise it waits until one node has caught up, and then half as long again
-// for the others. Unless progress is nil, it calls that twice a second.
+// awaitFirstReplica waits until a node has caught up, and then gives the other nodes a grace period.
+// It returns at once if a replica is already in sync. progress is optional, and is called twice a second.
 func (g *volumeGroup) awaitFirstReplica(ctx context.Context, progress func(string)) {
-	began := time.Now()
-	ticks := time.NewTicker(500 * time.Millisecond)
-	defer ticks.Stop()
-	var late <-chan time.Time
-	for g.sources == nil {
-		var coming, near *remote
-		for _, r := range g.remotes {
-			if !r.isCaughtUp() {
-				coming = r
-			} else if r.err == nil {
-				near = r
-			}
-		}
-		if coming == nil {
+	if g.sources != nil { // shared sources exist once a replica is in sync
+		return
+	}
+
+	start := time.Now()
+	ticker := time.NewTicker(500 * time.Millisecond)
+	defer ticker.Stop()
+
+	var graceOver <-chan time.Time // nil until the first node has caught up
+	for {
+		pending, anyReady := g.catchUpStatus()
+		if pending == nil {
 			return
 		}
-		if near != nil && late == nil {
-			late = time.After(time.Since(began)/2 + time.Second)
+		if anyReady && graceOver == nil {
+			gracePeriod := time.Since(start)/2 + time.Second
+			graceOver = time.After(gracePeriod)
 		}
+
 		select {
 		case <-g.caughtUp:
-		case <-late:
+		// Check the nodes again.
+		case <-graceOver:
 			return
 		case <-ctx.Done():
 			return
-		case <-ticks.C:
+		case <-ticker.C:
 			if progress != nil {
-				progress(*coming.detail.Load())
+				progress(*pending.detail.Load())
 			}
 		}
 	}
 }
 
-// inSync lists the remotes that have caught up, have not failed, and are served by the group's shared sources.
-func (g *volumeGroup) inSync() (out []*remote) {
-	for _, r := range g.remotes {
-		if r.isCaughtUp() && r.err == nil && r.sources == nil {
-			out = append(out, r)
+// catchUpStatus returns one of the nodes that are still catching up, or nil, and whether any node has succeeded.
+func (g *volumeGroup) catchUpStatus() (pending *remote, anyReady bool) {
+	for _, node := range g.remotes {
+		if !node.isCaughtUp() {
+			pending = node
+		} else if node.err == nil {
+			anyReady = true
 		}
 	}
-	return out
+	return pending, anyReady
 }
 
-// update takes one snapshot, and sends it to all nodes that have caught up. It returns the time of the last confirmed snapshot, and how
-// long the containers were frozen.
-func (g *volumeGroup) update(ctx context.Context, u Update) (at time.Time, pause time.Duration, err error) {
-	at = g.nextSnapshotTime()
-	if why := g.backoff.blocked(time.Now(), u.MaxPause); why != nil && !u.Last {
-		return g.snapshotTime, 0, why
+// inSync lists the remotes that have caught up, have not failed, and are served by the group's shared sources.
+func (g *volumeGroup) inSync() []*remote {
+	var nodes []*remote
+	for _, node := range g.remotes {
+		if node.isReady() && node.sources == nil {
+			nodes = append(nodes, node)
+		}
 	}
-	var watched watchers
-	defer watched.close()
-	if err = g.precopy(ctx, u.Last, &watched); err != nil {
+	return nodes
+}
+
+// updateWithRetry runs an update. If connections turn out to be broken, it reconnects and repeats the update once.
+func (g *volumeGroup) updateWithRetry(ctx context.Context, request Update) (time.Time, time.Duration, error) {
+	g.awaitReplicas(ctx, request.Progress)
+	snapshotTime, pause, err := g.update(ctx, request)
+
+	// Only an update finds out that a stream has ended, for example after a reload of the other agent.
+	reconnected := g.reconnect(request)
+	if reconnected {
+		g.awaitReplicas(ctx, request.Progress)
+		if g.needsRepeat() {
+			return g.update(ctx, request)
+		}
+	}
+	return snapshotTime, pause, err
+}
+
+// update takes one snapshot, and sends it to all nodes that have caught up.
+// It returns the time of the last confirmed snapshot, and how long the containers were frozen.
+func (g *volumeGroup) update(ctx context.Context, request Update) (time.Time, time.Duration, error) {
+	startTime := g.nextSnapshotTime()
+	if request.Last {
+		return g.updateStopped(ctx, request)
+	}
+	if err := g.backoff.blocked(time.Now(), request.MaxPause); err != nil {
 		return g.snapshotTime, 0, err
 	}
-	if len(g.inSync()) == 0 {
+
+	var watched watchers
+	defer watched.close()
+	if err := g.precopy(ctx, &watched); err != nil {
+		return g.snapshotTime, 0, err
+	}
+	if len(g.inSync()) == 0 { // no node can receive the snapshot
 		g.sources = nil
 		return time.Time{}, 0, nil
 	}
-	if !g.dirty && !u.Last {
-		g.commit(ctx, at, func(*remote) message { return message{} })
-		return g.finishUpdate(at), 0, nil
+	if g.dirty {
+		return g.sendSnapshot(ctx, request, watched)
 	}
-	found, at, pause, err := g.finalPass(ctx, u, watched)
-	if g.backoff.record(time.Now(), u.MaxPause, err) {
-		for _, r := range g.inSync() {
-			r.err = err // disconnect it: its pending delta would grow with each attempt
-		}
-	}
-	for i, steps := range found { // even after an error, since the sources count these steps as sent
-		for _, s := range steps {
-			_ = g.send(i)(s)
-		}
-	}
-	if err != nil {
-		return g.snapshotTime, pause, err
-	}
-	fresh := slices.ContainsFunc(g.inSync(), func(r *remote) bool { return !r.hasNames })
-	g.commit(ctx, at, g.namesMessage())
-	if fresh {
-		releaseMemory(g.countNames())
-	}
-	return g.finishUpdate(at), pause, nil
+
+	// Nothing has changed, so advance the snapshot time without freezing the containers.
+	emptyMessage := func(*remote) message { return message{} }
+	g.commit(ctx, startTime, emptyMessage)
+	return g.finishUpdate(startTime), 0, nil
 }
 
-// precopy sends the changes that can be found while programs still write, and brings the nodes that have caught up in sync. It leaves in
-// watched the watchers that have seen all changes since then.
-func (g *volumeGroup) precopy(ctx context.Context, last bool, watched *watchers) error {
-	if last { // the tasks have stopped, so the final pass sends everything
-		return g.mergeCaughtUp(ctx)
+// updateStopped is update after the tasks have stopped. It needs no precopy, since the final pass sends everything.
+func (g *volumeGroup) updateStopped(ctx context.Context, request Update) (time.Time, time.Duration, error) {
+	if err := g.mergeCaughtUp(ctx); err != nil {
+		return g.snapshotTime, 0, err
 	}
-	for range 2 { // try once more if the watchers overflow: the burst may be over
+	if len(g.inSync()) == 0 { // no node can receive the snapshot
+		g.sources = nil
+		return time.Time{}, 0, nil
+	}
+	return g.sendSnapshot(ctx, request, watchers{})
+}
+
+// sendSnapshot runs the final pass, sends its changes, and commits the snapshot on the nodes that are in sync.
+// It returns the time of the last confirmed snapshot, and how long the containers were frozen.
+func (g *volumeGroup) sendSnapshot(ctx context.Context, request Update, watched watchers) (time.Time, time.Duration, error) {
+	pass, passErr := g.finalPass(ctx, request, watched)
+	shouldReconnect := g.backoff.record(time.Now(), request.MaxPause, passErr)
+	if shouldReconnect {
+		// Disconnect the nodes, since their pending deltas grow with each failed attempt.
+		for _, node := range g.inSync() {
+			node.err = passErr
+		}
+	}
+
+	// The sources count these steps as sent, so they must be sent even if the pass has failed.
+	g.sendBuffered(pass.steps)
+	pass.steps = nil // lets the buffered data be garbage collected
+	if passErr != nil {
+		return g.snapshotTime, pass.pause, passErr
+	}
+
+	sendsAllNames := g.anyNodeLacksNames()
+	g.commit(ctx, pass.snapshotTime, g.namesMessage())
+	if sendsAllNames {
+		releaseMemory(g.countNames())
+	}
+	return g.finishUpdate(pass.snapshotTime), pass.pause, nil
+}
+
+// sendBuffered sends the buffered steps of each volume to the nodes that are in sync.
+func (g *volumeGroup) sendBuffered(stepsByVolume [][]dirsync.Step) {
+	for i, steps := range stepsByVolume {
+		send := g.stepSender(i)
+		for _, step := range steps {
+			_ = send(step) // errors are stored in the remotes
+		}
+	}
+}
+
+// anyNodeLacksNames reports whether a node that is in sync has yet to receive the full list of entries.
+func (g *volumeGroup) anyNodeLacksNames() bool {
+	for _, node := range g.inSync() {
+		if !node.hasNames {
+			return true
+		}
+	}
+	return false
+}
+
+// precopy sends the changes that can be found while programs still write, and brings caught-up nodes in sync.
+// It sets *watched to watchers that record all later changes.
+func (g *volumeGroup) precopy(ctx context.Context, watched *watchers) error {
+	const attempts = 2 // try once more if the watchers overflow: the burst of writes may be over
+	for range attempts {
 		watched.close()
 		*watched = g.watch()
+
 		if err := g.round(ctx); err != nil {
 			return err
 		}
-		if err := g.mergeCaughtUp(ctx); err != nil || !g.dirty || watched.collect() {
+		if err := g.mergeCaughtUp(ctx); err != nil {
 			return err
+		}
+		if !g.dirty {
+			return nil
+		}
+
+		sawAllChanges := watched.collect()
+		if sawAllChanges {
+			return nil
 		}
 	}
 	return nil
@@ -144,11 +233,14 @@ func (g *volumeGroup) precopy(ctx context.Context, last bool, watched *watchers)
 
 // round runs one sync round for the nodes that are in sync, while programs write. It sets dirty if anything has changed.
 func (g *volumeGroup) round(ctx context.Context) error {
-	for i, s := range g.sources {
-		s.Thorough = true
-		s.Progress = func(dirsync.Round) error { return ctx.Err() }
-		r, err := s.Round(false, g.send(i))
-		g.dirty = g.dirty || !r.Unchanged // even a round that fails may have sent steps
+	for i, source := range g.sources {
+		source.Thorough = true
+		source.Progress = func(dirsync.Round) error { return ctx.Err() }
+
+		stats, err := source.Round(writersRunning, g.stepSender(i))
+		if !stats.Unchanged { // checked before err, since a round that fails may have sent steps
+			g.dirty = true
+		}
 		if err != nil {
 			return err
 		}
@@ -156,16 +248,17 @@ func (g *volumeGroup) round(ctx context.Context) error {
 	return ctx.Err()
 }
 
-// send returns a function that compresses a step of the volume with that index, and sends it to all nodes that are in sync now. The
-// function never fails: it stores an error in the remote that caused it.
-func (g *volumeGroup) send(volume int) func(dirsync.Step) error {
-	to := g.inSync()
-	return func(s dirsync.Step) error {
-		s = g.compressor.Compress(s)
-		g.sent += int64(len(s.Data))
-		for _, r := range to {
-			if r.err == nil {
-				r.err = r.client.Send(message{Volume: volume, Step: r.ids[volume].Step(s)})
+// stepSender returns a function that compresses a step of a volume, and sends it to the nodes that are in sync now.
+// The function never fails: it stores each error in the node that caused it.
+func (g *volumeGroup) stepSender(volume int) func(dirsync.Step) error {
+	nodes := g.inSync()
+	return func(step dirsync.Step) error {
+		compressed := g.compressor.Compress(step)
+		g.sent += int64(len(compressed.Data))
+
+		for _, node := range nodes {
+			if node.err == nil {
+				node.err = node.sendStep(volume, compressed)
 			}
 		}
 		return nil
@@ -174,49 +267,65 @@ func (g *volumeGroup) send(volume int) func(dirsync.Step) error {
 
 // mergeCaughtUp brings the nodes that have caught up in sync, by merging their sources into the shared ones of the group.
 func (g *volumeGroup) mergeCaughtUp(ctx context.Context) error {
-	for _, r := range g.remotes {
-		if !r.awaitsMerge() {
-			continue
+	for _, node := range g.remotes {
+		if node.awaitsMerge() {
+			g.mergeNode(node)
 		}
-		r.err = r.round()
-		if r.err != nil { // sends what has changed since it caught up
-			continue
-		}
-		if r.snapshotTime.After(g.latest) {
-			g.latest = r.snapshotTime
-		}
-		g.dirty = true
-		if len(g.inSync()) == 0 {
-			g.sources = r.sources
-			r.sources = nil
-			g.continuous = false
-			continue
-		}
-		for i, s := range g.sources {
-			r.err = errors.Join(r.err, s.Merge(r.sources[i], g.send(i), func(step dirsync.Step) error {
-				if r.err == nil {
-					r.err = r.send(i)(step)
-				}
-				return nil // the merge must finish for the other nodes
-			}))
-		}
-		r.sources = nil
 	}
 	return ctx.Err()
 }
 
-// commit tells all nodes that are in sync that their deltas are complete for the snapshot at, and waits until each has made its delta
-// durable or has failed. It calls names concurrently, once for each node, to build the rest of the message.
-func (g *volumeGroup) commit(ctx context.Context, at time.Time, names func(*remote) message) {
-	g.recordInTimelines(at)
+// mergeNode switches a node from its own sources to the shared sources of the group. It stores a failure in node.err.
+func (g *volumeGroup) mergeNode(node *remote) {
+	// Send what has changed since the node caught up.
+	node.err = node.round()
+	if node.err != nil {
+		return
+	}
+	g.advanceLatest(node.snapshotTime)
+	g.dirty = true
+
+	if len(g.inSync()) == 0 {
+		// No other node is in sync, so this node's sources become the shared ones.
+		g.sources = node.sources
+		g.continuous = false
+	} else {
+		for i := range g.sources {
+			g.mergeSource(node, i)
+		}
+	}
+	node.sources = nil
+}
+
+// mergeSource merges a node's source for one volume into the shared source. It stores a failure in node.err.
+func (g *volumeGroup) mergeSource(node *remote, volume int) {
+	send := node.stepSender(volume)
+	sendToNode := func(step dirsync.Step) error {
+		if node.err == nil {
+			node.err = send(step)
+		}
+		return nil // the merge must finish for the other nodes
+	}
+
+	shared := g.sources[volume]
+	err := shared.Merge(node.sources[volume], g.stepSender(volume), sendToNode)
+	node.err = errors.Join(node.err, err)
+}
+
+// commit ends the delta on all nodes that are in sync, and waits until each has made the snapshot durable or has
+// failed. It calls buildMessage concurrently, once for each node.
+func (g *volumeGroup) commit(ctx context.Context, snapshotTime time.Time, buildMessage func(*remote) message) {
+	g.recordInTimelines(snapshotTime)
+
 	var calls sync.WaitGroup
-	for _, r := range g.inSync() {
+	for _, node := range g.inSync() {
 		calls.Go(func() {
-			m := names(r)
-			m.At = at.UnixNano()
-			if r.err == nil {
-				_, r.err = r.call(ctx, m)
+			msg := buildMessage(node)
+			if node.err != nil { // buildMessage has failed to send a batch of entries
+				return
 			}
+			msg.At = snapshotTime.UnixNano()
+			_, node.err = node.call(ctx, msg)
 		})
 	}
 	calls.Wait()
@@ -224,9 +333,9 @@ func (g *volumeGroup) commit(ctx context.Context, at time.Time, names func(*remo
 
 // finishUpdate makes at the group's snapshot time if at least one node has confirmed it, and returns the group's snapshot time.
 func (g *volumeGroup) finishUpdate(at time.Time) time.Time {
-	if len(g.inSync()) == 0 {
-		return g.snapshotTime
+	if len(g.inSync()) > 0 {
+		g.snapshotTime = at
+		g.dirty = false
 	}
-	g.snapshotTime, g.dirty = at, false
 	return g.snapshotTime
 }

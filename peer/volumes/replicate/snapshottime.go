@@ -1,6 +1,7 @@
 package replicate
 
 import (
+	"slices"
 	"time"
 
 	"github.com/exitae337/orchestergo/peer/volumes/internal/ancestry"
@@ -15,58 +16,79 @@ type clockSample struct{ remote, received, local time.Time }
 
 // nextSnapshotTime returns the time for a snapshot that is taken now, checked against the clocks of the nodes with replicas.
 func (g *volumeGroup) nextSnapshotTime() time.Time {
-	var others []time.Time
-	own := g.now()
-	for _, r := range g.remotes {
-		if r.isCaughtUp() && r.err == nil && !r.clock.remote.IsZero() {
-			since := time.Since(r.clock.received)
-			others = append(others, r.clock.remote.Add(since))
-			if steady := r.clock.local.Add(since); own.Sub(steady).Abs() > clockSlack {
-				own = steady // this clock has jumped since the sample, which so cannot confirm it
-			}
+	localTime := g.now()
+	var remoteTimes []time.Time
+	for _, node := range g.remotes {
+		if !node.isReady() {
+			continue
+		}
+		sample := node.clock
+		if sample.remote.IsZero() { // the node has not reported its clock
+			continue
+		}
+
+		elapsed := time.Since(sample.received)
+		remoteTimes = append(remoteTimes, sample.remote.Add(elapsed))
+
+		// If the local clock has jumped since the sample, ignore the jump: the sample cannot confirm it.
+		expectedLocal := sample.local.Add(elapsed)
+		if !clocksAgree(localTime, expectedLocal) {
+			localTime = expectedLocal
 		}
 	}
-	return chooseSnapshotTime(g.latest, own, others)
+	return chooseSnapshotTime(g.latest, localTime, remoteTimes)
 }
 
-// chooseSnapshotTime returns a snapshot time after last, in whole milliseconds: the newest replica must be the one with the latest time.
-// It uses the primary's own clock if one of the other clocks agrees. Otherwise it takes the earliest clock that is after last, because a
-// snapshot time in the future would distort all later ones until that time has come.
-func chooseSnapshotTime(last, own time.Time, others []time.Time) time.Time {
-	fits := func(t time.Time) bool { return t.Truncate(time.Millisecond).After(last) }
-	at := own
-	for _, t := range others {
-		if fits(own) && t.Sub(own).Abs() <= clockSlack {
-			at = own
-			break
-		}
-		if fits(t) && (!fits(at) || t.Before(at)) {
-			at = t
+func clocksAgree(a, b time.Time) bool { return a.Sub(b).Abs() <= clockSlack }
+
+// chooseSnapshotTime picks a snapshot time from the local and the remote clocks. The result is always after last,
+// because the newest replica must be the one with the latest time.
+func chooseSnapshotTime(last, local time.Time, remotes []time.Time) time.Time {
+	// Prefer the local clock if another clock confirms it.
+	localCandidate := toSnapshotTime(local)
+	for _, remoteTime := range remotes {
+		if localCandidate.After(last) && clocksAgree(remoteTime, local) {
+			return localCandidate
 		}
 	}
-	if !fits(at) {
-		return last.Add(time.Millisecond)
+
+	// Otherwise take the earliest usable clock. A time in the future would distort all snapshot times until then.
+	clocks := append([]time.Time{local}, remotes...)
+	slices.SortFunc(clocks, time.Time.Compare)
+	for _, clock := range clocks {
+		candidate := toSnapshotTime(clock)
+		if candidate.After(last) {
+			return candidate
+		}
 	}
-	return at.UTC().Truncate(time.Millisecond) // the precision of the cluster's table
+	return last.Add(time.Millisecond)
 }
 
-// recordInTimelines adds a snapshot time to the timeline of each volume, and must be called before any replica gets the snapshot. If a
-// timeline cannot be saved, for example on a full disk, it reports that and replication goes on.
-func (g *volumeGroup) recordInTimelines(at time.Time) {
-	for i, v := range g.volumes {
+// toSnapshotTime returns t in UTC and in whole milliseconds, which is the precision of the cluster state.
+func toSnapshotTime(t time.Time) time.Time { return t.UTC().Truncate(time.Millisecond) }
+
+// recordInTimelines adds a snapshot time to the timeline of each volume.
+// It must be called before any replica gets the snapshot.
+func (g *volumeGroup) recordInTimelines(snapshotTime time.Time) {
+	const warning = "failed to record the state of the copies; after a restart you may have to confirm this node as the primary"
+
+	for i, volume := range g.volumes {
 		if g.continuous {
-			v.timeline = v.timeline.Extend(at)
+			volume.timeline = volume.timeline.Extend(snapshotTime)
 		} else {
-			v.timeline = v.timeline.Resume(at)
+			volume.timeline = volume.timeline.Resume(snapshotTime)
 		}
-		const what = "failed to record the state of the copies; after a restart you may have to confirm this node as the primary"
-		err := ancestry.SaveTimeline(v.parent, v.timeline)
-		g.reportAttempt(g.names[i], what, err)
+
+		// Replication continues even if the timeline cannot be saved, for example on a full disk.
+		err := ancestry.SaveTimeline(volume.parent, volume.timeline)
+		g.reportAttempt(g.names[i], warning, err)
 		if err != nil {
-			g.cfg.Log.WithError(err).WithField("volume", g.names[i]).Warn(what)
+			g.cfg.Log.WithError(err).WithField("volume", g.names[i]).Warn(warning)
 		}
 	}
-	g.continuous, g.latest = true, at
+
+	g.continuous = true
+	g.latest = snapshotTime
 }
 
 // now returns the time of this node's wall clock.

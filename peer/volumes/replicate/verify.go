@@ -11,30 +11,34 @@ import (
 	"github.com/exitae337/orchestergo/peer/volumes/snapshot"
 )
 
-// Verify reads this node's replica of a volume against its checksums, and returns the paths of the files that differ, or "." if its index
-// is damaged. It records the damage with the replica, so that the next updates repair it. The replica can be updated meanwhile. Verify
-// calls progress with the bytes read and the total, and stops if that returns an error. It fails with ErrNoReplica unless the replica is
-// complete.
+// Verify checks this node's replica of a volume against its checksums, and returns the damaged paths ("." for the
+// index). The damage is recorded, so that the next updates repair it. The replica can be updated meanwhile.
+//
+// Verify stops if progress returns an error. It fails with ErrNoReplica unless the replica is complete.
 func (rep *Replicator) Verify(ctx context.Context, volume string, progress func(read, size int64) error) (damaged []string, err error) {
 	root, err := rep.openReplica(ctx, volume)
 	if err != nil {
 		return nil, err
 	}
 	defer root.Close()
-	lostBefore := lostHistory(root)
+
+	damagedRecordsBefore := countDamagedRecords(root)
 	damaged, err = snapshot.Verify(ctx, root, progress)
-	switch {
-	case errors.Is(err, snapshot.ErrIncomplete):
+	if errors.Is(err, snapshot.ErrIncomplete) {
 		return nil, ErrNoReplica
-	case errors.Is(err, snapshot.ErrDamaged):
-		damaged, err = []string{"."}, nil
 	}
+	if errors.Is(err, snapshot.ErrDamaged) {
+		// A damaged index is a result of the verification, not a failure.
+		damaged = []string{"."}
+		err = nil
+	}
+
 	if len(damaged) > 0 {
 		rep.notify(volume, api.EventVolumeDamaged,
 			"checksum mismatch in %d of the copy's files, such as %.200q; fetching them again",
 			len(damaged), damaged[0])
 	}
-	if lostHistory(root) > lostBefore {
+	if countDamagedRecords(root) > damagedRecordsBefore {
 		rep.notify(volume, api.EventVolumeHistory, "%s", historyDamaged(volume))
 	}
 	return damaged, err
@@ -47,13 +51,13 @@ func (rep *Replicator) LostHistory(ctx context.Context, volume string) string {
 		return ""
 	}
 	defer root.Close()
-	if lostHistory(root) == 0 {
+	if countDamagedRecords(root) == 0 {
 		return ""
 	}
 	return historyDamaged(volume)
 }
 
-func lostHistory(root *os.Root) int {
+func countDamagedRecords(root *os.Root) int {
 	n, _ := snapshot.DamagedRecords(root) // snapshot.Verify reports the same error
 	return n
 }
@@ -80,6 +84,7 @@ func (rep *Replicator) Check(ctx context.Context, volume string) error {
 		return err
 	}
 	defer root.Close()
+
 	damaged, err := snapshot.Check(root)
 	if err != nil {
 		return err
@@ -87,11 +92,15 @@ func (rep *Replicator) Check(ctx context.Context, volume string) error {
 	if len(damaged) > 0 {
 		return fmt.Errorf("%.200q has not been fetched again yet", damaged[0])
 	}
-	at, err := snapshot.Time([]*os.Root{root})
-	if err == nil && at.IsZero() {
-		err = ErrNoReplica
+
+	snapshotTime, err := snapshot.Time([]*os.Root{root})
+	if err != nil {
+		return err
 	}
-	return err
+	if snapshotTime.IsZero() {
+		return ErrNoReplica
+	}
+	return nil
 }
 
 // openReplica opens the replica directory of a volume, or fails with ErrNoReplica. The caller must close it.

@@ -23,61 +23,67 @@ const viewsDir = "orch-views"
 // ErrNoReplica says that this node has no complete replica of a volume.
 var ErrNoReplica = errors.New("this node has no complete copy")
 
-// View creates read-only trees of this node's replicas of the volumes, all at the same instant, for tasks to mount. It returns their
-// directories by volume. Nobody may write to them. They do not change until DropViews removes them, or View is called again with the same
-// name.
+// View creates read-only trees of this node's replicas for tasks to mount, and returns their directories by volume.
+// The trees are all taken at the same instant, and must not be written to. They last until DropViews removes them, or
+// View is called again with the same name.
 func (rep *Replicator) View(ctx context.Context, name string, volumes []string) (dirs map[string]string, err error) {
-	p, err := rep.openViews(ctx)
+	parent, err := rep.openViews(ctx)
 	if err != nil {
 		return nil, err
 	}
-	defer p.Close()
+	defer parent.Close()
+
 	rep.changing.Lock()
 	defer rep.changing.Unlock()
-	if err := erase.Tree(erase.Scratch, p.Root, path.Join(viewsDir, name)); err != nil {
+	if err := removeView(parent, name); err != nil {
 		return nil, err
 	}
+
 	dirs = map[string]string{}
 	for _, volume := range volumes {
 		dir := path.Join(viewsDir, name, volume)
-		if err := rep.view(ctx, volume, p, dir); err != nil {
-			return nil, errors.Join(fmt.Errorf("volume %s: %w", volume, err), erase.Tree(erase.Scratch, p.Root, path.Join(viewsDir, name)))
+		if err := rep.createView(ctx, volume, parent, dir); err != nil {
+			cleanupErr := removeView(parent, name)
+			return nil, errors.Join(fmt.Errorf("volume %s: %w", volume, err), cleanupErr)
 		}
-		dirs[volume] = filepath.Join(p.Name(), dir, snapshot.Tree)
+		dirs[volume] = filepath.Join(parent.Name(), dir, snapshot.Tree)
 	}
 	return dirs, nil
 }
 
-// view creates a view of one volume's replica in the new directory dir of p.
-func (rep *Replicator) view(ctx context.Context, volume string, p *paths.Parent, dir string) error {
-	from, err := rep.replicaRoot(ctx, volume)
+func removeView(parent *paths.Parent, name string) error {
+	return erase.Tree(erase.Scratch, parent.Root, path.Join(viewsDir, name))
+}
+
+// createView creates a view of one volume's replica in the new directory dir below parent.
+func (rep *Replicator) createView(ctx context.Context, volume string, parent *paths.Parent, dir string) error {
+	replica, err := rep.openReplica(ctx, volume)
 	if err != nil {
 		return err
 	}
-	if from == nil {
+	store, err := snapshot.Open(replica, ctx.Err)
+	if err != nil {
+		return errors.Join(err, replica.Close())
+	}
+	defer store.Close()
+
+	if err := parent.MkdirAll(dir, 0o700); err != nil {
+		return err
+	}
+	target, err := parent.OpenRoot(dir)
+	if err != nil {
+		return err
+	}
+	defer target.Close()
+
+	err = store.View(target)
+	if errors.Is(err, snapshot.ErrIncomplete) {
 		return ErrNoReplica
 	}
-	s, err := snapshot.Open(from, ctx.Err)
-	if err != nil {
-		return errors.Join(err, from.Close())
-	}
-	defer s.Close()
-	if err := p.MkdirAll(dir, 0o700); err != nil {
-		return err
-	}
-	to, err := p.OpenRoot(dir)
-	if err != nil {
-		return err
-	}
-	defer to.Close()
-	switch err := s.View(to); {
-	case errors.Is(err, snapshot.ErrIncomplete):
-		return ErrNoReplica
-	case errors.Is(err, syscall.EXDEV):
+	if errors.Is(err, syscall.EXDEV) {
 		return errors.New("tasks cannot read the copy: the volume is backed by a directory on a different disk from Docker's volumes")
-	default:
-		return err
 	}
+	return err
 }
 
 // openViews opens the directory that contains viewsDir. The caller must close it.
@@ -89,24 +95,35 @@ func (rep *Replicator) openViews(ctx context.Context) (*paths.Parent, error) {
 	return paths.Open(files.Dir)
 }
 
-// DropViews removes the views for which keep returns false, given their name and creation time. some is false only if no view is left.
-func (rep *Replicator) DropViews(ctx context.Context, keep func(name string, made time.Time) bool) (some bool, err error) {
-	p, err := rep.openViews(ctx)
+// DropViews removes the views for which keep returns false, given their name and creation time.
+// It reports whether views may remain, which is always the case after an error.
+func (rep *Replicator) DropViews(ctx context.Context, keep func(name string, made time.Time) bool) (mayRemain bool, err error) {
+	parent, err := rep.openViews(ctx)
 	if err != nil {
 		return true, err
 	}
-	defer p.Close()
-	all, err := fs.ReadDir(p.FS(), viewsDir)
-	if errors.Is(err, fs.ErrNotExist) {
+	defer parent.Close()
+
+	// After any other error, continue with the views that could be listed.
+	views, errs := fs.ReadDir(parent.FS(), viewsDir)
+	if errors.Is(errs, fs.ErrNotExist) {
 		return false, nil
 	}
-	for _, one := range all {
-		info, failure := one.Info()
-		if failure == nil && keep(one.Name(), info.ModTime()) {
-			some = true
-		} else if failure := erase.Tree(erase.Scratch, p.Root, path.Join(viewsDir, one.Name())); failure != nil {
-			some, err = true, errors.Join(err, failure)
+
+	kept := 0
+	for _, view := range views {
+		info, err := view.Info()
+		if err == nil && keep(view.Name(), info.ModTime()) {
+			kept++
+			continue
+		}
+		if err := removeView(parent, view.Name()); err != nil {
+			errs = errors.Join(errs, err)
 		}
 	}
-	return some || err != nil, err
+
+	if errs != nil {
+		return true, errs
+	}
+	return kept > 0, nil
 }

@@ -24,27 +24,35 @@ type watchers []watcher
 // watch starts to watch those volumes of the group that are large. The caller must close the result.
 func (g *volumeGroup) watch() watchers {
 	all := make(watchers, len(g.volumes))
-	_, named := g.cfg.Freezer.(runtime.ProcessFreezer)
-	for i, s := range g.anySources() {
-		switch {
-		case s.Len() < minNamesToWatch || s.CtimeUnreliable():
-		case !named:
-			all[i].err = errors.New("the driver cannot list container processes")
-		default:
-			all[i].Watcher, all[i].err = watch.Start(g.volumes[i].data)
+	_, canListProcesses := g.cfg.Freezer.(runtime.ProcessFreezer)
+
+	for i, source := range g.anySources() {
+		if source.Len() < minNamesToWatch {
+			continue
 		}
+		if source.CtimeUnreliable() {
+			continue // the pause has to read all files anyway
+		}
+		if !canListProcesses {
+			all[i].err = errors.New("the driver cannot list container processes")
+			continue
+		}
+		all[i].Watcher, all[i].err = watch.Start(g.volumes[i].data)
 	}
 	return all
 }
 
 // anySources returns sources that have scanned the group's volumes: the shared ones, else those of a remote that has caught up, else nil.
 func (g *volumeGroup) anySources() []*dirsync.Source {
-	for _, r := range g.remotes {
-		if g.sources == nil && r.isCaughtUp() && r.err == nil {
-			return r.sources
+	if g.sources != nil {
+		return g.sources
+	}
+	for _, node := range g.remotes {
+		if node.isReady() {
+			return node.sources
 		}
 	}
-	return g.sources
+	return nil
 }
 
 func (all *watchers) close() {
@@ -59,27 +67,34 @@ func (all *watchers) close() {
 // collect reads the events that the kernel has queued so far, so that few are left for the pause. It returns false after an overflow.
 func (all *watchers) collect() bool {
 	for _, w := range *all {
-		if w.Watcher != nil && errors.Is(w.Collect(), watch.ErrOverflow) {
+		if w.Watcher == nil {
+			continue
+		}
+		if err := w.Collect(); errors.Is(err, watch.ErrOverflow) {
 			return false
 		}
 	}
 	return true
 }
 
-// report returns what may have changed in a volume with so many paths. Its containers must be frozen. A nil report means that the volume
-// has to be walked; the error then says why, and is nil if the volume was not worth watching.
-func (w watcher) report(frozen runtime.Frozen, names int) (*watch.Report, error) {
+// report returns what may have changed in a volume whose containers are frozen.
+// If the report is nil, the caller has to walk the volume.
+func (w watcher) report(frozen runtime.Frozen, pathCount int) (*watch.Report, error) {
 	if w.Watcher == nil {
-		return nil, w.err
+		return nil, w.err // nil if the volume was not worth watching
 	}
+
 	pids, err := frozen.Processes()
-	if err == nil {
-		err = w.Report().AddOpen(pids, max(names/2, 1000)) // a link in /proc costs about as much as walking two paths
-	}
-	if err == nil {
-		err = w.Collect()
-	}
 	if err != nil {
+		return nil, err
+	}
+
+	// Checking one open file in /proc costs about as much as walking two paths.
+	maxOpenFiles := max(pathCount/2, 1000)
+	if err := w.Report().AddOpen(pids, maxOpenFiles); err != nil {
+		return nil, err
+	}
+	if err := w.Collect(); err != nil {
 		return nil, err
 	}
 	return w.Report(), nil

@@ -1,0 +1,147 @@
+package replicate
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"path"
+	"time"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/volumes/erase"
+	"github.com/exitae337/orchestergo/peer/volumes/paths"
+	"github.com/exitae337/orchestergo/peer/volumes/snapshot"
+)
+
+// Vacate removes the replica of a volume that is about to get data from elsewhere, and sets it aside if it is complete. The caller must
+// hold the lock of the volume.
+func (rep *Replicator) Vacate(ctx context.Context, volume string) error {
+	return rep.withParent(ctx, volume, func(p *paths.Parent) error { return rep.removeReplica(ctx, volume, p) })
+}
+
+// removeReplica removes the replica next to a volume. If the replica is or was complete, its data is set aside first.
+func (rep *Replicator) removeReplica(ctx context.Context, name string, parent *paths.Parent) error {
+	replica, err := loadReplicaInfo(parent)
+	if err != nil {
+		return err
+	}
+	if replica.status == absent {
+		return nil
+	}
+
+	eraseReason, err := rep.salvageReplica(ctx, name, parent, replica)
+	if err != nil {
+		return err
+	}
+
+	// Set aside the plain tree that salvaging or an interrupted promotion has left.
+	dir := parent.Sibling(replicaDir)
+	tree := path.Join(dir, snapshot.DetachedTree)
+	if !parent.IsEmpty(tree) {
+		description := fmt.Sprintf("this node's copy of %s from %s, which no task has used",
+			name, replica.snapshotTime.Format(time.RFC3339))
+		if err := rep.cfg.Aside.Move(ctx, name, parent, tree, description); err != nil {
+			return err
+		}
+	}
+
+	rep.markGone(name)
+	return errors.Join(
+		erase.Tree(eraseReason, parent.Root, dir),
+		parent.RemoveMeta(paths.ReplicaStateFile),
+	)
+}
+
+// salvageReplica preserves the data of a replica that is about to be removed.
+// It returns the reason for which the rest of the replica may be erased.
+func (rep *Replicator) salvageReplica(
+	ctx context.Context, name string, parent *paths.Parent, replica replicaInfo,
+) (erase.Reason, error) {
+	var none erase.Reason
+	content, err := parent.Content()
+	if err != nil {
+		return none, err
+	}
+	identity, err := parent.Identity()
+	if err != nil {
+		return none, err
+	}
+
+	interruptedDemotion := replica.state.Adopting && replica.state.Adopted == identity
+	if interruptedDemotion && content != paths.Empty {
+		return erase.Scratch, nil // the volume still has all the files
+	}
+
+	switch replica.status {
+	case incomplete:
+		return erase.Unfinished, rep.salvageIncomplete(ctx, name, parent)
+	case complete:
+		return erase.Pruned, rep.salvageComplete(ctx, name, parent)
+	default:
+		return erase.Pruned, nil // older snapshots are dropped when a replica becomes a volume
+	}
+}
+
+// salvageIncomplete sets an incomplete replica aside if it was complete until its index got damaged.
+func (rep *Replicator) salvageIncomplete(ctx context.Context, name string, parent *paths.Parent) error {
+	root, err := parent.OpenRoot(parent.Sibling(replicaDir))
+	if err != nil {
+		return err
+	}
+	wasComplete := snapshot.WasComplete(root)
+	_ = root.Close()
+
+	if !wasComplete {
+		return nil
+	}
+	return rep.setDamagedAside(ctx, name, parent)
+}
+
+// salvageComplete turns a complete replica into a plain tree, or sets it aside as it is if its index is damaged.
+func (rep *Replicator) salvageComplete(ctx context.Context, name string, parent *paths.Parent) error {
+	err := rep.detach(ctx, name, parent)
+	if errors.Is(err, snapshot.ErrDamaged) {
+		return rep.setDamagedAside(ctx, name, parent)
+	}
+	return err
+}
+
+// setDamagedAside sets aside the whole directory of a replica whose index is damaged.
+func (rep *Replicator) setDamagedAside(ctx context.Context, name string, parent *paths.Parent) error {
+	return rep.cfg.Aside.Move(ctx, name, parent, parent.Sibling(replicaDir),
+		"a copy of "+name+" whose file index was damaged: its files are stored under numeric names in the directory named files")
+}
+
+// detach turns the replica next to a volume into a plain tree, at [snapshot.DetachedTree] in the replica's directory.
+func (rep *Replicator) detach(ctx context.Context, name string, parent *paths.Parent) error {
+	store, err := openStore(parent, ctx.Err)
+	if err != nil {
+		return err
+	}
+	defer store.Close()
+
+	if err := rep.commitOrAbort([]*snapshot.Store{store}); err != nil {
+		return err
+	}
+	if err := store.BuildTree(); err != nil {
+		return err
+	}
+
+	rep.notifyHistoryEnds(name, parent)
+	return store.Detach()
+}
+
+// notifyHistoryEnds publishes an event that the older snapshots of a replica are about to be dropped, if it has any.
+func (rep *Replicator) notifyHistoryEnds(name string, parent *paths.Parent) {
+	times, _ := listSnapshots(parent) // there is no event if the snapshots cannot be listed
+	if len(times) <= 1 {
+		return
+	}
+
+	earlierCount := len(times) - 1
+	oldest := times[0]
+	rep.notify(name, api.EventVolumeHistory,
+		"this copy is becoming the primary, so its %d earlier snapshots since %s will be deleted; "+
+			"other copies keep their snapshots",
+		earlierCount, oldest.Format(time.RFC3339))
+}
