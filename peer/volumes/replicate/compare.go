@@ -39,8 +39,8 @@ type comparisonResult struct {
 	Lacking []string
 }
 
-// promotionChecksums is the content of [paths.PromotionFile]: the checksums that a new primary read from its disk right after its promotion, before
-// any task wrote to it.
+// promotionChecksums is the content of [paths.PromotionFile]: the checksums that a new primary read from its disk
+// right after its promotion, before any task wrote to it.
 //
 // It is encoded with gob, so the names and types of its fields must not change.
 type promotionChecksums struct {

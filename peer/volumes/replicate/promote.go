@@ -275,7 +275,8 @@ func (rep *Replicator) checkVolumePromotable(ctx context.Context, name string) e
 // Damaged lists the files in the replicas of the volumes that are missing, have the wrong size, or are known to differ from their
 // checksums. It does not verify the other files.
 func (rep *Replicator) Damaged(ctx context.Context, volumes []string) ([]string, error) {
-	return rep.damagedFiles(ctx, volumes, false)
+	const verify = false
+	return rep.damagedFiles(ctx, volumes, verify)
 }
 
 // Promotion limits what it reads of a volume, both to verify it and to record checksums. Reading more would

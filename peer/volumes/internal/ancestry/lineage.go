@@ -26,19 +26,24 @@ type storedLineage struct {
 	Fingerprint string // of the data when this node sent it in the last of Moves; "" if it has not sent it
 }
 
-// loadLineage returns what is stored for the present data directory of a volume, or only its identity.
-func loadLineage(p *paths.Parent) (storedLineage, error) {
-	id, err := p.Identity()
+// loadLineage returns the stored lineage of a volume's current data directory.
+// If there is none, only the Identity of the result is set.
+func loadLineage(parent *paths.Parent) (storedLineage, error) {
+	identity, err := parent.Identity()
 	if err != nil {
 		return storedLineage{}, err
 	}
+	empty := storedLineage{Identity: identity}
 
-	var s storedLineage
-	ok, err := p.LoadMeta(paths.LineageFile, &s)
-	if !ok || s.Identity != id {
-		return storedLineage{Identity: id}, err
+	var stored storedLineage
+	found, err := parent.LoadMeta(paths.LineageFile, &stored)
+	if err != nil {
+		return empty, err
 	}
-	return s, nil
+	if !found || stored.Identity != identity {
+		return empty, nil
+	}
+	return stored, nil
 }
 
 // LoadLineage returns the lineage of a volume's data. It is empty if the data was never moved, or its directory has been replaced.
@@ -60,37 +65,45 @@ func SaveLineage(p *paths.Parent, l Lineage) error {
 	return p.SaveMeta(paths.LineageFile, storedLineage{Identity: id, Moves: l})
 }
 
-// AddMove records that the volume is about to be sent as it is now, and returns the lineage for the receiver. It has to precede the final
-// round, so that a write which that round misses changes the fingerprint.
+// AddMove records a new move with the volume's current fingerprint, and returns the lineage for the receiver.
+// It must be called before the final round, so that any write that the round misses changes the fingerprint.
 func AddMove(p *paths.Parent) (Lineage, error) {
-	s, err := loadLineage(p)
+	stored, err := loadLineage(p)
 	if err != nil {
 		return nil, err
 	}
-	s.Fingerprint, err = p.Fingerprint(p.Data)
+	stored.Fingerprint, err = p.Fingerprint(p.Data)
 	if err != nil {
 		return nil, err
 	}
 
-	s.Moves = append(s.Moves, Move(rand.Uint64()))
-	s.Moves = s.Moves[max(0, len(s.Moves)-maxMoves):]
-	return s.Moves, p.SaveMeta(paths.LineageFile, s)
+	stored.Moves = append(stored.Moves, Move(rand.Uint64()))
+	if excess := len(stored.Moves) - maxMoves; excess > 0 {
+		stored.Moves = stored.Moves[excess:]
+	}
+	return stored.Moves, p.SaveMeta(paths.LineageFile, stored)
 }
 
-// SupersededBy returns the move in which this node sent the data of a volume, if that data is unchanged since and the lineage of newer
-// data has the move. In any other case, also after an error, it returns zero. It may walk the whole tree.
+// SupersededBy checks whether the data of a volume is only an earlier state of data with the lineage newer.
+// If so, it returns the move that proves it. Otherwise, and after an error, it returns zero.
 func SupersededBy(p *paths.Parent, newer Lineage) Move {
-	s, err := loadLineage(p)
-	if err != nil || s.Fingerprint == "" || len(s.Moves) == 0 {
+	stored, err := loadLineage(p)
+	if err != nil {
+		return 0
+	}
+	if stored.Fingerprint == "" || len(stored.Moves) == 0 {
+		return 0 // this node has not sent the data
+	}
+
+	lastMove := stored.Moves[len(stored.Moves)-1]
+	if !newer.Has(lastMove) {
 		return 0
 	}
 
-	last := s.Moves[len(s.Moves)-1]
-	if !newer.Has(last) {
+	// The data must be unchanged since it was sent. This check walks the whole tree.
+	current, err := p.Fingerprint(p.Data)
+	if err != nil || current != stored.Fingerprint {
 		return 0
 	}
-	if now, err := p.Fingerprint(p.Data); err != nil || now != s.Fingerprint {
-		return 0
-	}
-	return last
+	return lastMove
 }

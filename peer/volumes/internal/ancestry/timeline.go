@@ -46,23 +46,36 @@ func (t Timeline) Extend(at time.Time) Timeline {
 // Resume returns the timeline with a new span that begins at the snapshot time at. It leaves a gap, because another primary may have sent
 // snapshots during the interruption.
 func (t Timeline) Resume(at time.Time) Timeline {
-	out := t.before(at.Add(-1))
-	if n := len(out); n > 0 {
-		out[n-1].To = min(out[n-1].To, at.UnixNano()-1)
+	// Cut off everything from the new snapshot on.
+	justBefore := at.Add(-time.Nanosecond)
+	spans := t.before(justBefore)
+	if len(spans) > 0 {
+		last := &spans[len(spans)-1]
+		last.To = min(last.To, justBefore.UnixNano())
 	}
-	out = append(out, Span{at.UnixNano(), at.UnixNano()})
-	if len(out) <= maxSpans {
-		return out
+
+	spans = append(spans, Span{From: at.UnixNano(), To: at.UnixNano()})
+	if len(spans) > maxSpans {
+		return closeShortestGap(spans)
 	}
-	gap := func(i int) int64 { return out[i].From - out[i-1].To }
+	return spans
+}
+
+// closeShortestGap merges the two adjacent spans that are closest together, in place. It never merges the newest span.
+func closeShortestGap(spans Timeline) Timeline {
+	gapBefore := func(i int) int64 { return spans[i].From - spans[i-1].To }
+
+	newest := len(spans) - 1
 	shortest := 1
-	for i := 2; i < len(out)-1; i++ { // the newest gap is never closed
-		if gap(i) < gap(shortest) {
+	for i := 2; i < newest; i++ {
+		if gapBefore(i) < gapBefore(shortest) {
 			shortest = i
 		}
 	}
-	out[shortest-1].To = out[shortest].To
-	return slices.Delete(out, shortest, shortest+1)
+
+	// Extend the previous span over this one.
+	spans[shortest-1].To = spans[shortest].To
+	return slices.Delete(spans, shortest, shortest+1)
 }
 
 // before returns a clone of the spans that begin no later than at.
@@ -78,30 +91,47 @@ type storedTimeline struct {
 
 // LoadTimeline returns the timeline of a volume. It is empty if the volume never had replicas, or if its data directory has been replaced.
 func LoadTimeline(p *paths.Parent) (Timeline, error) {
-	id, err := p.Identity()
+	identity, err := p.Identity()
 	if err != nil {
 		return nil, err
 	}
-	var s storedTimeline
-	if ok, err := p.LoadMeta(paths.TimelineFile, &s); err != nil || ok && s.Identity != id {
+
+	var stored storedTimeline
+	found, err := p.LoadMeta(paths.TimelineFile, &stored)
+	if err != nil {
 		return nil, err
-	} else if ok {
-		return s.Spans, nil
 	}
+	if !found {
+		return loadLegacyTimeline(p), nil
+	}
+	if stored.Identity != identity {
+		return nil, nil // the data directory has been replaced
+	}
+	return stored.Spans, nil
+}
+
+// loadLegacyTimeline builds a timeline from the last snapshot time that release 585abb0 has saved, or returns nil.
+func loadLegacyTimeline(parent *paths.Parent) Timeline {
+	name := parent.Sibling(string(paths.LegacySentFile))
+	content, _ := parent.ReadFile(name) // an unreadable file fails to parse below
+
 	var sent struct{ At time.Time }
-	if b, _ := p.ReadFile(p.Sibling(string(paths.LegacySentFile))); json.Unmarshal(b, &sent) == nil && !sent.At.IsZero() {
-		return Timeline(nil).Extend(sent.At), nil
+	if err := json.Unmarshal(content, &sent); err != nil {
+		return nil
 	}
-	return nil, nil
+	if sent.At.IsZero() {
+		return nil
+	}
+	return Timeline{}.Extend(sent.At)
 }
 
 // SaveTimeline stores the timeline of a volume durably, and removes the file that release 585abb0 kept in its place.
 func SaveTimeline(p *paths.Parent, t Timeline) error {
-	id, err := p.Identity()
-	if err == nil {
-		err = p.SaveMeta(paths.TimelineFile, storedTimeline{id, t})
-	}
+	identity, err := p.Identity()
 	if err != nil {
+		return err
+	}
+	if err := p.SaveMeta(paths.TimelineFile, storedTimeline{Identity: identity, Spans: t}); err != nil {
 		return err
 	}
 	return p.RemoveMeta(paths.LegacySentFile)

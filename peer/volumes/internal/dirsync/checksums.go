@@ -3,9 +3,8 @@ package dirsync
 import (
 	"context"
 	"encoding/binary"
-	"errors"
-	"io"
 	"os"
+	"slices"
 
 	"github.com/cespare/xxhash/v2"
 )
@@ -19,69 +18,108 @@ type Item struct {
 	Sum uint64 // the [fileSum] of a regular file; 0 if it was not read, or changed or vanished while it was read
 }
 
-// Checksums lists all paths of a tree, with the checksums of the regular files for which only returns true, or of all if only is nil.
-// Programs may write to the tree meanwhile. A file with several hard links is read once, and holes are not read.
-func Checksums(ctx context.Context, root *os.Root, only func(name string, size int64) bool) (Manifest, error) {
-	type version struct {
-		id            uint64
-		changed, size int64
-	}
-	out := Manifest{}
-	sums := map[version]uint64{}
-	buf := make([]byte, ioSize)
-	err := walk(root, false, func(dir *directory, base, name string, st fileStat) error {
-		e, err := dir.entry(base, st)
+// Checksums lists all paths of a tree, with checksums for the regular files that filter selects. A nil filter selects
+// all files. Programs may write to the tree meanwhile.
+func Checksums(ctx context.Context, root *os.Root, filter func(name string, size int64) bool) (Manifest, error) {
+	isSelected := func(name string, size int64) bool { return filter == nil || filter(name, size) }
+	cache := checksumCache{sums: map[fileVersion]uint64{}, buf: make([]byte, ioSize)}
+
+	manifest := Manifest{}
+	err := walk(root, writersRunning, func(dir *directory, base, name string, st fileStat) error {
+		entry, err := dir.entry(base, st)
 		if err != nil {
 			return err
 		}
-		item := Item{Entry: e}
-		if v := (version{st.id, st.ctime, st.Size}); e.ID != 0 && (only == nil || only(name, e.Size)) {
-			if sums[v] == 0 {
-				sums[v], err = checksum(ctx, dir, base, st, buf)
-				if err != nil && !isMoved(err) {
-					return err
-				}
+
+		item := Item{Entry: entry}
+		if entry.isFile() && isSelected(name, entry.Size) {
+			item.Sum, err = cache.get(ctx, dir, base, st)
+			if err != nil {
+				return err
 			}
-			item.Sum = sums[v]
 		}
-		out[name] = item
+		manifest[name] = item
 		return ctx.Err()
 	})
 	if err != nil {
 		return nil, err
 	}
-	return out, nil
+	return manifest, nil
+}
+
+// fileVersion identifies one state of a file.
+type fileVersion struct {
+	id          uint64
+	ctime, size int64
+}
+
+// checksumCache computes and remembers checksums, so that a file with several hard links is read only once.
+type checksumCache struct {
+	sums map[fileVersion]uint64
+	buf  []byte
+}
+
+// get returns the checksum of the file base in dir, or 0 if the file changed or vanished while it was read.
+func (c *checksumCache) get(ctx context.Context, dir *directory, base string, st fileStat) (uint64, error) {
+	version := fileVersion{id: st.id, ctime: st.ctime, size: st.Size}
+	if sum, ok := c.sums[version]; ok {
+		return sum, nil
+	}
+
+	sum, err := checksum(ctx, dir, base, st, c.buf)
+	if isMoved(err) {
+		return 0, nil
+	}
+	if err != nil {
+		return 0, err
+	}
+	c.sums[version] = sum
+	return sum, nil
 }
 
 // checksum reads the file base in dir and returns its [fileSum]. It fails with errMoved if the file no longer matches st afterwards.
 func checksum(ctx context.Context, dir *directory, base string, st fileStat, buf []byte) (uint64, error) {
-	f, err := dir.open(base, st.id)
+	file, err := dir.open(base, st.id)
 	if err != nil {
 		return 0, err
 	}
-	defer f.Close()
-	sum := newFileSum(st.Size)
-	for at := int64(0); at < st.Size; at += ioSize {
+	defer file.Close()
+
+	sum, err := hashContent(ctx, file, st.Size, buf)
+	if err != nil {
+		return 0, err
+	}
+
+	after, err := dir.stat(base)
+	if err != nil {
+		return 0, err
+	}
+	if after.id != st.id || after.ctime != st.ctime || after.Entry != st.Entry {
+		return 0, errMoved
+	}
+	return sum, nil
+}
+
+// hashContent computes the [fileSum] of a file with the given size, without reading its holes.
+func hashContent(ctx context.Context, file *os.File, size int64, buf []byte) (uint64, error) {
+	sum := newFileSum(size)
+	var offset int64
+	for offset < size {
 		if err := ctx.Err(); err != nil {
 			return 0, err
 		}
-		at = min(nextData(f, at), st.Size) / block * block
-		b := buf[:min(ioSize, st.Size-at)]
-		if _, err := f.ReadAt(b, at); errors.Is(err, io.EOF) {
-			return 0, errMoved
-		} else if err != nil {
+
+		// Skip to the next block that contains data.
+		dataOffset := min(nextData(file, offset), size)
+		firstBlock := dataOffset / blockSize
+		start := firstBlock * blockSize
+
+		data := buf[:min(ioSize, size-start)]
+		if _, err := readFullAt(file, data, start); err != nil {
 			return 0, err
 		}
-		for i := 0; i < len(b); i += block {
-			sum.add((at+int64(i))/block, xxhash.Sum64(b[i:min(i+block, len(b))]))
-		}
-	}
-	now, err := dir.stat(base)
-	if err != nil {
-		return 0, err
-	}
-	if now.id != st.id || now.ctime != st.ctime || now.Entry != st.Entry {
-		return 0, errMoved
+		sum.addBlocks(firstBlock, data)
+		offset = start + ioSize
 	}
 	return sum.value(), nil
 }
@@ -101,12 +139,35 @@ func newFileSum(size int64) *fileSum {
 
 // add adds the hash of the block with the given index. Blocks must be added in ascending order.
 func (s *fileSum) add(index int64, sum uint64) {
-	if short := index == s.size/block; sum != zeroSum && (!short || sum != xxhash.Sum64(zeros[:s.size%block])) {
-		var b [16]byte
-		binary.LittleEndian.PutUint64(b[:], uint64(index))
-		binary.LittleEndian.PutUint64(b[8:], sum)
-		_, _ = s.hash.Write(b[:])
+	if s.isZeroBlock(index, sum) {
+		return
 	}
+
+	var record [16]byte
+	binary.LittleEndian.PutUint64(record[:8], uint64(index))
+	binary.LittleEndian.PutUint64(record[8:], sum)
+	_, _ = s.hash.Write(record[:])
+}
+
+// addBlocks hashes and adds the blocks in data, which starts at the block with the index first.
+func (s *fileSum) addBlocks(first int64, data []byte) {
+	index := first
+	for block := range slices.Chunk(data, blockSize) {
+		s.add(index, xxhash.Sum64(block))
+		index++
+	}
+}
+
+// isZeroBlock reports whether the block with this index and hash contains only zeros.
+func (s *fileSum) isZeroBlock(index int64, sum uint64) bool {
+	if sum == zeroSum {
+		return true
+	}
+
+	// A partial block at the end of the file has fewer zeros, and therefore another hash.
+	partialIndex := s.size / blockSize
+	partialSize := s.size % blockSize
+	return index == partialIndex && sum == xxhash.Sum64(zeros[:partialSize])
 }
 
 func (s *fileSum) value() uint64 { return max(1, s.hash.Sum64()) }

@@ -18,38 +18,49 @@ var wallTime = func() time.Duration { return readClock(unix.CLOCK_REALTIME) }
 // clock tracks since when nobody has set the wall clock. An old ctime proves that a change is long past only if the clock has not jumped.
 // It is safe for concurrent use.
 type clock struct {
-	mu     sync.Mutex
-	timer  int           // a timerfd that the kernel cancels when the clock is set; -1 if there is none
-	steady time.Duration // the uptime since which the wall clock has not been set
+	mu          sync.Mutex
+	timer       int           // a timerfd that the kernel cancels when the clock is set; -1 if there is none
+	steadySince time.Duration // the uptime since which the wall clock has not been set
 }
 
+// watchClock starts to watch the wall clock, with a timer that never fires but is cancelled when the clock is set.
 func watchClock() *clock {
+	const noTimer = -1
 	timer, err := unix.TimerfdCreate(unix.CLOCK_REALTIME, unix.TFD_NONBLOCK|unix.TFD_CLOEXEC)
 	if err != nil {
-		return &clock{timer: -1}
+		return &clock{timer: noTimer}
 	}
+
+	const flags = unix.TFD_TIMER_ABSTIME | unix.TFD_TIMER_CANCEL_ON_SET
 	never := unix.ItimerSpec{Value: unix.NsecToTimespec(math.MaxInt64)}
-	if unix.TimerfdSettime(timer, unix.TFD_TIMER_ABSTIME|unix.TFD_TIMER_CANCEL_ON_SET, &never, nil) != nil {
+	if err := unix.TimerfdSettime(timer, flags, &never, nil); err != nil {
 		_ = unix.Close(timer)
-		return &clock{timer: -1}
+		return &clock{timer: noTimer}
 	}
-	return &clock{timer: timer, steady: monotonic()}
+	return &clock{timer: timer, steadySince: monotonic()}
 }
 
-// quietBefore returns a time, in ns since 1970, such that every change with an earlier ctime began more than settleTime ago. It returns 0
-// if the wall clock may have been set within the last settleTime.
+// quietBefore returns a cutoff in ns since 1970: a change with an earlier ctime began more than settleTime ago.
+// It returns 0 if the wall clock may have been set within the last settleTime.
 func quietBefore() int64 {
 	wall.mu.Lock()
 	defer wall.mu.Unlock()
+
 	now := wallTime()
-	var ticks [8]byte
-	if _, err := unix.Read(wall.timer, ticks[:]); !errors.Is(err, unix.EAGAIN) {
-		wall.steady = uptime()
-	}
-	if uptime()-wall.steady < settleTime {
+	if wall.steadyFor() < settleTime {
 		return 0
 	}
 	return int64(now - 2*settleTime)
+}
+
+// steadyFor returns for how long the wall clock has not been set. The caller must hold c.mu.
+func (c *clock) steadyFor() time.Duration {
+	// The read fails with EAGAIN while the timer is pending. Any other result means that the clock may have been set.
+	var ticks [8]byte
+	if _, err := unix.Read(c.timer, ticks[:]); !errors.Is(err, unix.EAGAIN) {
+		c.steadySince = uptime()
+	}
+	return uptime() - c.steadySince
 }
 
 func monotonic() time.Duration { return readClock(unix.CLOCK_MONOTONIC) }

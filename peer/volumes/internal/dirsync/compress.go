@@ -12,27 +12,40 @@ import (
 type Compressor struct{ buf []byte }
 
 // Compress returns the step with compressed data, or unchanged if that would save less than an eighth.
-func (c *Compressor) Compress(s Step) Step {
-	if s.Packed > 0 || len(s.Data) == 0 || len(s.Data) > ioSize {
-		return s
+func (c *Compressor) Compress(step Step) Step {
+	if step.Packed > 0 { // already compressed
+		return step
 	}
-	if packed := s2.Encode(c.buffer(s2.MaxEncodedLen(len(s.Data))), s.Data); len(packed) < len(s.Data)-len(s.Data)/8 {
-		s.Packed, s.Data = len(s.Data), packed
+	size := len(step.Data)
+	if size == 0 || size > ioSize {
+		return step
 	}
-	return s
+
+	buf := c.buffer(s2.MaxEncodedLen(size))
+	compressed := s2.Encode(buf, step.Data)
+	savedBytes := size - len(compressed)
+	if savedBytes > size/8 {
+		step.Packed = size // the original size
+		step.Data = compressed
+	}
+	return step
 }
 
 // Decompress returns the step as it was before Compress.
-func (c *Compressor) Decompress(s Step) (Step, error) {
-	if s.Packed == 0 {
-		return s, nil
+func (c *Compressor) Decompress(step Step) (Step, error) {
+	if step.Packed == 0 { // not compressed
+		return step, nil
 	}
-	if n, err := s2.DecodedLen(s.Data); err != nil || n != s.Packed || n > ioSize {
-		return s, fmt.Errorf("the data for %.300q at offset %d is damaged", s.Name, s.Offset)
+
+	size, err := s2.DecodedLen(step.Data)
+	validSize := size == step.Packed && size <= ioSize
+	if err != nil || !validSize {
+		return step, fmt.Errorf("the data for %.300q at offset %d is damaged", step.Name, step.Offset)
 	}
-	data, err := s2.Decode(c.buffer(s.Packed), s.Data)
-	s.Packed, s.Data = 0, data
-	return s, err
+
+	step.Packed = 0
+	step.Data, err = s2.Decode(c.buffer(size), step.Data)
+	return step, err
 }
 
 func (c *Compressor) buffer(size int) []byte {

@@ -16,13 +16,19 @@ type Entry struct {
 	Extended string // the extended attributes as JSON, so that entries can be compared with ==; see also [SpecialLinks]
 }
 
-// same reports whether two entries describe the same file system object. Content and attributes may differ.
-func (e Entry) same(o Entry) bool {
-	if e.isSpecial() && e.Extended != o.Extended {
+// isSameObject reports whether two entries describe the same file system object. Content and attributes may differ.
+func (e Entry) isSameObject(other Entry) bool {
+	if e.Mode.Type() != other.Mode.Type() {
 		return false
 	}
-	return e.ID == o.ID && e.Mode.Type() == o.Mode.Type() && e.Device == o.Device && e.Link == o.Link
+	if e.isSpecial() && e.Extended != other.Extended { // Extended identifies the inode, see SpecialLinks
+		return false
+	}
+	return e.ID == other.ID && e.Device == other.Device && e.Link == other.Link
 }
+
+// isFile reports whether e has a file ID, as only regular files do.
+func (e Entry) isFile() bool { return e.ID != 0 }
 
 // isSpecial reports whether e is a symbolic link, a pipe or a device.
 func (e Entry) isSpecial() bool { return !e.Mode.IsRegular() && !e.Mode.IsDir() }
@@ -31,8 +37,8 @@ func (e Entry) isSpecial() bool { return !e.Mode.IsRegular() && !e.Mode.IsDir() 
 // Earlier releases take all that has an [Entry.ID] for a regular file, so these have their inode in Extended, which those ignore.
 type SpecialLinks map[Entry]string
 
-// note records that the target has e under that name.
-func (l SpecialLinks) note(name string, e Entry) {
+// record records that the target has e under that name.
+func (l SpecialLinks) record(name string, e Entry) {
 	if e.isSpecial() && e.Extended != "" {
 		l[e] = name
 	}
@@ -43,7 +49,7 @@ func (l SpecialLinks) Create(name string, e Entry) Step {
 	if from := l[e]; from != "" {
 		return Step{Do: Hardlink, Name: name, From: from, Entry: e}
 	}
-	l.note(name, e)
+	l.record(name, e)
 	return Step{Do: Create, Name: name, Entry: e}
 }
 

@@ -35,7 +35,7 @@ func SetClock(t testing.TB, d time.Duration) {
 		t.Fatal(err)
 	}
 	before := wall
-	wall = &clock{timer: timer, steady: before.steady}
+	wall = &clock{timer: timer, steadySince: before.steadySince}
 	t.Cleanup(func() { wall, _ = before, unix.Close(timer) })
 	ahead(t, &wallTime, d)
 }

@@ -16,7 +16,7 @@ type IDMap struct {
 
 type idPair struct{ from, to uint64 }
 
-func sorted(pairs []idPair) IDMap {
+func sortedIDMap(pairs []idPair) IDMap {
 	slices.SortFunc(pairs, func(a, b idPair) int { return cmp.Compare(a.from, b.from) })
 	return IDMap{pairs}
 }
@@ -24,23 +24,34 @@ func sorted(pairs []idPair) IDMap {
 // newIDMap returns an IDMap that includes ids, which maps source IDs to store IDs and must be one-to-one.
 func newIDMap(ids map[uint64]uint64) IDMap {
 	var pairs []idPair
-	taken := map[uint64]bool{}
+	isTarget := map[uint64]bool{}
 	for from, to := range ids {
 		if from != to {
-			pairs, taken[to] = append(pairs, idPair{from, to}), true
+			pairs = append(pairs, idPair{from: from, to: to})
+			isTarget[to] = true
 		}
 	}
-	for _, first := range pairs { // close each chain into a cycle, so that no two IDs map to the same one
-		if taken[first.from] {
-			continue
+
+	// Unlisted IDs map to themselves. In a chain 1->2->3, both 2 and 3 would map to 3, so add 3->1.
+	var closing []idPair
+	for _, pair := range pairs {
+		startsChain := !isTarget[pair.from]
+		if startsChain {
+			closing = append(closing, idPair{from: chainEnd(ids, pair.to), to: pair.from})
 		}
-		last := first.to
-		for next, ok := ids[last]; ok; next, ok = ids[last] {
-			last = next
-		}
-		pairs = append(pairs, idPair{last, first.from})
 	}
-	return sorted(slices.Clone(pairs)) // the clone drops the spare capacity
+	return sortedIDMap(slices.Concat(pairs, closing))
+}
+
+// chainEnd follows the mapping from id, and returns the first ID that is not mapped.
+func chainEnd(ids map[uint64]uint64, id uint64) uint64 {
+	for {
+		next, ok := ids[id]
+		if !ok {
+			return id
+		}
+		id = next
+	}
 }
 
 func (m *IDMap) inverse() IDMap {
@@ -48,22 +59,34 @@ func (m *IDMap) inverse() IDMap {
 	for i, p := range m.pairs {
 		pairs[i] = idPair{p.to, p.from}
 	}
-	return sorted(pairs)
+	return sortedIDMap(pairs)
 }
 
-func (m *IDMap) id(id uint64) uint64 {
-	if i, ok := slices.BinarySearchFunc(m.pairs, id, func(p idPair, id uint64) int { return cmp.Compare(p.from, id) }); ok {
-		return m.pairs[i].to
+// translate returns the ID that id maps to.
+func (m *IDMap) translate(id uint64) uint64 {
+	i, found := slices.BinarySearchFunc(m.pairs, id, func(pair idPair, id uint64) int {
+		return cmp.Compare(pair.from, id)
+	})
+	if !found {
+		return id
 	}
-	return id
+	return m.pairs[i].to
 }
 
 // Step returns a step of the source with its file ID mapped to that of the store.
-func (m *IDMap) Step(s Step) Step {
-	if id, err := strconv.ParseUint(s.Name, 10, 64); err == nil && len(m.pairs) > 0 {
-		s.Name, s.Entry.ID = storeName(m.id(id)), 0
+func (m *IDMap) Step(step Step) Step {
+	if len(m.pairs) == 0 {
+		return step
 	}
-	return s
+
+	// In a store, the name of a file is its ID.
+	id, err := strconv.ParseUint(step.Name, 10, 64)
+	if err != nil {
+		return step
+	}
+	step.Name = storeName(m.translate(id))
+	step.Entry.ID = 0 // the source's ID is not valid in the store
+	return step
 }
 
 // Names returns the entries of the source with their file IDs mapped to those of the store. It does not modify names, but may return it.
@@ -73,7 +96,7 @@ func (m *IDMap) Names(names map[string]Entry) map[string]Entry {
 	}
 	out := make(map[string]Entry, len(names))
 	for name, e := range names {
-		e.ID = m.id(e.ID)
+		e.ID = m.translate(e.ID)
 		out[name] = e
 	}
 	return out
@@ -95,25 +118,41 @@ var matchKeys = []func(name string, e Entry) matchKey{
 	func(name string, _ Entry) matchKey { return matchKey{name: name} },                                     // changed
 }
 
-// matchFiles guesses which files of the source correspond to which of a store that has the given entries. It returns the store's IDs by
-// the source's IDs.
-func (x *index) matchFiles(names map[string]Entry) map[uint64]uint64 {
-	ids, taken := map[uint64]uint64{}, map[uint64]bool{0: true}
-	left := slices.Sorted(maps.Keys(names))
-	for _, like := range matchKeys {
-		left = slices.DeleteFunc(left, func(name string) bool { return taken[names[name].ID] })
-		if len(left) == 0 {
+// matchFiles guesses which file of a store corresponds to each source file. It returns the store IDs by source ID.
+func (x *index) matchFiles(storeEntries map[string]Entry) map[uint64]uint64 {
+	storeIDs := map[uint64]uint64{}
+	matched := map[uint64]bool{} // by store ID
+	remaining := slices.Sorted(maps.Keys(storeEntries))
+	needsNoMatch := func(name string) bool {
+		entry := storeEntries[name]
+		return !entry.isFile() || matched[entry.ID]
+	}
+
+	// Try one heuristic after another on the files that have no match yet.
+	for _, keyOf := range matchKeys {
+		remaining = slices.DeleteFunc(remaining, needsNoMatch)
+		if len(remaining) == 0 {
 			break
 		}
-		offered := make(map[matchKey]uint64, len(left))
-		for _, name := range left {
-			offered[like(name, names[name])] = names[name].ID
+
+		candidates := make(map[matchKey]uint64, len(remaining))
+		for _, name := range remaining {
+			entry := storeEntries[name]
+			candidates[keyOf(name, entry)] = entry.ID
 		}
-		x.top.each(".", func(name string, f *inode) {
-			if there := offered[like(name, f.entry())]; f.mode.IsRegular() && !taken[there] && ids[f.id] == 0 {
-				ids[f.id], taken[there] = there, true
+
+		x.top.each(".", func(name string, file *inode) {
+			_, hasMatch := storeIDs[file.id]
+			if hasMatch || !file.mode.IsRegular() {
+				return
+			}
+
+			storeID, found := candidates[keyOf(name, file.entry())]
+			if found && !matched[storeID] {
+				storeIDs[file.id] = storeID
+				matched[storeID] = true
 			}
 		})
 	}
-	return ids
+	return storeIDs
 }

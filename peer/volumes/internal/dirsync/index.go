@@ -74,24 +74,27 @@ func (f *inode) allocated() int64 {
 	return f.size - f.extra.holes
 }
 
+// entry returns the metadata of the inode as an Entry.
 func (f *inode) entry() Entry {
-	e := Entry{Mode: f.mode, UID: f.uid, GID: f.gid, Size: f.size, Modified: f.mtime}
+	entry := Entry{Mode: f.mode, UID: f.uid, GID: f.gid, Size: f.size, Modified: f.mtime}
 	if f.mode.IsRegular() {
-		e.ID = f.id
+		entry.ID = f.id
 	}
 	if f.extra != nil {
-		e.Device = f.extra.device
-		e.Link = f.extra.link
-		e.Extended = f.extra.extended
+		entry.Device = f.extra.device
+		entry.Link = f.extra.link
+		entry.Extended = f.extra.extended
 	}
-	return e
+	return entry
 }
+
+func (f *inode) isMountPoint() bool { return f.id == 0 }
 
 // matches reports whether st has the same times, size, mode and owner as the index has for the inode.
 func (f *inode) matches(st fileStat) bool {
 	sameTimes := f.ctime == st.ctime && f.mtime == st.Modified
-	sameOwner := f.uid == st.UID && f.gid == st.GID
-	return sameTimes && sameOwner && f.size == st.Size && f.mode == st.Mode
+	sameAccess := f.uid == st.UID && f.gid == st.GID && f.mode == st.Mode
+	return sameTimes && sameAccess && f.size == st.Size
 }
 
 // path returns the path of the node, relative to the root of the tree.
@@ -112,7 +115,36 @@ func (n *node) children() []*node {
 
 // find returns the position of base among the children, or where it would be inserted, and whether it is there.
 func (n *node) find(base string) (int, bool) {
-	return slices.BinarySearchFunc(n.children(), base, func(n *node, base string) int { return strings.Compare(n.base, base) })
+	return slices.BinarySearchFunc(n.children(), base, func(child *node, base string) int {
+		return strings.Compare(child.base, base)
+	})
+}
+
+// child returns the entry of a directory with the given name, or nil.
+func (n *node) child(base string) *node {
+	i, found := n.find(base)
+	if !found {
+		return nil
+	}
+	return n.children()[i]
+}
+
+// setChild adds or replaces the entry of a directory with the given name. A nil child removes the entry.
+func (n *node) setChild(base string, child *node) {
+	children := n.children()
+	i, found := n.find(base)
+	if child == nil {
+		if found {
+			*n.entries = slices.Delete(children, i, i+1)
+		}
+		return
+	}
+
+	if found {
+		children[i] = child
+	} else {
+		*n.entries = slices.Insert(children, i, child)
+	}
 }
 
 // each calls do for n, whose path is name, and for everything below it.
@@ -125,83 +157,119 @@ func (n *node) each(name string, do func(name string, f *inode)) {
 
 // lookup returns the inode at a path, or nil.
 func (x *index) lookup(name string) *inode {
-	n := x.top
+	current := x.top
 	for base := range strings.SplitSeq(name, "/") {
-		if i, ok := n.find(base); ok {
-			n = n.children()[i]
-		} else if base != "." {
+		if base == "." {
+			continue
+		}
+		current = current.child(base)
+		if current == nil {
 			return nil
 		}
 	}
-	return n.inode
+	return current.inode
 }
 
-// touch records that the Entry of a node was added, removed or changed.
-func (x *index) touch(n *node) {
+// markChanged records that the Entry of a node was added, removed or changed.
+func (x *index) markChanged(n *node) {
 	x.differs = true
 	if x.changes != nil {
 		x.changes[n.path()] = true
 	}
 }
 
-// set updates an inode from an Entry and its allocated bytes, and touches all its names if the Entry differs.
-func (x *index) set(f *inode, e Entry, room int64) {
-	same := f.entry() == e
-	f.mode = e.Mode
-	f.uid = e.UID
-	f.gid = e.GID
-	f.size = e.Size
-	f.mtime = e.Modified
-	f.extra = nil
-	if r := (inodeExtra{e.Size - room, e.Device, e.Link, e.Extended}); r != (inodeExtra{}) {
-		f.extra = new(r)
-	}
-	if same {
-		return
-	}
-	for n := f.names; n != nil; n = n.next {
-		x.touch(n)
-	}
-}
+// updateInode copies the metadata of an Entry into an inode. If it differs, all names of the inode are marked as changed.
+func (x *index) updateInode(file *inode, entry Entry, allocated int64) {
+	changed := file.entry() != entry
 
-// link returns a new node for the inode f. The caller must insert it among the children of parent.
-func (x *index) link(parent *node, base string, f *inode) *node {
-	n := &node{parent: parent, base: base, inode: f, next: f.names}
-	f.names = n
-	if f.id != 0 {
-		if x.inodes[f.mode.Type()] == nil {
-			x.inodes[f.mode.Type()] = map[uint64]*inode{}
+	file.mode = entry.Mode
+	file.uid = entry.UID
+	file.gid = entry.GID
+	file.size = entry.Size
+	file.mtime = entry.Modified
+	file.extra = newInodeExtra(entry, allocated)
+
+	if changed {
+		for name := file.names; name != nil; name = name.next {
+			x.markChanged(name)
 		}
-		x.inodes[f.mode.Type()][f.id] = f
 	}
-	if f.mode.IsDir() {
-		n.entries = new([]*node)
-	}
-	x.count++
-	x.touch(n)
-	return n
 }
 
-// unlink removes n and everything below it from the index. The caller must remove n from its parent's children. n may be nil.
-func (x *index) unlink(n *node) {
-	if n == nil {
+// newInodeExtra returns the rarely used fields of an inode, or nil if all of them are zero.
+func newInodeExtra(entry Entry, allocated int64) *inodeExtra {
+	extra := inodeExtra{
+		holes:    entry.Size - allocated,
+		device:   entry.Device,
+		link:     entry.Link,
+		extended: entry.Extended,
+	}
+	if extra == (inodeExtra{}) {
+		return nil
+	}
+	return new(extra) // &extra would allocate even when the result is nil
+}
+
+// link adds a name for an inode to the index. The caller must insert the result among the children of parent.
+func (x *index) link(parent *node, base string, file *inode) *node {
+	name := &node{parent: parent, base: base, inode: file}
+	if file.mode.IsDir() {
+		name.entries = new([]*node)
+	}
+
+	// Prepend the name to the inode's list of hard links.
+	name.next = file.names
+	file.names = name
+
+	if !file.isMountPoint() {
+		fileType := file.mode.Type()
+		if x.inodes[fileType] == nil {
+			x.inodes[fileType] = map[uint64]*inode{}
+		}
+		x.inodes[fileType][file.id] = file
+	}
+
+	x.count++
+	x.markChanged(name)
+	return name
+}
+
+// unlink removes a name and everything below it from the index. The caller must remove it from its parent's children.
+func (x *index) unlink(name *node) {
+	if name == nil {
 		return
 	}
-	for _, child := range n.children() {
+	for _, child := range name.children() {
 		x.unlink(child)
 	}
-	f := n.inode
-	at := &f.names
-	for *at != n {
-		at = &(*at).next
+
+	file := name.inode
+	file.removeName(name)
+	if file.names == nil {
+		if file.mode.IsRegular() {
+			// Keep the file for now, since this scan may find it under a new name.
+			x.orphans = append(x.orphans, file)
+		} else {
+			delete(x.inodes[file.mode.Type()], file.id)
+		}
 	}
-	*at = n.next
-	if f.names == nil && f.mode.IsRegular() {
-		x.orphans = append(x.orphans, f)
-	} else if f.names == nil {
-		delete(x.inodes[f.mode.Type()], f.id)
-	}
-	n.inode, n.entries = nil, nil
+
+	name.inode = nil
+	name.entries = nil
 	x.count--
-	x.touch(n)
+	x.markChanged(name)
+}
+
+// removeName removes a name from the inode's linked list of hard links. The name must be in the list.
+func (f *inode) removeName(name *node) {
+	if f.names == name {
+		f.names = name.next
+		return
+	}
+
+	previous := f.names
+	for previous.next != name {
+		previous = previous.next
+	}
+	previous.next = name.next
 }

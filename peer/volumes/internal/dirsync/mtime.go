@@ -16,15 +16,19 @@ const (
 	lastSeconds = farSeconds + 220_000_000_000 // about the year 9200, which stands for all later times
 )
 
-// EncodeTime returns t as a value of [Entry.Modified].
+// EncodeTime returns t as a value of [Entry.Modified]. That is nanoseconds since 1970, but the part of a time beyond
+// farSeconds in either direction is counted in microseconds, to avoid an overflow.
 func EncodeTime(t time.Time) int64 {
-	seconds := min(max(t.Unix(), -lastSeconds), lastSeconds)
+	seconds := t.Unix()
 	micros := int64(t.Nanosecond() / 1000)
-	switch {
-	case seconds >= farSeconds:
-		return farNanos + (seconds-farSeconds)*1e6 + micros
-	case seconds < -farSeconds:
-		return -farNanos + (seconds+farSeconds)*1e6 + micros
+
+	if seconds >= farSeconds {
+		excessSeconds := min(seconds, lastSeconds) - farSeconds
+		return farNanos + excessSeconds*1e6 + micros
+	}
+	if seconds < -farSeconds {
+		excessSeconds := max(seconds, -lastSeconds) + farSeconds
+		return -farNanos + excessSeconds*1e6 + micros
 	}
 	return t.UnixNano()
 }

@@ -53,150 +53,236 @@ type chunkJob struct {
 	sums   []uint64 // the target's block hashes for the chunk; the reader updates them in place
 }
 
-// read reads the files and sends their changed blocks. The target's files must have the right sizes already. After an error, all the
-// files count as unread.
+// read reads the files in parallel and sends their changed blocks. The target's files must have the right sizes.
 func (r *reader) read(files []*inode) error {
-	jobs, workers := make(chan chunkJob), readers
-	if r.quiescent {
-		workers = max(readers, min(runtime.NumCPU(), quiescentReaders))
+	jobs := make(chan chunkJob)
+	var workers sync.WaitGroup
+	for range r.workerCount() {
+		workers.Go(func() { r.work(jobs) })
 	}
-	var working sync.WaitGroup
-	for range workers {
-		working.Go(func() { r.work(jobs) })
-	}
-	for _, f := range files {
-		if !r.record(f, 0, r.dispatch(f, jobs)) {
+
+	for _, file := range files {
+		err := r.dispatch(file, jobs)
+		proceed := r.record(file, readResult{err: err})
+		if !proceed {
 			break
 		}
 	}
 	close(jobs)
-	working.Wait()
-	for _, f := range files {
-		if r.err != nil {
-			f.trust = unread
+	workers.Wait()
+
+	if r.err != nil {
+		// The next round has to read all these files again.
+		for _, file := range files {
+			file.trust = unread
 		}
-		if f.trust == unread && !r.quiescent {
-			r.round.Unstable++
-		}
+	}
+	if !r.quiescent {
+		r.round.Unstable += countUnread(files)
 	}
 	return r.err
 }
 
-// record adds the bytes read from f to the round's statistics, keeps the first error, and reports whether the round should go on.
-func (r *reader) record(f *inode, read int64, failure error) bool {
+func (r *reader) workerCount() int {
+	if !r.quiescent {
+		return readers
+	}
+	onePerCPU := min(runtime.NumCPU(), quiescentReaders)
+	return max(readers, onePerCPU)
+}
+
+func countUnread(files []*inode) int {
+	count := 0
+	for _, file := range files {
+		if file.trust == unread {
+			count++
+		}
+	}
+	return count
+}
+
+// readResult is the outcome of some work on a file.
+type readResult struct {
+	bytesRead int64
+	err       error
+}
+
+// record adds a result to the round, keeps the first error, and reports progress.
+// It returns whether the round should continue.
+func (r *reader) record(file *inode, result readResult) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.round.Read += read
-	if failure != nil && !r.quiescent && isMoved(failure) {
-		f.trust, failure = unread, nil // the next round reads it again
+
+	r.round.Read += result.bytesRead
+	if isExpectedChange(result.err, r.quiescent) {
+		file.trust = unread // not a failure: the next round reads the file again
+	} else if r.err == nil {
+		r.err = result.err
 	}
-	if r.err == nil {
-		r.err = failure
+	if r.err != nil {
+		return false
 	}
-	if r.err == nil {
-		r.err = r.source.progress(r.round)
-	}
+
+	r.err = r.source.progress(r.round)
 	return r.err == nil
 }
 
-// dispatch queues the chunks of a file for the readers. It skips chunks that are holes in the source and zeros in the target.
-func (r *reader) dispatch(f *inode, jobs chan<- chunkJob) error {
-	in, err := r.open(f)
+// dispatch opens a source file and queues its chunks for the workers.
+func (r *reader) dispatch(file *inode, jobs chan<- chunkJob) error {
+	shared, err := r.open(file)
 	if err != nil {
 		return err
 	}
-	defer in.release()
-	if !r.quiescent { // otherwise the file stays unread: flushing it would keep programs waiting
-		f.trust, err = f.settle(in.File, r.quietBefore)
+	defer shared.release()
+
+	// Settling flushes the file, which would keep paused programs waiting. Without it, the file stays unread.
+	if !r.quiescent {
+		file.trust, err = file.settle(shared.File, r.quietBefore)
 		if err != nil && !isMoved(err) {
 			return err
 		}
 	}
-	var data int64 // where the next data begin: from offset up to here is a hole
-	for offset := int64(0); offset < f.size; offset += chunk {
-		if offset+chunk <= f.size && len(f.sums.of(offset/chunk)) == 0 {
-			if data <= offset {
-				data = nextData(in.File, offset)
-			}
-			if data >= offset+chunk {
-				continue
+
+	r.queueChunks(shared, jobs)
+	return nil
+}
+
+// queueChunks queues a job for each chunk of a file, except for holes where the target already has zeros.
+func (r *reader) queueChunks(shared *sharedFile, jobs chan<- chunkJob) {
+	file := shared.inode
+	holes := holeFinder{file: shared.File}
+	for offset := int64(0); offset < file.size; offset += chunkSize {
+		chunk := offset / chunkSize
+		isFullChunk := offset+chunkSize <= file.size
+		zerosInTarget := len(file.sums.ofChunk(chunk)) == 0
+		if isFullChunk && zerosInTarget && holes.isHole(offset, chunkSize) {
+			continue
+		}
+
+		// Between two chunks, report progress and stop if the round has failed.
+		if offset > 0 {
+			proceed := r.record(file, readResult{})
+			if !proceed {
+				return
 			}
 		}
-		if offset > 0 && !r.record(f, 0, nil) {
-			return nil
-		}
-		in.refs.Add(1)
-		jobs <- chunkJob{in, offset, f.sums.list(offset/chunk, f.size)}
+
+		shared.refs.Add(1) // released by the worker
+		jobs <- chunkJob{file: shared, offset: offset, sums: file.sums.fillChunk(chunk, file.size)}
+	}
+}
+
+// holeFinder finds the holes of a file at ascending offsets, with one system call per hole.
+type holeFinder struct {
+	file    *os.File
+	holeEnd int64 // where the last hole that was found ends
+}
+
+// isHole reports whether a range of the file contains no data.
+func (h *holeFinder) isHole(offset, length int64) bool {
+	if h.holeEnd <= offset {
+		h.holeEnd = nextData(h.file, offset)
+	}
+	return h.holeEnd >= offset+length
+}
+
+// open opens the source file of an inode, with a reference count of one.
+func (r *reader) open(file *inode) (*sharedFile, error) {
+	name := file.names.path()
+	opened, err := r.source.root.OpenFile(name, os.O_RDONLY|syscall.O_NONBLOCK, 0)
+	if err != nil {
+		return nil, err
+	}
+	if err := r.checkIdentity(opened, file.id); err != nil {
+		_ = opened.Close()
+		return nil, &os.PathError{Op: "open", Path: name, Err: err}
+	}
+
+	shared := &sharedFile{File: opened, inode: file, targetName: name}
+	if r.source.store != nil { // a store names its files by ID
+		shared.targetName = storeName(file.id)
+	}
+	shared.refs.Add(1)
+	return shared, nil
+}
+
+// checkIdentity fails with errMoved unless an opened file is the regular file with the expected ID.
+// A parent directory may have been renamed or mounted over, which does not change the file's ctime.
+func (r *reader) checkIdentity(opened *os.File, id uint64) error {
+	st, err := statFile(opened)
+	if err != nil {
+		return err
+	}
+	if !st.Mode.IsRegular() || idOf(r.source.device, st.device, st.inode) != id {
+		return errMoved
 	}
 	return nil
 }
 
-// open opens the source file of an inode, with a reference count of one.
-func (r *reader) open(f *inode) (*sharedFile, error) {
-	name := f.names.path()
-	file, err := r.source.root.OpenFile(name, os.O_RDONLY|syscall.O_NONBLOCK, 0)
-	if err != nil {
-		return nil, err
-	}
-	st, err := statAt(file, "", false)
-	if err == nil && (idOf(r.source.device, st.device, st.inode) != f.id || !st.Mode.IsRegular()) {
-		err = errMoved // an ancestor was renamed or mounted over, which does not change the file's ctime
-	}
-	if err != nil {
-		_ = file.Close()
-		return nil, &os.PathError{Op: "open", Path: name, Err: err}
-	}
-	if r.source.store != nil {
-		name = storeName(f.id)
-	}
-	in := &sharedFile{File: file, inode: f, targetName: name}
-	in.refs.Add(1)
-	return in, nil
-}
-
-// work is the loop of one reader. It returns when jobs is closed.
+// work reads chunks until jobs is closed.
 func (r *reader) work(jobs <-chan chunkJob) {
-	var buf []byte         // made when needed, since most readers get no job if little has changed
-	var owed time.Duration // how long to sleep when throttled, so that programs get the disk half of the time
-	for j := range jobs {
-		if buf == nil {
+	var buf []byte
+	var busyTime time.Duration // since the last sleep
+	for job := range jobs {
+		if buf == nil { // allocated late, since most workers get no job if little has changed
 			buf = make([]byte, ioSize)
 		}
-		began := time.Now()
-		read, err := r.readChunk(j, buf)
-		j.file.release()
-		r.record(j.file.inode, read, err)
-		owed += time.Since(began)
-		if r.source.Throttled && !r.quiescent && owed >= minSleep {
-			<-time.After(owed)
-			owed = 0
+
+		start := time.Now()
+		bytesRead, err := r.readChunk(job, buf)
+		job.file.release()
+		r.record(job.file.inode, readResult{bytesRead: bytesRead, err: err})
+		busyTime += time.Since(start)
+
+		// Sleep as long as the reads took, so that programs get the disk half of the time.
+		throttled := r.source.Throttled && !r.quiescent
+		if throttled && busyTime >= minSleep {
+			<-time.After(busyTime)
+			busyTime = 0
 		}
 	}
 }
 
 // readChunk reads one chunk and sends the blocks that differ from the target. It returns the number of bytes read.
-func (r *reader) readChunk(j chunkJob, buf []byte) (read int64, err error) {
-	for offset, end := j.offset, min(j.offset+chunk, j.file.inode.size); offset < end; offset += ioSize {
-		b := buf[:min(ioSize, end-offset)]
-		if nextData(j.file.File, offset) >= offset+int64(len(b)) {
-			copy(b, zeros)
-		} else {
-			n, err := j.file.ReadAt(b, offset)
-			read += int64(n)
-			if errors.Is(err, io.EOF) {
-				return read, errMoved // the file became shorter
-			} else if err != nil {
-				return read, err
-			}
-		}
-		err := compare(j.sums[(offset-j.offset)/block:], b, func(at int, data []byte) error {
-			return r.sendBlocks(j.file, offset+int64(at), data)
-		})
+func (r *reader) readChunk(job chunkJob, buf []byte) (int64, error) {
+	var bytesRead int64
+	end := min(job.offset+chunkSize, job.file.inode.size)
+	for offset := job.offset; offset < end; offset += ioSize {
+		data := buf[:min(ioSize, end-offset)]
+		n, err := readSparseAt(job.file.File, data, offset)
+		bytesRead += int64(n)
 		if err != nil {
-			return read, err
+			return bytesRead, err
+		}
+
+		blocksDone := (offset - job.offset) / blockSize
+		sendRun := func(runStart int, run []byte) error {
+			return r.sendBlocks(job.file, offset+int64(runStart), run)
+		}
+		if err := diffBlocks(job.sums[blocksDone:], data, sendRun); err != nil {
+			return bytesRead, err
 		}
 	}
-	return read, nil
+	return bytesRead, nil
+}
+
+// readSparseAt is like readFullAt. If the whole range is a hole, it fills buf with zeros and reads no bytes.
+func readSparseAt(file *os.File, buf []byte, offset int64) (int, error) {
+	end := offset + int64(len(buf))
+	if nextData(file, offset) >= end {
+		clear(buf)
+		return 0, nil
+	}
+	return readFullAt(file, buf, offset)
+}
+
+// readFullAt fills buf from a file, and returns the bytes read. It fails with errMoved if the file has become shorter.
+func readFullAt(file *os.File, buf []byte, offset int64) (int, error) {
+	n, err := file.ReadAt(buf, offset)
+	if errors.Is(err, io.EOF) {
+		return n, errMoved
+	}
+	return n, err
 }
 
 func (r *reader) sendBlocks(to *sharedFile, offset int64, data []byte) error {
@@ -210,25 +296,30 @@ func (r *reader) sendBlocks(to *sharedFile, offset int64, data []byte) error {
 	return nil
 }
 
-// compare hashes the blocks of b, and calls put for each run of blocks whose hashes differ from sums. It stores the new hashes in sums.
-func compare(sums []uint64, b []byte, put func(at int, data []byte) error) error {
-	from := -1 // the offset at which the current run begins, or -1
-	for at := 0; at < len(b); at += block {
-		sum := xxhash.Sum64(b[at:min(at+block, len(b))])
-		differs := sum != sums[at/block] || sum == unknown
-		switch {
-		case differs && from < 0:
-			from = at
-		case !differs && from >= 0:
-			if err := put(from, b[from:at]); err != nil {
+// diffBlocks hashes the blocks of data, and calls send for each run of adjacent blocks whose hashes differ from sums.
+// It stores the new hashes in sums.
+func diffBlocks(sums []uint64, data []byte, send func(offset int, run []byte) error) error {
+	runStart := 0 // the offset after the last unchanged block
+	sendRunUpTo := func(end int) error {
+		if runStart == end { // the run is empty
+			return nil
+		}
+		return send(runStart, data[runStart:end])
+	}
+
+	for start := 0; start < len(data); start += blockSize {
+		end := min(start+blockSize, len(data))
+		block := start / blockSize
+		sum := xxhash.Sum64(data[start:end])
+
+		unchanged := sum == sums[block] && sum != unknownSum
+		if unchanged {
+			if err := sendRunUpTo(start); err != nil {
 				return err
 			}
-			from = -1
+			runStart = end
 		}
-		sums[at/block] = sum
+		sums[block] = sum
 	}
-	if from < 0 {
-		return nil
-	}
-	return put(from, b[from:])
+	return sendRunUpTo(len(data))
 }

@@ -23,14 +23,24 @@ func (s scanner) walk(root *os.Root) error {
 		return err
 	}
 	defer top.close()
-	s.device, s.missed = top.rootDevice, nil
-	s.top, err = s.visit(top, nil, ".", s.top, true)
+
+	s.device = top.rootDevice
+	s.missed = nil
+	s.top, err = s.visit(top, nil, ".", s.top, wholeSubtree)
 	return err
 }
 
-// visit rescans the name base in dir, and with deep also everything below it. It returns the node that replaces old, even after an error.
-// Both old and the result may be nil.
-func (s scanner) visit(dir *directory, parent *node, base string, old *node, deep bool) (*node, error) {
+// scanDepth selects how much of a known directory is rescanned.
+type scanDepth uint8
+
+const (
+	nameOnly scanDepth = iota
+	wholeSubtree
+)
+
+// visit rescans the name base in dir. old is the name's node from the last scan, or nil.
+// Even after an error, it returns the node that replaces old, which is nil if the name is not indexed.
+func (s scanner) visit(dir *directory, parent *node, base string, old *node, depth scanDepth) (*node, error) {
 	st, err := dir.stat(base)
 	if err != nil {
 		return old, err
@@ -39,178 +49,242 @@ func (s scanner) visit(dir *directory, parent *node, base string, old *node, dee
 		s.unlink(old)
 		return nil, nil
 	}
-	f := s.inodes[st.Mode.Type()][st.id]
-	if st.mount && old != nil && old.inode.id == 0 {
-		f = old.inode
-	} else if f == nil {
-		f = newInode(st.id)
-	}
-	if err := s.refresh(dir, base, f, st); err != nil {
+
+	file := s.inodeFor(st, old)
+	if err := s.refresh(dir, base, file, st); err != nil {
 		return old, err
 	}
-	n := old
-	if old == nil || old.inode != f {
+
+	if old == nil || old.inode != file {
+		// The name is new or refers to another file, so everything below it has to be scanned.
 		s.unlink(old)
-		n, deep = s.link(parent, base, f), true
+		added := s.link(parent, base, file)
+		return added, s.descend(dir, added, st)
 	}
-	if !deep || !st.Mode.IsDir() || st.mount {
-		return n, nil
+	if depth == wholeSubtree {
+		return old, s.descend(dir, old, st)
 	}
-	below, err := dir.enter(base, st.id)
-	if err != nil {
-		return n, err
-	}
-	defer below.close()
-	return n, s.list(below, n)
+	return old, nil
 }
 
-// refresh updates the inode f from st. If the file has changed, its content counts as unread.
-func (s scanner) refresh(dir *directory, base string, f *inode, st fileStat) error {
-	same := f.ctimeSeen != 0 && f.matches(st) // a write sets the ctime when it begins, so the size can still grow later
-	if same && !f.racy {
+// inodeFor returns the known inode that st describes, or a new one. old is the name's previous node, or nil.
+func (s scanner) inodeFor(st fileStat, old *node) *inode {
+	wasMountPoint := old != nil && old.inode.isMountPoint()
+	if st.mount && wasMountPoint {
+		return old.inode // a mount point has no ID to look up
+	}
+	if file := s.inodes[st.Mode.Type()][st.id]; file != nil {
+		return file
+	}
+	return newInode(st.id)
+}
+
+// descend rescans the contents of a name in dir, if the name is a directory and not a mount point.
+func (s scanner) descend(dir *directory, name *node, st fileStat) error {
+	if !st.canDescend() {
 		return nil
 	}
-	racy := f.isRacy(st.ctime, time.Now())
-	e, err := dir.entry(base, st)
+
+	subdir, err := dir.enter(name.base, st.id)
 	if err != nil {
 		return err
 	}
-	s.set(f, e, min(st.allocated, st.Size))
-	f.racy = racy
-	if !same {
-		f.ctime = st.ctime
-		f.ctimeSeen = uptime()
-		f.trust = unread
+	defer subdir.close()
+	return s.scanChildren(subdir, name)
+}
+
+// refresh updates an inode from st. If the file has changed, its content is marked as unread.
+func (s scanner) refresh(dir *directory, base string, file *inode, st fileStat) error {
+	// Compare more than the ctime: a write sets the ctime when it begins, so the size can still grow later.
+	isNew := file.ctimeSeen == 0
+	changed := isNew || !file.matches(st)
+	mayHaveChanged := changed || file.racy // a racy file can change and keep its ctime
+	if !mayHaveChanged {
+		return nil
+	}
+
+	racy := file.isRacy(st.ctime, time.Now())
+	entry, err := dir.entry(base, st)
+	if err != nil {
+		return err
+	}
+	s.updateInode(file, entry, min(st.allocated, st.Size))
+	file.racy = racy
+
+	if changed {
+		file.ctime = st.ctime
+		file.ctimeSeen = uptime()
+		file.trust = unread
 	}
 	return nil
 }
 
-// list rescans all entries of the directory n, recursively.
-func (s scanner) list(dir *directory, n *node) error {
+// scanChildren rescans all entries of a directory, recursively.
+// It merges the sorted listing of dir with the sorted children that parent had in the last scan.
+func (s scanner) scanChildren(dir *directory, parent *node) error {
 	names, err := dir.list()
 	if err != nil {
 		return err
 	}
-	before, now := *n.entries, make([]*node, 0, len(names))
-	defer func() { *n.entries = append(now, before...) }()
+
+	unvisited := *parent.entries
+	children := make([]*node, 0, len(names))
 	for _, base := range slices.Compact(names) { // a name that is being renamed can be listed twice
 		var old *node
-		for ; len(before) > 0 && before[0].base < base; before = before[1:] {
-			s.unlink(before[0])
-		}
-		if len(before) > 0 && before[0].base == base {
-			old, before = before[0], before[1:]
-		}
-		child, err := s.visit(dir, n, base, old, true)
-		if err != nil && !s.quiescent && isMoved(err) {
-			s.unlink(child)
-			s.missed = append(s.missed, node{parent: n, base: base})
-			continue
-		}
+		old, unvisited = s.advanceTo(base, unvisited)
+
+		child, err := s.scanChild(dir, parent, base, old)
 		if child != nil {
-			now = append(now, child)
+			children = append(children, child)
 		}
 		if err != nil {
+			// Keep the unvisited children, so that the index stays consistent.
+			*parent.entries = append(children, unvisited...)
 			return err
 		}
 	}
-	for _, old := range before {
+
+	for _, removed := range unvisited {
+		s.unlink(removed)
+	}
+	*parent.entries = children
+	return nil
+}
+
+// advanceTo looks for base among sorted nodes, and unlinks the nodes before it, which no longer exist.
+// It returns the matching node or nil, and the nodes that sort after base.
+func (s scanner) advanceTo(base string, nodes []*node) (match *node, rest []*node) {
+	for i, old := range nodes {
+		if old.base == base {
+			return old, nodes[i+1:]
+		}
+		if old.base > base {
+			return nil, nodes[i:]
+		}
 		s.unlink(old)
 	}
-	before = nil
-	return nil
+	return nil, nil
+}
+
+// scanChild rescans a name and its subtree. If a running program moves the name meanwhile, it is recorded as missed.
+func (s scanner) scanChild(dir *directory, parent *node, base string, old *node) (*node, error) {
+	child, err := s.visit(dir, parent, base, old, wholeSubtree)
+	if isExpectedChange(err, s.quiescent) {
+		s.unlink(child)
+		s.missed = append(s.missed, node{parent: parent, base: base})
+		return nil, nil
+	}
+	return child, err
 }
 
 // rescanReported rescans only the names that a fanotify report lists. The report must have begun before the last walk did. It fails with
 // errMoved if the tree has changed in a way that the report does not explain.
-func (s scanner) rescanReported(root *os.Root, r *watch.Report) error {
+func (s scanner) rescanReported(root *os.Root, report *watch.Report) error {
 	top, err := openTop(root)
 	if err != nil {
 		return err
 	}
 	defer top.close()
-	s.top, err = s.visit(top, nil, ".", s.top, false)
+
+	s.top, err = s.visit(top, nil, ".", s.top, nameOnly)
 	if err != nil {
 		return err
 	}
-	suspects := s.suspects(r)
-	paths := map[*node]string{}
-	for parent := range suspects {
-		paths[parent] = parent.path() + "/"
-	}
-	paths[s.top] = ""
-	for _, parent := range slices.SortedFunc(maps.Keys(suspects), func(a, b *node) int { return cmp.Compare(paths[a], paths[b]) }) {
-		if parent.inode == nil { // it was removed with an ancestor, which was handled first
+
+	pending := s.namesToRescan(report)
+	for _, parent := range pending.sortedDirs(s.top) {
+		if parent.inode == nil { // the directory was removed with an ancestor, which was handled first
 			continue
 		}
-		if err := s.rescan(top, parent, suspects[parent]); err != nil {
+		if err := s.rescan(top, parent, pending[parent]); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// suspects returns the base names that have to be rescanned because of a report, grouped by directory. A name maps to true if its whole
-// subtree has to be rescanned: the last walk may have missed a directory that was briefly moved away.
-func (s scanner) suspects(r *watch.Report) map[*node]map[string]bool {
-	out := map[*node]map[string]bool{}
-	add := func(parent *node, base string, deep bool) {
-		if out[parent] == nil {
-			out[parent] = map[string]bool{}
-		}
-		out[parent][base] = deep
+// rescanSet holds the base names that have to be rescanned, grouped by directory.
+type rescanSet map[*node]map[string]scanDepth
+
+func (r rescanSet) add(parent *node, base string, depth scanDepth) {
+	if r[parent] == nil {
+		r[parent] = map[string]scanDepth{}
 	}
-	for file := range r.Files {
-		for _, inodes := range s.inodes {
-			if f := inodes[idOf(s.device, file.Device, file.Inode)]; f != nil {
-				for n := f.names; n != nil; n = n.next {
-					if n != s.top {
-						add(n.parent, n.base, false)
-					}
-				}
-			}
-		}
-	}
-	for name := range r.Names {
-		if f := s.inodes[os.ModeDir][idOf(s.device, name.Dir.Device, name.Dir.Inode)]; f != nil {
-			for n := f.names; n != nil; n = n.next {
-				add(n, name.Base, true)
-			}
-		}
-	}
-	for _, n := range s.missed {
-		add(n.parent, n.base, true)
-	}
-	return out
+	r[parent][base] = depth
 }
 
-// rescan rescans some names of the directory parent, each with its subtree if it maps to true.
-func (s scanner) rescan(top *directory, parent *node, names map[string]bool) error {
+// sortedDirs returns the directories of the set sorted by path, so that ancestors come first.
+func (r rescanSet) sortedDirs(root *node) []*node {
+	sortKeys := map[*node]string{}
+	for dir := range r {
+		sortKeys[dir] = dir.path() + "/"
+	}
+	sortKeys[root] = "" // sorts before all other paths
+
+	return slices.SortedFunc(maps.Keys(r), func(a, b *node) int {
+		return cmp.Compare(sortKeys[a], sortKeys[b])
+	})
+}
+
+// namesToRescan returns the names that a report lists, and the names that the last walk has missed.
+func (s scanner) namesToRescan(report *watch.Report) rescanSet {
+	pending := rescanSet{}
+	for file := range report.Files {
+		s.addNamesOfInode(pending, idOf(s.device, file.Device, file.Inode))
+	}
+
+	// Rescan whole subtrees here, since the last walk may have missed a directory that was briefly moved away.
+	for name := range report.Names {
+		dirID := idOf(s.device, name.Dir.Device, name.Dir.Inode)
+		dir := s.inodes[os.ModeDir][dirID]
+		if dir == nil {
+			continue
+		}
+		for parent := dir.names; parent != nil; parent = parent.next {
+			pending.add(parent, name.Base, wholeSubtree)
+		}
+	}
+	for _, name := range s.missed {
+		pending.add(name.parent, name.base, wholeSubtree)
+	}
+	return pending
+}
+
+// addNamesOfInode adds all hard links of the inode with this ID to pending, whatever its file type is.
+func (s scanner) addNamesOfInode(pending rescanSet, id uint64) {
+	for _, inodesOfType := range s.inodes {
+		file := inodesOfType[id]
+		if file == nil {
+			continue
+		}
+
+		for name := file.names; name != nil; name = name.next {
+			if name != s.top { // the root is always rescanned
+				pending.add(name.parent, name.base, nameOnly)
+			}
+		}
+	}
+}
+
+// rescan rescans the given names of the directory parent.
+func (s scanner) rescan(top *directory, parent *node, names map[string]scanDepth) error {
 	dir, err := openNode(top, parent)
 	if err != nil {
 		return err
 	}
 	defer dir.close()
-	for base, deep := range names {
-		var old *node
-		below := *parent.entries
-		i, had := parent.find(base)
-		if had {
-			old = below[i]
+
+	for base, depth := range names {
+		child, err := s.visit(dir, parent, base, parent.child(base), depth)
+		wasRemoved := err != nil && !dir.mayContain(base)
+		if wasRemoved {
+			s.unlink(child)
+			parent.setChild(base, nil)
+			continue
 		}
-		now, err := s.visit(dir, parent, base, old, deep)
-		if err != nil && !dir.has(base) {
-			s.unlink(now)
-			now, err = nil, nil
-		}
-		switch {
-		case now != nil && had:
-			below[i] = now
-		case now != nil:
-			*parent.entries = slices.Insert(below, i, now)
-		case had:
-			*parent.entries = slices.Delete(below, i, i+1)
-		}
+
+		// Update the parent even after an error, so that the index stays consistent.
+		parent.setChild(base, child)
 		if err != nil {
 			return err
 		}

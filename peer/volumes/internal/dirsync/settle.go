@@ -25,38 +25,53 @@ const (
 // writes still take real time. Tests replace it.
 var uptime = monotonic
 
-// isRacy reports whether the ctime changed is so close to now that another change of the file could leave the same ctime.
-func (f *inode) isRacy(changed int64, now time.Time) bool {
-	within := ctimeGranularity
-	if changed%int64(time.Second) == 0 {
-		within = coarseGranularity
-	}
-	ahead := changed > now.Add(within).UnixNano() // the clock was set back
-	if ahead && changed == f.ctime && f.isQuiet(0) {
+// isRacy reports whether a ctime is so recent that another change of the file could leave the same ctime.
+func (f *inode) isRacy(ctime int64, now time.Time) bool {
+	granularity := granularityOf(ctime)
+
+	// A ctime in the future means that the clock was set back. It is trusted once it has not changed for long enough.
+	inFuture := ctime > now.Add(granularity).UnixNano()
+	if inFuture && ctime == f.ctime && f.isQuiet(noCutoff) {
 		return false
 	}
-	return changed > now.Add(-within).UnixNano()
+	return ctime > now.Add(-granularity).UnixNano()
 }
 
-// isQuiet reports whether the file last changed at least settleTime ago. Every ctime before horizon counts as that old.
-func (f *inode) isQuiet(horizon int64) bool {
-	return f.ctime < horizon || uptime()-f.ctimeSeen >= settleTime
+// granularityOf guesses the timestamp granularity of a file system from one of its ctimes.
+func granularityOf(ctime int64) time.Duration {
+	if ctime%int64(time.Second) == 0 {
+		return coarseGranularity
+	}
+	return ctimeGranularity
 }
 
-// settle returns the trust that a read of the file deserves if it begins now. It first flushes dirty pages, so that every later write
-// changes the ctime: through mmap, only the first write to a clean page does.
-func (f *inode) settle(in *os.File, horizon int64) (trust, error) {
+// noCutoff makes isQuiet rely on the monotonic clock.
+const noCutoff = 0
+
+// isQuiet reports whether the file last changed at least settleTime ago. Every ctime before cutoff counts as that old.
+func (f *inode) isQuiet(cutoff int64) bool {
+	return f.ctime < cutoff || uptime()-f.ctimeSeen >= settleTime
+}
+
+// settle flushes a file, and returns how far a read that begins now can be trusted.
+func (f *inode) settle(file *os.File, quietCutoff int64) (trust, error) {
 	racy := f.isRacy(f.ctime, time.Now())
-	quiet := f.isQuiet(horizon)
-	if err := flush(in); err != nil {
+	quiet := f.isQuiet(quietCutoff)
+
+	// After a flush, any further write changes the ctime. Through mmap, only the first write to a clean page does.
+	if err := flush(file); err != nil {
 		return unread, err
 	}
-	st, err := statAt(in, "", false)
-	switch {
-	case err != nil || racy || !f.matches(st):
+	st, err := statFile(file)
+	if err != nil {
 		return unread, err
-	case quiet:
-		return settled, nil
 	}
-	return unsettled, nil
+
+	if racy || !f.matches(st) {
+		return unread, nil // the file may have changed since the scan
+	}
+	if !quiet {
+		return unsettled, nil // a write may still be in flight
+	}
+	return settled, nil
 }

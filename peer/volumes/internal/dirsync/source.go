@@ -65,70 +65,118 @@ func (s *Source) PausedRound(report *watch.Report, send func(Step) error) (Round
 	return s.round(roundOptions{quiescent: true, report: report}, send)
 }
 
-func (s *Source) round(p roundOptions, send func(Step) error) (r Round, err error) {
-	unreliableCtime := (p.quiescent || s.store != nil) && s.CtimeUnreliable()
-	if err := s.scan(p, unreliableCtime); err != nil {
-		return r, err
+// round scans the tree, and sends the steps that bring the target up to date.
+func (s *Source) round(opts roundOptions, send func(Step) error) (Round, error) {
+	readAll := s.mustReadAll(opts)
+	if err := s.scan(opts, readAll); err != nil {
+		return Round{}, err
 	}
-	s.sweep()
+	s.dropOrphans()
 	if !s.imported {
 		s.importState()
 	}
-	in := reader{source: s, quiescent: p.quiescent, quietBefore: quietBefore(), send: send}
-	stale := s.stale(&in, p.thorough, unreliableCtime)
+
+	in := &reader{source: s, quiescent: opts.quiescent, quietBefore: quietBefore(), send: send}
+	stale := s.staleFiles(in, opts, readAll)
 	if err := s.progress(in.round); err != nil {
 		return in.round, err
 	}
+	if err := s.syncTarget(in, stale); err != nil {
+		return in.round, err
+	}
+
+	stats := in.round
+	contentUnchanged := stats.Sent == 0 && stats.Unstable == 0
+	stats.Unchanged = contentUnchanged && !s.differs
+	s.differs = false
+	return stats, nil
+}
+
+// mustReadAll reports whether a round has to read all files, because ctimes do not show which have changed.
+func (s *Source) mustReadAll(opts roundOptions) bool {
+	mustFindAllChanges := opts.quiescent || s.store != nil
+	return mustFindAllChanges && s.CtimeUnreliable()
+}
+
+// syncTarget sends the steps of one round in the form that the kind of target needs.
+func (s *Source) syncTarget(in *reader, stale []*inode) error {
 	if s.store != nil {
-		err = s.syncStore(&in, stale)
-	} else {
-		err = s.syncTree(&in, stale)
+		return s.syncStore(in, stale)
 	}
-	r = in.round
-	if err == nil {
-		r.Unchanged, s.differs = !s.differs && r.Sent == 0 && r.Unstable == 0, false
-	}
-	return r, err
+	return s.syncTree(in, stale)
 }
 
-// scan updates the index from the report of the options, or by a full walk if there is none or it cannot be relied on.
-func (s *Source) scan(p roundOptions, unreliableCtime bool) error {
-	l := scanner{&s.index, p.quiescent}
-	if p.report != nil && s.top != nil && !unreliableCtime {
-		if err := l.rescanReported(s.root, p.report); !isMoved(err) {
-			return err
+// scan updates the index from the kernel's report if possible, and otherwise by a full walk.
+func (s *Source) scan(opts roundOptions, readAll bool) error {
+	tree := scanner{index: &s.index, quiescent: opts.quiescent}
+	isFirstScan := s.top == nil
+	if opts.report == nil || isFirstScan || readAll {
+		return tree.walk(s.root)
+	}
+
+	err := tree.rescanReported(s.root, opts.report)
+	if isMoved(err) { // the report does not explain all changes
+		return tree.walk(s.root)
+	}
+	return err
+}
+
+// dropOrphans drops the regular files that have lost all their names from the index, and queues their removal from a store.
+func (s *Source) dropOrphans() {
+	for _, file := range s.orphans {
+		if file.names != nil {
+			continue // the scan has found the file under a new name
 		}
-	}
-	return l.walk(s.root)
-}
+		if s.files[file.id] != file {
+			continue // already dropped
+		}
 
-// sweep drops the regular files that have lost all their names from the index, and queues their removal from a store.
-func (s *Source) sweep() {
-	for _, f := range s.orphans {
-		if f.names == nil && s.files[f.id] == f {
-			delete(s.files, f.id)
-			if f.stored {
-				s.store.gone = append(s.store.gone, f.id)
-			}
+		delete(s.files, file.id)
+		if file.stored {
+			s.store.pendingRemovals = append(s.store.pendingRemovals, file.id)
 		}
 	}
 	s.orphans = nil
 }
 
-// stale returns the files that this round has to read, and marks them as unread. It also adds up the sizes of all files in in.round.
-func (s *Source) stale(in *reader, thorough, unreliableCtime bool) (stale []*inode) {
-	in.round.Present = s.present
-	for _, f := range s.files {
-		in.round.Size += f.size
-		in.round.Allocated += f.allocated()
-		recheck := f.trust == unsettled && (thorough || !in.quiescent && f.isQuiet(in.quietBefore))
-		if unreliableCtime || f.trust == unread || recheck {
-			f.trust = unread
-			stale = append(stale, f)
+// staleFiles returns the files that this round has to read, and marks them as unread.
+// It also adds the sizes of all files to the round's statistics.
+func (s *Source) staleFiles(in *reader, opts roundOptions, readAll bool) []*inode {
+	stats := &in.round
+	stats.Present = s.present
+
+	var stale []*inode
+	for _, file := range s.files {
+		stats.Size += file.size
+		stats.Allocated += file.allocated()
+		if readAll || file.needsRead(opts, in.quietBefore) {
+			file.trust = unread
+			stale = append(stale, file)
 		}
 	}
-	slices.SortFunc(stale, func(a, b *inode) int { return cmp.Compare(a.id, b.id) }) // inode order is roughly the order on the disk
+
+	// Inode order is roughly the order on the disk.
+	slices.SortFunc(stale, func(a, b *inode) int { return cmp.Compare(a.id, b.id) })
 	return stale
+}
+
+// needsRead reports whether a round with these options has to read the file.
+func (f *inode) needsRead(opts roundOptions, quietCutoff int64) bool {
+	if f.trust == unread {
+		return true
+	}
+	if f.trust == settled {
+		return false
+	}
+
+	// The file is unsettled: a write may have been in flight during the last read.
+	if opts.thorough {
+		return true
+	}
+	if opts.quiescent {
+		return false // keep the pause short
+	}
+	return f.isQuiet(quietCutoff) // reread the file once that write must have finished
 }
 
 func (s *Source) progress(r Round) error {
@@ -148,15 +196,17 @@ func (s *Source) importState() {
 	}
 }
 
-// importFile records that the target's file old is the counterpart of the source file f. f is nil if it has no counterpart.
-func (s *Source) importFile(f *inode, old Entry) {
-	sums := s.target.sumsOf(old)
-	if f == nil {
-		s.present += sums.data(old.Size)
+// importFile records that a file of the target is the counterpart of a source file, or of none if file is nil.
+func (s *Source) importFile(file *inode, target Entry) {
+	sums := s.target.sumsOf(target)
+	if file == nil {
+		s.present += sums.dataBytes(target.Size)
 		return
 	}
-	f.targetSize, f.sums = old.Size, sums
-	s.present += min(old.Size, f.allocated()) // includes allocated zeros, which need not be sent either
+
+	file.targetSize = target.Size
+	file.sums = sums
+	s.present += min(target.Size, file.allocated()) // includes allocated zeros, which need not be sent either
 }
 
 // Len returns the number of paths that the tree had in the last round.
@@ -179,15 +229,17 @@ func (s *Source) Names() map[string]Entry {
 // Changes returns the paths that rounds have found added, changed or removed since the last call. A removed path has the zero Entry. The
 // first call starts the tracking and returns none.
 func (s *Source) Changes() map[string]Entry {
-	out := make(map[string]Entry, len(s.changes))
+	entries := make(map[string]Entry, len(s.changes))
 	for name := range s.changes {
-		out[name] = Entry{}
-		if f := s.lookup(name); f != nil {
-			out[name] = f.entry()
+		if file := s.lookup(name); file != nil {
+			entries[name] = file.entry()
+		} else {
+			entries[name] = Entry{}
 		}
 	}
+
 	s.changes = map[string]bool{}
-	return out
+	return entries
 }
 
 // resize sends the step that gives the target's file name the size of the source file, if they differ. Added bytes read as zeros.
@@ -198,17 +250,17 @@ func (f *inode) resize(name string, send func(Step) error) error {
 	if err := send(Step{Do: Resize, Name: name, Entry: Entry{ID: f.id, Size: f.size}}); err != nil {
 		return err
 	}
-	f.resized(f.size)
+	f.setTargetSize(f.size)
 	return nil
 }
 
-// resized records that the target's file has a new size, and drops the block hashes that this invalidates.
-func (f *inode) resized(size int64) {
+// setTargetSize records that the target's file has a new size, and drops the block hashes that this invalidates.
+func (f *inode) setTargetSize(size int64) {
 	if size < f.targetSize {
 		f.sums.truncate(size)
-		if size%block != 0 {
+		if size%blockSize != 0 {
 			// The old hash would match again if the source got its old content back before the next read.
-			f.sums.invalidate(size/block, size)
+			f.sums.invalidate(size/blockSize, size)
 		}
 	}
 	f.targetSize = size

@@ -20,76 +20,102 @@ type State struct {
 
 // ScanSparse reads a tree to which nobody writes, and returns its state. Files with large holes are in Sparse.
 func ScanSparse(root *os.Root) (State, error) {
-	s := NewStoreSource(root, State{})
-	if _, err := s.Round(true, func(Step) error { return nil }); err != nil {
+	// A round against an empty target hashes all files. Its steps are not needed.
+	source := NewStoreSource(root, State{})
+	discard := func(Step) error { return nil }
+	if _, err := source.Round(writersStopped, discard); err != nil {
 		return State{}, err
 	}
-	out := State{Entries: s.Names(), Sums: make(map[uint64][]uint64, len(s.files)), Sparse: map[uint64]map[int64][]uint64{}}
-	for id, f := range s.files {
-		chunks := f.sums.chunks()
-		if f.size <= int64(len(chunks))*chunk {
-			out.Sums[id] = f.sums.dense(f.size)
+
+	state := State{
+		Entries: source.Names(),
+		Sums:    make(map[uint64][]uint64, len(source.files)),
+		Sparse:  map[uint64]map[int64][]uint64{},
+	}
+	for id, file := range source.files {
+		chunks := file.sums.chunks()
+		hasLargeHoles := file.size > int64(len(chunks))*chunkSize
+		if !hasLargeHoles {
+			state.Sums[id] = file.sums.dense(file.size)
 			continue
 		}
-		out.Sparse[id] = map[int64][]uint64{}
-		for _, n := range chunks {
-			out.Sparse[id][n] = f.sums.of(n)
+
+		state.Sparse[id] = map[int64][]uint64{}
+		for _, chunk := range chunks {
+			state.Sparse[id][chunk] = file.sums.ofChunk(chunk)
 		}
 	}
-	return out, nil
+	return state, nil
 }
 
 // Dense returns the state with all files in Sums. There, a hole of 1 GiB takes 1 MiB of memory.
 func (s State) Dense() State {
-	out := State{Entries: s.Entries, Sums: s.Sums}
 	if len(s.Sparse) == 0 {
-		return out
+		return State{Entries: s.Entries, Sums: s.Sums}
 	}
-	out.Sums = map[uint64][]uint64{}
-	maps.Copy(out.Sums, s.Sums)
-	for _, e := range s.Entries {
-		if _, ok := s.Sparse[e.ID]; ok {
-			sparse := s.sumsOf(e)
-			out.Sums[e.ID] = sparse.dense(e.Size)
+
+	denseSums := map[uint64][]uint64{}
+	maps.Copy(denseSums, s.Sums)
+	for _, entry := range s.Entries {
+		if _, isSparse := s.Sparse[entry.ID]; isSparse {
+			hashes := s.sumsOf(entry)
+			denseSums[entry.ID] = hashes.dense(entry.Size)
 		}
 	}
-	return out
+	return State{Entries: s.Entries, Sums: denseSums}
 }
 
 // FileSum returns the checksum of the regular file at the path name, or 0 if Entries has no such file.
 func (s State) FileSum(name string) uint64 {
-	e := s.Entries[name]
-	if e.ID == 0 {
+	entry := s.Entries[name]
+	if !entry.isFile() {
 		return 0
 	}
-	sum, blocks := newFileSum(e.Size), s.sumsOf(e)
-	for _, n := range blocks.chunks() {
-		for i, one := range blocks.of(n) {
-			sum.add(n*perChunk+int64(i), one)
+
+	sum := newFileSum(entry.Size)
+	hashes := s.sumsOf(entry)
+	for _, chunk := range hashes.chunks() {
+		firstBlock := chunk * blocksPerChunk
+		for i, hash := range hashes.ofChunk(chunk) {
+			sum.add(firstBlock+int64(i), hash)
 		}
 	}
 	return sum.value()
 }
 
 // sumsOf returns the block hashes of a file. They share memory with the state.
-func (s State) sumsOf(e Entry) sums {
-	out := noSums
-	if sparse, ok := s.Sparse[e.ID]; ok {
-		for n, listed := range sparse {
-			if n >= 0 && n <= e.Size/chunk {
-				out.put(n, listed[:min(len(listed), perChunk)])
-			}
-		}
-		out.truncate(e.Size)
-		return out
+func (s State) sumsOf(entry Entry) sums {
+	if byChunk, ok := s.Sparse[entry.ID]; ok {
+		return sumsFromSparse(byChunk, entry.Size)
 	}
-	all := s.Sums[e.ID]
-	var n int64
-	for listed := range slices.Chunk(all[:max(0, min(int64(len(all)), blocksIn(e.Size)))], perChunk) {
-		if slices.ContainsFunc(listed, func(sum uint64) bool { return sum != zeroSum }) {
-			out.put(n, listed)
+	return sumsFromDense(s.Sums[entry.ID], entry.Size)
+}
+
+// sumsFromSparse converts the hashes of a file in [State.Sparse]. It ignores hashes that are outside the file.
+func sumsFromSparse(byChunk map[int64][]uint64, size int64) sums {
+	result := noSums
+	lastChunk := size / chunkSize
+	for chunk, hashes := range byChunk {
+		if chunk >= 0 && chunk <= lastChunk {
+			result.setChunk(chunk, firstHashes(hashes, blocksPerChunk))
 		}
-		n++
 	}
-	return out
+	result.truncate(size)
+	return result
+}
+
+// sumsFromDense converts the hashes of a file in [State.Sums]. It leaves out the chunks that contain only zeros.
+func sumsFromDense(all []uint64, size int64) sums {
+	isData := func(sum uint64) bool { return sum != zeroSum }
+	withinFile := firstHashes(all, blocksIn(size))
+
+	result := noSums
+	var chunk int64
+	for hashes := range slices.Chunk(withinFile, blocksPerChunk) {
+		if slices.ContainsFunc(hashes, isData) {
+			result.setChunk(chunk, hashes)
+		}
+		chunk++
+	}
+	return result
 }

@@ -8,9 +8,9 @@ import (
 
 // store is the extra state of a [Source] whose target is a store, see [NewStoreSource].
 type store struct {
-	gone  []uint64         // the IDs of files that the store still has and the source has lost
-	names map[string]Entry // the store's entries as given to Source.Match; nil after the first round
-	ids   *IDMap
+	pendingRemovals []uint64         // the IDs of files that the store still has and the source has lost
+	names           map[string]Entry // the store's entries as given to Source.Match; nil after the first round
+	ids             *IDMap
 }
 
 // NewStoreSource returns a Source for the tree at root whose target is a store: a flat directory that has each regular file once, named
@@ -35,99 +35,143 @@ func (s *Source) Match(names map[string]Entry) *IDMap {
 	return s.store.ids
 }
 
-// importStoreState is importState for a target that is a store.
+// importStoreState matches the files that a store already has with the source files, and records them in the index.
+// Files without a match are queued for removal.
 func (s *Source) importStoreState() {
+	// Fill in the map that Match has returned.
 	*s.store.ids = newIDMap(s.matchFiles(s.store.names))
-	back := s.store.ids.inverse()
-	for name, old := range s.target.Entries {
-		there, err := strconv.ParseUint(name, 10, 64)
+	toSourceID := s.store.ids.inverse()
+
+	for name, entry := range s.target.Entries {
+		storeID, err := strconv.ParseUint(name, 10, 64)
 		if err != nil {
 			continue // the entry "." of the store itself
 		}
-		f := s.files[back.id(there)]
-		s.importFile(f, old)
-		if f != nil {
-			f.stored = true
+
+		sourceID := toSourceID.translate(storeID)
+		file := s.files[sourceID]
+		s.importFile(file, entry)
+		if file != nil {
+			file.stored = true
 		} else {
-			s.store.gone = append(s.store.gone, back.id(there))
+			s.store.pendingRemovals = append(s.store.pendingRemovals, sourceID)
 		}
 	}
-	slices.Sort(s.store.gone)
-	s.target, s.store.names = State{}, nil
+	slices.Sort(s.store.pendingRemovals)
+
+	// The initial state is no longer needed.
+	s.target = State{}
+	s.store.names = nil
 }
 
 // syncStore sends the steps of one round to a store: removals, then new files and sizes, then the changed blocks of the stale files.
 func (s *Source) syncStore(in *reader, stale []*inode) error {
-	for len(s.store.gone) > 0 {
-		id := s.store.gone[0]
-		s.store.gone = s.store.gone[1:]
-		if err := in.send(Step{Do: Remove, Name: storeName(id)}); err != nil {
-			return err
-		}
+	if err := s.store.sendRemovals(in.send); err != nil {
+		return err
 	}
-	s.store.gone = nil
-	for _, f := range stale {
-		if !f.stored {
-			f.stored = true
-			if err := in.send(Step{Do: Create, Name: storeName(f.id)}); err != nil {
+
+	for _, file := range stale {
+		name := storeName(file.id)
+		if !file.stored {
+			file.stored = true
+			if err := in.send(Step{Do: Create, Name: name}); err != nil {
 				return err
 			}
 		}
-		if err := f.resize(storeName(f.id), in.send); err != nil {
+		if err := file.resize(name, in.send); err != nil {
 			return err
 		}
 	}
 	return in.read(stale)
 }
 
-// Merge makes s the source for the stores of o as well, so that one read of the tree serves them all. Both must just have finished a
-// round of the same tree without an error, and o is unusable afterwards. Merge aligns the files and their sizes: steps for the stores of
-// s go to own, those for the stores of o to others. Blocks in which the stores differ are sent to all of them in the next round.
-func (s *Source) Merge(o *Source, own, others func(Step) error) error {
-	for id := range o.files {
-		if s.files[id] == nil {
-			if err := others(Step{Do: Remove, Name: storeName(id)}); err != nil {
-				return err
-			}
+// sendRemovals sends the pending removals. After an error, those that were not passed to send stay pending.
+func (s *store) sendRemovals(send func(Step) error) error {
+	for len(s.pendingRemovals) > 0 {
+		id := s.pendingRemovals[0]
+		s.pendingRemovals = s.pendingRemovals[1:]
+		if err := send(Step{Do: Remove, Name: storeName(id)}); err != nil {
+			return err
 		}
 	}
-	for id, f := range s.files {
-		there := o.files[id]
-		if there == nil {
-			there = newInode(id)
-			if err := others(Step{Do: Create, Name: storeName(id)}); err != nil {
+	s.pendingRemovals = nil
+	return nil
+}
+
+// Merge makes s serve the stores of other too, so that the tree is read only once. Both sources must just have
+// completed a round of the same tree, and other is unusable afterwards.
+//
+// Merge gives all stores the same files and sizes, using sendOwn for the stores of s and sendOther for the rest.
+// The next round sends the blocks in which the stores differ.
+func (s *Source) Merge(other *Source, sendOwn, sendOther func(Step) error) error {
+	// Remove the files that only the other stores have.
+	for id := range other.files {
+		if s.files[id] != nil {
+			continue
+		}
+		if err := sendOther(Step{Do: Remove, Name: storeName(id)}); err != nil {
+			return err
+		}
+	}
+
+	for id, file := range s.files {
+		otherFile := other.files[id]
+		if otherFile == nil {
+			otherFile = newInode(id)
+			if err := sendOther(Step{Do: Create, Name: storeName(id)}); err != nil {
 				return err
 			}
 		}
-		if err := f.merge(there, own, others); err != nil {
+		if err := file.merge(otherFile, sendOwn, sendOther); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// merge truncates a file to the same size in two sets of stores, and invalidates the hashes of the blocks in which they differ. f
-// describes the file in the stores that own sends to, there in those that others sends to.
-func (f *inode) merge(there *inode, own, others func(Step) error) error {
-	size := min(f.targetSize, there.targetSize)
-	if f.targetSize != there.targetSize {
-		longer, send := f, own
-		if f.targetSize == size {
-			longer, send = there, others
+// merge reconciles two stored versions of a file. It truncates the longer version, and makes the next round send
+// the blocks that differ.
+func (f *inode) merge(other *inode, sendOwn, sendOther func(Step) error) error {
+	if f.targetSize != other.targetSize {
+		var err error
+		if f.targetSize > other.targetSize {
+			err = f.truncateInStore(other.targetSize, sendOwn)
+		} else {
+			err = other.truncateInStore(f.targetSize, sendOther)
 		}
-		if err := send(Step{Do: Resize, Name: storeName(f.id), Entry: Entry{Size: size}}); err != nil {
+		if err != nil {
 			return err
 		}
-		longer.resized(size)
 		f.trust = unread
 	}
-	for _, n := range append(f.sums.chunks(), there.sums.chunks()...) {
-		for i := n * perChunk; i < min((n+1)*perChunk, blocksIn(size)); i++ {
-			if f.sums.at(i) != there.sums.at(i) {
-				f.sums.invalidate(i, size)
+
+	f.invalidateDifferences(other)
+	return nil
+}
+
+// truncateInStore sends the step that truncates the file in a store, and records the new size.
+func (f *inode) truncateInStore(size int64, send func(Step) error) error {
+	if err := send(Step{Do: Resize, Name: storeName(f.id), Entry: Entry{Size: size}}); err != nil {
+		return err
+	}
+	f.setTargetSize(size)
+	return nil
+}
+
+// invalidateDifferences invalidates the block hashes that differ from those of other, which must have the same size.
+// If there are any, it marks the file as unread.
+func (f *inode) invalidateDifferences(other *inode) {
+	blockCount := blocksIn(f.targetSize)
+	chunks := append(f.sums.chunks(), other.sums.chunks()...) // all other chunks are zeros in both files
+
+	for _, chunk := range chunks {
+		first := chunk * blocksPerChunk
+		end := min(first+blocksPerChunk, blockCount)
+		for block := first; block < end; block++ {
+			if f.sums.ofBlock(block) != other.sums.ofBlock(block) {
+				f.sums.invalidate(block, f.targetSize)
 				f.trust = unread
 			}
 		}
 	}
-	return nil
 }

@@ -35,23 +35,37 @@ func Swap(root *os.Root, a, b string) error {
 	return swapByRenames(root, a, b)
 }
 
+// swapByRenames exchanges two directories below root with three renames.
 func swapByRenames(root *os.Root, a, b string) error {
 	swapping.Lock()
 	defer swapping.Unlock()
-	top, err := filepath.EvalSymlinks(root.Name())
+
+	rootPath, err := filepath.EvalSymlinks(root.Name())
 	if err != nil {
 		return err
 	}
-	a, b = filepath.Join(top, a), filepath.Join(top, b)
-	if err := errors.Join(recoverSwap(a), recoverSwap(b)); err != nil {
+	pathA := filepath.Join(rootPath, a)
+	pathB := filepath.Join(rootPath, b)
+
+	// Clean up after an earlier swap that was interrupted.
+	if err := errors.Join(recoverSwap(pathA), recoverSwap(pathB)); err != nil {
 		return err
 	}
-	for _, step := range swapSteps(a, b) {
-		if err = step(); err != nil {
-			break
+
+	// recoverSwap removes the markers afterwards. If a step has failed, it also restores the missing name.
+	swapErr := runSteps(swapSteps(pathA, pathB))
+	cleanupErr := recoverSwap(pathA)
+	return errors.Join(swapErr, cleanupErr)
+}
+
+// runSteps runs the steps in order until one fails.
+func runSteps(steps []func() error) error {
+	for _, step := range steps {
+		if err := step(); err != nil {
+			return err
 		}
 	}
-	return errors.Join(err, recoverSwap(a))
+	return nil
 }
 
 // swapSteps returns the steps that swap two directories by renames, without the final removal of the markers. Each step is durable when
@@ -67,12 +81,14 @@ func swapSteps(a, b string) []func() error {
 	}
 }
 
+// writeSwapMarker durably creates a symbolic link next to dir that points to the other directory of a swap.
 func writeSwapMarker(dir, other string) error {
-	to, err := filepath.Rel(filepath.Dir(dir), other) // the disk may be mounted elsewhere after a crash
-	if err == nil {
-		err = os.Symlink(to, hiddenSibling(dir, swapMarker))
-	}
+	// The link is relative, since the disk may be mounted elsewhere after a crash.
+	target, err := filepath.Rel(filepath.Dir(dir), other)
 	if err != nil {
+		return err
+	}
+	if err := os.Symlink(target, hiddenSibling(dir, swapMarker)); err != nil {
 		return err
 	}
 	return syncParent(dir)
@@ -98,59 +114,83 @@ func syncParent(name string) error {
 // a directory that may have been swapped is used or declared lost. It deletes no data, and costs two system calls if there was no such
 // crash.
 func RecoverSwap(dir string) error {
-	for range 8 { // filepath.EvalSymlinks fails for a link that leads to the missing name
-		to, err := os.Readlink(dir)
-		if err != nil {
-			break
-		}
-		if !filepath.IsAbs(to) {
-			to = filepath.Dir(dir) + "/" + to
-		}
-		dir = filepath.Clean(to)
-	}
-	if _, err := os.Lstat(hiddenSibling(dir, swapMarker)); err != nil {
+	resolved := followLinks(dir)
+	if _, err := os.Lstat(hiddenSibling(resolved, swapMarker)); err != nil {
 		return nil // no marker; any other error shows when the directory is used
 	}
+
 	swapping.Lock()
 	defer swapping.Unlock()
-	return recoverSwap(dir)
+	return recoverSwap(resolved)
 }
 
+// followLinks follows a chain of symbolic links. Unlike filepath.EvalSymlinks, it works if the final name is missing.
+func followLinks(name string) string {
+	const maxLinks = 8
+	current := name
+	for range maxLinks {
+		target, err := os.Readlink(current)
+		if err != nil { // not a link
+			break
+		}
+
+		if filepath.IsAbs(target) {
+			current = filepath.Clean(target)
+		} else {
+			current = filepath.Join(filepath.Dir(current), target)
+		}
+	}
+	return current
+}
+
+// recoverSwap restores both names of a swap that has left a marker next to dir, and removes the markers.
+// The caller must hold the swapping mutex.
 func recoverSwap(dir string) error {
-	to, err := os.Readlink(hiddenSibling(dir, swapMarker))
+	relativeOther, err := os.Readlink(hiddenSibling(dir, swapMarker))
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}
 	if err != nil {
 		return err
 	}
-	above, err := filepath.EvalSymlinks(filepath.Dir(dir)) // the marker may begin with ".."
+
+	parent, err := filepath.EvalSymlinks(filepath.Dir(dir)) // the relative path may begin with ".."
 	if err != nil {
 		return err
 	}
-	other := filepath.Join(above, to)
+	other := filepath.Join(parent, relativeOther)
+
+	// Either directory may be the one that was moved to a temporary name.
 	if err := errors.Join(restoreSpare(dir, other), restoreSpare(other, dir)); err != nil {
 		return err
 	}
 	return errors.Join(removeSwapMarker(other), removeSwapMarker(dir))
 }
 
-// restoreSpare renames the directory that an interrupted swap has left under the temporary name of b, if any, to whichever of a and b is
-// free. The engine may have created an empty directory there meanwhile, which is replaced.
+// restoreSpare looks for a directory under the temporary name of b, and renames it to whichever of a and b is free.
+// An empty directory counts as free, since the engine may have created it after the crash.
 func restoreSpare(a, b string) error {
 	spare := hiddenSibling(b, swapSpare)
 	if !exists(spare) {
 		return nil
 	}
-	names := []string{b, a}
+
+	var err error
 	if exists(b) && !exists(a) {
-		names = []string{a, b}
+		err = renameWithFallback(spare, a, b) // complete the swap
+	} else {
+		err = renameWithFallback(spare, b, a) // undo the swap
 	}
-	if renameDir(spare, names[0]) == nil {
-		return nil
-	}
-	if err := renameDir(spare, names[1]); err != nil {
+	if err != nil {
 		return fmt.Errorf("a crash left the previous data of %s in %s; move the data elsewhere: %w", b, spare, err)
+	}
+	return nil
+}
+
+// renameWithFallback renames a directory to the preferred name, or to the fallback if that fails.
+func renameWithFallback(dir, preferred, fallback string) error {
+	if err := renameDir(dir, preferred); err != nil {
+		return renameDir(dir, fallback)
 	}
 	return nil
 }

@@ -1,6 +1,7 @@
 package dirsync
 
 import (
+	"bytes"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -19,14 +20,17 @@ import (
 // statAt returns the fileStat of the name base in the directory f, or of f itself if base is empty. It does not set the field id. With
 // cached, the server of a network file system is not contacted.
 func statAt(f *os.File, base string, cached bool) (fileStat, error) {
-	flags, sync := unix.AT_SYMLINK_NOFOLLOW|unix.AT_NO_AUTOMOUNT|unix.AT_EMPTY_PATH, unix.AT_STATX_SYNC_AS_STAT
+	const flags = unix.AT_SYMLINK_NOFOLLOW | unix.AT_NO_AUTOMOUNT | unix.AT_EMPTY_PATH
+	syncFlag := unix.AT_STATX_SYNC_AS_STAT
 	if cached {
-		sync = unix.AT_STATX_DONT_SYNC
+		syncFlag = unix.AT_STATX_DONT_SYNC
 	}
-	var x unix.Statx_t
-	err := unix.Statx(int(f.Fd()), base, flags|sync, unix.STATX_BASIC_STATS, &x)
-	if errors.Is(err, unix.ENOSYS) || errors.Is(err, unix.EPERM) { // before Linux 4.11, or under an old seccomp filter
-		x, err = oldStat(f, base, flags)
+
+	var raw unix.Statx_t
+	err := unix.Statx(int(f.Fd()), base, flags|syncFlag, unix.STATX_BASIC_STATS, &raw)
+	if errors.Is(err, unix.ENOSYS) || errors.Is(err, unix.EPERM) {
+		// statx is not available before Linux 4.11, or under an old seccomp filter.
+		raw, err = oldStat(f, base, flags)
 	}
 	if errors.Is(err, unix.EINTR) {
 		return statAt(f, base, cached)
@@ -34,34 +38,59 @@ func statAt(f *os.File, base string, cached bool) (fileStat, error) {
 	if err != nil {
 		return fileStat{}, err
 	}
-	st := fileStat{
-		Entry:  Entry{Mode: modeOf(x.Mode), UID: x.Uid, GID: x.Gid, Modified: EncodeTime(time.Unix(x.Mtime.Sec, int64(x.Mtime.Nsec)))},
-		device: unix.Mkdev(x.Dev_major, x.Dev_minor), inode: x.Ino, linked: x.Nlink > 1,
-		ctime: x.Ctime.Sec*1e9 + int64(x.Ctime.Nsec), allocated: int64(x.Blocks) * 512,
-		mount: x.Attributes&unix.STATX_ATTR_MOUNT_ROOT != 0, mountKnown: x.Attributes_mask&unix.STATX_ATTR_MOUNT_ROOT != 0,
+	return fromStatx(&raw), nil
+}
+
+// fromStatx converts the result of statx(2) to a fileStat.
+func fromStatx(raw *unix.Statx_t) fileStat {
+	mtime := time.Unix(raw.Mtime.Sec, int64(raw.Mtime.Nsec))
+	entry := Entry{Mode: modeOf(raw.Mode), UID: raw.Uid, GID: raw.Gid, Modified: EncodeTime(mtime)}
+	if entry.Mode.IsRegular() {
+		entry.Size = int64(raw.Size)
 	}
-	if st.Mode.IsRegular() {
-		st.Size = int64(x.Size)
+	if entry.Mode&fs.ModeDevice != 0 {
+		entry.Device = unix.Mkdev(raw.Rdev_major, raw.Rdev_minor)
 	}
-	if st.Mode&fs.ModeDevice != 0 {
-		st.Device = unix.Mkdev(x.Rdev_major, x.Rdev_minor)
+
+	return fileStat{
+		Entry:      entry,
+		device:     unix.Mkdev(raw.Dev_major, raw.Dev_minor),
+		inode:      raw.Ino,
+		linked:     raw.Nlink > 1,
+		ctime:      raw.Ctime.Sec*1e9 + int64(raw.Ctime.Nsec),
+		allocated:  int64(raw.Blocks) * 512,
+		mount:      raw.Attributes&unix.STATX_ATTR_MOUNT_ROOT != 0,
+		mountKnown: raw.Attributes_mask&unix.STATX_ATTR_MOUNT_ROOT != 0,
 	}
-	return st, nil
 }
 
 // oldStat emulates statx(2) with fstatat(2).
 func oldStat(f *os.File, base string, flags int) (unix.Statx_t, error) {
 	var st unix.Stat_t
-	err := unix.Fstatat(int(f.Fd()), base, &st, flags)
-	stamp := func(t unix.Timespec) unix.StatxTimestamp {
-		sec, nsec := t.Unix()
-		return unix.StatxTimestamp{Sec: sec, Nsec: uint32(nsec)}
+	if err := unix.Fstatat(int(f.Fd()), base, &st, flags); err != nil {
+		return unix.Statx_t{}, err
 	}
+
 	return unix.Statx_t{
-		Mode: uint16(st.Mode), Uid: st.Uid, Gid: st.Gid, Ino: st.Ino, Size: uint64(st.Size), Blocks: uint64(st.Blocks),
-		Mtime: stamp(st.Mtim), Ctime: stamp(st.Ctim), Nlink: uint32(st.Nlink),
-		Dev_major: unix.Major(st.Dev), Dev_minor: unix.Minor(st.Dev), Rdev_major: unix.Major(st.Rdev), Rdev_minor: unix.Minor(st.Rdev),
-	}, err
+		Mode:       uint16(st.Mode),
+		Uid:        st.Uid,
+		Gid:        st.Gid,
+		Ino:        st.Ino,
+		Size:       uint64(st.Size),
+		Blocks:     uint64(st.Blocks),
+		Mtime:      statxTimestamp(st.Mtim),
+		Ctime:      statxTimestamp(st.Ctim),
+		Nlink:      uint32(st.Nlink),
+		Dev_major:  unix.Major(st.Dev),
+		Dev_minor:  unix.Minor(st.Dev),
+		Rdev_major: unix.Major(st.Rdev),
+		Rdev_minor: unix.Minor(st.Rdev),
+	}, nil
+}
+
+func statxTimestamp(t unix.Timespec) unix.StatxTimestamp {
+	sec, nsec := t.Unix()
+	return unix.StatxTimestamp{Sec: sec, Nsec: uint32(nsec)}
 }
 
 // fileTypes maps Linux's file type numbers to the mode bits of package fs.
@@ -70,12 +99,18 @@ var fileTypes = [16]fs.FileMode{
 	unix.DT_BLK: fs.ModeDevice, unix.DT_CHR: fs.ModeDevice | fs.ModeCharDevice,
 }
 
+// modeOf converts a Linux file mode to an fs.FileMode.
 func modeOf(raw uint16) fs.FileMode {
-	mode := fileTypes[raw>>12] | fs.FileMode(raw)&fs.ModePerm
-	for i, bit := range [...]fs.FileMode{fs.ModeSticky, fs.ModeSetgid, fs.ModeSetuid} {
-		if raw&(unix.S_ISVTX<<i) != 0 {
-			mode |= bit
-		}
+	fileType := fileTypes[raw>>12] // the top four bits
+	mode := fileType | fs.FileMode(raw).Perm()
+	if raw&unix.S_ISVTX != 0 {
+		mode |= fs.ModeSticky
+	}
+	if raw&unix.S_ISGID != 0 {
+		mode |= fs.ModeSetgid
+	}
+	if raw&unix.S_ISUID != 0 {
+		mode |= fs.ModeSetuid
 	}
 	return mode
 }
@@ -89,13 +124,17 @@ var reliableCtime = []int64{unix.EXT4_SUPER_MAGIC, unix.XFS_SUPER_MAGIC, unix.BT
 // CtimeUnreliable reports whether programs can write to files of the tree without changing their ctime, as through mmap on ZFS, NFS and
 // tmpfs. A round during which the programs are frozen then has to read all files.
 func (s *Source) CtimeUnreliable() bool {
-	f, err := s.root.Open(".")
+	dir, err := s.root.Open(".")
 	if err != nil {
 		return true
 	}
-	defer f.Close()
-	var on unix.Statfs_t
-	return unix.Fstatfs(int(f.Fd()), &on) != nil || !slices.Contains(reliableCtime, on.Type)
+	defer dir.Close()
+
+	var fsInfo unix.Statfs_t
+	if err := unix.Fstatfs(int(dir.Fd()), &fsInfo); err != nil {
+		return true
+	}
+	return !slices.Contains(reliableCtime, fsInfo.Type)
 }
 
 // flush writes the dirty pages of a file to the disk and waits for that.
@@ -120,27 +159,44 @@ func nextData(f *os.File, offset int64) int64 {
 // CopySparse copies the file from to the empty file to, and preserves holes.
 func CopySparse(to, from *os.File) error {
 	info, err := from.Stat()
-	if err == nil {
-		err = to.Truncate(info.Size())
+	if err != nil {
+		return err
 	}
-	for at := int64(0); err == nil && at < info.Size(); {
-		var begin int64
-		begin, err = from.Seek(at, unix.SEEK_DATA)
+	if err := to.Truncate(info.Size()); err != nil {
+		return err
+	}
+
+	var offset int64
+	for offset < info.Size() {
+		dataStart, err := from.Seek(offset, unix.SEEK_DATA)
 		if errors.Is(err, unix.ENXIO) {
 			return nil // there are only holes left
 		}
-		if err == nil {
-			at, err = from.Seek(begin, unix.SEEK_HOLE)
+		if err != nil {
+			return err
 		}
-		for _, f := range []*os.File{from, to} {
-			if err == nil {
-				_, err = f.Seek(begin, io.SeekStart)
-			}
+		dataEnd, err := from.Seek(dataStart, unix.SEEK_HOLE)
+		if err != nil {
+			return err
 		}
-		if err == nil {
-			_, err = io.CopyN(to, from, at-begin) // the file system may use a reflink
+
+		if err := copyRange(to, from, dataStart, dataEnd); err != nil {
+			return err
 		}
+		offset = dataEnd
 	}
+	return nil
+}
+
+// copyRange copies a range of bytes to the same position in another file.
+func copyRange(to, from *os.File, start, end int64) error {
+	if _, err := from.Seek(start, io.SeekStart); err != nil {
+		return err
+	}
+	if _, err := to.Seek(start, io.SeekStart); err != nil {
+		return err
+	}
+	_, err := io.CopyN(to, from, end-start) // the file system may use a reflink
 	return err
 }
 
@@ -157,63 +213,96 @@ func readXattrs(f *os.File) (string, error) {
 	return string(b), err
 }
 
-func xattrsOf(f *os.File) (map[string][]byte, error) {
-	n, err := unix.Flistxattr(int(f.Fd()), nil)
-	if n == 0 || errors.Is(err, unix.ENOTSUP) {
-		return nil, nil
-	}
-	names := make([]byte, 64<<10) // the most that the kernel returns
-	if err == nil {
-		n, err = unix.Flistxattr(int(f.Fd()), names)
-	}
+// xattrsOf returns the extended attributes of a file by name, except for localXattrs.
+func xattrsOf(file *os.File) (map[string][]byte, error) {
+	fd := int(file.Fd())
+	names, err := listXattrs(fd)
 	if err != nil {
 		return nil, fmt.Errorf("list extended attributes: %w", err)
 	}
-	all := map[string][]byte{}
-	for name := range strings.SplitSeq(strings.TrimSuffix(string(names[:n]), "\x00"), "\x00") {
-		if name == "" || name == localXattrs[0] || name == localXattrs[1] {
+	if len(names) == 0 {
+		return nil, nil
+	}
+
+	xattrs := map[string][]byte{}
+	for _, name := range names {
+		if name == "" || slices.Contains(localXattrs, name) {
 			continue
 		}
-		value := make([]byte, 64<<10) // the largest value that the kernel returns
-		n, err := unix.Fgetxattr(int(f.Fd()), name, value)
+
+		value := make([]byte, maxXattrBytes)
+		n, err := unix.Fgetxattr(fd, name, value)
 		if err != nil {
 			return nil, fmt.Errorf("read extended attribute %s: %w", name, err)
 		}
-		all[name] = value[:n]
+		xattrs[name] = value[:n]
 	}
-	return all, nil
+	return xattrs, nil
+}
+
+// maxXattrBytes is the most that the kernel returns as the list of a file's attributes, or as one value.
+const maxXattrBytes = 64 << 10
+
+// listXattrs returns the names of a file's extended attributes, or none if the file system does not support them.
+func listXattrs(fd int) ([]string, error) {
+	// Query the size first, so that a file without attributes needs no buffer.
+	size, err := unix.Flistxattr(fd, nil)
+	if size == 0 || errors.Is(err, unix.ENOTSUP) {
+		return nil, nil
+	}
+	if err != nil {
+		return nil, err
+	}
+
+	buf := make([]byte, maxXattrBytes)
+	n, err := unix.Flistxattr(fd, buf)
+	if err != nil {
+		return nil, err
+	}
+	list := strings.TrimSuffix(string(buf[:n]), "\x00")
+	return strings.Split(list, "\x00"), nil
 }
 
 // setXattrs gives the file or directory base in dir exactly the extended attributes of e. It leaves localXattrs alone.
 func setXattrs(dir *os.File, base string, e Entry) error {
-	if !e.Mode.IsRegular() && !e.Mode.IsDir() {
+	if e.isSpecial() {
 		return nil
 	}
+
 	fd, err := unix.Openat(int(dir.Fd()), base, unix.O_RDONLY|unix.O_NOFOLLOW|unix.O_CLOEXEC, 0)
 	if err != nil {
 		return err
 	}
-	f := os.NewFile(uintptr(fd), base)
-	defer f.Close()
-	has, err := xattrsOf(f)
+	file := os.NewFile(uintptr(fd), base)
+	defer file.Close()
+
+	current, err := xattrsOf(file)
 	if err != nil {
 		return err
 	}
-	want := map[string][]byte{}
+	wanted := map[string][]byte{}
 	if e.Extended != "" {
-		if err := json.Unmarshal([]byte(e.Extended), &want); err != nil {
+		if err := json.Unmarshal([]byte(e.Extended), &wanted); err != nil {
 			return err
 		}
 	}
-	for name := range has {
-		if _, ok := want[name]; !ok {
-			if err := unix.Fremovexattr(fd, name); err != nil {
-				return fmt.Errorf("remove extended attribute %s: %w", name, err)
-			}
+	return updateXattrs(fd, current, wanted)
+}
+
+// updateXattrs removes the extended attributes that are not wanted, and sets those that are missing or differ.
+func updateXattrs(fd int, current, wanted map[string][]byte) error {
+	for name := range current {
+		if _, ok := wanted[name]; ok {
+			continue
+		}
+		if err := unix.Fremovexattr(fd, name); err != nil {
+			return fmt.Errorf("remove extended attribute %s: %w", name, err)
 		}
 	}
-	for name, value := range want {
-		if string(has[name]) == string(value) && has[name] != nil {
+
+	for name, value := range wanted {
+		currentValue, ok := current[name]
+		if ok && bytes.Equal(currentValue, value) {
 			continue
 		}
 		if err := unix.Fsetxattr(fd, name, value, 0); err != nil {

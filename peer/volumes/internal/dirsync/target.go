@@ -60,24 +60,28 @@ func (t *Target) closeFile() error {
 		return nil
 	}
 	err := t.file.Close()
-	t.file, t.name = nil, ""
+	t.file = nil
+	t.name = ""
 	return err
 }
 
 // Apply executes one step. It refuses paths that lead out of the tree.
-func (t *Target) Apply(s Step) error {
-	if s.Do != DropParked && !filepath.IsLocal(s.Name) || s.Do == Hardlink && !filepath.IsLocal(s.From) {
-		return fmt.Errorf("invalid path %.300q", s.Name+s.From)
+func (t *Target) Apply(step Step) error {
+	if !step.hasLocalPaths() {
+		return fmt.Errorf("invalid path %.300q", step.Name+step.From)
 	}
-	if s.Do == Write {
-		return erase.Do(erase.Unfinished, s.Name, func() error { return t.write(s) })
+
+	// Consecutive writes share an open file. Any other step closes it.
+	if step.Do == Write {
+		return erase.Do(erase.Unfinished, step.Name, func() error { return t.write(step) })
 	}
 	if err := t.closeFile(); err != nil {
 		return err
 	}
-	name := path.Join(Dir, s.Name)
-	parked := path.Join(parkDir, strconv.FormatUint(s.Entry.ID, 10))
-	switch s.Do {
+
+	name := path.Join(Dir, step.Name)
+	parked := path.Join(parkDir, strconv.FormatUint(step.Entry.ID, 10))
+	switch step.Do {
 	case Remove:
 		return erase.File(erase.Unfinished, t.root, name)
 	case Park:
@@ -87,15 +91,27 @@ func (t *Target) Apply(s Step) error {
 	case DropParked:
 		return erase.File(erase.Unfinished, t.root, parked)
 	case Create:
-		return t.make(name, s.Entry)
+		return t.create(name, step.Entry)
 	case Hardlink:
-		return t.root.Link(path.Join(Dir, s.From), name)
+		return t.root.Link(path.Join(Dir, step.From), name)
 	case Resize:
-		return erase.Do(erase.Unfinished, s.Name, func() error { return t.resize(name, s.Entry.Size) })
+		return erase.Do(erase.Unfinished, step.Name, func() error { return t.resize(name, step.Entry.Size) })
 	case SetAttributes:
-		return t.set(name, s.Entry)
+		return t.setAttributes(name, step.Entry)
 	}
-	return fmt.Errorf("this node does not support copy operation %d", s.Do)
+	return fmt.Errorf("this node does not support copy operation %d", step.Do)
+}
+
+// hasLocalPaths reports whether all paths that the step uses are inside the tree.
+func (s Step) hasLocalPaths() bool {
+	switch s.Do {
+	case DropParked: // uses no path
+		return true
+	case Hardlink:
+		return filepath.IsLocal(s.Name) && filepath.IsLocal(s.From)
+	default:
+		return filepath.IsLocal(s.Name)
+	}
 }
 
 // Link creates name in the target as a hard link to the file base in dir, which must be on the same file system.
@@ -103,34 +119,38 @@ func (t *Target) Link(dir *os.File, base, name string) error {
 	if !filepath.IsLocal(name) {
 		return fmt.Errorf("invalid path %.300q", name)
 	}
-	return t.in(path.Join(Dir, name), func(to *os.File, as string) error { return link(dir, base, to, as) })
+	return t.withParentDir(path.Join(Dir, name), func(to *os.File, as string) error { return link(dir, base, to, as) })
 }
 
-func (t *Target) write(s Step) (err error) {
-	if t.name != s.Name {
+// write executes a Write step, and keeps the file open for the next one.
+func (t *Target) write(step Step) error {
+	if t.name != step.Name {
 		if err := t.closeFile(); err != nil {
 			return err
 		}
-		t.file, err = t.open(path.Join(Dir, s.Name))
+		file, err := t.open(path.Join(Dir, step.Name))
 		if err != nil {
 			return err
 		}
-		t.name = s.Name
+		t.file = file
+		t.name = step.Name
 	}
-	_, err = t.file.WriteAt(s.Data, s.Offset)
+
+	_, err := t.file.WriteAt(step.Data, step.Offset)
 	return err
 }
 
 // open opens a regular file for writing.
 func (t *Target) open(name string) (*os.File, error) {
-	if err := t.expect(name, 0); err != nil {
+	const regularFile fs.FileMode = 0
+	if err := t.checkType(name, regularFile); err != nil {
 		return nil, err
 	}
 	return t.root.OpenFile(name, os.O_WRONLY, 0)
 }
 
-// expect fails unless name has the file type of mode. Opening a pipe in place of a file would block, and a device would be written to.
-func (t *Target) expect(name string, mode fs.FileMode) error {
+// checkType fails unless name has the file type of mode. Opening a pipe in place of a file would block, and a device would be written to.
+func (t *Target) checkType(name string, mode fs.FileMode) error {
 	info, err := t.root.Lstat(name)
 	if err == nil && info.Mode().Type() != mode.Type() {
 		err = fmt.Errorf("%.300q has the wrong file type for the copy operation", name)
@@ -138,20 +158,24 @@ func (t *Target) expect(name string, mode fs.FileMode) error {
 	return err
 }
 
-func (t *Target) make(name string, e Entry) error {
+// create creates name with the file type of the entry. A regular file is created empty.
+func (t *Target) create(name string, entry Entry) error {
 	switch {
-	case e.Mode.IsDir():
+	case entry.Mode.IsDir():
 		return t.root.Mkdir(name, 0o700)
-	case e.Mode&fs.ModeSymlink != 0:
-		return t.root.Symlink(e.Link, name)
-	case e.Mode.IsRegular():
-		f, err := t.root.OpenFile(name, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
+	case entry.Mode&fs.ModeSymlink != 0:
+		return t.root.Symlink(entry.Link, name)
+	case entry.Mode.IsRegular():
+		file, err := t.root.OpenFile(name, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
 		if err != nil {
 			return err
 		}
-		return f.Close()
+		return file.Close()
+	default:
+		return t.withParentDir(name, func(dir *os.File, base string) error {
+			return makeSpecial(dir, base, entry)
+		})
 	}
-	return t.in(name, func(dir *os.File, base string) error { return makeSpecial(dir, base, e) })
 }
 
 func (t *Target) resize(name string, size int64) error {
@@ -162,25 +186,35 @@ func (t *Target) resize(name string, size int64) error {
 	return errors.Join(f.Truncate(size), f.Close())
 }
 
-// set gives name the attributes of e. The owner comes first, since chown clears setuid bits and some extended attributes.
-func (t *Target) set(name string, e Entry) error {
-	if err := t.expect(name, e.Mode); err != nil {
+// setAttributes gives name the owner, mode, extended attributes and mtime of the entry.
+func (t *Target) setAttributes(name string, entry Entry) error {
+	if err := t.checkType(name, entry.Mode); err != nil {
 		return err
 	}
-	err := t.root.Lchown(name, int(e.UID), int(e.GID))
-	if err == nil && e.Mode&fs.ModeSymlink == 0 {
-		err = t.root.Chmod(name, e.Mode)
-	}
-	return errors.Join(err, t.in(name, func(dir *os.File, base string) error {
-		if err := setXattrs(dir, base, e); err != nil {
+
+	// Set the owner first, since chown clears setuid bits and some extended attributes.
+	ownerErr := t.setOwnerAndMode(name, entry)
+	otherErr := t.withParentDir(name, func(dir *os.File, base string) error {
+		if err := setXattrs(dir, base, entry); err != nil {
 			return fmt.Errorf("%s: %w", name, err)
 		}
-		return SetTime(dir, base, e)
-	}))
+		return SetTime(dir, base, entry)
+	})
+	return errors.Join(ownerErr, otherErr)
 }
 
-// in calls do with the open parent directory of name, and its base name.
-func (t *Target) in(name string, do func(dir *os.File, base string) error) error {
+func (t *Target) setOwnerAndMode(name string, entry Entry) error {
+	if err := t.root.Lchown(name, int(entry.UID), int(entry.GID)); err != nil {
+		return err
+	}
+	if entry.Mode&fs.ModeSymlink != 0 {
+		return nil // chmod would follow the link
+	}
+	return t.root.Chmod(name, entry.Mode)
+}
+
+// withParentDir calls do with the open parent directory of name, and its base name.
+func (t *Target) withParentDir(name string, do func(dir *os.File, base string) error) error {
 	dir, err := t.root.Open(path.Dir(name))
 	if err != nil {
 		return err

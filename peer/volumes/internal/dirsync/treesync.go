@@ -8,154 +8,209 @@ import (
 
 // treeSync computes the steps that give a target directory the same names and attributes as the source, for one round.
 type treeSync struct {
-	source  *Source
-	now     map[string]Entry
-	send    func(Step) error
-	special SpecialLinks
-	touched map[string]bool // directories of the target whose mtime was changed by steps inside them
+	source        *Source
+	sourceEntries map[string]Entry
+	send          func(Step) error
+	special       SpecialLinks
+	touchedDirs   map[string]bool   // directories of the target whose mtime was changed by steps inside them
+	targetNames   map[uint64]string // for each file ID, a name that the file has in the target
+	parked        map[uint64]bool   // the IDs of the files that are parked in the target
 }
 
 // syncTree sends the steps of one round to a target that is a plain directory tree: first names and sizes, then the changed blocks of the
 // stale files, then attributes.
 func (s *Source) syncTree(in *reader, stale []*inode) error {
-	t := treeSync{source: s, now: s.Names(), send: in.send, special: SpecialLinks{}}
-	if err := t.syncNames(); err != nil {
+	tree := treeSync{
+		source:        s,
+		sourceEntries: s.Names(),
+		send:          in.send,
+		special:       SpecialLinks{},
+		touchedDirs:   map[string]bool{},
+		targetNames:   map[uint64]string{},
+		parked:        map[uint64]bool{},
+	}
+	if err := tree.syncNames(); err != nil {
 		return err
 	}
 	if err := in.read(stale); err != nil {
 		return err
 	}
-	err := t.syncAttributes()
-	for _, f := range stale {
-		f.written = false
+	err := tree.syncAttributes()
+
+	// Prepare for the next round.
+	for _, file := range stale {
+		file.written = false
 	}
-	s.target.Entries = t.now
+	s.target.Entries = tree.sourceEntries
 	return err
 }
 
-// importTreeState is importState for a target that is a plain directory tree. The target's files have other inode numbers than the
-// source's, so they are matched by path.
+// importTreeState records the files that a plain target tree already has, and gives its entries the source's file IDs.
+// The two trees have different inode numbers, so files are matched by path.
 func (s *Source) importTreeState() {
-	const foreign = 1 << 63 // marks the ID of a target file without a match; no inode has such a number
-	ids, taken := map[uint64]uint64{}, map[uint64]bool{}
-	for _, name := range slices.Sorted(maps.Keys(s.target.Entries)) {
-		old := s.target.Entries[name]
-		if old.ID == 0 {
+	entries := s.target.Entries
+	sourceIDs := map[uint64]uint64{} // by target ID
+	matched := map[uint64]bool{}     // by source ID
+
+	for _, name := range slices.Sorted(maps.Keys(entries)) {
+		entry := entries[name]
+		if !entry.isFile() {
 			continue
 		}
-		id, known := ids[old.ID]
-		if f := s.lookup(name); !known && f != nil && f.mode.IsRegular() && !taken[f.id] {
-			id, taken[f.id] = f.id, true
-			s.importFile(f, old)
-		} else if !known {
-			id = old.ID | foreign
-			s.importFile(nil, old)
+
+		// A file with several hard links is imported only once.
+		if _, imported := sourceIDs[entry.ID]; !imported {
+			sourceIDs[entry.ID] = s.importByPath(name, entry, matched)
 		}
-		ids[old.ID], old.ID = id, id
-		s.target.Entries[name] = old
+		entry.ID = sourceIDs[entry.ID]
+		entries[name] = entry
 	}
-	s.target = State{Entries: s.target.Entries}
+
+	s.target = State{Entries: entries} // the hashes are now in the index
+}
+
+// importByPath pairs a target file with the source file at the same path, and returns the source file's ID.
+// If there is no such file, or it is already in matched, it returns an ID that no source file has.
+func (s *Source) importByPath(name string, target Entry, matched map[uint64]bool) uint64 {
+	file := s.lookup(name)
+	isRegular := file != nil && file.mode.IsRegular()
+	if isRegular && !matched[file.id] {
+		matched[file.id] = true
+		s.importFile(file, target)
+		return file.id
+	}
+
+	const unmatchedBit = 1 << 63 // no inode number has this bit
+	s.importFile(nil, target)
+	return target.ID | unmatchedBit
 }
 
 // syncNames sends the steps that remove, rename and create names until the target has those of the source, and that resize its files.
 func (t *treeSync) syncNames() error {
-	at := map[uint64]string{}   // for each file, a name that it has in the target
-	parked := map[uint64]bool{} // the files that the target has set aside
-	t.touched = map[string]bool{}
-	if err := t.removeNames(at, parked); err != nil {
+	if err := t.removeNames(); err != nil {
 		return err
 	}
-	if err := t.createNames(at, parked); err != nil {
+	if err := t.createNames(); err != nil {
 		return err
 	}
-	for _, id := range slices.Sorted(maps.Keys(parked)) {
-		if parked[id] {
-			if err := t.send(Step{Do: DropParked, Entry: Entry{ID: id}}); err != nil {
-				return err
-			}
+
+	// Drop the parked files that no new name has needed.
+	for _, id := range slices.Sorted(maps.Keys(t.parked)) {
+		if err := t.send(Step{Do: DropParked, Entry: Entry{ID: id}}); err != nil {
+			return err
 		}
 	}
 	return nil
 }
 
-// removeNames removes the names of the target that the source lacks, or has for something else. It parks the files
-// that the source still has, and notes in at the names that stay.
-func (t *treeSync) removeNames(at map[uint64]string, parked map[uint64]bool) error {
-	has := t.source.target.Entries
-	alive := map[uint64]bool{}
-	for _, e := range t.now {
-		alive[e.ID] = true
+// removeNames removes the names of the target that the source lacks, or uses for something else.
+func (t *treeSync) removeNames() error {
+	sourceFiles := map[uint64]bool{}
+	for _, entry := range t.sourceEntries {
+		if entry.isFile() {
+			sourceFiles[entry.ID] = true
+		}
 	}
-	for _, name := range slices.Backward(slices.Sorted(maps.Keys(has))) { // reverse order: a directory's entries before the directory
-		old := has[name]
-		if e, ok := t.now[name]; ok && e.same(old) {
-			at[old.ID] = name
-			t.special.note(name, e)
+
+	targetEntries := t.source.target.Entries
+	for _, name := range childrenFirst(targetEntries) {
+		old := targetEntries[name]
+		current, ok := t.sourceEntries[name]
+		if ok && current.isSameObject(old) {
+			// The name is kept, so new hard links can point to it.
+			t.targetNames[old.ID] = name
+			t.special.record(name, current)
 			continue
 		}
+
 		step := Step{Do: Remove, Name: name}
-		if old.ID != 0 && alive[old.ID] && !parked[old.ID] {
-			step.Do = Park
-			step.Entry.ID = old.ID
-			parked[old.ID] = true
+		if sourceFiles[old.ID] && !t.parked[old.ID] {
+			// The source has the file under another name. Park it instead, so that it need not be sent again.
+			step = Step{Do: Park, Name: name, Entry: Entry{ID: old.ID}}
+			t.parked[old.ID] = true
 		}
-		if err := t.change(step); err != nil {
+		if err := t.sendNameChange(step); err != nil {
 			return err
 		}
-		delete(has, name)
+		delete(targetEntries, name)
 	}
 	return nil
 }
 
-// createNames creates the names that the target lacks, from a file in at or parked if it can, and resizes the files.
-func (t *treeSync) createNames(at map[uint64]string, parked map[uint64]bool) error {
-	has := t.source.target.Entries
-	for _, name := range slices.Sorted(maps.Keys(t.now)) {
-		e := t.now[name]
-		if _, ok := has[name]; !ok && name != "." {
-			step := t.special.Create(name, e)
-			from := at[e.ID]
-			switch {
-			case e.ID == 0:
-			case from != "":
-				step.Do, step.From = Hardlink, from
-			case parked[e.ID]:
-				step.Do = Unpark
-				parked[e.ID] = false
-			default:
-				t.source.files[e.ID].resized(0)
-			}
-			if err := t.change(step); err != nil {
+// childrenFirst returns the paths in reverse order, so that the entries of a directory come before the directory.
+func childrenFirst(entries map[string]Entry) []string {
+	names := slices.Sorted(maps.Keys(entries))
+	slices.Reverse(names)
+	return names
+}
+
+// createNames creates the names that the target lacks, and gives all regular files the right size.
+func (t *treeSync) createNames() error {
+	for _, name := range slices.Sorted(maps.Keys(t.sourceEntries)) {
+		entry := t.sourceEntries[name]
+		_, inTarget := t.source.target.Entries[name]
+		if !inTarget && name != "." {
+			if err := t.createName(name, entry); err != nil {
 				return err
 			}
 		}
-		at[e.ID] = name
-		if e.ID == 0 {
+		if !entry.isFile() {
 			continue
 		}
-		if err := t.source.files[e.ID].resize(name, t.send); err != nil {
+
+		t.targetNames[entry.ID] = name
+		file := t.source.files[entry.ID]
+		if err := file.resize(name, t.send); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// change sends a step that adds or removes a directory entry, and remembers that this changes the mtime of the directory.
-func (t *treeSync) change(step Step) error {
-	t.touched[path.Dir(step.Name)] = true
+// createName creates one name in the target. It reuses a file that the target already has, if possible.
+func (t *treeSync) createName(name string, entry Entry) error {
+	if !entry.isFile() {
+		return t.sendNameChange(t.special.Create(name, entry))
+	}
+	if existing := t.targetNames[entry.ID]; existing != "" {
+		return t.sendNameChange(Step{Do: Hardlink, Name: name, From: existing, Entry: entry})
+	}
+	if t.parked[entry.ID] {
+		delete(t.parked, entry.ID)
+		return t.sendNameChange(Step{Do: Unpark, Name: name, Entry: entry})
+	}
+
+	t.source.files[entry.ID].setTargetSize(0) // a new file is empty
+	return t.sendNameChange(Step{Do: Create, Name: name, Entry: entry})
+}
+
+// sendNameChange sends a step that adds or removes a directory entry, and remembers that this changes the mtime of the directory.
+func (t *treeSync) sendNameChange(step Step) error {
+	t.touchedDirs[path.Dir(step.Name)] = true
 	return t.send(step)
 }
 
 // syncAttributes sends the owner, mode, mtime and extended attributes of each name for which those of the target may differ.
 func (t *treeSync) syncAttributes() error {
-	for _, name := range slices.Backward(slices.Sorted(maps.Keys(t.now))) {
-		e := t.now[name]
-		if e == t.source.target.Entries[name] && !t.touched[name] && (e.ID == 0 || !t.source.files[e.ID].written) {
+	for _, name := range childrenFirst(t.sourceEntries) {
+		entry := t.sourceEntries[name]
+		if !t.attributesMayDiffer(name, entry) {
 			continue
 		}
-		if err := t.send(Step{Do: SetAttributes, Name: name, Entry: e}); err != nil {
+		if err := t.send(Step{Do: SetAttributes, Name: name, Entry: entry}); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// attributesMayDiffer reports whether a source entry has changed, or this round has changed its mtime in the target.
+func (t *treeSync) attributesMayDiffer(name string, entry Entry) bool {
+	if entry != t.source.target.Entries[name] {
+		return true
+	}
+	if t.touchedDirs[name] {
+		return true
+	}
+	return entry.isFile() && t.source.files[entry.ID].written
 }

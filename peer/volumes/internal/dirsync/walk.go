@@ -19,6 +19,12 @@ var errMoved = errors.New("the file was moved or replaced")
 // visitor is called by walk for each path. base is the name within dir, and name is the path from the root.
 type visitor func(dir *directory, base, name string, st fileStat) error
 
+// Values for the arguments that state whether a tree is quiescent.
+const (
+	writersRunning = false
+	writersStopped = true
+)
+
 // walk calls visit for each path of a tree that is synced, a directory before its contents. Unless quiescent is set, programs may write
 // to the tree, and names that vanish are skipped.
 func walk(root *os.Root, quiescent bool, visit visitor) error {
@@ -30,29 +36,49 @@ func walk(root *os.Root, quiescent bool, visit visitor) error {
 	return visitOne(top, ".", quiescent, visit)
 }
 
+// visitOne calls visit for the name base in dir, and then for everything below it.
 func visitOne(dir *directory, base string, quiescent bool, visit visitor) error {
 	st, err := dir.stat(base)
-	if err != nil || st.omitted() {
-		return err
-	}
-	if err := visit(dir, base, path.Join(dir.name, base), st); err != nil || !st.Mode.IsDir() || st.mount {
-		return err
-	}
-	below, err := dir.enter(base, st.id)
 	if err != nil {
 		return err
 	}
-	defer below.close()
-	names, err := below.list()
+	if st.omitted() {
+		return nil
+	}
+
+	if err := visit(dir, base, path.Join(dir.name, base), st); err != nil {
+		return err
+	}
+	if !st.canDescend() {
+		return nil
+	}
+
+	subdir, err := dir.enter(base, st.id)
 	if err != nil {
 		return err
 	}
-	for _, base := range names {
-		if err := visitOne(below, base, quiescent, visit); err != nil && (quiescent || !isMoved(err)) {
+	defer subdir.close()
+	children, err := subdir.list()
+	if err != nil {
+		return err
+	}
+
+	for _, child := range children {
+		err := visitOne(subdir, child, quiescent, visit)
+		if err != nil && !isExpectedChange(err, quiescent) {
 			return err
 		}
 	}
 	return nil
+}
+
+// isExpectedChange reports whether err only means that a running program has changed a file.
+// In a quiescent tree, no change is expected.
+func isExpectedChange(err error, quiescent bool) bool {
+	if err == nil || quiescent {
+		return false
+	}
+	return isMoved(err)
 }
 
 // isMoved reports whether err means that a name has vanished or refers to something else now. That is normal while programs write.
@@ -76,32 +102,39 @@ func FreeBytes(root *os.Root) int64 {
 
 // Attributes returns the [Entry] of the path name below root, without ID and Link. Nobody may write to the file meanwhile.
 func Attributes(root *os.Root, name string) (Entry, error) {
-	f, err := root.Open(path.Dir(name))
+	parent, err := root.Open(path.Dir(name))
 	if err != nil {
 		return Entry{}, err
 	}
-	defer f.Close()
-	dir := &directory{file: f, name: path.Dir(name)}
-	st, err := dir.stat(path.Base(name))
+	defer parent.Close()
+
+	dir := &directory{file: parent, name: path.Dir(name)}
+	base := path.Base(name)
+	st, err := dir.stat(base)
 	if err != nil {
 		return Entry{}, err
 	}
-	e, err := dir.entry(path.Base(name), st)
-	e.ID, e.Link = 0, ""
-	return e, err
+
+	entry, err := dir.entry(base, st)
+	entry.ID = 0
+	entry.Link = ""
+	return entry, err
 }
 
 // Fingerprint returns a hash of the paths, inode numbers and ctimes of a tree, which differs after any change below its root. It reads no
 // file contents.
 func Fingerprint(root *os.Root) (string, error) {
 	sum := xxhash.New()
-	err := walk(root, true, func(_ *directory, _, name string, st fileStat) error {
+	err := walk(root, writersStopped, func(_ *directory, _, name string, st fileStat) error {
 		if name == "." {
 			st.ctime = 0 // renaming the root changes its ctime, but not the tree
 		}
+
 		// The device number is left out, since it can change at a reboot.
-		b := binary.AppendVarint(binary.AppendUvarint([]byte(name+"\x00"), st.inode), st.ctime)
-		_, err := sum.Write(b)
+		record := []byte(name + "\x00")
+		record = binary.AppendUvarint(record, st.inode)
+		record = binary.AppendVarint(record, st.ctime)
+		_, err := sum.Write(record)
 		return err
 	})
 	return fmt.Sprintf("%016x", sum.Sum64()), err

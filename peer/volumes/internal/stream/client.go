@@ -50,12 +50,13 @@ func (c *Client) Send(message any) error {
 
 // Call sends a message and decodes the response. The Client is unusable after an error, or if ctx ends during the call.
 func (c *Client) Call(ctx context.Context, message, response any) error {
-	defer context.AfterFunc(ctx, c.Close)()
-	err := c.Send(message)
-	if err == nil {
-		err = c.out.Flush()
+	stop := context.AfterFunc(ctx, c.Close)
+	defer stop()
+
+	if err := c.Send(message); err != nil {
+		return connectionError(ctx, err)
 	}
-	if err != nil {
+	if err := c.out.Flush(); err != nil {
 		return connectionError(ctx, err)
 	}
 	return c.Receive(ctx, response)
@@ -63,7 +64,9 @@ func (c *Client) Call(ctx context.Context, message, response any) error {
 
 // Receive decodes a further response to the last Call.
 func (c *Client) Receive(ctx context.Context, response any) error {
-	defer context.AfterFunc(ctx, c.Close)()
+	stop := context.AfterFunc(ctx, c.Close)
+	defer stop()
+
 	_ = c.stream.SetReadDeadline(time.Now().Add(IdleTimeout))
 	if err := c.decode.Decode(response); err != nil {
 		return connectionError(ctx, err)

@@ -29,12 +29,16 @@ func NewDecoder(r io.Reader) *Decoder {
 
 // Decode reads the next value into what v points to. The Decoder is unusable after an error.
 func (d *Decoder) Decode(v any) error {
+	// The first pass validates and discards the value. It leaves the bytes in d.read for the second pass.
 	if err := d.check.DecodeValue(reflect.Value{}); err != nil {
 		return err
 	}
 	err := d.decode.Decode(v)
+
+	// Shrink the buffer after a large value.
 	if d.read.Cap() > maxKeptBuffer {
-		d.read = *bytes.NewBuffer(bytes.Clone(d.read.Bytes()))
+		unread := bytes.Clone(d.read.Bytes())
+		d.read = *bytes.NewBuffer(unread)
 	}
 	return err
 }

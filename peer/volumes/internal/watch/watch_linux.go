@@ -18,88 +18,111 @@ const (
 
 // Watcher collects what changes on a file system. It is not safe for concurrent use.
 type Watcher struct {
-	events int      // the file descriptor of the fanotify group
-	on     *os.File // a directory on the watched file system, for resolving handles
-	buf    []byte
-	read   int             // bytes of events read so far
-	known  map[handle]File // resolved handles; the zero File for a deleted inode
-	report Report
-	err    error
+	events    int      // the file descriptor of the fanotify group
+	dir       *os.File // a directory on the watched file system, for resolving handles
+	buf       []byte
+	bytesRead int             // bytes of events read so far
+	resolved  map[handle]File // resolved handles; the zero File for a deleted inode
+	report    Report
+	err       error
 }
 
 // Start begins to watch the file system that root is on. The caller must call Close.
 func Start(root *os.Root) (*Watcher, error) {
-	on, err := root.Open(".")
+	dir, err := root.Open(".")
 	if err != nil {
 		return nil, err
 	}
-	const flags = unix.FAN_CLASS_NOTIF | unix.FAN_CLOEXEC | unix.FAN_NONBLOCK | unix.FAN_REPORT_FID | unix.FAN_REPORT_DFID_NAME
-	events, err := unix.FanotifyInit(flags, unix.O_RDONLY)
+
+	const initFlags = unix.FAN_CLASS_NOTIF | unix.FAN_CLOEXEC | unix.FAN_NONBLOCK |
+		unix.FAN_REPORT_FID | unix.FAN_REPORT_DFID_NAME
+	events, err := unix.FanotifyInit(initFlags, unix.O_RDONLY)
 	if err != nil {
-		_ = on.Close()
+		_ = dir.Close()
 		return nil, os.NewSyscallError("fanotify_init", err)
 	}
-	w := &Watcher{
-		events: events, on: on, buf: make([]byte, 64<<10), known: map[handle]File{},
-		report: Report{map[File]bool{}, map[Name]bool{}},
+	watcher := &Watcher{
+		events:   events,
+		dir:      dir,
+		buf:      make([]byte, 64<<10),
+		resolved: map[handle]File{},
+		report:   Report{Files: map[File]bool{}, Names: map[Name]bool{}},
 	}
-	if err := unix.FanotifyMark(events, unix.FAN_MARK_ADD|unix.FAN_MARK_FILESYSTEM, changes, int(on.Fd()), "."); err != nil {
-		w.Close()
+
+	const markFlags = unix.FAN_MARK_ADD | unix.FAN_MARK_FILESYSTEM
+	if err := unix.FanotifyMark(events, markFlags, changes, int(dir.Fd()), "."); err != nil {
+		watcher.Close()
 		return nil, os.NewSyscallError("fanotify_mark", err)
 	}
-	return w, nil
+	return watcher, nil
 }
 
 // Close ends the watch. It takes the kernel some milliseconds.
-func (w *Watcher) Close() { _, _ = unix.Close(w.events), w.on.Close() }
+func (w *Watcher) Close() {
+	_ = unix.Close(w.events)
+	_ = w.dir.Close()
+}
 
 // Report returns all that has been collected since Start. It is complete only if Collect has not failed.
 func (w *Watcher) Report() *Report { return &w.report }
 
 // Collect adds to the report what has changed since the last call. After an error, such as [ErrOverflow], each call fails.
 func (w *Watcher) Collect() error {
-	for w.err == nil {
-		n, err := unix.Read(w.events, w.buf)
-		w.read += max(n, 0)
-		switch {
-		case errors.Is(err, unix.EAGAIN):
-			return nil
-		case errors.Is(err, unix.EINTR):
-		case err != nil:
-			w.err = fmt.Errorf("read the events of fanotify: %w", err)
-		case w.read > maxEventBytes:
-			w.err = ErrOverflow
-		default:
-			w.err = decode(w.buf[:n], w.add)
-		}
+	if w.err == nil {
+		w.err = w.readEvents()
 	}
 	return w.err
 }
 
-// add adds the inode of a handle to the report. Unless base is empty, the inode is a directory, and its entry base is added too.
+// readEvents adds the queued events to the report, until the kernel's queue is empty.
+func (w *Watcher) readEvents() error {
+	for {
+		n, err := unix.Read(w.events, w.buf)
+		if errors.Is(err, unix.EAGAIN) {
+			return nil
+		}
+		if errors.Is(err, unix.EINTR) {
+			continue
+		}
+		if err != nil {
+			return fmt.Errorf("read the events of fanotify: %w", err)
+		}
+
+		w.bytesRead += n
+		if w.bytesRead > maxEventBytes {
+			return ErrOverflow
+		}
+		if err := decode(w.buf[:n], w.add); err != nil {
+			return err
+		}
+	}
+}
+
+// add adds the inode of a handle to the report. If base names an entry in that inode, it adds the entry too.
 func (w *Watcher) add(h handle, base string) error {
-	f, ok := w.known[h]
-	if !ok {
+	file, cached := w.resolved[h]
+	if !cached {
 		var err error
-		f, err = w.resolve(h)
+		file, err = w.resolve(h)
 		if err != nil {
 			return err
 		}
-		w.known[h] = f
+		w.resolved[h] = file
 	}
-	if f == (File{}) {
+	if file == (File{}) { // the inode has been deleted
 		return nil
 	}
-	w.report.Files[f] = true
+
+	w.report.Files[file] = true
 	if base != "" && base != "." {
-		w.report.Names[Name{f, base}] = true
+		w.report.Names[Name{Dir: file, Base: base}] = true
 	}
 	return nil
 }
 
 // resolve returns the inode that a handle stands for, or the zero File if that has been deleted.
 func (w *Watcher) resolve(h handle) (File, error) {
-	fd, err := unix.OpenByHandleAt(int(w.on.Fd()), unix.NewFileHandle(h.kind, []byte(h.bytes)), unix.O_PATH|unix.O_CLOEXEC)
+	fd, err := unix.OpenByHandleAt(int(w.dir.Fd()), unix.NewFileHandle(h.kind, []byte(h.bytes)), unix.O_PATH|unix.O_CLOEXEC)
 	if errors.Is(err, unix.ESTALE) || errors.Is(err, unix.ENOENT) {
 		return File{}, nil
 	}
@@ -125,52 +148,94 @@ type handle struct {
 
 var errMalformed = errors.New("malformed fanotify event")
 
+// The layout of a struct fanotify_event_metadata, in bytes.
+const (
+	eventLenOffset         = 0
+	eventVersionOffset     = 4
+	eventMetadataLenOffset = 6
+	eventMaskOffset        = 8
+	eventHeaderSize        = 24
+)
+
+// The layout of a struct fanotify_event_info_fid, in bytes. The header is followed by the handle and an optional name.
+const (
+	recordTypeOffset       = 0
+	recordLenOffset        = 2
+	recordHandleLenOffset  = 12
+	recordHandleTypeOffset = 16
+	recordHeaderSize       = 20
+)
+
 // decode parses a buffer of fanotify(7) events, and calls add with each file handle and the name that comes with it, if any.
 func decode(events []byte, add func(h handle, base string) error) error {
-	const head = 24 // bytes of a struct fanotify_event_metadata
-	order := binary.NativeEndian
 	for len(events) > 0 {
-		if len(events) < head || events[4] != unix.FANOTIFY_METADATA_VERSION {
+		if len(events) < eventHeaderSize {
 			return errMalformed
 		}
-		end := int(order.Uint32(events))
-		records := int(order.Uint16(events[6:]))
-		if records < head || end < records || end > len(events) {
+		if events[eventVersionOffset] != unix.FANOTIFY_METADATA_VERSION {
 			return errMalformed
 		}
-		if order.Uint64(events[8:])&unix.FAN_Q_OVERFLOW != 0 {
+
+		eventLen := int(binary.NativeEndian.Uint32(events[eventLenOffset:]))
+		if eventLen > len(events) {
+			return errMalformed
+		}
+		metadataLen := int(binary.NativeEndian.Uint16(events[eventMetadataLenOffset:]))
+		if metadataLen < eventHeaderSize || metadataLen > eventLen {
+			return errMalformed
+		}
+		mask := binary.NativeEndian.Uint64(events[eventMaskOffset:])
+		if mask&unix.FAN_Q_OVERFLOW != 0 {
 			return ErrOverflow
 		}
-		if err := decodeRecords(events[records:end], add); err != nil {
+
+		if err := decodeRecords(events[metadataLen:eventLen], add); err != nil {
 			return err
 		}
-		events = events[end:]
+		events = events[eventLen:]
 	}
 	return nil
 }
 
-// decodeRecords parses the info records of one event, each a struct fanotify_event_info_fid, and calls add as decode does.
+// decodeRecords parses the info records of one event, and calls add with the file handle and the name in each.
 func decodeRecords(records []byte, add func(h handle, base string) error) error {
-	const head = 20 // bytes: type and length, the ID of the file system, and length and type of the handle
-	order := binary.NativeEndian
 	for len(records) > 0 {
-		if len(records) < head {
+		if len(records) < recordHeaderSize {
 			return errMalformed
 		}
-		end := int(order.Uint16(records[2:]))
-		size := int(order.Uint32(records[12:]))
-		if size <= 0 || size > end-head || end > len(records) {
+		recordLen := int(binary.NativeEndian.Uint16(records[recordLenOffset:]))
+		if recordLen < recordHeaderSize || recordLen > len(records) {
 			return errMalformed
 		}
-		h := handle{int32(order.Uint32(records[16:])), string(records[head : head+size])}
-		base := ""
-		if records[0] == unix.FAN_EVENT_INFO_TYPE_DFID_NAME {
-			base, _, _ = strings.Cut(string(records[head+size:end]), "\x00")
-		}
-		if err := add(h, base); err != nil {
+
+		fileHandle, base, err := parseRecord(records[:recordLen])
+		if err != nil {
 			return err
 		}
-		records = records[end:]
+		if err := add(fileHandle, base); err != nil {
+			return err
+		}
+		records = records[recordLen:]
 	}
 	return nil
+}
+
+// parseRecord returns the file handle in one info record, and the name that follows the handle, if any.
+func parseRecord(record []byte) (handle, string, error) {
+	payload := record[recordHeaderSize:]
+	handleLen := int(binary.NativeEndian.Uint32(record[recordHandleLenOffset:]))
+	if handleLen <= 0 || handleLen > len(payload) {
+		return handle{}, "", errMalformed
+	}
+
+	fileHandle := handle{
+		kind:  int32(binary.NativeEndian.Uint32(record[recordHandleTypeOffset:])),
+		bytes: string(payload[:handleLen]),
+	}
+	if record[recordTypeOffset] != unix.FAN_EVENT_INFO_TYPE_DFID_NAME {
+		return fileHandle, "", nil
+	}
+
+	base, _, _ := strings.Cut(string(payload[handleLen:]), "\x00")
+	return fileHandle, base, nil
 }
