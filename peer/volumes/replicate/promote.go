@@ -245,7 +245,7 @@ func installTrees(parents []*paths.Parent, stores []*snapshot.Store) error {
 
 // CheckPromotable returns an error if the replica of one of the volumes can be neither promoted nor updated.
 // If several volumes have a problem, it returns the last one.
-func (rep *Replicator) CheckPromotable(ctx context.Context, volumes []string) (why error) {
+func (rep *Replicator) CheckPromotable(ctx context.Context, volumes []string) error {
 	var lastErr error
 	for _, name := range volumes {
 		if err := rep.checkVolumePromotable(ctx, name); err != nil {

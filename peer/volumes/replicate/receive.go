@@ -270,6 +270,7 @@ func (rep *Replicator) receiveDeltas(
 		stopKeepalive := startKeepalive(out) // saving the old blocks for the history may take long
 		nameCount := deltas.batches.complete(end.Names)
 		err = prepare(*end)
+		end.Names = nil // lets the entries be garbage collected during the commit
 		stopKeepalive()
 		if err != nil {
 			return rep.replyWithError(out, err)
@@ -282,8 +283,6 @@ func (rep *Replicator) receiveDeltas(
 		if err := rep.commitOrAbort(stores); err != nil {
 			return err
 		}
-
-		end.Names = nil // lets the entries be garbage collected
 		releaseMemory(nameCount)
 	}
 }

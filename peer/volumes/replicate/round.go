@@ -63,8 +63,7 @@ func (g *volumeGroup) awaitFirstReplica(ctx context.Context, progress func(strin
 		}
 
 		select {
-		case <-g.caughtUp:
-		// Check the nodes again.
+		case <-g.caughtUp: // check the nodes again
 		case <-graceOver:
 			return
 		case <-ctx.Done():

@@ -104,12 +104,12 @@ func (rep *Replicator) DropViews(ctx context.Context, keep func(name string, mad
 	}
 	defer parent.Close()
 
-	// After any other error, continue with the views that could be listed.
 	views, errs := fs.ReadDir(parent.FS(), viewsDir)
 	if errors.Is(errs, fs.ErrNotExist) {
 		return false, nil
 	}
 
+	// After any other error, continue with the views that could be listed.
 	kept := 0
 	for _, view := range views {
 		info, err := view.Info()
