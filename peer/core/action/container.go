@@ -1,6 +1,7 @@
 package action
 
 import (
+	"slices"
 	"time"
 
 	"github.com/exitae337/orchestergo/peer/core/record"
@@ -42,40 +43,51 @@ func (l Listing) Complete() bool { return !l.At.IsZero() && len(l.Unlisted) == 0
 
 // BySlot groups containers by slot. The caller must not modify the returned slices, because most share memory with the input.
 func BySlot(all []Container) map[record.SlotKey][]Container {
-	out := make(map[record.SlotKey][]Container, len(all))
+	bySlot := make(map[record.SlotKey][]Container, len(all))
 	for i := range all {
-		if k := all[i].Key(); out[k] == nil {
-			out[k] = all[i : i+1 : i+1] // the limited capacity keeps append from overwriting the input
-		} else {
-			out[k] = append(out[k], all[i])
-		}
-	}
-	return out
-}
-
-// ContainerOf returns the local container that runs the assignment's task, or nil. Usually that container was created for the assignment's
-// epoch. If the node already ran an up-to-date container when it won the slot, the assignment reuses that container and ends when it exits.
-func ContainerOf(a *record.Assignment, containers []Container) *Container {
-	var reused *Container
-	for i := range containers {
-		c := &containers[i]
-		if c.Labels.Epoch == a.RunEpoch() || c.ID == a.ReusedContainer {
-			return c
-		}
-
-		reusable := !a.StopFirst && c.Labels.Epoch <= a.Epoch() && c.Labels.TemplateHash == a.Hash
-		if !reusable {
+		key := all[i].Key()
+		if bySlot[key] != nil {
+			bySlot[key] = append(bySlot[key], all[i])
 			continue
 		}
 
-		// The container in the attempt's record takes precedence, even if it has exited.
-		foundRecorded := reused != nil && reused.ID == a.ContainerID
-		switch {
-		case c.ID == a.ContainerID:
-			reused = c
-		case c.State == runtime.Running && !foundRecorded:
-			reused = c
+		// A slot's first container is not copied. Clip keeps a later append from overwriting the input.
+		bySlot[key] = slices.Clip(all[i : i+1])
+	}
+	return bySlot
+}
+
+// ContainerOf returns the local container that runs the assignment's task, or nil.
+func ContainerOf(a *record.Assignment, containers []Container) *Container {
+	var recorded, running *Container
+	for i := range containers {
+		container := &containers[i]
+		if container.Labels.Epoch == a.RunEpoch() || container.ID == a.ReusedContainer {
+			return container
+		}
+
+		if !isReusable(container, a) {
+			continue
+		}
+		if container.ID == a.ContainerID {
+			recorded = container
+		}
+		if container.State == runtime.Running {
+			running = container
 		}
 	}
-	return reused
+
+	// The container in the assignment's record takes precedence even if it has exited: the assignment ends with it.
+	if recorded != nil {
+		return recorded
+	}
+	return running
+}
+
+// isReusable reports whether the assignment may reuse a container that the node already had when it won the slot.
+func isReusable(container *Container, a *record.Assignment) bool {
+	if a.StopFirst {
+		return false
+	}
+	return container.Labels.Epoch <= a.Epoch() && container.Labels.TemplateHash == a.Hash
 }

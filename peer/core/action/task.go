@@ -70,7 +70,8 @@ type Report struct {
 
 // Because returns a copy of the report with Reason and Kind set from the given reason.
 func (a Report) Because(why *reason.Reason) Report {
-	a.Reason, a.Kind = why.String(), why.Kind()
+	a.Reason = why.String()
+	a.Kind = why.Kind()
 	return a
 }
 
