@@ -87,14 +87,14 @@ type Claim struct {
 	draining bool
 	due      time.Time
 	probes   int          // the number of probes sent in this round
-	tenure   *holderState // nil unless the node holds the address
+	holding  *holderState // nil unless the node holds the address
 	holder   packetBurst  // the announcements of another machine
 	rival    packetBurst  // the packets of a machine that uses the address, and is not its only announcer
 }
 
 // A holderState is the state that a node keeps only while it holds the address.
 type holderState struct {
-	since, renewed, defended time.Time
+	since, renewedAt, defendedAt time.Time
 
 	awaitsRouter bool
 	cutOffUntil  time.Time
@@ -107,15 +107,16 @@ type packetBurst struct {
 	first, last time.Time
 }
 
-// note records a packet. If more than gap has passed since the previous packet, a new series starts.
-func (s *packetBurst) note(from MAC, now time.Time, gap time.Duration) {
+// add records a packet. If more than gap has passed since the previous packet, a new series starts.
+func (s *packetBurst) add(from MAC, now time.Time, gap time.Duration) {
 	if now.Sub(s.last) > gap {
 		s.first = now
 	}
-	s.from, s.last = from, now
+	s.from = from
+	s.last = now
 }
 
-func (s *packetBurst) length() time.Duration { return s.last.Sub(s.first) }
+func (s *packetBurst) duration() time.Duration { return s.last.Sub(s.first) }
 
 // NewClaim returns a claim in the standby state for the interface with the given MAC address.
 func NewClaim(self MAC, draining bool, now time.Time) *Claim {
@@ -128,11 +129,11 @@ func NewClaim(self MAC, draining bool, now time.Time) *Claim {
 func (c *Claim) Due() time.Time { return c.due }
 
 // Holds reports whether the node holds the address.
-func (c *Claim) Holds() bool { return c.tenure != nil }
+func (c *Claim) Holds() bool { return c.holding != nil }
 
 // Take makes the node the holder without further probing. Call it if a previous agent left the address on the interface.
 func (c *Claim) Take(now time.Time) Step {
-	c.tenure = &holderState{since: now}
+	c.holding = &holderState{since: now}
 	c.holder = packetBurst{}
 	c.rival = packetBurst{}
 	return c.renew(now)
@@ -161,17 +162,21 @@ func (c *Claim) SetDraining(draining bool, now time.Time) Step {
 // Tick advances the state machine once its timer is due. A holder renews the address, or releases it if it has expired. A standby sends the
 // next probe, or takes the address if all probes went unanswered.
 func (c *Claim) Tick(now time.Time) Step {
-	switch {
-	case now.Before(c.due):
+	if now.Before(c.due) {
 		return Step{}
-	case c.HasExpired(now):
+	}
+	if c.HasExpired(now) {
 		return c.Yield(now)
-	case c.Holds():
+	}
+	if c.Holds() {
 		return c.renew(now)
-	case now.Sub(c.due) >= retryAfter:
+	}
+
+	if now.Sub(c.due) >= retryAfter {
 		// The agent has stalled, so the earlier probes are out of date. Start the round again.
 		c.probes = 0
-	case c.probes == probeCount:
+	}
+	if c.probes == probeCount {
 		return c.Take(now)
 	}
 
@@ -182,20 +187,33 @@ func (c *Claim) Tick(now time.Time) Step {
 
 // Hear handles an ARP packet from another host and returns the node's response.
 func (c *Claim) Hear(p Packet, now time.Time) Step {
-	switch {
-	case !c.Holds():
-		c.hearAsStandby(p, now)
+	if c.Holds() {
+		return c.hearAsHolder(p, now)
+	}
 
+	c.hearAsStandby(p, now)
+	if p.Signal == Offer && !c.draining {
 		// A probe accepts the offer: it makes the draining holder yield.
-		if p.Signal == Offer && !c.draining {
-			return Step{Send: []Signal{Probe}}
-		}
-	case c.HasExpired(now), c.draining && p.Signal == Probe:
+		return Step{Send: []Signal{Probe}}
+	}
+	return Step{}
+}
+
+// hearAsHolder handles a packet while this node holds the address.
+func (c *Claim) hearAsHolder(p Packet, now time.Time) Step {
+	if c.HasExpired(now) {
 		return c.Yield(now)
-	case p.Signal == RouterAnswer:
-		c.tenure.awaitsRouter = false
-	case p.Signal.Claims():
+	}
+	if c.draining && p.Signal == Probe {
+		// Another node is ready to take over.
+		return c.Yield(now)
+	}
+	if p.Signal.Claims() {
 		return c.defend(p.From, now)
+	}
+
+	if p.Signal == RouterAnswer {
+		c.holding.awaitsRouter = false
 	}
 	return Step{}
 }
@@ -203,28 +221,37 @@ func (c *Claim) Hear(p Packet, now time.Time) Step {
 // hearAsStandby handles a packet while this node does not hold the address. It records who uses the address and reschedules the next round
 // of probes.
 func (c *Claim) hearAsStandby(p Packet, now time.Time) {
-	probing := c.probes > 0
 	switch p.Signal {
 	case Announce, Offer:
-		c.holder.note(p.From, now, Lifetime)
+		c.holder.add(p.From, now, Lifetime)
 		c.rival = packetBurst{}
 		c.standBy(now, Lifetime)
 	case Release:
+		// The address is free, so probe without waiting.
 		c.holder = packetBurst{}
 		c.standBy(now, 0)
 	case Use:
-		if probing {
-			c.rival.note(p.From, now, rivalGap)
+		if c.isProbing() {
+			c.rival.add(p.From, now, rivalGap)
 			c.standBy(now, retryAfter)
 		}
 	case Probe:
-		// If two nodes probe at once, the lower MAC address wins. A draining node that is not probing yet lets the other go first.
-		outranked := probing && p.From < c.self
-		givesWay := !probing && c.draining
-		if outranked || givesWay {
+		if c.defersTo(p.From) {
 			c.standBy(now, retryAfter)
 		}
 	}
+}
+
+// isProbing reports whether a round of probes is in progress.
+func (c *Claim) isProbing() bool { return c.probes > 0 }
+
+// defersTo reports whether this standby lets another node that is probing go first.
+func (c *Claim) defersTo(other MAC) bool {
+	if c.isProbing() {
+		// If two nodes probe at once, the lower MAC address wins.
+		return other < c.self
+	}
+	return c.draining
 }
 
 // standBy enters the standby state and schedules the first probe after the given wait. A draining node waits longer.
@@ -232,54 +259,54 @@ func (c *Claim) standBy(now time.Time, wait time.Duration) {
 	if c.draining {
 		wait += drainDelay
 	}
-	c.tenure = nil
+	c.holding = nil
 	c.probes = 0
 	c.due = now.Add(wait)
 }
 
 // HasExpired reports whether the holder has stalled for so long that another node may have the address.
 func (c *Claim) HasExpired(now time.Time) bool {
-	return c.Holds() && now.Sub(c.tenure.renewed) >= Lifetime
+	return c.Holds() && now.Sub(c.holding.renewedAt) >= Lifetime
 }
 
 // renew extends the address for another Lifetime and announces it. It also queries the router, if there is one, to detect whether this node
 // is cut off from the rest of the LAN.
 func (c *Claim) renew(now time.Time) Step {
-	t := c.tenure
-
-	// Check whether the query of the previous renewal went unanswered.
-	if t.awaitsRouter {
-		t.cutOffUntil = now.Add(cutOffFor)
+	if c.holding.awaitsRouter {
+		// The router did not answer the query of the previous renewal.
+		c.holding.cutOffUntil = now.Add(cutOffFor)
 	}
-	t.awaitsRouter = c.HasRouter
-	t.renewed = now
+	c.holding.awaitsRouter = c.HasRouter
+	c.holding.renewedAt = now
 	c.due = now.Add(announceEvery)
 
-	step := Step{Assign, []Signal{Announce}}
+	announcement := Announce
 	if c.draining {
-		step.Send[0] = Offer
+		announcement = Offer
 	}
+	signals := []Signal{announcement}
 	if c.HasRouter {
-		step.Send = append(step.Send, AskRouter)
+		signals = append(signals, AskRouter)
 	}
-	return step
+	return Step{Change: Assign, Send: signals}
 }
 
 // defend handles another host's claim to the address that this node holds. The node yields if it was recently cut off from its router or if
 // the conflict persists. Otherwise it announces the address again, at a limited rate.
 func (c *Claim) defend(from MAC, now time.Time) Step {
-	t := c.tenure
-	t.conflict.note(from, now, conflictGap)
-	c.rival.note(from, now, rivalGap)
+	c.holding.conflict.add(from, now, conflictGap)
+	c.rival.add(from, now, rivalGap)
 
-	switch {
-	case now.Before(t.cutOffUntil), t.conflict.length() >= conflictTime:
+	wasCutOff := now.Before(c.holding.cutOffUntil)
+	conflictPersists := c.holding.conflict.duration() >= conflictTime
+	if wasCutOff || conflictPersists {
 		return c.Yield(now)
-	case now.Sub(t.defended) < defendEvery:
+	}
+	if now.Sub(c.holding.defendedAt) < defendEvery {
 		return Step{}
 	}
 
 	// Clients have heard the rival's claim too, so their ARP caches need to be corrected.
-	t.defended = now
+	c.holding.defendedAt = now
 	return Step{Send: []Signal{Announce}}
 }

@@ -35,18 +35,21 @@ type Role struct {
 
 // Role returns the node's current role. The caller fills in the node and interface names.
 func (c *Claim) Role(now time.Time) Role {
-	r := Role{State: api.AddressStandsBy, MAC: c.self}
+	role := Role{State: api.AddressStandsBy, MAC: c.self}
 	if c.Holds() {
-		r.State = api.AddressHolds
-		r.HeldFor = now.Sub(c.tenure.since)
+		role.State = api.AddressHolds
+		role.HeldFor = now.Sub(c.holding.since)
 	}
+
+	// Report other hosts only if their last packet is recent.
 	if now.Sub(c.holder.last) < Lifetime {
-		r.Hears = c.holder.from
+		role.Hears = c.holder.from
 	}
 	if now.Sub(c.rival.last) < rivalGap {
-		r.Rival, r.RivalFor = c.rival.from, c.rival.length()
+		role.Rival = c.rival.from
+		role.RivalFor = c.rival.duration()
 	}
-	return r
+	return role
 }
 
 // HasConflict reports whether another host has used the address for long enough to count as a conflict.
@@ -89,40 +92,58 @@ func (all Roles) MayHideHolder() bool {
 // that describes the problem.
 func (all Roles) Check(ip netip.Addr) error {
 	const needsARP = "nodes in the subnet must receive each other's ARP broadcasts; in a cloud, use the provider's load balancer instead"
-	holders := all.In(api.AddressHolds)
-	standbys := all.In(api.AddressStandsBy)
-	switch {
-	case all.NoneCanHold():
+
+	if all.NoneCanHold() {
 		return api.Errorf(api.Invalid, "no node can hold %s: %s", ip, all.reasons()).
 			WithHint("choose a free address on a wired LAN with at least one node")
-	case len(holders) > 1:
-		return api.Errorf(api.Invalid, "%s do not receive each other's ARP packets, so each claims %s", holders.Names(), ip).WithHint(needsARP)
 	}
 
-	for _, r := range slices.Concat(holders, standbys) {
-		if mac := all.foreignMAC(r); mac != "" {
+	holders := all.In(api.AddressHolds)
+	if len(holders) > 1 {
+		return api.Errorf(api.Invalid, "%s do not receive each other's ARP packets, so each claims %s", holders.Names(), ip).
+			WithHint(needsARP)
+	}
+
+	standbys := all.In(api.AddressStandsBy)
+	for _, role := range slices.Concat(holders, standbys) {
+		if mac := all.foreignMAC(role); mac != "" {
 			return api.Errorf(api.Invalid, "%s is already in use by another device (MAC address %s)", ip, mac).
 				WithHint("choose a free address outside the range of your DHCP server")
 		}
 	}
 
 	if len(holders) == 0 {
-		return api.Errorf(api.Invalid, "timed out waiting for a node to claim %s", ip).WithHint("check the agent logs on %s", standbys.Names())
+		return api.Errorf(api.Invalid, "timed out waiting for a node to claim %s", ip).
+			WithHint("check the agent logs on %s", standbys.Names())
 	}
 
-	deaf := slices.DeleteFunc(standbys, func(r Role) bool { return r.Hears == holders[0].MAC })
-	if len(deaf) > 0 {
-		return api.Errorf(api.Invalid, "%s claims %s, but its ARP packets do not reach %s", holders[0].Node, ip, deaf.Names()).WithHint(needsARP)
+	holder := holders[0]
+	if unreached := standbys.unreachedBy(holder); len(unreached) > 0 {
+		return api.Errorf(api.Invalid, "%s claims %s, but its ARP packets do not reach %s", holder.Node, ip, unreached).
+			WithHint(needsARP)
 	}
 	return nil
 }
 
+// unreachedBy returns the names of the nodes that do not receive the holder's announcements.
+func (all Roles) unreachedBy(holder Role) reason.List {
+	var names reason.List
+	for _, role := range all {
+		if role.Hears != holder.MAC {
+			names = append(names, role.Node)
+		}
+	}
+	return names
+}
+
 // foreignMAC returns the MAC address of a foreign device that the role's node has seen using the floating address. It returns "" if the
 // node has seen no such host, or if the host is one of the nodes.
-func (all Roles) foreignMAC(r Role) MAC {
-	mac := cmp.Or(r.Rival, r.Hears)
-	if slices.ContainsFunc(all, func(o Role) bool { return o.MAC == mac }) {
-		return ""
+func (all Roles) foreignMAC(role Role) MAC {
+	mac := cmp.Or(role.Rival, role.Hears)
+	for _, member := range all {
+		if member.MAC == mac {
+			return ""
+		}
 	}
 	return mac
 }
@@ -142,18 +163,31 @@ func (all Roles) reasons() string {
 
 // Show returns the API representation of the floating address. Its nodes are ordered by state, with holders first.
 func (all Roles) Show(a *record.Address, now time.Time) api.FloatingAddress {
-	shown := api.FloatingAddress{Address: a.IP.String(), CreatedAt: a.Added(), Nodes: []api.AddressNode{}}
-	sorted := slices.Concat(all.In(api.AddressHolds), all.In(api.AddressStandsBy), all.In(api.AddressCannot), all.In(api.AddressUnknown))
-	for _, r := range sorted {
-		n := api.AddressNode{Node: r.Node, State: r.State, Interface: r.Interface, MAC: string(r.MAC), Reason: r.Why}
-		if r.State == api.AddressHolds {
-			since := now.Add(-r.HeldFor).UTC().Truncate(time.Second)
-			n.Since = &since
+	states := []api.AddressState{api.AddressHolds, api.AddressStandsBy, api.AddressCannot, api.AddressUnknown}
+	nodes := []api.AddressNode{}
+	for _, state := range states {
+		for _, role := range all.In(state) {
+			nodes = append(nodes, all.showRole(role, now))
 		}
-		if mac := all.foreignMAC(r); mac != "" {
-			n.Reason = fmt.Sprintf("the device %s uses the address", mac)
-		}
-		shown.Nodes = append(shown.Nodes, n)
 	}
-	return shown
+	return api.FloatingAddress{Address: a.IP.String(), CreatedAt: a.Added(), Nodes: nodes}
+}
+
+// showRole returns the API representation of one node's role.
+func (all Roles) showRole(role Role, now time.Time) api.AddressNode {
+	node := api.AddressNode{
+		Node:      role.Node,
+		State:     role.State,
+		Interface: role.Interface,
+		MAC:       string(role.MAC),
+		Reason:    role.Why,
+	}
+	if role.State == api.AddressHolds {
+		since := now.Add(-role.HeldFor).UTC().Truncate(time.Second)
+		node.Since = &since
+	}
+	if mac := all.foreignMAC(role); mac != "" {
+		node.Reason = fmt.Sprintf("the device %s uses the address", mac)
+	}
+	return node
 }

@@ -2,6 +2,7 @@ package addresses
 
 import (
 	"net/netip"
+	"slices"
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
@@ -24,32 +25,44 @@ type Service struct {
 // Failed returns the number of closed ports that no update explains.
 func (s Service) Failed() int { return s.Closed - s.Updating }
 
-// ServiceOf counts the ports on which this node currently refuses connections. These are the host ports of global jobs whose local task is
-// not serving, plus the unopened ports, which the agent itself failed to open. The isDown callback is needed because task records are not
-// updated while a driver is down.
+// ServiceOf counts the ports on which this node refuses connections. These are the unopened ports, which the agent
+// failed to open, and the host ports of global jobs whose local task is not serving.
 func ServiceOf(w *world.World, unopened int, isDown func(driver string) bool) Service {
-	s := Service{Known: true, Closed: unopened}
-	for _, j := range w.Index.Jobs {
-		if !j.Lifecycle().Global || !j.ShouldRun() {
+	service := Service{Known: true, Closed: unopened}
+	for _, job := range w.Index.Jobs {
+		if !job.Lifecycle().Global || !job.ShouldRun() {
 			continue
 		}
 
-		ports := publicPorts(j)
-		a := w.Slots(j.Slot(api.NodeIndex(w.Self)))
-		switch {
-		case a == nil || isDown(j.Spec.Driver):
-			s.Closed += ports
-		case a.State == api.Running && a.WhyUnhealthy() == nil:
-			// The task is serving, so its ports are open.
-		case a.State != api.Failed && w.Wants(j, a.Key.Slot) && (!a.IsCurrent(j) || a.Replaces != ""):
-			// The task is being replaced, so its ports are closed only temporarily.
-			s.Closed += ports
-			s.Updating += ports
-		default:
-			s.Closed += ports
+		ports := publicPorts(job)
+		localSlot := job.Slot(api.NodeIndex(w.Self))
+		task := w.Slots(localSlot)
+
+		// A task's record is not updated while its driver is down.
+		if task == nil || isDown(job.Spec.Driver) {
+			service.Closed += ports
+			continue
+		}
+
+		isServing := task.State == api.Running && task.WhyUnhealthy() == nil
+		if isServing {
+			continue
+		}
+
+		service.Closed += ports
+		if isUpdating(w, job, task) {
+			service.Updating += ports
 		}
 	}
-	return s
+	return service
+}
+
+// isUpdating reports whether the task is the old or the new instance of an update, and has not failed.
+func isUpdating(w *world.World, job *record.Job, task *record.Assignment) bool {
+	if task.State == api.Failed || !w.Wants(job, task.Key.Slot) {
+		return false
+	}
+	return !task.IsCurrent(job) || task.Replaces != ""
 }
 
 // publicPorts counts the job's host ports that are bound to all addresses of a node.
@@ -68,24 +81,40 @@ type Deference struct {
 	AsHolder  bool // as the holder, the node offers the address to the others
 }
 
-// DeferenceOf decides whether a node should leave the address to a node with fewer closed ports, given its own service and how long its
-// ports have been failing. A standby defers immediately. A holder defers only after YieldAfter, and does not count its ports that are
-// closed for an update.
-func (all Roles) DeferenceOf(own Service, failedFor time.Duration) (d Deference) {
-	allKnown := true
-	for _, r := range all {
-		if r.State != api.AddressHolds && r.State != api.AddressStandsBy {
-			continue
-		}
-
-		allKnown = allKnown && r.Service.Known
-		if r.Service.Known && !r.Service.Draining {
-			d.AsStandby = d.AsStandby || r.Service.Closed < own.Closed
-			d.AsHolder = d.AsHolder || r.Service.Closed < own.Failed()
-		}
-	}
+// DeferenceOf decides whether this node should leave the address to a node with fewer closed ports. The arguments are
+// this node's service and how long its ports have been failing.
+func (all Roles) DeferenceOf(own Service, failedFor time.Duration) Deference {
+	candidates := slices.Concat(all.In(api.AddressHolds), all.In(api.AddressStandsBy))
 
 	// A node of an earlier release accepts any offer, whether it can serve or not.
-	d.AsHolder = d.AsHolder && allKnown && failedFor >= YieldAfter
-	return d
+	mayOffer := failedFor >= YieldAfter && candidates.allReportService()
+
+	return Deference{
+		AsStandby: candidates.anyHasFewerClosed(own.Closed),
+		// A holder does not count the ports that are closed for an update.
+		AsHolder: mayOffer && candidates.anyHasFewerClosed(own.Failed()),
+	}
+}
+
+// allReportService reports whether every node runs a release that reports its closed ports.
+func (all Roles) allReportService() bool {
+	for _, role := range all {
+		if !role.Service.Known {
+			return false
+		}
+	}
+	return true
+}
+
+// anyHasFewerClosed reports whether some node that is not draining has fewer closed ports than the given number.
+func (all Roles) anyHasFewerClosed(ports int) bool {
+	for _, role := range all {
+		if !role.Service.Known || role.Service.Draining {
+			continue
+		}
+		if role.Service.Closed < ports {
+			return true
+		}
+	}
+	return false
 }
