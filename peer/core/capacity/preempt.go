@@ -55,58 +55,91 @@ func (r PreemptionRules) MayPreempt(j *record.Job, k record.SlotKey) bool {
 // Victims returns, by node, the tasks that may be stopped to free capacity for the given job. The newest tasks come first, because they
 // have done the least work. [bidding.ChooseVictims] picks from the result.
 func (r PreemptionRules) Victims(spec *api.Job) map[api.NodeID][]bidding.Victim {
-	var attempts []*record.Assignment
 	if !r.outranksAny(spec) {
 		return nil
 	}
 
-	for _, j := range r.index.Jobs {
-		for k, a := range r.index.Slots[j.Spec.Name] {
-			if k.Incarnation == j.Incarnation() && !a.State.Final() && r.isPreemptible(j, a, spec) {
-				attempts = append(attempts, a)
-			}
-		}
-	}
-
-	slices.SortFunc(attempts, func(a, b *record.Assignment) int {
-		return cmp.Or(b.AcceptedAt.Compare(a.AcceptedAt), b.Key.Compare(a.Key))
-	})
-
-	// A task and its sidecars can only stop together, so they form a single victim.
-	groups := map[*record.Assignment][]*record.Assignment{}
-	follows := map[*record.Assignment]bool{} // sidecars that stop together with their network owner
-	for _, a := range attempts {
-		sidecars := r.sidecarsBeside(a)
-		if slices.ContainsFunc(sidecars, func(s *record.Assignment) bool { return !slices.Contains(attempts, s) }) {
-			continue // a sidecar that has to stay needs this network
-		}
-		groups[a] = append(sidecars, a)
-		for _, s := range sidecars {
-			follows[s] = true
-		}
-	}
+	tasks := r.preemptibleTasks(spec)
+	slices.SortFunc(tasks, newestFirst)
+	groups := r.groupWithSidecars(tasks)
 
 	victims := map[api.NodeID][]bidding.Victim{}
-	for _, a := range attempts {
-		if groups[a] != nil && !follows[a] {
-			victims[a.Owner()] = append(victims[a.Owner()], r.victimOf(groups[a]))
+	for _, task := range tasks {
+		if group, ok := groups[task]; ok {
+			node := task.Owner()
+			victims[node] = append(victims[node], r.victimOf(group))
 		}
 	}
 	return victims
 }
 
+// newestFirst orders tasks by when their nodes accepted them, latest first. Ties are ordered by slot.
+func newestFirst(a, b *record.Assignment) int {
+	return cmp.Or(b.AcceptedAt.Compare(a.AcceptedAt), b.Key.Compare(a.Key))
+}
+
+// preemptibleTasks returns the unfinished tasks whose capacity the preemptor may take.
+func (r PreemptionRules) preemptibleTasks(preemptor *api.Job) []*record.Assignment {
+	var tasks []*record.Assignment
+	for _, job := range r.index.Jobs {
+		for key, task := range r.index.Slots[job.Spec.Name] {
+			if key.Incarnation != job.Incarnation() || task.State.Final() {
+				continue
+			}
+			if r.isPreemptible(job, task, preemptor) {
+				tasks = append(tasks, task)
+			}
+		}
+	}
+	return tasks
+}
+
+// groupWithSidecars groups each preemptible task with its sidecars, because they can only stop together. The groups
+// are keyed by their main task.
+func (r PreemptionRules) groupWithSidecars(preemptible []*record.Assignment) map[*record.Assignment][]*record.Assignment {
+	mustStay := func(task *record.Assignment) bool { return !slices.Contains(preemptible, task) }
+
+	groups := map[*record.Assignment][]*record.Assignment{}
+	var groupedSidecars []*record.Assignment
+	for _, task := range preemptible {
+		sidecars := r.sidecarsOf(task)
+		if slices.ContainsFunc(sidecars, mustStay) {
+			// The task must stay too, because the sidecar needs its network.
+			continue
+		}
+		groups[task] = append(sidecars, task)
+		groupedSidecars = append(groupedSidecars, sidecars...)
+	}
+
+	// A sidecar in another task's group does not form a group of its own.
+	for _, sidecar := range groupedSidecars {
+		delete(groups, sidecar)
+	}
+	return groups
+}
+
 // NodeByPreempting returns a node that could run the replacement of a running task, but only by preempting other tasks. It returns "" if
 // there is none. It reads Index.Reserved, so the world must not be a snapshot.
-func (r PreemptionRules) NodeByPreempting(j *record.Job, a *record.Assignment) api.NodeID {
-	need := j.ForSlot(a.Key.Slot).Spec.Resources
-	victims := r.Victims(&j.Spec)
+func (r PreemptionRules) NodeByPreempting(job *record.Job, task *record.Assignment) api.NodeID {
+	need := job.ForSlot(task.Key.Slot).Spec.Resources
+	victims := r.Victims(&job.Spec)
 	for _, id := range slices.Sorted(maps.Keys(victims)) {
-		n := r.facts.Node(id)
-		free := n.Capacity.Sub(r.index.Reserved[id].Resources)
-		if id == a.Owner() { // the replaced task frees its own resources
-			free = free.Add(j.SpecFor(a).Resources)
+		node := r.facts.Node(id)
+		if !r.facts.Suits(node, job, task.Key) {
+			continue
 		}
-		if r.facts.Suits(n, j, a.Key) && !need.Fits(free) && need.Fits(free.Add(bidding.TotalReserved(victims[id]...))) {
+
+		free := node.Capacity.Sub(r.index.Reserved[id].Resources)
+		if id == task.Owner() {
+			// The replaced task frees its own resources.
+			free = free.Add(job.SpecFor(task).Resources)
+		}
+		if need.Fits(free) {
+			continue // no preemption is needed here
+		}
+
+		preemptible := bidding.TotalReserved(victims[id]...)
+		if need.Fits(free.Add(preemptible)) {
 			return id
 		}
 	}
@@ -127,74 +160,123 @@ func (r PreemptionRules) outranksAny(spec *api.Job) bool {
 	return false
 }
 
-// outranks reports whether the preemptor may stop tasks of the victim job. The victim must have a lower priority. Global, at-most-once and
-// unreadable jobs are never preempted, nor is the job whose network the preemptor joins.
+// outranks reports whether the preemptor may stop tasks of the victim job.
 func (r PreemptionRules) outranks(preemptor *api.Job, victim *record.Job) bool {
-	// Only the simulator sets planted bugs.
-	lower := victim.Spec.Priority < preemptor.Priority || victim.Spec.Priority == preemptor.Priority && r.bug == planted.PreemptsEquals
-	if !lower {
+	if !r.hasHigherPriority(preemptor, &victim.Spec) {
 		return false
 	}
+
+	// A job preempts neither itself nor the job whose network it joins.
 	name := victim.Spec.Name
-	needed := name == preemptor.Name || name == preemptor.NetworkOf()
-	return !needed && !victim.Lifecycle().Global && !victim.Lifecycle().AtMostOnce && r.index.CanRead(name)
-}
-
-// isPreemptible reports whether the preemptor may take the capacity of an unfinished task, given by its job and assignment. A task whose
-// volumes are migrating is not preempted.
-func (r PreemptionRules) isPreemptible(j *record.Job, a *record.Assignment, preemptor *api.Job) bool {
-	// A task that is already stopping for good frees its capacity regardless of priority.
-	if a.State == api.Stopping && (a.Preempted() || !j.Wants(a.Key.Slot)) {
-		return true
+	if name == preemptor.Name || name == preemptor.NetworkOf() {
+		return false
 	}
-	return r.outranks(preemptor, j) && !a.Unreadable && a.Migration == ""
+
+	// Global, at-most-once and unreadable jobs are never preempted.
+	if victim.Lifecycle().Global || victim.Lifecycle().AtMostOnce {
+		return false
+	}
+	return r.index.CanRead(name)
 }
 
-// sidecarsBeside returns the assignments of the unfinished sidecars that share the given task's node and network.
-func (r PreemptionRules) sidecarsBeside(a *record.Assignment) (sidecars []*record.Assignment) {
-	for _, k := range r.facts.SidecarSlots(r.index.Jobs[a.Key.Job], a.Key) {
-		if s := r.slotRecord(k); s != nil && s.Owner() == a.Owner() && !s.State.Final() {
-			sidecars = append(sidecars, s)
+// hasHigherPriority reports whether the preemptor has a higher priority than the victim.
+func (r PreemptionRules) hasHigherPriority(preemptor, victim *api.Job) bool {
+	if r.bug == planted.PreemptsEquals {
+		// Simulated fault: an equal priority is enough.
+		return preemptor.Priority >= victim.Priority
+	}
+	return preemptor.Priority > victim.Priority
+}
+
+// isPreemptible reports whether the preemptor may take the capacity of one of the job's unfinished tasks.
+func (r PreemptionRules) isPreemptible(job *record.Job, task *record.Assignment, preemptor *api.Job) bool {
+	if task.State == api.Stopping {
+		// A task that is stopping for good frees its capacity regardless of priority.
+		if task.Preempted() || !job.Wants(task.Key.Slot) {
+			return true
+		}
+	}
+
+	migratesVolumes := task.Migration != ""
+	if task.Unreadable || migratesVolumes {
+		return false
+	}
+	return r.outranks(preemptor, job)
+}
+
+// sidecarsOf returns the assignments of the unfinished sidecars that share the given task's node and network.
+func (r PreemptionRules) sidecarsOf(task *record.Assignment) []*record.Assignment {
+	job := r.index.Jobs[task.Key.Job]
+
+	var sidecars []*record.Assignment
+	for _, key := range r.facts.SidecarSlots(job, task.Key) {
+		sidecar := r.slotRecord(key)
+		if sidecar == nil || sidecar.State.Final() {
+			continue
+		}
+		if sidecar.Owner() == task.Owner() {
+			sidecars = append(sidecars, sidecar)
 		}
 	}
 	return sidecars
 }
 
 // victimOf combines tasks that must stop together into one preemption candidate.
-func (r PreemptionRules) victimOf(attempts []*record.Assignment) bidding.Victim {
-	v := bidding.Victim{Priority: -api.MaxPriority, Leaving: true}
-	for _, a := range attempts {
-		k := a.Key
-		j := r.index.Jobs[k.Job]
-		v.Tasks = append(v.Tasks, bidding.Claim{
-			Job: k.Job, Incarnation: k.Incarnation, Slot: k.Slot, Epoch: a.Epoch(), Resources: j.SpecFor(a).Resources,
+func (r PreemptionRules) victimOf(tasks []*record.Assignment) bidding.Victim {
+	// Start at the lowest cost of preemption. Each task that is not stopping yet can raise it.
+	victim := bidding.Victim{Priority: -api.MaxPriority, Leaving: true}
+	for _, task := range tasks {
+		job := r.index.Jobs[task.Key.Job]
+		victim.Tasks = append(victim.Tasks, bidding.Claim{
+			Job:         task.Key.Job,
+			Incarnation: task.Key.Incarnation,
+			Slot:        task.Key.Slot,
+			Epoch:       task.Epoch(),
+			Resources:   job.SpecFor(task).Resources,
 		})
-
-		// Tasks that are already stopping add nothing to the cost of preemption.
-		if a.State != api.Stopping {
-			v.Leaving = false
-			v.Priority = max(v.Priority, j.Spec.Priority)
-			v.IsLast = v.IsLast || r.isLastTask(j, a)
-			v.Repeats = max(v.Repeats, a.Preemptions.Recent(r.now))
-
-			hasAnonymous := a.AnonymousVolumes != "" || r.facts.AnonymousOf(j.ForSlot(k.Slot), k) != nil
-			v.HasData = v.HasData || hasAnonymous || r.facts.DataHolders(j.ForSlot(k.Slot), k) != nil
+		if task.State == api.Stopping {
+			continue
 		}
+
+		victim.Leaving = false
+		victim.Priority = max(victim.Priority, job.Spec.Priority)
+		victim.Repeats = max(victim.Repeats, task.Preemptions.Recent(r.now))
+		victim.IsLast = victim.IsLast || r.isLastTask(job, task)
+		victim.HasData = victim.HasData || r.hasData(job, task)
 	}
-	return v
+	return victim
 }
 
-// isLastTask reports whether preempting the assignment would take its service down. A node preempts its newest tasks first, so this is true
-// for the service's oldest task on the node, unless the service also runs on another node.
-func (r PreemptionRules) isLastTask(j *record.Job, a *record.Assignment) bool {
-	if j.Lifecycle().Batch || r.bug == planted.PreemptsLastTasks { // only the simulator plants bugs
+// hasData reports whether the task has anonymous volumes, or other data that is stored on particular nodes.
+func (r PreemptionRules) hasData(job *record.Job, task *record.Assignment) bool {
+	if task.AnonymousVolumes != "" {
+		return true
+	}
+	version := job.ForSlot(task.Key.Slot)
+	return r.facts.AnonymousOf(version, task.Key) != nil || r.facts.DataHolders(version, task.Key) != nil
+}
+
+// isLastTask reports whether preempting the task would take its service down.
+func (r PreemptionRules) isLastTask(job *record.Job, task *record.Assignment) bool {
+	if r.bug == planted.PreemptsLastTasks {
+		// Simulated fault: the last task of a service is not protected.
+		return false
+	}
+	if job.Lifecycle().Batch {
 		return false
 	}
 
-	for k, other := range r.index.Slots[j.Spec.Name] {
-		serves := k.Incarnation == j.Incarnation() && other.State.Live() && r.facts.Node(other.Owner()).Up()
-		isOlder := cmp.Or(other.AcceptedAt.Compare(a.AcceptedAt), k.Compare(a.Key)) < 0
-		if serves && (other.Owner() != a.Owner() || isOlder) {
+	for key, other := range r.index.Slots[job.Spec.Name] {
+		isLive := key.Incarnation == job.Incarnation() && other.State.Live()
+		if !isLive || !r.facts.Node(other.Owner()).Up() {
+			continue
+		}
+		if other.Owner() != task.Owner() {
+			// The service also runs on another node.
+			return false
+		}
+		if newestFirst(task, other) < 0 {
+			// A node preempts its newest tasks first, so the other task outlasts this one.
 			return false
 		}
 	}
@@ -202,14 +284,16 @@ func (r PreemptionRules) isLastTask(j *record.Job, a *record.Assignment) bool {
 }
 
 // AnyHasCapacity reports whether, according to gossip, some suitable node has enough capacity for the slot or could free it by preemption.
-func (r PreemptionRules) AnyHasCapacity(j *record.Job, k record.SlotKey) bool {
+func (r PreemptionRules) AnyHasCapacity(job *record.Job, key record.SlotKey) bool {
 	var victims map[api.NodeID][]bidding.Victim
-	if r.MayPreempt(j, k) {
-		victims = r.Victims(&j.Spec)
+	if r.MayPreempt(job, key) {
+		victims = r.Victims(&job.Spec)
 	}
-	for _, n := range r.nodes {
-		available := n.Free.Add(bidding.TotalReserved(victims[n.ID]...))
-		if j.Spec.Resources.Fits(available) && r.facts.Suits(n, j, k) {
+
+	for _, node := range r.nodes {
+		preemptible := bidding.TotalReserved(victims[node.ID]...)
+		available := node.Free.Add(preemptible)
+		if job.Spec.Resources.Fits(available) && r.facts.Suits(node, job, key) {
 			return true
 		}
 	}

@@ -26,7 +26,7 @@ type QueueRules struct {
 	now        time.Time
 	nodes      map[api.NodeID]*world.Node
 	slotRecord func(record.SlotKey) *record.Assignment
-	changed    func(record.SlotKey) time.Time
+	changedAt  func(record.SlotKey) time.Time
 	bug        planted.Bug
 	preemption PreemptionRules
 }
@@ -46,7 +46,13 @@ type queueFacts interface {
 // Queueing returns the QueueRules for the given view of the cluster.
 func Queueing(w *world.World) QueueRules {
 	return QueueRules{
-		facts: w, index: w.Index, now: w.Now, nodes: w.Nodes, slotRecord: w.Slots, changed: w.Changed, bug: w.Bug,
+		facts:      w,
+		index:      w.Index,
+		now:        w.Now,
+		nodes:      w.Nodes,
+		slotRecord: w.Slots,
+		changedAt:  w.Changed,
+		bug:        w.Bug,
 		preemption: Preemption(w),
 	}
 }
@@ -68,12 +74,16 @@ const (
 
 // ClassOf returns the queue class of a job's tasks. It does not check whether a service is down, so it never returns ClassDown.
 func ClassOf(spec *api.Job) Class {
-	switch kind := record.LifecycleOf(spec); {
-	case kind.Global:
+	lifecycle := record.LifecycleOf(spec)
+	if lifecycle.Global {
 		return ClassGlobal
-	case !kind.Batch:
+	}
+	if !lifecycle.Batch {
 		return ClassService
-	case kind.Scheduled, spec.Attended, spec.Labels[api.LabelPreStartOf] != "":
+	}
+
+	isPreStartStep := spec.Labels[api.LabelPreStartOf] != ""
+	if lifecycle.Scheduled || spec.Attended || isPreStartStep {
 		return ClassInteractive
 	}
 	return ClassBatch
@@ -90,25 +100,34 @@ type Waiter struct {
 	share     float64
 	lastStart int64
 
-	last bool // it comes after the others of its priority and class
+	sortsLast bool // it comes after the others of its priority and class
 }
 
-// Compare returns a negative number if this waiter comes before the other one. Jobs created in the same millisecond are ordered by a hash,
-// so that names early in the alphabet have no advantage.
+// Compare returns a negative number if this waiter comes before the other one.
 func (t *Waiter) Compare(other *Waiter) int {
 	order := cmp.Or(
-		cmp.Compare(other.Job.Spec.Priority, t.Job.Spec.Priority),
+		cmp.Compare(other.Job.Spec.Priority, t.Job.Spec.Priority), // highest first
 		cmp.Compare(t.Class, other.Class),
-		bidding.FalseFirst(t.last, other.last),
+		bidding.FalseFirst(t.sortsLast, other.sortsLast),
 		cmp.Compare(t.share, other.share),
 		cmp.Compare(t.lastStart, other.lastStart),
-		cmp.Compare(t.Key.Incarnation, other.Key.Incarnation),
+		cmp.Compare(t.Key.Incarnation, other.Key.Incarnation), // oldest first
 	)
 	if order != 0 {
 		return order
 	}
-	return cmp.Or(cmp.Compare(world.Rendezvous(t.Key.Job, ""), world.Rendezvous(other.Key.Job, "")), t.Key.Compare(other.Key))
+
+	// Order jobs of the same millisecond by a hash, so that names early in the alphabet have no advantage.
+	hash := world.Rendezvous(t.Key.Job, "")
+	otherHash := world.Rendezvous(other.Key.Job, "")
+	if hash != otherHash {
+		return cmp.Compare(hash, otherHash)
+	}
+	return t.Key.Compare(other.Key)
 }
+
+// isUrgent reports whether the waiter is a global task, or the first task of a service that is down.
+func (t *Waiter) isUrgent() bool { return t.Class <= ClassDown }
 
 // A Queue has the waiters of the whole cluster, in the order in which they get capacity.
 type Queue struct {
@@ -136,52 +155,91 @@ func (r QueueRules) QueueForBid(jobs []string, bidJob string) *Queue {
 // queue collects the waiting slots of the jobs, sorts them, and sets capacity aside for them in order. See [QueueRules.QueueForBid] for
 // bidJob, which may be "".
 func (r QueueRules) queue(jobs []string, bidJob string) *Queue {
-	q := &Queue{first: make(map[string]*Waiter, len(jobs)), ready: map[string]bool{}}
-	var slots []int // one buffer for all jobs, since each tick and bid makes a queue
-	for _, name := range jobs {
-		j := r.index.Job(name)
-		if j == nil || !r.mayStart(j) {
-			continue
-		}
+	queue := r.unsortedQueue(jobs, bidJob)
+	r.sortWaiters(queue.Waiters)
+	queue.Overflows = r.seatAll(queue.Waiters)
 
-		slots = r.facts.AppendAwaitingNode(slots[:0], j, maxWaiters)
-		if len(slots) == 0 || name != bidJob && r.IsSkipped(j.Slot(slots[0])) {
-			continue
-		}
-
-		waiters := r.waitersOf(j, slots)
-		waiters[0].last = name == bidJob && waiters[0].Class == ClassDown
-		q.first[name] = waiters[0]
-		q.Waiters = append(q.Waiters, waiters...)
-	}
-
-	slices.SortFunc(q.Waiters, (*Waiter).Compare)
-	if r.bug != planted.SharesNoBatchCapacity && r.shareBetweenProjects(q.Waiters) { // only the simulator plants bugs
-		slices.SortStableFunc(q.Waiters, (*Waiter).Compare)
-	}
-
-	q.Overflows = r.seatAll(q.Waiters)
-	for _, waiter := range q.Waiters {
+	for _, waiter := range queue.Waiters {
 		if waiter.Seat.Ready {
-			q.ready[waiter.Key.Job] = true
+			queue.ready[waiter.Key.Job] = true
 		}
 	}
-	return q
+	return queue
 }
 
-// IsUncontested reports whether a queued job can use the node without delaying other work. That requires that every waiting task fits into
-// free capacity, and that none of the node's capacity is set aside for another, more urgent job. It returns false if the job is not queued.
+// unsortedQueue returns a queue with the waiting slots of the jobs. bidJob names the job that is being auctioned, if any.
+func (r QueueRules) unsortedQueue(jobs []string, bidJob string) *Queue {
+	queue := &Queue{first: make(map[string]*Waiter, len(jobs)), ready: map[string]bool{}}
+	var slots []int // one buffer for all jobs, since each tick and bid makes a queue
+	for _, name := range jobs {
+		job := r.index.Job(name)
+		if job == nil || !r.mayStart(job) {
+			continue
+		}
+
+		slots = r.facts.AppendAwaitingNode(slots[:0], job, maxWaiters)
+		if len(slots) == 0 {
+			continue
+		}
+
+		// The auctioned job is never skipped.
+		isAuctioned := name == bidJob
+		if !isAuctioned && r.IsSkipped(job.Slot(slots[0])) {
+			continue
+		}
+
+		waiters := r.waitersOf(job, slots)
+		first := waiters[0]
+		if isAuctioned && first.Class == ClassDown {
+			// Do not take a node that the other services that are down need.
+			first.sortsLast = true
+		}
+		queue.first[name] = first
+		queue.Waiters = append(queue.Waiters, waiters...)
+	}
+	return queue
+}
+
+// sortWaiters sorts the waiters into queue order. The batch tasks of different projects are interleaved.
+func (r QueueRules) sortWaiters(waiters []*Waiter) {
+	slices.SortFunc(waiters, (*Waiter).Compare)
+	if r.bug == planted.SharesNoBatchCapacity {
+		// Simulated fault: projects do not take turns.
+		return
+	}
+
+	loads := newProjectLoads(waiters)
+	if len(loads) < 2 {
+		return
+	}
+
+	// Several projects compete for batch capacity. Sort again, now with each project's share of the cluster.
+	r.addBatchLoads(loads)
+	r.setShares(waiters, loads)
+	slices.SortStableFunc(waiters, (*Waiter).Compare)
+}
+
+// IsUncontested reports whether the job is queued, and can use the node without delaying other work.
 func (q *Queue) IsUncontested(job string, node api.NodeID) bool {
 	own := q.first[job]
 	if own == nil {
 		return false
 	}
 
-	seatable := q.Waiters[:min(len(q.Waiters), maxWaiters)]
-	return !slices.ContainsFunc(seatable, func(waiter *Waiter) bool {
-		isMoreUrgent := waiter.Job.Spec.Priority > own.Job.Spec.Priority || waiter.Class <= ClassDown
-		return !waiter.Seat.Fits || waiter.Seat.Node == node && waiter.Key.Job != job && isMoreUrgent
-	})
+	count := min(len(q.Waiters), maxWaiters)
+	for _, waiter := range q.Waiters[:count] {
+		if !waiter.Seat.Fits {
+			// Some task found no free capacity.
+			return false
+		}
+
+		competesForNode := waiter.Seat.Node == node && waiter.Key.Job != job
+		takesPrecedence := waiter.isUrgent() || waiter.Job.Spec.Priority > own.Job.Spec.Priority
+		if competesForNode && takesPrecedence {
+			return false
+		}
+	}
+	return true
 }
 
 // Blocks reports whether the named job waits in the queue, and none of its tasks can have capacity now.
@@ -219,15 +277,23 @@ func (r QueueRules) waitersOf(j *record.Job, slots []int) []*Waiter {
 }
 
 // mayStart reports whether the job has everything that it needs to start, apart from a node to run on.
-func (r QueueRules) mayStart(j *record.Job) bool {
-	hasNoAwarder := j.Lifecycle().AtMostOnce && !r.facts.Node(j.Awarder.Node).IsAwarderOf(j)
-	return !hasNoAwarder && r.facts.WhyNoSecret(j) == nil
+func (r QueueRules) mayStart(job *record.Job) bool {
+	if job.Lifecycle().AtMostOnce {
+		awarder := r.facts.Node(job.Awarder.Node)
+		if !awarder.IsAwarderOf(job) {
+			return false
+		}
+	}
+	return r.facts.WhyNoSecret(job) == nil
 }
 
 // IsInQueue reports whether the slot is waiting only for a node, and its last attempt has not failed.
-func (r QueueRules) IsInQueue(j *record.Job, k record.SlotKey) bool {
-	a := r.slotRecord(k)
-	return (a == nil || a.State != api.Failed) && r.facts.AwaitsNode(j, k) && r.mayStart(j)
+func (r QueueRules) IsInQueue(job *record.Job, key record.SlotKey) bool {
+	attempt := r.slotRecord(key)
+	if attempt != nil && attempt.State == api.Failed {
+		return false
+	}
+	return r.facts.AwaitsNode(job, key) && r.mayStart(job)
 }
 
 // A projectLoad is the cluster capacity used by one project's batch tasks. All jobs without a project count as a single project.
@@ -236,55 +302,63 @@ type projectLoad struct {
 	lastStart int64 // in Unix ms
 }
 
-// shareBetweenProjects prepares fair sharing of batch capacity between projects. For each waiting batch task, it computes the fraction of
-// the cluster's CPU or memory, whichever is larger, that the project will hold when the task's turn comes. Sorting by that fraction
-// interleaves the projects.
-//
-// The waiters must be sorted by age. If fewer than two projects are waiting, it changes nothing and returns false.
-func (r QueueRules) shareBetweenProjects(waiters []*Waiter) bool {
-	loads := map[string]*projectLoad{}
-	for _, t := range waiters {
-		if project := t.Job.Spec.Project(); t.Class == ClassBatch && loads[project] == nil {
-			loads[project] = &projectLoad{}
-		}
-	}
-	if len(loads) < 2 {
-		return false
-	}
-
-	r.addBatchLoads(loads)
-
-	var total api.Resources
-	for _, n := range r.nodes {
-		total = total.Add(n.Capacity)
-	}
-
-	for _, t := range waiters {
-		if t.Class != ClassBatch {
-			continue
-		}
-		load := loads[t.Job.Spec.Project()]
-		t.share = max(float64(load.reserved.CPUs)/float64(max(1, total.CPUs)), float64(load.reserved.Memory)/float64(max(1, total.Memory)))
-		t.lastStart = load.lastStart
-		load.reserved = load.reserved.Add(t.Job.Spec.Resources)
-	}
-	return true
-}
-
 // addBatchLoads fills in each listed project's load: the resources reserved by its live batch tasks, and when it last started one.
 func (r QueueRules) addBatchLoads(loads map[string]*projectLoad) {
-	for name, slots := range r.index.Slots {
-		j := r.index.Jobs[name]
-		if j == nil || ClassOf(&j.Spec) != ClassBatch || loads[j.Spec.Project()] == nil {
+	for name, tasks := range r.index.Slots {
+		job := r.index.Jobs[name]
+		if job == nil || ClassOf(&job.Spec) != ClassBatch {
+			continue
+		}
+		load := loads[job.Spec.Project()]
+		if load == nil {
 			continue
 		}
 
-		load := loads[j.Spec.Project()]
-		for _, a := range slots {
-			load.lastStart = max(load.lastStart, a.AcceptedAt.UnixMilli())
-			if a.State.Live() && r.facts.Node(a.Owner()).Up() {
-				load.reserved = load.reserved.Add(j.Spec.Resources)
+		for _, task := range tasks {
+			load.lastStart = max(load.lastStart, task.AcceptedAt.UnixMilli())
+			if task.State.Live() && r.facts.Node(task.Owner()).Up() {
+				load.reserved = load.reserved.Add(job.Spec.Resources)
 			}
 		}
 	}
+}
+
+// newProjectLoads returns an empty load for each project that has waiting batch tasks.
+func newProjectLoads(waiters []*Waiter) map[string]*projectLoad {
+	loads := map[string]*projectLoad{}
+	for _, waiter := range waiters {
+		project := waiter.Job.Spec.Project()
+		if waiter.Class == ClassBatch && loads[project] == nil {
+			loads[project] = &projectLoad{}
+		}
+	}
+	return loads
+}
+
+// setShares records in each waiting batch task how much of the cluster its project will hold when the task's turn
+// comes. The waiters must be sorted by age.
+func (r QueueRules) setShares(waiters []*Waiter, loads map[string]*projectLoad) {
+	var total api.Resources
+	for _, node := range r.nodes {
+		total = total.Add(node.Capacity)
+	}
+
+	for _, waiter := range waiters {
+		if waiter.Class != ClassBatch {
+			continue
+		}
+		load := loads[waiter.Job.Spec.Project()]
+		waiter.share = dominantShare(load.reserved, total)
+		waiter.lastStart = load.lastStart
+
+		// This task counts against the project's later tasks.
+		load.reserved = load.reserved.Add(waiter.Job.Spec.Resources)
+	}
+}
+
+// dominantShare returns the reserved fraction of the total CPU or memory, whichever is larger.
+func dominantShare(reserved, total api.Resources) float64 {
+	cpuShare := float64(reserved.CPUs) / float64(max(1, total.CPUs))
+	memoryShare := float64(reserved.Memory) / float64(max(1, total.Memory))
+	return max(cpuShare, memoryShare)
 }

@@ -29,13 +29,13 @@ type Seat struct {
 
 // seating tracks the remaining capacity while seats are assigned to waiting tasks in queue order.
 type seating struct {
-	rules   QueueRules
-	free    map[api.NodeID]api.Resources // capacity not yet assigned; negative if a seat relies on tasks exiting
-	most    api.Resources                // an upper bound on any node's free capacity
-	seated  map[jobOnNode]int
-	rights  map[*record.Job][]string  // what the tasks of a job need of --allow
-	coming  map[int]*expectedCapacity // by the priority of the waiter
-	hasHead bool                      // a waiter has had its turn to reserve a node
+	rules             QueueRules
+	free              map[api.NodeID]api.Resources // capacity not yet assigned; negative if a seat relies on tasks exiting
+	maxFree           api.Resources                // an upper bound on any node's free capacity
+	seated            map[jobOnNode]int
+	rights            map[*record.Job][]string  // what the tasks of a job need of --allow
+	expected          map[int]*expectedCapacity // by the priority of the waiter
+	nonUrgentReserved bool                      // a waiter that is not urgent has reserved a node
 }
 
 type jobOnNode struct {
@@ -55,44 +55,60 @@ func (r QueueRules) seatAll(waiters []*Waiter) (overflows bool) {
 		return false
 	}
 
-	s := &seating{
-		rules: r, free: make(map[api.NodeID]api.Resources, len(r.nodes)), seated: map[jobOnNode]int{},
-		rights: map[*record.Job][]string{}, coming: map[int]*expectedCapacity{},
-	}
-	for id, n := range r.nodes {
-		if n.Alive {
-			s.free[id] = n.Capacity.Sub(r.index.Reserved[id].Resources)
-		}
-	}
-
-	s.takeAwarded()
-	s.updateMaxFree()
-
+	s := r.newSeating()
 	seats := 0
 	for _, waiter := range waiters {
 		if seats == maxWaiters {
 			return true
 		}
-		if s.seat(waiter) {
+
+		seated := s.seat(waiter)
+		if seated {
 			seats++
 		}
 	}
 	return false
 }
 
-// takeAwarded subtracts the resources of at-most-once tasks whose awards are still being recorded. These tasks have left the queue, but the
-// table does not count them against their nodes yet.
-func (s *seating) takeAwarded() {
-	r := s.rules
-	for name, slots := range r.index.Slots {
-		for k, a := range slots {
-			if a.State != record.Awarded || r.now.Sub(r.changed(k)) >= UnusedLimit {
+// newSeating returns a seating that starts with the free capacity of the live nodes.
+func (r QueueRules) newSeating() *seating {
+	s := &seating{
+		rules:    r,
+		free:     make(map[api.NodeID]api.Resources, len(r.nodes)),
+		seated:   map[jobOnNode]int{},
+		rights:   map[*record.Job][]string{},
+		expected: map[int]*expectedCapacity{},
+	}
+	for id, node := range r.nodes {
+		if node.Alive {
+			s.free[id] = node.Capacity.Sub(r.index.Reserved[id].Resources)
+		}
+	}
+
+	s.subtractAwarded()
+	s.updateMaxFree()
+	return s
+}
+
+// subtractAwarded subtracts the resources of at-most-once tasks whose awards are still being recorded. These tasks have left the queue,
+// but the table does not count them against their nodes yet.
+func (s *seating) subtractAwarded() {
+	for name, tasks := range s.rules.index.Slots {
+		for key, task := range tasks {
+			if task.State != record.Awarded {
+				continue
+			}
+			awardAge := s.rules.now.Sub(s.rules.changedAt(key))
+			if awardAge >= UnusedLimit {
+				continue
+			}
+			job := s.rules.index.Jobs[name]
+			if job == nil || job.Incarnation() != key.Incarnation {
 				continue
 			}
 
-			free, isAlive := s.free[a.Owner()]
-			if j := r.index.Jobs[name]; isAlive && j != nil && j.Incarnation() == k.Incarnation {
-				s.free[a.Owner()] = free.Sub(j.Spec.Resources)
+			if free, isAlive := s.free[task.Owner()]; isAlive {
+				s.free[task.Owner()] = free.Sub(job.Spec.Resources)
 			}
 		}
 	}
@@ -100,105 +116,158 @@ func (s *seating) takeAwarded() {
 
 // updateMaxFree recomputes the largest amounts of CPU and memory that are free on any node.
 func (s *seating) updateMaxFree() {
-	s.most = api.Resources{}
+	s.maxFree = api.Resources{}
 	for _, free := range s.free {
-		s.most = s.most.Max(free)
+		s.maxFree = s.maxFree.Max(free)
 	}
 }
 
-// seat sets capacity aside for a waiting task, and reports whether it found any. It tries free capacity first, then capacity that the task
-// may preempt, and finally capacity that other tasks will free when they exit.
+// seat sets capacity aside for a waiting task, and reports whether it found any.
 func (s *seating) seat(waiter *Waiter) bool {
-	need := waiter.Job.Spec.Resources
-	var node api.NodeID
-	if need.Fits(s.most) {
-		node = s.bestNode(waiter, nil)
-		if node == "" {
-			s.updateMaxFree() // spares the later waiters a search that would fail too
-		}
+	seat := s.chooseSeat(waiter)
+	if seat.Node == "" {
+		return false
 	}
-
-	fits := node != ""
-
-	if !fits && len(s.expectedCapacityFor(waiter).preemptible) > 0 {
-		node = s.bestNode(waiter, s.expectedCapacityFor(waiter).preemptible)
-	}
-
-	ready := node != ""
-
-	if !ready {
-		node = s.reserve(waiter)
-	}
-
-	// A task that has held a node for too long lets other tasks through for a while.
-	if node == "" || !fits && s.rules.pausesReserving(waiter.Key) {
+	if !seat.Fits && s.rules.pausesReserving(waiter.Key) {
+		// A task that has held a node for too long lets other tasks through for a while.
 		return false
 	}
 
-	free := s.free[node].Max(api.Resources{})
-	held := api.Resources{CPUs: min(need.CPUs, free.CPUs), Memory: min(need.Memory, free.Memory)}
-	waiter.Seat = Seat{Node: node, Fits: fits, Ready: ready, Held: held}
+	// Hold the part of the needed resources that is free already.
+	need := waiter.Job.Spec.Resources
+	free := s.free[seat.Node].Max(api.Resources{}) // never negative
+	seat.Held = api.Resources{CPUs: min(need.CPUs, free.CPUs), Memory: min(need.Memory, free.Memory)}
+	waiter.Seat = seat
 
-	s.free[node] = s.free[node].Sub(need)
-	s.seated[jobOnNode{waiter.Key.Job, node}]++
+	s.free[seat.Node] = s.free[seat.Node].Sub(need)
+	s.seated[jobOnNode{job: waiter.Key.Job, node: seat.Node}]++
 	return true
 }
 
-// reserve picks a node that will hold its capacity for the waiter while other tasks exit, or returns "". Every urgent waiter (a global
-// task, or the first task of a service that is down) may reserve a node. Only one other waiter may, so that smaller tasks can use the
-// remaining nodes.
+// chooseSeat picks a node for a waiting task. The seat's node is "" if there is none.
+func (s *seating) chooseSeat(waiter *Waiter) Seat {
+	// Try free capacity first.
+	if waiter.Job.Spec.Resources.Fits(s.maxFree) {
+		if node := s.bestNode(waiter, nil); node != "" {
+			return Seat{Node: node, Fits: true, Ready: true}
+		}
+		s.updateMaxFree() // spares the later waiters a search that would fail too
+	}
+
+	// Then try capacity that the task may preempt.
+	preemptible := s.expectedCapacityFor(waiter).preemptible
+	if len(preemptible) > 0 {
+		if node := s.bestNode(waiter, preemptible); node != "" {
+			return Seat{Node: node, Ready: true}
+		}
+	}
+
+	// Otherwise wait for other tasks to exit.
+	return Seat{Node: s.reserve(waiter)}
+}
+
+// reserve picks a node that will hold its capacity for the waiter while other tasks exit, or returns "".
 func (s *seating) reserve(waiter *Waiter) api.NodeID {
-	isUrgent := waiter.Class <= ClassDown
-	// Only the simulator sets planted bugs.
-	if !isUrgent && (s.hasHead || s.rules.bug == planted.ReservesNoNode) || len(s.expectedCapacityFor(waiter).ending) == 0 {
+	if !s.mayReserve(waiter) {
+		return ""
+	}
+	ending := s.expectedCapacityFor(waiter).ending
+	if len(ending) == 0 {
 		return ""
 	}
 
-	node := s.bestNode(waiter, s.expectedCapacityFor(waiter).ending)
-	s.hasHead = s.hasHead || node != "" && !isUrgent
+	node := s.bestNode(waiter, ending)
+	if node != "" && !waiter.isUrgent() {
+		s.nonUrgentReserved = true
+	}
 	return node
+}
+
+// mayReserve reports whether the waiter may reserve a node. Every urgent waiter may. Only one other waiter may, so
+// that smaller tasks can use the remaining nodes.
+func (s *seating) mayReserve(waiter *Waiter) bool {
+	if waiter.isUrgent() {
+		return true
+	}
+	if s.rules.bug == planted.ReservesNoNode {
+		// Simulated fault: only urgent waiters reserve nodes.
+		return false
+	}
+	return !s.nonUrgentReserved
 }
 
 // pausesReserving reports whether the slot's reservation is suspended to let other tasks through. A waiting slot alternates between
 // reserving and pausing, for [ReserveFor] each.
-func (r QueueRules) pausesReserving(k record.SlotKey) bool {
-	v := r.facts.VacancyOf(k)
-	return v != nil && !v.ReservedSince.IsZero() && r.now.Sub(v.ReservedSince).Abs()%(2*ReserveFor) >= ReserveFor
+func (r QueueRules) pausesReserving(key record.SlotKey) bool {
+	vacancy := r.facts.VacancyOf(key)
+	if vacancy == nil || vacancy.ReservedSince.IsZero() {
+		return false
+	}
+
+	const cycle = 2 * ReserveFor
+	elapsed := r.now.Sub(vacancy.ReservedSince).Abs()
+	return elapsed%cycle >= ReserveFor
 }
 
-// bestNode returns a node on which the waiter fits once the expected capacity is added to the free capacity, or "". It prefers the node
-// where most of the needed resources are already free, so a node that has begun to hold capacity remains the choice.
-func (s *seating) bestNode(waiter *Waiter, expected map[api.NodeID]api.Resources) (best api.NodeID) {
+// bestNode returns the best node on which the waiter fits, or "". It counts the expected capacity as available.
+func (s *seating) bestNode(waiter *Waiter, expected map[api.NodeID]api.Resources) api.NodeID {
 	need := waiter.Job.Spec.Resources
-	var bestCovered float64
-	var bestTie uint64
+
+	var best api.NodeID
+	var bestScore seatScore
 	for id, free := range s.free {
-		if !need.Fits(free.Add(expected[id])) {
+		available := free.Add(expected[id])
+		if !need.Fits(available) {
 			continue
 		}
 
-		covered, tie := bidding.CoveredFraction(need, free), world.Rendezvous(waiter.Key.Job, id)
-		isBetter := best == "" || cmp.Or(cmp.Compare(covered, bestCovered), cmp.Compare(tie, bestTie)) > 0
+		score := seatScore{
+			covered:  bidding.CoveredFraction(need, free),
+			tiebreak: world.Rendezvous(waiter.Key.Job, id),
+		}
+		isBetter := best == "" || score.beats(bestScore)
 		if isBetter && s.suits(s.rules.nodes[id], waiter) {
-			best, bestCovered, bestTie = id, covered, tie
+			best = id
+			bestScore = score
 		}
 	}
 	return best
 }
 
+// A seatScore ranks a node for a waiting task. The node where most of the needed resources are already free wins, so a
+// node that has begun to hold capacity remains the choice.
+type seatScore struct {
+	covered  float64 // the fraction of the needed resources that is free
+	tiebreak uint64
+}
+
+// beats reports whether this score is higher than the other.
+func (s seatScore) beats(other seatScore) bool {
+	if order := cmp.Compare(s.covered, other.covered); order != 0 {
+		return order > 0
+	}
+	return s.tiebreak > other.tiebreak
+}
+
 // suits reports whether the node could run the waiting task according to the table, ignoring free capacity.
-func (s *seating) suits(n *world.Node, waiter *Waiter) bool {
-	r, j := s.rules, waiter.Job
-	if !r.facts.Suits(n, j, waiter.Key) || api.Lacks(s.rightsOf(j), n.Allow) != "" || r.facts.WhyPortTaken(n, j) != nil {
+func (s *seating) suits(node *world.Node, waiter *Waiter) bool {
+	job := waiter.Job
+	if !s.rules.facts.Suits(node, job, waiter.Key) {
+		return false
+	}
+	if missingRight := api.Lacks(s.rightsOf(job), node.Allow); missingRight != "" {
+		return false
+	}
+	if s.rules.facts.WhyPortTaken(node, job) != nil {
 		return false
 	}
 
-	// Only one task per node can bind a host port. A limit of 0 means no limit.
-	limit := j.Spec.MaxPerNode
-	if len(j.Spec.HostPorts()) > 0 {
-		limit = 1
+	if len(job.Spec.HostPorts()) > 0 {
+		// Only one task per node can bind a host port.
+		return s.countTasks(job, node.ID) == 0
 	}
-	return limit == 0 || s.tasksOf(j, n.ID) < limit
+	isUnlimited := job.Spec.MaxPerNode == 0
+	return isUnlimited || s.countTasks(job, node.ID) < job.Spec.MaxPerNode
 }
 
 // rightsOf returns the permissions that a node must allow for the job's tasks. The result is cached, because computing it copies the whole
@@ -212,8 +281,8 @@ func (s *seating) rightsOf(j *record.Job) []string {
 	return rights
 }
 
-// tasksOf counts the job's live tasks on a node, plus its waiting tasks that have a seat there.
-func (s *seating) tasksOf(j *record.Job, id api.NodeID) int {
+// countTasks counts the job's live tasks on a node, plus its waiting tasks that have a seat there.
+func (s *seating) countTasks(j *record.Job, id api.NodeID) int {
 	count := s.seated[jobOnNode{j.Spec.Name, id}]
 	for _, a := range s.rules.index.Slots[j.Spec.Name] {
 		if a.Owner() == id && a.State.Live() {
@@ -226,37 +295,47 @@ func (s *seating) tasksOf(j *record.Job, id api.NodeID) int {
 // expectedCapacityFor returns the capacity that the waiter can expect to become available. The result is cached by priority.
 func (s *seating) expectedCapacityFor(waiter *Waiter) *expectedCapacity {
 	priority := waiter.Job.Spec.Priority
-	if s.coming[priority] == nil {
-		s.coming[priority] = s.rules.sumExpectedCapacity(priority)
+	if s.expected[priority] == nil {
+		s.expected[priority] = s.rules.sumExpectedCapacity(priority)
 	}
-	return s.coming[priority]
+	return s.expected[priority]
 }
 
 // sumExpectedCapacity adds up, by node, the capacity that a task with the given priority can gain by preempting other tasks or by waiting
 // for them to exit.
 func (r QueueRules) sumExpectedCapacity(priority int) *expectedCapacity {
-	expected := &expectedCapacity{preemptible: map[api.NodeID]api.Resources{}, ending: map[api.NodeID]api.Resources{}}
-	spec := &api.Job{Priority: priority}
-	preempts := r.preemption.outranksAny(spec)
+	preemptor := &api.Job{Priority: priority}
+	mayPreempt := r.preemption.outranksAny(preemptor)
 
-	for name, slots := range r.index.Slots {
-		j := r.index.Jobs[name]
-		for k, a := range slots {
-			isReserved := j != nil && k.Incarnation == j.Incarnation() && (a.State.Live() || a.State == api.Stopping)
-			if !isReserved {
+	preemptible := map[api.NodeID]api.Resources{}
+	ending := map[api.NodeID]api.Resources{}
+	for name, tasks := range r.index.Slots {
+		job := r.index.Jobs[name]
+		for _, task := range tasks {
+			if !holdsCapacity(job, task) {
 				continue
 			}
 
-			givesWay := r.preemption.isPreemptible(j, a, spec)
-			if givesWay && preempts {
-				expected.preemptible[a.Owner()] = expected.preemptible[a.Owner()].Add(j.SpecFor(a).Resources)
+			node := task.Owner()
+			isPreemptible := r.preemption.isPreemptible(job, task, preemptor)
+			if isPreemptible && mayPreempt {
+				preemptible[node] = preemptible[node].Add(job.SpecFor(task).Resources)
 			}
-			if givesWay || j.Lifecycle().Batch {
-				expected.ending[a.Owner()] = expected.ending[a.Owner()].Add(j.SpecFor(a).Resources)
+			if isPreemptible || job.Lifecycle().Batch {
+				ending[node] = ending[node].Add(job.SpecFor(task).Resources)
 			}
 		}
 	}
-	return expected
+	return &expectedCapacity{preemptible: preemptible, ending: ending}
+}
+
+// holdsCapacity reports whether the task belongs to the job's current incarnation, and is live or stopping. The job may
+// be nil.
+func holdsCapacity(job *record.Job, task *record.Assignment) bool {
+	if job == nil || task.Key.Incarnation != job.Incarnation() {
+		return false
+	}
+	return task.State.Live() || task.State == api.Stopping
 }
 
 // HasEndingTasks reports whether the node has tasks that will exit by themselves, or that the job may preempt.
@@ -271,10 +350,15 @@ func (r QueueRules) LacksOnlyCapacity(j *record.Job, k record.SlotKey) bool {
 }
 
 // FitsWithReserved reports whether some node could run the slot if only the given resources were reserved on each node.
-func (r QueueRules) FitsWithReserved(j *record.Job, k record.SlotKey, reserved map[api.NodeID]api.Resources) bool {
-	for id, n := range r.nodes {
-		fits := j.Spec.Resources.Fits(n.Capacity.Sub(reserved[id]))
-		if fits && r.facts.Suits(n, j, k) && api.Lacks(j.Spec.Access().Needs(), n.Allow) == "" {
+func (r QueueRules) FitsWithReserved(job *record.Job, key record.SlotKey, reserved map[api.NodeID]api.Resources) bool {
+	for id, node := range r.nodes {
+		free := node.Capacity.Sub(reserved[id])
+		if !job.Spec.Resources.Fits(free) || !r.facts.Suits(node, job, key) {
+			continue
+		}
+
+		missingRight := api.Lacks(job.Spec.Access().Needs(), node.Allow)
+		if missingRight == "" {
 			return true
 		}
 	}

@@ -76,19 +76,25 @@ func (r SizeRules) SizeInCall(j *record.Job, slots []int) (size api.Bytes) {
 	return size
 }
 
-// ExpectedWorkingSet estimates the memory use of the slot's next task, capped at the job's limit. The estimate is the use of the slot's
-// previous task or, for a new slot, the mean of the job's other tasks.
-func (r SizeRules) ExpectedWorkingSet(j *record.Job, slot int) (expected api.Bytes) {
-	if r.bug == planted.ForgetsSizes { // only the simulator plants bugs
+// ExpectedWorkingSet estimates the memory use of the slot's next task, capped at the job's limit.
+func (r SizeRules) ExpectedWorkingSet(job *record.Job, slot int) api.Bytes {
+	if r.bug == planted.ForgetsSizes {
+		// Simulated fault: measured sizes are ignored.
 		return 0
 	}
-	if a := r.slotRecord(j.Slot(slot)); a != nil && a.Accepted() {
-		expected = a.WorkingSet
-	} else {
-		expected = r.facts.WorkingSetOf(j)
-	}
-	if limit := j.Spec.Limits.Memory; limit > 0 {
+
+	expected := r.measuredWorkingSet(job, slot)
+	if limit := job.Spec.Limits.Memory; limit > 0 {
 		return min(expected, limit)
 	}
 	return expected
+}
+
+// measuredWorkingSet returns the memory use of the slot's previous task or, for a new slot, the mean of the job's tasks.
+func (r SizeRules) measuredWorkingSet(job *record.Job, slot int) api.Bytes {
+	previous := r.slotRecord(job.Slot(slot))
+	if previous != nil && previous.Accepted() {
+		return previous.WorkingSet
+	}
+	return r.facts.WorkingSetOf(job)
 }
