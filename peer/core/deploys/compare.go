@@ -7,8 +7,8 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
-// tuning lists the job fields that users may adjust between deploys while the job still counts as running the same release.
-var tuning = []string{"replicas", "update", "labels", "copies", "copy_every", "max_pause", "failover_after"}
+// tuningFields lists the job fields that users may adjust between deploys while the job still counts as running the same release.
+var tuningFields = []string{"replicas", "update", "labels", "copies", "copy_every", "max_pause", "failover_after"}
 
 // releasedSpec returns the spec in the form stored in a release. The canary count is cleared, so that a rollback does not pause.
 func releasedSpec(spec api.Job) api.Job {
@@ -16,17 +16,22 @@ func releasedSpec(spec api.Job) api.Job {
 	return spec.Spec()
 }
 
-// differences returns the fields in which the job differs from a spec stored in a release. Secret values that users set directly are not
-// part of a release, so their versions are ignored.
-func (p *Project) differences(j *record.Job, spec api.Job) []string {
-	current := releasedSpec(j.Spec)
+// differences returns the fields in which the job differs from a spec stored in a release.
+func (p *Project) differences(job *record.Job, stored api.Job) []string {
+	current := releasedSpec(job.Spec)
 	current.Secrets = slices.Clone(current.Secrets)
-	for i, f := range current.Secrets {
-		if i < len(spec.Secrets) && p.w.Index.ValueInForce(record.DeployedKeyOf(&current, f)) == nil {
-			current.Secrets[i].Version = spec.Secrets[i].Version
+
+	// Secret values that users set directly are not part of a release, so make their versions compare equal.
+	for i, file := range current.Secrets {
+		if i >= len(stored.Secrets) {
+			break
+		}
+		deployedValue := p.w.Index.ValueInForce(record.DeployedKeyOf(&current, file))
+		if deployedValue == nil {
+			current.Secrets[i].Version = stored.Secrets[i].Version
 		}
 	}
-	return current.Differs(spec)
+	return current.Differs(stored)
 }
 
 // matchesRelease reports whether a service's job currently matches the spec stored in its release, apart from the ignored fields. It
@@ -35,63 +40,109 @@ func (p *Project) matchesRelease(service *record.ReleasedService, ignored []stri
 	if service == nil {
 		return false
 	}
-	j, spec := p.job(service.Job), p.spec(*service)
-	if j == nil || spec == nil {
+	job := p.job(service.Job)
+	spec := p.spec(*service)
+	if job == nil || spec == nil {
 		return false
 	}
-	isRelevant := func(field string) bool { return !slices.Contains(ignored, field) }
-	return j.ETag == service.ETag || !slices.ContainsFunc(p.differences(j, *spec), isRelevant)
+	if job.ETag == service.ETag {
+		return true
+	}
+
+	for _, field := range p.differences(job, *spec) {
+		if !slices.Contains(ignored, field) {
+			return false
+		}
+	}
+	return true
 }
 
-// releaseOf returns the release that the named job currently matches, or nil. If several match, it prefers the last successful release,
-// and then the newest.
+// releaseOf returns the release that the named job currently matches, or nil.
 func (p *Project) releaseOf(job string) *record.ProjectRelease {
-	current, newest := p.current(), p.newest()
-
-	// Compare exactly first, since the newest release may have changed only tuning fields such as the replica count.
-	if s := serviceIn(newest, job); s != nil && len(s.Changed) > 0 &&
-		p.matchesRelease(s, nil) && !p.matchesRelease(serviceIn(current, job), nil) {
-		return newest // even if its deploy has not succeeded
-	}
-	if p.matchesRelease(serviceIn(current, job), tuning) {
-		return current
+	if p.hasNewestChanges(job) {
+		return p.newest() // even if its deploy has not succeeded
 	}
 
-	for _, r := range slices.Backward(p.releases) {
-		if p.matchesRelease(serviceIn(r, job), tuning) {
-			return r
+	// Several releases may match. Prefer the last successful one, and then newer ones.
+	lastGood := p.lastGood()
+	if p.matchesRelease(serviceIn(lastGood, job), tuningFields) {
+		return lastGood
+	}
+	for _, release := range slices.Backward(p.releases) {
+		if p.matchesRelease(serviceIn(release, job), tuningFields) {
+			return release
 		}
 	}
 	return nil
 }
 
-// changes lists the fields that differ between two specs. A changed file is listed by its path, instead of the field that mounts it.
-// Labels are listed only if nothing else changed, because a deploy updates some labels along with the image.
-func changes(old, next api.Job) []string {
-	old, next = releasedSpec(old), releasedSpec(next)
-	old.Secrets, old.Volumes = slices.Clone(old.Secrets), slices.Clone(old.Volumes)
+// hasNewestChanges reports whether the newest release changed the job, and the job matches that release rather than the
+// last successful one.
+func (p *Project) hasNewestChanges(job string) bool {
+	newest := serviceIn(p.newest(), job)
+	if newest == nil || len(newest.Changed) == 0 {
+		return false
+	}
 
-	// Copy each changed file into the old spec, so that Differs does not report it again.
+	// Ignore no fields, since the release may have changed only tuning fields such as the replica count.
+	lastGood := serviceIn(p.lastGood(), job)
+	return p.matchesRelease(newest, nil) && !p.matchesRelease(lastGood, nil)
+}
+
+// changedFields lists the fields that differ between two specs. A changed file is listed by its path, instead of the
+// field that mounts it.
+func changedFields(oldJob, nextJob api.Job) []string {
+	old := releasedSpec(oldJob)
+	next := releasedSpec(nextJob)
+
+	// Copy the changed files into the old spec, so that Differs does not report them again.
+	secretPaths := copyChangedSecrets(&old, &next)
+	mountPaths := copyChangedImageMounts(&old, &next)
+
+	fields := old.Differs(next)
+	fields = append(fields, secretPaths...)
+	fields = append(fields, mountPaths...)
+
+	// List labels only if nothing else changed, because a deploy updates some labels along with the image.
+	if len(fields) == 1 {
+		return fields
+	}
+	return slices.DeleteFunc(fields, func(field string) bool { return field == "labels" })
+}
+
+// copyChangedSecrets updates the old spec's secret files that differ in the next spec, and returns their paths.
+func copyChangedSecrets(old, next *api.Job) []string {
+	old.Secrets = slices.Clone(old.Secrets)
+
 	var paths []string
-	for _, f := range next.Secrets {
-		i := slices.IndexFunc(old.Secrets, func(o api.SecretFile) bool { return o.Path == f.Path })
-		if i >= 0 && old.Secrets[i] != f {
-			old.Secrets[i] = f
-			paths = append(paths, f.Path)
+	for _, file := range next.Secrets {
+		samePath := func(other api.SecretFile) bool { return other.Path == file.Path }
+		i := slices.IndexFunc(old.Secrets, samePath)
+		if i >= 0 && old.Secrets[i] != file {
+			old.Secrets[i] = file
+			paths = append(paths, file.Path)
 		}
 	}
+	return paths
+}
 
-	for _, v := range next.Volumes {
-		i := slices.IndexFunc(old.Volumes, func(o api.Volume) bool { return o.OfImage() && o.Target == v.Target })
-		if i >= 0 && v.OfImage() && old.Volumes[i].Source != v.Source {
-			old.Volumes[i] = v
-			paths = append(paths, v.Target)
+// copyChangedImageMounts updates the old spec's image mounts that have another source in the next spec, and returns
+// their paths.
+func copyChangedImageMounts(old, next *api.Job) []string {
+	old.Volumes = slices.Clone(old.Volumes)
+
+	var paths []string
+	for _, mount := range next.Volumes {
+		if !mount.OfImage() {
+			continue
+		}
+
+		sameTarget := func(other api.Volume) bool { return other.OfImage() && other.Target == mount.Target }
+		i := slices.IndexFunc(old.Volumes, sameTarget)
+		if i >= 0 && old.Volumes[i].Source != mount.Source {
+			old.Volumes[i] = mount
+			paths = append(paths, mount.Target)
 		}
 	}
-
-	all := append(old.Differs(next), paths...)
-	if len(all) == 1 {
-		return all
-	}
-	return slices.DeleteFunc(all, func(field string) bool { return field == "labels" })
+	return paths
 }

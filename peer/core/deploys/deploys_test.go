@@ -183,7 +183,7 @@ func TestChangesNameFiles(t *testing.T) {
 		j.Volumes = []api.Volume{{Type: "image", Source: api.FilesImage + v, Target: "/html"}}
 		return j
 	}
-	if got, want := changes(version("1"), version("2")), []string{"image", "/etc/nginx.conf", "/html"}; !slices.Equal(got, want) {
+	if got, want := changedFields(version("1"), version("2")), []string{"image", "/etc/nginx.conf", "/html"}; !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }
@@ -198,7 +198,7 @@ func FuzzRecords(f *testing.F) {
 			n.Index.Apply(gossip.Record{Key: key, Value: []byte(value), Stamp: writer.First(1)}, time.Time{})
 		}
 		n.deploy(api.DeploySucceeded, "1", "web")
-		if Of(n.World, "shop").current() == nil {
+		if Of(n.World, "shop").lastGood() == nil {
 			t.Error("got no good release")
 		}
 	})

@@ -28,93 +28,145 @@ func (p *Project) Edit(writer record.Writer) *Edit { return &Edit{Project: p, wr
 func (e *Edit) Values() []record.Value { return e.values }
 
 // Records returns the encoded records that the caller must write to the table. It fails if one is too large.
-func (e *Edit) Records() (recs []gossip.Record, err error) {
-	for _, v := range e.values {
-		r, err := v.Record(e.w.Now)
+func (e *Edit) Records() ([]gossip.Record, error) {
+	var records []gossip.Record
+	for _, value := range e.values {
+		encoded, err := value.Record(e.w.Now)
 		if err != nil {
 			return nil, err
 		}
-		if len(r.Value) > gossip.MaxValue {
+		if len(encoded.Value) > gossip.MaxValue {
 			return nil, api.Errorf(api.TooLarge, "the service list of %s is too large: %d bytes (limit %d)",
-				e.Name, len(r.Value), gossip.MaxValue)
+				e.Name, len(encoded.Value), gossip.MaxValue)
 		}
-		recs = append(recs, r)
+		records = append(records, encoded)
 	}
-	return recs, nil
+	return records, nil
 }
 
 // Lock acquires, renews or releases the project's deploy lock, and returns the resulting state of the lock.
 func (e *Edit) Lock(request api.LockRequest) api.ProjectLock {
-	old := e.w.Index.ProjectLocks[e.Name]
-	isHolder := old != nil && old.Deploy == request.Deploy && !old.Removed
-	var next record.ProjectLock
-	switch {
-	case isHolder && request.Action == api.LockGiveUp:
-		next = *old
-		next.Stamp, next.Removed = e.writer.Removal(old.Stamp), true
-	case isHolder:
-		// Renew the lock.
-		next = *old
-		next.Stamp = e.writer.Next(old.Stamp)
-	case request.Action == api.LockTake && (!old.Held(e.w.Now) || e.w.Bug == planted.SharesLock):
-		// Acquire the lock if it is free. SharesLock is a bug that only the simulator sets.
-		e.Maintain(false) // clears the history of a project that was just removed
-		next = record.ProjectLock{Project: e.Name, Deploy: request.Deploy, Deployer: request.By, Since: e.w.Now.UTC()}
-		next.Stamp = e.writer.First(record.NextIncarnation(e.w.Now.UnixMilli(), old))
-	case old == nil:
-		return api.ProjectLock{}
-	default:
-		return api.ProjectLock{By: old.Deployer, Since: old.Since}
+	lock := e.w.Index.ProjectLocks[e.Name]
+	isHolder := lock != nil && !lock.Removed && lock.Deploy == request.Deploy
+	if isHolder {
+		if request.Action == api.LockGiveUp {
+			return e.releaseLock(*lock)
+		}
+		return e.renewLock(*lock)
+	}
+	if request.Action == api.LockTake && e.isLockFree(lock) {
+		return e.acquireLock(request, lock)
 	}
 
-	e.values = append(e.values, &next)
-	return api.ProjectLock{Granted: !next.Removed, By: next.Deployer, Since: next.Since}
+	// The request is denied. Report the last holder, if there is one.
+	if lock == nil {
+		return api.ProjectLock{}
+	}
+	return api.ProjectLock{By: lock.Deployer, Since: lock.Since}
 }
 
-// Maintain does a project's background maintenance. It marks the newest release as successful once its jobs run well, and records which
-// services have exited. It also deletes the releases of a removed project, whose environment variables may be secret. Set wholeTable if
-// this node knows all jobs.
+// isLockFree reports whether a deploy may acquire the lock, which may be nil.
+func (e *Edit) isLockFree(lock *record.ProjectLock) bool {
+	if e.w.Bug == planted.SharesLock {
+		// Simulated fault: a held lock is granted again.
+		return true
+	}
+	return !lock.Held(e.w.Now)
+}
+
+// acquireLock grants the lock to the requesting deploy. The new record supersedes the old one, which may be nil.
+func (e *Edit) acquireLock(request api.LockRequest, old *record.ProjectLock) api.ProjectLock {
+	e.Maintain(partialTable) // clears the history of a project that was just removed
+
+	incarnation := record.NextIncarnation(e.w.Now.UnixMilli(), old)
+	return e.writeLock(record.ProjectLock{
+		Project:  e.Name,
+		Deploy:   request.Deploy,
+		Deployer: request.By,
+		Since:    e.w.Now.UTC(),
+		Stamp:    e.writer.First(incarnation),
+	})
+}
+
+// renewLock extends the lock for its holder.
+func (e *Edit) renewLock(lock record.ProjectLock) api.ProjectLock {
+	lock.Stamp = e.writer.Next(lock.Stamp)
+	return e.writeLock(lock)
+}
+
+// releaseLock replaces the lock with a tombstone.
+func (e *Edit) releaseLock(lock record.ProjectLock) api.ProjectLock {
+	lock.Stamp = e.writer.Removal(lock.Stamp)
+	lock.Removed = true
+	return e.writeLock(lock)
+}
+
+// writeLock queues the lock's record for writing, and returns its API representation.
+func (e *Edit) writeLock(lock record.ProjectLock) api.ProjectLock {
+	e.values = append(e.values, &lock)
+	return api.ProjectLock{Granted: !lock.Removed, By: lock.Deployer, Since: lock.Since}
+}
+
+// partialTable tells [Edit.Maintain] that this node may not know all jobs.
+const partialTable = false
+
+// Maintain deletes the releases of a removed project. Otherwise it marks the newest release as successful once its jobs
+// run well, and records which services have exited. Set wholeTable if this node knows all jobs.
 func (e *Edit) Maintain(wholeTable bool) {
-	switch newest := e.newest(); {
-	case newest == nil:
-		// The project has no releases.
-	case e.wasRemoved(), wholeTable && e.isEmpty() && e.w.Now.Sub(newest.Began) > emptyGrace:
-		for len(e.releases) > 0 {
-			e.remove(e.newest())
-		}
-		e.removeUnusedSpecs()
-	case e.hasBecomeGood(newest):
-		e.change(newest).Outcome = api.DeploySucceeded
+	newest := e.newest()
+	if newest == nil {
+		return
 	}
 
+	isAbandoned := wholeTable && e.isEmpty() && e.w.Now.Sub(newest.Began) > emptyGrace
+	if isAbandoned || e.wasRemoved() {
+		// The environment variables in the releases may be secret.
+		e.removeAll()
+		return
+	}
+
+	if e.hasBecomeGood(newest) {
+		e.writable(newest).Outcome = api.DeploySucceeded
+	}
 	e.recordFinalStates()
 }
 
-// change returns a writable next version of the release, and queues it for writing. A release that is already queued is returned as it
-// is.
-func (e *Edit) change(r *record.ProjectRelease) *record.ProjectRelease {
-	if slices.Contains(e.values, record.Value(r)) {
-		return r
+// removeAll removes all releases of the project, and their specs.
+func (e *Edit) removeAll() {
+	for len(e.releases) > 0 {
+		e.remove(e.newest())
 	}
-	next := *r
-	next.Services = slices.Clone(r.Services)
-	next.Stamp = e.writer.Next(r.Stamp)
-	e.releases[slices.Index(e.releases, r)] = &next
+	e.removeUnusedSpecs()
+}
+
+// writable replaces the release with a next version that the caller may modify, and queues that version for writing. A
+// release that is already queued is returned as it is.
+func (e *Edit) writable(release *record.ProjectRelease) *record.ProjectRelease {
+	if slices.Contains(e.values, record.Value(release)) {
+		return release
+	}
+
+	next := *release
+	next.Services = slices.Clone(release.Services)
+	next.Stamp = e.writer.Next(release.Stamp)
+
+	position := slices.Index(e.releases, release)
+	e.releases[position] = &next
 	e.values = append(e.values, &next)
 	return &next
 }
 
 // remove replaces the release with a tombstone.
-func (e *Edit) remove(r *record.ProjectRelease) {
-	r = e.change(r)
-	*r = record.ProjectRelease{Key: r.Key, Stamp: e.writer.Removal(r.Stamp), Removed: true}
-	e.releases = slices.DeleteFunc(e.releases, func(other *record.ProjectRelease) bool { return other == r })
+func (e *Edit) remove(release *record.ProjectRelease) {
+	queued := e.writable(release)
+	*queued = record.ProjectRelease{Key: queued.Key, Stamp: e.writer.Removal(queued.Stamp), Removed: true}
+	e.releases = slices.DeleteFunc(e.releases, func(other *record.ProjectRelease) bool { return other == queued })
 }
 
 // prune removes the oldest releases that exceed the retention limit. It always keeps the last successful release, and the release with
 // the target number, which an unfinished rollback still needs.
 func (e *Edit) prune(target int) {
-	isRemovable := func(r *record.ProjectRelease) bool { return r != e.current() && r.Number != target }
+	isRemovable := func(r *record.ProjectRelease) bool { return r != e.lastGood() && r.Number != target }
 	for len(e.releases) > api.ProjectReleasesKept {
 		e.remove(e.releases[slices.IndexFunc(e.releases, isRemovable)])
 	}
@@ -123,37 +175,57 @@ func (e *Edit) prune(target int) {
 // removeUnusedSpecs removes the project's stored specs that no release refers to.
 func (e *Edit) removeUnusedSpecs() {
 	unused := map[string]*record.ReleasedJob{}
-	for k, j := range e.w.Index.ReleasedJobs {
-		if k.Project == e.Name && !j.Removed {
-			unused[k.ID] = j
+	for key, spec := range e.w.Index.ReleasedJobs {
+		if key.Project == e.Name && !spec.Removed {
+			unused[key.ID] = spec
 		}
 	}
 
-	for _, r := range e.releases {
-		for _, s := range r.Services {
-			delete(unused, s.SpecID)
+	for _, release := range e.releases {
+		for _, service := range release.Services {
+			delete(unused, service.SpecID)
 		}
 	}
 
 	for _, id := range slices.Sorted(maps.Keys(unused)) {
-		j := unused[id]
-		e.values = append(e.values, &record.ReleasedJob{Key: j.Key, Stamp: e.writer.Removal(j.Stamp), Removed: true})
+		spec := unused[id]
+		tombstone := &record.ReleasedJob{Key: spec.Key, Stamp: e.writer.Removal(spec.Stamp), Removed: true}
+		e.values = append(e.values, tombstone)
 	}
 }
 
 // setSpec stores the job's spec for a service of the release. If a release already has an identical spec, its record is shared.
-func (e *Edit) setSpec(release *record.ProjectRelease, service *record.ReleasedService, j *api.Job) {
-	spec := releasedSpec(*j)
-	service.ETag = j.ETag
-	for _, other := range slices.Backward(e.releases) {
-		if o := serviceIn(other, service.Job); o != nil && e.spec(*o) != nil && len(spec.Differs(*e.spec(*o))) == 0 {
-			service.SpecID = o.SpecID
-			return
-		}
+func (e *Edit) setSpec(release *record.ProjectRelease, service *record.ReleasedService, job *api.Job) {
+	spec := releasedSpec(*job)
+	service.ETag = job.ETag
+	if id, found := e.findSpec(service.Job, spec); found {
+		service.SpecID = id
+		return
 	}
 
 	service.SpecID = release.Key.ID + "/" + service.Job
-	next := &record.ReleasedJob{Key: record.ProjectKey{Project: e.Name, ID: service.SpecID}, Spec: spec, Format: spec.Format()}
-	next.Stamp = e.writer.First(record.NextIncarnation(e.w.Now.UnixMilli(), e.w.Index.ReleasedJobs[next.Key]))
-	e.values = append(e.values, next)
+	key := record.ProjectKey{Project: e.Name, ID: service.SpecID}
+	incarnation := record.NextIncarnation(e.w.Now.UnixMilli(), e.w.Index.ReleasedJobs[key])
+	e.values = append(e.values, &record.ReleasedJob{
+		Key:    key,
+		Spec:   spec,
+		Format: spec.Format(),
+		Stamp:  e.writer.First(incarnation),
+	})
+}
+
+// findSpec searches the releases, newest first, for an identical spec of the named job, and returns its ID.
+func (e *Edit) findSpec(jobName string, spec api.Job) (id string, found bool) {
+	for _, release := range slices.Backward(e.releases) {
+		service := serviceIn(release, jobName)
+		if service == nil {
+			continue
+		}
+
+		stored := e.spec(*service)
+		if stored != nil && len(spec.Differs(*stored)) == 0 {
+			return service.SpecID, true
+		}
+	}
+	return "", false
 }

@@ -10,70 +10,115 @@ import (
 // A Compose file does not declare that a service runs only once: its program just exits. The table forgets the exit when the job is
 // removed, but a rollback may come much later. Releases therefore record whether each service completed or was stopped.
 
-// recordFinalStates records for each service that no longer runs whether it completed or was stopped. The result goes into the latest
-// successful release that contains the job, and into earlier ones with the same spec. Only successful releases are changed, because a
-// deploy on another node may be writing the others.
+// recordFinalStates records in the releases whether each service that no longer runs has completed or was stopped.
 func (e *Edit) recordFinalStates() {
-	type noted struct {
-		specID string
-		end    api.ServiceEnd
+	states := e.finalStates()
+	for _, release := range slices.Backward(e.releases) {
+		// Change only successful releases, because a deploy on another node may be writing the others.
+		if release.Outcome == api.DeploySucceeded {
+			e.applyFinalStates(release, states)
+		}
 	}
-	last := map[string]noted{} // by job
+}
 
-	for _, r := range slices.Backward(e.releases) {
-		if r.Outcome != api.DeploySucceeded {
+// A finalState tells how one version of a service has ended.
+type finalState struct {
+	specID string
+	end    api.ServiceEnd // "" if the service has not ended
+}
+
+// updates reports whether the state is new information about a service of a release.
+func (f finalState) updates(service record.ReleasedService) bool {
+	if f.end == "" || f.specID != service.SpecID {
+		return false
+	}
+	if service.End == api.ServiceCompleted {
+		// A completed service stays so, even if somebody runs it again and stops it.
+		return false
+	}
+	return f.end != service.End
+}
+
+// finalStates returns each job's final state, based on the latest successful release that contains the job.
+func (p *Project) finalStates() map[string]finalState {
+	states := map[string]finalState{}
+	for _, release := range slices.Backward(p.releases) {
+		if release.Outcome != api.DeploySucceeded {
 			continue
 		}
-		for i, s := range r.Services {
-			if _, seen := last[s.Job]; !seen {
-				last[s.Job] = noted{s.SpecID, e.finalStateOf(s)}
-			}
-
-			// A completed service stays so, even if somebody runs it again and stops it.
-			n := last[s.Job]
-			isNews := n.specID == s.SpecID && n.end != "" && n.end != s.End && s.End != api.ServiceCompleted
-			if isNews && !e.wasRenumbered(r) {
-				r = e.change(r)
-				r.Services[i].End = n.end
+		for _, service := range release.Services {
+			if _, found := states[service.Job]; !found {
+				states[service.Job] = finalState{specID: service.SpecID, end: p.finalStateOf(service)}
 			}
 		}
+	}
+	return states
+}
+
+// applyFinalStates updates the release's services with the final states of their jobs. It skips a renumbered release.
+func (e *Edit) applyFinalStates(release *record.ProjectRelease, states map[string]finalState) {
+	var updated *record.ProjectRelease // created at the first change
+	for i, service := range release.Services {
+		state := states[service.Job]
+		if !state.updates(service) || e.wasRenumbered(release) {
+			continue
+		}
+
+		if updated == nil {
+			updated = e.writable(release)
+		}
+		updated.Services[i].End = state.end
 	}
 }
 
 // finalStateOf returns whether a released service has completed or was stopped. It returns "" if the job is still running, has a different
 // spec, is a batch job, or is no longer known.
-func (p *Project) finalStateOf(s record.ReleasedService) api.ServiceEnd {
-	j := p.w.Index.Jobs[s.Job]
-	if j == nil || j.Spec.Project() != p.Name || j.Lifecycle().Batch {
+func (p *Project) finalStateOf(service record.ReleasedService) api.ServiceEnd {
+	job := p.w.Index.Jobs[service.Job]
+	if job == nil || job.Spec.Project() != p.Name {
+		return ""
+	}
+	if job.Lifecycle().Batch {
 		return ""
 	}
 
-	var end api.ServiceEnd
-	switch {
-	case p.hasCompleted(j):
-		end = api.ServiceCompleted
-	case j.Removed || j.Stopped:
-		end = api.ServiceStopped
-	default:
+	end := p.endOf(job)
+	if end == "" {
 		return ""
 	}
 
-	if !j.Removed && !p.matchesRelease(&s, tuning) { // the record of a removed job lacks its variables, so it cannot be compared
-		return ""
+	// The record of a removed job lacks its variables, so it cannot be compared with the release.
+	if job.Removed || p.matchesRelease(&service, tuningFields) {
+		return end
 	}
-	return end
+	return ""
 }
 
-// hasCompleted reports whether a service has finished by itself: at least one task exited with code 0, and none is running or has failed.
-func (p *Project) hasCompleted(j *record.Job) (completed bool) {
-	for k, a := range p.w.Index.Slots[j.Spec.Name] {
-		if k.Incarnation != j.Incarnation() {
+// endOf returns whether the job has completed or was stopped, or "" if it is still running.
+func (p *Project) endOf(job *record.Job) api.ServiceEnd {
+	if p.hasCompleted(job) {
+		return api.ServiceCompleted
+	}
+	if job.Removed || job.Stopped {
+		return api.ServiceStopped
+	}
+	return ""
+}
+
+// hasCompleted reports whether a service has finished by itself: all its tasks are stopped, and at least one of them
+// exited with code 0.
+func (p *Project) hasCompleted(job *record.Job) bool {
+	anyExited := false
+	for key, task := range p.w.Index.Slots[job.Spec.Name] {
+		if key.Incarnation != job.Incarnation() {
 			continue
 		}
-		if a.State != api.Stopped {
+		if task.State != api.Stopped {
 			return false
 		}
-		completed = completed || a.IsOver(j)
+		if task.IsOver(job) {
+			anyExited = true
+		}
 	}
-	return completed
+	return anyExited
 }

@@ -39,31 +39,35 @@ func Of(w *world.World, name string) *Project {
 	return newProject(w, name, releases)
 }
 
-// All returns the projects that have releases, by name.
-func All(w *world.World) (all []*Project) {
-	releases := map[string][]*record.ProjectRelease{}
-	for k, r := range w.Index.ProjectReleases {
-		if !r.Removed {
-			releases[k.Project] = append(releases[k.Project], r)
+// All returns the projects that have releases, sorted by name.
+func All(w *world.World) []*Project {
+	byProject := map[string][]*record.ProjectRelease{}
+	for key, release := range w.Index.ProjectReleases {
+		if !release.Removed {
+			byProject[key.Project] = append(byProject[key.Project], release)
 		}
 	}
-	for _, name := range slices.Sorted(maps.Keys(releases)) {
-		all = append(all, newProject(w, name, releases[name]))
+
+	var projects []*Project
+	for _, name := range slices.Sorted(maps.Keys(byProject)) {
+		projects = append(projects, newProject(w, name, byProject[name]))
 	}
-	return all
+	return projects
 }
 
-// newProject returns a project with its releases sorted, oldest first. If both sides of a partition used the same release number, the
-// later releases are renumbered in memory.
+// newProject returns a project with its releases sorted, oldest first.
 func newProject(w *world.World, name string, releases []*record.ProjectRelease) *Project {
 	slices.SortFunc(releases, func(a, b *record.ProjectRelease) int {
 		return cmp.Or(cmp.Compare(a.Number, b.Number), a.Began.Compare(b.Began), cmp.Compare(a.Key.ID, b.Key.ID))
 	})
+
+	// Both sides of a partition may have used the same number. Renumber copies of the later releases.
 	for i := 1; i < len(releases); i++ {
-		if before := releases[i-1].Number; releases[i].Number <= before {
-			moved := *releases[i]
-			moved.Number = before + 1
-			releases[i] = &moved
+		previous := releases[i-1]
+		if releases[i].Number <= previous.Number {
+			renumbered := *releases[i]
+			renumbered.Number = previous.Number + 1
+			releases[i] = &renumbered
 		}
 	}
 	return &Project{Name: name, w: w, releases: releases}
@@ -82,8 +86,8 @@ func (p *Project) newest() *record.ProjectRelease {
 	return p.releases[len(p.releases)-1]
 }
 
-// current returns the last successful release, or nil.
-func (p *Project) current() *record.ProjectRelease {
+// lastGood returns the last successful release, or nil.
+func (p *Project) lastGood() *record.ProjectRelease {
 	for _, r := range slices.Backward(p.releases) {
 		if r.Outcome == api.DeploySucceeded {
 			return r
@@ -92,8 +96,8 @@ func (p *Project) current() *record.ProjectRelease {
 	return nil
 }
 
-// holder returns the deploy that has the lock, or "".
-func (p *Project) holder() string {
+// lockHolder returns the deploy that has the lock, or "".
+func (p *Project) lockHolder() string {
 	if l := p.w.Index.ProjectLocks[p.Name]; l.Held(p.w.Now) {
 		return l.Deploy
 	}
@@ -112,64 +116,95 @@ func (p *Project) openReleaseOf(deploy string) *record.ProjectRelease {
 
 // job returns the project's job of that name, or nil.
 func (p *Project) job(name string) *record.Job {
-	if j := p.w.Index.Jobs[name]; j != nil && !j.Removed && j.Spec.Labels[api.LabelProject] == p.Name {
-		return j
+	job := p.w.Index.Jobs[name]
+	if job == nil || job.Removed {
+		return nil
 	}
-	return nil
+	if job.Spec.Labels[api.LabelProject] != p.Name {
+		return nil
+	}
+	return job
+}
+
+// isStoppedOrRemoved reports whether the named job is stopped, or does not exist in the project.
+func (p *Project) isStoppedOrRemoved(name string) bool {
+	job := p.job(name)
+	return job == nil || job.Stopped
 }
 
 // spec returns the stored spec of a released service, or nil.
-func (p *Project) spec(s record.ReleasedService) *api.Job {
-	if j := p.w.Index.ReleasedJobs[record.ProjectKey{Project: p.Name, ID: s.SpecID}]; j != nil && !j.Removed {
-		return &j.Spec
+func (p *Project) spec(service record.ReleasedService) *api.Job {
+	stored := p.w.Index.ReleasedJobs[record.ProjectKey{Project: p.Name, ID: service.SpecID}]
+	if stored == nil || stored.Removed {
+		return nil
 	}
-	return nil
+	return &stored.Spec
 }
 
 // serviceIn returns the release's entry for the named job, or nil. The release may be nil.
-func serviceIn(r *record.ProjectRelease, job string) *record.ReleasedService {
-	if r == nil {
+func serviceIn(release *record.ProjectRelease, job string) *record.ReleasedService {
+	if release == nil {
 		return nil
 	}
-	if i := slices.IndexFunc(r.Services, func(s record.ReleasedService) bool { return s.Job == job }); i >= 0 {
-		return &r.Services[i]
+	for i := range release.Services {
+		if release.Services[i].Job == job {
+			return &release.Services[i]
+		}
 	}
 	return nil
 }
 
-// Images returns the images used by the releases of all projects, with those most worth keeping first. The images of each project's last
-// successful release lead the list, followed by the rest from newest to oldest.
-func Images(w *world.World) (images []string) {
-	seen := map[string]bool{"": true}
-	addImages := func(p *Project, r *record.ProjectRelease) {
-		for _, s := range r.Services {
-			spec := p.spec(s)
-			if spec == nil {
-				continue
-			}
-			for _, image := range spec.Images() {
-				if !seen[image] {
-					seen[image] = true
-					images = append(images, image)
-				}
-			}
+// Images returns the images used by the releases of all projects, with those most worth keeping first.
+func Images(w *world.World) []string {
+	projects := All(w)
+
+	// The last successful releases come first.
+	var images []string
+	for _, project := range projects {
+		if release := project.lastGood(); release != nil {
+			images = project.appendImages(images, release)
 		}
 	}
 
-	all := All(w)
-	for _, p := range all {
-		if r := p.current(); r != nil {
-			addImages(p, r)
+	// The others follow from newest to oldest.
+	const maxReleases = api.ProjectReleasesKept + 1 // one more while a deploy is running
+	for age := range maxReleases {
+		for _, project := range projects {
+			if release := project.nthNewest(age); release != nil {
+				images = project.appendImages(images, release)
+			}
 		}
 	}
+	return uniqueImages(images)
+}
 
-	// A project has one release more than the limit while a deploy is running.
-	for age := 1; age <= api.ProjectReleasesKept+1; age++ {
-		for _, p := range all {
-			if age <= len(p.releases) {
-				addImages(p, p.releases[len(p.releases)-age])
-			}
+// nthNewest returns the release that is n releases older than the newest, or nil.
+func (p *Project) nthNewest(n int) *record.ProjectRelease {
+	if n >= len(p.releases) {
+		return nil
+	}
+	return p.releases[len(p.releases)-1-n]
+}
+
+// appendImages appends the images that the release's services use.
+func (p *Project) appendImages(images []string, release *record.ProjectRelease) []string {
+	for _, service := range release.Services {
+		if spec := p.spec(service); spec != nil {
+			images = append(images, spec.Images()...)
 		}
 	}
 	return images
+}
+
+// uniqueImages returns the images in the same order, without duplicates and empty names.
+func uniqueImages(images []string) []string {
+	var unique []string
+	seen := map[string]bool{}
+	for _, image := range images {
+		if image != "" && !seen[image] {
+			seen[image] = true
+			unique = append(unique, image)
+		}
+	}
+	return unique
 }

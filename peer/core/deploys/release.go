@@ -11,41 +11,46 @@ import (
 )
 
 // Begin starts a new release and returns its number. The deploy must hold the project's lock. A retry returns the same number.
-func (e *Edit) Begin(b api.ReleaseBegin) (int, error) {
-	if e.holder() != b.Deploy {
+func (e *Edit) Begin(request api.ReleaseBegin) (int, error) {
+	if e.lockHolder() != request.Deploy {
 		return 0, api.Errorf(api.Stale, "this deploy no longer holds the lock on %s", e.Name).
 			WithHint("to see what was deployed since, run: orch history -p %s", e.Name)
 	}
-	if r := e.openReleaseOf(b.Deploy); r != nil {
-		return r.Number, nil
+	if open := e.openReleaseOf(request.Deploy); open != nil {
+		return open.Number, nil
 	}
 
-	e.settle()
-	e.recordBaseline(b)
-	e.prune(b.BackTo)
-
-	r := e.newRelease(b.Deploy)
-	r.Deploy, r.Deployer = b.Deploy, e.w.Index.ProjectLocks[e.Name].Deployer
-	r.Commit, r.BackTo = b.Commit, b.BackTo
-	r.Subject = b.Subject
-	for _, s := range b.Services {
-		r.Services = append(r.Services, record.ReleasedService{DeployedService: s})
+	e.storeDerivedState()
+	if e.needsBaseline(request) {
+		e.recordBaseline(request)
 	}
-	e.addOthersUntouched(r)
+	e.prune(request.BackTo)
 
-	e.add(r)
+	release := e.newRelease(request.Deploy)
+	release.Deploy = request.Deploy
+	release.Deployer = e.w.Index.ProjectLocks[e.Name].Deployer
+	release.Commit = request.Commit
+	release.BackTo = request.BackTo
+	release.Subject = request.Subject
+	for _, service := range request.Services {
+		release.Services = append(release.Services, record.ReleasedService{DeployedService: service})
+	}
+	e.addOthersUntouched(release)
+
+	e.add(release)
 	e.removeUnusedSpecs()
-	return r.Number, nil
+	return release.Number, nil
 }
 
-// settle stores the derived outcomes and numbers of existing releases, which can no longer be derived once a new release starts.
-func (e *Edit) settle() {
-	e.Maintain(false)
-	for _, r := range e.releases {
-		if r.Outcome != api.DeployFailed && e.state(r) == api.ReleaseFailed {
-			e.change(r).Outcome = api.DeployFailed
-		} else if e.wasRenumbered(r) {
-			e.change(r)
+// storeDerivedState stores the derived outcomes and numbers of existing releases, which can no longer be derived once a new release starts.
+func (e *Edit) storeDerivedState() {
+	e.Maintain(partialTable)
+	for _, release := range e.releases {
+		hasUnrecordedFailure := release.Outcome != api.DeployFailed && e.state(release) == api.ReleaseFailed
+		if hasUnrecordedFailure {
+			e.writable(release).Outcome = api.DeployFailed
+		} else if e.wasRenumbered(release) {
+			e.writable(release) // queues the new number for writing
 		}
 	}
 }
@@ -66,60 +71,94 @@ func (e *Edit) add(r *record.ProjectRelease) {
 	e.values = append(e.values, r)
 }
 
-// recordBaseline saves the current state of the project's jobs as a release, so that the coming deploy can be rolled back. This is needed
-// if the jobs were deployed by orch 0.4.0, which kept no releases, or were changed by hand since the last release.
+// recordBaseline saves the current state of the project's jobs as a release, so that the coming deploy can be rolled back.
 func (e *Edit) recordBaseline(request api.ReleaseBegin) {
-	last := e.newest()
-	if last != nil && (last != e.current() || !e.changedByHand(request)) {
+	baseline := e.newRelease(request.Deploy)
+	baseline.Outcome = api.DeploySucceeded
+	for _, planned := range request.Services {
+		if job := e.job(planned.Job); job != nil {
+			e.addUntouched(baseline, job, planned)
+		}
+	}
+	e.addOthersUntouched(baseline)
+	if len(baseline.Services) == 0 {
 		return
 	}
 
-	r := e.newRelease(request.Deploy)
-	r.Outcome = api.DeploySucceeded
-	for _, planned := range request.Services {
-		if j := e.job(planned.Job); j != nil {
-			e.addUntouched(r, j, planned)
-		}
+	for i, service := range baseline.Services {
+		baseline.Services[i].Changed = e.changesSince(e.newest(), service.Job)
 	}
-	e.addOthersUntouched(r)
-
-	for i, s := range r.Services {
-		if previous := serviceIn(last, s.Job); previous != nil && e.spec(*previous) != nil {
-			r.Services[i].Changed = changes(*e.spec(*previous), e.job(s.Job).Spec)
-		}
-	}
-
-	if len(r.Services) > 0 {
-		e.add(r)
-	}
+	e.add(baseline)
 }
 
-// changedByHand reports whether the project's jobs differ from the newest release. A stopped or removed job does not count as a
-// difference if the coming deploy starts it again.
-func (e *Edit) changedByHand(b api.ReleaseBegin) bool {
-	for _, s := range e.newest().Services {
-		j := e.job(s.Job)
-		down := j == nil || j.Stopped
-		planned := slices.ContainsFunc(b.Services, func(p api.DeployedService) bool { return p.Job == s.Job })
-		if down && !planned || j != nil && !e.matchesRelease(&s, tuning) {
+// changesSince lists the fields of an existing job that have changed since the release. It returns nil if the release
+// has no spec for the job.
+func (e *Edit) changesSince(release *record.ProjectRelease, jobName string) []string {
+	service := serviceIn(release, jobName)
+	if service == nil {
+		return nil
+	}
+	oldSpec := e.spec(*service)
+	if oldSpec == nil {
+		return nil
+	}
+	return changedFields(*oldSpec, e.job(jobName).Spec)
+}
+
+// needsBaseline reports whether the current state of the jobs must be saved as a release before a deploy starts.
+func (e *Edit) needsBaseline(request api.ReleaseBegin) bool {
+	newest := e.newest()
+	if newest == nil {
+		// The jobs may have been deployed by orch 0.4.0, which kept no releases.
+		return true
+	}
+	return newest == e.lastGood() && e.changedByHand(request)
+}
+
+// changedByHand reports whether the project's jobs differ from the newest release.
+func (e *Edit) changedByHand(request api.ReleaseBegin) bool {
+	newest := e.newest()
+	for _, service := range newest.Services {
+		// A stopped or removed job is a difference, unless the coming deploy starts it again.
+		if e.isStoppedOrRemoved(service.Job) && !plansJob(request, service.Job) {
+			return true
+		}
+
+		exists := e.job(service.Job) != nil
+		if exists && !e.matchesRelease(&service, tuningFields) {
 			return true
 		}
 	}
-	return len(e.jobsOutside(e.newest())) > 0
+
+	addedJobs := e.jobsOutside(newest)
+	return len(addedJobs) > 0
+}
+
+// plansJob reports whether the requested deploy will write the named job.
+func plansJob(request api.ReleaseBegin, jobName string) bool {
+	return slices.ContainsFunc(request.Services, func(s api.DeployedService) bool { return s.Job == jobName })
 }
 
 // jobsOutside returns the project's jobs that are not part of the release, except for stopped jobs and one-off commands.
-func (e *Edit) jobsOutside(r *record.ProjectRelease) (out []*record.Job) {
-	for _, j := range e.w.Index.SortedJobs() {
-		name := j.Spec.Name
-		if e.job(name) == nil || j.Stopped || serviceIn(r, name) != nil {
+func (e *Edit) jobsOutside(release *record.ProjectRelease) []*record.Job {
+	var jobs []*record.Job
+	for _, job := range e.w.Index.SortedJobs() {
+		if e.isStoppedOrRemoved(job.Spec.Name) || e.isOneOff(job) {
 			continue
 		}
-		if oneOff := j.Spec.Attended || j.Lifecycle().HasOneRun() && serviceIn(e.newest(), name) == nil; !oneOff {
-			out = append(out, j)
+		if serviceIn(release, job.Spec.Name) == nil {
+			jobs = append(jobs, job)
 		}
 	}
-	return out
+	return jobs
+}
+
+// isOneOff reports whether the job is a one-off command: it is attended, or runs once and is not in the newest release.
+func (e *Edit) isOneOff(job *record.Job) bool {
+	if job.Spec.Attended {
+		return true
+	}
+	return job.Lifecycle().HasOneRun() && serviceIn(e.newest(), job.Spec.Name) == nil
 }
 
 // addOthersUntouched adds the project's remaining jobs to the release, marked as untouched by the deploy.
@@ -131,131 +170,210 @@ func (e *Edit) addOthersUntouched(r *record.ProjectRelease) {
 
 // serviceName derives a service name for a job that no deploy has named, such as "web" for the job shop-web. If the release already has a
 // service of that name, the result is "job shop-web".
-func (e *Edit) serviceName(r *record.ProjectRelease, job string) string {
+func (e *Edit) serviceName(release *record.ProjectRelease, job string) string {
 	name := strings.TrimPrefix(job, e.Name+"-")
-	if slices.ContainsFunc(r.Services, func(s record.ReleasedService) bool { return s.Name == name }) {
-		return "job " + job
+	for _, service := range release.Services {
+		if service.Name == name {
+			return "job " + job
+		}
 	}
 	return name
 }
 
-// addUntouched adds a job to the release in its current state, marked as untouched by the deploy. The service description is taken from the
-// release that the job matches, or else from the newest release, or else from the argument.
-func (e *Edit) addUntouched(r *record.ProjectRelease, j *record.Job, service api.DeployedService) {
-	if s := serviceIn(e.newest(), service.Job); s != nil {
-		service = s.DeployedService
-	}
-	service.Image = j.Spec.Image
-	if s := serviceIn(e.releaseOf(service.Job), service.Job); s != nil {
-		service = s.DeployedService
+// addUntouched adds a job to the release in its current state, marked as untouched by the deploy. The fallback
+// describes the service if no release does.
+func (e *Edit) addUntouched(release *record.ProjectRelease, job *record.Job, fallback api.DeployedService) {
+	service := record.ReleasedService{DeployedService: e.describeService(job, fallback), Carried: true}
+	e.setSpec(release, &service, job.PublicSpec())
+	release.Services = append(release.Services, service)
+}
+
+// describeService returns the job's service description from the release that the job matches. Otherwise it uses the
+// newest release or the fallback, with the job's current image.
+func (e *Edit) describeService(job *record.Job, fallback api.DeployedService) api.DeployedService {
+	name := fallback.Job
+	if matching := serviceIn(e.releaseOf(name), name); matching != nil {
+		return matching.DeployedService
 	}
 
-	s := record.ReleasedService{DeployedService: service, Carried: true}
-	e.setSpec(r, &s, j.PublicSpec())
-	r.Services = append(r.Services, s)
+	description := fallback
+	if newest := serviceIn(e.newest(), name); newest != nil {
+		description = newest.DeployedService
+	}
+	description.Image = job.Spec.Image
+	return description
 }
 
 // Note records a job version that was just written in the release being deployed. It does nothing unless that deploy planned to write the
 // job. The old version is nil for a new job.
 func (e *Edit) Note(old *record.Job, written api.Job) {
-	r := e.openReleaseOf(e.holder())
-	if s := serviceIn(r, written.Name); s == nil || s.Carried {
+	open := e.openReleaseOf(e.lockHolder())
+	if !deployWrites(open, written.Name) {
 		return
 	}
 
-	r = e.change(r)
-	s := serviceIn(r, written.Name)
-	e.setSpec(r, s, &written)
-	if old == nil || old.Removed || old.Stopped && serviceIn(e.current(), s.Job) == nil {
-		s.Added = true
+	release := e.writable(open)
+	service := serviceIn(release, written.Name)
+	e.setSpec(release, service, &written)
+	if e.addsService(old, service.Job) {
+		service.Added = true
 		return
 	}
 
-	s.Changed = slices.Concat(s.Changed, changes(old.Spec, written))
-	slices.Sort(s.Changed)
-	s.Changed = slices.Compact(s.Changed)
+	fields := slices.Concat(service.Changed, changedFields(old.Spec, written))
+	slices.Sort(fields)
+	service.Changed = slices.Compact(fields)
+}
+
+// deployWrites reports whether the release's deploy planned to write the named job. The release may be nil.
+func deployWrites(release *record.ProjectRelease, jobName string) bool {
+	service := serviceIn(release, jobName)
+	return service != nil && !service.Carried
+}
+
+// addsService reports whether writing the named job adds a service to the project, given the job's old version or nil.
+func (e *Edit) addsService(old *record.Job, jobName string) bool {
+	if old == nil || old.Removed {
+		return true
+	}
+	return old.Stopped && serviceIn(e.lastGood(), jobName) == nil
 }
 
 // End records the outcome of a deploy in its release, and prunes old releases. A retry does nothing.
 func (e *Edit) End(end api.ReleaseEnd) {
-	r := e.openReleaseOf(end.Deploy)
-	if r == nil {
+	open := e.openReleaseOf(end.Deploy)
+	if open == nil {
 		return
 	}
 
-	lastGood := e.current()
-	// A rollback that keeps all mounts may change no job. It is recorded all the same, so that the next one goes further back.
-	goesFurther := lastGood != nil && r.BackTo != 0 && r.BackTo != lastGood.Number && r.BackTo != lastGood.BackTo
-
-	r = e.change(r)
-	r.Outcome = end.Outcome
-	r.Services = slices.DeleteFunc(r.Services, func(s record.ReleasedService) bool {
-		j := e.job(s.Job)
-		return s.Carried && (j == nil || j.Stopped) // the deploy has pruned it
-	})
-
-	if r.Outcome == api.DeploySucceeded {
-		e.complete(r)
-
-		// Mark a release that equals the last successful one. Otherwise the next rollback would change nothing.
-		if r.BackTo == 0 && lastGood != nil && sameVersions(r, lastGood) {
-			r.BackTo = lastGood.Number
-		}
-	}
-
-	// A deploy that changed nothing is merged into the preceding release.
-	if i := slices.Index(e.releases, r); i > 0 && !goesFurther && e.repeats(r, e.releases[i-1]) {
-		if before := e.releases[i-1]; before.Outcome != api.DeploySucceeded {
-			e.change(before).Outcome = r.Outcome
-		}
-		e.remove(r)
+	// A rollback that keeps all mounts may change no job. It is still recorded, so that the next one goes further back.
+	mustKeep := rollsBackFurther(open, e.lastGood())
+	release := e.writable(open)
+	e.setOutcome(release, end.Outcome)
+	if !mustKeep {
+		e.mergeIfUnchanged(release)
 	}
 
 	// Keep the target of a rollback that has not succeeded yet.
-	target := 0
+	rollbackTarget := 0
 	if end.Outcome != api.DeploySucceeded {
-		target = r.BackTo
+		rollbackTarget = release.BackTo
 	}
-	e.prune(target)
+	e.prune(rollbackTarget)
 	e.removeUnusedSpecs()
+}
+
+// rollsBackFurther reports whether the release is a rollback to something other than the last successful release, or
+// the release which that one restored.
+func rollsBackFurther(release, lastGood *record.ProjectRelease) bool {
+	isRollback := release.BackTo != 0
+	if !isRollback || lastGood == nil {
+		return false
+	}
+	return release.BackTo != lastGood.Number && release.BackTo != lastGood.BackTo
+}
+
+// setOutcome records a deploy's outcome in its writable release, and finalizes the release's services.
+func (e *Edit) setOutcome(release *record.ProjectRelease, outcome api.DeployOutcome) {
+	previousGood := e.lastGood()
+	release.Outcome = outcome
+
+	wasPruned := func(s record.ReleasedService) bool { return s.Carried && e.isStoppedOrRemoved(s.Job) }
+	release.Services = slices.DeleteFunc(release.Services, wasPruned)
+	if outcome != api.DeploySucceeded {
+		return
+	}
+
+	e.complete(release)
+
+	// Mark a release that equals the last successful one as a rollback to it. Otherwise the next rollback would change
+	// nothing.
+	isRollback := release.BackTo != 0
+	if isRollback || previousGood == nil {
+		return
+	}
+	if sameVersions(release, previousGood) {
+		release.BackTo = previousGood.Number
+	}
+}
+
+// mergeIfUnchanged merges a release that changed nothing into the preceding release.
+func (e *Edit) mergeIfUnchanged(release *record.ProjectRelease) {
+	position := slices.Index(e.releases, release)
+	if position <= 0 {
+		return
+	}
+	predecessor := e.releases[position-1]
+	if !e.repeats(release, predecessor) {
+		return
+	}
+
+	if predecessor.Outcome != api.DeploySucceeded {
+		e.writable(predecessor).Outcome = release.Outcome
+	}
+	e.remove(release)
 }
 
 // sameVersions reports whether two releases have the same jobs with the same specifications.
 func sameVersions(a, b *record.ProjectRelease) bool {
-	differs := func(s record.ReleasedService) bool {
-		other := serviceIn(b, s.Job)
-		return other == nil || other.SpecID != s.SpecID
-	}
-	return len(a.Services) == len(b.Services) && !slices.ContainsFunc(a.Services, differs)
-}
-
-// complete finalizes the release of a successful deploy. It fills in the specs of jobs that were written through a node that did not
-// record them. If a job is paused at its canaries, the release does not count as successful yet.
-func (e *Edit) complete(r *record.ProjectRelease) {
-	for i, s := range r.Services {
-		if j := e.job(s.Job); j != nil && s.SpecID == "" {
-			e.setSpec(r, &r.Services[i], j.PublicSpec())
-		}
-	}
-	if e.waitsAtCanaries(r) {
-		r.Outcome = api.DeployUnwatched
-	}
-}
-
-// repeats reports whether a release changes nothing compared with its predecessor, and neither of the two has failed.
-func (e *Edit) repeats(r, predecessor *record.ProjectRelease) bool {
-	if r.Outcome == api.DeployFailed || predecessor.Outcome == api.DeployFailed || len(r.Services) != len(predecessor.Services) {
+	if len(a.Services) != len(b.Services) {
 		return false
 	}
-
-	for _, s := range r.Services {
-		previous := serviceIn(predecessor, s.Job)
-		if s.SpecID == "" || s.Added || len(s.Changed) > 0 || !e.matchesRelease(previous, tuning) {
-			return false
-		}
-		if s.Image != previous.Image || !maps.Equal(s.DependsOn, previous.DependsOn) {
+	for _, service := range a.Services {
+		other := serviceIn(b, service.Job)
+		if other == nil || other.SpecID != service.SpecID {
 			return false
 		}
 	}
 	return true
+}
+
+// complete finalizes the release of a successful deploy.
+func (e *Edit) complete(release *record.ProjectRelease) {
+	// Fill in the specs of jobs that were written through a node that did not record them.
+	for i := range release.Services {
+		service := &release.Services[i]
+		job := e.job(service.Job)
+		if job != nil && service.SpecID == "" {
+			e.setSpec(release, service, job.PublicSpec())
+		}
+	}
+
+	// While a job is paused at its canaries, the release does not count as successful.
+	if e.waitsAtCanaries(release) {
+		release.Outcome = api.DeployUnwatched
+	}
+}
+
+// repeats reports whether a release changes nothing compared with its predecessor, and neither of the two has failed.
+func (e *Edit) repeats(release, predecessor *record.ProjectRelease) bool {
+	if release.Outcome == api.DeployFailed || predecessor.Outcome == api.DeployFailed {
+		return false
+	}
+	if len(release.Services) != len(predecessor.Services) {
+		return false
+	}
+
+	for _, service := range release.Services {
+		previous := serviceIn(predecessor, service.Job)
+		if !e.isServiceUnchanged(service, previous) {
+			return false
+		}
+	}
+	return true
+}
+
+// isServiceUnchanged reports whether a deploy left the service as it was in the previous release.
+func (e *Edit) isServiceUnchanged(service record.ReleasedService, previous *record.ReleasedService) bool {
+	if service.SpecID == "" {
+		// No version of the job was recorded.
+		return false
+	}
+	if service.Added || len(service.Changed) > 0 {
+		return false
+	}
+	if previous == nil || !e.matchesRelease(previous, tuningFields) {
+		return false
+	}
+	return service.Image == previous.Image && maps.Equal(service.DependsOn, previous.DependsOn)
 }

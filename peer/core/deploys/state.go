@@ -8,46 +8,74 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
-// completed is the condition of depends_on that makes a service a migration.
-const completed = "service_completed_successfully"
+// conditionCompleted is the condition of depends_on that makes a service a migration.
+const conditionCompleted = "service_completed_successfully"
 
 // state returns the state of the release as shown to users.
-func (p *Project) state(r *record.ProjectRelease) api.ReleaseState {
-	switch {
-	case r == p.current():
+func (p *Project) state(release *record.ProjectRelease) api.ReleaseState {
+	if release == p.lastGood() {
 		return api.ReleaseCurrent
-	case r.Outcome == api.DeploySucceeded:
+	}
+	switch release.Outcome {
+	case api.DeploySucceeded:
 		return api.ReleaseReplaced
-	case r.Outcome == api.DeployFailed:
+	case api.DeployFailed:
 		return api.ReleaseFailed
-	case r == p.openReleaseOf(p.holder()):
+	}
+
+	// The deploy has reported neither success nor failure.
+	if p.isBeingDeployed(release) {
 		return api.ReleaseDeploying
-	case r != p.newest():
+	}
+	if release != p.newest() {
 		return api.ReleaseInterrupted
 	}
-	return p.unwatchedState(r)
+	return p.unwatchedState(release)
+}
+
+// isBeingDeployed reports whether the release is open, and its deploy still holds the lock.
+func (p *Project) isBeingDeployed(release *record.ProjectRelease) bool {
+	return release == p.openReleaseOf(p.lockHolder())
 }
 
 // unwatchedState derives the state of the newest release from its jobs. It is used when the deploy command exited without reporting
 // success or failure.
-func (p *Project) unwatchedState(r *record.ProjectRelease) api.ReleaseState {
-	state := api.ReleaseDeploying
-	if p.waitsAtCanaries(r) {
-		state = api.ReleaseCanary
+func (p *Project) unwatchedState(release *record.ProjectRelease) api.ReleaseState {
+	mismatched := p.mismatchedServices(release)
+	if slices.ContainsFunc(mismatched, p.wasRolledBack) {
+		return api.ReleaseFailed
 	}
+	if len(mismatched) > 0 {
+		return api.ReleaseInterrupted
+	}
+	if p.waitsAtCanaries(release) {
+		return api.ReleaseCanary
+	}
+	return api.ReleaseDeploying
+}
 
-	for _, s := range r.Services {
-		switch j := p.job(s.Job); {
-		case p.matchesRelease(&s, tuning), s.Carried && j == nil:
-			// The job matches the release, or was not part of the deploy and is gone.
-		case s.SpecID != "" && j != nil && j.Rollback != nil:
-			// The deploy wrote the job, but it was rolled back automatically.
-			return api.ReleaseFailed
-		default:
-			state = api.ReleaseInterrupted
+// mismatchedServices returns the services whose jobs do not match the release.
+func (p *Project) mismatchedServices(release *record.ProjectRelease) []record.ReleasedService {
+	var mismatched []record.ReleasedService
+	for _, service := range release.Services {
+		if service.Carried && p.job(service.Job) == nil {
+			// The job was not part of the deploy, and is gone.
+			continue
+		}
+		if !p.matchesRelease(&service, tuningFields) {
+			mismatched = append(mismatched, service)
 		}
 	}
-	return state
+	return mismatched
+}
+
+// wasRolledBack reports whether the deploy wrote the service's job, but the job was rolled back automatically.
+func (p *Project) wasRolledBack(service record.ReleasedService) bool {
+	if service.SpecID == "" {
+		return false
+	}
+	job := p.job(service.Job)
+	return job != nil && job.Rollback != nil
 }
 
 // waitsAtCanaries reports whether the update of any job in the release is paused at its canaries.
@@ -60,78 +88,144 @@ func (p *Project) waitsAtCanaries(r *record.ProjectRelease) bool {
 
 // hasBecomeGood reports whether a release that no deploy command is watching has succeeded: every job that it wrote matches the release
 // and runs well.
-func (p *Project) hasBecomeGood(r *record.ProjectRelease) bool {
-	if r == p.openReleaseOf(p.holder()) || p.state(r) != api.ReleaseDeploying {
+func (p *Project) hasBecomeGood(release *record.ProjectRelease) bool {
+	if p.isBeingDeployed(release) {
 		return false
 	}
-	return !slices.ContainsFunc(r.Services, func(s record.ReleasedService) bool { return !s.Carried && !p.runsWell(p.job(s.Job)) })
+
+	// An unwatched release is in this state only if its jobs match it.
+	if p.state(release) != api.ReleaseDeploying {
+		return false
+	}
+
+	for _, service := range release.Services {
+		if service.Carried {
+			continue // the deploy did not write this job
+		}
+		if !p.runsWell(p.job(service.Job)) {
+			return false
+		}
+	}
+	return true
 }
 
-// runsWell reports whether all tasks of the job have its current version, and have either finished successfully or are ready and past the
-// update's monitoring period. A scheduled job always qualifies.
-func (p *Project) runsWell(j *record.Job) bool {
-	if j.Lifecycle().Scheduled {
+// runsWell reports whether all tasks of the job have its current version, and are either stable or finished. A
+// scheduled job always qualifies.
+func (p *Project) runsWell(job *record.Job) bool {
+	if job.Lifecycle().Scheduled {
 		return true
 	}
 
-	for i := range p.w.Wanted(j) {
-		a := p.w.Slots(j.Slot(i))
-		if a == nil || a.Hash != j.Hash || a.HoldsUpUpdate(j) {
+	for slot := range p.w.Wanted(job) {
+		task := p.w.Slots(job.Slot(slot))
+		if task == nil || task.Hash != job.Hash {
 			return false
 		}
-		serves := !j.Lifecycle().Batch && a.Good() && p.w.Now.Sub(a.StartedAt).Abs() >= j.Spec.Monitor()
-		done := a.State == api.Complete || a.IsOver(j) && a.State != api.Failed
-		if !serves && !done {
+		if task.HoldsUpUpdate(job) {
+			return false
+		}
+		if !p.isStable(job, task) && !hasFinished(job, task) {
 			return false
 		}
 	}
-	return !j.Stopped
+	return !job.Stopped
+}
+
+// isStable reports whether the task belongs to a service, is ready, and is past the update's monitoring period.
+func (p *Project) isStable(job *record.Job, task *record.Assignment) bool {
+	if job.Lifecycle().Batch || !task.Good() {
+		return false
+	}
+	uptime := p.w.Now.Sub(task.StartedAt).Abs()
+	return uptime >= job.Spec.Monitor()
+}
+
+// hasFinished reports whether the task has exited for good, without failing.
+func hasFinished(job *record.Job, task *record.Assignment) bool {
+	if task.State == api.Failed {
+		return false
+	}
+	return task.State == api.Complete || task.IsOver(job)
 }
 
 // HasConfirmed reports whether the job's current version was requested by a deploy or rollback that succeeded.
-func (p *Project) HasConfirmed(j *record.Job) bool {
-	return slices.ContainsFunc(p.releases, func(r *record.ProjectRelease) bool {
-		s := serviceIn(r, j.Spec.Name)
-		return r.Outcome == api.DeploySucceeded && s != nil && !s.Carried && s.ETag == j.ETag
-	})
+func (p *Project) HasConfirmed(job *record.Job) bool {
+	for _, release := range p.releases {
+		if release.Outcome != api.DeploySucceeded || !deployWrites(release, job.Spec.Name) {
+			continue
+		}
+		if serviceIn(release, job.Spec.Name).ETag == job.ETag {
+			return true
+		}
+	}
+	return false
 }
 
 // List returns the project's releases in API form, newest first. The caller must not modify the job specs in the result.
 func (p *Project) List() []api.ProjectRelease {
-	out := []api.ProjectRelease{}
+	list := []api.ProjectRelease{}
 	if p.wasRemoved() {
-		return out
+		return list
 	}
 
 	// Show a success right away, even if the next tick has yet to store it.
-	if r := p.newest(); r != nil && p.hasBecomeGood(r) {
-		good := *r
-		good.Outcome = api.DeploySucceeded
-		p.releases[len(p.releases)-1] = &good
+	newest := p.newest()
+	if newest != nil && p.hasBecomeGood(newest) {
+		succeeded := *newest
+		succeeded.Outcome = api.DeploySucceeded
+		p.releases[len(p.releases)-1] = &succeeded
 	}
 
-	active := map[string]*record.ProjectRelease{}
-	for _, r := range slices.Backward(p.releases) {
-		shown := api.ProjectRelease{
-			Number: r.Number, State: p.state(r), Time: r.Began, By: r.Deployer, Commit: r.Commit, BackTo: r.BackTo, Found: r.Deploy == "",
-			Subject: r.Subject, Services: []api.ReleasedService{},
-		}
-		for _, s := range r.Services {
-			if _, known := active[s.Job]; !known {
-				active[s.Job] = p.releaseOf(s.Job)
-			}
-			spec := p.spec(s)
-			if spec == nil && s.SpecID != "" {
-				shown.Missing = append(shown.Missing, "the version of "+s.Job)
-			}
-			shown.Services = append(shown.Services, api.ReleasedService{
-				Service: s.DeployedService, ETag: s.ETag, Added: s.Added, Changed: s.Changed, Active: active[s.Job] == r, Spec: spec,
-				End: s.End,
-			})
-		}
-		out = append(out, shown)
+	active := p.activeReleases()
+	for _, release := range slices.Backward(p.releases) {
+		list = append(list, p.showRelease(release, active))
 	}
-	return out
+	return list
+}
+
+// activeReleases maps the name of each released job to the release that it currently matches, or to nil.
+func (p *Project) activeReleases() map[string]*record.ProjectRelease {
+	active := map[string]*record.ProjectRelease{}
+	for _, release := range p.releases {
+		for _, service := range release.Services {
+			if _, known := active[service.Job]; !known {
+				active[service.Job] = p.releaseOf(service.Job)
+			}
+		}
+	}
+	return active
+}
+
+// showRelease returns the API representation of a release. The map holds the active release of each job.
+func (p *Project) showRelease(release *record.ProjectRelease, active map[string]*record.ProjectRelease) api.ProjectRelease {
+	result := api.ProjectRelease{
+		Number:   release.Number,
+		State:    p.state(release),
+		Time:     release.Began,
+		By:       release.Deployer,
+		Commit:   release.Commit,
+		BackTo:   release.BackTo,
+		Found:    release.Deploy == "", // a baseline, which no deploy made
+		Subject:  release.Subject,
+		Services: []api.ReleasedService{},
+	}
+
+	for _, service := range release.Services {
+		spec := p.spec(service)
+		if spec == nil && service.SpecID != "" {
+			result.Missing = append(result.Missing, "the version of "+service.Job)
+		}
+		result.Services = append(result.Services, api.ReleasedService{
+			Service: service.DeployedService,
+			ETag:    service.ETag,
+			Added:   service.Added,
+			Changed: service.Changed,
+			Active:  active[service.Job] == release,
+			Spec:    spec,
+			End:     service.End,
+		})
+	}
+	return result
 }
 
 // A Split describes a project that was left between two releases.
@@ -141,49 +235,74 @@ type Split struct {
 	Services map[int][]string // by release, the names of the services that have it
 }
 
-// Split describes which services run which release in a partly deployed project. That state results from a failed or interrupted deploy,
-// or from concurrent deploys during a partition. It returns nil if the project is not in that state. Migrations and stopped jobs are
-// ignored.
+// Split describes which services run which release in a partly deployed project. It returns nil if the project is not
+// in that state.
 func (p *Project) Split() *Split {
-	current, newest := p.current(), p.newest()
-	if current == nil || p.holder() != "" {
+	if !p.mayBeSplit() {
 		return nil
 	}
 
+	// The project is split if some service runs a release other than the last successful one.
+	lastGood := p.lastGood()
+	services := p.servicesByRelease()
+	for number := range services {
+		if number != lastGood.Number {
+			return &Split{Good: lastGood.Number, Since: p.newest().Began, Services: services}
+		}
+	}
+	return nil
+}
+
+// mayBeSplit reports whether the last deploy may have left the project between two releases.
+func (p *Project) mayBeSplit() bool {
+	lastGood := p.lastGood()
+	isDeploying := p.lockHolder() != ""
+	if lastGood == nil || isDeploying {
+		return false
+	}
+
+	newest := p.newest()
+	if newest == lastGood {
+		// A release is renumbered after concurrent deploys during a partition.
+		return p.wasRenumbered(newest)
+	}
 	state := p.state(newest)
-	concurrent := newest == current && p.wasRenumbered(newest)
-	if state != api.ReleaseFailed && state != api.ReleaseInterrupted && !concurrent {
-		return nil
-	}
+	return state == api.ReleaseFailed || state == api.ReleaseInterrupted
+}
 
-	split := &Split{Good: current.Number, Since: newest.Began, Services: map[int][]string{}}
-	isMixed := false
-	for _, s := range newest.Services {
-		r := p.releaseOf(s.Job)
-		if r == nil || p.job(s.Job).Stopped || p.isMigration(newest, s) {
+// servicesByRelease groups the names of the newest release's services by the number of the release that each one runs.
+// Migrations and stopped jobs are ignored.
+func (p *Project) servicesByRelease() map[int][]string {
+	newest := p.newest()
+	names := map[int][]string{}
+	for _, service := range newest.Services {
+		release := p.releaseOf(service.Job)
+		if release == nil {
 			continue
 		}
-		split.Services[r.Number] = append(split.Services[r.Number], s.Name)
-		isMixed = isMixed || r != current
+		if p.job(service.Job).Stopped || p.isMigration(newest, service) {
+			continue
+		}
+		names[release.Number] = append(names[release.Number], service.Name)
 	}
-
-	if !isMixed {
-		return nil
-	}
-	return split
+	return names
 }
 
 // isMigration reports whether a service runs once per release: it is an unscheduled batch job, or another service waits for it to
 // complete. The service's job must exist.
 func (p *Project) isMigration(r *record.ProjectRelease, s record.ReleasedService) bool {
-	awaits := func(other record.ReleasedService) bool { return other.DependsOn[s.Name] == completed }
+	awaits := func(other record.ReleasedService) bool { return other.DependsOn[s.Name] == conditionCompleted }
 	return p.job(s.Job).Lifecycle().HasOneRun() || slices.ContainsFunc(r.Services, awaits)
 }
 
 // isEmpty reports whether the project has no running deploy, and none of the jobs in its releases exists. An unreadable job counts as
 // existing.
 func (p *Project) isEmpty() bool {
-	return p.holder() == "" && !p.anyJob(func(name string) bool { return p.job(name) != nil || !p.w.Index.CanRead(name) })
+	if p.lockHolder() != "" {
+		return false
+	}
+	exists := func(name string) bool { return p.job(name) != nil || !p.w.Index.CanRead(name) }
+	return !p.anyJob(exists)
 }
 
 // wasRemoved reports whether the project is empty because a user removed its jobs. It requires a tombstone that is no older than the
@@ -200,9 +319,11 @@ func (p *Project) wasRemoved() bool {
 
 // anyJob reports whether the predicate is true for the name of any job whose spec is stored in a release.
 func (p *Project) anyJob(predicate func(name string) bool) bool {
-	for _, r := range slices.Backward(p.releases) {
-		if slices.ContainsFunc(r.Services, func(s record.ReleasedService) bool { return s.SpecID != "" && predicate(s.Job) }) {
-			return true
+	for _, release := range slices.Backward(p.releases) {
+		for _, service := range release.Services {
+			if service.SpecID != "" && predicate(service.Job) {
+				return true
+			}
 		}
 	}
 	return false
