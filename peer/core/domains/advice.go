@@ -29,14 +29,18 @@ func AdviceInterval(c *record.Certificate) time.Duration {
 
 // NeedsAdvice reports whether it is time to ask the certificate authority for the certificate's renewal window.
 func (n CertState) NeedsAdvice() bool {
-	c := n.Certificate()
-	if !n.Runs || c == nil || n.Unreadable || c.Authority != Authority(n.World) {
+	if !n.Runs || n.Unreadable {
+		return false
+	}
+	cert := n.Certificate()
+	if cert == nil || cert.Authority != Authority(n.World) {
 		return false
 	}
 
 	// A time too far in the future was written by a clock that was ahead, and counts as due.
-	left := c.AskAt.Sub(n.World.Now)
-	return left <= 0 || left > maxAdviceInterval(c)+record.ClockLimit
+	wait := cert.AskAt.Sub(n.World.Now)
+	clockWasAhead := wait > maxAdviceInterval(cert)+record.ClockLimit
+	return wait <= 0 || clockWasAhead
 }
 
 // MayRequestAdvice reports whether it is this node's turn to request the renewal window, given when it first saw that a request was due.
@@ -45,25 +49,42 @@ func (n CertState) MayRequestAdvice(neededSince time.Time) bool {
 	return n.NeedsAdvice() && n.hasTurn(neededSince)
 }
 
-// WithAdvice returns the current certificate's record, updated with the renewal window that the certificate authority suggested. The
-// renewal time changes only if it is outside that window.
+// WithAdvice returns the current certificate's record, updated with the renewal window that the certificate authority
+// suggested.
 func (n CertState) WithAdvice(advice Advice, writer record.Writer) *record.Certificate {
-	c := *n.Certificate()
-	c.Stamp = writer.Next(c.Stamp)
+	cert := *n.Certificate()
+	cert.Stamp = writer.Next(cert.Stamp)
+	cert.AskAt = advice.nextRequestTime(&cert, n.World.Now).UTC()
+	cert.RenewAt = advice.renewalTime(&cert)
+	return &cert
+}
 
-	// Schedule the next request, at the time that the authority asks for if that is within bounds.
-	wait := AdviceInterval(&c)
-	if asked := advice.AskAt.Sub(n.World.Now); asked > time.Minute {
-		wait = min(asked, maxAdviceInterval(&c))
+// nextRequestTime returns when to request the renewal window again. It follows the authority's wish, within bounds.
+func (a Advice) nextRequestTime(cert *record.Certificate, now time.Time) time.Time {
+	suggested := a.AskAt.Sub(now)
+	if suggested <= time.Minute {
+		return now.Add(AdviceInterval(cert))
 	}
-	c.AskAt = n.World.Now.Add(wait).UTC()
+	wait := min(suggested, maxAdviceInterval(cert))
+	return now.Add(wait)
+}
 
+// renewalTime returns when to renew the certificate. The planned time changes only if it is outside the suggested window.
+func (a Advice) renewalTime(cert *record.Certificate) time.Time {
 	// Do not let the authority postpone renewal into the last sixth of the certificate's lifetime.
-	if deadline := c.NotAfter.Add(-c.Lifetime() / 6); advice.At.After(deadline) {
-		advice.At, advice.Start = deadline, deadline
+	deadline := cert.NotAfter.Add(-cert.Lifetime() / 6)
+	window := a
+	if window.At.After(deadline) {
+		window.At = deadline
+		window.Start = deadline
 	}
-	if !advice.At.IsZero() && (c.RenewAt.Before(advice.Start) || c.RenewAt.After(advice.End)) {
-		c.RenewAt = advice.At.UTC()
+
+	if window.At.IsZero() {
+		// The authority suggests no window.
+		return cert.RenewAt
 	}
-	return &c
+	if cert.RenewAt.Before(window.Start) || cert.RenewAt.After(window.End) {
+		return window.At.UTC()
+	}
+	return cert.RenewAt
 }

@@ -52,67 +52,84 @@ func isStagingIssuer(issuer string) bool { return strings.Contains(issuer, "(STA
 // hasStaging reports whether the domain's current certificate is a test certificate.
 func hasStaging(s api.DomainStatus) bool { return IsStaging(s.Authority) || isStagingIssuer(s.Issuer) }
 
-// CheckAuthority returns an Invalid error if switching to another ACME directory would replace valid certificates with certificates that
-// clients may not trust. Only Let's Encrypt's production directory is known to be safe. Sites with stopped jobs count too, because they
-// order a certificate when they start.
+// CheckAuthority returns an Invalid error if switching to another ACME directory would replace valid certificates with
+// certificates that clients may not trust. Only Let's Encrypt's production directory is known to be safe.
 func CheckAuthority(oldDirectory, newDirectory string, sites []api.DomainStatus, now time.Time) error {
-	newDirectory = cmp.Or(newDirectory, api.DefaultAuthority)
-	if newDirectory == oldDirectory || isProduction(newDirectory) {
+	target := cmp.Or(newDirectory, api.DefaultAuthority)
+	if target == oldDirectory || isProduction(target) {
 		return nil
 	}
 
-	var names reason.List
-	for _, s := range sites {
-		s.Authority = cmp.Or(s.Authority, oldDirectory) // release 0.4.0 does not report the authority
-		good := s.ExpiresAt != nil && s.ExpiresAt.After(now) && !hasStaging(s)
-		if good && s.Source == api.SourceAuthority && s.Authority != newDirectory {
-			names = append(names, s.Name)
+	// Sites with stopped jobs count too, because they order a certificate when they start.
+	var affected reason.List
+	for _, site := range sites {
+		if site.Authority == "" {
+			site.Authority = oldDirectory // release 0.4.0 does not report the authority
+		}
+		wouldBeReplaced := site.Source == api.SourceAuthority && site.Authority != target
+		if wouldBeReplaced && hasTrustedCert(site, now) {
+			affected = append(affected, site.Name)
 		}
 	}
-	if len(names) == 0 {
+	if len(affected) == 0 {
 		return nil
 	}
 
 	newCerts := "certificates that clients may not trust"
-	if IsStaging(newDirectory) {
+	if IsStaging(target) {
 		newCerts = "staging certificates, which no browser trusts"
 	}
-	return api.Errorf(api.Invalid, "changing the certificate authority would replace the valid certificates of %s with %s", names, newCerts).
-		WithHint(reason.TryForceAuthority)
+	return api.Errorf(api.Invalid, "changing the certificate authority would replace the valid certificates of %s with %s",
+		affected, newCerts).WithHint(reason.TryForceAuthority)
 }
 
-// WarnOfLimit adds a rate limit warning to the sites that are waiting for their first Let's Encrypt certificate. A site gets the warning if
-// the certificates issued in the past week plus those still needed exceed the weekly limit of its registered domain. The certificates are
-// ordered anyway, because the limit may have been raised.
+// hasTrustedCert reports whether the site has an unexpired certificate that is not a test certificate.
+func hasTrustedCert(site api.DomainStatus, now time.Time) bool {
+	return site.ExpiresAt != nil && site.ExpiresAt.After(now) && !hasStaging(site)
+}
+
+// WarnOfLimit adds a warning to the sites whose first certificate may exceed Let's Encrypt's weekly limit for their
+// registered domain. The certificates are ordered anyway, because the limit may have been raised.
 func WarnOfLimit(w *world.World, all []api.DomainStatus) {
 	if !isProduction(Authority(w)) {
 		return
 	}
 
-	waiting := map[string][]*api.DomainStatus{} // by registered domain
-	for i, s := range all {
-		if s.Order != "" && !isProduction(s.Authority) {
-			domain := registeredDomain(s.Name)
-			waiting[domain] = append(waiting[domain], &all[i])
+	issued := issuedThisWeek(w)
+	for domain, waiting := range awaitingFirstCert(all) {
+		total := issued[domain] + len(waiting)
+		if total <= weeklyLimit {
+			continue
+		}
+
+		warning := reason.New(reason.WeeklyLimit, weeklyLimit, domain, total).String()
+		for _, site := range waiting {
+			site.Reason = reason.Join(warning, site.Reason)
 		}
 	}
+}
 
+// awaitingFirstCert groups the sites that are waiting for their first Let's Encrypt certificate by registered domain.
+func awaitingFirstCert(sites []api.DomainStatus) map[string][]*api.DomainStatus {
+	waiting := map[string][]*api.DomainStatus{}
+	for i, site := range sites {
+		if site.Order != "" && !isProduction(site.Authority) {
+			domain := registeredDomain(site.Name)
+			waiting[domain] = append(waiting[domain], &sites[i])
+		}
+	}
+	return waiting
+}
+
+// issuedThisWeek counts the certificates that Let's Encrypt has issued in the past week, by registered domain.
+func issuedThisWeek(w *world.World) map[string]int {
 	issued := map[string]int{}
-	for name, c := range w.Index.Certificates {
-		if countsThisWeek(c, w.Now) {
+	for name, cert := range w.Index.Certificates {
+		if countsThisWeek(cert, w.Now) {
 			issued[registeredDomain(name)]++
 		}
 	}
-
-	for domain, sites := range waiting {
-		count := issued[domain] + len(sites)
-		if count <= weeklyLimit {
-			continue
-		}
-		for _, s := range sites {
-			s.Reason = reason.Join(reason.New(reason.WeeklyLimit, weeklyLimit, domain, count).String(), s.Reason)
-		}
-	}
+	return issued
 }
 
 // countsThisWeek reports whether the certificate counts toward Let's Encrypt's weekly limit.
@@ -124,4 +141,15 @@ func countsThisWeek(c *record.Certificate, now time.Time) bool {
 func registeredDomain(name string) string {
 	domain, _ := publicsuffix.EffectiveTLDPlusOne(name) // it is "" for a name that is itself a public suffix
 	return cmp.Or(domain, name)
+}
+
+// Settings applies the edit function to a copy of the cluster's domain settings and returns the new record to store. Force and ClusterRoot
+// are never stored.
+func Settings(w *world.World, edit func(*record.DomainSettings), by record.Writer) *record.DomainSettings {
+	s := w.Index.DomainSettings
+	edit(&s)
+	s.Force = false
+	s.ClusterRoot = ""
+	s.Stamp = by.First(record.NextIncarnation(w.Now.UnixMilli(), &s))
+	return &s
 }

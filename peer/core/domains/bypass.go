@@ -2,7 +2,6 @@ package domains
 
 import (
 	"cmp"
-	"slices"
 	"strings"
 
 	"github.com/exitae337/orchestergo/api"
@@ -14,29 +13,30 @@ import (
 
 // A backendRoute describes a route from the side of its backend, which is either the job's tasks or an external server.
 type backendRoute struct {
-	domain api.Domain
-	port   int     // the backend port, resolved even if the domain specifies none
-	inner  string  // the path prefix that the backend receives in place of domain.Path
-	beside []Route // all routes of the same site
+	domain        api.Domain
+	port          int     // the backend port, resolved even if the domain specifies none
+	backendPrefix string  // the path prefix that the backend receives in place of domain.Path
+	siteRoutes    []Route // all routes of the same site
 }
 
 // backendRouteOf resolves the backend port and the backend path prefix of one of the site's routes.
 func backendRouteOf(w *world.World, s Site, r Route) backendRoute {
-	e := backendRoute{domain: r.Domain, port: r.Domain.Port, beside: s.Routes}
+	e := backendRoute{domain: r.Domain, port: r.Domain.Port, siteRoutes: s.Routes}
 	if e.port == 0 {
 		e.port = defaultPort(w, w.Index.Jobs[r.Job])
 	}
 	if !r.Domain.Strip {
-		e.inner = r.Domain.Path
+		e.backendPrefix = r.Domain.Path
 	}
 	return e
 }
 
 // defaultPort returns the task port for the job's domains that do not specify a port. It assumes 80 while no task is listening.
-func defaultPort(w *world.World, j *record.Job) int {
-	for i := range w.Wanted(j) {
-		if a := w.Slots(j.Slot(i)); a != nil && a.Listens != "" {
-			return record.DomainTarget(api.Domain{}, a.DomainPort, record.ParsePorts(a.Listens))
+func defaultPort(w *world.World, job *record.Job) int {
+	for slot := range w.Wanted(job) {
+		task := w.Slots(job.Slot(slot))
+		if task != nil && task.Listens != "" {
+			return record.DomainTarget(api.Domain{}, task.DomainPort, record.ParsePorts(task.Listens))
 		}
 	}
 	return api.HTTPPort
@@ -55,17 +55,30 @@ func guardedRoutes(w *world.World) map[string][]backendRoute {
 	return all
 }
 
-// addressOf returns the public host and path at which this route exposes a backend path, which must be at or below e.inner. It returns ""
+// addressOf returns the public host and path at which this route exposes a path below its backend prefix. It returns ""
 // if a route with a longer path would receive those requests instead.
 func (e backendRoute) addressOf(backendPath string) string {
-	path := e.domain.Path + strings.TrimPrefix(backendPath, e.inner)
-	shadows := func(r Route) bool {
-		return len(r.Domain.Path) > len(e.domain.Path) && urlpath.IsBelow(path, r.Domain.Path)
+	publicPath := e.domain.Path + strings.TrimPrefix(backendPath, e.backendPrefix)
+	for _, other := range e.siteRoutes {
+		isLonger := len(other.Domain.Path) > len(e.domain.Path)
+		if isLonger && urlpath.IsBelow(publicPath, other.Domain.Path) {
+			return ""
+		}
 	}
-	if slices.ContainsFunc(e.beside, shadows) {
-		return ""
+	return e.domain.Name + publicPath
+}
+
+// sharedPath returns the backend path that both routes lead to, if there is one.
+func (e backendRoute) sharedPath(other backendRoute) (path string, ok bool) {
+	sameServer := e.port == other.port && e.domain.To == other.domain.To
+	if !sameServer {
+		return "", false
 	}
-	return e.domain.Name + path
+
+	// If one path is a prefix of the other, it sorts first.
+	outer := min(e.backendPrefix, other.backendPrefix)
+	inner := max(e.backendPrefix, other.backendPrefix)
+	return inner, urlpath.IsBelow(inner, outer)
 }
 
 // isWeaker reports whether the first domain's access rules are a strict subset of the other's: it lacks at least one of the rules and has
@@ -74,24 +87,30 @@ func isWeaker(d, other api.Domain) bool {
 	return d.WithGuards(other) != d && other.WithGuards(d) == other
 }
 
-// bypass returns a warning if the route lets clients bypass access rules, or nil. That happens if another route of the same job protects a
-// backend path that this route exposes with weaker rules. A route with allow=all is open on purpose.
-func (e Exposure) bypass(s Site, r Route) *reason.Reason {
-	if r.Domain.Allow == api.AllowAll || len(e.guarded[r.Job]) == 0 {
+// bypass returns a warning if the route exposes a backend path that another route of the same job protects with
+// stronger access rules. Otherwise it returns nil.
+func (e Exposure) bypass(site Site, route Route) *reason.Reason {
+	if route.Domain.Allow == api.AllowAll {
+		// The route is open on purpose.
+		return nil
+	}
+	if len(e.guarded[route.Job]) == 0 {
 		return nil
 	}
 
-	open := backendRouteOf(e.w, s, r)
-	for _, guarded := range e.guarded[r.Job] {
-		sameServer := open.port == guarded.port && open.domain.To == guarded.domain.To
-		shared := max(open.inner, guarded.inner) // the longer path, if one is a prefix of the other
-		if !sameServer || !urlpath.IsBelow(shared, min(open.inner, guarded.inner)) || !isWeaker(open.domain, guarded.domain) {
+	open := backendRouteOf(e.w, site, route)
+	for _, guarded := range e.guarded[route.Job] {
+		path, ok := open.sharedPath(guarded)
+		if !ok || !isWeaker(open.domain, guarded.domain) {
 			continue
 		}
 
 		// Warn only if both routes actually receive requests for the shared path.
-		if openURL, guardedURL := open.addressOf(shared), guarded.addressOf(shared); openURL != "" && guardedURL != "" {
-			return reason.New(reason.GuardBypassed, openURL, cmp.Or(shared, "/"), r.Job, guardedURL, r.Domain.Name+r.Domain.Path)
+		openURL := open.addressOf(path)
+		guardedURL := guarded.addressOf(path)
+		if openURL != "" && guardedURL != "" {
+			routeURL := route.Domain.Name + route.Domain.Path
+			return reason.New(reason.GuardBypassed, openURL, cmp.Or(path, "/"), route.Job, guardedURL, routeURL)
 		}
 	}
 	return nil

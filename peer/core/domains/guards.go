@@ -13,9 +13,9 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
-// settleGuards finalizes the access rules of the site's routes. Each route inherits the rules that other jobs set for its path, unless it
+// resolveGuards finalizes the access rules of the site's routes. Each route inherits the rules that other jobs set for its path, unless it
 // has allow=all, and its forward-auth service is resolved to a job.
-func (s *Site) settleGuards(w *world.World) {
+func (s *Site) resolveGuards(w *world.World) {
 	for i := range s.Routes {
 		r := &s.Routes[i]
 		if r.Domain.Allow != api.AllowAll {
@@ -27,57 +27,94 @@ func (s *Site) settleGuards(w *world.World) {
 	}
 }
 
-// inheritGuards fills in each kind of access rule that the route lacks from other jobs whose paths contain the route's path. The longest
-// path takes precedence. Rules are also inherited from stopped jobs and from shadowed routes.
-func (s *Site) inheritGuards(w *world.World, r *Route) {
+// inheritGuards fills in each kind of access rule that the route lacks from the routes that enclose it.
+func (s *Site) inheritGuards(w *world.World, route *Route) {
+	for _, enclosing := range s.enclosingRoutes(w, route) {
+		// Apply the route's own rules last, so that they override the inherited ones.
+		inherited := route.Domain.WithGuards(enclosing.Domain)
+		merged := inherited.WithGuards(route.Domain)
+		if merged == route.Domain {
+			continue
+		}
+
+		route.Domain = merged
+		if route.GuardedBy == "" {
+			route.GuardedBy = enclosing.Job
+		}
+	}
+}
+
+// enclosingRoutes returns the routes that contain the given route's path, longest path first. It searches the other
+// jobs that have access rules, including stopped jobs and shadowed routes.
+func (s *Site) enclosingRoutes(w *world.World, route *Route) []api.DomainRoute {
 	var enclosing []api.DomainRoute
-	for _, job := range s.guarding {
-		if d, ok := api.MatchDomain(w.Index.Jobs[job].Spec.Domains, s.Name, r.Domain.Path); ok && job != r.Job {
-			enclosing = append(enclosing, api.DomainRoute{Job: job, Domain: d})
+	for _, name := range s.guardingJobs {
+		if name == route.Job {
+			continue
+		}
+		job := w.Index.Jobs[name]
+		if domain, ok := api.MatchDomain(job.Spec.Domains, s.Name, route.Domain.Path); ok {
+			enclosing = append(enclosing, api.DomainRoute{Job: name, Domain: domain})
 		}
 	}
 
-	slices.SortStableFunc(enclosing, func(a, b api.DomainRoute) int { return cmp.Compare(len(b.Domain.Path), len(a.Domain.Path)) })
-	for _, other := range enclosing {
-		// Apply the route's own rules last, so that they override the inherited ones.
-		merged := r.Domain.WithGuards(other.Domain).WithGuards(r.Domain)
-		if merged != r.Domain {
-			r.Domain = merged
-			r.GuardedBy = cmp.Or(r.GuardedBy, other.Job)
-		}
-	}
+	slices.SortStableFunc(enclosing, func(a, b api.DomainRoute) int {
+		return cmp.Compare(len(b.Domain.Path), len(a.Domain.Path))
+	})
+	return enclosing
 }
 
 // An Exposure holds the facts needed to warn about unintended ways for clients to reach a site.
 type Exposure struct {
-	w      *world.World
-	public string // the name of a member with a public address, or ""
-	old    string // the name of a member whose release does not support access rules, or ""
+	w            *world.World
+	publicNode   string // the name of a member with a public address, or ""
+	outdatedNode string // the name of a member whose release does not support access rules, or ""
 
 	guarded map[string][]backendRoute // by job
 }
 
-// ExposureOf gathers the cluster-wide facts for [Exposure.Warnings]: the routes with access rules, a member with a public address, and a
-// member too old to support access rules. If several members qualify, it picks the first by name.
+// ExposureOf gathers the cluster-wide facts for [Exposure.Warnings].
 func ExposureOf(w *world.World) Exposure {
-	e := Exposure{w: w, guarded: guardedRoutes(w)}
 	private := api.Domain{Allow: api.AllowPrivate}.AllowedNetworks()
-	for id, n := range w.Nodes {
-		if !n.IsMember() {
+	isPublic := func(node *world.Node) bool { return hasPublicAddress(node, private) }
+	return Exposure{
+		w:            w,
+		guarded:      guardedRoutes(w),
+		publicNode:   firstMemberName(w, isPublic),
+		outdatedNode: firstMemberName(w, IgnoresGuards),
+	}
+}
+
+// firstMemberName returns the alphabetically first name among the members that match, or "".
+func firstMemberName(w *world.World, matches func(*world.Node) bool) string {
+	first := ""
+	for id, node := range w.Nodes {
+		if !node.IsMember() || !matches(node) {
 			continue
 		}
 
 		name := cmp.Or(w.NameOf(id), id.Short())
-		address, _ := netip.ParseAddrPort(n.GossipAddress()) // it is zero after an error
-		ip := address.Addr().Unmap()
-		if ip.IsGlobalUnicast() && !slices.ContainsFunc(private, func(p netip.Prefix) bool { return p.Contains(ip) }) {
-			e.public = min(cmp.Or(e.public, name), name)
-		}
-		if IgnoresGuards(n) {
-			e.old = min(cmp.Or(e.old, name), name)
+		if first == "" || name < first {
+			first = name
 		}
 	}
-	return e
+	return first
+}
+
+// hasPublicAddress reports whether the node's gossip address is a global address outside the private networks.
+func hasPublicAddress(node *world.Node, private []netip.Prefix) bool {
+	address, err := netip.ParseAddrPort(node.GossipAddress())
+	if err != nil {
+		return false
+	}
+
+	ip := address.Addr().Unmap()
+	for _, network := range private {
+		if network.Contains(ip) {
+			return false
+		}
+	}
+	return ip.IsGlobalUnicast()
 }
 
 // IgnoresGuards reports whether the node is known to run a release that does not support access rules.
@@ -85,38 +122,59 @@ func IgnoresGuards(n *world.Node) bool { return n.ReadsFormat != 0 && !n.CanRead
 
 // Warnings lists the ways in which clients may reach the site despite its access rules or its private name. It also points out rules that a
 // route inherits from another job.
-func (e Exposure) Warnings(s Site) (all []string) {
-	warn := func(r *reason.Reason) {
-		if r != nil && !slices.Contains(all, r.String()) {
-			all = append(all, r.String())
-		}
-	}
-
-	for _, r := range s.Routes {
-		d := r.Domain
-		if !r.Runs || d.Redirects() {
+func (e Exposure) Warnings(site Site) []string {
+	var warnings []string
+	for _, route := range site.Routes {
+		if !route.Runs || route.Domain.Redirects() {
 			continue
 		}
-
-		warn(e.bypass(s, r))
-		if !d.Guarded() {
-			if e.public != "" && d.Allow != api.AllowAll && isPrivateName(d.Name) {
-				warn(reason.New(reason.PrivateNameOpen, d.Name+d.Path, e.public))
+		for _, warning := range e.routeWarnings(site, route) {
+			if text := warning.String(); !slices.Contains(warnings, text) {
+				warnings = append(warnings, text)
 			}
-			continue
-		}
-
-		if r.GuardedBy != "" {
-			warn(reason.New(reason.GuardInherited, d.Name+d.Path, r.Job, r.GuardedBy))
-		}
-		if e.old != "" {
-			warn(reason.New(reason.GuardUnsupported, e.old, d.Name))
-		}
-		if d.ReachesTasks() {
-			warn(openPort(&e.w.Index.Jobs[r.Job].Spec, d.Name))
 		}
 	}
-	return all
+	return warnings
+}
+
+// routeWarnings returns the warnings for one route of the site.
+func (e Exposure) routeWarnings(site Site, route Route) []*reason.Reason {
+	var warnings []*reason.Reason
+	if warning := e.bypass(site, route); warning != nil {
+		warnings = append(warnings, warning)
+	}
+
+	domain := route.Domain
+	if domain.Guarded() {
+		return append(warnings, e.guardWarnings(route)...)
+	}
+
+	isMeantPrivate := domain.Allow != api.AllowAll && isPrivateName(domain.Name)
+	if isMeantPrivate && e.publicNode != "" {
+		warnings = append(warnings, reason.New(reason.PrivateNameOpen, domain.Name+domain.Path, e.publicNode))
+	}
+	return warnings
+}
+
+// guardWarnings returns the warnings for a route that has access rules: the rules are inherited, a node does not
+// support them, or the tasks can be reached directly.
+func (e Exposure) guardWarnings(route Route) []*reason.Reason {
+	domain := route.Domain
+
+	var warnings []*reason.Reason
+	if route.GuardedBy != "" {
+		warnings = append(warnings, reason.New(reason.GuardInherited, domain.Name+domain.Path, route.Job, route.GuardedBy))
+	}
+	if e.outdatedNode != "" {
+		warnings = append(warnings, reason.New(reason.GuardUnsupported, e.outdatedNode, domain.Name))
+	}
+	if domain.ReachesTasks() {
+		job := e.w.Index.Jobs[route.Job]
+		if warning := openPort(&job.Spec, domain.Name); warning != nil {
+			warnings = append(warnings, warning)
+		}
+	}
+	return warnings
 }
 
 // isPrivateName reports whether name cannot be in the public DNS.
@@ -126,20 +184,21 @@ func isPrivateName(name string) bool {
 
 // openPort returns a warning if other hosts can bypass the named domain's access rules by connecting to the job's tasks directly, through a
 // published TCP port or the host network. Otherwise it returns nil.
-func openPort(spec *api.Job, name string) *reason.Reason {
-	var open reason.List
-	for _, p := range spec.Ports {
-		ip, _ := netip.ParseAddr(p.HostIP) // zero if the port is bound to all addresses
-		if record.IsTCP(p) && !ip.IsLoopback() {
-			open = append(open, strconv.Itoa(p.Published))
+func openPort(spec *api.Job, domainName string) *reason.Reason {
+	var openPorts reason.List
+	for _, port := range spec.Ports {
+		ip, _ := netip.ParseAddr(port.HostIP) // zero if the port is bound to all addresses
+		if record.IsTCP(port) && !ip.IsLoopback() {
+			openPorts = append(openPorts, strconv.Itoa(port.Published))
 		}
 	}
+	if len(openPorts) > 0 {
+		return reason.New(reason.GuardBypassedByPort, spec.Name, openPorts, domainName)
+	}
 
-	switch {
-	case len(open) > 0:
-		return reason.New(reason.GuardBypassedByPort, spec.Name, open, name)
-	case spec.Driver == "process" || slices.Contains(spec.HostNamespaces, "network"):
-		return reason.New(reason.GuardBypassedByHostNetwork, spec.Name, name)
+	usesHostNetwork := spec.Driver == "process" || slices.Contains(spec.HostNamespaces, "network")
+	if usesHostNetwork {
+		return reason.New(reason.GuardBypassedByHostNetwork, spec.Name, domainName)
 	}
 	return nil
 }
@@ -156,32 +215,52 @@ func whyNoLogin(r Route, services map[string]api.NamedService) *reason.Reason {
 
 // WhyLoginFails returns a reason if the route's login service has been running for a while but none of its tasks listens on the
 // forward-auth port. It returns nil for a service without running tasks, which has its own alerts.
-func WhyLoginFails(w *world.World, r Route) (why *reason.Reason) {
-	login := w.Index.Jobs[r.AuthJob]
-	if !r.Runs || login == nil || login.Spec.NetworkOf() != "" {
+func WhyLoginFails(w *world.World, route Route) *reason.Reason {
+	login := w.Index.Jobs[route.AuthJob]
+	if !route.Runs || login == nil {
+		return nil
+	}
+	if isSidecar := login.Spec.NetworkOf() != ""; isSidecar {
 		return nil
 	}
 
-	_, port, _ := r.Domain.AuthService()
-	for _, a := range w.Index.Slots[r.AuthJob] {
-		switch {
-		case a.Earlier != nil, a.State == api.Running && slices.Contains(record.ParsePorts(a.Listens), port):
-			// This task listens on the port, or its previous instance may still be serving.
+	_, port, _ := route.Domain.AuthService()
+	tasks := w.Index.Slots[route.AuthJob]
+	for _, task := range tasks {
+		if mayServePort(task, port) {
 			return nil
-		case a.Good() && w.Now.Sub(a.StartedAt) >= record.ListenWait:
-			why = reason.New(reason.LockedByAuthPort, r.Domain.Name+r.Domain.Path, r.AuthJob, port)
 		}
 	}
-	return why
+
+	for _, task := range tasks {
+		if task.Good() && w.Now.Sub(task.StartedAt) >= record.ListenWait {
+			return reason.New(reason.LockedByAuthPort, route.Domain.Name+route.Domain.Path, route.AuthJob, port)
+		}
+	}
+	return nil
+}
+
+// mayServePort reports whether the task listens on the port, or has a previous instance that may still be serving.
+func mayServePort(task *record.Assignment, port int) bool {
+	if task.Earlier != nil {
+		return true
+	}
+	return task.State == api.Running && listensOn(task, port)
+}
+
+// listensOn reports whether the task's record lists the port as open.
+func listensOn(task *record.Assignment, port int) bool {
+	return slices.Contains(record.ParsePorts(task.Listens), port)
 }
 
 // ClosedPaths returns the site's paths that are closed to all clients, because the service that should protect them has no route for them.
-func (s Site) ClosedPaths(w *world.World) (closed []api.DomainRoute) {
-	for _, r := range s.Routes {
-		for _, d := range w.Index.Jobs[r.Job].Spec.GuardedPaths() {
-			hasRoute := slices.ContainsFunc(s.Routes, func(o Route) bool { return o.Domain.Path == d.Path })
-			if d.Name == s.Name && !hasRoute {
-				closed = append(closed, api.DomainRoute{Job: r.Job, Domain: d})
+func (s Site) ClosedPaths(w *world.World) []api.DomainRoute {
+	var closed []api.DomainRoute
+	for _, route := range s.Routes {
+		job := w.Index.Jobs[route.Job]
+		for _, guarded := range job.Spec.GuardedPaths() {
+			if guarded.Name == s.Name && s.routeAt(guarded.Path) == nil {
+				closed = append(closed, api.DomainRoute{Job: route.Job, Domain: guarded})
 			}
 		}
 	}

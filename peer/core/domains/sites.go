@@ -45,7 +45,7 @@ type Site struct {
 	// Notes explain why the settings of other jobs for this name were not applied.
 	Notes []*reason.Reason
 
-	guarding []string // the jobs of the project that have a guard at this name
+	guardingJobs []string // the jobs of the project that have a guard at this name
 }
 
 // A Route maps one path of a site to a job.
@@ -60,97 +60,142 @@ type Route struct {
 
 // Sites builds the cluster's sites from the domains of all jobs, and returns them sorted by name.
 func Sites(w *world.World) []Site {
+	byName := buildSites(jobsWithDomains(w))
+
+	sites := make([]Site, 0, len(byName))
+	for _, name := range slices.Sorted(maps.Keys(byName)) {
+		site := byName[name]
+		slices.SortFunc(site.Routes, func(a, b Route) int { return cmp.Compare(a.Domain.Path, b.Domain.Path) })
+		site.resolveGuards(w)
+		sites = append(sites, *site)
+	}
+	return sites
+}
+
+// jobsWithDomains returns the existing jobs that have a domain, oldest first.
+func jobsWithDomains(w *world.World) []*record.Job {
 	var jobs []*record.Job
-	for _, j := range w.Index.Jobs {
-		if len(j.Spec.Domains) > 0 && !j.Removed {
-			jobs = append(jobs, j)
+	for _, job := range w.Index.Jobs {
+		if len(job.Spec.Domains) > 0 && !job.Removed {
+			jobs = append(jobs, job)
 		}
 	}
 	slices.SortFunc(jobs, record.CompareAges)
+	return jobs
+}
 
-	// The oldest job that uses a name determines which project owns it.
-	owners := map[string]*record.Job{}
-	for _, j := range jobs {
-		for _, d := range j.Spec.Domains {
-			owners[d.Name] = cmp.Or(owners[d.Name], j)
-		}
+// buildSites returns a site for each domain name of the jobs, which must be sorted oldest first.
+func buildSites(jobs []*record.Job) map[string]*Site {
+	owners := ownersOfNames(jobs)
+	sites := make(map[string]*Site, len(owners))
+	for name, owner := range owners {
+		sites[name] = &Site{Name: name, Project: owner.Spec.Project()}
 	}
 
-	// The first job added gets a contested path, so add running jobs before stopped ones, and older jobs first.
-	sites := map[string]*Site{}
-	for _, running := range []bool{true, false} {
-		for _, j := range jobs {
-			for _, d := range j.Spec.Domains {
-				if j.Serves(d) != running {
-					continue
-				}
-				if sites[d.Name] == nil {
-					sites[d.Name] = &Site{Name: d.Name, Project: owners[d.Name].Spec.Project()}
-				}
-				sites[d.Name].add(j, d, owners[d.Name])
+	// The first job added gets a contested path, so add running jobs before stopped ones.
+	for _, job := range jobs {
+		for _, domain := range job.Spec.Domains {
+			if job.Serves(domain) {
+				sites[domain.Name].add(job, domain, owners[domain.Name])
 			}
 		}
 	}
-
-	out := make([]Site, 0, len(sites))
-	for _, name := range slices.Sorted(maps.Keys(sites)) {
-		slices.SortFunc(sites[name].Routes, func(a, b Route) int { return cmp.Compare(a.Domain.Path, b.Domain.Path) })
-		sites[name].settleGuards(w)
-		out = append(out, *sites[name])
-	}
-	return out
-}
-
-// add adds a route to the site for one of the job's domains. The route is rejected if the job belongs to a different project or an earlier
-// job already has the path. Conflicts of running jobs are recorded in the site's notes. The owner is the oldest job that uses the site's
-// name.
-func (s *Site) add(j *record.Job, domain api.Domain, owner *record.Job) {
-	noteConflict := func(r *reason.Reason) {
-		if j.Serves(domain) {
-			s.Notes = append(s.Notes, r)
+	for _, job := range jobs {
+		for _, domain := range job.Spec.Domains {
+			if !job.Serves(domain) {
+				sites[domain.Name].add(job, domain, owners[domain.Name])
+			}
 		}
 	}
+	return sites
+}
 
-	if cmp.Or(j.Spec.Project(), api.DefaultProject) != cmp.Or(s.Project, api.DefaultProject) {
-		noteConflict(reason.New(reason.RouteForeign, j.Spec.Name, owner.Spec.Name))
+// ownersOfNames maps each domain name to the first of the jobs that uses it. That job's project owns the name.
+func ownersOfNames(jobs []*record.Job) map[string]*record.Job {
+	owners := map[string]*record.Job{}
+	for _, job := range jobs {
+		for _, domain := range job.Spec.Domains {
+			if owners[domain.Name] == nil {
+				owners[domain.Name] = job
+			}
+		}
+	}
+	return owners
+}
+
+// add adds a route for one of the job's domains, unless the job belongs to another project or the path is taken. The
+// owner is the oldest job that uses the site's name.
+func (s *Site) add(job *record.Job, domain api.Domain, owner *record.Job) {
+	name := job.Spec.Name
+	route := Route{DomainRoute: api.DomainRoute{Job: name, Domain: domain}, Runs: job.Serves(domain)}
+	if !sameProject(job.Spec.Project(), s.Project) {
+		s.noteConflict(route, reason.New(reason.RouteForeign, name, owner.Spec.Name))
 		return
 	}
 
 	// Record the job's access rules first, because they apply even if another job has the path.
-	if domain.Guarded() && !slices.Contains(s.guarding, j.Spec.Name) {
-		s.guarding = append(s.guarding, j.Spec.Name)
+	if domain.Guarded() && !slices.Contains(s.guardingJobs, name) {
+		s.guardingJobs = append(s.guardingJobs, name)
 	}
-	if at := slices.IndexFunc(s.Routes, func(r Route) bool { return r.Domain.Path == domain.Path }); at >= 0 {
-		noteConflict(reason.New(reason.RouteShadowed, j.Spec.Name, domain.Name+domain.Path, s.Routes[at].Job))
+	if existing := s.routeAt(domain.Path); existing != nil {
+		s.noteConflict(route, reason.New(reason.RouteShadowed, name, domain.Name+domain.Path, existing.Job))
 		return
 	}
 
-	// The first route determines the TLS settings of the whole site.
-	if len(s.Routes) == 0 {
-		s.Source = domain.Source()
-		s.Secret = domain.Cert
-		s.Runs = j.Serves(domain)
-	} else if s.Source != domain.Source() || s.Secret != domain.Cert {
-		noteConflict(reason.New(reason.RouteOtherTLS, j.Spec.Name, s.Routes[0].Job))
+	s.appendRoute(route)
+	if job.UpdatedAt.After(s.Since) {
+		s.Since = job.UpdatedAt
 	}
-
-	if j.UpdatedAt.After(s.Since) {
-		s.Since = j.UpdatedAt
-	}
-	s.Routes = append(s.Routes, Route{DomainRoute: api.DomainRoute{Job: j.Spec.Name, Domain: domain}, Runs: j.Serves(domain)})
 }
 
-// Ports returns the ports that every node must open for the sites, each mapped to one of the jobs that need it.
+// appendRoute appends a route to the site. The first route determines the TLS settings of the whole site.
+func (s *Site) appendRoute(route Route) {
+	if len(s.Routes) == 0 {
+		s.Source = route.Domain.Source()
+		s.Secret = route.Domain.Cert
+		s.Runs = route.Runs
+	} else if s.Source != route.Domain.Source() || s.Secret != route.Domain.Cert {
+		s.noteConflict(route, reason.New(reason.RouteOtherTLS, route.Job, s.Routes[0].Job))
+	}
+	s.Routes = append(s.Routes, route)
+}
+
+// noteConflict records why a route's settings were not applied. Conflicts of stopped jobs are ignored.
+func (s *Site) noteConflict(route Route, why *reason.Reason) {
+	if route.Runs {
+		s.Notes = append(s.Notes, why)
+	}
+}
+
+// routeAt returns the site's route with exactly the given path, or nil.
+func (s *Site) routeAt(path string) *Route {
+	for i := range s.Routes {
+		if s.Routes[i].Domain.Path == path {
+			return &s.Routes[i]
+		}
+	}
+	return nil
+}
+
+// sameProject reports whether two names refer to the same project. An empty name means the default project.
+func sameProject(a, b string) bool {
+	return cmp.Or(a, api.DefaultProject) == cmp.Or(b, api.DefaultProject)
+}
+
+// Ports returns the ports that every node must open for the sites, each mapped to the first job that needs it.
 func Ports(sites []Site) map[int]string {
 	ports := map[int]string{}
-	for _, s := range sites {
-		for _, r := range s.Routes {
-			if !r.Runs {
+	for _, site := range sites {
+		usesTLS := site.Source != api.SourceNone
+		for _, route := range site.Routes {
+			if !route.Runs {
 				continue
 			}
-			ports[api.HTTPPort] = cmp.Or(ports[api.HTTPPort], r.Job)
-			if s.Source != api.SourceNone {
-				ports[api.HTTPSPort] = cmp.Or(ports[api.HTTPSPort], r.Job)
+			if ports[api.HTTPPort] == "" {
+				ports[api.HTTPPort] = route.Job
+			}
+			if usesTLS && ports[api.HTTPSPort] == "" {
+				ports[api.HTTPSPort] = route.Job
 			}
 		}
 	}
@@ -165,16 +210,21 @@ func Target(d api.Domain, t api.ServiceTask) int {
 	return record.DomainTarget(d, 0, t.Ports)
 }
 
-// InheritedPort returns the port that the job's tasks inherited from their predecessors for domains that specify no port. It returns 0 if
-// no task listens on an inherited port. The result applies to all of the job's tasks, including tasks on nodes whose release does not
-// record the port.
-func InheritedPort(w *world.World, j *record.Job) int {
-	if !record.HasPortlessDomain(&j.Spec) {
+// InheritedPort returns the port that the job's tasks inherited from their predecessors, for domains that specify no
+// port. It returns 0 if no task listens on an inherited port.
+func InheritedPort(w *world.World, job *record.Job) int {
+	if !record.HasPortlessDomain(&job.Spec) {
 		return 0
 	}
-	for i := range w.Wanted(j) {
-		if a := w.Slots(j.Slot(i)); a != nil && a.DomainPort != 0 && slices.Contains(record.ParsePorts(a.Listens), a.DomainPort) {
-			return a.DomainPort
+
+	// One task decides for all, including tasks on nodes whose release does not record the port.
+	for slot := range w.Wanted(job) {
+		task := w.Slots(job.Slot(slot))
+		if task == nil || task.DomainPort == 0 {
+			continue
+		}
+		if listensOn(task, task.DomainPort) {
+			return task.DomainPort
 		}
 	}
 	return 0
@@ -192,31 +242,60 @@ func portlessTargets(w *world.World, j *record.Job, d api.Domain) []api.Domain {
 	return []api.Domain{{Port: api.HTTPPort}, {Port: InheritedPort(w, j)}, d}
 }
 
-// Targets returns the candidate task ports for a route, expressed as domains in order of preference. For each task, the first candidate
-// with a nonzero [Target] is used. During an update that changes the port, the previous version's domain is included, because the old tasks
-// still listen on the old port.
-func Targets(w *world.World, r Route) []api.Domain {
-	out := []api.Domain{r.Domain}
-	j := w.Index.Jobs[r.Job]
-	if r.Domain.Port == 0 {
-		out = portlessTargets(w, j, r.Domain)
+// Targets returns the candidate task ports for a route, expressed as domains in order of preference. For each task, the
+// first candidate with a nonzero [Target] is used.
+func Targets(w *world.World, route Route) []api.Domain {
+	job := w.Index.Jobs[route.Job]
+	targets := []api.Domain{route.Domain}
+	if route.Domain.Port == 0 {
+		targets = portlessTargets(w, job, route.Domain)
 	}
 
-	if j.Previous == nil || j.Previous.Template == j.Hash {
-		return out
+	// During an update that changes the port, the old tasks still listen on the old port.
+	previous, found := previousDomain(job, route.Domain)
+	portChanged := found && previous.Port != route.Domain.Port
+	if portChanged && hasOutdatedTask(w, job) {
+		targets = append(targets, previous)
 	}
+	return targets
+}
 
-	// Check whether the previous version served the same name and path on a different port.
-	at := slices.IndexFunc(j.Previous.Domains, func(d api.Domain) bool { return d.Name == r.Domain.Name && d.Path == r.Domain.Path })
-	if at < 0 || j.Previous.Domains[at].Port == r.Domain.Port {
-		return out
+// previousDomain returns the domain with the same name and path in the job's previous version. It returns false if
+// there is none, or if that version has the same task template.
+func previousDomain(job *record.Job, domain api.Domain) (api.Domain, bool) {
+	if job.Previous == nil || job.Previous.Template == job.Hash {
+		return api.Domain{}, false
 	}
-
-	// The old port is needed only while a task of an older version remains.
-	for i := range w.Wanted(j) {
-		if a := w.Slots(j.Slot(i)); a != nil && (a.Hash != j.Hash || a.Earlier != nil && a.Earlier.Hash != j.Hash) {
-			return append(out, j.Previous.Domains[at])
+	for _, previous := range job.Previous.Domains {
+		if previous.Name == domain.Name && previous.Path == domain.Path {
+			return previous, true
 		}
 	}
-	return out
+	return api.Domain{}, false
+}
+
+// hasOutdatedTask reports whether some slot of the job still has an instance of an older version.
+func hasOutdatedTask(w *world.World, job *record.Job) bool {
+	for slot := range w.Wanted(job) {
+		task := w.Slots(job.Slot(slot))
+		if task == nil {
+			continue
+		}
+		if task.Hash != job.Hash {
+			return true
+		}
+		if task.Earlier != nil && task.Earlier.Hash != job.Hash {
+			return true
+		}
+	}
+	return false
+}
+
+// Find looks up a site by name. The sites must be sorted by name.
+func Find(sites []Site, name string) (Site, bool) {
+	at, found := slices.BinarySearchFunc(sites, name, func(s Site, name string) int { return cmp.Compare(s.Name, name) })
+	if !found {
+		return Site{}, false
+	}
+	return sites[at], true
 }

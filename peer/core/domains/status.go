@@ -35,161 +35,236 @@ func (o UserCertificate) WhyInvalid(now time.Time) string {
 	return ""
 }
 
-// Status returns the API representation of the site. Its reason covers certificate problems, but not routing problems. The argument
-// describes the user-provided certificate, and is used only if the site's certificate comes from a secret.
-func (n CertState) Status(own UserCertificate) api.DomainStatus {
-	s := api.DomainStatus{Name: n.Name, Project: n.Project, Source: n.Source, State: api.DomainReady}
-	for _, r := range n.Routes {
-		s.Routes = append(s.Routes, r.DomainRoute)
+// Status returns the API representation of the site. Its reason covers certificate problems, but not routing problems.
+// userCert is used only if the site's certificate comes from a secret.
+func (n CertState) Status(userCert UserCertificate) api.DomainStatus {
+	status := api.DomainStatus{Name: n.Name, Project: n.Project, Source: n.Source, State: api.DomainReady}
+	for _, route := range n.Routes {
+		status.Routes = append(status.Routes, route.DomainRoute)
 	}
 
 	switch n.Source {
 	case api.SourceAuthority:
-		n.describeOrdered(&s)
+		n.describeOrdered(&status)
 	case api.SourceSecret:
-		n.describeUserCertificate(&s, own)
+		n.describeUserCertificate(&status, userCert)
 	}
+	n.describeStaging(&status)
 
-	n.describeStaging(&s)
+	// A site whose jobs are all stopped shows its certificate, but no order or problem.
 	if !n.Runs {
-		s.State = api.DomainIdle
-		s.Order = ""
-		s.OrderAt = nil
-		s.Reason = reason.New(reason.DomainStopped).String()
+		status.State = api.DomainIdle
+		status.Order = ""
+		status.OrderAt = nil
+		status.Reason = reason.New(reason.DomainStopped).String()
 	}
-	return s
+	return status
 }
 
-// describeStaging adds a warning to the status if the current certificate, or the next one to be ordered, is a test certificate from a
-// staging authority.
-func (n CertState) describeStaging(s *api.DomainStatus) {
-	switch {
-	case hasStaging(*s):
-		s.Reason = reason.Join(reason.New(reason.StagingCertificate).String(), s.Reason)
-	case n.Source == api.SourceAuthority && IsStaging(Authority(n.World)):
-		s.Reason = reason.Join(reason.New(reason.StagingAuthority).String(), s.Reason)
-	default:
+// describeStaging adds the warning about test certificates to the status, if there is one.
+func (n CertState) describeStaging(status *api.DomainStatus) {
+	warning := n.stagingWarning(*status)
+	if warning == nil {
 		return
 	}
-	if s.State == api.DomainReady || s.State == api.DomainExpiring {
-		s.State = api.DomainStaging
+
+	status.Reason = reason.Join(warning.String(), status.Reason)
+	if status.State == api.DomainReady || status.State == api.DomainExpiring {
+		status.State = api.DomainStaging
 	}
+}
+
+// stagingWarning returns a warning if the current or the next certificate comes from a staging authority, or nil.
+func (n CertState) stagingWarning(status api.DomainStatus) *reason.Reason {
+	if hasStaging(status) {
+		return reason.New(reason.StagingCertificate)
+	}
+	if n.Source == api.SourceAuthority && IsStaging(Authority(n.World)) {
+		return reason.New(reason.StagingAuthority)
+	}
+	return nil
 }
 
 // describeUserCertificate fills in the status of a site with a user-provided certificate, and flags a certificate that is unusable, expired
 // or about to expire.
-func (n CertState) describeUserCertificate(s *api.DomainStatus, own UserCertificate) {
-	s.Issuer, s.ExpiresAt = own.Issuer, record.TimeOrNil(own.NotAfter)
-	left := own.NotAfter.Sub(n.World.Now)
+func (n CertState) describeUserCertificate(status *api.DomainStatus, cert UserCertificate) {
+	status.Issuer = cert.Issuer
+	status.ExpiresAt = record.TimeOrNil(cert.NotAfter)
+
+	lifetime := cert.NotAfter.Sub(cert.NotBefore)
+	warningPeriod := min(userCertificateWarning, lifetime/6)
+	remaining := cert.NotAfter.Sub(n.World.Now)
 	switch {
-	case own.Fault != "":
-		s.State, s.Reason = api.DomainUncertified, reason.New(reason.UserCertUnusable, n.Secret, own.Fault).String()
-	case left <= 0:
-		s.State, s.Reason = api.DomainUncertified, reason.New(reason.UserCertExpired, n.Secret, timestamp(own.NotAfter)).String()
-	case left < min(userCertificateWarning, own.NotAfter.Sub(own.NotBefore)/6):
-		s.State, s.Reason = api.DomainExpiring, reason.New(reason.UserCertExpires, n.Secret, timestamp(own.NotAfter)).String()
+	case cert.Fault != "":
+		status.State = api.DomainUncertified
+		status.Reason = reason.New(reason.UserCertUnusable, n.Secret, cert.Fault).String()
+	case remaining <= 0:
+		status.State = api.DomainUncertified
+		status.Reason = reason.New(reason.UserCertExpired, n.Secret, timestamp(cert.NotAfter)).String()
+	case remaining < warningPeriod:
+		status.State = api.DomainExpiring
+		status.Reason = reason.New(reason.UserCertExpires, n.Secret, timestamp(cert.NotAfter)).String()
 	}
 }
 
-// describeOrdered fills in the certificate details, the order progress and the state of a site whose certificate is ordered from a
-// certificate authority.
-func (n CertState) describeOrdered(s *api.DomainStatus) {
-	c := n.Certificate()
-	o := n.Order()
-	now := n.World.Now
-	s.OrderAt = record.TimeOrNil(n.NextTry())
-	switch {
-	case n.IsDue() || o.By != "":
-		s.Order, s.OrderAt = api.OrderPending, nil
-	case o.Error != "":
-		s.Order = api.OrderFailed
+// describeOrdered fills in the status of a site whose certificate is ordered from a certificate authority.
+func (n CertState) describeOrdered(status *api.DomainStatus) {
+	if cert := n.Certificate(); cert != nil {
+		status.Issuer = cert.Issuer
+		status.ExpiresAt = record.TimeOrNil(cert.NotAfter)
+		status.Authority = cert.Authority
 	}
 
-	if c != nil {
-		s.Issuer, s.ExpiresAt = c.Issuer, record.TimeOrNil(c.NotAfter)
-		s.Authority = c.Authority
-	}
-
-	why := n.describeOrderState(o)
-	switch {
-	case !n.hasValid():
-		// A missing certificate is not a problem yet if the order is recent or user-requested, and has not failed.
-		s.State = api.DomainUncertified
-		if o.Error == "" && (now.Sub(n.Since).Abs() < OrderTimeout || o.Asked) {
-			s.State = api.DomainOrdering
-		}
-		s.Reason = why
-		if c != nil && !n.Unreadable {
-			s.Reason = reason.Join(reason.New(reason.CertificateExpired, timestamp(c.NotAfter)).String(), why)
-		}
-	case now.Before(n.dueAt()):
-		// The certificate is valid and not due for renewal.
-	case o.Error != "" && now.Sub(n.dueAt()) > c.Lifetime()/90, n.isUrgent() && now.Sub(n.Since).Abs() >= OrderTimeout:
-		// Renewal is failing and overdue by 1/90 of the lifetime (one day of 90), or the certificate is close to expiry.
-		s.State, s.Reason = api.DomainExpiring, reason.Join(why, reason.New(reason.CertificateExpires, timestamp(c.NotAfter)).String())
-	case o.Error != "" || o.By != "" || o.Asked:
-		s.Reason = why
+	order := n.Order()
+	n.describeNextAttempt(status, order)
+	if n.hasValidCert() {
+		n.describeRenewal(status, order)
+	} else {
+		n.describeMissingCert(status, order)
 	}
 }
 
-// describeOrderState describes the state of a certificate order: not started, in progress, or failed. For a failed order, a fault that the
-// user can fix is listed before the authority's error.
-func (n CertState) describeOrderState(o record.Order) string {
-	switch {
-	case o.Error == "" && o.By == "":
-		return reason.New(reason.NotOrderedYet).String()
-	case o.Error == "":
-		return reason.New(reason.OrderUnderWay, n.World.NameOf(o.By)).String()
+// describeNextAttempt marks the order as pending, or else fills in when the next attempt is due.
+func (n CertState) describeNextAttempt(status *api.DomainStatus, order record.Order) {
+	if n.IsDue() || isInProgress(order) {
+		status.Order = api.OrderPending
+		return
 	}
 
-	why := reason.Join(o.Fault, reason.New(reason.OrderFailed, o.Error).String())
-	if o.Hold.After(n.World.Now) {
-		return reason.Join(reason.New(reason.OrderLimited, timestamp(o.Hold)).String(), why)
+	status.OrderAt = record.TimeOrNil(n.NextTry())
+	if hasFailed(order) {
+		status.Order = api.OrderFailed
 	}
-	return why
+}
+
+// describeMissingCert fills in the state and the reason for a site that has no valid certificate.
+func (n CertState) describeMissingCert(status *api.DomainStatus, order record.Order) {
+	// A missing certificate is not a problem yet if the order is recent or user-requested, and has not failed.
+	isExpected := n.changedRecently() || order.Asked
+	if isExpected && !hasFailed(order) {
+		status.State = api.DomainOrdering
+	} else {
+		status.State = api.DomainUncertified
+	}
+
+	status.Reason = n.describeOrderState(order)
+
+	// A certificate that is readable but not valid has expired.
+	cert := n.Certificate()
+	if cert != nil && !n.Unreadable {
+		expired := reason.New(reason.CertificateExpired, timestamp(cert.NotAfter))
+		status.Reason = reason.Join(expired.String(), status.Reason)
+	}
+}
+
+// describeRenewal adds the progress of a due renewal to the status of a site that has a valid certificate.
+func (n CertState) describeRenewal(status *api.DomainStatus, order record.Order) {
+	if n.World.Now.Before(n.dueAt()) {
+		return
+	}
+
+	progress := n.describeOrderState(order)
+	if n.isRenewalLate(order) {
+		expires := reason.New(reason.CertificateExpires, timestamp(n.Certificate().NotAfter))
+		status.State = api.DomainExpiring
+		status.Reason = reason.Join(progress, expires.String())
+		return
+	}
+	if hasFailed(order) || isInProgress(order) || order.Asked {
+		status.Reason = progress
+	}
+}
+
+// isRenewalLate reports whether a due renewal has been failing for too long, or the certificate is close to expiry.
+func (n CertState) isRenewalLate(order record.Order) bool {
+	grace := n.Certificate().Lifetime() / 90 // one day for a certificate of 90 days
+	overdue := n.World.Now.Sub(n.dueAt())
+	if hasFailed(order) && overdue > grace {
+		return true
+	}
+	return n.expiresSoon() && !n.changedRecently()
+}
+
+// changedRecently reports whether a job of the site changed so recently that an order may not have finished yet.
+func (n CertState) changedRecently() bool { return n.World.Now.Sub(n.Since).Abs() < OrderTimeout }
+
+// describeOrderState describes the state of a certificate order: failed, in progress, or not started.
+func (n CertState) describeOrderState(order record.Order) string {
+	if hasFailed(order) {
+		return n.describeFailure(order)
+	}
+	if isInProgress(order) {
+		return reason.New(reason.OrderUnderWay, n.World.NameOf(order.By)).String()
+	}
+	return reason.New(reason.NotOrderedYet).String()
+}
+
+// describeFailure explains why an order has failed. A fault that the user can fix precedes the authority's error.
+func (n CertState) describeFailure(order record.Order) string {
+	authorityError := reason.New(reason.OrderFailed, order.Error)
+	text := reason.Join(order.Fault, authorityError.String())
+	if order.Hold.After(n.World.Now) {
+		rateLimit := reason.New(reason.OrderLimited, timestamp(order.Hold))
+		return reason.Join(rateLimit.String(), text)
+	}
+	return text
 }
 
 // loops reports whether one of the site's domains causes a redirect loop, because its redirect target is routed back to the same domain.
-func (s Site) loops(d api.Domain) bool {
-	if d.RedirectPath == "" || d.Redirect != "" && d.Redirect != s.Name {
+func (s Site) loops(domain api.Domain) bool {
+	if domain.RedirectPath == "" {
+		return false
+	}
+	leavesSite := domain.Redirect != "" && domain.Redirect != s.Name
+	if leavesSite {
 		return false
 	}
 
-	var all []api.Domain
-	for _, r := range s.Routes {
-		all = append(all, r.Domain)
+	var siteDomains []api.Domain
+	for _, route := range s.Routes {
+		siteDomains = append(siteDomains, route.Domain)
 	}
-	next, _ := api.MatchDomain(all, s.Name, d.RedirectPath)
-	return next == d
+	target, _ := api.MatchDomain(siteDomains, s.Name, domain.RedirectPath)
+	return target == domain
 }
 
 // WhyUnserved lists the problems, other than certificate problems, that keep the site's requests from reaching their tasks. It returns ""
 // if there are none. The services map is keyed by job name.
-func WhyUnserved(s Site, services map[string]api.NamedService) string {
-	var all []string
-	for _, note := range s.Notes {
-		all = append(all, note.String())
+func WhyUnserved(site Site, services map[string]api.NamedService) string {
+	var problems []string
+	for _, note := range site.Notes {
+		problems = append(problems, note.String())
 	}
 
-	for _, r := range s.Routes {
-		service := services[r.Job]
-		if s.loops(r.Domain) {
-			all = append(all, reason.New(reason.RedirectLoops, s.Name+r.Domain.Path, s.Name+r.Domain.RedirectPath).String())
+	for _, route := range site.Routes {
+		if site.loops(route.Domain) {
+			why := reason.New(reason.RedirectLoops, site.Name+route.Domain.Path, site.Name+route.Domain.RedirectPath)
+			problems = append(problems, why.String())
 		}
-		if why := whyNoLogin(r, services); why != nil {
-			all = append(all, why.String())
+		if why := whyNoLogin(route, services); why != nil {
+			problems = append(problems, why.String())
 		}
-
-		switch {
-		case !s.Runs || !r.Domain.ReachesTasks():
-			// The route needs no task.
-		case slices.ContainsFunc(service.Tasks, func(t api.ServiceTask) bool { return Target(r.Domain, t) != 0 }):
-			// At least one task accepts the route's requests.
-		case len(service.Ports) > 0:
-			all = append(all, reason.New(reason.RouteNotListening, r.Job, r.Domain.Port, service.Ports).String())
-		default:
-			all = append(all, reason.New(reason.RouteUnready, r.Job, service.Reason).String())
+		if why := site.whyNoTask(route, services[route.Job]); why != nil {
+			problems = append(problems, why.String())
 		}
 	}
-	return reason.Join(slices.Compact(all)...)
+	return reason.Join(slices.Compact(problems)...)
+}
+
+// whyNoTask returns a reason if the route needs a task, but no task of the service accepts its requests.
+func (s Site) whyNoTask(route Route, service api.NamedService) *reason.Reason {
+	needsTask := s.Runs && route.Domain.ReachesTasks()
+	if !needsTask {
+		return nil
+	}
+	for _, task := range service.Tasks {
+		if port := Target(route.Domain, task); port != 0 {
+			return nil
+		}
+	}
+
+	if len(service.Ports) > 0 {
+		return reason.New(reason.RouteNotListening, route.Job, route.Domain.Port, service.Ports)
+	}
+	return reason.New(reason.RouteUnready, route.Job, service.Reason)
 }
