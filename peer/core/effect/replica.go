@@ -50,8 +50,16 @@ type ReplicaState struct {
 // Compare returns a positive number if the receiver is the better copy to promote, and a negative number if the argument is. The newer
 // snapshot wins. In a tie, a node with capacity for the tasks wins.
 func (a ReplicaState) Compare(b ReplicaState) int {
-	score := map[bool]int{true: 1}
-	return cmp.Or(cmp.Compare(a.SnapshotTime.UnixMilli(), b.SnapshotTime.UnixMilli()), score[a.Room]-score[b.Room])
+	if order := cmp.Compare(a.SnapshotTime.UnixMilli(), b.SnapshotTime.UnixMilli()); order != 0 {
+		return order
+	}
+	if a.Room && !b.Room {
+		return 1
+	}
+	if b.Room && !a.Room {
+		return -1
+	}
+	return 0
 }
 
 // AskReplicas asks other nodes for the state of their copies of the volumes.
