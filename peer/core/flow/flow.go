@@ -39,17 +39,24 @@ type stopped struct{}
 // New returns a flow for the given body, which does not start running until the first Resume.
 func New(body func(*Flow)) *Flow {
 	f := &Flow{}
-	f.next, f.stop = iter.Pull(func(yield func(effect.Effect) bool) {
-		// Stop unwinds the body with a panic. Recover from that panic only.
-		defer func() {
-			if r := recover(); r != nil && r != any(stopped{}) {
-				panic(r)
-			}
-		}()
+	coroutine := func(yield func(effect.Effect) bool) {
+		defer recoverFromStop()
 		f.yield = yield
 		body(f)
-	})
+	}
+	f.next, f.stop = iter.Pull(coroutine)
 	return f
+}
+
+// recoverFromStop ends the panic with which Stop unwinds a flow's body. Any other panic continues. It must be deferred.
+func recoverFromStop() {
+	value := recover()
+	if value == nil {
+		return
+	}
+	if _, isStop := value.(stopped); !isStop {
+		panic(value)
+	}
 }
 
 // Stop abandons the flow at its current step, for example at shutdown. The flow must not be resumed afterward.
@@ -66,7 +73,8 @@ func (f *Flow) Do(e effect.Effect) error {
 // Resume passes the result of the last effect to the flow, and runs the flow until it requests another effect. It returns that effect,
 // or nil if the flow has finished.
 func (f *Flow) Resume(err error, now time.Time) effect.Effect {
-	f.err, f.Now = err, now
+	f.err = err
+	f.Now = now
 	e, _ := f.next()
 	return e
 }
@@ -77,10 +85,13 @@ func (f *Flow) Progress(state api.TaskState, detail string, now time.Time) {
 	if !f.Deadline.IsZero() {
 		f.Deadline = now.Add(f.Timeout)
 	}
-	if f.OnProgress != nil && !now.Before(f.ProgressAt) {
-		f.Now, f.ProgressAt = now, now.Add(progressPause)
-		f.OnProgress(state, detail)
+	if f.OnProgress == nil || now.Before(f.ProgressAt) {
+		return
 	}
+
+	f.Now = now
+	f.ProgressAt = now.Add(progressPause)
+	f.OnProgress(state, detail)
 }
 
 // Store writes the records durably. The boolean result is true if another node has written one of the keys with a greater stamp, in
