@@ -10,23 +10,31 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
-// internalNetworks returns the networks that an active job marks as internal, each mapped to the first such job by name. Batch jobs are
-// ignored, because a finished step or one-off command keeps the settings of an earlier deploy.
+// internalNetworks returns the networks that an active job marks as internal, each mapped to the first such job by name.
 func internalNetworks(jobs map[string]*record.Job) map[string]string {
 	markedBy := map[string]string{}
-	for name, j := range jobs {
-		if !j.ShouldRun() || j.Lifecycle().Batch {
+	for name, job := range jobs {
+		// Ignore batch jobs, because a finished step or one-off command keeps the settings of an earlier deploy.
+		if !job.ShouldRun() || job.Lifecycle().Batch {
 			continue
 		}
-		for _, spec := range wantedSpecs(j) {
-			for _, network := range spec.InternalNetworks() {
-				if markedBy[network] == "" || name < markedBy[network] {
-					markedBy[network] = name
-				}
+
+		for _, network := range markedInternal(wantedSpecs(job)) {
+			if markedBy[network] == "" || name < markedBy[network] {
+				markedBy[network] = name
 			}
 		}
 	}
 	return markedBy
+}
+
+// markedInternal returns the networks that any of the specs marks as internal.
+func markedInternal(specs []*api.Job) []string {
+	var networks []string
+	for _, spec := range specs {
+		networks = append(networks, spec.InternalNetworks()...)
+	}
+	return networks
 }
 
 // Attachments returns the network attachment of each job, keyed by job name. Removed jobs are omitted.
@@ -41,39 +49,70 @@ func Attachments(jobs map[string]*record.Job) map[string]api.Attachment {
 	return all
 }
 
-// attachmentOf returns the networks that the job's tasks are attached to, and whether the tasks use the host network or have only internal
-// networks. The map of internal networks comes from [internalNetworks]. A network that the job itself marks as internal always counts as
-// internal, so that its tasks do not gain egress while they stop.
-func attachmentOf(jobs map[string]*record.Job, j *record.Job, internal map[string]string) api.Attachment {
-	specs := namespaceSpecs(jobs, j, nil)
-	a := api.Attachment{Host: len(specs) > 0}
-	var marked []string
-	for _, spec := range specs {
-		onHost := spec.Driver == "process" || slices.Contains(spec.HostNamespaces, "network")
-		a.Host = a.Host && onHost
-		a.Networks = append(a.Networks, spec.Networks()...)
-		marked = append(marked, spec.InternalNetworks()...)
+// attachmentOf returns the networks of the job's tasks, and whether the tasks use the host network or have only internal
+// networks. The map of internal networks comes from [internalNetworks].
+func attachmentOf(jobs map[string]*record.Job, job *record.Job, internal map[string]string) api.Attachment {
+	specs := namespaceSpecs(jobs, job, nil)
+	attachment := api.Attachment{Host: allUseHostNetwork(specs), Networks: networksOf(specs)}
+	if attachment.Host || len(attachment.Networks) == 0 {
+		return attachment
 	}
 
-	slices.Sort(a.Networks)
-	a.Networks = slices.Compact(a.Networks)
+	// The job's own marks always count, so that its tasks do not gain egress while they stop.
+	ownInternal := markedInternal(specs)
+	for _, network := range attachment.Networks {
+		isInternal := internal[network] != "" || slices.Contains(ownInternal, network)
+		if !isInternal {
+			return attachment
+		}
+	}
 
-	allowsEgress := func(network string) bool { return internal[network] == "" && !slices.Contains(marked, network) }
-	a.Internal = !a.Host && len(a.Networks) > 0 && !slices.ContainsFunc(a.Networks, allowsEgress)
-	return a
+	attachment.Internal = true
+	return attachment
 }
 
-// namespaceSpecs returns the job specs that define the network namespaces of the job's tasks. These are the job's own specs or, for a
-// sidecar, the specs of the job whose network it joins. The visited list stops the recursion if users have configured a cycle.
-func namespaceSpecs(jobs map[string]*record.Job, j *record.Job, visited []*record.Job) (specs []*api.Job) {
-	if j == nil || j.Removed || slices.Contains(visited, j) {
+// allUseHostNetwork reports whether there is at least one spec, and all specs use the host's network.
+func allUseHostNetwork(specs []*api.Job) bool {
+	for _, spec := range specs {
+		onHost := spec.Driver == "process" || slices.Contains(spec.HostNamespaces, "network")
+		if !onHost {
+			return false
+		}
+	}
+	return len(specs) > 0
+}
+
+// networksOf returns the networks of all specs, sorted and without duplicates.
+func networksOf(specs []*api.Job) []string {
+	var networks []string
+	for _, spec := range specs {
+		networks = append(networks, spec.Networks()...)
+	}
+	slices.Sort(networks)
+	return slices.Compact(networks)
+}
+
+// namespaceSpecs returns the job specs that define the network namespaces of the job's tasks.
+func namespaceSpecs(jobs map[string]*record.Job, job *record.Job, visited []*record.Job) []*api.Job {
+	if job == nil || job.Removed {
 		return nil
 	}
-	for _, spec := range wantedSpecs(j) {
+	if slices.Contains(visited, job) {
+		// Users have configured a cycle.
+		return nil
+	}
+
+	var specs []*api.Job
+	for _, spec := range wantedSpecs(job) {
 		if spec.NetworkMode == "" {
 			specs = append(specs, spec)
-		} else if owner := spec.NetworkOf(); owner != "" {
-			specs = append(specs, namespaceSpecs(jobs, jobs[owner], append(visited, j))...)
+			continue
+		}
+
+		// A sidecar uses the namespace of the job whose network it joins.
+		if owner := spec.NetworkOf(); owner != "" {
+			ownerSpecs := namespaceSpecs(jobs, jobs[owner], append(visited, job))
+			specs = append(specs, ownerSpecs...)
 		}
 	}
 	return specs
@@ -89,42 +128,56 @@ func wantedSpecs(j *record.Job) []*api.Job {
 
 // Networks lists the networks that any job refers to, including stopped jobs.
 func Networks(w *world.World) api.NetworkList {
-	list := api.NetworkList{Isolated: w.Index.Isolation.Isolated, Networks: []api.Network{}, Jobs: Attachments(w.Index.Jobs)}
-
-	jobsOn := map[string][]string{}
-	for _, job := range slices.Sorted(maps.Keys(list.Jobs)) {
-		for _, network := range list.Jobs[job].Networks {
-			jobsOn[network] = append(jobsOn[network], job)
+	attachments := Attachments(w.Index.Jobs)
+	jobsByNetwork := map[string][]string{}
+	for _, job := range slices.Sorted(maps.Keys(attachments)) {
+		for _, network := range attachments[job].Networks {
+			jobsByNetwork[network] = append(jobsByNetwork[network], job)
 		}
 	}
 
 	internal := internalNetworks(w.Index.Jobs)
-	for _, name := range slices.Sorted(maps.Keys(jobsOn)) {
-		list.Networks = append(list.Networks, api.Network{Name: name, Jobs: jobsOn[name], InternalBy: internal[name]})
+	networks := []api.Network{}
+	for _, name := range slices.Sorted(maps.Keys(jobsByNetwork)) {
+		networks = append(networks, api.Network{Name: name, Jobs: jobsByNetwork[name], InternalBy: internal[name]})
 	}
-	return list
+	return api.NetworkList{Isolated: w.Index.Isolation.Isolated, Networks: networks, Jobs: attachments}
 }
 
-// Denials sums the denied connections counted by several nodes, and returns one entry per client and service, sorted. It omits pairs that
-// now share a network, and services that no longer exist. Clients that no longer exist are kept, because a one-off command is removed as
-// soon as it fails.
+// Denials sums the denied connections counted by several nodes. It returns one entry for each client and service that
+// are still separated, sorted.
 func Denials(jobs map[string]api.Attachment, counted []api.Denial) []api.Denial {
-	byPair := func(a, b api.Denial) int { return cmp.Or(cmp.Compare(a.From, b.From), cmp.Compare(a.To, b.To)) }
+	sorted := slices.Clone(counted)
+	slices.SortFunc(sorted, comparePairs)
+
 	sums := []api.Denial{}
-	for _, d := range slices.SortedFunc(slices.Values(counted), byPair) {
-		if to, exists := jobs[d.To]; !exists || jobs[d.From].Reaches(to) {
+	for _, denial := range sorted {
+		if !isStillDenied(jobs, denial) {
 			continue
 		}
 
-		// The input is sorted, so the entries of one pair are adjacent.
-		if len(sums) == 0 || byPair(sums[len(sums)-1], d) != 0 {
-			sums = append(sums, api.Denial{From: d.From, To: d.To})
+		startsNewPair := len(sums) == 0 || comparePairs(sums[len(sums)-1], denial) != 0
+		if startsNewPair {
+			sums = append(sums, api.Denial{From: denial.From, To: denial.To})
 		}
+
 		sum := &sums[len(sums)-1]
-		sum.Count += d.Count
-		if d.Last.After(sum.Last) {
-			sum.Last = d.Last
+		sum.Count += denial.Count
+		if denial.Last.After(sum.Last) {
+			sum.Last = denial.Last
 		}
 	}
 	return sums
+}
+
+// comparePairs orders denials by client, and then by service.
+func comparePairs(a, b api.Denial) int {
+	return cmp.Or(cmp.Compare(a.From, b.From), cmp.Compare(a.To, b.To))
+}
+
+// isStillDenied reports whether the denial's service exists and shares no network with the client. The client need not
+// exist, because a one-off command is removed as soon as it fails.
+func isStillDenied(jobs map[string]api.Attachment, denial api.Denial) bool {
+	service, exists := jobs[denial.To]
+	return exists && !jobs[denial.From].Reaches(service)
 }

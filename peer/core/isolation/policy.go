@@ -35,8 +35,8 @@ func (p *Policy) Separates(from, to string) bool {
 	return hasClient && hasService && !client.Reaches(service)
 }
 
-// NextPolicy computes the policy for the current cluster state. A job that no longer exists keeps its networks from the last policy for as
-// long as it may have containers on this node. If the containers have not been listed, every such job is kept.
+// NextPolicy computes the policy for the current cluster state. listed tells whether the node's running containers are
+// known.
 func NextPolicy(last Policy, w *world.World, running []action.Container, listed bool) Policy {
 	next := Policy{Isolated: w.Index.Isolation.Isolated, Jobs: Attachments(w.Index.Jobs)}
 
@@ -45,13 +45,17 @@ func NextPolicy(last Policy, w *world.World, running []action.Container, listed 
 		next.Isolated = true
 	}
 
-	runs := map[string]bool{}
+	hasContainers := map[string]bool{}
 	for _, container := range running {
-		runs[container.Labels.Job] = true
+		hasContainers[container.Labels.Job] = true
 	}
 
+	// A removed job keeps its networks for as long as it may have containers on this node.
 	for job, attachment := range last.Jobs {
-		if _, exists := next.Jobs[job]; !exists && (runs[job] || !listed) {
+		if _, exists := next.Jobs[job]; exists {
+			continue
+		}
+		if hasContainers[job] || !listed {
 			next.Jobs[job] = attachment
 		}
 	}
@@ -64,12 +68,17 @@ func (p *Policy) Filter(running []action.Container) runtime.Filter {
 		return runtime.Filter{}
 	}
 
-	f := runtime.Filter{Isolated: true}
+	filter := runtime.Filter{Isolated: true}
 	for _, attachment := range p.Jobs {
-		f.HasInternal = f.HasInternal || attachment.Internal
+		if attachment.Internal {
+			filter.HasInternal = true
+		}
 	}
 	for _, container := range running {
-		f.Members = append(f.Members, runtime.FilterMember{Container: container.Container, Attachment: p.Jobs[container.Labels.Job]})
+		filter.Members = append(filter.Members, runtime.FilterMember{
+			Container:  container.Container,
+			Attachment: p.Jobs[container.Labels.Job],
+		})
 	}
-	return f
+	return filter
 }
