@@ -22,31 +22,31 @@ type cluster struct {
 // A node is one node with its tasks.
 type node struct {
 	*world.Node
-	index int // in cluster.nodes
-	tasks []*task
-	free  api.Resources // the unreserved resources
-	use   api.Bytes     // the memory in use
+	index     int // in cluster.nodes
+	tasks     []*task
+	free      api.Resources // the unreserved resources
+	memoryUse api.Bytes     // the memory in use
 }
 
 // A task is the live attempt of one slot.
 type task struct {
 	*record.Assignment
-	job  *record.Job // the job version that applies to this slot
-	need api.Resources
-	size api.Bytes // the greater of its memory reservation and its usage
-	prey preemptibleTasks
+	job         *record.Job // the job version that applies to this slot
+	need        api.Resources
+	size        api.Bytes // the greater of its memory reservation and its usage
+	preemptible preemptibleTasks
 }
 
 // A preemptibleTasks is the set of tasks that a job may preempt, indexed by node and by slot. See [capacity.PreemptionRules.Victims].
 type preemptibleTasks struct {
-	on    map[api.NodeID][]bidding.Victim
-	slots map[record.SlotKey]bool
+	byNode map[api.NodeID][]bidding.Victim
+	slots  map[record.SlotKey]bool
 }
 
 // preemptibleBy returns the tasks that the job may preempt.
 func preemptibleBy(w *world.World, j *record.Job) preemptibleTasks {
-	p := preemptibleTasks{on: capacity.Preemption(w).Victims(&j.Spec), slots: map[record.SlotKey]bool{}}
-	for _, victims := range p.on {
+	p := preemptibleTasks{byNode: capacity.Preemption(w).Victims(&j.Spec), slots: map[record.SlotKey]bool{}}
+	for _, victims := range p.byNode {
 		for _, k := range slotsOf(victims...) {
 			p.slots[k] = true
 		}
@@ -66,38 +66,64 @@ func slotsOf(victims ...bidding.Victim) (slots []record.SlotKey) {
 
 // clusterOf builds a model of the cluster, with every live task placed on its node.
 func clusterOf(w *world.World) *cluster {
-	c := &cluster{World: w, eligible: map[*record.Job][]*node{}}
 	byID := map[api.NodeID]*node{}
 	for id, n := range w.Nodes {
-		byID[id] = &node{Node: n, free: n.Capacity, use: n.OtherMemory()}
-	}
-	c.nodes = slices.SortedFunc(maps.Values(byID), func(a, b *node) int {
-		return cmp.Or(cmp.Compare(a.Name, b.Name), cmp.Compare(a.ID, b.ID))
-	})
-	for i, n := range c.nodes {
-		n.index = i
+		byID[id] = &node{Node: n, free: n.Capacity, memoryUse: n.OtherMemory()}
 	}
 
-	// Jobs with the same priority and network owner can preempt the same tasks, so that set is computed only once for them.
-	type rank struct {
-		priority     int
-		networkOwner string
+	cache := preemptibleCache{}
+	for _, job := range w.CurrentJobs() {
+		addLiveTasks(w, job, cache.get(w, job), byID)
 	}
-	preemptible := map[rank]preemptibleTasks{}
-	for _, j := range w.CurrentJobs() {
-		r := rank{j.Spec.Priority, j.Spec.NetworkOf()}
-		if _, known := preemptible[r]; !known {
-			preemptible[r] = preemptibleBy(w, j)
-		}
-		for i := range w.Wanted(j) {
-			if a := w.Slots(j.Slot(i)); a != nil && a.State.Live() && byID[a.Owner()] != nil {
-				version := j.ForSlot(i)
-				size := capacity.Sizes(w).SizeOf(j, i)
-				byID[a.Owner()].addTask(&task{Assignment: a, job: version, need: version.Spec.Resources, size: size, prey: preemptible[r]})
-			}
-		}
+
+	nodes := slices.SortedFunc(maps.Values(byID), func(a, b *node) int {
+		return cmp.Or(cmp.Compare(a.Name, b.Name), cmp.Compare(a.ID, b.ID))
+	})
+	for i, n := range nodes {
+		n.index = i
 	}
-	return c
+	return &cluster{World: w, nodes: nodes, eligible: map[*record.Job][]*node{}}
+}
+
+// addLiveTasks adds each live task of the job to its node.
+func addLiveTasks(w *world.World, job *record.Job, preemptible preemptibleTasks, nodes map[api.NodeID]*node) {
+	for slot := range w.Wanted(job) {
+		attempt := w.Slots(job.Slot(slot))
+		if attempt == nil || !attempt.State.Live() {
+			continue
+		}
+		owner := nodes[attempt.Owner()]
+		if owner == nil {
+			continue
+		}
+
+		version := job.ForSlot(slot)
+		owner.addTask(&task{
+			Assignment:  attempt,
+			job:         version,
+			need:        version.Spec.Resources,
+			size:        capacity.Sizes(w).SizeOf(job, slot),
+			preemptible: preemptible,
+		})
+	}
+}
+
+// A preemptibleCache holds the results of [preemptibleBy].
+type preemptibleCache map[preemptorKey]preemptibleTasks
+
+// A preemptorKey identifies the jobs that can preempt the same tasks.
+type preemptorKey struct {
+	priority     int
+	networkOwner string
+}
+
+// get returns the tasks that the job may preempt.
+func (c preemptibleCache) get(w *world.World, job *record.Job) preemptibleTasks {
+	key := preemptorKey{priority: job.Spec.Priority, networkOwner: job.Spec.NetworkOf()}
+	if _, known := c[key]; !known {
+		c[key] = preemptibleBy(w, job)
+	}
+	return c[key]
 }
 
 // nodesWhere returns the nodes that satisfy the predicate.
@@ -120,14 +146,14 @@ func (n *node) canRun(j *record.Job) bool {
 func (n *node) addTask(t *task) {
 	n.tasks = append(n.tasks, t)
 	n.free = n.free.Sub(t.need)
-	n.use += t.size
+	n.memoryUse += t.size
 }
 
 // removeTask removes the task from the node and releases its resources. It allocates a new task list, because the old list may be shared.
 func (n *node) removeTask(t *task) {
 	n.tasks = filter(n.tasks, func(other *task) bool { return other != t })
 	n.free = n.free.Add(t.need)
-	n.use -= t.size
+	n.memoryUse -= t.size
 }
 
 // freeWithout returns the capacity that the node would have free if the tasks that match the predicate were removed.
@@ -144,23 +170,25 @@ func (n *node) freeWithout(isRemoved func(*task) bool) api.Resources {
 // admits reports whether the node can take the task without a host port conflict and without exceeding the job's per-node limit. It does
 // not check capacity.
 func (n *node) admits(t *task) bool {
-	limit := t.job.Spec.MaxPerNode
-	if limit == 0 && len(t.job.Spec.Ports) == 0 {
+	isUnlimited := t.job.Spec.MaxPerNode == 0
+	if isUnlimited && len(t.job.Spec.Ports) == 0 {
 		return true
 	}
 
 	siblings := 0
 	for _, other := range n.tasks {
-		switch {
-		case other.isBatch():
+		if other.isBatch() {
 			// Batch tasks exit eventually, so they do not block the node.
-		case t.sharesPort(other):
+			continue
+		}
+		if t.sharesPort(other) {
 			return false
-		case other.Key.Job == t.Key.Job:
+		}
+		if other.Key.Job == t.Key.Job {
 			siblings++
 		}
 	}
-	return limit == 0 || siblings < limit
+	return isUnlimited || siblings < t.job.Spec.MaxPerNode
 }
 
 func (t *task) isBatch() bool { return t.job.Lifecycle().Batch }
@@ -173,7 +201,7 @@ func (t *task) sharesPort(other *task) bool {
 }
 
 // mayPreempt reports whether this task may preempt the other task.
-func (t *task) mayPreempt(other *task) bool { return t.prey.slots[other.Key] }
+func (t *task) mayPreempt(other *task) bool { return t.preemptible.slots[other.Key] }
 
 // filter returns a new list of the values for which keep is true.
 func filter[T any](all []T, keep func(T) bool) []T {

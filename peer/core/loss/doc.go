@@ -13,5 +13,5 @@
 // # Terms
 //
 // A forecast is the effect of losing one node, and a fate is the outcome for one task. A displaced task needs another
-// node, and its takers are the candidate nodes.
+// node, and its candidates are the nodes that could run it.
 package loss

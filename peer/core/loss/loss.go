@@ -13,48 +13,52 @@ import (
 // lost with the node.
 func Of(w *world.World, id api.NodeID, missingImages map[string]string) api.NodeLoss {
 	c := clusterOf(w)
-	lost := &node{Node: w.Node(id)}
-	if i := slices.IndexFunc(c.nodes, func(n *node) bool { return n.ID == id }); i >= 0 {
-		lost = c.nodes[i]
-	}
+	f := c.forecastWithout(c.nodeByID(id), missingImages)
+	result := f.result()
+	result.Tasks = append(result.Tasks, f.lostLeases()...)
+	return result
+}
 
-	f := c.forecastWithout(lost, missingImages)
-	out := f.result()
-	out.Tasks = append(out.Tasks, f.lostLeases()...)
-	return out
+// nodeByID returns the model of a node. An unknown node has no tasks.
+func (c *cluster) nodeByID(id api.NodeID) *node {
+	for _, n := range c.nodes {
+		if n.ID == id {
+			return n
+		}
+	}
+	return &node{Node: c.Node(id)}
 }
 
 // Risky predicts the failure of each live node in turn. It returns the failures that would leave a service without capacity or make another
 // node exceed its memory, sorted by node name.
 func Risky(w *world.World) []api.NodeLoss {
 	c := clusterOf(w)
-	out := []api.NodeLoss{}
-	lacksRoom := func(s *displacedTask) bool { return s.lacks == api.LackRoom && !s.isBatch() }
+	risky := []api.NodeLoss{}
 	for _, n := range c.nodesWhere((*node).Up) {
 		f := c.forecastWithout(n, nil)
-		if len(f.overfilled) > 0 || slices.ContainsFunc(slices.Concat(f.seekers, f.victims), lacksRoom) {
-			out = append(out, f.result())
+		if len(f.overfilled) > 0 || f.serviceLacksCapacity() {
+			risky = append(risky, f.result())
 		}
 	}
-	return out
+	return risky
 }
 
 // A forecast holds the state for predicting the effects of losing one node.
 type forecast struct {
 	*cluster
-	lost       *node
-	missing    map[string]string // for each affected job, an image that would be lost with the node
-	seekers    []*displacedTask  // the tasks of the lost node
-	victims    []*displacedTask  // the tasks that are preempted in the simulation
-	overfilled []api.Overfill
+	lost          *node
+	missingImages map[string]string // for each affected job, an image that would be lost with the node
+	displaced     []*displacedTask  // the tasks of the lost node
+	victims       []*displacedTask  // the tasks that are preempted in the simulation
+	overfilled    []api.Overfill
 }
 
-// A displacedTask is a displaced task, which needs another node.
+// A displacedTask is a task that needs another node.
 type displacedTask struct {
 	*task
-	takers    []*node // the candidate nodes, ignoring capacity
-	failsOver bool    // the candidates have only copies of the task's data
-	group     string  // shared by tasks that must run on the same node; "" for an independent task
+	candidates []*node // the candidate nodes, ignoring capacity
+	failsOver  bool    // the candidates have only copies of the task's data
+	group      string  // shared by tasks that must run on the same node; "" for an independent task
 
 	fate  api.Fate // "" while the outcome is undecided
 	lacks api.Lack
@@ -72,15 +76,25 @@ func (s *displacedTask) setOutcome(fate api.Fate, lacks api.Lack, why *reason.Re
 func (s *displacedTask) isUndecided() bool { return s.fate == "" }
 
 func (s *displacedTask) show() api.TaskFate {
-	return api.TaskFate{Task: s.Key.String(), Job: s.Key.Job, Type: s.job.Spec.Type, Fate: s.fate, Lacks: s.lacks, Reason: s.why.String()}
+	return api.TaskFate{
+		Task:   s.Key.String(),
+		Job:    s.Key.Job,
+		Type:   s.job.Spec.Type,
+		Fate:   s.fate,
+		Lacks:  s.lacks,
+		Reason: s.why.String(),
+	}
 }
+
+// lacksNothing is the lack of a task whose outcome is not caused by a shortage.
+const lacksNothing api.Lack = ""
 
 // forecastWithout builds the forecast for losing the given node. It finds the candidate nodes for each of the node's tasks and simulates
 // their likely placement.
 func (c *cluster) forecastWithout(lost *node, missingImages map[string]string) *forecast {
-	f := &forecast{cluster: c, lost: lost, missing: missingImages, overfilled: []api.Overfill{}}
+	f := &forecast{cluster: c, lost: lost, missingImages: missingImages, overfilled: []api.Overfill{}}
 	for _, t := range lost.tasks {
-		f.seekers = append(f.seekers, f.displace(t))
+		f.displaced = append(f.displaced, f.displace(t))
 	}
 	f.followOwners()
 	f.simulate()
@@ -92,28 +106,54 @@ func (f *forecast) result() api.NodeLoss {
 	f.decideByCapacity()
 	f.followOwners()
 	out := api.NodeLoss{Node: f.lost.ID, NodeName: f.NameOf(f.lost.ID), Tasks: []api.TaskFate{}, Overfilled: f.overfilled}
-	for _, s := range slices.Concat(f.seekers, f.victims) {
+	for _, s := range slices.Concat(f.displaced, f.victims) {
 		out.Tasks = append(out.Tasks, s.show())
 	}
 	return out
 }
 
-// lostLeases returns the tasks on other nodes that would be stopped because one of their volumes cannot renew its write lease without the
-// lost node's vote.
-func (f *forecast) lostLeases() (out []api.TaskFate) {
-	losesLease := func(name string) bool {
-		primary := f.PrimaryOf(name)
-		return primary != nil && primary.Quorum != nil && !volumes.HasVotes(f.World, primary.Quorum, f.lost.ID, false)
-	}
+// lostLeases returns the tasks on other nodes that would be stopped because one of their volumes loses its write lease.
+func (f *forecast) lostLeases() []api.TaskFate {
+	var fates []api.TaskFate
+	for _, n := range f.nodes {
+		if !n.Up() || n == f.lost {
+			continue
+		}
 
-	for _, n := range f.nodesWhere(func(n *node) bool { return n.Up() && n != f.lost }) {
 		for _, t := range n.tasks {
-			names := t.job.Spec.BindingVolumes(t.Key.Slot)
-			if i := slices.IndexFunc(names, losesLease); i >= 0 {
-				s := displacedTask{task: t, fate: api.FateDown, lacks: api.LackQuorum, why: reason.New(reason.LossNoLease, n.Name, names[i])}
-				out = append(out, s.show())
+			volume, found := f.volumeLosingLease(t)
+			if !found {
+				continue
 			}
+			stopped := displacedTask{task: t}
+			stopped.setOutcome(api.FateDown, api.LackQuorum, reason.New(reason.LossNoLease, n.Name, volume))
+			fates = append(fates, stopped.show())
 		}
 	}
-	return out
+	return fates
+}
+
+// volumeLosingLease returns the task's first volume that cannot renew its write lease without the lost node's vote.
+func (f *forecast) volumeLosingLease(t *task) (string, bool) {
+	const forFailover = false
+	for _, name := range t.job.Spec.BindingVolumes(t.Key.Slot) {
+		primary := f.PrimaryOf(name)
+		if primary == nil || primary.Quorum == nil {
+			continue
+		}
+		if !volumes.HasVotes(f.World, primary.Quorum, f.lost.ID, forFailover) {
+			return name, true
+		}
+	}
+	return "", false
+}
+
+// serviceLacksCapacity reports whether a task of some service found no capacity in the simulation.
+func (f *forecast) serviceLacksCapacity() bool {
+	for _, t := range slices.Concat(f.displaced, f.victims) {
+		if t.lacks == api.LackRoom && !t.isBatch() {
+			return true
+		}
+	}
+	return false
 }

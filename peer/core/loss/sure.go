@@ -11,109 +11,163 @@ import (
 
 // This file determines the outcomes that hold regardless of the order in which tasks are placed.
 
-// decideByCapacity decides the outcome of each displaced task that is still undecided, which at this point depends on capacity. A task
-// stays down if it fits in no placement order, and moves if it fits in every order. Otherwise it competes with the other tasks.
+// decideByCapacity decides the remaining outcomes, which at this point depend only on capacity.
 func (f *forecast) decideByCapacity() {
-	undecided := filter(f.seekers, (*displacedTask).isUndecided)
-	noTask := func(*task) bool { return false }
-
-	// Rivals are the displaced tasks that could fit somewhere. The planted bug, which only the simulator sets, ignores them.
-	rivals := filter(undecided, func(s *displacedTask) bool { return s.mayFit(noTask) && f.Bug != planted.ForeseesNoRivals })
-
-	// A rival that is not certain to find free capacity may preempt other tasks.
-	preemptors := filter(rivals, func(s *displacedTask) bool { return !s.surelyFits(rivals, noTask) })
-	mayBePreempted := func(t *task) bool {
-		return slices.ContainsFunc(preemptors, func(s *displacedTask) bool { return s.mayPreempt(t) })
-	}
-
-	for _, s := range undecided {
-		need := fmt.Sprintf("%s cpus and %s", s.need.CPUs, s.need.Memory)
-		switch {
-		case !s.mayFit(mayBePreempted):
-			// The task does not fit even after preemptions by other tasks, which can free more capacity than those tasks need.
-			s.setOutcome(api.FateDown, api.LackRoom, reason.New(reason.LossNoCapacity, need))
-		case s.lacks != "":
-			// The task could fit, but found no capacity in the simulation of the likely order.
-			s.setOutcome(api.FateCompetes, s.lacks, reason.New(reason.LossLikelyWaits, need))
-		case mayBePreempted(s.task) || !s.surelyFits(rivals, s.mayPreempt):
-			s.setOutcome(api.FateCompetes, "", reason.New(reason.LossLikelyRuns, need))
-		case f.whyUncertain(s) != nil:
-			s.setOutcome(api.FateUnknown, "", f.whyUncertain(s))
-		case slices.Contains(preemptors, s):
-			s.setOutcome(api.FateMoves, "", f.withData(s, reason.New(reason.LossPreempts)))
-		default:
-			s.setOutcome(api.FateMoves, "", f.withData(s, reason.New(reason.LossMoves)))
-		}
+	undecided := filter(f.displaced, (*displacedTask).isUndecided)
+	contest := f.competitionAmong(undecided)
+	for _, displaced := range undecided {
+		f.decide(displaced, contest)
 	}
 }
 
-// withData extends the reason with the effects of a move on the task's data: a failover to a copy, and any anonymous volumes that are left
-// behind.
-func (f *forecast) withData(s *displacedTask, why *reason.Reason) *reason.Reason {
-	if s.failsOver {
-		why = reason.New(reason.LossFailsOver, why)
+// A competition lists the displaced tasks that compete for the remaining capacity.
+type competition struct {
+	rivals     []*displacedTask // the tasks that could fit somewhere
+	preemptors []*displacedTask // the rivals that may preempt, because they are not certain to find free capacity
+}
+
+// competitionAmong finds the rivals and the possible preemptors among the tasks.
+func (f *forecast) competitionAmong(tasks []*displacedTask) competition {
+	if f.Bug == planted.ForeseesNoRivals {
+		// Simulated fault: each task is judged as if it were alone.
+		return competition{}
 	}
 
-	paths := s.AnonymousPaths()
-	if set := f.AnonymousOf(s.job, s.Key); set != nil {
-		paths = set.Paths()
+	rivals := filter(tasks, func(t *displacedTask) bool { return t.mayFit(noTask) })
+	preemptors := filter(rivals, func(t *displacedTask) bool { return !t.surelyFits(rivals, noTask) })
+	return competition{rivals: rivals, preemptors: preemptors}
+}
+
+// noTask is the predicate that matches no task.
+func noTask(*task) bool { return false }
+
+// mayBePreempted reports whether any of the preemptors may preempt the task.
+func (c competition) mayBePreempted(t *task) bool {
+	return slices.ContainsFunc(c.preemptors, func(preemptor *displacedTask) bool { return preemptor.mayPreempt(t) })
+}
+
+// decide sets the outcome of one task. The task stays down if it fits in no placement order, and moves if it fits in
+// every order. Otherwise it competes with the other tasks.
+func (f *forecast) decide(t *displacedTask, contest competition) {
+	need := fmt.Sprintf("%s cpus and %s", t.need.CPUs, t.need.Memory)
+
+	// Preemptions by other tasks count too, since they can free more capacity than those tasks need.
+	if !t.mayFit(contest.mayBePreempted) {
+		t.setOutcome(api.FateDown, api.LackRoom, reason.New(reason.LossNoCapacity, need))
+		return
 	}
-	if len(paths) > 0 {
+	if t.lacks != lacksNothing {
+		// The task could fit, but found no capacity in the simulation of the likely order.
+		t.setOutcome(api.FateCompetes, t.lacks, reason.New(reason.LossLikelyWaits, need))
+		return
+	}
+
+	fitsInEveryOrder := !contest.mayBePreempted(t.task) && t.surelyFits(contest.rivals, t.mayPreempt)
+	if !fitsInEveryOrder {
+		t.setOutcome(api.FateCompetes, lacksNothing, reason.New(reason.LossLikelyRuns, need))
+		return
+	}
+	if why := f.whyUncertain(t); why != nil {
+		t.setOutcome(api.FateUnknown, lacksNothing, why)
+		return
+	}
+	t.setOutcome(api.FateMoves, lacksNothing, f.describeMove(t, contest))
+}
+
+// describeMove returns the reason for a task that moves, including the effects on the task's data.
+func (f *forecast) describeMove(t *displacedTask, contest competition) *reason.Reason {
+	why := reason.New(reason.LossMoves)
+	if slices.Contains(contest.preemptors, t) {
+		why = reason.New(reason.LossPreempts)
+	}
+
+	// Each effect on the data wraps the reason so far.
+	if t.failsOver {
+		why = reason.New(reason.LossFailsOver, why)
+	}
+	if paths := f.anonymousPaths(t); len(paths) > 0 {
 		why = reason.New(reason.LossLeavesData, why, reason.List(paths))
 	}
 	return why
 }
 
+// anonymousPaths returns the mount paths of the task's anonymous volumes, which a move leaves behind.
+func (f *forecast) anonymousPaths(t *displacedTask) []string {
+	if set := f.AnonymousOf(t.job, t.Key); set != nil {
+		return set.Paths()
+	}
+	return t.AnonymousPaths()
+}
+
 // mayFit reports whether the task fits on some candidate node in the best case. It assumes that the node is rid of its batch tasks, the
 // tasks that this task may preempt, and the tasks that match the predicate.
 func (s *displacedTask) mayFit(isRemoved func(*task) bool) bool {
-	return slices.ContainsFunc(s.takers, func(n *node) bool {
-		return s.need.Fits(n.freeWithout(func(t *task) bool { return t.isBatch() || s.mayPreempt(t) || isRemoved(t) }))
-	})
+	mayLeave := func(t *task) bool { return t.isBatch() || s.mayPreempt(t) || isRemoved(t) }
+	for _, candidate := range s.candidates {
+		if s.need.Fits(candidate.freeWithout(mayLeave)) {
+			return true
+		}
+	}
+	return false
 }
 
-// surelyFits reports whether the task finds capacity no matter where the other displaced tasks are placed. Tasks that match the yields
-// predicate are assumed to give up their capacity. The task is safe if blocking all of its candidate nodes would take more rivals than
-// exist. This test is conservative, so it may return false even though every order works.
+// surelyFits reports whether the task finds capacity wherever the other displaced tasks are placed. Tasks that match
+// yields give up their capacity. The test is conservative: it may return false even though every order works.
 func (s *displacedTask) surelyFits(displaced []*displacedTask, yields func(*task) bool) bool {
 	others := filter(displaced, func(other *displacedTask) bool { return other != s })
 	rivals := filter(others, func(other *displacedTask) bool { return !yields(other.task) })
-	worst := worstSums(rivals)
+	rivalsToFill := s.rivalsToFillNodes(rivals, yields) // one count per candidate node, smallest first
 
-	// For each candidate node, count how many of the largest rivals it takes to leave too little capacity.
-	var rivalsToBlock []int
-	for _, n := range s.takers {
-		free := n.freeWithout(yields)
-		count := 0
-		for count < len(worst) && worst[count].Add(s.need).Fits(free) {
-			count++
-		}
-		rivalsToBlock = append(rivalsToBlock, count)
-	}
-
-	// A task with a conflicting port or per-node limit can block a node alone. Assume that it blocks one of the hardest to fill.
-	slices.Sort(rivalsToBlock)
-	blocked := len(filter(others, s.isExcludedBy))
-	if blocked >= len(rivalsToBlock) {
+	// A task with a conflicting port or per-node limit can block a node alone.
+	blockedNodes := len(filter(others, s.isExcludedBy))
+	openNodes := len(rivalsToFill) - blockedNodes
+	if openNodes <= 0 {
 		return false
 	}
 
 	// Another task of the group may choose the node, so every candidate must be safe.
 	if s.group != "" {
-		return blocked == 0 && rivalsToBlock[0] > len(rivals)
+		return blockedNodes == 0 && slices.Min(rivalsToFill) > len(rivals)
 	}
 
-	total := 0
-	for _, count := range rivalsToBlock[:len(rivalsToBlock)-blocked] {
-		total += count
+	// At worst, the open nodes are the easiest to fill. The task is safe if there are too few rivals to fill them all.
+	rivalsNeeded := 0
+	for _, count := range rivalsToFill[:openNodes] {
+		rivalsNeeded += count
 	}
-	return total > len(rivals)
+	return rivalsNeeded > len(rivals)
+}
+
+// rivalsToFillNodes returns, for each candidate node, how many of the largest rivals it takes to leave too little
+// capacity for the task. The counts are sorted in ascending order.
+func (s *displacedTask) rivalsToFillNodes(rivals []*displacedTask, yields func(*task) bool) []int {
+	reservations := worstSums(rivals)
+
+	var counts []int
+	for _, candidate := range s.candidates {
+		free := candidate.freeWithout(yields)
+		counts = append(counts, s.rivalsToFill(free, reservations))
+	}
+	slices.Sort(counts)
+	return counts
+}
+
+// rivalsToFill returns the smallest number of rivals that leave too little of the free capacity for the task. The
+// reservations come from [worstSums]. If the task always fits, the result exceeds the number of rivals.
+func (s *displacedTask) rivalsToFill(free api.Resources, reservations []api.Resources) int {
+	for count, reserved := range reservations {
+		if !reserved.Add(s.need).Fits(free) {
+			return count
+		}
+	}
+	return len(reservations)
 }
 
 // isExcludedBy reports whether placing the other task on a node may keep this task off that node regardless of capacity, because of a host
 // port conflict or the job's per-node limit.
 func (s *displacedTask) isExcludedBy(other *displacedTask) bool {
-	return s.sharesPort(other.task) || s.job.Spec.MaxPerNode > 0 && s.Key.Job == other.Key.Job
+	sharesLimit := s.job.Spec.MaxPerNode > 0 && s.Key.Job == other.Key.Job
+	return sharesLimit || s.sharesPort(other.task)
 }
 
 // worstSums returns upper bounds on the rivals' combined reservations. Element i is the most that any i rivals can reserve together, with
@@ -121,16 +175,19 @@ func (s *displacedTask) isExcludedBy(other *displacedTask) bool {
 func worstSums(rivals []*displacedTask) []api.Resources {
 	var cpus []api.CPUs
 	var memory []api.Bytes
-	for _, s := range rivals {
-		cpus = append(cpus, s.need.CPUs)
-		memory = append(memory, s.need.Memory)
+	for _, rival := range rivals {
+		cpus = append(cpus, rival.need.CPUs)
+		memory = append(memory, rival.need.Memory)
 	}
 	slices.Sort(cpus)
 	slices.Sort(memory)
 
-	sums := []api.Resources{{}}
-	for i := range slices.Backward(rivals) {
-		sums = append(sums, sums[len(sums)-1].Add(api.Resources{CPUs: cpus[i], Memory: memory[i]}))
+	// Start at zero, and add the amounts from largest to smallest.
+	var total api.Resources
+	sums := []api.Resources{total}
+	for i := len(rivals) - 1; i >= 0; i-- {
+		total = total.Add(api.Resources{CPUs: cpus[i], Memory: memory[i]})
+		sums = append(sums, total)
 	}
 	return sums
 }

@@ -1,0 +1,241 @@
+package loss
+
+import (
+	"cmp"
+	"net/netip"
+	"path"
+	"slices"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/core/reason"
+	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/volumes"
+	"github.com/exitae337/orchestergo/peer/core/volumes/policy"
+	"github.com/exitae337/orchestergo/peer/core/world"
+)
+
+// This file finds the candidate nodes for a displaced task, and decides the outcomes that do not depend on capacity.
+
+// displace starts the forecast for one task of the lost node. It finds the nodes that could run the task, and decides
+// the outcome if that does not depend on capacity.
+func (f *forecast) displace(t *task) *displacedTask {
+	displaced := &displacedTask{task: t}
+	f.decideIfNotRescheduled(displaced)
+	if !displaced.isUndecided() {
+		return displaced
+	}
+
+	f.findCandidates(displaced)
+	missingImage := f.missingImages[t.Key.Job]
+	if missingImage != "" && displaced.isUndecided() {
+		displaced.setOutcome(api.FateDown, api.LackImage, reason.New(reason.LossNoImage, missingImage))
+	}
+	return displaced
+}
+
+// decideIfNotRescheduled sets the outcome of a task that would not be rescheduled, or is in the middle of being replaced.
+func (f *forecast) decideIfNotRescheduled(t *displacedTask) {
+	earlier := f.Earlier(t.job, t.Key)
+	oldInstanceSurvives := earlier != nil && earlier.Node != f.lost.ID
+
+	switch {
+	case t.job.Lifecycle().Global:
+		t.setOutcome(api.FateEnds, lacksNothing, reason.New(reason.LossGlobal))
+	case t.job.Lifecycle().AtMostOnce:
+		t.setOutcome(api.FateEnds, lacksNothing, reason.New(reason.LossAtMostOnce))
+	case oldInstanceSurvives:
+		t.setOutcome(api.FateUnknown, lacksNothing, reason.New(reason.LossReplaced, f.NameOf(earlier.Node)))
+	case t.job.Spec.Frozen():
+		t.setOutcome(api.FateDown, api.LackNode, reason.New(reason.LossFrozen, f.NameOf(f.lost.ID)))
+	}
+}
+
+// findCandidates finds the nodes that could run a displaced task, ignoring capacity, and records the group of tasks that it must stay with.
+// If no node qualifies, the task is marked as down.
+func (f *forecast) findCandidates(t *displacedTask) {
+	group := f.GroupOf(t.Key).Slots
+	if len(group) > 1 {
+		t.group = group[0].String() // a group is named after its first slot
+	}
+
+	suitable := f.suitableNodes(t, group)
+	t.candidates = filter(suitable, func(n *node) bool { return n.admits(t.task) })
+	if !t.isUndecided() {
+		return
+	}
+
+	if len(suitable) == 0 {
+		t.setOutcome(api.FateDown, api.LackNode, reason.New(reason.LossNoNode))
+	} else if len(t.candidates) == 0 {
+		t.setOutcome(api.FateDown, api.LackNode, reason.New(reason.LossPortOrLimit))
+	}
+}
+
+// suitableNodes returns the surviving nodes that could run the task, ignoring capacity, host ports and per-node limits.
+func (f *forecast) suitableNodes(t *displacedTask, group []record.SlotKey) []*node {
+	// A task with data can run only where the data is.
+	if holders := f.BoundNodes(t.job, t.Key); holders != nil {
+		ids := f.nodesWithData(t, holders, group)
+		return f.nodesWhere(func(n *node) bool { return slices.Contains(ids, n.ID) && n.canRun(t.job) })
+	}
+
+	// A sidecar follows its network owner, regardless of its own constraints.
+	if t.job.Spec.NetworkOf() != "" {
+		return f.nodesWhere(func(n *node) bool { return n != f.lost && n.canRun(t.job) })
+	}
+
+	return filter(f.eligibleFor(t.job), func(n *node) bool { return n != f.lost && f.passesGate(t.task, n) })
+}
+
+// passesGate reports whether the data safety checks would let the task start with the volumes that exist on the node. It is meant for tasks
+// that are not tied to a node by their data.
+func (f *forecast) passesGate(t *task, n *node) bool {
+	return len(t.job.Spec.Volumes) == 0 ||
+		policy.Gate(f.World, t.job, t.Key, n.ID, policy.EngineFindings{AnonymousLost: true}).FirstBlocking() == nil
+}
+
+// nodesWithData returns the surviving holders of a task's data or, if there are none, the nodes to which the task's
+// group could fail over.
+func (f *forecast) nodesWithData(t *displacedTask, holders *world.Holders, group []record.SlotKey) []api.NodeID {
+	survivors := filter(holders.Nodes, func(id api.NodeID) bool { return id != f.lost.ID && f.Node(id).Up() })
+	if len(survivors) > 0 {
+		return survivors
+	}
+
+	// A node can take over if it may run any one task of the group. The other tasks follow their data.
+	successors := f.planFailover(t, holders)
+	return filter(successors, func(id api.NodeID) bool { return f.meetsConstraintsOfAny(id, group) })
+}
+
+// planFailover returns the nodes that have copies of all the task's data. It marks the task as down if there is no such
+// node, or if a failover would lack votes.
+func (f *forecast) planFailover(t *displacedTask, holders *world.Holders) []api.NodeID {
+	t.failsOver = true
+
+	dataSlot := cmp.Or(holders.DataOf, t.Key) // the task may follow the data of another slot
+	names := f.volumesWithData(dataSlot)
+	successors := f.commonSuccessors(names, dataSlot)
+	if len(successors) == 0 {
+		t.setOutcome(api.FateDown, api.LackCopy, reason.New(reason.LossNoCopy, holders.Why))
+	} else if !f.hasFailoverVotes(names) {
+		t.setOutcome(api.FateDown, api.LackQuorum, reason.New(reason.LossNoVotes, dataSlot))
+	}
+	return successors
+}
+
+// volumesWithData returns the names of the slot's volumes that have a primary and contain data.
+func (f *forecast) volumesWithData(key record.SlotKey) []string {
+	names := f.Job(key.Job).Spec.BindingVolumes(key.Slot)
+	return filter(names, func(name string) bool { return f.PrimaryOf(name) != nil && f.HasData(name) })
+}
+
+// commonSuccessors returns the nodes to which every one of the slot's named volumes could fail over.
+func (f *forecast) commonSuccessors(names []string, key record.SlotKey) []api.NodeID {
+	if len(names) == 0 {
+		return nil
+	}
+
+	common := volumes.Successors(f.World, names[0], key)
+	for _, name := range names[1:] {
+		successors := volumes.Successors(f.World, name, key)
+		common = filter(successors, func(id api.NodeID) bool { return slices.Contains(common, id) })
+	}
+	return common
+}
+
+// hasFailoverVotes reports whether each named volume has enough votes for a failover without the lost node.
+func (f *forecast) hasFailoverVotes(names []string) bool {
+	const forFailover = true
+	for _, name := range names {
+		quorum := f.PrimaryOf(name).Quorum
+		if quorum == nil || !volumes.HasVotes(f.World, quorum, f.lost.ID, forFailover) {
+			return false
+		}
+	}
+	return true
+}
+
+// meetsConstraintsOfAny reports whether the node meets the placement constraints of at least one of the slots.
+func (f *forecast) meetsConstraintsOfAny(id api.NodeID, slots []record.SlotKey) bool {
+	for _, key := range slots {
+		if f.WhyConstraintUnmet(f.Job(key.Job), f.Node(id)) == nil {
+			return true
+		}
+	}
+	return false
+}
+
+// followOwners ties each displaced sidecar to its network owner, the task whose network it joins.
+func (f *forecast) followOwners() {
+	for _, t := range f.displaced {
+		if t.fate == api.FateDown || t.fate == api.FateEnds {
+			continue
+		}
+		if owner := f.ownerOf(t); owner != nil {
+			t.follow(owner)
+		}
+	}
+}
+
+// follow restricts a sidecar to its owner's candidate nodes. If the owner cannot simply move, the sidecar inherits the
+// owner's outcome.
+func (s *displacedTask) follow(owner *displacedTask) {
+	s.candidates = filter(s.candidates, func(n *node) bool { return slices.Contains(owner.candidates, n) })
+	if owner.isUndecided() || owner.fate == api.FateMoves {
+		return
+	}
+
+	lacks := cmp.Or(owner.lacks, s.lacks)
+	s.setOutcome(owner.fate, lacks, reason.New(reason.LossNoOwner, owner.Key))
+}
+
+// ownerOf returns the displaced task whose network the given sidecar joins, or nil if there is none.
+func (f *forecast) ownerOf(sidecar *displacedTask) *displacedTask {
+	ownerJob := f.Job(sidecar.job.Spec.NetworkOf())
+	if ownerJob == nil {
+		return nil
+	}
+
+	ownerKey := ownerJob.NetworkSlot(sidecar.Key.Slot)
+	for _, other := range f.displaced {
+		if other.Key == ownerKey {
+			return other
+		}
+	}
+	return nil
+}
+
+// whyUncertain explains why it is uncertain that the task would work on another node, or returns nil.
+func (f *forecast) whyUncertain(t *displacedTask) *reason.Reason {
+	if t.failsOver {
+		// The table cannot show whether a copy with replication errors is usable.
+		for _, name := range t.job.Spec.BindingVolumes(t.Key.Slot) {
+			if fault := policy.Replicas(f.World).ReplicationError(name); fault != "" {
+				return reason.New(reason.LossCopyFails, name, fault)
+			}
+		}
+	}
+	return whyNeedsHost(&t.job.Spec)
+}
+
+// whyNeedsHost returns a reason if the job needs a host path, IP address or device. The table cannot show whether
+// another node has these.
+func whyNeedsHost(spec *api.Job) *reason.Reason {
+	for _, mount := range spec.Volumes {
+		if path.IsAbs(mount.Source) {
+			return reason.New(reason.LossNeedsLocal, mount.Source)
+		}
+	}
+
+	for _, port := range spec.HostPorts() {
+		ip, err := netip.ParseAddr(port.HostIP)
+		if err == nil && ip.IsGlobalUnicast() {
+			return reason.New(reason.LossNeedsLocal, "the address "+port.HostIP)
+		}
+	}
+
+	if len(spec.Devices) > 0 {
+		return reason.New(reason.LossNeedsLocal, spec.Devices[0].Source)
+	}
+	return nil
+}
