@@ -8,25 +8,34 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
-// EmptySince returns the nodes that accept tasks but have none, each mapped to when it was first seen empty. The caller passes the previous
-// result. Tasks of global jobs are ignored because every node runs them, and batch tasks because they are temporary.
+// EmptySince returns the nodes that accept tasks but have none, each mapped to when it was first seen empty. The caller
+// passes the previous result.
 func EmptySince(w *world.World, previous map[api.NodeID]time.Time) map[api.NodeID]time.Time {
+	occupied := occupiedNodes(w)
 	since := map[api.NodeID]time.Time{}
-	for id, n := range w.Nodes {
-		if n.TakesTasks() {
+	for id, node := range w.Nodes {
+		if node.TakesTasks() && !occupied[id] {
 			since[id] = cmp.Or(previous[id], w.Now)
 		}
 	}
+	return since
+}
 
-	for _, j := range w.CurrentJobs() {
-		if j.Lifecycle().Global || j.Lifecycle().Batch {
+// occupiedNodes returns the nodes that have a live task of a replicated service.
+func occupiedNodes(w *world.World) map[api.NodeID]bool {
+	occupied := map[api.NodeID]bool{}
+	for _, job := range w.CurrentJobs() {
+		// Every node runs the global jobs, and batch tasks are temporary.
+		if job.Lifecycle().Global || job.Lifecycle().Batch {
 			continue
 		}
-		for i := range w.Wanted(j) {
-			if a := w.Slots(j.Slot(i)); a != nil && a.State.Live() {
-				delete(since, a.Owner())
+
+		for slot := range w.Wanted(job) {
+			attempt := w.Slots(job.Slot(slot))
+			if attempt != nil && attempt.State.Live() {
+				occupied[attempt.Owner()] = true
 			}
 		}
 	}
-	return since
+	return occupied
 }

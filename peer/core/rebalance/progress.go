@@ -5,39 +5,60 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core/reason"
+	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
 // Progress returns the state of a move that a coordinator has started. For a failed move it also returns the reason.
-func Progress(w *world.World, m Move) (api.MoveState, *reason.Reason) {
-	j, a := w.Job(m.Key.Job), w.Slots(m.Key)
-	switch {
-	case !j.Wants(m.Key.Slot) || j.Incarnation() != m.Key.Incarnation || a == nil:
-		// The slot is no longer wanted, or the job was recreated.
+func Progress(w *world.World, move Move) (api.MoveState, *reason.Reason) {
+	job := w.Job(move.Key.Job)
+	isWanted := job.Wants(move.Key.Slot) && job.Incarnation() == move.Key.Incarnation
+	attempt := w.Slots(move.Key)
+	if !isWanted || attempt == nil {
 		return api.MoveFailed, reason.New(reason.ChangedDuringMove)
-	case a.Epoch() <= m.Epoch:
+	}
+
+	if attempt.Epoch() <= move.Epoch {
 		// The record of the new attempt has not arrived yet.
 		return api.MoveBegun, nil
-	case a.Owner() != m.To && a.Epoch() > m.Epoch+1:
+	}
+	if attempt.Owner() == move.To {
+		return progressOnTarget(w, attempt)
+	}
+	if attempt.Epoch() > move.Epoch+1 {
 		// The attempt on the target node has already been replaced by a later one.
-		return api.MoveFailed, reason.New(reason.MovedInstanceStopped, w.NameOf(m.To), a.AuctionReason)
-	case a.Owner() != m.To:
-		return api.MoveFailed, reason.New(reason.ChangedDuringMove)
-	case a.Good():
+		return api.MoveFailed, reason.New(reason.MovedInstanceStopped, w.NameOf(move.To), attempt.AuctionReason)
+	}
+
+	// The slot went to another node than the target.
+	return api.MoveFailed, reason.New(reason.ChangedDuringMove)
+}
+
+// progressOnTarget returns the state of a move whose new attempt is on the target node, and the reason if it failed.
+func progressOnTarget(w *world.World, attempt *record.Assignment) (api.MoveState, *reason.Reason) {
+	if attempt.Good() {
 		return api.MoveDone, nil
-	case !a.State.Live():
-		return api.MoveFailed, reason.New(reason.MovedInstanceStopped, w.NameOf(m.To), a.Reason)
-	case !w.Node(m.To).Up():
-		return api.MoveFailed, reason.New(reason.MoveLostNode, w.NameOf(m.To))
+	}
+
+	target := attempt.Owner()
+	if !attempt.State.Live() {
+		return api.MoveFailed, reason.New(reason.MovedInstanceStopped, w.NameOf(target), attempt.Reason)
+	}
+	if !w.Node(target).Up() {
+		return api.MoveFailed, reason.New(reason.MoveLostNode, w.NameOf(target))
 	}
 	return api.MoveBegun, nil
 }
 
 // UnderWay reports whether any move is still waiting for its new instance to prove healthy, for example after an interrupted rebalance.
 func UnderWay(w *world.World) bool {
-	for _, j := range w.CurrentJobs() {
-		for i := range w.Wanted(j) {
-			if a := w.Slots(j.Slot(i)); a != nil && a.OnRebalanceTrial() && w.Condition(j, a.Key) == world.Served {
+	for _, job := range w.CurrentJobs() {
+		for slot := range w.Wanted(job) {
+			attempt := w.Slots(job.Slot(slot))
+			if attempt == nil || !attempt.OnRebalanceTrial() {
+				continue
+			}
+			if w.Condition(job, attempt.Key) == world.Served {
 				return true
 			}
 		}

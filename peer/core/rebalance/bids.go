@@ -1,0 +1,129 @@
+package rebalance
+
+import (
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/bidding"
+	"github.com/exitae337/orchestergo/gossip/wire"
+)
+
+// A bid is the score of a node for one task, or 0 if it refuses.
+type bid struct {
+	score     float64
+	shortfall api.Bytes // only in job.currentBids
+	version   int       // the node's version when the bid was computed
+}
+
+// A bidCacheKey is the cache key for bids on a moving task. Bids depend only on the zone that the task leaves and on its size.
+type bidCacheKey struct {
+	zone string
+	size api.Bytes
+}
+
+// moveOf returns the move of the task from its source node to the highest-scoring node that has enough memory for it. If there is no such
+// node, the move's To field is empty.
+func (j *job) moveOf(t task, source *node) Move {
+	current := j.currentBid(t, source)
+	move := Move{
+		Key:       j.Slot(t.slot),
+		Epoch:     t.epoch,
+		From:      source.ID,
+		FromScore: current.score,
+		Relief:    current.shortfall,
+	}
+
+	offers := j.offersFor(t, source)
+	for i, target := range j.targets {
+		if target == source {
+			continue
+		}
+		score := offers[i].score
+		if score > move.ToScore && target.shortfall(t.size) == 0 {
+			move.To = target.ID
+			move.ToScore = score
+		}
+	}
+	return move
+}
+
+// currentBid returns the bid of the node that runs the task. The bid is cached until the node changes.
+func (j *job) currentBid(t task, source *node) bid {
+	if cached := j.currentBids[t.slot]; cached.version == source.version {
+		return cached
+	}
+
+	// Take the task off the node for a moment, to score the node as if the task were being placed again.
+	j.removeTask(source, t)
+	current := j.bidOf(source, t)
+	current.shortfall = source.shortfall(t.size)
+	j.addTask(source, t)
+
+	j.currentBids[t.slot] = current
+	return current
+}
+
+// offersFor returns the other nodes' bids for a task that would leave the source node, indexed like j.targets. Each bid
+// is cached until its node changes.
+func (j *job) offersFor(t task, source *node) []bid {
+	key := bidCacheKey{zone: source.ZoneOf(j.Job), size: t.roughSize()}
+	if j.offers[key] == nil {
+		j.offers[key] = make([]bid, len(j.targets))
+	}
+
+	offers := j.offers[key]
+	for i, target := range j.targets {
+		isStale := offers[i].version != target.version
+		if isStale && target != source {
+			offers[i] = j.offerOf(target, source, t)
+		}
+	}
+	return offers
+}
+
+// offerOf returns the target node's bid for a task that would leave the source node. If the job is spread over a label, the bid is zero
+// when the target's zone has more of the job's other tasks than the source's zone.
+func (j *job) offerOf(target, source *node, t task) bid {
+	// Leave the moving task out of the counts while scoring.
+	j.adjustCounts(source, -1)
+	defer j.adjustCounts(source, 1)
+
+	if j.Spec.SpreadOver != "" && j.zones[target.ZoneOf(j.Job)] > j.zones[source.ZoneOf(j.Job)] {
+		return bid{version: target.version}
+	}
+	return j.bidOf(target, t)
+}
+
+// bidOf returns the node's bid for one more task of the job, assuming that the node has the image and is not starting other tasks. The
+// score is 0 if the node refuses.
+func (j *job) bidOf(n *node, t task) bid {
+	bidder := bidding.Bidder{
+		ID:         n.ID,
+		Drivers:    map[string]string{j.Spec.Driver: ""},
+		Allow:      n.Allow,
+		Zone:       n.ZoneOf(j.Job),
+		HasImage:   true,
+		UsingGPUs:  n.usingGPUs,
+		MaxPerNode: j.Spec.MaxPerNode,
+		Ledger:     n.ledger,
+		Use:        n.use,
+	}
+	if n.Record != nil {
+		bidder.GPUs = n.Record.GPUs
+	}
+
+	call := bidding.Call{
+		Wire:        wire.MaxVersion,
+		Job:         j.Spec,
+		Incarnation: j.Incarnation(),
+		Slots:       []int{t.slot},
+		Siblings:    j.siblings,
+		Zones:       j.zones,
+		Size:        t.roughSize(),
+	}
+	call.Job.Ports = nil // ingress ports reserve nothing on a node, and tasks with other ports never move
+
+	scores := bidding.MakeBid(call, bidder).Scores
+	if len(scores) == 0 {
+		return bid{version: n.version}
+	}
+	return bid{score: scores[0], version: n.version}
+}
