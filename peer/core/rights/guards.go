@@ -1,76 +1,116 @@
 package rights
 
 import (
-	"cmp"
 	"slices"
 	"strings"
 
 	"github.com/exitae337/orchestergo/api"
 )
 
-// mayUseOptions returns a Forbidden error unless the token may use the external server, password secret and forward-auth service that a
-// domain of the job refers to. Options that the token's projects already use are allowed, so that a deploy can keep what an admin has
-// set.
-func (c *Cluster) mayUseOptions(token api.Token, next *api.Job, d api.Domain) error {
-	alreadyUsed := func(matches func(api.Domain) bool) bool {
-		return c.usedBy(token, func(j *api.Job) bool { return slices.ContainsFunc(j.Domains, matches) })
+// mayUseOptions returns a Forbidden error unless the token may use the domain's external server, password secret and
+// forward-auth service. Options that the token's projects already use are allowed, so that a deploy can keep what an
+// admin has set.
+func (c *Cluster) mayUseOptions(token api.Token, next *api.Job, domain api.Domain) error {
+	existing := c.domainsOf(token)
+
+	hasExternalServer := domain.To != ""
+	if hasExternalServer && !slices.Contains(existing, domain) {
+		return serverForbidden(token, domain)
 	}
-	if d.To != "" && !alreadyUsed(func(o api.Domain) bool { return o == d }) {
-		return serverForbidden(token, d)
-	}
-	if d.Auth != "" && !alreadyUsed(func(o api.Domain) bool { return o.Auth == d.Auth }) {
-		if err := c.OwnsSecret(token, d.Auth); err != nil {
+
+	if addsPasswords(existing, domain) {
+		if err := c.OwnsSecret(token, domain.Auth); err != nil {
 			return err
 		}
 	}
 
-	sameAuth := func(o api.Domain) bool { return o.ForwardAuth == d.ForwardAuth && o.AuthPrefix == d.AuthPrefix }
-	if d.ForwardAuth == "" || alreadyUsed(sameAuth) || c.mayUseAuthService(token, next, d) {
-		return nil
+	if addsForwardAuth(existing, domain) && !c.mayUseAuthService(token, next, domain) {
+		name, _, _ := domain.AuthService()
+		return api.Errorf(api.Forbidden, "job %s shares no network with service %s, so token %s cannot use that service for forward-auth",
+			next.Name, name, token.Name).WithHint("ask an admin to set the option; later deploys with this token can keep it")
 	}
+	return nil
+}
 
-	name, _, _ := d.AuthService()
-	return api.Errorf(api.Forbidden, "job %s shares no network with service %s, so token %s cannot use that service for forward-auth",
-		next.Name, name, token.Name).WithHint("ask an admin to set the option; later deploys with this token can keep it")
+// domainsOf returns the current domains of all jobs in the token's projects.
+func (c *Cluster) domainsOf(token api.Token) []api.Domain {
+	var domains []api.Domain
+	for _, job := range c.Jobs {
+		if !job.Gone && token.Has(*job.current()) {
+			domains = append(domains, job.current().Domains...)
+		}
+	}
+	return domains
+}
+
+// addsPasswords reports whether the domain has a password secret that none of the existing domains has.
+func addsPasswords(existing []api.Domain, domain api.Domain) bool {
+	sameSecret := func(other api.Domain) bool { return other.Auth == domain.Auth }
+	return domain.Auth != "" && !slices.ContainsFunc(existing, sameSecret)
+}
+
+// addsForwardAuth reports whether the domain has forward-auth settings that none of the existing domains has.
+func addsForwardAuth(existing []api.Domain, domain api.Domain) bool {
+	sameSettings := func(other api.Domain) bool {
+		return other.ForwardAuth == domain.ForwardAuth && other.AuthPrefix == domain.AuthPrefix
+	}
+	return domain.ForwardAuth != "" && !slices.ContainsFunc(existing, sameSettings)
 }
 
 // mayUseAuthService reports whether the job may use the domain's forward-auth service. In an isolated cluster, the service must belong to
 // the token's projects, or be reachable over one of the job's networks.
-func (c *Cluster) mayUseAuthService(token api.Token, next *api.Job, d api.Domain) bool {
+func (c *Cluster) mayUseAuthService(token api.Token, next *api.Job, domain api.Domain) bool {
 	if !c.Isolated {
 		return true
 	}
 
-	var jobs []*api.Job
-	for _, j := range c.Jobs {
-		if !j.Gone {
-			jobs = append(jobs, j.Versions[0])
-		}
+	service := domain.AuthJob(next.Project(), c.currentSpecs())
+	if service == nil {
+		// The service does not exist, but a deploy may be about to create it.
+		name, _, _ := domain.AuthService()
+		return slices.Contains(token.Projects, c.inferProject(token, next, name))
 	}
-	if service := d.AuthJob(next.Project(), jobs); service != nil {
-		return token.Has(*service) || api.Attachment{Networks: next.Networks()}.Reaches(api.Attachment{Networks: service.Networks()})
+	if token.Has(*service) {
+		return true
 	}
 
-	// The service does not exist, but a deploy may be about to create it. Infer its project from its name.
-	name, _, _ := d.AuthService()
-	_, project, _ := strings.Cut(name, ".")
-	return slices.Contains(token.Projects, cmp.Or(project, c.owner(token, name, "-"), projectOf(next)))
+	from := api.Attachment{Networks: next.Networks()}
+	to := api.Attachment{Networks: service.Networks()}
+	return from.Reaches(to)
 }
 
-// keepsServerGuards returns a Forbidden error if an update drops the guards (access rules) of a route whose requests would then go to a
-// server outside the cluster. This includes deleting a guarded path, whose requests would fall through to a broader route.
+// inferProject returns the project of a service that the job refers to by name. The name has the form SERVICE.PROJECT
+// or PROJECT-SERVICE. Any other name is in the job's own project.
+func (c *Cluster) inferProject(token api.Token, job *api.Job, serviceName string) string {
+	if _, project, _ := strings.Cut(serviceName, "."); project != "" {
+		return project
+	}
+	if project := c.owner(token, serviceName, "-"); project != "" {
+		return project
+	}
+	return projectOf(job)
+}
+
+// keepsServerGuards returns a Forbidden error if an update drops the guards (access rules) of a path whose requests
+// would then go to a server outside the cluster.
 func keepsServerGuards(token api.Token, current, next *api.Job) error {
-	domains := next.Spec().Domains
-	for _, d := range current.Domains {
-		newRoute, _ := api.MatchDomain(domains, d.Name, d.Path)
-		if newRoute.To == "" || newRoute.WithGuards(d) == newRoute {
+	nextDomains := next.Spec().Domains
+	for _, domain := range current.Domains {
+		// If the update deletes the path, its requests fall through to a broader route.
+		newRoute, _ := api.MatchDomain(nextDomains, domain.Name, domain.Path)
+		staysInCluster := newRoute.To == ""
+		keepsGuards := newRoute.WithGuards(domain) == newRoute
+		if staysInCluster || keepsGuards {
 			continue
 		}
-		if oldRoute, _ := api.MatchDomain(current.Domains, newRoute.Name, newRoute.Path); oldRoute.To != newRoute.To {
+
+		// The update is forbidden. If it also changes the server, report that.
+		oldRoute, _ := api.MatchDomain(current.Domains, newRoute.Name, newRoute.Path)
+		if oldRoute.To != newRoute.To {
 			return serverForbidden(token, newRoute)
 		}
 		return api.Errorf(api.Forbidden, "token %s cannot remove the guard of %s, which routes to a server outside the cluster",
-			token.Name, d.Name+d.Path).WithHint("ask an admin to make this change")
+			token.Name, domain.Name+domain.Path).WithHint("ask an admin to make this change")
 	}
 	return nil
 }

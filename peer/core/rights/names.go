@@ -24,60 +24,90 @@ func (c *Cluster) mayUseName(token api.Token, name string) error {
 // already has on that network are allowed. The current spec is nil for a new job.
 func (c *Cluster) mayResolveAs(token api.Token, current, next *api.Job) error {
 	for _, network := range next.Networks() {
-		var others []*api.Job
-		for _, j := range c.Jobs {
-			if version := j.Versions[0]; !j.Gone && !token.Has(*version) && slices.Contains(version.Networks(), network) {
-				others = append(others, version)
-			}
-		}
-
-		// Any name is allowed on the token's own network while no other project uses that network.
-		if len(others) == 0 && slices.Contains(token.Projects, c.owner(token, network, "_")) {
-			continue
-		}
-
-		for _, name := range append(aliases(next), next.NameInProject()) {
-			if current != nil && slices.Contains(current.Networks(), network) &&
-				slices.Contains(append(aliases(current), current.NameInProject()), name) {
-				continue
-			}
-
-			// Service names may collide: many projects have a "web" or an "app", and a proxy finds them by other names.
-			rivals := others
-			if name == next.NameInProject() { // only aliases must be unique
-				rivals = nil
-			}
-			if conflict := c.nameConflict(token, name, rivals); conflict != "" {
-				return api.Errorf(api.Forbidden,
-					"job %s cannot use the name %s on the shared network %s: the name %s; token %s is limited to %s",
-					next.Name, name, network, conflict, token.Name, projects(token)).
-					WithHint("choose a name that has no dot and that no other project uses, or have an admin run the job")
-			}
+		if err := c.mayResolveOn(token, current, next, network); err != nil {
+			return err
 		}
 	}
 	return nil
 }
 
-// nameConflict checks whether the token may use a DNS name on a network shared with the given jobs of other projects. It returns "" if
-// so, and otherwise a phrase for the error message that names the owner.
-func (c *Cluster) nameConflict(token api.Token, name string, others []*api.Job) string {
-	for _, o := range others {
-		if name == o.Name || name == o.NameInProject() || slices.Contains(aliases(o), name) {
-			return "belongs to job " + o.Name
+// mayResolveOn returns a Forbidden error if one of the job's new DNS names on the network belongs to another project.
+func (c *Cluster) mayResolveOn(token api.Token, current, next *api.Job, network string) error {
+	// Any name is allowed on the token's own network while no other project uses that network.
+	foreignJobs := c.foreignJobsOn(token, network)
+	if len(foreignJobs) == 0 && slices.Contains(token.Projects, c.owner(token, network, "_")) {
+		return nil
+	}
+
+	for _, name := range dnsNames(next) {
+		if resolvesAs(current, network, name) {
+			continue
+		}
+		if conflict := c.nameConflict(token, next, name, foreignJobs); conflict != "" {
+			return api.Errorf(api.Forbidden,
+				"job %s cannot use the name %s on the shared network %s: the name %s; token %s is limited to %s",
+				next.Name, name, network, conflict, token.Name, projects(token)).
+				WithHint("choose a name that has no dot and that no other project uses, or have an admin run the job")
+		}
+	}
+	return nil
+}
+
+// foreignJobsOn returns the jobs on the network that are outside the token's projects.
+func (c *Cluster) foreignJobsOn(token api.Token, network string) []*api.Job {
+	var foreign []*api.Job
+	for _, spec := range c.currentSpecs() {
+		if !token.Has(*spec) && slices.Contains(spec.Networks(), network) {
+			foreign = append(foreign, spec)
+		}
+	}
+	return foreign
+}
+
+// resolvesAs reports whether the job, which may be nil, has the DNS name on the network.
+func resolvesAs(job *api.Job, network, name string) bool {
+	if job == nil {
+		return false
+	}
+	return slices.Contains(job.Networks(), network) && slices.Contains(dnsNames(job), name)
+}
+
+// dnsNames returns the job's aliases and its service name.
+func dnsNames(job *api.Job) []string { return append(aliases(job), job.NameInProject()) }
+
+// nameConflict checks whether the job may use a DNS name on a network that it shares with jobs of other projects. It
+// returns "" if so, and otherwise a phrase for the error message that names the owner.
+func (c *Cluster) nameConflict(token api.Token, job *api.Job, name string, foreignJobs []*api.Job) string {
+	// Only aliases must be unique. Many projects have a service "web" or "app", and a proxy finds them by other names.
+	isAlias := name != job.NameInProject()
+	if isAlias {
+		if other := findByDNSName(foreignJobs, name); other != nil {
+			return "belongs to job " + other.Name
 		}
 	}
 
-	if _, domain, dotted := strings.Cut(name, "."); dotted {
-		if slices.Contains(token.Projects, domain) {
+	if _, suffix, hasDot := strings.Cut(name, "."); hasDot {
+		if slices.Contains(token.Projects, suffix) {
 			return ""
 		}
 		return "may belong to another project's service or to an internet host"
 	}
 
-	if owner := c.owner(token, name, "-_"); owner != "" && !slices.Contains(token.Projects, owner) {
+	owner := c.owner(token, name, "-_")
+	if owner != "" && !slices.Contains(token.Projects, owner) {
 		return "belongs to project " + owner
 	}
 	return ""
+}
+
+// findByDNSName returns the first job that answers to the name, or nil.
+func findByDNSName(jobs []*api.Job, name string) *api.Job {
+	for _, job := range jobs {
+		if name == job.Name || slices.Contains(dnsNames(job), name) {
+			return job
+		}
+	}
+	return nil
 }
 
 // aliases returns the job's DNS names other than its service name, in lower case. A host name with a dot is omitted, because it resolves
@@ -92,27 +122,50 @@ func aliases(j *api.Job) (names []string) {
 	return names
 }
 
-// mayPublish returns a Forbidden error if the job newly publishes one of orch's own ports, or an ingress port that another project uses
-// as a host port. The current spec is nil for a new job. Collisions with existing ingress ports are refused for all users, and are not
-// checked here.
+// mayPublish returns a Forbidden error unless the token may publish the ports that the job does not have yet. The
+// current spec is nil for a new job.
 func (c *Cluster) mayPublish(token api.Token, current, next *api.Job) error {
-	for _, p := range next.Spec().Ports {
-		samePort := func(q api.Port) bool { return q.Collides(p) && q.Mode == p.Mode && q.HostIP == p.HostIP }
-		if current != nil && slices.ContainsFunc(current.Ports, samePort) {
+	for _, port := range next.Spec().Ports {
+		if current != nil && publishes(current, port) {
 			continue
 		}
-
-		if !p.Ingress() && slices.Contains(c.OwnPorts, p.Published) {
-			return api.Errorf(api.Forbidden, "port %d is reserved for orch, so token %s cannot publish it", p.Published, token.Name).
-				WithHint("choose another port")
+		if err := c.mayPublishPort(token, port); err != nil {
+			return err
 		}
+	}
+	return nil
+}
 
-		for _, j := range c.Jobs {
-			if version := j.Versions[0]; p.Ingress() && j.Runs && !token.Has(*version) &&
-				slices.ContainsFunc(version.HostPorts(), p.Collides) {
-				return api.Errorf(api.Forbidden, "job %s already publishes host port %d, and token %s is limited to %s",
-					version.Name, p.Published, token.Name, projects(token)).WithHint("choose another port")
-			}
+// publishes reports whether the job publishes the port in the same mode and on the same address.
+func publishes(job *api.Job, port api.Port) bool {
+	return slices.ContainsFunc(job.Ports, func(other api.Port) bool {
+		return other.Collides(port) && other.Mode == port.Mode && other.HostIP == port.HostIP
+	})
+}
+
+// mayPublishPort returns a Forbidden error if the port would take traffic from orch itself or from another project.
+func (c *Cluster) mayPublishPort(token api.Token, port api.Port) error {
+	if port.Ingress() {
+		return c.mayPublishIngress(token, port)
+	}
+	if slices.Contains(c.OwnPorts, port.Published) {
+		return api.Errorf(api.Forbidden, "port %d is reserved for orch, so token %s cannot publish it", port.Published, token.Name).
+			WithHint("choose another port")
+	}
+	return nil
+}
+
+// mayPublishIngress returns a Forbidden error if a running job of another project uses the ingress port as a host port.
+// Collisions with existing ingress ports are refused for all users, and are not checked here.
+func (c *Cluster) mayPublishIngress(token api.Token, port api.Port) error {
+	for _, job := range c.Jobs {
+		spec := job.current()
+		if !job.Runs || token.Has(*spec) {
+			continue
+		}
+		if slices.ContainsFunc(spec.HostPorts(), port.Collides) {
+			return api.Errorf(api.Forbidden, "job %s already publishes host port %d, and token %s is limited to %s",
+				spec.Name, port.Published, token.Name, projects(token)).WithHint("choose another port")
 		}
 	}
 	return nil
@@ -122,25 +175,40 @@ func (c *Cluster) mayPublish(token api.Token, current, next *api.Job) error {
 // token's projects already use is allowed, so that a deploy can keep what an admin has set.
 func (c *Cluster) mayServe(token api.Token, next *api.Job) error {
 	if old := c.job(next.Name); old != nil {
-		if err := keepsServerGuards(token, old.Versions[0], next); err != nil {
+		if err := keepsServerGuards(token, old.current(), next); err != nil {
 			return err
 		}
 	}
 
-	for _, d := range next.Spec().Domains {
-		if err := c.mayUseOptions(token, next, d); err != nil {
+	for _, domain := range next.Spec().Domains {
+		if err := c.mayUseOptions(token, next, domain); err != nil {
 			return err
 		}
-		if !c.usedBy(token, func(j *api.Job) bool { return j.HasDomain(d.Name) }) {
-			if err := token.MayServe(d.Name); err != nil {
-				return err
-			}
+		if err := c.mayUseDomainName(token, domain.Name); err != nil {
+			return err
 		}
-		if d.Cert != "" && !c.usedBy(token, func(j *api.Job) bool { return j.HasCertificate(d.Cert) }) {
-			if err := c.OwnsSecret(token, d.Cert); err != nil {
-				return err
-			}
+		if err := c.mayUseCertificate(token, domain.Cert); err != nil {
+			return err
 		}
 	}
 	return nil
+}
+
+// mayUseDomainName returns a Forbidden error unless the token's projects already serve the name, or the token allows it.
+func (c *Cluster) mayUseDomainName(token api.Token, name string) error {
+	servesName := func(job *api.Job) bool { return job.HasDomain(name) }
+	if c.usedBy(token, servesName) {
+		return nil
+	}
+	return token.MayServe(name)
+}
+
+// mayUseCertificate returns a Forbidden error unless the token's projects own the certificate's secret, or already use
+// it as a certificate. The secret is "" for a domain without one.
+func (c *Cluster) mayUseCertificate(token api.Token, secret string) error {
+	usesCertificate := func(job *api.Job) bool { return job.HasCertificate(secret) }
+	if secret == "" || c.usedBy(token, usesCertificate) {
+		return nil
+	}
+	return c.OwnsSecret(token, secret)
 }

@@ -7,29 +7,39 @@ import (
 	"github.com/exitae337/orchestergo/api"
 )
 
-// mayJoin checks the job's networks in an isolated cluster. It returns a Forbidden error if the job joins a network that the token's
-// projects neither own nor already use. Newly marking another project's network as internal is forbidden too, because that blocks the
-// outbound traffic of other jobs.
+// mayJoin returns a Forbidden error unless the token may use the job's networks. Only an isolated cluster restricts them.
 func (c *Cluster) mayJoin(token api.Token, next *api.Job) error {
 	if !c.Isolated {
 		return nil
 	}
 
 	for _, network := range next.Networks() {
-		joins := func(j *api.Job) bool { return slices.Contains(j.Networks(), network) }
-		marksInternal := func(j *api.Job) bool { return slices.Contains(j.InternalNetworks(), network) }
-		switch {
-		case c.ownsNetwork(token, network):
-			// A token may do anything with its own networks.
-		case !c.usedBy(token, joins):
-			return api.Errorf(api.Forbidden, "job %s cannot join network %s: token %s is limited to %s",
-				next.Name, network, token.Name, projects(token)).
-				WithHint("choose a name that begins with %s_, or have an admin run the job once", projectOf(next))
-		case marksInternal(next) && !c.usedBy(token, marksInternal):
-			return api.Errorf(api.Forbidden, "job %s cannot make network %s internal: token %s is limited to %s",
-				next.Name, network, token.Name, projects(token)).
-				WithHint("remove the internal option, or have an admin run the job once")
+		if c.ownsNetwork(token, network) {
+			continue
 		}
+		if err := c.mayJoinForeign(token, next, network); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// mayJoinForeign returns a Forbidden error unless the token's projects already use another project's network in the way
+// that the job does.
+func (c *Cluster) mayJoinForeign(token api.Token, next *api.Job, network string) error {
+	joins := func(job *api.Job) bool { return slices.Contains(job.Networks(), network) }
+	if !c.usedBy(token, joins) {
+		return api.Errorf(api.Forbidden, "job %s cannot join network %s: token %s is limited to %s",
+			next.Name, network, token.Name, projects(token)).
+			WithHint("choose a name that begins with %s_, or have an admin run the job once", projectOf(next))
+	}
+
+	// Marking the network as internal blocks the outbound traffic of other jobs.
+	marksInternal := func(job *api.Job) bool { return slices.Contains(job.InternalNetworks(), network) }
+	if marksInternal(next) && !c.usedBy(token, marksInternal) {
+		return api.Errorf(api.Forbidden, "job %s cannot make network %s internal: token %s is limited to %s",
+			next.Name, network, token.Name, projects(token)).
+			WithHint("remove the internal option, or have an admin run the job once")
 	}
 	return nil
 }

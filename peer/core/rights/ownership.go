@@ -15,75 +15,123 @@ import (
 // mayShare returns a Forbidden error if a job version uses a network, a network namespace, a volume or a secret that the
 // token's projects neither own nor use already.
 func (c *Cluster) mayShare(token api.Token, version *api.Job) error {
-	if name := version.NetworkOf(); name != "" && !c.usedBy(token, func(j *api.Job) bool { return j.NetworkOf() == name }) {
-		err := c.mayUseName(token, name)
-		if networkOwner := c.job(name); networkOwner != nil {
-			err = token.MayHave(*networkOwner.Versions[0])
-		}
-		if err != nil {
+	if owner := version.NetworkOf(); owner != "" {
+		if err := c.mayJoinNamespace(token, owner); err != nil {
 			return err
 		}
 	}
-
-	for _, v := range version.Volumes {
-		for _, name := range c.namesOf(v) {
-			// Existing write access permits any mount. Existing read access permits only reading.
-			if c.usedBy(token, func(j *api.Job) bool { return writes(j, name) || (v.ReadOnly || v.OfCopy()) && reads(j, name) }) {
-				continue
-			}
-			if err := c.OwnsVolume(token, name); err != nil {
-				return err
-			}
+	for _, mount := range version.Volumes {
+		if err := c.mayMount(token, mount); err != nil {
+			return err
 		}
 	}
+	for _, file := range version.Secrets {
+		if err := c.mayReadSecret(token, file.Secret); err != nil {
+			return err
+		}
+	}
+	return c.mayJoin(token, version)
+}
 
-	for _, f := range version.Secrets {
-		if c.usedBy(token, func(j *api.Job) bool { return j.UsesSecret(f.Secret) }) {
+// mayJoinNamespace returns a Forbidden error unless the token's projects own the named job, or already join its network
+// namespace.
+func (c *Cluster) mayJoinNamespace(token api.Token, ownerName string) error {
+	joins := func(job *api.Job) bool { return job.NetworkOf() == ownerName }
+	if c.usedBy(token, joins) {
+		return nil
+	}
+	if owner := c.job(ownerName); owner != nil {
+		return token.MayHave(*owner.current())
+	}
+	return c.mayUseName(token, ownerName)
+}
+
+// mayMount returns a Forbidden error unless the token's projects own the mount's volumes, or already have such access.
+func (c *Cluster) mayMount(token api.Token, mount api.Volume) error {
+	isReadOnly := mount.ReadOnly || mount.OfCopy()
+	for _, name := range c.namesOf(mount) {
+		// Existing write access permits any mount. Existing read access permits only reading.
+		if c.usedBy(token, writerOf(name)) {
 			continue
 		}
-		if err := c.OwnsSecret(token, f.Secret); err != nil {
+		if isReadOnly && c.usedBy(token, readerOf(name)) {
+			continue
+		}
+
+		if err := c.OwnsVolume(token, name); err != nil {
 			return err
 		}
 	}
+	return nil
+}
 
-	return c.mayJoin(token, version)
+// mayReadSecret returns a Forbidden error unless the token's projects own the secret, or their tasks already read it.
+func (c *Cluster) mayReadSecret(token api.Token, name string) error {
+	readsSecret := func(job *api.Job) bool { return job.UsesSecret(name) }
+	if c.usedBy(token, readsSecret) {
+		return nil
+	}
+	return c.OwnsSecret(token, name)
 }
 
 // OwnsSecret returns a Forbidden error unless the secret belongs exclusively to the token's projects.
 func (c *Cluster) OwnsSecret(token api.Token, name string) error {
-	uses := func(j *api.Job) bool { return j.UsesSecret(name) }
-
-	// Tasks cannot read the certificate or passwords of a domain. Such a use blocks other projects, but does not confer ownership.
-	needs := func(j *api.Job) bool { return uses(j) || j.HasCertificate(name) || j.HasPasswords(name) }
-	if err := c.checkUnshared(token, "secret "+name, needs); err != nil || c.usedBy(token, uses) {
+	needsSecret := func(job *api.Job) bool {
+		return job.UsesSecret(name) || job.HasCertificate(name) || job.HasPasswords(name)
+	}
+	if err := c.checkUnshared(token, "secret "+name, needsSecret); err != nil {
 		return err
+	}
+
+	// Only a use by tasks confers ownership. Tasks cannot read the certificate or passwords of a domain.
+	readsSecret := func(job *api.Job) bool { return job.UsesSecret(name) }
+	if c.usedBy(token, readsSecret) {
+		return nil
 	}
 	return c.ownsByName(token, "secret", name, c.Secrets[name])
 }
 
 // OwnsVolume returns a Forbidden error unless the volume belongs exclusively to the token's projects.
 func (c *Cluster) OwnsVolume(token api.Token, name string) error {
-	err := c.checkUnshared(token, "volume "+name, func(j *api.Job) bool { return reads(j, name) })
-	if err != nil || c.usedBy(token, func(j *api.Job) bool { return writes(j, name) }) {
+	if err := c.checkUnshared(token, "volume "+name, readerOf(name)); err != nil {
 		return err
 	}
-
-	v, exists := c.Volumes[name]
-	// orch deploy names a service's anonymous volumes PROJECT-SERVICE_NAME, as in shop-web_cache. Such a name needs no further check if
-	// the project is the token's. For an existing volume only the recorded project counts, because it could belong to a project shop-web.
-	owner := v.Project
-	if !exists {
-		owner = c.owner(token, name, "-_")
+	if c.usedBy(token, writerOf(name)) {
+		return nil
 	}
-	if !slices.Contains(token.Projects, owner) || !strings.HasPrefix(name, owner+"-") || !strings.Contains(name[len(owner):], "_") {
-		if err := c.ownsByName(token, "volume", name, v.Project); err != nil {
+
+	volume := c.Volumes[name] // zero if the volume does not exist
+	if !c.isOwnAnonymousVolume(token, name) {
+		if err := c.ownsByName(token, "volume", name, volume.Project); err != nil {
 			return err
 		}
 	}
 
 	// A volume created outside orch is no longer foreign once a job of the project has used it.
-	v.Foreign = v.Foreign && v.Project == ""
-	return v.Permit(token, name)
+	if volume.Project != "" {
+		volume.Foreign = false
+	}
+	return volume.Permit(token, name)
+}
+
+// isOwnAnonymousVolume reports whether the name is that of an anonymous volume in one of the token's projects. orch
+// deploy names these volumes PROJECT-SERVICE_NAME, as in shop-web_cache.
+func (c *Cluster) isOwnAnonymousVolume(token api.Token, name string) bool {
+	project := c.projectOfVolume(token, name)
+	if !slices.Contains(token.Projects, project) {
+		return false
+	}
+	rest, hasPrefix := strings.CutPrefix(name, project+"-")
+	return hasPrefix && strings.Contains(rest, "_")
+}
+
+// projectOfVolume returns the project of the named volume, or "". For an existing volume only the recorded project
+// counts, because shop-web_cache could also belong to a project shop-web.
+func (c *Cluster) projectOfVolume(token api.Token, name string) string {
+	if volume, exists := c.Volumes[name]; exists {
+		return volume.Project
+	}
+	return c.owner(token, name, "-_")
 }
 
 // Permit returns a Forbidden error if the volume exposes host files or was created outside orch, unless the token allows host mounts.
@@ -93,11 +141,12 @@ func (v Volume) Permit(token api.Token, name string) error {
 	}
 
 	const hint = "choose another volume name, or ask an admin to run the job or to create a token with --allow " + api.AllowHostMounts
-	switch {
-	case slices.Contains(api.Access{Volumes: v.As}.Needs(), api.AllowHostMounts):
+	neededRights := api.Access{Volumes: v.As}.Needs()
+	if slices.Contains(neededRights, api.AllowHostMounts) {
 		return api.Errorf(api.Forbidden, "volume %s exposes host files, but token %s does not allow %s",
 			name, token.Name, api.AllowHostMounts).WithHint(hint)
-	case v.Foreign:
+	}
+	if v.Foreign {
 		return api.Errorf(api.Forbidden, "volume %s was created outside orch, and token %s does not allow %s",
 			name, token.Name, api.AllowHostMounts).WithHint(hint)
 	}
@@ -109,17 +158,10 @@ func (v Volume) Permit(token api.Token, name string) error {
 // Checking the job's own mount options is not enough. An engine mounts an existing volume as it is, and another job may create the volume
 // first, so all known definitions of the volume are checked.
 func (c *Cluster) mayExposeHost(token api.Token, version *api.Job) error {
-	for _, v := range version.Volumes {
-		for _, name := range c.namesOf(v) {
-			definitions := slices.Clone(c.Volumes[name].As)
-			for _, other := range c.versions() {
-				for _, o := range other.Volumes {
-					if len(o.Options)+len(o.Driver) > 0 && refersTo(o, name) {
-						definitions = append(definitions, o)
-					}
-				}
-			}
-			if err := (Volume{As: definitions}).Permit(token, name); err != nil {
+	for _, mount := range version.Volumes {
+		for _, name := range c.namesOf(mount) {
+			volume := Volume{As: c.definitionsOf(name)}
+			if err := volume.Permit(token, name); err != nil {
 				return err
 			}
 		}
@@ -127,16 +169,36 @@ func (c *Cluster) mayExposeHost(token api.Token, version *api.Job) error {
 	return nil
 }
 
+// definitionsOf returns the drivers and options that the named volume has on any engine or in any job version.
+func (c *Cluster) definitionsOf(name string) []api.Volume {
+	definitions := slices.Clone(c.Volumes[name].As)
+	for _, version := range c.versions() {
+		for _, mount := range version.Volumes {
+			isDefinition := len(mount.Options) > 0 || mount.Driver != ""
+			if isDefinition && refersTo(mount, name) {
+				definitions = append(definitions, mount)
+			}
+		}
+	}
+	return definitions
+}
+
 // usedBy reports whether the predicate is true for the current version of any job in the token's projects.
 func (c *Cluster) usedBy(token api.Token, predicate func(*api.Job) bool) bool {
-	return slices.ContainsFunc(c.Jobs, func(j Job) bool { return !j.Gone && token.Has(*j.Versions[0]) && predicate(j.Versions[0]) })
+	for _, job := range c.Jobs {
+		isOwn := !job.Gone && token.Has(*job.current())
+		if isOwn && predicate(job.current()) {
+			return true
+		}
+	}
+	return false
 }
 
 // checkUnshared returns a Forbidden error if any version of a job outside the token's projects uses a volume or secret, as reported by the
 // callback. The subject names the volume or secret in the message.
 func (c *Cluster) checkUnshared(token api.Token, subject string, uses func(*api.Job) bool) error {
 	for j, version := range c.versions() {
-		if uses(version) && !token.Has(*j.Versions[0]) {
+		if uses(version) && !token.Has(*j.current()) {
 			return api.Errorf(api.Forbidden, "job %s uses %s, but token %s is limited to %s",
 				version.Name, subject, token.Name, projects(token)).
 				WithHint("choose another name, or ask an admin to make this change")
@@ -151,7 +213,12 @@ func (c *Cluster) ownsByName(token api.Token, kind, name, recordedProject string
 	if !token.Names(name) {
 		return token.NotNamed(kind + " " + name)
 	}
-	if owner := cmp.Or(recordedProject, c.owner(token, name, "_")); !slices.Contains(token.Projects, owner) {
+
+	owner := recordedProject
+	if owner == "" {
+		owner = c.owner(token, name, "_")
+	}
+	if !slices.Contains(token.Projects, owner) {
 		return api.Errorf(api.Forbidden, "%s %s belongs to project %s, but token %s is limited to %s",
 			kind, name, owner, token.Name, projects(token)).
 			WithHint("choose another name, or ask an admin to make this change")
@@ -161,40 +228,77 @@ func (c *Cluster) ownsByName(token api.Token, kind, name, recordedProject string
 
 // owner returns the project that a name belongs to by its prefix, or "". The prefix is a project name followed by one of the separator
 // characters, and the longest match wins.
-func (c *Cluster) owner(token api.Token, name, separators string) (owner string) {
-	all := slices.Concat(c.Projects, token.Projects)
-	for _, j := range c.Jobs {
-		all = append(all, projectOf(j.Versions[0]))
+func (c *Cluster) owner(token api.Token, name, separators string) string {
+	known := slices.Concat(c.Projects, token.Projects)
+	for _, job := range c.Jobs {
+		known = append(known, projectOf(job.current()))
 	}
-	for _, p := range all {
-		if rest, ok := strings.CutPrefix(name, p); ok && rest != "" && strings.Contains(separators, rest[:1]) && len(p) > len(owner) {
-			owner = p
+
+	longest := ""
+	for _, project := range known {
+		if len(project) > len(longest) && hasProjectPrefix(name, project, separators) {
+			longest = project
 		}
 	}
-	return owner
+	return longest
 }
 
-// namesOf returns the names of the volumes that a mount can refer to. For a per-task volume, it returns the names for the first two
-// slots, plus every matching name that exists or that another job mounts.
-func (c *Cluster) namesOf(v api.Volume) []string {
-	if !v.Named() && !v.OfCopy() {
+// hasProjectPrefix reports whether the name starts with the project, followed by one of the separator characters.
+func hasProjectPrefix(name, project, separators string) bool {
+	rest, ok := strings.CutPrefix(name, project)
+	if !ok || rest == "" {
+		return false
+	}
+	return strings.Contains(separators, rest[:1])
+}
+
+// namesOf returns the names of the volumes that a mount can refer to.
+func (c *Cluster) namesOf(mount api.Volume) []string {
+	if !mount.Named() && !mount.OfCopy() {
 		return nil
 	}
-
-	// The name does not depend on the slot.
-	if v.For(0).Source == v.Source {
-		return []string{v.Source}
+	dependsOnSlot := mount.For(0).Source != mount.Source
+	if !dependsOnSlot {
+		return []string{mount.Source}
 	}
 
-	names := append(slices.Collect(maps.Keys(c.Volumes)), v.For(0).Source, v.For(1).Source)
-	for _, version := range c.versions() {
-		for _, o := range version.Volumes {
-			names = append(names, o.For(0).Source, o.For(1).Source)
+	// Each task has its own volume. Take those of the first slots, and every known name that matches.
+	candidates := append(c.knownVolumeNames(), firstSlotNames(mount)...)
+	slices.Sort(candidates)
+
+	var names []string
+	for _, name := range slices.Compact(candidates) {
+		if refersTo(mount, name) {
+			names = append(names, name)
 		}
 	}
+	return names
+}
 
-	slices.Sort(names)
-	return slices.DeleteFunc(slices.Compact(names), func(name string) bool { return !refersTo(v, name) })
+// knownVolumeNames returns the names of the volumes that exist or that a job mounts. Names may repeat.
+func (c *Cluster) knownVolumeNames() []string {
+	names := slices.Collect(maps.Keys(c.Volumes))
+	for _, version := range c.versions() {
+		for _, mount := range version.Volumes {
+			names = append(names, firstSlotNames(mount)...)
+		}
+	}
+	return names
+}
+
+// firstSlotNames returns the names of the mount's volumes in the first two slots.
+func firstSlotNames(mount api.Volume) []string {
+	return []string{mount.For(0).Source, mount.For(1).Source}
+}
+
+// readerOf returns a predicate that matches the jobs that can read the named volume.
+func readerOf(volume string) func(*api.Job) bool {
+	return func(job *api.Job) bool { return reads(job, volume) }
+}
+
+// writerOf returns a predicate that matches the jobs that can write to the named volume.
+func writerOf(volume string) func(*api.Job) bool {
+	return func(job *api.Job) bool { return writes(job, volume) }
 }
 
 // refersTo reports whether the mount gives any task access to the named volume or to a copy of it.

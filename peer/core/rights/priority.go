@@ -7,28 +7,35 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
-// MayGrow returns a Forbidden error if an update asks for more capacity for a job with a positive priority. An admin granted the priority
-// for the job's current size. By enlarging the job, the token could preempt the tasks of all other projects.
-//
-// The number of tasks and their size are limited separately, because slots added during a canary update get the size of the stable
-// version.
+// MayGrow returns a Forbidden error if an update enlarges a job with a positive priority. An admin granted the priority
+// for the job's current size. A larger job could preempt the tasks of all other projects.
 func MayGrow(token api.Token, current, next *api.Job) error {
-	var action string
-	switch {
-	case current.Priority <= 0 || next.Priority <= 0:
+	if current.Priority <= 0 || next.Priority <= 0 {
 		return nil
-	case next.Replicas > current.Replicas:
-		action = "add tasks to"
-	case !next.Resources.Fits(current.Resources):
-		action = "raise the reservation of"
-	case record.LifecycleOf(next).Global && mayReachMoreNodes(current, next):
-		action = "add nodes to"
-	default:
+	}
+	growth := describeGrowth(current, next)
+	if growth == "" {
 		return nil
 	}
 
 	return api.Errorf(api.Forbidden, "token %s cannot %s job %s, whose priority %d would stop tasks of other projects",
-		token.Name, action, next.Name, next.Priority).WithHint("set the priority to 0, or ask an admin to make this change")
+		token.Name, growth, next.Name, next.Priority).WithHint("set the priority to 0, or ask an admin to make this change")
+}
+
+// describeGrowth returns a phrase for how an update enlarges a job, or "" if it does not.
+func describeGrowth(current, next *api.Job) string {
+	// Check the number of tasks and their size separately, because slots added during a canary update get the size of
+	// the stable version.
+	if next.Replicas > current.Replicas {
+		return "add tasks to"
+	}
+	if !next.Resources.Fits(current.Resources) {
+		return "raise the reservation of"
+	}
+	if record.LifecycleOf(next).Global && mayReachMoreNodes(current, next) {
+		return "add nodes to"
+	}
+	return ""
 }
 
 // mayReachMoreNodes reports whether an update that results in a global job could put tasks on additional nodes. That is possible if the

@@ -9,7 +9,6 @@
 package rights
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"iter"
@@ -47,35 +46,62 @@ type Volume struct {
 
 // MayStore returns a Forbidden error unless the token may create or update a job with the given spec.
 func (c *Cluster) MayStore(token api.Token, next api.Job) error {
-	old := c.job(next.Name)
-	var current *api.Job
-	if old != nil {
-		current = old.Versions[0]
-		if err := token.MayHave(*current); err != nil {
-			return err
-		}
+	if old := c.job(next.Name); old != nil {
+		return c.mayUpdate(token, old, &next)
 	}
-	if err := token.MayHave(next); err != nil {
+	return c.mayCreate(token, &next)
+}
+
+// mayCreate returns a Forbidden error unless the token may create a job with the given spec.
+func (c *Cluster) mayCreate(token api.Token, spec *api.Job) error {
+	if err := token.MayHave(*spec); err != nil {
 		return err
 	}
+	if err := c.mayUseName(token, spec.Name); err != nil {
+		return err
+	}
+	return c.checkSpec(token, nil, spec)
+}
 
-	switch {
-	case old == nil:
-		if err := c.mayUseName(token, next.Name); err != nil {
-			return err
-		}
-	case OnlyScales(*current, next):
+// mayUpdate returns a Forbidden error unless the token may update an existing job to the given spec.
+func (c *Cluster) mayUpdate(token api.Token, job *Job, next *api.Job) error {
+	current := job.current()
+	if err := token.MayHave(*current); err != nil {
+		return err
+	}
+	if err := token.MayHave(*next); err != nil {
+		return err
+	}
+	if OnlyScales(*current, *next) {
 		return nil
-	default:
-		// A token may change only a job that it could have created itself.
-		if err := c.checkNoEscalation(token, old.Versions...); err != nil {
-			return refuse(err, "change job "+next.Name)
-		}
 	}
 
-	return cmp.Or(c.mayShare(token, &next), c.checkNoEscalation(token, &next), c.mayResolveAs(token, current, &next),
-		c.mayPublish(token, current, &next),
-		c.mayServe(token, &next), mayPrioritize(token, current, &next))
+	// A token may change only a job that it could have created itself.
+	if err := c.checkNoEscalation(token, job.Versions...); err != nil {
+		return refuse(err, "change job "+next.Name)
+	}
+	return c.checkSpec(token, current, next)
+}
+
+// checkSpec returns a Forbidden error unless the token may use everything that the next spec asks for. The current spec
+// is nil for a new job.
+func (c *Cluster) checkSpec(token api.Token, current, next *api.Job) error {
+	if err := c.mayShare(token, next); err != nil {
+		return err
+	}
+	if err := c.checkNoEscalation(token, next); err != nil {
+		return err
+	}
+	if err := c.mayResolveAs(token, current, next); err != nil {
+		return err
+	}
+	if err := c.mayPublish(token, current, next); err != nil {
+		return err
+	}
+	if err := c.mayServe(token, next); err != nil {
+		return err
+	}
+	return mayPrioritize(token, current, next)
 }
 
 // mayPrioritize returns a Forbidden error if the write raises the job's priority above 0, which would let it preempt tasks of other
@@ -95,21 +121,26 @@ func mayPrioritize(token api.Token, current, next *api.Job) error {
 // OnlyScales reports whether two specs differ at most in their replica count. Secret versions and the origin label, which orch sets
 // itself, are ignored.
 func OnlyScales(old, next api.Job) bool {
-	normalize := func(j api.Job) api.Job {
-		j = j.Spec()
-		for i := range j.Secrets {
-			j.Secrets[i].Version = ""
-		}
-		labels := map[string]string{}
-		for key, value := range j.Labels {
-			if key != api.LabelOrigin {
-				labels[key] = value
-			}
-		}
-		j.Replicas, j.Labels = 0, labels
-		return j
+	differences := normalize(old).Differs(normalize(next))
+	return len(differences) == 0
+}
+
+// normalize returns the job's spec without the replica count, the secret versions and the origin label.
+func normalize(job api.Job) api.Job {
+	spec := job.Spec()
+	spec.Replicas = 0
+	for i := range spec.Secrets {
+		spec.Secrets[i].Version = ""
 	}
-	return len(normalize(old).Differs(normalize(next))) == 0
+
+	labels := map[string]string{}
+	for key, value := range spec.Labels {
+		if key != api.LabelOrigin {
+			labels[key] = value
+		}
+	}
+	spec.Labels = labels
+	return spec
 }
 
 // MayExecIn returns a Forbidden error unless the token may run a command in a task of the job. The task argument lists the job versions
@@ -139,27 +170,26 @@ func (c *Cluster) MaySetSecret(token api.Token, name string) error {
 	return refuse(c.checkNoEscalation(token, consumers...), "set secret "+name)
 }
 
-// checkNoEscalation prevents privilege escalation. It returns a Forbidden error unless the token could have created the given job versions,
-// and every job that their programs could take control of. Control spreads transitively through shared network namespaces, and from a job
-// that writes a volume to the jobs that mount it.
+// checkNoEscalation returns a Forbidden error unless the token could have created the given job versions, and every job
+// that their programs could take control of, directly or through other jobs.
 func (c *Cluster) checkNoEscalation(token api.Token, versions ...*api.Job) error {
-	// Search breadth first. The map marks visited versions, and describes how each was reached for the error message.
-	queue, paths := slices.Clone(versions), map[*api.Job]string{}
+	// For each version found so far, paths describes how it was reached, for the error message.
+	paths := map[*api.Job]string{}
 	for _, version := range versions {
 		paths[version] = ""
 	}
 
-	for ; len(queue) > 0; queue = queue[1:] {
+	// Search breadth first.
+	queue := slices.Clone(versions)
+	for len(queue) > 0 {
 		version := queue[0]
-		if err := cmp.Or(token.MayUse(*version), c.mayExposeHost(token, version)); err != nil {
-			return prefixed(err, paths[version])
-		}
-		if networkOwner := c.job(version.NetworkOf()); networkOwner != nil && networkOwner.Unknown {
-			return unknownVersion(token, version.NetworkOf())
+		queue = queue[1:]
+		if err := c.checkPrivileges(token, version, paths[version]); err != nil {
+			return err
 		}
 
 		for other, link := range c.controlled(version) {
-			if _, seen := paths[other]; !seen {
+			if _, found := paths[other]; !found {
 				queue = append(queue, other)
 				paths[other] = paths[version] + link + "; "
 			}
@@ -168,39 +198,86 @@ func (c *Cluster) checkNoEscalation(token api.Token, versions ...*api.Job) error
 	return nil
 }
 
+// checkPrivileges returns a Forbidden error if one job version may have more privileges than the token allows. The path
+// tells the user how the token would gain control of that version.
+func (c *Cluster) checkPrivileges(token api.Token, version *api.Job, path string) error {
+	if err := token.MayUse(*version); err != nil {
+		return prefixed(err, path)
+	}
+	if err := c.mayExposeHost(token, version); err != nil {
+		return prefixed(err, path)
+	}
+
+	networkOwner := c.job(version.NetworkOf())
+	if networkOwner != nil && networkOwner.Unknown {
+		return unknownVersion(token, version.NetworkOf())
+	}
+	return nil
+}
+
 // controlled yields the job versions that a program in the given version could take control of directly, through a shared network
 // namespace or a volume. Each comes with a description of the link, for error messages.
 func (c *Cluster) controlled(version *api.Job) iter.Seq2[*api.Job, string] {
 	return func(yield func(*api.Job, string) bool) {
-		var written []string
-		for _, v := range version.Volumes {
-			if v.Named() && !v.ReadOnly {
-				written = append(written, c.namesOf(v)...)
-			}
-		}
-
+		writable := c.writableVolumes(version)
 		for _, other := range c.versions() {
-			link := ""
-			if other.Name == version.NetworkOf() || other.NetworkOf() == version.Name {
-				link = fmt.Sprintf("job %s shares its network with %s", version.Name, other.Name)
-			} else if i := slices.IndexFunc(written, func(name string) bool { return reads(other, name) }); i >= 0 {
-				link = fmt.Sprintf("job %s writes to volume %s, which %s mounts", version.Name, written[i], other.Name)
+			link := describeControl(version, other, writable)
+			if link == "" {
+				continue
 			}
-			if link != "" && !yield(other, link) {
+			if !yield(other, link) {
 				return
 			}
 		}
 	}
 }
 
+// writableVolumes returns the names of the volumes that the job version can write to.
+func (c *Cluster) writableVolumes(version *api.Job) []string {
+	var names []string
+	for _, mount := range version.Volumes {
+		if mount.Named() && !mount.ReadOnly {
+			names = append(names, c.namesOf(mount)...)
+		}
+	}
+	return names
+}
+
+// describeControl describes how a job with the given writable volumes could take control of the other job, or returns "".
+func describeControl(job, other *api.Job, writableVolumes []string) string {
+	if other.Name == job.NetworkOf() || other.NetworkOf() == job.Name {
+		return fmt.Sprintf("job %s shares its network with %s", job.Name, other.Name)
+	}
+	for _, volume := range writableVolumes {
+		if reads(other, volume) {
+			return fmt.Sprintf("job %s writes to volume %s, which %s mounts", job.Name, volume, other.Name)
+		}
+	}
+	return ""
+}
+
 // job returns the job of that name, or nil.
 func (c *Cluster) job(name string) *Job {
-	for i := range c.Jobs {
-		if j := &c.Jobs[i]; !j.Gone && j.Versions[0].Name == name {
-			return j
+	for i, job := range c.Jobs {
+		if !job.Gone && job.current().Name == name {
+			return &c.Jobs[i]
 		}
 	}
 	return nil
+}
+
+// current returns the job's current version.
+func (j Job) current() *api.Job { return j.Versions[0] }
+
+// currentSpecs returns the current version of each job that is not gone.
+func (c *Cluster) currentSpecs() []*api.Job {
+	var specs []*api.Job
+	for _, job := range c.Jobs {
+		if !job.Gone {
+			specs = append(specs, job.current())
+		}
+	}
+	return specs
 }
 
 // versions yields all versions of all jobs.
