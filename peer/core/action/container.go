@@ -57,7 +57,8 @@ func BySlot(all []Container) map[record.SlotKey][]Container {
 	return bySlot
 }
 
-// ContainerOf returns the local container that runs the assignment's task, or nil.
+// ContainerOf returns the local container that runs the assignment's task, or nil. Usually that container was
+// created for the assignment's epoch. Otherwise the assignment may reuse an up-to-date container of an earlier one.
 func ContainerOf(a *record.Assignment, containers []Container) *Container {
 	var recorded, running *Container
 	for i := range containers {

@@ -117,7 +117,7 @@ func (t *Waiter) Compare(other *Waiter) int {
 		return order
 	}
 
-	// Order jobs of the same millisecond by a hash, so that names early in the alphabet have no advantage.
+	// Order jobs created in the same millisecond by a hash, so that names early in the alphabet have no advantage.
 	hash := world.Rendezvous(t.Key.Job, "")
 	otherHash := world.Rendezvous(other.Key.Job, "")
 	if hash != otherHash {
@@ -191,7 +191,7 @@ func (r QueueRules) unsortedQueue(jobs []string, bidJob string) *Queue {
 		waiters := r.waitersOf(job, slots)
 		first := waiters[0]
 		if isAuctioned && first.Class == ClassDown {
-			// Do not take a node that the other services that are down need.
+			// Other services may be down too. Queue this one behind them, so that it does not take a node that they need.
 			first.sortsLast = true
 		}
 		queue.first[name] = first

@@ -110,8 +110,8 @@ func (e *Edit) writeLock(lock record.ProjectLock) api.ProjectLock {
 // partialTable tells [Edit.Maintain] that this node may not know all jobs.
 const partialTable = false
 
-// Maintain deletes the releases of a removed project. Otherwise it marks the newest release as successful once its jobs
-// run well, and records which services have exited. Set wholeTable if this node knows all jobs.
+// Maintain deletes the releases of a removed or long-empty project. Otherwise it marks the newest release as successful
+// once its jobs run well, and records which services have exited. Set wholeTable if this node knows all jobs.
 func (e *Edit) Maintain(wholeTable bool) {
 	newest := e.newest()
 	if newest == nil {
@@ -120,7 +120,7 @@ func (e *Edit) Maintain(wholeTable bool) {
 
 	isAbandoned := wholeTable && e.isEmpty() && e.w.Now.Sub(newest.Began) > emptyGrace
 	if isAbandoned || e.wasRemoved() {
-		// The environment variables in the releases may be secret.
+		// Keep no history, because the environment variables in it may be secret.
 		e.removeAll()
 		return
 	}

@@ -220,8 +220,8 @@ func WhyLoginFails(w *world.World, route Route) *reason.Reason {
 	if !route.Runs || login == nil {
 		return nil
 	}
-	if isSidecar := login.Spec.NetworkOf() != ""; isSidecar {
-		return nil
+	if login.Spec.NetworkOf() != "" {
+		return nil // a sidecar has no network namespace of its own
 	}
 
 	_, port, _ := route.Domain.AuthService()

@@ -23,7 +23,7 @@ const (
 	maxErrorLength     = 600              // bytes
 )
 
-// retryDelays are the retry delays that Let's Encrypt recommends after failed attempts. The last delay repeats.
+// retryDelays are the delays that Let's Encrypt recommends after failed attempts. The last delay repeats.
 var retryDelays = [...]time.Duration{time.Minute, 10 * time.Minute, 100 * time.Minute, maxRetryDelay}
 
 // A CertState holds everything needed to decide when, and on which node, a site's certificate is ordered from the certificate authority.

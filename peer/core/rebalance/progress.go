@@ -30,7 +30,7 @@ func Progress(w *world.World, move Move) (api.MoveState, *reason.Reason) {
 		return api.MoveFailed, reason.New(reason.MovedInstanceStopped, w.NameOf(move.To), attempt.AuctionReason)
 	}
 
-	// The slot went to another node than the target.
+	// The slot went to a node other than the target.
 	return api.MoveFailed, reason.New(reason.ChangedDuringMove)
 }
 

@@ -35,9 +35,9 @@ func (c *Cluster) mayUseOptions(token api.Token, next *api.Job, domain api.Domai
 // domainsOf returns the current domains of all jobs in the token's projects.
 func (c *Cluster) domainsOf(token api.Token) []api.Domain {
 	var domains []api.Domain
-	for _, job := range c.Jobs {
-		if !job.Gone && token.Has(*job.current()) {
-			domains = append(domains, job.current().Domains...)
+	for _, spec := range c.currentSpecs() {
+		if token.Has(*spec) {
+			domains = append(domains, spec.Domains...)
 		}
 	}
 	return domains

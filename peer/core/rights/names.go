@@ -122,7 +122,7 @@ func aliases(j *api.Job) (names []string) {
 	return names
 }
 
-// mayPublish returns a Forbidden error unless the token may publish the ports that the job does not have yet. The
+// mayPublish returns a Forbidden error unless the token may publish every port that the next spec adds. The
 // current spec is nil for a new job.
 func (c *Cluster) mayPublish(token api.Token, current, next *api.Job) error {
 	for _, port := range next.Spec().Ports {
