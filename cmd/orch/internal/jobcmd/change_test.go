@@ -59,6 +59,8 @@ func TestChanges(t *testing.T) {
 			"remove web", [2]time.Duration{100 * time.Millisecond, time.Second}},
 		"rm, made anew meanwhile": {"rm web", [][]api.Task{list(running), list(stopping), list(later)}, 0, "web\n", "",
 			"remove web", [2]time.Duration{100 * time.Millisecond, time.Second}},
+		"rm detached": {"rm -d web", [][]api.Task{list(stopping)}, 0, "web\n", "web removal recorded on 3 nodes",
+			"remove web", [2]time.Duration{0, 0}},
 		"rm as JSON": {"rm -o json web", [][]api.Task{nil}, 0, `{"name":"web"`, "", "remove web", [2]time.Duration{0, time.Second}},
 		"rm of several, one is not there": {"rm web nosuch api", [][]api.Task{nil}, exit.NotFound,
 			"web\napi\n", "error: cannot remove nosuch: there is no job nosuch",
@@ -308,7 +310,7 @@ func TestStopWarnsOfASilentNode(t *testing.T) {
 		f := clitest.WithJobs(clitest.Steps(nil), "web")
 		f.JobList[0].Type = api.ServiceJob
 		f.NodeList = []api.Node{{Name: "n4", Status: api.NodeReady, Silent: true}}
-		clitest.Waited(t, f, line).Want(t, exit.Done, "warning: node n4 is silent")
+		clitest.Waited(t, f, line).Want(t, exit.Done, "warning: node n4 is not responding")
 	}
 }
 

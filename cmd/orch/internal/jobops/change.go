@@ -110,7 +110,7 @@ func (ch Changer) Apply(ctx context.Context, change Change, names []string) erro
 
 // begin makes the change to the named job, and does not wait for its tasks.
 func (ch Changer) begin(ctx context.Context, c console.Client, change Change, name string) (w pendingChange, err error) {
-	w.job = &progress.Job{Waiter: console.NewWaiter(ch.Session.Env, c, ch.Timeout.Limit), Name: name}
+	w.job = &progress.Job{Waiter: console.NewWaiter(ch.Session.Env, c, ch.Timeout.Limit), Name: name, Removal: change.Verb == verbRemove}
 	w.before, err = progress.StatusOf(ctx, c, name)
 	if err != nil {
 		return w, err

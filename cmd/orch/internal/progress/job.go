@@ -31,6 +31,7 @@ type Job struct {
 	Screen        *Screen       // where to draw; nil makes a screen for this job alone
 	Before        uint64        // the job's generation before the change; 0 if the job is new
 	Retried       bool          // the change only restarted a failed job, so there is no version to roll back to
+	Removal       bool          // the change removes the job
 
 	written      uint64            // the generation that the change has written
 	stored       string            // text that says on how many nodes the change is stored
@@ -50,6 +51,12 @@ type Job struct {
 func (j *Job) Stored(w api.Written, took time.Duration) {
 	j.written = w.Job.Generation
 	j.stored = "stored on " + output.Count(w.Disks, "node")
+	subject := j.Name
+	if j.Removal {
+		j.stored = "removal recorded on " + output.Count(w.Disks, "node")
+		subject = "the removal of " + j.Name
+	}
+
 	if ms := took.Milliseconds(); ms > 0 {
 		j.print("%s %s (%d ms)", j.Name, j.stored, ms)
 	} else {
@@ -57,7 +64,7 @@ func (j *Job) Stored(w api.Written, took time.Duration) {
 	}
 	if !w.Durable() {
 		j.Report().Warnf("%s is stored on only %d of %s so far: the change is lost if those nodes are lost before they sync",
-			j.Name, w.Disks, output.Count(w.Wanted, "node"))
+			subject, w.Disks, output.Count(w.Wanted, "node"))
 	}
 }
 
@@ -212,7 +219,7 @@ func (j *Job) warnOfSilentNodes(ctx context.Context, before Status) {
 	nodes, _ := j.Service.Nodes(ctx) // the stop has succeeded either way
 	for _, n := range nodes {
 		if n.Silent {
-			j.Report().Warnf("node %s is silent. If it still runs a task of %s, that task stops when the node is back", n.Name, j.Name)
+			j.Report().Warnf("node %s is not responding. If it still runs a task of %s, the task will stop when the node returns", n.Name, j.Name)
 		}
 	}
 }
