@@ -291,7 +291,7 @@ func TestReleasesSpareWhatWasDoneByHand(t *testing.T) {
 		}
 		r.wantWords("jobs -q -p shop", "report shop-web")
 		r.do("stop report", exit.Done)
-		r.do("TAG=1 deploy --prune", exit.Done, "report removed")
+		r.do("TAG=1 deploy --prune", exit.Done, "Removed job report")
 	})
 }
 

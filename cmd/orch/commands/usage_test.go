@@ -104,7 +104,7 @@ func TestBadCommandLines(t *testing.T) {
 		{"run --restart always:3 nginx", `--restart "always:3": must be one of`},
 		{"node cordon", "missing node name; usage: orch node cordon NODE..."},
 		{"node label", "missing node name; usage: orch node label NODE..."},
-		{"node label vps1", "the labels are missing: orch node label NODE K=V... K-..."},
+		{"node label vps1", "missing labels; usage: orch node label NODE K=V... K-..."},
 		{"node label vps1 zone", "use zone=VALUE to set the label, or zone- to remove it"},
 		{"node label vps1 zone=a zone-", "zone is given twice"},
 		{"node label vps1 -- -=a", `"-=a": invalid label key "-"`},

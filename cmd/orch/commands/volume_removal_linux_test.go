@@ -56,7 +56,7 @@ func TestDownByNameDeletesWhatWasCreatedForTheProject(t *testing.T) {
 		r.must(compose + "up -d")
 		r.must(compose + "down")
 
-		r.must("compose -p shop down -v", "volume shop_data removed")
+		r.must("compose -p shop down -v", "Removed volume shop_data")
 		r.wantVolumes("archive shop_notes")
 	})
 }
@@ -126,7 +126,7 @@ volumes: {data: }
 				for _, removal := range []string{"rm -p shop --volumes", compose + "down -v", "compose -p shop down -v"} {
 					r.must(compose + "up -d")
 					got := r.must(removal, "volume shop_data is kept: it was adopted")
-					saysRemoved := strings.Contains(got.Err, "Removed volume shop_data") || strings.Contains(got.Err, "shop_data removed")
+					saysRemoved := strings.Contains(got.Err, "Removed volume shop_data")
 					if saysRemoved || len(r.volumes()) != before {
 						t.Fatalf("%s: got\n%sand %+v, want all %d entries", removal, got.Err, r.volumes(), before)
 					}

@@ -6,13 +6,13 @@ import "github.com/exitae337/orchestergo/api"
 var keys = []key{
 	honoured("name", ""),
 	honoured("x-orch-node-directory",
-		"`NODE:DIR`, such as `n1:/srv/shop`: the node and the directory there that stand for the project's directory in mounts such as `./data:/data`"),
+		"`NODE:DIR`, such as `n1:/srv/shop`: the project directory on a node, for bind mounts such as `./data:/data`"),
 	refused("models", "orch does not run models"),
-	honoured("jobs", "with the keys of a service. A run that fails is not repeated. See [hooks and jobs](hooks.md#jobs)"),
+	honoured("jobs", "accepts the keys of a service. A failed run is not retried. See [hooks and jobs](hooks.md#jobs)"),
 	honoured("jobs.triggers.manual", "`orch run --like JOB` runs it"),
 	honoured("jobs.triggers.schedule", "each schedule becomes a job of its own"),
 	honoured("jobs.triggers.schedule.cron", ""),
-	honoured("jobs.triggers.schedule.timezone", "without it, UTC"),
+	honoured("jobs.triggers.schedule.timezone", "UTC by default"),
 	honoured("jobs.triggers.schedule.concurrency", "`forbid`; `queue` is ignored"),
 	honoured("jobs.triggers.schedule.missed_fires", "`one`; `skip` is ignored"),
 
@@ -22,7 +22,7 @@ var keys = []key{
 	honoured("services.command", "").sets(func(p part) { p.job.Command = append([]string{}, p.Command...) }),
 	honoured("services.entrypoint", "").sets(part.entrypoint),
 	honoured("services.environment", "").becomes("env"),
-	honoured("services.env_file", "read on the machine where you run `orch deploy`"),
+	honoured("services.env_file", "read on the host where you run `orch deploy`"),
 	honoured("services.env_file.path", ""),
 	honoured("services.env_file.required", ""),
 	honoured("services.env_file.format", ""),
@@ -31,16 +31,16 @@ var keys = []key{
 	honoured("services.extends.service", ""),
 	honoured("services.profiles", "`--profile`, or COMPOSE_PROFILES"),
 	honoured("services.scale", "").becomes("replicas"),
-	honoured("services.restart", "without it, a service starts again only after a failure"),
-	honoured("services.depends_on", "while `orch deploy` runs. When a node fails, its tasks start again in any order"),
+	honoured("services.restart", "by default, a service restarts only after a failure"),
+	honoured("services.depends_on", "applies during `orch deploy`. When a node fails, its tasks restart in any order"),
 	honoured("services.depends_on.condition", ""),
 	honoured("services.depends_on.required", ""),
 	ignored("services.depends_on.restart", "the service keeps running when its dependency is updated or restarted: use `orch restart`").
 		onlyAt((*Project).restartDependencies),
 
-	honoured("services.ports", "open on every node, and lead to a task that is ready"),
+	honoured("services.ports", "published on every node, and forwarded to a ready task"),
 	honoured("services.ports.target", ""),
-	honoured("services.ports.published", "without it, the port outside has the same number as the one inside, not a random one"),
+	honoured("services.ports.published", "defaults to the container port, not to a random port"),
 	honoured("services.ports.protocol", "a UDP port is open only on the node of the task. Other services reach it on any node"),
 	honoured("services.ports.host_ip", "`127.0.0.1` is open on every node, and another address only on the node of the task"),
 	honoured("services.ports.mode", "`host` opens the port only on the node of the task"),
@@ -48,7 +48,7 @@ var keys = []key{
 	needless("services.ports.app_protocol", "it only describes the port"),
 	honoured("services.expose", "services reach the UDP ports that are named here or in ports, such as `8125/udp`, and all TCP ports"),
 	honoured("services.networks",
-		"services on a network reach each other by short names, also those of other projects. In an [isolated](networking.md#isolation) cluster they reach no others").
+		"services on a network reach each other by short names, even across projects. In an [isolated](networking.md#isolation) cluster, they cannot reach any other service").
 		sets(part.networks),
 	honoured("services.networks.aliases", ""),
 	ignored("services.networks.priority", "all tasks share one underlying network"),
@@ -61,15 +61,15 @@ var keys = []key{
 	ignored("services.networks.link_local_ips", "addresses are assigned by the node: use the service name instead"),
 	ignored("services.networks.mac_address", "addresses are assigned by the node"),
 	honoured("services.network_mode",
-		"`host`, `none`, `bridge`, `service:` and `container:`. A service in the network of another one runs on the same node, and starts again when that one does"),
-	honoured("services.links", "gives services other names, and sets the order in which they start"),
+		"`host`, `none`, `bridge`, `service:` and `container:`. A service that shares another service's network runs on the same node, and restarts with that service"),
+	honoured("services.links", "adds service aliases, and sets the start order"),
 	refused("services.external_links", "connect to the service as SERVICE.PROJECT, such as db.shop"),
 	refused("services.net", "use network_mode"),
 	honoured("services.hostname",
-		"also a name by which services reach this one. One with a dot counts only if the node's DNS servers do not know it").
+		"also becomes a DNS alias of the service. A name with a dot applies only if the node's DNS servers cannot resolve it").
 		sets(part.hostname),
 	ignored("services.domainname", "the host name of a task has no domain"),
-	honoured("services.container_name", "another name by which services reach this one. The containers themselves are named by orch").
+	honoured("services.container_name", "becomes a DNS alias of the service. The containers themselves are named by orch").
 		sets(func(p part) { p.job.Aliases = p.aliases() }),
 	honoured("services.extra_hosts", "").sets(part.extraHosts),
 	ignored("services.dns", "tasks use the DNS servers of their node"),
@@ -80,7 +80,7 @@ var keys = []key{
 	honoured("services.volumes", "a task runs only where its data is").becomes("copies", "scratch"),
 	honoured("services.volumes.type", "`volume`, `bind` and `tmpfs`; others are refused"),
 	honoured("services.volumes.source",
-		"files are copied to all nodes, and so are relative directories that are mounted read-only, up to 1 GiB each. If one has private files, such as keys, they are copied as secrets, up to 16 of them. Other directories keep the service on this machine. So does a file that tasks can change, if it looks like data: it is empty, is not text, has more than 500 KiB, or only its owner can read it"),
+		"files are copied to all nodes, and so are relative directories that are mounted read-only, up to 1 GiB each. Up to 16 private files in such a directory, such as keys, are copied as secrets. Other directories pin the service to this host. So does a writable file that looks like data: it is empty, is not text, is larger than 500 KiB, or only its owner can read it"),
 	honoured("services.volumes.target", ""),
 	honoured("services.volumes.read_only", ""),
 	needless("services.volumes.consistency", "Docker on Linux ignores it too"),
@@ -101,8 +101,8 @@ var keys = []key{
 	refused("services.volume_driver", "set the driver in the top-level volumes"),
 	honoured("services.tmpfs", "").sets(func(p part) { p.job.Tmpfs = append(p.job.Tmpfs, p.Tmpfs...) }),
 	honoured("services.x-orch-copies",
-		"on how many other nodes copies of its volumes are kept, up to a minute old, in case its node is lost. With this key, also if that is 0, the service can move with the directories that it mounts"),
-	honoured("services.x-orch-copy-every", "how often the copies are brought up to date; `1m` by default. It needs x-orch-copies").
+		"the number of other nodes that keep a copy of the service's volumes for failover, up to a minute old. If this key is set, even to 0, the service can move with the directories that it mounts"),
+	honoured("services.x-orch-copy-every", "how often the copies are updated; `1m` by default. It needs x-orch-copies").
 		becomes("copy_every"),
 	honoured("services.x-orch-max-pause", "how long the tasks may be paused for each copy; `1s` by default. It needs x-orch-copies").
 		becomes("max_pause"),
@@ -113,24 +113,24 @@ var keys = []key{
 		becomes("start_timeout").sets(func(p part) { p.duration("x-orch-start-timeout", &p.job.StartTimeout) }),
 	honoured("services.x-orch-pack", "`true` fills one node after the other instead of spreading the tasks").sets(part.pack),
 	honoured("services.x-orch-domains",
-		"names that every node serves by HTTPS, with the port of the container, such as `[shop.example.org:8080]`, or mappings with `name` and options such as a login. See [domains](domains.md)").
+		"domains that every node serves over HTTPS, with the container port, such as `[shop.example.org:8080]`, or mappings with `name` and options such as a login. See [domains](domains.md)").
 		becomes("domains").sets(part.domains),
 	honoured("services.x-orch-on-partition",
-		"`freeze`: while the node of a task is unreachable, no other one starts the task. For a database on a volume of the network, since two on the same files destroy them").
+		"`freeze`: a task is not replaced while its node is unreachable. Use it for a database on a network volume, where two instances would corrupt the files").
 		becomes("on_partition").sets(part.onPartition),
 	honoured("services.x-orch-proxy-protocol",
-		"ports of the container whose clients it learns by the PROXY protocol, such as `[25]`. See [networking](networking.md#client-ip-addresses)"),
+		"container ports that receive client addresses through the PROXY protocol, such as `[25]`. See [networking](networking.md#client-ip-addresses)"),
 	honoured("services.x-orch-scratch",
-		"paths in the container whose data may be lost, such as caches. They do not keep the service on one node").becomes("scratch"),
+		"paths in the container whose data may be lost, such as caches. They do not pin the service to a node").becomes("scratch"),
 	honoured("services.x-orch-schedule",
-		"when the service runs, as in a crontab: `0 3 * * *`. It is not started otherwise. `orch run --help` says more").
+		"when the service runs, as in a crontab: `0 3 * * *`. It is not started otherwise. See `orch run --help`").
 		becomes("schedule"),
-	honoured("services.x-orch-time-zone", "the time zone of the schedule, such as `Europe/Berlin`. Without it, that is UTC").
+	honoured("services.x-orch-time-zone", "the time zone of the schedule, such as `Europe/Berlin`; UTC by default").
 		becomes("time_zone"),
 	honoured("services.x-orch-priority",
-		"which tasks run when capacity is short: tasks with a lower number are stopped for these; 0 by default").
+		"which tasks run when capacity is short: tasks with a lower priority are preempted; 0 by default").
 		becomes("priority").sets(part.priority),
-	honoured("services.x-orch-time-limit", "how long a task of a batch job or a schedule may run before it has failed, such as `30m`").
+	honoured("services.x-orch-time-limit", "how long a task of a batch job or a schedule may run before it counts as failed, such as `30m`").
 		becomes("time_limit").sets(func(p part) { p.duration("x-orch-time-limit", &p.job.TimeLimit) }),
 	honoured("services.x-orch-canary", "how many tasks an update replaces before it waits. See [canaries](updates.md#canaries)").
 		sets(part.canary),
@@ -148,7 +148,7 @@ var keys = []key{
 	honoured("services.secrets.mode", ""),
 
 	honoured("services.build",
-		"on the machine where you run `orch deploy`, which hands the image to the others. It builds again only after a change of the files or options, unless `--build` is given. If there is no Dockerfile, or with `--no-build`, the image is used as it is"),
+		"the image is built on the host where you run `orch deploy`, and copied to the nodes. It is rebuilt only if the files or options change, or with `--build`. If there is no Dockerfile, or with `--no-build`, the image is used as it is"),
 	honoured("services.build.context", ""),
 	honoured("services.build.dockerfile", ""),
 	honoured("services.build.dockerfile_inline", ""),
@@ -185,8 +185,8 @@ var keys = []key{
 	honoured("services.build.ssh.id", ""),
 	honoured("services.build.ssh.path", ""),
 	refused("services.dockerfile", "use build.dockerfile"),
-	honoured("services.platform", "the service runs only on nodes of that kind").becomes("constraints").sets(part.platform),
-	honoured("services.pull_policy", "`daily`, `weekly` and `every_` ask the registry at each start").becomes("pull"),
+	honoured("services.platform", "the service runs only on nodes with that platform").becomes("constraints").sets(part.platform),
+	honoured("services.pull_policy", "`daily`, `weekly` and `every_` query the registry at each start").becomes("pull"),
 	ignored("services.pull_refresh_after", "use pull_policy"),
 	honoured("services.healthcheck", "").sets(part.healthcheck),
 	honoured("services.healthcheck.test", ""),
@@ -197,14 +197,14 @@ var keys = []key{
 	honoured("services.healthcheck.disable", ""),
 	ignored("services.healthcheck.start_interval", "interval applies from the start"),
 	honoured("services.x-orch-health-http",
-		"a port and path that the node asks for with a GET, such as `:8080/ready`, in place of healthcheck.test. A status from 200 to 399 passes").
+		"a port and path that the node checks with an HTTP GET, such as `:8080/ready`, in place of healthcheck.test. A status from 200 to 399 passes").
 		becomes("healthcheck/http").sets(func(p part) { p.probe("x-orch-health-http", &p.job.Healthcheck.HTTP) }),
 	honoured("services.x-orch-health-tcp", "a port to which the node connects, such as `:5432`, in place of healthcheck.test").
 		becomes("healthcheck/tcp").sets(func(p part) { p.probe("x-orch-health-tcp", &p.job.Healthcheck.TCP) }),
 	honoured("services.stop_signal", "").sets(func(p part) { p.job.StopSignal = p.StopSignal }),
 	honoured("services.stop_grace_period", "").becomes("stop_timeout").sets(part.stopGracePeriod),
 	honoured("services.pre_start",
-		"with the keys of a service. It runs once, before a deploy replaces the tasks. See [hooks and jobs](hooks.md#pre_start)"),
+		"accepts the keys of a service. It runs once, before a deploy replaces the tasks. See [hooks and jobs](hooks.md#pre_start)"),
 	honoured("services.pre_start.per_replica", "once for each replica that the file asks for, with the volumes of that replica"),
 	honoured("services.post_start", "after each start of a task. If it fails, so does the task").
 		sets(func(p part) { p.job.PostStart = p.hooks(p.PostStart) }),
@@ -213,7 +213,7 @@ var keys = []key{
 	honoured("services.post_start.working_dir", ""),
 	honoured("services.post_start.environment", ""),
 	honoured("services.post_start.privileged", "the node must allow it: `orch start --allow`"),
-	honoured("services.pre_stop", "if it fails, or takes longer than stop_grace_period, the task is stopped all the same").
+	honoured("services.pre_stop", "if it fails, or takes longer than stop_grace_period, the task is stopped anyway").
 		sets(func(p part) { p.job.PreStop = p.hooks(p.PreStop) }),
 	honoured("services.pre_stop.command", ""),
 	honoured("services.pre_stop.user", ""),
@@ -227,7 +227,7 @@ var keys = []key{
 	honoured("services.init", "").sets(func(p part) { p.job.Init = p.Init != nil && *p.Init }),
 	honoured("services.read_only", "").sets(func(p part) { p.job.ReadOnly = p.ReadOnly }),
 	honoured("services.stdin_open", "").sets(func(p part) { p.job.StdinOpen = p.StdinOpen || p.Tty }),
-	honoured("services.tty", "nobody sees the terminal: `orch logs` has what the program prints. `orch exec -it` opens one for you").
+	honoured("services.tty", "the terminal is not attached: read its output with `orch logs`. For an interactive terminal, use `orch exec -it`").
 		sets(func(p part) { p.job.TTY = p.Tty }),
 	ignored("services.umask", "set it in the entrypoint"),
 	honoured("services.ulimits", "").sets(part.ulimits),
@@ -239,7 +239,7 @@ var keys = []key{
 	honoured("services.cap_add", "the node must allow most of them: `orch start --allow`").
 		sets(func(p part) { p.job.CapAdd = p.CapAdd }),
 	honoured("services.cap_drop", "").sets(func(p part) { p.job.CapDrop = p.CapDrop }),
-	honoured("services.security_opt", "`no-new-privileges:false` lets programs such as `sudo` gain rights; others are ignored"),
+	honoured("services.security_opt", "`no-new-privileges:false` lets programs such as `sudo` gain privileges; others are ignored"),
 	honoured("services.privileged", "the node must allow it: `orch start --allow`").
 		sets(func(p part) { p.job.Privileged = p.Privileged }),
 	honoured("services.devices", "the node must allow it: `orch start --allow`"),
@@ -248,7 +248,7 @@ var keys = []key{
 	honoured("services.devices.permissions", ""),
 	refused("services.device_cgroup_rules", "list the devices under devices"),
 	honoured("services.gpus",
-		"the service runs only on nodes with so many GPUs. As with Docker, several services can use the same one"),
+		"the service runs only on nodes with enough GPUs. As with Docker, several services can use the same one"),
 	honoured("services.gpus.count", ""),
 	honoured("services.gpus.device_ids", ""),
 	honoured("services.gpus.driver", ""),
@@ -268,7 +268,7 @@ var keys = []key{
 	refused("services.provider", "orch starts only containers"),
 	refused("services.models", "orch does not run models"),
 
-	honoured("services.labels", "the containers get them, for programs such as Traefik that ask the Docker engine of their node").
+	honoured("services.labels", "set on the containers, for programs such as Traefik that query the Docker engine of their node").
 		becomes("container_labels").sets(func(p part) { p.job.ContainerLabels = p.Labels }),
 	honoured("services.label_file", ""),
 	ignored("services.annotations", "use labels instead"),
@@ -285,7 +285,7 @@ var keys = []key{
 	honoured("services.mem_reservation", "").becomes("resources/memory"),
 	ignored("services.memswap_limit", "a task with a memory limit uses no swap"),
 	ignored("services.mem_swappiness", "a task with a memory limit uses no swap"),
-	honoured("services.pids_limit", "without it, a container can have 16,384 processes and threads").
+	honoured("services.pids_limit", "by default, a container can have 16,384 processes and threads").
 		sets(func(p part) { p.job.PidsLimit = p.PidsLimit }),
 	ignored("services.blkio_config", "only cpus and memory are limited"),
 	ignored("services.cpu_count", "use cpus"),
@@ -325,7 +325,7 @@ var keys = []key{
 	honoured("services.deploy.placement", ""),
 	honoured("services.deploy.placement.constraints", "node.role is ignored, since orch has no managers").becomes("constraints"),
 	honoured("services.deploy.placement.preferences", "").becomes("spread_over"),
-	honoured("services.deploy.placement.preferences.spread", "only the first one, and only over a label of the nodes"),
+	honoured("services.deploy.placement.preferences.spread", "only the first preference is used, and it must spread over a node label"),
 	honoured("services.deploy.placement.max_replicas_per_node", "").becomes("max_per_node"),
 	honoured("services.deploy.restart_policy", ""),
 	honoured("services.deploy.restart_policy.condition", ""),
@@ -336,15 +336,15 @@ var keys = []key{
 	honoured("services.deploy.update_config", "").becomes("update").sets(part.updates),
 	honoured("services.deploy.update_config.parallelism", ""),
 	honoured("services.deploy.update_config.monitor", ""),
-	honoured("services.deploy.update_config.failure_action", "`rollback` unless the file says something else"),
+	honoured("services.deploy.update_config.failure_action", "`rollback` by default"),
 	honoured("services.deploy.update_config.max_failure_ratio", ""),
 	honoured("services.deploy.update_config.order",
-		"`start-first` unless the file says something else, both would write to the same data, or the service uses the network of another one or, on the same node, that of the node"),
+		"`start-first` by default. The old task stops first if both tasks would write to the same data, share another service's network, or use the host network of the same node"),
 	ignored("services.deploy.update_config.delay", "the next task is replaced once the new task has run for the monitor period"),
 	ignored("services.deploy.rollback_config", "a rollback works like an update: set update_config"),
 
 	honoured("networks", ""),
-	honoured("networks.name", "services on networks of the same name reach each other by short names, also those of other projects"),
+	honoured("networks.name", "services on networks of the same name reach each other by short names, even across projects"),
 	honoured("networks.driver", "`bridge` and `overlay`; others are refused if a service uses them"),
 	honoured("networks.external", "the name does not get the project as a prefix, so projects can share the network. "+
 		"It need not exist in Docker. `host` and `none` set the network mode"),
@@ -362,9 +362,9 @@ var keys = []key{
 	honoured("volumes.driver_opts", ""),
 	honoured("volumes.external", "orch creates it if it is missing, and `orch rm --volumes` keeps it"),
 	honoured("volumes.x-orch-data",
-		"`network` if every node finds the data of the volume, or `node` if only the one that made it does. Without it, orch goes by the driver and its options: NFS, sshfs or rclone are on the network, and local-persist is not"),
+		"`network` if every node can access the volume's data, or `node` if only the node that created it can. By default, orch infers this from the driver and its options: NFS, sshfs or rclone are on the network, and local-persist is not"),
 	honoured("volumes.x-orch-copies",
-		"on how many other nodes copies are kept, up to a minute old, in case the node with the volume is lost. All volumes of a service have as many as the one with most"),
+		"the number of other nodes that keep a copy for failover, up to a minute old. The highest number applies to all volumes of a service"),
 	ignored("volumes.labels", "volumes cannot have labels"),
 
 	honoured("secrets", ""),

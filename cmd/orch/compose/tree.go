@@ -74,7 +74,7 @@ func archive(w io.Writer, source string, exact bool, choose func(rel string, inf
 		}
 		size += info.Size()
 		if size > maxTree {
-			return fmt.Errorf("%s has more than %d bytes", source, maxTree)
+			return fmt.Errorf("%s is larger than %d bytes", source, maxTree)
 		}
 		return addFile(out, name, as, info, exact)
 	})

@@ -11,7 +11,7 @@ import (
 	"github.com/exitae337/orchestergo/gossip/presence"
 )
 
-// printBanner prints the node's addresses, drivers and capacity at start and, for a new cluster, how to add a machine. It does not
+// printBanner prints the node's addresses, drivers and capacity at start and, for a new cluster, how to add a node. It does not
 // print the token, since the output of an agent ends up in logs.
 func (a *agent) printBanner(l net.Listener) {
 	n, w := a.node, a.Stdout
@@ -29,7 +29,7 @@ func (a *agent) printBanner(l net.Listener) {
 	fmt.Fprintf(w, "listening  gossip %s tcp+udp   peers :%s tcp   api %s\n", gossipAddr, peerPort, a.apiURL(l))
 	fmt.Fprintf(w, "advertise  %s (%s)", advertised, a.known.at.Note)
 	if others := a.known.at.Others; len(others) > 0 {
-		fmt.Fprintf(w, "  not: %s       change: --advertise %s", strings.Join(others, ", "), otherChoice(others[0], a.known.at.Note))
+		fmt.Fprintf(w, "  also available: %s   to switch: --advertise %s", strings.Join(others, ", "), otherChoice(others[0], a.known.at.Note))
 	}
 	fmt.Fprintln(w)
 	fmt.Fprintf(w, "drivers    %s   capacity %s cpus, %s   peers %d\n",
@@ -54,9 +54,9 @@ func (a *agent) printBanner(l net.Listener) {
 	if a.OwnDataDir {
 		token += " --data-dir " + a.dir.Path
 	}
-	fmt.Fprintf(w, "Add a machine (it must reach %s tcp+udp and %s tcp here):\n", gossipPort, peerPort)
+	fmt.Fprintf(w, "To add a node (it must be able to reach this host on ports %s tcp+udp and %s tcp):\n", gossipPort, peerPort)
 	fmt.Fprintf(w, "  ssh %s %s | ssh root@NEW orch join %s --token-file -\n", login, token, join)
-	fmt.Fprintf(w, "  or on it, and paste the token when asked:   orch join %s\n", join)
+	fmt.Fprintf(w, "Or run this on the new host, and paste the token when prompted:\n  orch join %s\n", join)
 }
 
 // otherChoice returns the value of --advertise that selects other, an address that was not chosen and is written "ADDRESS

@@ -39,7 +39,7 @@ func (a *agent) ownCertificate() (func(*tls.ClientHelloInfo) (*tls.Certificate, 
 	}
 	first, err := tls.LoadX509KeyPair(a.TLSCert, a.TLSKey)
 	if err != nil {
-		return nil, fmt.Errorf("read the certificate for the API (--tls-cert, --tls-key): %w", err)
+		return nil, fmt.Errorf("cannot read the API certificate (--tls-cert, --tls-key): %w", err)
 	}
 	var last atomic.Pointer[tls.Certificate]
 	last.Store(&first)

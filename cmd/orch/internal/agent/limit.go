@@ -23,7 +23,7 @@ const (
 
 // errLongHeaders is returned by Read when too many long headers are being read at once. It is a net.OpError, so that net/http closes
 // the connection without a response. The client can try again.
-var errLongHeaders = &net.OpError{Op: "read", Err: errors.New("too many long headers at once")}
+var errLongHeaders = &net.OpError{Op: "read", Err: errors.New("too many concurrent requests with large headers")}
 
 // A limitListener accepts a limited number of connections at a time. The others wait
 // in the kernel's queue.

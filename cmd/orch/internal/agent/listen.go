@@ -97,7 +97,7 @@ func listen(address string) (net.Listener, error) {
 	if isUnix {
 		l, err := listenUnix(path)
 		if err != nil {
-			return nil, fmt.Errorf("listen for the API on %s: %w", path, err)
+			return nil, fmt.Errorf("cannot listen for the API on %s: %w", path, err)
 		}
 		return l, nil
 	}
@@ -107,7 +107,7 @@ func listen(address string) (net.Listener, error) {
 		host, port, _ := net.SplitHostPort(address)
 		return nil, fmt.Errorf("port %s/tcp on %s is in use by another program (maybe an orch agent); set a different port with --api or --ports", port, host)
 	case err != nil:
-		return nil, fmt.Errorf("listen for the API on %s: %w", address, err)
+		return nil, fmt.Errorf("cannot listen for the API on %s: %w", address, err)
 	}
 	return l, nil
 }

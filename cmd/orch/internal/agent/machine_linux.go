@@ -71,7 +71,7 @@ func raiseThreads() (changed bool, err error) {
 			err = unix.Setpriority(unix.PRIO_PROCESS, id, agentNice)
 		}
 		if err != nil && !errors.Is(err, unix.ESRCH) { // the thread may have ended
-			return false, fmt.Errorf("set the nice value to %d: %w", agentNice, err)
+			return false, fmt.Errorf("cannot set the nice value to %d: %w", agentNice, err)
 		}
 	}
 	return changed, nil

@@ -112,7 +112,7 @@ func (a *agent) withdraw(ctx context.Context, n *node) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 3*time.Second)
 	defer cancel()
 	if err := n.Withdraw(ctx); err != nil {
-		a.Log.WithError(err).Debug("leaving after a failed join")
+		a.Log.WithError(err).Debug("failed to leave the cluster after a failed join")
 	}
 }
 

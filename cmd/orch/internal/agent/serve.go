@@ -93,7 +93,7 @@ func (a *agent) wait(ctx context.Context, served chan error, successors <-chan *
 			if errors.Is(err, http.ErrServerClosed) {
 				return nil
 			}
-			return fmt.Errorf("serve the API: %w", err)
+			return fmt.Errorf("cannot serve the API: %w", err)
 		case s := <-successors:
 			a.Log.WithField("pid", s.PID).Info("reloading: handing the node over to a new agent")
 			a.handover = &handover{to: s, old: a.node.Linger(ctx)}

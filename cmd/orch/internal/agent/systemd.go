@@ -114,7 +114,7 @@ func (a *agent) detachDrivers() {
 	for name, d := range a.drivers {
 		if d, ok := d.(runtime.Detacher); ok {
 			if err := d.Detach(); err != nil {
-				a.Log.WithError(err).WithField("driver", name).Debug("detaching a driver failed")
+				a.Log.WithError(err).WithField("driver", name).Debug("failed to detach a driver")
 			}
 		}
 	}

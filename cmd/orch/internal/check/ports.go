@@ -16,7 +16,7 @@ func (c *comparison) checkPorts() {
 				if j.Name != s.Job && j.HasIngress(p.Published) && wantsTasks {
 					c.found = append(c.found, Finding{
 						Kind: NotServed, Rule: "port", Job: j.Name, Subject: strconv.Itoa(p.Published), Expected: "an open port",
-						Found: fmt.Sprintf("port %d is routed to the older job %s instead of %s; to remove the port from either job, run: orch update JOB --port-rm %[1]d",
+						Found: fmt.Sprintf("port %d is forwarded to the older job %s instead of %s; to remove the port from either job, run: orch update JOB --port-rm %[1]d",
 							p.Published, s.Job, j.Name),
 					})
 				}
@@ -25,7 +25,7 @@ func (c *comparison) checkPorts() {
 		for _, p := range s.ClosedPorts {
 			c.add(p.Node, Finding{
 				Kind: NotServed, Rule: "port", Job: s.Job, Subject: strconv.Itoa(p.Port),
-				Found: fmt.Sprintf("port %d is not routed to %s: %s", p.Port, s.Job, p.Reason), Expected: "an open port",
+				Found: fmt.Sprintf("port %d is not forwarded to %s: %s", p.Port, s.Job, p.Reason), Expected: "an open port",
 			})
 		}
 	}

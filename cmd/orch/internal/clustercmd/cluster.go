@@ -37,7 +37,7 @@ func (f *backupFlags) register(env *console.Env, cmd *cobra.Command, passphrase 
 	cmd.Args = func(cmd *cobra.Command, args []string) error {
 		switch {
 		case len(args) == 0 || args[0] == "":
-			return exit.Usagef("a file is missing: %s FILE", cmd.CommandPath())
+			return exit.Usagef("missing file name; usage: %s FILE", cmd.CommandPath())
 		case len(args) > 1:
 			return exit.Usagef("unexpected argument %.80q: expected one file", args[1])
 		case f.passphraseFile == "" && cmd.Flags().Changed("passphrase-file"): // as from a variable that is not set

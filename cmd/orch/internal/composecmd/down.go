@@ -154,7 +154,7 @@ func (d *down) deleteData(sc *script, p *project, services []string, jobs []api.
 
 // describeRemoval says that the named volume is removed, and which nodes still have its data since they are away.
 func (p *project) describeRemoval(name string) string {
-	text := "volume " + name + " removed"
+	text := "Removed volume " + name
 	for _, v := range p.volumes {
 		isAway := func(n api.Node) bool { return n.ID == v.Node && n.Status == api.NodeFailed }
 		if v.Name == name && !v.Adopted && slices.ContainsFunc(p.nodes, isAway) {

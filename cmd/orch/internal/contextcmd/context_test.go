@@ -101,7 +101,7 @@ func TestWhatIsRefused(t *testing.T) {
 		"context create prod b:1":                {exit.Refused, "already exists"},
 		"context create default b:1":             {exit.Usage, "cannot be changed"},
 		"context create ../x b:1":                {exit.Usage, "invalid context name"},
-		"context create x":                       {exit.Usage, "an address is missing"},
+		"context create x":                       {exit.Usage, "missing address"},
 		"context create x root@first":            {exit.Usage, "prefix the address with ssh://"},
 		"context create x ssh://a:b@first":       {exit.Usage, "must not contain a password"},
 		"context create x --docker host=tcp://a": {exit.Usage, "only host=ssh://"},

@@ -106,7 +106,7 @@ ORCH_TOKEN_FILE are never used with a context, because they may belong to anothe
 			}
 			name := args[0]
 			if len(g.addresses) == 0 {
-				return exit.Usagef("an address is missing: orch context create %s ssh://USER@HOST", name)
+				return exit.Usagef("missing address; usage: orch context create %s ssh://USER@HOST", name)
 			}
 			err := store(cmd.Context(), env, name, true, func(s *contexts.Set) error {
 				if s.Has(name) {

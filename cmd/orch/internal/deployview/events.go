@@ -56,7 +56,7 @@ func (v *view) reportRollout(event deploy.Event) {
 		reportf("the new version of %s answered %d of %d requests with a server error (previous version: %d of %d). To see them: "+
 			"orch logs --requests %[1]s", e.Job, e.New.Errors, e.New.Total, e.Old.Errors, e.Old.Total)
 	case deploy.DomainsKept:
-		report.Notef("%s keeps %s until a deploy succeeds", e.Job, strings.Join(e.Domains, ", "))
+		report.Notef("%s keeps serving %s until a deploy succeeds", e.Job, strings.Join(e.Domains, ", "))
 	case deploy.OldWriterStopped:
 		report.Notef("Stopping %s first, because %s will use its data", e.Orphan, e.Service)
 	case deploy.OldWriterKept:
@@ -64,7 +64,7 @@ func (v *view) reportRollout(event deploy.Event) {
 	case deploy.OrphansKept:
 		report.Notef("No longer in the Compose file: %s. To remove, use --prune", strings.Join(e.Jobs, ", "))
 	case deploy.OrphanRemoved:
-		report.Notef("%s removed", e.Job)
+		report.Notef("Removed job %s", e.Job)
 	case deploy.OrphanStopped:
 		report.Notef("Stopped %s, which is not part of release %d. To remove it: orch rm %[1]s", e.Job, e.Release)
 	case deploy.MigrationStopped:

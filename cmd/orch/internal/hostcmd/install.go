@@ -136,8 +136,8 @@ func (c *installCommand) printPlans() error {
 			due  bool
 			text string
 		}{
-			{p.Send, "get " + machine.ProgramPath}, {p.Unit, "get " + machine.UnitPath}, {p.Start, "start its agent"},
-			{p.Join, "join the cluster of " + c.seed.Name}, {p == plan{}, "stay as it is"},
+			{p.Send, "receive " + machine.ProgramPath}, {p.Unit, "receive " + machine.UnitPath}, {p.Start, "start its agent"},
+			{p.Join, "join the cluster of " + c.seed.Name}, {p == plan{}, "not be changed"},
 		} {
 			if s.due {
 				steps = append(steps, s.text)

@@ -51,10 +51,10 @@ func (c *installCommand) finishIsolation(ctx context.Context) error {
 		}
 	default:
 		if err == nil { // an earlier release has no such command
-			c.log.Notef("note: the cluster is open: every container reaches every service. To keep projects apart: orch network isolate")
+			c.log.Notef("note: the cluster is open: every container can reach every service. To isolate projects: orch network isolate")
 		}
 		return nil
 	}
-	c.log.Notef("the cluster is isolated: a container reaches only services with which it shares a network")
+	c.log.Notef("the cluster is isolated: containers can reach only services on a shared network")
 	return nil
 }

@@ -163,7 +163,7 @@ func (c *upgradeCommand) upgrade(ctx context.Context, m *machine.Machine, ids []
 	case c.dryRun && step == restart:
 		return "would restart with the packaged binary", nil
 	case c.dryRun:
-		return "would get orch " + machine.Describe(c.source.Version), nil
+		return "would switch to orch " + machine.Describe(c.source.Version), nil
 	}
 	variables, err := c.prepare(ctx, m, step)
 	if err != nil {

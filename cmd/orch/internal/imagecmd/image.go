@@ -41,7 +41,7 @@ unreachable fetches the image from another node when needed.`,
   orch run --name app app:1`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) == 0 {
-				return exit.Usagef("an image is missing: %s", cmd.UseLine())
+				return exit.Usagef("missing image; usage: %s", cmd.UseLine())
 			}
 			return cli.WithClient(env, cmd, func(ctx context.Context, c console.Client) error {
 				return console.NewWaiter(env, c, 0).PushImage(ctx, api.ImagePush{Image: args[0], Nodes: args[1:]}, "the image")

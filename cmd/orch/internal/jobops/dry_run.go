@@ -60,7 +60,7 @@ func printPlan(env *console.Env, results output.Destination, planned api.Job) er
 		jobview.PrintNextRun(env, planned)
 	}
 
-	env.Report().DryRunf("%s %s; nothing is stored", planned.Plan.Action, planned.Name)
+	env.Report().DryRunf("%s %s; nothing was changed", planned.Plan.Action, planned.Name)
 	return nil
 }
 

@@ -15,7 +15,7 @@ func CheckValues(ctx context.Context, c api.SecretStore, specs ...api.Job) (note
 		for _, f := range spec.Secrets {
 			s, err := c.Secret(ctx, f.Secret)
 			if err != nil {
-				return nil, fmt.Errorf("%s needs %s: %w", spec.Name, f.Path, err)
+				return nil, fmt.Errorf("job %s needs the file %s: %w", spec.Name, f.Path, err)
 			}
 			kept := api.DeployedValue{Project: spec.Project(), Version: f.Version}
 			if f.Version == "" || f.Version == s.Version || slices.Contains(s.Values, kept) {

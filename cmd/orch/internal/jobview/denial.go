@@ -8,7 +8,7 @@ import (
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
 )
 
-// DenialText describes d, as in "blog-app -> shop-db, 41 times, the last 2m ago".
+// DenialText describes d, as in "blog-app -> shop-db, 41 times, most recently 2m ago".
 func DenialText(d api.Denial, now time.Time) string {
-	return fmt.Sprintf("%s -> %s, %s, the last %s", d.From, d.To, output.Count(int(d.Count), "time"), output.Ago(now, d.Last))
+	return fmt.Sprintf("%s -> %s, %s, most recently %s", d.From, d.To, output.Count(int(d.Count), "time"), output.Ago(now, d.Last))
 }

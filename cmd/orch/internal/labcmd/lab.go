@@ -145,7 +145,7 @@ the process driver.`,
 			apis := output.Texts(nodes, func(n daemon.Node) string { return n.API })
 			env.Report().Notef("Started a %d-node cluster. To remove it: orch lab down", len(nodes))
 			if profile == "fast" {
-				env.Report().Notef("Profile fast detects failures sooner than real nodes do. For real timing: --profile lan")
+				env.Report().Notef("The fast profile detects failures sooner than real nodes do. For real timing: --profile lan")
 			}
 			if driver == "docker" {
 				env.Report().Notef("Ingress ports are at %s on n1. For all nodes: orch lab ls", nodes[0].Address)
@@ -200,7 +200,7 @@ func startDaemon(ctx context.Context, dir, driver string, args []string) error {
 	}
 	cmd.Stdout, cmd.Stderr = log, log
 	if err := cmd.Start(); err != nil {
-		return fmt.Errorf("start the lab: %w", err)
+		return fmt.Errorf("cannot start the lab: %w", err)
 	}
 	ended := make(chan struct{})
 	go func() {
@@ -217,7 +217,7 @@ func startDaemon(ctx context.Context, dir, driver string, args []string) error {
 		case <-ctx.Done():
 		}
 	}()
-	return lab.Eventually(ctx, "wait for the lab to start", func() error {
+	return lab.Eventually(ctx, "the lab starts", func() error {
 		_, err := daemon.Call(ctx, dir, daemon.Request{Do: "list"})
 		return err
 	})
@@ -227,7 +227,7 @@ func startDaemon(ctx context.Context, dir, driver string, args []string) error {
 func removeLab(ctx context.Context, dir string) error {
 	if nodes := filepath.Join(dir, "nodes"); exists(nodes) {
 		if _, err := lab.Demolish(ctx, nodes); err != nil {
-			return fmt.Errorf("remove an earlier lab: %w", err)
+			return fmt.Errorf("cannot remove an earlier lab: %w", err)
 		}
 	}
 	return os.RemoveAll(dir)
@@ -412,7 +412,7 @@ func newLabDownCommand() *cobra.Command {
 				}
 				return removeLab(cmd.Context(), dir) // the daemon was killed, and has left its directory
 			}
-			return lab.Eventually(cmd.Context(), "wait for the lab to stop", func() error {
+			return lab.Eventually(cmd.Context(), "the lab stops", func() error {
 				if exists(dir) {
 					return errors.New("the lab directory still exists: " + dir)
 				}

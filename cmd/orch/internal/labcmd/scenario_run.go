@@ -83,7 +83,7 @@ func (s *scenarioRun) enclose(ctx context.Context, driver string) error {
 	runtime.LockOSThread()         // the command ends with the thread that starts it
 	defer runtime.UnlockOSThread()
 	if err := cmd.Start(); err != nil {
-		return fmt.Errorf("start the experiment: %w", err)
+		return fmt.Errorf("cannot start the experiment: %w", err)
 	}
 	defer context.AfterFunc(ctx, func() { _ = cmd.Process.Signal(syscall.SIGTERM) })() // it fails if the command has ended
 	err = cmd.Wait()

@@ -54,7 +54,7 @@ func (l *Log) Unchanged(err error) error {
 }
 
 // Here is the name of the machine on which this program runs.
-const Here = "this machine"
+const Here = "this host"
 
 // Local returns the machine on which this program runs.
 func Local(log *Log) *Machine { return &Machine{Facts: Facts{Name: Here}, log: log} }

@@ -63,7 +63,7 @@ func (s *Source) For(arch string) (*Program, error) {
 	w, _ := gzip.NewWriterLevel(&packed, gzip.BestSpeed) // the level is valid
 	_, err = w.Write(file)
 	if err = errors.Join(err, w.Close()); err != nil {
-		return nil, fmt.Errorf("compress the binary: %w", err)
+		return nil, fmt.Errorf("cannot compress the binary: %w", err)
 	}
 	if s.found == nil {
 		s.found = map[string]*Program{}
@@ -89,7 +89,7 @@ func (s *Source) read(arch string) ([]byte, error) {
 		}
 		for _, f := range files { // whoever names this directory does not expect that another version is sent
 			if strings.HasPrefix(f.Name(), "orch_") && strings.HasSuffix(f.Name(), suffix) {
-				return nil, api.Errorf(api.Stale, "%s has %s, but not %s", s.Dir, f.Name(), name).
+				return nil, api.Errorf(api.Stale, "directory %s contains %s, but not %s", s.Dir, f.Name(), name).
 					WithHint("orch installs only its own version; run the version of orch that you want on the hosts")
 			}
 		}
@@ -98,7 +98,7 @@ func (s *Source) read(arch string) ([]byte, error) {
 	if s.Version.OS == "linux" && s.Version.Arch == arch {
 		file, err := os.ReadFile(s.Self)
 		if err != nil {
-			return nil, fmt.Errorf("read this binary: %w", err)
+			return nil, fmt.Errorf("cannot read this binary: %w", err)
 		}
 		why = checkProgram(file, arch)
 		if why == nil {

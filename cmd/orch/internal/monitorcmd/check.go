@@ -127,7 +127,7 @@ func checkCluster(ctx context.Context, env *console.Env, c console.Client, wait 
 		s, err := takeSnapshot(limited, c)
 		cancel()
 		if err != nil {
-			return s, nil, fmt.Errorf("cannot check: %w", err)
+			return s, nil, fmt.Errorf("cannot check the cluster: %w", err)
 		}
 		now := env.Now()
 		t.Add(now, check.Compare(s))

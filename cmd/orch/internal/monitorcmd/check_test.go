@@ -74,7 +74,7 @@ func TestCheckCommand(t *testing.T) {
 func TestCheckUnreachable(t *testing.T) {
 	f := clitest.CheckedFake()
 	f.Err = clitest.Unreachable()
-	if got := clitest.Orch(f, "check"); got.Code != exit.Unreachable || got.Out != "" || !strings.HasPrefix(got.Err, "error: cannot check: ") {
+	if got := clitest.Orch(f, "check"); got.Code != exit.Unreachable || got.Out != "" || !strings.HasPrefix(got.Err, "error: cannot check the cluster: ") {
 		t.Errorf("got %s", got.Text())
 	}
 }

@@ -113,7 +113,7 @@ func readURL(env *console.Env) (url string, err error) {
 		b, err = io.ReadAll(io.LimitReader(env.Stdin, api.MaxSecretSize))
 	}
 	if err != nil {
-		return "", fmt.Errorf("read the URL: %w", err)
+		return "", fmt.Errorf("cannot read the URL: %w", err)
 	}
 	url = strings.TrimSpace(strings.TrimPrefix(string(b), "\ufeff"))
 	if url == "" {

@@ -43,7 +43,7 @@ update, clears after the next successful update or run. You can also clear it wi
 for all jobs or the given jobs.
 
 To dismiss an alert about data, specify the volume's name. The volume is kept. To dismiss an
-alert about an only relay or an agent crash, specify the node's name. These alerts return when
+alert about a single relay or an agent crash, specify the node's name. These alerts return when
 another node joins or the agent crashes again.
 
 The exit code is 0 if there are no alerts and 6 if there are. Any other code means that the
@@ -76,7 +76,7 @@ func (s *statusCommand) run(ctx context.Context, c console.Client, jobs []string
 	if s.dismiss {
 		alerts, err = s.dismissAlerts(ctx, c, alerts, jobs)
 		if err != nil {
-			return fmt.Errorf("cannot dismiss: %w", err)
+			return fmt.Errorf("cannot dismiss alerts: %w", err)
 		}
 	}
 	if s.format.Format == "table" {

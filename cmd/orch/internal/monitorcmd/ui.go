@@ -146,6 +146,6 @@ func (u *uiCommand) tunnel(at, host string) {
 	if err != nil || page.Hostname() != "127.0.0.1" && page.Hostname() != "localhost" {
 		return
 	}
-	u.env.Report().Notef("On the machine with your browser, run this first:")
+	u.env.Report().Notef("On the host that runs your browser, run this first:")
 	u.env.Report().Notef("  ssh -NL %s:%s %s@%s", page.Port(), page.Host, cmp.Or(u.env.Getenv("USER"), "root"), host)
 }

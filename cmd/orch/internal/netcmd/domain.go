@@ -207,7 +207,7 @@ before it can be replaced.`,
 				defer cancel()
 				d, err := server.RenewDomain(limited, args[0])
 				if err != nil {
-					return fmt.Errorf("cannot renew: %w", err)
+					return fmt.Errorf("cannot renew the certificate: %w", err)
 				}
 				if !jobview.AwaitDomains(ctx, env.Report(), c, []string{d.Name}) {
 					return exit.Status(exit.Failed)

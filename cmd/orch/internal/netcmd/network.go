@@ -97,9 +97,9 @@ func newNetworkListCommand(env *console.Env) *cobra.Command {
 
 func isolationText(isolated bool) string {
 	if isolated {
-		return "the cluster is isolated: a container reaches only services with which it shares a network"
+		return "the cluster is isolated: containers can reach only services on a shared network"
 	}
-	return "the cluster is open: every container reaches every service"
+	return "the cluster is open: every container can reach every service"
 }
 
 func newIsolateCommand(env *console.Env) *cobra.Command {

@@ -89,7 +89,7 @@ network it joins. Each node serves up to 4,096 forwarded connections and log str
 func (p *portForwardCommand) run(cmd *cobra.Command, args []string) error {
 	args = cli.ResolveFirstService(p.env, cmd, args)
 	if len(args) < 2 {
-		return exit.Usagef("a job or a port is missing: %s", cmd.UseLine())
+		return exit.Usagef("missing job or port; usage: %s", cmd.UseLine())
 	}
 	pairs, err := parsePortPairs(args[1:])
 	if err != nil {
@@ -164,7 +164,7 @@ func (p *portForwardCommand) serve(ctx context.Context, c portForwarder, name st
 		if err == nil {
 			connections.Go(func() {
 				if err := c.ForwardPort(ctx, name, port.remote, conn); err != nil && ctx.Err() == nil {
-					p.tellFault(fmt.Errorf("connection to port %d of %s: %w", port.remote, name, err))
+					p.tellFault(fmt.Errorf("connection to port %d of %s failed: %w", port.remote, name, err))
 				}
 			})
 			continue

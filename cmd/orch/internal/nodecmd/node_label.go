@@ -50,7 +50,7 @@ func parseLabels(cmd *cobra.Command, args []string) (api.LabelChange, error) {
 		return nil, err
 	}
 	if len(args) == 1 {
-		return nil, exit.Usagef("the labels are missing: %s NODE K=V... K-...", cmd.CommandPath())
+		return nil, exit.Usagef("missing labels; usage: %s NODE K=V... K-...", cmd.CommandPath())
 	}
 	change := api.LabelChange{}
 	for _, arg := range args[1:] {

@@ -71,7 +71,7 @@ func All[T any](values []T) (List[T], error) {
 func Encode(v any) ([]byte, error) {
 	var b bytes.Buffer
 	if err := PrintJSON(&b, v); err != nil {
-		return nil, fmt.Errorf("print as JSON: %w", err)
+		return nil, fmt.Errorf("cannot print as JSON: %w", err)
 	}
 	return b.Bytes(), nil
 }

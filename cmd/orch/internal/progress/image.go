@@ -37,7 +37,7 @@ func (w *Waiter) PushImage(ctx context.Context, push api.ImagePush, what string)
 	})
 	switch {
 	case err != nil:
-		return fmt.Errorf("push %s: %w", push.Image, err)
+		return fmt.Errorf("cannot push %s: %w", push.Image, err)
 	case failed > 0:
 		w.Report().Notef("%d of %s did not receive %s; push again to send only the missing data",
 			failed, output.Count(done+failed, "node"), push.Image)

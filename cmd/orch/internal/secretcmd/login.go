@@ -80,7 +80,7 @@ func readLogin(env *console.Env, l *api.Login, fromStdin bool) error {
 	case fromStdin:
 		b, err := io.ReadAll(io.LimitReader(env.Stdin, api.MaxSecretSize))
 		if err != nil {
-			return fmt.Errorf("read the password: %w", err)
+			return fmt.Errorf("cannot read the password: %w", err)
 		}
 		l.Password = strings.TrimRight(string(b), "\r\n")
 	default:
@@ -88,13 +88,13 @@ func readLogin(env *console.Env, l *api.Login, fromStdin bool) error {
 			output.Prompt(env.Stderr, "Username: ")
 			line, err := bufio.NewReader(stdin).ReadString('\n')
 			if err != nil {
-				return fmt.Errorf("read the username: %w", err)
+				return fmt.Errorf("cannot read the username: %w", err)
 			}
 			l.Username = strings.TrimSpace(line)
 		}
 		b, err := console.ReadHidden(env, stdin, "Password: ")
 		if err != nil {
-			return fmt.Errorf("read the password: %w", err)
+			return fmt.Errorf("cannot read the password: %w", err)
 		}
 		l.Password = string(b)
 	}

@@ -92,7 +92,7 @@ func readValue(env *console.Env, file string) ([]byte, error) {
 	value, err := io.ReadAll(io.LimitReader(from, api.MaxSecretSize+1))
 	switch {
 	case err != nil:
-		return nil, fmt.Errorf("read the value: %w", err)
+		return nil, fmt.Errorf("cannot read the value: %w", err)
 	case len(value) > api.MaxSecretSize:
 		return nil, exit.Usagef("the value is larger than %d bytes", api.MaxSecretSize)
 	case len(value) == 0:

@@ -34,7 +34,7 @@ func (x extraction) extract(archive *tar.Reader, to string, isDir bool) error {
 	defer root.Close()
 	h, err := archive.Next()
 	if err != nil {
-		return fmt.Errorf("read the archive: %w", err)
+		return fmt.Errorf("cannot read the archive: %w", err)
 	}
 	if h.Typeflag != tar.TypeReg && h.Typeflag != tar.TypeSymlink {
 		return invalid("%s is not a regular file, directory or link", x.top)
@@ -63,7 +63,7 @@ func (x extraction) extractDirectory(archive *tar.Reader, to string) error {
 			break
 		}
 		if err != nil {
-			return fmt.Errorf("read the archive: %w", err)
+			return fmt.Errorf("cannot read the archive: %w", err)
 		}
 		if err := x.extractEntry(root, h, archive, made); err != nil {
 			return err
@@ -118,7 +118,7 @@ func (x extraction) replace(root *os.Root, name string, h *tar.Header, content i
 	next := path.Join(path.Dir(name), ".orch-cp-"+rand.Text())
 	defer root.Remove(next) //nolint:errcheck // after the rename there is none
 	if err := x.create(root, next, h, content); err != nil {
-		return fmt.Errorf("write %s: %w", filepath.Join(root.Name(), name), err)
+		return fmt.Errorf("cannot write %s: %w", filepath.Join(root.Name(), name), err)
 	}
 	return root.Rename(next, name)
 }

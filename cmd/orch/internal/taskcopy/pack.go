@@ -75,7 +75,7 @@ func (p packing) add(archive *tar.Writer, local, name string, entry fs.DirEntry)
 	}
 	defer content.Close()
 	if _, err := io.CopyN(archive, content, h.Size); err != nil { // a file that grows meanwhile is copied as it was
-		return fmt.Errorf("read %s: %w", local, err)
+		return fmt.Errorf("cannot read %s: %w", local, err)
 	}
 	return nil
 }
