@@ -1,0 +1,199 @@
+package requests
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/exitae337/orchestergo/api"
+)
+
+// An attemptKey identifies an attempt even after its slot's record has ceased to name its container.
+type attemptKey struct {
+	id          api.TaskID
+	incarnation int64
+}
+
+func (t logTask) attempt() attemptKey { return attemptKey{t.id, t.incarnation} }
+
+// begin starts to read the runs that exist when the caller asks.
+func (r *logReader) begin(ctx context.Context, tasks []logTask) error {
+	var waiting []logTask
+	for _, t := range tasks {
+		if t.run == "" {
+			waiting = append(waiting, t)
+		} else if len(r.begun) < maxSources {
+			if err := r.start(ctx, t, r.options); err != nil {
+				return err
+			}
+		}
+	}
+	if n := len(tasks) - len(waiting); n > maxSources {
+		r.anyRead = true
+		if err := r.fault(logTask{id: tasks[0].id, name: r.node}, r.catalog.tooMany(n)); err != nil {
+			return err
+		}
+	}
+	if len(waiting) == 0 || r.options.Follow && r.more {
+		return nil
+	}
+	t := waiting[0]
+	why := fmt.Sprintf("the task is %s", waiting[0].state)
+	if more := len(waiting) - 1; more > 0 {
+		why += fmt.Sprintf(", and %d more have not run yet", more)
+	}
+	r.anyRead = r.anyRead || len(tasks) > 1 || t.soon // then the caller is told so, and it is no error
+	return r.fault(t, api.Errorf(api.TaskNotFound, "%s", why).WithHint("for details, run: orch explain %s", t.id))
+}
+
+// startNext reads the run that has followed that of s, whose container has gone since the caller asked. If there
+// is none yet, there is nothing to read.
+func (r *logReader) startNext(ctx context.Context, s *logSource) error {
+	tasks, err := r.resolve(false)
+	if err != nil {
+		return err
+	}
+	for _, t := range tasks {
+		if t.id.Slot() == s.task.id.Slot() && t.run != "" && r.begun[t.run] == nil {
+			return r.start(ctx, t, r.options)
+		}
+	}
+	return r.reached()
+}
+
+// startNew starts to read the runs that have begun since the last call, from their first line. It
+// also continues the runs whose nodes are back. A run whose log has lines of an earlier one waits until
+// those are read.
+func (r *logReader) startNew(ctx context.Context) error {
+	now := r.catalog.revision()
+	r.skipped++
+	if now == r.seen && r.skipped < newRunsMost {
+		return nil // a thousand readers should not take the node's lock for nothing
+	}
+	r.seen, r.skipped = now, 0
+	tasks, err := r.resolve(false)
+	if err != nil {
+		return err
+	}
+	for _, t := range tasks {
+		old := r.begun[t.run]
+		if old != nil { // a rollback gives a container that still runs a new attempt
+			r.attempts[t.attempt()] = old
+		}
+		unread := old == nil || old.away && t.alive
+		if t.run == "" || len(r.merge.open) >= maxSources || !unread {
+			continue
+		}
+
+		before := r.sourceBefore(t)
+		if old == nil && slices.Contains(r.merge.open, before) {
+			r.seen = "" // look again soon
+			continue
+		}
+		if err := r.start(ctx, t, r.optionsAfter(before, t)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// sourceBefore returns the source that has last read the log of t, or nil.
+func (r *logReader) sourceBefore(t logTask) *logSource {
+	if s := cmp.Or(r.begun[t.run], r.latest[t.log]); s != nil {
+		return s
+	}
+
+	// While the next attempt starts, the last one is known only by its epoch.
+	if s := r.attempts[t.attempt()]; s != nil && t.id.Job != "" && (t.log == "" || s.task.log == "") {
+		return s
+	}
+	return nil
+}
+
+// optionsAfter returns the options for reading those lines of t that the source before, which may be nil, has neither read nor skipped.
+func (r *logReader) optionsAfter(before *logSource, t logTask) api.LogOptions {
+	o := r.laterOptions()
+	var since time.Time
+	switch {
+	case before == nil:
+	case !before.last.IsZero():
+		since = before.last.Add(1)
+	case before.answered && t.started.After(before.task.started) && before.task.log != "": // the container has restarted
+		since = t.started.Add(-startNoted)
+	case r.options.Tail == 0:
+		since = r.began
+	}
+
+	if since.After(o.Since) {
+		o.Since = since
+	}
+	return o
+}
+
+// laterOptions returns the options for a source that appears while the caller follows.
+func (r *logReader) laterOptions() api.LogOptions {
+	o := r.options
+	o.Tail = -1
+	wantsAll := r.options.Tail < 0
+	if since := r.catalog.newSince(); !wantsAll && since.After(o.Since) {
+		o.Since = since
+	}
+	return o
+}
+
+// start starts to read one run. If its node is dead, it says so at once.
+func (r *logReader) start(ctx context.Context, t logTask, o api.LogOptions) error {
+	s := &logSource{task: t, taken: make(chan struct{}, 1), until: time.Now().Add(sourceWait)}
+	if old := r.sourceBefore(t); old != nil {
+		s.resumed, s.last = r.begun[t.run] != nil, old.last
+	}
+	r.begun[t.run] = s
+	r.attempts[t.attempt()] = s
+	if t.log != "" {
+		r.latest[t.log] = s
+	}
+	if !t.alive {
+		s.away = true
+		if t.spare {
+			return nil
+		}
+		return r.fault(t, unreachable())
+	}
+	r.merge.open = append(r.merge.open, s)
+	r.readers.Go(func() {
+		err := r.catalog.read(ctx, t, o, func(l *api.LogLine) error {
+			if l != nil && s.read.Add(1) > 1 {
+				if err := s.awaitTaken(ctx); err != nil {
+					return err
+				}
+			}
+			return r.send(ctx, logEvent{source: s, line: l})
+		})
+		if s.read.Load() > 0 && s.awaitTaken(ctx) != nil {
+			return // the caller is gone
+		}
+		_ = r.send(ctx, logEvent{source: s, end: true, err: err}) // if it fails, the caller is gone
+	})
+	return nil
+}
+
+// awaitTaken waits until the reader has taken the last line.
+func (s *logSource) awaitTaken(ctx context.Context) error {
+	select {
+	case <-s.taken:
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
+
+func (r *logReader) send(ctx context.Context, e logEvent) error {
+	select {
+	case r.events <- e:
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
