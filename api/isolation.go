@@ -74,7 +74,7 @@ type Isolation struct {
 // Validate returns an error with the code Invalid if i does not say what it asks for.
 func (i Isolation) Validate() error {
 	if i.Isolated == nil {
-		return Errorf(Invalid, "isolated is missing").WithHint(`send {"isolated":true} or {"isolated":false}`)
+		return Errorf(Invalid, "the field isolated is required").WithHint(`send {"isolated":true} or {"isolated":false}`)
 	}
 	return nil
 }

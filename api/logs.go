@@ -97,7 +97,7 @@ func (l LogLine) MarshalJSON() ([]byte, error) {
 func (l *LogLine) UnmarshalJSON(b []byte) error {
 	var e LogEntry
 	if err := json.Unmarshal(b, &e); err != nil {
-		return fmt.Errorf("read a log line: %w", err)
+		return fmt.Errorf("cannot read a log line: %w", err)
 	}
 	*l = LogLine{Task: e.Task, Epoch: e.Epoch, Node: e.Node, Stream: e.Stream, Partial: e.Partial, Request: e.Request}
 	if e.Time != nil {
@@ -111,7 +111,7 @@ func (l *LogLine) UnmarshalJSON(b []byte) error {
 	default:
 		line, err := base64.StdEncoding.DecodeString(e.LineB64)
 		if err != nil {
-			return fmt.Errorf("read a log line: %w", err)
+			return fmt.Errorf("cannot read a log line: %w", err)
 		}
 		l.Line = string(line)
 	}

@@ -216,7 +216,7 @@ func (r LockRequest) Validate() error {
 	checkDeployID(&bad, r.Deploy)
 	checkChoice(&bad, "action", string(r.Action), string(LockTake), string(LockRenew), string(LockGiveUp))
 	checkDeployText(&bad, "by", r.By)
-	return bad.invalid("the request for the lock is not valid")
+	return bad.invalid("the lock request is not valid")
 }
 
 // Validate returns an Invalid error with all that is wrong with b.

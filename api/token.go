@@ -112,7 +112,7 @@ func (r TokenRequest) Validate() error {
 	if r.Expires < 0 {
 		bad.add("expires", "is in the past")
 	}
-	return bad.invalid("the request for a token is not valid")
+	return bad.invalid("the token request is not valid")
 }
 
 // Has reports whether j belongs to the holder of t: t has the role admin, or the role deploy and the project of j. The holder

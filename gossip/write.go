@@ -50,11 +50,11 @@ func (t *Table) Write(now time.Time, recs ...Record) (Merged, error) {
 			parent = parentRecord(t.parentOf(r.Key))
 		}
 		if !t.rules.Keep(r, parent) {
-			return Merged{}, fmt.Errorf("write %s: %w", r.Key, ErrNotKept)
+			return Merged{}, fmt.Errorf("cannot write %s: %w", r.Key, ErrNotKept)
 		}
 	}
 	if !t.hasRoom(recs...) {
-		return Merged{}, fmt.Errorf("write %s: %w: %d of %d records and %d of %d bytes are used",
+		return Merged{}, fmt.Errorf("cannot write %s: %w: %d of %d records and %d of %d bytes are used",
 			recs[0].Key, ErrFull, t.Len(), t.MaxRecords, t.size, t.MaxBytes)
 	}
 	return t.Load(now, recs...), nil

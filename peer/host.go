@@ -63,7 +63,7 @@ func openHost(cfg Config, links state.Links) (host.Host, error) {
 	}
 	conns, err := connmgr.NewConnManager(2048, 4096)
 	if err != nil {
-		return nil, fmt.Errorf("open libp2p: %w", err)
+		return nil, fmt.Errorf("cannot open libp2p: %w", err)
 	}
 	h, err := p2p.Open(p2p.Config{
 		Listen: listen, Port: cfg.PeerPort, Key: cfg.Dir.Key, Network: cfg.Secret.NetworkKey(),
@@ -118,7 +118,7 @@ func openLimits() (network.ResourceManager, error) {
 			SubnetRateLimiter: rate.SubnetLimiter{IPv4SubnetLimits: calls(32), IPv6SubnetLimits: calls(128), GracePeriod: time.Minute},
 		}))
 	if err != nil {
-		return nil, fmt.Errorf("open libp2p: %w", err)
+		return nil, fmt.Errorf("cannot open libp2p: %w", err)
 	}
 	return rm, nil
 }

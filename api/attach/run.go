@@ -60,7 +60,7 @@ func Run(ctx context.Context, conn Conn, e api.Exec, c api.ExecClient) (api.Exec
 			l.room.Release(int64(n.Stdin))
 		}
 		if err != nil {
-			return api.ExecEnd{}, fmt.Errorf("write the output: %w", err)
+			return api.ExecEnd{}, fmt.Errorf("cannot write the output: %w", err)
 		}
 	}
 }

@@ -64,7 +64,7 @@ func newIssuer(seed []byte, name string, domains []string) (*Issuer, error) {
 	}
 	public, err := key.PublicKey.Bytes()
 	if err != nil {
-		return nil, fmt.Errorf("create the root certificate: %w", err)
+		return nil, fmt.Errorf("cannot create the root certificate: %w", err)
 	}
 	// The name stays when the cluster gets another key, and browsers refuse a second certificate with the same name and serial
 	// number. Clients find the root by its name and key, so one with the serial number 1, of an earlier release, works too.
@@ -83,11 +83,11 @@ func newIssuer(seed []byte, name string, domains []string) (*Issuer, error) {
 	}
 	der, err := x509.CreateCertificate(nil, root, root, key.Public(), key) // without randomness, all nodes make the same
 	if err != nil {
-		return nil, fmt.Errorf("create the root certificate: %w", err)
+		return nil, fmt.Errorf("cannot create the root certificate: %w", err)
 	}
 	root, err = x509.ParseCertificate(der)
 	if err != nil {
-		return nil, fmt.Errorf("create the root certificate: %w", err)
+		return nil, fmt.Errorf("cannot create the root certificate: %w", err)
 	}
 	return &Issuer{key: key, root: root, made: map[string]*tls.Certificate{}}, nil
 }
@@ -102,7 +102,7 @@ func KeyOf(seed []byte) (key *ecdsa.PrivateKey, err error) {
 		next := sha256.Sum256(seed)
 		seed = next[:]
 	}
-	return nil, fmt.Errorf("derive the key of the certificates: %w", err)
+	return nil, fmt.Errorf("cannot derive the key of the certificates: %w", err)
 }
 
 // Root returns the root certificate in PEM, for programs such as curl.
@@ -161,7 +161,7 @@ func (i *Issuer) issue(name string, now time.Time) (*tls.Certificate, error) {
 	}
 	der, err := x509.CreateCertificate(rand.Reader, leaf, i.root, i.key.Public(), i.key)
 	if err != nil {
-		return nil, fmt.Errorf("create a certificate for %.80q: %w", name, err)
+		return nil, fmt.Errorf("cannot create a certificate for %.80q: %w", name, err)
 	}
 	c := &tls.Certificate{Certificate: [][]byte{der}, PrivateKey: i.key}
 	c.Leaf, err = x509.ParseCertificate(der)

@@ -216,7 +216,7 @@ func send(w http.ResponseWriter, r *http.Request, status int, html, zipped []byt
 func execute(name string, data any) template.HTML {
 	var b bytes.Buffer
 	if err := templates.ExecuteTemplate(&b, name, data); err != nil {
-		panic(fmt.Errorf("render %s: %w", name, err))
+		panic(fmt.Errorf("cannot render %s: %w", name, err))
 	}
 	return template.HTML(b.String()) // it comes from a template
 }

@@ -109,7 +109,7 @@ func (c *Client) openWebSocket(ctx context.Context, rt route, q request) (*webso
 func (c *Client) Exec(ctx context.Context, name string, e api.Exec, x api.ExecClient) (api.ExecEnd, error) {
 	command, err := json.Marshal(e)
 	if err != nil {
-		return api.ExecEnd{}, fmt.Errorf("encode the command: %w", err)
+		return api.ExecEnd{}, fmt.Errorf("cannot encode the command: %w", err)
 	}
 	conn, err := c.openWebSocket(ctx, attachTask, request{name: name})
 	if err != nil {
@@ -118,7 +118,7 @@ func (c *Client) Exec(ctx context.Context, name string, e api.Exec, x api.ExecCl
 	defer func() { _ = conn.CloseNow() }()
 	conn.SetReadLimit(attach.MaxMessage)
 	if err := (webSocket{conn}).Write(ctx, command); err != nil {
-		return api.ExecEnd{}, fmt.Errorf("send the command: %w", err)
+		return api.ExecEnd{}, fmt.Errorf("cannot send the command: %w", err)
 	}
 	end, err := attach.Run(ctx, webSocket{conn}, e, x)
 	if err == nil {

@@ -173,7 +173,7 @@ func (c *Client) Dial(ctx context.Context) (net.Conn, error) {
 // includes the query.
 func (c *Client) Raw(ctx context.Context, path string) ([]byte, error) {
 	if !strings.HasPrefix(path, "/") {
-		return nil, fmt.Errorf("get %.200q: the path must begin with /", path)
+		return nil, fmt.Errorf("invalid path %.200q: must begin with /", path)
 	}
 	res, err := c.do(ctx, request{method: http.MethodGet, path: path})
 	if err != nil {
@@ -244,7 +244,7 @@ func (c *Client) do(ctx context.Context, q request) (*http.Response, error) {
 				return nil, unknown
 			}
 		case ctx.Err() != nil && unknown == nil:
-			return nil, fmt.Errorf("query %s: %w", e.name, ctx.Err())
+			return nil, fmt.Errorf("cannot query %s: %w", e.name, ctx.Err())
 		}
 		tried = append(tried, FailedRequest{Address: e.name, Err: err})
 	}
@@ -288,7 +288,7 @@ func (e *endpoint) newRequest(ctx context.Context, q request, token string) (*ht
 	if q.body != nil {
 		b, err := json.Marshal(q.body)
 		if err != nil {
-			return nil, fmt.Errorf("encode the request: %w", err)
+			return nil, fmt.Errorf("cannot encode the request: %w", err)
 		}
 		body = bytes.NewReader(b)
 	}

@@ -181,7 +181,7 @@ func (o *eventWriter) event(e api.Event) error {
 	enc := json.NewEncoder(&o.buf)
 	enc.SetEscapeHTML(false)
 	if err := enc.Encode(e); err != nil {
-		return fmt.Errorf("encode an event: %w", err)
+		return fmt.Errorf("cannot encode an event: %w", err)
 	}
 	if o.media == mediaEvents {
 		o.buf.WriteByte('\n')

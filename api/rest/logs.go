@@ -236,7 +236,7 @@ func (c *Client) readLogs(ctx context.Context, rt route, q request, each func(ap
 	case errors.Is(err, io.ErrUnexpectedEOF):
 		return fmt.Errorf("connection lost: %w", err)
 	case err != nil:
-		return fmt.Errorf("read logs: %w", err)
+		return fmt.Errorf("the log stream failed: %w", err)
 	}
 	return nil
 }

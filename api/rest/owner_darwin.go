@@ -36,7 +36,7 @@ func tcpOwner(ctx context.Context, server, _ netip.AddrPort) (int, error) {
 	out, err := exec.CommandContext(ctx, "/usr/sbin/lsof", "-a", "-nP",
 		"-iTCP:"+strconv.Itoa(int(server.Port())), "-sTCP:LISTEN", "-Fun").Output()
 	if exit := new(exec.ExitError); err != nil && !errors.As(err, &exit) { // lsof exits with 1 if it finds nothing
-		return 0, fmt.Errorf("find the listening process: %w", err)
+		return 0, fmt.Errorf("cannot find the listening process: %w", err)
 	}
 	if l, ok := listenerAt(readLsof(string(out)), server); ok {
 		return l.uid, nil

@@ -136,7 +136,7 @@ func writeProblem(w http.ResponseWriter, r *http.Request, err error) {
 func readProblem(res *http.Response) error {
 	body, err := io.ReadAll(io.LimitReader(res.Body, maxProblem))
 	if err != nil {
-		return fmt.Errorf("read the response %s: %w", res.Status, err)
+		return fmt.Errorf("cannot read the response %s: %w", res.Status, err)
 	}
 	var p problem
 	if json.Unmarshal(body, &p) != nil || p.Code == "" {

@@ -31,7 +31,7 @@ func writeBody(w http.ResponseWriter, media string, status int, v any) error {
 	enc := json.NewEncoder(&b)
 	enc.SetEscapeHTML(false)
 	if err := enc.Encode(v); err != nil {
-		return fmt.Errorf("encode the response: %w", err)
+		return fmt.Errorf("cannot encode the response: %w", err)
 	}
 	return send(w, media, status, b.Bytes())
 }

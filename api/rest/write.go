@@ -120,7 +120,7 @@ func (c *Client) write(ctx context.Context, rt routeTo[api.Job], q request) (api
 	defer res.Body.Close()
 	wr := getWritten(res.Header)
 	if err := decodeResponse(res, &wr.Job); err != nil {
-		return api.Written{}, fmt.Errorf("the write was accepted, but: %w", err)
+		return api.Written{}, fmt.Errorf("the write was accepted, but its response cannot be read: %w", err)
 	}
 	wr.Job.Durability = nil // the same as Disks and Wanted
 	return wr, nil

@@ -20,7 +20,7 @@ func IsEngineInterface(name string) bool { return engineInterface.MatchString(na
 func usable() ([]net.Interface, error) {
 	all, err := net.Interfaces()
 	if err != nil {
-		return nil, fmt.Errorf("list network interfaces: %w", err)
+		return nil, fmt.Errorf("cannot list network interfaces: %w", err)
 	}
 	return slices.DeleteFunc(all, func(i net.Interface) bool {
 		return i.Flags&net.FlagUp == 0 || i.Flags&(net.FlagMulticast|net.FlagLoopback) == 0 || IsEngineInterface(i.Name)

@@ -185,7 +185,7 @@ func (m *multicast) receive(handle func(packet)) error {
 		})
 	}
 	if err := all.Wait(); !errors.Is(err, net.ErrClosed) {
-		return fmt.Errorf("read mDNS: %w", err)
+		return fmt.Errorf("cannot read mDNS: %w", err)
 	}
 	return nil
 }

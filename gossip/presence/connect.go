@@ -253,7 +253,7 @@ func connectMember(ctx context.Context, h host.Host, m members.Member) error {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	if err := p2p.Redial(ctx, h, peer.AddrInfo{ID: pid, Addrs: []ma.Multiaddr{addr}}); err != nil {
-		return fmt.Errorf("connect to %s at %s: %w", m.ID, m.PeerAddr(), err)
+		return fmt.Errorf("cannot connect to %s at %s: %w", m.ID, m.PeerAddr(), err)
 	}
 	return nil
 }

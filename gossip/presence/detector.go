@@ -226,7 +226,7 @@ func (d *failureDetector) askHelper(ctx context.Context, helper, id string) memb
 func (d *failureDetector) serve(ctx context.Context, st *p2p.Stream) error {
 	var req probeRequest
 	if err := st.Receive(&req); err != nil {
-		return fmt.Errorf("read probe request: %w", err)
+		return fmt.Errorf("cannot read the probe request: %w", err)
 	}
 	return st.Send(probeResponse{Result: d.probe(ctx, req.ID)})
 }

@@ -43,7 +43,7 @@ type DialbackResponse struct {
 // answered; see [Membership.CheckBehindNAT].
 func (m *Membership) CheckReachable(ctx context.Context, helper peer.ID) error {
 	if m.cfg.Host == nil {
-		return errors.New("check reachability: no libp2p host")
+		return errors.New("cannot check reachability: no libp2p host")
 	}
 	limit := dialbackTimeout
 	if end, ok := ctx.Deadline(); ok { // if the caller has more time, wait longer for a busy helper
@@ -53,7 +53,7 @@ func (m *Membership) CheckReachable(ctx context.Context, helper peer.ID) error {
 	defer cancel()
 	other, ok := m.newestBoot(helper.String())
 	if !ok {
-		return fmt.Errorf("check reachability: %s is not a member", helper)
+		return fmt.Errorf("cannot check reachability: %s is not a member", helper)
 	}
 	if err := connectMember(ctx, m.cfg.Host, other); err != nil {
 		if back := m.cfg.Host.Network().Connectedness(helper); back != network.Connected {
@@ -158,7 +158,7 @@ func ExplainDialback(from string, self members.Member, a DialbackResponse) error
 func (m *Membership) serveDialback(ctx context.Context, st *p2p.Stream) error {
 	var req dialbackRequest
 	if err := st.Receive(&req); err != nil {
-		return fmt.Errorf("read dialback request: %w", err)
+		return fmt.Errorf("cannot read the dialback request: %w", err)
 	}
 	asker, ok := m.awaitMember(ctx, st.Conn().RemotePeer().String(), req.Boot)
 	if !ok {

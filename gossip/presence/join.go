@@ -41,7 +41,7 @@ const (
 // wraps ErrWrongToken, ErrUnreachable or ErrVersions.
 func (m *Membership) Join(ctx context.Context, addrs []string) error {
 	if len(addrs) == 0 {
-		return errors.New("join: no address given")
+		return errors.New("cannot join: no address given")
 	}
 	if m.serf == nil {
 		return errNotOpen

@@ -110,7 +110,7 @@ type Membership struct {
 // New checks cfg. It does not bind a port or start a goroutine.
 func New(cfg Config) (*Membership, error) {
 	if err := checkConfig(cfg); err != nil {
-		return nil, fmt.Errorf("membership: %w", err)
+		return nil, fmt.Errorf("invalid membership configuration: %w", err)
 	}
 	if cfg.Dial == nil && cfg.Paths != nil {
 		cfg.Dial = cfg.Paths.DialContext
@@ -178,7 +178,7 @@ func (m *Membership) Open(ctx context.Context) error {
 	conf.Logger, conf.MemberlistConfig.Logger = logger, logger
 	m.serf, err = serf.Create(conf)
 	if err != nil {
-		err = errors.Join(fmt.Errorf("start gossip: %w", err), transport.Shutdown())
+		err = errors.Join(fmt.Errorf("cannot start gossip: %w", err), transport.Shutdown())
 		m.closeRoutes()
 		return err
 	}
@@ -266,7 +266,7 @@ func (m *Membership) Leave(ctx context.Context) error {
 	select {
 	case m.exitSlot <- struct{}{}:
 	default:
-		return errors.New("leave: the node is already leaving or shutting down")
+		return errors.New("cannot leave: the node is already leaving or shutting down")
 	}
 	done := make(chan error, 1)
 	m.tasks.Go(func() {
@@ -278,10 +278,10 @@ func (m *Membership) Leave(ctx context.Context) error {
 	select {
 	case err := <-done:
 		if err != nil {
-			return fmt.Errorf("leave: %w", err)
+			return fmt.Errorf("cannot announce that this node is leaving: %w", err)
 		}
 		return nil
 	case <-ctx.Done():
-		return fmt.Errorf("leave: %w", ctx.Err())
+		return fmt.Errorf("cannot announce that this node is leaving: %w", ctx.Err())
 	}
 }

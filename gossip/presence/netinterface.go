@@ -44,7 +44,7 @@ func OwnAddress(addr netip.Addr) bool {
 func netInterfaces() ([]NetInterface, error) {
 	all, err := net.Interfaces()
 	if err != nil {
-		return nil, fmt.Errorf("list network interfaces: %w", err)
+		return nil, fmt.Errorf("cannot list network interfaces: %w", err)
 	}
 	var list []NetInterface
 	for _, i := range all {

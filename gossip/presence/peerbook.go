@@ -92,13 +92,13 @@ func openBook(path string) (book *peerBook, movedTo string, err error) {
 		return book, "", nil
 	}
 	if err != nil {
-		return nil, "", fmt.Errorf("list of known peers: %w", err)
+		return nil, "", fmt.Errorf("cannot open the list of known peers: %w", err)
 	}
 	var raw []byte
 	if info.Size() <= maxBookBytes {
 		raw, err = os.ReadFile(path)
 		if err != nil {
-			return nil, "", fmt.Errorf("list of known peers: %w", err)
+			return nil, "", fmt.Errorf("cannot open the list of known peers: %w", err)
 		}
 	}
 	if f, ok := parseBook(raw); ok {
@@ -109,7 +109,7 @@ func openBook(path string) (book *peerBook, movedTo string, err error) {
 	}
 	movedTo = path + ".corrupt"
 	if err := os.Rename(path, movedTo); err != nil {
-		return nil, "", fmt.Errorf("list of known peers: set aside the damaged file: %w", err)
+		return nil, "", fmt.Errorf("cannot rename the damaged list of known peers: %w", err)
 	}
 	return book, movedTo, nil
 }
@@ -226,10 +226,10 @@ func (b *peerBook) save() error {
 	}
 	raw, err := b.encode()
 	if err != nil {
-		return fmt.Errorf("save the list of known peers: %w", err)
+		return fmt.Errorf("cannot save the list of known peers: %w", err)
 	}
 	if err := atomicfile.Replace(b.path, raw); err != nil {
-		return fmt.Errorf("save the list of known peers: %w", err)
+		return fmt.Errorf("cannot save the list of known peers: %w", err)
 	}
 	return nil
 }

@@ -51,5 +51,5 @@ func (m *Membership) bindError(ctx context.Context, bindErr error) error {
 			return err
 		}
 	}
-	return fmt.Errorf("bind the gossip port: %w", bindErr)
+	return fmt.Errorf("cannot bind the gossip port: %w", bindErr)
 }

@@ -160,7 +160,7 @@ func (m *Membership) askSilence(ctx context.Context, to string, req silenceReque
 func (m *Membership) serveSilence(ctx context.Context, st *p2p.Stream) error {
 	var req silenceRequest
 	if err := st.Receive(&req); err != nil {
-		return fmt.Errorf("read silence request: %w", err)
+		return fmt.Errorf("cannot read the silence request: %w", err)
 	}
 
 	var resp silenceResponse

@@ -26,7 +26,7 @@ const (
 
 // errNotGossip contains the words "remote state", by which joinError recognizes that another
 // program listens there.
-var errNotGossip = errors.New("the remote state is not from a node of orch")
+var errNotGossip = errors.New("the remote state is not from an orch node")
 
 // readMessageHead reads the head of a message, and returns it with the size that it contains. If
 // the first byte shows that this is no message, it reads no more.

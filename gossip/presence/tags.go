@@ -114,7 +114,7 @@ func checkTags(tags map[string]string) error {
 func (m *Membership) SetTags(tags map[string]string) error {
 	if err := checkTags(tags); err != nil {
 		m.log.WithError(err).Error("failed to publish this node's tags")
-		return fmt.Errorf("set tags: %w", err)
+		return fmt.Errorf("cannot set this node's tags: %w", err)
 	}
 	m.mu.Lock()
 	m.tags = maps.Clone(tags)

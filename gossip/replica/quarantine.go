@@ -54,7 +54,7 @@ func (r *Replica) Quarantine(recs []gossip.Record) (err error) {
 // overlap.
 func writeQuarantine(dir string, a Quarantine) (string, error) {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
-		return "", fmt.Errorf("set aside: %w", err)
+		return "", fmt.Errorf("cannot set records aside: %w", err)
 	}
 	for n := a.Time.UnixMilli(); ; n++ {
 		a.File = filepath.Join(dir, fmt.Sprintf("aside-%d.json", n))
@@ -62,7 +62,7 @@ func writeQuarantine(dir string, a Quarantine) (string, error) {
 			continue
 		}
 		if err := a.save(); err != nil {
-			return "", fmt.Errorf("set aside: %w", err)
+			return "", fmt.Errorf("cannot set records aside: %w", err)
 		}
 		return a.File, nil
 	}
@@ -83,7 +83,7 @@ func (a Quarantine) save() error {
 func (a Quarantine) Drop(which func(gossip.Record) bool) error {
 	a.Records = slices.DeleteFunc(slices.Clone(a.Records), which)
 	if err := a.save(); err != nil {
-		return fmt.Errorf("delete set-aside records: %w", err)
+		return fmt.Errorf("cannot delete set-aside records: %w", err)
 	}
 	return nil
 }
@@ -92,7 +92,7 @@ func (a Quarantine) Drop(which func(gossip.Record) bool) error {
 func (a Quarantine) KeepUntil(t time.Time) error {
 	a.Until = t.UTC()
 	if err := a.save(); err != nil {
-		return fmt.Errorf("save set-aside records: %w", err)
+		return fmt.Errorf("cannot save set-aside records: %w", err)
 	}
 	return nil
 }
@@ -102,7 +102,7 @@ func (a Quarantine) KeepUntil(t time.Time) error {
 func ListQuarantines(dir string) ([]Quarantine, error) {
 	entries, err := os.ReadDir(dir)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return nil, fmt.Errorf("read set-aside records: %w", err)
+		return nil, fmt.Errorf("cannot read set-aside records: %w", err)
 	}
 	var out []Quarantine
 	for _, e := range entries {
@@ -124,7 +124,7 @@ func readQuarantine(name string) Quarantine {
 	if err == nil {
 		return a
 	}
-	a = Quarantine{File: name, Damage: fmt.Errorf("read set-aside records in %s: %w", name, err)}
+	a = Quarantine{File: name, Damage: fmt.Errorf("cannot read set-aside records in %s: %w", name, err)}
 	if info, err := os.Stat(name); err == nil {
 		a.Time = info.ModTime()
 	}

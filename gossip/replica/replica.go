@@ -79,7 +79,7 @@ type replicaEvent struct {
 // Run is not called, the caller must call Close.
 func New(cfg Config) (*Replica, error) {
 	if cfg.Host == nil || cfg.Boot == "" || cfg.Path == "" {
-		return nil, errors.New("new replica: host, boot and path are required")
+		return nil, errors.New("cannot create a replica: host, boot and path are required")
 	}
 	cfg.defaults()
 	store, recs, meta, err := OpenStore(cfg.Path, cfg.Log)

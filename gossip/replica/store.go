@@ -175,14 +175,14 @@ func (s *Store) describeError(err error) error {
 	case errors.Is(err, bolterrors.ErrTimeout):
 		return fmt.Errorf("%w (%s is locked): stop it or choose another --data-dir", ErrInUse, s.path)
 	case errors.As(err, &pe) || errors.As(err, &no):
-		return fmt.Errorf("open cluster state %s: %w", s.path, err)
+		return fmt.Errorf("cannot open cluster state %s: %w", s.path, err)
 	case errors.Is(err, errFormat):
 		return err
 	}
 	if !errors.Is(err, ErrCorrupt) {
 		err = fmt.Errorf("%w: %w", ErrCorrupt, err)
 	}
-	return fmt.Errorf("open cluster state %s: %w", s.path, err)
+	return fmt.Errorf("cannot open cluster state %s: %w", s.path, err)
 }
 
 // closeFiles closes what is open, even after a panic inside bolt.
@@ -281,7 +281,7 @@ func (s *Store) wait(ctx context.Context, b *storeBatch) error {
 	case <-b.done:
 		return b.err
 	case <-ctx.Done():
-		return fmt.Errorf("write cluster state: %w", context.Cause(ctx))
+		return fmt.Errorf("cannot write cluster state: %w", context.Cause(ctx))
 	}
 }
 
@@ -364,9 +364,9 @@ func (s *Store) commitPending() error {
 	}
 	if err == nil {
 		if err = s.recoverDamage(func() error { return s.write(b) }); isDiskFull(err) {
-			err = fmt.Errorf("write cluster state %s: %w", s.path, ErrDiskFull)
+			err = fmt.Errorf("cannot write cluster state %s: %w", s.path, ErrDiskFull)
 		} else if err != nil {
-			err = fmt.Errorf("write cluster state %s: %w", s.path, err)
+			err = fmt.Errorf("cannot write cluster state %s: %w", s.path, err)
 		}
 	}
 	s.mu.Lock()

@@ -67,7 +67,7 @@ func (s *Store) load() (recs []gossip.Record, meta gossip.Meta, err error) {
 		}
 		if b := tx.Bucket(bucketMeta).Get(keyMeta); b != nil {
 			if err := decodeDisk(b, &meta); err != nil {
-				return fmt.Errorf("read stored information about other nodes: %w", err)
+				return fmt.Errorf("cannot read stored information about other nodes: %w", err)
 			}
 		}
 		err := tx.Bucket(bucketRecords).ForEach(func(k, v []byte) error {

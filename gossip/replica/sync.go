@@ -73,7 +73,7 @@ func (r *Replica) SyncNow(ctx context.Context, id peer.ID) error {
 	case p.syncSlot <- struct{}{}:
 		defer func() { <-p.syncSlot }()
 	case <-ctx.Done():
-		return fmt.Errorf("sync with %s: %w", id, context.Cause(ctx))
+		return fmt.Errorf("cannot sync with %s: %w", id, context.Cause(ctx))
 	}
 	began := time.Now()
 	err := r.syncWith(ctx, id)
@@ -82,7 +82,7 @@ func (r *Replica) SyncNow(ctx context.Context, id peer.ID) error {
 	}
 	if err != nil {
 		r.markBehind(id)
-		return fmt.Errorf("sync with %s: %w", id, err)
+		return fmt.Errorf("cannot sync with %s: %w", id, err)
 	}
 	r.peersMu.Lock()
 	defer r.peersMu.Unlock()

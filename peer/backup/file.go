@@ -49,19 +49,19 @@ func Save(path string, b *Backup, passphrase string, force bool) (_ *Backup, err
 	}
 	dir, err := os.MkdirTemp(filepath.Dir(path), ".orch-backup-")
 	if err != nil {
-		return nil, fmt.Errorf("write into %s: %w", filepath.Dir(path), withoutPath(err))
+		return nil, fmt.Errorf("cannot write into %s: %w", filepath.Dir(path), withoutPath(err))
 	}
 	defer func() { err = errors.Join(err, os.RemoveAll(dir)) }()
 	draft := filepath.Join(dir, "draft")
 	if err := atomicfile.Replace(draft, content); err != nil {
-		return nil, fmt.Errorf("write %s: %w", path, withoutPath(err))
+		return nil, fmt.Errorf("cannot write %s: %w", path, withoutPath(err))
 	}
 	written, err := os.ReadFile(draft)
 	if err == nil {
 		b, err = Decode(bytes.NewReader(written), passphrase)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("read %s back: %w", path, err)
+		return nil, fmt.Errorf("cannot read %s back: %w", path, err)
 	}
 	if err := os.Rename(draft, path); err != nil {
 		return nil, err

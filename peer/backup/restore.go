@@ -22,7 +22,7 @@ func Restore(path string, b *Backup, now time.Time) (cluster string, _ *Report, 
 	before, err := namesIn(path)
 	missing := errors.Is(err, fs.ErrNotExist)
 	if err != nil && !missing {
-		return "", nil, fmt.Errorf("open data directory: %w (try sudo, or choose another with --data-dir)", err)
+		return "", nil, fmt.Errorf("cannot open data directory: %w (try sudo, or choose another with --data-dir)", err)
 	}
 	if len(before) > 0 {
 		return "", nil, fmt.Errorf(

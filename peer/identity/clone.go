@@ -38,7 +38,7 @@ func (d *Dir) CloneOf() (original string, clone bool) {
 func (d *Dir) SetCloneOf(original string) error {
 	text := original + "\nAn agent with the key of this node ran at that address. While this file exists, orch runs nothing here.\n"
 	if err := atomicfile.Save(d.File(cloneFile), []byte(text)); err != nil {
-		return fmt.Errorf("mark this host as a clone: %w", err)
+		return fmt.Errorf("cannot mark this host as a clone: %w", err)
 	}
 	return nil
 }
@@ -96,7 +96,7 @@ func (d *Dir) SetHardware(h Hardware) error {
 		return nil
 	}
 	if err := atomicfile.Save(d.File(hardwareFile), []byte(strings.Join(append([]string{h.UUID}, h.MACs...), "\n")+"\n")); err != nil {
-		return fmt.Errorf("store the hardware identity of this node: %w", err)
+		return fmt.Errorf("cannot store the hardware identity of this node: %w", err)
 	}
 	return nil
 }

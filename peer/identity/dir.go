@@ -58,15 +58,15 @@ type Dir struct {
 func Open(path string) (*Dir, error) {
 	path, err := filepath.Abs(path)
 	if err != nil {
-		return nil, fmt.Errorf("open data directory: %w", err)
+		return nil, fmt.Errorf("cannot open data directory: %w", err)
 	}
 	if err := os.MkdirAll(path, 0o700); err != nil {
-		return nil, fmt.Errorf("create data directory: %w (choose another with --data-dir)", err)
+		return nil, fmt.Errorf("cannot create data directory: %w (choose another with --data-dir)", err)
 	}
 	d := &Dir{Path: path}
 	d.lock, err = os.OpenFile(d.LockPath(), os.O_CREATE|os.O_RDWR, 0o600)
 	if err != nil {
-		return nil, fmt.Errorf("open data directory: %w (choose another with --data-dir)", err)
+		return nil, fmt.Errorf("cannot open data directory: %w (choose another with --data-dir)", err)
 	}
 	if err := lockFile(d.lock); err != nil {
 		_ = d.lock.Close()
@@ -114,26 +114,27 @@ func (d *Dir) loadKey() error {
 	case errors.Is(err, fs.ErrNotExist):
 		d.Key, _, err = crypto.GenerateEd25519Key(rand.Reader)
 		if err != nil {
-			return fmt.Errorf("generate a key: %w", err)
+			return fmt.Errorf("cannot generate a key: %w", err)
 		}
 		b, err = crypto.MarshalPrivateKey(d.Key)
 		if err != nil {
-			return fmt.Errorf("generate a key: %w", err)
+			return fmt.Errorf("cannot generate a key: %w", err)
 		}
 		if err := atomicfile.Save(path, b); err != nil {
-			return fmt.Errorf("store the key: %w", err)
+			return fmt.Errorf("cannot store the key: %w", err)
 		}
 	case err != nil:
-		return fmt.Errorf("read the key: %w", err)
+		return fmt.Errorf("cannot read the key: %w", err)
 	default:
 		d.Key, err = crypto.UnmarshalPrivateKey(b)
 		if err != nil {
-			return fmt.Errorf("read the key %s: %w (restore the file, or move the whole data directory aside to start as a new node)", path, err)
+			return fmt.Errorf("cannot read the key %s: %w (restore the file, or move the whole data directory aside to start as a new node)",
+				path, err)
 		}
 	}
 	id, err := peer.IDFromPrivateKey(d.Key)
 	if err != nil {
-		return fmt.Errorf("read the key: %w", err)
+		return fmt.Errorf("cannot read the key: %w", err)
 	}
 	d.ID = api.NodeID(id.String())
 	return nil
@@ -147,11 +148,11 @@ func ReadSecret(dir string) (s Secret, ok bool, err error) {
 		return s, false, nil
 	}
 	if err != nil {
-		return s, false, fmt.Errorf("read the cluster's secret: %w", err)
+		return s, false, fmt.Errorf("cannot read the cluster's secret: %w", err)
 	}
 	s, err = ParseToken(strings.TrimSpace(string(b)))
 	if err != nil {
-		return s, false, fmt.Errorf("read the cluster's secret from %s: %w", path, err)
+		return s, false, fmt.Errorf("cannot read the cluster's secret from %s: %w", path, err)
 	}
 	return s, true, nil
 }
@@ -163,7 +164,7 @@ func (d *Dir) SetSecret(s Secret) error {
 		return err
 	}
 	if err := atomicfile.Save(d.File("secret"), []byte(s.Token()+"\n")); err != nil {
-		return fmt.Errorf("store the cluster's secret: %w", err)
+		return fmt.Errorf("cannot store the cluster's secret: %w", err)
 	}
 	return nil
 }

@@ -36,7 +36,7 @@ func (d *Dir) Engine(log logrus.FieldLogger) string {
 // SetEngine stores the id of the container engine.
 func (d *Dir) SetEngine(id string) error {
 	if err := atomicfile.Save(d.File(engineFile), []byte(id+"\n")); err != nil {
-		return fmt.Errorf("store the id of the container engine: %w", err)
+		return fmt.Errorf("cannot store the id of the container engine: %w", err)
 	}
 	return nil
 }

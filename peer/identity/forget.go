@@ -21,7 +21,7 @@ func (d *Dir) Forget() error {
 		err = d.forget(points)
 	}
 	if err != nil {
-		return fmt.Errorf("forget the cluster: %w", err)
+		return fmt.Errorf("cannot forget the cluster: %w", err)
 	}
 	return nil
 }

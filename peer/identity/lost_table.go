@@ -55,7 +55,7 @@ func (d *Dir) checkTable(log logrus.FieldLogger) error {
 			return err
 		}
 		if err := os.Rename(path, kept); err != nil {
-			return fmt.Errorf("rename the damaged cluster state file: %w", err)
+			return fmt.Errorf("cannot rename the damaged cluster state file: %w", err)
 		}
 		return d.salvage(kept, log)
 	}
@@ -73,7 +73,7 @@ func (d *Dir) checkTable(log logrus.FieldLogger) error {
 		err = atomicfile.Save(kept, b)
 	}
 	if err != nil {
-		return fmt.Errorf("copy the damaged cluster state file: %w", err)
+		return fmt.Errorf("cannot copy the damaged cluster state file: %w", err)
 	}
 	return nil
 }
@@ -110,7 +110,7 @@ func (d *Dir) noteLost(now time.Time, log logrus.FieldLogger) error {
 	text := now.Format(time.RFC3339Nano) + "\nThe cluster state was found damaged or missing at that time. " +
 		"While this file exists, orch keeps the containers of unknown jobs.\n"
 	if err := atomicfile.Save(d.File(TableLost), []byte(text)); err != nil {
-		return fmt.Errorf("record that the cluster state is damaged or missing: %w", err)
+		return fmt.Errorf("cannot record that the cluster state is damaged or missing: %w", err)
 	}
 	return nil
 }

@@ -27,11 +27,11 @@ func ReadProofKey(dir string) (proof []byte, owner int, err error) {
 	}
 	key, err := crypto.UnmarshalPrivateKey(b)
 	if err != nil {
-		return nil, 0, fmt.Errorf("read the key %s: %w", path, err)
+		return nil, 0, fmt.Errorf("cannot read the key %s: %w", path, err)
 	}
 	raw, err := key.Raw()
 	if err != nil {
-		return nil, 0, fmt.Errorf("read the key %s: %w", path, err)
+		return nil, 0, fmt.Errorf("cannot read the key %s: %w", path, err)
 	}
 	proof, err = hkdf.Key(sha256.New, raw, nil, "orch proof", 32)
 	return proof, int(info.Sys().(*syscall.Stat_t).Uid), err

@@ -34,7 +34,7 @@ func (d *Dir) EarlierSecrets() (out []Secret, err error) {
 	for line := range strings.Lines(string(b)) {
 		s, failed := ParseToken(strings.TrimSpace(line))
 		if failed != nil {
-			return out, fmt.Errorf("read the cluster's earlier secrets: %w", failed)
+			return out, fmt.Errorf("cannot read the cluster's earlier secrets: %w", failed)
 		}
 		out = append(out, s)
 	}
@@ -58,7 +58,7 @@ func (d *Dir) keepEarlier(next Secret) error {
 		}
 	}
 	if err := atomicfile.Save(d.File(earlierSecretsFile), []byte(text.String())); err != nil {
-		return fmt.Errorf("keep the cluster's earlier secret: %w", err)
+		return fmt.Errorf("cannot keep the cluster's earlier secret: %w", err)
 	}
 	return nil
 }
@@ -102,7 +102,7 @@ func (d *Dir) ForgetNextSecret() error { return atomicfile.Wipe(d.File(nextSecre
 func (d *Dir) HideTable() error {
 	err := os.Rename(d.File(Table), d.File(formerTable))
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return fmt.Errorf("move the cluster state file aside: %w", err)
+		return fmt.Errorf("cannot move the cluster state file aside: %w", err)
 	}
 	return nil
 }
@@ -111,7 +111,7 @@ func (d *Dir) HideTable() error {
 func (d *Dir) ShowTable() error {
 	err := os.Rename(d.File(formerTable), d.File(Table))
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return fmt.Errorf("move the cluster state file back: %w", err)
+		return fmt.Errorf("cannot move the cluster state file back: %w", err)
 	}
 	return nil
 }

@@ -76,7 +76,7 @@ func (d *Dir) SetSettings(k Settings) error {
 		err = atomicfile.Save(d.File(settingsFile), append(b, '\n'))
 	}
 	if err != nil {
-		return fmt.Errorf("store the name and the address of this node: %w", err)
+		return fmt.Errorf("cannot store the name and the address of this node: %w", err)
 	}
 	return nil
 }

@@ -62,7 +62,7 @@ func startSuccessor(ctx context.Context, pid string, args []string) error {
 	shell.ExtraFiles = []*os.File{theirs}
 	shell.SysProcAttr = &syscall.SysProcAttr{Setsid: true}
 	if err := errors.Join(shell.Run(), theirs.Close()); err != nil {
-		return fmt.Errorf("start the new agent: %w", err)
+		return fmt.Errorf("cannot start the new agent: %w", err)
 	}
 	ctx, cancel := context.WithTimeout(ctx, startLimit)
 	defer cancel()
@@ -82,7 +82,7 @@ func startSuccessor(ctx context.Context, pid string, args []string) error {
 func commandLine(ctx context.Context, unit, pid string) ([]string, error) {
 	line, err := os.ReadFile("/proc/" + pid + "/cmdline")
 	if err != nil {
-		return nil, fmt.Errorf("read the command line of the agent: %w", err)
+		return nil, fmt.Errorf("cannot read the command line of the agent: %w", err)
 	}
 	shown, err := exec.CommandContext(ctx, "systemctl", "show", "--property", "ExecStart", "--", unit).Output()
 	if err != nil {

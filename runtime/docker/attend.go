@@ -35,7 +35,7 @@ func (d *Driver) attend(ctx context.Context, p *plan) error {
 		return err
 	}
 	if err := d.copyProgram(ctx, folder); err != nil {
-		return fmt.Errorf("install the attach helper for the task: %w", err)
+		return fmt.Errorf("cannot install the attach helper for the task: %w", err)
 	}
 	loader, err := loaderOf(filepath.Join(folder, waiterFile))
 	if err != nil {

@@ -23,11 +23,11 @@ func (d *Driver) ListImages(ctx context.Context) ([]runtime.ListedImage, error) 
 		return err
 	})
 	if err != nil {
-		return nil, fmt.Errorf("list containers: %w", err)
+		return nil, fmt.Errorf("cannot list containers: %w", err)
 	}
 	images, err := d.images.List(ctx)
 	if err != nil {
-		return nil, fmt.Errorf("list images: %w", err)
+		return nil, fmt.Errorf("cannot list images: %w", err)
 	}
 	for _, c := range running {
 		job := c.Labels[labelJob]

@@ -53,7 +53,7 @@ func (d *Driver) ComposeContainers(ctx context.Context) ([]api.ComposeContainer,
 		return nil
 	})
 	if err != nil {
-		return nil, fmt.Errorf("list the containers of docker compose: %w", err)
+		return nil, fmt.Errorf("cannot list docker compose containers: %w", err)
 	}
 	slices.SortFunc(out, func(a, b api.ComposeContainer) int { return cmp.Compare(a.Name, b.Name) })
 	return out, nil

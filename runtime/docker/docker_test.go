@@ -170,7 +170,7 @@ func TestPortConflict(t *testing.T) {
 	other := web
 	other.Labels.Job = "other"
 	_, err := r.Start(t.Context(), other, nil)
-	if want := fmt.Sprintf("start other.0@1: port %d is in use on this node by another container", port); err == nil ||
+	if want := fmt.Sprintf("cannot start other.0@1: port %d is in use on this node by another container", port); err == nil ||
 		err.Error() != want {
 		t.Errorf("Start: %v, want %s", err, want)
 	}

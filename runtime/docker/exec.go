@@ -42,9 +42,9 @@ func (d *Driver) Exec(ctx context.Context, id string, e api.Exec, c api.ExecClie
 	in, box, err := d.inspect(ctx, id)
 	switch {
 	case err != nil:
-		return api.ExecEnd{}, fmt.Errorf("exec: %w", err)
+		return api.ExecEnd{}, fmt.Errorf("cannot run the command: %w", err)
 	case box.State != runtime.Running:
-		return api.ExecEnd{}, fmt.Errorf("exec: %s has exited: %w", box.Labels.Task(), runtime.ErrNotFound)
+		return api.ExecEnd{}, fmt.Errorf("cannot run the command: task %s has exited: %w", box.Labels.Task(), runtime.ErrNotFound)
 	}
 	if err := d.permit(api.Access{Privileged: e.Privileged}); err != nil {
 		return api.ExecEnd{}, api.Errorf(api.Invalid, "a privileged command cannot run: %v", err)
@@ -61,7 +61,7 @@ func (d *Driver) Exec(ctx context.Context, id string, e api.Exec, c api.ExecClie
 	}
 	x, err := start(ctx, in, e)
 	if err != nil {
-		return api.ExecEnd{}, fmt.Errorf("exec in %s: %w", box.Labels.Task(), err)
+		return api.ExecEnd{}, fmt.Errorf("exec in task %s failed: %w", box.Labels.Task(), err)
 	}
 	defer os.Remove(x.begin)
 	defer x.streams.Close()
@@ -84,7 +84,7 @@ func (d *Driver) Exec(ctx context.Context, id string, e api.Exec, c api.ExecClie
 		return api.ExecEnd{}, errors.Join(ctx.Err(), <-hung)
 	}
 	if err != nil {
-		return api.ExecEnd{}, fmt.Errorf("exec in %s: %w", box.Labels.Task(), err)
+		return api.ExecEnd{}, fmt.Errorf("exec in task %s failed: %w", box.Labels.Task(), err)
 	}
 	return end, nil
 }
@@ -135,7 +135,7 @@ func (d *Driver) execDetached(ctx context.Context, id string, e api.Exec) (api.E
 			return notRun(refusal.Error()), nil
 		}
 	}
-	return api.ExecEnd{}, fmt.Errorf("exec: %w", err)
+	return api.ExecEnd{}, fmt.Errorf("cannot run the command: %w", err)
 }
 
 func execOptions(e api.Exec, env []string) container.ExecOptions {

@@ -197,7 +197,7 @@ func (d *Driver) startGateway(ctx context.Context, addresses netip.Prefix) error
 	return d.engine.Do(ctx, launchTime, func(ctx context.Context, conn *engine.Conn) error {
 		image, err := d.gatewayImage(ctx, conn)
 		if err != nil {
-			return fmt.Errorf("create the gateway image: %w", err)
+			return fmt.Errorf("cannot create the gateway image: %w", err)
 		}
 		config := &container.Config{
 			Image: image, Labels: d.networkLabels(), Env: []string{"GOMAXPROCS=1", "LD_LIBRARY_PATH=" + libraryFolder},

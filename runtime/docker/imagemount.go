@@ -45,7 +45,7 @@ func (d *Driver) mountImages(ctx context.Context, conn *engine.Conn, p *plan) (m
 			mounts = append(mounts, one)
 		}
 		if err != nil {
-			return mounts, fmt.Errorf("mount %s of the image %s: %w", v.Target, v.Source, plainError(err))
+			return mounts, fmt.Errorf("cannot mount %s of the image %s: %w", v.Target, v.Source, plainError(err))
 		}
 		if !one.file {
 			host.VolumesFrom = append(host.VolumesFrom, one.id+":ro")
@@ -68,7 +68,7 @@ func mountFilesAsSecrets(ctx context.Context, conn *engine.Conn, mounts []imageM
 		}
 		f, err := readMountedFile(ctx, conn, one)
 		if err != nil {
-			return fmt.Errorf("mount %s into a container whose root is read-only: %w", one.path, plainError(err))
+			return fmt.Errorf("cannot mount %s into a container whose root is read-only: %w", one.path, plainError(err))
 		}
 		p.secrets = append(p.secrets, f)
 		mounts[i].file = false
@@ -133,7 +133,7 @@ func copyMountedFiles(ctx context.Context, conn *engine.Conn, mounts []imageMoun
 		r.CloseWithError(errors.New("the docker engine stopped reading"))
 		content.Close()
 		if err != nil {
-			return fmt.Errorf("copy %s into the container: %w", one.path, err)
+			return fmt.Errorf("cannot copy %s into the container: %w", one.path, err)
 		}
 	}
 	return nil

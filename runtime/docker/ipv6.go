@@ -73,7 +73,7 @@ func (d *Driver) masquerade(ctx context.Context, n network.Inspect) {
 		return
 	}
 	if err := masqueradeRule(ctx, "-A", n); err != nil {
-		d.cfg.Log.WithError(err).Warn(`tasks reach other machines over IPv6 only if the docker engine translates their addresses: ` +
+		d.cfg.Log.WithError(err).Warn(`tasks reach other hosts over IPv6 only if the docker engine translates their addresses: ` +
 			`before Docker 27, set "ip6tables" and "experimental" to true in daemon.json`)
 	}
 }

@@ -40,7 +40,7 @@ type cachedContainer struct {
 func (d *Driver) List(ctx context.Context) ([]runtime.Container, error) {
 	list, err := d.list(ctx, d.cfg.Node)
 	if err != nil {
-		return nil, fmt.Errorf("list containers: %w", err)
+		return nil, fmt.Errorf("cannot list containers: %w", err)
 	}
 	return list, nil
 }

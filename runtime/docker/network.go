@@ -72,7 +72,7 @@ func (d *Driver) OpenNetwork(ctx context.Context) (runtime.Gateway, error) {
 	g, err := d.openNetwork(ctx)
 	if err != nil {
 		d.filter.notOpened(err)
-		return nil, fmt.Errorf("open the task network: %w", err)
+		return nil, fmt.Errorf("cannot open the task network: %w", err)
 	}
 	return g, nil
 }
@@ -250,7 +250,7 @@ func (d *Driver) RemoveNetwork(ctx context.Context) error {
 		err = os.RemoveAll(d.cfg.Gateway)
 	}
 	if err != nil {
-		return fmt.Errorf("remove the task network: %w", err)
+		return fmt.Errorf("cannot remove the task network: %w", err)
 	}
 	return nil
 }

@@ -41,7 +41,7 @@ func (d *Driver) attach(ctx context.Context, p *plan, dns netip.Addr) error {
 		err = d.writeResolvConf(file, dns)
 	}
 	if err != nil {
-		return fmt.Errorf("set the task's DNS server: %w", err)
+		return fmt.Errorf("cannot set the task's DNS server: %w", err)
 	}
 	p.host.Binds = append(p.host.Binds, file+":"+resolvConf+options)
 	return nil

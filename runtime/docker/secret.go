@@ -215,7 +215,7 @@ func (d *Driver) fillHelper(ctx context.Context, conn *engine.Conn, f *secretHel
 		err = conn.CopyToContainer(ctx, f.id, helperFolder, &archive, container.CopyToContainerOptions{AllowOverwriteDirWithFile: true})
 	}
 	if err != nil {
-		return fmt.Errorf("pass secrets to the docker engine: %w", plainError(err))
+		return fmt.Errorf("cannot pass secrets to the docker engine: %w", plainError(err))
 	}
 	return nil
 }
@@ -243,7 +243,7 @@ func (d *Driver) emptyHelper(ctx context.Context, conn *engine.Conn, f *secretHe
 		err = conn.CopyToContainer(ctx, f.id, helperFolder, &files, container.CopyToContainerOptions{AllowOverwriteDirWithFile: true})
 	}
 	if err != nil {
-		d.cfg.Log.WithError(err).Warn("the secrets of a task stay in the memory of the docker engine until another task starts")
+		d.cfg.Log.WithError(err).Warn("a task's secrets stay in the docker engine's memory until another task starts")
 	}
 	d.discard(ctx, f.id)
 }

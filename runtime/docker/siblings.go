@@ -17,7 +17,7 @@ var _ runtime.Reaper = (*Driver)(nil)
 func (d *Driver) Siblings(ctx context.Context) ([]runtime.Container, error) {
 	list, err := d.list(ctx, "")
 	if err != nil {
-		return nil, fmt.Errorf("list the containers of siblings: %w", err)
+		return nil, fmt.Errorf("cannot list the containers of other nodes on this host: %w", err)
 	}
 	return slices.DeleteFunc(list, func(c runtime.Container) bool {
 		return d.owns(c.Labels) || c.Proof == runtime.Copied
@@ -38,7 +38,7 @@ func (d *Driver) Reap(ctx context.Context, c runtime.Container) error {
 		err = d.remove(ctx, c.ID, true)
 	}
 	if err != nil {
-		return fmt.Errorf("reap %.80s: %w", c.Labels.Task(), err)
+		return fmt.Errorf("cannot reap %.80s: %w", c.Labels.Task(), err)
 	}
 	if err := d.removeNetwork(ctx, c.Labels.Node); err != nil { // as long as other tasks of the node use it
 		d.cfg.Log.WithError(err).Debug("failed to remove the network of a dead node")

@@ -43,7 +43,7 @@ func sign(key crypto.PrivKey, name string, labels map[string]string) error {
 	}
 	signature, err := key.Sign(text)
 	if err != nil {
-		return fmt.Errorf("sign the labels: %w", err)
+		return fmt.Errorf("cannot sign the labels: %w", err)
 	}
 	labels[labelSignature] = base64.RawStdEncoding.EncodeToString(signature)
 	return nil

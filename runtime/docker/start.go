@@ -41,7 +41,7 @@ func (d *Driver) Start(ctx context.Context, spec runtime.Spec, progress func(api
 		err = runtime.ErrNoNetworkOwner
 	}
 	if err != nil {
-		return runtime.Container{}, fmt.Errorf("start %.80s: %w", spec.Labels.Task(), err)
+		return runtime.Container{}, fmt.Errorf("cannot start %.80s: %w", spec.Labels.Task(), err)
 	}
 	return c, nil
 }

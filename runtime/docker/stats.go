@@ -70,7 +70,7 @@ func (d *Driver) stats(ctx context.Context, running []runtime.Container, files c
 		return calls.Wait()
 	})
 	if err != nil {
-		err = fmt.Errorf("get container stats: %w", err)
+		err = fmt.Errorf("cannot get container stats: %w", err)
 	}
 	return out, err
 }

@@ -26,7 +26,7 @@ func (d *Driver) Stop(ctx context.Context, id string, grace time.Duration) error
 		err = d.stop(ctx, in, c, grace)
 	}
 	if err != nil {
-		return fmt.Errorf("stop: %w", err)
+		return fmt.Errorf("cannot stop the task: %w", err)
 	}
 	return nil
 }
@@ -117,7 +117,7 @@ func (d *Driver) Remove(ctx context.Context, id string) error {
 		}
 	}
 	if err != nil {
-		return fmt.Errorf("remove %.12s: %w", id, err)
+		return fmt.Errorf("cannot remove container %.12s: %w", id, err)
 	}
 	return nil
 }

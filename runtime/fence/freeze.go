@@ -27,7 +27,7 @@ func (h *freeze) begin(all []Container, longest time.Duration) error {
 	}
 	f, left, err := h.note(all)
 	if err != nil {
-		return fmt.Errorf("record the paused containers: %w", err)
+		return fmt.Errorf("cannot record the paused containers: %w", err)
 	}
 	*h = freeze{folder: h.folder, file: f, all: all, left: left, since: time.Now(), timeout: time.After(longest)}
 	if err = h.stopAll(longest); err != nil {

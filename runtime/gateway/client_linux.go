@@ -52,7 +52,7 @@ func Open(ctx context.Context, path string) (runtime.Gateway, error) {
 	}
 	if err != nil {
 		conn.Close()
-		return nil, fmt.Errorf("gateway handshake: %w", err)
+		return nil, fmt.Errorf("the gateway handshake failed: %w", err)
 	}
 	go g.follow()
 	return g, nil
@@ -171,7 +171,7 @@ func askToListen[T io.Closer](g *client, network string, at netip.AddrPort, use 
 	what = network + " " + at.String()
 	f, err := g.request("listen " + what)
 	if err != nil {
-		return l, "", fmt.Errorf("listen on %s in the gateway: %w", at, err)
+		return l, "", fmt.Errorf("cannot listen on %s in the gateway: %w", at, err)
 	}
 	defer f.Close()
 	l, err = use(f)

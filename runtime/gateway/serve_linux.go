@@ -25,7 +25,7 @@ const (
 // socket path until ctx ends.
 func Serve(ctx context.Context, path string, addresses netip.Prefix) error {
 	if err := take(addresses); err != nil {
-		return fmt.Errorf("assign addresses %s: %w", addresses, err)
+		return fmt.Errorf("cannot assign addresses %s: %w", addresses, err)
 	}
 	return serve(ctx, path, &server{addresses: addresses, claimTime: claimTime, absence: absence, dns: engineDNS, dnsPort: 53})
 }

@@ -72,11 +72,11 @@ func ReadArchive(file io.ReaderAt, size int64) (*Archive, error) {
 	}
 
 	if err := json.Unmarshal(a.documents[manifestFile], &a.images); err != nil {
-		return nil, fmt.Errorf("read %s: %w", manifestFile, err)
+		return nil, fmt.Errorf("cannot read %s: %w", manifestFile, err)
 	}
 	if list, ok := a.documents[omittedFile]; ok {
 		if err := json.Unmarshal(list, &a.omitted); err != nil {
-			return nil, fmt.Errorf("read %s: %w", omittedFile, err)
+			return nil, fmt.Errorf("cannot read %s: %w", omittedFile, err)
 		}
 	}
 	return a, nil

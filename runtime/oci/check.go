@@ -27,7 +27,7 @@ func (a *Archive) Check(id string) error {
 	var index manifest
 	if data, ok := a.documents[indexFile]; ok {
 		if err := json.Unmarshal(data, &index); err != nil {
-			return fmt.Errorf("read %s: %w", indexFile, err)
+			return fmt.Errorf("cannot read %s: %w", indexFile, err)
 		}
 	}
 	targets := slices.DeleteFunc(index.Manifests, func(m descriptor) bool {

@@ -38,7 +38,7 @@ type inspected struct {
 func ContentOf(inspect []byte) (Content, error) {
 	var image inspected
 	if err := json.Unmarshal(inspect, &image); err != nil {
-		return Content{}, fmt.Errorf("read the description of the image: %w", err)
+		return Content{}, fmt.Errorf("cannot read the description of the image: %w", err)
 	}
 
 	if image.Os == "" { // Docker 28 reports no configuration for an image that lacks blobs

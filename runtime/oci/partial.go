@@ -95,7 +95,7 @@ func (a *Archive) makeManifest() ([]byte, error) {
 		}
 	}
 	if err := json.Unmarshal(config, &parsed); err != nil {
-		return nil, fmt.Errorf("read the configuration of the image: %w", err)
+		return nil, fmt.Errorf("cannot read the configuration of the image: %w", err)
 	}
 
 	layers := a.layerFiles()

@@ -129,7 +129,7 @@ type cachedAttempt struct {
 func (d *Driver) attempts() ([]attempt, error) {
 	entries, err := os.ReadDir(d.cfg.Dir)
 	if err != nil {
-		return nil, fmt.Errorf("list tasks: %w", err)
+		return nil, fmt.Errorf("cannot list tasks: %w", err)
 	}
 	d.mu.Lock()
 	before, children := d.cache, make(map[string]*attempt, len(d.live))

@@ -228,18 +228,18 @@ func (d *Driver) lock(id string) (release func(), ok bool) {
 func (d *Driver) Remove(ctx context.Context, id string) error {
 	release, ok := d.lock(id)
 	if !ok {
-		return fmt.Errorf("remove %s: the task is being started or removed", id)
+		return fmt.Errorf("cannot remove %s: the task is being started or removed", id)
 	}
 	defer release()
 	a, err := d.load(id)
 	if err != nil {
-		return fmt.Errorf("remove: %w", err)
+		return fmt.Errorf("cannot remove the task: %w", err)
 	}
 	if d.inspect(ctx, a).State != runtime.Exited {
-		return fmt.Errorf("remove %s: the task is running; stop it first", id)
+		return fmt.Errorf("cannot remove %s: the task is running; stop it first", id)
 	}
 	if err := d.discard(a); err != nil {
-		return fmt.Errorf("remove %s: %w", id, err)
+		return fmt.Errorf("cannot remove %s: %w", id, err)
 	}
 	d.watchers.Notify()
 	return nil
@@ -276,7 +276,7 @@ func (d *Driver) Watch(ctx context.Context, changed func()) error {
 	defer d.watchers.Add(changed)()
 	attempts, err := d.attempts()
 	if err != nil {
-		return fmt.Errorf("watch: %w", err)
+		return fmt.Errorf("cannot watch tasks: %w", err)
 	}
 	var waiters sync.WaitGroup
 	waiters.Go(func() { d.limitLogs(ctx) })

@@ -39,7 +39,7 @@ func (d *Driver) Exec(ctx context.Context, id string, e api.Exec, c api.ExecClie
 		err = fmt.Errorf("%s has exited: %w", a.labels.Task(), runtime.ErrNotFound)
 	}
 	if err != nil {
-		return api.ExecEnd{}, fmt.Errorf("exec: %w", err)
+		return api.ExecEnd{}, fmt.Errorf("cannot run the command: %w", err)
 	}
 	if e.Main {
 		return api.ExecEnd{}, api.Errorf(api.Invalid, "the command of task %s is already running", a.labels.Task().Slot())
@@ -100,7 +100,7 @@ func notRun(e api.Exec, err error) api.ExecEnd {
 func execCommand(a attempt, e api.Exec) (*exec.Cmd, error) {
 	words, err := environmentOf(a.wrapper.PID)
 	if err != nil {
-		return nil, fmt.Errorf("read the environment of the task: %w", err)
+		return nil, fmt.Errorf("cannot read the environment of the task: %w", err)
 	}
 	vars := variables(words)
 	if e.TTY {

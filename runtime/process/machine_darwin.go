@@ -21,7 +21,7 @@ const szomb = 5
 func processes() ([]process, error) {
 	infos, err := unix.SysctlKinfoProcSlice("kern.proc.all")
 	if err != nil {
-		return nil, fmt.Errorf("list processes: %w", err)
+		return nil, fmt.Errorf("cannot list processes: %w", err)
 	}
 	all := make([]process, 0, len(infos))
 	for i := range infos {

@@ -248,7 +248,7 @@ func TestStartErrors(t *testing.T) {
 		want string
 	}{
 		{"absent", func(s *runtime.Spec) { s.Command = []string{"/no/such"} },
-			`start web.3@2: cannot run "/no/such": no such file or directory`},
+			`cannot start web.3@2: cannot run "/no/such": no such file or directory`},
 		{"not in PATH", func(s *runtime.Spec) { s.Command = []string{"foo"}; s.Env = map[string]string{"PATH": "/nowhere:."} },
 			`cannot run "foo": no such file or directory in PATH (/nowhere:.)`},
 		{"builtin", func(s *runtime.Spec) { s.Command = []string{"exit", "3"} }, `cannot run "exit": no such file or directory in PATH`},

@@ -60,7 +60,7 @@ const subshellWait = 5 * time.Second
 func (d *Driver) Start(ctx context.Context, spec runtime.Spec, _ func(api.TaskState, string)) (runtime.Container, error) {
 	c, err := d.start(ctx, spec)
 	if err != nil {
-		return runtime.Container{}, fmt.Errorf("start %.80s: %w", spec.Labels.Task(), err)
+		return runtime.Container{}, fmt.Errorf("cannot start %.80s: %w", spec.Labels.Task(), err)
 	}
 	return c, nil
 }

@@ -24,7 +24,7 @@ const noLimit time.Duration = math.MaxInt64
 func (d *Driver) Stop(ctx context.Context, id string, grace time.Duration) error {
 	a, err := d.load(id)
 	if err != nil {
-		return fmt.Errorf("stop: %w", err)
+		return fmt.Errorf("cannot stop the task: %w", err)
 	}
 	if d.inspect(ctx, a).State == runtime.Exited {
 		return nil
@@ -65,7 +65,7 @@ func (d *Driver) Stop(ctx context.Context, id string, grace time.Duration) error
 			_, err = d.kill(ctx, a, live)
 		}
 		if err != nil {
-			return fmt.Errorf("stop %s: %w", a.labels.Task(), err)
+			return fmt.Errorf("cannot stop %s: %w", a.labels.Task(), err)
 		}
 	}
 }
@@ -197,7 +197,7 @@ func (d *Driver) kill(ctx context.Context, a attempt, live *liveAttempt) (int, e
 			_ = unix.Kill(-p.group, unix.SIGKILL) // the whole group at once, so that none can escape by a fork
 		}
 		if err := unix.Kill(p.pid, unix.SIGKILL); err != nil && !errors.Is(err, unix.ESRCH) {
-			faults = append(faults, fmt.Errorf("kill process %d: %w", p.pid, err))
+			faults = append(faults, fmt.Errorf("cannot kill process %d: %w", p.pid, err))
 		}
 	}
 	return len(left), errors.Join(faults...)

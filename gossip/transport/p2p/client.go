@@ -55,7 +55,7 @@ func (c *Client) Request(ctx context.Context, to peer.ID, request, response any)
 		if !again {
 			opened, err := OpenStream(ctx, c.host, to, c.limits, c.protocol)
 			if err != nil {
-				return fmt.Errorf("open a stream: %w", err)
+				return fmt.Errorf("cannot open a stream: %w", err)
 			}
 			s = &clientStream{Stream: opened, peer: to}
 			time.AfterFunc(maxStreamAge, func() { c.retire(s) })

@@ -63,7 +63,7 @@ func Open(cfg Config) (host.Host, error) {
 	}
 	h, err := cfg.newHost()
 	if err != nil {
-		return nil, fmt.Errorf("open libp2p: %w", errors.Join(err, cfg.Conns.Close(), cfg.Limits.Close()))
+		return nil, fmt.Errorf("cannot open libp2p: %w", errors.Join(err, cfg.Conns.Close(), cfg.Limits.Close()))
 	}
 	switch {
 	case cfg.DialOnly:
@@ -76,7 +76,7 @@ func Open(cfg Config) (host.Host, error) {
 		err = h.Network().Listen(circuitAddr)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("open libp2p: %w", errors.Join(err, h.Close()))
+		return nil, fmt.Errorf("cannot open libp2p: %w", errors.Join(err, h.Close()))
 	}
 	h.Start()
 	return h, nil

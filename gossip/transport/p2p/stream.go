@@ -36,7 +36,7 @@ func NewStream(s network.Stream, limits wire.Limits) *Stream {
 func (s *Stream) Send(v any) error {
 	b, err := json.Marshal(v)
 	if err != nil {
-		return fmt.Errorf("encode a frame: %w", err)
+		return fmt.Errorf("cannot encode a frame: %w", err)
 	}
 	if len(b) > wire.MaxFrame {
 		return fmt.Errorf("%w: %d bytes, at most %d are allowed", wire.ErrFrame, len(b), wire.MaxFrame)
@@ -104,16 +104,16 @@ func OpenStream(ctx context.Context, h host.Host, to peer.ID, limits wire.Limits
 func Request(ctx context.Context, h host.Host, to peer.ID, id protocol.ID, limits wire.Limits, request, response any) (err error) {
 	s, err := OpenStream(ctx, h, to, limits, id)
 	if err != nil {
-		return fmt.Errorf("open a stream: %w", err)
+		return fmt.Errorf("cannot open a stream: %w", err)
 	}
 	defer s.Bind(ctx)(&err)
 	if err = s.Send(request); err == nil {
 		err = s.CloseWrite()
 	}
 	if err != nil {
-		err = fmt.Errorf("send: %w", err)
+		err = fmt.Errorf("cannot send: %w", err)
 	} else if err = s.Receive(response); err != nil {
-		err = fmt.Errorf("receive: %w", err)
+		err = fmt.Errorf("cannot receive: %w", err)
 	}
 	if err != nil && ctx.Err() != nil {
 		return context.Cause(ctx)

@@ -159,7 +159,7 @@ func (r *Relay) ask(ctx context.Context, node peer.ID, id protocol.ID, q any) (t
 func (r *Relay) dial(ctx context.Context, via, to peer.ID, bulk bool) (*net.TCPConn, error) {
 	t, err := r.ask(ctx, via, requestProtocol, request{To: to, Bulk: bulk})
 	if err != nil {
-		return nil, fmt.Errorf("ask the relay %s: %w", via, err)
+		return nil, fmt.Errorf("cannot query the relay %s: %w", via, err)
 	}
 	return r.present(ctx, via, t)
 }
@@ -186,10 +186,10 @@ func (r *Relay) present(ctx context.Context, via peer.ID, t ticket) (*net.TCPCon
 	}
 	c, err := r.cfg.Dial(ctx, "tcp", addr.String())
 	if err != nil {
-		return nil, fmt.Errorf("dial the relay: %w", err)
+		return nil, fmt.Errorf("cannot dial the relay: %w", err)
 	}
 	if _, err := c.Write(append([]byte(Label), t[:]...)); err != nil {
-		return nil, errors.Join(fmt.Errorf("send the relay its ticket: %w", err), c.Close())
+		return nil, errors.Join(fmt.Errorf("cannot send the ticket to the relay: %w", err), c.Close())
 	}
 	return c.(*net.TCPConn), nil
 }

@@ -100,7 +100,7 @@ func (t *Tunnel) establish(ctx context.Context, node peer.ID) error {
 	var answer callResponse
 	err := p2p.Request(noDial(ctx), t.main, node, callProtocol, frameLimits, struct{}{}, &answer)
 	if err != nil {
-		return fmt.Errorf("request a data connection: %w", err)
+		return fmt.Errorf("cannot request a data connection: %w", err)
 	}
 	if answer.Connected {
 		return nil
@@ -109,7 +109,7 @@ func (t *Tunnel) establish(ctx context.Context, node peer.ID) error {
 		if answer.Error != "" {
 			err = fmt.Errorf("%w; the other node also failed to connect: %.200s", err, answer.Error)
 		}
-		return fmt.Errorf("open a data connection: %w", err)
+		return fmt.Errorf("cannot open a data connection: %w", err)
 	}
 	return nil
 }

@@ -28,7 +28,7 @@ const (
 // connection is reset to make room for another user.
 func (t *Tunnel) Dial(ctx context.Context, user string, node peer.ID, task string, port uint16) (Conn, error) {
 	if len(task) > maxTaskID {
-		return nil, fmt.Errorf("connect to task %.80q: the ID must be at most %d bytes", task, maxTaskID)
+		return nil, fmt.Errorf("cannot connect to task %.80q: the ID must be at most %d bytes", task, maxTaskID)
 	}
 	held, end := t.dialledTo(node).Begin(context.WithoutCancel(ctx), user)
 	if held.Err() != nil {

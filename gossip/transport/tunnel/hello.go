@@ -39,7 +39,7 @@ func (h hello) verify(data peer.ID) (peer.ID, error) {
 	}
 	key, err := node.ExtractPublicKey()
 	if err != nil {
-		return "", fmt.Errorf("key of %s: %w", node, err)
+		return "", fmt.Errorf("cannot get the key of node %s: %w", node, err)
 	}
 	if ok, err := key.Verify(signed(data), h.Signature); err != nil || !ok {
 		return "", errors.Join(fmt.Errorf("%s did not sign for %s", node, data), err)
@@ -57,7 +57,7 @@ type helloResponse struct {
 func (t *Tunnel) sendHello(ctx context.Context, node peer.ID) error {
 	var answer helloResponse
 	if err := p2p.Request(noDial(ctx), t.data, node, helloProtocol, frameLimits, t.hello, &answer); err != nil {
-		return fmt.Errorf("send hello: %w", err)
+		return fmt.Errorf("cannot send hello: %w", err)
 	}
 	if answer.Error != "" {
 		return fmt.Errorf("the other node refused the connection: %.200s", answer.Error)

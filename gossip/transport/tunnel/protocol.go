@@ -32,7 +32,7 @@ func (t *Tunnel) StopHandlers() {
 func (t *Tunnel) Open(ctx context.Context, node peer.ID, limits wire.Limits, id protocol.ID) (*p2p.Stream, error) {
 	conn, err := t.connect(ctx, node)
 	if err != nil {
-		return nil, fmt.Errorf("connect to %s: %w", node, err)
+		return nil, fmt.Errorf("cannot connect to %s: %w", node, err)
 	}
 	return p2p.OpenStream(noDial(ctx), t.hostOf(conn), conn.RemotePeer(), limits, id)
 }

@@ -57,7 +57,7 @@ func (t *Tunnel) serve(
 	stop := context.AfterFunc(askCtx, func() { interrupt(s) })
 	task, port, err := readRequest(s.Stream)
 	if !stop() || err != nil {
-		return fmt.Errorf("read the target task: %w", errors.Join(err, context.Cause(askCtx)))
+		return fmt.Errorf("cannot read the target task: %w", errors.Join(err, context.Cause(askCtx)))
 	}
 	ctx, end := limit.Begin(ctx, from.String()+" "+task) // a service that many use leaves room for the others
 	defer end()

@@ -33,7 +33,7 @@ const maxDatagram = 1<<16 - 1
 // reset.
 func (t *Tunnel) DialSession(ctx context.Context, node peer.ID, task string, port uint16) (Session, error) {
 	if len(task) > maxTaskID {
-		return nil, fmt.Errorf("send to task %.80q: the ID must be at most %d bytes", task, maxTaskID)
+		return nil, fmt.Errorf("cannot send to task %.80q: the ID must be at most %d bytes", task, maxTaskID)
 	}
 	ctx, cancel := context.WithTimeout(ctx, dialTimeout)
 	defer cancel()

@@ -106,7 +106,7 @@ func Open(cfg Config) (*Tunnel, error) {
 		sessions: fairlimit.NewRolling(min(cfg.MaxAccepted, MaxSessions)),
 	}
 	if err := t.openData(); err != nil {
-		return nil, fmt.Errorf("open the libp2p host for task traffic: %w", err)
+		return nil, fmt.Errorf("cannot open the libp2p host for task traffic: %w", err)
 	}
 	t.ctx, t.cancel = context.WithCancel(context.Background())
 	t.notifiee = &network.NotifyBundle{ConnectedF: t.followMain, DisconnectedF: t.forget}

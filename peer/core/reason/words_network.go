@@ -72,9 +72,9 @@ const (
 	GuardBypassedByPort Code = "%s also publishes port %s, which bypasses the access rules of %s: if the port serves the same site, " +
 		"remove it or bind it to 127.0.0.1"
 	GuardBypassedByHostNetwork Code = "%s uses the host network, which bypasses the access rules of %s: make the job listen on 127.0.0.1 only"
-	GuardInherited             Code = "%s of %s inherits the access rules of %s, but only while that job has them: " +
+	GuardInherited             Code = "route %s of job %s inherits the access rules of %s, but only while that job has them: " +
 		"set the same options on this route, or allow=all if it is public"
-	GuardBypassed Code = "%s exposes %s of %s without the access rules of %s: set the same options on %s, " +
+	GuardBypassed Code = "%s exposes %s of job %s without the access rules of %s: set the same options on %s, " +
 		"or allow=all if this is intended"
 	GuardUnsupported Code = "node %s runs an older version of orch that cannot enforce the access rules of %s; " +
 		"to upgrade, run: orch upgrade"

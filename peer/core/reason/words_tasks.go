@@ -66,9 +66,9 @@ const (
 	NoTaskRunning Code = "no task is running yet"
 	NoTaskReady   Code = "no task is ready: %s %s"
 
-	NotListening      Code = "is not listening on any port, or only on 127.0.0.1 inside its container"
+	NotListening      Code = "the task is not listening on any port, or only on 127.0.0.1 inside its container"
 	RefusedConnection Code = "%s refused a connection at %s: %s" // released commands look for these words
-	NetworkOwnerPorts Code = "shares the network of %s: use that name to reach its ports"
+	NetworkOwnerPorts Code = "the task shares the network of job %s: use that name to reach its ports"
 	NoPorts           Code = "declares no port: specify the listening port with -p PORT"
 	NodeSilent        Code = "is on an unreachable node: %s"
 	NotProved         Code = "is new; the old task keeps serving until the new task is ready"

@@ -10,7 +10,7 @@ const (
 	CannotMigrateCustomDriver Code = "volumes with a custom driver or options cannot be copied, unless they bind a directory"
 	TooOldToMigrate           Code = "%s runs an older version of orch that cannot copy volumes"
 	MigratesWith              Code = "%s must move too: %s"
-	EngineShared              Code = "%s shares the container engine and runs %s"
+	EngineShared              Code = "node %s shares the container engine and runs %s"
 	TargetHasVolume           Code = "%s already has a different volume named %s"
 	TargetUnavailable         Code = "%s is unreachable or does not support volumes"
 	NoTarget                  Code = "no other node can store the data"
@@ -112,8 +112,8 @@ const (
 
 // Why a node does not promote its copies yet, although the primary is unreachable.
 const (
-	ReplicaSilent Code = "%s also has copies but has not reported their age"
-	ReplicaNewer  Code = "%s has newer copies, or equally new copies and more capacity"
+	ReplicaSilent Code = "node %s also has copies but has not reported their age"
+	ReplicaNewer  Code = "node %s has newer copies, or equally new copies and more capacity"
 	TooFewVotes   Code = "%d nodes agree that the primary is down, but %d are required to fail over volume %s"
 )
 

@@ -95,7 +95,7 @@ func (j *Journal) write(some []api.Event) error {
 	for _, e := range some {
 		text, err := json.Marshal(e)
 		if err != nil {
-			return fmt.Errorf("encode an event: %w", err)
+			return fmt.Errorf("cannot encode an event: %w", err)
 		}
 		lines = logfiles.AppendLine(lines, e.Time.UnixMilli(), text)
 	}

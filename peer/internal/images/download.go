@@ -60,7 +60,7 @@ func (d *download) run(ctx context.Context) (localID string, err error) {
 			return "", ctx.Err()
 		}
 
-		err = fmt.Errorf("get the image from %s: %w", d.images.cfg.NameOf(source.Node), err)
+		err = fmt.Errorf("cannot get the image from %s: %w", d.images.cfg.NameOf(source.Node), err)
 		if !d.prepareRetry(ctx, err) {
 			return "", err
 		}

@@ -25,7 +25,7 @@ func (i *Images) Fetch(ctx context.Context, job string, spec runtime.Spec, progr
 			continue
 		}
 		if err := i.fetchMounted(ctx, job, v.Source, progress); err != nil {
-			return fmt.Errorf("fetch the files to mount at %s: %w", v.Target, err)
+			return fmt.Errorf("cannot fetch the files to mount at %s: %w", v.Target, err)
 		}
 	}
 	return i.fetchImage(ctx, job, spec, progress)

@@ -34,7 +34,7 @@ func (n *Network) dialTask(ctx context.Context, client mesh.Client, node api.Nod
 	}
 	pid, err := n.state.RPC.PeerID(node)
 	if err != nil || n.tunnel == nil {
-		return nil, errors.New("this node does not know its address")
+		return nil, errors.New("the address of the task's node is unknown")
 	}
 	c, err := n.tunnel.Dial(ctx, client.User, pid, task, port)
 	if errors.Is(err, tunnel.Refused) {
@@ -54,7 +54,7 @@ func (n *Network) dialSession(ctx context.Context, node api.NodeID, task string,
 	}
 	pid, err := n.state.RPC.PeerID(node)
 	if err != nil || n.tunnel == nil {
-		return nil, errors.New("this node does not know its address")
+		return nil, errors.New("the address of the task's node is unknown")
 	}
 	return n.tunnel.DialSession(ctx, pid, task, port)
 }
@@ -95,7 +95,7 @@ func (n *Network) dialOwn(ctx context.Context, client netip.AddrPort, network, t
 	if network == "tcp" && n.servesOnNode(h, port) {
 		return new(net.Dialer).DialContext(ctx, network, net.JoinHostPort("127.0.0.1", strconv.Itoa(int(port))))
 	}
-	return nil, fmt.Errorf("%w: it cannot be reached on port %d", tunnel.NoTask, port)
+	return nil, fmt.Errorf("%w: the task cannot be reached on port %d", tunnel.NoTask, port)
 }
 
 // servesOnNode reports whether the container h takes the requests of a domain at that port of the node's own network.
@@ -116,7 +116,7 @@ func (n *Network) runningTask(task string) (found action.Container, err error) {
 		if h := c.Machine.RunningContainer(id); h != nil {
 			found = *h
 		} else {
-			err = fmt.Errorf("%w: %s does not run here", tunnel.NoTask, task)
+			err = fmt.Errorf("%w: task %s is not running on this node", tunnel.NoTask, task)
 		}
 	})
 	return found, err

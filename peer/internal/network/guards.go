@@ -80,7 +80,7 @@ func (n *Network) basicAuth(w *world.World, name string) *httpproxy.BasicAuth {
 func (n *Network) openPasswords(secret *record.Secret) (*htpasswd.File, error) {
 	text, err := n.state.Unseal(secret.Name, secret.Values[0])
 	if err != nil {
-		return nil, errors.New("no key of the cluster opens it")
+		return nil, errors.New("no cluster key can decrypt the secret")
 	}
 	return htpasswd.Parse(text)
 }
@@ -133,7 +133,7 @@ func (n *Network) checkEnforcesGuards(from api.NodeID, task string) error {
 		guarded = j != nil && slices.ContainsFunc(j.Spec.Domains, api.Domain.Guarded)
 	})
 	if guarded && domains.IgnoresGuards(n.state.View().Node(from)) {
-		return fmt.Errorf("%w: %s has a guard, which the release of the calling node does not know", tunnel.NoTask, id.Job)
+		return fmt.Errorf("%w: job %s has access rules that the calling node is too old to enforce", tunnel.NoTask, id.Job)
 	}
 	return nil
 }

@@ -84,7 +84,7 @@ func (n *Network) takeOver(ctx context.Context) error {
 	}
 	listeners, err := old.Retire()
 	if err != nil {
-		return fmt.Errorf("take over from the old agent: %w", err)
+		return fmt.Errorf("cannot take over from the old agent: %w", err)
 	}
 	n.mesh.TakeOver(listeners)
 	return nil

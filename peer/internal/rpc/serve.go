@@ -46,7 +46,7 @@ func (e *Endpoint) serveProtocol(id protocol.ID, streams, refusals *p2p.StreamLi
 		Serve: func(ctx context.Context, s *p2p.Stream) error {
 			req, err := e.readRequest(s)
 			if err != nil {
-				return fmt.Errorf("read a request: %w", err)
+				return fmt.Errorf("cannot read a request: %w", err)
 			}
 			return e.serveRequest(ctx, s, req)
 		},

@@ -55,7 +55,7 @@ func (s *State) writeClaims(noted map[string][]string) error {
 		err = atomicfile.Save(s.Config.Dir.File(identity.Containers), b)
 	}
 	if err != nil {
-		return fmt.Errorf("store the list of this node's containers: %w", err)
+		return fmt.Errorf("cannot store the list of this node's containers: %w", err)
 	}
 	return nil
 }

@@ -50,7 +50,7 @@ func (s *State) WriteJob(ctx context.Context, ch change.Change) (w api.Written, 
 		ack, stale, err := s.store(ctx, wanted, recs)
 		// A job that fills all disks has to be removable. The user is told on how many disks the write is.
 		if err != nil && !errors.Is(err, replica.ErrDiskFull) {
-			return api.Written{}, fmt.Errorf("store job %s: %w", ch.Name, err)
+			return api.Written{}, fmt.Errorf("cannot store job %s: %w", ch.Name, err)
 		}
 		if len(ack.Greater) == 0 {
 			w, err := s.written(recs[0], ack.Disks, wanted)
@@ -89,7 +89,7 @@ func (s *State) confirm(ctx context.Context, name string) (api.Written, error) {
 	defer cancel()
 	ack, err := s.Table.CountDisks(ctx, wanted, record.JobKey(name))
 	if err != nil && !errors.Is(err, replica.ErrDiskFull) {
-		return api.Written{}, fmt.Errorf("store job %s: %w", name, err)
+		return api.Written{}, fmt.Errorf("cannot store job %s: %w", name, err)
 	}
 	r, _ := s.Table.Get(record.JobKey(name))
 	w, err := s.written(r, ack.Disks, wanted)

@@ -76,11 +76,11 @@ func (s *State) openGossip(ctx context.Context, links Links) (err error) {
 		Circuits: links.Circuits, Filter: links.Filter, Paths: links.Paths, Pulse: pulse, KnowsSilence: world.DetectsSilence,
 	})
 	if err != nil {
-		return fmt.Errorf("open gossip: %w", err)
+		return fmt.Errorf("cannot open gossip: %w", err)
 	}
 	s.Membership.RequireIsolation(s.core.Table.Isolated())
 	if err = s.Membership.Open(ctx); err != nil {
-		return fmt.Errorf("open gossip: %w", err)
+		return fmt.Errorf("cannot open gossip: %w", err)
 	}
 	if s.core.Table.Alone() && len(s.Config.Seeds) == 0 && s.Membership.BookEmpty() {
 		s.core.Membership.SkipPeerWait() // this node is all that is left of its cluster

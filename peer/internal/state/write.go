@@ -66,7 +66,7 @@ func (s *State) WriteRecords(
 		full := errors.Is(err, replica.ErrDiskFull)
 		switch {
 		case err != nil && !full:
-			return nil, fmt.Errorf("store %s: %w", what, err)
+			return nil, fmt.Errorf("cannot store %s: %w", what, err)
 		case len(ack.Greater) > 0:
 		case ack.Disks == 0:
 			return nil, api.Errorf(api.Internal,

@@ -201,7 +201,7 @@ func (x *Executor) serveExec() {
 			err := s.Receive(&q)
 			late.Stop()
 			if err != nil {
-				return fmt.Errorf("read a command: %w", err)
+				return fmt.Errorf("cannot read a command: %w", err)
 			}
 			q.Client += " through node " + x.state.NameOf(x.state.RPC.Caller(s))
 			return attach.Serve(ctx, execConn{s, late}, func(ctx context.Context, c api.ExecClient) (api.ExecEnd, error) {

@@ -75,16 +75,16 @@ func (s *Set) Collect(out chan<- prometheus.Metric) {
 func (s *Set) Text(more ...prometheus.Gatherer) ([]byte, error) {
 	own := prometheus.NewRegistry()
 	if err := own.Register(s); err != nil {
-		return nil, fmt.Errorf("gather metrics: %w", err)
+		return nil, fmt.Errorf("cannot gather metrics: %w", err)
 	}
 	families, err := append(prometheus.Gatherers{own}, more...).Gather()
 	if err != nil {
-		return nil, fmt.Errorf("gather metrics: %w", err)
+		return nil, fmt.Errorf("cannot gather metrics: %w", err)
 	}
 	var b bytes.Buffer
 	for _, f := range families {
 		if _, err := expfmt.MetricFamilyToText(&b, f); err != nil {
-			return nil, fmt.Errorf("write metrics: %w", err)
+			return nil, fmt.Errorf("cannot write metrics: %w", err)
 		}
 	}
 	return b.Bytes(), nil

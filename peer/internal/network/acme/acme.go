@@ -191,7 +191,7 @@ func IsOutage(err error) bool {
 func (c *Client) order(ctx context.Context, name string, replaces *Bundle) (*Bundle, error) {
 	account, err := c.acme.NewAccount(ctx, acmez.Account{PrivateKey: c.account.key, TermsOfServiceAgreed: true})
 	if err != nil {
-		return nil, fmt.Errorf("contact the certificate authority: %w", err)
+		return nil, fmt.Errorf("cannot contact the certificate authority: %w", err)
 	}
 	order, err := c.newOrder(ctx, account, name, replaces)
 	if err != nil {

@@ -54,7 +54,7 @@ func Parse(text []byte) (*File, error) {
 		}
 	}
 	if len(f.users) == 0 {
-		return nil, errors.New("it has no user")
+		return nil, errors.New("no users found")
 	}
 	return f, nil
 }

@@ -18,7 +18,7 @@ const (
 
 func TestParseRefuses(t *testing.T) {
 	for text, want := range map[string]string{
-		"# nobody\n":                              "it has no user",
+		"# nobody\n":                              "no users found",
 		admin + "\nright":                         "line 2 is not USER:HASH",
 		"admin:right":                             "line 1 has no bcrypt hash",
 		"admin:$apr1$salt$hash":                   "line 1 has no bcrypt hash",

@@ -101,12 +101,12 @@ func (m *Mesh) detachGateway(g *gateway) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if err := g.Close(); err != nil {
-		m.cfg.Log.WithError(err).Debug("closing the gateway failed")
+		m.cfg.Log.WithError(err).Debug("failed to close the gateway")
 	}
 	g.stop()
 	m.closeEndpoints(func(p endpoint) bool { return !p.onNode() })
 	m.gateway.Store(nil)
-	m.gatewayErr = errors.New("the gateway of this node's tasks has ended")
+	m.gatewayErr = errors.New("this node's task gateway exited")
 }
 
 // openedGateway returns the gateway, or why there is none.

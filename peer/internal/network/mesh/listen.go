@@ -98,7 +98,7 @@ func (m *Mesh) closeEndpoints(which func(endpoint) bool) {
 	for p, c := range m.opened {
 		if which(p) {
 			if err := c.Close(); err != nil && !errors.Is(err, net.ErrClosed) {
-				m.cfg.Log.WithError(err).WithField("address", p.at).Debug("closing a listener failed")
+				m.cfg.Log.WithError(err).WithField("address", p.at).Debug("failed to close a listener")
 			}
 			delete(m.opened, p)
 		}

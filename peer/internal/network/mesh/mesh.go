@@ -134,7 +134,7 @@ func Open(cfg Config) *Mesh {
 	m.openedAt = time.Now()
 	m.unopened.Store(&listenErrorsByName{})
 	m.plan.Store(newPlan(nil, m.book, cfg.PublishOn, time.Time{}))
-	m.gatewayErr = errors.New("the gateway of this node's tasks is not running yet")
+	m.gatewayErr = errors.New("this node's task gateway is not running yet")
 	if cfg.OpenGateway == nil {
 		m.gatewayErr = runtime.ErrNoNetwork
 	}

@@ -67,7 +67,7 @@ func HomeDir() (string, error) {
 	}
 	u, err := user.Current()
 	if err != nil {
-		return "", fmt.Errorf("find the home directory: %w", err)
+		return "", fmt.Errorf("cannot find the home directory: %w", err)
 	}
 	return u.HomeDir, nil
 }

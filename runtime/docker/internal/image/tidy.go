@@ -39,7 +39,7 @@ func (s *Store) Tidy(ctx context.Context, needed, spare []string, keep time.Dura
 		return nil
 	})
 	if err != nil {
-		return 0, fmt.Errorf("find unused images: %w", err)
+		return 0, fmt.Errorf("cannot find unused images: %w", err)
 	}
 	for _, i := range remove {
 		if s.removeImage(ctx, i) {
@@ -119,7 +119,7 @@ func (s *Store) removeImage(ctx context.Context, i imagetypes.Summary) bool {
 	case err == nil:
 		log.WithField("freed", api.Bytes(ownSize(i)).String()).Info("removed an unused image")
 	case cerrdefs.IsConflict(err):
-		log.WithError(err).Debug("an image that no job needs is in use")
+		log.WithError(err).Debug("cannot remove an unneeded image because it is in use")
 	case !cerrdefs.IsNotFound(err):
 		log.WithError(err).Warn("failed to remove an unused image")
 	}
