@@ -72,11 +72,10 @@ func takenPort(ctx context.Context, t *testing.T, a, b *machine, tiny string) {
 	a.prints(ctx, tiny+" get 127.0.0.1:8081", 1, "hello")
 	s = b.types(ctx, "orch update -d web --ingress 8080:80 --ingress 8081:80")
 	says(t, "orch update", s.stderr, "port 8080 on b is not forwarded to web", "port 8081 on a is not forwarded to web")
-	a.prints(ctx, "orch check", 2, "is not routed to web")
+	a.prints(ctx, "orch check", 2, "is not forwarded to web")
 
 	b.must("docker rm -f plain")
 	a.must("orch update web --port-rm 8081")
-	a.prints(ctx, "orch check; orch services", 0, "is not routed to web")
 	a.prints(ctx, "orch check; orch services", 0, "is not forwarded to web")
 	b.prints(ctx, tiny+" get [::1]:8080", 1, "web.")
 }

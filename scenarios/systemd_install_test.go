@@ -134,7 +134,7 @@ func TestInstallAndUninstall(t *testing.T) {
 	})
 	steps.run("a second run changes nothing", func(t *testing.T) {
 		f.stays(t, agentProcess+"; stat -c %i /usr/local/bin/orch /etc/systemd/system/orch.service", func() {
-			exitsWith(t, f.laptop, "orch install --dry-run "+allServers, 0, "root@third would stay as it is")
+			exitsWith(t, f.laptop, "orch install --dry-run "+allServers, 0, "root@third would not be changed")
 			exitsWith(t, f.laptop, "orch install "+allServers, 0, "the cluster has 3 nodes")
 		})
 	})

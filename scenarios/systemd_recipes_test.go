@@ -161,7 +161,7 @@ func (f *fleet) nameCluster(t *testing.T) {
 	for _, arguments := range []string{"root@second", "--api 'first:1, ssh://root@first:1, ssh://root@third, ssh://root@second'"} {
 		exitsWith(t, f.laptop, withToken+https+"orch install --dry-run root@third "+arguments, 0, "join the cluster of root@second")
 	}
-	exitsWith(t, f.second, "orch install --api 127.0.0.1:7070 --dry-run root@third", 0, "join the cluster of this machine")
+	exitsWith(t, f.second, "orch install --api 127.0.0.1:7070 --dry-run root@third", 0, "join the cluster of this host")
 
 	exitsWith(t, f.laptop, https+"orch install root@third "+adviceIn(t, refusal, `different cluster, add (\S+)`), 0,
 		"has 1 node", "is open")

@@ -34,7 +34,7 @@ func Eventually(ctx context.Context, what string, ok func() error) error {
 		}
 		if !timing.Sleep(ctx, pauseAfter(checked, min(pollRare, time.Since(began)/20))) {
 			if cause := context.Cause(ctx); !errors.Is(cause, ctx.Err()) {
-				return fmt.Errorf("%s: %w", what, cause)
+				return fmt.Errorf("waiting until %s: %w", what, cause)
 			}
 			return fmt.Errorf("waiting until %s: gave up after %s: %w", what, time.Since(began).Round(time.Millisecond), err)
 		}

@@ -86,7 +86,7 @@ func TestDeployPassesAPortOn(t *testing.T) {
 
 	testkit.Write(t, "compose.yaml", portsFile("b", "c=80"))
 	runDeploy(t, f).Want(t, exit.Refused, "already in use by shop-a", "to remove it and reuse its port, use --prune").WantCalls(t, "")
-	runDeploy(t, f, "--prune").Want(t, exit.Done, "shop-a removed")
+	runDeploy(t, f, "--prune").Want(t, exit.Done, "Removed job shop-a")
 	has("shop-c", 80)
 }
 
@@ -144,7 +144,7 @@ func TestDeployPassesADomainOn(t *testing.T) {
 		t.Errorf("%q have the domain, want %q", got, want)
 	}
 	testkit.Write(t, "compose.yaml", "services: {web: {image: x}, front: {image: x, "+domain+"}}")
-	runDeploy(t, f, "--prune").Want(t, exit.Done, "shop-proxy removed")
+	runDeploy(t, f, "--prune").Want(t, exit.Done, "Removed job shop-proxy")
 	if got, want := holders(), "shop-front "; got != want {
 		t.Errorf("%q have the domain, want %q", got, want)
 	}
