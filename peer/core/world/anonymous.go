@@ -14,138 +14,187 @@ import (
 // This file finds a task's anonymous volumes and the node that stores them. Package policy decides when they migrate, and
 // anonymous_shared.go finds the other tasks that mount them.
 
-// Storage lists everything that the slot's task stores data in, sorted by path. That includes the mounts in the job's spec, the task's own
-// anonymous volumes, and the anonymous volumes that it shares with other tasks.
-func (w *World) Storage(j *record.Job, k record.SlotKey) []api.Storage {
-	all := j.Spec.Storage(k.Slot)
-	addOrReplace := func(s api.Storage) {
-		all = slices.DeleteFunc(all, func(specified api.Storage) bool { return specified.Path == s.Path })
-		all = append(all, s)
-	}
+// Storage lists everything that the slot's task stores data in, sorted by path. That includes the mounts in the job's
+// spec, the task's own anonymous volumes, and the anonymous volumes that it shares with other tasks.
+func (w *World) Storage(job *record.Job, key record.SlotKey) []api.Storage {
+	mounts := job.Spec.Storage(key.Slot)
 
-	if own := w.AnonymousOf(j, k); own != nil {
-		for _, v := range own.Volumes {
-			addOrReplace(v.Storage())
-		}
-	}
-	for _, shared := range w.SharedWith(j, k) {
-		for _, v := range shared.Volumes {
-			s := v.Storage()
-			s.ReadOnly = shared.ReadOnly
-			addOrReplace(s)
+	if own := w.AnonymousOf(job, key); own != nil {
+		for _, volume := range own.Volumes {
+			mounts = setMount(mounts, volume.Storage())
 		}
 	}
 
-	slices.SortFunc(all, func(a, b api.Storage) int { return cmp.Compare(a.Path, b.Path) })
-	return all
+	for _, shared := range w.SharedWith(job, key) {
+		for _, volume := range shared.Volumes {
+			mount := volume.Storage()
+			mount.ReadOnly = shared.ReadOnly
+			mounts = setMount(mounts, mount)
+		}
+	}
+
+	slices.SortFunc(mounts, func(a, b api.Storage) int { return cmp.Compare(a.Path, b.Path) })
+	return mounts
+}
+
+// setMount adds a mount to the list, replacing any mount with the same path.
+func setMount(mounts []api.Storage, mount api.Storage) []api.Storage {
+	others := slices.DeleteFunc(mounts, func(old api.Storage) bool { return old.Path == mount.Path })
+	return append(others, mount)
 }
 
 // RecordsAnonymous reports whether the table tracks the anonymous volumes of the job's task in the given slot.
-//
-// Global jobs are not tracked, because their volumes never leave their nodes. Nor are one-off commands, whose volumes are removed with
-// them. The tasks of a batch job share their volumes on each node, so only slot 0 is tracked, unless the job is a pre_start step.
 func RecordsAnonymous(spec *api.Job, slot int) bool {
-	kind := record.LifecycleOf(spec)
-	if kind.Global || spec.Labels[api.LabelLike] != "" {
-		return false
+	lifecycle := record.LifecycleOf(spec)
+	if lifecycle.Global {
+		return false // the volumes never leave their nodes
 	}
-	return !kind.Batch || slot == 0 || IsPreStartStep(spec)
+	if spec.Labels[api.LabelLike] != "" {
+		return false // the volumes of a one-off command are removed with it
+	}
+	if lifecycle.Batch {
+		// Batch tasks share their volumes on each node, so slot 0 stands for all. A pre_start step is tracked per slot.
+		return slot == 0 || IsPreStartStep(spec)
+	}
+	return true
 }
 
-// IsPreStartStep reports whether the job is a pre_start step. Such a step uses the anonymous volumes of the service that it prepares.
+// IsPreStartStep reports whether the job is a pre_start step. Such a step uses the anonymous volumes of the service
+// that it prepares.
 func IsPreStartStep(spec *api.Job) bool { return spec.Labels[api.LabelPreStartOf] != "" }
 
-// AnonymousOf returns the recorded anonymous volumes that the slot's task mounts and will keep using, or nil if there are none.
-func (w *World) AnonymousOf(j *record.Job, k record.SlotKey) *record.AnonymousSet {
-	if j == nil || IsPreStartStep(&j.Spec) {
-		return nil
-	}
-	return w.AnonymousFor(&j.Spec, k).Only(func(v record.AnonymousVolume) bool { return !v.Idle && j.Spec.Keeps(v.Storage()) })
-}
-
-// AnonymousFor returns the anonymous volumes that a new container in the slot can inherit, whether or not the spec mounts them. It returns
-// nil if there are none.
-func (w *World) AnonymousFor(spec *api.Job, k record.SlotKey) *record.AnonymousSet {
-	if w.Anonymous == nil || w.Bug == planted.ForgetsAnonymous { // only the simulator plants bugs
+// AnonymousOf returns the recorded anonymous volumes that the slot's task mounts and will keep using, or nil if there
+// are none.
+func (w *World) AnonymousOf(job *record.Job, key record.SlotKey) *record.AnonymousSet {
+	if job == nil || IsPreStartStep(&job.Spec) {
 		return nil
 	}
 
-	owner := w.AnonymousOwner(spec, k)
-	set := w.Anonymous(owner.Pin())
-	if !set.Exists() || set.Project != spec.Project() || !RecordsAnonymous(spec, k.Slot) {
-		return nil
-	}
-
-	// Ignore the record if the task has since run on another node. Older versions of orch do that without updating the record.
-	a := w.Slots(owner)
-	if a != nil && a.Owner() != set.Node && !a.StartedAt.IsZero() && set.Predates(a) {
-		return nil
-	}
-
-	// A volume with a name of its own lasts until it is removed. Any other belongs to one incarnation of the job. Incarnation 0 means that
-	// a pre_start step created the volume before its service existed.
-	return set.Only(func(v record.AnonymousVolume) bool {
-		if v.Named {
-			return w.Index.Volume(record.VolumeKey{Name: v.Name, Engine: set.Engine}).Exists()
-		}
-		return set.Incarnation == owner.Incarnation || set.Incarnation == 0
+	set := w.AnonymousFor(&job.Spec, key)
+	return set.Only(func(volume record.AnonymousVolume) bool {
+		return !volume.Idle && job.Spec.Keeps(volume.Storage())
 	})
 }
 
-// AnonymousOwner returns the slot under which a task's anonymous volumes are recorded. That is normally the task's own slot, but a
-// pre_start step uses the matching slot of its service. If that service does not exist yet, the returned key has incarnation 0.
-func (w *World) AnonymousOwner(spec *api.Job, k record.SlotKey) record.SlotKey {
-	if !IsPreStartStep(spec) {
-		return k
+// AnonymousFor returns the anonymous volumes that a new container in the slot can inherit, whether or not the spec
+// mounts them. It returns nil if there are none.
+func (w *World) AnonymousFor(spec *api.Job, key record.SlotKey) *record.AnonymousSet {
+	if w.Anonymous == nil {
+		return nil
+	}
+	if w.Bug == planted.ForgetsAnonymous {
+		return nil // simulator fault: ignore the recorded volumes
 	}
 
-	name := spec.Labels[api.LabelPreStartOf]
-	if service := w.Job(name); service != nil && !service.Removed {
-		return service.Slot(k.Slot)
+	ownerSlot := w.AnonymousOwner(spec, key)
+	set := w.Anonymous(ownerSlot.Pin())
+	if !set.Exists() || set.Project != spec.Project() {
+		return nil
 	}
-	return record.SlotKey{Job: name, Slot: k.Slot}
+	if !RecordsAnonymous(spec, key.Slot) {
+		return nil
+	}
+	if isSetOutdated(set, w.Slots(ownerSlot)) {
+		return nil
+	}
+
+	return set.Only(func(volume record.AnonymousVolume) bool {
+		return isInheritable(w, set, volume, ownerSlot.Incarnation)
+	})
 }
 
-// UnrecordedPaths lists the container paths of a task's anonymous volumes, using only the assignment and the job's spec. It is the fallback
-// for tasks that ran under an older version of orch, which wrote no separate record of anonymous volumes.
-func (w *World) UnrecordedPaths(j *record.Job, a *record.Assignment) []string {
-	paths := a.AnonymousPaths()
-	if a.StartedAt.IsZero() || w.Bug == planted.ForgetsAnonymous { // only the simulator plants bugs
-		return paths
+// isSetOutdated reports whether the task has run on another node since its anonymous volumes were recorded.
+// Older versions of orch move tasks without updating that record. The attempt may be nil.
+func isSetOutdated(set *record.AnonymousSet, attempt *record.Assignment) bool {
+	if attempt == nil || attempt.StartedAt.IsZero() {
+		return false
+	}
+	return attempt.Owner() != set.Node && set.Predates(attempt)
+}
+
+// isInheritable reports whether a volume of the set may be passed on to a task of the given job incarnation.
+func isInheritable(w *World, set *record.AnonymousSet, volume record.AnonymousVolume, incarnation int64) bool {
+	// A volume with a name of its own lasts until it is removed.
+	if volume.Named {
+		key := record.VolumeKey{Name: volume.Name, Engine: set.Engine}
+		return w.Index.Volume(key).Exists()
 	}
 
-	for _, v := range j.Spec.AnonymousVolumes() {
-		if !slices.Contains(paths, v.Target) {
-			paths = append(paths, v.Target)
+	// Incarnation 0 means that a pre_start step created the volume before its service existed.
+	if set.Incarnation == 0 {
+		return true
+	}
+	return set.Incarnation == incarnation
+}
+
+// AnonymousOwner returns the slot under which a task's anonymous volumes are recorded. That is normally the task's own
+// slot, but a pre_start step uses the matching slot of its service. If that service does not exist yet, the returned
+// key has incarnation 0.
+func (w *World) AnonymousOwner(spec *api.Job, key record.SlotKey) record.SlotKey {
+	if !IsPreStartStep(spec) {
+		return key
+	}
+
+	serviceName := spec.Labels[api.LabelPreStartOf]
+	service := w.Job(serviceName)
+	if service == nil || service.Removed {
+		return record.SlotKey{Job: serviceName, Slot: key.Slot}
+	}
+	return service.Slot(key.Slot)
+}
+
+// UnrecordedPaths lists the container paths of a task's anonymous volumes, using only the assignment and the job's
+// spec. It is the fallback for tasks that ran under an older version of orch, which wrote no separate record of
+// anonymous volumes.
+func (w *World) UnrecordedPaths(job *record.Job, attempt *record.Assignment) []string {
+	paths := attempt.AnonymousPaths()
+	if attempt.StartedAt.IsZero() {
+		return paths
+	}
+	if w.Bug == planted.ForgetsAnonymous {
+		return paths // simulator fault: ignore the volumes in the spec
+	}
+
+	for _, volume := range job.Spec.AnonymousVolumes() {
+		if !slices.Contains(paths, volume.Target) {
+			paths = append(paths, volume.Target)
 		}
 	}
 	return paths
 }
 
-// IsWithinReach reports whether a set of anonymous volumes still counts as available to the job. It does not if its node is considered
-// dead, or if the job's driver has been broken on that node for [DriverGrace].
-func (w *World) IsWithinReach(j *record.Job, set *record.AnonymousSet) bool {
-	n := w.Node(set.Node)
-	lostAt, lost := n.LostDrivers[j.Spec.Driver]
+// IsWithinReach reports whether a set of anonymous volumes still counts as available to the job. It does not if its
+// node is considered dead, or if the job's driver has been broken on that node for [DriverGrace].
+func (w *World) IsWithinReach(job *record.Job, set *record.AnonymousSet) bool {
+	node := w.Node(set.Node)
+	lostAt, lost := node.LostDrivers[job.Spec.Driver]
 	if lost && w.Now.Sub(lostAt) >= DriverGrace {
 		return false
 	}
-	return n.PresenceAt(w.Now, time.Duration(j.Spec.FailoverAfter)) != Gone
+	return node.PresenceAt(w.Now, time.Duration(job.Spec.FailoverAfter)) != Gone
 }
 
-// ShouldLeaveNode reports whether the slot should not run on the node, because the node is draining or leaving, or because the job's
-// placement rules exclude it.
-func (w *World) ShouldLeaveNode(j *record.Job, k record.SlotKey, n *Node) bool {
-	if a := w.Slots(k); a != nil && a.Owner() == n.ID {
-		return n.IsEvacuating() || w.WhyMisplaced(j, a) != nil
+// ShouldLeaveNode reports whether the slot should not run on the node, because the node is draining or leaving, or
+// because the job's placement rules exclude it.
+func (w *World) ShouldLeaveNode(job *record.Job, key record.SlotKey, node *Node) bool {
+	if node.IsEvacuating() {
+		return true
 	}
-	return n.IsEvacuating() || w.WhyConstraintUnmet(j, n) != nil
+
+	attempt := w.Slots(key)
+	if attempt != nil && attempt.Owner() == node.ID {
+		return w.WhyMisplaced(job, attempt) != nil
+	}
+	return !w.MeetsConstraints(node, job)
 }
 
-// anonymousHolder returns the node that stores the slot's anonymous volumes, if the slot's next task should run there. It returns nil if
-// the volumes were abandoned or are unavailable, or if the slot has to leave that node.
-func (w *World) anonymousHolder(j *record.Job, k record.SlotKey, set *record.AnonymousSet) *Holders {
-	if set.GivenUp || !w.IsWithinReach(j, set) || w.ShouldLeaveNode(j, k, w.Node(set.Node)) {
+// anonymousHolder returns the node that stores the slot's anonymous volumes, if the slot's next task should run there.
+// It returns nil if the volumes were abandoned or are unavailable, or if the slot has to leave that node.
+func (w *World) anonymousHolder(job *record.Job, key record.SlotKey, set *record.AnonymousSet) *Holders {
+	if set.GivenUp || !w.IsWithinReach(job, set) {
+		return nil
+	}
+	if w.ShouldLeaveNode(job, key, w.Node(set.Node)) {
 		return nil
 	}
 	return &Holders{Nodes: []api.NodeID{set.Node}, Why: w.DescribeAnonymous(set)}

@@ -24,85 +24,144 @@ func SharesAnonymous(spec *api.Job) bool {
 	return IsPreStartStep(spec) || spec.Labels[api.LabelVolumesFrom] != ""
 }
 
-// SharedWith lists the anonymous volumes that the slot mounts from other tasks, as a pre_start step or through volumes_from. If the job has
-// its own mount at a path, that mount takes precedence.
-func (w *World) SharedWith(j *record.Job, k record.SlotKey) (all []SharedSet) {
-	if j == nil || !SharesAnonymous(&j.Spec) || j.Lifecycle().Global || w.Anonymous == nil {
+// SharedWith lists the anonymous volumes that the slot mounts from other tasks, as a pre_start step or through
+// volumes_from. If the job has its own mount at a path, that mount takes precedence.
+func (w *World) SharedWith(job *record.Job, key record.SlotKey) []SharedSet {
+	if job == nil || w.Anonymous == nil {
+		return nil
+	}
+	if !SharesAnonymous(&job.Spec) || job.Lifecycle().Global {
 		return nil
 	}
 
-	// If several tasks have a volume at the same path, the first one wins.
-	taken := map[string]bool{}
-	add := func(set *record.AnonymousSet, owner record.SlotKey, readOnly bool) {
-		set = set.Only(func(v record.AnonymousVolume) bool { return !taken[v.Path] })
-		if set == nil {
-			return
-		}
-		for _, v := range set.Volumes {
-			taken[v.Path] = true
-		}
-		all = append(all, SharedSet{set, owner, readOnly})
+	var sets []SharedSet
+	takenPaths := map[string]bool{}
+	if IsPreStartStep(&job.Spec) {
+		sets = appendShared(sets, takenPaths, SharedSet{
+			AnonymousSet: w.serviceAnonymousSet(job, key),
+			Owner:        w.AnonymousOwner(&job.Spec, key),
+		})
 	}
 
-	if IsPreStartStep(&j.Spec) {
-		add(w.serviceAnonymousSet(j, k), w.AnonymousOwner(&j.Spec, k), false)
-	}
-
-	for _, source := range j.Spec.VolumesFrom() {
+	for _, source := range job.Spec.VolumesFrom() {
 		owner := w.Job(source.Job)
-
-		// Volumes are shared only between jobs of the same project.
-		if owner == nil || owner.Removed || owner.Spec.Project() == "" || owner.Spec.Project() != j.Spec.Project() {
+		if !mayMountFrom(job, owner) {
 			continue
 		}
-
-		set := w.AnonymousOf(owner.ForSlot(0), owner.Slot(0))
-		if set != nil && w.Node(set.Node).IsMember() {
-			visible := func(v record.AnonymousVolume) bool { return v.Name != "" && !j.Spec.MountsAt(v.Path) }
-			add(set.Only(visible), owner.Slot(0), source.ReadOnly)
-		}
+		sets = appendShared(sets, takenPaths, SharedSet{
+			AnonymousSet: volumesFrom(w, job, owner),
+			Owner:        owner.Slot(0),
+			ReadOnly:     source.ReadOnly,
+		})
 	}
-	return all
+	return sets
 }
 
-// serviceAnonymousSet returns the anonymous volumes that a pre_start step mounts from its service, or nil. The job and slot are the step's
-// own.
-func (w *World) serviceAnonymousSet(j *record.Job, k record.SlotKey) *record.AnonymousSet {
-	set := w.AnonymousFor(&j.Spec, k).Only(func(v record.AnonymousVolume) bool {
-		return !v.Idle && (j.Spec.Keeps(v.Storage()) || v.Declared && !j.Spec.MountsAt(v.Path))
-	})
-	if set == nil || !w.IsWithinReach(j, set) {
-		return nil // the service would start without them too
+// appendShared appends a set without the volumes whose paths are taken, and marks the remaining paths as taken.
+// It appends nothing if no volume remains.
+func appendShared(sets []SharedSet, takenPaths map[string]bool, shared SharedSet) []SharedSet {
+	remaining := shared.Only(func(volume record.AnonymousVolume) bool { return !takenPaths[volume.Path] })
+	if remaining == nil {
+		return sets
 	}
 
-	// A deploy that moves the service to another node runs its steps there. The step may then go without a disposable volume such as
-	// node_modules, but never without a volume that the image declares with VOLUME.
-	holders := w.DataHolders(j, k)
-	canRunThere := holders == nil && w.WhyConstraintUnmet(j, w.Node(set.Node)) == nil ||
-		holders != nil && slices.Contains(holders.Nodes, set.Node)
-	if !canRunThere && !set.HasDeclared() {
+	for _, volume := range remaining.Volumes {
+		takenPaths[volume.Path] = true
+	}
+	return append(sets, SharedSet{AnonymousSet: remaining, Owner: shared.Owner, ReadOnly: shared.ReadOnly})
+}
+
+// mayMountFrom reports whether the job may mount the owner's volumes. Only jobs of the same project share volumes.
+func mayMountFrom(job, owner *record.Job) bool {
+	if owner == nil || owner.Removed {
+		return false
+	}
+	project := owner.Spec.Project()
+	return project != "" && project == job.Spec.Project()
+}
+
+// volumesFrom returns the anonymous volumes that the job mounts from the owner's first task, or nil.
+func volumesFrom(w *World, job, owner *record.Job) *record.AnonymousSet {
+	set := w.AnonymousOf(owner.ForSlot(0), owner.Slot(0))
+	if set == nil || !w.Node(set.Node).IsMember() {
 		return nil
 	}
-	return set
+	return set.Only(func(volume record.AnonymousVolume) bool {
+		return volume.Name != "" && !job.Spec.MountsAt(volume.Path)
+	})
 }
 
-// withShared restricts a slot to the node that stores the anonymous volumes it mounts from other tasks. The given holders are the nodes
-// with the slot's own data, or nil if it has none. If no node meets all requirements, the result lists no nodes and explains why.
-func (w *World) withShared(j *record.Job, k record.SlotKey, holders *Holders) *Holders {
-	for _, shared := range w.SharedWith(j, k) {
-		why := reason.New(reason.HasSharedVolumes, w.NameOf(shared.Node), shared.Owner, reason.List(shared.Paths()))
-		misfit := w.WhyConstraintUnmet(j, w.Node(shared.Node))
+// serviceAnonymousSet returns the anonymous volumes that a pre_start step's slot mounts from its service, or nil.
+func (w *World) serviceAnonymousSet(step *record.Job, key record.SlotKey) *record.AnonymousSet {
+	recorded := w.AnonymousFor(&step.Spec, key)
+	set := recorded.Only(func(volume record.AnonymousVolume) bool { return stepMounts(step, volume) })
+	if set == nil || !w.IsWithinReach(step, set) {
+		return nil // the service would start without them too
+	}
+	if stepMayRunOn(w, step, key, set.Node) {
+		return set
+	}
 
-		switch {
-		case holders == nil && misfit != nil:
-			return &Holders{Why: reason.New(reason.SharedVolumesMisplaced, why, misfit, shared.Owner), Sidecar: true}
-		case holders == nil:
-			holders = &Holders{Nodes: []api.NodeID{shared.Node}, Why: why, Sidecar: true}
-		case slices.Contains(holders.Nodes, shared.Node):
-			holders = &Holders{Nodes: []api.NodeID{shared.Node}, Why: holders.Why, Sidecar: true}
-		default:
-			return &Holders{Why: reason.New(reason.SharedVolumesSplit, holders.Why, why, shared.Owner), Sidecar: true}
+	// A deploy that moves the service to another node runs its steps there. The step may then go without a disposable
+	// volume such as node_modules, but never without a volume that the image declares with VOLUME.
+	if set.HasDeclared() {
+		return set
+	}
+	return nil
+}
+
+// stepMounts reports whether a pre_start step mounts the given anonymous volume of its service.
+func stepMounts(step *record.Job, volume record.AnonymousVolume) bool {
+	if volume.Idle {
+		return false
+	}
+	if step.Spec.Keeps(volume.Storage()) {
+		return true
+	}
+	return volume.Declared && !step.Spec.MountsAt(volume.Path)
+}
+
+// stepMayRunOn reports whether the node has the data of a pre_start step. For a step without data, constraints decide.
+func stepMayRunOn(w *World, step *record.Job, key record.SlotKey, id api.NodeID) bool {
+	if holders := w.DataHolders(step, key); holders != nil {
+		return slices.Contains(holders.Nodes, id)
+	}
+	return w.MeetsConstraints(w.Node(id), step)
+}
+
+// withShared restricts a slot to the node that stores the anonymous volumes it mounts from other tasks. The given
+// holders are the nodes with the slot's own data, or nil if it has none. If no node meets all requirements, the result
+// lists no nodes and explains why.
+func (w *World) withShared(job *record.Job, key record.SlotKey, dataHolders *Holders) *Holders {
+	holders := dataHolders
+	for _, shared := range w.SharedWith(job, key) {
+		holders = restrictToSharedSet(w, job, holders, shared)
+		if len(holders.Nodes) == 0 {
+			break
 		}
 	}
 	return holders
+}
+
+// restrictToSharedSet narrows the holders to the node that stores the shared volumes. If the job cannot run on that
+// node, the result lists no nodes and explains why.
+func restrictToSharedSet(w *World, job *record.Job, holders *Holders, shared SharedSet) *Holders {
+	paths := reason.List(shared.Paths())
+	location := reason.New(reason.HasSharedVolumes, w.NameOf(shared.Node), shared.Owner, paths)
+
+	// Without other data, the node only has to meet the job's constraints.
+	if holders == nil {
+		if unmet := w.WhyConstraintUnmet(job, w.Node(shared.Node)); unmet != nil {
+			why := reason.New(reason.SharedVolumesMisplaced, location, unmet, shared.Owner)
+			return &Holders{Why: why, Sidecar: true}
+		}
+		return &Holders{Nodes: []api.NodeID{shared.Node}, Why: location, Sidecar: true}
+	}
+
+	// With other data, the node must store that data too.
+	if !slices.Contains(holders.Nodes, shared.Node) {
+		why := reason.New(reason.SharedVolumesSplit, holders.Why, location, shared.Owner)
+		return &Holders{Why: why, Sidecar: true}
+	}
+	return &Holders{Nodes: []api.NodeID{shared.Node}, Why: holders.Why, Sidecar: true}
 }

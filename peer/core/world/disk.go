@@ -37,53 +37,71 @@ const (
 	minFreeShare  = 32
 )
 
-// Shortage returns what the disk has run out of, or "" if it is not full. If there was a previous shortage, the disk needs twice the usual
-// free space to recover, so that its state does not flap.
+// Shortage returns what the disk has run out of, or "" if it is not full. It takes the result of the previous check.
 func (d Disk) Shortage(previous Shortage) Shortage {
-	factor := int64(1)
-	if previous != "" {
-		factor = 2
-	}
-	switch {
-	case d.Unwritten:
+	if d.Unwritten {
 		return Unwritten
-	case d.Free < factor*min(minFreeBytes, d.Size/minFreeShare):
+	}
+
+	requiredBytes := min(minFreeBytes, d.Size/minFreeShare)
+	requiredInodes := min(minFreeInodes, d.Inodes/minFreeShare+1)
+	if previous != "" {
+		// A full disk needs twice as much to recover, so that its state does not flap.
+		requiredBytes *= 2
+		requiredInodes *= 2
+	}
+
+	if d.Free < requiredBytes {
 		return NoBytes
-	case d.Inodes > 0 && d.FreeInodes < factor*min(minFreeInodes, d.Inodes/minFreeShare+1):
+	}
+	if d.Inodes > 0 && d.FreeInodes < requiredInodes {
 		return NoInodes
 	}
 	return ""
 }
 
-// EncodeDisk returns the value of [TagDisk]: free MiB, total MiB and the shortage, separated by slashes. The free space is rounded down to
-// six significant bits, so that a busy disk does not cause constant gossip.
-func EncodeDisk(d Disk, s Shortage) string {
-	if d.Size == 0 && s == "" {
+// EncodeDisk returns the value of [TagDisk]: free MiB, total MiB and the shortage, separated by slashes.
+func EncodeDisk(disk Disk, shortage Shortage) string {
+	if disk.Size == 0 && shortage == "" {
 		return ""
 	}
 
-	free, step := d.Free>>20, int64(1)
-	for free/step >= 64 {
+	// The free space is rounded, so that a busy disk does not cause constant gossip.
+	freeMiB := roundToSixBits(disk.Free >> 20)
+	sizeMiB := disk.Size >> 20
+	return fmt.Sprintf("%d/%d/%s", freeMiB, sizeMiB, shortage)
+}
+
+// roundToSixBits rounds a number down to its six most significant bits.
+func roundToSixBits(value int64) int64 {
+	step := int64(1)
+	for value/step >= 64 {
 		step *= 2
 	}
-	return fmt.Sprintf("%d/%d/%s", free/step*step, d.Size>>20, s)
+	return value - value%step
 }
 
 // DecodeDisk parses a value produced by [EncodeDisk]. A malformed size is returned as 0.
-func DecodeDisk(tag string) (free, size api.Bytes, s Shortage) {
+func DecodeDisk(tag string) (free, size api.Bytes, shortage Shortage) {
 	parts := strings.Split(tag, "/")
 	if len(parts) < 3 {
 		return 0, 0, ""
 	}
 
-	parseMiB := func(mib string) api.Bytes {
-		n, err := strconv.ParseInt(mib, 10, 64)
-		if err != nil || n < 0 || n > math.MaxInt64>>20 {
-			return 0
-		}
-		return api.Bytes(n << 20)
+	free, _ = parseMiB(parts[0])
+	size, _ = parseMiB(parts[1])
+	return free, size, Shortage(parts[2])
+}
+
+// parseMiB converts a decimal number of MiB to bytes. It returns 0 and false if the number is malformed or out of range.
+func parseMiB(text string) (api.Bytes, bool) {
+	const maxMiB = math.MaxInt64 >> 20
+
+	mib, err := strconv.ParseInt(text, 10, 64)
+	if err != nil || mib < 0 || mib > maxMiB {
+		return 0, false
 	}
-	return parseMiB(parts[0]), parseMiB(parts[1]), Shortage(parts[2])
+	return api.Bytes(mib << 20), true
 }
 
 // ShortageIn returns the shortage in a value of TagDisk.

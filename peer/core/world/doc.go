@@ -6,7 +6,7 @@
 // if there is none.
 //
 // A World knows where data is stored, because that determines where a slot may run. The rules for using, replicating, moving and recovering
-// data is in package volumes/policy. The queue and preemption are in package capacity.
+// data are in package volumes/policy. The queue and preemption are in package capacity.
 //
 // # Slots
 //

@@ -16,16 +16,20 @@ type Duty struct {
 	stale bool
 }
 
-// Duty returns the duty identified by the key. Only nodes that can read the given record format take part, see [Ranks]. A key must never
-// change once it has shipped, or nodes of different versions would disagree on the order.
+// Duty returns the duty identified by the key. Only nodes that can read the given record format take part, see [Ranks].
+// A key must never change once it has shipped, or nodes of different versions would disagree on the order.
 func (w *World) Duty(key string, format int) Duty {
-	return Duty{w.Self, Ranks(key, format, w.Nodes), !w.IsCurrent()}
+	return Duty{self: w.Self, ranks: Ranks(key, format, w.Nodes), stale: !w.IsCurrent()}
 }
 
-// JobDuty returns the duty of coordinating the job, see [World.Ranks]. A job that runs at most once has only one possible coordinator, so
-// that node may act even with a stale view.
-func (w *World) JobDuty(j *record.Job) Duty {
-	return Duty{w.Self, w.Ranks(j), !w.IsCurrent() && !j.Lifecycle().AtMostOnce}
+// JobDuty returns the duty of coordinating the job, see [World.Ranks]. A job that runs at most once has only one
+// possible coordinator, so that node may act even with a stale view.
+func (w *World) JobDuty(job *record.Job) Duty {
+	return Duty{
+		self:  w.Self,
+		ranks: w.Ranks(job),
+		stale: !w.IsCurrent() && !job.Lifecycle().AtMostOnce,
+	}
 }
 
 // IsFirst reports whether this node is first in line to perform the duty.
@@ -39,47 +43,57 @@ func (d Duty) Turn() int {
 	return slices.Index(d.ranks, d.self)
 }
 
-// TurnAfter returns this node's position in line after the given number of tries, or -1 if it takes no turn. Each try moves the first node
-// to the end of the line.
+// TurnAfter returns this node's position in line after the given number of tries, or -1 if it takes no turn. Each try
+// moves the first node to the end of the line.
 func (d Duty) TurnAfter(tries int) int {
-	turn, n := d.Turn(), len(d.ranks)
+	turn := d.Turn()
 	if turn < 0 {
 		return -1
 	}
-	return (turn + n - tries%n) % n
+
+	length := len(d.ranks)
+	shift := tries % length
+	return (turn - shift + length) % length
 }
 
 // IsShared reports whether more than one node takes a turn.
 func (d Duty) IsShared() bool { return len(d.ranks) > 1 }
 
-// IsCurrent reports whether this node has caught up with the cluster. A node that has not may have missed changes by other nodes, so it
-// manages only its own tasks.
+// IsCurrent reports whether this node has caught up with the cluster. A node that has not may have missed changes by
+// other nodes, so it manages only its own tasks.
 func (w *World) IsCurrent() bool { return w.Stale == nil }
 
-// WhyJobStale returns a reason if this node's view of the cluster is too stale to coordinate the job, or nil. Staleness does not matter for
-// a job that runs at most once, because only one node awards its tasks. Nor does it matter for a job created after this node came back.
-func (w *World) WhyJobStale(j *record.Job) *reason.Reason {
-	if w.IsCurrent() || j.Lifecycle().AtMostOnce {
+// WhyJobStale returns a reason if this node's view of the cluster is too stale to coordinate the job, or nil.
+func (w *World) WhyJobStale(job *record.Job) *reason.Reason {
+	if w.IsCurrent() {
 		return nil
 	}
-	if created := j.Incarnation(); created > w.StaleSince.UnixMilli() && created <= w.Now.UnixMilli() {
-		return nil
+	if job.Lifecycle().AtMostOnce {
+		return nil // only one node awards the job's tasks
+	}
+
+	createdMillis := job.Incarnation()
+	if createdMillis > w.StaleSince.UnixMilli() && createdMillis <= w.Now.UnixMilli() {
+		return nil // the job was created after this node came back
 	}
 	return w.Stale
 }
 
-// WhySlotStale returns a reason if this node's view of the cluster is too stale to auction an unserved slot, or nil. It makes two more
-// exceptions than [World.WhyJobStale]: slots of global jobs, which each belong to one node, and slots whose last owner is up and in sync.
-// This lets a stale node restart its own tasks.
-func (w *World) WhySlotStale(j *record.Job, k record.SlotKey) *reason.Reason {
-	why := w.WhyJobStale(j)
-	if why == nil || j.Lifecycle().Global {
+// WhySlotStale returns a reason if this node's view of the cluster is too stale to auction an unserved slot, or nil.
+// It is more lenient than [World.WhyJobStale], so that a stale node can restart its own tasks.
+func (w *World) WhySlotStale(job *record.Job, key record.SlotKey) *reason.Reason {
+	why := w.WhyJobStale(job)
+	if why == nil {
 		return nil
 	}
+	if job.Lifecycle().Global {
+		return nil // only one node can take the slot
+	}
 
-	if a := w.Slots(k); a != nil {
-		if owner := w.Node(a.Owner()); owner.Up() && !owner.Unsynced {
-			return nil
+	if attempt := w.Slots(key); attempt != nil {
+		owner := w.Node(attempt.Owner())
+		if owner.Up() && !owner.Unsynced {
+			return nil // this node is in sync with the slot's last owner
 		}
 	}
 	return why

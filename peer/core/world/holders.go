@@ -21,118 +21,171 @@ type Holders struct {
 	Sidecar bool           // the slot is tied to the node of another task, whose network or anonymous volumes it uses
 }
 
-// Holders returns the nodes to which the slot is tied, or nil if it may run anywhere. A slot is tied by its own data, by its sidecars'
-// data, and by any network or anonymous volumes that it shares with another task.
-func (w *World) Holders(j *record.Job, k record.SlotKey) *Holders {
-	own := w.withShared(j, k, w.DataHolders(j, k))
-	switch {
-	case j == nil || w.Job == nil:
-		return own
-	case j.Spec.NetworkOf() != "":
-		return w.withNetworkOwner(j, k, own)
-	case own == nil:
-		return w.withSidecars(j, k)
+// Holders returns the nodes to which the slot is tied, or nil if it may run anywhere. A slot is tied by its own data,
+// by its sidecars' data, and by any network or anonymous volumes that it shares with another task.
+func (w *World) Holders(job *record.Job, key record.SlotKey) *Holders {
+	dataHolders := w.DataHolders(job, key)
+	holders := w.withShared(job, key, dataHolders)
+	if job == nil || w.Job == nil {
+		return holders
 	}
-	return own
+
+	// A sidecar follows the task whose network it joins.
+	if job.Spec.NetworkOf() != "" {
+		return w.withNetworkOwner(job, key, holders)
+	}
+
+	// A task without data follows the data of its sidecars.
+	if holders == nil {
+		return w.withSidecars(job, key)
+	}
+	return holders
 }
 
-// BoundNodes returns the nodes that store the data of the slot or its sidecars, or nil if there is no such data. Unlike [World.Holders], it
-// ignores that a sidecar must follow the task whose network it joins.
-func (w *World) BoundNodes(j *record.Job, k record.SlotKey) *Holders {
-	if h := w.Holders(j, k); h == nil || !h.Sidecar {
-		return h
+// BoundNodes returns the nodes that store the data of the slot or its sidecars, or nil if there is no such data. Unlike
+// [World.Holders], it ignores that a sidecar must follow the task whose network it joins.
+func (w *World) BoundNodes(job *record.Job, key record.SlotKey) *Holders {
+	holders := w.Holders(job, key)
+	if holders != nil && holders.Sidecar {
+		return w.DataHolders(job, key)
 	}
-	return w.DataHolders(j, k)
+	return holders
 }
 
-// DataHolders returns the nodes that have all of the slot's own data, or nil if the slot has no data. The list is empty if no node can
-// safely run the slot. Sidecars' data is ignored. For a global job, the result is always the node that the slot belongs to.
-func (w *World) DataHolders(j *record.Job, k record.SlotKey) *Holders {
-	if j == nil {
+// DataHolders returns the nodes that have all of the slot's own data, or nil if the slot has no data.
+// The list is empty if no node can safely run the slot. Sidecars' data is ignored.
+func (w *World) DataHolders(job *record.Job, key record.SlotKey) *Holders {
+	if job == nil {
 		return nil
 	}
-	if n := w.nodeOfGlobalSlot(k.Slot); j.Lifecycle().Global && n != nil {
-		return &Holders{Nodes: []api.NodeID{n.ID}, Why: reason.New(reason.BelongsToNode, w.NameOf(n.ID))}
-	}
-	if pin := w.FencingPin(j, k); pin != nil {
-		return &Holders{Nodes: []api.NodeID{pin.Node}, Why: reason.New(reason.MayWrite, w.NameOf(pin.Node)), Fenced: true}
+
+	// Each slot of a global job belongs to one node.
+	node := w.nodeOfGlobalSlot(key.Slot)
+	if job.Lifecycle().Global && node != nil {
+		why := reason.New(reason.BelongsToNode, w.NameOf(node.ID))
+		return &Holders{Nodes: []api.NodeID{node.ID}, Why: why}
 	}
 
-	// Intersect the node that has the slot's host directories with the nodes that have each volume's primary.
+	// If an earlier task may still be writing, only its node may start the slot.
+	if pin := w.FencingPin(job, key); pin != nil {
+		why := reason.New(reason.MayWrite, w.NameOf(pin.Node))
+		return &Holders{Nodes: []api.NodeID{pin.Node}, Why: why, Fenced: true}
+	}
+	return storageHolders(w, job, key)
+}
+
+// storageHolders returns the nodes that have the slot's host directories and the primaries of all its volumes.
+// It returns nil if the slot has neither, and lists no nodes if a volume is unsafe to use.
+func storageHolders(w *World, job *record.Job, key record.SlotKey) *Holders {
 	var holders *Holders
-	if pin := w.Pin(j, k); pin != nil {
-		holders = &Holders{Nodes: []api.NodeID{pin.Node}, Why: pin.Describe(&j.Spec)}
+	if pin := w.Pin(job, key); pin != nil {
+		holders = &Holders{Nodes: []api.NodeID{pin.Node}, Why: pin.Describe(&job.Spec)}
+	}
+	if w.Bug == planted.SkipsGate {
+		return holders // simulator fault: ignore where the volumes are
 	}
 
-	for _, name := range j.Spec.BindingVolumes(k.Slot) {
-		primary := w.PrimaryFor(j, k, name)
-		switch {
-		case w.Bug == planted.SkipsGate: // only the simulator plants bugs
-		case w.LacksPrimary(name): // any node would start the task empty, or on old data
+	for _, name := range job.Spec.BindingVolumes(key.Slot) {
+		if w.LacksPrimary(name) {
+			// Any node would start the task empty, or on old data.
 			return &Holders{Why: reason.New(reason.OnlyReplicas, name)}
-		case w.WhyOldPrimaryWrites(name, k) != nil: // two writers would diverge
-			return &Holders{Why: w.WhyOldPrimaryWrites(name, k)}
-		case primary == nil: // the volume is not tied to any node
-		case holders == nil:
-			holders = &Holders{Nodes: w.NodesWith(primary), Why: w.DescribeVolume(primary)}
-		default:
-			nodes := w.NodesWith(primary)
-			holders.Nodes = slices.DeleteFunc(holders.Nodes, func(id api.NodeID) bool { return !slices.Contains(nodes, id) })
-			holders.Why = reason.New(reason.JoinedByComma, holders.Why, w.DescribeVolume(primary))
+		}
+		if why := w.WhyOldPrimaryWrites(name, key); why != nil {
+			// Two writers would diverge.
+			return &Holders{Why: why}
+		}
+		if primary := w.PrimaryFor(job, key, name); primary != nil {
+			holders = restrictToVolume(w, holders, primary)
 		}
 	}
 	return holders
 }
 
-// Pin returns the record that ties the slot to the node with its host directories. It returns nil if there is no such record, or if the job
-// no longer mounts any of those directories.
-func (w *World) Pin(j *record.Job, k record.SlotKey) *record.Pin {
-	if w.Pins == nil || j == nil || j.Lifecycle().Global {
+// restrictToVolume narrows the holders, in place, to the nodes that have the volume. Nil holders stand for all nodes.
+func restrictToVolume(w *World, holders *Holders, volume *record.Volume) *Holders {
+	nodes := w.NodesWith(volume)
+	location := w.DescribeVolume(volume)
+	if holders == nil {
+		return &Holders{Nodes: nodes, Why: location}
+	}
+
+	holders.Nodes = intersect(holders.Nodes, nodes)
+	holders.Why = reason.New(reason.JoinedByComma, holders.Why, location)
+	return holders
+}
+
+// intersect returns the nodes that are in both lists. It overwrites the first list.
+func intersect(nodes, others []api.NodeID) []api.NodeID {
+	common := nodes[:0]
+	for _, id := range nodes {
+		if slices.Contains(others, id) {
+			common = append(common, id)
+		}
+	}
+	return common
+}
+
+// Pin returns the record that ties the slot to the node with its host directories. It returns nil if there is no such
+// record, or if the job no longer mounts any of those directories.
+func (w *World) Pin(job *record.Job, key record.SlotKey) *record.Pin {
+	if w.Pins == nil || job == nil || job.Lifecycle().Global {
 		return nil
 	}
-	pin := w.Pins(k.Pin())
-	if len(pin.PinnedPaths(&j.Spec)) == 0 {
+	pin := w.Pins(key.Pin())
+	if len(pin.PinnedPaths(&job.Spec)) == 0 {
 		return nil
 	}
 	return pin
 }
 
-// FencingPin prevents a second writer after a job with on_partition "freeze" is recreated. It returns the slot's pin if a task of the job's
-// earlier incarnation may still be writing to one of the slot's volumes. Only the pinned node may then start the slot. Otherwise it returns
-// nil.
-func (w *World) FencingPin(j *record.Job, k record.SlotKey) *record.Pin {
-	if w.Pins == nil || !j.Spec.Frozen() {
+// FencingPin returns the slot's pin if a task of the job's earlier incarnation may still be writing to one of the
+// slot's volumes, or nil. This prevents a second writer after a job with on_partition "freeze" is recreated: only the
+// pinned node may start the slot.
+func (w *World) FencingPin(job *record.Job, key record.SlotKey) *record.Pin {
+	if w.Pins == nil || !job.Spec.Frozen() {
 		return nil
 	}
 
-	pin := w.Pins(k.Pin())
-	inPin := func(name string) bool { return slices.Contains(pin.Sources, name) }
-	if pin == nil || pin.Node == "" || pin.OfIncarnation(k) || !slices.ContainsFunc(record.FencedVolumes(&j.Spec, k.Slot), inPin) {
+	pin := w.Pins(key.Pin())
+	if pin == nil || pin.Node == "" {
 		return nil
+	}
+	if pin.OfIncarnation(key) {
+		return nil // the job has not been recreated
+	}
+	if !w.Node(pin.Node).IsMember() {
+		return nil // a former member is assumed to have stopped writing
 	}
 
-	// A node that is no longer a member is assumed to have stopped writing.
-	if n := w.Node(pin.Node); n.Left || !n.Member {
-		return nil
+	for _, name := range record.FencedVolumes(&job.Spec, key.Slot) {
+		if slices.Contains(pin.Sources, name) {
+			return pin
+		}
 	}
-	return pin
+	return nil
 }
 
-// MayBeFenced reports whether a pin may still be needed to keep a second writer off a volume. That is the case if the pin names a volume
-// and its node is still a member. See [World.FencingPin].
+// MayBeFenced reports whether a pin may still be needed to keep a second writer off a volume. That is the case if the
+// pin names a volume and its node is still a member. See [World.FencingPin].
 func (w *World) MayBeFenced(pin *record.Pin) bool {
-	n := w.Node(pin.Node)
-	return pin.Node != "" && !n.Left && n.Member &&
-		slices.ContainsFunc(pin.Sources, func(source string) bool { return !record.IsPath(source) })
+	if pin.Node == "" || !w.Node(pin.Node).IsMember() {
+		return false
+	}
+
+	isVolume := func(source string) bool { return !record.IsPath(source) }
+	return slices.ContainsFunc(pin.Sources, isVolume)
 }
 
-// EligibleHolders returns the holders that accept new tasks. If none does, it returns all holders, because no other node could run the
-// slot.
+// EligibleHolders returns the holders that accept new tasks. If none does, it returns all holders, because no other
+// node could run the slot.
 func (w *World) EligibleHolders(holders *Holders) []api.NodeID {
-	inService := slices.DeleteFunc(slices.Clone(holders.Nodes), func(id api.NodeID) bool {
-		n := w.Node(id)
-		return !n.InService()
-	})
+	inService := make([]api.NodeID, 0, len(holders.Nodes))
+	for _, id := range holders.Nodes {
+		if w.Node(id).InService() {
+			inService = append(inService, id)
+		}
+	}
+
 	if len(inService) == 0 {
 		return holders.Nodes
 	}
@@ -140,122 +193,158 @@ func (w *World) EligibleHolders(holders *Holders) []api.NodeID {
 }
 
 // AnyUp reports whether one of the holders is up.
-func (w *World) AnyUp(h *Holders) bool {
-	return slices.ContainsFunc(h.Nodes, func(id api.NodeID) bool { return w.Node(id).Up() })
+func (w *World) AnyUp(holders *Holders) bool {
+	return slices.ContainsFunc(holders.Nodes, func(id api.NodeID) bool { return w.Node(id).Up() })
 }
 
-// AbsentHolders returns the nodes to which the slot is tied if all of them are down, which means that the slot has to wait. Otherwise it
-// returns nil.
-func (w *World) AbsentHolders(j *record.Job, k record.SlotKey) *Holders {
-	if h := w.Holders(j, k); h != nil && !w.AnyUp(h) {
-		return h
-	}
-	return nil
-}
-
-// PreferredNodes returns the nodes that should run the slot's next task, or nil if any node will do. Nodes to which the slot is tied come
-// first, see [World.Holders]. Otherwise a node is preferred if it has anonymous volumes of the slot or a sidecar, or if it still runs an
-// earlier instance with the job's current version.
-//
-// Unlike named volumes, anonymous volumes are only a preference: if their node fails, the task starts elsewhere without them.
-func (w *World) PreferredNodes(j *record.Job, k record.SlotKey) *Holders {
-	if h := w.Holders(j, k); h != nil || j == nil {
-		return h
-	}
-	if h := w.preferredFor(j, k); h != nil {
-		return h
-	}
-	for sidecar, slot := range w.SidecarSlots(j, k) {
-		if h := w.preferredFor(sidecar, slot); h != nil {
-			return h
-		}
-	}
-	return nil
-}
-
-// preferredFor returns the node that stores the slot's anonymous volumes, or that still runs an earlier instance with the job's current
-// version. It returns nil if there is no such node, or if the slot has to leave it.
-func (w *World) preferredFor(j *record.Job, k record.SlotKey) *Holders {
-	if set := w.AnonymousOf(j.ForSlot(k.Slot), k); set != nil {
-		return w.anonymousHolder(j, k, set)
-	}
-
-	a := w.Slots(k)
-	if a == nil || j.Lifecycle().Batch {
+// AbsentHolders returns the nodes to which the slot is tied if all of them are down, which means that the slot has to
+// wait. Otherwise it returns nil.
+func (w *World) AbsentHolders(job *record.Job, key record.SlotKey) *Holders {
+	holders := w.Holders(job, key)
+	if holders == nil || w.AnyUp(holders) {
 		return nil
 	}
-	if a.EarlierStillRuns(j) {
-		// Build an assignment for the earlier instance. Stamp.Mid holds an assignment's owner.
-		earlier := *a
-		earlier.Stamp.Mid = string(a.Earlier.Node)
-		if w.mayStay(j, &earlier) && w.Node(earlier.Owner()).CanRead(j.Format) {
-			return &Holders{Nodes: []api.NodeID{earlier.Owner()}, Why: reason.New(reason.StillRuns, w.NameOf(earlier.Owner()))}
+	return holders
+}
+
+// PreferredNodes returns the nodes that should run the slot's next task, or nil if any node will do.
+func (w *World) PreferredNodes(job *record.Job, key record.SlotKey) *Holders {
+	if job == nil {
+		return nil
+	}
+
+	// The nodes to which the slot is tied come first.
+	if holders := w.Holders(job, key); holders != nil {
+		return holders
+	}
+
+	// Next comes a node with anonymous volumes or a reusable instance of the slot or a sidecar.
+	// This is only a preference: if that node fails, the task starts elsewhere without the volumes.
+	if preferred := w.preferredFor(job, key); preferred != nil {
+		return preferred
+	}
+	for sidecar, sidecarKey := range w.SidecarSlots(job, key) {
+		if preferred := w.preferredFor(sidecar, sidecarKey); preferred != nil {
+			return preferred
 		}
+	}
+	return nil
+}
+
+// preferredFor returns the node that stores the slot's anonymous volumes, or that still runs an earlier instance with
+// the job's current version. It returns nil if there is no such node, or if the slot has to leave it.
+func (w *World) preferredFor(job *record.Job, key record.SlotKey) *Holders {
+	if set := w.AnonymousOf(job.ForSlot(key.Slot), key); set != nil {
+		return w.anonymousHolder(job, key, set)
+	}
+
+	attempt := w.Slots(key)
+	if attempt == nil || job.Lifecycle().Batch {
+		return nil
+	}
+	if holder := earlierInstanceHolder(w, job, attempt); holder != nil {
+		return holder
 	}
 
 	// Older versions of orch keep no separate record of anonymous volumes.
-	paths := w.UnrecordedPaths(j, a)
-	if len(paths) == 0 || !w.mayStay(j, a) {
+	paths := w.UnrecordedPaths(job, attempt)
+	if len(paths) == 0 || !w.mayStay(job, attempt) {
 		return nil
 	}
-	return &Holders{Nodes: []api.NodeID{a.Owner()}, Why: reason.New(reason.HasData, w.NameOf(a.Owner()), reason.List(paths))}
+	why := reason.New(reason.HasData, w.NameOf(attempt.Owner()), reason.List(paths))
+	return &Holders{Nodes: []api.NodeID{attempt.Owner()}, Why: why}
 }
 
-// mayStay reports whether the slot's next task may run on the same node as the given assignment. It ignores whether that node can read the
-// job, because waiting for an upgrade is better than leaving anonymous volumes behind.
-func (w *World) mayStay(j *record.Job, a *record.Assignment) bool {
-	n := w.Node(a.Owner())
-	return n.InService() && w.WhyDriverLost(j, a) == nil && w.WhyMisplaced(j, a) == nil
+// earlierInstanceHolder returns the node that still runs an earlier instance of the slot with the job's current
+// version. It returns nil if there is no such instance, or if the slot cannot stay on that node.
+func earlierInstanceHolder(w *World, job *record.Job, attempt *record.Assignment) *Holders {
+	if !attempt.EarlierStillRuns(job) {
+		return nil
+	}
+
+	// Check the placement as if the earlier instance's node owned the slot. Stamp.Mid holds an assignment's owner.
+	earlier := *attempt
+	earlier.Stamp.Mid = string(attempt.Earlier.Node)
+	if !w.mayStay(job, &earlier) {
+		return nil
+	}
+
+	id := earlier.Owner()
+	if !w.Node(id).CanRead(job.Format) {
+		return nil
+	}
+	return &Holders{Nodes: []api.NodeID{id}, Why: reason.New(reason.StillRuns, w.NameOf(id))}
+}
+
+// mayStay reports whether the slot's next task may run on the same node as the given assignment. It ignores whether
+// that node can read the job, because waiting for an upgrade is better than leaving anonymous volumes behind.
+func (w *World) mayStay(job *record.Job, attempt *record.Assignment) bool {
+	node := w.Node(attempt.Owner())
+	return node.InService() && w.WhyDriverLost(job, attempt) == nil && w.WhyMisplaced(job, attempt) == nil
 }
 
 // PreferredNodesOf returns the sorted union of the eligible [World.PreferredNodes] of the given slots.
-func (w *World) PreferredNodesOf(j *record.Job, slots []int) (nodes []api.NodeID) {
-	if j == nil {
+func (w *World) PreferredNodesOf(job *record.Job, slots []int) []api.NodeID {
+	if job == nil {
 		return nil
 	}
-	for _, i := range slots {
-		if h := w.PreferredNodes(j, j.Slot(i)); h != nil {
-			nodes = append(nodes, w.EligibleHolders(h)...)
+
+	var nodes []api.NodeID
+	for _, slot := range slots {
+		if preferred := w.PreferredNodes(job, job.Slot(slot)); preferred != nil {
+			nodes = append(nodes, w.EligibleHolders(preferred)...)
 		}
 	}
+
 	slices.Sort(nodes)
 	return slices.Compact(nodes)
 }
 
-// RestrictToHolders restricts an auction to the holders, the nodes to which its slots are tied. It returns the candidates to ask for bids,
-// and an explanation for the skipped ones. Holders are asked even if they are draining or cordoned. If there are no holders, all candidates
-// are asked.
+// RestrictToHolders restricts an auction to the holders, the nodes to which its slots are tied. It returns the
+// candidates to ask for bids, and an explanation for the skipped ones. Without holders, all candidates are asked.
 func (w *World) RestrictToHolders(
-	j *record.Job, slots []int, holders []api.NodeID, candidates []bidding.Candidate,
+	job *record.Job, slots []int, holders []api.NodeID, candidates []bidding.Candidate,
 ) (ask []bidding.Candidate, skipped []api.NotAsked) {
 	if len(holders) == 0 {
 		return candidates, nil
 	}
 
-	skipReason := reason.New(reason.LacksData)
-	if k := j.Slot(slots[0]); w.Holders(j, k) == nil && w.Slots(k).EarlierStillRuns(j) {
-		skipReason = reason.New(reason.LacksInstance)
-	} else if w.ReplicasOf(k) != nil {
-		skipReason = reason.New(reason.NotPrimary)
-	}
-
-	for _, c := range candidates {
-		switch {
-		case !slices.Contains(holders, c.ID) && j.Lifecycle().Global: // the node has a slot of its own in this job
+	skipReason := whyOnlyHolders(w, job, job.Slot(slots[0]))
+	for _, candidate := range candidates {
+		if slices.Contains(holders, candidate.ID) {
+			// A holder is asked even if it is draining or cordoned.
+			ask = append(ask, asAvailable(candidate))
 			continue
-		case !slices.Contains(holders, c.ID) && j.Spec.NetworkOf() != "":
-			skipped = append(skipped, notAsked(c, reason.New(reason.LacksNetworkOwner)))
-			continue
-		case !slices.Contains(holders, c.ID):
-			skipped = append(skipped, notAsked(c, skipReason))
-			continue
-		case c.State == StateDraining || c.State == StateLeaving:
-			c.State = StateReady
 		}
-		c.Cordoned = false
-		ask = append(ask, c)
+		if job.Lifecycle().Global {
+			continue // no explanation is needed, because the node has a slot of its own
+		}
+		skipped = append(skipped, notAsked(candidate, skipReason))
 	}
 	return ask, skipped
+}
+
+// whyOnlyHolders explains what the nodes that are left out of the slot's auction lack.
+func whyOnlyHolders(w *World, job *record.Job, key record.SlotKey) *reason.Reason {
+	if job.Spec.NetworkOf() != "" {
+		return reason.New(reason.LacksNetworkOwner)
+	}
+	if w.Holders(job, key) == nil && w.Slots(key).EarlierStillRuns(job) {
+		return reason.New(reason.LacksInstance)
+	}
+	if w.ReplicasOf(key) != nil {
+		return reason.New(reason.NotPrimary)
+	}
+	return reason.New(reason.LacksData)
+}
+
+// asAvailable returns a copy of the candidate that is not draining, leaving or cordoned.
+func asAvailable(candidate bidding.Candidate) bidding.Candidate {
+	if candidate.State == StateDraining || candidate.State == StateLeaving {
+		candidate.State = StateReady
+	}
+	candidate.Cordoned = false
+	return candidate
 }
 
 // notAsked returns the auction record entry that explains why a candidate was not asked to bid.
@@ -263,23 +352,31 @@ func notAsked(c bidding.Candidate, why *reason.Reason) api.NotAsked {
 	return api.NotAsked{Node: c.ID, NodeName: c.Name, Reason: why.String(), Free: c.Free, Capacity: c.Capacity}
 }
 
-// BarredNodes returns the subset of nodes that must not win the slot because other nodes are preferred for it. This matters when one
-// auction covers several slots whose data is on different nodes.
-func (w *World) BarredNodes(j *record.Job, k record.SlotKey, nodes []api.NodeID) []api.NodeID {
-	h := w.PreferredNodes(j, k)
-	if h == nil {
+// BarredNodes returns the subset of nodes that must not win the slot because other nodes are preferred for it. This
+// matters when one auction covers several slots whose data is on different nodes.
+func (w *World) BarredNodes(job *record.Job, key record.SlotKey, nodes []api.NodeID) []api.NodeID {
+	preferred := w.PreferredNodes(job, key)
+	if preferred == nil {
 		return nil
 	}
-	return slices.DeleteFunc(slices.Clone(nodes), func(id api.NodeID) bool { return slices.Contains(w.EligibleHolders(h), id) })
+
+	isEligible := func(id api.NodeID) bool { return slices.Contains(w.EligibleHolders(preferred), id) }
+	return slices.DeleteFunc(slices.Clone(nodes), isEligible)
 }
 
-// TemplateOf returns the template hash of the task in a local container. A container that was reused for a later attempt still has the old
-// hash in its labels, so the assignment takes precedence.
-func (w *World) TemplateOf(c *runtime.Container) string {
-	if j := w.Index.Jobs[c.Labels.Job]; j != nil && j.Incarnation() == c.Labels.Incarnation {
-		if a := w.Index.Slot(j.Slot(c.Labels.Slot)); a != nil && a.Owner() == w.Self && a.ReusedContainer == c.ID {
-			return a.Hash
-		}
+// TemplateOf returns the template hash of the task in a local container.
+func (w *World) TemplateOf(container *runtime.Container) string {
+	labels := &container.Labels
+	job := w.Index.Jobs[labels.Job]
+	if job == nil || job.Incarnation() != labels.Incarnation {
+		return labels.TemplateHash
 	}
-	return c.Labels.TemplateHash
+
+	// A container that was reused for a later attempt still has the old hash in its labels.
+	attempt := w.Index.Slot(job.Slot(labels.Slot))
+	reused := attempt != nil && attempt.Owner() == w.Self && attempt.ReusedContainer == container.ID
+	if reused {
+		return attempt.Hash
+	}
+	return labels.TemplateHash
 }

@@ -25,81 +25,107 @@ func JobNotFound(name string) *api.Error {
 	return api.Errorf(api.JobNotFound, "job %.80q not found", name).WithHint(reason.TryJobs)
 }
 
-// WhyNoSecret returns a reason if the job's tasks cannot start because a secret or value that they mount is missing, or because the job
-// does not refer to a version of a secret yet. Otherwise it returns nil.
-func (w *World) WhyNoSecret(j *record.Job) *reason.Reason {
+// WhyNoSecret returns a reason if the job's tasks cannot start because a secret or value that they mount is missing, or
+// because the job does not refer to a version of a secret yet. Otherwise it returns nil.
+func (w *World) WhyNoSecret(job *record.Job) *reason.Reason {
 	if w.Secrets == nil {
 		return nil
 	}
 
+	missing := missingSecrets(w, job)
+	if len(missing) == 1 {
+		return reason.New(reason.SecretMissing, missing[0])
+	}
+	if len(missing) > 1 {
+		return reason.New(reason.SecretsMissing, strings.Join(missing, ", "))
+	}
+
+	lacksVersion := func(file api.SecretFile) bool { return file.Version == "" }
+	if !job.Lifecycle().Batch && slices.ContainsFunc(job.Spec.Secrets, lacksVersion) {
+		return reason.New(reason.SecretsNew)
+	}
+	return whyValueMissing(w, job)
+}
+
+// missingSecrets lists the secrets that the job mounts but that do not exist, without duplicates.
+func missingSecrets(w *World, job *record.Job) []string {
 	var missing []string
-	for _, file := range j.Spec.Secrets {
+	for _, file := range job.Spec.Secrets {
 		if w.Secrets(file.Secret) == nil && !slices.Contains(missing, file.Secret) {
 			missing = append(missing, file.Secret)
 		}
 	}
+	return missing
+}
 
-	switch {
-	case len(missing) == 1:
-		return reason.New(reason.SecretMissing, missing[0])
-	case len(missing) > 1:
-		return reason.New(reason.SecretsMissing, strings.Join(missing, ", "))
-	case !j.Lifecycle().Batch && slices.ContainsFunc(j.Spec.Secrets, func(file api.SecretFile) bool { return file.Version == "" }):
-		return reason.New(reason.SecretsNew)
-	}
+// whyValueMissing returns a reason if a secret value that was deployed with the job is not in the table, or nil.
+func whyValueMissing(w *World, job *record.Job) *reason.Reason {
+	for _, file := range job.Spec.Secrets {
+		if _, deployed := job.Deployed[file.Secret]; !deployed {
+			continue
+		}
 
-	for _, file := range j.Spec.Secrets {
-		if _, deployed := j.Deployed[file.Secret]; deployed && w.Index.SealedValue(record.DeployedKeyOf(&j.Spec, file)) == nil {
+		key := record.DeployedKeyOf(&job.Spec, file)
+		if w.Index.SealedValue(key) == nil {
 			return reason.New(reason.ValueMissing, file.Path)
 		}
 	}
 	return nil
 }
 
-// IsDue reports whether it is time for the next run of a scheduled job. It also returns true if the last run is dated in the future,
-// because a run that was started by a wrong clock does not count.
-func (w *World) IsDue(j *record.Job) bool {
-	return !j.Due.IsZero() && !j.Stopped && (!w.Now.Before(j.Due) || record.InFuture(j.LastRun(), w.Now))
+// IsDue reports whether it is time for the next run of a scheduled job.
+func (w *World) IsDue(job *record.Job) bool {
+	if job.Due.IsZero() || job.Stopped {
+		return false
+	}
+	if !w.Now.Before(job.Due) {
+		return true
+	}
+
+	// A run that is dated in the future was started by a wrong clock, and does not count.
+	return record.InFuture(job.LastRun(), w.Now)
 }
 
-// StillRuns reports whether any of the job's tasks is still running, and whether that answer is reliable. It is unreliable while a slot is
-// undecided, or while a slot's node has just started and may not have reported an exit yet. Failed and unplaced tasks do not count as
-// running: they are left to the next run.
-func (w *World) StillRuns(j *record.Job) (runs, known bool) {
-	known = true
-	for i := range w.Wanted(j) {
-		k := j.Slot(i)
-		switch w.Condition(j, k) {
-		case Served:
-			if !w.Node(w.Slots(k).Owner()).New {
-				return true, true
-			}
-			known = false
+// StillRuns reports whether any of the job's tasks is still running, and whether that answer is reliable.
+// Failed and unplaced tasks do not count as running: they are left to the next run.
+func (w *World) StillRuns(job *record.Job) (runs, known bool) {
+	uncertainSlots := 0
+	for slot := range w.Wanted(job) {
+		key := job.Slot(slot)
+		switch w.Condition(job, key) {
 		case Undecided:
-			known = false
+			uncertainSlots++
+		case Served:
+			owner := w.Node(w.Slots(key).Owner())
+			if owner.New {
+				// The node has just started, and may not have reported an exit yet.
+				uncertainSlots++
+				continue
+			}
+			return true, true
 		}
 	}
-	return false, known
+	return false, uncertainSlots == 0
 }
 
-// Images returns the images of the current and previous versions of all jobs in the cluster, including stopped jobs. It fails if the list
-// might be incomplete, in which case the caller must not remove any image.
+// Images returns the images of the current and previous versions of all jobs in the cluster, including stopped jobs. It
+// fails if the list might be incomplete, in which case the caller must not remove any image.
 func (w *World) Images() ([]string, error) {
 	if err := w.Ready(); err != nil {
 		return nil, err
 	}
 
 	var all []string
-	for _, j := range w.Index.SortedJobs() {
-		all = append(all, j.Spec.Images()...)
-		if j.Previous != nil {
-			all = append(all, j.Previous.Images()...)
+	for _, job := range w.Index.SortedJobs() {
+		all = append(all, job.Spec.Images()...)
+		if job.Previous != nil {
+			all = append(all, job.Previous.Images()...)
 		}
 	}
 
 	// Jobs written by a newer version of orch need their images too.
-	for name, u := range w.Index.Unreadable {
-		images, err := imagesIn(u.Value)
+	for name, unreadable := range w.Index.Unreadable {
+		images, err := imagesIn(unreadable.Value)
 		if err != nil {
 			return nil, fmt.Errorf("cannot determine the image of job %s: %w", name, err)
 		}
@@ -108,28 +134,28 @@ func (w *World) Images() ([]string, error) {
 	return all, nil
 }
 
-// imagesIn extracts the images from an encoded job record that a newer version of orch wrote. It reads only the fields that this version
-// knows, and fails if they contain no image.
+// imagesIn extracts the images from an encoded job record that a newer version of orch wrote. It reads only the fields
+// that this version knows, and fails if they contain no image.
 func imagesIn(value []byte) ([]string, error) {
 	type part struct {
 		Image, Digest string
 		Volumes       []struct{ Type, Source string }
 	}
-	var j struct{ Spec, Previous part }
-	if err := json.Unmarshal(value, &j); err != nil {
+	var decoded struct{ Spec, Previous part }
+	if err := json.Unmarshal(value, &decoded); err != nil {
 		return nil, err
 	}
-	if j.Spec.Image == "" {
+	if decoded.Spec.Image == "" {
 		return nil, fmt.Errorf("this version of orch finds no image in the job's record")
 	}
 
 	var images []string
-	for _, p := range []part{j.Spec, j.Previous} {
-		job := api.Job{Image: p.Image, Digest: p.Digest}
-		for _, v := range p.Volumes {
-			job.Volumes = append(job.Volumes, api.Volume{Type: v.Type, Source: v.Source})
+	for _, version := range []part{decoded.Spec, decoded.Previous} {
+		spec := api.Job{Image: version.Image, Digest: version.Digest}
+		for _, volume := range version.Volumes {
+			spec.Volumes = append(spec.Volumes, api.Volume{Type: volume.Type, Source: volume.Source})
 		}
-		images = append(images, job.Images()...)
+		images = append(images, spec.Images()...)
 	}
 	return images, nil
 }
@@ -137,8 +163,8 @@ func imagesIn(value []byte) ([]string, error) {
 // NodesOfJob returns the nodes that own the latest attempts at the slots of a job, sorted. They probably have its image.
 func (w *World) NodesOfJob(job string) []api.NodeID {
 	var nodes []api.NodeID
-	for _, a := range w.Index.Slots[job] {
-		nodes = append(nodes, a.Owner())
+	for _, attempt := range w.Index.Slots[job] {
+		nodes = append(nodes, attempt.Owner())
 	}
 	slices.Sort(nodes)
 	return slices.Compact(nodes)

@@ -22,8 +22,8 @@ type SlotMemory struct {
 }
 
 // MemoryOf returns a shallow copy of this node's local state for the slot, or the zero SlotMemory.
-func (w *World) MemoryOf(k record.SlotKey) SlotMemory {
-	if m := w.Memory[k]; m != nil {
+func (w *World) MemoryOf(key record.SlotKey) SlotMemory {
+	if m := w.Memory[key]; m != nil {
 		return *m
 	}
 	return SlotMemory{}
@@ -60,8 +60,8 @@ type Vacancy struct {
 }
 
 // VacancyOf returns this node's local state for an unserved slot, or nil.
-func (w *World) VacancyOf(k record.SlotKey) *Vacancy {
-	if m := w.Memory[k]; m != nil {
+func (w *World) VacancyOf(key record.SlotKey) *Vacancy {
+	if m := w.Memory[key]; m != nil {
 		return m.Vacancy
 	}
 	return nil

@@ -88,18 +88,23 @@ const (
 // IsMember reports whether the node is a member that has neither left nor been removed. It need not be alive.
 func (n *Node) IsMember() bool { return n.Member && !n.Left }
 
-// Up reports whether the node is alive and managing its tasks. A starting node that has long been reachable only through gossip will never
-// become ready, so it does not count as up.
+// Up reports whether the node is alive and managing its tasks. A starting node that has long been reachable only
+// through gossip will never become ready, so it does not count as up.
 func (n *Node) Up() bool { return n.Alive && !(n.GossipOnly && n.State == StateStarting) }
 
-// TakesConnections reports whether new connections should be routed to the node's tasks. An agent that is stopping receives none. An agent
-// that is reloading keeps receiving them, even though it has left gossip.
+// TakesConnections reports whether new connections should be routed to the node's tasks.
 func (n *Node) TakesConnections() bool {
-	// The node's current agent has announced that it is going down and will be back.
-	if contact := n.Contact; contact.GoodbyeBoot != "" && contact.GoodbyeBoot == n.Boot {
-		return contact.Lingers && (n.Alive || n.Restarting)
+	announcedRestart := n.Contact.GoodbyeBoot != "" && n.Contact.GoodbyeBoot == n.Boot
+	if !announcedRestart {
+		return n.Up()
 	}
-	return n.Up()
+
+	// A stopping agent takes no connections. A reloading agent keeps taking them, even after it has left gossip.
+	isReloading := n.Contact.Lingers
+	if !isReloading {
+		return false
+	}
+	return n.Alive || n.Restarting
 }
 
 // A Presence classifies a node as alive, dead or not yet known. A node keeps its slots while its presence is unknown.
@@ -112,15 +117,21 @@ const (
 	Alive                   // the node is up
 )
 
-// PresenceAt classifies the node at the given time. An unreachable node is Unknown rather than Gone until both the job's failover delay and
-// UnknownUntil have passed. UnknownUntil covers all other reasons to wait, such as an announced restart.
+// PresenceAt classifies the node at the given time. An unreachable node is Unknown until it is no longer worth waiting
+// for.
 func (n *Node) PresenceAt(now time.Time, failoverDelay time.Duration) Presence {
-	switch {
-	case n.Up():
+	if n.Up() {
 		return Alive
-	case n.Left:
+	}
+	if n.Left {
 		return Gone
-	case now.Before(n.UnknownUntil), now.Before(n.AbsentSince.Add(failoverDelay)):
+	}
+
+	// UnknownUntil covers the reasons to wait that do not depend on the job, such as an announced restart.
+	if now.Before(n.UnknownUntil) {
+		return Unknown
+	}
+	if now.Before(n.AbsentSince.Add(failoverDelay)) {
 		return Unknown
 	}
 	return Gone
@@ -128,7 +139,10 @@ func (n *Node) PresenceAt(now time.Time, failoverDelay time.Duration) Presence {
 
 // Coordinates reports whether the node may coordinate jobs.
 func (n *Node) Coordinates() bool {
-	return n.Alive && (n.State == StateReady || n.State == StateDraining)
+	if !n.Alive {
+		return false
+	}
+	return n.State == StateReady || n.State == StateDraining
 }
 
 // IsEvacuating reports whether the node is draining or leaving, so that its tasks must move elsewhere.
@@ -140,11 +154,20 @@ func (n *Node) Cordoned() bool { return n.Record != nil && !n.Record.Removed && 
 // gossipTrustAfter is how long a node has to be alive before it is trusted although only gossip reaches it.
 const gossipTrustAfter = time.Minute
 
-// Trusted reports whether the node's claim to run a new instance of a task is reliable enough to stop the old instance. A node that has
-// just returned may have lost the new instance in a reboot and not reported that yet. A node that has reappeared in gossip but has not
-// responded may be dead by now.
+// Trusted reports whether the node's claim to run a new instance of a task is reliable enough to stop the old instance.
 func (n *Node) Trusted(now time.Time) bool {
-	return n.Alive && !n.JustReturned && (!n.Unsynced || now.Sub(n.Since) > gossipTrustAfter)
+	if !n.Alive {
+		return false
+	}
+	if n.JustReturned {
+		// The node may have lost the new instance in a reboot, and not reported that yet.
+		return false
+	}
+	if n.Unsynced {
+		// The node has reappeared in gossip but has not responded, so it may be dead by now.
+		return now.Sub(n.Since) > gossipTrustAfter
+	}
+	return true
 }
 
 // CanRead reports whether the node reads job records of that format. All nodes of a cluster read the first two formats.
@@ -195,55 +218,67 @@ type Contact struct {
 	Offer *Offer // what the other node could do for tasks at the last tick; nil while it is unreachable
 }
 
-// NoteDrivers detects drivers that have stopped working on a live node. It lists them in LostDrivers, and saves the state of all drivers in
-// Contact for the next tick.
-//
-// A starting agent may have different drivers than its predecessor, so only the drivers that it reports as broken count as lost. It cannot
-// manage its tasks or become ready without them.
+// NoteDrivers detects drivers that have stopped working on a live node. It lists them in LostDrivers, and saves the
+// state of all drivers in Contact for the next tick.
 func (n *Node) NoteDrivers(now time.Time) {
 	if n.State != StateStarting && n.hasSameDrivers() {
-		return // as at almost every tick
+		return // the common case
 	}
 
-	expected := slices.Collect(maps.Keys(n.Contact.Drivers))
-	if n.State == StateStarting {
-		expected = n.brokenDrivers()
-	}
-
-	// Map each driver to the time at which it broke, or to the zero time if it works.
-	drivers := make(map[string]time.Time, len(n.Drivers))
+	brokenSince := make(map[string]time.Time, len(n.Drivers))
 	for _, driver := range n.Drivers {
-		drivers[driver] = time.Time{}
+		brokenSince[driver] = time.Time{} // the zero time marks a working driver
 	}
 
-	for _, driver := range expected {
+	for _, driver := range n.expectedDrivers() {
 		if n.HasDriver(driver) {
 			continue
 		}
 
 		since := n.Contact.Drivers[driver]
 		if since.IsZero() {
-			since = now
+			since = now // the driver has just broken
 		}
+		brokenSince[driver] = since
+
 		if n.LostDrivers == nil {
 			n.LostDrivers = map[string]time.Time{}
 		}
-		drivers[driver], n.LostDrivers[driver] = since, since
+		n.LostDrivers[driver] = since
 	}
 
-	n.Contact.Drivers = drivers
+	n.Contact.Drivers = brokenSince
+}
+
+// expectedDrivers lists the drivers that count as lost if they do not work on the node.
+func (n *Node) expectedDrivers() []string {
+	// A starting agent may have different drivers than its predecessor, so only the ones that it reports as broken count.
+	// It cannot manage its tasks or become ready without them.
+	if n.State == StateStarting {
+		return n.brokenDrivers()
+	}
+	return slices.Collect(maps.Keys(n.Contact.Drivers))
 }
 
 // hasSameDrivers reports whether the node has the same working drivers as at the last tick, and has lost none.
 func (n *Node) hasSameDrivers() bool {
-	return len(n.Drivers) == len(n.Contact.Drivers) && !slices.ContainsFunc(n.Drivers, func(d string) bool {
-		lost, known := n.Contact.Drivers[d]
-		return !known || !lost.IsZero()
-	})
+	if len(n.Drivers) != len(n.Contact.Drivers) {
+		return false
+	}
+
+	for _, driver := range n.Drivers {
+		brokenSince, known := n.Contact.Drivers[driver]
+		wasWorking := known && brokenSince.IsZero()
+		if !wasWorking {
+			return false
+		}
+	}
+	return true
 }
 
 // brokenDrivers extracts the driver names from the node's Fault, which has the form "driver: why; driver: why".
-func (n *Node) brokenDrivers() (drivers []string) {
+func (n *Node) brokenDrivers() []string {
+	var drivers []string
 	for _, fault := range strings.Split(n.Fault, "; ") {
 		if driver, _, ok := strings.Cut(fault, ": "); ok && !strings.Contains(driver, " ") {
 			drivers = append(drivers, driver)
@@ -254,40 +289,52 @@ func (n *Node) brokenDrivers() (drivers []string) {
 
 // MembersAlive returns how many members are up, and how many there are.
 func (w *World) MembersAlive() (alive, all int) {
-	for _, n := range w.Nodes {
-		if n.IsMember() {
-			all++
-			if n.Up() {
-				alive++
-			}
+	for _, node := range w.Nodes {
+		if !node.IsMember() {
+			continue
+		}
+		all++
+		if node.Up() {
+			alive++
 		}
 	}
 	return alive, all
 }
 
-// SeesHalfOfMembers reports whether at least half of the members are up. A node that sees fewer may be the one that is cut off, and
-// tasks may fail because of that.
+// SeesHalfOfMembers reports whether at least half of the members are up. A node that sees fewer may be the one that is
+// cut off, and tasks may fail because of that.
 func (w *World) SeesHalfOfMembers() bool {
 	alive, all := w.MembersAlive()
 	return 2*alive >= all
 }
 
-// SeesAllDataOf reports whether every wanted slot of the job is tied by its data to nodes that are up. If so, none of the job's tasks can
-// be running normally on the other side of a partition, no matter how many members are unreachable.
-func (w *World) SeesAllDataOf(j *record.Job) bool {
-	if j.Lifecycle().Global {
+// SeesAllDataOf reports whether every wanted slot of the job is tied by its data to nodes that are up. If so, none of
+// the job's tasks can be running normally on the other side of a partition, no matter how many members are unreachable.
+func (w *World) SeesAllDataOf(job *record.Job) bool {
+	if job.Lifecycle().Global {
 		return false
 	}
-	for i := range w.Wanted(j) {
-		h := w.BoundNodes(j, j.Slot(i))
-		if h == nil || len(h.Nodes) == 0 || slices.ContainsFunc(h.Nodes, func(id api.NodeID) bool { return !w.Node(id).Up() }) {
+
+	for slot := range w.Wanted(job) {
+		holders := w.BoundNodes(job, job.Slot(slot))
+		if holders == nil || len(holders.Nodes) == 0 {
 			return false
+		}
+		for _, id := range holders.Nodes {
+			if !w.Node(id).Up() {
+				return false
+			}
 		}
 	}
 	return true
 }
 
-// DrainTimedOut reports whether the node's drain deadline has passed, so that it no longer waits for its tasks and data to move.
-func (w *World) DrainTimedOut(n *Node) bool {
-	return n.Record != nil && !n.Record.DrainBy.IsZero() && !w.Now.Before(n.Record.DrainBy) && n.State != StateLeaving
+// DrainTimedOut reports whether the node's drain deadline has passed, so that it no longer waits for its tasks and data
+// to move.
+func (w *World) DrainTimedOut(node *Node) bool {
+	if node.Record == nil || node.State == StateLeaving {
+		return false
+	}
+	deadline := node.Record.DrainBy
+	return !deadline.IsZero() && !w.Now.Before(deadline)
 }

@@ -28,12 +28,19 @@ const (
 	OtherOffer                      // the node is new, takes tasks again, or has other labels or drivers
 )
 
-// Change reports whether and how a node's next offer improves on this one. The receiver is nil if the node was unreachable.
+// Change reports whether and how a node's next offer improves on this one. The receiver may be nil.
 func (o *Offer) Change(next *Offer) OfferChange {
-	switch {
-	case o == nil, next.Open && !o.Open, next.Record != o.Record, !slices.Equal(next.Drivers, o.Drivers):
+	if o == nil {
+		return OtherOffer // the node was unreachable
+	}
+	if next.Open && !o.Open {
+		return OtherOffer // the node takes tasks again
+	}
+	if next.Record != o.Record || !slices.Equal(next.Drivers, o.Drivers) {
 		return OtherOffer
-	case next.Free.CPUs > o.Free.CPUs, next.Free.Memory > o.Free.Memory:
+	}
+
+	if next.Free.CPUs > o.Free.CPUs || next.Free.Memory > o.Free.Memory {
 		return MoreCapacity
 	}
 	return NoBetter

@@ -8,14 +8,14 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
-// Ranks lists the nodes that may coordinate the named job, by descending rendezvous hash of job and node. The first is the coordinator.
-// Nodes that cannot read the job's record format are left out.
+// Ranks lists the nodes that may coordinate the named job, by descending rendezvous hash of job and node. The first is
+// the coordinator. Nodes that cannot read the job's record format are left out.
 //
-// Every node computes the order independently, so two nodes that see different members may both act as coordinator. The epochs of their
-// awards then decide which instance of a task survives.
+// Every node computes the order independently, so two nodes that see different members may both act as coordinator. The
+// epochs of their awards then decide which instance of a task survives.
 func Ranks(job string, format int, nodes map[api.NodeID]*Node) []api.NodeID {
 	all := rankedNodes(job, format, nodes)
-	slices.SortFunc(all, ranked.compare)
+	slices.SortFunc(all, rankedNode.compare)
 	out := make([]api.NodeID, len(all))
 	for i, r := range all {
 		out[i] = r.id
@@ -23,46 +23,54 @@ func Ranks(job string, format int, nodes map[api.NodeID]*Node) []api.NodeID {
 	return out
 }
 
-// Ranks lists the nodes that may coordinate the job, starting with the coordinator. A job that runs at most once has a single designated
-// node, its awarder, and the list is empty while that node is unreachable. The caller must not modify the list.
-func (w *World) Ranks(j *record.Job) []api.NodeID {
-	if j.Lifecycle().AtMostOnce {
-		if w.Node(j.Awarder.Node).IsAwarderOf(j) {
-			return []api.NodeID{j.Awarder.Node}
+// Ranks lists the nodes that may coordinate the job, starting with the coordinator. The caller must not modify the list.
+func (w *World) Ranks(job *record.Job) []api.NodeID {
+	// A job that runs at most once has one designated node, its awarder. No other node stands in for it.
+	if job.Lifecycle().AtMostOnce {
+		awarder := job.Awarder.Node
+		if !w.Node(awarder).IsAwarderOf(job) {
+			return nil
 		}
-		return nil
+		return []api.NodeID{awarder}
 	}
+
 	if w.RankCache == nil {
-		return Ranks(j.Spec.Name, j.Format, w.Nodes)
+		return Ranks(job.Spec.Name, job.Format, w.Nodes)
 	}
-	return w.RankCache.of(j, w.Nodes)
+	return w.RankCache.get(job, w.Nodes)
 }
 
 // Coordinator returns the node that coordinates the job, or "" if there is none or the job is nil.
-func (w *World) Coordinator(j *record.Job) api.NodeID {
-	if j == nil {
+func (w *World) Coordinator(job *record.Job) api.NodeID {
+	if job == nil {
 		return ""
 	}
-	if j.Lifecycle().AtMostOnce {
-		if w.Node(j.Awarder.Node).IsAwarderOf(j) {
-			return j.Awarder.Node
+
+	// A job that runs at most once has one designated node, its awarder.
+	if job.Lifecycle().AtMostOnce {
+		awarder := job.Awarder.Node
+		if !w.Node(awarder).IsAwarderOf(job) {
+			return ""
 		}
+		return awarder
+	}
+
+	candidates := rankedNodes(job.Spec.Name, job.Format, w.Nodes)
+	if len(candidates) == 0 {
 		return ""
 	}
-	if all := rankedNodes(j.Spec.Name, j.Format, w.Nodes); len(all) > 0 {
-		return slices.MinFunc(all, ranked.compare).id
-	}
-	return ""
+	first := slices.MinFunc(candidates, rankedNode.compare)
+	return first.id
 }
 
-// ranked is a node with its rendezvous hash for one job.
-type ranked struct {
+// rankedNode is a node with its rendezvous hash for one job.
+type rankedNode struct {
 	id   api.NodeID
 	hash uint64
 }
 
 // compare orders nodes by descending hash, and those with equal hashes by id.
-func (r ranked) compare(o ranked) int {
+func (r rankedNode) compare(o rankedNode) int {
 	switch {
 	case r.hash > o.hash:
 		return -1
@@ -73,17 +81,18 @@ func (r ranked) compare(o ranked) int {
 }
 
 // rankedNodes returns the nodes that Ranks lists, in no order.
-func rankedNodes(job string, format int, nodes map[api.NodeID]*Node) []ranked {
-	all := make([]ranked, 0, len(nodes))
+func rankedNodes(job string, format int, nodes map[api.NodeID]*Node) []rankedNode {
+	all := make([]rankedNode, 0, len(nodes))
 	for id, n := range nodes {
 		if n.Coordinates() && n.CanRead(format) {
-			all = append(all, ranked{id, Rendezvous(job, id)})
+			all = append(all, rankedNode{id, Rendezvous(job, id)})
 		}
 	}
 	return all
 }
 
-// Rendezvous returns the weight of a node for a job, or another key, in rendezvous hashing. All releases must agree on it.
+// Rendezvous returns the weight of a node for a job, or another key, in rendezvous hashing. All releases must agree on
+// it.
 func Rendezvous(key string, id api.NodeID) uint64 {
 	h := FNV1a(FNVOffset, key)
 	h = FNV1a(h, "\x00")
@@ -93,8 +102,8 @@ func Rendezvous(key string, id api.NodeID) uint64 {
 // A RankCache caches the results of [Ranks] across ticks. An entry is kept as long as it is used in every tick and the nodes do not change.
 // The cache is worthwhile because every node needs the ranks of every waiting job in every tick.
 type RankCache struct {
-	nodes     uint64                   // a hash of the nodes that may coordinate jobs
-	now, last map[rankKey][]api.NodeID // the ranks asked for in this tick, and in the one before
+	nodesHash          uint64                   // a hash of the nodes that may coordinate jobs
+	thisTick, lastTick map[rankKey][]api.NodeID // the ranks asked for in this tick, and in the one before
 }
 
 // rankKey is what the ranks of a job depend on, besides the nodes.
@@ -103,37 +112,44 @@ type rankKey struct {
 	format int
 }
 
-// Begin prepares the cache for a new tick. It evicts the entries that were not used in the last tick, or all entries if the set of possible
-// coordinators has changed.
+// Begin prepares the cache for a new tick. It evicts the entries that were not used in the last tick, or all entries if
+// the set of possible coordinators has changed.
 func (c *RankCache) Begin(nodes map[api.NodeID]*Node) {
-	previousHash := c.nodes
-	c.nodes = 0
-	c.last = c.now
-	c.now = map[rankKey][]api.NodeID{}
+	c.lastTick = c.thisTick
+	c.thisTick = map[rankKey][]api.NodeID{}
 
-	// Summing the hashes makes the result independent of map order.
-	for id, n := range nodes {
-		if n.Coordinates() {
-			c.nodes += mix(FNV1a(FNVOffset, string(id)) + uint64(n.ReadsFormat))
-		}
-	}
-	if c.nodes != previousHash {
-		c.last = nil
+	if hash := hashCoordinators(nodes); hash != c.nodesHash {
+		c.nodesHash = hash
+		c.lastTick = nil
 	}
 }
 
-// of returns the job's ranks, computing them only on a cache miss.
-func (c *RankCache) of(j *record.Job, nodes map[api.NodeID]*Node) []api.NodeID {
-	k := rankKey{j.Spec.Name, j.Format}
-	all, known := c.now[k]
-	if !known {
-		all, known = c.last[k]
-		if !known {
-			all = Ranks(j.Spec.Name, j.Format, nodes)
+// hashCoordinators hashes the ids and record formats of the nodes that may coordinate jobs.
+func hashCoordinators(nodes map[api.NodeID]*Node) uint64 {
+	// Summing the hashes makes the result independent of map order.
+	var sum uint64
+	for id, node := range nodes {
+		if node.Coordinates() {
+			idHash := FNV1a(FNVOffset, string(id))
+			sum += mix(idHash + uint64(node.ReadsFormat))
 		}
-		c.now[k] = all
 	}
-	return all
+	return sum
+}
+
+// get returns the job's ranks, computing them only on a cache miss.
+func (c *RankCache) get(job *record.Job, nodes map[api.NodeID]*Node) []api.NodeID {
+	key := rankKey{job: job.Spec.Name, format: job.Format}
+	if ranks, ok := c.thisTick[key]; ok {
+		return ranks
+	}
+
+	ranks, ok := c.lastTick[key]
+	if !ok {
+		ranks = Ranks(job.Spec.Name, job.Format, nodes)
+	}
+	c.thisTick[key] = ranks
+	return ranks
 }
 
 // The parameters of the 64-bit FNV-1a hash.
@@ -164,18 +180,19 @@ func mix(x uint64) uint64 {
 // allows for two clocks that differ by [record.ClockLimit].
 const memberPropagation = 2 * record.ClockLimit
 
-// IsAwarderOf reports whether the node can currently award the tasks of a job that runs at most once. It must be called on the node named
-// in the job's Awarder field. That node qualifies if it may coordinate jobs, and has not left and rejoined since it was chosen.
-func (n *Node) IsAwarderOf(j *record.Job) bool {
-	return n.Joined == j.Awarder.Joined && n.Coordinates()
+// IsAwarderOf reports whether the node can currently award the tasks of a job that runs at most once. It must be called
+// on the node named in the job's Awarder field. That node qualifies if it may coordinate jobs, and has not left and
+// rejoined since it was chosen.
+func (n *Node) IsAwarderOf(job *record.Job) bool {
+	return n.Joined == job.Awarder.Joined && n.Coordinates()
 }
 
-// AwarderRemains reports whether the node that was chosen to award the tasks of an at-most-once job has been a member ever since. The node
-// need not be alive.
-func (w *World) AwarderRemains(j *record.Job) bool {
-	n := w.Node(j.Awarder.Node)
-	if n.Joined == 0 {
-		return w.Now.Sub(j.UpdatedAt).Abs() < memberPropagation // the node's member record may not have arrived yet
+// AwarderRemains reports whether the node that was chosen to award the tasks of an at-most-once job has been a member
+// ever since. The node need not be alive.
+func (w *World) AwarderRemains(job *record.Job) bool {
+	node := w.Node(job.Awarder.Node)
+	if node.Joined == 0 {
+		return w.Now.Sub(job.UpdatedAt).Abs() < memberPropagation // the node's member record may not have arrived yet
 	}
-	return n.IsMember() && n.Joined == j.Awarder.Joined
+	return node.IsMember() && node.Joined == job.Awarder.Joined
 }

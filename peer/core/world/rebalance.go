@@ -19,58 +19,93 @@ type Rebalancing struct {
 	Refusal string     // why that node has not taken the slot in the auction, or ""
 }
 
-// WhyStays returns a reason if a rebalance must not move the assignment's task, or nil. Rebalancing is optional, so it moves only tasks
-// that can briefly run twice and that leave no data behind.
-func (w *World) WhyStays(j *record.Job, a *record.Assignment) *reason.Reason {
-	spec, slot := &j.Spec, a.Key.Slot
-	switch {
-	case j.Lifecycle().Batch:
+// WhyStays returns a reason if a rebalance must not move the assignment's task, or nil. Rebalancing is optional, so it
+// moves only tasks that can briefly run twice and that leave no data behind.
+func (w *World) WhyStays(job *record.Job, attempt *record.Assignment) *reason.Reason {
+	if job.Lifecycle().Batch {
 		return reason.New(reason.StaysBatch)
-	case j.Lifecycle().Global:
+	}
+	if job.Lifecycle().Global {
 		return reason.New(reason.StaysGlobal)
-	case spec.Writes(), a.AnonymousVolumes != "", len(spec.BindingVolumes(slot)) > 0, len(spec.CopiesRead(slot)) > 0:
+	}
+	if usesData(w, job, attempt) {
 		return reason.New(reason.TiedByData)
-	case w.AnonymousOf(j, a.Key) != nil:
-		return reason.New(reason.TiedByData)
-	case spec.StopFirst():
+	}
+
+	if job.Spec.StopFirst() {
 		return reason.New(reason.StaysStopFirst)
-	case spec.Frozen():
+	}
+	if job.Spec.Frozen() {
 		return reason.New(reason.NeverTwice)
-	case spec.NetworkOf() != "":
-		return reason.New(reason.StaysSidecar, spec.NetworkOf())
-	case w.Sidecars != nil && len(w.Sidecars(spec.Name)) > 0:
-		return reason.New(reason.StaysWithSidecar, w.Sidecars(spec.Name)[0].Spec.Name)
-	case w.Holders(j, a.Key) != nil:
-		return reason.New(reason.TiedByData)
-	case len(spec.HostPorts()) > 0, slices.Contains(spec.HostNamespaces, "network"):
-		return reason.New(reason.StaysAtAddress)
-	case spec.Pack: // a packed task seeks the load that other tasks avoid, so they would chase each other forever
+	}
+	if why := whyTiedToNode(w, job, attempt.Key); why != nil {
+		return why
+	}
+
+	// A packed task seeks the load that other tasks avoid, so they would chase each other forever.
+	if job.Spec.Pack {
 		return reason.New(reason.StaysPacked)
-	case a.Paused():
+	}
+	if attempt.Paused() {
 		return reason.New(reason.StaysPaused)
-	case w.Node(a.Owner()).Cordoned():
-		return reason.New(reason.StaysCordoned, w.NameOf(a.Owner()))
+	}
+	if w.Node(attempt.Owner()).Cordoned() {
+		return reason.New(reason.StaysCordoned, w.NameOf(attempt.Owner()))
 	}
 	return nil
 }
 
-// WhyUnsettled returns a reason that names a slot of the job which is not settled (see [World.IsSettled]), or nil if there is none. Slots
-// that will never run again are ignored. A rebalance waits for nil, so that it moves only one task of a job at a time.
-func (w *World) WhyUnsettled(j *record.Job) *reason.Reason {
-	for i := range w.Wanted(j) {
-		k := j.Slot(i)
-		if !w.IsSettled(j, k) && w.Condition(j, k) != Spent {
-			return reason.New(reason.StaysUnsettled, k)
+// usesData reports whether the task writes to a mount, or uses a named volume, a volume copy or an anonymous volume.
+func usesData(w *World, job *record.Job, attempt *record.Assignment) bool {
+	if job.Spec.Writes() || attempt.AnonymousVolumes != "" {
+		return true
+	}
+
+	slot := attempt.Key.Slot
+	if len(job.Spec.BindingVolumes(slot)) > 0 || len(job.Spec.CopiesRead(slot)) > 0 {
+		return true
+	}
+	return w.AnonymousOf(job, attempt.Key) != nil
+}
+
+// whyTiedToNode returns a reason if a shared network, data or the host's address ties the slot to its node, or nil.
+func whyTiedToNode(w *World, job *record.Job, key record.SlotKey) *reason.Reason {
+	if networkOwner := job.Spec.NetworkOf(); networkOwner != "" {
+		return reason.New(reason.StaysSidecar, networkOwner)
+	}
+	if w.Sidecars != nil {
+		if sidecars := w.Sidecars(job.Spec.Name); len(sidecars) > 0 {
+			return reason.New(reason.StaysWithSidecar, sidecars[0].Spec.Name)
+		}
+	}
+
+	if w.Holders(job, key) != nil {
+		return reason.New(reason.TiedByData)
+	}
+	if len(job.Spec.HostPorts()) > 0 || slices.Contains(job.Spec.HostNamespaces, "network") {
+		return reason.New(reason.StaysAtAddress)
+	}
+	return nil
+}
+
+// WhyUnsettled returns a reason that names a slot of the job which is not settled (see [World.IsSettled]), or nil if
+// there is none. Slots that will never run again are ignored. A rebalance waits for nil, so that it moves only one task
+// of a job at a time.
+func (w *World) WhyUnsettled(job *record.Job) *reason.Reason {
+	for slot := range w.Wanted(job) {
+		key := job.Slot(slot)
+		if !w.IsSettled(job, key) && w.Condition(job, key) != Spent {
+			return reason.New(reason.StaysUnsettled, key)
 		}
 	}
 	return nil
 }
 
 // IsSettled reports whether the slot has a healthy task that runs the job's current version and does not need to move.
-func (w *World) IsSettled(j *record.Job, k record.SlotKey) bool {
-	a := w.Slots(k)
-	if a == nil || !a.Good() || a.Hash != j.Hash {
+func (w *World) IsSettled(job *record.Job, key record.SlotKey) bool {
+	attempt := w.Slots(key)
+	if attempt == nil || !attempt.Good() || attempt.Hash != job.Hash {
 		return false
 	}
-	return w.Condition(j, k) == Served && w.WhyMove(j, a) == nil
+	return w.Condition(job, key) == Served && w.WhyMove(job, attempt) == nil
 }

@@ -19,97 +19,130 @@ type Replicas struct {
 }
 
 // ReplicasOf returns the nodes that have copies of the volumes in the slot's volume group, or nil if there are no copies.
-func (w *World) ReplicasOf(k record.SlotKey) *Replicas {
+func (w *World) ReplicasOf(key record.SlotKey) *Replicas {
 	if w.Index == nil || w.Volumes == nil {
 		return nil
 	}
 
-	out := &Replicas{Volumes: w.GroupOf(k).Volumes}
-	anyPrimaryDown := false
-	for _, name := range out.Volumes {
-		for _, v := range w.Volumes(name) {
-			if v.Replica {
-				out.Nodes = append(out.Nodes, w.NodeOfVolume(v))
+	names := w.GroupOf(key).Volumes
+	var nodes []api.NodeID
+	for _, name := range names {
+		for _, volume := range w.Volumes(name) {
+			if volume.Replica {
+				nodes = append(nodes, w.NodeOfVolume(volume))
 			}
 		}
-		if primary := w.PrimaryOf(name); primary != nil && !w.LacksPrimary(name) && len(w.ReplicaEngines(name)) > 0 {
-			out.Primary = cmp.Or(out.Primary, w.NodeOfVolume(primary))
-			anyPrimaryDown = anyPrimaryDown || !w.IsReachable(primary)
-		}
 	}
-
-	if anyPrimaryDown {
-		out.Primary = ""
-	}
-	if len(out.Nodes) == 0 {
+	if len(nodes) == 0 {
 		return nil
 	}
 
-	slices.Sort(out.Nodes)
-	out.Nodes = slices.Compact(out.Nodes)
-	return out
+	slices.Sort(nodes)
+	return &Replicas{
+		Volumes: names,
+		Nodes:   slices.Compact(nodes),
+		Primary: firstPrimaryNode(w, names),
+	}
+}
+
+// firstPrimaryNode returns the node with the primary of the first named volume that has copies.
+// It returns "" if no volume has copies, or if the primary of any such volume is unreachable.
+func firstPrimaryNode(w *World, names []string) api.NodeID {
+	var first api.NodeID
+	for _, name := range names {
+		primary := w.PrimaryOf(name)
+		if primary == nil || w.LacksPrimary(name) {
+			continue
+		}
+		if len(w.ReplicaEngines(name)) == 0 {
+			continue
+		}
+
+		if !w.IsReachable(primary) {
+			return ""
+		}
+		if first == "" {
+			first = w.NodeOfVolume(primary)
+		}
+	}
+	return first
 }
 
 // ReplicaNodes lists the nodes that have a copy of the named volume.
-func (w *World) ReplicaNodes(name string) (out []*Node) {
-	for _, v := range w.Volumes(name) {
-		if !v.Replica {
+func (w *World) ReplicaNodes(name string) []*Node {
+	var nodes []*Node
+	for _, volume := range w.Volumes(name) {
+		if !volume.Replica {
 			continue
 		}
-		if n := w.NodeOfEngine(v.Key.Engine); n != nil {
-			out = append(out, n)
+		if node := w.NodeOfEngine(volume.Key.Engine); node != nil {
+			nodes = append(nodes, node)
 		}
 	}
-	return out
+	return nodes
 }
 
-// LacksReplicas returns a reason if volume copies prevent the slot from running on the node, or nil. There are two cases. The task may need
-// to read a copy that the node lacks, as a backup job does (see [api.Volume.OfCopy]). Or the task may write to a volume that the node keeps
-// a copy of, which would block updates of that copy.
-func (w *World) LacksReplicas(j *record.Job, k record.SlotKey, id api.NodeID) *reason.Reason {
-	if j == nil || w.Volumes == nil {
+// LacksReplicas returns a reason if volume copies prevent the slot from running on the node, or nil.
+func (w *World) LacksReplicas(job *record.Job, key record.SlotKey, id api.NodeID) *reason.Reason {
+	if job == nil || w.Volumes == nil {
 		return nil
 	}
-	for _, name := range j.Spec.CopiesRead(k.Slot) {
+
+	// A task that reads copies, such as a backup job, needs them on its node. See [api.Volume.OfCopy].
+	for _, name := range job.Spec.CopiesRead(key.Slot) {
 		if why := w.WhyLacksReplica(name, id); why != nil {
 			return why
 		}
 	}
-	return w.whyBlocksReplica(j, k, id)
+
+	// The task must not write to a volume that the node keeps a copy of.
+	return w.whyBlocksReplica(job, key, id)
 }
 
-// whyBlocksReplica returns a reason if the slot's task would write to a volume that the node keeps a copy of, or nil. A copy can be neither
-// updated nor promoted while its volume has files or writers. Only mounts that do not tie the task to the primary are affected: scratch
-// space, and the mounts of global jobs.
-func (w *World) whyBlocksReplica(j *record.Job, k record.SlotKey, id api.NodeID) *reason.Reason {
-	for _, v := range j.Spec.Volumes {
-		if !v.Named() || v.ReadOnly {
+// whyBlocksReplica returns a reason if the slot's task would write to a volume that the node keeps a copy of, or nil.
+// A copy can be neither updated nor promoted while its volume has files or writers.
+func (w *World) whyBlocksReplica(job *record.Job, key record.SlotKey, id api.NodeID) *reason.Reason {
+	for _, mount := range job.Spec.Volumes {
+		if !mount.Named() || mount.ReadOnly {
 			continue
 		}
 
-		name := v.For(k.Slot).Source
-		hasReplica := slices.ContainsFunc(w.ReplicaNodes(name), func(n *Node) bool { return n.ID == id })
-		if hasReplica && !slices.Contains(j.Spec.BindingVolumes(k.Slot), name) {
+		name := mount.For(key.Slot).Source
+		if !hasReplicaOn(w, name, id) {
+			continue
+		}
+
+		// Most mounts tie the task to the primary. Only scratch space and the mounts of global jobs do not.
+		tiedToPrimary := slices.Contains(job.Spec.BindingVolumes(key.Slot), name)
+		if !tiedToPrimary {
 			return reason.New(reason.WritesToReplica, name)
 		}
 	}
 	return nil
 }
 
+// hasReplicaOn reports whether the node has a copy of the named volume.
+func hasReplicaOn(w *World, name string, id api.NodeID) bool {
+	return slices.ContainsFunc(w.ReplicaNodes(name), func(node *Node) bool { return node.ID == id })
+}
+
 // WhyLacksReplica returns a reason if the node has no copy of the named volume, or nil if it has one.
 func (w *World) WhyLacksReplica(name string, id api.NodeID) *reason.Reason {
-	// Only the simulator sets planted bugs.
-	if w.Bug == planted.ReadsAnywhere || slices.ContainsFunc(w.ReplicaNodes(name), func(n *Node) bool { return n.ID == id }) {
+	if w.Bug == planted.ReadsAnywhere {
+		return nil // simulator fault: assume that every node has a copy
+	}
+	if hasReplicaOn(w, name, id) {
 		return nil
 	}
 	return reason.New(reason.NoReplicaHere, name)
 }
 
-// lacksReplicasForAll returns a reason if [World.LacksReplicas] rules out the node for all of the given slots. It returns nil if the node
-// could run at least one of them.
-func (w *World) lacksReplicasForAll(j *record.Job, slots []int, id api.NodeID) (why *reason.Reason) {
-	for _, i := range slots {
-		why = w.LacksReplicas(j, j.Slot(i), id)
+// lacksReplicasForAll returns a reason if [World.LacksReplicas] rules out the node for all of the given slots. It
+// returns nil if the node could run at least one of them.
+func (w *World) lacksReplicasForAll(job *record.Job, slots []int, id api.NodeID) *reason.Reason {
+	var why *reason.Reason
+	for _, slot := range slots {
+		why = w.LacksReplicas(job, job.Slot(slot), id)
 		if why == nil {
 			return nil
 		}
@@ -117,79 +150,109 @@ func (w *World) lacksReplicasForAll(j *record.Job, slots []int, id api.NodeID) (
 	return why
 }
 
-// PromotedVolume returns the first of the slot's volumes whose primary was promoted from a copy, or nil. The record's Failover field
-// describes the promotion.
-func (w *World) PromotedVolume(j *record.Job, k record.SlotKey) (primary *record.Volume) {
-	for _, name := range j.Spec.BindingVolumes(k.Slot) {
-		if primary := w.PrimaryOf(name); primary != nil && primary.Failover != nil {
+// PromotedVolume returns the first of the slot's volumes whose primary was promoted from a copy, or nil. The record's
+// Failover field describes the promotion.
+func (w *World) PromotedVolume(job *record.Job, key record.SlotKey) *record.Volume {
+	for _, name := range job.Spec.BindingVolumes(key.Slot) {
+		primary := w.PrimaryOf(name)
+		if primary != nil && primary.Failover != nil {
 			return primary
 		}
 	}
 	return nil
 }
 
-// WhyOldPrimaryWrites returns a reason if a slot that a user has moved must wait, because tasks on the volume's old primary may still hold
-// a lease to write. Otherwise it returns nil. The usual wait for an unreachable owner is not enough: the job may have been changed or
-// recreated, or the owner removed from the cluster.
-func (w *World) WhyOldPrimaryWrites(volume string, k record.SlotKey) *reason.Reason {
-	primary, a := w.PrimaryOf(volume), w.Slots(k)
-	if w.Volumes == nil || w.Bug == planted.SkipsOldLease { // only the simulator plants bugs
+// WhyOldPrimaryWrites returns a reason if tasks on a former primary of the named volume may still hold a lease to
+// write, or nil. A slot that a user has moved must wait for that lease to end.
+func (w *World) WhyOldPrimaryWrites(name string, key record.SlotKey) *reason.Reason {
+	if w.Volumes == nil {
+		return nil
+	}
+	if w.Bug == planted.SkipsOldLease {
+		return nil // simulator fault: do not wait for the lease
+	}
+
+	primary := w.PrimaryOf(name)
+	attempt := w.Slots(key)
+	if primary != nil && isHandoverComplete(w, primary, attempt) {
 		return nil
 	}
 
-	// There is nothing to wait for if the voters approved the failover, or if the slot is already on the new primary.
-	if primary != nil {
-		agreed := primary.Failover != nil && primary.Failover.Agreed > 0
-		arrived := a != nil && w.Node(a.Owner()).Engine() == primary.Key.Engine
-		if agreed || arrived {
-			return nil
-		}
-	}
-
-	for _, v := range w.Volumes(volume) {
-		wasPrimary := v != primary && (v.AwaitsDemotion || !v.LeftAt.IsZero())
-
-		// With one or two voters, the primary's own vote is enough, so it has no lease that could expire.
-		hadLease := v.Quorum != nil && len(v.Quorum.Voters) > 2
-		if !wasPrimary || !hadLease {
+	// The usual wait for an unreachable owner is not enough: the job may have been changed or recreated, or the owner
+	// removed from the cluster.
+	for _, volume := range w.Volumes(name) {
+		if volume == primary || !wasPrimaryWithLease(volume) {
 			continue
 		}
-		if why := w.whyLeaseLasts(v, primary, a); why != nil {
+		if why := w.whyLeaseLasts(volume, primary, attempt); why != nil {
 			return why
 		}
 	}
 	return nil
 }
 
-// whyLeaseLasts returns a reason if tasks may still be writing under the lease of a volume's old primary, or nil. The current primary and
-// the assignment may be nil.
-func (w *World) whyLeaseLasts(old, primary *record.Volume, a *record.Assignment) *reason.Reason {
-	n := w.Node(w.NodeOfVolume(old))
-	lease := time.Duration(old.Quorum.LeaseTime)
-	leftRecently := w.Now.Before(old.LeftAt.Add(lease))
-	ownsSlot := a != nil && a.Owner() == n.ID
+// isHandoverComplete reports whether the voters approved the failover to the primary, or the slot is already there.
+// The attempt may be nil.
+func isHandoverComplete(w *World, primary *record.Volume, attempt *record.Assignment) bool {
+	if primary.Failover != nil && primary.Failover.Agreed > 0 {
+		return true
+	}
+	return attempt != nil && w.Node(attempt.Owner()).Engine() == primary.Key.Engine
+}
 
-	newNodeName := "another node"
-	if primary != nil {
-		newNodeName = w.NameOf(w.NodeOfVolume(primary))
+// wasPrimaryWithLease reports whether the volume is a former primary whose tasks wrote under a lease.
+func wasPrimaryWithLease(volume *record.Volume) bool {
+	wasPrimary := volume.AwaitsDemotion || !volume.LeftAt.IsZero()
+
+	// With one or two voters, the primary's own vote is enough, so it has no lease that could expire.
+	hadLease := volume.Quorum != nil && len(volume.Quorum.Voters) > 2
+	return wasPrimary && hadLease
+}
+
+// whyLeaseLasts returns a reason if tasks may still be writing under the lease of a volume's old primary, or nil. The
+// current primary and the assignment may be nil.
+func (w *World) whyLeaseLasts(old, primary *record.Volume, attempt *record.Assignment) *reason.Reason {
+	oldNode := w.Node(w.NodeOfVolume(old))
+	lease := time.Duration(old.Quorum.LeaseTime)
+	movedRecently := w.Now.Before(old.LeftAt.Add(lease))
+
+	// An unreachable node may keep writing until its lease expires.
+	if !oldNode.Up() {
+		leaseValid := w.Now.Before(oldNode.AbsentSince.Add(lease))
+		mayActAsPrimary := old.AwaitsDemotion || movedRecently
+		if leaseValid && mayActAsPrimary {
+			oldName := cmp.Or(old.NodeName, w.NameOf(oldNode.ID))
+			return reason.New(reason.OldPrimaryMayWrite, primaryNodeName(w, primary), oldName, lease)
+		}
+		return nil
 	}
 
-	switch {
-	// An unreachable node may keep writing until its lease expires.
-	case !n.Up() && w.Now.Before(n.AbsentSince.Add(lease)) && (old.AwaitsDemotion || leftRecently):
-		return reason.New(reason.OldPrimaryMayWrite, newNodeName, cmp.Or(old.NodeName, w.NameOf(n.ID)), lease)
+	if attempt != nil && attempt.Owner() == oldNode.ID {
+		return nil // the slot has not left the old node yet
+	}
+
 	// A reachable node clears old.Quorum once its tasks have stopped, which ends this wait.
-	case n.Up() && n.SetsAside && leftRecently && !ownsSlot:
-		return reason.New(reason.OldPrimaryStops, newNodeName, w.NameOf(n.ID))
+	newEnough := oldNode.SetsAside // false up to version 0.3.0
+	if newEnough && movedRecently {
+		return reason.New(reason.OldPrimaryStops, primaryNodeName(w, primary), w.NameOf(oldNode.ID))
 	}
 	return nil
 }
 
+// primaryNodeName names the node of a primary for use in a message. The primary may be nil.
+func primaryNodeName(w *World, primary *record.Volume) string {
+	if primary == nil {
+		return "another node"
+	}
+	return w.NameOf(w.NodeOfVolume(primary))
+}
+
 // ReplicaEngines lists the engines with a copy of the named volume, sorted.
-func (w *World) ReplicaEngines(name string) (engines []string) {
-	for _, v := range w.Index.Volumes[name] {
-		if v.IsReplica() {
-			engines = append(engines, v.Key.Engine)
+func (w *World) ReplicaEngines(name string) []string {
+	var engines []string
+	for _, volume := range w.Index.Volumes[name] {
+		if volume.IsReplica() {
+			engines = append(engines, volume.Key.Engine)
 		}
 	}
 	slices.Sort(engines)

@@ -11,37 +11,54 @@ import (
 // Rights returns the facts about the cluster that package rights needs to decide what a token may do.
 func (w *World) Rights() *rights.Cluster { return w.Index.Rights() }
 
-// MayExec checks whether the token may run a command inside the task with the given slot and epoch. It returns a Forbidden error if not, or
-// JobNotFound if the slot does not exist.
-func (w *World) MayExec(token api.Token, k record.SlotKey, epoch uint64) error {
-	j, a := w.Index.Jobs[k.Job], w.Index.Slot(k)
-	if j == nil || a == nil {
-		return JobNotFound(k.Job)
+// MayExec checks whether the token may run a command inside the task with the given slot and epoch. It returns a
+// Forbidden error if not, or JobNotFound if the slot does not exist.
+func (w *World) MayExec(token api.Token, key record.SlotKey, epoch uint64) error {
+	job := w.Index.Jobs[key.Job]
+	attempt := w.Index.Slot(key)
+	if job == nil || attempt == nil {
+		return JobNotFound(key.Job)
 	}
 
 	// The task may run an older version of the job, so look up that version by its template hash.
-	var hashes []string
-	if a.Epoch() == epoch || a.RunEpoch() == epoch {
-		hashes = append(hashes, a.Hash)
+	hashes := templateHashesAt(attempt, epoch)
+	versions := w.Index.VersionsWith(job, key.Incarnation, hashes)
+	if len(hashes) == 0 {
+		versions.Unknown = true
 	}
-	if earlier := a.Earlier; earlier != nil && earlier.Epoch == epoch {
-		hashes = append(hashes, earlier.Hash)
-	}
-
-	task := w.Index.VersionsWith(j, k.Incarnation, hashes)
-	task.Unknown = task.Unknown || len(hashes) == 0
-	return w.Rights().MayExecIn(token, j.Spec, task)
+	return w.Rights().MayExecIn(token, job.Spec, versions)
 }
 
-// UnknownVolumes lists the named volumes in the spec that have no record in the table and that no job mounts. It checks only the first 16
-// slots.
-func (w *World) UnknownVolumes(spec api.Job) (names []string) {
-	for i := range min(max(spec.Replicas, 1), 16) { // the node that starts a task checks its volumes again
-		for _, v := range spec.NamedVolumes(i) {
-			if !slices.Contains(names, v.Source) && !w.Index.KnowsVolume(v.Source) && len(w.Index.JobsMounting(v.Source)) == 0 {
-				names = append(names, v.Source)
+// templateHashesAt returns the template hashes of the slot's instances that have the given epoch.
+func templateHashesAt(attempt *record.Assignment, epoch uint64) []string {
+	var hashes []string
+	if attempt.Epoch() == epoch || attempt.RunEpoch() == epoch {
+		hashes = append(hashes, attempt.Hash)
+	}
+	if attempt.Earlier != nil && attempt.Earlier.Epoch == epoch {
+		hashes = append(hashes, attempt.Earlier.Hash)
+	}
+	return hashes
+}
+
+// UnknownVolumes lists the named volumes in the spec that have no record in the table and that no job mounts. It checks
+// only the first 16 slots.
+func (w *World) UnknownVolumes(spec api.Job) []string {
+	const maxSlots = 16 // the node that starts a task checks its volumes again
+	slotCount := max(spec.Replicas, 1)
+
+	var unknown []string
+	for slot := range min(slotCount, maxSlots) {
+		for _, mount := range spec.NamedVolumes(slot) {
+			name := mount.Source
+			if slices.Contains(unknown, name) {
+				continue
 			}
+			if w.Index.KnowsVolume(name) || len(w.Index.JobsMounting(name)) > 0 {
+				continue
+			}
+			unknown = append(unknown, name)
 		}
 	}
-	return names
+	return unknown
 }

@@ -15,14 +15,16 @@ type MemorySample struct {
 }
 
 // OfTasks returns the sum of the working sets.
-func (s MemorySample) OfTasks() (sum api.Bytes) {
+func (s MemorySample) OfTasks() api.Bytes {
+	var sum api.Bytes
 	for _, b := range s.Tasks {
 		sum += b
 	}
 	return sum
 }
 
-// Other returns how much of a node's capacity is used outside orch: memory that tasks do not use and that is still not available.
+// Other returns how much of a node's capacity is used outside orch: memory that tasks do not use and that is still not
+// available.
 func (s MemorySample) Other(capacity api.Bytes) api.Bytes {
 	if s.Total == 0 {
 		return 0
@@ -30,7 +32,8 @@ func (s MemorySample) Other(capacity api.Bytes) api.Bytes {
 	return max(0, capacity-s.OfTasks()-s.Available)
 }
 
-// Free returns the memory left for tasks: the node's capacity minus the tasks' working sets, limited to what the host has available.
+// Free returns the memory left for tasks: the node's capacity minus the tasks' working sets, limited to what the host
+// has available.
 func (s MemorySample) Free(capacity api.Bytes) api.Bytes {
 	return max(0, capacity-s.OfTasks()-s.Other(capacity))
 }
@@ -50,27 +53,36 @@ type TaskCPU struct {
 	Reserved api.CPUs
 }
 
-// BusySince returns the average unreserved CPU use since an earlier sample. That is what tasks used beyond their reservations, plus what
-// processes outside orch used.
+// BusySince returns the average unreserved CPU use since an earlier sample. That is what tasks used beyond their
+// reservations, plus what processes outside orch used.
 func (s CPUSample) BusySince(before CPUSample, capacity api.CPUs) api.CPUs {
-	averageCPUs := func(d time.Duration) api.CPUs {
-		return api.CPUs(float64(api.Core) * max(0, d).Seconds() / s.At.Sub(before.At).Seconds())
-	}
+	elapsed := s.At.Sub(before.At)
 
-	var usedByTasks, busy api.CPUs
-	for id, t := range s.Tasks {
-		used := averageCPUs(t.Total - before.Tasks[id].Total)
+	var usedByTasks, overReservation api.CPUs
+	for id, task := range s.Tasks {
+		used := averageCPUs(task.Total-before.Tasks[id].Total, elapsed)
 		usedByTasks += used
-		busy += max(0, used-t.Reserved)
+		overReservation += max(0, used-task.Reserved)
 	}
 
 	// Without comparable host counters, the use outside orch is unknown.
 	if s.Cores == 0 || s.Cores != before.Cores {
-		return busy
+		return overReservation
 	}
 
+	hostCPUs := api.CPUs(s.Cores) * api.Core
+	usable := min(capacity, hostCPUs)
+	idle := averageCPUs(s.Idle-before.Idle, elapsed)
+	usedOutside := max(0, usable-usedByTasks-idle)
+	busy := overReservation + usedOutside
+
 	// A node may advertise more CPUs than its host has. Scale the result so that a saturated host means a saturated node.
-	usable := min(capacity, api.CPUs(s.Cores)*api.Core)
-	busy += max(0, usable-usedByTasks-averageCPUs(s.Idle-before.Idle))
-	return api.CPUs(float64(busy) * float64(capacity) / float64(max(1, usable)))
+	scaled := float64(busy) * float64(capacity) / float64(max(1, usable))
+	return api.CPUs(scaled)
+}
+
+// averageCPUs converts the CPU time spent during a period to an average number of CPUs. A negative time counts as 0.
+func averageCPUs(cpuTime, period time.Duration) api.CPUs {
+	cpuSeconds := max(0, cpuTime).Seconds()
+	return api.CPUs(float64(api.Core) * cpuSeconds / period.Seconds())
 }

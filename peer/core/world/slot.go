@@ -30,251 +30,341 @@ const (
 	healWait = 10 * time.Second
 )
 
-// Condition returns the scheduling status of a slot. The slot is
-//
-//   - Done when its batch task is complete, even if its node dies;
-//   - Spent when its task has ended, or is lost, and must not start again;
-//   - Served when its owner is alive and has it in a live state;
-//   - Undecided while its owner is unreachable but may come back, or is stopping a task that must never have two instances. With
-//     on_partition "freeze" it is also Undecided while this node has not compared tables with the owner, which may know of
-//     a later attempt on a node that is unreachable;
-//   - Unserved otherwise.
-//
-// A slot also counts as Unserved if its task is not running after twice the start timeout plus the restart delay, regardless of its
-// recorded state. Frozen slots are exempt, because their task may be running without other nodes knowing.
-func (w *World) Condition(j *record.Job, k record.SlotKey) Condition {
-	a := w.Slots(k)
-	switch {
-	case a == nil:
-		return Unserved
-	case j.Lifecycle().AtMostOnce:
-		return w.conditionAtMostOnce(j, a)
-	case a.State == api.Complete:
-		return Done
-	case a.IsOver(j):
-		return Spent
-	case j.Spec.Frozen() && w.Node(a.Owner()).Unsynced:
-		return Undecided
-	case !a.State.Live() && !mustExitFirst(j, a):
+// Condition returns the scheduling status of a slot, which follows from its latest attempt and the state of its owner.
+func (w *World) Condition(job *record.Job, key record.SlotKey) Condition {
+	attempt := w.Slots(key)
+	if attempt == nil {
 		return Unserved
 	}
+	if job.Lifecycle().AtMostOnce {
+		return w.conditionAtMostOnce(job, attempt)
+	}
 
-	owner := w.Node(a.Owner())
-	switch owner.PresenceAt(w.Now, time.Duration(j.Spec.FailoverAfter)) {
+	// A finished task stays finished, even if its node dies.
+	if attempt.State == api.Complete {
+		return Done
+	}
+	if attempt.IsOver(job) {
+		return Spent
+	}
+
+	// With on_partition "freeze", sync with the owner first. It may know of a later attempt on an unreachable node.
+	if job.Spec.Frozen() && w.Node(attempt.Owner()).Unsynced {
+		return Undecided
+	}
+
+	if attempt.State.Live() || mustExitFirst(job, attempt) {
+		return conditionOfActive(w, job, key, attempt)
+	}
+	return Unserved
+}
+
+// conditionOfActive returns the scheduling status of a slot whose task is recorded as live or stopping.
+func conditionOfActive(w *World, job *record.Job, key record.SlotKey, attempt *record.Assignment) Condition {
+	owner := w.Node(attempt.Owner())
+	switch owner.PresenceAt(w.Now, job.FailoverAfter()) {
 	case Gone:
-		if j.Spec.Frozen() && owner.IsMember() {
-			return Undecided // it may only be cut off: the slot is free once its owner leaves or is removed
-		}
-
-		// When a partition heals, the owner's records can arrive before gossip reports it alive. Treat a fresh record as a sign of life.
-		changed := w.Changed(k)
-		partitionMayBeHealing := !owner.Left && changed.Sub(owner.AbsentSince) > healGap && w.Now.Sub(changed) < healWait
-		if partitionMayBeHealing {
-			return Undecided
-		}
-		return Unserved
+		return conditionWithOwnerGone(w, job, key, owner)
 	case Unknown:
-		if w.abandoned(j, a) {
+		if w.mayStopWaiting(job, attempt) {
 			return Unserved
 		}
-		return Undecided
+		return Undecided // the owner may come back
 	}
 
-	if a.State == api.Stopping {
+	if attempt.State == api.Stopping {
 		return Undecided // no second instance may start before the owner reports the first one gone
 	}
-	if a.Stuck(j.Spec, w.Now.Sub(w.Changed(k))) {
+
+	// A task is stuck if it is not running after twice the start timeout plus the restart delay.
+	// Stuck exempts frozen slots, because their task may be running without other nodes knowing.
+	unchangedFor := w.Now.Sub(w.Changed(key))
+	if attempt.Stuck(job.Spec, unchangedFor) {
 		return Unserved
 	}
 	return Served
 }
 
-// mustExitFirst reports whether the assignment's task is stopping and must exit before its slot is placed again. That includes a preempted
-// task, which would otherwise keep running until its replacement is healthy.
-func mustExitFirst(j *record.Job, a *record.Assignment) bool {
-	return a.State == api.Stopping && (j.Spec.StopFirst() || a.Preempted())
+// conditionWithOwnerGone returns the scheduling status of a slot whose owner counts as dead or has left the cluster.
+func conditionWithOwnerGone(w *World, job *record.Job, key record.SlotKey, owner *Node) Condition {
+	if owner.Left {
+		return Unserved
+	}
+
+	// The owner may only be cut off. With on_partition "freeze", the slot waits until the owner leaves or is removed.
+	if job.Spec.Frozen() && owner.IsMember() {
+		return Undecided
+	}
+
+	// When a partition heals, the owner's records can arrive before gossip reports it alive.
+	// Treat a fresh record as a sign of life.
+	changedAt := w.Changed(key)
+	changedWhileAbsent := changedAt.Sub(owner.AbsentSince) > healGap
+	if changedWhileAbsent && w.Now.Sub(changedAt) < healWait {
+		return Undecided
+	}
+	return Unserved
 }
 
-// conditionAtMostOnce implements [World.Condition] for a job that runs at most once. Such a slot can be placed again only if its node
-// declined it. In every other case, the task may already have run.
-func (w *World) conditionAtMostOnce(j *record.Job, a *record.Assignment) Condition {
-	switch {
-	case a.Declined:
+// mustExitFirst reports whether the assignment's task is stopping and must exit before its slot is placed again. That
+// includes a preempted task, which would otherwise keep running until its replacement is healthy.
+func mustExitFirst(job *record.Job, attempt *record.Assignment) bool {
+	if attempt.State != api.Stopping {
+		return false
+	}
+	return job.Spec.StopFirst() || attempt.Preempted()
+}
+
+// conditionAtMostOnce implements [World.Condition] for a job that runs at most once. Such a slot can be placed again
+// only if its node declined it. In every other case, the task may already have run.
+func (w *World) conditionAtMostOnce(job *record.Job, attempt *record.Assignment) Condition {
+	if attempt.Declined {
 		return Unserved
-	case a.State == api.Complete:
+	}
+	if attempt.State == api.Complete {
 		return Done
-	case a.State.Final():
+	}
+	if attempt.State.Final() {
 		return Spent
 	}
-	switch w.Node(a.Owner()).PresenceAt(w.Now, time.Duration(j.Spec.FailoverAfter)) {
+
+	owner := w.Node(attempt.Owner())
+	switch owner.PresenceAt(w.Now, job.FailoverAfter()) {
 	case Gone:
 		return Spent
 	case Unknown:
 		return Undecided
 	}
-	if a.State == record.Awarded || a.State == api.Stopping {
+
+	if attempt.State == record.Awarded || attempt.State == api.Stopping {
 		return Undecided
 	}
 	return Served
 }
 
-// abandoned reports whether a slot can stop waiting for its unreachable owner. That requires that its volumes were promoted on another
-// node, and that the cluster has at most two members. In a larger cluster the slot keeps waiting, because a partitioned owner needs that
-// time to stop its tasks.
-func (w *World) abandoned(j *record.Job, a *record.Assignment) bool {
-	primary, members := w.PromotedVolume(j, a.Key), 0
-	if primary == nil || primary.Failover.Node != a.Owner() || j.Spec.Frozen() {
+// mayStopWaiting reports whether a slot can stop waiting for its unreachable owner, because its data has failed over.
+func (w *World) mayStopWaiting(job *record.Job, attempt *record.Assignment) bool {
+	if job.Spec.Frozen() {
 		return false
 	}
 
-	for _, n := range w.Nodes {
-		if n.IsMember() {
-			members++
-		}
+	primary := w.PromotedVolume(job, attempt.Key)
+	failedOverFromOwner := primary != nil && primary.Failover.Node == attempt.Owner()
+	if !failedOverFromOwner {
+		return false
 	}
-	return members <= 2 || w.Bug == planted.SkipsOldLease // only the simulator plants bugs
+	if w.Bug == planted.SkipsOldLease {
+		return true // simulator fault: give the owner no time to stop its tasks
+	}
+
+	// With more than two members the slot keeps waiting, because a partitioned owner needs that time to stop its tasks.
+	_, members := w.MembersAlive()
+	return members <= 2
 }
 
 // WhyUnserved explains why a slot has no running task. The assignment is nil if the slot was never placed.
-func (w *World) WhyUnserved(j *record.Job, a *record.Assignment) *reason.Reason {
+func (w *World) WhyUnserved(job *record.Job, attempt *record.Assignment) *reason.Reason {
 	switch {
-	case a == nil:
+	case attempt == nil:
 		return reason.New(reason.FirstPlacement)
-	case a.Declined:
-		return reason.New(reason.AwardDeclined, a.Reason)
-	case a.State == api.Failed:
-		return reason.New(reason.AttemptFailed, a.RunEpoch(), a.Reason)
-	case a.Preempted():
-		return reason.FromText(a.Reason)
-	case !a.State.Live():
-		return reason.New(reason.TaskWas, a.State)
+	case attempt.Declined:
+		return reason.New(reason.AwardDeclined, attempt.Reason)
+	case attempt.State == api.Failed:
+		return reason.New(reason.AttemptFailed, attempt.RunEpoch(), attempt.Reason)
+	case attempt.Preempted():
+		return reason.FromText(attempt.Reason)
+	case !attempt.State.Live():
+		return reason.New(reason.TaskWas, attempt.State)
 	}
 
 	// The assignment is still live, so the problem is with its node.
-	n := w.Node(a.Owner())
-	nodeName := n.NameOr("node " + n.ID.Short())
-	switch {
-	case n.Left:
-		return reason.New(reason.OwnerLeft, nodeName)
-	case n.PresenceAt(w.Now, time.Duration(j.Spec.FailoverAfter)) != Gone:
-		return reason.New(reason.OwnerLate, nodeName)
-	case n.Reason == "":
-		return reason.New(reason.OwnerFailed, nodeName)
+	return describeOwnerProblem(w, job, w.Node(attempt.Owner()))
+}
+
+// describeOwnerProblem explains that the owner of an unserved slot has left, is late, or has failed.
+func describeOwnerProblem(w *World, job *record.Job, owner *Node) *reason.Reason {
+	name := owner.NameOr("node " + owner.ID.Short())
+	if owner.Left {
+		return reason.New(reason.OwnerLeft, name)
 	}
-	return reason.New(reason.OwnerFailedAs, nodeName, n.Reason, n.AbsentSince.UTC().Format("15:04:05.000Z"))
+	if owner.PresenceAt(w.Now, job.FailoverAfter()) != Gone {
+		return reason.New(reason.OwnerLate, name)
+	}
+	if owner.Reason == "" {
+		return reason.New(reason.OwnerFailed, name)
+	}
+
+	since := owner.AbsentSince.UTC().Format("15:04:05.000Z")
+	return reason.New(reason.OwnerFailedAs, name, owner.Reason, since)
 }
 
 // DriverGrace is how long tasks stay on a node whose driver stopped working.
 const DriverGrace = time.Minute
 
-// WhyMove returns a reason if an up-to-date task should move to another node, or nil if it may stay. A task moves if its data is elsewhere,
-// or if its node is draining, has lost the driver, or violates the job's placement rules. A task on the only node with its data always
-// stays.
-func (w *World) WhyMove(j *record.Job, a *record.Assignment) *reason.Reason {
-	j = j.ForSlot(a.Key.Slot)
-	holders := w.Holders(j, a.Key)
-	if holders != nil {
-		onHolder := slices.Contains(holders.Nodes, a.Owner())
-		switch {
-		case !onHolder && w.AnyUp(holders):
-			return holders.Why
-		case !onHolder, slices.Contains(w.EligibleHolders(holders), a.Owner()): // no better node is available
-			return nil
-		}
+// WhyMove returns a reason if an up-to-date task should move to another node, or nil if it may stay.
+func (w *World) WhyMove(job *record.Job, attempt *record.Assignment) *reason.Reason {
+	version := job.ForSlot(attempt.Key.Slot)
+
+	// Placement rules do not apply to a task that is tied to certain nodes.
+	if holders := w.Holders(version, attempt.Key); holders != nil {
+		return whyMoveToHolder(w, version, attempt, holders)
 	}
 
-	if n := w.Node(a.Owner()); n.IsEvacuating() {
-		return reason.New(reason.NodeMoving, n.NameOr("node"), n.State)
-	}
-
-	// Placement rules do not apply to a task that is tied to its node.
-	if why := w.WhyDriverLost(j, a); why != nil || holders != nil {
+	if why := whyOwnerUnusable(w, version, attempt); why != nil {
 		return why
 	}
-	return w.WhyMisplaced(j, a)
+	return w.WhyMisplaced(version, attempt)
 }
 
-// WhyDriverLost returns a reason if the job's driver has been broken on the assignment's node for at least [DriverGrace], or nil. A task
-// that is running there has to move, and a task that is starting there will never run.
-func (w *World) WhyDriverLost(j *record.Job, a *record.Assignment) *reason.Reason {
-	since, lost := w.Node(a.Owner()).LostDrivers[j.Spec.Driver]
+// whyMoveToHolder returns a reason if a task that is tied to the holders should move to one of them, or nil.
+func whyMoveToHolder(w *World, job *record.Job, attempt *record.Assignment, holders *Holders) *reason.Reason {
+	// A task on any other node moves as soon as a holder is up.
+	if !slices.Contains(holders.Nodes, attempt.Owner()) {
+		if w.AnyUp(holders) {
+			return holders.Why
+		}
+		return nil
+	}
+
+	if slices.Contains(w.EligibleHolders(holders), attempt.Owner()) {
+		return nil // no better holder is available
+	}
+	return whyOwnerUnusable(w, job, attempt)
+}
+
+// whyOwnerUnusable returns a reason if the task's node is draining or leaving, or has lost the job's driver.
+func whyOwnerUnusable(w *World, job *record.Job, attempt *record.Assignment) *reason.Reason {
+	owner := w.Node(attempt.Owner())
+	if owner.IsEvacuating() {
+		return reason.New(reason.NodeMoving, owner.NameOr("node"), owner.State)
+	}
+	return w.WhyDriverLost(job, attempt)
+}
+
+// WhyDriverLost returns a reason if the job's driver has been broken on the assignment's node for at least
+// [DriverGrace], or nil. A task that is running there has to move, and a task that is starting there will never run.
+func (w *World) WhyDriverLost(job *record.Job, attempt *record.Assignment) *reason.Reason {
+	since, lost := w.Node(attempt.Owner()).LostDrivers[job.Spec.Driver]
 	if !lost || w.Now.Sub(since) < DriverGrace {
 		return nil
 	}
-	return reason.New(reason.DriverLost, j.Spec.Driver)
+	return reason.New(reason.DriverLost, job.Spec.Driver)
 }
 
-// EarlierOf returns the instance that will keep serving a slot while a replacement starts, or nil if there is none. It takes the slot's
-// current assignment, which may be nil. The caller stores the result in the replacement's assignment.
-func (w *World) EarlierOf(a *record.Assignment) *record.Earlier {
-	switch {
-	case a == nil || a.Unreadable:
+// EarlierOf returns the instance that will keep serving a slot while a replacement starts, or nil if there is none. It
+// takes the slot's current assignment, which may be nil. The caller stores the result in the replacement's assignment.
+func (w *World) EarlierOf(attempt *record.Assignment) *record.Earlier {
+	if attempt == nil || attempt.Unreadable {
 		return nil
-	case a.State != api.Running, a.Replaces != "" && a.Earlier != nil: // the current attempt has not taken over from its predecessor
-		return a.Earlier
-	case !w.Node(a.Owner()).Up():
+	}
+
+	// Until the current attempt has taken over, its predecessor keeps serving.
+	stillReplacing := attempt.Replaces != "" && attempt.Earlier != nil
+	if attempt.State != api.Running || stillReplacing {
+		return attempt.Earlier
+	}
+
+	if !w.Node(attempt.Owner()).Up() {
 		return nil
 	}
 	return &record.Earlier{
-		Epoch: a.RunEpoch(), Node: a.Owner(), Hash: a.Hash, ContainerID: a.ContainerID,
-		StartedAt: a.StartedAt, Listens: a.Listens, HealthyAt: a.HealthyAt,
+		Epoch:       attempt.RunEpoch(),
+		Node:        attempt.Owner(),
+		Hash:        attempt.Hash,
+		ContainerID: attempt.ContainerID,
+		StartedAt:   attempt.StartedAt,
+		Listens:     attempt.Listens,
+		HealthyAt:   attempt.HealthyAt,
 	}
 }
 
-// Earlier returns the previous instance that still serves the slot until its replacement is healthy. It returns nil if there is no such
-// instance, if the instance is not running or its node is dead, or if the slot is no longer wanted.
-func (w *World) Earlier(j *record.Job, k record.SlotKey) *record.Earlier {
-	a := w.Slots(k)
-	if a == nil || a.Earlier == nil || a.Earlier.StartedAt.IsZero() || !w.Wants(j, k.Slot) {
+// Earlier returns the previous instance that still serves the slot until its replacement is healthy. It returns nil if
+// there is no such instance, if the instance is not running or its node is dead, or if the slot is no longer wanted.
+func (w *World) Earlier(job *record.Job, key record.SlotKey) *record.Earlier {
+	attempt := w.Slots(key)
+	if attempt == nil {
 		return nil
 	}
-	if w.Node(a.Earlier.Node).PresenceAt(w.Now, j.FailoverAfter()) == Gone {
+
+	earlier := attempt.Earlier
+	if earlier == nil || earlier.StartedAt.IsZero() {
 		return nil
 	}
-	return a.Earlier
+	if !w.Wants(job, key.Slot) {
+		return nil
+	}
+	if w.Node(earlier.Node).PresenceAt(w.Now, job.FailoverAfter()) == Gone {
+		return nil
+	}
+	return earlier
 }
 
-// MayReclaim reports whether this node may take back a slot that was given to another node during a partition. The assignment is this
-// node's own, which was superseded. The slot may be reclaimed if the scheduler would have no reason to move that assignment.
-//
-// A slot that is frozen, runs at most once or has local data is never reclaimed. Such a slot is not replaced just because its node is
-// unreachable, so a user or a failover must have moved it. The records of that move are not checked, because they may arrive after the
-// slot's record.
-func (w *World) MayReclaim(j *record.Job, mine *record.Assignment) bool {
-	k := mine.Key
-	if j.Lifecycle().AtMostOnce || j.Spec.Frozen() || !w.Index.CanRead(k.Job) {
-		return false
-	}
-	if !w.sharesAllData(j, k) || w.BoundNodes(j, k) != nil {
+// MayReclaim reports whether this node may take back a slot that was given to another node during a partition.
+// It takes this node's own, superseded assignment.
+func (w *World) MayReclaim(job *record.Job, superseded *record.Assignment) bool {
+	key := superseded.Key
+	if !w.Index.CanRead(key.Job) {
 		return false
 	}
 
-	// Evaluate placement in a copy of the world in which this node owns the slot again.
+	// Do not undo a move by a user or a failover. The records of such a move may arrive after the slot's record, so
+	// judge by the kind of slot.
+	if movesOnlyExplicitly(w, job, key) {
+		return false
+	}
+
+	// Reclaim the slot only if the scheduler would then leave it here.
 	reclaimed := *w
-	reclaimed.Surpluses = nil
+	reclaimed.Surpluses = nil // this cache depends on Slots
 	reclaimed.Slots = func(slot record.SlotKey) *record.Assignment {
-		if slot == k {
-			return mine
+		if slot == key {
+			return superseded
 		}
 		return w.Slots(slot)
 	}
-	return reclaimed.WhyMove(j, mine) == nil && reclaimed.WhyNoNetwork(j, mine) == nil
+	return reclaimed.WhyMove(job, superseded) == nil && reclaimed.WhyNoNetwork(job, superseded) == nil
 }
 
-// sharesAllData reports whether all of the slot's data is known to be on network storage. It returns true for a slot without data.
-func (w *World) sharesAllData(j *record.Job, k record.SlotKey) bool {
-	pin := w.Pins(k.Pin())
-	isLocalDirectory := func(path string) bool { return pin == nil || !slices.Contains(pin.Shared, path) }
-	isLocalVolume := func(name string) bool {
-		records := w.Volumes(name)
-		return len(records) == 0 || slices.ContainsFunc(records, func(v *record.Volume) bool { return !v.Shared })
+// movesOnlyExplicitly reports whether only a user or a failover can move the slot off an unreachable node.
+// That is true of a slot that runs at most once, is frozen, or has local data.
+func movesOnlyExplicitly(w *World, job *record.Job, key record.SlotKey) bool {
+	if job.Lifecycle().AtMostOnce || job.Spec.Frozen() {
+		return true
+	}
+	return !w.sharesAllData(job, key) || w.BoundNodes(job, key) != nil
+}
+
+// sharesAllData reports whether all of the slot's data is known to be on network storage. It returns true for a slot
+// without data.
+func (w *World) sharesAllData(job *record.Job, key record.SlotKey) bool {
+	pin := w.Pins(key.Pin())
+	for _, directory := range job.Spec.Data() {
+		if pin == nil || !slices.Contains(pin.Shared, directory) {
+			return false
+		}
 	}
 
-	return !slices.ContainsFunc(j.Spec.Data(), isLocalDirectory) && !slices.ContainsFunc(j.Spec.BindingVolumes(k.Slot), isLocalVolume)
+	for _, name := range job.Spec.BindingVolumes(key.Slot) {
+		if !isOnNetworkStorage(w.Volumes(name)) {
+			return false
+		}
+	}
+	return true
 }
 
-// AwaitsDisk reports whether the node owns the slot and is waiting for the file system with the slot's data to be mounted.
-func (w *World) AwaitsDisk(k record.SlotKey, node api.NodeID) bool {
-	a := w.Slots(k)
-	return a != nil && a.AwaitsDisk() && a.Owner() == node
+// isOnNetworkStorage reports whether a volume has records, and all of them mark it as shared between nodes.
+func isOnNetworkStorage(records []*record.Volume) bool {
+	for _, volume := range records {
+		if !volume.Shared {
+			return false
+		}
+	}
+	return len(records) > 0
+}
+
+// AwaitsDisk reports whether the node owns the slot and is waiting for the file system with the slot's data to be
+// mounted.
+func (w *World) AwaitsDisk(key record.SlotKey, node api.NodeID) bool {
+	attempt := w.Slots(key)
+	return attempt != nil && attempt.AwaitsDisk() && attempt.Owner() == node
 }

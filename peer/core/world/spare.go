@@ -16,60 +16,100 @@ import (
 // IsSilent reports whether the node's host has stopped responding, although gossip still considers the node alive.
 func (n *Node) IsSilent() bool { return !n.SilentSince.IsZero() }
 
-// Avoids reports whether new connections should bypass the slot's task on the given node. They should if the node has stopped responding
-// and the task is stateless.
-func (w *World) Avoids(j *record.Job, k record.SlotKey, node api.NodeID) bool {
-	return w.Node(node).IsSilent() && w.isStateless(j, k)
+// Avoids reports whether new connections should bypass the slot's task on the given node. They should if the node has
+// stopped responding and the task is stateless.
+func (w *World) Avoids(job *record.Job, key record.SlotKey, node api.NodeID) bool {
+	return w.Node(node).IsSilent() && w.isStateless(job, key)
 }
 
-// NeedsSpare reports whether a second instance of a task, a spare, should start elsewhere because the task's node has stopped responding.
-// The assignment may be nil.
-func (w *World) NeedsSpare(j *record.Job, a *record.Assignment) bool {
-	if a == nil {
-		return false
-	}
-	owner := w.Node(a.Owner())
-
-	// Start no spare if the owner is too old to take its slot back, or has announced a restart.
-	if !owner.IsSilent() || !owner.KnowsSpares || owner.Contact.GoodbyeBoot == owner.Boot {
+// NeedsSpare reports whether a second instance of a task, a spare, should start elsewhere because the task's node has
+// stopped responding. The assignment may be nil.
+func (w *World) NeedsSpare(job *record.Job, attempt *record.Assignment) bool {
+	if attempt == nil {
 		return false
 	}
 
-	// A record that changed after the silence began is a sign of life. Without this rule, a slot that its owner has just taken back would
-	// immediately get another spare.
-	if w.Changed(a.Key).After(owner.SilentSince) {
+	owner := w.Node(attempt.Owner())
+	if !owner.IsSilent() {
 		return false
 	}
-
-	// A reclaim resets the count of restarts, which would keep a failing task on its node for longer.
-	if a.Restarts > 0 && w.Now.Sub(a.StartedAt) < time.Minute {
-		return false
+	if !owner.KnowsSpares {
+		return false // the owner's version is too old to take its slot back
+	}
+	if owner.Contact.GoodbyeBoot == owner.Boot {
+		return false // the owner has announced a restart
 	}
 
-	// Only a good task can be reclaimed, and only then are the VOLUMEs of its image known.
-	isSettled := a.Good() && a.IsCurrent(j) && a.Earlier == nil
-	j = j.ForSlot(a.Key.Slot)
-	return isSettled && w.mayRunTwice(j) && (w.isStateless(j, a.Key) || w.Bug == planted.SparesAnyTask) // only the simulator plants bugs
+	// A record that changed after the silence began is a sign of life. Without this rule, a slot that its owner has just
+	// taken back would immediately get another spare.
+	if w.Changed(attempt.Key).After(owner.SilentSince) {
+		return false
+	}
+	return mayHaveSpare(w, job, attempt)
 }
 
-// mayRunTwice reports whether the job is a service that tolerates an extra instance, because it has several tasks or serves clients. A
-// single worker may rely on being the only one. Jobs that share a network with another job are excluded.
-func (w *World) mayRunTwice(j *record.Job) bool {
-	s := &j.Spec
-	hasClients := slices.ContainsFunc(s.Domains, api.Domain.ReachesTasks) || slices.ContainsFunc(s.Ports, api.Port.Ingress)
-	sharesNetwork := s.NetworkOf() != "" || len(w.Index.Sidecars[s.Name]) > 0
-	return s.Type == api.ServiceJob && !sharesNetwork && (s.Replicas > 1 || hasClients)
-}
-
-// isStateless reports whether the slot has no data of any kind, and its job is not configured to wait for an old instance to stop.
-func (w *World) isStateless(j *record.Job, k record.SlotKey) bool {
-	s := &j.Spec
-	if s.StopFirst() || s.Frozen() || s.FailoverAfter > 0 {
+// mayHaveSpare reports whether a second instance of the task is safe: the task is stable, stateless and may run twice.
+func mayHaveSpare(w *World, job *record.Job, attempt *record.Assignment) bool {
+	// Taking the slot back from a spare resets the restart count, which would keep a failing task on its node for longer.
+	restartedRecently := attempt.Restarts > 0 && w.Now.Sub(attempt.StartedAt) < time.Minute
+	if restartedRecently {
 		return false
 	}
 
-	a := w.Slots(k)
-	hasAnonymous := a != nil && a.AnonymousVolumes != "" // the table may have no other record of them yet
-	readsCopy := slices.ContainsFunc(s.Volumes, func(v api.Volume) bool { return v.Type == "copy" })
-	return !hasAnonymous && !readsCopy && len(w.Storage(j, k)) == 0
+	// Only a healthy task can be taken back, and only then are the VOLUMEs of its image known.
+	isSettled := attempt.Good() && attempt.IsCurrent(job) && attempt.Earlier == nil
+	if !isSettled {
+		return false
+	}
+
+	version := job.ForSlot(attempt.Key.Slot)
+	if !w.mayRunTwice(version) {
+		return false
+	}
+	if w.Bug == planted.SparesAnyTask {
+		return true // simulator fault: start a spare even for a task with state
+	}
+	return w.isStateless(version, attempt.Key)
+}
+
+// mayRunTwice reports whether the job is a service that tolerates an extra instance.
+func (w *World) mayRunTwice(job *record.Job) bool {
+	spec := &job.Spec
+	if spec.Type != api.ServiceJob {
+		return false
+	}
+
+	sharesNetwork := spec.NetworkOf() != "" || len(w.Index.Sidecars[spec.Name]) > 0
+	if sharesNetwork {
+		return false
+	}
+	if spec.Replicas > 1 {
+		return true
+	}
+
+	// A single task qualifies only if it serves clients. A single worker may rely on being the only one.
+	return slices.ContainsFunc(spec.Domains, api.Domain.ReachesTasks) || slices.ContainsFunc(spec.Ports, api.Port.Ingress)
+}
+
+// isStateless reports whether the slot has no data of any kind, and its job is not configured to wait for an old
+// instance to stop.
+func (w *World) isStateless(job *record.Job, key record.SlotKey) bool {
+	spec := &job.Spec
+	waitsForOldInstance := spec.StopFirst() || spec.Frozen() || spec.FailoverAfter > 0
+	if waitsForOldInstance {
+		return false
+	}
+
+	// The assignment may list anonymous volumes that have no other record yet.
+	attempt := w.Slots(key)
+	if attempt != nil && attempt.AnonymousVolumes != "" {
+		return false
+	}
+
+	for _, mount := range spec.Volumes {
+		if mount.Type == "copy" {
+			return false
+		}
+	}
+	return len(w.Storage(job, key)) == 0
 }

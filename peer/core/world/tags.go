@@ -2,8 +2,6 @@ package world
 
 import (
 	"fmt"
-	"math"
-	"slices"
 	"strconv"
 	"strings"
 
@@ -41,62 +39,93 @@ func (n *Node) ReadTags(tags map[string]string) {
 	n.Fault = tags[TagFault]
 	n.Version, n.Commit, _ = strings.Cut(tags[TagVersion], "+")
 
-	n.Capacity, n.Free = DecodeResources(tags[TagCapacity]), DecodeResources(tags[TagFree])
-	if d := tags[TagDrivers]; d != "" {
-		n.Drivers = strings.Split(d, ",")
+	n.Capacity = DecodeResources(tags[TagCapacity])
+	n.Free = DecodeResources(tags[TagFree])
+	n.DiskFree, n.DiskSize, n.Shortage = DecodeDisk(tags[TagDisk])
+
+	if drivers := tags[TagDrivers]; drivers != "" {
+		n.Drivers = strings.Split(drivers, ",")
 	}
-	if a := tags[TagAllow]; a != "" {
-		n.Allow = strings.Split(a, ",")
+	if allowed := tags[TagAllow]; allowed != "" {
+		n.Allow = strings.Split(allowed, ",")
 	}
 
 	n.TableLost = tags[TagTableLost] != ""
-	n.DiskFree, n.DiskSize, n.Shortage = DecodeDisk(tags[TagDisk])
 	n.Stale = tags[TagStale] != ""
 	n.Snap = tags[TagSnap] != ""
-	n.OldAgents, _ = strconv.Atoi(tags[TagOldAgents])
 
+	// A missing or malformed number counts as 0.
+	n.Tasks, _ = strconv.Atoi(tags[TagTasks])
+	n.OldAgents, _ = strconv.Atoi(tags[TagOldAgents])
 	n.ReadsFormat, _ = strconv.Atoi(tags[TagReads])
 
-	// TagKeeps is a feature level. Each level includes the features of the lower ones.
-	n.SetsAside = tags[TagKeeps] != ""
-	n.MovesByVolume = n.SetsAside && tags[TagKeeps] != "1"
-	n.MovesAnonymous = n.MovesByVolume && tags[TagKeeps] != "2"
-	n.MeasuresCPU = n.MovesAnonymous // both came with 0.6.0, and the tags have no space for another one
+	level := featureLevel(tags)
+	n.SetsAside = level >= 1
+	n.MovesByVolume = level >= 2
+	n.MovesAnonymous = level >= 3
+	n.MeasuresCPU = level >= 3 // also added in 0.6.0, and there is no space for a tag of its own
 	n.KnowsSpares = DetectsSilence(tags)
-	n.Tasks, _ = strconv.Atoi(tags[TagTasks])
 }
 
-// DetectsSilence reports whether a node with these tags detects unresponsive nodes, and takes its tasks back from spares. Both features
-// were added in 0.6.0, which gossips feature level 3 in [TagKeeps].
+// featureLevel returns the level in [TagKeeps]. Each level includes the features of the lower ones.
+// An unknown value counts as the highest level.
+func featureLevel(tags map[string]string) int {
+	switch tags[TagKeeps] {
+	case "":
+		return 0
+	case "1":
+		return 1
+	case "2":
+		return 2
+	default:
+		return 3
+	}
+}
+
+// DetectsSilence reports whether a node with these tags detects unresponsive nodes, and takes its tasks back from
+// spares. Both features were added in 0.6.0, which gossips feature level 3 in [TagKeeps].
 func DetectsSilence(tags map[string]string) bool {
-	return !slices.Contains([]string{"", "1", "2"}, tags[TagKeeps])
+	return featureLevel(tags) >= 3
 }
 
-// Reserve corrects the node's gossiped free capacity and task count with the reservations in the table, keeping whichever shows more load.
-// The table shows new tasks sooner than gossip, but omits tasks that are stopping.
-func (n *Node) Reserve(r index.Reserved) {
-	left := n.Capacity.Sub(r.Resources).Max(api.Resources{})
-	n.Free = api.Resources{CPUs: min(n.Free.CPUs, left.CPUs), Memory: min(n.Free.Memory, left.Memory)}
-	n.Tasks = max(n.Tasks, r.Tasks)
+// Reserve corrects the node's gossiped free capacity and task count with the reservations in the table, keeping
+// whichever shows more load. The table shows new tasks sooner than gossip, but omits tasks that are stopping.
+func (n *Node) Reserve(reserved index.Reserved) {
+	unreserved := n.Capacity.Sub(reserved.Resources).Max(api.Resources{})
+	n.Free = api.Resources{
+		CPUs:   min(n.Free.CPUs, unreserved.CPUs),
+		Memory: min(n.Free.Memory, unreserved.Memory),
+	}
+	n.Tasks = max(n.Tasks, reserved.Tasks)
 }
 
-// OnlyUsageDiffers reports whether two sets of tags of a node are equal apart from its free resources, the number of its tasks, and the
-// size and free bytes of its disk.
-func OnlyUsageDiffers(a, b map[string]string) bool {
-	for k, v := range b {
-		if k != TagFree && k != TagTasks && k != TagDisk && a[k] != v {
+// OnlyUsageDiffers reports whether two sets of tags of a node are equal apart from its free resources, the number of
+// its tasks, and the size and free bytes of its disk.
+func OnlyUsageDiffers(before, after map[string]string) bool {
+	if len(before) != len(after) {
+		return false
+	}
+
+	for tag, value := range after {
+		if tag == TagFree || tag == TagTasks || tag == TagDisk {
+			continue
+		}
+		if before[tag] != value {
 			return false
 		}
 	}
-	return len(a) == len(b) && ShortageIn(a[TagDisk]) == ShortageIn(b[TagDisk])
+
+	// The disk tag also tells whether the disk is full, and that part must match.
+	return ShortageIn(before[TagDisk]) == ShortageIn(after[TagDisk])
 }
 
 // IsFirstRelease reports whether a node that gossips these tags runs version 0.1.0 of orch. All later ones set
 // [TagReads].
 func IsFirstRelease(tags map[string]string) bool { return tags[TagReads] == "" }
 
-// EncodeVersion returns the value of [TagVersion], such as "0.4.0+1a2b3c4". The short commit is appended as SemVer build metadata, because
-// there is no space for another tag. Older versions of orch display the whole string as the version.
+// EncodeVersion returns the value of [TagVersion], such as "0.4.0+1a2b3c4". The short commit is appended as SemVer
+// build metadata, because there is no space for another tag. Older versions of orch display the whole string as the
+// version.
 func EncodeVersion(version, commit string) string {
 	if commit == "" {
 		return version
@@ -114,14 +143,17 @@ func EncodeResources(r api.Resources) string {
 }
 
 // DecodeResources reads what [EncodeResources] returns. A value that is malformed or out of range counts as no resources.
-func DecodeResources(s string) api.Resources {
-	c, m, _ := strings.Cut(s, "/")
-	cpus, err1 := strconv.ParseInt(c, 10, 64)
-	mib, err2 := strconv.ParseInt(m, 10, 64)
-	validCPUs := err1 == nil && 0 <= cpus && cpus <= maxCPUs
-	validMemory := err2 == nil && 0 <= mib && mib <= math.MaxInt64>>20
-	if !validCPUs || !validMemory {
+func DecodeResources(tag string) api.Resources {
+	cpuText, memoryText, _ := strings.Cut(tag, "/")
+
+	cpus, err := strconv.ParseInt(cpuText, 10, 64)
+	if err != nil || cpus < 0 || cpus > maxCPUs {
 		return api.Resources{}
 	}
-	return api.Resources{CPUs: api.CPUs(cpus), Memory: api.Bytes(mib << 20)}
+
+	memory, ok := parseMiB(memoryText)
+	if !ok {
+		return api.Resources{}
+	}
+	return api.Resources{CPUs: api.CPUs(cpus), Memory: memory}
 }

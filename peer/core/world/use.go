@@ -8,25 +8,42 @@ import (
 
 // This file reports the memory and CPU in use, as recorded in the table. Usage only ranks bids; reservations decide whether a task fits.
 
-// WorkingSetOf returns the mean memory use of the job's tasks that have reported one, or 0 if none has. The result is cached.
-func (w *World) WorkingSetOf(j *record.Job) api.Bytes {
-	if mean, known := w.workingSets[j]; known || w.Index == nil {
-		return mean
+// WorkingSetOf returns the mean memory use of the job's tasks that have reported one, or 0 if none has. The result is
+// cached.
+func (w *World) WorkingSetOf(job *record.Job) api.Bytes {
+	if cached, ok := w.workingSets[job]; ok {
+		return cached
+	}
+	if w.Index == nil {
+		return 0
 	}
 
-	var sum, count api.Bytes
-	for _, a := range w.Index.Slots[j.Spec.Name] {
-		if a.WorkingSet > 0 && a.Key.Incarnation == j.Incarnation() && j.Wants(a.Key.Slot) {
-			sum += a.WorkingSet
+	mean := meanWorkingSet(w, job)
+	if w.workingSets == nil {
+		w.workingSets = map[*record.Job]api.Bytes{}
+	}
+	w.workingSets[job] = mean
+	return mean
+}
+
+// meanWorkingSet averages the memory use that the job's wanted tasks have reported. It returns 0 without reports.
+func meanWorkingSet(w *World, job *record.Job) api.Bytes {
+	var sum api.Bytes
+	count := 0
+	for _, attempt := range w.Index.Slots[job.Spec.Name] {
+		if attempt.WorkingSet <= 0 {
+			continue
+		}
+		if attempt.Key.Incarnation == job.Incarnation() && job.Wants(attempt.Key.Slot) {
+			sum += attempt.WorkingSet
 			count++
 		}
 	}
 
-	if w.workingSets == nil {
-		w.workingSets = map[*record.Job]api.Bytes{}
+	if count == 0 {
+		return 0
 	}
-	w.workingSets[j] = sum / max(count, 1)
-	return w.workingSets[j]
+	return sum / api.Bytes(count)
 }
 
 // Use returns what is in use on the node beyond reservations.

@@ -12,8 +12,8 @@ import (
 // A named volume has one record for each container engine that has it. The primary is the one that tasks use; others are
 // copies, or old data that tasks have left behind.
 
-// PrimaryOf returns the record of the named volume's primary, which holds the data that tasks must use. It returns nil if the volume does
-// not tie tasks to a node.
+// PrimaryOf returns the record of the named volume's primary, which holds the data that tasks must use. It returns nil
+// if the volume does not tie tasks to a node.
 func (w *World) PrimaryOf(name string) *record.Volume {
 	if w.Volumes == nil {
 		return nil
@@ -21,73 +21,100 @@ func (w *World) PrimaryOf(name string) *record.Volume {
 	return record.PrimaryOf(w.Volumes(name))
 }
 
-// PrimaryFor is like [World.PrimaryOf], but works around records written by version 0.2.0. That version marks every volume with a
-// third-party driver as network storage, which has no primary. If the job declares that the volume is local, the primary is taken to be on
-// the node where the slot last ran.
-func (w *World) PrimaryFor(j *record.Job, k record.SlotKey, name string) *record.Volume {
-	primary := w.PrimaryOf(name)
-	if primary != nil || w.Volumes == nil || !j.Spec.StaysOnNode(name) {
+// PrimaryFor is like [World.PrimaryOf], but works around records written by version 0.2.0.
+func (w *World) PrimaryFor(job *record.Job, key record.SlotKey, name string) *record.Volume {
+	if w.Volumes == nil {
+		return nil
+	}
+	if primary := w.PrimaryOf(name); primary != nil {
 		return primary
 	}
 
-	records, last := w.Volumes(name), w.Slots(k)
-	if last == nil || len(records) > 0 && records[0].Priority == record.GivenUp {
-		return nil
-	}
-
-	owner := w.Node(last.Owner())
-	onOwner := func(v *record.Volume) bool {
-		return !v.Replica && (v.Node == owner.ID || v.Key.Engine == owner.Engine())
-	}
-	if i := slices.IndexFunc(records, onOwner); i >= 0 {
-		return records[i]
+	// Version 0.2.0 marks every volume with a third-party driver as network storage, which has no primary.
+	// If the job declares that the volume is local, use the volume on the node where the slot last ran.
+	if job.Spec.StaysOnNode(name) {
+		return volumeOnLastOwner(w, key, name)
 	}
 	return nil
 }
 
-// LacksPrimary reports whether a user has removed the named volume's primary while copies remain. No task may then start with the volume,
-// because it would get an empty volume or outdated data.
+// volumeOnLastOwner returns the record of the named volume on the node where the slot last ran. It returns nil if that
+// node has at most a copy, or if the volume was given up.
+func volumeOnLastOwner(w *World, key record.SlotKey, name string) *record.Volume {
+	attempt := w.Slots(key)
+	if attempt == nil {
+		return nil
+	}
+
+	volumes := w.Volumes(name)
+	if len(volumes) > 0 && volumes[0].Priority == record.GivenUp {
+		return nil
+	}
+
+	owner := w.Node(attempt.Owner())
+	for _, volume := range volumes {
+		if volume.Replica {
+			continue
+		}
+		if volume.Node == owner.ID || volume.Key.Engine == owner.Engine() {
+			return volume
+		}
+	}
+	return nil
+}
+
+// LacksPrimary reports whether a user has removed the named volume's primary while copies remain. No task may then
+// start with the volume, because it would get an empty volume or outdated data.
 func (w *World) LacksPrimary(name string) bool {
 	return w.Volumes != nil && record.LacksPrimary(w.Volumes(name))
 }
 
-// HasData reports whether the named volume has data that its tasks must keep using. It returns false for a volume not yet created.
+// HasData reports whether the named volume has data that its tasks must keep using. It returns false for a volume not
+// yet created.
 func (w *World) HasData(name string) bool {
 	primary := w.PrimaryOf(name)
 	if primary == nil {
+		// If the primary was removed, the remaining copies still have data.
 		return w.LacksPrimary(name)
+	}
+	if !primary.MayBeEmpty {
+		return true
 	}
 
 	// A running task may have written to a volume that is still recorded as possibly empty.
-	return !primary.MayBeEmpty || slices.ContainsFunc(w.Index.SlotsMounting(name), func(k record.SlotKey) bool {
-		a := w.Index.Slot(k)
-		return a != nil && a.State == api.Running && w.Node(a.Owner()).Engine() == primary.Key.Engine
-	})
-}
-
-// NodesWith returns the sorted nodes that use the container engine on which the volume is stored. If there are none, it returns the node
-// named in the record, so the list is never empty.
-func (w *World) NodesWith(v *record.Volume) (out []api.NodeID) {
-	for id, n := range w.Nodes {
-		if n.Engine() == v.Key.Engine && !n.Left {
-			out = append(out, id)
+	for _, key := range w.Index.SlotsMounting(name) {
+		attempt := w.Index.Slot(key)
+		if attempt == nil || attempt.State != api.Running {
+			continue
+		}
+		if w.Node(attempt.Owner()).Engine() == primary.Key.Engine {
+			return true
 		}
 	}
-	if len(out) == 0 {
-		return []api.NodeID{v.Node}
-	}
-	slices.Sort(out)
-	return out
+	return false
 }
 
-// NodeOfVolume returns the node that manages the volume. If several nodes share the volume's engine, it returns the first one that is up,
-// or simply the first if all are down.
-func (w *World) NodeOfVolume(v *record.Volume) api.NodeID {
-	nodes := w.NodesWith(v)
-	if i := slices.IndexFunc(nodes, func(id api.NodeID) bool { return w.Node(id).Up() }); i >= 0 {
-		return nodes[i]
+// NodesWith returns the sorted nodes that use the container engine on which the volume is stored. If there are none, it
+// returns the node named in the record, so the list is never empty.
+func (w *World) NodesWith(volume *record.Volume) []api.NodeID {
+	var ids []api.NodeID
+	for id, node := range w.Nodes {
+		if node.Engine() == volume.Key.Engine && !node.Left {
+			ids = append(ids, id)
+		}
 	}
-	return nodes[0]
+	if len(ids) == 0 {
+		return []api.NodeID{volume.Node}
+	}
+
+	slices.Sort(ids)
+	return ids
+}
+
+// NodeOfVolume returns the node that manages the volume. If several nodes share the volume's engine, it returns the
+// first one that is up, or simply the first if all are down.
+func (w *World) NodeOfVolume(volume *record.Volume) api.NodeID {
+	return preferUp(w, w.NodesWith(volume))
 }
 
 // NodeOfEngine returns the node that manages a container engine's volumes, or nil if no node uses the engine anymore.
@@ -96,24 +123,31 @@ func (w *World) NodeOfEngine(engine string) *Node {
 	if nodes[0] == "" { // NodesWith found no node, and fell back to the empty Node field
 		return nil
 	}
-	if i := slices.IndexFunc(nodes, func(id api.NodeID) bool { return w.Node(id).Up() }); i >= 0 {
-		return w.Node(nodes[i])
+	return w.Node(preferUp(w, nodes))
+}
+
+// preferUp returns the first node that is up, or the first node if all are down. The list must not be empty.
+func preferUp(w *World, nodes []api.NodeID) api.NodeID {
+	for _, id := range nodes {
+		if w.Node(id).Up() {
+			return id
+		}
 	}
-	return w.Node(nodes[0])
+	return nodes[0]
 }
 
 // IsReachable reports whether any node with access to the volume is up.
-func (w *World) IsReachable(v *record.Volume) bool {
-	return slices.ContainsFunc(w.NodesWith(v), func(id api.NodeID) bool { return w.Node(id).Up() })
+func (w *World) IsReachable(volume *record.Volume) bool {
+	return slices.ContainsFunc(w.NodesWith(volume), func(id api.NodeID) bool { return w.Node(id).Up() })
 }
 
 // DescribeVolume returns a message for users that names the node which stores the volume.
-func (w *World) DescribeVolume(v *record.Volume) *reason.Reason {
-	name := cmp.Or(v.NodeName, v.Node.Short())
-	if nodes := w.NodesWith(v); !slices.Contains(nodes, v.Node) {
+func (w *World) DescribeVolume(volume *record.Volume) *reason.Reason {
+	name := cmp.Or(volume.NodeName, volume.Node.Short())
+	if nodes := w.NodesWith(volume); !slices.Contains(nodes, volume.Node) {
 		name = w.NameOf(nodes[0]) // a different node uses the engine now
 	}
-	return reason.New(reason.HasVolume, name, v.Key.Name)
+	return reason.New(reason.HasVolume, name, volume.Key.Name)
 }
 
 // VolumeNotFound returns the API error for an unknown volume.
@@ -121,47 +155,24 @@ func VolumeNotFound(name string) error {
 	return api.Errorf(api.VolumeNotFound, "volume %.80q not found", name).WithHint(reason.TryVolumes)
 }
 
-// GroupOf returns a slot's volume group: all slots and volumes that must stay on the same node as the slot. It follows shared volumes and
-// shared networks transitively.
-func (w *World) GroupOf(first record.SlotKey) (group record.VolumeGroup) {
-	add := func(k record.SlotKey) {
-		if !slices.Contains(group.Slots, k) {
-			group.Slots = append(group.Slots, k)
+// GroupOf returns a slot's volume group: all slots and volumes that must stay on the same node as the slot. It follows
+// shared volumes and shared networks transitively.
+func (w *World) GroupOf(first record.SlotKey) record.VolumeGroup {
+	// Search breadth-first. The list of slots is also the queue, and grows during the loop.
+	found := record.VolumeGroup{Slots: []record.SlotKey{first}}
+	for i := 0; i < len(found.Slots); i++ {
+		key := found.Slots[i]
+		if job := w.Index.Jobs[key.Job]; job != nil {
+			addVolumeUsers(w, &found, job, key)
+			addNetworkUsers(w, &found, job, key)
 		}
 	}
-
-	add(first)
-	for i := 0; i < len(group.Slots); i++ { // the list grows
-		k := group.Slots[i]
-		j := w.Index.Jobs[k.Job]
-		if j == nil {
-			continue
-		}
-
-		for _, name := range j.Spec.BindingVolumes(k.Slot) {
-			if slices.Contains(group.Volumes, name) {
-				continue
-			}
-			group.Volumes = append(group.Volumes, name)
-			for _, k := range w.Index.SlotsMounting(name) {
-				add(k)
-			}
-		}
-
-		if owner := w.Index.Jobs[j.Spec.NetworkOf()]; owner != nil && !owner.Removed {
-			add(owner.NetworkSlot(k.Slot))
-		}
-		for _, sidecar := range w.SidecarSlots(j, k) {
-			add(sidecar)
-		}
-	}
-
-	slices.SortFunc(group.Slots, record.SlotKey.Compare)
+	slices.SortFunc(found.Slots, record.SlotKey.Compare)
+	slices.Sort(found.Volumes)
 
 	// List the volumes that have no data yet separately.
-	all := slices.Sorted(slices.Values(group.Volumes))
-	group.Volumes = nil
-	for _, name := range all {
+	group := record.VolumeGroup{Slots: found.Slots}
+	for _, name := range found.Volumes {
 		if w.HasData(name) {
 			group.Volumes = append(group.Volumes, name)
 		} else {
@@ -171,11 +182,44 @@ func (w *World) GroupOf(first record.SlotKey) (group record.VolumeGroup) {
 	return group
 }
 
+// addVolumeUsers adds the slot's volumes to the group, along with all slots that mount them.
+func addVolumeUsers(w *World, group *record.VolumeGroup, job *record.Job, key record.SlotKey) {
+	for _, name := range job.Spec.BindingVolumes(key.Slot) {
+		if slices.Contains(group.Volumes, name) {
+			continue
+		}
+
+		group.Volumes = append(group.Volumes, name)
+		for _, user := range w.Index.SlotsMounting(name) {
+			addSlot(group, user)
+		}
+	}
+}
+
+// addNetworkUsers adds the slot's network owner and its sidecars to the group.
+func addNetworkUsers(w *World, group *record.VolumeGroup, job *record.Job, key record.SlotKey) {
+	owner := w.Index.Jobs[job.Spec.NetworkOf()]
+	if owner != nil && !owner.Removed {
+		addSlot(group, owner.NetworkSlot(key.Slot))
+	}
+
+	for _, sidecarKey := range w.SidecarSlots(job, key) {
+		addSlot(group, sidecarKey)
+	}
+}
+
+// addSlot adds the slot to the group, unless it is already there.
+func addSlot(group *record.VolumeGroup, key record.SlotKey) {
+	if !slices.Contains(group.Slots, key) {
+		group.Slots = append(group.Slots, key)
+	}
+}
+
 // CanMigrate reports whether the node is up and can send and receive volumes. Nodes of version 0.2.0 cannot.
 func (n *Node) CanMigrate() bool { return n.Up() && n.Engine() != "" && n.CanRead(api.FormatThree) }
 
 // IsActiveOn reports whether the slot has an unfinished task on a node that uses the given container engine.
-func (w *World) IsActiveOn(k record.SlotKey, engine string) bool {
-	a := w.Slots(k)
-	return a != nil && !a.State.Final() && w.Node(a.Owner()).Engine() == engine
+func (w *World) IsActiveOn(key record.SlotKey, engine string) bool {
+	attempt := w.Slots(key)
+	return attempt != nil && !attempt.State.Final() && w.Node(attempt.Owner()).Engine() == engine
 }

@@ -61,21 +61,21 @@ type World struct {
 
 // Node returns what is known of the node with that id. It never returns nil.
 func (w *World) Node(id api.NodeID) *Node {
-	if n := w.Nodes[id]; n != nil {
-		return n
+	if node := w.Nodes[id]; node != nil {
+		return node
 	}
-	n := w.Unseen
-	n.ID = id
+	node := w.Unseen
+	node.ID = id
 	if w.Index != nil && w.Index.Members[id] != nil {
-		n.Left = w.Index.Members[id].Removed
+		node.Left = w.Index.Members[id].Removed
 	}
-	return &n
+	return &node
 }
 
 // NameOf returns the name of a node, or its short id if the name is not known.
 func (w *World) NameOf(id api.NodeID) string {
-	if n := w.Nodes[id]; n != nil && n.Name != "" {
-		return n.Name
+	if node := w.Nodes[id]; node != nil && node.Name != "" {
+		return node.Name
 	}
 	if w.Index != nil && w.Index.Members[id] != nil {
 		return cmp.Or(w.Index.Members[id].Name, id.Short())
@@ -83,7 +83,8 @@ func (w *World) NameOf(id api.NodeID) string {
 	return id.Short()
 }
 
-// DescribeWriter returns the name of the node that wrote a stamped record, followed by its version of orch if that is known.
+// DescribeWriter returns the name of the node that wrote a stamped record, followed by its version of orch if that is
+// known.
 func (w *World) DescribeWriter(s gossip.Stamp) string {
 	name := w.Index.WriterName(s)
 	if version := w.Node(record.WriterID(s)).Version; version != "" {
@@ -95,15 +96,15 @@ func (w *World) DescribeWriter(s gossip.Stamp) string {
 // Ready returns nil if this node is ready. Otherwise it returns an API error that explains why not.
 func (w *World) Ready() error { return NotReadyError(w.NodeName, w.NotReady) }
 
-// NotReadyError returns the API error for a node that is not ready, or nil if the reason is nil. The error asks the client to retry after a
-// second.
+// NotReadyError returns the API error for a node that is not ready, or nil if the reason is nil. The error asks the
+// client to retry after a second.
 func NotReadyError(node string, why *reason.Reason) error {
 	if why == nil {
 		return nil
 	}
-	e := api.Errorf(api.NotReady, "node %s is not ready: %s", node, why)
-	e.RetryAfter = time.Second
-	return e
+	err := api.Errorf(api.NotReady, "node %s is not ready: %s", node, why)
+	err.RetryAfter = time.Second
+	return err
 }
 
 // A ClockState says whether the other nodes agree with the clock of this one.
