@@ -9,86 +9,113 @@ import (
 )
 
 // showAnonymous adds the location and the migration status of the slot's anonymous volumes to the API task.
-func showAnonymous(w *world.World, t *api.Task, j *record.Job, k record.SlotKey) {
-	set := policy.Anonymous(w).Following(j, k)
+func showAnonymous(w *world.World, task *api.Task, job *record.Job, key record.SlotKey) {
+	rules := policy.Anonymous(w)
+	set := rules.Following(job, key)
 	if set == nil {
 		return
 	}
 
 	// A task that should not run has no node, so show where its volumes are. Its move is complete once they arrive.
-	if !w.IsRunningOrDue(j, k) && t.Home == "" {
-		t.Home = set.Node
+	shouldRun := w.IsRunningOrDue(job, key)
+	if !shouldRun && task.Home == "" {
+		task.Home = set.Node
 	}
 
-	from := w.NameOf(set.Node)
-	awaited := policy.Anonymous(w).AwaitsMove(j, k)
-	switch {
-	case set.Error != "" && set.MoveTo != "":
-		t.Stays = reason.New(reason.NotMigratedYet, w.NameOf(set.MoveTo), set.Error, k, from).String()
-	case set.Error != "" && awaited:
-		t.Stays = reason.New(reason.CannotMove, set.Error).String()
+	// Report a failed migration.
+	source := w.NameOf(set.Node)
+	awaitsMove := rules.AwaitsMove(job, key)
+	if set.Error != "" {
+		if set.MoveTo != "" {
+			task.Stays = reason.New(reason.NotMigratedYet, w.NameOf(set.MoveTo), set.Error, key, source).String()
+		} else if awaitsMove {
+			task.Stays = reason.New(reason.CannotMove, set.Error).String()
+		}
 	}
 
-	if awaited && t.State == api.Pending && w.IsRunningOrDue(j, k) {
-		t.Reason = reason.Join(reason.New(reason.AwaitsAnonymousCopy, reason.List(set.Paths()), from).String(), set.Error)
+	// Explain that the task cannot start until its volumes arrive.
+	awaitsStart := shouldRun && task.State == api.Pending
+	if awaitsStart && awaitsMove {
+		why := reason.New(reason.AwaitsAnonymousCopy, reason.List(set.Paths()), source)
+		task.Reason = reason.Join(why.String(), set.Error)
 	}
 }
 
-// describeVolumesLeftOn returns a message for each task that leaves anonymous volumes behind on a draining or leaving node. The result is
-// used for [api.Node.Leaves].
-func describeVolumesLeftOn(w *world.World, n *world.Node) (all []string) {
-	draining := n.Record != nil && n.Record.Draining
-	if !draining && !n.IsEvacuating() {
+// describeVolumesLeftOn returns a message for each task that leaves anonymous volumes behind on a draining or leaving
+// node. The result is used for [api.Node.Leaves].
+func describeVolumesLeftOn(w *world.World, node *world.Node) []string {
+	drainRequested := node.Record != nil && node.Record.Draining
+	if !drainRequested && !node.IsEvacuating() {
 		return nil
 	}
 
-	for _, j := range w.Index.SortedJobs() {
-		for i := range j.Spec.Replicas {
-			k := j.Slot(i)
-			if paths, why := whyLeftOn(w, j.ForSlot(i), k, n); why != nil {
-				all = append(all, reason.New(reason.AnonymousStay, k, reason.List(paths), w.NameOf(n.ID), why).String())
+	var messages []string
+	for _, job := range w.Index.SortedJobs() {
+		for slot := range job.Spec.Replicas {
+			key := job.Slot(slot)
+			paths, why := whyLeftOn(w, job.ForSlot(slot), key, node)
+			if why == nil {
+				continue
 			}
+			message := reason.New(reason.AnonymousStay, key, reason.List(paths), w.NameOf(node.ID), why)
+			messages = append(messages, message.String())
 		}
 	}
-	return all
+	return messages
 }
 
-// whyLeftOn returns the paths of the anonymous volumes that the slot has left or will leave behind on the node, and the reason. The reason
-// is nil if nothing is left behind.
-func whyLeftOn(w *world.World, j *record.Job, k record.SlotKey, n *world.Node) (paths []string, why *reason.Reason) {
-	set, a := w.AnonymousOf(j, k), w.Slots(k)
-	switch {
-	case set == nil && a != nil && a.Owner() == n.ID:
-		return whyUnrecorded(w, j, a)
-	case set == nil:
-		return nil, nil
-	case set.Left != nil && set.Left.Node == n.ID:
-		// The task has already moved without these volumes.
-		return set.Left.Paths, reason.FromText(set.Left.Why)
-	case set.Node != n.ID:
-		return nil, nil
-	case policy.Anonymous(w).WhyStay(set) == nil && !w.IsRunningOrDue(j, k):
-		// The volumes of this idle task can move, so only a migration error keeps them here.
-		return set.Paths(), reason.FromText(set.Error)
+// whyLeftOn returns the paths of the anonymous volumes that the slot has left or will leave behind on the node, and the
+// reason. The reason is nil if nothing is left behind.
+func whyLeftOn(w *world.World, job *record.Job, key record.SlotKey, node *world.Node) ([]string, *reason.Reason) {
+	set := w.AnonymousOf(job, key)
+	if set == nil {
+		attempt := w.Slots(key)
+		if attempt == nil || attempt.Owner() != node.ID {
+			return nil, nil
+		}
+		return whyUnrecorded(w, job, attempt)
 	}
-	return set.Paths(), policy.Anonymous(w).WhyStay(set)
+
+	// The task may already have moved without some volumes.
+	leftBehind := set.Left
+	if leftBehind != nil && leftBehind.Node == node.ID {
+		return leftBehind.Paths, reason.FromText(leftBehind.Why)
+	}
+
+	if set.Node != node.ID {
+		return nil, nil
+	}
+	if why := policy.Anonymous(w).WhyStay(set); why != nil {
+		return set.Paths(), why
+	}
+	if w.IsRunningOrDue(job, key) {
+		return set.Paths(), nil // the volumes move with the task
+	}
+
+	// The volumes of this idle task can move, so only a migration error keeps them here.
+	return set.Paths(), reason.FromText(set.Error)
 }
 
-// whyUnrecorded handles a task whose anonymous volumes are not recorded in the table. It returns the paths of the volumes that a move would
-// leave behind, and the reason. The reason is nil if there is nothing to report.
-func whyUnrecorded(w *world.World, j *record.Job, a *record.Assignment) (paths []string, why *reason.Reason) {
-	// Skip a task that never started, and a slot that does have a record on a node that can move anonymous volumes.
-	if a.StartedAt.IsZero() || w.Index.Anonymous[a.Key.Pin()].Exists() && w.Node(a.Owner()).MovesAnonymous {
+// whyUnrecorded returns the paths of the task's anonymous volumes that the table does not record, and why a move would
+// leave them behind. The reason is nil if there is nothing to report.
+func whyUnrecorded(w *world.World, job *record.Job, attempt *record.Assignment) ([]string, *reason.Reason) {
+	if attempt.StartedAt.IsZero() {
+		return nil, nil
+	}
+	if job.Lifecycle().Batch || job.Lifecycle().Global {
 		return nil, nil
 	}
 
-	paths = w.UnrecordedPaths(j, a)
-	if len(paths) == 0 || j.Lifecycle().Batch || j.Lifecycle().Global {
+	paths := w.UnrecordedPaths(job, attempt)
+	if len(paths) == 0 {
 		return nil, nil
 	}
 
-	if !w.Node(a.Owner()).MovesAnonymous {
-		return paths, reason.New(reason.AnonymousOldNode, w.NameOf(a.Owner()))
+	if !w.Node(attempt.Owner()).MovesAnonymous {
+		return paths, reason.New(reason.AnonymousOldNode, w.NameOf(attempt.Owner()))
+	}
+	if w.Index.Anonymous[attempt.Key.Pin()].Exists() {
+		return nil, nil // the slot does have a record
 	}
 	return paths, reason.New(reason.AnonymousUnknown)
 }

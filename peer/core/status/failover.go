@@ -1,39 +1,132 @@
 package status
 
 import (
-	"cmp"
+	"slices"
+	"time"
 
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/volumes/policy"
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
 // FailsOver reports whether a slot whose data is on an unreachable node will fail over to a copy automatically.
-func FailsOver(w *world.World, j *record.Job, k record.SlotKey) bool {
-	// If the slot is tied to another slot's data, that slot decides.
-	if h := w.AbsentHolders(j, k); h != nil && h.DataOf != (record.SlotKey{}) {
-		j, k = w.Job(h.DataOf.Job), h.DataOf
+func FailsOver(w *world.World, job *record.Job, key record.SlotKey) bool {
+	dataJob, dataKey := dataOwner(w, job, key, w.AbsentHolders(job, key))
+	if dataJob.Lifecycle().AtMostOnce {
+		return false
 	}
-	return !j.Lifecycle().AtMostOnce && WhyNoFailoverYet(w, j, k).Is(reason.FailsOver)
+	return WhyNoFailoverYet(w, dataJob, dataKey).Is(reason.FailsOver)
 }
 
-// whyAllRefuse returns a reason if every node with a usable copy of the named volume refuses to run the slot. The reason describes the last
-// such node. It returns nil if any of these nodes accepts, or if there is no usable copy.
-func whyAllRefuse(w *world.World, k record.SlotKey, name string) (why *reason.Reason) {
-	for _, v := range w.Volumes(name) {
-		if !v.IsReplica() || v.Damaged || !w.IsReachable(v) {
+// dataOwner returns the job and slot whose data ties the given slot to its holders. That is the slot itself or one of
+// its sidecars. The holders may be nil.
+func dataOwner(w *world.World, job *record.Job, key record.SlotKey, holders *world.Holders) (*record.Job, record.SlotKey) {
+	if holders == nil || holders.DataOf == (record.SlotKey{}) {
+		return job, key
+	}
+	return w.Job(holders.DataOf.Job), holders.DataOf
+}
+
+// WhyNoFailoverYet explains, for a slot whose primary is unreachable, when a copy of its data will be promoted or why
+// that will not happen. It returns nil if the slot's volumes have no quorum configured, or no usable copy.
+func WhyNoFailoverYet(w *world.World, job *record.Job, key record.SlotKey) *reason.Reason {
+	for _, name := range job.Spec.BindingVolumes(key.Slot) {
+		if !anyReplica(w.Volumes(name)) {
+			continue
+		}
+		primary := w.PrimaryOf(name)
+		if primary == nil {
 			continue
 		}
 
-		n := w.Node(w.NodeOfVolume(v))
-		refusal := cmp.Or(w.WhyCannotRead(n, k), reason.FromText(v.Refusal))
-		if n.IsEvacuating() {
-			refusal = reason.New(reason.ReplicaDrains, w.NameOf(n.ID))
+		if len(primary.Mounts) > 0 {
+			return reason.New(reason.MountsNotReplicated, reason.List(primary.Mounts))
 		}
+		if primary.Quorum != nil {
+			return describeFailover(w, key, name, primary.Quorum)
+		}
+	}
+	return nil
+}
+
+// describeFailover explains what blocks the failover of the named volume, or else when it will happen.
+// It returns nil if the vote is possible but there is no usable copy.
+func describeFailover(w *world.World, key record.SlotKey, name string, quorum *record.Quorum) *reason.Reason {
+	if quorum.OpensFailover() || len(quorum.Voters) == 1 {
+		return reason.New(reason.LostDuringPrimaryChange)
+	}
+	if why := whyTooFewVoters(w, quorum); why != nil {
+		return why
+	}
+
+	isUsable := func(volume *record.Volume) bool { return isUsableReplica(w, volume) }
+	if !slices.ContainsFunc(w.Volumes(name), isUsable) {
+		return nil
+	}
+	if why := whyAllRefuse(w, key, name); why != nil {
+		return why
+	}
+
+	if w.Stale != nil {
+		return w.Stale
+	}
+	return reason.New(reason.FailsOver, time.Duration(quorum.LeaseTime))
+}
+
+// whyTooFewVoters returns a reason if too few voters are up to approve a failover, or nil.
+func whyTooFewVoters(w *world.World, quorum *record.Quorum) *reason.Reason {
+	var members, up int
+	for _, id := range quorum.Voters {
+		voter := w.Node(id)
+		if !voter.IsMember() {
+			continue
+		}
+		members++
+		if voter.Up() {
+			up++
+		}
+	}
+
+	const forFailover = true
+	needed := policy.QuorumSize(len(quorum.Voters), members, forFailover)
+	if up < needed {
+		return reason.New(reason.TooFewMembers, up, members, needed)
+	}
+	return nil
+}
+
+// isUsableReplica reports whether the volume is an undamaged copy on a node that is up. The volume may be nil.
+func isUsableReplica(w *world.World, volume *record.Volume) bool {
+	return volume.IsReplica() && !volume.Damaged && w.IsReachable(volume)
+}
+
+// whyAllRefuse returns a reason if every node with a usable copy of the named volume refuses to run the slot. The
+// reason describes the last such node. It returns nil if any of these nodes accepts, or if there is no usable copy.
+func whyAllRefuse(w *world.World, key record.SlotKey, name string) *reason.Reason {
+	var lastReason *reason.Reason
+	for _, volume := range w.Volumes(name) {
+		if !isUsableReplica(w, volume) {
+			continue
+		}
+
+		node := w.Node(w.NodeOfVolume(volume))
+		refusal := whyNodeRefuses(w, node, key, volume)
 		if refusal == nil {
 			return nil
 		}
-		why = reason.New(reason.ReplicaRefuses, w.NameOf(n.ID), refusal)
+		lastReason = reason.New(reason.ReplicaRefuses, w.NameOf(node.ID), refusal)
 	}
-	return why
+	return lastReason
+}
+
+// whyNodeRefuses returns a reason if the node with the given volume copy refuses to run the slot, or nil.
+func whyNodeRefuses(w *world.World, node *world.Node, key record.SlotKey, replica *record.Volume) *reason.Reason {
+	if node.IsEvacuating() {
+		return reason.New(reason.ReplicaDrains, w.NameOf(node.ID))
+	}
+	if why := w.WhyCannotRead(node, key); why != nil {
+		return why
+	}
+	return reason.FromText(replica.Refusal)
 }

@@ -9,85 +9,123 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
-// FindJob looks up a job by name. It returns an error if the job does not exist or this node cannot read it. A removed job is found only if
-// includeRemoved is set.
+// FindJob looks up a job by name. It returns an error if the job does not exist or this node cannot read it. A removed
+// job is found only if includeRemoved is set.
 func FindJob(w *world.World, name string, includeRemoved bool) (*record.Job, error) {
 	if err := CheckReadable(w, name); err != nil {
 		return nil, err
 	}
-	j := w.Job(name)
-	if j == nil || j.Removed && !includeRemoved {
+
+	job := w.Job(name)
+	if job == nil {
 		return nil, world.JobNotFound(name)
 	}
-	return j, nil
+	if job.Removed && !includeRemoved {
+		return nil, world.JobNotFound(name)
+	}
+	return job, nil
 }
 
-// FindSlot resolves a task id to its job and slot. The rawID is the id as the user typed it, and is used in error messages.
-func FindSlot(w *world.World, id api.TaskID, rawID string) (j *record.Job, k record.SlotKey, err error) {
-	j = w.Job(id.Job)
-	switch {
-	case j == nil:
-		err = api.Errorf(api.TaskNotFound, "task %s not found: job %s does not exist", rawID, id.Job)
-	case w.Wants(j, id.Index) || w.Slots(j.Slot(id.Index)) != nil,
-		id.Index < max(1, j.Spec.Replicas) && !j.Lifecycle().Global && w.BoundNodes(j, j.Slot(id.Index)) != nil:
-		// A slot that is tied to a node counts even without a task, because a user may move it before it runs.
-		k = j.Slot(id.Index)
-	case j.Lifecycle().Global:
-		err = api.Errorf(api.TaskNotFound, "job %s has no task %s: a global job has one task per eligible node", id.Job, id.Slot()).
+// FindSlot resolves a task id to its job and slot. The rawID is the id as the user typed it, and is used in error
+// messages.
+func FindSlot(w *world.World, id api.TaskID, rawID string) (*record.Job, record.SlotKey, error) {
+	job := w.Job(id.Job)
+	if job == nil {
+		err := api.Errorf(api.TaskNotFound, "task %s not found: job %s does not exist", rawID, id.Job)
+		return nil, record.SlotKey{}, err
+	}
+	if !slotExists(w, job, id.Index) {
+		return job, record.SlotKey{}, slotNotFound(job, id)
+	}
+	return job, job.Slot(id.Index), nil
+}
+
+// slotExists reports whether users can refer to the slot: it is wanted, has been placed, or has data on a node.
+func slotExists(w *world.World, job *record.Job, slot int) bool {
+	key := job.Slot(slot)
+	if w.Wants(job, slot) || w.Slots(key) != nil {
+		return true
+	}
+	if job.Lifecycle().Global {
+		return false
+	}
+
+	// A slot that is tied to a node counts even without a task, because a user may move it before it runs.
+	slotCount := max(1, job.Spec.Replicas)
+	return slot < slotCount && w.BoundNodes(job, key) != nil
+}
+
+// slotNotFound returns the error for a task that the job does not have.
+func slotNotFound(job *record.Job, id api.TaskID) error {
+	if job.Lifecycle().Global {
+		return api.Errorf(api.TaskNotFound, "job %s has no task %s: a global job has one task per eligible node", id.Job, id.Slot()).
 			WithHint("to list tasks, run: orch ps %s", id.Job)
-	default:
-		err = api.Errorf(api.TaskNotFound, "job %s has no task %s (replicas: %d)", id.Job, api.IndexName(id.Index), j.Spec.Replicas)
 	}
-	return j, k, err
+	return api.Errorf(api.TaskNotFound, "job %s has no task %s (replicas: %d)",
+		id.Job, api.IndexName(id.Index), job.Spec.Replicas)
 }
 
-// FindNode looks up a node by name, id or id prefix. An exact match is preferred over a prefix, and a member over a node that has left or
-// was removed. A live node is preferred over a dead node with the same name, which can exist after a host is reinstalled.
+// FindNode looks up a node by name, id or id prefix. An exact match is preferred over a prefix, and a member over a
+// node that has left or was removed. A live node is preferred over a dead node with the same name, which can exist
+// after a host is reinstalled.
 func FindNode(w *world.World, id string) (*world.Node, error) {
-	return FindNodeFunc(w, id, func(n *world.Node) bool { return n.Alive })
+	return FindNodeFunc(w, id, func(node *world.Node) bool { return node.Alive })
 }
 
-// FindNodeFunc looks up a node by name, id or id prefix, like [FindNode]. If several members match exactly, it prefers the members that
-// satisfy the predicate. It returns an error unless exactly one node remains.
+// FindNodeFunc looks up a node by name, id or id prefix, like [FindNode]. If several members match exactly, it prefers
+// the members that satisfy the predicate. It returns an error unless exactly one node remains.
 func FindNodeFunc(w *world.World, id string, preferred func(*world.Node) bool) (*world.Node, error) {
-	var matches, byPrefix []*world.Node
-	for _, n := range w.Nodes {
-		switch {
-		case MatchesNodeExactly(id, n.ID, n.Name), id == "self" && n.ID == w.Self:
-			matches = append(matches, n)
-		case MatchesNode(id, n.ID, n.Name):
-			byPrefix = append(byPrefix, n)
-		}
-	}
-
-	isMember := func(n *world.Node) bool { return !n.Left }
-	matches = prefer(prefer(matches, isMember), preferred)
+	matches := bestMatches(w, id, preferred)
 	if len(matches) == 0 {
-		matches = prefer(byPrefix, isMember)
-	}
-
-	switch len(matches) {
-	case 0:
 		return nil, api.Errorf(api.NodeNotFound, "node %.80q not found", id).WithHint("to list nodes, run: orch nodes")
-	case 1:
+	}
+	if len(matches) == 1 {
 		return matches[0], nil
 	}
 
 	ids := make([]string, len(matches))
-	for i, n := range matches {
-		ids[i] = n.ID.Short()
+	for i, node := range matches {
+		ids[i] = node.ID.Short()
 	}
 	slices.Sort(ids)
 	return nil, api.Errorf(api.AmbiguousName, "%q matches %d nodes: %s", id, len(matches), strings.Join(ids, ", ")).
 		WithHint("use one of these short ids")
 }
 
-// prefer returns the nodes that satisfy the predicate, or all nodes if none does.
-func prefer(nodes []*world.Node, wanted func(*world.Node) bool) []*world.Node {
-	if some := slices.DeleteFunc(slices.Clone(nodes), func(n *world.Node) bool { return !wanted(n) }); len(some) > 0 {
-		return some
+// bestMatches returns the nodes that match the query exactly, or else by id prefix. Members take precedence over nodes
+// that have left. The predicate breaks ties between exact matches.
+func bestMatches(w *world.World, query string, preferred func(*world.Node) bool) []*world.Node {
+	var exact, byPrefix []*world.Node
+	for _, node := range w.Nodes {
+		meansSelf := query == "self" && node.ID == w.Self
+		if meansSelf || MatchesNodeExactly(query, node.ID, node.Name) {
+			exact = append(exact, node)
+		} else if MatchesNode(query, node.ID, node.Name) {
+			byPrefix = append(byPrefix, node)
+		}
 	}
-	return nodes
+
+	isMember := func(node *world.Node) bool { return !node.Left }
+	if len(exact) == 0 {
+		return prefer(byPrefix, isMember)
+	}
+	members := prefer(exact, isMember)
+	return prefer(members, preferred)
+}
+
+// prefer returns the nodes that satisfy the predicate, or all nodes if none does.
+func prefer(nodes []*world.Node, predicate func(*world.Node) bool) []*world.Node {
+	var matching []*world.Node
+	for _, node := range nodes {
+		if predicate(node) {
+			matching = append(matching, node)
+		}
+	}
+
+	if len(matching) == 0 {
+		return nodes
+	}
+	return matching
 }
 
 // IsUnreachable reports whether a node with the given status cannot answer requests.
@@ -95,12 +133,12 @@ func IsUnreachable(s api.NodeStatus) bool {
 	return s == api.NodeFailed || s == api.NodeLeft || s == api.NodeRestarting
 }
 
-// ReceiverNotFound returns the error for an unknown receiver. The error quotes the name only if it is valid, because the user may have
-// passed the webhook URL by mistake.
+// ReceiverNotFound returns the error for an unknown receiver. The error quotes the name only if it is valid, because
+// the user may have passed the webhook URL by mistake.
 func ReceiverNotFound(name string) error {
-	e := api.Errorf(api.ReceiverNotFound, "invalid receiver name")
+	err := api.Errorf(api.ReceiverNotFound, "invalid receiver name")
 	if api.ValidReceiverName(name) {
-		e = api.Errorf(api.ReceiverNotFound, "receiver %q not found", name)
+		err = api.Errorf(api.ReceiverNotFound, "receiver %q not found", name)
 	}
-	return e.WithHint("to list receivers, run: orch notify ls")
+	return err.WithHint("to list receivers, run: orch notify ls")
 }

@@ -12,115 +12,170 @@ import (
 )
 
 // History returns the API representation of the job's known versions, newest first.
-func History(w *world.World, j *record.Job) []api.Generation {
-	versions := versionsOf(w, j)
-	out := make([]api.Generation, 0, len(versions))
-	for i, v := range versions {
-		spec := v.PublicSpec()
-		g := api.Generation{
-			Generation: spec.Generation, ETag: spec.ETag, ID: spec.ID, Time: spec.UpdatedAt,
-			Image: spec.Image, Digest: spec.Digest, Replicas: spec.Replicas,
-			State: "replaced", Changed: []string{},
+func History(w *world.World, job *record.Job) []api.Generation {
+	versions := versionsOf(w, job)
+	history := make([]api.Generation, 0, len(versions))
+	for i, version := range versions {
+		newer := versions[:i]
+		older := versions[i+1:]
+
+		entry := showVersion(w, version)
+		entry.State, entry.Reason = versionState(job, version, newer)
+		if entry.State == "replaced" {
+			entry.Unproven = isUnproven(job, versions, i)
 		}
 
-		rollback := rollbackFrom(versions[:i], v)
-		switch {
-		case v.Job == j:
-			g.State = "current"
-		case v.Void:
-			g.State = "void"
-		case rollback != nil:
-			g.State, g.Reason = "failed", rollback.Why
-		case v.Spec.Update.Canary > 0:
-			g.State = "canary"
+		// A version that was created by a rollback shows the cause of that rollback.
+		if rollback := version.Rollback; rollback != nil {
+			entry.Reason = fmt.Sprintf("version %d failed: %s", rollback.From, rollback.Why)
 		}
-
-		g.Writer = record.WriterID(v.Stamp)
-		g.WriterName, g.Token = w.NameOf(g.Writer), v.Token()
-		if v.Rollback != nil {
-			g.Reason = fmt.Sprintf("version %d failed: %s", v.Rollback.From, v.Rollback.Why)
+		if len(older) > 0 {
+			entry.Changed = changedFields(older[0].Job, version.Job)
 		}
-
-		if i+1 < len(versions) {
-			g.Changed = changedFields(versions[i+1].Job, v.Job)
-		}
-		g.Unproven = g.State == "replaced" && isUnproven(j, versions, i)
-		out = append(out, g)
+		history = append(history, entry)
 	}
-	return out
+	return history
 }
 
-// isUnproven reports whether the job version at index i is not known to have worked. That is the case if it is newer than the last working
-// version, and its task template differs from both that version and the current one. The versions are sorted newest first.
-func isUnproven(j *record.Job, versions []index.Version, i int) bool {
-	// The last working version is the one that a rollback restored, or else the job's Previous version.
-	lastWorking := slices.IndexFunc(versions, func(v index.Version) bool {
-		if j.Rollback != nil {
-			return v.Job != j && v.Hash == j.Hash
-		}
-		return j.Previous != nil && v.ETag == j.Previous.ETag
-	})
-	if lastWorking <= i {
+// showVersion returns a history entry with the fields that do not depend on other versions of the job.
+func showVersion(w *world.World, version index.Version) api.Generation {
+	spec := version.PublicSpec()
+	writer := record.WriterID(version.Stamp)
+	return api.Generation{
+		Generation: spec.Generation,
+		ETag:       spec.ETag,
+		ID:         spec.ID,
+		Time:       spec.UpdatedAt,
+		Image:      spec.Image,
+		Digest:     spec.Digest,
+		Replicas:   spec.Replicas,
+		Changed:    []string{},
+		Writer:     writer,
+		WriterName: w.NameOf(writer),
+		Token:      version.Token(),
+	}
+}
+
+// versionState returns the state that the history shows for a job version. For a failed version, it also returns the
+// cause.
+func versionState(current *record.Job, version index.Version, newer []index.Version) (state, cause string) {
+	if version.Job == current {
+		return "current", ""
+	}
+	if version.Void {
+		return "void", ""
+	}
+	if rollback := rollbackFrom(newer, version); rollback != nil {
+		return "failed", rollback.Why
+	}
+	if version.Spec.Update.Canary > 0 {
+		return "canary", ""
+	}
+	return "replaced", ""
+}
+
+// isUnproven reports whether versions[i] is not known to have worked. The versions are sorted newest first.
+func isUnproven(job *record.Job, versions []index.Version, i int) bool {
+	lastWorking := slices.IndexFunc(versions, func(version index.Version) bool { return isLastWorking(job, version) })
+	if lastWorking < 0 {
 		return false
 	}
+	if i >= lastWorking {
+		return false // only versions newer than the last working one are in doubt
+	}
 
+	// A version with the same task template as the last working or the current version is not in doubt either.
 	template := versions[i].Spec.TemplateHash(0)
-	return template != versions[lastWorking].Spec.TemplateHash(0) && template != j.Spec.TemplateHash(0)
+	workingTemplate := versions[lastWorking].Spec.TemplateHash(0)
+	return template != workingTemplate && template != job.Spec.TemplateHash(0)
+}
+
+// isLastWorking reports whether the version is the one that a rollback restored, or else the job's previous version.
+func isLastWorking(job *record.Job, version index.Version) bool {
+	if job.Rollback != nil {
+		return version.Job != job && version.Hash == job.Hash
+	}
+	return job.Previous != nil && version.ETag == job.Previous.ETag
 }
 
 // Version returns the job version identified by an ETag or a generation number, or nil if no such version is known.
-func Version(w *world.World, j *record.Job, ref string) *api.Job {
-	for _, v := range versionsOf(w, j) {
-		if ref == v.ETag || ref == strconv.FormatUint(v.Version(), 10) && !v.Void {
-			spec := v.PublicSpec()
-			if v.Job != j {
-				spec.Update.Canary = 0 // a rollback to this version must not pause at canaries
-			}
-			return spec
+func Version(w *world.World, job *record.Job, ref string) *api.Job {
+	for _, version := range versionsOf(w, job) {
+		if !matchesVersion(ref, version) {
+			continue
 		}
+
+		spec := version.PublicSpec()
+		if version.Job != job {
+			spec.Update.Canary = 0 // a rollback to an older version must not pause at canaries
+		}
+		return spec
 	}
 	return nil
 }
 
+// matchesVersion reports whether ref is the version's ETag or generation number. A void version matches only by ETag.
+func matchesVersion(ref string, version index.Version) bool {
+	if ref == version.ETag {
+		return true
+	}
+	return !version.Void && ref == strconv.FormatUint(version.Version(), 10)
+}
+
 // versionsOf lists the known versions of a job, newest first, given its current record.
-func versionsOf(w *world.World, cur *record.Job) []index.Version {
-	all := []index.Version{{Job: cur}}
-	for _, v := range w.Index.Versions.Of[cur.Spec.Name] {
-		if v.ETag != cur.ETag {
-			all = append(all, v)
+func versionsOf(w *world.World, current *record.Job) []index.Version {
+	versions := []index.Version{{Job: current}}
+	for _, version := range w.Index.Versions.Of[current.Spec.Name] {
+		if version.ETag != current.ETag {
+			versions = append(versions, version)
 		}
 	}
 
 	// The current record embeds the previous version. Add it if the history does not have it.
-	if prev := cur.Previous; prev != nil && !slices.ContainsFunc(all, func(v index.Version) bool { return v.ETag == prev.ETag }) {
-		old := &record.Job{Spec: prev.Spec(), UpdatedAt: prev.UpdatedAt, ETag: prev.ETag, Hash: prev.Template}
-		old.Stamp.Major = uint64(prev.CreatedAt.UnixMilli())
-		old.Stamp.Minor = prev.Generation
-		all = append(all, index.Version{Job: old})
-	}
-
-	slices.SortStableFunc(all, func(a, b index.Version) int { return b.Stamp.Compare(a.Stamp) })
-	return all
-}
-
-// specWithHash returns the spec of the job version with the given template hash. It falls back to the current spec if no such version is
-// known.
-func specWithHash(w *world.World, j *record.Job, hash string) api.Job {
-	if !j.Removed {
-		for _, v := range versionsOf(w, j) {
-			if v.Hash == hash {
-				return v.Spec
-			}
+	if previous := current.Previous; previous != nil {
+		isPrevious := func(version index.Version) bool { return version.ETag == previous.ETag }
+		if !slices.ContainsFunc(versions, isPrevious) {
+			versions = append(versions, versionFromSpec(previous))
 		}
 	}
-	return j.Spec
+
+	slices.SortStableFunc(versions, func(a, b index.Version) int { return b.Stamp.Compare(a.Stamp) })
+	return versions
 }
 
-// rollbackFrom searches the newer versions of a job for the rollback that undid the given version. It returns nil if there is none.
-func rollbackFrom(newer []index.Version, v index.Version) *record.Rollback {
-	for _, n := range newer {
-		if n.Rollback != nil && n.Rollback.From == v.Version() && n.Incarnation() == v.Incarnation() {
-			return n.Rollback
+// versionFromSpec rebuilds a job version from its API representation.
+func versionFromSpec(spec *api.Job) index.Version {
+	job := &record.Job{Spec: spec.Spec(), UpdatedAt: spec.UpdatedAt, ETag: spec.ETag, Hash: spec.Template}
+	job.Stamp.Major = uint64(spec.CreatedAt.UnixMilli())
+	job.Stamp.Minor = spec.Generation
+	return index.Version{Job: job}
+}
+
+// specWithHash returns the spec of the job version with the given template hash. It falls back to the current spec if
+// no such version is known.
+func specWithHash(w *world.World, job *record.Job, hash string) api.Job {
+	if job.Removed {
+		return job.Spec
+	}
+
+	for _, version := range versionsOf(w, job) {
+		if version.Hash == hash {
+			return version.Spec
+		}
+	}
+	return job.Spec
+}
+
+// rollbackFrom searches the newer versions of a job for the rollback that undid the given version. It returns nil if
+// there is none.
+func rollbackFrom(newer []index.Version, version index.Version) *record.Rollback {
+	for _, candidate := range newer {
+		rollback := candidate.Rollback
+		if rollback == nil {
+			continue
+		}
+		if rollback.From == version.Version() && candidate.Incarnation() == version.Incarnation() {
+			return rollback
 		}
 	}
 	return nil

@@ -1,7 +1,6 @@
 package status
 
 import (
-	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -14,194 +13,268 @@ import (
 )
 
 // Job returns the API representation of the job, including its status and its coordinator.
-func Job(w *world.World, j *record.Job) api.Job {
-	out := *j.PublicSpec()
+func Job(w *world.World, job *record.Job) api.Job {
+	out := *job.PublicSpec()
 
 	// The result must not share memory with the record.
 	out.Command = slices.Clone(out.Command)
 	out.Env = maps.Clone(out.Env)
 	out.Labels = maps.Clone(out.Labels)
-	out.Coordinator = w.Coordinator(j)
-	out.Status = OfJob(w, j)
+	out.Coordinator = w.Coordinator(job)
+	out.Status = OfJob(w, job)
 	return out
 }
 
-// OfJob computes the job's status from its tasks, using [api.Job.StatusOf], and adds the reason why the job is not in its desired state.
-// The reason of a failed task takes precedence over the reason of a waiting task.
-func OfJob(w *world.World, j *record.Job) *api.Status {
-	switch {
-	case j.Removed:
+// OfJob returns the job's status, including the reason why the job is not in its desired state.
+func OfJob(w *world.World, job *record.Job) *api.Status {
+	if job.Removed {
 		return &api.Status{State: api.JobRemoving}
-	case j.Stopped:
+	}
+	if job.Stopped {
 		return &api.Status{State: api.JobStopped}
-	case j.Timer.Waits:
-		s := api.Status{State: api.JobScheduled}
-		showSchedule(w, j, &s)
-		return &s
+	}
+	if job.Timer.Waits {
+		status := &api.Status{State: api.JobScheduled}
+		showSchedule(w, job, status)
+		return status
 	}
 
-	job := api.Job{Type: j.Spec.Type, Template: j.Hash}
+	status, why := summarizeTasks(w, job)
+	if why == nil && job.HasCanaries() {
+		why = reason.New(reason.CanariesWait, job.Spec.Name)
+	}
+	status.Reason = why.String()
+	showSchedule(w, job, &status)
+
+	if status.State == api.JobRunning && status.Running > 1 {
+		status.OnlyNode = w.AvoidableSingleNode(job)
+	}
+	if job.Lifecycle().Global && status.Wanted == 0 {
+		status.State = api.JobPending
+		status.Reason = reason.New(reason.NoEligibleNode).String()
+	}
+	return &status
+}
+
+// summarizeTasks computes the job's status from its wanted tasks. It also returns the reason of the first failed task,
+// or else of the first waiting task.
+func summarizeTasks(w *world.World, job *record.Job) (api.Status, *reason.Reason) {
+	spec := api.Job{Type: job.Spec.Type, Template: job.Hash}
+
+	// Only at-most-once jobs get the restart policy. Tasks of a job stored by release 0.1.0 are replaced despite it.
+	if job.Lifecycle().AtMostOnce {
+		spec.Restart = job.Spec.Restart
+	}
+
+	// The reasons are collected while StatusOf iterates over the tasks.
 	var whyFailed, whyWaiting *reason.Reason
+	tasks := func(yield func(api.Task) bool) {
+		for slot := range w.Wanted(job) {
+			key := job.Slot(slot)
+			task := taskSummary(w, job, key)
 
-	// Apply the restart policy only to at-most-once jobs. In a job stored by release 0.1.0, tasks are replaced despite the policy.
-	if j.Lifecycle().AtMostOnce {
-		job.Restart = j.Spec.Restart
-	}
-
-	// While summarizing the tasks, remember the first reason for a failure and the first reason for waiting.
-	s := job.StatusOf(func(yield func(api.Task) bool) {
-		for i := range w.Wanted(j) {
-			k := j.Slot(i)
-			t := taskSummary(w, j, k)
-			if job.Fails(t) {
-				whyFailed = cmp.Or(whyFailed, whyNotAsWanted(w, j, k, t.State))
-			} else if whyWaiting == nil {
-				whyWaiting = whyNotAsWanted(w, j, k, t.State)
+			failed := spec.Fails(task)
+			if failed && whyFailed == nil {
+				whyFailed = whyNotAsWanted(w, job, key, task.State)
 			}
-			if !yield(t) {
+			if !failed && whyWaiting == nil {
+				whyWaiting = whyNotAsWanted(w, job, key, task.State)
+			}
+
+			if !yield(task) {
 				return
 			}
 		}
-	})
+	}
+	status := spec.StatusOf(tasks)
 
-	if j.HasCanaries() {
-		whyWaiting = cmp.Or(whyWaiting, reason.New(reason.CanariesWait, j.Spec.Name))
+	if whyFailed != nil {
+		return status, whyFailed
 	}
-	s.Reason = cmp.Or(whyFailed, whyWaiting).String()
-
-	showSchedule(w, j, &s)
-	if s.State == api.JobRunning && s.Running > 1 {
-		s.OnlyNode = w.AvoidableSingleNode(j)
-	}
-	if j.Lifecycle().Global && s.Wanted == 0 {
-		s.State, s.Reason = api.JobPending, reason.New(reason.NoEligibleNode).String()
-	}
-	return &s
+	return status, whyWaiting
 }
 
 // taskSummary returns a partial API task for the slot, with only the fields needed to compute the job's status.
-func taskSummary(w *world.World, j *record.Job, k record.SlotKey) api.Task {
-	t := api.Task{State: TaskState(w, j, k), Serving: showOldInstance(w, k, w.Earlier(j, k))}
-	if a := w.Slots(k); a != nil {
-		t.TemplateHash = a.Hash
-		t.Unproven = a.HoldsUpUpdate(j)
-		t.Health = string(a.Health)
-		t.Over = a.IsOver(j)
-		if t.State != api.Lost {
-			t.Unknown = whyUnknown(w, j, a).String()
-		}
+func taskSummary(w *world.World, job *record.Job, key record.SlotKey) api.Task {
+	task := api.Task{
+		State:   TaskState(w, job, key),
+		Serving: showOldInstance(w, key, w.Earlier(job, key)),
 	}
-	return t
+
+	attempt := w.Slots(key)
+	if attempt == nil {
+		return task
+	}
+
+	task.TemplateHash = attempt.Hash
+	task.Unproven = attempt.HoldsUpUpdate(job)
+	task.Health = string(attempt.Health)
+	task.Over = attempt.IsOver(job)
+	if task.State != api.Lost {
+		task.Unknown = whyUnknown(w, job, attempt).String()
+	}
+	return task
 }
 
-// whyNotAsWanted explains why a wanted slot is not in its desired state, given the current state of its task. It returns nil if the slot is
-// fine or this node knows no reason.
-func whyNotAsWanted(w *world.World, j *record.Job, k record.SlotKey, state api.TaskState) *reason.Reason {
-	a := w.Slots(k)
-	var why *reason.Reason
-	unknown := whyUnknown(w, j, a)
-	switch {
-	case state == api.Running && unknown != nil:
-		why = unknown
-	case state == api.Running && a.Health == runtime.HealthStarting:
-		return reason.New(reason.TaskIs, k, reason.New(reason.AwaitsHealthCheck))
-	case state == api.Complete, state == api.Running && a.IsCurrent(j):
+// whyNotAsWanted explains why a wanted slot is not in its desired state, given the current state of its task. It
+// returns nil if the slot is fine or this node knows no reason.
+func whyNotAsWanted(w *world.World, job *record.Job, key record.SlotKey, state api.TaskState) *reason.Reason {
+	if state == api.Complete {
 		return nil
-	case state == api.Running:
-		// The task is running an outdated version.
-		why = whyStays(w, j, k)
-		if why != nil {
-			return reason.New(reason.TaskIs, k, why)
-		}
-	case j.Lifecycle().AtMostOnce && w.Condition(j, k) == world.Spent:
-		// The task has used up its only attempt.
-		why = cmp.Or(whyAtMostOnce(w, j, k), reason.FromText(a.Reason))
-	case state == api.Failed:
-		return reason.New(reason.TaskFailed, k, reason.Join(a.Reason, whyNotRolledBack(w, j, a).String()))
-	case state == api.Starting && a.RestartPending():
-		why = reason.FromText(a.Reason)
-	default:
-		why = WhyWaits(w, j, k)
+	}
+	if state == api.Running {
+		return describeRunningProblem(w, job, key)
 	}
 
+	attempt := w.Slots(key)
+	usedOnlyAttempt := job.Lifecycle().AtMostOnce && w.Condition(job, key) == world.Spent
+	if usedOnlyAttempt {
+		if why := whyAtMostOnce(w, job, key); why != nil {
+			return withTaskName(key, why)
+		}
+		return withTaskName(key, reason.FromText(attempt.Reason))
+	}
+
+	if state == api.Failed {
+		blockedRollback := whyNotRolledBack(w, job, attempt).String()
+		return reason.New(reason.TaskFailed, key, reason.Join(attempt.Reason, blockedRollback))
+	}
+	if state == api.Starting && attempt.RestartPending() {
+		return withTaskName(key, reason.FromText(attempt.Reason))
+	}
+	return withTaskName(key, WhyWaits(w, job, key))
+}
+
+// describeRunningProblem returns a reason if a running task is unconfirmed, is not healthy yet, or cannot be updated.
+func describeRunningProblem(w *world.World, job *record.Job, key record.SlotKey) *reason.Reason {
+	attempt := w.Slots(key)
+	if why := whyUnknown(w, job, attempt); why != nil {
+		return withTaskName(key, why)
+	}
+	if attempt.Health == runtime.HealthStarting {
+		return reason.New(reason.TaskIs, key, reason.New(reason.AwaitsHealthCheck))
+	}
+	if attempt.IsCurrent(job) {
+		return nil
+	}
+
+	// The task is running an outdated version.
+	if why := whyStays(w, job, key); why != nil {
+		return reason.New(reason.TaskIs, key, why)
+	}
+	return nil
+}
+
+// withTaskName prefixes a reason with the name of the slot's task. It returns nil for a nil reason.
+func withTaskName(key record.SlotKey, why *reason.Reason) *reason.Reason {
 	if why == nil {
 		return nil
 	}
-	return reason.New(reason.OfTask, k, why)
+	return reason.New(reason.OfTask, key, why)
 }
 
-// whyNotRolledBack returns a reason if the assignment is a failed update whose automatic rollback is blocked because too many members are
-// unreachable. Otherwise it returns nil.
-func whyNotRolledBack(w *world.World, j *record.Job, a *record.Assignment) *reason.Reason {
-	updateFailed := a.State == api.Failed && a.Hash == j.Hash && a.Replaces != "" && !a.OnRebalanceTrial()
-	if !updateFailed || !j.MayRollBack() || w.SeesHalfOfMembers() || w.SeesAllDataOf(j) {
+// whyNotRolledBack returns a reason if the assignment is a failed update whose automatic rollback is blocked because
+// too many members are unreachable. Otherwise it returns nil.
+func whyNotRolledBack(w *world.World, job *record.Job, attempt *record.Assignment) *reason.Reason {
+	if !isFailedUpdate(job, attempt) || !job.MayRollBack() {
 		return nil
 	}
+	if w.SeesHalfOfMembers() || w.SeesAllDataOf(job) {
+		return nil // enough of the cluster is reachable for the rollback
+	}
+
 	alive, all := w.MembersAlive()
-	return reason.New(reason.NotRolledBack, alive, all, j.Spec.Name)
+	return reason.New(reason.NotRolledBack, alive, all, job.Spec.Name)
 }
 
-// showSchedule adds the schedule details to a job's status: when the next run is due, when a run was last skipped, and why runs are not
-// starting. It does nothing for a job without an upcoming run.
-func showSchedule(w *world.World, j *record.Job, s *api.Status) {
-	if j.Removed || j.Stopped || j.Due.IsZero() {
+// isFailedUpdate reports whether the attempt failed while it was updating its slot to the job's current version.
+func isFailedUpdate(job *record.Job, attempt *record.Assignment) bool {
+	if attempt.State != api.Failed || attempt.Hash != job.Hash {
+		return false
+	}
+	return attempt.Replaces != "" && !attempt.OnRebalanceTrial()
+}
+
+// showSchedule adds the schedule details to a job's status: when the next run is due, when a run was last skipped, and
+// why runs are not starting. It does nothing for a job without an upcoming run.
+func showSchedule(w *world.World, job *record.Job, status *api.Status) {
+	if job.Removed || job.Stopped || job.Due.IsZero() {
 		return
 	}
 
-	s.NextRun, s.SkippedRun = record.TimeOrNil(j.Due), record.TimeOrNil(j.Timer.Skipped)
-	switch {
-	case !j.Lifecycle().AtMostOnce:
-		if w.IsDue(j) && !w.IsCurrent() {
-			s.Reason = reason.Join(s.Reason, w.Stale.String())
+	status.NextRun = record.TimeOrNil(job.Due)
+	status.SkippedRun = record.TimeOrNil(job.Timer.Skipped)
+
+	if job.Lifecycle().AtMostOnce {
+		if why := whyAwarderStartsNoRun(w, job); why != nil {
+			status.Reason = why.String()
 		}
-	case w.IsDue(j) && !w.Node(j.Awarder.Node).IsAwarderOf(j):
-		// Only one node, the awarder, may start the runs of an at-most-once job, and that node is unavailable.
-		s.Reason = reason.New(reason.RunsAwarderUnreachable, w.NameOf(j.Awarder.Node)).String()
-	case j.Awarder.Node == w.Self && w.Clock == world.ClockWrong:
-		s.Reason = reason.New(reason.RunsClockWrong, w.NameOf(w.Self)).String()
+		return
+	}
+
+	// A node with a stale view of the cluster starts no runs.
+	if w.IsDue(job) && !w.IsCurrent() {
+		status.Reason = reason.Join(status.Reason, w.Stale.String())
 	}
 }
 
-// CountStates increments the counter for the task state of each of the job's wanted slots. A slot that is still served by an old instance
-// counts as running.
-func CountStates(w *world.World, j *record.Job, states map[api.TaskState]int) {
-	for i := range w.Wanted(j) {
-		t := taskSummary(w, j, j.Slot(i))
-		if t.Runs() {
-			t.State = api.Running
+// whyAwarderStartsNoRun returns a reason if the awarder of an at-most-once job is unavailable or has a wrong clock.
+// The awarder is the only node that may start the job's runs.
+func whyAwarderStartsNoRun(w *world.World, job *record.Job) *reason.Reason {
+	awarder := job.Awarder.Node
+	if w.IsDue(job) && !w.Node(awarder).IsAwarderOf(job) {
+		return reason.New(reason.RunsAwarderUnreachable, w.NameOf(awarder))
+	}
+	if awarder == w.Self && w.Clock == world.ClockWrong {
+		return reason.New(reason.RunsClockWrong, w.NameOf(awarder))
+	}
+	return nil
+}
+
+// CountStates increments the counter for the task state of each of the job's wanted slots. A slot that is still served
+// by an old instance counts as running.
+func CountStates(w *world.World, job *record.Job, states map[api.TaskState]int) {
+	for slot := range w.Wanted(job) {
+		task := taskSummary(w, job, job.Slot(slot))
+		if task.Runs() {
+			task.State = api.Running
 		}
-		states[t.State]++
+		states[task.State]++
 	}
 }
 
-// CountHealth increments the counter for the health status of each of the job's running tasks. Tasks without health checks are not counted.
-func CountHealth(w *world.World, j *record.Job, health map[runtime.Health]int) {
-	for i := range w.Wanted(j) {
-		if k := j.Slot(i); TaskState(w, j, k) == api.Running {
-			if a := w.Slots(k); a.Health != "" {
-				health[a.Health]++
-			}
+// CountHealth increments the counter for the health status of each of the job's running tasks. Tasks without health
+// checks are not counted.
+func CountHealth(w *world.World, job *record.Job, counts map[runtime.Health]int) {
+	for slot := range w.Wanted(job) {
+		key := job.Slot(slot)
+		if TaskState(w, job, key) != api.Running {
+			continue
+		}
+		if health := w.Slots(key).Health; health != "" {
+			counts[health]++
 		}
 	}
 }
 
-// CheckReadable returns an error if the table has a record of the named job that this node cannot read, as when a later release
-// wrote it.
+// CheckReadable returns an error if the table has a record of the named job that this node cannot read, as when a later
+// release wrote it.
 func CheckReadable(w *world.World, name string) error {
-	u, ok := w.Index.Unreadable[name]
+	unreadable, ok := w.Index.Unreadable[name]
 	if !ok {
 		return nil
 	}
 	return api.Errorf(api.NewerRelease, "node %s cannot read job %s, written by node %s: %v",
-		w.NodeName, name, w.DescribeWriter(u.Stamp), u.Why).
+		w.NodeName, name, w.DescribeWriter(unreadable.Stamp), unreadable.Why).
 		WithHint("upgrade this node, or connect to a node with the newer version of orch")
 }
 
 // UnreadableJobs returns a message for each job that this node cannot read. The result is unordered.
-func UnreadableJobs(w *world.World) (why []string) {
-	for name, u := range w.Index.Unreadable {
+func UnreadableJobs(w *world.World) []string {
+	var why []string
+	for name, unreadable := range w.Index.Unreadable {
 		why = append(why, fmt.Sprintf("cannot read job %s, written by node %s, and does not manage its tasks: %v",
-			name, w.DescribeWriter(u.Stamp), u.Why))
+			name, w.DescribeWriter(unreadable.Stamp), unreadable.Why))
 	}
 	return why
 }

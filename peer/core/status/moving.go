@@ -1,7 +1,6 @@
 package status
 
 import (
-	"cmp"
 	"slices"
 
 	"github.com/exitae337/orchestergo/api"
@@ -11,98 +10,137 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
-// showMigration adds the progress or the error of a user-requested volume move to the API task. It covers only the slot's volumes on
-// engines where the slot has no active task.
-func showMigration(w *world.World, t *api.Task, j *record.Job, k record.SlotKey) {
-	var sending *reason.Reason
-	for _, name := range j.Spec.BindingVolumes(k.Slot) {
-		v := w.PrimaryOf(name)
-		if v == nil || v.MigrateTo == "" || !w.IsReachable(v) || w.IsActiveOn(k, v.Key.Engine) {
+// showMigration adds the progress or the error of a user-requested volume move to the API task.
+// It shows the first error, or else the last volume that is moving.
+func showMigration(w *world.World, task *api.Task, job *record.Job, key record.SlotKey) {
+	var progress *reason.Reason
+	for _, name := range job.Spec.BindingVolumes(key.Slot) {
+		primary := w.PrimaryOf(name)
+		if primary == nil || primary.MigrateTo == "" {
 			continue
 		}
+		if !w.IsReachable(primary) {
+			continue
+		}
+		if w.IsActiveOn(key, primary.Key.Engine) {
+			continue // an active task reports the migration in its assignment
+		}
 
-		from, to := w.NameOf(w.NodeOfVolume(v)), w.NameOf(v.MigrateTo)
-		if v.MigrationError != "" {
-			t.Stays = reason.New(reason.NotMigratedYet, to, v.MigrationError, k, from).String()
+		from := w.NameOf(w.NodeOfVolume(primary))
+		to := w.NameOf(primary.MigrateTo)
+		if primary.MigrationError != "" {
+			task.Stays = reason.New(reason.NotMigratedYet, to, primary.MigrationError, key, from).String()
 			return
 		}
-		sending = reason.New(reason.Migrating, "to "+to+": volume "+name+" from "+from)
+		progress = reason.New(reason.Migrating, "to "+to+": volume "+name+" from "+from)
 	}
-	if sending != nil {
-		setReason(t, sending)
+
+	if progress != nil {
+		setReason(task, progress)
 	}
 }
 
-// HomeAfterMove returns the node that the task will show as its home once its volumes have migrated to the target node. Several nodes can
-// share an engine, so a stopped or completed task shows the first node of the target's engine.
-func HomeAfterMove(w *world.World, t api.Task, target api.NodeID) api.NodeID {
-	if t.Desired != "stopped" && t.State != api.Complete {
+// HomeAfterMove returns the node that the task will show as its home once its volumes have migrated to the target node.
+// Several nodes can share an engine, so a stopped or completed task shows the first node of the target's engine.
+func HomeAfterMove(w *world.World, task api.Task, target api.NodeID) api.NodeID {
+	if task.Desired != "stopped" && task.State != api.Complete {
 		return target
 	}
-	return w.NodesWith(&record.Volume{Node: target, Key: record.VolumeKey{Engine: w.Node(target).Engine()}})[0]
+
+	engine := w.Node(target).Engine()
+	movedVolume := &record.Volume{Node: target, Key: record.VolumeKey{Engine: engine}}
+	return w.NodesWith(movedVolume)[0]
 }
 
-// volumesToEvacuate returns the volumes that must move off the node before it can finish draining or leaving. It returns nil once the drain
-// deadline has passed.
-func volumesToEvacuate(w *world.World, n *world.Node) []*record.Volume {
-	if !n.Alive || !n.IsEvacuating() || w.DrainTimedOut(n) {
+// volumesToEvacuate returns the volumes that must move off the node before it can finish draining or leaving. It
+// returns nil once the drain deadline has passed.
+func volumesToEvacuate(w *world.World, node *world.Node) []*record.Volume {
+	if !node.Alive || !node.IsEvacuating() || w.DrainTimedOut(node) {
 		return nil
 	}
-	return policy.Moves(w).NeededOn(n.ID)
+	return policy.Moves(w).NeededOn(node.ID)
 }
 
-// whyNotDrained explains which volumes are stuck on a draining or leaving node, for [api.Node.Stays]. It returns nil while any of these
-// volumes is still moving. Volumes with an active task are skipped, because the task reports its own reason.
-func whyNotDrained(w *world.World, n *world.Node) (all []string) {
-	active := func(k record.SlotKey) bool { return w.IsActiveOn(k, n.Engine()) }
-	for _, v := range volumesToEvacuate(w, n) {
-		slots := policy.Moves(w).SlotsNeeding(v)
-		if slices.ContainsFunc(slots, active) {
-			continue
+// whyNotDrained explains which volumes are stuck on a draining or leaving node, for [api.Node.Stays].
+// It returns nil while the drain is making progress.
+func whyNotDrained(w *world.World, node *world.Node) []string {
+	var messages []string
+	for _, volume := range volumesToEvacuate(w, node) {
+		slots := policy.Moves(w).SlotsNeeding(volume)
+		if anyActiveOn(w, slots, node) {
+			continue // the task reports its own reason
 		}
 
-		why := whyVolumeStays(w, n, v, slots[0])
+		why := whyVolumeStays(w, node, volume, slots[0])
 		if why == nil {
-			return nil
+			return nil // this volume is still moving
 		}
-		all = append(all, reason.New(reason.VolumeStays, v.Key.Name, slots[0].Job, why).String())
+		message := reason.New(reason.VolumeStays, volume.Key.Name, slots[0].Job, why)
+		messages = append(messages, message.String())
 	}
-	return all
+	return messages
 }
 
-// whyVolumeStays explains why a primary volume, which the given slot needs, is not moving off the node. It returns nil if nothing blocks
-// the move.
-func whyVolumeStays(w *world.World, n *world.Node, v *record.Volume, k record.SlotKey) *reason.Reason {
-	group, j := policy.Moves(w).GroupAt(v), w.Index.Jobs[k.Job]
-	awaitsStart := w.Wants(j, k.Slot) && w.Condition(j, k) == world.Unserved
-	switch {
-	case policy.Moves(w).WhyNotSendable(v) != nil:
-		return reason.New(reason.CopyByHand, policy.Moves(w).WhyNotSendable(v), k)
-	case len(group.Volumes) == 0 && !awaitsStart:
-		return reason.New(reason.NotUsedYet, k.Job)
-	case !n.MovesByVolume && v.MigrateTo == "" && !awaitsStart:
-		return reason.New(reason.UpgradeToMove, w.NameOf(n.ID))
-	}
-	return cmp.Or(policy.Moves(w).WhyGroupStays(group, v.MigrateTo), reason.FromText(v.MigrationError))
+// anyActiveOn reports whether any of the slots has an unfinished task on the node's container engine.
+func anyActiveOn(w *world.World, slots []record.SlotKey, node *world.Node) bool {
+	return slices.ContainsFunc(slots, func(key record.SlotKey) bool { return w.IsActiveOn(key, node.Engine()) })
 }
 
-// WhyStuck explains why a primary volume is not leaving its node, even though a user has moved it or the node is draining or leaving. It
-// also returns a slot that needs the volume. The reason is nil if the volume is moving, does not have to move, or is used by a task on that
-// node.
-func WhyStuck(w *world.World, v *record.Volume) (k record.SlotKey, why *reason.Reason) {
-	n := w.Node(w.NodeOfVolume(v))
-	if !n.Up() || v.MigrateTo == "" && !n.IsEvacuating() {
-		return k, nil
+// whyVolumeStays explains why a primary volume, which the given slot needs, is not moving off the node. It returns nil
+// if nothing blocks the move.
+func whyVolumeStays(w *world.World, node *world.Node, volume *record.Volume, key record.SlotKey) *reason.Reason {
+	moves := policy.Moves(w)
+	if why := moves.WhyNotSendable(volume); why != nil {
+		return reason.New(reason.CopyByHand, why, key)
 	}
 
-	slots := policy.Moves(w).SlotsNeeding(v)
-	if len(slots) == 0 || slices.ContainsFunc(slots, func(k record.SlotKey) bool { return w.IsActiveOn(k, n.Engine()) }) {
-		return k, nil
+	group := moves.GroupAt(volume)
+	job := w.Index.Jobs[key.Job]
+	awaitsStart := w.Wants(job, key.Slot) && w.Condition(job, key) == world.Unserved
+	if !awaitsStart {
+		if len(group.Volumes) == 0 {
+			return reason.New(reason.NotUsedYet, key.Job)
+		}
+
+		// An older node does not drain the volumes of jobs that are not running.
+		if !node.MovesByVolume && volume.MigrateTo == "" {
+			return reason.New(reason.UpgradeToMove, w.NameOf(node.ID))
+		}
 	}
 
-	why = whyVolumeStays(w, n, v, slots[0])
-	if why == nil || v.MigrateTo == "" && !slices.Contains(volumesToEvacuate(w, n), v) {
-		return k, nil
+	if why := moves.WhyGroupStays(group, volume.MigrateTo); why != nil {
+		return why
+	}
+	return reason.FromText(volume.MigrationError)
+}
+
+// WhyStuck explains why a primary volume that should leave its node is not moving, and returns a slot that needs it.
+// The reason is nil if the volume is moving, does not have to move, or is used by a task on that node.
+func WhyStuck(w *world.World, volume *record.Volume) (record.SlotKey, *reason.Reason) {
+	node := w.Node(w.NodeOfVolume(volume))
+	if !node.Up() {
+		return record.SlotKey{}, nil
+	}
+
+	movedByUser := volume.MigrateTo != ""
+	if !movedByUser && !node.IsEvacuating() {
+		return record.SlotKey{}, nil
+	}
+
+	slots := policy.Moves(w).SlotsNeeding(volume)
+	if len(slots) == 0 || anyActiveOn(w, slots, node) {
+		return record.SlotKey{}, nil
+	}
+
+	why := whyVolumeStays(w, node, volume, slots[0])
+	if why == nil {
+		return record.SlotKey{}, nil
+	}
+
+	// A drain does not have to move every volume on the node.
+	mustMove := movedByUser || slices.Contains(volumesToEvacuate(w, node), volume)
+	if !mustMove {
+		return record.SlotKey{}, nil
 	}
 	return slots[0], why
 }

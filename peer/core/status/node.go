@@ -1,7 +1,6 @@
 package status
 
 import (
-	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -15,87 +14,132 @@ import (
 )
 
 // Node returns the API representation of the node. It does not fill in whether the local node is connected to it.
-func Node(w *world.World, n *world.Node) api.Node {
+func Node(w *world.World, node *world.Node) api.Node {
 	out := api.Node{
-		ID: n.ID, ShortID: n.ID.Short(), Name: n.Name, Self: n.ID == w.Self,
-		Address: n.GossipAddress(), Version: n.Version, Commit: n.Commit, Status: OfNode(w, n),
-		Labels: map[string]string{}, Drivers: append([]string{}, n.Drivers...), Allow: append([]string{}, n.Allow...),
-		Capacity: n.Capacity, Free: n.Free, Tasks: n.Tasks,
-		SeenAt: w.Now.UTC(), Reason: cmp.Or(n.Reason, driverFault(n)), Cordoned: n.Cordoned(),
-		Unusable: slices.Sorted(maps.Keys(n.LostDrivers)),
+		ID:         node.ID,
+		ShortID:    node.ID.Short(),
+		Name:       node.Name,
+		Self:       node.ID == w.Self,
+		Address:    node.GossipAddress(),
+		Version:    node.Version,
+		Commit:     node.Commit,
+		Status:     OfNode(w, node),
+		Labels:     map[string]string{},
+		Drivers:    append([]string{}, node.Drivers...),
+		Allow:      append([]string{}, node.Allow...),
+		Capacity:   node.Capacity,
+		Free:       node.Free,
+		Tasks:      node.Tasks,
+		SeenAt:     w.Now.UTC(),
+		Reason:     describeNodeProblem(node),
+		Cordoned:   node.Cordoned(),
+		Unusable:   slices.Sorted(maps.Keys(node.LostDrivers)),
+		Stays:      whyNotDrained(w, node),
+		Leaves:     describeVolumesLeftOn(w, node),
+		Silent:     node.IsSilent(),
+		Undialable: node.Undialable,
 	}
 
-	out.Stays = whyNotDrained(w, n)
-	out.Leaves = describeVolumesLeftOn(w, n)
-	if n.IsSilent() {
-		out.Silent = true
-		out.Reason = reason.New(reason.MachineSilent).String()
+	if node.Alive {
+		out.OldAgents = node.OldAgents
 	}
-
-	out.Undialable = n.Undialable
-	if n.Alive {
-		out.OldAgents = n.OldAgents
+	if node.Via != "" {
+		out.Via = w.NameOf(node.Via)
 	}
-	if n.Via != "" {
-		out.Via = w.NameOf(n.Via)
-	}
-
-	if n.Record != nil {
-		out.Labels = maps.Clone(n.Record.Labels)
-		out.OS = n.Record.OS
-		out.Arch = n.Record.Arch
-		out.GPUs = n.Record.GPUs
+	if member := node.Record; member != nil {
+		out.Labels = maps.Clone(member.Labels)
+		out.OS = member.OS
+		out.Arch = member.Arch
+		out.GPUs = member.GPUs
 	}
 
 	// The last reported task count and free capacity of an unreachable node are out of date.
-	if !n.Alive && !n.Left {
-		out.SeenAt = n.Since.UTC()
+	if !node.Alive && !node.Left {
+		out.SeenAt = node.Since.UTC()
 		out.Tasks = 0
 		out.Free = api.Resources{}
-		if n.Restarting {
-			out.Restarting = api.Duration(n.UnknownUntil.Sub(w.Now).Round(time.Second))
+		if node.Restarting {
+			remaining := node.UnknownUntil.Sub(w.Now)
+			out.Restarting = api.Duration(remaining.Round(time.Second))
 		}
 	}
 	return out
 }
 
-// OfNode returns the node's user-visible status, such as ready, draining or failed. A node counts as drained only when it has no tasks and
-// no volumes left to move.
-func OfNode(w *world.World, n *world.Node) api.NodeStatus {
-	switch {
-	case n.Left:
-		return api.NodeLeft
-	case n.Alive && n.IsEvacuating() && n.Tasks == 0 && len(volumesToEvacuate(w, n))+len(policy.Anonymous(w).ToSend(n)) == 0:
-		return api.NodeDrained
-	case n.Alive && n.IsEvacuating():
-		return api.NodeDraining
-	case n.Alive:
-		return api.NodeStatus(n.State)
-	case n.Restarting:
-		return api.NodeRestarting
+// describeNodeProblem explains that the node is unresponsive, is down, or has a broken driver. Otherwise it returns "".
+func describeNodeProblem(node *world.Node) string {
+	if node.IsSilent() {
+		return reason.New(reason.MachineSilent).String()
 	}
-	return api.NodeFailed
+	if node.Reason != "" {
+		return node.Reason
+	}
+	return driverFault(node)
 }
 
-// driverFault returns the node's driver error, with the time of the earliest failure if known. It returns "" if all drivers work.
-func driverFault(n *world.Node) string {
-	var first time.Time
-	for _, since := range n.LostDrivers {
-		if first.IsZero() || since.Before(first) {
-			first = since
+// OfNode returns the node's user-visible status, such as ready, draining or failed.
+func OfNode(w *world.World, node *world.Node) api.NodeStatus {
+	if node.Left {
+		return api.NodeLeft
+	}
+
+	if !node.Alive {
+		if node.Restarting {
+			return api.NodeRestarting
+		}
+		return api.NodeFailed
+	}
+
+	if node.IsEvacuating() {
+		if isDrained(w, node) {
+			return api.NodeDrained
+		}
+		return api.NodeDraining
+	}
+	return api.NodeStatus(node.State)
+}
+
+// isDrained reports whether a draining or leaving node has no tasks and no volumes left to move.
+func isDrained(w *world.World, node *world.Node) bool {
+	if node.Tasks != 0 {
+		return false
+	}
+
+	named := volumesToEvacuate(w, node)
+	anonymous := policy.Anonymous(w).ToSend(node)
+	return len(named) == 0 && len(anonymous) == 0
+}
+
+// driverFault returns the node's driver error, with the time of the earliest failure if known. It returns "" if all
+// drivers work.
+func driverFault(node *world.Node) string {
+	if node.Fault == "" {
+		return ""
+	}
+
+	var earliest time.Time
+	for _, since := range node.LostDrivers {
+		if earliest.IsZero() || since.Before(earliest) {
+			earliest = since
 		}
 	}
-	if first.IsZero() || n.Fault == "" {
-		return n.Fault
+
+	if earliest.IsZero() {
+		return node.Fault
 	}
-	return fmt.Sprintf("%s (since %s)", n.Fault, first.UTC().Format(time.RFC3339))
+	return fmt.Sprintf("%s (since %s)", node.Fault, earliest.UTC().Format(time.RFC3339))
 }
 
 // TasksOn counts the wanted tasks that are assigned to the given node and have not exited.
-func TasksOn(w *world.World, id api.NodeID) (count int) {
-	for _, j := range w.Jobs {
-		for i := range w.Wanted(j) {
-			if a := w.Slots(j.Slot(i)); a != nil && a.Owner() == id && !a.State.Final() {
+func TasksOn(w *world.World, id api.NodeID) int {
+	count := 0
+	for _, job := range w.Jobs {
+		for slot := range w.Wanted(job) {
+			attempt := w.Slots(job.Slot(slot))
+			if attempt == nil || attempt.State.Final() {
+				continue
+			}
+			if attempt.Owner() == id {
 				count++
 			}
 		}
@@ -104,11 +148,14 @@ func TasksOn(w *world.World, id api.NodeID) (count int) {
 }
 
 // Disk returns the API representation of the node's disk usage, or nil if the node is not alive or does not report it.
-func Disk(n *world.Node) *api.Disk {
-	if !n.Alive || n.DiskSize == 0 && n.Shortage == "" {
+func Disk(node *world.Node) *api.Disk {
+	if !node.Alive {
 		return nil
 	}
-	return &api.Disk{Size: n.DiskSize, Free: n.DiskFree, Full: n.Shortage != ""}
+	if node.DiskSize == 0 && node.Shortage == "" {
+		return nil
+	}
+	return &api.Disk{Size: node.DiskSize, Free: node.DiskFree, Full: node.Shortage != ""}
 }
 
 // MatchesNodeExactly reports whether the user's query equals the node's name, id or short id.
@@ -116,17 +163,23 @@ func MatchesNodeExactly(query string, id api.NodeID, name string) bool {
 	return query == name || query == string(id) || query == id.Short()
 }
 
-// MatchesNode reports whether the user's query matches the node exactly or is a prefix of its id. The query may include or omit the leading
-// characters that all node ids share.
+// MatchesNode reports whether the user's query matches the node exactly or is a prefix of its id.
 func MatchesNode(query string, id api.NodeID, name string) bool {
-	const sharedLen = 8
 	if MatchesNodeExactly(query, id, name) {
 		return true
 	}
+
+	// All node ids begin with the same characters. The query may omit them, or include all of them.
+	const sharedLen = 8
 	if len(id) <= sharedLen || query == "" {
 		return false
 	}
-	return len(query) >= sharedLen && strings.HasPrefix(string(id), query) || strings.HasPrefix(string(id[sharedLen:]), query)
+
+	uniquePart := string(id[sharedLen:])
+	if strings.HasPrefix(uniquePart, query) {
+		return true
+	}
+	return len(query) >= sharedLen && strings.HasPrefix(string(id), query)
 }
 
 // SnapWarning returns the warning, with advice, for a node whose Docker was installed from snap.

@@ -2,6 +2,7 @@ package status
 
 import (
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
@@ -18,7 +19,8 @@ type Pending struct {
 	Stale bool `json:"stale,omitempty"`
 }
 
-// Sentence formats the explanation as a sentence about the named task, for use in the job's status. It returns "" if Why is empty.
+// Sentence formats the explanation as a sentence about the named task, for use in the job's status. It returns "" if
+// Why is empty.
 func (p Pending) Sentence(task string) string {
 	switch {
 	case p.Why == "":
@@ -32,40 +34,59 @@ func (p Pending) Sentence(task string) string {
 // maxPending is the most slots that a coordinator reports in one response.
 const maxPending = 1000
 
-// PendingOf explains, by slot number, why slots of the given job incarnation are unplaced or have not been moved or updated yet. It is
-// called on the job's coordinator, which remembers the results of the auctions. The result has at most maxPending entries.
-func PendingOf(w *world.World, job string, incarnation int64) map[int]Pending {
-	out := map[int]Pending{}
-	j := w.Index.Jobs[job]
-	if j == nil || j.Incarnation() != incarnation {
-		return out
+// PendingOf explains, by slot number, why slots of the given job incarnation are unplaced or have not been moved or
+// updated yet. It is called on the job's coordinator, which remembers the results of the auctions. The result has at
+// most maxPending entries.
+func PendingOf(w *world.World, jobName string, incarnation int64) map[int]Pending {
+	bySlot := map[int]Pending{}
+	job := w.Index.Jobs[jobName]
+	if job == nil || job.Incarnation() != incarnation {
+		return bySlot
 	}
 
-	for i := range w.Wanted(j) {
-		k := j.Slot(i)
-		memory := w.Memory[k]
-		if memory == nil || len(out) >= maxPending {
-			continue
+	for slot := range w.Wanted(job) {
+		if len(bySlot) >= maxPending {
+			break
 		}
-
-		// A Vacancy describes an unplaced slot. A Stay describes a running task that is waiting to be replaced.
-		stale := w.WhySlotStale(j, k) != nil
-		if memory.Vacancy != nil && (memory.Vacancy.AuctionID != "" || memory.Vacancy.Why != "" || stale) {
-			why := WhyWaits(w, j, k)
-			out[i] = Pending{Why: why.String(), Code: why.Kind().Public(), AuctionID: memory.Vacancy.AuctionID, Stale: stale}
-		} else if memory.Stay == (world.Stay{}) {
-			continue
-		} else if why := whyStays(w, j, k); why != nil {
-			out[i] = Pending{Why: why.String(), Epoch: w.Slots(k).Epoch()}
-		} else if soon := whyReplacementWaits(w, j, k); soon != nil {
-			out[i] = Pending{Soon: soon.String(), Code: soon.Kind().Public(), Epoch: w.Slots(k).Epoch()}
+		if pending, ok := explainPending(w, job, job.Slot(slot)); ok {
+			bySlot[slot] = pending
 		}
 	}
-	return out
+	return bySlot
 }
 
-// PendingReason returns the reason to show for a job, which is the coordinator's explanation for its lowest pending slot. It returns "" if
-// no slot is pending.
+// explainPending explains why a slot has not been placed or replaced. It returns false if there is nothing to report.
+func explainPending(w *world.World, job *record.Job, key record.SlotKey) (Pending, bool) {
+	memory := w.Memory[key]
+	if memory == nil {
+		return Pending{}, false
+	}
+
+	// A Vacancy describes an unplaced slot.
+	if vacancy := memory.Vacancy; vacancy != nil {
+		placementFailed := vacancy.AuctionID != "" || vacancy.Why != ""
+		stale := w.WhySlotStale(job, key) != nil
+		if placementFailed || stale {
+			why := WhyWaits(w, job, key)
+			return Pending{Why: why.String(), Code: why.Kind().Public(), AuctionID: vacancy.AuctionID, Stale: stale}, true
+		}
+	}
+
+	// A Stay describes a running task that is waiting to be replaced.
+	if memory.Stay == (world.Stay{}) {
+		return Pending{}, false
+	}
+	if why := whyStays(w, job, key); why != nil {
+		return Pending{Why: why.String(), Epoch: w.Slots(key).Epoch()}, true
+	}
+	if why := whyReplacementWaits(w, job, key); why != nil {
+		return Pending{Soon: why.String(), Code: why.Kind().Public(), Epoch: w.Slots(key).Epoch()}, true
+	}
+	return Pending{}, false
+}
+
+// PendingReason returns the reason to show for a job, which is the coordinator's explanation for its lowest pending
+// slot. It returns "" if no slot is pending.
 func PendingReason(job string, pending map[int]Pending) string {
 	first := -1
 	for slot := range pending {

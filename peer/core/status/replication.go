@@ -13,53 +13,59 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
-// WhyFailedOver describes the automatic failover that moved the slot: the new node, the votes, and the former node. It returns nil if no
-// quorum has promoted a copy of the slot's data.
-func WhyFailedOver(w *world.World, j *record.Job, k record.SlotKey) *reason.Reason {
-	primary := w.PromotedVolume(j, k)
+// WhyFailedOver describes the automatic failover that moved the slot: the new node, the votes, and the former node. It
+// returns nil if no quorum has promoted a copy of the slot's data.
+func WhyFailedOver(w *world.World, job *record.Job, key record.SlotKey) *reason.Reason {
+	primary := w.PromotedVolume(job, key)
 	if primary == nil || primary.Failover.Agreed == 0 {
 		return nil
 	}
-	f := primary.Failover
-	return reason.New(reason.FailedOver, w.NameOf(w.NodesWith(primary)[0]), f.Agreed, f.Of, w.NameOf(f.Node))
+
+	failover := primary.Failover
+	newNode := w.NodesWith(primary)[0]
+	return reason.New(reason.FailedOver, w.NameOf(newNode), failover.Agreed, failover.Of, w.NameOf(failover.Node))
 }
 
-// whyDataOlder warns that the slot runs on a promoted copy that lacks the last writes to the former primary, and explains where those
-// writes are. It returns nil if no such writes are known.
-func whyDataOlder(w *world.World, j *record.Job, k record.SlotKey) *reason.Reason {
-	primary := w.PromotedVolume(j, k)
+// whyDataOlder warns if the slot runs on a promoted copy that lacks the last writes to the former primary.
+// The warning explains where those writes are. It returns nil if no such writes are known.
+func whyDataOlder(w *world.World, job *record.Job, key record.SlotKey) *reason.Reason {
+	primary := w.PromotedVolume(job, key)
 	if primary == nil {
 		return nil
 	}
 
 	failover := primary.Failover
-	from := w.NameOf(primary.Failover.Node)
-	if kept := divergedVolume(w, primary.Key.Name, failover); kept != "" {
-		return reason.New(reason.LateWritesSetAside, failover.SnapshotTime.UTC().Format(time.RFC3339), from, kept)
+	oldNode := w.NameOf(failover.Node)
+	snapshotTime := failover.SnapshotTime.UTC().Format(time.RFC3339)
+	if savedIn := divergedVolume(w, primary.Key.Name, failover); savedIn != "" {
+		return reason.New(reason.LateWritesSetAside, snapshotTime, oldNode, savedIn)
 	}
 
 	// The writes have not been set aside, but may still be on a former primary that was seen alive after the snapshot.
-	for _, v := range w.Volumes(primary.Key.Name) {
-		if v.AwaitsDemotion && v.Key.Engine == failover.Engine && failover.Seen.After(failover.SnapshotTime) {
-			missing := failover.Seen.Sub(failover.SnapshotTime).Round(time.Second)
-			return reason.New(reason.LateWritesOnOldPrimary, failover.SnapshotTime.UTC().Format(time.RFC3339), from, missing)
+	aliveAfterSnapshot := failover.Seen.Sub(failover.SnapshotTime)
+	if aliveAfterSnapshot <= 0 {
+		return nil
+	}
+	for _, volume := range w.Volumes(primary.Key.Name) {
+		if volume.AwaitsDemotion && volume.Key.Engine == failover.Engine {
+			return reason.New(reason.LateWritesOnOldPrimary, snapshotTime, oldNode, aliveAfterSnapshot.Round(time.Second))
 		}
 	}
 	return nil
 }
 
-// divergedVolume returns the name of the volume in which the former primary preserved its unreplicated writes after the failover. It
-// returns "" if there is no such volume.
-func divergedVolume(w *world.World, volume string, failover *record.Failover) string {
+// divergedVolume returns the name of the volume in which the former primary preserved its unreplicated writes after the
+// failover. It returns "" if there is no such volume.
+func divergedVolume(w *world.World, original string, failover *record.Failover) string {
 	// First try the name that release 0.3.0 uses.
-	if name := policy.AsideName(volume, w.NameOf(failover.Node), failover.At); len(w.Volumes(name)) > 0 {
-		return name
+	legacyName := policy.AsideName(original, w.NameOf(failover.Node), failover.At)
+	if len(w.Volumes(legacyName)) > 0 {
+		return legacyName
 	}
 
 	for _, name := range slices.Sorted(maps.Keys(w.Index.Volumes)) {
-		for _, v := range w.Index.Volumes[name] {
-			preserves := v.Aside != nil && v.Aside.Filled && v.Aside.Volume == volume
-			if preserves && v.Key.Engine == failover.Engine && int64(v.Stamp.Major) >= failover.At.UnixMilli() {
+		for _, volume := range w.Index.Volumes[name] {
+			if preservesWrites(volume, original, failover) {
 				return name
 			}
 		}
@@ -67,151 +73,245 @@ func divergedVolume(w *world.World, volume string, failover *record.Failover) st
 	return ""
 }
 
-// whyPrimaryLost returns a reason, with recovery advice, if the primary of one of the slot's volumes is recorded as lost. It returns nil if
-// no primary is lost or the affected node is unreachable.
-func whyPrimaryLost(w *world.World, j *record.Job, k record.SlotKey) *reason.Reason {
-	for _, name := range j.Spec.BindingVolumes(k.Slot) {
-		if primary := w.PrimaryOf(name); primary != nil && primary.Lost && w.IsReachable(primary) {
-			return policy.Recovery(w).WhyVolumeLost(k, w.NameOf(w.NodeOfVolume(primary)), name)
+// preservesWrites reports whether the former primary saved the original volume's data in this volume after the failover.
+func preservesWrites(volume *record.Volume, original string, failover *record.Failover) bool {
+	saved := volume.Aside
+	if saved == nil || !saved.Filled || saved.Volume != original {
+		return false
+	}
+
+	createdMillis := int64(volume.Stamp.Major)
+	return volume.Key.Engine == failover.Engine && createdMillis >= failover.At.UnixMilli()
+}
+
+// whyPrimaryLost returns a reason, with recovery advice, if the primary of one of the slot's volumes is recorded as
+// lost. It returns nil if no primary is lost or the affected node is unreachable.
+func whyPrimaryLost(w *world.World, job *record.Job, key record.SlotKey) *reason.Reason {
+	for _, name := range job.Spec.BindingVolumes(key.Slot) {
+		primary := w.PrimaryOf(name)
+		if primary == nil {
+			continue
+		}
+		if primary.Lost && w.IsReachable(primary) {
+			nodeName := w.NameOf(w.NodeOfVolume(primary))
+			return policy.Recovery(w).WhyVolumeLost(key, nodeName, name)
 		}
 	}
 	return nil
 }
 
 // hasReplicas reports whether any of the slot's volumes has a copy.
-func hasReplicas(w *world.World, j *record.Job, k record.SlotKey) bool {
-	return slices.ContainsFunc(j.Spec.BindingVolumes(k.Slot), func(name string) bool {
-		return slices.ContainsFunc(w.Volumes(name), (*record.Volume).IsReplica)
-	})
+func hasReplicas(w *world.World, job *record.Job, key record.SlotKey) bool {
+	for _, name := range job.Spec.BindingVolumes(key.Slot) {
+		if anyReplica(w.Volumes(name)) {
+			return true
+		}
+	}
+	return false
 }
 
-// whyReplicaRemovable returns advice that a volume copy can be removed, because no copies are wanted or enough other copies are current and
-// have a longer history. It takes the copy's record, its entry in a volume listing, and the whole listing.
-//
-// It returns nil if the copy is needed. That includes any problem with the primary or with replication, since the copy may then hold data
-// that no other node has.
-func whyReplicaRemovable(w *world.World, v *record.Volume, entry api.VolumeCopy, list []api.VolumeCopy) *reason.Reason {
-	if !v.IsReplica() || w.LacksPrimary(v.Key.Name) {
+// anyReplica reports whether any of the volume records describes a copy.
+func anyReplica(volumes []*record.Volume) bool {
+	return slices.ContainsFunc(volumes, (*record.Volume).IsReplica)
+}
+
+// whyReplicaRemovable returns advice that a volume copy can be removed, or nil if the copy is needed.
+// It takes the copy's record, its entry in a volume listing, and the whole listing.
+func whyReplicaRemovable(w *world.World, volume *record.Volume, entry api.VolumeCopy, list []api.VolumeCopy) *reason.Reason {
+	name := volume.Key.Name
+	if !volume.IsReplica() {
 		return nil
 	}
 
 	// Without a healthy primary, or after a failover to an older snapshot, this copy may hold the newest data.
-	primary := w.PrimaryOf(v.Key.Name)
-	if primary == nil || primary.Lost || !w.IsReachable(primary) || isAheadOfFailover(entry.Shows, primary.Failover) {
+	primary := healthyPrimary(w, name)
+	snapshotTime := entry.Shows
+	if primary == nil || isAheadOfFailover(snapshotTime, primary.Failover) {
 		return nil
 	}
 
 	// While replication is failing, the other copies cannot be trusted to replace this one.
-	group := policy.Replicas(w).CopyGroupOf(v.Key.Name)
-	for _, k := range group.Slots {
-		if a := w.Slots(k); a != nil && a.ReplicationError != "" {
-			return nil
-		}
+	group := policy.Replicas(w).CopyGroupOf(name)
+	if hasReplicationError(w, group.Slots) {
+		return nil
 	}
 
-	switch wanted := policy.Replicas(w).Wanted(group.Volumes...); {
-	case wanted == 0:
-		return reason.New(reason.ReplicaUnwanted, v.Key.Name, entry.NodeName)
-	case countBetterReplicas(w, v, oldestAcceptableSnapshot(w, primary, entry.Shows), list) >= wanted:
-		return reason.New(reason.ReplicaSurplus, wanted, v.Key.Name, entry.NodeName)
+	wanted := policy.Replicas(w).Wanted(group.Volumes...)
+	if wanted == 0 {
+		return reason.New(reason.ReplicaUnwanted, name, entry.NodeName)
+	}
+
+	// The copy is surplus if enough other copies are current and have a longer history.
+	cutoff := oldestAcceptableSnapshot(w, primary, snapshotTime)
+	if countBetterReplicas(w, volume, cutoff, list) >= wanted {
+		return reason.New(reason.ReplicaSurplus, wanted, name, entry.NodeName)
 	}
 	return nil
 }
 
-// whyIrreplaceable returns a warning if the volume is a former primary that has not been updated since the failover, and so may hold writes
-// that exist nowhere else. Otherwise it returns nil. The snapshot time may be nil.
-func whyIrreplaceable(v *record.Volume, snapshot *time.Time) *reason.Reason {
-	if !v.MayHaveLateWrites(snapshot) {
+// healthyPrimary returns the primary of the named volume, or nil if the primary is missing, lost or unreachable.
+func healthyPrimary(w *world.World, name string) *record.Volume {
+	primary := w.PrimaryOf(name)
+	if primary == nil || w.LacksPrimary(name) {
+		return nil
+	}
+	if primary.Lost || !w.IsReachable(primary) {
+		return nil
+	}
+	return primary
+}
+
+// hasReplicationError reports whether any of the slots has recorded a replication error.
+func hasReplicationError(w *world.World, slots []record.SlotKey) bool {
+	for _, key := range slots {
+		attempt := w.Slots(key)
+		if attempt != nil && attempt.ReplicationError != "" {
+			return true
+		}
+	}
+	return false
+}
+
+// whyIrreplaceable returns a warning if the volume is a former primary that has not been updated since the failover,
+// and so may hold writes that exist nowhere else. Otherwise it returns nil. The snapshot time may be nil.
+func whyIrreplaceable(volume *record.Volume, snapshot *time.Time) *reason.Reason {
+	if !volume.MayHaveLateWrites(snapshot) {
 		return nil
 	}
 	return reason.New(reason.LateWrites)
 }
 
-// whyOutdated returns advice to upgrade the node that stores a primary or a copy, if that node's release puts the data at risk. Otherwise
-// it returns nil.
-func whyOutdated(w *world.World, v *record.Volume, entry api.VolumeCopy) *reason.Reason {
-	n := w.Node(entry.Node)
-	switch {
-	case !n.Up():
+// whyOutdated returns advice to upgrade the node that stores a primary or a copy, if that node's release puts the data
+// at risk. Otherwise it returns nil.
+func whyOutdated(w *world.World, volume *record.Volume, entry api.VolumeCopy) *reason.Reason {
+	node := w.Node(entry.Node)
+	if !node.Up() {
 		return nil
-	case !n.SetsAside && (entry.Used || entry.Copy):
-		// The node's release overwrites diverged data instead of preserving it.
+	}
+
+	isPrimaryOrCopy := entry.Used || entry.Copy
+	overwritesDivergedData := !node.SetsAside
+	if isPrimaryOrCopy && overwritesDivergedData {
 		return reason.New(reason.UpgradeNode, entry.NodeName)
-	case !n.MovesByVolume && entry.Used && len(policy.Replicas(w).CopyGroupOf(v.Key.Name).Volumes) > 1:
-		// Release 0.4.0 completes a volume group without consulting the copy's node, using a stamp that beats [record.Overruling].
-		return reason.New(reason.UpgradeToKeepFailover, entry.NodeName)
+	}
+
+	// Release 0.4.0 can undo the failover of a group of volumes. It completes the group without consulting the copy's
+	// node, using a stamp that beats [record.Overruling].
+	mayUndoFailover := !node.MovesByVolume
+	if entry.Used && mayUndoFailover {
+		group := policy.Replicas(w).CopyGroupOf(volume.Key.Name)
+		if len(group.Volumes) > 1 {
+			return reason.New(reason.UpgradeToKeepFailover, entry.NodeName)
+		}
 	}
 	return nil
 }
 
-// isAheadOfFailover reports whether a copy with the given snapshot time contains writes to the former primary that the promoted copy lacks.
-// Both arguments may be nil.
-func isAheadOfFailover(snapshot *time.Time, f *record.Failover) bool {
-	return snapshot != nil && f != nil && snapshot.After(f.SnapshotTime) && !snapshot.After(f.At)
+// isAheadOfFailover reports whether a copy with the given snapshot time contains writes to the former primary that the
+// promoted copy lacks. Both arguments may be nil.
+func isAheadOfFailover(snapshot *time.Time, failover *record.Failover) bool {
+	if snapshot == nil || failover == nil {
+		return false
+	}
+	return snapshot.After(failover.SnapshotTime) && !snapshot.After(failover.At)
 }
 
-// oldestAcceptableSnapshot returns the oldest snapshot time that another copy may have in order to replace a copy with the given snapshot,
-// which may be nil. The substitute must be at least as new, up to date, and taken from the current primary: a former primary may have been
-// rolled back, so its later snapshots can hold older data.
+// oldestAcceptableSnapshot returns how recent another copy must be to replace a copy with the given snapshot time.
+// The snapshot time may be nil.
 func oldestAcceptableSnapshot(w *world.World, primary *record.Volume, snapshot *time.Time) time.Time {
+	// The other copy must be up to date.
 	demand, _ := policy.Replicas(w).DemandOf(primary.Key.Name)
-	times := []time.Time{w.Now.Add(-demand.MaxReplicaAge())}
+	limits := []time.Time{w.Now.Add(-demand.MaxReplicaAge())}
+
+	// It must be at least as new as the copy that it replaces.
 	if snapshot != nil {
-		times = append(times, *snapshot)
+		limits = append(limits, *snapshot)
 	}
+
+	// It must come from the current primary. A former primary may have been rolled back, so its later snapshots can hold
+	// older data.
 	if primary.Failover != nil {
-		times = append(times, primary.Failover.At)
+		limits = append(limits, primary.Failover.At)
 	}
-	return slices.MaxFunc(times, time.Time.Compare)
+	return slices.MaxFunc(limits, time.Time.Compare)
 }
 
-// countBetterReplicas counts the copies in a volume listing that could replace the given copy. Such a copy is undamaged, is reachable, was
-// created earlier, and has a snapshot no older than the cutoff.
-func countBetterReplicas(w *world.World, v *record.Volume, cutoff time.Time, list []api.VolumeCopy) (count int) {
+// countBetterReplicas counts the copies in a volume listing that could replace the given copy. Such a copy is
+// undamaged, is reachable, was created earlier, and has a snapshot no older than the cutoff.
+func countBetterReplicas(w *world.World, replica *record.Volume, cutoff time.Time, list []api.VolumeCopy) int {
+	count := 0
 	for _, entry := range list {
-		other := w.Index.Volume(record.VolumeKey{Name: entry.Name, Engine: entry.Engine})
-		if entry.Name != v.Key.Name || !other.IsReplica() || other.Damaged {
+		if entry.Name != replica.Key.Name {
 			continue
 		}
-		recentEnough := entry.Shows != nil && !entry.Shows.Before(cutoff)
-		if recentEnough && record.PrimaryFirst(other, v) < 0 && w.IsReachable(other) {
+
+		snapshotTime := entry.Shows
+		if snapshotTime == nil || snapshotTime.Before(cutoff) {
+			continue
+		}
+
+		other := w.Index.Volume(record.VolumeKey{Name: entry.Name, Engine: entry.Engine})
+		if !isUsableReplica(w, other) {
+			continue
+		}
+
+		createdEarlier := record.PrimaryFirst(other, replica) < 0
+		if createdEarlier {
 			count++
 		}
 	}
 	return count
 }
 
-// whyUpgrade returns advice to upgrade if a node on release 0.3.0 stores the primary or a copy of the slot's data, because that release
-// overwrites diverged data. It returns nil if there is no such node.
-func whyUpgrade(w *world.World, k record.SlotKey) *reason.Reason {
-	for _, name := range w.GroupOf(k).Volumes {
-		for _, v := range w.Index.Volumes[name] {
-			if n := w.Node(w.NodeOfVolume(v)); (v.IsReplica() || v == w.PrimaryOf(name)) && n.Up() && !n.SetsAside {
-				return reason.New(reason.UpgradeNode, w.NameOf(n.ID))
+// whyUpgrade returns advice to upgrade if a node on release 0.3.0 stores the primary or a copy of the slot's data,
+// because that release overwrites diverged data. It returns nil if there is no such node.
+func whyUpgrade(w *world.World, key record.SlotKey) *reason.Reason {
+	for _, name := range w.GroupOf(key).Volumes {
+		for _, volume := range w.Index.Volumes[name] {
+			isPrimaryOrCopy := volume.IsReplica() || volume == w.PrimaryOf(name)
+			if !isPrimaryOrCopy {
+				continue
+			}
+
+			node := w.Node(w.NodeOfVolume(volume))
+			overwritesDivergedData := !node.SetsAside
+			if node.Up() && overwritesDivergedData {
+				return reason.New(reason.UpgradeNode, w.NameOf(node.ID))
 			}
 		}
 	}
 	return nil
 }
 
-// faultOf returns the recurring error recorded for a replicated volume, or "". The error is shown only while the volume's node is still
-// retrying: the node must be up, and the volume must be the primary or be awaiting demotion.
-func faultOf(w *world.World, v *record.Volume) string {
-	if v.Fault == "" || !w.Node(w.NodeOfVolume(v)).Up() || !v.AwaitsDemotion && v != w.PrimaryOf(v.Key.Name) {
+// faultOf returns the recurring error recorded for a replicated volume. It returns "" if there is no error, or if the
+// volume's node is no longer retrying.
+func faultOf(w *world.World, volume *record.Volume) string {
+	if volume.Fault == "" {
 		return ""
 	}
-	if policy.Replicas(w).Wanted(v.Key.Name) == 0 {
+
+	node := w.Node(w.NodeOfVolume(volume))
+	if !node.Up() {
 		return ""
 	}
-	return v.Fault
+
+	isRetried := volume.AwaitsDemotion || volume == w.PrimaryOf(volume.Key.Name)
+	if !isRetried {
+		return ""
+	}
+	if policy.Replicas(w).Wanted(volume.Key.Name) == 0 {
+		return "" // the volume is not replicated
+	}
+	return volume.Fault
 }
 
-// whyFaulty returns the first recurring error that a node has recorded for one of the slot's replicated volumes, or nil if there is none.
-func whyFaulty(w *world.World, j *record.Job, k record.SlotKey) *reason.Reason {
-	for _, name := range j.Spec.BindingVolumes(k.Slot) {
-		for _, v := range w.Index.Volumes[name] {
-			if fault := faultOf(w, v); fault != "" {
-				return reason.New(reason.VolumeFault, name, cmp.Or(v.NodeName, v.Node.Short()), fault)
+// whyFaulty returns the first recurring error that a node has recorded for one of the slot's replicated volumes, or nil
+// if there is none.
+func whyFaulty(w *world.World, job *record.Job, key record.SlotKey) *reason.Reason {
+	for _, name := range job.Spec.BindingVolumes(key.Slot) {
+		for _, volume := range w.Index.Volumes[name] {
+			if fault := faultOf(w, volume); fault != "" {
+				return reason.New(reason.VolumeFault, name, cmp.Or(volume.NodeName, volume.Node.Short()), fault)
 			}
 		}
 	}

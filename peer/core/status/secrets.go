@@ -11,31 +11,44 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
-// Secrets returns the API representation of all secrets, without their values. If a name is given, it returns only that secret, or an error
-// if the secret does not exist.
+// Secrets returns the API representation of all secrets, without their values. If a name is given, it returns only that
+// secret, or an error if the secret does not exist.
 func Secrets(w *world.World, name string) ([]api.Secret, error) {
-	out := []api.Secret{}
+	secrets := []api.Secret{}
 	for _, secretName := range w.Index.SecretNames() {
-		if name != "" && secretName != name {
-			continue
+		if name == "" || secretName == name {
+			secrets = append(secrets, showSecret(w, secretName))
 		}
+	}
 
-		s := w.Index.Secrets[secretName]
-		var values []api.DeployedValue
-		for _, d := range w.Index.DeployedValues(secretName) {
-			values = append(values, api.DeployedValue{Project: d.Key.Project, Version: d.Key.Version, Overridden: s.Overrides(d)})
-		}
-		out = append(out, api.Secret{
-			Name: secretName, Version: s.Version(), Size: s.Values[0].Size,
-			CreatedAt: time.UnixMilli(int64(s.Stamp.Major)).UTC(), UpdatedAt: s.UpdatedAt,
-			Jobs: append([]string{}, w.Index.JobsWithSecret(secretName)...), Values: values,
+	if name != "" && len(secrets) == 0 {
+		return nil, SecretNotFound(name)
+	}
+	return secrets, nil
+}
+
+// showSecret returns the API representation of an existing secret, without its contents.
+func showSecret(w *world.World, name string) api.Secret {
+	secret := w.Index.Secrets[name]
+
+	var values []api.DeployedValue
+	for _, deployed := range w.Index.DeployedValues(name) {
+		values = append(values, api.DeployedValue{
+			Project:    deployed.Key.Project,
+			Version:    deployed.Key.Version,
+			Overridden: secret.Overrides(deployed),
 		})
 	}
 
-	if name != "" && len(out) == 0 {
-		return nil, SecretNotFound(name)
+	return api.Secret{
+		Name:      name,
+		Version:   secret.Version(),
+		Size:      secret.Values[0].Size,
+		CreatedAt: time.UnixMilli(int64(secret.Stamp.Major)).UTC(),
+		UpdatedAt: secret.UpdatedAt,
+		Jobs:      append([]string{}, w.Index.JobsWithSecret(name)...),
+		Values:    values,
 	}
-	return out, nil
 }
 
 // SecretNotFound returns the error for an unknown secret name.
@@ -47,17 +60,23 @@ func SecretNotFound(name string) error {
 func Tokens(w *world.World) []api.Token {
 	out := []api.Token{}
 	for _, name := range slices.Sorted(maps.Keys(w.Index.Tokens)) {
-		if t := w.Index.Tokens[name]; !t.Removed {
-			out = append(out, Token(t, w.Now))
+		if token := w.Index.Tokens[name]; !token.Removed {
+			out = append(out, Token(token, w.Now))
 		}
 	}
 	return out
 }
 
 // Token returns the API representation of a token, including whether it has expired at the given time.
-func Token(t *record.Token, now time.Time) api.Token {
+func Token(token *record.Token, now time.Time) api.Token {
 	return api.Token{
-		Name: t.Name, Role: t.Role, Projects: slices.Clone(t.Projects), Allow: slices.Clone(t.Allow), Domains: slices.Clone(t.Domains),
-		CreatedAt: time.UnixMilli(int64(t.Stamp.Major)).UTC(), ExpiresAt: record.TimeOrNil(t.ExpiresAt), Expired: t.Expired(now),
+		Name:      token.Name,
+		Role:      token.Role,
+		Projects:  slices.Clone(token.Projects),
+		Allow:     slices.Clone(token.Allow),
+		Domains:   slices.Clone(token.Domains),
+		CreatedAt: time.UnixMilli(int64(token.Stamp.Major)).UTC(),
+		ExpiresAt: record.TimeOrNil(token.ExpiresAt),
+		Expired:   token.Expired(now),
 	}
 }

@@ -12,108 +12,171 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
-// Services lists the cluster's services, sorted by project and name, and shows which of their tasks accept connections. Every job other
-// than a batch job is a service. The Tasks, Ports and Ingress fields are never nil.
+// Services lists the cluster's services, sorted by project and name, and shows which of their tasks accept connections.
+// Every job other than a batch job is a service. The Tasks, Ports and Ingress fields are never nil.
 func Services(w *world.World) []api.NamedService {
-	jobs := slices.DeleteFunc(w.Index.SortedJobs(), func(j *record.Job) bool { return j.Lifecycle().Batch })
-	ingress := record.IngressOwners(jobs)
+	isBatch := func(job *record.Job) bool { return job.Lifecycle().Batch }
+	jobs := slices.DeleteFunc(w.Index.SortedJobs(), isBatch)
+	ingressOwners := record.IngressOwners(jobs)
 
-	type name struct{ project, job string }
-	taken := make(map[name]bool, len(jobs))
-	for _, j := range jobs {
-		taken[name{j.Spec.Project(), j.Spec.Name}] = true
+	jobNames := make(map[scopedName]bool, len(jobs))
+	for _, job := range jobs {
+		jobNames[scopedName{project: job.Spec.Project(), name: job.Spec.Name}] = true
 	}
 
-	out := make([]api.NamedService, 0, len(jobs))
-	for _, j := range jobs {
-		s := api.NamedService{
-			Name: j.Spec.NameInProject(), Project: j.Spec.Project(), Job: j.Spec.Name, Aliases: j.Spec.Aliases,
-			Ports: []int{}, Ingress: []api.Port{}, CreatedAt: time.UnixMilli(j.Incarnation()).UTC(),
-		}
-
-		var whyFirst *reason.Reason
-		s.Tasks, whyFirst = serviceTasks(w, j)
-		avoidSilentNodes(w, j, s.Tasks)
-
-		host := j.Spec.Hostname
-		switch {
-		case strings.Contains(host, "."):
-			s.Hostname = host
-		case host != "" && host != s.Name: // as in Docker, a short host name is also an alias
-			s.Aliases = append(slices.Clip(s.Aliases), host)
-		}
-		if j.ShouldRun() {
-			s.Networks = j.Spec.Networks()
-		}
-
-		// Fall back to the full job name if the short name is the name of another job in the project.
-		var reasons []string
-		if s.Name != s.Job && taken[name{s.Project, s.Name}] {
-			reasons = append(reasons, reason.New(reason.NameTaken, s.Name).String())
-			s.Name = s.Job
-		}
-
-		// The service's ports are the union of the ports of its ready tasks.
-		for _, t := range s.Tasks {
-			if t.Ready {
-				s.Ports = append(s.Ports, t.Ports...)
-				if len(t.UDPPorts) > 0 {
-					s.UDPPorts = t.UDPPorts // all tasks that receive UDP have the same ports
-				}
-			}
-		}
-		slices.Sort(s.Ports)
-		s.Ports = slices.Compact(s.Ports)
-
-		// Only one job can own an ingress port. The other jobs that request it get a reason instead.
-		for _, p := range j.Spec.Ports {
-			if owner := ingress[p.Published]; p.Ingress() && owner == j {
-				s.Ingress = append(s.Ingress, currentIngress(w, j, p, s.Ports))
-			} else if p.Ingress() && owner != nil {
-				reasons = append(reasons, reason.New(reason.PortTaken, p.Published, owner.Spec.Name).String())
-			}
-		}
-
-		if !slices.ContainsFunc(s.Tasks, func(t api.ServiceTask) bool { return t.Ready }) {
-			reasons = append([]string{whyNoneReady(j, s.Tasks, whyFirst).String()}, reasons...)
-		}
-		s.Reason = strings.Join(reasons, "; ")
-		out = append(out, s)
+	services := make([]api.NamedService, 0, len(jobs))
+	for _, job := range jobs {
+		service := newService(job)
+		showServiceTasks(w, &service, job)
+		resolveNameConflict(&service, jobNames)
+		showOpenPorts(&service)
+		showIngress(w, &service, job, ingressOwners)
+		services = append(services, service)
 	}
 
-	slices.SortFunc(out, func(a, b api.NamedService) int {
+	slices.SortFunc(services, func(a, b api.NamedService) int {
 		return cmp.Or(strings.Compare(a.Project, b.Project), strings.Compare(a.Name, b.Name))
 	})
-	return out
+	return services
 }
 
-// currentIngress returns the mapping that is currently in effect for one of the job's ingress ports, given the ports that its ready tasks
-// listen on. During an update that changes the target port, it returns the previous version's mapping until a ready task listens on the new
-// target.
-func currentIngress(w *world.World, j *record.Job, port api.Port, openPorts []int) api.Port {
-	if slices.Contains(openPorts, port.Target) || j.Previous == nil {
+// A scopedName is a name within a project.
+type scopedName struct{ project, name string }
+
+// newService returns the API representation of a service with its names and networks, but without tasks and ports.
+func newService(job *record.Job) api.NamedService {
+	service := api.NamedService{
+		Name:      job.Spec.NameInProject(),
+		Project:   job.Spec.Project(),
+		Job:       job.Spec.Name,
+		Aliases:   job.Spec.Aliases,
+		Ports:     []int{},
+		Ingress:   []api.Port{},
+		CreatedAt: time.UnixMilli(job.Incarnation()).UTC(),
+	}
+
+	hostname := job.Spec.Hostname
+	if strings.Contains(hostname, ".") {
+		service.Hostname = hostname
+	} else if hostname != "" && hostname != service.Name {
+		// As in Docker, a short host name is also an alias. Clip keeps append from writing to the job's slice.
+		service.Aliases = append(slices.Clip(service.Aliases), hostname)
+	}
+
+	if job.ShouldRun() {
+		service.Networks = job.Spec.Networks()
+	}
+	return service
+}
+
+// showServiceTasks fills in the service's tasks. If no task is ready, it also sets the service's reason.
+func showServiceTasks(w *world.World, service *api.NamedService, job *record.Job) {
+	tasks, firstReason := serviceTasks(w, job)
+	avoidSilentNodes(w, job, tasks)
+
+	service.Tasks = tasks
+	if !anyReady(tasks) {
+		service.Reason = whyNoneReady(job, tasks, firstReason).String()
+	}
+}
+
+// anyReady reports whether any of the tasks accepts connections.
+func anyReady(tasks []api.ServiceTask) bool {
+	return slices.ContainsFunc(tasks, func(task api.ServiceTask) bool { return task.Ready })
+}
+
+// resolveNameConflict falls back to the full job name if the service's short name is the name of another job in the
+// project.
+func resolveNameConflict(service *api.NamedService, jobNames map[scopedName]bool) {
+	if service.Name == service.Job {
+		return
+	}
+
+	shortName := scopedName{project: service.Project, name: service.Name}
+	if jobNames[shortName] {
+		conflict := reason.New(reason.NameTaken, service.Name)
+		service.Reason = reason.Join(service.Reason, conflict.String())
+		service.Name = service.Job
+	}
+}
+
+// showOpenPorts sets the service's ports to the union of the ports of its ready tasks.
+func showOpenPorts(service *api.NamedService) {
+	for _, task := range service.Tasks {
+		if !task.Ready {
+			continue
+		}
+		service.Ports = append(service.Ports, task.Ports...)
+		if len(task.UDPPorts) > 0 {
+			service.UDPPorts = task.UDPPorts // all tasks that receive UDP have the same ports
+		}
+	}
+
+	slices.Sort(service.Ports)
+	service.Ports = slices.Compact(service.Ports)
+}
+
+// showIngress adds the ingress ports that the job owns to the service. Only one job can own a port, so a port that
+// belongs to another job is reported in the service's reason.
+func showIngress(w *world.World, service *api.NamedService, job *record.Job, owners map[int]*record.Job) {
+	for _, port := range job.Spec.Ports {
+		if !port.Ingress() {
+			continue
+		}
+
+		owner := owners[port.Published]
+		if owner == job {
+			service.Ingress = append(service.Ingress, currentIngress(w, job, port, service.Ports))
+		} else if owner != nil {
+			conflict := reason.New(reason.PortTaken, port.Published, owner.Spec.Name)
+			service.Reason = reason.Join(service.Reason, conflict.String())
+		}
+	}
+}
+
+// currentIngress returns the mapping that is in effect for one of the job's ingress ports, given the ports that its
+// ready tasks listen on.
+func currentIngress(w *world.World, job *record.Job, port api.Port, openPorts []int) api.Port {
+	if slices.Contains(openPorts, port.Target) {
+		return port
+	}
+	if job.Previous == nil || !isUpdating(w, job) {
 		return port
 	}
 
-	earlier := slices.IndexFunc(j.Previous.Ports, func(old api.Port) bool {
-		return old.Ingress() && old.Published == port.Published && slices.Contains(openPorts, old.Target)
-	})
-	updating := slices.ContainsFunc(SlotsToShow(w, j, false), func(k record.SlotKey) bool {
-		a := w.Slots(k)
-		return a != nil && (a.Hash != j.Hash || a.Earlier != nil && a.Earlier.Hash != j.Hash)
-	})
-	if earlier < 0 || !updating {
-		return port
+	// An update may change the target port. Keep the previous mapping until a ready task listens on the new target.
+	for _, old := range job.Previous.Ports {
+		sameIngress := old.Ingress() && old.Published == port.Published
+		if sameIngress && slices.Contains(openPorts, old.Target) {
+			return old
+		}
 	}
-	return j.Previous.Ports[earlier]
+	return port
+}
+
+// isUpdating reports whether any slot still has an instance of another version of the job.
+func isUpdating(w *world.World, job *record.Job) bool {
+	for _, key := range SlotsToShow(w, job, activeOnly) {
+		attempt := w.Slots(key)
+		if attempt == nil {
+			continue
+		}
+		if attempt.Hash != job.Hash {
+			return true
+		}
+		if attempt.Earlier != nil && attempt.Earlier.Hash != job.Hash {
+			return true
+		}
+	}
+	return false
 }
 
 // whyNoneReady explains why none of the service's tasks accepts connections, given the reason of its first task.
-func whyNoneReady(j *record.Job, tasks []api.ServiceTask, firstReason *reason.Reason) *reason.Reason {
+func whyNoneReady(job *record.Job, tasks []api.ServiceTask, firstReason *reason.Reason) *reason.Reason {
 	switch {
-	case j.Stopped:
+	case job.Stopped:
 		return reason.New(reason.JobStopped)
-	case j.Spec.Replicas == 0:
+	case job.Spec.Replicas == 0:
 		return reason.New(reason.NoTasks)
 	case len(tasks) == 0:
 		return reason.New(reason.NoTaskRunning)
@@ -123,111 +186,210 @@ func whyNoneReady(j *record.Job, tasks []api.ServiceTask, firstReason *reason.Re
 	return reason.New(reason.NoTaskReady, tasks[0].Task, firstReason)
 }
 
-// serviceTasks lists the service's placed tasks by slot number and marks the ones that accept connections. It also returns why the first
-// task accepts none. A slot's old instance is listed before its replacement, and gets all connections until the replacement has proved
-// healthy.
-func serviceTasks(w *world.World, j *record.Job) (out []api.ServiceTask, whyFirst *reason.Reason) {
-	anyReady, fallbacks := false, []int{}
-	out = []api.ServiceTask{}
-	udpPorts := j.Spec.UDPPorts()
-
-	// addTask lists one instance. It is ready if the caller gives no reason, its node accepts connections, and it has an open port.
-	addTask := func(k record.SlotKey, epoch uint64, node api.NodeID, listens string, why *reason.Reason) {
-		udp := udpPorts
-		if !w.Node(node).CanRead(api.FormatThree) || j.Spec.NetworkOf() != "" { // version 0.2.0 does not proxy UDP
-			udp = nil
-		}
-		if n := w.Node(node); !n.TakesConnections() {
-			why = reason.New(reason.NodeSilent, cmp.Or(n.Reason, "restarting"))
-		} else if why == nil && listens == "" && len(udp) == 0 {
-			why = reason.New(reason.NotListening)
-			switch {
-			case j.Spec.NetworkOf() != "":
-				why = reason.New(reason.NetworkOwnerPorts, j.Spec.NetworkOf())
-			case j.Spec.Driver == "process":
-				why = reason.New(reason.NoPorts)
-			}
-		}
-
-		id := api.TaskID{Job: k.Job, Index: k.Slot, Epoch: epoch}
-		out = append(out, api.ServiceTask{
-			Task: id.String(), Node: node, NodeName: w.NameOf(node),
-			Ports: record.ParsePorts(listens), UDPPorts: udp, Ready: why == nil, Reason: why.String(),
-		})
-		anyReady = anyReady || why == nil
-		if len(out) == 1 {
-			whyFirst = why
-		}
+// serviceTasks lists the service's placed tasks by slot number and marks the ones that accept connections.
+// It also returns the reason why the first task is not ready, if there is one.
+func serviceTasks(w *world.World, job *record.Job) ([]api.ServiceTask, *reason.Reason) {
+	list := serviceTaskList{job: job, udpPorts: job.Spec.UDPPorts(), tasks: []api.ServiceTask{}}
+	for _, key := range SlotsToShow(w, job, activeOnly) {
+		list.addSlot(w, key)
 	}
 
-	for _, k := range SlotsToShow(w, j, false) {
-		a := w.Slots(k)
-		if a == nil {
-			continue
-		}
-
-		why := cmp.Or(whyNoConnections(j, a), a.WhyUnhealthy())
-		if e := w.Earlier(j, k); e != nil && !a.Good() {
-			addTask(k, e.Epoch, e.Node, e.Listens, nil)
-			if out[len(out)-1].Ready {
-				why = cmp.Or(why, reason.New(reason.NotProved))
-			}
-		}
-
-		if a.Accepted() && !a.State.Final() {
-			if servesBeforeHealthy(w, j, a) {
-				fallbacks = append(fallbacks, len(out))
-			}
-			addTask(k, a.RunEpoch(), a.Owner(), a.Listens, why)
+	// If no task is ready, use the tasks that have never been healthy, because a health check may connect to its own
+	// service's name.
+	if !anyReady(list.tasks) {
+		for _, i := range list.fallbacks {
+			list.tasks[i].Ready = true
 		}
 	}
-
-	// If no task is ready, use the tasks that have never been healthy, because a health check may connect to its own service's name.
-	for _, i := range fallbacks {
-		out[i].Ready = !anyReady
-	}
-	return out, whyFirst
+	return list.tasks, list.firstReason
 }
 
-// avoidSilentNodes marks tasks as not ready if their node has stopped responding but has not been declared dead yet. It does so only if a
-// task on a responsive node is ready to take the connections.
-func avoidSilentNodes(w *world.World, j *record.Job, tasks []api.ServiceTask) {
-	isSilent := func(t api.ServiceTask) bool { return w.Node(t.Node).IsSilent() }
-	if !slices.ContainsFunc(tasks, func(t api.ServiceTask) bool { return t.Ready && !isSilent(t) }) {
+// A serviceTaskList collects the tasks of one service.
+type serviceTaskList struct {
+	job      *record.Job
+	udpPorts []int // the UDP ports in the job's spec
+
+	tasks       []api.ServiceTask
+	firstReason *reason.Reason // why the first task is not ready, or nil
+	fallbacks   []int          // the indexes of the tasks that get connections only if no task is ready
+}
+
+// addSlot adds the slot's instances to the list: first an old instance that is being replaced, then the current one.
+func (l *serviceTaskList) addSlot(w *world.World, key record.SlotKey) {
+	attempt := w.Slots(key)
+	if attempt == nil {
 		return
 	}
 
-	for i, t := range tasks {
-		if !t.Ready || !isSilent(t) {
+	oldIsReady := l.addOldInstance(w, key, attempt)
+	if !attempt.Accepted() || attempt.State.Final() {
+		return
+	}
+
+	if servesBeforeHealthy(w, l.job, attempt) {
+		nextIndex := len(l.tasks)
+		l.fallbacks = append(l.fallbacks, nextIndex)
+	}
+
+	problem := whyNotServing(l.job, attempt)
+	if problem == nil && oldIsReady {
+		// The old instance gets all connections until its replacement has proved healthy.
+		problem = reason.New(reason.NotProved)
+	}
+	l.add(w, instance{
+		id:       api.TaskID{Job: key.Job, Index: key.Slot, Epoch: attempt.RunEpoch()},
+		node:     attempt.Owner(),
+		tcpPorts: attempt.Listens,
+		problem:  problem,
+	})
+}
+
+// addOldInstance adds the instance that serves the slot until the given attempt is healthy.
+// It reports whether there is such an instance that accepts connections.
+func (l *serviceTaskList) addOldInstance(w *world.World, key record.SlotKey, attempt *record.Assignment) (ready bool) {
+	old := w.Earlier(l.job, key)
+	if old == nil || attempt.Good() {
+		return false
+	}
+
+	return l.add(w, instance{
+		id:       api.TaskID{Job: key.Job, Index: key.Slot, Epoch: old.Epoch},
+		node:     old.Node,
+		tcpPorts: old.Listens,
+	})
+}
+
+// add appends one instance to the list, and reports whether it accepts connections.
+func (l *serviceTaskList) add(w *world.World, inst instance) (ready bool) {
+	node := w.Node(inst.node)
+	udpPorts := l.udpPortsOn(node)
+	why := inst.whyNotReady(l.job, node, udpPorts)
+	if len(l.tasks) == 0 {
+		l.firstReason = why
+	}
+
+	task := api.ServiceTask{
+		Task:     inst.id.String(),
+		Node:     inst.node,
+		NodeName: w.NameOf(inst.node),
+		Ports:    record.ParsePorts(inst.tcpPorts),
+		UDPPorts: udpPorts,
+		Ready:    why == nil,
+		Reason:   why.String(),
+	}
+	l.tasks = append(l.tasks, task)
+	return task.Ready
+}
+
+// udpPortsOn returns the ports on which a task of the service receives UDP if it runs on the node.
+func (l *serviceTaskList) udpPortsOn(node *world.Node) []int {
+	if !node.CanRead(api.FormatThree) {
+		return nil // version 0.2.0 does not proxy UDP
+	}
+	if l.job.Spec.NetworkOf() != "" {
+		return nil // a sidecar has no network of its own
+	}
+	return l.udpPorts
+}
+
+// An instance is the current or the old task of a service's slot.
+type instance struct {
+	id       api.TaskID
+	node     api.NodeID
+	tcpPorts string         // the ports that the task listens on, see record.ParsePorts
+	problem  *reason.Reason // why the task's own state rules out connections, or nil
+}
+
+// whyNotReady returns a reason if the instance accepts no connections, because of its node, its own state, or a lack
+// of open ports. Otherwise it returns nil.
+func (i instance) whyNotReady(job *record.Job, node *world.Node, udpPorts []int) *reason.Reason {
+	if !node.TakesConnections() {
+		return reason.New(reason.NodeSilent, cmp.Or(node.Reason, "restarting"))
+	}
+	if i.problem != nil {
+		return i.problem
+	}
+	if i.tcpPorts != "" || len(udpPorts) > 0 {
+		return nil
+	}
+
+	// Explain why no port is open.
+	if networkOwner := job.Spec.NetworkOf(); networkOwner != "" {
+		return reason.New(reason.NetworkOwnerPorts, networkOwner)
+	}
+	if job.Spec.Driver == "process" {
+		return reason.New(reason.NoPorts)
+	}
+	return reason.New(reason.NotListening)
+}
+
+// avoidSilentNodes marks tasks as not ready if their node has stopped responding but has not been declared dead yet. It
+// does so only if a task on a responsive node is ready to take the connections.
+func avoidSilentNodes(w *world.World, job *record.Job, tasks []api.ServiceTask) {
+	hasAlternative := slices.ContainsFunc(tasks, func(task api.ServiceTask) bool {
+		return task.Ready && !w.Node(task.Node).IsSilent()
+	})
+	if !hasAlternative {
+		return
+	}
+
+	for i := range tasks {
+		task := &tasks[i]
+		if !task.Ready || !w.Node(task.Node).IsSilent() {
 			continue
 		}
-		if id, err := api.ParseTaskID(t.Task); err == nil && w.Avoids(j, j.Slot(id.Index), t.Node) {
-			tasks[i].Ready = false
-			tasks[i].Reason = reason.New(reason.OnSilentNode).String()
+
+		id, err := api.ParseTaskID(task.Task)
+		if err != nil {
+			continue
+		}
+		if w.Avoids(job, job.Slot(id.Index), task.Node) {
+			task.Ready = false
+			task.Reason = reason.New(reason.OnSilentNode).String()
 		}
 	}
 }
 
-// servesBeforeHealthy reports whether a task that has never been healthy may receive connections while its service has no ready task. This
-// lets a health check connect to its own service's name. Checks that the node performs itself use no names, so tasks with such checks must
-// become healthy first.
-func servesBeforeHealthy(w *world.World, j *record.Job, a *record.Assignment) bool {
-	open := a.Listens != "" || len(j.Spec.UDPPorts()) > 0
-	awaitsHealth := whyNoConnections(j, a) == nil && a.WhyUnhealthy() != nil && a.HealthyAt.IsZero()
-	return awaitsHealth && open && w.Node(a.Owner()).TakesConnections() && !j.SpecFor(a).Healthcheck.ByNode()
+// servesBeforeHealthy reports whether a task that has never been healthy may receive connections while its service has
+// no ready task. This lets a health check connect to its own service's name.
+func servesBeforeHealthy(w *world.World, job *record.Job, attempt *record.Assignment) bool {
+	if whyNoConnections(job, attempt) != nil {
+		return false
+	}
+
+	awaitsFirstSuccess := attempt.WhyUnhealthy() != nil && attempt.HealthyAt.IsZero()
+	if !awaitsFirstSuccess {
+		return false
+	}
+
+	hasOpenPort := attempt.Listens != "" || len(job.Spec.UDPPorts()) > 0
+	if !hasOpenPort || !w.Node(attempt.Owner()).TakesConnections() {
+		return false
+	}
+
+	// A check that the node performs itself uses no service names, so it needs no exception.
+	return !job.SpecFor(attempt).Healthcheck.ByNode()
 }
 
-// whyNoConnections explains why the assignment's task cannot accept connections even if its node is alive: the task is stopping, not
-// running, or paused. Otherwise it returns nil.
-func whyNoConnections(j *record.Job, a *record.Assignment) *reason.Reason {
+// whyNotServing returns a reason if the task's state or its health rules out connections, or nil.
+func whyNotServing(job *record.Job, attempt *record.Assignment) *reason.Reason {
+	if why := whyNoConnections(job, attempt); why != nil {
+		return why
+	}
+	return attempt.WhyUnhealthy()
+}
+
+// whyNoConnections explains why the assignment's task cannot accept connections even if its node is alive: the task is
+// stopping, not running, or paused. Otherwise it returns nil.
+func whyNoConnections(job *record.Job, attempt *record.Assignment) *reason.Reason {
 	switch {
-	case !j.Wants(a.Key.Slot), a.State == api.Stopping:
+	case !job.Wants(attempt.Key.Slot), attempt.State == api.Stopping:
 		return reason.New(reason.BeingStopped)
-	case a.RestartPending():
-		return reason.New(reason.HasExited, a.Reason)
-	case a.State != api.Running:
-		return reason.New(reason.NotRunning, a.State)
-	case a.Paused():
+	case attempt.RestartPending():
+		return reason.New(reason.HasExited, attempt.Reason)
+	case attempt.State != api.Running:
+		return reason.New(reason.NotRunning, attempt.State)
+	case attempt.Paused():
 		return reason.New(reason.HealthIs, "paused")
 	}
 	return nil

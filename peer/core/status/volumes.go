@@ -15,8 +15,8 @@ import (
 	"github.com/exitae337/orchestergo/runtime"
 )
 
-// Volumes returns the API representation of all named volumes and their copies, sorted by name with each primary first. If a name is given,
-// it returns only that volume's entries, or an error if the volume does not exist.
+// Volumes returns the API representation of all named volumes and their copies, sorted by name with each primary first.
+// If a name is given, it returns only that volume's entries, or an error if the volume does not exist.
 func Volumes(w *world.World, name string) ([]api.VolumeCopy, error) {
 	out := []api.VolumeCopy{}
 	for _, volumeName := range slices.Sorted(maps.Keys(w.Index.Volumes)) {
@@ -25,8 +25,8 @@ func Volumes(w *world.World, name string) ([]api.VolumeCopy, error) {
 		}
 
 		jobs := append([]string{}, w.Index.JobsMounting(volumeName)...)
-		for _, v := range w.Index.Volumes[volumeName] {
-			out = append(out, showVolume(w, v, jobs))
+		for _, volume := range w.Index.Volumes[volumeName] {
+			out = append(out, showVolume(w, volume, jobs))
 		}
 	}
 
@@ -37,212 +37,306 @@ func Volumes(w *world.World, name string) ([]api.VolumeCopy, error) {
 }
 
 // showVolume returns the API representation of a volume record, given the jobs that mount the volume.
-func showVolume(w *world.World, v *record.Volume, jobs []string) api.VolumeCopy {
-	// Several nodes can share the volume's engine. Prefer one that is up.
-	nodes, primary := w.NodesWith(v), w.PrimaryOf(v.Key.Name)
-	n := w.Node(nodes[0])
-	if i := slices.IndexFunc(nodes, func(id api.NodeID) bool { return w.Node(id).Up() }); i >= 0 {
-		n = w.Node(nodes[i])
+func showVolume(w *world.World, volume *record.Volume, jobs []string) api.VolumeCopy {
+	name := volume.Key.Name
+	node := w.Node(w.NodeOfVolume(volume))
+	entry := api.VolumeCopy{
+		Name:      name,
+		Node:      node.ID,
+		NodeName:  volumeNodeName(w, volume, node),
+		Engine:    volume.Key.Engine,
+		CreatedAt: time.UnixMilli(int64(volume.Stamp.Major)).UTC(),
+		Used:      policy.Replicas(w).IsUsed(volume),
+		Shared:    volume.Shared,
+		Adopted:   volume.Incarnation == 0,
+		Jobs:      jobs,
+		Copy:      volume.IsReplica(),
+		Origin:    cmp.Or(record.OriginOf(w.Index.Volumes[name]), api.OriginUnknown),
+		Project:   w.Index.ProjectOfVolume(name),
 	}
 
-	out := api.VolumeCopy{
-		Name: v.Key.Name, Node: n.ID, NodeName: w.NameOf(n.ID), Engine: v.Key.Engine, CreatedAt: time.UnixMilli(int64(v.Stamp.Major)).UTC(),
-		Used: policy.Replicas(w).IsUsed(v), Shared: v.Shared, Adopted: v.Incarnation == 0, Jobs: jobs, Copy: v.IsReplica(),
-		Origin: cmp.Or(record.OriginOf(w.Index.Volumes[v.Key.Name]), api.OriginUnknown), Project: w.Index.ProjectOfVolume(v.Key.Name),
+	if purpose := describePurpose(w, volume, node, jobs); purpose != nil {
+		entry.SetAside = purpose.Is(reason.SetAside)
+		entry.Reason = purpose.String()
+	} else {
+		entry.Reason = describeVolumeProblem(w, volume, node, entry)
 	}
-
-	// The cluster forgets the name of a removed node, but the volume record keeps it.
-	if !n.Member && n.Name == "" {
-		out.NodeName = cmp.Or(v.NodeName, out.NodeName)
-	}
-
-	purpose := describePurpose(w, v, n, jobs)
-	out.SetAside = purpose.Is(reason.SetAside)
-	out.Reason = cmp.Or(purpose.String(), describeDisuse(v, primary, out), describeAbsence(v, n))
-	if v == primary && out.Reason == "" {
-		out.Reason = describePrimary(w, v, out.NodeName)
-	}
-	out.Reason = reason.Join(out.Reason, faultOf(w, v))
-	return out
+	entry.Reason = reason.Join(entry.Reason, faultOf(w, volume))
+	return entry
 }
 
-// describePurpose describes a volume that has a special role: it is waiting for its data, preserves set-aside data, is a task's anonymous
-// volume, or is scratch space. It takes the volume's node and the jobs that mount the volume, and returns nil for an ordinary volume.
-func describePurpose(w *world.World, v *record.Volume, n *world.Node, jobs []string) *reason.Reason {
-	switch {
-	case v.Awaited():
-		return reason.New(reason.NotAdoptedYet, v.Key.Name)
-	case v.IsReplica() || !n.Up():
+// volumeNodeName returns the name of the node that stores the volume.
+func volumeNodeName(w *world.World, volume *record.Volume, node *world.Node) string {
+	// The cluster forgets the name of a removed node, but the volume record keeps it.
+	forgotten := !node.Member && node.Name == ""
+	if forgotten && volume.NodeName != "" {
+		return volume.NodeName
+	}
+	return w.NameOf(node.ID)
+}
+
+// describeVolumeProblem explains that a volume is unused, is unavailable, or is a faulty primary. Otherwise it returns
+// "".
+func describeVolumeProblem(w *world.World, volume *record.Volume, node *world.Node, entry api.VolumeCopy) string {
+	primary := w.PrimaryOf(volume.Key.Name)
+	if text := describeDisuse(volume, primary, entry); text != "" {
+		return text
+	}
+	if text := describeAbsence(volume, node); text != "" {
+		return text
+	}
+	if volume == primary {
+		return describePrimary(w, volume, entry.NodeName)
+	}
+	return ""
+}
+
+// describePurpose describes a volume that has a special role: it is waiting for its data, preserves set-aside data, is
+// a task's anonymous volume, or is scratch space. It takes the volume's node and the jobs that mount the volume, and
+// returns nil for an ordinary volume.
+func describePurpose(w *world.World, volume *record.Volume, node *world.Node, jobs []string) *reason.Reason {
+	if volume.Awaited() {
+		return reason.New(reason.NotAdoptedYet, volume.Key.Name)
+	}
+	if volume.IsReplica() || !node.Up() {
 		return nil
-	case v.Aside != nil && len(jobs) == 0:
-		return v.DescribeSetAside(v.Aside.Filled)
-	case !v.Shared && w.Index.IsScratch(v.Key.Name, jobs):
-		if k, anonymous, ok := policy.Anonymous(w).SlotWith(v.Key.Name, v.Key.Engine); ok {
-			return reason.New(reason.AnonymousOfTask, anonymous.Path, k)
-		}
-		if isAnonymous(w, v.Key.Name, jobs) {
-			return nil
-		}
-		return reason.New(reason.OnlyScratch)
+	}
+
+	if volume.Aside != nil && len(jobs) == 0 {
+		return volume.DescribeSetAside(volume.Aside.Filled)
+	}
+	if !volume.Shared && w.Index.IsScratch(volume.Key.Name, jobs) {
+		return describeScratch(w, volume.Key, jobs)
 	}
 	return nil
 }
 
+// describeScratch describes a volume that the jobs mount only as an anonymous volume or as scratch space.
+func describeScratch(w *world.World, key record.VolumeKey, jobs []string) *reason.Reason {
+	if slot, anonymous, ok := policy.Anonymous(w).SlotWith(key.Name, key.Engine); ok {
+		return reason.New(reason.AnonymousOfTask, anonymous.Path, slot)
+	}
+	if isAnonymous(w, key.Name, jobs) {
+		return nil // the volume is not recorded for any task
+	}
+	return reason.New(reason.OnlyScratch)
+}
+
 // isAnonymous reports whether any of the jobs mounts the named volume as an anonymous volume.
 func isAnonymous(w *world.World, name string, jobs []string) bool {
-	return slices.ContainsFunc(jobs, func(job string) bool {
-		return slices.ContainsFunc(w.Job(job).Spec.AnonymousVolumes(), func(v api.Volume) bool { return v.Source == name })
-	})
+	for _, job := range jobs {
+		for _, mount := range w.Job(job).Spec.AnonymousVolumes() {
+			if mount.Source == name {
+				return true
+			}
+		}
+	}
+	return false
 }
 
-// describeDisuse explains why tasks do not use a volume: it was abandoned, or the primary is elsewhere. It returns "" for a copy and for a
-// volume that is in use. The primary may be nil.
-func describeDisuse(v, primary *record.Volume, entry api.VolumeCopy) string {
-	switch {
-	case v.IsReplica():
+// describeDisuse explains why tasks do not use a volume: it was abandoned, or the primary is elsewhere. It returns ""
+// for a copy and for a volume that is in use. The primary may be nil.
+func describeDisuse(volume, primary *record.Volume, entry api.VolumeCopy) string {
+	if volume.IsReplica() {
 		return ""
-	case v.IsGivenUp():
+	}
+	if volume.IsGivenUp() {
 		return "abandoned: tasks start without this volume"
-	case primary == nil || entry.Used:
+	}
+	if primary == nil || entry.Used {
 		return ""
 	}
 
-	why := fmt.Sprintf("tasks use the volume on %s", cmp.Or(primary.NodeName, primary.Node.Short()))
+	primaryNode := cmp.Or(primary.NodeName, primary.Node.Short())
+	text := fmt.Sprintf("tasks use the volume on %s", primaryNode)
 	if primary.NodeName == entry.NodeName {
-		why += fmt.Sprintf("; this entry belongs to %s, another node with the same name", entry.Node.Short())
+		text += fmt.Sprintf("; this entry belongs to %s, another node with the same name", entry.Node.Short())
 	}
-	return why
+	return text
 }
 
-// describeAbsence explains that the volume is unavailable because its node is unreachable or has left the cluster. It returns "" if the
-// node is up or the volume is shared.
-func describeAbsence(v *record.Volume, n *world.Node) string {
+// describeAbsence explains that the volume is unavailable because its node is unreachable or has left the cluster. It
+// returns "" if the node is up or the volume is shared.
+func describeAbsence(volume *record.Volume, node *world.Node) string {
 	switch {
-	case v.Shared || n.Up():
+	case volume.Shared || node.Up():
 		return ""
-	case !n.IsMember():
+	case !node.IsMember():
 		return "its node has left the cluster"
 	}
-	return "its node has been unreachable since " + n.AbsentSince.UTC().Format(time.RFC3339)
+	return "its node has been unreachable since " + node.AbsentSince.UTC().Format(time.RFC3339)
 }
 
-// describePrimary describes the problem of a primary volume on the named node: the volume is lost, or its replication is failing. It
-// returns "" if there is no problem.
-func describePrimary(w *world.World, v *record.Volume, node string) string {
-	var lost string
-	if slots := w.Index.SlotsMounting(v.Key.Name); v.Lost && len(slots) > 0 {
-		lost = policy.Recovery(w).WhyVolumeLost(slots[0], node, v.Key.Name).String()
+// describePrimary describes the problem of a primary volume on the named node: the volume is lost, or its replication
+// is failing. It returns "" if there is no problem.
+func describePrimary(w *world.World, primary *record.Volume, nodeName string) string {
+	name := primary.Key.Name
+	slots := w.Index.SlotsMounting(name)
+	if primary.Lost && len(slots) > 0 {
+		if why := policy.Recovery(w).WhyVolumeLost(slots[0], nodeName, name); why != nil {
+			return why.String()
+		}
 	}
-	return cmp.Or(lost, policy.Replicas(w).ReplicationError(v.Key.Name))
+	return policy.Replicas(w).ReplicationError(name)
 }
 
-// TaskVolume returns the API representation of a task's anonymous volume on this node. The volume counts as used as long as the task's next
-// attempt would mount it.
-func TaskVolume(w *world.World, v runtime.TaskVolume) api.VolumeCopy {
-	k := record.SlotKey{Job: v.Job, Incarnation: v.Incarnation, Slot: v.Slot}
-	out := api.VolumeCopy{
-		Name: v.Name, Node: w.Self, NodeName: w.NodeName, Engine: w.Engine,
-		CreatedAt: v.Made.UTC(), Jobs: []string{}, Path: v.Path,
-	}
-	if slot, recorded, ok := policy.Anonymous(w).SlotWith(v.Name, w.Engine); ok {
-		return showRecorded(out, slot, recorded)
+// TaskVolume returns the API representation of a task's anonymous volume on this node. The volume counts as used as
+// long as the task's next attempt would mount it.
+func TaskVolume(w *world.World, volume runtime.TaskVolume) api.VolumeCopy {
+	entry := api.VolumeCopy{
+		Name:      volume.Name,
+		Node:      w.Self,
+		NodeName:  w.NodeName,
+		Engine:    w.Engine,
+		CreatedAt: volume.Made.UTC(),
+		Jobs:      []string{},
+		Path:      volume.Path,
 	}
 
-	// The table has no record of the volume, so infer its status from the job and the assignment.
-	out.Reason = fmt.Sprintf("%s of %s", v.Path, k)
-	j, a := w.Index.Jobs[v.Job], w.Index.Slot(k)
-	switch {
-	case j == nil || j.Removed || j.Incarnation() != v.Incarnation:
-		out.Reason += ", whose job was removed"
-		return out
-	case v.Running:
-		out.Used = true
-	case w.AnonymousFor(&j.Spec, k) != nil:
-		out.Reason += ", left behind when the task moved to another node"
-	case a != nil && a.Owner() == w.Self && a.Since == v.Since:
-		// The slot has stayed on this node since the volume was created.
-		out.Used = true
-	default:
-		out.Reason += ", which started on another node without this volume"
+	if key, recorded, ok := policy.Anonymous(w).SlotWith(volume.Name, w.Engine); ok {
+		return showRecorded(entry, key, recorded)
 	}
-	out.Jobs = append(out.Jobs, v.Job)
-	return out
+	return showUnrecorded(w, entry, volume)
+}
+
+// showUnrecorded completes the listing entry for an anonymous volume that the table does not record.
+// It infers the volume's status from the job and the slot's assignment.
+func showUnrecorded(w *world.World, entry api.VolumeCopy, volume runtime.TaskVolume) api.VolumeCopy {
+	key := record.SlotKey{Job: volume.Job, Incarnation: volume.Incarnation, Slot: volume.Slot}
+	entry.Reason = fmt.Sprintf("%s of %s", volume.Path, key)
+
+	job := w.Index.Jobs[volume.Job]
+	if job == nil || job.Removed || job.Incarnation() != volume.Incarnation {
+		entry.Reason += ", whose job was removed"
+		return entry
+	}
+
+	entry.Jobs = append(entry.Jobs, volume.Job)
+	if volume.Running {
+		entry.Used = true
+		return entry
+	}
+	if w.AnonymousFor(&job.Spec, key) != nil {
+		entry.Reason += ", left behind when the task moved to another node"
+		return entry
+	}
+
+	// The volume is still in use if the slot has stayed on this node since the volume was created.
+	attempt := w.Index.Slot(key)
+	entry.Used = attempt != nil && attempt.Owner() == w.Self && attempt.Since == volume.Since
+	if !entry.Used {
+		entry.Reason += ", which started on another node without this volume"
+	}
+	return entry
 }
 
 // showRecorded completes the listing entry for an anonymous volume that the table records for the given slot.
-func showRecorded(entry api.VolumeCopy, k record.SlotKey, v record.AnonymousVolume) api.VolumeCopy {
-	entry.Jobs = []string{k.Job}
-	entry.Reason = fmt.Sprintf("%s of %s", v.Path, k)
-	entry.Used = !v.Idle
-	if v.Idle {
+func showRecorded(entry api.VolumeCopy, key record.SlotKey, volume record.AnonymousVolume) api.VolumeCopy {
+	entry.Jobs = []string{key.Job}
+	entry.Reason = fmt.Sprintf("%s of %s", volume.Path, key)
+	entry.Used = !volume.Idle
+	if volume.Idle {
 		entry.Reason += ", which no longer mounts it"
 	}
 	return entry
 }
 
-// AdviseOnVolumes appends advice to the entries of a volume listing: whether a copy or a former primary can be removed, and whether a node
-// should be upgraded. It also sets each entry's LateWrites field, which depends on the entry's snapshot time.
+// AdviseOnVolumes appends advice to the entries of a volume listing: whether a copy or a former primary can be removed,
+// and whether a node should be upgraded. It also sets each entry's LateWrites field, which depends on the entry's
+// snapshot time.
 func AdviseOnVolumes(w *world.World, entries []api.VolumeCopy) {
 	for i := range entries {
 		entry := &entries[i]
-		v := w.Index.Volume(record.VolumeKey{Name: entry.Name, Engine: entry.Engine})
-		if !v.Exists() {
+		volume := w.Index.Volume(record.VolumeKey{Name: entry.Name, Engine: entry.Engine})
+		if !volume.Exists() {
 			continue
 		}
 
-		entry.LateWrites = policy.Replicas(w).HasLateWrites(v, entry.Shows)
-		advice := whyIrreplaceable(v, entry.Shows)
-		var upgrade *reason.Reason
-		if slices.ContainsFunc(w.Index.Volumes[entry.Name], (*record.Volume).IsReplica) {
-			advice = cmp.Or(advice, whyReplicaRemovable(w, v, *entry, entries))
-			upgrade = whyOutdated(w, v, *entry)
+		snapshotTime := entry.Shows
+		entry.LateWrites = policy.Replicas(w).HasLateWrites(volume, snapshotTime)
+
+		removalAdvice := adviseRemoval(w, volume, *entry, entries)
+		entry.Reason = reason.Join(entry.Reason, removalAdvice.String())
+
+		if anyReplica(w.Index.Volumes[entry.Name]) {
+			upgradeAdvice := whyOutdated(w, volume, *entry)
+			entry.Reason = reason.Join(entry.Reason, upgradeAdvice.String())
 		}
-		entry.Reason = reason.Join(entry.Reason, advice.String(), upgrade.String())
 	}
 }
 
-// NameDirectories annotates the entries of a volume listing that are backed by a host directory. It sets the directory and the jobs that
-// mount the same directory by path.
+// adviseRemoval warns that a volume in a listing must be kept, or advises that it can be removed. Otherwise it returns
+// nil.
+func adviseRemoval(w *world.World, volume *record.Volume, entry api.VolumeCopy, list []api.VolumeCopy) *reason.Reason {
+	if warning := whyIrreplaceable(volume, entry.Shows); warning != nil {
+		return warning
+	}
+	if !anyReplica(w.Index.Volumes[entry.Name]) {
+		return nil
+	}
+	return whyReplicaRemovable(w, volume, entry, list)
+}
+
+// NameDirectories annotates the entries of a volume listing that are backed by a host directory. It sets the directory
+// and the jobs that mount the same directory by path.
 func NameDirectories(w *world.World, entries []api.VolumeCopy) {
 	for i := range entries {
 		entry := &entries[i]
-		v := w.Index.Volume(record.VolumeKey{Name: entry.Name, Engine: entry.Engine})
-		if !v.IsOriginal() || v.Awaited() {
-			continue
-		}
-		entry.Directory = api.Volume{Type: "volume", Options: v.Options}.Directory()
-		if entry.Directory == "" {
+		volume := w.Index.Volume(record.VolumeKey{Name: entry.Name, Engine: entry.Engine})
+		if !volume.IsOriginal() || volume.Awaited() {
 			continue
 		}
 
-		where := reason.New(reason.InDirectory, entry.Directory)
-		if jobs := jobsPinnedTo(w, entry.Node, entry.Directory); len(jobs) > 0 {
-			entry.DirectoryJobs = jobs
-			where = reason.New(reason.MountedBy, where, jobs)
-		}
-
-		// Removing the volume does not remove the directory, so mention the directory for any volume that a user could remove.
-		if !entry.Used || len(entry.Jobs) == 0 {
-			entry.Reason = reason.Join(entry.Reason, where.String())
+		mount := api.Volume{Type: "volume", Options: volume.Options}
+		entry.Directory = mount.Directory()
+		if entry.Directory != "" {
+			showDirectoryUse(w, entry)
 		}
 	}
 }
 
-// jobsPinnedTo returns the sorted names of the jobs that keep data in the host directory and have a slot pinned to the node.
-func jobsPinnedTo(w *world.World, node api.NodeID, dir string) (jobs reason.List) {
-	for name, j := range w.Index.Jobs {
-		if j.Removed || !slices.Contains(j.Spec.Data(), dir) {
+// showDirectoryUse adds the jobs that mount the entry's host directory, and mentions the directory if the volume is
+// unused.
+func showDirectoryUse(w *world.World, entry *api.VolumeCopy) {
+	note := reason.New(reason.InDirectory, entry.Directory)
+	if jobs := jobsPinnedTo(w, entry.Node, entry.Directory); len(jobs) > 0 {
+		entry.DirectoryJobs = jobs
+		note = reason.New(reason.MountedBy, note, jobs)
+	}
+
+	// Removing the volume does not remove the directory, so tell a user who might remove it.
+	removable := !entry.Used || len(entry.Jobs) == 0
+	if removable {
+		entry.Reason = reason.Join(entry.Reason, note.String())
+	}
+}
+
+// jobsPinnedTo returns the sorted names of the jobs that keep data in the host directory and have a slot pinned to the
+// node.
+func jobsPinnedTo(w *world.World, node api.NodeID, dir string) reason.List {
+	var names reason.List
+	for name, job := range w.Index.Jobs {
+		if job.Removed {
 			continue
 		}
-		for i := range j.Spec.Replicas {
-			if pin := w.Pin(j, j.Slot(i)); pin != nil && pin.Node == node {
-				jobs = append(jobs, name)
-				break
-			}
+		if slices.Contains(job.Spec.Data(), dir) && isPinnedTo(w, job, node) {
+			names = append(names, name)
 		}
 	}
-	slices.Sort(jobs)
-	return jobs
+
+	slices.Sort(names)
+	return names
+}
+
+// isPinnedTo reports whether any slot of the job is pinned to the node.
+func isPinnedTo(w *world.World, job *record.Job, node api.NodeID) bool {
+	for slot := range job.Spec.Replicas {
+		pin := w.Pin(job, job.Slot(slot))
+		if pin != nil && pin.Node == node {
+			return true
+		}
+	}
+	return false
 }
 
 // IsAside reports whether an entry of a volume listing is a volume that orch created to preserve diverged data.
@@ -251,19 +345,23 @@ func IsAside(w *world.World, entry api.VolumeCopy) bool {
 	return v != nil && v.Aside != nil
 }
 
-// SnapshotAt searches the listing entries of one volume for the latest snapshot taken at or before the cutoff, or the latest overall if the
-// cutoff is nil. It returns the node that can restore the snapshot, or "" if none matches, and the snapshot's time. It also returns the
-// time of the oldest available snapshot, which is zero if there are no snapshots.
-func SnapshotAt(volumes []api.VolumeCopy, cutoff *time.Time) (node api.NodeID, snapshot, oldest time.Time) {
-	for _, v := range volumes {
-		for _, t := range v.Past {
-			if oldest.IsZero() || t.Before(oldest) {
-				oldest = t
+// SnapshotAt finds the latest snapshot of a volume that was taken at or before the cutoff. A nil cutoff means no limit.
+// It returns the snapshot's node and time, or zero values if none matches, and the time of the oldest snapshot.
+func SnapshotAt(entries []api.VolumeCopy, cutoff *time.Time) (node api.NodeID, latest, oldest time.Time) {
+	for _, entry := range entries {
+		for _, takenAt := range entry.Past {
+			if oldest.IsZero() || takenAt.Before(oldest) {
+				oldest = takenAt
 			}
-			if t.After(snapshot) && (cutoff == nil || !t.After(*cutoff)) {
-				node, snapshot = v.Node, t
+
+			if cutoff != nil && takenAt.After(*cutoff) {
+				continue
+			}
+			if takenAt.After(latest) {
+				node = entry.Node
+				latest = takenAt
 			}
 		}
 	}
-	return node, snapshot, oldest
+	return node, latest, oldest
 }

@@ -1,0 +1,151 @@
+package status
+
+import (
+	"strings"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/core/reason"
+	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/volumes/policy"
+	"github.com/exitae337/orchestergo/peer/core/world"
+)
+
+// addVolumeWarnings adds warnings about missing writes, failing replication and unavailable volumes to the API task.
+func addVolumeWarnings(w *world.World, task *api.Task, job *record.Job, attempt *record.Assignment) {
+	key := attempt.Key
+	if task.State == api.Running {
+		task.OlderData = whyDataOlder(w, job, key).String()
+		task.Reason = reason.Join(task.Reason, task.OlderData)
+	}
+
+	if task.State.Live() {
+		isReplicated := job.Spec.Copies > 0 || hasReplicas(w, job, key)
+		if isReplicated {
+			task.NotCopied = reason.Join(attempt.ReplicationError, whyFaulty(w, job, key).String())
+			task.Reason = reason.Join(task.Reason, task.NotCopied, whyUpgrade(w, key).String())
+		}
+	} else {
+		task.Reason = reason.Join(task.Reason, whyPrimaryLost(w, job, key).String())
+	}
+
+	if attempt.AwaitsDisk() {
+		advice := policy.Recovery(w).AdviseReplica(key)
+		task.Reason = reason.Join(task.Reason, advice.String())
+	}
+}
+
+// addNodeWarnings points out if the task's recorded state cannot be confirmed, and whether a failover will follow.
+func addNodeWarnings(w *world.World, task *api.Task, job *record.Job, attempt *record.Assignment) {
+	// Listings show Unknown in place of the reason, so it must mention the failover too.
+	failover := failoverStatus(w, task.State, job, attempt)
+	if task.Unknown != "" {
+		task.Unknown = reason.Join(task.Unknown, failover)
+	}
+
+	if task.State != api.Running {
+		task.Reason = reason.Join(task.Reason, task.Unknown)
+		return
+	}
+
+	// For a running task, the warning replaces the reason.
+	owner := w.Node(attempt.Owner())
+	if !owner.Up() {
+		cause := describeUnreachableOwner(task.NodeName, owner)
+		setReason(task, reason.New(reason.PresumedRunning, cause))
+		task.Reason = reason.Join(task.Reason, failover, describeLeaseWait(w, job, attempt.Key))
+	} else if task.Unknown != "" {
+		setReason(task, reason.New(reason.PresumedRunning, task.Unknown))
+	}
+}
+
+// failoverStatus explains whether a failover will follow for an active task whose node and data are unreachable.
+// It returns "" for any other task.
+func failoverStatus(w *world.World, state api.TaskState, job *record.Job, attempt *record.Assignment) string {
+	if state == api.Lost || state.Final() {
+		return ""
+	}
+	if w.Node(attempt.Owner()).Up() {
+		return ""
+	}
+	if w.AbsentHolders(job, attempt.Key) == nil {
+		return ""
+	}
+	return WhyNoFailoverYet(w, job, attempt.Key).String()
+}
+
+// describeLeaseWait returns a message if the slot is waiting for the lease of a former primary to expire, or "".
+func describeLeaseWait(w *world.World, job *record.Job, key record.SlotKey) string {
+	holders := w.AbsentHolders(job, key)
+	if holders != nil && holders.Why.Is(reason.OldPrimaryMayWrite) {
+		return holders.Why.String()
+	}
+	return ""
+}
+
+// whyUnknown explains why the task's actual state is unknown: its engine is not responding, or its node is not updating
+// the record. It returns nil if the record can be trusted. The assignment may be nil.
+func whyUnknown(w *world.World, job *record.Job, attempt *record.Assignment) *reason.Reason {
+	if attempt == nil || attempt.State.Final() || attempt.State == record.Awarded {
+		return nil
+	}
+	if why := whyEngineSilent(w, job, attempt); why != nil {
+		return why
+	}
+	return whyOwnerSilent(w, job, attempt)
+}
+
+// whyOwnerSilent returns a reason if a wanted task's node is unreachable or starting, or nil.
+// The host may have been powered off since it last wrote the task's record.
+func whyOwnerSilent(w *world.World, job *record.Job, attempt *record.Assignment) *reason.Reason {
+	owner := w.Node(attempt.Owner())
+	if owner.Alive && owner.State != world.StateStarting {
+		return nil
+	}
+	if !w.Wants(job, attempt.Key.Slot) {
+		return nil
+	}
+	if TaskState(w, job, attempt.Key) == api.Lost {
+		return nil // the node is already considered dead
+	}
+
+	name := w.NameOf(owner.ID)
+	if owner.Alive {
+		// A starting node has not listed its containers yet.
+		return reason.New(reason.OwnerSilent, name, "starting")
+	}
+	return describeUnreachableOwner(name, owner)
+}
+
+// describeUnreachableOwner returns the message that a task's node is unreachable, including the cause if known.
+func describeUnreachableOwner(name string, node *world.Node) *reason.Reason {
+	return reason.New(reason.OwnerSilent, name, strings.TrimSuffix("unreachable, "+node.Reason, ", "))
+}
+
+// whyEngineSilent returns a reason if the engine that runs the task is not responding, or nil. The task's record is then
+// left unchanged, because its container may still be running, as with Docker's live-restore.
+func whyEngineSilent(w *world.World, job *record.Job, attempt *record.Assignment) *reason.Reason {
+	owner := w.Node(attempt.Owner())
+	if len(owner.LostDrivers) == 0 {
+		return nil
+	}
+
+	driver := specWithHash(w, job, attempt.Hash).Driver
+	since, lost := owner.LostDrivers[driver]
+	if !lost {
+		return nil
+	}
+	silence := reason.Silence(w.Now.Sub(since))
+
+	// After [world.DriverGrace], tasks are started elsewhere. Tasks with data are not, because a second writer would be
+	// worse than an outage.
+	needsAnotherNode := !job.Lifecycle().Global && w.Wants(job, attempt.Key.Slot)
+	if needsAnotherNode && w.BoundNodes(job, attempt.Key) != nil {
+		return reason.New(reason.EngineSilentWithData, engineName(driver), w.NameOf(owner.ID), silence)
+	}
+	return reason.New(reason.EngineSilent, engineName(driver), w.NameOf(owner.ID), silence)
+}
+
+// engineName names a driver in messages, such as "Docker" or "driver process".
+func engineName(driver string) string {
+	return strings.Replace("driver "+driver, "driver docker", "Docker", 1)
+}
