@@ -1,6 +1,9 @@
 package status
 
 import (
+	"maps"
+	"slices"
+
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/world"
@@ -85,17 +88,15 @@ func explainPending(w *world.World, job *record.Job, key record.SlotKey) (Pendin
 	return Pending{}, false
 }
 
-// PendingReason returns the reason to show for a job, which is the coordinator's explanation for its lowest pending
-// slot. It returns "" if no slot is pending.
+// PendingReason returns the reason to show for a job: the coordinator's explanation for the lowest slot that has one.
+// Slots with only Soon are skipped. It returns "" if no slot has a reason.
 func PendingReason(job string, pending map[int]Pending) string {
-	first := -1
-	for slot := range pending {
-		if first < 0 || slot < first {
-			first = slot
+	for _, slot := range slices.Sorted(maps.Keys(pending)) {
+		if pending[slot].Why == "" {
+			continue
 		}
+		taskName := api.TaskID{Job: job, Index: slot}.Slot()
+		return pending[slot].Sentence(taskName)
 	}
-	if first < 0 {
-		return ""
-	}
-	return pending[first].Sentence(api.TaskID{Job: job, Index: first}.Slot())
+	return ""
 }
