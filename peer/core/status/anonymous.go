@@ -115,7 +115,7 @@ func whyUnrecorded(w *world.World, job *record.Job, attempt *record.Assignment) 
 		return paths, reason.New(reason.AnonymousOldNode, w.NameOf(attempt.Owner()))
 	}
 	if w.Index.Anonymous[attempt.Key.Pin()].Exists() {
-		return nil, nil // the slot does have a record
+		return nil, nil // the slot has a record, and its node can move the volumes
 	}
 	return paths, reason.New(reason.AnonymousUnknown)
 }

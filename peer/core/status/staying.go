@@ -185,22 +185,22 @@ func whyNotMigrated(w *world.World, job *record.Job, attempt *record.Assignment)
 	return reason.New(reason.NotMigratedYet, w.NameOf(target), attempt.MigrationError, attempt.Key, w.NameOf(source))
 }
 
-// whySidecarStays returns a reason if a sidecar cannot leave its node, because data holds its main task there.
-// The main task is the one whose network the sidecar joins.
+// whySidecarStays returns a reason if a sidecar cannot leave its node, because data holds its network owner there.
+// The network owner is the task whose network the sidecar joins.
 func whySidecarStays(w *world.World, sidecar *record.Job, attempt *record.Assignment) *reason.Reason {
-	mainJob := w.Job(sidecar.Spec.NetworkOf())
-	if mainJob == nil {
+	ownerJob := w.Job(sidecar.Spec.NetworkOf())
+	if ownerJob == nil {
 		return nil
 	}
-	if mainJob.Spec.NetworkOf() != "" {
+	if ownerJob.Spec.NetworkOf() != "" {
 		return nil // do not follow a chain of sidecars
 	}
 
-	mainKey := mainJob.NetworkSlot(attempt.Key.Slot)
-	mainAttempt := w.Slots(mainKey)
-	onSameNode := mainAttempt != nil && mainAttempt.Owner() == attempt.Owner()
-	if onSameNode && whyDataStays(w, mainJob, mainAttempt) != nil {
-		return reason.New(reason.SidecarStays, mainKey)
+	ownerKey := ownerJob.NetworkSlot(attempt.Key.Slot)
+	ownerAttempt := w.Slots(ownerKey)
+	onSameNode := ownerAttempt != nil && ownerAttempt.Owner() == attempt.Owner()
+	if onSameNode && whyDataStays(w, ownerJob, ownerAttempt) != nil {
+		return reason.New(reason.SidecarStays, ownerKey)
 	}
 	return nil
 }

@@ -186,7 +186,8 @@ func adviseMove(w *world.World, job *record.Job, key record.SlotKey, holders *wo
 	return joinReasons(restore, lastResort)
 }
 
-// adviseUsingCopy tells the user how to start the slot on a copy of its data. It returns nil if there is no such copy.
+// adviseUsingCopy tells the user how to start the slot on a copy of its data, or why that copy cannot be used.
+// It returns nil if there is no copy.
 func adviseUsingCopy(w *world.World, job *record.Job, key record.SlotKey) *reason.Reason {
 	recovery := policy.Recovery(w)
 	advice := recovery.AdviseReplica(key)

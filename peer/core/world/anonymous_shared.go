@@ -58,7 +58,7 @@ func (w *World) SharedWith(job *record.Job, key record.SlotKey) []SharedSet {
 }
 
 // appendShared appends a set without the volumes whose paths are taken, and marks the remaining paths as taken.
-// It appends nothing if no volume remains.
+// So the first set with a volume at a path wins. It appends nothing if the set is nil or no volume remains.
 func appendShared(sets []SharedSet, takenPaths map[string]bool, shared SharedSet) []SharedSet {
 	remaining := shared.Only(func(volume record.AnonymousVolume) bool { return !takenPaths[volume.Path] })
 	if remaining == nil {

@@ -232,8 +232,8 @@ func (w *World) whyLeaseLasts(old, primary *record.Volume, attempt *record.Assig
 	}
 
 	// A reachable node clears old.Quorum once its tasks have stopped, which ends this wait.
-	newEnough := oldNode.SetsAside // false up to version 0.3.0
-	if newEnough && movedRecently {
+	// Nodes up to version 0.3.0, which lack SetsAside, are not waited for.
+	if oldNode.SetsAside && movedRecently {
 		return reason.New(reason.OldPrimaryStops, primaryNodeName(w, primary), w.NameOf(oldNode.ID))
 	}
 	return nil

@@ -145,7 +145,7 @@ func (w *World) conditionAtMostOnce(job *record.Job, attempt *record.Assignment)
 // mayStopWaiting reports whether a slot can stop waiting for its unreachable owner, because its data has failed over.
 func (w *World) mayStopWaiting(job *record.Job, attempt *record.Assignment) bool {
 	if job.Spec.Frozen() {
-		return false
+		return false // the task may still be running on the owner
 	}
 
 	primary := w.PromotedVolume(job, attempt.Key)
@@ -202,6 +202,7 @@ func describeOwnerProblem(w *World, job *record.Job, owner *Node) *reason.Reason
 const DriverGrace = time.Minute
 
 // WhyMove returns a reason if an up-to-date task should move to another node, or nil if it may stay.
+// A task on the only node with its data always stays.
 func (w *World) WhyMove(job *record.Job, attempt *record.Assignment) *reason.Reason {
 	version := job.ForSlot(attempt.Key.Slot)
 
