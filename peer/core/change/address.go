@@ -9,8 +9,8 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
-// AddAddress adds or re-enables a floating address. It returns the address and the record to store. The record is nil if the address is
-// already enabled.
+// AddAddress adds or re-enables a floating address. It returns the address and the record to store. The record is nil
+// if the address is already enabled.
 func (e *Editor) AddAddress(ip netip.Addr, now time.Time) (*record.Address, *gossip.Record, error) {
 	if err := e.NotReady; err != nil {
 		return nil, nil, err
@@ -24,38 +24,59 @@ func (e *Editor) AddAddress(ip netip.Addr, now time.Time) (*record.Address, *gos
 	if err := e.mayCreate(); err != nil {
 		return nil, nil, err
 	}
-
-	// Check the member records for a conflict, because an unreachable node would not answer a probe.
-	for _, m := range e.Index.Members {
-		if own, _ := netip.ParseAddrPort(m.Address); !m.Removed && own.Addr() == ip {
-			return nil, nil, api.Errorf(api.Invalid, "%s is already the address of node %s", ip, m.Name).
-				WithHint("choose a free address in the same subnet")
-		}
+	if err := e.checkAddressFree(ip); err != nil {
+		return nil, nil, err
 	}
-	if count := len(e.Index.SortedAddresses()); old == nil && count >= api.MaxAddresses {
+
+	count := len(e.Index.SortedAddresses())
+	if old == nil && count >= api.MaxAddresses {
 		return nil, nil, api.Errorf(api.TableFull, "too many floating addresses: %d exist (limit %d)", count, api.MaxAddresses).
 			WithHint("remove an address with orch address rm; to list addresses, run: orch address ls")
 	}
 
-	a := &record.Address{IP: ip, Stamp: e.Writer.First(record.NextIncarnation(now.UnixMilli(), e.Index.Addresses[ip]))}
-	r, err := a.Record(now)
-	return a, &r, err
+	incarnation := record.NextIncarnation(now.UnixMilli(), e.Index.Addresses[ip])
+	address := &record.Address{IP: ip, Stamp: e.Writer.First(incarnation)}
+	rec, err := address.Record(now)
+	return address, &rec, err
 }
 
-// UndoAddress returns the record that reverts an AddAddress call. The address is disabled again if it existed before the call, and
-// removed otherwise. The result is nil if the call changed nothing, or if the address has been written since.
+// checkAddressFree returns an error if the IP address belongs to a member. It reads the member records, because an
+// unreachable node would not answer a probe.
+func (e *Editor) checkAddressFree(ip netip.Addr) error {
+	for _, member := range e.Index.Members {
+		if member.Removed {
+			continue
+		}
+		endpoint, _ := netip.ParseAddrPort(member.Address)
+		if endpoint.Addr() == ip {
+			return api.Errorf(api.Invalid, "%s is already the address of node %s", ip, member.Name).
+				WithHint("choose a free address in the same subnet")
+		}
+	}
+	return nil
+}
+
+// UndoAddress returns the record that reverts an AddAddress call, or nil if there is nothing to revert. It takes the
+// address as it was before and after that call.
 func (e *Editor) UndoAddress(previous, added *record.Address, now time.Time) (*gossip.Record, error) {
+	if previous == added {
+		return nil, nil // the call changed nothing
+	}
 	current := e.Index.Address(added.IP)
-	if previous == added || current == nil || current.Stamp != added.Stamp {
-		return nil, nil
+	if current == nil || current.Stamp != added.Stamp {
+		return nil, nil // the address has been written since
 	}
 
-	next := e.removedAddress(added)
-	if previous != nil {
-		next = &record.Address{IP: added.IP, Off: true, Stamp: e.Writer.Next(added.Stamp)}
+	// The call created the address, so remove it.
+	if previous == nil {
+		rec, err := e.removedAddress(added).Record(now)
+		return &rec, err
 	}
-	r, err := next.Record(now)
-	return &r, err
+
+	// The call enabled an existing address, so disable it again.
+	disabled := &record.Address{IP: added.IP, Off: true, Stamp: e.Writer.Next(added.Stamp)}
+	rec, err := disabled.Record(now)
+	return &rec, err
 }
 
 // RemoveAddress returns the current state of a floating address, and the tombstone that removes it.

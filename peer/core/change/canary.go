@@ -1,7 +1,6 @@
 package change
 
 import (
-	"cmp"
 	"slices"
 	"time"
 
@@ -10,8 +9,8 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
-// dropIdleCanaries clears the canary count of a new spec whose task template equals that of the job's stable version. This way a file
-// that asks for canaries can be deployed twice, and a rollback never pauses at a canary.
+// dropIdleCanaries clears the canary count of a new spec whose task template equals that of the job's stable version.
+// This way a file that asks for canaries can be deployed twice, and a rollback never pauses at a canary.
 func dropIdleCanaries(spec *api.Job, old *record.Job) {
 	stable := &old.Spec
 	if old.HasCanaries() {
@@ -22,123 +21,166 @@ func dropIdleCanaries(spec *api.Job, old *record.Job) {
 	}
 }
 
-// setRollbackTarget sets the rollback target (Previous) of a job's next version, and starts, continues or ends its canary phase. During
-// that phase, all slots except the canaries keep running the rollback target. The old version is nil for a new job.
+// setRollbackTarget sets next.Previous, the version to roll back to. It also starts, continues or ends the canary phase,
+// during which all other slots keep running that version. The old version is nil for a new job.
 func (e *Editor) setRollbackTarget(old, next *record.Job, now time.Time) error {
-	// The stable version remains the rollback target, unless this write returns to it.
-	inPlace := old != nil && old.Incarnation() == next.Incarnation() && !next.Lifecycle().Batch
-	keepsStable := inPlace && old.HasCanaries() && next.Hash != old.Previous.Template
-	if keepsStable || e.keepsPrevious(old, next) {
+	if keepsStableVersion(old, next) || e.keepsPrevious(old, next) {
 		next.Previous = inheritedPrevious(old, next)
 	}
 
-	// Only an in-place update of a service can have canaries.
-	if !inPlace || next.Removed || next.Spec.Update.Canary == 0 {
+	wantsCanaries := !next.Removed && next.Spec.Update.Canary != 0
+	if !wantsCanaries || !isServiceUpdate(old, next) {
 		endCanaries(next)
 		return nil
 	}
 
 	e.chooseCanarySlots(next, now)
-	if !old.HasCanaries() {
-		return e.beginCanaries(old, next, now)
+	if old.HasCanaries() {
+		return checkCanaries(next, now)
 	}
-	return checkCanaries(next, now)
+	return e.beginCanaries(old, next, now)
 }
 
-func endCanaries(j *record.Job) { j.Spec.Update.Canary, j.CanarySlots = 0, nil }
+// isServiceUpdate reports whether the write updates an existing service in place. Only such a write can have canaries.
+func isServiceUpdate(old, next *record.Job) bool {
+	return old != nil && old.Incarnation() == next.Incarnation() && !next.Lifecycle().Batch
+}
 
-// chooseCanarySlots picks the slots of a global job that run its canaries. Slots that are already canaries are preferred. It does nothing
-// for stopped or non-global jobs.
-func (e *Editor) chooseCanarySlots(j *record.Job, now time.Time) {
-	if !j.Lifecycle().Global || j.Stopped {
+// keepsStableVersion reports whether the stable version of a job with canaries remains its rollback target. It does
+// unless the write returns to that version.
+func keepsStableVersion(old, next *record.Job) bool {
+	return isServiceUpdate(old, next) && old.HasCanaries() && next.Hash != old.Previous.Template
+}
+
+func endCanaries(job *record.Job) {
+	job.Spec.Update.Canary = 0
+	job.CanarySlots = nil
+}
+
+// chooseCanarySlots picks the slots of a global job that run its canaries. Slots that are already canaries are
+// preferred. It does nothing for stopped or non-global jobs.
+func (e *Editor) chooseCanarySlots(job *record.Job, now time.Time) {
+	if !job.Lifecycle().Global || job.Stopped {
 		return
 	}
 
-	var kept, others []int
-	for i := range e.World(now).Wanted(j) {
-		if slices.Contains(j.CanarySlots, i) {
-			kept = append(kept, i)
+	var canaries, others []int
+	for slot := range e.World(now).Wanted(job) {
+		if slices.Contains(job.CanarySlots, slot) {
+			canaries = append(canaries, slot)
 		} else {
-			others = append(others, i)
+			others = append(others, slot)
 		}
 	}
 
-	all := slices.Concat(kept, others)
-	j.CanarySlots = all[:min(len(all), j.Spec.Update.Canary)]
+	candidates := slices.Concat(canaries, others)
+	count := min(len(candidates), job.Spec.Update.Canary)
+	job.CanarySlots = candidates[:count]
 }
 
-// beginCanaries starts the canary phase of an update. The version that works in the non-canary slots becomes the stable version, and is
-// stored in next.Previous. If no version works there, the update proceeds without canaries. It returns an error if an earlier update has
-// not finished.
+// beginCanaries starts the canary phase of an update. It stores the stable version, which is the one that works in the
+// non-canary slots, in next.Previous. It fails if an earlier update has not finished.
 func (e *Editor) beginCanaries(old, next *record.Job, now time.Time) error {
-	goodHashes := e.stableTemplates(next, now)
-	allRun := func(hash string) bool { return slices.Equal(goodHashes, []string{hash}) }
-	switch {
-	case len(goodHashes) == 0, allRun(next.Hash):
-		// There is no other working version to keep running.
+	workingHashes := e.stableTemplates(next, now)
+
+	// Without another working version to keep running, the update proceeds without canaries.
+	if len(workingHashes) == 0 || containsOnly(workingHashes, next.Hash) {
 		endCanaries(next)
 		return nil
-	case allRun(old.Hash):
+	}
+
+	switch {
+	case containsOnly(workingHashes, old.Hash):
 		next.Previous = old.PublicSpec()
-	case old.Previous != nil && allRun(old.Previous.Template):
+	case old.Previous != nil && containsOnly(workingHashes, old.Previous.Template):
 		next.Previous = old.Previous
 	default:
 		return api.Errorf(api.Invalid, "job %s cannot have canaries yet: its last update has not replaced all tasks", old.Spec.Name).
 			WithHint("to update all tasks, use --canary 0; to check progress, run: orch ps %s", old.Spec.Name)
 	}
 
-	return cmp.Or(e.requireFormat(api.FormatFive, next, "canaries", now), checkCanaries(next, now))
+	if err := e.requireFormat(api.FormatFive, next, "canaries", now); err != nil {
+		return err
+	}
+	return checkCanaries(next, now)
 }
 
-// stableTemplates returns the template hashes that last worked in the job's non-canary slots. If such slots exist but none has had a
-// working task yet, for example because they are new, the canary slots are considered too.
-func (e *Editor) stableTemplates(j *record.Job, now time.Time) []string {
-	all := slices.Collect(e.World(now).Wanted(j))
-	held := slices.DeleteFunc(slices.Clone(all), func(i int) bool { return !j.HoldsAtStable(i) })
-	if good := e.lastGood(j, held); len(good) > 0 || len(held) == 0 {
-		return good
+func containsOnly(hashes []string, hash string) bool {
+	return len(hashes) == 1 && hashes[0] == hash
+}
+
+// stableTemplates returns the template hashes that last worked in the job's non-canary slots.
+func (e *Editor) stableTemplates(job *record.Job, now time.Time) []string {
+	allSlots := slices.Collect(e.World(now).Wanted(job))
+
+	var stableSlots []int
+	for _, slot := range allSlots {
+		if job.HoldsAtStable(slot) {
+			stableSlots = append(stableSlots, slot)
+		}
 	}
-	return e.lastGood(j, all)
+	if len(stableSlots) == 0 {
+		return nil
+	}
+
+	if hashes := e.lastGood(job, stableSlots); len(hashes) > 0 {
+		return hashes
+	}
+
+	// These slots have had no working task yet, for example because they are new. Consider the canary slots too.
+	return e.lastGood(job, allSlots)
 }
 
 // lastGood returns the distinct template hashes that last worked in the given slots of the job.
-func (e *Editor) lastGood(j *record.Job, slots []int) (hashes []string) {
-	for _, i := range slots {
-		if a := e.Index.Slot(j.Slot(i)); a != nil && a.LastGood() != "" && !slices.Contains(hashes, a.LastGood()) {
-			hashes = append(hashes, a.LastGood())
+func (e *Editor) lastGood(job *record.Job, slots []int) []string {
+	var hashes []string
+	for _, slot := range slots {
+		attempt := e.Index.Slot(job.Slot(slot))
+		if attempt == nil {
+			continue
+		}
+		hash := attempt.LastGood()
+		if hash != "" && !slices.Contains(hashes, hash) {
+			hashes = append(hashes, hash)
 		}
 	}
 	return hashes
 }
 
 // checkCanaries returns an error if the job's new version cannot run side by side with its stable version.
-func checkCanaries(j *record.Job, now time.Time) error {
-	refuse := func(why string) error {
-		return api.Errorf(api.Invalid, "job %s cannot have canaries: %s", j.Spec.Name, why).WithHint("to update all tasks, use --canary 0")
-	}
-
-	spec, stable := &j.Spec, j.Previous
-	if spec.Type != stable.Type || spec.Driver != stable.Driver || spec.NetworkOf() != stable.NetworkOf() {
-		return refuse("the update changes its type, driver or network mode")
+func checkCanaries(job *record.Job, now time.Time) error {
+	canary := &job.Spec
+	stable := job.Previous
+	if canary.Type != stable.Type || canary.Driver != stable.Driver || canary.NetworkOf() != stable.NetworkOf() {
+		return canaryError(job, "the update changes its type, driver or network mode")
 	}
 
 	// Only the current version's data is leased, copied and moved, so both versions must use the same data.
-	if !slices.Equal(dataOf(spec), dataOf(stable)) {
-		return refuse("the update changes where it keeps data")
+	if !slices.Equal(dataOf(canary), dataOf(stable)) {
+		return canaryError(job, "the update changes where it keeps data")
 	}
 
-	r, err := record.Encode(record.JobKey(spec.Name), j, j.Stamp, false, now)
-	if len(r.Value) > gossip.MaxValue-reservedKeyBytes {
-		return refuse("its two versions are too large for one record")
+	// Encode the job only to measure it. The size is checked first, because it gives the more helpful error.
+	const tombstone = false
+	encoded, err := record.Encode(record.JobKey(job.Spec.Name), job, job.Stamp, tombstone, now)
+	if len(encoded.Value) > gossip.MaxValue-reservedKeyBytes {
+		return canaryError(job, "its two versions are too large for one record")
 	}
 	return err
 }
 
-// reservedKeyBytes is the number of bytes reserved in a job record for the idempotency keys and the signature, which are added last.
+// canaryError returns the error for an update that cannot have canaries.
+func canaryError(job *record.Job, why string) error {
+	return api.Errorf(api.Invalid, "job %s cannot have canaries: %s", job.Spec.Name, why).
+		WithHint("to update all tasks, use --canary 0")
+}
+
+// reservedKeyBytes is the number of bytes reserved in a job record for the idempotency keys and the signature, which
+// are added last.
 const reservedKeyBytes = 1024
 
-// dataOf returns the sorted directories and volumes that tie the job's tasks to nodes. It looks at two slots, so that per-task volumes
-// can be told apart from shared ones.
+// dataOf returns the sorted directories and volumes that tie the job's tasks to nodes. It looks at two slots, so that
+// per-task volumes can be told apart from shared ones.
 func dataOf(spec *api.Job) []string {
 	all := slices.Concat(spec.Data(), spec.BindingVolumes(0), spec.BindingVolumes(1), spec.CopiesRead(0))
 	slices.Sort(all)

@@ -1,7 +1,6 @@
 package change
 
 import (
-	"cmp"
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
@@ -30,15 +29,15 @@ type Change struct {
 
 	// key is the idempotency key of the request, or the zero value if it has none.
 	key record.UsedKey
-	// wants is the spec sent with the request, or nil.
-	wants *api.Job
-	// next computes the job's next version, or returns nil if nothing changes. It receives the current version, which is nil if the job
+	// spec is the spec sent with the request, or nil.
+	spec *api.Job
+	// apply computes the job's next version, or returns nil if nothing changes. It receives the current version, which is nil if the job
 	// never existed and a tombstone if the job was removed.
-	next func(e *Editor, ch Change, old *record.Job, now time.Time) (*record.Job, error)
+	apply func(e *Editor, ch Change, old *record.Job, now time.Time) (*record.Job, error)
 }
 
-// newChange returns a change to the named job. The caller must set its next function. The operation and the body are hashed along with
-// the idempotency key, so that reuse of the key for a different request can be detected.
+// newChange returns a change to the named job. The caller must set its apply function. The operation and the body are
+// hashed along with the idempotency key, so that reuse of the key for a different request can be detected.
 func newChange(operation, name string, options api.WriteOptions, body any) Change {
 	ch := Change{Name: name, Options: options}
 	if options.Key != "" {
@@ -47,17 +46,24 @@ func newChange(operation, name string, options api.WriteOptions, body any) Chang
 	return ch
 }
 
-// edited completes a change that modifies an existing job. The edit callback receives a copy of the current version that already has the
-// next stamp, and reports whether it changed anything. The change fails if the job does not exist.
-func edited(ch Change, edit func(e *Editor, j *record.Job) (changed bool, err error)) Change {
-	ch.next = func(e *Editor, ch Change, old *record.Job, now time.Time) (*record.Job, error) {
-		if old == nil || old.Removed {
+// edited completes a change that modifies an existing job. The edit callback modifies a copy of the job, and reports
+// whether it changed anything.
+func edited(ch Change, edit func(e *Editor, job *record.Job) (changed bool, err error)) Change {
+	ch.apply = func(e *Editor, ch Change, old *record.Job, now time.Time) (*record.Job, error) {
+		if !jobExists(old) {
 			return nil, world.JobNotFound(ch.Name)
 		}
+
 		next := e.nextOf(old, now)
-		if changed, err := edit(e, next); err != nil || !changed {
+		changed, err := edit(e, next)
+		if err != nil {
 			return nil, err
 		}
+		if !changed {
+			return nil, nil
+		}
+
+		// After scaling, a rollback returns to the old number of tasks.
 		if next.Spec.Replicas != old.Spec.Replicas {
 			next.Previous = old.PublicSpec()
 		}
@@ -66,24 +72,32 @@ func edited(ch Change, edit func(e *Editor, j *record.Job) (changed bool, err er
 	return ch
 }
 
-// Next returns the version of a job that results from a change, or nil if there is nothing to do. It checks the idempotency key,
-// the rights of the token and the conditions of the request. The caller stores the result.
+// jobExists reports whether the record is neither nil nor a tombstone.
+func jobExists(job *record.Job) bool {
+	return job != nil && !job.Removed
+}
+
+// Next returns the version of a job that results from a change, or nil if there is nothing to do. It checks the
+// idempotency key, the rights of the token and the conditions of the request. The caller stores the result.
 func (e *Editor) Next(ch Change, now time.Time) (*record.Job, error) {
 	if err := e.NotReady; err != nil {
 		return nil, err
 	}
 	if ch.Options.Key != "" {
-		if done, err := e.Index.WasDone(ch.Name, ch.key); done || err != nil {
+		done, err := e.Index.WasDone(ch.Name, ch.key)
+		if err != nil {
 			return nil, err
+		}
+		if done {
+			return nil, nil // a retry of a request that was already executed
 		}
 	}
 	if !e.Index.CanRead(ch.Name) {
 		return nil, status.CheckReadable(e.World(now), ch.Name)
 	}
 
-	old := e.Index.Jobs[ch.Name]
-
 	// Check permissions first, because later errors could reveal details of other projects.
+	old := e.Index.Jobs[ch.Name]
 	if err := e.permitted(ch, old, ch.requestedSpec(old)); err != nil {
 		return nil, err
 	}
@@ -91,45 +105,18 @@ func (e *Editor) Next(ch Change, now time.Time) (*record.Job, error) {
 		return nil, err
 	}
 
-	next, err := ch.next(e, ch, old, now)
+	next, err := ch.apply(e, ch, old, now)
 	if err != nil || next == nil {
 		return nil, err
 	}
-
-	// Check again: the request of an older client is merged with the stored job, so the result may need more permissions.
-	if !next.Removed {
-		if err := e.permitted(ch, old, &next.Spec); err != nil {
-			return nil, err
-		}
-	}
-
-	// This version of orch would drop fields that it does not know. It cannot simply copy them, because they may conflict with the
-	// change. Refusing is safe, since the node that wrote them can still make the change.
-	if dropsUnknownFields(old, next) {
-		return nil, e.newerVersionError(old, now)
-	}
-
-	if err := e.checkPorts(old, next); err != nil {
+	if err := e.validateVersion(ch, old, next, now); err != nil {
 		return nil, err
 	}
-	if err := cmp.Or(e.checkDomains(old, next, now), e.checkDomainOptions(ch, old, next, now)); err != nil {
+	if err := e.setDerivedFields(old, next, now); err != nil {
 		return nil, err
 	}
 
-	// Fill in the derived fields.
-	if err := e.setNextRun(next, now); err != nil {
-		return nil, err
-	}
-	next.RemovedVolumes = e.removedBefore(old, next)
-	next.Rehash(old)
-	if err := cmp.Or(e.setRollbackTarget(old, next, now), e.checkOptionsSupported(old, next, now)); err != nil {
-		return nil, err
-	}
-
-	next.Deployed = e.Index.KeptValues(&next.Spec)
-
-	next.SetFormat()
-
+	// Record which request and which token wrote this version.
 	if ch.Options.Key != "" {
 		next.Keys = record.WithKey(next.Keys, ch.key)
 	}
@@ -138,23 +125,72 @@ func (e *Editor) Next(ch Change, now time.Time) (*record.Job, error) {
 	return next, nil
 }
 
-// dropsUnknownFields reports whether writing the next version would lose stored fields that this version of orch does not know. The old
-// version may be nil.
-func dropsUnknownFields(old, next *record.Job) bool {
-	return old != nil && !old.Removed && old.Unknown != "" && !next.Removed
+// validateVersion returns an error if the version that results from a change may not be stored.
+func (e *Editor) validateVersion(ch Change, old, next *record.Job, now time.Time) error {
+	// The request of an older client is merged with the stored job, so the result may need more permissions.
+	if !next.Removed {
+		if err := e.permitted(ch, old, &next.Spec); err != nil {
+			return err
+		}
+	}
+
+	// Fields written by a newer version of orch cannot simply be copied, because they may conflict with the change.
+	// Refusing is safe, since the node that wrote them can still make the change.
+	if dropsUnknownFields(old, next) {
+		return e.newerVersionError(old, now)
+	}
+
+	if err := e.checkPorts(old, next); err != nil {
+		return err
+	}
+	if err := e.checkDomains(old, next, now); err != nil {
+		return err
+	}
+	return e.checkDomainOptions(ch, old, next, now)
 }
 
-// checkPrecondition returns a Stale error if the job's current version, which may be nil, does not meet the request's ETag precondition.
+// setDerivedFields fills in the fields of a job's next version that follow from its spec and its history. It fails if
+// some member is too old to support the result.
+func (e *Editor) setDerivedFields(old, next *record.Job, now time.Time) error {
+	if err := e.setNextRun(next, now); err != nil {
+		return err
+	}
+	next.RemovedVolumes = e.removedBefore(old, next)
+	next.Rehash(old)
+
+	if err := e.setRollbackTarget(old, next, now); err != nil {
+		return err
+	}
+	if err := e.checkOptionsSupported(old, next, now); err != nil {
+		return err
+	}
+
+	next.Deployed = e.Index.KeptValues(&next.Spec)
+	next.SetFormat()
+	return nil
+}
+
+// dropsUnknownFields reports whether writing the next version would lose stored fields that this version of orch does
+// not know. The old version may be nil.
+func dropsUnknownFields(old, next *record.Job) bool {
+	return jobExists(old) && old.Unknown != "" && !next.Removed
+}
+
+// checkPrecondition returns a Stale error if the job's current version, which may be nil, does not meet the request's
+// ETag precondition.
 func (e *Editor) checkPrecondition(ch Change, current *record.Job, now time.Time) error {
-	if current == nil || current.Removed {
-		if !ch.Options.Meets("") {
-			return api.Errorf(api.Stale, "precondition failed: job %s does not exist", ch.Name).
-				WithHint(reason.TryJobs)
+	if jobExists(current) {
+		if ch.Options.Meets(current.ETag) {
+			return nil
 		}
-	} else if !ch.Options.Meets(current.ETag) {
 		return e.staleError(current, now)
 	}
-	return nil
+
+	const noETag = ""
+	if ch.Options.Meets(noETag) {
+		return nil
+	}
+	return api.Errorf(api.Stale, "precondition failed: job %s does not exist", ch.Name).WithHint(reason.TryJobs)
 }
 
 // Done reports whether a change has an idempotency key, and the job's record shows that it was executed.
@@ -162,39 +198,48 @@ func (e *Editor) Done(ch Change) bool {
 	return ch.Options.Key != "" && e.Index.Jobs[ch.Name].HasKey(ch.key)
 }
 
-// keepsPrevious reports whether an update should keep the job's existing rollback target, instead of making the replaced version the
-// target. That is the case if the replaced version never worked, and some slot last worked with the existing target. A rollback then
-// returns to a working version.
+// keepsPrevious reports whether a write should keep the job's existing rollback target. Normally the replaced version
+// becomes the target, but a rollback must not return to a version that never worked.
 func (e *Editor) keepsPrevious(old, next *record.Job) bool {
 	if old == nil || old.Previous == nil {
 		return false
 	}
-	if old.Rollback != nil || next.Rollback != nil || next.Incarnation() != old.Incarnation() {
+	if old.Rollback != nil || next.Rollback != nil {
+		return false
+	}
+	if next.Incarnation() != old.Incarnation() {
 		return false
 	}
 
-	previousHash, previousWorked := old.Previous.Template, false
-	if previousHash == "" || previousHash == old.Hash || previousHash == next.Hash {
+	// The existing target is only worth keeping if it has a template of its own.
+	targetHash := old.Previous.Template
+	if targetHash == "" || targetHash == old.Hash || targetHash == next.Hash {
 		return false
 	}
 
-	for k, a := range e.Index.Slots[old.Spec.Name] {
-		if k.Incarnation != old.Incarnation() || !old.Wants(k.Slot) {
-			continue
-		}
-		good := a.LastGood()
-
-		// The replaced version has worked, so it is a valid rollback target itself.
-		if good == old.Hash && next.Hash != old.Hash {
-			return false
-		}
-		previousWorked = previousWorked || good == previousHash
+	// If the replaced template has worked, it is a valid rollback target itself.
+	replacesTemplate := next.Hash != old.Hash
+	if replacesTemplate && e.templateWorked(old, old.Hash) {
+		return false
 	}
-	return previousWorked
+	return e.templateWorked(old, targetHash)
 }
 
-// newIncarnation returns the first version of a newly created job. It fails if this node's clock is too far off, because incarnation
-// numbers are timestamps. The predecessor is the last record with the same job name, or nil.
+// templateWorked reports whether the template with the given hash is the last one that worked in some slot of the job.
+func (e *Editor) templateWorked(job *record.Job, hash string) bool {
+	for key, attempt := range e.Index.Slots[job.Spec.Name] {
+		if key.Incarnation != job.Incarnation() || !job.Wants(key.Slot) {
+			continue
+		}
+		if attempt.LastGood() == hash {
+			return true
+		}
+	}
+	return false
+}
+
+// newIncarnation returns the first version of a newly created job. It fails if this node's clock is too far off,
+// because incarnation numbers are timestamps. The predecessor is the last record with the same job name, or nil.
 func (e *Editor) newIncarnation(spec api.Job, predecessor *record.Job, now time.Time) (*record.Job, error) {
 	if err := e.mayCreate(); err != nil {
 		return nil, err
@@ -202,28 +247,31 @@ func (e *Editor) newIncarnation(spec api.Job, predecessor *record.Job, now time.
 	return e.incarnationAfter(spec, predecessor, now), nil
 }
 
-// incarnationAfter returns the first version of a newly created job, with an incarnation number above that of its predecessor, which may
-// be nil. Unlike newIncarnation, it does not check this node's clock.
+// incarnationAfter returns the first version of a newly created job, with an incarnation number above that of its
+// predecessor, which may be nil. Unlike newIncarnation, it does not check this node's clock.
 func (e *Editor) incarnationAfter(spec api.Job, predecessor *record.Job, now time.Time) *record.Job {
-	j := &record.Job{
+	incarnation := record.NextIncarnation(now.UnixMilli(), predecessor)
+	job := &record.Job{
 		Spec:      spec,
 		Timer:     record.Timer{Waits: record.LifecycleOf(&spec).Scheduled},
 		UpdatedAt: now.UTC(),
-		Stamp:     e.Writer.First(record.NextIncarnation(now.UnixMilli(), predecessor)),
+		Stamp:     e.Writer.First(incarnation),
 	}
 
+	// Only one node may assign the tasks of an at-most-once job. This node is the first to have that role.
 	if spec.Once() {
-		j.Awarder = e.awarder(0)
+		job.Awarder = e.awarder(0)
 	}
 
 	// Keep the idempotency keys, so that retries of earlier requests are still recognized.
 	if predecessor != nil {
-		j.Keys = predecessor.Keys
+		job.Keys = predecessor.Keys
 	}
-	return j
+	return job
 }
 
-// nextOf returns a copy of the job with the next stamp, for the caller to modify. Fields that describe only a single write are cleared.
+// nextOf returns a copy of the job with the next stamp, for the caller to modify. Fields that describe only a single
+// write are cleared.
 func (e *Editor) nextOf(old *record.Job, now time.Time) *record.Job {
 	next := *old
 	next.Rollback = nil
@@ -234,12 +282,12 @@ func (e *Editor) nextOf(old *record.Job, now time.Time) *record.Job {
 	return &next
 }
 
-// awarder names this node as the only one that may assign the tasks of an at-most-once job. The argument is the number of nodes that had
-// this role before.
+// awarder names this node as the only one that may assign the tasks of an at-most-once job. The argument is the number
+// of nodes that had this role before.
 func (e *Editor) awarder(predecessors uint64) *record.Awarder {
 	a := &record.Awarder{Node: e.Self, After: predecessors}
-	if m := e.Index.Members[e.Self]; m != nil {
-		a.Joined = int64(m.Stamp.Major)
+	if member := e.Index.Members[e.Self]; member != nil {
+		a.Joined = int64(member.Stamp.Major)
 	}
 	return a
 }
@@ -249,18 +297,25 @@ func inheritedPrevious(old, next *record.Job) *api.Job {
 	target := *old.Previous
 
 	// If the write leaves the task template alone, its scale, placement, domains and priority should survive a rollback.
-	if spec := next.Spec; next.Hash == old.Hash {
-		target.Replicas, target.Constraints = spec.Replicas, spec.Constraints
-		target.SpreadOver = spec.SpreadOver
-		target.MaxPerNode = spec.MaxPerNode
-		target.Domains = spec.Domains
-		target.Priority = spec.Priority
+	if next.Hash == old.Hash {
+		target.Replicas = next.Spec.Replicas
+		target.Constraints = next.Spec.Constraints
+		target.SpreadOver = next.Spec.SpreadOver
+		target.MaxPerNode = next.Spec.MaxPerNode
+		target.Domains = next.Spec.Domains
+		target.Priority = next.Spec.Priority
 	}
 	return &target
 }
 
-// checkOptionsSupported returns an error if the write adds a time limit, hooks or a priority while some member is too old to support them.
-// The old version is nil for a new job.
+// checkOptionsSupported returns an error if the write adds a time limit, hooks or a priority while some member is too
+// old to support them. The old version is nil for a new job.
 func (e *Editor) checkOptionsSupported(old, next *record.Job, now time.Time) error {
-	return cmp.Or(e.checkTimeLimitSupported(old, next, now), e.checkHooksSupported(old, next, now), e.checkPrioritySupported(old, next, now))
+	if err := e.checkTimeLimitSupported(old, next, now); err != nil {
+		return err
+	}
+	if err := e.checkHooksSupported(old, next, now); err != nil {
+		return err
+	}
+	return e.checkPrioritySupported(old, next, now)
 }

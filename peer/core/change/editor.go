@@ -9,8 +9,8 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
-// An Editor builds the records for writes to jobs, secrets and tokens. It writes nothing itself. It is a view of one node at one
-// instant, and has to be used before that node's state changes.
+// An Editor builds the records for writes to jobs, secrets and tokens. It writes nothing itself. It is a view of one
+// node at one instant, and has to be used before that node's state changes.
 type Editor struct {
 	Self     api.NodeID
 	Name     string // the name of the node
@@ -27,8 +27,8 @@ type Editor struct {
 	World func(now time.Time) *world.World
 }
 
-// mayCreate returns an error if this node's clock is too far off to create a job, secret or token. Their incarnation numbers are
-// timestamps from that clock.
+// mayCreate returns an error if this node's clock is too far off to create a job, secret or token. Their incarnation
+// numbers are timestamps from that clock.
 func (e *Editor) mayCreate() error {
 	off := e.ClockOff
 	if off <= record.ClockLimit {

@@ -14,8 +14,10 @@ import (
 func (e *Editor) nameTaken(existing *record.Job, now time.Time) error {
 	job := status.Job(e.World(now), existing)
 	return &api.Error{
-		Code: api.JobExists, Detail: fmt.Sprintf("job %s already exists (version %d)", existing.Spec.Name, existing.Version()),
-		Current: &job, Hint: TakenHint(existing.Spec.Name),
+		Code:    api.JobExists,
+		Detail:  fmt.Sprintf("job %s already exists (version %d)", existing.Spec.Name, existing.Version()),
+		Current: &job,
+		Hint:    TakenHint(existing.Spec.Name),
 	}
 }
 
@@ -35,9 +37,9 @@ func (e *Editor) staleError(j *record.Job, now time.Time) error {
 }
 
 // newerVersionError returns the error for a write that would drop a job field unknown to this version of orch.
-func (e *Editor) newerVersionError(j *record.Job, now time.Time) error {
+func (e *Editor) newerVersionError(job *record.Job, now time.Time) error {
 	return api.Errorf(api.NewerRelease,
 		"cannot change job %s: its field %.80s is unknown to this node (%s, orch %s) and would be lost; the job was written by node %s",
-		j.Spec.Name, j.Unknown, e.Name, e.Version, e.World(now).DescribeWriter(j.Stamp)).
+		job.Spec.Name, job.Unknown, e.Name, e.Version, e.World(now).DescribeWriter(job.Stamp)).
 		WithHint("upgrade this node, or connect to a node with the version of orch that wrote the job")
 }

@@ -12,113 +12,160 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/status"
 )
 
-// checkDomainOptions returns an error if the write adds a domain option that some member would ignore, or refers to a password secret
-// that does not exist. A dry run skips the second check, because a deploy stores the secret afterwards. The old version is nil for a new
-// job.
+// checkDomainOptions returns an error if the write adds a domain option that some member would ignore, or refers to a
+// password secret that does not exist. The old version is nil for a new job.
 func (e *Editor) checkDomainOptions(ch Change, old, next *record.Job, now time.Time) error {
-	var oldSpec api.Job
-	if old != nil && !old.Removed {
-		oldSpec = old.Spec
-	}
 	if next.Removed || next.Rollback != nil {
 		return nil
 	}
 
-	added := slices.DeleteFunc(slices.Clone(next.Spec.Domains), func(d api.Domain) bool { return slices.Contains(oldSpec.Domains, d) })
-	addsGuard := func(d api.Domain) bool {
-		before, _ := api.MatchDomain(oldSpec.Domains, d.Name, d.Path)
-		return before.WithGuards(d) != before
-	}
-
-	// Guards (access rules) need a stricter version check than other options.
-	var err error
-	switch {
-	case slices.ContainsFunc(added, addsGuard):
-		err = e.checkGuardsSupported(next, now)
-	case hasDomainOptions(next.Spec) && !hasDomainOptions(oldSpec):
-		err = e.requireFormat(api.FormatFive, next, "these domain options", now)
-	}
-	if err != nil || ch.Dry {
+	oldSpec := &jobOrEmpty(old).Spec
+	if err := e.checkDomainOptionsSupported(oldSpec, next, now); err != nil {
 		return err
 	}
 
-	for _, d := range added {
-		if d.Auth != "" && !oldSpec.HasPasswords(d.Auth) && e.Index.Secret(d.Auth) == nil {
-			return status.SecretNotFound(d.Auth)
+	// A deploy stores its secrets only after the dry run.
+	if ch.Dry {
+		return nil
+	}
+	for _, domain := range next.Spec.Domains {
+		if slices.Contains(oldSpec.Domains, domain) {
+			continue
+		}
+		addsPasswords := domain.Auth != "" && !oldSpec.HasPasswords(domain.Auth)
+		if addsPasswords && e.Index.Secret(domain.Auth) == nil {
+			return status.SecretNotFound(domain.Auth)
 		}
 	}
 	return nil
 }
 
-// hasDomainOptions reports whether the domains of spec need format 5.
-func hasDomainOptions(spec api.Job) bool {
-	return len(spec.Domains) > 0 && (spec.OnlyRoutes() || api.Job{Domains: spec.Domains}.Format() >= api.FormatFive)
+// checkDomainOptionsSupported returns an error if the write adds a domain option that some member would ignore.
+func (e *Editor) checkDomainOptionsSupported(oldSpec *api.Job, next *record.Job, now time.Time) error {
+	// Guards (access rules) need a stricter version check than other options.
+	if addsGuard(oldSpec.Domains, next.Spec.Domains) {
+		return e.checkGuardsSupported(next, now)
+	}
+	if hasDomainOptions(next.Spec) && !hasDomainOptions(*oldSpec) {
+		return e.requireFormat(api.FormatFive, next, "these domain options", now)
+	}
+	return nil
 }
 
-// checkGuardsSupported returns an error unless every member is known to enforce guards, the access rules of domains. An older node would
-// keep serving the last version of the job that it can read, without the new rules.
-func (e *Editor) checkGuardsSupported(j *record.Job, now time.Time) error {
-	if err := e.requireFormat(api.FormatFive, j, "a guard on a domain", now); err != nil {
+// addsGuard reports whether one of the new domains has an access rule that the old domain for its route lacks.
+func addsGuard(oldDomains, newDomains []api.Domain) bool {
+	for _, domain := range newDomains {
+		if slices.Contains(oldDomains, domain) {
+			continue
+		}
+
+		before, _ := api.MatchDomain(oldDomains, domain.Name, domain.Path)
+		after := before.WithGuards(domain)
+		if after != before {
+			return true
+		}
+	}
+	return false
+}
+
+// hasDomainOptions reports whether the domains of spec need format 5.
+func hasDomainOptions(spec api.Job) bool {
+	if len(spec.Domains) == 0 {
+		return false
+	}
+	domainsOnly := api.Job{Domains: spec.Domains}
+	return spec.OnlyRoutes() || domainsOnly.Format() >= api.FormatFive
+}
+
+// checkGuardsSupported returns an error unless every member is known to enforce guards, the access rules of domains. An
+// older node would keep serving the last version of the job that it can read, without the new rules.
+func (e *Editor) checkGuardsSupported(job *record.Job, now time.Time) error {
+	if err := e.requireFormat(api.FormatFive, job, "a guard on a domain", now); err != nil {
 		return err
 	}
 
 	// requireFormat ignores unreachable members of unknown version, which is not safe for access rules.
 	w := e.World(now)
 	for _, id := range slices.Sorted(maps.Keys(w.Nodes)) {
-		if n := w.Nodes[id]; n.IsMember() && !n.CanRead(api.FormatFive) {
+		node := w.Nodes[id]
+		if node.IsMember() && !node.CanRead(api.FormatFive) {
 			name := cmp.Or(w.NameOf(id), id.Short())
-			return api.Errorf(api.NewerRelease, "job %s cannot have a guard on a domain: node %s is unreachable and its version is unknown",
-				j.Spec.Name, name).WithHint(reason.TryBringBack, name)
+			return api.Errorf(api.NewerRelease,
+				"job %s cannot have a guard on a domain: node %s is unreachable and its version is unknown",
+				job.Spec.Name, name).WithHint(reason.TryBringBack, name)
 		}
 	}
 	return nil
 }
 
-// keepUnseenGuards copies existing guards (access rules of domains) into a spec sent by an older client, which cannot see them and would
-// otherwise remove them.
-//
-// The guards come from the stored job, which may be nil. For a domain that is new to the job, they come from its previous version or from
-// another job of the project. Guards that the client does send take precedence, except in a rollback.
+// keepUnseenGuards copies existing guards (access rules of domains) into a spec sent by an older client, which cannot see
+// them and would otherwise remove them. The old version is nil for a new job.
 func (e *Editor) keepUnseenGuards(ch Change, spec *api.Job, old *record.Job) {
 	if ch.Options.Knows(api.FormatFive) || len(spec.Domains) == 0 {
 		return
 	}
 
-	var current, elsewhere []api.Domain
+	var stored []api.Domain
 	if old != nil {
-		current = old.Spec.Domains
-		if old.Previous != nil {
-			elsewhere = slices.Clone(old.Previous.Domains)
-		}
+		stored = old.Spec.Domains
 	}
+	related := e.relatedGuardedDomains(spec.Project(), old)
+	isRollback := ch.Options.KeepDigest // the sign by which a client's rollback is recognized
 
-	for _, j := range e.Index.SortedJobs() {
-		if j.Spec.Project() == spec.Project() {
-			elsewhere = append(elsewhere, j.Spec.Domains...)
-		}
-	}
-	elsewhere = slices.DeleteFunc(elsewhere, func(d api.Domain) bool { return !d.Guarded() })
-
-	sent := spec.Domains
-	spec.Domains = slices.Clone(api.KeepGuards(sent, current))
-	for i, d := range sent {
-		sameRoute := func(o api.Domain) bool { return o.Name == d.Name && o.Path == d.Path }
-		if at := slices.IndexFunc(elsewhere, sameRoute); at >= 0 && !slices.ContainsFunc(current, sameRoute) {
-			spec.Domains[i] = spec.Domains[i].WithGuards(elsewhere[at])
+	merged := slices.Clone(api.KeepGuards(spec.Domains, stored))
+	for i, requested := range spec.Domains {
+		// A route that is new to the job gets the guards that it has elsewhere in the project.
+		isNew := findRoute(stored, requested) == nil
+		guarded := findRoute(related, requested)
+		if isNew && guarded != nil {
+			merged[i] = merged[i].WithGuards(*guarded)
 		}
 
-		// KeepDigest is taken as the sign of a rollback.
-		if !ch.Options.KeepDigest {
-			spec.Domains[i] = spec.Domains[i].WithGuards(d)
+		// Guards that the client does send take precedence, except in a rollback.
+		if !isRollback {
+			merged[i] = merged[i].WithGuards(requested)
 		}
 	}
+	spec.Domains = merged
 }
 
-// previousWithGuards returns the spec to which the job rolls back: its previous version, with the current access rules of its domains
-// kept.
-func previousWithGuards(j *record.Job) api.Job {
-	spec := j.Previous.Spec()
-	spec.Domains = api.KeepGuards(spec.Domains, j.Spec.Domains)
-	spec.AddGuardedPaths(j.Spec.GuardedPaths())
+// relatedGuardedDomains returns the domains with access rules in the job's previous version, followed by those of all
+// jobs in the project. The job may be nil.
+func (e *Editor) relatedGuardedDomains(project string, job *record.Job) []api.Domain {
+	var domains []api.Domain
+	if job != nil && job.Previous != nil {
+		domains = append(domains, job.Previous.Domains...)
+	}
+	for _, other := range e.Index.SortedJobs() {
+		if other.Spec.Project() == project {
+			domains = append(domains, other.Spec.Domains...)
+		}
+	}
+
+	var guarded []api.Domain
+	for _, domain := range domains {
+		if domain.Guarded() {
+			guarded = append(guarded, domain)
+		}
+	}
+	return guarded
+}
+
+// findRoute returns the first domain that has the same host name and path as the route, or nil.
+func findRoute(domains []api.Domain, route api.Domain) *api.Domain {
+	for i, domain := range domains {
+		if domain.Name == route.Name && domain.Path == route.Path {
+			return &domains[i]
+		}
+	}
+	return nil
+}
+
+// previousWithGuards returns the spec to which the job rolls back: its previous version, with the current access rules
+// of its domains kept.
+func previousWithGuards(job *record.Job) api.Job {
+	spec := job.Previous.Spec()
+	spec.Domains = api.KeepGuards(spec.Domains, job.Spec.Domains)
+	spec.AddGuardedPaths(job.Spec.GuardedPaths())
 	return spec
 }

@@ -10,8 +10,9 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/status"
 )
 
-// AddReceiver returns the record that creates a notification receiver. It fails if the name is taken or there are too many receivers.
-func (e *Editor) AddReceiver(r record.Receiver, now time.Time) (*gossip.Record, error) {
+// AddReceiver returns the record that creates a notification receiver. It fails if the name is taken or there are too
+// many receivers.
+func (e *Editor) AddReceiver(receiver record.Receiver, now time.Time) (*gossip.Record, error) {
 	if err := e.NotReady; err != nil {
 		return nil, err
 	}
@@ -19,21 +20,22 @@ func (e *Editor) AddReceiver(r record.Receiver, now time.Time) (*gossip.Record, 
 		return nil, err
 	}
 
-	if e.Index.Receiver(r.Name) != nil {
-		return nil, api.Errorf(api.Invalid, "receiver %s already exists with a different URL", r.Name).
-			WithHint("choose another name, or remove the existing receiver first: orch notify rm %s", r.Name)
+	if e.Index.Receiver(receiver.Name) != nil {
+		return nil, api.Errorf(api.Invalid, "receiver %s already exists with a different URL", receiver.Name).
+			WithHint("choose another name, or remove the existing receiver first: orch notify rm %s", receiver.Name)
 	}
 	if count := len(e.Index.SortedReceivers()); count >= api.MaxReceivers {
 		return nil, api.Errorf(api.TableFull, "too many receivers: %d exist (limit %d)", count, api.MaxReceivers).
 			WithHint("remove a receiver with orch notify rm; to list receivers, run: orch notify ls")
 	}
 
-	r.Stamp = e.Writer.First(record.NextIncarnation(now.UnixMilli(), e.Index.Receivers[r.Name]))
-	rec, err := r.Record(now)
+	receiver.Stamp = e.Writer.First(record.NextIncarnation(now.UnixMilli(), e.Index.Receivers[receiver.Name]))
+	rec, err := receiver.Record(now)
 	return &rec, err
 }
 
-// EditReceiver applies the edit callback to a copy of the named receiver. It returns the record to store, or nil if nothing changed.
+// EditReceiver applies the edit callback to a copy of the named receiver. It returns the record to store, or nil if
+// nothing changed.
 func (e *Editor) EditReceiver(name string, edit func(*record.Receiver), now time.Time) (*gossip.Record, error) {
 	old, err := e.receiver(name)
 	if err != nil {
@@ -42,7 +44,8 @@ func (e *Editor) EditReceiver(name string, edit func(*record.Receiver), now time
 
 	next := *old
 	edit(&next)
-	if next.Off == old.Off && next.Format == old.Format && next.ClusterName == old.ClusterName && bytes.Equal(next.URL, old.URL) {
+	sameSettings := next.Off == old.Off && next.Format == old.Format && next.ClusterName == old.ClusterName
+	if sameSettings && bytes.Equal(next.URL, old.URL) {
 		return nil, nil
 	}
 
@@ -57,8 +60,8 @@ func (e *Editor) RemoveReceiver(name string, now time.Time) (*gossip.Record, err
 	if err != nil {
 		return nil, err
 	}
-	gone := record.Receiver{Name: name, Removed: true, Stamp: e.Writer.Removal(old.Stamp)}
-	rec, err := gone.Record(now)
+	tombstone := record.Receiver{Name: name, Removed: true, Stamp: e.Writer.Removal(old.Stamp)}
+	rec, err := tombstone.Record(now)
 	return &rec, err
 }
 

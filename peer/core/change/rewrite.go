@@ -11,45 +11,57 @@ import (
 )
 
 // Of returns the change for a job write that a node has decided on by itself, such as an automatic rollback.
-func Of(a action.Rewrite) Change {
-	switch a := a.(type) {
+func Of(request action.Rewrite) Change {
+	switch request := request.(type) {
 	case action.BecomeAwarder:
-		return becomeAwarder(a)
+		return becomeAwarder(request)
 	case action.RollBack:
-		return rollBack(a)
+		return rollBack(request)
 	case action.BeginRun:
-		return beginRun(a)
+		return beginRun(request)
 	case action.ResetTimer:
-		return resetTimer(a)
+		return resetTimer(request)
 	case action.FollowSecrets:
-		return followSecrets(a)
+		return followSecrets(request)
 	}
-	panic(fmt.Sprintf("no change for the action %T", a))
+	panic(fmt.Sprintf("no change for the action %T", request))
 }
 
-// becomeAwarder returns the change that makes this node the awarder of an at-most-once job: the only node that may assign its tasks.
-func becomeAwarder(a action.BecomeAwarder) Change {
-	return edited(newChange("inherit", a.Job, api.WriteOptions{}, nil), func(e *Editor, j *record.Job) (bool, error) {
+// becomeAwarder returns the change that makes this node the awarder of an at-most-once job: the only node that may
+// assign its tasks.
+func becomeAwarder(request action.BecomeAwarder) Change {
+	ch := newChange("inherit", request.Job, api.WriteOptions{}, nil)
+	return edited(ch, func(e *Editor, job *record.Job) (bool, error) {
 		predecessors := uint64(1)
-		if j.Awarder != nil {
-			predecessors += j.Awarder.After
+		if job.Awarder != nil {
+			predecessors += job.Awarder.After
 		}
-		j.Awarder = e.awarder(predecessors)
-		return j.Incarnation() == a.Incarnation, nil
+		job.Awarder = e.awarder(predecessors)
+
+		// Discard the edit if the job has been recreated since.
+		return job.Incarnation() == request.Incarnation, nil
 	})
 }
 
 // rollBack returns the change that automatically rolls a job back to its previous version.
-func rollBack(a action.RollBack) Change {
-	ch := newChange("roll back", a.Job, api.WriteOptions{}, nil)
-	ch.next = func(e *Editor, _ Change, old *record.Job, now time.Time) (*record.Job, error) {
-		if old == nil || old.Removed || old.ETag != a.ETag || old.Previous == nil {
+func rollBack(request action.RollBack) Change {
+	const maxReasonLength = 300
+
+	ch := newChange("roll back", request.Job, api.WriteOptions{}, nil)
+	ch.apply = func(e *Editor, _ Change, old *record.Job, now time.Time) (*record.Job, error) {
+		if !hasETag(old, request.ETag) || old.Previous == nil {
 			return nil, nil // somebody has changed the job since
 		}
 
 		next := e.nextOf(old, now)
-		next.Spec, next.Previous = previousWithGuards(old), old.PublicSpec()
-		next.Rollback = &record.Rollback{From: old.Version(), Why: reason.Cut(a.Why, 300) + e.Index.DropTakenPorts(old, next)}
+		next.Spec = previousWithGuards(old)
+		next.Previous = old.PublicSpec()
+
+		droppedPortsNote := e.Index.DropTakenPorts(old, next)
+		next.Rollback = &record.Rollback{
+			From: old.Version(),
+			Why:  reason.Cut(request.Why, maxReasonLength) + droppedPortsNote,
+		}
 
 		// The prefix makes this write lose to a concurrent write by a user.
 		next.Stamp.Writer = record.AutoWriter + next.Stamp.Writer
@@ -58,11 +70,16 @@ func rollBack(a action.RollBack) Change {
 	return ch
 }
 
+// hasETag reports whether the job exists and is still at the version with the given ETag.
+func hasETag(job *record.Job, etag string) bool {
+	return jobExists(job) && job.ETag == etag
+}
+
 // followSecrets returns the change that makes a job use the current values of its secrets.
-func followSecrets(a action.FollowSecrets) Change {
-	ch := newChange("follow", a.Job, api.WriteOptions{}, nil)
-	ch.next = func(e *Editor, _ Change, old *record.Job, now time.Time) (*record.Job, error) {
-		if old == nil || old.Removed || old.ETag != a.ETag {
+func followSecrets(request action.FollowSecrets) Change {
+	ch := newChange("follow", request.Job, api.WriteOptions{}, nil)
+	ch.apply = func(e *Editor, _ Change, old *record.Job, now time.Time) (*record.Job, error) {
+		if !hasETag(old, request.ETag) {
 			return nil, nil // somebody has changed the job since
 		}
 

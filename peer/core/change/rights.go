@@ -1,7 +1,6 @@
 package change
 
 import (
-	"cmp"
 	"slices"
 	"strings"
 
@@ -10,92 +9,140 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/rights"
 )
 
-// permitted returns a Forbidden error if the requesting token may not make the change. The old version is nil if the job does not exist.
-//
-// Stop, restart, scale and remove send no spec. They only need access to the job's project, unless they enlarge a job that has a
-// priority.
+// permitted returns a Forbidden error if the requesting token may not make the change. The old version is nil for a new
+// job.
 func (e *Editor) permitted(ch Change, old *record.Job, next *api.Job) error {
 	token := ch.By
-	switch {
-	case token == nil || token.Role == api.AdminRole:
-		// Admins and orch itself may do anything.
-	case ch.wants != nil:
-		cluster := e.Index.Rights()
-		cluster.OwnPorts = e.OwnPorts
-		for _, name := range ch.Found {
-			// A volume without a record was created outside orch. If it has a record by now, a task has just created it.
-			if !e.Index.KnowsVolume(name) {
-				cluster.Volumes[name] = rights.Volume{Foreign: true}
-			}
-		}
-		return cmp.Or(cluster.MayStore(*token, *next), e.mayChooseValues(cluster, *token, next), mayGrow(*token, old, next))
-	case old != nil && !old.Removed:
-		return cmp.Or(token.MayHave(old.Spec), mayGrow(*token, old, next))
+	if !isRestricted(token) {
+		return nil
 	}
-	return nil
+
+	if ch.spec != nil {
+		if err := e.checkSpecPermitted(ch, next); err != nil {
+			return err
+		}
+	} else if jobExists(old) {
+		// Stop, restart, scale and remove send no spec. They only need access to the job's project.
+		if err := token.MayHave(old.Spec); err != nil {
+			return err
+		}
+	}
+
+	// Enlarging a job that has a priority needs a permission of its own.
+	return mayGrow(*token, old, next)
+}
+
+// isRestricted reports whether the token's permissions are limited. Admins and orch itself (nil) may do anything.
+func isRestricted(token *api.Token) bool {
+	return token != nil && token.Role != api.AdminRole
+}
+
+// checkSpecPermitted returns a Forbidden error if the spec uses anything that the requesting token may not use.
+func (e *Editor) checkSpecPermitted(ch Change, spec *api.Job) error {
+	cluster := e.Index.Rights()
+	cluster.OwnPorts = e.OwnPorts
+	for _, volume := range ch.Found {
+		// A volume without a record was created outside orch. If it has a record by now, a task has just created it.
+		if !e.Index.KnowsVolume(volume) {
+			cluster.Volumes[volume] = rights.Volume{Foreign: true}
+		}
+	}
+
+	token := *ch.By
+	if err := cluster.MayStore(token, *spec); err != nil {
+		return err
+	}
+	return e.mayChooseValues(cluster, token, spec)
 }
 
 // mayGrow calls [rights.MayGrow] if both the job and its new spec exist.
 func mayGrow(token api.Token, old *record.Job, next *api.Job) error {
-	if old == nil || old.Removed || next == nil {
+	if !jobExists(old) || next == nil {
 		return nil
 	}
 	return rights.MayGrow(token, &old.Spec, next)
 }
 
-// requestedSpec returns the spec that the job would have after the change, except that the image digest is not resolved yet. It returns nil
-// if the request has no spec.
+// requestedSpec returns the spec that the job would have after the change, except that the image digest is not resolved
+// yet. It returns nil if the request has no spec.
 func (ch Change) requestedSpec(old *record.Job) *api.Job {
-	if ch.wants == nil || old == nil || old.Removed {
-		return ch.wants
+	if ch.spec == nil || !jobExists(old) {
+		return ch.spec
 	}
-	spec := ch.Options.Replacing(old.Spec, *ch.wants)
-	spec.Digest, spec.Schedule = old.Spec.Digest, record.NormalizeSchedule(spec.Schedule)
+	spec := ch.Options.Replacing(old.Spec, *ch.spec)
+	spec.Digest = old.Spec.Digest
+	spec.Schedule = record.NormalizeSchedule(spec.Schedule)
 	return &spec
 }
 
-// sign records in the job's Keys which token wrote this version, replacing any earlier signature. The entry is placed first, because
-// [record.Conflicting] compares the last entry.
-func sign(j *record.Job, token *api.Token) {
-	j.Keys = slices.DeleteFunc(slices.Clone(j.Keys), func(k record.UsedKey) bool {
-		return strings.HasPrefix(k.Key, record.SignaturePrefix)
-	})
+// sign records in the job's Keys which token wrote this version, replacing any earlier signature.
+func sign(job *record.Job, token *api.Token) {
+	job.Keys = keysWithoutPrefix(job.Keys, record.SignaturePrefix)
 	if token == nil || token.Name == "" {
 		return
 	}
-	j.Keys = append([]record.UsedKey{record.SignatureOf(j.Stamp, token.Name)}, j.Keys[max(0, len(j.Keys)-record.KeysKept+1):]...)
+
+	// The signature goes first, because record.Conflicting compares the last entry.
+	signature := record.SignatureOf(job.Stamp, token.Name)
+	others := lastN(job.Keys, record.KeysKept-1)
+	job.Keys = append([]record.UsedKey{signature}, others...)
 }
 
-// confine records in the job's Keys the token whose permissions limit the job. This is the last token that changed the spec, not counting
-// scaling. Nothing is recorded for an admin. See [record.ConfinementPrefix].
-func confine(j *record.Job, ch Change, old *record.Job) {
-	var token *api.Token
-	exists := old != nil && !old.Removed
-	if exists {
-		token = old.Creator()
-	}
-
-	limited := token != nil || ch.By != nil && ch.By.Role != api.AdminRole
-	if ch.wants != nil && limited && (!exists || !rights.OnlyScales(old.Spec, j.Spec)) {
-		token = ch.By
-	}
-
-	j.Keys = slices.DeleteFunc(slices.Clone(j.Keys), func(k record.UsedKey) bool {
-		return strings.HasPrefix(k.Key, record.ConfinementPrefix)
+// keysWithoutPrefix returns a copy of the keys that omits those with the given prefix.
+func keysWithoutPrefix(keys []record.UsedKey, prefix string) []record.UsedKey {
+	return slices.DeleteFunc(slices.Clone(keys), func(entry record.UsedKey) bool {
+		return strings.HasPrefix(entry.Key, prefix)
 	})
-	if token == nil || token.Role == api.AdminRole {
+}
+
+// lastN returns the last n items, or all items if there are fewer.
+func lastN[T any](items []T, n int) []T {
+	if len(items) <= n {
+		return items
+	}
+	return items[len(items)-n:]
+}
+
+// confine records in the job's Keys the token whose permissions limit the job. Nothing is recorded for an admin. See
+// [record.ConfinementPrefix].
+func confine(job *record.Job, ch Change, old *record.Job) {
+	token := confiningToken(ch, old, job)
+	job.Keys = keysWithoutPrefix(job.Keys, record.ConfinementPrefix)
+	if !isRestricted(token) {
 		return
 	}
 
 	// If the list is full, drop its second entry, because the first may be the signature.
-	if len(j.Keys) >= record.KeysKept {
-		j.Keys = slices.Delete(j.Keys, 1, 2) // the first one may be the signature
+	if len(job.Keys) >= record.KeysKept {
+		job.Keys = slices.Delete(job.Keys, 1, 2)
 	}
 
-	// The key differs in each version: record.Conflicting takes an entry that two versions share as a sign of one retried request.
-	note := record.UsedKey{
-		Key:     record.ConfinementPrefix + record.SignatureOf(j.Stamp, "").Key,
-		Request: strings.Join(append([]string{token.Name}, token.Allow...), " "),
+	// The key must differ in each version, or record.Conflicting would mistake two versions for one retried request.
+	versionKey := record.SignatureOf(job.Stamp, "").Key
+	nameAndPermissions := append([]string{token.Name}, token.Allow...)
+	entry := record.UsedKey{
+		Key:     record.ConfinementPrefix + versionKey,
+		Request: strings.Join(nameAndPermissions, " "),
 	}
-	j.Keys = append([]record.UsedKey{note}, j.Keys...)
+	job.Keys = append([]record.UsedKey{entry}, job.Keys...)
+}
+
+// confiningToken returns the last token that changed the job's spec, not counting scaling. It may return nil instead of
+// an admin's token.
+func confiningToken(ch Change, old, next *record.Job) *api.Token {
+	var current *api.Token
+	if jobExists(old) {
+		current = old.Creator()
+	}
+
+	if ch.spec == nil {
+		return current // the request has no spec
+	}
+	if current == nil && !isRestricted(ch.By) {
+		return nil // the job is unrestricted either way
+	}
+	if jobExists(old) && rights.OnlyScales(old.Spec, next.Spec) {
+		return current
+	}
+	return ch.By
 }

@@ -13,47 +13,71 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
-// normalizeSchedule normalizes a spec's cron schedule before it is stored. It rejects the time zone "localtime", which differs between
-// nodes, unless the old spec already has it. The old spec is nil for a new job.
+// normalizeSchedule normalizes a spec's cron schedule before it is stored. It rejects the time zone "localtime", which
+// differs between nodes, unless the old spec already has it. The old spec is nil for a new job.
 func normalizeSchedule(spec, old *api.Job) error {
 	spec.Schedule = record.NormalizeSchedule(spec.Schedule)
-	if strings.EqualFold(path.Base(spec.TimeZone), "localtime") && (old == nil || old.TimeZone != spec.TimeZone) {
-		return &api.Error{Code: api.Invalid, Detail: "the job is not valid", Fields: []api.FieldError{
-			{Pointer: "#/time_zone", Detail: "localtime can differ between nodes: use a time zone such as Europe/Berlin"},
-		}}
+
+	if old != nil && old.TimeZone == spec.TimeZone {
+		return nil
 	}
-	return nil
+	if !strings.EqualFold(path.Base(spec.TimeZone), "localtime") {
+		return nil
+	}
+
+	field := api.FieldError{
+		Pointer: "#/time_zone",
+		Detail:  "localtime can differ between nodes: use a time zone such as Europe/Berlin",
+	}
+	return &api.Error{Code: api.Invalid, Detail: "the job is not valid", Fields: []api.FieldError{field}}
 }
 
 // setNextRun computes when a scheduled job runs next, before a new version is written.
-//
-// If a wrong clock has dated the last run in the future, a user's write resets that time. The reset is skipped if another node is the
-// job's awarder (the only node that may assign its tasks), because that node may be too old to support Timer.Last.
-func (e *Editor) setNextRun(j *record.Job, now time.Time) error {
-	if err := j.SetDue(e.Zones); err != nil || j.Due.IsZero() {
+func (e *Editor) setNextRun(job *record.Job, now time.Time) error {
+	if err := job.SetDue(e.Zones); err != nil {
 		return err
 	}
-
-	byUser := j.Timer.Follows == (gossip.Stamp{})
-	mayAward := j.Awarder == nil || j.Awarder.Node == e.Self
-	if byUser && record.InFuture(j.LastRun(), now) && e.mayCreate() == nil && mayAward {
-		j.Timer.Last = now.UTC()
-		j.Due = j.Schedule.Next(now)
+	if job.Due.IsZero() {
+		return nil
 	}
 
-	// Omit Timer.Last if it makes no difference, because older nodes refuse to change a job that has the field.
-	withoutLast := *j
-	withoutLast.Timer.Last = time.Time{}
-	if j.Schedule.Next(withoutLast.LastRun()).Equal(j.Due) && !record.InFuture(withoutLast.LastRun(), now) {
-		j.Timer = withoutLast.Timer
+	// A wrong clock may have dated the last run in the future.
+	if record.InFuture(job.LastRun(), now) && e.mayResetLastRun(job) {
+		job.Timer.Last = now.UTC()
+		job.Due = job.Schedule.Next(now)
+	}
+
+	// Omit Timer.Last if possible, because older nodes refuse to change a job that has the field.
+	if isTimerLastRedundant(job, now) {
+		job.Timer.Last = time.Time{}
 	}
 	return nil
 }
 
-// checkTimeLimitSupported returns an error if the write adds a time limit while some member does not support time limits. That node would
-// ignore the job, even if it runs or assigns the job's tasks. The old version may be nil.
+// mayResetLastRun reports whether this write may correct the time of the job's last run. It must be a user's write, on
+// a node whose clock is right.
+func (e *Editor) mayResetLastRun(job *record.Job) bool {
+	// If another node assigns the job's tasks, that node may be too old to support Timer.Last.
+	if job.Awarder != nil && job.Awarder.Node != e.Self {
+		return false
+	}
+
+	writtenByUser := job.Timer.Follows == (gossip.Stamp{})
+	return writtenByUser && e.mayCreate() == nil
+}
+
+// isTimerLastRedundant reports whether the job would be due at the same time without Timer.Last.
+func isTimerLastRedundant(job *record.Job, now time.Time) bool {
+	withoutLast := *job
+	withoutLast.Timer.Last = time.Time{}
+	lastRun := withoutLast.LastRun()
+	return job.Schedule.Next(lastRun).Equal(job.Due) && !record.InFuture(lastRun, now)
+}
+
+// checkTimeLimitSupported returns an error if the write adds a time limit while some member does not support time
+// limits. That node would ignore the job, even if it runs or assigns the job's tasks. The old version may be nil.
 func (e *Editor) checkTimeLimitSupported(old, next *record.Job, now time.Time) error {
-	had := old != nil && !old.Removed && old.Spec.TimeLimit != 0
+	had := jobExists(old) && old.Spec.TimeLimit != 0
 	if had || next.Spec.TimeLimit == 0 {
 		return nil
 	}
@@ -61,34 +85,36 @@ func (e *Editor) checkTimeLimitSupported(old, next *record.Job, now time.Time) e
 }
 
 // beginRun returns the change that begins or skips a scheduled run.
-func beginRun(a action.BeginRun) Change {
-	return onSchedule(a.Job, a.ETag, a.Due, func(e *Editor, ch Change, old *record.Job, now time.Time) (*record.Job, error) {
-		if !a.Skip {
-			return e.runAgain(ch, old, a.Due, now)
+func beginRun(request action.BeginRun) Change {
+	edit := func(e *Editor, ch Change, old *record.Job, now time.Time) (*record.Job, error) {
+		if !request.Skip {
+			return e.runAgain(ch, old, request.Due, now)
 		}
 		next := e.nextOf(old, now)
-		next.Timer.Skipped = a.Due
+		next.Timer.Skipped = request.Due
 		return next, nil
-	})
+	}
+	return onSchedule(request.Job, request.ETag, request.Due, edit)
 }
 
 // resetTimer returns the change that sets the time from which a job's next scheduled run is computed.
-func resetTimer(a action.ResetTimer) Change {
-	return onSchedule(a.Job, a.ETag, a.From, func(e *Editor, _ Change, old *record.Job, now time.Time) (*record.Job, error) {
+func resetTimer(request action.ResetTimer) Change {
+	edit := func(e *Editor, _ Change, old *record.Job, now time.Time) (*record.Job, error) {
 		next := e.nextOf(old, now)
 		if record.InFuture(next.Timer.Skipped, now) {
 			next.Timer.Skipped = time.Time{}
 		}
 		return next, nil
-	})
+	}
+	return onSchedule(request.Job, request.ETag, request.From, edit)
 }
 
-// onSchedule wraps the edit callback in an automatic change to a scheduled job. The change does nothing if the job's ETag no longer
-// matches. Afterwards, the next run is the first scheduled time after lastRun.
+// onSchedule wraps the edit callback in an automatic change to a scheduled job. The change does nothing if the job's
+// ETag no longer matches. Afterwards, the next run is the first scheduled time after lastRun.
 func onSchedule(job, etag string, lastRun time.Time, edit func(*Editor, Change, *record.Job, time.Time) (*record.Job, error)) Change {
 	ch := newChange("run", job, api.WriteOptions{}, nil)
-	ch.next = func(e *Editor, ch Change, old *record.Job, now time.Time) (*record.Job, error) {
-		if old == nil || old.Removed || old.ETag != etag {
+	ch.apply = func(e *Editor, ch Change, old *record.Job, now time.Time) (*record.Job, error) {
+		if !hasETag(old, etag) {
 			return nil, nil // somebody has changed the job since
 		}
 
@@ -97,58 +123,83 @@ func onSchedule(job, etag string, lastRun time.Time, edit func(*Editor, Change, 
 			return nil, err
 		}
 
-		next.Timer.Last, next.Timer.Follows = lastRun, old.UserStamp()
+		next.Timer.Last = lastRun
+		next.Timer.Follows = old.UserStamp()
+
+		// The prefix makes this write lose to a concurrent write by a user.
 		next.Stamp.Writer = record.AutoWriter + next.Stamp.Writer
 		return next, nil
 	}
 	return ch
 }
 
-// runAgain returns a new incarnation of a batch job, which runs all its tasks again. For a scheduled job, the incarnation number is the
-// due time, raised if necessary to exceed the old number.
+// runAgain returns a new incarnation of a batch job, which runs all its tasks again.
 func (e *Editor) runAgain(ch Change, old *record.Job, dueTime, now time.Time) (*record.Job, error) {
 	next := e.incarnationAfter(old.Spec, old, now)
 	if old.Lifecycle().Scheduled {
+		// The incarnation (Major) of a scheduled run is its due time, and the version (Minor) keeps counting.
 		next.Stamp.Major = record.NextIncarnation(dueTime.UnixMilli(), old)
 		next.Stamp.Minor = old.Version() + 1
+
 		next.Spec.Secrets = e.Index.CurrentSecrets(&old.Spec)
-		next.Previous, next.Timer = old.Previous, record.Timer{}
+		next.Previous = old.Previous
+		next.Timer = record.Timer{}
 	}
 	next.EarlierRuns = e.runsBefore(next, old, now)
-	return next, e.resolveAgain(ch, next, old)
+
+	err := e.resolveAgain(ch, next, old)
+	return next, err
 }
 
 // runsKept is how many earlier runs of a job are remembered.
 const runsKept = record.ExitedKept
 
-// runsBefore returns the run history to store together with a new run of a batch job. It extends the existing history by the outcome of
-// the run that is being replaced.
+// runsBefore returns the run history to store together with a new run of a batch job. It extends the existing history
+// by the outcome of the run that is being replaced.
 func (e *Editor) runsBefore(next, old *record.Job, now time.Time) *record.Runs {
-	r := &record.Runs{Job: old.Spec.Name, Stamp: e.Writer.First(next.Stamp.Major)}
-	if history := e.Index.Runs[r.Job]; history != nil && !history.Removed && history.Stamp.Major == old.Stamp.Major {
-		r.Runs = slices.Clone(history.Runs)
-	}
-
-	run := record.EarlierRun{Incarnation: old.Incarnation()}
-	for k, a := range e.Index.Slots[r.Job] {
-		if k.Incarnation != run.Incarnation || !a.Accepted() || a.Unreadable {
-			continue
-		}
-
-		ended := *a
-		if !a.State.Final() {
-			ended.State, ended.FinishedAt = api.Stopped, now
-			ended.SetReason(reason.FromText("its job was started again"))
-		}
-		run.Tasks = append(run.Tasks, record.RunTask{Slot: k.Slot, Stamp: a.Stamp, Ended: ended})
-	}
-
-	slices.SortFunc(run.Tasks, func(a, b record.RunTask) int { return a.Slot - b.Slot })
+	runs := e.storedRuns(old)
 
 	// An incarnation that was only waiting for its first scheduled time is not a run.
 	if !old.Timer.Waits {
-		r.Runs = append(r.Runs, run)
+		runs = append(runs, e.summarizeRun(old, now))
 	}
-	r.Runs = r.Runs[max(0, len(r.Runs)-runsKept):]
-	return r
+
+	return &record.Runs{
+		Job:   old.Spec.Name,
+		Runs:  lastN(runs, runsKept),
+		Stamp: e.Writer.First(next.Stamp.Major),
+	}
+}
+
+// storedRuns returns a copy of the run history that was stored with this incarnation of the job, or nil.
+func (e *Editor) storedRuns(job *record.Job) []record.EarlierRun {
+	history := e.Index.Runs[job.Spec.Name]
+	if history == nil || history.Removed || history.Stamp.Major != job.Stamp.Major {
+		return nil
+	}
+	return slices.Clone(history.Runs)
+}
+
+// summarizeRun returns the history entry for the job's current run. Unfinished tasks are recorded as stopped.
+func (e *Editor) summarizeRun(job *record.Job, now time.Time) record.EarlierRun {
+	run := record.EarlierRun{Incarnation: job.Incarnation()}
+	for key, attempt := range e.Index.Slots[job.Spec.Name] {
+		if key.Incarnation != run.Incarnation {
+			continue
+		}
+		if !attempt.Accepted() || attempt.Unreadable {
+			continue
+		}
+
+		ended := *attempt
+		if !attempt.State.Final() {
+			ended.State = api.Stopped
+			ended.FinishedAt = now
+			ended.SetReason(reason.FromText("its job was started again"))
+		}
+		run.Tasks = append(run.Tasks, record.RunTask{Slot: key.Slot, Stamp: attempt.Stamp, Ended: ended})
+	}
+
+	slices.SortFunc(run.Tasks, func(a, b record.RunTask) int { return a.Slot - b.Slot })
+	return run
 }

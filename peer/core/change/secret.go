@@ -12,52 +12,63 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/status"
 )
 
-// userVersionSkip is the number of versions that a user's write skips when a secret has deployed values. The lead makes the write win over
-// any values that nodes publish on the other side of a partition.
+// userVersionSkip is the number of versions that a user's write skips when a secret has deployed values. The lead makes
+// the write win over any values that nodes publish on the other side of a partition.
 const userVersionSkip = 1 << 20
 
-// SetSecret returns the record that creates a secret or sets its value, overriding all values from earlier deploys. It returns nil if the
-// secret and the jobs that use it already have this value.
-func (e *Editor) SetSecret(name string, v record.SealedValue, now time.Time) (*gossip.Record, error) {
+// SetSecret returns the record that creates a secret or sets its value, overriding all values from earlier deploys. It
+// returns nil if the secret and the jobs that use it already have this value.
+func (e *Editor) SetSecret(name string, value record.SealedValue, now time.Time) (*gossip.Record, error) {
 	if err := e.NotReady; err != nil {
 		return nil, err
 	}
 
-	v.Length = len(v.Sealed)
+	value.Length = len(value.Sealed)
 	old := e.Index.Secret(name)
 	if old == nil {
-		first, err := e.newSecret(name, v, now)
+		secret, err := e.newSecret(name, value, now)
 		if err != nil {
 			return nil, err
 		}
-		return first.RecordWith(nil, now)
+		return secret.RecordWith(nil, now)
 	}
-	if old.Version() == v.Version && !e.keepsOtherValue(old) {
+	if old.Version() == value.Version && !e.keepsOtherValue(old) {
 		return nil, nil
 	}
 
-	next := &record.Secret{
-		Name: name, Project: old.Project, UpdatedAt: now.UTC(), Values: []record.SealedValue{v}, Stamp: e.Writer.Next(old.Stamp),
-	}
-
-	// The write must be dated after every value that it overrides, even if this node's clock is behind.
-	earlier := []time.Time{old.LastSet()}
 	deployed := e.Index.DeployedValues(name)
-	for _, d := range deployed {
-		earlier = append(earlier, d.After)
-	}
-	if last := slices.MaxFunc(earlier, time.Time.Compare); !next.UpdatedAt.After(last) {
-		next.UpdatedAt = last.Add(time.Nanosecond)
+	next := &record.Secret{
+		Name:      name,
+		Project:   old.Project,
+		UpdatedAt: overrideTime(old, deployed, now),
+		Values:    []record.SealedValue{value},
+		Stamp:     e.Writer.Next(old.Stamp),
 	}
 
+	// Skip ahead, so that this write wins over deployed values published on the other side of a partition.
 	if len(deployed) > 0 {
 		next.Stamp.Minor += userVersionSkip
 	}
 	return next.RecordWith(e.Index.ValuesInUse(old), now)
 }
 
+// overrideTime returns the timestamp for a new value of the secret. It is later than that of every value that it
+// overrides, even if this node's clock is behind.
+func overrideTime(secret *record.Secret, deployed []*record.Deployed, now time.Time) time.Time {
+	timestamps := []time.Time{secret.LastSet()}
+	for _, value := range deployed {
+		timestamps = append(timestamps, value.After)
+	}
+
+	latest := slices.MaxFunc(timestamps, time.Time.Compare)
+	if now.UTC().After(latest) {
+		return now.UTC()
+	}
+	return latest.Add(time.Nanosecond)
+}
+
 // newSecret returns the first version of a secret that does not exist, or an error if this node may not create it.
-func (e *Editor) newSecret(name string, v record.SealedValue, now time.Time) (*record.Secret, error) {
+func (e *Editor) newSecret(name string, value record.SealedValue, now time.Time) (*record.Secret, error) {
 	if err := e.mayCreate(); err != nil {
 		return nil, err
 	}
@@ -66,11 +77,11 @@ func (e *Editor) newSecret(name string, v record.SealedValue, now time.Time) (*r
 			WithHint(reason.TryRemoveSecrets)
 	}
 	stamp := e.Writer.First(record.NextIncarnation(now.UnixMilli(), e.Index.Secrets[name]))
-	return &record.Secret{Name: name, UpdatedAt: now.UTC(), Values: []record.SealedValue{v}, Stamp: stamp}, nil
+	return &record.Secret{Name: name, UpdatedAt: now.UTC(), Values: []record.SealedValue{value}, Stamp: stamp}, nil
 }
 
-// RemoveSecret returns the tombstone of a secret, which contains no value. It fails if a job uses the secret, or if any job record is
-// unreadable and so might use it.
+// RemoveSecret returns the tombstone of a secret, which contains no value. It fails if a job uses the secret, or if any
+// job record is unreadable and so might use it.
 func (e *Editor) RemoveSecret(name string, now time.Time) (*gossip.Record, error) {
 	if err := e.NotReady; err != nil {
 		return nil, err

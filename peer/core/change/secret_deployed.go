@@ -11,9 +11,9 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/rights"
 )
 
-// SendValue returns the records that store a secret value sent by a project's deploy. The secret is created if it does not exist. No new
-// value record is needed if a job already uses this value.
-func (e *Editor) SendValue(project, name string, v record.SealedValue, now time.Time) (recs []gossip.Record, err error) {
+// SendValue returns the records that store a secret value sent by a project's deploy. The secret is created if it does
+// not exist.
+func (e *Editor) SendValue(project, name string, value record.SealedValue, now time.Time) ([]gossip.Record, error) {
 	if err := e.NotReady; err != nil {
 		return nil, err
 	}
@@ -21,54 +21,79 @@ func (e *Editor) SendValue(project, name string, v record.SealedValue, now time.
 		return nil, api.Errorf(api.NewerRelease, "node %s runs an older version of orch", node).WithHint(reason.TryUpgrade, node)
 	}
 
-	v.Length = len(v.Sealed)
-	key := record.DeployedKey{Project: project, Secret: name, Version: v.Version}
-	writes := e.adoptValues(key, now.Add(-time.Millisecond))
+	value.Length = len(value.Sealed)
+	key := record.DeployedKey{Project: project, Secret: name, Version: value.Version}
 
-	// An unused value may be about to be garbage collected. Writing a new incarnation wins over that removal.
-	if e.Index.ValueInForce(key) == nil || len(e.Index.JobsWithValue(key)) == 0 {
-		writes = append(writes, e.newValue(key, v, now))
+	// Preserve the values that this one replaces, dated just before it.
+	justBefore := now.Add(-time.Millisecond)
+	writes := e.adoptValues(key, justBefore)
+
+	// Write the value unless a job already uses it. A stored but unused value may be about to be garbage collected.
+	inUse := e.Index.ValueInForce(key) != nil && len(e.Index.JobsWithValue(key)) > 0
+	if !inUse {
+		writes = append(writes, e.newValue(key, value, now))
 	}
 
 	if e.Index.Secret(name) == nil {
-		s, err := e.newSecret(name, v, now)
+		secret, err := e.newSecret(name, value, now)
 		if err != nil {
 			return nil, err
 		}
-		s.Deployed = true
-		writes = append(writes, s)
+		secret.Deployed = true
+		writes = append(writes, secret)
 	}
 
 	return encodeAll(writes, now)
 }
 
-// adoptValues preserves the secret values that a project's jobs use, before a deploy replaces them, because a rollback will need them. It
-// returns a deployed-value record for each such value that is so far stored only in the secret itself.
-func (e *Editor) adoptValues(sentKey record.DeployedKey, createdAt time.Time) (out []record.Value) {
-	s := e.Index.Secret(sentKey.Secret)
-	if s == nil {
+// adoptValues returns records that preserve the values of a secret that a project's jobs use now. A deploy is about to
+// replace these values, and a rollback will need them.
+func (e *Editor) adoptValues(sentKey record.DeployedKey, createdAt time.Time) []record.Value {
+	secret := e.Index.Secret(sentKey.Secret)
+	if secret == nil {
 		return nil
 	}
 
-	for _, v := range s.Values {
-		key := record.DeployedKey{Project: sentKey.Project, Secret: s.Name, Version: v.Version}
-		keepsValue := func(j *record.Job) bool { return v.Version == s.Version() || j.Rollback != nil }
-		if key != sentKey && e.Index.ValueInForce(key) == nil && slices.ContainsFunc(e.Index.JobsWithValue(key), keepsValue) {
-			out = append(out, e.newValue(key, v, createdAt))
+	var records []record.Value
+	for _, value := range secret.Values {
+		key := record.DeployedKey{Project: sentKey.Project, Secret: secret.Name, Version: value.Version}
+		if key == sentKey {
+			continue
+		}
+		if e.Index.ValueInForce(key) != nil {
+			continue // the value already has its own record
+		}
+		if e.anyJobKeepsValue(secret, key) {
+			records = append(records, e.newValue(key, value, createdAt))
 		}
 	}
-	return out
+	return records
+}
+
+// anyJobKeepsValue reports whether some job uses the value and is not about to switch to a newer one. A job that was
+// rolled back keeps its old values.
+func (e *Editor) anyJobKeepsValue(secret *record.Secret, key record.DeployedKey) bool {
+	for _, job := range e.Index.JobsWithValue(key) {
+		if key.Version == secret.Version() || job.Rollback != nil {
+			return true
+		}
+	}
+	return false
 }
 
 // newValue returns a deployed-value record that supersedes any earlier record with the same key, including a tombstone.
-func (e *Editor) newValue(key record.DeployedKey, v record.SealedValue, createdAt time.Time) *record.Deployed {
+func (e *Editor) newValue(key record.DeployedKey, value record.SealedValue, createdAt time.Time) *record.Deployed {
+	incarnation := record.NextIncarnation(createdAt.UnixMilli(), e.Index.Deployed[key])
 	return &record.Deployed{
-		Key: key, Value: v, After: e.Index.Secret(key.Secret).LastSet(),
-		Stamp: e.Writer.First(record.NextIncarnation(createdAt.UnixMilli(), e.Index.Deployed[key])),
+		Key:   key,
+		Value: value,
+		After: e.Index.Secret(key.Secret).LastSet(),
+		Stamp: e.Writer.First(incarnation),
 	}
 }
 
-// RemoveValues returns tombstones for all deployed values of the named secret. They are written together with the secret's tombstone.
+// RemoveValues returns tombstones for all deployed values of the named secret. They are written together with the
+// secret's tombstone.
 func (e *Editor) RemoveValues(name string, now time.Time) ([]gossip.Record, error) {
 	var tombstones []record.Value
 	for _, d := range e.Index.DeployedValues(name) {
@@ -78,8 +103,8 @@ func (e *Editor) RemoveValues(name string, now time.Time) ([]gossip.Record, erro
 }
 
 func encodeAll(values []record.Value, now time.Time) (recs []gossip.Record, err error) {
-	for _, v := range values {
-		r, err := v.Record(now)
+	for _, value := range values {
+		r, err := value.Record(now)
 		if err != nil {
 			return nil, err
 		}
@@ -95,28 +120,35 @@ func (e *Editor) keepsOtherValue(s *record.Secret) bool {
 	})
 }
 
-// resolveSecrets sets the version that tasks should use for each secret file of the spec. A dry run keeps the placeholder version of
-// values that have not been sent yet.
+// resolveSecrets sets the version that tasks should use for each secret file of the spec. A dry run keeps the
+// placeholder version of values that have not been sent yet.
 func (e *Editor) resolveSecrets(ch Change, spec *api.Job) {
 	requested := spec.Secrets
 	spec.Secrets = e.Index.CurrentSecrets(spec)
-	for i, f := range requested {
-		if ch.Dry && f.Version == api.UnsentVersion {
-			spec.Secrets[i] = f
+	for i, file := range requested {
+		if ch.Dry && file.Version == api.UnsentVersion {
+			spec.Secrets[i] = file
 		}
 	}
 }
 
-// mayChooseValues returns a Forbidden error if the new spec starts using a deployed value of a secret that the token may not set. The
-// value would later reach every other job that uses the secret.
+// mayChooseValues returns a Forbidden error if the new spec starts using a deployed value of a secret that the token
+// may not set. The value would later reach every other job that uses the secret.
 func (e *Editor) mayChooseValues(cluster *rights.Cluster, token api.Token, next *api.Job) error {
-	for _, f := range next.Secrets {
-		key := record.DeployedKeyOf(next, f)
-		alreadyUsed := slices.Contains(e.Index.JobsWithValue(key), e.Index.Jobs[next.Name])
-		if alreadyUsed || e.Index.DeployedValue(key) == nil || f.Version == e.Index.Secret(f.Secret).Version() {
+	storedJob := e.Index.Jobs[next.Name]
+	for _, file := range next.Secrets {
+		key := record.DeployedKeyOf(next, file)
+		if slices.Contains(e.Index.JobsWithValue(key), storedJob) {
+			continue // the job already uses this value
+		}
+		if e.Index.DeployedValue(key) == nil {
 			continue
 		}
-		if err := cluster.MaySetSecret(token, f.Secret); err != nil {
+		if file.Version == e.Index.Secret(file.Secret).Version() {
+			continue // this is the secret's current value anyway
+		}
+
+		if err := cluster.MaySetSecret(token, file.Secret); err != nil {
 			return err
 		}
 	}

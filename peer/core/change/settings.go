@@ -9,8 +9,8 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
-// SetIsolation returns the record that turns network isolation on or off. It returns a record even if the setting seems unchanged,
-// because the write must win over any earlier write that this node has not seen yet.
+// SetIsolation returns the record that turns network isolation on or off. It returns a record even if the setting seems
+// unchanged, because the write must win over any earlier write that this node has not seen yet.
 func (e *Editor) SetIsolation(isolated bool, now time.Time) (*gossip.Record, error) {
 	if err := e.NotReady; err != nil {
 		return nil, err
@@ -27,10 +27,10 @@ func RequestLog(w *world.World, s api.RequestLogSettings, writer record.Writer) 
 }
 
 // Dismiss returns the record that ends the alert about one past event.
-func (e *Editor) Dismiss(k record.DismissalKey, event int64, now time.Time) (gossip.Record, error) {
+func (e *Editor) Dismiss(key record.DismissalKey, event int64, now time.Time) (gossip.Record, error) {
 	if err := e.NotReady; err != nil {
 		return gossip.Record{}, err
 	}
-	d := &record.Dismissal{Key: k, Event: event, Stamp: e.Writer.First(record.NextIncarnation(max(event, 0), e.Index.Dismissals[k]))}
+	d := &record.Dismissal{Key: key, Event: event, Stamp: e.Writer.First(record.NextIncarnation(max(event, 0), e.Index.Dismissals[key]))}
 	return d.Record(now)
 }

@@ -11,9 +11,9 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/status"
 )
 
-// CreateToken returns the record of a new API token, given the token's SHA-256 hash. The name of a removed or expired token may be
-// reused.
-func (e *Editor) CreateToken(r api.TokenRequest, hash [32]byte, now time.Time) (*gossip.Record, error) {
+// CreateToken returns the record of a new API token, given the token's SHA-256 hash. The name of a removed or expired
+// token may be reused.
+func (e *Editor) CreateToken(request api.TokenRequest, hash [32]byte, now time.Time) (*gossip.Record, error) {
 	if err := e.NotReady; err != nil {
 		return nil, err
 	}
@@ -21,21 +21,30 @@ func (e *Editor) CreateToken(r api.TokenRequest, hash [32]byte, now time.Time) (
 		return nil, err
 	}
 
-	old := e.Index.Tokens[r.Name]
+	old := e.Index.Tokens[request.Name]
 	if old != nil && !old.Removed && !old.Expired(now) {
-		return nil, api.Errorf(api.TokenExists, "token %s already exists", r.Name).WithHint(reason.TryOtherToken, r.Name)
+		return nil, api.Errorf(api.TokenExists, "token %s already exists", request.Name).WithHint(reason.TryOtherToken, request.Name)
 	}
 	if count := len(status.Tokens(e.World(now))); count >= api.MaxTokens {
 		return nil, api.Errorf(api.TableFull, "too many tokens: %d exist (limit %d)", count, api.MaxTokens).
 			WithHint(reason.TryRemoveTokens)
 	}
 
-	t := &record.Token{Name: r.Name, Hash: hex.EncodeToString(hash[:]), Role: r.Role, Projects: r.Projects, Allow: r.Allow, Domains: r.Domains}
-	if r.Expires > 0 {
-		t.ExpiresAt = now.Add(time.Duration(r.Expires)).UTC()
+	incarnation := record.NextIncarnation(now.UnixMilli(), old)
+	token := &record.Token{
+		Name:     request.Name,
+		Hash:     hex.EncodeToString(hash[:]),
+		Role:     request.Role,
+		Projects: request.Projects,
+		Allow:    request.Allow,
+		Domains:  request.Domains,
+		Stamp:    e.Writer.First(incarnation),
 	}
-	t.Stamp = e.Writer.First(record.NextIncarnation(now.UnixMilli(), old))
-	rec, err := t.Record(now)
+	if request.Expires > 0 {
+		token.ExpiresAt = now.Add(time.Duration(request.Expires)).UTC()
+	}
+
+	rec, err := token.Record(now)
 	return &rec, err
 }
 
@@ -50,7 +59,7 @@ func (e *Editor) RemoveToken(name string, now time.Time) (*gossip.Record, error)
 		return nil, api.Errorf(api.TokenNotFound, "token %.80q not found", name).WithHint(reason.TryTokens)
 	}
 
-	gone := record.Token{Name: name, Removed: true, Stamp: e.Writer.Removal(old.Stamp)}
-	r, err := gone.Record(now)
+	tombstone := record.Token{Name: name, Removed: true, Stamp: e.Writer.Removal(old.Stamp)}
+	r, err := tombstone.Record(now)
 	return &r, err
 }

@@ -9,79 +9,123 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
-// checkVolumeOptions returns an error if the spec changes the driver or options of an existing volume. Engines cannot change either, so
-// tasks would silently keep the old settings. Settings that the old spec already has are accepted. The old spec is nil for a new job.
+// checkVolumeOptions returns an error if the spec changes the driver or options of an existing volume. Engines cannot
+// change either, so tasks would silently keep the old settings. The old spec is nil for a new job.
 func (e *Editor) checkVolumeOptions(spec, old *api.Job) error {
-	for _, v := range spec.Volumes {
-		oldMount := volumeIn(old, v)
-
-		// As with docker run -v, a new or external mount without settings accepts the volume as it is.
-		plain := v.Driver == "" && len(v.Options) == 0
-		acceptsAny := plain && (oldMount == nil || v.External) // whatever its driver and options
-		unchanged := oldMount != nil && v.Unlike(*oldMount) == ""
-		if !v.Named() || unchanged || acceptsAny {
+	for _, mount := range spec.Volumes {
+		if !mount.Named() {
 			continue
 		}
+		oldMount := volumeIn(old, mount)
+		if !requestsNewSettings(mount, oldMount) {
+			continue
+		}
+		if err := e.checkExistingVolumes(mount, oldMount); err != nil {
+			return err
+		}
+	}
+	return nil
+}
 
-		// A per-task mount can match several volumes.
-		mountOnly := api.Job{Volumes: []api.Volume{v}}
-		for _, name := range slices.Sorted(maps.Keys(e.Index.Volumes)) {
-			if !mountOnly.Mounts(name) {
-				continue
-			}
-			if mismatch := e.volumeMismatch(v, oldMount, name); mismatch != "" {
-				return api.Errorf(api.VolumeDiffers, "volume %s already exists and cannot be changed: %s", name, mismatch).
-					WithHint(reason.TryNewVolume, name)
-			}
+// requestsNewSettings reports whether a mount asks for a driver or options that the job did not ask for before. The old
+// mount is nil if the mount is new.
+func requestsNewSettings(mount api.Volume, oldMount *api.Volume) bool {
+	// As with docker run -v, a new or external mount without settings accepts the volume as it is.
+	hasSettings := mount.Driver != "" || len(mount.Options) > 0
+	if oldMount == nil {
+		return hasSettings
+	}
+	if mount.External && !hasSettings {
+		return false
+	}
+
+	difference := mount.Unlike(*oldMount)
+	return difference != ""
+}
+
+// checkExistingVolumes returns an error if the mount's settings differ from those of a volume that it refers to.
+func (e *Editor) checkExistingVolumes(mount api.Volume, oldMount *api.Volume) error {
+	// A per-task mount can refer to several volumes, so the names are matched by a spec with only this mount.
+	spec := api.Job{Volumes: []api.Volume{mount}}
+	for _, name := range slices.Sorted(maps.Keys(e.Index.Volumes)) {
+		if !spec.Mounts(name) {
+			continue
+		}
+		if mismatch := e.volumeMismatch(mount, oldMount, name); mismatch != "" {
+			return api.Errorf(api.VolumeDiffers, "volume %s already exists and cannot be changed: %s", name, mismatch).
+				WithHint(reason.TryNewVolume, name)
 		}
 	}
 	return nil
 }
 
 // volumeIn returns the job's named-volume mount that has the same source as the given mount, or nil. The job may be nil.
-func volumeIn(j *api.Job, v api.Volume) *api.Volume {
-	if j == nil {
+func volumeIn(job *api.Job, mount api.Volume) *api.Volume {
+	if job == nil {
 		return nil
 	}
-	if i := slices.IndexFunc(j.Volumes, func(o api.Volume) bool { return o.Named() && o.Source == v.Source }); i >= 0 {
-		return &j.Volumes[i]
+	for i, other := range job.Volumes {
+		if other.Named() && other.Source == mount.Source {
+			return &job.Volumes[i]
+		}
 	}
 	return nil
 }
 
-// volumeMismatch describes how a mount's driver or options differ from those of the existing volumes with the given name. It returns ""
-// if they match. Records written by older nodes lack these settings, so the job's current mount, if any, is compared instead.
-func (e *Editor) volumeMismatch(mount api.Volume, current *api.Volume, name string) string {
+// volumeMismatch describes how a mount's driver or options differ from those of the existing volumes with the given
+// name. It returns "" if they match.
+func (e *Editor) volumeMismatch(mount api.Volume, oldMount *api.Volume, name string) string {
 	for _, existing := range e.Index.Volumes[name] {
-		actual := api.Volume{Driver: existing.Driver, Options: existing.Options}
-		if existing.Driver == "" && current != nil {
-			actual = *current
+		if !existing.IsSettled() {
+			continue
 		}
-
-		known := existing.Driver != "" || current != nil
-		if mismatch := mount.Unlike(actual); mismatch != "" && known && existing.IsSettled() {
+		actual, known := volumeSettings(existing, oldMount)
+		if !known {
+			continue
+		}
+		if mismatch := mount.Unlike(actual); mismatch != "" {
 			return mismatch
 		}
 	}
 	return ""
 }
 
-// removedBefore lists the incarnations of removed volumes whose data the job's next version must not reuse. It omits volumes that the job
-// has mounted all along, because the job keeps their data.
-func (e *Editor) removedBefore(old, next *record.Job) (incarnations []int64) {
-	if next.Removed || !slices.ContainsFunc(next.Spec.Volumes, api.Volume.Named) {
+// volumeSettings returns the driver and options of an existing volume, if they are known. Records written by older nodes
+// lack them, so the job's old mount, which may be nil, is used instead.
+func volumeSettings(volume *record.Volume, oldMount *api.Volume) (settings api.Volume, known bool) {
+	if volume.Driver != "" {
+		return api.Volume{Driver: volume.Driver, Options: volume.Options}, true
+	}
+	if oldMount != nil {
+		return *oldMount, true
+	}
+	return api.Volume{}, false
+}
+
+// removedBefore lists the incarnations of removed volumes whose leftover data the job's next version must not reuse.
+func (e *Editor) removedBefore(old, next *record.Job) []int64 {
+	hasNamedVolumes := slices.ContainsFunc(next.Spec.Volumes, api.Volume.Named)
+	if next.Removed || !hasNamedVolumes {
 		return nil
 	}
 
-	for k, v := range e.Index.VolumeRecords {
-		switch {
-		case !v.Removed || v.Incarnation == 0 || v.Unused || !next.Spec.Mounts(k.Name):
-			// This is not a removed volume with leftover data that the job could find.
-		case old == nil || old.Removed || !old.Spec.Mounts(k.Name) || slices.Contains(old.RemovedVolumes, v.Incarnation):
-			// The mount is new, or the job already had to avoid this data.
-			incarnations = append(incarnations, v.Incarnation)
+	var incarnations []int64
+	for key, volume := range e.Index.VolumeRecords {
+		hasLeftoverData := volume.Removed && volume.Incarnation != 0 && !volume.Unused
+		if !hasLeftoverData || !next.Spec.Mounts(key.Name) {
+			continue
 		}
+		if usesVolumeData(old, key.Name, volume.Incarnation) {
+			continue // a job keeps the data that it has mounted all along
+		}
+		incarnations = append(incarnations, volume.Incarnation)
 	}
+
 	slices.Sort(incarnations)
 	return incarnations
+}
+
+// usesVolumeData reports whether the job mounts the named volume and may use the data of the given incarnation.
+func usesVolumeData(job *record.Job, name string, incarnation int64) bool {
+	return jobExists(job) && job.Spec.Mounts(name) && !slices.Contains(job.RemovedVolumes, incarnation)
 }

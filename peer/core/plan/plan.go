@@ -12,186 +12,309 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
-// Plan returns this node's scheduling actions for all jobs. If the node coordinates a job, it auctions the slots that are unserved,
-// must move or are out of date. Otherwise it asks the higher-ranked nodes about slots that have been unserved for too long, and steps
-// in if none of them is handling the job.
-//
-// Plan has no side effects: the same world always yields the same actions.
+// Plan returns this node's scheduling actions for all jobs. It has no side effects: the same world always yields the
+// same actions.
 func Plan(w *world.World) []action.Action {
-	var out []action.Action
-	for _, j := range w.Jobs {
-		if j.Stopped || j.Spec.Replicas == 0 || w.Auctions[j.Spec.Name] {
+	var actions []action.Action
+	for _, job := range w.Jobs {
+		if job.Stopped || job.Spec.Replicas == 0 {
 			continue
 		}
-		if becomesAwarder(w, j) {
-			out = append(out, action.BecomeAwarder{Job: j.Spec.Name, Incarnation: j.Incarnation()})
+		if w.Auctions[job.Spec.Name] {
+			continue // a job has one auction at a time
+		}
+		if becomesAwarder(w, job) {
+			actions = append(actions, action.BecomeAwarder{Job: job.Spec.Name, Incarnation: job.Incarnation()})
 			continue
 		}
 
-		r := &rank{w: w, j: j}
-		if todo := planJob(w, j, r); len(todo) > 0 && r.mayAct() {
-			out = append(out, todo...)
+		// The rank is computed lazily, so check it only if there is something to do.
+		ownRank := &rank{w: w, job: job}
+		jobActions := planJob(w, job, ownRank)
+		if len(jobActions) > 0 && ownRank.mayAct() {
+			actions = append(actions, jobActions...)
 		}
 	}
-	return out
+	return actions
 }
 
-// planJob returns the scheduling actions for one job, given this node's rank among the job's possible coordinators. The result is
-// either a rollback, or at most one auction and one query to the higher-ranked nodes.
-func planJob(w *world.World, j *record.Job, r *rank) []action.Action {
-	t := tallyOf(w, j, r)
-	if w.WhyJobStale(j) != nil {
-		t = tally{open: t.open, ask: t.ask} // moves, updates and rollbacks wait for a current view
+// planJob returns the scheduling actions for one job, given this node's rank among the job's possible coordinators. The
+// result is either a rollback, or at most one auction and one query to the higher-ranked nodes.
+func planJob(w *world.World, job *record.Job, ownRank *rank) []action.Action {
+	slots := tallyOf(w, job, ownRank)
+
+	// With a stale view, keep only the unserved slots. Moves, updates and rollbacks can wait.
+	if w.WhyJobStale(job) != nil {
+		slots = tally{unserved: slots.unserved, toQuery: slots.toQuery}
 	}
 
-	if rollback := rollBack(w, j, t); rollback != nil && len(r.higher()) == 0 {
+	// Only the highest-ranked node rolls a job back.
+	rollback := rollBack(w, job, slots)
+	if rollback != nil && len(ownRank.higher()) == 0 {
 		return []action.Action{*rollback}
 	}
 
-	var out []action.Action
-	addAuction := func(slots []int, why string, move bool) {
-		slots = sameVersionSlots(j, slots)
-		out = append(out, action.Auction{Job: j.Spec.Name, Incarnation: j.Incarnation(), Slots: slots, Reason: why, Move: move})
+	var actions []action.Action
+	if auction := mostUrgentAuction(w, job, &slots); auction != nil {
+		actions = append(actions, *auction)
 	}
-
-	open := auctionedTogether(w, j, t.open)
-	move := auctionedTogether(w, j, t.move)
-	update := auctionedTogether(w, j, t.update)
-
-	// MaxParallel limits how many slots change at once. Updates are further held back by new tasks that are still being monitored, and
-	// by failures beyond the job's tolerance.
-	budget := j.Spec.MaxParallel - t.inMotion
-	updateBudget := budget - max(0, t.broken-j.Spec.MayFail(t.wanted)) - t.unproven
-
-	// A job has one auction at a time, so pick the most urgent kind.
-	if len(open) > 0 {
-		addAuction(open, whyUnserved(w, j, open), false)
-	} else if len(t.spare) > 0 {
-		out = append(out, spareAuction(w, j, t.spare))
-	} else if due := dueMoves(w, j, move, budget); len(due) > 0 {
-		addAuction(due, t.whyMove.String(), true)
-	} else if due := dueMoves(w, j, update, updateBudget); len(due) > 0 && !j.Spec.Update.Paused && w.WhyNoSecret(j) == nil {
-		addAuction(due, "the job has changed", true)
-	} else if a := rebalanceAuction(w, j, dueMoves(w, j, t.rebalance, len(t.rebalance))); a != nil {
-		out = append(out, *a)
+	if len(slots.toQuery) > 0 {
+		actions = append(actions, action.AskHigher{
+			Job:         job.Spec.Name,
+			Incarnation: job.Incarnation(),
+			Slots:       slots.toQuery,
+			Higher:      ownRank.higher(),
+		})
 	}
-
-	if len(t.ask) > 0 {
-		out = append(out, action.AskHigher{Job: j.Spec.Name, Incarnation: j.Incarnation(), Slots: t.ask, Higher: r.higher()})
-	}
-	return out
+	return actions
 }
 
-// spareAuction returns an auction that starts spare instances for tasks on an unresponsive node. It includes only the slots that have
-// the same owner and job version as the first slot.
-func spareAuction(w *world.World, j *record.Job, slots []int) action.Auction {
-	owner := w.Slots(j.Slot(slots[0])).Owner()
-	slots = slices.DeleteFunc(sameVersionSlots(j, slots), func(i int) bool { return w.Slots(j.Slot(i)).Owner() != owner })
-	return action.Auction{
-		Job: j.Spec.Name, Incarnation: j.Incarnation(), Slots: slots, Move: true, Spare: true,
-		Reason: reason.New(reason.SpareForSilent, w.NameOf(owner)).String(),
+// mostUrgentAuction returns the job's next auction, or nil. Unserved slots come first, then spare instances, moves,
+// updates and rebalancing.
+func mostUrgentAuction(w *world.World, job *record.Job, slots *tally) *action.Auction {
+	if unserved := auctionedTogether(w, job, slots.unserved); len(unserved) > 0 {
+		return newAuction(job, unserved, whyUnserved(w, job, unserved))
+	}
+	if len(slots.spare) > 0 {
+		return spareAuction(w, job, slots.spare)
+	}
+	if auction := moveAuction(w, job, slots); auction != nil {
+		return auction
+	}
+	if auction := updateAuction(w, job, slots); auction != nil {
+		return auction
+	}
+	return rebalanceAuction(w, job, slots.rebalance)
+}
+
+// newAuction returns an auction for those of the slots that run the same job version as the first.
+func newAuction(job *record.Job, slots []int, why string) *action.Auction {
+	return &action.Auction{
+		Job:         job.Spec.Name,
+		Incarnation: job.Incarnation(),
+		Slots:       sameVersionSlots(job, slots),
+		Reason:      why,
 	}
 }
 
-// sameVersionSlots returns the slots that should run the same job version as the first slot. Canaries and stable slots cannot share an
-// auction, because nodes bid on a single specification.
-func sameVersionSlots(j *record.Job, slots []int) []int {
-	held := j.HoldsAtStable(slots[0])
-	return slices.DeleteFunc(slices.Clone(slots), func(i int) bool { return j.HoldsAtStable(i) != held })
+// moveAuction returns an auction for the slots that have to leave their nodes, or nil if none may move now.
+func moveAuction(w *world.World, job *record.Job, slots *tally) *action.Auction {
+	limit := job.Spec.MaxParallel - slots.inMotion
+	candidates := auctionedTogether(w, job, slots.move)
+	due := dueMoves(w, job, candidates, limit)
+	if len(due) == 0 {
+		return nil
+	}
+
+	auction := newAuction(job, due, slots.whyMove.String())
+	auction.Move = true
+	return auction
 }
 
-// dueMoves returns the slots that may move now, up to the limit. It skips slots that are backing off after an auction found no node for
-// them.
-func dueMoves(w *world.World, j *record.Job, slots []int, limit int) []int {
-	var out []int
-	for _, i := range slots {
-		if len(out) >= limit {
+// updateAuction returns an auction for the slots that run an older version of the job, or nil if none may be updated now.
+func updateAuction(w *world.World, job *record.Job, slots *tally) *action.Auction {
+	// Tasks that are starting, stopping or still being monitored count against MaxParallel. So do failures beyond the
+	// job's tolerance.
+	excessFailures := max(0, slots.broken-job.Spec.MayFail(slots.wanted))
+	limit := job.Spec.MaxParallel - slots.inMotion - slots.unproven - excessFailures
+
+	candidates := auctionedTogether(w, job, slots.update)
+	due := dueMoves(w, job, candidates, limit)
+	if len(due) == 0 || job.Spec.Update.Paused {
+		return nil
+	}
+	if w.WhyNoSecret(job) != nil {
+		return nil // the new tasks could not start
+	}
+
+	auction := newAuction(job, due, "the job has changed")
+	auction.Move = true
+	return auction
+}
+
+// spareAuction returns an auction that starts spare instances for tasks on an unresponsive node. It includes only the
+// slots that have the same owner and job version as the first slot.
+func spareAuction(w *world.World, job *record.Job, slots []int) *action.Auction {
+	first := w.Slots(job.Slot(slots[0]))
+	owner := first.Owner()
+
+	var ownerSlots []int
+	for _, slot := range slots {
+		attempt := w.Slots(job.Slot(slot))
+		if attempt.Owner() == owner {
+			ownerSlots = append(ownerSlots, slot)
+		}
+	}
+
+	why := reason.New(reason.SpareForSilent, w.NameOf(owner))
+	auction := newAuction(job, ownerSlots, why.String())
+	auction.Move = true
+	auction.Spare = true
+	return auction
+}
+
+// sameVersionSlots returns the slots that should run the same job version as the first slot. Canaries and stable slots
+// cannot share an auction, because nodes bid on a single specification.
+func sameVersionSlots(job *record.Job, slots []int) []int {
+	held := job.HoldsAtStable(slots[0])
+	return slices.DeleteFunc(slices.Clone(slots), func(i int) bool { return job.HoldsAtStable(i) != held })
+}
+
+// dueMoves returns the slots that may move now, up to the limit. It skips slots that are backing off after an auction
+// found no node for them.
+func dueMoves(w *world.World, job *record.Job, slots []int, limit int) []int {
+	var due []int
+	for _, slot := range slots {
+		if len(due) >= limit {
 			break
 		}
-		if !w.Now.Before(w.MemoryOf(j.Slot(i)).MoveAt) {
-			out = append(out, i)
+		backoffEnd := w.MemoryOf(job.Slot(slot)).MoveAt
+		if w.Now.Before(backoffEnd) {
+			continue
 		}
+		due = append(due, slot)
 	}
-	return out
+	return due
 }
 
 // whyUnserved joins the distinct reasons why the slots are unserved, for the auction record.
-func whyUnserved(w *world.World, j *record.Job, slots []int) string {
+func whyUnserved(w *world.World, job *record.Job, slots []int) string {
 	reasons := make([]string, len(slots))
 	for n, i := range slots {
-		reasons[n] = w.WhyUnserved(j, w.Slots(j.Slot(i))).String()
+		reasons[n] = w.WhyUnserved(job, w.Slots(job.Slot(i))).String()
 	}
 	slices.Sort(reasons)
 	return strings.Join(slices.Compact(reasons), "; ")
 }
 
-// maxBoundSlots limits how many slots that are tied to specific nodes go into one auction. Each such slot lists the other slots' nodes
-// as excluded, so the auction's size grows quadratically.
+// maxBoundSlots limits how many slots that are tied to specific nodes go into one auction. Each such slot lists the
+// other slots' nodes as excluded, so the auction's size grows quadratically.
 const maxBoundSlots = 64
 
 // auctionedTogether returns the subset of a job's slots that can share the next auction.
-//
-// Slots that are tied to specific nodes go first and separately, because only those nodes are asked. Slots whose volumes have no record
-// yet go one at a time: they may share a volume that only one node should create, or an engine may already have it. Slots are skipped
-// while a node is about to create one of their volumes.
-func auctionedTogether(w *world.World, j *record.Job, slots []int) []int {
-	// If two nodes created the same volume, each would end up with different data.
-	if len(slots) > 0 && len(j.Spec.BindingVolumes(slots[0])) > 0 {
-		pending := pendingVolumes(w, j)
-		slots = slices.DeleteFunc(slices.Clone(slots), func(i int) bool {
-			return slices.ContainsFunc(j.Spec.BindingVolumes(i), func(name string) bool { return pending[name] })
-		})
+func auctionedTogether(w *world.World, job *record.Job, slots []int) []int {
+	ready := withoutPendingVolumes(w, job, slots)
+	if len(ready) == 0 {
+		return ready
 	}
 
-	tied := slices.DeleteFunc(slices.Clone(slots), func(i int) bool { return w.PreferredNodes(j, j.Slot(i)) == nil })
-	switch {
-	case len(tied) > 0 && len(j.Spec.BindingVolumes(tied[0])) > 0 && w.BoundNodes(j, j.Slot(tied[0])) == nil:
-		// Something other than data ties the slot, such as the owner of its network, so its volumes have no record yet.
-		return tied[:1]
-	case len(tied) > 0:
-		return tied[:min(len(tied), maxBoundSlots)]
-	case len(slots) > 0 && len(j.Spec.BindingVolumes(slots[0])) > 0:
-		return slots[:1]
+	// Slots that are tied to specific nodes go first and separately, because only those nodes are asked.
+	var tied []int
+	for _, slot := range ready {
+		if w.PreferredNodes(job, job.Slot(slot)) != nil {
+			tied = append(tied, slot)
+		}
 	}
-	return slots
+	if len(tied) > 0 {
+		return limitTiedSlots(w, job, tied)
+	}
+
+	// The volumes of an untied slot have no record yet. Such slots go one at a time: they may share a volume that only
+	// one node should create, or an engine may already have it.
+	if hasBindingVolumes(job, ready[0]) {
+		return ready[:1]
+	}
+	return ready
 }
 
-// pendingVolumes returns the names of the volumes that the job's starting tasks are about to use for the first time. The location of
-// such a volume is not final, because the node gives it up if the task cannot start.
-func pendingVolumes(w *world.World, j *record.Job) map[string]bool {
-	out := map[string]bool{}
-	for i := range w.Wanted(j) {
-		a := w.Slots(j.Slot(i))
+// limitTiedSlots returns as many of the slots, which are tied to specific nodes, as can share one auction.
+func limitTiedSlots(w *world.World, job *record.Job, tied []int) []int {
+	// A slot can be tied by something other than data, such as a shared network. Its volumes then have no record yet,
+	// so it is auctioned alone.
+	first := tied[0]
+	if hasBindingVolumes(job, first) && w.BoundNodes(job, job.Slot(first)) == nil {
+		return tied[:1]
+	}
 
-		// Consider only up-to-date tasks that are still starting.
-		if a == nil || a.State == api.Running || !a.IsCurrent(j) || w.Condition(j, a.Key) != world.Served {
+	if len(tied) > maxBoundSlots {
+		return tied[:maxBoundSlots]
+	}
+	return tied
+}
+
+// hasBindingVolumes reports whether the slot mounts a volume that ties it to the node with the data.
+func hasBindingVolumes(job *record.Job, slot int) bool {
+	return len(job.Spec.BindingVolumes(slot)) > 0
+}
+
+// withoutPendingVolumes drops the slots that mount a volume which some node is about to create. If two nodes created the
+// same volume, each would end up with different data.
+func withoutPendingVolumes(w *world.World, job *record.Job, slots []int) []int {
+	if len(slots) == 0 || !hasBindingVolumes(job, slots[0]) {
+		return slots
+	}
+
+	pending := pendingVolumes(w, job)
+	isPending := func(volume string) bool { return pending[volume] }
+
+	ready := make([]int, 0, len(slots))
+	for _, slot := range slots {
+		if !slices.ContainsFunc(job.Spec.BindingVolumes(slot), isPending) {
+			ready = append(ready, slot)
+		}
+	}
+	return ready
+}
+
+// pendingVolumes returns the names of the volumes that the job's starting tasks are about to use for the first time.
+// The location of such a volume is not final, because the node gives it up if the task cannot start.
+func pendingVolumes(w *world.World, job *record.Job) map[string]bool {
+	pending := map[string]bool{}
+	if w.Volumes == nil {
+		return pending
+	}
+
+	for slot := range w.Wanted(job) {
+		if !isStartingCurrentVersion(w, job, slot) {
+			continue
+		}
+		for _, name := range job.Spec.BindingVolumes(slot) {
+			records := w.Volumes(name) // the primary comes first
+			if len(records) == 0 || records[0].Unused {
+				pending[name] = true
+			}
+		}
+	}
+	return pending
+}
+
+// isStartingCurrentVersion reports whether the slot has an up-to-date task that is not running yet.
+func isStartingCurrentVersion(w *world.World, job *record.Job, slot int) bool {
+	attempt := w.Slots(job.Slot(slot))
+	if attempt == nil || attempt.State == api.Running {
+		return false
+	}
+	return attempt.IsCurrent(job) && w.Condition(job, attempt.Key) == world.Served
+}
+
+// rebalanceAuction returns an auction for the first of the given slots that may be rebalanced now, or nil. The node
+// that received the user's request ran the same checks, but its table may have been out of date.
+func rebalanceAuction(w *world.World, job *record.Job, slots []int) *action.Auction {
+	due := dueMoves(w, job, slots, len(slots))
+	if len(due) == 0 || !mayRebalance(w, job) {
+		return nil
+	}
+
+	for _, slot := range due {
+		key := job.Slot(slot)
+		mustStay := w.WhyStays(job, w.Slots(key)) != nil
+		if mustStay {
 			continue
 		}
 
-		for _, name := range j.Spec.BindingVolumes(i) {
-			if w.Volumes == nil {
-				continue
-			}
-			if records := w.Volumes(name); len(records) == 0 || records[0].Unused {
-				out[name] = true
-			}
-		}
-	}
-	return out
-}
-
-// rebalanceAuction returns an auction for the first of the given slots that may be rebalanced now, or nil. The node that received the
-// user's request ran the same checks, but its table may have been out of date.
-func rebalanceAuction(w *world.World, j *record.Job, slots []int) *action.Auction {
-	// Wait until the job's tasks have settled. Only the simulator sets the planted bug.
-	if len(slots) == 0 || w.WhyUnsettled(j) != nil && w.Bug != planted.RebalancesAtOnce {
-		return nil
-	}
-	for _, i := range slots {
-		if k := j.Slot(i); w.WhyStays(j, w.Slots(k)) == nil {
-			r := w.MemoryOf(k).Rebalancing
-			return &action.Auction{Job: j.Spec.Name, Incarnation: j.Incarnation(), Slots: []int{i}, Reason: r.Why, Move: true, To: r.To}
-		}
+		request := w.MemoryOf(key).Rebalancing
+		auction := newAuction(job, []int{slot}, request.Why)
+		auction.Move = true
+		auction.To = request.To
+		return auction
 	}
 	return nil
+}
+
+// mayRebalance reports whether the job's tasks have settled, so that one of them may be moved.
+func mayRebalance(w *world.World, job *record.Job) bool {
+	if w.Bug == planted.RebalancesAtOnce {
+		return true // injected fault: do not wait for the tasks to settle
+	}
+	return w.WhyUnsettled(job) == nil
 }

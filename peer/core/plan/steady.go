@@ -14,10 +14,10 @@ import (
 // rule to [Plan] and forgets isSteady.
 const steadyFor = 10 * time.Second
 
-// Steady caches which jobs need no scheduling, so that a tick examines only the others. Two kinds of job are steady: a replicated
-// service without data or sidecars whose tasks all run as desired on ready nodes, and a batch job without data whose tasks have all
-// completed. An entry is invalidated when the job, one of its slots, or a node that runs one of its tasks changes. The zero value is
-// ready to use.
+// Steady caches which jobs need no scheduling, so that a tick examines only the others. Two kinds of job are steady: a
+// replicated service without data or sidecars whose tasks all run as desired on ready nodes, and a batch job without
+// data whose tasks have all completed. An entry is invalidated when the job, one of its slots, or a node that runs one
+// of its tasks changes. The zero value is ready to use.
 type Steady struct {
 	jobs  map[string]steadyJob
 	nodes map[api.NodeID]ownerState // as of the last call of Unsteady
@@ -31,104 +31,156 @@ type steadyJob struct {
 
 // ownerState holds the properties of a node that isSteady depends on.
 type ownerState struct {
-	fit    bool
-	boot   string
-	record *record.Member
+	healthy bool
+	boot    string
+	record  *record.Member
 }
 
-func ownerStateOf(n *world.Node) ownerState {
-	isWell := n.Alive && !n.IsSilent() && n.State == world.StateReady && !n.Unsynced && len(n.LostDrivers) == 0
-	return ownerState{isWell, n.Boot, n.Record}
+func ownerStateOf(node *world.Node) ownerState {
+	responsive := node.Alive && !node.IsSilent() && !node.Unsynced
+	ready := node.State == world.StateReady && len(node.LostDrivers) == 0
+	return ownerState{healthy: responsive && ready, boot: node.Boot, record: node.Record}
 }
 
-// Forget removes a job from the cache. It must be called whenever the record or the [world.SlotMemory] of one of the job's slots changes.
+// Forget removes a job from the cache. It must be called whenever the record or the [world.SlotMemory] of one of the
+// job's slots changes.
 func (s *Steady) Forget(job string) { delete(s.jobs, job) }
 
-// Unsteady returns the jobs that may need scheduling, in their original order, and caches the others as steady. [Observe] and [Plan]
-// give the same results for the returned jobs as for all jobs.
-func (s *Steady) Unsteady(w *world.World) (out []*record.Job) {
+// Unsteady returns the jobs that may need scheduling, in their original order, and caches the others as steady.
+// [Observe] and [Plan] give the same results for the returned jobs as for all jobs.
+func (s *Steady) Unsteady(w *world.World) []*record.Job {
 	s.forgetChangedOwners(w)
-	for _, j := range w.Jobs {
-		name := j.Spec.Name
-		if len(w.Sidecars(name)) > 0 {
-			out = append(out, j)
-		} else if known := s.jobs[name]; known.job == j && (w.Now.Before(known.until) || w.Bug == planted.StaysSteady) {
-			// The cache entry is still valid. Only the simulator sets the planted bug.
+
+	var unsteady []*record.Job
+	for _, job := range w.Jobs {
+		// A job with sidecars is never steady.
+		if len(w.Sidecars(job.Spec.Name)) > 0 {
+			unsteady = append(unsteady, job)
 			continue
-		} else if owners, ok := isSteady(w, j); ok {
-			s.jobs[name] = steadyJob{j, owners, w.Now.Add(steadyFor)}
+		}
+		if s.isCached(w, job) {
+			continue
+		}
+
+		owners, steady := isSteady(w, job)
+		if steady {
+			s.jobs[job.Spec.Name] = steadyJob{job: job, owners: owners, until: w.Now.Add(steadyFor)}
 		} else {
-			out = append(out, j)
+			unsteady = append(unsteady, job)
 		}
 	}
-	return out
+	return unsteady
+}
+
+// isCached reports whether the cache has an unexpired entry for this version of the job.
+func (s *Steady) isCached(w *world.World, job *record.Job) bool {
+	entry := s.jobs[job.Spec.Name]
+	if entry.job != job {
+		return false
+	}
+	if w.Bug == planted.StaysSteady {
+		return true // injected fault: entries never expire
+	}
+	return w.Now.Before(entry.until)
 }
 
 // forgetChangedOwners invalidates the cached jobs that have a task on a node whose state has changed since the last call.
 func (s *Steady) forgetChangedOwners(w *world.World) {
 	// Start with an empty cache on first use, or when most cached jobs have been removed.
 	if s.jobs == nil || len(s.jobs) > 2*len(w.Jobs) {
-		s.jobs, s.nodes = map[string]steadyJob{}, map[api.NodeID]ownerState{}
+		s.jobs = map[string]steadyJob{}
+		s.nodes = map[api.NodeID]ownerState{}
 	}
 
-	changed := map[api.NodeID]bool{}
-	for id, before := range s.nodes {
-		if n := w.Nodes[id]; n == nil || ownerStateOf(n) != before {
-			changed[id] = true
-			delete(s.nodes, id)
-		}
-	}
-
-	// Record the state of new and changed nodes.
-	if len(s.nodes) < len(w.Nodes) {
-		for id, n := range w.Nodes {
-			s.nodes[id] = ownerStateOf(n)
-		}
-	}
-
-	if len(changed) == 0 || w.Bug == planted.StaysSteady {
+	changed := s.refreshNodes(w)
+	if len(changed) == 0 {
 		return
 	}
-	for name, known := range s.jobs {
-		if slices.ContainsFunc(known.owners, func(id api.NodeID) bool { return changed[id] }) {
+	if w.Bug == planted.StaysSteady {
+		return // injected fault: changes of nodes are ignored
+	}
+
+	hasChanged := func(id api.NodeID) bool { return changed[id] }
+	for name, entry := range s.jobs {
+		if slices.ContainsFunc(entry.owners, hasChanged) {
 			delete(s.jobs, name)
 		}
 	}
 }
 
-// isSteady reports whether a job needs no scheduling. If so, it also returns the nodes that run its tasks. Global jobs, and jobs that
-// volumes or a shared network may tie to a node, are never steady. The job must not have sidecars.
-func isSteady(w *world.World, j *record.Job) (owners []api.NodeID, ok bool) {
-	kind := j.Lifecycle()
-	mayBeTied := len(j.Spec.Volumes) > 0 || j.Spec.NetworkOf() != "" || world.SharesAnonymous(&j.Spec)
-	if kind.Global || mayBeTied {
-		return nil, false
-	}
-	if kind.Batch || kind.AtMostOnce {
-		return nil, isFinished(w, j)
+// refreshNodes updates the cached states of the nodes. It returns the nodes that have changed or disappeared.
+func (s *Steady) refreshNodes(w *world.World) map[api.NodeID]bool {
+	changed := map[api.NodeID]bool{}
+	for id, cached := range s.nodes {
+		node := w.Nodes[id]
+		if node == nil || ownerStateOf(node) != cached {
+			changed[id] = true
+			delete(s.nodes, id)
+		}
 	}
 
-	for i := range w.Wanted(j) {
-		k := j.Slot(i)
-		a := w.Slots(k)
-		if !w.IsSettled(j, k) || !ownerStateOf(w.Node(a.Owner())).fit || w.Now.Before(w.MemoryOf(k).Rebalancing.Until) {
+	// Refill the cache if it lacks any node, either a new one or one that was deleted above.
+	if len(s.nodes) < len(w.Nodes) {
+		for id, node := range w.Nodes {
+			s.nodes[id] = ownerStateOf(node)
+		}
+	}
+	return changed
+}
+
+// isSteady reports whether a job without sidecars needs no scheduling. If so, it also returns the nodes that run its tasks.
+func isSteady(w *world.World, job *record.Job) ([]api.NodeID, bool) {
+	lifecycle := job.Lifecycle()
+	if lifecycle.Global || mayBeTiedToNode(&job.Spec) {
+		return nil, false
+	}
+	if lifecycle.Batch || lifecycle.AtMostOnce {
+		return nil, isFinished(w, job)
+	}
+
+	var owners []api.NodeID
+	for slot := range w.Wanted(job) {
+		key := job.Slot(slot)
+		if !w.IsSettled(job, key) {
 			return nil, false
 		}
-		owners = append(owners, a.Owner())
+
+		owner := w.Slots(key).Owner()
+		if !ownerStateOf(w.Node(owner)).healthy {
+			return nil, false
+		}
+		rebalancePending := w.Now.Before(w.MemoryOf(key).Rebalancing.Until)
+		if rebalancePending {
+			return nil, false
+		}
+		owners = append(owners, owner)
 	}
 	return owners, true
 }
 
+// mayBeTiedToNode reports whether volumes or a shared network may tie the spec's tasks to a node.
+func mayBeTiedToNode(spec *api.Job) bool {
+	return len(spec.Volumes) > 0 || spec.NetworkOf() != "" || world.SharesAnonymous(spec)
+}
+
 // isFinished reports whether all tasks of a batch job have completed and no schedule will run them again.
-func isFinished(w *world.World, j *record.Job) bool {
-	if j.Lifecycle().Scheduled || becomesAwarder(w, j) {
+func isFinished(w *world.World, job *record.Job) bool {
+	if job.Lifecycle().Scheduled {
 		return false
 	}
+	if becomesAwarder(w, job) {
+		return false // this node has yet to take over the job
+	}
 
-	for i := range w.Wanted(j) {
-		k := j.Slot(i)
-		if a := w.Slots(k); a == nil || a.State != api.Complete || !a.IsCurrent(j) || w.VacancyOf(k) != nil {
+	for slot := range w.Wanted(job) {
+		key := job.Slot(slot)
+		attempt := w.Slots(key)
+		completed := attempt != nil && attempt.State == api.Complete && attempt.IsCurrent(job)
+		if !completed {
 			return false
+		}
+		if w.VacancyOf(key) != nil {
+			return false // the slot is still tracked as vacant
 		}
 	}
 	return true

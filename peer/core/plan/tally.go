@@ -14,8 +14,8 @@ import (
 
 // tally groups the desired slots of one job by the action that they need from this node.
 type tally struct {
-	open      []int // unserved slots that this node should place now
-	ask       []int // unserved slots to ask the higher ranks about
+	unserved  []int // unserved slots that this node should place now
+	toQuery   []int // unserved slots to ask the higher ranks about
 	move      []int // served slots that have to leave their nodes
 	update    []int // served slots that run an older version of the job
 	spare     []int // served slots on silent nodes, whose spares this node should start
@@ -29,137 +29,220 @@ type tally struct {
 	failed   []*record.Assignment // the failed attempts of the current version that were to replace a good task
 }
 
-// tallyOf groups the job's desired slots by the action that they need from this node, and counts the tasks that hold back an update.
-func tallyOf(w *world.World, j *record.Job, r *rank) tally {
-	t := tally{}
+// tallyOf groups the job's desired slots by the action that they need from this node, and counts the tasks that hold
+// back an update.
+func tallyOf(w *world.World, job *record.Job, ownRank *rank) tally {
+	var slots tally
 	var failed []*record.Assignment
-	for i := range w.Wanted(j) {
-		t.wanted++
-		k := j.Slot(i)
-		a := w.Slots(k)
-		switch w.Condition(j, k) {
+	for slot := range w.Wanted(job) {
+		slots.wanted++
+		key := job.Slot(slot)
+		attempt := w.Slots(key)
+
+		switch w.Condition(job, key) {
 		case world.Unserved:
-			if a != nil && a.State == api.Failed && a.Hash == j.Hash {
-				failed = append(failed, a)
+			currentVersionFailed := attempt != nil && attempt.State == api.Failed && attempt.Hash == job.Hash
+			if currentVersionFailed {
+				failed = append(failed, attempt)
 			}
-			tallyUnserved(w, &t, j.ForSlot(i), k, r)
+			tallyUnserved(w, &slots, job.ForSlot(slot), key, ownRank)
 		case world.Undecided:
-			if a.State == api.Stopping {
-				t.inMotion++ // the task is stopping so that the next attempt can start
+			if attempt.State == api.Stopping {
+				slots.inMotion++ // the task is stopping so that the next attempt can start
 			}
 		case world.Served:
-			tallyServed(w, &t, j, a, r)
+			tallyServed(w, &slots, job, attempt, ownRank)
 		}
 	}
 
-	if j.Lifecycle().Global {
+	// One broken node must not block the update of a global job.
+	if job.Lifecycle().Global {
 		failed = withoutLoneNode(failed)
 	}
-	t.broken += len(failed)
-
-	// Only failed updates count toward a rollback. First attempts and rebalancing moves do not.
-	t.failed = slices.DeleteFunc(failed, func(a *record.Assignment) bool { return a.Replaces == "" || a.OnRebalanceTrial() })
-	return t
+	slots.broken += len(failed)
+	slots.failed = onlyUpdates(failed)
+	return slots
 }
 
-// tallyUnserved adds a slot without a live task to the tally, either to be auctioned by this node or to be raised with the
-// higher-ranked nodes. It skips the slot while it is backing off or cannot be placed.
-func tallyUnserved(w *world.World, t *tally, j *record.Job, k record.SlotKey, r *rank) {
-	a, vacancy := w.Slots(k), w.VacancyOf(k)
-	if vacancy == nil || w.Now.Before(auctionAt(w, j, a, vacancy)) {
-		return
-	}
-	if w.WhyNoSecret(j) != nil || policy.Replicas(w).WhyNoReplica(j, k) != nil || w.AbsentHolders(j, k) != nil {
-		return // no node could start the task
-	}
-
-	// Wait if this node's view may be stale, or if the slot's anonymous volumes have to move first.
-	if w.WhySlotStale(j, k) != nil || policy.Anonymous(w).AwaitsMove(j, k) {
-		return
-	}
-
-	higher := r.higher()
-	ownerLost := a != nil && a.State.Live()
-	switch {
-	case len(higher) == 0, stepsIn(w, vacancy, higher), ownerLost && higherRanksAreNew(w, higher):
-		t.open = append(t.open, k.Slot)
-	case w.Now.Sub(vacancy.Since) >= vacancy.Patience+queueTime(len(higher)) && !w.Now.Before(vacancy.AskAt):
-		t.ask = append(t.ask, k.Slot)
-	}
+// onlyUpdates removes first attempts and rebalancing moves from the list, in place. Their failures cause no rollback.
+func onlyUpdates(attempts []*record.Assignment) []*record.Assignment {
+	return slices.DeleteFunc(attempts, func(attempt *record.Assignment) bool {
+		return attempt.Replaces == "" || attempt.OnRebalanceTrial()
+	})
 }
 
-// tallyServed adds a slot with a starting or running task to the tally. It counts the task against the job's update limits, and lists
-// the slot if it needs a spare instance, an update, a move or rebalancing.
-func tallyServed(w *world.World, t *tally, j *record.Job, a *record.Assignment, r *rank) {
-	if isSpareDue(w, j, a, r) {
-		t.spare = append(t.spare, a.Key.Slot)
-	}
-
-	if a.RestartPending() && a.Hash == j.Hash {
-		t.broken++
-	}
-	if a.IsCurrent(j) && a.HoldsUpUpdate(j) {
-		t.unproven++
-	}
-
-	if isStartingOrMoving(w, j, a) {
-		t.inMotion++
-	} else if j.Lifecycle().AtMostOnce || policy.Anonymous(w).AwaitsMove(j.ForSlot(a.Key.Slot), a.Key) {
-		// The task must never be replaced, or not until its anonymous volumes have moved.
+// tallyUnserved adds a slot without a live task to the tally. This node either auctions the slot itself, or asks the
+// higher-ranked nodes about it.
+func tallyUnserved(w *world.World, slots *tally, job *record.Job, key record.SlotKey, ownRank *rank) {
+	vacancy := w.VacancyOf(key)
+	if vacancy == nil {
 		return
-	} else if !a.IsCurrent(j) && !a.Unreadable {
-		if mayMove(w, r.higher()) {
-			t.update = append(t.update, a.Key.Slot)
+	}
+	attempt := w.Slots(key)
+	backoffEnd := auctionAt(w, job, attempt, vacancy)
+	if w.Now.Before(backoffEnd) || isPlacementBlocked(w, job, key) {
+		return
+	}
+
+	higher := ownRank.higher()
+	if shouldAuction(w, attempt, vacancy, higher) {
+		slots.unserved = append(slots.unserved, key.Slot)
+		return
+	}
+
+	// Give the higher-ranked nodes time to place the slot before asking them.
+	timeout := vacancy.Patience + queueTime(len(higher))
+	if w.Now.Sub(vacancy.Since) < timeout || w.Now.Before(vacancy.AskAt) {
+		return
+	}
+	slots.toQuery = append(slots.toQuery, key.Slot)
+}
+
+// isPlacementBlocked reports whether an unserved slot cannot be auctioned yet.
+func isPlacementBlocked(w *world.World, job *record.Job, key record.SlotKey) bool {
+	if w.WhyNoSecret(job) != nil {
+		return true // a secret is missing
+	}
+	if policy.Replicas(w).WhyNoReplica(job, key) != nil {
+		return true // no live node has the volume copy that the task reads
+	}
+	if w.AbsentHolders(job, key) != nil {
+		return true // the nodes with the task's data are unavailable
+	}
+	if w.WhySlotStale(job, key) != nil {
+		return true // this node's view may be out of date
+	}
+
+	// Anonymous volumes move before their task does.
+	return policy.Anonymous(w).AwaitsMove(job, key)
+}
+
+// shouldAuction reports whether this node should place an unserved slot, instead of leaving it to the higher-ranked
+// nodes. The slot's last attempt may be nil.
+func shouldAuction(w *world.World, attempt *record.Assignment, vacancy *world.Vacancy, higher []api.NodeID) bool {
+	isCoordinator := len(higher) == 0
+	if isCoordinator || stepsIn(w, vacancy, higher) {
+		return true
+	}
+
+	// If an unserved slot is recorded as live, its node has failed.
+	ownerLost := attempt != nil && attempt.State.Live()
+	return ownerLost && higherRanksAreNew(w, higher)
+}
+
+// tallyServed adds a slot with a starting or running task to the tally. It counts the task against the job's update
+// limits, and lists the slot if it needs a spare instance, an update, a move or rebalancing.
+func tallyServed(w *world.World, slots *tally, job *record.Job, attempt *record.Assignment, ownRank *rank) {
+	key := attempt.Key
+	if isSpareDue(w, job, attempt, ownRank) {
+		slots.spare = append(slots.spare, key.Slot)
+	}
+
+	if attempt.RestartPending() && attempt.Hash == job.Hash {
+		slots.broken++
+	}
+	if attempt.IsCurrent(job) && attempt.HoldsUpUpdate(job) {
+		slots.unproven++
+	}
+	if isStartingOrMoving(w, job, attempt) {
+		slots.inMotion++
+		return
+	}
+
+	if job.Lifecycle().AtMostOnce {
+		return // the task must never be replaced
+	}
+	if policy.Anonymous(w).AwaitsMove(job.ForSlot(key.Slot), key) {
+		return // the task's anonymous volumes have to move first
+	}
+	tallyReplacement(w, slots, job, attempt, ownRank)
+}
+
+// tallyReplacement lists a served slot for an update, a move or rebalancing, in that order of precedence. The slot is
+// listed only if this node is responsible for moving the job's tasks.
+func tallyReplacement(w *world.World, slots *tally, job *record.Job, attempt *record.Assignment, ownRank *rank) {
+	slot := attempt.Key.Slot
+
+	// Each case calls mayMove last, because ranking the nodes is costly.
+	outdated := !attempt.IsCurrent(job) && !attempt.Unreadable
+	if outdated {
+		if mayMove(w, ownRank.higher()) {
+			slots.update = append(slots.update, slot)
 		}
-	} else if why := w.WhyMove(j, a); why != nil && mayMove(w, r.higher()) {
-		t.move, t.whyMove = append(t.move, a.Key.Slot), why
-	} else if rb := w.MemoryOf(a.Key).Rebalancing; rb.Epoch == a.Epoch() && w.Now.Before(rb.Until) && mayMove(w, r.higher()) {
-		t.rebalance = append(t.rebalance, a.Key.Slot)
+		return
+	}
+
+	if why := w.WhyMove(job, attempt); why != nil {
+		if mayMove(w, ownRank.higher()) {
+			slots.move = append(slots.move, slot)
+			slots.whyMove = why
+		}
+		return
+	}
+
+	request := w.MemoryOf(attempt.Key).Rebalancing
+	rebalanceRequested := request.Epoch == attempt.Epoch() && w.Now.Before(request.Until)
+	if rebalanceRequested && mayMove(w, ownRank.higher()) {
+		slots.rebalance = append(slots.rebalance, slot)
 	}
 }
 
-// isStartingOrMoving reports whether the assignment's task is starting, or its node has been asked to stop it for a move. Such tasks count
-// against the job's MaxParallel.
-func isStartingOrMoving(w *world.World, j *record.Job, a *record.Assignment) bool {
-	request := w.MemoryOf(a.Key).Release
-	starting := a.State != api.Running && !a.RestartPending() && w.WhyDriverLost(j, a) == nil
-	releasing := request.Epoch == a.Epoch() && w.Now.Before(request.Until)
+// isStartingOrMoving reports whether the assignment's task is starting, or its node has been asked to stop it for a
+// move. Such tasks count against the job's MaxParallel.
+func isStartingOrMoving(w *world.World, job *record.Job, attempt *record.Assignment) bool {
+	request := w.MemoryOf(attempt.Key).Release
+	starting := attempt.State != api.Running && !attempt.RestartPending() && w.WhyDriverLost(job, attempt) == nil
+	releasing := request.Epoch == attempt.Epoch() && w.Now.Before(request.Until)
 	return starting || releasing
 }
 
 // isSpareDue reports whether this node should now auction a spare instance because the assignment's node is unresponsive.
-func isSpareDue(w *world.World, j *record.Job, a *record.Assignment, r *rank) bool {
-	return w.NeedsSpare(j, a) && startsSpares(w, r.higher()) && !w.Now.Before(w.MemoryOf(a.Key).SpareAt)
+func isSpareDue(w *world.World, job *record.Job, attempt *record.Assignment, r *rank) bool {
+	return w.NeedsSpare(job, attempt) && startsSpares(w, r.higher()) && !w.Now.Before(w.MemoryOf(attempt.Key).SpareAt)
 }
 
-// withoutLoneNode filters the failed attempts of a global job. If exactly one attempt never started, it is dropped. Its node may be
-// broken, and no other node can take the slot, so the failure must not block the update on the other nodes.
+// withoutLoneNode filters the failed attempts of a global job. If exactly one attempt never started, it is dropped. Its
+// node may be broken, and no other node can take the slot, so the failure must not block the update on the other nodes.
 func withoutLoneNode(failed []*record.Assignment) []*record.Assignment {
-	started := slices.DeleteFunc(slices.Clone(failed), func(a *record.Assignment) bool { return a.StartedAt.IsZero() })
+	started := slices.DeleteFunc(slices.Clone(failed), func(attempt *record.Assignment) bool { return attempt.StartedAt.IsZero() })
 	if len(failed)-len(started) == 1 {
 		return started
 	}
 	return failed
 }
 
-// auctionAt returns the earliest time at which an unserved slot may be auctioned. The backoff grows with consecutive task failures, and
-// with auctions that found no node. The assignment may be nil.
-func auctionAt(w *world.World, j *record.Job, a *record.Assignment, vacancy *world.Vacancy) time.Time {
-	earliest := vacancy.RetryAt
-	if vacancy.HeardAt.After(earliest) {
-		// Another node may have the slot. Give its record time to arrive.
-		earliest = vacancy.HeardAt
+// auctionAt returns the earliest time at which an unserved slot may be auctioned. The backoff grows with consecutive
+// task failures, and with auctions that found no node. The assignment may be nil.
+func auctionAt(w *world.World, job *record.Job, attempt *record.Assignment, vacancy *world.Vacancy) time.Time {
+	// Another node may have the slot. Its record has until HeardAt to arrive.
+	earliest := laterOf(vacancy.RetryAt, vacancy.HeardAt)
+
+	failed := attempt != nil && attempt.State == api.Failed && attempt.Failures > 0
+	if !failed || changedSince(w, job, attempt) {
+		return earliest
 	}
-	if a != nil && a.State == api.Failed && a.Failures > 0 && !changedSince(w, j, a) {
-		if backoffEnd := w.Changed(a.Key).Add(bidding.Backoff(a.Failures, 0.5)); backoffEnd.After(earliest) {
-			earliest = backoffEnd
-		}
-	}
-	return earliest
+
+	const fixedJitter = 0.5
+	backoff := bidding.Backoff(attempt.Failures, fixedJitter)
+	failedAt := w.Changed(attempt.Key)
+	return laterOf(earliest, failedAt.Add(backoff))
 }
 
-// changedSince reports whether the job was modified after the attempt ended. The change may have fixed the failure, so the user should
-// not have to wait out the backoff. Modification times in the future are ignored, or a wrong clock would disable backoff.
-func changedSince(w *world.World, j *record.Job, a *record.Assignment) bool {
-	return !a.IsCurrent(j) || j.UpdatedAt.After(w.Changed(a.Key)) && !j.UpdatedAt.After(w.Now)
+func laterOf(a, b time.Time) time.Time {
+	if b.After(a) {
+		return b
+	}
+	return a
+}
+
+// changedSince reports whether the job was modified after the attempt ended. The change may have fixed the failure, so
+// the user should not have to wait out the backoff.
+func changedSince(w *world.World, job *record.Job, attempt *record.Assignment) bool {
+	if !attempt.IsCurrent(job) {
+		return true
+	}
+	if job.UpdatedAt.After(w.Now) {
+		return false // a wrong clock must not disable the backoff
+	}
+	return job.UpdatedAt.After(w.Changed(attempt.Key))
 }

@@ -7,44 +7,61 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
-// A node waits PatienceMin plus a random part of PatienceJitter before asking higher-ranked nodes about an unserved slot. The jitter
-// keeps the nodes from all asking at once.
+// A node waits PatienceMin plus a random part of PatienceJitter before asking higher-ranked nodes about an unserved
+// slot. The jitter keeps the nodes from all asking at once.
 const (
 	PatienceMin    = 5 * time.Second
 	PatienceJitter = 5 * time.Second
 )
 
-// Observe returns the updates that the caller must apply to the vacancies in w.Memory before calling [Plan]. A vacancy tracks a desired
-// slot that has no live task. A nil value means that the slot is no longer vacant. The random function must return numbers in [0,1).
+// Observe returns the updates that the caller must apply to the vacancies in w.Memory before calling [Plan]. A vacancy
+// tracks a desired slot that has no live task. A nil value means that the slot is no longer vacant. The random function
+// must return numbers in [0,1).
 func Observe(w *world.World, random func() float64) map[record.SlotKey]*world.Vacancy {
-	vacant, changed := map[record.SlotKey]bool{}, map[record.SlotKey]*world.Vacancy{}
-	for _, j := range w.Jobs {
-		for i := range w.Wanted(j) {
-			k := j.Slot(i)
-			if w.Condition(j, k) != world.Unserved {
+	vacant := map[record.SlotKey]bool{}
+	updates := map[record.SlotKey]*world.Vacancy{}
+	for _, job := range w.Jobs {
+		for slot := range w.Wanted(job) {
+			key := job.Slot(slot)
+			if w.Condition(job, key) != world.Unserved {
 				continue
 			}
 
-			vacant[k] = true
-			before := w.VacancyOf(k)
-			if before == nil {
-				changed[k] = &world.Vacancy{Since: w.Now, Patience: PatienceMin + time.Duration(random()*float64(PatienceJitter))}
-			} else if before.StepIn == before.StepInSince.IsZero() {
-				// StepIn has changed since the last tick. Set or clear its timestamp to match.
-				next := *before
-				next.StepInSince = time.Time{}
-				if next.StepIn {
-					next.StepInSince = w.Now
-				}
-				changed[k] = &next
+			vacant[key] = true
+			if vacancy := updatedVacancy(w, key, random); vacancy != nil {
+				updates[key] = vacancy
 			}
 		}
 	}
 
-	for k, m := range w.Memory {
-		if m.Vacancy != nil && !vacant[k] {
-			changed[k] = nil
+	// Clear the vacancies of slots that are no longer vacant.
+	for key, memory := range w.Memory {
+		if memory.Vacancy != nil && !vacant[key] {
+			updates[key] = nil
 		}
 	}
-	return changed
+	return updates
+}
+
+// updatedVacancy returns the vacancy to store for an unserved slot, or nil if the stored one is up to date.
+func updatedVacancy(w *world.World, key record.SlotKey, random func() float64) *world.Vacancy {
+	stored := w.VacancyOf(key)
+	if stored == nil {
+		jitter := time.Duration(random() * float64(PatienceJitter))
+		return &world.Vacancy{Since: w.Now, Patience: PatienceMin + jitter}
+	}
+
+	// If the StepIn flag has changed since the last tick, set or clear its timestamp to match.
+	hasTimestamp := !stored.StepInSince.IsZero()
+	if stored.StepIn && !hasTimestamp {
+		updated := *stored
+		updated.StepInSince = w.Now
+		return &updated
+	}
+	if !stored.StepIn && hasTimestamp {
+		updated := *stored
+		updated.StepInSince = time.Time{}
+		return &updated
+	}
+	return nil
 }

@@ -15,147 +15,218 @@ import (
 // interruptedByRestart is the reason given for a task whose exit no agent saw; see [runtime.Container.Interrupted].
 const interruptedByRestart = "interrupted by a restart of the host or Docker"
 
-// reconcileExited returns the actions for an attempt whose container has exited. It determines the cause of the exit, and then applies
-// the job's restart policy.
-func (s *State) reconcileExited(k record.SlotKey, a *record.Assignment, c *action.Container) []action.Action {
-	why := describeExit(c)
-	code, spec := c.ExitCode, s.Jobs[k.Job].Spec
-	requestedAt, stopRequested := s.StopRequested[c.ID]
-	stopped := stopRequested && !c.FinishedAt.Before(requestedAt)
+// failureExitCode replaces an exit code that is unknown or misleading. The restart policy treats it as a failure.
+const failureExitCode = -1
 
-	if stopped && spec.NetworkOf() != "" && !c.StartedAt.IsZero() && !s.endedUnhealthy(a, c) {
-		// This node stopped the sidecar so that it can join the new network of its owner.
-		slot, _ := NetworkOwners(&spec, k.Slot, s.Jobs, nil)
-		why = reason.New(reason.NetworkOwnerRestarted, slot).String()
-		return []action.Action{action.Start{Key: k, Epoch: a.Epoch(), Restarts: a.Restarts + 1, Why: why}}
+// taskExit describes how a task exited.
+type taskExit struct {
+	code        int    // the exit code for the restart policy
+	why         string // the description for users
+	spontaneous bool   // the task ran, and exited without being asked to stop
+}
+
+// reconcileExited returns the actions for an attempt whose container has exited. It determines the cause of the exit,
+// and then applies the job's restart policy.
+func (s *State) reconcileExited(key record.SlotKey, attempt *record.Assignment, container *action.Container) []action.Action {
+	if container.StartedAt.IsZero() {
+		exit := taskExit{code: failureExitCode, why: "the container never started"}
+		return s.handleExit(key, attempt, container, exit)
+	}
+	if s.endedUnhealthy(attempt, container) {
+		exit := taskExit{code: failureExitCode, why: reason.New(reason.Unhealthy, attempt.HealthReport).String()}
+		return s.handleExit(key, attempt, container, exit)
 	}
 
-	exitedOnItsOwn := a.State == api.Running && !stopRequested // the task was recorded as running, and was not asked to stop
-	crashed := !stopRequested                                  // also covers a task that was not yet recorded as running
-
-	// A service's exit code 0 means success only if it exited on its own. The restart policy treats -1 as a failure.
-	if code == 0 && !exitedOnItsOwn && !record.LifecycleOf(&spec).Batch {
-		code = -1
+	// This node stops a sidecar so that it can join the new network of its owner.
+	job := s.Jobs[key.Job]
+	isSidecar := job.Spec.NetworkOf() != ""
+	if isSidecar && s.exitedAfterStopRequest(container) {
+		return []action.Action{s.restartSidecar(key, attempt)}
 	}
 
-	if c.StartedAt.IsZero() {
-		code = -1 // ignore the engine's exit code for a container that never ran
-		exitedOnItsOwn = false
-		crashed = false
-		why = "the container never started"
-	} else if s.endedUnhealthy(a, c) {
-		code = -1
-		exitedOnItsOwn = false
-		crashed = false
-		why = reason.New(reason.Unhealthy, a.HealthReport).String()
-	} else if c.Interrupted && (record.LifecycleOf(&spec).Batch || spec.Restart.Policy != "always") {
-		return []action.Action{s.interrupted(k, a, c)}
+	// A service that always restarts treats a restart of the host like any other exit.
+	alwaysRestarts := !job.Lifecycle().Batch && job.Spec.Restart.Policy == "always"
+	if container.Interrupted && !alwaysRestarts {
+		return []action.Action{s.interrupted(key, attempt, container)}
 	}
 
-	out := s.applyRestartPolicy(k, a, code, c.FinishedAt, why)
-	for i := range out {
-		if r, ok := out[i].(action.Report); ok {
-			r.Container = &c.Container
+	exit := s.ordinaryExit(job, attempt, container)
+	return s.handleExit(key, attempt, container, exit)
+}
 
-			// Decide whether the task is finished permanently. A failed rebalancing move never finishes it.
-			if !a.OnRebalanceTrial() {
-				if exitedOnItsOwn {
-					s.markOver(a, &r)
-				}
-				if crashed {
-					s.markOverAfterRollback(a, &r)
-				}
-			}
-			out[i] = r
+// restartSidecar returns the action that starts a sidecar again, in the new network namespace of its owner.
+func (s *State) restartSidecar(key record.SlotKey, attempt *record.Assignment) action.Start {
+	ownerSlot, _ := NetworkOwners(&s.Jobs[key.Job].Spec, key.Slot, s.Jobs, nil)
+	why := reason.New(reason.NetworkOwnerRestarted, ownerSlot)
+	return action.Start{Key: key, Epoch: attempt.Epoch(), Restarts: attempt.Restarts + 1, Why: why.String()}
+}
+
+// ordinaryExit describes the exit of a container by its exit code.
+func (s *State) ordinaryExit(job *record.Job, attempt *record.Assignment, container *action.Container) taskExit {
+	_, stopRequested := s.StopRequested[container.ID]
+	exit := taskExit{
+		code:        container.ExitCode,
+		why:         describeExit(container),
+		spontaneous: !stopRequested,
+	}
+	if exit.code != 0 || job.Lifecycle().Batch {
+		return exit
+	}
+
+	// A service's exit code 0 is no success if the task was asked to stop, or was not recorded as running.
+	if stopRequested || attempt.State != api.Running {
+		exit.code = failureExitCode
+	}
+	return exit
+}
+
+// handleExit applies the restart policy to an exited container, and adds the details of the exit to any resulting report.
+func (s *State) handleExit(
+	key record.SlotKey, attempt *record.Assignment, container *action.Container, exit taskExit,
+) []action.Action {
+	actions := s.applyRestartPolicy(key, attempt, exit.code, container.FinishedAt, exit.why)
+	for i, act := range actions {
+		report, ok := act.(action.Report)
+		if !ok {
+			continue
 		}
+		report.Container = &container.Container
+
+		// A task that exited on its own may be finished permanently, but never because of a failed rebalancing move.
+		if exit.spontaneous && !attempt.OnRebalanceTrial() {
+			s.markOver(attempt, &report)
+			s.markOverAfterRollback(attempt, &report)
+		}
+		actions[i] = report
 	}
-	return out
+	return actions
 }
 
 // describeExit describes for users how the container exited.
-func describeExit(c *action.Container) string {
-	why := c.Reason
+func describeExit(container *action.Container) string {
+	why := container.Reason
 	if why == "" {
-		why = fmt.Sprintf("exited with code %d", c.ExitCode)
+		why = fmt.Sprintf("exited with code %d", container.ExitCode)
 	}
-	if record.KilledForMemory(&c.Container) && !strings.Contains(why, "out of memory") {
+	if record.KilledForMemory(&container.Container) && !strings.Contains(why, "out of memory") {
 		why = "out of memory (" + why + ")"
 	}
-	if c.Interrupted {
+	if container.Interrupted {
 		why = interruptedByRestart + " (" + why + ")"
 	}
 	return why
 }
 
-// applyRestartPolicy returns the action for a task that has exited: either a restart, or a report of its final state. While a restart
-// delay is running, it reports the pending restart instead.
-func (s *State) applyRestartPolicy(k record.SlotKey, a *record.Assignment, exitCode int, exitedAt time.Time, why string) []action.Action {
-	restarts := a.Restarts
-	if a.SteadyAt(exitedAt) {
-		// The task ran long enough to reset its restart count.
-		restarts = 0
+// applyRestartPolicy returns the action for a task that has exited: either a restart, or a report of its final state.
+// While a restart delay is running, it reports the pending restart instead.
+func (s *State) applyRestartPolicy(
+	key record.SlotKey, attempt *record.Assignment, exitCode int, exitedAt time.Time, why string,
+) []action.Action {
+	spec := &s.Jobs[key.Job].Spec
+	restarts := consecutiveRestarts(attempt, exitedAt)
+	decision := runtime.AfterExit(*spec, exitCode, restarts)
+
+	// The policy allows no restart.
+	if decision.State != api.Running {
+		report := action.Report{Key: key, Epoch: attempt.Epoch(), State: decision.State, Reason: why}
+		report.Failed = decision.State == api.Failed
+		return []action.Action{report}
 	}
 
-	decision := runtime.AfterExit(s.Jobs[k.Job].Spec, exitCode, restarts)
-	r := action.Report{Key: k, Epoch: a.Epoch(), State: decision.State, Reason: why}
-	wait := exitedAt.Add(decision.Delay).Sub(s.Now)
-	if wait > 2*decision.Delay {
-		wait = 0 // the clock was set back, and may take hours to reach that time again
+	if s.restartDelayElapsed(exitedAt, decision.Delay) {
+		start := action.Start{Key: key, Epoch: attempt.Epoch(), Restarts: restarts + 1, Why: why, Crashed: true}
+		return []action.Action{start}
 	}
 
-	switch {
-	case decision.State == api.Running && wait > 0:
-		r.State, r.Ended = api.Starting, exitedAt
-		r.Reason = fmt.Sprintf("%s, restarting in %s (%d of %d)", why, decision.Delay, restarts+1, s.Jobs[k.Job].Spec.Restart.Attempts)
-		if a.RestartPending() && a.Reason == r.Reason {
-			return nil // the record says so already
-		}
-	case decision.State == api.Running:
-		return []action.Action{action.Start{Key: k, Epoch: a.Epoch(), Restarts: restarts + 1, Why: why, Crashed: true}}
-	case decision.State == api.Failed:
-		r.Failed = true
+	message := fmt.Sprintf("%s, restarting in %s (%d of %d)", why, decision.Delay, restarts+1, spec.Restart.Attempts)
+	if attempt.RestartPending() && attempt.Reason == message {
+		return nil // already reported
 	}
-	return []action.Action{r}
+	report := action.Report{Key: key, Epoch: attempt.Epoch(), State: api.Starting, Reason: message, Ended: exitedAt}
+	return []action.Action{report}
 }
 
-// markOver sets the report's Over flag if the restart policy forbids starting the service's task again on any node. It is called for
-// tasks that exited on their own.
-func (s *State) markOver(a *record.Assignment, r *action.Report) {
-	spec := &s.Jobs[a.Key.Job].Spec
-	r.Over = !record.LifecycleOf(spec).Batch && (r.State == api.Stopped || r.State == api.Failed && spec.Restart.Policy == "no")
+// consecutiveRestarts returns the attempt's restart count, or 0 if the task ran long enough to reset the count.
+func consecutiveRestarts(attempt *record.Assignment, exitedAt time.Time) int {
+	if attempt.SteadyAt(exitedAt) {
+		return 0
+	}
+	return attempt.Restarts
 }
 
-// markOverAfterRollback sets the Over flag in a crash report if the job was rolled back and the restored version has now failed too.
-// The task is then not started again. The failed update may have changed the data so that neither version works, and only a user can
-// judge that.
-func (s *State) markOverAfterRollback(a *record.Assignment, r *action.Report) {
-	j := s.Jobs[a.Key.Job]
-	if r.Over || r.State != api.Failed {
+// restartDelayElapsed reports whether a task has waited long enough since its exit to be restarted.
+func (s *State) restartDelayElapsed(exitedAt time.Time, delay time.Duration) bool {
+	remaining := exitedAt.Add(delay).Sub(s.Now)
+	if remaining > 2*delay {
+		return true // the clock was set back, and may take hours to reach that time again
+	}
+	return remaining <= 0
+}
+
+// markOver sets the report's Over flag if the restart policy forbids starting the task again on any node. It applies to
+// services that were recorded as running, and then exited on their own.
+func (s *State) markOver(attempt *record.Assignment, report *action.Report) {
+	job := s.Jobs[attempt.Key.Job]
+	if job.Lifecycle().Batch || attempt.State != api.Running {
 		return
 	}
-	if !j.Lifecycle().Batch && j.Rollback != nil && a.Replaces != "" {
-		r.Over = true
-		r.Reason = reason.Join(r.Reason, reason.New(reason.RollbackAlsoFailed, j.Rollback.From, a.Key.Job).String())
+
+	failedPermanently := report.State == api.Failed && job.Spec.Restart.Policy == "no"
+	report.Over = report.State == api.Stopped || failedPermanently
+}
+
+// markOverAfterRollback sets the Over flag in a crash report if the job was rolled back and the restored version has
+// now failed too. The task is then not started again. The failed update may have changed the data so that neither
+// version works, and only a user can judge that.
+func (s *State) markOverAfterRollback(attempt *record.Assignment, report *action.Report) {
+	if report.Over || report.State != api.Failed {
+		return
+	}
+	job := s.Jobs[attempt.Key.Job]
+	if job.Lifecycle().Batch {
+		return
+	}
+
+	startedByRollback := job.Rollback != nil && attempt.Replaces != ""
+	if startedByRollback {
+		why := reason.New(reason.RollbackAlsoFailed, job.Rollback.From, attempt.Key.Job)
+		report.Over = true
+		report.Reason = reason.Join(report.Reason, why.String())
 	}
 }
 
-// interrupted returns the action for a task that was killed by a restart of the host or the engine. It restarts the task if the job
-// allows it, and otherwise reports a final state. The exit code does not show whether the work was done, and the exit is not counted as
-// a failure.
-func (s *State) interrupted(k record.SlotKey, a *record.Assignment, c *action.Container) action.Action {
-	if v := runtime.AfterInterruption(s.Jobs[k.Job].Spec); v.State != api.Running {
-		return action.Report{
-			Key: k, Epoch: a.Epoch(), State: v.State,
-			Reason: interruptedByRestart + "; the task may not have finished", Container: &c.Container,
-		}
+// interrupted returns the action for a task that was killed by a restart of the host or the engine. It restarts the
+// task if the job allows it, and otherwise reports a final state. The exit code does not show whether the work was
+// done, and the exit is not counted as a failure.
+func (s *State) interrupted(key record.SlotKey, attempt *record.Assignment, container *action.Container) action.Action {
+	decision := runtime.AfterInterruption(s.Jobs[key.Job].Spec)
+	if decision.State == api.Running {
+		return action.Start{Key: key, Epoch: attempt.Epoch(), Restarts: attempt.Restarts + 1, Why: interruptedByRestart}
 	}
-	return action.Start{Key: k, Epoch: a.Epoch(), Restarts: a.Restarts + 1, Why: interruptedByRestart}
+
+	return action.Report{
+		Key:       key,
+		Epoch:     attempt.Epoch(),
+		State:     decision.State,
+		Reason:    interruptedByRestart + "; the task may not have finished",
+		Container: &container.Container,
+	}
 }
 
-// endedUnhealthy reports whether the attempt's container was stopped for being unhealthy. It returns false if the container exited on
-// its own just before the stop. That case can be detected only if the current agent process started the container.
-func (s *State) endedUnhealthy(a *record.Assignment, c *action.Container) bool {
-	requestedAt, stopRequested := s.StopRequested[c.ID]
-	exitedOnItsOwn := s.sawStart(c) && (!stopRequested || c.FinishedAt.Before(requestedAt))
-	return a.TurnedUnhealthy() && a.ContainerID == c.ID && !exitedOnItsOwn
+// endedUnhealthy reports whether the attempt's container was stopped for being unhealthy. It returns false if the
+// container exited on its own just before the stop.
+func (s *State) endedUnhealthy(attempt *record.Assignment, container *action.Container) bool {
+	return attempt.TurnedUnhealthy() && attempt.ContainerID == container.ID && !s.exitedOnItsOwn(container)
+}
+
+// exitedOnItsOwn reports whether the container is known to have exited before any request to stop it. That can be known
+// only if the current agent process started the container.
+func (s *State) exitedOnItsOwn(container *action.Container) bool {
+	return s.sawStart(container) && !s.exitedAfterStopRequest(container)
+}
+
+// exitedAfterStopRequest reports whether the current agent process had asked the container to stop when it exited.
+func (s *State) exitedAfterStopRequest(container *action.Container) bool {
+	requestedAt, requested := s.StopRequested[container.ID]
+	return requested && !container.FinishedAt.Before(requestedAt)
 }

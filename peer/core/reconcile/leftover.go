@@ -9,8 +9,8 @@ import (
 	"github.com/exitae337/orchestergo/runtime"
 )
 
-// Leftover is a container that belongs to a dead node on the same host, together with the related records. The engine keeps the
-// container running after its slot is placed elsewhere, so another agent on the host has to stop it.
+// Leftover is a container that belongs to a dead node on the same host, together with the related records. The engine
+// keeps the container running after its slot is placed elsewhere, so another agent on the host has to stop it.
 type Leftover struct {
 	runtime.Container
 	Job               *record.Job        // the job that the container's labels name, or nil
@@ -20,34 +20,54 @@ type Leftover struct {
 	Now               time.Time
 }
 
-// WhyRemove returns why a dead node's container should be stopped and removed, or nil if it may stay. As long as the node may return, an
-// exited container is kept for the usual log retention period.
+// WhyRemove returns why a dead node's container should be stopped and removed, or nil if it may stay.
 func (o Leftover) WhyRemove() *reason.Reason {
-	labels := o.Labels
-	j := o.Job
-	a := o.Slot
-	switch {
-	case j == nil || j.Incarnation() < labels.Incarnation:
-		// The job was removed, or its record has not arrived yet.
+	jobUnknown := o.Job == nil || o.Job.Incarnation() < o.Labels.Incarnation
+	if jobUnknown {
 		if o.IncarnationsKnown {
 			return reason.New(reason.UnknownJob)
 		}
-		return nil
-	case j.Incarnation() > labels.Incarnation, j.Removed:
+		return nil // the job's record may not have arrived yet
+	}
+	if o.Job.Removed || o.Job.Incarnation() > o.Labels.Incarnation {
 		return reason.New(reason.JobRemoved)
-	case o.State == runtime.Exited && o.Gone:
+	}
+
+	if o.State == runtime.Exited {
+		return o.whyRemoveExited()
+	}
+	return o.whyRemoveRunning()
+}
+
+// whyRemoveExited returns why an exited container should be removed, or nil. As long as its node may return, the
+// container is kept for the usual log retention period.
+func (o Leftover) whyRemoveExited() *reason.Reason {
+	if o.Gone {
 		return reason.New(reason.NodeGone)
-	case o.State == runtime.Exited && o.Now.Sub(o.FinishedAt) > record.LogsKept:
+	}
+	if o.Now.Sub(o.FinishedAt) > record.LogsKept {
 		return reason.New(reason.LogsTooOld)
-	case o.State == runtime.Exited:
-		return nil
-	case !j.Wants(labels.Slot), j.Lifecycle().Global: // the node is dead, and a global job wants no task there
+	}
+	return nil
+}
+
+// whyRemoveRunning returns why a dead node's running container should be removed, or nil if it should keep serving.
+func (o Leftover) whyRemoveRunning() *reason.Reason {
+	// A global job wants no task on a dead node.
+	if o.Job.Lifecycle().Global || !o.Job.Wants(o.Labels.Slot) {
 		return reason.New(reason.SlotUnwanted)
-	case a == nil || a.Owner() == labels.Node:
-		// No other node has taken the slot.
+	}
+
+	attempt := o.Slot
+	reassigned := attempt != nil && attempt.Owner() != o.Labels.Node
+	if !reassigned {
 		return nil
-	case a.State == api.Running || a.State == api.Complete || j.Spec.StopFirst():
-		return reason.New(reason.SlotTaken) // until the slot runs on its new owner, this instance may be the only one
+	}
+
+	// This instance may be the only one until its replacement runs. It stops earlier only if the job forbids an overlap.
+	replaced := attempt.State == api.Running || attempt.State == api.Complete
+	if replaced || o.Job.Spec.StopFirst() {
+		return reason.New(reason.SlotTaken)
 	}
 	return nil
 }

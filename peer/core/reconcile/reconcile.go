@@ -8,6 +8,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/planted"
+	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/runtime"
 )
@@ -66,130 +67,176 @@ type State struct {
 	Bug planted.Bug // the bug that a test has planted in this node, if any
 }
 
-// Reconcile compares this node's assignments with its containers, and returns the actions that bring them in line. It starts accepted
-// tasks, reports state changes, and stops tasks that are unwanted or replaced. Slots with an operation in progress are skipped. The
-// actions are sorted, so the result is deterministic.
+// Reconcile compares this node's assignments with its containers, and returns the actions that bring them in line. It
+// starts accepted tasks, reports state changes, and stops tasks that are unwanted or replaced. Slots with an operation
+// in progress are skipped. The actions are sorted, so the result is deterministic.
 func Reconcile(s *State) []action.Action {
-	var out []action.Action
-	bySlot := action.BySlot(s.Containers)
-	for k, containers := range bySlot {
-		if !s.Busy[k] {
-			out = append(out, s.reconcileStrays(k, containers)...)
+	var actions []action.Action
+	containersBySlot := action.BySlot(s.Containers)
+	for key, containers := range containersBySlot {
+		if !s.Busy[key] {
+			actions = append(actions, s.reconcileStrays(key, containers)...)
 		}
 	}
 
-	for k, a := range s.Slots {
-		if s.Busy[k] || !s.isCurrent(k) {
-			continue
+	for key, attempt := range s.Slots {
+		if !s.Busy[key] && s.isCurrent(key) {
+			actions = append(actions, s.reconcileSlot(key, attempt, containersBySlot[key])...)
 		}
-
-		var own []action.Action
-		if a.Owner() == s.Self {
-			own = s.reconcileOwnAttempt(k, a, bySlot[k])
-		}
-
-		// Handle the old instance only if the latest attempt needs nothing or has ended, so that a slot never has two starts at once.
-		if len(own) == 0 || a.State.Final() {
-			own = append(own, s.superviseEarlierInstance(k, a, bySlot[k])...)
-		}
-		out = append(out, own...)
 	}
 
-	out = slices.DeleteFunc(out, s.tooSoonToStop)
-	slices.SortStableFunc(out, func(a, b action.Action) int { return strings.Compare(a.String(), b.String()) })
-	return out
+	actions = slices.DeleteFunc(actions, s.tooSoonToStop)
+	slices.SortStableFunc(actions, func(a, b action.Action) int { return strings.Compare(a.String(), b.String()) })
+	return actions
+}
+
+// reconcileSlot returns the actions for a slot's latest attempt, and for an old instance that still serves the slot.
+func (s *State) reconcileSlot(key record.SlotKey, attempt *record.Assignment, containers []action.Container) []action.Action {
+	var actions []action.Action
+	if attempt.Owner() == s.Self {
+		actions = s.reconcileOwnAttempt(key, attempt, containers)
+	}
+
+	// The old instance waits while the latest attempt is being worked on, so that a slot never has two starts at once.
+	if len(actions) > 0 && !attempt.State.Final() {
+		return actions
+	}
+	return append(actions, s.superviseEarlierInstance(key, attempt, containers)...)
+}
+
+// isOwnAttempt reports whether the attempt, which may be nil, belongs to this node and to the job's current incarnation.
+func (s *State) isOwnAttempt(key record.SlotKey, attempt *record.Assignment) bool {
+	return attempt != nil && attempt.Owner() == s.Self && s.isCurrent(key)
+}
+
+// isListOutdated reports whether the slot's driver did not answer the last request to list its containers.
+func (s *State) isListOutdated(key record.SlotKey) bool {
+	return s.Unlisted[s.Jobs[key.Job].Spec.Driver]
+}
+
+// stopAction returns the action that stops the container with its grace period.
+func (s *State) stopAction(container *action.Container, why *reason.Reason) action.Stop {
+	return action.Stop{Container: *container, Grace: s.grace(container), Why: why}
 }
 
 // Wanted reports whether the slot belongs to the current incarnation of its job, and the job wants it to run.
-func (s *State) Wanted(k record.SlotKey) bool {
-	return s.isCurrent(k) && s.Jobs[k.Job].Wants(k.Slot) && !s.Unwanted[k.Job]
+func (s *State) Wanted(key record.SlotKey) bool {
+	return s.isCurrent(key) && s.Jobs[key.Job].Wants(key.Slot) && !s.Unwanted[key.Job]
 }
 
 // isCurrent reports whether the slot belongs to the incarnation of its job that the table has.
-func (s *State) isCurrent(k record.SlotKey) bool {
-	j := s.Jobs[k.Job]
-	return j != nil && j.Incarnation() == k.Incarnation
+func (s *State) isCurrent(key record.SlotKey) bool {
+	job := s.Jobs[key.Job]
+	return job != nil && job.Incarnation() == key.Incarnation
 }
 
-// isUnreadable reports whether the slot belongs to a job whose record this release cannot read. The containers of such a slot
-// are left alone.
-func (s *State) isUnreadable(k record.SlotKey) bool {
-	if s.Unreadable == nil || s.isCurrent(k) {
+// isUnreadable reports whether the slot belongs to a job whose record this release cannot read. The containers of such
+// a slot are left alone.
+func (s *State) isUnreadable(key record.SlotKey) bool {
+	if s.Unreadable == nil || s.isCurrent(key) {
 		return false
 	}
-	incarnation, ok := s.Unreadable(k.Job)
-	return ok && k.Incarnation >= incarnation
+	incarnation, ok := s.Unreadable(key.Job)
+	return ok && key.Incarnation >= incarnation
 }
 
-// grace returns how long a container may take to exit before it is killed. The default is the container's own stop timeout. A timeout
-// given with the job's stop or restart overrides it, and a forced removal allows no time at all.
-func (s *State) grace(c *action.Container) time.Duration {
-	j := s.Jobs[c.Labels.Job]
-	if j == nil {
-		return time.Duration(c.Labels.StopTimeout)
+// grace returns how long a container may take to exit before it is killed.
+func (s *State) grace(container *action.Container) time.Duration {
+	defaultTimeout := time.Duration(container.Labels.StopTimeout)
+	job := s.Jobs[container.Labels.Job]
+	if job == nil {
+		return defaultTimeout
 	}
 
-	sameRun := j.Incarnation() == c.Labels.Incarnation
-	if j.Removed && j.Forced && sameRun {
+	// A forced removal allows no time at all.
+	sameIncarnation := job.Incarnation() == container.Labels.Incarnation
+	if job.Removed && job.Forced && sameIncarnation {
 		return 0
 	}
 
-	stoppedOrReplaced := j.Stopped || !sameRun || j.Hash != c.Labels.TemplateHash
-	if j.StopTimeout != nil && stoppedOrReplaced {
-		return time.Duration(*j.StopTimeout)
+	// A timeout given with a stop or restart applies to the containers that the request ends.
+	if job.StopTimeout == nil {
+		return defaultTimeout
 	}
-	return time.Duration(c.Labels.StopTimeout)
+	upToDate := sameIncarnation && job.Hash == container.Labels.TemplateHash
+	if job.Stopped || !upToDate {
+		return time.Duration(*job.StopTimeout)
+	}
+	return defaultTimeout
 }
 
-// sawStart reports whether the current agent process started or restarted the container. Only then does the agent know about every
-// request to stop it. The labels identify only the first start, so a restart is recognized by its time.
-func (s *State) sawStart(c *action.Container) bool {
-	return c.Labels.Boot == s.Boot || !s.Started.IsZero() && c.StartedAt.After(s.Started)
+// sawStart reports whether the current agent process started or restarted the container. Only then does the agent know
+// about every request to stop it. The labels identify only the first start, so a restart is recognized by its time.
+func (s *State) sawStart(container *action.Container) bool {
+	if container.Labels.Boot == s.Boot {
+		return true
+	}
+	return !s.Started.IsZero() && container.StartedAt.After(s.Started)
 }
 
-// tooSoonToStop reports whether the action is a stop that should be delayed, because other nodes may still route connections to the
-// task that another task could serve. The stop waits until the slot's record has had HeadStart to spread. This wait is in addition to
-// the task's grace period, and never longer than that period.
+// tooSoonToStop reports whether the action is a stop that should be delayed, because other nodes may still route
+// connections to the task. The slot's record first needs time to reach those nodes.
 func (s *State) tooSoonToStop(act action.Action) bool {
 	stop, ok := act.(action.Stop)
-	if !ok || stop.Container.State != runtime.Running ||
-		stop.Container.Reason == runtime.Paused || stop.Container.Health == runtime.Unhealthy {
+	if !ok {
+		return false
+	}
+	container := &stop.Container
+	if !isServing(container) {
 		return false
 	}
 
-	c, k := stop.Container, stop.Container.Key()
-	a := s.Slots[k]
-	if a == nil || !s.isCurrent(k) || !othersCouldServe(s.Jobs[k.Job], a, &c) {
+	key := container.Key()
+	attempt := s.Slots[key]
+	if attempt == nil || !s.isCurrent(key) {
+		return false
+	}
+	if !othersCouldServe(s.Jobs[key.Job], attempt, container) {
+		return false // the connections have nowhere else to go
+	}
+
+	// The delay is in addition to the task's grace period, and never longer than that period.
+	delay := min(s.HeadStart, stop.Grace)
+	if delay <= 0 {
 		return false
 	}
 
-	wait := min(s.HeadStart, stop.Grace)
-	if wait <= 0 {
-		return false
+	stillRecordedAsLive := attempt.Owner() == s.Self && attempt.ContainerID == container.ID && attempt.State.Live()
+	if stillRecordedAsLive {
+		return true
 	}
 
-	if a.Owner() == s.Self && a.ContainerID == c.ID && a.State.Live() {
-		return true // the record does not say yet that the task stops
+	recordAge := s.Now.Sub(s.Changed(key))
+	if recordAge < 0 {
+		return false // a clock that was set back must not delay the stop
 	}
-	since := s.Now.Sub(s.Changed(k))
-	return since >= 0 && since < wait // a clock that was set back must not delay the stop
+	return recordAge < delay
 }
 
-// othersCouldServe reports whether the container accepts connections, and the job has another task that could serve them instead.
-func othersCouldServe(j *record.Job, a *record.Assignment, c *action.Container) bool {
-	if j.Removed || j.Stopped || j.Lifecycle().Batch {
+// isServing reports whether the container is running, and is neither paused nor unhealthy.
+func isServing(container *action.Container) bool {
+	return container.State == runtime.Running && container.Reason != runtime.Paused && container.Health != runtime.Unhealthy
+}
+
+// othersCouldServe reports whether the container accepts connections, and the job has another task that could serve
+// them instead.
+func othersCouldServe(job *record.Job, attempt *record.Assignment, container *action.Container) bool {
+	if job.Removed || job.Stopped || job.Lifecycle().Batch {
 		return false
 	}
-	if a.ListensOn(j, &c.Container) == "" && len(j.Spec.UDPPorts()) == 0 {
+	hasPorts := attempt.ListensOn(job, &container.Container) != "" || len(job.Spec.UDPPorts()) > 0
+	if !hasPorts {
 		return false
+	}
+	if job.Lifecycle().Global {
+		return true // assume at least one more task on another node
 	}
 
-	others := j.Spec.Replicas
-	if j.Lifecycle().Global {
-		others = 2 // assume at least one more task on another node
+	// The container's own slot counts only if a replacement is ready there.
+	servingSlots := job.Spec.Replicas
+	replacementReady := attempt.Good() && attempt.ContainerID != container.ID
+	if job.Wants(container.Key().Slot) && !replacementReady {
+		servingSlots--
 	}
-	if j.Wants(c.Key().Slot) && (!a.Good() || a.ContainerID == c.ID) {
-		others-- // the container's own slot has no replacement ready
-	}
-	return others != 0
+	return servingSlots != 0
 }

@@ -14,164 +14,236 @@ import (
 	"github.com/exitae337/orchestergo/runtime"
 )
 
-// A stray is a local container that does not belong to this node's current attempt at a slot. It comes from an earlier attempt, a
-// removed job, or an attempt whose record was lost.
+// A stray is a local container that does not belong to this node's current attempt at a slot. It comes from an earlier
+// attempt, a removed job, or an attempt whose record was lost.
 
-// reconcileStrays returns the actions for a slot's containers that do not belong to this node's current attempt. Each container is removed,
-// stopped, left alone, or adopted, which means that the slot's record is rebuilt from its labels.
-func (s *State) reconcileStrays(k record.SlotKey, containers []action.Container) []action.Action {
-	a := s.Slots[k]
-	var own *action.Container
-	if a != nil && a.Owner() == s.Self && s.isCurrent(k) {
-		own = action.ContainerOf(a, containers)
+// reconcileStrays returns the actions for a slot's containers that do not belong to this node's current attempt.
+func (s *State) reconcileStrays(key record.SlotKey, containers []action.Container) []action.Action {
+	attempt := s.Slots[key]
+	var current *action.Container
+	if s.isOwnAttempt(key, attempt) {
+		current = action.ContainerOf(attempt, containers)
 	}
 
-	var out []action.Action
-	excess := surplusExited(containers)
+	var actions []action.Action
+	surplus := surplusExited(containers)
 	for i := range containers {
-		c := &containers[i]
-		if c == own {
+		container := &containers[i]
+		if container == current {
 			continue
 		}
-
-		why := s.whyStop(k, a, c)
-		switch {
-		case c.State == runtime.Exited && (excess[c.ID] || s.mayRemove(k, c)):
-			out = append(out, action.Remove{Container: *c})
-		case s.mustStop(k, a):
-			// endAttempt stops all that is left of the slot.
-		case s.Wanted(k) && s.outranks(c, a):
-			out = append(out, action.Adopt{Container: *c}) // even if it has exited, so that its result is recorded
-		case why != nil && c.State != runtime.Exited:
-			out = append(out, action.Stop{Container: *c, Grace: s.grace(c), Why: why})
+		if container.State == runtime.Exited && surplus[container.ID] {
+			actions = append(actions, action.Remove{Container: *container})
+			continue
+		}
+		if act := s.reconcileStray(key, attempt, container); act != nil {
+			actions = append(actions, act)
 		}
 	}
-	return out
+	return actions
 }
 
-// whyStop returns why a container that does not belong to this node's current attempt should stop, or nil if it may keep running. The
-// slot's assignment may be nil.
-func (s *State) whyStop(k record.SlotKey, a *record.Assignment, c *action.Container) *reason.Reason {
-	j := s.Jobs[k.Job]
-	switch {
-	case s.isUnreadable(k):
+// reconcileStray returns the action that removes, adopts or stops a container that does not belong to this node's current
+// attempt. It returns nil if the container is left alone.
+func (s *State) reconcileStray(key record.SlotKey, attempt *record.Assignment, container *action.Container) action.Action {
+	exited := container.State == runtime.Exited
+	if exited && s.mayRemove(key, container) {
+		return action.Remove{Container: *container}
+	}
+	if s.mustStop(key, attempt) {
+		return nil // endAttempt stops all containers of the slot
+	}
+
+	// Rebuild the slot's record from a container that is newer. Do so even after an exit, to record the result.
+	if s.Wanted(key) && s.outranks(container, attempt) {
+		return action.Adopt{Container: *container}
+	}
+
+	if exited {
 		return nil
-	case j == nil && s.IncarnationsKnown:
-		return reason.New(reason.UnknownJob)
-	case j == nil:
+	}
+	if why := s.whyStop(key, attempt, container); why != nil {
+		return s.stopAction(container, why)
+	}
+	return nil
+}
+
+// whyStop returns why a container that does not belong to this node's current attempt should stop, or nil if it may
+// keep running. The slot's assignment may be nil.
+func (s *State) whyStop(key record.SlotKey, attempt *record.Assignment, container *action.Container) *reason.Reason {
+	if s.isUnreadable(key) {
+		return nil
+	}
+
+	job := s.Jobs[key.Job]
+	jobUnknown := job == nil || job.Incarnation() < key.Incarnation
+	if jobUnknown {
+		if s.IncarnationsKnown {
+			return reason.New(reason.UnknownJob)
+		}
 		return nil // the job's record may not have arrived yet
-	case j.Incarnation() > k.Incarnation || j.Removed && j.Incarnation() == k.Incarnation:
+	}
+	if job.Removed || job.Incarnation() > key.Incarnation {
 		return reason.New(reason.JobRemoved)
-	case j.Incarnation() < k.Incarnation && s.IncarnationsKnown:
-		return reason.New(reason.UnknownJob)
-	case j.Incarnation() < k.Incarnation:
-		// The container is newer than the job's record. The newer record may still arrive.
-		return nil
-	case !s.Wanted(k):
+	}
+
+	if !s.Wanted(key) {
 		return reason.New(reason.NotWanted)
-	case a == nil || s.outranks(c, a):
+	}
+	if attempt == nil || s.outranks(container, attempt) {
 		return nil // the container will be adopted
 	}
-	return s.whySuperseded(j, a, c)
+	return s.whySuperseded(job, attempt, container)
 }
 
-// whySuperseded returns why an old container should stop in favor of the slot's latest assignment, or nil if it should keep serving for
-// now.
-func (s *State) whySuperseded(j *record.Job, a *record.Assignment, c *action.Container) *reason.Reason {
-	switch {
-	case a.State == api.Complete:
+// whySuperseded returns why an old container should stop in favor of the slot's latest assignment, or nil if it should
+// keep serving for now.
+func (s *State) whySuperseded(job *record.Job, attempt *record.Assignment, container *action.Container) *reason.Reason {
+	if attempt.State == api.Complete {
 		return reason.New(reason.TaskComplete)
-	case j.Spec.StopFirst():
-		// The job never allows two instances of a slot at once.
+	}
+
+	// The job never allows two instances of a slot at once.
+	if job.Spec.StopFirst() {
 		return reason.New(reason.Superseded)
-	case a.Owner() == s.Self && (a.StopFirst || len(c.Kept) > 0):
-		// The new attempt needs this container's resources or anonymous volumes.
+	}
+	if attempt.Owner() == s.Self && blocksReplacement(container, attempt) {
 		return reason.New(reason.StopsBeforeReplacement)
-	case a.Good() && (s.Trusted(a.Owner()) || j.Spec.Frozen()):
-		// The replacement is ready.
-		return reason.New(reason.ReplacementRunning) // a frozen task counts even while its node is unreachable
-	case s.DrainExpired:
+	}
+
+	if s.isReplacementReady(job, attempt) {
+		return reason.New(reason.ReplacementRunning)
+	}
+	if s.DrainExpired {
 		return reason.New(reason.DrainTimedOut)
 	}
 	return nil
 }
 
-// LabelStamp returns the record stamp that corresponds to the container's labels. It is the lowest stamp of the container's epoch, so
-// every record that the owner wrote for the attempt is newer.
-func (s *State) LabelStamp(c *action.Container) gossip.Stamp {
-	return gossip.Stamp{Major: c.Labels.Epoch, Mid: string(s.Self), Writer: string(s.Self) + "." + c.Labels.Boot}
+// blocksReplacement reports whether a new attempt on this node needs the old container's resources or anonymous volumes.
+func blocksReplacement(old *action.Container, attempt *record.Assignment) bool {
+	return attempt.StopFirst || len(old.Kept) > 0
+}
+
+// isReplacementReady reports whether the attempt's task can be relied on to serve the slot.
+func (s *State) isReplacementReady(job *record.Job, attempt *record.Assignment) bool {
+	if !attempt.Good() {
+		return false
+	}
+
+	// A frozen task counts even while its node is unreachable.
+	return s.Trusted(attempt.Owner()) || job.Spec.Frozen()
+}
+
+// LabelStamp returns the record stamp that corresponds to the container's labels. It is the lowest stamp of the
+// container's epoch, so every record that the owner wrote for the attempt is newer.
+func (s *State) LabelStamp(container *action.Container) gossip.Stamp {
+	return gossip.Stamp{Major: container.Labels.Epoch, Mid: string(s.Self), Writer: string(s.Self) + "." + container.Labels.Boot}
 }
 
 // outranks reports whether the container's labels are newer than the slot's assignment, or the slot has no assignment.
-func (s *State) outranks(c *action.Container, a *record.Assignment) bool {
-	return a == nil || s.LabelStamp(c).Compare(a.Stamp) > 0
+func (s *State) outranks(container *action.Container, attempt *record.Assignment) bool {
+	return attempt == nil || s.LabelStamp(container).Compare(attempt.Stamp) > 0
 }
 
 // surplusExited returns the IDs of the exited containers of one slot beyond the newest [record.ExitedKept].
 func surplusExited(containers []action.Container) map[string]bool {
-	exited := slices.DeleteFunc(slices.Clone(containers), func(c action.Container) bool { return c.State != runtime.Exited })
+	var exited []action.Container
+	for _, container := range containers {
+		if container.State == runtime.Exited {
+			exited = append(exited, container)
+		}
+	}
 	if len(exited) <= record.ExitedKept {
 		return nil
 	}
 
-	slices.SortFunc(exited, func(a, b action.Container) int {
-		return cmp.Or(cmp.Compare(b.Labels.Epoch, a.Labels.Epoch), b.FinishedAt.Compare(a.FinishedAt), strings.Compare(a.ID, b.ID))
-	})
-
-	out := map[string]bool{}
-	for _, c := range exited[record.ExitedKept:] {
-		out[c.ID] = true
+	slices.SortFunc(exited, compareNewestFirst)
+	surplus := map[string]bool{}
+	for _, container := range exited[record.ExitedKept:] {
+		surplus[container.ID] = true
 	}
-	return out
+	return surplus
 }
 
-// mayRemove reports whether an exited container of an old attempt can be removed. Such containers are kept for their logs, until the
-// logs expire or the job is removed.
-func (s *State) mayRemove(k record.SlotKey, c *action.Container) bool {
-	j := s.Jobs[k.Job]
-	switch {
-	case s.isUnreadable(k):
+// compareNewestFirst orders exited containers by descending epoch and exit time, and then by ID.
+func compareNewestFirst(a, b action.Container) int {
+	return cmp.Or(
+		cmp.Compare(b.Labels.Epoch, a.Labels.Epoch),
+		b.FinishedAt.Compare(a.FinishedAt),
+		strings.Compare(a.ID, b.ID),
+	)
+}
+
+// mayRemove reports whether an exited container of an old attempt can be removed. Such containers are kept for their
+// logs, until the logs expire or the job is removed.
+func (s *State) mayRemove(key record.SlotKey, container *action.Container) bool {
+	if s.isUnreadable(key) {
 		return false
-	case j == nil:
+	}
+
+	// An unknown job counts as removed only if the table is known to be complete.
+	job := s.Jobs[key.Job]
+	if job == nil || job.Incarnation() < key.Incarnation {
 		return s.IncarnationsKnown
-	case j.Incarnation() > k.Incarnation && !j.Removed && s.EarlierRun != nil && s.EarlierRun(k.Job, k.Incarnation):
-		// A past run of a batch job keeps its logs until they expire.
-	case j.Incarnation() != k.Incarnation:
-		return j.Incarnation() > k.Incarnation || s.IncarnationsKnown
-	case j.Removed:
+	}
+	if job.Removed {
 		return true
 	}
-	return s.logsExpired(c)
+	if job.Incarnation() == key.Incarnation {
+		return s.logsExpired(container)
+	}
+
+	// The container belongs to an earlier incarnation. Only past runs of a batch job keep their logs.
+	isPastRun := s.EarlierRun != nil && s.EarlierRun(key.Job, key.Incarnation)
+	if isPastRun {
+		return s.logsExpired(container)
+	}
+	return true
 }
 
 // logsExpired reports whether the logs of an exited container have been kept for long enough.
-func (s *State) logsExpired(c *action.Container) bool {
-	return !s.ClockInDoubt && s.Now.Sub(c.FinishedAt) > record.LogsKept
+func (s *State) logsExpired(container *action.Container) bool {
+	return !s.ClockInDoubt && s.Now.Sub(container.FinishedAt) > record.LogsKept
 }
 
-// WinsOverReplacement reports whether this node's original attempt should be kept instead of the replacement that another node started
-// during a partition. The original must have owned the slot for longer, and its task must be running, healthy and up to date. The
-// replacement always wins if it has finished, or if it is the healthy result of a user's rebalance.
+// WinsOverReplacement reports whether this node's original attempt should be kept instead of the replacement that another
+// node started during a partition. The original must be older, up to date and still serving.
 func (s *State) WinsOverReplacement(original, replacement *record.Assignment) bool {
-	k := original.Key
-	mustStay := replacement.Unreadable || replacement.Over || replacement.Epoch() >= bidding.MaxEpoch-1
-	if !s.Wanted(k) || mustStay || original.OwnedSince() >= replacement.OwnedSince() {
+	key := original.Key
+	if !s.Wanted(key) || mustKeepReplacement(replacement) {
 		return false
 	}
-	if replacement.AuctionKind == reason.KindRebalanced && replacement.Good() {
+	if original.OwnedSince() >= replacement.OwnedSince() {
 		return false
 	}
-
-	j := s.Jobs[k.Job]
 
 	// The job may have changed on the other side of the partition.
-	outdated := !original.IsCurrent(j) || j.SpecOf(replacement.Hash) == nil
-	if outdated || s.Unlisted[j.Spec.Driver] {
+	job := s.Jobs[key.Job]
+	if !original.IsCurrent(job) || job.SpecOf(replacement.Hash) == nil {
 		return false
 	}
 
-	_, stopRequested := s.StopRequested[original.ContainerID]
-	return !stopRequested && slices.ContainsFunc(s.Containers, func(c action.Container) bool {
-		return c.ID == original.ContainerID && c.State == runtime.Running && c.Reason != runtime.Paused && c.Health != runtime.Unhealthy
+	if s.isListOutdated(key) {
+		return false
+	}
+	if _, stopRequested := s.StopRequested[original.ContainerID]; stopRequested {
+		return false
+	}
+	return slices.ContainsFunc(s.Containers, func(container action.Container) bool {
+		return container.ID == original.ContainerID && isServing(&container)
 	})
+}
+
+// mustKeepReplacement reports whether a replacement keeps its slot, whatever the state of the original task.
+func mustKeepReplacement(replacement *record.Assignment) bool {
+	if replacement.Unreadable || replacement.Over {
+		return true
+	}
+	if replacement.Epoch() >= bidding.MaxEpoch-1 {
+		return true // no higher epoch is left to reclaim the slot with
+	}
+
+	// A user's successful rebalance is not undone.
+	return replacement.AuctionKind == reason.KindRebalanced && replacement.Good()
 }

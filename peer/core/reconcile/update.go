@@ -10,138 +10,222 @@ import (
 	"github.com/exitae337/orchestergo/runtime"
 )
 
-// During an update, the old instance keeps serving until the new instance is good. The new instance must have been running and healthy
-// for the job's monitoring period, and must listen on the same ports as the old one. If it is not ready within its start timeout, it
-// fails and the job is rolled back.
+// During an update, the old instance keeps serving until the new instance is good. The new instance must have been
+// running and healthy for the job's monitoring period, and must listen on the same ports as the old one. If it is not
+// ready within its start timeout, it fails and the job is rolled back.
 
-// hasProved reports whether a new container has run healthily for long enough to replace the slot's old instance. It returns false if
-// the attempt is not being monitored. Only the time up to the last container listing counts, whose age is given.
-//
-// The container may never open a port that the old instance had, for example one chosen at random. It then passes after
-// [record.ListenWait], or after its start timeout if clients would miss the port.
-func (s *State) hasProved(a *record.Assignment, c *action.Container, listAge time.Duration) bool {
-	healthySince := c.StartedAt
-	switch c.Health {
-	case "":
-		// Without a health check, the period counts from the container's start.
-	case runtime.Healthy:
-		healthySince = a.HealthyAt
-	default:
+// hasProved reports whether a new container has run healthily for long enough to replace the slot's old instance. Only
+// the time up to the last container listing counts, which was listAge ago.
+func (s *State) hasProved(attempt *record.Assignment, container *action.Container, listAge time.Duration) bool {
+	isUpdate := attempt.Replaces != ""
+	isMonitored := isUpdate || attempt.MissesPorts()
+	if !isMonitored {
 		return false
 	}
 
-	spec := &s.Jobs[a.Key.Job].ForSlot(a.Key.Slot).Spec
-	lacksPort := !a.PortsDeferred && a.MissingPort(spec) != 0
-	trial := time.Duration(0)
-	if a.Replaces != "" {
-		trial = spec.Monitor()
-	}
-
-	switch {
-	case lacksPort && a.Replaces != "":
-		// An update cannot succeed while a required port is closed.
+	spec := &s.Jobs[attempt.Key.Job].ForSlot(attempt.Key.Slot).Spec
+	if isUpdate && lacksRequiredPort(attempt, spec) {
 		return false
-	case a.MissesPorts() && (lacksPort || a.Listens == ""):
-		trial = max(trial, time.Duration(spec.StartTimeout))
-	case a.MissesPorts():
-		trial = max(trial, record.ListenWait)
 	}
 
-	if healthySince.After(s.Now) { // the clock was set back, and may take hours to reach that time again
-		healthySince = s.Changed(a.Key)
+	since := healthySince(attempt, container)
+	if since.After(s.Now) {
+		// The clock was set back, and may take hours to reach that time again. Count from the record's last change.
+		since = s.Changed(attempt.Key)
 	}
-	return (a.Replaces != "" || a.MissesPorts()) && !healthySince.IsZero() && s.Now.Sub(healthySince)-listAge >= trial
+	if since.IsZero() {
+		return false
+	}
+
+	healthyFor := s.Now.Sub(since) - listAge
+	return healthyFor >= monitoringPeriod(attempt, spec)
 }
 
-// whyStartTimedOut returns a failure reason if an updated task has not become healthy or opened a required port within its start timeout.
-// Otherwise it returns nil. There is no timeout if the old instance had to stop first, for example because both write to the same data.
-func (s *State) whyStartTimedOut(a *record.Assignment, c *action.Container) *reason.Reason {
-	spec := &s.Jobs[a.Key.Job].ForSlot(a.Key.Slot).Spec
-	onTrial := a.Replaces != "" && (a.Replaces != a.Hash || a.OnRebalanceTrial())
-	timedOut := s.Now.Sub(a.StartedAt) > time.Duration(spec.StartTimeout)
-	if !onTrial || spec.StopFirst() || c.Reason == runtime.Paused || !timedOut {
+// healthySince returns when the container became healthy, or the zero time if it is not healthy.
+func healthySince(attempt *record.Assignment, container *action.Container) time.Time {
+	switch container.Health {
+	case "": // no health check
+		return container.StartedAt
+	case runtime.Healthy:
+		return attempt.HealthyAt
+	default:
+		return time.Time{}
+	}
+}
+
+// lacksRequiredPort reports whether the task has yet to open a port that clients need.
+func lacksRequiredPort(attempt *record.Assignment, spec *api.Job) bool {
+	return !attempt.PortsDeferred && attempt.MissingPort(spec) != 0
+}
+
+// monitoringPeriod returns how long a new task must be healthy before it replaces the slot's old instance.
+func monitoringPeriod(attempt *record.Assignment, spec *api.Job) time.Duration {
+	var period time.Duration
+	isUpdate := attempt.Replaces != ""
+	if isUpdate {
+		period = spec.Monitor()
+	}
+	if !attempt.MissesPorts() {
+		return period
+	}
+
+	// The task has not opened all ports of the old instance. If clients would notice, allow the whole start timeout.
+	noOpenPorts := attempt.Listens == ""
+	if noOpenPorts || lacksRequiredPort(attempt, spec) {
+		return max(period, time.Duration(spec.StartTimeout))
+	}
+
+	// Other ports may never open, for example if they were chosen at random.
+	return max(period, record.ListenWait)
+}
+
+// whyStartTimedOut returns a failure reason if an updated task has not become healthy or opened a required port within
+// its start timeout. Otherwise it returns nil.
+func (s *State) whyStartTimedOut(attempt *record.Assignment, container *action.Container) *reason.Reason {
+	if !isUpdateOrRebalance(attempt) || container.Reason == runtime.Paused {
 		return nil
 	}
 
-	if c.Health != "" && a.HealthyAt.IsZero() {
-		return reason.New(reason.HealthTimeout, a.HealthReport)
-	}
-	if a.PortsDeferred {
+	// There is no timeout if the old instance had to stop first, for example because both write to the same data.
+	spec := &s.Jobs[attempt.Key.Job].ForSlot(attempt.Key.Slot).Spec
+	if spec.StopFirst() {
 		return nil
 	}
-	if d := a.MissingDomain(spec); d.Port != 0 {
-		return reason.New(reason.DomainPortTimeout, d.Port, d.Name+d.Path)
+	if s.Now.Sub(attempt.StartedAt) <= time.Duration(spec.StartTimeout) {
+		return nil
 	}
-	if port := a.MissingAuthPort(); port != 0 {
+
+	hasHealthCheck := container.Health != ""
+	if hasHealthCheck && attempt.HealthyAt.IsZero() {
+		return reason.New(reason.HealthTimeout, attempt.HealthReport)
+	}
+	return whyPortTimedOut(attempt, spec)
+}
+
+// isUpdateOrRebalance reports whether the attempt replaces a task because of a new template or a rebalance.
+func isUpdateOrRebalance(attempt *record.Assignment) bool {
+	if attempt.Replaces == "" {
+		return false
+	}
+	return attempt.Replaces != attempt.Hash || attempt.OnRebalanceTrial()
+}
+
+// whyPortTimedOut returns a failure reason that names a required port which the task has not opened, or nil.
+func whyPortTimedOut(attempt *record.Assignment, spec *api.Job) *reason.Reason {
+	if attempt.PortsDeferred {
+		return nil
+	}
+	if domain := attempt.MissingDomain(spec); domain.Port != 0 {
+		return reason.New(reason.DomainPortTimeout, domain.Port, domain.Name+domain.Path)
+	}
+	if port := attempt.MissingAuthPort(); port != 0 {
 		return reason.New(reason.AuthPortTimeout, port)
 	}
-	if port := a.MissingPort(spec); port != 0 {
+	if port := attempt.MissingPort(spec); port != 0 {
 		return reason.New(reason.PortTimeout, port)
 	}
 	return nil
 }
 
-// superviseEarlierInstance supervises the old instance on this node that keeps serving a slot until the latest attempt is ready. Like any
-// task, the old instance is stopped if it turns unhealthy, and restarted if it exits.
-//
-// Once the latest attempt has ended, its owner no longer updates the slot's record, so this node records which instance is serving. If
-// two nodes have an old instance, the first one recorded stays in the record.
-func (s *State) superviseEarlierInstance(k record.SlotKey, a *record.Assignment, containers []action.Container) []action.Action {
-	if a.State == api.Complete || a.Good() || !s.Wanted(k) || s.Unlisted[s.Jobs[k.Job].Spec.Driver] {
+// superviseEarlierInstance supervises the old instance on this node that keeps serving a slot until the latest attempt is
+// ready. Like any task, the old instance is stopped if it turns unhealthy, and restarted if it exits.
+func (s *State) superviseEarlierInstance(
+	key record.SlotKey, attempt *record.Assignment, containers []action.Container,
+) []action.Action {
+	replaced := attempt.State == api.Complete || attempt.Good()
+	if replaced || !s.Wanted(key) {
+		return nil
+	}
+	if s.isListOutdated(key) || !s.maySuperviseEarlier(attempt) {
 		return nil
 	}
 
-	earlier := a.Earlier
-	onOtherNode := earlier != nil && earlier.Node != s.Self
-	leftToOwner := earlier == nil && !a.State.Final()
-	if onOtherNode || leftToOwner {
-		return nil
+	if container := s.findEarlierInstance(key, attempt, containers); container != nil {
+		return s.reconcileEarlierRunning(key, attempt, container)
 	}
 
-	c := s.findEarlierInstance(k, a, containers)
-	switch {
-	case c == nil && earlier == nil:
-		return nil
-	case c == nil:
-		return s.restartEarlierInstance(k, a, containers)
-	}
-	return s.reconcileEarlierRunning(k, a, c)
-}
-
-// reconcileEarlierRunning returns the actions for a running old instance that still serves its slot. If the slot's latest attempt has
-// ended, it keeps the record of the old instance up to date. It stops the instance if it has turned unhealthy.
-func (s *State) reconcileEarlierRunning(k record.SlotKey, a *record.Assignment, c *action.Container) []action.Action {
-	earlier := a.Earlier
-	recorded := earlier != nil && earlier.ContainerID == c.ID && !c.StartedAt.After(earlier.StartedAt)
-	turnedHealthy := recorded && earlier.HealthyAt.IsZero() && c.Health == runtime.Healthy
-	turnedUnhealthy := recorded && !earlier.HealthyAt.IsZero() && c.Health == runtime.Unhealthy
-	switch {
-	case a.State.Final() && (!recorded || turnedHealthy):
-		return []action.Action{action.Serve{Key: k, Epoch: a.Epoch(), Container: c}}
-	case turnedUnhealthy && c.Reason != runtime.Paused:
-		return []action.Action{action.Stop{Container: *c, Grace: s.grace(c), Why: reason.New(reason.Unhealthy, c.HealthReport)}}
+	// The record names an old instance, but it no longer runs.
+	if attempt.Earlier != nil {
+		return s.restartEarlierInstance(key, attempt, containers)
 	}
 	return nil
 }
 
-// findEarlierInstance returns the running container from an older attempt that still serves the slot on this node, or nil. It prefers
-// the container named in the assignment, and otherwise picks the newest.
-func (s *State) findEarlierInstance(k record.SlotKey, a *record.Assignment, containers []action.Container) (serving *action.Container) {
-	earlier, own := a.Earlier, action.ContainerOf(a, containers)
+// maySuperviseEarlier reports whether this node is in charge of the slot's old instance.
+func (s *State) maySuperviseEarlier(attempt *record.Assignment) bool {
+	// If two nodes have an old instance, the first one recorded stays in the record.
+	if attempt.Earlier != nil {
+		return attempt.Earlier.Node == s.Self
+	}
+
+	// Once the attempt has ended, its owner no longer updates the record, so this node may record its own instance.
+	return attempt.State.Final()
+}
+
+// reconcileEarlierRunning returns the actions for a running old instance that still serves its slot. If the slot's
+// latest attempt has ended, it keeps the record of the old instance up to date. It stops the instance if it has turned
+// unhealthy.
+func (s *State) reconcileEarlierRunning(
+	key record.SlotKey, attempt *record.Assignment, container *action.Container,
+) []action.Action {
+	if attempt.State.Final() && isEarlierRecordOutdated(attempt, container) {
+		return []action.Action{action.Serve{Key: key, Epoch: attempt.Epoch(), Container: container}}
+	}
+	if !isRecordedAsEarlier(attempt, container) || container.Reason == runtime.Paused {
+		return nil
+	}
+
+	wasHealthy := !attempt.Earlier.HealthyAt.IsZero()
+	if wasHealthy && container.Health == runtime.Unhealthy {
+		why := reason.New(reason.Unhealthy, container.HealthReport)
+		return []action.Action{s.stopAction(container, why)}
+	}
+	return nil
+}
+
+// isRecordedAsEarlier reports whether the container is recorded as the slot's old instance, and has not restarted since.
+func isRecordedAsEarlier(attempt *record.Assignment, container *action.Container) bool {
+	earlier := attempt.Earlier
+	return earlier != nil && earlier.ContainerID == container.ID && !container.StartedAt.After(earlier.StartedAt)
+}
+
+// isEarlierRecordOutdated reports whether the record lacks the old instance, or does not show yet that it is healthy.
+func isEarlierRecordOutdated(attempt *record.Assignment, container *action.Container) bool {
+	if !isRecordedAsEarlier(attempt, container) {
+		return true
+	}
+	return attempt.Earlier.HealthyAt.IsZero() && container.Health == runtime.Healthy
+}
+
+// findEarlierInstance returns the running container from an older attempt that still serves the slot on this node, or
+// nil. It prefers the container named in the assignment, and otherwise picks the newest.
+func (s *State) findEarlierInstance(
+	key record.SlotKey, attempt *record.Assignment, containers []action.Container,
+) *action.Container {
+	var current *action.Container
+	if attempt.Owner() == s.Self {
+		current = action.ContainerOf(attempt, containers)
+	}
+
+	var newest *action.Container
 	for i := range containers {
-		c := &containers[i]
-		latest := c == own && a.Owner() == s.Self
-		if latest || c.State != runtime.Running || c.Labels.Epoch >= a.Epoch() || s.whyStop(k, a, c) != nil {
+		container := &containers[i]
+		fromOlderAttempt := container != current && container.Labels.Epoch < attempt.Epoch()
+		if !fromOlderAttempt || container.State != runtime.Running {
 			continue
 		}
-		if earlier != nil && earlier.ContainerID == c.ID {
-			return c
+		if s.whyStop(key, attempt, container) != nil {
+			continue // about to be stopped
 		}
-		if serving == nil || c.Labels.Epoch > serving.Labels.Epoch {
-			serving = c
+
+		if attempt.Earlier != nil && attempt.Earlier.ContainerID == container.ID {
+			return container
+		}
+		if newest == nil || container.Labels.Epoch > newest.Labels.Epoch {
+			newest = container
 		}
 	}
-	return serving
+	return newest
 }
 
 // Restarts counts how often a node has restarted the old instance of a slot. The count is kept only in memory.
@@ -151,57 +235,90 @@ type Restarts struct {
 	At    time.Time // when the last restart was
 }
 
-// restartEarlierInstance handles an old instance that stopped running while it was still serving its slot during an update. It restarts
-// the instance according to the restart policy of the instance's own job version, or records that it no longer serves.
-func (s *State) restartEarlierInstance(k record.SlotKey, a *record.Assignment, containers []action.Container) []action.Action {
-	earlier := a.Earlier
-	restarts := s.EarlierRestarts[k]
-	code := -1
-	exitedAt := time.Time{}
-	if restarts.Epoch != earlier.Epoch {
-		restarts = Restarts{}
-	}
-
-	// Find the instance's most recent exit. The code stays -1, a failure, if the container is gone or was asked to stop.
-	for _, c := range containers {
-		if c.Labels.Epoch != earlier.Epoch || c.State != runtime.Exited || c.FinishedAt.Before(exitedAt) {
-			continue
-		}
-		exitedAt = c.FinishedAt
-		if _, asked := s.StopRequested[c.ID]; !asked {
-			code = c.ExitCode
-		}
-		if !c.StartedAt.IsZero() && exitedAt.Sub(c.StartedAt) >= record.SteadyAfter {
-			restarts.Count = 0
-		}
-	}
-
-	if restarts.At.After(exitedAt) {
-		exitedAt = restarts.At
-	}
-
-	reportDown := func(restart bool) []action.Action {
-		if !a.State.Final() {
-			return nil // only the owner of the attempt writes its record
-		}
-		return []action.Action{action.Serve{Key: k, Epoch: a.Epoch(), Restart: restart}}
-	}
-
-	spec := s.Jobs[k.Job].SpecOf(earlier.Hash)
+// restartEarlierInstance handles an old instance that stopped running while it was still serving its slot during an
+// update. It restarts the instance according to the restart policy of the instance's own job version, or records that
+// it no longer serves.
+func (s *State) restartEarlierInstance(
+	key record.SlotKey, attempt *record.Assignment, containers []action.Container,
+) []action.Action {
+	earlier := attempt.Earlier
+	spec := s.Jobs[key.Job].SpecOf(earlier.Hash)
 	if spec == nil || s.DrainExpired {
-		return reportDown(false)
+		return abandonEarlierInstance(key, attempt)
 	}
 
-	decision := runtime.AfterExit(*spec, code, restarts.Count)
-	wait := exitedAt.Add(decision.Delay).Sub(s.Now)
-	switch {
-	case decision.State != api.Running:
-		return reportDown(false)
-	case a.State.Final() && !earlier.StartedAt.IsZero():
-		// Record that the instance is down first. A later pass restarts it.
-		return reportDown(true)
-	case wait > 0 && wait <= decision.Delay, s.Overcommitted: // a longer wait means that the clock was set back
+	exit := s.lastEarlierExit(key, earlier.Epoch, containers)
+	decision := runtime.AfterExit(*spec, exit.code, exit.restarts)
+	if decision.State != api.Running {
+		return abandonEarlierInstance(key, attempt)
+	}
+
+	// Record that the instance is down first. A later pass restarts it.
+	recordedAsRunning := !earlier.StartedAt.IsZero()
+	if attempt.State.Final() && recordedAsRunning {
+		return []action.Action{action.Serve{Key: key, Epoch: attempt.Epoch(), Restart: true}}
+	}
+
+	// Wait out the restart delay. If more than the whole delay remains, the clock was set back.
+	remaining := exit.at.Add(decision.Delay).Sub(s.Now)
+	if remaining > 0 && remaining <= decision.Delay {
 		return nil
 	}
-	return []action.Action{action.Start{Key: k, Epoch: earlier.Epoch, Restarts: restarts.Count + 1, Earlier: true}}
+	if s.Overcommitted {
+		return nil
+	}
+	return []action.Action{action.Start{Key: key, Epoch: earlier.Epoch, Restarts: exit.restarts + 1, Earlier: true}}
+}
+
+// abandonEarlierInstance returns the action that records that no old instance serves the slot anymore.
+func abandonEarlierInstance(key record.SlotKey, attempt *record.Assignment) []action.Action {
+	if !attempt.State.Final() {
+		return nil // only the owner of an unfinished attempt writes its record
+	}
+	return []action.Action{action.Serve{Key: key, Epoch: attempt.Epoch()}}
+}
+
+// earlierExit describes the last exit of a slot's old instance.
+type earlierExit struct {
+	code     int
+	at       time.Time // when the restart delay begins
+	restarts int       // how many restarts in a row came before
+}
+
+// lastEarlierExit returns the most recent exit of the old instance with the given epoch. The exit counts as a failure if
+// the container is gone or was asked to stop.
+func (s *State) lastEarlierExit(key record.SlotKey, epoch uint64, containers []action.Container) earlierExit {
+	history := s.EarlierRestarts[key]
+	if history.Epoch != epoch {
+		history = Restarts{} // the history is that of another instance
+	}
+
+	exit := earlierExit{code: failureExitCode, restarts: history.Count}
+	for _, container := range containers {
+		if container.Labels.Epoch != epoch || container.State != runtime.Exited {
+			continue
+		}
+		if container.FinishedAt.Before(exit.at) {
+			continue
+		}
+
+		exit.at = container.FinishedAt
+		if _, stopRequested := s.StopRequested[container.ID]; !stopRequested {
+			exit.code = container.ExitCode
+		}
+		if ranSteadily(&container) {
+			exit.restarts = 0
+		}
+	}
+
+	// If a restart was tried since, the next delay counts from that try.
+	if history.At.After(exit.at) {
+		exit.at = history.At
+	}
+	return exit
+}
+
+// ranSteadily reports whether an exited container ran long enough to reset its restart count.
+func ranSteadily(container *action.Container) bool {
+	return !container.StartedAt.IsZero() && container.FinishedAt.Sub(container.StartedAt) >= record.SteadyAfter
 }

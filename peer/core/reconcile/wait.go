@@ -1,92 +1,144 @@
 package reconcile
 
 import (
-	"slices"
-
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core/action"
+	"github.com/exitae337/orchestergo/peer/core/planted"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
-// mustWait reports whether other containers keep the attempt from starting. Either an old instance has to exit first, or a container is
-// newer than the slot's record and is about to be adopted.
-func (s *State) mustWait(k record.SlotKey, a *record.Assignment, containers []action.Container) bool {
-	stopFirst := a.StopFirst || s.Jobs[k.Job].Spec.StopFirst()
-	return s.dataInUse(k) || slices.ContainsFunc(containers, func(c action.Container) bool {
-		mustExit := (stopFirst || len(c.Kept) > 0) && c.State != runtime.Exited
-		return mustExit || s.outranks(&c, a)
-	})
+// mustWait reports whether other containers keep the attempt from starting.
+func (s *State) mustWait(key record.SlotKey, attempt *record.Assignment, containers []action.Container) bool {
+	if s.dataInUse(key) {
+		return true
+	}
+
+	forbidsOverlap := s.Jobs[key.Job].Spec.StopFirst()
+	for _, container := range containers {
+		mustExitFirst := forbidsOverlap || blocksReplacement(&container, attempt)
+		if mustExitFirst && container.State != runtime.Exited {
+			return true
+		}
+
+		// A container that is newer than the slot's record is about to be adopted.
+		if s.outranks(&container, attempt) {
+			return true
+		}
+	}
+	return false
 }
 
-// awaitPreemption handles an attempt that is waiting for preempted tasks to free capacity. It does nothing while any task on this node is
-// stopping. If none is, the capacity will never become free, so it ends the attempt.
-func (s *State) awaitPreemption(k record.SlotKey, a *record.Assignment, containers []action.Container) []action.Action {
-	for key, other := range s.Slots {
-		if s.mustStop(key, other) {
+// lacksCapacity reports whether the attempt has to wait for preempted tasks to exit.
+func (s *State) lacksCapacity(attempt *record.Assignment) bool {
+	if s.Bug == planted.StartsBesideVictims {
+		return false // injected fault: start while the preempted tasks still run
+	}
+	return attempt.AwaitsPreemption() && s.Overcommitted
+}
+
+// awaitPreemption handles an attempt that is waiting for preempted tasks to free capacity. It does nothing while any
+// task on this node is stopping. If none is, the capacity will never become free, so it ends the attempt.
+func (s *State) awaitPreemption(key record.SlotKey, attempt *record.Assignment, containers []action.Container) []action.Action {
+	for otherKey, other := range s.Slots {
+		if s.mustStop(otherKey, other) {
 			return nil
 		}
 	}
 
-	r := abandonAttempt(k, a, containers, reason.New(reason.PreemptionInsufficient).String())
-	r.Declined = s.Jobs[k.Job].Lifecycle().AtMostOnce // the task never ran, so it may be awarded again
-	return []action.Action{r}
+	why := reason.New(reason.PreemptionInsufficient)
+	report := abandonAttempt(key, attempt, containers, why.String())
+	report.Declined = s.Jobs[key.Job].Lifecycle().AtMostOnce // the task never ran, so it may be awarded again
+	return []action.Action{report}
 }
 
-// dataInUse reports whether a container from another incarnation of the job has not exited yet, and may still write to the slot's data.
-func (s *State) dataInUse(k record.SlotKey) bool {
-	spec := &s.Jobs[k.Job].Spec
+// dataInUse reports whether a container from another incarnation of the job has not exited yet, and may still write to
+// the slot's data.
+func (s *State) dataInUse(key record.SlotKey) bool {
+	spec := &s.Jobs[key.Job].Spec
 	usesData := spec.Writes() || len(spec.AnonymousVolumes()) > 0
-	return usesData && slices.ContainsFunc(s.Containers, func(c action.Container) bool {
-		return c.Key().Pin() == k.Pin() && c.Labels.Incarnation != k.Incarnation && c.State != runtime.Exited
-	})
-}
+	if !usesData {
+		return false
+	}
 
-// mayWrite reports whether this node holds the leases for the slot's volumes. The flag is true for a running task, and false for a task
-// that is about to start.
-func (s *State) mayWrite(k record.SlotKey, running bool) bool {
-	return s.MayWrite == nil || s.MayWrite(k, running)
-}
-
-// awaitQuorum suspends an attempt until a quorum grants this node the leases for its volumes. It reports the attempt as waiting, and
-// stops the container if it is still running. The container may be nil.
-func (s *State) awaitQuorum(k record.SlotKey, a *record.Assignment, c *action.Container) (out []action.Action) {
-	why := reason.New(reason.NoQuorum, s.Name)
-	if !a.AwaitsQuorum() {
-		state := a.State
-		if state == api.Running {
-			state = api.Starting
+	for _, container := range s.Containers {
+		sameData := container.Key().Pin() == key.Pin()
+		otherIncarnation := container.Labels.Incarnation != key.Incarnation
+		if sameData && otherIncarnation && container.State != runtime.Exited {
+			return true
 		}
-		out = append(out, action.Report{Key: k, Epoch: a.Epoch(), State: state}.Because(why))
 	}
-
-	if c != nil && c.State != runtime.Exited {
-		out = append(out, action.Stop{Container: *c, Grace: s.grace(c), Why: why})
-	}
-	return out
+	return false
 }
 
-// startAfterQuorum returns the action that starts an attempt after its node has regained the volume leases. Waiting for leases does not
-// count as a restart, but a host reboot does. The reboot is counted here because every task with leases waits after one. The previous
-// container may be nil.
-func startAfterQuorum(k record.SlotKey, a *record.Assignment, c *action.Container) action.Start {
-	if c != nil && c.Interrupted {
-		return action.Start{Key: k, Epoch: a.Epoch(), Restarts: a.Restarts + 1, Why: describeExit(c)}
-	}
-	return action.Start{Key: k, Epoch: a.Epoch(), Restarts: a.Restarts, Why: "too few nodes were reachable"}
+// mayStartWriting reports whether this node holds the volume leases that the slot's task needs to start.
+func (s *State) mayStartWriting(key record.SlotKey) bool {
+	const running = false
+	return s.MayWrite == nil || s.MayWrite(key, running)
 }
 
-// awaitDisk reports that the attempt is waiting for a file system at the mount point, unless the record already shows this. A task that
-// started on the bare mount point would have no data.
-func (s *State) awaitDisk(k record.SlotKey, a *record.Assignment, mountPoint string) []action.Action {
-	why := reason.New(reason.DiskMissing, mountPoint, k, s.Name)
-	state := a.State
-	if state == api.Running {
-		state = api.Starting
+// mayKeepWriting reports whether this node holds the volume leases that the slot's task needs to keep running.
+func (s *State) mayKeepWriting(key record.SlotKey) bool {
+	const running = true
+	return s.MayWrite == nil || s.MayWrite(key, running)
+}
+
+// awaitQuorum suspends an attempt until a quorum grants this node the leases for its volumes. It reports the attempt as
+// waiting, and stops the container if it is still running. The container may be nil.
+func (s *State) awaitQuorum(key record.SlotKey, attempt *record.Assignment, container *action.Container) []action.Action {
+	why := reason.New(reason.NoQuorum, s.Name)
+
+	var actions []action.Action
+	alreadyReported := attempt.AwaitsQuorum()
+	if !alreadyReported {
+		actions = append(actions, waitingReport(key, attempt, why))
 	}
-	if a.State == state && a.Reason == why.String() {
+	if container != nil && container.State != runtime.Exited {
+		actions = append(actions, s.stopAction(container, why))
+	}
+	return actions
+}
+
+// startAfterQuorum returns the action that starts an attempt after its node has regained the volume leases. Waiting for
+// leases does not count as a restart, but a host reboot does. The reboot is counted here because every task with leases
+// waits after one. The previous container may be nil.
+func startAfterQuorum(key record.SlotKey, attempt *record.Assignment, container *action.Container) action.Start {
+	if container != nil && container.Interrupted {
+		return action.Start{Key: key, Epoch: attempt.Epoch(), Restarts: attempt.Restarts + 1, Why: describeExit(container)}
+	}
+	return action.Start{Key: key, Epoch: attempt.Epoch(), Restarts: attempt.Restarts, Why: "too few nodes were reachable"}
+}
+
+// awaitDisk reports that the attempt is waiting for a file system at the mount point, unless the record already shows
+// this. A task that started on the bare mount point would have no data.
+func (s *State) awaitDisk(key record.SlotKey, attempt *record.Assignment, mountPoint string) []action.Action {
+	why := reason.New(reason.DiskMissing, mountPoint, key, s.Name)
+	return reportWaitingOnce(key, attempt, why)
+}
+
+// missingMountPoint returns the mount point of the slot's data if nothing is mounted there, or "".
+func (s *State) missingMountPoint(key record.SlotKey) string {
+	if s.MissingDisk == nil {
+		return ""
+	}
+	return s.MissingDisk(key)
+}
+
+// waitingReport returns a report that the attempt is waiting. A running attempt goes back to the starting state.
+func waitingReport(key record.SlotKey, attempt *record.Assignment, why *reason.Reason) action.Report {
+	report := action.Report{Key: key, Epoch: attempt.Epoch(), State: attempt.State}
+	if attempt.State == api.Running {
+		report.State = api.Starting
+	}
+	return report.Because(why)
+}
+
+// reportWaitingOnce reports that the attempt is waiting, unless its record already shows this.
+func reportWaitingOnce(key record.SlotKey, attempt *record.Assignment, why *reason.Reason) []action.Action {
+	report := waitingReport(key, attempt, why)
+	if attempt.State == report.State && attempt.Reason == report.Reason {
 		return nil
 	}
-	return []action.Action{action.Report{Key: k, Epoch: a.Epoch(), State: state}.Because(why)}
+	return []action.Action{report}
 }

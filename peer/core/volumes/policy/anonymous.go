@@ -11,9 +11,9 @@ import (
 	"github.com/exitae337/orchestergo/runtime"
 )
 
-// Anonymous volumes follow their task, but do not tie it to a node as named volumes do. As long as their node can send them, the task
-// starts only on that node, and they migrate first if the task has to leave. If their node cannot send them, the task starts elsewhere
-// without them.
+// Anonymous volumes follow their task, but do not tie it to a node as named volumes do. As long as their node can send
+// them, the task starts only on that node, and they migrate first if the task has to leave. If their node cannot send
+// them, the task starts elsewhere without them.
 
 // AnonymousRules decide when anonymous volumes follow their task to another node, and which of them a new container mounts.
 type AnonymousRules struct {
@@ -44,15 +44,21 @@ func Anonymous(w *world.World) AnonymousRules {
 	return AnonymousRules{facts: w, index: w.Index, engine: w.Engine, nodes: w.Nodes}
 }
 
-// Following returns the slot's anonymous volumes if they must accompany its task to any new node. It returns nil if there are none, or if
-// the task may start without them.
-func (r AnonymousRules) Following(j *record.Job, k record.SlotKey) *record.AnonymousSet {
-	set := r.facts.AnonymousOf(j, k)
-	if set == nil || !r.facts.IsWithinReach(j, set) || r.WhyStay(set) != nil {
+// Following returns the slot's anonymous volumes if they must accompany its task to any new node. It returns nil if
+// there are none, or if the task may start without them.
+func (r AnonymousRules) Following(job *record.Job, key record.SlotKey) *record.AnonymousSet {
+	set := r.facts.AnonymousOf(job, key)
+	if set == nil || !r.facts.IsWithinReach(job, set) {
 		return nil
 	}
-	if !r.facts.Node(set.Node).Up() && r.facts.Holders(j, k) != nil {
-		return nil // a failover does not wait for them
+	if r.WhyStay(set) != nil {
+		return nil // the volumes cannot migrate
+	}
+
+	// A task that fails over with its other data does not wait for its anonymous volumes.
+	nodeDown := !r.facts.Node(set.Node).Up()
+	if nodeDown && r.facts.Holders(job, key) != nil {
+		return nil
 	}
 	return set
 }
@@ -68,90 +74,138 @@ func (r AnonymousRules) WhyStay(set *record.AnonymousSet) *reason.Reason {
 	return r.WhyMigrationUnsupported()
 }
 
-// WhyMigrationUnsupported returns a reason if any live node is too old to support migrating anonymous volumes, or nil. Such a node would
-// auction or accept a task regardless of where the task's volumes were sent.
+// WhyMigrationUnsupported returns a reason if any live node is too old to support migrating anonymous volumes, or nil.
+// Such a node would auction or accept a task regardless of where the task's volumes were sent.
 func (r AnonymousRules) WhyMigrationUnsupported() *reason.Reason {
-	var first *world.Node
-	for _, n := range r.nodes {
-		if n.Alive && !n.MovesAnonymous && (first == nil || n.ID < first.ID) {
-			first = n
+	// Name the node with the lowest ID, so that the message is stable.
+	var oldNode *world.Node
+	for _, node := range r.nodes {
+		if !node.Alive || node.MovesAnonymous {
+			continue
+		}
+		if oldNode == nil || node.ID < oldNode.ID {
+			oldNode = node
 		}
 	}
 
-	if first == nil {
+	if oldNode == nil {
 		return nil
 	}
-	return reason.New(reason.AnonymousOldNode, r.facts.NameOf(first.ID))
+	return reason.New(reason.AnonymousOldNode, r.facts.NameOf(oldNode.ID))
 }
 
-// MustLeave reports whether the slot's next task must run somewhere other than the node that stores its anonymous volumes. The target is
-// the node on which the task has to run, or "" if an auction chooses.
-func (r AnonymousRules) MustLeave(j *record.Job, k record.SlotKey, set *record.AnonymousSet) (target api.NodeID, must bool) {
-	if holders := r.facts.Holders(j, k); holders != nil {
-		if slices.Contains(holders.Nodes, set.Node) || !r.facts.AnyUp(holders) {
-			return "", false // they move with the other data, if at all
-		}
-		return r.facts.EligibleHolders(holders)[0], true
+// MustLeave reports whether the slot's next task must run somewhere other than the node that stores its anonymous
+// volumes. The target is the node on which the task has to run, or "" if an auction chooses.
+func (r AnonymousRules) MustLeave(job *record.Job, key record.SlotKey, set *record.AnonymousSet) (target api.NodeID, must bool) {
+	// The holders are the nodes to which the slot's other data ties it.
+	holders := r.facts.Holders(job, key)
+	if holders == nil {
+		node := r.facts.Node(set.Node)
+		return "", r.facts.ShouldLeaveNode(job, key, node)
 	}
-	return "", r.facts.ShouldLeaveNode(j, k, r.facts.Node(set.Node))
+
+	if slices.Contains(holders.Nodes, set.Node) {
+		return "", false // the volumes move with the other data, if at all
+	}
+	if !r.facts.AnyUp(holders) {
+		return "", false
+	}
+	return r.facts.EligibleHolders(holders)[0], true
 }
 
 // AwaitsMove reports whether the slot's auction must wait until its anonymous volumes have migrated.
-func (r AnonymousRules) AwaitsMove(j *record.Job, k record.SlotKey) bool {
-	set := r.Following(j, k)
+func (r AnonymousRules) AwaitsMove(job *record.Job, key record.SlotKey) bool {
+	set := r.Following(job, key)
 	if set == nil {
 		return false
 	}
-	_, must := r.MustLeave(j, k, set)
+	_, must := r.MustLeave(job, key, set)
 	return must
 }
 
-// ToSend lists the slots whose anonymous volumes must migrate before the node counts as drained. A task that is not meant to run is left
-// out if its migration keeps failing, so that it does not hold up the drain.
-func (r AnonymousRules) ToSend(n *world.Node) []record.SlotKey {
-	return slices.DeleteFunc(r.SlotsOn(n.ID), func(k record.SlotKey) bool {
-		j := r.index.Jobs[k.Job].ForSlot(k.Slot)
-		set := r.Following(j, k)
-		return set == nil || set.Error != "" && !r.facts.IsRunningOrDue(j, k)
-	})
+// ToSend lists the slots whose anonymous volumes must migrate before the node counts as drained.
+func (r AnonymousRules) ToSend(node *world.Node) []record.SlotKey {
+	return slices.DeleteFunc(r.SlotsOn(node.ID), r.mayStayBehind)
 }
 
-// SlotWith finds the slot that owns the anonymous volume with the given name on an engine. If several slots share the volume, it returns
-// the lowest. The last result is false if no job owns the volume.
-func (r AnonymousRules) SlotWith(name, engine string) (k record.SlotKey, v record.AnonymousVolume, ok bool) {
+// mayStayBehind reports whether a drain may finish without migrating the slot's anonymous volumes.
+func (r AnonymousRules) mayStayBehind(key record.SlotKey) bool {
+	job := r.index.Jobs[key.Job].ForSlot(key.Slot)
+	set := r.Following(job, key)
+	if set == nil {
+		return true
+	}
+
+	// A failing migration must not hold up the drain for a task that is not meant to run.
+	return set.Error != "" && !r.facts.IsRunningOrDue(job, key)
+}
+
+// SlotWith finds the slot that owns the anonymous volume with the given name on an engine. If several slots share the
+// volume, it returns the lowest. The last result is false if no job owns the volume.
+func (r AnonymousRules) SlotWith(name, engine string) (record.SlotKey, record.AnonymousVolume, bool) {
+	var (
+		owner  record.SlotKey
+		volume record.AnonymousVolume
+		found  bool
+	)
 	for key, set := range r.index.Anonymous {
-		i := slices.IndexFunc(set.Volumes, func(v record.AnonymousVolume) bool { return v.Name == name })
-		j := r.index.Jobs[key.Job]
-		if i < 0 || set.Engine != engine || j == nil || j.Removed {
+		path, inSet := mountPathOf(set, name)
+		if !inSet || set.Engine != engine {
+			continue
+		}
+		job := r.index.Jobs[key.Job]
+		if job == nil || job.Removed {
 			continue
 		}
 
-		slot := j.Slot(key.Slot)
-		found, _ := r.facts.AnonymousFor(&j.Spec, slot).At(set.Volumes[i].Path)
-		if found.Name == name && (!ok || slot.Compare(k) < 0) {
-			k, v, ok = slot, found, true
+		// The job's current spec must still use the volume at that path.
+		slot := job.Slot(key.Slot)
+		mounted, _ := r.facts.AnonymousFor(&job.Spec, slot).At(path)
+		if mounted.Name != name {
+			continue
+		}
+
+		if !found || slot.Compare(owner) < 0 {
+			owner = slot
+			volume = mounted
+			found = true
 		}
 	}
-	return k, v, ok
+	return owner, volume, found
 }
 
-// SlotsOn returns the sorted slots whose anonymous volumes are stored on the node. It omits slots beyond their job's current number of
-// tasks.
-func (r AnonymousRules) SlotsOn(id api.NodeID) (slots []record.SlotKey) {
+// mountPathOf returns the container path of the named volume, if the set contains that volume.
+func mountPathOf(set *record.AnonymousSet, name string) (string, bool) {
+	for _, volume := range set.Volumes {
+		if volume.Name == name {
+			return volume.Path, true
+		}
+	}
+	return "", false
+}
+
+// SlotsOn returns the sorted slots whose anonymous volumes are stored on the node.
+func (r AnonymousRules) SlotsOn(id api.NodeID) []record.SlotKey {
 	if r.index == nil {
 		return nil
 	}
 
+	var slots []record.SlotKey
 	for key, set := range r.index.Anonymous {
 		if set.Node != id {
 			continue
 		}
-		j := r.index.Jobs[key.Job]
-		if j == nil || j.Removed || !r.index.CanRead(key.Job) || key.Slot >= max(1, j.Spec.Replicas) {
+		job := r.index.Jobs[key.Job]
+		if job == nil || job.Removed || !r.index.CanRead(key.Job) {
 			continue
 		}
-		if k := j.Slot(key.Slot); r.facts.AnonymousOf(j.ForSlot(k.Slot), k) != nil {
-			slots = append(slots, k)
+		if key.Slot >= dataSlotCount(job) {
+			continue // the job was scaled down
+		}
+
+		slot := job.Slot(key.Slot)
+		if r.facts.AnonymousOf(job.ForSlot(key.Slot), slot) != nil {
+			slots = append(slots, slot)
 		}
 	}
 
@@ -159,52 +213,81 @@ func (r AnonymousRules) SlotsOn(id api.NodeID) (slots []record.SlotKey) {
 	return slots
 }
 
-// Mounts returns the anonymous volumes that a new container for the slot mounts on this node, both its own and any shared from other tasks.
-// The driver adds the image's VOLUME paths.
-func (r AnonymousRules) Mounts(j *record.Job, k record.SlotKey) (mounts []runtime.AnonymousMount) {
-	inherited := r.InheritedVolumes(&j.Spec, k)
-	for _, v := range j.Spec.AnonymousVolumes() {
-		mount := runtime.AnonymousMount{Path: v.Target, Volume: inherited[v.Target], ReadOnly: v.ReadOnly}
+// dataSlotCount returns how many of the job's slots still need their data. A job that is scaled to zero keeps slot 0.
+func dataSlotCount(job *record.Job) int {
+	return max(1, job.Spec.Replicas)
+}
 
-		switch {
-		case j.Spec.Labels[api.LabelLike] != "": // a one-off command
-			mount.Temporary = true
-		case mount.Volume == "" && (k.Slot == 0 || !world.RecordsAnonymous(&j.Spec, k.Slot)):
-			mount.Volume = v.Source // further tasks get volumes of their own, as with Docker
-		}
-		mounts = append(mounts, mount)
-	}
-
-	for _, shared := range r.facts.SharedWith(j, k) {
-		for _, v := range shared.Volumes {
-			taken := slices.ContainsFunc(mounts, func(m runtime.AnonymousMount) bool { return m.Path == v.Path })
-			if !taken && v.Name != "" && shared.Engine == r.engine {
-				mounts = append(mounts, runtime.AnonymousMount{Path: v.Path, Volume: v.Name, ReadOnly: shared.ReadOnly, Shared: true})
+// Mounts returns the anonymous volumes that a new container for the slot mounts on this node, both its own and any
+// shared from other tasks. The driver adds the image's VOLUME paths.
+func (r AnonymousRules) Mounts(job *record.Job, key record.SlotKey) []runtime.AnonymousMount {
+	mounts := r.ownMounts(job, key)
+	for _, shared := range r.facts.SharedWith(job, key) {
+		for _, volume := range shared.Volumes {
+			existsHere := volume.Name != "" && shared.Engine == r.engine
+			if !existsHere || hasMountAt(mounts, volume.Path) {
+				continue
 			}
+			mounts = append(mounts, runtime.AnonymousMount{
+				Path:     volume.Path,
+				Volume:   volume.Name,
+				ReadOnly: shared.ReadOnly,
+				Shared:   true,
+			})
 		}
 	}
 	return mounts
 }
 
-// InheritedVolumes returns the anonymous volumes on this node's engine that a new container for the slot reuses, as a map from container
-// path to volume name.
-func (r AnonymousRules) InheritedVolumes(spec *api.Job, k record.SlotKey) map[string]string {
-	set := r.facts.AnonymousFor(spec, k)
+// ownMounts returns the mounts for the anonymous volumes in the job's spec. They reuse the slot's existing volumes.
+func (r AnonymousRules) ownMounts(job *record.Job, key record.SlotKey) []runtime.AnonymousMount {
+	inherited := r.InheritedVolumes(&job.Spec, key)
+	isOneOffCommand := job.Spec.Labels[api.LabelLike] != ""
+
+	var mounts []runtime.AnonymousMount
+	for _, volume := range job.Spec.AnonymousVolumes() {
+		mount := runtime.AnonymousMount{Path: volume.Target, Volume: inherited[volume.Target], ReadOnly: volume.ReadOnly}
+		if isOneOffCommand {
+			mount.Temporary = true
+		} else if mount.Volume == "" && usesNamesFromSpec(&job.Spec, key.Slot) {
+			mount.Volume = volume.Source
+		}
+		mounts = append(mounts, mount)
+	}
+	return mounts
+}
+
+// usesNamesFromSpec reports whether the slot's new anonymous volumes get the names given in the spec. As with Docker,
+// tasks after the first get volumes of their own instead, provided that those volumes are recorded.
+func usesNamesFromSpec(spec *api.Job, slot int) bool {
+	return slot == 0 || !world.RecordsAnonymous(spec, slot)
+}
+
+func hasMountAt(mounts []runtime.AnonymousMount, path string) bool {
+	return slices.ContainsFunc(mounts, func(mount runtime.AnonymousMount) bool { return mount.Path == path })
+}
+
+// InheritedVolumes returns the anonymous volumes on this node's engine that a new container for the slot reuses, as a
+// map from container path to volume name.
+func (r AnonymousRules) InheritedVolumes(spec *api.Job, key record.SlotKey) map[string]string {
+	set := r.facts.AnonymousFor(spec, key)
 	if set == nil || set.Engine != r.engine {
 		return nil
 	}
 
 	names := map[string]string{}
-	for _, v := range set.Volumes {
-		names[v.Path] = v.Name
+	for _, volume := range set.Volumes {
+		names[volume.Path] = volume.Name
 	}
 	return names
 }
 
-// MountsByName returns the spec's volumes that are mounted under the name given in the spec. It omits each anonymous volume for which the
-// given mounts substitute a different volume.
+// MountsByName returns the spec's volumes that are mounted under the name given in the spec. It omits each anonymous
+// volume for which the given mounts substitute a different volume.
 func MountsByName(spec *api.Job, mounts []runtime.AnonymousMount) []api.Volume {
-	return slices.DeleteFunc(slices.Clone(spec.Volumes), func(v api.Volume) bool {
-		return slices.ContainsFunc(mounts, func(m runtime.AnonymousMount) bool { return m.Path == v.Target && m.Volume != v.Source })
+	return slices.DeleteFunc(slices.Clone(spec.Volumes), func(volume api.Volume) bool {
+		return slices.ContainsFunc(mounts, func(mount runtime.AnonymousMount) bool {
+			return mount.Path == volume.Target && mount.Volume != volume.Source
+		})
 	})
 }

@@ -1,7 +1,6 @@
 package policy
 
 import (
-	"cmp"
 	"maps"
 	"slices"
 	"strings"
@@ -38,8 +37,8 @@ const (
 	DataIncomplete DataState = "incomplete" // that copy has no snapshot yet
 )
 
-// EngineFindings holds what a node has learned about named volumes by querying its engine. With the zero value, [Gate] relies on the table
-// alone.
+// EngineFindings holds what a node has learned about named volumes by querying its engine. With the zero value, [Gate]
+// relies on the table alone.
 type EngineFindings struct {
 	Lost       []string          // volumes that should be on the engine but are missing
 	Unknown    []string          // missing volumes that a lost table may have recorded on another node
@@ -62,12 +61,12 @@ type Verdicts []Verdict
 
 // FirstBlocking returns the first verdict that makes the task wait, or nil if it may start.
 func (all Verdicts) FirstBlocking() *Verdict {
-	return all.first(func(v Verdict) bool { return v.Why != nil })
+	return all.first(func(volume Verdict) bool { return volume.Why != nil })
 }
 
 // In returns the first verdict with one of these states, or nil.
 func (all Verdicts) In(states ...DataState) *Verdict {
-	return all.first(func(v Verdict) bool { return slices.Contains(states, v.State) })
+	return all.first(func(volume Verdict) bool { return slices.Contains(states, volume.State) })
 }
 
 func (all Verdicts) first(ok func(Verdict) bool) *Verdict {
@@ -77,42 +76,55 @@ func (all Verdicts) first(ok func(Verdict) bool) *Verdict {
 	return nil
 }
 
-// Gate checks whether the slot's task can safely start on the node. It returns a verdict for each mount that holds persistent data: whether
-// the node has the newest data, and whether a restore or another writer is in the way. A node calls it before bidding, before accepting an
-// award, and before each start. The job need not be in the table.
+// Gate checks whether the slot's task can safely start on the node. It returns a verdict for each mount that holds
+// persistent data, so none for scratch volumes.
 //
-// Scratch volumes get no verdict. Anonymous volumes get one while they must follow their task, or while a restored cluster waits for them.
-func Gate(w *world.World, j *record.Job, k record.SlotKey, node api.NodeID, seen EngineFindings) (all Verdicts) {
-	if j == nil || w.Bug == planted.SkipsGate { // only the simulator plants bugs
+// A node calls it before bidding, before accepting an award, and before each start. The job need not be in the table.
+func Gate(w *world.World, job *record.Job, key record.SlotKey, node api.NodeID, findings EngineFindings) Verdicts {
+	if job == nil {
 		return nil
+	}
+	if w.Bug == planted.SkipsGate {
+		return nil // injected fault: tasks start without any check of their data
 	}
 
 	g := gate{
-		facts: w, index: w.Index, slotRecord: w.Slots, volumeRecords: w.Volumes, recovery: Recovery(w),
-		job: j, slot: k, node: node, seen: seen,
+		facts:         w,
+		index:         w.Index,
+		slotRecord:    w.Slots,
+		volumeRecords: w.Volumes,
+		recovery:      Recovery(w),
+		job:           job,
+		slot:          key,
+		node:          node,
+		findings:      findings,
+		oldData:       oldDataToAvoid(w, job, key),
 	}
+	verdicts := g.mountVerdicts()
 
-	// Outdated data matters only if the slot is tied to no node. Otherwise this node was either chosen for the slot, or is rejected anyway.
-	if w.DataHolders(j, k) == nil && w.Bug != planted.StartsOnOldData {
-		g.old = g.recovery.OldDataOf(j, k)
+	// The task must not start without anonymous volumes that another node can still send.
+	anonymous := Anonymous(w).Following(job, key)
+	onOtherNode := anonymous != nil && anonymous.Node != node
+	if onOtherNode && !findings.AnonymousLost {
+		verdicts = append(verdicts, Verdict{
+			Source: anonymous.Volumes[0].Name,
+			State:  DataElsewhere,
+			Why:    w.DescribeAnonymous(anonymous),
+		})
 	}
+	return verdicts
+}
 
-	addVerdicts := func(sources []string, verdictOf func(string) (DataState, *reason.Reason)) {
-		for _, source := range sources {
-			state, why := verdictOf(source)
-			all = append(all, Verdict{source, state, why})
-		}
+// oldDataToAvoid returns the outdated data on which the slot's task must not start.
+func oldDataToAvoid(w *world.World, job *record.Job, key record.SlotKey) []OldData {
+	// If the slot is tied to a node, that node was chosen for it, and all others are rejected anyway.
+	if w.DataHolders(job, key) != nil {
+		return nil
 	}
-
-	addVerdicts(j.Spec.CopiesRead(k.Slot), g.replicaVerdict)
-	addVerdicts(g.volumes(), g.volumeVerdict)
-	addVerdicts(append(j.Spec.Data(), w.Pin(j, k).AnonymousOf(&j.Spec)...), g.directoryVerdict)
-
-	// On another node the task would start without anonymous volumes that can still be sent there.
-	if set := Anonymous(w).Following(j, k); set != nil && set.Node != node && !seen.AnonymousLost {
-		all = append(all, Verdict{set.Volumes[0].Name, DataElsewhere, w.DescribeAnonymous(set)})
+	if w.Bug == planted.StartsOnOldData {
+		return nil // injected fault: outdated data goes unnoticed
 	}
-	return all
+	return Recovery(w).OldDataOf(job, key)
 }
 
 // A gate has the arguments of one call of [Gate].
@@ -123,11 +135,11 @@ type gate struct {
 	volumeRecords func(string) []*record.Volume
 	recovery      RecoveryRules
 
-	job  *record.Job
-	slot record.SlotKey
-	node api.NodeID
-	seen EngineFindings
-	old  []OldData // outdated data on which the task must not start
+	job      *record.Job
+	slot     record.SlotKey
+	node     api.NodeID
+	findings EngineFindings
+	oldData  []OldData // outdated data on which the task must not start
 }
 
 // gateFacts is the part of [world.World] that a gate uses.
@@ -145,7 +157,8 @@ type gateFacts interface {
 	WhyOldPrimaryWrites(volume string, k record.SlotKey) *reason.Reason
 }
 
-// volumes lists the named volumes to check: volumes that tie the slot to a node, and network volumes that must have only one writer.
+// volumes lists the named volumes to check: volumes that tie the slot to a node, and network volumes that must have
+// only one writer.
 func (g gate) volumes() []string {
 	names := g.job.Spec.BindingVolumes(g.slot.Slot)
 	for _, name := range record.FencedVolumes(&g.job.Spec, g.slot.Slot) {
@@ -156,9 +169,33 @@ func (g gate) volumes() []string {
 	return names
 }
 
+// mountVerdicts returns the verdicts for the volume copies, named volumes and directories that the task mounts.
+func (g gate) mountVerdicts() Verdicts {
+	spec := &g.job.Spec
+
+	var verdicts Verdicts
+	for _, name := range spec.CopiesRead(g.slot.Slot) {
+		state, why := g.replicaVerdict(name)
+		verdicts = append(verdicts, Verdict{Source: name, State: state, Why: why})
+	}
+	for _, name := range g.volumes() {
+		state, why := g.volumeVerdict(name)
+		verdicts = append(verdicts, Verdict{Source: name, State: state, Why: why})
+	}
+
+	// Anonymous volumes that a restored cluster waits for are checked like directories.
+	pin := g.facts.Pin(g.job, g.slot)
+	paths := append(spec.Data(), pin.AnonymousOf(spec)...)
+	for _, path := range paths {
+		state, why := g.directoryVerdict(path)
+		verdicts = append(verdicts, Verdict{Source: path, State: state, Why: why})
+	}
+	return verdicts
+}
+
 // replicaVerdict checks that the node has a complete copy of the named volume, for a task that reads the copy.
 func (g gate) replicaVerdict(name string) (DataState, *reason.Reason) {
-	if slices.Contains(g.seen.Incomplete, name) {
+	if slices.Contains(g.findings.Incomplete, name) {
 		return DataIncomplete, reason.New(reason.ReplicaIncomplete, name)
 	}
 	if why := g.facts.WhyLacksReplica(name, g.node); why != nil {
@@ -169,19 +206,32 @@ func (g gate) replicaVerdict(name string) (DataState, *reason.Reason) {
 
 // volumeVerdict returns the state of the named volume on the node, and a reason if the task must not start with it.
 func (g gate) volumeVerdict(name string) (DataState, *reason.Reason) {
-	fence := g.facts.FencingPin(g.job, g.slot)
-	switch {
-	case g.seen.Writers[name] != "":
-		return DataForeign, reason.New(reason.FoundInUse, g.seen.Writers[name], name, g.facts.NameOf(g.node))
-	case slices.Contains(g.seen.Unknown, name):
+	// Problems that the node found on its engine come first.
+	if writer := g.findings.Writers[name]; writer != "" {
+		return DataForeign, reason.New(reason.FoundInUse, writer, name, g.facts.NameOf(g.node))
+	}
+	if slices.Contains(g.findings.Unknown, name) {
 		return DataUnknown, reason.New(reason.VolumeUnknown, name, name, g.facts.NameOf(g.node))
-	case slices.Contains(g.seen.Lost, name):
+	}
+	if slices.Contains(g.findings.Lost, name) {
 		return DataLost, g.recovery.whyLostOn(g.job, g.slot, name, g.node)
-	case fence != nil && fence.Node != g.node:
+	}
+
+	// A task on another node may still be writing.
+	fence := g.facts.FencingPin(g.job, g.slot)
+	if fence != nil && fence.Node != g.node {
 		return DataInUse, reason.New(reason.MayWrite, g.facts.NameOf(fence.Node))
-	case !slices.Contains(g.job.Spec.BindingVolumes(g.slot.Slot), name): // a network volume, which any node can mount
-		return DataNewest, nil
-	case g.facts.LacksPrimary(name):
+	}
+
+	if slices.Contains(g.job.Spec.BindingVolumes(g.slot.Slot), name) {
+		return g.bindingVolumeVerdict(name)
+	}
+	return DataNewest, nil // a network volume, which any node can mount
+}
+
+// bindingVolumeVerdict returns the state of a volume that ties its tasks to a node, and a reason if the task must wait.
+func (g gate) bindingVolumeVerdict(name string) (DataState, *reason.Reason) {
+	if g.facts.LacksPrimary(name) {
 		return DataElsewhere, reason.New(reason.OnlyReplicas, name)
 	}
 
@@ -194,48 +244,65 @@ func (g gate) volumeVerdict(name string) (DataState, *reason.Reason) {
 	}
 
 	// Without a primary, the task would silently use whatever this node has left of the volume.
-	if why := g.whyOutdated(func(o OldData) bool { return o.volume == name }); why != nil {
+	isThisVolume := func(old OldData) bool { return old.volume == name }
+	if why := g.whyOutdated(isThisVolume); why != nil {
 		return DataOld, why
 	}
-	if slices.ContainsFunc(g.volumeRecords(name), func(v *record.Volume) bool { return v.Shared }) {
-		return DataNewest, nil
+
+	// A volume on network storage needs no primary.
+	for _, volume := range g.volumeRecords(name) {
+		if volume.Shared {
+			return DataNewest, nil
+		}
 	}
 	return DataNew, nil
 }
 
-// primaryVerdict checks that a volume's primary is on the node and ready for use. It returns a reason if the task must wait.
+// primaryVerdict checks that a volume's primary is on the node and ready for use. It returns a reason if the task must
+// wait.
 func (g gate) primaryVerdict(primary *record.Volume) (DataState, *reason.Reason) {
-	name := primary.Key.Name
-	halfFilled := g.whyHalfFilled(g.job, g.slot, primary)
-	switch {
-	case primary.Awaited():
+	if primary.Awaited() {
 		return DataAwaited, g.recovery.WhyAwaits(g.job, g.slot)
-	case !slices.Contains(g.facts.NodesWith(primary), g.node):
+	}
+	if !slices.Contains(g.facts.NodesWith(primary), g.node) {
 		return DataElsewhere, g.facts.DescribeVolume(primary)
-	case halfFilled != nil:
-		return DataUnfilled, halfFilled
-	case slices.Contains(g.seen.Empty, name):
+	}
+
+	// A restore from a backup has to finish first.
+	if why := g.whyHalfFilled(g.job, g.slot, primary); why != nil {
+		return DataUnfilled, why
+	}
+	name := primary.Key.Name
+	if slices.Contains(g.findings.Empty, name) {
 		return DataUnfilled, reason.New(reason.StillEmpty, name, g.slot.Job, g.slot, g.facts.NameOf(g.node))
-	case primary.MayBeEmpty:
+	}
+
+	if primary.MayBeEmpty {
 		return DataAccepted, nil
 	}
 	return DataNewest, nil
 }
 
-// directoryVerdict returns the state of a host directory that the task writes to, and a reason if the task must not start with it.
+// directoryVerdict returns the state of a host directory that the task writes to, and a reason if the task must not
+// start with it.
 func (g gate) directoryVerdict(path string) (DataState, *reason.Reason) {
-	old := g.whyOutdated(func(o OldData) bool { return slices.Contains(o.paths, path) })
-	if why := cmp.Or(g.whyDirectoryLeft(path, g.node), old); why != nil {
+	if why := g.whyDirectoryLeft(path, g.node); why != nil {
+		return DataOld, why
+	}
+	containsPath := func(old OldData) bool { return slices.Contains(old.paths, path) }
+	if why := g.whyOutdated(containsPath); why != nil {
 		return DataOld, why
 	}
 
+	// The pin records which node has the slot's directories.
 	pin := g.facts.Pin(g.job, g.slot)
-	switch {
-	case !slices.Contains(pin.PinnedPaths(&g.job.Spec), path):
+	if !slices.Contains(pin.PinnedPaths(&g.job.Spec), path) {
 		return DataNew, nil
-	case pin.Awaited():
+	}
+	if pin.Awaited() {
 		return DataAwaited, g.recovery.WhyAwaits(g.job, g.slot)
-	case pin.Node != g.node:
+	}
+	if pin.Node != g.node {
 		return DataElsewhere, pin.Describe(&g.job.Spec)
 	}
 	return DataNewest, nil
@@ -243,7 +310,7 @@ func (g gate) directoryVerdict(path string) (DataState, *reason.Reason) {
 
 // whyOutdated returns a reason if the node has outdated data that matches the isMounted predicate, or nil.
 func (g gate) whyOutdated(isMounted func(OldData) bool) *reason.Reason {
-	for _, o := range g.old {
+	for _, o := range g.oldData {
 		if o.node == g.node && isMounted(o) {
 			return reason.New(reason.OnlyOldData, o, g.slot, o.nodeName)
 		}
@@ -251,24 +318,33 @@ func (g gate) whyOutdated(isMounted func(OldData) bool) *reason.Reason {
 	return nil
 }
 
-// GateAtHolder runs [Gate] for the node that, according to the table, has all of the slot's data. It returns nil if there is no such node.
-func GateAtHolder(w *world.World, j *record.Job, k record.SlotKey) Verdicts {
-	h := w.DataHolders(j, k)
+// GateAtHolder runs [Gate] for the node that, according to the table, has all of the slot's data. It returns nil if
+// there is no such node.
+func GateAtHolder(w *world.World, job *record.Job, key record.SlotKey) Verdicts {
+	h := w.DataHolders(job, key)
 	if h == nil || len(h.Nodes) == 0 {
 		return nil
 	}
-	return Gate(w, j, k, h.Nodes[0], EngineFindings{})
+	return Gate(w, job, key, h.Nodes[0], EngineFindings{})
 }
 
-// whyDirectoryLeft returns a reason if the host path belongs to a volume whose data has moved from the given node to another one. The
-// directory is then empty or out of date. Otherwise it returns nil.
+// whyDirectoryLeft returns a reason if the host path belongs to a volume whose data has moved from the given node to
+// another one. The directory is then empty or out of date. Otherwise it returns nil.
 func (g gate) whyDirectoryLeft(path string, node api.NodeID) *reason.Reason {
 	for _, name := range slices.Sorted(maps.Keys(g.index.Volumes)) {
-		own := g.index.Volume(record.VolumeKey{Name: name, Engine: g.facts.Node(node).Engine()})
-		if !own.Exists() || !own.Replica && !own.WasLeft() {
+		key := record.VolumeKey{Name: name, Engine: g.facts.Node(node).Engine()}
+		volume := g.index.Volume(key)
+		if !volume.Exists() {
 			continue
 		}
-		if dir := (api.Volume{Type: "volume", Options: own.Options}).Directory(); dir != "" && strings.HasPrefix(path+"/", dir+"/") {
+		movedAway := volume.Replica || volume.WasLeft()
+		if !movedAway {
+			continue
+		}
+
+		mount := api.Volume{Type: "volume", Options: volume.Options}
+		dir := mount.Directory()
+		if dir != "" && strings.HasPrefix(path+"/", dir+"/") {
 			return reason.New(reason.DirectoryLeft, dir, name)
 		}
 	}

@@ -8,67 +8,85 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
-// A user can replace a missing volume with an empty one, and then run a job that fills it from a backup. The jobs that use the volume wait
-// until that job succeeds. The presence of files is not enough, because a failed restore leaves files too. See [record.Filling].
+// A user can replace a missing volume with an empty one, and then run a job that fills it from a backup. The jobs that
+// use the volume wait until that job succeeds. The presence of files is not enough, because a failed restore leaves
+// files too. See [record.Filling].
 
-// whyHalfFilled returns a reason if the slot must wait because the job that restores the volume from a backup has not succeeded yet.
-// Otherwise it returns nil.
-func (g gate) whyHalfFilled(j *record.Job, k record.SlotKey, v *record.Volume) *reason.Reason {
-	if len(v.FillFor) == 0 {
+// whyHalfFilled returns a reason if the slot must wait because the job that restores the volume from a backup has not
+// succeeded yet. Otherwise it returns nil.
+func (g gate) whyHalfFilled(job *record.Job, key record.SlotKey, volume *record.Volume) *reason.Reason {
+	// These jobs mounted the volume when it was replaced with an empty one.
+	waitingJobs := volume.FillFor
+	if len(waitingJobs) == 0 {
 		return nil
 	}
 
-	// FillFor lists the jobs that mounted the volume when it was replaced with an empty one.
-	cameLater := !slices.Contains(v.FillFor, k.Job)
-	switch {
-	case cameLater && g.facts.WasPlaced(j): // the job is already using the volume
-		return nil
-	case Fills(j, v): // the job may be retrying a failed restore
-		return g.whyBeingFilled(j, v)
-	case cameLater && j.Lifecycle().HasOneRun(): // a one-off job that only reads the volume
-		return nil
+	addedLater := !slices.Contains(waitingJobs, key.Job)
+	if addedLater && g.facts.WasPlaced(job) {
+		return nil // the job is already using the volume
 	}
 
-	abandoned := v.Filler != ""
-	for _, name := range g.index.JobsMounting(v.Key.Name) {
-		filler := g.index.Jobs[name]
-		switch {
-		case !Fills(filler, v): // not a restore job
-		case !g.hasSucceeded(filler):
-			return reason.New(reason.AwaitsFillJob, name, v.Key.Name)
-		case name == v.Filler:
-			abandoned = false
+	// A restore job may be retrying a failed restore, so it only waits for one that is still running.
+	if Fills(job, volume) {
+		return g.whyBeingFilled(job, volume)
+	}
+
+	if addedLater && job.Lifecycle().HasOneRun() {
+		return nil // a one-off job that only reads the volume
+	}
+	return g.whyRestoreIncomplete(key, volume)
+}
+
+// whyRestoreIncomplete returns a reason if some job that restores the volume from a backup has not succeeded, or nil.
+func (g gate) whyRestoreIncomplete(key record.SlotKey, volume *record.Volume) *reason.Reason {
+	var succeeded []string
+	for _, name := range g.index.JobsMounting(volume.Key.Name) {
+		job := g.index.Jobs[name]
+		if !Fills(job, volume) {
+			continue
 		}
+		if !g.hasSucceeded(job) {
+			return reason.New(reason.AwaitsFillJob, name, volume.Key.Name)
+		}
+		succeeded = append(succeeded, name)
 	}
 
-	// The job that began to fill the volume has not succeeded, so the files may be half of a backup.
-	if abandoned {
-		return reason.New(reason.HalfFilled, v.Key.Name, v.Filler, k, v.NodeName)
+	// If the job that began to fill the volume is not among them, the files may be half of a backup.
+	if volume.Filler != "" && !slices.Contains(succeeded, volume.Filler) {
+		return reason.New(reason.HalfFilled, volume.Key.Name, volume.Filler, key, volume.NodeName)
 	}
 	return nil
 }
 
-// whyBeingFilled returns a reason if a job other than the given one is currently restoring the volume from a backup, or nil.
-func (g gate) whyBeingFilled(j *record.Job, v *record.Volume) *reason.Reason {
-	for _, k := range g.index.SlotsMounting(v.Key.Name) {
-		if a := g.slotRecord(k); k.Job != j.Spec.Name && a != nil && a.State.Live() && Fills(g.index.Jobs[k.Job], v) {
-			return reason.New(reason.BeingFilled, k.Job, v.Key.Name)
+// whyBeingFilled returns a reason if a job other than the given one is currently restoring the volume from a backup, or
+// nil.
+func (g gate) whyBeingFilled(job *record.Job, volume *record.Volume) *reason.Reason {
+	for _, key := range g.index.SlotsMounting(volume.Key.Name) {
+		if key.Job == job.Spec.Name {
+			continue
+		}
+		attempt := g.slotRecord(key)
+		if attempt == nil || !attempt.State.Live() {
+			continue
+		}
+		if Fills(g.index.Jobs[key.Job], volume) {
+			return reason.New(reason.BeingFilled, key.Job, volume.Key.Name)
 		}
 	}
 	return nil
 }
 
-// Fills reports whether the job counts as restoring the volume from a backup: it runs once, and writes to a volume that other jobs are
-// waiting to have filled.
-func Fills(j *record.Job, v *record.Volume) bool {
-	forOthers := len(v.FillFor) > 0 && !slices.Contains(v.FillFor, j.Spec.Name)
-	return j.Lifecycle().HasOneRun() && forOthers && api.Job{Volumes: j.Spec.WrittenVolumes()}.Mounts(v.Key.Name)
+// Fills reports whether the job counts as restoring the volume from a backup: it runs once, and writes to a volume that
+// other jobs are waiting to have filled.
+func Fills(job *record.Job, volume *record.Volume) bool {
+	forOthers := len(volume.FillFor) > 0 && !slices.Contains(volume.FillFor, job.Spec.Name)
+	return job.Lifecycle().HasOneRun() && forOthers && api.Job{Volumes: job.Spec.WrittenVolumes()}.Mounts(volume.Key.Name)
 }
 
 // hasSucceeded reports whether all tasks of a batch job have completed.
-func (g gate) hasSucceeded(j *record.Job) bool {
-	for i := range j.Spec.Replicas {
-		if a := g.slotRecord(j.Slot(i)); a == nil || a.State != api.Complete {
+func (g gate) hasSucceeded(job *record.Job) bool {
+	for i := range job.Spec.Replicas {
+		if attempt := g.slotRecord(job.Slot(i)); attempt == nil || attempt.State != api.Complete {
 			return false
 		}
 	}

@@ -44,77 +44,99 @@ func Moves(w *world.World) MoveRules {
 	return MoveRules{facts: w, index: w.Index, slotRecord: w.Slots, anonymousRecord: w.Anonymous, bug: w.Bug}
 }
 
-// GroupAt returns the slots and volumes that must migrate together with a primary volume. It follows shared volumes and shared networks
-// transitively. Volumes on other engines are left out, because their own nodes send them.
+// GroupAt returns the slots and volumes that must migrate together with a primary volume. It follows shared volumes and
+// shared networks transitively. Volumes on other engines are left out, because their own nodes send them.
 func (r MoveRules) GroupAt(primary *record.Volume) record.VolumeGroup {
 	return r.GroupFrom(r.SlotsNeeding(primary), primary.Key.Engine)
 }
 
-// GroupFrom returns the slots and volumes that must leave an engine together with the given slots. It transitively follows shared named
-// volumes on that engine, shared networks, and shared anonymous volumes.
+// GroupFrom returns the slots and volumes that must leave an engine together with the given slots. It transitively
+// follows shared named volumes on that engine, shared networks, and shared anonymous volumes.
 func (r MoveRules) GroupFrom(slots []record.SlotKey, engine string) record.VolumeGroup {
-	g := record.VolumeGroup{Slots: slots}
-	add := func(slots ...record.SlotKey) {
-		for _, k := range slots {
-			if !slices.Contains(g.Slots, k) {
-				g.Slots = append(g.Slots, k)
+	group := record.VolumeGroup{Slots: slots}
+	volumes := map[string]bool{}
+
+	// group.Slots is also the work queue: slots that are appended get visited in turn.
+	for i := 0; i < len(group.Slots); i++ {
+		key := group.Slots[i]
+		job := r.index.Jobs[key.Job]
+		for _, name := range job.Spec.BindingVolumes(key.Slot) {
+			primary := r.facts.PrimaryOf(name)
+			onEngine := primary != nil && primary.Key.Engine == engine
+			if onEngine && !volumes[name] {
+				volumes[name] = true
+				group.Slots = appendMissing(group.Slots, r.SlotsNeeding(primary)...)
 			}
 		}
+		r.addLinkedSlots(&group, job, key)
 	}
 
-	names := map[string]bool{}
-	for i := 0; i < len(g.Slots); i++ { // the list grows
-		k := g.Slots[i]
-		j := r.index.Jobs[k.Job]
-		for _, name := range j.Spec.BindingVolumes(k.Slot) {
-			if primary := r.facts.PrimaryOf(name); primary != nil && primary.Key.Engine == engine && !names[name] {
-				names[name] = true
-				add(r.SlotsNeeding(primary)...)
-			}
-		}
-		if owner := r.index.Jobs[j.Spec.NetworkOf()]; owner != nil && !owner.Removed {
-			add(owner.NetworkSlot(k.Slot))
-		}
-		for _, sidecar := range r.facts.SidecarSlots(j, k) {
-			add(sidecar)
-		}
-
-		add(r.SharersOf(k)...)
-		for _, shared := range r.facts.SharedWith(j, k) {
-			if shared.Owner.Incarnation != 0 { // 0 means that the owning service does not exist yet
-				add(shared.Owner)
-			}
-		}
-	}
-
-	slices.SortFunc(g.Slots, record.SlotKey.Compare)
-	for _, name := range slices.Sorted(maps.Keys(names)) {
-		switch {
-		case r.facts.LacksPrimary(name): // the engine has only old data
-		case r.facts.HasData(name):
-			g.Volumes = append(g.Volumes, name)
-		default:
-			g.Unmade = append(g.Unmade, name)
-		}
-	}
-	return g
+	slices.SortFunc(group.Slots, record.SlotKey.Compare)
+	r.addVolumes(&group, volumes)
+	return group
 }
 
-// SlotsNeeding lists the slots that depend on a primary volume, whether or not they are running. A job that is scaled to zero counts with
-// slot 0. Slots that cannot run because their volumes are split across nodes are returned only if there are no others.
+// addLinkedSlots adds to the group the slots that share a network or anonymous volumes with the given slot.
+func (r MoveRules) addLinkedSlots(group *record.VolumeGroup, job *record.Job, key record.SlotKey) {
+	networkOwner := r.index.Jobs[job.Spec.NetworkOf()]
+	if networkOwner != nil && !networkOwner.Removed {
+		group.Slots = appendMissing(group.Slots, networkOwner.NetworkSlot(key.Slot))
+	}
+	for _, sidecar := range r.facts.SidecarSlots(job, key) {
+		group.Slots = appendMissing(group.Slots, sidecar)
+	}
+
+	// Add the slots that mount this slot's anonymous volumes, then the owners of the ones that it mounts.
+	group.Slots = appendMissing(group.Slots, r.SharersOf(key)...)
+	for _, shared := range r.facts.SharedWith(job, key) {
+		ownerExists := shared.Owner.Incarnation != 0
+		if ownerExists {
+			group.Slots = appendMissing(group.Slots, shared.Owner)
+		}
+	}
+}
+
+// addVolumes adds the named volumes to the group in sorted order. Volumes that have no data yet are listed separately.
+func (r MoveRules) addVolumes(group *record.VolumeGroup, names map[string]bool) {
+	for _, name := range slices.Sorted(maps.Keys(names)) {
+		if r.facts.LacksPrimary(name) {
+			continue // the engine has only old data
+		}
+		if r.facts.HasData(name) {
+			group.Volumes = append(group.Volumes, name)
+		} else {
+			group.Unmade = append(group.Unmade, name)
+		}
+	}
+}
+
+// appendMissing appends the keys that the list does not contain yet.
+func appendMissing(list []record.SlotKey, keys ...record.SlotKey) []record.SlotKey {
+	for _, key := range keys {
+		if !slices.Contains(list, key) {
+			list = append(list, key)
+		}
+	}
+	return list
+}
+
+// SlotsNeeding lists the slots that depend on a primary volume, whether or not they are running. Slots that cannot run
+// because their volumes are split across nodes are returned only if there are no others.
 func (r MoveRules) SlotsNeeding(primary *record.Volume) []record.SlotKey {
 	var runnable, split []record.SlotKey
 	for _, name := range r.index.JobsMounting(primary.Key.Name) {
-		j := r.index.Jobs[name]
-		for i := range max(1, j.Spec.Replicas) {
-			k := j.Slot(i)
-			switch {
-			case !slices.Contains(j.Spec.BindingVolumes(i), primary.Key.Name): // the slot does not depend on this volume
-			// A split slot that is still active runs an earlier version of its job, which writes to the volume.
-			case r.index.IsSplit(k) && !r.facts.IsActiveOn(k, primary.Key.Engine):
-				split = append(split, k)
-			default:
-				runnable = append(runnable, k)
+		job := r.index.Jobs[name]
+		for slot := range dataSlotCount(job) {
+			if !slices.Contains(job.Spec.BindingVolumes(slot), primary.Key.Name) {
+				continue
+			}
+
+			// An active slot counts as runnable even if it is split: an earlier version of its job writes to the volume.
+			key := job.Slot(slot)
+			if r.index.IsSplit(key) && !r.facts.IsActiveOn(key, primary.Key.Engine) {
+				split = append(split, key)
+			} else {
+				runnable = append(runnable, key)
 			}
 		}
 	}
@@ -125,75 +147,103 @@ func (r MoveRules) SlotsNeeding(primary *record.Volume) []record.SlotKey {
 	return runnable
 }
 
-// IsRunningAtMostOnce reports whether the slot has an active task that runs at most once, and therefore must not be stopped.
-func (r MoveRules) IsRunningAtMostOnce(j *record.Job, k record.SlotKey) bool {
-	a := r.slotRecord(k)
-	return j.Lifecycle().AtMostOnce && a != nil && !a.State.Final() && r.facts.Node(a.Owner()).Up()
+// IsRunningAtMostOnce reports whether the slot has an active task that runs at most once, and therefore must not be
+// stopped.
+func (r MoveRules) IsRunningAtMostOnce(job *record.Job, key record.SlotKey) bool {
+	if !job.Lifecycle().AtMostOnce {
+		return false
+	}
+	attempt := r.slotRecord(key)
+	if attempt == nil || attempt.State.Final() {
+		return false
+	}
+	return r.facts.Node(attempt.Owner()).Up()
 }
 
-// WhyNotSendable returns a reason if a primary volume cannot be sent to another node, because orch cannot read its files or its node cannot
-// migrate volumes. Otherwise it returns nil.
-func (r MoveRules) WhyNotSendable(v *record.Volume) *reason.Reason {
-	mounts := []api.Volume{{Type: "volume", Source: v.Key.Name, Driver: v.Driver, Options: v.Options}}
-
-	// Older versions of orch did not record a volume's driver and options, so check how jobs mount it.
-	if v.Driver == "" && r.index != nil {
-		for _, k := range r.SlotsNeeding(v) {
-			mounts = append(mounts, r.index.Jobs[k.Job].Spec.NamedVolumes(k.Slot)...)
-		}
-	}
-	if slices.ContainsFunc(mounts, func(m api.Volume) bool { return m.Source == v.Key.Name && !m.CanCopy() }) {
+// WhyNotSendable returns a reason if a primary volume cannot be sent to another node, because orch cannot read its
+// files or its node cannot migrate volumes. Otherwise it returns nil.
+func (r MoveRules) WhyNotSendable(volume *record.Volume) *reason.Reason {
+	if !r.canReadFiles(volume) {
 		return reason.New(reason.CannotMigrateCustomDriver)
 	}
 
-	if nodes := r.facts.NodesWith(v); !slices.ContainsFunc(nodes, func(id api.NodeID) bool { return r.facts.Node(id).CanMigrate() }) {
-		return reason.New(reason.TooOldToMigrate, r.facts.NameOf(nodes[0]))
+	nodes := r.facts.NodesWith(volume)
+	for _, id := range nodes {
+		if r.facts.Node(id).CanMigrate() {
+			return nil
+		}
 	}
-	return nil
+	return reason.New(reason.TooOldToMigrate, r.facts.NameOf(nodes[0]))
 }
 
-// WhyNotMigratable returns a reason if some of the slot's data cannot migrate to another node, or nil if the table shows no obstacle.
-func (r MoveRules) WhyNotMigratable(j *record.Job, k record.SlotKey) *reason.Reason {
-	return r.whySlotStays(j, k, j.Spec.BindingVolumes(k.Slot), "")
+// canReadFiles reports whether the volume's driver and options let orch read its files.
+func (r MoveRules) canReadFiles(volume *record.Volume) bool {
+	recorded := api.Volume{Type: "volume", Source: volume.Key.Name, Driver: volume.Driver, Options: volume.Options}
+	mounts := []api.Volume{recorded}
+
+	// Older versions of orch did not record a volume's driver and options, so also check how jobs mount it.
+	if volume.Driver == "" && r.index != nil {
+		for _, key := range r.SlotsNeeding(volume) {
+			job := r.index.Jobs[key.Job]
+			mounts = append(mounts, job.Spec.NamedVolumes(key.Slot)...)
+		}
+	}
+
+	for _, mount := range mounts {
+		if mount.Source == volume.Key.Name && !mount.CanCopy() {
+			return false
+		}
+	}
+	return true
 }
 
-// WhyGroupStays returns a reason if the volume group cannot migrate to the target, or nil if the table shows no obstacle. An empty target
-// means any node.
+// WhyNotMigratable returns a reason if some of the slot's data cannot migrate to another node, or nil if the table
+// shows no obstacle.
+func (r MoveRules) WhyNotMigratable(job *record.Job, key record.SlotKey) *reason.Reason {
+	return r.whySlotStays(job, key, job.Spec.BindingVolumes(key.Slot), "")
+}
+
+// WhyGroupStays returns a reason if the volume group cannot migrate to the target, or nil if the table shows no
+// obstacle. An empty target means any node.
 func (r MoveRules) WhyGroupStays(group record.VolumeGroup, target api.NodeID) *reason.Reason {
-	for _, k := range group.Slots {
-		if j := r.index.Jobs[k.Job]; j != nil {
-			if why := r.whySlotStays(j, k, group.Volumes, target); why != nil {
-				return reason.New(reason.MigratesWith, k, why)
+	for _, key := range group.Slots {
+		if job := r.index.Jobs[key.Job]; job != nil {
+			if why := r.whySlotStays(job, key, group.Volumes, target); why != nil {
+				return reason.New(reason.MigratesWith, key, why)
 			}
 		}
 	}
 	return nil
 }
 
-// whySlotStays returns a reason if the slot cannot migrate to the target with the given volumes, or nil. An empty target means any node.
-func (r MoveRules) whySlotStays(j *record.Job, k record.SlotKey, volumes []string, target api.NodeID) *reason.Reason {
-	if r.IsRunningAtMostOnce(j, k) {
+// whySlotStays returns a reason if the slot cannot migrate to the target with the given volumes, or nil. An empty
+// target means any node.
+func (r MoveRules) whySlotStays(job *record.Job, key record.SlotKey, volumes []string, target api.NodeID) *reason.Reason {
+	if r.IsRunningAtMostOnce(job, key) {
 		return reason.New(reason.CannotMigrateAtMostOnce)
 	}
 
-	// Directories are not sent, so the task would arrive without them.
-	if pin := r.facts.Pin(j, k); pin != nil && pin.Node != target {
+	// Host directories are not sent, so the task would arrive without them.
+	pin := r.facts.Pin(job, key)
+	if pin != nil && pin.Node != target {
 		return reason.New(reason.CannotMigrateBindMounts)
 	}
 
-	for _, name := range j.Spec.BindingVolumes(k.Slot) {
-		if primary := r.facts.PrimaryOf(name); primary != nil && slices.Contains(volumes, name) {
-			if why := r.WhyNotSendable(primary); why != nil {
-				return why
-			}
+	for _, name := range job.Spec.BindingVolumes(key.Slot) {
+		primary := r.facts.PrimaryOf(name)
+		if primary == nil || !slices.Contains(volumes, name) {
+			continue
+		}
+		if why := r.WhyNotSendable(primary); why != nil {
+			return why
 		}
 	}
 	return nil
 }
 
 // MigratesTo returns the target of a pending user request to move the slot with its volumes, or "".
-func (r MoveRules) MigratesTo(j *record.Job, k record.SlotKey) api.NodeID {
-	for _, name := range j.Spec.BindingVolumes(k.Slot) {
+func (r MoveRules) MigratesTo(job *record.Job, key record.SlotKey) api.NodeID {
+	for _, name := range job.Spec.BindingVolumes(key.Slot) {
 		if primary := r.facts.PrimaryOf(name); primary != nil && primary.MigrateTo != "" {
 			return primary.MigrateTo
 		}
@@ -203,53 +253,84 @@ func (r MoveRules) MigratesTo(j *record.Job, k record.SlotKey) api.NodeID {
 
 // A node is empty when no job needs a volume on it, whether that job runs or not.
 
-// NeededOn returns the primary volumes that jobs would lose if the node were removed, sorted by name. A volume is left out if another node
-// on the same engine takes over its tasks.
-func (r MoveRules) NeededOn(id api.NodeID) (out []*record.Volume) {
+// NeededOn returns the primary volumes that jobs would lose if the node were removed, sorted by name.
+func (r MoveRules) NeededOn(id api.NodeID) []*record.Volume {
 	if r.index == nil {
-		return out
-	}
-
-	engine := r.facts.Node(id).Engine()
-	counts := func(k record.SlotKey) bool {
-		return r.bug != planted.ForgetsIdleVolumes || r.facts.IsActiveOn(k, engine) // only the simulator plants bugs
-	}
-
-	for name := range r.index.Volumes {
-		v := r.facts.PrimaryOf(name)
-		if v == nil || v.Key.Engine != engine || r.facts.LacksPrimary(name) {
-			continue
-		}
-
-		holders := r.facts.EligibleHolders(&world.Holders{Nodes: r.facts.NodesWith(v)})
-		if slices.Contains(holders, id) && slices.ContainsFunc(r.SlotsNeeding(v), counts) {
-			out = append(out, v)
-		}
-	}
-
-	slices.SortFunc(out, func(a, b *record.Volume) int { return cmp.Compare(a.Key.Name, b.Key.Name) })
-	return out
-}
-
-// SharersOf lists the slots that mount the given slot's anonymous volumes. It omits tasks that have finished and will not run again.
-func (r MoveRules) SharersOf(k record.SlotKey) (slots []record.SlotKey) {
-	if r.anonymousRecord == nil || !r.anonymousRecord(k.Pin()).Exists() {
 		return nil
 	}
 
-	for _, j := range r.index.Jobs {
-		if j.Removed || !world.SharesAnonymous(&j.Spec) {
+	engine := r.facts.Node(id).Engine()
+	var needed []*record.Volume
+	for name := range r.index.Volumes {
+		primary := r.facts.PrimaryOf(name)
+		if primary == nil || primary.Key.Engine != engine {
 			continue
 		}
-		for i := range j.Spec.Replicas {
-			slot := j.Slot(i)
-			finished := j.Lifecycle().AtMostOnce && !j.Lifecycle().Scheduled && !r.facts.IsRunningOrDue(j, slot)
-			if !finished && slices.ContainsFunc(r.facts.SharedWith(j, slot), func(s world.SharedSet) bool { return s.Owner == k }) {
-				slots = append(slots, slot)
+		if r.facts.LacksPrimary(name) {
+			continue // the engine has only old data
+		}
+
+		holders := &world.Holders{Nodes: r.facts.NodesWith(primary)}
+		if !slices.Contains(r.facts.EligibleHolders(holders), id) {
+			continue // another node on the same engine takes over the tasks
+		}
+		if r.isNeeded(primary) {
+			needed = append(needed, primary)
+		}
+	}
+
+	slices.SortFunc(needed, func(a, b *record.Volume) int { return cmp.Compare(a.Key.Name, b.Key.Name) })
+	return needed
+}
+
+// isNeeded reports whether any slot depends on the primary volume.
+func (r MoveRules) isNeeded(primary *record.Volume) bool {
+	slots := r.SlotsNeeding(primary)
+	if r.bug == planted.ForgetsIdleVolumes {
+		// Injected fault: only active slots count.
+		isActive := func(key record.SlotKey) bool { return r.facts.IsActiveOn(key, primary.Key.Engine) }
+		return slices.ContainsFunc(slots, isActive)
+	}
+	return len(slots) > 0
+}
+
+// SharersOf lists the slots that mount the given slot's anonymous volumes. It omits tasks that have finished and will
+// not run again.
+func (r MoveRules) SharersOf(owner record.SlotKey) []record.SlotKey {
+	hasVolumes := r.anonymousRecord != nil && r.anonymousRecord(owner.Pin()).Exists()
+	if !hasVolumes {
+		return nil
+	}
+
+	var sharers []record.SlotKey
+	for _, job := range r.index.Jobs {
+		if job.Removed || !world.SharesAnonymous(&job.Spec) {
+			continue
+		}
+		for slot := range job.Spec.Replicas {
+			key := job.Slot(slot)
+			if !r.isFinished(job, key) && r.mountsVolumesOf(job, key, owner) {
+				sharers = append(sharers, key)
 			}
 		}
 	}
 
-	slices.SortFunc(slots, record.SlotKey.Compare)
-	return slots
+	slices.SortFunc(sharers, record.SlotKey.Compare)
+	return sharers
+}
+
+// isFinished reports whether the slot's task has finished and will not run again.
+func (r MoveRules) isFinished(job *record.Job, key record.SlotKey) bool {
+	runsOnce := job.Lifecycle().AtMostOnce && !job.Lifecycle().Scheduled
+	return runsOnce && !r.facts.IsRunningOrDue(job, key)
+}
+
+// mountsVolumesOf reports whether the slot mounts the anonymous volumes of the owner slot.
+func (r MoveRules) mountsVolumesOf(job *record.Job, key, owner record.SlotKey) bool {
+	for _, shared := range r.facts.SharedWith(job, key) {
+		if shared.Owner == owner {
+			return true
+		}
+	}
+	return false
 }

@@ -1,7 +1,6 @@
 package policy
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -14,9 +13,9 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
-// If a volume's primary has lost its data, or is unreachable and cannot fail over, a user recovers with `orch move`. The task then
-// continues with a complete copy on any node, unless the user explicitly asks to start without data. This file finds what remains of a
-// slot's data, and advises the user.
+// If a volume's primary has lost its data, or is unreachable and cannot fail over, a user recovers with `orch move`.
+// The task then continues with a complete copy on any node, unless the user explicitly asks to start without data. This
+// file finds what remains of a slot's data, and advises the user.
 
 // RecoveryRules find what remains of lost or unreachable data, and advise the user how to recover.
 type RecoveryRules struct {
@@ -49,117 +48,195 @@ type recoveryFacts interface {
 // Recovery returns the RecoveryRules for the given view of the cluster.
 func Recovery(w *world.World) RecoveryRules {
 	return RecoveryRules{
-		facts: w, index: w.Index, self: w.Self, now: w.Now, nodes: w.Nodes, pinRecord: w.Pins, volumeRecords: w.Volumes,
+		facts:         w,
+		index:         w.Index,
+		self:          w.Self,
+		now:           w.Now,
+		nodes:         w.Nodes,
+		pinRecord:     w.Pins,
+		volumeRecords: w.Volumes,
 	}
 }
 
-// whyLostOn explains that a node refuses the slot because the named volume is missing from its engine. The message suggests a way to
-// recover if there is one: a copy, older data, or a backup.
-func (r RecoveryRules) whyLostOn(j *record.Job, k record.SlotKey, name string, node api.NodeID) *reason.Reason {
+// whyLostOn explains that a node refuses the slot because the named volume is missing from its engine. The message
+// suggests a way to recover if there is one: a copy, older data, or a backup.
+func (r RecoveryRules) whyLostOn(job *record.Job, key record.SlotKey, name string, node api.NodeID) *reason.Reason {
 	nodeName := r.facts.NameOf(node)
-	advice := cmp.Or(r.AdviseReplica(k), r.AdviseOldData(j, k, node))
+	advice := r.adviseRemainingData(job, key, node)
 	if advice == nil && r.CanRecreate(name) {
 		advice = r.AdviseBackup(name, nodeName)
 	}
 	if advice == nil {
-		return reason.New(reason.VolumeLost, name, k, nodeName)
+		return reason.New(reason.VolumeLost, name, key, nodeName)
 	}
-	return reason.New(reason.VolumeLostWithAdvice, name, advice, reason.New(reason.HintStartEmpty, k, nodeName))
+
+	startEmpty := reason.New(reason.HintStartEmpty, key, nodeName)
+	return reason.New(reason.VolumeLostWithAdvice, name, advice, startEmpty)
 }
 
-// WhyVolumeLost explains that the named node has lost one of the slot's volumes, and what a user can do about it. Options that preserve
-// data is listed first.
-func (r RecoveryRules) WhyVolumeLost(k record.SlotKey, node, volume string) *reason.Reason {
-	advice := cmp.Or(r.AdviseReplica(k), r.AdviseOldData(r.index.Jobs[k.Job], k, ""))
+// adviseRemainingData tells a user how to start the slot from a copy, or else from old data on any node but the excluded
+// one. It returns nil if there is neither.
+func (r RecoveryRules) adviseRemainingData(job *record.Job, key record.SlotKey, excluded api.NodeID) *reason.Reason {
+	if advice := r.AdviseReplica(key); advice != nil {
+		return advice
+	}
+	return r.AdviseOldData(job, key, excluded)
+}
+
+// WhyVolumeLost explains that the named node has lost one of the slot's volumes, and what a user can do about it.
+func (r RecoveryRules) WhyVolumeLost(key record.SlotKey, node, volume string) *reason.Reason {
+	const noExcludedNode = ""
+	advice := r.adviseRemainingData(r.index.Jobs[key.Job], key, noExcludedNode)
 	if advice == nil {
-		return reason.New(reason.OfTask, node, reason.New(reason.VolumeLost, volume, k, node))
+		lost := reason.New(reason.VolumeLost, volume, key, node)
+		return reason.New(reason.OfTask, node, lost)
 	}
-	lost := reason.New(reason.PrimaryLost, node, volume)
-	others := slices.DeleteFunc(r.facts.GroupOf(k).Volumes, func(name string) bool { return name == volume })
-	if len(others) > 0 && r.facts.ReplicasOf(k) != nil {
-		lost = reason.New(reason.JoinedBySemicolon, lost, reason.New(reason.OtherVolumesPaused, strings.Join(others, ", ")))
-	}
-	return reason.New(reason.JoinedBySemicolon, lost, reason.New(reason.JoinedBySemicolon, advice, reason.New(reason.HintStartEmpty, k, node)))
+
+	// The option that preserves data is listed first.
+	problem := r.describeLoss(key, node, volume)
+	startEmpty := reason.New(reason.HintStartEmpty, key, node)
+	options := joinReasons(advice, startEmpty)
+	return joinReasons(problem, options)
 }
 
-// AdviseReplica tells a user how to start the slot from the best known copy of its data, or why that copy cannot be used. It returns nil if
-// there are no copies.
-func (r RecoveryRules) AdviseReplica(k record.SlotKey) *reason.Reason {
-	best := r.bestReplica(k)
+// describeLoss says that the node has lost the volume, and names any other volumes whose replication pauses as a result.
+func (r RecoveryRules) describeLoss(key record.SlotKey, node, volume string) *reason.Reason {
+	lost := reason.New(reason.PrimaryLost, node, volume)
+	group := r.facts.GroupOf(key)
+	others := slices.DeleteFunc(group.Volumes, func(name string) bool { return name == volume })
+	if len(others) == 0 || r.facts.ReplicasOf(key) == nil {
+		return lost
+	}
+
+	paused := reason.New(reason.OtherVolumesPaused, strings.Join(others, ", "))
+	return joinReasons(lost, paused)
+}
+
+// joinReasons joins two reasons with a semicolon. Either may be nil.
+func joinReasons(first, second *reason.Reason) *reason.Reason {
+	if first == nil {
+		return second
+	}
+	if second == nil {
+		return first
+	}
+	return reason.New(reason.JoinedBySemicolon, first, second)
+}
+
+// AdviseReplica tells a user how to start the slot from the best known copy of its data, or why that copy cannot be
+// used. It returns nil if there are no copies.
+func (r RecoveryRules) AdviseReplica(key record.SlotKey) *reason.Reason {
+	best := r.bestReplica(key)
 	if best == nil {
 		return nil
 	}
 
-	nodeName, name := r.facts.NameOf(r.facts.NodeOfVolume(best)), best.Key.Name
-	switch {
-	case !r.facts.IsReachable(best):
-		return reason.New(reason.ReplicaUnreachable, nodeName, name)
-	case best.Damaged:
-		return reason.New(reason.ReplicaDamaged, nodeName, name, k)
-	case r.whyRefusesWith(best, k) != nil:
-		return reason.New(reason.ReplicaUnfit, nodeName, name, r.whyRefusesWith(best, k))
-	case best.SnapshotTime.IsZero() || r.facts.ReplicasOf(k).Primary != "": // nobody records its age while the primary is up
-		return reason.New(reason.UseReplica, nodeName, name, k)
+	nodeName := r.facts.NameOf(r.facts.NodeOfVolume(best))
+	volumeName := best.Key.Name
+	if !r.facts.IsReachable(best) {
+		return reason.New(reason.ReplicaUnreachable, nodeName, volumeName)
 	}
-	return reason.New(reason.UseReplicaOfTime, nodeName, name, best.SnapshotTime.UTC().Format(time.RFC3339), k)
+	if best.Damaged {
+		return reason.New(reason.ReplicaDamaged, nodeName, volumeName, key)
+	}
+	if refusal := r.whyRefusesWith(best, key); refusal != nil {
+		return reason.New(reason.ReplicaUnfit, nodeName, volumeName, refusal)
+	}
+
+	// The age of a copy is not recorded while the primary is up.
+	ageUnknown := best.SnapshotTime.IsZero() || r.facts.ReplicasOf(key).Primary != ""
+	if ageUnknown {
+		return reason.New(reason.UseReplica, nodeName, volumeName, key)
+	}
+	snapshotTime := best.SnapshotTime.UTC().Format(time.RFC3339)
+	return reason.New(reason.UseReplicaOfTime, nodeName, volumeName, snapshotTime, key)
 }
 
-// bestReplica returns the copy of the slot's data that a user should try first, or nil if there is none. It prefers an undamaged copy on a
-// live node that would run the task. Ties go to the newest snapshot.
-func (r RecoveryRules) bestReplica(k record.SlotKey) (best *record.Volume) {
-	replicas := r.facts.ReplicasOf(k)
+// bestReplica returns the copy of the slot's data that a user should try first, or nil if there is none.
+func (r RecoveryRules) bestReplica(key record.SlotKey) *record.Volume {
+	replicas := r.facts.ReplicasOf(key)
 	if replicas == nil {
 		return nil
 	}
 
-	// A higher rank is better.
-	rank := func(v *record.Volume) int {
-		n := r.facts.Node(r.facts.NodeOfVolume(v))
-		switch {
-		case n.Left:
-			return 0
-		case v.Damaged:
-			return 1
-		case !n.Up():
-			return 2
-		case r.whyRefusesWith(v, k) != nil:
-			return 3
-		}
-		return 4
-	}
-
+	var best *record.Volume
 	for _, name := range replicas.Volumes {
-		for _, v := range r.volumeRecords(name) {
-			if v.Replica && (best == nil || cmp.Or(rank(v)-rank(best), v.SnapshotTime.Compare(best.SnapshotTime)) > 0) {
-				best = v
+		for _, volume := range r.volumeRecords(name) {
+			if !volume.Replica {
+				continue
+			}
+			if best == nil || r.isBetterCopy(volume, best, key) {
+				best = volume
 			}
 		}
 	}
 	return best
 }
 
-// AdviseEmpty tells a user how to start the slot with empty volumes on a node that has none of its data. It returns nil if there is no such
-// node, because users are never advised to delete a copy.
-func (r RecoveryRules) AdviseEmpty(j *record.Job, k record.SlotKey) *reason.Reason {
-	if free := r.NodeWithoutData(j, k, r.OldDataOf(j, k)); free != "" {
-		return reason.New(reason.HintStartEmpty, k, r.facts.NameOf(free))
+// isBetterCopy reports whether the candidate is more usable for the slot than the other copy. The newer snapshot wins a
+// tie.
+func (r RecoveryRules) isBetterCopy(candidate, other *record.Volume, key record.SlotKey) bool {
+	candidateRank := r.rankCopy(candidate, key)
+	otherRank := r.rankCopy(other, key)
+	if candidateRank != otherRank {
+		return candidateRank > otherRank
+	}
+	return candidate.SnapshotTime.After(other.SnapshotTime)
+}
+
+// The ranks of a copy, from worst to best.
+const (
+	rankNodeLeft = iota
+	rankDamaged
+	rankNodeDown
+	rankNodeRefuses
+	rankUsable
+)
+
+// rankCopy rates how usable a copy is for starting the slot. A higher rank is better.
+func (r RecoveryRules) rankCopy(volume *record.Volume, key record.SlotKey) int {
+	node := r.facts.Node(r.facts.NodeOfVolume(volume))
+	switch {
+	case node.Left:
+		return rankNodeLeft
+	case volume.Damaged:
+		return rankDamaged
+	case !node.Up():
+		return rankNodeDown
+	case r.whyRefusesWith(volume, key) != nil:
+		return rankNodeRefuses
+	default:
+		return rankUsable
+	}
+}
+
+// AdviseEmpty tells a user how to start the slot with empty volumes on a node that has none of its data. It returns nil
+// if there is no such node, because users are never advised to delete a copy.
+func (r RecoveryRules) AdviseEmpty(job *record.Job, key record.SlotKey) *reason.Reason {
+	if free := r.NodeWithoutData(job, key, r.OldDataOf(job, key)); free != "" {
+		return reason.New(reason.HintStartEmpty, key, r.facts.NameOf(free))
 	}
 	return nil
 }
 
-// NodeWithoutData returns a node that could run the slot and has neither a copy of its volumes nor any of the given old data. If several
-// nodes qualify, it returns the first by name. If none does, it returns "".
-func (r RecoveryRules) NodeWithoutData(j *record.Job, k record.SlotKey, old []OldData) (first api.NodeID) {
-	replicas := r.facts.ReplicasOf(k)
-	for id, n := range r.nodes {
-		if !n.InService() || !n.CanRun(j) || !r.facts.MeetsConstraints(n, j) {
+// NodeWithoutData returns a node that could run the slot and has neither a copy of its volumes nor any of the given old
+// data. If several nodes qualify, it returns the first by name. If none does, it returns "".
+func (r RecoveryRules) NodeWithoutData(job *record.Job, key record.SlotKey, old []OldData) api.NodeID {
+	replicas := r.facts.ReplicasOf(key)
+
+	var first api.NodeID
+	for id, node := range r.nodes {
+		eligible := node.InService() && node.CanRun(job) && r.facts.MeetsConstraints(node, job)
+		if !eligible {
 			continue
 		}
-		hasOldData := slices.ContainsFunc(old, func(o OldData) bool { return o.node == id })
-		hasReplica := replicas != nil && slices.Contains(replicas.Nodes, id)
-		if hasOldData || hasReplica {
+
+		hasOldData := slices.ContainsFunc(old, func(data OldData) bool { return data.node == id })
+		hasCopy := replicas != nil && slices.Contains(replicas.Nodes, id)
+		if hasOldData || hasCopy {
 			continue
 		}
+
 		if first == "" || r.facts.NameOf(id) < r.facts.NameOf(first) {
 			first = id
 		}
@@ -167,8 +244,8 @@ func (r RecoveryRules) NodeWithoutData(j *record.Job, k record.SlotKey, old []Ol
 	return first
 }
 
-// OldData is data of a slot that its tasks no longer use: a copy, or what stayed on a node when a user moved the task. A task must
-// not start on such data by accident, so the node refuses the slot unless the user chose that node.
+// OldData is data of a slot that its tasks no longer use: a copy, or what stayed on a node when a user moved the task.
+// A task must not start on such data by accident, so the node refuses the slot unless the user chose that node.
 type OldData struct {
 	node     api.NodeID
 	nodeName string        // the name of the node
@@ -189,117 +266,180 @@ func (o OldData) String() string {
 	if o.volume == "" {
 		what = "data (" + strings.Join(o.paths, ", ") + ")"
 	}
-
-	ago := strings.TrimSuffix(o.age.Round(time.Minute).String(), "0s")
-	if days := int(o.age.Hours() / 24); days > 1 {
-		ago = fmt.Sprint(days, " days")
-	}
-	if o.age < time.Minute {
-		ago = "less than a minute"
-	}
 	return fmt.Sprintf("%s has an old copy of the task's %s, last used %s ago (%s)",
-		o.nodeName, what, ago, o.until.UTC().Format(time.DateOnly))
+		o.nodeName, what, formatAge(o.age), o.until.UTC().Format(time.DateOnly))
 }
 
-// OldDataOf lists the slot's data on all nodes that its tasks do not use, newest first. That includes copies, and the directories and
-// volumes that earlier moves left behind.
-func (r RecoveryRules) OldDataOf(j *record.Job, k record.SlotKey) (out []OldData) {
-	if r.pinRecord == nil || r.volumeRecords == nil || j == nil || j.Lifecycle().Global {
+// formatAge formats a duration for users, such as "3h20m" or "112 days".
+func formatAge(age time.Duration) string {
+	if age < time.Minute {
+		return "less than a minute"
+	}
+	if days := int(age.Hours() / 24); days > 1 {
+		return fmt.Sprint(days, " days")
+	}
+	return strings.TrimSuffix(age.Round(time.Minute).String(), "0s")
+}
+
+// OldDataOf lists the slot's data on all nodes that its tasks do not use, newest first. That includes copies, and the
+// directories and volumes that earlier moves left behind.
+func (r RecoveryRules) OldDataOf(job *record.Job, key record.SlotKey) []OldData {
+	if r.pinRecord == nil || r.volumeRecords == nil {
+		return nil
+	}
+	if job == nil || job.Lifecycle().Global {
 		return nil
 	}
 
-	add := func(node api.NodeID, volume string, paths []string, until time.Time, replica bool) {
-		out = append(out, OldData{node, r.facts.NameOf(node), volume, paths, until, replica, r.now.Sub(until)})
-	}
-	if pin := r.pinRecord(k.Pin()); pin != nil {
-		for _, left := range pin.Left {
-			paths := slices.DeleteFunc(j.Spec.Data(), func(path string) bool { return !slices.Contains(left.Sources, path) })
-			if len(paths) > 0 {
-				add(left.Node, "", paths, left.Until, false)
-			}
-		}
+	old := r.oldDirectories(job, key)
+	for _, name := range job.Spec.BindingVolumes(key.Slot) {
+		old = append(old, r.oldVolumes(job, key, name)...)
 	}
 
-	for _, name := range j.Spec.BindingVolumes(k.Slot) {
-		primary := r.facts.PrimaryFor(j, k, name)
-		for _, v := range r.volumeRecords(name) {
-			empty := v.Unused
-			if v.Replica {
-				empty = v.SnapshotTime.IsZero()
-			}
-			if v == primary || v.Shared || empty {
-				continue
-			}
-			until := currentUntil(v, primary)
-			for _, id := range r.facts.NodesWith(v) {
-				add(id, name, nil, until, v.Replica)
-			}
-		}
-	}
-
-	slices.SortStableFunc(out, func(a, b OldData) int { return b.until.Compare(a.until) })
-	return out
+	slices.SortStableFunc(old, func(a, b OldData) int { return b.until.Compare(a.until) })
+	return old
 }
 
-// currentUntil returns the last time at which a copy or former primary had its volume's latest data. The current primary may be nil.
-func currentUntil(v, primary *record.Volume) time.Time {
-	if v.Replica {
-		return v.SnapshotTime
+// oldDirectories lists the host directories that the slot left behind on the nodes where it used to run.
+func (r RecoveryRules) oldDirectories(job *record.Job, key record.SlotKey) []OldData {
+	pin := r.pinRecord(key.Pin())
+	if pin == nil {
+		return nil
 	}
-	if !v.LeftAt.IsZero() {
-		return v.LeftAt
+
+	var old []OldData
+	for _, former := range pin.Left {
+		paths := dataPathsAmong(job, former.Sources)
+		if len(paths) == 0 {
+			continue
+		}
+		old = append(old, OldData{
+			node:     former.Node,
+			nodeName: r.facts.NameOf(former.Node),
+			paths:    paths,
+			until:    former.Until,
+			age:      r.now.Sub(former.Until),
+		})
 	}
-	// Version 0.2.0 does not record LeftAt. Assume that the tasks left when the primary was created.
-	created := v.Stamp.Major
+	return old
+}
+
+// dataPathsAmong returns the job's data directories that are among the given paths.
+func dataPathsAmong(job *record.Job, paths []string) []string {
+	return slices.DeleteFunc(job.Spec.Data(), func(path string) bool { return !slices.Contains(paths, path) })
+}
+
+// oldVolumes lists the copies and former primaries of the named volume, with one entry for each node that has them.
+func (r RecoveryRules) oldVolumes(job *record.Job, key record.SlotKey, name string) []OldData {
+	primary := r.facts.PrimaryFor(job, key, name)
+
+	var old []OldData
+	for _, volume := range r.volumeRecords(name) {
+		isCurrent := volume == primary || volume.Shared
+		if isCurrent || isEmpty(volume) {
+			continue
+		}
+
+		until := currentUntil(volume, primary)
+		for _, id := range r.facts.NodesWith(volume) {
+			old = append(old, OldData{
+				node:     id,
+				nodeName: r.facts.NameOf(id),
+				volume:   name,
+				until:    until,
+				replica:  volume.Replica,
+				age:      r.now.Sub(until),
+			})
+		}
+	}
+	return old
+}
+
+// isEmpty reports whether the volume is a copy without a recorded snapshot, or was never used by a task.
+func isEmpty(volume *record.Volume) bool {
+	if volume.Replica {
+		return volume.SnapshotTime.IsZero()
+	}
+	return volume.Unused
+}
+
+// currentUntil returns the last time at which a copy or former primary had its volume's latest data. The current
+// primary may be nil.
+func currentUntil(volume, primary *record.Volume) time.Time {
+	if volume.Replica {
+		return volume.SnapshotTime
+	}
+	if !volume.LeftAt.IsZero() {
+		return volume.LeftAt
+	}
+
+	// Version 0.2.0 does not record LeftAt. Assume that the tasks left when the newer of the two volumes was created.
+	createdMillis := volume.Stamp.Major
 	if primary != nil {
-		created = max(created, primary.Stamp.Major)
+		createdMillis = max(createdMillis, primary.Stamp.Major)
 	}
-	return time.UnixMilli(int64(created))
+	return time.UnixMilli(int64(createdMillis))
 }
 
-// LiveOldData returns the first entry of the old data that is on a live node, and a hint on how to start the slot with or without that
-// data. The hint is nil if no live node has old data.
-func (r RecoveryRules) LiveOldData(j *record.Job, k record.SlotKey, old []OldData) (o OldData, hint *reason.Reason) {
-	i := slices.IndexFunc(old, func(o OldData) bool { return r.facts.Node(o.node).Up() })
-	if i < 0 {
-		return o, nil
+// LiveOldData returns the first entry of the old data that is on a live node, and a hint on how to start the slot with
+// or without that data. The hint is nil if no live node has old data.
+func (r RecoveryRules) LiveOldData(job *record.Job, key record.SlotKey, old []OldData) (OldData, *reason.Reason) {
+	for _, data := range old {
+		if r.facts.Node(data.node).Up() {
+			alternative := r.adviseWithoutOldData(job, key, data, old)
+			return data, reason.New(reason.HintUseOldData, key, data.nodeName, alternative)
+		}
 	}
-	o = old[i]
-	alternative := reason.New(reason.DeletePaths, strings.Join(o.paths, ", "), o.nodeName)
-	if free := r.NodeWithoutData(j, k, old); free != "" {
-		alternative = reason.New(reason.HintSkipOldData, k, r.facts.NameOf(free))
-	} else if o.volume != "" {
-		alternative = reason.New(reason.DeleteVolume, o.volume, o.nodeName)
-	}
-	return o, reason.New(reason.HintUseOldData, k, o.nodeName, alternative)
+	return OldData{}, nil
 }
 
-// AdviseOldData tells a user how to start the slot from the newest old data on a live node, ignoring the excluded node. It returns nil if
-// there is no such data.
-func (r RecoveryRules) AdviseOldData(j *record.Job, k record.SlotKey, excluded api.NodeID) *reason.Reason {
-	for _, o := range r.OldDataOf(j, k) {
+// adviseWithoutOldData tells a user how to start the slot without any of its old data: on a node that has none, or else
+// by deleting the given data.
+func (r RecoveryRules) adviseWithoutOldData(job *record.Job, key record.SlotKey, data OldData, all []OldData) *reason.Reason {
+	if node := r.NodeWithoutData(job, key, all); node != "" {
+		return reason.New(reason.HintSkipOldData, key, r.facts.NameOf(node))
+	}
+	if data.volume != "" {
+		return reason.New(reason.DeleteVolume, data.volume, data.nodeName)
+	}
+	return reason.New(reason.DeletePaths, strings.Join(data.paths, ", "), data.nodeName)
+}
+
+// AdviseOldData tells a user how to start the slot from the newest old data on a live node, ignoring the excluded node.
+// It returns nil if there is no such data.
+func (r RecoveryRules) AdviseOldData(job *record.Job, key record.SlotKey, excluded api.NodeID) *reason.Reason {
+	for _, o := range r.OldDataOf(job, key) {
 		if o.node != excluded && r.facts.Node(o.node).Up() {
-			return reason.New(reason.OnlyOldData, o, k, o.nodeName)
+			return reason.New(reason.OnlyOldData, o, key, o.nodeName)
 		}
 	}
 	return nil
 }
 
-// whyRefusesWith returns a reason if the node that stores the given copy would refuse the slot after a user moved it there, or nil.
-// Constraints are ignored, because a job that has already run stays with its data.
-func (r RecoveryRules) whyRefusesWith(v *record.Volume, k record.SlotKey) *reason.Reason {
-	j, n := r.index.Jobs[k.Job], r.facts.Node(r.facts.NodeOfVolume(v))
-	if j == nil || !n.Up() {
+// whyRefusesWith returns why the node that stores the given copy would refuse the slot if a user moved it there, or nil.
+func (r RecoveryRules) whyRefusesWith(volume *record.Volume, key record.SlotKey) *reason.Reason {
+	job := r.index.Jobs[key.Job]
+	node := r.facts.Node(r.facts.NodeOfVolume(volume))
+	if job == nil || !node.Up() {
 		return nil
 	}
-	if why := cmp.Or(r.facts.WhyCannotRead(n, k), r.facts.WhyPortTaken(n, j)); why != nil {
+
+	if why := r.facts.WhyCannotRead(node, key); why != nil {
+		return why
+	}
+	if why := r.facts.WhyPortTaken(node, job); why != nil {
 		return why
 	}
 
-	// While the primary is unreachable, the copy's node records why it declines to fail over.
-	primary := r.facts.PrimaryOf(v.Key.Name)
-	if primary != nil && !r.facts.IsReachable(primary) && r.facts.MeetsConstraints(n, j) {
-		return reason.FromText(v.Refusal)
+	// The node records its refusal to fail over only while the primary is unreachable.
+	primary := r.facts.PrimaryOf(volume.Key.Name)
+	if primary == nil || r.facts.IsReachable(primary) {
+		return nil
 	}
-	return nil
+
+	// A refusal because of constraints does not apply to a move: a job that has already run stays with its data.
+	if !r.facts.MeetsConstraints(node, job) {
+		return nil
+	}
+	return reason.FromText(volume.Refusal)
 }

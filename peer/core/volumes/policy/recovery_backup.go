@@ -1,7 +1,6 @@
 package policy
 
 import (
-	"cmp"
 	"slices"
 	"strings"
 
@@ -15,27 +14,31 @@ import (
 // IsGone reports whether the nodes with the primary and the copies of the named volume have all left, or were removed.
 func (r RecoveryRules) IsGone(name string) bool {
 	primary := r.facts.PrimaryOf(name)
-	return primary != nil && !primary.Awaited() && !r.isOnMember(primary) && !r.memberHasReplica(name)
+	if primary == nil || primary.Awaited() {
+		return false
+	}
+	return !r.isOnMember(primary) && !r.memberHasReplica(name)
 }
 
-// CanRecreate reports whether the named volume may be recreated on its primary node after the engine has lost it. It may not if a member
-// still has a copy, or if the volume has driver options, in which case its disk may just be unmounted.
+// CanRecreate reports whether the named volume may be recreated on its primary node after the engine has lost it. It
+// may not if a member still has a copy, or if the volume has driver options, in which case its disk may just be
+// unmounted.
 func (r RecoveryRules) CanRecreate(name string) bool {
 	primary := r.facts.PrimaryOf(name)
 	return primary != nil && len(primary.Options) == 0 && !r.memberHasReplica(name)
 }
 
 // isOnMember reports whether the volume is stored on a node that is up or still belongs to the cluster.
-func (r RecoveryRules) isOnMember(v *record.Volume) bool {
-	return slices.ContainsFunc(r.facts.NodesWith(v), func(id api.NodeID) bool {
-		n := r.facts.Node(id)
-		return n.Up() || n.IsMember()
+func (r RecoveryRules) isOnMember(volume *record.Volume) bool {
+	return slices.ContainsFunc(r.facts.NodesWith(volume), func(id api.NodeID) bool {
+		node := r.facts.Node(id)
+		return node.Up() || node.IsMember()
 	})
 }
 
 // memberHasReplica reports whether a node that still belongs to the cluster has a copy of the named volume.
 func (r RecoveryRules) memberHasReplica(name string) bool {
-	return slices.ContainsFunc(r.volumeRecords(name), func(v *record.Volume) bool { return v.Replica && r.isOnMember(v) })
+	return slices.ContainsFunc(r.volumeRecords(name), func(volume *record.Volume) bool { return volume.Replica && r.isOnMember(volume) })
 }
 
 // AdviseBackup tells a user how to recreate a lost volume on the node and fill it from a backup.
@@ -43,21 +46,27 @@ func (r RecoveryRules) AdviseBackup(name, node string) *reason.Reason {
 	return reason.New(reason.FromBackup, strings.Join(r.index.JobsMounting(name), " "), name, node)
 }
 
-// AdviseNotCreated tells a user what to do when the named volume cannot be created on this node because another node is its primary.
+// AdviseNotCreated tells a user what to do when the named volume cannot be created on this node because another node is
+// its primary.
 func (r RecoveryRules) AdviseNotCreated(name string) *reason.Reason {
 	primary := r.facts.PrimaryOf(name)
-	switch {
-	case primary == nil || r.facts.IsReachable(primary):
+	if primary == nil || r.facts.IsReachable(primary) {
 		return reason.New(reason.ListVolumes)
-	case r.memberHasReplica(name):
+	}
+
+	// The primary is unreachable. The advice depends on what remains of the data.
+	if r.memberHasReplica(name) {
 		return reason.New(reason.ReplicaRemains)
-	case r.IsGone(name):
+	}
+	if r.IsGone(name) {
 		return reason.New(reason.BlockedByOldData, r.facts.NameOf(r.self), name)
 	}
-	return reason.New(reason.RemoveFirst, r.facts.NameOf(r.facts.NodeOfVolume(primary)))
+	primaryNode := r.facts.NodeOfVolume(primary)
+	return reason.New(reason.RemoveFirst, r.facts.NameOf(primaryNode))
 }
 
-// Awaited describes the data that a slot is still waiting for after the cluster was restored from a backup, see [record.FormerNode].
+// Awaited describes the data that a slot is still waiting for after the cluster was restored from a backup, see
+// [record.FormerNode].
 type Awaited struct {
 	Volumes   []*record.Volume
 	Dirs      []string   // paths on the node
@@ -66,45 +75,47 @@ type Awaited struct {
 	Rest      api.NodeID // a node with volumes of the slot that are not awaited anymore, or ""
 }
 
-// Awaited returns the volumes and directories that the slot is still waiting for after the cluster was restored from a backup. It returns
-// nil if there are none.
-func (r RecoveryRules) Awaited(j *record.Job, k record.SlotKey) *Awaited {
-	if j == nil {
+// Awaited returns the volumes and directories that the slot is still waiting for after the cluster was restored from a
+// backup. It returns nil if there are none.
+func (r RecoveryRules) Awaited(job *record.Job, key record.SlotKey) *Awaited {
+	if job == nil {
 		return nil
 	}
 
 	var awaited Awaited
-	for _, name := range j.Spec.BindingVolumes(k.Slot) {
-		if primary := r.facts.PrimaryOf(name); primary.Awaited() {
+	for _, name := range job.Spec.BindingVolumes(key.Slot) {
+		primary := r.facts.PrimaryOf(name)
+		if primary == nil {
+			continue
+		}
+		if primary.Awaited() {
 			awaited.Volumes = append(awaited.Volumes, primary)
-		} else if primary != nil {
+		} else {
 			awaited.Rest = r.facts.NodeOfVolume(primary)
 		}
 	}
 
-	pin := r.facts.Pin(j, k)
+	// The slot's pin records its directories and anonymous volumes.
+	pin := r.facts.Pin(job, key)
 	if pin.Awaited() {
-		awaited.On, awaited.Anonymous = pin.NodeName, pin.AnonymousOf(&j.Spec)
-		awaited.Dirs = slices.DeleteFunc(j.Spec.Data(), func(path string) bool { return !slices.Contains(pin.Sources, path) })
-	} else if len(awaited.Volumes) == 0 {
+		awaited.On = pin.NodeName
+		awaited.Anonymous = pin.AnonymousOf(&job.Spec)
+		awaited.Dirs = dataPathsAmong(job, pin.Sources)
+		return &awaited
+	}
+
+	if len(awaited.Volumes) == 0 {
 		return nil
 	}
 	return &awaited
 }
 
-// WhyAwaits explains which data the slot is waiting for after a cluster restore, how to provide that data, and how to start without it. It
-// returns nil if the slot is not waiting.
-func (r RecoveryRules) WhyAwaits(j *record.Job, k record.SlotKey) (why *reason.Reason) {
-	awaited := r.Awaited(j, k)
+// WhyAwaits explains which data the slot is waiting for after a cluster restore, how to provide that data, and how to
+// start without it. It returns nil if the slot is not waiting.
+func (r RecoveryRules) WhyAwaits(job *record.Job, key record.SlotKey) *reason.Reason {
+	awaited := r.Awaited(job, key)
 	if awaited == nil {
 		return nil
-	}
-
-	appendReason := func(next *reason.Reason) {
-		if why != nil && next != nil {
-			next = reason.New(reason.JoinedBySemicolon, why, next)
-		}
-		why = cmp.Or(next, why)
 	}
 
 	// The suggested commands use a placeholder, unless some node already has the slot's other volumes.
@@ -113,20 +124,22 @@ func (r RecoveryRules) WhyAwaits(j *record.Job, k record.SlotKey) (why *reason.R
 		node = r.facts.NameOf(awaited.Rest)
 	}
 
-	for _, v := range awaited.Volumes {
-		appendReason(reason.New(reason.AwaitsVolume, v.Key.Name, v.NodeName))
+	var why *reason.Reason
+	for _, volume := range awaited.Volumes {
+		why = joinReasons(why, reason.New(reason.AwaitsVolume, volume.Key.Name, volume.NodeName))
 	}
 	if len(awaited.Volumes) > 0 {
-		appendReason(r.AdviseReplica(k))
+		why = joinReasons(why, r.AdviseReplica(key))
 	}
 	if len(awaited.Dirs) > 0 {
-		appendReason(reason.New(reason.AwaitsDirectories, reason.List(awaited.Dirs), awaited.On, k, node))
+		paths := reason.List(awaited.Dirs)
+		why = joinReasons(why, reason.New(reason.AwaitsDirectories, paths, awaited.On, key, node))
 	}
-
 	if len(awaited.Anonymous) > 0 {
-		appendReason(reason.New(reason.AwaitsAnonymous, reason.List(awaited.Anonymous), awaited.On, k.Job, awaited.Anonymous[0]))
+		paths := reason.List(awaited.Anonymous)
+		example := awaited.Anonymous[0]
+		why = joinReasons(why, reason.New(reason.AwaitsAnonymous, paths, awaited.On, key.Job, example))
 	}
 
-	appendReason(reason.New(reason.HintStartWithAnyData, k, node))
-	return why
+	return joinReasons(why, reason.New(reason.HintStartWithAnyData, key, node))
 }

@@ -13,7 +13,8 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
-// ReplicaRules decide how many copies a volume is to have, which volumes are replicated together, and when a copy may be read.
+// ReplicaRules decide how many copies a volume is to have, which volumes are replicated together, and when a copy may
+// be read.
 type ReplicaRules struct {
 	facts         replicaFacts
 	index         *index.Index
@@ -41,28 +42,43 @@ type replicaFacts interface {
 // Replicas returns the ReplicaRules for the given view of the cluster.
 func Replicas(w *world.World) ReplicaRules {
 	return ReplicaRules{
-		facts: w, index: w.Index, self: w.Self, now: w.Now, slotRecord: w.Slots, volumeRecords: w.Volumes, bug: w.Bug,
+		facts:         w,
+		index:         w.Index,
+		self:          w.Self,
+		now:           w.Now,
+		slotRecord:    w.Slots,
+		volumeRecords: w.Volumes,
+		bug:           w.Bug,
 	}
 }
 
 // slowUpdate is how long an update of a copy may take, for example after a large import, before it is considered stuck.
 const slowUpdate = time.Hour
 
-// replicatesWell reports whether the primary is known to replicate without errors. Errors are reported in the records of its running
-// tasks, so it returns false if no task is running.
+// replicatesWell reports whether the primary is known to replicate without errors. Errors are reported in the records
+// of its running tasks, so it returns false if no task is running.
 func (r ReplicaRules) replicatesWell(primary *record.Volume, demand record.ReplicaDemand) bool {
 	// Older versions of orch silently stop replicating when no job requests copies.
 	if len(demand.Asks) == 0 && !primary.Demand.OutlastsJobs() {
 		return false
 	}
-	active := slices.DeleteFunc(r.index.SlotsMounting(primary.Key.Name), func(k record.SlotKey) bool {
-		return !r.facts.IsActiveOn(k, primary.Key.Engine)
-	})
-	return len(active) > 0 && !slices.ContainsFunc(active, func(k record.SlotKey) bool { return r.slotRecord(k).ReplicationError != "" })
+
+	activeTasks := 0
+	for _, key := range r.index.SlotsMounting(primary.Key.Name) {
+		if !r.facts.IsActiveOn(key, primary.Key.Engine) {
+			continue
+		}
+		if r.slotRecord(key).ReplicationError != "" {
+			return false
+		}
+		activeTasks++
+	}
+	return activeTasks > 0
 }
 
-// WhyTooOld returns a reason if this node's copy of a volume, with the given snapshot time, is too stale for tasks to read. Otherwise it
-// returns nil. Any age is accepted while the primary is unreachable or has lost the volume, because no newer data is available.
+// WhyTooOld returns a reason if this node's copy of a volume, with the given snapshot time, is too stale for tasks to
+// read. Otherwise it returns nil. Any age is accepted while the primary is unreachable or has lost the volume, because
+// no newer data is available.
 func (r ReplicaRules) WhyTooOld(name string, snapshot time.Time) *reason.Reason {
 	if !r.CanUpdate(name) {
 		return nil
@@ -85,27 +101,33 @@ func (r ReplicaRules) WhyTooOld(name string, snapshot time.Time) *reason.Reason 
 // CanUpdate reports whether copies of the named volume can be updated: its primary is reachable and has not lost its data.
 func (r ReplicaRules) CanUpdate(name string) bool {
 	primary := r.facts.PrimaryOf(name)
-	return primary != nil && !primary.Lost && !r.facts.LacksPrimary(name) && r.facts.IsReachable(primary)
+	if primary == nil || primary.Lost || r.facts.LacksPrimary(name) {
+		return false
+	}
+	return r.facts.IsReachable(primary)
 }
 
-// ReplicationError returns the current replication error of the named volume, or "". The primary's node stores the error in the assignments
-// of the tasks that mount the volume. Finished assignments are ignored, because the node can no longer update them.
+// ReplicationError returns the current replication error of the named volume, or "". The primary's node stores the error
+// in the assignments of the tasks that mount the volume.
 func (r ReplicaRules) ReplicationError(name string) string {
-	x, primary := r.index, r.facts.PrimaryOf(name)
-	if r.Wanted(name) == 0 {
+	primary := r.facts.PrimaryOf(name)
+	if primary == nil || r.Wanted(name) == 0 {
 		return ""
 	}
 
-	for _, job := range x.JobsMounting(name) {
-		for k, a := range x.Slots[job] {
-			hasError := a.ReplicationError != "" && !a.State.Final()
-			if !hasError || primary == nil {
+	for _, jobName := range r.index.JobsMounting(name) {
+		job := r.index.Jobs[jobName]
+		for key, attempt := range r.index.Slots[jobName] {
+			if attempt.ReplicationError == "" {
 				continue
 			}
+			if attempt.State.Final() {
+				continue // the node can no longer update the error
+			}
 
-			onPrimary := slices.Contains(r.facts.NodesWith(primary), a.Owner())
-			if onPrimary && slices.Contains(x.Jobs[job].Spec.BindingVolumes(k.Slot), name) {
-				return a.ReplicationError
+			onPrimary := slices.Contains(r.facts.NodesWith(primary), attempt.Owner())
+			if onPrimary && slices.Contains(job.Spec.BindingVolumes(key.Slot), name) {
+				return attempt.ReplicationError
 			}
 		}
 	}
@@ -113,43 +135,58 @@ func (r ReplicaRules) ReplicationError(name string) string {
 }
 
 // CheckReplicas returns an [action.ElsewhereError] unless this node has the volume copies that the slot reads.
-func (r ReplicaRules) CheckReplicas(k record.SlotKey) error {
-	if why := r.facts.LacksReplicas(r.index.Jobs[k.Job], k, r.self); why != nil {
+func (r ReplicaRules) CheckReplicas(key record.SlotKey) error {
+	if why := r.facts.LacksReplicas(r.index.Jobs[key.Job], key, r.self); why != nil {
 		return action.ElsewhereError{Why: why}
 	}
 	return nil
 }
 
-// WhyNoReplica returns a reason if the slot reads a copy of a volume and no live node has one. The reason gives the cause and a remedy. It
-// returns nil if the slot does not have to wait for a copy.
-func (r ReplicaRules) WhyNoReplica(j *record.Job, k record.SlotKey) *reason.Reason {
+// WhyNoReplica returns a reason if the slot reads a copy of a volume and no live node has one. The reason gives the
+// cause and a remedy. It returns nil if the slot does not have to wait for a copy.
+func (r ReplicaRules) WhyNoReplica(job *record.Job, key record.SlotKey) *reason.Reason {
 	if r.volumeRecords == nil || r.index == nil {
 		return nil
 	}
 
-	for _, name := range j.Spec.CopiesRead(k.Slot) {
-		nodes, jobs := r.facts.ReplicaNodes(name), r.index.JobsMounting(name)
-		replicating := slices.IndexFunc(jobs, func(job string) bool { return r.index.Jobs[job].Spec.Copies > 0 })
-		up := slices.ContainsFunc(nodes, (*world.Node).Up)
-		switch {
-		case up: // a copy of this volume is available
-		case len(nodes) > 0:
-			return reason.New(reason.ReplicaUnreachableSince, name, r.facts.NameOf(nodes[0].ID), nodes[0].AbsentSince.UTC().Format(time.RFC3339))
-		case replicating >= 0:
-			return reason.New(reason.ReplicaPending, name, jobs[replicating], r.ReplicationError(name))
-		case len(jobs) > 0:
-			return reason.New(reason.NoReplicas, name, jobs[0])
-		case len(r.volumeRecords(name)) > 0:
-			return reason.New(reason.ReplicasUnwanted, name)
-		default:
-			return reason.New(reason.NoSuchVolume, name)
+	for _, name := range job.Spec.CopiesRead(key.Slot) {
+		nodes := r.facts.ReplicaNodes(name)
+		if len(nodes) == 0 {
+			return r.whyNotCopied(name)
 		}
+		if slices.ContainsFunc(nodes, (*world.Node).Up) {
+			continue
+		}
+
+		// All nodes with a copy are down. Name the first.
+		node := nodes[0]
+		since := node.AbsentSince.UTC().Format(time.RFC3339)
+		return reason.New(reason.ReplicaUnreachableSince, name, r.facts.NameOf(node.ID), since)
 	}
 	return nil
 }
 
-// QuorumSize returns how many of a volume's voters must grant a lease: half of them for the primary, and more than half for a failover. The
-// result is capped at the number of remaining voters, which are the ones that are still members.
+// whyNotCopied explains why no node has a copy of the named volume.
+func (r ReplicaRules) whyNotCopied(name string) *reason.Reason {
+	jobs := r.index.JobsMounting(name)
+	for _, job := range jobs {
+		if r.index.Jobs[job].Spec.Copies > 0 {
+			return reason.New(reason.ReplicaPending, name, job, r.ReplicationError(name))
+		}
+	}
+
+	// No job requests copies.
+	if len(jobs) > 0 {
+		return reason.New(reason.NoReplicas, name, jobs[0])
+	}
+	if len(r.volumeRecords(name)) > 0 {
+		return reason.New(reason.ReplicasUnwanted, name)
+	}
+	return reason.New(reason.NoSuchVolume, name)
+}
+
+// QuorumSize returns how many of a volume's voters must grant a lease: half of them for the primary, and more than half
+// for a failover. The result is capped at the number of remaining voters, which are the ones that are still members.
 func QuorumSize(voters, remaining int, failover bool) int {
 	if failover {
 		return min(voters/2+1, remaining)
@@ -158,25 +195,28 @@ func QuorumSize(voters, remaining int, failover bool) int {
 }
 
 // IsUsed reports whether the volume record describes data that tasks mount, as opposed to a copy or outdated data.
-func (r ReplicaRules) IsUsed(v *record.Volume) bool {
-	return v == r.facts.PrimaryOf(v.Key.Name) || v.Shared || !v.IsReplica() && r.index.OnEachNode(v.Key.Name)
-}
-
-// HasLateWrites reports whether the volume is a former primary that may contain writes which the current primary lacks. If the volume is
-// now a copy, pass the snapshot time that its node reports, or nil if the node does not respond.
-func (r ReplicaRules) HasLateWrites(v *record.Volume, snapshot *time.Time) bool {
-	switch v.Role() {
-	case record.RoleDiverged:
-		return snapshot == nil || v.MayHaveLateWrites(snapshot)
-	case record.RoleLeft: // it could not become a copy, so no update has set its writes aside
-		primary := r.facts.PrimaryOf(v.Key.Name)
-		return primary != nil && primary.Failover != nil && primary.Failover.Engine == v.Key.Engine
+func (r ReplicaRules) IsUsed(volume *record.Volume) bool {
+	if volume == r.facts.PrimaryOf(volume.Key.Name) || volume.Shared {
+		return true
 	}
-	return v.MayHaveLateWrites(snapshot)
+	return !volume.IsReplica() && r.index.OnEachNode(volume.Key.Name)
 }
 
-// AsideName returns the name for a volume that preserves a node's diverged data. It combines the original volume's name, the node's name
-// and a timestamp.
+// HasLateWrites reports whether the volume is a former primary that may contain writes which the current primary lacks.
+// If the volume is now a copy, pass the snapshot time that its node reports, or nil if the node does not respond.
+func (r ReplicaRules) HasLateWrites(volume *record.Volume, snapshot *time.Time) bool {
+	switch volume.Role() {
+	case record.RoleDiverged:
+		return snapshot == nil || volume.MayHaveLateWrites(snapshot)
+	case record.RoleLeft: // it could not become a copy, so no update has set its writes aside
+		primary := r.facts.PrimaryOf(volume.Key.Name)
+		return primary != nil && primary.Failover != nil && primary.Failover.Engine == volume.Key.Engine
+	}
+	return volume.MayHaveLateWrites(snapshot)
+}
+
+// AsideName returns the name for a volume that preserves a node's diverged data. It combines the original volume's
+// name, the node's name and a timestamp.
 func AsideName(volume, node string, at time.Time) string {
 	const maxLen = 50 // bytes per name, so that both fit
 	return volume[:min(len(volume), maxLen)] + "." + node[:min(len(node), maxLen)] + "-" + at.UTC().Format("20060102-150405")

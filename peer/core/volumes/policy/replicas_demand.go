@@ -9,77 +9,108 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
-// DemandOf returns the named volume's demand: how many copies it should have, and how often they are updated. The demand belongs to the
-// volume. Once a job has requested copies, they are kept even if no job mounts the volume anymore. Their number drops only if a user sets a
-// lower one, or removes a copy that no job requests.
+// DemandOf returns how many copies the named volume should have, and how often they are updated.
 //
-// The second result reports that a user has lowered the number in a job, and that the primary has not acted on it yet. Only then may the
-// primary delete copies, because each copy has a snapshot history that exists nowhere else.
-//
-// A job that only reads the volume can request extra copies and later give them up. It cannot reduce the number or change the timing that
-// other jobs have requested.
-func (r ReplicaRules) DemandOf(name string) (demand record.ReplicaDemand, lowered bool) {
-	recorded, asking := r.recordedDemand(name), r.requestingJobs(name)
-	demand, lowered = r.mergeDemand(name, asking, recorded)
-	if r.bug == planted.ReadersLowerDemand { // only the simulator plants bugs
-		return demand, lowered
+// The second result reports that a user has just lowered that number. Only then may the primary delete copies, because
+// each copy has a snapshot history that exists nowhere else.
+func (r ReplicaRules) DemandOf(name string) (record.ReplicaDemand, bool) {
+	recorded := r.recordedDemand(name)
+	jobs := r.requestingJobs(name)
+	demand, lowered := r.mergeDemand(name, jobs, recorded)
+	if r.bug == planted.ReadersLowerDemand {
+		return demand, lowered // injected fault: readers count as much as writers
 	}
 
-	writers := slices.DeleteFunc(asking, func(j *record.Job) bool { return onlyReads(j, name) })
-	writerDemand, _ := r.mergeDemand(name, writers, r.withoutReaders(name, recorded))
-
-	// A reader must not take away copies that the volume's writers have asked for.
+	// Jobs that only read the volume can add copies, but cannot override the count or timing that its writers request.
+	writers := slices.DeleteFunc(jobs, func(job *record.Job) bool { return onlyReads(job, name) })
+	recordedForWriters := r.withoutReaders(name, recorded)
+	writerDemand, _ := r.mergeDemand(name, writers, recordedForWriters)
 	if demand.Count < writerDemand.Count {
-		demand.Ask = writerDemand.Ask
+		demand.Ask = writerDemand.Ask // includes Count
 	}
 	if writerDemand.Count > 0 {
-		demand.Every, demand.MaxPause = writerDemand.Every, writerDemand.MaxPause
+		demand.Every = writerDemand.Every
+		demand.MaxPause = writerDemand.MaxPause
 	}
-
 	demand.ForReaders = demand.Count - writerDemand.Count
-	return demand, lowered && demand.Count < recorded.Count
+
+	stillLowered := lowered && demand.Count < recorded.Count
+	return demand, stillLowered
 }
 
 // onlyReads reports whether the job mounts the named volume but never writes to it. The job may be nil.
-func onlyReads(j *record.Job, volume string) bool {
-	return j != nil && j.Spec.Mounts(volume) && !j.Spec.WritesVolume(volume)
+func onlyReads(job *record.Job, volume string) bool {
+	return job != nil && job.Spec.Mounts(volume) && !job.Spec.WritesVolume(volume)
 }
 
-// withoutReaders returns a volume's recorded replication settings, minus the copies requested by jobs that only read the volume.
-func (r ReplicaRules) withoutReaders(name string, kept record.ReplicaDemand) record.ReplicaDemand {
-	kept.Asks = slices.DeleteFunc(slices.Clone(kept.CopyRequests()), func(a record.Ask) bool { return onlyReads(r.index.Jobs[a.Job], name) })
-	kept.Ask = record.Ask{Count: kept.Count - kept.ForReaders}
-	return kept
+// withoutReaders returns a volume's recorded replication settings, minus the copies requested by jobs that only read
+// the volume.
+func (r ReplicaRules) withoutReaders(name string, recorded record.ReplicaDemand) record.ReplicaDemand {
+	fromReader := func(request record.Ask) bool { return onlyReads(r.index.Jobs[request.Job], name) }
+
+	demand := recorded
+	demand.Asks = slices.DeleteFunc(slices.Clone(recorded.CopyRequests()), fromReader)
+	demand.Ask = record.Ask{Count: recorded.Count - recorded.ForReaders}
+	return demand
 }
 
-// mergeDemand merges a volume's recorded replication settings with what the given jobs request now. It also reports whether a user has
-// lowered the number of copies, see [ReplicaRules.DemandOf].
-func (r ReplicaRules) mergeDemand(name string, jobs []*record.Job, stored record.ReplicaDemand) (d record.ReplicaDemand, lowered bool) {
-	d = strictestDemand(jobs)
-	lowered = d.Count < stored.Count && slices.ContainsFunc(stored.CopyRequests(), func(a record.Ask) bool {
-		return lowers(r.index.Jobs[a.Job], a, name)
-	})
-	hasNewRequest := slices.ContainsFunc(d.Asks, func(a record.Ask) bool {
-		same := func(b record.Ask) bool { return a.Job == b.Job && a.Count == b.Count }
-		return setsCopyCount(r.index.Jobs[a.Job], name) && !slices.ContainsFunc(stored.CopyRequests(), same)
-	})
-
-	// A job that is removed or rolled back must not take the copies with it. Only a user lowers their number.
-	if stored.Count > d.Count && !lowered && !hasNewRequest && r.bug != planted.ForgetsDemand { // only the simulator plants bugs
-		d.Ask = record.Ask{Count: max(d.Count, r.countAfterRemovals(name, stored.Count))}
+// mergeDemand merges a volume's recorded replication settings with what the given jobs request now. It also reports
+// whether a user has lowered the number of copies, see [ReplicaRules.DemandOf].
+func (r ReplicaRules) mergeDemand(name string, jobs []*record.Job, stored record.ReplicaDemand) (record.ReplicaDemand, bool) {
+	// Timing that no job sets falls back to the stored value, and then to the default.
+	demand := strictestDemand(jobs)
+	demand.Every = cmp.Or(demand.Every, stored.Every, replicaDefaults.CopyEvery)
+	demand.MaxPause = cmp.Or(demand.MaxPause, stored.MaxPause, replicaDefaults.MaxPause)
+	demand.Group = stored.Group
+	if demand.Count >= stored.Count {
+		return demand, false
 	}
 
-	d.Every = cmp.Or(d.Every, stored.Every, replicaDefaults.CopyEvery)
-	d.MaxPause = cmp.Or(d.MaxPause, stored.MaxPause, replicaDefaults.MaxPause)
-	d.Group = stored.Group
-	return d, lowered
+	// The jobs request fewer copies than before. Accept that if a user chose the number.
+	if r.anyRequestLowered(name, stored.CopyRequests()) {
+		return demand, true
+	}
+	if r.hasNewRequest(name, demand.Asks, stored.CopyRequests()) {
+		return demand, false
+	}
+	if r.bug == planted.ForgetsDemand {
+		return demand, false // injected fault: the demand disappears with its job
+	}
+
+	// A job that is removed or rolled back must not take the copies with it. Keep all that no user has removed.
+	remaining := r.countAfterRemovals(name, stored.Count)
+	demand.Ask = record.Ask{Count: max(demand.Count, remaining)}
+	return demand, false
 }
 
-// setsCopyCount reports whether a user explicitly set the job's number of copies for the volume. A number does not count if it came from a
-// rollback, or if the job already had it before mounting the volume.
-func setsCopyCount(j *record.Job, volume string) bool {
-	predatesMount := j.Previous != nil && j.Previous.Copies == j.Spec.Copies && !j.Previous.Mounts(volume)
-	return j.Rollback == nil && !predatesMount
+// anyRequestLowered reports whether a user has lowered one of the stored requests for copies of the volume.
+func (r ReplicaRules) anyRequestLowered(volume string, stored []record.Ask) bool {
+	for _, request := range stored {
+		if lowers(r.index.Jobs[request.Job], request, volume) {
+			return true
+		}
+	}
+	return false
+}
+
+// hasNewRequest reports whether one of the current requests for copies was made by a user and is not stored yet.
+func (r ReplicaRules) hasNewRequest(volume string, current, stored []record.Ask) bool {
+	for _, request := range current {
+		isStored := slices.ContainsFunc(stored, func(other record.Ask) bool {
+			return other.Job == request.Job && other.Count == request.Count
+		})
+		if !isStored && setsCopyCount(r.index.Jobs[request.Job], volume) {
+			return true
+		}
+	}
+	return false
+}
+
+// setsCopyCount reports whether a user explicitly set the job's number of copies for the volume. A number does not
+// count if it came from a rollback, or if the job already had it before mounting the volume.
+func setsCopyCount(job *record.Job, volume string) bool {
+	predatesMount := job.Previous != nil && job.Previous.Copies == job.Spec.Copies && !job.Previous.Mounts(volume)
+	return job.Rollback == nil && !predatesMount
 }
 
 // replicaDefaults holds the default replication timing, for jobs that specify only a number of copies.
@@ -95,32 +126,44 @@ func (r ReplicaRules) Wanted(volumes ...string) (count int) {
 }
 
 // requestingJobs lists the jobs that ask for copies of the named volume now, sorted.
-func (r ReplicaRules) requestingJobs(name string) (asking []*record.Job) {
-	for job, j := range r.index.Jobs {
-		if j.Spec.Copies > 0 && !j.Removed && j.Spec.Mounts(name) && !r.index.IsScratch(name, []string{job}) {
-			asking = append(asking, j)
+func (r ReplicaRules) requestingJobs(name string) []*record.Job {
+	var jobs []*record.Job
+	for jobName, job := range r.index.Jobs {
+		if job.Spec.Copies <= 0 || job.Removed {
+			continue
+		}
+		if job.Spec.Mounts(name) && !r.index.IsScratch(name, []string{jobName}) {
+			jobs = append(jobs, job)
 		}
 	}
-	slices.SortFunc(asking, record.CompareJobs)
-	return asking
+
+	slices.SortFunc(jobs, record.CompareJobs)
+	return jobs
 }
 
-// strictestDemand combines the jobs' replication settings, taking the most copies, the shortest interval and the shortest allowed pause.
-func strictestDemand(jobs []*record.Job) (demand record.ReplicaDemand) {
-	for _, j := range jobs {
-		ask := record.Ask{Job: j.Spec.Name, Incarnation: j.Incarnation(), Count: j.Spec.Copies}
-		if ask.Count > demand.Count {
-			demand.Ask = ask
+// strictestDemand combines the jobs' replication settings, taking the most copies, the shortest interval and the
+// shortest allowed pause.
+func strictestDemand(jobs []*record.Job) record.ReplicaDemand {
+	var demand record.ReplicaDemand
+	for _, job := range jobs {
+		request := record.Ask{Job: job.Spec.Name, Incarnation: job.Incarnation(), Count: job.Spec.Copies}
+		demand.Asks = append(demand.Asks, request)
+
+		if request.Count > demand.Count {
+			demand.Ask = request // includes Count
 		}
-		demand.Asks = append(demand.Asks, ask)
-		demand.Every = min(cmp.Or(demand.Every, j.Spec.CopyEvery), j.Spec.CopyEvery)
-		demand.MaxPause = min(cmp.Or(demand.MaxPause, j.Spec.MaxPause), j.Spec.MaxPause)
+		if demand.Every == 0 || job.Spec.CopyEvery < demand.Every {
+			demand.Every = job.Spec.CopyEvery
+		}
+		if demand.MaxPause == 0 || job.Spec.MaxPause < demand.MaxPause {
+			demand.MaxPause = job.Spec.MaxPause
+		}
 	}
 	return demand
 }
 
-// recordedDemand returns the replication settings recorded on the named volume's primary. Older versions of orch clear them when no job
-// requests copies. If they are missing, the volume therefore keeps its current number of copies.
+// recordedDemand returns the replication settings recorded on the named volume's primary. Older versions of orch clear
+// them when no job requests copies. If they are missing, the volume therefore keeps its current number of copies.
 func (r ReplicaRules) recordedDemand(name string) record.ReplicaDemand {
 	if primary := r.facts.PrimaryOf(name); primary != nil && primary.Demand != nil {
 		return *primary.Demand
@@ -128,37 +171,63 @@ func (r ReplicaRules) recordedDemand(name string) record.ReplicaDemand {
 	return record.ReplicaDemand{Ask: record.Ask{Count: len(r.facts.ReplicaEngines(name))}}
 }
 
-// lowers reports whether a user has edited the job to request fewer copies of the volume than in its earlier request. It returns false if
-// the job is nil, was removed or rolled back, no longer mounts the volume, or can no longer use copies.
-func lowers(j *record.Job, earlier record.Ask, volume string) bool {
-	if j == nil || j.Removed || j.Rollback != nil || j.Spec.Copies >= earlier.Count {
+// lowers reports whether a user has edited the job to request fewer copies of the volume than in its earlier request.
+func lowers(job *record.Job, earlier record.Ask, volume string) bool {
+	if job == nil || job.Removed {
+		return false
+	}
+	if job.Rollback != nil {
+		return false // not a user's edit
+	}
+	if job.Spec.Copies >= earlier.Count {
+		return false
+	}
+	if !madeRequest(job, earlier) || !job.Spec.Mounts(volume) {
 		return false
 	}
 
-	// Editing a batch job gives it a new incarnation, but it is still the same job.
-	changedBatch := j.Lifecycle().Batch && j.Previous != nil && j.Previous.Copies == earlier.Count
-	sameJob := j.Incarnation() == earlier.Incarnation || changedBatch
-	return sameJob && j.Spec.Mounts(volume) && len(j.Spec.BindingVolumes(0)) > 0 && startsOnReplicas(j)
+	// The lower number counts only if the job could still use copies.
+	hasVolumes := len(job.Spec.BindingVolumes(0)) > 0
+	return hasVolumes && startsOnReplicas(job)
 }
 
-// countAfterRemovals adjusts the wanted count of a volume's copies for removals by a user. If a user has removed a copy and fewer than
-// count remain, it returns the number that remain. Otherwise it returns count.
-func (r ReplicaRules) countAfterRemovals(name string, count int) int {
+// madeRequest reports whether the request came from this job, rather than from a removed job with the same name.
+func madeRequest(job *record.Job, request record.Ask) bool {
+	if job.Incarnation() == request.Incarnation {
+		return true
+	}
+
+	// Editing a batch job gives it a new incarnation, but it is still the same job.
+	return job.Lifecycle().Batch && job.Previous != nil && job.Previous.Copies == request.Count
+}
+
+// countAfterRemovals returns the wanted number of a volume's copies, reduced to the number that remain if a user has
+// removed some.
+func (r ReplicaRules) countAfterRemovals(name string, wanted int) int {
 	remaining := 0
-	for _, v := range r.index.Volumes[name] {
-		if v.IsReplica() || v.AwaitsDemotion {
+	for _, volume := range r.index.Volumes[name] {
+		if volume.IsReplica() || volume.AwaitsDemotion {
 			remaining++
 		}
 	}
-	if remaining >= count {
-		return count
-	}
 
-	// A removal marked Unfinished was made by orch itself, not by a user.
-	for k, v := range r.index.VolumeRecords {
-		if k.Name == name && v.Removed && v.Replica && !v.Unfinished {
-			return remaining
+	if remaining < wanted && r.userRemovedCopy(name) {
+		return remaining
+	}
+	return wanted
+}
+
+// userRemovedCopy reports whether a user has removed a copy of the named volume.
+func (r ReplicaRules) userRemovedCopy(name string) bool {
+	for key, volume := range r.index.VolumeRecords {
+		if key.Name != name || !volume.Replica {
+			continue
+		}
+
+		// A removal marked Unfinished was made by orch itself.
+		if volume.Removed && !volume.Unfinished {
+			return true
 		}
 	}
-	return count
+	return false
 }

@@ -7,9 +7,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
-// CopyGroupOf returns the volumes that replicate and fail over together with the named volume, and the slots that use them. It includes
-// only the part of the volume group that one engine can snapshot, so a job's other mounts cannot block replication. The result has no slots
-// if no job mounts the volume.
+// CopyGroupOf returns the volumes that replicate and fail over together with the named volume, and the slots that use them.
 func (r ReplicaRules) CopyGroupOf(name string) record.VolumeGroup {
 	slots := r.index.SlotsMounting(name)
 	if len(slots) == 0 {
@@ -17,20 +15,35 @@ func (r ReplicaRules) CopyGroupOf(name string) record.VolumeGroup {
 	}
 
 	group := r.facts.GroupOf(slots[0])
-	if !slices.Contains(group.Volumes, name) { // the volume has no data yet
+	hasData := slices.Contains(group.Volumes, name)
+	if !hasData {
 		return record.VolumeGroup{Slots: slots, Volumes: []string{name}}
 	}
 
-	own := r.sourceOf(name)
-	group.Volumes = slices.DeleteFunc(group.Volumes, func(other string) bool { return r.sourceOf(other) != own })
+	// Drop the volumes that cannot be in the same snapshot, so that a job's other mounts cannot block replication.
+	ownSource := r.sourceOf(name)
+	group.Volumes = slices.DeleteFunc(group.Volumes, func(other string) bool {
+		return r.sourceOf(other) != ownSource
+	})
 
-	// Drop the slots that mount only excluded volumes. Slots without volumes, such as sidecars, stay.
-	names := slices.Concat(group.Volumes, group.Unmade)
-	group.Slots = slices.DeleteFunc(group.Slots, func(k record.SlotKey) bool {
-		mounts := r.index.Jobs[k.Job].Spec.BindingVolumes(k.Slot)
-		return len(mounts) > 0 && !slices.ContainsFunc(mounts, func(v string) bool { return slices.Contains(names, v) })
+	// Drop the slots that mount only dropped volumes.
+	keptVolumes := slices.Concat(group.Volumes, group.Unmade)
+	group.Slots = slices.DeleteFunc(group.Slots, func(key record.SlotKey) bool {
+		return r.mountsOnlyOtherVolumes(key, keptVolumes)
 	})
 	return group
+}
+
+// mountsOnlyOtherVolumes reports whether the slot mounts volumes, but none of the given ones. It returns false for a slot
+// without volumes, such as a sidecar.
+func (r ReplicaRules) mountsOnlyOtherVolumes(key record.SlotKey, volumes []string) bool {
+	mounted := r.index.Jobs[key.Job].Spec.BindingVolumes(key.Slot)
+	for _, name := range mounted {
+		if slices.Contains(volumes, name) {
+			return false
+		}
+	}
+	return len(mounted) > 0
 }
 
 // A source is what volumes need to have in common to be in one snapshot.
@@ -43,29 +56,41 @@ type source struct {
 
 // sourceOf returns the properties that decide which other volumes can share a snapshot with the named volume.
 func (r ReplicaRules) sourceOf(name string) source {
-	s := source{copyable: r.CanCopy(name)}
-	if primary := r.facts.PrimaryOf(name); primary != nil && !r.facts.LacksPrimary(name) {
-		s.engine = primary.Key.Engine
+	properties := source{copyable: r.CanCopy(name)}
+	primary := r.facts.PrimaryOf(name)
+	if primary != nil && !r.facts.LacksPrimary(name) {
+		properties.engine = primary.Key.Engine
 	}
+
 	if slots := r.index.SlotsMounting(name); len(slots) > 0 {
-		s.mounted, s.split = true, r.index.IsSplit(slots[0])
+		properties.mounted = true
+		properties.split = r.index.IsSplit(slots[0]) // either all of these slots are split, or none
 	}
-	return s
+	return properties
 }
 
-// idleGroupOf returns the sorted group of a volume that no job mounts: the volume itself, and the volumes that were last used with it. They
-// keep sharing one snapshot, so that a job can later start from consistent copies.
+// idleGroupOf returns the sorted group of a volume that no job mounts: the volume itself, and the volumes that were
+// last used with it. They keep sharing one snapshot, so that a job can later start from consistent copies.
 func (r ReplicaRules) idleGroupOf(name string) []string {
-	names, group := []string{name}, r.recordedDemand(name).Group
+	names := []string{name}
+	group := r.recordedDemand(name).Group
 	if group == "" {
 		return names
 	}
+
 	for other := range r.index.Volumes {
-		together := other != name && r.recordedDemand(other).Group == group && r.sourceOf(other) == r.sourceOf(name)
-		if together && slices.Equal(r.facts.ReplicaEngines(other), r.facts.ReplicaEngines(name)) {
+		if other == name || r.recordedDemand(other).Group != group {
+			continue
+		}
+		if r.sourceOf(other) != r.sourceOf(name) {
+			continue // the two cannot be in one snapshot
+		}
+		copiedToSameEngines := slices.Equal(r.facts.ReplicaEngines(other), r.facts.ReplicaEngines(name))
+		if copiedToSameEngines {
 			names = append(names, other)
 		}
 	}
+
 	slices.Sort(names)
 	return names
 }
@@ -76,38 +101,63 @@ func (r ReplicaRules) CanCopy(name string) bool {
 	return primary == nil || api.Volume{Type: "volume", Driver: primary.Driver, Options: primary.Options}.CanCopy()
 }
 
-// FailoverSlots lists the group's slots that could restart from copies of its volumes. Only these slots matter when a node is chosen.
+// FailoverSlots lists the group's slots that could restart from copies of its volumes. Only these slots matter when a
+// node is chosen.
 func (r ReplicaRules) FailoverSlots(g record.VolumeGroup) []record.SlotKey {
-	return slices.DeleteFunc(slices.Clone(g.Slots), func(k record.SlotKey) bool {
-		return !startsOnReplicas(r.index.Jobs[k.Job])
+	return slices.DeleteFunc(slices.Clone(g.Slots), func(key record.SlotKey) bool {
+		return !startsOnReplicas(r.index.Jobs[key.Job])
 	})
 }
 
-// WriterSlots lists the [ReplicaRules.FailoverSlots] that write to one of the group's replicated volumes, or all failover slots if none
-// writes. A node that stores a copy only has to be able to run these slots, so a reader's constraints cannot leave a volume without copies.
-func (r ReplicaRules) WriterSlots(g record.VolumeGroup) []record.SlotKey {
-	all := r.FailoverSlots(g)
-	if len(all) < 2 {
-		return all
+// WriterSlots lists the [ReplicaRules.FailoverSlots] that write to one of the group's replicated volumes, or all
+// failover slots if none writes. A node that stores a copy only has to be able to run these slots, so a reader's
+// constraints cannot leave a volume without copies.
+func (r ReplicaRules) WriterSlots(group record.VolumeGroup) []record.SlotKey {
+	slots := r.FailoverSlots(group)
+	if len(slots) <= 1 {
+		return slots
 	}
 
-	replicated := slices.DeleteFunc(slices.Clone(g.Volumes), func(name string) bool { return r.Wanted(name) == 0 })
-	writers := slices.DeleteFunc(slices.Clone(all), func(k record.SlotKey) bool {
-		return !slices.ContainsFunc(replicated, r.index.Jobs[k.Job].Spec.WritesVolume)
-	})
+	var replicated []string
+	for _, name := range group.Volumes {
+		if r.Wanted(name) > 0 {
+			replicated = append(replicated, name)
+		}
+	}
+
+	var writers []record.SlotKey
+	for _, key := range slots {
+		job := r.index.Jobs[key.Job]
+		if slices.ContainsFunc(replicated, job.Spec.WritesVolume) {
+			writers = append(writers, key)
+		}
+	}
+
 	if len(writers) == 0 {
-		return all
+		return slots
 	}
 	return writers
 }
 
-// startsOnReplicas reports whether the job can fail over to volume copies: its tasks may be restarted, and all of their data can be
-// replicated. The job may be nil.
-func startsOnReplicas(j *record.Job) bool {
-	if j == nil || j.Lifecycle().AtMostOnce || len(j.Spec.Data()) > 0 {
+// startsOnReplicas reports whether the job can fail over to volume copies: its tasks may be restarted, and all of their
+// data can be replicated. The job may be nil.
+func startsOnReplicas(job *record.Job) bool {
+	if job == nil || job.Lifecycle().AtMostOnce {
 		return false
 	}
-	return !slices.ContainsFunc(j.Spec.NamedVolumes(0), func(v api.Volume) bool {
-		return !v.CanCopy() && slices.Contains(j.Spec.BindingVolumes(0), v.Source)
-	})
+	if len(job.Spec.Data()) > 0 {
+		return false // host directories are not replicated
+	}
+
+	const firstSlot = 0
+	for _, mount := range job.Spec.NamedVolumes(firstSlot) {
+		if mount.CanCopy() {
+			continue
+		}
+		tiesTaskToNode := slices.Contains(job.Spec.BindingVolumes(firstSlot), mount.Source)
+		if tiesTaskToNode {
+			return false
+		}
+	}
+	return true
 }
