@@ -22,7 +22,7 @@ func dropIdleCanaries(spec *api.Job, old *record.Job) {
 }
 
 // setRollbackTarget sets next.Previous, the version to roll back to. It also starts, continues or ends the canary phase,
-// during which all other slots keep running that version. The old version is nil for a new job.
+// during which the non-canary slots keep running that version. The old version is nil for a new job.
 func (e *Editor) setRollbackTarget(old, next *record.Job, now time.Time) error {
 	if keepsStableVersion(old, next) || e.keepsPrevious(old, next) {
 		next.Previous = inheritedPrevious(old, next)
@@ -160,13 +160,16 @@ func checkCanaries(job *record.Job, now time.Time) error {
 		return canaryError(job, "the update changes where it keeps data")
 	}
 
-	// Encode the job only to measure it. The size is checked first, because it gives the more helpful error.
+	// Encode the job only to measure it.
 	const tombstone = false
 	encoded, err := record.Encode(record.JobKey(job.Spec.Name), job, job.Stamp, tombstone, now)
+	if err != nil {
+		return err
+	}
 	if len(encoded.Value) > gossip.MaxValue-reservedKeyBytes {
 		return canaryError(job, "its two versions are too large for one record")
 	}
-	return err
+	return nil
 }
 
 // canaryError returns the error for an update that cannot have canaries.

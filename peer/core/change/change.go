@@ -46,8 +46,8 @@ func newChange(operation, name string, options api.WriteOptions, body any) Chang
 	return ch
 }
 
-// edited completes a change that modifies an existing job. The edit callback modifies a copy of the job, and reports
-// whether it changed anything.
+// edited completes a change that modifies an existing job. The edit callback modifies a copy of the job that already
+// has the next stamp, and reports whether it changed anything.
 func edited(ch Change, edit func(e *Editor, job *record.Job) (changed bool, err error)) Change {
 	ch.apply = func(e *Editor, ch Change, old *record.Job, now time.Time) (*record.Job, error) {
 		if !jobExists(old) {
@@ -150,7 +150,7 @@ func (e *Editor) validateVersion(ch Change, old, next *record.Job, now time.Time
 }
 
 // setDerivedFields fills in the fields of a job's next version that follow from its spec and its history. It fails if
-// some member is too old to support the result.
+// the schedule or the canaries are invalid, or if some member is too old to support the result.
 func (e *Editor) setDerivedFields(old, next *record.Job, now time.Time) error {
 	if err := e.setNextRun(next, now); err != nil {
 		return err

@@ -137,7 +137,8 @@ func onSchedule(job, etag string, lastRun time.Time, edit func(*Editor, Change, 
 func (e *Editor) runAgain(ch Change, old *record.Job, dueTime, now time.Time) (*record.Job, error) {
 	next := e.incarnationAfter(old.Spec, old, now)
 	if old.Lifecycle().Scheduled {
-		// The incarnation (Major) of a scheduled run is its due time, and the version (Minor) keeps counting.
+		// The incarnation (Major) of a scheduled run is its due time, raised if necessary to exceed the old one.
+		// The version (Minor) keeps counting.
 		next.Stamp.Major = record.NextIncarnation(dueTime.UnixMilli(), old)
 		next.Stamp.Minor = old.Version() + 1
 

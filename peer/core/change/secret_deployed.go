@@ -28,7 +28,8 @@ func (e *Editor) SendValue(project, name string, value record.SealedValue, now t
 	justBefore := now.Add(-time.Millisecond)
 	writes := e.adoptValues(key, justBefore)
 
-	// Write the value unless a job already uses it. A stored but unused value may be about to be garbage collected.
+	// Write the value unless a job already uses it. A stored but unused value may be about to be garbage collected,
+	// and a new incarnation wins over that removal.
 	inUse := e.Index.ValueInForce(key) != nil && len(e.Index.JobsWithValue(key)) > 0
 	if !inUse {
 		writes = append(writes, e.newValue(key, value, now))

@@ -12,8 +12,10 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
-// Plan returns this node's scheduling actions for all jobs. It has no side effects: the same world always yields the
-// same actions.
+// Plan returns this node's scheduling actions for all jobs. A job's coordinator auctions its slots. Other nodes ask about
+// slots that stay unserved, and step in if no higher-ranked node is handling them.
+//
+// Plan has no side effects: the same world always yields the same actions.
 func Plan(w *world.World) []action.Action {
 	var actions []action.Action
 	for _, job := range w.Jobs {
@@ -156,8 +158,19 @@ func spareAuction(w *world.World, job *record.Job, slots []int) *action.Auction 
 // sameVersionSlots returns the slots that should run the same job version as the first slot. Canaries and stable slots
 // cannot share an auction, because nodes bid on a single specification.
 func sameVersionSlots(job *record.Job, slots []int) []int {
-	held := job.HoldsAtStable(slots[0])
-	return slices.DeleteFunc(slices.Clone(slots), func(i int) bool { return job.HoldsAtStable(i) != held })
+	var stable, current []int
+	for _, slot := range slots {
+		if job.HoldsAtStable(slot) {
+			stable = append(stable, slot)
+		} else {
+			current = append(current, slot)
+		}
+	}
+
+	if job.HoldsAtStable(slots[0]) {
+		return stable
+	}
+	return current
 }
 
 // dueMoves returns the slots that may move now, up to the limit. It skips slots that are backing off after an auction

@@ -64,7 +64,7 @@ func tallyOf(w *world.World, job *record.Job, ownRank *rank) tally {
 	return slots
 }
 
-// onlyUpdates removes first attempts and rebalancing moves from the list, in place. Their failures cause no rollback.
+// onlyUpdates removes first attempts and rebalancing moves from the list, in place. Only failed updates cause a rollback.
 func onlyUpdates(attempts []*record.Assignment) []*record.Assignment {
 	return slices.DeleteFunc(attempts, func(attempt *record.Assignment) bool {
 		return attempt.Replaces == "" || attempt.OnRebalanceTrial()

@@ -96,8 +96,8 @@ func hasStaleSecrets(w *world.World, job *record.Job) bool {
 		return true
 	}
 
-	// Do not recreate the exact version that was rolled back. If that version had other changes too, the secrets may not
-	// be at fault, so the job gets them.
+	// Do not recreate the exact version that was rolled back: the job keeps its old values until a secret changes again.
+	// If that version had other changes too, the secrets may not be at fault, so the job gets them.
 	failedSpec := job.Previous
 	updatedSpec := job.Spec
 	updatedSpec.Secrets = current

@@ -226,7 +226,7 @@ func (s *State) completedBeforeStop(key record.SlotKey, attempt *record.Assignme
 	return ranThisAttempt && s.exitedOnItsOwn(container)
 }
 
-// reconcileRunning returns the actions for an attempt whose container is running or paused. It keeps the slot's record up
+// reconcileRunning returns the actions for an attempt whose container has not exited. It keeps the slot's record up
 // to date, and ends a task that cannot work.
 func (s *State) reconcileRunning(key record.SlotKey, attempt *record.Assignment, container *action.Container) []action.Action {
 	if stop := s.stopHalfStarted(attempt, container); stop != nil {
@@ -382,8 +382,8 @@ func (s *State) reconcileVanished(key record.SlotKey, attempt *record.Assignment
 func (s *State) stopHalfStarted(attempt *record.Assignment, container *action.Container) []action.Action {
 	job := s.Jobs[attempt.Key.Job]
 	starting := attempt.State == api.Starting || attempt.State == api.Pulling
-	hooksPending := starting && len(job.SpecFor(attempt).PostStart) > 0
-	halfStarted := container.State == runtime.Created || hooksPending
+	hooksUnconfirmed := starting && len(job.SpecFor(attempt).PostStart) > 0
+	halfStarted := container.State == runtime.Created || hooksUnconfirmed
 	if !halfStarted {
 		return nil
 	}

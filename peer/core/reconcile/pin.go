@@ -60,7 +60,7 @@ func (s *State) lacksDriver(volume *record.Volume) bool {
 }
 
 // PathsToPin returns the paths to store in the slot's pin, the record that ties the slot to the node with its data. It
-// returns nil if the pin needs no update, and an [action.ElsewhereError] if another node has the data.
+// returns nil if the pin needs no update, and an [action.ElsewhereError] if another node has the data. The pin may be nil.
 func PathsToPin(job *record.Job, attempt *record.Assignment, pin *record.Pin, self api.NodeID) ([]string, error) {
 	// A pin lists the host directories that the task writes to, and the volumes that allow only one writer.
 	spec := job.SpecFor(attempt)

@@ -15,7 +15,7 @@ import (
 // ready within its start timeout, it fails and the job is rolled back.
 
 // hasProved reports whether a new container has run healthily for long enough to replace the slot's old instance. Only
-// the time up to the last container listing counts, which was listAge ago.
+// the time up to the last container listing counts, which was listAge ago. It returns false for an unmonitored attempt.
 func (s *State) hasProved(attempt *record.Assignment, container *action.Container, listAge time.Duration) bool {
 	isUpdate := attempt.Replaces != ""
 	isMonitored := isUpdate || attempt.MissesPorts()

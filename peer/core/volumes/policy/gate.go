@@ -61,12 +61,12 @@ type Verdicts []Verdict
 
 // FirstBlocking returns the first verdict that makes the task wait, or nil if it may start.
 func (all Verdicts) FirstBlocking() *Verdict {
-	return all.first(func(volume Verdict) bool { return volume.Why != nil })
+	return all.first(func(verdict Verdict) bool { return verdict.Why != nil })
 }
 
 // In returns the first verdict with one of these states, or nil.
 func (all Verdicts) In(states ...DataState) *Verdict {
-	return all.first(func(volume Verdict) bool { return slices.Contains(states, volume.State) })
+	return all.first(func(verdict Verdict) bool { return slices.Contains(states, verdict.State) })
 }
 
 func (all Verdicts) first(ok func(Verdict) bool) *Verdict {

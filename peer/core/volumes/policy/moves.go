@@ -319,7 +319,7 @@ func (r MoveRules) SharersOf(owner record.SlotKey) []record.SlotKey {
 	return sharers
 }
 
-// isFinished reports whether the slot's task has finished and will not run again.
+// isFinished reports whether the slot has an at-most-once task that has finished and will not run again.
 func (r MoveRules) isFinished(job *record.Job, key record.SlotKey) bool {
 	runsOnce := job.Lifecycle().AtMostOnce && !job.Lifecycle().Scheduled
 	return runsOnce && !r.facts.IsRunningOrDue(job, key)

@@ -9,10 +9,11 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
-// DemandOf returns how many copies the named volume should have, and how often they are updated.
+// DemandOf returns how many copies the named volume should have, and how often they are updated. Once requested, copies
+// are kept even if no job mounts the volume anymore.
 //
-// The second result reports that a user has just lowered that number. Only then may the primary delete copies, because
-// each copy has a snapshot history that exists nowhere else.
+// The second result reports that a user has lowered that number, and the primary has not acted on it yet. Only then may
+// the primary delete copies, because each copy has a snapshot history that exists nowhere else.
 func (r ReplicaRules) DemandOf(name string) (record.ReplicaDemand, bool) {
 	recorded := r.recordedDemand(name)
 	jobs := r.requestingJobs(name)
@@ -21,7 +22,7 @@ func (r ReplicaRules) DemandOf(name string) (record.ReplicaDemand, bool) {
 		return demand, lowered // injected fault: readers count as much as writers
 	}
 
-	// Jobs that only read the volume can add copies, but cannot override the count or timing that its writers request.
+	// Jobs that only read the volume can add copies, but cannot lower the writers' count or change their timing.
 	writers := slices.DeleteFunc(jobs, func(job *record.Job) bool { return onlyReads(job, name) })
 	recordedForWriters := r.withoutReaders(name, recorded)
 	writerDemand, _ := r.mergeDemand(name, writers, recordedForWriters)

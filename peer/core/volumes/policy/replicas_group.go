@@ -8,6 +8,7 @@ import (
 )
 
 // CopyGroupOf returns the volumes that replicate and fail over together with the named volume, and the slots that use them.
+// The result has no slots if no job mounts the volume.
 func (r ReplicaRules) CopyGroupOf(name string) record.VolumeGroup {
 	slots := r.index.SlotsMounting(name)
 	if len(slots) == 0 {
