@@ -42,22 +42,26 @@ func (m *Manager) volumes(ctx context.Context, name string) ([]api.VolumeCopy, e
 
 	anonymous := m.taskVolumes(ctx, name)
 	named, err := status.Volumes(m.state.View(), name)
-
-	// Add the details that the volume records do not contain.
-	m.addSnapshotTimes(ctx, named)
-	m.checkDiverged(ctx, named)
-	m.noteMissingPrimaries(ctx, named)
-	status.AdviseOnVolumes(m.state.View(), named)
-	status.NameDirectories(m.state.View(), named)
-	if name != "" {
-		m.addSnapshots(ctx, name, named)
-	}
+	m.addDetails(ctx, name, named)
 
 	// Anonymous volumes have no volume record, so the table's "not found" does not apply to them.
 	if len(anonymous) > 0 && api.CodeOf(err) == api.VolumeNotFound {
 		err = nil
 	}
 	return append(named, anonymous...), err
+}
+
+// addDetails completes a volume listing with the details that the volume records do not contain. Snapshots are added
+// only if the listing is for a single volume, whose name is given.
+func (m *Manager) addDetails(ctx context.Context, name string, entries []api.VolumeCopy) {
+	m.addSnapshotTimes(ctx, entries)
+	m.checkDiverged(ctx, entries)
+	m.noteMissingPrimaries(ctx, entries)
+	status.AdviseOnVolumes(m.state.View(), entries)
+	status.NameDirectories(m.state.View(), entries)
+	if name != "" {
+		m.addSnapshots(ctx, name, entries)
+	}
 }
 
 // CreateVolume creates a named volume on the requested node, which defaults to this node. If the request names a source volume, the new
@@ -81,7 +85,9 @@ func (m *Manager) CreateVolume(ctx context.Context, creation api.VolumeCreation)
 	// Look at the current state first, because creating the volume changes it.
 	volume := creation.Volume()
 	hadPrimary := m.state.View().PrimaryOf(creation.Name) != nil
-	nodeWithNewerData := alerts.NodeWithNewerData(m.alerter.Input(), creation.Name, m.state.View().Node(target.ID).Engine())
+	alertInput := m.alerter.Input()
+	targetEngine := m.state.View().Node(target.ID).Engine()
+	nodeWithNewerData := alerts.NodeWithNewerData(alertInput, creation.Name, targetEngine)
 
 	req := rpc.CreateVolumeRequest{Volume: &volume, Project: creation.Project}
 	if _, err := rpc.CreateVolume.Allow(state.EngineWait).Call(ctx, m.state.RPC, target.ID, req); err != nil {
@@ -112,122 +118,198 @@ func (m *Manager) RemoveVolume(ctx context.Context, name, node string) ([]api.Vo
 	}
 
 	// An anonymous volume has no volume record, so its node deletes it directly.
-	if removed, err := m.removeTaskVolume(ctx, name, nodeID); len(removed) > 0 || err != nil {
-		return removed, err
-	}
-
-	remove := m.removalOf(name, nodeID, entries)
-	var recs []gossip.Record // accumulated over all attempts of the write
-	_, err = m.state.WriteRecords(ctx, "volume "+name, func(c *core.Core, now time.Time) ([]gossip.Record, error) {
-		next, err := remove(c, now)
-
-		// On a retry, "not found" means success: the conflicting write recorded that a node has deleted the volume.
-		if len(recs) > 0 && api.CodeOf(err) == api.VolumeNotFound {
-			return nil, nil
-		}
-		recs = append(recs, next...)
-		return next, err
-	})
+	removed, err := m.removeTaskVolume(ctx, name, nodeID)
 	if err != nil {
 		return nil, err
 	}
+	if len(removed) > 0 {
+		return removed, nil
+	}
 
-	// Return only the entries whose records were changed.
-	return slices.DeleteFunc(entries, func(c api.VolumeCopy) bool {
-		return !slices.ContainsFunc(recs, func(r gossip.Record) bool {
-			return r.Key == record.VolumeKey{Name: name, Engine: c.Engine}.Record()
-		})
-	}), nil
+	written, err := m.writeRemoval(ctx, name, m.removalOf(name, nodeID, entries))
+	if err != nil {
+		return nil, err
+	}
+	return entriesWithRecord(name, entries, written), nil
 }
 
-// removalOf returns a function that builds the records to remove a volume from the given node, or from all nodes if node is empty. If the
-// node's copy has writes that exist nowhere else, its data is set aside (kept in a new volume) instead. A user who removes one copy has not
-// agreed to lose data.
-func (m *Manager) removalOf(name string, node api.NodeID, entries []api.VolumeCopy) func(*core.Core, time.Time) ([]gossip.Record, error) {
-	w := m.state.View()
+// A recordBuilder builds the records for one attempt of a write to the table.
+type recordBuilder = func(*core.Core, time.Time) ([]gossip.Record, error)
+
+// writeRemoval writes the records that remove a volume. The write is retried after a conflict, and the result has the
+// records of all attempts.
+func (m *Manager) writeRemoval(ctx context.Context, name string, build recordBuilder) ([]gossip.Record, error) {
+	var written []gossip.Record
+	_, err := m.state.WriteRecords(ctx, "volume "+name, func(c *core.Core, now time.Time) ([]gossip.Record, error) {
+		records, err := build(c, now)
+
+		isRetry := len(written) > 0
+		if isRetry && api.CodeOf(err) == api.VolumeNotFound {
+			// The conflicting write recorded that a node has deleted the volume, so the removal is done.
+			return nil, nil
+		}
+
+		written = append(written, records...)
+		return records, err
+	})
+	return written, err
+}
+
+// entriesWithRecord filters the entries of a volume in place. It keeps each entry whose record is among the records.
+func entriesWithRecord(name string, entries []api.VolumeCopy, records []gossip.Record) []api.VolumeCopy {
+	recorded := map[string]bool{}
+	for _, rec := range records {
+		recorded[rec.Key] = true
+	}
+
+	kept := entries[:0]
 	for _, entry := range entries {
-		v := w.Index.Volume(record.VolumeKey{Name: name, Engine: entry.Engine})
-		if v.IsReplica() && entry.LateWrites && slices.Contains(w.NodesWith(v), node) {
-			return func(c *core.Core, now time.Time) ([]gossip.Record, error) {
-				return c.Volumes.WithdrawReplica(v.Key, now)
-			}
+		key := record.VolumeKey{Name: name, Engine: entry.Engine}
+		if recorded[key.Record()] {
+			kept = append(kept, entry)
 		}
 	}
+	return kept
+}
+
+// removalOf returns a function that builds the records to remove a volume from the given node, or from all nodes if
+// node is empty.
+func (m *Manager) removalOf(name string, node api.NodeID, entries []api.VolumeCopy) recordBuilder {
+	// A user who removes one copy has not agreed to lose data. If the copy has writes that exist nowhere else, withdraw
+	// it instead, which preserves the data in a new volume.
+	if diverged := m.divergedReplicaOn(name, node, entries); diverged != nil {
+		return func(c *core.Core, now time.Time) ([]gossip.Record, error) {
+			return c.Volumes.WithdrawReplica(diverged.Key, now)
+		}
+	}
+
 	return func(c *core.Core, now time.Time) ([]gossip.Record, error) {
 		return c.Volumes.RemoveVolume(name, node, now)
 	}
 }
 
+// divergedReplicaOn returns the record of the node's copy of a volume, if that copy has writes that exist nowhere else.
+// Otherwise it returns nil.
+func (m *Manager) divergedReplicaOn(name string, node api.NodeID, entries []api.VolumeCopy) *record.Volume {
+	w := m.state.View()
+	for _, entry := range entries {
+		if !entry.LateWrites {
+			continue
+		}
+
+		volume := w.Index.Volume(record.VolumeKey{Name: name, Engine: entry.Engine})
+		if volume.IsReplica() && slices.Contains(w.NodesWith(volume), node) {
+			return volume
+		}
+	}
+	return nil
+}
+
 // addSnapshotTimes fills in the snapshot time of each copy among the entries, by querying all nodes. If a node does not report a copy, the
 // entry's reason says so.
 func (m *Manager) addSnapshotTimes(ctx context.Context, entries []api.VolumeCopy) {
-	if !slices.ContainsFunc(entries, func(v api.VolumeCopy) bool { return v.Copy }) {
+	if !slices.ContainsFunc(entries, isCopy) {
 		return
 	}
 
 	reports := state.ListFromAll(ctx, m.state, rpc.ListReplicas, rpc.VolumesRequest{}, volumesIn)
 	for i := range entries {
-		v := &entries[i]
-		if !v.Copy {
+		entry := &entries[i]
+		if !entry.Copy {
 			continue
 		}
 
-		if match := slices.IndexFunc(reports, func(t api.VolumeCopy) bool { return t.Name == v.Name && t.Node == v.Node }); match >= 0 {
-			v.Shows, v.Reason = reports[match].Shows, reason.Join(v.Reason, reports[match].Reason)
-		} else if v.Reason == "" {
-			v.Reason = "the node did not report the age of this copy"
+		report := findEntry(reports, entry.Name, entry.Node)
+		if report != nil {
+			entry.Shows = report.Shows // the snapshot time
+			entry.Reason = reason.Join(entry.Reason, report.Reason)
+		} else if entry.Reason == "" {
+			entry.Reason = "the node did not report the age of this copy"
 		}
 	}
+}
+
+func isCopy(entry api.VolumeCopy) bool { return entry.Copy }
+
+// findEntry returns a pointer to the first entry for the named volume on the given node, or nil if there is none.
+func findEntry(entries []api.VolumeCopy, name string, node api.NodeID) *api.VolumeCopy {
+	for i := range entries {
+		if entries[i].Name == name && entries[i].Node == node {
+			return &entries[i]
+		}
+	}
+	return nil
 }
 
 // checkDiverged updates the entries of set-aside volumes, which preserve data that would otherwise have been overwritten. It asks all nodes
 // which of these volumes no longer match their records. Entries that a job uses are left unchanged.
 func (m *Manager) checkDiverged(ctx context.Context, entries []api.VolumeCopy) {
-	if w := m.state.View(); !slices.ContainsFunc(entries, func(v api.VolumeCopy) bool { return status.IsAside(w, v) }) {
+	w := m.state.View()
+	isSetAside := func(entry api.VolumeCopy) bool { return status.IsAside(w, entry) }
+	if !slices.ContainsFunc(entries, isSetAside) {
 		return
 	}
 
-	for _, report := range state.ListFromAll(ctx, m.state, rpc.CheckDiverged, rpc.Empty{}, volumesIn) {
-		i := slices.IndexFunc(entries, func(v api.VolumeCopy) bool { return v.Name == report.Name && v.Node == report.Node })
-		if i >= 0 && len(entries[i].Jobs) == 0 {
-			entries[i].Reason = report.Reason
-			entries[i].SetAside = rpc.IsSetAside(report)
+	reports := state.ListFromAll(ctx, m.state, rpc.CheckDiverged, rpc.Empty{}, volumesIn)
+	for _, report := range reports {
+		entry := findEntry(entries, report.Name, report.Node)
+		if entry == nil || len(entry.Jobs) > 0 {
+			continue
 		}
+		entry.Reason = report.Reason
+		entry.SetAside = rpc.IsSetAside(report)
 	}
 }
 
 // adoptedVolume lists a volume that a node has just adopted, after the volume was lost or the cluster was restored from a backup. The entry
 // of that node gets a warning if tasks will find no data there, or if nodeWithNewerData is not empty.
 func (m *Manager) adoptedVolume(ctx context.Context, name string, node api.Node, nodeWithNewerData string) ([]api.VolumeCopy, error) {
-	key := record.VolumeKey{Name: name, Engine: m.state.View().Node(node.ID).Engine()}
-	waitCtx, cancel := context.WithTimeout(ctx, state.EngineWait)
-	defer cancel()
+	engine := m.state.View().Node(node.ID).Engine()
+	adopted := m.waitForRecord(ctx, record.VolumeKey{Name: name, Engine: engine})
 
-	// Wait for the node's new record to arrive by gossip.
-	adopted := m.state.View().Index.Volume(key)
-	for ; (adopted == nil || adopted.Removed) && waitCtx.Err() == nil; adopted = m.state.View().Index.Volume(key) {
-		timing.Sleep(waitCtx, 20*time.Millisecond)
+	entries, err := m.Volume(ctx, name)
+	if adopted == nil {
+		return entries, err
 	}
 
 	// Hide the placeholder for the backed-up cluster's volume, because its removal may not have arrived yet.
-	entries, err := m.Volume(ctx, name)
-	if adopted != nil && !adopted.Replica {
-		entries = slices.DeleteFunc(entries, func(v api.VolumeCopy) bool { return v.Engine == record.FormerEngine })
+	if !adopted.Replica {
+		isPlaceholder := func(entry api.VolumeCopy) bool { return entry.Engine == record.FormerEngine }
+		entries = slices.DeleteFunc(entries, isPlaceholder)
 	}
 
 	for i := range entries {
+		entry := &entries[i]
+		if entry.Engine != engine {
+			continue
+		}
+
 		switch {
-		// Only the entry of the adopting node gets a warning.
-		case adopted == nil || entries[i].Engine != key.Engine:
 		case adopted.Replica:
-			entries[i].Reason = reason.New(reason.AdoptedReplica, node.Name, name).String()
+			entry.Reason = reason.New(reason.AdoptedReplica, node.Name, name).String()
 		case nodeWithNewerData != "":
-			entries[i].Reason = reason.New(reason.AdoptedOlderData, nodeWithNewerData).String()
+			entry.Reason = reason.New(reason.AdoptedOlderData, nodeWithNewerData).String()
 		case adopted.TakenEmpty:
-			entries[i].Reason = reason.New(reason.AdoptedEmpty, node.Name).String()
+			entry.Reason = reason.New(reason.AdoptedEmpty, node.Name).String()
 		}
 	}
 	return entries, err
+}
+
+// waitForRecord waits for the record of a new volume to arrive by gossip, and returns it. After a timeout, the result
+// is nil or the record of a removed volume.
+func (m *Manager) waitForRecord(ctx context.Context, key record.VolumeKey) *record.Volume {
+	ctx, cancel := context.WithTimeout(ctx, state.EngineWait)
+	defer cancel()
+
+	for {
+		volume := m.state.View().Index.Volume(key)
+		arrived := volume != nil && !volume.Removed
+		if arrived || ctx.Err() != nil {
+			return volume
+		}
+		timing.Sleep(ctx, 20*time.Millisecond)
+	}
 }
 
 // alertsWait limits how long a volume listing waits for the alerts, which are not available right after the node starts.
@@ -241,17 +323,22 @@ func (m *Manager) noteMissingPrimaries(ctx context.Context, entries []api.Volume
 
 	active, _ := m.alerter.Alerts(ctx) // on failure, the entries merely lack their explanations
 	for _, alert := range active {
-		if alert.Kind != api.AlertCopyMissing {
-			continue
-		}
-
-		// Alerts about too few copies are of the same kind. They do not match here, because they never name the primary's node.
 		for i, entry := range entries {
-			if entry.Name == alert.Volume && entry.NodeName == alert.Node && entry.Used && entry.Reason == "" {
+			if entry.Reason == "" && reportsMissingPrimary(alert, entry) {
 				entries[i].Reason = alert.Message
 			}
 		}
 	}
+}
+
+// reportsMissingPrimary reports whether the alert says that the entry's volume is missing from its primary.
+func reportsMissingPrimary(alert api.Alert, entry api.VolumeCopy) bool {
+	if alert.Kind != api.AlertCopyMissing {
+		return false
+	}
+
+	// Alerts about too few copies are of the same kind. They do not match, because they never name the primary's node.
+	return entry.Used && entry.Name == alert.Volume && entry.NodeName == alert.Node
 }
 
 // ownsVolume returns an error if a named volume belongs to a project that the API token does not cover. Anonymous volumes pass this check,
@@ -278,20 +365,25 @@ func (m *Manager) node(id string) (api.Node, error) {
 
 // nodeToRemoveFrom resolves the node name or id that a user gave when removing a volume. It returns "" if no node was given, and fails if a
 // live and a dead member share the name.
-func (m *Manager) nodeToRemoveFrom(node string, entries []api.VolumeCopy) (api.NodeID, error) {
-	if node == "" {
+func (m *Manager) nodeToRemoveFrom(nameOrID string, entries []api.VolumeCopy) (api.NodeID, error) {
+	if nameOrID == "" {
 		return "", nil
 	}
 
-	n, err := status.FindNodeFunc(m.state.View(), node, func(*world.Node) bool { return true })
+	liveOrDead := func(*world.Node) bool { return true }
+	node, err := status.FindNodeFunc(m.state.View(), nameOrID, liveOrDead)
 	if err == nil {
-		return n.ID, nil
+		return node.ID, nil
+	}
+	if api.CodeOf(err) != api.NodeNotFound {
+		return "", err
 	}
 
 	// A volume can stay listed after its node has left the cluster, so also look for the id among the volume's entries.
-	match := slices.IndexFunc(entries, func(c api.VolumeCopy) bool { return node == string(c.Node) || node == c.Node.Short() })
-	if api.CodeOf(err) == api.NodeNotFound && match >= 0 {
-		return entries[match].Node, nil
+	for _, entry := range entries {
+		if nameOrID == string(entry.Node) || nameOrID == entry.Node.Short() {
+			return entry.Node, nil
+		}
 	}
 	return "", err
 }

@@ -20,15 +20,16 @@ const (
 
 // addSnapshots fills in the restorable snapshots of each copy among the entries of a volume, by querying all nodes.
 func (m *Manager) addSnapshots(ctx context.Context, name string, entries []api.VolumeCopy) {
-	if !slices.ContainsFunc(entries, func(entry api.VolumeCopy) bool { return entry.Copy }) {
+	if !slices.ContainsFunc(entries, isCopy) {
 		return
 	}
 
-	reports := state.ListFromAll(ctx, m.state, rpc.ListSnapshots, rpc.VolumesRequest{Volumes: []string{name}}, volumesIn)
-	for i := range entries {
+	req := rpc.VolumesRequest{Volumes: []string{name}}
+	reports := state.ListFromAll(ctx, m.state, rpc.ListSnapshots, req, volumesIn)
+	for i, entry := range entries {
 		for _, report := range reports {
-			if entry := &entries[i]; entry.Copy && entry.Node == report.Node {
-				entry.Past = report.Past
+			if entry.Copy && entry.Node == report.Node {
+				entries[i].Past = report.Past
 			}
 		}
 	}
@@ -43,38 +44,22 @@ func (m *Manager) restoreVolume(ctx context.Context, creation api.VolumeCreation
 	}
 
 	// A restore must never overwrite an existing volume.
-	if _, err := m.Volume(ctx, creation.Name); api.CodeOf(err) != api.VolumeNotFound {
-		if err == nil {
-			err = api.Errorf(api.VolumeDiffers, "volume %s already exists: choose another name", creation.Name)
-		}
+	if err := m.checkNameUnused(ctx, creation.Name); err != nil {
 		return nil, err
 	}
 
-	// Choose the snapshot. If the user named a node, consider only the copy on that node.
-	if creation.Node != "" {
-		target, err := m.node(creation.Node)
-		if err != nil {
-			return nil, err
-		}
-		copies = slices.DeleteFunc(copies, func(c api.VolumeCopy) bool { return c.Node != target.ID })
-	}
-	node, snapshotTime, oldest := status.SnapshotAt(copies, creation.At)
-	if node == "" {
-		return nil, noSnapshot(creation, copies, oldest)
+	node, snapshotTime, err := m.chooseSnapshot(creation, copies)
+	if err != nil {
+		return nil, err
 	}
 
-	req := rpc.RestoreVolumeRequest{From: []string{creation.From}, Volume: &api.Volume{Source: creation.Name}, At: snapshotTime}
+	req := rpc.RestoreVolumeRequest{
+		From:   []string{creation.From},
+		Volume: &api.Volume{Source: creation.Name},
+		At:     snapshotTime,
+	}
 	if _, err := rpc.RestoreVolume.Allow(restoreWait).Call(ctx, m.state.RPC, node, req); err != nil {
-		// Remove the new volume, so that nobody mistakes partial data for the snapshot.
-		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), undoWait)
-		defer cancel()
-		_, undoErr := m.state.WriteRecords(ctx, "volume "+creation.Name, func(c *core.Core, now time.Time) ([]gossip.Record, error) {
-			return c.Volumes.WithdrawVolume(creation.Name, now)
-		})
-		if undoErr != nil {
-			m.log.WithError(undoErr).WithField("volume", creation.Name).
-				Warn("failed to remove an incompletely restored volume; remove it with orch volume rm")
-		}
+		m.undoRestore(ctx, creation.Name)
 		return nil, err
 	}
 
@@ -85,9 +70,56 @@ func (m *Manager) restoreVolume(ctx context.Context, creation api.VolumeCreation
 	return created, err
 }
 
-// noSnapshot builds the error for a restore that found no snapshot at the requested time. The oldest argument is the time of the oldest
-// available snapshot, or zero if the volume has no snapshots.
-func noSnapshot(creation api.VolumeCreation, copies []api.VolumeCopy, oldest time.Time) error {
+// checkNameUnused returns an error if a volume with the given name exists, or if the lookup fails.
+func (m *Manager) checkNameUnused(ctx context.Context, name string) error {
+	_, err := m.Volume(ctx, name)
+	if api.CodeOf(err) == api.VolumeNotFound {
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	return api.Errorf(api.VolumeDiffers, "volume %s already exists: choose another name", name)
+}
+
+// chooseSnapshot selects the snapshot to restore from the copies of a volume, and returns its node and its time.
+func (m *Manager) chooseSnapshot(creation api.VolumeCreation, copies []api.VolumeCopy) (api.NodeID, time.Time, error) {
+	// If the user named a node, consider only the copy on that node.
+	candidates := copies
+	if creation.Node != "" {
+		target, err := m.node(creation.Node)
+		if err != nil {
+			return "", time.Time{}, err
+		}
+		onOtherNode := func(entry api.VolumeCopy) bool { return entry.Node != target.ID }
+		candidates = slices.DeleteFunc(copies, onOtherNode)
+	}
+
+	node, snapshotTime, oldest := status.SnapshotAt(candidates, creation.At)
+	if node == "" {
+		return "", time.Time{}, noSnapshotError(creation, candidates, oldest)
+	}
+	return node, snapshotTime, nil
+}
+
+// undoRestore removes the new volume after a failed restore, so that nobody mistakes partial data for the snapshot. It
+// runs even if ctx is canceled, and only logs a failure.
+func (m *Manager) undoRestore(ctx context.Context, name string) {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), undoWait)
+	defer cancel()
+
+	_, err := m.state.WriteRecords(ctx, "volume "+name, func(c *core.Core, now time.Time) ([]gossip.Record, error) {
+		return c.Volumes.WithdrawVolume(name, now)
+	})
+	if err != nil {
+		m.log.WithError(err).WithField("volume", name).
+			Warn("failed to remove an incompletely restored volume; remove it with orch volume rm")
+	}
+}
+
+// noSnapshotError builds the error for a restore that found no snapshot at the requested time. The oldest argument is
+// the time of the oldest available snapshot, or zero if the volume has no snapshots.
+func noSnapshotError(creation api.VolumeCreation, copies []api.VolumeCopy, oldest time.Time) error {
 	if !oldest.IsZero() {
 		return api.Errorf(api.VolumeNotFound, "volume %s has no snapshots before %s", creation.From, oldest.UTC().Format(time.RFC3339)).
 			WithHint("to list snapshots, run: orch volume history %s", creation.From)

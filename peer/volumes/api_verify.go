@@ -3,7 +3,6 @@ package volumes
 import (
 	"context"
 	"fmt"
-	"slices"
 	"sync"
 
 	"golang.org/x/sync/errgroup"
@@ -56,19 +55,33 @@ func (m *Manager) replicasToVerify(ctx context.Context, name, node string) ([]ap
 		return nil, err
 	}
 
-	jobs := entries[0].Jobs
-	entries = slices.DeleteFunc(entries, func(c api.VolumeCopy) bool { return !c.Copy })
-	if len(entries) == 0 {
-		err := api.Errorf(api.VolumeNotFound, "volume %s has no copies, and only copies have checksums", name)
-		if len(jobs) > 0 {
-			err = err.WithHint("to keep a copy on another node, run: orch update %s --copies 1", jobs[0])
+	var copies []api.VolumeCopy
+	for _, entry := range entries {
+		if entry.Copy {
+			copies = append(copies, entry)
 		}
-		return nil, err
 	}
-	if node == "" {
-		return entries, nil
+	if len(copies) == 0 {
+		return nil, noCopiesError(name, entries[0].Jobs)
 	}
 
+	if node == "" {
+		return copies, nil
+	}
+	return m.replicasOnNode(name, node, copies)
+}
+
+// noCopiesError builds the error for verifying a volume that has no copies. The jobs are the users of the volume.
+func noCopiesError(name string, jobs []string) error {
+	err := api.Errorf(api.VolumeNotFound, "volume %s has no copies, and only copies have checksums", name)
+	if len(jobs) == 0 {
+		return err
+	}
+	return err.WithHint("to keep a copy on another node, run: orch update %s --copies 1", jobs[0])
+}
+
+// replicasOnNode selects the copies of a volume that are stored on the given node. It fails if there are none.
+func (m *Manager) replicasOnNode(name, node string, copies []api.VolumeCopy) ([]api.VolumeCopy, error) {
 	target, err := m.node(node)
 	if err != nil {
 		return nil, err
@@ -76,19 +89,25 @@ func (m *Manager) replicasToVerify(ctx context.Context, name, node string) ([]ap
 
 	// Nodes can share a container engine, so also match copies by engine.
 	engine := m.state.View().Node(target.ID).Engine()
-	entries = slices.DeleteFunc(entries, func(c api.VolumeCopy) bool { return c.Node != target.ID && c.Engine != engine })
-	if len(entries) == 0 {
-		return nil, api.Errorf(api.VolumeNotFound, "node %s has no copy of volume %s", target.Name, name).WithHint(
-			"to list copies, run: orch volume ls")
+	var matches []api.VolumeCopy
+	for _, entry := range copies {
+		if entry.Node == target.ID || entry.Engine == engine {
+			matches = append(matches, entry)
+		}
 	}
-	return entries, nil
+
+	if len(matches) == 0 {
+		return nil, api.Errorf(api.VolumeNotFound, "node %s has no copy of volume %s", target.Name, name).
+			WithHint("to list copies, run: orch volume ls")
+	}
+	return matches, nil
 }
 
 // verifyReplica asks a node to verify and repair its copy of a volume, and passes the progress to the report callback. A failure on the
 // node is described in the final report. Only errors from the callback are returned.
 func (m *Manager) verifyReplica(ctx context.Context, entry api.VolumeCopy, report func(api.Verification) error) error {
-	last := api.Verification{State: api.CopyReading}
-	if err := report(last); err != nil {
+	latest := api.Verification{State: api.CopyReading}
+	if err := report(latest); err != nil {
 		return err
 	}
 
@@ -97,41 +116,58 @@ func (m *Manager) verifyReplica(ctx context.Context, entry api.VolumeCopy, repor
 		if resp.Verification == nil {
 			return nil
 		}
-		last = *resp.Verification
+		latest = *resp.Verification
 
 		// The final result is reported below, after the stream has closed.
-		if last.State.Final() {
+		if latest.State.Final() {
 			return nil
 		}
-		return report(last)
+		return report(latest)
 	})
 
-	switch {
-	case rpc.IsUnknown(err):
-		last.State = api.CopyUnverified
-		last.Reason = fmt.Sprintf("%s runs an older version of orch, which keeps no checksums for copies: upgrade orch on %[1]s", entry.NodeName)
-	case err != nil:
-		last.State, last.Reason = api.CopyUnverified, err.Error()
-	case !last.State.Final():
-		last.State, last.Reason = api.CopyUnverified, "the node did not report a result"
+	if err != nil || !latest.State.Final() {
+		latest.State = api.CopyUnverified
+		latest.Reason = whyUnverified(entry.NodeName, err)
 	}
-	return report(last)
+	return report(latest)
+}
+
+// whyUnverified explains why a verification on a node has no result, given the error of the request, if any.
+func whyUnverified(node string, err error) string {
+	if err == nil {
+		return "the node did not report a result"
+	}
+	if rpc.IsUnknown(err) {
+		return fmt.Sprintf("%s runs an older version of orch, which keeps no checksums for copies: upgrade orch on %[1]s", node)
+	}
+	return err.Error()
 }
 
 // unverifiedNote returns a warning if a migration will use the target's existing copy without verifying it first. That happens when the
 // source or the target runs a release that cannot verify copies. Otherwise it returns "".
 func (m *Manager) unverifiedNote(ctx context.Context, source volumes.Source, target api.NodeID) string {
-	entries, _ := status.Volumes(m.state.View(), source.Volumes[0]) // an unknown volume has no copies
-	if !slices.ContainsFunc(entries, func(c api.VolumeCopy) bool { return c.Copy && c.Engine == m.state.View().Node(target).Engine() }) {
+	if !m.hasReplicaOn(source.Volumes[0], target) {
 		return ""
 	}
 
 	// Send an empty request, just to find out whether each node knows the operation.
 	for _, id := range []api.NodeID{target, source.From} {
-		if _, err := rpc.Verify.Call(ctx, m.state.RPC, id, rpc.VerifyRequest{}); rpc.IsUnknown(err) {
-			return fmt.Sprintf(
-				"the copy is not verified first, because %s runs an older version of orch: upgrade orch on %[1]s", m.state.View().NameOf(id))
+		_, err := rpc.Verify.Call(ctx, m.state.RPC, id, rpc.VerifyRequest{})
+		if rpc.IsUnknown(err) {
+			return fmt.Sprintf("the copy is not verified first, because %s runs an older version of orch: upgrade orch on %[1]s",
+				m.state.View().NameOf(id))
 		}
 	}
 	return ""
+}
+
+// hasReplicaOn reports whether a volume has a copy on the container engine of the given node.
+func (m *Manager) hasReplicaOn(volume string, node api.NodeID) bool {
+	entries, _ := status.Volumes(m.state.View(), volume) // an unknown volume has no copies
+	for _, entry := range entries {
+		if entry.Copy && entry.Engine == m.state.View().Node(node).Engine() {
+			return true
+		}
+	}
+	return false
 }

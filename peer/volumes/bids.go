@@ -25,48 +25,74 @@ func (m *Manager) BidFacts(ctx context.Context, call bidding.Call) core.LocalFac
 	return facts
 }
 
-// countUnrecordedVolumes counts the named volumes of the auctioned job that exist on this node's engine but have no record in the table. If
-// the table was lost, local copies are not counted, because their primaries are on other nodes.
+// countUnrecordedVolumes counts the named volumes of the auctioned job that exist on this node's engine but have no
+// record in the table.
 func (m *Manager) countUnrecordedVolumes(ctx context.Context, driver runtime.Driver, call bidding.Call) int {
 	volumeDriver, ok := driver.(runtime.VolumeDriver)
 	if !ok || len(call.Job.Volumes) == 0 {
 		return 0
 	}
 
-	var names []string
+	var unrecorded []string
 	var tableLost bool
-	m.state.Read(func(c *core.Core) { names, tableLost = c.Volumes.NewVolumes(call), c.Table.Loss() != nil })
-	if len(names) == 0 {
+	m.state.Read(func(c *core.Core) {
+		unrecorded = c.Volumes.NewVolumes(call)
+		tableLost = c.Table.Loss() != nil
+	})
+	if len(unrecorded) == 0 {
 		return 0
 	}
 
-	missing, err := volumeDriver.LostVolumes(ctx, names)
+	missing, err := volumeDriver.LostVolumes(ctx, unrecorded)
 	if err != nil {
 		return 0
 	}
-	return len(slices.DeleteFunc(names, func(name string) bool {
-		return slices.Contains(missing, name) || tableLost && m.isReplica(ctx, name)
-	}))
+
+	count := 0
+	for _, name := range unrecorded {
+		if slices.Contains(missing, name) {
+			continue
+		}
+		// After a loss of the table, a local copy does not count, because its primary is on another node.
+		if tableLost && m.isReplica(ctx, name) {
+			continue
+		}
+		count++
+	}
+	return count
 }
 
-// missingReplica checks whether this node can run an auctioned task that reads from copies of volumes. It returns "" if all copies are
-// complete here for at least one of the offered slots. Otherwise it returns the name of a volume that has no usable copy here.
-func (m *Manager) missingReplica(ctx context.Context, call bidding.Call) (missing string) {
+// missingReplica returns the name of a volume whose copy an auctioned task reads, but which has no usable copy on this
+// node. It returns "" if at least one of the offered slots has all the copies that it needs.
+func (m *Manager) missingReplica(ctx context.Context, call bidding.Call) string {
+	var missing string
 	for _, slot := range call.Slots {
-		missing = ""
-		for _, volume := range call.Job.CopiesRead(slot) {
-			if !m.canCopy {
-				return volume
-			}
-			if !m.isReplica(ctx, volume) || m.checkNotDiverged(ctx, volume) != nil {
-				missing = volume
-			}
+		needed := call.Job.CopiesRead(slot)
+		if len(needed) == 0 {
+			return ""
 		}
+		if !m.canCopy {
+			return needed[0]
+		}
+
+		missing = m.lastUnusableReplica(ctx, needed)
 		if missing == "" {
-			break
+			return ""
 		}
 	}
 	return missing
+}
+
+// lastUnusableReplica returns the last of the named volumes whose local copy is incomplete or has diverged, or "".
+func (m *Manager) lastUnusableReplica(ctx context.Context, names []string) string {
+	var unusable string
+	for _, name := range names {
+		usable := m.isReplica(ctx, name) && m.checkNotDiverged(ctx, name) == nil
+		if !usable {
+			unusable = name
+		}
+	}
+	return unusable
 }
 
 // isReplica reports whether the named volume on this node is a complete copy of a volume on another node.
@@ -78,24 +104,38 @@ func (m *Manager) isReplica(ctx context.Context, name string) bool {
 	return err == nil && !snapshotTime.IsZero()
 }
 
-// unfilledVolumes lists the volumes of the offered slots that are still waiting for their data. Such a volume used to hold data, was empty
-// when this node adopted it, and still contains no files. Directories are ignored, because the engine copies an image's directories into an
-// empty volume.
-func (m *Manager) unfilledVolumes(ctx context.Context, call bidding.Call) (names []string) {
+// unfilledVolumes lists the volumes of the offered slots that are still waiting for their data. Such a volume used to
+// hold data, was empty when this node adopted it, and still contains no files.
+func (m *Manager) unfilledVolumes(ctx context.Context, call bidding.Call) []string {
 	if len(call.Job.Volumes) == 0 {
 		return nil
 	}
-	for _, name := range state.Get(m.state, func(c *core.Core) []string { return c.Volumes.ToBeFilled(call) }) {
-		d := state.DriverWith[runtime.VolumeDriver](m.state)
-		contents, err := m.contentsOf(ctx, d, api.NamedVolume(name, ""))
 
-		// An unreadable volume counts as unfilled, so that no task starts without its data.
-		unfilled := err != nil || contents == volumes.NoData || contents == volumes.SomeData && m.hasNoFile(ctx, name)
-		if unfilled {
-			names = append(names, name)
+	adoptedEmpty := state.Get(m.state, func(c *core.Core) []string { return c.Volumes.ToBeFilled(call) })
+
+	var unfilled []string
+	for _, name := range adoptedEmpty {
+		if m.isUnfilled(ctx, name) {
+			unfilled = append(unfilled, name)
 		}
 	}
-	return names
+	return unfilled
+}
+
+// isUnfilled reports whether this node has neither files nor a complete copy of the named volume.
+func (m *Manager) isUnfilled(ctx context.Context, name string) bool {
+	driver := state.DriverWith[runtime.VolumeDriver](m.state)
+	contents, err := m.contentsOf(ctx, driver, api.NamedVolume(name, ""))
+	if err != nil {
+		// An unreadable volume counts as unfilled, so that no task starts without its data.
+		return true
+	}
+
+	if contents == volumes.SomeData {
+		// Directories alone are not data, because the engine copies an image's directories into an empty volume.
+		return m.hasNoFile(ctx, name)
+	}
+	return contents == volumes.NoData
 }
 
 // foundVolumes looks for data that an earlier cluster left on this node in the volumes of an auctioned job. The caller must fill in the
@@ -118,7 +158,8 @@ func (m *Manager) foundVolumes(ctx context.Context, call bidding.Call) (found []
 		leftover, _ := m.findEarlierData(ctx, name, bidScanLimit)
 
 		// After a loss of the table, a copy belongs to this cluster. Skip it, because it is no newer than its primary.
-		if leftover.Incarnation != 0 && !(leftover.Replica && tableLost) {
+		isOwnCopy := tableLost && leftover.Replica
+		if leftover.hasData() && !isOwnCopy {
 			found = append(found, bidding.Found{Volume: name, Replica: leftover.Replica, Changed: leftover.Changed})
 		}
 
@@ -132,42 +173,46 @@ func (m *Manager) foundVolumes(ctx context.Context, call bidding.Call) (found []
 
 // RefuseAward refuses an award whose tasks would mount another cluster's data, so that the tasks wait instead of failing repeatedly.
 // Otherwise it returns nil. The check queries the engine, which is too slow for a bid.
-func (m *Manager) RefuseAward(ctx context.Context, job string, award bidding.Award) *api.Refusal {
-	j := state.Get(m.state, func(c *core.Core) *record.Job { return c.Table.Job(job) })
-	if j == nil || len(j.Spec.Volumes) == 0 {
+func (m *Manager) RefuseAward(ctx context.Context, jobName string, award bidding.Award) *api.Refusal {
+	job := state.Get(m.state, func(c *core.Core) *record.Job { return c.Table.Job(jobName) })
+	if job == nil || len(job.Spec.Volumes) == 0 {
 		return nil
 	}
 
 	var mounts []api.Volume
-	for _, s := range award.Slots {
-		mounts = append(mounts, j.Spec.Access().For(s.Slot).Volumes...)
+	for _, awarded := range award.Slots {
+		access := job.Spec.Access().For(awarded.Slot)
+		mounts = append(mounts, access.Volumes...)
 	}
 
 	ctx, cancel := context.WithTimeout(ctx, bidding.AwardTimeout/4)
 	defer cancel()
-	why, _ := m.whyUsedByOtherCluster(ctx, mounts) // an error is ignored, because the check is repeated when the task starts
-	return core.RefuseInUse(why)
+
+	// An error is ignored, because the check is repeated when the task starts.
+	conflict, _ := m.whyUsedByOtherCluster(ctx, mounts)
+	return core.RefuseInUse(conflict)
 }
 
 // LostVolumes returns the named volumes that are expected for the given slots of a job but are missing from this node's engine. If the
 // engine does not respond, no volume is reported as lost.
-func (m *Manager) LostVolumes(ctx context.Context, job string, slots []int) []string {
-	var names []string
-	var j *record.Job
+func (m *Manager) LostVolumes(ctx context.Context, jobName string, slots []int) []string {
+	var expected []string
+	var job *record.Job
 	m.state.Read(func(c *core.Core) {
-		names = append(c.Volumes.VolumesHere(job, slots), c.Bidder.MayBeElsewhere(job, slots)...)
-		j = c.Table.Job(job)
+		expected = c.Volumes.VolumesHere(jobName, slots)
+		expected = append(expected, c.Bidder.MayBeElsewhere(jobName, slots)...)
+		job = c.Table.Job(jobName)
 	})
-	if len(names) == 0 {
+	if len(expected) == 0 {
 		return nil
 	}
 
-	d, ok := m.state.Drivers[j.Spec.Driver].(runtime.VolumeDriver)
+	driver, ok := m.state.Drivers[job.Spec.Driver].(runtime.VolumeDriver)
 	if !ok {
 		return nil
 	}
 
-	lost, err := d.LostVolumes(ctx, names)
+	lost, err := driver.LostVolumes(ctx, expected)
 	if err != nil {
 		m.log.WithError(err).Debug("failed to list the volumes of the container engine")
 	}

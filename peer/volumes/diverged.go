@@ -35,31 +35,45 @@ func (m *Manager) recordDiverged(ctx context.Context, r aside.Record) error {
 	return err
 }
 
-// serveCheckDiverged checks this node's set-aside volumes, which preserve data that would otherwise have been overwritten. It lists the
-// volumes that are missing, or that contain data although their record says otherwise. It changes no records, because a missing volume
-// reappears if the engine merely started without its disk.
-func (m *Manager) serveCheckDiverged(ctx context.Context, _ rpc.Empty) (resp rpc.VolumesResponse, _ error) {
+// serveCheckDiverged lists this node's set-aside volumes that no longer match their records. It changes no records,
+// because a missing volume reappears if the engine merely started without its disk.
+func (m *Manager) serveCheckDiverged(ctx context.Context, _ rpc.Empty) (rpc.VolumesResponse, error) {
+	var resp rpc.VolumesResponse
 	if !m.canCopy {
 		return resp, nil
 	}
 
-	for _, v := range volumes.OwnSetAsideVolumes(m.state.View()) {
-		var why *reason.Reason
-		empty, err := m.replicator.IsEmpty(ctx, v.Key.Name)
-		switch {
-		case errors.Is(err, runtime.ErrNoVolume):
-			why = v.DescribeSetAsideLost(m.cfg.Name, errors.Is(err, runtime.ErrNoDirectory))
-		case err == nil && !empty && !v.Aside.Filled:
-			why = v.DescribeSetAside(true)
-		default:
+	for _, volume := range volumes.OwnSetAsideVolumes(m.state.View()) {
+		mismatch := m.setAsideMismatch(ctx, volume)
+		if mismatch == nil {
 			continue
 		}
 
 		resp.Volumes = append(resp.Volumes, api.VolumeCopy{
-			Name: v.Key.Name, Node: m.state.ID, Engine: v.Key.Engine, Reason: why.String(), SetAside: why.Is(reason.SetAside),
+			Name:     volume.Key.Name,
+			Node:     m.state.ID,
+			Engine:   volume.Key.Engine,
+			Reason:   mismatch.String(),
+			SetAside: mismatch.Is(reason.SetAside),
 		})
 	}
 	return resp, nil
+}
+
+// setAsideMismatch describes a set-aside volume that is missing, or that has data although its record says otherwise.
+// It returns nil in all other cases.
+func (m *Manager) setAsideMismatch(ctx context.Context, volume *record.Volume) *reason.Reason {
+	empty, err := m.replicator.IsEmpty(ctx, volume.Key.Name)
+	if errors.Is(err, runtime.ErrNoVolume) {
+		onlyDirectoryMissing := errors.Is(err, runtime.ErrNoDirectory)
+		return volume.DescribeSetAsideLost(m.cfg.Name, onlyDirectoryMissing)
+	}
+
+	hasData := err == nil && !empty
+	if hasData && !volume.Aside.Filled {
+		return volume.DescribeSetAside(hasData)
+	}
+	return nil
 }
 
 // noteFault stores the description of a fault in the record of a local volume. It does not wait for the disk, which may be full.
@@ -71,8 +85,11 @@ func (m *Manager) noteFault(volume, text string) {
 // of writing a record, because the disk may be full.
 func (m *Manager) announce(volume string, eventType api.EventType, text string) {
 	now := time.Now()
+	message := fmt.Sprintf("volume %s on %s: %s", volume, m.cfg.Name, text)
 	event := &api.Event{
-		Type: eventType, Time: now, Message: reason.Cut(fmt.Sprintf("volume %s on %s: %s", volume, m.cfg.Name, text), maxMessage),
+		Type:    eventType,
+		Time:    now,
+		Message: reason.Cut(message, maxMessage),
 	}
 	event.UID = events.UID(eventType, m.state.Boot, now.UnixNano(), event.Message)
 
@@ -80,8 +97,8 @@ func (m *Manager) announce(volume string, eventType api.EventType, text string) 
 	m.noteEvent(m.state.ID, event)
 
 	var others []api.NodeID
-	for id, n := range m.state.View().Nodes {
-		if n.Alive && id != m.state.ID {
+	for id, node := range m.state.View().Nodes {
+		if node.Alive && id != m.state.ID {
 			others = append(others, id)
 		}
 	}
@@ -97,8 +114,12 @@ func (m *Manager) noteEvent(sender api.NodeID, event *api.Event) {
 		return
 	}
 	m.state.EventLog.Add(time.Now(), api.Event{
-		Type: event.Type, Time: event.Time, UID: reason.Cut(event.UID, maxMessage), Message: reason.Cut(event.Message, maxMessage),
-		Node: sender, NodeName: m.state.View().NameOf(sender),
+		Type:     event.Type,
+		Time:     event.Time,
+		UID:      reason.Cut(event.UID, maxMessage),
+		Message:  reason.Cut(event.Message, maxMessage),
+		Node:     sender,
+		NodeName: m.state.View().NameOf(sender),
 	})
 }
 

@@ -28,8 +28,8 @@ const (
 // probeIncarnation is the incarnation of the temporary volume that tests whether two nodes share a container engine.
 const probeIncarnation = 1
 
-// watchEngine detects whether this node's container engine is a clone. Whenever the core requests it, the engine is compared with the
-// engines of other nodes that report the same id. It runs until ctx is done.
+// watchEngine detects whether this node's container engine is a clone of another node's engine. It runs until ctx is
+// done.
 func (m *Manager) watchEngine(ctx context.Context) {
 	driver := state.DriverWith[runtime.EngineRenamer](m.state)
 	if driver == nil {
@@ -37,29 +37,49 @@ func (m *Manager) watchEngine(ctx context.Context) {
 	}
 
 	for {
-		var comparison *core.Comparison
-		wait := compareEvery
-		m.state.Update(func(c *core.Core) {
-			comparison = c.EngineCheck.DueComparison(time.Now())
-			if c.Phase.Ready() != nil && time.Since(c.Phase.Started()) < time.Minute {
-				wait = compareSoon
-			}
-		})
-
-		// The comparison needs a response from the first listed node, which is the oldest member among them.
-		if comparison != nil && m.state.RPC.Connected(comparison.With[0]) {
-			if err := m.compareEngines(ctx, driver, comparison); err != nil && ctx.Err() == nil {
-				m.log.WithError(err).Warn(
-					"another node reports the same container engine id; cannot determine yet whether the engine is shared or cloned")
-				wait = 5 * compareEvery
-			}
-			m.state.Wake()
-		}
-
-		if !timing.Sleep(ctx, wait) {
+		pause := m.compareIfDue(ctx, driver)
+		if !timing.Sleep(ctx, pause) {
 			return
 		}
 	}
+}
+
+// compareIfDue compares this node's engine with the engines that report the same id, if the core requests that. It
+// returns the pause before the next check.
+func (m *Manager) compareIfDue(ctx context.Context, driver runtime.EngineRenamer) time.Duration {
+	var comparison *core.Comparison
+	var pause time.Duration
+	m.state.Update(func(c *core.Core) {
+		comparison = c.EngineCheck.DueComparison(time.Now())
+		pause = compareInterval(c)
+	})
+	if comparison == nil {
+		return pause
+	}
+
+	// The comparison needs a response from the oldest member among the nodes.
+	oldestMember := comparison.With[0]
+	if !m.state.RPC.Connected(oldestMember) {
+		return pause
+	}
+
+	err := m.compareEngines(ctx, driver, comparison)
+	if err != nil && ctx.Err() == nil {
+		m.log.WithError(err).Warn(
+			"another node reports the same container engine id; cannot determine yet whether the engine is shared or cloned")
+		pause = 5 * compareEvery // back off
+	}
+	m.state.Wake()
+	return pause
+}
+
+// compareInterval returns how often to check whether an engine comparison is due.
+func compareInterval(c *core.Core) time.Duration {
+	startingUp := c.Phase.Ready() != nil && time.Since(c.Phase.Started()) < time.Minute
+	if startingUp {
+		return compareSoon
+	}
+	return compareEvery
 }
 
 // compareEngines determines whether the nodes that report the same engine id really share this node's container engine. If the local engine
@@ -72,31 +92,40 @@ func (m *Manager) compareEngines(ctx context.Context, driver runtime.EngineRenam
 		return err
 	}
 
-	// The core returns no new id if the engine can keep its current one.
 	var newID string
-	var keeper api.NodeID
+	var keeper api.NodeID // the node whose engine retains the old id
 	m.state.Update(func(c *core.Core) { newID, keeper = c.EngineCheck.EvaluateComparison(comparison) })
 	if newID == "" {
+		// The local engine can keep its id.
 		return nil
 	}
 
-	// Collect the incarnations of the volumes that exist on the local engine.
+	if err := addLocalIncarnations(ctx, driver, comparison); err != nil {
+		return err
+	}
+	return m.splitEngine(ctx, driver, comparison, newID, keeper)
+}
+
+// addLocalIncarnations stores in comparison.Here the incarnation of each compared volume that the local engine has.
+func addLocalIncarnations(ctx context.Context, driver runtime.VolumeDriver, comparison *core.Comparison) error {
 	missing, err := driver.LostVolumes(ctx, comparison.Volumes)
 	if err != nil {
 		return err
 	}
+
 	for _, name := range comparison.Volumes {
 		if slices.Contains(missing, name) {
 			continue
 		}
-		v, err := driver.MakeVolume(ctx, api.Volume{Type: "volume", Source: name}, 0) // the volume exists, so this only looks it up
+
+		// The volume exists, so MakeVolume only looks it up.
+		volume, err := driver.MakeVolume(ctx, api.Volume{Type: "volume", Source: name}, 0)
 		if err != nil {
 			return err
 		}
-		comparison.Here[name] = v.Made
+		comparison.Here[name] = volume.Made
 	}
-
-	return m.splitEngine(ctx, driver, comparison, newID, keeper)
+	return nil
 }
 
 // probe tests which nodes share this node's container engine. It creates a temporary volume and asks the other nodes of the comparison
@@ -112,7 +141,8 @@ func (m *Manager) probe(ctx context.Context, driver runtime.VolumeDriver, compar
 		err = errors.Join(err, driver.RemoveVolume(removeCtx, name, probeIncarnation))
 	}()
 
-	answers, errs := make([]core.EngineView, len(comparison.With)), make([]error, len(comparison.With))
+	answers := make([]core.EngineView, len(comparison.With))
+	errs := make([]error, len(comparison.With))
 	var calls sync.WaitGroup
 	for i, id := range comparison.With {
 		calls.Go(func() { answers[i], errs[i] = m.askEngine(ctx, id, comparison, name) })
@@ -120,7 +150,8 @@ func (m *Manager) probe(ctx context.Context, driver runtime.VolumeDriver, compar
 	calls.Wait()
 
 	// If the probe was deleted meanwhile, a shared engine would look like a clone.
-	if lost, err := driver.LostVolumes(ctx, []string{name}); err != nil || len(lost) > 0 {
+	lost, err := driver.LostVolumes(ctx, []string{name})
+	if err != nil || len(lost) > 0 {
 		return errors.Join(err, fmt.Errorf("volume %s disappeared while other nodes were checking for it", name))
 	}
 
@@ -134,83 +165,88 @@ func (m *Manager) probe(ctx context.Context, driver runtime.VolumeDriver, compar
 
 // askEngine asks a node which of the compared volumes exist on its engine. If the node also sees the probe volume, it shares this node's
 // engine.
-func (m *Manager) askEngine(ctx context.Context, node api.NodeID, c *core.Comparison, probe string) (view core.EngineView, err error) {
-	req := rpc.EngineRequest{Engine: c.Engine, Volumes: append([]string{probe}, c.Volumes...)}
+func (m *Manager) askEngine(ctx context.Context, node api.NodeID, comparison *core.Comparison, probe string) (core.EngineView, error) {
+	req := rpc.EngineRequest{
+		Engine:  comparison.Engine,
+		Volumes: append([]string{probe}, comparison.Volumes...),
+	}
 	resp, err := rpc.CompareEngine.Allow(state.EngineWait).Call(ctx, m.state.RPC, node, req)
-
-	// An older release does not know this request.
 	if api.CodeOf(err) == api.BadRequest {
+		// An older release does not know this request.
 		return core.EngineView{Unknown: true}, nil
 	}
 
-	for _, v := range resp.Volumes {
-		view.Has = append(view.Has, v.Name)
-	}
-	view.Same = slices.Contains(view.Has, probe)
-	return view, err
+	existing := namesOf(resp.Volumes)
+	return core.EngineView{Has: existing, Same: slices.Contains(existing, probe)}, err
 }
 
 // serveCompareEngine reports which of the requested volumes exist on this node's engine. It fails if the engine's id no longer matches the
 // request.
-func (m *Manager) serveCompareEngine(ctx context.Context, req rpc.EngineRequest) (resp rpc.VolumesResponse, _ error) {
-	d := state.DriverWith[runtime.VolumeDriver](m.state)
-	if d == nil {
-		return resp, errNoVolumes
+func (m *Manager) serveCompareEngine(ctx context.Context, req rpc.EngineRequest) (rpc.VolumesResponse, error) {
+	driver := state.DriverWith[runtime.VolumeDriver](m.state)
+	if driver == nil {
+		return rpc.VolumesResponse{}, errNoVolumes
 	}
 
-	invalid := func(name string) bool { return !api.ValidVolumeName(name) }
-	if slices.ContainsFunc(req.Volumes, invalid) || m.cfg.Dir.Engine(m.log) != req.Engine {
-		return resp, api.Errorf(api.Stale, "node %s has no such engine, or no such volumes", m.cfg.Name)
+	hasInvalidName := slices.ContainsFunc(req.Volumes, func(name string) bool { return !api.ValidVolumeName(name) })
+	if hasInvalidName || m.cfg.Dir.Engine(m.log) != req.Engine {
+		return rpc.VolumesResponse{}, api.Errorf(api.Stale, "node %s has no such engine, or no such volumes", m.cfg.Name)
 	}
-
-	missing, err := d.LostVolumes(ctx, req.Volumes)
-	if err != nil {
-		return resp, err
-	}
-	for _, name := range req.Volumes {
-		if !slices.Contains(missing, name) {
-			resp.Volumes = append(resp.Volumes, api.VolumeCopy{Name: name})
-		}
-	}
-	return resp, nil
+	return listExisting(ctx, driver, req.Volumes)
 }
 
 // splitEngine gives a cloned container engine a new id, and moves the records of its volumes to that id. The keeper is the node whose
 // engine retains the old id. If the split is interrupted, either the next comparison repeats it, or some volumes are listed twice.
-func (m *Manager) splitEngine(ctx context.Context, d runtime.EngineRenamer, c *core.Comparison, id string, keeper api.NodeID) error {
+func (m *Manager) splitEngine(
+	ctx context.Context, driver runtime.EngineRenamer, comparison *core.Comparison, newID string, keeper api.NodeID,
+) error {
 	m.engineMu.Lock()
 	defer m.engineMu.Unlock()
 
-	// Record the volumes under the new id before renaming the engine, so that they always have a record.
 	var split core.Split
 	var err error
-	m.state.Update(func(node *core.Core) { split, err = node.EngineCheck.SplitEngine(c, id, time.Now()) })
+	m.state.Update(func(c *core.Core) { split, err = c.EngineCheck.SplitEngine(comparison, newID, time.Now()) })
 	if err != nil {
 		return err
 	}
+
+	// Record the volumes under the new id before renaming the engine, so that they always have a record.
 	if _, err := m.state.StoreRecords(ctx, split.Before...); err != nil {
 		return err
 	}
-
-	// Save the id in the data directory first. An engine that has no id is given the saved one.
-	if err := m.cfg.Dir.SetEngine(id); err != nil {
+	if err := m.renameEngine(ctx, driver, newID); err != nil {
 		return err
 	}
-	if err := d.RenameEngine(ctx, id); err != nil {
-		return err
-	}
-	m.state.Update(func(c *core.Core) { c.SetEngine(id) })
-	m.state.Wake()
-
-	message := "this node's container engine had the same id as the " +
-		"engine of " + m.state.NameOf(keeper) + ", as on a cloned host, and was given a new id"
-	if len(split.Names) > 0 {
-		message += "; it keeps the volumes " + strings.Join(split.Names, ", ")
-	}
-	m.log.Warn(message)
-	m.state.AddCloneAlarm(message)
+	m.warnOfClone(keeper, split.Names)
 
 	// Finally, remove the volumes from the old id.
 	_, err = m.state.StoreRecords(ctx, split.After...)
 	return err
+}
+
+// renameEngine changes the id of this node's container engine. The caller must hold engineMu.
+func (m *Manager) renameEngine(ctx context.Context, driver runtime.EngineRenamer, newID string) error {
+	// Save the id in the data directory first. An engine that has no id is given the saved one.
+	if err := m.cfg.Dir.SetEngine(newID); err != nil {
+		return err
+	}
+	if err := driver.RenameEngine(ctx, newID); err != nil {
+		return err
+	}
+
+	m.state.Update(func(c *core.Core) { c.SetEngine(newID) })
+	m.state.Wake()
+	return nil
+}
+
+// warnOfClone logs and raises an alarm that this node's engine was a clone of the keeper's engine.
+func (m *Manager) warnOfClone(keeper api.NodeID, keptVolumes []string) {
+	message := "this node's container engine had the same id as the " +
+		"engine of " + m.state.NameOf(keeper) + ", as on a cloned host, and was given a new id"
+	if len(keptVolumes) > 0 {
+		message += "; it keeps the volumes " + strings.Join(keptVolumes, ", ")
+	}
+
+	m.log.Warn(message)
+	m.state.AddCloneAlarm(message)
 }

@@ -27,44 +27,55 @@ func (m *Manager) askReplicas(ctx context.Context, e *effect.AskReplicas) error 
 
 // readSnapshotTime reads the common snapshot time of this node's copies of the volumes, and checks the copies for damage. The results are
 // stored in the effect. A zero time means that there is no complete common snapshot.
-func (m *Manager) readSnapshotTime(ctx context.Context, e *effect.ReadSnapshotTime) (err error) {
+func (m *Manager) readSnapshotTime(ctx context.Context, e *effect.ReadSnapshotTime) error {
 	if !m.canCopy {
 		return nil
 	}
 
-	var damaged []string
-	e.SnapshotTime, err = m.replicator.SnapshotTime(ctx, e.Volumes)
-	if err == nil && !e.SnapshotTime.IsZero() {
-		damaged, err = m.replicator.Damaged(ctx, e.Volumes)
-	}
-
-	e.Damaged = len(damaged) > 0
-	if errors.Is(err, snapshot.ErrDamaged) { // even the copy's list of files is unreadable
+	snapshotTime, damaged, err := m.inspectSnapshot(ctx, e.Volumes)
+	if errors.Is(err, snapshot.ErrDamaged) {
+		// Even the copy's list of files is unreadable.
 		e.SnapshotTime = time.Time{}
 		e.Damaged = true
-		err = nil
+		return nil
 	}
+
+	e.SnapshotTime = snapshotTime
+	e.Damaged = len(damaged) > 0
 	return err
+}
+
+// inspectSnapshot returns the common snapshot time of this node's copies of the volumes. If there is such a snapshot,
+// it also lists what is damaged in it.
+func (m *Manager) inspectSnapshot(ctx context.Context, names []string) (time.Time, []string, error) {
+	snapshotTime, err := m.replicator.SnapshotTime(ctx, names)
+	if err != nil || snapshotTime.IsZero() {
+		return snapshotTime, nil, err
+	}
+
+	damaged, err := m.replicator.Damaged(ctx, names)
+	return snapshotTime, damaged, err
 }
 
 // serveReplicaState reports whether this node is a candidate for a failover of the requested volumes. The response has the snapshot time of
 // the local copies, whether they are damaged, whether the node has capacity, and whether a promotion is already in progress.
-func (m *Manager) serveReplicaState(ctx context.Context, req rpc.VolumesRequest) (resp rpc.ReplicaStateResponse, _ error) {
+func (m *Manager) serveReplicaState(ctx context.Context, req rpc.VolumesRequest) (rpc.ReplicaStateResponse, error) {
 	if len(req.Volumes) == 0 {
-		return resp, nil
+		return rpc.ReplicaStateResponse{}, nil
 	}
 
-	e := &effect.ReadSnapshotTime{Volumes: req.Volumes}
-	if err := m.readSnapshotTime(ctx, e); err != nil {
-		return resp, err
+	local := &effect.ReadSnapshotTime{Volumes: req.Volumes}
+	if err := m.readSnapshotTime(ctx, local); err != nil {
+		return rpc.ReplicaStateResponse{}, err
 	}
 
-	found := effect.ReplicaState{SnapshotTime: e.SnapshotTime, Damaged: e.Damaged}
+	result := effect.ReplicaState{SnapshotTime: local.SnapshotTime, Damaged: local.Damaged}
 	m.state.Read(func(c *core.Core) {
 		now := time.Now()
-		found.Room, found.Promoting = c.Volumes.CanRunTasks(req.Volumes, now), c.Volumes.Promoting(req.Volumes, now)
+		result.Room = c.Volumes.CanRunTasks(req.Volumes, now)
+		result.Promoting = c.Volumes.Promoting(req.Volumes, now)
 	})
-	return rpc.EncodeReplicaState(found), nil
+	return rpc.EncodeReplicaState(result), nil
 }
 
 // promoteReplicas turns the copies of the volumes into primaries, and stores their snapshot time in the effect. It acts on the node that

@@ -1,7 +1,6 @@
 package volumes
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"io/fs"
@@ -14,51 +13,68 @@ import (
 	"github.com/exitae337/orchestergo/runtime"
 )
 
-// findEarlierData describes the data that an earlier cluster left on this node in the named volume. It returns the zero value if there is
-// no such data. It fails if this cluster was restored from a backup and the backed-up cluster still runs here. At most scanLimit files are
-// scanned for the time of the last change.
-func (m *Manager) findEarlierData(ctx context.Context, name string, scanLimit int) (none foundVolume, err error) {
+// findEarlierData describes the data that an earlier cluster left on this node in the named volume. It returns the zero
+// value if there is no such data. At most scanLimit files are scanned for the time of the last change.
+func (m *Manager) findEarlierData(ctx context.Context, name string, scanLimit int) (foundVolume, error) {
 	driver := state.DriverWith[runtime.FilesDriver](m.state)
 	if driver == nil {
-		return none, nil
+		return foundVolume{}, nil
 	}
 
 	files, err := driver.VolumeFiles(ctx, name)
-	if errors.Is(err, runtime.ErrNoVolume) || errors.As(err, new(runtime.HiddenError)) {
-		return none, nil
+	if errors.Is(err, runtime.ErrNoVolume) || isHidden(err) {
+		return foundVolume{}, nil
+	}
+	if err != nil {
+		return foundVolume{}, err
 	}
 
-	// Ignore shared storage, and volumes that orch did not create, which have no incarnation.
-	if err != nil || files.Made == 0 || files.Shared {
-		return none, err
+	createdByOrch := files.Made != 0
+	if !createdByOrch || files.Shared {
+		return foundVolume{}, nil
 	}
 
-	// While the former cluster runs, its volumes are not leftovers.
+	// After a restore from a backup, the backed-up cluster may still run here. Its volumes are not leftovers then.
 	if err := m.checkFormerCluster(ctx); err != nil {
-		return none, err
-	}
-	contents, err := m.contentsOf(ctx, driver, api.NamedVolume(name, ""))
-	if err != nil || contents == volumes.NoData {
-		return none, err
+		return foundVolume{}, err
 	}
 
-	found := foundVolume{Incarnation: files.Made, Replica: contents == volumes.OnlyReplica}
+	contents, err := m.contentsOf(ctx, driver, api.NamedVolume(name, ""))
+	if err != nil {
+		return foundVolume{}, err
+	}
+	if contents == volumes.NoData {
+		return foundVolume{}, nil
+	}
+	return m.describeEarlierData(ctx, name, files, contents, scanLimit)
+}
+
+// describeEarlierData describes a volume in which leftover data was found. It dates a plain volume by its files, and a
+// copy by its snapshot.
+func (m *Manager) describeEarlierData(
+	ctx context.Context, name string, files runtime.VolumeFiles, contents volumes.Contents, scanLimit int,
+) (foundVolume, error) {
+	found := foundVolume{Incarnation: files.Made}
 	if len(files.Writers) > 0 {
 		found.Writer = files.Writers[0]
 	}
 
-	// A plain volume is dated by its files, and a copy by its snapshot.
-	if !found.Replica {
+	if contents != volumes.OnlyReplica {
 		found.Changed = lastChange(files.Dir, scanLimit)
 		return found, nil
 	}
 
-	found.Changed, err = m.replicator.SnapshotTime(ctx, []string{name})
+	snapshotTime, err := m.replicator.SnapshotTime(ctx, []string{name})
 	if err != nil {
-		return none, err
+		return foundVolume{}, err
 	}
+	found.Replica = true
+	found.Changed = snapshotTime
 	return found, nil
 }
+
+// isHidden reports whether err says that the agent cannot see the files of a volume.
+func isHidden(err error) bool { return errors.As(err, new(runtime.HiddenError)) }
 
 // Limits on the number of files that are scanned in a found volume. A bid must be fast.
 const (
@@ -68,43 +84,54 @@ const (
 
 // lastChange returns the latest modification time of any file under the directory. It returns the zero time if the number of entries
 // exceeds the limit, or if an entry is unreadable.
-func lastChange(dir string, limit int) (last time.Time) {
+func lastChange(dir string, limit int) time.Time {
+	var latest time.Time
 	scanned := 0
 	err := filepath.WalkDir(dir, func(_ string, entry fs.DirEntry, err error) error {
+		if err != nil {
+			return err
+		}
+
 		scanned++
-		if err != nil || scanned > limit {
-			// Any error will do to abort the walk.
-			return cmp.Or(err, errors.ErrUnsupported)
+		if scanned > limit {
+			return errors.ErrUnsupported // any error aborts the walk
 		}
+
 		info, err := entry.Info()
-		if err == nil && !entry.IsDir() && info.ModTime().After(last) {
-			last = info.ModTime()
+		if err != nil {
+			return err
 		}
-		return err
+		if !entry.IsDir() && info.ModTime().After(latest) {
+			latest = info.ModTime()
+		}
+		return nil
 	})
 	if err != nil {
 		return time.Time{}
 	}
-	return last
+	return latest
 }
 
 // hasNoFile reports whether the named volume contains nothing but directories. It returns false if the volume cannot be inspected.
 func (m *Manager) hasNoFile(ctx context.Context, name string) bool {
-	d := state.DriverWith[runtime.FilesDriver](m.state)
-	if d == nil {
+	driver := state.DriverWith[runtime.FilesDriver](m.state)
+	if driver == nil {
 		return false
 	}
-	files, err := d.VolumeFiles(ctx, name)
+	files, err := driver.VolumeFiles(ctx, name)
 	if err != nil || files.Shared {
 		return false
 	}
 
+	// The walk fails at the first file, so it succeeds only if there is none.
 	err = filepath.WalkDir(files.Dir, func(_ string, entry fs.DirEntry, err error) error {
-		if err == nil && !entry.IsDir() {
-			// Stop at the first file.
+		if err != nil {
+			return err
+		}
+		if !entry.IsDir() {
 			return fs.ErrExist
 		}
-		return err
+		return nil
 	})
 	return err == nil
 }

@@ -28,17 +28,18 @@ type inspector struct {
 	// writers returns the names of the running containers that use the volume of a local copy.
 	writers func(ctx context.Context, volume string) ([]string, error)
 
-	// blocked receives, for each local copy, the name of one such container, or "".
-	blocked func(by map[string]string)
+	// setBlocked receives, for each local copy, the name of one such container, or "".
+	setBlocked func(by map[string]string)
 
-	// lost reports which of the volumes are missing from this node's engine. It is nil if the node does not support volumes.
-	lost func(ctx context.Context, volumes []string) ([]string, error)
-	// find describes the data that an earlier cluster left in a volume. It is nil if the node does not support volumes.
-	find func(ctx context.Context, volume string) (foundVolume, error)
-	// left returns the problems of this node's anonymous volumes (see [alerts.LeftData]). It is nil if the node does not support volumes.
-	left func(ctx context.Context, w *world.World) ([]alerts.Condition, error)
+	// lostVolumes reports which of the volumes are missing from this node's engine. It is nil if the node does not support volumes.
+	lostVolumes func(ctx context.Context, volumes []string) ([]string, error)
+	// findEarlierData describes the data that an earlier cluster left in a volume. It is nil if the node does not support volumes.
+	findEarlierData func(ctx context.Context, volume string) (foundVolume, error)
+	// anonymousConditions returns the problems of this node's anonymous volumes (see [alerts.LeftData]). It is nil if the
+	// node does not support volumes.
+	anonymousConditions func(ctx context.Context, w *world.World) ([]alerts.Condition, error)
 
-	replicas, volumes, found, unnamed state.Poller
+	replicas, volumes, earlierData, anonymous state.Poller
 
 	mu       sync.Mutex // guards suspects
 	suspects []string   // the volumes whose copies the next round checks for damage
@@ -57,24 +58,24 @@ func (in *inspector) run(ctx context.Context, view func() *world.World) {
 	}
 
 	// Check for volumes that have disappeared from the engine.
-	if in.lost != nil {
+	if in.lostVolumes != nil {
 		cache := &idleVolumeCheck{}
 		check := func(w *world.World) []alerts.Condition { return in.checkIdleVolumes(ctx, w, cache) }
 		work.Go(func() { in.volumes.Run(ctx, view, check) })
 	}
 
 	// Check for data left by an earlier cluster.
-	if in.find != nil {
-		cache := map[string]finding{}
+	if in.findEarlierData != nil {
+		cache := map[string]cachedScan{}
 		check := func(w *world.World) []alerts.Condition { return in.checkEarlierClusterData(ctx, w, cache) }
-		work.Go(func() { in.found.Run(ctx, view, check) })
+		work.Go(func() { in.earlierData.Run(ctx, view, check) })
 	}
 
 	// Check for data in anonymous volumes that was left behind or is not copied.
-	if in.left != nil {
+	if in.anonymousConditions != nil {
 		var nextQuery time.Time
 		check := func(w *world.World) []alerts.Condition { return in.checkAnonymousVolumes(ctx, w, &nextQuery) }
-		work.Go(func() { in.unnamed.Run(ctx, view, check) })
+		work.Go(func() { in.anonymous.Run(ctx, view, check) })
 	}
 
 	work.Wait()
@@ -83,38 +84,48 @@ func (in *inspector) run(ctx context.Context, view func() *world.World) {
 // Conditions returns the problems that the background checks have found with this node's volumes and copies.
 func (m *Manager) Conditions() []alerts.Condition {
 	in := m.inspector
-	return slices.Concat(in.replicas.Conditions(), in.volumes.Conditions(), in.found.Conditions(), in.unnamed.Conditions())
+	return slices.Concat(in.replicas.Conditions(), in.volumes.Conditions(), in.earlierData.Conditions(), in.anonymous.Conditions())
 }
 
 // newInspector returns an inspector with the checks that this node's drivers support.
 func (m *Manager) newInspector() *inspector {
 	in := &inspector{}
 	if m.canCopy {
+		in.damaged = m.isReplicaDamaged
+		in.writers = m.writersOf
 		in.snapshotTime = func(ctx context.Context, volume string) (time.Time, error) {
 			return m.replicator.SnapshotTime(ctx, []string{volume})
 		}
-		in.writers = func(ctx context.Context, volume string) ([]string, error) {
-			files, err := state.DriverWith[runtime.FilesDriver](m.state).VolumeFiles(ctx, volume)
-			return files.Writers, err
-		}
-		in.blocked = func(writers map[string]string) { m.state.Update(func(c *core.Core) { c.Volumes.SetBlocked(writers) }) }
-		in.damaged = func(ctx context.Context, volume string) (bool, error) {
-			damaged, err := m.replicator.Damaged(ctx, []string{volume})
-			if errors.Is(err, snapshot.ErrDamaged) { // even the copy's list of files is unreadable
-				return true, nil
-			}
-			return len(damaged) > 0, err
+		in.setBlocked = func(writers map[string]string) {
+			m.state.Update(func(c *core.Core) { c.Volumes.SetBlocked(writers) })
 		}
 	}
 
-	if d := state.DriverWith[runtime.VolumeDriver](m.state); d != nil {
-		in.lost = d.LostVolumes
-		in.left = m.leftData
-		in.find = func(ctx context.Context, volume string) (foundVolume, error) {
+	if driver := state.DriverWith[runtime.VolumeDriver](m.state); driver != nil {
+		in.lostVolumes = driver.LostVolumes
+		in.anonymousConditions = m.anonymousConditions
+		in.findEarlierData = func(ctx context.Context, volume string) (foundVolume, error) {
 			return m.findEarlierData(ctx, volume, alertScanLimit)
 		}
 	}
 	return in
+}
+
+// isReplicaDamaged reports whether files of the local copy of a volume are missing or known to differ.
+func (m *Manager) isReplicaDamaged(ctx context.Context, volume string) (bool, error) {
+	damaged, err := m.replicator.Damaged(ctx, []string{volume})
+	if errors.Is(err, snapshot.ErrDamaged) {
+		// Even the copy's list of files is unreadable.
+		return true, nil
+	}
+	return len(damaged) > 0, err
+}
+
+// writersOf returns the names of the running containers that may write to a volume.
+func (m *Manager) writersOf(ctx context.Context, volume string) ([]string, error) {
+	driver := state.DriverWith[runtime.FilesDriver](m.state)
+	files, err := driver.VolumeFiles(ctx, volume)
+	return files.Writers, err
 }
 
 // verifyAndReport verifies the local copy of a volume with [replicate.Replicator.Verify]. If the copy is damaged, it notifies the

@@ -2,7 +2,6 @@ package volumes
 
 import (
 	"context"
-	"maps"
 	"slices"
 	"time"
 
@@ -24,48 +23,79 @@ type foundVolume struct {
 	Writer      string    // the name of a running container that may write to the volume, or ""
 }
 
-// A finding is the cached result of searching one volume for leftover data, with the time of the next search.
-type finding struct {
+// A cachedScan is the result of searching one volume for leftover data, with the time of the next search.
+type cachedScan struct {
 	foundVolume
-	askAt time.Time
+	nextScan time.Time
 }
 
-// checkEarlierClusterData reports the volumes that belong on another engine but also have leftover data from an earlier cluster on this
-// node. Results are cached by volume name. Only volumes with leftovers are checked again, because no new leftovers appear while the agent
-// runs.
-func (in *inspector) checkEarlierClusterData(ctx context.Context, w *world.World, cache map[string]finding) (out []alerts.Condition) {
+// hasData reports whether leftover data was found.
+func (f foundVolume) hasData() bool { return f.Incarnation != 0 }
+
+// isDue reports whether the search should be repeated now. Only volumes with leftovers are searched again, because no
+// new leftovers appear while the agent runs.
+func (s cachedScan) isDue() bool {
+	return s.hasData() && !time.Now().Before(s.nextScan)
+}
+
+// checkEarlierClusterData reports the volumes that belong on another engine, but for which this node has leftover data
+// from an earlier cluster. Results are cached by volume name.
+func (in *inspector) checkEarlierClusterData(ctx context.Context, w *world.World, cache map[string]cachedScan) []alerts.Condition {
 	names := alerts.VolumesElsewhere(w)
-	maps.DeleteFunc(cache, func(name string, _ finding) bool {
-		_, relevant := slices.BinarySearch(names, name)
-		return !relevant
-	})
+	in.refreshScans(ctx, names, cache)
+
+	var conditions []alerts.Condition
+	for _, name := range names {
+		scan := cache[name]
+		if !scan.hasData() {
+			continue
+		}
+
+		fact := alerts.FoundData{
+			Volume:      name,
+			Incarnation: scan.Incarnation,
+			Replica:     scan.Replica,
+			Changed:     scan.Changed,
+		}
+		conditions = append(conditions, alerts.Condition{Fact: fact})
+	}
+	return conditions
+}
+
+// refreshScans updates the cache for the given volumes, and drops all other entries. It repeats the scans that are due,
+// and scans at most findsPerRound new volumes.
+func (in *inspector) refreshScans(ctx context.Context, sortedNames []string, cache map[string]cachedScan) {
+	for name := range cache {
+		if _, listed := slices.BinarySearch(sortedNames, name); !listed {
+			delete(cache, name)
+		}
+	}
 
 	ctx, cancel := context.WithTimeout(ctx, engineWait)
 	defer cancel()
 
-	newNames := 0
-	for _, name := range names {
-		result, cached := cache[name]
-		if !cached {
-			newNames++
-		}
-
-		// A nonzero incarnation means that leftover data was found.
-		recheckDue := result.Incarnation != 0 && !time.Now().Before(result.askAt)
-		firstCheckDue := !cached && newNames <= findsPerRound
-		if recheckDue || firstCheckDue {
-			began := time.Now()
-			if volume, err := in.find(ctx, name); err == nil {
-				// The longer the scan took, the later it is repeated.
-				result = finding{volume, time.Now().Add(max(askEvery, scanPauseFactor*time.Since(began)))}
-				cache[name] = result
-			}
-		}
-
-		if result.Incarnation != 0 {
-			data := alerts.FoundData{Volume: name, Incarnation: result.Incarnation, Replica: result.Replica, Changed: result.Changed}
-			out = append(out, alerts.Condition{Fact: data})
+	newScans := 0
+	for _, name := range sortedNames {
+		previous, cached := cache[name]
+		switch {
+		case cached && previous.isDue():
+			in.scan(ctx, name, cache)
+		case !cached && newScans < findsPerRound:
+			newScans++
+			in.scan(ctx, name, cache)
 		}
 	}
-	return out
+}
+
+// scan searches one volume for leftover data, and caches the result. A failure leaves the cache unchanged.
+func (in *inspector) scan(ctx context.Context, name string, cache map[string]cachedScan) {
+	began := time.Now()
+	found, err := in.findEarlierData(ctx, name)
+	if err != nil {
+		return
+	}
+
+	// The longer the scan took, the later it is repeated.
+	pause := max(queryInterval, scanPauseFactor*time.Since(began))
+	cache[name] = cachedScan{foundVolume: found, nextScan: time.Now().Add(pause)}
 }

@@ -17,34 +17,39 @@ func (in *inspector) checkAnonymousVolumes(ctx context.Context, w *world.World, 
 		return nil
 	}
 	if time.Now().Before(*nextQuery) {
-		return in.unnamed.Conditions()
+		return in.anonymous.Conditions()
 	}
 
 	ctx, cancel := context.WithTimeout(ctx, engineWait)
 	defer cancel()
-	found, err := in.left(ctx, w)
+	found, err := in.anonymousConditions(ctx, w)
 	if err != nil {
-		return in.unnamed.Conditions()
+		return in.anonymous.Conditions()
 	}
 
-	*nextQuery = time.Now().Add(askEvery)
+	*nextQuery = time.Now().Add(queryInterval)
 	return found
 }
 
-// leftData returns a condition for each anonymous volume on this node that is not copied to other nodes, or that its task has left behind.
-// Volumes without files are skipped.
-func (m *Manager) leftData(ctx context.Context, w *world.World) (out []alerts.Condition, err error) {
+// anonymousConditions returns a condition for each anonymous volume on this node that is not copied to other nodes, or
+// that its task has left behind. Volumes without files are skipped.
+func (m *Manager) anonymousConditions(ctx context.Context, w *world.World) ([]alerts.Condition, error) {
+	var conditions []alerts.Condition
 	for _, fact := range alerts.Uncopied(w) {
-		if !m.hasNoFile(ctx, fact.Volume) {
-			out = append(out, alerts.Condition{Fact: fact})
+		if m.hasNoFile(ctx, fact.Volume) {
+			continue
 		}
+		conditions = append(conditions, alerts.Condition{Fact: fact})
 	}
 
-	anonymous, err := state.DriverWith[runtime.VolumeDriver](m.state).TaskVolumes(ctx)
-	for _, v := range anonymous {
-		if fact, ok := alerts.LeftDataIn(w, v); ok && !m.hasNoFile(ctx, v.Name) {
-			out = append(out, alerts.Condition{Fact: fact})
+	driver := state.DriverWith[runtime.VolumeDriver](m.state)
+	anonymous, err := driver.TaskVolumes(ctx)
+	for _, volume := range anonymous {
+		fact, leftBehind := alerts.LeftDataIn(w, volume)
+		if !leftBehind || m.hasNoFile(ctx, volume.Name) {
+			continue
 		}
+		conditions = append(conditions, alerts.Condition{Fact: fact})
 	}
-	return out, err
+	return conditions, err
 }

@@ -2,7 +2,6 @@ package volumes
 
 import (
 	"context"
-	"maps"
 	"slices"
 	"time"
 
@@ -11,16 +10,16 @@ import (
 )
 
 const (
-	engineWait = 30 * time.Second // timeout for the inspector's calls to the engine
-	checkEvery = time.Hour        // how often a healthy copy is checked for damage
-	checkShare = 20               // rechecking a damaged copy takes at most 1/checkShare of the time
+	engineWait          = 30 * time.Second // timeout for the inspector's calls to the engine
+	damageCheckInterval = time.Hour        // how often a healthy copy is checked for damage
+	recheckPauseFactor  = 20               // rechecking a damaged copy takes at most 1/recheckPauseFactor of the time
 )
 
 // A cachedReplica is what the inspector remembers of one copy on this node.
 type cachedReplica struct {
 	alerts.Replica
-	seen    time.Time // when the current snapshot was first seen; zero before the first read
-	checkAt time.Time // when the next check for damage is due
+	firstSeen time.Time // when the current snapshot was first seen; zero before the first read
+	nextCheck time.Time // when the next check for damage is due
 }
 
 // scheduleDamageCheck schedules the local copy of a volume for a damage check in the next round. It is called when a verification finds
@@ -34,13 +33,14 @@ func (in *inspector) scheduleDamageCheck(volume string) {
 // inspectReplicas inspects the volume copies on this node, updates the cache, and returns the problems found. A copy that cannot be read
 // keeps its cached state, so it is eventually reported as stale.
 func (in *inspector) inspectReplicas(ctx context.Context, w *world.World, cache map[string]*cachedReplica) []alerts.Condition {
-	in.mu.Lock()
-	suspects := in.suspects
-	in.suspects = nil
-	in.mu.Unlock()
+	suspects := in.takeSuspects()
 
 	// Forget the copies that this node no longer holds.
-	maps.DeleteFunc(cache, func(name string, _ *cachedReplica) bool { return !w.Index.HasReplica(name, w.Engine) })
+	for name := range cache {
+		if !w.Index.HasReplica(name, w.Engine) {
+			delete(cache, name)
+		}
+	}
 
 	copies := map[string]alerts.Replica{}
 	writers := map[string]string{}
@@ -56,62 +56,92 @@ func (in *inspector) inspectReplicas(ctx context.Context, w *world.World, cache 
 
 		// If a verification has found damage, make the damage check due now.
 		if slices.Contains(suspects, name) {
-			entry.checkAt = time.Time{}
+			entry.nextCheck = time.Time{}
 		}
 
-		in.read(ctx, name, entry)
-		if !entry.seen.IsZero() {
-			entry.Unchanged = time.Since(entry.seen)
-		}
+		in.refreshReplica(ctx, name, entry)
 		copies[name] = entry.Replica
 		writers[name] = entry.Writer
 	}
 
 	// Tell the core which copies are in use by containers, since that blocks a failover.
-	in.blocked(writers)
+	in.setBlocked(writers)
 	return alerts.ReplicaConditions(w, copies)
 }
 
-// read refreshes the cached entry for the local copy of a volume. It reads the snapshot time, looks for a container that uses the volume,
-// and checks for damage if that check is due.
-func (in *inspector) read(ctx context.Context, volume string, entry *cachedReplica) {
+// refreshReplica updates the cached entry for the local copy of a volume: its snapshot time, writer, damage and age.
+func (in *inspector) refreshReplica(ctx context.Context, volume string, entry *cachedReplica) {
 	ctx, cancel := context.WithTimeout(ctx, engineWait)
 	defer cancel()
 
 	if snapshotTime, err := in.snapshotTime(ctx, volume); err == nil {
 		entry.noteSnapshot(snapshotTime, time.Now())
 	}
+	entry.Writer = in.firstWriter(ctx, volume)
+	in.checkDamageIfDue(ctx, volume, entry)
 
-	// If the query fails, assume that there is no writer. Old information must not block a failover, which queries the engine itself.
-	entry.Writer = ""
-	if names, err := in.writers(ctx, volume); err == nil && len(names) > 0 {
-		entry.Writer = names[0]
+	if !entry.firstSeen.IsZero() {
+		entry.Unchanged = time.Since(entry.firstSeen)
 	}
+}
 
+// firstWriter returns the name of a running container that uses the volume, or "". A failed query also yields "",
+// because old information must not block a failover, which queries the engine itself.
+func (in *inspector) firstWriter(ctx context.Context, volume string) string {
+	names, err := in.writers(ctx, volume)
+	if err != nil || len(names) == 0 {
+		return ""
+	}
+	return names[0]
+}
+
+// checkDamageIfDue checks the local copy of a volume for damage if that check is due, and schedules the next check.
+func (in *inspector) checkDamageIfDue(ctx context.Context, volume string, entry *cachedReplica) {
 	began := time.Now()
-	if began.Before(entry.checkAt) {
+	if began.Before(entry.nextCheck) {
 		return
 	}
+
 	damaged, err := in.damaged(ctx, volume)
 	if err == nil {
 		entry.Damaged = damaged
 	}
 
-	// After damage or an error, check again as soon as the cost of the check allows.
-	entry.checkAt = began.Add(checkEvery)
-	if entry.Damaged || err != nil {
-		entry.checkAt = began.Add(checkShare * time.Since(began))
+	if err != nil || damaged {
+		// Check again as soon as the cost of the check allows.
+		entry.nextCheck = began.Add(recheckPauseFactor * time.Since(began))
+	} else {
+		entry.nextCheck = began.Add(damageCheckInterval)
 	}
 }
 
-// noteSnapshot records the copy's snapshot time, and the time from which its age is measured. The first snapshot that the agent sees ages
-// from its own timestamp, so that a restart does not make an old copy look new. Later snapshots age from when they were first seen.
+// noteSnapshot records the copy's snapshot time, and the time from which its age is measured.
 func (r *cachedReplica) noteSnapshot(snapshotTime, now time.Time) {
-	switch {
-	case r.seen.IsZero() && !snapshotTime.IsZero():
-		r.seen = now.Add(-max(0, now.Sub(snapshotTime)))
-	case r.seen.IsZero(), !snapshotTime.Equal(r.SnapshotTime):
-		r.seen = now
+	isFirstRead := r.firstSeen.IsZero()
+	if isFirstRead {
+		// Count the age that the snapshot already has, so that a restart does not make an old copy look new.
+		r.firstSeen = now.Add(-snapshotAge(snapshotTime, now))
+	} else if !snapshotTime.Equal(r.SnapshotTime) {
+		r.firstSeen = now
 	}
 	r.SnapshotTime = snapshotTime
+}
+
+// snapshotAge returns the time since a snapshot was taken. It is 0 if there is no snapshot, or if its time is in the
+// future.
+func snapshotAge(snapshotTime, now time.Time) time.Duration {
+	if snapshotTime.IsZero() || snapshotTime.After(now) {
+		return 0
+	}
+	return now.Sub(snapshotTime)
+}
+
+// takeSuspects returns the volumes that were scheduled for a damage check, and clears the list.
+func (in *inspector) takeSuspects() []string {
+	in.mu.Lock()
+	defer in.mu.Unlock()
+
+	suspects := in.suspects
+	in.suspects = nil
+	return suspects
 }

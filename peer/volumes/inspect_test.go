@@ -51,9 +51,9 @@ func start(t *testing.T) *machine {
 			}
 			return m.snapshot, ctx.Err()
 		},
-		writers: func(context.Context, string) ([]string, error) { return nil, nil },
-		blocked: func(map[string]string) {},
-		damaged: func(ctx context.Context, _ string) (bool, error) { m.checks++; return m.broken, ctx.Err() },
+		writers:    func(context.Context, string) ([]string, error) { return nil, nil },
+		setBlocked: func(map[string]string) {},
+		damaged:    func(ctx context.Context, _ string) (bool, error) { m.checks++; return m.broken, ctx.Err() },
 	}
 	go m.run(t.Context(), view)
 	return m

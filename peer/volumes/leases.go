@@ -57,18 +57,21 @@ func callEach[Req, Resp any](ctx context.Context, m *Manager, op rpc.Op[Req, Res
 	return out
 }
 
-// serveLeaseRequests grants the calling node the leases that the core allows. It responds only after the underlying records are on disk,
-// so that they survive a restart. If the disk is full, it omits volumes with unwritten records.
+// serveLeaseRequests grants the calling node the leases that the core allows. It responds only after the underlying
+// records are on disk, so that they survive a restart.
 func (m *Manager) serveLeaseRequests(ctx context.Context, req rpc.LeasesRequest) (rpc.LeasesResponse, error) {
 	var granted []string
 	m.state.Update(func(c *core.Core) { granted = c.Volumes.Grant(rpc.From(ctx), req.Requests, time.Now()) })
 
 	err := m.state.Table.Flush(ctx)
-	if err != nil && m.state.Table.DiskFull() != nil {
-		unwritten := func(name string) bool { return m.state.Table.Unwritten(record.VolumePrefix + name + "/") }
-		granted, err = slices.DeleteFunc(granted, unwritten), nil
+	diskFull := err != nil && m.state.Table.DiskFull() != nil
+	if !diskFull {
+		return rpc.LeasesResponse{Granted: granted}, err
 	}
-	return rpc.LeasesResponse{Granted: granted}, err
+
+	// With a full disk, still grant the leases of the volumes whose records are already stored.
+	isUnwritten := func(name string) bool { return m.state.Table.Unwritten(record.VolumePrefix + name + "/") }
+	return rpc.LeasesResponse{Granted: slices.DeleteFunc(granted, isUnwritten)}, nil
 }
 
 // lease tells the driver how long the given containers may keep running. At that deadline the driver's fence stops them, even if this agent

@@ -64,7 +64,13 @@ type Manager struct {
 // tunnels.
 func New(s *state.State, tunnels *tunnel.Tunnel, alerter Alerter) *Manager {
 	files := state.DriverWith[runtime.FilesDriver](s)
-	m := &Manager{state: s, cfg: &s.Config, log: s.Log, alerter: alerter, canCopy: files != nil && tunnels != nil}
+	m := &Manager{
+		state:   s,
+		cfg:     &s.Config,
+		log:     s.Log,
+		alerter: alerter,
+		canCopy: files != nil && tunnels != nil,
+	}
 	if state.DriverWith[runtime.EngineRenamer](s) != nil {
 		s.Update(func(c *core.Core) { c.EngineCheck.EnableComparisons() })
 	}
@@ -86,22 +92,42 @@ func (m *Manager) openCopying(driver runtime.FilesDriver, tunnels *tunnel.Tunnel
 	saver := &aside.Saver{Engine: engine, Name: m.divergedName, Record: m.recordDiverged, Notify: m.announce}
 
 	m.replicator = replicate.Open(replicate.Config{
-		Engine: engine, Freezer: state.DriverWith[runtime.Freezer](m.state), Tunnel: tunnels, Prepare: m.prepareForData,
-		Accepts: m.acceptsReplica, Locks: locks, Log: m.log,
-		Aside: saver, Known: m.volumeFacts, Notify: m.announce, Fault: m.noteFault,
-		Now: m.cfg.Now, Dir: filepath.Join(m.cfg.Dir.Path, "copies"),
+		Engine:  engine,
+		Freezer: state.DriverWith[runtime.Freezer](m.state),
+		Tunnel:  tunnels,
+		Prepare: m.prepareForData,
+		Accepts: m.acceptsReplica,
+		Locks:   locks,
+		Log:     m.log,
+		Aside:   saver,
+		Known:   m.volumeFacts,
+		Notify:  m.announce,
+		Fault:   m.noteFault,
+		Now:     m.cfg.Now,
+		Dir:     filepath.Join(m.cfg.Dir.Path, "copies"),
 	})
 
 	m.migrator = migrate.Open(migrate.Config{
-		Dir: filepath.Join(m.cfg.Dir.Path, "carried"), Engine: engine, Tunnel: tunnels,
-		Prepare: m.prepareForData, Removed: m.isRemoved, Locks: locks, MayReplace: m.mayReplace,
-		Aside: saver, Log: m.log,
-		Vacate: m.replicator.Vacate, Left: func(name string) time.Time { return m.volumeFacts(name).Left },
+		Dir:        filepath.Join(m.cfg.Dir.Path, "carried"),
+		Engine:     engine,
+		Tunnel:     tunnels,
+		Prepare:    m.prepareForData,
+		Removed:    m.isRemoved,
+		Locks:      locks,
+		MayReplace: m.mayReplace,
+		Aside:      saver,
+		Log:        m.log,
+		Vacate:     m.replicator.Vacate,
+		Left:       func(name string) time.Time { return m.volumeFacts(name).Left },
 	})
 
 	m.scrubber = scrub.New(scrub.Config{
-		Volumes: func() []string { return slices.Concat(volumes.OwnReplicas(m.state.View())...) },
-		Verify:  m.verifyAndReport, Verified: m.replicator.Verified, Check: m.replicator.Check, Update: m.askForUpdate, Log: m.log,
+		Volumes:  func() []string { return slices.Concat(volumes.OwnReplicas(m.state.View())...) },
+		Verify:   m.verifyAndReport,
+		Verified: m.replicator.Verified,
+		Check:    m.replicator.Check,
+		Update:   m.askForUpdate,
+		Log:      m.log,
 	})
 }
 

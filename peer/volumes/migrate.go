@@ -6,10 +6,13 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/libp2p/go-libp2p/core/peer"
+
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/effect"
+	"github.com/exitae337/orchestergo/peer/core/volumes"
 	"github.com/exitae337/orchestergo/peer/internal/rpc"
 	"github.com/exitae337/orchestergo/peer/internal/state"
 	"github.com/exitae337/orchestergo/peer/volumes/migrate"
@@ -43,22 +46,12 @@ func (w *worker) migrateVolumes(ctx context.Context, e *effect.MigrateVolumes) e
 	}
 
 	report := w.progress()
-	e.Incarnations, e.Existing = map[string]int64{}, nil
+	e.Incarnations = map[string]int64{}
+	e.Existing = nil
 	for _, name := range slices.Sorted(maps.Keys(e.Volumes)) {
-		// Open the transfer in the first round, and reuse it in later rounds.
-		migration := w.migrations[name]
-		if migration == nil {
-			v := migrate.Volume{Name: name, Incarnation: e.Volumes[name], Jobs: e.Jobs, Outdated: slices.Contains(e.Outdated, name)}
-			v.Chosen = e.Chosen
-			v.Unnamed = e.Unnamed[name]
-			v.InUse = slices.Contains(e.InUse, name)
-
-			migration, err = w.migrator.Begin(ctx, target, v)
-			e.Unprepared = errors.As(err, new(migrate.UnpreparedError))
-			if err != nil {
-				return err
-			}
-			w.migrations[name] = migration
+		migration, err := w.openMigration(ctx, e, target, name)
+		if err != nil {
+			return err
 		}
 
 		// The target has other data under this name, which must not be overwritten.
@@ -80,34 +73,76 @@ func (w *worker) migrateVolumes(ctx context.Context, e *effect.MigrateVolumes) e
 	return nil
 }
 
-// serveCheckVolumes checks that this node can take part in a migration of the requested volumes, and fails otherwise.
-//
-// If this node is the receiver, the response lists the volumes that already exist here with other data. If it is the sender (req.Send), the
-// response lists the volumes that it has lost, and the mount points inside the remaining volumes.
-func (m *Manager) serveCheckVolumes(ctx context.Context, req rpc.CheckVolumesRequest) (resp rpc.CheckVolumesResponse, err error) {
-	if !m.canCopy {
-		return resp, api.Errorf(api.NotMovable, "no driver on node %s supports named volumes", m.cfg.Name)
+// openMigration returns the open transfer of the named volume, and begins one if there is none. It sets e.Unprepared if
+// the target could not fetch what the tasks need.
+func (w *worker) openMigration(ctx context.Context, e *effect.MigrateVolumes, target peer.ID, name string) (*migrate.Migration, error) {
+	if migration := w.migrations[name]; migration != nil {
+		return migration, nil
 	}
 
-	check := m.migrator.Check
-	if req.Send {
-		check = m.migrator.Lost
-	}
-	names, err := check(ctx, req.Volumes)
+	migration, err := w.migrator.Begin(ctx, target, migrate.Volume{
+		Name:        name,
+		Incarnation: e.Volumes[name],
+		Jobs:        e.Jobs,
+		Outdated:    slices.Contains(e.Outdated, name),
+		Chosen:      e.Chosen,
+		Unnamed:     e.Unnamed[name],
+		InUse:       slices.Contains(e.InUse, name),
+	})
+	e.Unprepared = errors.As(err, new(migrate.UnpreparedError))
 	if err != nil {
-		return resp, api.Errorf(api.NotMovable, "node %s cannot copy volumes: %v", m.cfg.Name, err)
+		return nil, err
+	}
+
+	w.migrations[name] = migration
+	return migration, nil
+}
+
+// serveCheckVolumes checks that this node can send or receive the requested volumes in a migration.
+func (m *Manager) serveCheckVolumes(ctx context.Context, req rpc.CheckVolumesRequest) (rpc.CheckVolumesResponse, error) {
+	if !m.canCopy {
+		return rpc.CheckVolumesResponse{}, api.Errorf(api.NotMovable, "no driver on node %s supports named volumes", m.cfg.Name)
 	}
 	if req.Send {
-		inspection := &effect.InspectVolumes{Volumes: req.Volumes}
-		err = m.inspectVolumes(ctx, inspection)
-		resp.Mounts = inspection.AllMounts()
+		return m.checkAsSender(ctx, req.Volumes)
+	}
+	return m.checkAsReceiver(ctx, req.Volumes)
+}
 
-		// Add the lost volumes that only the inspection found.
-		names = slices.Concat(names, slices.DeleteFunc(inspection.Lost, func(name string) bool { return slices.Contains(names, name) }))
+// checkAsSender lists the named volumes that this node has lost, and the mount points inside the remaining volumes.
+func (m *Manager) checkAsSender(ctx context.Context, names []string) (rpc.CheckVolumesResponse, error) {
+	lost, err := m.migrator.Lost(ctx, names)
+	if err != nil {
+		return rpc.CheckVolumesResponse{}, m.cannotCopyError(err)
 	}
 
+	inspection := &effect.InspectVolumes{Volumes: names}
+	err = m.inspectVolumes(ctx, inspection)
+
+	// Add the lost volumes that only the inspection found.
+	alsoLost := volumes.Without(inspection.Lost, lost)
+	lost = append(lost, alsoLost...)
+	return rpc.CheckVolumesResponse{Volumes: m.localEntries(lost), Mounts: inspection.AllMounts()}, err
+}
+
+// checkAsReceiver lists the named volumes that already exist on this node with other data.
+func (m *Manager) checkAsReceiver(ctx context.Context, names []string) (rpc.CheckVolumesResponse, error) {
+	existing, err := m.migrator.Check(ctx, names)
+	if err != nil {
+		return rpc.CheckVolumesResponse{}, m.cannotCopyError(err)
+	}
+	return rpc.CheckVolumesResponse{Volumes: m.localEntries(existing)}, nil
+}
+
+func (m *Manager) cannotCopyError(cause error) error {
+	return api.Errorf(api.NotMovable, "node %s cannot copy volumes: %v", m.cfg.Name, cause)
+}
+
+// localEntries returns a listing entry on this node for each of the named volumes.
+func (m *Manager) localEntries(names []string) []api.VolumeCopy {
+	var entries []api.VolumeCopy
 	for _, name := range names {
-		resp.Volumes = append(resp.Volumes, api.VolumeCopy{Name: name, Node: m.state.ID, NodeName: m.cfg.Name})
+		entries = append(entries, api.VolumeCopy{Name: name, Node: m.state.ID, NodeName: m.cfg.Name})
 	}
-	return resp, err
+	return entries
 }

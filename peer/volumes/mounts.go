@@ -18,14 +18,9 @@ import (
 // loadMounts reads the saved mount points of the disks that hold task data, and passes them to the core. An unreadable file is only logged.
 func (m *Manager) loadMounts() {
 	path := m.cfg.Dir.File(identity.Mounts)
-	data, err := os.ReadFile(path)
+	mounts, err := readMounts(path)
 	if errors.Is(err, fs.ErrNotExist) {
 		return
-	}
-
-	var mounts map[string]core.Mounted
-	if err == nil {
-		err = json.Unmarshal(data, &mounts)
 	}
 	if err != nil {
 		m.log.WithError(err).WithField("file", path).Warn(
@@ -34,6 +29,27 @@ func (m *Manager) loadMounts() {
 
 	m.state.Update(func(c *core.Core) { c.Mounts.SetMounted(mounts) })
 	m.mounted.Store(&mounts)
+}
+
+// readMounts decodes the file of saved mount points. After an error, it returns the part that it could decode.
+func readMounts(path string) (map[string]core.Mounted, error) {
+	data, err := os.ReadFile(path)
+	if err != nil {
+		return nil, err
+	}
+
+	var mounts map[string]core.Mounted
+	err = json.Unmarshal(data, &mounts)
+	return mounts, err
+}
+
+// writeMounts replaces the file of saved mount points.
+func writeMounts(path string, mounts map[string]core.Mounted) error {
+	data, err := json.Marshal(mounts)
+	if err != nil {
+		return err
+	}
+	return atomicfile.Save(path, data)
 }
 
 // findMounts looks up the mount point of the file system that holds each directory, and stores the results in the effect.
@@ -59,10 +75,7 @@ func (m *Manager) saveMounts() error {
 		m.mounted.Store(&mounts)
 	})
 
-	data, err := json.Marshal(mounts)
-	if err == nil {
-		err = atomicfile.Save(m.cfg.Dir.File(identity.Mounts), data)
-	}
+	err := writeMounts(m.cfg.Dir.File(identity.Mounts), mounts)
 	if err != nil {
 		m.log.WithError(err).Warn("failed to store which disks hold task data; this information will be lost when the agent restarts")
 	}

@@ -14,38 +14,45 @@ import (
 	"github.com/exitae337/orchestergo/peer/internal/rpc"
 )
 
-// withAnonymous moves a task whose only data is in the given anonymous volumes.
-func (mv *move) withAnonymous(ctx context.Context, w *world.World, set *record.AnonymousSet) error {
-	paths, sourceName := reason.List(set.Paths()), w.NameOf(set.Node)
+// moveWithAnonymousVolumes moves a task whose only data is in the given anonymous volumes.
+func (mv *move) moveWithAnonymousVolumes(ctx context.Context, w *world.World, set *record.AnonymousSet) error {
+	paths := reason.List(set.Paths())
+	sourceName := w.NameOf(set.Node)
+
 	switch {
-	case mv.to.ID == set.Node:
+	case mv.target.ID == set.Node:
 		mv.note = "stays on " + sourceName
 	case mv.withoutData:
 		mv.note = reason.New(reason.MovesWithoutData, paths, sourceName).String()
 	default:
-		mv.note = reason.New(reason.AnonymousCopied, paths, mv.to.Name).String()
+		mv.note = reason.New(reason.AnonymousCopied, paths, mv.target.Name).String()
 		if err := mv.checkCanCopy(ctx, w, set); err != nil {
 			return err
 		}
 	}
 
-	mv.follows = true
+	mv.waitsForData = true
 	return mv.write(ctx, "the volumes of "+mv.slot.String(), func(c *core.Core, now time.Time) ([]gossip.Record, error) {
-		return c.Volumes.MoveAnonymous(mv.slot, mv.to.ID, mv.withoutData, now)
+		return c.Volumes.MoveAnonymous(mv.slot, mv.target.ID, mv.withoutData, now)
 	})
 }
 
 // checkCanCopy checks that a task's anonymous volumes can be transferred. It fails if their current node or the target cannot access the
 // files of volumes, as with rootless Docker.
 func (mv *move) checkCanCopy(ctx context.Context, w *world.World, set *record.AnonymousSet) error {
-	// Checking one volume is enough. Skip the check if its name or the target is unknown, or if both nodes share an engine.
+	// Checking one volume is enough. Skip the check if its name or the target is unknown.
 	name := set.Volumes[0].Name
-	if name == "" || mv.to.ID == "" || volumes.OnEngineOf(w, mv.to.ID, set.Node) {
+	if name == "" || mv.target.ID == "" {
 		return nil
 	}
 
-	for _, node := range []api.NodeID{set.Node, mv.to.ID} {
-		_, _, err := mv.checkVolumes(ctx, node, rpc.CheckVolumesRequest{Volumes: []string{name}, Send: true})
+	// Nodes that share an engine have nothing to transfer.
+	if volumes.OnEngineOf(w, mv.target.ID, set.Node) {
+		return nil
+	}
+
+	for _, node := range []api.NodeID{set.Node, mv.target.ID} {
+		_, _, err := mv.checkSender(ctx, node, []string{name})
 		if api.CodeOf(err) == api.NotMovable {
 			return rpc.AsError(err).WithHint("with --without-data, the task starts there with new anonymous volumes")
 		}

@@ -10,6 +10,7 @@ import (
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/reason"
+	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/volumes"
 	"github.com/exitae337/orchestergo/peer/core/volumes/policy"
 	"github.com/exitae337/orchestergo/peer/core/world"
@@ -17,96 +18,158 @@ import (
 	"github.com/exitae337/orchestergo/peer/internal/state"
 )
 
-// withData moves the task together with its data. Each volume that the target lacks is transferred, provided that a node can send it. If
-// the volumes are replicated and the target is already their primary, the primary's data takes precedence over the copies.
-func (mv *move) withData(ctx context.Context, w *world.World, copies *world.Replicas) error {
-	if mv.to.ID == "" {
-		return mv.record(ctx, mv.to, volumes.Promoted{})
+// moveWithData moves the task together with its data. Each volume that the target lacks is transferred, provided that a
+// node can send it. The copies argument may be nil.
+func (mv *move) moveWithData(ctx context.Context, w *world.World, copies *world.Replicas) error {
+	if mv.target.ID == "" {
+		return mv.placeOnTarget(ctx)
 	}
-	w, err := mv.withConfirmed(ctx, w)
+	w, err := mv.confirmPrimaries(ctx, w)
 	if err != nil {
 		return err
 	}
 
-	migration := volumes.MigrationOf(w, mv.slot, mv.to.ID)
-	needsTransfer := false
-	for _, src := range migration.Sources {
-		hasDataToSend, err := mv.askSource(ctx, w, migration, src)
-		if err != nil {
-			return err
-		}
-		needsTransfer = needsTransfer || hasDataToSend
+	migration := volumes.MigrationOf(w, mv.slot, mv.target.ID)
+	needsTransfer, err := mv.planTransfers(ctx, w, migration)
+	if err != nil {
+		return err
 	}
 
 	// Giving up a replicated volume requires --without-data.
-	if len(volumes.ReplicaNodes(w, migration.Behind)) > 0 {
-		return api.Errorf(api.NotMovable, "the data of %s cannot be copied to %s", mv.slot, mv.to.Name).
+	if anyReplicated(w, migration.Behind) {
+		return api.Errorf(api.NotMovable, "the data of %s cannot be copied to %s", mv.slot, mv.target.Name).
 			WithHint("with --without-data, the task starts there with empty volumes; for the cause, run: orch explain %s", mv.slot)
 	}
 
-	mv.note = reason.Join(mv.note, volumes.VolumesLeftBehind(w, migration))
-	switch {
-	case needsTransfer || migration.Cancels:
+	mv.addNote(volumes.VolumesLeftBehind(w, migration))
+	if needsTransfer || migration.Cancels {
 		return mv.migrate(ctx, w, migration)
-	case len(migration.Sources) > 0:
-		// No source has anything to send, so the volumes were copied to the target by hand. Only the records of the copied volumes and of
-		// the volumes left behind have to change.
-		mv.keep = slices.Concat(migration.There, volumes.Without(w.GroupOf(mv.slot).Volumes, slices.Concat(migration.Sent(), migration.Behind)))
-		return mv.record(ctx, mv.to, volumes.Promoted{Group: true})
-	case copies != nil && !migration.LeavesData(w) && volumes.OnEngineOf(w, mv.to.ID, copies.Primary):
-		return mv.stay(ctx, copies)
 	}
-
-	// There is nothing to transfer. The task starts with whatever the target has.
-	mv.keep = mv.present(ctx, w, migration.There)
-	return mv.record(ctx, mv.to, volumes.Promoted{})
+	return mv.moveWithoutTransfer(ctx, w, migration, copies)
 }
 
-// withConfirmed checks the volumes that a user has chosen as primaries but that no task has used yet (see [volumes.Unconfirmed]). It asks
-// their nodes whether they exist, and returns a world in which the existing volumes are marked as present.
-//
-// The check is done only for admins. A volume that orch did not create could belong to anyone, and the move would make it part of the
-// caller's project.
-func (mv *move) withConfirmed(ctx context.Context, w *world.World) (*world.World, error) {
+// anyReplicated reports whether any of the named volumes has a copy.
+func anyReplicated(w *world.World, names []string) bool {
+	return len(volumes.ReplicaNodes(w, names)) > 0
+}
+
+// moveWithoutTransfer completes a move in which no node has anything to send. The copies argument may be nil.
+func (mv *move) moveWithoutTransfer(ctx context.Context, w *world.World, migration *volumes.Migration, copies *world.Replicas) error {
+	// If there are sources but they have nothing to send, the volumes were copied to the target by hand.
+	if len(migration.Sources) > 0 {
+		return mv.useManualCopies(ctx, w, migration)
+	}
+
+	// If the target is already the primary, its data takes precedence over the copies.
+	targetIsPrimary := copies != nil && volumes.OnEngineOf(w, mv.target.ID, copies.Primary)
+	if targetIsPrimary && !migration.LeavesData(w) {
+		return mv.stayOnPrimary(ctx, copies)
+	}
+
+	// The task starts with whatever the target has.
+	mv.keptVolumes = mv.presentOnTarget(ctx, w, migration.There)
+	return mv.placeOnTarget(ctx)
+}
+
+// useManualCopies moves the tasks of a volume group to the target, to which a user has copied the volumes by hand. Only
+// the records of the copied volumes and of the volumes left behind have to change.
+func (mv *move) useManualCopies(ctx context.Context, w *world.World, migration *volumes.Migration) error {
+	changed := slices.Concat(migration.Sent(), migration.Behind)
+	unchanged := volumes.Without(w.GroupOf(mv.slot).Volumes, changed)
+	mv.keptVolumes = slices.Concat(migration.There, unchanged)
+	return mv.writePlacement(ctx, mv.target, volumes.Promoted{Group: true})
+}
+
+// confirmPrimaries checks the volumes that a user has chosen as primaries but that no task has used yet. It asks their
+// nodes whether they exist, and returns a world in which the existing volumes are marked as present.
+func (mv *move) confirmPrimaries(ctx context.Context, w *world.World) (*world.World, error) {
+	// Only admins may confirm a volume. One that orch did not create could belong to anyone, and the move would make it
+	// part of the caller's project.
 	if api.CallerOf(ctx).Role != api.AdminRole {
 		return w, nil
 	}
 
-	for _, v := range volumes.Unconfirmed(w, mv.slot) {
-		// Skip volumes that cannot be sent, or that are already on the target's engine.
-		if policy.Moves(w).WhyNotSendable(v) != nil || v.Key.Engine == w.Node(mv.to.ID).Engine() {
-			continue
-		}
-
-		lost, _, err := mv.checkVolumes(ctx, w.NodeOfVolume(v), rpc.CheckVolumesRequest{Volumes: []string{v.Key.Name}, Send: true})
-		switch {
-		case api.CodeOf(err) == api.NotMovable: // the node cannot send the volume; the user is told that it stays behind
-		case err != nil:
+	confirmed := w
+	for _, volume := range volumes.Unconfirmed(w, mv.slot) {
+		sendable, err := mv.canSendToTarget(ctx, confirmed, volume)
+		if err != nil {
 			return nil, err
-		case len(lost) == 0:
-			w = volumes.WithPresent(w, v)
+		}
+		if sendable {
+			confirmed = volumes.WithPresent(confirmed, volume)
 		}
 	}
-	return w, nil
+	return confirmed, nil
 }
 
-// present filters the names of volumes whose primary is the target, and returns the volumes that really exist there. A move must not mark
-// these volumes as possibly empty, because tasks would then stop waiting for data from a backup.
-func (mv *move) present(ctx context.Context, w *world.World, names []string) []string {
+// canSendToTarget reports whether a volume exists on another engine than the target's, and its node can send it.
+func (mv *move) canSendToTarget(ctx context.Context, w *world.World, volume *record.Volume) (bool, error) {
+	if policy.Moves(w).WhyNotSendable(volume) != nil {
+		return false, nil
+	}
+	if volume.Key.Engine == w.Node(mv.target.ID).Engine() {
+		return false, nil
+	}
+
+	lost, _, err := mv.checkSender(ctx, w.NodeOfVolume(volume), []string{volume.Key.Name})
+	if api.CodeOf(err) == api.NotMovable {
+		// The move continues, and the user is told that the volume stays behind.
+		return false, nil
+	}
+	if err != nil {
+		return false, err
+	}
+	return len(lost) == 0, nil
+}
+
+// presentOnTarget takes the names of volumes whose primary is the target, and returns the ones that really exist there.
+// A move must not mark these volumes as possibly empty, because tasks would then stop waiting for data from a backup.
+func (mv *move) presentOnTarget(ctx context.Context, w *world.World, names []string) []string {
 	if len(names) == 0 {
 		return nil
 	}
 
-	lost, _, err := mv.checkVolumes(ctx, mv.to.ID, rpc.CheckVolumesRequest{Volumes: names, Send: true})
-	return slices.DeleteFunc(volumes.Without(names, lost), func(name string) bool {
+	lost, _, err := mv.checkSender(ctx, mv.target.ID, names)
+	checkFailed := err != nil
+
+	present := []string{}
+	for _, name := range volumes.Without(names, lost) {
 		primary := w.PrimaryOf(name)
 		if primary == nil || primary.WasLeft() {
-			return true
+			continue
 		}
 
-		// If the target could not check its volumes, this volume may be lost. Keep it only if it was adopted empty anyway.
-		return err != nil && !primary.TakenEmpty
-	})
+		// An unchecked volume may be lost. Count it only if it was adopted empty anyway.
+		if checkFailed && !primary.TakenEmpty {
+			continue
+		}
+		present = append(present, name)
+	}
+	return present
+}
+
+// planTransfers plans the transfer from each source of a migration, and reports whether any of them has data to send.
+func (mv *move) planTransfers(ctx context.Context, w *world.World, migration *volumes.Migration) (bool, error) {
+	needsTransfer := false
+	for _, source := range migration.Sources {
+		toSend, err := mv.planTransfer(ctx, w, migration, source)
+		if err != nil {
+			return false, err
+		}
+		if len(toSend) > 0 {
+			needsTransfer = true
+		}
+	}
+	return needsTransfer, nil
+}
+
+// A transfer describes the volumes of one source of a migration, as the source and the target report them.
+type transfer struct {
+	source   volumes.Source
+	existing []string // the volumes that the target already has
+	missing  []string // the volumes that the target lacks
+	lost     []string // the volumes that the source has lost
+	mounts   []string // the mount points inside the source's volumes
 }
 
 // migrate writes the records that make the source nodes send their volumes to the target. The task moves automatically once all volumes
@@ -118,86 +181,171 @@ func (mv *move) migrate(ctx context.Context, w *world.World, migration *volumes.
 
 	// Some data cannot be sent by any node. For that data, bind the task to whatever the target has.
 	if migration.LeavesData(w) {
-		mv.keep = volumes.Without(w.Job(mv.slot.Job).Spec.BindingVolumes(mv.slot.Slot), migration.Behind)
-		if err := mv.record(ctx, mv.to, volumes.Promoted{}); err != nil {
+		boundVolumes := w.Job(mv.slot.Job).Spec.BindingVolumes(mv.slot.Slot)
+		mv.keptVolumes = volumes.Without(boundVolumes, migration.Behind)
+		if err := mv.placeOnTarget(ctx); err != nil {
 			return err
 		}
 	}
 
 	if len(migration.Sources) == 0 {
-		mv.note = "stays on " + mv.to.Name
+		mv.note = "stays on " + mv.target.Name
 	}
 	if migration.Damaged {
-		mv.note = reason.Join(mv.note, replicaIsDamaged)
+		mv.addNote(replicaIsDamaged)
 	}
 
-	mv.follows = true
+	mv.waitsForData = true
 	return mv.write(ctx, "the volumes of "+mv.slot.String(), func(c *core.Core, now time.Time) ([]gossip.Record, error) {
 		return c.Volumes.Migrate(migration, now)
 	})
 }
 
-// askSource plans the transfer from one source node of a migration. It asks the target which volumes it already has, and the source which
-// volumes it has lost. It then updates the migration and the note for the user, and reports whether the source has anything to send.
-func (mv *move) askSource(ctx context.Context, w *world.World, plan *volumes.Migration, src volumes.Source) (sends bool, err error) {
-	from, to := w.NameOf(src.From), mv.to.Name
-
-	// Without Docker, the source can neither stop the task nor read its volumes.
-	if _, dockerDown := w.Node(src.From).LostDrivers["docker"]; dockerDown {
-		return false, api.Errorf(api.NotMovable, "Docker on %s is not responding, and the task may still be writing to its data there", from).
-			WithHint("on %s, run: systemctl restart docker; no data is lost. If that fails, power off %s and run: orch status", from, from)
+// planTransfer plans the transfer from one source of a migration, and returns the volumes that have to be sent. It
+// updates the migration and the note for the user.
+func (mv *move) planTransfer(ctx context.Context, w *world.World, migration *volumes.Migration, source volumes.Source) ([]string, error) {
+	if err := checkDockerResponds(w, source.From); err != nil {
+		return nil, err
 	}
 
-	var lost, mounts []string
-	existing, err := mv.volumesOnTarget(ctx, w, src)
-	missing := volumes.Without(src.Volumes, existing)
-	if err == nil && len(missing) > 0 {
-		lost, mounts, err = mv.checkVolumes(ctx, src.From, rpc.CheckVolumesRequest{Volumes: src.Volumes, Send: true})
+	found, err := mv.inspectTransfer(ctx, w, source)
+	if api.CodeOf(err) == api.NotMovable {
+		return nil, rpc.AsError(err).WithHint(
+			"stop the job, copy the data manually into a volume with the same name on %s, then move the task; the task will use that volume",
+			mv.target.Name)
+	}
+	if err != nil {
+		return nil, err
 	}
 
-	replicated := len(volumes.ReplicaNodes(w, src.Volumes)) > 0
-	var note string
-	switch {
-	case api.CodeOf(err) == api.NotMovable:
-		return false, rpc.AsError(err).
-			WithHint(
-				"stop the job, copy the data manually into a volume with the same name on %s, then move the task; the task will use that volume", to)
-	case err != nil:
-		return false, err
-	case len(lost) > 0 && !replicated:
-		// The lost volumes have no copies, so the task moves without them.
-		plan.LeaveBehind(lost)
-		missing = volumes.Without(missing, lost)
-	case len(lost) > 0 && !w.Node(src.From).SetsAside:
-		return false, api.Errorf(api.NotMovable, "%s has lost its volume %s and runs an older version of orch", from, lost[0]).
-			WithHint("upgrade %s so that the task can fail over to a copy", from)
-	case len(lost) > 0:
-		// Without a usable copy, the primary would retry forever without telling the user.
-		plan.Damaged, err = mv.checkReplica(ctx, mv.slot, lost, plan.To)
-		note = "fails over to a copy of its data, because " + from + " has lost its volume " + strings.Join(lost, ", ")
-	case volumes.WarnedOfDamage(w, mv.slot, plan.To):
+	if len(found.lost) > 0 {
+		return mv.planForLostVolumes(ctx, w, migration, found)
+	}
+
+	if volumes.WarnedOfDamage(w, mv.slot, migration.To) {
 		// The user has repeated the move after a warning, and so accepts the damaged copy.
-		plan.Damaged, note = true, "fails over to the copy on "+to
-	case replicated && w.AwaitsDisk(mv.slot, src.From):
-		note = "fails over to a copy of its data, because the data disk is not mounted on " + from
-	case len(existing) > 0:
-		note = describeExisting(to, existing, missing)
-	default:
-		note = reason.Join("copies its data to "+to, volumes.MountsLeftOut(w, mounts, src.From), mv.unverifiedNote(ctx, src, plan.To))
+		migration.Damaged = true
+		mv.addSourceNote("fails over to the copy on " + mv.target.Name)
+	} else {
+		mv.addSourceNote(mv.describeTransfer(ctx, w, found))
+	}
+	return found.missing, nil
+}
+
+// checkDockerResponds returns an error if Docker is down on the source of a migration. The node can then neither stop
+// the task nor read its volumes.
+func checkDockerResponds(w *world.World, source api.NodeID) error {
+	if _, down := w.Node(source).LostDrivers["docker"]; !down {
+		return nil
 	}
 
-	if note != mv.note {
-		mv.note = reason.Join(mv.note, note)
+	name := w.NameOf(source)
+	return api.Errorf(api.NotMovable, "Docker on %s is not responding, and the task may still be writing to its data there", name).
+		WithHint("on %s, run: systemctl restart docker; no data is lost. If that fails, power off %s and run: orch status", name, name)
+}
+
+// inspectTransfer asks the target which of the source's volumes it already has. If any are missing there, it also asks
+// the source which volumes it has lost.
+func (mv *move) inspectTransfer(ctx context.Context, w *world.World, source volumes.Source) (transfer, error) {
+	existing, err := mv.volumesOnTarget(ctx, w, source)
+	if err != nil {
+		return transfer{}, err
 	}
-	return len(missing) > 0, err
+
+	found := transfer{
+		source:   source,
+		existing: existing,
+		missing:  volumes.Without(source.Volumes, existing),
+	}
+	if len(found.missing) == 0 {
+		return found, nil
+	}
+
+	found.lost, found.mounts, err = mv.checkSender(ctx, source.From, source.Volumes)
+	return found, err
+}
+
+// planForLostVolumes plans a transfer whose source has lost volumes, and returns the volumes that have to be sent. The
+// task fails over to copies if there are any. Otherwise it moves without the lost volumes.
+func (mv *move) planForLostVolumes(ctx context.Context, w *world.World, migration *volumes.Migration, found transfer) ([]string, error) {
+	if !anyReplicated(w, found.source.Volumes) {
+		migration.LeaveBehind(found.lost)
+		return volumes.Without(found.missing, found.lost), nil
+	}
+
+	sourceName := w.NameOf(found.source.From)
+	runsOldRelease := !w.Node(found.source.From).SetsAside
+	if runsOldRelease {
+		return nil, api.Errorf(api.NotMovable, "%s has lost its volume %s and runs an older version of orch", sourceName, found.lost[0]).
+			WithHint("upgrade %s so that the task can fail over to a copy", sourceName)
+	}
+
+	// Without a usable copy, the primary would retry forever without telling the user.
+	damaged, err := mv.checkReplica(ctx, mv.slot, found.lost, migration.To)
+	if err != nil {
+		return nil, err
+	}
+	migration.Damaged = damaged
+
+	lostNames := strings.Join(found.lost, ", ")
+	mv.addSourceNote("fails over to a copy of its data, because " + sourceName + " has lost its volume " + lostNames)
+	return found.missing, nil
+}
+
+// describeTransfer returns the note for the user on a transfer whose source has lost no volume.
+func (mv *move) describeTransfer(ctx context.Context, w *world.World, found transfer) string {
+	source := found.source
+	if anyReplicated(w, source.Volumes) && w.AwaitsDisk(mv.slot, source.From) {
+		return "fails over to a copy of its data, because the data disk is not mounted on " + w.NameOf(source.From)
+	}
+	if len(found.existing) > 0 {
+		return describeExisting(mv.target.Name, found.existing, found.missing)
+	}
+
+	return reason.Join(
+		"copies its data to "+mv.target.Name,
+		volumes.MountsLeftOut(w, found.mounts, source.From),
+		mv.unverifiedNote(ctx, source, mv.target.ID),
+	)
+}
+
+// addSourceNote adds the text about one source to the note for the user, unless the note is that text already.
+func (mv *move) addSourceNote(text string) {
+	if text != mv.note {
+		mv.addNote(text)
+	}
+}
+
+// checkSender asks a node whether it can send the named volumes. It returns the volumes that the node has lost, and the
+// mount points inside the remaining volumes.
+func (m *Manager) checkSender(ctx context.Context, node api.NodeID, names []string) (lost, mounts []string, err error) {
+	req := rpc.CheckVolumesRequest{Volumes: names, Send: true}
+	resp, err := rpc.CheckVolumes.Allow(state.EngineWait).Call(ctx, m.state.RPC, node, req)
+	return namesOf(resp.Volumes), resp.Mounts, err
+}
+
+// checkReceiver asks a node whether it can receive the named volumes. It returns the volumes that already exist there.
+func (m *Manager) checkReceiver(ctx context.Context, node api.NodeID, names []string) (existing []string, err error) {
+	req := rpc.CheckVolumesRequest{Volumes: names}
+	resp, err := rpc.CheckVolumes.Allow(state.EngineWait).Call(ctx, m.state.RPC, node, req)
+	return namesOf(resp.Volumes), err
+}
+
+// namesOf returns the volume name of each entry.
+func namesOf(entries []api.VolumeCopy) []string {
+	var names []string
+	for _, entry := range entries {
+		names = append(names, entry.Name)
+	}
+	return names
 }
 
 // volumesOnTarget reports which of the source's volumes already exist on the target. Outdated volumes are omitted if the migration can set
 // their data aside and replace them.
 func (mv *move) volumesOnTarget(ctx context.Context, w *world.World, src volumes.Source) ([]string, error) {
-	existing, _, err := mv.checkVolumes(ctx, mv.to.ID, rpc.CheckVolumesRequest{Volumes: src.Volumes})
+	existing, err := mv.checkReceiver(ctx, mv.target.ID, src.Volumes)
 	if w.Node(src.From).SetsAside {
-		existing = volumes.Without(existing, volumes.OutdatedOn(w, mv.slot, mv.to.ID))
+		existing = volumes.Without(existing, volumes.OutdatedOn(w, mv.slot, mv.target.ID))
 	}
 	return existing, err
 }
@@ -209,14 +357,4 @@ func describeExisting(node string, existing, missing []string) string {
 		note = reason.Join(note, "copies "+strings.Join(missing, ", ")+" there")
 	}
 	return note
-}
-
-// checkVolumes asks a node whether it can receive the given volumes or, if req.Send is set, send them. For a receiver, it returns the
-// volumes that already exist there. For a sender, it returns the volumes that are lost, and the mount points inside the remaining volumes.
-func (m *Manager) checkVolumes(ctx context.Context, node api.NodeID, req rpc.CheckVolumesRequest) (names, mounts []string, err error) {
-	resp, err := rpc.CheckVolumes.Allow(state.EngineWait).Call(ctx, m.state.RPC, node, req)
-	for _, v := range resp.Volumes {
-		names = append(names, v.Name)
-	}
-	return names, resp.Mounts, err
 }

@@ -3,7 +3,6 @@ package volumes
 import (
 	"context"
 	"path/filepath"
-	"slices"
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core"
@@ -18,41 +17,55 @@ import (
 
 // whyUsedByOtherCluster checks whether another cluster on this node's container engine uses any of the mounts. It returns a description of
 // the first conflict, or nil if there is no conflict.
-func (m *Manager) whyUsedByOtherCluster(ctx context.Context, mounts []api.Volume) (why *reason.Reason, err error) {
+func (m *Manager) whyUsedByOtherCluster(ctx context.Context, mounts []api.Volume) (*reason.Reason, error) {
 	driver := state.DriverWith[runtime.SharedDriver](m.state)
-	mounts = volumes.ExclusiveMounts(mounts)
-	if driver == nil || len(mounts) == 0 {
+	exclusive := volumes.ExclusiveMounts(mounts)
+	if driver == nil || len(exclusive) == 0 {
 		return nil, nil
 	}
 
 	others, err := m.findOtherClusters(ctx, driver)
-	if err != nil || len(others.Containers)+len(others.Agents) == 0 {
+	if err != nil {
 		return nil, err
 	}
+	if len(others.Containers) == 0 && len(others.Agents) == 0 {
+		return nil, nil
+	}
 
-	for _, v := range mounts {
-		mount, err := driver.Resolve(ctx, v)
+	for _, volume := range exclusive {
+		mount, err := driver.Resolve(ctx, volume)
 		if err != nil {
 			return nil, err
 		}
-		why = state.Get(m.state, func(c *core.Core) *reason.Reason { return c.Volumes.WhyUsedByOtherCluster(mount, others) })
-		if why != nil {
-			break
+
+		conflict := state.Get(m.state, func(c *core.Core) *reason.Reason {
+			return c.Volumes.WhyUsedByOtherCluster(mount, others)
+		})
+		if conflict != nil {
+			return conflict, nil
 		}
 	}
-	return why, nil
+	return nil, nil
 }
 
 // findOtherClusters lists the containers of other clusters on this node's engine. If this cluster was restored from a backup, it also lists
 // the agents of other clusters that are running or may start again.
-func (m *Manager) findOtherClusters(ctx context.Context, d runtime.SharedDriver) (others volumes.OtherClusters, err error) {
-	others.Containers, err = d.OtherContainers(ctx)
-	if err != nil || !m.isRestored() {
+func (m *Manager) findOtherClusters(ctx context.Context, driver runtime.SharedDriver) (volumes.OtherClusters, error) {
+	containers, err := driver.OtherContainers(ctx)
+	others := volumes.OtherClusters{Containers: containers}
+	if err != nil {
 		return others, err
 	}
+	if !m.isRestored() {
+		return others, nil
+	}
 
-	nodes, err := d.OtherNodes(ctx)
-	others.Agents = slices.DeleteFunc(nodes, func(n runtime.OtherNode) bool { return !m.otherAgentRuns(n.DataDir) && !isStillMember(n) })
+	nodes, err := driver.OtherNodes(ctx)
+	for _, node := range nodes {
+		if m.otherAgentRuns(node.DataDir) || isStillMember(node) {
+			others.Agents = append(others.Agents, node)
+		}
+	}
 	return others, err
 }
 
@@ -65,5 +78,9 @@ func isStillMember(node runtime.OtherNode) bool {
 
 // otherAgentRuns reports whether another agent is running with the given data directory, judging by the directory's lock file.
 func (m *Manager) otherAgentRuns(dir string) bool {
-	return dir != m.cfg.Dir.Path && !identity.LockFree(filepath.Join(dir, filepath.Base(m.cfg.Dir.LockPath())))
+	if dir == m.cfg.Dir.Path {
+		return false
+	}
+	lockName := filepath.Base(m.cfg.Dir.LockPath())
+	return !identity.LockFree(filepath.Join(dir, lockName))
 }

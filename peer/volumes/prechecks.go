@@ -57,23 +57,27 @@ func (m *Manager) mayReplace(ctx context.Context, name string) error {
 
 // mayAdopt checks a volume that a user wants to create or adopt on this node. It returns an error if this cluster's tasks would become a
 // second writer of the volume. See [volumes.LocalVolume.MayAdopt].
-func (m *Manager) mayAdopt(ctx context.Context, v api.Volume) error {
-	var use volumes.ForeignUse
-	use.Theirs, use.Unknown = m.whyUsedByOtherCluster(ctx, []api.Volume{v})
-	if use.Theirs != nil {
+func (m *Manager) mayAdopt(ctx context.Context, volume api.Volume) error {
+	conflict, checkErr := m.whyUsedByOtherCluster(ctx, []api.Volume{volume})
+	use := volumes.ForeignUse{Theirs: conflict, Unknown: checkErr}
+	if conflict != nil {
 		use.Former = m.checkFormerCluster(ctx)
 	}
 
-	// A volume without a record may be left over from an earlier cluster, whose container may still be writing to it.
-	local := m.localVolume(v.Source)
-	var writer string
-	if local.MayHoldFoundData() {
-		// Only the writer matters, so scan no files. Ignore errors: if the engine does not respond, the caller's next step fails too.
-		found, _ := m.findEarlierData(ctx, v.Source, 0)
-		writer = found.Writer
+	local := m.localVolume(volume.Source)
+	return local.MayAdopt(use, m.earlierWriter(ctx, local))
+}
+
+// earlierWriter returns the name of a container that may still write to a volume left by an earlier cluster, or "".
+func (m *Manager) earlierWriter(ctx context.Context, local volumes.LocalVolume) string {
+	if !local.MayHoldFoundData() {
+		return ""
 	}
 
-	return local.MayAdopt(use, writer)
+	// An error is ignored: if the engine does not respond, adopting the volume fails too.
+	const scanLimit = 0 // only the writer matters
+	found, _ := m.findEarlierData(ctx, local.Name, scanLimit)
+	return found.Writer
 }
 
 // fillFromReplica fills an empty primary volume from the copy stored beside it, if [volumes.LocalVolume.ShouldFillFromReplica] allows that.

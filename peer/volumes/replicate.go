@@ -1,7 +1,6 @@
 package volumes
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"maps"
@@ -46,9 +45,14 @@ func (m *Manager) volumeFacts(volume string) replicate.Known {
 	}
 
 	return state.Get(m.state, func(c *core.Core) replicate.Known {
-		known := replicate.Known{Node: m.cfg.Name, Tenure: clusterPrefix + c.Volumes.Term(volume), Restored: clusterPrefix}
+		known := replicate.Known{
+			Node:     m.cfg.Name,
+			Tenure:   clusterPrefix + c.Volumes.Term(volume),
+			Restored: clusterPrefix,
+		}
 		if own := c.Volumes.OwnRecord(volume); own != nil {
-			known.Incarnation, known.Left = int64(own.Stamp.Major), own.LeftAt
+			known.Incarnation = int64(own.Stamp.Major)
+			known.Left = own.LeftAt
 		}
 		return known
 	})
@@ -61,48 +65,59 @@ func (m *Manager) inspectVolumes(ctx context.Context, e *effect.InspectVolumes) 
 
 	// A volume also counts as lost if it has to be recovered from the copy stored beside it, and the recovery fails.
 	for _, name := range e.Volumes {
-		if m.fillFromReplica(ctx, name) != nil {
+		if fillErr := m.fillFromReplica(ctx, name); fillErr != nil {
 			e.Lost = append(e.Lost, name)
 		}
 	}
-	return cmp.Or(err, ctx.Err())
+
+	if err != nil {
+		return err
+	}
+	return ctx.Err()
 }
 
 // updateReplicas sends a new snapshot of the volumes to the nodes that hold copies. The outcome for each node is stored in the effect, so a
 // failed update is not returned as an error.
 func (w *worker) updateReplicas(ctx context.Context, e *effect.UpdateReplicas) error {
 	update := replicate.Update{Volumes: e.Volumes, Jobs: e.Jobs, MaxPause: e.MaxPause}
-	for _, id := range e.To {
-		peerID, err := w.state.RPC.PeerID(id)
+	for _, node := range e.To {
+		peerID, err := w.state.RPC.PeerID(node)
 		if err != nil {
 			return err
 		}
 		update.To = append(update.To, peerID)
 	}
 
-	result, err := w.replicator.Update(ctx, update)
+	result, updateErr := w.replicator.Update(ctx, update)
 	e.SnapshotTime = result.At
+	e.Incarnations = map[api.NodeID]map[string]int64{}
 	e.Failed = map[api.NodeID]string{}
 	e.Refused = nil
-	e.Incarnations, e.Newer = map[api.NodeID]map[string]int64{}, nil
+	e.Newer = nil
 
-	// An error of the update as a whole counts as a failure for every node.
-	for i, id := range e.To {
-		e.Incarnations[id] = result.Made[update.To[i]]
-		failure := cmp.Or(result.Failed[update.To[i]], err)
-		if errors.Is(failure, replicate.ErrNewer) {
-			e.Newer = append(e.Newer, id)
-		}
-		if failure == nil {
-			continue
-		}
+	for i, node := range e.To {
+		peerID := update.To[i]
+		e.Incarnations[node] = result.Made[peerID]
 
-		e.Failed[id] = failure.Error()
-		if errors.Is(failure, replicate.ErrRefused) {
-			e.Refused = append(e.Refused, id)
+		if nodeErr := result.Failed[peerID]; nodeErr != nil {
+			addUpdateFailure(e, node, nodeErr)
+		} else if updateErr != nil {
+			// An error of the update as a whole counts as a failure for every node.
+			addUpdateFailure(e, node, updateErr)
 		}
 	}
 	return ctx.Err()
+}
+
+// addUpdateFailure stores in the effect why the update of a node's copies has failed.
+func addUpdateFailure(e *effect.UpdateReplicas, node api.NodeID, err error) {
+	e.Failed[node] = err.Error()
+	if errors.Is(err, replicate.ErrNewer) {
+		e.Newer = append(e.Newer, node)
+	}
+	if errors.Is(err, replicate.ErrRefused) {
+		e.Refused = append(e.Refused, node)
+	}
 }
 
 // verifyReplicas asks each of the given nodes to verify its copies of the volumes. It returns [snapshot.ErrDamaged] as soon as a copy does
@@ -127,7 +142,11 @@ func (w *worker) verifyReplicas(ctx context.Context, e effect.VerifyReplicas) er
 func (w *worker) migrateReplicated(ctx context.Context, e *effect.MigrateVolumes, target peer.ID) error {
 	report := w.progress()
 	update := replicate.Update{
-		Volumes: slices.Sorted(maps.Keys(e.Volumes)), Jobs: e.Jobs, To: []peer.ID{target}, MaxPause: movePause, Last: e.Last,
+		Volumes:  slices.Sorted(maps.Keys(e.Volumes)),
+		Jobs:     e.Jobs,
+		To:       []peer.ID{target},
+		MaxPause: movePause,
+		Last:     e.Last,
 		Progress: func(detail string) { report(api.Running, detail) },
 	}
 
@@ -138,18 +157,35 @@ func (w *worker) migrateReplicated(ctx context.Context, e *effect.MigrateVolumes
 		}
 	}
 
-	updated, err := w.replicator.Update(ctx, update)
-	e.Newer = errors.Is(updated.Failed[target], replicate.ErrNewer)
-	if err = cmp.Or(err, updated.Failed[target]); err != nil || !e.Last {
+	result, err := w.replicator.Update(ctx, update)
+	targetErr := result.Failed[target]
+	e.Newer = errors.Is(targetErr, replicate.ErrNewer)
+	if err != nil {
 		return err
 	}
-
-	promotedSnapshot, err := w.promoteOn(ctx, e.To, rpc.PromoteRequest{Volumes: update.Volumes, Planned: true})
-	if err == nil && promotedSnapshot.Before(updated.At) { // the task would lose its last writes
-		err = errors.New("the copy on the target node is out of date")
+	if targetErr != nil {
+		return targetErr
 	}
-	e.Incarnations, e.SnapshotTime = updated.Made[target], updated.At
-	return err
+	if !e.Last {
+		return nil
+	}
+
+	e.Incarnations = result.Made[target]
+	e.SnapshotTime = result.At
+	return w.promoteTarget(ctx, e.To, update.Volumes, result.At)
+}
+
+// promoteTarget promotes the copies on the target of a migration. It fails if they are older than the last update,
+// because the task would lose its last writes.
+func (m *Manager) promoteTarget(ctx context.Context, target api.NodeID, names []string, lastUpdate time.Time) error {
+	snapshotTime, err := m.promoteOn(ctx, target, rpc.PromoteRequest{Volumes: names, Planned: true})
+	if err != nil {
+		return err
+	}
+	if snapshotTime.Before(lastUpdate) {
+		return errors.New("the copy on the target node is out of date")
+	}
+	return nil
 }
 
 // promoteOn asks a node to turn its copies of the volumes into primaries, and returns the snapshot time of their data.
@@ -163,73 +199,95 @@ func (m *Manager) promoteOn(ctx context.Context, node api.NodeID, req rpc.Promot
 
 // servePromote turns this node's copies of the requested volumes into primaries, and returns their snapshot time. It first stops any tasks
 // that are reading the copies.
-func (m *Manager) servePromote(ctx context.Context, req rpc.PromoteRequest) (resp rpc.VolumesResponse, err error) {
+func (m *Manager) servePromote(ctx context.Context, req rpc.PromoteRequest) (rpc.VolumesResponse, error) {
 	if !m.canCopy {
-		return resp, errNoVolumes
+		return rpc.VolumesResponse{}, errNoVolumes
 	}
 
 	m.stopReaders(ctx, req.Volumes)
-	snapshotTime, err := m.replicator.PromoteWith(ctx, req.Volumes, replicate.PromoteOptions{Planned: req.Planned, Damaged: req.Damaged})
+
+	opts := replicate.PromoteOptions{Planned: req.Planned, Damaged: req.Damaged}
+	snapshotTime, err := m.replicator.PromoteWith(ctx, req.Volumes, opts)
 	if err != nil {
-		return resp, api.Errorf(api.NotMovable, "node %s cannot use its copy of %s: %v", m.cfg.Name, strings.Join(req.Volumes, ", "), err)
+		return rpc.VolumesResponse{}, api.Errorf(api.NotMovable,
+			"node %s cannot use its copy of %s: %v", m.cfg.Name, strings.Join(req.Volumes, ", "), err)
 	}
-	return rpc.VolumesResponse{Volumes: []api.VolumeCopy{{Name: req.Volumes[0], Shows: record.TimeOrNil(snapshotTime)}}}, nil
+
+	// The volumes share their snapshot time, so one entry is enough.
+	entry := api.VolumeCopy{Name: req.Volumes[0], Shows: record.TimeOrNil(snapshotTime)}
+	return rpc.VolumesResponse{Volumes: []api.VolumeCopy{entry}}, nil
 }
 
 // serveListReplicas lists this node's copies with their snapshot times. The requested volumes are treated as one group, which is a set of
 // volumes that are snapshotted together. An empty request lists all groups.
-func (m *Manager) serveListReplicas(ctx context.Context, req rpc.VolumesRequest) (resp rpc.VolumesResponse, _ error) {
+func (m *Manager) serveListReplicas(ctx context.Context, req rpc.VolumesRequest) (rpc.VolumesResponse, error) {
 	if !m.canCopy {
-		return resp, nil
+		return rpc.VolumesResponse{}, nil
+	}
+	if len(req.Volumes) > 0 {
+		return rpc.VolumesResponse{Volumes: m.listGroup(ctx, req.Volumes)}, nil
 	}
 
-	groups := [][]string{req.Volumes}
-	if len(req.Volumes) == 0 {
-		groups = volumes.OwnReplicas(m.state.View())
+	var entries []api.VolumeCopy
+	for _, group := range volumes.OwnReplicas(m.state.View()) {
+		entries = append(entries, m.listGroup(ctx, group)...)
 	}
+	return rpc.VolumesResponse{Volumes: entries}, nil
+}
 
-	for _, names := range groups {
-		group := m.describeReplicas(ctx, names)
-		for _, name := range slices.Sorted(slices.Values(names)) {
-			entry := group
+// listGroup returns an entry for this node's copy of each volume in a group, sorted by name.
+func (m *Manager) listGroup(ctx context.Context, names []string) []api.VolumeCopy {
+	groupEntry := m.describeReplicas(ctx, names)
+	lacksCommonSnapshot := len(names) > 1 && groupEntry.Shows == nil
 
-			// If the group has no common snapshot, describe each copy separately. A complete copy must not look like an unfinished
-			// transfer.
-			if group.Shows == nil && len(names) > 1 {
-				entry = m.describeReplicas(ctx, []string{name})
-				if entry.Shows != nil {
-					entry.Reason = reason.Join(entry.Reason,
-						"no automatic failover: this node lacks the same snapshot of the other volumes that the tasks use")
-				}
-			}
-			entry.Name = name
-			resp.Volumes = append(resp.Volumes, entry)
+	var entries []api.VolumeCopy
+	for _, name := range slices.Sorted(slices.Values(names)) {
+		entry := groupEntry
+		if lacksCommonSnapshot {
+			// This copy may still be complete, and then must not look like an unfinished transfer.
+			entry = m.describeSeparately(ctx, name)
 		}
+		entry.Name = name
+		entries = append(entries, entry)
 	}
-	return resp, nil
+	return entries
+}
+
+// describeSeparately returns the listing entry for one copy in a group that has no common snapshot.
+func (m *Manager) describeSeparately(ctx context.Context, name string) api.VolumeCopy {
+	entry := m.describeReplicas(ctx, []string{name})
+	if entry.Shows != nil {
+		entry.Reason = reason.Join(entry.Reason,
+			"no automatic failover: this node lacks the same snapshot of the other volumes that the tasks use")
+	}
+	return entry
 }
 
 // describeReplicas returns one listing entry for this node's copies of the named volumes. The entry has their common snapshot time, if any,
 // and a reason if the copies are incomplete or damaged. The caller fills in the name.
 func (m *Manager) describeReplicas(ctx context.Context, names []string) api.VolumeCopy {
-	found := &effect.ReadSnapshotTime{Volumes: names}
-	err := m.readSnapshotTime(ctx, found)
-	if err == nil && found.SnapshotTime.IsZero() {
-		// Look for a specific reason why there is no snapshot.
-		err = m.replicator.CheckPromotable(ctx, names)
+	entry := api.VolumeCopy{Node: m.state.ID, NodeName: m.cfg.Name, Copy: true}
+
+	local := &effect.ReadSnapshotTime{Volumes: names}
+	if err := m.readSnapshotTime(ctx, local); err != nil {
+		entry.Reason = err.Error()
+		return entry
 	}
 
-	entry := api.VolumeCopy{Node: m.state.ID, NodeName: m.cfg.Name, Copy: true}
-	switch {
-	case err != nil:
-		entry.Reason = err.Error()
-	case found.Damaged:
-		entry.Shows = record.TimeOrNil(found.SnapshotTime)
+	incomplete := local.SnapshotTime.IsZero()
+	if incomplete {
+		// Look for a specific reason why there is no snapshot.
+		if err := m.replicator.CheckPromotable(ctx, names); err != nil {
+			entry.Reason = err.Error()
+			return entry
+		}
+	}
+
+	entry.Shows = record.TimeOrNil(local.SnapshotTime)
+	if local.Damaged {
 		entry.Reason = "damaged: files are missing or differ from their checksums, and will be fetched again when the primary is reachable"
-	case found.SnapshotTime.IsZero():
+	} else if incomplete {
 		entry.Reason = "not complete yet"
-	default:
-		entry.Shows = record.TimeOrNil(found.SnapshotTime)
 	}
 	return entry
 }

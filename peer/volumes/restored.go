@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
@@ -45,7 +44,13 @@ func (m *Manager) checkFormerCluster(ctx context.Context) error {
 			return fmt.Errorf("cannot determine whether the backed-up cluster still uses the container engine: %w", err)
 		}
 
-		liveAgents := slices.DeleteFunc(slices.Clone(use.DataDirs), func(dir string) bool { return !m.otherAgentRuns(dir) })
+		var liveAgents []string
+		for _, dir := range use.DataDirs {
+			if m.otherAgentRuns(dir) {
+				liveAgents = append(liveAgents, dir)
+			}
+		}
+
 		if why := volumes.WhyFormerClusterRuns(cluster, liveAgents, use.Tasks); why != nil {
 			return why.Err()
 		}
@@ -53,23 +58,30 @@ func (m *Manager) checkFormerCluster(ctx context.Context) error {
 	return nil
 }
 
-// CheckJoin returns an error if this node must not join the cluster. That is the case if the cluster was restored from a backup and the
-// backed-up cluster still runs on this host.
-//
-// Only the table shows whether the cluster was restored, so CheckJoin waits for the first sync. If ctx is done before that, it returns nil,
-// and the node repeats the check before it becomes ready.
+// CheckJoin returns an error if this node must not join the cluster. That is the case if the cluster was restored from a
+// backup and the backed-up cluster still runs on this host.
 func (m *Manager) CheckJoin(ctx context.Context) error {
-	for state.DriverWith[runtime.SharedDriver](m.state) != nil && !m.state.Table.EverSynced() && !m.isMember() {
+	// Only the table shows whether the cluster was restored, so wait for the first sync.
+	for m.needsFirstSync() {
 		if !timing.Sleep(ctx, 10*time.Millisecond) {
+			// The context is done. The node repeats the check before it becomes ready.
 			return nil
 		}
 	}
 
-	// Existing members pass. That includes the node that ran the restore, so a restore can be rehearsed without a second host.
+	// Existing members pass, including the node that ran the restore. So a restore can be rehearsed on a single host.
 	if m.isMember() {
 		return nil
 	}
 	return m.checkFormerCluster(ctx)
+}
+
+// needsFirstSync reports whether this node is new, may share its engine with another cluster, and has no table yet.
+func (m *Manager) needsFirstSync() bool {
+	if state.DriverWith[runtime.SharedDriver](m.state) == nil {
+		return false
+	}
+	return !m.state.Table.EverSynced() && !m.isMember()
 }
 
 // MayJoin returns an error if this node is about to join a restored cluster while the backed-up cluster still runs on this host. Unlike
@@ -100,9 +112,8 @@ func (m *Manager) prepareForData(ctx context.Context, job string) error {
 	return m.state.AskLoop(ctx, func(loop state.Executor) error { return loop.PrepareJob(ctx, job) })
 }
 
-// adoptVolume adopts a volume on this node in place of a volume that the cluster is missing. The missing volume was either lost, or has
-// been expected since the cluster was restored from a backup. If the volume does not exist here, it is created empty, unless a task would
-// then start without its data.
+// adoptVolume adopts a volume on this node in place of a volume that the cluster is missing. The missing volume was
+// either lost, or has been awaited since the cluster was restored from a backup.
 func (m *Manager) adoptVolume(ctx context.Context, driver runtime.VolumeDriver, volume api.Volume, wasLost bool) error {
 	if err := m.mayTouchData(ctx, volume); err != nil {
 		return err
@@ -111,70 +122,113 @@ func (m *Manager) adoptVolume(ctx context.Context, driver runtime.VolumeDriver, 
 		return err
 	}
 
-	// Check the contents before creating anything. A volume backed by a host directory is read afterward instead, because its data is
-	// visible only once the engine has created the volume.
-	contents, err := m.contentsOf(ctx, driver, volume)
-	if err == nil && volume.Directory() == "" {
-		err = state.Get(m.state, func(c *core.Core) error { return c.Volumes.MayAdoptAsReplacement(volume.Source, contents) })
-	}
+	local, contents, err := m.makeReplacement(ctx, driver, volume)
 	if err != nil {
 		return err
 	}
 
-	created, err := driver.MakeVolume(ctx, volume, time.Now().UnixMilli())
-	if err == nil && volume.Directory() != "" {
-		contents, err = m.contentsOf(ctx, driver, volume)
+	name := volume.Source
+	if !wasLost {
+		return m.recordAwaited(ctx, name, local, contents)
 	}
-
-	if err == nil && wasLost {
-		_, err = m.state.WriteRecords(ctx, "volume "+volume.Source, func(c *core.Core, now time.Time) ([]gossip.Record, error) {
-			return c.Volumes.Replace(volume.Source, created, contents, now)
-		})
-		return err
-	}
-
-	// Take returns one record at a time, and nil when it is done. The order matters: a node that saw no record for the volume would start
-	// the task with an empty one.
-	for more := true; more && err == nil; {
-		_, err = m.state.WriteRecords(ctx, "volume "+volume.Source, func(c *core.Core, now time.Time) ([]gossip.Record, error) {
-			next, err := c.Volumes.AdoptAwaited(volume.Source, created, contents, now)
-			more = next != nil
-			if !more {
-				return nil, err
-			}
-			return record.EncodeVolumes([]*record.Volume{next}, now)
-		})
-	}
+	_, err = m.state.WriteRecords(ctx, "volume "+name, func(c *core.Core, now time.Time) ([]gossip.Record, error) {
+		return c.Volumes.Replace(name, local, contents, now)
+	})
 	return err
 }
 
-// contentsOf reports what this node stores for a volume: no data, some data, or only a copy beside an empty volume. If the volume exists
-// but the agent cannot see its files, it is assumed to have data.
-func (m *Manager) contentsOf(ctx context.Context, driver runtime.VolumeDriver, v api.Volume) (volumes.Contents, error) {
+// makeReplacement returns the local volume to adopt, and what it contains. It creates the volume if necessary.
+func (m *Manager) makeReplacement(
+	ctx context.Context, driver runtime.VolumeDriver, volume api.Volume,
+) (runtime.Volume, volumes.Contents, error) {
+	contents, err := m.contentsOf(ctx, driver, volume)
+	if err != nil {
+		return runtime.Volume{}, contents, err
+	}
+	if volume.Directory() != "" {
+		return m.makeHostVolume(ctx, driver, volume)
+	}
+
+	// Check the contents before creating anything, so that no task starts without its data.
+	err = state.Get(m.state, func(c *core.Core) error { return c.Volumes.MayAdoptAsReplacement(volume.Source, contents) })
+	if err != nil {
+		return runtime.Volume{}, contents, err
+	}
+
+	local, err := driver.MakeVolume(ctx, volume, time.Now().UnixMilli())
+	return local, contents, err
+}
+
+// makeHostVolume creates a volume that is backed by a host directory, and then reads what it contains. The data is
+// visible only once the engine has created the volume.
+func (m *Manager) makeHostVolume(
+	ctx context.Context, driver runtime.VolumeDriver, volume api.Volume,
+) (runtime.Volume, volumes.Contents, error) {
+	local, err := driver.MakeVolume(ctx, volume, time.Now().UnixMilli())
+	if err != nil {
+		return runtime.Volume{}, volumes.NoData, err
+	}
+
+	contents, err := m.contentsOf(ctx, driver, volume)
+	return local, contents, err
+}
+
+// recordAwaited records a local volume as the one that a restored cluster has been waiting for. It writes one record at
+// a time, in order, because a node that saw no record for the volume would start the task with an empty one.
+func (m *Manager) recordAwaited(ctx context.Context, name string, local runtime.Volume, contents volumes.Contents) error {
+	done := false
+	buildNext := func(c *core.Core, now time.Time) ([]gossip.Record, error) {
+		next, err := c.Volumes.AdoptAwaited(name, local, contents, now)
+		done = next == nil
+		if done {
+			return nil, err
+		}
+		return record.EncodeVolumes([]*record.Volume{next}, now)
+	}
+
+	for !done {
+		if _, err := m.state.WriteRecords(ctx, "volume "+name, buildNext); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// contentsOf reports what this node stores for a volume: no data, some data, or only a copy beside an empty volume.
+func (m *Manager) contentsOf(ctx context.Context, driver runtime.VolumeDriver, volume api.Volume) (volumes.Contents, error) {
 	// Network storage is available from every node.
-	if v.Anywhere() {
+	if volume.Anywhere() {
+		return volumes.SomeData, nil
+	}
+	if !m.canCopy {
+		return guessContents(ctx, driver, volume.Source)
+	}
+
+	empty, err := m.replicator.IsEmpty(ctx, volume.Source)
+	switch {
+	case errors.Is(err, runtime.ErrNoVolume):
+		return volumes.NoData, nil
+	case isHidden(err):
+		return guessContents(ctx, driver, volume.Source)
+	case err != nil:
+		// When in doubt, assume that there is data.
+		return volumes.SomeData, err
+	}
+	if !empty {
 		return volumes.SomeData, nil
 	}
 
-	if m.canCopy {
-		empty, err := m.replicator.IsEmpty(ctx, v.Source)
-		switch {
-		case errors.Is(err, runtime.ErrNoVolume):
-			return volumes.NoData, nil
-		case errors.As(err, new(runtime.HiddenError)): // the files are not visible, so only the existence of the volume counts
-		case err != nil || !empty: // when in doubt, assume that there is data
-			return volumes.SomeData, err
-		default:
-			// The volume is empty, but a complete copy may be stored beside it.
-			snapshotTime, err := m.replicator.SnapshotTime(ctx, []string{v.Source})
-			if snapshotTime.IsZero() {
-				return volumes.NoData, err
-			}
-			return volumes.OnlyReplica, err
-		}
+	// The volume is empty, but a complete copy may be stored beside it.
+	snapshotTime, err := m.replicator.SnapshotTime(ctx, []string{volume.Source})
+	if snapshotTime.IsZero() {
+		return volumes.NoData, err
 	}
+	return volumes.OnlyReplica, err
+}
 
-	missing, err := driver.LostVolumes(ctx, []string{v.Source})
+// guessContents is for a volume whose files the agent cannot see. If the volume exists, it is assumed to have data.
+func guessContents(ctx context.Context, driver runtime.VolumeDriver, name string) (volumes.Contents, error) {
+	missing, err := driver.LostVolumes(ctx, []string{name})
 	if len(missing) > 0 {
 		return volumes.NoData, err
 	}

@@ -43,10 +43,13 @@ func (m *Manager) VolumeSizes(ctx context.Context, node api.NodeID) (map[string]
 
 // serveVolumeSizes returns the cached disk usage of this node's named volumes, excluding copies and shared storage. If the cache is stale,
 // it starts a new measurement and waits up to sizesWait for the result.
-func (m *Manager) serveVolumeSizes(ctx context.Context, _ rpc.Empty) (resp rpc.VolumeSizesResponse, _ error) {
+func (m *Manager) serveVolumeSizes(ctx context.Context, _ rpc.Empty) (rpc.VolumeSizesResponse, error) {
 	all, err := status.Volumes(m.state.View(), "")
-	if err != nil || !m.canCopy {
-		return resp, err
+	if err != nil {
+		return rpc.VolumeSizesResponse{}, err
+	}
+	if !m.canCopy {
+		return rpc.VolumeSizesResponse{}, nil
 	}
 
 	var names []string
@@ -55,6 +58,7 @@ func (m *Manager) serveVolumeSizes(ctx context.Context, _ rpc.Empty) (resp rpc.V
 			names = append(names, v.Name)
 		}
 	}
+
 	if done := m.beginMeasuring(names); done != nil {
 		select {
 		case <-done:
@@ -74,23 +78,31 @@ func (m *Manager) beginMeasuring(names []string) <-chan struct{} {
 	cache := &m.sizes
 	cache.mu.Lock()
 	defer cache.mu.Unlock()
-	if cache.done != nil || time.Since(cache.measured) < sizesTTL && slices.Equal(names, cache.names) {
+
+	running := cache.done != nil
+	fresh := time.Since(cache.measured) < sizesTTL && slices.Equal(names, cache.names)
+	if running || fresh {
 		return nil
 	}
 
 	cache.names = names
 	cache.done = make(chan struct{})
 	go func() {
-		bytes := m.measureVolumes(m.state.Ctx, names)
-
-		cache.mu.Lock()
-		defer cache.mu.Unlock()
-		cache.bytes = bytes
-		cache.measured = time.Now()
-		close(cache.done)
-		cache.done = nil
+		sizes := m.measureVolumes(m.state.Ctx, names)
+		cache.finishMeasuring(sizes)
 	}()
 	return cache.done
+}
+
+// finishMeasuring stores the result of the running measurement, and wakes the request that waits for it.
+func (s *volumeSizes) finishMeasuring(sizes map[string]api.Bytes) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+
+	s.bytes = sizes
+	s.measured = time.Now()
+	close(s.done)
+	s.done = nil
 }
 
 // measureVolumes returns the disk usage of each named volume. Unreadable volumes are omitted.
@@ -108,21 +120,33 @@ func (m *Manager) measureVolumes(ctx context.Context, names []string) map[string
 	return sizes
 }
 
-// diskUsage returns the disk space allocated to the regular files under a directory. The space of a file with several hard links is divided
-// among the links.
-func diskUsage(ctx context.Context, dir string) (size api.Bytes, err error) {
-	const blockSize = 512
-	err = filepath.Walk(dir, func(_ string, info fs.FileInfo, err error) error {
+// diskUsage returns the disk space allocated to the regular files under a directory.
+func diskUsage(ctx context.Context, dir string) (api.Bytes, error) {
+	var total api.Bytes
+	err := filepath.Walk(dir, func(_ string, info fs.FileInfo, err error) error {
 		if errors.Is(err, fs.ErrNotExist) { // a running task may delete files during the walk
 			return nil
 		}
 		if err != nil {
 			return err
 		}
-		if stat, ok := info.Sys().(*syscall.Stat_t); ok && info.Mode().IsRegular() {
-			size += api.Bytes(stat.Blocks * blockSize / max(1, int64(stat.Nlink)))
+
+		if info.Mode().IsRegular() {
+			total += allocatedSize(info)
 		}
 		return ctx.Err()
 	})
-	return size, err
+	return total, err
+}
+
+// allocatedSize returns the disk space allocated to a file, divided among its hard links.
+func allocatedSize(info fs.FileInfo) api.Bytes {
+	stat, ok := info.Sys().(*syscall.Stat_t)
+	if !ok {
+		return 0
+	}
+
+	const blockSize = 512
+	links := max(1, int64(stat.Nlink))
+	return api.Bytes(stat.Blocks * blockSize / links)
 }

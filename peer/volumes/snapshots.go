@@ -24,20 +24,27 @@ func (m *Manager) serveListSnapshots(ctx context.Context, req rpc.VolumesRequest
 
 // serveRestoreVolume creates a new volume on this node, and fills it from a snapshot in the local copy of another volume. The new volume is
 // placed on the same disk as the copy.
-func (m *Manager) serveRestoreVolume(ctx context.Context, req rpc.RestoreVolumeRequest) (none rpc.Empty, _ error) {
-	if !m.canCopy || req.Volume == nil || len(req.From) != 1 {
-		return none, errNoVolumes
+func (m *Manager) serveRestoreVolume(ctx context.Context, req rpc.RestoreVolumeRequest) (rpc.Empty, error) {
+	validRequest := req.Volume != nil && len(req.From) == 1
+	if !m.canCopy || !validRequest {
+		return rpc.Empty{}, errNoVolumes
+	}
+	original := req.From[0]
+
+	volume, err := m.replicator.OnSameDisk(ctx, original, req.Volume.Source)
+	if err != nil {
+		return rpc.Empty{}, m.cannotRestoreError(original, err)
+	}
+	if _, err := m.serveCreateVolume(ctx, rpc.CreateVolumeRequest{Volume: &volume}); err != nil {
+		return rpc.Empty{}, err
 	}
 
-	volume, err := m.replicator.OnSameDisk(ctx, req.From[0], req.Volume.Source)
-	if err == nil {
-		if _, err := m.serveCreateVolume(ctx, rpc.CreateVolumeRequest{Volume: &volume}); err != nil {
-			return none, err
-		}
-		err = m.replicator.Restore(ctx, req.From[0], volume.Source, req.At)
+	if err := m.replicator.Restore(ctx, original, volume.Source, req.At); err != nil {
+		return rpc.Empty{}, m.cannotRestoreError(original, err)
 	}
-	if err != nil {
-		return none, api.Errorf(api.Invalid, "node %s cannot restore volume %s: %v", m.cfg.Name, req.From[0], err)
-	}
-	return none, nil
+	return rpc.Empty{}, nil
+}
+
+func (m *Manager) cannotRestoreError(volume string, cause error) error {
+	return api.Errorf(api.Invalid, "node %s cannot restore volume %s: %v", m.cfg.Name, volume, cause)
 }

@@ -20,7 +20,11 @@ func (m *Manager) MayStart(ctx context.Context, spec runtime.Spec) error {
 
 	// The records that locate the data must be on disk first, or a restart could lose track of what the task writes.
 	diskFullErr := m.state.Table.DiskFull()
-	if diskFullErr != nil && slices.ContainsFunc(volumes.DataRecords(spec.Labels, mounts), m.state.Table.Unwritten) {
+	if diskFullErr == nil {
+		return nil
+	}
+	recordKeys := volumes.DataRecords(spec.Labels, mounts)
+	if slices.ContainsFunc(recordKeys, m.state.Table.Unwritten) {
 		return diskFullErr
 	}
 	return nil
@@ -43,7 +47,7 @@ func (m *Manager) Attach(ctx context.Context, spec *runtime.Spec) (done func(), 
 		}
 	}
 
-	spec.View, done = m.view(*spec)
+	spec.View, done = m.prepareView(*spec)
 	spec.Lease = m.firstLease(spec.Labels)
 	return done, nil
 }

@@ -24,69 +24,96 @@ const taskExitTimeout = time.Minute
 // taskVolumes lists the anonymous volumes on all nodes, sorted by name and node. A nonempty name limits the list to that volume. Nodes that
 // do not respond or run an older release are skipped.
 func (m *Manager) taskVolumes(ctx context.Context, name string) []api.VolumeCopy {
-	out := state.ListFromAll(ctx, m.state, rpc.TaskVolumes, rpc.Empty{}, func(resp rpc.VolumesResponse) []api.VolumeCopy {
-		return slices.DeleteFunc(resp.Volumes, func(v api.VolumeCopy) bool { return name != "" && v.Name != name })
+	selectVolumes := func(resp rpc.VolumesResponse) []api.VolumeCopy {
+		if name == "" {
+			return resp.Volumes
+		}
+		hasOtherName := func(entry api.VolumeCopy) bool { return entry.Name != name }
+		return slices.DeleteFunc(resp.Volumes, hasOtherName)
+	}
+	entries := state.ListFromAll(ctx, m.state, rpc.TaskVolumes, rpc.Empty{}, selectVolumes)
+
+	slices.SortFunc(entries, func(a, b api.VolumeCopy) int {
+		return cmp.Or(cmp.Compare(a.Name, b.Name), cmp.Compare(a.Node, b.Node))
 	})
-	slices.SortFunc(out, func(a, b api.VolumeCopy) int { return cmp.Or(cmp.Compare(a.Name, b.Name), cmp.Compare(a.Node, b.Node)) })
-	return out
+	return entries
 }
 
 // serveTaskVolumes lists the anonymous volumes of this node's own tasks.
-func (m *Manager) serveTaskVolumes(ctx context.Context, _ rpc.Empty) (resp rpc.VolumesResponse, _ error) {
-	d := state.DriverWith[runtime.VolumeDriver](m.state)
-	if d == nil {
-		return resp, nil
+func (m *Manager) serveTaskVolumes(ctx context.Context, _ rpc.Empty) (rpc.VolumesResponse, error) {
+	driver := state.DriverWith[runtime.VolumeDriver](m.state)
+	if driver == nil {
+		return rpc.VolumesResponse{}, nil
 	}
-	all, err := d.TaskVolumes(ctx)
+	all, err := driver.TaskVolumes(ctx)
 	if err != nil {
-		return resp, err
+		return rpc.VolumesResponse{}, err
 	}
 
 	w := m.state.View()
-	for _, v := range all {
+	var entries []api.VolumeCopy
+	for _, volume := range all {
 		// Skip a volume that has a record: a job has since mounted it by name, so it is no longer anonymous.
-		if !w.Index.Volume(record.VolumeKey{Name: v.Name, Engine: w.Engine}).Exists() {
-			resp.Volumes = append(resp.Volumes, status.TaskVolume(w, v))
+		key := record.VolumeKey{Name: volume.Name, Engine: w.Engine}
+		if w.Index.Volume(key).Exists() {
+			continue
 		}
+		entries = append(entries, status.TaskVolume(w, volume))
 	}
-	return resp, nil
+	return rpc.VolumesResponse{Volumes: entries}, nil
 }
 
 // removeTaskVolume deletes an anonymous volume from the given node, or from all nodes if node is empty. It returns the deleted entries.
 func (m *Manager) removeTaskVolume(ctx context.Context, name string, node api.NodeID) ([]api.VolumeCopy, error) {
-	entries := slices.DeleteFunc(m.taskVolumes(ctx, name), func(v api.VolumeCopy) bool { return node != "" && v.Node != node })
-	for _, v := range entries {
-		if _, err := rpc.RemoveTaskVolume.Allow(taskExitTimeout).Call(ctx, m.state.RPC, v.Node, rpc.RemoveVolumeRequest{Name: name}); err != nil {
+	req := rpc.RemoveVolumeRequest{Name: name}
+
+	var removed []api.VolumeCopy
+	for _, entry := range m.taskVolumes(ctx, name) {
+		if node != "" && entry.Node != node {
+			continue
+		}
+		if _, err := rpc.RemoveTaskVolume.Allow(taskExitTimeout).Call(ctx, m.state.RPC, entry.Node, req); err != nil {
 			return nil, err
 		}
+		removed = append(removed, entry)
 	}
-	return entries, nil
+	return removed, nil
 }
 
-// serveRemoveTaskVolume deletes an anonymous volume on this node, unless a task uses it. A stopping task may still have the volume mounted,
-// so the deletion is retried for up to taskExitTimeout.
-func (m *Manager) serveRemoveTaskVolume(ctx context.Context, req rpc.RemoveVolumeRequest) (none rpc.Empty, _ error) {
-	own, err := m.serveTaskVolumes(ctx, none)
-	i := slices.IndexFunc(own.Volumes, func(v api.VolumeCopy) bool { return v.Name == req.Name })
-	switch {
-	case err != nil:
-		return none, err
-	case i < 0:
-		return none, api.Errorf(api.VolumeNotFound, "node %s has no volume %.80q", m.cfg.Name, req.Name)
-	case own.Volumes[i].Used:
-		return none, api.Errorf(api.VolumeInUse, "volume %s is used by %s", req.Name, own.Volumes[i].Jobs[0]).
-			WithHint("to remove a job with its volumes, run: orch rm --volumes JOB")
+// serveRemoveTaskVolume deletes an anonymous volume on this node, unless a task uses it.
+func (m *Manager) serveRemoveTaskVolume(ctx context.Context, req rpc.RemoveVolumeRequest) (rpc.Empty, error) {
+	local, err := m.serveTaskVolumes(ctx, rpc.Empty{})
+	if err != nil {
+		return rpc.Empty{}, err
 	}
 
+	i := slices.IndexFunc(local.Volumes, func(entry api.VolumeCopy) bool { return entry.Name == req.Name })
+	if i < 0 {
+		return rpc.Empty{}, api.Errorf(api.VolumeNotFound, "node %s has no volume %.80q", m.cfg.Name, req.Name)
+	}
+
+	entry := local.Volumes[i]
+	if entry.Used {
+		return rpc.Empty{}, api.Errorf(api.VolumeInUse, "volume %s is used by %s", req.Name, entry.Jobs[0]).
+			WithHint("to remove a job with its volumes, run: orch rm --volumes JOB")
+	}
+	return rpc.Empty{}, m.deleteTaskVolume(ctx, req.Name)
+}
+
+// deleteTaskVolume deletes an anonymous volume from the local engine. A stopping task may still have the volume mounted,
+// so the deletion is retried for up to taskExitTimeout.
+func (m *Manager) deleteTaskVolume(ctx context.Context, name string) error {
 	ctx, cancel := context.WithTimeout(ctx, taskExitTimeout)
 	defer cancel()
+
 	for {
-		err := state.DriverWith[runtime.VolumeDriver](m.state).RemoveTaskVolume(ctx, req.Name)
+		driver := state.DriverWith[runtime.VolumeDriver](m.state)
+		err := driver.RemoveTaskVolume(ctx, name)
 		if err == nil {
-			return none, nil
+			return nil
 		}
 		if !timing.Sleep(ctx, time.Second) {
-			return none, err
+			return err
 		}
 	}
 }

@@ -1,7 +1,6 @@
 package volumes
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -22,23 +21,30 @@ import (
 // to the caller, and returns the final result.
 func (m *Manager) serveVerify(
 	ctx context.Context, req rpc.VerifyRequest, send func(rpc.VerifyResponse) error,
-) (resp rpc.VerifyResponse, _ error) {
-	if !m.canCopy || len(req.Volumes) != 1 || !api.ValidVolumeName(req.Volumes[0]) {
-		return resp, api.Errorf(api.VolumeNotFound, "node %s has no such copy", m.cfg.Name)
+) (rpc.VerifyResponse, error) {
+	validRequest := len(req.Volumes) == 1 && api.ValidVolumeName(req.Volumes[0])
+	if !m.canCopy || !validRequest {
+		return rpc.VerifyResponse{}, api.Errorf(api.VolumeNotFound, "node %s has no such copy", m.cfg.Name)
 	}
+	volume := req.Volumes[0]
 
 	progress := func(v api.Verification) error { return send(rpc.VerifyResponse{Verification: &v}) }
-	result, err := m.scrubber.Verify(ctx, req.Volumes[0], req.Repair, progress)
+	result, err := m.scrubber.Verify(ctx, volume, req.Repair, progress)
 	if errors.Is(err, replicate.ErrNoReplica) {
-		// Prefer a specific explanation of why there is no usable copy.
-		if why := m.replicator.CheckPromotable(ctx, req.Volumes); why != nil {
-			return resp, api.Errorf(api.VolumeNotFound, "node %s: %v", m.cfg.Name, why)
-		}
-		return resp, api.Errorf(api.VolumeNotFound, "node %s has no complete copy yet", m.cfg.Name)
+		return rpc.VerifyResponse{}, m.noReplicaError(ctx, volume)
 	}
 
-	result.Reason = reason.Join(result.Reason, m.replicator.LostHistory(ctx, req.Volumes[0]))
+	// Any other error is described in the result.
+	result.Reason = reason.Join(result.Reason, m.replicator.LostHistory(ctx, volume))
 	return rpc.VerifyResponse{Verification: &result}, nil
+}
+
+// noReplicaError builds the error for a volume without a usable copy on this node. It names the cause, if one is known.
+func (m *Manager) noReplicaError(ctx context.Context, volume string) error {
+	if cause := m.replicator.CheckPromotable(ctx, []string{volume}); cause != nil {
+		return api.Errorf(api.VolumeNotFound, "node %s: %v", m.cfg.Name, cause)
+	}
+	return api.Errorf(api.VolumeNotFound, "node %s has no complete copy yet", m.cfg.Name)
 }
 
 // askForUpdate asks the primary of a volume to update this node's copy immediately. The scrubber calls it to repair damaged files.
@@ -82,52 +88,86 @@ func (m *Manager) serveReplicateNow(ctx context.Context, req rpc.VolumesRequest)
 // only discover the damage.
 const maxRepairs = 2
 
-// repairReplicas makes sure that the copies on a migration's target node are intact. The node verifies each copy against its checksums.
-// While a copy is damaged, the update is sent again, up to maxRepairs times. It returns nil if all copies match or there is nothing to
-// verify.
+// repairReplicas makes sure that the copies on a migration's target node are intact. It returns nil if all copies match
+// their checksums, or if there is nothing to verify.
 func (w *worker) repairReplicas(ctx context.Context, node api.NodeID, update replicate.Update) error {
 	for _, volume := range update.Volumes {
-		var updateErr error
-		for repairs := 0; ; repairs++ {
-			result, err := w.verifyAt(ctx, node, volume, update.Progress)
-			if err != nil {
-				return fmt.Errorf("cannot verify the target node's copy of %s: %w", volume, err)
-			}
-			if result.State != api.CopyDamaged {
-				break
-			}
-			if repairs == maxRepairs {
-				return fmt.Errorf("the target node's copy of %s is still damaged: %w", volume, cmp.Or(updateErr, errors.New("its disk may be failing")))
-			}
-
-			// A failed update matters only if the copy is still damaged after the last attempt.
-			updated, err := w.replicator.Update(ctx, update)
-			updateErr = cmp.Or(err, updated.Failed[update.To[0]])
+		if err := w.repairReplica(ctx, node, volume, update); err != nil {
+			return err
 		}
 	}
 	return nil
 }
 
-// verifyAt asks a node to verify its copy of a volume, and passes progress messages to the report callback. It returns an empty result and
-// no error if the node's release keeps no checksums, or if the copy is incomplete. The next update reads an incomplete copy in full anyway.
-func (w *worker) verifyAt(ctx context.Context, node api.NodeID, volume string, report func(string)) (found api.Verification, err error) {
-	err = rpc.Verify.Stream(ctx, w.state.RPC, node, rpc.VerifyRequest{Volumes: []string{volume}}, func(resp rpc.VerifyResponse) error {
-		if resp.Verification != nil {
-			found = *resp.Verification
-			report(fmt.Sprintf("verifying the copy, %d%% of %s in %s", 100*found.Read/max(1, found.Size), api.Bytes(found.Size), volume))
+// repairReplica verifies a node's copy of one volume. While the copy is damaged, it sends the update again, up to
+// maxRepairs times.
+func (w *worker) repairReplica(ctx context.Context, node api.NodeID, volume string, update replicate.Update) error {
+	var lastUpdateErr error
+	for repairs := 0; ; repairs++ {
+		result, err := w.verifyAt(ctx, node, volume, update.Progress)
+		if err != nil {
+			return fmt.Errorf("cannot verify the target node's copy of %s: %w", volume, err)
 		}
+		if result.State != api.CopyDamaged {
+			return nil
+		}
+		if repairs == maxRepairs {
+			return stillDamagedError(volume, lastUpdateErr)
+		}
+
+		// A failed update matters only if the copy is still damaged after the last attempt.
+		lastUpdateErr = w.updateTarget(ctx, update)
+	}
+}
+
+// updateTarget sends an update that has a single receiver, and returns the error of either end.
+func (m *Manager) updateTarget(ctx context.Context, update replicate.Update) error {
+	result, err := m.replicator.Update(ctx, update)
+	if err != nil {
+		return err
+	}
+	return result.Failed[update.To[0]]
+}
+
+// stillDamagedError builds the error for a copy that could not be repaired, given the error of the last update, if any.
+func stillDamagedError(volume string, updateErr error) error {
+	cause := updateErr
+	if cause == nil {
+		cause = errors.New("its disk may be failing")
+	}
+	return fmt.Errorf("the target node's copy of %s is still damaged: %w", volume, cause)
+}
+
+// verifyAt asks a node to verify its copy of a volume, and passes progress messages to the report callback. It returns
+// an empty result and no error if there is nothing to verify.
+func (w *worker) verifyAt(ctx context.Context, node api.NodeID, volume string, report func(string)) (api.Verification, error) {
+	var latest api.Verification
+	req := rpc.VerifyRequest{Volumes: []string{volume}}
+	err := rpc.Verify.Stream(ctx, w.state.RPC, node, req, func(resp rpc.VerifyResponse) error {
+		if resp.Verification == nil {
+			return nil
+		}
+		latest = *resp.Verification
+		percent := 100 * latest.Read / max(1, latest.Size)
+		report(fmt.Sprintf("verifying the copy, %d%% of %s in %s", percent, api.Bytes(latest.Size), volume))
 		return nil
 	})
 
 	switch {
 	case rpc.IsUnknown(err):
+		// The node's release keeps no checksums.
 		w.log.WithField("volume", volume).WithField("node", w.state.View().NameOf(node)).
 			Warn("skipped verifying a copy before a move: its node runs an older version of orch and should be upgraded")
 		return api.Verification{}, nil
 	case api.CodeOf(err) == api.VolumeNotFound:
+		// The copy is incomplete, so the next update reads it in full anyway.
 		return api.Verification{}, nil
-	case err == nil && found.State == api.CopyUnverified:
-		err = errors.New(found.Reason)
+	case err != nil:
+		return latest, err
 	}
-	return found, err
+
+	if latest.State == api.CopyUnverified {
+		return latest, errors.New(latest.Reason)
+	}
+	return latest, nil
 }

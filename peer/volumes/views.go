@@ -39,42 +39,52 @@ func viewName(l runtime.Labels) string {
 	return fmt.Sprintf("%s.%s.%d.%d.%d", l.Node, l.Job, l.Incarnation, l.Slot, l.Epoch)
 }
 
-// view returns the callback for runtime.Spec.View, which pins a snapshot of each volume copy that the task reads. The callback is nil if
-// the task reads no copies. The caller must call done after starting the task.
-func (m *Manager) view(spec runtime.Spec) (view func(context.Context) (map[string]string, error), done func()) {
+// prepareView returns the callback for runtime.Spec.View, which pins a snapshot of each volume copy that the task reads.
+// The callback is nil if the task reads no copies. The caller must call done after starting the task.
+func (m *Manager) prepareView(spec runtime.Spec) (pin func(context.Context) (map[string]string, error), done func()) {
 	var volumeNames []string
-	for _, v := range spec.Access.Volumes {
-		if v.OfCopy() {
-			volumeNames = append(volumeNames, v.Source)
+	for _, volume := range spec.Access.Volumes {
+		if volume.OfCopy() {
+			volumeNames = append(volumeNames, volume.Source)
 		}
 	}
 	if len(volumeNames) == 0 || !m.canCopy {
 		return nil, func() {}
 	}
 
-	name := viewName(spec.Labels)
-	setStartTime := func(at time.Time) {
-		m.views.mu.Lock()
-		defer m.views.mu.Unlock()
-		if m.views.starts == nil {
-			m.views.starts = map[string]time.Time{}
-		}
-		m.views.starts[name], m.views.cleared = at, false
-	}
-
 	// The zero time marks the task as starting, which keeps DropViews from removing its snapshots.
-	setStartTime(time.Time{})
+	name := viewName(spec.Labels)
+	m.views.setStartTime(name, time.Time{})
 
-	return func(ctx context.Context) (map[string]string, error) {
-		slot := record.SlotKey{Job: spec.Labels.Job, Incarnation: spec.Labels.Incarnation, Slot: spec.Labels.Slot}
-		if err := policy.Replicas(m.state.View()).CheckReplicas(slot); err != nil {
-			return nil, err
-		}
-		if err := m.checkCurrent(ctx, volumeNames); err != nil {
-			return nil, err
-		}
-		return m.replicator.View(ctx, name, volumeNames)
-	}, func() { setStartTime(time.Now()) }
+	pin = func(ctx context.Context) (map[string]string, error) {
+		return m.pinSnapshots(ctx, spec.Labels, volumeNames)
+	}
+	done = func() { m.views.setStartTime(name, time.Now()) }
+	return pin, done
+}
+
+// setStartTime records when the task of the named view finished starting.
+func (v *views) setStartTime(name string, at time.Time) {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+
+	if v.starts == nil {
+		v.starts = map[string]time.Time{}
+	}
+	v.starts[name] = at
+	v.cleared = false
+}
+
+// pinSnapshots creates a task's view of the local copies of the named volumes. It fails if a copy is out of date.
+func (m *Manager) pinSnapshots(ctx context.Context, task runtime.Labels, volumeNames []string) (map[string]string, error) {
+	slot := record.SlotKey{Job: task.Job, Incarnation: task.Incarnation, Slot: task.Slot}
+	if err := policy.Replicas(m.state.View()).CheckReplicas(slot); err != nil {
+		return nil, err
+	}
+	if err := m.checkCurrent(ctx, volumeNames); err != nil {
+		return nil, err
+	}
+	return m.replicator.View(ctx, viewName(task), volumeNames)
 }
 
 // checkCurrent returns an error if this node's copy of any of the volumes is out of date. This keeps a backup task from succeeding with
@@ -86,8 +96,10 @@ func (m *Manager) checkCurrent(ctx context.Context, volumes []string) error {
 			return err
 		}
 
-		if why := policy.Replicas(m.state.View()).WhyTooOld(name, snapshotTime); why != nil && !snapshotTime.IsZero() {
-			return why.Err()
+		hasSnapshot := !snapshotTime.IsZero()
+		tooOld := policy.Replicas(m.state.View()).WhyTooOld(name, snapshotTime)
+		if hasSnapshot && tooOld != nil {
+			return tooOld.Err()
 		}
 		if err := m.checkNotDiverged(ctx, name); err != nil {
 			return err
@@ -116,35 +128,21 @@ func (m *Manager) watchViews(ctx context.Context) {
 // DropViews removes the views (pinned snapshots of volume copies) of tasks that have exited, including tasks from an earlier run of the
 // agent.
 func (m *Manager) DropViews(ctx context.Context) {
-	list := m.state.Listing()
-	inUse := map[string]bool{}
-	for _, container := range list.Containers {
-		inUse[viewName(container.Labels)] = container.State != runtime.Exited
-	}
-
-	// A task that is starting may be missing from the list, but needs its view.
-	m.views.mu.Lock()
-	for name, startedAt := range m.views.starts {
-		startedBeforeList := !startedAt.IsZero() && startedAt.Before(list.At)
-		inUse[name] = inUse[name] || !startedBeforeList
-		if startedBeforeList {
-			delete(m.views.starts, name)
-		}
-	}
-
-	// Without a complete list of containers, any view may still be in use.
-	listIncomplete := list.At.IsZero() || len(list.Unlisted) > 0
-	skip := m.views.cleared || listIncomplete || !m.canCopy
-	m.views.mu.Unlock()
-	if skip {
+	listing := m.state.Listing()
+	inUse, noViews := m.views.usage(listing)
+	if noViews || !m.canCopy {
 		return
 	}
 
-	// The callback selects the views to keep. Views of other nodes on the same engine are kept until they expire.
-	anyLeft, err := m.replicator.DropViews(ctx, func(name string, createdAt time.Time) bool {
-		own := strings.HasPrefix(name, string(m.state.ID)+".")
-		return inUse[name] || !own && time.Since(createdAt) < foreignViewTTL
-	})
+	// Without a complete list of containers, any view may still be in use.
+	if !listing.Complete() {
+		return
+	}
+
+	shouldKeep := func(name string, createdAt time.Time) bool {
+		return inUse[name] || m.isRecentForeignView(name, createdAt)
+	}
+	anyLeft, err := m.replicator.DropViews(ctx, shouldKeep)
 	if err != nil {
 		m.log.WithError(err).Debug("failed to remove the snapshots that finished tasks were reading")
 	}
@@ -152,6 +150,35 @@ func (m *Manager) DropViews(ctx context.Context) {
 	m.views.mu.Lock()
 	defer m.views.mu.Unlock()
 	m.views.cleared = !anyLeft && len(m.views.starts) == 0
+}
+
+// usage returns the names of the views that tasks still need, and whether the disk is known to have no views. It stops
+// tracking the task starts that the container listing already covers.
+func (v *views) usage(listing action.Listing) (inUse map[string]bool, cleared bool) {
+	inUse = map[string]bool{}
+	for _, container := range listing.Containers {
+		inUse[viewName(container.Labels)] = container.State != runtime.Exited
+	}
+
+	v.mu.Lock()
+	defer v.mu.Unlock()
+
+	for name, startedAt := range v.starts {
+		startedBeforeListing := !startedAt.IsZero() && startedAt.Before(listing.At)
+		if startedBeforeListing {
+			delete(v.starts, name)
+		} else {
+			// The task may be missing from the listing, but needs its view.
+			inUse[name] = true
+		}
+	}
+	return inUse, v.cleared
+}
+
+// isRecentForeignView reports whether a view belongs to another node on the same engine, and has not expired yet.
+func (m *Manager) isRecentForeignView(name string, createdAt time.Time) bool {
+	own := strings.HasPrefix(name, string(m.state.ID)+".")
+	return !own && time.Since(createdAt) < foreignViewTTL
 }
 
 // stopReaders stops the tasks that read this node's copies of the volumes, before the copies are promoted to primaries. Failing to stop a

@@ -41,7 +41,7 @@ func (m *Manager) NoteEngine(ctx context.Context, driver runtime.VolumeDriver) e
 
 // executeVolume executes an effect that identifies the engine, or that finds, creates or deletes named volumes. Any results are stored in
 // the effect.
-func (m *Manager) executeVolume(ctx context.Context, e effect.Effect) (err error) {
+func (m *Manager) executeVolume(ctx context.Context, e effect.Effect) error {
 	driver := state.DriverWith[runtime.VolumeDriver](m.state)
 	if driver == nil {
 		return errNoVolumes
@@ -49,110 +49,148 @@ func (m *Manager) executeVolume(ctx context.Context, e effect.Effect) (err error
 
 	switch e := e.(type) {
 	case effect.AskEngine:
-		err = m.NoteEngine(ctx, driver)
+		return m.NoteEngine(ctx, driver)
 	case *effect.FindVolumes:
-		e.Lost, err = driver.LostVolumes(ctx, e.Names)
+		lost, err := driver.LostVolumes(ctx, e.Names)
+		e.Lost = lost
+		return err
 	case *effect.MakeVolume:
-		if err := m.mayTouchData(ctx, e.Volume); err != nil {
-			return err
-		}
-		e.Made, err = driver.MakeVolume(ctx, e.Volume, e.Incarnation)
-		if err == nil {
-			err = m.fillFromReplica(ctx, e.Volume.Source)
-		}
+		return m.makeVolume(ctx, driver, e)
 	case effect.DeleteVolume:
-		// Another cluster on this engine may be using the volume.
-		if err := m.mayTouchData(ctx, api.NamedVolume(e.Name, "")); err != nil {
-			return err
-		}
-
-		deleteCtx, cancel := context.WithTimeout(ctx, state.EngineWait) // the engine keeps deleting a large volume after the timeout
-		defer cancel()
-		why := erase.Named
-		if e.Unfinished {
-			why = erase.Unfinished
-		}
-
-		// Without access to the volume's files, leave the deletion to the driver.
-		if !m.canCopy {
-			return erase.Do(why, e.Name, func() error { return driver.RemoveVolume(deleteCtx, e.Name, e.Incarnation) })
-		}
-		err = m.replicator.Delete(deleteCtx, e.Name, e.Incarnation, why)
+		return m.deleteVolume(ctx, driver, e)
 	}
-	return err
+	return nil
+}
+
+// makeVolume creates a named volume unless it exists, and stores the engine's description of it in the effect.
+func (m *Manager) makeVolume(ctx context.Context, driver runtime.VolumeDriver, e *effect.MakeVolume) error {
+	if err := m.mayTouchData(ctx, e.Volume); err != nil {
+		return err
+	}
+
+	var err error
+	e.Made, err = driver.MakeVolume(ctx, e.Volume, e.Incarnation)
+	if err != nil {
+		return err
+	}
+
+	// An empty volume may have its data in a copy beside it.
+	return m.fillFromReplica(ctx, e.Volume.Source)
+}
+
+// deleteVolume deletes a named volume, unless another cluster on this engine may be using it.
+func (m *Manager) deleteVolume(ctx context.Context, driver runtime.VolumeDriver, e effect.DeleteVolume) error {
+	if err := m.mayTouchData(ctx, api.NamedVolume(e.Name, "")); err != nil {
+		return err
+	}
+
+	// The engine keeps deleting a large volume after the timeout.
+	ctx, cancel := context.WithTimeout(ctx, state.EngineWait)
+	defer cancel()
+
+	why := erase.Named
+	if e.Unfinished {
+		why = erase.Unfinished
+	}
+
+	// Without access to the volume's files, leave the deletion to the driver.
+	if !m.canCopy {
+		return erase.Do(why, e.Name, func() error { return driver.RemoveVolume(ctx, e.Name, e.Incarnation) })
+	}
+	return m.replicator.Delete(ctx, e.Name, e.Incarnation, why)
 }
 
 // serveCreateVolume creates a named volume on this node, or adopts the volume if it already exists on the engine. It then writes the
 // volume's record.
-func (m *Manager) serveCreateVolume(ctx context.Context, req rpc.CreateVolumeRequest) (none rpc.Empty, err error) {
-	d := state.DriverWith[runtime.VolumeDriver](m.state)
-	if req.Volume == nil || d == nil {
-		return none, api.Errorf(api.Invalid, "no driver on node %s supports named volumes", m.cfg.Name)
+func (m *Manager) serveCreateVolume(ctx context.Context, req rpc.CreateVolumeRequest) (rpc.Empty, error) {
+	driver := state.DriverWith[runtime.VolumeDriver](m.state)
+	if req.Volume == nil || driver == nil {
+		return rpc.Empty{}, api.Errorf(api.Invalid, "no driver on node %s supports named volumes", m.cfg.Name)
 	}
 
 	name := req.Volume.Source
 	if err := m.mayAdopt(ctx, *req.Volume); err != nil {
-		return none, api.Errorf(api.VolumeInUse, "%v", err)
+		return rpc.Empty{}, api.Errorf(api.VolumeInUse, "%v", err)
 	}
 
-	// A new, empty volume must not take the place of a lost volume whose copies still have the data.
-	missing, _ := d.LostVolumes(ctx, []string{name}) // if the engine does not answer, nothing counts as lost
-	if len(missing) > 0 {
-		if err := state.Get(m.state, func(c *core.Core) error { return c.Volumes.RefuseBesideReplicas(name, time.Now()) }); err != nil {
-			return none, err
+	lost, _ := driver.LostVolumes(ctx, []string{name}) // if the engine does not answer, nothing counts as lost
+	missing := len(lost) > 0
+	if missing {
+		// A new, empty volume must not take the place of a lost volume whose copies still have the data.
+		err := state.Get(m.state, func(c *core.Core) error { return c.Volumes.RefuseBesideReplicas(name, time.Now()) })
+		if err != nil {
+			return rpc.Empty{}, err
 		}
 	}
 
-	err = m.state.AskLoop(ctx, func(loop state.Executor) error { return m.createOrAdopt(ctx, loop, d, req, len(missing) > 0) })
-	switch {
-	case ctx.Err() != nil:
-		err = ctx.Err()
-	case errors.As(err, new(action.ElsewhereError)):
-		err = api.Errorf(api.VolumeDiffers, "%v", err).WithHint("%s", policy.Recovery(m.state.View()).AdviseNotCreated(name))
-	case err != nil:
-		err = api.Errorf(api.Invalid, "node %s cannot create volume %s: %v", m.cfg.Name, name, err)
+	err := m.state.AskLoop(ctx, func(loop state.Executor) error {
+		return m.createOrAdopt(ctx, loop, driver, req, missing)
+	})
+	if ctx.Err() != nil {
+		return rpc.Empty{}, ctx.Err()
 	}
-	return none, err
+	if err != nil {
+		return rpc.Empty{}, m.cannotCreateError(name, err)
+	}
+	return rpc.Empty{}, nil
+}
+
+// cannotCreateError converts a failure to create a volume into an error for the user.
+func (m *Manager) cannotCreateError(name string, cause error) error {
+	if errors.As(cause, new(action.ElsewhereError)) {
+		hint := policy.Recovery(m.state.View()).AdviseNotCreated(name)
+		return api.Errorf(api.VolumeDiffers, "%v", cause).WithHint("%s", hint)
+	}
+	return api.Errorf(api.Invalid, "node %s cannot create volume %s: %v", m.cfg.Name, name, cause)
 }
 
 // createOrAdopt creates the requested volume. If the cluster has lost a volume of that name, or expects one after a restore from a backup,
 // it adopts the local volume as the replacement instead. The missing flag means that the volume does not exist on the engine.
 func (m *Manager) createOrAdopt(
-	ctx context.Context, loop state.Executor, d runtime.VolumeDriver, req rpc.CreateVolumeRequest, missing bool,
-) (err error) {
+	ctx context.Context, loop state.Executor, driver runtime.VolumeDriver, req rpc.CreateVolumeRequest, missing bool,
+) error {
 	volume := *req.Volume
-	var lost, adopt bool
+	var wasLost, shouldAdopt bool
+	var createErr error
+
+	// RunFlow waits for the flow that the callback returns. An adoption needs no flow, and is done afterward.
 	loop.RunFlow(ctx, func(c *core.Core) *flow.Flow {
-		lost = c.Volumes.Replaces(volume.Source, missing, time.Now())
-		adopt = lost || c.Volumes.Awaits(volume.Source)
-		if adopt {
+		wasLost = c.Volumes.Replaces(volume.Source, missing, time.Now())
+		shouldAdopt = wasLost || c.Volumes.Awaits(volume.Source)
+		if shouldAdopt {
 			volume = c.Volumes.WithFormerOptions(volume)
 			return nil
 		}
-		return c.Volumes.CreateVolume("docker", volume, req.Project, func(fault error) { err = fault })
+		return c.Volumes.CreateVolume("docker", volume, req.Project, func(err error) { createErr = err })
 	})
-	if adopt {
-		return m.adoptVolume(ctx, d, volume, lost)
+
+	if shouldAdopt {
+		return m.adoptVolume(ctx, driver, volume, wasLost)
 	}
-	return err
+	return createErr
 }
 
 // serveFindVolumes reports which of the requested volumes exist on this node's engine.
-func (m *Manager) serveFindVolumes(ctx context.Context, req rpc.VolumesRequest) (resp rpc.VolumesResponse, _ error) {
-	d := state.DriverWith[runtime.VolumeDriver](m.state)
-	if d == nil {
-		return resp, nil
+func (m *Manager) serveFindVolumes(ctx context.Context, req rpc.VolumesRequest) (rpc.VolumesResponse, error) {
+	driver := state.DriverWith[runtime.VolumeDriver](m.state)
+	if driver == nil {
+		return rpc.VolumesResponse{}, nil
 	}
+	return listExisting(ctx, driver, req.Volumes)
+}
 
-	missing, err := d.LostVolumes(ctx, req.Volumes)
+// listExisting returns a response with an entry for each of the named volumes that exists on the driver's engine.
+func listExisting(ctx context.Context, driver runtime.VolumeDriver, names []string) (rpc.VolumesResponse, error) {
+	missing, err := driver.LostVolumes(ctx, names)
 	if err != nil {
-		return resp, err
+		return rpc.VolumesResponse{}, err
 	}
 
-	for _, name := range req.Volumes {
+	var existing []api.VolumeCopy
+	for _, name := range names {
 		if !slices.Contains(missing, name) {
-			resp.Volumes = append(resp.Volumes, api.VolumeCopy{Name: name})
+			existing = append(existing, api.VolumeCopy{Name: name})
 		}
 	}
-	return resp, nil
+	return rpc.VolumesResponse{Volumes: existing}, nil
 }

@@ -34,16 +34,19 @@ type Record struct {
 	Filled bool   // the data have arrived in the new volume
 }
 
-// OnSameDisk returns the definition of a volume named as, whose data will be on the same disk as the volume that files describes.
-func OnSameDisk(files runtime.VolumeFiles, as string) api.Volume {
+// OnSameDisk returns the definition of a new volume whose data will be on the same disk as an existing volume's files.
+func OnSameDisk(files runtime.VolumeFiles, name string) api.Volume {
 	dir := files.BoundDir()
 	if dir == "" {
-		return api.NamedVolume(as, "")
+		// The engine chooses the directory of both volumes.
+		return api.NamedVolume(name, "")
 	}
-	if target, err := filepath.EvalSymlinks(dir); err == nil {
-		dir = target
+
+	if resolved, err := filepath.EvalSymlinks(dir); err == nil {
+		dir = resolved
 	}
-	return api.NamedVolume(as, filepath.Join(filepath.Dir(dir), as))
+	sibling := filepath.Join(filepath.Dir(dir), name)
+	return api.NamedVolume(name, sibling)
 }
 
 // Move sets aside the directory dir of p, which is the parent directory of the volume, and leaves an empty directory in its place. It
@@ -52,64 +55,101 @@ func (s *Saver) Move(ctx context.Context, volume string, p *paths.Parent, dir, w
 	return s.Put(ctx, volume, p, why, func(to *paths.Parent) error { return to.Swap(p, dir) })
 }
 
-// Put creates an empty volume on the same disk as the given one, whose parent directory is p, and calls fill to install data in it
-// atomically. The new volume is recorded in the cluster first, so a crash never leaves data in a volume that nobody knows of. After an
-// error, the next call reuses the same volume.
-func (s *Saver) Put(ctx context.Context, volume string, p *paths.Parent, why string, fill func(to *paths.Parent) error) error {
-	r := Record{Of: volume, Why: why}
-	to, err := s.openTarget(ctx, p, &r)
-	if err == nil {
-		err = errors.Join(fill(to), to.Close())
-	}
-	if err != nil {
+// Put sets aside data of a volume. It creates an empty volume on the same disk, and calls fill to install the data there
+// atomically. After an error, the next call reuses the new volume.
+func (s *Saver) Put(ctx context.Context, volume string, parent *paths.Parent, why string, fill func(to *paths.Parent) error) error {
+	record := Record{Of: volume, Why: why}
+	if err := s.fillTarget(ctx, parent, &record, fill); err != nil {
 		return fmt.Errorf("failed to set aside the data of volume %s; the data is unchanged: %w", volume, err)
 	}
-	text := fmt.Sprintf("volume %s contains %s", r.Volume.Source, why)
-	r.Filled = true
-	if err := s.Record(context.WithoutCancel(ctx), r); err != nil { // if Put failed now, its caller would fill a second volume
+
+	text := fmt.Sprintf("volume %s contains %s", record.Volume.Source, why)
+	record.Filled = true
+	if err := s.Record(context.WithoutCancel(ctx), record); err != nil {
+		// Only report the error. If Put failed now, its caller would fill a second volume.
 		text = fmt.Sprintf("%s. The volume is complete, but could not be marked as complete: %v", text, err)
 	}
 	s.Notify(volume, api.EventVolumeSetAside, text)
-	return p.RemoveMeta(paths.AsideFile)
+
+	return parent.RemoveMeta(paths.AsideFile)
 }
 
-// openTarget creates or reuses the empty volume that will receive the data of r.Of, and records it in the cluster. It sets r.Volume and
-// r.Made.
-func (s *Saver) openTarget(ctx context.Context, p *paths.Parent, r *Record) (to *paths.Parent, err error) {
-	var as string
-	files, err := s.Engine.VolumeFiles(ctx, r.Of)
+// fillTarget opens the volume that receives the data, records it in the cluster, and calls fill on it.
+func (s *Saver) fillTarget(ctx context.Context, parent *paths.Parent, record *Record, fill func(*paths.Parent) error) error {
+	target, err := s.openTarget(ctx, parent, record)
+	if err != nil {
+		return err
+	}
+
+	// Record the volume first, so that a crash never leaves data in a volume that nobody knows of.
+	if err := s.Record(ctx, *record); err != nil {
+		_ = target.Close()
+		return err
+	}
+
+	err = fill(target)
+	return errors.Join(err, target.Close())
+}
+
+// openTarget creates or reuses the empty volume that will receive the data, and describes it in the record. The caller
+// must close the result.
+func (s *Saver) openTarget(ctx context.Context, parent *paths.Parent, record *Record) (*paths.Parent, error) {
+	sourceFiles, err := s.Engine.VolumeFiles(ctx, record.Of)
 	if err != nil {
 		return nil, err
 	}
-	if _, err := p.LoadMeta(paths.AsideFile, &as); err != nil {
+
+	// Reuse the volume of an earlier attempt, if there is one and it is still empty.
+	var earlierName string
+	if _, err := parent.LoadMeta(paths.AsideFile, &earlierName); err != nil {
 		return nil, err
 	}
-	to = s.openEmpty(ctx, as)
-	if to == nil {
-		as = s.Name(r.Of)
-		if err := p.SaveMeta(paths.AsideFile, as); err != nil {
-			return nil, err
-		}
+	target := s.openEmpty(ctx, earlierName)
+	if target == nil {
+		return s.createTarget(ctx, parent, sourceFiles, record)
 	}
-	r.Volume = OnSameDisk(files, as)
-	made, err := s.Engine.MakeVolume(ctx, r.Volume, time.Now().UnixMilli())
-	if err == nil && to == nil {
-		to = s.openEmpty(ctx, as)
-		if to == nil {
-			return nil, fmt.Errorf("volume %s already exists", as)
-		}
+
+	if err := s.ensureVolume(ctx, OnSameDisk(sourceFiles, earlierName), record); err != nil {
+		_ = target.Close()
+		return nil, err
 	}
-	r.Made = made.Made
-	if err == nil {
-		err = s.Record(ctx, *r)
-	}
-	if err != nil && to != nil {
-		_ = to.Close()
-	}
-	return to, err
+	return target, nil
 }
 
-// openEmpty opens the parent directory of the named volume if that exists, has no data and is not in use. Otherwise it returns nil.
+// createTarget creates and opens an empty volume with a new name, and describes it in the record.
+func (s *Saver) createTarget(
+	ctx context.Context, parent *paths.Parent, sourceFiles runtime.VolumeFiles, record *Record,
+) (*paths.Parent, error) {
+	// Save the name first, so that a retry finds the volume.
+	name := s.Name(record.Of)
+	if err := parent.SaveMeta(paths.AsideFile, name); err != nil {
+		return nil, err
+	}
+	if err := s.ensureVolume(ctx, OnSameDisk(sourceFiles, name), record); err != nil {
+		return nil, err
+	}
+
+	target := s.openEmpty(ctx, name)
+	if target == nil {
+		return nil, fmt.Errorf("volume %s already exists", name)
+	}
+	return target, nil
+}
+
+// ensureVolume creates a volume unless it exists, and stores its definition and incarnation in the record.
+func (s *Saver) ensureVolume(ctx context.Context, volume api.Volume, record *Record) error {
+	created, err := s.Engine.MakeVolume(ctx, volume, time.Now().UnixMilli())
+	if err != nil {
+		return err
+	}
+
+	record.Volume = volume
+	record.Made = created.Made
+	return nil
+}
+
+// openEmpty opens the parent directory of the named volume. It returns nil unless the volume exists, has no data and is
+// not in use.
 func (s *Saver) openEmpty(ctx context.Context, name string) *paths.Parent {
 	if !api.ValidVolumeName(name) {
 		return nil
@@ -118,13 +158,16 @@ func (s *Saver) openEmpty(ctx context.Context, name string) *paths.Parent {
 	if err != nil || len(files.Writers) > 0 {
 		return nil
 	}
-	p, err := paths.Open(files.Dir)
+
+	parent, err := paths.Open(files.Dir)
 	if err != nil {
 		return nil
 	}
-	if has, err := p.Content(); err != nil || has != paths.Empty {
-		_ = p.Close()
+
+	content, err := parent.Content()
+	if err != nil || content != paths.Empty {
+		_ = parent.Close()
 		return nil
 	}
-	return p
+	return parent
 }

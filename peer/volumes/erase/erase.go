@@ -66,10 +66,11 @@ func Do(why Reason, what string, destroy func() error) error {
 // File removes a file or an empty directory. It is no error if name does not exist.
 func File(why Reason, root *os.Root, name string) error {
 	return Do(why, name, func() error {
-		if err := root.Remove(name); !errors.Is(err, fs.ErrNotExist) {
-			return err
+		err := root.Remove(name)
+		if errors.Is(err, fs.ErrNotExist) {
+			return nil
 		}
-		return nil
+		return err
 	})
 }
 

@@ -14,24 +14,32 @@ import (
 	"github.com/exitae337/orchestergo/runtime/util/atomicfile"
 )
 
-// saveMarker records that an incoming migration of a volume has begun, in a file in Config.Dir that is named after the volume. The file
-// holds made: the incarnation with which the volume was created for this migration, or 0 if it existed before.
-func (mig *Migrator) saveMarker(name string, made int64) error {
+// notCreated is the incarnation in the marker of a volume that existed before its migration.
+const notCreated = 0
+
+// saveMarker writes a file that marks an incoming migration of a volume as begun. The file holds the incarnation with
+// which the migration created the volume, or notCreated.
+func (mig *Migrator) saveMarker(name string, incarnation int64) error {
 	if err := os.MkdirAll(mig.cfg.Dir, 0o700); err != nil {
 		return err
 	}
+
 	path := filepath.Join(mig.cfg.Dir, name)
-	if _, err := os.Stat(path); err == nil && made == 0 {
-		return os.Chtimes(path, time.Time{}, time.Now()) // keep the incarnation of the earlier marker
+	_, err := os.Stat(path)
+	markerExists := err == nil
+	if markerExists && incarnation == notCreated {
+		// Keep the incarnation in the earlier marker, and only renew its modification time.
+		return os.Chtimes(path, time.Time{}, time.Now())
 	}
-	return atomicfile.Save(path, []byte(strconv.FormatInt(made, 10)))
+	return atomicfile.Save(path, []byte(strconv.FormatInt(incarnation, 10)))
 }
 
-// loadMarker returns what saveMarker has recorded.
-func (mig *Migrator) loadMarker(name string) (made int64, err error) {
-	b, err := os.ReadFile(filepath.Join(mig.cfg.Dir, name))
-	made, _ = strconv.ParseInt(string(b), 10, 64) // with 0, the volume stays
-	return made, err
+// loadMarker returns the incarnation that saveMarker has recorded. An unreadable marker yields notCreated, so that the
+// volume is kept.
+func (mig *Migrator) loadMarker(name string) (int64, error) {
+	data, err := os.ReadFile(filepath.Join(mig.cfg.Dir, name))
+	incarnation, _ := strconv.ParseInt(string(data), 10, 64)
+	return incarnation, err
 }
 
 func (mig *Migrator) removeMarker(name string) {
@@ -48,55 +56,94 @@ func (mig *Migrator) removeMarker(name string) {
 // itself again.
 func (mig *Migrator) removeAbandoned() {
 	markers, _ := os.ReadDir(mig.cfg.Dir) // without the directory there are no markers
-	left := false
-	for _, n := range markers {
-		info, err := n.Info()
-		if err != nil || mig.cfg.Locks.IsLocked(n.Name()) || time.Since(info.ModTime()) < partialTTL {
-			left = true
+
+	removed := 0
+	for _, marker := range markers {
+		if !mig.isAbandoned(marker) {
 			continue
 		}
-		if err := mig.removePartial(n.Name()); err != nil {
-			mig.cfg.Log.WithError(err).WithField("volume", n.Name()).Info("cannot remove an incomplete copy of a volume yet")
-			left = true
+
+		volume := marker.Name()
+		if err := mig.removePartial(volume); err != nil {
+			mig.cfg.Log.WithError(err).WithField("volume", volume).Info("cannot remove an incomplete copy of a volume yet")
+			continue
 		}
+		removed++
 	}
-	if left {
+
+	if removed < len(markers) {
 		time.AfterFunc(partialTTL, mig.removeAbandoned)
 	}
 }
 
-// removePartial removes the data of an unfinished incoming migration. It also removes the volume if that was created for the migration
-// and is still empty.
+// isAbandoned reports whether a marker has expired, and nobody is working on its volume.
+func (mig *Migrator) isAbandoned(marker os.DirEntry) bool {
+	info, err := marker.Info()
+	if err != nil {
+		return false
+	}
+	if mig.cfg.Locks.IsLocked(marker.Name()) {
+		return false
+	}
+	return time.Since(info.ModTime()) >= partialTTL
+}
+
+// removePartial removes the data and the marker of an unfinished incoming migration.
 func (mig *Migrator) removePartial(name string) error {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
-	ctx, end := mig.cfg.Locks.Acquire(ctx, name) // a migration that begins now must not count on files that are being removed
-	defer end()
-	made, err := mig.loadMarker(name)
+
+	// A migration that begins now must not count on files that are being removed.
+	ctx, unlock := mig.cfg.Locks.Acquire(ctx, name)
+	defer unlock()
+
+	incarnation, err := mig.loadMarker(name)
 	if err != nil {
 		return err
 	}
-	v, err := mig.cfg.Engine.VolumeFiles(ctx, name)
-	if errors.Is(err, runtime.ErrNoVolume) && !errors.Is(err, runtime.ErrNoDirectory) || errors.As(err, new(runtime.HiddenError)) {
+
+	files, err := mig.cfg.Engine.VolumeFiles(ctx, name)
+	if isGoneOrHidden(err) {
 		mig.removeMarker(name)
 		return nil
 	}
 	if err != nil {
 		return err
 	}
-	p, err := paths.Open(v.Dir)
-	if err != nil {
+
+	if err := mig.erasePartial(ctx, name, files, incarnation); err != nil {
 		return err
-	}
-	defer p.Close()
-	if err := erase.Tree(erase.Unfinished, p.Root, p.Sibling(paths.PartialDir)); err != nil {
-		return err
-	}
-	if p.IsEmpty(p.Data) && p.IsEmpty(p.Sibling(paths.ReplicaDir)) && made != 0 && len(v.Writers) == 0 {
-		if err := erase.Dir(erase.Unfinished, v.Dir, func() error { return mig.cfg.Engine.RemoveVolume(ctx, name, made) }); err != nil {
-			return err
-		}
 	}
 	mig.removeMarker(name)
 	return nil
+}
+
+// isGoneOrHidden reports whether err says that the engine has no such volume, or that the agent cannot see its files. A
+// volume that only lacks its directory is not gone, because its disk may be unmounted.
+func isGoneOrHidden(err error) bool {
+	gone := errors.Is(err, runtime.ErrNoVolume) && !errors.Is(err, runtime.ErrNoDirectory)
+	return gone || errors.As(err, new(runtime.HiddenError))
+}
+
+// erasePartial deletes the partly received data of a volume. It also deletes the volume if the migration created it,
+// and it is still empty and unused.
+func (mig *Migrator) erasePartial(ctx context.Context, name string, files runtime.VolumeFiles, incarnation int64) error {
+	parent, err := paths.Open(files.Dir)
+	if err != nil {
+		return err
+	}
+	defer parent.Close()
+
+	if err := erase.Tree(erase.Unfinished, parent.Root, parent.Sibling(paths.PartialDir)); err != nil {
+		return err
+	}
+
+	empty := parent.IsEmpty(parent.Data) && parent.IsEmpty(parent.Sibling(paths.ReplicaDir))
+	inUse := len(files.Writers) > 0
+	if incarnation == notCreated || !empty || inUse {
+		return nil
+	}
+	return erase.Dir(erase.Unfinished, files.Dir, func() error {
+		return mig.cfg.Engine.RemoveVolume(ctx, name, incarnation)
+	})
 }

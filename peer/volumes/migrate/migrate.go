@@ -65,58 +65,88 @@ func Open(cfg Config) *Migrator {
 // these. Check fails if this node can neither send nor receive volumes.
 func (mig *Migrator) Check(ctx context.Context, names []string) (foreign []string, err error) {
 	for _, name := range names {
-		own, err := mig.isForeign(ctx, name)
+		isForeign, err := mig.isForeign(ctx, name)
 		if err != nil {
 			return nil, err
 		}
-		if own {
+		if isForeign {
 			foreign = append(foreign, name)
 		}
 	}
 	return foreign, nil
 }
 
+// isForeign reports whether the named volume exists on this node with data that orch has not put there. It fails if
+// Config.MayReplace forbids replacing the volume.
 func (mig *Migrator) isForeign(ctx context.Context, name string) (bool, error) {
-	v, err := mig.cfg.Engine.VolumeFiles(ctx, name)
+	files, err := mig.cfg.Engine.VolumeFiles(ctx, name)
 	if errors.Is(err, runtime.ErrNoVolume) {
 		return false, nil
 	}
 	if err != nil {
-		if lost, failure := mig.cfg.Engine.LostVolumes(ctx, []string{name}); failure == nil && len(lost) == 0 {
-			return true, nil // the volume exists but cannot be read, so it may have data
+		// A volume that exists but cannot be read may have data.
+		if mig.volumeExists(ctx, name) {
+			return true, nil
 		}
 		return false, err
 	}
-	p, err := paths.Open(v.Dir)
+
+	parent, err := paths.Open(files.Dir)
 	if err != nil {
 		return false, err
 	}
-	defer p.Close()
-	foreign, err := mig.hasForeignData(name, p)
-	if err == nil && !foreign && mig.cfg.MayReplace != nil {
-		err = mig.cfg.MayReplace(ctx, name)
-	}
-	return foreign, err
-}
+	defer parent.Close()
 
-// hasForeignData reports whether a volume has data that a user or another program has put there. Data that tasks have left behind do not
-// count, even if the machine was restored from a backup of them, or a file system is mounted in them.
-func (mig *Migrator) hasForeignData(name string, p *paths.Parent) (bool, error) {
-	has, err := p.Content()
-	if err != nil || has != paths.Foreign {
+	foreign, err := mig.hasForeignData(name, parent)
+	if err != nil {
 		return false, err
 	}
-	var left time.Time
-	if mig.cfg.Left != nil {
-		left = mig.cfg.Left(name)
+	if foreign {
+		return true, nil
 	}
-	return left.IsZero() || p.CheckReplaceable() == nil && !p.UnchangedSince(left), nil
+
+	if mig.cfg.MayReplace == nil {
+		return false, nil
+	}
+	return false, mig.cfg.MayReplace(ctx, name)
+}
+
+// volumeExists reports whether the engine has the named volume. It returns false if the query fails.
+func (mig *Migrator) volumeExists(ctx context.Context, name string) bool {
+	lost, err := mig.cfg.Engine.LostVolumes(ctx, []string{name})
+	return err == nil && len(lost) == 0
+}
+
+// hasForeignData reports whether a volume has data that a user or another program has put there. Data that tasks have
+// left behind does not count.
+func (mig *Migrator) hasForeignData(name string, parent *paths.Parent) (bool, error) {
+	content, err := parent.Content()
+	if err != nil {
+		return false, err
+	}
+	return content == paths.Foreign && !mig.isLeftBehind(name, parent), nil
+}
+
+// isLeftBehind reports whether tasks have moved away from a volume, and its data has not changed since. It judges by
+// modification times, so the result holds even if the host was restored from a backup.
+func (mig *Migrator) isLeftBehind(name string, parent *paths.Parent) bool {
+	if mig.cfg.Left == nil {
+		return false
+	}
+	movedAwayAt := mig.cfg.Left(name)
+	if movedAwayAt.IsZero() {
+		return false
+	}
+
+	// A file system that is mounted in the volume does not count as a change.
+	mayHaveMounts := parent.CheckReplaceable() != nil
+	return mayHaveMounts || parent.UnchangedSince(movedAwayAt)
 }
 
 // Lost returns those of the named volumes that the engine does not have. It fails if this node cannot read one of the others.
 func (mig *Migrator) Lost(ctx context.Context, names []string) (lost []string, err error) {
 	for _, name := range names {
-		v, err := mig.cfg.Engine.VolumeFiles(ctx, name)
+		files, err := mig.cfg.Engine.VolumeFiles(ctx, name)
 		if errors.Is(err, runtime.ErrNoVolume) {
 			lost = append(lost, name)
 			continue
@@ -124,14 +154,15 @@ func (mig *Migrator) Lost(ctx context.Context, names []string) (lost []string, e
 		if err != nil {
 			return nil, err
 		}
-		if _, err := os.Stat(v.Dir); err != nil {
+		if _, err := os.Stat(files.Dir); err != nil {
 			return nil, err
 		}
 	}
 	return lost, nil
 }
 
-// message is what the sender of a migration sends. The first one has the fields up to Unnamed, and each later one a Step or End.
+// message is what the sender of a migration sends. The first one, the header, has the fields up to Unnamed, and each
+// later one a Step or End.
 //
 // It is encoded with gob, so the names and types of its fields must not change.
 type message struct {

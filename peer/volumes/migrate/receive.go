@@ -23,41 +23,48 @@ import (
 var errBeingRemoved = errors.New("a previous volume with the same name is still being deleted on the target node")
 
 // serve handles the stream of one incoming migration.
-func (mig *Migrator) serve(ctx context.Context, s *p2p.Stream) error {
-	if _, ok := mig.cfg.Tunnel.NodeOf(s); !ok {
+func (mig *Migrator) serve(ctx context.Context, conn *p2p.Stream) error {
+	if _, ok := mig.cfg.Tunnel.NodeOf(conn); !ok {
 		return errors.New("volume transfers require a data connection from a node")
 	}
-	in := gob.NewDecoder(s.Stream)
-	out := gob.NewEncoder(s.Stream)
-	var first message
-	if err := in.Decode(&first); err != nil {
+	in := gob.NewDecoder(conn.Stream)
+	out := gob.NewEncoder(conn.Stream)
+
+	var header message
+	if err := in.Decode(&header); err != nil {
 		return err
 	}
-	if !api.ValidVolumeName(first.Volume) {
-		return out.Encode(reply{Error: fmt.Sprintf("invalid volume name %.80q", first.Volume)})
+	if !api.ValidVolumeName(header.Volume) {
+		return out.Encode(reply{Error: fmt.Sprintf("invalid volume name %.80q", header.Volume)})
 	}
-	ctx, end := mig.cfg.Locks.Acquire(ctx, first.Volume)
-	defer end()
-	defer context.AfterFunc(ctx, func() { _ = s.Reset() })()
-	r, err := mig.open(ctx, first)
+
+	// Lock the volume. Whoever wants the lock next cancels ctx, which aborts this stream.
+	ctx, unlock := mig.cfg.Locks.Acquire(ctx, header.Volume)
+	defer unlock()
+	stop := context.AfterFunc(ctx, func() { _ = conn.Reset() })
+	defer stop()
+
+	recv, err := mig.open(ctx, header)
 	if err != nil {
-		return out.Encode(reply{Error: err.Error(), Unprepared: errors.As(err, new(UnpreparedError))})
+		unprepared := errors.As(err, new(UnpreparedError))
+		return out.Encode(reply{Error: err.Error(), Unprepared: unprepared})
 	}
-	if r == nil {
+	if recv == nil {
+		// The volume has somebody else's data.
 		return out.Encode(reply{Foreign: true})
 	}
-	defer r.close()
-	has, err := r.target.SparseState()
+	defer recv.close()
+
+	accepted, err := recv.firstReply(header)
 	if err != nil {
 		return out.Encode(reply{Error: err.Error()})
 	}
-	if !first.Sparse {
-		has = has.Dense()
-	}
-	if err := out.Encode(reply{Made: r.files.Made, Free: dirsync.FreeBytes(r.parent.Root), Has: has}); err != nil {
+	if err := out.Encode(accepted); err != nil {
 		return err
 	}
-	return r.receiveSteps(in, out, func() { _ = s.SetReadDeadline(time.Now().Add(stream.IdleTimeout)) })
+
+	extendDeadline := func() { _ = conn.SetReadDeadline(time.Now().Add(stream.IdleTimeout)) }
+	return recv.receiveSteps(in, out, extendDeadline)
 }
 
 // receiver is the state of one incoming migration.
@@ -73,181 +80,309 @@ type receiver struct {
 	timeline   ancestry.Timeline // the ancestry of the incoming data
 }
 
-// open prepares to receive the volume that the first message names, and creates it if necessary. It returns nil and no error if this node
-// has a volume of that name with somebody else's data.
-func (mig *Migrator) open(ctx context.Context, m message) (*receiver, error) {
-	for _, job := range m.Jobs {
+// open prepares to receive the volume that the header names, and creates it if necessary. It returns nil and no error if
+// this node has a volume of that name with somebody else's data.
+func (mig *Migrator) open(ctx context.Context, header message) (*receiver, error) {
+	for _, job := range header.Jobs {
 		if err := mig.cfg.Prepare(ctx, job); err != nil {
 			return nil, UnpreparedError{err}
 		}
 	}
-	if mig.cfg.Removed(m.Volume) {
+	if mig.cfg.Removed(header.Volume) {
 		return nil, errBeingRemoved
 	}
-	files, err := mig.cfg.Engine.VolumeFiles(ctx, m.Volume)
-	if errors.Is(err, runtime.ErrNoDirectory) { // a new directory would be on the wrong disk, and hidden once that is mounted
-		return nil, fmt.Errorf("%w: mount the disk or recreate the directory", err)
+
+	files, filesErr := mig.cfg.Engine.VolumeFiles(ctx, header.Volume)
+	if errors.Is(filesErr, runtime.ErrNoDirectory) {
+		// A new directory would be on the wrong disk, and hidden once the right disk is mounted.
+		return nil, fmt.Errorf("%w: mount the disk or recreate the directory", filesErr)
 	}
-	if errors.Is(err, runtime.ErrNoVolume) {
-		if err := mig.create(ctx, m); err != nil {
+	if errors.Is(filesErr, runtime.ErrNoVolume) {
+		if err := mig.create(ctx, header); err != nil {
 			return nil, err
 		}
-		files, err = mig.cfg.Engine.VolumeFiles(ctx, m.Volume)
-		if err != nil {
-			return nil, err
+		files, filesErr = mig.cfg.Engine.VolumeFiles(ctx, header.Volume)
+		if filesErr != nil {
+			return nil, filesErr
 		}
 	}
-	outdated := mig.isOutdated(m)
-	if foreign, failure := mig.isForeign(ctx, m.Volume); foreign && !outdated || failure != nil {
-		return nil, failure
-	}
-	if err == nil {
-		err = mig.saveMarker(m.Volume, 0)
-	}
+
+	// Check for foreign data before reporting any other error, because an unreadable volume counts as foreign.
+	outdated := mig.isOutdated(header)
+	foreign, err := mig.isForeign(ctx, header.Volume)
 	if err != nil {
 		return nil, err
 	}
+	if foreign && !outdated {
+		return nil, nil
+	}
+	if filesErr != nil {
+		return nil, filesErr
+	}
+
+	return mig.newReceiver(header, files, outdated)
+}
+
+// newReceiver marks an incoming migration as begun, and opens its directories. The caller must close the result.
+func (mig *Migrator) newReceiver(header message, files runtime.VolumeFiles, outdated bool) (*receiver, error) {
+	if err := mig.saveMarker(header.Volume, notCreated); err != nil {
+		return nil, err
+	}
+	parent, err := paths.Open(files.Dir)
+	if err != nil {
+		return nil, err
+	}
+
 	r := &receiver{
-		Migrator: mig, name: m.Volume, files: files, overwrites: overwrites{created: map[string]bool{}},
-		timeline: m.Timeline, outdated: outdated,
+		Migrator:   mig,
+		name:       header.Volume,
+		files:      files,
+		parent:     parent,
+		outdated:   outdated,
+		overwrites: overwrites{created: map[string]bool{}},
+		timeline:   incomingTimeline(header),
 	}
-	r.parent, err = paths.Open(files.Dir)
-	if err != nil {
-		return nil, err
-	}
-	if !m.Sparse { // release 585abb0 sends no timeline, so assume that all replicas descend from its data
-		r.timeline = r.timeline.Extend(time.Now())
-	}
-	fresh := false
-	if err = r.parent.CheckReplaceable(); err == nil {
-		r.target, r.root, fresh, err = openPartial(r.parent)
-	}
-	if err != nil {
-		return nil, errors.Join(err, r.parent.Close())
-	}
-	if !fresh { // what the interrupted migration has overwritten is unknown
-		r.overwrites.count++
+	if err := r.openPartial(); err != nil {
+		return nil, errors.Join(err, parent.Close())
 	}
 	return r, nil
 }
 
-// isOutdated reports whether what this node has in the volume of the first message m is to be set aside, whoever has put it there.
-func (mig *Migrator) isOutdated(m message) bool {
-	made, _ := mig.loadMarker(m.Volume) // without a marker, no migration has made the volume
-	return m.Outdated || m.Chosen && m.Dir != "" && made != 0
+// incomingTimeline returns the ancestry of the data that a header announces.
+func incomingTimeline(header message) ancestry.Timeline {
+	fromOldRelease := !header.Sparse
+	if fromOldRelease {
+		// Release 585abb0 sends no timeline, so assume that all replicas descend from its data.
+		return header.Timeline.Extend(time.Now())
+	}
+	return header.Timeline
 }
 
-// create makes the volume that the first message m names.
-func (mig *Migrator) create(ctx context.Context, m message) error {
-	if m.Unnamed.Name != "" {
-		m.Unnamed.Name = m.Volume
-		return mig.cfg.Engine.MakeTaskVolume(ctx, m.Unnamed)
+// isOutdated reports whether this node's data in the incoming volume is to be set aside, whoever has put it there.
+func (mig *Migrator) isOutdated(header message) bool {
+	if header.Outdated {
+		return true
 	}
 
-	if _, err := mig.cfg.Engine.MakeVolume(ctx, api.NamedVolume(m.Volume, m.Dir), m.Life); err != nil {
+	// The host directory of a new volume may already have files. They are set aside if a user has chosen this node.
+	incarnation, _ := mig.loadMarker(header.Volume) // without a marker, no migration has created the volume
+	newOnHostDir := header.Dir != "" && incarnation != notCreated
+	return header.Chosen && newOnHostDir
+}
+
+// create creates the volume that the header names.
+func (mig *Migrator) create(ctx context.Context, header message) error {
+	if anonymous := header.Unnamed; anonymous.Name != "" {
+		anonymous.Name = header.Volume
+		return mig.cfg.Engine.MakeTaskVolume(ctx, anonymous)
+	}
+
+	volume := api.NamedVolume(header.Volume, header.Dir)
+	incarnation := header.Life
+	if _, err := mig.cfg.Engine.MakeVolume(ctx, volume, incarnation); err != nil {
 		return err
 	}
-	return mig.saveMarker(m.Volume, m.Life)
+	return mig.saveMarker(header.Volume, incarnation)
 }
 
 func (r *receiver) close() {
 	if r.target != nil {
 		_ = r.target.Close()
 	}
-	_, _ = r.root.Close(), r.parent.Close()
+	_ = r.root.Close()
+	_ = r.parent.Close()
 }
 
-// receiveSteps applies the sender's steps until the last round has ended, a round has failed or the stream breaks. It calls wait before
-// each read, to extend the deadline.
-func (r *receiver) receiveSteps(in *gob.Decoder, out *gob.Encoder, wait func()) error {
-	var failure error // kept until the end of the round, since the sender reads no reply before
+// firstReply builds the reply that accepts a migration. It tells the sender which data this node already has.
+func (r *receiver) firstReply(header message) (reply, error) {
+	state, err := r.target.SparseState()
+	if err != nil {
+		return reply{}, err
+	}
+	if !header.Sparse {
+		// The sender does not understand the sparse format.
+		state = state.Dense()
+	}
+
+	return reply{Made: r.files.Made, Free: dirsync.FreeBytes(r.parent.Root), Has: state}, nil
+}
+
+// receiveSteps applies the sender's steps, and replies at the end of each round. It returns after the last round, after
+// a failed round, or when the stream breaks.
+func (r *receiver) receiveSteps(in *gob.Decoder, out *gob.Encoder, extendDeadline func()) error {
 	for {
-		var m message
-		wait()
-		if err := in.Decode(&m); err != nil {
+		round, err := r.receiveRound(in, extendDeadline)
+		if err != nil {
 			return err
 		}
-		if !m.End {
-			if failure == nil {
-				r.overwrites.observe(m.Step)
-				failure = r.target.Apply(m.Step)
+		if round.failure != nil {
+			return out.Encode(reply{Error: round.failure.Error()})
+		}
+
+		if round.last {
+			if err := r.finish(round.lineage); err != nil {
+				return out.Encode(reply{Error: err.Error()})
 			}
-			continue
+			return out.Encode(reply{})
 		}
-		if m.Last && failure == nil {
-			failure = r.finish(m.Lineage)
-		}
-		if failure != nil {
-			return out.Encode(reply{Error: failure.Error()})
-		}
-		if err := out.Encode(reply{}); err != nil || m.Last {
+
+		if err := out.Encode(reply{}); err != nil {
 			return err
 		}
 	}
 }
 
-// finish replaces the volume's data with the received tree, which has been through these moves. It fails if somebody has begun to use
-// the volume meanwhile.
-func (r *receiver) finish(moves ancestry.Lineage) error {
+// roundResult is the outcome of one round on the receiver.
+type roundResult struct {
+	failure error            // the error of the first step that could not be applied
+	last    bool             // the round was the final one
+	lineage ancestry.Lineage // with last: the moves that the data has been through
+}
+
+// receiveRound reads and applies the steps of one round. It returns an error only if the stream breaks.
+func (r *receiver) receiveRound(in *gob.Decoder, extendDeadline func()) (roundResult, error) {
+	var failure error
+	for {
+		extendDeadline()
+		var msg message
+		if err := in.Decode(&msg); err != nil {
+			return roundResult{}, err
+		}
+		if msg.End {
+			return roundResult{failure: failure, last: msg.Last, lineage: msg.Lineage}, nil
+		}
+
+		// After a failure, discard the remaining steps. The sender reads no reply before the end of the round.
+		if failure == nil {
+			r.overwrites.observe(msg.Step)
+			failure = r.target.Apply(msg.Step)
+		}
+	}
+}
+
+// finish replaces the volume's data with the received tree, whose lineage is given. It fails if somebody has begun to
+// use the volume meanwhile.
+func (r *receiver) finish(lineage ancestry.Lineage) error {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
-	now, err := r.cfg.Engine.VolumeFiles(ctx, r.name)
-	switch {
-	case r.cfg.Removed(r.name):
+
+	if err := r.checkUnused(ctx); err != nil {
+		return err
+	}
+	if err := r.recheckContent(); err != nil {
+		return err
+	}
+	if err := r.install(ctx, lineage); err != nil {
+		return err
+	}
+
+	// Save the ancestry of the new data, and clean up.
+	r.removeMarker(r.name)
+	return errors.Join(
+		ancestry.SaveTimeline(r.parent, r.timeline),
+		ancestry.SaveLineage(r.parent, lineage),
+		r.parent.RemoveMeta(paths.PromotionFile),
+		erase.Tree(erase.Scratch, r.parent.Root, r.parent.Sibling(paths.PartialDir)),
+	)
+}
+
+// checkUnused returns an error if the volume is about to be deleted, or if a container uses it.
+func (r *receiver) checkUnused(ctx context.Context) error {
+	files, err := r.cfg.Engine.VolumeFiles(ctx, r.name)
+	if r.cfg.Removed(r.name) {
+		// This takes precedence over an error of the engine.
 		return errBeingRemoved
-	case err != nil:
-		return err
-	case len(now.Writers) > 0:
-		return fmt.Errorf("container %s is using volume %s on the target node", strings.Join(now.Writers, ", "), r.name)
-	}
-	if has, err := r.parent.Content(); err != nil {
-		return err
-	} else if has == paths.Foreign {
-		if others, err := r.hasForeignData(r.name, r.parent); err != nil || others && !r.outdated {
-			return errors.Join(err, fmt.Errorf("data was written to volume %s on the target node during the transfer", r.name))
-		}
-		r.overwrites.count++ // the data may have changed since they were compared
-	}
-	err = r.target.Close()
-	r.target = nil
-	if err == nil {
-		err = r.emptyVolume(ctx, moves)
-	}
-	if err == nil && r.cfg.Vacate != nil {
-		err = r.cfg.Vacate(ctx, r.name)
-	}
-	if err == nil {
-		err = r.parent.Install(filepath.Join(r.parent.Sibling(paths.PartialDir), dirsync.Dir))
 	}
 	if err != nil {
 		return err
 	}
-	r.removeMarker(r.name)
-	return errors.Join(ancestry.SaveTimeline(r.parent, r.timeline), ancestry.SaveLineage(r.parent, moves),
-		r.parent.RemoveMeta(paths.PromotionFile), erase.Tree(erase.Scratch, r.parent.Root, r.parent.Sibling(paths.PartialDir)))
+
+	if len(files.Writers) > 0 {
+		return fmt.Errorf("container %s is using volume %s on the target node", strings.Join(files.Writers, ", "), r.name)
+	}
+	return nil
 }
 
-// emptyVolume sets aside the data that the volume has. It deletes them instead if the migration has just shown that the incoming data
-// include them all, or if the moves of the incoming data prove that it is a later state.
-func (r *receiver) emptyVolume(ctx context.Context, moves ancestry.Lineage) error {
-	p := r.parent
-	if err := p.CheckReplaceable(); err != nil || p.IsEmpty(p.Data) {
+// recheckContent returns an error if data that must stay was written to the volume during the transfer.
+func (r *receiver) recheckContent() error {
+	content, err := r.parent.Content()
+	if err != nil {
 		return err
 	}
-	why := erase.Identical(r.overwrites.count)
-	if !why.Valid() && ancestry.SupersededBy(p, moves) != 0 {
-		why = erase.Superseded
+	if content != paths.Foreign {
+		return nil
 	}
-	if !why.Valid() {
-		return r.cfg.Aside.Move(ctx, r.name, p, p.Data, "the data that "+
-			"this node had in "+r.name+" before a task moved here with different data")
+
+	foreign, err := r.hasForeignData(r.name, r.parent)
+	mustStay := foreign && !r.outdated
+	if err != nil || mustStay {
+		return errors.Join(err, fmt.Errorf("data was written to volume %s on the target node during the transfer", r.name))
 	}
-	spare := p.Sibling(paths.SpareDir)
-	if err := errors.Join(erase.Tree(erase.Scratch, p.Root, spare), p.Mkdir(spare, 0o755)); err != nil {
+
+	// The data may be replaced, but it may have changed since it was compared. Count it as overwritten, so that it is
+	// not deleted as identical to the incoming data.
+	r.overwrites.count++
+	return nil
+}
+
+// install closes the received tree, moves the volume's old data and replica out of the way, and swaps the tree in.
+func (r *receiver) install(ctx context.Context, lineage ancestry.Lineage) error {
+	err := r.target.Close()
+	r.target = nil
+	if err != nil {
 		return err
 	}
-	if err := p.Swap(p, spare); err != nil { // deleting in place could leave half of the data after a crash
+
+	if err := r.emptyVolume(ctx, lineage); err != nil {
 		return err
 	}
-	return erase.Tree(why, p.Root, spare)
+	if r.cfg.Vacate != nil {
+		if err := r.cfg.Vacate(ctx, r.name); err != nil {
+			return err
+		}
+	}
+
+	tree := filepath.Join(r.parent.Sibling(paths.PartialDir), dirsync.Dir)
+	return r.parent.Install(tree)
+}
+
+// emptyVolume removes the old data from the volume. The data is deleted if that provably loses nothing. Otherwise it is
+// set aside in a new volume.
+func (r *receiver) emptyVolume(ctx context.Context, lineage ancestry.Lineage) error {
+	parent := r.parent
+	if err := parent.CheckReplaceable(); err != nil {
+		return err
+	}
+	if parent.IsEmpty(parent.Data) {
+		return nil
+	}
+
+	// If the migration has overwritten nothing, the incoming data includes all of the old data.
+	if why := erase.Identical(r.overwrites.count); why.Valid() {
+		return eraseData(why, parent)
+	}
+
+	// The lineage may prove that the incoming data is a later state of the old data.
+	if ancestry.SupersededBy(parent, lineage) != 0 {
+		return eraseData(erase.Superseded, parent)
+	}
+
+	description := "the data that this node had in " + r.name + " before a task moved here with different data"
+	return r.cfg.Aside.Move(ctx, r.name, parent, parent.Data, description)
+}
+
+// eraseData deletes the data of a volume. It first swaps the data directory with an empty one, because deleting in place
+// could leave half of the data after a crash.
+func eraseData(why erase.Reason, parent *paths.Parent) error {
+	spare := parent.Sibling(paths.SpareDir)
+	cleanupErr := erase.Tree(erase.Scratch, parent.Root, spare)
+	mkdirErr := parent.Mkdir(spare, 0o755)
+	if err := errors.Join(cleanupErr, mkdirErr); err != nil {
+		return err
+	}
+
+	if err := parent.Swap(parent, spare); err != nil {
+		return err
+	}
+	return erase.Tree(why, parent.Root, spare)
 }

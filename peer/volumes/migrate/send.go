@@ -1,7 +1,6 @@
 package migrate
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -71,12 +70,13 @@ func (mig *Migrator) Begin(ctx context.Context, to peer.ID, v Volume) (*Migratio
 	return s, nil
 }
 
-func (s *Migration) begin(ctx context.Context, via *tunnel.Tunnel, to peer.ID, v Volume) error {
-	here, err := s.engine.VolumeFiles(ctx, v.Name)
+// begin opens the volume and a stream to the receiver, and exchanges the first messages.
+func (s *Migration) begin(ctx context.Context, tunnels *tunnel.Tunnel, to peer.ID, volume Volume) error {
+	files, err := s.engine.VolumeFiles(ctx, volume.Name)
 	if err != nil {
 		return err
 	}
-	s.parent, err = paths.Open(here.Dir)
+	s.parent, err = paths.Open(files.Dir)
 	if err != nil {
 		return err
 	}
@@ -84,27 +84,50 @@ func (s *Migration) begin(ctx context.Context, via *tunnel.Tunnel, to peer.ID, v
 	if err != nil {
 		return err
 	}
-	s.client, err = stream.Open(ctx, via, to, migrateProtocol)
+
+	s.client, err = stream.Open(ctx, tunnels, to, migrateProtocol)
 	if err != nil {
 		return err
 	}
+	return s.handshake(ctx, volume, files.BoundDir())
+}
+
+// handshake announces the volume to the receiver, and prepares to send the data that the receiver lacks.
+func (s *Migration) handshake(ctx context.Context, volume Volume, hostDir string) error {
 	timeline, err := ancestry.LoadTimeline(s.parent)
 	if err != nil {
 		return err
 	}
-	has, err := s.call(ctx, message{
-		Volume: cmp.Or(v.Unnamed.Name, v.Name), Life: v.Incarnation, Dir: here.BoundDir(), Jobs: v.Jobs, Timeline: timeline, Sparse: true,
-		Outdated: v.Outdated, Chosen: v.Chosen, Unnamed: v.Unnamed,
+
+	resp, err := s.call(ctx, message{
+		Volume:   volume.nameOnReceiver(),
+		Life:     volume.Incarnation,
+		Dir:      hostDir,
+		Jobs:     volume.Jobs,
+		Timeline: timeline,
+		Sparse:   true,
+		Outdated: volume.Outdated,
+		Chosen:   volume.Chosen,
+		Unnamed:  volume.Unnamed,
 	})
 	if err != nil {
 		return err
 	}
-	s.Foreign = has.Foreign
-	s.Made = has.Made
-	s.free = has.Free
-	s.source = dirsync.NewSource(s.data, has.Has)
+
+	s.Foreign = resp.Foreign
+	s.Made = resp.Made
+	s.free = resp.Free
+	s.source = dirsync.NewSource(s.data, resp.Has)
 	s.source.Throttled = true
 	return nil
+}
+
+// nameOnReceiver returns the name of the volume that receives the data. It differs only for an anonymous volume.
+func (v Volume) nameOnReceiver() string {
+	if v.Unnamed.Name != "" {
+		return v.Unnamed.Name
+	}
+	return v.Name
 }
 
 // Close ends the migration. If it is unfinished, the receiver keeps the data for an hour, so that a retry can resume.
@@ -130,9 +153,10 @@ func (s *Migration) call(ctx context.Context, m message) (r reply, err error) {
 // Precopy sends the volume while programs still write to it, until little is left for Finish. It calls progress with a text such as "40%
 // of 2 GB".
 func (s *Migration) Precopy(ctx context.Context, progress func(string)) error {
+	const last = false // Finish sends the last round
 	for range maxRounds {
 		began := time.Now()
-		if err := s.round(ctx, false, progress); err != nil {
+		if err := s.round(ctx, last, progress); err != nil {
 			return err
 		}
 		if time.Since(began) < shortRound {
@@ -145,46 +169,76 @@ func (s *Migration) Precopy(ctx context.Context, progress func(string)) error {
 // Finish sends the remaining changes, and fails if a container still writes to the volume. When it succeeds, the receiver has installed
 // all data.
 func (s *Migration) Finish(ctx context.Context) error {
+	// Other tasks are expected to keep writing to the volume here, so the receiver gets the files as they are now.
 	if s.inUse {
-		return s.round(ctx, true, func(string) {})
+		return s.lastRound(ctx)
 	}
 
-	here, err := s.engine.VolumeFiles(ctx, s.name)
+	files, err := s.engine.VolumeFiles(ctx, s.name)
 	if err != nil {
 		return err
 	}
-	if len(here.Writers) > 0 {
-		return fmt.Errorf("container %s is still writing to volume %s", strings.Join(here.Writers, ", "), s.name)
+	if len(files.Writers) > 0 {
+		return fmt.Errorf("container %s is still writing to volume %s", strings.Join(files.Writers, ", "), s.name)
 	}
+
 	s.moves, err = ancestry.AddMove(s.parent)
 	if err != nil {
 		return err
 	}
-	if err := s.round(ctx, true, func(string) {}); err != nil {
+	if err := s.lastRound(ctx); err != nil {
 		return err
 	}
 	return s.parent.MarkTransferred(s.parent.Data)
 }
 
+// lastRound sends the final round, without progress reports. The receiver then installs the data.
+func (s *Migration) lastRound(ctx context.Context) error {
+	const last = true
+	return s.round(ctx, last, func(string) {})
+}
+
+// round sends the changes since the previous round, and waits until the receiver has applied them.
 func (s *Migration) round(ctx context.Context, last bool, progress func(string)) error {
-	defer context.AfterFunc(ctx, s.client.Close)()
-	var reported time.Time
-	s.source.Progress = func(r dirsync.Round) error {
-		if r.Read == 0 && r.Allocated-r.Present > s.free && !last {
-			return fmt.Errorf("the target disk has only %s free, but volume %s needs %s", api.Bytes(s.free), s.name, api.Bytes(r.Allocated))
+	stop := context.AfterFunc(ctx, s.client.Close)
+	defer stop()
+
+	var lastReport time.Time
+	s.source.Progress = func(stats dirsync.Round) error {
+		if !last {
+			if err := s.checkFreeSpace(stats); err != nil {
+				return err
+			}
 		}
-		if now := time.Now(); now.Sub(reported) >= progressInterval {
-			reported = now
-			progress(fmt.Sprintf("%d%% of %s", min(99, 100*r.Read/max(1, r.Allocated)), api.Bytes(r.Allocated)))
+		if now := time.Now(); now.Sub(lastReport) >= progressInterval {
+			lastReport = now
+			progress(describeProgress(stats))
 		}
 		return ctx.Err()
 	}
-	_, err := s.source.Round(last, func(step dirsync.Step) error {
-		return s.client.Send(message{Step: step})
-	})
-	if err != nil {
+
+	sendStep := func(step dirsync.Step) error { return s.client.Send(message{Step: step}) }
+	if _, err := s.source.Round(last, sendStep); err != nil {
 		return errors.Join(ctx.Err(), err)
 	}
-	_, err = s.call(ctx, message{End: true, Last: last, Lineage: s.moves})
+
+	_, err := s.call(ctx, message{End: true, Last: last, Lineage: s.moves})
 	return err
+}
+
+// checkFreeSpace returns an error if the volume does not fit on the receiver's disk. It checks only at the start of a
+// round, before any data is read.
+func (s *Migration) checkFreeSpace(stats dirsync.Round) error {
+	needed := stats.Allocated - stats.Present
+	if stats.Read == 0 && needed > s.free {
+		return fmt.Errorf("the target disk has only %s free, but volume %s needs %s",
+			api.Bytes(s.free), s.name, api.Bytes(stats.Allocated))
+	}
+	return nil
+}
+
+// describeProgress returns a text such as "40% of 2 GB". It never reports more than 99%.
+func describeProgress(stats dirsync.Round) string {
+	percent := 100 * stats.Read / max(1, stats.Allocated)
+	return fmt.Sprintf("%d%% of %s", min(99, percent), api.Bytes(stats.Allocated))
 }

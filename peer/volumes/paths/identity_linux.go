@@ -14,12 +14,18 @@ func (p *Parent) Identity() (string, error) {
 		return "", err
 	}
 	defer dir.Close()
-	var st unix.Statx_t
-	if unix.Statx(int(dir.Fd()), "", unix.AT_EMPTY_PATH, unix.STATX_INO|unix.STATX_BTIME, &st) == nil && st.Mask&unix.STATX_BTIME != 0 {
-		// The birth time is included, since inode numbers are often reused.
-		return fmt.Sprintf("%d/%d.%09d", st.Ino, st.Btime.Sec, st.Btime.Nsec), nil
+	fd := int(dir.Fd())
+
+	// Include the birth time if possible, since inode numbers are often reused.
+	var statx unix.Statx_t
+	err = unix.Statx(fd, "", unix.AT_EMPTY_PATH, unix.STATX_INO|unix.STATX_BTIME, &statx)
+	hasBirthTime := err == nil && statx.Mask&unix.STATX_BTIME != 0
+	if hasBirthTime {
+		return fmt.Sprintf("%d/%d.%09d", statx.Ino, statx.Btime.Sec, statx.Btime.Nsec), nil
 	}
-	var old unix.Stat_t
-	err = unix.Fstat(int(dir.Fd()), &old)
-	return fmt.Sprint(old.Ino), err
+
+	// Fall back to the inode number alone.
+	var stat unix.Stat_t
+	err = unix.Fstat(fd, &stat)
+	return fmt.Sprint(stat.Ino), err
 }

@@ -16,34 +16,49 @@ type holder struct {
 	released chan struct{}
 }
 
-// Acquire waits for the lock of a volume, and returns a context for the work under the lock. It preempts the current holder by cancelling
-// that holder's context: when a node sends a volume again, its earlier connection is dead. The caller must call end to release the lock.
-func (l *Locks) Acquire(ctx context.Context, volume string) (own context.Context, end func()) {
-	own, cancel := context.WithCancel(ctx)
-	next := &holder{cancel, make(chan struct{})}
+// Acquire waits for the lock of a volume. It returns a context for the work under the lock, which is canceled when
+// somebody else wants the lock. The caller must call unlock.
+func (l *Locks) Acquire(ctx context.Context, volume string) (lockCtx context.Context, unlock func()) {
+	lockCtx, cancel := context.WithCancel(ctx)
+	self := &holder{cancel: cancel, released: make(chan struct{})}
+
 	for {
-		l.mu.Lock()
-		before := l.holders[volume]
-		if before == nil {
-			if l.holders == nil {
-				l.holders = map[string]*holder{}
-			}
-			l.holders[volume] = next
+		current, acquired := l.tryAcquire(volume, self)
+		if acquired {
+			return lockCtx, func() { l.release(volume, self) }
 		}
-		l.mu.Unlock()
-		if before == nil {
-			break
-		}
-		before.cancel()
-		<-before.released
+
+		// Preempt the current holder: when a node sends a volume again, its earlier connection is dead.
+		current.cancel()
+		<-current.released
 	}
-	return own, func() {
-		cancel()
-		l.mu.Lock()
-		delete(l.holders, volume)
-		l.mu.Unlock()
-		close(next.released)
+}
+
+// tryAcquire gives the lock of a volume to the candidate if the lock is free. Otherwise it returns the current holder.
+func (l *Locks) tryAcquire(volume string, candidate *holder) (*holder, bool) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+
+	if current := l.holders[volume]; current != nil {
+		return current, false
 	}
+
+	if l.holders == nil {
+		l.holders = map[string]*holder{}
+	}
+	l.holders[volume] = candidate
+	return nil, true
+}
+
+// release frees the lock of a volume, and wakes the callers that wait for it.
+func (l *Locks) release(volume string, current *holder) {
+	current.cancel()
+
+	l.mu.Lock()
+	delete(l.holders, volume)
+	l.mu.Unlock()
+
+	close(current.released)
 }
 
 // IsLocked reports whether somebody holds the lock of a volume.

@@ -26,32 +26,49 @@ const (
 )
 
 // LoadMeta decodes a metadata file into v, with gob. If the file is missing or damaged, ok is false and there is no error.
-func (p *Parent) LoadMeta(n MetaFile, v any) (ok bool, err error) {
-	b, err := p.ReadFile(p.Sibling(string(n)))
+func (p *Parent) LoadMeta(file MetaFile, v any) (ok bool, err error) {
+	data, err := p.ReadFile(p.Sibling(string(file)))
 	if errors.Is(err, fs.ErrNotExist) {
 		return false, nil
 	}
 	if err != nil {
 		return false, err
 	}
-	// Package gob would allocate a map as large as a damaged file claims. Decoding to nothing first checks the counts without that.
-	return gob.NewDecoder(bytes.NewReader(b)).DecodeValue(reflect.Value{}) == nil &&
-		gob.NewDecoder(bytes.NewReader(b)).Decode(v) == nil, nil
+
+	ok = decodeGob(data, v) == nil
+	return ok, nil
+}
+
+// decodeGob decodes data that may be damaged into v.
+func decodeGob(data []byte, v any) error {
+	// Package gob would allocate a map as large as damaged data claims. A first pass that discards the value checks the
+	// counts without that allocation.
+	var discard reflect.Value
+	if err := gob.NewDecoder(bytes.NewReader(data)).DecodeValue(discard); err != nil {
+		return err
+	}
+	return gob.NewDecoder(bytes.NewReader(data)).Decode(v)
 }
 
 // SaveMeta replaces a metadata file atomically and durably with the gob encoding of v.
-func (p *Parent) SaveMeta(n MetaFile, v any) error {
-	name := p.Sibling(string(n))
-	f, err := p.OpenFile(name+".new", os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
+func (p *Parent) SaveMeta(file MetaFile, v any) error {
+	name := p.Sibling(string(file))
+	tempName := name + ".new"
+	temp, err := p.OpenFile(tempName, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
 	if err != nil {
 		return err
 	}
-	if err := errors.Join(gob.NewEncoder(f).Encode(v), f.Sync(), f.Close()); err != nil {
-		return errors.Join(err, erase.File(erase.Scratch, p.Root, name+".new"))
+
+	encodeErr := gob.NewEncoder(temp).Encode(v)
+	if err := errors.Join(encodeErr, temp.Sync(), temp.Close()); err != nil {
+		cleanupErr := erase.File(erase.Scratch, p.Root, tempName)
+		return errors.Join(err, cleanupErr)
 	}
-	if err := p.Rename(name+".new", name); err != nil {
+	if err := p.Rename(tempName, name); err != nil {
 		return err
 	}
+
+	// Sync the directory, to make the rename durable.
 	dir, err := p.Open(".")
 	if err != nil {
 		return err

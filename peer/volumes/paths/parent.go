@@ -64,34 +64,55 @@ const (
 	Foreign             // a task or a user has written these data
 )
 
-// Content reports whether the volume is empty, has data as orch has transferred them, or has other data. It may walk the whole tree.
+// Content reports whether the volume is empty, has data that is unchanged since orch transferred it, or has other data.
+// It may walk the whole tree.
 func (p *Parent) Content() (Content, error) {
-	data, err := p.OpenRoot(p.Data)
-	if err != nil {
+	hasData, err := p.hasData()
+	if err != nil || !hasData {
 		return Empty, err
 	}
-	defer data.Close()
-	f, err := data.Open(".")
-	if err != nil {
-		return Empty, err
-	}
-	defer f.Close()
-	if _, err := f.Readdirnames(1); errors.Is(err, io.EOF) {
-		return Empty, nil
-	} else if err != nil {
-		return Empty, err
-	}
-	marks, err := p.ReadFile(p.Sibling(string(transferredFile)))
+
+	// Compare the data with the fingerprints that were saved at the last transfer.
+	saved, err := p.ReadFile(p.Sibling(string(transferredFile)))
 	if errors.Is(err, fs.ErrNotExist) {
 		return Foreign, nil
 	}
 	if err != nil {
 		return Empty, err
 	}
-	if mark, err := p.Fingerprint(p.Data); err != nil || !strings.Contains(string(marks), mark) {
+
+	current, err := p.Fingerprint(p.Data)
+	if err != nil {
 		return Foreign, err
 	}
-	return Transferred, nil
+	if strings.Contains(string(saved), current) {
+		return Transferred, nil
+	}
+	return Foreign, nil
+}
+
+// hasData reports whether the volume's data directory has at least one entry. It fails if the directory is missing.
+func (p *Parent) hasData() (bool, error) {
+	data, err := p.OpenRoot(p.Data)
+	if err != nil {
+		return false, err
+	}
+	defer data.Close()
+
+	dir, err := data.Open(".")
+	if err != nil {
+		return false, err
+	}
+	defer dir.Close()
+
+	_, err = dir.Readdirnames(1)
+	if errors.Is(err, io.EOF) {
+		return false, nil
+	}
+	if err != nil {
+		return false, err
+	}
+	return true, nil
 }
 
 // Fingerprint returns a hash of the tree dir that differs after any change to it. It reads no file contents.
@@ -104,26 +125,30 @@ func (p *Parent) Fingerprint(dir string) (string, error) {
 	return dirsync.Fingerprint(root)
 }
 
-// MarkTransferred records a fingerprint of the tree dir, which has come from another node or has been sent to one. As the volume's data,
-// that tree counts as [Transferred] until somebody changes it. If the volume's current data count as Transferred, they still do
-// afterwards, since dir may not have replaced them yet.
+// MarkTransferred saves a fingerprint of the tree dir, which was received from or sent to another node. The volume's
+// data counts as [Transferred] as long as it matches the fingerprint.
 func (p *Parent) MarkTransferred(dir string) error {
-	marks, err := p.Fingerprint(dir)
+	fingerprints, err := p.Fingerprint(dir)
 	if err != nil {
 		return err
 	}
-	if was, err := p.Content(); err == nil && was == Transferred {
-		before, err := p.Fingerprint(p.Data)
+
+	// The tree may not have replaced the volume's current data yet. If that data counts as transferred, keep it so.
+	content, err := p.Content()
+	if err == nil && content == Transferred {
+		current, err := p.Fingerprint(p.Data)
 		if err != nil {
 			return err
 		}
-		marks += "\n" + before
+		fingerprints += "\n" + current
 	}
+
 	name := p.Sibling(string(transferredFile))
-	if err := p.WriteFile(name+".new", []byte(marks), 0o600); err != nil {
+	tempName := name + ".new"
+	if err := p.WriteFile(tempName, []byte(fingerprints), 0o600); err != nil {
 		return err
 	}
-	return p.Rename(name+".new", name)
+	return p.Rename(tempName, name)
 }
 
 // MarkForeign forgets the fingerprints of MarkTransferred, so that the volume's data count as [Foreign] and are protected.
@@ -143,8 +168,10 @@ func (p *Parent) Install(tree string) error {
 
 // Swap atomically and durably exchanges the volume's data directory with the directory dir of other, which must be on the same disk.
 func (p *Parent) Swap(other *Parent, dir string) error {
-	return InCommonRoot(filepath.Join(other.Name(), dir), filepath.Join(p.Name(), p.Data), func(above *os.Root, a, b string) error {
-		if err := dirsync.Swap(above, a, b); err != nil {
+	otherPath := filepath.Join(other.Name(), dir)
+	dataPath := filepath.Join(p.Name(), p.Data)
+	return InCommonRoot(otherPath, dataPath, func(root *os.Root, a, b string) error {
+		if err := dirsync.Swap(root, a, b); err != nil {
 			return err
 		}
 		return dirsync.SyncFS(p.Root)
@@ -152,17 +179,21 @@ func (p *Parent) Swap(other *Parent, dir string) error {
 }
 
 // InCommonRoot opens the nearest common ancestor of the absolute paths a and b, and calls do with it and both paths relative to it.
-func InCommonRoot(a, b string, do func(above *os.Root, a, b string) error) error {
-	dir := filepath.Dir(a)
-	for dir != "/" && !strings.HasPrefix(b, dir+"/") {
-		dir = filepath.Dir(dir)
+func InCommonRoot(a, b string, do func(root *os.Root, a, b string) error) error {
+	ancestor := filepath.Dir(a)
+	for ancestor != "/" && !strings.HasPrefix(b, ancestor+"/") {
+		ancestor = filepath.Dir(ancestor)
 	}
-	above, err := os.OpenRoot(dir)
+
+	root, err := os.OpenRoot(ancestor)
 	if err != nil {
 		return err
 	}
-	defer above.Close()
-	return do(above, strings.TrimLeft(a[len(dir):], "/"), strings.TrimLeft(b[len(dir):], "/"))
+	defer root.Close()
+
+	relativeA := strings.TrimLeft(a[len(ancestor):], "/")
+	relativeB := strings.TrimLeft(b[len(ancestor):], "/")
+	return do(root, relativeA, relativeB)
 }
 
 // IsEmpty reports whether the directory dir is known to be empty or missing. It returns false on any other error.
@@ -176,31 +207,43 @@ func (p *Parent) IsEmpty(dir string) bool {
 	return errors.Is(err, io.EOF)
 }
 
-// UnchangedSince reports whether no file or directory of the volume has an mtime after t.
+// UnchangedSince reports whether no file or directory of the volume has an mtime after t. It returns false if the volume
+// cannot be read.
 func (p *Parent) UnchangedSince(t time.Time) bool {
-	return filepath.WalkDir(filepath.Join(p.Name(), p.Data), func(_ string, entry fs.DirEntry, err error) error {
+	dir := filepath.Join(p.Name(), p.Data)
+	err := filepath.WalkDir(dir, func(_ string, entry fs.DirEntry, err error) error {
 		if err != nil {
 			return err
 		}
+
 		info, err := entry.Info()
-		if err == nil && info.ModTime().After(t) {
-			err = errors.New("it was modified")
+		if err != nil {
+			return err
 		}
-		return err
-	}) == nil
+		if info.ModTime().After(t) {
+			return errors.New("it was modified")
+		}
+		return nil
+	})
+	return err == nil
 }
 
 // CheckReplaceable returns an error if the data directory cannot be swapped for another, because a file system is mounted at or below it.
 // The error tells the user what to do.
 func (p *Parent) CheckReplaceable() error {
 	dir := filepath.Join(p.Name(), p.Data)
-	points, err := mountinfo.PointsIn(dir)
-	switch {
-	case err != nil || len(points) == 0:
+	mountPoints, err := mountinfo.PointsIn(dir)
+	if err != nil {
 		return err
-	case points[0] == ".":
+	}
+	if len(mountPoints) == 0 {
+		return nil
+	}
+
+	first := mountPoints[0] // relative to dir
+	if first == "." {
 		return fmt.Errorf("%s is a mount point on the node: use a subdirectory for the volume, such as %s",
 			dir, filepath.Join(dir, "data"))
 	}
-	return fmt.Errorf("another file system is mounted at %s on the node: unmount it first", filepath.Join(dir, points[0]))
+	return fmt.Errorf("another file system is mounted at %s on the node: unmount it first", filepath.Join(dir, first))
 }

@@ -1,0 +1,181 @@
+package volumes
+
+import (
+	"context"
+	"time"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/core/effect"
+	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/volumes"
+	"github.com/exitae337/orchestergo/peer/core/world"
+	"github.com/exitae337/orchestergo/peer/internal/rpc"
+	"github.com/exitae337/orchestergo/peer/internal/state"
+)
+
+// startWithReplica fails the task over to the best copy of its volumes when their primary is unreachable. If that copy is not on the
+// requested node, the data is migrated there afterward.
+func (mv *move) startWithReplica(ctx context.Context, copies *world.Replicas) error {
+	states := mv.replicaStates(ctx, copies.Nodes, copies.Volumes)
+	w := mv.state.View()
+	best, err := volumes.PickReplica(w, mv.slot, copies, states, mv.target.ID)
+	if err != nil {
+		return err
+	}
+
+	newPrimary := api.Node{ID: best, Name: w.NameOf(best)}
+	damaged := states[best].Damaged
+	promoted := volumes.Promoted{SnapshotTimes: map[string]time.Time{}}
+	req := rpc.PromoteRequest{Volumes: copies.Volumes, Damaged: damaged}
+	if err := mv.promote(ctx, newPrimary, req, promoted.SnapshotTimes); err != nil {
+		return err
+	}
+
+	// If the user named another node, the volumes migrate there next.
+	mv.waitsForData = mv.target.ID != "" && mv.target.ID != best
+	if mv.waitsForData {
+		promoted.Then = mv.target.ID
+		mv.addNote(mv.describeLaterMigration(ctx, copies.Volumes))
+	}
+
+	if damaged {
+		mv.addNote(replicaIsDamaged)
+	}
+	mv.addNote(volumes.MountsLeftOutOf(w, mv.slot))
+	return mv.writePlacement(ctx, newPrimary, promoted)
+}
+
+// describeLaterMigration returns the note on the migration of the named volumes that follows a failover.
+func (mv *move) describeLaterMigration(ctx context.Context, names []string) string {
+	// An error is ignored here: the new primary reports it if the migration fails.
+	existing, _ := mv.checkReceiver(ctx, mv.target.ID, names)
+	if len(existing) > 0 {
+		return describeExisting(mv.target.Name, existing, nil)
+	}
+	return "then copies the data to " + mv.target.Name
+}
+
+// startWithoutData moves a task with replicated volumes without transferring any data. The task uses the complete copies that its new node
+// already has, even damaged ones. The remaining volumes start empty.
+func (mv *move) startWithoutData(ctx context.Context, copies *world.Replicas) error {
+	w := mv.state.View()
+	target := mv.target
+	if target.ID == "" {
+		id, err := volumes.NodeWithoutData(w, mv.slot)
+		if err != nil {
+			return err
+		}
+		target = api.Node{ID: id, Name: w.NameOf(id)}
+	}
+
+	mv.note = "starts with the data that " + target.Name + " has, or with empty volumes; the data of the copies is set aside"
+
+	promoted := volumes.Promoted{SnapshotTimes: map[string]time.Time{}}
+	targetHasCopies := volumes.OnEngineOf(w, target.ID, copies.Nodes...)
+	if targetHasCopies {
+		if err := mv.promoteComplete(ctx, target, copies.Volumes, promoted.SnapshotTimes); err != nil {
+			return err
+		}
+	}
+	return mv.writePlacement(ctx, target, promoted)
+}
+
+// promoteComplete promotes each complete copy that a node has of the named volumes, and adds its snapshot time to
+// snapshotTimes. A damaged copy is promoted too, with a warning for the user.
+func (mv *move) promoteComplete(ctx context.Context, node api.Node, names []string, snapshotTimes map[string]time.Time) error {
+	anyDamaged := false
+	for _, name := range names {
+		replica, ok := mv.replicaState(ctx, node.ID, []string{name})
+		if !ok {
+			// The node may have a complete copy, which must not be passed over for an empty volume.
+			return api.Errorf(api.NodeUnreachable, "node %s did not report whether its copy of %s is complete", node.Name, name)
+		}
+
+		// An incomplete copy has no snapshot time, and cannot be promoted.
+		if replica.SnapshotTime.IsZero() {
+			continue
+		}
+
+		req := rpc.PromoteRequest{Volumes: []string{name}, Damaged: true}
+		if err := mv.promote(ctx, node, req, snapshotTimes); err != nil {
+			return err
+		}
+		if replica.Damaged {
+			anyDamaged = true
+		}
+	}
+
+	if anyDamaged {
+		mv.addNote(replicaIsDamaged)
+	}
+	return nil
+}
+
+// promote asks a node to turn its copies of volumes into primaries. It records their snapshot time in snapshotTimes and
+// in the note for the user. A dry run only queries the snapshot time.
+func (mv *move) promote(ctx context.Context, node api.Node, req rpc.PromoteRequest, snapshotTimes map[string]time.Time) error {
+	recordSnapshotTime := func(snapshotTime time.Time) {
+		for _, name := range req.Volumes {
+			snapshotTimes[name] = snapshotTime
+		}
+		mv.note = "starts from the snapshot of " + snapshotTime.Format(time.RFC3339) + " in the copy on " + node.Name
+	}
+
+	if mv.dryRun {
+		replica, ok := mv.replicaState(ctx, node.ID, req.Volumes)
+		if !ok {
+			return api.Errorf(api.NodeUnreachable, "node %s did not report the age of its copy", node.Name)
+		}
+		recordSnapshotTime(replica.SnapshotTime)
+		return nil
+	}
+
+	// A successful response has one entry for all volumes.
+	resp, err := rpc.Promote.Allow(volumes.PromoteLimit).Call(ctx, mv.state.RPC, node.ID, req)
+	for _, entry := range resp.Volumes {
+		recordSnapshotTime(*entry.Shows)
+	}
+	return err
+}
+
+// checkReplica checks that a task whose primary has lost volumes can fail over to a copy and then run on the target node. It reports
+// whether the best copy is damaged, and fails if no copy is usable. It does nothing if the slot's volumes are not replicated.
+func (m *Manager) checkReplica(ctx context.Context, slot record.SlotKey, lost []string, target api.NodeID) (damaged bool, err error) {
+	copies := m.state.View().ReplicasOf(slot)
+	if copies == nil {
+		return false, nil
+	}
+
+	copies.Volumes = lost
+	states := m.replicaStates(ctx, copies.Nodes, lost)
+	best, err := volumes.PickReplica(m.state.View(), slot, copies, states, target)
+	return states[best].Damaged, err
+}
+
+// replicaStates queries the given nodes in turn for the state of their copies of the volumes. Nodes that are down or do not respond are
+// omitted from the result.
+func (m *Manager) replicaStates(ctx context.Context, nodes []api.NodeID, names []string) map[api.NodeID]effect.ReplicaState {
+	states := map[api.NodeID]effect.ReplicaState{}
+	w := m.state.View()
+	for _, id := range nodes {
+		if !w.Node(id).Up() {
+			continue
+		}
+
+		req := rpc.VolumesRequest{Volumes: names}
+		resp, err := rpc.ReplicaState.Allow(state.EngineWait).Call(ctx, m.state.RPC, id, req)
+		if err != nil {
+			m.log.WithError(err).WithField("node", id).Debug("failed to get the state of a node's copies")
+			continue
+		}
+		states[id] = resp.Decode()
+	}
+	return states
+}
+
+// replicaState queries one node for the state of its copies of the volumes. It returns false if there is no response.
+func (m *Manager) replicaState(ctx context.Context, node api.NodeID, names []string) (effect.ReplicaState, bool) {
+	states := m.replicaStates(ctx, []api.NodeID{node}, names)
+	replica, ok := states[node]
+	return replica, ok
+}
