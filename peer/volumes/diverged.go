@@ -35,8 +35,9 @@ func (m *Manager) recordDiverged(ctx context.Context, r aside.Record) error {
 	return err
 }
 
-// serveCheckDiverged lists this node's set-aside volumes that no longer match their records. It changes no records,
-// because a missing volume reappears if the engine merely started without its disk.
+// serveCheckDiverged lists this node's set-aside volumes that no longer match their records. These volumes preserve
+// data that would otherwise have been overwritten. No record is changed, because a missing volume reappears
+// if the engine merely started without its disk.
 func (m *Manager) serveCheckDiverged(ctx context.Context, _ rpc.Empty) (rpc.VolumesResponse, error) {
 	var resp rpc.VolumesResponse
 	if !m.canCopy {

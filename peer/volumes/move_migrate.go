@@ -19,7 +19,7 @@ import (
 )
 
 // moveWithData moves the task together with its data. Each volume that the target lacks is transferred, provided that a
-// node can send it. The copies argument may be nil.
+// node can send it. The copies argument describes the replicated volumes, and may be nil.
 func (mv *move) moveWithData(ctx context.Context, w *world.World, copies *world.Replicas) error {
 	if mv.target.ID == "" {
 		return mv.placeOnTarget(ctx)
@@ -163,15 +163,6 @@ func (mv *move) planTransfers(ctx context.Context, w *world.World, migration *vo
 	return needsTransfer, nil
 }
 
-// A transfer describes the volumes of one source of a migration, as the source and the target report them.
-type transfer struct {
-	source   volumes.Source
-	existing []string // the volumes that the target already has
-	missing  []string // the volumes that the target lacks
-	lost     []string // the volumes that the source has lost
-	mounts   []string // the mount points inside the source's volumes
-}
-
 // migrate writes the records that make the source nodes send their volumes to the target. The task moves automatically once all volumes
 // have arrived.
 func (mv *move) migrate(ctx context.Context, w *world.World, migration *volumes.Migration) error {
@@ -242,6 +233,15 @@ func checkDockerResponds(w *world.World, source api.NodeID) error {
 	name := w.NameOf(source)
 	return api.Errorf(api.NotMovable, "Docker on %s is not responding, and the task may still be writing to its data there", name).
 		WithHint("on %s, run: systemctl restart docker; no data is lost. If that fails, power off %s and run: orch status", name, name)
+}
+
+// A transfer describes the volumes of one source of a migration, as the source and the target report them.
+type transfer struct {
+	source   volumes.Source
+	existing []string // the volumes that the target already has
+	missing  []string // the volumes that the target lacks
+	lost     []string // the volumes that the source has lost
+	mounts   []string // the mount points inside the source's volumes
 }
 
 // inspectTransfer asks the target which of the source's volumes it already has. If any are missing there, it also asks

@@ -88,7 +88,8 @@ func (mig *Migrator) isAbandoned(marker os.DirEntry) bool {
 	return time.Since(info.ModTime()) >= partialTTL
 }
 
-// removePartial removes the data and the marker of an unfinished incoming migration.
+// removePartial removes the data and the marker of an unfinished incoming migration. It also removes the volume if the
+// migration created it, and it is still empty and unused.
 func (mig *Migrator) removePartial(name string) error {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()

@@ -138,7 +138,7 @@ func (mig *Migrator) isLeftBehind(name string, parent *paths.Parent) bool {
 		return false
 	}
 
-	// A file system that is mounted in the volume does not count as a change.
+	// If a file system may be mounted in the volume, skip the comparison. A migration refuses to replace such a volume.
 	mayHaveMounts := parent.CheckReplaceable() != nil
 	return mayHaveMounts || parent.UnchangedSince(movedAwayAt)
 }

@@ -169,7 +169,7 @@ func (s *Migration) Precopy(ctx context.Context, progress func(string)) error {
 // Finish sends the remaining changes, and fails if a container still writes to the volume. When it succeeds, the receiver has installed
 // all data.
 func (s *Migration) Finish(ctx context.Context) error {
-	// Other tasks are expected to keep writing to the volume here, so the receiver gets the files as they are now.
+	// Other tasks keep using the volume on this node, so writers are allowed. The receiver gets the files as they are now.
 	if s.inUse {
 		return s.lastRound(ctx)
 	}
