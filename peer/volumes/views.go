@@ -128,9 +128,14 @@ func (m *Manager) watchViews(ctx context.Context) {
 // DropViews removes the views (pinned snapshots of volume copies) of tasks that have exited, including tasks from an earlier run of the
 // agent.
 func (m *Manager) DropViews(ctx context.Context) {
-	listing := m.state.Listing()
-	inUse, noViews := m.views.usage(listing)
-	if noViews || !m.canCopy {
+	m.dropViews(ctx, m.state.Listing)
+}
+
+// dropViews implements DropViews. The latestListing function returns the most recent list of this node's containers.
+func (m *Manager) dropViews(ctx context.Context, latestListing func() action.Listing) {
+	listing := latestListing()
+	m.views.forgetStartsBefore(listing.At)
+	if m.views.isCleared() || !m.canCopy {
 		return
 	}
 
@@ -139,8 +144,9 @@ func (m *Manager) DropViews(ctx context.Context) {
 		return
 	}
 
+	// Check each view just before its removal, because tasks may start in the meantime.
 	shouldKeep := func(name string, createdAt time.Time) bool {
-		return inUse[name] || m.isRecentForeignView(name, createdAt)
+		return m.views.mayBeInUse(name, latestListing) || m.isRecentForeignView(name, createdAt)
 	}
 	anyLeft, err := m.replicator.DropViews(ctx, shouldKeep)
 	if err != nil {
@@ -152,27 +158,46 @@ func (m *Manager) DropViews(ctx context.Context) {
 	m.views.cleared = !anyLeft && len(m.views.starts) == 0
 }
 
-// usage returns the names of the views that tasks still need, and whether the disk is known to have no views. It stops
-// tracking the task starts that the container listing already covers.
-func (v *views) usage(listing action.Listing) (inUse map[string]bool, cleared bool) {
-	inUse = map[string]bool{}
-	for _, container := range listing.Containers {
-		inUse[viewName(container.Labels)] = container.State != runtime.Exited
-	}
-
+// forgetStartsBefore stops tracking the task starts that a container listing of the given time already covers.
+func (v *views) forgetStartsBefore(listedAt time.Time) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 
 	for name, startedAt := range v.starts {
-		startedBeforeListing := !startedAt.IsZero() && startedAt.Before(listing.At)
-		if startedBeforeListing {
+		if !startedAt.IsZero() && startedAt.Before(listedAt) {
 			delete(v.starts, name)
-		} else {
-			// The task may be missing from the listing, but needs its view.
-			inUse[name] = true
 		}
 	}
-	return inUse, v.cleared
+}
+
+// isCleared reports whether the disk is known to have no views.
+func (v *views) isCleared() bool {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	return v.cleared
+}
+
+// mayBeInUse reports whether the task of the named view is starting, or may still be running.
+func (v *views) mayBeInUse(name string, latestListing func() action.Listing) bool {
+	v.mu.Lock()
+	_, starting := v.starts[name]
+	v.mu.Unlock()
+	if starting {
+		return true
+	}
+
+	// Read the listing second, so that it covers any start that a concurrent cleanup has just forgotten.
+	listing := latestListing()
+	if !listing.Complete() {
+		return true
+	}
+
+	for _, container := range listing.Containers {
+		if container.State != runtime.Exited && viewName(container.Labels) == name {
+			return true
+		}
+	}
+	return false
 }
 
 // isRecentForeignView reports whether a view belongs to another node on the same engine, and has not expired yet.

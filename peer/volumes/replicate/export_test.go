@@ -21,3 +21,12 @@ func AwaitAllWhoJoin(t *testing.T) {
 	joinTime = time.Minute
 	t.Cleanup(func() { joinTime = before })
 }
+
+// ViewWouldWait reports whether a call of View would have to wait for its lock.
+func (rep *Replicator) ViewWouldWait() bool {
+	if !rep.changing.TryLock() {
+		return true
+	}
+	rep.changing.Unlock()
+	return false
+}

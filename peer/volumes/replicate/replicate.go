@@ -62,7 +62,7 @@ type Replicator struct {
 	undeleted sync.Map // has a key "volume/incarnation" once an event has said that a mount blocks the deletion
 	failures  failureCounts
 
-	changing sync.RWMutex // read-locked while snapshots are applied to replicas, write-locked while views are created
+	changing sync.RWMutex // read-locked while snapshots are applied or views removed, write-locked while views are created
 }
 
 // Open returns a Replicator that serves other nodes' requests. The caller must call Close before it closes cfg.Tunnel.

@@ -109,6 +109,10 @@ func (rep *Replicator) DropViews(ctx context.Context, keep func(name string, mad
 		return false, nil
 	}
 
+	// View must not recreate a view between the call of keep and the removal.
+	rep.changing.RLock()
+	defer rep.changing.RUnlock()
+
 	// After any other error, continue with the views that could be listed.
 	kept := 0
 	for _, view := range views {

@@ -62,3 +62,22 @@ func TestView(t *testing.T) {
 		t.Errorf("a view that nobody wants is there: %v", err)
 	}
 }
+
+// A task that restarts creates its view again under the same name.
+func TestViewIsNotRecreatedWhileItIsDropped(t *testing.T) {
+	primary, b := newPair(t)
+	b.make(t, runtime.EngineVolume)
+	primary.settle(t, b)
+	_, err := b.View(t.Context(), "task", volumes)
+	testkit.Must(t, err)
+
+	waits := false
+	_, err = b.DropViews(t.Context(), func(string, time.Time) bool {
+		waits = b.ViewWouldWait()
+		return false
+	})
+	testkit.Must(t, err)
+	if !waits {
+		t.Error("View waits for the removal: got false, want true")
+	}
+}
