@@ -53,7 +53,7 @@ func (r *receiver) createPartial(dir string) error {
 	}
 
 	if err := seedFromVolume(r.target, r.parent); err != nil {
-		return errors.Join(err, r.root.Close())
+		return errors.Join(err, r.target.Close(), r.root.Close())
 	}
 	return nil
 }
