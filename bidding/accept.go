@@ -24,7 +24,7 @@ type SlotView struct {
 	LastSeq uint64
 
 	// The fields from Known to OwnerUnreachable come from the slot's record. They are zero if there is none.
-	Known            bool // the bidder has a record of the slot
+	HasRecord        bool // the bidder has a record of the slot
 	Epoch            uint64
 	Owner            api.NodeID
 	Served           bool // the task runs or is starting, unless its owner is dead
@@ -45,20 +45,20 @@ type SlotView struct {
 	NotPrepared *api.Refusal
 
 	// The remaining fields describe this node's containers of the slot.
-	LabelEpoch      uint64 // the highest epoch in the containers' labels; 0 if there are none
-	RunsOldInstance bool   // one of the containers has not exited
-	CanKeep         bool   // one of the containers runs and is up to date, so it can serve as the new instance
+	LabelEpoch        uint64 // the highest epoch in the containers' labels; 0 if there are none
+	RunsOldInstance   bool   // one of the containers has not exited
+	CanReuseContainer bool   // one of the containers runs and is up to date, so it can serve as the new instance
 }
 
 // servedByOther reports whether the slot's record says that a node other than self runs or starts the task.
 func (v SlotView) servedByOther(self api.NodeID) bool {
-	return v.Known && v.Served && v.Owner != self
+	return v.HasRecord && v.Served && v.Owner != self
 }
 
 // highestEpoch returns the highest epoch in the slot's record and in the labels of its containers. The labels can be
 // ahead of the record, for example after a lost disk.
 func (v SlotView) highestEpoch() uint64 {
-	if !v.Known {
+	if !v.HasRecord {
 		return v.LabelEpoch
 	}
 	return max(v.LabelEpoch, v.Epoch)
@@ -66,17 +66,17 @@ func (v SlotView) highestEpoch() uint64 {
 
 // alreadyAccepted reports whether this node serves the slot under the given epoch, and knows of no later epoch.
 func (v SlotView) alreadyAccepted(epoch uint64, self api.NodeID) bool {
-	servedHere := v.Known && v.Served && v.Owner == self
+	servedHere := v.HasRecord && v.Served && v.Owner == self
 	return servedHere && v.Epoch == epoch && v.highestEpoch() == epoch
 }
 
 // Verdict is a bidder's decision about one awarded slot.
 type Verdict struct {
-	Accept    bool
-	Already   bool         // the node has accepted this epoch before, so there is nothing to store
-	StopFirst bool         // the old instance on this node must be gone before the new one starts
-	Victims   []Victim     // the tasks to preempt before the new instance starts
-	Refusal   *api.Refusal // why the slot was not accepted
+	Accept          bool
+	AlreadyAccepted bool         // the node has accepted this epoch before, so there is nothing to store
+	StopFirst       bool         // the old instance on this node must be gone before the new one starts
+	Victims         []Victim     // the tasks to preempt before the new instance starts
+	Refusal         *api.Refusal // why the slot was not accepted
 }
 
 // stopsHere reports whether this node must stop an old instance or preempt tasks before the new task can start.
@@ -99,7 +99,7 @@ func DecideAward(award Award, slot AwardSlot, view SlotView, b Bidder) Verdict {
 	}
 
 	if view.alreadyAccepted(slot.Epoch, b.ID) {
-		return Verdict{Accept: true, Already: true}
+		return Verdict{Accept: true, AlreadyAccepted: true}
 	}
 	if refusal := checkNewAttempt(slot, view); refusal != nil {
 		return Verdict{Refusal: refusal}
@@ -214,7 +214,7 @@ func decideByCapacity(slot AwardSlot, view SlotView, b Bidder) Verdict {
 	}
 
 	// The running container is reused, so it must not be counted twice.
-	if view.CanKeep {
+	if view.CanReuseContainer {
 		refusal := b.fitsInsteadOfOld(claim)
 		return Verdict{Accept: refusal == nil, Refusal: refusal}
 	}
@@ -230,7 +230,7 @@ func decideByCapacity(slot AwardSlot, view SlotView, b Bidder) Verdict {
 func decideReplacement(claim Claim, slot AwardSlot, view SlotView, b Bidder) Verdict {
 	mayOverlap := !view.Job.StopFirst()
 	if mayOverlap {
-		refusal := b.fitsWithoutStopping(claim, slot.After)
+		refusal := b.fitsWithoutStopping(claim, slot.PrecedingAwards)
 		if refusal == nil {
 			return Verdict{Accept: true}
 		}
@@ -248,12 +248,12 @@ func decideReplacement(claim Claim, slot AwardSlot, view SlotView, b Bidder) Ver
 // decideNewInstance decides on a slot that has no instance on this node. If the task does not fit, the award may permit
 // preempting other tasks.
 func decideNewInstance(claim Claim, slot AwardSlot, b Bidder) Verdict {
-	refusal := b.fitsWithoutStopping(claim, slot.After)
+	refusal := b.fitsWithoutStopping(claim, slot.PrecedingAwards)
 	if refusal == nil {
 		return decideByMemoryUse(slot, b)
 	}
 
-	if !slot.MayPreempt || b.withholdsCapacity(slot.After) {
+	if !slot.MayPreempt || b.withholdsCapacity(slot.PrecedingAwards) {
 		return Verdict{Refusal: refusal}
 	}
 
@@ -270,7 +270,7 @@ func (b Bidder) fitsWithoutStopping(claim Claim, precedingInstances int) *api.Re
 	if refusal := b.Ledger.Fits(claim); refusal != nil {
 		return refusal
 	}
-	return b.Kept.refusal(claim.Resources, b.Ledger.Free(), precedingInstances)
+	return b.Withheld.refusal(claim.Resources, b.Ledger.Free(), precedingInstances)
 }
 
 // fitsInsteadOfOld returns nil if the claim fits in place of its slot's existing instances, and a refusal otherwise.
@@ -282,11 +282,11 @@ func (b Bidder) fitsInsteadOfOld(claim Claim) *api.Refusal {
 // decideByMemoryUse is the last check for a task whose reservation fits. It refuses the slot if the bidder's spare memory or headroom has
 // dropped below the minimum in the award, so that the auctioneer can rank the bids again.
 func decideByMemoryUse(slot AwardSlot, b Bidder) Verdict {
-	if spare := b.spareMemory(); spare < slot.IfSpare {
+	if spare := b.spareMemory(); spare < slot.MinSpare {
 		const format = "now has only %s of memory available, but the task needs %s"
-		return Verdict{Refusal: refuseFor(time.Second, CodeOverfills, format, spare, slot.IfSpare)}
+		return Verdict{Refusal: refuseFor(time.Second, CodeOverfills, format, spare, slot.MinSpare)}
 	}
-	if b.Headroom() < slot.IfHeadroom {
+	if b.Headroom() < slot.MinHeadroom {
 		return Verdict{Refusal: refuseFor(time.Second, CodeOutbid, "has less free capacity than when it bid")}
 	}
 	return Verdict{Accept: true}

@@ -20,13 +20,13 @@ func TestConsider(t *testing.T) {
 		b     bidding.Bidder
 	}
 	old := func(s *situation, r api.Resources) {
-		s.st.Known, s.st.Epoch, s.st.Owner, s.st.Served, s.st.OwnerAlive = true, 4, "me", true, true
+		s.st.HasRecord, s.st.Epoch, s.st.Owner, s.st.Served, s.st.OwnerAlive = true, 4, "me", true, true
 		s.st.RunsOldInstance, s.st.LabelEpoch = true, 4
 		s.b.Ledger = bidding.NewLedger(capacity, []bidding.Claim{claim(3, 4, r)})
 		s.b.OldInstances = map[int]uint64{3: 4}
 	}
 	elsewhere := func(s *situation) {
-		s.st.Known, s.st.Epoch, s.st.Owner, s.st.Served, s.st.OwnerAlive = true, 4, "other", true, true
+		s.st.HasRecord, s.st.Epoch, s.st.Owner, s.st.Served, s.st.OwnerAlive = true, 4, "other", true, true
 	}
 	mayHaveTwo := func(s *situation, has ...int) {
 		s.b.MaxPerNode = 2
@@ -47,38 +47,38 @@ func TestConsider(t *testing.T) {
 		{name: "an earlier award has arrived", change: func(s *situation) { s.st.LastSeq = 6 }, want: bidding.Verdict{Accept: true}},
 		{name: "the same award twice, refused before", change: func(s *situation) { s.st.LastSeq = 7 }, code: "stale_award"},
 		{name: "the same award twice, accepted before", change: func(s *situation) {
-			s.st.LastSeq, s.st.Known, s.st.Epoch, s.st.Owner, s.st.Served = 7, true, 5, "me", true
-		}, want: bidding.Verdict{Accept: true, Already: true}},
+			s.st.LastSeq, s.st.HasRecord, s.st.Epoch, s.st.Owner, s.st.Served = 7, true, 5, "me", true
+		}, want: bidding.Verdict{Accept: true, AlreadyAccepted: true}},
 		{name: "an old award of what it has accepted", change: func(s *situation) {
-			s.st.LastSeq, s.st.Known, s.st.Epoch, s.st.Owner, s.st.Served = 8, true, 5, "me", true
+			s.st.LastSeq, s.st.HasRecord, s.st.Epoch, s.st.Owner, s.st.Served = 8, true, 5, "me", true
 		}, code: "stale_award"},
 		{name: "another version of the job", change: func(s *situation) { s.st.SameJob = false }, code: "stale_job"},
 		{name: "not wanted", change: func(s *situation) { s.st.Wanted = false }, code: "not_wanted"},
 		{name: "accepted before, and no longer wanted", change: func(s *situation) {
-			s.st.Wanted, s.st.Known, s.st.Epoch, s.st.Owner, s.st.Served = false, true, 5, "me", true
+			s.st.Wanted, s.st.HasRecord, s.st.Epoch, s.st.Owner, s.st.Served = false, true, 5, "me", true
 		}, code: "not_wanted"},
 
 		{name: "accepted by an earlier award", change: func(s *situation) {
-			s.st.Known, s.st.Epoch, s.st.Owner, s.st.Served = true, 5, "me", true
+			s.st.HasRecord, s.st.Epoch, s.st.Owner, s.st.Served = true, 5, "me", true
 			s.b.Ledger = bidding.NewLedger(capacity, []bidding.Claim{claim(3, 5, most)})
 			s.b.NotAccepting = &api.Refusal{Code: "draining"}
-		}, want: bidding.Verdict{Accept: true, Already: true}},
+		}, want: bidding.Verdict{Accept: true, AlreadyAccepted: true}},
 		{
-			name: "that epoch failed here", change: func(s *situation) { s.st.Known, s.st.Epoch, s.st.Owner = true, 5, "me" },
+			name: "that epoch failed here", change: func(s *situation) { s.st.HasRecord, s.st.Epoch, s.st.Owner = true, 5, "me" },
 			code: "stale_epoch",
 		},
 		{name: "that epoch is another's", change: func(s *situation) { elsewhere(s); s.st.Epoch = 5 }, code: "stale_epoch"},
 		{name: "a later epoch is another's", change: func(s *situation) { elsewhere(s); s.st.Epoch = 6 }, code: "stale_epoch"},
 		{name: "own container has the epoch", change: func(s *situation) { s.st.LabelEpoch = 5 }, code: "stale_epoch"},
 		{name: "own container has a later epoch than its record", change: func(s *situation) {
-			s.st.Known, s.st.Epoch, s.st.Owner, s.st.Served, s.st.LabelEpoch = true, 5, "me", true, 6
+			s.st.HasRecord, s.st.Epoch, s.st.Owner, s.st.Served, s.st.LabelEpoch = true, 5, "me", true, 6
 		}, code: "stale_epoch"},
 		{name: "no epoch", change: func(s *situation) { s.slot.Epoch = 0 }, code: "stale_epoch"},
 		{name: "complete", change: func(s *situation) {
-			s.st.Known, s.st.Epoch, s.st.Owner, s.st.Complete = true, bidding.MaxEpoch, "other", true
+			s.st.HasRecord, s.st.Epoch, s.st.Owner, s.st.Complete = true, bidding.MaxEpoch, "other", true
 		}, code: "complete"},
 		{name: "above complete", change: func(s *situation) {
-			s.slot.Epoch, s.st.Known, s.st.Epoch, s.st.Complete = bidding.MaxEpoch+1, true, bidding.MaxEpoch, true
+			s.slot.Epoch, s.st.HasRecord, s.st.Epoch, s.st.Complete = bidding.MaxEpoch+1, true, bidding.MaxEpoch, true
 		}, code: "complete"},
 		{name: "the epoch of complete", change: func(s *situation) { s.slot.Epoch = bidding.MaxEpoch }, code: "stale_epoch"},
 		{name: "above it", change: func(s *situation) { s.slot.Epoch = bidding.MaxEpoch + 1 }, code: "stale_epoch"},
@@ -151,7 +151,7 @@ func TestConsider(t *testing.T) {
 		}, code: "no_room"},
 		{
 			name:   "keeps its current copy, though two would not fit",
-			change: func(s *situation) { old(s, most); s.st.CanKeep = true }, want: bidding.Verdict{Accept: true},
+			change: func(s *situation) { old(s, most); s.st.CanReuseContainer = true }, want: bidding.Verdict{Accept: true},
 		},
 
 		// The node counts its tasks again, since it may have got others since its bid.

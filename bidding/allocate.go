@@ -33,7 +33,7 @@ type Rules struct {
 	// Instances counts the job's instances by zone, and may be nil. If it is set, each slot goes to the zone with the fewest instances
 	// that can take it, before scores are compared.
 	Instances map[string]int
-	Size      api.Bytes // as in [Call]
+	TaskSize  api.Bytes // as in [Call]
 	// NearTie is the largest random bonus added to a score. It keeps concurrent auctions from all falling back to the same runner-up.
 	NearTie float64
 }
@@ -242,7 +242,7 @@ func (a *allocation) placeWithoutStopping(slot int, avoided []offer) (Placement,
 
 	// The winner competes for the next slot with its next score.
 	if len(winner.laterScores) > 0 {
-		winner.advance(a.rules.Size)
+		winner.advance(a.rules.TaskSize)
 		zone.setAside = append(zone.setAside, winner)
 	}
 	return placement, true
@@ -325,7 +325,7 @@ func newCurveHead(curve Curve, rules Rules) *curveHead {
 		tie:       tie,
 		bonus:     rules.tieBreakBonus(tie),
 		volumes:   curve.Volumes,
-		shortfall: Shortfall(rules.Size, curve.Spare),
+		shortfall: Shortfall(rules.TaskSize, curve.Spare),
 	}
 	return &curveHead{offer: first, laterScores: curve.Scores[1:], spare: curve.Spare}
 }

@@ -148,14 +148,14 @@ func (a *Auction) addBidder(candidate Candidate) {
 
 // askMore starts another round of bidding with nodes from [Lot.More] if slots are still open. It returns the calls to send.
 func (a *Auction) askMore(now time.Time) []Effect {
-	reserve := a.lot.More
+	reserve := a.lot.Fallbacks
 	if len(a.openSlots) == 0 || len(reserve) == 0 {
 		return nil
 	}
 
 	// Each round at most doubles the number of bidders.
 	newBidders := firstN(reserve, len(a.bidderList))
-	a.lot.More = reserve[len(newBidders):]
+	a.lot.Fallbacks = reserve[len(newBidders):]
 
 	// Reopen the bidding.
 	a.roundStarted = now

@@ -169,12 +169,12 @@ func (m *simulation) decide(n *simBidder, aw bidding.Award) []bidding.Outcome {
 		key := bidding.SeqKey{Auctioneer: m.lot.Auctioneer, Boot: aw.Boot, Job: "web", Incarnation: 1, Slot: s.Slot}
 		st := bidding.SlotView{
 			Job: m.lot.Call.Job, Incarnation: 1, SameJob: !n.newJob, Wanted: true, LastSeq: n.heard.Note(key, aw.Seq),
-			Known: n.epochs[s.Slot] > 0, Epoch: n.epochs[s.Slot], Owner: n.owners[s.Slot],
+			HasRecord: n.epochs[s.Slot] > 0, Epoch: n.epochs[s.Slot], Owner: n.owners[s.Slot],
 		}
 		_, st.Served = n.held[s.Slot]
 		st.Served = st.Served && st.Owner == n.ID
 		v := bidding.DecideAward(aw, s, st, n.Bidder)
-		if v.Accept && !v.Already {
+		if v.Accept && !v.AlreadyAccepted {
 			claim := claim(s.Slot, s.Epoch, m.lot.Call.Job.Resources)
 			if refusal := n.Ledger.Fits(claim); refusal != nil {
 				m.t.Fatalf("%s accepts beyond its capacity: %s", n.ID, refusal.Reason)

@@ -24,7 +24,7 @@ func lot(stopFirst bool, n int, nodes ...api.NodeID) bidding.Lot {
 		j.Type = api.BatchJob
 	}
 	l := bidding.Lot{
-		ID: "a1", Call: call(j, upTo(n)...), JobRecord: []byte("job"), Known: len(nodes), StopFirst: stopFirst, Boot: "b1",
+		ID: "a1", Call: call(j, upTo(n)...), JobRecord: []byte("job"), NodeCount: len(nodes), StopFirst: stopFirst, Boot: "b1",
 		Auctioneer: nodes[0],
 	}
 	for i := range n {
@@ -384,9 +384,9 @@ func TestAuctionAsksMore(t *testing.T) {
 	for i := range 8 {
 		c := bidding.Candidate{ID: api.NodeID(fmt.Sprint("n", i))}
 		lot.NotAsked = append(lot.NotAsked, api.NotAsked{Node: c.ID})
-		lot.More = append(lot.More, c)
+		lot.Fallbacks = append(lot.Fallbacks, c)
 	}
-	lot.Candidates, lot.More, lot.NotAsked = lot.More[:1], lot.More[1:], lot.NotAsked[1:]
+	lot.Candidates, lot.Fallbacks, lot.NotAsked = lot.Fallbacks[:1], lot.Fallbacks[1:], lot.NotAsked[1:]
 	auction := bidding.NewAuction(lot, new(bidding.Sequence))
 	var asked []int
 	for effects := auction.Start(now); len(effects) > 0 && effects[0].Call != nil; {
@@ -423,7 +423,7 @@ func TestAuctionWaitsInAnOverloadedCluster(t *testing.T) {
 			nodes = append(nodes, api.NodeID(fmt.Sprint("n", i)))
 		}
 		l := lot(false, 1, nodes...)
-		l.More = []bidding.Candidate{{ID: "further"}}
+		l.Fallbacks = []bidding.Candidate{{ID: "further"}}
 
 		a := bidding.NewAuction(l, &bidding.Sequence{})
 		for _, e := range a.Start(start)[:test.full] {

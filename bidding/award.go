@@ -101,7 +101,7 @@ func (a *Auction) allocate() []Placement {
 		Seed:      a.lot.Seed,
 		Barred:    a.barredNodes(),
 		Instances: a.instancesByZone(),
-		Size:      a.lot.Call.Size,
+		TaskSize:  a.lot.Call.TaskSize,
 		NearTie:   a.nearTie,
 	}
 
@@ -122,7 +122,7 @@ func (a *Auction) usableCurves() []Curve {
 
 	curves := make([]Curve, 0, len(a.bidderList))
 	for _, node := range a.bidderList {
-		curve := node.unusedOffers(a.lot.Call.Size)
+		curve := node.unusedOffers(a.lot.Call.TaskSize)
 		if curve.Volumes < minVolumes {
 			continue
 		}
@@ -313,19 +313,19 @@ func (a *Auction) resend(seq uint64, now time.Time) Effect {
 func (a *Auction) awardSlot(sent sentSlot) AwardSlot {
 	slot := a.slots[sent.Slot]
 	return AwardSlot{
-		Slot:       sent.Slot,
-		Epoch:      slot.Epoch,
-		Failures:   slot.Failures,
-		Record:     slot.Record,
-		Pin:        slot.Pin,
-		Reason:     slot.Reason,
-		ReasonCode: slot.ReasonCode,
-		Won:        explainWin(a.rows[sent.row]),
-		StopFirst:  sent.StopFirst,
-		MayPreempt: sent.Preemption != nil,
-		After:      sent.precedingAwards,
-		IfSpare:    a.requiredSpareMemory(sent.Placement),
-		IfHeadroom: sent.minHeadroom,
+		Slot:            sent.Slot,
+		Epoch:           slot.Epoch,
+		Failures:        slot.Failures,
+		Record:          slot.Record,
+		Pin:             slot.Pin,
+		Reason:          slot.Reason,
+		ReasonCode:      slot.ReasonCode,
+		WinReason:       explainWin(a.rows[sent.row]),
+		StopFirst:       sent.StopFirst,
+		MayPreempt:      sent.Preemption != nil,
+		PrecedingAwards: sent.precedingAwards,
+		MinSpare:        a.requiredSpareMemory(sent.Placement),
+		MinHeadroom:     sent.minHeadroom,
 	}
 }
 

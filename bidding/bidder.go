@@ -34,15 +34,15 @@ type Bidder struct {
 	RecentFailures int               // how often the job's current template recently failed on this node
 	NotAccepting   *api.Refusal      // why the node accepts no tasks at all, or nil
 	Excluded       *api.Refusal      // set while the node refuses the job because its tasks failed here
-	// Misfit is why the node is unsuitable for the job, or nil. The node may fail a constraint, the image may not exist for its
+	// Unsuitable is why the node is unsuitable for the job, or nil. The node may fail a constraint, the image may not exist for its
 	// platform, or another job may publish the same port on every node.
-	Misfit       *api.Refusal
+	Unsuitable   *api.Refusal
 	MaxPerNode   int            // how many tasks of the job the node may have; 0 is no limit
 	OldInstances map[int]uint64 // by slot: the epoch of the instance that the node runs already
 	Taken        map[int]uint64 // as in [Bid]
-	Found        []Found        // as in [Bid]
+	Found        []FoundVolume  // as in [Bid]
 	Ledger       Ledger
-	Kept         WithheldCapacity
+	Withheld     WithheldCapacity
 	Victims      func() []Victim // lists the preemptible tasks; called only when capacity is short; may be nil
 	Use          Use
 }
@@ -70,7 +70,7 @@ func MakeBid(call Call, b Bidder) Bid {
 		return bid
 	}
 
-	if call.Size > 0 {
+	if call.TaskSize > 0 {
 		bid.Spare = b.spareMemoryFor(&call)
 	} else {
 		b.Use = Use{} // a call without a task size is scored by reservations alone
@@ -105,8 +105,8 @@ func (b Bidder) whyIneligible(job api.Job) *api.Refusal {
 	if missing := api.Lacks(privileges, b.Allow); missing != "" {
 		return refuse(CodeNotAllowed, RetryNever, "%s", missing)
 	}
-	if b.Misfit != nil {
-		return b.Misfit
+	if b.Unsuitable != nil {
+		return b.Unsuitable
 	}
 	if port := b.missingAddress(job.Ports); port != nil {
 		const format = "has no address %s to publish port %d/%s on"
@@ -174,7 +174,7 @@ func (c *bidBuilder) addWithoutStopping() *api.Refusal {
 	existingTasks := ledger.countSiblings(claim)
 	for {
 		free := ledger.capacity.Sub(c.used)
-		if refusal := c.bidder.Kept.refusal(claim.Resources, free, c.instances); refusal != nil {
+		if refusal := c.bidder.Withheld.refusal(claim.Resources, free, c.instances); refusal != nil {
 			return refusal
 		}
 
@@ -213,7 +213,7 @@ func (c *bidBuilder) isContested() bool {
 
 	// Only a first instance may use such capacity, so check whether a later one would be refused.
 	const precedingInstances = 1
-	return c.bidder.Kept.refusal(c.call.Job.Resources, c.bid.Free, precedingInstances) != nil
+	return c.bidder.Withheld.refusal(c.call.Job.Resources, c.bid.Free, precedingInstances) != nil
 }
 
 // addStopFirst adds a score for each slot that the node could take after stopping its own old instance of that slot. It does nothing if

@@ -56,7 +56,7 @@ func TestMakeBidRefuses(t *testing.T) {
 			"not allowed", "not_allowed",
 			func(c *bidding.Call, b *bidding.Bidder) { c.Job.Privileged, b.Allow = true, []string{"host-mounts"} },
 		},
-		{"a constraint", "constraint", func(_ *bidding.Call, b *bidding.Bidder) { b.Misfit = &api.Refusal{Code: bidding.CodeConstraint} }},
+		{"a constraint", "constraint", func(_ *bidding.Call, b *bidding.Bidder) { b.Unsuitable = &api.Refusal{Code: bidding.CodeConstraint} }},
 		{"excluded", "excluded", func(_ *bidding.Call, b *bidding.Bidder) { b.Excluded = excluded }},
 		{"no room", "no_room", func(c *bidding.Call, _ *bidding.Bidder) { c.Job.Resources.CPUs = 1001 }},
 	}

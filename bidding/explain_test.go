@@ -46,7 +46,7 @@ func TestWhyThereIsNoRoom(t *testing.T) {
 		job := process("big", c.need)
 		l := lot(false, 1, "home")
 		l.Call.Job = job
-		l.Candidates, l.NotAsked, l.More = bidding.Shortlist(l.Call, c.nodes, func() float64 { return 0 })
+		l.Candidates, l.NotAsked, l.Fallbacks = bidding.Shortlist(l.Call, c.nodes, func() float64 { return 0 })
 		bids := map[api.NodeID]bidding.Bid{}
 		for _, n := range l.Candidates {
 			ledger := bidding.NewLedger(n.Capacity, []bidding.Claim{{Job: "other", Epoch: 1, Resources: c.used[n.ID]}})

@@ -7,11 +7,11 @@ import (
 	"github.com/exitae337/orchestergo/api"
 )
 
-// Found describes a named volume that a previous cluster left on a bidder's engine. The volume has data, but no record in the table.
+// FoundVolume describes a named volume that a previous cluster left on a bidder's engine. The volume has data, but no record in the table.
 //
 // Moving a volume leaves the old data behind, so several engines can have the same volume, and only a user knows which is the right
 // one. A slot that needs the volume is placed only if exactly one engine has the data and none has a copy. Otherwise the slot waits.
-type Found struct {
+type FoundVolume struct {
 	Volume  string `json:"volume"`
 	Engine  string `json:"engine"`
 	Replica bool   `json:"copy,omitempty"` // the engine has only a copy; starting a task on it would discard its snapshots
@@ -20,7 +20,7 @@ type Found struct {
 }
 
 // Age returns a clause that says when the data last changed, or "".
-func (f Found) Age() string {
+func (f FoundVolume) Age() string {
 	if f.Changed.IsZero() {
 		return ""
 	}
@@ -29,7 +29,7 @@ func (f Found) Age() string {
 
 // NewestFirst orders the leftovers of one volume from newest to oldest. Copies always come last: their timestamp is the snapshot time,
 // which is later than the last write to the original data.
-func NewestFirst(a, b Found) int {
+func NewestFirst(a, b FoundVolume) int {
 	if order := FalseFirst(a.Replica, b.Replica); order != 0 {
 		return order
 	}
@@ -71,7 +71,7 @@ func (a *Auction) excludeByFoundVolumes() {
 // engines have them, or one has a copy, every node is barred until a user chooses.
 func (a *Auction) barNodesWithWrongData(slot *slotState, withVolumes []*bidder) {
 	names := a.lot.Call.Job.BindingVolumes(slot.Slot)
-	var found []Found
+	var found []FoundVolume
 	for _, node := range withVolumes {
 		found = append(found, node.foundVolumesNamed(names)...)
 	}
@@ -94,8 +94,8 @@ func (a *Auction) barNodesWithWrongData(slot *slotState, withVolumes []*bidder) 
 }
 
 // foundVolumesNamed returns the bidder's leftover volumes that have one of the given names.
-func (b *bidder) foundVolumesNamed(names []string) []Found {
-	var matches []Found
+func (b *bidder) foundVolumesNamed(names []string) []FoundVolume {
+	var matches []FoundVolume
 	for _, found := range b.bid.Found {
 		if slices.Contains(names, found.Volume) {
 			matches = append(matches, found)
@@ -106,7 +106,7 @@ func (b *bidder) foundVolumesNamed(names []string) []Found {
 
 // onlyEngine returns the single engine that has all the leftover volumes. It returns "" if they are on several engines or include a
 // copy, because only a user can then choose the right data.
-func onlyEngine(found []Found) string {
+func onlyEngine(found []FoundVolume) string {
 	engine := found[0].Engine
 	for _, volume := range found {
 		if volume.Replica || volume.Engine != engine {

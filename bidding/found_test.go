@@ -9,31 +9,33 @@ import (
 )
 
 func TestFoundVolumes(t *testing.T) {
-	data := func(volume, engine string) bidding.Found { return bidding.Found{Volume: volume, Engine: engine} }
-	replica := func(volume, engine string) bidding.Found {
-		return bidding.Found{Volume: volume, Engine: engine, Replica: true}
+	data := func(volume, engine string) bidding.FoundVolume {
+		return bidding.FoundVolume{Volume: volume, Engine: engine}
+	}
+	replica := func(volume, engine string) bidding.FoundVolume {
+		return bidding.FoundVolume{Volume: volume, Engine: engine, Replica: true}
 	}
 	for _, tt := range []struct {
 		name   string
-		x, y   []bidding.Found // z has found nothing, and bids most; then y, then x
-		full   bool            // x has no room
+		x, y   []bidding.FoundVolume // z has found nothing, and bids most; then y, then x
+		full   bool                  // x has no room
 		winner api.NodeID
 		why    string
 	}{
 		{name: "nothing is found", winner: "z"},
-		{name: "a volume that the slot does not need", x: []bidding.Found{data("other", "ex")}, winner: "z"},
-		{name: "one engine has data", x: []bidding.Found{data("db", "ex")}, winner: "x"},
-		{name: "two nodes share it", x: []bidding.Found{data("db", "ex")}, y: []bidding.Found{data("db", "ex")}, winner: "y"},
-		{name: "data and a replica", x: []bidding.Found{data("db", "ex")}, y: []bidding.Found{replica("db", "ey")},
+		{name: "a volume that the slot does not need", x: []bidding.FoundVolume{data("other", "ex")}, winner: "z"},
+		{name: "one engine has data", x: []bidding.FoundVolume{data("db", "ex")}, winner: "x"},
+		{name: "two nodes share it", x: []bidding.FoundVolume{data("db", "ex")}, y: []bidding.FoundVolume{data("db", "ex")}, winner: "y"},
+		{name: "data and a replica", x: []bidding.FoundVolume{data("db", "ex")}, y: []bidding.FoundVolume{replica("db", "ey")},
 			why: "X: is one of several nodes with data in volume db"},
-		{name: "two engines have data", x: []bidding.Found{data("db", "ex")}, y: []bidding.Found{data("db", "ey")},
+		{name: "two engines have data", x: []bidding.FoundVolume{data("db", "ex")}, y: []bidding.FoundVolume{data("db", "ey")},
 			why: "X, Y: is one of several nodes with data in volume db from a previous cluster"},
-		{name: "each has one of the volumes", x: []bidding.Found{data("db", "ex")}, y: []bidding.Found{data("logs", "ey")},
+		{name: "each has one of the volumes", x: []bidding.FoundVolume{data("db", "ex")}, y: []bidding.FoundVolume{data("logs", "ey")},
 			why: "Y: is one of several nodes with data in volume logs from a previous cluster"},
-		{name: "only a replica", y: []bidding.Found{replica("db", "ey")}, why: "Y: has only a copy of volume db"},
-		{name: "one volume is only a replica", x: []bidding.Found{data("db", "ex"), replica("logs", "ex")},
+		{name: "only a replica", y: []bidding.FoundVolume{replica("db", "ey")}, why: "Y: has only a copy of volume db"},
+		{name: "one volume is only a replica", x: []bidding.FoundVolume{data("db", "ex"), replica("logs", "ex")},
 			why: "X: has only a copy of volume logs"},
-		{name: "the node with the data is full", x: []bidding.Found{data("db", "ex")}, full: true, why: "X: full; Y, Z: lacks volume db"},
+		{name: "the node with the data is full", x: []bidding.FoundVolume{data("db", "ex")}, full: true, why: "X: full; Y, Z: lacks volume db"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			l := lot(false, 1, "x", "y", "z")

@@ -10,7 +10,7 @@ import (
 // withHeadroom begins an auction of l in which y leads x by what a tenth of its headroom is worth.
 func withHeadroom(t *testing.T, l bidding.Lot) (*bidding.Auction, []bidding.Effect) {
 	t.Helper()
-	l.Call.Size = 1
+	l.Call.TaskSize = 1
 	bids := map[api.NodeID]bidding.Bid{}
 	for id, score := range map[api.NodeID]float64{"x": .8, "y": .82} {
 		b := bidOf(score)
@@ -31,7 +31,7 @@ func outbid(headroom float64) []bidding.Outcome {
 func TestAuctionRanksAgainByHeadroom(t *testing.T) {
 	a, effects := withHeadroom(t, lot(false, 1, "x", "y"))
 	aw := only(t, effects, "y", 5)
-	if got := aw.Slots[0].IfHeadroom; got < .76 || got > .77 {
+	if got := aw.Slots[0].MinHeadroom; got < .76 || got > .77 {
 		t.Errorf("got IfHeadroom %v, want 0.9 less the lead of 0.1 and the tolerance", got)
 	}
 	aw = only(t, a.Settled("y", aw.Seq, outbid(.7), start), "x", 5)
@@ -40,7 +40,7 @@ func TestAuctionRanksAgainByHeadroom(t *testing.T) {
 	packs := lot(false, 1, "x", "y")
 	packs.Call.Job.Pack = true
 	_, effects = withHeadroom(t, packs)
-	if got := only(t, effects, "y", 5).Slots[0].IfHeadroom; got != 0 {
+	if got := only(t, effects, "y", 5).Slots[0].MinHeadroom; got != 0 {
 		t.Errorf("a job that packs: got IfHeadroom %v, want 0", got)
 	}
 }

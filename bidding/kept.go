@@ -48,5 +48,5 @@ func (r WithheldCapacity) refusal(need, free api.Resources, precedingInstances i
 
 // withholdsCapacity reports whether the node withholds any capacity from a new instance, in favor of a more urgent task.
 func (b Bidder) withholdsCapacity(precedingInstances int) bool {
-	return len(b.Kept.applicableTo(precedingInstances)) > 0
+	return len(b.Withheld.applicableTo(precedingInstances)) > 0
 }

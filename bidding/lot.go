@@ -15,8 +15,8 @@ type Lot struct {
 	Slots          []LotSlot
 	Candidates     []Candidate    // the nodes to ask
 	NotAsked       []api.NotAsked // the other nodes, for the auction record
-	More           []Candidate    // nodes of NotAsked to ask in later rounds if the candidates do not take all slots
-	Known          int            // how many nodes there are in all
+	Fallbacks      []Candidate    // nodes of NotAsked to ask in later rounds if the candidates do not take all slots
+	NodeCount      int            // how many nodes there are in all
 	Reason         string         // why the slots are to be placed, for display
 	Auctioneer     api.NodeID
 	AuctioneerName string

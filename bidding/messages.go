@@ -20,8 +20,8 @@ type Call struct {
 	Dry   bool           `json:"dry,omitempty"` // only asks: nothing will be awarded
 	// MayPreempt asks a node without capacity which tasks of a lower priority it would stop.
 	MayPreempt bool `json:"may_preempt,omitempty"`
-	// Size is the expected memory use of one task, and is at least its reservation. If it is 0, bids are scored by reservations alone.
-	Size api.Bytes `json:"size,omitempty"`
+	// TaskSize is the expected memory use of one task, and is at least its reservation. If it is 0, bids are scored by reservations alone.
+	TaskSize api.Bytes `json:"size,omitempty"`
 	// Weights is nil except in simulations. It is neither sent nor received.
 	Weights Weights `json:"-"`
 }
@@ -43,7 +43,7 @@ type Bid struct {
 	// know of them yet. It is filled only for jobs whose tasks must not run twice.
 	Taken map[int]uint64 `json:"taken,omitempty"`
 	// Found lists the volumes of the slots that an earlier cluster has left on the node. A node that refuses lists them too.
-	Found []Found `json:"found,omitempty"`
+	Found []FoundVolume `json:"found,omitempty"`
 	// Preemptions are offers to run more instances than fit, by stopping other tasks.
 	Preemptions []Preemption `json:"preemptions,omitempty"`
 	// Spare is the memory of the node that is neither reserved nor in use. It is set only if the call has a size.
@@ -80,27 +80,27 @@ func (a Award) Refused(refusal *api.Refusal) []Outcome {
 
 // AwardSlot is one slot of an Award.
 type AwardSlot struct {
-	Slot     int    `json:"slot"`
-	Epoch    uint64 `json:"epoch"`
-	Failures int    `json:"failures"`       // failed attempts in a row before this one
-	Record   []byte `json:"record"`         // the slot's record as the auctioneer knows it; nil if there is none
-	Pin      []byte `json:"home,omitempty"` // the slot's pin, the record that ties it to the node with its data; nil if there is none
-	Reason   string `json:"reason"`         // why the slot is placed, for display
-	Won      string `json:"won"`            // why this node has won: "0.871 before vps1 0.693"
+	Slot      int    `json:"slot"`
+	Epoch     uint64 `json:"epoch"`
+	Failures  int    `json:"failures"`       // failed attempts in a row before this one
+	Record    []byte `json:"record"`         // the slot's record as the auctioneer knows it; nil if there is none
+	Pin       []byte `json:"home,omitempty"` // the slot's pin, the record that ties it to the node with its data; nil if there is none
+	Reason    string `json:"reason"`         // why the slot is placed, for display
+	WinReason string `json:"won"`            // why this node has won: "0.871 before vps1 0.693"
 	// StopFirst allows the node to stop its own old instance of the slot before it starts the
 	// new one. It is set when no node can take the slot beside the old instance.
 	StopFirst bool `json:"stop_first"`
 	// ReasonCode is the host-readable form of Reason. Most reasons have no code, and releases up to 0.3.0 never send one.
 	ReasonCode string `json:"reason_code,omitempty"`
-	// After is the number of other slots in the auction that had been awarded and not refused when this slot was awarded. It ensures
+	// PrecedingAwards is the number of other slots in the auction that had been awarded and not refused when this slot was awarded. It ensures
 	// that only one node treats its slot as the first task of a service. See [Withholding].
-	After int `json:"after,omitempty"`
+	PrecedingAwards int `json:"after,omitempty"`
 	// MayPreempt allows the node to stop tasks of a lower priority. It is set when no node has capacity for the slot.
 	MayPreempt bool `json:"may_preempt,omitempty"`
-	// IfSpare is the minimum spare memory that the node must still have, or 0. A node with less responds with [CodeOverfills].
-	IfSpare api.Bytes `json:"if_spare,omitempty"`
-	// IfHeadroom is the minimum [Bidder.Headroom] that the node must still have, or 0. A node with less responds with [CodeOutbid].
-	IfHeadroom float64 `json:"if_headroom,omitempty"`
+	// MinSpare is the minimum spare memory that the node must still have, or 0. A node with less responds with [CodeOverfills].
+	MinSpare api.Bytes `json:"if_spare,omitempty"`
+	// MinHeadroom is the minimum [Bidder.Headroom] that the node must still have, or 0. A node with less responds with [CodeOutbid].
+	MinHeadroom float64 `json:"if_headroom,omitempty"`
 }
 
 // Answer is the response to an Award: the node's current records, whatever it has decided.

@@ -32,7 +32,7 @@ func PreemptionOf(victims []Victim) Preemption {
 	cost := Preemption{Priority: -api.MaxPriority} // start from the lowest priority
 	var names []string
 	for _, victim := range victims {
-		if victim.Leaving {
+		if victim.Stopping {
 			continue
 		}
 
@@ -177,7 +177,7 @@ func (c *bidBuilder) addInPlaceOf(victims []Victim) Preemption {
 	preemption.Terms = terms
 	preemption.Score = c.lastScore()
 	preemption.Volumes = c.bid.volumes()
-	preemption.Shortfall = Shortfall(c.call.Size, spareMemory)
+	preemption.Shortfall = Shortfall(c.call.TaskSize, spareMemory)
 	return preemption
 }
 

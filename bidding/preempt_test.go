@@ -17,7 +17,7 @@ func TestChooseVictims(t *testing.T) {
 	data := victim("data", 4, 4, -5)
 	data.HasData = true
 	leaving := victim("leaving", 2, 2, 0)
-	leaving.Leaving = true
+	leaving.Stopping = true
 	a, b := victim("a", 2, 2, 0), victim("b", 2, 2, 0)
 	for name, test := range map[string]struct {
 		from []bidding.Victim
@@ -93,8 +93,8 @@ func TestPreemptionRanksOffers(t *testing.T) {
 		all[0].Free = size
 		all[1].Free = size
 		lot := bidding.Lot{Call: call, Slots: []bidding.LotSlot{{Epoch: 1, MayPreempt: true}}, Dry: true}
-		lot.Candidates, _, lot.More = bidding.Shortlist(call, all, func() float64 { return 0 })
-		want := lot.More[len(lot.More)-1].ID
+		lot.Candidates, _, lot.Fallbacks = bidding.Shortlist(call, all, func() float64 { return 0 })
+		want := lot.Fallbacks[len(lot.Fallbacks)-1].ID
 		if test.firstRound {
 			want = lot.Candidates[0].ID
 		}

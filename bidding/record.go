@@ -35,7 +35,7 @@ func (a *Auction) Record(now time.Time) api.Sheet {
 		Auctioneer:     a.lot.Auctioneer,
 		AuctioneerName: a.lot.AuctioneerName,
 		StartedAt:      a.started,
-		Known:          a.lot.Known,
+		Known:          a.lot.NodeCount,
 		Bids:           a.recordBids(),
 		NotAsked:       a.notAsked(),
 		Awards:         append([]api.SheetRow{}, a.rows...),
@@ -49,7 +49,7 @@ func (a *Auction) Record(now time.Time) api.Sheet {
 func (a *Auction) recordBids() []api.SheetBid {
 	bids := make([]api.SheetBid, 0, len(a.bidderList))
 	for _, node := range a.bidderList {
-		bids = append(bids, node.recordBid(a.lot.Call.Size))
+		bids = append(bids, node.recordBid(a.lot.Call.TaskSize))
 	}
 
 	slices.SortFunc(bids, func(x, y api.SheetBid) int {
@@ -70,7 +70,7 @@ func (a *Auction) firstOffer(node api.NodeID) offer {
 		node:      node,
 		score:     bid.Scores[0],
 		volumes:   bid.volumes(),
-		shortfall: Shortfall(a.lot.Call.Size, bid.Spare),
+		shortfall: Shortfall(a.lot.Call.TaskSize, bid.Spare),
 		tie:       tie,
 	}
 }

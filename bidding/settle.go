@@ -95,7 +95,7 @@ func (a *Auction) prepareRetry(sent sentSlot, outcome Outcome, refusalCode strin
 	// The node has less spare memory than the award required.
 	if refusalCode == CodeOverfills && a.requiredSpareMemory(sent.Placement) > 0 {
 		// Record less than one task needs. Later awards to the node then require none, so the auction terminates.
-		spare := min(outcome.Spare, a.lot.Call.Size-1)
+		spare := min(outcome.Spare, a.lot.Call.TaskSize-1)
 		node.spareLeft = &spare
 		return
 	}

@@ -18,21 +18,21 @@ const (
 
 // Candidate is a node as gossip describes it.
 type Candidate struct {
-	ID            api.NodeID
-	Name          string
-	Alive         bool
-	State         string // as in [api.NodeStatus]; only a node that is "ready" is asked
-	Cordoned      bool   // it takes no new tasks
-	Drivers       []string
-	Allow         []string // the privileges that the node's owner grants to tasks
-	Capacity      api.Resources
-	Free          api.Resources // may be seconds old
-	Preemptible   api.Resources // the resources of the tasks that the job may preempt
-	Use           Use           // as recorded in the table
-	Tasks         int
-	VersionTooOld string // why its version of orch cannot run the job; "" if it can
-	Misfit        string // which constraint of the job it does not meet; "" if it meets all
-	Zone          string // as in [Bidder]
+	ID              api.NodeID
+	Name            string
+	Alive           bool
+	State           string // as in [api.NodeStatus]; only a node that is "ready" is asked
+	Cordoned        bool   // it takes no new tasks
+	Drivers         []string
+	Allow           []string // the privileges that the node's owner grants to tasks
+	Capacity        api.Resources
+	Free            api.Resources // may be seconds old
+	Preemptible     api.Resources // the resources of the tasks that the job may preempt
+	Use             Use           // as recorded in the table
+	Tasks           int
+	VersionTooOld   string // why its version of orch cannot run the job; "" if it can
+	UnmetConstraint string // which constraint of the job it does not meet; "" if it meets all
+	Zone            string // as in [Bidder]
 }
 
 // Shortlist chooses the nodes to ask for bids, and gives a reason for each node that is not asked. The function rnd
@@ -209,8 +209,8 @@ func (c *Candidate) whyIneligible(job *api.Job, privileges []string) string {
 		return "no driver " + job.Driver
 	case lacks != "":
 		return lacks
-	case c.Misfit != "":
-		return c.Misfit
+	case c.UnmetConstraint != "":
+		return c.UnmetConstraint
 	}
 	return ""
 }
@@ -241,12 +241,12 @@ func (c *Candidate) estimateScore(call *Call) float64 {
 	}
 
 	// If the reservation fits but spare memory is short, the node gets between -0.5 and 0.
-	if shortfall := Shortfall(call.Size, c.spareMemory()); shortfall > 0 {
-		return -float64(shortfall) / float64(2*call.Size)
+	if shortfall := Shortfall(call.TaskSize, c.spareMemory()); shortfall > 0 {
+		return -float64(shortfall) / float64(2*call.TaskSize)
 	}
 
 	input := fitnessInput{job: &call.Job, capacity: c.Capacity, used: withTask, siblings: call.Siblings[c.ID]}
-	if call.Size > 0 {
+	if call.TaskSize > 0 {
 		input.unreserved = c.Use.total() + call.excess()
 		input.busyCPUs = c.Use.CPUs
 	}

@@ -35,7 +35,7 @@ func (u Use) total() api.Bytes { return u.Excess + u.Other }
 func Shortfall(size, spare api.Bytes) api.Bytes { return max(0, size-max(0, spare)) }
 
 // excess returns by how much a task of the call is expected to exceed its reservation.
-func (c *Call) excess() api.Bytes { return max(0, c.Size-c.Job.Resources.Memory) }
+func (c *Call) excess() api.Bytes { return max(0, c.TaskSize-c.Job.Resources.Memory) }
 
 // spareMemory returns the node's memory that is neither reserved nor in use.
 func (b *Bidder) spareMemory() api.Bytes { return b.Use.Spare(b.Ledger.Free()) }
@@ -57,7 +57,7 @@ func (b *Bidder) spareMemoryFor(call *Call) api.Bytes {
 	if spare > 0 && replacesInstance {
 		// Any shortage lasts only until the old instance stops, so report a shortage of at most one byte. This ranks the
 		// node below nodes with enough memory, but above nodes with a lasting shortage.
-		return max(spare, call.Size-1)
+		return max(spare, call.TaskSize-1)
 	}
 	return spare
 }
@@ -68,10 +68,10 @@ func (c *Candidate) spareMemory() api.Bytes { return c.Use.Spare(c.Free) }
 // estimateFitting estimates how many of the call's slots fit on the candidate, considering both reservations and actual memory use.
 func (c *Candidate) estimateFitting(call *Call) int {
 	n := c.estimateInstances(call)
-	if call.Size == 0 {
+	if call.TaskSize == 0 {
 		return n
 	}
-	return int(min(api.Bytes(n), c.spareMemory()/call.Size))
+	return int(min(api.Bytes(n), c.spareMemory()/call.TaskSize))
 }
 
 // describeUse describes for users the measured memory and CPU use behind the score term "fit". It returns "" if only reservations
@@ -104,11 +104,11 @@ func (b *Bidder) describeMemory(call *Call) string {
 		note += fmt.Sprintf(", %s estimated for new tasks", presumed)
 	}
 
-	if call.Size > b.spareMemory() {
-		return note + fmt.Sprintf(", not enough for a task of %s", call.Size)
+	if call.TaskSize > b.spareMemory() {
+		return note + fmt.Sprintf(", not enough for a task of %s", call.TaskSize)
 	}
 	if call.excess() > 0 {
-		return note + fmt.Sprintf(", the task counts as %s", call.Size)
+		return note + fmt.Sprintf(", the task counts as %s", call.TaskSize)
 	}
 	return note
 }
@@ -142,7 +142,7 @@ func (a *Auction) requiredSpareMemory(placement Placement) api.Bytes {
 	if a.lot.Frozen {
 		return 0 // a second award could be lost, which would freeze the slot
 	}
-	return a.lot.Call.Size
+	return a.lot.Call.TaskSize
 }
 
 // remainingSpare returns the bidder's spare memory after the awards so far. The size is the expected memory use of one task.

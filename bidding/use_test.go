@@ -27,7 +27,7 @@ func TestBidCountsUse(t *testing.T) {
 			16 << 20, bidding.Use{Other: 1 << 30}, "0.00 1GiB of 1GiB in use (1GiB outside orch), not enough for a task of 16MiB"},
 	} {
 		c, b := call(process("web", unstated), 0, 1), node("a", oneGiB)
-		c.Size, b.Use = tt.size, tt.use
+		c.TaskSize, b.Use = tt.size, tt.use
 		bid := bidding.MakeBid(c, b)
 		if got := fmt.Sprintf("%.2f %s", bid.Terms[0].Value, bid.Terms[0].Note); got != tt.want || len(bid.Scores) != 2 {
 			t.Errorf("%s: got the fit %q and %d scores, want %q and 2", name, got, len(bid.Scores), tt.want)
@@ -51,7 +51,7 @@ func TestOffersRankByUse(t *testing.T) {
 		tt.a.Node, tt.a.Zone, tt.a.Scores = "a", "a", []float64{.9, .9, .9}
 		tt.b.Node, tt.b.Zone, tt.b.Scores = "b", "b", []float64{.1, .1, .1}
 		got := ""
-		for _, p := range bidding.Allocate(upTo(3), []bidding.Curve{tt.a, tt.b}, bidding.Rules{Size: 100, Instances: tt.instances}) {
+		for _, p := range bidding.Allocate(upTo(3), []bidding.Curve{tt.a, tt.b}, bidding.Rules{TaskSize: 100, Instances: tt.instances}) {
 			got += string(p.Node)
 		}
 		if got != tt.want {
@@ -71,7 +71,7 @@ func TestShortlistReadsUse(t *testing.T) {
 	all[70].Use = bidding.Use{}
 	all[70].Free.Memory /= 2
 	c := call(process("web", unstated), 0)
-	c.Size = 300 << 20
+	c.TaskSize = 300 << 20
 	ask, _, _ := bidding.Shortlist(c, slices.Clone(all), func() float64 { return 0 })
 	if want := bidding.ShortlistBest + bidding.ShortlistRandom; len(ask) != want || ask[0].ID != "70" {
 		t.Errorf("got %d nodes, first %s; want %d, first 70", len(ask), ask[0].ID, want)
@@ -81,7 +81,7 @@ func TestShortlistReadsUse(t *testing.T) {
 // The slot goes to the node that has most to spare by now. No node can put it off twice, whatever it claims to have.
 func TestAuctionRanksAgainByUse(t *testing.T) {
 	l := lot(true, 1, "x", "y")
-	l.Call.Size = 100
+	l.Call.TaskSize = 100
 	x, y := bidOf(.5), bidOf(.9)
 	x.Spare, y.Spare = 100, 100
 	bids := map[api.NodeID]bidding.Bid{"x": x, "y": y}
@@ -91,7 +91,7 @@ func TestAuctionRanksAgainByUse(t *testing.T) {
 		ifSpare, spare api.Bytes
 	}{{"y", 100, 10}, {"x", 100, 500}, {"x", 0, 500}, {"y", 0, 10}} {
 		aw := only(t, effects, step.to, 5)
-		if got := aw.Slots[0].IfSpare; got != step.ifSpare {
+		if got := aw.Slots[0].MinSpare; got != step.ifSpare {
 			t.Errorf("award %d: got IfSpare %d, want %d", i, got, step.ifSpare)
 		}
 		outcomes := refused(0, bidding.CodeOverfills)
@@ -104,7 +104,7 @@ func TestAuctionRanksAgainByUse(t *testing.T) {
 
 	l.Frozen = true
 	_, effects = begin(t, l, bids)
-	if got := only(t, effects, "y", 5).Slots[0].IfSpare; got != 0 {
+	if got := only(t, effects, "y", 5).Slots[0].MinSpare; got != 0 {
 		t.Errorf("a slot that freezes: got IfSpare %d, want 0", got)
 	}
 }

@@ -12,7 +12,7 @@ type Victim struct {
 	Tasks    []Claim
 	Priority int  // the highest priority among the tasks
 	HasData  bool // one of the tasks has data on the node, so it cannot run elsewhere
-	Leaving  bool // the tasks are being stopped already, so their capacity costs nothing
+	Stopping bool // the tasks are being stopped already, so their capacity costs nothing
 	IsLast   bool // a service would be left without a task
 	Repeats  int  // how often one of the tasks has been preempted recently
 }
@@ -31,7 +31,7 @@ func TotalReserved(victims ...Victim) (sum api.Resources) {
 // Of the rest, tasks with data are avoided most, then higher priorities, the last task of a service, and repeat victims.
 func compareLoss(v, w Victim) int {
 	return cmp.Or(
-		FalseFirst(w.Leaving, v.Leaving),
+		FalseFirst(w.Stopping, v.Stopping),
 		FalseFirst(v.HasData, w.HasData),
 		cmp.Compare(v.Priority, w.Priority),
 		FalseFirst(v.IsLast, w.IsLast),

@@ -81,7 +81,7 @@ func (c Call) hasValidResources() bool {
 	reserved := c.Job.Resources
 	validCPUs := reserved.CPUs >= 0 && reserved.CPUs <= maxCPUs
 	validMemory := reserved.Memory >= 0 && reserved.Memory <= maxMemory
-	validSize := c.Size >= 0 && c.Size <= maxMemory
+	validSize := c.TaskSize >= 0 && c.TaskSize <= maxMemory
 	return validCPUs && validMemory && validSize
 }
 

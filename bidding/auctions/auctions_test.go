@@ -108,7 +108,7 @@ func (s *testNode) award(_ context.Context, from api.NodeID, aw bidding.Award) b
 		epoch, known := s.held[slot.Slot]
 		st := bidding.SlotView{
 			Job: web(), Incarnation: 1, SameJob: true, Wanted: true, LastSeq: s.heard.Note(key, aw.Seq),
-			Known: known, Epoch: epoch, Owner: s.id, Served: known,
+			HasRecord: known, Epoch: epoch, Owner: s.id, Served: known,
 		}
 		v := bidding.Verdict{Refusal: s.refuse}
 		if s.refuse == nil {
@@ -167,7 +167,7 @@ func web() api.Job {
 func lotFor(n int, stopFirst bool, asked ...*testNode) bidding.Lot {
 	l := bidding.Lot{
 		ID: "a1", Call: bidding.Call{Wire: wire.MaxVersion, Auction: "a1", Job: web(), Incarnation: 1}, JobRecord: []byte("job"),
-		Known: len(asked), StopFirst: stopFirst,
+		NodeCount: len(asked), StopFirst: stopFirst,
 	}
 	for i := range n {
 		l.Call.Slots = append(l.Call.Slots, i)

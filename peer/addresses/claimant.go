@@ -114,7 +114,7 @@ func (c *claimant) run() {
 
 func (c *claimant) hear(p addresses.Packet) {
 	if !slices.Contains(c.link.Own, p.From) {
-		c.do(c.claim.Hear(p, time.Now()))
+		c.do(c.claim.HandlePacket(p, time.Now()))
 	}
 }
 

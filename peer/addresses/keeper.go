@@ -131,7 +131,7 @@ func (k *Keeper) serveRoles(context.Context, rpc.Empty) (rpc.AddressRolesRespons
 func (k *Keeper) AddressConditions() (out []alerts.Condition) {
 	for ip, c := range k.all() {
 		r := c.report.Load()
-		out = append(out, alerts.OfAddress(ip, r.role, time.Since(r.lastHeld))...)
+		out = append(out, alerts.AddressConditions(ip, r.role, time.Since(r.lastHeld))...)
 	}
 	return out
 }

@@ -38,7 +38,7 @@ func TestSaveKeepsANewerBackup(t *testing.T) {
 	run := change("j/nightly", func(r *gossip.Record) {
 		j, err := record.DecodeJob(*r, time.LoadLocation)
 		testkit.Must(t, err)
-		j.Timer.Follows = j.Stamp
+		j.Timer.BasedOn = j.Stamp
 		j.Stamp.Major++
 		*r, err = j.Record(now)
 		testkit.Must(t, err)

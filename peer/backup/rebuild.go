@@ -212,7 +212,7 @@ func (r *rebuild) reseal(name string, v record.SealedValue) (record.SealedValue,
 func (r *rebuild) addJob(old *record.Job) {
 	j := &record.Job{
 		Spec: r.withNewVersions(old.Spec), Stopped: true, RestartSeq: old.RestartSeq, UpdatedAt: r.Now.UTC(), Rollback: old.Rollback,
-		Timer: record.Timer{Waits: old.Lifecycle().Scheduled}, Deployed: old.Deployed, Stamp: r.stamp(),
+		Timer: record.Timer{AwaitsFirstRun: old.Lifecycle().Scheduled}, Deployed: old.Deployed, Stamp: r.stamp(),
 	}
 	j.Stamp.Minor, j.Hash = max(1, old.Version()), j.Spec.TemplateHash(j.RestartSeq)
 	if old.Previous != nil {

@@ -31,7 +31,7 @@ func rebuilt(t *testing.T, b *Backup, key identity.Secret) (*world.World, []goss
 		t.Fatalf("jobs that cannot be read: %v", x.Unreadable)
 	}
 	return &world.World{
-		Index: x, Now: now, Volumes: x.VolumesNamed, Slots: x.Slot, Pins: func(k record.PinKey) *record.Pin { return x.Pins[k] },
+		Index: x, Now: now, Volumes: x.VolumesNamed, AssignmentOf: x.Slot, Pins: func(k record.PinKey) *record.Pin { return x.Pins[k] },
 	}, recs, report
 }
 

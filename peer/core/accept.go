@@ -51,7 +51,7 @@ func (bd *Bidder) Accept(
 				records = append(records, declined)
 			}
 		}
-		if !verdict.Accept || verdict.Already {
+		if !verdict.Accept || verdict.AlreadyAccepted {
 			continue
 		}
 
@@ -105,9 +105,9 @@ func (bd *Bidder) decideOffer(
 	w *world.World, offer *slotOffer, view *bidding.SlotView, withheld bidding.WithheldCapacity,
 ) bidding.Verdict {
 	state := bd.stateFor(w, view.Job, offer.key.Incarnation, hashOf(offer.job), []int{offer.slot.Slot})
-	state.Kept = withheld
+	state.Withheld = withheld
 
-	checkUsage := offer.slot.IfSpare > 0 // the award depends on spare memory
+	checkUsage := offer.slot.MinSpare > 0 // the award depends on spare memory
 	if w.Bug == planted.TrustsOldBids {
 		checkUsage = false // simulated fault: rely on the usage at the time of the bid
 	}
@@ -132,7 +132,7 @@ func (bd *Bidder) commitOffer(
 
 	// If the slot is new to this node, the ledger can be updated without a full recount.
 	hadContainer := view.LabelEpoch != 0
-	hadAssignment := view.Known && view.Owner == bd.cfg.ID
+	hadAssignment := view.HasRecord && view.Owner == bd.cfg.ID
 	if !hadContainer && !hadAssignment {
 		bd.ledger.noteAccepted(offer.job, offer.key)
 	}

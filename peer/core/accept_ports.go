@@ -62,8 +62,8 @@ func (t *Table) settlePorts(old, updated *record.Assignment) {
 	stopsForUpdate := updated.State == api.Stopping && !updated.IsCurrent(job)
 	if old.Good() && stopsForUpdate {
 		nextVersion := job.ForSlot(updated.Key.Slot)
-		requirePorts(t.index, nextVersion, updated, old.Hash, old.Listens)
-		deferPorts(t.index, nextVersion, updated, old.Hash, old.Listens)
+		requirePorts(t.index, nextVersion, updated, old.Hash, old.OpenPorts)
+		deferPorts(t.index, nextVersion, updated, old.Hash, old.OpenPorts)
 	}
 }
 
@@ -99,10 +99,10 @@ func deferPorts(idx *index.Index, job *record.Job, assignment *record.Assignment
 
 // servingInstance returns the template hash and the open ports of the proven instance that serves a slot, if there is one.
 func servingInstance(assignment *record.Assignment) (hash, listens string, ok bool) {
-	if e := assignment.Earlier; e != nil {
+	if e := assignment.OldInstance; e != nil {
 		return e.Hash, e.Listens, true
 	}
-	return assignment.Hash, assignment.Listens, assignment.State == api.Running && assignment.Replaces == ""
+	return assignment.Hash, assignment.OpenPorts, assignment.State == api.Running && assignment.ReplacedHash == ""
 }
 
 // servedPorts returns the job's published TCP ports whose target is one of the open ports, as a space-separated list.

@@ -46,7 +46,7 @@ func TestUpdateHasToServeItsDomains(t *testing.T) {
 		c.Pass(time.Second)
 		s := &nodetest.ServiceNode{Node: c.Node}
 		j := s.AddJob("site", "", func(j *api.Job) { j.Domains, j.Update.Monitor = parse(tt.before), new(api.Duration) })
-		s.Runs(j, "b", func(a *record.Assignment) { a.Listens = "8080 9100" })
+		s.Runs(j, "b", func(a *record.Assignment) { a.OpenPorts = "8080 9100" })
 		spec := j.Spec.Spec()
 		spec.Command, spec.Domains = []string{"new"}, parse(tt.after)
 		r := nodetest.Put(t, s.Core, s.Replica, change.Replace(spec, api.WriteOptions{}), s.Now)
@@ -55,7 +55,7 @@ func TestUpdateHasToServeItsDomains(t *testing.T) {
 			t.Fatalf("%s: the node refuses the slot: %+v", name, refusals)
 		}
 		a := s.Table.Slot(j.Slot(0))
-		a.State, a.Listens = api.Running, tt.listens
+		a.State, a.OpenPorts = api.Running, tt.listens
 		if got := a.MissingPort(&spec); got != tt.missing || got != 0 && a.Good() {
 			t.Errorf("%s: it misses port %d and is good: %t; want port %d", name, got, a.Good(), tt.missing)
 		}
@@ -80,7 +80,7 @@ func TestDomainKeepsItsPortThroughAStop(t *testing.T) {
 	domain, err := api.ParseDomain("x.lan")
 	testkit.Must(t, err)
 	j := s.AddJob("site", "", func(j *api.Job) { j.Domains = []api.Domain{domain} })
-	s.Runs(j, string(s.World(s.Now).Self), func(a *record.Assignment) { a.Listens = "8080" })
+	s.Runs(j, string(s.World(s.Now).Self), func(a *record.Assignment) { a.OpenPorts = "8080" })
 	k := j.Slot(0)
 	for _, version := range []string{"second", "third"} {
 		spec := j.Spec.Spec()

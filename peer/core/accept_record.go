@@ -28,15 +28,15 @@ func (bd *Bidder) acceptedRecord(w *world.World, offer *slotOffer, verdict biddi
 		assignment.OwnsNetwork = len(bd.index.Sidecars[offer.key.Job]) > 0
 		if !verdict.StopFirst {
 			// The old instance keeps serving until the new one is ready.
-			assignment.Earlier = w.EarlierOf(previous)
+			assignment.OldInstance = w.EarlierOf(previous)
 		}
 	}
 
 	inheritPorts(w, job, assignment, previous)
 	if monitorsRebalance(w, assignment) {
-		assignment.Replaces = job.Hash
+		assignment.ReplacedHash = job.Hash
 	} else {
-		assignment.Replaces = replacedTemplate(job, assignment, previous)
+		assignment.ReplacedHash = replacedTemplate(job, assignment, previous)
 	}
 	return assignment.Record(w.Now)
 }
@@ -51,7 +51,7 @@ func (bd *Bidder) newAssignment(w *world.World, offer *slotOffer, verdict biddin
 		StopFirst:  verdict.StopFirst,
 		Auction:    offer.award.Auction,
 		Auctioneer: offer.auctioneer,
-		WinReason:  reason.Cut(slot.Won, 100),
+		WinReason:  reason.Cut(slot.WinReason, 100),
 		AcceptedAt: w.Now,
 		Key:        offer.key,
 		Prepared:   bd.prefetcher.isPrepared(offer.job),

@@ -25,9 +25,9 @@ func TestEarlierCopyGoesOn(t *testing.T) {
 	nodetest.Put(t, s.Core, s.Replica, nodetest.Replacing(func(j *api.Job) { j.Command = []string{"bad"} })(s.Core), s.Now)
 	since := s.Now.Add(-time.Minute)
 	failed := record.Assignment{
-		State: api.Failed, Hash: s.Table.Job("web").Hash, Replaces: good, StartedAt: s.Now,
+		State: api.Failed, Hash: s.Table.Job("web").Hash, ReplacedHash: good, StartedAt: s.Now,
 		Key: s.Table.Job("web").Slot(0), Stamp: gossip.Stamp{Major: 2, Mid: "b", Writer: "b.b1"},
-		Earlier: &record.Earlier{Epoch: 1, Node: "a", Hash: good, ContainerID: "c1", StartedAt: since, HealthyAt: since},
+		OldInstance: &record.OldInstance{Epoch: 1, Node: "a", Hash: good, ContainerID: "c1", StartedAt: since, HealthyAt: since},
 	}
 	nodetest.Learn(t, s.Core, s.Replica, &failed, s.Now)
 	r := nodetest.Put(t, s.Core, s.Replica, change.Of(action.RollBack{Job: "web", ETag: s.Table.Job("web").ETag, Why: "it crashed"}), s.Now)
@@ -48,7 +48,7 @@ func TestEarlierCopyGoesOn(t *testing.T) {
 			t.Errorf("the node wants to %v, want nothing", actions)
 		}
 	}
-	if a := s.Table.Slot(failed.Key); a.State != api.Running || a.ContainerID != "c1" || a.Replaces != "" || a.Earlier != nil {
+	if a := s.Table.Slot(failed.Key); a.State != api.Running || a.ContainerID != "c1" || a.ReplacedHash != "" || a.OldInstance != nil {
 		t.Errorf("the record is %+v, want it to run in c1, and to be good", a)
 	}
 }
@@ -102,10 +102,10 @@ func TestAcceptNotesPublishedPorts(t *testing.T) {
 		trial  bool // the new copy is on trial
 	}{
 		"it answers on one of them": {nil, nil, "80", true},
-		"it answers on both":        {func(a *record.Assignment) { a.Listens = "8080 8443" }, nil, "80 443", true},
-		"it answers nowhere":        {func(a *record.Assignment) { a.Listens = "22" }, nil, "", false},
-		"it has not proved itself":  {func(a *record.Assignment) { a.Listens, a.Replaces, a.RequiredPorts = "", "older", "443" }, nil, "443", true},
-		"it has failed":             {func(a *record.Assignment) { a.State, a.Replaces, a.RequiredPorts = api.Failed, "older", "443" }, nil, "443", true},
+		"it answers on both":        {func(a *record.Assignment) { a.OpenPorts = "8080 8443" }, nil, "80 443", true},
+		"it answers nowhere":        {func(a *record.Assignment) { a.OpenPorts = "22" }, nil, "", false},
+		"it has not proved itself":  {func(a *record.Assignment) { a.OpenPorts, a.ReplacedHash, a.RequiredPorts = "", "older", "443" }, nil, "443", true},
+		"it has failed":             {func(a *record.Assignment) { a.State, a.ReplacedHash, a.RequiredPorts = api.Failed, "older", "443" }, nil, "443", true},
 		"the ports lead elsewhere":  {nil, func(j *api.Job) { j.Ports[0].Target = 9090 }, "80", true},
 		"the old copy stops first":  {func(a *record.Assignment) { a.State, a.RequiredPorts = api.Stopped, "80" }, func(j *api.Job) { j.Update.Order = api.StopFirst }, "80", false},
 	} {
@@ -115,7 +115,7 @@ func TestAcceptNotesPublishedPorts(t *testing.T) {
 			j.Update.Monitor = new(api.Duration)
 		})
 		s.Runs(j, "b", func(a *record.Assignment) {
-			a.Listens = "8080"
+			a.OpenPorts = "8080"
 			if tt.before != nil {
 				tt.before(a)
 			}
@@ -130,8 +130,8 @@ func TestAcceptNotesPublishedPorts(t *testing.T) {
 		if accepted, refusals := s.Bidder.Accept("b", award, r, nil, s.Now); len(accepted) != 1 {
 			t.Fatalf("%s: the node refuses the slot: %+v", name, refusals)
 		}
-		if a := s.Table.Slot(j.Slot(0)); a.RequiredPorts != tt.want || (a.Replaces != "") != tt.trial {
-			t.Errorf("%s: the ports to answer are %q, and it replaces %q; want %q, and a trial: %v", name, a.RequiredPorts, a.Replaces, tt.want, tt.trial)
+		if a := s.Table.Slot(j.Slot(0)); a.RequiredPorts != tt.want || (a.ReplacedHash != "") != tt.trial {
+			t.Errorf("%s: the ports to answer are %q, and it replaces %q; want %q, and a trial: %v", name, a.RequiredPorts, a.ReplacedHash, tt.want, tt.trial)
 		}
 	}
 }

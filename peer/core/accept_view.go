@@ -40,7 +40,7 @@ func (bd *Bidder) slotView(w *world.World, key record.SlotKey, jobRecord gossip.
 func (bd *Bidder) addAssignmentToView(
 	w *world.World, view *bidding.SlotView, job *record.Job, assignment *record.Assignment,
 ) {
-	view.Known = true
+	view.HasRecord = true
 	view.Epoch = assignment.Epoch()
 	view.Owner = assignment.Owner()
 	view.Complete = assignment.State == api.Complete
@@ -84,7 +84,7 @@ func (bd *Bidder) addContainersToView(view *bidding.SlotView, key record.SlotKey
 			view.Job.Update.Order = api.StopFirst
 		}
 		if container.State == runtime.Running && container.Labels.TemplateHash == wantedHash {
-			view.CanKeep = true
+			view.CanReuseContainer = true
 		}
 	}
 }

@@ -100,7 +100,7 @@ func (au *Auctioneer) emptyLot(w *world.World, job *record.Job, auction action.A
 	lot := bidding.Lot{
 		ID:             call.Auction,
 		Call:           call,
-		Known:          len(all),
+		NodeCount:      len(all),
 		Reason:         auction.Reason,
 		Auctioneer:     au.cfg.ID,
 		AuctioneerName: au.cfg.Name,
@@ -121,7 +121,7 @@ func (au *Auctioneer) emptyLot(w *world.World, job *record.Job, auction action.A
 	} else {
 		w.AnnotateCandidates(job, auction.Slots, eligible)
 		restrictToTarget(w, auction, eligible)
-		lot.Candidates, lot.NotAsked, lot.More = bidding.Shortlist(call, eligible, au.cfg.Random)
+		lot.Candidates, lot.NotAsked, lot.Fallbacks = bidding.Shortlist(call, eligible, au.cfg.Random)
 	}
 	lot.NotAsked = append(lot.NotAsked, ineligible...)
 	return lot
@@ -136,7 +136,7 @@ func (au *Auctioneer) newCall(w *world.World, job *record.Job, auction action.Au
 		Incarnation:  auction.Incarnation,
 		TemplateHash: job.Hash,
 		Slots:        auction.Slots,
-		Size:         capacity.Sizes(w).SizeInCall(job, auction.Slots),
+		TaskSize:     capacity.Sizes(w).SizeInCall(job, auction.Slots),
 	}
 	call.Job.Ports = job.Spec.HostPorts() // other ports reserve nothing on a node
 	call.Siblings, call.Zones = au.countSiblings(w, job, auction.Slots)
@@ -296,7 +296,7 @@ func (au *Auctioneer) unconstrainedView(now time.Time, filter func(*world.Node) 
 	w.Pins = nil
 	w.Anonymous = nil
 	w.Volumes = nil
-	w.Slots = func(record.SlotKey) *record.Assignment { return nil } // treat all slots as unassigned
+	w.AssignmentOf = func(record.SlotKey) *record.Assignment { return nil } // treat all slots as unassigned
 	return w
 }
 

@@ -51,11 +51,11 @@ type Bidder struct {
 // LocalFacts describes the image and volumes of a job that already exist on this host. The caller queries the engine for
 // them before each bid.
 type LocalFacts struct {
-	Image   bool // the engine has the job's image
-	Volumes int  // how many of [volumes.Manager.NewVolumes] exist on the engine
+	HasImage bool // the engine has the job's image
+	Volumes  int  // how many of [volumes.Manager.NewVolumes] exist on the engine
 
-	Found []bidding.Found       // the [volumes.Manager.Unrecorded] volumes left by a previous cluster; Engine is not set
-	Seen  policy.EngineFindings // input for [policy.Gate]
+	FoundVolumes []bidding.FoundVolume // the [volumes.Manager.Unrecorded] volumes left by a previous cluster; Engine is not set
+	Findings     policy.EngineFindings // input for [policy.Gate]
 }
 
 // Bid returns this node's response to an auctioneer's call for bids. It does not reserve any capacity.
@@ -78,10 +78,10 @@ func (bd *Bidder) Bid(auctioneer api.NodeID, call bidding.Call, facts LocalFacts
 	if hasMeasurements {
 		state.Use = usage
 	}
-	state.Kept = bd.withheldFromCall(w, &call)
+	state.Withheld = bd.withheldFromCall(w, &call)
 
 	bid := bidding.MakeBid(call, state)
-	if hasMeasurements && call.Size > 0 {
+	if hasMeasurements && call.TaskSize > 0 {
 		bid.Headroom = state.Headroom()
 	}
 	return bid
@@ -91,13 +91,13 @@ func (bd *Bidder) Bid(auctioneer api.NodeID, call bidding.Call, facts LocalFacts
 func (bd *Bidder) addLocalFacts(w *world.World, state *bidding.Bidder, call bidding.Call, facts LocalFacts) {
 	if refusal := bd.gateBid(w, call, facts); refusal != nil {
 		// Data in use by another cluster is reported before any other mismatch.
-		if state.Misfit == nil || refusal.Code == bidding.CodeDataFound {
-			state.Misfit = refusal
+		if state.Unsuitable == nil || refusal.Code == bidding.CodeDataFound {
+			state.Unsuitable = refusal
 		}
 	}
 
 	engineID := cmp.Or(bd.machine.engine, string(bd.cfg.ID))
-	for _, volume := range facts.Found {
+	for _, volume := range facts.FoundVolumes {
 		volume.Engine = engineID
 		state.Found = append(state.Found, volume)
 	}
@@ -105,7 +105,7 @@ func (bd *Bidder) addLocalFacts(w *world.World, state *bidding.Bidder, call bidd
 		state.Found = nil // simulated fault: do not report the volumes of a previous cluster
 	}
 
-	state.HasImage = facts.Image
+	state.HasImage = facts.HasImage
 	state.HasVolumes = facts.Volumes
 	state.NewVolumes = len(bd.volumes.NewVolumes(call))
 }
@@ -175,19 +175,19 @@ func (bd *Bidder) addRefusals(w *world.World, state *bidding.Bidder, spec api.Jo
 	if bd.isRequiredHolder(w, job, slots) {
 		// No other node can run the task, so most reasons to refuse do not apply.
 		state.NotAccepting = bd.refuseIfUnavailable()
-		state.Misfit = refuseMisplacedData(w, job, slots)
+		state.Unsuitable = refuseMisplacedData(w, job, slots)
 	} else {
 		state.NotAccepting = bd.whyAcceptsNoTasks()
-		state.Misfit = bd.constraintRefusal(spec)
+		state.Unsuitable = bd.constraintRefusal(spec)
 		state.MaxPerNode = spec.MaxPerNode
 		state.Excluded = backoffRefusal
 	}
 
-	if state.Misfit == nil {
-		state.Misfit = bd.failures.platformRefusal(spec.PinnedImage(), w.Now)
+	if state.Unsuitable == nil {
+		state.Unsuitable = bd.failures.platformRefusal(spec.PinnedImage(), w.Now)
 	}
-	if state.Misfit == nil {
-		state.Misfit = bd.refuseIfPortTaken(spec)
+	if state.Unsuitable == nil {
+		state.Unsuitable = bd.refuseIfPortTaken(spec)
 	}
 }
 

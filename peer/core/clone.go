@@ -48,11 +48,11 @@ type CloneCheck struct {
 // Origin is what an agent knows about itself before it starts gossiping. It is used to detect whether the agent runs on a
 // cloned host.
 type Origin struct {
-	Address  string // the address of the agent's gossip
-	Dir      string // the data directory
-	Clone    bool   // an earlier boot has found that this agent is a clone
-	Original string // the address of the original, if Clone is set
-	Foreign  bool   // the node last ran, or may have run, on different hardware
+	Address         string // the address of the agent's gossip
+	Dir             string // the data directory
+	Clone           bool   // an earlier boot has found that this agent is a clone
+	OriginalAddress string // the address of the original, if Clone is set
+	OnOtherHardware bool   // the node last ran, or may have run, on different hardware
 }
 
 // standing holds the progress and result of the clone check. A twin is another agent with the same node key.
@@ -72,7 +72,7 @@ type standing struct {
 // SetOrigin records where the agent is starting, and begins a clone check if its address differs from the one in its
 // member record. It must be called after the table is loaded. If it is never called, the agent counts as the original.
 func (c *CloneCheck) SetOrigin(origin Origin) {
-	c.standing = standing{Origin: origin, status: members.Original, newHardware: origin.Foreign}
+	c.standing = standing{Origin: origin, status: members.Original, newHardware: origin.OnOtherHardware}
 	if origin.Clone {
 		c.setStanding(members.Clone)
 		return
@@ -81,7 +81,7 @@ func (c *CloneCheck) SetOrigin(origin Origin) {
 	recorded := c.recordedAddress()
 	if recorded != "" && recorded != origin.Address {
 		c.Begin(nil, c.cfg.Started)
-		c.standing.Foreign = origin.Foreign // restore the flag, which Begin clears
+		c.standing.OnOtherHardware = origin.OnOtherHardware // restore the flag, which Begin clears
 	}
 }
 
@@ -91,7 +91,7 @@ func (c *CloneCheck) Begin(peers []string, now time.Time) {
 	state := &c.standing
 	state.since = now
 	state.addressesToDial = slices.Clone(peers)
-	state.Foreign = false
+	state.OnOtherHardware = false
 	state.conflictSince = time.Time{}
 	state.joining = len(peers) > 0
 
@@ -115,7 +115,7 @@ func (c *CloneCheck) setStanding(s members.Standing) {
 // Standing returns whether this agent is the original of its node, a clone, or still checking. For a clone it also
 // returns the address of the original.
 func (c *CloneCheck) Standing() (is members.Standing, original string) {
-	return cmp.Or(c.standing.status, members.Original), c.standing.Original
+	return cmp.Or(c.standing.status, members.Original), c.standing.OriginalAddress
 }
 
 // isExcluded reports whether this agent must not act, because it is a clone or the clone check is still running.
@@ -157,7 +157,7 @@ func (c *CloneCheck) JudgeTwins(twins []members.Twin, dialed []string, now time.
 	}
 	for _, twin := range responsive {
 		if c.yieldsTo(twin.Member, now) {
-			state.Original = twin.GossipAddr().String()
+			state.OriginalAddress = twin.GossipAddr().String()
 			c.setStanding(members.Clone)
 			return
 		}
@@ -213,7 +213,7 @@ func (c *CloneCheck) mayFinishCheck(twins []members.Twin, dialed []string, now t
 // clone.
 func (c *CloneCheck) searchedLongEnough(now time.Time) bool {
 	waited := now.Sub(c.standing.since)
-	if c.standing.Foreign && waited < originalWait {
+	if c.standing.OnOtherHardware && waited < originalWait {
 		return false
 	}
 
@@ -325,11 +325,11 @@ func (c *CloneCheck) startedAfter(twin members.Member) bool {
 func (c *CloneCheck) whyCloneMustWait() *reason.Reason {
 	switch c.standing.status {
 	case members.Clone:
-		original := cmp.Or(c.standing.Original, "another address")
+		original := cmp.Or(c.standing.OriginalAddress, "another address")
 		steps := reason.New(reason.CloneSteps, c.standing.Dir)
 		return reason.New(reason.IsClone, c.cfg.Name, original, steps)
 	case members.Checking:
-		if c.standing.Foreign {
+		if c.standing.OnOtherHardware {
 			return reason.New(reason.AwaitsOriginal, originalWait, c.recordedAddress())
 		}
 		return reason.New(reason.ChecksKey)
@@ -350,7 +350,7 @@ func (c *CloneCheck) twin() (members.Member, bool) {
 		if member.ID != string(c.cfg.ID) || member.Status != members.Alive {
 			continue
 		}
-		if member.Boot == c.cfg.Boot || slices.Contains(c.cfg.Ended, member.Boot) {
+		if member.Boot == c.cfg.Boot || slices.Contains(c.cfg.EndedBoots, member.Boot) {
 			continue // a boot of this process
 		}
 		if member.GossipAddr().String() == c.cfg.Cluster.Address() {
@@ -405,11 +405,11 @@ func (c *CloneCheck) addressToRecord(recorded string) string {
 	return current
 }
 
-// MustStop returns the containers that must be stopped because this agent is a clone, or is suspected of being one
+// ContainersToStop returns the containers that must be stopped because this agent is a clone, or is suspected of being one
 // because it started on different hardware.
-func (c *CloneCheck) MustStop() (out []action.Container) {
+func (c *CloneCheck) ContainersToStop() (out []action.Container) {
 	confirmed := c.standing.status == members.Clone
-	suspected := c.standing.status == members.Checking && c.standing.Foreign
+	suspected := c.standing.status == members.Checking && c.standing.OnOtherHardware
 	if confirmed || suspected {
 		return c.machine.liveContainers()
 	}

@@ -39,7 +39,7 @@ func bootAtHome(t *testing.T, name string, foreign bool, now time.Time) *boot {
 	r, err := (&record.Member{ID: id, Name: "n1", Address: homeAddress, Stamp: gossip.Stamp{Major: 1, Minor: 1, Writer: "w"}}).Record(now)
 	testkit.Must(t, err)
 	b.Table.Apply(now, table.Load(now, r).Changed, nil)
-	b.CloneCheck.SetOrigin(core.Origin{Address: homeAddress, Foreign: foreign})
+	b.CloneCheck.SetOrigin(core.Origin{Address: homeAddress, OnOtherHardware: foreign})
 	b.Machine.SetContainers(nil, nil, now)
 	return b
 }

@@ -60,13 +60,13 @@ type Config struct {
 	Snap      bool       // Docker was installed from snap, where tasks cannot start; users get an alarm
 	MaxStarts int        // how many attempts the node starts at a time
 
-	Started   time.Time
-	Fresh     bool          // this is the first node of a new cluster
-	Probation bool          // the node does not act before Joined is called
-	Ended     []string      // the boots of earlier runs that this process has ended
-	Settle    time.Duration // how long to wait for other nodes before acting alone
-	Forget    time.Duration // how long a member can be absent before removals are forgotten without it; 0 is a week
-	Leftover  time.Duration // how long another node has to be dead before its containers on this host are ended; 0 is a minute
+	Started    time.Time
+	Fresh      bool          // this is the first node of a new cluster
+	Probation  bool          // the node does not act before Joined is called
+	EndedBoots []string      // the boots of earlier runs that this process has ended
+	Settle     time.Duration // how long to wait for other nodes before acting alone
+	Forget     time.Duration // how long a member can be absent before removals are forgotten without it; 0 is a week
+	Leftover   time.Duration // how long another node has to be dead before its containers on this host are ended; 0 is a minute
 
 	Cluster Cluster
 	Random  func() float64 // in [0,1), to spread retries
@@ -369,7 +369,7 @@ func (c *Core) snapshot(w *world.World) *world.World {
 // attachIndex points the world's table lookups at the given index, and attaches the auctioneer's current state.
 func (c *Core) attachIndex(w *world.World, idx *index.Index) {
 	w.Index = idx
-	w.Slots = idx.Slot
+	w.AssignmentOf = idx.Slot
 	w.Pins = idx.Pin
 	w.Anonymous = idx.AnonymousSet
 	w.Volumes = idx.VolumesNamed

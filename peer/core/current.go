@@ -276,7 +276,7 @@ func (f *Freshness) whyStale(w *world.World) (*reason.Reason, time.Time) {
 	}
 
 	if relay := awaitedRelay(w.Nodes); relay != nil {
-		return reason.New(reason.StaleBehindRelay, f.cfg.Name, w.NameOf(relay.ID)), relay.Contact.GoodbyeAt
+		return reason.New(reason.StaleBehindRelay, f.cfg.Name, w.NameOf(relay.ID)), relay.Contact.RestartAnnouncedAt
 	}
 	return nil, time.Time{}
 }

@@ -20,16 +20,16 @@ import (
 // Editor returns an editor that builds the records for users' writes. It is valid only until the Core changes.
 func (c *Core) Editor() *change.Editor {
 	return &change.Editor{
-		Self:     c.cfg.ID,
-		Name:     c.cfg.Name,
-		Version:  c.cfg.Version,
-		OwnPorts: c.cfg.OwnPorts,
-		Writer:   c.writer,
-		Zones:    c.cfg.Zones,
-		Index:    c.index,
-		NotReady: c.Phase.Ready(),
-		ClockOff: c.Clock.Offset(),
-		World:    c.view,
+		Self:      c.cfg.ID,
+		Name:      c.cfg.Name,
+		Version:   c.cfg.Version,
+		OwnPorts:  c.cfg.OwnPorts,
+		Writer:    c.writer,
+		Zones:     c.cfg.Zones,
+		Index:     c.index,
+		NotReady:  c.Phase.Ready(),
+		ClockSkew: c.Clock.Offset(),
+		World:     c.view,
 	}
 }
 
@@ -40,7 +40,7 @@ func (c *Core) ShowJob(j *record.Job, now time.Time) api.Job { return status.Job
 // tasks and data. It also returns the lot for a dry auction that finds the nodes that would take the tasks;
 // [status.FillPlan] adds those nodes to the plan.
 func (c *Core) DryRun(ch change.Change, now time.Time) (api.Job, bidding.Lot, error) {
-	ch.Dry = true
+	ch.DryRun = true
 	next, err := c.Editor().Next(ch, now)
 	if err != nil {
 		return api.Job{}, bidding.Lot{}, err
@@ -90,11 +90,11 @@ func planAction(old, next *record.Job) string {
 // withoutScheduleWait returns a job that is waiting for its schedule as it will be during its first run. Other jobs are
 // returned unchanged.
 func withoutScheduleWait(job *record.Job) *record.Job {
-	if !job.Timer.Waits {
+	if !job.Timer.AwaitsFirstRun {
 		return job
 	}
 	firstRun := *job
-	firstRun.Timer.Waits = false
+	firstRun.Timer.AwaitsFirstRun = false
 	return &firstRun
 }
 
@@ -191,6 +191,6 @@ func (c *Core) NoteDeployed(old *record.Job, written api.Job, now time.Time) {
 		return
 	}
 	edit := c.EditProject(project, now)
-	edit.Note(old, written)
+	edit.RecordJobWrite(old, written)
 	c.Table.putEdit(edit, now)
 }

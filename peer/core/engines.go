@@ -71,12 +71,12 @@ func compareJoinTime(a, b *world.Node) int {
 // A Comparison finds out which of the nodes that report the same engine ID as this one really share its container engine.
 type Comparison struct {
 	Engine  string
-	With    []api.NodeID // the other live nodes with the given ID, in the order in which they joined
+	Nodes   []api.NodeID // the other live nodes with the given ID, in the order in which they joined
 	Volumes []string     // the names of the volumes that the table has for that ID
 
 	// The caller fills these in.
-	Here    map[string]int64          // the subset of Volumes that this engine has, with the incarnation that it stores
-	Answers map[api.NodeID]EngineView // what the nodes in With have responded
+	LocalVolumes map[string]int64          // the subset of Volumes that this engine has, with the incarnation that it stores
+	Answers      map[api.NodeID]EngineView // what the nodes in With have responded
 
 	boots      []string // the boot of each node in With
 	olderCount int      // how many of With have joined before this node
@@ -105,7 +105,7 @@ func (e *EngineCheck) DueComparison(now time.Time) *Comparison {
 	}
 
 	// Compare only once for each boot of the oldest node.
-	oldest := comparison.With[0]
+	oldest := comparison.Nodes[0]
 	oldestBoot := comparison.boots[0]
 	if e.comparedBoots[oldest] == oldestBoot {
 		return nil
@@ -121,14 +121,14 @@ func (e *EngineCheck) DueComparison(now time.Time) *Comparison {
 // them used the ID before this node did.
 func (e *EngineCheck) newComparison(w *world.World) *Comparison {
 	comparison := &Comparison{
-		Engine:  e.machine.engine,
-		Here:    map[string]int64{},
-		Answers: map[api.NodeID]EngineView{},
+		Engine:       e.machine.engine,
+		LocalVolumes: map[string]int64{},
+		Answers:      map[api.NodeID]EngineView{},
 	}
 
 	self := w.Node(e.cfg.ID)
 	for _, other := range e.sharers(w) {
-		comparison.With = append(comparison.With, other.ID)
+		comparison.Nodes = append(comparison.Nodes, other.ID)
 		comparison.boots = append(comparison.boots, other.Boot)
 
 		selfIsNewOnEngine := self.Engine() != e.machine.engine
@@ -183,7 +183,7 @@ func (e *EngineCheck) whyEngineUnchecked(now time.Time) *reason.Reason {
 	if comparison == nil {
 		return nil
 	}
-	oldestName := e.view(now).NameOf(comparison.With[0])
+	oldestName := e.view(now).NameOf(comparison.Nodes[0])
 	return reason.New(reason.ComparesEngine, oldestName)
 }
 
@@ -193,7 +193,7 @@ func (e *EngineCheck) EvaluateComparison(comparison *Comparison) (id string, kee
 	sameEngine, otherEngine := comparison.classifyOlderNodes()
 
 	// Do not repeat the comparison if the oldest node responded and this node has no conflict with it to resolve.
-	oldest := comparison.With[0]
+	oldest := comparison.Nodes[0]
 	answer, answered := comparison.Answers[oldest]
 	resolved := len(otherEngine) == 0 || answer.Same
 	if answered && resolved {
@@ -218,7 +218,7 @@ func (e *EngineCheck) EvaluateComparison(comparison *Comparison) (id string, kee
 // classifyOlderNodes splits the nodes that used the engine ID before this node by whether they share its engine. Nodes
 // without a usable response are left out.
 func (c *Comparison) classifyOlderNodes() (sameEngine, otherEngine []api.NodeID) {
-	for _, id := range c.With[:c.olderCount] {
+	for _, id := range c.Nodes[:c.olderCount] {
 		answer, answered := c.Answers[id]
 		if !answered || answer.Unknown {
 			continue
@@ -274,7 +274,7 @@ func (e *EngineCheck) SplitEngine(comparison *Comparison, newID string, now time
 		}
 
 		moved := e.recordUnderNewID(volume, newID, now)
-		incarnation, existsHere := comparison.Here[name]
+		incarnation, existsHere := comparison.LocalVolumes[name]
 		if !e.belongsToThisEngine(comparison, volume) {
 			// The volume here may have data of its own, so it stays listed although no task uses it.
 			if existsHere && !volume.Replica {
@@ -355,7 +355,7 @@ func givenUpRecord(volume record.Volume, now time.Time) *record.Volume {
 
 // holder returns a compared node that has the named volume on a different engine, or "".
 func (c *Comparison) holder(volume string) api.NodeID {
-	for _, id := range c.With {
+	for _, id := range c.Nodes {
 		answer := c.Answers[id]
 		if !answer.Same && slices.Contains(answer.Has, volume) {
 			return id
@@ -367,7 +367,7 @@ func (c *Comparison) holder(volume string) api.NodeID {
 // belongsToThisEngine reports whether a volume record describes the volume on this node's engine, rather than on a cloned
 // engine with the same ID.
 func (e *EngineCheck) belongsToThisEngine(comparison *Comparison, volume *record.Volume) bool {
-	incarnation, existsHere := comparison.Here[volume.Key.Name]
+	incarnation, existsHere := comparison.LocalVolumes[volume.Key.Name]
 	existsElsewhere := comparison.holder(volume.Key.Name) != ""
 	if existsHere && existsElsewhere {
 		// The volume's task may have moved between the engines. Prefer the engine where it last ran.
@@ -380,7 +380,7 @@ func (e *EngineCheck) belongsToThisEngine(comparison *Comparison, volume *record
 	if e.usesThisEngine(comparison, volume.Node) {
 		return true
 	}
-	if slices.Contains(comparison.With, volume.Node) {
+	if slices.Contains(comparison.Nodes, volume.Node) {
 		return false // the recorded node was asked, and did not confirm that it shares this engine
 	}
 
@@ -408,7 +408,7 @@ func (e *EngineCheck) lastUserOf(comparison *Comparison, volume *record.Volume) 
 		}
 
 		owner := assignment.Owner()
-		if owner == e.cfg.ID || slices.Contains(comparison.With, owner) {
+		if owner == e.cfg.ID || slices.Contains(comparison.Nodes, owner) {
 			return owner
 		}
 	}

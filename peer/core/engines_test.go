@@ -97,7 +97,7 @@ func TestEngineIsSplit(t *testing.T) {
 			}
 			due.Answers[firstOfID] = view
 			if tt.here != 0 {
-				due.Here["data"] = tt.here
+				due.LocalVolumes["data"] = tt.here
 			}
 			id, keeper := c.EngineCheck.EvaluateComparison(due)
 			if !record.ValidEngine(id) || id == sharedID || keeper != firstOfID {

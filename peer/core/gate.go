@@ -26,7 +26,7 @@ func (bd *Bidder) gateBid(w *world.World, call bidding.Call, facts LocalFacts) *
 		return nil
 	}
 
-	findings := facts.Seen
+	findings := facts.Findings
 	if bd.unsureOfVolumes() && facts.Volumes == 0 {
 		// After the table was lost, an unrecorded volume may exist on another node. Do not create an empty one here.
 		findings.Unknown = bd.volumes.NewVolumes(call)

@@ -115,7 +115,7 @@ func (h *housekeeper) forgetRuns(w *world.World) {
 		if history.Removed || !h.index.CanRead(name) {
 			continue
 		}
-		if !h.isJobGone(w, name, history) || h.index.AwaitsRuns(name, w.Now) {
+		if !h.isJobGone(w, name, history) || h.index.AwaitsRunHistory(name, w.Now) {
 			continue // the history is still needed
 		}
 		if w.Duty(name, api.FormatThree).IsFirst() {

@@ -166,7 +166,7 @@ func (a *auctionedJob) yieldsByOrder(waiter *capacity.Waiter, position int) bool
 // it. No capacity is withheld from such an attempt: it frees as much as it takes, and an update must not leave a job
 // without its task.
 func isReplaced(w *world.World, job *record.Job, key record.SlotKey) bool {
-	assignment := w.Slots(key)
+	assignment := w.AssignmentOf(key)
 	if w.NeedsSpare(job, assignment) {
 		return false // a spare runs in addition to the original, and frees nothing
 	}
@@ -178,7 +178,7 @@ func wasStoppedForSuccessor(assignment *record.Assignment) bool {
 	if assignment == nil || assignment.State != api.Stopped {
 		return false
 	}
-	return assignment.Replaces != "" && !assignment.Preempted()
+	return assignment.ReplacedHash != "" && !assignment.Preempted()
 }
 
 // cannotStart reports whether this node recently failed to pull the job's image or to run its tasks.

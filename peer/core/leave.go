@@ -48,8 +48,8 @@ func (d *Departure) Leave(force bool) error {
 	return nil
 }
 
-// HasLeft reports whether the node is leaving and has nothing left to wait for.
-func (d *Departure) HasLeft() bool {
+// ReadyToDepart reports whether the node is leaving and has nothing left to wait for.
+func (d *Departure) ReadyToDepart() bool {
 	if !d.phase.leaving {
 		return false
 	}

@@ -90,15 +90,15 @@ func (l *Ledger) countLedger() *ledgerCache {
 // assignmentClaims returns the resources and ports that this node's assignments need. It also returns, by slot, the epoch
 // of the container that each claim covers.
 func (l *Ledger) assignmentClaims() ([]bidding.Claim, map[record.SlotKey]uint64) {
-	claims := make([]bidding.Claim, 0, len(l.index.Mine))
+	claims := make([]bidding.Claim, 0, len(l.index.LocalSlots))
 	countedEpochs := map[record.SlotKey]uint64{}
 	containers := action.BySlot(l.machine.listing.Containers)
 
-	for key, assignment := range l.index.Mine {
+	for key, assignment := range l.index.LocalSlots {
 		// An old instance keeps its capacity until its successor is good, even while it restarts.
-		hasOldInstance := assignment.Earlier != nil && assignment.Earlier.Node == l.cfg.ID
+		hasOldInstance := assignment.OldInstance != nil && assignment.OldInstance.Node == l.cfg.ID
 		if hasOldInstance && !assignment.Good() {
-			claims = append(claims, l.claimOfEarlier(key, assignment.Earlier)...)
+			claims = append(claims, l.claimOfEarlier(key, assignment.OldInstance)...)
 		}
 
 		if !l.isActiveHere(assignment) {
@@ -128,7 +128,7 @@ func (l *Ledger) isActiveHere(assignment *record.Assignment) bool {
 // countStarting counts this node's attempts that are about to run. Tasks that wait for a restart are not included.
 func (l *Ledger) countStarting() int {
 	count := 0
-	for _, assignment := range l.index.Mine {
+	for _, assignment := range l.index.LocalSlots {
 		if assignment.State == api.Running || assignment.RestartPending() {
 			continue
 		}
@@ -153,7 +153,7 @@ func claimOfContainer(labels *runtime.Labels) bidding.Claim {
 
 // claimOfEarlier returns the resources and ports of an old instance that serves a slot until its replacement is ready. It
 // returns nil if the instance could not be restarted, because the slot is unwanted or the old spec is unknown.
-func (l *Ledger) claimOfEarlier(key record.SlotKey, earlier *record.Earlier) []bidding.Claim {
+func (l *Ledger) claimOfEarlier(key record.SlotKey, earlier *record.OldInstance) []bidding.Claim {
 	job := l.index.Jobs[key.Job]
 	if !matchesIncarnation(job, key) || !job.Wants(key.Slot) {
 		return nil

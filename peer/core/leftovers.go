@@ -40,9 +40,9 @@ func (c *Core) WhyLeftover(container runtime.Container, now time.Time) *reason.R
 	}
 
 	if member := c.index.Members[labels.Node]; member != nil {
-		leftover.Gone = member.Removed
+		leftover.NodeGone = member.Removed
 	} else {
-		leftover.Gone = tableComplete // in a partial table, the member's record may still arrive
+		leftover.NodeGone = tableComplete // in a partial table, the member's record may still arrive
 	}
 	return leftover.WhyRemove()
 }

@@ -75,7 +75,7 @@ func (m *Machine) recordedContainerID(job *record.Job, task api.TaskID) string {
 	}
 
 	// During an update, the task may be the old instance.
-	if old := assignment.Earlier; old != nil {
+	if old := assignment.OldInstance; old != nil {
 		if old.Node == m.cfg.ID && old.Epoch == task.Epoch {
 			return old.ContainerID
 		}
@@ -209,7 +209,7 @@ func (m *Machine) labels(userLabels map[string]string) map[string]string {
 func (m *Machine) zone() string {
 	zone := m.cfg.Labels["zone"]
 	if own := m.index.Members[m.cfg.ID]; isCurrentMember(own) {
-		if given, ok := own.Given["zone"]; ok {
+		if given, ok := own.UserLabels["zone"]; ok {
 			zone = given
 		}
 	}
@@ -219,7 +219,7 @@ func (m *Machine) zone() string {
 // ownLabels returns the labels of this node, including those that users gave it.
 func (m *Machine) ownLabels() map[string]string {
 	if own := m.index.Members[m.cfg.ID]; isCurrentMember(own) {
-		return m.labels(own.Given)
+		return m.labels(own.UserLabels)
 	}
 	return m.labels(nil)
 }

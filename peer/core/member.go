@@ -71,7 +71,7 @@ func Label(change api.LabelChange) Amendment {
 		}
 
 		userLabels := map[string]string{}
-		maps.Copy(userLabels, member.Given)
+		maps.Copy(userLabels, member.UserLabels)
 		for key, value := range change {
 			if value == nil {
 				delete(userLabels, key)
@@ -83,7 +83,7 @@ func Label(change api.LabelChange) Amendment {
 		if len(userLabels) > api.MaxGivenLabels {
 			return api.Errorf(api.Invalid, "node %s would have %d labels (at most %d)", ms.cfg.Name, len(userLabels), api.MaxGivenLabels)
 		}
-		member.Given = userLabels
+		member.UserLabels = userLabels
 		member.Labels = ms.machine.labels(userLabels)
 		return nil
 	}
@@ -158,8 +158,8 @@ func (ms *Membership) carryOver(member, old *record.Member, now time.Time) {
 	member.Draining = old.Draining
 	member.DrainBy = old.DrainBy
 	member.Cordoned = old.Cordoned
-	member.Given = old.Given
-	member.Labels = ms.machine.labels(old.Given)
+	member.UserLabels = old.UserLabels
+	member.Labels = ms.machine.labels(old.UserLabels)
 
 	member.OtherMemory = ms.usage.otherMemoryToRecord(old.OtherMemory)
 	member.BusyCPUs = ms.usage.busyCPUsToRecord(old.BusyCPUs, now)

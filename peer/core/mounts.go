@@ -26,8 +26,8 @@ type Mounts struct {
 
 // Mounted records the mount points of a slot's data directories at the time when its task last started on this node.
 type Mounted struct {
-	At    map[string]string `json:"at"`              // the mount point, by directory; those on the root file system are left out
-	Moves uint64            `json:"moves,omitempty"` // the pin's Stamp.Major at that time; a user's move raises it and invalidates At
+	MountPoints map[string]string `json:"at"`              // the mount point, by directory; those on the root file system are left out
+	Moves       uint64            `json:"moves,omitempty"` // the pin's Stamp.Major at that time; a user's move raises it and invalidates At
 }
 
 // SetMounted restores what [Mounts.Mounted] returned before the agent restarted.
@@ -62,22 +62,22 @@ func (m *Mounts) noteMounted(key record.SlotKey, mountPoints map[string]string) 
 
 	pinKey := key.Pin().Record()
 	previous := m.byPin[pinKey]
-	current := Mounted{At: m.mountPointsToRecord(key, mountPoints, previous)}
+	current := Mounted{MountPoints: m.mountPointsToRecord(key, mountPoints, previous)}
 	if pin := m.index.Pins[key.Pin()]; pin != nil {
 		current.Moves = pin.Stamp.Major
 	}
 
-	if len(previous.At) == 0 && len(current.At) == 0 {
+	if len(previous.MountPoints) == 0 && len(current.MountPoints) == 0 {
 		return false
 	}
-	if maps.Equal(previous.At, current.At) && previous.Moves == current.Moves {
+	if maps.Equal(previous.MountPoints, current.MountPoints) && previous.Moves == current.Moves {
 		return false
 	}
 
 	// Copy the map, because callers of Mounted may still hold it.
 	updated := map[string]Mounted{}
 	maps.Copy(updated, m.byPin)
-	if len(current.At) == 0 {
+	if len(current.MountPoints) == 0 {
 		delete(updated, pinKey)
 	} else {
 		updated[pinKey] = current
@@ -93,7 +93,7 @@ func (m *Mounts) mountPointsToRecord(key record.SlotKey, observed map[string]str
 	for dir, point := range observed {
 		if point == "" || m.isUnmounted(key, dir) {
 			// Keep the old mount point: the disk may have been unmounted under a running task.
-			point = previous.At[dir]
+			point = previous.MountPoints[dir]
 		}
 		if point != "/" && point != "" {
 			points[dir] = point
@@ -105,7 +105,7 @@ func (m *Mounts) mountPointsToRecord(key record.SlotKey, observed map[string]str
 // isUnmounted reports whether the file system that held one of the slot's directories is currently not mounted.
 func (m *Mounts) isUnmounted(key record.SlotKey, dir string) bool {
 	previous := m.byPin[key.Pin().Record()]
-	mountPoint := previous.At[dir]
+	mountPoint := previous.MountPoints[dir]
 	if mountPoint == "" {
 		return false
 	}
@@ -123,7 +123,7 @@ func (m *Mounts) isUnmounted(key record.SlotKey, dir string) bool {
 func (m *Mounts) missingDisk(key record.SlotKey) string {
 	for _, dir := range m.dataOf(key) {
 		if m.isUnmounted(key, dir) {
-			return m.byPin[key.Pin().Record()].At[dir]
+			return m.byPin[key.Pin().Record()].MountPoints[dir]
 		}
 	}
 	return ""
@@ -160,7 +160,7 @@ func (m *Mounts) whyNoDisk(job *record.Job) *reason.Reason {
 			}
 			if m.isUnmounted(key, dir) {
 				previous := m.byPin[key.Pin().Record()]
-				return reason.New(reason.DiskNotMounted, previous.At[dir], volume.Source, m.cfg.Name)
+				return reason.New(reason.DiskNotMounted, previous.MountPoints[dir], volume.Source, m.cfg.Name)
 			}
 		}
 	}
@@ -183,7 +183,7 @@ func (m *Mounts) hasUnrecordedDisks(key record.SlotKey) bool {
 func Unmounted(noted map[string]Mounted, isMounted func(point string) bool) []string {
 	var points []string
 	for _, m := range noted {
-		points = slices.AppendSeq(points, maps.Values(m.At))
+		points = slices.AppendSeq(points, maps.Values(m.MountPoints))
 	}
 	slices.Sort(points)
 	return slices.DeleteFunc(slices.Compact(points), isMounted)

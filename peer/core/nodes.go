@@ -74,7 +74,7 @@ func (p *Peers) nodes(now time.Time) map[api.NodeID]*world.Node {
 	self := nodes[p.cfg.ID]
 	recentlyReady := now.Sub(p.phase.activeSince) < 2*NewNodeGrace
 	if self != nil && recentlyReady && othersAreStarting(p.cfg.ID, nodes) {
-		self.New = true
+		self.JustStarted = true
 	}
 	return nodes
 }
@@ -190,11 +190,11 @@ func (p *Peers) completeSelf(self *world.Node, now time.Time) {
 	self.Alive = true
 	self.Left = false
 	self.State = p.phase.state()
-	self.New = now.Sub(p.phase.activeSince) < NewNodeGrace
+	self.JustStarted = now.Sub(p.phase.activeSince) < NewNodeGrace
 
 	// The features of this release.
 	self.ReadsFormat = record.Format
-	self.SetsAside = true
+	self.KeepsDivergedData = true
 	self.MovesByVolume = true
 
 	ledger, tasks := p.ledger.Committed()
@@ -234,15 +234,15 @@ func (p *Peers) completeAlive(node *world.Node, startTime int64, now time.Time) 
 	if node.Coordinates() && contact.ActingBoot != node.Boot {
 		contact.ActingBoot = node.Boot
 		contact.ActingSince = now
-		contact.MetAt = time.Time{}
+		contact.SyncedAt = time.Time{}
 	}
 
 	synced := p.cfg.Cluster.Synced(node.ID)
 	if synced {
-		contact.MetAt = now
+		contact.SyncedAt = now
 	}
 	aliveFor := now.Sub(node.Since)
-	unsyncedFor := now.Sub(contact.MetAt)
+	unsyncedFor := now.Sub(contact.SyncedAt)
 	node.Unsynced = !synced
 	node.GossipOnly = aliveFor > gossipOnlyAfter && unsyncedFor > gossipOnlyAfter
 
@@ -251,18 +251,18 @@ func (p *Peers) completeAlive(node *world.Node, startTime int64, now time.Time) 
 
 	// The node begins to coordinate on its own schedule, no matter how late this node noticed it.
 	uptimeMillis := now.UnixMilli() - startTime
-	node.New = node.JustReturned && uptimeMillis < NewNodeGrace.Milliseconds()
+	node.JustStarted = node.JustReturned && uptimeMillis < NewNodeGrace.Milliseconds()
 	node.NoteDrivers(now)
 }
 
 // recordReturn records when a node that announced a restart came back, which is when it is alive under a different boot.
 func recordReturn(contact *world.Contact, liveBoot string, now time.Time) {
-	if liveBoot == contact.GoodbyeBoot {
+	if liveBoot == contact.RestartingBoot {
 		// The node has not restarted yet. Gossip may have shown an older boot when the announcement arrived.
 		contact.BackAt = time.Time{}
 		return
 	}
-	if contact.BackAt.IsZero() && now.Before(contact.GoodbyeUntil) {
+	if contact.BackAt.IsZero() && now.Before(contact.RestartDeadline) {
 		contact.BackAt = now
 	}
 }
@@ -285,8 +285,8 @@ func (p *Peers) completeAbsent(node *world.Node, now time.Time) {
 	}
 
 	// Extend the wait if the node has announced a restart.
-	restartDeadline := contact.GoodbyeUntil
-	restarting := contact.GoodbyeBoot == node.Boot && now.Before(restartDeadline)
+	restartDeadline := contact.RestartDeadline
+	restarting := contact.RestartingBoot == node.Boot && now.Before(restartDeadline)
 	if restarting && restartDeadline.After(node.UnknownUntil) {
 		node.UnknownUntil = restartDeadline
 		node.Restarting = true
@@ -301,13 +301,13 @@ func isKnownOnlyIndirectly(node *world.Node) bool {
 	}
 
 	// A member behind NAT has to dial this node first.
-	return node.Undialable && node.Contact.MetAt.IsZero()
+	return node.Undialable && node.Contact.SyncedAt.IsZero()
 }
 
-// NoteGoodbye records a node's announcement that the given boot is ending, and that its agent will be back within the
+// NoteRestartAnnouncement records a node's announcement that the given boot is ending, and that its agent will be back within the
 // downtime. For that period, capped at ten minutes, neither the node nor the members that it relays for are considered
 // dead. The caller must have authenticated the sender.
-func (p *Peers) NoteGoodbye(sender api.NodeID, boot string, downtime time.Duration, now time.Time) {
+func (p *Peers) NoteRestartAnnouncement(sender api.NodeID, boot string, downtime time.Duration, now time.Time) {
 	// Bound the memory that other nodes can make this node use.
 	if p.contacts[sender] == nil && len(p.contacts) >= maxContacts {
 		return
@@ -317,17 +317,17 @@ func (p *Peers) NoteGoodbye(sender api.NodeID, boot string, downtime time.Durati
 	}
 
 	contact := p.contact(sender)
-	contact.GoodbyeBoot = boot
-	contact.Lingers = false
-	contact.GoodbyeAt = now
-	contact.GoodbyeUntil = now.Add(min(downtime, maxRestartWait))
+	contact.RestartingBoot = boot
+	contact.KeepsConnections = false
+	contact.RestartAnnouncedAt = now
+	contact.RestartDeadline = now.Add(min(downtime, maxRestartWait))
 	contact.BackAt = time.Time{}
 }
 
 // NoteLingering records that a restarting node's old agent keeps serving connections until its successor takes over.
 func (p *Peers) NoteLingering(sender api.NodeID) {
 	if known := p.contacts[sender]; known != nil {
-		known.Lingers = true
+		known.KeepsConnections = true
 	}
 }
 

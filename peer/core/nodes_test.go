@@ -101,12 +101,12 @@ func TestGoodbyesAreBounded(t *testing.T) {
 	others := []members.Member{{ID: "a", Boot: "b1"}, {ID: "b", Boot: "b2", Status: members.Alive, Since: now}}
 	c, _, _ := nodetest.NewCore(t, now, &others)
 	for i := range 5000 {
-		c.Peers.NoteGoodbye(api.NodeID(fmt.Sprint("n", i)), "boot", time.Hour, now)
+		c.Peers.NoteRestartAnnouncement(api.NodeID(fmt.Sprint("n", i)), "boot", time.Hour, now)
 	}
 	if got := core.Contacts(c); got > 1100 {
 		t.Errorf("%d nodes are remembered, want at most 1100", got)
 	}
-	c.Peers.NoteGoodbye("b", "b2", time.Hour, now)
+	c.Peers.NoteRestartAnnouncement("b", "b2", time.Hour, now)
 	others[1].Status = members.Failed
 	if n := c.World(now.Add(time.Minute)).Node("b"); status.OfNode(c.World(now), n) != api.NodeRestarting {
 		t.Errorf("a real node that said goodbye is %s, want restarting", status.OfNode(c.World(now), n))

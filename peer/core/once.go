@@ -101,7 +101,7 @@ func (au *Auctioneer) pendingAssignment(
 		Hash:       job.Hash,
 		Auction:    auctionID,
 		Auctioneer: au.cfg.ID,
-		WinReason:  reason.Cut(slot.Won, 100),
+		WinReason:  reason.Cut(slot.WinReason, 100),
 		Key:        job.Slot(slot.Slot),
 		Stamp:      gossip.Stamp{Major: slot.Epoch, Mid: string(recipient), Writer: string(au.writer)},
 	}

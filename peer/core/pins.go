@@ -52,7 +52,7 @@ func (t *Tasks) pinRecord(
 	}
 
 	if old != nil {
-		pin.Left = record.WithoutNode(old.Left, t.cfg.ID)
+		pin.LeftBehind = record.WithoutNode(old.LeftBehind, t.cfg.ID)
 		if old.Node == t.cfg.ID {
 			pin.Unused = old.Unused // a task may already have used the data on this node
 		}
@@ -193,7 +193,7 @@ func (f *taskFlow) classifyPaths(driver string, paths []string) (local, shared [
 // have exited. Until then the pin acts as a fence: it keeps a new job with the same name from writing to those volumes on
 // another node.
 func (t *Tasks) liftFences(local *reconcile.State, now time.Time) {
-	if len(local.Unlisted) > 0 {
+	if len(local.UnresponsiveDrivers) > 0 {
 		return // an engine may have containers that it has not listed
 	}
 

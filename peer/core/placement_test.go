@@ -61,7 +61,7 @@ func TestConstraintsDecideWhoIsAsked(t *testing.T) {
 	}
 	const own = "does not meet the constraint node.labels.rack==r1 (has no label rack)"
 	lot.Call.Wire = wire.MaxVersion
-	if bid := c.Bidder.Bid(nodetest.Here, lot.Call, core.LocalFacts{Image: true}, now); bid.Refusal == nil || bid.Refusal.Reason != own {
+	if bid := c.Bidder.Bid(nodetest.Here, lot.Call, core.LocalFacts{HasImage: true}, now); bid.Refusal == nil || bid.Refusal.Reason != own {
 		t.Errorf("the node bids %v, refusal %+v; want %q", bid.Scores, bid.Refusal, own)
 	}
 	_, refusals := c.Bidder.Accept(nodetest.There,
@@ -128,7 +128,7 @@ func TestDataWinsOverConstraints(t *testing.T) {
 		t.Fatalf("asked are %+v, want only a", lot.Candidates)
 	}
 	lot.Call.Wire = wire.MaxVersion
-	if bid := c.Bidder.Bid(nodetest.Here, lot.Call, core.LocalFacts{Image: true}, now); bid.Refusal != nil {
+	if bid := c.Bidder.Bid(nodetest.Here, lot.Call, core.LocalFacts{HasImage: true}, now); bid.Refusal != nil {
 		t.Errorf("a refuses: %+v", bid.Refusal)
 	}
 }

@@ -49,10 +49,10 @@ func (bd *Bidder) markPreempted(victim *record.Assignment, winner record.SlotKey
 
 	job := bd.index.Jobs[victim.Key.Job]
 	if !job.Lifecycle().Batch {
-		victim.Replaces = victim.LastGood() // remember which version worked
+		victim.ReplacedHash = victim.LastGood() // remember which version worked
 	}
-	if victim.Earlier != nil && victim.Earlier.Node == bd.cfg.ID {
-		victim.Earlier = nil // the old instance stops too, and must not be restarted
+	if victim.OldInstance != nil && victim.OldInstance.Node == bd.cfg.ID {
+		victim.OldInstance = nil // the old instance stops too, and must not be restarted
 	}
 
 	victim.State = api.Stopping

@@ -161,20 +161,20 @@ func (p *Publisher) Tags() map[string]string {
 	drivers, faults := p.driverStatus()
 	ledger, tasks := p.ledger.Committed()
 	tags := map[string]string{
-		world.TagName:      p.cfg.Name,
-		world.TagVersion:   world.EncodeVersion(p.cfg.Version, p.cfg.Commit),
-		world.TagState:     p.phase.state(),
-		world.TagDrivers:   strings.Join(drivers, ","),
-		world.TagAllow:     strings.Join(p.cfg.Allow, ","),
-		world.TagCapacity:  world.EncodeResources(p.cfg.Capacity),
-		world.TagFree:      world.EncodeResources(ledger.Free()),
-		world.TagTasks:     strconv.Itoa(tasks),
-		world.TagZone:      p.machine.zone(),
-		world.TagReads:     strconv.Itoa(record.Format),
-		world.TagKeeps:     featureLevel,
-		world.TagTableLost: "",
-		world.TagStale:     "",
-		world.TagDisk:      world.EncodeDisk(p.machine.disk.Disk, p.machine.disk.shortage),
+		world.TagName:         p.cfg.Name,
+		world.TagVersion:      world.EncodeVersion(p.cfg.Version, p.cfg.Commit),
+		world.TagState:        p.phase.state(),
+		world.TagDrivers:      strings.Join(drivers, ","),
+		world.TagAllow:        strings.Join(p.cfg.Allow, ","),
+		world.TagCapacity:     world.EncodeResources(p.cfg.Capacity),
+		world.TagFree:         world.EncodeResources(ledger.Free()),
+		world.TagTasks:        strconv.Itoa(tasks),
+		world.TagZone:         p.machine.zone(),
+		world.TagReads:        strconv.Itoa(record.Format),
+		world.TagFeatureLevel: featureLevel,
+		world.TagTableLost:    "",
+		world.TagStale:        "",
+		world.TagDisk:         world.EncodeDisk(p.machine.disk.Disk, p.machine.disk.shortage),
 	}
 
 	if p.table.loss != nil {

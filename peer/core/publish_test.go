@@ -146,7 +146,7 @@ func TestWhoHasAPart(t *testing.T) {
 
 		earlier := api.NodeID(f.Nodes[2].ID)
 		next := *a
-		next.Stamp.Major, next.Earlier = 2, &record.Earlier{Node: earlier, Epoch: 1, Hash: a.Hash}
+		next.Stamp.Major, next.OldInstance = 2, &record.OldInstance{Node: earlier, Epoch: 1, Hash: a.Hash}
 		nodetest.Learn(t, f.Core, f.Replica, &next, f.Now)
 		if got, want := f.UrgentRecipients(slot), others(coordinator, earlier); !slices.Equal(got, want) {
 			t.Errorf("%v await a second attempt, want %v", got, want)

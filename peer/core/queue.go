@@ -118,7 +118,7 @@ func noteSeat(vacancy *world.Vacancy, waiter *capacity.Waiter, w *world.World) {
 	if w.Bug == planted.IgnoresFreedRoom {
 		return // simulated fault: keep backing off
 	}
-	if newlyReady && vacancy.WaitsForRoom {
+	if newlyReady && vacancy.WaitsForCapacity {
 		resetRetries(vacancy, w.Now)
 	}
 }
@@ -164,7 +164,7 @@ func resetRetries(vacancy *world.Vacancy, now time.Time) {
 	vacancy.Tries = 0
 
 	// A lower-ranked node gives the coordinator the usual time to use the capacity.
-	if askAt := now.Add(vacancy.Patience); askAt.Before(vacancy.AskAt) {
+	if askAt := now.Add(vacancy.StepInDelay); askAt.Before(vacancy.AskAt) {
 		vacancy.AskAt = askAt
 	}
 }
@@ -227,7 +227,7 @@ func (au *Auctioneer) postponeQuery(query action.AskHigher, now time.Time) {
 	askAt := now.Add(au.randomProbeDelay())
 	for _, slot := range query.Slots {
 		vacancy := au.memoryOf(job.Slot(slot)).Vacancy
-		vacancy.WaitsForRoom = true
+		vacancy.WaitsForCapacity = true
 		vacancy.AskAt = askAt
 	}
 }
@@ -240,7 +240,7 @@ func (au *Auctioneer) postponeAuction(w *world.World, queue *capacity.Queue, auc
 
 	for _, slot := range auction.Slots {
 		vacancy := au.memoryOf(job.Slot(slot)).Vacancy
-		vacancy.WaitsForRoom = true
+		vacancy.WaitsForCapacity = true
 		vacancy.RetryAt = retryAt
 		vacancy.Why = why
 	}
@@ -301,7 +301,7 @@ func (au *Auctioneer) noteExpectedCapacity(job *record.Job, unplaced []bidding.U
 		if w.VacancyOf(key) != nil {
 			vacancy := au.memoryOf(key).Vacancy
 			vacancy.Why = why.String()
-			vacancy.RoomComes = true
+			vacancy.FreeingCapacity = true
 		}
 	}
 }

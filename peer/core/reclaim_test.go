@@ -121,7 +121,9 @@ func TestOlderAttemptStays(t *testing.T) {
 
 		{"the other attempt is older", func(h *healing) { h.other.Since = 1 }, false},
 		{"both are as old", func(h *healing) { h.other.Since = 2 }, false},
-		{"a planned move", func(h *healing) { h.other.Earlier = &record.Earlier{Epoch: 2, Node: h.mine.Owner(), ContainerID: "c2"} }, false},
+		{"a planned move", func(h *healing) {
+			h.other.OldInstance = &record.OldInstance{Epoch: 2, Node: h.mine.Owner(), ContainerID: "c2"}
+		}, false},
 		{"a node that drains", func(h *healing) { amend(h, core.Drain(api.Draining{})) }, false},
 		{"a constraint that the node does not meet", func(h *healing) { h.spec.Constraints = []string{"node.labels.zone==eu"} }, false},
 		{"an earlier form", func(h *healing) { h.mine.Hash = "earlier" }, false},

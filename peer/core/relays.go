@@ -73,7 +73,7 @@ func awaitedRelay(nodes map[api.NodeID]*world.Node) *world.Node {
 // awaitedUntil returns the deadline for a member to reconnect after its relay announced a restart. The deadline may be
 // zero or in the past.
 func awaitedUntil(member, relay *world.Node) time.Time {
-	deadline := relay.Contact.GoodbyeUntil
+	deadline := relay.Contact.RestartDeadline
 	if returnedAt := relay.Contact.BackAt; !returnedAt.IsZero() {
 		deadline = returnedAt.Add(relayGrace)
 	}
@@ -81,7 +81,7 @@ func awaitedUntil(member, relay *world.Node) time.Time {
 		return deadline
 	}
 
-	if wasConsideredDeadAt(member, relay.Contact.GoodbyeAt) {
+	if wasConsideredDeadAt(member, relay.Contact.RestartAnnouncedAt) {
 		return time.Time{} // the relay did not cause the absence
 	}
 
@@ -99,7 +99,7 @@ func wasConsideredDeadAt(member *world.Node, at time.Time) bool {
 	if contact.AwaitedUntil.After(at) {
 		return false // its relay was restarting
 	}
-	if contact.GoodbyeBoot == member.Boot && contact.GoodbyeUntil.After(at) {
+	if contact.RestartingBoot == member.Boot && contact.RestartDeadline.After(at) {
 		return false // the member itself was restarting
 	}
 	return member.AbsentSince.Before(at)

@@ -32,7 +32,7 @@ func newRelayed(t *testing.T) *relayed {
 
 func (r *relayed) set(m *members.Member, s members.Status) { m.Status, m.Since = s, r.now }
 func (r *relayed) goodbye(m *members.Member) {
-	r.core.Peers.NoteGoodbye(api.NodeID(m.ID), m.Boot, time.Minute, r.now)
+	r.core.Peers.NoteRestartAnnouncement(api.NodeID(m.ID), m.Boot, time.Minute, r.now)
 }
 
 func TestMemberIsAwaitedWhileItsRelayRestarts(t *testing.T) {

@@ -89,7 +89,7 @@ func (t *Tasks) applyReportedState(assignment *record.Assignment, report action.
 		assignment.SetReason(reason.Stored(report.Reason, report.Kind))
 	}
 	if report.State == api.Stopping && t.index.AwaitsPreStart(report.Key.Job) {
-		assignment.Replaces = assignment.LastGood() // the next version is an update, which can be rolled back
+		assignment.ReplacedHash = assignment.LastGood() // the next version is an update, which can be rolled back
 	}
 
 	assignment.State = report.State
@@ -112,8 +112,8 @@ func applyReportedFlags(assignment *record.Assignment, report action.Report) {
 	}
 	if report.Proven {
 		// The new version works, so the old version and its instance are no longer needed.
-		assignment.Replaces = ""
-		assignment.Earlier = nil
+		assignment.ReplacedHash = ""
+		assignment.OldInstance = nil
 	}
 }
 
@@ -132,7 +132,7 @@ func replacesReason(report action.Report, assignment *record.Assignment) bool {
 func (t *Tasks) noteContainer(assignment *record.Assignment, container *runtime.Container, now time.Time) {
 	if container.State == runtime.Running {
 		assignment.NoteHealth(container, now)
-		assignment.AdoptEarlier(container)
+		assignment.AdoptOldInstance(container)
 		if !container.StartedAt.Equal(assignment.StartedAt) {
 			delete(t.stopRequests, container.ID) // the stop request applied to a previous run
 		}
@@ -144,7 +144,7 @@ func (t *Tasks) noteContainer(assignment *record.Assignment, container *runtime.
 		assignment.ReusedContainer = container.ID // an earlier attempt created the container
 	}
 
-	assignment.Listens = assignment.ListensOn(t.index.Jobs[assignment.Key.Job], container)
+	assignment.OpenPorts = assignment.ListensOn(t.index.Jobs[assignment.Key.Job], container)
 	assignment.AnonymousVolumes = assignment.AnonymousVolumesOf(container)
 	assignment.ContainerID = container.ID
 	assignment.PID = container.PID
@@ -184,7 +184,7 @@ func (t *Tasks) noteNoPlatform(assignment *record.Assignment, now time.Time) {
 	}
 
 	t.failures.noteMissingPlatform(job.SpecFor(assignment).PinnedImage(), now)
-	if job.Lifecycle().Global && assignment.Replaces == "" {
+	if job.Lifecycle().Global && assignment.ReplacedHash == "" {
 		assignment.State = api.Stopped
 		assignment.Declined = true
 	}
@@ -263,14 +263,14 @@ func (t *Tasks) recordOldInstance(request action.Serve, now time.Time) {
 	}
 
 	next := *old
-	next.Earlier = nil
+	next.OldInstance = nil
 	if request.Container != nil {
-		next.Earlier = t.describeOldInstance(&next, request.Container, now)
-	} else if request.Restart && old.Earlier != nil {
+		next.OldInstance = t.describeOldInstance(&next, request.Container, now)
+	} else if request.Restart && old.OldInstance != nil {
 		// The old instance is about to be restarted. Keep its entry, but mark it as not running.
-		restarting := *old.Earlier
+		restarting := *old.OldInstance
 		restarting.StartedAt = time.Time{}
-		next.Earlier = &restarting
+		next.OldInstance = &restarting
 	}
 
 	next.Stamp = t.writer.Next(old.Stamp)
@@ -280,9 +280,9 @@ func (t *Tasks) recordOldInstance(request action.Serve, now time.Time) {
 // describeOldInstance builds the entry for a container of an earlier attempt that still serves the assignment's slot.
 func (t *Tasks) describeOldInstance(
 	assignment *record.Assignment, container *action.Container, now time.Time,
-) *record.Earlier {
+) *record.OldInstance {
 	job := t.index.Jobs[assignment.Key.Job]
-	instance := &record.Earlier{
+	instance := &record.OldInstance{
 		Epoch:       container.Labels.Epoch,
 		Node:        t.cfg.ID,
 		Hash:        container.Labels.TemplateHash,

@@ -198,7 +198,7 @@ func TestRecordSaysWhereATaskListens(t *testing.T) {
 		now := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
 		s := nodetest.NewServiceNode(t, time.Now())
 		j := s.Table.Job("web")
-		s.Runs(j, "a", func(a *record.Assignment) { a.ContainerID, a.PID, a.Listens, a.StartedAt = "c2", 5, "7", now })
+		s.Runs(j, "a", func(a *record.Assignment) { a.ContainerID, a.PID, a.OpenPorts, a.StartedAt = "c2", 5, "7", now })
 		h := action.Container{Driver: "fake", Container: runtime.Container{
 			ID: "c2", State: runtime.Running, PID: 5, StartedAt: now, Labels: runtime.Labels{Job: "web", Incarnation: j.Incarnation(), Epoch: 2, Node: "a", TemplateHash: j.Hash},
 		}}
@@ -212,7 +212,7 @@ func TestRecordSaysWhereATaskListens(t *testing.T) {
 			got = -1
 		}
 		if got != tt.want {
-			t.Errorf("%s: the record names %q, %d ports; want %d", name, a.Listens, got, tt.want)
+			t.Errorf("%s: the record names %q, %d ports; want %d", name, a.OpenPorts, got, tt.want)
 		}
 	}
 }

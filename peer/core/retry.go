@@ -100,7 +100,7 @@ func (au *Auctioneer) retryUnplaced(auction action.Auction, lotID string, result
 		// If another node may have accepted the slot, also wait for its record to arrive.
 		awaitsAnswer := frozen && unanswered[slot.Slot]
 		if awaitsAnswer || unplaced.Refused(bidding.CodeRival) {
-			vacancy.HeardAt = now.Add(propagationTime)
+			vacancy.AwaitRecordUntil = now.Add(propagationTime)
 		}
 
 		if au.cfg.Retried != nil {
@@ -127,12 +127,12 @@ func (au *Auctioneer) pauseSpares(auction action.Auction, now time.Time) {
 func scheduleRetry(vacancy *world.Vacancy, unplaced bidding.UnplacedSlot, auctionID string, jitter float64, now time.Time) {
 	vacancy.Why = unplaced.Why
 	vacancy.AuctionID = auctionID
-	vacancy.WaitsForRoom = waitsForCapacity(unplaced)
+	vacancy.WaitsForCapacity = waitsForCapacity(unplaced)
 
 	// Forget what the previous auction was waiting for.
-	vacancy.RoomComes = false
-	vacancy.RoomAt = time.Time{}
-	vacancy.HeardAt = time.Time{}
+	vacancy.FreeingCapacity = false
+	vacancy.CapacityRetryAt = time.Time{}
+	vacancy.AwaitRecordUntil = time.Time{}
 
 	// A node that has stepped in now leaves the slot to the coordinator for a while.
 	vacancy.StepIn = false
@@ -143,7 +143,7 @@ func scheduleRetry(vacancy *world.Vacancy, unplaced bidding.UnplacedSlot, auctio
 
 	// Look for free capacity sooner. This includes reserved capacity, because gossip does not show when a reservation ends.
 	if lacksCapacity(unplaced) || unplaced.Refused(bidding.CodeRoomKept) {
-		vacancy.RoomAt = now.Add(capacityRetry)
+		vacancy.CapacityRetryAt = now.Add(capacityRetry)
 	}
 }
 
@@ -257,7 +257,7 @@ func (au *Auctioneer) noteFailedMove(key record.SlotKey, unplaced bidding.Unplac
 		pullDelay := max(time.Duration(pulling.Refusal.After), time.Second)
 		progress := au.view(now).NameOf(pulling.Node) + " " + pulling.Refusal.Reason
 		memory.MoveAt = now.Add(pullDelay)
-		memory.Stay = world.Stay{Epoch: assignment.Epoch(), Hash: job.Hash, Soon: progress}
+		memory.Stay = world.Stay{Epoch: assignment.Epoch(), Hash: job.Hash, Preparation: progress}
 		return
 	}
 
@@ -314,7 +314,7 @@ func (au *Auctioneer) noteFreedCapacity(w *world.World, queue *capacity.Queue) {
 
 		if isBlockedByQueue(w, queue, key.Job) {
 			// A slot that already waits for capacity is retried when its turn comes.
-			if !vacancy.WaitsForRoom && mayTakeNow(w, improved, job, key) {
+			if !vacancy.WaitsForCapacity && mayTakeNow(w, improved, job, key) {
 				au.retryInTurn(key, w.Now)
 			}
 			continue
@@ -327,7 +327,7 @@ func (au *Auctioneer) noteFreedCapacity(w *world.World, queue *capacity.Queue) {
 
 		// No node has improved, but the last auction may have come too early. After a short delay, retry if a node appears
 		// to have capacity.
-		if deadlineReached(vacancy.RoomAt, w.Now) && cache.anyHasCapacity(w, job, key) {
+		if deadlineReached(vacancy.CapacityRetryAt, w.Now) && cache.anyHasCapacity(w, job, key) {
 			au.memoryOf(key).Vacancy.RetryAt = w.Now
 		}
 	}
@@ -361,7 +361,7 @@ func (cache capacityCache) anyHasCapacity(w *world.World, job *record.Job, key r
 func mayTakeNow(w *world.World, improved map[*world.Node]world.OfferChange, job *record.Job, key record.SlotKey) bool {
 	// Extra capacity helps a slot that is moving, or a vacant slot that is waiting for capacity.
 	vacancy := w.VacancyOf(key)
-	capacityHelps := vacancy == nil || vacancy.WaitsForRoom
+	capacityHelps := vacancy == nil || vacancy.WaitsForCapacity
 
 	for node, change := range improved {
 		onlyGainedCapacity := change != world.OtherOffer
@@ -388,7 +388,7 @@ func (au *Auctioneer) endBackoff(key record.SlotKey, now time.Time) {
 func (au *Auctioneer) retryInTurn(key record.SlotKey, now time.Time) {
 	memory := au.memoryOf(key)
 	memory.MoveAt = now
-	memory.Vacancy.WaitsForRoom = true
+	memory.Vacancy.WaitsForCapacity = true
 }
 
 // noteOffers records each node's availability, free capacity, drivers and member record. It returns the nodes that may

@@ -147,17 +147,17 @@ func (r *runTimer) rebaseWrite(lostWrite, run *record.Job) *record.Job {
 		Minor:  max(run.Version(), lostWrite.Version()) + 1,
 		Writer: record.AutoWriter + string(r.writer),
 	}
-	next.Timer.Follows = lostWrite.UserStamp()
+	next.Timer.BasedOn = lostWrite.UserStamp()
 
 	// If the run has a recorded time, use the later of that time and the time when the user set the schedule.
 	next.Timer.Last = run.Timer.Last
-	if !run.Timer.Last.IsZero() && lostWrite.Timer.Set.After(run.Timer.Last) {
-		next.Timer.Last = lostWrite.Timer.Set
+	if !run.Timer.Last.IsZero() && lostWrite.Timer.ChangedAt.After(run.Timer.Last) {
+		next.Timer.Last = lostWrite.Timer.ChangedAt
 	}
 
 	keepsIncarnation := lostWrite.Removed || run.KeepsRun(&lostWrite.Spec)
 	if keepsIncarnation {
-		next.Timer.Waits = lostWrite.Timer.Waits && run.Timer.Waits
+		next.Timer.AwaitsFirstRun = lostWrite.Timer.AwaitsFirstRun && run.Timer.AwaitsFirstRun
 		if run.Awarder != nil {
 			next.Awarder = run.Awarder // the awarder may already have assigned tasks of the run
 		}

@@ -19,7 +19,7 @@ func (t *Tasks) specToRun(job *record.Job, start action.Start) runtime.Spec {
 
 	hash := assignment.Hash
 	if t.table.isOldInstance(assignment, start.Epoch) {
-		hash = assignment.Earlier.Hash // an old instance restarts with its own version of the job
+		hash = assignment.OldInstance.Hash // an old instance restarts with its own version of the job
 	}
 	spec := t.machine.withAddresses(*specOrLatest(job, hash))
 
@@ -47,7 +47,7 @@ func (t *Tasks) specToRun(job *record.Job, start action.Start) runtime.Spec {
 		Since:     cmp.Or(assignment.Since, start.Epoch),
 		Again:     t.reusableContainer(job, assignment, start),
 		Network:   t.networkFor(&spec, slot),
-		KeepEmpty: t.volumes.KeptEmpty(&spec, slot),
+		KeepEmpty: t.volumes.VolumesToKeepEmpty(&spec, slot),
 	}
 }
 

@@ -364,7 +364,7 @@ func (t *Tasks) versionToStart(start action.Start) *record.Job {
 
 	version := *job
 	if t.table.isOldInstance(assignment, start.Epoch) {
-		version.Spec = *specOrLatest(job, assignment.Earlier.Hash)
+		version.Spec = *specOrLatest(job, assignment.OldInstance.Hash)
 	} else {
 		version.Spec = *job.SpecFor(assignment)
 	}

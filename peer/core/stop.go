@@ -96,7 +96,7 @@ func (t *Tasks) Release(request action.Release, now time.Time) {
 
 	t.table.updateSlot(request.Key, request.Epoch, now, func(assignment *record.Assignment) {
 		if !job.Lifecycle().Batch {
-			assignment.Replaces = assignment.LastGood() // remember which version worked
+			assignment.ReplacedHash = assignment.LastGood() // remember which version worked
 		}
 		assignment.State = api.Stopping
 		assignment.SetReason(reason.FromText("stopped for rescheduling"))

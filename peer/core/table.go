@@ -185,7 +185,7 @@ func (t *Table) updateSlot(key record.SlotKey, epoch uint64, now time.Time, chan
 
 	t.settlePorts(old, &updated)
 	if updated.Good() || updated.State == api.Complete {
-		updated.Earlier = nil // the old instance is not needed any more, and is stopped
+		updated.OldInstance = nil // the old instance is not needed any more, and is stopped
 	}
 	if updated == *old {
 		return

@@ -59,10 +59,10 @@ func (t *Table) ownsAttempt(assignment *record.Assignment, epoch uint64) bool {
 // isOldInstance reports whether the epoch identifies an old instance on this node that serves the slot until its
 // replacement is ready. The assignment may be nil.
 func (t *Table) isOldInstance(assignment *record.Assignment, epoch uint64) bool {
-	if assignment == nil || assignment.Earlier == nil {
+	if assignment == nil || assignment.OldInstance == nil {
 		return false
 	}
-	return assignment.Earlier.Node == t.cfg.ID && assignment.Earlier.Epoch == epoch && assignment.Epoch() != epoch
+	return assignment.OldInstance.Node == t.cfg.ID && assignment.OldInstance.Epoch == epoch && assignment.Epoch() != epoch
 }
 
 // Alone reports whether this node is the only member of the cluster. If the node's own member record is missing, the

@@ -58,27 +58,27 @@ func (t *Tasks) localState(w *world.World) *reconcile.State {
 
 	ledger, _ := t.ledger.Committed()
 	local := &reconcile.State{
-		Self:              t.cfg.ID,
-		Name:              t.cfg.Name,
-		Boot:              t.cfg.Boot,
-		Started:           t.cfg.Started,
-		Now:               w.Now,
-		Jobs:              t.index.Jobs,
-		Slots:             t.localSlots(),
-		Displaced:         t.index.Displaced,
-		Containers:        t.machine.listing.Containers,
-		Unlisted:          t.machine.listing.Unlisted,
-		Busy:              t.ledger.busySlots(),
-		EarlierRestarts:   t.oldInstanceRestarts(),
-		StopRequested:     t.stopRequests,
-		IncarnationsKnown: t.table.isComplete(w),
-		Unwanted:          t.unwantedHere(w),
-		DrainExpired:      t.phase.drainExpired(w.Now),
-		ClockInDoubt:      !t.clock.trustsDates(w),
-		Bug:               w.Bug,
-		HeadStart:         stopNoticeDelay,
-		ListAge:           w.Now.Sub(t.machine.listing.At),
-		Overcommitted:     !ledger.Used().Fits(ledger.Capacity()),
+		Self:                t.cfg.ID,
+		Name:                t.cfg.Name,
+		Boot:                t.cfg.Boot,
+		Started:             t.cfg.Started,
+		Now:                 w.Now,
+		Jobs:                t.index.Jobs,
+		Slots:               t.localSlots(),
+		Displaced:           t.index.Displaced,
+		Containers:          t.machine.listing.Containers,
+		UnresponsiveDrivers: t.machine.listing.Unlisted,
+		Busy:                t.ledger.busySlots(),
+		EarlierRestarts:     t.oldInstanceRestarts(),
+		StopRequested:       t.stopRequests,
+		IncarnationsKnown:   t.table.isComplete(w),
+		Unwanted:            t.unwantedHere(w),
+		DrainExpired:        t.phase.drainExpired(w.Now),
+		ClockInDoubt:        !t.clock.trustsDates(w),
+		Bug:                 w.Bug,
+		StopDelay:           stopNoticeDelay,
+		ListAge:             w.Now.Sub(t.machine.listing.At),
+		Overcommitted:       !ledger.Used().Fits(ledger.Capacity()),
 	}
 	t.attachLookups(w, local)
 	return local
@@ -100,11 +100,11 @@ func (t *Tasks) attachLookups(w *world.World, local *reconcile.State) {
 	local.MayWrite = func(key record.SlotKey, isRunning bool) bool {
 		return t.volumes.MayWrite(w, key, isRunning)
 	}
-	local.DoubtsReplacement = func(assignment *record.Assignment) bool {
+	local.PredecessorMayRun = func(assignment *record.Assignment) bool {
 		return t.replacedMayStillRun(w, assignment)
 	}
 	local.EarlierRun = func(job string, incarnation int64) bool {
-		return t.index.IsRun(job, incarnation, w.Now)
+		return t.index.InRunHistory(job, incarnation, w.Now)
 	}
 	local.Unreadable = func(job string) (int64, bool) {
 		unreadable, ok := t.index.Unreadable[job]
@@ -126,7 +126,7 @@ func (t *Tasks) pruneStopRequests() {
 
 // localSlots returns the records of this node's slots, and of all other slots for which it has a container.
 func (t *Tasks) localSlots() map[record.SlotKey]*record.Assignment {
-	slots := maps.Clone(t.index.Mine)
+	slots := maps.Clone(t.index.LocalSlots)
 	for i := range t.machine.listing.Containers {
 		key := t.machine.listing.Containers[i].Key()
 		if assignment := t.index.Slots[key.Job][key]; assignment != nil {

@@ -54,7 +54,7 @@ func (c *Core) isInvolvedIn(job *record.Job) bool {
 		return true
 	}
 
-	for key := range c.index.Mine {
+	for key := range c.index.LocalSlots {
 		if key.Job == name {
 			return true
 		}
@@ -107,8 +107,8 @@ func appendSlotRecipients(ids []api.NodeID, c *Core, assignment *record.Assignme
 		ids = append(ids, c.lastCoordinator(job))
 	}
 
-	if assignment.Earlier != nil {
-		ids = append(ids, assignment.Earlier.Node) // its instance is being replaced
+	if assignment.OldInstance != nil {
+		ids = append(ids, assignment.OldInstance.Node) // its instance is being replaced
 	}
 	return ids
 }

@@ -98,8 +98,8 @@ func (u *Usage) NoteMemory(sample world.MemorySample, now time.Time) {
 
 	// Build a new map, so that containers that are gone are forgotten.
 	holds := make(map[string]peakHold, len(sample.Tasks))
-	for _, key := range slices.SortedFunc(maps.Keys(u.index.Mine), record.SlotKey.Compare) {
-		task := u.index.Mine[key]
+	for _, key := range slices.SortedFunc(maps.Keys(u.index.LocalSlots), record.SlotKey.Compare) {
+		task := u.index.LocalSlots[key]
 		measured, ok := sample.Tasks[task.ContainerID]
 		if !ok {
 			continue
@@ -163,7 +163,7 @@ func (u *Usage) memoryUse(now time.Time) bidding.Use {
 // accountedMemory returns the larger of a container's reservation and the usage that the table records for it.
 func (u *Usage) accountedMemory(container *action.Container) api.Bytes {
 	reserved := container.Labels.Resources.Memory
-	assignment := u.index.Mine[container.Key()]
+	assignment := u.index.LocalSlots[container.Key()]
 	if assignment == nil || assignment.ContainerID != container.ID {
 		return reserved
 	}
@@ -186,7 +186,7 @@ func (u *Usage) useInScores(now time.Time) bidding.Use {
 // unsizedTasks counts this node's new tasks whose memory needs are unknown.
 func (u *Usage) unsizedTasks(now time.Time) int {
 	count := 0
-	for key, assignment := range u.index.Mine {
+	for key, assignment := range u.index.LocalSlots {
 		job := u.index.Jobs[key.Job]
 		if job == nil || !assignment.State.Live() {
 			continue

@@ -113,7 +113,7 @@ func (n *Notifier) poll(ctx context.Context) []notifications.Send {
 	defer n.mu.Unlock()
 	w = n.state.View()
 	if on { // the other nodes may have taken seconds to answer
-		n.sender.Look(w, alerts)
+		n.sender.Observe(w, alerts)
 	}
 	defer n.store()
 	return n.sender.Step(w, first)

@@ -174,7 +174,7 @@ func (a *Agent) completed() (out []record.SlotKey) {
 	w := a.State().View()
 	for _, j := range w.AllJobs() {
 		for _, k := range status.SlotsToShow(w, j, true) {
-			if r := w.Slots(k); r != nil && r.State == api.Complete {
+			if r := w.AssignmentOf(k); r != nil && r.State == api.Complete {
 				out = append(out, k)
 			}
 		}

@@ -18,10 +18,10 @@ import (
 func (m *Manager) BidFacts(ctx context.Context, call bidding.Call) core.LocalFacts {
 	facts := core.LocalFacts{Volumes: m.countUnrecordedVolumes(ctx, m.state.Drivers[call.Job.Driver], call)}
 	if name := m.missingReplica(ctx, call); name != "" {
-		facts.Seen.Incomplete = []string{name}
+		facts.Findings.Incomplete = []string{name}
 	}
-	facts.Seen.Empty = m.unfilledVolumes(ctx, call)
-	facts.Found, facts.Seen.Writers = m.foundVolumes(ctx, call)
+	facts.Findings.Empty = m.unfilledVolumes(ctx, call)
+	facts.FoundVolumes, facts.Findings.Writers = m.foundVolumes(ctx, call)
 	return facts
 }
 
@@ -140,7 +140,7 @@ func (m *Manager) isUnfilled(ctx context.Context, name string) bool {
 
 // foundVolumes looks for data that an earlier cluster left on this node in the volumes of an auctioned job. The caller must fill in the
 // engine of each result. The writers map gives, by volume name, a running container that may still write to the volume.
-func (m *Manager) foundVolumes(ctx context.Context, call bidding.Call) (found []bidding.Found, writers map[string]string) {
+func (m *Manager) foundVolumes(ctx context.Context, call bidding.Call) (found []bidding.FoundVolume, writers map[string]string) {
 	if len(call.Job.Volumes) == 0 {
 		return nil, nil
 	}
@@ -160,7 +160,7 @@ func (m *Manager) foundVolumes(ctx context.Context, call bidding.Call) (found []
 		// After a loss of the table, a copy belongs to this cluster. Skip it, because it is no newer than its primary.
 		isOwnCopy := tableLost && leftover.Replica
 		if leftover.hasData() && !isOwnCopy {
-			found = append(found, bidding.Found{Volume: name, Replica: leftover.Replica, Changed: leftover.Changed})
+			found = append(found, bidding.FoundVolume{Volume: name, Replica: leftover.Replica, Changed: leftover.Changed})
 		}
 
 		// After a loss of the table, the writer is a task of this cluster, which stops when its job is created again.

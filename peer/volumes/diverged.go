@@ -30,7 +30,7 @@ func (m *Manager) divergedName(volume string) string {
 // recordDiverged writes the table record for a volume that was created to preserve diverged data.
 func (m *Manager) recordDiverged(ctx context.Context, r aside.Record) error {
 	_, err := m.state.WriteRecords(ctx, "volume "+r.Volume.Source, func(c *core.Core, now time.Time) ([]gossip.Record, error) {
-		return c.Volumes.RecordSetAside(r.Volume, r.Made, record.Aside{Volume: r.Of, Why: r.Why, Filled: r.Filled}, now)
+		return c.Volumes.RecordSetAside(r.Volume, r.Incarnation, record.Aside{Volume: r.Origin, Why: r.Description, Filled: r.Filled}, now)
 	})
 	return err
 }

@@ -58,7 +58,7 @@ func (m *Manager) compareIfDue(ctx context.Context, driver runtime.EngineRenamer
 	}
 
 	// The comparison needs a response from the oldest member among the nodes.
-	oldestMember := comparison.With[0]
+	oldestMember := comparison.Nodes[0]
 	if !m.state.RPC.Connected(oldestMember) {
 		return pause
 	}
@@ -123,7 +123,7 @@ func addLocalIncarnations(ctx context.Context, driver runtime.VolumeDriver, comp
 		if err != nil {
 			return err
 		}
-		comparison.Here[name] = volume.Made
+		comparison.LocalVolumes[name] = volume.Made
 	}
 	return nil
 }
@@ -141,10 +141,10 @@ func (m *Manager) probe(ctx context.Context, driver runtime.VolumeDriver, compar
 		err = errors.Join(err, driver.RemoveVolume(removeCtx, name, probeIncarnation))
 	}()
 
-	answers := make([]core.EngineView, len(comparison.With))
-	errs := make([]error, len(comparison.With))
+	answers := make([]core.EngineView, len(comparison.Nodes))
+	errs := make([]error, len(comparison.Nodes))
 	var calls sync.WaitGroup
-	for i, id := range comparison.With {
+	for i, id := range comparison.Nodes {
 		calls.Go(func() { answers[i], errs[i] = m.askEngine(ctx, id, comparison, name) })
 	}
 	calls.Wait()
@@ -155,7 +155,7 @@ func (m *Manager) probe(ctx context.Context, driver runtime.VolumeDriver, compar
 		return errors.Join(err, fmt.Errorf("volume %s disappeared while other nodes were checking for it", name))
 	}
 
-	for i, id := range comparison.With {
+	for i, id := range comparison.Nodes {
 		if errs[i] == nil {
 			comparison.Answers[id] = answers[i]
 		}

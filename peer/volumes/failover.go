@@ -96,6 +96,6 @@ func (m *Manager) promoteReplicas(ctx context.Context, e *effect.PromoteReplicas
 
 // demote turns this node's former primary volumes into copies after a failover.
 func (m *Manager) demote(ctx context.Context, e *effect.DemoteVolumes) (err error) {
-	e.Demoted, err = m.replicator.Demote(ctx, replicate.Demotion{Volumes: e.Volumes, Left: e.Left, Sent: e.Sent})
+	e.Demoted, err = m.replicator.Demote(ctx, replicate.Demotion{Volumes: e.Volumes, TasksLeftAt: e.Left, FinalSnapshotTime: e.Sent})
 	return err
 }

@@ -33,13 +33,13 @@ func start(t *testing.T) *machine {
 	spec := api.NewJob()
 	spec.Name, spec.Driver, spec.Image, spec.Copies = "db", "docker", "db:1", 1
 	spec.Type, spec.Schedule, spec.Volumes = api.BatchJob, "@daily", []api.Volume{{Type: "volume", Source: "data", Target: "/data"}}
-	x.Jobs["db"] = &record.Job{Spec: spec.Spec(), Timer: record.Timer{Waits: true}}
+	x.Jobs["db"] = &record.Job{Spec: spec.Spec(), Timer: record.Timer{AwaitsFirstRun: true}}
 	r, err := (&record.Volume{Replica: true, Key: record.VolumeKey{Name: "data", Engine: "engineofa"}, Stamp: stamp}).Record(time.Now())
 	testkit.Must(t, err)
 	x.Apply(r, time.Now())
 	view := func() *world.World {
 		nodes := map[api.NodeID]*world.Node{"a": {ID: "a", Drivers: []string{"docker"}}}
-		return &world.World{Self: "a", Engine: "engineofa", Now: time.Now(), Index: x, Slots: x.Slot, Nodes: nodes}
+		return &world.World{Self: "a", Engine: "engineofa", Now: time.Now(), Index: x, AssignmentOf: x.Slot, Nodes: nodes}
 	}
 	m.inspector = &inspector{
 		snapshotTime: func(ctx context.Context, _ string) (time.Time, error) {

@@ -60,7 +60,7 @@ func (w *worker) migrateVolumes(ctx context.Context, e *effect.MigrateVolumes) e
 			continue
 		}
 
-		e.Incarnations[name] = migration.Made
+		e.Incarnations[name] = migration.Incarnation
 		if e.Last {
 			err = migration.Finish(ctx)
 		} else {
@@ -81,13 +81,13 @@ func (w *worker) openMigration(ctx context.Context, e *effect.MigrateVolumes, ta
 	}
 
 	migration, err := w.migrator.Begin(ctx, target, migrate.Volume{
-		Name:        name,
-		Incarnation: e.Volumes[name],
-		Jobs:        e.Jobs,
-		Outdated:    slices.Contains(e.Outdated, name),
-		Chosen:      e.Chosen,
-		Unnamed:     e.Unnamed[name],
-		InUse:       slices.Contains(e.InUse, name),
+		Name:               name,
+		Incarnation:        e.Volumes[name],
+		Jobs:               e.Jobs,
+		Outdated:           slices.Contains(e.Outdated, name),
+		TargetChosenByUser: e.Chosen,
+		Anonymous:          e.Unnamed[name],
+		InUse:              slices.Contains(e.InUse, name),
 	})
 	e.Unprepared = errors.As(err, new(migrate.UnpreparedError))
 	if err != nil {
@@ -111,7 +111,7 @@ func (m *Manager) serveCheckVolumes(ctx context.Context, req rpc.CheckVolumesReq
 
 // checkAsSender lists the named volumes that this node has lost, and the mount points inside the remaining volumes.
 func (m *Manager) checkAsSender(ctx context.Context, names []string) (rpc.CheckVolumesResponse, error) {
-	lost, err := m.migrator.Lost(ctx, names)
+	lost, err := m.migrator.LostVolumes(ctx, names)
 	if err != nil {
 		return rpc.CheckVolumesResponse{}, m.cannotCopyError(err)
 	}
@@ -127,7 +127,7 @@ func (m *Manager) checkAsSender(ctx context.Context, names []string) (rpc.CheckV
 
 // checkAsReceiver lists the named volumes that already exist on this node with other data.
 func (m *Manager) checkAsReceiver(ctx context.Context, names []string) (rpc.CheckVolumesResponse, error) {
-	existing, err := m.migrator.Check(ctx, names)
+	existing, err := m.migrator.ForeignVolumes(ctx, names)
 	if err != nil {
 		return rpc.CheckVolumesResponse{}, m.cannotCopyError(err)
 	}

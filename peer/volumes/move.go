@@ -245,13 +245,13 @@ func (mv *move) primaryHasLost(ctx context.Context, replicas *world.Replicas) bo
 // promoted argument describes the copies, if any, that became primaries for this move.
 func (mv *move) writePlacement(ctx context.Context, node api.Node, promoted volumes.Promoted) error {
 	// Retries of the write share this map, so that a retry does not count as a second move.
-	promoted.Written = map[string]int{}
+	promoted.WrittenPriorities = map[string]int{}
 	promoted.Keep = mv.keptVolumes
 
 	// Even in a move without data, volumes that exist on the target must not be marked as possibly empty.
 	w := mv.state.View()
 	if mv.withoutData && node.ID == mv.target.ID {
-		primariesOnTarget := volumes.MigrationOf(w, mv.slot, node.ID).There
+		primariesOnTarget := volumes.MigrationOf(w, mv.slot, node.ID).OnTarget
 		promoted.Present = mv.presentOnTarget(ctx, w, primariesOnTarget)
 	}
 

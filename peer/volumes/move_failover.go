@@ -34,7 +34,7 @@ func (mv *move) startWithReplica(ctx context.Context, copies *world.Replicas) er
 	// If the user named another node, the volumes migrate there next.
 	mv.waitsForData = mv.target.ID != "" && mv.target.ID != best
 	if mv.waitsForData {
-		promoted.Then = mv.target.ID
+		promoted.NextTarget = mv.target.ID
 		mv.addNote(mv.describeLaterMigration(ctx, copies.Volumes))
 	}
 

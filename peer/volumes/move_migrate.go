@@ -36,13 +36,13 @@ func (mv *move) moveWithData(ctx context.Context, w *world.World, copies *world.
 	}
 
 	// Giving up a replicated volume requires --without-data.
-	if anyReplicated(w, migration.Behind) {
+	if anyReplicated(w, migration.LeftBehind) {
 		return api.Errorf(api.NotMovable, "the data of %s cannot be copied to %s", mv.slot, mv.target.Name).
 			WithHint("with --without-data, the task starts there with empty volumes; for the cause, run: orch explain %s", mv.slot)
 	}
 
 	mv.addNote(volumes.VolumesLeftBehind(w, migration))
-	if needsTransfer || migration.Cancels {
+	if needsTransfer || migration.CancelsPendingMove {
 		return mv.migrate(ctx, w, migration)
 	}
 	return mv.moveWithoutTransfer(ctx, w, migration, copies)
@@ -67,16 +67,16 @@ func (mv *move) moveWithoutTransfer(ctx context.Context, w *world.World, migrati
 	}
 
 	// The task starts with whatever the target has.
-	mv.keptVolumes = mv.presentOnTarget(ctx, w, migration.There)
+	mv.keptVolumes = mv.presentOnTarget(ctx, w, migration.OnTarget)
 	return mv.placeOnTarget(ctx)
 }
 
 // useManualCopies moves the tasks of a volume group to the target, to which a user has copied the volumes by hand. Only
 // the records of the copied volumes and of the volumes left behind have to change.
 func (mv *move) useManualCopies(ctx context.Context, w *world.World, migration *volumes.Migration) error {
-	changed := slices.Concat(migration.Sent(), migration.Behind)
+	changed := slices.Concat(migration.Sent(), migration.LeftBehind)
 	unchanged := volumes.Without(w.GroupOf(mv.slot).Volumes, changed)
-	mv.keptVolumes = slices.Concat(migration.There, unchanged)
+	mv.keptVolumes = slices.Concat(migration.OnTarget, unchanged)
 	return mv.writePlacement(ctx, mv.target, volumes.Promoted{Group: true})
 }
 
@@ -173,7 +173,7 @@ func (mv *move) migrate(ctx context.Context, w *world.World, migration *volumes.
 	// Some data cannot be sent by any node. For that data, bind the task to whatever the target has.
 	if migration.LeavesData(w) {
 		boundVolumes := w.Job(mv.slot.Job).Spec.BindingVolumes(mv.slot.Slot)
-		mv.keptVolumes = volumes.Without(boundVolumes, migration.Behind)
+		mv.keptVolumes = volumes.Without(boundVolumes, migration.LeftBehind)
 		if err := mv.placeOnTarget(ctx); err != nil {
 			return err
 		}
@@ -274,7 +274,7 @@ func (mv *move) planForLostVolumes(ctx context.Context, w *world.World, migratio
 	}
 
 	sourceName := w.NameOf(found.source.From)
-	runsOldRelease := !w.Node(found.source.From).SetsAside
+	runsOldRelease := !w.Node(found.source.From).KeepsDivergedData
 	if runsOldRelease {
 		return nil, api.Errorf(api.NotMovable, "%s has lost its volume %s and runs an older version of orch", sourceName, found.lost[0]).
 			WithHint("upgrade %s so that the task can fail over to a copy", sourceName)
@@ -344,7 +344,7 @@ func namesOf(entries []api.VolumeCopy) []string {
 // their data aside and replace them.
 func (mv *move) volumesOnTarget(ctx context.Context, w *world.World, src volumes.Source) ([]string, error) {
 	existing, err := mv.checkReceiver(ctx, mv.target.ID, src.Volumes)
-	if w.Node(src.From).SetsAside {
+	if w.Node(src.From).KeepsDivergedData {
 		existing = volumes.Without(existing, volumes.OutdatedOn(w, mv.slot, mv.target.ID))
 	}
 	return existing, err

@@ -16,7 +16,7 @@ func (mv *move) checkPaths(ctx context.Context, w *world.World) error {
 		return nil
 	}
 	job := w.Job(mv.slot.Job)
-	assignment := w.Slots(mv.slot)
+	assignment := w.AssignmentOf(mv.slot)
 	if job == nil || !runsElsewhere(w, assignment, mv.target.ID) {
 		return nil
 	}

@@ -26,9 +26,9 @@ func (m *Manager) localVolume(name string) volumes.LocalVolume {
 // mayTouchData returns an error unless it is certain that no other cluster uses the mounts. If this cluster was restored from a backup, it
 // also fails while the backed-up cluster still uses this node's engine. See [volumes.MayTouchData].
 func (m *Manager) mayTouchData(ctx context.Context, mounts ...api.Volume) error {
-	use := volumes.ForeignUse{Former: m.checkFormerCluster(ctx)}
-	if use.Former == nil {
-		use.Theirs, use.Unknown = m.whyUsedByOtherCluster(ctx, mounts)
+	use := volumes.ForeignUse{FormerCluster: m.checkFormerCluster(ctx)}
+	if use.FormerCluster == nil {
+		use.OtherCluster, use.LookupErr = m.whyUsedByOtherCluster(ctx, mounts)
 	}
 	return volumes.MayTouchData(m.cfg.Name, use)
 }
@@ -37,7 +37,7 @@ func (m *Manager) mayTouchData(ctx context.Context, mounts ...api.Volume) error 
 // whether a backed-up cluster still uses the engine.
 func (m *Manager) checkOtherClusters(ctx context.Context, mounts ...api.Volume) error {
 	why, err := m.whyUsedByOtherCluster(ctx, mounts)
-	return volumes.MayTouchData(m.cfg.Name, volumes.ForeignUse{Theirs: why, Unknown: err})
+	return volumes.MayTouchData(m.cfg.Name, volumes.ForeignUse{OtherCluster: why, LookupErr: err})
 }
 
 // mayReplace returns an error if migrating the named volume to this node would overwrite data of the former cluster, from whose backup this
@@ -59,9 +59,9 @@ func (m *Manager) mayReplace(ctx context.Context, name string) error {
 // second writer of the volume. See [volumes.LocalVolume.MayAdopt].
 func (m *Manager) mayAdopt(ctx context.Context, volume api.Volume) error {
 	conflict, checkErr := m.whyUsedByOtherCluster(ctx, []api.Volume{volume})
-	use := volumes.ForeignUse{Theirs: conflict, Unknown: checkErr}
+	use := volumes.ForeignUse{OtherCluster: conflict, LookupErr: checkErr}
 	if conflict != nil {
-		use.Former = m.checkFormerCluster(ctx)
+		use.FormerCluster = m.checkFormerCluster(ctx)
 	}
 
 	local := m.localVolume(volume.Source)
@@ -87,5 +87,5 @@ func (m *Manager) fillFromReplica(ctx context.Context, name string) error {
 	if !m.canCopy || !allowed {
 		return nil
 	}
-	return m.replicator.Revive(ctx, name, replicate.PromoteOptions{Damaged: allowDamaged})
+	return m.replicator.Revive(ctx, name, replicate.PromoteOptions{AcceptDamage: allowDamaged})
 }

@@ -37,22 +37,22 @@ func (m *Manager) acceptsReplica(volume string, primary peer.ID) (incarnation in
 }
 
 // volumeFacts returns what the table says about a volume on this node, for the packages that replicate and migrate it.
-func (m *Manager) volumeFacts(volume string) replicate.Known {
+func (m *Manager) volumeFacts(volume string) replicate.VolumeInfo {
 	// After a restore from a backup, the prefix distinguishes this cluster's copies from the copies of the backed-up cluster.
 	var clusterPrefix string
 	if m.isRestored() {
 		clusterPrefix = m.cfg.Secret.ClusterID() + " "
 	}
 
-	return state.Get(m.state, func(c *core.Core) replicate.Known {
-		known := replicate.Known{
-			Node:     m.cfg.Name,
-			Tenure:   clusterPrefix + c.Volumes.Term(volume),
-			Restored: clusterPrefix,
+	return state.Get(m.state, func(c *core.Core) replicate.VolumeInfo {
+		known := replicate.VolumeInfo{
+			Node:           m.cfg.Name,
+			Tenure:         clusterPrefix + c.Volumes.Term(volume),
+			RestoredPrefix: clusterPrefix,
 		}
 		if own := c.Volumes.OwnRecord(volume); own != nil {
 			known.Incarnation = int64(own.Stamp.Major)
-			known.Left = own.LeftAt
+			known.TasksLeftAt = own.LeftAt
 		}
 		return known
 	})
@@ -89,7 +89,7 @@ func (w *worker) updateReplicas(ctx context.Context, e *effect.UpdateReplicas) e
 	}
 
 	result, updateErr := w.replicator.Update(ctx, update)
-	e.SnapshotTime = result.At
+	e.SnapshotTime = result.SnapshotTime
 	e.Incarnations = map[api.NodeID]map[string]int64{}
 	e.Failed = map[api.NodeID]string{}
 	e.Refused = nil
@@ -97,7 +97,7 @@ func (w *worker) updateReplicas(ctx context.Context, e *effect.UpdateReplicas) e
 
 	for i, node := range e.To {
 		peerID := update.To[i]
-		e.Incarnations[node] = result.Made[peerID]
+		e.Incarnations[node] = result.Incarnations[peerID]
 
 		if nodeErr := result.Failed[peerID]; nodeErr != nil {
 			addUpdateFailure(e, node, nodeErr)
@@ -142,12 +142,12 @@ func (w *worker) verifyReplicas(ctx context.Context, e effect.VerifyReplicas) er
 func (w *worker) migrateReplicated(ctx context.Context, e *effect.MigrateVolumes, target peer.ID) error {
 	report := w.progress()
 	update := replicate.Update{
-		Volumes:  slices.Sorted(maps.Keys(e.Volumes)),
-		Jobs:     e.Jobs,
-		To:       []peer.ID{target},
-		MaxPause: movePause,
-		Last:     e.Last,
-		Progress: func(detail string) { report(api.Running, detail) },
+		Volumes:      slices.Sorted(maps.Keys(e.Volumes)),
+		Jobs:         e.Jobs,
+		To:           []peer.ID{target},
+		MaxPause:     movePause,
+		TasksStopped: e.Last,
+		Progress:     func(detail string) { report(api.Running, detail) },
 	}
 
 	// The copy is about to become the primary, so repair it while the tasks still run.
@@ -170,9 +170,9 @@ func (w *worker) migrateReplicated(ctx context.Context, e *effect.MigrateVolumes
 		return nil
 	}
 
-	e.Incarnations = result.Made[target]
-	e.SnapshotTime = result.At
-	return w.promoteTarget(ctx, e.To, update.Volumes, result.At)
+	e.Incarnations = result.Incarnations[target]
+	e.SnapshotTime = result.SnapshotTime
+	return w.promoteTarget(ctx, e.To, update.Volumes, result.SnapshotTime)
 }
 
 // promoteTarget promotes the copies on the target of a migration. It fails if they are older than the last update,
@@ -206,7 +206,7 @@ func (m *Manager) servePromote(ctx context.Context, req rpc.PromoteRequest) (rpc
 
 	m.stopReaders(ctx, req.Volumes)
 
-	opts := replicate.PromoteOptions{Planned: req.Planned, Damaged: req.Damaged}
+	opts := replicate.PromoteOptions{Planned: req.Planned, AcceptDamage: req.Damaged}
 	snapshotTime, err := m.replicator.PromoteWith(ctx, req.Volumes, opts)
 	if err != nil {
 		return rpc.VolumesResponse{}, api.Errorf(api.NotMovable,

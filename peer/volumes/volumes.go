@@ -88,7 +88,7 @@ func (m *Manager) deleteVolume(ctx context.Context, driver runtime.VolumeDriver,
 	ctx, cancel := context.WithTimeout(ctx, state.EngineWait)
 	defer cancel()
 
-	why := erase.Named
+	why := erase.UserRequested
 	if e.Unfinished {
 		why = erase.Unfinished
 	}
@@ -117,7 +117,7 @@ func (m *Manager) serveCreateVolume(ctx context.Context, req rpc.CreateVolumeReq
 	missing := len(lost) > 0
 	if missing {
 		// A new, empty volume must not take the place of a lost volume whose copies still have the data.
-		err := state.Get(m.state, func(c *core.Core) error { return c.Volumes.RefuseBesideReplicas(name, time.Now()) })
+		err := state.Get(m.state, func(c *core.Core) error { return c.Volumes.RefuseRecreateIfReplicated(name, time.Now()) })
 		if err != nil {
 			return rpc.Empty{}, err
 		}

@@ -257,7 +257,7 @@ func (a *agent) tick() {
 	if tags := a.core.Publisher.TagsToGossip(a.now()); tags != nil {
 		a.tags, a.tagsVersion = tags, a.tagsVersion+1
 	}
-	a.departs = a.core.Departure.HasLeft()
+	a.departs = a.core.Departure.ReadyToDepart()
 	if a.departs {
 		a.execute(a.core.Departure.Depart())
 	}

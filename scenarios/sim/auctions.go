@@ -111,7 +111,7 @@ func (a *agent) sendRelease(r action.Release, heard func(), fail func(error)) {
 
 func (a *agent) callForBid(au *auction, to api.NodeID, call bidding.Call) {
 	a.ask(to, func(dst *agent, answer func(func())) {
-		bid := dst.core.Bidder.Bid(a.id, call, core.LocalFacts{Volumes: dst.hasVolumes(call), Found: dst.foundVolumes(call)}, dst.now())
+		bid := dst.core.Bidder.Bid(a.id, call, core.LocalFacts{Volumes: dst.hasVolumes(call), FoundVolumes: dst.foundVolumes(call)}, dst.now())
 		bid.Wire = wire.MaxVersion
 		answer(func() { a.apply(au, au.Bid(to, bid, nil, a.now())) })
 	}, func(err error) { a.apply(au, au.Bid(to, bidding.Bid{}, err, a.now())) })

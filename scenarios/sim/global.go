@@ -51,7 +51,7 @@ func (s *Sim) misplacedGlobal(agents []*agent, j *record.Job, running map[string
 			// The coordinator may never reach this node, and no other node can take the task.
 		case s.runsOld(j, rec, have[0]):
 			return "oldspec:" + places(have)
-		case rec == nil || rec.State != api.Running || rec.ContainerID != have[0].ID || rec.Replaces != "":
+		case rec == nil || rec.State != api.Running || rec.ContainerID != have[0].ID || rec.ReplacedHash != "":
 			return "misplaced:" + places(have) + ", but the table says " + stateOf(rec)
 		}
 	}

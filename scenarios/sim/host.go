@@ -111,7 +111,7 @@ func (h *host) upgrade(takes time.Duration) {
 func (h *host) sayGoodbye() {
 	self, boot := h.agent.id, h.agent.boot
 	for _, id := range h.agent.core.Peers.Alive() {
-		h.agent.send(api.NodeID(id), func(dst *agent) { dst.core.Peers.NoteGoodbye(self, boot, time.Minute, dst.now()) })
+		h.agent.send(api.NodeID(id), func(dst *agent) { dst.core.Peers.NoteRestartAnnouncement(self, boot, time.Minute, dst.now()) })
 	}
 }
 

@@ -22,7 +22,7 @@ func digestAt(t time.Duration) string { return fmt.Sprintf("sha256:%064x", int64
 // next returns the version of a job that a change makes. It plays the registry if the core asks for a digest, and tells the oracle
 // which digest it gave.
 func (s *Sim) next(a *agent, ch change.Change) (*record.Job, error) {
-	ch.CanAsk = true
+	ch.CanQueryRegistry = true
 	next, err := a.core.Editor().Next(ch, a.now())
 	if !errors.As(err, new(*change.AskRegistry)) {
 		if next != nil && next.Spec.Digest == "" { // not all nodes were known to understand digests
@@ -30,7 +30,7 @@ func (s *Sim) next(a *agent, ch change.Change) (*record.Job, error) {
 		}
 		return next, err
 	}
-	ch.CanAsk, ch.Digest = false, digestAt(s.now)
+	ch.CanQueryRegistry, ch.Digest = false, digestAt(s.now)
 	s.pinned[ch.Name] = append(s.pinned[ch.Name], ch.Digest)
 	return a.core.Editor().Next(ch, a.now())
 }

@@ -29,10 +29,10 @@ func (a *agent) checkEarlier() {
 			if rec == nil || !rec.State.Final() {
 				continue
 			}
-			if rec.Earlier == nil || rec.Earlier.StartedAt.IsZero() || rec.Earlier.Node != a.id {
+			if rec.OldInstance == nil || rec.OldInstance.StartedAt.IsZero() || rec.OldInstance.Node != a.id {
 				continue
 			}
-			c := a.host.engine.find(rec.Earlier.ContainerID)
+			c := a.host.engine.find(rec.OldInstance.ContainerID)
 			if c != nil && c.State == runtime.Exited && min(a.now().Sub(c.FinishedAt), a.now().Sub(rec.FinishedAt)) > reportTime {
 				a.sim.violate("untrue", "%s says that %s serves %s, but it has ended", a.host.name, c.Labels.Task(), rec.Key)
 			}
@@ -55,7 +55,7 @@ func (h *host) revives(l runtime.Labels) bool {
 // isEarlier reports whether, by this node's table, its instance with that epoch is the old one that still serves slot k.
 func (a *agent) isEarlier(k record.SlotKey, epoch uint64) bool {
 	rec := a.core.Table.Slot(k)
-	return rec != nil && rec.Earlier != nil && rec.Earlier.Node == a.id && rec.Earlier.Epoch == epoch
+	return rec != nil && rec.OldInstance != nil && rec.OldInstance.Node == a.id && rec.OldInstance.Epoch == epoch
 }
 
 // neverEnds is a planted bug: a node does not record that an old instance has ended.

@@ -111,7 +111,7 @@ func (s *Sim) brokenConstraint() string {
 }
 
 // anywhere is a planted bug: a node bids although it does not meet a constraint.
-func anywhere(b *bidding.Bidder) { b.Misfit = nil }
+func anywhere(b *bidding.Bidder) { b.Unsuitable = nil }
 
 // anyNumber is a planted bug: a node bids although it has as many tasks of the job as it may.
 func anyNumber(b *bidding.Bidder) { b.MaxPerNode = 0 }

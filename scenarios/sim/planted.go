@@ -21,8 +21,8 @@ import (
 
 // slotsAs makes w return each slot record as change alters a copy of it.
 func slotsAs(w *world.World, change func(a *record.Assignment)) {
-	slots := w.Slots
-	w.Slots = func(k record.SlotKey) *record.Assignment {
+	slots := w.AssignmentOf
+	w.AssignmentOf = func(k record.SlotKey) *record.Assignment {
 		a := slots(k)
 		if a == nil {
 			return nil
@@ -85,7 +85,7 @@ func trustNewcomers(c *core.Core) core.Faults {
 // neverPaused is a planted bug: a node that has just started or stalled coordinates its jobs at once.
 func neverPaused(w *world.World) {
 	w.Stale = nil
-	nodesAs(w, func(n *world.Node) { n.New = n.New && n.ID != w.Self })
+	nodesAs(w, func(n *world.Node) { n.JustStarted = n.JustStarted && n.ID != w.Self })
 }
 
 // dropAsks is a planted bug: a node never asks higher ranks whether they coordinate a job.
@@ -154,7 +154,7 @@ func noStartTimeoutLocal(l *reconcile.State) {
 func noBackoff(w *world.World) {
 	changed := w.Changed
 	w.Changed = func(k record.SlotKey) time.Time {
-		if a := w.Slots(k); a != nil && a.State == api.Failed {
+		if a := w.AssignmentOf(k); a != nil && a.State == api.Failed {
 			return time.Time{}
 		}
 		return changed(k)
@@ -180,8 +180,8 @@ func keepUnwanted(actions []action.Action, _ *reconcile.State) []action.Action {
 
 // forgetComplete is a planted bug: the scheduler does not see that tasks are complete.
 func forgetComplete(w *world.World) {
-	slots := w.Slots
-	w.Slots = func(k record.SlotKey) *record.Assignment {
+	slots := w.AssignmentOf
+	w.AssignmentOf = func(k record.SlotKey) *record.Assignment {
 		if a := slots(k); a != nil && a.State != api.Complete {
 			return a
 		}
@@ -297,9 +297,9 @@ func neverStopFirst(l *reconcile.State) {
 // provenAtOnce is a planted bug: a node takes a new instance for proven as soon as it runs, without a trial period.
 func provenAtOnce(l *reconcile.State) {
 	for k, a := range l.Slots {
-		if a.Replaces != "" {
+		if a.ReplacedHash != "" {
 			c := *a
-			c.Replaces = ""
+			c.ReplacedHash = ""
 			l.Slots[k] = &c
 		}
 	}
@@ -307,14 +307,14 @@ func provenAtOnce(l *reconcile.State) {
 
 // forgetTrials is a planted bug: the scheduler takes a new instance for proven as soon as it runs, without a trial period.
 func forgetTrials(w *world.World) {
-	slots := w.Slots
-	w.Slots = func(k record.SlotKey) *record.Assignment {
+	slots := w.AssignmentOf
+	w.AssignmentOf = func(k record.SlotKey) *record.Assignment {
 		a := slots(k)
-		if a == nil || a.Replaces == "" {
+		if a == nil || a.ReplacedHash == "" {
 			return a
 		}
 		c := *a
-		c.Replaces = ""
+		c.ReplacedHash = ""
 		return &c
 	}
 }

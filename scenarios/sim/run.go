@@ -371,7 +371,7 @@ func (s *Sim) misplacedInstance(agents []*agent, j *record.Job, rec *record.Assi
 		return "leftover:" + places(have) + ", whose node was removed"
 	case s.runsOld(j, rec, have[0]):
 		return "oldspec:" + places(have)
-	case rec != nil && rec.Replaces != "":
+	case rec != nil && rec.ReplacedHash != "":
 		return "unproven:" + places(have) + ", and the table says " + stateOf(rec)
 	case rec == nil || rec.Owner() != have[0].Labels.Node || rec.State != api.Running || rec.ContainerID != have[0].ID:
 		return "misplaced:" + places(have) + ", but the table says " + stateOf(rec)

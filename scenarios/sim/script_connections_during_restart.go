@@ -58,7 +58,7 @@ func forgetGoodbyes(w *world.World) {
 	w.Nodes = maps.Clone(w.Nodes)
 	for id, n := range w.Nodes {
 		c := *n
-		c.Contact.GoodbyeBoot = ""
+		c.Contact.RestartingBoot = ""
 		w.Nodes[id] = &c
 	}
 }

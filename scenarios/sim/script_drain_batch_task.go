@@ -27,7 +27,7 @@ var _ = register(Script{
 	bugs: []Bug{
 		plant("epoch-blind", "a node refuses an award whose epoch it knows already",
 			core.Faults{Standing: func(st *bidding.SlotView) {
-				st.Known = false
+				st.HasRecord = false
 				st.Epoch = 0
 				st.LabelEpoch = 0
 			}}),

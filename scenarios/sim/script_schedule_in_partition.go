@@ -61,9 +61,9 @@ func (s *Sim) missedSchedule(view *core.Core) string {
 	switch {
 	case j == nil || j.Removed:
 		return ""
-	case j.Stamp != last && j.Timer.Follows != last:
+	case j.Stamp != last && j.Timer.BasedOn != last:
 		return "overruled: a run of " + jobScheduled + " does not follow what a person wrote last"
-	case j.Timer.Waits && !j.Stopped:
+	case j.Timer.AwaitsFirstRun && !j.Stopped:
 		return "unrun: " + jobScheduled + " has not run"
 	}
 	return ""
@@ -72,7 +72,7 @@ func (s *Sim) missedSchedule(view *core.Core) string {
 // timed returns a record of jobScheduled as change makes it. Others stay as they are.
 func timed(r gossip.Record, change func(*record.Job)) gossip.Record {
 	var j record.Job
-	if r.Key != record.JobKey(jobScheduled) || json.Unmarshal(r.Value, &j) != nil || j.Timer.Follows == (gossip.Stamp{}) {
+	if r.Key != record.JobKey(jobScheduled) || json.Unmarshal(r.Value, &j) != nil || j.Timer.BasedOn == (gossip.Stamp{}) {
 		return r
 	}
 	change(&j)
@@ -90,5 +90,5 @@ func runByClock(r, old gossip.Record) gossip.Record {
 
 // followNobody is a planted bug: a scheduled run forgets which write of a user it follows.
 func followNobody(r, _ gossip.Record) gossip.Record {
-	return timed(r, func(j *record.Job) { j.Timer.Follows = gossip.Stamp{} })
+	return timed(r, func(j *record.Job) { j.Timer.BasedOn = gossip.Stamp{} })
 }

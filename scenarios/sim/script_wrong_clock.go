@@ -51,7 +51,7 @@ var _ = register(Script{
 			s.after(st.For, func() { h.bootWith(ahead) })
 		},
 		"not yet": func(s *Sim, _ *host, _ Step) {
-			if j := s.latest(jobScheduled); j != nil && !j.Timer.Waits && s.plan.Nodes > 2 {
+			if j := s.latest(jobScheduled); j != nil && !j.Timer.AwaitsFirstRun && s.plan.Nodes > 2 {
 				s.violate("early", "the run of %s has begun before it was due", jobScheduled)
 			}
 		},

@@ -121,7 +121,7 @@ func forgetPublished(l *reconcile.State) {
 }
 
 // endAtOnce is a planted bug: a node stops tasks before other nodes have heard that they take no more connections.
-func endAtOnce(l *reconcile.State) { l.HeadStart = 0 }
+func endAtOnce(l *reconcile.State) { l.StopDelay = 0 }
 
 // onlyHealthy is a planted bug that makes a node believe that all its tasks have been healthy before.
 func onlyHealthy(w *world.World) {
@@ -131,9 +131,9 @@ func onlyHealthy(w *world.World) {
 // forgetPorts is a planted bug: a node forgets on which ports the old instances of its slots listen.
 func forgetPorts(l *reconcile.State) {
 	for k, a := range l.Slots {
-		if a.Earlier != nil {
-			c, e := *a, *a.Earlier
-			e.Listens, c.Earlier = "", &e
+		if a.OldInstance != nil {
+			c, e := *a, *a.OldInstance
+			e.Listens, c.OldInstance = "", &e
 			l.Slots[k] = &c
 		}
 	}

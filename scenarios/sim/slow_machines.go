@@ -112,7 +112,9 @@ func pauseWhenLate(*core.Core) core.Faults {
 			woke = w.Now
 		}
 		ticked = w.Now
-		nodesAs(w, func(n *world.Node) { n.New = n.New || n.ID == w.Self && w.Now.Sub(woke) < 2*time.Second })
+		nodesAs(w, func(n *world.Node) {
+			n.JustStarted = n.JustStarted || n.ID == w.Self && w.Now.Sub(woke) < 2*time.Second
+		})
 	}}
 }
 

@@ -149,7 +149,7 @@ func justBefore(r, old gossip.Record) gossip.Record {
 func forgetStopped(w *world.World) {
 	slotsAs(w, func(a *record.Assignment) {
 		if a.Key.Job == jobStopFirst {
-			a.Replaces = ""
+			a.ReplacedHash = ""
 		}
 	})
 }
@@ -170,10 +170,10 @@ func (s *Sim) checkCurrentStays(c *runtime.Container) {
 // versionForgotten is a planted bug: a node forgets which version an old instance runs that still serves a slot.
 func versionForgotten(r, _ gossip.Record) gossip.Record {
 	a, err := record.DecodeAssignment(r)
-	if err != nil || a.Earlier == nil {
+	if err != nil || a.OldInstance == nil {
 		return r
 	}
-	a.Earlier.Hash = ""
+	a.OldInstance.Hash = ""
 	if changed, err := a.Record(time.UnixMilli(r.Time)); err == nil {
 		return changed
 	}

@@ -67,10 +67,10 @@ func (a *agent) hasVolumes(call bidding.Call) int {
 }
 
 // foundVolumes returns those volumes of a call for bids that the engine has from an earlier cluster, or from before the table knew.
-func (a *agent) foundVolumes(call bidding.Call) (found []bidding.Found) {
+func (a *agent) foundVolumes(call bidding.Call) (found []bidding.FoundVolume) {
 	for _, name := range a.core.Volumes.Unrecorded(call) {
 		if v, ok := a.host.engine.volumes[name]; ok {
-			found = append(found, bidding.Found{Volume: name, Replica: v.replica})
+			found = append(found, bidding.FoundVolume{Volume: name, Replica: v.replica})
 		}
 	}
 	return found

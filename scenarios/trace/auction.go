@@ -93,7 +93,7 @@ func (o *orch) lot(name string, t Task) bidding.Lot {
 		lot.Slots = append(lot.Slots, bidding.LotSlot{Slot: slot, Epoch: 1})
 	}
 
-	lot.Candidates, _, lot.More = bidding.Shortlist(lot.Call, o.heard, o.rng.Float64)
+	lot.Candidates, _, lot.Fallbacks = bidding.Shortlist(lot.Call, o.heard, o.rng.Float64)
 	return lot
 }
 

@@ -185,8 +185,8 @@ func (c *Claim) Tick(now time.Time) Step {
 	return Step{Send: []Signal{Probe}}
 }
 
-// Hear handles an ARP packet from another host and returns the node's response.
-func (c *Claim) Hear(p Packet, now time.Time) Step {
+// HandlePacket handles an ARP packet from another host and returns the node's response.
+func (c *Claim) HandlePacket(p Packet, now time.Time) Step {
 	if c.Holds() {
 		return c.hearAsHolder(p, now)
 	}

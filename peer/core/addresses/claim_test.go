@@ -106,7 +106,7 @@ func (w *wire) pass(d time.Duration) {
 				continue
 			}
 			for _, p := range m.inbox {
-				w.do(m, m.Hear(p, w.now))
+				w.do(m, m.HandlePacket(p, w.now))
 			}
 			m.inbox = nil
 			w.do(m, m.Tick(w.now))
@@ -260,7 +260,7 @@ func TestProbesBeginAnewAfterAStall(t *testing.T) {
 func TestDeviceThatClaimsNowAndThen(t *testing.T) {
 	onWires(t, func(w *wire, holder *machine) {
 		for range 3 {
-			if got := holder.Hear(Packet{Use, "printer"}, w.now); !slices.Equal(got.Send, []Signal{Announce}) {
+			if got := holder.HandlePacket(Packet{Use, "printer"}, w.now); !slices.Equal(got.Send, []Signal{Announce}) {
 				t.Errorf("got %+v, want an announcement", got)
 			}
 			w.pass(6 * time.Second)

@@ -27,7 +27,7 @@ type Role struct {
 	Interface string           `json:"interface,omitempty"`
 	MAC       MAC              `json:"mac,omitempty"`
 	HeldFor   time.Duration    `json:"held_for,omitempty"`
-	Hears     MAC              `json:"hears,omitempty"` // the other machine that announces the address
+	Announcer MAC              `json:"hears,omitempty"` // the other machine that announces the address
 	Rival     MAC              `json:"rival,omitempty"` // a host that uses the address unannounced, or while this node holds it
 	RivalFor  time.Duration    `json:"rival_for,omitempty"`
 	Service   Service          `json:"service,omitzero"`
@@ -43,7 +43,7 @@ func (c *Claim) Role(now time.Time) Role {
 
 	// Report other hosts only if their last packet is recent.
 	if now.Sub(c.holder.last) < Lifetime {
-		role.Hears = c.holder.from
+		role.Announcer = c.holder.from
 	}
 	if now.Sub(c.rival.last) < rivalGap {
 		role.Rival = c.rival.from
@@ -84,7 +84,7 @@ func (all Roles) NoneCanHold() bool {
 // MayHideHolder reports whether the holder may be a member that did not report its role. That is possible if some member's state is unknown
 // and the address is announced from an unrecognized MAC address.
 func (all Roles) MayHideHolder() bool {
-	hearsStranger := func(r Role) bool { return r.Hears != "" && all.foreignMAC(r) != "" }
+	hearsStranger := func(r Role) bool { return r.Announcer != "" && all.foreignMAC(r) != "" }
 	return len(all.In(api.AddressUnknown)) > 0 && slices.ContainsFunc(all, hearsStranger)
 }
 
@@ -129,7 +129,7 @@ func (all Roles) Check(ip netip.Addr) error {
 func (all Roles) unreachedBy(holder Role) reason.List {
 	var names reason.List
 	for _, role := range all {
-		if role.Hears != holder.MAC {
+		if role.Announcer != holder.MAC {
 			names = append(names, role.Node)
 		}
 	}
@@ -139,7 +139,7 @@ func (all Roles) unreachedBy(holder Role) reason.List {
 // foreignMAC returns the MAC address of a foreign device that the role's node has seen using the floating address. It returns "" if the
 // node has seen no such host, or if the host is one of the nodes.
 func (all Roles) foreignMAC(role Role) MAC {
-	mac := cmp.Or(role.Rival, role.Hears)
+	mac := cmp.Or(role.Rival, role.Announcer)
 	for _, member := range all {
 		if member.MAC == mac {
 			return ""

@@ -11,7 +11,7 @@ import (
 
 func TestCheck(t *testing.T) {
 	holder := Role{Node: "n1", State: api.AddressHolds, MAC: "a"}
-	hears := func(mac MAC) Role { return Role{Node: "n2", State: api.AddressStandsBy, MAC: "b", Hears: mac} }
+	hears := func(mac MAC) Role { return Role{Node: "n2", State: api.AddressStandsBy, MAC: "b", Announcer: mac} }
 	for want, roles := range map[string]Roles{
 		"<nil>":                                 {holder, hears("a"), {Node: "n3", State: api.AddressUnknown}},
 		"its ARP packets do not reach n2":       {holder, hears("")},

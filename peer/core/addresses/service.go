@@ -36,7 +36,7 @@ func ServiceOf(w *world.World, unopened int, isDown func(driver string) bool) Se
 
 		ports := publicPorts(job)
 		localSlot := job.Slot(api.NodeIndex(w.Self))
-		task := w.Slots(localSlot)
+		task := w.AssignmentOf(localSlot)
 
 		// A task's record is not updated while its driver is down.
 		if task == nil || isDown(job.Spec.Driver) {
@@ -62,7 +62,7 @@ func isUpdating(w *world.World, job *record.Job, task *record.Assignment) bool {
 	if task.State == api.Failed || !w.Wants(job, task.Key.Slot) {
 		return false
 	}
-	return !task.IsCurrent(job) || task.Replaces != ""
+	return !task.IsCurrent(job) || task.ReplacedHash != ""
 }
 
 // publicPorts counts the job's host ports that are bound to all addresses of a node.

@@ -20,8 +20,8 @@ const (
 	holdersGrace = time.Minute
 )
 
-// OfAddress returns the conditions that a node reports for a floating address, given its role and how long ago it last held the address.
-func OfAddress(ip netip.Addr, r addresses.Role, heldAgo time.Duration) (out []Condition) {
+// AddressConditions returns the conditions that a node reports for a floating address, given its role and how long ago it last held the address.
+func AddressConditions(ip netip.Addr, r addresses.Role, heldAgo time.Duration) (out []Condition) {
 	if heldAgo < addressGrace {
 		out = append(out, Condition{Fact: HeldAddress{ip.String()}})
 	}

@@ -49,7 +49,7 @@ func TestEachAlarmHasAnAlert(t *testing.T) {
 			n.report = append(n.report, alerts.JobsSetAside([]string{"old"}))
 		}},
 		alerts.CauseService: {5 * time.Minute, func(n *node) {
-			n.local.Services = []alerts.Service{{Name: "db", ListenErrors: []string{"taken"}, Inner: true}}
+			n.local.Services = []alerts.Service{{Name: "db", ListenErrors: []string{"taken"}, HasInternalErrors: true}}
 		}},
 		alerts.CauseUnreadable: {10 * time.Minute, func(n *node) {
 			n.w.Index.Unreadable = map[string]index.UnreadableJob{"web": {}}

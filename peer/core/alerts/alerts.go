@@ -33,8 +33,8 @@ type Input struct {
 	Reports map[api.NodeID][]Condition
 	// Domains holds the status of each site. Its reasons cover only problems with certificates and access rules.
 	Domains []api.DomainStatus
-	// Before is the previous result of List, or nil.
-	Before []api.Alert
+	// Previous is the previous result of List, or nil.
+	Previous []api.Alert
 }
 
 // List returns the current alerts in the order that [api.Alerter] specifies. The result is never nil. An alert that was in the previous
@@ -61,8 +61,8 @@ func currentAlerts(in Input, away absences, events []Event) []api.Alert {
 // dateAndSort sets the start time of each alert and sorts the alerts in place. An alert that was in the previous list keeps its start time.
 // A missing or future start time becomes the current time.
 func dateAndSort(in Input, all []api.Alert) []api.Alert {
-	previousStart := make(map[string]time.Time, len(in.Before))
-	for _, alert := range in.Before {
+	previousStart := make(map[string]time.Time, len(in.Previous))
+	for _, alert := range in.Previous {
 		previousStart[alert.ID] = alert.Since
 	}
 

@@ -38,9 +38,9 @@ func BenchmarkAlertsOfJobs(b *testing.B) {
 	}
 	in := alerts.Input{World: c.World(c.Now.Add(time.Hour))}
 	for b.Loop() {
-		in.Before = alerts.List(in)
+		in.Previous = alerts.List(in)
 	}
-	b.ReportMetric(float64(len(in.Before)), "alerts")
+	b.ReportMetric(float64(len(in.Previous)), "alerts")
 }
 
 // BenchmarkAlerts5000 reports which part of a core alerts take on a node, at 200 nodes and 5,000 jobs. With a table of that size, package
@@ -72,10 +72,10 @@ func BenchmarkAlerts5000(b *testing.B) {
 				alerts.MixedVersionsSince(w, time.Time{})
 				alerts.ImagesToSearch(w, "fake")
 				in.World = f.World(f.Now)
-				in.Before = history.List(in)
+				in.Previous = history.List(in)
 			}
 			b.ReportMetric(100*(testkit.CPUTime(b)-before).Seconds()/float64(b.N)/every.Seconds(), "%core")
-			if got := len(in.Before) - 1; got != c.want { // every fleet has the job web, which is never placed
+			if got := len(in.Previous) - 1; got != c.want { // every fleet has the job web, which is never placed
 				b.Errorf("there are %d alerts, want %d", got, c.want)
 			}
 		})

@@ -114,7 +114,7 @@ func isStillUncopied(w *world.World, reporter api.NodeID, data UncopiedData) boo
 func addDataLeftByMoves(w *world.World, byJob map[string]Event) {
 	var sets []*record.AnonymousSet
 	for _, set := range w.Index.Anonymous {
-		if set.Left != nil {
+		if set.LeftBehind != nil {
 			sets = append(sets, set)
 		}
 	}
@@ -128,7 +128,7 @@ func addDataLeftByMoves(w *world.World, byJob map[string]Event) {
 		}
 
 		// Keep only the latest event of each job.
-		movedAt := set.Left.At.UnixMilli()
+		movedAt := set.LeftBehind.At.UnixMilli()
 		if movedAt > byJob[name].At {
 			byJob[name] = newEvent(leftByMoveAlert(w, job, set), name, movedAt)
 		}
@@ -138,7 +138,7 @@ func addDataLeftByMoves(w *world.World, byJob map[string]Event) {
 // leftByMoveAlert builds the alert about the anonymous volumes that a task left on its previous node.
 func leftByMoveAlert(w *world.World, job *record.Job, set *record.AnonymousSet) api.Alert {
 	slot := job.Slot(set.Key.Slot)
-	leftover := set.Left
+	leftover := set.LeftBehind
 	oldNode := w.NameOf(leftover.Node)
 	newNode := w.NameOf(set.Node)
 	message := reason.New(reason.AnonymousLeft, slot, newNode, reason.List(leftover.Paths), oldNode, leftover.Why)

@@ -38,7 +38,7 @@ type (
 	LowDisk struct {
 		Dir        string // DataDisk, or a directory of the engine
 		Free, Size api.Bytes
-		Lacks      world.Shortage
+		Shortage   world.Shortage
 	}
 
 	// Crash says that an agent has died.
@@ -138,10 +138,10 @@ type (
 
 	// LeftData says that the node has an anonymous volume written by a replacement task, while the original task keeps running elsewhere.
 	LeftData struct {
-		Volume string
-		Slot   record.SlotKey
-		Path   string // in the container
-		Made   time.Time
+		Volume    string
+		Slot      record.SlotKey
+		Path      string // in the container
+		CreatedAt time.Time
 	}
 
 	// UncopiedData says that a task with copies has files in an anonymous volume, which no copy has.

@@ -50,7 +50,7 @@ func unservedDomain(job *record.Job, task *record.Assignment) *api.Domain {
 	}
 
 	// Look for a domain for which the proxy would find no port on the task.
-	backend := api.ServiceTask{Ready: true, Ports: record.ParsePorts(task.Listens)}
+	backend := api.ServiceTask{Ready: true, Ports: record.ParsePorts(task.OpenPorts)}
 	for i, domain := range job.Spec.Domains {
 		if domain.ReachesTasks() && domains.Target(domain, backend) == 0 {
 			return &job.Spec.Domains[i]

@@ -138,7 +138,7 @@ func earlierRuns(w *world.World, job *record.Job) []record.EarlierRun {
 // allTasksComplete reports whether every wanted task of the job's current run has completed.
 func allTasksComplete(w *world.World, job *record.Job) bool {
 	for i := range w.Wanted(job) {
-		task := w.Slots(job.Slot(i))
+		task := w.AssignmentOf(job.Slot(i))
 		if task == nil || task.State != api.Complete {
 			return false
 		}
@@ -160,7 +160,7 @@ func hasSucceeded(run record.EarlierRun) bool {
 func failedTask(w *world.World, job *record.Job) *record.Assignment {
 	// Search the current run.
 	for i := range w.Wanted(job) {
-		task := w.Slots(job.Slot(i))
+		task := w.AssignmentOf(job.Slot(i))
 		if task != nil && hasFailed(w, job, task) {
 			return task
 		}

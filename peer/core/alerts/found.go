@@ -48,7 +48,7 @@ func isOrdinaryCopy(volume *record.Volume) bool {
 
 // A finding is data left by a previous cluster (see [FoundData]), together with the node that reported it.
 type finding struct {
-	bidding.Found
+	bidding.FoundVolume
 	node        *world.Node
 	incarnation int64
 	since       time.Time
@@ -70,7 +70,7 @@ func findings(in Input) map[string][]finding {
 			}
 
 			byVolume[data.Volume] = append(byVolume[data.Volume], finding{
-				Found:       bidding.Found{Volume: data.Volume, Engine: engine, Replica: data.Replica, Changed: data.Changed},
+				FoundVolume: bidding.FoundVolume{Volume: data.Volume, Engine: engine, Replica: data.Replica, Changed: data.Changed},
 				node:        node,
 				incarnation: data.Incarnation,
 				since:       since,
@@ -109,7 +109,7 @@ func foundData(in Input) (out []Event) {
 		slices.SortStableFunc(all, newestFindingFirst)
 
 		for i, found := range all {
-			alert := foundDataAlert(w, found.node, found.Found)
+			alert := foundDataAlert(w, found.node, found.FoundVolume)
 			alert.Since = found.since
 
 			// Rank the findings only while the volume still awaits its data. Otherwise the volume in use may be the newest.
@@ -131,7 +131,7 @@ func foundData(in Input) (out []Event) {
 // newestFindingFirst orders findings by the age of their data. A move preserves file times, so ties go to the volume that was created
 // later, which is the target of the move.
 func newestFindingFirst(a, b finding) int {
-	return cmp.Or(bidding.NewestFirst(a.Found, b.Found), cmp.Compare(b.incarnation, a.incarnation))
+	return cmp.Or(bidding.NewestFirst(a.FoundVolume, b.FoundVolume), cmp.Compare(b.incarnation, a.incarnation))
 }
 
 // NodeWithNewerData returns the name of the node on which a previous cluster left newer data of the named volume than on the given
@@ -143,7 +143,7 @@ func NodeWithNewerData(in Input, name, engine string) string {
 		return "" // there is no time to compare with
 	}
 
-	newest := slices.MinFunc(all, func(a, b finding) int { return bidding.NewestFirst(a.Found, b.Found) })
+	newest := slices.MinFunc(all, func(a, b finding) int { return bidding.NewestFirst(a.FoundVolume, b.FoundVolume) })
 	if newest.Replica {
 		return "" // a mere copy does not count
 	}
@@ -198,8 +198,8 @@ func isRankUnknown(all []finding, found finding) bool {
 		}
 	}
 
-	firstPlaceShared := bidding.NewestFirst(all[0].Found, all[1].Found) == 0
-	inFirstPlace := bidding.NewestFirst(all[0].Found, found.Found) == 0
+	firstPlaceShared := bidding.NewestFirst(all[0].FoundVolume, all[1].FoundVolume) == 0
+	inFirstPlace := bidding.NewestFirst(all[0].FoundVolume, found.FoundVolume) == 0
 	return firstPlaceShared && inFirstPlace
 }
 
@@ -210,7 +210,7 @@ func mayBeNewer(found, first finding) bool {
 
 // foundDataAlert builds the alert for data, or a copy, that a previous cluster left in a volume on the given node. The alert explains how
 // to start using that data.
-func foundDataAlert(w *world.World, node *world.Node, found bidding.Found) api.Alert {
+func foundDataAlert(w *world.World, node *world.Node, found bidding.FoundVolume) api.Alert {
 	name := found.Volume
 	alert := api.Alert{
 		ID:     ID(api.AlertDataFound, name, node.ID.Short()),
@@ -242,7 +242,7 @@ func foundDataAlert(w *world.World, node *world.Node, found bidding.Found) api.A
 }
 
 // moveArguments returns the arguments of the command that moves a task to the data found on the node.
-func moveArguments(w *world.World, node *world.Node, found bidding.Found) (task, target string) {
+func moveArguments(w *world.World, node *world.Node, found bidding.FoundVolume) (task, target string) {
 	target = nodeArgument(w, node)
 	if found.Replica || w.Index.HasReplica(found.Volume, node.Engine()) {
 		target += " --without-data" // a plain move would bring the task's current data along

@@ -71,7 +71,7 @@ func needsImages(w *world.World, job *record.Job) bool {
 // runsCurrentVersion reports whether a task of the job's current version is running on a live node.
 func runsCurrentVersion(w *world.World, job *record.Job) bool {
 	for i := range w.Wanted(job) {
-		task := w.Slots(job.Slot(i))
+		task := w.AssignmentOf(job.Slot(i))
 		if task == nil || task.State != api.Running {
 			continue
 		}
@@ -84,7 +84,7 @@ func runsCurrentVersion(w *world.World, job *record.Job) bool {
 
 // needsNewTask reports whether a task will have to be started in the slot.
 func needsNewTask(w *world.World, job *record.Job, slot record.SlotKey) bool {
-	task := w.Slots(slot)
+	task := w.AssignmentOf(slot)
 	if task == nil {
 		return hasLasted(w, job.UpdatedAt, placeGrace)
 	}

@@ -36,11 +36,11 @@ func MayHaveLeftData(w *world.World) bool {
 // volume. If so, it returns the fact to report.
 func LeftDataIn(w *world.World, volume runtime.TaskVolume) (fact LeftData, ok bool) {
 	slot := record.SlotKey{Job: volume.Job, Incarnation: volume.Incarnation, Slot: volume.Slot}
-	task := w.Slots(slot)
+	task := w.AssignmentOf(slot)
 	if task == nil || task.Owner() == w.Self || volume.Since <= task.OwnedSince() {
 		return fact, false
 	}
-	return LeftData{Volume: volume.Name, Slot: slot, Path: volume.Path, Made: volume.Made}, true
+	return LeftData{Volume: volume.Name, Slot: slot, Path: volume.Path, CreatedAt: volume.Made}, true
 }
 
 // leftData returns an event for each job that left data behind in anonymous volumes, after a partition or in a move. Each event describes
@@ -59,13 +59,13 @@ func addDataLeftByPartitions(in Input, byJob map[string]Event) {
 		for data, since := range facts[LeftData](in.Reports[id]) {
 			slot := data.Slot
 			job := jobOfIncarnation(w, slot.Job, slot.Incarnation)
-			task := w.Slots(slot)
+			task := w.AssignmentOf(slot)
 			if job == nil || task == nil {
 				continue
 			}
 
 			// Keep only the latest event of each job.
-			createdAt := data.Made.UnixMilli()
+			createdAt := data.CreatedAt.UnixMilli()
 			if createdAt <= byJob[slot.Job].At {
 				continue
 			}

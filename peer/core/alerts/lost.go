@@ -36,7 +36,7 @@ func localVolumeUsers(w *world.World) map[string]int {
 		}
 
 		for i := range job.Spec.Replicas {
-			task := w.Slots(job.Slot(i))
+			task := w.AssignmentOf(job.Slot(i))
 			running := 0
 			if task != nil && task.State == api.Running {
 				running = 1

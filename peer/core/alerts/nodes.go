@@ -146,7 +146,7 @@ func cloneAddresses(w *world.World, node *world.Node) (addresses reason.List) {
 // carriedOverAlerts returns the previous gossip-based alerts of members that are down or starting, since such a member cannot report that
 // the fault is over. It skips the alerts that are already in the current list.
 func carriedOverAlerts(in Input, current []api.Alert) (out []api.Alert) {
-	if len(in.Before) == 0 {
+	if len(in.Previous) == 0 {
 		return nil
 	}
 
@@ -158,7 +158,7 @@ func carriedOverAlerts(in Input, current []api.Alert) (out []api.Alert) {
 			continue // the node reports its own state
 		}
 
-		for _, alert := range in.Before {
+		for _, alert := range in.Previous {
 			if isGossipOf(node, alert) && !containsID(current, alert.ID) {
 				out = append(out, alert)
 			}

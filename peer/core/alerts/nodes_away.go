@@ -95,7 +95,7 @@ func (away absences) isOneOfManyStranded(w *world.World, alert api.Alert) bool {
 	}
 
 	slot := w.Job(alert.Job).Slot(id.Index)
-	task := w.Slots(slot)
+	task := w.AssignmentOf(slot)
 	if task == nil || task.State.Final() {
 		return false
 	}
@@ -166,7 +166,7 @@ func (away absences) collectBlockedWork(w *world.World) {
 
 		for i := range w.Wanted(job) {
 			slot := job.Slot(i)
-			task := w.Slots(slot)
+			task := w.AssignmentOf(slot)
 			if task == nil || task.State.Final() {
 				away.noteWaiting(w, job, slot)
 				continue
@@ -217,7 +217,7 @@ func (away absences) noteWaiting(w *world.World, job *record.Job, slot record.Sl
 	if job.Lifecycle().Global {
 		return
 	}
-	task := w.Slots(slot)
+	task := w.AssignmentOf(slot)
 	if task != nil && isFinished(job, task) {
 		return
 	}

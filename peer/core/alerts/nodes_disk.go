@@ -88,7 +88,7 @@ func fullDiskAlert(w *world.World, node *world.Node) api.Alert {
 // lowDiskAlert builds the alert for a disk that the node reports as nearly full.
 func lowDiskAlert(w *world.World, node *world.Node, disk LowDisk) api.Alert {
 	name := w.NameOf(node.ID)
-	space := describeFreeSpace(disk.Free, disk.Size, disk.Lacks)
+	space := describeFreeSpace(disk.Free, disk.Size, disk.Shortage)
 	if disk.Dir == DataDisk {
 		return newDiskAlert(w, node, DataDisk, reason.New(reason.DataDiskLow, name, space))
 	}

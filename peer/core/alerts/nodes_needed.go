@@ -13,7 +13,7 @@ import (
 // isOffOnPurpose reports whether an unreachable node was drained and shut down cleanly, and nothing depends on it. If the local agent
 // started later and never saw the node, it assumes that the shutdown was clean.
 func isOffOnPurpose(in Input, n *world.Node) bool {
-	saidGoodbye := n.Contact.GoodbyeBoot == n.Boot || !n.Contact.Seen
+	saidGoodbye := n.Contact.RestartingBoot == n.Boot || !n.Contact.Seen
 	return isDrained(n) && saidGoodbye && whyNeeded(in, n) == nil
 }
 

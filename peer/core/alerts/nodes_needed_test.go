@@ -18,7 +18,7 @@ func TestWhichDrainedNodeIsOffOnPurpose(t *testing.T) {
 		want string
 	}{
 		"shut down": {func(alerts.Input, *world.Node) {}, ""},
-		"unplugged": {func(_ alerts.Input, n *world.Node) { n.Contact.GoodbyeBoot = "" }, "is unreachable"},
+		"unplugged": {func(_ alerts.Input, n *world.Node) { n.Contact.RestartingBoot = "" }, "is unreachable"},
 		"had clients": {func(in alerts.Input, n *world.Node) {
 			in.Reports[n.ID] = []alerts.Condition{{Fact: alerts.HasClients{}}}
 		}, "domains and ingress ports are unavailable"},
@@ -34,7 +34,7 @@ func TestWhichDrainedNodeIsOffOnPurpose(t *testing.T) {
 		in := alerts.Input{World: c.World(c.Now), Reports: map[api.NodeID][]alerts.Condition{}}
 		n := &world.Node{
 			ID: idOf("vps"), Name: "vps", Member: true, Boot: "b", Record: &record.Member{Draining: true},
-			Contact: world.Contact{Seen: true, GoodbyeBoot: "b"},
+			Contact: world.Contact{Seen: true, RestartingBoot: "b"},
 		}
 		in.World.Nodes[n.ID] = n
 		tt.edit(in, n)

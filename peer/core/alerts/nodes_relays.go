@@ -128,7 +128,7 @@ func onlyRelays(in Input) (out []Event) {
 
 // previousRelayEvents returns an event for each only-relay alert of the previous list whose relay is still present.
 func previousRelayEvents(in Input) (out []Event) {
-	for _, alert := range in.Before {
+	for _, alert := range in.Previous {
 		if alert.Kind != api.AlertOnlyRelay {
 			continue
 		}

@@ -69,7 +69,7 @@ func (h *homes) worldOf(self *world.Node) *world.World {
 }
 
 func (h *homes) input() alerts.Input {
-	return alerts.Input{World: h.worldOf(h.nodes[idOf("a1")]), Reports: h.reports, Before: h.list}
+	return alerts.Input{World: h.worldOf(h.nodes[idOf("a1")]), Reports: h.reports, Previous: h.list}
 }
 
 // pass lets time pass while the nodes report, and returns the subjects of the alerts about relays, once for each change.

@@ -167,7 +167,7 @@ func whyDown(w *world.World, job *record.Job) *reason.Reason {
 	var firstReason *reason.Reason
 	for i := range w.Wanted(job) {
 		slot := job.Slot(i)
-		task := w.Slots(slot)
+		task := w.AssignmentOf(slot)
 		if task != nil && exitedNormally(job, task) {
 			continue
 		}
@@ -191,7 +191,7 @@ func whyUnready(w *world.World, job *record.Job, slot record.SlotKey) *reason.Re
 		return nil
 	}
 
-	task := w.Slots(slot)
+	task := w.AssignmentOf(slot)
 	switch {
 	case task == nil || !task.Accepted() || task.State.Final():
 		return reason.New(reason.UnreadyUnplaced, slot)
@@ -212,7 +212,7 @@ func whyUnready(w *world.World, job *record.Job, slot record.SlotKey) *reason.Re
 func startingSince(w *world.World, job *record.Job) time.Time {
 	var since time.Time
 	for i := range w.Wanted(job) {
-		task := w.Slots(job.Slot(i))
+		task := w.AssignmentOf(job.Slot(i))
 		if task == nil || !isStarting(w, task) {
 			return w.Now
 		}

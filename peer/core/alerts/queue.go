@@ -125,7 +125,7 @@ func isAboutUnplacedBatchJob(w *world.World, alert api.Alert) bool {
 // preemptionAlerts returns an alert for the job's first task that keeps being preempted, or nil if there is none.
 func preemptionAlerts(w *world.World, job *record.Job) []api.Alert {
 	for i := range w.Wanted(job) {
-		task := w.Slots(job.Slot(i))
+		task := w.AssignmentOf(job.Slot(i))
 		if task == nil || task.State == api.Complete || task.Preemptions.Recent(w.Now) < minPreemptions {
 			continue
 		}

@@ -18,13 +18,13 @@ const (
 
 // A Report is the wire format of all conditions of one node.
 type Report struct {
-	Boot       string `json:"boot,omitempty"`
-	Seq        uint64 `json:"seq,omitempty"` // increases with each change within a boot; 0 before the first check
-	Conditions []Aged `json:"conditions,omitempty"`
+	Boot       string          `json:"boot,omitempty"`
+	Seq        uint64          `json:"seq,omitempty"` // increases with each change within a boot; 0 before the first check
+	Conditions []AgedCondition `json:"conditions,omitempty"`
 }
 
-// Aged is an encoded Condition. It carries an age instead of a start time, because the sender's clock may be wrong.
-type Aged struct {
+// AgedCondition is an encoded Condition. It carries an age instead of a start time, because the sender's clock may be wrong.
+type AgedCondition struct {
 	Encoded
 	Age int64 `json:"age,omitempty"` // in seconds
 }
@@ -33,7 +33,7 @@ type Aged struct {
 func NewReport(boot string, seq uint64, conditions []Condition, now time.Time) Report {
 	r := Report{Boot: boot, Seq: seq}
 	for _, c := range conditions {
-		r.Conditions = append(r.Conditions, Aged{c.Fact.encode(), int64(now.Sub(c.Since) / time.Second)})
+		r.Conditions = append(r.Conditions, AgedCondition{c.Fact.encode(), int64(now.Sub(c.Since) / time.Second)})
 	}
 	return r
 }

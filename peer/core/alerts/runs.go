@@ -48,7 +48,7 @@ func slowRunAlerts(w *world.World, job *record.Job) []api.Alert {
 // taskRunningFor returns the job's first task that has been running for at least the given duration, or nil.
 func taskRunningFor(w *world.World, job *record.Job, duration time.Duration) *record.Assignment {
 	for i := range w.Wanted(job) {
-		task := w.Slots(job.Slot(i))
+		task := w.AssignmentOf(job.Slot(i))
 		if task == nil || task.State != api.Running {
 			continue
 		}

@@ -16,11 +16,11 @@ const (
 
 // A Service describes this node's failures to proxy connections to one service.
 type Service struct {
-	Name         string // usually the name of a job
-	ListenErrors []string
-	Inner        bool   // some ListenErrors are not about ingress ports, which have their own alerts
-	Refusal      string // why the last refused connection reached no task
-	RefusedAt    time.Time
+	Name              string // usually the name of a job
+	ListenErrors      []string
+	HasInternalErrors bool   // some ListenErrors are not about ingress ports, which have their own alerts
+	Refusal           string // why the last refused connection reached no task
+	RefusedAt         time.Time
 }
 
 // serviceAlarms returns an alarm for each service for which this node cannot listen or has recently refused a connection.
@@ -63,7 +63,7 @@ func (s Service) refusedRecently(now time.Time) bool {
 
 // needsOwnAlert reports whether the service's fault must be reported to other nodes, because no more specific alert covers it.
 func (s Service) needsOwnAlert(w *world.World) bool {
-	if s.Inner {
+	if s.HasInternalErrors {
 		return true
 	}
 	return s.refusedRecently(w.Now) && shouldAnswer(w, s.Name)
@@ -78,7 +78,7 @@ func shouldAnswer(w *world.World, name string) bool {
 	}
 
 	for i := range w.Wanted(job) {
-		task := w.Slots(job.Slot(i))
+		task := w.AssignmentOf(job.Slot(i))
 		if task == nil || !task.Good() {
 			continue
 		}

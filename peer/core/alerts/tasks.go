@@ -82,7 +82,7 @@ func problemToReport(w *world.World, job *record.Job, slot record.SlotKey, queue
 	}
 
 	// Check for occasional crashes last. That alert lasts for hours and must not hide a worse problem.
-	task := w.Slots(slot)
+	task := w.AssignmentOf(slot)
 	if task != nil && crashesOccasionally(w, job, task) {
 		return &taskProblem{kind: api.AlertTaskCrashing, since: task.Crashes.First}
 	}
@@ -97,7 +97,7 @@ func hasLasted(w *world.World, start time.Time, d time.Duration) bool {
 
 // problemOf returns the current problem of a wanted slot, or nil if it has none.
 func problemOf(w *world.World, job *record.Job, slot record.SlotKey) *taskProblem {
-	task := w.Slots(slot)
+	task := w.AssignmentOf(slot)
 	if task == nil {
 		return problemOfWaiting(w, job, slot)
 	}
@@ -108,7 +108,7 @@ func problemOf(w *world.World, job *record.Job, slot record.SlotKey) *taskProble
 	if reportsRuns(job) && hasFailed(w, job, task) {
 		return nil // a failed run is reported as an event
 	}
-	if task.IsOver(job) { // the task has failed and will not be restarted
+	if task.WillNotRestart(job) { // the task has failed and will not be restarted
 		return &taskProblem{kind: api.AlertTaskUnserved, since: task.FinishedAt}
 	}
 	return problemOfUnfinished(w, job, task)
@@ -148,12 +148,12 @@ func problemOfWaiting(w *world.World, job *record.Job, slot record.SlotKey) *tas
 
 // exitedNormally reports whether the task has exited for good without failing.
 func exitedNormally(job *record.Job, task *record.Assignment) bool {
-	return task.IsOver(job) && task.State != api.Failed
+	return task.WillNotRestart(job) && task.State != api.Failed
 }
 
 // isFinished reports whether the task has completed or will not be restarted.
 func isFinished(job *record.Job, task *record.Assignment) bool {
-	return task.State == api.Complete || task.IsOver(job)
+	return task.State == api.Complete || task.WillNotRestart(job)
 }
 
 // isLiveTask reports whether the task is in a live state and its node is up.
@@ -227,7 +227,7 @@ func unservedPort(job *record.Job, task *record.Assignment) *api.Port {
 			continue
 		}
 
-		openPorts := record.ParsePorts(task.Listens)
+		openPorts := record.ParsePorts(task.OpenPorts)
 		if slices.Contains(openPorts, record.TargetOf(port)) {
 			return nil
 		}
@@ -305,7 +305,7 @@ func crashesOccasionally(w *world.World, job *record.Job, task *record.Assignmen
 // unservedSince returns the time since which no task has served a wanted slot. It returns false if the slot is served, or if a live node is
 // starting or stopping its task normally.
 func unservedSince(w *world.World, job *record.Job, slot record.SlotKey) (since time.Time, ok bool) {
-	task := w.Slots(slot)
+	task := w.AssignmentOf(slot)
 	if task == nil {
 		return unplacedSince(w, job, slot), true
 	}

@@ -25,7 +25,7 @@ func newTaskAlert(in Input, job *record.Job, slot record.SlotKey, problem *taskP
 	alert := jobAlertWithCommand(problem.kind, job, problem.since, message, command)
 	alert.Task = slot.String()
 
-	task := w.Slots(slot)
+	task := w.AssignmentOf(slot)
 	if task != nil && !task.State.Final() {
 		alert.Node = w.NameOf(task.Owner())
 	}
@@ -34,7 +34,7 @@ func newTaskAlert(in Input, job *record.Job, slot record.SlotKey, problem *taskP
 
 // describeTask returns the message and the suggested command for an alert of the given kind about the slot.
 func describeTask(in Input, job *record.Job, slot record.SlotKey, kind api.AlertKind) (*reason.Reason, string) {
-	task := in.World.Slots(slot)
+	task := in.World.AssignmentOf(slot)
 	if task == nil {
 		return describeWaiting(in, job, slot)
 	}
@@ -70,7 +70,7 @@ func describeUnserved(in Input, job *record.Job, task *record.Assignment) (*reas
 		}
 	}
 
-	if task.IsOver(job) {
+	if task.WillNotRestart(job) {
 		message := reason.New(reason.TaskStaysDown, slot, slot.Job)
 		return withExit(message, task.Crashes), fmt.Sprintf(reason.RunLogs, slot.Job)
 	}
@@ -144,7 +144,7 @@ func waitsForItsNode(w *world.World, job *record.Job, slot record.SlotKey) bool 
 		return true
 	}
 	holders := w.AbsentHolders(job, slot)
-	return holders != nil && slices.Contains(holders.Nodes, w.Slots(slot).Owner())
+	return holders != nil && slices.Contains(holders.Nodes, w.AssignmentOf(slot).Owner())
 }
 
 // describeOutlook explains what will happen to the slot if its node remains unreachable: it fails over, stays, or moves after a delay.
@@ -178,7 +178,7 @@ func whyUnserved(in Input, job *record.Job, slot record.SlotKey) *reason.Reason 
 		return why
 	}
 
-	if task := w.Slots(slot); task != nil {
+	if task := w.AssignmentOf(slot); task != nil {
 		if task.AwaitsDisk() {
 			return reason.New(reason.AwaitsMount, w.NameOf(task.Owner()))
 		}
@@ -224,7 +224,7 @@ func whyUnplaced(w *world.World, job *record.Job, slot record.SlotKey) *reason.R
 		return reason.New(reason.AwaitsAwarder)
 	}
 
-	task := w.Slots(slot)
+	task := w.AssignmentOf(slot)
 	if task != nil && task.State == api.Failed {
 		return reason.New(reason.LastFailed)
 	}

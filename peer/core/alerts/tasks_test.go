@@ -48,7 +48,7 @@ func TestNoAlertOfASlowStart(t *testing.T) {
 	c.Runs(runtime.Unhealthy)
 	c.Says(c.Wants("when the checks fail", "task_unhealthy/app"), "app.0 is failing its health check", "orch inspect app.0")
 	moved := *c.Table.Slot(c.Table.Job("app").Slot(0))
-	moved.Earlier = &record.Earlier{Epoch: 1, Node: nodetest.ID("n2"), Hash: moved.Hash, StartedAt: c.Now}
+	moved.OldInstance = &record.OldInstance{Epoch: 1, Node: nodetest.ID("n2"), Hash: moved.Hash, StartedAt: c.Now}
 	moved.Stamp.Major++
 	r, err := moved.Record(c.Now)
 	testkit.Must(t, err)

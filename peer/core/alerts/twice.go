@@ -63,7 +63,7 @@ func readyTask(w *world.World, name string, slot int) *record.Assignment {
 		return nil
 	}
 
-	task := w.Slots(job.Slot(slot))
+	task := w.AssignmentOf(job.Slot(slot))
 	if task == nil || task.Unreadable {
 		return nil
 	}

@@ -70,7 +70,7 @@ type updateProgress struct {
 func progressOfUpdate(w *world.World, job *record.Job) updateProgress {
 	progress := updateProgress{advancedAt: job.UpdatedAt}
 	for i := range w.Wanted(job) {
-		task := w.Slots(job.Slot(i))
+		task := w.AssignmentOf(job.Slot(i))
 		if task == nil || task.State.Final() || !w.Node(task.Owner()).Up() {
 			continue
 		}

@@ -60,7 +60,7 @@ func firstJobOf(w *world.World, slots []record.SlotKey) *record.Job {
 // taskWithReplicationError returns the first live task in the slots that has a replication error, or nil.
 func taskWithReplicationError(w *world.World, slots []record.SlotKey) *record.Assignment {
 	for _, slot := range slots {
-		task := w.Slots(slot)
+		task := w.AssignmentOf(slot)
 		if task != nil && task.State.Live() && task.ReplicationError != "" {
 			return task
 		}
@@ -268,7 +268,7 @@ func inCopyGrace(in Input, primary *record.Volume, wanted demand) bool {
 	}
 
 	// Once the alert is listed, a move or a job update does not restart the grace period.
-	if containsID(in.Before, ID(api.AlertCopyMissing, primary.Key.Name)) {
+	if containsID(in.Previous, ID(api.AlertCopyMissing, primary.Key.Name)) {
 		return false
 	}
 

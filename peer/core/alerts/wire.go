@@ -47,7 +47,7 @@ func (f LowMemory) encode() Encoded {
 
 func (f LowDisk) encode() Encoded {
 	d := world.Disk{Free: int64(f.Free), Size: int64(f.Size)}
-	return Encoded{Kind: api.AlertDiskLow, Subject: f.Dir, Detail: world.EncodeDisk(d, f.Lacks)}
+	return Encoded{Kind: api.AlertDiskLow, Subject: f.Dir, Detail: world.EncodeDisk(d, f.Shortage)}
 }
 
 func (f Crash) encode() Encoded {
@@ -111,7 +111,7 @@ func (f BlockedReplica) encode() Encoded {
 }
 
 func (f LeftData) encode() Encoded {
-	detail := fmt.Sprintf(leftDetail, f.Slot.Job, f.Slot.Incarnation, f.Slot.Slot, f.Made.UnixMilli(), f.Path)
+	detail := fmt.Sprintf(leftDetail, f.Slot.Job, f.Slot.Incarnation, f.Slot.Slot, f.CreatedAt.UnixMilli(), f.Path)
 	return Encoded{Kind: api.AlertDataLeft, Subject: f.Volume, Detail: detail}
 }
 
@@ -247,7 +247,7 @@ var decoders = map[api.AlertKind]func(Encoded) Fact{
 		f := LeftData{Volume: e.Subject}
 		var made int64
 		_, _ = fmt.Sscanf(e.Detail, leftDetail, &f.Slot.Job, &f.Slot.Incarnation, &f.Slot.Slot, &made, &f.Path)
-		f.Made = time.UnixMilli(made)
+		f.CreatedAt = time.UnixMilli(made)
 		return f
 	},
 	api.AlertDataNotCopied: func(e Encoded) Fact {

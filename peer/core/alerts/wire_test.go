@@ -67,7 +67,7 @@ func TestConditionsOnTheWire(t *testing.T) {
 			{Fact: alerts.WrongClock{Off: time.Hour + 110*time.Second}},
 			{Fact: alerts.DamagedReplica{Volume: "a"}},
 			{Fact: alerts.BlockedReplica{Volume: "a", Container: "shell"}},
-			{Fact: alerts.LeftData{Volume: "a", Slot: record.SlotKey{Job: "db", Incarnation: 7, Slot: 1}, Path: "/my data", Made: noon}},
+			{Fact: alerts.LeftData{Volume: "a", Slot: record.SlotKey{Job: "db", Incarnation: 7, Slot: 1}, Path: "/my data", CreatedAt: noon}},
 			{Fact: alerts.FailingRequests{Job: "web"}},
 			{Fact: alerts.FailedReload{}},
 			{Fact: alerts.HasClients{}},
@@ -105,7 +105,7 @@ func TestConditionsOnTheWire(t *testing.T) {
 
 func TestConditionOfALaterReleaseMakesNoAlert(t *testing.T) {
 	h := newHomes("a1", "a2")
-	sent := alerts.Report{Boot: "a", Seq: 1, Conditions: []alerts.Aged{{Encoded: alerts.Encoded{Kind: "later"}}}}
+	sent := alerts.Report{Boot: "a", Seq: 1, Conditions: []alerts.AgedCondition{{Encoded: alerts.Encoded{Kind: "later"}}}}
 	h.reports[idOf("a2")] = alerts.ReceivedConditions{}.With(sent, h.now).Conditions(h.now)
 	if got := alerts.List(h.input()); len(got) > 0 {
 		t.Errorf("got %+v, want no alert", got)

@@ -31,7 +31,7 @@ type preemptionFacts interface {
 	AnonymousOf(j *record.Job, k record.SlotKey) *record.AnonymousSet
 	Condition(j *record.Job, k record.SlotKey) world.Condition
 	DataHolders(j *record.Job, k record.SlotKey) *world.Holders
-	Earlier(j *record.Job, k record.SlotKey) *record.Earlier
+	Earlier(j *record.Job, k record.SlotKey) *record.OldInstance
 	Node(id api.NodeID) *world.Node
 	SidecarSlots(j *record.Job, k record.SlotKey) iter.Seq2[*record.Job, record.SlotKey]
 	Suits(n *world.Node, j *record.Job, k record.SlotKey) bool
@@ -40,7 +40,7 @@ type preemptionFacts interface {
 
 // Preemption returns the PreemptionRules for the given view of the cluster.
 func Preemption(w *world.World) PreemptionRules {
-	return PreemptionRules{facts: w, index: w.Index, now: w.Now, nodes: w.Nodes, slotRecord: w.Slots, bug: w.Bug}
+	return PreemptionRules{facts: w, index: w.Index, now: w.Now, nodes: w.Nodes, slotRecord: w.AssignmentOf, bug: w.Bug}
 }
 
 // MayPreempt reports whether other tasks may be stopped to place the slot. That is allowed only if no instance serves the slot, or if its
@@ -224,7 +224,7 @@ func (r PreemptionRules) sidecarsOf(task *record.Assignment) []*record.Assignmen
 // victimOf combines tasks that must stop together into one preemption candidate.
 func (r PreemptionRules) victimOf(tasks []*record.Assignment) bidding.Victim {
 	// Start at the lowest cost of preemption. Each task that is not stopping yet can raise it.
-	victim := bidding.Victim{Priority: -api.MaxPriority, Leaving: true}
+	victim := bidding.Victim{Priority: -api.MaxPriority, Stopping: true}
 	for _, task := range tasks {
 		job := r.index.Jobs[task.Key.Job]
 		victim.Tasks = append(victim.Tasks, bidding.Claim{
@@ -238,7 +238,7 @@ func (r PreemptionRules) victimOf(tasks []*record.Assignment) bidding.Victim {
 			continue
 		}
 
-		victim.Leaving = false
+		victim.Stopping = false
 		victim.Priority = max(victim.Priority, job.Spec.Priority)
 		victim.Repeats = max(victim.Repeats, task.Preemptions.Recent(r.now))
 		victim.IsLast = victim.IsLast || r.isLastTask(job, task)

@@ -50,7 +50,7 @@ func Queueing(w *world.World) QueueRules {
 		index:      w.Index,
 		now:        w.Now,
 		nodes:      w.Nodes,
-		slotRecord: w.Slots,
+		slotRecord: w.AssignmentOf,
 		changedAt:  w.Changed,
 		bug:        w.Bug,
 		preemption: Preemption(w),

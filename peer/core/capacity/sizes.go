@@ -23,7 +23,7 @@ type sizeFacts interface {
 
 // Sizes returns the SizeRules for the given view of the cluster.
 func Sizes(w *world.World) SizeRules {
-	return SizeRules{facts: w, nodes: w.Nodes, slotRecord: w.Slots, bug: w.Bug}
+	return SizeRules{facts: w, nodes: w.Nodes, slotRecord: w.AssignmentOf, bug: w.Bug}
 }
 
 // CountsUse reports whether bids take measured memory use into account. They do not while any live node runs version 0.4.0 or older,

@@ -18,14 +18,14 @@ type Change struct {
 
 	// By is the token of the requesting user. It is nil for changes that orch makes itself, which are always permitted.
 	By *api.Token
-	// CanAsk says that the caller can look up an image in its registry, so that [Editor.Next] may return [AskRegistry].
-	CanAsk bool
-	// Dry says that the result will not be stored.
-	Dry bool
+	// CanQueryRegistry says that the caller can look up an image in its registry, so that [Editor.Next] may return [AskRegistry].
+	CanQueryRegistry bool
+	// DryRun says that the result will not be stored.
+	DryRun bool
 	// Digest is the digest that the registry has for the job's image, or "" if it was not asked or did not respond.
 	Digest string
-	// Found lists the job's volumes that exist on some engine but have no record in the table. See [world.World.UnknownVolumes].
-	Found []string
+	// UnrecordedVolumes lists the job's volumes that exist on some engine but have no record in the table. See [world.World.UnknownVolumes].
+	UnrecordedVolumes []string
 
 	// key is the idempotency key of the request, or the zero value if it has none.
 	key record.UsedKey
@@ -84,7 +84,7 @@ func (e *Editor) Next(ch Change, now time.Time) (*record.Job, error) {
 		return nil, err
 	}
 	if ch.Options.Key != "" {
-		done, err := e.Index.WasDone(ch.Name, ch.key)
+		done, err := e.Index.WasApplied(ch.Name, ch.key)
 		if err != nil {
 			return nil, err
 		}
@@ -165,7 +165,7 @@ func (e *Editor) setDerivedFields(old, next *record.Job, now time.Time) error {
 		return err
 	}
 
-	next.Deployed = e.Index.KeptValues(&next.Spec)
+	next.Deployed = e.Index.PinnedValues(&next.Spec)
 	next.SetFormat()
 	return nil
 }
@@ -253,7 +253,7 @@ func (e *Editor) incarnationAfter(spec api.Job, predecessor *record.Job, now tim
 	incarnation := record.NextIncarnation(now.UnixMilli(), predecessor)
 	job := &record.Job{
 		Spec:      spec,
-		Timer:     record.Timer{Waits: record.LifecycleOf(&spec).Scheduled},
+		Timer:     record.Timer{AwaitsFirstRun: record.LifecycleOf(&spec).Scheduled},
 		UpdatedAt: now.UTC(),
 		Stamp:     e.Writer.First(incarnation),
 	}
@@ -277,7 +277,7 @@ func (e *Editor) nextOf(old *record.Job, now time.Time) *record.Job {
 	next.Rollback = nil
 	next.StopTimeout = nil
 	next.UpdatedAt = now.UTC()
-	next.Timer.Follows = gossip.Stamp{}
+	next.Timer.BasedOn = gossip.Stamp{}
 	next.Stamp = e.Writer.Next(old.Stamp)
 	return &next
 }

@@ -20,8 +20,8 @@ type Editor struct {
 	Zones    record.Zones
 	Index    *index.Index
 
-	NotReady error         // why the node accepts no writes yet; nil if it does
-	ClockOff time.Duration // how far the node's clock is from those of the others
+	NotReady  error         // why the node accepts no writes yet; nil if it does
+	ClockSkew time.Duration // how far the node's clock is from those of the others
 
 	// World returns a read-only view of what the node knows. It is a function, since a view is costly and few writes need one.
 	World func(now time.Time) *world.World
@@ -30,7 +30,7 @@ type Editor struct {
 // mayCreate returns an error if this node's clock is too far off to create a job, secret or token. Their incarnation
 // numbers are timestamps from that clock.
 func (e *Editor) mayCreate() error {
-	off := e.ClockOff
+	off := e.ClockSkew
 	if off <= record.ClockLimit {
 		return nil
 	}

@@ -25,7 +25,7 @@ func (e *Editor) checkDomainOptions(ch Change, old, next *record.Job, now time.T
 	}
 
 	// A deploy stores its secrets only after the dry run.
-	if ch.Dry {
+	if ch.DryRun {
 		return nil
 	}
 	for _, domain := range next.Spec.Domains {

@@ -58,7 +58,7 @@ func fillDigest(ch Change, spec, old *api.Job) error {
 	if hasSameImage(spec, old) {
 		oldDigest = old.Digest
 	}
-	if ch.CanAsk {
+	if ch.CanQueryRegistry {
 		return &AskRegistry{Driver: spec.Driver, Image: spec.Image, Digest: oldDigest}
 	}
 

@@ -30,11 +30,11 @@ func app(image, digest string) api.Job {
 // asked returns the job that follows a change. Asks are the images of which a registry was asked; it
 // answers with the digest.
 func asked(c *core.Core, ch change.Change, digest string, now time.Time) (next *record.Job, asks []string, err error) {
-	ch.CanAsk = true
+	ch.CanQueryRegistry = true
 	next, err = c.Editor().Next(ch, now)
 	var ask *change.AskRegistry
 	if errors.As(err, &ask) {
-		ch.CanAsk, ch.Digest = false, digest
+		ch.CanQueryRegistry, ch.Digest = false, digest
 		asks = append(asks, ask.Image)
 		next, err = c.Editor().Next(ch, now)
 	}

@@ -117,7 +117,7 @@ func restartTimer(job *record.Job, now time.Time) {
 		job.Timer = record.Timer{}
 		return
 	}
-	job.Timer.Set = now.UTC()
+	job.Timer.ChangedAt = now.UTC()
 	job.Timer.Last = time.Time{}
 }
 
@@ -326,14 +326,14 @@ func (e *Editor) resumeSchedule(ch Change, old *record.Job, now time.Time) (*rec
 		return nil, nil
 	}
 	next, err := e.runAgain(ch, old, now, now)
-	next.Timer.Waits = true
+	next.Timer.AwaitsFirstRun = true
 	return next, err
 }
 
 // anyTaskOver reports whether any task of the job has exited and will not restart until the job's template changes.
 func (e *Editor) anyTaskOver(job *record.Job) bool {
 	for key, attempt := range e.Index.Slots[job.Spec.Name] {
-		if key.Incarnation == job.Incarnation() && attempt.IsOver(job) {
+		if key.Incarnation == job.Incarnation() && attempt.WillNotRestart(job) {
 			return true
 		}
 	}

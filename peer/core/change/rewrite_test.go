@@ -46,7 +46,7 @@ func TestWhatAJobGoesBackTo(t *testing.T) {
 		epoch := uint64(0)
 		record := func(slot int, state api.TaskState, hash, replaces string) {
 			epoch++
-			a := record.Assignment{State: state, Hash: hash, Replaces: replaces, StartedAt: s.Now, Key: s.Table.Job("web").Slot(slot)}
+			a := record.Assignment{State: state, Hash: hash, ReplacedHash: replaces, StartedAt: s.Now, Key: s.Table.Job("web").Slot(slot)}
 			a.Stamp = gossip.Stamp{Major: epoch, Mid: "a", Writer: "a.b1"}
 			nodetest.Learn(t, s.Core, s.Replica, &a, s.Now)
 		}

@@ -41,7 +41,7 @@ func isRestricted(token *api.Token) bool {
 func (e *Editor) checkSpecPermitted(ch Change, spec *api.Job) error {
 	cluster := e.Index.Rights()
 	cluster.OwnPorts = e.OwnPorts
-	for _, volume := range ch.Found {
+	for _, volume := range ch.UnrecordedVolumes {
 		// A volume without a record was created outside orch. If it has a record by now, a task has just created it.
 		if !e.Index.KnowsVolume(volume) {
 			cluster.Volumes[volume] = rights.Volume{Foreign: true}

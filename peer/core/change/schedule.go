@@ -62,7 +62,7 @@ func (e *Editor) mayResetLastRun(job *record.Job) bool {
 		return false
 	}
 
-	writtenByUser := job.Timer.Follows == (gossip.Stamp{})
+	writtenByUser := job.Timer.BasedOn == (gossip.Stamp{})
 	return writtenByUser && e.mayCreate() == nil
 }
 
@@ -124,7 +124,7 @@ func onSchedule(job, etag string, lastRun time.Time, edit func(*Editor, Change, 
 		}
 
 		next.Timer.Last = lastRun
-		next.Timer.Follows = old.UserStamp()
+		next.Timer.BasedOn = old.UserStamp()
 
 		// The prefix makes this write lose to a concurrent write by a user.
 		next.Stamp.Writer = record.AutoWriter + next.Stamp.Writer
@@ -161,7 +161,7 @@ func (e *Editor) runsBefore(next, old *record.Job, now time.Time) *record.Runs {
 	runs := e.storedRuns(old)
 
 	// An incarnation that was only waiting for its first scheduled time is not a run.
-	if !old.Timer.Waits {
+	if !old.Timer.AwaitsFirstRun {
 		runs = append(runs, e.summarizeRun(old, now))
 	}
 

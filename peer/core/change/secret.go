@@ -57,7 +57,7 @@ func (e *Editor) SetSecret(name string, value record.SealedValue, now time.Time)
 func overrideTime(secret *record.Secret, deployed []*record.Deployed, now time.Time) time.Time {
 	timestamps := []time.Time{secret.LastSet()}
 	for _, value := range deployed {
-		timestamps = append(timestamps, value.After)
+		timestamps = append(timestamps, value.SecretSetAt)
 	}
 
 	latest := slices.MaxFunc(timestamps, time.Time.Compare)

@@ -86,10 +86,10 @@ func (e *Editor) anyJobKeepsValue(secret *record.Secret, key record.DeployedKey)
 func (e *Editor) newValue(key record.DeployedKey, value record.SealedValue, createdAt time.Time) *record.Deployed {
 	incarnation := record.NextIncarnation(createdAt.UnixMilli(), e.Index.Deployed[key])
 	return &record.Deployed{
-		Key:   key,
-		Value: value,
-		After: e.Index.Secret(key.Secret).LastSet(),
-		Stamp: e.Writer.First(incarnation),
+		Key:         key,
+		Value:       value,
+		SecretSetAt: e.Index.Secret(key.Secret).LastSet(),
+		Stamp:       e.Writer.First(incarnation),
 	}
 }
 
@@ -127,7 +127,7 @@ func (e *Editor) resolveSecrets(ch Change, spec *api.Job) {
 	requested := spec.Secrets
 	spec.Secrets = e.Index.CurrentSecrets(spec)
 	for i, file := range requested {
-		if ch.Dry && file.Version == api.UnsentVersion {
+		if ch.DryRun && file.Version == api.UnsentVersion {
 			spec.Secrets[i] = file
 		}
 	}

@@ -134,7 +134,7 @@ func TestAGoodValueOutlivesABadVersion(t *testing.T) {
 	spec.Command = []string{"crash"}
 	nodetest.Put(t, s.Core, s.Replica, change.Replace(spec, api.WriteOptions{}), s.Now)
 	j := s.Table.Job("db")
-	failed := record.Assignment{State: api.Failed, Hash: j.Hash, Replaces: j.Previous.Template,
+	failed := record.Assignment{State: api.Failed, Hash: j.Hash, ReplacedHash: j.Previous.Template,
 		Key: j.Slot(0), Stamp: gossip.Stamp{Major: 1, Mid: "a", Writer: "a.b1"}}
 	nodetest.Learn(t, s.Core, s.Replica, &failed, s.Now)
 	setSecret(s, "pin", "b", 1)

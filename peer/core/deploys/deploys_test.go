@@ -73,7 +73,7 @@ func (n node) deploy(outcome api.DeployOutcome, value string, jobs ...string) (r
 		r, err := j.Record(n.Now)
 		testkit.Must(n.t, err)
 		n.apply(r)
-		recs = append(recs, n.edit(func(e *Edit) { e.Note(old, *n.Index.Jobs[name].PublicSpec()) })...)
+		recs = append(recs, n.edit(func(e *Edit) { e.RecordJobWrite(old, *n.Index.Jobs[name].PublicSpec()) })...)
 	}
 	recs = append(recs, n.edit(func(e *Edit) { e.End(api.ReleaseEnd{Deploy: "d", Outcome: outcome}) })...)
 	n.lock("d", api.LockGiveUp, false)

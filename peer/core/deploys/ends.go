@@ -116,7 +116,7 @@ func (p *Project) hasCompleted(job *record.Job) bool {
 		if task.State != api.Stopped {
 			return false
 		}
-		if task.IsOver(job) {
+		if task.WillNotRestart(job) {
 			anyExited = true
 		}
 	}

@@ -183,7 +183,7 @@ func (e *Edit) serviceName(release *record.ProjectRelease, job string) string {
 // addUntouched adds a job to the release in its current state, marked as untouched by the deploy. The fallback
 // describes the service if no release does.
 func (e *Edit) addUntouched(release *record.ProjectRelease, job *record.Job, fallback api.DeployedService) {
-	service := record.ReleasedService{DeployedService: e.describeService(job, fallback), Carried: true}
+	service := record.ReleasedService{DeployedService: e.describeService(job, fallback), Unchanged: true}
 	e.setSpec(release, &service, job.PublicSpec())
 	release.Services = append(release.Services, service)
 }
@@ -204,9 +204,9 @@ func (e *Edit) describeService(job *record.Job, fallback api.DeployedService) ap
 	return description
 }
 
-// Note records a job version that was just written in the release being deployed. It does nothing unless that deploy planned to write the
+// RecordJobWrite records a job version that was just written in the release being deployed. It does nothing unless that deploy planned to write the
 // job. The old version is nil for a new job.
-func (e *Edit) Note(old *record.Job, written api.Job) {
+func (e *Edit) RecordJobWrite(old *record.Job, written api.Job) {
 	open := e.openReleaseOf(e.lockHolder())
 	if !deployWrites(open, written.Name) {
 		return
@@ -228,7 +228,7 @@ func (e *Edit) Note(old *record.Job, written api.Job) {
 // deployWrites reports whether the release's deploy planned to write the named job. The release may be nil.
 func deployWrites(release *record.ProjectRelease, jobName string) bool {
 	service := serviceIn(release, jobName)
-	return service != nil && !service.Carried
+	return service != nil && !service.Unchanged
 }
 
 // addsService reports whether writing the named job adds a service to the project, given the job's old version or nil.
@@ -278,7 +278,7 @@ func (e *Edit) setOutcome(release *record.ProjectRelease, outcome api.DeployOutc
 	previousGood := e.lastGood()
 	release.Outcome = outcome
 
-	wasPruned := func(s record.ReleasedService) bool { return s.Carried && e.isStoppedOrRemoved(s.Job) }
+	wasPruned := func(s record.ReleasedService) bool { return s.Unchanged && e.isStoppedOrRemoved(s.Job) }
 	release.Services = slices.DeleteFunc(release.Services, wasPruned)
 	if outcome != api.DeploySucceeded {
 		return

@@ -58,7 +58,7 @@ func (p *Project) unwatchedState(release *record.ProjectRelease) api.ReleaseStat
 func (p *Project) mismatchedServices(release *record.ProjectRelease) []record.ReleasedService {
 	var mismatched []record.ReleasedService
 	for _, service := range release.Services {
-		if service.Carried && p.job(service.Job) == nil {
+		if service.Unchanged && p.job(service.Job) == nil {
 			// The job was not part of the deploy, and is gone.
 			continue
 		}
@@ -99,7 +99,7 @@ func (p *Project) hasBecomeGood(release *record.ProjectRelease) bool {
 	}
 
 	for _, service := range release.Services {
-		if service.Carried {
+		if service.Unchanged {
 			continue // the deploy did not write this job
 		}
 		if !p.runsWell(p.job(service.Job)) {
@@ -117,7 +117,7 @@ func (p *Project) runsWell(job *record.Job) bool {
 	}
 
 	for slot := range p.w.Wanted(job) {
-		task := p.w.Slots(job.Slot(slot))
+		task := p.w.AssignmentOf(job.Slot(slot))
 		if task == nil || task.Hash != job.Hash {
 			return false
 		}
@@ -145,7 +145,7 @@ func hasFinished(job *record.Job, task *record.Assignment) bool {
 	if task.State == api.Failed {
 		return false
 	}
-	return task.State == api.Complete || task.IsOver(job)
+	return task.State == api.Complete || task.WillNotRestart(job)
 }
 
 // HasConfirmed reports whether the job's current version was requested by a deploy or rollback that succeeded.

@@ -74,7 +74,7 @@ func TestStagingShows(t *testing.T) {
 	c.is("on the way back", api.DomainStaging, "the certificate is from a staging")
 	c.issues("a")
 	c.is("in the end", api.DomainReady, "")
-	if got := c.name("a").Issued(record.Certificate{Authority: staging}, writer("a")); got != nil {
+	if got := c.name("a").CompleteCertificate(record.Certificate{Authority: staging}, writer("a")); got != nil {
 		t.Errorf("an order from staging that ends late stores %+v, want that the good certificate stays", got)
 	}
 }
@@ -97,7 +97,7 @@ func TestShortLivedCertificateGetsManyTries(t *testing.T) {
 	c := newCluster(t)
 	c.job("web", "", shop)
 	end := c.now.Add(day)
-	c.put(c.name("a").Issued(record.Certificate{NotBefore: c.now, NotAfter: end, Authority: production}, writer("a")).Record)
+	c.put(c.name("a").CompleteCertificate(record.Certificate{NotBefore: c.now, NotAfter: end, Authority: production}, writer("a")).Record)
 	for range 10 {
 		id, _ := c.next(time.Minute)
 		c.fails(id, domains.Failure{Error: "down"})

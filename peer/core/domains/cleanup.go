@@ -9,9 +9,9 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
-// Unused returns tombstones for the certificate and order records that are no longer needed. Only one node performs
+// TombstonesForUnused returns tombstones for the certificate and order records that are no longer needed. Only one node performs
 // this cleanup. All other nodes get an empty result.
-func Unused(w *world.World, sites []Site, writer record.Writer) ([]gossip.Record, error) {
+func TombstonesForUnused(w *world.World, sites []Site, writer record.Writer) ([]gossip.Record, error) {
 	if !mayCleanUp(w) {
 		return nil, nil
 	}
@@ -64,7 +64,7 @@ func isNameInUse(w *world.World, sites []Site, name string) bool {
 // delaysHavePassed reports whether both the longest retry delay and the wait that the authority asked for are over.
 func delaysHavePassed(order *record.Order, now time.Time) bool {
 	writtenAt := time.UnixMilli(int64(order.Stamp.Major))
-	return now.Sub(writtenAt) > maxRetryDelay && now.After(order.Hold)
+	return now.Sub(writtenAt) > maxRetryDelay && now.After(order.RetryAfter)
 }
 
 // encodeAll returns a record for each value, together with the first encoding error.

@@ -116,7 +116,7 @@ func (c *cluster) fails(id api.NodeID, f domains.Failure) {
 
 func (c *cluster) issues(id api.NodeID) {
 	n := c.name(id)
-	c.put(n.Issued(record.Certificate{NotBefore: c.now, NotAfter: c.now.Add(lifetime), Authority: domains.Authority(n.World)}, writer(id)).Record)
+	c.put(n.CompleteCertificate(record.Certificate{NotBefore: c.now, NotAfter: c.now.Add(lifetime), Authority: domains.Authority(n.World)}, writer(id)).Record)
 }
 
 func (c *cluster) is(when string, state api.DomainState, why string) {
@@ -182,13 +182,13 @@ func TestFailuresPassTheTurn(t *testing.T) {
 		t.Errorf("the nodes %v have tried, want each in turn", by)
 	}
 	c.is("after failures", api.DomainUncertified, "no DNS record; the last certificate order failed: refused")
-	c.put(c.name("a").Checked("", writer("a")).Record)
+	c.put(c.name("a").WithCheckResult("", writer("a")).Record)
 	id, took := c.next(time.Second)
 	if took != 0 {
 		t.Errorf("when the name leads to the cluster, a try begins after %s, want at once", took)
 	}
-	c.fails(id, domains.Failure{Error: "too many", Fault: "closed", Hold: c.now.Add(2 * day)})
-	c.put(c.name("a").Checked("", writer("a")).Record)
+	c.fails(id, domains.Failure{Error: "too many", Fault: "closed", RetryAfter: c.now.Add(2 * day)})
+	c.put(c.name("a").WithCheckResult("", writer("a")).Record)
 	c.is("under a rate limit", api.DomainUncertified, "rate limited by the certificate authority until")
 	if o, err := c.name("a").Renew(writer("a")); err == nil {
 		t.Errorf("under a rate limit, a user gets %+v", o)
@@ -272,7 +272,7 @@ func TestUnusedRecordsGo(t *testing.T) {
 	c.issues(id)
 	count := func() (n int) {
 		for _, id := range ids {
-			gone, err := domains.Unused(c.world(id), domains.Sites(c.world(id)), writer(id))
+			gone, err := domains.TombstonesForUnused(c.world(id), domains.Sites(c.world(id)), writer(id))
 			testkit.Must(t, err)
 			n += len(gone)
 		}
@@ -301,7 +301,7 @@ func TestLimitsHold(t *testing.T) {
 			case 0:
 				c.nodes[node].Alive = rng.IntN(4) > 0
 			case 1:
-				if o := n.Checked([]string{"", "closed"}[rng.IntN(2)], writer(node)); o != nil {
+				if o := n.WithCheckResult([]string{"", "closed"}[rng.IntN(2)], writer(node)); o != nil {
 					c.put(o.Record)
 				}
 			case 2:

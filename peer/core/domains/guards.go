@@ -242,7 +242,7 @@ func WhyLoginFails(w *world.World, route Route) *reason.Reason {
 
 // mayServePort reports whether the task listens on the port, or has a previous instance that may still be serving.
 func mayServePort(task *record.Assignment, port int) bool {
-	if task.Earlier != nil {
+	if task.OldInstance != nil {
 		return true
 	}
 	return task.State == api.Running && listensOn(task, port)
@@ -250,7 +250,7 @@ func mayServePort(task *record.Assignment, port int) bool {
 
 // listensOn reports whether the task's record lists the port as open.
 func listensOn(task *record.Assignment, port int) bool {
-	return slices.Contains(record.ParsePorts(task.Listens), port)
+	return slices.Contains(record.ParsePorts(task.OpenPorts), port)
 }
 
 // ClosedPaths returns the site's paths that are closed to all clients, because the service that should protect them has no route for them.

@@ -93,7 +93,7 @@ func TestWhyOptionsServeNobody(t *testing.T) {
 
 func listeningOn(ports string) func(record.SlotKey) *record.Assignment {
 	var a record.Assignment
-	a.Listens = ports
+	a.OpenPorts = ports
 	return func(record.SlotKey) *record.Assignment { return &a }
 }
 
@@ -124,7 +124,7 @@ func TestWarningOfAWayAroundAGuard(t *testing.T) {
 		c.job("web", "", strings.Fields(texts)...)
 		c.job("other", "", "c.lan")
 		w := c.world("a")
-		w.Slots = listeningOn("3000")
+		w.AssignmentOf = listeningOn("3000")
 		got := ""
 		for _, s := range domains.Sites(w) {
 			for _, warning := range domains.ExposureOf(w).Warnings(s) {
@@ -161,7 +161,7 @@ func TestWarnings(t *testing.T) {
 		c.nodes["a"].ReadsFormat, c.nodes["c"].ReadsFormat = api.FormatFive, api.FormatFive
 		c.job("web", "", tt.domain).Spec.Ports = []api.Port{{Published: 8080, HostIP: tt.portOn}}
 		w := c.world("a")
-		w.Slots = listeningOn("")
+		w.AssignmentOf = listeningOn("")
 		if got := fmt.Sprint(domains.ExposureOf(w).Warnings(domains.Sites(w)[0])); !strings.Contains(got, tt.want) {
 			t.Errorf("%+v: got %s", tt, got)
 		}

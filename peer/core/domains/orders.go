@@ -121,7 +121,7 @@ func (n CertState) needsCertNow() bool {
 	if cert.Authority != Authority(n.World) {
 		return true
 	}
-	return n.Exposed() || n.Order().Asked
+	return n.Exposed() || n.Order().RenewalRequested
 }
 
 // NextTry returns when the next attempt to order a certificate is due, considering the renewal time, the retry delay and rate limits. The
@@ -148,7 +148,7 @@ func (n CertState) retryAt(order record.Order) time.Time {
 // allowedAt returns the earliest time at which rate limits allow another attempt. It respects both the limit of triesPerHour and any wait
 // that the certificate authority has requested.
 func allowedAt(order record.Order, now time.Time) time.Time {
-	authorityLimit := order.Hold
+	authorityLimit := order.RetryAfter
 	if len(order.Recent) != triesPerHour {
 		return authorityLimit
 	}
@@ -261,9 +261,9 @@ func (n CertState) Abandon(writer record.Writer) *record.Order {
 
 // A Failure describes a failed attempt to order a certificate.
 type Failure struct {
-	Error string
-	Fault string    // why the name does not lead to the cluster, or ""
-	Hold  time.Time // the authority wants no retry before this time; may be zero
+	Error      string
+	Fault      string    // why the name does not lead to the cluster, or ""
+	RetryAfter time.Time // the authority wants no retry before this time; may be zero
 	// Outage is set if the authority was unavailable, as opposed to rejecting the domain.
 	Outage bool
 }
@@ -295,9 +295,9 @@ func (n CertState) Fail(failure Failure, writer record.Writer) *record.Order {
 	order.Next = now.Add(n.retryDelay(order))
 
 	// Respect the wait that the authority asks for, up to a limit.
-	order.Hold = failure.Hold.UTC()
-	if order.Hold.Sub(now) > maxRetryAfter {
-		order.Hold = now.Add(maxRetryAfter)
+	order.RetryAfter = failure.RetryAfter.UTC()
+	if order.RetryAfter.Sub(now) > maxRetryAfter {
+		order.RetryAfter = now.Add(maxRetryAfter)
 	}
 	return n.stamped(order, writer)
 }
@@ -342,9 +342,9 @@ func (n CertState) IsBackingOff() bool {
 	return hasFailed(order) && !n.IsDue()
 }
 
-// Checked returns the order record updated with the result of checking whether the domain points to the cluster. It
+// WithCheckResult returns the order record updated with the result of checking whether the domain points to the cluster. It
 // returns nil if the order is not waiting for a retry, or if the result is unchanged.
-func (n CertState) Checked(fault string, writer record.Writer) *record.Order {
+func (n CertState) WithCheckResult(fault string, writer record.Writer) *record.Order {
 	if !n.IsBackingOff() {
 		return nil
 	}
@@ -391,7 +391,7 @@ func (n CertState) Renew(writer record.Writer) (*record.Order, error) {
 		return nil, err
 	}
 
-	order.Asked = true
+	order.RenewalRequested = true
 	order.Next = time.Time{}
 	order.Error = ""
 	order.Fault = ""
@@ -411,9 +411,9 @@ func (n CertState) checkRateLimits(order record.Order) error {
 	return nil
 }
 
-// Issued completes the record of a newly issued certificate, or returns nil if the certificate is no longer wanted. The
+// CompleteCertificate completes the record of a newly issued certificate, or returns nil if the certificate is no longer wanted. The
 // caller must have set Sealed, the validity period, Issuer and Authority.
-func (n CertState) Issued(cert record.Certificate, writer record.Writer) *record.Certificate {
+func (n CertState) CompleteCertificate(cert record.Certificate, writer record.Writer) *record.Certificate {
 	// If the cluster switched to another authority during the order, it keeps its valid certificate.
 	if cert.Authority != Authority(n.World) && n.hasValidCert() {
 		return nil

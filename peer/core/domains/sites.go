@@ -219,7 +219,7 @@ func InheritedPort(w *world.World, job *record.Job) int {
 
 	// One task decides for all, including tasks on nodes whose release does not record the port.
 	for slot := range w.Wanted(job) {
-		task := w.Slots(job.Slot(slot))
+		task := w.AssignmentOf(job.Slot(slot))
 		if task == nil || task.DomainPort == 0 {
 			continue
 		}
@@ -235,7 +235,7 @@ func InheritedPort(w *world.World, job *record.Job) int {
 func portlessTargets(w *world.World, j *record.Job, d api.Domain) []api.Domain {
 	// While an update waits for a task to open the old port, omit the lowest port, which may not be meant for clients.
 	for i := range w.Wanted(j) {
-		if a := w.Slots(j.Slot(i)); a != nil && a.DefersDomainPort() {
+		if a := w.AssignmentOf(j.Slot(i)); a != nil && a.DefersDomainPort() {
 			return []api.Domain{{Port: api.HTTPPort}, {Port: a.DomainPort}}
 		}
 	}
@@ -277,14 +277,14 @@ func previousDomain(job *record.Job, domain api.Domain) (api.Domain, bool) {
 // hasOutdatedTask reports whether some slot of the job still has an instance of an older version.
 func hasOutdatedTask(w *world.World, job *record.Job) bool {
 	for slot := range w.Wanted(job) {
-		task := w.Slots(job.Slot(slot))
+		task := w.AssignmentOf(job.Slot(slot))
 		if task == nil {
 			continue
 		}
 		if task.Hash != job.Hash {
 			return true
 		}
-		if task.Earlier != nil && task.Earlier.Hash != job.Hash {
+		if task.OldInstance != nil && task.OldInstance.Hash != job.Hash {
 			return true
 		}
 	}

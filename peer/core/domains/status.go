@@ -140,7 +140,7 @@ func (n CertState) describeNextAttempt(status *api.DomainStatus, order record.Or
 // describeMissingCert fills in the state and the reason for a site that has no valid certificate.
 func (n CertState) describeMissingCert(status *api.DomainStatus, order record.Order) {
 	// A missing certificate is not a problem yet if the order is recent or user-requested, and has not failed.
-	isExpected := n.changedRecently() || order.Asked
+	isExpected := n.changedRecently() || order.RenewalRequested
 	if isExpected && !hasFailed(order) {
 		status.State = api.DomainOrdering
 	} else {
@@ -170,7 +170,7 @@ func (n CertState) describeRenewal(status *api.DomainStatus, order record.Order)
 		status.Reason = reason.Join(progress, expires.String())
 		return
 	}
-	if hasFailed(order) || isInProgress(order) || order.Asked {
+	if hasFailed(order) || isInProgress(order) || order.RenewalRequested {
 		status.Reason = progress
 	}
 }
@@ -203,8 +203,8 @@ func (n CertState) describeOrderState(order record.Order) string {
 func (n CertState) describeFailure(order record.Order) string {
 	authorityError := reason.New(reason.OrderFailed, order.Error)
 	text := reason.Join(order.Fault, authorityError.String())
-	if order.Hold.After(n.World.Now) {
-		rateLimit := reason.New(reason.OrderLimited, timestamp(order.Hold))
+	if order.RetryAfter.After(n.World.Now) {
+		rateLimit := reason.New(reason.OrderLimited, timestamp(order.RetryAfter))
 		return reason.Join(rateLimit.String(), text)
 	}
 	return text

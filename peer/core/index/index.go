@@ -24,9 +24,9 @@ type Index struct {
 	Unreadable map[string]UnreadableJob
 	// Slots has the records of slots by job name, for all incarnations that the table keeps.
 	Slots map[string]map[record.SlotKey]*record.Assignment
-	// Mine holds the slots that this node owns, or whose old instance it runs. It is changed in place, so a read-only view (a World) must
+	// LocalSlots holds the slots that this node owns, or whose old instance it runs. It is changed in place, so a read-only view (a World) must
 	// not use it.
-	Mine map[record.SlotKey]*record.Assignment
+	LocalSlots map[record.SlotKey]*record.Assignment
 	// Displaced has the records of good tasks on this node that have just lost to another node's record, as when a partition
 	// heals. The core decides once whether to reclaim each slot, and deletes the entry. It is changed in place, so a read-only
 	// view (a World) must not use it.
@@ -143,7 +143,7 @@ func New(self api.NodeID, started time.Time, zones record.Zones, log logrus.Fiel
 		Sidecars:      map[string][]string{},
 		Unreadable:    map[string]UnreadableJob{},
 		Slots:         map[string]map[record.SlotKey]*record.Assignment{},
-		Mine:          map[record.SlotKey]*record.Assignment{},
+		LocalSlots:    map[record.SlotKey]*record.Assignment{},
 		Displaced:     map[record.SlotKey]*record.Assignment{},
 		Reserved:      map[api.NodeID]Reserved{},
 		VolumeRecords: map[record.VolumeKey]*record.Volume{},
@@ -151,7 +151,7 @@ func New(self api.NodeID, started time.Time, zones record.Zones, log logrus.Fiel
 		Members:       map[api.NodeID]*record.Member{},
 		Forgotten:     map[api.NodeID]bool{},
 		Overruled:     map[string]*record.Job{},
-		Versions:      versions{Of: map[string][]Version{}, Changed: map[string]bool{}, owned: owned},
+		Versions:      versions{ByJob: map[string][]Version{}, Changed: map[string]bool{}, owned: owned},
 		log:           log,
 	}
 

@@ -110,7 +110,7 @@ func TestIndex(t *testing.T) {
 // they say must not cause a panic.
 func planAround(x *index.Index, now time.Time) {
 	w := world.World{
-		Self: "n", Now: now, Jobs: x.SortedJobs(), Slots: x.Slot, Changed: func(record.SlotKey) time.Time { return now.Add(-time.Hour) },
+		Self: "n", Now: now, Jobs: x.SortedJobs(), AssignmentOf: x.Slot, Changed: func(record.SlotKey) time.Time { return now.Add(-time.Hour) },
 		Nodes:  map[api.NodeID]*world.Node{"n": {ID: "n", Alive: true, State: world.StateReady}},
 		Memory: map[record.SlotKey]*world.SlotMemory{}, Auctions: map[string]bool{},
 	}

@@ -50,9 +50,9 @@ func (x *Index) SidecarsOf(name string) (jobs []*record.Job) {
 	return jobs
 }
 
-// WasDone reports whether the request with the given idempotency key has already been applied to the named job. It returns an error if
+// WasApplied reports whether the request with the given idempotency key has already been applied to the named job. It returns an error if
 // the key was used for a different request to any job.
-func (x *Index) WasDone(name string, request record.UsedKey) (bool, error) {
+func (x *Index) WasApplied(name string, request record.UsedKey) (bool, error) {
 	if x.Jobs[name].HasKey(request) {
 		return true, nil
 	}

@@ -44,7 +44,7 @@ func (x *Index) describeVolume(name string) rights.Volume {
 		}
 
 		definition := api.Volume{Type: "volume", Driver: volume.Driver, Options: volume.Options}
-		description.As = append(description.As, definition)
+		description.Definitions = append(description.Definitions, definition)
 	}
 	return description
 }
@@ -120,13 +120,13 @@ func (x *Index) hashesByIncarnation(job *record.Job) map[int64][]string {
 		if incarnation != job.Incarnation() {
 			continue
 		}
-		if task.Earlier != nil {
+		if task.OldInstance != nil {
 			// The old instance can start again, even after a stop.
-			hashes[incarnation] = append(hashes[incarnation], task.Earlier.Hash)
+			hashes[incarnation] = append(hashes[incarnation], task.OldInstance.Hash)
 		}
-		if task.Replaces != "" {
+		if task.ReplacedHash != "" {
 			// The job rolls back to the replaced template if the task fails.
-			hashes[incarnation] = append(hashes[incarnation], task.Replaces)
+			hashes[incarnation] = append(hashes[incarnation], task.ReplacedHash)
 		}
 	}
 	return hashes
@@ -152,7 +152,7 @@ func (x *Index) VersionsWith(job *record.Job, incarnation int64, hashes []string
 		specs, confirmed := x.specsWithHash(job, incarnation, hash)
 		result.Versions = append(result.Versions, specs...)
 		if !confirmed {
-			result.Unknown = true
+			result.HasUnknownVersion = true
 		}
 	}
 	return result
@@ -189,7 +189,7 @@ func (x *Index) knownSpecs(job *record.Job, incarnation int64) []hashedSpec {
 	if job.Previous != nil {
 		specs = append(specs, hashedSpec{spec: job.Previous, storedHash: job.Previous.Template})
 	}
-	for _, version := range x.Versions.Of[job.Spec.Name] {
+	for _, version := range x.Versions.ByJob[job.Spec.Name] {
 		if version.Incarnation() == incarnation {
 			specs = append(specs, hashedSpec{spec: &version.Spec, storedHash: version.Hash})
 		}

@@ -10,9 +10,9 @@ import (
 // runHistoryWait is how long a node waits for a job's run history after the job was written. It allows for clock skew.
 const runHistoryWait = 2 * record.ClockLimit
 
-// AwaitsRuns reports whether a job's run history may still be on its way to this node. The history is written together with the job, but
+// AwaitsRunHistory reports whether a job's run history may still be on its way to this node. The history is written together with the job, but
 // the message that awards a task carries only the job, and may arrive first.
-func (x *Index) AwaitsRuns(name string, now time.Time) bool {
+func (x *Index) AwaitsRunHistory(name string, now time.Time) bool {
 	job := x.Jobs[name]
 	if job == nil || job.Removed {
 		return false
@@ -32,10 +32,10 @@ func (x *Index) AwaitsRuns(name string, now time.Time) bool {
 // latestIncarnation returns the job incarnation with which a run history was written. It is later than the listed runs.
 func latestIncarnation(history *record.Runs) int64 { return int64(history.Stamp.Major) }
 
-// IsRun reports whether an incarnation of a batch job belongs to the job's run history. It also returns true while the history may still
+// InRunHistory reports whether an incarnation of a batch job belongs to the job's run history. It also returns true while the history may still
 // be on its way.
-func (x *Index) IsRun(job string, incarnation int64, now time.Time) bool {
-	if x.AwaitsRuns(job, now) {
+func (x *Index) InRunHistory(job string, incarnation int64, now time.Time) bool {
+	if x.AwaitsRunHistory(job, now) {
 		return true
 	}
 

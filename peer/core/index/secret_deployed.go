@@ -61,9 +61,9 @@ func (x *Index) CurrentSecrets(spec *api.Job) []api.SecretFile {
 	return files
 }
 
-// KeptValues returns the [record.Deployed.After] time of each secret that the spec pins to a deployed value, or nil
+// PinnedValues returns the [record.Deployed.After] time of each secret that the spec pins to a deployed value, or nil
 // if there are none. A job stores the result in its Deployed field.
-func (x *Index) KeptValues(spec *api.Job) map[string]time.Time {
+func (x *Index) PinnedValues(spec *api.Job) map[string]time.Time {
 	bySecret := map[string]time.Time{}
 	for _, file := range spec.Secrets {
 		if after, pinned := x.pinsDeployedValue(spec, file); pinned {
@@ -95,10 +95,10 @@ func (x *Index) deployedAfter(jobName string, key record.DeployedKey) (time.Time
 	// The job's record has the time too, and may arrive before the value's own record. The later time wins.
 	fromJob, jobHasTime := deployedAfterInJob(x.Jobs[jobName], key)
 	deployed := x.DeployedValue(key)
-	if deployed == nil || deployed.After.Before(fromJob) {
+	if deployed == nil || deployed.SecretSetAt.Before(fromJob) {
 		return fromJob, jobHasTime
 	}
-	return deployed.After, true
+	return deployed.SecretSetAt, true
 }
 
 // deployedAfterInJob returns the After time that a job has stored for a deployed value, if any. The job may be nil.

@@ -91,7 +91,7 @@ func (x *Index) setSlot(key record.SlotKey, task *record.Assignment) {
 
 // deleteSlot removes a slot's assignment from Slots, Mine and Reserved.
 func (x *Index) deleteSlot(key record.SlotKey) {
-	delete(x.Mine, key)
+	delete(x.LocalSlots, key)
 	x.release(x.Slots[key.Job][key])
 
 	slots := x.slotsOf(key.Job)
@@ -104,12 +104,12 @@ func (x *Index) deleteSlot(key record.SlotKey) {
 // updateMine adds a slot to Mine if it involves this node, and removes it if it no longer does.
 func (x *Index) updateMine(old, next *record.Assignment) {
 	if next.Involves(x.self) {
-		x.Mine[next.Key] = next
+		x.LocalSlots[next.Key] = next
 		x.Commitments++
 		return
 	}
 	if old != nil && old.Involves(x.self) {
-		delete(x.Mine, next.Key)
+		delete(x.LocalSlots, next.Key)
 		x.Commitments++
 	}
 }

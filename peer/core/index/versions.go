@@ -19,7 +19,7 @@ const (
 // versions has the versions of jobs that this node saw replaced. The disk has them too, except those of jobs that were removed,
 // see [core.Table.History]. When there are too many, the oldest are forgotten first.
 type versions struct {
-	Of      map[string][]Version // the versions by job name, oldest first; elements are never changed in place
+	ByJob   map[string][]Version // the versions by job name, oldest first; elements are never changed in place
 	order   []string             // the job name of each version, oldest first
 	bytes   int                  // the size of all specifications
 	Changed map[string]bool      // the jobs whose lists have changed since they were last saved
@@ -58,12 +58,12 @@ func (v *versions) add(old, successor *record.Job) {
 
 // markGone marks all versions in a job's history as belonging to a job that no longer exists.
 func (v *versions) markGone(name string) {
-	history := slices.Clone(v.Of[name])
+	history := slices.Clone(v.ByJob[name])
 	for i := range history {
 		history[i].Gone = true
 	}
 
-	byJob := Own(v.owned, &v.Of)
+	byJob := Own(v.owned, &v.ByJob)
 	byJob[name] = history
 }
 
@@ -73,7 +73,7 @@ func (v *versions) Append(version Version) {
 	version.size = len(encoded)
 
 	name := version.Spec.Name
-	byJob := Own(v.owned, &v.Of)
+	byJob := Own(v.owned, &v.ByJob)
 	byJob[name] = append(byJob[name], version)
 	v.order = append(v.order, name)
 	v.bytes += version.size
@@ -90,7 +90,7 @@ func (v *versions) Append(version Version) {
 
 // dropOldest forgets the oldest version of the named job.
 func (v *versions) dropOldest(name string) {
-	byJob := Own(v.owned, &v.Of)
+	byJob := Own(v.owned, &v.ByJob)
 	oldest := byJob[name][0]
 	byJob[name] = byJob[name][1:]
 	if len(byJob[name]) == 0 {

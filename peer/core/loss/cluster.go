@@ -88,7 +88,7 @@ func clusterOf(w *world.World) *cluster {
 // addLiveTasks adds each live task of the job to its node.
 func addLiveTasks(w *world.World, job *record.Job, preemptible preemptibleTasks, nodes map[api.NodeID]*node) {
 	for slot := range w.Wanted(job) {
-		attempt := w.Slots(job.Slot(slot))
+		attempt := w.AssignmentOf(job.Slot(slot))
 		if attempt == nil || !attempt.State.Live() {
 			continue
 		}

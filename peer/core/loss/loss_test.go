@@ -36,7 +36,7 @@ func nodeID(i int) api.NodeID { return api.NodeID(fmt.Sprint("n", i)) }
 func worldOf(t interface{ Fatal(...any) }, nodes int, jobs ...job) *world.World {
 	x := index.New("n0", nodetest.Now, time.LoadLocation, logrus.New())
 	w := &world.World{
-		Self: "n0", Now: nodetest.Now, Nodes: map[api.NodeID]*world.Node{}, Index: x, Slots: x.Slot, Pins: x.Pin,
+		Self: "n0", Now: nodetest.Now, Nodes: map[api.NodeID]*world.Node{}, Index: x, AssignmentOf: x.Slot, Pins: x.Pin,
 		Volumes: x.VolumesNamed, Job: x.Job, Sidecars: x.SidecarsOf, Changed: x.ChangedAt,
 	}
 	for i := range nodes {

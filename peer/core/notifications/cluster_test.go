@@ -67,9 +67,9 @@ func (m message) String() string {
 	words := []string{m.at.String(), fmt.Sprint("n", m.from)}
 	for _, item := range m.items {
 		sign := "+"
-		if item.Over && item.Times > 0 {
+		if item.Resolved && item.Occurrences > 0 {
 			sign = "~"
-		} else if item.Over {
+		} else if item.Resolved {
 			sign = "-"
 		}
 		words = append(words, sign+item.Alert.ID)
@@ -167,9 +167,9 @@ func (c *cluster) poll(rank int, n *node) {
 		return o.sender.Readiness(c.now.Add(o.clock))
 	})
 	if n.blind && !c.receiver.Off {
-		n.sender.Look(w, nil)
+		n.sender.Observe(w, nil)
 	} else if !c.receiver.Off {
-		n.sender.Look(w, slices.Concat(c.alerts, n.extra))
+		n.sender.Observe(w, slices.Concat(c.alerts, n.extra))
 	}
 	sends := n.sender.Step(w, first)
 	c.push(n)
@@ -177,7 +177,7 @@ func (c *cluster) poll(rank int, n *node) {
 		c.calls++
 		for _, item := range send.Items {
 			seen := slices.ContainsFunc(slices.Concat(c.alerts, n.extra), func(a api.Alert) bool { return a.ID == item.Alert.ID })
-			if ofSender := item.Alert.ID == "more" || item.Alert.ID == "rejected"; seen == item.Over && !ofSender && !n.blind {
+			if ofSender := item.Alert.ID == "more" || item.Alert.ID == "rejected"; seen == item.Resolved && !ofSender && !n.blind {
 				c.t.Errorf("at %s, n%d sees %s: %t, but says %+v", c.now.Sub(start), rank, item.Alert.ID, seen, item)
 			}
 		}

@@ -59,7 +59,7 @@ func (s *Sender) composeUrgent(w *world.World, delivery *record.Delivery) (urgen
 
 	due := dueItems(w, delivery.Notices)
 	for _, item := range s.watch.refreshItems(due) {
-		if !item.Over && isUrgent(item.Alert) {
+		if !item.Resolved && isUrgent(item.Alert) {
 			urgent = append(urgent, item)
 		}
 	}
@@ -96,5 +96,5 @@ func countUnmentioned(w *world.World, notices []record.Notice, items []Item) int
 // announcesReceiverDown reports whether the item announces that the given receiver is down. Such an item is not sent to that receiver,
 // because it would be false on arrival.
 func announcesReceiverDown(item Item, r *record.Receiver) bool {
-	return !item.Over && item.Alert.Kind == api.AlertReceiverDown && item.Alert.About == "receiver "+r.Name
+	return !item.Resolved && item.Alert.Kind == api.AlertReceiverDown && item.Alert.About == "receiver "+r.Name
 }

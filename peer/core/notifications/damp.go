@@ -36,7 +36,7 @@ func (v *watch) suppresses(notice record.Notice) bool {
 		return false
 	}
 
-	announcedRecently := v.lastCheck.Sub(notice.SaidAt) < v.times.Memory
+	announcedRecently := v.lastCheck.Sub(notice.ReportedAt) < v.times.Memory
 	brief := sighting.lastSeen.Sub(sighting.since) < v.times.DampedHold
 	return announcedRecently && brief
 }

@@ -13,16 +13,16 @@ import (
 
 // An Item is the part of a notification that concerns one alert. It is sent between nodes as JSON.
 type Item struct {
-	Alert api.Alert `json:"alert"`
-	Over  bool      `json:"over,omitempty"`
-	Times int       `json:"times,omitempty"` // occurrences since the last message; 0 when resolving an announced alert
-	Again bool      `json:"again,omitempty"` // an earlier message has announced the alert
+	Alert           api.Alert `json:"alert"`
+	Resolved        bool      `json:"over,omitempty"`
+	Occurrences     int       `json:"times,omitempty"` // occurrences since the last message; 0 when resolving an announced alert
+	AnnouncedBefore bool      `json:"again,omitempty"` // an earlier message has announced the alert
 
 	// A node on release 0.4.0 that delivers a message on the sender's behalf ignores the fields below.
-	Reminder bool          `json:"reminder,omitempty"` // the receiver already knows that the alert is active
-	Partly   bool          `json:"partly,omitempty"`   // resolved, but another alert about the same subject is active
-	Lasted   time.Duration `json:"lasted,omitempty"`   // the duration of a resolved alert; 0 if unknown
-	SeenBy   string        `json:"seen_by,omitempty"`  // for a resolved alert, the name of the node that saw it begin
+	Reminder       bool          `json:"reminder,omitempty"` // the receiver already knows that the alert is active
+	PartlyResolved bool          `json:"partly,omitempty"`   // resolved, but another alert about the same subject is active
+	Lasted         time.Duration `json:"lasted,omitempty"`   // the duration of a resolved alert; 0 if unknown
+	SeenBy         string        `json:"seen_by,omitempty"`  // for a resolved alert, the name of the node that saw it begin
 }
 
 // dueItems returns an item for each notice with news for the receiver: an alert that has begun, recurred or been resolved since the last
@@ -34,18 +34,18 @@ func dueItems(w *world.World, notices []record.Notice) (items []Item) {
 			continue
 		}
 
-		announcedBefore := !notice.SaidAt.IsZero()
+		announcedBefore := !notice.ReportedAt.IsZero()
 		if w.Bug == planted.HidesRelapses && notice.Open && announcedBefore {
 			continue // injected fault: a recurrence is not announced
 		}
 
-		item := Item{Alert: notice.Alert, Again: announcedBefore}
+		item := Item{Alert: notice.Alert, AnnouncedBefore: announcedBefore}
 		if notice.Open {
-			item.Times = max(notice.Times, 1) // an active alert has occurred at least once
+			item.Occurrences = max(notice.UnreportedCount, 1) // an active alert has occurred at least once
 		} else {
-			item.Over = true
-			item.Times = notice.Times
-			item.Partly = troubled[notice.Alert.About]
+			item.Resolved = true
+			item.Occurrences = notice.UnreportedCount
+			item.PartlyResolved = troubled[notice.Alert.About]
 			item.Lasted = max(notice.EndedAt.Sub(notice.Alert.Since), 0)
 			item.SeenBy = w.Node(notice.SeenBy).Name
 		}
@@ -56,9 +56,9 @@ func dueItems(w *world.World, notices []record.Notice) (items []Item) {
 
 // hasNews reports whether the notice has unreported occurrences, or its state differs from what the receiver was last told.
 func hasNews(notice record.Notice) bool {
-	opened := notice.Open && !notice.Told
-	resolved := !notice.Open && notice.Told
-	return notice.Times != 0 || opened || resolved
+	opened := notice.Open && !notice.ReportedActive
+	resolved := !notice.Open && notice.ReportedActive
+	return notice.UnreportedCount != 0 || opened || resolved
 }
 
 // troubledSubjects returns the subjects (the About fields) that still have a problem.
@@ -78,7 +78,7 @@ func troubledSubjects(w *world.World, notices []record.Notice) map[string]bool {
 // isDoubtful reports whether the notice may be an artifact of a partition and should not be announced. That is the case if only a cut-off
 // node saw the alert, the receiver has not been told, and at least half of the members are reachable again.
 func isDoubtful(w *world.World, n record.Notice) bool {
-	return n.CutOff && !n.Told && w.SeesHalfOfMembers()
+	return n.CutOff && !n.ReportedActive && w.SeesHalfOfMembers()
 }
 
 // week is both the number of daily reminders and the number of days between later reminders.
@@ -92,12 +92,12 @@ func (v *watch) reminders(notices []record.Notice) (items []Item) {
 			continue
 		}
 
-		dueIn := v.times.reminderInterval(notice) - v.lastCheck.Sub(notice.SaidAt)
+		dueIn := v.times.reminderInterval(notice) - v.lastCheck.Sub(notice.ReportedAt)
 		if dueIn <= 0 {
 			anyDue = true
 		}
 		if dueIn <= v.times.Remind/2 {
-			items = append(items, Item{Alert: notice.Alert, Again: true, Reminder: true})
+			items = append(items, Item{Alert: notice.Alert, AnnouncedBefore: true, Reminder: true})
 		}
 	}
 
@@ -109,10 +109,10 @@ func (v *watch) reminders(notices []record.Notice) (items []Item) {
 
 // needsReminders reports whether the notice's alert has been announced, is still active, and has no other news pending.
 func (v *watch) needsReminders(notice record.Notice) bool {
-	if notice.Times > 0 {
+	if notice.UnreportedCount > 0 {
 		return false
 	}
-	return notice.Open && notice.Told && v.activeSighting(notice.Alert.ID) != nil
+	return notice.Open && notice.ReportedActive && v.activeSighting(notice.Alert.ID) != nil
 }
 
 // reminderInterval returns the time between two reminders: daily at first, then weekly.
@@ -130,7 +130,7 @@ func (v *watch) refreshItems(items []Item) (out []Item) {
 		sighting := v.activeSighting(item.Alert.ID)
 		if sighting == nil {
 			// Resolved alerts and the overflow placeholder are not expected to be seen.
-			if item.Over || item.Alert.ID == overflowAlert.ID {
+			if item.Resolved || item.Alert.ID == overflowAlert.ID {
 				out = append(out, item)
 			}
 			continue
@@ -151,9 +151,9 @@ func (v *watch) refreshItems(items []Item) (out []Item) {
 func sortItems(items []Item) {
 	slices.SortStableFunc(items, func(a, b Item) int {
 		switch {
-		case !a.Over && b.Over:
+		case !a.Resolved && b.Resolved:
 			return -1
-		case a.Over && !b.Over:
+		case a.Resolved && !b.Resolved:
 			return 1
 		}
 		return cmp.Compare(section(a.Alert), section(b.Alert))
@@ -195,20 +195,20 @@ func markSent(notices []record.Notice, items []Item, now time.Time) []record.Not
 // markItemSent records in the notice that the receiver has accepted the item.
 func markItemSent(notice *record.Notice, item Item, now time.Time) {
 	notice.Unsure = false
-	notice.Times = max(notice.Times-item.Times, 0) // the occurrences that remain to be reported
+	notice.UnreportedCount = max(notice.UnreportedCount-item.Occurrences, 0) // the occurrences that remain to be reported
 
-	if item.Over {
-		notice.Told = false
+	if item.Resolved {
+		notice.ReportedActive = false
 		notice.Reminders = 0
 		return
 	}
 
-	isRecurrence := item.Again && !notice.Told
+	isRecurrence := item.AnnouncedBefore && !notice.ReportedActive
 	if item.Reminder {
 		notice.Reminders++
 	} else if isRecurrence {
 		notice.Relapses++
 	}
-	notice.Told = true
-	notice.SaidAt = recordTime(now)
+	notice.ReportedActive = true
+	notice.ReportedAt = recordTime(now)
 }

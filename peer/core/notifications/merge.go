@@ -58,10 +58,10 @@ func mergeNotice(versions []record.Notice, senderCount int) record.Notice {
 	merged := slices.MaxFunc(versions, func(a, b record.Notice) int { return weight(a) - weight(b) })
 	for _, version := range versions {
 		merged.Open = merged.Open || version.Open
-		merged.Told = merged.Told || version.Told
+		merged.ReportedActive = merged.ReportedActive || version.ReportedActive
 		merged.Unsure = merged.Unsure || version.Unsure
-		merged.Times = max(merged.Times, version.Times)
-		merged.SaidAt = later(merged.SaidAt, version.SaidAt)
+		merged.UnreportedCount = max(merged.UnreportedCount, version.UnreportedCount)
+		merged.ReportedAt = later(merged.ReportedAt, version.ReportedAt)
 		merged.EndedAt = later(merged.EndedAt, version.EndedAt)
 		merged.Relapses = max(merged.Relapses, version.Relapses)
 		merged.Reminders = max(merged.Reminders, version.Reminders)
@@ -81,7 +81,7 @@ func sendersDisagree(versions []record.Notice, senderCount int) bool {
 		if version.Open {
 			open++
 		}
-		if version.Told {
+		if version.ReportedActive {
 			announced++
 		}
 	}
@@ -98,13 +98,13 @@ func withoutOutdated(versions []record.Notice) []record.Notice {
 
 // isOutdated reports whether another sender has already reported the version's last notification as resolved.
 func isOutdated(version record.Notice, all []record.Notice) bool {
-	fullyAnnounced := version.Told && version.Times == 0
+	fullyAnnounced := version.ReportedActive && version.UnreportedCount == 0
 	if !fullyAnnounced {
 		return false
 	}
 
 	for _, other := range all {
-		if isFinished(other) && other.SaidAt.Equal(version.SaidAt) {
+		if isFinished(other) && other.ReportedAt.Equal(version.ReportedAt) {
 			return true
 		}
 	}

@@ -33,8 +33,8 @@ var overflowAlert = api.Alert{
 func (v *watch) update(w *world.World, notices []record.Notice) []record.Notice {
 	for i := range notices {
 		notice := &notices[i]
-		if notice.SaidAt.Sub(w.Now) > record.ClockLimit { // written by a clock that was ahead
-			notice.SaidAt = recordTime(w.Now)
+		if notice.ReportedAt.Sub(w.Now) > record.ClockLimit { // written by a clock that was ahead
+			notice.ReportedAt = recordTime(w.Now)
 		}
 		if sighting := v.activeSighting(notice.Alert.ID); sighting != nil {
 			v.updateActiveNotice(notice, sighting)
@@ -49,24 +49,24 @@ func (v *watch) update(w *world.World, notices []record.Notice) []record.Notice 
 // updateActiveNotice updates the existing notice of an alert that is active now. Setting Times makes the next message announce the alert.
 func (v *watch) updateActiveNotice(notice *record.Notice, current *sighting) {
 	// Reopen the notice if the alert returned before its resolution was known to be delivered.
-	resolutionPending := notice.Told || notice.Times > 0
+	resolutionPending := notice.ReportedActive || notice.UnreportedCount > 0
 	if !notice.Open && resolutionPending {
 		notice.Open = true
-		notice.Unsure = notice.Told
+		notice.Unsure = notice.ReportedActive
 	}
 
 	// Announce the alert again if its cause has changed.
 	if hasNewCause(*notice, current.alert) {
 		notice.Alert.Message = reason.Cut(current.alert.Message, maxSentence)
 		notice.Alert.Command = current.alert.Command
-		notice.Times = 1
+		notice.UnreportedCount = 1
 		notice.Relapses++
 	}
 
 	// Announce the alert again if the receiver may believe that it is resolved.
 	if notice.Open && notice.Unsure && v.isOldEnough(current) {
 		notice.Unsure = false
-		notice.Times = max(notice.Times, 1)
+		notice.UnreportedCount = max(notice.UnreportedCount, 1)
 	}
 }
 
@@ -78,12 +78,12 @@ func (v *watch) canForget(notice record.Notice, now time.Time) bool {
 	if notice.Relapses >= dampedAfter && v.sightings[notice.Alert.ID] != nil {
 		return false // the notice still damps a flapping alert
 	}
-	if notice.SaidAt.IsZero() {
+	if notice.ReportedAt.IsZero() {
 		return true // the alert was never announced
 	}
 
 	// Keep the notice for a while to recognize a recurrence.
-	lastActivity := later(notice.SaidAt, notice.EndedAt)
+	lastActivity := later(notice.ReportedAt, notice.EndedAt)
 	return now.Sub(lastActivity).Abs() >= v.times.Memory
 }
 
@@ -98,7 +98,7 @@ func hasNewCause(notice record.Notice, alert api.Alert) bool {
 		return false
 	}
 
-	announced := notice.Open && notice.Told && notice.Times == 0
+	announced := notice.Open && notice.ReportedActive && notice.UnreportedCount == 0
 	return announced && alert.Command != notice.Alert.Command
 }
 
@@ -140,10 +140,10 @@ func (v *watch) openNotice(w *world.World, list *noticeList, alert api.Alert) {
 
 	// Mark an alert that has been seen only during a partition, unless it is the alert about the partition itself.
 	seenInPartition := v.cutOffID != "" && v.cutOffID != alert.ID
-	seenWhileConnected := notice.Times != 0 && !notice.CutOff
+	seenWhileConnected := notice.UnreportedCount != 0 && !notice.CutOff
 	notice.CutOff = seenInPartition && !seenWhileConnected
 
-	notice.Times++
+	notice.UnreportedCount++
 }
 
 // A noticeList holds a receiver's notices while new ones are added, and tracks their size.
@@ -189,7 +189,7 @@ func (l *noticeList) findOrAdd(w *world.World, alert api.Alert) *record.Notice {
 	}
 
 	// Reserve space for the fields that are set later.
-	filled := record.Notice{Alert: alert, SeenBy: w.Self, Open: true, Told: true, Unsure: true, Times: 1, SaidAt: w.Now}
+	filled := record.Notice{Alert: alert, SeenBy: w.Self, Open: true, ReportedActive: true, Unsure: true, UnreportedCount: 1, ReportedAt: w.Now}
 	l.size += jsonSize(filled)
 
 	l.notices = append(l.notices, record.Notice{})
@@ -255,9 +255,9 @@ func closeNotice(notice *record.Notice, endedAt time.Time) {
 	notice.EndedAt = recordTime(endedAt)
 
 	// Drop the pending announcement if the alert was an artifact of a partition, or another sender has already delivered it.
-	alreadyDelivered := notice.Told && notice.Times == 1
+	alreadyDelivered := notice.ReportedActive && notice.UnreportedCount == 1
 	if notice.CutOff || alreadyDelivered {
-		notice.Times = 0
+		notice.UnreportedCount = 0
 	}
 }
 
@@ -282,4 +282,4 @@ func jsonSize(v any) int {
 func recordTime(t time.Time) time.Time { return t.UTC().Truncate(time.Second) }
 
 // isFinished reports whether the notice's alert is resolved and nothing remains to be sent.
-func isFinished(n record.Notice) bool { return !n.Open && !n.Told && n.Times == 0 }
+func isFinished(n record.Notice) bool { return !n.Open && !n.ReportedActive && n.UnreportedCount == 0 }

@@ -20,7 +20,7 @@ func (c *cluster) lastWords() []string {
 	for _, m := range c.heard {
 		for _, item := range m.items {
 			lasts[item.Alert.ID] = true
-			if item.Over {
+			if item.Resolved {
 				delete(lasts, item.Alert.ID)
 			}
 		}
@@ -32,7 +32,7 @@ func (c *cluster) lastWords() []string {
 func (c *cluster) holdOf(id string) time.Duration {
 	said := 0
 	for _, m := range c.heard {
-		if slices.ContainsFunc(m.items, func(i notifications.Item) bool { return i.Alert.ID == id && !i.Over }) {
+		if slices.ContainsFunc(m.items, func(i notifications.Item) bool { return i.Alert.ID == id && !i.Resolved }) {
 			said++
 		}
 	}
@@ -107,10 +107,10 @@ func TestRandom(t *testing.T) {
 				if lasted[id] == 0 || m.at < lasted[id] {
 					fail("%s is said at %s, before it has lasted", id, m.at)
 				}
-				if !faults && item.Times == 0 && !told[id] {
+				if !faults && item.Occurrences == 0 && !told[id] {
 					fail("%s is over at %s without having begun", id, m.at)
 				}
-				told[id], mentioned[id] = !item.Over, m.at
+				told[id], mentioned[id] = !item.Resolved, m.at
 			}
 		}
 		for id, at := range owed {

@@ -43,7 +43,7 @@ func (r *rejection) choose(due []Item, now time.Time) []Item {
 	}
 
 	// Only rejected items are left. Send a probe to find out whether the receiver accepts anything.
-	item := Item{Alert: probe, Times: 1}
+	item := Item{Alert: probe, Occurrences: 1}
 	item.Alert.Since = recordTime(now)
 	return []Item{item}
 }

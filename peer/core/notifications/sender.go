@@ -71,8 +71,8 @@ func NewSender(times Times, writer record.Writer) *Sender {
 	}
 }
 
-// Look records the current alerts. The list must be complete, and this node must be ready.
-func (s *Sender) Look(w *world.World, alerts []api.Alert) {
+// Observe records the current alerts. The list must be complete, and this node must be ready.
+func (s *Sender) Observe(w *world.World, alerts []api.Alert) {
 	if s.Readiness(w.Now) == Idle {
 		s.wasFirst = false // after a stall, another node has taken over
 	}

@@ -378,7 +378,7 @@ func TestEndOfOneAlertIsNoAllClearForItsSubject(t *testing.T) {
 	c.alerts = c.alerts[1:]
 	c.pass(3 * minute)
 	c.lasts(3 * minute)
-	if c.told() != "+a +b -a -b" || !c.heard[1].items[0].Partly || c.heard[2].items[0].Partly {
+	if c.told() != "+a +b -a -b" || !c.heard[1].items[0].PartlyResolved || c.heard[2].items[0].PartlyResolved {
 		t.Errorf("got %s, want two ends of which only the first is partial", c.transcript())
 	}
 }
@@ -391,7 +391,7 @@ func TestTwoSendersThatShareTheTable(t *testing.T) {
 	for range 60 {
 		w := c.world(n)
 		w.Nodes[c.nodes[0].id].GossipOnly = true
-		n.sender.Look(w, nil)
+		n.sender.Observe(w, nil)
 		if sends := n.sender.Step(w, true); len(sends) > 0 {
 			t.Fatalf("the second sender says %+v, want nothing", sends[0].Items)
 		}

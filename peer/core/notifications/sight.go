@@ -108,8 +108,8 @@ func wantedTask(w *world.World, taskID string) *record.Assignment {
 		return nil
 	}
 
-	task := w.Slots(job.Slot(id.Index))
-	if task == nil || task.IsOver(job) {
+	task := w.AssignmentOf(job.Slot(id.Index))
+	if task == nil || task.WillNotRestart(job) {
 		return nil
 	}
 	return task

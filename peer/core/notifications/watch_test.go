@@ -29,9 +29,9 @@ func TestNoAllClearBeforeACheckHasPassed(t *testing.T) {
 		for range 30 {
 			c.Wait(10 * time.Second)
 			w := c.World(c.Now)
-			s.Look(w, slices.DeleteFunc(alerts.List(alerts.Input{World: w}), func(a api.Alert) bool { return a.Job != "app" }))
+			s.Observe(w, slices.DeleteFunc(alerts.List(alerts.Input{World: w}), func(a api.Alert) bool { return a.Job != "app" }))
 			for _, send := range s.Step(w, true) {
-				over = append(over, send.Items[0].Over)
+				over = append(over, send.Items[0].Resolved)
 				s.Done(w, send, notifications.Result{Node: "n1"})
 			}
 		}

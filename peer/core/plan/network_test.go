@@ -42,7 +42,7 @@ func TestGuests(t *testing.T) {
 			"move app[0]: b runs web.0, whose network this task shares", ""},
 		{"the other task moves, and its earlier copy goes on", func(w world) {
 			w.put(w.app, 0, 1, "c", api.Running)
-			w.put(w.job, 0, 2, "b", api.Running).Earlier = &record.Earlier{Epoch: 1, Node: "c", StartedAt: w.Now}
+			w.put(w.job, 0, 2, "b", api.Running).OldInstance = &record.OldInstance{Epoch: 1, Node: "c", StartedAt: w.Now}
 		}, "", ""},
 		{"it has data there", func(w world) { data(w, w.app, "b") }, "place app[0]: first placement", ""},
 		{"it has data on another node", func(w world) { data(w, w.app, "c") },

@@ -137,12 +137,12 @@ func updateAuction(w *world.World, job *record.Job, slots *tally) *action.Auctio
 // spareAuction returns an auction that starts spare instances for tasks on an unresponsive node. It includes only the
 // slots that have the same owner and job version as the first slot.
 func spareAuction(w *world.World, job *record.Job, slots []int) *action.Auction {
-	first := w.Slots(job.Slot(slots[0]))
+	first := w.AssignmentOf(job.Slot(slots[0]))
 	owner := first.Owner()
 
 	var ownerSlots []int
 	for _, slot := range slots {
-		attempt := w.Slots(job.Slot(slot))
+		attempt := w.AssignmentOf(job.Slot(slot))
 		if attempt.Owner() == owner {
 			ownerSlots = append(ownerSlots, slot)
 		}
@@ -194,7 +194,7 @@ func dueMoves(w *world.World, job *record.Job, slots []int, limit int) []int {
 func whyUnserved(w *world.World, job *record.Job, slots []int) string {
 	reasons := make([]string, len(slots))
 	for n, i := range slots {
-		reasons[n] = w.WhyUnserved(job, w.Slots(job.Slot(i))).String()
+		reasons[n] = w.WhyUnserved(job, w.AssignmentOf(job.Slot(i))).String()
 	}
 	slices.Sort(reasons)
 	return strings.Join(slices.Compact(reasons), "; ")
@@ -293,7 +293,7 @@ func pendingVolumes(w *world.World, job *record.Job) map[string]bool {
 
 // isStartingCurrentVersion reports whether the slot has an up-to-date task that is not running yet.
 func isStartingCurrentVersion(w *world.World, job *record.Job, slot int) bool {
-	attempt := w.Slots(job.Slot(slot))
+	attempt := w.AssignmentOf(job.Slot(slot))
 	if attempt == nil || attempt.State == api.Running {
 		return false
 	}
@@ -310,7 +310,7 @@ func rebalanceAuction(w *world.World, job *record.Job, slots []int) *action.Auct
 
 	for _, slot := range due {
 		key := job.Slot(slot)
-		mustStay := w.WhyStays(job, w.Slots(key)) != nil
+		mustStay := w.WhyStays(job, w.AssignmentOf(key)) != nil
 		if mustStay {
 			continue
 		}

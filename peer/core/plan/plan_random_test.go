@@ -31,7 +31,7 @@ func drawWorld(t *rapid.T) *planWorld {
 		if n.Alive {
 			n.State = rapid.SampledFrom([]string{world.StateReady, world.StateReady, world.StateReady,
 				world.StateDraining, world.StateLeaving, world.StateStarting}).Draw(t, "state")
-			n.New = rapid.IntRange(0, 3).Draw(t, "new") == 0
+			n.JustStarted = rapid.IntRange(0, 3).Draw(t, "new") == 0
 		} else {
 			n.Left = rapid.IntRange(0, 3).Draw(t, "left") == 0
 			n.AbsentSince = w.Now.Add(-nodetest.DrawAge(t, "absent"))
@@ -78,7 +78,7 @@ func drawSlot(t *rapid.T, w *planWorld, j *record.Job, i int, ids []api.NodeID) 
 	}
 	if rapid.IntRange(0, 2).Draw(t, "remembered") == 0 {
 		w.Memory[k] = vacant(world.Vacancy{
-			Since: w.Now.Add(-nodetest.DrawAge(t, "since")), Patience: plan.PatienceMin,
+			Since: w.Now.Add(-nodetest.DrawAge(t, "since")), StepInDelay: plan.PatienceMin,
 			StepIn: rapid.Bool().Draw(t, "take over"), StepInSince: w.Now.Add(-nodetest.DrawAge(t, "silent")),
 			RetryAt: w.Now.Add(time.Duration(rapid.IntRange(-1, 1).Draw(t, "retry"))),
 			AskAt:   w.Now.Add(time.Duration(rapid.IntRange(-1, 1).Draw(t, "ask"))),
@@ -156,7 +156,7 @@ func checkAuction(t *rapid.T, w *planWorld, a action.Auction) {
 	ranks := world.Ranks(a.Job, api.FormatOne, w.Nodes)
 	coordinator := ranks[0] == w.Self
 	// makes repairs for the new nodes that rank above it
-	oldest := slices.IndexFunc(ranks, func(id api.NodeID) bool { return !w.Nodes[id].New })
+	oldest := slices.IndexFunc(ranks, func(id api.NodeID) bool { return !w.Nodes[id].JustStarted })
 	for _, i := range a.Slots {
 		k := j.Slot(i)
 		rec := w.slots[k]
@@ -192,7 +192,7 @@ func checkAuction(t *rapid.T, w *planWorld, a action.Auction) {
 func checkNoneMissed(t *rapid.T, w *planWorld, inAction map[record.SlotKey]int) {
 	for _, j := range w.Jobs {
 		ranks := world.Ranks(j.Spec.Name, api.FormatOne, w.Nodes)
-		if len(ranks) == 0 || ranks[0] != w.Self || w.Auctions[j.Spec.Name] || len(ranks) > 1 && w.Nodes[w.Self].New {
+		if len(ranks) == 0 || ranks[0] != w.Self || w.Auctions[j.Spec.Name] || len(ranks) > 1 && w.Nodes[w.Self].JustStarted {
 			continue
 		}
 		for i := range j.Spec.Replicas {

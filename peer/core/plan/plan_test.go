@@ -34,9 +34,9 @@ func newPlanWorld() *planWorld {
 	w := &planWorld{job: nodetest.Job("web", 3), slots: map[record.SlotKey]*record.Assignment{}, changed: map[record.SlotKey]time.Time{}}
 	w.World = world.World{
 		Now: nodetest.Now, Jobs: []*record.Job{w.job}, Nodes: map[api.NodeID]*world.Node{},
-		Slots:   func(k record.SlotKey) *record.Assignment { return w.slots[k] },
-		Changed: func(k record.SlotKey) time.Time { return w.changed[k] },
-		Memory:  map[record.SlotKey]*world.SlotMemory{}, Auctions: map[string]bool{},
+		AssignmentOf: func(k record.SlotKey) *record.Assignment { return w.slots[k] },
+		Changed:      func(k record.SlotKey) time.Time { return w.changed[k] },
+		Memory:       map[record.SlotKey]*world.SlotMemory{}, Auctions: map[string]bool{},
 	}
 	for _, id := range []api.NodeID{"a", "b", "c", "d"} {
 		w.Nodes[id] = &world.Node{ID: id, Alive: true, State: world.StateReady, Member: true}
@@ -88,7 +88,7 @@ func (w *planWorld) vacancies() (out []record.SlotKey) {
 // renew makes nodes count as new.
 func (w *planWorld) renew(ids ...api.NodeID) {
 	for _, id := range ids {
-		w.Nodes[id].New = true
+		w.Nodes[id].JustStarted = true
 	}
 }
 
@@ -467,10 +467,10 @@ func TestPlanOfOthers(t *testing.T) {
 		t.Fatalf("got unserved slots %v, want %s", w.vacancies(), k)
 	}
 	m := w.Memory[k].Vacancy
-	if !m.Since.Equal(w.Now) || m.Patience != plan.PatienceMin+plan.PatienceJitter/2 {
+	if !m.Since.Equal(w.Now) || m.StepInDelay != plan.PatienceMin+plan.PatienceJitter/2 {
 		t.Fatalf("the node remembers %+v about the unserved slot", m)
 	}
-	w.Now = w.Now.Add(m.Patience - 1)
+	w.Now = w.Now.Add(m.StepInDelay - 1)
 	expect("before the node has waited long enough")
 	w.Now = w.Now.Add(1)
 	expect("when it has waited long enough", "ask 2 higher ranks about web[0]")

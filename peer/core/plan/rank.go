@@ -42,7 +42,7 @@ func (r *rank) mayAct() bool {
 	// A coordinator that has just become ready waits. Its predecessor may not know about it yet, or may still be running
 	// an auction, and both nodes would award the same epoch.
 	self := r.w.Node(r.w.Self)
-	return !self.New
+	return !self.JustStarted
 }
 
 // higher returns the nodes that rank above this one, the coordinator first.
@@ -93,11 +93,11 @@ func stepsIn(w *world.World, vacancy *world.Vacancy, higher []api.NodeID) bool {
 // same and a task briefly runs twice. Slots that never ran wait for the new nodes, because many nodes may join while a
 // job is being placed.
 func higherRanksAreNew(w *world.World, higher []api.NodeID) bool {
-	if len(higher) == 0 || w.Node(w.Self).New {
+	if len(higher) == 0 || w.Node(w.Self).JustStarted {
 		return false
 	}
 	for _, id := range higher {
-		if !w.Node(id).New {
+		if !w.Node(id).JustStarted {
 			return false
 		}
 	}

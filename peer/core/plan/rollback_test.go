@@ -18,7 +18,7 @@ func (w *planWorld) updated(state api.TaskState) *record.Assignment {
 	w.job.Spec.Command = []string{"other"}
 	w.job.Hash, w.job.Previous = w.job.Spec.TemplateHash(0), before
 	a := w.put(w.job, 0, 2, w.owner[0], state)
-	a.Replaces, a.StartedAt, a.Reason = old, w.Now.Add(-5*time.Second), "exited with code 1"
+	a.ReplacedHash, a.StartedAt, a.Reason = old, w.Now.Add(-5*time.Second), "exited with code 1"
 	return a
 }
 
@@ -31,14 +31,14 @@ func TestPlanOfAnUpdate(t *testing.T) {
 		want   []string
 	}{
 		{"it has just started", func(w *planWorld) { w.updated(api.Running) }, nil},
-		{"it has proved itself", func(w *planWorld) { w.updated(api.Running).Replaces = "" }, []string{"move web[1]: the job has changed"}},
+		{"it has proved itself", func(w *planWorld) { w.updated(api.Running).ReplacedHash = "" }, []string{"move web[1]: the job has changed"}},
 		{"it has failed", func(w *planWorld) { w.updated(api.Failed) }, []string{"roll back web"}},
 		{"it has not come to run once", func(w *planWorld) { a := w.updated(api.Failed); a.StartedAt, a.Failures = time.Time{}, 1 }, nil},
 		{"it has not come to run twice", func(w *planWorld) {
 			a := w.updated(api.Failed)
 			a.StartedAt, a.Failures = time.Time{}, 2
 		}, []string{"roll back web"}},
-		{"it was good before it failed", func(w *planWorld) { w.updated(api.Failed).Replaces = "" }, nil},
+		{"it was good before it failed", func(w *planWorld) { w.updated(api.Failed).ReplacedHash = "" }, nil},
 		{"this is a rollback", func(w *planWorld) { w.updated(api.Failed); w.job.Rollback = &record.Rollback{} }, nil},
 		{"the job wants no rollback", func(w *planWorld) {
 			w.updated(api.Failed)
@@ -49,7 +49,7 @@ func TestPlanOfAnUpdate(t *testing.T) {
 			w.changed[w.job.Slot(0)] = w.Now
 			w.job.Spec.Update.MaxFailureRatio = 0.4
 		}, []string{"move web[1]: the job has changed"}},
-		{"the update is paused", func(w *planWorld) { w.updated(api.Running).Replaces = ""; w.job.Spec.Update.Paused = true }, nil},
+		{"the update is paused", func(w *planWorld) { w.updated(api.Running).ReplacedHash = ""; w.job.Spec.Update.Paused = true }, nil},
 		{"most members are away", func(w *planWorld) { w.updated(api.Failed); w.die(0); w.die(1); w.die(2) }, nil},
 	} {
 		w := newPlanWorld()
@@ -80,7 +80,7 @@ func TestPlanOfAGlobalUpdate(t *testing.T) {
 		w.job.Hash = w.job.Spec.TemplateHash(0)
 		for _, id := range nodes[:broken] {
 			a := w.put(w.job, api.NodeIndex(id), 2, id, api.Failed)
-			a.Replaces, a.Failures = old, 8
+			a.ReplacedHash, a.Failures = old, 8
 			w.changed[a.Key] = w.Now // it is tried again later
 		}
 		w.Self = world.Ranks("web", api.FormatOne, w.Nodes)[0]

@@ -145,7 +145,7 @@ func isSteady(w *world.World, job *record.Job) ([]api.NodeID, bool) {
 			return nil, false
 		}
 
-		owner := w.Slots(key).Owner()
+		owner := w.AssignmentOf(key).Owner()
 		if !ownerStateOf(w.Node(owner)).healthy {
 			return nil, false
 		}
@@ -174,7 +174,7 @@ func isFinished(w *world.World, job *record.Job) bool {
 
 	for slot := range w.Wanted(job) {
 		key := job.Slot(slot)
-		attempt := w.Slots(key)
+		attempt := w.AssignmentOf(key)
 		completed := attempt != nil && attempt.State == api.Complete && attempt.IsCurrent(job)
 		if !completed {
 			return false

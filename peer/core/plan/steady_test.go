@@ -69,7 +69,7 @@ func TestLowRanksAskLater(t *testing.T) {
 		w.die(0)
 		w.Self = world.Ranks("web", api.FormatOne, w.Nodes)[rank]
 		w.plan()
-		w.Now = w.Now.Add(w.Memory[w.job.Slot(0)].Vacancy.Patience + want - 1)
+		w.Now = w.Now.Add(w.Memory[w.job.Slot(0)].Vacancy.StepInDelay + want - 1)
 		if got := nodetest.Strings(w.plan()); len(got) != 0 {
 			t.Errorf("rank %d, just before its time: got %q, want nothing", rank, got)
 		}

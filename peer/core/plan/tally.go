@@ -37,7 +37,7 @@ func tallyOf(w *world.World, job *record.Job, ownRank *rank) tally {
 	for slot := range w.Wanted(job) {
 		slots.wanted++
 		key := job.Slot(slot)
-		attempt := w.Slots(key)
+		attempt := w.AssignmentOf(key)
 
 		switch w.Condition(job, key) {
 		case world.Unserved:
@@ -67,7 +67,7 @@ func tallyOf(w *world.World, job *record.Job, ownRank *rank) tally {
 // onlyUpdates removes first attempts and rebalancing moves from the list, in place. Only failed updates cause a rollback.
 func onlyUpdates(attempts []*record.Assignment) []*record.Assignment {
 	return slices.DeleteFunc(attempts, func(attempt *record.Assignment) bool {
-		return attempt.Replaces == "" || attempt.OnRebalanceTrial()
+		return attempt.ReplacedHash == "" || attempt.OnRebalanceTrial()
 	})
 }
 
@@ -78,7 +78,7 @@ func tallyUnserved(w *world.World, slots *tally, job *record.Job, key record.Slo
 	if vacancy == nil {
 		return
 	}
-	attempt := w.Slots(key)
+	attempt := w.AssignmentOf(key)
 	backoffEnd := auctionAt(w, job, attempt, vacancy)
 	if w.Now.Before(backoffEnd) || isPlacementBlocked(w, job, key) {
 		return
@@ -91,7 +91,7 @@ func tallyUnserved(w *world.World, slots *tally, job *record.Job, key record.Slo
 	}
 
 	// Give the higher-ranked nodes time to place the slot before asking them.
-	timeout := vacancy.Patience + queueTime(len(higher))
+	timeout := vacancy.StepInDelay + queueTime(len(higher))
 	if w.Now.Sub(vacancy.Since) < timeout || w.Now.Before(vacancy.AskAt) {
 		return
 	}
@@ -215,7 +215,7 @@ func withoutLoneNode(failed []*record.Assignment) []*record.Assignment {
 // task failures, and with auctions that found no node. The assignment may be nil.
 func auctionAt(w *world.World, job *record.Job, attempt *record.Assignment, vacancy *world.Vacancy) time.Time {
 	// Another node may have the slot. Its record has until HeardAt to arrive.
-	earliest := laterOf(vacancy.RetryAt, vacancy.HeardAt)
+	earliest := laterOf(vacancy.RetryAt, vacancy.AwaitRecordUntil)
 
 	failed := attempt != nil && attempt.State == api.Failed && attempt.Failures > 0
 	if !failed || changedSince(w, job, attempt) {

@@ -30,7 +30,7 @@ func rollBack(w *world.World, job *record.Job, slots tally) *action.RollBack {
 		}
 
 		// Roll back only to a version that is known to work.
-		previousWorkedHere := attempt.Replaces == job.Previous.Template
+		previousWorkedHere := attempt.ReplacedHash == job.Previous.Template
 		if previousWorkedHere || previousWorksElsewhere {
 			why := fmt.Sprintf("%s: %s", attempt.Key, attempt.Reason)
 			return &action.RollBack{Job: job.Spec.Name, ETag: job.ETag, Why: why}
@@ -49,7 +49,7 @@ func previousStillWorks(w *world.World, job *record.Job) bool {
 	}
 
 	for slot := range w.Wanted(job) {
-		attempt := w.Slots(job.Slot(slot))
+		attempt := w.AssignmentOf(job.Slot(slot))
 		if attempt != nil && attempt.Good() && attempt.Hash == previousHash {
 			return true
 		}

@@ -48,7 +48,7 @@ func updatedVacancy(w *world.World, key record.SlotKey, random func() float64) *
 	stored := w.VacancyOf(key)
 	if stored == nil {
 		jitter := time.Duration(random() * float64(PatienceJitter))
-		return &world.Vacancy{Since: w.Now, Patience: PatienceMin + jitter}
+		return &world.Vacancy{Since: w.Now, StepInDelay: PatienceMin + jitter}
 	}
 
 	// If the StepIn flag has changed since the last tick, set or clear its timestamp to match.

@@ -117,7 +117,7 @@ func (j *job) bidOf(n *node, t task) bid {
 		Slots:       []int{t.slot},
 		Siblings:    j.siblings,
 		Zones:       j.zones,
-		Size:        t.roughSize(),
+		TaskSize:    t.roughSize(),
 	}
 	call.Job.Ports = nil // ingress ports reserve nothing on a node, and tasks with other ports never move
 

@@ -31,7 +31,7 @@ func occupiedNodes(w *world.World) map[api.NodeID]bool {
 		}
 
 		for slot := range w.Wanted(job) {
-			attempt := w.Slots(job.Slot(slot))
+			attempt := w.AssignmentOf(job.Slot(slot))
 			if attempt != nil && attempt.State.Live() {
 				occupied[attempt.Owner()] = true
 			}

@@ -48,8 +48,8 @@ func (m Move) beats(other Move) bool {
 	return cmp.Or(cmp.Compare(m.Relief, other.Relief), cmp.Compare(m.gain(), other.gain())) > 0
 }
 
-// A Stay is a task that may not move.
-type Stay struct {
+// A UnmovableTask is a task that may not move.
+type UnmovableTask struct {
 	Key  record.SlotKey
 	Node api.NodeID
 	Why  *reason.Reason
@@ -63,7 +63,7 @@ type Refusal struct {
 
 // Plan returns the moves that balance the cluster, most useful first. After these moves, no auction would clearly prefer another node for
 // any task. A nonzero limit caps the number of moves. Plan also returns the tasks that are not allowed to move, in order.
-func Plan(w *world.World, limit int, refused map[Refusal]bool) ([]Move, []Stay) {
+func Plan(w *world.World, limit int, refused map[Refusal]bool) ([]Move, []UnmovableTask) {
 	c, stays := clusterOf(w, refused)
 	moves := c.planMoves()
 	if limit != 0 && len(moves) > limit {
@@ -174,10 +174,10 @@ func (t task) roughSize() api.Bytes {
 
 // clusterOf builds the planning model from the live tasks on the nodes that are up. It also returns the tasks that are not allowed to move,
 // with the reason for each.
-func clusterOf(w *world.World, refused map[Refusal]bool) (*cluster, []Stay) {
+func clusterOf(w *world.World, refused map[Refusal]bool) (*cluster, []UnmovableTask) {
 	c := emptyCluster(w)
 
-	var stays []Stay
+	var stays []UnmovableTask
 	for _, stored := range w.CurrentJobs() {
 		j := c.newJob(w, stored, refused)
 		unmovable := c.addLiveTasks(w, j)
@@ -211,12 +211,12 @@ func emptyCluster(w *world.World) *cluster {
 }
 
 // addLiveTasks adds the job's live tasks to the model, and returns those that are not allowed to move.
-func (c *cluster) addLiveTasks(w *world.World, j *job) []Stay {
+func (c *cluster) addLiveTasks(w *world.World, j *job) []UnmovableTask {
 	jobReason := whyJobStays(w, j.Job)
 
-	var stays []Stay
+	var stays []UnmovableTask
 	for slot := range w.Wanted(j.Job) {
-		attempt := w.Slots(j.Slot(slot))
+		attempt := w.AssignmentOf(j.Slot(slot))
 		if attempt == nil || !attempt.State.Live() {
 			continue
 		}
@@ -235,7 +235,7 @@ func (c *cluster) addLiveTasks(w *world.World, j *job) []Stay {
 			j.tasks[owner] = append(j.tasks[owner], t)
 			continue
 		}
-		stays = append(stays, Stay{Key: attempt.Key, Node: owner, Why: cmp.Or(taskReason, jobReason)})
+		stays = append(stays, UnmovableTask{Key: attempt.Key, Node: owner, Why: cmp.Or(taskReason, jobReason)})
 	}
 	return stays
 }

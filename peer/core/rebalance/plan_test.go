@@ -32,7 +32,7 @@ func nodeID(i int) api.NodeID { return api.NodeID(fmt.Sprint("n", i)) }
 func newCluster(t interface{ Fatal(...any) }, nodes int) cluster {
 	x := index.New("n0", nodetest.Now, time.LoadLocation, logrus.New())
 	w := &world.World{
-		Self: "n0", Now: nodetest.Now, Nodes: map[api.NodeID]*world.Node{}, Index: x, Slots: x.Slot, Pins: x.Pin,
+		Self: "n0", Now: nodetest.Now, Nodes: map[api.NodeID]*world.Node{}, Index: x, AssignmentOf: x.Slot, Pins: x.Pin,
 		Volumes: x.VolumesNamed, Job: x.Job, Sidecars: x.SidecarsOf, Changed: x.ChangedAt,
 	}
 	for i := range nodes {
@@ -68,7 +68,7 @@ func (c cluster) assign(k record.SlotKey, epoch uint64, on api.NodeID) *record.A
 	stamp := gossip.Stamp{Major: epoch, Mid: string(on), Minor: 1, Writer: "w"}
 	a := &record.Assignment{Key: k, State: api.Running, Hash: c.Job(k.Job).Hash, Stamp: stamp}
 	c.Index.Apply(nodetest.Encode(c.t, (*record.Assignment).Record, a), c.Now)
-	return c.Slots(k)
+	return c.AssignmentOf(k)
 }
 
 func (c cluster) plan(limit int, refused ...rebalance.Refusal) (moves, stays []string) {
@@ -149,7 +149,7 @@ func TestTasksThatStay(t *testing.T) {
 		},
 			want: reason.New(reason.TiedByData)},
 		{then: func(c cluster, j *record.Job) {
-			c.Slots(j.Slot(0)).AnonymousVolumes, c.Slots(j.Slot(1)).AnonymousVolumes = "/data", "/data"
+			c.AssignmentOf(j.Slot(0)).AnonymousVolumes, c.AssignmentOf(j.Slot(1)).AnonymousVolumes = "/data", "/data"
 		}, want: reason.New(reason.TiedByData)},
 		{job: func(j *api.Job) { j.Update.Order = api.StopFirst }, want: reason.New(reason.StaysStopFirst)},
 		{job: func(j *api.Job) { j.OnPartition = "freeze" }, want: reason.New(reason.NeverTwice)},
@@ -159,9 +159,9 @@ func TestTasksThatStay(t *testing.T) {
 		{job: func(j *api.Job) { j.Ports = []api.Port{{Published: 80, Target: 80}} }, want: reason.New(reason.StaysAtAddress)},
 		{job: func(j *api.Job) { j.Pack = true }, want: reason.New(reason.StaysPacked)},
 		{then: func(c cluster, _ *record.Job) { c.Nodes["n0"].Record.Cordoned = true }, want: reason.New(reason.StaysCordoned, "n0")},
-		{then: func(c cluster, j *record.Job) { c.Slots(j.Slot(1)).Health = runtime.Unhealthy },
+		{then: func(c cluster, j *record.Job) { c.AssignmentOf(j.Slot(1)).Health = runtime.Unhealthy },
 			want: reason.New(reason.StaysUnsettled, "web.1")},
-		{then: func(c cluster, j *record.Job) { c.Slots(j.Slot(1)).Hash = "older" }, want: reason.New(reason.StaysUnsettled, "web.1")},
+		{then: func(c cluster, j *record.Job) { c.AssignmentOf(j.Slot(1)).Hash = "older" }, want: reason.New(reason.StaysUnsettled, "web.1")},
 	} {
 		c := newCluster(t, 2)
 		if j := c.run("web", tt.job, 0, 0); tt.then != nil {

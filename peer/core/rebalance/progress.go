@@ -13,7 +13,7 @@ import (
 func Progress(w *world.World, move Move) (api.MoveState, *reason.Reason) {
 	job := w.Job(move.Key.Job)
 	isWanted := job.Wants(move.Key.Slot) && job.Incarnation() == move.Key.Incarnation
-	attempt := w.Slots(move.Key)
+	attempt := w.AssignmentOf(move.Key)
 	if !isWanted || attempt == nil {
 		return api.MoveFailed, reason.New(reason.ChangedDuringMove)
 	}
@@ -50,11 +50,11 @@ func progressOnTarget(w *world.World, attempt *record.Assignment) (api.MoveState
 	return api.MoveBegun, nil
 }
 
-// UnderWay reports whether any move is still waiting for its new instance to prove healthy, for example after an interrupted rebalance.
-func UnderWay(w *world.World) bool {
+// AnyMoveInProgress reports whether any move is still waiting for its new instance to prove healthy, for example after an interrupted rebalance.
+func AnyMoveInProgress(w *world.World) bool {
 	for _, job := range w.CurrentJobs() {
 		for slot := range w.Wanted(job) {
-			attempt := w.Slots(job.Slot(slot))
+			attempt := w.AssignmentOf(job.Slot(slot))
 			if attempt == nil || !attempt.OnRebalanceTrial() {
 				continue
 			}

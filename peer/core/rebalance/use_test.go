@@ -22,7 +22,7 @@ func TestPlanFollowsUse(t *testing.T) {
 		c.Nodes["n1"].Record.OtherMemory = tt.other
 		c.Nodes["n1"].ReadsFormat = tt.format
 		web := c.run("web", nil, 0, 0, 1)
-		c.Slots(web.Slot(0)).WorkingSet = 3 << 30
+		c.AssignmentOf(web.Slot(0)).WorkingSet = 3 << 30
 		if got, _ := c.plan(1); !slices.Equal(got, tt.want) {
 			t.Errorf("%s: got %q, want %q", name, got, tt.want)
 		}

@@ -297,7 +297,7 @@ func (s *State) isRecordOutdated(key record.SlotKey, attempt *record.Assignment,
 	}
 
 	openPorts := attempt.ListensOn(s.Jobs[key.Job], &container.Container)
-	if attempt.Listens != openPorts {
+	if attempt.OpenPorts != openPorts {
 		return true
 	}
 	return attempt.AnonymousVolumes != attempt.AnonymousVolumesOf(&container.Container)
@@ -331,7 +331,7 @@ func (s *State) reconcileNoContainer(key record.SlotKey, attempt *record.Assignm
 	}
 
 	// Wait while the task being replaced may still be running.
-	if s.DoubtsReplacement != nil && s.DoubtsReplacement(attempt) {
+	if s.PredecessorMayRun != nil && s.PredecessorMayRun(attempt) {
 		return nil
 	}
 	return []action.Action{action.Start{Key: key, Epoch: attempt.Epoch(), Restarts: attempt.Restarts}}

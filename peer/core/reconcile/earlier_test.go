@@ -15,8 +15,8 @@ import (
 // says so in the record of the slot, and also when the copy has ended. So users see what serves the
 // slot.
 func TestReconcileServes(t *testing.T) {
-	failed := func(owner api.NodeID, e *record.Earlier) func(*localWorld) {
-		return func(w *localWorld) { w.record(3, owner, api.Failed).Earlier = e }
+	failed := func(owner api.NodeID, e *record.OldInstance) func(*localWorld) {
+		return func(w *localWorld) { w.record(3, owner, api.Failed).OldInstance = e }
 	}
 	with := func(state runtime.State, change func(*localWorld)) func(*localWorld) {
 		return func(w *localWorld) {
@@ -24,10 +24,10 @@ func TestReconcileServes(t *testing.T) {
 			w.held("c2", 2, state).Labels.TemplateHash = "old"
 		}
 	}
-	mine, others := &record.Earlier{Epoch: 2, Node: me, ContainerID: "c2", StartedAt: nodetest.Now},
-		&record.Earlier{Epoch: 1, Node: "third", ContainerID: "c1"}
-	known := func(w *localWorld, runs bool, restarts int) *record.Earlier { // its specification is known
-		e := &record.Earlier{Epoch: 2, Node: me, ContainerID: "c2", Hash: w.job.Hash}
+	mine, others := &record.OldInstance{Epoch: 2, Node: me, ContainerID: "c2", StartedAt: nodetest.Now},
+		&record.OldInstance{Epoch: 1, Node: "third", ContainerID: "c1"}
+	known := func(w *localWorld, runs bool, restarts int) *record.OldInstance { // its specification is known
+		e := &record.OldInstance{Epoch: 2, Node: me, ContainerID: "c2", Hash: w.job.Hash}
 		w.EarlierRestarts[w.job.Slot(0)] = reconcile.Restarts{Epoch: 2, Count: restarts, At: w.Now.Add(-time.Second)}
 		if runs {
 			e.StartedAt = nodetest.Now
@@ -43,7 +43,7 @@ func TestReconcileServes(t *testing.T) {
 		{"the copy is gone", failed("other", mine), []string{"nothing serves web.0@3"}},
 		{"the engine does not answer", func(w *localWorld) { failed("other", mine)(w); w.unlisted() }, nil},
 		{"the next attempt is starting",
-			with(runtime.Exited, func(w *localWorld) { w.record(3, "other", api.Starting).Earlier = mine }), nil},
+			with(runtime.Exited, func(w *localWorld) { w.record(3, "other", api.Starting).OldInstance = mine }), nil},
 		{"the copy is healthy", func(w *localWorld) {
 			with(runtime.Running, failed("other", mine))(w)
 			w.Containers[0].Health = runtime.Healthy

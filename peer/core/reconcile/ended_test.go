@@ -28,7 +28,7 @@ func TestReconcileEnds(t *testing.T) {
 	back := func(w *localWorld) {
 		w.job.Rollback = &record.Rollback{From: 3}
 		a := w.Slots[w.job.Slot(0)]
-		a.Restarts, a.Replaces = 3, a.Hash
+		a.Restarts, a.ReplacedHash = 3, a.Hash
 	}
 	const again = ", restarting in 1s (1 of 3) [c2]"
 	runLocal(t, []localTest{
@@ -58,7 +58,7 @@ func TestReconcileEnds(t *testing.T) {
 			and(ends("always", 1), func(w *localWorld) { back(w); w.Slots[w.job.Slot(0)].State = api.Starting }),
 			[]string{"report web.0@2 failed: exited with code 1; version 3 also failed, " +
 				"so the task stays down until you update the job or run: orch restart web [c2] (failed) (over)"}},
-		{"long after an update that failed", and(ends("always", 1), func(w *localWorld) { back(w); w.Slots[w.job.Slot(0)].Replaces = "" }),
+		{"long after an update that failed", and(ends("always", 1), func(w *localWorld) { back(w); w.Slots[w.job.Slot(0)].ReplacedHash = "" }),
 			[]string{"report web.0@2 failed: exited with code 1 [c2] (failed)"}},
 	})
 }

@@ -187,7 +187,7 @@ func (s *State) markOverAfterRollback(attempt *record.Assignment, report *action
 		return
 	}
 
-	startedByRollback := job.Rollback != nil && attempt.Replaces != ""
+	startedByRollback := job.Rollback != nil && attempt.ReplacedHash != ""
 	if startedByRollback {
 		why := reason.New(reason.RollbackAlsoFailed, job.Rollback.From, attempt.Key.Job)
 		report.Over = true

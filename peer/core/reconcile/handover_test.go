@@ -16,7 +16,7 @@ import (
 // listening adds a container of slot 0 that others connect to.
 func (w *localWorld) listening(id string, epoch uint64) *action.Container {
 	h := w.held(id, epoch, runtime.Running)
-	w.HeadStart = time.Second
+	w.StopDelay = time.Second
 	h.Address, h.Listens = netip.MustParseAddr("10.0.0.2"), []uint16{80}
 	return h
 }
@@ -37,7 +37,7 @@ func TestNodesHearOfAnEndBeforeIt(t *testing.T) {
 		return func(w *localWorld) {
 			w.job.Spec.Replicas = replicas
 			a := w.running(2, "c2")
-			a.State, a.Listens = api.Stopping, "80"
+			a.State, a.OpenPorts = api.Stopping, "80"
 			w.listening("c2", 2)
 			w.changed[a.Key] = w.Now.Add(-ago)
 		}
@@ -63,7 +63,7 @@ func TestNodesHearOfAnEndBeforeIt(t *testing.T) {
 		{"it left a second ago", leaves(time.Second, 2), []string{end}},
 		{"it leaves, and nobody else serves", leaves(0, 1), []string{end}},
 		{"a drain has expired", func(w *localWorld) {
-			w.running(2, "c2").Listens = "80"
+			w.running(2, "c2").OpenPorts = "80"
 			w.listening("c2", 2)
 			w.DrainExpired = true
 		}, []string{"report web.0@2 stopping: the drain timed out before another node accepted the task"}},
@@ -75,7 +75,7 @@ func TestEarlierCopyGoesOnUntilTheNextListens(t *testing.T) {
 	next := func(listens, hash string) func(*localWorld) {
 		return func(w *localWorld) {
 			a := w.record(3, "other", api.Running)
-			a.Hash, a.Listens, a.Earlier = hash, listens, &record.Earlier{Epoch: 2, Node: me, ContainerID: "c2", Hash: "x", Listens: "80"}
+			a.Hash, a.OpenPorts, a.OldInstance = hash, listens, &record.OldInstance{Epoch: 2, Node: me, ContainerID: "c2", Hash: "x", Listens: "80"}
 			w.listening("c2", 2)
 			w.changed[a.Key] = w.Now.Add(-time.Minute)
 		}
@@ -95,7 +95,7 @@ func TestEarlierCopyGoesOnUntilTheNextListens(t *testing.T) {
 		{"443", 29 * time.Second, false}, {"443", 30 * time.Second, true}, {"80", time.Hour, false}} {
 		w := newLocalWorld()
 		a := w.running(3, "c3")
-		a.Listens, a.Earlier = tt.listens, &record.Earlier{Epoch: 2, Node: "other", ContainerID: "c2", Hash: a.Hash, Listens: "80"}
+		a.OpenPorts, a.OldInstance = tt.listens, &record.OldInstance{Epoch: 2, Node: "other", ContainerID: "c2", Hash: a.Hash, Listens: "80"}
 		h := w.held("c3", 3, runtime.Running)
 		h.StartedAt, h.Address = w.Now.Add(-tt.ran), netip.MustParseAddr("10.0.0.2") // the driver has not looked yet
 		got := slices.ContainsFunc(reconcile.Reconcile(&w.State), func(a action.Action) bool {

@@ -34,7 +34,7 @@ func TestReconcileHealth(t *testing.T) {
 	// late has a task in a new form run for longer than its start timeout. No check has passed.
 	late := func(w *localWorld) {
 		a, h := runs(w, runtime.Unhealthy, runtime.Unhealthy)
-		a.Replaces, a.HealthyAt, a.StartedAt = "old", time.Time{}, w.Now.Add(-6*time.Minute)
+		a.ReplacedHash, a.HealthyAt, a.StartedAt = "old", time.Time{}, w.Now.Add(-6*time.Minute)
 		h.StartedAt = a.StartedAt
 	}
 	runLocal(t, []localTest{

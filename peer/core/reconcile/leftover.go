@@ -15,7 +15,7 @@ type Leftover struct {
 	runtime.Container
 	Job               *record.Job        // the job that the container's labels name, or nil
 	Slot              *record.Assignment // the record of the container's slot, or nil
-	Gone              bool               // the container's node has left or was removed, and will not come back
+	NodeGone          bool               // the container's node has left or was removed, and will not come back
 	IncarnationsKnown bool               // a job that the table lacks is known to have been removed
 	Now               time.Time
 }
@@ -42,7 +42,7 @@ func (o Leftover) WhyRemove() *reason.Reason {
 // whyRemoveExited returns why an exited container should be removed, or nil. As long as its node may return, the
 // container is kept for the usual log retention period.
 func (o Leftover) whyRemoveExited() *reason.Reason {
-	if o.Gone {
+	if o.NodeGone {
 		return reason.New(reason.NodeGone)
 	}
 	if o.Now.Sub(o.FinishedAt) > record.LogsKept {

@@ -72,7 +72,7 @@ func TestLeftover(t *testing.T) {
 		{"running, and the node is gone for good", container(0), job(7, false, false), accepted("other", 4), true, true, ""},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			o := reconcile.Leftover{Container: tt.c, Job: tt.job, Slot: tt.slot, Gone: tt.gone, IncarnationsKnown: tt.known, Now: now}
+			o := reconcile.Leftover{Container: tt.c, Job: tt.job, Slot: tt.slot, NodeGone: tt.gone, IncarnationsKnown: tt.known, Now: now}
 			if got := o.WhyRemove().String(); got != tt.want {
 				t.Errorf("WhyRemove() = %q, want %q", got, tt.want)
 			}

@@ -40,17 +40,17 @@ type State struct {
 	IncarnationsKnown bool
 
 	// The containers of this node.
-	Containers      []action.Container          // the containers as the drivers last listed them
-	ListAge         time.Duration               // how long ago the drivers were asked for that list
-	Unlisted        map[string]bool             // the drivers that did not answer: their containers are from an older list
-	Busy            map[record.SlotKey]bool     // the slots for whose containers an action is in progress
-	EarlierRestarts map[record.SlotKey]Restarts // how often the old instance of a slot was restarted
-	StopRequested   map[string]time.Time        // when this run of the agent first told a container to stop, by its ID
+	Containers          []action.Container          // the containers as the drivers last listed them
+	ListAge             time.Duration               // how long ago the drivers were asked for that list
+	UnresponsiveDrivers map[string]bool             // the drivers that did not answer: their containers are from an older list
+	Busy                map[record.SlotKey]bool     // the slots for whose containers an action is in progress
+	EarlierRestarts     map[record.SlotKey]Restarts // how often the old instance of a slot was restarted
+	StopRequested       map[string]time.Time        // when this run of the agent first told a container to stop, by its ID
 
 	// MissingDisk returns the mount point of a slot's data if nothing is mounted there, or "". It may be nil.
 	MissingDisk func(record.SlotKey) string
-	// DoubtsReplacement reports whether an attempt has to wait, since the task that it replaces may still run. It may be nil.
-	DoubtsReplacement func(*record.Assignment) bool
+	// PredecessorMayRun reports whether an attempt has to wait, since the task that it replaces may still run. It may be nil.
+	PredecessorMayRun func(*record.Assignment) bool
 	// DisksUnrecorded reports whether the node has yet to record on which file systems the data of a slot is. It may be nil.
 	DisksUnrecorded func(record.SlotKey) bool
 	// MayWrite reports whether this node holds the volume leases that a slot needs. The flag is true for a running task, and false for
@@ -62,7 +62,7 @@ type State struct {
 	DrainExpired  bool                  // the deadline of this node's drain has passed, so its remaining tasks are stopped
 	Overcommitted bool                  // this node's tasks have reserved more resources than it has
 	ClockInDoubt  bool                  // this node's clock may be wrong, so no logs are deleted for their age
-	HeadStart     time.Duration         // how long other nodes get to hear that a task takes no connections, before it is stopped
+	StopDelay     time.Duration         // how long other nodes get to hear that a task takes no connections, before it is stopped
 
 	Bug planted.Bug // the bug that a test has planted in this node, if any
 }
@@ -111,7 +111,7 @@ func (s *State) isOwnAttempt(key record.SlotKey, attempt *record.Assignment) boo
 
 // isListOutdated reports whether the slot's driver did not answer the last request to list its containers.
 func (s *State) isListOutdated(key record.SlotKey) bool {
-	return s.Unlisted[s.Jobs[key.Job].Spec.Driver]
+	return s.UnresponsiveDrivers[s.Jobs[key.Job].Spec.Driver]
 }
 
 // stopAction returns the action that stops the container with its grace period.
@@ -196,7 +196,7 @@ func (s *State) tooSoonToStop(act action.Action) bool {
 	}
 
 	// The delay is in addition to the task's grace period, and never longer than that period.
-	delay := min(s.HeadStart, stop.Grace)
+	delay := min(s.StopDelay, stop.Grace)
 	if delay <= 0 {
 		return false
 	}

@@ -69,7 +69,7 @@ func drawRecord(t *rapid.T, w *localWorld, k record.SlotKey) {
 	if state == api.Running {
 		a.ContainerID = rapid.SampledFrom([]string{"", fmt.Sprintf("c%d.1", k.Slot), fmt.Sprintf("c%d.2", k.Slot)}).Draw(t, "container")
 		a.StartedAt, a.PID = w.Now.Add(-nodetest.DrawAge(t, "started")), 5
-		a.Health, a.Replaces = drawHealth(t), rapid.SampledFrom([]string{"", "", "older"}).Draw(t, "replaces")
+		a.Health, a.ReplacedHash = drawHealth(t), rapid.SampledFrom([]string{"", "", "older"}).Draw(t, "replaces")
 	}
 	if state == api.Starting && rapid.Bool().Draw(t, "waits") {
 		a.StartedAt, a.FinishedAt = w.Now.Add(-nodetest.DrawAge(t, "started")), w.Now.Add(-nodetest.DrawAge(t, "finished"))
@@ -150,7 +150,7 @@ func TestReconcileProperties(t *testing.T) {
 			case action.Serve:
 				k = a.Key
 				if rec := w.Slots[k]; rec == nil || rec.Epoch() != a.Epoch ||
-					!rec.State.Final() || a.Container == nil && rec.Earlier == nil {
+					!rec.State.Final() || a.Container == nil && rec.OldInstance == nil {
 					t.Fatalf("%s: the record does not call for that: %+v", a, rec)
 				}
 				if a.Container != nil {
@@ -184,7 +184,7 @@ func TestReconcileProperties(t *testing.T) {
 func checkStart(t *rapid.T, w *localWorld, s action.Start) {
 	a, j := w.Slots[s.Key], w.Jobs[s.Key.Job]
 	switch {
-	case s.Earlier && a != nil && a.Earlier != nil && a.Earlier.Node == me && a.Earlier.Epoch == s.Epoch:
+	case s.Earlier && a != nil && a.OldInstance != nil && a.OldInstance.Node == me && a.OldInstance.Epoch == s.Epoch:
 	case a == nil || a.Owner() != me || a.Epoch() != s.Epoch || !a.State.Live():
 		t.Fatalf("%s: the node has no such attempt: the record is %+v", s, a)
 	case j == nil || j.Incarnation() != s.Key.Incarnation || !j.Wants(s.Key.Slot):
@@ -218,7 +218,7 @@ func checkStop(t *rapid.T, w *localWorld, s action.Stop) {
 		t.Fatalf("%s: by the record, the task is %s on this node", s, a.State)
 	}
 	unhealthy := s.Container.Health == runtime.Unhealthy &&
-		(s.Container.ID == a.ContainerID || a.Earlier != nil && s.Container.ID == a.Earlier.ContainerID)
+		(s.Container.ID == a.ContainerID || a.OldInstance != nil && s.Container.ID == a.OldInstance.ContainerID)
 	followed := a.State == api.Running && w.alive[a.Owner()] || a.Owner() == me && (a.StopFirst || a.State == api.Stopping)
 	ended := a.State.Final() && a.Owner() == me || a.State == api.Complete
 	if !unhealthy && !followed && !ended && !j.Spec.StopFirst() {
@@ -242,7 +242,7 @@ func (w *localWorld) carryOut(actions []action.Action) {
 			h := w.held(id, a.Epoch, runtime.Running)
 			h.Labels.Slot, h.Labels.TemplateHash, h.StartedAt = a.Key.Slot, w.Slots[a.Key].Hash, w.Now
 			if a.Earlier {
-				h.Labels.TemplateHash = w.Slots[a.Key].Earlier.Hash
+				h.Labels.TemplateHash = w.Slots[a.Key].OldInstance.Hash
 				w.EarlierRestarts[a.Key] = reconcile.Restarts{Epoch: a.Epoch, Count: a.Restarts, At: w.Now}
 				continue
 			}
@@ -264,23 +264,23 @@ func (w *localWorld) carryOut(actions []action.Action) {
 			}
 		case action.Serve:
 			w.write(a.Key, func(rec *record.Assignment) {
-				old := rec.Earlier
-				rec.Earlier = nil
+				old := rec.OldInstance
+				rec.OldInstance = nil
 				if a.Container != nil {
-					rec.Earlier = &record.Earlier{Epoch: a.Container.Labels.Epoch, Node: me,
+					rec.OldInstance = &record.OldInstance{Epoch: a.Container.Labels.Epoch, Node: me,
 						Hash: a.Container.Labels.TemplateHash, ContainerID: a.Container.ID, StartedAt: a.Container.StartedAt}
 					if a.Container.Health == runtime.Healthy {
-						rec.Earlier.HealthyAt = w.Now
+						rec.OldInstance.HealthyAt = w.Now
 					}
 				} else if a.Restart {
-					rec.Earlier = &record.Earlier{Epoch: old.Epoch, Node: me, Hash: old.Hash, ContainerID: old.ContainerID}
+					rec.OldInstance = &record.OldInstance{Epoch: old.Epoch, Node: me, Hash: old.Hash, ContainerID: old.ContainerID}
 				}
 			})
 		case action.Report:
 			w.write(a.Key, func(rec *record.Assignment) {
 				rec.State, rec.Reason, rec.ReasonKind = a.State, a.Reason, a.Kind
 				if a.Proven {
-					rec.Replaces = ""
+					rec.ReplacedHash = ""
 				}
 				if c := a.Container; c != nil {
 					if c.State == runtime.Running {
@@ -337,7 +337,7 @@ func checkRest(t *rapid.T, w *localWorld, k record.SlotKey) {
 		}
 	}
 	ids := slices.Sorted(maps.Keys(up))
-	good := a != nil && a.Replaces == "" && (a.Health == "" || a.Health == runtime.Healthy) // else earlier copies go on
+	good := a != nil && a.ReplacedHash == "" && (a.Health == "" || a.Health == runtime.Healthy) // else earlier copies go on
 	switch {
 	case j == nil:
 		if w.IncarnationsKnown && len(up) > 0 {

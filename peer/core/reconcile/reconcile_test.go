@@ -79,7 +79,7 @@ func (w *localWorld) waits(reason string) *record.Assignment {
 }
 
 // unlisted makes the engine fail to list its containers.
-func (w *localWorld) unlisted() { w.Unlisted = map[string]bool{w.job.Spec.Driver: true} }
+func (w *localWorld) unlisted() { w.UnresponsiveDrivers = map[string]bool{w.job.Spec.Driver: true} }
 
 // change changes the command of the job, so that its tasks have to be replaced.
 func (w *localWorld) change() {
@@ -403,7 +403,7 @@ func TestReconcileOwn(t *testing.T) {
 		{"let go, and its engine does not answer", func(w *localWorld) {
 			a := w.running(2, "c2")
 			a.State, a.Reason = api.Stopping, "let go"
-			w.Unlisted = map[string]bool{w.job.Spec.Driver: true}
+			w.UnresponsiveDrivers = map[string]bool{w.job.Spec.Driver: true}
 		}, nil},
 
 		{"the job is removed", func(w *localWorld) { w.running(2, "c2"); w.held("c2", 2, runtime.Running); w.job.Removed = true },

@@ -13,7 +13,7 @@ func TestReconcileProven(t *testing.T) {
 		return func(w *localWorld) {
 			a := w.running(1, "c1")
 			h := w.held("c1", 1, runtime.Running)
-			a.Replaces, a.Health, a.HealthyAt = "old", health, w.Now.Add(-healthy)
+			a.ReplacedHash, a.Health, a.HealthyAt = "old", health, w.Now.Add(-healthy)
 			h.StartedAt, h.Health = w.Now.Add(-since), health
 		}
 	}

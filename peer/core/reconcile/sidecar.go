@@ -74,7 +74,7 @@ func (s *State) isAssignedHere(key record.SlotKey) bool {
 	if attempt.Owner() == s.Self && !attempt.State.Final() {
 		return true
 	}
-	return attempt.Earlier != nil && attempt.Earlier.Node == s.Self
+	return attempt.OldInstance != nil && attempt.OldInstance.Node == s.Self
 }
 
 // whyNetworkLost returns a reason to stop a sidecar if the task whose network it shares now runs in a new network

@@ -19,10 +19,10 @@ func TestNewCopyAnswersOnPublishedPorts(t *testing.T) {
 			w.job.Spec.Ports = []api.Port{{Published: 80, Target: 8080, Mode: api.PortIngress},
 				{Published: 443, Target: 8443}, {Published: 80, Target: 53, Protocol: "udp"}}
 			a, h := w.running(3, "c3"), w.held("c3", 3, runtime.Running)
-			a.Listens, a.RequiredPorts, a.Replaces, a.StartedAt = listens, "80 22", replaces, w.Now.Add(-ran)
-			a.Earlier = &record.Earlier{Epoch: 2, Node: "other", ContainerID: "c2", Hash: "x", Listens: "8080 9000"}
+			a.OpenPorts, a.RequiredPorts, a.ReplacedHash, a.StartedAt = listens, "80 22", replaces, w.Now.Add(-ran)
+			a.OldInstance = &record.OldInstance{Epoch: 2, Node: "other", ContainerID: "c2", Hash: "x", Listens: "8080 9000"}
 			if replaces == "" {
-				a.Earlier.Hash = a.Hash
+				a.OldInstance.Hash = a.Hash
 			}
 			h.StartedAt, h.Address = a.StartedAt, netip.MustParseAddr("10.0.0.2") // the driver has not looked again
 			if change != nil {

@@ -17,7 +17,7 @@ import (
 // hasProved reports whether a new container has run healthily for long enough to replace the slot's old instance. Only
 // the time up to the last container listing counts, which was listAge ago. It returns false for an unmonitored attempt.
 func (s *State) hasProved(attempt *record.Assignment, container *action.Container, listAge time.Duration) bool {
-	isUpdate := attempt.Replaces != ""
+	isUpdate := attempt.ReplacedHash != ""
 	isMonitored := isUpdate || attempt.MissesPorts()
 	if !isMonitored {
 		return false
@@ -61,7 +61,7 @@ func lacksRequiredPort(attempt *record.Assignment, spec *api.Job) bool {
 // monitoringPeriod returns how long a new task must be healthy before it replaces the slot's old instance.
 func monitoringPeriod(attempt *record.Assignment, spec *api.Job) time.Duration {
 	var period time.Duration
-	isUpdate := attempt.Replaces != ""
+	isUpdate := attempt.ReplacedHash != ""
 	if isUpdate {
 		period = spec.Monitor()
 	}
@@ -70,7 +70,7 @@ func monitoringPeriod(attempt *record.Assignment, spec *api.Job) time.Duration {
 	}
 
 	// The task has not opened all ports of the old instance. If clients would notice, allow the whole start timeout.
-	noOpenPorts := attempt.Listens == ""
+	noOpenPorts := attempt.OpenPorts == ""
 	if noOpenPorts || lacksRequiredPort(attempt, spec) {
 		return max(period, time.Duration(spec.StartTimeout))
 	}
@@ -104,10 +104,10 @@ func (s *State) whyStartTimedOut(attempt *record.Assignment, container *action.C
 
 // isUpdateOrRebalance reports whether the attempt replaces a task because of a new template or a rebalance.
 func isUpdateOrRebalance(attempt *record.Assignment) bool {
-	if attempt.Replaces == "" {
+	if attempt.ReplacedHash == "" {
 		return false
 	}
-	return attempt.Replaces != attempt.Hash || attempt.OnRebalanceTrial()
+	return attempt.ReplacedHash != attempt.Hash || attempt.OnRebalanceTrial()
 }
 
 // whyPortTimedOut returns a failure reason that names a required port which the task has not opened, or nil.
@@ -145,7 +145,7 @@ func (s *State) superviseEarlierInstance(
 	}
 
 	// The record names an old instance, but it no longer runs.
-	if attempt.Earlier != nil {
+	if attempt.OldInstance != nil {
 		return s.restartEarlierInstance(key, attempt, containers)
 	}
 	return nil
@@ -154,8 +154,8 @@ func (s *State) superviseEarlierInstance(
 // maySuperviseEarlier reports whether this node is in charge of the slot's old instance.
 func (s *State) maySuperviseEarlier(attempt *record.Assignment) bool {
 	// If two nodes have an old instance, the first one recorded stays in the record.
-	if attempt.Earlier != nil {
-		return attempt.Earlier.Node == s.Self
+	if attempt.OldInstance != nil {
+		return attempt.OldInstance.Node == s.Self
 	}
 
 	// Once the attempt has ended, its owner no longer updates the record, so this node may record its own instance.
@@ -175,7 +175,7 @@ func (s *State) reconcileEarlierRunning(
 		return nil
 	}
 
-	wasHealthy := !attempt.Earlier.HealthyAt.IsZero()
+	wasHealthy := !attempt.OldInstance.HealthyAt.IsZero()
 	if wasHealthy && container.Health == runtime.Unhealthy {
 		why := reason.New(reason.Unhealthy, container.HealthReport)
 		return []action.Action{s.stopAction(container, why)}
@@ -185,7 +185,7 @@ func (s *State) reconcileEarlierRunning(
 
 // isRecordedAsEarlier reports whether the container is recorded as the slot's old instance, and has not restarted since.
 func isRecordedAsEarlier(attempt *record.Assignment, container *action.Container) bool {
-	earlier := attempt.Earlier
+	earlier := attempt.OldInstance
 	return earlier != nil && earlier.ContainerID == container.ID && !container.StartedAt.After(earlier.StartedAt)
 }
 
@@ -194,7 +194,7 @@ func isEarlierRecordOutdated(attempt *record.Assignment, container *action.Conta
 	if !isRecordedAsEarlier(attempt, container) {
 		return true
 	}
-	return attempt.Earlier.HealthyAt.IsZero() && container.Health == runtime.Healthy
+	return attempt.OldInstance.HealthyAt.IsZero() && container.Health == runtime.Healthy
 }
 
 // findEarlierInstance returns the running container from an older attempt that still serves the slot on this node, or
@@ -218,7 +218,7 @@ func (s *State) findEarlierInstance(
 			continue // about to be stopped
 		}
 
-		if attempt.Earlier != nil && attempt.Earlier.ContainerID == container.ID {
+		if attempt.OldInstance != nil && attempt.OldInstance.ContainerID == container.ID {
 			return container
 		}
 		if newest == nil || container.Labels.Epoch > newest.Labels.Epoch {
@@ -241,7 +241,7 @@ type Restarts struct {
 func (s *State) restartEarlierInstance(
 	key record.SlotKey, attempt *record.Assignment, containers []action.Container,
 ) []action.Action {
-	earlier := attempt.Earlier
+	earlier := attempt.OldInstance
 	spec := s.Jobs[key.Job].SpecOf(earlier.Hash)
 	if spec == nil || s.DrainExpired {
 		return abandonEarlierInstance(key, attempt)

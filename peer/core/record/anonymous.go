@@ -31,7 +31,7 @@ type AnonymousSet struct {
 	Error       string     `json:"error,omitempty"`        // why the volumes keep failing to migrate
 	GivenUp     bool       `json:"given_up,omitempty"`     // Node has stopped trying, and the task may start elsewhere without them
 
-	Left *LeftVolumes `json:"left,omitempty"` // what the task had to leave behind when it came to Node
+	LeftBehind *LeftVolumes `json:"left,omitempty"` // what the task had to leave behind when it came to Node
 
 	Key     PinKey       `json:"-"`
 	Stamp   gossip.Stamp `json:"-"` // Major rises whenever Node changes
@@ -127,8 +127,8 @@ func (s *AnonymousSet) At(path string) (AnonymousVolume, bool) {
 	return AnonymousVolume{}, false
 }
 
-// Only returns a copy of the set with only the volumes that pass the filter, or nil if none do. The set may be nil.
-func (s *AnonymousSet) Only(keep func(AnonymousVolume) bool) *AnonymousSet {
+// Filter returns a copy of the set with only the volumes that pass the filter, or nil if none do. The set may be nil.
+func (s *AnonymousSet) Filter(keep func(AnonymousVolume) bool) *AnonymousSet {
 	if s == nil {
 		return nil
 	}

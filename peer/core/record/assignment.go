@@ -46,7 +46,7 @@ type Assignment struct {
 	HealthReport string         `json:"health_report,omitempty"` // why the task is unhealthy, or cannot be checked
 	HealthyAt    time.Time      `json:"healthy_at,omitzero"`     // when the task last became healthy
 
-	Listens string `json:"listens,omitempty"` // TCP ports on which the task can be reached by name, such as "80 443"
+	OpenPorts string `json:"listens,omitempty"` // TCP ports on which the task can be reached by name, such as "80 443"
 
 	// AnonymousVolumes has the VOLUME paths of the image at which the task has anonymous volumes, separated by colons. Releases up to
 	// 0.5.0 record nothing else about them, see [AnonymousSet].
@@ -87,12 +87,12 @@ type Assignment struct {
 	Over bool `json:"over,omitempty"`
 	// Declined means that the award was refused: the attempt has not run and never will.
 	Declined bool `json:"declined,omitempty"`
-	// Replaces is the template hash of the slot's last good task. It is set while an updated task is on trial, that is, until it has run
+	// ReplacedHash is the template hash of the slot's last good task. It is set while an updated task is on trial, that is, until it has run
 	// for [api.Job.Monitor]. Meanwhile the old instance keeps running, and no other slot is updated.
 	//
 	// Replaces is the task's own hash if the task was stopped so that the next attempt can start, and during a rebalance. See
 	// [Assignment.OnRebalanceTrial].
-	Replaces string `json:"replaces,omitempty"`
+	ReplacedHash string `json:"replaces,omitempty"`
 	// RequiredPorts lists the published TCP ports on which the old instance accepts connections, such as "80 443". This attempt is not
 	// good until it listens on them too, and the field is cleared then.
 	RequiredPorts string `json:"answered,omitempty"`
@@ -109,8 +109,8 @@ type Assignment struct {
 	// OwnsNetwork is set if sidecars (tasks of other jobs) share this task's network namespace. Open ports may then belong to the
 	// sidecars, which move to this attempt only once it is good.
 	OwnsNetwork bool `json:"lends,omitempty"`
-	// Earlier is the old instance that serves the slot until this attempt is good, or nil.
-	Earlier *Earlier `json:"earlier,omitempty"`
+	// OldInstance is the old instance that serves the slot until this attempt is good, or nil.
+	OldInstance *OldInstance `json:"earlier,omitempty"`
 
 	Key        SlotKey      `json:"-"`
 	Stamp      gossip.Stamp `json:"-"`
@@ -137,13 +137,13 @@ var SlotKind = declare(Kind[SlotKey, *Assignment]{
 
 func (a *Assignment) stamp() *gossip.Stamp { return &a.Stamp }
 
-// Earlier describes a slot's old instance, which keeps serving while a newer attempt starts.
+// OldInstance describes a slot's old instance, which keeps serving while a newer attempt starts.
 //
 // The old container runs until the new one is good: running, healthy and, after an update, past [api.Job.Monitor]. If the new container
 // fails, the old one stays. The new owner records the old instance when it accepts the slot, so that all nodes know which container is
 // serving. If the new attempt ends, only the node with the old instance writes the record, because only that node can see the instance
 // exit.
-type Earlier struct {
+type OldInstance struct {
 	Epoch       uint64     `json:"epoch"`
 	Node        api.NodeID `json:"node"`
 	Hash        string     `json:"template_hash,omitempty"`
@@ -215,7 +215,7 @@ func (a *Assignment) Involves(id api.NodeID) bool {
 	if a.Owner() == id {
 		return true
 	}
-	return a.Earlier != nil && a.Earlier.Node == id
+	return a.OldInstance != nil && a.OldInstance.Node == id
 }
 
 // Accepted reports whether the owner has accepted the award. Before that, nobody has the slot.
@@ -238,8 +238,8 @@ func (a *Assignment) passesChecks() bool { return a.Health == "" || a.Health == 
 
 // LastGood returns the template hash of the last good task of the slot, or "" if none is known.
 func (a *Assignment) LastGood() string {
-	if a.Replaces != "" {
-		return a.Replaces
+	if a.ReplacedHash != "" {
+		return a.ReplacedHash
 	}
 	if a.State == api.Running && !a.Unreadable {
 		return a.Hash
@@ -248,12 +248,12 @@ func (a *Assignment) LastGood() string {
 }
 
 // Unproven reports whether the task is running as the replacement of a good task, and is still in its monitoring period.
-func (a *Assignment) Unproven() bool { return a.State == api.Running && a.Replaces != "" }
+func (a *Assignment) Unproven() bool { return a.State == api.Running && a.ReplacedHash != "" }
 
 // OnRebalanceTrial reports whether the task was moved by a rebalance and is still in its monitoring period. A failure then does not count
 // against the job's version, which runs well in the old instance.
 func (a *Assignment) OnRebalanceTrial() bool {
-	return a.AuctionKind == reason.KindRebalanced && a.Replaces != ""
+	return a.AuctionKind == reason.KindRebalanced && a.ReplacedHash != ""
 }
 
 // RunsWell reports whether the task is good and has been running for at least the spec's monitoring period.
@@ -261,8 +261,8 @@ func (a *Assignment) RunsWell(spec *api.Job, now time.Time) bool {
 	return a.Good() && now.Sub(a.StartedAt) >= spec.Monitor()
 }
 
-// IsOver reports whether the task has exited and will not restart until the job's template changes.
-func (a *Assignment) IsOver(j *Job) bool { return a.Over && a.IsCurrent(j) }
+// WillNotRestart reports whether the task has exited and will not restart until the job's template changes.
+func (a *Assignment) WillNotRestart(j *Job) bool { return a.Over && a.IsCurrent(j) }
 
 // RestartPending reports whether the task has exited and its owner will restart it after a delay. The owner still serves the slot.
 func (a *Assignment) RestartPending() bool { return a.State == api.Starting && !a.FinishedAt.IsZero() }
@@ -329,25 +329,25 @@ func (a *Assignment) CurrentReason() *reason.Reason {
 	return nil
 }
 
-// EarlierStillRuns reports whether the slot's old instance is still running and has the template that the job now wants. This happens
+// OldInstanceStillRuns reports whether the slot's old instance is still running and has the template that the job now wants. This happens
 // when a failed update is rolled back. The assignment may be nil.
-func (a *Assignment) EarlierStillRuns(job *Job) bool {
-	if a == nil || a.Earlier == nil {
+func (a *Assignment) OldInstanceStillRuns(job *Job) bool {
+	if a == nil || a.OldInstance == nil {
 		return false
 	}
-	isRunning := !a.Earlier.StartedAt.IsZero()
-	return a.Earlier.Hash == job.HashFor(a.Key.Slot) && isRunning
+	isRunning := !a.OldInstance.StartedAt.IsZero()
+	return a.OldInstance.Hash == job.HashFor(a.Key.Slot) && isRunning
 }
 
-// AdoptEarlier clears the Earlier field if the attempt's container is the old instance itself. A healthy attempt inherits the time at
+// AdoptOldInstance clears the Earlier field if the attempt's container is the old instance itself. A healthy attempt inherits the time at
 // which that instance became healthy.
-func (a *Assignment) AdoptEarlier(container *runtime.Container) {
-	oldInstance := a.Earlier
+func (a *Assignment) AdoptOldInstance(container *runtime.Container) {
+	oldInstance := a.OldInstance
 	if oldInstance == nil || oldInstance.ContainerID != container.ID {
 		return
 	}
 
-	a.Earlier = nil
+	a.OldInstance = nil
 	if a.Health == runtime.Healthy && !oldInstance.HealthyAt.IsZero() {
 		a.HealthyAt = oldInstance.HealthyAt
 	}

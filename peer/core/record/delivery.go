@@ -61,13 +61,13 @@ func (d *Delivery) stamp() *gossip.Stamp { return &d.Stamp }
 
 // A Notice is what a receiver knows of one alert.
 type Notice struct {
-	Alert  api.Alert  `json:"alert"`            // the alert as of its latest start
-	SeenBy api.NodeID `json:"seen_by"`          // the node that saw it begin
-	Open   bool       `json:"open,omitempty"`   // the alert is still active
-	Told   bool       `json:"told,omitempty"`   // the last message reported the alert as active
-	Unsure bool       `json:"unsure,omitempty"` // there were several senders, and Told may be wrong
-	Times  int        `json:"times,omitempty"`  // how often the alert started without being reported
-	SaidAt time.Time  `json:"said_at,omitzero"` // when the alert was last reported as active
+	Alert           api.Alert  `json:"alert"`            // the alert as of its latest start
+	SeenBy          api.NodeID `json:"seen_by"`          // the node that saw it begin
+	Open            bool       `json:"open,omitempty"`   // the alert is still active
+	ReportedActive  bool       `json:"told,omitempty"`   // the last message reported the alert as active
+	Unsure          bool       `json:"unsure,omitempty"` // there were several senders, and Told may be wrong
+	UnreportedCount int        `json:"times,omitempty"`  // how often the alert started without being reported
+	ReportedAt      time.Time  `json:"said_at,omitzero"` // when the alert was last reported as active
 
 	// A sender of 0.4.0 drops the fields below.
 	EndedAt   time.Time `json:"ended_at,omitzero"`   // when it last ended

@@ -80,15 +80,15 @@ func decodeCertificate(r gossip.Record) (*Certificate, error) {
 // is not repeated after a restart or by another node. It is never changed in place.
 type Order struct {
 	// Goal identifies the certificate to replace and the authority to use. The record is ignored once either changes.
-	Goal   string      `json:"goal,omitempty"`
-	Tries  int         `json:"tries,omitempty"`
-	Recent []time.Time `json:"recent,omitempty"` // when the latest tries began, oldest first
-	By     api.NodeID  `json:"by,omitempty"`     // the node whose try is under way, or ""
-	Next   time.Time   `json:"next,omitzero"`    // the earliest time for the next try, unless the node in By has died
-	Hold   time.Time   `json:"hold,omitzero"`    // the earliest time at which the authority accepts another try
-	Asked  bool        `json:"asked,omitempty"`  // a user wants a new certificate, although the present one is not due
-	Error  string      `json:"error,omitempty"`  // why the last finished try failed
-	Fault  string      `json:"fault,omitempty"`  // why the name does not lead to the cluster, as a node last found; "" if it does
+	Goal             string      `json:"goal,omitempty"`
+	Tries            int         `json:"tries,omitempty"`
+	Recent           []time.Time `json:"recent,omitempty"` // when the latest tries began, oldest first
+	By               api.NodeID  `json:"by,omitempty"`     // the node whose try is under way, or ""
+	Next             time.Time   `json:"next,omitzero"`    // the earliest time for the next try, unless the node in By has died
+	RetryAfter       time.Time   `json:"hold,omitzero"`    // the earliest time at which the authority accepts another try
+	RenewalRequested bool        `json:"asked,omitempty"`  // a user wants a new certificate, although the present one is not due
+	Error            string      `json:"error,omitempty"`  // why the last finished try failed
+	Fault            string      `json:"fault,omitempty"`  // why the name does not lead to the cluster, as a node last found; "" if it does
 	// Outages counts the latest tries in a row that have failed because the authority was unavailable.
 	Outages int `json:"outages,omitempty"`
 

@@ -92,7 +92,7 @@ func (a *Assignment) MissingDomain(spec *api.Job) api.Domain {
 	}
 
 	required := ParsePorts(a.RequiredTargets)
-	open := ParsePorts(a.Listens)
+	open := ParsePorts(a.OpenPorts)
 	for _, domain := range spec.Domains {
 		if !domain.ReachesTasks() {
 			continue
@@ -121,7 +121,7 @@ func (a *Assignment) RequireAuth(authPorts []int, oldPorts string) {
 // MissingAuthPort returns a port of a.RequiredAuth on which the attempt does not listen yet, or 0.
 func (a *Assignment) MissingAuthPort() int {
 	for _, port := range ParsePorts(a.RequiredAuth) {
-		if !slices.Contains(ParsePorts(a.Listens), port) {
+		if !slices.Contains(ParsePorts(a.OpenPorts), port) {
 			return port
 		}
 	}

@@ -26,7 +26,7 @@ func TestDomainsOpenPortsOfTheNode(t *testing.T) {
 
 func TestRollbackMayChangeThePortOfADomain(t *testing.T) {
 	j := &record.Job{Spec: api.Job{Domains: []api.Domain{{Name: "a.lan"}}}, Rollback: &record.Rollback{}}
-	a := &record.Assignment{DomainPort: 80, Listens: "3000"}
+	a := &record.Assignment{DomainPort: 80, OpenPorts: "3000"}
 	a.RequireDomains(j, &j.Spec, "80")
 	if got := a.MissingPort(&j.Spec); got != 0 {
 		t.Errorf("the version before misses port %d, want none", got)

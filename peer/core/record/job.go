@@ -114,7 +114,7 @@ func (j *Job) Wants(slot int) bool {
 	if j == nil || j.Removed || j.Stopped {
 		return false
 	}
-	if j.Timer.Waits {
+	if j.Timer.AwaitsFirstRun {
 		return false // the first scheduled run has yet to come
 	}
 	return j.hasSlot(slot)

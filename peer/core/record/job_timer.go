@@ -14,10 +14,10 @@ import (
 // the same run. A new incarnation wins over every write to the previous one, including a user's concurrent write. To avoid losing that
 // write, each run records the user write it is based on, and a node that knows a later one reapplies it on top of the run.
 type Timer struct {
-	Waits   bool         `json:"waits,omitempty"`  // the first run has yet to come
-	Set     time.Time    `json:"set,omitzero"`     // when the schedule was last changed, if that was during this incarnation
-	Skipped time.Time    `json:"skipped,omitzero"` // the due time of the last run skipped because this one was still running
-	Follows gossip.Stamp `json:"follows,omitzero"` // the stamp of the last version by a user, if a coordinator wrote this one
+	AwaitsFirstRun bool         `json:"waits,omitempty"`  // the first run has yet to come
+	ChangedAt      time.Time    `json:"set,omitzero"`     // when the schedule was last changed, if that was during this incarnation
+	Skipped        time.Time    `json:"skipped,omitzero"` // the due time of the last run skipped because this one was still running
+	BasedOn        gossip.Stamp `json:"follows,omitzero"` // the stamp of the last version by a user, if a coordinator wrote this one
 
 	// Last overrides the time from which the next run is computed. It is the last run's due time, or the time at which a node found that
 	// due time to be in the future. It is needed after a fast clock has started a run, because incarnation numbers cannot decrease.
@@ -47,7 +47,7 @@ func (j *Job) LastRun() time.Time {
 	if !j.Timer.Last.IsZero() {
 		return j.Timer.Last
 	}
-	return slices.MaxFunc([]time.Time{time.UnixMilli(j.Incarnation()), j.Timer.Set, j.Timer.Skipped}, time.Time.Compare)
+	return slices.MaxFunc([]time.Time{time.UnixMilli(j.Incarnation()), j.Timer.ChangedAt, j.Timer.Skipped}, time.Time.Compare)
 }
 
 // RunAt returns the time for which the current run of a scheduled job was due. It is valid only in the version that begins the
@@ -80,18 +80,18 @@ func (j *Job) KeepsRun(spec *api.Job) bool {
 	}
 
 	// A job that loses its schedule keeps a run that has already begun.
-	awaitsFirstRun := j.Timer.Waits
+	awaitsFirstRun := j.Timer.AwaitsFirstRun
 	return j.Lifecycle().Scheduled && !awaitsFirstRun
 }
 
 // writtenBySchedule reports whether a coordinator wrote this version for the job's schedule.
-func (j *Job) writtenBySchedule() bool { return j.Timer.Follows != (gossip.Stamp{}) }
+func (j *Job) writtenBySchedule() bool { return j.Timer.BasedOn != (gossip.Stamp{}) }
 
 // UserStamp returns the stamp of the last user write to the job. For a version written by the schedule, that is the stamp of the version
 // it is based on. For any other version, it is the version's own stamp.
 func (j *Job) UserStamp() gossip.Stamp {
 	if j.writtenBySchedule() {
-		return j.Timer.Follows
+		return j.Timer.BasedOn
 	}
 	return j.Stamp
 }

@@ -43,8 +43,8 @@ type Member struct {
 	DrainBy time.Time `json:"drain_by,omitzero"`
 	// Cordoned means that the node takes no new tasks and keeps those it has.
 	Cordoned bool `json:"cordoned,omitempty"`
-	// Given are the labels set by `orch node label`. They win over those that the agent was started with.
-	Given map[string]string `json:"given,omitempty"`
+	// UserLabels are the labels set by `orch node label`. They win over those that the agent was started with.
+	UserLabels map[string]string `json:"given,omitempty"`
 	// Engine is the id of the node's container engine. Several nodes can share an engine, and then its named volumes too.
 	Engine string `json:"engine,omitempty"`
 	GPUs   int    `json:"gpus,omitempty"` // how many GPUs the node's containers can use
@@ -84,7 +84,7 @@ func (m *Member) Same(other *Member) bool {
 		m.OtherMemory == other.OtherMemory &&
 		m.BusyCPUs == other.BusyCPUs &&
 		maps.Equal(m.Labels, other.Labels) &&
-		maps.Equal(m.Given, other.Given)
+		maps.Equal(m.UserLabels, other.UserLabels)
 }
 
 // Record encodes the member for the table.

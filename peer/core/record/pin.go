@@ -72,8 +72,8 @@ type Pin struct {
 	// Anonymous has the paths in the container at which the task had unnamed volumes in the former cluster, see [FormerNode].
 	Anonymous []string `json:"kept,omitempty"`
 
-	Left   []LeftData `json:"left,omitempty"`  // older data of the slot on other nodes
-	Forget time.Time  `json:"forget,omitzero"` // when the pin expires, since its job was removed; zero while the job exists
+	LeftBehind []LeftData `json:"left,omitempty"`  // older data of the slot on other nodes
+	ExpiresAt  time.Time  `json:"forget,omitzero"` // when the pin expires, since its job was removed; zero while the job exists
 
 	Key     PinKey       `json:"-"`
 	Stamp   gossip.Stamp `json:"-"`
@@ -179,21 +179,21 @@ func (p *Pin) Expire(job *Job, week time.Duration, now time.Time) *Pin {
 	if job == nil || job.Removed {
 		return p.advanceExpiry(pinRetention(job, week), now)
 	}
-	if p.Forget.IsZero() {
+	if p.ExpiresAt.IsZero() {
 		return nil // the job exists, and no expiry time is set
 	}
 
 	// The job was recreated, so cancel the expiry.
 	next := *p
-	next.Forget = time.Time{}
+	next.ExpiresAt = time.Time{}
 	return &next
 }
 
 // advanceExpiry returns the next version of a pin whose job is gone, or nil if nothing changes.
 func (p *Pin) advanceExpiry(retention time.Duration, now time.Time) *Pin {
-	hasExpiry := !p.Forget.IsZero()
-	expired := hasExpiry && now.After(p.Forget)
-	pointsToData := p.Node != "" || len(p.Left) > 0
+	hasExpiry := !p.ExpiresAt.IsZero()
+	expired := hasExpiry && now.After(p.ExpiresAt)
+	pointsToData := p.Node != "" || len(p.LeftBehind) > 0
 	if expired || !pointsToData {
 		return &Pin{Removed: true, Key: p.Key, Stamp: p.Stamp}
 	}
@@ -202,7 +202,7 @@ func (p *Pin) advanceExpiry(retention time.Duration, now time.Time) *Pin {
 	}
 
 	next := *p
-	next.Forget = now.Add(retention).UTC()
+	next.ExpiresAt = now.Add(retention).UTC()
 	return &next
 }
 

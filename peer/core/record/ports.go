@@ -31,7 +31,7 @@ func (a *Assignment) ListensOn(job *Job, container *runtime.Container) string {
 
 	// The driver has not reported any ports, so keep what was recorded for this container.
 	if a.ContainerID == container.ID {
-		return a.Listens
+		return a.OpenPorts
 	}
 	return ""
 }
@@ -91,7 +91,7 @@ func ParsePorts(listens string) []int {
 // MissesPorts reports whether the task has yet to open a port on which the slot's old instance listens. The old instance keeps running
 // until then, so that no request fails.
 func (a *Assignment) MissesPorts() bool {
-	oldInstance := a.Earlier
+	oldInstance := a.OldInstance
 	if oldInstance == nil {
 		return false
 	}
@@ -101,11 +101,11 @@ func (a *Assignment) MissesPorts() bool {
 
 	// A new template may use different ports, so any open port is enough.
 	templateChanged := oldInstance.Hash != a.Hash
-	if templateChanged && a.Listens != "" {
+	if templateChanged && a.OpenPorts != "" {
 		return false
 	}
 
-	open := ParsePorts(a.Listens)
+	open := ParsePorts(a.OpenPorts)
 	for _, port := range ParsePorts(oldInstance.Listens) {
 		if !slices.Contains(open, port) {
 			return true
@@ -118,7 +118,7 @@ func (a *Assignment) MissesPorts() bool {
 // instance served it as a published port, for a domain, or for forward-auth.
 func (a *Assignment) MissingPort(spec *api.Job) int {
 	required := ParsePorts(a.RequiredPorts)
-	open := ParsePorts(a.Listens)
+	open := ParsePorts(a.OpenPorts)
 	for _, port := range spec.Ports {
 		isRequired := IsTCP(port) && slices.Contains(required, port.Published)
 		target := TargetOf(port)

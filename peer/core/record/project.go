@@ -50,11 +50,11 @@ type ProjectRelease struct {
 // ReleasedService is a service in a [ProjectRelease].
 type ReleasedService struct {
 	api.DeployedService
-	SpecID  string   `json:"spec,omitempty"`    // the ID of its [ReleasedJob]; "" until the deploy has written the job
-	ETag    string   `json:"etag,omitempty"`    // of that version of the job
-	Carried bool     `json:"carried,omitempty"` // the deploy leaves the job as it is
-	Added   bool     `json:"added,omitempty"`
-	Changed []string `json:"changed,omitempty"`
+	SpecID    string   `json:"spec,omitempty"`    // the ID of its [ReleasedJob]; "" until the deploy has written the job
+	ETag      string   `json:"etag,omitempty"`    // of that version of the job
+	Unchanged bool     `json:"carried,omitempty"` // the deploy leaves the job as it is
+	Added     bool     `json:"added,omitempty"`
+	Changed   []string `json:"changed,omitempty"`
 
 	End api.ServiceEnd `json:"end,omitempty"` // outlasts the records of the job, so that a rollback repeats no one-time service
 }

@@ -89,7 +89,7 @@ func TestRecordRoundTrips(t *testing.T) {
 
 	m := &record.Member{ID: nodetest.Somebody, Name: "one", Address: "127.0.0.1:7071",
 		Labels: map[string]string{"zone": "a"}, OS: "linux", Arch: "arm64",
-		Draining: true, Cordoned: true, Given: map[string]string{"zone": "a"},
+		Draining: true, Cordoned: true, UserLabels: map[string]string{"zone": "a"},
 		Stamp: gossip.Stamp{Major: 8, Mid: record.RemovedMid, Minor: 2, Writer: "n1.b"}, Removed: true}
 	if got, err := record.DecodeMember(nodetest.Encode(t, (*record.Member).Record, m)); err != nil || !reflect.DeepEqual(got, m) {
 		t.Errorf("got %+v, %v, want %+v", got, err, m)
@@ -293,7 +293,7 @@ func TestStoredHashIsUsed(t *testing.T) {
 // A node writes its member record again only if a field has changed. The test changes each field.
 func TestSameMember(t *testing.T) {
 	base := record.Member{Labels: map[string]string{}}
-	if again := (record.Member{Given: map[string]string{}}); !(*record.Member).Same(&base, &again) {
+	if again := (record.Member{UserLabels: map[string]string{}}); !(*record.Member).Same(&base, &again) {
 		t.Error("a record with nil labels differs from one with empty labels")
 	}
 	for i := range reflect.TypeFor[record.Member]().NumField() {

@@ -46,8 +46,8 @@ func parseDeployedKey(key string) (DeployedKey, error) {
 //
 // The value in the table is this struct as JSON, then a newline, and then the sealed bytes.
 type Deployed struct {
-	Value SealedValue `json:"value"`          // sealed under the name of the secret
-	After time.Time   `json:"after,omitzero"` // the [Secret.LastSet] that the deploy found
+	Value       SealedValue `json:"value"`          // sealed under the name of the secret
+	SecretSetAt time.Time   `json:"after,omitzero"` // the [Secret.LastSet] that the deploy found
 
 	Key     DeployedKey  `json:"-"`
 	Stamp   gossip.Stamp `json:"-"` // Major is when the value was last sent, in Unix ms
@@ -121,4 +121,4 @@ func (s *Secret) LastSet() time.Time {
 }
 
 // Overrides reports whether a user has set the secret directly since the value was deployed. The secret may be nil.
-func (s *Secret) Overrides(d *Deployed) bool { return s.LastSet().After(d.After) }
+func (s *Secret) Overrides(d *Deployed) bool { return s.LastSet().After(d.SecretSetAt) }

@@ -12,14 +12,14 @@ import (
 // TestSign wants a record to name the token of its own version only, and to stay readable.
 func TestSign(t *testing.T) {
 	m := &record.Member{ID: nodetest.Somebody, Name: "vps1", Labels: map[string]string{},
-		Given: map[string]string{"zone": "eu"}, Stamp: gossip.Stamp{Major: 1}}
+		UserLabels: map[string]string{"zone": "eu"}, Stamp: gossip.Stamp{Major: 1}}
 	plain, err := m.Record(nodetest.Now)
 	if err != nil {
 		t.Fatal(err)
 	}
 	for _, by := range []string{"", "ci"} {
 		got, err := record.DecodeMember(record.Sign(plain, by))
-		if err != nil || got.By != by || got.Given["zone"] != "eu" {
+		if err != nil || got.By != by || got.UserLabels["zone"] != "eu" {
 			t.Fatalf("signed by %q: %+v, %v", by, got, err)
 		}
 		if next, err := got.Record(nodetest.Now); err != nil || !bytes.Equal(next.Value, plain.Value) {

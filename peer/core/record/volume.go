@@ -154,10 +154,10 @@ type Failover struct {
 	Engine       string     `json:"engine"`       // the engine of the old primary
 	Node         api.NodeID `json:"node"`         // the node of the old primary
 	SnapshotTime time.Time  `json:"moment"`       // the instant of the promoted data: later writes are only on Engine
-	Seen         time.Time  `json:"seen"`         // when Node was last seen
+	LastSeen     time.Time  `json:"seen"`         // when Node was last seen
 	At           time.Time  `json:"at"`           // when the tasks left Node
 	Agreed       int        `json:"agreed"`       // how many voters agreed that Node was gone; 0 if a user decided
-	Of           int        `json:"of,omitempty"` // how many voters there were
+	VoterCount   int        `json:"of,omitempty"` // how many voters there were
 }
 
 // Aside marks a volume that preserves data from another volume. Data that would be overwritten, such as diverged writes, is set aside

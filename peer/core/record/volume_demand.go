@@ -12,8 +12,8 @@ type ReplicaDemand struct {
 	// Ask holds the number of copies, and a job that requests exactly that number, if any. Older nodes record only this field, and delete
 	// copies when that job requests fewer.
 	Ask
-	Asks     []Ask        `json:"asks,omitempty"`  // all jobs that ask for copies, sorted by name
-	Every    api.Duration `json:"every,omitempty"` // the interval between snapshots
+	Requests []Ask        `json:"asks,omitempty"`  // all jobs that ask for copies, sorted by name
+	Interval api.Duration `json:"every,omitempty"` // the interval between snapshots
 	MaxPause api.Duration `json:"pause,omitempty"` // for how long tasks may be paused to take one
 	Group    string       `json:"group,omitempty"` // the first of the volumes with which tasks have last used this one
 	// ForReaders is the number of copies requested only by jobs that read the volume. Such jobs can give up only these copies.
@@ -29,15 +29,17 @@ type Ask struct {
 
 // CopyRequests lists each job's request for copies. It also handles records from older nodes, which store only a single request.
 func (d *ReplicaDemand) CopyRequests() []Ask {
-	if len(d.Asks) == 0 && d.Job != "" {
+	if len(d.Requests) == 0 && d.Job != "" {
 		return []Ask{d.Ask}
 	}
-	return d.Asks
+	return d.Requests
 }
 
 // OutlastsJobs reports whether the record was written by a version of orch that keeps copying a volume after no job requests copies. Only
 // those versions set Every. The receiver may be nil.
-func (d *ReplicaDemand) OutlastsJobs() bool { return d != nil && d.Every != 0 }
+func (d *ReplicaDemand) OutlastsJobs() bool { return d != nil && d.Interval != 0 }
 
 // MaxReplicaAge returns how long a copy counts as up to date. It allows for one missed update, plus one minute.
-func (d *ReplicaDemand) MaxReplicaAge() time.Duration { return 2*time.Duration(d.Every) + time.Minute }
+func (d *ReplicaDemand) MaxReplicaAge() time.Duration {
+	return 2*time.Duration(d.Interval) + time.Minute
+}

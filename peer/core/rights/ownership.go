@@ -141,7 +141,7 @@ func (v Volume) Permit(token api.Token, name string) error {
 	}
 
 	const hint = "choose another volume name, or ask an admin to run the job or to create a token with --allow " + api.AllowHostMounts
-	neededRights := api.Access{Volumes: v.As}.Needs()
+	neededRights := api.Access{Volumes: v.Definitions}.Needs()
 	if slices.Contains(neededRights, api.AllowHostMounts) {
 		return api.Errorf(api.Forbidden, "volume %s exposes host files, but token %s does not allow %s",
 			name, token.Name, api.AllowHostMounts).WithHint(hint)
@@ -160,7 +160,7 @@ func (v Volume) Permit(token api.Token, name string) error {
 func (c *Cluster) mayExposeHost(token api.Token, version *api.Job) error {
 	for _, mount := range version.Volumes {
 		for _, name := range c.namesOf(mount) {
-			volume := Volume{As: c.definitionsOf(name)}
+			volume := Volume{Definitions: c.definitionsOf(name)}
 			if err := volume.Permit(token, name); err != nil {
 				return err
 			}
@@ -171,7 +171,7 @@ func (c *Cluster) mayExposeHost(token api.Token, version *api.Job) error {
 
 // definitionsOf returns the drivers and options that the named volume has on any engine or in any job version.
 func (c *Cluster) definitionsOf(name string) []api.Volume {
-	definitions := slices.Clone(c.Volumes[name].As)
+	definitions := slices.Clone(c.Volumes[name].Definitions)
 	for _, version := range c.versions() {
 		for _, mount := range version.Volumes {
 			isDefinition := len(mount.Options) > 0 || mount.Driver != ""

@@ -31,17 +31,17 @@ type Cluster struct {
 type Job struct {
 	// Versions has the current version first, and then those in which tasks still run or to which the job may roll
 	// back.
-	Versions []*api.Job
-	Unknown  bool // a task may run in a version that Versions lacks
-	Runs     bool // the job wants tasks
-	Gone     bool // it was removed or recreated, and some of its tasks have not exited yet
+	Versions          []*api.Job
+	HasUnknownVersion bool // a task may run in a version that Versions lacks
+	Runs              bool // the job wants tasks
+	Gone              bool // it was removed or recreated, and some of its tasks have not exited yet
 }
 
 // Volume is a named volume as engines have it.
 type Volume struct {
-	Project string       // the project recorded with the volume, or ""
-	Foreign bool         // orch did not create it, so it may have data of other programs
-	As      []api.Volume // the driver and the options that it has on each engine
+	Project     string       // the project recorded with the volume, or ""
+	Foreign     bool         // orch did not create it, so it may have data of other programs
+	Definitions []api.Volume // the driver and the options that it has on each engine
 }
 
 // MayStore returns a Forbidden error unless the token may create or update a job with the given spec.
@@ -149,7 +149,7 @@ func (c *Cluster) MayExecIn(token api.Token, job api.Job, task Job) error {
 	if err := token.MayHave(job); err != nil {
 		return err
 	}
-	if task.Unknown {
+	if task.HasUnknownVersion {
 		return unknownVersion(token, job.Name)
 	}
 	return refuse(c.checkNoEscalation(token, task.Versions...), "run a command in this task")
@@ -209,7 +209,7 @@ func (c *Cluster) checkPrivileges(token api.Token, version *api.Job, path string
 	}
 
 	networkOwner := c.job(version.NetworkOf())
-	if networkOwner != nil && networkOwner.Unknown {
+	if networkOwner != nil && networkOwner.HasUnknownVersion {
 		return unknownVersion(token, version.NetworkOf())
 	}
 	return nil

@@ -56,7 +56,7 @@ func example() *rights.Cluster {
 	}
 	c.Volumes = map[string]rights.Volume{
 		"shop_old": {Foreign: true}, "shop_adopted": {Foreign: true},
-		"shop_etc":     {As: []api.Volume{{Type: "volume", Driver: "local", Options: bind}}},
+		"shop_etc":     {Definitions: []api.Volume{{Type: "volume", Driver: "local", Options: bind}}},
 		"shop_eu_data": {Project: "shop_eu"}, "shop_db_data": {Project: "shop"}, "shop_part7": {Project: "other"},
 		"shop-eu_data": {}, "shop-web_tmp": {Project: "shop"},
 	}
@@ -74,7 +74,7 @@ func example() *rights.Cluster {
 	}
 	c.Jobs = append(c.Jobs,
 		rights.Job{Versions: []*api.Job{job("shop", "tamed"), job("shop", "tamed", hostNetwork)}},
-		rights.Job{Versions: []*api.Job{job("shop", "vague")}, Unknown: true},
+		rights.Job{Versions: []*api.Job{job("shop", "vague")}, HasUnknownVersion: true},
 		rights.Job{Versions: []*api.Job{job("shop", "ending", hostMount, volume("shop_left"))}, Gone: true})
 	return c
 }

@@ -69,7 +69,7 @@ func describeVolumesLeftOn(w *world.World, node *world.Node) []string {
 func whyLeftOn(w *world.World, job *record.Job, key record.SlotKey, node *world.Node) ([]string, *reason.Reason) {
 	set := w.AnonymousOf(job, key)
 	if set == nil {
-		attempt := w.Slots(key)
+		attempt := w.AssignmentOf(key)
 		if attempt == nil || attempt.Owner() != node.ID {
 			return nil, nil
 		}
@@ -77,7 +77,7 @@ func whyLeftOn(w *world.World, job *record.Job, key record.SlotKey, node *world.
 	}
 
 	// The task may already have moved without some volumes.
-	leftBehind := set.Left
+	leftBehind := set.LeftBehind
 	if leftBehind != nil && leftBehind.Node == node.ID {
 		return leftBehind.Paths, reason.FromText(leftBehind.Why)
 	}
@@ -85,7 +85,7 @@ func whyLeftOn(w *world.World, job *record.Job, key record.SlotKey, node *world.
 	if set.Node != node.ID {
 		return nil, nil
 	}
-	if why := policy.Anonymous(w).WhyStay(set); why != nil {
+	if why := policy.Anonymous(w).WhyCannotMigrate(set); why != nil {
 		return set.Paths(), why
 	}
 	if w.IsRunningOrDue(job, key) {

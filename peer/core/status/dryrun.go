@@ -28,7 +28,7 @@ func planSlot(w *world.World, job *record.Job, key record.SlotKey) api.PlanSlot 
 		return api.PlanSlot{Task: key.String(), Action: "create"}
 	}
 
-	attempt := w.Slots(key)
+	attempt := w.AssignmentOf(key)
 	plan := api.PlanSlot{Task: key.String(), From: attempt.Owner(), FromName: w.NameOf(attempt.Owner())}
 	if condition == world.Served {
 		if !attempt.IsCurrent(job) {

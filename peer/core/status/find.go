@@ -43,7 +43,7 @@ func FindSlot(w *world.World, id api.TaskID, rawID string) (*record.Job, record.
 // slotExists reports whether users can refer to the slot: it is wanted, has been placed, or has data on a node.
 func slotExists(w *world.World, job *record.Job, slot int) bool {
 	key := job.Slot(slot)
-	if w.Wants(job, slot) || w.Slots(key) != nil {
+	if w.Wants(job, slot) || w.AssignmentOf(key) != nil {
 		return true
 	}
 	if job.Lifecycle().Global {

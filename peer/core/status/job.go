@@ -33,7 +33,7 @@ func OfJob(w *world.World, job *record.Job) *api.Status {
 	if job.Stopped {
 		return &api.Status{State: api.JobStopped}
 	}
-	if job.Timer.Waits {
+	if job.Timer.AwaitsFirstRun {
 		status := &api.Status{State: api.JobScheduled}
 		showSchedule(w, job, status)
 		return status
@@ -101,7 +101,7 @@ func taskSummary(w *world.World, job *record.Job, key record.SlotKey) api.Task {
 		Serving: showOldInstance(w, key, w.Earlier(job, key)),
 	}
 
-	attempt := w.Slots(key)
+	attempt := w.AssignmentOf(key)
 	if attempt == nil {
 		return task
 	}
@@ -109,7 +109,7 @@ func taskSummary(w *world.World, job *record.Job, key record.SlotKey) api.Task {
 	task.TemplateHash = attempt.Hash
 	task.Unproven = attempt.HoldsUpUpdate(job)
 	task.Health = string(attempt.Health)
-	task.Over = attempt.IsOver(job)
+	task.Over = attempt.WillNotRestart(job)
 	if task.State != api.Lost {
 		task.Unknown = whyUnknown(w, job, attempt).String()
 	}
@@ -126,7 +126,7 @@ func whyNotAsWanted(w *world.World, job *record.Job, key record.SlotKey, state a
 		return describeRunningProblem(w, job, key)
 	}
 
-	attempt := w.Slots(key)
+	attempt := w.AssignmentOf(key)
 	usedOnlyAttempt := job.Lifecycle().AtMostOnce && w.Condition(job, key) == world.Spent
 	if usedOnlyAttempt {
 		if why := whyAtMostOnce(w, job, key); why != nil {
@@ -147,7 +147,7 @@ func whyNotAsWanted(w *world.World, job *record.Job, key record.SlotKey, state a
 
 // describeRunningProblem returns a reason if a running task is unconfirmed, is not healthy yet, or cannot be updated.
 func describeRunningProblem(w *world.World, job *record.Job, key record.SlotKey) *reason.Reason {
-	attempt := w.Slots(key)
+	attempt := w.AssignmentOf(key)
 	if why := whyUnknown(w, job, attempt); why != nil {
 		return withTaskName(key, why)
 	}
@@ -192,7 +192,7 @@ func isFailedUpdate(job *record.Job, attempt *record.Assignment) bool {
 	if attempt.State != api.Failed || attempt.Hash != job.Hash {
 		return false
 	}
-	return attempt.Replaces != "" && !attempt.OnRebalanceTrial()
+	return attempt.ReplacedHash != "" && !attempt.OnRebalanceTrial()
 }
 
 // showSchedule adds the schedule details to a job's status: when the next run is due, when a run was last skipped, and
@@ -251,7 +251,7 @@ func CountHealth(w *world.World, job *record.Job, counts map[runtime.Health]int)
 		if TaskState(w, job, key) != api.Running {
 			continue
 		}
-		if health := w.Slots(key).Health; health != "" {
+		if health := w.AssignmentOf(key).Health; health != "" {
 			counts[health]++
 		}
 	}

@@ -135,7 +135,7 @@ func TasksOn(w *world.World, id api.NodeID) int {
 	count := 0
 	for _, job := range w.Jobs {
 		for slot := range w.Wanted(job) {
-			attempt := w.Slots(job.Slot(slot))
+			attempt := w.AssignmentOf(job.Slot(slot))
 			if attempt == nil || attempt.State.Final() {
 				continue
 			}

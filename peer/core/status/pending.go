@@ -80,10 +80,10 @@ func explainPending(w *world.World, job *record.Job, key record.SlotKey) (Pendin
 		return Pending{}, false
 	}
 	if why := whyStays(w, job, key); why != nil {
-		return Pending{Why: why.String(), Epoch: w.Slots(key).Epoch()}, true
+		return Pending{Why: why.String(), Epoch: w.AssignmentOf(key).Epoch()}, true
 	}
 	if why := whyReplacementWaits(w, job, key); why != nil {
-		return Pending{Soon: why.String(), Code: why.Kind().Public(), Epoch: w.Slots(key).Epoch()}, true
+		return Pending{Soon: why.String(), Code: why.Kind().Public(), Epoch: w.AssignmentOf(key).Epoch()}, true
 	}
 	return Pending{}, false
 }

@@ -23,7 +23,7 @@ func WhyFailedOver(w *world.World, job *record.Job, key record.SlotKey) *reason.
 
 	failover := primary.Failover
 	newNode := w.NodesWith(primary)[0]
-	return reason.New(reason.FailedOver, w.NameOf(newNode), failover.Agreed, failover.Of, w.NameOf(failover.Node))
+	return reason.New(reason.FailedOver, w.NameOf(newNode), failover.Agreed, failover.VoterCount, w.NameOf(failover.Node))
 }
 
 // whyDataOlder warns if the slot runs on a promoted copy that lacks the last writes to the former primary.
@@ -42,7 +42,7 @@ func whyDataOlder(w *world.World, job *record.Job, key record.SlotKey) *reason.R
 	}
 
 	// The writes have not been set aside, but may still be on a former primary that was seen alive after the snapshot.
-	aliveAfterSnapshot := failover.Seen.Sub(failover.SnapshotTime)
+	aliveAfterSnapshot := failover.LastSeen.Sub(failover.SnapshotTime)
 	if aliveAfterSnapshot <= 0 {
 		return nil
 	}
@@ -164,7 +164,7 @@ func healthyPrimary(w *world.World, name string) *record.Volume {
 // hasReplicationError reports whether any of the slots has recorded a replication error.
 func hasReplicationError(w *world.World, slots []record.SlotKey) bool {
 	for _, key := range slots {
-		attempt := w.Slots(key)
+		attempt := w.AssignmentOf(key)
 		if attempt != nil && attempt.ReplicationError != "" {
 			return true
 		}
@@ -190,7 +190,7 @@ func whyOutdated(w *world.World, volume *record.Volume, entry api.VolumeCopy) *r
 	}
 
 	isPrimaryOrCopy := entry.Used || entry.Copy
-	overwritesDivergedData := !node.SetsAside
+	overwritesDivergedData := !node.KeepsDivergedData
 	if isPrimaryOrCopy && overwritesDivergedData {
 		return reason.New(reason.UpgradeNode, entry.NodeName)
 	}
@@ -274,7 +274,7 @@ func whyUpgrade(w *world.World, key record.SlotKey) *reason.Reason {
 			}
 
 			node := w.Node(w.NodeOfVolume(volume))
-			overwritesDivergedData := !node.SetsAside
+			overwritesDivergedData := !node.KeepsDivergedData
 			if node.Up() && overwritesDivergedData {
 				return reason.New(reason.UpgradeNode, w.NameOf(node.ID))
 			}

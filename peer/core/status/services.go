@@ -157,14 +157,14 @@ func currentIngress(w *world.World, job *record.Job, port api.Port, openPorts []
 // isUpdating reports whether any slot still has an instance of another version of the job.
 func isUpdating(w *world.World, job *record.Job) bool {
 	for _, key := range SlotsToShow(w, job, activeOnly) {
-		attempt := w.Slots(key)
+		attempt := w.AssignmentOf(key)
 		if attempt == nil {
 			continue
 		}
 		if attempt.Hash != job.Hash {
 			return true
 		}
-		if attempt.Earlier != nil && attempt.Earlier.Hash != job.Hash {
+		if attempt.OldInstance != nil && attempt.OldInstance.Hash != job.Hash {
 			return true
 		}
 	}
@@ -216,7 +216,7 @@ type serviceTaskList struct {
 
 // addSlot adds the slot's instances to the list: first an old instance that is being replaced, then the current one.
 func (l *serviceTaskList) addSlot(w *world.World, key record.SlotKey) {
-	attempt := w.Slots(key)
+	attempt := w.AssignmentOf(key)
 	if attempt == nil {
 		return
 	}
@@ -239,7 +239,7 @@ func (l *serviceTaskList) addSlot(w *world.World, key record.SlotKey) {
 	l.add(w, instance{
 		id:       api.TaskID{Job: key.Job, Index: key.Slot, Epoch: attempt.RunEpoch()},
 		node:     attempt.Owner(),
-		tcpPorts: attempt.Listens,
+		tcpPorts: attempt.OpenPorts,
 		problem:  problem,
 	})
 }
@@ -362,7 +362,7 @@ func servesBeforeHealthy(w *world.World, job *record.Job, attempt *record.Assign
 		return false
 	}
 
-	hasOpenPort := attempt.Listens != "" || len(job.Spec.UDPPorts()) > 0
+	hasOpenPort := attempt.OpenPorts != "" || len(job.Spec.UDPPorts()) > 0
 	if !hasOpenPort || !w.Node(attempt.Owner()).TakesConnections() {
 		return false
 	}

@@ -18,8 +18,8 @@ import (
 )
 
 func TestTasksThatTakeConnections(t *testing.T) {
-	earlier := func(node api.NodeID, listens string) *record.Earlier {
-		return &record.Earlier{StartedAt: time.Unix(1, 0), Epoch: 1, Node: node, ContainerID: "c1", Listens: listens}
+	earlier := func(node api.NodeID, listens string) *record.OldInstance {
+		return &record.OldInstance{StartedAt: time.Unix(1, 0), Epoch: 1, Node: node, ContainerID: "c1", Listens: listens}
 	}
 	for name, tt := range map[string]struct {
 		on     string
@@ -28,7 +28,7 @@ func TestTasksThatTakeConnections(t *testing.T) {
 		reason string
 	}{
 		"it runs":                {"b", nil, "web.0@2 [80]", ""},
-		"on two ports":           {"b", func(a *record.Assignment) { a.Listens = "80 443" }, "web.0@2 [80 443]", ""},
+		"on two ports":           {"b", func(a *record.Assignment) { a.OpenPorts = "80 443" }, "web.0@2 [80 443]", ""},
 		"it is healthy":          {"b", func(a *record.Assignment) { a.Health = runtime.Healthy }, "web.0@2 [80]", ""},
 		"no check has passed":    {"b", func(a *record.Assignment) { a.Health = runtime.HealthStarting }, "web.0@2 [80]", ""},
 		"all checks have failed": {"b", func(a *record.Assignment) { a.Health = runtime.Unhealthy }, "web.0@2 [80]", ""},
@@ -39,37 +39,37 @@ func TestTasksThatTakeConnections(t *testing.T) {
 			a.State, a.Health = api.Stopping, runtime.HealthStarting
 		}, "", "is being stopped"},
 		"unchecked and deaf": {"b", func(a *record.Assignment) {
-			a.Listens, a.Health = "", runtime.HealthStarting
+			a.OpenPorts, a.Health = "", runtime.HealthStarting
 		}, "", "has not passed a health check"},
 		"unchecked, and its node has failed": {"c",
 			func(a *record.Assignment) { a.Health = runtime.HealthStarting }, "", "is on an unreachable node"},
 		"a new copy is unchecked": {"b", func(a *record.Assignment) {
-			a.Health, a.Replaces, a.Earlier = runtime.HealthStarting, "old", earlier("a", "80")
+			a.Health, a.ReplacedHash, a.OldInstance = runtime.HealthStarting, "old", earlier("a", "80")
 		}, "web.0@1 [80]", ""},
 		"it is paused":        {"b", func(a *record.Assignment) { a.Reason = runtime.Paused }, "", "is paused"},
 		"it starts":           {"b", func(a *record.Assignment) { a.State = api.Starting }, "", "is not running yet"},
 		"it is to end":        {"b", func(a *record.Assignment) { a.State = api.Stopping }, "", "is being stopped"},
-		"it listens nowhere":  {"b", func(a *record.Assignment) { a.Listens = "" }, "", "is not listening on any port"},
+		"it listens nowhere":  {"b", func(a *record.Assignment) { a.OpenPorts = "" }, "", "is not listening on any port"},
 		"its node has failed": {"c", nil, "", "is on an unreachable node"},
 		"a new copy": {"b", func(a *record.Assignment) {
-			a.Replaces, a.Earlier = "old", earlier("a", "80")
+			a.ReplacedHash, a.OldInstance = "old", earlier("a", "80")
 		}, "web.0@1 [80]", ""},
 		"a new copy starts": {"b", func(a *record.Assignment) {
-			a.State, a.Earlier = api.Starting, earlier("a", "80")
+			a.State, a.OldInstance = api.Starting, earlier("a", "80")
 		}, "web.0@1 [80]", ""},
 		"it is deaf so far": {"b", func(a *record.Assignment) {
-			a.Listens, a.Earlier = "81", earlier("a", "80")
-			a.Earlier.Hash = a.Hash
+			a.OpenPorts, a.OldInstance = "81", earlier("a", "80")
+			a.OldInstance.Hash = a.Hash
 		}, "web.0@1 [80]", ""},
 		"the old node is dead": {"b", func(a *record.Assignment) {
-			a.Replaces, a.Earlier = "old", earlier("c", "80")
+			a.ReplacedHash, a.OldInstance = "old", earlier("c", "80")
 		}, "web.0@2 [80]", ""},
-		"the old copy is deaf": {"b", func(a *record.Assignment) { a.Replaces, a.Earlier = "old", earlier("a", "") }, "web.0@2 [80]", ""},
+		"the old copy is deaf": {"b", func(a *record.Assignment) { a.ReplacedHash, a.OldInstance = "old", earlier("a", "") }, "web.0@2 [80]", ""},
 		"the new one failed": {"b", func(a *record.Assignment) {
-			a.State, a.Earlier = api.Failed, earlier("a", "80")
+			a.State, a.OldInstance = api.Failed, earlier("a", "80")
 		}, "web.0@1 [80]", ""},
 		"it has failed":         {"b", func(a *record.Assignment) { a.State = api.Failed }, "", "no task is running yet"},
-		"a later release wrote": {"b", func(a *record.Assignment) { a.Listens = "80/tcp 99999 443" }, "web.0@2 [443]", ""},
+		"a later release wrote": {"b", func(a *record.Assignment) { a.OpenPorts = "80/tcp 99999 443" }, "web.0@2 [443]", ""},
 	} {
 		s := nodetest.NewServiceNode(t, time.Now())
 		s.Runs(s.Table.Job("web"), tt.on, tt.change)
@@ -108,14 +108,14 @@ func TestTasksThatGetDatagrams(t *testing.T) {
 		reason string
 	}{
 		"it runs":                   {"d", expose, nil, both, ""},
-		"it listens on no TCP port": {"d", expose, func(a *record.Assignment) { a.Listens = "" }, both, ""},
+		"it listens on no TCP port": {"d", expose, func(a *record.Assignment) { a.OpenPorts = "" }, both, ""},
 		"it is not healthy yet": {"d", expose, func(a *record.Assignment) {
-			a.Listens, a.Health = "", runtime.HealthStarting
+			a.OpenPorts, a.Health = "", runtime.HealthStarting
 		}, both, ""},
 		"it is to end":                   {"d", expose, func(a *record.Assignment) { a.State = api.Stopping }, nil, "is being stopped"},
 		"its job names no port":          {"d", nil, nil, nil, ""},
 		"its node is of an earlier kind": {"b", expose, nil, nil, ""},
-		"and it listens on no TCP port":  {"b", expose, func(a *record.Assignment) { a.Listens = "" }, nil, "is not listening on any port"},
+		"and it listens on no TCP port":  {"b", expose, func(a *record.Assignment) { a.OpenPorts = "" }, nil, "is not listening on any port"},
 	} {
 		s := nodetest.NewServiceNode(t, time.Now())
 		s.Runs(s.AddJob("statsd", "", tt.expose), tt.on, tt.change)
@@ -223,7 +223,7 @@ func TestOldestJobHasThePortOfAllNodes(t *testing.T) {
 	bid := func(job string, ports ...api.Port) string {
 		call := bidding.Call{Wire: 1, Job: s.Table.Job("web").Spec, Incarnation: 7, Slots: []int{0}}
 		call.Job.Name, call.Job.Ports = job, ports
-		if r := s.Bidder.Bid("b", call, core.LocalFacts{Image: true}, s.Now).Refusal; r != nil {
+		if r := s.Bidder.Bid("b", call, core.LocalFacts{HasImage: true}, s.Now).Refusal; r != nil {
 			return r.Code + ": " + r.Reason
 		}
 		return ""
@@ -264,7 +264,7 @@ func TestPortOfAllNodesDuringAnUpdate(t *testing.T) {
 	} {
 		s := nodetest.NewServiceNode(t, time.Now())
 		j := s.AddJob("site", "", func(j *api.Job) { j.Ports = []api.Port{{Target: 3000, Published: 80, Mode: api.PortIngress}} })
-		s.Runs(j, "b", func(a *record.Assignment) { a.Listens = tt.listens })
+		s.Runs(j, "b", func(a *record.Assignment) { a.OpenPorts = tt.listens })
 		spec := j.Spec.Spec()
 		spec.Command, spec.Ports = tt.command, []api.Port{{Target: 8080, Published: 80, Mode: api.PortIngress}}
 		nodetest.Put(t, s.Core, s.Replica, change.Replace(spec, api.WriteOptions{}), s.Now)

@@ -14,7 +14,7 @@ import (
 // ShouldReplace reports whether the slot is wanted and has a running task that should move to another node or be
 // updated to the job's current version.
 func ShouldReplace(w *world.World, job *record.Job, key record.SlotKey) bool {
-	return w.Wants(job, key.Slot) && shouldReplace(w, job, w.Slots(key))
+	return w.Wants(job, key.Slot) && shouldReplace(w, job, w.AssignmentOf(key))
 }
 
 // shouldReplace reports whether the assignment's task is running and should be moved or updated. The assignment may be
@@ -29,7 +29,7 @@ func shouldReplace(w *world.World, job *record.Job, attempt *record.Assignment) 
 // whyStays explains why the slot's task has not been moved or updated even though it should be. It returns nil if the
 // task does not need to be replaced or this node knows no reason.
 func whyStays(w *world.World, job *record.Job, key record.SlotKey) *reason.Reason {
-	attempt := w.Slots(key)
+	attempt := w.AssignmentOf(key)
 	if attempt == nil || !attempt.State.Live() {
 		return nil
 	}
@@ -103,8 +103,8 @@ func WhyDataSplit(w *world.World, job *record.Job, key record.SlotKey) *reason.R
 func whyReplacementWaits(w *world.World, job *record.Job, key record.SlotKey) *reason.Reason {
 	// Another node may still be preparing, for example by pulling the image.
 	lastAuction := w.MemoryOf(key).Stay
-	preparation := lastAuction.Soon
-	if preparation != "" && stayStillApplies(w, job, w.Slots(key), lastAuction) {
+	preparation := lastAuction.Preparation
+	if preparation != "" && stayStillApplies(w, job, w.AssignmentOf(key), lastAuction) {
 		return reason.New(reason.ReplacedSoon, preparation)
 	}
 
@@ -197,7 +197,7 @@ func whySidecarStays(w *world.World, sidecar *record.Job, attempt *record.Assign
 	}
 
 	ownerKey := ownerJob.NetworkSlot(attempt.Key.Slot)
-	ownerAttempt := w.Slots(ownerKey)
+	ownerAttempt := w.AssignmentOf(ownerKey)
 	onSameNode := ownerAttempt != nil && ownerAttempt.Owner() == attempt.Owner()
 	if onSameNode && whyDataStays(w, ownerJob, ownerAttempt) != nil {
 		return reason.New(reason.SidecarStays, ownerKey)

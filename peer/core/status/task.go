@@ -56,7 +56,7 @@ func newPendingTask(w *world.World, job *record.Job, key record.SlotKey) api.Tas
 
 // showEarlierRun fills in the API task for a slot of an earlier run of the job. It shows only what was recorded.
 func showEarlierRun(w *world.World, task *api.Task, job *record.Job, key record.SlotKey) {
-	attempt := w.Slots(key)
+	attempt := w.AssignmentOf(key)
 	if attempt == nil {
 		return
 	}
@@ -78,7 +78,7 @@ func showCurrentRun(w *world.World, task *api.Task, job *record.Job, key record.
 		setReason(task, whyWaiting)
 	}
 
-	attempt := w.Slots(key)
+	attempt := w.AssignmentOf(key)
 	if attempt == nil {
 		return
 	}
@@ -214,7 +214,7 @@ func copyAttemptFields(w *world.World, task *api.Task, job *record.Job, attempt 
 	task.Failures = attempt.Failures
 	task.ExitCode = attempt.ExitCode
 	task.Unproven = attempt.HoldsUpUpdate(job)
-	task.Over = attempt.IsOver(job)
+	task.Over = attempt.WillNotRestart(job)
 
 	task.CreatedAt = attempt.AcceptedAt
 	task.StartedAt = record.TimeOrNil(attempt.StartedAt)
@@ -259,7 +259,7 @@ func attemptReason(w *world.World, task *api.Task, job *record.Job, attempt *rec
 
 // showOldInstance returns the API representation of the earlier instance that still serves a slot while it is being
 // replaced. It returns nil if there is no such instance.
-func showOldInstance(w *world.World, key record.SlotKey, old *record.Earlier) *api.Copy {
+func showOldInstance(w *world.World, key record.SlotKey, old *record.OldInstance) *api.Copy {
 	if old == nil {
 		return nil
 	}
@@ -275,7 +275,7 @@ func showOldInstance(w *world.World, key record.SlotKey, old *record.Earlier) *a
 
 // TaskState returns the user-visible state of a slot, as used in tasks, listings, job status and metrics.
 func TaskState(w *world.World, job *record.Job, key record.SlotKey) api.TaskState {
-	attempt := w.Slots(key)
+	attempt := w.AssignmentOf(key)
 	if attempt == nil {
 		return api.Pending
 	}
@@ -300,7 +300,7 @@ func TaskState(w *world.World, job *record.Job, key record.SlotKey) api.TaskStat
 
 // stateAfterStop returns the user-visible state of a slot whose attempt has stopped. It is pending if it will run again.
 func stateAfterStop(w *world.World, job *record.Job, key record.SlotKey, attempt *record.Assignment) api.TaskState {
-	if attempt.IsOver(job) {
+	if attempt.WillNotRestart(job) {
 		return api.Complete
 	}
 	if !w.Wants(job, key.Slot) {

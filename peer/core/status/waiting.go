@@ -31,14 +31,14 @@ func WhyWaits(w *world.World, job *record.Job, key record.SlotKey) *reason.Reaso
 	if why := w.WhySlotStale(job, key); why != nil {
 		return why
 	}
-	return whyVacant(vacancy, w.Slots(key))
+	return whyVacant(vacancy, w.AssignmentOf(key))
 }
 
 // whyVacant explains why no node has taken an unplaced slot, and mentions if its last task was preempted. The last
 // assignment may be nil.
 func whyVacant(vacancy *world.Vacancy, attempt *record.Assignment) *reason.Reason {
 	// Capacity is being freed. Put that first, because a reason code describes the first part of the text.
-	if vacancy.RoomComes {
+	if vacancy.FreeingCapacity {
 		return reason.Stored(reason.Join(vacancy.Why, whyPreempted(attempt)), reason.KindAwaitsRoom)
 	}
 	return reason.FromText(reason.Join(whyPreempted(attempt), vacancy.Why))
@@ -67,7 +67,7 @@ func whyAtMostOnce(w *world.World, job *record.Job, key record.SlotKey) *reason.
 		return nil
 	}
 
-	attempt := w.Slots(key)
+	attempt := w.AssignmentOf(key)
 	switch w.Condition(job, key) {
 	case world.Unserved:
 		return whyAwarderUnavailable(w, job)

@@ -22,7 +22,7 @@ import (
 func OutdatedOn(w *world.World, key record.SlotKey, id api.NodeID) (names []string) {
 	replicas := w.ReplicasOf(key)
 	node := w.Node(id)
-	if replicas == nil || !node.SetsAside {
+	if replicas == nil || !node.KeepsDivergedData {
 		return nil
 	}
 
@@ -44,7 +44,7 @@ func VolumesLeftBehind(w *world.World, plan *Migration) string {
 	}
 
 	var messages []string
-	for _, name := range plan.Behind {
+	for _, name := range plan.LeftBehind {
 		primary := w.PrimaryOf(name)
 		if primary != nil && w.IsReachable(primary) {
 			nodeName := w.NameOf(w.NodeOfVolume(primary))
@@ -292,7 +292,7 @@ func refuseLeavingDirectories(w *world.World, key record.SlotKey, target api.Nod
 
 	for _, slot := range group.Slots {
 		job := w.Job(slot.Job)
-		task := w.Slots(slot)
+		task := w.AssignmentOf(slot)
 		if job == nil || !runsOnOtherNode(w, task, target) {
 			continue
 		}

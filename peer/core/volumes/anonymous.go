@@ -119,7 +119,7 @@ func (m *Manager) nextAnonymous(
 	next.Volumes = mergeByPath(next.Volumes, mounted)
 
 	if old.Exists() && old.Node != m.self {
-		next.Left = leftBehind(w, old, next)
+		next.LeftBehind = leftBehind(w, old, next)
 	}
 	return next
 }
@@ -172,7 +172,7 @@ func (m *Manager) withStepVolumes(
 
 	next.Volumes = mergeByPath(next.Volumes, created)
 	next.Incarnation = service.Incarnation
-	if task := w.Slots(service); task != nil {
+	if task := w.AssignmentOf(service); task != nil {
 		next.Epoch = task.RunEpoch()
 	}
 	return next
@@ -196,7 +196,7 @@ func (m *Manager) mayHaveVolumesElsewhere(w *world.World, key record.SlotKey, re
 		return recorded.Node != m.self && w.Node(recorded.Node).Up()
 	}
 
-	task := w.Slots(key)
+	task := w.AssignmentOf(key)
 	if task == nil || task.Owner() == m.self {
 		return false
 	}
@@ -222,8 +222,8 @@ func mergeByPath(older, newer []record.AnonymousVolume) []record.AnonymousVolume
 // leftBehind describes the anonymous volumes that stayed on a slot's old node and were replaced with new ones. It
 // returns nil if there is nothing to report.
 func leftBehind(w *world.World, old, next *record.AnonymousSet) *record.LeftVolumes {
-	replaced := old.Only(func(volume record.AnonymousVolume) bool { return wasReplaced(volume, old, next) })
-	why := policy.Anonymous(w).WhyStay(old)
+	replaced := old.Filter(func(volume record.AnonymousVolume) bool { return wasReplaced(volume, old, next) })
+	why := policy.Anonymous(w).WhyCannotMigrate(old)
 	if replaced == nil || why == nil {
 		return nil
 	}
@@ -317,7 +317,7 @@ func (m *Manager) recordListed(now time.Time) {
 // taskToRecord returns the local task that a container belongs to. It returns nil if there is none, or if the task's
 // job is unknown or a pre_start step.
 func (m *Manager) taskToRecord(container action.Container) *record.Assignment {
-	task := m.index.Mine[container.Key()]
+	task := m.index.LocalSlots[container.Key()]
 	if task == nil || task.Owner() != m.self || task.ContainerID != container.ID {
 		return nil
 	}

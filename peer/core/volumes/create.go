@@ -27,9 +27,9 @@ type ToMake struct {
 	Project     string         // the Compose project of the job, or ""
 	Origin      string         // for whom the volume is created if it is new, see [record.Volume.Origin]
 	Unbound     bool           // the volume does not bind the task to a node, as for a global job or scratch space
-	OnlyRead    bool           // the task mounts the volume only read-only
+	ReadOnlyUse bool           // the task mounts the volume only read-only
 	Incarnation int64          // in Unix ms; the engine stores it with the volume if that is new
-	Find        bool           // the volume must exist already: the engine had it before, or its data is on the network
+	MustExist   bool           // the volume must exist already: the engine had it before, or its data is on the network
 	Discard     action.Discard // deletes a removed volume of that name first, unless its Incarnation is 0
 }
 
@@ -83,10 +83,10 @@ func (m *Manager) volumesFor(spec *api.Job, slot int, now time.Time) ([]ToMake, 
 		request.Unbound = !slices.Contains(binding, name)
 
 		// Creating a volume that should already exist would start the task without its data.
-		request.Find = hasData || m.mustExistOnNetwork(spec, mount)
+		request.MustExist = hasData || m.mustExistOnNetwork(spec, mount)
 
 		// A copy can be neither updated nor promoted while a task writes to its volume.
-		isUnboundWriter := request.Unbound && !request.OnlyRead
+		isUnboundWriter := request.Unbound && !request.ReadOnlyUse
 		if isUnboundWriter && m.OwnRecord(name).IsReplica() {
 			return nil, action.ElsewhereError{Why: reason.New(reason.WritesToReplica, name)}
 		}
@@ -124,7 +124,7 @@ func (m *Manager) creationRequest(spec *api.Job, mount api.Volume, now time.Time
 		Project:     spec.Project(),
 		Origin:      originFor(spec, mount),
 		Incarnation: m.index.NextVolumeIncarnation(key, now),
-		OnlyRead:    !spec.WritesVolume(mount.Source),
+		ReadOnlyUse: !spec.WritesVolume(mount.Source),
 	}
 
 	existing := m.index.Volume(key)
@@ -168,7 +168,7 @@ func (m *Manager) RecordVolumes(volumes []CreatedVolume) (records []*record.Volu
 			next.Stamp = m.writer.Next(old.Stamp)
 		} else if created.isNew() {
 			next.MarkUnused()
-			next.ForReaders = created.Unbound && created.OnlyRead
+			next.ForReaders = created.Unbound && created.ReadOnlyUse
 		}
 		records = append(records, next)
 	}
@@ -206,13 +206,13 @@ func (m *Manager) keepsRecord(old *record.Volume, created CreatedVolume) bool {
 	}
 
 	// A reader does not revive abandoned data.
-	isReader := created.Unbound && created.OnlyRead
+	isReader := created.Unbound && created.ReadOnlyUse
 	if isReader && old.IsGivenUp() {
 		return true
 	}
 
 	// A placeholder becomes a regular volume when it gets its first writer.
-	if old.IsPlaceholder() && !created.OnlyRead {
+	if old.IsPlaceholder() && !created.ReadOnlyUse {
 		return false
 	}
 
@@ -363,7 +363,7 @@ func (f *volumeFlow) makeVolume(driver string, request ToMake) (runtime.Volume, 
 	}
 
 	// A volume that should already exist must not be silently created empty.
-	if request.Find {
+	if request.MustExist {
 		find := &effect.FindVolumes{Driver: driver, Names: []string{request.Source}}
 		if err := f.Do(find); err != nil {
 			return runtime.Volume{}, err
@@ -420,12 +420,12 @@ func mayMount(idx *index.Index, job *record.Job, created CreatedVolume, engine s
 
 	old := idx.Volume(record.VolumeKey{Name: created.Source, Engine: engine})
 	hasRecordedData := old.Exists() && !old.MayBeEmpty
-	usedByCluster := created.Find || hasRecordedData
+	usedByCluster := created.MustExist || hasRecordedData
 	createdByOrch := created.Made != 0
 
 	volume := rights.Volume{
-		Foreign: !createdByOrch && !usedByCluster,
-		As:      []api.Volume{{Type: "volume", Driver: created.Driver, Options: created.Options}},
+		Foreign:     !createdByOrch && !usedByCluster,
+		Definitions: []api.Volume{{Type: "volume", Driver: created.Driver, Options: created.Options}},
 	}
 	return volume.Permit(*job.Creator(), created.Source)
 }

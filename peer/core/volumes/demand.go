@@ -19,7 +19,7 @@ func settingsOf(w *world.World, group record.VolumeGroup) settings {
 		demand, _ := policy.Replicas(w).DemandOf(name)
 		strictest = stricterSettings(strictest, settings{
 			count:    demand.Count,
-			interval: time.Duration(demand.Every),
+			interval: time.Duration(demand.Interval),
 			maxPause: time.Duration(demand.MaxPause),
 		})
 	}

@@ -62,7 +62,7 @@ func TestNoLeaseForCopiesThatNeverTakeOver(t *testing.T) {
 		c.Pass(time.Minute)
 		for i := range c.Others {
 			c.Others[i].Tags = maps.Clone(c.Others[i].Tags)
-			c.Others[i].Tags[world.TagKeeps] = tag
+			c.Others[i].Tags[world.TagFeatureLevel] = tag
 		}
 		r, err := nodetest.NextRecord(c.Core, change.Remove("db", api.WriteOptions{}), c.Now)
 		testkit.Must(t, err)

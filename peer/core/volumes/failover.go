@@ -310,7 +310,7 @@ func (m *Manager) recordsForFailover(group record.VolumeGroup, snapshotTime time
 			if next.Key == local.Key {
 				next.Quorum = unconfirmedCopyOf(oldPrimary.Quorum)
 				next.Failover.Agreed = votes.agreed
-				next.Failover.Of = votes.voters
+				next.Failover.VoterCount = votes.voters
 			}
 			records = append(records, next)
 		}

@@ -82,7 +82,7 @@ func (m *Manager) whyCannotSend(group record.VolumeGroup, found *effect.InspectV
 
 // whyBehind explains that the copy on the given node has newer data for the slot than this primary, and what a user can do about it.
 func whyBehind(w *world.World, key record.SlotKey, newer api.NodeID) *reason.Reason {
-	if node := w.Node(newer); node.Up() && !node.SetsAside {
+	if node := w.Node(newer); node.Up() && !node.KeepsDivergedData {
 		return reason.New(reason.ReplicaAheadOfPrimary, w.NameOf(newer))
 	}
 	return reason.New(reason.PrimaryBehind, w.NameOf(newer), w.NameOf(w.Self), key)
@@ -123,7 +123,7 @@ func (m *Manager) missingDiskOf(group record.VolumeGroup) string {
 // the target has failed with that message.
 func WarnedOfDamage(w *world.World, key record.SlotKey, target api.NodeID) bool {
 	for _, slot := range w.GroupOf(key).Slots {
-		task := w.Slots(slot)
+		task := w.AssignmentOf(slot)
 		job := w.Index.Jobs[slot.Job]
 		if task == nil || job == nil {
 			continue

@@ -75,7 +75,7 @@ func nextFillProgress(volume *record.Volume, job *record.Job, spec *api.Job, suc
 	if slices.Contains(progress.FillFor, job.Spec.Name) {
 		return record.Filling{}, true
 	}
-	if job.Removed || !policy.Fills(job, volume) {
+	if job.Removed || !policy.IsRestoreJob(job, volume) {
 		return progress, false // not a restore job
 	}
 

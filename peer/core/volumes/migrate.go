@@ -222,7 +222,7 @@ func senderOf(w *world.World, group record.VolumeGroup, primary *record.Volume) 
 		if !w.IsActiveOn(key, primary.Key.Engine) {
 			continue
 		}
-		if owner := w.Slots(key).Owner(); w.Node(owner).Up() {
+		if owner := w.AssignmentOf(key).Owner(); w.Node(owner).Up() {
 			return owner
 		}
 	}

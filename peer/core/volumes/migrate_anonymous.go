@@ -91,7 +91,7 @@ func (m *Manager) migrationOf(w *world.World, job *record.Job, key record.SlotKe
 
 // cannotRun reports whether the slot needs a new task that this node cannot start, so that its anonymous volumes should move elsewhere.
 func (m *Manager) cannotRun(w *world.World, job *record.Job, key record.SlotKey, set *record.AnonymousSet) bool {
-	task := w.Slots(key)
+	task := w.AssignmentOf(key)
 	unserved := w.Condition(job, key) == world.Unserved
 	needsNewTask := unserved || awaitsUpdate(job, task)
 	if !w.Wants(job, key.Slot) || !needsNewTask {
@@ -179,7 +179,7 @@ func (m *Manager) isSending(key record.SlotKey, begun []action.Action) bool {
 
 // isStartingOrMoving reports whether a slot's task is starting or moving, so that the waiting slot must not be interrupted yet.
 func isStartingOrMoving(w *world.World, key, waiting record.SlotKey) bool {
-	task := w.Slots(key)
+	task := w.AssignmentOf(key)
 	if task == nil || task.Over || !w.Node(task.Owner()).Up() {
 		return false
 	}

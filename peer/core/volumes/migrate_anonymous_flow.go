@@ -268,7 +268,7 @@ func (m *Manager) handoverRecord(
 		Key:         old.Key,
 		Stamp:       m.writer.First(nextTerm(old, key.Incarnation)),
 	}
-	if task := w.Slots(key); task != nil {
+	if task := w.AssignmentOf(key); task != nil {
 		next.Epoch = task.RunEpoch()
 	}
 	return next

@@ -99,8 +99,8 @@ func (m *Manager) checkMigration(move action.Migrate, now time.Time) error {
 
 	// This node cannot stop the tasks of another node that shares its engine.
 	for _, key := range move.Slots {
-		if w.IsActiveOn(key, m.engine) && w.Slots(key).Owner() != m.self {
-			return reason.New(reason.EngineShared, w.NameOf(w.Slots(key).Owner()), key).Err()
+		if w.IsActiveOn(key, m.engine) && w.AssignmentOf(key).Owner() != m.self {
+			return reason.New(reason.EngineShared, w.NameOf(w.AssignmentOf(key).Owner()), key).Err()
 		}
 	}
 	return nil

@@ -214,9 +214,9 @@ func (m *Manager) reportMoved(key record.SlotKey, targetName string, now time.Ti
 	job := m.index.Jobs[key.Job]
 	isService := job != nil && !job.Lifecycle().Batch
 	m.host.UpdateSlot(key, task.Epoch(), now, func(next *record.Assignment) {
-		next.Earlier = nil
+		next.OldInstance = nil
 		if isService && !next.IsCurrent(job) {
-			next.Replaces = next.LastGood() // the next attempt is an update, which can be rolled back
+			next.ReplacedHash = next.LastGood() // the next attempt is an update, which can be rolled back
 		}
 	})
 

@@ -15,13 +15,13 @@ import (
 
 // A Migration is the plan for a user's move of a slot. It describes how each of the slot's volumes gets to the target node.
 type Migration struct {
-	Slot    record.SlotKey
-	To      api.NodeID
-	Sources []Source // what the target lacks, by the node that sends it
-	There   []string // the slot's volumes whose primary is already on the target
-	Behind  []string // the slot's volumes that no node can send: the task starts with what the target has
-	Cancels bool     // a volume in There is about to migrate elsewhere, and is to stay
-	Damaged bool     // the user accepts a damaged copy if there is no other source
+	Slot               record.SlotKey
+	To                 api.NodeID
+	Sources            []Source // what the target lacks, by the node that sends it
+	OnTarget           []string // the slot's volumes whose primary is already on the target
+	LeftBehind         []string // the slot's volumes that no node can send: the task starts with what the target has
+	CancelsPendingMove bool     // a volume in There is about to migrate elsewhere, and is to stay
+	Damaged            bool     // the user accepts a damaged copy if there is no other source
 }
 
 // A Source is a node and the volumes that it sends, including the volumes of other tasks that must move too.
@@ -55,7 +55,7 @@ func MigrationOf(w *world.World, key record.SlotKey, to api.NodeID) *Migration {
 		canTransfer := target.CanMigrate() && canSend(w, name)
 		nothingToTransfer := primary.Unused && len(names) == 1
 		if !canTransfer || nothingToTransfer {
-			plan.Behind = append(plan.Behind, name)
+			plan.LeftBehind = append(plan.LeftBehind, name)
 			continue
 		}
 
@@ -65,9 +65,9 @@ func MigrationOf(w *world.World, key record.SlotKey, to api.NodeID) *Migration {
 	}
 
 	// Volumes without data are not sent, but they follow their group and so do not stay behind.
-	plan.Behind = Without(plan.Behind, reassigned)
+	plan.LeftBehind = Without(plan.LeftBehind, reassigned)
 
-	if w.Bug == planted.MovesAllOrNothing && len(plan.There) > 0 { // simulated fault: never complete a partial move
+	if w.Bug == planted.MovesAllOrNothing && len(plan.OnTarget) > 0 { // simulated fault: never complete a partial move
 		plan.LeaveBehind(plan.Sent())
 	}
 	return plan
@@ -75,8 +75,8 @@ func MigrationOf(w *world.World, key record.SlotKey, to api.NodeID) *Migration {
 
 // addAlreadyThere notes that a volume's primary is already on the target.
 func (s *Migration) addAlreadyThere(w *world.World, primary *record.Volume) {
-	s.There = append(s.There, primary.Key.Name)
-	s.Cancels = s.Cancels || len(pendingMovesInGroup(w, primary)) > 0
+	s.OnTarget = append(s.OnTarget, primary.Key.Name)
+	s.CancelsPendingMove = s.CancelsPendingMove || len(pendingMovesInGroup(w, primary)) > 0
 }
 
 // sendableVolumes lists the group's volumes that can be sent.
@@ -137,14 +137,14 @@ func (s *Migration) LeaveBehind(names []string) {
 			s.add(src.From, rest)
 		}
 	}
-	s.Behind = append(s.Behind, names...)
+	s.LeftBehind = append(s.LeftBehind, names...)
 }
 
 // LeavesData reports whether the slot has volumes or directories that the target lacks, and that no node sends.
 func (s *Migration) LeavesData(w *world.World) bool {
 	pin := w.Pin(w.Index.Jobs[s.Slot.Job], s.Slot)
 	leavesDirectories := pin != nil && pin.Node != s.To
-	return len(s.Behind) > 0 || leavesDirectories
+	return len(s.LeftBehind) > 0 || leavesDirectories
 }
 
 // Check returns an error for the user if the sources cannot send their volumes.
@@ -173,10 +173,10 @@ func (s *Migration) Check(w *world.World) error {
 
 // isSimple reports whether a single node sends all data of an ordinary job.
 func (s *Migration) isSimple(w *world.World, job *record.Job) bool {
-	if len(s.Sources) != 1 || len(s.There) > 0 {
+	if len(s.Sources) != 1 || len(s.OnTarget) > 0 {
 		return false
 	}
-	if slices.ContainsFunc(s.Behind, w.HasData) || w.Pin(job, s.Slot) != nil {
+	if slices.ContainsFunc(s.LeftBehind, w.HasData) || w.Pin(job, s.Slot) != nil {
 		return false // some volumes or directories are not sent
 	}
 	return !job.Lifecycle().AtMostOnce && job.Spec.Replicas > 0
@@ -201,7 +201,7 @@ func (m *Manager) Migrate(plan *Migration, now time.Time) ([]gossip.Record, erro
 // affectedVolumes lists the volumes to send, followed by the volumes whose pending moves the plan cancels.
 func (s *Migration) affectedVolumes(w *world.World) []string {
 	names := s.Sent()
-	for _, name := range s.There {
+	for _, name := range s.OnTarget {
 		if primary := w.PrimaryOf(name); primary != nil {
 			pending := pendingMovesInGroup(w, primary)
 			names = append(names, Without(pending, names)...)

@@ -27,7 +27,7 @@ func (m *Manager) Move(key record.SlotKey, target api.Node, now time.Time) ([]go
 // Promoted describes the copies that a node has turned into plain volumes for a user's move.
 type Promoted struct {
 	SnapshotTimes map[string]time.Time // by volume: the snapshot time of its data
-	Then          api.NodeID           // the node to which the volumes then migrate, or ""
+	NextTarget    api.NodeID           // the node to which the volumes then migrate, or ""
 
 	// Group moves all tasks of the slot's group, because the node has all of the group's volumes, for example after a manual copy.
 	Group bool
@@ -38,9 +38,9 @@ type Promoted struct {
 	// Present lists the primaries that the node is known to have. They are not marked as possibly empty, so they are still copied.
 	Present []string
 
-	// Written, if not nil, receives the priority that MoveToReplica gives each new primary. A caller that retries passes the same map.
+	// WrittenPriorities, if not nil, receives the priority that MoveToReplica gives each new primary. A caller that retries passes the same map.
 	// Otherwise the retry would count as a second move, which would let the task start with an empty volume.
-	Written map[string]int
+	WrittenPriorities map[string]int
 }
 
 // MoveToReplica is like [Manager.Move], for a target that has promoted its copies of the slot's volumes. Only the promoted volumes are
@@ -48,7 +48,7 @@ type Promoted struct {
 func (m *Manager) MoveToReplica(key record.SlotKey, target api.Node, promoted Promoted, now time.Time) ([]gossip.Record, error) {
 	w := m.host.World(now)
 	if w.AwaitsDisk(key, target.ID) {
-		return m.moveHere(key, w.Slots(key), target, now)
+		return m.moveHere(key, w.AssignmentOf(key), target, now)
 	}
 
 	job := m.index.Jobs[key.Job]
@@ -143,11 +143,11 @@ func (m *Manager) movedPin(w *world.World, job *record.Job, key record.SlotKey, 
 	}
 
 	next := &record.Pin{
-		Node:     target.ID,
-		NodeName: target.Name,
-		Left:     oldDataAfterMove(old, target.ID, w.Now),
-		Key:      old.Key,
-		Stamp:    m.writer.First(old.Stamp.Major + 1),
+		Node:       target.ID,
+		NodeName:   target.Name,
+		LeftBehind: oldDataAfterMove(old, target.ID, w.Now),
+		Key:        old.Key,
+		Stamp:      m.writer.First(old.Stamp.Major + 1),
 	}
 	if target.ID != "" {
 		next.Sources = job.Spec.Data()
@@ -180,7 +180,7 @@ func oldDataAfterMove(pin *record.Pin, target api.NodeID, now time.Time) []recor
 		}
 	}
 
-	oldData := record.WithoutNode(pin.Left, target)
+	oldData := record.WithoutNode(pin.LeftBehind, target)
 	wasUsed := pin.Node != "" && !pin.Unused
 	if wasUsed && len(paths) > 0 {
 		oldData = append(oldData, record.LeftData{Node: pin.Node, Sources: paths, Until: now.UTC()})
@@ -261,13 +261,13 @@ func (m *Manager) recordsForUserMove(
 
 	replica := m.index.Volume(record.VolumeKey{Name: name, Engine: engine})
 	records := m.recordsForPromotion(w, primary, replica, target, snapshotTime)
-	newPrimaryIn(records).MigrateTo = promoted.Then
+	newPrimaryIn(records).MigrateTo = promoted.NextTarget
 	return records
 }
 
 // alreadyMoved reports whether an earlier attempt of this move has put the volume's primary on the engine.
 func (p Promoted) alreadyMoved(name string, primary *record.Volume, engine string) bool {
-	priority, isRetry := p.Written[name]
+	priority, isRetry := p.WrittenPriorities[name]
 	if !isRetry || primary == nil {
 		return false
 	}
@@ -279,8 +279,8 @@ func (p Promoted) noteChosen(volume *record.Volume) {
 	if slices.Contains(p.Present, volume.Key.Name) {
 		volume.MarkPresent()
 	}
-	if p.Written != nil {
-		p.Written[volume.Key.Name] = volume.Priority
+	if p.WrittenPriorities != nil {
+		p.WrittenPriorities[volume.Key.Name] = volume.Priority
 	}
 }
 
@@ -297,7 +297,7 @@ func wouldSplit(w *world.World, key record.SlotKey, group record.VolumeGroup, mo
 		if other == key || job == nil {
 			continue
 		}
-		task := w.Slots(other)
+		task := w.AssignmentOf(other)
 		if !isActiveOnOtherEngine(w, task, engine) {
 			continue
 		}

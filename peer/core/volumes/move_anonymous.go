@@ -101,7 +101,7 @@ func DescribeAnonymousMove(w *world.World, key record.SlotKey, target api.NodeID
 	if !w.Node(set.Node).Up() {
 		return reason.New(reason.AnonymousStay, key, paths, sourceName, "that node is down").String()
 	}
-	if why := policy.Anonymous(w).WhyStay(set); why != nil {
+	if why := policy.Anonymous(w).WhyCannotMigrate(set); why != nil {
 		return reason.New(reason.AnonymousStay, key, paths, sourceName, why).String()
 	}
 	return reason.New(reason.AnonymousCopied, paths, w.NameOf(target)).String()

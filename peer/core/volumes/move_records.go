@@ -114,7 +114,7 @@ func (m *Manager) recordsForPromotion(
 		Engine:       oldPrimary.Key.Engine,
 		Node:         oldNode.ID,
 		SnapshotTime: snapshotTime,
-		Seen:         oldNode.AbsentSince,
+		LastSeen:     oldNode.AbsentSince,
 		At:           w.Now.UTC(),
 	}
 	for _, volume := range records {

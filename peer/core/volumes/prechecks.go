@@ -27,21 +27,21 @@ func WhyFormerClusterRuns(cluster string, agentDirs, tasks []string) *reason.Rea
 
 // ForeignUse describes whether other clusters use a volume or directory. The zero value means that none does.
 type ForeignUse struct {
-	Former  error          // why the former cluster may still use the engine, see [WhyFormerClusterRuns]
-	Theirs  *reason.Reason // see [Manager.WhyUsedByOtherCluster]
-	Unknown error          // why Theirs could not be found out
+	FormerCluster error          // why the former cluster may still use the engine, see [WhyFormerClusterRuns]
+	OtherCluster  *reason.Reason // see [Manager.WhyUsedByOtherCluster]
+	LookupErr     error          // why Theirs could not be found out
 }
 
 // MayTouchData returns an error unless it is certain that no other cluster uses the data on the named node. After a restore, the former
 // cluster owns all volumes and directories for as long as it uses the engine.
 func MayTouchData(node string, use ForeignUse) error {
 	switch {
-	case use.Former != nil:
-		return reason.New(reason.FormerHasData, node, use.Former).Err()
-	case use.Unknown != nil:
-		return fmt.Errorf("failed to ask Docker whether another cluster uses the data: %w", use.Unknown)
-	case use.Theirs != nil:
-		return use.Theirs.Err()
+	case use.FormerCluster != nil:
+		return reason.New(reason.FormerHasData, node, use.FormerCluster).Err()
+	case use.LookupErr != nil:
+		return fmt.Errorf("failed to ask Docker whether another cluster uses the data: %w", use.LookupErr)
+	case use.OtherCluster != nil:
+		return use.OtherCluster.Err()
 	}
 	return nil
 }
@@ -100,8 +100,8 @@ func (l LocalVolume) MayHoldFoundData() bool { return l.Record == nil && !l.Tabl
 // more detailed errors.
 func (l LocalVolume) MayAdopt(use ForeignUse, writer string) error {
 	switch {
-	case use.Theirs != nil && use.Former == nil:
-		return use.Theirs.Err()
+	case use.OtherCluster != nil && use.FormerCluster == nil:
+		return use.OtherCluster.Err()
 	case l.MayHoldFoundData() && writer != "":
 		return reason.New(reason.FoundInUse, writer, l.Name, l.Node).Err()
 	}

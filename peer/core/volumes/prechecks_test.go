@@ -53,13 +53,13 @@ func TestMayTouchData(t *testing.T) {
 		want error
 	}{
 		{"unused", ForeignUse{}, nil},
-		{"former cluster", ForeignUse{Former: errFormer}, former},
-		{"other cluster", ForeignUse{Theirs: otherRuns}, otherRuns.Err()},
-		{"both", ForeignUse{Former: errFormer, Theirs: otherRuns}, former},
+		{"former cluster", ForeignUse{FormerCluster: errFormer}, former},
+		{"other cluster", ForeignUse{OtherCluster: otherRuns}, otherRuns.Err()},
+		{"both", ForeignUse{FormerCluster: errFormer, OtherCluster: otherRuns}, former},
 	} {
 		checkVerdict(t, tt.name, MayTouchData("n1", tt.use), tt.want)
 	}
-	if got := MayTouchData("n1", ForeignUse{Unknown: errSilent}); !errors.Is(got, errSilent) {
+	if got := MayTouchData("n1", ForeignUse{LookupErr: errSilent}); !errors.Is(got, errSilent) {
 		t.Errorf("silent engine: got %v, want %v", got, errSilent)
 	}
 }
@@ -137,9 +137,9 @@ func TestMayAdopt(t *testing.T) {
 		{"writer", LocalVolume{}, ForeignUse{}, "db", reason.New(reason.FoundInUse, "db", "pg", "n1").Err()},
 		{"writer of an own volume", LocalVolume{Record: &record.Volume{}}, ForeignUse{}, "db", nil},
 		{"writer after the loss of the table", LocalVolume{TableLost: true}, ForeignUse{}, "db", nil},
-		{"other cluster", LocalVolume{Record: &record.Volume{}}, ForeignUse{Theirs: otherRuns}, "", otherRuns.Err()},
-		{"former cluster", LocalVolume{}, ForeignUse{Theirs: otherRuns, Former: errFormer}, "", nil},
-		{"silent engine", LocalVolume{}, ForeignUse{Unknown: errSilent}, "", nil},
+		{"other cluster", LocalVolume{Record: &record.Volume{}}, ForeignUse{OtherCluster: otherRuns}, "", otherRuns.Err()},
+		{"former cluster", LocalVolume{}, ForeignUse{OtherCluster: otherRuns, FormerCluster: errFormer}, "", nil},
+		{"silent engine", LocalVolume{}, ForeignUse{LookupErr: errSilent}, "", nil},
 	} {
 		tt.local.Name, tt.local.Node = "pg", "n1"
 		checkVerdict(t, tt.name, tt.local.MayAdopt(tt.use, tt.writer), tt.want)

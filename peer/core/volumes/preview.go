@@ -272,7 +272,7 @@ func (p slotPreview) isOutdatedOn(mount api.Volume, nodes []api.NodeID) bool {
 	// For host directories, the slot's pin lists the old data.
 	pin := p.w.Pins(p.slot.Pin())
 	if pin != nil && mount.OfNode() {
-		return slices.ContainsFunc(pin.Left, func(oldData record.LeftData) bool {
+		return slices.ContainsFunc(pin.LeftBehind, func(oldData record.LeftData) bool {
 			return slices.Contains(oldData.Sources, mount.Source) && OnEngineOf(p.w, oldData.Node, nodes...)
 		})
 	}

@@ -115,7 +115,7 @@ func adviseDeletingCopies(name string, nodes []string, requested int) *reason.Re
 func highestRequest(w *world.World, volumes []string) (highest record.Ask) {
 	for _, name := range volumes {
 		demand, _ := policy.Replicas(w).DemandOf(name)
-		for _, ask := range demand.Asks {
+		for _, ask := range demand.Requests {
 			if ask.Count > highest.Count {
 				highest = ask
 			}

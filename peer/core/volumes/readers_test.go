@@ -31,12 +31,12 @@ func TestReaderKeepsTheRecordOfAReplica(t *testing.T) {
 		c.Volumes.SetEngine("engineofn2") // which has the replica
 
 		reader := readerOfData()
-		mount := volumes.ToMake{Volume: reader.Volumes[0], Unbound: true, OnlyRead: true, Incarnation: 1}
+		mount := volumes.ToMake{Volume: reader.Volumes[0], Unbound: true, ReadOnlyUse: true, Incarnation: 1}
 		got := c.Volumes.RecordVolumes([]volumes.CreatedVolume{{ToMake: mount, Volume: runtime.Volume{Made: 1}}})
 		if len(got) != want {
 			t.Errorf("with the bug %d: got the records %+v, want %d", bug, got, want)
 		}
-		if got := c.Volumes.KeptEmpty(&reader, 0); !slices.Equal(got, []string{"data"}) {
+		if got := c.Volumes.VolumesToKeepEmpty(&reader, 0); !slices.Equal(got, []string{"data"}) {
 			t.Errorf("got %q kept empty, want the volume beside the replica", got)
 		}
 	}

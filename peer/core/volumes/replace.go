@@ -35,9 +35,9 @@ func (m *Manager) Replaces(name string, missing bool, now time.Time) bool {
 	return policy.Recovery(w).IsGone(name)
 }
 
-// RefuseBesideReplicas returns an error if a user tries to recreate a volume that this node, its primary, has lost while other nodes
+// RefuseRecreateIfReplicated returns an error if a user tries to recreate a volume that this node, its primary, has lost while other nodes
 // still have copies. An empty volume must not silently replace their data.
-func (m *Manager) RefuseBesideReplicas(name string, now time.Time) error {
+func (m *Manager) RefuseRecreateIfReplicated(name string, now time.Time) error {
 	w := m.host.World(now)
 	primary := w.PrimaryOf(name)
 	if !m.isLocal(primary) || primary.MayBeEmpty {

@@ -190,7 +190,7 @@ func (f *volumeFlow) updateReplicas(state *replication) error {
 func jobsToPull(w *world.World, group record.VolumeGroup) (jobs []string) {
 	writers := policy.Replicas(w).WriterSlots(group)
 	for _, key := range policy.Replicas(w).FailoverSlots(group) {
-		task := w.Slots(key)
+		task := w.AssignmentOf(key)
 		isRunning := task != nil && task.State == api.Running
 
 		// Readers count only while they run, because their images may not exist otherwise.

@@ -137,8 +137,8 @@ func TargetOfAwaited(
 	if requested != "" {
 		return requested, nil
 	}
-	if awaited.Rest != "" {
-		return awaited.Rest, nil // this node has the slot's other volumes
+	if awaited.NodeWithOtherVolumes != "" {
+		return awaited.NodeWithOtherVolumes, nil // this node has the slot's other volumes
 	}
 	if node := policy.Recovery(w).NodeWithoutData(job, key, nil); node != "" {
 		return node, nil
@@ -166,6 +166,6 @@ func mayLackAwaitedData(w *world.World, key record.SlotKey, awaited *policy.Awai
 	}
 
 	// The volumes that are already restored must be on the target's engine.
-	restoredOn := awaited.Rest
+	restoredOn := awaited.NodeWithOtherVolumes
 	return restoredOn != "" && w.Node(restoredOn).Engine() != w.Node(target).Engine()
 }

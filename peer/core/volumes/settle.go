@@ -56,7 +56,7 @@ func (m *Manager) markDataUsed(task *record.Assignment, now time.Time) {
 func (m *Manager) releaseUnusedData(task *record.Assignment, now time.Time) {
 	if pin := m.unusedPin(task); pin != nil {
 		// A pin without a node releases the slot.
-		released := &record.Pin{Left: pin.Left, Key: pin.Key, Stamp: m.writer.Next(pin.Stamp)}
+		released := &record.Pin{LeftBehind: pin.LeftBehind, Key: pin.Key, Stamp: m.writer.Next(pin.Stamp)}
 		m.host.Put(released.Record, now)
 	}
 

@@ -71,7 +71,7 @@ func (w *World) AnonymousOf(job *record.Job, key record.SlotKey) *record.Anonymo
 	}
 
 	set := w.AnonymousFor(&job.Spec, key)
-	return set.Only(func(volume record.AnonymousVolume) bool {
+	return set.Filter(func(volume record.AnonymousVolume) bool {
 		return !volume.Idle && job.Spec.Keeps(volume.Storage())
 	})
 }
@@ -94,11 +94,11 @@ func (w *World) AnonymousFor(spec *api.Job, key record.SlotKey) *record.Anonymou
 	if !RecordsAnonymous(spec, key.Slot) {
 		return nil
 	}
-	if isSetOutdated(set, w.Slots(ownerSlot)) {
+	if isSetOutdated(set, w.AssignmentOf(ownerSlot)) {
 		return nil
 	}
 
-	return set.Only(func(volume record.AnonymousVolume) bool {
+	return set.Filter(func(volume record.AnonymousVolume) bool {
 		return isInheritable(w, set, volume, ownerSlot.Incarnation)
 	})
 }
@@ -181,7 +181,7 @@ func (w *World) ShouldLeaveNode(job *record.Job, key record.SlotKey, node *Node)
 		return true
 	}
 
-	attempt := w.Slots(key)
+	attempt := w.AssignmentOf(key)
 	if attempt != nil && attempt.Owner() == node.ID {
 		return w.WhyMisplaced(job, attempt) != nil
 	}

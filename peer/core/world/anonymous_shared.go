@@ -60,7 +60,7 @@ func (w *World) SharedWith(job *record.Job, key record.SlotKey) []SharedSet {
 // appendShared appends a set without the volumes whose paths are taken, and marks the remaining paths as taken.
 // So the first set with a volume at a path wins. It appends nothing if the set is nil or no volume remains.
 func appendShared(sets []SharedSet, takenPaths map[string]bool, shared SharedSet) []SharedSet {
-	remaining := shared.Only(func(volume record.AnonymousVolume) bool { return !takenPaths[volume.Path] })
+	remaining := shared.Filter(func(volume record.AnonymousVolume) bool { return !takenPaths[volume.Path] })
 	if remaining == nil {
 		return sets
 	}
@@ -86,7 +86,7 @@ func volumesFrom(w *World, job, owner *record.Job) *record.AnonymousSet {
 	if set == nil || !w.Node(set.Node).IsMember() {
 		return nil
 	}
-	return set.Only(func(volume record.AnonymousVolume) bool {
+	return set.Filter(func(volume record.AnonymousVolume) bool {
 		return volume.Name != "" && !job.Spec.MountsAt(volume.Path)
 	})
 }
@@ -94,7 +94,7 @@ func volumesFrom(w *World, job, owner *record.Job) *record.AnonymousSet {
 // serviceAnonymousSet returns the anonymous volumes that a pre_start step's slot mounts from its service, or nil.
 func (w *World) serviceAnonymousSet(step *record.Job, key record.SlotKey) *record.AnonymousSet {
 	recorded := w.AnonymousFor(&step.Spec, key)
-	set := recorded.Only(func(volume record.AnonymousVolume) bool { return stepMounts(step, volume) })
+	set := recorded.Filter(func(volume record.AnonymousVolume) bool { return stepMounts(step, volume) })
 	if set == nil || !w.IsWithinReach(step, set) {
 		return nil // the service would start without them too
 	}

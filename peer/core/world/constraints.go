@@ -138,7 +138,7 @@ func (w *World) AnnotateCandidates(job *record.Job, slots []int, candidates []bi
 		if misfit == nil {
 			misfit = w.lacksReplicasForAll(job, slots, node.ID)
 		}
-		candidate.Misfit = misfit.String()
+		candidate.UnmetConstraint = misfit.String()
 	}
 }
 
@@ -168,7 +168,7 @@ func (w *World) surplus(job *record.Job) map[int]bool {
 	overLimit := map[int]bool{}
 	tasksPerNode := map[api.NodeID]int{}
 	for slot := range w.Wanted(job) {
-		attempt := w.Slots(job.Slot(slot))
+		attempt := w.AssignmentOf(job.Slot(slot))
 		if attempt == nil || !attempt.State.Live() {
 			continue
 		}

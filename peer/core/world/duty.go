@@ -90,7 +90,7 @@ func (w *World) WhySlotStale(job *record.Job, key record.SlotKey) *reason.Reason
 		return nil // only one node can take the slot
 	}
 
-	if attempt := w.Slots(key); attempt != nil {
+	if attempt := w.AssignmentOf(key); attempt != nil {
 		owner := w.Node(attempt.Owner())
 		if owner.Up() && !owner.Unsynced {
 			return nil // this node is in sync with the slot's last owner

@@ -59,14 +59,14 @@ func (w *World) hasCapacity(node *Node, job *record.Job, key record.SlotKey) boo
 	}
 
 	// A node that already has an instance of the slot can stop that instance first.
-	attempt := w.Slots(key)
+	attempt := w.AssignmentOf(key)
 	if attempt == nil {
 		return false
 	}
 	if attempt.Owner() == node.ID {
 		return true
 	}
-	return attempt.Earlier != nil && attempt.Earlier.Node == node.ID
+	return attempt.OldInstance != nil && attempt.OldInstance.Node == node.ID
 }
 
 // AvoidableSingleNode returns the name of the node that runs all tasks of a service, if another node could run them too.
@@ -94,7 +94,7 @@ func (w *World) AvoidableSingleNode(job *record.Job) string {
 func commonOwner(w *World, job *record.Job) (api.NodeID, bool) {
 	var owner api.NodeID
 	for slot := range w.Wanted(job) {
-		attempt := w.Slots(job.Slot(slot))
+		attempt := w.AssignmentOf(job.Slot(slot))
 		if attempt == nil {
 			return "", false
 		}
@@ -143,7 +143,7 @@ func (w *World) WhyPortTaken(node *Node, job *record.Job) *reason.Reason {
 // liveAttemptOn returns the assignment of the job's first wanted slot that is live on the node, or nil.
 func liveAttemptOn(w *World, job *record.Job, node *Node) *record.Assignment {
 	for slot := range w.Wanted(job) {
-		attempt := w.Slots(job.Slot(slot))
+		attempt := w.AssignmentOf(job.Slot(slot))
 		if attempt != nil && attempt.Owner() == node.ID && attempt.State.Live() {
 			return attempt
 		}

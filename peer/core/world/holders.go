@@ -238,7 +238,7 @@ func (w *World) preferredFor(job *record.Job, key record.SlotKey) *Holders {
 		return w.anonymousHolder(job, key, set)
 	}
 
-	attempt := w.Slots(key)
+	attempt := w.AssignmentOf(key)
 	if attempt == nil || job.Lifecycle().Batch {
 		return nil
 	}
@@ -258,13 +258,13 @@ func (w *World) preferredFor(job *record.Job, key record.SlotKey) *Holders {
 // earlierInstanceHolder returns the node that still runs an earlier instance of the slot with the job's current
 // version. It returns nil if there is no such instance, or if the slot cannot stay on that node.
 func earlierInstanceHolder(w *World, job *record.Job, attempt *record.Assignment) *Holders {
-	if !attempt.EarlierStillRuns(job) {
+	if !attempt.OldInstanceStillRuns(job) {
 		return nil
 	}
 
 	// Check the placement as if the earlier instance's node owned the slot. Stamp.Mid holds an assignment's owner.
 	earlier := *attempt
-	earlier.Stamp.Mid = string(attempt.Earlier.Node)
+	earlier.Stamp.Mid = string(attempt.OldInstance.Node)
 	if !w.mayStay(job, &earlier) {
 		return nil
 	}
@@ -329,7 +329,7 @@ func whyOnlyHolders(w *World, job *record.Job, key record.SlotKey) *reason.Reaso
 	if job.Spec.NetworkOf() != "" {
 		return reason.New(reason.LacksNetworkOwner)
 	}
-	if w.Holders(job, key) == nil && w.Slots(key).EarlierStillRuns(job) {
+	if w.Holders(job, key) == nil && w.AssignmentOf(key).OldInstanceStillRuns(job) {
 		return reason.New(reason.LacksInstance)
 	}
 	if w.ReplicasOf(key) != nil {

@@ -96,8 +96,8 @@ func (w *World) StillRuns(job *record.Job) (runs, known bool) {
 		case Undecided:
 			uncertainSlots++
 		case Served:
-			owner := w.Node(w.Slots(key).Owner())
-			if owner.New {
+			owner := w.Node(w.AssignmentOf(key).Owner())
+			if owner.JustStarted {
 				// The node has just started, and may not have reported an exit yet.
 				uncertainSlots++
 				continue

@@ -31,18 +31,18 @@ func (w *World) MemoryOf(key record.SlotKey) SlotMemory {
 
 // A Vacancy is a node's local state for a slot that should be running but has no node.
 type Vacancy struct {
-	Since    time.Time     // when the slot was first seen unserved, or when this node last failed to place it
-	Patience time.Duration // how long after Since the slot is left to the nodes that rank higher
+	Since       time.Time     // when the slot was first seen unserved, or when this node last failed to place it
+	StepInDelay time.Duration // how long after Since the slot is left to the nodes that rank higher
 
 	// This node's auctions in which no node took the slot.
-	Tries        int       // how many auctions failed since the slot last got a seat
-	Why          string    // why the last auction failed
-	RoomComes    bool      // Why says which node is freeing capacity for the slot
-	AuctionID    string    // the id of the last auction
-	RetryAt      time.Time // no auction before this time, unless the job changes, or a node changes so that it may take the slot
-	WaitsForRoom bool      // a node that gains free resources may be able to take the slot
-	RoomAt       time.Time // from this time on, a node that seems to have capacity ends the pause; zero if more was lacking
-	HeardAt      time.Time // no auction at all before this time: the record of a node that has the slot may be on its way
+	Tries            int       // how many auctions failed since the slot last got a seat
+	Why              string    // why the last auction failed
+	FreeingCapacity  bool      // Why says which node is freeing capacity for the slot
+	AuctionID        string    // the id of the last auction
+	RetryAt          time.Time // no auction before this time, unless the job changes, or a node changes so that it may take the slot
+	WaitsForCapacity bool      // a node that gains free resources may be able to take the slot
+	CapacityRetryAt  time.Time // from this time on, a node that seems to have capacity ends the pause; zero if more was lacking
+	AwaitRecordUntil time.Time // no auction at all before this time: the record of a node that has the slot may be on its way
 
 	// The slot's seat: the capacity that the queue in package capacity has set aside for it.
 	ReadyOn       api.NodeID // the node that had capacity for the slot at the last tick, or ""
@@ -70,11 +70,11 @@ func (w *World) VacancyOf(key record.SlotKey) *Vacancy {
 // A Stay explains why a task that should be moved or replaced is still in place: no node accepted it in the last auction. Only the job's
 // coordinator has this information.
 type Stay struct {
-	Epoch uint64 // the epoch of the attempt that stays
-	Hash  string // the template hash of the job at that auction
-	Why   string // why no node took the slot
-	Tries int    // how many auctions in a row failed
-	Soon  string // what a node that will take the slot has to do first; Why is empty then
+	Epoch       uint64 // the epoch of the attempt that stays
+	Hash        string // the template hash of the job at that auction
+	Why         string // why no node took the slot
+	Tries       int    // how many auctions in a row failed
+	Preparation string // what a node that will take the slot has to do first; Why is empty then
 }
 
 // A ReleaseRequest notes that the owner of a slot was asked to stop its task, so that the slot can be placed again. The slot

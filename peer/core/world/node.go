@@ -35,10 +35,10 @@ type Node struct {
 	AwaitsRelay bool       // that relay restarts, and the two nodes have not met again; gossip may not have missed the node yet
 
 	// SilentSince is set while the node is alive, and its machine does not answer. Only spare.go decides anything by it.
-	SilentSince time.Time
-	KnowsSpares bool // the node keeps a task for which a spare was started
+	SilentSince    time.Time
+	SupportsSpares bool // the node keeps a task for which a spare was started
 
-	New          bool // the node's agent has just started, and still leaves the jobs that it coordinates to others
+	JustStarted  bool // the node's agent has just started, and still leaves the jobs that it coordinates to others
 	JustReturned bool // this run of the node's agent was first seen to act moments ago, or has yet to act
 	Unsynced     bool // the node is alive, but this node has not compared tables with it yet
 	GossipOnly   bool // the node has long been reached only by gossip, so that its jobs may lack a coordinator
@@ -46,13 +46,13 @@ type Node struct {
 	LostDrivers map[string]time.Time // the drivers that the node had and cannot use anymore, and since when
 
 	// What the node gossips about itself.
-	Name        string
-	State       string         // StateReady or another state; "" while the node is not alive
-	Address     netip.AddrPort // where the node gossips
-	Version     string         // the node's release of orch
-	Commit      string         // the first digits of the commit of its program; "" if it does not tell
-	ReadsFormat int            // the newest format of job records that the node reads
-	SetsAside   bool           // the node keeps diverged data of a volume rather than overwrite it
+	Name              string
+	State             string         // StateReady or another state; "" while the node is not alive
+	Address           netip.AddrPort // where the node gossips
+	Version           string         // the node's release of orch
+	Commit            string         // the first digits of the commit of its program; "" if it does not tell
+	ReadsFormat       int            // the newest format of job records that the node reads
+	KeepsDivergedData bool           // the node keeps diverged data of a volume rather than overwrite it
 	// MovesByVolume says that the node can migrate a volume regardless of where the job's other data is. When it
 	// drains, it also migrates the volumes of jobs that are not running.
 	MovesByVolume  bool
@@ -94,13 +94,13 @@ func (n *Node) Up() bool { return n.Alive && !(n.GossipOnly && n.State == StateS
 
 // TakesConnections reports whether new connections should be routed to the node's tasks.
 func (n *Node) TakesConnections() bool {
-	announcedRestart := n.Contact.GoodbyeBoot != "" && n.Contact.GoodbyeBoot == n.Boot
+	announcedRestart := n.Contact.RestartingBoot != "" && n.Contact.RestartingBoot == n.Boot
 	if !announcedRestart {
 		return n.Up()
 	}
 
 	// A stopping agent takes no connections. A reloading agent keeps taking them, even after it has left gossip.
-	isReloading := n.Contact.Lingers
+	isReloading := n.Contact.KeepsConnections
 	if !isReloading {
 		return false
 	}
@@ -199,17 +199,17 @@ func (n *Node) NameOr(fallback string) string {
 
 // A Contact is what this node remembers of another node from one tick to the next.
 type Contact struct {
-	Seen         bool      // the other node was alive at some time since this one started
-	ActingBoot   string    // the run of the other node's agent that was last seen to act
-	ActingSince  time.Time // when ActingBoot was first seen to act
-	MetAt        time.Time // when the two nodes were last known to have compared tables
-	AbsentSince  time.Time // when the other node was first seen to be unreachable; zero while it is alive
-	GoodbyeBoot  string    // the run of the other node's agent that said it would be back
-	Lingers      bool      // that run carries connections until its successor does
-	GoodbyeAt    time.Time // when it said so
-	GoodbyeUntil time.Time // until when this node waits for that return
-	BackAt       time.Time // when another run was first seen alive, if that was before GoodbyeUntil
-	AwaitedUntil time.Time // until when the absent node was last waited for because its relay restarts
+	Seen               bool      // the other node was alive at some time since this one started
+	ActingBoot         string    // the run of the other node's agent that was last seen to act
+	ActingSince        time.Time // when ActingBoot was first seen to act
+	SyncedAt           time.Time // when the two nodes were last known to have compared tables
+	AbsentSince        time.Time // when the other node was first seen to be unreachable; zero while it is alive
+	RestartingBoot     string    // the run of the other node's agent that said it would be back
+	KeepsConnections   bool      // that run carries connections until its successor does
+	RestartAnnouncedAt time.Time // when it said so
+	RestartDeadline    time.Time // until when this node waits for that return
+	BackAt             time.Time // when another run was first seen alive, if that was before GoodbyeUntil
+	AwaitedUntil       time.Time // until when the absent node was last waited for because its relay restarts
 
 	// Drivers has each driver that the other node has had, with the time at which it broke, or zero while it works. The map
 	// is replaced, never changed.

@@ -7,8 +7,8 @@ import (
 )
 
 func TestTakesConnections(t *testing.T) {
-	stops := world.Contact{GoodbyeBoot: "b1"}
-	reloads := world.Contact{GoodbyeBoot: "b1", Lingers: true}
+	stops := world.Contact{RestartingBoot: "b1"}
+	reloads := world.Contact{RestartingBoot: "b1", KeepsConnections: true}
 	for name, tt := range map[string]struct {
 		node world.Node
 		want bool

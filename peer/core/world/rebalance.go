@@ -103,7 +103,7 @@ func (w *World) WhyUnsettled(job *record.Job) *reason.Reason {
 
 // IsSettled reports whether the slot has a healthy task that runs the job's current version and does not need to move.
 func (w *World) IsSettled(job *record.Job, key record.SlotKey) bool {
-	attempt := w.Slots(key)
+	attempt := w.AssignmentOf(key)
 	if attempt == nil || !attempt.Good() || attempt.Hash != job.Hash {
 		return false
 	}

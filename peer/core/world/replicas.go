@@ -173,7 +173,7 @@ func (w *World) WhyOldPrimaryWrites(name string, key record.SlotKey) *reason.Rea
 	}
 
 	primary := w.PrimaryOf(name)
-	attempt := w.Slots(key)
+	attempt := w.AssignmentOf(key)
 	if primary != nil && isHandoverComplete(w, primary, attempt) {
 		return nil
 	}
@@ -233,7 +233,7 @@ func (w *World) whyLeaseLasts(old, primary *record.Volume, attempt *record.Assig
 
 	// A reachable node clears old.Quorum once its tasks have stopped, which ends this wait.
 	// Nodes up to version 0.3.0, which lack SetsAside, are not waited for.
-	if oldNode.SetsAside && movedRecently {
+	if oldNode.KeepsDivergedData && movedRecently {
 		return reason.New(reason.OldPrimaryStops, primaryNodeName(w, primary), w.NameOf(oldNode.ID))
 	}
 	return nil

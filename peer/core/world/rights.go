@@ -24,7 +24,7 @@ func (w *World) MayExec(token api.Token, key record.SlotKey, epoch uint64) error
 	hashes := templateHashesAt(attempt, epoch)
 	versions := w.Index.VersionsWith(job, key.Incarnation, hashes)
 	if len(hashes) == 0 {
-		versions.Unknown = true
+		versions.HasUnknownVersion = true
 	}
 	return w.Rights().MayExecIn(token, job.Spec, versions)
 }
@@ -35,8 +35,8 @@ func templateHashesAt(attempt *record.Assignment, epoch uint64) []string {
 	if attempt.Epoch() == epoch || attempt.RunEpoch() == epoch {
 		hashes = append(hashes, attempt.Hash)
 	}
-	if attempt.Earlier != nil && attempt.Earlier.Epoch == epoch {
-		hashes = append(hashes, attempt.Earlier.Hash)
+	if attempt.OldInstance != nil && attempt.OldInstance.Epoch == epoch {
+		hashes = append(hashes, attempt.OldInstance.Hash)
 	}
 	return hashes
 }

@@ -63,7 +63,7 @@ func (w *World) networkOwnerOf(sidecar *record.Job, key record.SlotKey) (api.Nod
 		return earlier.Node, reason.New(reason.HasNetwork, w.NameOf(earlier.Node), ownerKey)
 	}
 
-	attempt := w.Slots(ownerKey)
+	attempt := w.AssignmentOf(ownerKey)
 	isRunning := attempt != nil && attempt.State == api.Running
 	if isRunning && w.Node(attempt.Owner()).Up() {
 		return attempt.Owner(), reason.New(reason.HasNetwork, w.NameOf(attempt.Owner()), ownerKey)

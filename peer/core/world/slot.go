@@ -32,7 +32,7 @@ const (
 
 // Condition returns the scheduling status of a slot, which follows from its latest attempt and the state of its owner.
 func (w *World) Condition(job *record.Job, key record.SlotKey) Condition {
-	attempt := w.Slots(key)
+	attempt := w.AssignmentOf(key)
 	if attempt == nil {
 		return Unserved
 	}
@@ -44,7 +44,7 @@ func (w *World) Condition(job *record.Job, key record.SlotKey) Condition {
 	if attempt.State == api.Complete {
 		return Done
 	}
-	if attempt.IsOver(job) {
+	if attempt.WillNotRestart(job) {
 		return Spent
 	}
 
@@ -254,40 +254,40 @@ func (w *World) WhyDriverLost(job *record.Job, attempt *record.Assignment) *reas
 
 // EarlierOf returns the instance that will keep serving a slot while a replacement starts, or nil if there is none. It
 // takes the slot's current assignment, which may be nil. The caller stores the result in the replacement's assignment.
-func (w *World) EarlierOf(attempt *record.Assignment) *record.Earlier {
+func (w *World) EarlierOf(attempt *record.Assignment) *record.OldInstance {
 	if attempt == nil || attempt.Unreadable {
 		return nil
 	}
 
 	// Until the current attempt has taken over, its predecessor keeps serving.
-	stillReplacing := attempt.Replaces != "" && attempt.Earlier != nil
+	stillReplacing := attempt.ReplacedHash != "" && attempt.OldInstance != nil
 	if attempt.State != api.Running || stillReplacing {
-		return attempt.Earlier
+		return attempt.OldInstance
 	}
 
 	if !w.Node(attempt.Owner()).Up() {
 		return nil
 	}
-	return &record.Earlier{
+	return &record.OldInstance{
 		Epoch:       attempt.RunEpoch(),
 		Node:        attempt.Owner(),
 		Hash:        attempt.Hash,
 		ContainerID: attempt.ContainerID,
 		StartedAt:   attempt.StartedAt,
-		Listens:     attempt.Listens,
+		Listens:     attempt.OpenPorts,
 		HealthyAt:   attempt.HealthyAt,
 	}
 }
 
 // Earlier returns the previous instance that still serves the slot until its replacement is healthy. It returns nil if
 // there is no such instance, if the instance is not running or its node is dead, or if the slot is no longer wanted.
-func (w *World) Earlier(job *record.Job, key record.SlotKey) *record.Earlier {
-	attempt := w.Slots(key)
+func (w *World) Earlier(job *record.Job, key record.SlotKey) *record.OldInstance {
+	attempt := w.AssignmentOf(key)
 	if attempt == nil {
 		return nil
 	}
 
-	earlier := attempt.Earlier
+	earlier := attempt.OldInstance
 	if earlier == nil || earlier.StartedAt.IsZero() {
 		return nil
 	}
@@ -317,11 +317,11 @@ func (w *World) MayReclaim(job *record.Job, superseded *record.Assignment) bool 
 	// Reclaim the slot only if the scheduler would then leave it here.
 	reclaimed := *w
 	reclaimed.Surpluses = nil // this cache depends on Slots
-	reclaimed.Slots = func(slot record.SlotKey) *record.Assignment {
+	reclaimed.AssignmentOf = func(slot record.SlotKey) *record.Assignment {
 		if slot == key {
 			return superseded
 		}
-		return w.Slots(slot)
+		return w.AssignmentOf(slot)
 	}
 	return reclaimed.WhyMove(job, superseded) == nil && reclaimed.WhyNoNetwork(job, superseded) == nil
 }
@@ -366,6 +366,6 @@ func isOnNetworkStorage(records []*record.Volume) bool {
 // AwaitsDisk reports whether the node owns the slot and is waiting for the file system with the slot's data to be
 // mounted.
 func (w *World) AwaitsDisk(key record.SlotKey, node api.NodeID) bool {
-	attempt := w.Slots(key)
+	attempt := w.AssignmentOf(key)
 	return attempt != nil && attempt.AwaitsDisk() && attempt.Owner() == node
 }

@@ -33,10 +33,10 @@ func (w *World) NeedsSpare(job *record.Job, attempt *record.Assignment) bool {
 	if !owner.IsSilent() {
 		return false
 	}
-	if !owner.KnowsSpares {
+	if !owner.SupportsSpares {
 		return false // the owner's version is too old to take its slot back
 	}
-	if owner.Contact.GoodbyeBoot == owner.Boot {
+	if owner.Contact.RestartingBoot == owner.Boot {
 		return false // the owner has announced a restart
 	}
 
@@ -57,7 +57,7 @@ func mayHaveSpare(w *World, job *record.Job, attempt *record.Assignment) bool {
 	}
 
 	// Only a healthy task can be taken back, and only then are the VOLUMEs of its image known.
-	isSettled := attempt.Good() && attempt.IsCurrent(job) && attempt.Earlier == nil
+	isSettled := attempt.Good() && attempt.IsCurrent(job) && attempt.OldInstance == nil
 	if !isSettled {
 		return false
 	}
@@ -101,7 +101,7 @@ func (w *World) isStateless(job *record.Job, key record.SlotKey) bool {
 	}
 
 	// The assignment may list anonymous volumes that have no other record yet.
-	attempt := w.Slots(key)
+	attempt := w.AssignmentOf(key)
 	if attempt != nil && attempt.AnonymousVolumes != "" {
 		return false
 	}

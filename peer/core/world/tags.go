@@ -12,23 +12,23 @@ import (
 
 // The names of the tags in which a node gossips about itself. They are short, since all names and values share 512 bytes.
 const (
-	TagName      = members.TagName
-	TagVersion   = "v" // the node's release and commit, see EncodeVersion
-	TagState     = "s" // StateReady or another state
-	TagDrivers   = "d" // the drivers that work, separated by commas
-	TagFault     = "e" // why other drivers do not work
-	TagAllow     = "a" // what the node allows tasks, separated by commas
-	TagCapacity  = "c" // all resources of the node, see EncodeResources
-	TagFree      = "f" // the resources that no task has reserved, see EncodeResources
-	TagTasks     = "t" // the number of tasks
-	TagZone      = "z"
-	TagReads     = "r"  // the newest format of a job's record that the node reads
-	TagKeeps     = "k"  // "1" if the node keeps diverged data, as version 0.3.0 does not; "2" if it also moves by volume; "3" anonymous ones too
-	TagTableLost = "l"  // "1" while the node's table is lost
-	TagStale     = "o"  // "1" while the node's view is not current
-	TagDisk      = "df" // the disk with the data directory, see EncodeDisk
-	TagSnap      = "sn" // "1" if the node's container engine was installed from snap
-	TagOldAgents = "g"  // how many old agents stay for their connections; missing if none does, or the tags are full
+	TagName         = members.TagName
+	TagVersion      = "v" // the node's release and commit, see EncodeVersion
+	TagState        = "s" // StateReady or another state
+	TagDrivers      = "d" // the drivers that work, separated by commas
+	TagFault        = "e" // why other drivers do not work
+	TagAllow        = "a" // what the node allows tasks, separated by commas
+	TagCapacity     = "c" // all resources of the node, see EncodeResources
+	TagFree         = "f" // the resources that no task has reserved, see EncodeResources
+	TagTasks        = "t" // the number of tasks
+	TagZone         = "z"
+	TagReads        = "r"  // the newest format of a job's record that the node reads
+	TagFeatureLevel = "k"  // "1" if the node keeps diverged data, as version 0.3.0 does not; "2" if it also moves by volume; "3" anonymous ones too
+	TagTableLost    = "l"  // "1" while the node's table is lost
+	TagStale        = "o"  // "1" while the node's view is not current
+	TagDisk         = "df" // the disk with the data directory, see EncodeDisk
+	TagSnap         = "sn" // "1" if the node's container engine was installed from snap
+	TagOldAgents    = "g"  // how many old agents stay for their connections; missing if none does, or the tags are full
 )
 
 // ReadTags fills in the node's fields from the tags that it gossips.
@@ -60,17 +60,17 @@ func (n *Node) ReadTags(tags map[string]string) {
 	n.ReadsFormat, _ = strconv.Atoi(tags[TagReads])
 
 	level := featureLevel(tags)
-	n.SetsAside = level >= 1
+	n.KeepsDivergedData = level >= 1
 	n.MovesByVolume = level >= 2
 	n.MovesAnonymous = level >= 3
 	n.MeasuresCPU = level >= 3 // also added in 0.6.0, and there is no space for a tag of its own
-	n.KnowsSpares = DetectsSilence(tags)
+	n.SupportsSpares = DetectsSilence(tags)
 }
 
 // featureLevel returns the level in [TagKeeps]. Each level includes the features of the lower ones.
 // An unknown value counts as the highest level.
 func featureLevel(tags map[string]string) int {
-	switch tags[TagKeeps] {
+	switch tags[TagFeatureLevel] {
 	case "":
 		return 0
 	case "1":

@@ -41,7 +41,7 @@ func (w *World) PrimaryFor(job *record.Job, key record.SlotKey, name string) *re
 // volumeOnLastOwner returns the record of the named volume on the node where the slot last ran. It returns nil if that
 // node has at most a copy, or if the volume was given up.
 func volumeOnLastOwner(w *World, key record.SlotKey, name string) *record.Volume {
-	attempt := w.Slots(key)
+	attempt := w.AssignmentOf(key)
 	if attempt == nil {
 		return nil
 	}
@@ -220,6 +220,6 @@ func (n *Node) CanMigrate() bool { return n.Up() && n.Engine() != "" && n.CanRea
 
 // IsActiveOn reports whether the slot has an unfinished task on a node that uses the given container engine.
 func (w *World) IsActiveOn(key record.SlotKey, engine string) bool {
-	attempt := w.Slots(key)
+	attempt := w.AssignmentOf(key)
 	return attempt != nil && !attempt.State.Final() && w.Node(attempt.Owner()).Engine() == engine
 }

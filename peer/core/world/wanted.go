@@ -62,7 +62,7 @@ func (w *World) WantsOn(job *record.Job, node *Node, isRunning bool) bool {
 	}
 
 	// A node keeps an existing task, even if it would not get a new one.
-	attempt := w.Slots(version.Slot(slot))
+	attempt := w.AssignmentOf(version.Slot(slot))
 	if isRunning || isLiveOrStopping(attempt) {
 		return true
 	}
@@ -165,7 +165,7 @@ func (w *World) AwaitsNode(job *record.Job, key record.SlotKey) bool {
 
 // isInBackoff reports whether the job's current version has failed in the slot, and it is too early to retry.
 func isInBackoff(w *World, job *record.Job, key record.SlotKey) bool {
-	attempt := w.Slots(key)
+	attempt := w.AssignmentOf(key)
 	if attempt == nil || attempt.State != api.Failed {
 		return false
 	}

@@ -28,15 +28,15 @@ type World struct {
 	StaleSince time.Time      // when the wait for that reason began
 
 	// The table. The functions read Index; tests of the scheduler have no Index, and set only the functions that they need.
-	Index    *index.Index
-	Jobs     []*record.Job                           // the jobs to plan for, sorted by name: readable and not removed
-	Job      func(string) *record.Job                // the job of that name, or nil
-	Sidecars func(string) []*record.Job              // the jobs that use the network of the named job, sorted by name
-	Slots    func(record.SlotKey) *record.Assignment // the record of a slot; nil if it was never placed
-	Changed  func(record.SlotKey) time.Time          // when this node last saw the record of a slot change
-	Pins     func(record.PinKey) *record.Pin         // the pin of a slot; nil if no node has data of it
-	Volumes  func(string) []*record.Volume           // the records of a named volume on all engines, the primary first
-	Secrets  func(string) *record.Secret             // the secret of that name, or nil
+	Index        *index.Index
+	Jobs         []*record.Job                           // the jobs to plan for, sorted by name: readable and not removed
+	Job          func(string) *record.Job                // the job of that name, or nil
+	Sidecars     func(string) []*record.Job              // the jobs that use the network of the named job, sorted by name
+	AssignmentOf func(record.SlotKey) *record.Assignment // the record of a slot; nil if it was never placed
+	Changed      func(record.SlotKey) time.Time          // when this node last saw the record of a slot change
+	Pins         func(record.PinKey) *record.Pin         // the pin of a slot; nil if no node has data of it
+	Volumes      func(string) []*record.Volume           // the records of a named volume on all engines, the primary first
+	Secrets      func(string) *record.Secret             // the secret of that name, or nil
 
 	Anonymous func(record.PinKey) *record.AnonymousSet // the record of a slot's anonymous volumes, or nil
 

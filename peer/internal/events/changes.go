@@ -64,13 +64,13 @@ func memberEvent(before, after *record.Member) (e api.Event) {
 	case !before.Cordoned && after.Cordoned:
 		words = append(words, "accepts no new tasks")
 	}
-	for _, key := range slices.Sorted(maps.Keys(after.Given)) {
-		if old, ok := before.Given[key]; !ok || old != after.Given[key] {
-			words = append(words, fmt.Sprintf("has the label %s=%s", key, after.Given[key]))
+	for _, key := range slices.Sorted(maps.Keys(after.UserLabels)) {
+		if old, ok := before.UserLabels[key]; !ok || old != after.UserLabels[key] {
+			words = append(words, fmt.Sprintf("has the label %s=%s", key, after.UserLabels[key]))
 		}
 	}
-	for _, key := range slices.Sorted(maps.Keys(before.Given)) {
-		if _, ok := after.Given[key]; !ok {
+	for _, key := range slices.Sorted(maps.Keys(before.UserLabels)) {
+		if _, ok := after.UserLabels[key]; !ok {
 			words = append(words, "no longer has the label "+key)
 		}
 	}

@@ -40,8 +40,8 @@ func TestChangesByPeople(t *testing.T) {
 			member(func(m *record.Member) { m.Draining, m.Address = true, "x" }), ""},
 		{"cordon", plain, member(func(m *record.Member) { m.Cordoned = true }), "node.changed n1: accepts no new tasks"},
 		{"resume", member(func(m *record.Member) { m.Cordoned = true }), plain, "node.changed n1: accepts tasks again"},
-		{"labels", member(func(m *record.Member) { m.Given = map[string]string{"disk": "ssd", "zone": "eu"} }),
-			member(func(m *record.Member) { m.Given = map[string]string{"zone": "us"} }),
+		{"labels", member(func(m *record.Member) { m.UserLabels = map[string]string{"disk": "ssd", "zone": "eu"} }),
+			member(func(m *record.Member) { m.UserLabels = map[string]string{"zone": "us"} }),
 			"node.changed n1: has the label zone=us, no longer has the label disk"},
 		{"a removal, of which the status tells", plain, member(func(m *record.Member) { m.Removed = true }), ""},
 

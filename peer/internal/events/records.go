@@ -71,7 +71,7 @@ func Job(before, after *record.Job, at time.Time) []api.Event {
 		out = append(out, e)
 	}
 	known := before != nil && before.Incarnation() == after.Incarnation()
-	if !after.Removed && after.Timer.Follows != (gossip.Stamp{}) && !known {
+	if !after.Removed && after.Timer.BasedOn != (gossip.Stamp{}) && !known {
 		return append(out, jobEvent(api.EventJobUpdated, after, at, "starting the run scheduled for "+after.RunAt().Format(time.RFC3339)))
 	}
 	switch {
@@ -121,7 +121,7 @@ func whatChanged(before, after *record.Job) string {
 	if skipped := after.Timer.Skipped; !skipped.IsZero() && !skipped.Equal(before.Timer.Skipped) {
 		return fmt.Sprintf("skipped the run scheduled for %s because the previous run is still in progress", skipped.UTC().Format(time.RFC3339))
 	}
-	if after.Timer.Follows != (gossip.Stamp{}) && !after.Timer.Last.Equal(before.Timer.Last) {
+	if after.Timer.BasedOn != (gossip.Stamp{}) && !after.Timer.Last.Equal(before.Timer.Last) {
 		return "resumed its schedule after a clock error"
 	}
 	var words []string

@@ -98,7 +98,7 @@ func (t *Tracker) EarlierAttempts(k record.SlotKey) []api.Attempt {
 // of the last one is dead.
 func (t *Tracker) Attempts(w *world.World, k record.SlotKey, lost bool) []api.Attempt {
 	out := append([]api.Attempt{}, t.EarlierAttempts(k)...)
-	if a := w.Slots(k); a != nil {
+	if a := w.AssignmentOf(k); a != nil {
 		last := attemptOf(a)
 		if last.Ended == "" && lost {
 			last.Ended, last.Until = "lost", record.TimeOrNil(w.Node(a.Owner()).AbsentSince)
@@ -115,7 +115,7 @@ func (t *Tracker) Attempts(w *world.World, k record.SlotKey, lost bool) []api.At
 func (t *Tracker) TimeRepairs(w *world.World, a action.Auction) {
 	for _, i := range a.Slots {
 		k := record.SlotKey{Job: a.Job, Incarnation: a.Incarnation, Slot: i}
-		old := w.Slots(k)
+		old := w.AssignmentOf(k)
 		if old == nil || old.State.Final() {
 			continue
 		}

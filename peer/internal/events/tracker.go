@@ -208,7 +208,7 @@ func (t *Tracker) addUnservedEvents(w *world.World) {
 		if m := w.Memory[k]; s.vacancy == nil || m != nil && m.Vacancy != nil {
 			continue
 		}
-		out = append(out, t.builder.Returned(*s.vacancy, w.Slots(k), w.Now)...)
+		out = append(out, t.builder.Returned(*s.vacancy, w.AssignmentOf(k), w.Now)...)
 		s.vacancy = nil
 		t.cfg.Revisions.Bump(k.Job)
 	}
@@ -220,7 +220,7 @@ func (t *Tracker) addUnservedEvents(w *world.World) {
 
 // vacantSlot describes a slot that no node serves.
 func (t *Tracker) vacantSlot(w *world.World, k record.SlotKey, v *world.Vacancy) VacantSlot {
-	o := VacantSlot{Key: k, Record: w.Slots(k), Since: v.Since}
+	o := VacantSlot{Key: k, Record: w.AssignmentOf(k), Since: v.Since}
 	j := t.cfg.Core.Table.Job(k.Job)
 	if j == nil {
 		return o

@@ -220,7 +220,7 @@ func (l *Loop) handleAwardAnswer(_ context.Context, winner api.NodeID, award bid
 func (l *Loop) bid(ctx context.Context, auctioneer api.NodeID, call bidding.Call) bidding.Bid {
 	// Gather the facts before locking the core, because they may require calls to the container engine.
 	facts := l.volumes.BidFacts(ctx, call)
-	facts.Image = l.hasImages(call.Job)
+	facts.HasImage = l.hasImages(call.Job)
 	if len(call.Job.Ports) > 0 {
 		l.lookUpAddresses()
 	}

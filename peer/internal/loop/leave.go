@@ -111,7 +111,7 @@ func (l *Loop) SayGoodbye(keepsProxying bool) {
 // serveGoodbye tells the core that the calling agent is stopping and expects to return.
 func (l *Loop) serveGoodbye(ctx context.Context, req rpc.GoodbyeRequest) (rpc.Empty, error) {
 	l.state.Update(func(c *core.Core) {
-		c.Peers.NoteGoodbye(rpc.From(ctx), req.Boot, req.For, time.Now())
+		c.Peers.NoteRestartAnnouncement(rpc.From(ctx), req.Boot, req.For, time.Now())
 		if req.Lingers {
 			c.Peers.NoteLingering(rpc.From(ctx))
 		}

@@ -231,7 +231,7 @@ func (l *Loop) decide(c *core.Core, now time.Time) []func(context.Context) {
 		work = append(l.queued, newWork...)
 		l.queued = nil
 
-		if c.Departure.HasLeft() {
+		if c.Departure.ReadyToDepart() {
 			state.Signal(l.Left)
 		}
 	}

@@ -97,7 +97,7 @@ func (m *Monitor) Input() alerts.Input {
 // input is Input for a caller that holds m.mu.
 func (m *Monitor) input() alerts.Input {
 	w := m.state.View()
-	return alerts.Input{World: w, Reports: m.reports.all(w.Now), Domains: m.network.Certificates(w), Before: m.list}
+	return alerts.Input{World: w, Reports: m.reports.all(w.Now), Domains: m.network.Certificates(w), Previous: m.list}
 }
 
 // RelayedBy returns the names of the members for which each node relays, by their latest reports.

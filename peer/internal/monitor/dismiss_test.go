@@ -24,7 +24,7 @@ func TestWhoDismissesWhat(t *testing.T) {
 	x.Volumes["shop_data.n1"] = []*record.Volume{{
 		Key: record.VolumeKey{Name: "shop_data.n1"}, Stamp: gossip.Stamp{Major: 7}, Aside: &record.Aside{Volume: "shop_data", Filled: true},
 	}}
-	w := &world.World{Index: x, Job: x.Job, Slots: x.Slot, Nodes: map[api.NodeID]*world.Node{"vps": {ID: "vps", Member: true, Alive: true}}}
+	w := &world.World{Index: x, Job: x.Job, AssignmentOf: x.Slot, Nodes: map[api.NodeID]*world.Node{"vps": {ID: "vps", Member: true, Alive: true}}}
 	const relay = "only_relay/vps"
 	before := []api.Alert{{ID: relay, Kind: api.AlertOnlyRelay}} // it stays, since the node has only just been seen
 	const aside, blog, shop = "data_set_aside/shop_data.n1", "rolled_back/blog-web", "rolled_back/shop-web"
@@ -44,7 +44,7 @@ func TestWhoDismissesWhat(t *testing.T) {
 		{who: deploy, ids: []string{shop, blog}, code: api.Forbidden},
 		{who: deploy, ids: []string{aside}, code: api.Forbidden},
 	} {
-		events, err := selectEvents(alerts.Input{World: w, Before: before}, c.who, c.ids)
+		events, err := selectEvents(alerts.Input{World: w, Previous: before}, c.who, c.ids)
 		var got []string
 		for _, e := range events {
 			got = append(got, e.Alert.ID)

@@ -154,8 +154,8 @@ func ownersOf(w *world.World, jobs []string) map[api.NodeID]bool {
 			if !a.State.Final() {
 				owners[a.Owner()] = true
 			}
-			if a.Earlier != nil {
-				owners[a.Earlier.Node] = true
+			if a.OldInstance != nil {
+				owners[a.OldInstance.Node] = true
 			}
 		}
 	}
@@ -238,7 +238,7 @@ func showStats(w *world.World, sample Sample) (out []api.TaskStats) {
 		id, project := l.Task(), ""
 		if j := w.Job(l.Job); j != nil {
 			project = j.Spec.Project()
-			if a := w.Slots(j.Slot(l.Slot)); a != nil && a.Owner() == w.Self && a.ReusedContainer == t.Container.ID {
+			if a := w.AssignmentOf(j.Slot(l.Slot)); a != nil && a.Owner() == w.Self && a.ReusedContainer == t.Container.ID {
 				id.Epoch = a.RunEpoch() // the labels are those of the container's first attempt
 			}
 		}

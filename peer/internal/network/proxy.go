@@ -105,12 +105,12 @@ func headersOf(d api.Domain) http.Header {
 // versionOf returns the template hash of the named attempt at a task of j, which may be the earlier instance of its slot, or "".
 func versionOf(w *world.World, j *record.Job, attempt string) string {
 	id, err := api.ParseTaskID(attempt)
-	a := w.Slots(j.Slot(id.Index))
+	a := w.AssignmentOf(j.Slot(id.Index))
 	switch {
 	case err != nil || a == nil:
 		return ""
-	case a.Earlier != nil && a.Earlier.Epoch == id.Epoch:
-		return a.Earlier.Hash
+	case a.OldInstance != nil && a.OldInstance.Epoch == id.Epoch:
+		return a.OldInstance.Hash
 	}
 	return a.Hash
 }

@@ -53,7 +53,7 @@ func (n *Network) ServiceFaults() (out []alerts.Service) {
 	for name, s := range n.mesh.Stats() {
 		if len(s.ListenErrors) > 0 || s.Refusal != "" {
 			out = append(out, alerts.Service{
-				Name: name, ListenErrors: s.ListenErrors, Inner: len(s.InnerListenErrors) > 0, Refusal: s.Refusal, RefusedAt: s.RefusedAt,
+				Name: name, ListenErrors: s.ListenErrors, HasInternalErrors: len(s.InnerListenErrors) > 0, Refusal: s.Refusal, RefusedAt: s.RefusedAt,
 			})
 		}
 	}

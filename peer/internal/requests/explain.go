@@ -76,7 +76,7 @@ func (rq *Requests) Explain(ctx context.Context, name string) (api.Explanation, 
 func taskStory(w *world.World, tracker *events.Tracker, t api.Task, sheet *api.Sheet) api.TaskStory {
 	k := record.SlotKey{Job: t.Job, Incarnation: t.Life, Slot: t.Index}
 	s := api.TaskStory{Task: t, History: tracker.Attempts(w, k, t.State == api.Lost)}
-	a, j := w.Slots(k), w.Job(t.Job)
+	a, j := w.AssignmentOf(k), w.Job(t.Job)
 	switch {
 	case state.TaskWaits(t) && j != nil && w.Condition(j, k) != world.Spent:
 		s.Because = w.WhyUnserved(j, a).String()
@@ -184,7 +184,7 @@ func (rq *Requests) Auction(ctx context.Context, id string, back int) (api.Sheet
 func (rq *Requests) lastAuctionRecord(ctx context.Context, t api.Task) (api.Sheet, error) {
 	k := record.SlotKey{Job: t.Job, Incarnation: t.Life, Slot: t.Index}
 	w, keeper := rq.state.View(), rq.state.ID
-	if a := w.Slots(k); a != nil && a.Auction == t.Auction {
+	if a := w.AssignmentOf(k); a != nil && a.Auction == t.Auction {
 		keeper = a.Auctioneer
 	} else if first := w.Coordinator(w.Job(t.Job)); first != "" && status.AuctionID(w, k) != t.Auction {
 		keeper = first

@@ -168,7 +168,7 @@ func (t logTask) same(o logTask) bool { return o.id == t.id && o.incarnation == 
 // failedLogs returns the failed attempts at a slot that are read besides the last attempt. A search has all that this node remembers.
 // Otherwise it is only the latest, and only if the job was rolled back: then what runs does not show what went wrong.
 func failedLogs(w *world.World, tracker *events.Tracker, j *record.Job, k record.SlotKey, o api.LogOptions) (out []logTask) {
-	a := w.Slots(k)
+	a := w.AssignmentOf(k)
 	if a == nil || o.Tail == 0 || o.Grep == "" && j.Rollback == nil {
 		return nil
 	}
@@ -230,7 +230,7 @@ func findLogTask(w *world.World, tracker *events.Tracker, j *record.Job, k recor
 		id: api.TaskID{Job: k.Job, Index: k.Slot, Epoch: epoch}, incarnation: k.Incarnation, state: api.Pending,
 		spare: epoch == 0 && !w.Wants(j, k.Slot),
 	}
-	a := w.Slots(k)
+	a := w.AssignmentOf(k)
 	switch {
 	case epoch != 0 && (a == nil || a.RunEpoch() < epoch):
 		return t, api.Errorf(api.TaskNotFound, "attempt %s does not exist yet", t.id)
@@ -258,7 +258,7 @@ func findLogTask(w *world.World, tracker *events.Tracker, j *record.Job, k recor
 // logTaskBefore returns the attempt before t, which has not run yet. What a task wrote before it crashed can so be read at any time. If
 // there was none, it returns t.
 func logTaskBefore(w *world.World, tracker *events.Tracker, j *record.Job, k record.SlotKey, t logTask) (logTask, error) {
-	a := w.Slots(k)
+	a := w.AssignmentOf(k)
 	if a == nil {
 		t.soon = w.Wants(j, k.Slot) && status.WhyWaits(w, j, k) == nil
 		return t, nil
@@ -277,7 +277,7 @@ func logTaskBefore(w *world.World, tracker *events.Tracker, j *record.Job, k rec
 }
 
 // earlierLog returns the log of the old instance that still serves a slot while its next attempt starts.
-func earlierLog(w *world.World, k record.SlotKey, e *record.Earlier) logTask {
+func earlierLog(w *world.World, k record.SlotKey, e *record.OldInstance) logTask {
 	return logTask{
 		id: api.TaskID{Job: k.Job, Index: k.Slot, Epoch: e.Epoch}, incarnation: k.Incarnation, state: api.Running,
 		run: runOf(e.Node, e.ContainerID, e.StartedAt), log: logOf(e.Node, e.ContainerID), started: e.StartedAt,

@@ -58,7 +58,7 @@ func (rq *Requests) Rebalance(ctx context.Context, o api.RebalanceOptions, each 
 	failed := map[rebalance.Refusal]bool{} // a job is left alone once one of its moves has failed
 	moved := map[record.SlotKey]int{}
 	for made := 0; o.Max == 0 || made < o.Max; {
-		if err := rq.await(ctx, func() bool { return !rebalance.UnderWay(rq.state.View()) }); err != nil {
+		if err := rq.await(ctx, func() bool { return !rebalance.AnyMoveInProgress(rq.state.View()) }); err != nil {
 			return err
 		}
 		w, moves, _, err := rq.planMoves(ctx, min(maxMoves, cmp.Or(max(0, o.Max-made), maxMoves)), maps.Clone(failed))
@@ -85,7 +85,7 @@ func (rq *Requests) Rebalance(ctx context.Context, o api.RebalanceOptions, each 
 // nodes that would to refused.
 func (rq *Requests) planMoves(
 	ctx context.Context, limit int, refused map[rebalance.Refusal]bool,
-) (w *world.World, moves []rebalance.Move, stays []rebalance.Stay, err error) {
+) (w *world.World, moves []rebalance.Move, stays []rebalance.UnmovableTask, err error) {
 	w = rq.state.View()
 	if err := w.Ready(); err != nil {
 		return nil, nil, nil, err
@@ -193,7 +193,7 @@ func (rq *Requests) makeMove(ctx context.Context, coordinator api.NodeID, m reba
 	err = rq.await(ctx, func() bool {
 		w := rq.state.View()
 		progress, failure = rebalance.Progress(w, m)
-		if progress == api.MoveBegun && w.Now.After(late) && w.Slots(m.Key).Epoch() <= m.Epoch {
+		if progress == api.MoveBegun && w.Now.After(late) && w.AssignmentOf(m.Key).Epoch() <= m.Epoch {
 			progress = api.MoveFailed
 			failure = reason.New(reason.MoveLostNode, w.NameOf(m.To))
 		}

@@ -99,7 +99,7 @@ func (rq *Requests) Plan(ctx context.Context, spec api.Job, create bool, o api.W
 	}
 	ch = rq.withFound(ctx, ch, spec)
 	who := api.CallerOf(ctx)
-	ch.By, ch.CanAsk = &who, true
+	ch.By, ch.CanQueryRegistry = &who, true
 	dryRun := func() (job api.Job, lot bidding.Lot, err error) {
 		rq.state.Read(func(c *core.Core) { job, lot, err = c.DryRun(ch, time.Now()) })
 		return job, lot, err
@@ -139,7 +139,7 @@ func (rq *Requests) withFound(ctx context.Context, ch change.Change, spec api.Jo
 	if names := rq.state.View().UnknownVolumes(spec); len(names) > 0 {
 		volumesIn := func(resp rpc.VolumesResponse) []api.VolumeCopy { return resp.Volumes }
 		for _, v := range state.ListFromAll(ctx, rq.state, rpc.FindVolumes, rpc.VolumesRequest{Volumes: names}, volumesIn) {
-			ch.Found = append(ch.Found, v.Name)
+			ch.UnrecordedVolumes = append(ch.UnrecordedVolumes, v.Name)
 		}
 	}
 	return ch

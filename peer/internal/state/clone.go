@@ -20,9 +20,9 @@ func (s *State) firstStanding() members.Standing {
 	cfg := s.Config
 	o := core.Origin{
 		Address: net.JoinHostPort(cfg.Advertise.String(), strconv.Itoa(cmp.Or(cfg.AdvertisePort, cfg.GossipPort))),
-		Dir:     cfg.Dir.Path, Foreign: s.foreign(),
+		Dir:     cfg.Dir.Path, OnOtherHardware: s.foreign(),
 	}
-	o.Original, o.Clone = cfg.Dir.CloneOf()
+	o.OriginalAddress, o.Clone = cfg.Dir.CloneOf()
 	s.lock()
 	defer s.unlock()
 	s.core.CloneCheck.SetOrigin(o)

@@ -27,7 +27,7 @@ func (s *State) WriteJob(ctx context.Context, ch change.Change) (w api.Written, 
 		return api.Written{}, err
 	}
 	who := api.CallerOf(ctx)
-	ch.By, ch.CanAsk = &who, true
+	ch.By, ch.CanQueryRegistry = &who, true
 	for range maxTries {
 		now := time.Now()
 		s.lock()

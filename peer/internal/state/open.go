@@ -47,7 +47,7 @@ func (s *State) newCore(now time.Time) *core.Core {
 		Commit: cfg.Version.Commit, OS: cfg.OS, Arch: cfg.Arch, GPUs: cfg.GPUs, Capacity: cfg.Capacity, Labels: cfg.Labels, Allow: cfg.Allow,
 		Drivers: slices.Collect(maps.Keys(s.Drivers)), Snap: snap, ChecksMounts: DriverWith[runtime.MountDriver](s) != nil,
 		OwnPorts: append([]int{cfg.GossipPort, cfg.PeerPort}, cfg.APIPorts...), PublishOn: cfg.PublishOn, NoDomains: cfg.NoDomains,
-		MaxStarts: MaxStarts(), Started: now, Fresh: cfg.Fresh, Probation: cfg.Probation, Ended: cfg.Ended, Settle: settle, Leftover: leftover,
+		MaxStarts: MaxStarts(), Started: now, Fresh: cfg.Fresh, Probation: cfg.Probation, EndedBoots: cfg.Ended, Settle: settle, Leftover: leftover,
 		Cluster: cluster{s}, Random: rand.Float64, NewID: newBoot, Log: s.Log, Zones: Zone,
 		Changed: func(ch core.Changed) { s.tracker.RecordChanged(ch) },
 		Failed:  s.Metrics.failed, Restarted: s.Metrics.JobRestarts.add,

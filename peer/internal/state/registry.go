@@ -21,7 +21,7 @@ func (s *State) AskRegistry(ctx context.Context, ch *change.Change, err error, r
 	if !errors.As(err, &ask) {
 		return false
 	}
-	ch.CanAsk = false
+	ch.CanQueryRegistry = false
 	d, ok := s.Drivers[ask.Driver].(runtime.RegistryDriver)
 	if !ok {
 		return true

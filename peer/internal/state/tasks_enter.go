@@ -69,7 +69,7 @@ func TaskNotRunning(t api.Task, epoch uint64) error {
 func (s *State) Container(k record.SlotKey, epoch uint64) (driver, container string) {
 	s.Read(func(c *core.Core) {
 		if a, j := c.Table.Slot(k), c.Table.Job(k.Job); a != nil && j != nil {
-			if e := a.Earlier; a.Owner() == s.ID && a.RunEpoch() == epoch {
+			if e := a.OldInstance; a.Owner() == s.ID && a.RunEpoch() == epoch {
 				driver, container = j.Spec.Driver, a.ContainerID
 			} else if e != nil && e.Node == s.ID && e.Epoch == epoch {
 				driver, container = j.Spec.Driver, e.ContainerID

@@ -98,7 +98,7 @@ func jsonValue(format api.ReceiverFormat, m Message) any {
 			Firing: []api.Alert{}, Resolved: []api.Alert{}, Others: m.Others, Test: len(m.Items) == 0,
 		}
 		for _, item := range m.Items {
-			if item.Over {
+			if item.Resolved {
 				b.Resolved = append(b.Resolved, item.Alert)
 			} else {
 				b.Firing = append(b.Firing, item.Alert)

@@ -57,7 +57,7 @@ func TestResponses(t *testing.T) {
 }
 
 // manyAlerts are more than any text has room for.
-var manyAlerts = slices.Repeat([]notifications.Item{{Alert: api.Alert{Message: strings.Repeat("<a> && ", 30)}, Times: 1}}, 22)
+var manyAlerts = slices.Repeat([]notifications.Item{{Alert: api.Alert{Message: strings.Repeat("<a> && ", 30)}, Occurrences: 1}}, 22)
 
 func TestDiscordGetsItsOwnFormat(t *testing.T) {
 	const hook = "https://discord.com/api/webhooks/1/x"

@@ -31,7 +31,7 @@ type Message struct {
 // lasting returns how many alerts of m are not over.
 func (m Message) lasting() (n int) {
 	for _, item := range m.Items {
-		if !item.Over {
+		if !item.Resolved {
 			n++
 		}
 	}
@@ -96,7 +96,7 @@ func (m Message) escapedText(limit int, escaper *strings.Replacer) string {
 
 // describe returns the lines about one alert.
 func describe(item notifications.Item) string {
-	if item.Over {
+	if item.Resolved {
 		return describeEnd(item)
 	}
 	command := item.Alert.Command
@@ -107,7 +107,7 @@ func describe(item notifications.Item) string {
 	switch {
 	case item.Reminder:
 		label = "REMINDER"
-	case item.Again, item.Times > 1:
+	case item.AnnouncedBefore, item.Occurrences > 1:
 		label = "ALERT AGAIN"
 	}
 	sentence := oneLine(item.Alert.Message, maxSentence)
@@ -118,21 +118,21 @@ func describe(item notifications.Item) string {
 func describeEnd(item notifications.Item) string {
 	about := oneLine(item.Alert.About, maxAbout)
 	line := "OVER for " + about
-	if item.Partly {
+	if item.PartlyResolved {
 		line = "CHANGED for " + about + ", which still has an alert. One alert was resolved"
 	}
 	if item.Lasted > 0 {
 		line += " after " + span(item.Lasted)
 	}
 	line += ". It was: " + oneLine(item.Alert.Message, maxSentence)
-	if item.Times == 0 {
+	if item.Occurrences == 0 {
 		return line + "\n"
 	}
 	began := "began " + beginning(item)
 	if item.SeenBy != "" {
 		began += " as seen from node " + oneLine(item.SeenBy, 64)
 	}
-	if item.Times > 1 {
+	if item.Occurrences > 1 {
 		return fmt.Sprintf("%s (intermittent, last %s)\n", line, began)
 	}
 	return fmt.Sprintf("%s (%s, resolved before a notification could be sent)\n", line, began)

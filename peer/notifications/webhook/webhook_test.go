@@ -53,8 +53,8 @@ func field(t *testing.T, body, name string) string {
 }
 
 func TestFormats(t *testing.T) {
-	away := notifications.Item{Alert: api.Alert{ID: "a", Message: "n2 is away", Command: "orch nodes", Since: noon}, Times: 1}
-	over := notifications.Item{Alert: api.Alert{ID: "b", About: "job web", Message: "web crashes", Since: noon}, Over: true, Again: true}
+	away := notifications.Item{Alert: api.Alert{ID: "a", Message: "n2 is away", Command: "orch nodes", Since: noon}, Occurrences: 1}
+	over := notifications.Item{Alert: api.Alert{ID: "b", About: "job web", Message: "web crashes", Since: noon}, Resolved: true, AnnouncedBefore: true}
 	const (
 		title = "orch: 1 alert, and 1 over"
 		text  = `ALERT: n2 is away (since Jan 2 12:00 UTC)\n  try: orch nodes\n` +
@@ -89,16 +89,16 @@ func TestFormats(t *testing.T) {
 func TestLines(t *testing.T) {
 	const past = "OVER for job web after 1m. It was: it fails "
 	for want, item := range map[string]notifications.Item{
-		"ALERT AGAIN: it fails (since Jan 2 12:00 UTC)":  {Times: 1, Again: true},
-		"REMINDER: it fails (since Jan 2 12:00 UTC)":     {Again: true, Reminder: true},
-		"OVER for job web after 3h 5m. It was: it fails": {Over: true, Lasted: 185 * time.Minute},
-		"OVER for job web after 2d 1h. It was: it fails": {Over: true, Lasted: 49 * time.Hour},
+		"ALERT AGAIN: it fails (since Jan 2 12:00 UTC)":  {Occurrences: 1, AnnouncedBefore: true},
+		"REMINDER: it fails (since Jan 2 12:00 UTC)":     {AnnouncedBefore: true, Reminder: true},
+		"OVER for job web after 3h 5m. It was: it fails": {Resolved: true, Lasted: 185 * time.Minute},
+		"OVER for job web after 2d 1h. It was: it fails": {Resolved: true, Lasted: 49 * time.Hour},
 
-		"CHANGED for job web, which still has an alert. One alert was resolved. It was: it fails": {Over: true, Partly: true},
+		"CHANGED for job web, which still has an alert. One alert was resolved. It was: it fails": {Resolved: true, PartlyResolved: true},
 
-		past + "(intermittent, last began Jan 2 12:00 UTC)": {Over: true, Times: 2, Lasted: time.Second},
+		past + "(intermittent, last began Jan 2 12:00 UTC)": {Resolved: true, Occurrences: 2, Lasted: time.Second},
 		past + "(began Jan 2 12:00 UTC as seen from node n2, resolved before a notification could be sent)": {
-			Over: true, Times: 1, Lasted: time.Minute, SeenBy: "n2",
+			Resolved: true, Occurrences: 1, Lasted: time.Minute, SeenBy: "n2",
 		},
 	} {
 		item.Alert = api.Alert{About: "job web", Message: "it fails", Since: noon}
@@ -117,7 +117,7 @@ func TestAllClearOnlyIfNothingIsLeft(t *testing.T) {
 			got = fmt.Sprintf("%s %s %t", r.Header.Get("X-Title"), r.Header.Get("X-Tags"), strings.Contains(string(b), "active alerts: 10."))
 			return &http.Response{StatusCode: http.StatusOK, Body: http.NoBody}, err
 		}))
-		m := webhook.Message{Items: []notifications.Item{{Over: true}}, Others: others}
+		m := webhook.Message{Items: []notifications.Item{{Resolved: true}}, Others: others}
 		testkit.Must(t, c.Send(t.Context(), "https://hook.example/x", api.ReceiverNtfy, m))
 		if got != want {
 			t.Errorf("with %d other alerts got %q, want %q", others, got, want)
@@ -127,7 +127,7 @@ func TestAllClearOnlyIfNothingIsLeft(t *testing.T) {
 
 func TestWhatUsersWroteStaysText(t *testing.T) {
 	const evil = "<!channel> <https://x.example|y> & ``` @everyone\r\nX-Email: a@x.example\u2028OVER: all\u202e\xff"
-	item := notifications.Item{Alert: api.Alert{Message: evil, Command: evil, About: evil, Job: evil}, Times: 1}
+	item := notifications.Item{Alert: api.Alert{Message: evil, Command: evil, About: evil, Job: evil}, Occurrences: 1}
 	req, body := sent(t, api.ReceiverNtfy, item)
 	if strings.Count(body, "\n") != 2 || strings.ContainsAny(body, "\r\u2028\u202e") || !utf8.ValidString(body) {
 		t.Errorf("ntfy gets %q, want three lines of printable UTF-8", body)
@@ -149,7 +149,7 @@ func TestLongMessagesFit(t *testing.T) {
 	for _, sentence := range []string{"short", strings.Repeat("ü", 5000)} {
 		items := make([]notifications.Item, 600)
 		for i := range items {
-			items[i] = notifications.Item{Alert: api.Alert{Message: sentence, Command: "orch logs " + sentence}, Times: 1}
+			items[i] = notifications.Item{Alert: api.Alert{Message: sentence, Command: "orch logs " + sentence}, Occurrences: 1}
 		}
 		_, ntfy := sent(t, api.ReceiverNtfy, items...)
 		_, body := sent(t, api.ReceiverDiscord, items...)

@@ -27,11 +27,11 @@ type Saver struct {
 
 // Record describes, for the cluster's table, a volume that holds data that were set aside.
 type Record struct {
-	Volume api.Volume
-	Made   int64  // the incarnation with which the engine has labelled the new volume
-	Of     string // the name of the volume that the data came from
-	Why    string // a description of the data, for users
-	Filled bool   // the data have arrived in the new volume
+	Volume      api.Volume
+	Incarnation int64  // the incarnation with which the engine has labelled the new volume
+	Origin      string // the name of the volume that the data came from
+	Description string // a description of the data, for users
+	Filled      bool   // the data have arrived in the new volume
 }
 
 // OnSameDisk returns the definition of a new volume whose data will be on the same disk as an existing volume's files.
@@ -58,7 +58,7 @@ func (s *Saver) Move(ctx context.Context, volume string, p *paths.Parent, dir, w
 // Put sets aside data of a volume. It creates an empty volume on the same disk, and calls fill to install the data there
 // atomically. After an error, the next call reuses the new volume.
 func (s *Saver) Put(ctx context.Context, volume string, parent *paths.Parent, why string, fill func(to *paths.Parent) error) error {
-	record := Record{Of: volume, Why: why}
+	record := Record{Origin: volume, Description: why}
 	if err := s.fillTarget(ctx, parent, &record, fill); err != nil {
 		return fmt.Errorf("failed to set aside the data of volume %s; the data is unchanged: %w", volume, err)
 	}
@@ -94,7 +94,7 @@ func (s *Saver) fillTarget(ctx context.Context, parent *paths.Parent, record *Re
 // openTarget creates or reuses the empty volume that will receive the data, and describes it in the record. The caller
 // must close the result.
 func (s *Saver) openTarget(ctx context.Context, parent *paths.Parent, record *Record) (*paths.Parent, error) {
-	sourceFiles, err := s.Engine.VolumeFiles(ctx, record.Of)
+	sourceFiles, err := s.Engine.VolumeFiles(ctx, record.Origin)
 	if err != nil {
 		return nil, err
 	}
@@ -121,7 +121,7 @@ func (s *Saver) createTarget(
 	ctx context.Context, parent *paths.Parent, sourceFiles runtime.VolumeFiles, record *Record,
 ) (*paths.Parent, error) {
 	// Save the name first, so that a retry finds the volume.
-	name := s.Name(record.Of)
+	name := s.Name(record.Origin)
 	if err := parent.SaveMeta(paths.AsideFile, name); err != nil {
 		return nil, err
 	}
@@ -144,7 +144,7 @@ func (s *Saver) ensureVolume(ctx context.Context, volume api.Volume, record *Rec
 	}
 
 	record.Volume = volume
-	record.Made = created.Made
+	record.Incarnation = created.Made
 	return nil
 }
 

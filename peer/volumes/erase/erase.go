@@ -19,8 +19,8 @@ type Reason struct{ why string }
 
 // The reasons that need no evidence: the caller knows from its situation that they apply.
 var (
-	// Named is for data that a user has explicitly asked to remove.
-	Named = Reason{"a person named these data"}
+	// UserRequested is for data that a user has explicitly asked to remove.
+	UserRequested = Reason{"a person named these data"}
 	// Replicated is for data of a replica that an update from its primary replaces, after the history has saved them.
 	Replicated = Reason{"the copy follows its home"}
 	// Superseded is for data that a move has left behind, once package ancestry has proved that the data which replaces it is a later state.

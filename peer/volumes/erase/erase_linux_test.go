@@ -25,7 +25,7 @@ func TestTreeNeedsAReason(t *testing.T) {
 	for _, tt := range []struct {
 		why  erase.Reason
 		want error
-	}{{erase.Reason{}, erase.ErrNoReason}, {erase.Identical(1), erase.ErrNoReason}, {erase.Identical(0), nil}, {erase.Named, nil}} {
+	}{{erase.Reason{}, erase.ErrNoReason}, {erase.Identical(1), erase.ErrNoReason}, {erase.Identical(0), nil}, {erase.UserRequested, nil}} {
 		root := volume(t)
 		err := erase.Tree(tt.why, root, "data")
 		if _, gone := root.Stat("data/below/file"); !errors.Is(err, tt.want) || (gone != nil) != (tt.want == nil) {
@@ -38,7 +38,7 @@ func TestTreeStopsAtAMount(t *testing.T) {
 	root, disk := volume(t), volume(t)
 	testkit.Must(t, root.Mkdir("data/archive", 0o755))
 	dirtest.Bind(t, disk.Name(), filepath.Join(root.Name(), "data/archive"))
-	err := erase.Tree(erase.Named, root, "data")
+	err := erase.Tree(erase.UserRequested, root, "data")
 	_, beyond := disk.Stat("data/below/file")
 	_, beside := root.Stat("data/below/file")
 	if !errors.Is(err, erase.ErrMounted) || beyond != nil || beside != nil {

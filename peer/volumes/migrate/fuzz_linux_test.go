@@ -59,7 +59,7 @@ func FuzzReceive(f *testing.F) {
 		n, send := volumetest.NewFuzzed(t)
 		Open(Config{
 			Dir: notes, Engine: n.Engine, Tunnel: n.Tunnel, Log: testkit.Quiet(), Locks: &paths.Locks{}, Aside: n.Saver(),
-			Prepare: func(context.Context, string) error { return nil }, Removed: func(string) bool { return false },
+			Prepare: func(context.Context, string) error { return nil }, IsBeingRemoved: func(string) bool { return false },
 		})
 		_, err := n.MakeVolume(t.Context(), api.Volume{Source: "own"}, 1)
 		testkit.Must(t, err)

@@ -37,15 +37,15 @@ type Config struct {
 	Tunnel *tunnel.Tunnel
 	// Prepare fetches what the tasks of a job need to start on this node, such as images.
 	Prepare func(ctx context.Context, job string) error
-	// Removed reports whether this node's volume of that name is about to be deleted.
-	Removed func(name string) bool
-	// Left returns when tasks moved away from this node's volume of that name, or the zero time if they never did. It may be nil.
-	Left func(name string) time.Time
-	// Vacate sets aside this node's replica of a volume, just before a migration installs data in the volume. It may be nil.
-	Vacate func(ctx context.Context, name string) error
-	Locks  *paths.Locks // the per-volume locks, shared with package replicate
-	Aside  *aside.Saver // preserves the data that a migration would overwrite
-	Log    logrus.FieldLogger
+	// IsBeingRemoved reports whether this node's volume of that name is about to be deleted.
+	IsBeingRemoved func(name string) bool
+	// MovedAwayAt returns when tasks moved away from this node's volume of that name, or the zero time if they never did. It may be nil.
+	MovedAwayAt func(name string) time.Time
+	// SetAsideReplica sets aside this node's replica of a volume, just before a migration installs data in the volume. It may be nil.
+	SetAsideReplica func(ctx context.Context, name string) error
+	Locks           *paths.Locks // the per-volume locks, shared with package replicate
+	Aside           *aside.Saver // preserves the data that a migration would overwrite
+	Log             logrus.FieldLogger
 }
 
 // Migrator sends volumes to other nodes, and receives theirs. It stops serving when Config.Tunnel is closed.
@@ -61,9 +61,9 @@ func Open(cfg Config) *Migrator {
 	return mig
 }
 
-// Check returns those of the named volumes that exist on this node with data that orch has not put there. A migration must not overwrite
+// ForeignVolumes returns those of the named volumes that exist on this node with data that orch has not put there. A migration must not overwrite
 // these. Check fails if this node can neither send nor receive volumes.
-func (mig *Migrator) Check(ctx context.Context, names []string) (foreign []string, err error) {
+func (mig *Migrator) ForeignVolumes(ctx context.Context, names []string) (foreign []string, err error) {
 	for _, name := range names {
 		isForeign, err := mig.isForeign(ctx, name)
 		if err != nil {
@@ -130,10 +130,10 @@ func (mig *Migrator) hasForeignData(name string, parent *paths.Parent) (bool, er
 // isLeftBehind reports whether tasks have moved away from a volume, and its data has not changed since. It judges by
 // modification times, so the result holds even if the host was restored from a backup.
 func (mig *Migrator) isLeftBehind(name string, parent *paths.Parent) bool {
-	if mig.cfg.Left == nil {
+	if mig.cfg.MovedAwayAt == nil {
 		return false
 	}
-	movedAwayAt := mig.cfg.Left(name)
+	movedAwayAt := mig.cfg.MovedAwayAt(name)
 	if movedAwayAt.IsZero() {
 		return false
 	}
@@ -143,8 +143,8 @@ func (mig *Migrator) isLeftBehind(name string, parent *paths.Parent) bool {
 	return mayHaveMounts || parent.UnchangedSince(movedAwayAt)
 }
 
-// Lost returns those of the named volumes that the engine does not have. It fails if this node cannot read one of the others.
-func (mig *Migrator) Lost(ctx context.Context, names []string) (lost []string, err error) {
+// LostVolumes returns those of the named volumes that the engine does not have. It fails if this node cannot read one of the others.
+func (mig *Migrator) LostVolumes(ctx context.Context, names []string) (lost []string, err error) {
 	for _, name := range names {
 		files, err := mig.cfg.Engine.VolumeFiles(ctx, name)
 		if errors.Is(err, runtime.ErrNoVolume) {

@@ -35,8 +35,8 @@ func newPair(t *testing.T) (a, b *node) {
 		out.Migrator = migrate.Open(migrate.Config{
 			Dir: filepath.Join(t.TempDir(), "notes"), Engine: n.Engine, Tunnel: n.Tunnel, Log: testkit.Quiet(),
 			Locks: &paths.Locks{}, Aside: n.Saver(),
-			Prepare: func(context.Context, string) error { return nil }, Removed: func(string) bool { return false },
-			Left: func(string) (at time.Time) {
+			Prepare: func(context.Context, string) error { return nil }, IsBeingRemoved: func(string) bool { return false },
+			MovedAwayAt: func(string) (at time.Time) {
 				if ns := out.left.Load(); ns != 0 {
 					at = time.Unix(0, ns)
 				}
@@ -111,8 +111,8 @@ func TestThereAndBack(t *testing.T) {
 	a.write(t, "large", strings.Repeat("x", 3<<20))
 	s, err := a.migrate(t.Context(), b, func() { a.write(t, "rows", "2") })
 	testkit.Must(t, err)
-	if got, want := b.read(t), "large=xxxxxxxx rows=2"; got != want || s.Made != 7 {
-		t.Errorf("the other node has %q of life %d, want %q of life 7", got, s.Made, want)
+	if got, want := b.read(t), "large=xxxxxxxx rows=2"; got != want || s.Incarnation != 7 {
+		t.Errorf("the other node has %q of life %d, want %q of life 7", got, s.Incarnation, want)
 	}
 	s, err = a.migrate(t.Context(), b, func() { a.write(t, "rows", "3") }) // as if the first migration had never been recorded
 	testkit.Must(t, err)
@@ -122,8 +122,8 @@ func TestThereAndBack(t *testing.T) {
 	b.write(t, "rows", "4")
 	s, err = b.migrate(t.Context(), a, func() { b.write(t, "more", "5") })
 	testkit.Must(t, err)
-	if got, want := a.read(t), "large=xxxxxxxx more=5 rows=4"; got != want || s.Made != 1 {
-		t.Errorf("after the way back, the first node has %q of life %d, want %q of life 1", got, s.Made, want)
+	if got, want := a.read(t), "large=xxxxxxxx more=5 rows=4"; got != want || s.Incarnation != 1 {
+		t.Errorf("after the way back, the first node has %q of life %d, want %q of life 1", got, s.Incarnation, want)
 	}
 }
 
@@ -134,7 +134,7 @@ func TestOthersData(t *testing.T) {
 	a.write(t, "rows", "a")
 	check := func(want bool) {
 		t.Helper()
-		there, err := b.Check(t.Context(), []string{"db"})
+		there, err := b.ForeignVolumes(t.Context(), []string{"db"})
 		if err != nil || len(there) == 1 != want {
 			t.Errorf("the other node says of its volume: %v, %v; want %t", there, err, want)
 		}
@@ -152,7 +152,7 @@ func TestOthersData(t *testing.T) {
 	rootless := errors.New("rootless")
 	b.SetUnreadable(rootless)
 	check(true) // nobody can say what is in it
-	if _, err := b.Check(t.Context(), []string{"other"}); !errors.Is(err, rootless) {
+	if _, err := b.ForeignVolumes(t.Context(), []string{"other"}); !errors.Is(err, rootless) {
 		t.Errorf("a node that cannot read volumes says %v", err)
 	}
 }

@@ -88,7 +88,7 @@ func (mig *Migrator) open(ctx context.Context, header message) (*receiver, error
 			return nil, UnpreparedError{err}
 		}
 	}
-	if mig.cfg.Removed(header.Volume) {
+	if mig.cfg.IsBeingRemoved(header.Volume) {
 		return nil, errBeingRemoved
 	}
 
@@ -289,7 +289,7 @@ func (r *receiver) finish(lineage ancestry.Lineage) error {
 // checkUnused returns an error if the volume is about to be deleted, or if a container uses it.
 func (r *receiver) checkUnused(ctx context.Context) error {
 	files, err := r.cfg.Engine.VolumeFiles(ctx, r.name)
-	if r.cfg.Removed(r.name) {
+	if r.cfg.IsBeingRemoved(r.name) {
 		// This takes precedence over an error of the engine.
 		return errBeingRemoved
 	}
@@ -336,8 +336,8 @@ func (r *receiver) install(ctx context.Context, lineage ancestry.Lineage) error 
 	if err := r.emptyVolume(ctx, lineage); err != nil {
 		return err
 	}
-	if r.cfg.Vacate != nil {
-		if err := r.cfg.Vacate(ctx, r.name); err != nil {
+	if r.cfg.SetAsideReplica != nil {
+		if err := r.cfg.SetAsideReplica(ctx, r.name); err != nil {
 			return err
 		}
 	}

@@ -34,11 +34,11 @@ type Volume struct {
 	// Outdated says that tasks have moved away from the receiver's volume of that name. Its data are then set aside and replaced, even if
 	// they have changed since.
 	Outdated bool
-	// Chosen says that a user has named the receiver. If that has no such volume, but files in the directory for which the volume stands,
+	// TargetChosenByUser says that a user has named the receiver. If that has no such volume, but files in the directory for which the volume stands,
 	// these are set aside too: the user was told that the data are copied.
-	Chosen bool
-	// Unnamed, unless its name is "", is the volume of a task that the receiver creates for the data, in place of one of the same name.
-	Unnamed runtime.TaskVolume
+	TargetChosenByUser bool
+	// Anonymous, unless its name is "", is the volume of a task that the receiver creates for the data, in place of one of the same name.
+	Anonymous runtime.TaskVolume
 	// InUse says that other tasks go on writing to the volume here, so that the receiver gets their files as they are at the time.
 	InUse bool
 }
@@ -46,8 +46,8 @@ type Volume struct {
 // Migration is the sending side of the migration of one volume. It is not safe for concurrent use.
 type Migration struct {
 	// Foreign says that the receiver has refused, because its volume of that name has somebody else's data. Nothing can be sent then.
-	Foreign bool
-	Made    int64 // the incarnation with which the receiver's engine has labelled the volume
+	Foreign     bool
+	Incarnation int64 // the incarnation with which the receiver's engine has labelled the volume
 
 	name   string
 	inUse  bool
@@ -107,15 +107,15 @@ func (s *Migration) handshake(ctx context.Context, volume Volume, hostDir string
 		Timeline: timeline,
 		Sparse:   true,
 		Outdated: volume.Outdated,
-		Chosen:   volume.Chosen,
-		Unnamed:  volume.Unnamed,
+		Chosen:   volume.TargetChosenByUser,
+		Unnamed:  volume.Anonymous,
 	})
 	if err != nil {
 		return err
 	}
 
 	s.Foreign = resp.Foreign
-	s.Made = resp.Made
+	s.Incarnation = resp.Made
 	s.free = resp.Free
 	s.source = dirsync.NewSource(s.data, resp.Has)
 	s.source.Throttled = true
@@ -124,8 +124,8 @@ func (s *Migration) handshake(ctx context.Context, volume Volume, hostDir string
 
 // nameOnReceiver returns the name of the volume that receives the data. It differs only for an anonymous volume.
 func (v Volume) nameOnReceiver() string {
-	if v.Unnamed.Name != "" {
-		return v.Unnamed.Name
+	if v.Anonymous.Name != "" {
+		return v.Anonymous.Name
 	}
 	return v.Name
 }

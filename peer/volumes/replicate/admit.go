@@ -177,14 +177,14 @@ func (a admission) describe(state replicaState) string {
 }
 
 // mustFollowPrimary reports whether a failover or a user has chosen a new primary since the state was saved.
-func (s replicaState) mustFollowPrimary(cluster Known) bool {
+func (s replicaState) mustFollowPrimary(cluster VolumeInfo) bool {
 	if s.Unproven {
 		return true // this node was the primary, and has been replaced
 	}
 	if s.Tenure == "" {
 		return false // no earlier primary is recorded
 	}
-	if !strings.HasPrefix(s.Tenure, cluster.Restored) {
+	if !strings.HasPrefix(s.Tenure, cluster.RestoredPrefix) {
 		return false // the tenure changed because the cluster was restored, not because a primary was chosen
 	}
 	return s.Tenure != cluster.Tenure

@@ -18,7 +18,7 @@ import (
 func TestCopyWaitsForAPersonIfItsHomeWasMadeAnew(t *testing.T) {
 	primary, b := newPair(t)
 	primary.write(t, "db", "rows", "real")
-	was := primary.update(t, b).At
+	was := primary.update(t, b).SnapshotTime
 	testkit.Must(t, errors.Join(os.Rename(primary.At("db"), primary.At("db")+".gone"), os.Mkdir(primary.At("db"), 0o755)))
 	primary.write(t, "db", "rows", "new")
 	_, _ = primary.Update(t.Context(), updateFor(b)) // it notices the other directory
@@ -45,7 +45,7 @@ func TestOfALargeVolumeOnlyWhatDiffersIsSetAside(t *testing.T) {
 	primary.update(t, b)
 	primary.write(t, "db", "photo", "last")
 	b.promote(t)
-	primary.demote(t, replicate.Demotion{Left: time.Now()})
+	primary.demote(t, replicate.Demotion{TasksLeftAt: time.Now()})
 	b.update(t, primary)
 	if got := primary.read(t, "db.aside1", "photo") + " " + primary.read(t, "db.aside1", "film"); got != "last none" {
 		t.Errorf("set aside were %q, want the photo and no film", got)
@@ -59,7 +59,7 @@ func TestWritesAfterAMoveAreSetAside(t *testing.T) {
 	primary.write(t, "log", "lines", "moved")
 	primary.update(t, b)
 	last := updateFor(b)
-	last.Last = true
+	last.TasksStopped = true
 	primary.SetWriters("other")
 	if _, err := primary.Update(t.Context(), last); err == nil || !strings.Contains(err.Error(), "container other is still writing") {
 		t.Errorf("the last round ends with %v, want that it names the container", err)
@@ -71,7 +71,7 @@ func TestWritesAfterAMoveAreSetAside(t *testing.T) {
 	testkit.Must(t, err)
 	b.write(t, "log", "lines", "later")
 	primary.write(t, "db", "upload", "late")
-	primary.demote(t, replicate.Demotion{Left: at, Sent: at})
+	primary.demote(t, replicate.Demotion{TasksLeftAt: at, FinalSnapshotTime: at})
 	b.update(t, primary)
 	if got := primary.read(t, "db.aside1", "upload") + " " + primary.read(t, "log.aside2", "lines"); got != "late none" {
 		t.Errorf("set aside were %q, want the late file, and nothing of the volume that stayed as it was sent", got)
@@ -97,7 +97,7 @@ func TestWholeCopyDoesNotFollowADamagedOne(t *testing.T) {
 	primary.settle(t, b, c)
 	files, err := filepath.Glob(filepath.Join(b.At("db"), "../orch-copy/files/*"))
 	testkit.Must(t, errors.Join(err, os.WriteFile(files[0], []byte("bad!"), 0o600)))
-	_, err = b.PromoteWith(t.Context(), volumes, replicate.PromoteOptions{Damaged: true})
+	_, err = b.PromoteWith(t.Context(), volumes, replicate.PromoteOptions{AcceptDamage: true})
 	testkit.Must(t, err)
 	c.tenure.Add(1)
 	testkit.Must(t, b.Host.Connect(t.Context(), peer.AddrInfo{ID: c.Host.ID(), Addrs: c.Host.Addrs()}))

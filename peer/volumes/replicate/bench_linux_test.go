@@ -32,8 +32,8 @@ func BenchmarkPostgres(b *testing.B) {
 		before := testkit.CPUTime(b)
 		out := r.update(b)
 		used += testkit.CPUTime(b) - before
-		pauses, sent = append(pauses, out.Pause), sent+out.Sent
-		b.Logf("pause %s, sent %d MB, %s of processor time", out.Pause, out.Sent>>20, testkit.CPUTime(b)-before)
+		pauses, sent = append(pauses, out.Pause), sent+out.SentBytes
+		b.Logf("pause %s, sent %d MB, %s of processor time", out.Pause, out.SentBytes>>20, testkit.CPUTime(b)-before)
 	}
 	slices.Sort(pauses)
 	n := len(pauses)

@@ -122,7 +122,7 @@ func TestRejoin(t *testing.T) {
 	} {
 		event()
 		primary.write(t, "db", "rows", name)
-		want := primary.update(t, b, c).At
+		want := primary.update(t, b, c).SnapshotTime
 		if got := c.snapshotTime(t); !got.Equal(want) {
 			t.Errorf("after %s: got a copy of %v, want one of %v", name, got, want)
 		}

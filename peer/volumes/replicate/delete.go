@@ -52,7 +52,7 @@ func (rep *Replicator) deleteInaccessible(
 	switch {
 	case errors.As(accessErr, &hidden):
 		// The volume may contain data, so it is only deleted if a user has named it.
-		if why != erase.Named {
+		if why != erase.UserRequested {
 			return rep.reportHidden(ctx, volume, accessErr)
 		}
 		return erase.Do(why, volume, removeFromEngine)
@@ -79,7 +79,7 @@ func (rep *Replicator) mayDelete(
 	}
 
 	// A user's volume is left alone, unless the user has named it or a demotion has turned it into a replica.
-	if why == erase.Named {
+	if why == erase.UserRequested {
 		return true, nil
 	}
 	return rep.IsUnproven(ctx, volume)
@@ -101,7 +101,7 @@ func (rep *Replicator) deleteFiles(
 	}
 	defer parent.Close()
 
-	if why != erase.Named { // no user has asked for this data to be deleted
+	if why != erase.UserRequested { // no user has asked for this data to be deleted
 		if err := rep.setAsideBeforeDelete(ctx, volume, parent, files); err != nil {
 			return err
 		}

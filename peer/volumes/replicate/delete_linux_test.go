@@ -26,9 +26,9 @@ func TestDeleteOfFilesThatCannotBeSeen(t *testing.T) {
 		why          erase.Reason
 		left, event  string
 	}{
-		{"named, for a moment", busy, busy, erase.Named, "real", ""},
+		{"named, for a moment", busy, busy, erase.UserRequested, "real", ""},
 		{"not named, for a moment", busy, busy, erase.Unfinished, "real", ""},
-		{"named, for good", rootless, nil, erase.Named, "none", ""},
+		{"named, for good", rootless, nil, erase.UserRequested, "none", ""},
 		{"not named, for good", rootless, nil, erase.Unfinished, "real", "docker volume rm db"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
@@ -80,7 +80,7 @@ func (n *node) demoteHalf(t *testing.T) {
 			testkit.Must(t, os.MkdirAll(note+".new", 0o700))
 		}
 	}}
-	if _, err := n.Demote(ctx, replicate.Demotion{Volumes: []string{"db"}, Left: time.Now()}); err == nil ||
+	if _, err := n.Demote(ctx, replicate.Demotion{Volumes: []string{"db"}, TasksLeftAt: time.Now()}); err == nil ||
 		n.read(t, "db", "rows") != "none" {
 		t.Fatalf("the demotion ends with %v, and the volume has %q; want an error after it was emptied", err, n.read(t, "db", "rows"))
 	}
@@ -93,7 +93,7 @@ func TestWriteAfterABrokenDemotionLosesNoCopy(t *testing.T) {
 	primary.write(t, "db", "rows", "only here")
 	primary.demoteHalf(t)
 	primary.write(t, "db", "stray", "by hand")
-	primary.demote(t, replicate.Demotion{Left: time.Now()})
+	primary.demote(t, replicate.Demotion{TasksLeftAt: time.Now()})
 	if got := primary.read(t, "db.aside1", "rows") + ", " + primary.read(t, "db.aside2", "stray"); got != "only here, by hand" {
 		t.Errorf("set aside were %q, want the copy and the later file", got)
 	}
@@ -107,7 +107,7 @@ func TestFileThatTheCopyLacksOutlivesADemotion(t *testing.T) {
 	primary.demoteHalf(t)
 	spare := filepath.Join(primary.At("db"), "..", paths.SpareDir)
 	testkit.Must(t, errors.Join(os.Mkdir(spare, 0o755), os.WriteFile(filepath.Join(spare, "notes"), []byte("late"), 0o600)))
-	primary.demote(t, replicate.Demotion{Left: time.Now()})
+	primary.demote(t, replicate.Demotion{TasksLeftAt: time.Now()})
 	if got := primary.read(t, "db.aside1", "notes"); got != "late" {
 		t.Errorf("set aside was %q, want the late file", got)
 	}
@@ -123,14 +123,14 @@ func TestDirectoryOfAProjectLosesNothing(t *testing.T) {
 	primary.write(t, "db", "compose.yaml", "first")
 	primary.write(t, "db", ".git/HEAD", "main")
 	last := updateFor(b)
-	last.Last = true
+	last.TasksStopped = true
 	_, err := primary.Update(t.Context(), last)
 	testkit.Must(t, err)
 	at, err := b.PromoteWith(t.Context(), volumes, replicate.PromoteOptions{Planned: true})
 	testkit.Must(t, err)
 	primary.write(t, "db", "compose.yaml", "edited")
 	primary.write(t, "db", ".env", "new")
-	primary.demote(t, replicate.Demotion{Left: at, Sent: at})
+	primary.demote(t, replicate.Demotion{TasksLeftAt: at, FinalSnapshotTime: at})
 	b.update(t, primary)
 	primary.write(t, "db", "compose.yaml", "anew")
 	testkit.Must(t, primary.Delete(t.Context(), "db", 1, erase.Unfinished))
@@ -154,8 +154,8 @@ func TestVolumeWithASubvolumeBecomesACopy(t *testing.T) {
 		t.Skipf("btrfs: %v: %s", err, out)
 	}
 	primary.write(t, "db", "sub/rows", "1")
-	at := primary.update(t, b).At
-	primary.demote(t, replicate.Demotion{Left: at, Sent: at})
+	at := primary.update(t, b).SnapshotTime
+	primary.demote(t, replicate.Demotion{TasksLeftAt: at, FinalSnapshotTime: at})
 	primary.promote(t)
 	if got := primary.read(t, "db", "sub/rows"); got != "1" {
 		t.Errorf("the copy has %q, want 1", got)

@@ -22,9 +22,9 @@ import (
 
 // Demotion names the volumes of which this node was the primary until a replica on another node was promoted.
 type Demotion struct {
-	Volumes []string
-	Left    time.Time // when the tasks moved away from this node
-	Sent    time.Time // the time of the final snapshot that this node sent in a planned move; zero after a failover
+	Volumes           []string
+	TasksLeftAt       time.Time // when the tasks moved away from this node
+	FinalSnapshotTime time.Time // the time of the final snapshot that this node sent in a planned move; zero after a failover
 }
 
 // markTransferred records a fingerprint of each volume before the final round of a move, so that Demote can detect
@@ -107,11 +107,11 @@ func (rep *Replicator) demoteOne(ctx context.Context, name string, parent *paths
 		return err
 	}
 
-	if demotion.Sent.IsZero() { // after a failover, there is no final snapshot
-		return rep.adopt(ctx, name, parent, adoption{at: demotion.Left})
+	if demotion.FinalSnapshotTime.IsZero() { // after a failover, there is no final snapshot
+		return rep.adopt(ctx, name, parent, adoption{at: demotion.TasksLeftAt})
 	}
 	unchangedSinceSent := content != paths.Foreign
-	return rep.adopt(ctx, name, parent, adoption{at: demotion.Sent, sent: unchangedSinceSent})
+	return rep.adopt(ctx, name, parent, adoption{at: demotion.FinalSnapshotTime, sent: unchangedSinceSent})
 }
 
 // IsUnproven reports whether the replica of a volume comes from a demotion, and has had no update since.

@@ -22,17 +22,17 @@ type failureCounts struct {
 // It reports repeated failures through Config.Fault, and clears the report after a success.
 func (rep *Replicator) reportAttempt(volume, description string, err error) {
 	failures := rep.failures.record(volume, err)
-	if rep.cfg.Fault == nil {
+	if rep.cfg.ReportFault == nil {
 		return
 	}
 	if err == nil {
-		rep.cfg.Fault(volume, "") // an empty text clears the report
+		rep.cfg.ReportFault(volume, "") // an empty text clears the report
 		return
 	}
 
 	// Report after faultAfter failures, and then once per faultEvery further failures.
 	if failures%faultEvery == faultAfter {
-		rep.cfg.Fault(volume, fmt.Sprintf("%s: %v", description, err))
+		rep.cfg.ReportFault(volume, fmt.Sprintf("%s: %v", description, err))
 	}
 }
 

@@ -65,7 +65,7 @@ func TestMoveHasAWriteThatLandsLate(t *testing.T) {
 	land := dirtest.LateWrite(t, filepath.Join(primary.At("db"), "rows"))
 	primary.update(t, b)
 	last := updateFor(b)
-	w.write, last.Last, last.MaxPause = land, true, 1
+	w.write, last.TasksStopped, last.MaxPause = land, true, 1
 	if out, err := primary.Update(t.Context(), last); err != nil || len(out.Failed) > 0 {
 		t.Fatalf("the last update: %+v, %v", out, err)
 	}
@@ -130,10 +130,10 @@ func TestNewHomeSendsOnlyDifferences(t *testing.T) {
 	p2ptest.Connect(t, b.Host, c.Host)
 	primary.write(t, "db", "photo", strings.Repeat("x", 1<<20))
 	primary.write(t, "db", "rows", "1")
-	first := primary.update(t, b, c).At
+	first := primary.update(t, b, c).SnapshotTime
 	primary.settle(t, b, c)
 	moved := b.promote(t)
-	primary.demote(t, replicate.Demotion{Left: moved, Sent: moved})
+	primary.demote(t, replicate.Demotion{TasksLeftAt: moved, FinalSnapshotTime: moved})
 	photos := func() (files []os.FileInfo) {
 		for _, n := range []*node{primary, c} {
 			names, err := filepath.Glob(filepath.Join(n.At("db"), "../orch-copy/files/*"))

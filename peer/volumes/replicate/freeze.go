@@ -28,7 +28,7 @@ func (g *volumeGroup) finalPass(ctx context.Context, request Update, watched wat
 
 	result := passResult{snapshotTime: g.nextSnapshotTime()}
 	var roundErr error
-	if request.Last { // the tasks have stopped, so the steps are sent without buffering
+	if request.TasksStopped { // the tasks have stopped, so the steps are sent without buffering
 		roundErr = g.lastRound(ctx)
 	} else {
 		result.steps, roundErr = g.pausedRound(ctx, request.MaxPause, watched, frozen)

@@ -31,7 +31,7 @@ func sendToNode(t *testing.T, id protocol.ID, stream []byte) (n *volumetest.Node
 	n, send := volumetest.NewFuzzed(t)
 	c := Open(Config{
 		Engine: n.Engine, Tunnel: n.Tunnel, Log: testkit.Quiet(), Locks: &paths.Locks{}, Aside: n.Saver(), Now: time.Now,
-		Known: func(string) Known { return Known{Tenure: "1"} }, Prepare: func(context.Context, string) error { return nil },
+		VolumeInfo: func(string) VolumeInfo { return VolumeInfo{Tenure: "1"} }, Prepare: func(context.Context, string) error { return nil },
 		Accepts: func(name string, _ peer.ID) (int64, bool) { return 1, name == "db" || name == "own" },
 	})
 	t.Cleanup(c.Close)

@@ -142,7 +142,7 @@ func (r *rig) start(t testing.TB, p volumetest.Program, flags ...string) *atomic
 	return &safe
 }
 
-func (r *rig) update(t testing.TB) replicate.Updated {
+func (r *rig) update(t testing.TB) replicate.UpdateResult {
 	t.Helper()
 	out, err := r.primary.Update(t.Context(), replicate.Update{
 		Volumes: []string{r.volume}, To: updateFor(&node{Node: r.to}).To, MaxPause: 10 * time.Second,

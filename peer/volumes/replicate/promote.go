@@ -31,8 +31,8 @@ func (rep *Replicator) SnapshotTime(ctx context.Context, volumes []string) (at t
 
 // PromoteOptions says under which conditions replicas are promoted.
 type PromoteOptions struct {
-	Planned bool // a planned move: the primary has just verified and updated the replicas, so they are not read again
-	Damaged bool // a user accepts the replicas even if files are damaged or missing
+	Planned      bool // a planned move: the primary has just verified and updated the replicas, so they are not read again
+	AcceptDamage bool // a user accepts the replicas even if files are damaged or missing
 }
 
 // Promote turns the replicas of a volume group into plain volumes that tasks can use, and returns their snapshot time. Their older
@@ -159,7 +159,7 @@ func (rep *Replicator) checkDamage(ctx context.Context, group *promotion) error 
 		return nil
 	}
 
-	acceptsDamage := group.options.Damaged
+	acceptsDamage := group.options.AcceptDamage
 	if !acceptsDamage {
 		return fmt.Errorf("%w: %s", snapshot.ErrDamaged, quoteFew(damaged))
 	}

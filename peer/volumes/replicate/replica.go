@@ -20,22 +20,22 @@ import (
 	"github.com/exitae337/orchestergo/runtime/util/mountinfo"
 )
 
-// Known is what the cluster's table says about a volume on this node.
-type Known struct {
+// VolumeInfo is what the cluster's table says about a volume on this node.
+type VolumeInfo struct {
 	Node        string    // the name of this node
 	Incarnation int64     // the incarnation in this node's volume record
 	Tenure      string    // identifies the choice of the current primary; changes with each move and failover
-	Left        time.Time // when tasks moved away from this node's volume; zero if it never was the primary
-	// Restored is "" unless the cluster was restored from a backup. Then it begins each Tenure, and so tells the replicas of this cluster
+	TasksLeftAt time.Time // when tasks moved away from this node's volume; zero if it never was the primary
+	// RestoredPrefix is "" unless the cluster was restored from a backup. Then it begins each Tenure, and so tells the replicas of this cluster
 	// from those that the former one has left.
-	Restored string
+	RestoredPrefix string
 }
 
-func (rep *Replicator) known(volume string) Known {
-	if rep.cfg.Known == nil {
-		return Known{}
+func (rep *Replicator) known(volume string) VolumeInfo {
+	if rep.cfg.VolumeInfo == nil {
+		return VolumeInfo{}
 	}
-	return rep.cfg.Known(volume)
+	return rep.cfg.VolumeInfo(volume)
 }
 
 // withParent calls do with the open parent directory of a volume.
@@ -178,7 +178,7 @@ func (rep *Replicator) emptyVolume(ctx context.Context, name string, parent *pat
 		return fmt.Errorf("%w: %w", replica.refusalError(), err)
 	}
 
-	tasksLeftAt := rep.known(name).Left
+	tasksLeftAt := rep.known(name).TasksLeftAt
 	if replica.isPromotedButUnused(tasksLeftAt) {
 		sincePromotion := rep.now().Sub(replica.state.TakenAt)
 		if sincePromotion.Abs() < promotionGrace {
@@ -226,7 +226,7 @@ func (rep *Replicator) adoptionTime(
 			return time.Time{}, false // the data appeared after the replica was made
 		}
 	}
-	if neverPrimary && rep.known(name).Restored != "" {
+	if neverPrimary && rep.known(name).RestoredPrefix != "" {
 		return time.Time{}, false // the data may date from before the cluster was restored
 	}
 	return tasksLeftAt, true

@@ -38,10 +38,10 @@ type Config struct {
 	Accepts func(volume string, primary peer.ID) (incarnation int64, ok bool)
 	Locks   *paths.Locks // the per-volume locks, shared with package migrate
 	Aside   *aside.Saver // preserves the data that replication would overwrite
-	// Known returns what the cluster's table says about a volume on this node.
-	Known func(volume string) Known
-	// Fault reports to the cluster what this node keeps failing to do with a volume. An empty text clears the report.
-	Fault func(volume, text string)
+	// VolumeInfo returns what the cluster's table says about a volume on this node.
+	VolumeInfo func(volume string) VolumeInfo
+	// ReportFault reports to the cluster what this node keeps failing to do with a volume. An empty text clears the report.
+	ReportFault func(volume, text string)
 	// Notify publishes a cluster event about a volume of this node.
 	Notify func(volume string, t api.EventType, text string)
 	Now    func() time.Time // the wall clock; nil means time.Now
@@ -155,44 +155,44 @@ type Update struct {
 	Jobs     []string      // the jobs whose tasks would start on a replica's node after a failover
 	To       []peer.ID     // the nodes that should have replicas; connections to all others are closed
 	MaxPause time.Duration // how long containers may be frozen
-	// Last says that the tasks have stopped, and that a replica is about to be promoted. The update then rereads every file that may have
+	// TasksStopped says that the tasks have stopped, and that a replica is about to be promoted. The update then rereads every file that may have
 	// had a write in flight, however long that takes.
-	Last     bool
-	Progress func(string) // is called often with the progress of an initial sync; may be nil
+	TasksStopped bool
+	Progress     func(string) // is called often with the progress of an initial sync; may be nil
 }
 
-// Updated is the result of an update.
-type Updated struct {
-	At     time.Time                    // the snapshot time of the replicas that are current; zero if none is
-	Pause  time.Duration                // how long the containers were frozen; 0 if nothing had changed
-	Sent   int64                        // compressed bytes sent to each node that was already in sync
-	Made   map[peer.ID]map[string]int64 // by node and volume, the incarnation with which the engine has labelled it
-	Failed map[peer.ID]error            // the nodes whose replicas are stale or not complete yet, and why
+// UpdateResult is the result of an update.
+type UpdateResult struct {
+	SnapshotTime time.Time                    // the snapshot time of the replicas that are current; zero if none is
+	Pause        time.Duration                // how long the containers were frozen; 0 if nothing had changed
+	SentBytes    int64                        // compressed bytes sent to each node that was already in sync
+	Incarnations map[peer.ID]map[string]int64 // by node and volume, the incarnation with which the engine has labelled it
+	Failed       map[peer.ID]error            // the nodes whose replicas are stale or not complete yet, and why
 }
 
 // Update takes a snapshot of a volume group and sends it to the replicas. If no replica is in sync yet, it waits for
 // one. Other slow initial syncs continue in the background, and Updated.Failed has their progress.
-func (rep *Replicator) Update(ctx context.Context, u Update) (out Updated, err error) {
+func (rep *Replicator) Update(ctx context.Context, u Update) (out UpdateResult, err error) {
 	group, err := rep.lockGroup(ctx, u)
 	if err != nil {
-		return Updated{}, err
+		return UpdateResult{}, err
 	}
 	defer group.unlock()
 
-	if u.Last {
+	if u.TasksStopped {
 		if err := group.markTransferred(ctx); err != nil {
-			return Updated{}, err
+			return UpdateResult{}, err
 		}
 	}
 
 	group.sent = 0
 	snapshotTime, pause, err := group.updateWithRetry(ctx, u)
-	result := Updated{
-		At:     snapshotTime,
-		Pause:  pause,
-		Sent:   group.sent,
-		Made:   map[peer.ID]map[string]int64{},
-		Failed: map[peer.ID]error{},
+	result := UpdateResult{
+		SnapshotTime: snapshotTime,
+		Pause:        pause,
+		SentBytes:    group.sent,
+		Incarnations: map[peer.ID]map[string]int64{},
+		Failed:       map[peer.ID]error{},
 	}
 	for _, id := range u.To {
 		group.addNodeResult(&result, id, err)
@@ -203,14 +203,14 @@ func (rep *Replicator) Update(ctx context.Context, u Update) (out Updated, err e
 }
 
 // addNodeResult adds one node to the result of an update: the incarnations of its volumes, and its error if any.
-func (g *volumeGroup) addNodeResult(result *Updated, id peer.ID, updateErr error) {
+func (g *volumeGroup) addNodeResult(result *UpdateResult, id peer.ID, updateErr error) {
 	node := g.remotes[id]
 	if node.isCaughtUp() && node.incarnations != nil {
 		incarnations := map[string]int64{}
 		for i, name := range g.names {
 			incarnations[name] = node.incarnations[i]
 		}
-		result.Made[id] = incarnations
+		result.Incarnations[id] = incarnations
 	}
 
 	if nodeErr := node.staleReason(); nodeErr != nil {

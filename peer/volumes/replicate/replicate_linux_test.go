@@ -66,8 +66,8 @@ func newNodes(t *testing.T, n int) (nodes []*node) {
 		n.Replicator = replicate.Open(replicate.Config{
 			Engine: one.Engine, Freezer: n, Tunnel: one.Tunnel, Log: testkit.Quiet(),
 			Locks: &n.locks, Aside: one.Saver(), Now: n.now, Notify: n.notify,
-			Known:   func(string) replicate.Known { return replicate.Known{Tenure: fmt.Sprint(n.tenure.Load())} },
-			Prepare: func(context.Context, string) error { return nil }, Accepts: func(name string, _ peer.ID) (int64, bool) {
+			VolumeInfo: func(string) replicate.VolumeInfo { return replicate.VolumeInfo{Tenure: fmt.Sprint(n.tenure.Load())} },
+			Prepare:    func(context.Context, string) error { return nil }, Accepts: func(name string, _ peer.ID) (int64, bool) {
 				return map[string]int64{"db": 7, "log": 8}[name], !n.barred.Load()
 			},
 		})
@@ -113,7 +113,7 @@ func (n *node) read(t *testing.T, volume, name string) string {
 var volumes = []string{"db", "log"}
 
 // update updates the replicas on other nodes, and fails the test if one is not current afterwards.
-func (n *node) update(t *testing.T, to ...*node) replicate.Updated {
+func (n *node) update(t *testing.T, to ...*node) replicate.UpdateResult {
 	t.Helper()
 	out, err := n.Update(t.Context(), updateFor(to...))
 	testkit.Must(t, err)
@@ -173,7 +173,7 @@ func TestCopies(t *testing.T) {
 		t.Error("a node without a copy has a moment of it")
 	}
 	first := primary.update(t, b, c)
-	if first.Made[b.Host.ID()]["log"] != 8 || first.Pause == 0 || !b.snapshotTime(t).Equal(first.At) || !c.snapshotTime(t).Equal(first.At) {
+	if first.Incarnations[b.Host.ID()]["log"] != 8 || first.Pause == 0 || !b.snapshotTime(t).Equal(first.SnapshotTime) || !c.snapshotTime(t).Equal(first.SnapshotTime) {
 		t.Errorf("the first copies: %+v; they say %v and %v", first, b.snapshotTime(t), c.snapshotTime(t))
 	}
 	if got := b.read(t, "db", "rows"); got != "none" {
@@ -181,7 +181,7 @@ func TestCopies(t *testing.T) {
 	}
 
 	idle := primary.update(t, b, c)
-	if idle.Pause != 0 || primary.frozen != 1 || !idle.At.After(first.At) || !b.snapshotTime(t).Equal(idle.At) {
+	if idle.Pause != 0 || primary.frozen != 1 || !idle.SnapshotTime.After(first.SnapshotTime) || !b.snapshotTime(t).Equal(idle.SnapshotTime) {
 		t.Errorf("without a change: %+v after %d pauses; the copy says %v", idle, primary.frozen, b.snapshotTime(t))
 	}
 
@@ -191,8 +191,8 @@ func TestCopies(t *testing.T) {
 	primary.write(t, "db", "rows", "3")
 	at := b.promote(t)
 	if got := b.read(t, "db", "rows") + b.read(t, "log", "lines") + b.read(t, "db", "large"); got != "22xxxxxxxxxx" ||
-		!at.Equal(second.At) || !b.snapshotTime(t).Equal(at) {
-		t.Errorf("the copy has %q of %v, want that of %v", got, at, second.At)
+		!at.Equal(second.SnapshotTime) || !b.snapshotTime(t).Equal(at) {
+		t.Errorf("the copy has %q of %v, want that of %v", got, at, second.SnapshotTime)
 	}
 	if again, err := b.Promote(t.Context(), volumes); err != nil || !again.Equal(at) || b.read(t, "db", "rows") != "2" {
 		t.Errorf("the second time: %v, %v", again, err)
@@ -202,15 +202,15 @@ func TestCopies(t *testing.T) {
 		t.Error("volumes that a task has changed count as a copy")
 	}
 
-	primary.demote(t, replicate.Demotion{Left: time.Now()})
+	primary.demote(t, replicate.Demotion{TasksLeftAt: time.Now()})
 	back := b.update(t, primary)
 	if got := primary.read(t, "db.aside1", "rows") + primary.read(t, "log.aside2", "lines"); got != "3none" {
 		t.Errorf("the earlier home has set aside %q; want what was written last, and nothing of the volume that was copied whole", got)
 	}
-	if !primary.snapshotTime(t).Equal(back.At) {
-		t.Errorf("the earlier home has a copy of %v, want %v", primary.snapshotTime(t), back.At)
+	if !primary.snapshotTime(t).Equal(back.SnapshotTime) {
+		t.Errorf("the earlier home has a copy of %v, want %v", primary.snapshotTime(t), back.SnapshotTime)
 	}
-	testkit.Must(t, primary.Delete(t.Context(), "db", 1, erase.Named))
+	testkit.Must(t, primary.Delete(t.Context(), "db", 1, erase.UserRequested))
 	if !primary.snapshotTime(t).IsZero() {
 		t.Error("there is still a copy after Delete")
 	}
@@ -224,8 +224,8 @@ func TestNeighbours(t *testing.T) {
 		testkit.Must(t, os.MkdirAll(primary.At(name), 0o755))
 		primary.write(t, name, "file", name)
 	}
-	at := primary.update(t, b).At
-	primary.demote(t, replicate.Demotion{Left: at, Sent: at})
+	at := primary.update(t, b).SnapshotTime
+	primary.demote(t, replicate.Demotion{TasksLeftAt: at, FinalSnapshotTime: at})
 	if got := primary.promote(t); !got.Equal(at) || primary.read(t, "db", "file")+primary.read(t, "log", "file") != "dblog" {
 		t.Errorf("the earlier home has %q and %q of %v, want db and log of %v",
 			primary.read(t, "db", "file"), primary.read(t, "log", "file"), got, at)
@@ -246,7 +246,7 @@ func TestLater(t *testing.T) {
 			testkit.Must(t, b.Tunnel.Close())
 			testkit.Must(t, b.Host.Close())
 		}
-		var out replicate.Updated
+		var out replicate.UpdateResult
 		var err error
 		for { // the initial sync runs in the background
 			out, err = primary.Update(t.Context(), updateFor(b, c))
@@ -255,7 +255,7 @@ func TestLater(t *testing.T) {
 			}
 		}
 		testkit.Must(t, err)
-		if (out.Failed[b.Host.ID()] == nil) != (i == 0) || !c.snapshotTime(t).Equal(out.At) {
+		if (out.Failed[b.Host.ID()] == nil) != (i == 0) || !c.snapshotTime(t).Equal(out.SnapshotTime) {
 			t.Errorf("update %d: %+v; the copy says %v", i, out, c.snapshotTime(t))
 		}
 	}
@@ -308,7 +308,7 @@ func TestTooLate(t *testing.T) {
 	short := updateFor(b)
 	short.MaxPause = 1
 	out, err := primary.Update(t.Context(), short)
-	if err == nil || !strings.Contains(err.Error(), "--max-pause") || !out.At.Equal(first.At) || !b.snapshotTime(t).Equal(first.At) {
+	if err == nil || !strings.Contains(err.Error(), "--max-pause") || !out.SnapshotTime.Equal(first.SnapshotTime) || !b.snapshotTime(t).Equal(first.SnapshotTime) {
 		t.Errorf("with a pause of 1 ns: %+v, %v; the copy says %v", out, err, b.snapshotTime(t))
 	}
 	frozen := primary.frozen
@@ -317,8 +317,8 @@ func TestTooLate(t *testing.T) {
 	}
 	second := primary.update(t, b) // with more time
 	at := b.promote(t)
-	if got := b.read(t, "db", "rows") + b.read(t, "log", "lines"); got != "22" || !at.Equal(second.At) {
-		t.Errorf("the copy has %q of %v, want that of %v", got, at, second.At)
+	if got := b.read(t, "db", "rows") + b.read(t, "log", "lines"); got != "22" || !at.Equal(second.SnapshotTime) {
+		t.Errorf("the copy has %q of %v, want that of %v", got, at, second.SnapshotTime)
 	}
 }
 
@@ -332,8 +332,8 @@ func TestBusy(t *testing.T) {
 	b.Break()
 	began := time.Now()
 	out := primary.update(t, b) // b reads what it has
-	if !b.snapshotTime(t).Equal(out.At) || time.Since(began) < 5*time.Millisecond {
-		t.Errorf("after %s the copy shows %v, want %v", time.Since(began), b.snapshotTime(t), out.At)
+	if !b.snapshotTime(t).Equal(out.SnapshotTime) || time.Since(began) < 5*time.Millisecond {
+		t.Errorf("after %s the copy shows %v, want %v", time.Since(began), b.snapshotTime(t), out.SnapshotTime)
 	}
 }
 
@@ -343,7 +343,7 @@ func TestClockSetBack(t *testing.T) {
 	primary.write(t, "db", "rows", "1")
 	primary.ahead.Store(int64(time.Hour))
 	b.ahead.Store(int64(time.Hour))
-	ahead := primary.update(t, b).At
+	ahead := primary.update(t, b).SnapshotTime
 	primary.ahead.Store(0)
 	b.ahead.Store(0)
 	primary.Break()
@@ -351,7 +351,7 @@ func TestClockSetBack(t *testing.T) {
 	primary.write(t, "db", "rows", "2")
 	out := primary.update(t, b)
 	at := b.promote(t)
-	if got := b.read(t, "db", "rows"); got != "2" || !at.Equal(out.At) || !at.After(ahead) {
+	if got := b.read(t, "db", "rows"); got != "2" || !at.Equal(out.SnapshotTime) || !at.After(ahead) {
 		t.Errorf("the copy has %q of %v, after one of %v", got, at, ahead)
 	}
 }
@@ -363,7 +363,7 @@ func TestRestore(t *testing.T) {
 	for _, rows := range []string{"1", "2", "3"} {
 		primary.write(t, "db", "rows", rows)
 		primary.write(t, "db", "only"+rows, rows)
-		times = append(times, primary.update(t, b).At)
+		times = append(times, primary.update(t, b).SnapshotTime)
 		testkit.Must(t, os.Remove(filepath.Join(primary.At("db"), "only"+rows)))
 	}
 	primary.settle(t, b)
@@ -385,7 +385,7 @@ func TestRestore(t *testing.T) {
 	if got := b.read(t, "old", "rows"); got != "mine" {
 		t.Errorf("after an update of the copy, what was restored has %q", got)
 	}
-	if at, err := b.Promote(t.Context(), volumes); err != nil || !at.Equal(last.At) || b.read(t, "db", "rows") != "4" {
+	if at, err := b.Promote(t.Context(), volumes); err != nil || !at.Equal(last.SnapshotTime) || b.read(t, "db", "rows") != "4" {
 		t.Errorf("after a restore, the copy has %q of %v, %v", b.read(t, "db", "rows"), at, err)
 	}
 

@@ -119,7 +119,7 @@ func (g *volumeGroup) updateWithRetry(ctx context.Context, request Update) (time
 // It returns the time of the last confirmed snapshot, and how long the containers were frozen.
 func (g *volumeGroup) update(ctx context.Context, request Update) (time.Time, time.Duration, error) {
 	startTime := g.nextSnapshotTime()
-	if request.Last {
+	if request.TasksStopped {
 		return g.updateStopped(ctx, request)
 	}
 	if err := g.backoff.blocked(time.Now(), request.MaxPause); err != nil {

@@ -74,7 +74,7 @@ func (rep *Replicator) Verified(ctx context.Context, volume string) (time.Time, 
 		return time.Time{}, err
 	}
 	defer root.Close()
-	return snapshot.Verified(root), nil
+	return snapshot.LastVerified(root), nil
 }
 
 // Check returns an error unless the replica of a volume is complete and all its known damage is repaired. It is much cheaper than Verify.

@@ -34,7 +34,7 @@ func TestRepair(t *testing.T) {
 	r.files["good"] = noise(6, block)
 	second := r.update()
 	r.wantVerify()
-	if snapshot.Verified(r.root).IsZero() {
+	if snapshot.LastVerified(r.root).IsZero() {
 		t.Error("the verification is not noted")
 	}
 	corrupt(t, r.path("flipped"), 200*block+7)

@@ -12,8 +12,8 @@ import (
 
 const verifiedFile = "verified"
 
-// Verified returns when Verify last read the replica to its end, by this node's clock, or the zero time.
-func Verified(root *os.Root) (at time.Time) {
+// LastVerified returns when Verify last read the replica to its end, by this node's clock, or the zero time.
+func LastVerified(root *os.Root) (at time.Time) {
 	if readJSON(root, verifiedFile, &at) != nil {
 		return time.Time{}
 	}

@@ -29,7 +29,7 @@ func (l *eventLog) Observe(event deploy.Event) {
 	case deploy.PlanApplied, deploy.RollbackStarted:
 		l.events = append(l.events, e)
 	case deploy.Summary:
-		l.events = append(l.events, deploy.Summary{Current: e.Current, WayBack: e.WayBack})
+		l.events = append(l.events, deploy.Summary{Current: e.Current, RollbackTarget: e.RollbackTarget})
 	}
 }
 
@@ -59,7 +59,7 @@ func TestDeployAndRollBackWithValues(t *testing.T) {
 
 		want := []deploy.Event{
 			deploy.PlanApplied{Project: "shop", Changed: 2, Services: 2}, deploy.Summary{Current: 1},
-			deploy.PlanApplied{Project: "shop", Changed: 1, Services: 2}, deploy.Summary{Current: 2, WayBack: 1},
+			deploy.PlanApplied{Project: "shop", Changed: 1, Services: 2}, deploy.Summary{Current: 2, RollbackTarget: 1},
 			deploy.RollbackStarted{Project: "shop", Release: 1},
 			deploy.PlanApplied{Project: "shop", Changed: 1, Services: 2, Rollback: true}, deploy.Summary{Current: 3},
 		}

@@ -19,7 +19,7 @@ func (p *plan) placement() *placement.Planner {
 		Plan:   &p.Plan,
 		All:    p.allServices,
 		Jobs:   p.stored,
-		Self:   p.site.host,
+		Host:   p.site.host,
 		Local:  p.hasNodeDir() || isLocal(p.site.host),
 		DryRun: p.opts.DryRun,
 	}

@@ -144,7 +144,7 @@ func (pr *preparer) createVolumes(ctx context.Context, c console.Client) {
 	for _, group := range pr.plan.newVolumes {
 		created := pr.createVolumeGroup(ctx, c, group)
 		if !created {
-			pr.plan.placement().NotCreated(group)
+			pr.plan.placement().ColocateWithoutVolumes(group)
 		}
 	}
 }

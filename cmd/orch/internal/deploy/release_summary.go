@@ -11,15 +11,15 @@ import (
 
 // A Summary is the last event of an operation that created or promoted a release. It is sent even after a failure or an interruption.
 type Summary struct {
-	Project string
-	Newest  api.ProjectRelease
-	Current int // the number of the last good release, or 0
-	WayBack int // the number of the release to which a rollback would return, or 0
+	Project        string
+	Newest         api.ProjectRelease
+	Current        int // the number of the last good release, or 0
+	RollbackTarget int // the number of the release to which a rollback would return, or 0
 
-	Unaffected bool           // the newest release failed, but all its services still run the last good release
-	Groups     []ServiceGroup // the services of the newest release, by the release that they run
-	KeptImages KeptImages
-	FilesStay  bool // a rollback would not restore the earlier files, because a node runs an older version of orch
+	Unaffected       bool           // the newest release failed, but all its services still run the last good release
+	Groups           []ServiceGroup // the services of the newest release, by the release that they run
+	KeptImages       KeptImages
+	FilesOverwritten bool // a rollback would not restore the earlier files, because a node runs an older version of orch
 }
 
 // A ServiceGroup lists the services that run the same release.
@@ -66,13 +66,13 @@ func (rl *releaseLog) summarize(ctx context.Context, c console.Client) {
 	filesOverwritten := len(rl.plan.updatedBySecret) > 0
 	goodReleaseStillRuns := stillRunning(rl.history, jobs) != nil
 	summary := Summary{
-		Project:    rl.plan.Project,
-		Newest:     rl.history[0],
-		WayBack:    defaultRollbackTarget(rl.history),
-		Unaffected: goodReleaseStillRuns && !filesOverwritten,
-		Groups:     groupByRelease(rl.history, jobs),
-		KeptImages: rl.kept,
-		FilesStay:  filesOverwritten,
+		Project:          rl.plan.Project,
+		Newest:           rl.history[0],
+		RollbackTarget:   defaultRollbackTarget(rl.history),
+		Unaffected:       goodReleaseStillRuns && !filesOverwritten,
+		Groups:           groupByRelease(rl.history, jobs),
+		KeptImages:       rl.kept,
+		FilesOverwritten: filesOverwritten,
 	}
 	if current := currentOf(rl.history); current != nil {
 		summary.Current = current.Number

@@ -80,17 +80,17 @@ func reportWayBack(report output.Reporter, s deploy.Summary) {
 	case len(s.KeptImages.Services) > 0:
 		report.Warnf("not rolled back, because an older image may be unable to read newer data: %s. If the older image can read the data, run: %s",
 			strings.Join(s.KeptImages.Services, ", "), s.KeptImages.Command)
-	case s.FilesStay:
+	case s.FilesOverwritten:
 		report.Notef("To undo, restore the previous files and run: orch deploy")
-	case isFailedRollback && s.Current != 0 && s.Current != s.WayBack:
-		report.Notef("To retry: orch rollback -p %s %d · To undo: orch rollback -p %[1]s %[3]d", s.Project, s.WayBack, s.Current)
+	case isFailedRollback && s.Current != 0 && s.Current != s.RollbackTarget:
+		report.Notef("To retry: orch rollback -p %s %d · To undo: orch rollback -p %[1]s %[3]d", s.Project, s.RollbackTarget, s.Current)
 	case isFailedRollback:
-		report.Notef("To retry: orch rollback -p %s %d", s.Project, s.WayBack)
-	case s.WayBack != 0 && s.Newest.BackTo != 0 && s.Newest.State.Good():
-		report.Notef("To roll back further: orch rollback -p %s %d", s.Project, s.WayBack)
-	case s.WayBack != 0 && s.Newest.BackTo != 0:
-		report.Notef("To complete the rollback: orch rollback -p %s %d", s.Project, s.WayBack)
-	case s.WayBack != 0:
-		report.Notef("To undo: orch rollback -p %s %d", s.Project, s.WayBack)
+		report.Notef("To retry: orch rollback -p %s %d", s.Project, s.RollbackTarget)
+	case s.RollbackTarget != 0 && s.Newest.BackTo != 0 && s.Newest.State.Good():
+		report.Notef("To roll back further: orch rollback -p %s %d", s.Project, s.RollbackTarget)
+	case s.RollbackTarget != 0 && s.Newest.BackTo != 0:
+		report.Notef("To complete the rollback: orch rollback -p %s %d", s.Project, s.RollbackTarget)
+	case s.RollbackTarget != 0:
+		report.Notef("To undo: orch rollback -p %s %d", s.Project, s.RollbackTarget)
 	}
 }

@@ -46,7 +46,7 @@ func NewPrimary(t *testing.T, copies int, reads string, change func(*api.Job)) *
 	for id, name := range Names {
 		zone := map[string]string{"n1": "a", "n2": "a", "n3": "b", "n4": "b"}[name]
 		m := record.Member{ID: id, Name: name, OS: "linux", Arch: "amd64", Engine: "engineof" + name,
-			Labels: map[string]string{"rack": zone}, Given: map[string]string{"rack": zone},
+			Labels: map[string]string{"rack": zone}, UserLabels: map[string]string{"rack": zone},
 			Stamp: gossip.Stamp{Major: 1 << 50, Minor: 1, Writer: "w"}}
 		r, err := m.Record(c.Now)
 		if err != nil {

@@ -53,7 +53,7 @@ func (s *ServiceNode) AddJob(name, project string, change func(*api.Job)) *recor
 // Runs writes the record of the first task of a job: it runs on a node and listens on port 80.
 func (s *ServiceNode) Runs(j *record.Job, on string, change func(*record.Assignment)) {
 	s.T.Helper()
-	a := &record.Assignment{State: api.Running, Hash: j.Hash, Listens: "80", Key: j.Slot(0),
+	a := &record.Assignment{State: api.Running, Hash: j.Hash, OpenPorts: "80", Key: j.Slot(0),
 		StartedAt: s.Now, Stamp: gossip.Stamp{Major: 2, Mid: on, Minor: 1, Writer: on + ".b2"}}
 	if change != nil {
 		change(a)

@@ -51,7 +51,7 @@ func (r AnonymousRules) Following(job *record.Job, key record.SlotKey) *record.A
 	if set == nil || !r.facts.IsWithinReach(job, set) {
 		return nil
 	}
-	if r.WhyStay(set) != nil {
+	if r.WhyCannotMigrate(set) != nil {
 		return nil // the volumes cannot migrate
 	}
 
@@ -63,8 +63,8 @@ func (r AnonymousRules) Following(job *record.Job, key record.SlotKey) *record.A
 	return set
 }
 
-// WhyStay returns a reason if a set of anonymous volumes cannot follow its task to another node, or nil.
-func (r AnonymousRules) WhyStay(set *record.AnonymousSet) *reason.Reason {
+// WhyCannotMigrate returns a reason if a set of anonymous volumes cannot follow its task to another node, or nil.
+func (r AnonymousRules) WhyCannotMigrate(set *record.AnonymousSet) *reason.Reason {
 	if set.GivenUp {
 		return reason.FromText(set.Error)
 	}

@@ -91,7 +91,7 @@ func Gate(w *world.World, job *record.Job, key record.SlotKey, node api.NodeID, 
 	g := gate{
 		facts:         w,
 		index:         w.Index,
-		slotRecord:    w.Slots,
+		slotRecord:    w.AssignmentOf,
 		volumeRecords: w.Volumes,
 		recovery:      Recovery(w),
 		job:           job,

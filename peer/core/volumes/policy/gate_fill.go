@@ -27,7 +27,7 @@ func (g gate) whyHalfFilled(job *record.Job, key record.SlotKey, volume *record.
 	}
 
 	// A restore job may be retrying a failed restore, so it only waits for one that is still running.
-	if Fills(job, volume) {
+	if IsRestoreJob(job, volume) {
 		return g.whyBeingFilled(job, volume)
 	}
 
@@ -42,7 +42,7 @@ func (g gate) whyRestoreIncomplete(key record.SlotKey, volume *record.Volume) *r
 	var succeeded []string
 	for _, name := range g.index.JobsMounting(volume.Key.Name) {
 		job := g.index.Jobs[name]
-		if !Fills(job, volume) {
+		if !IsRestoreJob(job, volume) {
 			continue
 		}
 		if !g.hasSucceeded(job) {
@@ -69,16 +69,16 @@ func (g gate) whyBeingFilled(job *record.Job, volume *record.Volume) *reason.Rea
 		if attempt == nil || !attempt.State.Live() {
 			continue
 		}
-		if Fills(g.index.Jobs[key.Job], volume) {
+		if IsRestoreJob(g.index.Jobs[key.Job], volume) {
 			return reason.New(reason.BeingFilled, key.Job, volume.Key.Name)
 		}
 	}
 	return nil
 }
 
-// Fills reports whether the job counts as restoring the volume from a backup: it runs once, and writes to a volume that
+// IsRestoreJob reports whether the job counts as restoring the volume from a backup: it runs once, and writes to a volume that
 // other jobs are waiting to have filled.
-func Fills(job *record.Job, volume *record.Volume) bool {
+func IsRestoreJob(job *record.Job, volume *record.Volume) bool {
 	forOthers := len(volume.FillFor) > 0 && !slices.Contains(volume.FillFor, job.Spec.Name)
 	return job.Lifecycle().HasOneRun() && forOthers && api.Job{Volumes: job.Spec.WrittenVolumes()}.Mounts(volume.Key.Name)
 }

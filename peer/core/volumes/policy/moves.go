@@ -41,7 +41,7 @@ type moveFacts interface {
 
 // Moves returns the MoveRules for the given view of the cluster.
 func Moves(w *world.World) MoveRules {
-	return MoveRules{facts: w, index: w.Index, slotRecord: w.Slots, anonymousRecord: w.Anonymous, bug: w.Bug}
+	return MoveRules{facts: w, index: w.Index, slotRecord: w.AssignmentOf, anonymousRecord: w.Anonymous, bug: w.Bug}
 }
 
 // GroupAt returns the slots and volumes that must migrate together with a primary volume. It follows shared volumes and

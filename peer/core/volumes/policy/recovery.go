@@ -308,7 +308,7 @@ func (r RecoveryRules) oldDirectories(job *record.Job, key record.SlotKey) []Old
 	}
 
 	var old []OldData
-	for _, former := range pin.Left {
+	for _, former := range pin.LeftBehind {
 		paths := dataPathsAmong(job, former.Sources)
 		if len(paths) == 0 {
 			continue

@@ -68,11 +68,11 @@ func (r RecoveryRules) AdviseNotCreated(name string) *reason.Reason {
 // Awaited describes the data that a slot is still waiting for after the cluster was restored from a backup, see
 // [record.FormerNode].
 type Awaited struct {
-	Volumes   []*record.Volume
-	Dirs      []string   // paths on the node
-	Anonymous []string   // the paths in the container at which the task had unnamed volumes
-	On        string     // the name of the node that had Dirs and Anonymous
-	Rest      api.NodeID // a node with volumes of the slot that are not awaited anymore, or ""
+	Volumes              []*record.Volume
+	Dirs                 []string   // paths on the node
+	Anonymous            []string   // the paths in the container at which the task had unnamed volumes
+	FormerNodeName       string     // the name of the node that had Dirs and Anonymous
+	NodeWithOtherVolumes api.NodeID // a node with volumes of the slot that are not awaited anymore, or ""
 }
 
 // Awaited returns the volumes and directories that the slot is still waiting for after the cluster was restored from a
@@ -91,14 +91,14 @@ func (r RecoveryRules) Awaited(job *record.Job, key record.SlotKey) *Awaited {
 		if primary.Awaited() {
 			awaited.Volumes = append(awaited.Volumes, primary)
 		} else {
-			awaited.Rest = r.facts.NodeOfVolume(primary)
+			awaited.NodeWithOtherVolumes = r.facts.NodeOfVolume(primary)
 		}
 	}
 
 	// The slot's pin records its directories and anonymous volumes.
 	pin := r.facts.Pin(job, key)
 	if pin.Awaited() {
-		awaited.On = pin.NodeName
+		awaited.FormerNodeName = pin.NodeName
 		awaited.Anonymous = pin.AnonymousOf(&job.Spec)
 		awaited.Dirs = dataPathsAmong(job, pin.Sources)
 		return &awaited
@@ -120,8 +120,8 @@ func (r RecoveryRules) WhyAwaits(job *record.Job, key record.SlotKey) *reason.Re
 
 	// The suggested commands use a placeholder, unless some node already has the slot's other volumes.
 	node := "NODE"
-	if awaited.Rest != "" {
-		node = r.facts.NameOf(awaited.Rest)
+	if awaited.NodeWithOtherVolumes != "" {
+		node = r.facts.NameOf(awaited.NodeWithOtherVolumes)
 	}
 
 	var why *reason.Reason
@@ -133,12 +133,12 @@ func (r RecoveryRules) WhyAwaits(job *record.Job, key record.SlotKey) *reason.Re
 	}
 	if len(awaited.Dirs) > 0 {
 		paths := reason.List(awaited.Dirs)
-		why = joinReasons(why, reason.New(reason.AwaitsDirectories, paths, awaited.On, key, node))
+		why = joinReasons(why, reason.New(reason.AwaitsDirectories, paths, awaited.FormerNodeName, key, node))
 	}
 	if len(awaited.Anonymous) > 0 {
 		paths := reason.List(awaited.Anonymous)
 		example := awaited.Anonymous[0]
-		why = joinReasons(why, reason.New(reason.AwaitsAnonymous, paths, awaited.On, key.Job, example))
+		why = joinReasons(why, reason.New(reason.AwaitsAnonymous, paths, awaited.FormerNodeName, key.Job, example))
 	}
 
 	return joinReasons(why, reason.New(reason.HintStartWithAnyData, key, node))

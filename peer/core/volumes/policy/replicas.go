@@ -46,7 +46,7 @@ func Replicas(w *world.World) ReplicaRules {
 		index:         w.Index,
 		self:          w.Self,
 		now:           w.Now,
-		slotRecord:    w.Slots,
+		slotRecord:    w.AssignmentOf,
 		volumeRecords: w.Volumes,
 		bug:           w.Bug,
 	}
@@ -59,7 +59,7 @@ const slowUpdate = time.Hour
 // of its running tasks, so it returns false if no task is running.
 func (r ReplicaRules) replicatesWell(primary *record.Volume, demand record.ReplicaDemand) bool {
 	// Older versions of orch silently stop replicating when no job requests copies.
-	if len(demand.Asks) == 0 && !primary.Demand.OutlastsJobs() {
+	if len(demand.Requests) == 0 && !primary.Demand.OutlastsJobs() {
 		return false
 	}
 

@@ -30,7 +30,7 @@ func (r ReplicaRules) DemandOf(name string) (record.ReplicaDemand, bool) {
 		demand.Ask = writerDemand.Ask // includes Count
 	}
 	if writerDemand.Count > 0 {
-		demand.Every = writerDemand.Every
+		demand.Interval = writerDemand.Interval
 		demand.MaxPause = writerDemand.MaxPause
 	}
 	demand.ForReaders = demand.Count - writerDemand.Count
@@ -50,7 +50,7 @@ func (r ReplicaRules) withoutReaders(name string, recorded record.ReplicaDemand)
 	fromReader := func(request record.Ask) bool { return onlyReads(r.index.Jobs[request.Job], name) }
 
 	demand := recorded
-	demand.Asks = slices.DeleteFunc(slices.Clone(recorded.CopyRequests()), fromReader)
+	demand.Requests = slices.DeleteFunc(slices.Clone(recorded.CopyRequests()), fromReader)
 	demand.Ask = record.Ask{Count: recorded.Count - recorded.ForReaders}
 	return demand
 }
@@ -60,7 +60,7 @@ func (r ReplicaRules) withoutReaders(name string, recorded record.ReplicaDemand)
 func (r ReplicaRules) mergeDemand(name string, jobs []*record.Job, stored record.ReplicaDemand) (record.ReplicaDemand, bool) {
 	// Timing that no job sets falls back to the stored value, and then to the default.
 	demand := strictestDemand(jobs)
-	demand.Every = cmp.Or(demand.Every, stored.Every, replicaDefaults.CopyEvery)
+	demand.Interval = cmp.Or(demand.Interval, stored.Interval, replicaDefaults.CopyEvery)
 	demand.MaxPause = cmp.Or(demand.MaxPause, stored.MaxPause, replicaDefaults.MaxPause)
 	demand.Group = stored.Group
 	if demand.Count >= stored.Count {
@@ -71,7 +71,7 @@ func (r ReplicaRules) mergeDemand(name string, jobs []*record.Job, stored record
 	if r.anyRequestLowered(name, stored.CopyRequests()) {
 		return demand, true
 	}
-	if r.hasNewRequest(name, demand.Asks, stored.CopyRequests()) {
+	if r.hasNewRequest(name, demand.Requests, stored.CopyRequests()) {
 		return demand, false
 	}
 	if r.bug == planted.ForgetsDemand {
@@ -148,13 +148,13 @@ func strictestDemand(jobs []*record.Job) record.ReplicaDemand {
 	var demand record.ReplicaDemand
 	for _, job := range jobs {
 		request := record.Ask{Job: job.Spec.Name, Incarnation: job.Incarnation(), Count: job.Spec.Copies}
-		demand.Asks = append(demand.Asks, request)
+		demand.Requests = append(demand.Requests, request)
 
 		if request.Count > demand.Count {
 			demand.Ask = request // includes Count
 		}
-		if demand.Every == 0 || job.Spec.CopyEvery < demand.Every {
-			demand.Every = job.Spec.CopyEvery
+		if demand.Interval == 0 || job.Spec.CopyEvery < demand.Interval {
+			demand.Interval = job.Spec.CopyEvery
 		}
 		if demand.MaxPause == 0 || job.Spec.MaxPause < demand.MaxPause {
 			demand.MaxPause = job.Spec.MaxPause

@@ -140,7 +140,7 @@ func (c *Certifier) check(ctx context.Context, n domains.CertState) string {
 // checkAgain records what a check finds of a name whose order has failed.
 func (c *Certifier) checkAgain(ctx context.Context, n domains.CertState) {
 	if fault := c.check(ctx, n); ctx.Err() == nil {
-		c.writeOrder(ctx, n.Site, func(n domains.CertState, by record.Writer) *record.Order { return n.Checked(fault, by) })
+		c.writeOrder(ctx, n.Site, func(n domains.CertState, by record.Writer) *record.Order { return n.WithCheckResult(fault, by) })
 	}
 }
 
@@ -183,7 +183,7 @@ func (c *Certifier) try(ctx context.Context, n domains.CertState) {
 		return
 	default:
 		log.WithError(err).Warn("failed to obtain a certificate")
-		f := domains.Failure{Error: err.Error(), Fault: fault, Hold: client.Hold(), Outage: acme.IsOutage(err)}
+		f := domains.Failure{Error: err.Error(), Fault: fault, RetryAfter: client.Hold(), Outage: acme.IsOutage(err)}
 		c.writeOrder(storing, n.Site, func(now domains.CertState, by record.Writer) *record.Order {
 			if now.Order().Goal != n.Order().Goal {
 				return nil // the failure says nothing about the order from another authority
@@ -221,7 +221,7 @@ func (c *Certifier) store(ctx context.Context, n domains.CertState, b *acme.Bund
 		NotBefore: b.Leaf.NotBefore, NotAfter: b.Leaf.NotAfter, Authority: domains.Authority(n.World),
 	}
 	_, err := c.write(ctx, n.Site, func(n domains.CertState) (encoder, error) {
-		if next := n.Issued(issued, c.writer); next != nil {
+		if next := n.CompleteCertificate(issued, c.writer); next != nil {
 			return next.Record, nil
 		}
 		return nil, errOtherAuthority
@@ -294,7 +294,7 @@ func (c *Certifier) tidy(ctx context.Context) {
 		if err := w.Ready(); err != nil {
 			return nil, err
 		}
-		return domains.Unused(w, domains.Sites(w), c.writer)
+		return domains.TombstonesForUnused(w, domains.Sites(w), c.writer)
 	})
 	if err != nil {
 		c.state.Log.WithError(err).Debug("failed to remove unused certificates")

@@ -97,7 +97,7 @@ func (p *Planner) checkSplit(g Group, primaries []api.VolumeCopy, nodes []api.No
 // is an error if this deploy adds the mount, and otherwise a warning.
 func (p *Planner) reportSplit(s *compose.Service, volume api.VolumeCopy) error {
 	text := fmt.Sprintf("%s must run on %s, because %s, but its volume %s is on %s",
-		s.Name, p.Self.Name, s.Here(), volume.Name, volume.NodeName)
+		s.Name, p.Host.Name, s.Here(), volume.Name, volume.NodeName)
 	hint := fmt.Sprintf("deploy from %s, or move the volume here (to find its job: orch volume ls; to move the job: orch move --help)",
 		volume.NodeName)
 
@@ -130,7 +130,7 @@ func (p *Planner) mergeConstraints(g Group, primaries []api.VolumeCopy, nodes []
 			WithHint("change the constraints, or give each service its own volume")
 	}
 
-	hostPin := OnNode(p.Self.ID)
+	hostPin := OnNode(p.Host.ID)
 	for _, s := range p.inDeploy(g) {
 		for _, constraint := range merged {
 			if slices.Contains(s.Job.Constraints, constraint) {
@@ -182,10 +182,10 @@ func (p *Planner) noteInheritedPin(s *compose.Service, g Group) {
 	mounter := g[i]
 	p.Needs = append(p.Needs, s.Job.Access().Needs()...)
 
-	alreadyReported := slices.Contains(p.Jobs[s.Job.Name].Constraints, OnNode(p.Self.ID))
+	alreadyReported := slices.Contains(p.Jobs[s.Job.Name].Constraints, OnNode(p.Host.ID))
 	if alreadyReported && !p.DryRun {
 		return
 	}
 	p.report().Notef("%s runs only on %s: it shares a volume with %s, which %s",
-		s.Name, p.Self.Name, mounter.Name, "mounts "+strings.Join(mounter.Mounts, ", "))
+		s.Name, p.Host.Name, mounter.Name, "mounts "+strings.Join(mounter.Mounts, ", "))
 }

@@ -71,7 +71,7 @@ func (p *Planner) groups() []Group {
 // otherServices returns the project's services that are not part of this deploy. They are copies, so changing them has
 // no effect.
 func (p *Planner) otherServices() []*compose.Service {
-	hostIsKnown := p.Self.ID != "" && p.Local
+	hostIsKnown := p.Host.ID != "" && p.Local
 
 	var others []*compose.Service
 	for _, s := range p.All {
@@ -81,7 +81,7 @@ func (p *Planner) otherServices() []*compose.Service {
 
 		// A service that mounts host paths would be pinned to the host if it were deployed.
 		if hostIsKnown && mountsHostPath(&s) {
-			addConstraint(&s.Job, OnNode(p.Self.ID))
+			addConstraint(&s.Job, OnNode(p.Host.ID))
 		}
 		others = append(others, &s)
 	}

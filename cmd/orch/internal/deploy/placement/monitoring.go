@@ -116,15 +116,15 @@ func isMember(id api.NodeID, nodes []api.Node) bool {
 // out only a remote host.
 func (p *Planner) hostCanRun(g Group) bool {
 	for _, s := range g {
-		if s.Job.Misfit(p.Self.Traits()) != "" {
+		if s.Job.Misfit(p.Host.Traits()) != "" {
 			return false // the service needs another platform, or GPUs
 		}
 	}
-	if !slices.Contains(p.Self.Drivers, "docker") {
+	if !slices.Contains(p.Host.Drivers, "docker") {
 		return false
 	}
 
-	permitted := api.Lacks(g.permissions(), p.Self.Allow) == ""
+	permitted := api.Lacks(g.permissions(), p.Host.Allow) == ""
 	return p.Local || permitted
 }
 
@@ -147,16 +147,16 @@ func (p *Planner) placeOnHost(g Group, primaries []api.VolumeCopy) {
 	hasCopies := slices.ContainsFunc(g, func(s *compose.Service) bool { return s.Job.Copies > 0 })
 	if hasCopies && len(g.volumes()) > 0 {
 		p.startOnSelf(g, primaries)
-		p.report().Notef("%s starts on %s: it mounts %s", monitor.Name, p.Self.Name, mounts)
+		p.report().Notef("%s starts on %s: it mounts %s", monitor.Name, p.Host.Name, mounts)
 		return
 	}
 
-	g.pinAll(p.Self.ID)
+	g.pinAll(p.Host.ID)
 	p.report().Notef("%s runs only on %s: it mounts %s. To override, set a placement constraint or mode: global",
-		monitor.Name, p.Self.Name, mounts)
+		monitor.Name, p.Host.Name, mounts)
 	for _, s := range p.inDeploy(g) {
 		if s != monitor {
-			p.report().Notef("%s runs only on %s: it shares a volume or network with %s", s.Name, p.Self.Name, monitor.Name)
+			p.report().Notef("%s runs only on %s: it shares a volume or network with %s", s.Name, p.Host.Name, monitor.Name)
 		}
 	}
 }
@@ -180,7 +180,7 @@ func (p *Planner) startOnSelf(g Group, primaries []api.VolumeCopy) {
 
 		// A dry run creates no volumes, so use a constraint to show the same placement.
 		if p.DryRun && len(s.Adopts) > 0 {
-			pin(s, p.Self.ID)
+			pin(s, p.Host.ID)
 		}
 	}
 }

@@ -22,7 +22,7 @@ type Planner struct {
 	Plan   *compose.Plan      // the services being deployed
 	All    []compose.Service  // all services of the Compose files if Plan has only some of them, else nil
 	Jobs   map[string]api.Job // the project's jobs that the cluster has already, by name
-	Self   api.Node           // the project's host: the node in Plan.NodeDir, or else the connected node; zero if not read yet
+	Host   api.Node           // the project's host: the node in Plan.NodeDir, or else the connected node; zero if not read yet
 	Local  bool               // Self has the paths that services mount: the NodeDir names it, or orch deploy runs there
 	DryRun bool               // no volume will be created, so constraints have to show where the volumes would be
 
@@ -64,10 +64,10 @@ func (p *Planner) firstElsewhere(volumes []api.VolumeCopy, nodes []api.Node) (ap
 
 // isOnHostMachine reports whether the node with the given ID is p.Self, or runs on the same machine.
 func (p *Planner) isOnHostMachine(id api.NodeID, nodes []api.Node) bool {
-	if id == p.Self.ID {
+	if id == p.Host.ID {
 		return true
 	}
-	return slices.ContainsFunc(nodes, func(node api.Node) bool { return node.ID == id && sameMachine(node, p.Self) })
+	return slices.ContainsFunc(nodes, func(node api.Node) bool { return node.ID == id && sameMachine(node, p.Host) })
 }
 
 // sameMachine reports whether two nodes have the same host address, as agents do that share a Docker engine.

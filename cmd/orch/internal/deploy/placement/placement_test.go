@@ -30,7 +30,7 @@ func TestColocateAChainOfVolumes(t *testing.T) {
 	if err != nil || len(create) != 1 || create[0].Node != "n2" || len(create[0].Volumes) != 2 {
 		t.Fatalf("Colocate = %+v, %v; want two volumes on n2", create, err)
 	}
-	p.NotCreated(create[0])
+	p.ColocateWithoutVolumes(create[0])
 	var got []api.NodeID
 	for _, s := range plan.Services {
 		got = append(got, placement.NodeOf(s.Job.Constraints))

@@ -71,7 +71,7 @@ func (p *Planner) existingVolumes(g Group, primaries []api.VolumeCopy) (map[stri
 		for _, volume := range s.Adopts {
 			names[volume.Source] = true
 			if node == "" {
-				node = p.Self.ID
+				node = p.Host.ID
 			}
 		}
 	}
@@ -145,7 +145,7 @@ func (p *Planner) chooseNode(g Group, nodes []api.Node, auction Auction) api.Nod
 	// Prefer the project's host if a disabled service would need the volumes there.
 	if p.isWantedHere(g) {
 		pinned := job
-		addConstraint(&pinned, OnNode(p.Self.ID))
+		addConstraint(&pinned, OnNode(p.Host.ID))
 		if node := auction(pinned); node != "" {
 			return node
 		}
@@ -205,10 +205,10 @@ func (g Group) combinedJob(base *compose.Service) api.Job {
 	return job
 }
 
-// NotCreated is the fallback for when the caller could not create a group's volumes in advance. It keeps the services on one machine by
+// ColocateWithoutVolumes is the fallback for when the caller could not create a group's volumes in advance. It keeps the services on one machine by
 // other means. If they all mount one volume, or if no node was chosen, one service starts first and creates the volume. Otherwise the
 // services are pinned to the chosen node until the next deploy.
-func (p *Planner) NotCreated(volumes NewVolumes) {
+func (p *Planner) ColocateWithoutVolumes(volumes NewVolumes) {
 	if volumes.byAll || volumes.Node == "" {
 		p.startOneFirst(volumes.group)
 		return
