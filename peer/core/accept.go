@@ -13,14 +13,13 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
-// Accept decides whether this node takes each slot of an award. Accepted slots count against its capacity immediately. It
-// returns new slot records, which must be on disk before [Bidder.Answer] is sent, and one refusal per slot (nil if
-// accepted).
+// Accept decides whether this node takes each of the tasks that it has won in an auction. Accepted tasks count against
+// its capacity immediately. It returns the new task records, and one refusal per task (nil if accepted).
 //
-// The caller must first merge [AwardRecords] into the table. The lost volumes are the volumes from
-// [volumes.Manager.VolumesHere] that are missing from the engine.
+// The caller must first merge [AwardRecords] into the table, and must store the new records before it sends
+// [Bidder.Answer]. lostVolumes are the volumes from [volumes.Manager.VolumesHere] that Docker no longer has.
 func (bd *Bidder) Accept(
-	auctioneer api.NodeID, award bidding.Award, job gossip.Record, lostVolumes []string, now time.Time,
+	auctioneer api.NodeID, award bidding.Award, jobRecord gossip.Record, lostVolumes []string, now time.Time,
 ) ([]gossip.Record, []*api.Refusal) {
 	w := bd.view(now)
 	refusals := make([]*api.Refusal, len(award.Slots))
@@ -28,14 +27,14 @@ func (bd *Bidder) Accept(
 	var withheld bidding.WithheldCapacity
 
 	for i, slot := range award.Slots {
-		key, ok := awardKey(job, slot.Slot)
+		key, ok := awardKey(jobRecord, slot.Slot)
 		if !ok {
 			refusals[i] = permanentRefusal(bidding.CodeMalformed, "no such slot")
 			continue
 		}
 
 		offer := &slotOffer{auctioneer: auctioneer, award: award, slot: slot, key: key, job: bd.table.jobFor(key)}
-		view := bd.inspectOffer(w, offer, job, lostVolumes)
+		view := bd.inspectOffer(w, offer, jobRecord, lostVolumes)
 		if i == 0 {
 			// The capacity withheld for other jobs is the same for all slots of the award.
 			withheld = bd.withheldFrom(w, &view.Job, key)
@@ -74,14 +73,14 @@ type slotOffer struct {
 	job        *record.Job // the version that the slot should run; nil if the job is unknown
 }
 
-// inspectOffer collects the facts that are needed to decide on an offered slot. It also records the award's sequence
-// number, so that older awards are refused from now on.
+// inspectOffer collects what this node needs to know to accept or refuse a task that it has won. It also remembers the
+// message's sequence number, so that older messages are refused from now on.
 func (bd *Bidder) inspectOffer(
 	w *world.World, offer *slotOffer, jobRecord gossip.Record, lostVolumes []string,
 ) *bidding.SlotView {
 	key := offer.key
 	view := bd.slotView(w, key, jobRecord)
-	view.DataElsewhere = bd.gateAward(w, key, lostVolumes)
+	view.DataElsewhere = bd.dataRefusalForAward(w, key, lostVolumes)
 
 	sequenceKey := bidding.SeqKey{
 		Auctioneer:  offer.auctioneer,
@@ -91,7 +90,7 @@ func (bd *Bidder) inspectOffer(
 		Slot:        key.Slot,
 	}
 	view.LastSeq = bd.awards.Note(sequenceKey, offer.award.Seq)
-	view.Rival = bd.rival(offer.auctioneer, key, w.Now)
+	view.Rival = bd.rivalAuctioneer(offer.auctioneer, key, w.Now)
 
 	// Only tests and the simulator inject faults.
 	if bd.faults.Standing != nil {
@@ -240,8 +239,8 @@ type recentAuctioneer struct {
 	from        api.NodeID
 }
 
-// noteCall remembers for propagationTime which auctioneer called for bids on a job whose tasks must not run twice. This
-// lets the node detect two auctioneers that schedule the same job at once.
+// noteCall briefly remembers which node asked for bids on a job, in order to detect two nodes that schedule the job at
+// once. Only jobs whose tasks must never have two instances are tracked.
 func (bd *Bidder) noteCall(auctioneer api.NodeID, call bidding.Call, now time.Time) {
 	for caller, calledAt := range bd.callers {
 		if now.Sub(calledAt) >= propagationTime {
@@ -255,9 +254,10 @@ func (bd *Bidder) noteCall(auctioneer api.NodeID, call bidding.Call, now time.Ti
 	}
 }
 
-// rival returns the highest-ranked node that recently called for bids on the slot's job, or "" if none ranks above the
-// given auctioneer. A rival counts even if it appears to be dead, because its awards may not be known here yet.
-func (bd *Bidder) rival(auctioneer api.NodeID, key record.SlotKey, now time.Time) api.NodeID {
+// rivalAuctioneer detects that two nodes are scheduling the same job. It returns the highest-ranked node that recently
+// asked for bids on the job, or "" if none outranks the given auctioneer. A rival that seems dead still counts, because
+// it may already have placed tasks.
+func (bd *Bidder) rivalAuctioneer(auctioneer api.NodeID, key record.SlotKey, now time.Time) api.NodeID {
 	highest := auctioneer
 	for call, calledAt := range bd.callers {
 		if call.job != key.Job || call.incarnation != key.Incarnation {
@@ -290,9 +290,11 @@ func (bd *Bidder) correctBid(answer *bidding.AnswerSlot, now time.Time) {
 	}
 }
 
-// decline records that this node refuses the award of an at-most-once slot, and returns the record for storing. The record
-// proves that nothing was started, so the slot can be awarded again. The result is false if the award is not pending.
+// decline records that this node refuses a task that runs at most once. The returned record proves that nothing was
+// started, so the task can go to another node. It returns false if the task is not awaiting this node's decision.
 func (bd *Bidder) decline(key record.SlotKey, epoch uint64, why string, now time.Time) (gossip.Record, bool) {
+	const maxReasonLength = 200
+
 	assignment := bd.index.Slot(key)
 	if !bd.isPendingAward(assignment) || assignment.Epoch() != epoch {
 		return gossip.Record{}, false
@@ -302,7 +304,7 @@ func (bd *Bidder) decline(key record.SlotKey, epoch uint64, why string, now time
 	declined.State = api.Stopped
 	declined.Declined = true
 	declined.FinishedAt = now
-	declined.SetReason(reason.FromText(reason.Cut(why, 200)))
+	declined.SetReason(reason.FromText(reason.Cut(why, maxReasonLength)))
 	declined.Stamp = bd.writer.Next(assignment.Stamp)
 
 	encoded, err := declined.Record(now)

@@ -13,8 +13,8 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
-// inheritPorts records in a new assignment the ports that its task must open, because clients use them on the old
-// instance. The old assignment may be nil.
+// inheritPorts records which ports a replacement task must open before it counts as ready: those that clients use on the
+// task that it replaces. The old assignment may be nil.
 func inheritPorts(w *world.World, job *record.Job, assignment, old *record.Assignment) {
 	assignment.DomainPort = domains.InheritedPort(w, job)
 	if old == nil {
@@ -42,8 +42,9 @@ func inheritPorts(w *world.World, job *record.Job, assignment, old *record.Assig
 	}
 }
 
-// settlePorts updates the ports that a slot's task is required to open, after a change to its assignment.
-func (t *Table) settlePorts(old, updated *record.Assignment) {
+// updateRequiredPorts maintains the list of ports that a task must open to count as ready. The list is cleared once the
+// task works. When a working task stops for an update, the list is filled in for its successor.
+func (t *Table) updateRequiredPorts(old, updated *record.Assignment) {
 	job := t.index.Jobs[updated.Key.Job]
 	if job == nil || updated.AwaitsRequiredPort(job) {
 		return
@@ -77,8 +78,8 @@ func requirePorts(idx *index.Index, job *record.Job, assignment *record.Assignme
 	assignment.RequiredPorts = servedPorts(oldSpec, openPorts)
 }
 
-// deferPorts relaxes the requirements set by [requirePorts] when the old instance cannot keep running until the new ports
-// are open. The ports then matter only while a service is being updated.
+// deferPorts relaxes [requirePorts] for a task whose old container must stop before the new one has opened its ports. The
+// ports then stay required only if a service is being updated.
 func deferPorts(idx *index.Index, job *record.Job, assignment *record.Assignment, oldHash, openPorts string) {
 	isServiceUpdate := oldHash != job.Hash && !job.Lifecycle().Batch
 	hasSidecars := len(idx.Sidecars[job.Spec.Name]) > 0

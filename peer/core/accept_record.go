@@ -36,10 +36,13 @@ func (bd *Bidder) acceptedRecord(w *world.World, offer *slotOffer, verdict biddi
 	if monitorsRebalance(w, assignment) {
 		assignment.ReplacedHash = job.Hash
 	} else {
-		assignment.ReplacedHash = replacedTemplate(job, assignment, previous)
+		assignment.ReplacedHash = fallbackHash(job, assignment, previous)
 	}
 	return assignment.Record(w.Now)
 }
+
+// maxWinReasonLength limits the text in a task's record that explains why its node won the auction.
+const maxWinReasonLength = 100
 
 // newAssignment returns an assignment of the offered slot to this node, without any history.
 func (bd *Bidder) newAssignment(w *world.World, offer *slotOffer, verdict bidding.Verdict) *record.Assignment {
@@ -51,7 +54,7 @@ func (bd *Bidder) newAssignment(w *world.World, offer *slotOffer, verdict biddin
 		StopFirst:  verdict.StopFirst,
 		Auction:    offer.award.Auction,
 		Auctioneer: offer.auctioneer,
-		WinReason:  reason.Cut(slot.WinReason, 100),
+		WinReason:  reason.Cut(slot.WinReason, maxWinReasonLength),
 		AcceptedAt: w.Now,
 		Key:        offer.key,
 		Prepared:   bd.prefetcher.isPrepared(offer.job),
@@ -98,9 +101,9 @@ func monitorsRebalance(w *world.World, assignment *record.Assignment) bool {
 	return assignment.AuctionKind == reason.KindRebalanced
 }
 
-// replacedTemplate returns the template hash that last worked in a slot, if the new task must be monitored before it counts
-// as good. It returns "" if no monitoring is needed. The previous assignment may be nil.
-func replacedTemplate(job *record.Job, assignment, previous *record.Assignment) string {
+// fallbackHash returns the hash of the job version that last worked for a task. It returns "" unless the new container
+// must be monitored before it counts as working. The previous assignment may be nil.
+func fallbackHash(job *record.Job, assignment, previous *record.Assignment) string {
 	if previous == nil || job.Lifecycle().Batch {
 		return ""
 	}

@@ -9,8 +9,8 @@ import (
 	"github.com/exitae337/orchestergo/runtime"
 )
 
-// slotView collects what this node knows about an awarded slot from the table, the cluster membership and its own
-// containers. The job record is the one that arrived with the award.
+// slotView collects what this node knows about a task that it has won: the job, the current assignment, and any local
+// containers. jobRecord is the version of the job that the auctioneer sent.
 func (bd *Bidder) slotView(w *world.World, key record.SlotKey, jobRecord gossip.Record) bidding.SlotView {
 	view := bidding.SlotView{Incarnation: key.Incarnation}
 
@@ -30,13 +30,14 @@ func (bd *Bidder) slotView(w *world.World, key record.SlotKey, jobRecord gossip.
 	}
 
 	bd.addContainersToView(&view, key)
-	if job.Lifecycle().AtMostOnce {
+	if job.Lifecycle().AtMostOnce { // false for a nil job
 		bd.addPastRunsToView(&view, assignment)
 	}
 	return view
 }
 
-// addAssignmentToView adds the state of the slot's current assignment and of its owner to the view. The job may be nil.
+// addAssignmentToView records in the view which node a task is assigned to, and whether that node is reachable. The job
+// may be nil.
 func (bd *Bidder) addAssignmentToView(
 	w *world.World, view *bidding.SlotView, job *record.Job, assignment *record.Assignment,
 ) {

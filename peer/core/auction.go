@@ -21,9 +21,9 @@ import (
 // maxAuctions is how many auctions one node may hold at a time.
 const maxAuctions = 16
 
-// BeginAuction marks a job as being auctioned, and returns the lot: the slots, the call for bids and the nodes to ask.
-// The caller runs the auction and must then call [Auctioneer.EndAuction]. If the result is false, the next tick tries
-// again.
+// BeginAuction marks a job as being auctioned, and returns the tasks to place, the request for bids and the nodes to ask.
+// The caller runs the auction and must then call [Auctioneer.EndAuction]. It returns false if the auction has to wait for
+// a later tick.
 func (au *Auctioneer) BeginAuction(auction action.Auction, now time.Time) (bidding.Lot, bool) {
 	if len(au.auctions) >= maxAuctions {
 		return bidding.Lot{}, false
@@ -45,10 +45,10 @@ func (au *Auctioneer) BeginAuction(auction action.Auction, now time.Time) (biddi
 	lot := au.emptyLot(w, job, auction)
 	lot.JobRecord = record.Marshal(jobRecord)
 
-	holders := w.PreferredNodesOf(job, auction.Slots)
+	preferredNodes := w.PreferredNodesOf(job, auction.Slots)
 	for _, slot := range auction.Slots {
 		why := au.auctionReason(w, job, auction, slot)
-		lot.Slots = append(lot.Slots, au.lotSlot(w, job, slot, holders, why))
+		lot.Slots = append(lot.Slots, au.lotSlot(w, job, slot, preferredNodes, why))
 	}
 
 	au.markAuctionRunning(auction.Job)
@@ -87,8 +87,8 @@ func (au *Auctioneer) auctionReason(w *world.World, job *record.Job, auction act
 	return reason.FromText(auction.Reason)
 }
 
-// emptyLot builds the part of an auction's lot that all slots share: the call for bids and the nodes to ask. The caller
-// adds the slots. The job does not have to be in the table.
+// emptyLot prepares an auction: it builds the request for bids and chooses the nodes to ask. The caller adds the tasks to
+// place. The job does not have to be stored yet.
 func (au *Auctioneer) emptyLot(w *world.World, job *record.Job, auction action.Auction) bidding.Lot {
 	call := au.newCall(w, job, auction)
 	all := auctionCandidates(w, job, auction)
@@ -113,9 +113,9 @@ func (au *Auctioneer) emptyLot(w *world.World, job *record.Job, auction action.A
 		lot.Deadline = bidding.MaxDeadline // wait for all bids: any node may be the one that knows who has a slot
 	}
 
-	holders := w.PreferredNodesOf(job, auction.Slots)
-	eligible, ineligible := w.RestrictToHolders(job, auction.Slots, holders, all)
-	if len(holders) > 0 {
+	preferredNodes := w.PreferredNodesOf(job, auction.Slots)
+	eligible, ineligible := w.RestrictToHolders(job, auction.Slots, preferredNodes, all)
+	if len(preferredNodes) > 0 {
 		// The slots are tied to specific nodes, and none of these can stand in for another.
 		lot.Candidates, lot.NotAsked = au.shortlistAll(call, eligible)
 	} else {
@@ -144,7 +144,8 @@ func (au *Auctioneer) newCall(w *world.World, job *record.Job, auction action.Au
 	return call
 }
 
-// countSiblings counts the job's live tasks outside the auction by node and by zone, so that bids can favor an even spread.
+// countSiblings counts the job's live tasks per node and per zone, so that bids can favor an even spread. The tasks being
+// auctioned are not counted.
 func (au *Auctioneer) countSiblings(w *world.World, job *record.Job, auctioned []int) (map[api.NodeID]int, map[string]int) {
 	byNode := map[api.NodeID]int{}
 	byZone := map[string]int{}
@@ -176,9 +177,11 @@ func (au *Auctioneer) countSiblings(w *world.World, job *record.Job, auctioned [
 	return byNode, byZone
 }
 
-// auctionMayPreempt reports whether any slot of the auction may preempt other tasks. Rebalances and spares never do.
+// auctionMayPreempt reports whether any task in the auction may stop lower-priority tasks to get their capacity. Auctions
+// that rebalance a task, or add a spare for a task on an unresponsive node, never may.
 func auctionMayPreempt(w *world.World, job *record.Job, auction action.Auction) bool {
-	if auction.To != "" || auction.Spare {
+	isRebalance := auction.To != ""
+	if isRebalance || auction.Spare {
 		return false
 	}
 
@@ -191,8 +194,8 @@ func auctionMayPreempt(w *world.World, job *record.Job, auction action.Auction) 
 	return false
 }
 
-// auctionCandidates returns the nodes to consider for an auction. Unresponsive nodes are skipped only when placing a spare
-// instance. In other auctions, such a node may be the one that has the data.
+// auctionCandidates returns the nodes to consider for an auction. Unresponsive nodes are normally included, because one
+// of them may have the task's data. They are left out when placing a spare: a second instance for a task on such a node.
 func auctionCandidates(w *world.World, job *record.Job, auction action.Auction) []bidding.Candidate {
 	all := candidates(w.Nodes, job.Format)
 	isSilent := func(candidate bidding.Candidate) bool { return w.Node(candidate.ID).IsSilent() }
@@ -219,23 +222,25 @@ func (au *Auctioneer) shortlistAll(
 	return ask, notAsked
 }
 
-// lotSlot describes one slot for an auction: the epoch to award, the excluded nodes, the recent failures, and the slot's
-// record and pin. The holders are the nodes that have data for the auction's slots.
+// lotSlot describes one task to be auctioned: the number of its next attempt, the nodes that must not run it, and the
+// records that the winner needs. The preferred nodes are those to which any of the auction's tasks is tied, usually by
+// data.
 func (au *Auctioneer) lotSlot(
-	w *world.World, job *record.Job, slot int, holders []api.NodeID, why *reason.Reason,
+	w *world.World, job *record.Job, slot int, preferredNodes []api.NodeID, why *reason.Reason,
 ) bidding.LotSlot {
 	key := job.Slot(slot)
 	assignment := au.index.Slot(key)
 	unansweredEpoch := w.MemoryOf(key).Unanswered // may have been accepted, so it must not be reused
+	pinRecordKey := key.Pin().Record()            // the pin says which node has the task's data
 
 	entry := bidding.LotSlot{
 		Slot:       slot,
 		Epoch:      max(unansweredEpoch+1, au.nextEpoch(job, assignment)),
-		Barred:     w.BarredNodes(job, key, holders),
+		Barred:     w.BarredNodes(job, key, preferredNodes),
 		Reason:     why.String(),
 		ReasonCode: string(why.Kind()),
 		MayPreempt: why.Kind() != reason.KindSpare && capacity.Preemption(w).MayPreempt(job, key),
-		Pin:        au.table.encodedRecord(key.Pin().Record()),
+		Pin:        au.table.encodedRecord(pinRecordKey),
 	}
 	if assignment != nil {
 		entry.Failures = failuresToCarryOver(assignment, w.Now)
@@ -253,8 +258,8 @@ func failuresToCarryOver(assignment *record.Assignment, now time.Time) int {
 	return assignment.Failures
 }
 
-// dryLot builds the lot for a dry auction, which awards nothing. It asks the nodes that pass the filter whether they
-// would take the slot, regardless of where its data is. It returns false if no node passes.
+// dryLot prepares a trial auction, which places nothing. The auction asks the nodes that pass the filter whether they
+// would run the task, regardless of where its data is. It returns false if no node passes.
 func (au *Auctioneer) dryLot(
 	job *record.Job, slot int, why string, now time.Time, filter func(*world.Node) bool,
 ) (bidding.Lot, bool) {
@@ -271,7 +276,7 @@ func (au *Auctioneer) dryLot(
 		Reason:      why,
 	})
 	if record.IsExclusive(version.Spec) || version.Lifecycle().AtMostOnce {
-		// Bidders refuse such a job's slot once it has been assigned, so ask about a different incarnation.
+		// Nodes refuse such a task while it is assigned, so pose as an earlier job with the same name.
 		lot.Call.Incarnation--
 	}
 

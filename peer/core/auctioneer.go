@@ -41,12 +41,12 @@ func (au *Auctioneer) plan(w *world.World) []action.Action {
 
 	// The memory map is copy-on-write, so w.Memory must be refreshed after each of the following steps.
 	for key, vacancy := range plan.Observe(w, au.cfg.Random) {
-		au.memoryOf(key).Vacancy = vacancy
+		au.writableMemory(key).Vacancy = vacancy
 	}
 	w.Memory = au.memory
 
-	queue := au.noteQueue(w)
-	au.noteFreedCapacity(w, queue)
+	queue := au.updateQueue(w)
+	au.retryOnFreedCapacity(w, queue)
 	w.Memory = au.memory
 
 	actions := au.inQueueOrder(w, queue, plan.Plan(w))
@@ -54,9 +54,9 @@ func (au *Auctioneer) plan(w *world.World) []action.Action {
 	return actions
 }
 
-// memoryOf returns a writable version of the scheduler's state for a slot, creating it if necessary. The state is copied
-// first if a snapshot may share it. The slot's job is examined again at the next tick.
-func (au *Auctioneer) memoryOf(key record.SlotKey) *world.SlotMemory {
+// writableMemory returns the scheduling state of a task for modification, creating it if necessary. State that a snapshot
+// may share is copied first. The next tick examines the task's job again.
+func (au *Auctioneer) writableMemory(key record.SlotKey) *world.SlotMemory {
 	au.steady.Forget(key.Job)
 
 	bySlot := index.Own(au.index.Owned, &au.memory)
@@ -86,7 +86,7 @@ func (au *Auctioneer) clearBackoff(key record.SlotKey) {
 		return
 	}
 
-	memory := au.memoryOf(key)
+	memory := au.writableMemory(key)
 	memory.MoveAt = time.Time{}
 	memory.Stay = world.Stay{}
 	if memory.Vacancy != nil {

@@ -87,9 +87,10 @@ func (bd *Bidder) Bid(auctioneer api.NodeID, call bidding.Call, facts LocalFacts
 	return bid
 }
 
-// addLocalFacts adds what this host has of the job's image and volumes to the state for a bid.
+// addLocalFacts records in state which of the job's images and volumes this host already has, and whether the volumes are
+// usable.
 func (bd *Bidder) addLocalFacts(w *world.World, state *bidding.Bidder, call bidding.Call, facts LocalFacts) {
-	if refusal := bd.gateBid(w, call, facts); refusal != nil {
+	if refusal := bd.dataRefusalForBid(w, call, facts); refusal != nil {
 		// Data in use by another cluster is reported before any other mismatch.
 		if state.Unsuitable == nil || refusal.Code == bidding.CodeDataFound {
 			state.Unsuitable = refusal
@@ -126,12 +127,12 @@ func (bd *Bidder) withheldFromCall(w *world.World, call *bidding.Call) bidding.W
 	return bd.withheldFrom(w, &call.Job, firstSlot)
 }
 
-// stateFor collects the node state that determines a bid for the given slots: the node's resources, its existing
-// instances, and any reasons to refuse the job.
+// stateFor collects what this node needs to bid on the given tasks of a job: its resources, its containers for those
+// tasks, and any reasons to refuse.
 func (bd *Bidder) stateFor(
 	w *world.World, spec api.Job, incarnation int64, templateHash string, slots []int,
 ) bidding.Bidder {
-	ledger, _ := bd.ledger.Committed()
+	ledger, _ := bd.ledger.Committed() // also refreshes bd.ledger.cache
 	state := bidding.Bidder{
 		ID:           bd.cfg.ID,
 		Name:         bd.cfg.Name,
@@ -153,7 +154,7 @@ func (bd *Bidder) stateFor(
 	bd.addRefusals(w, &state, spec, templateHash, slots)
 	if !spec.GPUs.IsZero() {
 		state.GPUs = bd.cfg.GPUs
-		state.UsingGPUs = bd.machine.usingGPUs()
+		state.UsingGPUs = bd.machine.countGPUTasks()
 	}
 	if spec.SpreadOver != "" {
 		state.Zone = bd.machine.ownLabels()[spec.SpreadOver]
@@ -166,18 +167,18 @@ func (bd *Bidder) stateFor(
 	return state
 }
 
-// addRefusals adds this node's reasons to refuse the job to the state for a bid.
+// addRefusals records in state why this node would refuse to run the given tasks of a job.
 func (bd *Bidder) addRefusals(w *world.World, state *bidding.Bidder, spec api.Job, templateHash string, slots []int) {
-	failures, backoffRefusal := bd.failures.excluded(spec.Name, templateHash, w.Now)
+	failures, backoffRefusal := bd.failures.failuresAndRefusal(spec.Name, templateHash, w.Now)
 	state.RecentFailures = failures
 
 	job := bd.index.Jobs[spec.Name]
-	if bd.isRequiredHolder(w, job, slots) {
+	if bd.mustRunHere(w, job, slots) {
 		// No other node can run the task, so most reasons to refuse do not apply.
 		state.NotAccepting = bd.refuseIfUnavailable()
 		state.Unsuitable = refuseMisplacedData(w, job, slots)
 	} else {
-		state.NotAccepting = bd.whyAcceptsNoTasks()
+		state.NotAccepting = bd.refuseIfNotAccepting()
 		state.Unsuitable = bd.constraintRefusal(spec)
 		state.MaxPerNode = spec.MaxPerNode
 		state.Excluded = backoffRefusal
@@ -191,18 +192,19 @@ func (bd *Bidder) addRefusals(w *world.World, state *bidding.Bidder, spec api.Jo
 	}
 }
 
-// isRequiredHolder reports whether this node must run one of the slots because it has the slot's data. This obligation
+// mustRunHere reports whether this node must run one of the slots because it has the slot's data. This obligation
 // ends when the node's drain deadline passes.
-func (bd *Bidder) isRequiredHolder(w *world.World, job *record.Job, slots []int) bool {
+func (bd *Bidder) mustRunHere(w *world.World, job *record.Job, slots []int) bool {
 	if bd.phase.drainExpired(w.Now) {
 		return false
 	}
 	return slices.Contains(w.PreferredNodesOf(job, slots), bd.cfg.ID)
 }
 
-// takenSlots returns the epochs of the slots that are already assigned, if the job's tasks must not run twice.
+// takenSlots finds which of the given tasks are already assigned and must not run twice. It maps each task's index to its
+// attempt number (epoch).
 func (bd *Bidder) takenSlots(spec *api.Job, incarnation int64, slots []int) map[int]uint64 {
-	atMostOnce := bd.index.Jobs[spec.Name].Lifecycle().AtMostOnce
+	atMostOnce := bd.index.Jobs[spec.Name].Lifecycle().AtMostOnce // false for an unknown job
 
 	taken := map[int]uint64{}
 	for _, slot := range slots {
@@ -220,7 +222,8 @@ func (bd *Bidder) takenSlots(spec *api.Job, incarnation int64, slots []int) map[
 	return taken
 }
 
-// oldInstances returns, by slot, the epochs of this node's live containers for the given slots.
+// oldInstances finds this node's live containers for the given tasks of a job. It maps each task's index to the
+// container's attempt number (epoch).
 func (bd *Bidder) oldInstances(job string, incarnation int64, slots []int) map[int]uint64 {
 	requested := map[int]bool{}
 	for _, slot := range slots {
@@ -240,9 +243,9 @@ func (bd *Bidder) oldInstances(job string, incarnation int64, slots []int) map[i
 	return epochs
 }
 
-// refusalWithData returns why this node would refuse a slot even if it had the slot's data. It returns nil if the node
-// could run the task, if necessary by preemption.
-func (bd *Bidder) refusalWithData(job *record.Job, slot int, now time.Time) *api.Refusal {
+// refusalAssumingData returns why this node would refuse a task even if the task's data were here. It returns nil if the
+// node could run the task, if necessary by preempting others.
+func (bd *Bidder) refusalAssumingData(job *record.Job, slot int, now time.Time) *api.Refusal {
 	version := job.ForSlot(slot)
 	call := bidding.Call{
 		Wire:        wire.MaxVersion,
@@ -265,8 +268,8 @@ func (bd *Bidder) refusalWithData(job *record.Job, slot int, now time.Time) *api
 	return bid.Refusal
 }
 
-// refuseMisplacedData returns a refusal if this node has the data for a slot of a new job, but fails the job's placement
-// constraints. Otherwise it returns nil.
+// refuseMisplacedData returns a refusal if a new job's data is on this node, but the job's placement constraints exclude
+// the node. Otherwise it returns nil.
 func refuseMisplacedData(w *world.World, job *record.Job, slots []int) *api.Refusal {
 	for _, slot := range slots {
 		key := job.Slot(slot)
@@ -294,8 +297,8 @@ func (bd *Bidder) refuseIfUnavailable() *api.Refusal {
 	return nil
 }
 
-// whyAcceptsNoTasks returns a refusal if this node is unavailable, draining, leaving or cordoned, and nil otherwise.
-func (bd *Bidder) whyAcceptsNoTasks() *api.Refusal {
+// refuseIfNotAccepting returns a refusal if this node is unavailable, draining, leaving or cordoned, and nil otherwise.
+func (bd *Bidder) refuseIfNotAccepting() *api.Refusal {
 	if refusal := bd.refuseIfUnavailable(); refusal != nil {
 		return refusal
 	}

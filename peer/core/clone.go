@@ -65,7 +65,7 @@ type standing struct {
 	addressesToDial []string  // the addresses at which the original may be
 	conflictSince   time.Time // when a conflict began that the recorded address does not settle
 
-	newHardware bool // Origin.Foreign as the agent started; a check for clones does not clear it
+	newHardware bool // Origin.OnOtherHardware as the agent started; a check for clones does not clear it
 	sameAddress bool // a responsive twin that acts as the node announces this agent's address
 }
 
@@ -85,8 +85,8 @@ func (c *CloneCheck) SetOrigin(origin Origin) {
 	}
 }
 
-// Begin starts a clone check. The agent does not act until it knows whether another agent has the same node key, either
-// at the recorded address or in the cluster of one of the given peers.
+// Begin starts checking whether this agent runs on a clone of another node's disk. The check looks for an agent with the
+// same key, at the node's recorded address and through the given peers. This agent does no work until the check ends.
 func (c *CloneCheck) Begin(peers []string, now time.Time) {
 	state := &c.standing
 	state.since = now
@@ -136,9 +136,8 @@ func (c *CloneCheck) recordedAddress() string {
 	return record.MemberAddress(c.cfg.Cluster.Get(record.MemberKey(c.cfg.ID)))
 }
 
-// JudgeTwins decides whether this agent is the original or a clone, given its twins: the other agents with the same node
-// key. The caller must dial the addresses from [CloneCheck.OriginalAddresses] before listing the twins, and pass them as
-// the dialed addresses.
+// JudgeTwins decides whether this agent is the original or a clone. The twins are the other agents with the same node
+// key. Before listing them, the caller must dial [CloneCheck.OriginalAddresses], and pass those addresses as dialed.
 func (c *CloneCheck) JudgeTwins(twins []members.Twin, dialed []string, now time.Time) {
 	state := &c.standing
 	state.Address = c.cfg.Cluster.Address() // the port may have been assigned after startup
@@ -244,8 +243,8 @@ func (c *CloneCheck) yieldsTo(twin members.Member, now time.Time) bool {
 	return c.losesAgainst(twin, now)
 }
 
-// losesAgainst reports whether this agent is the clone when it and a twin both claim to be the original. The address in the
-// member record decides if it can.
+// losesAgainst reports whether this agent is the clone when two agents with the same key both claim to be the original.
+// Normally the one at the node's recorded address is the original.
 func (c *CloneCheck) losesAgainst(twin members.Member, now time.Time) bool {
 	ownAddress := c.standing.Address
 	twinAddress := twin.GossipAddr().String()
@@ -284,8 +283,8 @@ func (c *CloneCheck) losesDespiteRecord(twin members.Member, now time.Time) bool
 	return c.losesTieBreak(twin) && waited >= 2*tieWait
 }
 
-// losesTieBreak reports whether this agent yields to the twin when nothing else decides. An agent that is not ready yields
-// to one that is. Otherwise the agent that started later yields.
+// losesTieBreak reports whether this agent is the clone when another agent has the same key and nothing else tells them
+// apart. If only one is ready, the other is the clone. Otherwise the one that started later is.
 func (c *CloneCheck) losesTieBreak(twin members.Member) bool {
 	selfReady := c.phase.isOperating()
 	twinReady := isTwinReady(twin)

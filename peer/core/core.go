@@ -62,7 +62,7 @@ type Config struct {
 
 	Started    time.Time
 	Fresh      bool          // this is the first node of a new cluster
-	Probation  bool          // the node does not act before Joined is called
+	Probation  bool          // the node does not act before NoteJoined is called
 	EndedBoots []string      // the boots of earlier runs that this process has ended
 	Settle     time.Duration // how long to wait for other nodes before acting alone
 	Forget     time.Duration // how long a member can be absent before removals are forgotten without it; 0 is a week
@@ -169,6 +169,7 @@ func New(cfg Config) *Core {
 	return c
 }
 
+// makeNodeParts creates the components that track this node's own state.
 func (c *Core) makeNodeParts() {
 	c.Table = &Table{basis: c.basis, listener: c}
 	c.Machine = &Machine{basis: c.basis, driverFaults: map[string]string{}}
@@ -185,6 +186,7 @@ func (c *Core) makeNodeParts() {
 	c.Usage = &Usage{basis: c.basis, table: c.Table, machine: c.Machine, phase: c.Phase, view: c.view}
 }
 
+// makeMemberParts creates the components that track cluster membership.
 func (c *Core) makeMemberParts() {
 	c.Peers = &Peers{
 		basis:    c.basis,
@@ -235,6 +237,7 @@ func (c *Core) makeMemberParts() {
 	}
 }
 
+// makeSchedulingParts creates the components that place, run and clean up tasks.
 func (c *Core) makeSchedulingParts() {
 	c.Auctioneer = &Auctioneer{
 		basis:    c.basis,

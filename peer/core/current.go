@@ -93,9 +93,9 @@ type Freshness struct {
 	knownDownChanged bool                // knownDown has to be stored
 }
 
-// catchUpAt returns the state of the node's wait for other members after a boot or stall, or nil if the node has caught
-// up. It also detects a stall that has only just ended, because other goroutines can request a World before the next
-// tick.
+// catchUpAt returns this node's progress in catching up with the cluster, or nil if it is up to date. A node must catch
+// up after it starts, and after a stall, in which its process did not run. New stalls are detected here, because a
+// request may arrive before the next tick.
 func (f *Freshness) catchUpAt(now time.Time) *catchUp {
 	if f.faults.Bug == planted.ActsAfterSleep {
 		return f.catchUp // simulated fault: ignore stalls
@@ -121,7 +121,8 @@ func (f *Freshness) catchUpAt(now time.Time) *catchUp {
 	return newCatchUp(stalled, now, timeout)
 }
 
-// noteSyncs advances the node's catch-up after a boot or stall. The catch-up ends when no member is left to wait for.
+// noteSyncs records which nodes this node has synced with since it started or was paused. It ends the catch-up once there
+// is no node left to wait for.
 func (f *Freshness) noteSyncs(now time.Time) {
 	wait := f.catchUp
 	if wait == nil || !f.phase.isOperating() {
@@ -184,7 +185,8 @@ func (f *Freshness) hasWitness(wait *catchUp, nodes map[api.NodeID]*world.Node) 
 	return false
 }
 
-// hasSyncedWith reports whether this node has synced with the given node since its boot or stall.
+// hasSyncedWith reports whether this node has synced with the given node since the start or pause that began the
+// catch-up.
 func (f *Freshness) hasSyncedWith(wait *catchUp, node *world.Node, now time.Time) bool {
 	if wait.synced[node.ID] {
 		return true
@@ -201,7 +203,7 @@ func (f *Freshness) hasSyncedWith(wait *catchUp, node *world.Node, now time.Time
 	return f.cfg.Cluster.SyncedSince(node.ID, wait.since)
 }
 
-// membersToSync returns the members that this node must still sync with before its view is current after a boot or stall.
+// membersToSync returns the nodes that this node must still sync with to be up to date after it started or was paused.
 func (f *Freshness) membersToSync(wait *catchUp, nodes map[api.NodeID]*world.Node, now time.Time) []*world.Node {
 	if !f.needsSyncs(wait, now) {
 		return nil
@@ -220,7 +222,7 @@ func (f *Freshness) membersToSync(wait *catchUp, nodes map[api.NodeID]*world.Nod
 	return pending
 }
 
-// needsSyncs reports whether a catch-up is in progress and may have to wait for more members.
+// needsSyncs reports whether this node is still catching up after a start or pause, and may have to sync with more nodes.
 func (f *Freshness) needsSyncs(wait *catchUp, now time.Time) bool {
 	if wait == nil || wait.timedOut(now) {
 		return false
@@ -262,8 +264,8 @@ func (u *catchUp) isVouchedFor(node *world.Node, now time.Time) bool {
 	return !now.Before(meetBy) || node.PresenceAt(meetBy, 0) != world.Gone
 }
 
-// whyStale returns the reason why this node's view may be out of date, and the time since which that has applied. The
-// reason is nil if the view is current.
+// whyStale returns why, and since when, this node's view of the cluster may be out of date. The reason is nil if the view
+// is up to date.
 func (f *Freshness) whyStale(w *world.World) (*reason.Reason, time.Time) {
 	wait := f.catchUpAt(w.Now)
 	if pending := f.membersToSync(wait, w.Nodes, w.Now); len(pending) > 0 {
@@ -275,7 +277,7 @@ func (f *Freshness) whyStale(w *world.World) (*reason.Reason, time.Time) {
 		return reason.New(reason.StaleAfterStall, f.cfg.Name, names, deadline), wait.since
 	}
 
-	if relay := awaitedRelay(w.Nodes); relay != nil {
+	if relay := restartingRelay(w.Nodes); relay != nil {
 		return reason.New(reason.StaleBehindRelay, f.cfg.Name, w.NameOf(relay.ID)), relay.Contact.RestartAnnouncedAt
 	}
 	return nil, time.Time{}
@@ -297,11 +299,11 @@ func (f *Freshness) wasStale() bool {
 	if f.catchUp != nil && f.catchUp.cause != lagged {
 		return true
 	}
-	return awaitedRelay(f.peers.lastNodes) != nil
+	return restartingRelay(f.peers.lastNodes) != nil
 }
 
-// DueSyncs returns the members that the caller should sync with now, so that this node catches up after a stall. It
-// returns only connected members, because a new connection starts with a sync anyway.
+// DueSyncs returns the nodes to sync with now, in order to catch up after this process was paused. It returns only
+// connected nodes, because a new connection starts with a sync anyway.
 func (f *Freshness) DueSyncs(now time.Time) (ids []api.NodeID) {
 	wait := f.catchUp
 	if wait == nil || !wait.syncsAreDue(now) {
@@ -340,8 +342,8 @@ func (u *catchUp) syncsAreDue(now time.Time) bool {
 	return !now.Before(u.nextSyncAt)
 }
 
-// noteDownMembers updates the set of members that are known to be down, so that this node does not wait for them after
-// its next boot or stall. Members are added only while the view is current.
+// noteDownMembers remembers which nodes are down, so that this node does not wait for them after it restarts or is
+// paused. It adds nodes only while its own view of the cluster is up to date.
 func (f *Freshness) noteDownMembers(w *world.World) {
 	for id := range f.knownDown {
 		node := w.Node(id)
@@ -390,7 +392,7 @@ type tickTime struct {
 	late bool      // that tick came after a stall
 }
 
-// noteStall records the time of a tick, and reports whether the agent was stalled before it.
+// noteStall records the time of a tick. It reports whether the tick is so late that the process must have been paused.
 func (f *Freshness) noteStall(now time.Time) bool {
 	f.catchUp = f.catchUpAt(now)
 	late := f.stallBefore(now) > 0
@@ -402,7 +404,7 @@ func (f *Freshness) noteStall(now time.Time) bool {
 		f.phase.activeSince = now
 	}
 
-	f.lastTick = tickTime{at: now.Round(0), late: late}
+	f.lastTick = tickTime{at: now.Round(0), late: late} // Round(0) strips the monotonic clock reading
 	return late
 }
 

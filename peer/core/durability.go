@@ -61,9 +61,11 @@ const forgetAfter = 7 * 24 * time.Hour
 // giving up on it. The default works out to one hour, which lets members return one by one after a long power outage.
 const returnShare = 168
 
-// TombstoneWitnesses returns the members that must have seen a tombstone before the table may drop it. These are all
-// current members, except any that no node has synced with for Config.Forget. The map holds each member's last sync time
-// in Unix milliseconds, as in [gossip.Meta], so the result does not depend on how often this node restarts.
+// TombstoneWitnesses returns the members that must have seen a deletion before its marker can be dropped. Members that no
+// node has synced with for Config.Forget are left out.
+//
+// lastSync holds each member's last sync time in Unix milliseconds, as in [gossip.Meta]. These times survive restarts of
+// this node.
 func (p *Peers) TombstoneWitnesses(lastSync map[string]int64, now time.Time) []gossip.Member {
 	var nodes map[api.NodeID]*world.Node // built lazily: this runs at every sync, and is rarely needed
 

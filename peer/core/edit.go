@@ -37,8 +37,8 @@ func (c *Core) Editor() *change.Editor {
 func (c *Core) ShowJob(j *record.Job, now time.Time) api.Job { return status.Job(c.view(now), j) }
 
 // DryRun previews a change without applying it. It returns the resulting job, with a plan of what would happen to its
-// tasks and data. It also returns the lot for a dry auction that finds the nodes that would take the tasks;
-// [status.FillPlan] adds those nodes to the plan.
+// tasks and data. It also returns a trial auction for the caller to run. [status.FillPlan] adds the winning nodes to the
+// plan.
 func (c *Core) DryRun(ch change.Change, now time.Time) (api.Job, bidding.Lot, error) {
 	ch.DryRun = true
 	next, err := c.Editor().Next(ch, now)
@@ -53,9 +53,9 @@ func (c *Core) DryRun(ch change.Change, now time.Time) (api.Job, bidding.Lot, er
 	}
 
 	w := c.view(now)
-	var runs *api.Status
+	var scheduleStatus *api.Status
 	if next.Lifecycle().Scheduled {
-		runs = status.OfJob(w, next)
+		scheduleStatus = status.OfJob(w, next)
 	}
 
 	preview := withoutScheduleWait(next)
@@ -65,7 +65,7 @@ func (c *Core) DryRun(ch change.Change, now time.Time) (api.Job, bidding.Lot, er
 
 	job := *preview.PublicSpec()
 	job.Plan = plan
-	job.Status = runs
+	job.Status = scheduleStatus
 	job.ETag = ""
 	if old != nil && !old.Removed {
 		job.ETag = old.ETag
@@ -98,8 +98,8 @@ func withoutScheduleWait(job *record.Job) *record.Job {
 	return &firstRun
 }
 
-// lotForPlan builds the lot for a dry auction of the plan's slots that need a node. If the location of a slot's data
-// already rules out a placement, the reason is written to the plan instead.
+// lotForPlan prepares a trial auction that shows where a dry run's new and moved tasks would go. A task that cannot be
+// placed because its data is split across nodes is left out, and the reason is written to the plan.
 func (au *Auctioneer) lotForPlan(w *world.World, name string, job *record.Job, plan *api.Plan) bidding.Lot {
 	auction := action.Auction{Job: name, Incarnation: job.Incarnation(), Reason: "dry run"}
 	for i, planned := range plan.Slots {
@@ -118,10 +118,10 @@ func (au *Auctioneer) lotForPlan(w *world.World, name string, job *record.Job, p
 	lot := au.emptyLot(w, job, auction)
 	lot.Dry = true
 
-	holders := w.PreferredNodesOf(job, auction.Slots)
+	preferredNodes := w.PreferredNodesOf(job, auction.Slots)
 	why := reason.FromText(auction.Reason)
 	for _, slot := range auction.Slots {
-		lot.Slots = append(lot.Slots, au.lotSlot(w, job, slot, holders, why))
+		lot.Slots = append(lot.Slots, au.lotSlot(w, job, slot, preferredNodes, why))
 	}
 	return lot
 }

@@ -38,8 +38,8 @@ type EngineCheck struct {
 // [EngineCheck.DueComparison] returns, because a node that is new on its engine waits for one before it acts.
 func (e *EngineCheck) EnableComparisons() { e.comparedBoots = map[api.NodeID]string{} }
 
-// sharers returns the other live nodes that report the same engine ID as this node, oldest member first.
-func (e *EngineCheck) sharers(w *world.World) []*world.Node {
+// nodesWithSameEngineID returns the other live nodes that report the same engine ID as this node, oldest member first.
+func (e *EngineCheck) nodesWithSameEngineID(w *world.World) []*world.Node {
 	if e.machine.engine == "" {
 		return nil
 	}
@@ -76,10 +76,10 @@ type Comparison struct {
 
 	// The caller fills these in.
 	LocalVolumes map[string]int64          // the subset of Volumes that this engine has, with the incarnation that it stores
-	Answers      map[api.NodeID]EngineView // what the nodes in With have responded
+	Answers      map[api.NodeID]EngineView // what the Nodes have responded
 
-	boots      []string // the boot of each node in With
-	olderCount int      // how many of With have joined before this node
+	boots      []string // the boot of each node in Nodes
+	olderCount int      // how many of the Nodes have joined before this node
 }
 
 // An EngineView is another node's response in a [Comparison] of engines.
@@ -89,13 +89,13 @@ type EngineView struct {
 	Has     []string // the subset of Comparison.Volumes that the node's engine has
 }
 
-// DueComparison returns a comparison that tests whether the nodes with this node's engine ID really share its engine, or
-// nil if none is due.
+// DueComparison returns the next check for a duplicate Docker engine ID, or nil if none is due. Nodes with the same ID
+// either share one engine or run on cloned hosts, and the check finds out which.
 func (e *EngineCheck) DueComparison(now time.Time) *Comparison {
 	if e.comparedBoots == nil {
 		return nil // comparisons are disabled
 	}
-	if e.cloneCheck.isExcluded() || !e.anySharer() {
+	if e.cloneCheck.isExcluded() || !e.isEngineIDShared() {
 		return nil
 	}
 
@@ -117,8 +117,8 @@ func (e *EngineCheck) DueComparison(now time.Time) *Comparison {
 	return comparison
 }
 
-// newComparison returns a comparison with the other live nodes that report this node's engine ID. It counts how many of
-// them used the ID before this node did.
+// newComparison prepares a check of whether the live nodes with this node's Docker engine ID really use the same engine.
+// It lists those nodes, and counts how many had the ID first.
 func (e *EngineCheck) newComparison(w *world.World) *Comparison {
 	comparison := &Comparison{
 		Engine:       e.machine.engine,
@@ -127,7 +127,7 @@ func (e *EngineCheck) newComparison(w *world.World) *Comparison {
 	}
 
 	self := w.Node(e.cfg.ID)
-	for _, other := range e.sharers(w) {
+	for _, other := range e.nodesWithSameEngineID(w) {
 		comparison.Nodes = append(comparison.Nodes, other.ID)
 		comparison.boots = append(comparison.boots, other.Boot)
 
@@ -139,9 +139,9 @@ func (e *EngineCheck) newComparison(w *world.World) *Comparison {
 	return comparison
 }
 
-// anySharer reports whether another member has this node's engine ID in its record. It is a cheap first test for
+// isEngineIDShared reports whether another member has this node's engine ID in its record. It is a cheap first test for
 // DueComparison, which is called often.
-func (e *EngineCheck) anySharer() bool {
+func (e *EngineCheck) isEngineIDShared() bool {
 	if e.machine.engine == "" {
 		return false
 	}
@@ -168,8 +168,8 @@ func (e *EngineCheck) volumesOf(engine string) (out []*record.Volume) {
 	return out
 }
 
-// whyEngineUnchecked returns a reason to wait if this node is new on its engine and has not yet checked for a duplicate
-// engine ID. It returns nil otherwise, and always after compareWait.
+// whyEngineUnchecked returns a reason to delay startup while this node checks whether a cloned host has the same Docker
+// engine ID. It returns nil if no check is pending, or once compareWait has passed.
 func (e *EngineCheck) whyEngineUnchecked(now time.Time) *reason.Reason {
 	self := e.index.Members[e.cfg.ID]
 	if isCurrentMember(self) && self.Engine == e.machine.engine {
@@ -187,9 +187,10 @@ func (e *EngineCheck) whyEngineUnchecked(now time.Time) *reason.Reason {
 	return reason.New(reason.ComparesEngine, oldestName)
 }
 
-// EvaluateComparison processes the responses to an engine comparison. If an older node has a different engine with the same
-// ID, it returns a new ID for this node's engine, and the node that keeps the current ID. Otherwise both results are empty.
-func (e *EngineCheck) EvaluateComparison(comparison *Comparison) (id string, keeper api.NodeID) {
+// EvaluateComparison decides whether this host needs a new Docker engine ID. It does if an older node has a different
+// engine with the same ID, as happens when a host is cloned. It returns the new ID and the node that keeps the old one,
+// or empty results if nothing is to change.
+func (e *EngineCheck) EvaluateComparison(comparison *Comparison) (newID string, keeper api.NodeID) {
 	sameEngine, otherEngine := comparison.classifyOlderNodes()
 
 	// Do not repeat the comparison if the oldest node responded and this node has no conflict with it to resolve.
@@ -215,8 +216,8 @@ func (e *EngineCheck) EvaluateComparison(comparison *Comparison) (id string, kee
 	return deriveEngineID(comparison.Engine, e.cfg.ID), otherEngine[0]
 }
 
-// classifyOlderNodes splits the nodes that used the engine ID before this node by whether they share its engine. Nodes
-// without a usable response are left out.
+// classifyOlderNodes splits the nodes that had the Docker engine ID first into two groups: those on this node's engine,
+// and those on a different one. Nodes without a usable response are left out.
 func (c *Comparison) classifyOlderNodes() (sameEngine, otherEngine []api.NodeID) {
 	for _, id := range c.Nodes[:c.olderCount] {
 		answer, answered := c.Answers[id]
@@ -261,9 +262,9 @@ type Split struct {
 	Names  []string        // the volumes that move to the new ID
 }
 
-// SplitEngine returns the records that move this engine's volumes to the new ID from [EngineCheck.EvaluateComparison]. A
-// volume that exists on both cloned hosts stays listed on both, and tasks continue with the one that they have been
-// using.
+// SplitEngine returns the records that list this host's volumes under a new Docker engine ID. It is needed when
+// [EngineCheck.EvaluateComparison] finds that two cloned hosts have the same ID. A volume that exists on both hosts stays
+// listed on both, and tasks keep the one that they have been using.
 func (e *EngineCheck) SplitEngine(comparison *Comparison, newID string, now time.Time) (split Split, err error) {
 	var added, retired []*record.Volume
 	for _, volume := range e.volumesOf(comparison.Engine) {
@@ -279,7 +280,7 @@ func (e *EngineCheck) SplitEngine(comparison *Comparison, newID string, now time
 			// The volume here may have data of its own, so it stays listed although no task uses it.
 			if existsHere && !volume.Replica {
 				moved.Incarnation = incarnation
-				added = append(added, givenUpRecord(moved, now))
+				added = append(added, inactiveVolumeRecord(moved, now))
 			}
 			continue
 		}
@@ -315,25 +316,26 @@ func (e *EngineCheck) recordUnderNewID(volume *record.Volume, newID string, now 
 	return moved
 }
 
-// retiredRecord returns the record that remains under the old engine ID after a volume has moved to the new one.
+// retiredRecord returns the record to leave under the old Docker engine ID when a cloned host lists a volume under its
+// new ID.
 func (e *EngineCheck) retiredRecord(comparison *Comparison, volume *record.Volume, now time.Time) *record.Volume {
-	otherHolder := comparison.holder(volume.Key.Name)
-	if otherHolder == "" || volume.Replica {
+	otherNode := comparison.otherNodeWith(volume.Key.Name)
+	if otherNode == "" || volume.Replica {
 		// Mark the volume as already deleted, so that the other engine deletes nothing.
 		return e.writer.Deleted(volume)
 	}
 
 	// The other engine has the volume too, so it stays listed there.
-	retired := givenUpRecord(*volume, now)
-	retired.Node = otherHolder
-	retired.NodeName = e.view(now).NameOf(otherHolder)
+	retired := inactiveVolumeRecord(*volume, now)
+	retired.Node = otherNode
+	retired.NodeName = e.view(now).NameOf(otherNode)
 	retired.Stamp = e.writer.Next(volume.Stamp)
 	return retired
 }
 
-// givenUpRecord returns a record that keeps the volume listed on its engine, but prevents tasks from starting with it
-// unless a user chooses it.
-func givenUpRecord(volume record.Volume, now time.Time) *record.Volume {
+// inactiveVolumeRecord returns a record that keeps the volume listed, but out of use. Tasks start with such a volume only
+// if a user chooses it.
+func inactiveVolumeRecord(volume record.Volume, now time.Time) *record.Volume {
 	out := &record.Volume{
 		Node:        volume.Node,
 		NodeName:    volume.NodeName,
@@ -353,8 +355,8 @@ func givenUpRecord(volume record.Volume, now time.Time) *record.Volume {
 	return out
 }
 
-// holder returns a compared node that has the named volume on a different engine, or "".
-func (c *Comparison) holder(volume string) api.NodeID {
+// otherNodeWith returns a compared node that has the named volume on a different engine, or "".
+func (c *Comparison) otherNodeWith(volume string) api.NodeID {
 	for _, id := range c.Nodes {
 		answer := c.Answers[id]
 		if !answer.Same && slices.Contains(answer.Has, volume) {
@@ -364,11 +366,11 @@ func (c *Comparison) holder(volume string) api.NodeID {
 	return ""
 }
 
-// belongsToThisEngine reports whether a volume record describes the volume on this node's engine, rather than on a cloned
-// engine with the same ID.
+// belongsToThisEngine reports whether a volume record refers to this host. This is ambiguous if a cloned host has the
+// same Docker engine ID.
 func (e *EngineCheck) belongsToThisEngine(comparison *Comparison, volume *record.Volume) bool {
 	incarnation, existsHere := comparison.LocalVolumes[volume.Key.Name]
-	existsElsewhere := comparison.holder(volume.Key.Name) != ""
+	existsElsewhere := comparison.otherNodeWith(volume.Key.Name) != ""
 	if existsHere && existsElsewhere {
 		// The volume's task may have moved between the engines. Prefer the engine where it last ran.
 		return e.usesThisEngine(comparison, e.lastUserOf(comparison, volume))
@@ -394,8 +396,8 @@ func (e *EngineCheck) usesThisEngine(comparison *Comparison, id api.NodeID) bool
 	return id == e.cfg.ID || comparison.Answers[id].Same
 }
 
-// lastUserOf returns the node in the comparison on which a task last used the volume. It falls back to the node in the
-// volume's record.
+// lastUserOf returns which of the compared nodes, including this one, last ran a task with the volume. It falls back to
+// the node in the volume's record.
 func (e *EngineCheck) lastUserOf(comparison *Comparison, volume *record.Volume) api.NodeID {
 	if volume.Replica {
 		return volume.Node

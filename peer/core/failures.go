@@ -73,9 +73,9 @@ func exclusionPeriod(assignment *record.Assignment, nodeFailures int, now time.T
 // clearFailures forgets the failures of a job.
 func (m *failureMemory) clearFailures(job string) { delete(m.failures, job) }
 
-// excluded returns the number of recent failures on this node for the given job and template hash. While the node is
-// backing off from the job, it also returns the refusal to give in auctions.
-func (m *failureMemory) excluded(job, hash string, now time.Time) (failures int, refusal *api.Refusal) {
+// failuresAndRefusal returns how often the job version with the given hash has recently failed on this node. While the
+// node is backing off from the job, it also returns the refusal to give in auctions.
+func (m *failureMemory) failuresAndRefusal(job, hash string, now time.Time) (failures int, refusal *api.Refusal) {
 	entry := m.failures[job]
 	if entry == nil || entry.hash != hash {
 		return 0, nil

@@ -14,20 +14,21 @@ import (
 )
 
 // [policy.Gate] decides whether a task may start on a node's data. It is checked at the bid and the award, in this file,
-// and again in [Tasks.gateStart].
+// and again in [Tasks.checkDataUsable].
 
 // dataPause is the retry delay for a node whose data may soon be ready.
 const dataPause = 5 * time.Second
 
-// gateBid returns a refusal if the job's data on this node is not ready for use, and nil otherwise. It does not check
-// which node has the data. That is left to the award, because one call can cover slots with data on different nodes.
-func (bd *Bidder) gateBid(w *world.World, call bidding.Call, facts LocalFacts) *api.Refusal {
+// dataRefusalForBid returns a refusal if the job's volumes on this node are not ready for use, and nil otherwise. Whether
+// this is the right node for the data is checked only after it wins, because one bid can cover tasks with data on
+// different nodes.
+func (bd *Bidder) dataRefusalForBid(w *world.World, call bidding.Call, facts LocalFacts) *api.Refusal {
 	if len(call.Job.Volumes) == 0 {
 		return nil
 	}
 
 	findings := facts.Findings
-	if bd.unsureOfVolumes() && facts.Volumes == 0 {
+	if bd.mayHaveUnrecordedVolumes() && facts.Volumes == 0 {
 		// After the table was lost, an unrecorded volume may exist on another node. Do not create an empty one here.
 		findings.Unknown = bd.volumes.NewVolumes(call)
 	}
@@ -44,9 +45,10 @@ func (bd *Bidder) gateBid(w *world.World, call bidding.Call, facts LocalFacts) *
 	return nil
 }
 
-// gateAward returns a refusal if the slot's data is not usable on this node, or if the task must run next to a task on
-// another node. Otherwise it returns nil. The lost volumes are recorded for this engine but missing from it.
-func (bd *Bidder) gateAward(w *world.World, key record.SlotKey, lostVolumes []string) *api.Refusal {
+// dataRefusalForAward returns a refusal if a task's data is not usable on this node, or if the task must run next to a
+// task on another node. Otherwise it returns nil. lostVolumes are volumes that should be on this host, but that Docker no
+// longer has.
+func (bd *Bidder) dataRefusalForAward(w *world.World, key record.SlotKey, lostVolumes []string) *api.Refusal {
 	// Data on an unmounted disk is not lost. The attempt will wait and report the missing disk.
 	var findings policy.EngineFindings
 	if bd.mounts.missingDisk(key) == "" {
@@ -101,9 +103,9 @@ func RefuseInUse(why *reason.Reason) *api.Refusal { return refuseForNow(bidding.
 // codeTableLost is the code of the refusal of a job whose volumes may be on another node.
 const codeTableLost = "table_lost"
 
-// unsureOfVolumes reports whether the table was lost and there are members on other engines, which may have volumes that
-// the table lacks.
-func (bd *Bidder) unsureOfVolumes() bool {
+// mayHaveUnrecordedVolumes reports whether other hosts may have volumes that this node does not know about, because it
+// has lost its cluster state.
+func (bd *Bidder) mayHaveUnrecordedVolumes() bool {
 	if bd.table.loss == nil {
 		return false
 	}
@@ -120,7 +122,7 @@ func (bd *Bidder) unsureOfVolumes() bool {
 // without a record may still exist on another node.
 func (bd *Bidder) MayBeElsewhere(job string, slots []int) []string {
 	j := bd.index.Jobs[job]
-	if j == nil || !bd.unsureOfVolumes() {
+	if j == nil || !bd.mayHaveUnrecordedVolumes() {
 		return nil
 	}
 	return bd.volumes.NewVolumes(bidding.Call{Job: j.Spec, Slots: slots})

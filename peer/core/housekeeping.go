@@ -28,7 +28,7 @@ type housekeeper struct {
 
 	pinsCheckedAt time.Time          // when this node last looked for expired pins, or started
 	maintainedAt  time.Time          // when maintainProjects last ran
-	unreferenced  unreferencedValues // see collectValues
+	unreferenced  unreferencedValues // see removeUnusedValues
 }
 
 // expirePins periodically cleans up the pins of removed jobs. A pin ties a slot to the node with its data. The records of
@@ -56,8 +56,8 @@ func (h *housekeeper) expirePins(w *world.World) {
 	}
 }
 
-// expiryUpdates returns new versions of the pins whose expiry state has changed, sorted by job and slot. The pin of a
-// removed job is first marked, and deleted Config.Forget later.
+// expiryUpdates returns the changes that expire the pins of removed jobs, sorted by job and slot. A pin ties a task to
+// the node with its data. It first gets an expiry time, and is deleted when that time has passed.
 func (h *housekeeper) expiryUpdates(w *world.World) []*record.Pin {
 	var updates []*record.Pin
 	for key, pin := range h.index.Pins {
@@ -141,7 +141,7 @@ func (h *housekeeper) isJobGone(w *world.World, name string, history *record.Run
 	return job.Removed || recreated
 }
 
-// forgetDismissals removes the dismissals of alerts whose jobs, volumes or nodes are gone.
+// forgetDismissals deletes the records of dismissed alerts once the job, volume or node that they concern is gone.
 func (h *housekeeper) forgetDismissals(w *world.World) {
 	var obsolete []*record.Dismissal
 	for key, dismissal := range h.index.Dismissals {

@@ -12,9 +12,8 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
-// withheldFrom returns the capacity that this node withholds from an auctioned job, because the queue has set it aside
-// for waiting tasks of other jobs. The result for the given slot also applies to the other slots of its auction. The job
-// does not have to be in the table.
+// withheldFrom returns the capacity on this node that an auctioned job must leave free for queued tasks of other jobs.
+// The result holds for all tasks in the same auction. The job does not have to be stored yet.
 func (bd *Bidder) withheldFrom(w *world.World, spec *api.Job, key record.SlotKey) bidding.WithheldCapacity {
 	if w.Bug == planted.KeepsNoRoom {
 		return nil // simulated fault: ignore the queue
@@ -25,7 +24,7 @@ func (bd *Bidder) withheldFrom(w *world.World, spec *api.Job, key record.SlotKey
 
 	job := bd.index.Jobs[key.Job]
 	inTable := matchesIncarnation(job, key)
-	if inTable && isReplaced(w, job, key) {
+	if inTable && replacesExistingTask(w, job, key) {
 		return nil
 	}
 
@@ -97,7 +96,8 @@ func (a *auctionedJob) locate(queue *capacity.Queue, bidder api.NodeID) {
 	a.firstUnseated = firstUnseatedPosition(queue, a.name)
 }
 
-// firstUnseatedPosition returns the queue position of the job's first task that cannot get capacity now, or 0 if all can.
+// firstUnseatedPosition returns the queue position of the job's first task for which no node has capacity ready. It
+// returns 0 if there is no such task, so that no other task counts as being ahead.
 func firstUnseatedPosition(queue *capacity.Queue, job string) int {
 	if queue.Overflows {
 		return 0 // the queue shows capacity for all tasks
@@ -111,8 +111,8 @@ func firstUnseatedPosition(queue *capacity.Queue, job string) int {
 	return 0
 }
 
-// yieldsTo reports whether the auctioned job must leave capacity for another job's waiting task at the given queue
-// position, and returns that capacity. Priority decides first, then the class of the job, then queue order.
+// yieldsTo reports whether the auctioned job must leave capacity free for a queued task of another job, and how much.
+// Priority decides first, then the urgency class, then the position in the queue.
 func (a *auctionedJob) yieldsTo(waiter *capacity.Waiter, position int) (bidding.Withholding, bool) {
 	withheld := bidding.Withholding{Task: waiter.Key.String(), Resources: waiter.Job.Spec.Resources}
 
@@ -146,7 +146,8 @@ func (a *auctionedJob) yieldsTo(waiter *capacity.Waiter, position int) (bidding.
 	return withheld, a.yieldsByOrder(waiter, position)
 }
 
-// yieldsByOrder reports whether the auctioned job must leave capacity for a waiting task because of its place in the queue.
+// yieldsByOrder reports whether the auctioned job must leave capacity free for another job's task because that task is
+// ahead in the queue.
 func (a *auctionedJob) yieldsByOrder(waiter *capacity.Waiter, position int) bool {
 	isReservation := !waiter.Seat.Ready // the task is still collecting capacity
 	if !a.inQueue {
@@ -162,10 +163,10 @@ func (a *auctionedJob) yieldsByOrder(waiter *capacity.Waiter, position int) bool
 	return position < a.firstUnseated
 }
 
-// isReplaced reports whether the slot's next attempt replaces a task that is running, or that was stopped to make way for
+// replacesExistingTask reports whether the slot's next attempt replaces a task that is running, or that was stopped to make way for
 // it. No capacity is withheld from such an attempt: it frees as much as it takes, and an update must not leave a job
 // without its task.
-func isReplaced(w *world.World, job *record.Job, key record.SlotKey) bool {
+func replacesExistingTask(w *world.World, job *record.Job, key record.SlotKey) bool {
 	assignment := w.AssignmentOf(key)
 	if w.NeedsSpare(job, assignment) {
 		return false // a spare runs in addition to the original, and frees nothing
@@ -183,7 +184,7 @@ func wasStoppedForSuccessor(assignment *record.Assignment) bool {
 
 // cannotStart reports whether this node recently failed to pull the job's image or to run its tasks.
 func (bd *Bidder) cannotStart(job *record.Job, now time.Time) bool {
-	if _, refusal := bd.failures.excluded(job.Spec.Name, job.Hash, now); refusal != nil {
+	if _, refusal := bd.failures.failuresAndRefusal(job.Spec.Name, job.Hash, now); refusal != nil {
 		return true
 	}
 	if bd.failures.platformRefusal(job.Spec.PinnedImage(), now) != nil {

@@ -37,7 +37,7 @@ type Departure struct {
 }
 
 // Leave makes the node give up its tasks in order to leave the cluster. With force it does not wait until they run
-// elsewhere. Once [Departure.HasLeft] is true, the caller stops ticking, and executes the flow of [Departure.Depart].
+// elsewhere. Once [Departure.ReadyToDepart] is true, the caller stops ticking, and executes the flow of [Departure.Depart].
 func (d *Departure) Leave(force bool) error {
 	if err := d.phase.Ready(); err != nil {
 		return err
@@ -180,7 +180,7 @@ func (d *Departure) storeRemoval(f *flow.Flow) error {
 
 		superseded, err := f.Store(*removal)
 		if !superseded {
-			return err
+			return err // nil if the record was stored
 		}
 	}
 	return errors.New("too many concurrent changes to this node's record")

@@ -35,13 +35,13 @@ type ledgerCache struct {
 // counts until the engine reports the container gone.
 func (l *Ledger) Committed() (bidding.Ledger, int) {
 	if l.cache == nil || l.cache.version != l.index.Commitments || l.cache.listings != l.machine.listings {
-		l.cache = l.countLedger()
+		l.cache = l.recount()
 	}
 	return l.cache.ledger, l.cache.tasks
 }
 
-// noteAccepted adds a just accepted slot to the cached ledger. An award can have hundreds of slots, and a full recount
-// after each would be too slow.
+// noteAccepted adds a newly accepted task to the cached resource totals. A node can win hundreds of tasks at once, and a
+// full recount after each would be too slow.
 func (l *Ledger) noteAccepted(job *record.Job, key record.SlotKey) {
 	cache := l.cache
 	if cache == nil || cache.version+1 != l.index.Commitments {
@@ -56,8 +56,9 @@ func (l *Ledger) noteAccepted(job *record.Job, key record.SlotKey) {
 	cache.starting++
 }
 
-// countLedger rebuilds the ledger from this node's assignments, its containers, and the starts in progress.
-func (l *Ledger) countLedger() *ledgerCache {
+// recount adds up the resources and ports in use on this node, from its assigned tasks, its containers, and the starts in
+// progress.
+func (l *Ledger) recount() *ledgerCache {
 	claims, countedEpochs := l.assignmentClaims()
 
 	// Add the live containers that no assignment accounts for.
@@ -87,18 +88,18 @@ func (l *Ledger) countLedger() *ledgerCache {
 	}
 }
 
-// assignmentClaims returns the resources and ports that this node's assignments need. It also returns, by slot, the epoch
-// of the container that each claim covers.
+// assignmentClaims returns the resources and ports that this node's assigned tasks need. It also returns the attempt
+// number (epoch) of each container that this covers, so that the caller does not count it twice.
 func (l *Ledger) assignmentClaims() ([]bidding.Claim, map[record.SlotKey]uint64) {
 	claims := make([]bidding.Claim, 0, len(l.index.LocalSlots))
 	countedEpochs := map[record.SlotKey]uint64{}
 	containers := action.BySlot(l.machine.listing.Containers)
 
 	for key, assignment := range l.index.LocalSlots {
-		// An old instance keeps its capacity until its successor is good, even while it restarts.
+		// An old instance keeps its capacity until its successor is ready, even while it restarts.
 		hasOldInstance := assignment.OldInstance != nil && assignment.OldInstance.Node == l.cfg.ID
 		if hasOldInstance && !assignment.Good() {
-			claims = append(claims, l.claimOfEarlier(key, assignment.OldInstance)...)
+			claims = append(claims, l.oldInstanceClaims(key, assignment.OldInstance)...)
 		}
 
 		if !l.isActiveHere(assignment) {
@@ -151,14 +152,14 @@ func claimOfContainer(labels *runtime.Labels) bidding.Claim {
 	}
 }
 
-// claimOfEarlier returns the resources and ports of an old instance that serves a slot until its replacement is ready. It
-// returns nil if the instance could not be restarted, because the slot is unwanted or the old spec is unknown.
-func (l *Ledger) claimOfEarlier(key record.SlotKey, earlier *record.OldInstance) []bidding.Claim {
+// oldInstanceClaims returns the resources and ports to reserve for an old container that keeps serving during an update.
+// It returns nil if the container would not be restarted: the job no longer needs the task, or the old spec is unknown.
+func (l *Ledger) oldInstanceClaims(key record.SlotKey, old *record.OldInstance) []bidding.Claim {
 	job := l.index.Jobs[key.Job]
 	if !matchesIncarnation(job, key) || !job.Wants(key.Slot) {
 		return nil
 	}
-	spec := job.SpecOf(earlier.Hash)
+	spec := job.SpecOf(old.Hash)
 	if spec == nil {
 		return nil
 	}
@@ -167,7 +168,7 @@ func (l *Ledger) claimOfEarlier(key record.SlotKey, earlier *record.OldInstance)
 		Job:         key.Job,
 		Incarnation: key.Incarnation,
 		Slot:        key.Slot,
-		Epoch:       earlier.Epoch,
+		Epoch:       old.Epoch,
 		Resources:   spec.Resources,
 		Ports:       l.machine.portsHere(spec),
 	}}
@@ -192,8 +193,8 @@ type work struct {
 	claim *bidding.Claim // the resources of a task being started; it may come to run even if the slot is lost meanwhile
 }
 
-// worksOn reports whether a flow is working on the containers of a slot.
-func (l *Ledger) worksOn(k record.SlotKey) bool { return l.busy[k] != nil }
+// isBusy reports whether a flow is working on the containers of a slot.
+func (l *Ledger) isBusy(k record.SlotKey) bool { return l.busy[k] != nil }
 
 // busySlots returns a new set of the slots on whose containers flows are working.
 func (l *Ledger) busySlots() map[record.SlotKey]bool {
@@ -212,9 +213,10 @@ func (l *Ledger) beginWork(key record.SlotKey) {
 	l.busy[key].count++
 }
 
-// endWork undoes one beginWork. The slot stops being busy when its last flow ends.
+// endWork records the end of an operation that was registered with beginWork. The task stays busy until its last
+// operation ends.
 func (l *Ledger) endWork(key record.SlotKey) {
-	if !l.worksOn(key) {
+	if !l.isBusy(key) {
 		return
 	}
 
@@ -230,9 +232,8 @@ func (l *Ledger) endWork(key record.SlotKey) {
 	}
 }
 
-// noteStart reserves resources for a starting task until the work on its slot ends. The slot must already be marked as
-// busy.
-func (l *Ledger) noteStart(start action.Start) {
+// reserveForStart reserves a starting task's resources until endWork is called. The caller must have called beginWork.
+func (l *Ledger) reserveForStart(start action.Start) {
 	if l.faults.Bug == planted.ForgetsStarts {
 		return // simulated fault: reserve nothing
 	}

@@ -37,8 +37,9 @@ func (c *Core) TableRecovered(now time.Time) bool {
 	return false
 }
 
-// recoveryCutoff returns the time, in Unix milliseconds, by which a member must have joined to know all jobs of the lost
-// table. That is before the loss, and before any container of an unknown job started.
+// recoveryCutoff helps to choose the nodes from which lost cluster state can be recovered: only those that joined by the
+// returned time know all jobs. The time is that of the loss, or the start of the oldest container with an unknown job if
+// that is earlier. It is in Unix milliseconds.
 func (t *Table) recoveryCutoff(containers []action.Container) int64 {
 	lostAt := t.loss.At
 	if lostAt.IsZero() {

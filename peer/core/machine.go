@@ -224,8 +224,8 @@ func (m *Machine) ownLabels() map[string]string {
 	return m.labels(nil)
 }
 
-// usingGPUs counts the tasks of this node that use its GPUs.
-func (m *Machine) usingGPUs() int {
+// countGPUTasks counts the tasks of this node that use its GPUs.
+func (m *Machine) countGPUTasks() int {
 	count := 0
 	for _, container := range m.listing.Containers {
 		if container.State == runtime.Exited {

@@ -27,7 +27,7 @@ type Mounts struct {
 // Mounted records the mount points of a slot's data directories at the time when its task last started on this node.
 type Mounted struct {
 	MountPoints map[string]string `json:"at"`              // the mount point, by directory; those on the root file system are left out
-	Moves       uint64            `json:"moves,omitempty"` // the pin's Stamp.Major at that time; a user's move raises it and invalidates At
+	Moves       uint64            `json:"moves,omitempty"` // the pin's Stamp.Major then; a user's move raises it and voids MountPoints
 }
 
 // SetMounted restores what [Mounts.Mounted] returned before the agent restarted.
@@ -37,8 +37,8 @@ func (m *Mounts) SetMounted(all map[string]Mounted) { m.byPin = maps.Clone(all) 
 // [Mounts.SetMounted], and must not modify it.
 func (m *Mounts) Mounted() map[string]Mounted { return m.byPin }
 
-// dataOf returns the host directories that the slot's current attempt writes to.
-func (m *Mounts) dataOf(key record.SlotKey) []string {
+// dataDirs returns the host directories that the slot's current attempt writes to.
+func (m *Mounts) dataDirs(key record.SlotKey) []string {
 	assignment := m.index.Slot(key)
 	job := m.index.Jobs[key.Job]
 	if assignment == nil || !matchesIncarnation(job, key) {
@@ -60,8 +60,8 @@ func (m *Mounts) dataOf(key record.SlotKey) []string {
 func (m *Mounts) noteMounted(key record.SlotKey, mountPoints map[string]string) bool {
 	m.recorded[key] = true
 
-	pinKey := key.Pin().Record()
-	previous := m.byPin[pinKey]
+	pinRecordKey := key.Pin().Record()
+	previous := m.byPin[pinRecordKey]
 	current := Mounted{MountPoints: m.mountPointsToRecord(key, mountPoints, previous)}
 	if pin := m.index.Pins[key.Pin()]; pin != nil {
 		current.Moves = pin.Stamp.Major
@@ -78,16 +78,16 @@ func (m *Mounts) noteMounted(key record.SlotKey, mountPoints map[string]string) 
 	updated := map[string]Mounted{}
 	maps.Copy(updated, m.byPin)
 	if len(current.MountPoints) == 0 {
-		delete(updated, pinKey)
+		delete(updated, pinRecordKey)
 	} else {
-		updated[pinKey] = current
+		updated[pinRecordKey] = current
 	}
 	m.byPin = updated
 	return true
 }
 
-// mountPointsToRecord returns the mount point to remember for each of the slot's directories, given the observed ones.
-// Directories on the root file system are left out.
+// mountPointsToRecord returns the mount point to remember for each of a task's data directories, so that a missing disk
+// can be detected later. Directories on the root file system are left out.
 func (m *Mounts) mountPointsToRecord(key record.SlotKey, observed map[string]string, previous Mounted) map[string]string {
 	points := map[string]string{}
 	for dir, point := range observed {
@@ -102,9 +102,10 @@ func (m *Mounts) mountPointsToRecord(key record.SlotKey, observed map[string]str
 	return points
 }
 
-// isUnmounted reports whether the file system that held one of the slot's directories is currently not mounted.
+// isUnmounted reports whether the disk on which a task's data directory was last seen is currently not mounted.
 func (m *Mounts) isUnmounted(key record.SlotKey, dir string) bool {
-	previous := m.byPin[key.Pin().Record()]
+	pinRecordKey := key.Pin().Record()
+	previous := m.byPin[pinRecordKey]
 	mountPoint := previous.MountPoints[dir]
 	if mountPoint == "" {
 		return false
@@ -121,7 +122,7 @@ func (m *Mounts) isUnmounted(key record.SlotKey, dir string) bool {
 
 // missingDisk returns a mount point that held data of the slot but has nothing mounted now, or "".
 func (m *Mounts) missingDisk(key record.SlotKey) string {
-	for _, dir := range m.dataOf(key) {
+	for _, dir := range m.dataDirs(key) {
 		if m.isUnmounted(key, dir) {
 			return m.byPin[key.Pin().Record()].MountPoints[dir]
 		}
@@ -129,7 +130,8 @@ func (m *Mounts) missingDisk(key record.SlotKey) string {
 	return ""
 }
 
-// awaitedDisk returns the mount point of a missing disk that the slot's attempt should wait for, or "".
+// awaitedDisk returns the mount point of a disk that must be mounted before the task can start. It returns "" if there is
+// no disk to wait for.
 func (m *Mounts) awaitedDisk(key record.SlotKey) string {
 	mountPoint := m.missingDisk(key)
 	if mountPoint == "" {
@@ -147,10 +149,10 @@ func (m *Mounts) awaitedDisk(key record.SlotKey) string {
 	return mountPoint
 }
 
-// whyNoDisk returns a reason if one of the job's volumes was on a disk of this node that is currently not mounted, and
+// whyDiskMissing returns a reason if one of the job's volumes was on a disk of this node that is currently not mounted, and
 // nil otherwise. Data received now would be written under the bare mount point, and hidden when the disk is mounted
 // again.
-func (m *Mounts) whyNoDisk(job *record.Job) *reason.Reason {
+func (m *Mounts) whyDiskMissing(job *record.Job) *reason.Reason {
 	for slot := range job.Spec.Replicas {
 		key := job.Slot(slot)
 		for _, volume := range job.Spec.NamedVolumes(slot) {
@@ -159,7 +161,8 @@ func (m *Mounts) whyNoDisk(job *record.Job) *reason.Reason {
 				continue
 			}
 			if m.isUnmounted(key, dir) {
-				previous := m.byPin[key.Pin().Record()]
+				pinRecordKey := key.Pin().Record()
+				previous := m.byPin[pinRecordKey]
 				return reason.New(reason.DiskNotMounted, previous.MountPoints[dir], volume.Source, m.cfg.Name)
 			}
 		}
@@ -176,7 +179,7 @@ func (m *Mounts) hasVolume(name string) bool {
 // hasUnrecordedDisks reports whether the slot has data directories whose mount points have not been recorded since the
 // agent started.
 func (m *Mounts) hasUnrecordedDisks(key record.SlotKey) bool {
-	return m.cfg.ChecksMounts && !m.recorded[key] && len(m.dataOf(key)) > 0
+	return m.cfg.ChecksMounts && !m.recorded[key] && len(m.dataDirs(key)) > 0
 }
 
 // Unmounted takes the result of [Mounts.Mounted], and returns the distinct mount points in it that have nothing mounted.

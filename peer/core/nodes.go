@@ -68,7 +68,7 @@ func (p *Peers) rememberContacts(nodes map[api.NodeID]*world.Node) {
 func (p *Peers) nodes(now time.Time) map[api.NodeID]*world.Node {
 	nodes := p.gossipedNodes(now)
 	p.addMemberRecords(nodes)
-	p.awaitRelays(nodes, now)
+	p.allowForRelayRestarts(nodes, now)
 
 	// Wait a little longer before coordinating if other nodes are starting at the same time.
 	self := nodes[p.cfg.ID]
@@ -88,7 +88,7 @@ func (p *Peers) gossipedNodes(now time.Time) map[api.NodeID]*world.Node {
 		storage = append(storage, *p.tagCache.node(&member))
 		node := &storage[len(storage)-1]
 
-		p.completeGossiped(node, &member, now)
+		p.fillFromGossip(node, &member, now)
 		node.Member = !p.index.Forgotten[node.ID] // the member record may not have arrived yet
 		nodes[node.ID] = node
 	}
@@ -152,9 +152,9 @@ func (p *Peers) unseen() world.Node {
 	return world.Node{AbsentSince: p.cfg.Started, UnknownUntil: p.cfg.Started.Add(bootGrace)}
 }
 
-// completeGossiped fills in a node view that so far has only an ID and tags, using the gossip entry for the node's latest
-// boot.
-func (p *Peers) completeGossiped(node *world.Node, member *members.Member, now time.Time) {
+// fillFromGossip fills in a node's address, route and liveness from its latest gossip entry. The node's ID and tags must
+// already be set.
+func (p *Peers) fillFromGossip(node *world.Node, member *members.Member, now time.Time) {
 	node.Excess = p.index.Reserved[node.ID].Excess
 	node.Boot = member.Boot
 	node.Address = member.GossipAddr()
@@ -165,7 +165,7 @@ func (p *Peers) completeGossiped(node *world.Node, member *members.Member, now t
 	}
 
 	if node.ID == p.cfg.ID {
-		p.completeSelf(node, now)
+		p.fillSelf(node, now)
 		return
 	}
 
@@ -179,14 +179,14 @@ func (p *Peers) completeGossiped(node *world.Node, member *members.Member, now t
 	p.setLiveness(node, member)
 	if node.Alive {
 		node.SilentSince = route.SilentSince
-		p.completeAlive(node, member.Started, now)
+		p.fillAlive(node, member.Started, now)
 	} else {
-		p.completeAbsent(node, now)
+		p.fillAbsent(node, now)
 	}
 }
 
-// completeSelf fills in this node's view of itself from local state, which is more recent than gossip.
-func (p *Peers) completeSelf(self *world.Node, now time.Time) {
+// fillSelf fills in this node's view of itself from local state, which is more recent than gossip.
+func (p *Peers) fillSelf(self *world.Node, now time.Time) {
 	self.Alive = true
 	self.Left = false
 	self.State = p.phase.state()
@@ -221,9 +221,9 @@ func (p *Peers) setLiveness(node *world.Node, member *members.Member) {
 	}
 }
 
-// completeAlive fills in the rest of a live node's view: its sync state, and whether it has only just become ready. The
-// start time is that of the node's agent, in Unix milliseconds on its own clock.
-func (p *Peers) completeAlive(node *world.Node, startTime int64, now time.Time) {
+// fillAlive records whether a live node is in sync with this one, and whether it has only just become ready. startTime is
+// when the node's agent started, in Unix milliseconds on its own clock.
+func (p *Peers) fillAlive(node *world.Node, startTime int64, now time.Time) {
 	contact := &node.Contact
 	contact.Seen = true
 	contact.AbsentSince = time.Time{}
@@ -267,9 +267,9 @@ func recordReturn(contact *world.Contact, liveBoot string, now time.Time) {
 	}
 }
 
-// completeAbsent fills in the rest of the view of a node that is not alive: when it disappeared, and how long to wait
+// fillAbsent fills in the rest of the view of a node that is not alive: when it disappeared, and how long to wait
 // before considering it dead.
-func (p *Peers) completeAbsent(node *world.Node, now time.Time) {
+func (p *Peers) fillAbsent(node *world.Node, now time.Time) {
 	node.State = ""
 	contact := &node.Contact
 	contact.Drivers = nil
@@ -304,9 +304,10 @@ func isKnownOnlyIndirectly(node *world.Node) bool {
 	return node.Undialable && node.Contact.SyncedAt.IsZero()
 }
 
-// NoteRestartAnnouncement records a node's announcement that the given boot is ending, and that its agent will be back within the
-// downtime. For that period, capped at ten minutes, neither the node nor the members that it relays for are considered
-// dead. The caller must have authenticated the sender.
+// NoteRestartAnnouncement records that another node's agent is stopping, and expects to be back within the downtime.
+// Until then, but for at most ten minutes, neither that node nor the nodes that it relays for count as dead.
+//
+// boot identifies the agent process that is stopping. The caller must have authenticated the sender.
 func (p *Peers) NoteRestartAnnouncement(sender api.NodeID, boot string, downtime time.Duration, now time.Time) {
 	// Bound the memory that other nodes can make this node use.
 	if p.contacts[sender] == nil && len(p.contacts) >= maxContacts {
@@ -377,7 +378,7 @@ func (p *Peers) IsResponsive(id api.NodeID, now time.Time) bool {
 	}
 
 	node := *p.tagCache.node(&member)
-	p.completeGossiped(&node, &member, now)
+	p.fillFromGossip(&node, &member, now)
 	return node.Alive && !node.GossipOnly
 }
 
@@ -394,7 +395,7 @@ func (cache tagCache) node(member *members.Member) *world.Node {
 	id := api.NodeID(member.ID)
 	cached := cache[id]
 	if cached != nil && member.Revision != 0 && cached.revision == member.Revision {
-		return &cached.node
+		return &cached.node // the tags are unchanged; revision 0 would not prove that
 	}
 
 	parsed := &parsedTags{revision: member.Revision, node: world.Node{ID: id}}

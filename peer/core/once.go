@@ -17,7 +17,8 @@ import (
 // override the record of a task that has run.
 const awarderGap = 1000
 
-// nextEpoch returns the epoch for a slot's next award, given its current assignment or nil.
+// nextEpoch returns the number for the next attempt to run a task. The assignment is nil if there has been no attempt
+// yet.
 func (au *Auctioneer) nextEpoch(job *record.Job, assignment *record.Assignment) uint64 {
 	epoch := uint64(1)
 	if assignment != nil {
@@ -26,7 +27,7 @@ func (au *Auctioneer) nextEpoch(job *record.Job, assignment *record.Assignment) 
 
 	awardedByThisNode := assignment != nil && assignment.Auctioneer == au.cfg.ID
 	if job.Lifecycle().AtMostOnce && !awardedByThisNode {
-		// Skip past any epochs that previous awarders may have recorded without sending them.
+		// Nodes that scheduled this job before may have recorded attempts without sending them. Skip those numbers.
 		previousAwarders := job.Awarder.After
 		return epoch + awarderGap*previousAwarders
 	}
@@ -53,9 +54,11 @@ func (au *Auctioneer) atMostOnceJob(award bidding.Award) (*record.Job, bool) {
 	return j, j.Lifecycle().AtMostOnce && j.Incarnation() == int64(job.Stamp.Major)
 }
 
-// NoteAward records the award of an at-most-once job, and returns the award with the new records attached, and their keys.
-// The caller must not send the award until the records are on [Peers.AwardDisks] disks, or at all after a refusal.
-// Awards for other jobs are returned unchanged.
+// NoteAward records which node is being offered the tasks of a job that runs at most once. It returns the award with the
+// new records attached, and the records' keys. Awards for other jobs are returned unchanged.
+//
+// The caller must wait until the records are on [Peers.AwardDisks] disks before it sends the award. After a refusal, the
+// award must not be sent.
 func (au *Auctioneer) NoteAward(
 	recipient api.NodeID, award bidding.Award, now time.Time,
 ) (bidding.Award, []string, *api.Refusal) {
@@ -92,7 +95,8 @@ func (au *Auctioneer) NoteAward(
 	return award, keys, nil
 }
 
-// pendingAssignment builds the assignment that announces the award of a slot before the recipient has decided on it.
+// pendingAssignment builds the record which shows that a task has been offered to a node that has not accepted or
+// declined it yet.
 func (au *Auctioneer) pendingAssignment(
 	job *record.Job, slot bidding.AwardSlot, auctionID string, recipient api.NodeID,
 ) *record.Assignment {
@@ -101,7 +105,7 @@ func (au *Auctioneer) pendingAssignment(
 		Hash:       job.Hash,
 		Auction:    auctionID,
 		Auctioneer: au.cfg.ID,
-		WinReason:  reason.Cut(slot.WinReason, 100),
+		WinReason:  reason.Cut(slot.WinReason, maxWinReasonLength),
 		Key:        job.Slot(slot.Slot),
 		Stamp:      gossip.Stamp{Major: slot.Epoch, Mid: string(recipient), Writer: string(au.writer)},
 	}
@@ -109,10 +113,10 @@ func (au *Auctioneer) pendingAssignment(
 	return assignment
 }
 
-// outcomeOnce returns the outcome of awarding an at-most-once slot, based on the slot's newest known record. As long as
-// that record is only the auctioneer's own announcement of the award, the slot is neither accepted nor free to be awarded
-// again.
-func (au *Auctioneer) outcomeOnce(
+// atMostOnceOutcome determines whether the bidder accepted a task that must run at most once. The task's newest record
+// decides. Until the bidder has recorded its decision, the task is neither accepted nor free to be offered to another
+// node.
+func (au *Auctioneer) atMostOnceOutcome(
 	bidder api.NodeID, key record.SlotKey, awarded bidding.AwardSlot, refusal *api.Refusal,
 ) bidding.Outcome {
 	outcome := bidding.Outcome{Slot: awarded.Slot, Refusal: refusal, Epoch: awarded.Epoch}

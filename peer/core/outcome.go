@@ -19,7 +19,7 @@ func AnswerRecords(answer bidding.Answer) []gossip.Record {
 	}
 
 	for _, slot := range answer.Slots {
-		slotRecord, assignment := answerRecord(slot)
+		slotRecord, assignment := decodeAnswerSlot(slot)
 		if assignment != nil {
 			records = append(records, slotRecord)
 		}
@@ -27,9 +27,9 @@ func AnswerRecords(answer bidding.Answer) []gossip.Record {
 	return records
 }
 
-// answerRecord returns the slot record in a response to an award, both raw and decoded. The assignment is nil if the
-// record is missing or invalid.
-func answerRecord(answer bidding.AnswerSlot) (gossip.Record, *record.Assignment) {
+// decodeAnswerSlot returns the task's record from an auction winner's answer, both raw and decoded. The assignment is nil
+// if the record is missing or invalid.
+func decodeAnswerSlot(answer bidding.AnswerSlot) (gossip.Record, *record.Assignment) {
 	raw, err := record.Unmarshal(answer.Record)
 	if err != nil {
 		return gossip.Record{}, nil
@@ -62,7 +62,7 @@ func (au *Auctioneer) Outcomes(
 	for i, awarded := range award.Slots {
 		response := responses[awarded.Slot]
 		if atMostOnce {
-			outcomes[i] = au.outcomeOnce(bidder, job.Slot(awarded.Slot), awarded, response.Refusal)
+			outcomes[i] = au.atMostOnceOutcome(bidder, job.Slot(awarded.Slot), awarded, response.Refusal)
 		} else {
 			outcomes[i] = au.outcome(bidder, awarded, response, nodes)
 		}
@@ -70,7 +70,8 @@ func (au *Auctioneer) Outcomes(
 	return outcomes
 }
 
-// outcome returns the outcome of awarding one slot, based on the slot's record in the bidder's response.
+// outcome determines from the winning bidder's response whether it accepted a task, and whether the task still needs a
+// node.
 func (au *Auctioneer) outcome(
 	bidder api.NodeID, awarded bidding.AwardSlot, response bidding.AnswerSlot, nodes map[api.NodeID]*world.Node,
 ) bidding.Outcome {
@@ -80,7 +81,7 @@ func (au *Auctioneer) outcome(
 		Spare:    response.Spare,
 		Headroom: response.Headroom,
 	}
-	_, assignment := answerRecord(response)
+	_, assignment := decodeAnswerSlot(response)
 	if assignment == nil {
 		return outcome
 	}

@@ -34,9 +34,11 @@ func (t *Tasks) pathsToPin(key record.SlotKey, epoch uint64) ([]string, error) {
 	return reconcile.PathsToPin(job, assignment, t.index.Pins[key.Pin()], t.cfg.ID)
 }
 
-// pinRecord builds the pin, the record that ties a slot to this node because of its data. The local paths are
-// single-writer volumes and directories that only this node has. The shared paths are directories on network file
-// systems. The record must be on [Peers.DurableDisks] disks before the attempt starts.
+// pinRecord builds the record that ties a task to this node because of its data. The record must be on
+// [Peers.DurableDisks] disks before the task starts.
+//
+// localPaths are single-writer volumes and directories that only this node has. sharedPaths are directories on network
+// file systems.
 func (t *Tasks) pinRecord(
 	key record.SlotKey, epoch uint64, localPaths, sharedPaths []string, now time.Time,
 ) (gossip.Record, error) {
@@ -60,11 +62,12 @@ func (t *Tasks) pinRecord(
 	return pin.Record(now)
 }
 
-// pinStamp returns a stamp for the attempt's pin that is greater than the stamp of the old pin, which may be nil.
+// pinStamp returns the version stamp for a new record of a task's data location. The stamp wins over that of the old
+// record, which may be nil.
 func (t *Tasks) pinStamp(key record.SlotKey, epoch uint64, old *record.Pin) gossip.Stamp {
 	stamp := gossip.Stamp{Mid: record.PinMid(key, epoch), Minor: 1, Writer: string(t.writer)}
 	if old == nil {
-		// The job's incarnation makes the stamp greater than that of any expired pin.
+		// The job's creation time makes the stamp greater than that of any expired pin.
 		stamp.Major = uint64(key.Incarnation)
 		return stamp
 	}
@@ -75,7 +78,7 @@ func (t *Tasks) pinStamp(key record.SlotKey, epoch uint64, old *record.Pin) goss
 		stamp.Minor = old.Stamp.Minor + 1
 	}
 	if stamp.Compare(old.Stamp) <= 0 {
-		stamp.Major++ // supersede a pin from a forgotten incarnation
+		stamp.Major++ // supersede a pin left by a forgotten job with the same name
 	}
 	return stamp
 }
@@ -83,8 +86,8 @@ func (t *Tasks) pinStamp(key record.SlotKey, epoch uint64, old *record.Pin) goss
 // maxClaims limits how often a node tries to write a pin while other nodes write it concurrently.
 const maxClaims = 10
 
-// secureData pins the slot to this node and creates its volumes before the task starts, unless both are already recorded.
-func (f *taskFlow) secureData(job *api.Job, spec *runtime.Spec) error {
+// ensureDataRecorded ties a starting task to this node and creates its volumes, unless both have been done already.
+func (f *taskFlow) ensureDataRecorded(job *api.Job, spec *runtime.Spec) error {
 	start := f.start
 	paths, pathsErr := f.tasks.pathsToPin(start.Key, start.Epoch)
 	newVolumes, volumesErr := f.tasks.volumes.VolumesToMake(start.Key, start.Epoch, f.Now)
@@ -107,15 +110,16 @@ func (f *taskFlow) secureData(job *api.Job, spec *runtime.Spec) error {
 	return f.recordData(job.Driver, start.Key, start.Epoch)
 }
 
-// recordRunning records the pin, the volumes and the mount points of a task that is running already.
-func (f *taskFlow) recordRunning(request action.RecordPin) {
+// recordDataOfRunningTask records where an already running task keeps its data: the node, the volumes and the mount
+// points.
+func (f *taskFlow) recordDataOfRunningTask(request action.RecordPin) {
 	driver := f.tasks.index.Jobs[request.Key.Job].Spec.Driver
 	if !f.tasks.machine.hasDriver(driver) {
 		return
 	}
 
 	err := f.recordData(driver, request.Key, request.Epoch)
-	f.noteMounts(driver, request.Key)
+	f.noteMounts(driver, request.Key) // even if recordData failed
 	if err != nil && !isDataElsewhere(err) {
 		log := f.tasks.log.WithField("task", request.Key.String())
 		log.WithError(err).Warn("failed to record the location of the task's data, retrying")
@@ -136,8 +140,8 @@ func (f *taskFlow) recordData(driver string, key record.SlotKey, epoch uint64) e
 	return f.tasks.volumes.MakeVolumes(f.Flow, driver, f.job, key, epoch)
 }
 
-// claimPin stores the record that ties a slot to this node, if the attempt writes data that is not pinned yet. It retries
-// if a concurrent write supersedes the record, and fails if another node has the data.
+// claimPin ties a task to this node before it writes local data, by storing a record called a pin. It does nothing if the
+// data is already pinned here, and fails if another node has the data. It retries after a conflicting write.
 func (f *taskFlow) claimPin(driver string, key record.SlotKey, epoch uint64) error {
 	for range maxClaims {
 		paths, err := f.tasks.pathsToPin(key, epoch)
@@ -189,9 +193,9 @@ func (f *taskFlow) classifyPaths(driver string, paths []string) (local, shared [
 	return slices.DeleteFunc(paths, isShared), locate.Shared, nil
 }
 
-// liftFences removes single-writer volumes from this node's pins once their job incarnation has ended and its containers
-// have exited. Until then the pin acts as a fence: it keeps a new job with the same name from writing to those volumes on
-// another node.
+// liftFences releases this node's exclusive hold on single-writer volumes once their job is gone and its containers have
+// exited. The hold is an entry in the task's pin record. It keeps a new job with the same name from writing to the
+// volumes on another node.
 func (t *Tasks) liftFences(local *reconcile.State, now time.Time) {
 	if len(local.UnresponsiveDrivers) > 0 {
 		return // an engine may have containers that it has not listed
@@ -204,7 +208,7 @@ func (t *Tasks) liftFences(local *reconcile.State, now time.Time) {
 		if !slices.ContainsFunc(pin.Sources, isVolumeName) {
 			continue
 		}
-		if t.mayWriteUnderPin(key, pin) {
+		if t.mayWritePinnedData(key, pin) {
 			continue
 		}
 
@@ -222,9 +226,9 @@ func (t *Tasks) liftFences(local *reconcile.State, now time.Time) {
 // isVolumeName reports whether a pin's source names a volume rather than a directory.
 func isVolumeName(source string) bool { return !record.IsPath(source) }
 
-// mayWriteUnderPin reports whether a task on this node may still write to the pinned data. This is possible while the
-// pin's job incarnation exists, the slot has an operation in progress, or one of its containers has not exited.
-func (t *Tasks) mayWriteUnderPin(key record.PinKey, pin *record.Pin) bool {
+// mayWritePinnedData reports whether a task may still write to the data that ties it to this node. It may while its job
+// exists, while it is being started or stopped, and until all its containers have exited.
+func (t *Tasks) mayWritePinnedData(key record.PinKey, pin *record.Pin) bool {
 	if !t.index.CanRead(key.Job) {
 		return true // a job that this version cannot read may still be running
 	}
@@ -251,7 +255,7 @@ func (t *Tasks) mayWriteUnderPin(key record.PinKey, pin *record.Pin) bool {
 
 // noteMounts records the mount points of the slot's data directories, and saves them to disk if they have changed.
 func (f *taskFlow) noteMounts(driver string, key record.SlotKey) {
-	dirs := f.tasks.mounts.dataOf(key)
+	dirs := f.tasks.mounts.dataDirs(key)
 	if len(dirs) == 0 {
 		return
 	}

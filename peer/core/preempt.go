@@ -41,7 +41,7 @@ func (bd *Bidder) preempt(victims []bidding.Victim, job *record.Job, key record.
 	}
 }
 
-// markPreempted marks a victim as stopping in favor of a slot with the given priority.
+// markPreempted marks a task as stopping, to free its capacity for the winner, a task with the given higher priority.
 func (bd *Bidder) markPreempted(victim *record.Assignment, winner record.SlotKey, priority int, now time.Time) {
 	if victim.State == api.Stopping {
 		return

@@ -64,8 +64,8 @@ func PullAfterFetch(pull string) string {
 	return pull
 }
 
-// Prepare returns a flow that pulls the job's image, if accepting the award would stop an old instance or preempt a task.
-// It returns nil if no pull is needed, or if one is in progress or finished recently.
+// Prepare returns an operation that pulls the job's image in advance, if accepting the awarded tasks would stop a running
+// container. It returns nil if no pull is needed, or if one is in progress or finished recently.
 func (pf *Prefetcher) Prepare(award bidding.Award, jobRecord gossip.Record, now time.Time) *flow.Flow {
 	w := pf.view(now)
 	for _, slot := range award.Slots {
@@ -121,7 +121,7 @@ func (pf *Prefetcher) runPull(f *flow.Flow, job *record.Job, pull *preparation) 
 		f.ProgressAt = time.Time{} // progress is only kept locally, so it needs no rate limit
 	}
 
-	err := fetchFor(f, job)
+	err := pullJobImage(f, job)
 	pull.endedAt = f.Now
 	pull.progress = ""
 	if err == nil {
@@ -139,22 +139,22 @@ func (pf *Prefetcher) runPull(f *flow.Flow, job *record.Job, pull *preparation) 
 
 // PrepareJob returns a flow that pulls a job's image and passes the result to the callback. It returns nil if the job is
 // gone or this node lacks its driver. The flow fails without pulling if one of the job's volumes is on an unmounted disk.
-func (pf *Prefetcher) PrepareJob(job string, done func(error)) *flow.Flow {
-	j := pf.index.Jobs[job]
-	if j == nil || j.Removed || !pf.machine.hasDriver(j.Spec.Driver) {
+func (pf *Prefetcher) PrepareJob(name string, done func(error)) *flow.Flow {
+	job := pf.index.Jobs[name]
+	if job == nil || job.Removed || !pf.machine.hasDriver(job.Spec.Driver) {
 		return nil
 	}
 	return pf.flows.add(func(f *flow.Flow) {
-		if why := pf.mounts.whyNoDisk(j); why != nil {
+		if why := pf.mounts.whyDiskMissing(job); why != nil {
 			done(why.Err())
 			return
 		}
-		done(fetchFor(f, j))
+		done(pullJobImage(f, job))
 	})
 }
 
-// fetchFor pulls the job's image. It gives up if the pull makes no progress for the job's start timeout.
-func fetchFor(f *flow.Flow, job *record.Job) error {
+// pullJobImage pulls the job's image. It gives up if the pull makes no progress for the job's start timeout.
+func pullJobImage(f *flow.Flow, job *record.Job) error {
 	image, pull := imageOf(&job.Spec)
 	spec := runtime.Spec{
 		Labels: runtime.Labels{TemplateHash: job.Hash},
@@ -189,7 +189,8 @@ func (pf *Prefetcher) runsElsewhere(w *world.World, key record.SlotKey) bool {
 	return active && w.Node(assignment.Owner()).Up()
 }
 
-// hasContainerToReplace reports whether this node has a live container for the slot that the job's version cannot reuse.
+// hasContainerToReplace reports whether running this version of the job would replace one of the task's live containers
+// on this node.
 func (pf *Prefetcher) hasContainerToReplace(job *record.Job, key record.SlotKey) bool {
 	for _, container := range pf.machine.listing.Containers {
 		if container.Key() != key || container.State == runtime.Exited {

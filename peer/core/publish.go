@@ -58,8 +58,8 @@ func (p *Publisher) TagsToGossip(now time.Time) map[string]string {
 	return tags
 }
 
-// tagsAreDue reports whether this node's current tags must be gossiped now. Usage numbers are due only if other nodes'
-// estimate of them is wrong. Any other change is always due.
+// tagsAreDue reports whether this node must gossip its tags now. Most changes are sent immediately. A change in resource
+// usage is sent only if other nodes cannot work it out from the task records.
 func (p *Publisher) tagsAreDue(tags map[string]string, now time.Time) bool {
 	// Stop the timer for extra tasks. It is restored below if there still are any.
 	last := &p.published
@@ -156,7 +156,7 @@ const (
 
 // Tags returns the tags that this node gossips about itself: its name, state, drivers, free resources and the like.
 func (p *Publisher) Tags() map[string]string {
-	const featureLevel = "3" // see world.TagKeeps
+	const featureLevel = "3" // see world.TagFeatureLevel
 
 	drivers, faults := p.driverStatus()
 	ledger, tasks := p.ledger.Committed()

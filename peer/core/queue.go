@@ -34,19 +34,19 @@ const (
 
 // waiting is the auctioneer's state about tasks that are waiting for a node.
 type waiting struct {
-	jobs     []string         // the jobs that had unserved slots at the last tick, sorted
-	queue    *capacity.Queue  // of the last tick; nil before the first
-	seated   []record.SlotKey // the slots that had a seat at the last tick
-	probesAt time.Time        // when the rate limiter for probes is fully replenished
+	jobs       []string         // the jobs that had unserved slots at the last tick, sorted
+	queue      *capacity.Queue  // of the last tick; nil before the first
+	seated     []record.SlotKey // the slots that had a seat at the last tick
+	debtPaidAt time.Time        // when the rate limiter for probes is fully replenished
 }
 
-// mayProbe rate-limits auctions for jobs for which the queue shows no capacity. It reports whether one more may run now,
-// and counts it if so.
-func (q *waiting) mayProbe(now time.Time) bool {
+// tryProbe reports whether a job may be auctioned now although the queue shows no capacity for it. Such auctions are
+// rate-limited, and a true result counts against the limit.
+func (q *waiting) tryProbe(now time.Time) bool {
 	// Each auction adds probeEvery to a debt, which shrinks as time passes.
 	const maxDebt = probeBurst * probeEvery
 
-	debt := max(0, q.probesAt.Sub(now))
+	debt := max(0, q.debtPaidAt.Sub(now))
 	if debt > 2*maxDebt {
 		debt = 0 // the clock has been set back
 	}
@@ -54,12 +54,12 @@ func (q *waiting) mayProbe(now time.Time) bool {
 		return false
 	}
 
-	q.probesAt = now.Add(debt + probeEvery)
+	q.debtPaidAt = now.Add(debt + probeEvery)
 	return true
 }
 
-// noteQueue builds and returns this tick's queue of waiting tasks, and updates the vacant slots accordingly.
-func (au *Auctioneer) noteQueue(w *world.World) *capacity.Queue {
+// updateQueue builds and returns this tick's queue of waiting tasks, and updates the vacant slots accordingly.
+func (au *Auctioneer) updateQueue(w *world.World) *capacity.Queue {
 	jobs := map[string]bool{}
 	for key, memory := range w.Memory {
 		if memory.Vacancy != nil {
@@ -74,7 +74,8 @@ func (au *Auctioneer) noteQueue(w *world.World) *capacity.Queue {
 	return queue
 }
 
-// updateSeats updates each vacant slot according to its seat, the capacity that the queue has set aside for it on a node.
+// updateSeats updates the retry state of unplaced tasks after the queue has been rebuilt. A task has a seat if the queue
+// has set aside capacity for it on a node.
 func (au *Auctioneer) updateSeats(w *world.World, queue *capacity.Queue) {
 	var seated []record.SlotKey
 	hasSeat := map[record.SlotKey]bool{}
@@ -84,7 +85,7 @@ func (au *Auctioneer) updateSeats(w *world.World, queue *capacity.Queue) {
 		}
 		hasSeat[waiter.Key] = true
 		seated = append(seated, waiter.Key)
-		noteSeat(au.memoryOf(waiter.Key).Vacancy, waiter, w)
+		noteSeat(au.writableMemory(waiter.Key).Vacancy, waiter, w)
 	}
 
 	// Reset the slots that have lost their seat since the last tick.
@@ -92,7 +93,7 @@ func (au *Auctioneer) updateSeats(w *world.World, queue *capacity.Queue) {
 		if hasSeat[key] || w.VacancyOf(key) == nil {
 			continue
 		}
-		vacancy := au.memoryOf(key).Vacancy
+		vacancy := au.writableMemory(key).Vacancy
 		vacancy.ReadyOn = ""
 		vacancy.UnusedSince = time.Time{}
 	}
@@ -123,8 +124,8 @@ func noteSeat(vacancy *world.Vacancy, waiter *capacity.Waiter, w *world.World) {
 	}
 }
 
-// trackUnusedSeat tracks how long a waiting task has left the free capacity of its seat unused. If that lasts too long, the
-// queue skips the task for a while.
+// trackUnusedSeat tracks how long a queued task has not used the free capacity that is set aside for it. If that lasts
+// too long, the queue skips the task for a while.
 func trackUnusedSeat(vacancy *world.Vacancy, waiter *capacity.Waiter, w *world.World) {
 	// The table does not show containers that are still being stopped, so check the gossiped capacity too.
 	needed := waiter.Job.Spec.Resources
@@ -169,8 +170,9 @@ func resetRetries(vacancy *world.Vacancy, now time.Time) {
 	}
 }
 
-// inQueueOrder returns the scheduler's actions with the auctions last and in queue order, because a node runs only a few at
-// once. It postpones actions for batch jobs that are merely waiting for their turn.
+// inQueueOrder reorders the actions so that auctions come last, sorted by their place in the queue. The order matters
+// because a node runs only a few auctions at once. Actions for batch jobs that are just waiting for their turn may be
+// left out and postponed.
 func (au *Auctioneer) inQueueOrder(w *world.World, queue *capacity.Queue, actions []action.Action) []action.Action {
 	if w.Bug == planted.AuctionsByName {
 		return actions // simulated fault: ignore the queue
@@ -218,7 +220,7 @@ func (au *Auctioneer) admitAuction(w *world.World, queue *capacity.Queue, auctio
 	if auction.Move || !au.isBacklog(w, queue, auction.Job, auction.Slots) {
 		return true
 	}
-	return au.waiting.mayProbe(w.Now)
+	return au.waiting.tryProbe(w.Now)
 }
 
 // postponeQuery delays a query to higher-ranked nodes. The wait ends early if the queue finds capacity for a slot.
@@ -226,7 +228,7 @@ func (au *Auctioneer) postponeQuery(query action.AskHigher, now time.Time) {
 	job := au.index.Jobs[query.Job]
 	askAt := now.Add(au.randomProbeDelay())
 	for _, slot := range query.Slots {
-		vacancy := au.memoryOf(job.Slot(slot)).Vacancy
+		vacancy := au.writableMemory(job.Slot(slot)).Vacancy
 		vacancy.WaitsForCapacity = true
 		vacancy.AskAt = askAt
 	}
@@ -239,7 +241,7 @@ func (au *Auctioneer) postponeAuction(w *world.World, queue *capacity.Queue, auc
 	retryAt := w.Now.Add(au.randomProbeDelay())
 
 	for _, slot := range auction.Slots {
-		vacancy := au.memoryOf(job.Slot(slot)).Vacancy
+		vacancy := au.writableMemory(job.Slot(slot)).Vacancy
 		vacancy.WaitsForCapacity = true
 		vacancy.RetryAt = retryAt
 		vacancy.Why = why
@@ -299,15 +301,15 @@ func (au *Auctioneer) noteExpectedCapacity(job *record.Job, unplaced []bidding.U
 
 		key := job.Slot(slot.Slot)
 		if w.VacancyOf(key) != nil {
-			vacancy := au.memoryOf(key).Vacancy
+			vacancy := au.writableMemory(key).Vacancy
 			vacancy.Why = why.String()
 			vacancy.FreeingCapacity = true
 		}
 	}
 }
 
-// reservingNodes returns, by slot number, the nodes that are reserving capacity for the job while other tasks finish.
-// The waiting jobs are all jobs with unserved slots.
+// reservingNodes returns, by task index, the node on which each of the job's queued tasks will get capacity once other
+// tasks finish. waitingJobs names all jobs that have unplaced tasks.
 func reservingNodes(w *world.World, job *record.Job, waitingJobs []string) map[int]api.NodeID {
 	if capacity.ClassOf(&job.Spec) == capacity.ClassBatch && job.Spec.Priority <= 0 {
 		return nil // ordinary batch jobs are expected to wait
@@ -331,26 +333,26 @@ func reservingNodes(w *world.World, job *record.Job, waitingJobs []string) map[i
 	return nodes
 }
 
-// whyCapacityExpected returns a reason that names the node that is preparing to take an unplaced slot, or nil. That node is
-// either pulling the image or reserving capacity. The reserving node is "" if the table shows none.
-func whyCapacityExpected(w *world.World, unplaced bidding.UnplacedSlot, reserving api.NodeID) *reason.Reason {
+// whyCapacityExpected tells users which node is getting ready for an unplaced task, by pulling its image or reserving
+// capacity. It returns nil if no node is. reservingNode may be "".
+func whyCapacityExpected(w *world.World, unplaced bidding.UnplacedSlot, reservingNode api.NodeID) *reason.Reason {
 	if pulling, ok := findPullingNode(unplaced); ok {
 		return reason.New(reason.CapacityAfterPull, w.NameOf(pulling.Node), pulling.Refusal.Reason)
 	}
-	if reserving == "" {
+	if reservingNode == "" {
 		return nil
 	}
 
 	for _, response := range unplaced.Refusals {
 		code := response.Refusal.Code
 		aboutCapacity := code == bidding.CodeNoRoom || code == bidding.CodeRoomKept
-		if response.Node == reserving && !aboutCapacity {
+		if response.Node == reservingNode && !aboutCapacity {
 			return nil // the node would refuse the slot even with enough capacity
 		}
 	}
 
-	if !w.Node(reserving).CanRead(api.FormatFive) {
+	if !w.Node(reservingNode).CanRead(api.FormatFive) {
 		return nil // older releases do not reserve capacity
 	}
-	return reason.New(reason.CapacityBeingReserved, w.NameOf(reserving), int(capacity.ReserveFor.Minutes()))
+	return reason.New(reason.CapacityBeingReserved, w.NameOf(reservingNode), int(capacity.ReserveFor.Minutes()))
 }

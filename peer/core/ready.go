@@ -54,8 +54,8 @@ func (ms *Membership) whyAwaitsFirstSync(now time.Time) *reason.Reason {
 	return nil
 }
 
-// whyUpgradeNeeded returns a reason to wait if a member runs release 0.1.0 and must be upgraded first, and nil otherwise.
-// This applies even after a sync with other nodes, because nodes on 0.2.0 still work with that member.
+// whyUpgradeNeeded returns a reason to delay startup if another member still runs orch 0.1.0, and nil otherwise. Having
+// synced with other nodes is not enough, because nodes on 0.2.0 still work with that member.
 func (ms *Membership) whyUpgradeNeeded(now time.Time) *reason.Reason {
 	// A node without a table is about to join, so it treats every node as a member.
 	hasTable := len(ms.index.Members) > 0

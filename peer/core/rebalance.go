@@ -21,12 +21,12 @@ const RebalanceWait = propagationTime
 func (au *Auctioneer) AskToMove(key record.SlotKey, epoch uint64, target api.NodeID, why string, now time.Time) {
 	job := au.index.Jobs[key.Job]
 	if matchesIncarnation(job, key) && job.Wants(key.Slot) {
-		au.memoryOf(key).Rebalancing = world.Rebalancing{Epoch: epoch, To: target, Why: why, Until: now.Add(RebalanceWait)}
+		au.writableMemory(key).Rebalancing = world.Rebalancing{Epoch: epoch, To: target, Why: why, Until: now.Add(RebalanceWait)}
 	}
 }
 
-// MoveAnswer reports whether a request made with [Auctioneer.AskToMove] has finished. The refusal explains why the slot
-// did not move, and is "" if the slot now has a later epoch.
+// MoveAnswer reports whether a move requested with [Auctioneer.AskToMove] has finished. The refusal explains why the task
+// did not move, and is "" if the task has been reassigned.
 func (au *Auctioneer) MoveAnswer(key record.SlotKey, epoch uint64, now time.Time) (finished bool, refusal string) {
 	assignment := au.index.Slot(key)
 	if assignment != nil && assignment.Epoch() > epoch {
@@ -78,10 +78,10 @@ func restrictToTarget(w *world.World, auction action.Auction, all []bidding.Cand
 	}
 }
 
-// endRebalancing records the result of a rebalance auction. The task runs fine where it is, so the auction is retried
-// only if the refusal is temporary and ends before the request expires.
+// endRebalancing records the result of an auction that tried to move a running task to a chosen node. The move is
+// optional, so it is retried only if the node's refusal ends before the request expires.
 func (au *Auctioneer) endRebalancing(auction action.Auction, result bidding.Result, now time.Time) {
-	memory := au.memoryOf(auctionSlotKey(auction, auction.Slots[0]))
+	memory := au.writableMemory(auctionSlotKey(auction, auction.Slots[0]))
 	request := &memory.Rebalancing
 	expiry := request.Until
 

@@ -59,9 +59,10 @@ func isNewSpare(assignment *record.Assignment, now time.Time) bool {
 	return assignment != nil && assignment.AuctionKind == reason.KindSpare && now.Sub(assignment.AcceptedAt) < time.Minute
 }
 
-// recallDisplaced finds healthy local tasks whose slots went to spare instances while the previous agent was stopping,
-// and marks them for reclaiming. Their records have been overwritten, so they are rebuilt from the containers.
-func (t *Tasks) recallDisplaced(now time.Time) {
+// recoverDisplaced runs at startup. It finds healthy local tasks that got a spare on another node while the previous
+// agent was stopping, and marks them to be taken back. Their records have been overwritten, so they are rebuilt from the
+// containers.
+func (t *Tasks) recoverDisplaced(now time.Time) {
 	for i := range t.machine.listing.Containers {
 		container := &t.machine.listing.Containers[i]
 		if container.State != runtime.Running {
@@ -104,7 +105,7 @@ func (t *Tasks) reclaim(w *world.World, local *reconcile.State) {
 		if !t.isSafeToReclaim(w, local.Jobs[key.Job], original) {
 			continue
 		}
-		if allowed := t.countReclaim(w, replacement); !allowed {
+		if allowed := t.tryCountReclaim(w, replacement); !allowed {
 			continue
 		}
 
@@ -117,8 +118,8 @@ func (t *Tasks) reclaim(w *world.World, local *reconcile.State) {
 	}
 }
 
-// displacedSlots returns the sorted slots of this node's displaced tasks. Sidecars come last, because a sidecar stays only
-// if its network owner does.
+// displacedSlots returns, sorted, this node's tasks that have been reassigned to other nodes. Sidecars come last, because
+// a sidecar can stay only if the task whose network it shares stays too.
 func displacedSlots(local *reconcile.State) []record.SlotKey {
 	var owners, sidecars []record.SlotKey
 	for key := range local.Displaced {
@@ -145,7 +146,8 @@ func (t *Tasks) isSafeToReclaim(w *world.World, job *record.Job, original *recor
 	return w.MayReclaim(job, original)
 }
 
-// reclaimedAssignment builds a new attempt that reuses the original's container, with a higher epoch than the replacement.
+// reclaimedAssignment builds the record with which this node takes a task back from the node that replaced it. The task
+// keeps its original container, and a higher attempt number makes the record win.
 func (t *Tasks) reclaimedAssignment(
 	w *world.World, original, replacement *record.Assignment, now time.Time,
 ) *record.Assignment {
@@ -164,9 +166,9 @@ func (t *Tasks) reclaimedAssignment(
 	return &next
 }
 
-// countReclaim limits how often in a row this node takes a slot back from a replacement. It reports whether another
-// reclaim is allowed, and counts it if so.
-func (t *Tasks) countReclaim(w *world.World, replacement *record.Assignment) bool {
+// tryCountReclaim reports whether this node may take a task back from the node that replaced it, and counts the reclaim
+// if so. Only a few reclaims in a row are allowed, so that a task does not bounce between nodes.
+func (t *Tasks) tryCountReclaim(w *world.World, replacement *record.Assignment) bool {
 	isSpare := replacement.AuctionKind == reason.KindSpare
 	if isSpare && w.Bug == planted.YieldsToSpares {
 		return false // simulated fault: never reclaim from a spare

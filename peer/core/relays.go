@@ -19,9 +19,9 @@ import (
 // relay waits equally long for them.
 const relayGrace = bootGrace
 
-// awaitRelays updates the node views so that unreachable members are not considered dead while their relay restarts. The
-// views must otherwise be complete.
-func (p *Peers) awaitRelays(nodes map[api.NodeID]*world.Node, now time.Time) {
+// allowForRelayRestarts gives nodes more time before they count as dead, if the node that relays their traffic is
+// restarting. It must be called after the nodes' other fields are filled in.
+func (p *Peers) allowForRelayRestarts(nodes map[api.NodeID]*world.Node, now time.Time) {
 	if p.faults.Bug == planted.IgnoresRelayRestart {
 		return // simulated fault: consider the members behind the relay dead
 	}
@@ -32,15 +32,16 @@ func (p *Peers) awaitRelays(nodes map[api.NodeID]*world.Node, now time.Time) {
 			continue
 		}
 
-		deadline := awaitedUntil(node, relay)
+		deadline := reconnectDeadline(node, relay)
 		if now.Before(deadline) {
-			awaitReconnect(node, relay, deadline)
+			markAwaitingReconnect(node, relay, deadline)
 		}
 	}
 }
 
-// awaitReconnect updates the view of a node whose relay is restarting, giving the node until the deadline to reconnect.
-func awaitReconnect(node, relay *world.Node, deadline time.Time) {
+// markAwaitingReconnect gives a node until the deadline to reconnect, because the node that relays its traffic is
+// restarting.
+func markAwaitingReconnect(node, relay *world.Node, deadline time.Time) {
 	relayIsBack := !relay.Contact.BackAt.IsZero()
 	reconnected := relayIsBack && node.Alive && !node.Unsynced
 	node.AwaitsRelay = !reconnected
@@ -54,9 +55,9 @@ func awaitReconnect(node, relay *world.Node, deadline time.Time) {
 	}
 }
 
-// awaitedRelay returns a relay whose restart currently separates this node from a member, or nil. Each side may have its
-// own coordinator during that time. If there are several such relays, it returns the one with the lowest ID.
-func awaitedRelay(nodes map[api.NodeID]*world.Node) *world.Node {
+// restartingRelay returns a relay node whose restart currently cuts this node off from another, or nil. Both sides may
+// schedule the same job during that time. Of several such relays, it returns the one with the lowest ID.
+func restartingRelay(nodes map[api.NodeID]*world.Node) *world.Node {
 	var lowest *world.Node
 	for _, node := range nodes {
 		if !node.AwaitsRelay {
@@ -70,9 +71,9 @@ func awaitedRelay(nodes map[api.NodeID]*world.Node) *world.Node {
 	return lowest
 }
 
-// awaitedUntil returns the deadline for a member to reconnect after its relay announced a restart. The deadline may be
-// zero or in the past.
-func awaitedUntil(member, relay *world.Node) time.Time {
+// reconnectDeadline returns how long to wait for a member while the node that relays its traffic restarts. The deadline
+// may be zero or in the past.
+func reconnectDeadline(member, relay *world.Node) time.Time {
 	deadline := relay.Contact.RestartDeadline
 	if returnedAt := relay.Contact.BackAt; !returnedAt.IsZero() {
 		deadline = returnedAt.Add(relayGrace)

@@ -19,9 +19,9 @@ import (
 // the owner.
 const maxRelays = 3
 
-// releases returns requests to stop the tasks that block a move. It includes each unplaced slot that a bidder would
-// accept once the slot's current task has stopped.
-func (au *Auctioneer) releases(auction action.Auction, result bidding.Result) []action.Release {
+// releaseRequests returns a stop request for each task that another node will accept only after its current container has
+// stopped.
+func (au *Auctioneer) releaseRequests(auction action.Auction, result bidding.Result) []action.Release {
 	job := au.index.Jobs[auction.Job]
 	if job == nil {
 		return nil
@@ -43,7 +43,7 @@ func (au *Auctioneer) releases(auction action.Auction, result bidding.Result) []
 			Epoch: assignment.Epoch(),
 			Owner: assignment.Owner(),
 			Job:   job.Stamp,
-			Via:   au.relays(assignment.Owner()),
+			Via:   au.pickRelays(assignment.Owner()),
 		})
 	}
 	return requests
@@ -66,8 +66,8 @@ func (au *Auctioneer) askRelease(f *flow.Flow, request action.Release) {
 	au.log.WithError(err).WithField("task", request.Key.String()).Debug("failed to ask the task's node to stop it for a move")
 }
 
-// relays picks up to maxRelays random live nodes that could forward a request to the target.
-func (au *Auctioneer) relays(target api.NodeID) []api.NodeID {
+// pickRelays picks up to maxRelays random live nodes that could forward a request to the target.
+func (au *Auctioneer) pickRelays(target api.NodeID) []api.NodeID {
 	var ids []api.NodeID
 	for _, alive := range au.peers.Alive() {
 		id := api.NodeID(alive)

@@ -11,8 +11,8 @@ import (
 	"github.com/exitae337/orchestergo/runtime"
 )
 
-// noteStarting marks an attempt as starting, unless its first start has already progressed further. It also clears any
-// earlier stop request for the attempt's container, which is about to run again.
+// noteStarting sets a newly accepted or restarting task to "starting". It also forgets any earlier request to stop the
+// task's container, which is about to run again.
 func (t *Tasks) noteStarting(start action.Start, now time.Time) {
 	containerID := t.machine.containerIDFor(start.Key, start.Epoch)
 	delete(t.stopRequests, containerID)
@@ -99,7 +99,7 @@ func (t *Tasks) applyReportedState(assignment *record.Assignment, report action.
 	}
 
 	crashed := report.Failed || newlyExited
-	noteEnd(assignment, report, crashed, now)
+	recordExit(assignment, report, crashed, now)
 }
 
 // applyReportedFlags applies the flags that are set in the report to the assignment.
@@ -150,16 +150,16 @@ func (t *Tasks) noteContainer(assignment *record.Assignment, container *runtime.
 	assignment.PID = container.PID
 	assignment.StartedAt = container.StartedAt
 	assignment.FinishedAt = container.FinishedAt
-	assignment.PublishedOn = t.publishedOn(assignment, container.Labels.Ports)
+	assignment.PublishedOn = t.defaultHostIP(assignment, container.Labels.Ports)
 	if container.State == runtime.Exited {
 		code := container.ExitCode
 		assignment.ExitCode = &code
 	}
 }
 
-// noteEnd updates the assignment's finish time if the report shows that the task has exited, and records a crash if there
+// recordExit updates the assignment's finish time if the report shows that the task has exited, and records a crash if there
 // was one.
-func noteEnd(assignment *record.Assignment, report action.Report, crashed bool, now time.Time) {
+func recordExit(assignment *record.Assignment, report action.Report, crashed bool, now time.Time) {
 	if !report.Ended.IsZero() {
 		assignment.FinishedAt = report.Ended
 		if report.Container == nil { // the container has disappeared
@@ -175,8 +175,8 @@ func noteEnd(assignment *record.Assignment, report action.Report, crashed bool, 
 	}
 }
 
-// noteNoPlatform records that the attempt's image does not exist for this node's platform. A global job should then skip
-// this node, so its attempt is marked as declined, unless it replaces a task of an earlier version.
+// noteNoPlatform records that a task's image does not exist for this node's platform. A global job, which runs on every
+// suitable node, then skips this node. That does not apply if an earlier version of the task worked here.
 func (t *Tasks) noteNoPlatform(assignment *record.Assignment, now time.Time) {
 	job := t.index.Jobs[assignment.Key.Job]
 	if job == nil {
@@ -228,15 +228,15 @@ func (t *Tasks) assignmentFromLabels(container *action.Container) *record.Assign
 		Key:         container.Key(),
 	}
 	assignment.Stamp.Major = labels.Epoch
-	assignment.Stamp.Mid = string(t.cfg.ID)
+	assignment.Stamp.Mid = string(t.cfg.ID) // the node that owns the task
 	assignment.Stamp.Writer = string(t.cfg.ID) + "." + labels.Boot
 	return assignment
 }
 
-// publishedOn returns the default address on which a container publishes the ports that have no address in the job. The
-// result is "" for all addresses. It uses the ports from the container's labels, because the agent may since have been
-// restarted with a different default.
-func (t *Tasks) publishedOn(assignment *record.Assignment, labelPorts []api.Port) string {
+// defaultHostIP returns the host address of a container's ports for which the job specifies none. "" means all addresses.
+// The address comes from the container's labels, because the agent's default may have changed since the container
+// started.
+func (t *Tasks) defaultHostIP(assignment *record.Assignment, labelPorts []api.Port) string {
 	job := t.index.Jobs[assignment.Key.Job]
 	if job == nil {
 		return ""
@@ -251,8 +251,8 @@ func (t *Tasks) publishedOn(assignment *record.Assignment, labelPorts []api.Port
 	return ""
 }
 
-// recordOldInstance updates the record of a slot whose latest attempt has ended, to show which old instance on this node
-// still serves it, if any.
+// recordOldInstance records which old container on this node, if any, still serves a task after its replacement has
+// failed or stopped.
 func (t *Tasks) recordOldInstance(request action.Serve, now time.Time) {
 	old := t.index.Slot(request.Key)
 	if old == nil || old.Epoch() != request.Epoch {
@@ -277,7 +277,7 @@ func (t *Tasks) recordOldInstance(request action.Serve, now time.Time) {
 	t.table.put(next.Record, now)
 }
 
-// describeOldInstance builds the entry for a container of an earlier attempt that still serves the assignment's slot.
+// describeOldInstance builds the record entry for an old container that keeps serving until its replacement is ready.
 func (t *Tasks) describeOldInstance(
 	assignment *record.Assignment, container *action.Container, now time.Time,
 ) *record.OldInstance {

@@ -24,8 +24,8 @@ const propagationTime = 5 * time.Second
 // EndAuction records the result of an auction started by [Auctioneer.BeginAuction], and schedules retries for the
 // unplaced slots. If tasks must stop before their slots can move, it returns a flow that asks their nodes to stop them.
 // Otherwise it returns nil.
-func (au *Auctioneer) EndAuction(auction action.Auction, lotID string, result bidding.Result, now time.Time) *flow.Flow {
-	releases := au.releases(auction, result)
+func (au *Auctioneer) EndAuction(auction action.Auction, auctionID string, result bidding.Result, now time.Time) *flow.Flow {
+	releases := au.releaseRequests(auction, result)
 	au.markAuctionDone(auction.Job)
 	au.retireUncertainEpochs(auction, result)
 
@@ -45,7 +45,7 @@ func (au *Auctioneer) EndAuction(auction action.Auction, lotID string, result bi
 			au.noteFailedMove(key, withRelevantRefusals(job, unplaced), now)
 		}
 	} else {
-		au.retryUnplaced(auction, lotID, result, now)
+		au.retryUnplaced(auction, auctionID, result, now)
 	}
 	au.noteExpectedCapacity(job, result.Unplaced, now)
 
@@ -59,11 +59,12 @@ func (au *Auctioneer) EndAuction(auction action.Auction, lotID string, result bi
 	})
 }
 
-// retireUncertainEpochs remembers the awarded epochs that the table may not show, so that they are not used again.
+// retireUncertainEpochs remembers the attempt numbers (epochs) that an auction handed out but that no local record shows.
+// A task may be running under such a number, so later auctions must not reuse it.
 func (au *Auctioneer) retireUncertainEpochs(auction action.Auction, result bidding.Result) {
 	// An unanswered award may have been accepted.
 	for _, award := range result.Unanswered {
-		memory := au.memoryOf(auctionSlotKey(auction, award.Slot))
+		memory := au.writableMemory(auctionSlotKey(auction, award.Slot))
 		memory.Unanswered = max(memory.Unanswered, award.Epoch)
 	}
 
@@ -72,16 +73,16 @@ func (au *Auctioneer) retireUncertainEpochs(auction action.Auction, result biddi
 		key := auctionSlotKey(auction, placed.Slot)
 		assignment := au.index.Slot(key)
 		if assignment == nil || assignment.Epoch() < placed.Epoch {
-			memory := au.memoryOf(key)
+			memory := au.writableMemory(key)
 			memory.Unanswered = max(memory.Unanswered, placed.Epoch)
 		}
 	}
 }
 
-// retryUnplaced schedules the next auction for each vacant slot that found no node.
-func (au *Auctioneer) retryUnplaced(auction action.Auction, lotID string, result bidding.Result, now time.Time) {
+// retryUnplaced schedules another auction for each task that no node accepted.
+func (au *Auctioneer) retryUnplaced(auction action.Auction, auctionID string, result bidding.Result, now time.Time) {
 	job := au.index.Jobs[auction.Job]
-	frozen := job != nil && job.Spec.Frozen()
+	waitsForUnreachable := job != nil && job.Spec.Frozen()
 
 	unanswered := map[int]bool{}
 	for _, award := range result.Unanswered {
@@ -89,16 +90,16 @@ func (au *Auctioneer) retryUnplaced(auction action.Auction, lotID string, result
 	}
 
 	for _, slot := range result.Unplaced {
-		vacancy := au.memoryOf(auctionSlotKey(auction, slot.Slot)).Vacancy
+		vacancy := au.writableMemory(auctionSlotKey(auction, slot.Slot)).Vacancy
 		if vacancy == nil {
-			continue // the slot is served by now
+			continue // the task has found a node in the meantime
 		}
 
 		unplaced := withRelevantRefusals(job, slot)
-		scheduleRetry(vacancy, unplaced, lotID, au.cfg.Random(), now)
+		scheduleRetry(vacancy, unplaced, auctionID, au.cfg.Random(), now)
 
 		// If another node may have accepted the slot, also wait for its record to arrive.
-		awaitsAnswer := frozen && unanswered[slot.Slot]
+		awaitsAnswer := waitsForUnreachable && unanswered[slot.Slot]
 		if awaitsAnswer || unplaced.Refused(bidding.CodeRival) {
 			vacancy.AwaitRecordUntil = now.Add(propagationTime)
 		}
@@ -117,13 +118,13 @@ const sparePause = 2 * time.Second
 // dead.
 func (au *Auctioneer) pauseSpares(auction action.Auction, now time.Time) {
 	for _, slot := range auction.Slots {
-		memory := au.memoryOf(auctionSlotKey(auction, slot))
+		memory := au.writableMemory(auctionSlotKey(auction, slot))
 		memory.SpareAt = now.Add(sparePause)
 	}
 }
 
-// scheduleRetry records in a slot's vacancy that an auction found no node, and sets the time of the next auction.
-// The jitter is a random number in [0,1).
+// scheduleRetry records why an auction found no node for a task, and sets the time of the next auction. The jitter is a
+// random number in [0,1).
 func scheduleRetry(vacancy *world.Vacancy, unplaced bidding.UnplacedSlot, auctionID string, jitter float64, now time.Time) {
 	vacancy.Why = unplaced.Why
 	vacancy.AuctionID = auctionID
@@ -134,7 +135,7 @@ func scheduleRetry(vacancy *world.Vacancy, unplaced bidding.UnplacedSlot, auctio
 	vacancy.CapacityRetryAt = time.Time{}
 	vacancy.AwaitRecordUntil = time.Time{}
 
-	// A node that has stepped in now leaves the slot to the coordinator for a while.
+	// If this node was standing in for the job's coordinator, give the coordinator another chance first.
 	vacancy.StepIn = false
 	vacancy.Since = now
 
@@ -197,8 +198,8 @@ func lacksCapacity(unplaced bidding.UnplacedSlot) bool {
 	return unplaced.Refused(bidding.CodeNoRoom)
 }
 
-// withRelevantRefusals returns the unplaced slot with only the refusals that concern it. A global job's slot belongs to one
-// node, and the other nodes took part in the auction only for their own slots.
+// withRelevantRefusals drops the refusals that do not explain why a task is unplaced. This affects only global jobs: each
+// of their tasks belongs to one node, so only that node's refusal matters.
 func withRelevantRefusals(job *record.Job, unplaced bidding.UnplacedSlot) bidding.UnplacedSlot {
 	if !job.Lifecycle().Global {
 		return unplaced
@@ -234,9 +235,9 @@ const firstMoveBackoffStep = 3
 // maxMoveBackoff is the maximum backoff between attempts to move a slot. Freed capacity ends the backoff early.
 const maxMoveBackoff = time.Minute
 
-// noteFailedMove records that an auction could not move a slot off its node, and schedules the next try.
+// noteFailedMove records that an auction could not move or replace a running task, and schedules the next try.
 func (au *Auctioneer) noteFailedMove(key record.SlotKey, unplaced bidding.UnplacedSlot, now time.Time) {
-	memory := au.memoryOf(key)
+	memory := au.writableMemory(key)
 	defaultDelay := bidding.Backoff(firstMoveBackoffStep, au.cfg.Random())
 	memory.MoveAt = now.Add(defaultDelay)
 
@@ -288,14 +289,14 @@ func (au *Auctioneer) backOffMove(
 	memory.MoveAt = now.Add(min(backoff, maxMoveBackoff))
 }
 
-// noteFreedCapacity ends the backoff of slots that are waiting to be placed or moved, if a node has gained capacity or
-// otherwise changed so that it may accept them.
-func (au *Auctioneer) noteFreedCapacity(w *world.World, queue *capacity.Queue) {
+// retryOnFreedCapacity ends the backoff of tasks that are waiting to be placed or moved, if a node may be able to accept
+// them now.
+func (au *Auctioneer) retryOnFreedCapacity(w *world.World, queue *capacity.Queue) {
 	if w.Bug == planted.IgnoresFreedRoom {
 		return // simulated fault: keep backing off
 	}
 
-	improved := au.noteOffers(w)
+	improved := au.trackImprovedNodes(w)
 	cache := capacityCache{}
 	for key, memory := range au.memory {
 		job := au.index.Jobs[key.Job]
@@ -306,7 +307,7 @@ func (au *Auctioneer) noteFreedCapacity(w *world.World, queue *capacity.Queue) {
 		vacancy := memory.Vacancy
 		if vacancy == nil || !w.Now.Before(vacancy.RetryAt) {
 			// No placement is backing off, but a move may be.
-			if w.Now.Before(memory.MoveAt) && mayTakeNow(w, improved, job, key) {
+			if w.Now.Before(memory.MoveAt) && anyMayAccept(w, improved, job, key) {
 				au.endBackoff(key, w.Now)
 			}
 			continue
@@ -314,13 +315,13 @@ func (au *Auctioneer) noteFreedCapacity(w *world.World, queue *capacity.Queue) {
 
 		if isBlockedByQueue(w, queue, key.Job) {
 			// A slot that already waits for capacity is retried when its turn comes.
-			if !vacancy.WaitsForCapacity && mayTakeNow(w, improved, job, key) {
+			if !vacancy.WaitsForCapacity && anyMayAccept(w, improved, job, key) {
 				au.retryInTurn(key, w.Now)
 			}
 			continue
 		}
 
-		if mayTakeNow(w, improved, job, key) {
+		if anyMayAccept(w, improved, job, key) {
 			au.endBackoff(key, w.Now)
 			continue
 		}
@@ -328,7 +329,7 @@ func (au *Auctioneer) noteFreedCapacity(w *world.World, queue *capacity.Queue) {
 		// No node has improved, but the last auction may have come too early. After a short delay, retry if a node appears
 		// to have capacity.
 		if deadlineReached(vacancy.CapacityRetryAt, w.Now) && cache.anyHasCapacity(w, job, key) {
-			au.memoryOf(key).Vacancy.RetryAt = w.Now
+			au.writableMemory(key).Vacancy.RetryAt = w.Now
 		}
 	}
 }
@@ -357,8 +358,9 @@ func (cache capacityCache) anyHasCapacity(w *world.World, job *record.Job, key r
 	return cache[cacheKey]
 }
 
-// mayTakeNow reports whether any node that has improved since the last tick may now accept the slot.
-func mayTakeNow(w *world.World, improved map[*world.Node]world.OfferChange, job *record.Job, key record.SlotKey) bool {
+// anyMayAccept reports whether a waiting task may now fit on one of the improved nodes: those that have gained capacity
+// or otherwise changed since the last tick.
+func anyMayAccept(w *world.World, improved map[*world.Node]world.OfferChange, job *record.Job, key record.SlotKey) bool {
 	// Extra capacity helps a slot that is moving, or a vacant slot that is waiting for capacity.
 	vacancy := w.VacancyOf(key)
 	capacityHelps := vacancy == nil || vacancy.WaitsForCapacity
@@ -377,7 +379,7 @@ func mayTakeNow(w *world.World, improved map[*world.Node]world.OfferChange, job 
 
 // endBackoff lets the slot be placed or moved now.
 func (au *Auctioneer) endBackoff(key record.SlotKey, now time.Time) {
-	memory := au.memoryOf(key)
+	memory := au.writableMemory(key)
 	memory.MoveAt = now
 	if memory.Vacancy != nil && now.Before(memory.Vacancy.RetryAt) {
 		memory.Vacancy.RetryAt = now
@@ -386,14 +388,14 @@ func (au *Auctioneer) endBackoff(key record.SlotKey, now time.Time) {
 
 // retryInTurn marks a vacant slot as waiting for capacity, so that [noteSeat] retries it when its turn in the queue comes.
 func (au *Auctioneer) retryInTurn(key record.SlotKey, now time.Time) {
-	memory := au.memoryOf(key)
+	memory := au.writableMemory(key)
 	memory.MoveAt = now
 	memory.Vacancy.WaitsForCapacity = true
 }
 
-// noteOffers records each node's availability, free capacity, drivers and member record. It returns the nodes that may
-// accept more tasks than at the last tick.
-func (au *Auctioneer) noteOffers(w *world.World) map[*world.Node]world.OfferChange {
+// trackImprovedNodes returns the nodes that may accept more tasks than at the last tick, and how each has changed. It
+// remembers every node's state for the next call.
+func (au *Auctioneer) trackImprovedNodes(w *world.World) map[*world.Node]world.OfferChange {
 	improved := map[*world.Node]world.OfferChange{}
 	for id, node := range w.Nodes {
 		contact := au.peers.contact(id)

@@ -87,8 +87,8 @@ func actionForDueJob(job *record.Job, stillRunning bool, now time.Time) action.A
 	return action.BeginRun{Job: job.Spec.Name, ETag: job.ETag, Due: due, Skip: stillRunning}
 }
 
-// shouldStartRun reports whether this node should start a scheduled job's due run. The coordinator does so immediately.
-// Its clock may be wrong, so lower-ranked nodes step in after a delay.
+// shouldStartRun reports whether this node should start a scheduled job that is due. The job's coordinator does so
+// immediately. In case the coordinator's clock is wrong, the nodes next in line do so after a delay.
 func (r *runTimer) shouldStartRun(w *world.World, job *record.Job) bool {
 	rank := w.JobDuty(job).Turn()
 	if rank == 0 {
@@ -120,9 +120,9 @@ func (r *runTimer) dueSince(job *record.Job, now time.Time) time.Time {
 	return timer.since
 }
 
-// repeatWrites reapplies users' changes to scheduled jobs that were lost because a run started at the same time. A run is
-// a new incarnation of the job, so it overrides concurrent writes to the previous incarnation.
-func (r *runTimer) repeatWrites(now time.Time) {
+// reapplyLostWrites restores users' changes to scheduled jobs that were lost because a run began at the same time. Each
+// run recreates the job's record, which overwrites any concurrent change.
+func (r *runTimer) reapplyLostWrites(now time.Time) {
 	for _, name := range slices.Sorted(maps.Keys(r.index.Overruled)) {
 		overruled := index.Own(r.index.Owned, &r.index.Overruled) // the map is copy-on-write
 		lostWrite := overruled[name]
@@ -138,7 +138,8 @@ func (r *runTimer) repeatWrites(now time.Time) {
 	}
 }
 
-// rebaseWrite returns a version of the job that applies a user's lost write on top of the run that overrode it.
+// rebaseWrite merges two concurrent versions of a scheduled job. lostWrite is a user's change, and run is the version
+// that overwrote it when a scheduled run began. The result has the user's change and supersedes both.
 func (r *runTimer) rebaseWrite(lostWrite, run *record.Job) *record.Job {
 	next := *lostWrite
 	next.Stamp = gossip.Stamp{

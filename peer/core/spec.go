@@ -83,8 +83,8 @@ func (t *Tasks) containerEnv(start action.Start, spec *api.Job) map[string]strin
 	return env
 }
 
-// reusableContainer returns the ID of an earlier attempt's container to start again instead of creating a new one, or "".
-// This applies after `orch restart` and `orch stop`, so that the task keeps its files as it would with Docker.
+// reusableContainer returns the ID of a stopped container to start again, or "" if there is none to reuse. Reuse lets a
+// task keep its files after `orch restart` and `orch stop`, as it would with Docker.
 func (t *Tasks) reusableContainer(job *record.Job, assignment *record.Assignment, start action.Start) string {
 	if assignment.Epoch() != start.Epoch {
 		return ""
@@ -106,8 +106,8 @@ func (t *Tasks) reusableContainer(job *record.Job, assignment *record.Assignment
 	return newest.ID
 }
 
-// mayReuseContainer reports whether the attempt may continue in an earlier attempt's container. Batch tasks, tasks that
-// have failed, and tasks that read volume copies always get a new one.
+// mayReuseContainer reports whether a task may start again in its previous container. Batch tasks, tasks that have
+// failed, and tasks that read volume copies always get a new one.
 func mayReuseContainer(job *record.Job, assignment *record.Assignment) bool {
 	if assignment.Hash != job.Hash {
 		return false // the job has changed

@@ -24,8 +24,8 @@ const (
 	secretPause = 200 * time.Millisecond // between two checks for that record
 )
 
-// startFlow returns a flow that starts a task by calling the body with the task's container specification. The slot is
-// marked as busy, and its resources are reserved, until the flow ends.
+// startFlow returns a background operation that starts a task by calling body with the container's spec. Until the
+// operation ends, the task is marked as busy and its resources are reserved.
 func (t *Tasks) startFlow(start action.Start, body func(*taskFlow, *runtime.Spec)) *taskFlow {
 	job := t.table.jobFor(start.Key)
 	spec := t.specToRun(job, start)
@@ -36,7 +36,7 @@ func (t *Tasks) startFlow(start action.Start, body func(*taskFlow, *runtime.Spec
 	f.secrets = t.secretFiles(start.Key)
 	f.Timeout = time.Duration(job.Spec.StartTimeout) // how long the start may go without progress
 
-	t.ledger.noteStart(start)
+	t.ledger.reserveForStart(start)
 	return f
 }
 
@@ -54,8 +54,8 @@ func (f *taskFlow) launch(spec *runtime.Spec) {
 	}
 
 	f.startProgressTracking()
-	hooks, _ := f.tasks.hooksOf(spec.Labels)
-	if err := f.announceStart(hooks); err != nil {
+	postStartHooks, _ := f.tasks.hooksOf(spec.Labels)
+	if err := f.announceStart(postStartHooks); err != nil {
 		return
 	}
 
@@ -66,8 +66,8 @@ func (f *taskFlow) launch(spec *runtime.Spec) {
 		return
 	}
 
-	if len(hooks) > 0 {
-		if err := f.postStart(action.Container{Driver: driver, Container: *container}, hooks); err != nil {
+	if len(postStartHooks) > 0 {
+		if err := f.postStart(action.Container{Driver: driver, Container: *container}, postStartHooks); err != nil {
 			f.reportStartError(err)
 			return
 		}
@@ -93,13 +93,13 @@ func (f *taskFlow) stopProgressTracking() {
 	f.OnProgress = nil
 }
 
-// announceStart records the "starting" state for restarts, at-most-once tasks and tasks with hooks. Other tasks skip that
-// state if they start quickly. For at-most-once tasks and tasks with hooks, it also waits until the record is on disk.
+// announceStart records that a task is starting, if it is a restart, runs at most once, or has hooks. In the last two
+// cases it also waits until the record is on disk. Other tasks are recorded as starting only if they are slow.
 func (f *taskFlow) announceStart(hooks []api.Hook) error {
 	isRestart := f.start.Restarts > 0
 	mustPersist := f.job.Lifecycle().AtMostOnce || len(hooks) > 0
 	if isRestart || mustPersist {
-		f.slowAt = time.Time{}
+		f.slowAt = time.Time{}               // watchStart need not report this start again
 		f.tasks.noteStarting(f.start, f.Now) // the number of starts must not be lost
 	}
 
@@ -158,15 +158,15 @@ func isTransientStartError(err error) bool {
 // provision prepares everything that a task needs before its container can run. It records the location of the data,
 // creates the volumes, joins the network, and adds the decrypted secrets to the spec.
 func (f *taskFlow) provision(job *api.Job, spec *runtime.Spec) error {
-	if err := mayJoin(f.tasks.index, f.job); err != nil {
+	if err := checkNetworkSharing(f.tasks.index, f.job); err != nil {
 		return err
 	}
 
 	// Check the data before creating volumes: a new, empty volume must not stand in for data on another node.
-	if err := f.tasks.gateStart(f.start, f.Now); err != nil {
+	if err := f.tasks.checkDataUsable(f.start, f.Now); err != nil {
 		return err
 	}
-	if err := f.secureData(job, spec); err != nil {
+	if err := f.ensureDataRecorded(job, spec); err != nil {
 		return err
 	}
 
@@ -176,7 +176,7 @@ func (f *taskFlow) provision(job *api.Job, spec *runtime.Spec) error {
 		return err
 	}
 
-	secrets, err := f.openSecrets()
+	secrets, err := f.decryptSecrets()
 	spec.Secrets = secrets
 	return err
 }
@@ -202,8 +202,8 @@ func (f *taskFlow) restart(old action.Container, grace time.Duration, spec *runt
 	f.launch(spec)
 }
 
-// openSecrets returns the decrypted secret files for the starting task.
-func (f *taskFlow) openSecrets() ([]runtime.SecretFile, error) {
+// decryptSecrets returns the decrypted secret files for the starting task.
+func (f *taskFlow) decryptSecrets() ([]runtime.SecretFile, error) {
 	if len(f.secrets) == 0 {
 		return nil, nil
 	}
@@ -240,9 +240,9 @@ func (f *taskFlow) awaitSecrets() ([]record.SealedValue, error) {
 	}
 }
 
-// mayJoin checks that a sidecar job may share the network of another job. The token that created the sidecar must have
-// every privilege that any known version of the other job uses.
-func mayJoin(idx *index.Index, sidecar *record.Job) error {
+// checkNetworkSharing returns an error if a sidecar job is not allowed to share another job's network. The token that
+// created the sidecar needs every privilege that any known version of the other job uses.
+func checkNetworkSharing(idx *index.Index, sidecar *record.Job) error {
 	token := sidecar.Creator()
 	networkOwner := idx.Jobs[sidecar.Spec.NetworkOf()]
 	if token == nil || networkOwner == nil {
@@ -270,7 +270,7 @@ func (t *Tasks) RestartTask(
 	key record.SlotKey, epoch uint64, stopTimeout *api.Duration, now time.Time,
 ) (*flow.Flow, error) {
 	if !t.phase.isOperating() {
-		return nil, t.phase.Ready()
+		return nil, t.phase.Ready() // the error says why the node is not ready
 	}
 
 	id := api.TaskID{Job: key.Job, Index: key.Slot, Epoch: epoch}
@@ -317,7 +317,7 @@ func (t *Tasks) checkRestartable(key record.SlotKey, id api.TaskID) error {
 	if !assignment.IsCurrent(job) {
 		return api.Errorf(api.NotRunning, "task %s is about to be replaced because its job has changed", id)
 	}
-	if t.ledger.worksOn(key) {
+	if t.ledger.isBusy(key) {
 		return api.Errorf(api.NotRunning, "task %s is already starting or stopping", id)
 	}
 	return nil
@@ -333,9 +333,9 @@ func (t *Tasks) revertRestart(start action.Start, cause error, now time.Time) {
 	})
 }
 
-// gateStart returns an [action.ElsewhereError] if the task must not start with the data on this node. The check at award
-// time is not enough, because the data may have moved since then, especially before an in-place restart.
-func (t *Tasks) gateStart(start action.Start, now time.Time) error {
+// checkDataUsable returns an [action.ElsewhereError] if the task must not start with the data on this node. The data may
+// have moved since the node accepted the task, especially if this is a restart.
+func (t *Tasks) checkDataUsable(start action.Start, now time.Time) error {
 	job := t.versionToStart(start)
 	if job == nil {
 		return nil
@@ -389,7 +389,8 @@ func (t *Tasks) watchStart(f *taskFlow, local *reconcile.State) {
 	}
 }
 
-// isStartWanted reports whether the slot is still wanted, and still belongs to the attempt that is starting.
+// isStartWanted reports whether a start in progress should continue: the job still needs the task, and the task has not
+// been stopped or reassigned.
 func (t *Tasks) isStartWanted(start action.Start, local *reconcile.State) bool {
 	if !t.index.CanRead(start.Key.Job) {
 		return true // an unreadable job may still want the task

@@ -19,8 +19,8 @@ const askTime = plan.PatienceMin
 // askMax is the longest pause between two rounds of asking the higher ranks about an unserved slot.
 const askMax = 5 * time.Minute
 
-// Coordinates tells a lower-ranked node whether this node is handling a job. Nodes only ask higher ranks, so they never
-// wait for each other in a cycle.
+// Coordinates reports whether this node is scheduling the given job. Nodes that are later in line for the job ask this
+// before they take over. Queries go in only that direction, so nodes never wait for each other in a cycle.
 func (au *Auctioneer) Coordinates(name string, incarnation int64, now time.Time) bool {
 	if !au.phase.isOperating() || !au.index.CanRead(name) {
 		return false
@@ -36,12 +36,12 @@ func (au *Auctioneer) Coordinates(name string, incarnation int64, now time.Time)
 	}
 
 	// Stepping in for an unresponsive coordinator counts too. Otherwise two nodes could step in and place the same slots.
-	return au.steppingIn(job)
+	return au.isSteppingIn(job)
 }
 
-// steppingIn reports whether this node is scheduling the job in place of an unresponsive coordinator, or is asking
+// isSteppingIn reports whether this node is scheduling the job in place of an unresponsive coordinator, or is asking
 // higher-ranked nodes whether it should.
-func (au *Auctioneer) steppingIn(job *record.Job) bool {
+func (au *Auctioneer) isSteppingIn(job *record.Job) bool {
 	for slot := range au.index.PossibleSlots(job) {
 		memory := au.memory[job.Slot(slot)]
 		if memory == nil || memory.Vacancy == nil {
@@ -54,8 +54,8 @@ func (au *Auctioneer) steppingIn(job *record.Job) bool {
 	return false
 }
 
-// askHigher asks the nodes that rank above this one, highest first, whether they are handling a job's unserved slots. If
-// none confirms in time, the slots are marked so that this node auctions them itself.
+// askHigher checks whether any node that is ahead of this one in line for a job is placing the job's waiting tasks. If
+// none confirms in time, it marks the tasks so that this node auctions them itself.
 func (au *Auctioneer) askHigher(f *flow.Flow, query action.AskHigher) {
 	backoff := timing.Backoff{Min: plan.PatienceMin, Max: askMax}
 	var vacantSlots []int
@@ -109,7 +109,7 @@ func (au *Auctioneer) vacancyOf(query action.AskHigher, slot int) *world.Vacancy
 	if memory := au.memory[key]; memory == nil || memory.Vacancy == nil {
 		return nil
 	}
-	return au.memoryOf(key).Vacancy
+	return au.writableMemory(key).Vacancy
 }
 
 // HoldJob keeps the scheduler from planning for a job, as a running auction does, until the returned function is called.

@@ -38,12 +38,12 @@ func (f *taskFlow) remove(r action.Remove) {
 	}
 }
 
-// EndReaders fails this node's tasks, such as backups, that are reading copies of the given volumes, because the copies
-// are being promoted to primaries. It returns the tasks' containers, which the caller must stop before any task writes to
-// the volumes.
+// EndReaders is called when this node's copies of the given volumes become primaries. It marks the tasks that read those
+// copies, such as backups, as failed, and returns their containers. The caller must stop the containers before any task
+// writes to the volumes.
 func (t *Tasks) EndReaders(volumes []string, now time.Time) (toStop []action.Container) {
 	for _, container := range t.machine.liveContainers() {
-		volume, isReader := t.firstCopyRead(container.Labels, volumes)
+		volume, isReader := t.findVolumeReadFromCopy(container.Labels, volumes)
 		if !isReader {
 			continue
 		}
@@ -62,8 +62,9 @@ func (t *Tasks) EndReaders(volumes []string, now time.Time) (toStop []action.Con
 	return toStop
 }
 
-// firstCopyRead reports whether a container reads a copy of any of the given volumes, and returns the first such volume.
-func (t *Tasks) firstCopyRead(labels runtime.Labels, volumes []string) (string, bool) {
+// findVolumeReadFromCopy returns the first of the given volumes that the container reads from a copy instead of the
+// primary. It returns false if there is none.
+func (t *Tasks) findVolumeReadFromCopy(labels runtime.Labels, volumes []string) (string, bool) {
 	job := t.index.Jobs[labels.Job]
 	if job == nil {
 		return "", false

@@ -169,8 +169,8 @@ func (t *Table) Outbox() []gossip.Record {
 	return out
 }
 
-// updateSlot applies a change to a copy of this node's assignment for the given slot and epoch, and writes the result if
-// it differs. It does nothing if the attempt has ended or has been superseded.
+// updateSlot applies change to the record of one of this node's tasks, and writes the result if it differs. The epoch
+// identifies the attempt to run the task. Nothing happens if that attempt has ended or has been replaced.
 func (t *Table) updateSlot(key record.SlotKey, epoch uint64, now time.Time, change func(*record.Assignment)) {
 	old := t.index.Slot(key)
 	if !t.ownsAttempt(old, epoch) || old.State.Final() {
@@ -183,7 +183,7 @@ func (t *Table) updateSlot(key record.SlotKey, epoch uint64, now time.Time, chan
 		return // a start in progress must not revive a preempted task
 	}
 
-	t.settlePorts(old, &updated)
+	t.updateRequiredPorts(old, &updated)
 	if updated.Good() || updated.State == api.Complete {
 		updated.OldInstance = nil // the old instance is not needed any more, and is stopped
 	}

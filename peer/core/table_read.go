@@ -140,7 +140,7 @@ func (t *Table) secretValue(job *record.Job, file api.SecretFile) (record.Sealed
 		// A value that was deployed with the job has no fallback.
 		return record.SealedValue{}, acceptsAnyVersion
 	}
-	return secret.Values[0], acceptsAnyVersion
+	return secret.Values[0], acceptsAnyVersion // the first value is the current one
 }
 
 // Isolated reports whether the cluster enforces the networks of jobs.
@@ -149,8 +149,8 @@ func (t *Table) Isolated() bool { return t.index.Isolation.Isolated }
 // Receiver returns the record of a receiver of notifications, or nil if there is none. It must not be changed.
 func (t *Table) Receiver(name string) *record.Receiver { return t.index.Receiver(name) }
 
-// HasNotifications reports whether the table has a receiver of notifications, or a record that was left behind by one. It
-// builds no snapshot, so that a cluster without receivers pays nothing for them.
+// HasNotifications reports whether any notification receiver or delivery record exists. It is cheap, so that clusters
+// without receivers can skip the work for notifications.
 func (t *Table) HasNotifications() bool {
 	for _, r := range t.index.Receivers {
 		if !r.Removed {

@@ -72,7 +72,7 @@ func (t *Tasks) localState(w *world.World) *reconcile.State {
 		EarlierRestarts:     t.oldInstanceRestarts(),
 		StopRequested:       t.stopRequests,
 		IncarnationsKnown:   t.table.isComplete(w),
-		Unwanted:            t.unwantedHere(w),
+		Unwanted:            t.unwantedGlobalJobs(w),
 		DrainExpired:        t.phase.drainExpired(w.Now),
 		ClockInDoubt:        !t.clock.trustsDates(w),
 		Bug:                 w.Bug,
@@ -147,9 +147,9 @@ func (t *Tasks) oldInstanceRestarts() map[record.SlotKey]reconcile.Restarts {
 	return restarts
 }
 
-// unwantedHere returns the set of global jobs that should not have a task on this node. A global job runs one task on
+// unwantedGlobalJobs returns the set of global jobs that should not have a task on this node. A global job runs one task on
 // each suitable node.
-func (t *Tasks) unwantedHere(w *world.World) map[string]bool {
+func (t *Tasks) unwantedGlobalJobs(w *world.World) map[string]bool {
 	ownSlot := api.NodeIndex(t.cfg.ID) // this node's slot number in every global job
 	running := map[string]bool{}
 	for _, container := range t.machine.listing.Containers {
@@ -176,8 +176,9 @@ func (t *Tasks) unwantedHere(w *world.World) map[string]bool {
 // sending it new connections.
 const stopNoticeDelay = time.Second
 
-// replacedMayStillRun reports whether an attempt should wait because the task that it replaces may still be running.
-// This happens when agents that are killed together accept each other's slots just before they exit.
+// replacedMayStillRun reports whether a task should wait to start, because the task that it replaces may still be
+// running. This happens when several agents are killed together: each may take over the others' tasks just before it
+// exits.
 func (t *Tasks) replacedMayStillRun(w *world.World, assignment *record.Assignment) bool {
 	if !assignment.StartedAt.IsZero() {
 		return false
@@ -213,8 +214,8 @@ func failedOwnerOf(w *world.World, assignment *record.Assignment) *world.Node {
 	return nil
 }
 
-// recordActions executes the actions that only update this node's slot records, and returns the remaining actions for the
-// caller to execute. It also records stop requests and restarts of old instances, and rate-limits RecordPin actions.
+// recordActions executes the actions that only update task records, and returns those that the caller must execute. Along
+// the way, it remembers stop requests and restarts of old containers, and drops RecordPin actions that repeat too soon.
 func (t *Tasks) recordActions(actions []action.Action, now time.Time) (remaining []action.Action) {
 	for _, a := range actions {
 		switch a := a.(type) {
@@ -259,8 +260,8 @@ type taskFlow struct {
 	unwanted bool             // nobody wants the task any more
 }
 
-// flowOn returns a flow that operates on a slot's containers. The slot is marked as busy until the flow ends, so the
-// reconciler leaves it alone.
+// flowOn returns a background operation that runs body on a task's containers. The task is marked as busy until the
+// operation ends, so the reconciler leaves it alone.
 func (t *Tasks) flowOn(key record.SlotKey, body func(*taskFlow)) *taskFlow {
 	f := &taskFlow{tasks: t}
 	run := func(*flow.Flow) {
@@ -290,7 +291,7 @@ func (t *Tasks) flowFor(a action.Action) *flow.Flow {
 	case action.Remove:
 		return t.flowOn(a.Container.Key(), func(f *taskFlow) { f.remove(a) }).Flow
 	case action.RecordPin:
-		return t.flowOn(a.Key, func(f *taskFlow) { f.recordRunning(a) }).Flow
+		return t.flowOn(a.Key, func(f *taskFlow) { f.recordDataOfRunningTask(a) }).Flow
 	}
 	return nil
 }

@@ -27,7 +27,7 @@ func (c *Core) Tick(now time.Time) (*world.World, []action.Action) {
 		c.forgetSlots()
 	}
 
-	c.runTimer.repeatWrites(now)
+	c.runTimer.reapplyLostWrites(now)
 
 	// Observe the cluster.
 	w := c.view(now)
@@ -46,7 +46,7 @@ func (c *Core) Tick(now time.Time) (*world.World, []action.Action) {
 	// Jobs that this release cannot read are left to nodes that can.
 	w.Jobs = slices.DeleteFunc(c.index.SortedJobs(), c.Table.isUnreadable)
 	c.housekeeper.publishValues(w)
-	c.housekeeper.collectValues(w)
+	c.housekeeper.removeUnusedValues(w)
 	c.Auctioneer.noteEmpty(w)
 	c.Volumes.UpdateQuorums(w)
 	c.Departure.noteLeaving(w)
@@ -135,7 +135,7 @@ func (c *Core) Begin(now time.Time, storeErr error) {
 	c.Phase.notReady = nil
 	c.Freshness.noteSyncs(now)
 	c.Tasks.yieldToStarted(now)
-	c.Tasks.recallDisplaced(now)
+	c.Tasks.recoverDisplaced(now)
 	c.log.WithField("after", now.Sub(c.cfg.Started).Round(time.Millisecond)).Info("ready")
 }
 
@@ -156,15 +156,15 @@ func (c *Core) StopFlows() {
 	c.Tasks.hookRuns = nil
 }
 
-// forgetSlots drops this node's in-memory state for slots that no longer exist. A slot is kept while it has a record, its
-// job incarnation exists, or a flow is working on it.
+// forgetSlots frees the in-memory state of tasks whose job has been removed or recreated. The state is kept while the
+// task still has a record or an operation in progress.
 func (c *Core) forgetSlots() {
 	isGone := func(key record.SlotKey) bool {
 		job := c.index.Jobs[key.Job]
 		if matchesIncarnation(job, key) && !job.Removed {
 			return false
 		}
-		return c.index.Slot(key) == nil && !c.Ledger.worksOn(key)
+		return c.index.Slot(key) == nil && !c.Ledger.isBusy(key)
 	}
 
 	c.Auctioneer.forgetMemory(isGone)

@@ -48,9 +48,11 @@ func (c *Core) IsUrgent(rec gossip.Record) bool {
 // isInvolvedIn reports whether this node may have to react when the job or one of its slots changes. This is the case if
 // the node coordinates the job or has one of its tasks, or if the job has sidecars or volumes that tie it to a node.
 func (c *Core) isInvolvedIn(job *record.Job) bool {
+	const firstSlot = 0
+
 	name := job.Spec.Name
 	hasSidecars := len(c.index.Sidecars[name]) > 0
-	if hasSidecars || len(job.Spec.BindingVolumes(0)) > 0 {
+	if hasSidecars || len(job.Spec.BindingVolumes(firstSlot)) > 0 {
 		return true
 	}
 
@@ -92,7 +94,7 @@ func (c *Core) UrgentRecipients(records []gossip.Record) []api.NodeID {
 	return slices.DeleteFunc(ids, func(id api.NodeID) bool { return id == "" || id == c.cfg.ID })
 }
 
-// appendSlotRecipients appends the nodes that need a slot's record promptly.
+// appendSlotRecipients appends the nodes that must learn promptly that a task's assignment has changed.
 func appendSlotRecipients(ids []api.NodeID, c *Core, assignment *record.Assignment) []api.NodeID {
 	job := c.index.Jobs[assignment.Key.Job]
 	if job == nil {
@@ -113,8 +115,8 @@ func appendSlotRecipients(ids []api.NodeID, c *Core, assignment *record.Assignme
 	return ids
 }
 
-// SendDelay returns how long the caller may hold this node's new records in order to send them as a batch. Only records
-// of a slot's first attempt are ever delayed.
+// SendDelay returns how long the caller may hold back new records in order to send them as a batch. Only the records of
+// tasks that are starting or running for the first time are delayed.
 func (c *Core) SendDelay(records ...gossip.Record) time.Duration {
 	hasStartBacklog := len(c.flows.running) > c.cfg.MaxStarts
 	for _, rec := range records {

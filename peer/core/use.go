@@ -57,9 +57,9 @@ type peakHold struct {
 	peak     api.Bytes // the highest measurement since then
 }
 
-// follow returns the value to record after a new measurement. An increase takes effect immediately. A decrease takes
+// smooth returns the value to record after a new measurement. An increase takes effect immediately. A decrease takes
 // effect only after it has lasted for shrinkAfter, and then uses the peak of that period.
-func (h *peakHold) follow(recorded, measured, tolerance api.Bytes, now time.Time) api.Bytes {
+func (h *peakHold) smooth(recorded, measured, tolerance api.Bytes, now time.Time) api.Bytes {
 	if measured > recorded+tolerance {
 		h.reset()
 		return measured
@@ -88,7 +88,8 @@ func (h *peakHold) follow(recorded, measured, tolerance api.Bytes, now time.Time
 // reset ends the current period of low measurements.
 func (h *peakHold) reset() { *h = peakHold{} }
 
-// NoteMemory stores a sample of this node's memory usage, and updates the recorded usage of tasks where it is far off.
+// NoteMemory stores a sample of this node's memory usage. It also updates the record of each task whose usage has changed
+// significantly.
 func (u *Usage) NoteMemory(sample world.MemorySample, now time.Time) {
 	u.sample = sample
 	u.sampledAt = now
@@ -110,7 +111,7 @@ func (u *Usage) NoteMemory(sample world.MemorySample, now time.Time) {
 
 		tolerance := max(taskTolerance, task.WorkingSet/taskShare)
 		hold := u.tasks[task.ContainerID]
-		smoothed := hold.follow(task.WorkingSet, measured, tolerance, now)
+		smoothed := hold.smooth(task.WorkingSet, measured, tolerance, now)
 		holds[task.ContainerID] = hold
 
 		if smoothed != task.WorkingSet {
@@ -135,7 +136,7 @@ func (u *Usage) otherMemoryToRecord(recorded api.Bytes) api.Bytes {
 		return recorded
 	}
 	capacity := u.cfg.Capacity.Memory
-	return u.other.follow(recorded, u.sample.Other(capacity), capacity/otherShare, u.sampledAt)
+	return u.other.smooth(recorded, u.sample.Other(capacity), capacity/otherShare, u.sampledAt)
 }
 
 // memoryUse returns the memory used on this node beyond reservations. For each task it takes the larger of the usage
@@ -178,13 +179,13 @@ func (u *Usage) useInScores(now time.Time) bidding.Use {
 	}
 
 	use := u.memoryUse(now)
-	use.Unsized = u.unsizedTasks(now)
+	use.Unsized = u.countUnsizedTasks(now)
 	use.CPUs = u.busyCPUs(now)
 	return use
 }
 
-// unsizedTasks counts this node's new tasks whose memory needs are unknown.
-func (u *Usage) unsizedTasks(now time.Time) int {
+// countUnsizedTasks counts this node's new tasks whose memory needs are unknown.
+func (u *Usage) countUnsizedTasks(now time.Time) int {
 	count := 0
 	for key, assignment := range u.index.LocalSlots {
 		job := u.index.Jobs[key.Job]

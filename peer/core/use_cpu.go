@@ -55,8 +55,8 @@ func coversBusyPeriod(spans []cpuSpan, end time.Time) bool {
 	return len(spans) > 0 && end.Sub(spans[0].from) >= busyAfter
 }
 
-// busyCPUs returns this node's sustained CPU usage beyond reservations: the minimum over the last busyAfter, rounded down
-// to a whole step. It returns 0 if the history is too short or too old.
+// busyCPUs returns how much CPU this node has constantly used beyond its reservations. It takes the lowest sample of the
+// last busyAfter, and rounds it down. It returns 0 if the samples are too few or too old.
 func (u *Usage) busyCPUs(now time.Time) api.CPUs {
 	history := &u.cpu
 	if !coversBusyPeriod(history.spans, history.last.At) {

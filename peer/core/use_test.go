@@ -18,7 +18,7 @@ func TestFiguresChangeSeldom(t *testing.T) {
 		var h peakHold
 		got := []api.Bytes{100}
 		for minute, measured := range tt.measured {
-			got = append(got, h.follow(got[minute], measured, 10, time.Unix(60*int64(minute), 0)))
+			got = append(got, h.smooth(got[minute], measured, 10, time.Unix(60*int64(minute), 0)))
 		}
 		got = slices.Compact(got)
 		if !slices.Equal(got, tt.want) {

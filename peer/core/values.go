@@ -47,14 +47,14 @@ func (u valueUse) takesPrecedence(other valueUse) bool {
 	return u.value.Stamp.Major > other.value.Stamp.Major
 }
 
-// publishValues makes a deployed value the current value of its secret once the project runs successfully with it.
-// Jobs outside the project then follow that value.
+// publishValues updates each secret to the value that a project was deployed with, once the project's tasks work with
+// that value. Jobs outside the project then get the value too.
 func (h *housekeeper) publishValues(w *world.World) {
 	if len(h.index.Deployed) == 0 || len(h.index.Unreadable) > 0 {
 		return
 	}
 
-	uses := h.leadingUses(w)
+	uses := h.preferredUses(w)
 	for _, name := range slices.Sorted(maps.Keys(uses)) {
 		use := uses[name]
 		if !use.confirmed {
@@ -73,9 +73,10 @@ func (h *housekeeper) publishValues(w *world.World) {
 	}
 }
 
-// leadingUses returns, for each secret, the use of a deployed value that takes precedence over all others.
-func (h *housekeeper) leadingUses(w *world.World) map[string]valueUse {
-	leading := map[string]valueUse{}
+// preferredUses picks one value for each secret, because jobs may have been deployed with different values. It returns
+// each value together with a job that uses it, by secret name.
+func (h *housekeeper) preferredUses(w *world.World) map[string]valueUse {
+	preferred := map[string]valueUse{}
 	for _, job := range w.Jobs {
 		if job.Spec.Attended {
 			continue
@@ -88,17 +89,17 @@ func (h *housekeeper) leadingUses(w *world.World) map[string]valueUse {
 			}
 
 			use := h.useOf(job, value)
-			best, found := leading[file.Secret]
+			best, found := preferred[file.Secret]
 			if !found || use.takesPrecedence(best) {
-				leading[file.Secret] = use
+				preferred[file.Secret] = use
 			}
 		}
 	}
-	return leading
+	return preferred
 }
 
-// useOf determines from the job's tasks whether a deployed secret value has been shown to work. Scheduled jobs, and jobs
-// that should not be running, need no such confirmation.
+// useOf describes a job's use of a secret value from a deploy. The use is confirmed once a task has worked with the
+// value. Scheduled jobs, and jobs that should not be running, count as confirmed immediately.
 func (h *housekeeper) useOf(job *record.Job, value *record.Deployed) valueUse {
 	use := valueUse{
 		job:              job,
@@ -123,8 +124,8 @@ func (h *housekeeper) useOf(job *record.Job, value *record.Deployed) valueUse {
 	return use
 }
 
-// publishValue writes a new version of the secret, with the deployed value as its current value. A user's concurrent
-// write wins over this one.
+// publishValue makes a value from a deploy the secret's current value. If a user sets the secret at the same time, the
+// user's value wins.
 func (h *housekeeper) publishValue(old *record.Secret, deployed *record.Deployed, now time.Time) {
 	next := &record.Secret{
 		Name:      old.Name,
@@ -136,10 +137,12 @@ func (h *housekeeper) publishValue(old *record.Secret, deployed *record.Deployed
 		Stamp:     h.writer.Next(old.Stamp),
 	}
 	next.Stamp.Writer = record.AutoWriter + next.Stamp.Writer
-	h.table.put(func(now time.Time) (gossip.Record, error) {
+
+	encode := func(now time.Time) (gossip.Record, error) {
 		r, err := next.RecordWith(h.index.ValuesInUse(old), now)
 		return *r, err
-	}, now)
+	}
+	h.table.put(encode, now)
 }
 
 // unreferencedValues tracks how long each deployed secret value has been unreferenced.
@@ -148,8 +151,8 @@ type unreferencedValues struct {
 	since     map[*record.Deployed]time.Time // keyed by record, so sending a value again resets its timer
 }
 
-// collectValues periodically removes the deployed secret values that have been unreferenced for valueGrace.
-func (h *housekeeper) collectValues(w *world.World) {
+// removeUnusedValues periodically deletes the secret values from deploys that nothing has used for valueGrace.
+func (h *housekeeper) removeUnusedValues(w *world.World) {
 	previous := h.unreferenced
 	elapsed := w.Now.Sub(previous.scannedAt).Abs()
 	if len(h.index.Deployed) == 0 || elapsed < collectEvery {
@@ -223,7 +226,8 @@ func (h *housekeeper) seesAllReferences(w *world.World) bool {
 	return len(h.index.Unreadable) == 0 && h.table.isComplete(w)
 }
 
-// referencedValues returns the set of deployed secret values that a job, its previous version, or a release references.
+// referencedValues returns the secret values from deploys that are still in use: by a job, by a job's previous version,
+// or by a project's release.
 func (h *housekeeper) referencedValues() map[record.DeployedKey]bool {
 	referenced := map[record.DeployedKey]bool{}
 	add := func(spec *api.Job) {

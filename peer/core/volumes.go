@@ -25,7 +25,7 @@ func (h volumeHost) MissingDisk(k record.SlotKey) string { return h.c.Mounts.mis
 
 func (h volumeHost) Report(r action.Report, now time.Time) { h.c.Tasks.report(r, now) }
 
-func (h volumeHost) Busy(k record.SlotKey) bool { return h.c.Ledger.worksOn(k) }
+func (h volumeHost) Busy(k record.SlotKey) bool { return h.c.Ledger.isBusy(k) }
 
 func (h volumeHost) BeginWork(k record.SlotKey) { h.c.Ledger.beginWork(k) }
 
@@ -41,7 +41,7 @@ func (h volumeHost) AbandonsTasks(now time.Time) bool {
 }
 
 func (h volumeHost) Refusal(job *record.Job, slot int, now time.Time) *api.Refusal {
-	return h.c.Bidder.refusalWithData(job, slot, now)
+	return h.c.Bidder.refusalAssumingData(job, slot, now)
 }
 
 func (h volumeHost) Put(encode func(time.Time) (gossip.Record, error), now time.Time) {

@@ -25,7 +25,7 @@ import (
 
 // openAuctions creates this node's auctioneer, and starts serving calls for bids and awards from other nodes.
 func (l *Loop) openAuctions() {
-	handlers := auctions.Handlers{Bid: l.bid, Award: l.award}
+	handlers := auctions.Handlers{Bid: l.bid, Award: l.handleAward}
 	l.Auctioneer = auctions.New(auctions.Config{
 		Host:       l.state.RPC.Host,
 		Self:       l.state.ID,
@@ -156,8 +156,8 @@ func (l *Loop) beforeAward(ctx context.Context, winner api.NodeID, draft bidding
 	return award, nil
 }
 
-// persistAward records the award of an at-most-once task on the disks of enough nodes, and returns the award to send.
-// The record must survive a failure of this node, or the next coordinator could award the task again.
+// persistAward records on several nodes who has won a task that runs at most once, and returns the message to send to the
+// winner. The record must survive a failure of this node, or another node could place the task again.
 func (l *Loop) persistAward(ctx context.Context, job string, winner api.NodeID, award bidding.Award) (bidding.Award, *api.Refusal) {
 	// Check that enough nodes are storing records, to avoid writing an award record that they would not receive.
 	if refusal := l.awaitDisks(ctx, record.JobKey(job)); refusal != nil {
@@ -180,8 +180,8 @@ func (l *Loop) persistAward(ctx context.Context, job string, winner api.NodeID, 
 	return recorded, l.awaitDisks(ctx, keys...)
 }
 
-// awaitDisks waits until the records with the given keys are stored on as many nodes as an at-most-once award requires. It returns a
-// refusal if too few nodes confirm the write.
+// awaitDisks waits until enough nodes have stored the given records to safely place a task that runs at most once. It
+// returns a refusal if too few nodes confirm the write.
 func (l *Loop) awaitDisks(ctx context.Context, keys ...string) *api.Refusal {
 	wanted := state.Get(l.state, func(c *core.Core) int { return c.Peers.AwardDisks(time.Now()) })
 	ack, err := l.state.Table.CountDisks(ctx, wanted, keys...)
@@ -247,9 +247,9 @@ func (l *Loop) hasImages(job api.Job) bool {
 	return true
 }
 
-// award handles an award of slots to this node. The answer carries this node's records for the slots, and the reason for
-// each slot that was refused.
-func (l *Loop) award(ctx context.Context, auctioneer api.NodeID, award bidding.Award) bidding.Answer {
+// handleAward responds to the message that this node has won tasks in an auction. The answer has this node's records for
+// the tasks, and the reason for each refusal.
+func (l *Loop) handleAward(ctx context.Context, auctioneer api.NodeID, award bidding.Award) bidding.Answer {
 	job, mergeRefusal := l.mergeAward(auctioneer, award)
 
 	var refusals []*api.Refusal
@@ -265,8 +265,8 @@ func (l *Loop) award(ctx context.Context, auctioneer api.NodeID, award bidding.A
 	return answer
 }
 
-// acceptSlots lets the core accept or refuse each slot of an award, and writes the accepted slots to disk. It returns
-// one refusal per slot, which is nil if the slot was accepted.
+// acceptSlots accepts or refuses each task that this node has won in an auction, and stores the decisions on disk. It
+// returns one refusal per task, which is nil if the task was accepted.
 func (l *Loop) acceptSlots(ctx context.Context, auctioneer api.NodeID, award bidding.Award, job gossip.Record) []*api.Refusal {
 	jobName := strings.TrimPrefix(job.Key, record.JobPrefix)
 	if refusal := l.volumes.RefuseAward(ctx, jobName, award); refusal != nil {
@@ -274,7 +274,7 @@ func (l *Loop) acceptSlots(ctx context.Context, auctioneer api.NodeID, award bid
 	}
 
 	// Check the image, the addresses and the volumes first, because the core does no I/O.
-	l.prepareFor(award, job)
+	l.prefetchImage(award, job)
 	if l.hasPorts(jobName) {
 		l.lookUpAddresses()
 	}
@@ -304,12 +304,12 @@ func awardedSlots(aw bidding.Award) (slots []int) {
 	return slots
 }
 
-// mergeAward merges the records that came with an award into the table, and returns the job's record. It refuses the
-// award if the sender has not synced its table with this node yet.
+// mergeAward stores the job and task records that arrive when this node wins an auction, and returns the job's record. It
+// returns a refusal if the records are unusable, or if the sender has not synced with this node yet.
 func (l *Loop) mergeAward(sender api.NodeID, award bidding.Award) (gossip.Record, *api.Refusal) {
 	records, refusal := core.AwardRecords(award, state.Zone)
 	if len(records) == 0 {
-		return gossip.Record{}, refusal
+		return gossip.Record{}, refusal // the award is malformed
 	}
 
 	job := records[0]
@@ -376,9 +376,9 @@ func isRejectedByTable(err error) bool {
 // host, so the award does not have to be repeated in that case.
 const prepareWait = 300 * time.Millisecond
 
-// prepareFor starts fetching the image for the tasks of an award, and waits up to prepareWait for the fetch to finish. A slower fetch
+// prefetchImage starts fetching the image for the tasks of an award, and waits up to prepareWait for the fetch to finish. A slower fetch
 // continues in the background.
-func (l *Loop) prepareFor(award bidding.Award, job gossip.Record) {
+func (l *Loop) prefetchImage(award bidding.Award, job gossip.Record) {
 	var done <-chan struct{}
 	l.update(func(c *core.Core) {
 		if fetch := c.Prefetcher.Prepare(award, job, time.Now()); fetch != nil {

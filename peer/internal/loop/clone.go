@@ -117,7 +117,7 @@ func (l *Loop) reportNewStanding(c *core.Core, standing members.Standing) {
 	}
 }
 
-// markAsClone marks the data directory as a clone of the original agent, and reports whether the marker was written.
+// markAsClone records in the data directory that it was cloned from another node, and reports whether that succeeded.
 func (l *Loop) markAsClone(verdict cloneVerdict) bool {
 	if err := l.cfg.Dir.SetCloneOf(verdict.original); err != nil {
 		l.log.WithError(err).Warn("after a restart this agent may not know that it is a clone")

@@ -100,8 +100,8 @@ func (l *Loop) reportListings(listings []driverListing, began time.Time) {
 
 		if listing.err != nil {
 			// Keep the driver's previous list, so that its tasks do not count as gone.
-			previous, ok := l.lastContainers(listing.driver)
-			if !ok {
+			previous, hasPrevious := l.lastContainers(listing.driver)
+			if !hasPrevious {
 				return // there is no previous list to fall back on
 			}
 			failedDrivers[listing.driver] = true

@@ -30,8 +30,10 @@ type worker struct {
 // and the returned function outside. When the node stops, the flow stops after its current effect.
 func (l *Loop) startFlow(f *flow.Flow) func(context.Context) { return l.startFlowIn(l.state.Ctx, f) }
 
-// startFlowIn starts a flow, a coroutine of the core that requests I/O one effect at a time. Canceling parent aborts the flow.
-// The core must be locked for this call, and unlocked for the returned function, which runs the flow to its end.
+// startFlowIn starts a flow: an operation of the core that requests one I/O step at a time. The returned function
+// performs the steps until the flow ends or parent is canceled.
+//
+// The core must be locked when startFlowIn is called, and unlocked when the returned function is.
 func (l *Loop) startFlowIn(parent context.Context, f *flow.Flow) func(context.Context) {
 	flowCtx, cancel := context.WithCancel(parent)
 	f.Cancel = cancel
@@ -58,7 +60,7 @@ func (l *Loop) startFlowIn(parent context.Context, f *flow.Flow) func(context.Co
 // newWorker returns a worker for the flow. The caller must call its endVolumeFlow when the flow has finished.
 func (l *Loop) newWorker(f *flow.Flow) *worker {
 	w := &worker{Loop: l, flow: f}
-	w.executeData, w.endVolumeFlow = l.volumes.BeginFlow(w.progress)
+	w.executeData, w.endVolumeFlow = l.volumes.BeginFlow(w.progressCallback)
 	return w
 }
 
@@ -125,7 +127,7 @@ func (w *worker) askCoordinates(ctx context.Context, e *effect.AskCoordinates) e
 
 	req := rpc.JobRequest{Job: e.Job, Incarnation: e.Incarnation}
 	resp, err := rpc.Coordinates.Call(ctx, w.state.RPC, e.Node, req)
-	e.Coordinates = resp.Coordinates
+	e.Coordinates = resp.Coordinates // meaningful only if the call succeeded
 	if err == nil {
 		return nil
 	}
@@ -186,8 +188,8 @@ func (w *worker) releaseStartSlot() {
 	}
 }
 
-// progress returns the progress callback for one effect. The callback forwards at most one report per progressPause to the flow.
-func (w *worker) progress() func(api.TaskState, string) {
+// progressCallback returns the progress callback for one effect. The callback forwards at most one report per progressPause to the flow.
+func (w *worker) progressCallback() func(api.TaskState, string) {
 	var lastReport time.Time
 	return func(state api.TaskState, detail string) {
 		now := time.Now()
@@ -209,7 +211,7 @@ func (w *worker) run(ctx context.Context, e *effect.Run) error {
 	}
 
 	driver := w.state.Drivers[e.Driver]
-	report := w.progress()
+	report := w.progressCallback()
 	if err := w.fetchImages(ctx, driver, e.Job, e.Spec, report); err != nil {
 		return err
 	}
@@ -244,7 +246,7 @@ func (w *worker) stopContainer(ctx context.Context, e effect.End) error {
 // fetch gets the images of a task, without starting it.
 func (w *worker) fetch(ctx context.Context, e effect.Fetch) error {
 	driver := w.state.Drivers[e.Driver]
-	report := w.progress()
+	report := w.progressCallback()
 	if err := w.fetchImages(ctx, driver, e.Job, e.Spec, report); err != nil {
 		return err
 	}

@@ -117,7 +117,8 @@ func (l *Loop) serveGoodbye(ctx context.Context, req rpc.GoodbyeRequest) (rpc.Em
 		}
 	})
 
-	l.state.Revisions.Bump("") // the caller's tasks may no longer accept connections
+	const allJobs = ""
+	l.state.Revisions.Bump(allJobs) // the caller's tasks may no longer accept connections
 	l.state.Wake()
 	return rpc.Empty{}, nil
 }

@@ -53,7 +53,7 @@ func (l *Loop) reapLeftovers(ctx context.Context) time.Duration {
 		containers, duration := l.listSiblings(ctx, name, reaper)
 		searchTime += duration
 		for _, container := range containers {
-			l.reap(ctx, reaper, container)
+			l.stopIfLeftover(ctx, reaper, container)
 		}
 	}
 	return searchTime
@@ -73,8 +73,8 @@ func (l *Loop) listSiblings(ctx context.Context, driver string, reaper runtime.R
 	return containers, duration
 }
 
-// reap stops a container of another node on this host if the core considers it a leftover.
-func (l *Loop) reap(ctx context.Context, reaper runtime.Reaper, container runtime.Container) {
+// stopIfLeftover stops another node's container on this host, if that node is dead and the container is no longer needed.
+func (l *Loop) stopIfLeftover(ctx context.Context, reaper runtime.Reaper, container runtime.Container) {
 	why := state.Get(l.state, func(c *core.Core) *reason.Reason { return c.WhyLeftover(container, time.Now()) })
 	if why == nil {
 		return

@@ -160,9 +160,9 @@ func (l *Loop) storeMembership(ctx context.Context) error {
 	return l.state.StoreMembership()
 }
 
-// begin registers the actions of one tick with the core as in progress, and returns the functions that carry them out. The core must be
-// locked. The caller runs the functions in the background after releasing the lock.
-func (l *Loop) begin(c *core.Core, w *world.World, actions []action.Action) []func(context.Context) {
+// beginActions registers the actions of one tick with the core as in progress, and returns the functions that carry them out.
+// The core must be locked. The caller runs the functions in the background after releasing the lock.
+func (l *Loop) beginActions(c *core.Core, w *world.World, actions []action.Action) []func(context.Context) {
 	var work []func(context.Context)
 	for _, act := range actions {
 		run := l.beginAction(c, w, act)
@@ -227,7 +227,7 @@ func (l *Loop) decide(c *core.Core, now time.Time) []func(context.Context) {
 		l.state.KeepViewCurrent(c, now)
 		l.state.AddTickEvents(c, w, l.network)
 
-		newWork := l.begin(c, w, actions)
+		newWork := l.beginActions(c, w, actions)
 		work = append(l.queued, newWork...)
 		l.queued = nil
 
