@@ -271,7 +271,7 @@ func (e *EngineCheck) SplitEngine(comparison *Comparison, newID string, now time
 		name := volume.Key.Name
 		if !slices.Contains(comparison.Volumes, name) {
 			// The comparison did not ask about this volume, so it is not known which engine has it.
-			return split, api.Errorf(api.Stale, "volume %s was created during the engine check", name)
+			return split, api.Errorf(api.Stale, "volume %s was created during the check for a duplicate Docker engine ID", name)
 		}
 
 		moved := e.recordUnderNewID(volume, newID, now)

@@ -91,7 +91,7 @@ func (m *failureMemory) failuresAndRefusal(job, hash string, now time.Time) (fai
 		return entry.count, nil
 	}
 
-	message := fmt.Sprintf("%s failed here %s ago, backing off for another %s",
+	message := fmt.Sprintf("task %s failed here %s ago, backing off for another %s",
 		entry.task, age.Round(time.Second), remaining.Round(time.Second))
 	return entry.count, temporaryRefusal(bidding.CodeExcluded, remaining.Round(time.Millisecond), message)
 }

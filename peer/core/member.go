@@ -144,7 +144,7 @@ func (ms *Membership) buildMemberRecord(now time.Time) (gossip.Record, bool) {
 
 	encoded, err := member.Record(now)
 	if err != nil {
-		ms.log.WithError(err).Error("cannot write the member record of this node")
+		ms.log.WithError(err).Error("failed to update this node's entry in the cluster state")
 		return gossip.Record{}, false
 	}
 

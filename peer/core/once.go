@@ -76,7 +76,7 @@ func (au *Auctioneer) NoteAward(
 		// A resent award already has its record.
 		recorded := existing != nil && existing.Epoch() >= slot.Epoch
 		if recorded && existing.State != record.Awarded {
-			return award, nil, temporaryRefusal(bidding.CodeStaleAward, time.Second, "the award was already decided")
+			return award, nil, temporaryRefusal(bidding.CodeStaleAward, time.Second, "the task was already accepted or declined")
 		}
 		if !recorded {
 			pending := au.pendingAssignment(job, slot, award.Auction, recipient)

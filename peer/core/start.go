@@ -196,7 +196,7 @@ func (f *taskFlow) restart(old action.Container, grace time.Duration, spec *runt
 	err := t.stopWithHooks(f.Flow, old, grace)
 	if err != nil && !errors.Is(err, runtime.ErrNotFound) {
 		// The task still runs, and its record will say so.
-		t.log.WithField("task", old.Labels.Task()).WithError(err).Warn("restart: stop failed")
+		t.log.WithField("task", old.Labels.Task()).WithError(err).Warn("cannot restart the task: failed to stop its container")
 		return
 	}
 	f.launch(spec)
@@ -252,7 +252,7 @@ func checkNetworkSharing(idx *index.Index, sidecar *record.Job) error {
 	for _, incarnation := range idx.IncarnationsOf(networkOwner) {
 		for _, version := range incarnation.Versions {
 			if err := token.MayUse(*version); err != nil {
-				return fmt.Errorf("sharing the other job's network now requires an admin token: %w", err)
+				return fmt.Errorf("sharing another job's network now requires an admin token: %w", err)
 			}
 		}
 	}

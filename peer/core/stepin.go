@@ -79,7 +79,7 @@ func (au *Auctioneer) askHigher(f *flow.Flow, query action.AskHigher) {
 	}
 
 	if mustStepIn {
-		au.log.WithField("job", query.Job).Info("the job's coordinator is not responding, scheduling from this node")
+		au.log.WithField("job", query.Job).Info("the node that schedules the job is not responding, scheduling from this node")
 	}
 }
 

@@ -155,7 +155,7 @@ func (t *Table) Correct(key string) {
 func (t *Table) put(encode func(time.Time) (gossip.Record, error), now time.Time) {
 	r, err := encode(now)
 	if err != nil {
-		t.log.WithError(err).Error("failed to encode a record")
+		t.log.WithError(err).Error("failed to encode a change to the cluster state")
 		return
 	}
 	t.applyRecord(r, now)

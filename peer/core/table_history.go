@@ -82,7 +82,7 @@ func readVersion(job string, encoded []byte) (*record.Job, error) {
 		return nil, err
 	}
 	if version.Spec.Name != job {
-		return nil, fmt.Errorf("the entry belongs to job %.80q", version.Spec.Name)
+		return nil, fmt.Errorf("the history entry belongs to another job, %.80q", version.Spec.Name)
 	}
 	return version, nil
 }

@@ -351,7 +351,7 @@ func (l *Loop) storeAccepted(ctx context.Context, records []gossip.Record) {
 			l.state.HandlePutError(rec, putErr)
 		}
 	} else if err != nil {
-		l.log.WithError(err).Warn("failed to store an accepted award")
+		l.log.WithError(err).Warn("failed to store the tasks assigned to this node")
 	}
 
 	l.state.Wake()

@@ -102,7 +102,7 @@ func (l *Loop) contactOriginal(ctx context.Context) []string {
 	ctx, cancel := context.WithTimeout(ctx, originalTimeout)
 	defer cancel()
 	if err := l.state.Membership.Join(ctx, addresses); err != nil {
-		l.log.WithError(err).Debug("clone check: no agent responded at the possible addresses of the original")
+		l.log.WithError(err).Debug("clone check: no response from any address where the original node may be")
 	}
 	return addresses
 }
@@ -120,7 +120,7 @@ func (l *Loop) reportNewStanding(c *core.Core, standing members.Standing) {
 // markAsClone records in the data directory that it was cloned from another node, and reports whether that succeeded.
 func (l *Loop) markAsClone(verdict cloneVerdict) bool {
 	if err := l.cfg.Dir.SetCloneOf(verdict.original); err != nil {
-		l.log.WithError(err).Warn("after a restart this agent may not know that it is a clone")
+		l.log.WithError(err).Warn("failed to mark the data directory as a clone; the clone may go undetected after a restart")
 		return false
 	}
 
@@ -153,11 +153,11 @@ func (l *Loop) stopClonedContainer(ctx context.Context, container action.Contain
 
 	err := l.state.Drivers[container.Driver].Stop(ctx, container.ID, grace)
 	if err != nil && !errors.Is(err, runtime.ErrNotFound) {
-		log.WithError(err).Warn("failed to stop a task on this clone, trying again")
+		log.WithError(err).Warn("failed to stop a task on this cloned host, trying again")
 		return
 	}
 
-	log.Warn("stopped a task on this clone because it may also be running on the original host")
+	log.Warn("stopped a task on this cloned host because the task may also be running on the original host")
 	state.Signal(l.relist)
 }
 

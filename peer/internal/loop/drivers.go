@@ -161,7 +161,7 @@ func (l *Loop) watchContainers(ctx context.Context) error {
 		watchers.Go(func() {
 			err := driver.Watch(ctx, func() { state.Signal(l.relist) })
 			if err != nil && ctx.Err() == nil {
-				watchErrs <- fmt.Errorf("watch %s: %w", driver.Name(), err)
+				watchErrs <- fmt.Errorf("failed to watch the containers of driver %s: %w", driver.Name(), err)
 			}
 		})
 	}
@@ -219,7 +219,7 @@ func (l *Loop) checkDrivers(ctx context.Context) {
 		fault := l.driverFault(driver, err)
 		l.state.Update(func(c *core.Core) {
 			if c.Machine.DriverFault(name) != fault {
-				l.log.WithField("driver", name).WithField("fault", fault).Info("driver changed")
+				l.log.WithField("driver", name).WithField("fault", fault).Info("driver health changed")
 			}
 			c.Machine.SetDriverFault(name, fault)
 		})

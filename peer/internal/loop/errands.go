@@ -55,7 +55,7 @@ func (l *Loop) PrepareJob(ctx context.Context, job string) error {
 		}
 	})
 	if run == nil {
-		return errors.New("job " + job + " is unknown to the node or cannot run there")
+		return errors.New("job " + job + " is unknown to the node, or the node lacks the job's driver")
 	}
 
 	// Cancel the flow if the caller gives up.
