@@ -52,7 +52,7 @@ func (a *applier) apply(ctx context.Context, c console.Client) error {
 	if ctx.Err() != nil {
 		return ctx.Err()
 	}
-	if err := a.failures(); err != nil {
+	if err := a.reportFailures(); err != nil {
 		return err
 	}
 
@@ -102,9 +102,9 @@ func (a *applier) rollOutAll(ctx context.Context, c console.Client) {
 	a.observer.Observe(RolloutsEnded{})
 }
 
-// failures returns the errors of the failed rollouts, or nil if all succeeded. After a failure it also reports the unfinished work: old
-// jobs that remain stopped, and domains that have not moved to their new service.
-func (a *applier) failures() error {
+// reportFailures returns the errors of the failed rollouts, or nil if all succeeded. After a failure it also reports the
+// unfinished work: old jobs that remain stopped, and domains that have not moved to their new service.
+func (a *applier) reportFailures() error {
 	var errs console.ErrorList
 	for _, service := range a.plan.Services {
 		result := a.rollouts[service.Name]

@@ -41,8 +41,9 @@ func (p *plan) plannedOwners(domain api.Domain) []string {
 	return owners
 }
 
-// withDomainsKept appends to the job's domains those that the plan moves to other services. The job keeps them until
-// all services are running, so that a domain is never unserved or free for another project to claim.
+// withDomainsKept returns the job with the domains added back that this deploy moves from it to other services. The job
+// keeps serving them until all services are running. Otherwise a domain would briefly be down, and free for another project
+// to claim.
 func (p *plan) withDomainsKept(job api.Job) api.Job {
 	moved := p.movedDomains(job.Name)
 	if len(moved) == 0 {
@@ -57,8 +58,9 @@ func (p *plan) withDomainsKept(job api.Job) api.Job {
 	return extended
 }
 
-// releaseDomains removes each domain that has moved to another service from its previous job. Orphans (jobs that are no longer in the plan)
-// lose their domains only with --prune, and are then given requestGrace to finish their open requests.
+// releaseDomains finishes moving domains between services, by removing each moved domain from its previous job. Orphans
+// (jobs that are no longer in the plan) lose their domains only with --prune. They then get requestGrace to finish their
+// open requests.
 func (a *applier) releaseDomains(ctx context.Context, c console.Client, orphans []string) error {
 	for _, job := range a.plan.Jobs() {
 		if err := a.releaseDomainsOf(ctx, c, job.Name); err != nil {

@@ -19,7 +19,7 @@ func (a *applier) cleanUpOrphans(ctx context.Context, c console.Client, orphans 
 		return a.stopAdded(ctx, c, orphans)
 	}
 
-	orphans = slices.DeleteFunc(orphans, a.plan.keepsOneOff)
+	orphans = slices.DeleteFunc(orphans, a.plan.isOneOffToKeep)
 
 	// Removal must be explicit, because forgetting to pass one of the Compose files also produces orphans.
 	if len(orphans) > 0 && !a.opts.Prune {
@@ -116,7 +116,7 @@ func (a *applier) stopFailing(ctx context.Context, c console.Client, migrations 
 
 // willBeRetried reports whether the job has failed and the cluster keeps restarting it.
 func willBeRetried(status progress.Status) bool {
-	if isOver(status.Job) {
+	if hasEndedForGood(status.Job) {
 		return false
 	}
 	for _, task := range status.Tasks {

@@ -11,25 +11,25 @@ import (
 )
 
 // A portHandover passes ingress ports, which are open on all nodes, from one job of a project to another. The cluster refuses a job
-// whose port another job holds, so the holder is rewritten without the port just before the new owner is written. That replaces none
-// of the holder's tasks.
+// whose port another job holds, so the old owner is rewritten without the port just before the new owner is written. That replaces none
+// of the old owner's tasks.
 type portHandover struct {
-	holders map[string]map[int]string // by new owner and port: the job that holds the port now
+	oldOwners map[string]map[int]string // by new owner and port: the job that holds the port now
 
-	mu    sync.Mutex        // serializes writes, so that two rollouts never rewrite the same holder at once
-	etags map[string]string // by name: the current ETag of each holder that was rewritten
+	mu    sync.Mutex        // serializes writes, so that two rollouts never rewrite the same old owner at once
+	etags map[string]string // by name: the current ETag of each old owner that was rewritten
 }
 
-// plan asks the cluster for a dry run of writing the job. Ports that the job takes over from other jobs are omitted from the request,
+// dryRun asks the cluster for a dry run of writing the job. Ports that the job takes over from other jobs are omitted from the request,
 // because the cluster would reject them as taken, and are added back to the result.
-func (h *portHandover) plan(ctx context.Context, c console.Client, job api.Job, opts api.WriteOptions) (api.Job, error) {
-	holders := h.holders[job.Name]
-	if len(holders) == 0 {
+func (h *portHandover) dryRun(ctx context.Context, c console.Client, job api.Job, opts api.WriteOptions) (api.Job, error) {
+	oldOwners := h.oldOwners[job.Name]
+	if len(oldOwners) == 0 {
 		return c.Plan(ctx, job, createOrUpdate, opts)
 	}
 
 	allPorts := job.Spec().Ports
-	isTakenOver := func(port api.Port) bool { return port.Ingress() && holders[port.Published] != "" }
+	isTakenOver := func(port api.Port) bool { return port.Ingress() && oldOwners[port.Published] != "" }
 	job.Ports = slices.DeleteFunc(slices.Clone(allPorts), isTakenOver)
 	planned, err := c.Plan(ctx, job, createOrUpdate, opts)
 	if err != nil {
@@ -47,7 +47,7 @@ func (h *portHandover) plan(ctx context.Context, c console.Client, job api.Job, 
 // put writes the job. If the job takes over ingress ports, put first removes each port from the job that currently holds it. On failure, it
 // tries to restore the ports to their previous holders.
 func (h *portHandover) put(ctx context.Context, c console.Client, job api.Job, opts api.WriteOptions) (api.Written, error) {
-	if len(h.holders) == 0 {
+	if len(h.oldOwners) == 0 {
 		return c.Put(ctx, job, opts)
 	}
 
@@ -71,19 +71,19 @@ func (h *portHandover) put(ctx context.Context, c console.Client, job api.Job, o
 	return written, err
 }
 
-// releasePorts removes the ports that the job takes over from their current holders. It returns the original versions
-// of the holders that it changed, even after an error. The caller holds h.mu.
+// releasePorts frees the ports that the job takes over, by removing them from the jobs that publish them now. It returns the
+// original versions of those jobs, even after an error, so that they can be restored. The caller holds h.mu.
 func (h *portHandover) releasePorts(ctx context.Context, c console.Client, job api.Job) ([]api.Job, error) {
 	var originals []api.Job
 	for _, port := range job.Ports {
-		holder := h.holders[job.Name][port.Published]
-		if holder == "" || !port.Ingress() {
+		oldOwner := h.oldOwners[job.Name][port.Published]
+		if oldOwner == "" || !port.Ingress() {
 			continue
 		}
 
-		original, released, err := h.releasePort(ctx, c, holder, port.Published)
+		original, released, err := h.releasePort(ctx, c, oldOwner, port.Published)
 		if err != nil {
-			return originals, fmt.Errorf("cannot release port %d from %s: %w", port.Published, holder, err)
+			return originals, fmt.Errorf("cannot release port %d from %s: %w", port.Published, oldOwner, err)
 		}
 		if released {
 			originals = append(originals, original)
@@ -96,22 +96,22 @@ func (h *portHandover) releasePorts(ctx context.Context, c console.Client, job a
 // if the job is gone, has dropped the port, or is scaled to zero. The caller holds h.mu.
 func (h *portHandover) releasePort(ctx context.Context, c console.Client, name string,
 	published int) (original api.Job, released bool, err error) {
-	holder, err := c.Job(ctx, name)
+	owner, err := c.Job(ctx, name)
 	if err != nil {
 		return api.Job{}, false, ignoreJobNotFound(err)
 	}
-	if !holder.HasIngress(published) || holder.Replicas == 0 {
+	if !owner.HasIngress(published) || owner.Replicas == 0 {
 		return api.Job{}, false, nil
 	}
 
-	withoutPort := holder
-	withoutPort.Ports = slices.DeleteFunc(slices.Clone(holder.Ports), func(port api.Port) bool {
+	withoutPort := owner
+	withoutPort.Ports = slices.DeleteFunc(slices.Clone(owner.Ports), func(port api.Port) bool {
 		return port.Ingress() && port.Published == published
 	})
-	if err := h.rewrite(ctx, c, withoutPort, holder.ETag); err != nil {
+	if err := h.rewrite(ctx, c, withoutPort, owner.ETag); err != nil {
 		return api.Job{}, false, err
 	}
-	return holder, true, nil
+	return owner, true, nil
 }
 
 // restore undoes releasePorts by writing the original jobs back in reverse order. The caller holds h.mu.
@@ -121,9 +121,9 @@ func (h *portHandover) restore(ctx context.Context, c console.Client, originals 
 	}
 }
 
-// noteWrite updates the ETag recorded for the named job after another part of the deploy has written that job. It does nothing unless the
+// recordWrite updates the ETag recorded for the named job after another part of the deploy has written that job. It does nothing unless the
 // recorded ETag is oldETag.
-func (h *portHandover) noteWrite(name, oldETag, newETag string) {
+func (h *portHandover) recordWrite(name, oldETag, newETag string) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if h.etags[name] == oldETag {

@@ -37,9 +37,9 @@ func (a *applier) writeAfterPreStart(ctx context.Context, c console.Client, s *r
 		old:      a.plan.stored[s.Job.Name],
 		stepJobs: map[string]bool{},
 	}
-	hook.findEarlier(a.plan.stored)
+	hook.findLeftoverSteps(a.plan.stored)
 
-	steps, err := a.plan.dueSteps(ctx, c, &s.Service)
+	steps, err := a.plan.stepsToRun(ctx, c, &s.Service)
 	if err != nil {
 		hook.abort(ctx)
 		return nil, fmt.Errorf("cannot deploy %s: %w", s.Job.Name, err)
@@ -67,15 +67,15 @@ func (p *preStart) run(ctx context.Context, steps []api.Job) error {
 	for i, step := range steps {
 		p.stepJobs[step.Name] = true
 		remaining := steps[i:]
-		if err := p.stopFor(ctx, remaining); err != nil {
+		if err := p.stopIfDataIsShared(ctx, remaining); err != nil {
 			p.abort(ctx)
 			return err
 		}
 
 		p.runner.observe(StepStarted{Step: step.Name, Job: name})
-		job := withoutDirectoryPins(step.Spec())
+		job := withDisposableBindMounts(step.Spec())
 		outcome, err := p.runner.run(ctx, withStopLabel(job, p.stoppedGeneration))
-		if outcome == stepMayRun && p.serviceIsStopped() {
+		if outcome == stepMaybeRunning && p.serviceIsStopped() {
 			// Starting the service now would give its data two writers.
 			p.runner.observe(ServiceLeftStopped{Job: name, Step: step.Name})
 			return err
@@ -91,9 +91,9 @@ func (p *preStart) run(ctx context.Context, steps []api.Job) error {
 // serviceIsStopped reports whether this or an earlier deploy has stopped the service for a step.
 func (p *preStart) serviceIsStopped() bool { return p.stoppedGeneration != 0 }
 
-// findEarlier records the service's step jobs that earlier deploys left in the cluster. It also detects whether the service is still
-// stopped on behalf of one of those steps.
-func (p *preStart) findEarlier(jobs map[string]api.Job) {
+// findLeftoverSteps records the jobs of the service's pre_start steps that earlier deploys left in the cluster. It also
+// detects whether such a deploy stopped the service for a step and never started it again.
+func (p *preStart) findLeftoverSteps(jobs map[string]api.Job) {
 	serviceStatus := progress.Status{Job: p.old}
 	generation := strconv.FormatUint(p.old.Generation, 10)
 
@@ -103,7 +103,7 @@ func (p *preStart) findEarlier(jobs map[string]api.Job) {
 		}
 		p.stepJobs[name] = true
 
-		// A step's label records which generation of the service was stopped for the step.
+		// A step's label records the version number (generation) of the stopped service. A match means no change since.
 		if serviceStatus.Stopped() && job.Labels[api.LabelPreStartStops] == generation {
 			p.stoppedGeneration = p.old.Generation
 		}
@@ -120,12 +120,12 @@ func withStopLabel(step api.Job, generation uint64) api.Job {
 	return step
 }
 
-// stopFor stops the service and waits for its tasks to exit, if the first of the remaining steps can write to the
+// stopIfDataIsShared stops the service and waits for its tasks to exit, if the first of the remaining steps can write to the
 // service's data.
-func (p *preStart) stopFor(ctx context.Context, remaining []api.Job) error {
+func (p *preStart) stopIfDataIsShared(ctx context.Context, remaining []api.Job) error {
 	name := p.service.Job.Name
 	nextStep := remaining[0]
-	sharedPath, err := writtenByBoth(ctx, p.runner.waiter.Service, nextStep, p.old)
+	sharedPath, err := sharedWritableData(ctx, p.runner.waiter.Service, nextStep, p.old)
 	if err != nil {
 		return err
 	}
@@ -158,10 +158,11 @@ func (p *preStart) stopFor(ctx context.Context, remaining []api.Job) error {
 	return p.watch().UntilGone(ctx, before)
 }
 
-// stopService stops the service's job. It pulls the images of the remaining steps first, to keep the downtime short.
+// stopService stops the service, because its next pre_start step also writes to sharedPath. It first pulls the images of the
+// remaining steps, to keep the downtime short.
 func (p *preStart) stopService(ctx context.Context, before progress.Status, remaining []api.Job, sharedPath string) error {
 	name := p.service.Job.Name
-	generation := before.Job.Generation + 1 // the generation that the job will have once it is stopped
+	generation := before.Job.Generation + 1 // the version number that the job will have once it is stopped
 	if err := p.fetchImages(ctx, remaining, generation); err != nil {
 		return err
 	}
@@ -180,7 +181,7 @@ func (p *preStart) stopService(ctx context.Context, before progress.Status, rema
 	// Stopping changed the job's ETag, which the later write needs as its precondition.
 	p.service.etag = written.Job.ETag
 	p.service.oldTemplates = before.Templates()
-	p.ports.noteWrite(name, before.Job.ETag, written.Job.ETag)
+	p.ports.recordWrite(name, before.Job.ETag, written.Job.ETag)
 	return nil
 }
 
@@ -191,10 +192,11 @@ func (p *preStart) watch() *progress.Job {
 	return &progress.Job{Waiter: &w, Name: p.service.Job.Name, Short: true}
 }
 
-// fetchImages pulls the images of all steps and of the service onto the first step's node. It pulls each image by
-// running a placeholder job whose command is never executed.
+// fetchImages pulls the images of the pre_start steps and of their service onto the first step's node, before the service is
+// stopped. Each pull runs a placeholder job whose command is never executed. The stoppedGeneration is the version number
+// that the service's job will have once it is stopped.
 func (p *preStart) fetchImages(ctx context.Context, steps []api.Job, stoppedGeneration uint64) error {
-	placeholder, err := p.placeholderFor(steps[0])
+	placeholder, err := p.pullJobFor(steps[0])
 	if err != nil {
 		return err
 	}
@@ -208,7 +210,7 @@ func (p *preStart) fetchImages(ctx context.Context, steps []api.Job, stoppedGene
 		fetched[job.Image] = true
 		copyImage(&placeholder, job)
 
-		// With the stop label, the cluster always has a job that explains why the service was stopped.
+		// If this deploy is interrupted, the label tells the next one that the service was stopped for a step.
 		outcome, err := p.runner.run(ctx, withStopLabel(placeholder, stoppedGeneration))
 		if outcome == stepUnplaced {
 			continue // the step can pull the image itself
@@ -220,23 +222,23 @@ func (p *preStart) fetchImages(ctx context.Context, steps []api.Job, stoppedGene
 	return nil
 }
 
-// placeholderFor returns a job that only pulls an image, pinned to the node that the dry run chose for the step's first
-// new task. It fails if any new task found no node.
-func (p *preStart) placeholderFor(step api.Job) (api.Job, error) {
-	placeholder := pullOnlyJob(step)
+// pullJobFor returns a job that pulls an image onto the node where a pre_start step will run. The node comes from the step's
+// dry run (step.Plan), which has one slot per task. It fails if the dry run found no node for a new task.
+func (p *preStart) pullJobFor(step api.Job) (api.Job, error) {
+	pullJob := pullOnlyJob(step)
 
-	// Iterate backwards, so that the first slot's node is the one that remains.
+	// Iterate backwards, so that the node of the first new task wins.
 	for _, slot := range slices.Backward(step.Plan.Slots) {
 		if slot.Action != "create" {
 			continue
 		}
 		if slot.Node == "" {
-			p.runner.observe(StepUnplaced{Step: placeholder.Name, Reason: slot.Reason})
+			p.runner.observe(StepUnplaced{Step: pullJob.Name, Reason: slot.Reason})
 			return api.Job{}, exit.Status(exit.Waiting)
 		}
-		placeholder.Constraints = []string{placement.OnNode(slot.Node)}
+		pullJob.Constraints = []string{placement.OnNode(slot.Node)}
 	}
-	return placeholder, nil
+	return pullJob, nil
 }
 
 // pullOnlyJob returns a placeholder batch job whose only effect is that a node pulls the given job's image. The placeholder has the same
@@ -254,7 +256,7 @@ func pullOnlyJob(job api.Job) api.Job {
 
 	placeholder.Type = api.BatchJob
 	placeholder.Restart = api.Restart{Policy: "no"}
-	placeholder.Attended = true
+	placeholder.Attended = true // the command would run only if a client attached
 	placeholder.Command = []string{"true"}
 	placeholder.StopTimeout = 0
 	placeholder.Healthcheck.Disable = true

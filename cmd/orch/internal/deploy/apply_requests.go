@@ -14,10 +14,10 @@ import (
 // rates of the old and new versions, using the request counts of the domain proxies.
 
 const (
-	minRequests   = 10               // the number of requests needed to judge a version
-	minRecent     = 5                // the number of requests in the last ten seconds that justifies waiting for more
-	requestsWait  = 20 * time.Second // the time needed to reach minRequests at that rate
-	requestsEvery = 250 * time.Millisecond
+	minRequests          = 10               // the number of requests needed to judge a version
+	minRecent            = 5                // the number of requests in the last ten seconds that justifies waiting for more
+	requestsWait         = 20 * time.Second // the time needed to reach minRequests at that rate
+	requestsPollInterval = 250 * time.Millisecond
 )
 
 // A verdict is the assessment of a new version based on its responses to requests.
@@ -68,7 +68,7 @@ func (a *applier) checkRequests(ctx context.Context, c console.Client, s *rollou
 		return nil // there is only one version, so nothing to compare
 	}
 
-	oldStats, newStats := awaitRequests(ctx, c, previous)
+	oldStats, newStats := awaitRequestStats(ctx, c, previous)
 	if judgeRequests(oldStats, newStats) != onlyErrors {
 		return nil
 	}
@@ -80,9 +80,9 @@ func (a *applier) checkRequests(ctx context.Context, c console.Client, s *rollou
 	return nil
 }
 
-// awaitRequests returns the request statistics of a job's previous and current versions, or zero values if there are
+// awaitRequestStats returns the request statistics of a job's previous and current versions, or zero values if there are
 // none. It polls for up to requestsWait, until there are enough requests to judge the current version.
-func awaitRequests(ctx context.Context, c console.Client, previous api.Job) (oldStats, newStats api.VersionStats) {
+func awaitRequestStats(ctx context.Context, c console.Client, previous api.Job) (oldStats, newStats api.VersionStats) {
 	ctx, cancel := context.WithTimeout(ctx, requestsWait)
 	defer cancel()
 
@@ -110,10 +110,11 @@ func awaitRequests(ctx context.Context, c console.Client, previous api.Job) (old
 			}
 		}
 
+		// After an error, return the statistics collected so far.
 		if err != nil || judgeRequests(oldStats, newStats) != undecided {
 			return oldStats, newStats
 		}
-		if !timing.Sleep(ctx, requestsEvery) {
+		if !timing.Sleep(ctx, requestsPollInterval) {
 			return oldStats, newStats
 		}
 	}

@@ -20,17 +20,17 @@ import (
 // labelRun is set to a random value, so that every write of a step starts a new run.
 const labelRun = "orch.run"
 
-// placeWait is how long a step may wait for a node before it is given up.
-const placeWait = 20 * time.Second
+// placementTimeout is how long a step may wait for a node before it is given up.
+const placementTimeout = 20 * time.Second
 
 // A stepOutcome is the outcome of waiting for a step.
 type stepOutcome int
 
 const (
-	stepMayRun    stepOutcome = iota // the wait ended, but the step may still be running
-	stepSucceeded                    // all its tasks are complete
-	stepFailed                       // the step finished unsuccessfully or was rejected
-	stepUnplaced                     // no node accepted the step, so it was stopped to keep it from running later
+	stepMaybeRunning stepOutcome = iota // the wait ended, but the step may still be running
+	stepSucceeded                       // all its tasks are complete
+	stepFailed                          // the step finished unsuccessfully or was rejected
+	stepUnplaced                        // no node accepted the step, so it was stopped to keep it from running later
 )
 
 // A stepRunner runs steps and waits for them to finish.
@@ -46,13 +46,14 @@ func newStepRunner(observer Observer, c console.Client, timeout time.Duration) s
 // noTimeout makes a waiter wait indefinitely.
 const noTimeout time.Duration = 0
 
-// run starts a new run of the step's job and waits for it to finish. The error is nil only if the outcome is stepSucceeded.
+// run runs a step (a batch job, such as a pre_start command) and waits for it to finish. The error is nil only if the
+// outcome is stepSucceeded.
 func (r stepRunner) run(ctx context.Context, job api.Job) (stepOutcome, error) {
 	if ctx.Err() != nil {
 		return stepFailed, ctx.Err()
 	}
 
-	// A new label value makes the write start a new run.
+	// A batch job runs again only if it has changed, so give it a random label.
 	job.Labels = maps.Clone(job.Labels)
 	job.Labels[labelRun] = rand.Text()
 
@@ -72,21 +73,21 @@ func outcomeOfFailedWrite(err error) stepOutcome {
 	case api.Invalid, api.Forbidden, api.NewerRelease, api.TableFull:
 		return stepFailed
 	default:
-		return stepMayRun
+		return stepMaybeRunning
 	}
 }
 
-// await waits for the current run of a stored step to finish, streams its output, and reports any failure to the
-// observer.
+// await waits for a running step, such as a pre_start command, to finish. It streams the step's output, and reports any
+// failure to the observer.
 func (r stepRunner) await(ctx context.Context, job api.Job) (stepOutcome, error) {
 	watch := &stepWatch{waiter: r.waiter, job: job, placedAt: r.waiter.Now(), output: newStepOutput(ctx, r)}
 	if err := r.waiter.Poll(ctx, watch.poll); err != nil {
 		watch.output.stop()
-		return stepMayRun, r.leaveRunning(job.Name, watch.state, err)
+		return stepMaybeRunning, r.leaveRunning(job.Name, watch.state, err)
 	}
-	if watch.outcome == stepMayRun {
+	if watch.outcome == stepMaybeRunning {
 		watch.output.stop()
-		return stepMayRun, api.Errorf(api.Stale, "%s was restarted by another client", job.Name).WithHint("deploy again")
+		return stepMaybeRunning, api.Errorf(api.Stale, "%s was restarted by another client", job.Name).WithHint("deploy again")
 	}
 
 	watch.output.drain()
@@ -136,8 +137,9 @@ func (s *stepWatch) poll(ctx context.Context) (bool, error) {
 		return false, err
 	}
 	if !removed && job.ID != s.job.ID {
-		// This is a different run. A newer run has replaced ours; an older one means that the node has not caught up yet.
-		s.outcome = stepMayRun
+		// Each run has its own job ID. A newer job means that another client has restarted the step.
+		// An older one means that the node has not seen our write yet.
+		s.outcome = stepMaybeRunning
 		replaced := job.CreatedAt.After(s.job.CreatedAt)
 		return replaced, nil
 	}
@@ -171,7 +173,7 @@ func (s *stepWatch) updateOutcome(ctx context.Context, tasks []api.Task, cancell
 	}
 
 	// The remaining tasks are waiting for a node.
-	if s.waiter.Now().Sub(s.placedAt) < placeWait {
+	if s.waiter.Now().Sub(s.placedAt) < placementTimeout {
 		return false, nil
 	}
 
@@ -184,7 +186,7 @@ func (s *stepWatch) updateOutcome(ctx context.Context, tasks []api.Task, cancell
 
 // markFailed records that nothing more will run. It keeps the outcome stepUnplaced if an earlier poll stopped the step.
 func (s *stepWatch) markFailed() {
-	if s.outcome == stepMayRun {
+	if s.outcome == stepMaybeRunning {
 		s.outcome = stepFailed
 	}
 	if s.state == "" {
@@ -204,7 +206,7 @@ func (s *stepWatch) followLogs(tasks []api.Task) {
 	}
 }
 
-// recordState stores the status of the current run's first incomplete task in s.state.
+// recordState saves the status of the step's first task that has not succeeded in s.state, for use in messages.
 func (s *stepWatch) recordState(tasks []api.Task) {
 	// Once the step has been given up, preserve the reason why no node accepted it.
 	if s.outcome == stepUnplaced {
@@ -260,7 +262,7 @@ func (r stepRunner) hasEnded(ctx context.Context, job api.Job) bool {
 	defer cancel()
 	watch := &stepWatch{waiter: r.waiter, job: job, placedAt: r.waiter.Now()}
 	finished, err := watch.poll(ctx)
-	return err == nil && finished && watch.outcome != stepMayRun
+	return err == nil && finished && watch.outcome != stepMaybeRunning
 }
 
 // remove removes the job of a finished step, even after Ctrl-C. It only warns if that fails.

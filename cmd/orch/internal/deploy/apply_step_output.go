@@ -30,6 +30,7 @@ func newStepOutput(ctx context.Context, runner stepRunner) *stepOutput {
 
 // follow starts streaming the task's log in the background. It does nothing if the task has no container yet or is already being followed.
 func (o *stepOutput) follow(task api.Task) {
+	// Attempt identifies one placement of the task on a node.
 	if task.ContainerID == "" || o.followed[task.Attempt] {
 		return
 	}

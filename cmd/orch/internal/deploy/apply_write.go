@@ -10,8 +10,8 @@ import (
 	"github.com/exitae337/orchestergo/cmd/orch/internal/progress"
 )
 
-// write stores the service's job in the cluster, restarts it if necessary, and prepares the watcher for the rollout.
-// It returns the template hashes of the running tasks that must be replaced.
+// write stores the service's job in the cluster, restarts it if necessary, and prepares the watcher for the rollout. It
+// returns the versions (template hashes) of the running tasks that must be replaced.
 func (a *applier) write(ctx context.Context, c console.Client, s *rollout, watch *progress.Job) (map[string]bool, error) {
 	ctx, cancel := context.WithTimeout(ctx, console.RequestTimeout)
 	defer cancel()
@@ -27,6 +27,7 @@ func (a *applier) write(ctx context.Context, c console.Client, s *rollout, watch
 		watch.After(before)
 	}
 
+	// Skip the write if this deploy's secret change has already made the job fail and roll back.
 	if a.rolledBackAfterSecretChange(before.Job) {
 		watch.Before = before.Job.RolledBack.From // lets the watcher report the rollback
 		return nil, nil
@@ -58,7 +59,8 @@ func (s *rollout) outdatedTemplates(before progress.Status, newJob api.Job) map[
 	return templates
 }
 
-// storeAndStart stores the service's job, restarts it if necessary, and sets s.changed. It returns the stored job.
+// storeAndStart writes the service's job to the cluster, restarts it if necessary, and returns the stored job. It sets
+// s.changed if either action had an effect. The before argument is the job's status prior to the write.
 func (a *applier) storeAndStart(ctx context.Context, c console.Client, s *rollout, before progress.Status,
 	watch *progress.Job) (api.Job, error) {
 	s.KeepReservation(a.plan.stored[s.Job.Name])
@@ -74,7 +76,7 @@ func (a *applier) storeAndStart(ctx context.Context, c console.Client, s *rollou
 	// Deploying the same version of a failed job retries it.
 	sameVersion := written.Job.Template == before.Job.Template
 	watch.Retried = a.mayRetry(s.Job) && sameVersion && before.ShouldRetry()
-	result, err := a.restartIfDue(ctx, c, s, before, written, watch)
+	result, err := a.restartIfNeeded(ctx, c, s, before, written, watch)
 	if err != nil {
 		return api.Job{}, err
 	}
@@ -112,9 +114,9 @@ func (a *applier) hasChanged(name string, before, after api.Job) bool {
 	return a.plan.ports.releasedPort(name) || len(a.plan.movedDomains(name)) > 0
 }
 
-// restartIfDue restarts a job that was just written, if the write alone will not start the desired tasks. It returns the
-// result of the restart, or the original write if there was no restart.
-func (a *applier) restartIfDue(ctx context.Context, c console.Client, s *rollout, oldStatus progress.Status,
+// restartIfNeeded restarts a job that was just written, in the cases where writing it starts no new tasks. Examples are the
+// retry of a failed job, and --force-recreate. It returns the result of the restart, or written if there was none.
+func (a *applier) restartIfNeeded(ctx context.Context, c console.Client, s *rollout, oldStatus progress.Status,
 	written api.Written, watch *progress.Job) (api.Written, error) {
 	if oldStatus.Job.Name == "" { // the job is new
 		return written, nil
@@ -130,7 +132,7 @@ func (a *applier) restartIfDue(ctx context.Context, c console.Client, s *rollout
 		return restartJob(ctx, c, job, watch.Retried)
 	}
 
-	// Recreating tasks requires a restart only if the template is unchanged. A new template replaces them anyway.
+	// Template is a hash of the task settings. If it has changed, the cluster replaces the tasks without a restart.
 	if a.plan.recreates(s.Service) && job.Template == oldStatus.Job.Template {
 		return a.recreateTasks(ctx, c, s, written)
 	}
@@ -157,7 +159,7 @@ func (s *rollout) needsRestart(oldStatus progress.Status, written api.Job) bool 
 	if oldStatus.Stopped() {
 		return true
 	}
-	return isOver(oldStatus.Job) && !s.changed && s.Job.Schedule == ""
+	return hasEndedForGood(oldStatus.Job) && !s.changed && s.Job.Schedule == ""
 }
 
 // restartJob restarts a job. When a batch job is retried, it is stopped first, so that the restart does not repeat its completed tasks.

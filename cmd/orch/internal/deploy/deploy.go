@@ -32,7 +32,7 @@ func (d Deployer) Deploy(ctx context.Context, r Request) error {
 	if err := op.files.readToDeploy(ctx, r.PolicyOrService, r.UsageHint); err != nil {
 		return err
 	}
-	op.plan.describe()
+	op.plan.captureReleaseInfo()
 
 	return d.Session.Connect(ctx, func(ctx context.Context, c console.Client) error {
 		return op.locked(ctx, c, op.deploy, op.showJobs)
@@ -46,7 +46,7 @@ func (op *operation) deploy(ctx context.Context, c console.Client) error {
 		return err
 	}
 	op.planner.warn(ctx, c)
-	op.check(ctx, c, jobview.Specified|jobview.Accepted)
+	op.runSharedChecks(ctx, c, jobview.Specified|jobview.Accepted)
 	if op.opts.DryRun {
 		return op.dryRun(ctx, c)
 	}
@@ -67,7 +67,7 @@ func (op *operation) deploy(ctx context.Context, c console.Client) error {
 
 // dryRun shows what the checked plan would change.
 func (op *operation) dryRun(ctx context.Context, c console.Client) error {
-	op.check(ctx, c, jobview.Previewed)
+	op.runSharedChecks(ctx, c, jobview.Previewed)
 
 	// In a dry run, send stores nothing. It still fills in the file versions, which are needed to detect changed jobs.
 	if err := op.preparer.values.send(ctx, c); err != nil {
@@ -84,7 +84,7 @@ func (op *operation) applyAsRelease(ctx context.Context, c console.Client) error
 	}
 	if beginErr := op.releases.begin(ctx); beginErr != nil {
 		// Some failures to record the release are only a warning.
-		if err := op.releases.doWithoutReleases(c, beginErr); err != nil {
+		if err := op.releases.tolerateStoreError(c, beginErr); err != nil {
 			return err
 		}
 	}

@@ -51,8 +51,8 @@ func (e engine) run(ctx context.Context, env []string, stdin io.Reader, stdout i
 	return nil
 }
 
-// importTree imports a directory that a service mounts read-only as an image into the local Docker engine, unless the engine has an
-// image of the same content already.
+// importTree turns a directory that a service mounts read-only into a local Docker image, which can then be sent to the
+// nodes. It does nothing if an image with the same content exists.
 func (e engine) importTree(ctx context.Context, tree compose.Tree) error {
 	existingID, err := e.output(ctx, nil, "images", "--quiet", tree.Image)
 	if err != nil {
@@ -126,19 +126,19 @@ func (e engine) saveTo(ctx context.Context, id string, file *os.File) (*oci.Arch
 
 // localVolumes are the volumes of an engine, as sets of names.
 type localVolumes struct {
-	ofOrch  map[string]bool // created by this cluster or an earlier one
-	foreign map[string]bool // created by another program, such as docker compose
+	createdByOrch map[string]bool // created by this cluster or an earlier one
+	foreign       map[string]bool // created by another program, such as docker compose
 }
 
 // volumes lists the volumes of the local engine. If the command fails, it returns the partial list along with the error.
 func (e engine) volumes(ctx context.Context) (localVolumes, error) {
 	listed, err := e.output(ctx, nil, "volume", "ls", "--format", `{{.Name}} {{.Label "orch.volume"}}`)
 
-	all := localVolumes{ofOrch: map[string]bool{}, foreign: map[string]bool{}}
+	all := localVolumes{createdByOrch: map[string]bool{}, foreign: map[string]bool{}}
 	for line := range strings.Lines(listed) {
 		name, orchLabel, _ := strings.Cut(strings.TrimSpace(line), " ")
 		if orchLabel != "" {
-			all.ofOrch[name] = true
+			all.createdByOrch[name] = true
 		} else {
 			all.foreign[name] = true
 		}

@@ -37,7 +37,7 @@ func (d Deployer) Build(ctx context.Context, source compose.Source, options Opti
 	_ = d.Session.Connect(ctx, func(ctx context.Context, c console.Client) error {
 		ctx, cancel := context.WithTimeout(ctx, platformTimeout)
 		defer cancel()
-		return op.plan.site.findSelf(ctx, c)
+		return op.plan.site.findConnectedNode(ctx, c)
 	})
 
 	return op.buildAll(ctx, args, push)
@@ -46,7 +46,7 @@ func (d Deployer) Build(ctx context.Context, source compose.Source, options Opti
 // buildAll builds the plan's images with the given build arguments, and records them for the next deploy.
 func (op *operation) buildAll(ctx context.Context, args []string, push bool) error {
 	builds := op.plan.Builds()
-	hashesWithoutArgs := output.Texts(builds, hashOf)
+	hashesWithoutArgs := output.Texts(builds, buildInputsHash)
 	op.plan.SetBuildArgs(args, op.files.project.Environment)
 
 	for i, s := range builds {
@@ -177,9 +177,9 @@ func (pu *puller) recordNewerImage(s compose.Service, digest string) {
 	pu.report.Notef("Pulled a newer image for %s; the next deploy from this host will use it", s.Name)
 }
 
-// nodeConstraintsOf returns one set of constraints for each node that may be running a task of the job. Each set selects exactly that node.
-// If there is no such node, the only set is the job's own constraints.
-func nodeConstraintsOf(ctx context.Context, c console.Client, job api.Job) (places [][]string, err error) {
+// nodeConstraintsOf returns the places to pull a job's image to, as one set of placement constraints per pull. There is one
+// set for each node that may be running a task of the job. Without such nodes, the job's own constraints are used.
+func nodeConstraintsOf(ctx context.Context, c console.Client, job api.Job) (constraintSets [][]string, err error) {
 	tasks, err := c.Tasks(ctx, api.TaskFilter{Job: job.Name})
 	if err != nil && api.CodeOf(err) != api.JobNotFound {
 		return nil, err
@@ -189,14 +189,14 @@ func nodeConstraintsOf(ctx context.Context, c console.Client, job api.Job) (plac
 	for _, t := range tasks {
 		if t.MayRun() && !seen[t.Node] {
 			seen[t.Node] = true
-			places = append(places, []string{placement.OnNode(t.Node)})
+			constraintSets = append(constraintSets, []string{placement.OnNode(t.Node)})
 		}
 	}
 
-	if len(places) == 0 {
-		places = append(places, job.Constraints)
+	if len(constraintSets) == 0 {
+		constraintSets = append(constraintSets, job.Constraints)
 	}
-	return places, nil
+	return constraintSets, nil
 }
 
 // pullOnNodes pulls an image onto nodes by running the placeholder job once for each set of constraints. It removes the job afterwards.
@@ -213,7 +213,7 @@ func (pu *puller) pullOnNodes(ctx context.Context, c console.Client, placeholder
 			return errors.New("no node could run the service")
 		}
 		if isExitStatus(err) {
-			return whyFailed(ctx, c, placeholder.Name)
+			return taskFailureError(ctx, c, placeholder.Name)
 		}
 		if err != nil {
 			return err
@@ -229,8 +229,8 @@ func (r stepRunner) silenced() stepRunner {
 	return stepRunner{waiter: &waiter, observe: func(Event) {}}
 }
 
-// whyFailed returns an error that describes why the named job's first task failed.
-func whyFailed(ctx context.Context, c console.Client, job string) error {
+// taskFailureError returns an error that describes why the named job's first task failed.
+func taskFailureError(ctx context.Context, c console.Client, job string) error {
 	ctx, cancel := context.WithTimeout(ctx, console.RequestTimeout)
 	defer cancel()
 	t, err := c.Task(ctx, api.TaskID{Job: job}.Slot())

@@ -20,10 +20,10 @@ type note interface{ kind() string }
 
 // A builtNote records the image that a standalone build produced.
 type builtNote struct {
-	ID       string `json:"id"`
-	Platform string `json:"platform"`
-	Hash     string `json:"hash"`     // the hash of the build inputs
-	OfFiles  string `json:"of_files"` // the same hash without the command line's build arguments
+	ID              string `json:"id"`
+	Platform        string `json:"platform"`
+	Hash            string `json:"hash"`     // the hash of the build inputs
+	HashWithoutArgs string `json:"of_files"` // the same hash without the command line's build arguments
 }
 
 func (builtNote) kind() string { return "built" }
@@ -85,8 +85,8 @@ func (ns noteStore) store(job string, n note) error {
 	return os.WriteFile(name, content, 0o600)
 }
 
-// forgetPull deletes the record of a standalone pull once the job uses the pulled image. Otherwise a deploy after a rollback would apply
-// that image again.
+// forgetPull deletes the digest that "orch compose pull" saved on this machine, once the job uses that image. Otherwise a
+// deploy after a rollback would apply the image again.
 func (ns noteStore) forgetPull(job api.Job) {
 	var note pulledNote
 	found := ns.read(job.Name, &note)

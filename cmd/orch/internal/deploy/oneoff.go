@@ -70,10 +70,11 @@ type oneOff struct {
 // prepare gets the cluster ready for a one-off run of the named service and returns the job to run. It makes sure that the service's
 // dependencies are ready, and uploads its images and files.
 func (oo *oneOff) prepare(ctx context.Context, c console.Client, name string) (api.Job, error) {
-	if err := oo.op.files.readToDeploy(ctx, "", ""); err != nil {
+	const noPullArgument, noUsageHint = "", ""
+	if err := oo.op.files.readToDeploy(ctx, noPullArgument, noUsageHint); err != nil {
 		return api.Job{}, err
 	}
-	if err := inOrder(ctx, c, oo.plan.readJobs, oo.op.files.keepMounts); err != nil {
+	if err := inOrder(ctx, c, oo.plan.readJobs, oo.op.files.preserveBindMounts); err != nil {
 		return api.Job{}, err
 	}
 
@@ -107,7 +108,8 @@ func (oo *oneOff) prepare(ctx context.Context, c console.Client, name string) (a
 	return oo.runDependenciesOf(ctx, c, name)
 }
 
-// runDependenciesOf runs every service of the plan except the named one, whose job it returns. A dry run runs nothing.
+// runDependenciesOf runs the dependencies of a one-off command, which are all services in the plan except the named one. It
+// returns the named service's job without running it. A dry run runs nothing.
 func (oo *oneOff) runDependenciesOf(ctx context.Context, c console.Client, name string) (api.Job, error) {
 	var job api.Job
 	for _, s := range oo.plan.Services {
@@ -167,12 +169,13 @@ func (oo *oneOff) deployDependencies(ctx context.Context, c console.Client, serv
 	if err := deployOp.files.makePlan(); err != nil {
 		return err
 	}
-	deployOp.plan.describe()
+	deployOp.plan.captureReleaseInfo()
 	return deployOp.locked(ctx, c, deployOp.deploy)
 }
 
-// resolveDependencies returns what a one-off run of the named service requires. The set toRun contains the service and
-// the Compose jobs that it depends on. The list toStart contains the required services that are stopped or not deployed.
+// resolveDependencies returns what must happen for a one-off run of the named service. The entries of toRun run once: the
+// service itself, and its dependencies from the jobs section of the Compose file. The entries of toStart are the other
+// dependencies that are stopped or not deployed.
 func (oo *oneOff) resolveDependencies(name string) (toRun map[string]bool, toStart []string, err error) {
 	toRun = map[string]bool{}
 	needed := map[string]bool{name: true}
@@ -225,15 +228,15 @@ func (oo *oneOff) exitedDependencies(name string) []string {
 		if stored.Type != api.ServiceJob {
 			continue // the completed tasks of a batch job are never repeated
 		}
-		if isComplete(stored) || isOver(stored) {
+		if isComplete(stored) || hasEndedForGood(stored) {
 			exited = append(exited, s.Name)
 		}
 	}
 	return exited
 }
 
-// awaitConditions waits for deployed services to become healthy or to complete, wherever a service in toRun requires that through
-// depends_on. It does not wait in a dry run.
+// awaitConditions waits until the depends_on conditions (healthy or completed) of the services in toRun are met. It only
+// waits for dependencies outside toRun, and never in a dry run.
 func (oo *oneOff) awaitConditions(ctx context.Context, c console.Client, toRun map[string]bool) error {
 	required := oo.conditionsOf(toRun)
 	for _, s := range oo.plan.Services {
@@ -255,7 +258,8 @@ func (oo *oneOff) awaitConditions(ctx context.Context, c console.Client, toRun m
 	return nil
 }
 
-// conditionsOf returns the depends_on conditions of the named services, by the dependency that must meet them.
+// conditionsOf collects the depends_on entries of the named services. It maps each dependency to the conditions that it must
+// meet.
 func (oo *oneOff) conditionsOf(names map[string]bool) map[string][]string {
 	conditions := map[string][]string{}
 	for _, s := range oo.plan.Services {
@@ -269,8 +273,8 @@ func (oo *oneOff) conditionsOf(names map[string]bool) map[string][]string {
 	return conditions
 }
 
-// useReleaseImages makes a one-off command run the same code as the current release. A service that uses another
-// service's build gets the deployed image of that build, unless the user forces a new one.
+// useReleaseImages makes a one-off command run the same code as the deployed services. If a service uses an image that
+// another service builds, it gets the deployed version of that image. A forced build disables this.
 func (oo *oneOff) useReleaseImages() {
 	if oo.opts.Build.Force {
 		return
@@ -329,9 +333,9 @@ func MarkOneOff(job *api.Job) {
 // IsOneOff reports whether job is a one-off command of a project.
 func IsOneOff(job api.Job) bool { return job.Labels[api.LabelOneOff] != "" }
 
-// keepsOneOff reports whether the named job is a one-off command that the deploy must keep. A one-off job is removed only with --prune,
+// isOneOffToKeep reports whether the named job is a one-off command that the deploy must keep. A one-off job is removed only with --prune,
 // and only if it is no longer running.
-func (p *plan) keepsOneOff(name string) bool {
+func (p *plan) isOneOffToKeep(name string) bool {
 	job := p.stored[name]
 	if !IsOneOff(job) {
 		return false
@@ -339,7 +343,7 @@ func (p *plan) keepsOneOff(name string) bool {
 	if !p.opts.Prune {
 		return true
 	}
-	finished := isComplete(job) || isOver(job) || isStopped(job)
+	finished := isComplete(job) || hasEndedForGood(job) || isStopped(job)
 	return !finished
 }
 

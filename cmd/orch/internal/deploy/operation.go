@@ -48,13 +48,13 @@ func (d Deployer) newOperation(goal purpose, source compose.Source, options Opti
 	report := notices(d.Observer.Observe)
 
 	p := &plan{
-		Plan:     compose.Plan{Project: source.Project},
-		purpose:  goal,
-		opts:     opts,
-		site:     &site{},
-		notes:    noteStore{env: env, report: report},
-		named:    source.Services,
-		isOneOff: source.OneOff,
+		Plan:              compose.Plan{Project: source.Project},
+		purpose:           goal,
+		opts:              opts,
+		site:              &site{},
+		notes:             noteStore{env: env, report: report},
+		requestedServices: source.Services,
+		isOneOff:          source.OneOff,
 	}
 
 	op := &operation{deployer: d, opts: opts, report: report, plan: p}
@@ -74,7 +74,7 @@ func (d Deployer) newOperation(goal purpose, source compose.Source, options Opti
 	return op
 }
 
-// newPlanner creates the planner of an operation whose files and releases are set.
+// newPlanner creates the operation's planner. The caller must set op.files and op.releases first.
 func newPlanner(op *operation) *planner {
 	p := op.plan
 	env := op.deployer.Session.Env
@@ -148,8 +148,8 @@ var checkedAs = map[purpose]jobview.Command{
 	toPromote:  jobview.ByProjectPromote,
 }
 
-// check runs one stage of the checklist that is shared by commands that write jobs (see [jobview.Write]) on the jobs of the plan.
-func (op *operation) check(ctx context.Context, c console.Client, checkStage jobview.Stage) {
+// runSharedChecks runs one stage of the checklist that is shared by commands that write jobs (see [jobview.Write]) on the jobs of the plan.
+func (op *operation) runSharedChecks(ctx context.Context, c console.Client, checkStage jobview.Stage) {
 	write := jobview.Write{
 		By:       checkedAs[op.plan.purpose],
 		Jobs:     op.plan.Jobs(),
@@ -163,12 +163,12 @@ func (op *operation) check(ctx context.Context, c console.Client, checkStage job
 // checkResult runs the final stages of the jobview checklist, given the error from applying the plan.
 func (op *operation) checkResult(ctx context.Context, c console.Client, err error) {
 	if op.opts.Prune { // services are stopped or removed only when pruning
-		op.check(ctx, c, jobview.Ended)
+		op.runSharedChecks(ctx, c, jobview.Ended)
 	}
 
 	if err != nil {
-		op.check(ctx, c, jobview.Failed)
+		op.runSharedChecks(ctx, c, jobview.Failed)
 	} else {
-		op.check(ctx, c, jobview.Succeeded)
+		op.runSharedChecks(ctx, c, jobview.Succeeded)
 	}
 }

@@ -19,24 +19,24 @@ type plan struct {
 	compose.Plan
 
 	// What was asked for.
-	purpose  purpose
-	opts     *Options
-	named    []string            // the services that the user has named; none means all
-	isOneOff bool                // the named service is to run once
-	target   *api.ProjectRelease // the release that a rollback restores
+	purpose           purpose
+	opts              *Options
+	requestedServices []string            // the services that the user has named; none means all
+	isOneOff          bool                // the named service is to run once
+	target            *api.ProjectRelease // the release that a rollback restores
 
 	// Where the project comes from.
-	site        *site
-	notes       noteStore
-	dir         string                         // the project's directory
-	allServices []compose.Service              // all services of the files if only some are deployed, else nil
-	commit      string                         // the git commit of the Compose files
-	subject     string                         // the subject line of that commit
-	described   map[string]api.DeployedService // by job: the service's description for the release record
+	site           *site
+	notes          noteStore
+	dir            string                         // the project's directory
+	allServices    []compose.Service              // all services of the files if only some are deployed, else nil
+	commit         string                         // the git commit of the Compose files
+	subject        string                         // the subject line of that commit
+	releaseEntries map[string]api.DeployedService // by job: the service's description for the release record
 
 	// What the cluster has.
-	stored map[string]api.Job // the project's jobs, by name
-	others []api.Job          // the jobs outside the project
+	stored    map[string]api.Job // the project's jobs, by name
+	otherJobs []api.Job          // the jobs outside the project
 
 	// Work for the preparer.
 	prebuilt   []prebuiltImage        // local images to use with --no-build
@@ -63,7 +63,7 @@ func (p *plan) finish() {
 // rollsBackOnFailure reports whether a failure triggers an automatic rollback. That is true for an atomic deploy, but not for its rollback.
 func (p *plan) rollsBackOnFailure() bool { return p.opts.Atomic && p.purpose != toRollBack }
 
-// readJobs loads the cluster's jobs into p.stored and p.others, and chooses the image digest for each service. It fails if the name of a
+// readJobs loads the cluster's jobs into p.stored and p.otherJobs, and chooses the image digest for each service. It fails if the name of a
 // planned job is taken by a job outside the project.
 func (p *plan) readJobs(ctx context.Context, c console.Client) error {
 	ctx, cancel := context.WithTimeout(ctx, console.RequestTimeout)
@@ -74,14 +74,14 @@ func (p *plan) readJobs(ctx context.Context, c console.Client) error {
 	}
 
 	p.stored = map[string]api.Job{}
-	p.others = nil
+	p.otherJobs = nil
 	for _, job := range all {
 		if job.Labels[api.LabelProject] == p.Project {
 			p.stored[job.Name] = job
 			continue
 		}
 
-		p.others = append(p.others, job)
+		p.otherJobs = append(p.otherJobs, job)
 		if p.Has(job.Name) {
 			return api.Errorf(api.JobExists, "job %s already exists and does not belong to project %s", job.Name, p.Project).
 				WithHint("choose another project name with -p, or remove the job: orch rm %s", job.Name)
@@ -99,14 +99,14 @@ func (p *plan) storedJobs() []api.Job {
 	return slices.SortedFunc(maps.Values(p.stored), func(a, b api.Job) int { return strings.Compare(a.Name, b.Name) })
 }
 
-// orphans returns the sorted names of the project's stored jobs whose services the Compose files do not have any more.
+// orphans returns the sorted names of the project's deployed jobs that are no longer in the Compose files.
 func (p *plan) orphans() []string {
 	var names []string
 	for name, job := range p.stored {
 		if job.Attended {
-			continue
+			continue // a temporary job that belongs to a client, such as an image pull
 		}
-		inFiles := p.Has(name) || slices.Contains(p.Disabled, name) || p.isStepOfFile(job)
+		inFiles := p.Has(name) || slices.Contains(p.Disabled, name) || p.isStepOfDefinedService(job)
 		if !inFiles {
 			names = append(names, name)
 		}
@@ -140,7 +140,7 @@ func (p *plan) writeOptions(job api.Job) api.WriteOptions {
 	if !exists {
 		return api.WriteOptions{IfNoneMatch: "*", KeepDigest: p.purpose == toRollBack}
 	}
-	keepsImage := old.Image == job.Image && !p.asksRegistry(job)
+	keepsImage := old.Image == job.Image && !p.needsRegistryLookup(job)
 	return api.WriteOptions{IfMatch: old.ETag, KeepDigest: keepsImage || p.purpose == toRollBack}
 }
 
@@ -174,36 +174,39 @@ func (p *plan) hasDependent(name, condition string) bool {
 	return false
 }
 
-// asksRegistry reports whether the pull policy requires resolving the job's image in the registry even if the image name is unchanged.
-func (p *plan) asksRegistry(job api.Job) bool {
+// needsRegistryLookup reports whether the pull policy requires resolving the job's image in the registry even if the image
+// name is unchanged.
+func (p *plan) needsRegistryLookup(job api.Job) bool {
 	if p.opts.Pull == PullAsWritten {
 		return job.Pull == "always"
 	}
 	return p.opts.Pull == PullAlways
 }
 
-// chooseImage sets the image digest and pull policy of the service's job. If the image name is unchanged, the job gets
-// the known digest, unless the pull policy requires a registry lookup.
+// chooseImage sets the image digest and pull policy of the service's job. A job whose image name is unchanged keeps its
+// known digest, so that a moved tag does not replace its tasks. The exception is a pull policy that requires a registry
+// lookup.
 func (p *plan) chooseImage(s *compose.Service) {
 	job := &s.Job
 	old, exists := p.stored[job.Name]
 	isNewImage := !exists || old.Image != job.Image
-	isStep := s.StepOf != ""
+	isPreStartStep := s.StepOf != ""
 
-	if p.opts.Pull == PullNever && !isStep {
+	if p.opts.Pull == PullNever && !isPreStartStep {
 		// The flag alone must not change a job, because that would replace its tasks.
 		if isNewImage || old.Pull == "never" {
 			job.Pull = "never"
 		}
 	}
 
-	if isNewImage || p.asksRegistry(*job) {
+	if isNewImage || p.needsRegistryLookup(*job) {
 		return
 	}
 	job.Digest = p.knownDigest(old)
 }
 
-// knownDigest returns the digest that a standalone pull has found for the stored job, or else the deployed digest.
+// knownDigest returns the image digest to use for a deployed job without querying the registry. That is the job's current
+// digest, unless an earlier "orch compose pull" on this machine has recorded a newer one.
 func (p *plan) knownDigest(stored api.Job) string {
 	if p.purpose != toDeploy && p.purpose != toPull {
 		return stored.Digest
@@ -231,7 +234,7 @@ func (p *plan) recreates(s compose.Service) bool {
 	}
 
 	// As in docker compose, --force-recreate does not affect services that are included only as dependencies.
-	requested := len(p.named) == 0 || slices.Contains(p.named, s.Name)
+	requested := len(p.requestedServices) == 0 || slices.Contains(p.requestedServices, s.Name)
 	if p.opts.Recreate && requested {
 		return true
 	}
@@ -266,8 +269,8 @@ func isComplete(j api.Job) bool { return j.Status != nil && j.Status.State == ap
 
 func hasRunningTasks(j api.Job) bool { return j.Status != nil && j.Status.Running > 0 }
 
-// isOver reports whether the job has no running tasks and will not start any on its own.
-func isOver(job api.Job) bool {
+// hasEndedForGood reports whether the job has no running tasks and will not start any on its own.
+func hasEndedForGood(job api.Job) bool {
 	if job.Over() {
 		return true
 	}

@@ -13,9 +13,9 @@ import (
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
 )
 
-// findVolumes finds the named volumes that exist on this machine but are unknown to the cluster, and records them in
-// each service's Adopts field.
-func (pc *placer) findVolumes(ctx context.Context, c console.Client) error {
+// findVolumesToAdopt finds the named volumes that exist on this machine but are unknown to the cluster, such as those of
+// docker compose. It lists them in each service's Adopts field, so that the cluster takes them over with their data.
+func (pc *placer) findVolumesToAdopt(ctx context.Context, c console.Client) error {
 	records, err := readVolumes(ctx, c)
 	if err != nil {
 		return fmt.Errorf("cannot list volumes: %w", err)
@@ -28,18 +28,18 @@ func (pc *placer) findVolumes(ctx context.Context, c console.Client) error {
 		}
 	}
 
-	local := pc.engineVolumes(ctx)
+	local := pc.listLocalVolumes(ctx)
 	for i := range pc.plan.Services {
 		chooseAdoptions(&pc.plan.Services[i], inCluster, local)
 	}
 	return nil
 }
 
-// engineVolumes lists the volumes of the local Docker engine, if the project's host uses that engine and any service
-// has a named volume. It only warns if that fails.
-func (pc *placer) engineVolumes(ctx context.Context) localVolumes {
-	usesLocalEngine := !pc.site.remote && slices.Contains(pc.site.self.Drivers, "docker")
-	if !usesLocalEngine || !pc.isHost(pc.site.self) {
+// listLocalVolumes lists the Docker volumes on this machine, so that services can keep using their data. The result is empty
+// unless this machine is the node that the project is deployed on. A failure is only a warning.
+func (pc *placer) listLocalVolumes(ctx context.Context) localVolumes {
+	usesLocalEngine := !pc.site.remote && slices.Contains(pc.site.connected.Drivers, "docker")
+	if !usesLocalEngine || !pc.isHost(pc.site.connected) {
 		return localVolumes{}
 	}
 	if !slices.ContainsFunc(pc.plan.Services, hasNamedVolume) {
@@ -57,12 +57,13 @@ func hasNamedVolume(s compose.Service) bool {
 	return slices.ContainsFunc(s.Job.Volumes, api.Volume.Named)
 }
 
-// chooseAdoptions updates s.Adopts, which starts out as the volumes that are backed by a local directory. It drops the
-// volumes that orch already knows, and adds those that another program such as docker compose created.
+// chooseAdoptions decides which existing local volumes the cluster takes over ("adopts") for the service, so that the
+// service keeps its data. Initially, s.Adopts lists the volumes that are backed by a local directory. Volumes that orch
+// already knows are dropped from the list, and volumes created by another program, such as docker compose, are added.
 func chooseAdoptions(s *compose.Service, inCluster map[string]bool, local localVolumes) {
-	// Do not adopt a volume left by an earlier orch cluster. Another node may have newer data, so the auction decides.
+	// Do not adopt a volume left by an earlier orch cluster. Another node may have newer data, so the scheduler decides.
 	s.Adopts = slices.DeleteFunc(s.Adopts, func(volume api.Volume) bool {
-		return inCluster[volume.Source] || local.ofOrch[volume.Source]
+		return inCluster[volume.Source] || local.createdByOrch[volume.Source]
 	})
 	if s.Job.Type == api.GlobalJob {
 		return
@@ -74,8 +75,8 @@ func chooseAdoptions(s *compose.Service, inCluster map[string]bool, local localV
 		}
 
 		// On any other node, the service would start with an empty volume of the same name.
-		storedInEngine := isNodeLocalVolume(volume) && volume.Directory() == ""
-		if storedInEngine && local.foreign[volume.Source] {
+		storedByDocker := isNodeLocalVolume(volume) && volume.Directory() == ""
+		if storedByDocker && local.foreign[volume.Source] {
 			s.Adopts = append(s.Adopts, volume)
 		}
 	}
@@ -84,9 +85,10 @@ func chooseAdoptions(s *compose.Service, inCluster map[string]bool, local localV
 // isNodeLocalVolume reports whether the mount is a named volume whose data is available on only one node.
 func isNodeLocalVolume(mount api.Volume) bool { return mount.Named() && !mount.Anywhere() }
 
-// noteAdoption tells the user that the service will start on the project's host, if the cluster is about to adopt its volumes there. It
-// also records that the node must allow host mounts. The service is not pinned, and can later move with its volumes.
-func (pc *placer) noteAdoption(s *compose.Service) {
+// planStartAtVolumes handles a service whose existing volumes the cluster is about to take over (s.Adopts). It tells the
+// user that the service starts on the node with those volumes, and records that this node must allow host mounts. The
+// service can later move with its volumes.
+func (pc *placer) planStartAtVolumes(s *compose.Service) {
 	if len(s.Adopts) == 0 {
 		return
 	}
@@ -102,5 +104,5 @@ func (pc *placer) noteAdoption(s *compose.Service) {
 	if pc.opts.DryRun { // a dry run adopts nothing, so use a constraint to show the same placement
 		s.Job.Constraints = append(s.Job.Constraints, placement.OnNode(pc.site.host.ID))
 	}
-	pc.needs = append(pc.needs, api.AllowHostMounts)
+	pc.hostPermissions = append(pc.hostPermissions, api.AllowHostMounts)
 }

@@ -22,9 +22,9 @@ import (
 // restartTimeout is how long the agent on this machine may take to answer again after systemctl restart.
 const restartTimeout = 30 * time.Second
 
-// checkAllowances fails if services need permissions, such as host mounts, that the nodes do not grant (see orch start --allow). If root is
-// deploying interactively on the node itself, it first offers to grant them.
-func (pc *placer) checkAllowances(ctx context.Context, c console.Client) error {
+// checkPermissions fails if services need permissions, such as host mounts, that the nodes do not grant (see orch start
+// --allow). If root is deploying interactively on the node itself, it first offers to grant them.
+func (pc *placer) checkPermissions(ctx context.Context, c console.Client) error {
 	unmet, err := pc.missingPermissions(ctx, c)
 	if err != nil {
 		return err
@@ -38,9 +38,9 @@ func (pc *placer) checkAllowances(ctx context.Context, c console.Client) error {
 		}
 	}
 
-	needs := sortedUnique(pc.needs, unmet)
-	reason := api.Lacks(needs, node.Allow)
-	if reason == "" {
+	needs := sortedUnique(pc.hostPermissions, unmet)
+	refusal := api.Lacks(needs, node.Allow)
+	if refusal == "" {
 		return nil
 	}
 
@@ -55,12 +55,12 @@ func (pc *placer) checkAllowances(ctx context.Context, c console.Client) error {
 		return awaitPermissions(ctx, c, toGrant)
 	}
 
-	return api.Errorf(api.Invalid, "%s cannot be deployed: %s %s", pc.plan.Project, node.Name, reason).
+	return api.Errorf(api.Invalid, "%s cannot be deployed: %s %s", pc.plan.Project, node.Name, refusal).
 		WithHint("on %s, if systemd manages the agent, run as root (tasks keep running): echo %s >> %s && %s",
 			node.Name, setting, pc.env.AgentEnvFile(), console.ReloadCommand(node.Version))
 }
 
-// missingPermissions returns the permissions required by services that no live node would permit to run.
+// missingPermissions finds the services that no live node is allowed to run, and returns the permissions that they need.
 func (pc *placer) missingPermissions(ctx context.Context, c console.Client) ([]string, error) {
 	var missing []string
 	var nodes []api.Node // loaded on first use

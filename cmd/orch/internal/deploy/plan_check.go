@@ -33,13 +33,13 @@ func (pl *planner) check(ctx context.Context, c console.Client) error {
 	return inOrder(ctx, c,
 		// Complete the jobs with what the cluster has.
 		pl.plan.readJobs,
-		pl.files.keepMounts,
-		pl.continueProject,
+		pl.files.preserveBindMounts,
+		pl.reconcileWithDeployed,
 		pl.checkExternalSecrets,
 		pl.files.nameAnonymous,
-		pl.checkPlatforms,
+		pl.warnOfMissingPlatforms,
 		pl.placer.findNetworkOwners,
-		pl.noteIsolation,
+		pl.reportIsolation,
 
 		// Decide where they run, and where their images come from.
 		pl.placer.placeLocal,
@@ -54,7 +54,7 @@ func (pl *planner) check(ctx context.Context, c console.Client) error {
 		pl.data.checkWriters,
 		pl.data.checkOtherProjects,
 		pl.checkPorts,
-		pl.placer.checkAllowances,
+		pl.placer.checkPermissions,
 		pl.checkWrites,
 		pl.data.checkPaths,
 		pl.data.checkData,
@@ -75,29 +75,29 @@ func (pl *planner) checkOneOff(ctx context.Context, c console.Client) error {
 		return err
 	}
 	return inOrder(ctx, c, pl.files.nameAnonymous, pl.placer.findNetworkOwners, pl.placer.placeLocal, pl.checkUpload,
-		pl.placer.checkAllowances, pl.data.checkPaths)
+		pl.placer.checkPermissions, pl.data.checkPaths)
 }
 
-// continueProject reconciles the plan with earlier deploys. It verifies that the stored jobs come from the same project, waits for any
-// running migrations, and carries over settings that the Compose files do not specify.
-func (pl *planner) continueProject(ctx context.Context, c console.Client) error {
+// reconcileWithDeployed reconciles the plan with earlier deploys. It verifies that the stored jobs come from the same
+// project, waits for any running migrations, and carries over settings that the Compose files do not specify.
+func (pl *planner) reconcileWithDeployed(ctx context.Context, c console.Client) error {
 	if err := pl.files.checkOrigin(); err != nil {
 		return err
 	}
-	if err := pl.awaitEarlier(ctx, c, pl.opts.Timeout.Limit); err != nil {
+	if err := pl.awaitLeftoverJobs(ctx, c, pl.opts.Timeout.Limit); err != nil {
 		return err
 	}
 
 	// Warn only on the first deploy. After that, it is too late to choose another name.
 	isFirstDeploy := len(pl.plan.stored) == 0
-	hiddenHost := pl.plan.Hidden()
-	if isFirstDeploy && hiddenHost != "" {
+	shadowedHost := pl.plan.Hidden()
+	if isFirstDeploy && shadowedHost != "" {
 		pl.report.Warnf("this project name hides internet hosts such as %s from all containers; choose another name with -p",
-			hiddenHost)
+			shadowedHost)
 	}
 
-	pl.keepCopies()
-	pl.noteFormerAuthPorts()
+	pl.keepVolumeCopies()
+	pl.labelFormerAuthPorts()
 	return nil
 }
 
@@ -107,12 +107,12 @@ func (pl *planner) keepMountOrder(context.Context, console.Client) error {
 	return nil
 }
 
-// keepCopies preserves the current number of volume copies for each service that does not set x-orch-copies, and tells the user.
-func (pl *planner) keepCopies() {
+// keepVolumeCopies preserves the current number of volume copies for each service that does not set x-orch-copies, and tells the user.
+func (pl *planner) keepVolumeCopies() {
 	for i := range pl.plan.Services {
 		s := &pl.plan.Services[i]
 		if s.NamesCopies {
-			continue
+			continue // the Compose file sets the number
 		}
 
 		// Writing a lower number would delete copies, and omitting the setting is not a request to do that.
@@ -161,7 +161,7 @@ func mayBeRejected(job, old api.Job) bool {
 
 	// Older nodes support neither hooks nor priorities, so their first use may fail.
 	hasHooks := len(job.PostStart) > 0 || len(job.PreStop) > 0
-	if hasHooks && old.Format() < api.FormatFive {
+	if hasHooks && old.Format() < api.FormatFive { // the job format that introduced hooks
 		return true
 	}
 	if job.Priority != 0 && old.Priority == 0 {
@@ -186,7 +186,7 @@ func (pl *planner) checkWrite(ctx context.Context, c console.Client, job api.Job
 	ctx, cancel := context.WithTimeout(ctx, console.RequestTimeout)
 	defer cancel()
 
-	_, err := pl.plan.ports.plan(ctx, c, job, pl.plan.writeOptions(job))
+	_, err := pl.plan.ports.dryRun(ctx, c, job, pl.plan.writeOptions(job))
 	switch api.CodeOf(err) {
 	case api.VolumeDiffers, api.PortTaken, api.Forbidden, api.NewerRelease:
 		return err
@@ -273,7 +273,7 @@ func (pl *planner) checkPasswords(ctx context.Context, c console.Client, job api
 func (pl *planner) checkAllWrites(ctx context.Context, c console.Client) error {
 	for _, job := range pl.plan.Jobs() {
 		requestCtx, cancel := context.WithTimeout(ctx, console.RequestTimeout)
-		_, err := pl.plan.ports.plan(requestCtx, c, job, pl.plan.writeOptions(job))
+		_, err := pl.plan.ports.dryRun(requestCtx, c, job, pl.plan.writeOptions(job))
 		cancel()
 		if err != nil {
 			return fmt.Errorf("cannot roll back %s (nothing was changed): %w", job.Name, err)

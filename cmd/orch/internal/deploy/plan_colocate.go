@@ -25,10 +25,10 @@ func (p *plan) placement() *placement.Planner {
 	}
 }
 
-// accept prints the placement planner's notes, and records the permissions that its decisions require on the project's host.
-func (pc *placer) accept(p *placement.Planner) {
+// collectResults prints the placement planner's notes, and records the permissions that its decisions require on the project's host.
+func (pc *placer) collectResults(p *placement.Planner) {
 	pc.report.All(p.Notes)
-	pc.needs = append(pc.needs, p.Needs...)
+	pc.hostPermissions = append(pc.hostPermissions, p.Needs...)
 }
 
 // placeMonitoring places services that mount the Docker socket, /proc, /sys or / on the host of the project, together
@@ -61,7 +61,7 @@ func (pc *placer) placeMonitoring(ctx context.Context, c console.Client) error {
 	// Use a new planner, because the host may have been unknown until now.
 	planner := pc.plan.placement()
 	planner.PlaceMonitoring(groups, placement.Cluster{Nodes: nodes, Volumes: volumes})
-	pc.accept(planner)
+	pc.collectResults(planner)
 	return nil
 }
 
@@ -86,14 +86,14 @@ func (pc *placer) colocate(ctx context.Context, c console.Client) error {
 	}
 
 	cluster := placement.Cluster{Nodes: nodes, Volumes: volumes}
-	auction := func(job api.Job) api.NodeID { return pc.dryAuction(ctx, c, job) }
-	pc.plan.newVolumes, err = planner.Colocate(groups, cluster, auction)
-	pc.accept(planner) // prints the notes even after an error
+	predictNode := func(job api.Job) api.NodeID { return pc.predictNode(ctx, c, job) }
+	pc.plan.newVolumes, err = planner.Colocate(groups, cluster, predictNode)
+	pc.collectResults(planner) // prints the notes even after an error
 	return err
 }
 
-// dryAuction returns the node on which the cluster would place a task of job, or "" if there is none. It stores nothing.
-func (pc *placer) dryAuction(ctx context.Context, c console.Client, job api.Job) api.NodeID {
+// predictNode returns the node on which the cluster would place a task of job, or "" if there is none. It stores nothing.
+func (pc *placer) predictNode(ctx context.Context, c console.Client, job api.Job) api.NodeID {
 	ctx, cancel := context.WithTimeout(ctx, console.RequestTimeout)
 	defer cancel()
 	planned, err := c.Plan(ctx, job, createOrUpdate, pc.plan.writeOptions(job))
@@ -117,9 +117,9 @@ func readVolumes(ctx context.Context, c console.Client) (records []api.VolumeCop
 	return records, err
 }
 
-// localByNetwork returns the reason why the service must run on the project's host, if it shares a network namespace
-// with a service that mounts paths there. Otherwise it returns "".
-func (pc *placer) localByNetwork(s *compose.Service) string {
+// networkPinReason checks whether the service shares a network namespace with a service that has bind mounts, which forces
+// both onto the same node. It returns an explanation for the user, or "" if not.
+func (pc *placer) networkPinReason(s *compose.Service) string {
 	for i := range pc.plan.Services {
 		other := &pc.plan.Services[i]
 		if other == s {

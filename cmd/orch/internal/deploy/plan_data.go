@@ -49,18 +49,19 @@ func (dc *dataChecker) checkData(ctx context.Context, c console.Client) error {
 	}
 
 	// The next check reads the local file system, so it works only when deploying from the project's host.
-	if dc.site.remote || dc.site.host.ID != dc.site.self.ID {
+	if dc.site.remote || dc.site.host.ID != dc.site.connected.ID {
 		return nil
 	}
-	if err := dc.checkPlaceholders(); err != nil {
+	if err := dc.checkPlaceholderDirs(); err != nil {
 		return fmt.Errorf("cannot deploy %s: %w", dc.plan.Project, err)
 	}
 	return nil
 }
 
-// checkPlaceholders fails if a service would start using a local directory that is only an empty placeholder, because this host has a copy
-// of the volume and not the primary. The cluster cannot detect this if the project has been both moved and renamed.
-func (dc *dataChecker) checkPlaceholders() error {
+// checkPlaceholderDirs fails if a service would start using a local directory that is only an empty placeholder, because
+// this host has a copy of the volume and not the primary. The cluster cannot detect this if the project has been both moved
+// and renamed.
+func (dc *dataChecker) checkPlaceholderDirs() error {
 	for _, s := range dc.plan.Services {
 		for _, dir := range dc.newDataDirs(s) {
 			if isPlaceholder(dir) {
@@ -121,7 +122,7 @@ func (dc *dataChecker) checkDataElsewhere(ctx context.Context, c console.Client,
 		return nil
 	}
 
-	ctx, cancel := context.WithTimeout(ctx, composeTimeout)
+	ctx, cancel := context.WithTimeout(ctx, nodeQueryTimeout)
 	defer cancel()
 	nodes, err := c.Nodes(ctx)
 	if err != nil {
@@ -169,8 +170,9 @@ type projectLocation struct {
 	dir  string
 }
 
-// otherLocations returns the locations where the project may have left data. The node directory of the last deploy comes first, followed by
-// the current directory on every other node. Only live nodes that allow host mounts are considered.
+// otherLocations returns the directories in which the project may have left data, in case --node-directory has changed. The
+// directory of the last deploy comes first, followed by the newly given directory on every other node. Only live nodes that
+// allow host mounts are considered.
 func (dc *dataChecker) otherLocations(nodes []api.Node) []projectLocation {
 	var lastDeploy locationNote // matches no node if there is no note
 	dc.notes.read(dc.plan.Project, &lastDeploy)

@@ -16,14 +16,14 @@ import (
 	"github.com/exitae337/orchestergo/cmd/orch/internal/progress"
 )
 
-// awaitEarlier waits for migrations and pre_start steps that earlier deploys left running, each for up to the timeout.
+// awaitLeftoverJobs waits for migrations and pre_start steps that earlier deploys left running, each for up to the timeout.
 // A failed migration is not an error, because every deploy runs its own.
-func (pl *planner) awaitEarlier(ctx context.Context, c console.Client, timeout time.Duration) error {
+func (pl *planner) awaitLeftoverJobs(ctx context.Context, c console.Client, timeout time.Duration) error {
 	if pl.opts.DryRun {
 		return nil
 	}
 
-	isMigration, err := pl.awaitedJobs(ctx, c)
+	isMigration, err := pl.migrationJobs(ctx, c)
 	if err != nil {
 		return fmt.Errorf("cannot find the migrations of %s: %w", pl.plan.Project, err)
 	}
@@ -35,7 +35,7 @@ func (pl *planner) awaitEarlier(ctx context.Context, c console.Client, timeout t
 		if isMigration[job.Name] {
 			waited, err = runner.awaitCurrentRuns(ctx, job.Name)
 		} else if job.Labels[api.LabelPreStartOf] != "" {
-			waited, err = runner.awaitEarlier(ctx, job)
+			waited, err = runner.awaitLeftoverStep(ctx, job)
 		}
 		if err != nil {
 			return err
@@ -51,27 +51,28 @@ func (pl *planner) awaitEarlier(ctx context.Context, c console.Client, timeout t
 	return nil
 }
 
-// awaitedJobs returns the deployed jobs that act as migrations, meaning that another service waits for them to complete. It consults the
-// release that each job currently runs, because the Compose files may have changed since.
-func (pl *planner) awaitedJobs(ctx context.Context, c console.Client) (map[string]bool, error) {
-	awaited := map[string]bool{}
+// migrationJobs returns the names of the deployed migrations. A migration is a job that must complete before another service
+// starts. The dependencies come from the deployed releases, because the Compose files may have changed since.
+func (pl *planner) migrationJobs(ctx context.Context, c console.Client) (map[string]bool, error) {
+	migrations := map[string]bool{}
 	if !pl.releases.isRecording() || len(pl.plan.stored) == 0 {
-		return awaited, nil
+		return migrations, nil
 	}
 
 	releases, err := Releases(ctx, c, pl.plan.Project, api.ReleaseQuery{})
 	for _, r := range releases {
 		for _, s := range r.Services {
-			if s.Active && isAwaited(r, s) {
-				awaited[s.Service.Job] = true
+			// Active means that the job still runs the version from this release.
+			if s.Active && isMigrationIn(r, s) {
+				migrations[s.Service.Job] = true
 			}
 		}
 	}
-	return awaited, err
+	return migrations, err
 }
 
-// isAwaited reports whether any service in the release waits for the given service to complete.
-func isAwaited(r api.ProjectRelease, s api.ReleasedService) bool {
+// isMigrationIn reports whether any service in the release waits for the given service to complete.
+func isMigrationIn(r api.ProjectRelease, s api.ReleasedService) bool {
 	return slices.ContainsFunc(r.Services, func(o api.ReleasedService) bool { return o.Service.DependsOn[s.Service.Name] == compose.Ended })
 }
 
@@ -144,7 +145,7 @@ func (d Deployer) AwaitPreStart(ctx context.Context, c console.Client, names []s
 		return err
 	}
 	for _, step := range steps {
-		if _, err := runner.awaitEarlier(ctx, step); err != nil {
+		if _, err := runner.awaitLeftoverStep(ctx, step); err != nil {
 			return err
 		}
 	}
@@ -210,10 +211,10 @@ func (r stepRunner) awaitDeploy(ctx context.Context, c console.Client, project s
 	return err
 }
 
-// awaitEarlier waits for a step from an earlier deploy to finish, and reports whether it had to wait. It returns an
+// awaitLeftoverStep waits for a step from an earlier deploy to finish, and reports whether it had to wait. It returns an
 // error only if the step may still be running, not if the step failed.
-func (r stepRunner) awaitEarlier(ctx context.Context, step api.Job) (waited bool, err error) {
-	if step.Attended { // an attended step only pulls an image
+func (r stepRunner) awaitLeftoverStep(ctx context.Context, step api.Job) (waited bool, err error) {
+	if step.Attended { // set by pullOnlyJob, so this job only pulls an image
 		return false, nil
 	}
 	if r.hasEnded(ctx, step) {
@@ -222,7 +223,7 @@ func (r stepRunner) awaitEarlier(ctx context.Context, step api.Job) (waited bool
 
 	r.observe(EarlierStepAwaited{Step: step.Name})
 	outcome, err := r.await(ctx, step)
-	if outcome == stepMayRun {
+	if outcome == stepMaybeRunning {
 		return true, err
 	}
 	return true, nil

@@ -28,13 +28,14 @@ type projectFiles struct {
 	project *compose.Project // nil until the files are read
 }
 
-// readToDeploy loads the Compose files, builds the plan, and prints any warnings and errors about the files. The arguments are described in
-// [Request].
+// readToDeploy loads the Compose files, builds the plan, and prints any warnings and errors about the files. The
+// policyOrService argument is the word after --pull, which may be a pull policy or a service name. A non-empty usageHint is
+// shown if loading fails.
 func (pf *projectFiles) readToDeploy(ctx context.Context, policyOrService, usageHint string) error {
 	if err := pf.load(ctx, policyOrService); err != nil {
 		return &exit.UsageError{Text: "cannot deploy: " + err.Error(), Hint: cmp.Or(usageHint, "nothing was changed")}
 	}
-	if err := pf.reportFaults("deployed"); err != nil {
+	if err := pf.reportFileProblems("deployed"); err != nil {
 		return err
 	}
 
@@ -55,7 +56,7 @@ func (pf *projectFiles) readFor(ctx context.Context, verb string, keys []string)
 	}
 
 	pf.plan.Findings = filter(pf.plan.Findings, func(finding compose.Finding) bool { return concernsAny(finding, keys) })
-	return pf.reportFaults("used")
+	return pf.reportFileProblems("used")
 }
 
 // concernsAny reports whether the finding's dotted path, such as "services.web.build.args", includes one of the keys.
@@ -81,7 +82,7 @@ func (pf *projectFiles) load(ctx context.Context, policyOrService string) (err e
 	// In "--pull never", the word is a pull policy unless the project has a service with that name.
 	if policyOrService != "" && !slices.Contains(pf.project.ServiceNames(), policyOrService) {
 		pf.opts.Pull = PullPolicy(policyOrService)
-		pf.plan.named = without(pf.plan.named, policyOrService)
+		pf.plan.requestedServices = without(pf.plan.requestedServices, policyOrService)
 	}
 
 	for _, name := range slices.Sorted(maps.Keys(pf.opts.Scale)) {
@@ -122,7 +123,7 @@ func (pf *projectFiles) makePlanFor(deployed compose.Deployed) error {
 	pf.plan.Plan = compose.MakeFor(pf.project, deployed)
 	pf.plan.dir = pf.project.WorkingDir
 	pf.plan.SetBuildArgs(pf.opts.Build.Args, pf.project.Environment)
-	if len(pf.plan.named) == 0 {
+	if len(pf.plan.requestedServices) == 0 {
 		return nil
 	}
 
@@ -132,7 +133,7 @@ func (pf *projectFiles) makePlanFor(deployed compose.Deployed) error {
 		selectServices = pf.plan.SelectOnly
 	}
 
-	if err := selectServices(pf.plan.named); err != nil {
+	if err := selectServices(pf.plan.requestedServices); err != nil {
 		return err
 	}
 
@@ -149,9 +150,9 @@ func (pf *projectFiles) checkScaledServices() error {
 	return nil
 }
 
-// reportFaults prints the warnings and errors about the Compose files, and fails if there are errors. The action, such as "deployed",
+// reportFileProblems prints the warnings and errors about the Compose files, and fails if there are errors. The action, such as "deployed",
 // completes the message "PROJECT cannot be ...".
-func (pf *projectFiles) reportFaults(action string) error {
+func (pf *projectFiles) reportFileProblems(action string) error {
 	for _, text := range pf.project.Warnings {
 		pf.report.Warnf("%s", text)
 	}

@@ -19,8 +19,8 @@ type prebuiltImage struct {
 	note    builtNote
 }
 
-// findPrebuilt finds the local images from earlier standalone builds when deploying with --no-build. It assigns each image to its service
-// and records it in plan.prebuilt.
+// findPrebuilt lets a deploy with --no-build use the local images from an earlier "orch compose build". It assigns each
+// image to its service, and records it in plan.prebuilt for upload.
 func (pf *projectFiles) findPrebuilt(ctx context.Context) {
 	if !pf.source.NoBuild || pf.opts.Pull == PullAlways {
 		return
@@ -46,8 +46,9 @@ func (pf *projectFiles) findPrebuilt(ctx context.Context) {
 	}
 }
 
-// checkPrebuilt reduces plan.prebuilt to the local images that the plan uses. If they may not be uploaded, the nodes
-// pull from the registry instead, which fails for a service that has no image name.
+// checkPrebuilt checks that the images from an earlier local build can be uploaded, and drops the unused ones from the plan.
+// If the token may not upload images, the nodes pull them from the registry instead. That is an error for a service without
+// an image name in the Compose file.
 func (pl *planner) checkPrebuilt(ctx context.Context, c console.Client) error {
 	pl.plan.prebuilt = filter(pl.plan.prebuilt, pl.plan.usesPrebuilt)
 	if len(pl.plan.prebuilt) == 0 {
@@ -95,6 +96,6 @@ func (pl *planner) checkUpload(ctx context.Context, c console.Client) error {
 func (pl *planner) adminRequiredError(service string) error {
 	return api.Errorf(api.Forbidden,
 		"%s cannot be deployed (nothing was changed): the image of %s is built locally, and uploading it to %s requires an admin token",
-		pl.plan.Project, service, pl.site.self.Name).
+		pl.plan.Project, service, pl.site.connected.Name).
 		WithHint("use an admin token, or push the image to a registry, set image in the Compose file, and run: orch deploy --no-build")
 }

@@ -10,9 +10,10 @@ import (
 	"github.com/exitae337/orchestergo/cmd/orch/internal/jobview"
 )
 
-// noteFormerAuthPorts records the ports of each login (forward-auth) service that domains used before but no longer use, in the label
-// [api.LabelFormerAuthPorts]. Later deploys carry the label over, so that the service does not appear changed.
-func (pl *planner) noteFormerAuthPorts() {
+// labelFormerAuthPorts updates the label [api.LabelFormerAuthPorts] of each service. The label lists the ports to which
+// domains once sent authentication requests (forward-auth), but no longer do. Ports from the old label are kept, so that the
+// service does not appear changed in the next deploy.
+func (pl *planner) labelFormerAuthPorts() {
 	usesBefore := jobspec.LoginUses(pl.plan.storedJobs())
 	usesAfter := jobspec.LoginUses(pl.plan.jobsAfter())
 
@@ -48,8 +49,8 @@ func (pl *planner) warnOfAccess() {
 		projectJobs = slices.DeleteFunc(projectJobs, func(job api.Job) bool { return slices.Contains(orphans, job.Name) })
 	}
 
-	before := slices.Concat(pl.plan.storedJobs(), pl.plan.others)
-	after := slices.Concat(projectJobs, pl.plan.others)
+	before := slices.Concat(pl.plan.storedJobs(), pl.plan.otherJobs)
+	after := slices.Concat(projectJobs, pl.plan.otherJobs)
 	for _, lost := range jobview.LostGuards(before, after) {
 		pl.report.Warnf("with this deploy, %s is no longer protected by %s", lost.Path, lost.Guards)
 	}

@@ -11,9 +11,10 @@ import (
 	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
 )
 
-// keepMounts rebuilds the plan using the project's deployed state, so that an existing bind mount is not replaced by an uploaded copy of
-// the files. It must be called directly after the first readJobs, because it discards other changes to the plan.
-func (pf *projectFiles) keepMounts(ctx context.Context, c console.Client) error {
+// preserveBindMounts rebuilds the plan using the project's deployed state, so that an existing bind mount is not replaced by
+// an uploaded copy of the files. It must be called directly after the first readJobs, because it discards other changes to
+// the plan.
+func (pf *projectFiles) preserveBindMounts(ctx context.Context, c console.Client) error {
 	deployed, err := pf.readDeployed(ctx, c)
 	if err != nil {
 		return err
@@ -46,8 +47,8 @@ func containsFinding(list []compose.Finding, finding compose.Finding) bool {
 	})
 }
 
-// readDeployed collects the cluster state that affects the project's mounts: the stored jobs, whether they use the current directory as
-// their node directory, and the files in which services have stored data.
+// readDeployed reads what earlier deploys of the project have mounted, so that the plan can keep those mounts. The result
+// has the deployed jobs and the files that hold their data. It also says whether this deploy runs in their --node-directory.
 func (pf *projectFiles) readDeployed(ctx context.Context, c console.Client) (compose.Deployed, error) {
 	ctx, cancel := context.WithTimeout(ctx, console.RequestTimeout)
 	defer cancel()
@@ -61,10 +62,10 @@ func (pf *projectFiles) readDeployed(ctx context.Context, c console.Client) (com
 
 	// A plan without a node directory may inherit that of the stored jobs.
 	if !pf.plan.hasNodeDir() && slices.ContainsFunc(pf.plan.storedJobs(), usesNodeDir) {
-		if err := pf.site.findSelf(ctx, c); err != nil {
+		if err := pf.site.findConnectedNode(ctx, c); err != nil {
 			return deployed, err
 		}
-		pf.plan.keepNodeDir()
+		pf.plan.inheritNodeDir()
 		deployed.InNodeDir = pf.plan.hasNodeDir()
 	}
 
@@ -82,7 +83,7 @@ func (pf *projectFiles) dataFileWriters(ctx context.Context, c console.Client) (
 
 	writers := map[string]string{}
 	for _, s := range services {
-		files, err := pf.formerData(ctx, c, s)
+		files, err := pf.filesWrittenEarlier(ctx, c, s)
 		if err != nil {
 			return writers, fmt.Errorf("cannot determine which files %s has written to: %w", s.Name, err)
 		}
@@ -93,14 +94,16 @@ func (pf *projectFiles) dataFileWriters(ctx context.Context, c console.Client) (
 	return writers, nil
 }
 
-// formerData returns the files that the plan would upload as writable copies, although an earlier job of the service
-// has stored data in them. The cluster remembers such files for weeks, and reveals them in the dry run of a probe job.
-func (pf *projectFiles) formerData(ctx context.Context, c console.Client, s compose.Service) ([]string, error) {
-	if s.StepOf != "" || s.Job.Type == api.GlobalJob {
+// filesWrittenEarlier returns the local files that an earlier job of the service has bind-mounted and stored data in. The
+// deploy must not replace such a mount with an uploaded copy. The cluster remembers these files for weeks, and reports them
+// in the dry run of a job that mounts them again.
+func (pf *projectFiles) filesWrittenEarlier(ctx context.Context, c console.Client, s compose.Service) ([]string, error) {
+	isPreStartStep := s.StepOf != ""
+	if isPreStartStep || s.Job.Type == api.GlobalJob {
 		return nil, nil
 	}
 	old, exists := pf.plan.stored[s.Job.Name]
-	probe := dataProbe(s, old)
+	probe := dataProbeJob(s, old)
 	if len(probe.Volumes) == 0 {
 		return nil, nil
 	}
@@ -117,6 +120,7 @@ func (pf *projectFiles) formerData(ctx context.Context, c console.Client, s comp
 
 	var files []string
 	for _, data := range planned.Plan.Data {
+		// Either effect means that data exists: the task would find it, or wait for it.
 		isKnown := data.Effect == api.DataKept || data.Effect == api.DataAwaited
 		if isKnown && slices.Contains(probe.Data(), data.Source) {
 			files = append(files, data.Source)
@@ -125,9 +129,9 @@ func (pf *projectFiles) formerData(ctx context.Context, c console.Client, s comp
 	return files, nil
 }
 
-// dataProbe returns a job that bind-mounts the files of which the service would get writable copies. Files that the
-// stored job already mounts are left out.
-func dataProbe(s compose.Service, stored api.Job) api.Job {
+// dataProbeJob returns a job whose dry run reveals which of the service's local files hold data from an earlier deploy. The
+// job bind-mounts each writable file that the deploy would otherwise upload.
+func dataProbeJob(s compose.Service, stored api.Job) api.Job {
 	probe := api.NewJob()
 	probe.Name = s.Job.Name
 	probe.Image = s.Job.Image

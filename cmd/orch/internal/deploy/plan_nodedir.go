@@ -34,9 +34,10 @@ func isNamed(node api.Node, name string) bool {
 	return slices.Contains([]string{node.Name, string(node.ID), node.ID.Short()}, name)
 }
 
-// keepNodeDir inherits the node directory (NODE:DIR) of the stored jobs if the plan has none and the deploy is running in that same
-// directory on that node. All paths are then identical, so alternating between deploys from the node and from a laptop changes no job.
-func (p *plan) keepNodeDir() {
+// inheritNodeDir reuses the --node-directory (NODE:DIR) of an earlier deploy if the user now deploys without the flag, from
+// DIR on NODE itself. All paths are the same in both cases, so deploying alternately from the node and from a laptop changes
+// no job.
+func (p *plan) inheritNodeDir() {
 	if p.site.remote {
 		return
 	}
@@ -46,7 +47,7 @@ func (p *plan) keepNodeDir() {
 			return
 		}
 		previous, _ := compose.ParseNodeDir(job.Labels[labelNodeDir]) // an invalid label matches no directory
-		if previous.Dir == p.dir && isNamed(p.site.self, previous.Node) {
+		if previous.Dir == p.dir && isNamed(p.site.connected, previous.Node) {
 			p.NodeDir = previous
 		}
 	}
@@ -65,7 +66,7 @@ func (p *plan) hostName() string {
 
 // findHost sets site.host to the node whose paths the project mounts. The default is the connected node.
 func (pc *placer) findHost(ctx context.Context, c console.Client) error {
-	pc.site.host = pc.site.self
+	pc.site.host = pc.site.connected
 	if !pc.plan.hasNodeDir() {
 		return nil
 	}
@@ -124,7 +125,7 @@ func (pc *placer) wrongHostError(ctx context.Context, c console.Client, s *compo
 	if len(s.Adopts) > 0 {
 		need = fmt.Sprintf("start on this host, which has directory %s of its volume %s", s.Adopts[0].Directory(), s.Adopts[0].Source)
 	}
-	return api.Errorf(api.Invalid, "%s must %s, but the connected node, %s, is a different host", s.Name, need, pc.site.self.Name).
+	return api.Errorf(api.Invalid, "%s must %s, but the connected node, %s, is a different host", s.Name, need, pc.site.connected.Name).
 		WithHint("for code or configuration, add :ro to all mounts of the directory to upload its files to the nodes. For data, "+
 			"use a named volume, or a directory on a node (initially empty): add %s: %s at the top of the Compose file, "+
 			"or use --node-directory %[2]s. Alternatively, deploy from a node",
@@ -161,11 +162,11 @@ func (pc *placer) likelyNodeDir(ctx context.Context, c console.Client, s *compos
 func (st *site) pinnedNodeOrSelf(ctx context.Context, c console.Client, job api.Job) api.Node {
 	id := placement.NodeOf(job.Constraints)
 	if id == "" {
-		return st.self
+		return st.connected
 	}
 	node, err := c.Node(ctx, string(id))
 	if err != nil {
-		return st.self
+		return st.connected
 	}
 	return node
 }

@@ -16,8 +16,9 @@ import (
 	"github.com/exitae337/orchestergo/cmd/orch/compose"
 )
 
-// checkOrigin labels each job with the project's origin, which is a git remote or a host and directory. Without
-// --take-over, it fails if the stored jobs may belong to an unrelated project whose directory has the same name.
+// checkOrigin prevents a deploy from overwriting an unrelated project with the same name, unless --take-over is set.
+// Projects are told apart by their origin: the git remote, or else the host and directory. It also labels each job with that
+// origin.
 func (pf *projectFiles) checkOrigin() error {
 	var jobsToCheck []api.Job // with --take-over, the stored jobs are ignored
 	if !pf.opts.TakeOver {

@@ -27,11 +27,11 @@ type hostPath struct {
 	unchanged bool   // the stored job already mounts this path on this node
 }
 
-// moves reports whether this path replaces a different one in the stored job, or the same path on a different node.
-func (p hostPath) moves() bool { return p.oldPath != "" && !p.unchanged }
+// changesLocation reports whether this path replaces a different one in the stored job, or the same path on a different node.
+func (p hostPath) changesLocation() bool { return p.oldPath != "" && !p.unchanged }
 
-// isAt reports whether p and o are the same path of the same node.
-func (p hostPath) isAt(o hostPath) bool { return p.path == o.path && p.node.ID == o.node.ID }
+// sameLocation reports whether p and o are the same path of the same node.
+func (p hostPath) sameLocation(o hostPath) bool { return p.path == o.path && p.node.ID == o.node.ID }
 
 // checkPaths inspects the host paths of services that use, or previously used, a node directory (--node-directory). It fails if a service
 // would silently lose its data, and records the directories to create in plan.newDirs.
@@ -44,7 +44,7 @@ func (dc *dataChecker) checkPaths(ctx context.Context, c console.Client) error {
 			continue
 		}
 
-		dc.noteNewCopies(s)
+		dc.warnOfMountsReplacedByCopies(s)
 		mounts, err := dc.pathsOf(ctx, c, s)
 		if err != nil {
 			return fmt.Errorf("cannot locate the data of %s: %w", s.Name, err)
@@ -60,21 +60,22 @@ func (dc *dataChecker) checkPaths(ctx context.Context, c console.Client) error {
 	return nil
 }
 
-// checkMount checks one host path of a service, given its stored job and the paths that were already checked.
+// checkMount fails if a bind mount would leave a service without its data. The old job is the service's deployed version,
+// and checked lists the mounts that have already passed.
 func (dc *dataChecker) checkMount(ctx context.Context, c console.Client, mount hostPath, old api.Job, checked []hostPath) error {
 	// A new mount may share its path with another one, as a pre_start step does with its service.
-	if mount.oldPath == "" && slices.ContainsFunc(checked, mount.isAt) {
+	if mount.oldPath == "" && slices.ContainsFunc(checked, mount.sameLocation) {
 		return nil
 	}
 
-	// A path that a running task uses must have its data.
+	// A running task already uses this path, so the data is there.
 	if mount.unchanged && hasRunningTasks(old) {
 		return nil
 	}
 
 	// A forgotten --node-directory must not swap the data of the service for the files of this machine.
 	nodeDirOmitted := dc.plan.purpose == toDeploy && !dc.plan.hasNodeDir()
-	if nodeDirOmitted && mount.moves() && !dc.opts.WithoutData {
+	if nodeDirOmitted && mount.changesLocation() && !dc.opts.WithoutData {
 		return mount.missingNodeDirError(old.Labels[labelNodeDir], dc.plan.dir)
 	}
 
@@ -84,8 +85,8 @@ func (dc *dataChecker) checkMount(ctx context.Context, c console.Client, mount h
 	return nil
 }
 
-// noteNewCopies warns if the deploy replaces one of the service's bind mounts with an uploaded copy of local files.
-func (dc *dataChecker) noteNewCopies(s compose.Service) {
+// warnOfMountsReplacedByCopies warns if the deploy replaces one of the service's bind mounts with an uploaded copy of local files.
+func (dc *dataChecker) warnOfMountsReplacedByCopies(s compose.Service) {
 	for _, file := range s.Copies {
 		if oldPath := pathAt(dc.plan.stored[s.Job.Name], file.Target()); oldPath != "" {
 			dc.report.Warnf("%s will use a copy of the local %s instead of %s on its node; to keep the mount, "+
@@ -129,7 +130,8 @@ func (dc *dataChecker) expectedNode(s compose.Service, dataNode api.NodeID) api.
 	return placement.NodeOf(s.Job.Constraints)
 }
 
-// pathsOnNode returns the host paths that the service will mount on the node, each compared with the stored job.
+// pathsOnNode describes the host paths that the service will mount on the node, and how each differs from the deployed job.
+// The dataNode is the node that has the service's existing data, or "".
 func (dc *dataChecker) pathsOnNode(s compose.Service, node api.Node, dataNode api.NodeID) []hostPath {
 	old := dc.plan.stored[s.Job.Name]
 	oldNode := dataNode
@@ -181,7 +183,7 @@ func (dc *dataChecker) checkPath(ctx context.Context, c console.Client, mount ho
 	if err != nil && api.CodeOf(err) != api.NotSupported {
 		return fmt.Errorf("cannot inspect %s on %s: %w", mount.path, mount.node.Name, err)
 	}
-	mount.content = content
+	mount.content = content // pathUnknown if the node is too old to inspect paths
 
 	if err := mount.checkFileExists(); err != nil {
 		return err
@@ -199,7 +201,7 @@ func (dc *dataChecker) checkPath(ctx context.Context, c console.Client, mount ho
 		}
 	}
 
-	dc.noteNewPath(mount)
+	dc.reportNewPath(mount)
 	dc.planMissingDir(mount)
 	return nil
 }
@@ -207,8 +209,8 @@ func (dc *dataChecker) checkPath(ctx context.Context, c console.Client, mount ho
 // pathUnknown is the content of a path on a node that is too old to inspect it.
 const pathUnknown api.PathContent = ""
 
-// noteNewPath tells the user if a newly mounted path is empty or could not be inspected.
-func (dc *dataChecker) noteNewPath(mount hostPath) {
+// reportNewPath tells the user if a newly mounted path is empty or could not be inspected.
+func (dc *dataChecker) reportNewPath(mount hostPath) {
 	if mount.unchanged {
 		return
 	}
@@ -228,7 +230,7 @@ func (dc *dataChecker) planMissingDir(mount hostPath) {
 	if mount.content != api.PathMissing || !mount.mayCreate {
 		return
 	}
-	if dc.plan.hasNodeDir() && !slices.ContainsFunc(dc.plan.newDirs, mount.isAt) {
+	if dc.plan.hasNodeDir() && !slices.ContainsFunc(dc.plan.newDirs, mount.sameLocation) {
 		dc.plan.newDirs = append(dc.plan.newDirs, mount)
 	}
 }
@@ -255,7 +257,7 @@ func (p hostPath) checkFileExists() error {
 // checkContent fails if mounting the path would leave the service without its existing data, or without files that
 // exist only on this machine.
 func (p hostPath) checkContent() error {
-	if p.moves() {
+	if p.changesLocation() {
 		return p.checkMove()
 	}
 	if p.content != api.PathMissing {
@@ -278,7 +280,8 @@ func (p hostPath) checkContent() error {
 	return nil
 }
 
-// checkMove fails if a path that replaces another one is empty, or may be. The data would stay behind at the old path.
+// checkMove checks a mount whose host path has changed since the last deploy. It fails if the new path is empty or cannot be
+// inspected, because the data would stay behind at the old path.
 func (p hostPath) checkMove() error {
 	if p.isEmptyOrMissing() {
 		text := fmt.Sprintf("%s would start with an empty %s instead of its current %s", p.service, p.location(), p.oldPath)

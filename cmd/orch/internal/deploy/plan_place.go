@@ -22,11 +22,11 @@ type placer struct {
 	engine engine
 	report output.Reporter
 
-	needs []string // what the host has to allow (orch start --allow) for the services placed on it
+	hostPermissions []string // what the host has to allow (orch start --allow) for the services placed on it
 }
 
-// placeLocal looks up the project's host, and places the services that need its paths or volumes there. The host is the
-// node named by the node directory, or else this machine.
+// placeLocal places the services that need local paths or volumes on the node that has them. That node, the project's host,
+// is the one named by --node-directory, or else this machine.
 func (pc *placer) placeLocal(ctx context.Context, c console.Client) error {
 	if !pc.needsHostLookup() {
 		return nil
@@ -34,11 +34,11 @@ func (pc *placer) placeLocal(ctx context.Context, c console.Client) error {
 
 	ctx, cancel := context.WithTimeout(ctx, console.RequestTimeout)
 	defer cancel()
-	if err := pc.site.findSelf(ctx, c); err != nil {
+	if err := pc.site.findConnectedNode(ctx, c); err != nil {
 		return err
 	}
-	pc.plan.keepNodeDir()
-	if err := pc.findVolumes(ctx, c); err != nil {
+	pc.plan.inheritNodeDir()
+	if err := pc.findVolumesToAdopt(ctx, c); err != nil {
 		return err
 	}
 	if err := pc.findHost(ctx, c); err != nil {
@@ -53,7 +53,8 @@ func (pc *placer) placeLocal(ctx context.Context, c console.Client) error {
 	return nil
 }
 
-// needsHostLookup reports whether the plan has images, paths or volumes for which the host must be known.
+// needsHostLookup reports whether the deploy must find out which node it runs on. That matters only if the project has local
+// images, files or named volumes.
 func (pc *placer) needsHostLookup() bool {
 	sendsImages := len(pc.plan.Builds()) > 0 || len(pc.plan.prebuilt) > 0
 	if sendsImages || pc.plan.hasNodeDir() {
@@ -68,8 +69,9 @@ func (pc *placer) needsHostLookup() bool {
 	return false
 }
 
-// placeService pins the service to the project's host if it mounts a path there, or shares a network namespace with a
-// service that does. It fails if the service needs this machine, but the connected node is a different host.
+// placeService constrains a service with bind mounts to the node that has the paths (the project's host). The same applies
+// if it shares a network namespace with such a service. It fails if the paths are on this machine, but the connected node is
+// not.
 func (pc *placer) placeService(ctx context.Context, c console.Client, s *compose.Service) error {
 	hostIsThisMachine := !pc.plan.hasNodeDir()
 	if needsHost(*s) && hostIsThisMachine && pc.site.remote {
@@ -77,26 +79,26 @@ func (pc *placer) placeService(ctx context.Context, c console.Client, s *compose
 	}
 	pc.labelNodeDir(s)
 
-	pinReason := s.Here()
+	pinReason := s.Here() // empty if the service's own mounts let it run anywhere
 	if pinReason == "" {
-		pinReason = pc.localByNetwork(s)
+		pinReason = pc.networkPinReason(s)
 	}
 	if pinReason == "" {
-		pc.noteAdoption(s)
+		pc.planStartAtVolumes(s)
 		return nil
 	}
 
 	if hostIsThisMachine {
-		pc.plan.MountLive(s)
+		pc.plan.MountLive(s) // bind-mount local files instead of uploading copies
 	}
-	pc.needs = append(pc.needs, s.Job.Access().Needs()...)
+	pc.hostPermissions = append(pc.hostPermissions, s.Job.Access().Needs()...)
 	s.Job.Constraints = append(s.Job.Constraints, placement.OnNode(pc.site.host.ID))
-	return pc.notePlace(ctx, c, s, pinReason)
+	return pc.reportPlacement(ctx, c, s, pinReason)
 }
 
-// notePlace tells the user where a service will run that was pinned to the project's host for the given reason.
-// Existing data on another node overrides the pin.
-func (pc *placer) notePlace(ctx context.Context, c console.Client, s *compose.Service, reason string) error {
+// reportPlacement tells the user where a service with bind mounts will run. That is normally the node that the project is
+// deployed on, for the given reason. A service that already has data on another node stays with its data.
+func (pc *placer) reportPlacement(ctx context.Context, c console.Client, s *compose.Service, reason string) error {
 	dataNode, nodeName, err := pc.plan.dataNode(ctx, c, s)
 	if err != nil {
 		return fmt.Errorf("cannot determine which node has the data of %s: %w", s.Name, err)
@@ -111,8 +113,9 @@ func (pc *placer) notePlace(ctx context.Context, c console.Client, s *compose.Se
 	return nil
 }
 
-// reportDataOnOtherNode tells the user that the service's data is on the named node instead of the project's host. That
-// is an error if the user chose the host with a node directory, and the service is already deployed.
+// reportDataOnOtherNode tells the user that the service's data is on the named node, and not on the node being deployed to.
+// That is an error if the user set --node-directory and the service is already deployed. The reason says why the service
+// needs a particular node.
 func (pc *placer) reportDataOnOtherNode(s *compose.Service, nodeName, reason string) error {
 	if !pc.plan.hasNodeDir() {
 		pc.report.Notef("%s has its data on %s, not on this host: %s", s.Name, nodeName, reason)
@@ -155,7 +158,7 @@ func (p *plan) dataNode(ctx context.Context, c console.Client, s *compose.Servic
 		return "", "", nil
 	}
 
-	// Ask the task, because one that was moved with its directory stays on the new node regardless of its constraints.
+	// The constraints may be outdated if the task was moved with its directory. Its Home is the node that has the data.
 	task, err := firstTask(ctx, c, old.Name)
 	if err != nil {
 		return "", "", err
@@ -181,8 +184,8 @@ func dataNodeName(ctx context.Context, c console.Client, task api.Task) string {
 	return cmp.Or(node.Name, task.Home.Short())
 }
 
-// formerDataNode returns the ID and name of the node on which a removed job of the same name left data directories that the new job mounts.
-// It finds the node with a dry run, and returns empty values if there is none.
+// formerDataNode finds the data of a job that was removed and is now deployed again. It returns the ID and name of the node
+// that still has the job's bind-mounted directories, or empty values if there is none.
 func formerDataNode(ctx context.Context, c console.Client, job api.Job) (id api.NodeID, name string) {
 	if job.Type == api.GlobalJob || len(job.Data()) == 0 {
 		return "", ""
@@ -200,6 +203,7 @@ func formerDataNode(ctx context.Context, c console.Client, job api.Job) (id api.
 		return "", ""
 	}
 
+	// DataKept means that the task would find existing data on the node that the dry run chose.
 	slot := planned.Plan.Slots[0]
 	for _, data := range planned.Plan.Data {
 		if data.Effect == api.DataKept && slices.Contains(job.Data(), data.Source) {

@@ -25,35 +25,35 @@ func (pl *planner) checkPorts(ctx context.Context, c console.Client) error {
 	}
 
 	handover := &pl.plan.ports
-	handover.holders = map[string]map[int]string{}
+	handover.oldOwners = map[string]map[int]string{}
 	handover.etags = map[string]string{}
 	for _, job := range planned {
 		for _, port := range job.Ports {
-			holder, err := pl.portHolder(job, port, planned, stored)
+			oldOwner, err := pl.oldPortOwner(job, port, planned, stored)
 			if err != nil {
 				return fmt.Errorf("cannot deploy %s (nothing was changed): %w", pl.plan.Project, err)
 			}
-			if holder != "" {
-				handover.add(job.Name, port.Published, holder)
+			if oldOwner != "" {
+				handover.add(job.Name, port.Published, oldOwner)
 			}
 		}
 	}
 	return nil
 }
 
-// add records that the new owner takes over the port from its current holder.
+// add records that the new owner takes over the port from its old owner.
 func (h *portHandover) add(newOwner string, port int, holder string) {
-	if h.holders[newOwner] == nil {
-		h.holders[newOwner] = map[int]string{}
+	if h.oldOwners[newOwner] == nil {
+		h.oldOwners[newOwner] = map[int]string{}
 	}
-	h.holders[newOwner][port] = holder
+	h.oldOwners[newOwner][port] = holder
 }
 
 func hasIngressPort(job api.Job) bool { return slices.ContainsFunc(job.Ports, api.Port.Ingress) }
 
-// portHolder returns the name of the stored job that must release the port before the given job can publish it, or "" if no handover is
-// needed. It fails if the holder will keep the port, or if another planned job also requests it.
-func (pl *planner) portHolder(job api.Job, port api.Port, planned, stored []api.Job) (string, error) {
+// oldPortOwner returns the name of the deployed job that must give up the port before the given job can publish it, or "" if
+// there is none. It fails if that job will keep the port, or if another planned job also publishes it.
+func (pl *planner) oldPortOwner(job api.Job, port api.Port, planned, stored []api.Job) (string, error) {
 	if !port.Ingress() || job.Replicas == 0 {
 		return "", nil
 	}
@@ -68,14 +68,14 @@ func (pl *planner) portHolder(job api.Job, port api.Port, planned, stored []api.
 		}
 	}
 
-	for _, holder := range stored {
-		if !holdsPort(holder, port) {
+	for _, oldOwner := range stored {
+		if !holdsPort(oldOwner, port) {
 			continue
 		}
-		if err := pl.checkHandover(job.Name, port.Published, holder.Name); err != nil {
+		if err := pl.checkHandover(job.Name, port.Published, oldOwner.Name); err != nil {
 			return "", err
 		}
-		return holder.Name, nil
+		return oldOwner.Name, nil
 	}
 	return "", nil
 }
@@ -85,18 +85,19 @@ func holdsPort(job api.Job, port api.Port) bool {
 	return job.Replicas > 0 && job.HasIngress(port.Published) && !isStopped(job)
 }
 
-// checkHandover fails unless the holder of a port is about to be updated without the port, or pruned.
-func (pl *planner) checkHandover(newOwner string, port int, holder string) error {
-	if pl.plan.Has(holder) {
+// checkHandover checks that a published port can move from one job to another. The deploy must either update the old owner,
+// or remove it with --prune.
+func (pl *planner) checkHandover(newOwner string, port int, oldOwner string) error {
+	if pl.plan.Has(oldOwner) {
 		return nil
 	}
-	isOrphan := slices.Contains(pl.plan.orphans(), holder)
+	isOrphan := slices.Contains(pl.plan.orphans(), oldOwner)
 	if !isOrphan {
-		return api.PortHeld(newOwner, port, holder)
+		return api.PortHeld(newOwner, port, oldOwner)
 	}
 	if !pl.opts.Prune {
-		return api.PortHeld(newOwner, port, holder).
-			WithHint("%s is no longer in the Compose file; to remove it and reuse its port, use --prune", holder)
+		return api.PortHeld(newOwner, port, oldOwner).
+			WithHint("%s is no longer in the Compose file; to remove it and reuse its port, use --prune", oldOwner)
 	}
 	return nil
 }

@@ -45,8 +45,8 @@ func (p *plan) extractSteps() {
 	p.Services = services
 }
 
-// attachStep records a pre_start step under the service that owns it. The owner inherits the step's prerequisites: its
-// dependencies, and the obsolete jobs that must be stopped first.
+// attachStep adds a pre_start step to the service that owns it. The step runs as part of the owner's rollout, so the owner
+// inherits what the step waits for: its dependencies, and the obsolete jobs that must be stopped first.
 func (p *plan) attachStep(owner *compose.Service, step compose.Service) {
 	name := owner.Job.Name
 	p.steps[name] = append(p.steps[name], step.Job)
@@ -67,15 +67,16 @@ func (p *plan) attachStep(owner *compose.Service, step compose.Service) {
 	}
 }
 
-// isStepOfFile reports whether the stored job is a pre_start step of a service that is still defined in the Compose files.
-func (p *plan) isStepOfFile(job api.Job) bool {
+// isStepOfDefinedService reports whether the stored job is a pre_start step of a service that is still defined in the Compose files.
+func (p *plan) isStepOfDefinedService(job api.Job) bool {
 	service := job.Labels[api.LabelPreStartOf]
 	return p.Has(service) || slices.Contains(p.Disabled, service)
 }
 
-// dueSteps returns the service's pre_start steps, each with the result of its dry run, or nil if they need not run.
-// They run if the service gets new tasks, or if any step has changed. In that case it also updates s.Job.
-func (p *plan) dueSteps(ctx context.Context, c console.Client, s *compose.Service) ([]api.Job, error) {
+// stepsToRun returns the pre_start steps to run before the service is updated, each with the result of its dry run. All
+// steps run if the service gets new tasks or if any step has changed. Otherwise the result is nil. If steps will run, it
+// also sets a label and the image digest in s.Job.
+func (p *plan) stepsToRun(ctx context.Context, c console.Client, s *compose.Service) ([]api.Job, error) {
 	if len(p.steps[s.Job.Name]) == 0 {
 		return nil, nil
 	}
@@ -83,13 +84,14 @@ func (p *plan) dueSteps(ctx context.Context, c console.Client, s *compose.Servic
 	ctx, cancel := context.WithTimeout(ctx, console.RequestTimeout)
 	defer cancel()
 
+	// Do a dry run of the service, to find its image and whether it gets new tasks.
 	old := p.stored[s.Job.Name]
 	s.KeepReservation(old)
 	opts := p.writeOptions(s.Job)
-	if len(p.ports.holders) > 0 {
-		opts.IfMatch = "" // releasing a port may have changed the job's ETag
+	if len(p.ports.oldOwners) > 0 {
+		opts.IfMatch = "" // giving up a port to another job may have changed the job's ETag
 	}
-	newJob, err := p.ports.plan(ctx, c, p.withDomainsKept(s.Job), opts)
+	newJob, err := p.ports.dryRun(ctx, c, p.withDomainsKept(s.Job), opts)
 	if err != nil {
 		return nil, err
 	}
@@ -106,7 +108,7 @@ func (p *plan) dueSteps(ctx context.Context, c console.Client, s *compose.Servic
 		return nil, nil
 	}
 
-	// Record the run in the service's job, and pin the job to the image that the steps were planned with.
+	// Record the steps for the next deploy to compare, and make the service use the image of the dry run.
 	s.Job.Labels = maps.Clone(s.Job.Labels) // the plan shares them with other rollouts
 	s.Job.Labels[api.LabelPreStart] = fingerprint.full
 	s.Job.Digest = newJob.Digest
@@ -128,7 +130,8 @@ type stepsFingerprint struct {
 	full       string // specPrefix, followed by a hash of the steps' image digests
 }
 
-// fingerprintOf hashes a service's steps, given as declared in the Compose file and as returned by their dry runs.
+// fingerprintOf hashes a service's pre_start steps, so that the next deploy can tell whether they have changed. Both slices
+// hold the same steps: declared comes from the Compose file, and planned from dry runs, which add the image digests.
 func fingerprintOf(declared, planned []api.Job) stepsFingerprint {
 	specs := sha256.New()
 	digests := sha256.New()
@@ -151,7 +154,7 @@ func (p *plan) stepsChanged(name string, fingerprint stepsFingerprint) bool {
 	lastRun := p.stored[name].Labels[api.LabelPreStart]
 
 	// As with services, a new image under the same name counts as a change only if the user asked for a pull.
-	if slices.ContainsFunc(p.steps[name], p.asksRegistry) {
+	if slices.ContainsFunc(p.steps[name], p.needsRegistryLookup) {
 		return lastRun != fingerprint.full
 	}
 	return !strings.HasPrefix(lastRun, fingerprint.specPrefix)
@@ -188,8 +191,8 @@ func planStep(ctx context.Context, c console.Client, step, oldService, newServic
 	return c.Plan(ctx, step, createOrUpdate, api.WriteOptions{KeepDigest: sameImage})
 }
 
-// pinStepToData pins a pre_start step to the node that holds the service's data, if the step bind-mounts any of that data. A named volume
-// would attract the step automatically, but a directory ties only the job that wrote it to its node.
+// pinStepToData constrains a pre_start step to the node with its service's data, if the step bind-mounts any of that data.
+// The cluster does this by itself only for named volumes. It tracks bind-mounted directories separately for each job.
 func pinStepToData(ctx context.Context, c console.Client, step *api.Job, service api.Job) error {
 	if service.Type == api.GlobalJob {
 		return nil
@@ -209,9 +212,10 @@ func pinStepToData(ctx context.Context, c console.Client, step *api.Job, service
 	return nil
 }
 
-// withoutDirectoryPins returns the step with its bind-mounted data directories marked as scratch, so that they do not tie the step to a
-// node. Such a tie would outlive the step. If the service later moved, the next release's step would still run on the old files.
-func withoutDirectoryPins(step api.Job) api.Job {
+// withDisposableBindMounts returns a pre_start step whose bind-mounted data directories are marked as disposable (listed in
+// Scratch). Otherwise the cluster would keep running the step on the node with those directories, even after the service has
+// moved to another node.
+func withDisposableBindMounts(step api.Job) api.Job {
 	data := step.Data()
 	for _, mount := range step.Volumes {
 		isDataDir := mount.OfNode() && slices.Contains(data, mount.Source)
@@ -239,9 +243,9 @@ func hasDataVolumeInside(job api.Job, dir string) bool {
 	return false
 }
 
-// writtenByBoth returns a volume or directory that both a pre_start step and its deployed service write to, and that allows only one writer
-// at a time. It returns "" if there is none.
-func writtenByBoth(ctx context.Context, c api.Service, step, service api.Job) (string, error) {
+// sharedWritableData returns a volume or directory that both a pre_start step and its deployed service write to, or "" if
+// there is none. The service must be stopped while such a step runs.
+func sharedWritableData(ctx context.Context, c api.Service, step, service api.Job) (string, error) {
 	if data := step.BothWrite(service); data != "" {
 		return data, nil
 	}
@@ -260,7 +264,7 @@ func writtenByBoth(ctx context.Context, c api.Service, step, service api.Job) (s
 
 	for _, storage := range task.Storage {
 		isWritableImageVolume := storage.Declared && !storage.ReadOnly
-		if isWritableImageVolume && step.Keeps(storage) {
+		if isWritableImageVolume && step.Keeps(storage) { // the step would reuse this volume
 			return storage.Path, nil
 		}
 	}

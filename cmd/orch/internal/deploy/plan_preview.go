@@ -37,7 +37,7 @@ func (pl *planner) preview(ctx context.Context, c console.Client) error {
 	for _, name := range pl.plan.orphans() {
 		if pl.plan.purpose == toRollBack {
 			result.Changes = append(result.Changes, "stop "+name)
-		} else if pl.opts.Prune && !pl.plan.keepsOneOff(name) {
+		} else if pl.opts.Prune && !pl.plan.isOneOffToKeep(name) {
 			result.Changes = append(result.Changes, "remove "+name)
 		}
 	}
@@ -58,7 +58,7 @@ func (pl *planner) previewService(ctx context.Context, c console.Client, s compo
 	}
 	result.Changes = append(result.Changes, steps...)
 
-	planned, err := pl.plan.ports.plan(ctx, c, s.Job, pl.plan.writeOptions(s.Job))
+	planned, err := pl.plan.ports.dryRun(ctx, c, s.Job, pl.plan.writeOptions(s.Job))
 	if err != nil {
 		return err
 	}
@@ -66,7 +66,7 @@ func (pl *planner) previewService(ctx context.Context, c console.Client, s compo
 	// The cluster does not know that the deploy would restart a job to recreate its tasks.
 	if pl.plan.recreates(s) && planned.Template == stored.Template {
 		result.Changes = append(result.Changes, "restart "+s.Job.Name)
-		result.Slots = append(result.Slots, pl.asReplaced(planned.Plan.Slots)...)
+		result.Slots = append(result.Slots, pl.markRecreated(planned.Plan.Slots)...)
 		return nil
 	}
 
@@ -82,14 +82,14 @@ func (pl *planner) previewService(ctx context.Context, c console.Client, s compo
 
 // describeSteps returns one line of dry-run output for each pre_start step that the service would run.
 func (pl *planner) describeSteps(ctx context.Context, c console.Client, s *compose.Service) ([]string, error) {
-	steps, err := pl.plan.dueSteps(ctx, c, s)
+	steps, err := pl.plan.stepsToRun(ctx, c, s)
 	if err != nil {
 		return nil, err
 	}
 
 	var lines []string
 	for _, step := range steps {
-		data, err := writtenByBoth(ctx, c, step, pl.plan.stored[s.Job.Name])
+		data, err := sharedWritableData(ctx, c, step, pl.plan.stored[s.Job.Name])
 		if err != nil {
 			return nil, err
 		}
@@ -103,9 +103,9 @@ func (pl *planner) describeSteps(ctx context.Context, c console.Client, s *compo
 	return lines, nil
 }
 
-// asReplaced adjusts the slots of a dry run for a job whose tasks will be recreated. It returns a copy in which every task that the cluster
-// would keep is shown as replaced.
-func (pl *planner) asReplaced(slots []api.PlanSlot) []api.PlanSlot {
+// markRecreated corrects the result of a dry run, which has one slot per task, for a job whose tasks the deploy will
+// recreate. It returns a copy in which no task is shown as kept.
+func (pl *planner) markRecreated(slots []api.PlanSlot) []api.PlanSlot {
 	reason := "--force-recreate"
 	if !pl.opts.Recreate {
 		reason = "a service in its volumes_from has changed"
@@ -114,7 +114,7 @@ func (pl *planner) asReplaced(slots []api.PlanSlot) []api.PlanSlot {
 	slots = slices.Clone(slots)
 	for i := range slots {
 		if slots[i].Action == "keep" {
-			slots[i].Action = "move"
+			slots[i].Action = "move" // shows the task as replaced
 			slots[i].Reason = reason
 		}
 	}

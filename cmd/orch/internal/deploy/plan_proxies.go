@@ -12,9 +12,8 @@ import (
 	"github.com/exitae337/orchestergo/cmd/orch/internal/deploy/placement"
 )
 
-// placeProxies constrains each reverse proxy that discovers containers through its local Docker engine, such as Traefik, to the same
-// machine as the services that it discovers, and tells the user. Otherwise the proxy would route only to those tasks that happen to
-// run beside it.
+// placeProxies keeps a reverse proxy such as Traefik on the same node as the services that it routes to. Such a proxy
+// discovers containers through its local Docker daemon, so it would miss tasks on other nodes.
 func (pc *placer) placeProxies(ctx context.Context, c console.Client) error {
 	for _, proxy := range pc.plan.Services {
 		group := pc.proxyGroup(proxy)
@@ -79,10 +78,10 @@ func sameConstraints(group []*compose.Service) bool {
 	return len(first) > 0
 }
 
-// commonNode returns a node on which all services in the group can run together. It returns the zero Node if there is
-// none, or if the group may not be pinned.
+// commonNode returns a node on which a reverse proxy and its backends (the group) can all run. It returns the zero Node if
+// there is none, or if their placement must not be changed.
 func (pc *placer) commonNode(ctx context.Context, c console.Client, group []*compose.Service) (api.Node, error) {
-	tiedNodes, mayPin := pc.tiedNodes(group)
+	requiredNodes, mayPin := pc.requiredNodes(group)
 	if !mayPin {
 		return api.Node{}, nil
 	}
@@ -94,10 +93,10 @@ func (pc *placer) commonNode(ctx context.Context, c console.Client, group []*com
 		return api.Node{}, err
 	}
 
-	// An existing volume ties its service to the node with the primary.
+	// A service must run where its volume is. Used marks the copy of a volume that tasks use.
 	for _, volume := range volumes {
 		if volume.Used && mountsVolume(group, volume.Name) {
-			tiedNodes[volume.Node] = true
+			requiredNodes[volume.Node] = true
 		}
 	}
 
@@ -105,13 +104,14 @@ func (pc *placer) commonNode(ctx context.Context, c console.Client, group []*com
 	if err != nil {
 		return api.Node{}, err
 	}
-	candidates := filter(nodes, func(node api.Node) bool { return suitsGroup(node, group, tiedNodes) })
+	candidates := filter(nodes, func(node api.Node) bool { return suitsGroup(node, group, requiredNodes) })
 	return preferConnected(candidates), nil
 }
 
-// tiedNodes returns the nodes to which constraints or adopted volumes tie the services of the group. The group may not
-// be pinned if an unpinned service is already deployed or has other constraints.
-func (pc *placer) tiedNodes(group []*compose.Service) (nodes map[api.NodeID]bool, mayPin bool) {
+// requiredNodes returns the nodes on which services of the group must run, because of a node constraint or a local volume.
+// The mayPin result is false if the group must not be constrained to one node: some service has no node constraint, but is
+// already deployed or has other constraints.
+func (pc *placer) requiredNodes(group []*compose.Service) (nodes map[api.NodeID]bool, mayPin bool) {
 	nodes = map[api.NodeID]bool{}
 	for _, s := range group {
 		if len(s.Adopts) > 0 {
@@ -143,11 +143,12 @@ func mountsVolume(group []*compose.Service, name string) bool {
 	return false
 }
 
-// suitsGroup reports whether the whole group can be pinned to the node.
-func suitsGroup(node api.Node, group []*compose.Service, tiedNodes map[api.NodeID]bool) bool {
-	// If any service is tied to a node, all ties must point to this node.
-	if len(tiedNodes) > 0 {
-		return len(tiedNodes) == 1 && tiedNodes[node.ID]
+// suitsGroup reports whether all services of the group can run on the node. The requiredNodes are those that individual
+// services must run on.
+func suitsGroup(node api.Node, group []*compose.Service, requiredNodes map[api.NodeID]bool) bool {
+	// All services that require a node must require this one.
+	if len(requiredNodes) > 0 {
+		return len(requiredNodes) == 1 && requiredNodes[node.ID]
 	}
 
 	var needs []string

@@ -15,16 +15,16 @@ import (
 
 // warn tells the user about effects of the validated plan that may be surprising.
 func (pl *planner) warn(ctx context.Context, c console.Client) {
-	pl.noteCopies()
+	pl.reportCopiedFiles()
 	pl.warnOfDowntime()
 	pl.warnOfAccess()
 	pl.warnOfMissingImages(ctx, c)
 }
 
-// noteCopies tells the user which files and directories are copied into tasks instead of being mounted, because later local edits will not
-// reach the tasks. It also warns that writes to such copies are lost. Each copy is reported when it is first deployed, and in every dry
-// run.
-func (pl *planner) noteCopies() {
+// reportCopiedFiles tells the user which files and directories are copied into tasks instead of being mounted, because later
+// local edits will not reach the tasks. It also warns that writes to such copies are lost. Each copy is reported when it is
+// first deployed, and in every dry run.
+func (pl *planner) reportCopiedFiles() {
 	var names, writable []string
 	for _, s := range pl.plan.Services {
 		for _, file := range s.Copies {
@@ -193,8 +193,8 @@ func (pl *planner) warnOfUnplaceable(ctx context.Context, c console.Client) erro
 // meetsConstraints reports whether the node could run the job, regardless of its capacity.
 func meetsConstraints(node api.Node, job api.Job) bool { return job.Misfit(node.Traits()) == "" }
 
-// checkPlatforms warns about services that require a platform that no node has.
-func (pl *planner) checkPlatforms(ctx context.Context, c console.Client) error {
+// warnOfMissingPlatforms warns about services that require a platform that no node has.
+func (pl *planner) warnOfMissingPlatforms(ctx context.Context, c console.Client) error {
 	withPlatform := filter(pl.plan.Services, func(s compose.Service) bool { return s.Platform != "" })
 	if len(withPlatform) == 0 {
 		return nil
@@ -226,9 +226,9 @@ func hasPlatformFor(node api.Node, job api.Job) bool {
 	return true
 }
 
-// noteIsolation warns if the Compose files declare networks but the cluster does not enforce network isolation. If
+// reportIsolation warns if the Compose files declare networks but the cluster does not enforce network isolation. If
 // isolation is enforced, it reports the existing networks that become internal. It never fails.
-func (pl *planner) noteIsolation(ctx context.Context, c console.Client) error {
+func (pl *planner) reportIsolation(ctx context.Context, c console.Client) error {
 	if !slices.ContainsFunc(pl.plan.Services, declaresNetworks) {
 		return nil
 	}
@@ -236,8 +236,8 @@ func (pl *planner) noteIsolation(ctx context.Context, c console.Client) error {
 	ctx, cancel := context.WithTimeout(ctx, console.RequestTimeout)
 	defer cancel()
 	list, err := console.AskNetworks(ctx, c, api.NetworkServer.Networks)
-	if list.Isolated {
-		pl.noteInternal(list)
+	if list.Isolated { // false if the request failed
+		pl.reportInternalNetworks(list)
 		return nil
 	}
 
@@ -254,8 +254,8 @@ func declaresNetworks(s compose.Service) bool {
 	return s.Job.Labels[api.LabelNetworks] != "" || len(s.Job.InternalNetworks()) > 0
 }
 
-// noteInternal tells the user which existing networks become internal with this deploy.
-func (pl *planner) noteInternal(list api.NetworkList) {
+// reportInternalNetworks tells the user which existing networks become internal with this deploy.
+func (pl *planner) reportInternalNetworks(list api.NetworkList) {
 	for _, network := range list.Networks {
 		alreadyInternal := network.InternalBy != ""
 		if !alreadyInternal && pl.makesInternal(network.Name) {

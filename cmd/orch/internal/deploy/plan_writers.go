@@ -19,14 +19,15 @@ import (
 	"github.com/exitae337/orchestergo/cmd/orch/internal/deploy/placement"
 )
 
-// composeTimeout is how long all nodes together may take to list the containers that docker compose runs on them.
-const composeTimeout = 6 * time.Second
+// nodeQueryTimeout is how long all nodes together may take to list their docker compose containers, or to inspect a path.
+const nodeQueryTimeout = 6 * time.Second
 
 // maxParallelQueries limits how many nodes are queried concurrently.
 const maxParallelQueries = 8
 
-// checkWriters prevents two programs from writing to the same data, which would corrupt a database. It checks each new
-// or stopped service against the project's orphans and against docker compose containers.
+// checkWriters prevents two programs from writing to the same data, which would corrupt a database. It checks each service
+// that is about to start against docker compose containers, and against jobs that are no longer in the Compose files
+// (orphans).
 func (dc *dataChecker) checkWriters(ctx context.Context, c console.Client) error {
 	starting := dc.startingWriters()
 	if len(starting) == 0 {
@@ -103,11 +104,11 @@ func (dc *dataChecker) isActiveInOtherProject(job api.Job) bool {
 	if job.Project() == "" || job.Project() == dc.plan.Project {
 		return false
 	}
-	return !isStopped(job) && !isOver(job)
+	return !isStopped(job) && !hasEndedForGood(job)
 }
 
-// checkDuplicate warns if another project's job runs the same program on the same data as the service. It fails instead
-// if either project uses a node directory and the other job mounts host paths.
+// checkDuplicate detects a service that is deployed twice: a job of another project runs the same program on the same data.
+// That is normally a warning. It is an error if --node-directory is in use and the other job mounts host paths.
 func (dc *dataChecker) checkDuplicate(s compose.Service, other api.Job) error {
 	data := s.Job.BothWrite(other)
 	if data == "" || onOtherNode(s.Job, other) {
@@ -169,10 +170,10 @@ func onOtherNode(a, b api.Job) bool {
 	return nodeA != "" && nodeB != "" && nodeA != nodeB
 }
 
-// checkComposeWriters fails if docker compose has a container that writes to the data of a starting service, on any node that could
-// run the service. It warns of nodes that do not answer.
+// checkComposeWriters fails if a docker compose container writes to the same data as a service that is about to start. It
+// checks every node that could run the service, and warns about nodes that do not respond.
 func (dc *dataChecker) checkComposeWriters(ctx context.Context, c console.Client, starting []compose.Service) error {
-	ctx, cancel := context.WithTimeout(ctx, composeTimeout)
+	ctx, cancel := context.WithTimeout(ctx, nodeQueryTimeout)
 	defer cancel()
 	nodes, err := c.Nodes(ctx)
 	if err != nil {
@@ -188,7 +189,7 @@ func (dc *dataChecker) checkComposeWriters(ctx context.Context, c console.Client
 
 		eligible := eligibleOn(listing.node, starting)
 		for _, container := range listing.containers {
-			if err := dc.writerConflict(eligible, container, listing.node); err != nil {
+			if err := dc.checkComposeContainer(eligible, container, listing.node); err != nil {
 				return err
 			}
 		}
@@ -239,9 +240,9 @@ func listComposeContainers(ctx context.Context, c console.Client, nodes []api.No
 	return listings
 }
 
-// writerConflict returns an error if a docker compose container writes to the same data as a starting service, and belongs to the same
-// project or runs the same image. Unrelated programs are allowed to share the data.
-func (dc *dataChecker) writerConflict(starting []compose.Service, other api.ComposeContainer, node api.Node) error {
+// checkComposeContainer returns an error if a docker compose container writes to the same data as a starting service, and
+// belongs to the same project or runs the same image. Unrelated programs are allowed to share the data.
+func (dc *dataChecker) checkComposeContainer(starting []compose.Service, other api.ComposeContainer, node api.Node) error {
 	sameProject := other.Project == dc.plan.Project || other.Dir == dc.plan.dir
 	for _, s := range starting {
 		related := sameProject || sameRepository(other.Image, s.Job.Image)

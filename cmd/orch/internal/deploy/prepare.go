@@ -58,7 +58,7 @@ func (pr *preparer) prepare(ctx context.Context, c console.Client) error {
 		return err
 	}
 
-	pr.noteFewerTasks()
+	pr.reportScaleDowns()
 	return pr.values.send(ctx, c)
 }
 
@@ -112,8 +112,8 @@ func (pr *preparer) adopt(ctx context.Context, c console.Client) error {
 	return nil
 }
 
-// adoptVolumesOf registers the existing volumes of one service. If the node refuses, the service is pinned to the
-// project's host instead.
+// adoptVolumesOf registers the service's existing Docker volumes with the cluster, so that its tasks follow them. If that
+// fails, the service is constrained to the node with the volumes instead.
 func (pr *preparer) adoptVolumesOf(ctx context.Context, c console.Client, s *compose.Service) error {
 	for _, volume := range s.Adopts {
 		_, err := c.CreateVolume(ctx, volumeCreation(volume, pr.site.host.ID))
@@ -199,8 +199,8 @@ func (pr *preparer) prepareImages(ctx context.Context, c console.Client) error {
 	return nil
 }
 
-// sendPrebuilt tags the images from earlier standalone builds and distributes them to the nodes. It returns a map from each image's name in
-// the Compose files to its name on the nodes.
+// sendPrebuilt tags the images from an earlier "orch compose build" and distributes them to the nodes. It returns a map from
+// each image's name in the Compose files to its name on the nodes.
 func (pr *preparer) sendPrebuilt(ctx context.Context, c console.Client) (map[string]string, error) {
 	names := map[string]string{}
 	for _, prebuilt := range pr.plan.prebuilt {
@@ -227,7 +227,7 @@ func (pr *preparer) clusterHasBuilds(ctx context.Context, c console.Client) bool
 	// All images must qualify, because one image may be based on another.
 	for _, s := range pr.plan.Builds() {
 		old := pr.plan.stored[s.Job.Name]
-		if !isBuiltFrom(old, hashOf(s)) {
+		if !isBuiltFrom(old, buildInputsHash(s)) {
 			return false
 		}
 		if !connectedNodeHasImage(ctx, c, old.Image) {
@@ -244,8 +244,8 @@ func connectedNodeHasImage(ctx context.Context, c console.Client, image string) 
 	return err == nil
 }
 
-// noteFewerTasks tells the user which services the deploy scales down to match the Compose files, for example after orch scale.
-func (pr *preparer) noteFewerTasks() {
+// reportScaleDowns tells the user which services the deploy scales down to match the Compose files, for example after orch scale.
+func (pr *preparer) reportScaleDowns() {
 	for _, s := range pr.plan.Services {
 		if _, hasScaleFlag := pr.opts.Scale[s.Name]; hasScaleFlag {
 			continue

@@ -13,8 +13,8 @@ import (
 // Secrets that are used only by the auth option of domains are not part of a release, so neither a rollback nor a failed deploy restores a
 // removed user's access. A deploy sets them just before it writes the jobs, after all checks have passed.
 
-// extractPasswords sets aside, in vs.passwords, the values that are used by a domain's auth option and are not mounted by any job. It
-// returns the remaining values.
+// extractPasswords separates the password files of domains (the auth option) from the project's other files and secrets. It
+// moves the former to vs.passwords and returns the rest. A password file that a job also mounts stays with the rest.
 func (vs *valueSender) extractPasswords(values []compose.Value) (others []compose.Value) {
 	jobs := vs.plan.Jobs()
 	for _, v := range values {

@@ -50,9 +50,9 @@ func (u *uploader) distributeImage(ctx context.Context, c console.Client, image,
 	})
 }
 
-// uploadNewLayers tries to upload only the image layers that the connected node lacks, and reports whether it succeeded. It fails if the
-// node has none of the layers, runs an older version of orch, or cannot reuse its layers. Errors are dropped, because the caller then
-// uploads the whole image, which reports any persistent problem.
+// uploadNewLayers tries to upload only the image layers that the connected node lacks, and reports whether it succeeded. It
+// returns false if the node has none of the layers, is too old, or cannot reuse them. Errors are dropped, because the caller
+// then uploads the whole image.
 func (u *uploader) uploadNewLayers(ctx context.Context, c console.Client, load api.ImageLoad) bool {
 	present, total, err := u.presentLayers(ctx, c, load.ID)
 	if err != nil || present == 0 {
@@ -70,19 +70,19 @@ func (u *uploader) uploadNewLayers(ctx context.Context, c console.Client, load a
 	if err != nil {
 		return false
 	}
-	if err := uploadWithout(ctx, c, load, archive, present); err == nil {
+	if err := uploadSkippingLayers(ctx, c, load, archive, present); err == nil {
 		return true
 	}
 
 	// After a reverted change, the node has every layer. It may have received the top layer from another node with different compression,
 	// though, so retry with that layer included.
 	if present == total && total > 1 {
-		if err := uploadWithout(ctx, c, load, archive, total-1); err == nil {
+		if err := uploadSkippingLayers(ctx, c, load, archive, total-1); err == nil {
 			return true
 		}
 	}
 
-	u.report.Notef("%s could not reuse its existing layers; uploading the whole image", u.site.self.Name)
+	u.report.Notef("%s could not reuse its existing layers; uploading the whole image", u.site.connected.Name)
 	return false
 }
 
@@ -102,8 +102,8 @@ func (u *uploader) presentLayers(ctx context.Context, c console.Client, id strin
 	return layers.Present, len(content.Layers), err
 }
 
-// uploadWithout uploads an image archive, omitting the given number of base layers.
-func uploadWithout(ctx context.Context, c console.Client, load api.ImageLoad, archive *oci.Archive, count int) error {
+// uploadSkippingLayers uploads an image archive, omitting the given number of base layers.
+func uploadSkippingLayers(ctx context.Context, c console.Client, load api.ImageLoad, archive *oci.Archive, count int) error {
 	partial, _, err := archive.WithoutLayers(count)
 	if err != nil {
 		return err
@@ -121,7 +121,7 @@ func (u *uploader) distribute(ctx context.Context, c console.Client, image, desc
 	push := api.ImagePush{Image: image, Temporary: true}
 	pushErr := u.observer.Waiter(c, noTimeout).PushImage(ctx, push, description)
 	if u.needsUpload(pushErr) {
-		u.report.Notef("sending %s to %s", description, u.site.self.Name)
+		u.report.Notef("sending %s to %s", description, u.site.connected.Name)
 		if err := upload(); err != nil {
 			return u.explainUploadError(err)
 		}
@@ -150,7 +150,7 @@ func (u *uploader) explainUploadError(err error) error {
 	if api.CodeOf(err) != api.NotFound {
 		return err
 	}
-	return api.Errorf(api.NotSupported, "%s runs an older version of orch that does not accept uploads", u.site.self.Name).
+	return api.Errorf(api.NotSupported, "%s runs an older version of orch that does not accept uploads", u.site.connected.Name).
 		WithHint("upgrade the node, or deploy from a node")
 }
 

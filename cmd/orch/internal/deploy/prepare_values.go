@@ -26,8 +26,9 @@ type valueSender struct {
 	activeSecrets []string        // names of the password secrets that changed while in use
 }
 
-// send uploads the project's files, configs and secrets to the cluster, and records their versions in the planned jobs. Tasks do not see a
-// new value until their job is written. A dry run stores nothing. If a node is too old to support this, send falls back to setSecrets.
+// send uploads the project's files, configs and secrets ("values"), which the cluster stores as versioned secrets. It
+// records the versions in the planned jobs, so tasks see a new value only once their job is written. A dry run stores
+// nothing. If a node is too old to support this, send overwrites the secrets instead.
 func (vs *valueSender) send(ctx context.Context, c console.Client) error {
 	all, err := readValues(vs.plan.Values)
 	if err != nil {
@@ -49,7 +50,7 @@ func (vs *valueSender) send(ctx context.Context, c console.Client) error {
 
 	vs.setVersions(versions)
 	if !vs.plan.isOneOff {
-		vs.noteOldValues(versions)
+		vs.reportOutdatedSecrets(versions)
 	}
 	return nil
 }
@@ -108,9 +109,9 @@ func (vs *valueSender) sendValue(ctx context.Context, c console.Client, v compos
 	return sender.SendValue(ctx, v.Name, v.Content, api.ValueOptions{Project: vs.plan.Project, DryRun: vs.opts.DryRun})
 }
 
-// noteOldValues tells the user about jobs that keep an older version of a secret because they are not part of this deploy. The map holds
-// the uploaded version of each secret.
-func (vs *valueSender) noteOldValues(newVersions map[string]string) {
+// reportOutdatedSecrets tells the user about jobs that keep an older version of a secret because they are not part of this
+// deploy. The map holds the uploaded version of each secret.
+func (vs *valueSender) reportOutdatedSecrets(newVersions map[string]string) {
 	for _, job := range vs.plan.storedJobs() {
 		runsOnce := job.Type == api.BatchJob && job.Schedule == ""
 		if runsOnce || vs.plan.Has(job.Name) {

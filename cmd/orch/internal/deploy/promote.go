@@ -47,8 +47,8 @@ func (op *operation) promote(ctx context.Context, c console.Client, services []s
 	return op.showJobs(ctx, c)
 }
 
-// findCanaries reloads the project's jobs and returns the template hash of each job that has canaries, by job name. If
-// services are named, only they are considered. It fails if no canaries are found.
+// findCanaries reloads the project's jobs and finds those that are paused at their canaries. It maps each job's name to the
+// canaries' version (template hash). If services are named, only they are considered. It fails if there are no canaries.
 func (pl *planner) findCanaries(ctx context.Context, c console.Client, services []string) (map[string]string, error) {
 	project := pl.plan.Project
 	names, err := console.InProject(ctx, c, project, services)
@@ -83,8 +83,8 @@ func noCanariesError(subject, project string) error {
 		WithHint("to list the tasks, run: orch ps -o wide -p %s", project)
 }
 
-// planPromotion fills the plan with the services whose canaries will be promoted. The approved map holds the canaries' template hashes from
-// before the project was locked. It fails if the canaries have changed since.
+// planPromotion fills the plan with the services whose canaries will be promoted. The approved map has the version of each
+// job's canaries at the time the user ran the command. It fails if another deploy has changed them since.
 func (pl *planner) planPromotion(ctx context.Context, c console.Client, services []string, approved map[string]string) error {
 	project := pl.plan.Project
 	canaries, err := pl.findCanaries(ctx, c, services)
@@ -124,8 +124,8 @@ func (pl *planner) planPromotion(ctx context.Context, c console.Client, services
 	return nil
 }
 
-// promote resumes one service's update past its canaries, and returns the template hashes of the tasks to replace. It is used instead of
-// [applier.write] during a promotion, and never starts a stopped job.
+// promote continues the update of a service that is paused at its canaries. It returns the versions (template hashes) of the
+// tasks that remain to be replaced. Unlike [applier.write], it never starts a stopped job.
 func (a *applier) promote(ctx context.Context, c console.Client, s *rollout, watch *progress.Job) (map[string]bool, error) {
 	ctx, cancel := context.WithTimeout(ctx, console.RequestTimeout)
 	defer cancel()
@@ -189,8 +189,8 @@ func (a *applier) showCanaries(ctx context.Context, c console.Client) error {
 	return nil
 }
 
-// warnOfSkippedCanaries warns if a job that requested canaries was updated completely, because it has too few working
-// tasks.
+// warnOfSkippedCanaries warns that a canary deploy has updated all tasks of a job. This happens if the job has no more
+// working tasks than the requested number of canaries.
 func (a *applier) warnOfSkippedCanaries(planned, current api.Job) {
 	if current.Type == api.BatchJob {
 		return

@@ -22,16 +22,16 @@ type releaseLog struct {
 	observer Observer
 	report   output.Reporter
 
-	lock    *projectLock         // nil if no release is recorded
-	history []api.ProjectRelease // the project's releases, newest first; set when the operation finishes
-	kept    KeptImages           // the services whose images a rollback did not change
+	lock       *projectLock         // nil if no release is recorded
+	history    []api.ProjectRelease // the project's releases, newest first; set when the operation finishes
+	keptImages KeptImages           // the services whose images a rollback did not change
 }
 
 func (rl *releaseLog) isRecording() bool { return rl.lock != nil }
 
 // begin records the start of a new release. A rollback reuses the commit of the release that it restores.
 func (rl *releaseLog) begin(ctx context.Context) error {
-	begin := api.ReleaseBegin{Deploy: rl.lock.deploy, Commit: rl.plan.commit, Subject: rl.plan.subject}
+	begin := api.ReleaseBegin{Deploy: rl.lock.deployID, Commit: rl.plan.commit, Subject: rl.plan.subject}
 	if rl.plan.purpose == toRollBack {
 		begin.BackTo = rl.plan.target.Number
 		begin.Commit = rl.plan.target.Commit
@@ -39,7 +39,7 @@ func (rl *releaseLog) begin(ctx context.Context) error {
 	}
 
 	for _, s := range rl.plan.Services {
-		begin.Services = append(begin.Services, rl.plan.described[s.Job.Name])
+		begin.Services = append(begin.Services, rl.plan.releaseEntries[s.Job.Name])
 	}
 
 	ctx, cancel := context.WithTimeout(ctx, console.RequestTimeout)
@@ -58,7 +58,7 @@ func (rl *releaseLog) end(ctx context.Context, outcome api.DeployOutcome) {
 	defer cancel()
 
 	var err error
-	rl.history, err = rl.lock.EndRelease(ctx, rl.plan.Project, api.ReleaseEnd{Deploy: rl.lock.deploy, Outcome: outcome})
+	rl.history, err = rl.lock.EndRelease(ctx, rl.plan.Project, api.ReleaseEnd{Deploy: rl.lock.deployID, Outcome: outcome})
 	if err != nil {
 		rl.report.Warnf("cannot record the result of the release (%v); to see what is running: orch history -p %s", err, rl.plan.Project)
 	}
@@ -90,18 +90,18 @@ func (rl *releaseLog) failsRelease(err error) bool {
 	}
 }
 
-// describe captures the git commit and each service's image and dependencies for the release record. It must run before builds rename the
-// images.
-func (p *plan) describe() {
+// captureReleaseInfo captures the git commit and each service's image and dependencies for the release record. It must run
+// before builds rename the images.
+func (p *plan) captureReleaseInfo() {
 	p.commit = commitOf(p.dir)
 	p.subject = subjectOf(p.dir)
-	p.described = map[string]api.DeployedService{}
+	p.releaseEntries = map[string]api.DeployedService{}
 	for _, s := range p.Services {
 		described := api.DeployedService{Name: s.Name, Job: s.Job.Name, Image: s.Job.Image, DependsOn: map[string]string{}}
 		for _, after := range s.After {
 			described.DependsOn[after.Service] = after.Condition
 		}
-		p.described[s.Job.Name] = described
+		p.releaseEntries[s.Job.Name] = described
 	}
 }
 
@@ -147,7 +147,7 @@ func Releases(ctx context.Context, c console.Client, project string, q api.Relea
 
 	// Distinguish a project without releases from one that does not exist.
 	if err == nil && len(all) == 0 {
-		_, err = console.InProject(ctx, c, project, nil)
+		_, err = console.InProject(ctx, c, project, nil) // fails if the project has no jobs
 	}
 	return all, explainOldNode(c, err)
 }

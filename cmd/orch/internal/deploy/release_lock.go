@@ -27,16 +27,16 @@ const (
 // A projectLock is one command's handle for taking, renewing and releasing a project's lock.
 type projectLock struct {
 	api.Deployer
-	project string
-	deploy  string // identifies the command
-	by      string // the user and host, as shown to other deploys
+	project  string
+	deployID string // identifies the command
+	by       string // the user and host, as shown to other deploys
 }
 
 // request sends one lock request to the cluster and returns the resulting state of the lock.
 func (l *projectLock) request(ctx context.Context, action api.LockAction, timeout time.Duration) (api.ProjectLock, error) {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	return l.LockProject(ctx, l.project, api.LockRequest{Deploy: l.deploy, Action: action, By: l.by})
+	return l.LockProject(ctx, l.project, api.LockRequest{Deploy: l.deployID, Action: action, By: l.by})
 }
 
 // try attempts once to take the lock. Two nodes can grant the lock to different deploys at the same time, so try waits for any competing
@@ -104,7 +104,7 @@ func (rl *releaseLog) withLock(ctx context.Context, c console.Client, fn func(co
 		return fn(ctx)
 	}
 
-	lock := &projectLock{Deployer: deployer, project: rl.plan.Project, deploy: rand.Text(), by: whoAmI(rl.env)}
+	lock := &projectLock{Deployer: deployer, project: rl.plan.Project, deployID: rand.Text(), by: whoAmI(rl.env)}
 	lockErr := rl.awaitLock(ctx, lock)
 	if lockErr == nil {
 		defer lock.release(ctx)
@@ -118,7 +118,7 @@ func (rl *releaseLog) withLock(ctx context.Context, c console.Client, fn func(co
 	}
 
 	// Continue without the lock if the node cannot store one and the operation does not require one.
-	if err := rl.doWithoutReleases(c, lockErr); err != nil {
+	if err := rl.tolerateStoreError(c, lockErr); err != nil {
 		return err
 	}
 	return fn(ctx)
@@ -153,9 +153,9 @@ func (rl *releaseLog) awaitLock(ctx context.Context, l *projectLock) error {
 	}
 }
 
-// doWithoutReleases decides whether the operation can continue after failing to store a lock or a release. If so, it
+// tolerateStoreError decides whether the operation can continue after failing to store a lock or a release. If so, it
 // warns and returns nil.
-func (rl *releaseLog) doWithoutReleases(c console.Client, cause error) error {
+func (rl *releaseLog) tolerateStoreError(c console.Client, cause error) error {
 	err := explainOldNode(c, cause)
 	needsReleases := rl.opts.Atomic || rl.plan.purpose == toRollBack
 

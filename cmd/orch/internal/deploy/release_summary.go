@@ -64,17 +64,17 @@ func (rl *releaseLog) summarize(ctx context.Context, c console.Client) {
 	}
 
 	filesOverwritten := len(rl.plan.updatedBySecret) > 0
-	goodReleaseStillRuns := stillRunning(rl.history, jobs) != nil
+	goodReleaseStillRuns := unaffectedRelease(rl.history, jobs) != nil
 	summary := Summary{
 		Project:          rl.plan.Project,
 		Newest:           rl.history[0],
 		RollbackTarget:   defaultRollbackTarget(rl.history),
 		Unaffected:       goodReleaseStillRuns && !filesOverwritten,
 		Groups:           groupByRelease(rl.history, jobs),
-		KeptImages:       rl.kept,
+		KeptImages:       rl.keptImages,
 		FilesOverwritten: filesOverwritten,
 	}
-	if current := currentOf(rl.history); current != nil {
+	if current := currentRelease(rl.history); current != nil {
 		summary.Current = current.Number
 	}
 	rl.observer.Observe(summary)
@@ -147,16 +147,16 @@ func caveatOf(name string, jobs []api.Job) Caveat {
 	}
 }
 
-// currentOf returns the current release, which is the most recent successful one, or nil if there is none.
-func currentOf(releases []api.ProjectRelease) *api.ProjectRelease {
+// currentRelease returns the current release, which is the most recent successful one, or nil if there is none.
+func currentRelease(releases []api.ProjectRelease) *api.ProjectRelease {
 	if i := slices.IndexFunc(releases, func(r api.ProjectRelease) bool { return r.State == api.ReleaseCurrent }); i >= 0 {
 		return &releases[i]
 	}
 	return nil
 }
 
-// defaultRollbackTarget returns the number of the last successful release before the newest one, or 0 if there is none.
-// The releases must be ordered newest first.
+// defaultRollbackTarget returns the number of the release that a rollback restores if the user names none. That is normally
+// the last successful release before the newest one, or 0 if there is none. The releases must be ordered newest first.
 func defaultRollbackTarget(releases []api.ProjectRelease) int {
 	if len(releases) == 0 {
 		return 0
@@ -188,14 +188,15 @@ func defaultRollbackTarget(releases []api.ProjectRelease) int {
 // isRollback reports whether the release restores an earlier one.
 func isRollback(release api.ProjectRelease) bool { return release.BackTo != 0 }
 
-// stillRunning returns the last successful release if all services still run it after a failed deploy, and otherwise
-// nil. The releases must be ordered newest first.
-func stillRunning(releases []api.ProjectRelease, jobs []api.Job) *api.ProjectRelease {
+// unaffectedRelease detects a failed deploy that had no lasting effect. If the newest release failed and all its services
+// still run the last successful release, it returns that release. Otherwise it returns nil. The releases must be ordered
+// newest first.
+func unaffectedRelease(releases []api.ProjectRelease, jobs []api.Job) *api.ProjectRelease {
 	newest := releases[0]
 	if newest.State != api.ReleaseFailed || isRollback(newest) {
 		return nil
 	}
-	good := currentOf(releases)
+	good := currentRelease(releases)
 	if good == nil {
 		return nil
 	}

@@ -37,7 +37,7 @@ func (op *operation) rollBack(ctx context.Context, c console.Client, migrationTi
 	}
 
 	// Older code must not start on data that a migration is still changing.
-	if err := op.planner.awaitEarlier(ctx, c, migrationTimeout); err != nil {
+	if err := op.planner.awaitLeftoverJobs(ctx, c, migrationTimeout); err != nil {
 		return err
 	}
 
@@ -49,20 +49,20 @@ func (op *operation) rollBack(ctx context.Context, c console.Client, migrationTi
 		return err
 	}
 
-	op.check(ctx, c, jobview.Accepted)
+	op.runSharedChecks(ctx, c, jobview.Accepted)
 	if op.opts.DryRun {
-		op.check(ctx, c, jobview.Previewed)
+		op.runSharedChecks(ctx, c, jobview.Previewed)
 		return op.planner.preview(ctx, c)
 	}
 
 	if err := op.applier.stopFailing(ctx, c, rp.migrations); err != nil {
 		return err
 	}
-	if rp.skipsRollback(ctx, c) {
+	if rp.skipIfTargetRuns(ctx, c) {
 		return nil
 	}
 
-	op.releases.kept = KeptImages{Services: rp.keptImages, Command: rp.withImageCommand(rp.keptImages)}
+	op.releases.keptImages = KeptImages{Services: rp.keptImages, Command: rp.withImageCommand(rp.keptImages)}
 	op.deployer.Observer.Observe(RollbackStarted{Project: op.plan.Project, Release: op.plan.target.Number})
 	err := op.applyAsRelease(ctx, c)
 	op.checkResult(ctx, c, err)
@@ -72,14 +72,14 @@ func (op *operation) rollBack(ctx context.Context, c console.Client, migrationTi
 // undo rolls the project back to its last successful release after a failed atomic deploy. It reuses the deploy's lock, so no other deploy
 // can run in between.
 func (op *operation) undo(ctx context.Context, c console.Client) error {
-	good := currentOf(op.releases.history)
-	op.deployer.Observer.Observe(AtomicDeployFailed{Project: op.plan.Project, CanUndo: good != nil})
-	if good == nil {
+	lastGood := currentRelease(op.releases.history)
+	op.deployer.Observer.Observe(AtomicDeployFailed{Project: op.plan.Project, CanUndo: lastGood != nil})
+	if lastGood == nil {
 		return nil
 	}
 
 	options := Options{Atomic: true, WithImage: op.opts.WithImage, Timeout: op.opts.Timeout}
-	rollback := op.deployer.newRollback(op.plan.Project, good.Number, options)
+	rollback := op.deployer.newRollback(op.plan.Project, lastGood.Number, options)
 	rollback.releases.lock = op.releases.lock
 
 	// The deploy may have just timed out on a migration whose service is still stopped, so allow at least the default timeout.
@@ -92,7 +92,7 @@ func (op *operation) undo(ctx context.Context, c console.Client) error {
 	// The summary of the deploy is about what runs after the rollback.
 	if rollback.releases.history != nil {
 		op.releases.history = rollback.releases.history
-		op.releases.kept = rollback.releases.kept
+		op.releases.keptImages = rollback.releases.keptImages
 	}
 	return err
 }

@@ -19,9 +19,9 @@ type rollbackPlanner struct {
 	observer Observer
 	report   output.Reporter
 
-	migrations []string // the jobs that are not run again
-	keptValues []string // jobs left unchanged, because a write would give them a secret value that made them fail
-	keptImages []string // services that keep their current image because they have data
+	migrations         []string // the jobs that are not run again
+	jobsWithBadSecrets []string // jobs left unchanged, because a write would give them a secret value that made them fail
+	keptImages         []string // services that keep their current image because they have data
 }
 
 // makePlan loads the target release and builds the rollback plan from it. It fails if the release was never fully deployed, or needs images
@@ -34,7 +34,7 @@ func (rp *rollbackPlanner) makePlan(ctx context.Context, c console.Client) error
 	if err := rp.loadTarget(ctx, c, releases); err != nil {
 		return err
 	}
-	if err := rp.checkFailedValues(ctx, c); err != nil {
+	if err := rp.checkBadSecrets(ctx, c); err != nil {
 		return err
 	}
 
@@ -45,7 +45,7 @@ func (rp *rollbackPlanner) makePlan(ctx context.Context, c console.Client) error
 	if err := rp.planServices(facts); err != nil {
 		return err
 	}
-	return rp.checkContents(ctx, c)
+	return rp.checkAvailable(ctx, c)
 }
 
 // loadTarget loads the release to restore into plan.target. It fails if that release was never fully deployed.
@@ -78,9 +78,9 @@ func (rp *rollbackPlanner) loadTarget(ctx context.Context, c console.Client, rel
 	return nil
 }
 
-// skipsRollback reports whether the rollback is unnecessary because the target release is still running after a failed
+// skipIfTargetRuns reports whether the rollback is unnecessary because the target release is still running after a failed
 // deploy. If so, it tells the user.
-func (rp *rollbackPlanner) skipsRollback(ctx context.Context, c console.Client) bool {
+func (rp *rollbackPlanner) skipIfTargetRuns(ctx context.Context, c console.Client) bool {
 	if rp.opts.Atomic {
 		return false // the automatic rollback of an atomic deploy is never skipped
 	}
@@ -92,7 +92,7 @@ func (rp *rollbackPlanner) skipsRollback(ctx context.Context, c console.Client) 
 	if err != nil || len(releases) == 0 {
 		return false
 	}
-	running := stillRunning(releases, rp.plan.storedJobs())
+	running := unaffectedRelease(releases, rp.plan.storedJobs())
 	if running == nil || running.Number != rp.plan.target.Number {
 		return false
 	}
@@ -114,9 +114,10 @@ func (rp *rollbackPlanner) needsWrite(planned api.Job) bool {
 	return len(planned.Differs(stored)) > 0
 }
 
-// checkFailedValues handles jobs that were rolled back automatically because the current value of a secret made them
-// fail. Writing such a job would give it the bad value again, so the rollback must leave it alone or fail.
-func (rp *rollbackPlanner) checkFailedValues(ctx context.Context, c console.Client) error {
+// checkBadSecrets finds jobs that the cluster has already rolled back because a new secret value made them fail. Writing
+// such a job would give it the bad value again. The job is therefore skipped if it already matches the target release and is
+// not stopped. Otherwise the rollback fails.
+func (rp *rollbackPlanner) checkBadSecrets(ctx context.Context, c console.Client) error {
 	ctx, cancel := context.WithTimeout(ctx, console.RequestTimeout)
 	defer cancel()
 
@@ -139,7 +140,7 @@ func (rp *rollbackPlanner) checkFailedValues(ctx context.Context, c console.Clie
 			return api.Errorf(api.Stale, "%s would get the same file or secret that made it fail", target.Service.Name).
 				WithHint("%s; for a file of the project, restore it and run: orch deploy", changes[0])
 		}
-		rp.keptValues = append(rp.keptValues, stored.Name)
+		rp.jobsWithBadSecrets = append(rp.jobsWithBadSecrets, stored.Name)
 		rp.report.Notef("%s was already rolled back automatically and is unchanged; %s", target.Service.Name, changes[0])
 	}
 	return nil
@@ -155,8 +156,8 @@ func withCommonSecrets(job, other api.Job) api.Job {
 	return job
 }
 
-// checkContents fails if an image, directory or file that the planned jobs need is no longer available.
-func (rp *rollbackPlanner) checkContents(ctx context.Context, c console.Client) error {
+// checkAvailable fails if an image, directory or file that the planned jobs need is no longer available.
+func (rp *rollbackPlanner) checkAvailable(ctx context.Context, c console.Client) error {
 	for _, s := range rp.plan.Services {
 		for _, image := range s.Job.Images() {
 			if slices.Contains(rp.plan.target.Missing, image) {

@@ -65,14 +65,15 @@ func (f rollbackFacts) imageData(job api.Job) []string {
 	return job.ImageData(f.tasks[job.Name], f.volumes)
 }
 
-// serviceOf pairs a service of the target release with its current version.
+// serviceOf collects what a rollback needs to know about one service: its version in the release being restored, its current
+// version, and its data.
 func (f rollbackFacts) serviceOf(released api.ReleasedService) *rollbackService {
 	name := released.Service.Job
 	stored, exists := f.jobs[name]
 	s := &rollbackService{
 		name:      released.Service.Name,
 		exists:    exists,
-		target:    released.Spec.Spec(),
+		target:    released.Spec.Spec(), // the recorded job, with defaults filled in
 		imageData: f.imageData(stored),
 		current:   f.currentVersion(name),
 	}
@@ -81,8 +82,8 @@ func (f rollbackFacts) serviceOf(released api.ReleasedService) *rollbackService 
 	}
 
 	// If the service has been renamed, take the current storage from the job with the new name.
-	// The image is checked later, by [rollbackPlanner.checkImagesOfData].
-	if newName := f.history.renamed(s.current); newName != "" {
+	// The image is checked later, by [rollbackPlanner.checkOlderImagesOnData].
+	if newName := f.history.newNameOf(s.current); newName != "" {
 		s.current = withStorageOf(f.currentVersion(newName), s.target, nil, nil)
 	}
 	return s
@@ -99,8 +100,8 @@ func (f rollbackFacts) anonymousVolumesOf(job string) []api.VolumeCopy {
 	return found
 }
 
-// currentVersion returns the version of the named job whose storage a rollback must preserve. The job must be part of a
-// successful release.
+// currentVersion returns the named job as it is now, but without the storage changes of failed deploys. A rollback preserves
+// the storage of this version. The job must be part of a successful release.
 func (f rollbackFacts) currentVersion(name string) api.Job {
 	lastGood := f.history.lastGood(name)
 	stored, exists := f.jobs[name]
@@ -111,10 +112,10 @@ func (f rollbackFacts) currentVersion(name string) api.Job {
 	// Undo the storage changes of failed releases. Changes that a user made directly are kept.
 	restored := stored.Spec()
 	for _, failed := range f.history.failedVersions(name) {
-		restored = withoutStorageOf(failed, restored, lastGood)
+		restored = revertFailedStorage(failed, restored, lastGood)
 	}
 
-	// A failed image that has never run on the restored data might convert it, so use the last successful version.
+	// If the failed deploy's image has never run on this data, it might convert the data. Use the last good image.
 	if restored.Writes() && !f.hasRunOnDataOf(stored, restored) {
 		return withStorageOf(restored, lastGood, nil, nil)
 	}
@@ -173,9 +174,9 @@ func (h releaseHistory) failedVersions(job string) []api.ReleasedService {
 	return versions
 }
 
-// renamed returns the job's new name if it appears to have been renamed by the last successful release, and otherwise "".
+// newNameOf returns the job's new name if it appears to have been renamed by the last successful release, and otherwise "".
 // Compose files do not record renames, so it looks for exactly one similar job that never coexisted with the old one.
-func (h releaseHistory) renamed(oldJob api.Job) string {
+func (h releaseHistory) newNameOf(oldJob api.Job) string {
 	lastGood := h[h.lastGoodIndex()]
 	if containsJob(lastGood, oldJob.Name) {
 		return ""

@@ -55,7 +55,7 @@ func (rp *rollbackPlanner) keepImages(services []*rollbackService, history relea
 
 	// The automatic rollback of an atomic deploy cannot ask the user, so all services that share such an image keep it.
 	if rp.opts.Atomic {
-		keepGroups(services, history)
+		keepSharedImages(services, history)
 		return nil
 	}
 	return rp.checkSharedImages(services, history)
@@ -88,9 +88,9 @@ func (rp *rollbackPlanner) checkSharedImages(services []*rollbackService, histor
 		WithHint("if the older image can read the newer data: %s", rp.withImageCommand(keptNames))
 }
 
-// keepGroups excludes a service from the rollback if it shares an image with a service that is already excluded, so that both keep running
-// the same version. It repeats until no more services are affected.
-func keepGroups(services []*rollbackService, history releaseHistory) {
+// keepSharedImages keeps services that share an image on the same version in a rollback. If one of them keeps its current
+// image, the others keep it too. That can affect further services, so it repeats until nothing changes.
+func keepSharedImages(services []*rollbackService, history releaseHistory) {
 	for {
 		excluded := 0
 		for kept, other := range mismatchedPairs(services, history) {
@@ -122,8 +122,8 @@ func mismatchedPairs(services []*rollbackService, history releaseHistory) iter.S
 	}
 }
 
-// divergingFrom returns the services that share an image with the given one, but would be rolled back to a different
-// version while it keeps its image.
+// divergingFrom returns the services that would get out of step with s because s keeps its image in a rollback. They are
+// meant to run the same image as s, but would roll back to a different version.
 func divergingFrom(s *rollbackService, services []*rollbackService, history releaseHistory) []*rollbackService {
 	if !s.keepsImage {
 		return nil
@@ -135,16 +135,16 @@ func divergingFrom(s *rollbackService, services []*rollbackService, history rele
 			continue
 		}
 		endsOnSameImage := sameImage(s.current, other.target)
-		if !endsOnSameImage && shareImage(s, other, history) {
+		if !endsOnSameImage && meantToShareImage(s, other, history) {
 			diverging = append(diverging, other)
 		}
 	}
 	return diverging
 }
 
-// shareImage reports whether two services are meant to run the same image. The first keeps its image in the rollback,
-// and the second is reverted.
-func shareImage(kept, reverted *rollbackService, history releaseHistory) bool {
+// meantToShareImage reports whether two services are meant to run the same image, like a web server and its worker. The
+// rollback leaves the image of kept unchanged, and moves reverted from its current version to its target version.
+func meantToShareImage(kept, reverted *rollbackService, history releaseHistory) bool {
 	if sameImage(kept.current, reverted.current) {
 		return true
 	}
@@ -180,8 +180,8 @@ func sameImage(a, b api.Job) bool {
 	return a.BuildID() != "" && a.BuildID() == b.BuildID()
 }
 
-// noteImage tells the user why a service is not rolled back to the image of the target release.
-func (rp *rollbackPlanner) noteImage(s *rollbackService) {
+// reportKeptImage tells the user why a service is not rolled back to the image of the target release.
+func (rp *rollbackPlanner) reportKeptImage(s *rollbackService) {
 	if !s.keepsImage {
 		return
 	}
@@ -201,9 +201,10 @@ func (rp *rollbackPlanner) noteImage(s *rollbackService) {
 	}
 }
 
-// checkImagesOfData fails if the rollback needs confirmation with --with-image. It does if a service would take over
-// data from a different image, or if keeping the current images leaves nothing to roll back.
-func (rp *rollbackPlanner) checkImagesOfData() error {
+// checkOlderImagesOnData makes the user confirm with --with-image that an older image may run on newer data. It fails if a
+// restored service would use data that a job with another image wrote. It also fails if services keep their images and
+// nothing else is left to roll back.
+func (rp *rollbackPlanner) checkOlderImagesOnData() error {
 	takingOver := filter(rp.plan.Services, rp.takesOverData)
 	for _, s := range takingOver {
 		if !slices.Contains(rp.keptImages, s.Name) {
@@ -220,8 +221,9 @@ func (rp *rollbackPlanner) checkImagesOfData() error {
 	return nil
 }
 
-// takesOverData reports whether the service would start on the data of a job that the rollback stops and that runs a
-// different image, without the user's consent.
+// takesOverData reports whether the rollback would start the service on data that a job with a different image wrote, for
+// example after a rename. Only jobs that the rollback stops count. It returns false if the user has agreed with
+// --with-image.
 func (rp *rollbackPlanner) takesOverData(s compose.Service) bool {
 	if !rp.plan.isNewOrStopped(s.Job.Name) {
 		return false

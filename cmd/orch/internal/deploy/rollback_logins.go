@@ -7,14 +7,14 @@ import (
 	"github.com/exitae337/orchestergo/cmd/orch/internal/jobspec"
 )
 
-// keepLogins prevents a rollback from stopping a login (forward-auth) service that a remaining domain still needs. The dependencies of the
-// login service keep running too.
-func (rp *rollbackPlanner) keepLogins(history releaseHistory) {
-	allJobs := slices.Concat(rp.plan.jobsAfter(), rp.plan.others)
+// keepAuthServices prevents a rollback from stopping a service that authenticates the requests of a domain (forward-auth).
+// The dependencies of that service keep running too.
+func (rp *rollbackPlanner) keepAuthServices(history releaseHistory) {
+	allJobs := slices.Concat(rp.plan.jobsAfter(), rp.plan.otherJobs)
 	activeJobs := slices.DeleteFunc(allJobs, isStopped)
 	uses := jobspec.LoginUses(activeJobs)
 
-	// A job that is kept may have domains that need another login service, so repeat until nothing changes.
+	// A job that is kept may have domains that need another such service, so repeat until nothing changes.
 	for {
 		use, found := firstBrokenLogin(uses, rp.plan.orphans())
 		if !found {
@@ -34,10 +34,11 @@ func firstBrokenLogin(uses []jobspec.LoginUse, stopping []string) (jobspec.Login
 	return jobspec.LoginUse{}, false
 }
 
-// keepRunning prevents the rollback from stopping the named job and, recursively, its dependencies, because the domain's login needs them.
+// keepRunning exempts a job and its dependencies from being stopped by the rollback. The domain needs the job for
+// authentication, and is named in the message to the user.
 func (rp *rollbackPlanner) keepRunning(job string, domain api.Domain, history releaseHistory) {
 	if !slices.Contains(rp.plan.orphans(), job) {
-		return
+		return // the rollback would not stop this job
 	}
 
 	// A job listed as disabled is neither written nor stopped.

@@ -44,7 +44,7 @@ func (f rollbackFacts) kindOf(s api.ReleasedService) serviceKind {
 		return longRunning
 	}
 
-	if isAwaited(f.history.target(), s) {
+	if isMigrationIn(f.history.target(), s) {
 		return oneTime // another service waits for it to complete
 	}
 	if len(spec.Ports) > 0 || len(spec.Domains) > 0 {
@@ -53,7 +53,8 @@ func (f rollbackFacts) kindOf(s api.ReleasedService) serviceKind {
 	return f.kindFromPastRuns(s)
 }
 
-// kindFromPastRuns classifies a service whose specification is inconclusive, by whether it has run to completion.
+// kindFromPastRuns guesses from a service's history whether it is long-running or a one-time task, such as a migration. It
+// is used when the job's settings do not tell.
 func (f rollbackFacts) kindFromPastRuns(s api.ReleasedService) serviceKind {
 	finalState := f.lastFinalState(s.Spec.Name)
 	if s.End == api.ServiceCompleted || finalState == api.ServiceCompleted {
@@ -72,8 +73,8 @@ func (f rollbackFacts) kindFromPastRuns(s api.ReleasedService) serviceKind {
 	return maybeOneTime
 }
 
-// lastFinalState returns whether the named job last completed or was stopped, or "" if it is still running or the
-// answer is unknown. It checks the job, then its tasks, and then the release history.
+// lastFinalState returns how the named job last ended: completed or stopped. It returns "" if the job is still running or
+// the answer is unknown. It checks the job, then its tasks, and then the release history.
 func (f rollbackFacts) lastFinalState(job string) api.ServiceEnd {
 	if stored, exists := f.jobs[job]; exists {
 		if isComplete(stored) {

@@ -57,35 +57,35 @@ func (rp *rollbackPlanner) planServices(facts rollbackFacts) error {
 		}
 		rp.plan.Disabled = append(rp.plan.Disabled, name)
 	}
-	rp.keepLogins(facts.history)
+	rp.keepAuthServices(facts.history)
 
 	orderServices(rp.plan.Services, rp.plan.target.Services)
-	return rp.checkImagesOfData()
+	return rp.checkOlderImagesOnData()
 }
 
 // mustStop reports whether the stored job is active, and was added by a release after the target.
 func (rp *rollbackPlanner) mustStop(job api.Job, history releaseHistory) bool {
-	if isOver(job) || isStopped(job) {
+	if hasEndedForGood(job) || isStopped(job) {
 		return false
 	}
-	if _, inTarget := rp.plan.described[job.Name]; inTarget {
+	if _, inTarget := rp.plan.releaseEntries[job.Name]; inTarget {
 		return false
 	}
 	return hasService(history.later(), job.Name, func(s api.ReleasedService) bool { return s.Added })
 }
 
-// servicesToRollBack returns the services of the target release that may be written, each combined with its current
-// storage. It records all services of the release in plan.described.
+// servicesToRollBack returns the services to restore from the target release, each combined with its current storage. It
+// skips one-time tasks and jobs with a bad secret. All services, even skipped ones, are added to plan.releaseEntries.
 func (rp *rollbackPlanner) servicesToRollBack(facts rollbackFacts) ([]*rollbackService, error) {
 	var services []*rollbackService
-	rp.plan.described = map[string]api.DeployedService{}
+	rp.plan.releaseEntries = map[string]api.DeployedService{}
 	for _, released := range rp.plan.target.Services {
 		if released.Spec == nil {
 			return nil, rp.unavailableError("its version of " + released.Service.Name)
 		}
-		rp.plan.described[released.Service.Job] = released.Service
+		rp.plan.releaseEntries[released.Service.Job] = released.Service
 
-		if slices.Contains(rp.keptValues, released.Service.Job) {
+		if slices.Contains(rp.jobsWithBadSecrets, released.Service.Job) {
 			continue // writing the job would give it a bad secret value
 		}
 		if skipped := rp.skipOneTime(released, facts); skipped {
@@ -113,8 +113,8 @@ func (rp *rollbackPlanner) combineWithStorage(services []*rollbackService) {
 func (rp *rollbackPlanner) planService(s *rollbackService, history releaseHistory) {
 	job := s.result()
 	stored := rp.plan.stored[job.Name]
-	rp.noteImage(s)
-	rp.noteStorage(s, stored)
+	rp.reportKeptImage(s)
+	rp.reportStorage(s, stored)
 	rp.warnOfLeftVolumes(s)
 
 	if s.keepsImage {
@@ -123,13 +123,13 @@ func (rp *rollbackPlanner) planService(s *rollbackService, history releaseHistor
 		}
 
 		// The new release must record the image that the service actually keeps.
-		described := rp.plan.described[job.Name]
+		described := rp.plan.releaseEntries[job.Name]
 		described.Image = history.imageAsWritten(job)
-		rp.plan.described[job.Name] = described
+		rp.plan.releaseEntries[job.Name] = described
 	}
 
 	rp.keepCopies(s, &job, stored)
-	rp.keepGuards(&job, stored, history)
+	rp.keepAccessProtection(&job, stored, history)
 	if warning := jobspec.UnpinnedWarning(job, stored); warning != "" {
 		rp.report.Warnf("%s", warning)
 	}
@@ -147,8 +147,8 @@ func (rp *rollbackPlanner) keepCopies(s *rollbackService, job *api.Job, stored a
 	}
 }
 
-// keepGuards adjusts the job so that the rollback removes no access protection from its domains, and tells the user.
-func (rp *rollbackPlanner) keepGuards(job *api.Job, stored api.Job, history releaseHistory) {
+// keepAccessProtection adjusts the job so that the rollback removes no access protection from its domains, and tells the user.
+func (rp *rollbackPlanner) keepAccessProtection(job *api.Job, stored api.Job, history releaseHistory) {
 	restored := jobspec.RestoreGuards(job, rp.laterJobs(stored, history))
 	kept := jobspec.KeepGuards(job, stored, rp.plan.storedJobs()...)
 	if restored || kept {

@@ -13,8 +13,9 @@ import (
 // A project rollback changes code, never data. A service therefore keeps its storage, which consists of its data mounts and the related
 // settings: scratch paths, constraints, the node directory and volume copies.
 
-// withStorageOf returns an old version of a job combined with the storage of its current version, so that a rollback
-// runs the old code on the newest data. For imageData and writers, see [mountMerger].
+// withStorageOf returns an old version of a job combined with the storage of its current version, so that a rollback runs
+// the old code on the newest data. Two optional arguments help to recognize data: imageData lists the image's VOLUME paths,
+// and writers are the jobs that may write to what this job only reads.
 func withStorageOf(current, old api.Job, imageData []string, writers []api.Job) api.Job {
 	merger := mountMerger{current: current, old: old, imageData: imageData, writers: writers}
 	job := withMounts(old, merger.merge(), current, old)
@@ -54,7 +55,8 @@ func (m *mountMerger) merge() []api.Volume {
 	return mounts
 }
 
-// choose decides between an old mount and the current mount at the same path. It returns false if neither may be used.
+// choose decides what a rolled-back job mounts at the path of oldMount: the mount of the old release, or the current one. It
+// returns false if nothing may be mounted there.
 func (m *mountMerger) choose(oldMount api.Volume) (api.Volume, bool) {
 	currentMount := mountAt(m.current, oldMount.Target)
 	if isWritable(currentMount) {
@@ -126,24 +128,25 @@ func mayRestoreMount(oldMount api.Volume, current api.Job, imageData []string) b
 	return true
 }
 
-// keepPlacement keeps a rolled-back job on the node with its data, by giving it the current constraints and node
-// directory. The old constraints could move the data or mount another node's directories.
+// keepPlacement keeps a rolled-back job on the node with its data. The constraints and --node-directory of the old version
+// could move the data or mount another node's directories, so the job gets those of the current version.
 func keepPlacement(job *api.Job, current, old api.Job) {
 	keepsHostPath := slices.ContainsFunc(hostPaths(*job), func(mount api.Volume) bool { return hasMount(current, mount) })
 	if keepsHostPath {
 		setNodeDir(job, current)
 	}
 
-	tiedToNode := keepsHostPath || len(current.BindingVolumes(0)) > 0
+	const firstTaskIndex = 0
+	tiedToNode := keepsHostPath || len(current.BindingVolumes(firstTaskIndex)) > 0
 	if !tiedToNode {
 		return
 	}
 	job.Constraints = current.Constraints
 
-	// A restored bind mount refers to the old version's node, so restore that pin unless the job already has one.
+	// A restored bind mount refers to the old version's node, so constrain the job to it, unless it names a node already.
 	oldNode := placement.NodeOf(old.Constraints)
-	lostPin := oldNode != "" && placement.NodeOf(job.Constraints) == ""
-	if lostPin && restoresBindMount(*job, current) {
+	lostNodeConstraint := oldNode != "" && placement.NodeOf(job.Constraints) == ""
+	if lostNodeConstraint && restoresBindMount(*job, current) {
 		job.Constraints = append(slices.Clip(job.Constraints), placement.OnNode(oldNode))
 	}
 }
@@ -176,9 +179,9 @@ func keepReplication(job *api.Job, source api.Job) {
 	job.OnPartition = source.OnPartition
 }
 
-// withoutStorageOf undoes the storage changes that a failed release made to the job. Constraints and mounts that still match the failed
+// revertFailedStorage undoes the storage changes that a failed release made to the job. Constraints and mounts that still match the failed
 // release are reset to the last good version. Anything that a user has changed since is kept.
-func withoutStorageOf(failed api.ReleasedService, job, lastGood api.Job) api.Job {
+func revertFailedStorage(failed api.ReleasedService, job, lastGood api.Job) api.Job {
 	if setsField(failed, "constraints") && slices.Equal(job.Constraints, failed.Spec.Constraints) {
 		job.Constraints = lastGood.Constraints
 	}
@@ -189,9 +192,10 @@ func withoutStorageOf(failed api.ReleasedService, job, lastGood api.Job) api.Job
 	}
 
 	mounts := revertedMounts(job, *failed.Spec, lastGood)
+	// Each mount comes from either lastGood or job, which know whether it is disposable.
 	restored := withMounts(job, mounts, lastGood, job)
 
-	// The node directory and the volume copies go with the mounts.
+	// If any mount was reset, also reset --node-directory and the replication settings.
 	if !reflect.DeepEqual(restored.Volumes, job.Volumes) {
 		setNodeDir(&restored, lastGood)
 		keepReplication(&restored, lastGood)
@@ -204,8 +208,8 @@ func setsField(s api.ReleasedService, field string) bool {
 	return s.Added || slices.Contains(s.Changed, field)
 }
 
-// revertedMounts returns the job's mounts, where each path that still matches the failed version is reset to the last
-// good version.
+// revertedMounts returns the job's mounts with the storage changes of a failed deploy undone. A mount is reset to its
+// lastGood version, unless a user has changed it since the failure.
 func revertedMounts(job, failed, lastGood api.Job) []api.Volume {
 	var mounts []api.Volume
 	for _, path := range mountPaths(job, lastGood) {
@@ -224,13 +228,13 @@ func revertedMounts(job, failed, lastGood api.Job) []api.Volume {
 	return mounts
 }
 
-// withMounts returns the job with its mounts replaced, and its scratch (disposable) paths rebuilt to match. Every mount
-// must come from one of the given job versions, of which the first takes precedence.
+// withMounts returns the job with its mounts replaced. The mounts are taken from the given versions of the job. Those
+// versions determine the order of the mounts, and which paths are disposable (Scratch). The first version takes precedence.
 func withMounts(job api.Job, mounts []api.Volume, versions ...api.Job) api.Job {
 	job.Volumes = inOriginalOrder(mounts, versions)
 	job.Scratch = scratchPaths(mounts, versions)
 
-	// The engine refuses two mounts at one path, so drop the secrets and tmpfs mounts that would collide.
+	// Docker refuses two mounts at one path, so drop the secrets and tmpfs mounts that would collide.
 	job.Secrets = slices.DeleteFunc(slices.Clone(job.Secrets), func(file api.SecretFile) bool {
 		return hasMountAt(job, file.Path)
 	})
@@ -238,7 +242,7 @@ func withMounts(job api.Job, mounts []api.Volume, versions ...api.Job) api.Job {
 		path, _, _ := strings.Cut(tmpfs, ":")
 		return hasMountAt(job, path)
 	})
-	return job.Spec()
+	return job.Spec() // fills in defaults, and drops the fields that the cluster sets
 }
 
 // inOriginalOrder returns the mounts in the order of the first version that has exactly these mounts, if there is one.
@@ -295,12 +299,12 @@ func isDisposable(mount api.Volume, versions []api.Job) bool {
 	return isScratch(versions[origin], mount)
 }
 
-// noteStorage tells the user where the service's mounts and constraints after the rollback will differ from the target release or from the
-// stored job.
-func (rp *rollbackPlanner) noteStorage(s *rollbackService, stored api.Job) {
+// reportStorage tells the user about mounts and constraints that the rollback treats specially to protect the service's
+// data. The stored job is the one that is deployed now.
+func (rp *rollbackPlanner) reportStorage(s *rollbackService, stored api.Job) {
 	job := s.result()
 	for _, path := range mountPaths(job, s.target, stored) {
-		rp.noteMount(s, stored, path)
+		rp.reportMount(s, stored, path)
 	}
 
 	if s.keepsImage {
@@ -311,8 +315,8 @@ func (rp *rollbackPlanner) noteStorage(s *rollbackService, stored api.Job) {
 	}
 }
 
-// noteMount tells the user if the rollback removes, restores or retains the service's mount at the path.
-func (rp *rollbackPlanner) noteMount(s *rollbackService, stored api.Job, path string) {
+// reportMount tells the user if the rollback removes, restores or retains the service's mount at the path.
+func (rp *rollbackPlanner) reportMount(s *rollbackService, stored api.Job, path string) {
 	planned := mountAt(s.result(), path)
 	existing := mountAt(stored, path)
 	if isWritable(existing) && !sameSource(planned, existing) {
@@ -330,11 +334,12 @@ func (rp *rollbackPlanner) noteMount(s *rollbackService, stored api.Job, path st
 	if s.keepsImage && !isWritable(planned) {
 		return
 	}
-	rp.noteDifferenceFromTarget(s, planned, path)
+	rp.reportMountNotRolledBack(s, planned, path)
 }
 
-// noteDifferenceFromTarget tells the user if the planned mount at the path is not the one that the target release had.
-func (rp *rollbackPlanner) noteDifferenceFromTarget(s *rollbackService, planned api.Volume, path string) {
+// reportMountNotRolledBack tells the user if the mount at a container path will differ from the release being restored. The
+// planned mount is the zero value if nothing will be mounted there.
+func (rp *rollbackPlanner) reportMountNotRolledBack(s *rollbackService, planned api.Volume, path string) {
 	target := mountAt(s.target, path)
 	if !isMounted(planned) {
 		if isWritable(target) {

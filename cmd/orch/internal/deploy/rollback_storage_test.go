@@ -74,7 +74,7 @@ func TestChangesByHandOutlastAFailedRelease(t *testing.T) {
 	failed := api.ReleasedService{Spec: &bad, Changed: []string{"constraints", "scratch", "volumes"}}
 	now := jobWith("new:/d restored:/l cache:/c scratch=/c on=node.id==b")
 
-	got, want := withoutStorageOf(failed, now, good), jobWith("old:/d restored:/l on=node.id==a")
+	got, want := revertFailedStorage(failed, now, good), jobWith("old:/d restored:/l on=node.id==a")
 	if fields := got.Differs(want); len(fields) > 0 {
 		t.Errorf("%q differ: got %v, want %v", fields, got.Volumes, want.Volumes)
 	}

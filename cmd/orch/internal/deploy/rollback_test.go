@@ -31,7 +31,7 @@ func TestRollbackNeedsTheImagesThatItRuns(t *testing.T) {
 	for missing, want := range map[string]api.Code{"app:1": api.ImageNotFound, "orch-files:1": api.ImageNotFound, "migrate:1": ""} {
 		p := &plan{target: &api.ProjectRelease{Missing: []string{missing}}, Plan: compose.Plan{Services: []compose.Service{{Job: web}}}}
 		planner := &rollbackPlanner{plan: p}
-		if got := api.CodeOf(planner.checkContents(t.Context(), nil)); got != want {
+		if got := api.CodeOf(planner.checkAvailable(t.Context(), nil)); got != want {
 			t.Errorf("without %s: got %q, want %q", missing, got, want)
 		}
 	}

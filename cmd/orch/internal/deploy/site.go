@@ -16,18 +16,18 @@ import (
 
 // A site describes how this machine relates to the cluster. Its nodes are zero values until a stage looks them up.
 type site struct {
-	self   api.Node // the connected node, which serves the API requests
-	host   api.Node // the node whose paths the services mount: the node in the plan's NodeDir, or else self
-	remote bool     // self is not this machine, as on a laptop or in CI
+	connected api.Node // the connected node, which serves the API requests
+	host      api.Node // the node whose paths the services mount: the node in the plan's NodeDir, or else the connected node
+	remote    bool     // the connected node is not this machine, as on a laptop or in CI
 }
 
-// findSelf looks up the connected node and determines whether it is a different host than this machine.
-func (st *site) findSelf(ctx context.Context, c console.Client) error {
+// findConnectedNode looks up the connected node and determines whether it is a different host than this machine.
+func (st *site) findConnectedNode(ctx context.Context, c console.Client) error {
 	self, err := c.Node(ctx, "self")
 	if err != nil {
 		return fmt.Errorf("cannot identify the connected node: %w", err)
 	}
-	st.self = self
+	st.connected = self
 	st.remote = console.OverSSH(c) || !isLocal(self)
 	return nil
 }
@@ -60,7 +60,7 @@ func isLocal(node api.Node) bool {
 // a laptop often has a different one.
 func (st *site) platformOf(s *compose.Service) string {
 	if st.remote {
-		return cmp.Or(s.Platform, "linux/"+st.self.Arch)
+		return cmp.Or(s.Platform, "linux/"+st.connected.Arch)
 	}
 	return "linux/" + runtime.GOARCH
 }

@@ -9,7 +9,7 @@ import (
 	"github.com/exitae337/orchestergo/cmd/orch/compose"
 )
 
-// An Auction returns the node on which the cluster would place a task of job, or "" if no node would take it. It stores nothing.
+// Auction returns the node on which the cluster would place a task of job, or "" if no node would take it. It stores nothing.
 type Auction func(job api.Job) api.NodeID
 
 // GroupsWithVolumes returns the groups that [Planner.Colocate] must place. A group qualifies if a volume ties it to one machine, and it
@@ -27,11 +27,12 @@ func (p *Planner) mayRunAnywhere(g Group) bool {
 	if len(g) != 1 {
 		return false
 	}
-	return !mountsHostPath(g[0]) && !p.isWantedHere(g)
+	return !mountsHostPath(g[0]) && !p.disabledServiceNeedsHost(g)
 }
 
-// isWantedHere reports whether a currently disabled service would need one of the group's volumes to be on the project's host, p.Self.
-func (p *Planner) isWantedHere(g Group) bool {
+// disabledServiceNeedsHost reports whether a currently disabled service would need one of the group's volumes to be on the
+// project's host, p.Host.
+func (p *Planner) disabledServiceNeedsHost(g Group) bool {
 	if !p.Local {
 		return false
 	}
@@ -43,41 +44,42 @@ func (p *Planner) isWantedHere(g Group) bool {
 	return false
 }
 
-// Colocate makes sure that the services of each group start on one machine. It gives each service the constraints of the whole
-// group, and returns the volumes that the caller has to create before any service starts. It fails if the constraints exclude each
-// other, or if a service needs a path of the local machine while a volume of its group is on another.
-func (p *Planner) Colocate(groups []Group, c Cluster, auction Auction) ([]NewVolumes, error) {
+// Colocate makes services that share a volume start on the same machine. Each service gets the constraints of its whole
+// group. The caller must create the returned volumes before any service starts. Colocate fails if the constraints conflict,
+// or if a new bind mount and a volume of one group are on different machines.
+func (p *Planner) Colocate(groups []Group, c Cluster, predictNode Auction) ([]NewVolumes, error) {
 	var toCreate []NewVolumes
 	for _, group := range groups {
-		primaries := group.primaries(c.Volumes)
-		split, err := p.checkSplit(group, primaries, c.Nodes)
+		currentVolumes := group.primaries(c.Volumes)
+		split, err := p.checkSplit(group, currentVolumes, c.Nodes)
 		if err != nil {
 			return nil, err
 		}
 		if split {
 			continue // the group's data is already on several machines
 		}
-		if len(group) == 1 && !p.isWantedHere(group) {
+		if len(group) == 1 && !p.disabledServiceNeedsHost(group) {
 			continue // a single service may run anywhere
 		}
 
-		if err := p.mergeConstraints(group, primaries, c.Nodes); err != nil {
+		if err := p.mergeConstraints(group, currentVolumes, c.Nodes); err != nil {
 			return nil, err
 		}
-		if volumes, ok := p.placeVolumes(group, primaries, c.Nodes, auction); ok {
+		if volumes, ok := p.placeVolumes(group, currentVolumes, c.Nodes, predictNode); ok {
 			toCreate = append(toCreate, volumes)
 		}
 	}
 	return toCreate, nil
 }
 
-// checkSplit reports whether the group mounts a path on the project's host while one of its volumes is on another
-// machine. The tasks would follow the volume and mount the other machine's path instead.
-func (p *Planner) checkSplit(g Group, primaries []api.VolumeCopy, nodes []api.Node) (bool, error) {
+// checkSplit reports whether the group's data is split across machines: a bind mount is on p.Host, but a volume is
+// elsewhere. The tasks would follow the volume, and mount the path on the wrong machine. That is an error for a new bind
+// mount, and otherwise a warning.
+func (p *Planner) checkSplit(g Group, currentVolumes []api.VolumeCopy, nodes []api.Node) (bool, error) {
 	if !slices.ContainsFunc(g, mountsHostPath) {
 		return false, nil
 	}
-	remoteVolume, found := p.firstElsewhere(primaries, nodes)
+	remoteVolume, found := p.firstRemoteVolume(currentVolumes, nodes)
 	if !found {
 		return false, nil
 	}
@@ -119,11 +121,11 @@ func hasBindMount(job api.Job, path string) bool {
 
 // mergeConstraints keeps a group together by giving each service being deployed the constraints of the whole group.
 // Conflicting constraints are an error, unless the group already has a volume.
-func (p *Planner) mergeConstraints(g Group, primaries []api.VolumeCopy, nodes []api.Node) error {
+func (p *Planner) mergeConstraints(g Group, currentVolumes []api.VolumeCopy, nodes []api.Node) error {
 	merged := g.constraints()
 	if g.hasConflictingConstraints(nodes) {
-		if len(primaries) > 0 {
-			return nil
+		if len(currentVolumes) > 0 {
+			return nil // the existing volume determines the node
 		}
 		return api.Errorf(api.Invalid, "%s cannot be deployed: %s share a volume, and no node meets all their constraints: %s",
 			p.Plan.Project, g, strings.Join(merged, ", ")).
@@ -138,7 +140,7 @@ func (p *Planner) mergeConstraints(g Group, primaries []api.VolumeCopy, nodes []
 			}
 			addConstraint(&s.Job, constraint)
 			if constraint == hostPin {
-				p.noteInheritedPin(s, g)
+				p.reportInheritedConstraint(s, g)
 			}
 		}
 	}
@@ -172,9 +174,9 @@ func fitsSomeNode(constraints []string, nodes []api.Node) bool {
 	return slices.ContainsFunc(nodes, func(node api.Node) bool { return job.Misfit(node.Traits()) == "" })
 }
 
-// noteInheritedPin explains that a service is pinned to the project's host because of a bind mount in its group. It also
-// records the permissions that the service needs there.
-func (p *Planner) noteInheritedPin(s *compose.Service, g Group) {
+// reportInheritedConstraint tells the user that a service must run on p.Host, because it shares a volume with a service that
+// has a bind mount there. It also records the permissions that the service needs on that node.
+func (p *Planner) reportInheritedConstraint(s *compose.Service, g Group) {
 	i := slices.IndexFunc(g, mountsHostPath)
 	if i < 0 {
 		return

@@ -47,7 +47,7 @@ func (g Group) sharesWith(s *compose.Service) bool {
 			return true
 		}
 	}
-	return slices.ContainsFunc(s.Job.BindingVolumes(firstSlot), g.anyBinds)
+	return slices.ContainsFunc(s.Job.BindingVolumes(firstSlot), g.anyTiedTo)
 }
 
 // networkOwner returns the name of the job whose network namespace the service uses, which may be its own.
@@ -102,20 +102,20 @@ func (p *Planner) inDeploy(g Group) Group {
 // firstSlot is the slot of a job's first task, whose volumes decide where a service is placed.
 const firstSlot = 0
 
-// binds reports whether the service's first task must run on the machine that stores the named volume.
-func binds(s *compose.Service, volume string) bool {
+// isTiedTo reports whether the service's first task must run on the machine that stores the named volume.
+func isTiedTo(s *compose.Service, volume string) bool {
 	return slices.Contains(s.Job.BindingVolumes(firstSlot), volume)
 }
 
-// anyBinds reports whether the named volume ties at least one service of the group to its machine.
-func (g Group) anyBinds(volume string) bool {
-	return slices.ContainsFunc(g, func(s *compose.Service) bool { return binds(s, volume) })
+// anyTiedTo reports whether the named volume ties at least one service of the group to its machine.
+func (g Group) anyTiedTo(volume string) bool {
+	return slices.ContainsFunc(g, func(s *compose.Service) bool { return isTiedTo(s, volume) })
 }
 
-// allBind reports whether the named volume ties every service of the group to its machine.
-func (g Group) allBind(volume string) bool {
+// allTiedTo reports whether the named volume ties every service of the group to its machine.
+func (g Group) allTiedTo(volume string) bool {
 	for _, s := range g {
-		if !binds(s, volume) {
+		if !isTiedTo(s, volume) {
 			return false
 		}
 	}
@@ -137,7 +137,7 @@ func (g Group) volumes() []api.Volume {
 			if listed[volume.Source] {
 				continue
 			}
-			if volume.Named() && binds(s, volumeName(volume)) {
+			if volume.Named() && isTiedTo(s, volumeName(volume)) {
 				listed[volume.Source] = true
 				volumes = append(volumes, volume)
 			}
@@ -148,14 +148,14 @@ func (g Group) volumes() []api.Volume {
 
 // primaries filters the cluster's volume records down to the primaries (the live data) of the volumes that tie the group to a machine.
 func (g Group) primaries(records []api.VolumeCopy) []api.VolumeCopy {
-	var primaries []api.VolumeCopy
+	var currentVolumes []api.VolumeCopy
 	for _, record := range records {
 		isPrimary := record.Used && !record.Shared
-		if isPrimary && g.anyBinds(record.Name) {
-			primaries = append(primaries, record)
+		if isPrimary && g.anyTiedTo(record.Name) {
+			currentVolumes = append(currentVolumes, record)
 		}
 	}
-	return primaries
+	return currentVolumes
 }
 
 // pinAll pins all services of the group to the node.

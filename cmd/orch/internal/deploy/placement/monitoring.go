@@ -14,7 +14,7 @@ func (p *Planner) MonitoringGroups() []Group {
 	return slices.DeleteFunc(p.groups(), func(g Group) bool { return g.monitor() == nil || slices.ContainsFunc(g, isPlaced) })
 }
 
-// PlaceMonitoring places groups that contain a monitoring service, such as Portainer or node-exporter, on the project's host (p.Self). Such
+// PlaceMonitoring places groups that contain a monitoring service, such as Portainer or node-exporter, on the project's host (p.Host). Such
 // a service monitors whichever machine it runs on, and the user expects that to be the machine they deploy from.
 //
 // A group is not moved if it is already running or has volumes on another machine. If the host cannot run the group, the cluster chooses a
@@ -53,17 +53,18 @@ func maxTasksPerNode(job api.Job) int {
 	return job.MaxPerNode
 }
 
-// placeMonitoring chooses the node for one group that contains a monitoring service. An existing placement or volume takes precedence.
-// Otherwise the group goes to the project's host (p.Self), if that node can run it. The primaries are the group's existing volumes.
-func (p *Planner) placeMonitoring(g Group, primaries []api.VolumeCopy, nodes []api.Node) {
-	if pinnedNode, keep := p.existingPlacement(g, primaries, nodes); keep {
+// placeMonitoring chooses the node for a monitoring service, such as node-exporter, and the services that must run beside
+// it. A group that is already deployed, or has a volume on another machine, stays there. Otherwise it goes to the node that
+// the user deploys on (p.Host), if that node can run it.
+func (p *Planner) placeMonitoring(g Group, currentVolumes []api.VolumeCopy, nodes []api.Node) {
+	if pinnedNode, keep := p.existingPlacement(g, currentVolumes, nodes); keep {
 		if pinnedNode != "" {
 			g.pinAll(pinnedNode)
 		}
 		return
 	}
 
-	if volume, found := p.firstElsewhere(primaries, nodes); found {
+	if volume, found := p.firstRemoteVolume(currentVolumes, nodes); found {
 		monitor := g.monitor()
 		p.report().Notef("%s mounts %s of %s, because the volume %s is there",
 			monitor.Name, strings.Join(monitor.Watches, ", "), volume.NodeName, volume.Name)
@@ -71,13 +72,13 @@ func (p *Planner) placeMonitoring(g Group, primaries []api.VolumeCopy, nodes []a
 	}
 
 	if p.hostCanRun(g) {
-		p.placeOnHost(g, primaries)
+		p.placeOnHost(g, currentVolumes)
 	}
 }
 
-// existingPlacement reports whether a monitoring group is already deployed and must keep its placement. It also returns
-// the node that the group is pinned to, or "" if the group must remain unpinned.
-func (p *Planner) existingPlacement(g Group, primaries []api.VolumeCopy, nodes []api.Node) (node api.NodeID, keep bool) {
+// existingPlacement reports whether a group with a monitoring service, such as node-exporter, is already deployed and must
+// stay where it is. If so, node is the node that its constraints name, or "" if they name none.
+func (p *Planner) existingPlacement(g Group, currentVolumes []api.VolumeCopy, nodes []api.Node) (node api.NodeID, keep bool) {
 	for _, s := range g {
 		old, deployed := p.Jobs[s.Job.Name]
 		if !deployed {
@@ -85,7 +86,8 @@ func (p *Planner) existingPlacement(g Group, primaries []api.VolumeCopy, nodes [
 		}
 
 		pinnedNode := NodeOf(old.Constraints)
-		sharesOnlyNetwork := len(s.Watches) == 0 && len(primaries) == 0
+		// Watches lists the mounts, such as /proc, that make a service a monitor.
+		sharesOnlyNetwork := len(s.Watches) == 0 && len(currentVolumes) == 0
 		if sharesOnlyNetwork && pinnedNode == "" {
 			return "", true // the service may be running on another machine
 		}
@@ -112,8 +114,7 @@ func isMember(id api.NodeID, nodes []api.Node) bool {
 	return slices.ContainsFunc(nodes, func(node api.Node) bool { return node.ID == id })
 }
 
-// hostCanRun reports whether the project's host is suitable for all services of the group. A missing permission rules
-// out only a remote host.
+// hostCanRun reports whether the node that the user deploys on (p.Host) can run all services of the group.
 func (p *Planner) hostCanRun(g Group) bool {
 	for _, s := range g {
 		if s.Job.Misfit(p.Host.Traits()) != "" {
@@ -124,6 +125,7 @@ func (p *Planner) hostCanRun(g Group) bool {
 		return false
 	}
 
+	// On a local host, the deploy later asks the user to grant any missing permission.
 	permitted := api.Lacks(g.permissions(), p.Host.Allow) == ""
 	return p.Local || permitted
 }
@@ -137,16 +139,17 @@ func (g Group) permissions() []string {
 	return needs
 }
 
-// placeOnHost places a monitoring group on the project's host, and tells the user.
-func (p *Planner) placeOnHost(g Group, primaries []api.VolumeCopy) {
+// placeOnHost places a monitoring service and the rest of its group on the node that the user deploys on (p.Host), and tells
+// the user.
+func (p *Planner) placeOnHost(g Group, currentVolumes []api.VolumeCopy) {
 	p.Needs = append(p.Needs, g.permissions()...)
 	monitor := g.monitor()
 	mounts := strings.Join(monitor.Watches, ", ")
 
-	// A constraint would prevent volumes with copies from failing over, so choose only where the group starts.
+	// A constraint would prevent replicated volumes from failing over, so choose only where the group starts.
 	hasCopies := slices.ContainsFunc(g, func(s *compose.Service) bool { return s.Job.Copies > 0 })
 	if hasCopies && len(g.volumes()) > 0 {
-		p.startOnSelf(g, primaries)
+		p.startOnHost(g, currentVolumes)
 		p.report().Notef("%s starts on %s: it mounts %s", monitor.Name, p.Host.Name, mounts)
 		return
 	}
@@ -161,11 +164,11 @@ func (p *Planner) placeOnHost(g Group, primaries []api.VolumeCopy) {
 	}
 }
 
-// startOnSelf makes the group start on the project's host (p.Self) by marking its new volumes for creation there. The
-// primaries are the group's existing volumes.
-func (p *Planner) startOnSelf(g Group, primaries []api.VolumeCopy) {
+// startOnHost makes the group start on p.Host without constraining it to that node. It adds the group's new volumes to
+// Adopts, which has the deploy create them there. The tasks then follow their volumes.
+func (p *Planner) startOnHost(g Group, currentVolumes []api.VolumeCopy) {
 	exists := map[string]bool{}
-	for _, primary := range primaries {
+	for _, primary := range currentVolumes {
 		exists[primary.Name] = true
 	}
 

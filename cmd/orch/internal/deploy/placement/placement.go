@@ -23,11 +23,11 @@ type Planner struct {
 	All    []compose.Service  // all services of the Compose files if Plan has only some of them, else nil
 	Jobs   map[string]api.Job // the project's jobs that the cluster has already, by name
 	Host   api.Node           // the project's host: the node in Plan.NodeDir, or else the connected node; zero if not read yet
-	Local  bool               // Self has the paths that services mount: the NodeDir names it, or orch deploy runs there
+	Local  bool               // Host has the paths that services mount: the NodeDir names it, or orch deploy runs there
 	DryRun bool               // no volume will be created, so constraints have to show where the volumes would be
 
 	Notes []output.Message // output: tells the user what was decided, in order
-	Needs []string         // output: what Self has to allow (orch start --allow) for the services that were placed on it
+	Needs []string         // output: what Host has to allow (orch start --allow) for the services that were placed on it
 }
 
 // A Cluster is the state of the cluster on which the decisions of a [Planner] are based.
@@ -52,8 +52,8 @@ func NodeOf(constraints []string) api.NodeID {
 	return ""
 }
 
-// firstElsewhere returns the first volume that is stored on a different machine than p.Self, if there is one.
-func (p *Planner) firstElsewhere(volumes []api.VolumeCopy, nodes []api.Node) (api.VolumeCopy, bool) {
+// firstRemoteVolume returns the first volume that is stored on a different machine than p.Host, if there is one.
+func (p *Planner) firstRemoteVolume(volumes []api.VolumeCopy, nodes []api.Node) (api.VolumeCopy, bool) {
 	for _, volume := range volumes {
 		if !p.isOnHostMachine(volume.Node, nodes) {
 			return volume, true
@@ -62,7 +62,7 @@ func (p *Planner) firstElsewhere(volumes []api.VolumeCopy, nodes []api.Node) (ap
 	return api.VolumeCopy{}, false
 }
 
-// isOnHostMachine reports whether the node with the given ID is p.Self, or runs on the same machine.
+// isOnHostMachine reports whether the node with the given ID is p.Host, or runs on the same machine.
 func (p *Planner) isOnHostMachine(id api.NodeID, nodes []api.Node) bool {
 	if id == p.Host.ID {
 		return true

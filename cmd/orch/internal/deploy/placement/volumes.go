@@ -16,14 +16,15 @@ type NewVolumes struct {
 	Node    api.NodeID // "" if no node could be chosen; then the volumes cannot be created in advance
 	Volumes []api.Volume
 
-	group Group
-	byAll bool // Volumes is a single volume, which all services of the group mount
+	group        Group
+	mountedByAll bool // Volumes is a single volume, which all services of the group mount
 }
 
-// placeVolumes chooses the node on which to create the group's missing volumes. It returns false if nothing must be
-// created in advance.
-func (p *Planner) placeVolumes(g Group, primaries []api.VolumeCopy, nodes []api.Node, auction Auction) (NewVolumes, bool) {
-	existing, existingNode := p.existingVolumes(g, primaries)
+// placeVolumes chooses the node for the group's missing volumes. Creating them there before any service starts makes all
+// services start on that node, because tasks follow their volumes. It returns false if no volume needs to be created in
+// advance.
+func (p *Planner) placeVolumes(g Group, currentVolumes []api.VolumeCopy, nodes []api.Node, predictNode Auction) (NewVolumes, bool) {
+	existing, existingNode := p.existingVolumes(g, currentVolumes)
 	missing := p.missingVolumes(g, existing)
 	if len(missing) == 0 {
 		return NewVolumes{}, false
@@ -37,9 +38,9 @@ func (p *Planner) placeVolumes(g Group, primaries []api.VolumeCopy, nodes []api.
 	common := g.commonVolumes()
 	if len(common) > 0 && existingNode == "" {
 		result.Volumes = common[:1]
-		result.byAll = true
+		result.mountedByAll = true
 	}
-	result.Node = p.nodeForVolumes(result, existingNode, nodes, auction)
+	result.Node = p.nodeForVolumes(result, existingNode, nodes, predictNode)
 
 	// A dry run creates no volumes, so pin the new services to show the same placement.
 	if p.DryRun {
@@ -56,10 +57,10 @@ func (p *Planner) placeVolumes(g Group, primaries []api.VolumeCopy, nodes []api.
 }
 
 // existingVolumes returns the names of the group's existing volumes, and the node of the first one, or "".
-func (p *Planner) existingVolumes(g Group, primaries []api.VolumeCopy) (map[string]bool, api.NodeID) {
+func (p *Planner) existingVolumes(g Group, currentVolumes []api.VolumeCopy) (map[string]bool, api.NodeID) {
 	names := map[string]bool{}
 	var node api.NodeID
-	for _, primary := range primaries {
+	for _, primary := range currentVolumes {
 		names[primary.Name] = true
 		if node == "" {
 			node = primary.Node
@@ -85,7 +86,7 @@ func (p *Planner) missingVolumes(g Group, existing map[string]bool) []api.Volume
 	var missing []api.Volume
 	for _, volume := range g.volumes() {
 		name := volumeName(volume)
-		if !existing[name] && deploying.anyBinds(name) {
+		if !existing[name] && deploying.anyTiedTo(name) {
 			missing = append(missing, volume)
 		}
 	}
@@ -96,7 +97,7 @@ func (p *Planner) missingVolumes(g Group, existing map[string]bool) []api.Volume
 func (g Group) commonVolumes() []api.Volume {
 	var common []api.Volume
 	for _, volume := range g.volumes() {
-		if g.allBind(volumeName(volume)) {
+		if g.allTiedTo(volumeName(volume)) {
 			common = append(common, volume)
 		}
 	}
@@ -105,14 +106,14 @@ func (g Group) commonVolumes() []api.Volume {
 
 // nodeForVolumes returns the node on which to create the volumes, or "" if there is none. It prefers the node that has
 // the group's existing volumes.
-func (p *Planner) nodeForVolumes(volumes NewVolumes, existingNode api.NodeID, nodes []api.Node, auction Auction) api.NodeID {
+func (p *Planner) nodeForVolumes(volumes NewVolumes, existingNode api.NodeID, nodes []api.Node, predictNode Auction) api.NodeID {
 	if slices.ContainsFunc(volumes.Volumes, isPerTask) {
 		return "" // each task has a volume of its own, on any node
 	}
 	if existingNode != "" {
 		return existingNode
 	}
-	return p.chooseNode(volumes.group, nodes, auction)
+	return p.chooseNode(volumes.group, nodes, predictNode)
 }
 
 // pinNewServices pins the group's services that are not deployed yet to the node, if a node was chosen.
@@ -127,9 +128,9 @@ func (p *Planner) pinNewServices(g Group, node api.NodeID) {
 	}
 }
 
-// chooseNode returns a node that can run the whole group, or "" if there is none. It simulates an auction for a single
-// task that combines all the services.
-func (p *Planner) chooseNode(g Group, nodes []api.Node, auction Auction) api.NodeID {
+// chooseNode returns a node that can run all services of the group, or "" if there is none. It combines the services into a
+// single task, and asks where the cluster would place that task.
+func (p *Planner) chooseNode(g Group, nodes []api.Node, predictNode Auction) api.NodeID {
 	base := p.inDeploy(g).firstWithOwnNetwork()
 	if base == nil {
 		return ""
@@ -143,14 +144,14 @@ func (p *Planner) chooseNode(g Group, nodes []api.Node, auction Auction) api.Nod
 	}
 
 	// Prefer the project's host if a disabled service would need the volumes there.
-	if p.isWantedHere(g) {
+	if p.disabledServiceNeedsHost(g) {
 		pinned := job
 		addConstraint(&pinned, OnNode(p.Host.ID))
-		if node := auction(pinned); node != "" {
+		if node := predictNode(pinned); node != "" {
 			return node
 		}
 	}
-	return auction(job)
+	return predictNode(job)
 }
 
 // firstWithOwnNetwork returns the first service that has its own network namespace, or nil if there is none.
@@ -178,7 +179,8 @@ func (g Group) canRunOn(node api.Node) bool {
 	return true
 }
 
-// combinedJob returns the base service's job as a single task with the reservations, ports and volumes of the whole group.
+// combinedJob returns a one-task job that stands for the whole group in a dry run. It is the base service's job with the
+// reservations, ports and volumes of all services.
 func (g Group) combinedJob(base *compose.Service) api.Job {
 	job := base.Job
 	job.Replicas = 1
@@ -195,9 +197,9 @@ func (g Group) combinedJob(base *compose.Service) api.Job {
 		}
 	}
 
-	// Mount all of the group's volumes, so that a node that already has one from docker compose wins the auction.
+	// Mount all of the group's volumes, so that a node that already has one from docker compose is preferred.
 	for i, volume := range g.volumes() {
-		if !binds(base, volumeName(volume)) {
+		if !isTiedTo(base, volumeName(volume)) {
 			volume.Target = fmt.Sprintf("/orch-volume-%d", i)
 			job.Volumes = append(slices.Clip(job.Volumes), volume)
 		}
@@ -205,19 +207,20 @@ func (g Group) combinedJob(base *compose.Service) api.Job {
 	return job
 }
 
-// ColocateWithoutVolumes is the fallback for when the caller could not create a group's volumes in advance. It keeps the services on one machine by
-// other means. If they all mount one volume, or if no node was chosen, one service starts first and creates the volume. Otherwise the
-// services are pinned to the chosen node until the next deploy.
+// ColocateWithoutVolumes is the fallback for when the caller could not create a group's volumes in advance. It keeps the
+// services on one machine by other means. If they all mount one volume, or if no node was chosen, one service starts first
+// and creates the volume. Otherwise the services are pinned to the chosen node until the next deploy.
 func (p *Planner) ColocateWithoutVolumes(volumes NewVolumes) {
-	if volumes.byAll || volumes.Node == "" {
+	if volumes.mountedByAll || volumes.Node == "" {
 		p.startOneFirst(volumes.group)
 		return
 	}
 	volumes.group.pinAll(volumes.Node)
 }
 
-// startOneFirst makes each service of the group depend on the first service in the plan that mounts the same volume, so that only one of
-// them creates it. This cannot add a cycle, because the plan lists every service after its dependencies.
+// startOneFirst prevents services from creating the same volume on different nodes. The first service that mounts a volume
+// creates it, and the others wait for that service. This cannot add a cycle, because the plan lists every service after its
+// dependencies.
 func (p *Planner) startOneFirst(g Group) {
 	creators := map[string]string{} // maps each volume to the first service that mounts it
 	for i := range p.Plan.Services {
