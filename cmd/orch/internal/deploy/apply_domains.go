@@ -97,7 +97,7 @@ func (a *applier) releaseDomainsOf(ctx context.Context, c console.Client, name s
 
 	if err := removeDomains(ctx, c, name, moved); err != nil {
 		domains := strings.Join(domainNames(moved), ", ")
-		return fmt.Errorf("cannot remove %s from %s (deploy again to retry): %w", domains, name, err)
+		return fmt.Errorf("cannot remove domain %s from job %s (deploy again to retry): %w", domains, name, err)
 	}
 	return nil
 }

@@ -83,7 +83,7 @@ func (h *portHandover) releasePorts(ctx context.Context, c console.Client, job a
 
 		original, released, err := h.releasePort(ctx, c, oldOwner, port.Published)
 		if err != nil {
-			return originals, fmt.Errorf("cannot release port %d from %s: %w", port.Published, oldOwner, err)
+			return originals, fmt.Errorf("cannot release port %d from job %s: %w", port.Published, oldOwner, err)
 		}
 		if released {
 			originals = append(originals, original)

@@ -60,7 +60,7 @@ func TestDeployKeepsAGroupOnThisMachine(t *testing.T) {
 func TestDeployUsesNoDirectoryOfAnotherMachine(t *testing.T) {
 	f := groupCluster(t, codeAndLogs)
 	f.VolumeList = []api.VolumeCopy{{Name: "shop_cache", Node: f.NodeList[2].ID, NodeName: "home", Used: true}}
-	runDeploy(t, f).Want(t, exit.Usage, "web must run on vps1", "its volume shop_cache is on home").WantCalls(t, "")
+	runDeploy(t, f).Want(t, exit.Usage, "web must run on node vps1", "its volume shop_cache is on node home").WantCalls(t, "")
 }
 
 func TestDeployGivesAGroupTheConstraintsOfAll(t *testing.T) {

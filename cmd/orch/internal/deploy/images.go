@@ -57,7 +57,7 @@ func (op *operation) buildAll(ctx context.Context, args []string, push bool) err
 
 		alwaysRebuilt := note.Hash == ""
 		if alwaysRebuilt && len(args) > 0 {
-			op.report.Warnf("every deploy without --no-build rebuilds %s, so pass it the same build arguments", s.Name)
+			op.report.Warnf("every deploy without --no-build rebuilds service %s; pass the same build arguments when you deploy", s.Name)
 		}
 		op.report.Notef("Built %s as %s", s.Name, s.Job.Image)
 	}

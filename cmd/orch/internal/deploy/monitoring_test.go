@@ -92,7 +92,7 @@ func TestDeployOfAWatcherWithOthers(t *testing.T) {
 	t.Run("the volume is elsewhere", func(t *testing.T) {
 		f, _ := monitoredCluster(t, gen)
 		f.VolumeList = []api.VolumeCopy{{Name: "shop_data", Node: f.NodeList[2].ID, NodeName: "home", Used: true}}
-		runDeploy(t, f).Want(t, exit.Done, "gen mounts /var/run/docker.sock of home, because the volume shop_data is there")
+		runDeploy(t, f).Want(t, exit.Done, "gen mounts /var/run/docker.sock from node home, because volume shop_data is on that node")
 		wantConstraints(t, f, "", "shop-gen")
 	})
 	t.Run("the volume has copies", func(t *testing.T) {

@@ -136,7 +136,7 @@ func (op *operation) showJobs(ctx context.Context, c console.Client) error {
 	isService := func(job api.Job) bool { return job.Labels[api.LabelProject] == op.plan.Project && !IsOneOff(job) }
 	jobs, err := console.ReadList(ctx, c, "/v1/jobs", isService)
 	if err != nil {
-		return fmt.Errorf("cannot show %s: %w", op.plan.Project, err)
+		return fmt.Errorf("cannot list the jobs of project %s: %w", op.plan.Project, err)
 	}
 	return op.deployer.Observer.ShowJobs(jobs)
 }

@@ -153,7 +153,7 @@ func (pc *placer) findNetworkOwners(ctx context.Context, c console.Client) error
 			var err error
 			known, err = listServices(ctx, c)
 			if err != nil {
-				return fmt.Errorf("cannot determine whose network %s uses: %w", s.Name, err)
+				return fmt.Errorf("cannot resolve the network_mode of service %s: %w", s.Name, err)
 			}
 		}
 		pc.resolveNetworkOwner(s, known)

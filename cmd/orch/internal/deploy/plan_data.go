@@ -65,7 +65,8 @@ func (dc *dataChecker) checkPlaceholderDirs() error {
 	for _, s := range dc.plan.Services {
 		for _, dir := range dc.newDataDirs(s) {
 			if isPlaceholder(dir) {
-				text := fmt.Sprintf("%s would start with an empty %s: this host has a copy of the data, not the primary", s.Name, dir)
+				text := fmt.Sprintf("%s would start with the empty directory %s: this host has a copy of the data, not the primary",
+					s.Name, dir)
 				return preview.OtherData(text, "deploy the project from its previous path, with x-orch-copies set on the service")
 			}
 		}
@@ -135,7 +136,7 @@ func (dc *dataChecker) checkDataElsewhere(ctx context.Context, c console.Client,
 		return nil
 	}
 
-	text := fmt.Sprintf("%s would start with an empty %s on %s, while %s on %s has files",
+	text := fmt.Sprintf("%s would start with the empty directory %s on node %s, but %s on node %s contains files",
 		mount.service, mount.path, mount.node.Name, path.Join(other.dir, subdir), other.node.Name)
 	hint := fmt.Sprintf("to use those files, add --node-directory %s:%s", other.node.Name, other.dir)
 	return preview.OtherData(text, hint)

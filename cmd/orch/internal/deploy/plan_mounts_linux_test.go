@@ -70,7 +70,7 @@ services:
 		node, dir := h.Nodes[1].Name, t.TempDir()
 		h.file(file, node, dir)
 		writeIn(t, h.project, "dumps/of-the-laptop", "rows")
-		h.want("deploy --dry-run restore", exit.Refused, "would read an empty "+dir+"/dumps on "+node)
+		h.want("deploy --dry-run restore", exit.Refused, "would read the empty directory "+dir+"/dumps on "+node)
 
 		writeIn(t, dir, "dumps/of-the-node", "rows")
 		for job, line := range map[string]string{

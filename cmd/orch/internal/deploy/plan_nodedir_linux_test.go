@@ -76,13 +76,13 @@ func TestNodeDirectory(t *testing.T) {
 			h.want("deploy --node-directory "+node+":"+first, exit.Done)
 			h.wantData(node, first+"/data")
 		}
-		h.want("deploy --node-directory "+n1+":"+second, exit.Refused, "would start with an empty "+second+"/data on "+n1)
+		h.want("deploy --node-directory "+n1+":"+second, exit.Refused, "would start with the empty directory "+second+"/data on "+n1)
 		h.wantData(n2, first+"/data")
 
 		testkit.Must(t, os.Rename(first, second))
 		h.want("deploy --node-directory "+n2+":"+second, exit.Done)
 		h.wantData(n2, second+"/data")
-		h.want("rollback -p shop", exit.Done, "web keeps "+second+"/data at /data")
+		h.want("rollback -p shop", exit.Done, "web keeps "+second+"/data mounted at /data")
 		h.wantData(n2, second+"/data")
 		h.want("deploy --without-data", exit.Done, "created an empty directory")
 		h.wantData(n2, first+"/data")
@@ -97,7 +97,7 @@ func TestNodeDirectory(t *testing.T) {
 		h.want("deploy --node-directory "+n1+":"+second, exit.Done, "web starts on "+n2+", where its data is, instead of "+n1)
 		h.wantData(n2, second+"/data")
 		h.want("rm -p shop", exit.Done)
-		h.want("deploy", exit.Refused, "while "+second+"/data on ", "to use those files, add --node-directory ")
+		h.want("deploy", exit.Refused, "but "+second+"/data on ", "to use those files, add --node-directory ")
 	})
 }
 

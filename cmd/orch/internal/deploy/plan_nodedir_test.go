@@ -42,7 +42,7 @@ func TestNodeDirectoryOnItsNode(t *testing.T) {
 	before := f.JobList[0]
 
 	f.NodeList[0].Address = "127.0.0.1:7071"
-	runDeploy(t, f).Want(t, exit.Refused, "instead of its current "+onNode+"/data", "use --node-directory n1:"+onNode+" as in the last")
+	runDeploy(t, f).Want(t, exit.Refused, "instead of its current path "+onNode+"/data", "use --node-directory n1:"+onNode+" as in the last")
 	t.Chdir(onNode)
 	runDeploy(t, f).Want(t, exit.Done, "is up to date")
 	if got := f.JobList[0]; got.TemplateHash(0) != before.TemplateHash(0) {

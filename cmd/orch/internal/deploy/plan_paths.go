@@ -89,7 +89,7 @@ func (dc *dataChecker) checkMount(ctx context.Context, c console.Client, mount h
 func (dc *dataChecker) warnOfMountsReplacedByCopies(s compose.Service) {
 	for _, file := range s.Copies {
 		if oldPath := pathAt(dc.plan.stored[s.Job.Name], file.Target()); oldPath != "" {
-			dc.report.Warnf("%s will use a copy of the local %s instead of %s on its node; to keep the mount, "+
+			dc.report.Warnf("%s will use a copy of the local path %s instead of mounting %s from its node; to keep the mount, "+
 				"use its absolute path in the Compose file", s.Name, file.Name, oldPath)
 		}
 	}
@@ -181,7 +181,7 @@ func (dc *dataChecker) checkPath(ctx context.Context, c console.Client, mount ho
 		return nil // an unchanged mount need not block the deploy
 	}
 	if err != nil && api.CodeOf(err) != api.NotSupported {
-		return fmt.Errorf("cannot inspect %s on %s: %w", mount.path, mount.node.Name, err)
+		return fmt.Errorf("cannot inspect path %s on node %s: %w", mount.path, mount.node.Name, err)
 	}
 	mount.content = content // pathUnknown if the node is too old to inspect paths
 
@@ -217,7 +217,7 @@ func (dc *dataChecker) reportNewPath(mount hostPath) {
 
 	switch mount.content {
 	case pathUnknown:
-		dc.report.Warnf("%s requires %s on %s, and an older version of orch cannot create it; if it is missing, run on that node: "+
+		dc.report.Warnf("%s requires path %s on node %s, which an older version of orch cannot create; if it is missing, run on that node: "+
 			"mkdir -p %[2]s",
 			mount.service, mount.path, mount.node.Name)
 	case api.PathEmpty:
@@ -272,7 +272,7 @@ func (p hostPath) checkContent() error {
 
 	// The service cannot fill a read-only directory itself.
 	if p.readOnly && hasFiles(p.localPath) {
-		text := fmt.Sprintf("%s would read an empty %s: the local %s is not uploaded, because it is private, "+
+		text := fmt.Sprintf("%s would read the empty directory %s: the local directory %s is not uploaded, because it is private, "+
 			"too large, or written to by a service",
 			p.service, p.location(), p.localPath)
 		return preview.OtherData(text, "copy the directory to the node")
@@ -284,12 +284,13 @@ func (p hostPath) checkContent() error {
 // inspected, because the data would stay behind at the old path.
 func (p hostPath) checkMove() error {
 	if p.isEmptyOrMissing() {
-		text := fmt.Sprintf("%s would start with an empty %s instead of its current %s", p.service, p.location(), p.oldPath)
+		text := fmt.Sprintf("%s would start with the empty directory %s instead of its current directory %s",
+			p.service, p.location(), p.oldPath)
 		return preview.OtherData(text, "set --node-directory to its previous value, or stop the service and copy the files")
 	}
 
 	if p.content == pathUnknown {
-		text := fmt.Sprintf("%s would mount %s instead of its current %s, "+
+		text := fmt.Sprintf("%s would mount %s instead of its current path %s, "+
 			"and an older version of orch cannot check whether the new path is empty",
 			p.service, p.location(), p.oldPath)
 		return preview.OtherData(text, "set --node-directory to its previous value")
@@ -300,7 +301,7 @@ func (p hostPath) checkMove() error {
 // missingNodeDirError returns the error for a deploy that omits the node directory that the service currently uses. The error applies even
 // if the new path has files, because a developer's local directory may contain data too.
 func (p hostPath) missingNodeDirError(nodeDir, projectDir string) error {
-	return api.Errorf(api.VolumeDiffers, "%s would mount %s on %s instead of its current %s. Nothing was changed",
+	return api.Errorf(api.VolumeDiffers, "%s would mount %s on node %s instead of its current path %s. Nothing was changed",
 		p.service, p.path, p.node.Name, p.oldPath).
 		WithHint("use --node-directory %s as in the last deploy, or add %s: %[1]s at the top of the Compose file. "+
 			"If the data has moved here, use --node-directory %[3]s:%s", nodeDir, compose.NodeDirKey, p.node.Name, projectDir)

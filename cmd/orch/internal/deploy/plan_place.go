@@ -123,7 +123,7 @@ func (pc *placer) reportDataOnOtherNode(s *compose.Service, nodeName, reason str
 	}
 
 	if _, deployed := pc.plan.stored[s.Job.Name]; !deployed {
-		pc.report.Warnf("%s starts on %s, where its data is, instead of %s: %s. Specify %[2]s in later deploys; "+
+		pc.report.Warnf("%s starts on %s, where its data is, instead of %s: %s. In later deploys, name %[2]s in --node-directory; "+
 			"to move the service to %[3]s, see: orch move --help", s.Name, nodeName, pc.site.host.Name, reason)
 		return nil
 	}

@@ -198,7 +198,7 @@ func (dc *dataChecker) checkComposeWriters(ctx context.Context, c console.Client
 	if len(unreachable) > 0 {
 		slices.Sort(unreachable)
 		dc.report.Warnf("cannot check whether docker compose is still running this project on %s; if so, "+
-			"two programs may write to the same data. To stop it, run there: docker compose down",
+			"two programs may write to the same data. To stop those containers, run there: docker compose down",
 			strings.Join(unreachable, ", "))
 	}
 	return nil

@@ -120,11 +120,11 @@ func (pr *preparer) adoptVolumesOf(ctx context.Context, c console.Client, s *com
 
 		// A volume of that name with another driver or other options may show other data.
 		if api.CodeOf(err) == api.VolumeDiffers || ctx.Err() != nil {
-			return fmt.Errorf("cannot use the volume %s of %s: %w", volume.Source, pr.plan.hostName(), err)
+			return fmt.Errorf("cannot use volume %s on %s: %w", volume.Source, pr.plan.hostName(), err)
 		}
 		if err != nil {
 			// The node may run an older version of orch, or the token may lack permission.
-			pr.report.Warnf("%s can run only on %s, because the cluster failed to adopt its volume: %v",
+			pr.report.Warnf("%s can run only on node %s, because its volume could not be registered: %v",
 				s.Name, pr.plan.hostName(), err)
 			s.Job.Constraints = append(s.Job.Constraints, placement.OnNode(pr.site.host.ID))
 			return nil

@@ -33,7 +33,7 @@ func (vs *valueSender) extractPasswords(values []compose.Value) (others []compos
 func (vs *valueSender) setPasswords(ctx context.Context, c console.Client) error {
 	for _, v := range vs.passwords {
 		if err := vs.storePasswords(ctx, c, v); err != nil {
-			return fmt.Errorf("cannot store %s: %w", v.Name, err)
+			return fmt.Errorf("cannot store secret %s: %w", v.Name, err)
 		}
 	}
 	return nil

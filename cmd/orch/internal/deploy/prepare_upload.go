@@ -129,7 +129,7 @@ func (u *uploader) distribute(ctx context.Context, c console.Client, image, desc
 	}
 
 	if pushErr != nil {
-		u.report.Notef("Some nodes do not have %s yet; they will download on demand", description)
+		u.report.Notef("Some nodes do not have %s yet and will download on demand", description)
 	}
 	return nil
 }

@@ -43,7 +43,7 @@ func (vs *valueSender) send(ctx context.Context, c console.Client) error {
 			return vs.setSecrets(ctx, c, values, reason)
 		}
 		if err != nil {
-			return fmt.Errorf("cannot store %s: %w", value.Name, err)
+			return fmt.Errorf("cannot store secret %s: %w", value.Name, err)
 		}
 		versions[value.Name] = sent.Version
 	}
@@ -151,7 +151,7 @@ func (vs *valueSender) setSecret(ctx context.Context, c console.Client, value co
 	if vs.plan.isOneOff {
 		secret, err := c.Secret(ctx, value.Name)
 		if err != nil && api.CodeOf(err) != api.SecretNotFound {
-			return fmt.Errorf("cannot determine who uses %s: %w", value.Name, err)
+			return fmt.Errorf("cannot determine which jobs use secret %s: %w", value.Name, err)
 		}
 		if len(secret.Jobs) > 0 {
 			return nil
@@ -159,7 +159,7 @@ func (vs *valueSender) setSecret(ctx context.Context, c console.Client, value co
 	}
 
 	if err := c.SetSecret(ctx, value.Name, value.Content); err != nil {
-		return fmt.Errorf("cannot store %s: %w", value.Name, err)
+		return fmt.Errorf("cannot store secret %s: %w", value.Name, err)
 	}
 	return nil
 }

@@ -200,7 +200,7 @@ func (a *applier) warnOfSkippedCanaries(planned, current api.Job) {
 	wasUpdated := existed && old.Template != current.Template
 	hadCanaries := old.Update.Canary != 0
 	if wasUpdated && !hadCanaries {
-		a.report.Warnf("all tasks of %s get the new version, because it has no more than %s",
+		a.report.Warnf("updating all tasks of %s without a canary, because the job has at most %s",
 			current.Name, output.Count(planned.Update.Canary, "working task"))
 	}
 }

@@ -62,7 +62,7 @@ func (l *projectLock) keepRenewing(ctx context.Context) error {
 		hasHolder := !lock.Since.IsZero()
 		if hasHolder && !lock.Granted {
 			return api.Errorf(api.Stale,
-				"a deploy by %s took the lock of %s while this deploy was disconnected", holderOf(lock), l.project).
+				"a deploy by %s took the lock on project %s while this deploy was disconnected", holderOf(lock), l.project).
 				WithHint("deploy again if your version is newer; to compare, run: orch history -p %s", l.project)
 		}
 	}
@@ -161,7 +161,7 @@ func (rl *releaseLog) tolerateStoreError(c console.Client, cause error) error {
 
 	// A node that is unable to store releases must not block a deploy, which may be the way to fix a full disk.
 	if isUnableToStore(err) && !needsReleases {
-		rl.report.Warnf("this deploy is not recorded, and may overlap with another: %v", err)
+		rl.report.Warnf("this deploy is not recorded as a release, and may overlap with other deploys: %v", err)
 		return nil
 	}
 	return fmt.Errorf("cannot %s %s (nothing was changed): %w", rl.plan.purpose, rl.plan.Project, err)

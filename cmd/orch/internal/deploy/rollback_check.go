@@ -137,7 +137,7 @@ func (rp *rollbackPlanner) checkBadSecrets(ctx context.Context, c console.Client
 
 		mustBeWritten := len(stored.Differs(*target.Spec)) > 0 || isStopped(stored)
 		if mustBeWritten {
-			return api.Errorf(api.Stale, "%s would get the same file or secret that made it fail", target.Service.Name).
+			return api.Errorf(api.Stale, "service %s would again use the file or secret that made it fail", target.Service.Name).
 				WithHint("%s; for a file of the project, restore it and run: orch deploy", changes[0])
 		}
 		rp.jobsWithBadSecrets = append(rp.jobsWithBadSecrets, stored.Name)

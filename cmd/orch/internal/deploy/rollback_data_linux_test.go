@@ -51,14 +51,14 @@ func TestRollbackKeepsMounts(t *testing.T) {
 	withHookCluster(t, 1, func(t *testing.T, h *hookCluster) {
 		h.release("db: image: db:1, environment: [V=1], volumes: ['old:/d']", "backup: image: tar:1, volumes: ['old:/d:ro']")
 		h.release("db: image: db:1, environment: [V=2], volumes: ['new:/d']", "backup: image: tar:2, volumes: ['new:/d:ro']")
-		h.want("rollback -p shop --dry-run", exit.Done, "db keeps shop_new at /d", "update shop-db: env\n")
-		h.want("rollback -p shop", exit.Done, "db keeps shop_new at /d")
+		h.want("rollback -p shop --dry-run", exit.Done, "db keeps shop_new mounted at /d", "update shop-db: env\n")
+		h.want("rollback -p shop", exit.Done, "db keeps shop_new mounted at /d")
 		h.wantService("db", "db:1 1 shop_new:/d")
 		h.wantService("backup", "tar:1 shop_new:/d")
 
 		// A mount that was changed by hand counts like that of a good release.
 		h.want("update shop-db -v restored:/d", exit.Done)
-		h.want("rollback -p shop 2", exit.Done, "db keeps restored at /d")
+		h.want("rollback -p shop 2", exit.Done, "db keeps restored mounted at /d")
 		h.wantService("db", "db:1 2 restored:/d")
 	})
 }
@@ -67,7 +67,7 @@ func TestRollbackKeepsAReaderOnTheDataOfAnAddedService(t *testing.T) {
 	withHookCluster(t, 1, func(t *testing.T, h *hookCluster) {
 		h.release("web: image: web:1, volumes: ['old:/d:ro']")
 		h.release("web: image: web:2, volumes: ['new:/d:ro']", "app: image: app:1, volumes: ['new:/d']")
-		h.want("rollback -p shop", exit.Done, "web keeps shop_new at /d")
+		h.want("rollback -p shop", exit.Done, "web keeps shop_new mounted at /d")
 		h.wantService("web", "web:1 shop_new:/d")
 	})
 }
@@ -77,7 +77,7 @@ func TestRollbackPassesAReleaseThatOnlyChangedAMount(t *testing.T) {
 		h.release("db: image: db:1, environment: [V=1], volumes: ['old:/d']")
 		h.release("db: image: db:1, environment: [V=2], volumes: ['old:/d']")
 		h.release("db: image: db:1, environment: [V=2], volumes: ['new:/d']")
-		h.want("rollback -p shop", exit.Done, "db keeps shop_new at /d")
+		h.want("rollback -p shop", exit.Done, "db keeps shop_new mounted at /d")
 		h.want("rollback -p shop", exit.Done, "(rollback to 1)")
 		h.wantService("db", "db:1 1 shop_new:/d")
 	})
@@ -113,7 +113,7 @@ func TestRollbackFollowsARenamedOrRemovedService(t *testing.T) {
 	withHookCluster(t, 1, func(t *testing.T, h *hookCluster) {
 		h.release("db: image: db:1, volumes: ['old:/d']")
 		h.release("pg: image: db:1, volumes: ['new:/d']")
-		h.want("rollback -p shop", exit.Done, "db keeps shop_new at /d", "Stopping shop-pg first")
+		h.want("rollback -p shop", exit.Done, "db keeps shop_new mounted at /d", "Stopping shop-pg first")
 		h.wantService("db", "db:1 shop_new:/d")
 
 		h.release("db: image: db:2, volumes: ['new:/d']")

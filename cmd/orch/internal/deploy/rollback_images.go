@@ -83,7 +83,7 @@ func (rp *rollbackPlanner) checkSharedImages(services []*rollbackService, histor
 	keptNames = slices.Compact(keptNames)
 	revertedNames = sortedUnique(revertedNames)
 	return api.Errorf(api.VolumeDiffers,
-		"services that share an image would run different versions: %s would roll back, but not %s, because of its data",
+		"services that share an image would run different versions: %s would roll back, but %s would not, to protect stored data",
 		strings.Join(revertedNames, ", "), strings.Join(keptNames, ", ")).
 		WithHint("if the older image can read the newer data: %s", rp.withImageCommand(keptNames))
 }
@@ -195,9 +195,9 @@ func (rp *rollbackPlanner) reportKeptImage(s *rollbackService) {
 
 	alreadyRunsImage := s.exists && rp.plan.stored[s.target.Name].Image == image
 	if alreadyRunsImage {
-		rp.report.Notef("%s is not rolled back and keeps %s, because it has data", s.name, image)
+		rp.report.Notef("%s is not rolled back and keeps %s, because an older image may not read its data", s.name, image)
 	} else {
-		rp.report.Notef("%s gets %s, the last image that has run on its data", s.name, image)
+		rp.report.Notef("%s will run image %s, the last one used with its data", s.name, image)
 	}
 }
 

@@ -43,7 +43,7 @@ func (rp *rollbackPlanner) keepRunning(job string, domain api.Domain, history re
 
 	// A job listed as disabled is neither written nor stopped.
 	rp.plan.Disabled = append(rp.plan.Disabled, job)
-	rp.report.Notef("%s keeps running, because the login of %s needs it", job, domain.Name+domain.Path)
+	rp.report.Notef("%s keeps running, because domain %s needs it for authentication", job, domain.Name+domain.Path)
 
 	for _, release := range history.later() {
 		for _, dependency := range dependenciesIn(release, job) {

@@ -173,7 +173,7 @@ func (rp *rollbackPlanner) planScale(s *rollbackService, job api.Job, history re
 	}
 
 	if !history.scaledTo(job.Name, stored.Replicas) {
-		rp.report.Notef("%s stays scaled to %d, as set outside a release. To change: orch scale %s=%d",
+		rp.report.Notef("%s stays scaled to %d, because it was scaled outside a deploy. To change: orch scale %s=%d",
 			s.name, stored.Replicas, job.Name, job.Replicas)
 		return stored.Replicas
 	}

@@ -343,7 +343,7 @@ func (rp *rollbackPlanner) reportMountNotRolledBack(s *rollbackService, planned 
 	target := mountAt(s.target, path)
 	if !isMounted(planned) {
 		if isWritable(target) {
-			rp.report.Notef("%s does not mount %s at %s again, because a rollback does not change its data",
+			rp.report.Notef("%s will not remount %s at %s, because a rollback keeps the current data",
 				s.name, pathOf(target), path)
 		}
 		return
@@ -351,7 +351,7 @@ func (rp *rollbackPlanner) reportMountNotRolledBack(s *rollbackService, planned 
 
 	matchesTarget := sameSource(planned, target) && planned.ReadOnly == target.ReadOnly
 	if !matchesTarget {
-		rp.report.Notef("%s keeps %s at %s, because a rollback does not change its data", s.name, pathOf(planned), path)
+		rp.report.Notef("%s keeps %s mounted at %s, because a rollback does not change its data", s.name, pathOf(planned), path)
 	}
 }
 

@@ -98,7 +98,7 @@ func (p *Planner) checkSplit(g Group, currentVolumes []api.VolumeCopy, nodes []a
 // reportSplit explains that the service mounts a path on the project's host, but has a volume on another machine. That
 // is an error if this deploy adds the mount, and otherwise a warning.
 func (p *Planner) reportSplit(s *compose.Service, volume api.VolumeCopy) error {
-	text := fmt.Sprintf("%s must run on %s, because %s, but its volume %s is on %s",
+	text := fmt.Sprintf("%s must run on node %s (%s), but its volume %s is on node %s",
 		s.Name, p.Host.Name, s.Here(), volume.Name, volume.NodeName)
 	hint := fmt.Sprintf("deploy from %s, or move the volume here (to find its job: orch volume ls; to move the job: orch move --help)",
 		volume.NodeName)
@@ -110,7 +110,7 @@ func (p *Planner) reportSplit(s *compose.Service, volume api.VolumeCopy) error {
 		}
 	}
 
-	p.report().Warnf("%s, so it uses the directories of %s. To change that, %s", text, volume.NodeName, hint)
+	p.report().Warnf("%s. The service therefore mounts its directories from node %s. To change that, %s", text, volume.NodeName, hint)
 	return nil
 }
 

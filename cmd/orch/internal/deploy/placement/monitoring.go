@@ -66,7 +66,7 @@ func (p *Planner) placeMonitoring(g Group, currentVolumes []api.VolumeCopy, node
 
 	if volume, found := p.firstRemoteVolume(currentVolumes, nodes); found {
 		monitor := g.monitor()
-		p.report().Notef("%s mounts %s of %s, because the volume %s is there",
+		p.report().Notef("%s mounts %s from node %s, because volume %s is on that node",
 			monitor.Name, strings.Join(monitor.Watches, ", "), volume.NodeName, volume.Name)
 		return
 	}
