@@ -43,7 +43,7 @@ func (s *State) reconcileOwnAttempt(key record.SlotKey, attempt *record.Assignme
 	}
 
 	actions := s.reconcileRunning(key, attempt, container)
-	return append(actions, s.recordData(key, attempt)...)
+	return append(actions, s.recordDataLocation(key, attempt)...)
 }
 
 // reconcileIdleAttempt returns the actions for an attempt whose container has exited or does not exist (nil). It starts
@@ -95,7 +95,7 @@ func containsStart(actions []action.Action) bool {
 func (s *State) startIfReady(
 	key record.SlotKey, attempt *record.Assignment, container *action.Container, containers []action.Container, start []action.Action,
 ) []action.Action {
-	if s.mustWait(key, attempt, containers) {
+	if s.isBlockedByContainers(key, attempt, containers) {
 		return nil // an old container may still be writing to the same data
 	}
 	if !s.mayStartWriting(key) {
@@ -181,7 +181,7 @@ func (s *State) endAttempt(key record.SlotKey, attempt *record.Assignment, conta
 	return append(stops, report)
 }
 
-// stopReason returns why an attempt that must stop is being stopped.
+// stopReason returns the explanation that users see for a task that this node is stopping.
 func (s *State) stopReason(key record.SlotKey, attempt *record.Assignment) *reason.Reason {
 	if attempt.Preempted() {
 		return reason.Stored(attempt.Reason, attempt.ReasonKind)
@@ -229,13 +229,13 @@ func (s *State) completedBeforeStop(key record.SlotKey, attempt *record.Assignme
 // reconcileRunning returns the actions for an attempt whose container has not exited. It keeps the slot's record up
 // to date, and ends a task that cannot work.
 func (s *State) reconcileRunning(key record.SlotKey, attempt *record.Assignment, container *action.Container) []action.Action {
-	if stop := s.stopHalfStarted(attempt, container); stop != nil {
+	if stop := s.stopIfHalfStarted(attempt, container); stop != nil {
 		return stop
 	}
 
 	// Update the record first, so that it shows the cause of any later stop.
 	report := runningReport(key, attempt, container)
-	report.Proven = s.hasProved(attempt, container, s.ListAge)
+	report.Proven = s.passedMonitoring(attempt, container, s.ListAge)
 	if report.Proven || s.isRecordOutdated(key, attempt, container) {
 		return []action.Action{report}
 	}
@@ -256,7 +256,7 @@ func (s *State) reconcileRunning(key record.SlotKey, attempt *record.Assignment,
 
 	// If the monitoring period has ended since the last listing, list again to confirm that the container still runs.
 	const freshListAge = 0
-	if s.hasProved(attempt, container, freshListAge) {
+	if s.passedMonitoring(attempt, container, freshListAge) {
 		return []action.Action{action.Relist{Key: key}}
 	}
 	return nil
@@ -376,10 +376,10 @@ func (s *State) reconcileVanished(key record.SlotKey, attempt *record.Assignment
 	return []action.Action{action.Report{Key: key, Epoch: attempt.Epoch(), State: api.Failed, Reason: why}}
 }
 
-// stopHalfStarted returns an action that stops the container if its start was interrupted, for example by an agent
-// restart, and nil otherwise. A start is incomplete if the container was only created, or if the result of its
-// post_start hooks is unknown.
-func (s *State) stopHalfStarted(attempt *record.Assignment, container *action.Container) []action.Action {
+// stopIfHalfStarted cleans up after a start that was interrupted, for example by an agent restart. It returns a stop
+// action if the container was created but never started, or if its post_start hooks may not have finished. Otherwise it
+// returns nil.
+func (s *State) stopIfHalfStarted(attempt *record.Assignment, container *action.Container) []action.Action {
 	job := s.Jobs[attempt.Key.Job]
 	starting := attempt.State == api.Starting || attempt.State == api.Pulling
 	hooksUnconfirmed := starting && len(job.SpecFor(attempt).PostStart) > 0
@@ -391,7 +391,7 @@ func (s *State) stopHalfStarted(attempt *record.Assignment, container *action.Co
 	// Only a running service gets a grace period. A batch task that exited cleanly would count as complete.
 	stop := action.Stop{Container: *container, Why: reason.New(reason.StartInterrupted)}
 	if container.State == runtime.Running && !job.Lifecycle().Batch {
-		stop.Grace = s.grace(container)
+		stop.Grace = s.gracePeriod(container)
 	}
 	return []action.Action{stop}
 }

@@ -17,7 +17,7 @@
 //     already places the next attempt, there would be two.
 //   - An owner reports stopped only when the engine says that the container is gone. Otherwise another node could start the
 //     task while the old instance still writes.
-//   - An old instance stops when the one that replaces it is good, see [record.Earlier], not when that is accepted.
+//   - An old instance stops when the one that replaces it is good, see [record.OldInstance], not when that is accepted.
 //     Otherwise nothing would serve the slot while an image is pulled, or if the new version of a job crashes. Where there
 //     must never be two instances, the old one stops first, but not before the new image has been fetched.
 //   - A task is stopped only a moment after its record says that it gets no more connections. Until then, nodes that have

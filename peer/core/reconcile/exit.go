@@ -47,7 +47,7 @@ func (s *State) reconcileExited(key record.SlotKey, attempt *record.Assignment, 
 	// A service that always restarts treats a restart of the host like any other exit.
 	alwaysRestarts := !job.Lifecycle().Batch && job.Spec.Restart.Policy == "always"
 	if container.Interrupted && !alwaysRestarts {
-		return []action.Action{s.interrupted(key, attempt, container)}
+		return []action.Action{s.handleInterruption(key, attempt, container)}
 	}
 
 	exit := s.ordinaryExit(job, attempt, container)
@@ -61,7 +61,8 @@ func (s *State) restartSidecar(key record.SlotKey, attempt *record.Assignment) a
 	return action.Start{Key: key, Epoch: attempt.Epoch(), Restarts: attempt.Restarts + 1, Why: why.String()}
 }
 
-// ordinaryExit describes the exit of a container by its exit code.
+// ordinaryExit translates a container's exit into the input for the restart policy. It covers exits without a special
+// cause, such as a failed health check.
 func (s *State) ordinaryExit(job *record.Job, attempt *record.Assignment, container *action.Container) taskExit {
 	_, stopRequested := s.StopRequested[container.ID]
 	exit := taskExit{
@@ -92,10 +93,10 @@ func (s *State) handleExit(
 		}
 		report.Container = &container.Container
 
-		// A task that exited on its own may be finished permanently, but never because of a failed rebalancing move.
+		// Decide whether the task stays down for good. A crash right after a rebalancing move does not count.
 		if exit.spontaneous && !attempt.OnRebalanceTrial() {
-			s.markOver(attempt, &report)
-			s.markOverAfterRollback(attempt, &report)
+			s.markIfNeverRestarts(attempt, &report)
+			s.giveUpIfRollbackFailed(attempt, &report)
 		}
 		actions[i] = report
 	}
@@ -163,9 +164,9 @@ func (s *State) restartDelayElapsed(exitedAt time.Time, delay time.Duration) boo
 	return remaining <= 0
 }
 
-// markOver sets the report's Over flag if the restart policy forbids starting the task again on any node. It applies to
-// services that were recorded as running, and then exited on their own.
-func (s *State) markOver(attempt *record.Assignment, report *action.Report) {
+// markIfNeverRestarts sets the report's Over flag if the restart policy forbids starting the task again on any node. It
+// applies to services that were recorded as running, and then exited on their own.
+func (s *State) markIfNeverRestarts(attempt *record.Assignment, report *action.Report) {
 	job := s.Jobs[attempt.Key.Job]
 	if job.Lifecycle().Batch || attempt.State != api.Running {
 		return
@@ -175,10 +176,10 @@ func (s *State) markOver(attempt *record.Assignment, report *action.Report) {
 	report.Over = report.State == api.Stopped || failedPermanently
 }
 
-// markOverAfterRollback sets the Over flag in a crash report if the job was rolled back and the restored version has
-// now failed too. The task is then not started again. The failed update may have changed the data so that neither
-// version works, and only a user can judge that.
-func (s *State) markOverAfterRollback(attempt *record.Assignment, report *action.Report) {
+// giveUpIfRollbackFailed marks a crash report as final if the task still crashes after its job was rolled back. The
+// task is then not started again. The failed update may have changed the data so that neither version works, and only a
+// user can judge that.
+func (s *State) giveUpIfRollbackFailed(attempt *record.Assignment, report *action.Report) {
 	if report.Over || report.State != api.Failed {
 		return
 	}
@@ -195,10 +196,10 @@ func (s *State) markOverAfterRollback(attempt *record.Assignment, report *action
 	}
 }
 
-// interrupted returns the action for a task that was killed by a restart of the host or the engine. It restarts the
-// task if the job allows it, and otherwise reports a final state. The exit code does not show whether the work was
+// handleInterruption returns the action for a task that was killed by a restart of the host or the engine. It restarts
+// the task if the job allows it, and otherwise reports a final state. The exit code does not show whether the work was
 // done, and the exit is not counted as a failure.
-func (s *State) interrupted(key record.SlotKey, attempt *record.Assignment, container *action.Container) action.Action {
+func (s *State) handleInterruption(key record.SlotKey, attempt *record.Assignment, container *action.Container) action.Action {
 	decision := runtime.AfterInterruption(s.Jobs[key.Job].Spec)
 	if decision.State == api.Running {
 		return action.Start{Key: key, Epoch: attempt.Epoch(), Restarts: attempt.Restarts + 1, Why: interruptedByRestart}

@@ -51,7 +51,8 @@ func (o Leftover) whyRemoveExited() *reason.Reason {
 	return nil
 }
 
-// whyRemoveRunning returns why a dead node's running container should be removed, or nil if it should keep serving.
+// whyRemoveRunning decides about a container that is still running although its node is dead. It returns why the
+// container should be removed, or nil if it should keep serving.
 func (o Leftover) whyRemoveRunning() *reason.Reason {
 	// A global job wants no task on a dead node.
 	if o.Job.Lifecycle().Global || !o.Job.Wants(o.Labels.Slot) {

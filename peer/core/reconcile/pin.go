@@ -11,10 +11,9 @@ import (
 // A node normally records the location of a task's data before starting the task. This file also fills in missing
 // records for running tasks, for example after an upgrade from a release that recorded less.
 
-// recordData returns an action that records the location of a running task's data, or nil if it is fully recorded.
-// Three things can be missing: the pin that ties the slot to this node, a volume's record, or the mount points of the
-// data.
-func (s *State) recordData(key record.SlotKey, attempt *record.Assignment) []action.Action {
+// recordDataLocation makes sure that the cluster knows where a running task keeps its host directories and volumes, and
+// on which disks. It returns an action that records what is missing, or nil.
+func (s *State) recordDataLocation(key record.SlotKey, attempt *record.Assignment) []action.Action {
 	if s.Pins == nil || s.Volumes == nil {
 		return nil
 	}
@@ -59,8 +58,10 @@ func (s *State) lacksDriver(volume *record.Volume) bool {
 	return volume.Node == s.Self && volume.Driver == "" && volume.IsSettled()
 }
 
-// PathsToPin returns the paths to store in the slot's pin, the record that ties the slot to the node with its data. It
-// returns nil if the pin needs no update, and an [action.ElsewhereError] if another node has the data. The pin may be nil.
+// PathsToPin returns the directories and volumes to list in a task's pin. The pin is the record that keeps the task on
+// the node with its data, and may be nil.
+//
+// The result is nil if the pin is up to date. The error is an [action.ElsewhereError] if another node has the data.
 func PathsToPin(job *record.Job, attempt *record.Assignment, pin *record.Pin, self api.NodeID) ([]string, error) {
 	// A pin lists the host directories that the task writes to, and the volumes that allow only one writer.
 	spec := job.SpecFor(attempt)
@@ -84,7 +85,7 @@ func PathsToPin(job *record.Job, attempt *record.Assignment, pin *record.Pin, se
 		return paths, nil
 	}
 
-	// This node's pin is rewritten if it guards volumes for another incarnation of the job, or lacks a path.
+	// The pin already names this node. Rewrite it if a job with such volumes was recreated, or if a path is missing.
 	hasVolumes := len(paths) > len(directories)
 	if hasVolumes && !pin.OfIncarnation(attempt.Key) {
 		return paths, nil

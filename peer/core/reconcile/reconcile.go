@@ -80,7 +80,7 @@ func Reconcile(s *State) []action.Action {
 	}
 
 	for key, attempt := range s.Slots {
-		if !s.Busy[key] && s.isCurrent(key) {
+		if !s.Busy[key] && s.belongsToCurrentJob(key) {
 			actions = append(actions, s.reconcileSlot(key, attempt, containersBySlot[key])...)
 		}
 	}
@@ -90,7 +90,8 @@ func Reconcile(s *State) []action.Action {
 	return actions
 }
 
-// reconcileSlot returns the actions for a slot's latest attempt, and for an old instance that still serves the slot.
+// reconcileSlot returns the actions for one task of a job. During an update, they cover both the new container and the
+// old instance, which serves until the new one is ready.
 func (s *State) reconcileSlot(key record.SlotKey, attempt *record.Assignment, containers []action.Container) []action.Action {
 	var actions []action.Action
 	if attempt.Owner() == s.Self {
@@ -101,12 +102,12 @@ func (s *State) reconcileSlot(key record.SlotKey, attempt *record.Assignment, co
 	if len(actions) > 0 && !attempt.State.Final() {
 		return actions
 	}
-	return append(actions, s.superviseEarlierInstance(key, attempt, containers)...)
+	return append(actions, s.superviseOldInstance(key, attempt, containers)...)
 }
 
 // isOwnAttempt reports whether the attempt, which may be nil, belongs to this node and to the job's current incarnation.
 func (s *State) isOwnAttempt(key record.SlotKey, attempt *record.Assignment) bool {
-	return attempt != nil && attempt.Owner() == s.Self && s.isCurrent(key)
+	return attempt != nil && attempt.Owner() == s.Self && s.belongsToCurrentJob(key)
 }
 
 // isListOutdated reports whether the slot's driver did not answer the last request to list its containers.
@@ -116,16 +117,17 @@ func (s *State) isListOutdated(key record.SlotKey) bool {
 
 // stopAction returns the action that stops the container with its grace period.
 func (s *State) stopAction(container *action.Container, why *reason.Reason) action.Stop {
-	return action.Stop{Container: *container, Grace: s.grace(container), Why: why}
+	return action.Stop{Container: *container, Grace: s.gracePeriod(container), Why: why}
 }
 
 // Wanted reports whether the slot belongs to the current incarnation of its job, and the job wants it to run.
 func (s *State) Wanted(key record.SlotKey) bool {
-	return s.isCurrent(key) && s.Jobs[key.Job].Wants(key.Slot) && !s.Unwanted[key.Job]
+	return s.belongsToCurrentJob(key) && s.Jobs[key.Job].Wants(key.Slot) && !s.Unwanted[key.Job]
 }
 
-// isCurrent reports whether the slot belongs to the incarnation of its job that the table has.
-func (s *State) isCurrent(key record.SlotKey) bool {
+// belongsToCurrentJob reports whether the slot belongs to the job that now has its name, and not to another job that
+// was created under the same name.
+func (s *State) belongsToCurrentJob(key record.SlotKey) bool {
 	job := s.Jobs[key.Job]
 	return job != nil && job.Incarnation() == key.Incarnation
 }
@@ -133,15 +135,15 @@ func (s *State) isCurrent(key record.SlotKey) bool {
 // isUnreadable reports whether the slot belongs to a job whose record this release cannot read. The containers of such
 // a slot are left alone.
 func (s *State) isUnreadable(key record.SlotKey) bool {
-	if s.Unreadable == nil || s.isCurrent(key) {
+	if s.Unreadable == nil || s.belongsToCurrentJob(key) {
 		return false
 	}
 	incarnation, ok := s.Unreadable(key.Job)
 	return ok && key.Incarnation >= incarnation
 }
 
-// grace returns how long a container may take to exit before it is killed.
-func (s *State) grace(container *action.Container) time.Duration {
+// gracePeriod returns how long a container may take to exit before it is killed.
+func (s *State) gracePeriod(container *action.Container) time.Duration {
 	defaultTimeout := time.Duration(container.Labels.StopTimeout)
 	job := s.Jobs[container.Labels.Job]
 	if job == nil {
@@ -149,8 +151,8 @@ func (s *State) grace(container *action.Container) time.Duration {
 	}
 
 	// A forced removal allows no time at all.
-	sameIncarnation := job.Incarnation() == container.Labels.Incarnation
-	if job.Removed && job.Forced && sameIncarnation {
+	sameJob := job.Incarnation() == container.Labels.Incarnation // false if the job was recreated
+	if job.Removed && job.Forced && sameJob {
 		return 0
 	}
 
@@ -158,7 +160,7 @@ func (s *State) grace(container *action.Container) time.Duration {
 	if job.StopTimeout == nil {
 		return defaultTimeout
 	}
-	upToDate := sameIncarnation && job.Hash == container.Labels.TemplateHash
+	upToDate := sameJob && job.Hash == container.Labels.TemplateHash
 	if job.Stopped || !upToDate {
 		return time.Duration(*job.StopTimeout)
 	}
@@ -188,7 +190,7 @@ func (s *State) tooSoonToStop(act action.Action) bool {
 
 	key := container.Key()
 	attempt := s.Slots[key]
-	if attempt == nil || !s.isCurrent(key) {
+	if attempt == nil || !s.belongsToCurrentJob(key) {
 		return false
 	}
 	if !othersCouldServe(s.Jobs[key.Job], attempt, container) {
@@ -218,8 +220,8 @@ func isServing(container *action.Container) bool {
 	return container.State == runtime.Running && container.Reason != runtime.Paused && container.Health != runtime.Unhealthy
 }
 
-// othersCouldServe reports whether the container accepts connections, and the job has another task that could serve
-// them instead.
+// othersCouldServe reports whether another task of the job could take over the container's traffic. It returns false if
+// the container has no ports.
 func othersCouldServe(job *record.Job, attempt *record.Assignment, container *action.Container) bool {
 	if job.Removed || job.Stopped || job.Lifecycle().Batch {
 		return false

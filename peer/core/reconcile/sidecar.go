@@ -48,8 +48,9 @@ func (s *State) lacksNetwork(key record.SlotKey, attempt *record.Assignment) boo
 	return len(running) == 0
 }
 
-// awaitNetwork handles a sidecar that cannot start because the task whose network it shares is not running. If that
-// task is still assigned to this node, the sidecar is reported as waiting. Otherwise the sidecar's attempt ends.
+// awaitNetwork handles a sidecar that cannot start because its owner is not running. The owner is the task whose
+// network the sidecar shares. The sidecar waits if the owner is still assigned to this node, and otherwise gives up its
+// assignment.
 func (s *State) awaitNetwork(key record.SlotKey, attempt *record.Assignment, containers []action.Container) []action.Action {
 	job := s.Jobs[key.Job]
 	ownerSlot, _ := NetworkOwners(job.SpecFor(attempt), key.Slot, s.Jobs, nil)
@@ -60,7 +61,7 @@ func (s *State) awaitNetwork(key record.SlotKey, attempt *record.Assignment, con
 	why := fmt.Sprintf("%s, whose network this task shares, no longer runs on this node", ownerSlot)
 	report := abandonAttempt(key, attempt, containers, why)
 
-	// An at-most-once task that never ran may be awarded again.
+	// An at-most-once task that never ran may be assigned again.
 	report.Declined = attempt.State == api.Accepted && job.Lifecycle().AtMostOnce
 	return []action.Action{report}
 }

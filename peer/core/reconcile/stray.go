@@ -17,7 +17,8 @@ import (
 // A stray is a local container that does not belong to this node's current attempt at a slot. It comes from an earlier
 // attempt, a removed job, or an attempt whose record was lost.
 
-// reconcileStrays returns the actions for a slot's containers that do not belong to this node's current attempt.
+// reconcileStrays cleans up a task's stray containers, such as those of earlier versions. It skips the container that
+// belongs to this node's current assignment.
 func (s *State) reconcileStrays(key record.SlotKey, containers []action.Container) []action.Action {
 	attempt := s.Slots[key]
 	var current *action.Container
@@ -43,8 +44,8 @@ func (s *State) reconcileStrays(key record.SlotKey, containers []action.Containe
 	return actions
 }
 
-// reconcileStray returns the action that removes, adopts or stops a container that does not belong to this node's current
-// attempt. It returns nil if the container is left alone.
+// reconcileStray decides what to do with a stray container, which is any container other than that of the task now
+// assigned to this node. It returns an action that removes, adopts or stops the container, or nil to leave it alone.
 func (s *State) reconcileStray(key record.SlotKey, attempt *record.Assignment, container *action.Container) action.Action {
 	exited := container.State == runtime.Exited
 	if exited && s.mayRemove(key, container) {
@@ -55,22 +56,22 @@ func (s *State) reconcileStray(key record.SlotKey, attempt *record.Assignment, c
 	}
 
 	// Rebuild the slot's record from a container that is newer. Do so even after an exit, to record the result.
-	if s.Wanted(key) && s.outranks(container, attempt) {
+	if s.Wanted(key) && s.isNewerThanRecord(container, attempt) {
 		return action.Adopt{Container: *container}
 	}
 
 	if exited {
 		return nil
 	}
-	if why := s.whyStop(key, attempt, container); why != nil {
+	if why := s.whyStopStray(key, attempt, container); why != nil {
 		return s.stopAction(container, why)
 	}
 	return nil
 }
 
-// whyStop returns why a container that does not belong to this node's current attempt should stop, or nil if it may
-// keep running. The slot's assignment may be nil.
-func (s *State) whyStop(key record.SlotKey, attempt *record.Assignment, container *action.Container) *reason.Reason {
+// whyStopStray returns why a stray container should stop, or nil if it may keep running. A container is a stray unless
+// it runs the task now assigned to this node. The attempt may be nil.
+func (s *State) whyStopStray(key record.SlotKey, attempt *record.Assignment, container *action.Container) *reason.Reason {
 	if s.isUnreadable(key) {
 		return nil
 	}
@@ -90,14 +91,14 @@ func (s *State) whyStop(key record.SlotKey, attempt *record.Assignment, containe
 	if !s.Wanted(key) {
 		return reason.New(reason.NotWanted)
 	}
-	if attempt == nil || s.outranks(container, attempt) {
+	if attempt == nil || s.isNewerThanRecord(container, attempt) {
 		return nil // the container will be adopted
 	}
 	return s.whySuperseded(job, attempt, container)
 }
 
-// whySuperseded returns why an old container should stop in favor of the slot's latest assignment, or nil if it should
-// keep serving for now.
+// whySuperseded returns why an old container should stop now that a replacement has been assigned. It returns nil if
+// the container should keep serving for now.
 func (s *State) whySuperseded(job *record.Job, attempt *record.Assignment, container *action.Container) *reason.Reason {
 	if attempt.State == api.Complete {
 		return reason.New(reason.TaskComplete)
@@ -141,12 +142,14 @@ func (s *State) LabelStamp(container *action.Container) gossip.Stamp {
 	return gossip.Stamp{Major: container.Labels.Epoch, Mid: string(s.Self), Writer: string(s.Self) + "." + container.Labels.Boot}
 }
 
-// outranks reports whether the container's labels are newer than the slot's assignment, or the slot has no assignment.
-func (s *State) outranks(container *action.Container, attempt *record.Assignment) bool {
+// isNewerThanRecord reports whether the container's labels are newer than the slot's assignment, or the slot has no
+// assignment.
+func (s *State) isNewerThanRecord(container *action.Container, attempt *record.Assignment) bool {
 	return attempt == nil || s.LabelStamp(container).Compare(attempt.Stamp) > 0
 }
 
-// surplusExited returns the IDs of the exited containers of one slot beyond the newest [record.ExitedKept].
+// surplusExited returns the IDs of a task's exited containers that are too old to keep. The newest [record.ExitedKept]
+// are kept.
 func surplusExited(containers []action.Container) map[string]bool {
 	var exited []action.Container
 	for _, container := range containers {
@@ -194,7 +197,7 @@ func (s *State) mayRemove(key record.SlotKey, container *action.Container) bool 
 		return s.logsExpired(container)
 	}
 
-	// The container belongs to an earlier incarnation. Only past runs of a batch job keep their logs.
+	// The job has since been recreated or run again. Only past runs of a batch job keep their logs.
 	isPastRun := s.EarlierRun != nil && s.EarlierRun(key.Job, key.Incarnation)
 	if isPastRun {
 		return s.logsExpired(container)
@@ -207,8 +210,9 @@ func (s *State) logsExpired(container *action.Container) bool {
 	return !s.ClockInDoubt && s.Now.Sub(container.FinishedAt) > record.LogsKept
 }
 
-// WinsOverReplacement reports whether this node's original attempt should be kept instead of the replacement that another
-// node started during a partition. The original must be older, up to date and still serving.
+// WinsOverReplacement decides which of two duplicate tasks survives when a network partition heals. It returns true to
+// keep this node's original, and false to keep the replacement that another node started. The original wins only if it
+// is older, up to date and still serving.
 func (s *State) WinsOverReplacement(original, replacement *record.Assignment) bool {
 	key := original.Key
 	if !s.Wanted(key) || mustKeepReplacement(replacement) {

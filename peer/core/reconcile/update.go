@@ -14,9 +14,10 @@ import (
 // running and healthy for the job's monitoring period, and must listen on the same ports as the old one. If it is not
 // ready within its start timeout, it fails and the job is rolled back.
 
-// hasProved reports whether a new container has run healthily for long enough to replace the slot's old instance. Only
-// the time up to the last container listing counts, which was listAge ago. It returns false for an unmonitored attempt.
-func (s *State) hasProved(attempt *record.Assignment, container *action.Container, listAge time.Duration) bool {
+// passedMonitoring reports whether a new container has been healthy for long enough to replace the old one. It returns
+// false for a task that needs no monitoring. The container was last seen listAge ago, so the time since then does not
+// count.
+func (s *State) passedMonitoring(attempt *record.Assignment, container *action.Container, listAge time.Duration) bool {
 	isUpdate := attempt.ReplacedHash != ""
 	isMonitored := isUpdate || attempt.MissesPorts()
 	if !isMonitored {
@@ -58,7 +59,7 @@ func lacksRequiredPort(attempt *record.Assignment, spec *api.Job) bool {
 	return !attempt.PortsDeferred && attempt.MissingPort(spec) != 0
 }
 
-// monitoringPeriod returns how long a new task must be healthy before it replaces the slot's old instance.
+// monitoringPeriod returns how long a new task must be healthy before the container that it replaces is stopped.
 func monitoringPeriod(attempt *record.Assignment, spec *api.Job) time.Duration {
 	var period time.Duration
 	isUpdate := attempt.ReplacedHash != ""
@@ -127,32 +128,32 @@ func whyPortTimedOut(attempt *record.Assignment, spec *api.Job) *reason.Reason {
 	return nil
 }
 
-// superviseEarlierInstance supervises the old instance on this node that keeps serving a slot until the latest attempt is
-// ready. Like any task, the old instance is stopped if it turns unhealthy, and restarted if it exits.
-func (s *State) superviseEarlierInstance(
+// superviseOldInstance looks after the old container that keeps serving until its replacement is ready. Like any task,
+// the container is stopped if it turns unhealthy, and restarted if it exits.
+func (s *State) superviseOldInstance(
 	key record.SlotKey, attempt *record.Assignment, containers []action.Container,
 ) []action.Action {
 	replaced := attempt.State == api.Complete || attempt.Good()
 	if replaced || !s.Wanted(key) {
 		return nil
 	}
-	if s.isListOutdated(key) || !s.maySuperviseEarlier(attempt) {
+	if s.isListOutdated(key) || !s.maySuperviseOldInstance(attempt) {
 		return nil
 	}
 
-	if container := s.findEarlierInstance(key, attempt, containers); container != nil {
-		return s.reconcileEarlierRunning(key, attempt, container)
+	if container := s.findOldInstance(key, attempt, containers); container != nil {
+		return s.reconcileRunningOldInstance(key, attempt, container)
 	}
 
 	// The record names an old instance, but it no longer runs.
 	if attempt.OldInstance != nil {
-		return s.restartEarlierInstance(key, attempt, containers)
+		return s.restartOldInstance(key, attempt, containers)
 	}
 	return nil
 }
 
-// maySuperviseEarlier reports whether this node is in charge of the slot's old instance.
-func (s *State) maySuperviseEarlier(attempt *record.Assignment) bool {
+// maySuperviseOldInstance reports whether this node is in charge of the slot's old instance.
+func (s *State) maySuperviseOldInstance(attempt *record.Assignment) bool {
 	// If two nodes have an old instance, the first one recorded stays in the record.
 	if attempt.OldInstance != nil {
 		return attempt.OldInstance.Node == s.Self
@@ -162,16 +163,15 @@ func (s *State) maySuperviseEarlier(attempt *record.Assignment) bool {
 	return attempt.State.Final()
 }
 
-// reconcileEarlierRunning returns the actions for a running old instance that still serves its slot. If the slot's
-// latest attempt has ended, it keeps the record of the old instance up to date. It stops the instance if it has turned
-// unhealthy.
-func (s *State) reconcileEarlierRunning(
+// reconcileRunningOldInstance looks after an old container that keeps serving during an update, and stops it if it
+// turns unhealthy. If the replacement has ended, it also keeps the record of the old container up to date.
+func (s *State) reconcileRunningOldInstance(
 	key record.SlotKey, attempt *record.Assignment, container *action.Container,
 ) []action.Action {
-	if attempt.State.Final() && isEarlierRecordOutdated(attempt, container) {
+	if attempt.State.Final() && isOldInstanceRecordOutdated(attempt, container) {
 		return []action.Action{action.Serve{Key: key, Epoch: attempt.Epoch(), Container: container}}
 	}
-	if !isRecordedAsEarlier(attempt, container) || container.Reason == runtime.Paused {
+	if !isRecordedAsOldInstance(attempt, container) || container.Reason == runtime.Paused {
 		return nil
 	}
 
@@ -183,23 +183,25 @@ func (s *State) reconcileEarlierRunning(
 	return nil
 }
 
-// isRecordedAsEarlier reports whether the container is recorded as the slot's old instance, and has not restarted since.
-func isRecordedAsEarlier(attempt *record.Assignment, container *action.Container) bool {
+// isRecordedAsOldInstance reports whether the container is recorded as the slot's old instance, and has not restarted
+// since.
+func isRecordedAsOldInstance(attempt *record.Assignment, container *action.Container) bool {
 	earlier := attempt.OldInstance
 	return earlier != nil && earlier.ContainerID == container.ID && !container.StartedAt.After(earlier.StartedAt)
 }
 
-// isEarlierRecordOutdated reports whether the record lacks the old instance, or does not show yet that it is healthy.
-func isEarlierRecordOutdated(attempt *record.Assignment, container *action.Container) bool {
-	if !isRecordedAsEarlier(attempt, container) {
+// isOldInstanceRecordOutdated reports whether the record lacks the old instance, or does not show yet that it is
+// healthy.
+func isOldInstanceRecordOutdated(attempt *record.Assignment, container *action.Container) bool {
+	if !isRecordedAsOldInstance(attempt, container) {
 		return true
 	}
 	return attempt.OldInstance.HealthyAt.IsZero() && container.Health == runtime.Healthy
 }
 
-// findEarlierInstance returns the running container from an older attempt that still serves the slot on this node, or
-// nil. It prefers the container named in the assignment, and otherwise picks the newest.
-func (s *State) findEarlierInstance(
+// findOldInstance returns the old container that keeps serving on this node until its replacement is ready, or nil. It
+// prefers the container named in the assignment, and otherwise picks the newest.
+func (s *State) findOldInstance(
 	key record.SlotKey, attempt *record.Assignment, containers []action.Container,
 ) *action.Container {
 	var current *action.Container
@@ -214,7 +216,7 @@ func (s *State) findEarlierInstance(
 		if !fromOlderAttempt || container.State != runtime.Running {
 			continue
 		}
-		if s.whyStop(key, attempt, container) != nil {
+		if s.whyStopStray(key, attempt, container) != nil {
 			continue // about to be stopped
 		}
 
@@ -235,26 +237,26 @@ type Restarts struct {
 	At    time.Time // when the last restart was
 }
 
-// restartEarlierInstance handles an old instance that stopped running while it was still serving its slot during an
-// update. It restarts the instance according to the restart policy of the instance's own job version, or records that
-// it no longer serves.
-func (s *State) restartEarlierInstance(
+// restartOldInstance handles an old container that exited during an update, before its replacement was ready. It
+// restarts the container if the old version's restart policy allows that. Otherwise it records that the container no
+// longer serves.
+func (s *State) restartOldInstance(
 	key record.SlotKey, attempt *record.Assignment, containers []action.Container,
 ) []action.Action {
-	earlier := attempt.OldInstance
-	spec := s.Jobs[key.Job].SpecOf(earlier.Hash)
+	old := attempt.OldInstance
+	spec := s.Jobs[key.Job].SpecOf(old.Hash)
 	if spec == nil || s.DrainExpired {
-		return abandonEarlierInstance(key, attempt)
+		return abandonOldInstance(key, attempt)
 	}
 
-	exit := s.lastEarlierExit(key, earlier.Epoch, containers)
+	exit := s.lastOldInstanceExit(key, old.Epoch, containers)
 	decision := runtime.AfterExit(*spec, exit.code, exit.restarts)
 	if decision.State != api.Running {
-		return abandonEarlierInstance(key, attempt)
+		return abandonOldInstance(key, attempt)
 	}
 
 	// Record that the instance is down first. A later pass restarts it.
-	recordedAsRunning := !earlier.StartedAt.IsZero()
+	recordedAsRunning := !old.StartedAt.IsZero()
 	if attempt.State.Final() && recordedAsRunning {
 		return []action.Action{action.Serve{Key: key, Epoch: attempt.Epoch(), Restart: true}}
 	}
@@ -267,33 +269,34 @@ func (s *State) restartEarlierInstance(
 	if s.Overcommitted {
 		return nil
 	}
-	return []action.Action{action.Start{Key: key, Epoch: earlier.Epoch, Restarts: exit.restarts + 1, Earlier: true}}
+	return []action.Action{action.Start{Key: key, Epoch: old.Epoch, Restarts: exit.restarts + 1, Earlier: true}}
 }
 
-// abandonEarlierInstance returns the action that records that no old instance serves the slot anymore.
-func abandonEarlierInstance(key record.SlotKey, attempt *record.Assignment) []action.Action {
+// abandonOldInstance returns the action that records that no old instance serves the slot anymore.
+func abandonOldInstance(key record.SlotKey, attempt *record.Assignment) []action.Action {
 	if !attempt.State.Final() {
 		return nil // only the owner of an unfinished attempt writes its record
 	}
 	return []action.Action{action.Serve{Key: key, Epoch: attempt.Epoch()}}
 }
 
-// earlierExit describes the last exit of a slot's old instance.
-type earlierExit struct {
+// oldInstanceExit describes the last exit of a slot's old instance.
+type oldInstanceExit struct {
 	code     int
 	at       time.Time // when the restart delay begins
 	restarts int       // how many restarts in a row came before
 }
 
-// lastEarlierExit returns the most recent exit of the old instance with the given epoch. The exit counts as a failure if
-// the container is gone or was asked to stop.
-func (s *State) lastEarlierExit(key record.SlotKey, epoch uint64, containers []action.Container) earlierExit {
+// lastOldInstanceExit returns the latest exit of the container that was serving during an update. The epoch is the
+// number of the assignment that started that container. The exit counts as a failure if the container is gone or was
+// asked to stop.
+func (s *State) lastOldInstanceExit(key record.SlotKey, epoch uint64, containers []action.Container) oldInstanceExit {
 	history := s.EarlierRestarts[key]
 	if history.Epoch != epoch {
 		history = Restarts{} // the history is that of another instance
 	}
 
-	exit := earlierExit{code: failureExitCode, restarts: history.Count}
+	exit := oldInstanceExit{code: failureExitCode, restarts: history.Count}
 	for _, container := range containers {
 		if container.Labels.Epoch != epoch || container.State != runtime.Exited {
 			continue

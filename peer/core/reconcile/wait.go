@@ -9,8 +9,9 @@ import (
 	"github.com/exitae337/orchestergo/runtime"
 )
 
-// mustWait reports whether other containers keep the attempt from starting.
-func (s *State) mustWait(key record.SlotKey, attempt *record.Assignment, containers []action.Container) bool {
+// isBlockedByContainers reports whether a task must delay its start because of another container on this node, such as
+// the one that it replaces.
+func (s *State) isBlockedByContainers(key record.SlotKey, attempt *record.Assignment, containers []action.Container) bool {
 	if s.dataInUse(key) {
 		return true
 	}
@@ -23,7 +24,7 @@ func (s *State) mustWait(key record.SlotKey, attempt *record.Assignment, contain
 		}
 
 		// A container that is newer than the slot's record is about to be adopted.
-		if s.outranks(&container, attempt) {
+		if s.isNewerThanRecord(&container, attempt) {
 			return true
 		}
 	}
@@ -49,12 +50,12 @@ func (s *State) awaitPreemption(key record.SlotKey, attempt *record.Assignment, 
 
 	why := reason.New(reason.PreemptionInsufficient)
 	report := abandonAttempt(key, attempt, containers, why.String())
-	report.Declined = s.Jobs[key.Job].Lifecycle().AtMostOnce // the task never ran, so it may be awarded again
+	report.Declined = s.Jobs[key.Job].Lifecycle().AtMostOnce // the task never ran, so it may be assigned again
 	return []action.Action{report}
 }
 
-// dataInUse reports whether a container from another incarnation of the job has not exited yet, and may still write to
-// the slot's data.
+// dataInUse reports whether a container may still be writing to the task's data. This happens when a job is recreated
+// or run again before its previous container has exited.
 func (s *State) dataInUse(key record.SlotKey) bool {
 	spec := &s.Jobs[key.Job].Spec
 	usesData := spec.Writes() || len(spec.AnonymousVolumes()) > 0
@@ -63,7 +64,7 @@ func (s *State) dataInUse(key record.SlotKey) bool {
 	}
 
 	for _, container := range s.Containers {
-		sameData := container.Key().Pin() == key.Pin()
+		sameData := container.Key().Pin() == key.Pin() // same job name and task index
 		otherIncarnation := container.Labels.Incarnation != key.Incarnation
 		if sameData && otherIncarnation && container.State != runtime.Exited {
 			return true
@@ -84,8 +85,8 @@ func (s *State) mayKeepWriting(key record.SlotKey) bool {
 	return s.MayWrite == nil || s.MayWrite(key, running)
 }
 
-// awaitQuorum suspends an attempt until a quorum grants this node the leases for its volumes. It reports the attempt as
-// waiting, and stops the container if it is still running. The container may be nil.
+// awaitQuorum suspends a task that may not write to its replicated volumes, because too few nodes have confirmed this
+// node's lease. It reports the task as waiting, and stops the container if it is running. The container may be nil.
 func (s *State) awaitQuorum(key record.SlotKey, attempt *record.Assignment, container *action.Container) []action.Action {
 	why := reason.New(reason.NoQuorum, s.Name)
 

@@ -14,11 +14,11 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
-// OutdatedOn lists the slot's replicated volumes whose data on the node is outdated, because the tasks moved or a
-// user abandoned the data.
+// OutdatedOn lists a task's replicated volumes for which the node has only outdated data, such as data left by an
+// earlier move.
 //
-// A migration to that node sets such data aside even if it was modified, because users do not copy replicated
-// volumes by hand.
+// A migration to that node moves such data into a separate volume, even if it was modified. It cannot be a manual
+// transfer, because users do not copy replicated volumes by hand.
 func OutdatedOn(w *world.World, key record.SlotKey, id api.NodeID) (names []string) {
 	replicas := w.ReplicasOf(key)
 	node := w.Node(id)
@@ -35,8 +35,8 @@ func OutdatedOn(w *world.World, key record.SlotKey, id api.NodeID) (names []stri
 	return names
 }
 
-// VolumesLeftBehind returns a message for users that lists the directories, and the volumes on live nodes, that a migration does not
-// transfer. It returns "" if there are none.
+// VolumesLeftBehind tells users which volumes and host directories a move will not transfer. It omits volumes on
+// unreachable nodes, and returns "" if there is nothing to report.
 func VolumesLeftBehind(w *world.World, plan *Migration) string {
 	job := w.Index.Jobs[plan.Slot.Job]
 	if job == nil || plan.To == "" {
@@ -62,11 +62,11 @@ func VolumesLeftBehind(w *world.World, plan *Migration) string {
 	return reason.Join(messages...)
 }
 
-// PickReplica chooses the node whose volume copies a slot will use when a user moves it. The states are the responses of the nodes that
-// have copies. The target may be "".
+// PickReplica chooses the node whose volume copies a task will start from when a user moves it. The states are the
+// responses of the nodes that have copies. The target is "" if the user named none.
 //
-// It prefers an intact copy on the target, and then the newest intact copy. It chooses a damaged copy only if that copy is on the target
-// and no other can be intact. The error tells the user what to do.
+// It prefers an intact copy on the target, and then the newest intact copy. The last resort is a damaged copy on the
+// target. The error tells the user what to do.
 func PickReplica(
 	w *world.World, key record.SlotKey, copies *world.Replicas, states map[api.NodeID]effect.ReplicaState, target api.NodeID,
 ) (api.NodeID, error) {
@@ -175,19 +175,20 @@ func NodeWithoutData(w *world.World, key record.SlotKey) (api.NodeID, error) {
 	return node, nil
 }
 
-// KeepPrimary returns the records for a user's decision to keep the primary's current data. The records start a new [Manager.Term],
-// so a copy with newer data sets that data aside and follows the primary again.
+// KeepPrimary resolves a conflict in which a copy has newer data than the primary, and the user chose the primary. The
+// returned records raise the primary's priority (see [Manager.Term]). The copy then saves its data in a separate
+// volume, and follows the primary again.
 func (m *Manager) KeepPrimary(volumes []string, now time.Time) ([]gossip.Record, error) {
-	var out []*record.Volume
+	var records []*record.Volume
 	for _, name := range volumes {
 		if primary := m.primaryOf(name); primary != nil {
 			next := *primary
 			next.Outrank(primary)
 			next.Stamp = m.writer.Next(primary.Stamp)
-			out = append(out, &next)
+			records = append(records, &next)
 		}
 	}
-	return record.EncodeVolumes(out, now)
+	return record.EncodeVolumes(records, now)
 }
 
 // LostAtPrimary returns the error for a user who moves a slot to its primary node after that node has lost the listed volumes.
@@ -205,10 +206,11 @@ func MountsLeftOut(w *world.World, mounts []string, node api.NodeID) string {
 	return reason.New(reason.MountsLeftOut, reason.List(mounts), w.NameOf(node)).String()
 }
 
-// MountsLeftOutOf returns the [MountsLeftOut] warning for the mount points recorded inside the volumes of the slot's group, or "".
+// MountsLeftOutOf returns a warning that file systems mounted inside a task's volumes will not move with the task. It
+// returns "" if there are none.
 func MountsLeftOutOf(w *world.World, key record.SlotKey) string {
 	group := w.GroupOf(key)
-	mounts := mountsOf(w, group)
+	mounts := nestedMountsOf(w, group)
 	if len(mounts) == 0 {
 		return ""
 	}
@@ -221,8 +223,8 @@ func MountsLeftOutOf(w *world.World, key record.SlotKey) string {
 	return ""
 }
 
-// mountsOf lists the mount points below the volumes of a group, as their primary has recorded them.
-func mountsOf(w *world.World, group record.VolumeGroup) (all reason.List) {
+// nestedMountsOf lists the mount points below the volumes of a group, as their primary has recorded them.
+func nestedMountsOf(w *world.World, group record.VolumeGroup) (all reason.List) {
 	for _, name := range group.Volumes {
 		if primary := w.PrimaryOf(name); primary != nil {
 			all = append(all, primary.Mounts...)
@@ -259,7 +261,8 @@ func volumesGroupedWith(w *world.World, name string) []string {
 	return w.GroupOf(slots[0]).Volumes
 }
 
-// RefuseMove returns an error if a user must not move the slot to the target, which may be "".
+// RefuseMove validates a user's request to move a task, and returns an error if the move is unsafe. The target is "" if
+// the user named none.
 func RefuseMove(w *world.World, key record.SlotKey, target api.NodeID, withoutData bool) error {
 	// Data must not move to a node that cannot read the group's jobs.
 	unreadable := w.WhyCannotRead(w.Node(target), w.GroupOf(key).Slots...)
@@ -279,12 +282,12 @@ func RefuseMove(w *world.World, key record.SlotKey, target api.NodeID, withoutDa
 	if target == "" {
 		return nil
 	}
-	return refuseLeavingDirectories(w, key, target)
+	return checkBindMountConstraints(w, key, target)
 }
 
-// refuseLeavingDirectories returns an error if a running task in the slot's group mounts host directories, and its
-// constraints rule out the target. orch deploy adds such constraints for bind mounts.
-func refuseLeavingDirectories(w *world.World, key record.SlotKey, target api.NodeID) error {
+// checkBindMountConstraints rejects a move that would separate a running task's host directories from its volumes. That
+// happens if the task's constraints rule out the target. orch deploy adds such constraints for bind mounts.
+func checkBindMountConstraints(w *world.World, key record.SlotKey, target api.NodeID) error {
 	group := w.GroupOf(key)
 	if len(group.Volumes) == 0 {
 		return nil

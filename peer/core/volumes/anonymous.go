@@ -28,20 +28,21 @@ func (m *Manager) RecordAnonymous(task *record.Assignment, container *runtime.Co
 	}
 
 	spec := job.SpecFor(task)
-	if !m.needsRecording(task, container, spec) {
+	if !m.needsAnonymousUpdate(task, container, spec) {
 		return
 	}
 
-	next := m.nextAnonymous(m.host.World(now), task, container, spec)
+	next := m.nextAnonymousRecord(m.host.World(now), task, container, spec)
 	if next == nil {
 		return
 	}
 	m.host.Put(next.Record, now)
-	m.claimNamed(next, now)
+	m.claimListedVolumes(next, now)
 }
 
-// needsRecording reports whether the container may change a record of anonymous volumes.
-func (m *Manager) needsRecording(task *record.Assignment, container *runtime.Container, spec *api.Job) bool {
+// needsAnonymousUpdate reports whether the record of a task's anonymous volumes may have to be updated from the
+// container's mounts.
+func (m *Manager) needsAnonymousUpdate(task *record.Assignment, container *runtime.Container, spec *api.Job) bool {
 	hasRecord := m.index.Anonymous[task.Key.Pin()] != nil
 	if len(container.Anonymous) == 0 && !hasRecord {
 		return false
@@ -50,13 +51,14 @@ func (m *Manager) needsRecording(task *record.Assignment, container *runtime.Con
 		return false
 	}
 	if world.IsPreStartStep(spec) {
-		return true // a step writes to its service's record, which isRecorded does not check
+		return true // a step writes to its service's record, which isAnonymousRecordCurrent does not check
 	}
-	return !m.isRecorded(task, container, spec)
+	return !m.isAnonymousRecordCurrent(task, container, spec)
 }
 
-// isRecorded reports whether the slot's record of anonymous volumes needs no update for the assignment's container.
-func (m *Manager) isRecorded(task *record.Assignment, container *runtime.Container, spec *api.Job) bool {
+// isAnonymousRecordCurrent reports whether the record of a task's anonymous volumes can stay as it is, given what the
+// task's container mounts.
+func (m *Manager) isAnonymousRecordCurrent(task *record.Assignment, container *runtime.Container, spec *api.Job) bool {
 	set := m.index.Anonymous[task.Key.Pin()]
 	if !set.Exists() {
 		return len(m.mountedBy(container, spec)) == 0
@@ -94,9 +96,9 @@ func (m *Manager) mountedBy(container *runtime.Container, spec *api.Job) (all []
 	return all
 }
 
-// nextAnonymous builds the updated record of a slot's anonymous volumes from the mounts of its local container. It returns nil if there is
-// nothing to write.
-func (m *Manager) nextAnonymous(
+// nextAnonymousRecord builds the updated record of a slot's anonymous volumes from the mounts of its local container.
+// It returns nil if there is nothing to write.
+func (m *Manager) nextAnonymousRecord(
 	w *world.World, task *record.Assignment, container *runtime.Container, spec *api.Job,
 ) *record.AnonymousSet {
 	owner := w.AnonymousOwner(spec, task.Key)
@@ -104,9 +106,9 @@ func (m *Manager) nextAnonymous(
 	inherited := w.AnonymousFor(spec, task.Key)
 	mounted := m.mountedBy(container, spec)
 
-	next := m.baseAnonymous(task, spec, owner, inherited)
+	next := m.baseAnonymousRecord(task, spec, owner, inherited)
 	if world.IsPreStartStep(spec) {
-		return m.withStepVolumes(w, next, owner, mounted, inherited)
+		return m.addPreStartVolumes(w, next, owner, mounted, inherited)
 	}
 
 	next.Incarnation = task.Key.Incarnation
@@ -119,20 +121,21 @@ func (m *Manager) nextAnonymous(
 	next.Volumes = mergeByPath(next.Volumes, mounted)
 
 	if old.Exists() && old.Node != m.self {
-		next.LeftBehind = leftBehind(w, old, next)
+		next.LeftBehind = describeLeftBehind(w, old, next)
 	}
 	return next
 }
 
-// baseAnonymous returns the starting point for the owner slot's next record of anonymous volumes. It contains the
-// inherited volumes only if they are already on this node.
-func (m *Manager) baseAnonymous(
+// baseAnonymousRecord starts a new record of a task's anonymous volumes, to which the caller adds the container's
+// mounts. The owner is the task itself or, for a pre_start step, its service. Volumes inherited from an earlier
+// container are included only if they are on this node.
+func (m *Manager) baseAnonymousRecord(
 	task *record.Assignment, spec *api.Job, owner record.SlotKey, inherited *record.AnonymousSet,
 ) *record.AnonymousSet {
 	old := m.index.Anonymous[owner.Pin()]
 	fresh := &record.AnonymousSet{Node: m.self, Engine: m.engine, Project: spec.Project(), Key: owner.Pin()}
 	if inherited == nil || inherited.Node != m.self {
-		fresh.Stamp = m.writer.First(nextTerm(old, task.Key.Incarnation))
+		fresh.Stamp = m.writer.First(takeoverStampMajor(old, task.Key.Incarnation))
 		return fresh
 	}
 
@@ -148,9 +151,9 @@ func (m *Manager) baseAnonymous(
 	return &next
 }
 
-// withStepVolumes adds the anonymous volumes that a pre_start step has created to its service's next record, and returns
-// that record. It returns nil if the step must not write the record, or created no volumes.
-func (m *Manager) withStepVolumes(
+// addPreStartVolumes lets a service inherit the anonymous volumes that its pre_start step has created. It adds them to
+// next, the service's new record, and returns that record. It returns nil if nothing should be written.
+func (m *Manager) addPreStartVolumes(
 	w *world.World, next *record.AnonymousSet, service record.SlotKey,
 	mounted []record.AnonymousVolume, inherited *record.AnonymousSet,
 ) *record.AnonymousSet {
@@ -189,8 +192,8 @@ func (m *Manager) belongsToOtherProject(w *world.World, key record.SlotKey, proj
 	return set.Exists() && set.Project != project
 }
 
-// mayHaveVolumesElsewhere reports whether the slot has recorded anonymous volumes on another live node, or may have
-// unrecorded ones on any other node. The recorded set may be nil.
+// mayHaveVolumesElsewhere reports whether another node may have anonymous volumes of the task. If they are recorded, it
+// checks that record. Otherwise recorded is nil, and it looks at where the task last ran.
 func (m *Manager) mayHaveVolumesElsewhere(w *world.World, key record.SlotKey, recorded *record.AnonymousSet) bool {
 	if recorded != nil {
 		return recorded.Node != m.self && w.Node(recorded.Node).Up()
@@ -201,14 +204,15 @@ func (m *Manager) mayHaveVolumesElsewhere(w *world.World, key record.SlotKey, re
 		return false
 	}
 
-	// Earlier releases do not record anonymous volumes.
+	// Versions of orch that cannot move anonymous volumes do not record them either.
 	runsOldRelease := !w.Node(task.Owner()).MovesAnonymous
 	return task.AnonymousVolumes != "" || runsOldRelease
 }
 
-// nextTerm returns the major stamp number with which a node takes over a slot's record of anonymous volumes. The old record may be nil. The
-// job's incarnation is a timestamp, so the result also exceeds the stamps of records that the table has forgotten.
-func nextTerm(old *record.AnonymousSet, incarnation int64) uint64 {
+// takeoverStampMajor returns the major stamp number with which a node takes over a slot's record of anonymous volumes.
+// The old record may be nil. The job's incarnation is a timestamp, so the result also exceeds the stamps of records
+// that the table has forgotten.
+func takeoverStampMajor(old *record.AnonymousSet, incarnation int64) uint64 {
 	return record.NextIncarnation(incarnation, old)
 }
 
@@ -219,9 +223,9 @@ func mergeByPath(older, newer []record.AnonymousVolume) []record.AnonymousVolume
 	return slices.CompactFunc(all, func(a, b record.AnonymousVolume) bool { return a.Path == b.Path })
 }
 
-// leftBehind describes the anonymous volumes that stayed on a slot's old node and were replaced with new ones. It
-// returns nil if there is nothing to report.
-func leftBehind(w *world.World, old, next *record.AnonymousSet) *record.LeftVolumes {
+// describeLeftBehind tells users which anonymous volumes a task lost when it changed nodes, and why. It compares the
+// records from before and after the move, and returns nil if there is nothing to report.
+func describeLeftBehind(w *world.World, old, next *record.AnonymousSet) *record.LeftVolumes {
 	replaced := old.Filter(func(volume record.AnonymousVolume) bool { return wasReplaced(volume, old, next) })
 	why := policy.Anonymous(w).WhyCannotMigrate(old)
 	if replaced == nil || why == nil {
@@ -239,7 +243,8 @@ func leftBehind(w *world.World, old, next *record.AnonymousSet) *record.LeftVolu
 	}
 }
 
-// wasReplaced reports whether the next record has a different volume in place of one that it should have inherited.
+// wasReplaced reports whether a task got a different volume instead of keeping the given anonymous volume. The records
+// old and next list the task's volumes before and after it changed nodes.
 func wasReplaced(volume record.AnonymousVolume, old, next *record.AnonymousSet) bool {
 	if volume.Idle || volume.Name == "" {
 		return false // the volume was not in use
@@ -255,9 +260,9 @@ func wasReplaced(volume record.AnonymousVolume, old, next *record.AnonymousSet) 
 	return old.Engine != next.Engine || current.Name != volume.Name
 }
 
-// claimNamed makes this node the primary of the set's volumes that also have a volume record. The volume list then
-// shows the right node after the task was rescheduled here.
-func (m *Manager) claimNamed(set *record.AnonymousSet, now time.Time) {
+// claimListedVolumes updates the volume list after a task was rescheduled to this node. Some anonymous volumes also
+// appear in that list under a name, and this node becomes their primary.
+func (m *Manager) claimListedVolumes(set *record.AnonymousSet, now time.Time) {
 	if set.Key.Slot != 0 {
 		return // only a job's first task claims volumes
 	}
@@ -286,9 +291,10 @@ func (m *Manager) claimNamed(set *record.AnonymousSet, now time.Time) {
 	}
 }
 
-// recordListed scans the local containers and records anonymous volumes that task reports have missed. That happens if a task has been
-// running since before an upgrade, or if its record was lost or overwritten during a partition.
-func (m *Manager) recordListed(now time.Time) {
+// recordMissedAnonymous scans the local containers and records anonymous volumes that task reports have missed. That
+// happens if a task has been running since before an upgrade, or if its record was lost or overwritten during a
+// partition.
+func (m *Manager) recordMissedAnonymous(now time.Time) {
 	var bySlot map[record.SlotKey][]action.Container // built on first use
 	for _, container := range m.host.Listing().Containers {
 		if len(container.Anonymous) == 0 {
@@ -314,8 +320,8 @@ func (m *Manager) recordListed(now time.Time) {
 	}
 }
 
-// taskToRecord returns the local task that a container belongs to. It returns nil if there is none, or if the task's
-// job is unknown or a pre_start step.
+// taskToRecord returns the task under which a container's anonymous volumes should be recorded. It returns nil for
+// containers without a known local task, and for pre_start steps.
 func (m *Manager) taskToRecord(container action.Container) *record.Assignment {
 	task := m.index.LocalSlots[container.Key()]
 	if task == nil || task.Owner() != m.self || task.ContainerID != container.ID {
@@ -329,13 +335,16 @@ func (m *Manager) taskToRecord(container action.Container) *record.Assignment {
 	return task
 }
 
-// ForgetAnonymous removes the records of anonymous volumes that no task can inherit anymore. The caller must know all jobs.
+// ForgetAnonymous deletes the records of anonymous volumes whose jobs are gone. It must be called only once this node
+// knows all jobs, because an unknown job counts as removed.
 func (m *Manager) ForgetAnonymous(w *world.World) {
 	var orphans []*record.AnonymousSet
 	for key, set := range m.index.Anonymous {
 		if set.Removed || !m.isOrphan(set) {
 			continue
 		}
+
+		// All nodes agree on which one of them cleans up after a job.
 		isResponsible := w.Duty(key.Job, api.FormatTwo).IsFirst()
 		if isResponsible {
 			orphans = append(orphans, set)

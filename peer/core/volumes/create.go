@@ -33,8 +33,9 @@ type ToMake struct {
 	Discard     action.Discard // deletes a removed volume of that name first, unless its Incarnation is 0
 }
 
-// VolumesToMake lists the named volumes that may have to be created before the task with the given slot and epoch starts. It returns an
-// [action.ElsewhereError] if a volume's primary is on another engine. It returns nothing if the task is no longer assigned to this node.
+// VolumesToMake lists the named volumes that may have to be created before a task starts. It returns an
+// [action.ElsewhereError] if a volume's data is on another node. The epoch is the number of the task's assignment, and
+// the list is empty if the task has been reassigned since.
 func (m *Manager) VolumesToMake(key record.SlotKey, epoch uint64, now time.Time) ([]ToMake, error) {
 	task := m.index.Slot(key)
 	if task == nil || task.Owner() != m.self || task.Epoch() != epoch {
@@ -116,7 +117,7 @@ func (m *Manager) mustExistOnNetwork(spec *api.Job, mount api.Volume) bool {
 	return !mount.Anywhere() && !spec.StaysOnNode(mount.Source)
 }
 
-// creationRequest returns the request to create a job's volume on this node's engine. The caller sets Unbound and Find.
+// creationRequest returns the request to create a job's volume on this node. The caller sets Unbound and MustExist.
 func (m *Manager) creationRequest(spec *api.Job, mount api.Volume, now time.Time) ToMake {
 	key := record.VolumeKey{Name: mount.Source, Engine: m.engine}
 	request := ToMake{
@@ -132,7 +133,7 @@ func (m *Manager) creationRequest(spec *api.Job, mount api.Volume, now time.Time
 		return request
 	}
 	if !existing.Removed {
-		request.Incarnation = int64(existing.Stamp.Major)
+		request.Incarnation = int64(existing.Stamp.Major) // keep the recorded creation time as the ID
 		return request
 	}
 	if m.index.JobMissedByRemoval(existing) != nil {
@@ -158,7 +159,7 @@ func (c CreatedVolume) isNew() bool { return c.Made == c.Incarnation }
 func (m *Manager) RecordVolumes(volumes []CreatedVolume) (records []*record.Volume) {
 	for _, created := range volumes {
 		old := m.OwnRecord(created.Source)
-		if old.Exists() && m.keepsRecord(old, created) {
+		if old.Exists() && m.shouldKeepRecord(old, created) {
 			continue
 		}
 
@@ -197,8 +198,9 @@ func (m *Manager) newVolumeRecord(created CreatedVolume) *record.Volume {
 	return volume
 }
 
-// keepsRecord reports whether the existing record of a local volume should stay unchanged when a task starts with the volume.
-func (m *Manager) keepsRecord(old *record.Volume, created CreatedVolume) bool {
+// shouldKeepRecord reports whether the existing record of a local volume should stay unchanged when a task starts with
+// the volume.
+func (m *Manager) shouldKeepRecord(old *record.Volume, created CreatedVolume) bool {
 	// The task mounts the empty volume that is stored next to a copy. Recording that as a regular volume would take
 	// over the copy's files and end its snapshot history.
 	if created.Unbound && old.IsReplica() {
@@ -220,8 +222,8 @@ func (m *Manager) keepsRecord(old *record.Volume, created CreatedVolume) bool {
 	return fullyRecorded && old.Shared == created.Shared
 }
 
-// WithdrawVolumes returns records that remove the volumes just created for the slot, if another node has won the race to
-// create any of them. The local volumes would otherwise tie the task to this node.
+// WithdrawVolumes undoes the creation of a task's volumes if another node created one of them first. The local volumes
+// would otherwise tie the task to this node. It returns the records that remove them.
 func (m *Manager) WithdrawVolumes(key record.SlotKey, volumes []CreatedVolume) (records []*record.Volume) {
 	lostRace := slices.ContainsFunc(volumes, func(created CreatedVolume) bool {
 		primary := m.primaryOf(created.Source)
@@ -247,7 +249,7 @@ func (m *Manager) WithdrawVolumes(key record.SlotKey, volumes []CreatedVolume) (
 	return records
 }
 
-// VolumesHere lists the named volumes of the given slots that must exist on this node's engine, because it is their primary.
+// VolumesHere lists the named volumes that the given tasks of a job expect to find on this node.
 func (m *Manager) VolumesHere(jobName string, slots []int) (names []string) {
 	job := m.index.Jobs[jobName]
 	if job == nil || m.engine == "" {
@@ -339,7 +341,7 @@ func (f *volumeFlow) makeOnEngine(driver string, job *record.Job, requests []ToM
 		}
 
 		created := CreatedVolume{ToMake: request, Volume: volume}
-		if err := mayMount(f.m.index, job, created, f.m.engine); err != nil {
+		if err := checkMountPermission(f.m.index, job, created, f.m.engine); err != nil {
 			return nil, err
 		}
 		all = append(all, created)
@@ -356,7 +358,8 @@ func (m *Manager) MakeVolumes(f *flow.Flow, driver string, job *record.Job, key 
 
 // makeVolume creates one volume on the engine. If a removed volume with the same name is still there, it is deleted first.
 func (f *volumeFlow) makeVolume(driver string, request ToMake) (runtime.Volume, error) {
-	if request.Discard.Incarnation != 0 {
+	removedVolumeRemains := request.Discard.Incarnation != 0
+	if removedVolumeRemains {
 		if err := f.Do(effect.DeleteOf(request.Discard)); err != nil {
 			return runtime.Volume{}, fmt.Errorf("failed to delete a removed volume with the same name: %w", err)
 		}
@@ -411,9 +414,9 @@ func (f *volumeFlow) createVolume(driver string, mount api.Volume, project strin
 	return err
 }
 
-// mayMount returns an error if the token that created the job is not permitted to use the volume as it exists on the engine. A nil job, or
-// a job without a recorded creator, may mount anything.
-func mayMount(idx *index.Index, job *record.Job, created CreatedVolume, engine string) error {
+// checkMountPermission returns an error if the job's creator is not allowed to use the volume. It checks the volume's
+// actual driver and options, not the requested ones. A nil job, or one without a recorded creator, may mount anything.
+func checkMountPermission(idx *index.Index, job *record.Job, created CreatedVolume, engine string) error {
 	if job == nil || job.Creator() == nil {
 		return nil
 	}

@@ -41,8 +41,9 @@ func stricterSettings(a, b settings) settings {
 	}
 }
 
-// isLowered reports whether a user has lowered the number of copies for any of the volumes, and the surplus has not been removed yet.
-func isLowered(w *world.World, volumes ...string) bool {
+// isCopyCountLowered reports whether a user has lowered the number of copies for any of the volumes, and the surplus
+// has not been removed yet.
+func isCopyCountLowered(w *world.World, volumes ...string) bool {
 	return slices.ContainsFunc(volumes, func(name string) bool {
 		_, lowered := policy.Replicas(w).DemandOf(name)
 		return lowered
@@ -53,16 +54,16 @@ func isLowered(w *world.World, volumes ...string) bool {
 // round of replication, because the requesting job may be removed before then.
 func (m *Manager) saveDemands(w *world.World, volumes []string) {
 	for _, name := range volumes {
-		if m.isSource(w, name) && !isLowered(w, name) {
+		if m.isReplicationSource(w, name) && !isCopyCountLowered(w, name) {
 			m.recordDemands(record.VolumeGroup{Volumes: []string{name}}, w.Now)
-			m.outdateRemovals(w, name)
+			m.forgetUserRemovals(w, name)
 		}
 	}
 }
 
-// outdateRemovals marks a volume's user-removed copies as withdrawn by orch, if a job requests more copies than exist.
-// Otherwise those old removals would lower the number of copies as soon as the job is removed.
-func (m *Manager) outdateRemovals(w *world.World, name string) {
+// forgetUserRemovals clears the mark that a user removed copies of a volume, while a job still requests more copies
+// than exist. Otherwise those old removals would lower the number of copies as soon as the job is removed.
+func (m *Manager) forgetUserRemovals(w *world.World, name string) {
 	demand := w.PrimaryOf(name).Demand
 	if demand == nil || demand.Job == "" {
 		return
@@ -91,7 +92,8 @@ func isReplicaDeletedByUser(volume *record.Volume) bool {
 	return volume.Replica && removedByUser && deletedFromEngine
 }
 
-// recordDemands saves the requested replication settings of each volume in the group to its primary's record.
+// recordDemands saves the number of copies and the timing that jobs request in each volume's record, so that these
+// settings outlive the jobs.
 func (m *Manager) recordDemands(group record.VolumeGroup, now time.Time) {
 	m.updatePrimaries(group, now, func(volume *record.Volume) {
 		w := m.host.World(now)
@@ -109,7 +111,7 @@ func (m *Manager) recordDemands(group record.VolumeGroup, now time.Time) {
 // number changes again in the meantime, both steps are left to the next round.
 func (f *volumeFlow) dropReplicas(state *replication) error {
 	m := f.m
-	lowered := isLowered(m.host.World(f.Now), state.Volumes...)
+	lowered := isCopyCountLowered(m.host.World(f.Now), state.Volumes...)
 	if m.bug == planted.DropsReplicas { // simulated fault: drop copies without a user's request
 		lowered = true
 	}
@@ -143,7 +145,7 @@ func (f *volumeFlow) removeReplicas(state *replication, engines []string) error 
 	for _, engine := range engines {
 		mayHaveUniqueData := state.hasNewerData[engine] || state.snapshotTimes[engine].IsZero()
 		if mayHaveUniqueData {
-			// The data of a withdrawn copy is set aside instead of deleted.
+			// Unlike Remove, Withdraw saves the data in a separate volume.
 			removals = append(removals, m.forgetReplicas(state, engine, m.writer.Withdraw)...)
 		} else {
 			removals = append(removals, m.forgetReplicas(state, engine, m.writer.Remove)...)
@@ -165,7 +167,7 @@ func (f *volumeFlow) surplusReplicas(state *replication) (surplus []string, safe
 		return all, true
 	}
 
-	bestFirst, usable := m.replicaEngines(m.host.World(f.Now), state)
+	bestFirst, usableCount := m.replicaEngines(m.host.World(f.Now), state)
 	if len(bestFirst) <= state.count {
 		return nil, true
 	}
@@ -173,10 +175,10 @@ func (f *volumeFlow) surplusReplicas(state *replication) (surplus []string, safe
 	worstKept := kept[len(kept)-1]
 
 	// In these cases, a surplus copy may still be the best one.
-	if usable < state.count || state.snapshotTimes[worstKept].IsZero() {
+	if usableCount < state.count || state.snapshotTimes[worstKept].IsZero() {
 		return nil, false
 	}
-	if len(m.newerReplicas(state.VolumeGroup, f.Now)) > 0 {
+	if len(m.nodesWithNewerCopies(state.VolumeGroup, f.Now)) > 0 {
 		return nil, false
 	}
 

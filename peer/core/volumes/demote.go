@@ -19,8 +19,8 @@ import (
 	"github.com/exitae337/orchestergo/runtime"
 )
 
-// dueDemotions returns a Demote action for each volume group whose former primaries on this node are ready to become copies. A group is
-// ready once no container writes to it.
+// dueDemotions returns the actions that turn local volumes into copies after another node has taken them over. Volumes
+// that are replicated together share one action, which waits until no container writes to them.
 func (m *Manager) dueDemotions(w *world.World) (actions []action.Action) {
 	due := m.volumesToDemote(w)
 	for _, name := range due {
@@ -29,7 +29,7 @@ func (m *Manager) dueDemotions(w *world.World) (actions []action.Action) {
 		if name != dueInGroup[0] {
 			continue // handle each group once, under its first volume
 		}
-		if slices.ContainsFunc(dueInGroup, m.usesVolume) {
+		if slices.ContainsFunc(dueInGroup, m.hasLocalWriter) {
 			continue
 		}
 		if m.missingDiskOf(group) != "" {
@@ -40,7 +40,8 @@ func (m *Manager) dueDemotions(w *world.World) (actions []action.Action) {
 	return actions
 }
 
-// volumesToDemote lists the former primaries on this node whose next demotion attempt is due, sorted by name.
+// volumesToDemote lists the local volumes that should become copies now, because another node has taken them over. The
+// names are sorted.
 func (m *Manager) volumesToDemote(w *world.World) (names []string) {
 	for key, volume := range m.index.VolumeRecords {
 		if key.Engine != m.engine || !m.awaitsDemotion(key.Name) {
@@ -71,8 +72,8 @@ func (m *Manager) awaitsDemotion(name string) bool {
 	return primary != nil && primary.Key != local.Key && !primary.WasLeft()
 }
 
-// usesVolume reports whether a container of this node may still write to a volume.
-func (m *Manager) usesVolume(name string) bool {
+// hasLocalWriter reports whether a container of this node may still write to a volume.
+func (m *Manager) hasLocalWriter(name string) bool {
 	for _, container := range m.host.Listing().Containers {
 		if container.State == runtime.Exited {
 			continue
@@ -89,7 +90,8 @@ func (m *Manager) usesVolume(name string) bool {
 	return false
 }
 
-// demotionFlow returns a flow that makes one attempt to convert former primaries on this node into copies.
+// demotionFlow returns the background operation that tries once to turn local volumes into copies, after another node
+// has taken them over.
 func (m *Manager) demotionFlow(a action.Demote) *flow.Flow {
 	return m.flow(func(f *volumeFlow) {
 		// Prevent a second attempt while this one is running.
@@ -110,8 +112,8 @@ func (m *Manager) postponeDemotion(volumes []string, until time.Time) {
 	}
 }
 
-// demote converts former primaries on this node into copies, in place, and updates their records. If the volumes should have no copies, it
-// leaves their data alone and only clears the pending demotion.
+// demote turns local volumes into copies after another node has taken them over. If no copies are wanted, it leaves the
+// data alone and only updates the records.
 func (f *volumeFlow) demote(volumes []string) error {
 	m := f.m
 	w := m.host.World(f.Now)
@@ -141,7 +143,8 @@ func (f *volumeFlow) demote(volumes []string) error {
 	return nil
 }
 
-// recordAfterDemotion returns the record that ends a local volume's pending demotion.
+// recordAfterDemotion returns the updated record of a former primary after this node has tried to turn it into a copy.
+// Either way, the record no longer asks for that conversion.
 func (m *Manager) recordAfterDemotion(name string, self *world.Node, demotion *effect.DemoteVolumes, now time.Time) *record.Volume {
 	allSent := !demotion.Sent.IsZero()
 	replica, _ := m.replicaRecord(name, self, now)
@@ -168,8 +171,8 @@ func (m *Manager) AsideName(volume string, now time.Time) string {
 	}
 }
 
-// RecordSetAside returns the record for a volume that this node created to preserve data. The incarnation is the one that the engine stores
-// with the volume, and the origin describes where the data came from and why it was set aside.
+// RecordSetAside returns the record for a volume in which this node has saved data that would otherwise be overwritten.
+// The incarnation is the ID stored with that volume. The origin says where the data came from, and why it was saved.
 func (m *Manager) RecordSetAside(volume api.Volume, incarnation int64, origin record.Aside, now time.Time) ([]gossip.Record, error) {
 	key := record.VolumeKey{Name: volume.Source, Engine: m.engine}
 

@@ -29,14 +29,14 @@ const PromoteLimit = 5 * time.Minute
 
 // A candidacy tracks this node's attempts to promote its copy of a volume.
 type candidacy struct {
-	retryAt    time.Time
-	triedAt    time.Time
-	waitsSince time.Time // when this node began to wait for nodes with better copies; zero if it is not waiting
-	best       bool      // this node waits for no other copy, and only needs the votes
+	retryAt      time.Time
+	triedAt      time.Time
+	waitingSince time.Time // when this node began to wait for nodes with better copies; zero if it is not waiting
+	best         bool      // this node waits for no other copy, and only needs the votes
 }
 
-// duePromotions returns a Promote action for each volume group whose primary is dead and that this node has copies of. The action's flow
-// then checks whether the local copies are the newest.
+// duePromotions starts failovers. It returns a Promote action for each group of volumes whose node is dead, if this
+// node has copies of them. Whether these copies are the newest is checked when the action runs.
 func (m *Manager) duePromotions(w *world.World) (actions []action.Action) {
 	if m.engine == "" || w.Node(m.self).IsEvacuating() || !w.IsCurrent() {
 		return nil
@@ -72,8 +72,8 @@ func (m *Manager) replicasOfDeadPrimaries(w *world.World) (names []string) {
 	return names
 }
 
-// primaryIsGone reports whether a failover may begin: the primary has a quorum, and every node on its engine has been unreachable for a
-// full lease time.
+// primaryIsGone reports whether a volume's node has been unreachable for long enough to begin a failover. It returns
+// false for a volume without a quorum, which cannot fail over.
 func primaryIsGone(w *world.World, primary *record.Volume) bool {
 	if primary == nil || primary.Quorum == nil {
 		return false
@@ -89,7 +89,7 @@ func primaryIsGone(w *world.World, primary *record.Volume) bool {
 }
 
 // canPromote reports whether this node may attempt a failover of the volume group. It must have a copy of every volume, all primaries must
-// be dead, and the group must qualify under [failsOver].
+// be dead, and the group must qualify under [qualifiesForFailover].
 func (m *Manager) canPromote(w *world.World, group record.VolumeGroup) bool {
 	if len(group.Volumes) == 0 {
 		return false
@@ -103,16 +103,16 @@ func (m *Manager) canPromote(w *world.World, group record.VolumeGroup) bool {
 			return false
 		}
 	}
-	return failsOver(w, group)
+	return qualifiesForFailover(w, group)
 }
 
-// failsOver reports whether the group qualifies for automatic failover: it should have copies, no file system is mounted inside its
-// volumes, and at least one of its tasks should be running.
-func failsOver(w *world.World, group record.VolumeGroup) bool {
-	return settingsOf(w, group).count > 0 && len(mountsOf(w, group)) == 0 && len(wantedSlots(w, group)) > 0
+// qualifiesForFailover reports whether the group qualifies for automatic failover: it should have copies, no file
+// system is mounted inside its volumes, and at least one of its tasks should be running.
+func qualifiesForFailover(w *world.World, group record.VolumeGroup) bool {
+	return settingsOf(w, group).count > 0 && len(nestedMountsOf(w, group)) == 0 && len(slotsToRunAfterFailover(w, group)) > 0
 }
 
-// promotionFlow returns a flow that makes one attempt to promote this node's copies of a volume group.
+// promotionFlow returns the background operation that tries once to fail a group of volumes over to this node.
 func (m *Manager) promotionFlow(a action.Promote) *flow.Flow {
 	return m.flow(func(f *volumeFlow) {
 		attempt := m.candidacies[a.Volumes[0]]
@@ -141,10 +141,11 @@ func (f *volumeFlow) saveCandidacy(volumes []string, attempt candidacy, retryAft
 	}
 }
 
-// promoteIfBest promotes the local copies if this node is the best candidate, and notes in the attempt whether it is.
+// promoteIfBest fails the volumes over to this node, unless another node is better suited. It sets attempt.best while
+// the other nodes should wait for this one.
 func (f *volumeFlow) promoteIfBest(a action.Promote, attempt *candidacy) error {
 	attempt.best = false
-	if err := f.m.checkFit(a.Volumes, f.Now); err != nil {
+	if err := f.m.checkCanTakeOver(a.Volumes, f.Now); err != nil {
 		return err
 	}
 	if err := f.checkNewest(a.Volumes, attempt); err != nil {
@@ -174,7 +175,7 @@ func (f *volumeFlow) promote(a action.Promote) error {
 
 	promotion := &effect.PromoteReplicas{Volumes: a.Volumes}
 	if err := f.Do(promotion); err != nil {
-		delete(f.m.timeRecorded, a.Volumes[0]) // record the state of the copies again, since they may be damaged
+		delete(f.m.snapshotTimePublished, a.Volumes[0]) // record the state of the copies again, since they may be damaged
 		return fmt.Errorf("%w: %w", errUnusable, err)
 	}
 
@@ -224,7 +225,8 @@ func (m *Manager) otherReplicaNodes(name string, now time.Time) (nodes []api.Nod
 	return nodes
 }
 
-// checkRivals returns an error while this node has to wait for other nodes that have, or may have, better copies.
+// checkRivals makes sure that the node with the best copy wins a failover. It returns an error while this node should
+// wait for a rival, which is another node that may have a better copy.
 func (m *Manager) checkRivals(own effect.ReplicaState, remote *effect.AskReplicas, attempt *candidacy, now time.Time) error {
 	w := m.host.World(now)
 
@@ -244,7 +246,7 @@ func (m *Manager) checkRivals(own effect.ReplicaState, remote *effect.AskReplica
 		why := reason.New(reason.ReplicaNewer, w.NameOf(id))
 		if rival.Promoting {
 			// A better candidate is making progress, so restart the timeout.
-			attempt.waitsSince = time.Time{}
+			attempt.waitingSince = time.Time{}
 			return why.Err()
 		}
 		waitReasons = append(waitReasons, why)
@@ -261,19 +263,19 @@ func (m *Manager) outranks(own, rival effect.ReplicaState, rivalID api.NodeID) b
 	return m.self < rivalID
 }
 
-// checkWait returns the first reason to wait as an error, or nil if there is none or the wait has timed out. Each
-// reason adds betterReplicaWait to the timeout.
+// checkWait limits how long a failover waits for nodes with better copies. There is one reason for each such node, and
+// each extends the timeout. It returns an error while this node should keep waiting.
 func (c *candidacy) checkWait(reasons []*reason.Reason, now time.Time) error {
 	if len(reasons) == 0 {
-		c.waitsSince = now
+		c.waitingSince = now
 		return nil
 	}
 
-	if c.waitsSince.IsZero() {
-		c.waitsSince = now
+	if c.waitingSince.IsZero() {
+		c.waitingSince = now
 	}
 	timeout := time.Duration(len(reasons)) * betterReplicaWait
-	if now.Sub(c.waitsSince) < timeout {
+	if now.Sub(c.waitingSince) < timeout {
 		return reasons[0].Err()
 	}
 	return nil
@@ -287,21 +289,21 @@ func (m *Manager) Promoting(volumes []string, now time.Time) bool {
 	return attempt.best && now.Sub(attempt.triedAt) < PromoteLimit && now.Before(attempt.retryAt.Add(betterReplicaWait/3))
 }
 
-// recordsForFailover returns the records that make this node the primary of a group's volumes after a failover. The new quorum is
-// unconfirmed until the voters acknowledge it. The snapshot time and the vote counts are stored for display to users.
+// recordsForFailover returns the records that make this node the primary of the group's volumes. The takeover is marked
+// as unconfirmed until the other nodes acknowledge it. The snapshot time and the votes are stored for display to users.
 func (m *Manager) recordsForFailover(group record.VolumeGroup, snapshotTime time.Time, votes voteTally, now time.Time) []*record.Volume {
 	w := m.host.World(now)
 	self := api.Node{ID: m.self, Name: m.name}
 
 	// A volume without data follows the others, unless its primary is alive: a task may be starting with it there.
-	var unmade []string
+	var withoutData []string
 	for _, name := range group.Unmade {
 		primary := w.PrimaryOf(name)
 		if primary == nil || !w.IsReachable(primary) {
-			unmade = append(unmade, name)
+			withoutData = append(withoutData, name)
 		}
 	}
-	records := m.recordsForUnmade(w, unmade, self)
+	records := m.recordsForUnmade(w, withoutData, self)
 
 	for _, name := range group.Volumes {
 		oldPrimary := m.primaryOf(name)
@@ -328,12 +330,12 @@ func unconfirmedCopyOf(quorum *record.Quorum) *record.Quorum {
 	}
 }
 
-// dueSnapshotTimes returns actions that publish the snapshot times of this node's copies. It does so once for each volume group whose
-// primary has become unreachable or was removed.
+// dueSnapshotTimes returns actions that publish the age of this node's copies, so that users can choose one to recover
+// from. It does so once for each volume group whose primary is unreachable or was removed.
 func (m *Manager) dueSnapshotTimes(w *world.World) (actions []action.Action) {
 	for _, name := range m.index.ReplicatedVolumes() {
 		if !m.hasOrphanedReplica(w, name) {
-			delete(m.timeRecorded, name)
+			delete(m.snapshotTimePublished, name)
 			continue
 		}
 
@@ -343,8 +345,8 @@ func (m *Manager) dueSnapshotTimes(w *world.World) (actions []action.Action) {
 		}
 
 		// Handle each group once, under the name of its first volume.
-		if name == group.Volumes[0] && !m.timeRecorded[name] {
-			m.timeRecorded[name] = true
+		if name == group.Volumes[0] && !m.snapshotTimePublished[name] {
+			m.snapshotTimePublished[name] = true
 			actions = append(actions, action.RecordSnapshotTime{VolumeGroup: group})
 		}
 	}
@@ -373,7 +375,7 @@ func (f *volumeFlow) recordSnapshotTime(a action.RecordSnapshotTime) {
 	if err := f.Do(onDisk); err != nil {
 		m.log.WithError(err).WithField("volumes", strings.Join(a.Volumes, ", ")).
 			Debug("failed to read the snapshot time of the copies on this node")
-		delete(m.timeRecorded, a.Volumes[0]) // try again at the next check
+		delete(m.snapshotTimePublished, a.Volumes[0]) // try again at the next check
 		return
 	}
 

@@ -13,8 +13,8 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
-// wantedSlots lists the slots of a volume group that are to run after a failover.
-func wantedSlots(w *world.World, group record.VolumeGroup) (wanted []record.SlotKey) {
+// slotsToRunAfterFailover lists the slots of a volume group that are to run after a failover.
+func slotsToRunAfterFailover(w *world.World, group record.VolumeGroup) (wanted []record.SlotKey) {
 	for _, key := range policy.Replicas(w).FailoverSlots(group) {
 		if w.Index.Jobs[key.Job].Wants(key.Slot) {
 			wanted = append(wanted, key)
@@ -27,7 +27,7 @@ func wantedSlots(w *world.World, group record.VolumeGroup) (wanted []record.Slot
 // for votes, based on an earlier version of a job.
 func cannotReadAnyJob(w *world.World, node *world.Node, volume string) bool {
 	group := policy.Replicas(w).CopyGroupOf(volume)
-	slots := wantedSlots(w, group)
+	slots := slotsToRunAfterFailover(w, group)
 	for _, key := range slots {
 		if w.WhyCannotRead(node, key) == nil {
 			return false
@@ -39,8 +39,9 @@ func cannotReadAnyJob(w *world.World, node *world.Node, volume string) bool {
 // SetBlocked records, by volume, the running container that prevents this node from promoting its copy.
 func (m *Manager) SetBlocked(containers map[string]string) { m.blocked = containers }
 
-// whyBlocked names a container that keeps this node from promoting its copy of one of the volumes, or returns nil.
-func (m *Manager) whyBlocked(volumes []string) *reason.Reason {
+// whyPromotionBlocked names a container that keeps this node from promoting its copy of one of the volumes, or returns
+// nil.
+func (m *Manager) whyPromotionBlocked(volumes []string) *reason.Reason {
 	for _, name := range volumes {
 		if container := m.blocked[name]; container != "" {
 			return reason.New(reason.ContainerUses, container, name)
@@ -59,11 +60,12 @@ func (m *Manager) refusals(slots []record.SlotKey, now time.Time) (all []string)
 	return all
 }
 
-// CanRunTasks reports whether this node accepts new tasks and could run all tasks that use the volumes. The volumes must form one group.
+// CanRunTasks reports whether this node could run all tasks that use the volumes if they failed over to it. The volumes
+// must be replicated together.
 func (m *Manager) CanRunTasks(volumes []string, now time.Time) bool {
 	w := m.host.World(now)
 	group := policy.Replicas(w).CopyGroupOf(volumes[0])
-	slots := wantedSlots(w, group)
+	slots := slotsToRunAfterFailover(w, group)
 	if len(slots) == 0 {
 		return false
 	}
@@ -72,7 +74,7 @@ func (m *Manager) CanRunTasks(volumes []string, now time.Time) bool {
 	if self.IsEvacuating() || self.Cordoned() {
 		return false
 	}
-	if m.whyBlocked(volumes) != nil {
+	if m.whyPromotionBlocked(volumes) != nil {
 		return false
 	}
 	if m.bug == planted.PromotesUnfit { // simulated fault: ignore whether the tasks fit
@@ -87,11 +89,11 @@ func (m *Manager) CanRunTasks(volumes []string, now time.Time) bool {
 	return m.host.Refusal(combined, slot, now) == nil
 }
 
-// checkFit fails if a container blocks the promotion, or if this node could run none of the tasks that use the volumes. A failover
-// would then lose the latest writes for nothing. The reason is stored in the copies' records, where users see it.
-func (m *Manager) checkFit(volumes []string, now time.Time) error {
+// checkCanTakeOver returns an error if the volumes should not fail over to this node, and publishes the reason for
+// users. A failover to a node that cannot run the tasks would lose the latest writes for nothing.
+func (m *Manager) checkCanTakeOver(volumes []string, now time.Time) error {
 	w := m.host.World(now)
-	why := m.whyUnfit(w, volumes)
+	why := m.whyCannotTakeOver(w, volumes)
 
 	// A node that sees fewer than half of the members may be cut off, while the primary still writes these records.
 	if w.SeesHalfOfMembers() {
@@ -104,10 +106,11 @@ func (m *Manager) checkFit(volumes []string, now time.Time) error {
 	return nil
 }
 
-// whyUnfit explains why this node should not promote its copies of a group's volumes, or returns "".
-func (m *Manager) whyUnfit(w *world.World, volumes []string) string {
+// whyCannotTakeOver explains why the volumes should not fail over to this node: it could run none of their tasks, or a
+// container is in the way. It returns "" if there is no objection.
+func (m *Manager) whyCannotTakeOver(w *world.World, volumes []string) string {
 	group := policy.Replicas(w).CopyGroupOf(volumes[0])
-	slots := withoutSidecars(w, wantedSlots(w, group))
+	slots := withoutSidecars(w, slotsToRunAfterFailover(w, group))
 	refusals := m.refusals(slots, w.Now)
 	if m.bug == planted.PromotesUnfit { // simulated fault: ignore whether the tasks fit
 		refusals = nil
@@ -117,7 +120,7 @@ func (m *Manager) whyUnfit(w *world.World, volumes []string) string {
 	if refusesAll {
 		return reason.Cut(refusals[0], maxStatusText)
 	}
-	return m.whyBlocked(volumes).String()
+	return m.whyPromotionBlocked(volumes).String()
 }
 
 // withoutSidecars filters out the slots that join the network of another job in the list. A sidecar cannot run without that job, so being
@@ -129,7 +132,8 @@ func withoutSidecars(w *world.World, slots []record.SlotKey) []record.SlotKey {
 	})
 }
 
-// noteRefusal records why this node declines to promote its copies, or clears the explanation if it is "".
+// noteRefusal publishes why this node will not take over the volumes in a failover. An empty explanation clears the
+// previous one.
 func (m *Manager) noteRefusal(volumes []string, explanation string, now time.Time) {
 	for _, name := range volumes {
 		local := m.OwnRecord(name)
@@ -149,14 +153,14 @@ func (m *Manager) noteRefusal(volumes []string, explanation string, now time.Tim
 	}
 }
 
-// Successors returns the live nodes to which the slot and the named volume could fail over, assuming enough votes. The table does not show
-// whether their copies are intact.
+// Successors returns the live nodes that could take over a task and its volume if their node failed. It assumes that
+// the copies are intact, and that enough nodes would vote for the failover.
 func Successors(w *world.World, name string, key record.SlotKey) []api.NodeID {
 	group := policy.Replicas(w).CopyGroupOf(name)
-	if !failsOver(w, group) {
+	if !qualifiesForFailover(w, group) {
 		return nil
 	}
-	if !slices.Contains(wantedSlots(w, group), key) {
+	if !slices.Contains(slotsToRunAfterFailover(w, group), key) {
 		return nil
 	}
 

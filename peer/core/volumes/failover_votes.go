@@ -77,16 +77,16 @@ func (m *Manager) countFailoverVotes(primary *record.Volume, ownGrants []string,
 
 // countVotes returns how many of the quorum's voters have granted a lease, and how many are required (see [policy.QuorumSize]). While the
 // set of voters is changing, the old and the new set must each agree. The counts then refer to the first set that falls short.
-func countVotes(idx *index.Index, quorum *record.Quorum, granted func(api.NodeID) bool, failover bool) (got, need int) {
-	got, need = countVotesOf(idx, quorum.OldVoters, granted, failover)
+func countVotes(idx *index.Index, quorum *record.Quorum, granted func(api.NodeID) bool, needsMajority bool) (got, need int) {
+	got, need = countVotesOf(idx, quorum.OldVoters, granted, needsMajority)
 	if got < need {
 		return got, need
 	}
-	return countVotesOf(idx, quorum.Voters, granted, failover)
+	return countVotesOf(idx, quorum.Voters, granted, needsMajority)
 }
 
 // countVotesOf returns how many of the voters have granted a lease, and how many are required. Removed nodes have no vote.
-func countVotesOf(idx *index.Index, voters []api.NodeID, granted func(api.NodeID) bool, failover bool) (got, need int) {
+func countVotesOf(idx *index.Index, voters []api.NodeID, granted func(api.NodeID) bool, needsMajority bool) (got, need int) {
 	remaining := 0
 	for _, id := range voters {
 		if idx.IsRemovedNode(id) {
@@ -97,5 +97,5 @@ func countVotesOf(idx *index.Index, voters []api.NodeID, granted func(api.NodeID
 			got++
 		}
 	}
-	return got, policy.QuorumSize(len(voters), remaining, failover)
+	return got, policy.QuorumSize(len(voters), remaining, needsMajority)
 }

@@ -74,22 +74,23 @@ func (m *Manager) whyCannotSend(group record.VolumeGroup, found *effect.InspectV
 	if why := m.whyLost(group, found, now); why != nil {
 		return why
 	}
-	if newer := m.newerReplicas(group, now); len(newer) > 0 {
-		return whyBehind(m.host.World(now), m.index.LeadingSlot(group), newer[0])
+	if newer := m.nodesWithNewerCopies(group, now); len(newer) > 0 {
+		return explainNewerCopy(m.host.World(now), m.index.LeadingSlot(group), newer[0])
 	}
 	return nil
 }
 
-// whyBehind explains that the copy on the given node has newer data for the slot than this primary, and what a user can do about it.
-func whyBehind(w *world.World, key record.SlotKey, newer api.NodeID) *reason.Reason {
+// explainNewerCopy explains that the copy on the given node has newer data for the slot than this primary, and what a
+// user can do about it.
+func explainNewerCopy(w *world.World, key record.SlotKey, newer api.NodeID) *reason.Reason {
 	if node := w.Node(newer); node.Up() && !node.KeepsDivergedData {
 		return reason.New(reason.ReplicaAheadOfPrimary, w.NameOf(newer))
 	}
 	return reason.New(reason.PrimaryBehind, w.NameOf(newer), w.NameOf(w.Self), key)
 }
 
-// newerReplicas lists the nodes whose copies of a volume group have data that this node never sent, sorted.
-func (m *Manager) newerReplicas(group record.VolumeGroup, now time.Time) (nodes []api.NodeID) {
+// nodesWithNewerCopies lists the nodes whose copies of a volume group have data that this node never sent, sorted.
+func (m *Manager) nodesWithNewerCopies(group record.VolumeGroup, now time.Time) (nodes []api.NodeID) {
 	state := m.replications[group.Volumes[0]]
 	if state == nil {
 		return nil
@@ -119,8 +120,8 @@ func (m *Manager) missingDiskOf(group record.VolumeGroup) string {
 	return ""
 }
 
-// WarnedOfDamage reports whether the user has already been told that no copy is intact. That is the case if the slot's pending migration to
-// the target has failed with that message.
+// WarnedOfDamage reports whether an earlier try to move the task to the target has already told the user that no copy
+// is intact.
 func WarnedOfDamage(w *world.World, key record.SlotKey, target api.NodeID) bool {
 	for _, slot := range w.GroupOf(key).Slots {
 		task := w.AssignmentOf(slot)
@@ -142,9 +143,10 @@ type fallbackReplica struct {
 	damaged bool
 }
 
-// fallBack completes a user's move by promoting a copy, because this primary's data is lost or outdated. If candidates
-// is not empty, only the copies on those nodes are considered.
-func (f *volumeFlow) fallBack(move action.Migrate, state *migration, cause *reason.Reason, candidates []api.NodeID, lost []string) error {
+// moveUsingCopy completes a user's move from a copy, because this node's own data is lost or outdated. It returns the
+// cause as an error if there is no copy to fall back on. If candidates is not empty, only the copies on those nodes are
+// considered.
+func (f *volumeFlow) moveUsingCopy(move action.Migrate, state *migration, cause *reason.Reason, candidates []api.NodeID, lost []string) error {
 	w := f.m.host.World(f.Now)
 	key := f.m.index.LeadingSlot(move.VolumeGroup)
 	replicas := w.ReplicasOf(key)
@@ -168,7 +170,7 @@ func (f *volumeFlow) fallBack(move action.Migrate, state *migration, cause *reas
 
 	// Volumes that the copy lacks are sent as usual.
 	missing := Without(move.Volumes, fallback.volumes)
-	send := f.m.migrateEffect(move.VolumeGroup, missing, fallback.node, f.Now)
+	send := f.m.newSendRequest(move.VolumeGroup, missing, fallback.node, f.Now)
 	send.HasReplicas = false
 	send.Chosen = true
 	if err := f.sendNamed(send); err != nil {
@@ -180,8 +182,8 @@ func (f *volumeFlow) fallBack(move action.Migrate, state *migration, cause *reas
 	})
 }
 
-// finishFallback sends the last changes of the volumes that the fallback copy lacks, promotes the copy, and records its
-// node as the primary.
+// finishFallback completes a move that uses a copy in place of this node's data. The tasks have stopped by now. It
+// sends the last changes of any volumes that the copy lacks, and then makes the copy the primary.
 func (f *volumeFlow) finishFallback(move action.Migrate, fallback fallbackReplica, send *effect.MigrateVolumes) error {
 	send.Last = true
 	if err := f.sendNamed(send); err != nil {
@@ -202,8 +204,8 @@ func (f *volumeFlow) finishFallback(move action.Migrate, fallback fallbackReplic
 	return f.recordHandover(move, fallback.node, &anonymousTransfer{}, recordsFor)
 }
 
-// recordsForFallback returns the records that make the promoted copy on the given node a volume's primary. If the user
-// requested another node, the volume migrates there afterwards.
+// recordsForFallback returns the records that replace a lost or outdated primary with the copy on the given node. If
+// the user requested a different node, the volume migrates there afterwards.
 func (m *Manager) recordsForFallback(
 	w *world.World, primary *record.Volume, node api.Node, snapshotTime time.Time, requested api.NodeID,
 ) []*record.Volume {
@@ -240,7 +242,7 @@ func (f *volumeFlow) findFallback(move action.Migrate, replicas *world.Replicas,
 	if err != nil {
 		return fallbackReplica{}, err
 	}
-	partial.require(lost)
+	partial.invalidateIfMissing(lost)
 
 	node, err = PickReplica(f.m.host.World(f.Now), key, replicas, partial.states, move.To)
 	if err != nil {
@@ -309,8 +311,8 @@ func (p *partialReplicas) add(node api.NodeID, volume string, state effect.Repli
 	}
 }
 
-// require marks each snapshot that lacks any of the volumes as unusable, by clearing its time.
-func (p *partialReplicas) require(volumes []string) {
+// invalidateIfMissing marks each snapshot that lacks any of the volumes as unusable, by clearing its time.
+func (p *partialReplicas) invalidateIfMissing(volumes []string) {
 	for node, state := range p.states {
 		if missing := Without(volumes, p.volumes[node]); len(missing) > 0 {
 			state.SnapshotTime = time.Time{}

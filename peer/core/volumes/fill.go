@@ -39,8 +39,9 @@ func (m *Manager) noteFilled(task *record.Assignment, now time.Time) {
 	}
 }
 
-// NoteFillProgress updates the restore progress of volumes that are being filled from a backup, when the slot's task runs or succeeds. It
-// must be called directly for attended tasks, because orch run --rm removes its job before the table shows the outcome.
+// NoteFillProgress tracks the restore of a task's volumes from a backup. It is called when the task runs or succeeds.
+// For a task with an attached client, the caller must not wait for the result to be recorded, because orch run --rm
+// removes the job first.
 func (m *Manager) NoteFillProgress(key record.SlotKey, succeeded bool, now time.Time) {
 	job := m.index.Jobs[key.Job]
 	task := m.index.Slot(key)
@@ -54,7 +55,7 @@ func (m *Manager) NoteFillProgress(key record.SlotKey, succeeded bool, now time.
 		if !volume.Exists() {
 			continue
 		}
-		progress, changed := nextFillProgress(volume, job, spec, succeeded)
+		progress, changed := nextRestoreProgress(volume, job, spec, succeeded)
 		if !changed {
 			continue
 		}
@@ -66,9 +67,9 @@ func (m *Manager) NoteFillProgress(key record.SlotKey, succeeded bool, now time.
 	}
 }
 
-// nextFillProgress returns a volume's restore progress after a task of the job has started or succeeded, and whether
-// the progress has changed.
-func nextFillProgress(volume *record.Volume, job *record.Job, spec *api.Job, succeeded bool) (record.Filling, bool) {
+// nextRestoreProgress tracks the restore of a volume from a backup. It is called when a task that mounts the volume
+// starts or succeeds. It returns the new progress, and whether that has changed.
+func nextRestoreProgress(volume *record.Volume, job *record.Job, spec *api.Job, succeeded bool) (record.Filling, bool) {
 	progress := volume.Filling
 
 	// A job that was waiting for the restore has started, so the volume may be empty from now on.
@@ -106,8 +107,8 @@ func commandHash(spec *api.Job) string {
 	return hex.EncodeToString(sum[:8])
 }
 
-// slotsMounting returns the slots that the named volume binds to its node.
-func (m *Manager) slotsMounting(name string) (slots []record.SlotKey) {
+// slotsTiedTo returns the tasks that must run on the node that has the named volume.
+func (m *Manager) slotsTiedTo(name string) (slots []record.SlotKey) {
 	for _, jobName := range m.index.JobsMounting(name) {
 		job := m.index.Jobs[jobName]
 		if job.Lifecycle().Global {
@@ -123,10 +124,10 @@ func (m *Manager) slotsMounting(name string) (slots []record.SlotKey) {
 	return slots
 }
 
-// refuseSplit returns an error if creating the named volume here would split a task's volumes across nodes. That is the case if another
-// member has already created an empty replacement for one of the task's volumes.
-func (m *Manager) refuseSplit(name string) error {
-	for _, key := range m.slotsMounting(name) {
+// checkVolumesStayTogether returns an error if creating the named volume here would split a task's volumes across
+// nodes. That is the case if another member has already created an empty replacement for one of the task's volumes.
+func (m *Manager) checkVolumesStayTogether(name string) error {
+	for _, key := range m.slotsTiedTo(name) {
 		job := m.index.Jobs[key.Job]
 		for _, sibling := range job.Spec.BindingVolumes(key.Slot) {
 			primary := m.primaryOf(sibling)

@@ -20,11 +20,11 @@ import (
 // renewPause is the longest pause between two rounds of lease requests by a primary.
 const renewPause = 10 * time.Second
 
-// renewSoon is the pause between two rounds of lease requests while a lease is half over, or a quorum changes.
-const renewSoon = time.Second
+// urgentRenewPause is the pause between two rounds of lease requests while a lease is half over, or a quorum changes.
+const urgentRenewPause = time.Second
 
-// renewShare is the minimum number of renewals that a primary attempts per lease time.
-const renewShare = 12
+// renewalsPerLease is the minimum number of renewals that a primary attempts per lease time.
+const renewalsPerLease = 12
 
 // An issuedGrant is what a voter remembers of the last lease of a volume that it has granted.
 type issuedGrant struct {
@@ -111,7 +111,8 @@ func (m *Manager) mayGrantRenewal(w *world.World, engine string, primary *record
 	return !votedForFailover
 }
 
-// otherEngineMayHoldGrant reports whether an engine other than the given one may still hold this voter's grant for a volume.
+// otherEngineMayHoldGrant reports whether this node may have promised the volume's lease to an engine other than the
+// given one. Granting the lease again before that promise expires could allow two writers.
 func (m *Manager) otherEngineMayHoldGrant(primary *record.Volume, engine string, now time.Time) bool {
 	last := m.grantsIssued[primary.Key.Name]
 	if m.isHeldByOtherEngine(last, engine, now) {
@@ -171,8 +172,8 @@ func (m *Manager) leaseExpiry(w *world.World, primary *record.Volume) time.Time 
 	return m.grantedUntil(w, primary, primary.Quorum.Voters, primary.Quorum.Unconfirmed)
 }
 
-// holdsLeases reports whether this node is the primary of all the volumes, and has a valid lease for each that has a quorum. Otherwise a
-// copy may have been promoted, or be about to be, and this node must not change the copies.
+// holdsLeases reports whether this node is certain to still be the primary of all the volumes. Once a lease has
+// expired, another node may be taking over, so this node must not change the copies.
 func (m *Manager) holdsLeases(w *world.World, volumes []string) bool {
 	for _, name := range volumes {
 		primary := m.primaryOf(name)
@@ -186,8 +187,8 @@ func (m *Manager) holdsLeases(w *world.World, volumes []string) bool {
 	return true
 }
 
-// grantedUntil returns the time until which enough of the given voters have granted this node the volume's lease. If currentOnly is set, it
-// counts only grants for the current version of the primary's record.
+// grantedUntil returns until when enough of the voters allow this node to write to the volume. If currentOnly is set,
+// it counts only voters that have seen the latest version of the volume's record.
 func (m *Manager) grantedUntil(w *world.World, primary *record.Volume, voters []api.NodeID, currentOnly bool) time.Time {
 	var expiries []time.Time
 	for _, voter := range voters {
@@ -210,8 +211,8 @@ func (m *Manager) grantedUntil(w *world.World, primary *record.Volume, voters []
 	return expiries[needed-1]
 }
 
-// grantExpiry returns when one voter's grant to this node expires, or the zero time if there is no grant. If currentOnly
-// is set, it ignores a grant for another version of the primary's record.
+// grantExpiry returns until when one voter allows this node to write to the volume, or the zero time if it has not
+// agreed. If currentOnly is set, the voter must have seen the latest version of the volume's record.
 func (m *Manager) grantExpiry(w *world.World, primary *record.Volume, voter api.NodeID, currentOnly bool) time.Time {
 	leaseTime := time.Duration(primary.Quorum.LeaseTime)
 
@@ -253,21 +254,22 @@ func (m *Manager) dueRenewal(w *world.World) []action.Action {
 // or the lease is more than half over.
 func (m *Manager) renewalInterval(w *world.World, primary *record.Volume) time.Duration {
 	leaseTime := time.Duration(primary.Quorum.LeaseTime)
-	interval := min(renewPause, leaseTime/renewShare)
+	interval := min(renewPause, leaseTime/renewalsPerLease)
 
 	quorumChanging := primary.Quorum.Unconfirmed || primary.Quorum.OldVoters != nil
 	if quorumChanging {
-		return min(interval, renewSoon)
+		return min(interval, urgentRenewPause)
 	}
 
 	halfOver := m.leaseExpiry(w, primary).Before(w.Now.Add(leaseTime / 2))
 	if halfOver {
-		return min(interval, renewSoon)
+		return min(interval, urgentRenewPause)
 	}
 	return interval
 }
 
-// renewalFlow returns the flow that sends lease requests for all of this node's volumes to their voters, and notes the grants.
+// renewalFlow returns the background operation that renews this node's volume leases. It asks the voting nodes, and
+// remembers which of them agreed.
 func (m *Manager) renewalFlow() *flow.Flow {
 	m.renewing = true
 	return m.flow(func(f *volumeFlow) {
@@ -289,7 +291,8 @@ func (m *Manager) renewalFlow() *flow.Flow {
 	})
 }
 
-// leaseRequest returns the effect that requests the volumes' leases from all other live voters, both old and new.
+// leaseRequest builds the request that asks other nodes to grant this node the volumes' leases. It goes to all live
+// voters, including those that are being replaced.
 func (m *Manager) leaseRequest(w *world.World, primaries []*record.Volume) *effect.RequestLeases {
 	var requests []effect.LeaseRequest
 	var voters []api.NodeID
@@ -321,13 +324,13 @@ func (m *Manager) noteGrant(primary *record.Volume, voter api.NodeID, requestedA
 	}
 }
 
-// graceShare sets the grace period after an agent starts or stalls, which is the lease time divided by graceShare. Running tasks may
+// graceDivisor sets the grace period after an agent starts or stalls, which is the lease time divided by graceDivisor. Running tasks may
 // continue without a lease for that long, while the agent contacts the voters.
-const graceShare = 8
+const graceDivisor = 8
 
-// quorumVolumesOf lists the volumes whose leases the slot's task needs. These are the local primaries that have a quorum and that the task
-// uses, either by name or through a bind mount.
-func (m *Manager) quorumVolumesOf(key record.SlotKey) (primaries []*record.Volume) {
+// leasedVolumesOf lists the replicated volumes that a task may write to only while this node holds their leases. The
+// task may mount them by name, or through a bind mount of their directory.
+func (m *Manager) leasedVolumesOf(key record.SlotKey) (primaries []*record.Volume) {
 	job := m.index.Jobs[key.Job]
 	task := m.index.Slot(key)
 	if job == nil || task == nil || m.engine == "" {
@@ -371,9 +374,9 @@ func (m *Manager) MayWrite(w *world.World, key record.SlotKey, isRunning bool) b
 		return true
 	}
 
-	for _, primary := range m.quorumVolumesOf(key) {
-		grace := time.Duration(primary.Quorum.LeaseTime) / graceShare
-		if isRunning && w.Now.Before(m.collectsSince.Add(grace)) {
+	for _, primary := range m.leasedVolumesOf(key) {
+		grace := time.Duration(primary.Quorum.LeaseTime) / graceDivisor
+		if isRunning && w.Now.Before(m.collectingGrantsSince.Add(grace)) {
 			continue
 		}
 

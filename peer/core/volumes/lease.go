@@ -17,21 +17,21 @@ import (
 // starts, and a quorum allows no failover until the containers that already run have theirs.
 
 const (
-	leasePause = 10 * time.Second // a lease is renewed when its end would move by this much
-	leaseRetry = time.Second      // after a lease could not be given
-	quorumWait = 5 * time.Second  // the longest that the first copy waits for the quorum to allow failover
+	minDeadlineChange = 10 * time.Second // a lease is renewed when its end would move by this much
+	leaseRetry        = time.Second      // after a lease could not be given
+	quorumWait        = 5 * time.Second  // the longest that the first copy waits for the quorum to allow failover
 )
 
-// leaseOf returns the deadline at which the fence process must stop the slot's containers, or the zero time if there is none. It is based
-// on the earliest lease among the slot's volumes that can fail over.
-func (m *Manager) leaseOf(w *world.World, key record.SlotKey) time.Time {
+// fenceDeadline returns when a task's containers must be stopped unless the leases of its volumes are renewed. The
+// fence, a separate process, enforces this deadline even if the agent hangs. The zero time means no deadline.
+func (m *Manager) fenceDeadline(w *world.World, key record.SlotKey) time.Time {
 	var earliest time.Time
-	for _, primary := range m.quorumVolumesOf(key) {
+	for _, primary := range m.leasedVolumesOf(key) {
 		if !primary.Quorum.AllowsFailover() {
 			continue
 		}
 
-		// MayWrite subtracts the full margin, so a live agent stops the task before the fence does.
+		// A working agent stops the task a full margin before the expiry (see MayWrite). The fence acts later.
 		deadline := m.leaseExpiry(w, primary).Add(-primary.Quorum.Margin() / 2)
 		if earliest.IsZero() || deadline.Before(earliest) {
 			earliest = deadline
@@ -48,7 +48,7 @@ func (m *Manager) FirstLease(labels runtime.Labels, now time.Time) (time.Time, e
 	}
 
 	key := record.SlotKey{Job: labels.Job, Incarnation: labels.Incarnation, Slot: labels.Slot}
-	if len(m.quorumVolumesOf(key)) == 0 {
+	if len(m.leasedVolumesOf(key)) == 0 {
 		return time.Time{}, nil
 	}
 
@@ -57,16 +57,16 @@ func (m *Manager) FirstLease(labels runtime.Labels, now time.Time) (time.Time, e
 	if !m.MayWrite(w, key, isRunning) {
 		return time.Time{}, runtime.ErrNoLease
 	}
-	return m.leaseOf(w, key), nil
+	return m.fenceDeadline(w, key), nil
 }
 
-// dueExtensions returns an action that sends the containers' changed lease deadlines to the fence process. It also
-// forgets the leases of containers that have exited or disappeared.
-func (m *Manager) dueExtensions(w *world.World) []action.Action {
-	if m.extending || w.Now.Before(m.extendAt) {
+// dueFenceUpdates returns an action that sends new deadlines to the fence, the process that stops containers whose
+// volume leases expire. It also forgets the deadlines of containers that have exited or disappeared.
+func (m *Manager) dueFenceUpdates(w *world.World) []action.Action {
+	if m.updatingFence || w.Now.Before(m.fenceRetryAt) {
 		return nil
 	}
-	if len(m.index.Volumes) == 0 && len(m.leases) == 0 {
+	if len(m.index.Volumes) == 0 && len(m.fenceDeadlines) == 0 {
 		return nil
 	}
 
@@ -76,19 +76,19 @@ func (m *Manager) dueExtensions(w *world.World) []action.Action {
 	for _, container := range containers {
 		listed[container.ID] = true
 		if container.State == runtime.Exited {
-			delete(m.leases, container.ID) // it may start again, with another lease
+			delete(m.fenceDeadlines, container.ID) // it may start again, with another lease
 			continue
 		}
 
-		deadline := m.leaseOf(w, container.Key())
+		deadline := m.fenceDeadline(w, container.Key())
 		if m.shouldSendDeadline(container.ID, deadline, w.Now) {
 			batches = addToBatch(batches, container.ID, deadline)
 		}
 	}
 
-	for id := range m.leases {
+	for id := range m.fenceDeadlines {
 		if !listed[id] {
-			delete(m.leases, id)
+			delete(m.fenceDeadlines, id)
 		}
 	}
 
@@ -98,21 +98,22 @@ func (m *Manager) dueExtensions(w *world.World) []action.Action {
 	return []action.Action{action.ExtendLeases{Leases: batches}}
 }
 
-// shouldSendDeadline reports whether the fence needs a container's new lease deadline. The zero time means no deadline.
+// shouldSendDeadline reports whether a container's deadline has changed enough to notify the fence, the process that
+// stops the container at that time. The zero time means no deadline.
 func (m *Manager) shouldSendDeadline(containerID string, deadline, now time.Time) bool {
 	// Never send an expired deadline: after an agent restart, all leases appear expired until the voters respond.
 	if !deadline.IsZero() && !deadline.After(now) {
 		return false
 	}
 
-	previous, ok := m.leases[containerID]
+	previous, ok := m.fenceDeadlines[containerID]
 	if !ok {
 		return true // the container may have a lease from its start, or from an earlier agent
 	}
 
 	// The zero time is far from any real deadline, so setting or clearing a deadline always passes this test.
 	change := deadline.Sub(previous).Abs()
-	return change >= leasePause
+	return change >= minDeadlineChange
 }
 
 // addToBatch adds a container to the batch with the given deadline, which it creates if necessary.
@@ -126,26 +127,27 @@ func addToBatch(batches []action.Lease, containerID string, deadline time.Time) 
 	return append(batches, action.Lease{Until: deadline, Containers: []string{containerID}})
 }
 
-// extensionFlow returns the flow that passes the leases of containers to the fence. Only one runs at a time, so that an earlier lease
-// never replaces a later one.
-func (m *Manager) extensionFlow(a action.ExtendLeases) *flow.Flow {
-	m.extending = true
+// fenceUpdateFlow returns the background operation that sends new deadlines to the fence, the process that stops
+// containers whose leases expire. Only one runs at a time, so that an old deadline never overwrites a newer one.
+func (m *Manager) fenceUpdateFlow(a action.ExtendLeases) *flow.Flow {
+	m.updatingFence = true
 	return m.flow(func(f *volumeFlow) {
 		for _, lease := range a.Leases {
 			if err := f.Do(lease); err != nil {
-				m.extendAt = f.Now.Add(leaseRetry)
+				m.fenceRetryAt = f.Now.Add(leaseRetry)
 				m.log.WithError(err).Warn("failed to extend the leases of tasks with replicated volumes, retrying")
 				continue
 			}
 			for _, id := range lease.Containers {
-				m.leases[id] = lease.Until
+				m.fenceDeadlines[id] = lease.Until
 			}
 		}
-		m.extending = false
+		m.updatingFence = false
 	})
 }
 
-// allWritersFenced reports whether the fence has a lease for every local container that writes to the volume.
+// allWritersFenced reports whether every local container that writes to the volume would be stopped if this node's
+// lease expired. That requires the fence, a separate process, to have a deadline for each of them.
 func (m *Manager) allWritersFenced(volume string) bool {
 	if m.bug == planted.OpensFailoverEarly { // simulated fault: do not wait for the fence
 		return true
@@ -157,12 +159,12 @@ func (m *Manager) allWritersFenced(volume string) bool {
 	}
 
 	for _, container := range m.host.Listing().Containers {
-		hasLease := !m.leases[container.ID].IsZero()
+		hasLease := !m.fenceDeadlines[container.ID].IsZero()
 		if hasLease || container.State == runtime.Exited {
 			continue
 		}
 
-		needsLease := slices.Contains(slots, container.Key()) && len(m.quorumVolumesOf(container.Key())) > 0
+		needsLease := slices.Contains(slots, container.Key()) && len(m.leasedVolumesOf(container.Key())) > 0
 		if needsLease {
 			return false
 		}

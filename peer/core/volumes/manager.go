@@ -83,19 +83,19 @@ type Manager struct {
 	deletions  map[record.VolumeKey]*deletion // removed volumes that the engine has to delete, or has deleted
 	migrations map[string]*migration          // by each of its [action.Migrate.Keys]: the migration that is wanted or in progress
 
-	replications   map[string]*replication // by the first volume of a group: the state of its replication
-	replicaCheckAt time.Time               // when to check the copies again
-	timeRecorded   map[string]bool         // the first volumes of groups whose copies here have their snapshot time in the table
+	replications          map[string]*replication // by the first volume of a group: the state of its replication
+	replicaCheckAt        time.Time               // when to check the copies again
+	snapshotTimePublished map[string]bool         // the first volumes of groups whose copies here have their snapshot time in the table
 
-	grantsIssued   map[string]issuedGrant                  // by volume: the lease that this node has granted as a voter
-	grantsReceived map[string]map[api.NodeID]receivedGrant // by volume and voter: the grants that this node has as the primary
-	collectsSince  time.Time                               // since when this node collects grants: its start, or the end of its last stall
-	renewedAt      time.Time                               // when this node last asked the voters for grants
-	renewing       bool                                    // a request for grants is in progress
+	grantsIssued          map[string]issuedGrant                  // by volume: the lease that this node has granted as a voter
+	grantsReceived        map[string]map[api.NodeID]receivedGrant // by volume and voter: the grants that this node has as the primary
+	collectingGrantsSince time.Time                               // since when this node collects grants: its start, or the end of its last stall
+	renewedAt             time.Time                               // when this node last asked the voters for grants
+	renewing              bool                                    // a request for grants is in progress
 
-	leases    map[string]time.Time // by container: the end of the lease that its fence is known to have; zero is never
-	extending bool                 // a flow is passing leases to the fence
-	extendAt  time.Time            // no such flow begins before this time, since the last one failed
+	fenceDeadlines map[string]time.Time // by container: the end of the lease that its fence is known to have; zero is never
+	updatingFence  bool                 // a flow is passing leases to the fence
+	fenceRetryAt   time.Time            // no such flow begins before this time, since the last one failed
 
 	candidacies map[string]candidacy // by volume: this node's tries to promote its copy
 	blocked     map[string]string    // see SetBlocked
@@ -105,23 +105,23 @@ type Manager struct {
 // New returns the Manager of a node that has just started.
 func New(cfg Config, host Host) *Manager {
 	return &Manager{
-		host:           host,
-		self:           cfg.Self,
-		name:           cfg.Name,
-		started:        cfg.Started,
-		writer:         cfg.Writer,
-		index:          cfg.Index,
-		log:            cfg.Log,
-		deletions:      map[record.VolumeKey]*deletion{},
-		migrations:     map[string]*migration{},
-		replications:   map[string]*replication{},
-		timeRecorded:   map[string]bool{},
-		grantsIssued:   map[string]issuedGrant{},
-		grantsReceived: map[string]map[api.NodeID]receivedGrant{},
-		collectsSince:  cfg.Started,
-		leases:         map[string]time.Time{},
-		candidacies:    map[string]candidacy{},
-		demoteAt:       map[string]time.Time{},
+		host:                  host,
+		self:                  cfg.Self,
+		name:                  cfg.Name,
+		started:               cfg.Started,
+		writer:                cfg.Writer,
+		index:                 cfg.Index,
+		log:                   cfg.Log,
+		deletions:             map[record.VolumeKey]*deletion{},
+		migrations:            map[string]*migration{},
+		replications:          map[string]*replication{},
+		snapshotTimePublished: map[string]bool{},
+		grantsIssued:          map[string]issuedGrant{},
+		grantsReceived:        map[string]map[api.NodeID]receivedGrant{},
+		collectingGrantsSince: cfg.Started,
+		fenceDeadlines:        map[string]time.Time{},
+		candidacies:           map[string]candidacy{},
+		demoteAt:              map[string]time.Time{},
 	}
 }
 
@@ -133,22 +133,22 @@ func (m *Manager) Plant(b planted.Bug) { m.bug = b }
 
 // NoteStall forgets the grants that this node has received, since the agent's process has not run for a while and they may have expired.
 func (m *Manager) NoteStall(now time.Time) {
-	m.collectsSince = now
+	m.collectingGrantsSince = now
 	clear(m.grantsReceived)
 }
 
 // Reconcile returns the actions that the node should take for its volumes now. Before the next call, the caller must execute each action
 // with the flow that [Manager.Flow] returns for it.
 func (m *Manager) Reconcile(w *world.World) []action.Action {
-	m.recordListed(w.Now)
-	m.claimVolumes(w)
+	m.recordMissedAnonymous(w.Now)
+	m.fillInMissingOrigins(w)
 
 	return slices.Concat(
 		m.dueDiscards(w.Now),
 		m.dueMigrations(w),
-		m.checkReplicas(w),
+		m.dueReplicaActions(w),
 		m.dueRenewal(w),
-		m.dueExtensions(w),
+		m.dueFenceUpdates(w),
 		m.duePromotions(w),
 		m.dueDemotions(w),
 	)
@@ -166,7 +166,7 @@ func (m *Manager) Flow(a action.Action) *flow.Flow {
 	case action.RenewLeases:
 		return m.renewalFlow()
 	case action.ExtendLeases:
-		return m.extensionFlow(a)
+		return m.fenceUpdateFlow(a)
 	case action.Demote:
 		return m.demotionFlow(a)
 	case action.Promote:

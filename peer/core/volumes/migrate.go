@@ -56,7 +56,7 @@ func (m *Manager) dueMigrations(w *world.World) (actions []action.Action) {
 		if state == nil || !state.isDue(w.Now) {
 			continue
 		}
-		if !m.hasTurn(w, move, actions) {
+		if !m.isWithinParallelLimit(w, move, actions) {
 			continue
 		}
 
@@ -71,8 +71,8 @@ func (m *Manager) dueMigrations(w *world.World) (actions []action.Action) {
 	return actions
 }
 
-// ensureMigration returns the state of a migration, which it creates under the given keys if necessary. It cancels other
-// migrations with those keys, and returns nil until they have ended.
+// ensureMigration returns the state of a migration, and creates it if necessary. The keys identify the data that moves.
+// If another migration of that data is running, it cancels that one and returns nil.
 func (m *Manager) ensureMigration(move action.Migrate, keys []string) *migration {
 	existing := m.migrations[keys[0]]
 	if existing != nil && existing.matches(move) {
@@ -95,11 +95,12 @@ func (m *Manager) ensureMigration(move action.Migrate, keys []string) *migration
 	return state
 }
 
-// pruneMigrations checks all migrations for outside use of their volumes, and ends those that are no longer wanted.
+// pruneMigrations cancels and forgets the migrations that are no longer wanted. It also checks every migration for
+// unrelated tasks that have started to use its volumes.
 func (m *Manager) pruneMigrations(w *world.World, wanted map[string]bool) {
 	for _, key := range slices.Sorted(maps.Keys(m.migrations)) {
 		state := m.migrations[key]
-		state.failOnOutsideUse(w, key)
+		state.detectOutsideUse(w, key)
 		if wanted[key] {
 			continue
 		}
@@ -125,10 +126,10 @@ func (t *migration) cancelUnlessCommitted() {
 	}
 }
 
-// failOnOutsideUse makes the migration fail if a slot outside its group starts to use the named volume during the final handover. That
-// slot's task was not stopped, so it could write after the last changes were sent. The check runs at every tick, because the slot's job may
-// be gone by the end of the handover.
-func (t *migration) failOnOutsideUse(w *world.World, name string) {
+// detectOutsideUse sets outsideUseErr, which fails the migration, if an unrelated task starts to use the volume during
+// the final transfer. That task was not stopped, so its writes could be lost. The check runs at every tick, because the
+// task may be gone by the end of the transfer.
+func (t *migration) detectOutsideUse(w *world.World, name string) {
 	primary := w.PrimaryOf(name)
 	if !t.committed || primary == nil {
 		return
@@ -247,9 +248,9 @@ func shouldTryMigration(w *world.World, group record.VolumeGroup) bool {
 	return false
 }
 
-// targetLot prepares a dry auction, which awards nothing, to find a node that would accept all slots of a migrating group. It returns a
-// reason if there is no node to ask.
-func (m *Manager) targetLot(move action.Migrate, now time.Time) (bidding.Lot, *reason.Reason) {
+// prepareTargetAuction prepares to ask other nodes whether they could run all tasks of a migration. The auction is a
+// dry run, and starts nothing. It returns a reason if there is no node to ask.
+func (m *Manager) prepareTargetAuction(move action.Migrate, now time.Time) (bidding.Lot, *reason.Reason) {
 	combined, slot := m.index.CombinedJob(move.Slots)
 	w := m.host.World(now)
 	for _, key := range move.Slots {

@@ -19,7 +19,7 @@ import (
 
 const (
 	maxFailedTransfers = 3                // after so many failed transfers, a task that has to leave does so without its anonymous volumes
-	arriveTime         = 30 * time.Second // how long a task that has stopped for a move counts as being on its way
+	arrivalTimeout     = 30 * time.Second // how long a task that has stopped for a move counts as being on its way
 )
 
 // anonymousIn returns the subset of the slots whose anonymous volumes this node must send when they move.
@@ -48,7 +48,7 @@ func (m *Manager) anonymousMigrations(w *world.World, named []action.Migrate) (m
 		}
 
 		job := m.jobOf(key)
-		move, wanted := m.migrationOf(w, job, key, w.AnonymousOf(job, key))
+		move, wanted := m.anonymousMigrationFor(w, job, key, w.AnonymousOf(job, key))
 		if !wanted {
 			m.setTransferStatus(key, transferStatus{}, w.Now) // clear the errors of earlier attempts
 			continue
@@ -71,9 +71,9 @@ func includesSlot(moves []action.Migrate, key record.SlotKey) bool {
 	return slices.ContainsFunc(moves, func(move action.Migrate) bool { return slices.Contains(move.Slots, key) })
 }
 
-// migrationOf reports whether the slot's anonymous volumes should leave this node. The returned action has only its target set, which is
-// empty if an auction should choose.
-func (m *Manager) migrationOf(w *world.World, job *record.Job, key record.SlotKey, set *record.AnonymousSet) (action.Migrate, bool) {
+// anonymousMigrationFor decides whether a task's anonymous volumes should leave this node, and where they should go.
+// The caller adds the tasks and volumes to the returned action. An empty target means any suitable node.
+func (m *Manager) anonymousMigrationFor(w *world.World, job *record.Job, key record.SlotKey, set *record.AnonymousSet) (action.Migrate, bool) {
 	requiredNode, mustLeave := policy.Anonymous(w).MustLeave(job, key, set)
 	if requiredNode != "" {
 		return action.Migrate{To: requiredNode, Forced: true}, true
@@ -85,12 +85,13 @@ func (m *Manager) migrationOf(w *world.World, job *record.Job, key record.SlotKe
 		return action.Migrate{To: set.MoveTo}, true // a user requested the move
 	}
 
-	shouldLeave := mustLeave || m.cannotRun(w, job, key, set)
+	shouldLeave := mustLeave || m.needsOtherNode(w, job, key, set)
 	return action.Migrate{}, shouldLeave
 }
 
-// cannotRun reports whether the slot needs a new task that this node cannot start, so that its anonymous volumes should move elsewhere.
-func (m *Manager) cannotRun(w *world.World, job *record.Job, key record.SlotKey, set *record.AnonymousSet) bool {
+// needsOtherNode reports whether a task is due to start or be updated, but cannot do so on this node. Its anonymous
+// volumes should then move elsewhere.
+func (m *Manager) needsOtherNode(w *world.World, job *record.Job, key record.SlotKey, set *record.AnonymousSet) bool {
 	task := w.AssignmentOf(key)
 	unserved := w.Condition(job, key) == world.Unserved
 	needsNewTask := unserved || awaitsUpdate(job, task)
@@ -135,9 +136,9 @@ func isLastingRefusal(code string) bool {
 	return false
 }
 
-// hasTurn reports whether the migration may start without interrupting more than max_parallel tasks of a job. The
-// actions already begun in this tick count toward that limit.
-func (m *Manager) hasTurn(w *world.World, move action.Migrate, begun []action.Action) bool {
+// isWithinParallelLimit reports whether the migration may start without interrupting more than max_parallel tasks of a
+// job. The actions already begun in this tick count toward that limit.
+func (m *Manager) isWithinParallelLimit(w *world.World, move action.Migrate, begun []action.Action) bool {
 	// The limit applies only to migrations that replace a rolling move. These have no named volumes and no fixed target.
 	if len(move.Volumes) > 0 || move.To != "" {
 		return true
@@ -177,7 +178,8 @@ func (m *Manager) isSending(key record.SlotKey, begun []action.Action) bool {
 	return slices.ContainsFunc(begun, func(a action.Action) bool { return slices.Contains(a.(action.Migrate).Anonymous, key) })
 }
 
-// isStartingOrMoving reports whether a slot's task is starting or moving, so that the waiting slot must not be interrupted yet.
+// isStartingOrMoving reports whether the task with the given key is starting or moving. Such a task delays the move of
+// waiting, another task of the same job, so that the job is not interrupted everywhere at once.
 func isStartingOrMoving(w *world.World, key, waiting record.SlotKey) bool {
 	task := w.AssignmentOf(key)
 	if task == nil || task.Over || !w.Node(task.Owner()).Up() {
@@ -187,7 +189,7 @@ func isStartingOrMoving(w *world.World, key, waiting record.SlotKey) bool {
 	switch task.State {
 	case api.Stopped:
 		// A task that stopped recently may be about to start on its new node.
-		return w.Now.Sub(w.Changed(key)) < arriveTime
+		return w.Now.Sub(w.Changed(key)) < arrivalTimeout
 	case api.Running:
 		// If both slots migrate from different nodes, the lower slot goes first.
 		migratesFirst := task.Migration != "" && key.Slot < waiting.Slot
@@ -202,9 +204,9 @@ type transferError struct{ error }
 
 func (e transferError) Unwrap() error { return e.error }
 
-// asObstacle classifies an error that prevents a migration from starting. If only anonymous volumes are migrating, it
-// returns a [transferError], which counts toward abandoning them.
-func (m *Manager) asObstacle(move action.Migrate, err error, now time.Time) error {
+// classifyStartError decides whether an error that keeps a migration from starting counts as a failed transfer. If so,
+// it wraps the error in a [transferError]. After several of those, a task moves without its anonymous volumes.
+func (m *Manager) classifyStartError(move action.Migrate, err error, now time.Time) error {
 	if len(move.Volumes) > 0 {
 		return err
 	}

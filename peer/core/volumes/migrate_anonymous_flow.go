@@ -18,10 +18,10 @@ import (
 
 // An anonymousTransfer holds the state for sending anonymous volumes in one migration attempt. The zero value sends nothing.
 type anonymousTransfer struct {
-	sets   map[record.SlotKey]*record.AnonymousSet     // the volumes here, as they were when the try began
-	lost   []string                                    // the volumes that are missing from the engine
-	moved  map[record.SlotKey][]record.AnonymousVolume // the volumes as the target has them
-	effect *effect.MigrateVolumes                      // nil if there is nothing to send
+	sets    map[record.SlotKey]*record.AnonymousSet     // the volumes here, as they were when the try began
+	lost    []string                                    // the volumes that are missing from the engine
+	moved   map[record.SlotKey][]record.AnonymousVolume // the volumes as the target has them
+	request *effect.MigrateVolumes                      // nil if there is nothing to send
 }
 
 // inspectAnonymous prepares the transfer of a migration's anonymous volumes, and checks which of them still exist. It fails if this node
@@ -70,7 +70,7 @@ func (tr *anonymousTransfer) plan(m *Manager, move action.Migrate, state *migrat
 	mayKeepNames := !state.nameTaken
 
 	// Start with an effect that sends no volumes.
-	send := m.migrateEffect(move.VolumeGroup, nil, target, now)
+	send := m.newSendRequest(move.VolumeGroup, nil, target, now)
 	send.HasReplicas = false
 	send.Outdated = nil
 	send.Unnamed = map[string]runtime.TaskVolume{}
@@ -96,7 +96,7 @@ func (tr *anonymousTransfer) plan(m *Manager, move action.Migrate, state *migrat
 	}
 
 	if len(send.Volumes) > 0 {
-		tr.effect = send
+		tr.request = send
 	}
 }
 
@@ -113,7 +113,7 @@ func (m *Manager) addToTransfer(
 ) record.AnonymousVolume {
 	targetKey := record.VolumeKey{Name: volume.Name, Engine: w.Node(send.To).Engine()}
 	send.Volumes[volume.Name] = m.index.NextVolumeIncarnation(targetKey, w.Now)
-	if m.othersUse(key, volume.Name) {
+	if m.isUsedBySibling(key, volume.Name) {
 		send.InUse = append(send.InUse, volume.Name)
 	}
 
@@ -140,9 +140,9 @@ func (m *Manager) isNameFree(w *world.World, key record.VolumeKey) bool {
 	return !usedAnonymously && len(m.index.SlotsMounting(key.Name)) == 0
 }
 
-// othersUse reports whether another slot of the same job also uses the named anonymous volume on this node. Versions up to 0.5.0 gave all
-// tasks of a service on one node the same volume.
-func (m *Manager) othersUse(key record.SlotKey, name string) bool {
+// isUsedBySibling reports whether another slot of the same job also uses the named anonymous volume on this node.
+// Versions up to 0.5.0 gave all tasks of a service on one node the same volume.
+func (m *Manager) isUsedBySibling(key record.SlotKey, name string) bool {
 	for other, set := range m.index.Anonymous {
 		isSibling := other.Job == key.Job && other.Slot != key.Slot
 		if !isSibling || set.Node != m.self {
@@ -161,7 +161,7 @@ func (m *Manager) othersUse(key record.SlotKey, name string) bool {
 // sendAnonymous sends the transfer's volumes to the target. After a failure, it updates the migration so that the next
 // attempt prefers another node or avoids the conflicting name.
 func (f *volumeFlow) sendAnonymous(transfer *anonymousTransfer, state *migration) error {
-	send := transfer.effect
+	send := transfer.request
 	if send == nil {
 		return nil
 	}
@@ -186,14 +186,14 @@ func (f *volumeFlow) sendAnonymous(transfer *anonymousTransfer, state *migration
 
 // markLastPass makes the transfer's next pass the final one, which sends only what has changed.
 func (tr *anonymousTransfer) markLastPass() {
-	if tr.effect != nil {
-		tr.effect.Last = true
+	if tr.request != nil {
+		tr.request.Last = true
 	}
 }
 
-// records returns the records that hand the anonymous volumes over to the target. It fails if the set of volumes has changed since the
-// attempt began.
-func (tr *anonymousTransfer) records(m *Manager, move action.Migrate, target api.Node, now time.Time) ([]gossip.Record, error) {
+// handoverRecords returns the records that hand the anonymous volumes over to the target. It fails if the set of
+// volumes has changed since the attempt began.
+func (tr *anonymousTransfer) handoverRecords(m *Manager, move action.Migrate, target api.Node, now time.Time) ([]gossip.Record, error) {
 	w := m.host.World(now)
 	var volumes []*record.Volume
 	var encodedSets []gossip.Record
@@ -209,7 +209,7 @@ func (tr *anonymousTransfer) records(m *Manager, move action.Migrate, target api
 
 		volumes = append(volumes, tr.primaryRecords(m, w, key, target)...)
 
-		set := m.handoverRecord(w, key, tr.moved[key], target.ID)
+		set := m.anonymousHandoverRecord(w, key, tr.moved[key], target.ID)
 		encoded, err := set.Record(now)
 		if err != nil {
 			return nil, err
@@ -221,9 +221,10 @@ func (tr *anonymousTransfer) records(m *Manager, move action.Migrate, target api
 	return append(encodedVolumes, encodedSets...), err
 }
 
-// primaryRecords returns the records that make the target the primary of the slot's volumes that kept their names.
+// primaryRecords returns the records that show the target as the new location in the volume list. Only anonymous
+// volumes that kept their names in the transfer appear in that list.
 func (tr *anonymousTransfer) primaryRecords(m *Manager, w *world.World, key record.SlotKey, target api.Node) (records []*record.Volume) {
-	if tr.effect == nil {
+	if tr.request == nil {
 		return nil // nothing was sent
 	}
 
@@ -232,14 +233,14 @@ func (tr *anonymousTransfer) primaryRecords(m *Manager, w *world.World, key reco
 			continue
 		}
 		primary := w.PrimaryOf(volume.Name)
-		incarnation := tr.effect.Incarnations[volume.Name]
+		incarnation := tr.request.Incarnations[volume.Name]
 		records = append(records, m.recordsForMove(w, volume.Name, primary, target, incarnation)...)
 	}
 	return records
 }
 
-// checkUnchanged returns an error if the slot's anonymous volumes are no longer the ones that were sent, or if a task outside the migration
-// has started to use them.
+// checkUnchanged verifies that the anonymous volumes sent for a task can still be handed over. It fails if the task now
+// has different volumes, or if a task outside the migration has started to use them.
 func checkUnchanged(w *world.World, move action.Migrate, job *record.Job, key record.SlotKey, sent *record.AnonymousSet) error {
 	current := w.AnonymousOf(job, key)
 	if current == nil || current.Node != sent.Node || !slices.Equal(current.Volumes, sent.Volumes) {
@@ -254,8 +255,8 @@ func checkUnchanged(w *world.World, move action.Migrate, job *record.Job, key re
 	return nil
 }
 
-// handoverRecord returns the record that assigns the slot's anonymous volumes to the target node.
-func (m *Manager) handoverRecord(
+// anonymousHandoverRecord returns the record that assigns the slot's anonymous volumes to the target node.
+func (m *Manager) anonymousHandoverRecord(
 	w *world.World, key record.SlotKey, volumes []record.AnonymousVolume, target api.NodeID,
 ) *record.AnonymousSet {
 	old := m.index.Anonymous[key.Pin()]
@@ -266,7 +267,7 @@ func (m *Manager) handoverRecord(
 		Incarnation: key.Incarnation,
 		Volumes:     volumes,
 		Key:         old.Key,
-		Stamp:       m.writer.First(nextTerm(old, key.Incarnation)),
+		Stamp:       m.writer.First(takeoverStampMajor(old, key.Incarnation)),
 	}
 	if task := w.AssignmentOf(key); task != nil {
 		next.Epoch = task.RunEpoch()

@@ -17,8 +17,8 @@ import (
 	"github.com/exitae337/orchestergo/runtime/util/timing"
 )
 
-// migrationFlow returns a flow that makes one attempt to migrate a volume group. After a failure, it schedules the next attempt with
-// backoff.
+// migrationFlow returns the background operation that tries once to move a volume group to another node. After a
+// failure, it schedules a retry with backoff.
 func (m *Manager) migrationFlow(move action.Migrate) *flow.Flow {
 	state := m.migrations[move.Keys()[0]]
 	state.flow = m.flow(func(f *volumeFlow) {
@@ -112,7 +112,7 @@ func (f *volumeFlow) migrate(move action.Migrate, state *migration) error {
 	m := f.m
 	group := move.VolumeGroup
 	if err := m.checkMigration(move, f.Now); err != nil {
-		return m.asObstacle(move, err, f.Now)
+		return m.classifyStartError(move, err, f.Now)
 	}
 
 	var innerMounts reason.List
@@ -122,9 +122,9 @@ func (f *volumeFlow) migrate(move action.Migrate, state *migration) error {
 			return err
 		}
 		if why := m.whyCannotSend(group, found, f.Now); why != nil {
-			candidates := m.newerReplicas(group, f.Now)
+			candidates := m.nodesWithNewerCopies(group, f.Now)
 			lost := m.unsendableVolumes(group, found)
-			return f.fallBack(move, state, why, candidates, lost)
+			return f.moveUsingCopy(move, state, why, candidates, lost)
 		}
 		innerMounts = found.AllMounts()
 	}
@@ -132,7 +132,7 @@ func (f *volumeFlow) migrate(move action.Migrate, state *migration) error {
 	// With a full disk, Docker lists a stopped container as running, and cannot restart it.
 	if m.host.DiskFull() {
 		err := reason.New(reason.FullDiskBlocksMove, m.name).Err()
-		return m.asObstacle(move, err, f.Now)
+		return m.classifyStartError(move, err, f.Now)
 	}
 
 	// File systems mounted inside a volume are not sent, so only a user may decide to leave them behind.
@@ -156,15 +156,15 @@ func (f *volumeFlow) migrate(move action.Migrate, state *migration) error {
 func (f *volumeFlow) migrateTo(move action.Migrate, state *migration, target api.NodeID, anonymous *anonymousTransfer) error {
 	m := f.m
 	targetName := m.host.World(f.Now).NameOf(target)
-	send := m.migrateEffect(move.VolumeGroup, move.Volumes, target, f.Now)
+	send := m.newSendRequest(move.VolumeGroup, move.Volumes, target, f.Now)
 	send.Chosen = userChoseTarget(move)
 	f.startReportingProgress(move.VolumeGroup, targetName)
 
 	err := f.sendNamed(send)
 	if send.Newer {
-		// The target's copy is newer than this primary. Use that copy instead of overwriting it.
-		cause := whyBehind(m.host.World(f.Now), m.index.LeadingSlot(move.VolumeGroup), target)
-		return f.fallBack(move, state, cause, []api.NodeID{target}, nil)
+		// The target's copy is newer than this primary. Use that copy instead of overwriting it, whatever err is.
+		cause := explainNewerCopy(m.host.World(f.Now), m.index.LeadingSlot(move.VolumeGroup), target)
+		return f.moveUsingCopy(move, state, cause, []api.NodeID{target}, nil)
 	}
 	if err != nil {
 		return fmt.Errorf("%s: %w", targetName, err)
@@ -235,9 +235,9 @@ func (f *volumeFlow) finishMigration(
 	return f.recordHandover(move, send.To, anonymous, recordsFor)
 }
 
-// migrateEffect returns the effect that sends the listed volumes of a group to the target, and makes the target pull the images of the
-// group's jobs.
-func (m *Manager) migrateEffect(group record.VolumeGroup, volumes []string, target api.NodeID, now time.Time) *effect.MigrateVolumes {
+// newSendRequest builds the request that sends the listed volumes to the target. The request also makes the target pull
+// the images of the group's jobs.
+func (m *Manager) newSendRequest(group record.VolumeGroup, volumes []string, target api.NodeID, now time.Time) *effect.MigrateVolumes {
 	w := m.host.World(now)
 	send := &effect.MigrateVolumes{
 		Volumes:     map[string]int64{},
@@ -304,13 +304,14 @@ func (f *volumeFlow) chooseTarget(move action.Migrate, state *migration) (api.No
 	return f.findTarget(move)
 }
 
-// findTarget holds a dry auction, and returns a node that would take all tasks of the migrating group.
+// findTarget returns a node that could run all tasks of a migration. It asks the nodes in a dry run of an auction,
+// which starts nothing.
 func (f *volumeFlow) findTarget(move action.Migrate) (api.NodeID, error) {
 	if move.Forced {
 		return move.To, nil
 	}
 
-	lot, why := f.m.targetLot(move, f.Now)
+	lot, why := f.m.prepareTargetAuction(move, f.Now)
 	if why != nil {
 		return "", why.Err()
 	}

@@ -16,8 +16,8 @@ import (
 	"github.com/exitae337/orchestergo/runtime"
 )
 
-// handOver runs the final phase of a migration. It dissolves the volumes' quorums, stops the group's tasks, and calls switchPrimary while
-// no task is running. That callback must make the target the primary.
+// handOver runs the final phase of a migration. It switches off automatic failover, stops the tasks, and then calls
+// switchPrimary. That callback must make the target the primary.
 func (f *volumeFlow) handOver(move action.Migrate, state *migration, target api.NodeID, switchPrimary func() error) error {
 	m := f.m
 	if current := m.migrations[move.Keys()[0]]; current != state {
@@ -39,7 +39,8 @@ func (f *volumeFlow) handOver(move action.Migrate, state *migration, target api.
 	return err
 }
 
-// dissolveQuorums dissolves the quorums of a migrating group, so that no failover can race with the handover.
+// dissolveQuorums switches off automatic failover for the volumes, so that it cannot race with the end of their
+// migration. It does so by removing their quorums, the nodes that would vote on a failover.
 func (f *volumeFlow) dissolveQuorums(group record.VolumeGroup, state *migration) error {
 	// Save the quorums, so that the new primary can inherit them.
 	for _, name := range group.Volumes {
@@ -66,8 +67,8 @@ func (f *volumeFlow) stopAndSwitch(move action.Migrate, switchPrimary func() err
 	return switchPrimary()
 }
 
-// lockSlots waits until no flow works on the containers of the slots, and then marks them all as busy. Unless it fails,
-// the caller must call unlockSlots.
+// lockSlots takes exclusive control of the tasks' containers. It first waits for operations in progress, such as a
+// start or stop. On success, the caller must call unlockSlots.
 func (f *volumeFlow) lockSlots(slots []record.SlotKey) error {
 	deadline := f.Now.Add(handoverWait)
 	for slices.ContainsFunc(slots, f.m.host.Busy) {
@@ -133,7 +134,7 @@ func (f *volumeFlow) recordHandover(move action.Migrate, targetID api.NodeID, an
 	if err != nil {
 		return err
 	}
-	encodedAnonymous, err := anonymous.records(m, move, target, f.Now)
+	encodedAnonymous, err := anonymous.handoverRecords(m, move, target, f.Now)
 	if err != nil {
 		return err
 	}
@@ -175,13 +176,13 @@ func (m *Manager) namedHandoverRecords(
 		}
 
 		state := m.migrations[name]
-		state.failOnOutsideUse(w, name)
+		state.detectOutsideUse(w, name)
 		if state.outsideUseErr != nil {
 			return nil, state.outsideUseErr
 		}
 
 		records := recordsFor(w, primary, target)
-		m.passQuorum(newPrimaryIn(records), target.ID)
+		m.inheritQuorum(newPrimaryIn(records), target.ID)
 		all = append(all, records...)
 	}
 	return all, nil
@@ -228,9 +229,10 @@ func (m *Manager) reportMoved(key record.SlotKey, targetName string, now time.Ti
 	}, now)
 }
 
-// passQuorum copies a migrated volume's previous quorum into the new primary's record, so that its tasks run under a lease from the start.
-// The new primary would take a few seconds to form its own quorum, and could not do so if it were cut off in the meantime.
-func (m *Manager) passQuorum(newPrimary *record.Volume, target api.NodeID) {
+// inheritQuorum gives a migrated volume the same voters as before the move, so that it can fail over from the start.
+// The new primary would need a few seconds to set up its own voters, and could not do so if it were cut off in the
+// meantime.
+func (m *Manager) inheritQuorum(newPrimary *record.Volume, target api.NodeID) {
 	if m.bug == planted.DropsQuorumOnMove { // simulated fault: the new primary starts without a quorum
 		return
 	}

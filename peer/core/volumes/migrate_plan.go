@@ -20,7 +20,7 @@ type Migration struct {
 	Sources            []Source // what the target lacks, by the node that sends it
 	OnTarget           []string // the slot's volumes whose primary is already on the target
 	LeftBehind         []string // the slot's volumes that no node can send: the task starts with what the target has
-	CancelsPendingMove bool     // a volume in There is about to migrate elsewhere, and is to stay
+	CancelsPendingMove bool     // a volume in OnTarget is about to migrate elsewhere, and is to stay
 	Damaged            bool     // the user accepts a damaged copy if there is no other source
 }
 
@@ -279,7 +279,8 @@ func Unconfirmed(w *world.World, key record.SlotKey) (out []*record.Volume) {
 	return out
 }
 
-// WithPresent returns a copy of the world in which the given primary volume is known to exist on its engine.
+// WithPresent returns a copy of the cluster view in which the volume is marked as existing on its node. It lets the
+// caller plan a move without writing that fact first.
 func WithPresent(w *world.World, volume *record.Volume) *world.World {
 	present := *volume
 	present.MarkPresent()

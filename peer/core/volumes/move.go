@@ -43,8 +43,8 @@ type Promoted struct {
 	WrittenPriorities map[string]int
 }
 
-// MoveToReplica is like [Manager.Move], for a target that has promoted its copies of the slot's volumes. Only the promoted volumes are
-// recorded as containing a copy's data.
+// MoveToReplica returns the records that move a task to a node that kept copies of its volumes. That node has already
+// converted the copies listed in promoted into regular volumes. All other data is treated as in [Manager.Move].
 func (m *Manager) MoveToReplica(key record.SlotKey, target api.Node, promoted Promoted, now time.Time) ([]gossip.Record, error) {
 	w := m.host.World(now)
 	if w.AwaitsDisk(key, target.ID) {
@@ -61,7 +61,7 @@ func (m *Manager) MoveToReplica(key record.SlotKey, target api.Node, promoted Pr
 		return records, err
 	}
 
-	pin := m.movedPin(w, job, key, target)
+	pin := m.pinAfterMove(w, job, key, target)
 	if pin == nil {
 		return records, nil
 	}
@@ -69,13 +69,14 @@ func (m *Manager) MoveToReplica(key record.SlotKey, target api.Node, promoted Pr
 	return append(records, pinRecord), err
 }
 
-// checkMovable returns an error for the user if the slot cannot be reassigned to the target, which may be "".
+// checkMovable returns an error for the user if a task's data cannot be reassigned to the target. The target is "" if
+// the user named none.
 func checkMovable(w *world.World, job *record.Job, key record.SlotKey, target api.NodeID) error {
-	holders := w.BoundNodes(job, key)
+	dataNodes := w.BoundNodes(job, key)
 	oldData := policy.Recovery(w).OldDataOf(job, key)
 
 	if len(oldData) == 0 {
-		if err := notMovable(w, job, key); err != nil {
+		if err := checkNotTiedToOtherTask(w, job, key); err != nil {
 			return err
 		}
 	}
@@ -83,7 +84,7 @@ func checkMovable(w *world.World, job *record.Job, key record.SlotKey, target ap
 		return api.Errorf(api.NotMovable, "cannot move tasks of global job %s: each node runs its own task", key.Job).
 			WithHint(reason.TryConstraint, key.Job)
 	}
-	if holders == nil && len(oldData) == 0 {
+	if dataNodes == nil && len(oldData) == 0 {
 		return api.Errorf(api.NotMovable, "%s has no data that ties it to a node", key).
 			WithHint(reason.TryCordon)
 	}
@@ -92,8 +93,8 @@ func checkMovable(w *world.World, job *record.Job, key record.SlotKey, target ap
 	}
 
 	// Without a target, the move abandons the slot's data. Refuse that while a live node has current or old data.
-	if hasLiveData(w, job, key, holders) {
-		return targetRequiredError(w, job, key, holders)
+	if hasLiveData(w, job, key, dataNodes) {
+		return targetRequiredError(w, job, key, dataNodes)
 	}
 	if data, hint := policy.Recovery(w).LiveOldData(job, key, oldData); hint != nil {
 		return api.Errorf(api.NotMovable, "%s", data).WithHint("%s", hint)
@@ -113,11 +114,11 @@ func targetRequiredError(w *world.World, job *record.Job, key record.SlotKey, ho
 }
 
 // hasLiveData reports whether any of the slot's data is on a node that is up.
-func hasLiveData(w *world.World, job *record.Job, key record.SlotKey, holders *world.Holders) bool {
-	if holders == nil {
+func hasLiveData(w *world.World, job *record.Job, key record.SlotKey, dataNodes *world.Holders) bool {
+	if dataNodes == nil {
 		return false
 	}
-	if w.AnyUp(holders) {
+	if w.AnyUp(dataNodes) {
 		return true
 	}
 
@@ -131,9 +132,9 @@ func hasLiveData(w *world.World, job *record.Job, key record.SlotKey, holders *w
 	return len(liveVolumes) > 0
 }
 
-// movedPin returns the slot's new pin, the record that ties it to its host directories, after a move to the target. It returns nil if the
-// pin does not change.
-func (m *Manager) movedPin(w *world.World, job *record.Job, key record.SlotKey, target api.Node) *record.Pin {
+// pinAfterMove returns a task's pin as it should be after a move to the target, or nil if it does not change. The pin
+// is the record of which node has the task's host directories.
+func (m *Manager) pinAfterMove(w *world.World, job *record.Job, key record.SlotKey, target api.Node) *record.Pin {
 	old := w.Pins(key.Pin())
 	if old == nil || old.Node == target.ID {
 		return nil
@@ -170,8 +171,9 @@ func pinIsRelevant(w *world.World, job *record.Job, key record.SlotKey, pin *rec
 	return w.FencingPin(job, key) != nil || w.Pin(job, key) != nil
 }
 
-// oldDataAfterMove lists the directories that are left on other nodes after a pin moves to the target. The new pin
-// remembers them, so that no task starts on them by accident.
+// oldDataAfterMove lists the host directories that a task will have left on other nodes once it moves to the target.
+// The pin is the record of where the directories are now. The list keeps the task from later starting with outdated
+// files by accident.
 func oldDataAfterMove(pin *record.Pin, target api.NodeID, now time.Time) []record.LeftData {
 	var paths []string
 	for _, source := range pin.Sources {
@@ -224,7 +226,7 @@ func (m *Manager) moveVolumes(
 
 		records := m.recordsForUserMove(w, name, primary, target, promoted)
 		if hasTarget {
-			promoted.noteChosen(newPrimaryIn(records))
+			promoted.noteNewPrimary(newPrimaryIn(records))
 		}
 		all = append(all, records...)
 	}
@@ -243,13 +245,14 @@ func volumesToMove(w *world.World, job *record.Job, key record.SlotKey, target a
 	}
 
 	names := Without(own, promoted.Keep)
-	if err := wouldSplit(w, key, group, names, target); err != nil {
+	if err := checkNoWriterLeftBehind(w, key, group, names, target); err != nil {
 		return nil, err
 	}
 	return names, nil
 }
 
-// recordsForUserMove returns the records that reassign one volume to the target, using its promoted copy if it has one.
+// recordsForUserMove returns the records that reassign one volume to the node that a user chose. No data is sent. The
+// task uses the target's copy if that was promoted to a regular volume, and otherwise whatever the target has.
 func (m *Manager) recordsForUserMove(
 	w *world.World, name string, primary *record.Volume, target api.Node, promoted Promoted,
 ) []*record.Volume {
@@ -274,8 +277,9 @@ func (p Promoted) alreadyMoved(name string, primary *record.Volume, engine strin
 	return primary.Key.Engine == engine && primary.Priority >= priority
 }
 
-// noteChosen marks a new primary as existing if it is listed in Present, and saves its priority in Written.
-func (p Promoted) noteChosen(volume *record.Volume) {
+// noteNewPrimary marks a new primary as existing if it is listed in Present, and saves its priority in
+// WrittenPriorities.
+func (p Promoted) noteNewPrimary(volume *record.Volume) {
 	if slices.Contains(p.Present, volume.Key.Name) {
 		volume.MarkPresent()
 	}
@@ -284,9 +288,9 @@ func (p Promoted) noteChosen(volume *record.Volume) {
 	}
 }
 
-// wouldSplit returns an error if moving the slot's named volumes would leave a writer behind. That happens if another active task shares
-// one of the volumes, but is tied to its current node by a volume that does not move.
-func wouldSplit(w *world.World, key record.SlotKey, group record.VolumeGroup, moving []string, target api.Node) error {
+// checkNoWriterLeftBehind returns an error if another task would keep writing to a moving volume on the old node. That
+// happens if the other task cannot follow, because it also uses a volume that stays there.
+func checkNoWriterLeftBehind(w *world.World, key record.SlotKey, group record.VolumeGroup, moving []string, target api.Node) error {
 	if target.ID == "" {
 		return nil
 	}
@@ -346,9 +350,9 @@ func (m *Manager) moveHere(key record.SlotKey, task *record.Assignment, target a
 	return []gossip.Record{r}, err
 }
 
-// notMovable returns the error for a user who moves a slot that has no data of its own, but has to run on the node of another task. For
-// other slots it returns nil.
-func notMovable(w *world.World, job *record.Job, key record.SlotKey) *api.Error {
+// checkNotTiedToOtherTask returns an error if a task cannot be moved by itself, because it has no data of its own and
+// must run next to another task.
+func checkNotTiedToOtherTask(w *world.World, job *record.Job, key record.SlotKey) *api.Error {
 	holders := w.Holders(job, key)
 	if holders == nil || w.DataHolders(job, key) != nil {
 		return nil

@@ -11,8 +11,8 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
-// OnlyAnonymous returns the slot's anonymous volumes if their node is up and nothing else ties the slot to a node. Otherwise it returns
-// nil.
+// OnlyAnonymous returns a task's anonymous volumes if they are its only data. It returns nil if anything else ties the
+// task to a node, or if the volumes' node is down.
 func OnlyAnonymous(w *world.World, key record.SlotKey) *record.AnonymousSet {
 	job := w.Job(key.Job).ForSlot(key.Slot)
 	set := w.AnonymousOf(job, key)
@@ -28,15 +28,16 @@ func OnlyAnonymous(w *world.World, key record.SlotKey) *record.AnonymousSet {
 	return set
 }
 
-// MoveAnonymous returns the record that asks the node with the slot's anonymous volumes to hand the task over to the target. If the target
-// already has the volumes, the record cancels any pending move.
+// MoveAnonymous handles a user's request to move a task whose only data is in anonymous volumes. It returns a record
+// that asks the task's node to carry out the move. If the volumes are already on the target, the record cancels any
+// pending move.
 func (m *Manager) MoveAnonymous(key record.SlotKey, target api.NodeID, withoutData bool, now time.Time) ([]gossip.Record, error) {
 	w := m.host.World(now)
 	set := OnlyAnonymous(w, key)
 	if set == nil {
 		return nil, api.Errorf(api.NotMovable, "the volumes of %s changed during the request", key).WithHint("try again")
 	}
-	if err := refuseAnonymousMove(w, key, set, target); err != nil {
+	if err := checkAnonymousMove(w, key, set, target); err != nil {
 		return nil, err
 	}
 
@@ -56,8 +57,8 @@ func (m *Manager) MoveAnonymous(key record.SlotKey, target api.NodeID, withoutDa
 	return []gossip.Record{encoded}, err
 }
 
-// refuseAnonymousMove returns an error for the user if the slot cannot move to the target with its anonymous volumes.
-func refuseAnonymousMove(w *world.World, key record.SlotKey, set *record.AnonymousSet, target api.NodeID) error {
+// checkAnonymousMove returns an error for the user if the slot cannot move to the target with its anonymous volumes.
+func checkAnonymousMove(w *world.World, key record.SlotKey, set *record.AnonymousSet, target api.NodeID) error {
 	if target == set.Node {
 		return nil // canceling a move is always allowed
 	}

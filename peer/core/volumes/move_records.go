@@ -13,8 +13,10 @@ import (
 // notMigrated is passed instead of an incarnation when the new primary has not received the old primary's data.
 const notMigrated = -1
 
-// recordsForMove returns the records that make the target the primary of a volume, with the new primary's record last.
-// The old primary may be nil. The incarnation is that of the volume on the target, or notMigrated if no data was sent.
+// recordsForMove returns the records that move a volume to the target. The last one is the new primary's. The old
+// primary may be nil.
+//
+// The incarnation identifies the volume that received the data on the target. It is notMigrated if no data was sent.
 func (m *Manager) recordsForMove(
 	w *world.World, name string, oldPrimary *record.Volume, target api.Node, incarnation int64,
 ) []*record.Volume {
@@ -48,8 +50,8 @@ func (m *Manager) recordsForMove(
 // newPrimaryIn returns the new primary's record from the records of one volume's move.
 func newPrimaryIn(records []*record.Volume) *record.Volume { return records[len(records)-1] }
 
-// supersededRecords returns the records that a volume's move changes on engines other than the target's. These are the
-// old primary, and the volumes that are abandoned if the target is "".
+// supersededRecords returns the updated records of the data that a move leaves behind. That is normally just the old
+// primary. An empty target abandons the volume, which also changes its records on all other nodes.
 func (m *Manager) supersededRecords(w *world.World, name string, oldPrimary *record.Volume, target api.NodeID) (records []*record.Volume) {
 	targetKey := record.VolumeKey{Name: name, Engine: w.Node(target).Engine()}
 	for _, volume := range w.Volumes(name) {
@@ -57,7 +59,7 @@ func (m *Manager) supersededRecords(w *world.World, name string, oldPrimary *rec
 			continue
 		}
 
-		next := m.supersede(volume, oldPrimary, target, w.Now)
+		next := m.supersededRecord(volume, oldPrimary, target, w.Now)
 		justAbandoned := !volume.Shared && next.Priority != volume.Priority
 		if volume == oldPrimary || justAbandoned {
 			records = append(records, next)
@@ -66,8 +68,9 @@ func (m *Manager) supersededRecords(w *world.World, name string, oldPrimary *rec
 	return records
 }
 
-// supersede returns a volume's record as it should be after the primary has moved to the target, which may be "".
-func (m *Manager) supersede(volume, oldPrimary *record.Volume, target api.NodeID, now time.Time) *record.Volume {
+// supersededRecord returns the updated record of a volume that stays behind when its tasks move to the target. An empty
+// target abandons the volume's data.
+func (m *Manager) supersededRecord(volume, oldPrimary *record.Volume, target api.NodeID, now time.Time) *record.Volume {
 	if volume.Awaited() {
 		return m.writer.Deleted(volume) // the move ends a restored cluster's wait for the volume
 	}
@@ -99,8 +102,8 @@ func (m *Manager) recordsForUnmade(w *world.World, names []string, target api.No
 	return records
 }
 
-// recordsForPromotion returns the records that make a promoted copy on the target the volume's primary, and that mark
-// the old primary for demotion. The old primary may be nil.
+// recordsForPromotion returns the records that swap the roles of a volume's primary and its copy on the target. The
+// copy becomes the primary, and the old primary is told to become a copy. The old primary may be nil.
 func (m *Manager) recordsForPromotion(
 	w *world.World, oldPrimary, promoted *record.Volume, target api.Node, snapshotTime time.Time,
 ) []*record.Volume {
@@ -127,7 +130,7 @@ func (m *Manager) recordsForPromotion(
 		return records
 	}
 
-	// The old primary may be cut off and still writing both records, so these stamps must override its writes.
+	// The old primary may be cut off and still writing both records, so make these versions win over its writes.
 	for _, volume := range records {
 		volume.Stamp = record.Overruling(volume.Stamp)
 	}

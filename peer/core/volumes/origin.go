@@ -11,8 +11,8 @@ import (
 
 // This file records for whom a volume was created. Commands that remove jobs with their volumes decide by that record.
 
-// originFor returns the origin to record if the volume is created for the given job: a Compose project, or manual. It returns "" if the
-// mount does not show who owns the volume.
+// originFor decides who owns a volume that is created for a job: the job's Compose project, or the user (manual). It
+// returns "" if the owner cannot be determined yet.
 func originFor(spec *api.Job, mount api.Volume) string {
 	if !spec.DeclaresVolume(mount.Source) {
 		return ""
@@ -43,15 +43,15 @@ func (m *Manager) setOwner(volume *record.Volume, created CreatedVolume) {
 	volume.Project = cmp.Or(m.index.ProjectOfVolume(created.Source), created.Project)
 }
 
-// claimVolumes fills in the missing origin of volumes whose primary is on this node. Such a volume belongs to the project that used it
-// first, once a service of that project declares it.
-func (m *Manager) claimVolumes(w *world.World) {
+// fillInMissingOrigins records the owner of this node's volumes that have none yet. Such a volume belongs to the
+// Compose project that used it first, once a service of that project declares it.
+func (m *Manager) fillInMissingOrigins(w *world.World) {
 	var names []string
 	for key, volume := range m.index.VolumeRecords {
 		if key.Engine != m.engine || !volume.IsOriginal() {
 			continue
 		}
-		if volume.Origin == "" && m.isClaimed(w, volume) {
+		if volume.Origin == "" && m.isDeclaredByProject(w, volume) {
 			names = append(names, key.Name)
 		}
 	}
@@ -68,9 +68,9 @@ func (m *Manager) claimVolumes(w *world.World) {
 	}
 }
 
-// isClaimed reports whether the volume is a primary that this node manages, and a job in the volume's recorded project declares it. It
-// returns false while this node's view is stale.
-func (m *Manager) isClaimed(w *world.World, volume *record.Volume) bool {
+// isDeclaredByProject reports whether the volume is a primary that this node manages, and a job in the volume's
+// recorded project declares it. It returns false while this node's view is stale.
+func (m *Manager) isDeclaredByProject(w *world.World, volume *record.Volume) bool {
 	name := volume.Key.Name
 	project := m.index.ProjectOfVolume(name)
 	if project == "" || volume != m.primaryOf(name) {

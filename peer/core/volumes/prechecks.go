@@ -29,7 +29,7 @@ func WhyFormerClusterRuns(cluster string, agentDirs, tasks []string) *reason.Rea
 type ForeignUse struct {
 	FormerCluster error          // why the former cluster may still use the engine, see [WhyFormerClusterRuns]
 	OtherCluster  *reason.Reason // see [Manager.WhyUsedByOtherCluster]
-	LookupErr     error          // why Theirs could not be found out
+	LookupErr     error          // why OtherCluster could not be determined
 }
 
 // MayTouchData returns an error unless it is certain that no other cluster uses the data on the named node. After a restore, the former

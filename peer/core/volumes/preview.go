@@ -14,8 +14,8 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
-// Preview predicts what would happen to a job's data if its next version were deployed. It checks [policy.Gate] on every node where a task
-// could start, because the real auction may pick a different node than a dry run. The result is never nil.
+// Preview predicts what would happen to a job's data if its next version were deployed. It considers every node on
+// which a task could start, because the real deploy may pick any of them. The result is never nil.
 func Preview(w *world.World, next *record.Job) []api.PlanData {
 	out := []api.PlanData{}
 	old := w.Index.Jobs[next.Spec.Name]
@@ -89,9 +89,9 @@ func (p slotPreview) mountEntries() (entries []api.PlanData) {
 	}
 
 	// If no node has everything that the slot needs, a single entry explains the wait.
-	holders := p.w.Holders(p.next, p.slot)
-	if holders != nil && len(holders.Nodes) == 0 {
-		detail := reason.New(reason.PlanAwaited, p.slot, "its data", holders.Why)
+	required := p.w.Holders(p.next, p.slot)
+	if required != nil && len(required.Nodes) == 0 {
+		detail := reason.New(reason.PlanAwaited, p.slot, "its data", required.Why)
 		return []api.PlanData{p.entry(api.DataAwaited, mounts[0], detail, nil)}
 	}
 
@@ -104,8 +104,8 @@ func (p slotPreview) mountEntries() (entries []api.PlanData) {
 
 // candidates returns the sorted nodes on which the slot could start, including nodes that are currently unreachable.
 func (p slotPreview) candidates() (nodes []api.NodeID) {
-	if holders := p.w.Holders(p.next, p.slot); holders != nil {
-		return holders.Nodes
+	if required := p.w.Holders(p.next, p.slot); required != nil {
+		return required.Nodes
 	}
 
 	for _, id := range slices.Sorted(maps.Keys(p.w.Nodes)) {
@@ -192,7 +192,7 @@ func (p slotPreview) blockedEntry(mount api.Volume, node api.NodeID) api.PlanDat
 	return p.entry(api.DataAwaited, mount, detail, nil)
 }
 
-// nodeWithData returns the node with the newest data for one of the slot's mounts, or "" if the table knows of none.
+// nodeWithData returns the node that has the newest data of a volume or host directory, or "" if none is known.
 func (p slotPreview) nodeWithData(mount api.Volume) api.NodeID {
 	if primary := p.w.PrimaryOf(mount.Source); primary != nil {
 		return p.w.NodeOfVolume(primary)
@@ -221,9 +221,9 @@ func (p slotPreview) volumeContaining(dir string) (api.Volume, bool) {
 	return api.Volume{}, false
 }
 
-// formerMount returns another mount under which the given mount's directory may have been used before. This happens when x-orch-copies is
-// added or removed, or when the project's directory is renamed on a node. The gate treats the two mounts as different data, although the
-// user means the same.
+// formerMount guesses how the job used to mount the same directory, so that the preview can warn if the data would not
+// carry over. A mount changes when x-orch-copies is added or removed, or when the project's directory is renamed. orch
+// then treats it as different data, although the user means the same.
 func (p slotPreview) formerMount(mount api.Volume, nodes []api.NodeID) (api.Volume, bool) {
 	dir := locationOf(mount)
 	if !record.IsPath(dir) {
@@ -267,7 +267,8 @@ func (p slotPreview) looksRenamed(former, mount api.Volume) bool {
 	return former.Target == mount.Target && sameBaseName
 }
 
-// isOutdatedOn reports whether any of the nodes has outdated data for the mount, or only the empty volume that accompanies a copy.
+// isOutdatedOn reports whether a task would find outdated data in the mount on any of the nodes. A node with a copy
+// counts too, because the task would see an empty volume there.
 func (p slotPreview) isOutdatedOn(mount api.Volume, nodes []api.NodeID) bool {
 	// For host directories, the slot's pin lists the old data.
 	pin := p.w.Pins(p.slot.Pin())

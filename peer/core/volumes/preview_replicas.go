@@ -31,7 +31,7 @@ func previewReplicas(w *world.World, next *record.Job) (entries []api.PlanData) 
 			}
 			seen[name] = true
 
-			if entry := replicasAfter(after, name, group); entry.Effect != "" {
+			if entry := replicaPlanEntry(after, name, group); entry.Effect != "" {
 				entries = append(entries, entry)
 			}
 		}
@@ -67,9 +67,9 @@ func withJob(w *world.World, job *record.Job) *world.World {
 	return &after
 }
 
-// replicasAfter predicts what the primary would do with the copies of one volume in a group. The entry's Effect is "" if the volume has no
-// copies and none are requested.
-func replicasAfter(w *world.World, name string, group []string) api.PlanData {
+// replicaPlanEntry predicts whether a deploy would request, keep or delete copies of a volume. The world must already
+// contain the job's new version. The entry is empty if the volume has no copies and none are requested.
+func replicaPlanEntry(w *world.World, name string, group []string) api.PlanData {
 	var nodes []string
 	for _, volume := range w.Volumes(name) {
 		if volume.IsReplica() {
@@ -79,7 +79,7 @@ func replicasAfter(w *world.World, name string, group []string) api.PlanData {
 
 	// Copies are deleted only if a user has lowered their number.
 	surplus := len(nodes) - policy.Replicas(w).Wanted(group...)
-	if surplus > 0 && isLowered(w, group...) {
+	if surplus > 0 && isCopyCountLowered(w, group...) {
 		detail := reason.New(reason.PlanCopiesDeleted, name, surplus, strings.Join(nodes, ", "))
 		return api.PlanData{Effect: api.CopiesEnded, Source: name, Detail: detail.String()}
 	}

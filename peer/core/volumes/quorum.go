@@ -15,13 +15,14 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
-// UpdateQuorums advances the quorum of each volume whose primary is this node. Each call takes one step toward forming, confirming,
-// changing or dissolving a quorum. It also records the volumes' replication settings. It is called at every tick.
+// UpdateQuorums maintains the quorums of this node's volumes. A quorum is the set of nodes that vote on who may write
+// to a replicated volume. It is called at every tick, and changes each quorum by at most one step. It also records the
+// volumes' replication settings.
 func (m *Manager) UpdateQuorums(w *world.World) {
 	m.dropFormerQuorums(w)
 	replicated := m.index.ReplicatedVolumes()
 	m.saveDemands(w, replicated)
-	needQuorum := m.withGroups(w, replicated)
+	needQuorum := m.withGroupMembers(w, replicated)
 
 	// Also visit the volumes that are no longer replicated, so that their quorums are dissolved.
 	names := slices.Clone(needQuorum)
@@ -40,13 +41,14 @@ func (m *Manager) UpdateQuorums(w *world.World) {
 		voters := []api.NodeID{m.self}
 		wantsFailover := slices.Contains(needQuorum, name) && m.mayFailOver(w, primary) && !m.handingOver(name)
 		if wantsFailover {
-			voters = m.votersOf(w, primary.Quorum)
+			voters = m.chooseVoters(w, primary.Quorum)
 		}
 		m.advanceQuorum(w, primary, voters)
 	}
 }
 
-// advanceQuorum moves a local primary's quorum one step toward the wanted voters, and records any change.
+// advanceQuorum takes one step in changing the nodes that vote on a volume's lease to the given voters. It writes the
+// volume's record if anything has changed.
 func (m *Manager) advanceQuorum(w *world.World, primary *record.Volume, voters []api.NodeID) {
 	quorum := m.nextQuorum(w, primary, voters)
 	if quorum == primary.Quorum {
@@ -65,16 +67,16 @@ func (m *Manager) advanceQuorum(w *world.World, primary *record.Volume, voters [
 	m.host.Put(next.Record, w.Now)
 }
 
-// withGroups extends a list of volumes with all volumes that are replicated together with a local primary in the list. This ensures that a
-// volume which has just joined a group gets its quorum before its first copy.
-func (m *Manager) withGroups(w *world.World, volumes []string) []string {
+// withGroupMembers returns the given volumes, plus all that this node replicates together with them. A volume that has
+// just joined a group thus gets its lease before its first copy exists.
+func (m *Manager) withGroupMembers(w *world.World, volumes []string) []string {
 	all := slices.Clone(volumes)
 	if m.bug == planted.JoinsWithoutLease { // simulated fault: ignore the groups
 		return all
 	}
 
 	for _, name := range volumes {
-		if m.isSource(w, name) {
+		if m.isReplicationSource(w, name) {
 			group := policy.Replicas(w).CopyGroupOf(name)
 			all = append(all, group.Volumes...)
 		}
@@ -82,8 +84,8 @@ func (m *Manager) withGroups(w *world.World, volumes []string) []string {
 	return all
 }
 
-// dropFormerQuorums removes the quorum from the records of old primaries on this node, once no container writes to them. That tells the new
-// primary that it need not wait for their leases to expire.
+// dropFormerQuorums tells a volume's new primary that this node has stopped writing, so that it need not wait for this
+// node's lease to expire. The signal is to clear the quorum in the local volume's record.
 func (m *Manager) dropFormerQuorums(w *world.World) {
 	if !m.host.Listing().Complete() {
 		return // a container may be missing from the list
@@ -98,7 +100,7 @@ func (m *Manager) dropFormerQuorums(w *world.World) {
 
 	slices.Sort(names)
 	for _, name := range names {
-		if m.usesVolume(name) {
+		if m.hasLocalWriter(name) {
 			continue
 		}
 		if slices.ContainsFunc(m.index.SlotsMounting(name), m.host.Busy) {
@@ -136,7 +138,7 @@ func (m *Manager) mayFailOver(w *world.World, primary *record.Volume) bool {
 	}
 
 	// In these two cases the tasks could not fail over, so a lease would only stop them.
-	if awaitsUpgrade(w, group) {
+	if failoverNeedsUpgrade(w, group) {
 		return false
 	}
 	return !m.onlyBindMountsWrite(primary)
@@ -162,9 +164,9 @@ func (m *Manager) onlyBindMountsWrite(primary *record.Volume) bool {
 	return hasBindMount
 }
 
-// awaitsUpgrade reports whether no job requests the group's copies, and all of them are on nodes with an older version of orch. Those
-// versions never promote an unrequested copy, so a lease would only stop the tasks of a partitioned primary.
-func awaitsUpgrade(w *world.World, group record.VolumeGroup) bool {
+// failoverNeedsUpgrade reports whether the group cannot fail over because all of its copies are on nodes with an older
+// version of orch. Those versions fail over only while some job requests copies.
+func failoverNeedsUpgrade(w *world.World, group record.VolumeGroup) bool {
 	for _, key := range group.Slots {
 		if w.Index.Jobs[key.Job].Spec.Copies > 0 {
 			return false
@@ -174,7 +176,7 @@ func awaitsUpgrade(w *world.World, group record.VolumeGroup) bool {
 	nodes := ReplicaNodes(w, group.Volumes)
 	for _, id := range nodes {
 		node := w.Node(id)
-		upToDate := node.MovesByVolume
+		upToDate := node.MovesByVolume // the older versions lack this feature too
 		versionUnknown := node.Version == ""
 		if upToDate || versionUnknown {
 			return false
@@ -183,8 +185,8 @@ func awaitsUpgrade(w *world.World, group record.VolumeGroup) bool {
 	return len(nodes) > 0
 }
 
-// nextQuorum returns the next state of a local primary's quorum on its way to the wanted voters. It returns the current
-// quorum if nothing changes, and nil for no quorum.
+// nextQuorum computes the next step in changing a volume's quorum, the nodes that vote on its lease, to the given
+// voters. It returns the current quorum if nothing changes, and nil if the volume should have none.
 func (m *Manager) nextQuorum(w *world.World, primary *record.Volume, voters []api.NodeID) *record.Quorum {
 	current := primary.Quorum
 	if current == nil {
@@ -229,8 +231,9 @@ func (m *Manager) beginVoterChange(current *record.Quorum, voters []api.NodeID) 
 	return &record.Quorum{Voters: voters, OldVoters: current.Voters, LeaseTime: current.LeaseTime}
 }
 
-// finishVoterChange drops the old voters from the primary's joint quorum. It returns the joint quorum unchanged until
-// that is safe.
+// finishVoterChange completes a change of the nodes that vote on a volume's lease. During the change, the quorum is
+// joint: it has both the old and the new voters. The result has only the new voters, or is still the joint quorum if it
+// is too early to drop the old ones.
 func (m *Manager) finishVoterChange(w *world.World, primary *record.Volume) *record.Quorum {
 	joint := primary.Quorum
 	if !m.haveAcknowledged(w, primary, joint.OldVoters) || !m.haveAcknowledged(w, primary, joint.Voters) {
@@ -257,8 +260,9 @@ func (m *Manager) haveAcknowledged(w *world.World, primary *record.Volume, voter
 // maxVoters limits the voters of a volume. More would only mean more requests.
 const maxVoters = 15
 
-// votersOf returns the sorted voters that a local primary should have. The current quorum may be nil.
-func (m *Manager) votersOf(w *world.World, current *record.Quorum) []api.NodeID {
+// chooseVoters returns the nodes that should vote on the lease of a volume on this node, sorted. The current quorum may
+// be nil.
+func (m *Manager) chooseVoters(w *world.World, current *record.Quorum) []api.NodeID {
 	voters := []api.NodeID{m.self}
 	if current != nil {
 		// Keep the current voters that are still members, even if they are unreachable.
@@ -332,8 +336,8 @@ func (m *Manager) handingOver(name string) bool {
 	return state != nil && state.handingOver
 }
 
-// awaitNoQuorum waits until the quorums of a group's volumes are dissolved, so that no failover can race with their handover. It fails
-// after handoverWait.
+// awaitNoQuorum waits until automatic failover is switched off for the group's volumes, so that it cannot race with a
+// migration. A volume without a quorum cannot fail over. The wait fails after handoverWait.
 func (f *volumeFlow) awaitNoQuorum(group record.VolumeGroup) error {
 	m := f.m
 	hasQuorum := func(name string) bool {
@@ -353,8 +357,8 @@ func (f *volumeFlow) awaitNoQuorum(group record.VolumeGroup) error {
 	return nil
 }
 
-// awaitQuorum waits up to quorumWait for the new quorums of a group's volumes to allow failover. Users expect failover to work as soon as
-// they see the first copy. A timeout is not an error.
+// awaitQuorum waits until the group's volumes have enough voting nodes to fail over. Users expect failover to work as
+// soon as they see the first copy. It gives up after quorumWait, without an error.
 func (f *volumeFlow) awaitQuorum(group record.VolumeGroup) error {
 	isForming := func(name string) bool {
 		primary := f.m.primaryOf(name)

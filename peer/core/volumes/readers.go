@@ -2,8 +2,9 @@ package volumes
 
 import "github.com/exitae337/orchestergo/api"
 
-// VolumesToKeepEmpty lists the slot's named volumes that must stay empty on this node, because the node keeps a copy of them or may get one. Docker
-// populates an empty volume from the image even for a read-only mount, and a copy cannot be stored next to a volume that has files.
+// VolumesToKeepEmpty lists a task's volumes that Docker must not populate from the image, as it does even for read-only
+// mounts. This node keeps a copy of these volumes or may get one, and a copy cannot be stored next to a volume that has
+// files.
 func (m *Manager) VolumesToKeepEmpty(spec *api.Job, slot int) (names []string) {
 	for _, mount := range spec.NamedVolumes(slot) {
 		local := m.OwnRecord(mount.Source)

@@ -25,8 +25,8 @@ type deletion struct {
 	retryAt     time.Time // when to try again; zero once the engine has deleted the volume
 }
 
-// dueDiscards returns a Discard action for each removed volume that may still exist on this node's engine. If another node has restored the
-// record of a volume that is already deleted, it records the deletion again.
+// dueDiscards returns the actions that delete removed volumes from this node's disk. Another node may undo a removal
+// after the data is already gone. Such a volume is recorded as deleted again.
 func (m *Manager) dueDiscards(now time.Time) (actions []action.Action) {
 	var restoredTooLate []*record.Volume
 	for key, volume := range m.index.VolumeRecords {
@@ -97,8 +97,9 @@ func (m *Manager) isDeletionDue(volume *record.Volume, now time.Time) bool {
 	return m.awaitsDeletion(volume)
 }
 
-// RestoreRemoved undoes the removal of each volume that a job still uses, if the removing node had not heard of that job. Only the job's
-// coordinator does so. It is called at each tick.
+// RestoreRemoved undoes the removal of volumes that are still in use. A node can remove such a volume if it has not yet
+// heard of the job that mounts it. Only the node that schedules that job undoes the removal. It is called at every
+// tick.
 func (m *Manager) RestoreRemoved(w *world.World) {
 	var stillUsed []*record.Volume
 	for _, volume := range m.index.VolumeRecords {
@@ -203,7 +204,7 @@ func (m *Manager) RemoveVolume(name string, node api.NodeID, now time.Time) ([]g
 			removal.MarkUnused()
 		}
 
-		// A former primary may have writes that were never replicated. Make its node set them aside.
+		// A former primary may have writes that were never replicated. Unfinished makes its node save them.
 		if singleNode && volume.IsOriginal() && policy.Replicas(w).HasLateWrites(volume, nil) {
 			removal.Unfinished = true
 		}
@@ -216,7 +217,8 @@ func (m *Manager) RemoveVolume(name string, node api.NodeID, now time.Time) ([]g
 	return record.EncodeVolumes(removals, now)
 }
 
-// checkNotInUse returns an error if the given jobs, which mount the volume's name, use its data on this particular engine.
+// checkNotInUse returns an error if a volume cannot be removed from one node because its data there is in use. The jobs
+// are those that mount a volume with this name.
 func (m *Manager) checkNotInUse(w *world.World, volume *record.Volume, jobs []string) error {
 	name := volume.Key.Name
 	if policy.Replicas(w).IsUsed(volume) {

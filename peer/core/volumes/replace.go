@@ -28,15 +28,16 @@ func (m *Manager) Replaces(name string, missing bool, now time.Time) bool {
 		if !local.Removed {
 			return false // a restore would mix with the old data
 		}
-		if local.Incarnation != 0 {
+		deletionPending := local.Incarnation != 0
+		if deletionPending {
 			return false // the pending deletion would also delete the new data
 		}
 	}
 	return policy.Recovery(w).IsGone(name)
 }
 
-// RefuseRecreateIfReplicated returns an error if a user tries to recreate a volume that this node, its primary, has lost while other nodes
-// still have copies. An empty volume must not silently replace their data.
+// RefuseRecreateIfReplicated keeps a user from replacing a lost volume with an empty one by accident. It returns an
+// error if this node has lost the volume, and other nodes still have copies.
 func (m *Manager) RefuseRecreateIfReplicated(name string, now time.Time) error {
 	w := m.host.World(now)
 	primary := w.PrimaryOf(name)
@@ -50,7 +51,7 @@ func (m *Manager) RefuseRecreateIfReplicated(name string, now time.Time) error {
 		return nil
 	}
 
-	slots := m.slotsMounting(name)
+	slots := m.slotsTiedTo(name)
 	if len(slots) == 0 {
 		return nil
 	}

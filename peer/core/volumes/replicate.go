@@ -19,7 +19,7 @@ import (
 const (
 	replicaCheckPause  = 5 * time.Second  // between two checks of which copies are wanted or due
 	replaceAfter       = 10 * time.Minute // a node that is unreachable for longer has its copy replaced, and gets no new one
-	refusedFor         = 2 * time.Minute  // how long a node that has refused a copy is not asked again
+	refusalBackoff     = 2 * time.Minute  // how long a node that has refused a copy is not asked again
 	firstSnapshotPause = 10 * time.Second // between two tries to send a copy its first snapshot
 	divergedPause      = time.Minute      // the longest that an old primary waits for its first update, whatever the interval
 	staleGrace         = time.Minute      // a copy may miss one update, and be this much later, before users are told
@@ -49,9 +49,9 @@ type replication struct {
 	hasNewerData  map[string]bool      // the copy has data that this node never sent
 }
 
-// checkReplicas returns the due replication actions: updates from this node's primaries, and publishing the snapshot times of its copies.
-// It runs at most once per replicaCheckPause.
-func (m *Manager) checkReplicas(w *world.World) []action.Action {
+// dueReplicaActions returns the due replication actions: updates from this node's primaries, and publishing the
+// snapshot times of its copies. It runs at most once per replicaCheckPause.
+func (m *Manager) dueReplicaActions(w *world.World) []action.Action {
 	if m.engine == "" || w.Now.Before(m.replicaCheckAt) {
 		return nil
 	}
@@ -63,7 +63,7 @@ func (m *Manager) checkReplicas(w *world.World) []action.Action {
 func (m *Manager) dueReplications(w *world.World) (actions []action.Action) {
 	seen := map[string]bool{}
 	for _, name := range m.index.ReplicatedVolumes() {
-		if seen[name] || !m.isSource(w, name) {
+		if seen[name] || !m.isReplicationSource(w, name) {
 			continue
 		}
 
@@ -110,13 +110,14 @@ func (m *Manager) canStartReplication(w *world.World, group record.VolumeGroup) 
 // unreplicated writes aside only during an update.
 func (m *Manager) expediteIfDiverged(w *world.World, state *replication) {
 	soon := w.Now.Add(divergedPause)
-	if state.due.After(soon) && m.hasUntriedDiverged(w, state) {
+	if state.due.After(soon) && m.divergedCopyAwaitsUpdate(w, state) {
 		state.due = soon
 	}
 }
 
-// hasUntriedDiverged reports whether a reachable former primary has become a copy of the group and has not been sent an update yet.
-func (m *Manager) hasUntriedDiverged(w *world.World, state *replication) bool {
+// divergedCopyAwaitsUpdate reports whether a reachable former primary is waiting for its first snapshot from this node.
+// Such a copy is called diverged, because it may have writes that this node lacks.
+func (m *Manager) divergedCopyAwaitsUpdate(w *world.World, state *replication) bool {
 	for _, name := range state.Volumes {
 		for _, volume := range m.index.Volumes[name] {
 			if _, tried := state.failures[volume.Key.Engine]; tried {
@@ -140,8 +141,9 @@ func (m *Manager) isMigrating(name string, now time.Time) bool {
 	return state.flow != nil || state.isDue(now)
 }
 
-// isSource reports whether this node manages the named volume's primary, and the primary holds current data to replicate.
-func (m *Manager) isSource(w *world.World, name string) bool {
+// isReplicationSource reports whether this node manages the named volume's primary, and the primary holds current data
+// to replicate.
+func (m *Manager) isReplicationSource(w *world.World, name string) bool {
 	primary := m.primaryOf(name)
 	if !m.manages(w, primary) || primary.Unused {
 		return false
@@ -236,7 +238,7 @@ func (m *Manager) enginesByFreshness(state *replication) (engines []string) {
 }
 
 // AcceptsReplica reports whether this node should accept a snapshot of the volume from the sender. It also returns the
-// incarnation that the engine should store with the copy.
+// copy's incarnation, an ID that distinguishes it from earlier volumes with the same name.
 func (m *Manager) AcceptsReplica(volume string, sender api.NodeID, now time.Time) (incarnation int64, ok bool) {
 	if m.bug == planted.AcceptsAnyReplica { // simulated fault: skip all checks
 		return 1, true
@@ -284,7 +286,8 @@ func (m *Manager) canHoldReplica(w *world.World, group record.VolumeGroup, node 
 	return true
 }
 
-// replicaRecord returns the record of a copy of the named volume on a node's engine, and whether that record has yet to be stored.
+// replicaRecord returns the record that says that the node keeps a copy of the named volume. If isNew is set, the
+// caller has to store the record.
 func (m *Manager) replicaRecord(name string, node *world.Node, now time.Time) (replica *record.Volume, isNew bool) {
 	key := record.VolumeKey{Name: name, Engine: node.Engine()}
 	old := m.index.Volume(key)
@@ -339,30 +342,30 @@ func (m *Manager) refusedReplica(volume *record.Volume) *record.Volume {
 	return &next
 }
 
-// whyNotReplicated returns the most important problem with a volume group's copies, for display to users, or nil if there is none. The
-// placement failure, if not nil, explains why no further copy could be added.
-func (m *Manager) whyNotReplicated(w *world.World, state *replication, placementFailure *reason.Reason) *reason.Reason {
-	if newer := m.newerReplicas(state.VolumeGroup, w.Now); len(newer) > 0 {
-		return whyBehind(w, m.index.LeadingSlot(state.VolumeGroup), newer[0])
+// replicationProblem returns the most important problem with a volume group's copies, for display to users, or nil if
+// there is none. The placement failure, if not nil, explains why no further copy could be added.
+func (m *Manager) replicationProblem(w *world.World, state *replication, placementFailure *reason.Reason) *reason.Reason {
+	if newer := m.nodesWithNewerCopies(state.VolumeGroup, w.Now); len(newer) > 0 {
+		return explainNewerCopy(w, m.index.LeadingSlot(state.VolumeGroup), newer[0])
 	}
 
-	engines, usable := m.replicaEngines(w, state)
-	if usable < state.count && placementFailure != nil {
-		return reason.New(reason.FewReplicas, usable, state.count, placementFailure)
+	engines, usableCount := m.replicaEngines(w, state)
+	if usableCount < state.count && placementFailure != nil {
+		return reason.New(reason.FewReplicas, usableCount, state.count, placementFailure)
 	}
-	if why := m.firstStaleReplica(w, state, engines); why != nil {
+	if why := m.describeStaleReplica(w, state, engines); why != nil {
 		return why
 	}
 
-	if mounts := mountsOf(w, state.VolumeGroup); len(mounts) > 0 {
+	if mounts := nestedMountsOf(w, state.VolumeGroup); len(mounts) > 0 {
 		return reason.New(reason.MountsNotReplicated, mounts)
 	}
 	return nil
 }
 
-// firstStaleReplica describes the first stale copy that users should know about, or returns nil. The engines must be
+// describeStaleReplica describes the first stale copy that users should know about, or returns nil. The engines must be
 // sorted best first.
-func (m *Manager) firstStaleReplica(w *world.World, state *replication, engines []string) *reason.Reason {
+func (m *Manager) describeStaleReplica(w *world.World, state *replication, engines []string) *reason.Reason {
 	// A copy is stale once it has missed two updates and the grace period has passed.
 	maxAge := 2*state.interval + staleGrace
 	cutoff := w.Now.Add(-maxAge)
@@ -400,7 +403,7 @@ func (m *Manager) causeOfStaleness(w *world.World, state *replication, node *wor
 		since := node.AbsentSince.UTC().Format(time.RFC3339)
 		return reason.New(reason.ReplicaNodeUnreachable, since).String()
 	}
-	if _, obstacle := m.blocksGroup(w, state, node); obstacle != nil {
+	if _, obstacle := m.hasConflictingVolume(w, state, node); obstacle != nil {
 		return obstacle.String()
 	}
 	if failure := state.failures[engine]; failure != "" {
@@ -409,8 +412,10 @@ func (m *Manager) causeOfStaleness(w *world.World, state *replication, node *wor
 	return "the node has not responded"
 }
 
-// ReplicateNow schedules an update of a volume's copies for the next tick, because the given node has found its copy damaged. It reports
-// whether this node currently replicates the volume, whether an update is in progress, and why the last update of that node's copy failed.
+// ReplicateNow schedules an immediate update of a volume's copies, because the given node has found its copy damaged.
+//
+// The result replicated is false if this node does not currently replicate the volume. Otherwise busy reports whether
+// an update is running, and fault is the error of that node's last update.
 func (m *Manager) ReplicateNow(volume string, node api.NodeID, now time.Time) (replicated, busy bool, fault string) {
 	// A migration repairs the target's copy, and the new primary then repairs the others.
 	if m.isMigrating(volume, now) {

@@ -17,8 +17,8 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
-// replicationFlow returns a flow that runs one round of replication for a volume group. It reports any problem with the copies in the
-// assignments of the group's slots.
+// replicationFlow returns the background operation that updates the copies of a volume group once. Any problem appears
+// in the status of the tasks that use the volumes.
 func (m *Manager) replicationFlow(a action.Replicate) *flow.Flow {
 	state := m.replications[a.Volumes[0]]
 	state.flow = m.flow(func(f *volumeFlow) {
@@ -76,7 +76,7 @@ func (f *volumeFlow) replicate(state *replication) *reason.Reason {
 			state.failures[engine] = err.Error()
 		}
 	}
-	return m.whyNotReplicated(m.host.World(f.Now), state, placementFailure)
+	return m.replicationProblem(m.host.World(f.Now), state, placementFailure)
 }
 
 // checkPrimary inspects a group's local volumes. It returns a reason if that fails or their data is lost.
@@ -101,8 +101,8 @@ func (m *Manager) awaitsFirstCopy(state *replication, now time.Time) bool {
 	return slices.ContainsFunc(state.Volumes, func(name string) bool { return replicaCount(w, name) == 0 })
 }
 
-// whyNotCopyable returns a reason if this node cannot snapshot the volume group, because it cannot read the files or because another node
-// on the same engine runs one of the tasks. Otherwise it returns nil.
+// whyNotCopyable returns why this node cannot take a snapshot of the volumes, or nil if it can. The node must be able
+// to read their files, and no other node on the same Docker engine may run their tasks.
 func (m *Manager) whyNotCopyable(group record.VolumeGroup, now time.Time) *reason.Reason {
 	w := m.host.World(now)
 	if !policy.Replicas(w).CanCopy(group.Volumes[0]) {
@@ -201,7 +201,8 @@ func jobsToPull(w *world.World, group record.VolumeGroup) (jobs []string) {
 	return jobs
 }
 
-// applyUpdateResult notes the outcome of an update for one node, and returns the changed records of its copies.
+// applyUpdateResult processes one node's response to a new snapshot. It updates the replication state, and returns the
+// volume records that the caller must store.
 func (f *volumeFlow) applyUpdateResult(state *replication, update *effect.UpdateReplicas, node api.NodeID, engine string) []*record.Volume {
 	failure := update.Failed[node]
 	succeeded := failure == ""
@@ -223,15 +224,15 @@ func (f *volumeFlow) applyUpdateResult(state *replication, update *effect.Update
 	if slices.Contains(update.Refused, node) {
 		records := f.m.forgetReplicas(state, engine, f.m.refusedReplica)
 		state.failures[engine] = failure // keep the explanation, which forgetReplicas has cleared
-		state.refusedUntil[engine] = f.Now.Add(refusedFor)
+		state.refusedUntil[engine] = f.Now.Add(refusalBackoff)
 		return records
 	}
-	return f.m.correctedReplicas(engine, update.Incarnations[node], succeeded)
+	return f.m.replicaRecordsAfterUpdate(engine, update.Incarnations[node], succeeded)
 }
 
-// correctedReplicas brings the records of an engine's copies in line with the result of an update. It returns the
-// records that have changed.
-func (m *Manager) correctedReplicas(engine string, incarnations map[string]int64, updateSucceeded bool) (records []*record.Volume) {
+// replicaRecordsAfterUpdate returns the records of an engine's copies that have to change after it was sent a snapshot.
+// The incarnations are the IDs that the engine reported for those copies, by volume name.
+func (m *Manager) replicaRecordsAfterUpdate(engine string, incarnations map[string]int64, updateSucceeded bool) (records []*record.Volume) {
 	for _, name := range slices.Sorted(maps.Keys(incarnations)) {
 		if !m.index.HasReplica(name, engine) {
 			continue

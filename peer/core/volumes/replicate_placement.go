@@ -20,7 +20,7 @@ func (f *volumeFlow) addReplicas(state *replication) *reason.Reason {
 	m := f.m
 
 	// Nodes that already have copies also get any volume that has joined the group.
-	existing := m.replicasToComplete(m.host.World(f.Now), state)
+	existing := m.replicaNodesToExtend(m.host.World(f.Now), state)
 	if why := f.assignReplicas(state, existing...); why != nil {
 		return why
 	}
@@ -46,11 +46,11 @@ func (f *volumeFlow) addReplicas(state *replication) *reason.Reason {
 	return nil
 }
 
-// replicasToComplete lists the nodes with copies of a group that should also get copies of any volume added to it. A
-// node accepts no update until it has all of the group's volumes.
-func (m *Manager) replicasToComplete(w *world.World, state *replication) (nodes []*world.Node) {
-	bestFirst, usable := m.replicaEngines(w, state)
-	required := min(usable, state.count)
+// replicaNodesToExtend lists the nodes that already have copies of a group, and should also get any volume that joins
+// the group. A node accepts no snapshot until it has all of the group's volumes.
+func (m *Manager) replicaNodesToExtend(w *world.World, state *replication) (nodes []*world.Node) {
+	bestFirst, usableCount := m.replicaEngines(w, state)
+	required := min(usableCount, state.count)
 
 	for rank, engine := range bestFirst {
 		node := w.NodeOfEngine(engine)
@@ -62,8 +62,8 @@ func (m *Manager) replicasToComplete(w *world.World, state *replication) (nodes 
 			continue
 		}
 
-		// Include surplus copies where possible: a former primary sets its unreplicated writes aside only during an update.
-		blocked, _ := m.blocksGroup(w, state, node)
+		// Include surplus copies where possible: a former primary saves its unreplicated writes only during an update.
+		blocked, _ := m.hasConflictingVolume(w, state, node)
 		if staysUp(node) && !blocked {
 			nodes = append(nodes, node)
 		}
@@ -74,12 +74,12 @@ func (m *Manager) replicasToComplete(w *world.World, state *replication) (nodes 
 // staysUp reports whether the node is up and is not leaving the cluster.
 func staysUp(n *world.Node) bool { return n.Up() && n.State != world.StateLeaving }
 
-// blocksGroup reports whether an existing volume on the node prevents it from storing a copy of the group. It returns the first obstacle
-// that [blocksReplica] finds.
-func (m *Manager) blocksGroup(w *world.World, state *replication, node *world.Node) (bool, *reason.Reason) {
+// hasConflictingVolume reports whether an existing volume on the node prevents it from storing a copy of the group. It
+// returns the first obstacle that [conflictsWithReplica] finds.
+func (m *Manager) hasConflictingVolume(w *world.World, state *replication, node *world.Node) (bool, *reason.Reason) {
 	for _, name := range state.Volumes {
 		existing := m.index.Volume(record.VolumeKey{Name: name, Engine: node.Engine()})
-		if blocks, why := blocksReplica(existing, w.NameOf(node.ID)); blocks {
+		if blocks, why := conflictsWithReplica(existing, w.NameOf(node.ID)); blocks {
 			return true, why
 		}
 	}
@@ -117,8 +117,8 @@ func (m *Manager) mustDemoteItself(name string, node *world.Node) bool {
 	return volume.Role() == record.RoleDemoting
 }
 
-// nodeForReplica picks a node for one more copy, skipping the engines that already have one. It holds dry auctions with
-// ever weaker requirements until a node bids.
+// nodeForReplica picks a node for one more copy, skipping the copyEngines, which already have one. It asks the nodes
+// whether they could run the tasks after a failover, and relaxes the requirements until one agrees.
 func (f *volumeFlow) nodeForReplica(state *replication, copyEngines []string) (api.NodeID, *reason.Reason) {
 	var lastRefusal *reason.Reason
 	for _, need := range []replicaNeed{capacityForAll, fitForAll, fitForWriters} {
@@ -145,7 +145,7 @@ func (f *volumeFlow) nodeForReplica(state *replication, copyEngines []string) (a
 			slots = writers
 		}
 
-		auction := &effect.DryAuction{Lot: f.m.replicaLot(w, slots, candidates, copyEngines, need)}
+		auction := &effect.DryAuction{Lot: f.m.prepareReplicaAuction(w, slots, candidates, copyEngines, need)}
 		if err := f.Do(auction); err != nil {
 			return "", reason.FromText(err.Error())
 		}
@@ -185,8 +185,9 @@ func refusalOf(r bidding.Result) string {
 	return refused
 }
 
-// replicaLot prepares a dry auction, which awards nothing, that asks which candidates could run the slots after a failover.
-func (m *Manager) replicaLot(
+// prepareReplicaAuction prepares to ask the candidates whether they could run the tasks after a failover. The auction
+// is a dry run that only picks the node for a new copy. The copyEngines already have one.
+func (m *Manager) prepareReplicaAuction(
 	w *world.World, slots []record.SlotKey, candidates []api.NodeID, copyEngines []string, need replicaNeed,
 ) bidding.Lot {
 	job, slot := m.index.CombinedJob(slots)
@@ -197,7 +198,7 @@ func (m *Manager) replicaLot(
 	}
 
 	isCandidate := func(node *world.Node) bool { return slices.Contains(candidates, node.ID) }
-	lot, _ := m.host.DryLot(job, slot, "to copy its data", w.Now, isCandidate)
+	lot, _ := m.host.DryLot(job, slot, "to copy its data", w.Now, isCandidate) // without candidates, nobody bids
 
 	// Count the zones that already have the data, so that the auction prefers other zones.
 	enginesWithData := append([]string{m.engine}, copyEngines...)
@@ -252,15 +253,15 @@ func (m *Manager) canTakeNewReplica(w *world.World, state *replication, node *wo
 	if refusedRecently {
 		return false, reason.New(reason.OfTask, w.NameOf(node.ID), state.failures[node.Engine()])
 	}
-	if blocked, why := m.blocksGroup(w, state, node); blocked {
+	if blocked, why := m.hasConflictingVolume(w, state, node); blocked {
 		return false, why
 	}
 	return true, nil
 }
 
-// blocksReplica reports whether an existing volume, which may be nil, prevents its node from storing a copy under the
-// same name. If so, it may give a reason for users.
-func blocksReplica(volume *record.Volume, nodeName string) (blocks bool, why *reason.Reason) {
+// conflictsWithReplica reports whether a node's existing volume is in the way of a new copy with the same name. The
+// volume may be nil. The reason is for users, and is nil if the volume is about to be deleted.
+func conflictsWithReplica(volume *record.Volume, nodeName string) (blocks bool, why *reason.Reason) {
 	if volume == nil || volume.Replica {
 		return false, nil
 	}

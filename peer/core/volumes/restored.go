@@ -42,9 +42,9 @@ func (m *Manager) WithFormerOptions(volume api.Volume) api.Volume {
 	return volume
 }
 
-// MayAdoptAsReplacement checks whether this node may replace a lost or awaited volume with a local one. A volume with data is always
-// accepted. An empty volume is rejected if a job that is not stopped would start with it, or if it belongs on another node with the task's
-// other volumes.
+// MayAdoptAsReplacement returns an error if a local volume must not take the place of one that the cluster is missing.
+// A volume with data is always accepted. An empty one is rejected if a job would start with it right away, or if the
+// task's other volumes are on another node.
 func (m *Manager) MayAdoptAsReplacement(name string, contents Contents) error {
 	if contents != NoData {
 		return nil
@@ -60,13 +60,15 @@ func (m *Manager) MayAdoptAsReplacement(name string, contents Contents) error {
 	if len(wouldStart) > 0 {
 		return reason.New(reason.WouldBeEmpty, strings.Join(wouldStart, ", "), strings.Join(wouldStart, " ")).Err()
 	}
-	return m.refuseSplit(name)
+	return m.checkVolumesStayTogether(name)
 }
 
-// AdoptAwaited adopts a local volume in place of one that a restored cluster is waiting for. Each call returns the next
-// record to store: first the local volume's record, then the deletion of the awaited record, and finally nil.
+// AdoptAwaited registers a local volume after the cluster was restored from a backup. Until then, a record from the
+// former cluster makes the volume's tasks wait.
 //
-// The order matters, because a node that saw no record at all would start the task with an empty volume.
+// The caller stores the result and calls again until it gets nil. The first call returns the local volume's record, and
+// the second deletes the former one. In the opposite order, a node could see no record and start the task with an empty
+// volume.
 func (m *Manager) AdoptAwaited(name string, local runtime.Volume, contents Contents, now time.Time) (*record.Volume, error) {
 	former := m.index.Volume(record.VolumeKey{Name: name, Engine: record.FormerEngine})
 
@@ -90,7 +92,8 @@ func (m *Manager) AdoptAwaited(name string, local runtime.Volume, contents Conte
 	return m.adoptionRecord(former, local, contents, now), nil
 }
 
-// adoptionRecord returns the record for a local volume that takes the place of the former cluster's volume.
+// adoptionRecord returns the record that registers a local volume after the cluster was restored from a backup. The
+// volume inherits its owner from former, the record in the backup.
 func (m *Manager) adoptionRecord(former *record.Volume, local runtime.Volume, contents Contents, now time.Time) *record.Volume {
 	key := record.VolumeKey{Name: former.Key.Name, Engine: m.engine}
 	adopted := &record.Volume{
@@ -118,9 +121,10 @@ func (m *Manager) adoptionRecord(former *record.Volume, local runtime.Volume, co
 	return adopted
 }
 
-// TargetOfAwaited returns the target for a user's move of a slot that is waiting for its data after a cluster restore. The requested node
-// may be "". Unless withoutData is set, it fails if the task might start without some of its data. It returns "" if the move has to choose
-// among the copies.
+// TargetOfAwaited chooses the node for a user's move of a task that is waiting for its data after a cluster restore.
+// Unless withoutData is set, it fails if the task might start without some of that data.
+//
+// The requested node may be "". The result is "" if the caller should choose among the nodes with copies.
 func TargetOfAwaited(
 	w *world.World, key record.SlotKey, awaited *policy.Awaited, requested api.NodeID, withoutData bool,
 ) (api.NodeID, error) {
@@ -128,7 +132,7 @@ func TargetOfAwaited(
 	errAwaitsData := api.Errorf(api.NotMovable, "%s %s", key, policy.Recovery(w).WhyAwaits(job, key))
 
 	if !withoutData {
-		if mayLackAwaitedData(w, key, awaited, requested) {
+		if mayStartWithoutRestoredData(w, key, awaited, requested) {
 			return "", errAwaitsData
 		}
 		return requested, nil
@@ -146,21 +150,21 @@ func TargetOfAwaited(
 	return "", errAwaitsData
 }
 
-// mayLackAwaitedData reports whether a waiting slot might start without some of its data after a move to the target,
-// which may be "".
-func mayLackAwaitedData(w *world.World, key record.SlotKey, awaited *policy.Awaited, target api.NodeID) bool {
+// mayStartWithoutRestoredData checks the move of a task that is waiting for its data after a cluster restore. It
+// reports whether some of that data might be missing on the target. The target is "" if the user named none.
+func mayStartWithoutRestoredData(w *world.World, key record.SlotKey, awaited *policy.Awaited, target api.NodeID) bool {
 	if len(awaited.Anonymous) > 0 {
 		return true
 	}
 
-	// Awaited volumes can only come from copies.
+	// Missing volumes can only come from copies.
 	replicas := w.ReplicasOf(key)
 	canUseReplicas := replicas != nil && replicas.Primary == ""
 	if len(awaited.Volumes) > 0 && !canUseReplicas {
 		return true
 	}
 
-	// Awaited directories need the user to name their node.
+	// Only the user knows which node has the missing directories.
 	if target == "" {
 		return len(awaited.Dirs) > 0
 	}

@@ -35,7 +35,8 @@ func (m *Manager) hasStarted(task *record.Assignment) bool {
 	return false
 }
 
-// markDataUsed records that the task's pin and volumes have been used.
+// markDataUsed records that a task has run with its host directories and volumes, so that they are no longer cleaned up
+// as unused.
 func (m *Manager) markDataUsed(task *record.Assignment, now time.Time) {
 	if pin := m.unusedPin(task); pin != nil {
 		next := *pin
@@ -52,7 +53,8 @@ func (m *Manager) markDataUsed(task *record.Assignment, now time.Time) {
 	}
 }
 
-// releaseUnusedData releases the pin and removes the volumes that were created for a task that never ran.
+// releaseUnusedData frees a task that never ran to start on another node. It removes the volumes that were created for
+// the task, and clears its pin, the record that ties it to this node.
 func (m *Manager) releaseUnusedData(task *record.Assignment, now time.Time) {
 	if pin := m.unusedPin(task); pin != nil {
 		// A pin without a node releases the slot.

@@ -44,15 +44,15 @@ func Anonymous(w *world.World) AnonymousRules {
 	return AnonymousRules{facts: w, index: w.Index, engine: w.Engine, nodes: w.Nodes}
 }
 
-// Following returns the slot's anonymous volumes if they must accompany its task to any new node. It returns nil if
-// there are none, or if the task may start without them.
+// Following returns the anonymous volumes that must be sent ahead before a task can start on another node. It returns
+// nil if there are none, or if the task may start without them.
 func (r AnonymousRules) Following(job *record.Job, key record.SlotKey) *record.AnonymousSet {
 	set := r.facts.AnonymousOf(job, key)
 	if set == nil || !r.facts.IsWithinReach(job, set) {
 		return nil
 	}
 	if r.WhyCannotMigrate(set) != nil {
-		return nil // the volumes cannot migrate
+		return nil
 	}
 
 	// A task that fails over with its other data does not wait for its anonymous volumes.
@@ -94,8 +94,8 @@ func (r AnonymousRules) WhyMigrationUnsupported() *reason.Reason {
 	return reason.New(reason.AnonymousOldNode, r.facts.NameOf(oldNode.ID))
 }
 
-// MustLeave reports whether the slot's next task must run somewhere other than the node that stores its anonymous
-// volumes. The target is the node on which the task has to run, or "" if an auction chooses.
+// MustLeave reports whether a task has to leave the node that stores its anonymous volumes. If the task's other data is
+// on another node, that node is the target. Otherwise the target is "".
 func (r AnonymousRules) MustLeave(job *record.Job, key record.SlotKey, set *record.AnonymousSet) (target api.NodeID, must bool) {
 	// The holders are the nodes to which the slot's other data ties it.
 	holders := r.facts.Holders(job, key)

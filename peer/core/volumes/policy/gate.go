@@ -76,10 +76,11 @@ func (all Verdicts) first(ok func(Verdict) bool) *Verdict {
 	return nil
 }
 
-// Gate checks whether the slot's task can safely start on the node. It returns a verdict for each mount that holds
-// persistent data, so none for scratch volumes.
+// Gate checks whether a task would find its current data if it started on the node. It returns one verdict for each
+// mount with persistent data.
 //
-// A node calls it before bidding, before accepting an award, and before each start. The job need not be in the table.
+// A node calls it before it offers to run a task, accepts the task, or starts its container. The job need not be
+// deployed yet.
 func Gate(w *world.World, job *record.Job, key record.SlotKey, node api.NodeID, findings EngineFindings) Verdicts {
 	if job == nil {
 		return nil
@@ -204,7 +205,8 @@ func (g gate) replicaVerdict(name string) (DataState, *reason.Reason) {
 	return DataNewest, nil
 }
 
-// volumeVerdict returns the state of the named volume on the node, and a reason if the task must not start with it.
+// volumeVerdict checks whether the task can safely use the named volume on the node. The reason is nil if the task may
+// start.
 func (g gate) volumeVerdict(name string) (DataState, *reason.Reason) {
 	// Problems that the node found on its engine come first.
 	if writer := g.findings.Writers[name]; writer != "" {
@@ -214,13 +216,13 @@ func (g gate) volumeVerdict(name string) (DataState, *reason.Reason) {
 		return DataUnknown, reason.New(reason.VolumeUnknown, name, name, g.facts.NameOf(g.node))
 	}
 	if slices.Contains(g.findings.Lost, name) {
-		return DataLost, g.recovery.whyLostOn(g.job, g.slot, name, g.node)
+		return DataLost, g.recovery.explainMissingVolume(g.job, g.slot, name, g.node)
 	}
 
 	// A task on another node may still be writing.
-	fence := g.facts.FencingPin(g.job, g.slot)
-	if fence != nil && fence.Node != g.node {
-		return DataInUse, reason.New(reason.MayWrite, g.facts.NameOf(fence.Node))
+	previousWriter := g.facts.FencingPin(g.job, g.slot)
+	if previousWriter != nil && previousWriter.Node != g.node {
+		return DataInUse, reason.New(reason.MayWrite, g.facts.NameOf(previousWriter.Node))
 	}
 
 	if slices.Contains(g.job.Spec.BindingVolumes(g.slot.Slot), name) {
@@ -229,7 +231,8 @@ func (g gate) volumeVerdict(name string) (DataState, *reason.Reason) {
 	return DataNewest, nil // a network volume, which any node can mount
 }
 
-// bindingVolumeVerdict returns the state of a volume that ties its tasks to a node, and a reason if the task must wait.
+// bindingVolumeVerdict checks whether the node has the current data of a volume that the task cannot run without. The
+// reason is nil if the task may start.
 func (g gate) bindingVolumeVerdict(name string) (DataState, *reason.Reason) {
 	if g.facts.LacksPrimary(name) {
 		return DataElsewhere, reason.New(reason.OnlyReplicas, name)
@@ -269,7 +272,7 @@ func (g gate) primaryVerdict(primary *record.Volume) (DataState, *reason.Reason)
 	}
 
 	// A restore from a backup has to finish first.
-	if why := g.whyHalfFilled(g.job, g.slot, primary); why != nil {
+	if why := g.whyWaitsForRestore(g.job, g.slot, primary); why != nil {
 		return DataUnfilled, why
 	}
 	name := primary.Key.Name
@@ -283,10 +286,10 @@ func (g gate) primaryVerdict(primary *record.Volume) (DataState, *reason.Reason)
 	return DataNewest, nil
 }
 
-// directoryVerdict returns the state of a host directory that the task writes to, and a reason if the task must not
-// start with it.
+// directoryVerdict checks whether the node has the current contents of a host directory that the task writes to. The
+// reason is nil if the task may start.
 func (g gate) directoryVerdict(path string) (DataState, *reason.Reason) {
-	if why := g.whyDirectoryLeft(path, g.node); why != nil {
+	if why := g.whyDirectoryIsStale(path, g.node); why != nil {
 		return DataOld, why
 	}
 	containsPath := func(old OldData) bool { return slices.Contains(old.paths, path) }
@@ -328,9 +331,9 @@ func GateAtHolder(w *world.World, job *record.Job, key record.SlotKey) Verdicts 
 	return Gate(w, job, key, h.Nodes[0], EngineFindings{})
 }
 
-// whyDirectoryLeft returns a reason if the host path belongs to a volume whose data has moved from the given node to
-// another one. The directory is then empty or out of date. Otherwise it returns nil.
-func (g gate) whyDirectoryLeft(path string, node api.NodeID) *reason.Reason {
+// whyDirectoryIsStale detects a bind mount into the directory of a volume that has moved to another node. Such a
+// directory is empty or out of date. It returns the explanation, or nil for any other path.
+func (g gate) whyDirectoryIsStale(path string, node api.NodeID) *reason.Reason {
 	for _, name := range slices.Sorted(maps.Keys(g.index.Volumes)) {
 		key := record.VolumeKey{Name: name, Engine: g.facts.Node(node).Engine()}
 		volume := g.index.Volume(key)

@@ -12,9 +12,9 @@ import (
 // use the volume wait until that job succeeds. The presence of files is not enough, because a failed restore leaves
 // files too. See [record.Filling].
 
-// whyHalfFilled returns a reason if the slot must wait because the job that restores the volume from a backup has not
-// succeeded yet. Otherwise it returns nil.
-func (g gate) whyHalfFilled(job *record.Job, key record.SlotKey, volume *record.Volume) *reason.Reason {
+// whyWaitsForRestore returns why a task must wait for its volume to be restored from a backup, or nil if it need not
+// wait.
+func (g gate) whyWaitsForRestore(job *record.Job, key record.SlotKey, volume *record.Volume) *reason.Reason {
 	// These jobs mounted the volume when it was replaced with an empty one.
 	waitingJobs := volume.FillFor
 	if len(waitingJobs) == 0 {
@@ -28,7 +28,7 @@ func (g gate) whyHalfFilled(job *record.Job, key record.SlotKey, volume *record.
 
 	// A restore job may be retrying a failed restore, so it only waits for one that is still running.
 	if IsRestoreJob(job, volume) {
-		return g.whyBeingFilled(job, volume)
+		return g.whyWaitsForOtherRestore(job, volume)
 	}
 
 	if addedLater && job.Lifecycle().HasOneRun() {
@@ -37,7 +37,8 @@ func (g gate) whyHalfFilled(job *record.Job, key record.SlotKey, volume *record.
 	return g.whyRestoreIncomplete(key, volume)
 }
 
-// whyRestoreIncomplete returns a reason if some job that restores the volume from a backup has not succeeded, or nil.
+// whyRestoreIncomplete keeps a task from starting with a partly restored volume. It returns a reason to wait until all
+// jobs that restore the volume from a backup have succeeded, and then nil.
 func (g gate) whyRestoreIncomplete(key record.SlotKey, volume *record.Volume) *reason.Reason {
 	var succeeded []string
 	for _, name := range g.index.JobsMounting(volume.Key.Name) {
@@ -58,9 +59,9 @@ func (g gate) whyRestoreIncomplete(key record.SlotKey, volume *record.Volume) *r
 	return nil
 }
 
-// whyBeingFilled returns a reason if a job other than the given one is currently restoring the volume from a backup, or
-// nil.
-func (g gate) whyBeingFilled(job *record.Job, volume *record.Volume) *reason.Reason {
+// whyWaitsForOtherRestore keeps two jobs from restoring a volume at once. It returns a reason to wait while another
+// job's restore is running, and otherwise nil.
+func (g gate) whyWaitsForOtherRestore(job *record.Job, volume *record.Volume) *reason.Reason {
 	for _, key := range g.index.SlotsMounting(volume.Key.Name) {
 		if key.Job == job.Spec.Name {
 			continue

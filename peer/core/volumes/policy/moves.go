@@ -50,8 +50,8 @@ func (r MoveRules) GroupAt(primary *record.Volume) record.VolumeGroup {
 	return r.GroupFrom(r.SlotsNeeding(primary), primary.Key.Engine)
 }
 
-// GroupFrom returns the slots and volumes that must leave an engine together with the given slots. It transitively
-// follows shared named volumes on that engine, shared networks, and shared anonymous volumes.
+// GroupFrom returns everything that has to move when the given tasks leave a Docker engine. That includes their volumes
+// on the engine, and all tasks that share a volume or network with them, directly or indirectly.
 func (r MoveRules) GroupFrom(slots []record.SlotKey, engine string) record.VolumeGroup {
 	group := record.VolumeGroup{Slots: slots}
 	volumes := map[string]bool{}
@@ -120,8 +120,8 @@ func appendMissing(list []record.SlotKey, keys ...record.SlotKey) []record.SlotK
 	return list
 }
 
-// SlotsNeeding lists the slots that depend on a primary volume, whether or not they are running. Slots that cannot run
-// because their volumes are split across nodes are returned only if there are no others.
+// SlotsNeeding lists the tasks that need the volume, whether or not they are running. A task whose volumes are split
+// across nodes cannot run, so it is listed only if no other task needs the volume.
 func (r MoveRules) SlotsNeeding(primary *record.Volume) []record.SlotKey {
 	var runnable, split []record.SlotKey
 	for _, name := range r.index.JobsMounting(primary.Key.Name) {
@@ -200,7 +200,7 @@ func (r MoveRules) canReadFiles(volume *record.Volume) bool {
 // WhyNotMigratable returns a reason if some of the slot's data cannot migrate to another node, or nil if the table
 // shows no obstacle.
 func (r MoveRules) WhyNotMigratable(job *record.Job, key record.SlotKey) *reason.Reason {
-	return r.whySlotStays(job, key, job.Spec.BindingVolumes(key.Slot), "")
+	return r.whySlotCannotMigrate(job, key, job.Spec.BindingVolumes(key.Slot), "")
 }
 
 // WhyGroupStays returns a reason if the volume group cannot migrate to the target, or nil if the table shows no
@@ -208,7 +208,7 @@ func (r MoveRules) WhyNotMigratable(job *record.Job, key record.SlotKey) *reason
 func (r MoveRules) WhyGroupStays(group record.VolumeGroup, target api.NodeID) *reason.Reason {
 	for _, key := range group.Slots {
 		if job := r.index.Jobs[key.Job]; job != nil {
-			if why := r.whySlotStays(job, key, group.Volumes, target); why != nil {
+			if why := r.whySlotCannotMigrate(job, key, group.Volumes, target); why != nil {
 				return reason.New(reason.MigratesWith, key, why)
 			}
 		}
@@ -216,9 +216,9 @@ func (r MoveRules) WhyGroupStays(group record.VolumeGroup, target api.NodeID) *r
 	return nil
 }
 
-// whySlotStays returns a reason if the slot cannot migrate to the target with the given volumes, or nil. An empty
-// target means any node.
-func (r MoveRules) whySlotStays(job *record.Job, key record.SlotKey, volumes []string, target api.NodeID) *reason.Reason {
+// whySlotCannotMigrate returns why a task cannot move to the target together with the given volumes, or nil if it can.
+// An empty target means any node.
+func (r MoveRules) whySlotCannotMigrate(job *record.Job, key record.SlotKey, volumes []string, target api.NodeID) *reason.Reason {
 	if r.IsRunningAtMostOnce(job, key) {
 		return reason.New(reason.CannotMigrateAtMostOnce)
 	}

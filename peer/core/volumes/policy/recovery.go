@@ -58,9 +58,9 @@ func Recovery(w *world.World) RecoveryRules {
 	}
 }
 
-// whyLostOn explains that a node refuses the slot because the named volume is missing from its engine. The message
-// suggests a way to recover if there is one: a copy, older data, or a backup.
-func (r RecoveryRules) whyLostOn(job *record.Job, key record.SlotKey, name string, node api.NodeID) *reason.Reason {
+// explainMissingVolume tells users that a task cannot start because its volume has disappeared from the node. The
+// message suggests a way to recover if there is one: a copy, older data, or a backup.
+func (r RecoveryRules) explainMissingVolume(job *record.Job, key record.SlotKey, name string, node api.NodeID) *reason.Reason {
 	nodeName := r.facts.NameOf(node)
 	advice := r.adviseRemainingData(job, key, node)
 	if advice == nil && r.CanRecreate(name) {
@@ -139,7 +139,7 @@ func (r RecoveryRules) AdviseReplica(key record.SlotKey) *reason.Reason {
 	if best.Damaged {
 		return reason.New(reason.ReplicaDamaged, nodeName, volumeName, key)
 	}
-	if refusal := r.whyRefusesWith(best, key); refusal != nil {
+	if refusal := r.whyCannotRunOnCopy(best, key); refusal != nil {
 		return reason.New(reason.ReplicaUnfit, nodeName, volumeName, refusal)
 	}
 
@@ -203,7 +203,7 @@ func (r RecoveryRules) rankCopy(volume *record.Volume, key record.SlotKey) int {
 		return rankDamaged
 	case !node.Up():
 		return rankNodeDown
-	case r.whyRefusesWith(volume, key) != nil:
+	case r.whyCannotRunOnCopy(volume, key) != nil:
 		return rankNodeRefuses
 	default:
 		return rankUsable
@@ -281,8 +281,8 @@ func formatAge(age time.Duration) string {
 	return strings.TrimSuffix(age.Round(time.Minute).String(), "0s")
 }
 
-// OldDataOf lists the slot's data on all nodes that its tasks do not use, newest first. That includes copies, and the
-// directories and volumes that earlier moves left behind.
+// OldDataOf lists the data from which a user could recover a task, newest first. That is the copies of its volumes, and
+// the directories and volumes that earlier moves left behind.
 func (r RecoveryRules) OldDataOf(job *record.Job, key record.SlotKey) []OldData {
 	if r.pinRecord == nil || r.volumeRecords == nil {
 		return nil
@@ -340,7 +340,7 @@ func (r RecoveryRules) oldVolumes(job *record.Job, key record.SlotKey, name stri
 			continue
 		}
 
-		until := currentUntil(volume, primary)
+		until := lastUpToDateAt(volume, primary)
 		for _, id := range r.facts.NodesWith(volume) {
 			old = append(old, OldData{
 				node:     id,
@@ -363,9 +363,9 @@ func isEmpty(volume *record.Volume) bool {
 	return volume.Unused
 }
 
-// currentUntil returns the last time at which a copy or former primary had its volume's latest data. The current
-// primary may be nil.
-func currentUntil(volume, primary *record.Volume) time.Time {
+// lastUpToDateAt tells how old the data of an outdated volume is. It returns the snapshot time for a copy, and
+// otherwise the time when tasks stopped using the volume. The primary may be nil.
+func lastUpToDateAt(volume, primary *record.Volume) time.Time {
 	if volume.Replica {
 		return volume.SnapshotTime
 	}
@@ -416,10 +416,11 @@ func (r RecoveryRules) AdviseOldData(job *record.Job, key record.SlotKey, exclud
 	return nil
 }
 
-// whyRefusesWith returns why the node that stores the given copy would refuse the slot if a user moved it there, or nil.
-func (r RecoveryRules) whyRefusesWith(volume *record.Volume, key record.SlotKey) *reason.Reason {
+// whyCannotRunOnCopy predicts whether a user could move a task to the node that stores the given volume copy. It
+// returns why that node would refuse the task, or nil.
+func (r RecoveryRules) whyCannotRunOnCopy(replica *record.Volume, key record.SlotKey) *reason.Reason {
 	job := r.index.Jobs[key.Job]
-	node := r.facts.Node(r.facts.NodeOfVolume(volume))
+	node := r.facts.Node(r.facts.NodeOfVolume(replica))
 	if job == nil || !node.Up() {
 		return nil
 	}
@@ -432,7 +433,7 @@ func (r RecoveryRules) whyRefusesWith(volume *record.Volume, key record.SlotKey)
 	}
 
 	// The node records its refusal to fail over only while the primary is unreachable.
-	primary := r.facts.PrimaryOf(volume.Key.Name)
+	primary := r.facts.PrimaryOf(replica.Key.Name)
 	if primary == nil || r.facts.IsReachable(primary) {
 		return nil
 	}
@@ -441,5 +442,5 @@ func (r RecoveryRules) whyRefusesWith(volume *record.Volume, key record.SlotKey)
 	if !r.facts.MeetsConstraints(node, job) {
 		return nil
 	}
-	return reason.FromText(volume.Refusal)
+	return reason.FromText(replica.Refusal)
 }

@@ -52,12 +52,12 @@ func Replicas(w *world.World) ReplicaRules {
 	}
 }
 
-// slowUpdate is how long an update of a copy may take, for example after a large import, before it is considered stuck.
-const slowUpdate = time.Hour
+// slowUpdateGrace is how long an update of a copy may take, for example after a large import, before it is considered stuck.
+const slowUpdateGrace = time.Hour
 
-// replicatesWell reports whether the primary is known to replicate without errors. Errors are reported in the records
-// of its running tasks, so it returns false if no task is running.
-func (r ReplicaRules) replicatesWell(primary *record.Volume, demand record.ReplicaDemand) bool {
+// isReplicationHealthy reports whether the primary is known to replicate without errors. Errors are reported in the
+// records of its running tasks, so it returns false if no task is running.
+func (r ReplicaRules) isReplicationHealthy(primary *record.Volume, demand record.ReplicaDemand) bool {
 	// Older versions of orch silently stop replicating when no job requests copies.
 	if len(demand.Requests) == 0 && !primary.Demand.OutlastsJobs() {
 		return false
@@ -76,9 +76,9 @@ func (r ReplicaRules) replicatesWell(primary *record.Volume, demand record.Repli
 	return activeTasks > 0
 }
 
-// WhyTooOld returns a reason if this node's copy of a volume, with the given snapshot time, is too stale for tasks to
-// read. Otherwise it returns nil. Any age is accepted while the primary is unreachable or has lost the volume, because
-// no newer data is available.
+// WhyTooOld keeps tasks from reading a stale copy of a volume. It returns a reason if the copy's snapshot is too old,
+// and otherwise nil. Any age is accepted while the primary is unreachable or has lost the volume, because no newer data
+// is available.
 func (r ReplicaRules) WhyTooOld(name string, snapshot time.Time) *reason.Reason {
 	if !r.CanUpdate(name) {
 		return nil
@@ -91,7 +91,7 @@ func (r ReplicaRules) WhyTooOld(name string, snapshot time.Time) *reason.Reason 
 	}
 
 	// A large update may still be in progress.
-	if overdue <= slowUpdate && r.replicatesWell(r.facts.PrimaryOf(name), demand) {
+	if overdue <= slowUpdateGrace && r.isReplicationHealthy(r.facts.PrimaryOf(name), demand) {
 		return nil
 	}
 
@@ -142,8 +142,8 @@ func (r ReplicaRules) CheckReplicas(key record.SlotKey) error {
 	return nil
 }
 
-// WhyNoReplica returns a reason if the slot reads a copy of a volume and no live node has one. The reason gives the
-// cause and a remedy. It returns nil if the slot does not have to wait for a copy.
+// WhyNoReplica explains why a task that mounts a volume's read-only copy cannot start: no live node has a copy. The
+// explanation includes a remedy. It returns nil if all copies that the task needs are available.
 func (r ReplicaRules) WhyNoReplica(job *record.Job, key record.SlotKey) *reason.Reason {
 	if r.volumeRecords == nil || r.index == nil {
 		return nil

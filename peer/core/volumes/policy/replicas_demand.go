@@ -55,8 +55,8 @@ func (r ReplicaRules) withoutReaders(name string, recorded record.ReplicaDemand)
 	return demand
 }
 
-// mergeDemand merges a volume's recorded replication settings with what the given jobs request now. It also reports
-// whether a user has lowered the number of copies, see [ReplicaRules.DemandOf].
+// mergeDemand computes a volume's replication settings from the stored ones and from what the jobs request now. The
+// second result reports whether a user has lowered the number of copies, see [ReplicaRules.DemandOf].
 func (r ReplicaRules) mergeDemand(name string, jobs []*record.Job, stored record.ReplicaDemand) (record.ReplicaDemand, bool) {
 	// Timing that no job sets falls back to the stored value, and then to the default.
 	demand := strictestDemand(jobs)
@@ -87,7 +87,7 @@ func (r ReplicaRules) mergeDemand(name string, jobs []*record.Job, stored record
 // anyRequestLowered reports whether a user has lowered one of the stored requests for copies of the volume.
 func (r ReplicaRules) anyRequestLowered(volume string, stored []record.Ask) bool {
 	for _, request := range stored {
-		if lowers(r.index.Jobs[request.Job], request, volume) {
+		if hasLoweredRequest(r.index.Jobs[request.Job], request, volume) {
 			return true
 		}
 	}
@@ -172,8 +172,9 @@ func (r ReplicaRules) recordedDemand(name string) record.ReplicaDemand {
 	return record.ReplicaDemand{Ask: record.Ask{Count: len(r.facts.ReplicaEngines(name))}}
 }
 
-// lowers reports whether a user has edited the job to request fewer copies of the volume than in its earlier request.
-func lowers(job *record.Job, earlier record.Ask, volume string) bool {
+// hasLoweredRequest reports whether a user has edited the job to request fewer copies of the volume than in its earlier
+// request.
+func hasLoweredRequest(job *record.Job, earlier record.Ask, volume string) bool {
 	if job == nil || job.Removed {
 		return false
 	}
@@ -188,8 +189,9 @@ func lowers(job *record.Job, earlier record.Ask, volume string) bool {
 	}
 
 	// The lower number counts only if the job could still use copies.
-	hasVolumes := len(job.Spec.BindingVolumes(0)) > 0
-	return hasVolumes && startsOnReplicas(job)
+	const firstSlot = 0
+	hasVolumes := len(job.Spec.BindingVolumes(firstSlot)) > 0
+	return hasVolumes && canFailOver(job)
 }
 
 // madeRequest reports whether the request came from this job, rather than from a removed job with the same name.
@@ -202,8 +204,8 @@ func madeRequest(job *record.Job, request record.Ask) bool {
 	return job.Lifecycle().Batch && job.Previous != nil && job.Previous.Copies == request.Count
 }
 
-// countAfterRemovals returns the wanted number of a volume's copies, reduced to the number that remain if a user has
-// removed some.
+// countAfterRemovals returns how many copies of a volume to maintain. That is normally the wanted number. If a user has
+// removed copies, it is the number that remain, so that they are not recreated.
 func (r ReplicaRules) countAfterRemovals(name string, wanted int) int {
 	remaining := 0
 	for _, volume := range r.index.Volumes[name] {

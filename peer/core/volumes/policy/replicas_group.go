@@ -22,9 +22,9 @@ func (r ReplicaRules) CopyGroupOf(name string) record.VolumeGroup {
 	}
 
 	// Drop the volumes that cannot be in the same snapshot, so that a job's other mounts cannot block replication.
-	ownSource := r.sourceOf(name)
+	ownClass := r.snapshotClassOf(name)
 	group.Volumes = slices.DeleteFunc(group.Volumes, func(other string) bool {
-		return r.sourceOf(other) != ownSource
+		return r.snapshotClassOf(other) != ownClass
 	})
 
 	// Drop the slots that mount only dropped volumes.
@@ -47,27 +47,28 @@ func (r ReplicaRules) mountsOnlyOtherVolumes(key record.SlotKey, volumes []strin
 	return len(mounted) > 0
 }
 
-// A source is what volumes need to have in common to be in one snapshot.
-type source struct {
+// A snapshotClass is what volumes need to have in common to be in one snapshot.
+type snapshotClass struct {
 	engine   string // of the primary
 	copyable bool
 	mounted  bool
 	split    bool // all its slots also mount volumes of other engines
 }
 
-// sourceOf returns the properties that decide which other volumes can share a snapshot with the named volume.
-func (r ReplicaRules) sourceOf(name string) source {
-	properties := source{copyable: r.CanCopy(name)}
+// snapshotClassOf classifies a volume for replication. Two volumes can share a snapshot only if their classes are
+// equal.
+func (r ReplicaRules) snapshotClassOf(name string) snapshotClass {
+	class := snapshotClass{copyable: r.CanCopy(name)}
 	primary := r.facts.PrimaryOf(name)
 	if primary != nil && !r.facts.LacksPrimary(name) {
-		properties.engine = primary.Key.Engine
+		class.engine = primary.Key.Engine
 	}
 
 	if slots := r.index.SlotsMounting(name); len(slots) > 0 {
-		properties.mounted = true
-		properties.split = r.index.IsSplit(slots[0]) // either all of these slots are split, or none
+		class.mounted = true
+		class.split = r.index.IsSplit(slots[0]) // either all of these slots are split, or none
 	}
-	return properties
+	return class
 }
 
 // idleGroupOf returns the sorted group of a volume that no job mounts: the volume itself, and the volumes that were
@@ -83,7 +84,7 @@ func (r ReplicaRules) idleGroupOf(name string) []string {
 		if other == name || r.recordedDemand(other).Group != group {
 			continue
 		}
-		if r.sourceOf(other) != r.sourceOf(name) {
+		if r.snapshotClassOf(other) != r.snapshotClassOf(name) {
 			continue // the two cannot be in one snapshot
 		}
 		copiedToSameEngines := slices.Equal(r.facts.ReplicaEngines(other), r.facts.ReplicaEngines(name))
@@ -106,13 +107,13 @@ func (r ReplicaRules) CanCopy(name string) bool {
 // node is chosen.
 func (r ReplicaRules) FailoverSlots(g record.VolumeGroup) []record.SlotKey {
 	return slices.DeleteFunc(slices.Clone(g.Slots), func(key record.SlotKey) bool {
-		return !startsOnReplicas(r.index.Jobs[key.Job])
+		return !canFailOver(r.index.Jobs[key.Job])
 	})
 }
 
-// WriterSlots lists the [ReplicaRules.FailoverSlots] that write to one of the group's replicated volumes, or all
-// failover slots if none writes. A node that stores a copy only has to be able to run these slots, so a reader's
-// constraints cannot leave a volume without copies.
+// WriterSlots lists the tasks that a node must be able to run in order to store a copy of the group. These are the
+// tasks that write to a replicated volume, so that a reader's constraints cannot leave a volume without copies. If no
+// task writes, it returns all [ReplicaRules.FailoverSlots].
 func (r ReplicaRules) WriterSlots(group record.VolumeGroup) []record.SlotKey {
 	slots := r.FailoverSlots(group)
 	if len(slots) <= 1 {
@@ -140,9 +141,9 @@ func (r ReplicaRules) WriterSlots(group record.VolumeGroup) []record.SlotKey {
 	return writers
 }
 
-// startsOnReplicas reports whether the job can fail over to volume copies: its tasks may be restarted, and all of their
-// data can be replicated. The job may be nil.
-func startsOnReplicas(job *record.Job) bool {
+// canFailOver reports whether the job can fail over to volume copies: its tasks may be restarted, and all of their data
+// can be replicated. The job may be nil.
+func canFailOver(job *record.Job) bool {
 	if job == nil || job.Lifecycle().AtMostOnce {
 		return false
 	}
