@@ -90,7 +90,7 @@ func PickReplica(
 	startEmptyHint := policy.Recovery(w).AdviseEmpty(w.Index.Jobs[key.Job], key).String()
 	if nodes.unresponsive != "" {
 		nodeName := w.NameOf(nodes.unresponsive)
-		return "", api.Errorf(api.NotMovable, "%s has a copy of %s but is not responding", nodeName, names).
+		return "", api.Errorf(api.NotMovable, "node %s has a copy of %s but is not responding", nodeName, names).
 			WithHint("%s", reason.Join("bring "+nodeName+" back online, then move the task", startEmptyHint))
 	}
 
@@ -169,7 +169,7 @@ func NodeWithoutData(w *world.World, key record.SlotKey) (api.NodeID, error) {
 
 	node := recovery.NodeWithoutData(job, key, oldData)
 	if node == "" {
-		return "", api.Errorf(api.NotMovable, "every node that can run %s already has some of its data", key).
+		return "", api.Errorf(api.NotMovable, "cannot start task %s with empty volumes: every eligible node has some of its data", key).
 			WithHint("%s", recovery.AdviseReplica(key))
 	}
 	return node, nil
@@ -307,7 +307,7 @@ func checkBindMountConstraints(w *world.World, key record.SlotKey, target api.No
 		if unmet := w.WhyConstraintUnmet(job, w.Node(target)); unmet != nil {
 			from := w.NameOf(task.Owner())
 			to := w.NameOf(target)
-			return api.Errorf(api.NotMovable, "%s mounts host directories on %s, and %s %s", slot, from, to, unmet).
+			return api.Errorf(api.NotMovable, "task %s mounts host directories on %s, and target node %s %s", slot, from, to, unmet).
 				WithHint("stop %s, copy the directories to %s, move the task, and deploy it there", slot.Job, to)
 		}
 	}

@@ -68,7 +68,7 @@ func (m *Manager) volumesFor(spec *api.Job, slot int, now time.Time) ([]ToMake, 
 	for _, mount := range spec.NamedVolumes(slot) {
 		name := mount.Source
 		if m.engine == "" {
-			return nil, fmt.Errorf("volume %s: the container engine has not responded yet", name)
+			return nil, fmt.Errorf("volume %s: Docker has not responded yet", name)
 		}
 
 		primary := m.bindingPrimary(name, binding)

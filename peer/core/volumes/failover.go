@@ -127,7 +127,7 @@ func (m *Manager) promotionFlow(a action.Promote) *flow.Flow {
 		f.saveCandidacy(a.Volumes, attempt, promotePause)
 		if err != nil {
 			m.log.WithError(err).WithField("volumes", strings.Join(a.Volumes, ", ")).
-				Info("cannot fail over to this node yet")
+				Info("cannot fail over volumes to this node yet")
 		}
 	})
 }
@@ -164,7 +164,7 @@ func (f *volumeFlow) promoteIfBest(a action.Promote, attempt *candidacy) error {
 }
 
 // errUnusable says that this node's copies could not be turned into plain volumes, so that other copies need not wait for them.
-var errUnusable = errors.New("cannot use the copies on this node")
+var errUnusable = errors.New("cannot use the volume copies on this node")
 
 // promote performs a failover to this node. It collects votes, converts the local copies into regular volumes, collects votes again, and
 // records this node as the primary.
@@ -209,7 +209,7 @@ func (f *volumeFlow) checkNewest(volumes []string, attempt *candidacy) error {
 
 	own := effect.ReplicaState{SnapshotTime: local.SnapshotTime, Room: m.CanRunTasks(volumes, f.Now)}
 	if local.SnapshotTime.IsZero() || local.Damaged {
-		return errors.New("the copies on this node are incomplete or damaged")
+		return errors.New("the volume copies on this node are incomplete or damaged")
 	}
 	return m.checkRivals(own, remote, attempt, f.Now)
 }

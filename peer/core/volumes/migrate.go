@@ -137,7 +137,7 @@ func (t *migration) detectOutsideUse(w *world.World, name string) {
 
 	for _, key := range policy.Moves(w).SlotsNeeding(primary) {
 		if !slices.Contains(t.Slots, key) {
-			t.outsideUseErr = fmt.Errorf("%s started using volume %s during the move", key, name)
+			t.outsideUseErr = fmt.Errorf("task %s started using volume %s during the move", key, name)
 		}
 	}
 }

@@ -249,7 +249,7 @@ func checkUnchanged(w *world.World, move action.Migrate, job *record.Job, key re
 
 	for _, sharer := range policy.Moves(w).SharersOf(key) {
 		if !slices.Contains(move.Slots, sharer) {
-			return fmt.Errorf("%s started using the anonymous volumes of %s during the move", sharer, key)
+			return fmt.Errorf("task %s started using the anonymous volumes of task %s during the move", sharer, key)
 		}
 	}
 	return nil

@@ -127,7 +127,7 @@ func (f *volumeFlow) recordHandover(move action.Migrate, targetID api.NodeID, an
 
 	// A target that leaves may be gone before it hears of the volumes.
 	if m.targetIsLeaving(w.Node(targetID)) {
-		return fmt.Errorf("%s is leaving the cluster", target.Name)
+		return fmt.Errorf("target node %s is leaving the cluster", target.Name)
 	}
 
 	named, err := m.namedHandoverRecords(w, move.VolumeGroup, target, recordsFor)

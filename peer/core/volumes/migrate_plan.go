@@ -155,7 +155,7 @@ func (s *Migration) Check(w *world.World) error {
 
 	job := w.Index.Jobs[s.Slot.Job]
 	if policy.Moves(w).IsRunningAtMostOnce(job, s.Slot) {
-		return api.Errorf(api.NotMovable, "%s runs at most once and is still using its volumes", s.Slot).
+		return api.Errorf(api.NotMovable, "cannot interrupt task %s: it runs at most once and is still using its volumes", s.Slot).
 			WithHint("move the task after it exits")
 	}
 

@@ -85,7 +85,7 @@ func checkMovable(w *world.World, job *record.Job, key record.SlotKey, target ap
 			WithHint(reason.TryConstraint, key.Job)
 	}
 	if dataNodes == nil && len(oldData) == 0 {
-		return api.Errorf(api.NotMovable, "%s has no data that ties it to a node", key).
+		return api.Errorf(api.NotMovable, "cannot move task %s: only tasks with data on a node can be moved", key).
 			WithHint(reason.TryCordon)
 	}
 	if target != "" {
@@ -106,10 +106,10 @@ func checkMovable(w *world.World, job *record.Job, key record.SlotKey, target ap
 func targetRequiredError(w *world.World, job *record.Job, key record.SlotKey, holders *world.Holders) error {
 	canMigrate := !holders.Fenced && policy.Moves(w).WhyNotMigratable(job, key) == nil
 	if canMigrate {
-		return api.Errorf(api.NotMovable, "%s, and is up: specify a target node for %s", holders.Why, key).
+		return api.Errorf(api.NotMovable, "%s, and the data is still reachable: specify a target node for %s", holders.Why, key).
 			WithHint(reason.TryMoveWithData, key)
 	}
-	return api.Errorf(api.NotMovable, "%s, and is up: to start %s without the data, specify a target node", holders.Why, key).
+	return api.Errorf(api.NotMovable, "%s, and the data is still reachable: to start %s without the data, specify a target node", holders.Why, key).
 		WithHint(reason.TryCopyData, key)
 }
 
@@ -310,7 +310,7 @@ func checkNoWriterLeftBehind(w *world.World, key record.SlotKey, group record.Vo
 		shared := intersection(mounted, moving)
 		staying := primariesOnOtherEngines(w, Without(mounted, moving), engine)
 		if len(shared) > 0 && len(staying) > 0 {
-			return api.Errorf(api.NotMovable, "%s would keep writing to volume %s on %s, because it also uses volume %s there",
+			return api.Errorf(api.NotMovable, "task %s would keep writing to volume %s on node %s, because it also uses volume %s there",
 				other, shared[0], w.NameOf(task.Owner()), staying[0]).
 				WithHint(reason.TryMoveTogether, key, target.Name, other.Job)
 		}

@@ -65,13 +65,13 @@ func checkAnonymousMove(w *world.World, key record.SlotKey, set *record.Anonymou
 
 	sourceName := w.NameOf(set.Node)
 	if target == "" {
-		return api.Errorf(api.NotMovable, "a target node is required: %s is up and has the data of %s", sourceName, key).
+		return api.Errorf(api.NotMovable, "a target node is required: node %s is up and has the data of task %s", sourceName, key).
 			WithHint(reason.TryMoveWithData, key)
 	}
 
 	job := w.Job(key.Job)
 	if policy.Moves(w).IsRunningAtMostOnce(job, key) {
-		return api.Errorf(api.NotMovable, "%s runs at most once and is still using its volumes", key).
+		return api.Errorf(api.NotMovable, "cannot interrupt task %s: it runs at most once and is still using its volumes", key).
 			WithHint("move the task after it exits")
 	}
 	if why := w.WhyConstraintUnmet(job, w.Node(target)); why != nil {
@@ -82,7 +82,7 @@ func checkAnonymousMove(w *world.World, key record.SlotKey, set *record.Anonymou
 		return api.Errorf(api.NotMovable, "%s", why).WithHint("upgrade all nodes, then move the task")
 	}
 	if w.DrainTimedOut(w.Node(set.Node)) {
-		return api.Errorf(api.NotMovable, "cannot copy data from %s because its drain was forced", sourceName).
+		return api.Errorf(api.NotMovable, "cannot copy data from node %s because its drain was forced", sourceName).
 			WithHint("resume the node before moving the task: orch node resume %s", sourceName)
 	}
 	return nil

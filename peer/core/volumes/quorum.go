@@ -348,7 +348,7 @@ func (f *volumeFlow) awaitNoQuorum(group record.VolumeGroup) error {
 	deadline := f.Now.Add(handoverWait)
 	for slices.ContainsFunc(group.Volumes, hasQuorum) {
 		if !f.Now.Before(deadline) {
-			return errors.New("too few nodes are reachable")
+			return errors.New("too few nodes are reachable to move the volume safely")
 		}
 		if err := f.Do(effect.Pause{For: pollPause}); err != nil {
 			return err

@@ -127,7 +127,7 @@ func (m *Manager) undoRemoval(volume *record.Volume, now time.Time) {
 
 	job := m.index.JobMissedByRemoval(volume)
 	m.log.WithField("volume", volume.Key.Name).WithField("job", job.Spec.Name).
-		Warn("keeping a removed volume: the node that removed it did not know that a job uses it")
+		Warn("undoing the removal of a volume that a job still uses")
 	m.host.Put(next.Record, now)
 }
 
@@ -232,7 +232,7 @@ func (m *Manager) checkNotInUse(w *world.World, volume *record.Volume, jobs []st
 	// Even outdated data may still be mounted by a task that has not stopped yet.
 	if w.IsReachable(volume) && m.anyTaskMounts(volume) {
 		nodeName := w.NameOf(w.NodeOfVolume(volume))
-		return api.Errorf(api.VolumeInUse, "a task on %s is still using volume %s", nodeName, name).
+		return api.Errorf(api.VolumeInUse, "a task on node %s is still using volume %s", nodeName, name).
 			WithHint("to find the task, run: orch ps")
 	}
 	return nil

@@ -127,7 +127,7 @@ func (m *Manager) whyNotCopyable(group record.VolumeGroup, now time.Time) *reaso
 func (f *volumeFlow) storeReplicas(state *replication, records []*record.Volume) error {
 	// Another node may have been promoted while the flow waited, and its data must not be removed.
 	if len(records) > 0 && !f.m.holdsLeases(f.m.host.World(f.Now), state.Volumes) {
-		return errors.New("too few other nodes are reachable")
+		return errors.New("too few other nodes are reachable to change the volume's copies")
 	}
 
 	_, err := f.StoreVolumes(records...)
