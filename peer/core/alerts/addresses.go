@@ -74,7 +74,8 @@ func addressFault(in Input, address *record.Address) (api.AlertKind, *reason.Rea
 	return "", nil
 }
 
-// isAddressHeld reports whether any node holds the address or held it moments ago.
+// isAddressHeld reports whether the floating IP address is assigned to a node. A node that has only just gone down still
+// counts.
 func isAddressHeld(in Input, ip string) bool {
 	for id, report := range in.Reports {
 		node := in.World.Node(id)
@@ -82,7 +83,7 @@ func isAddressHeld(in Input, ip string) bool {
 			continue // the node has been down for too long
 		}
 
-		for held := range facts[HeldAddress](report) {
+		for held := range factsOfType[HeldAddress](report) {
 			if held.Address == ip {
 				return true
 			}
@@ -91,7 +92,8 @@ func isAddressHeld(in Input, ip string) bool {
 	return false
 }
 
-// longTermHolders returns the names of the live nodes that have held the address for at least holdersGrace.
+// longTermHolders returns the names of the live nodes that have had the floating IP address for at least holdersGrace.
+// More than one name means a conflict.
 func longTermHolders(in Input, ip string) (names []string) {
 	w := in.World
 	for id, report := range in.Reports {
@@ -106,7 +108,7 @@ func longTermHolders(in Input, ip string) (names []string) {
 			continue
 		}
 
-		for held, since := range facts[HeldAddress](report) {
+		for held, since := range factsOfType[HeldAddress](report) {
 			if held.Address == ip && hasLasted(w, since, holdersGrace) {
 				names = append(names, w.NameOf(id))
 			}
@@ -118,7 +120,7 @@ func longTermHolders(in Input, ip string) (names []string) {
 // rivalsOfAddress returns the MAC addresses of other devices that use the floating address, as reported by live nodes.
 func rivalsOfAddress(in Input, ip string) (macs []string) {
 	for id, conditions := range in.Reports {
-		for f := range facts[ContestedAddress](conditions) {
+		for f := range factsOfType[ContestedAddress](conditions) {
 			if f.Address == ip && in.World.Node(id).Alive {
 				macs = append(macs, f.MAC)
 			}

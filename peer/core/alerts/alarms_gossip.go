@@ -18,7 +18,7 @@ func NodeAlarms(w *world.World, node *world.Node) (out []Alarm) {
 	if why := cloneAlarm(w, node); why != nil {
 		add(CauseClone, why)
 	}
-	if why := lossAlarm(w, node); why != nil {
+	if why := lostStateAlarm(w, node); why != nil {
 		add(CauseTableLost, why)
 	}
 	if why := diskAlarm(w, node); why != nil {
@@ -75,8 +75,8 @@ func cloneAlarm(w *world.World, node *world.Node) *reason.Reason {
 	return reason.FromText(reason.Join(warnings...))
 }
 
-// lossAlarm returns a warning, with advice, if the node has lost its stored cluster state. Otherwise it returns nil.
-func lossAlarm(w *world.World, node *world.Node) *reason.Reason {
+// lostStateAlarm returns a warning, with advice, if the node has lost its stored cluster state. Otherwise it returns nil.
+func lostStateAlarm(w *world.World, node *world.Node) *reason.Reason {
 	if node.ID != w.Self {
 		if node.Alive && node.TableLost {
 			return reason.New(reason.OtherTableLost, w.NameOf(node.ID))

@@ -37,14 +37,15 @@ func (l LocalObservations) Conditions(w *world.World) (out []Condition) {
 	return out
 }
 
-// alarms returns the alarms that only this node can see, in the order of [api.Cluster].
+// alarms returns the problems that only this node can see. Isolation comes first and quarantined jobs come last, as in
+// [api.Cluster].
 func (l LocalObservations) alarms(w *world.World) (out []Alarm) {
 	if l.View.Isolated {
 		detail := fmt.Sprintf("node %s cannot reach any of the %d other nodes", w.NodeName, l.View.Known-1)
 		out = append(out, Alarm{Cause: CauseIsolated, Detail: detail})
 	}
 
-	faults := slices.Concat(l.machineAlarms(w), l.membershipAlarms(w), serviceAlarms(w, l.Services))
+	faults := slices.Concat(l.hostAlarms(w), l.membershipAlarms(w), serviceAlarms(w, l.Services))
 	slices.SortFunc(faults, byCodeAndDetail)
 	out = append(out, faults...)
 
@@ -74,8 +75,8 @@ func quarantineAlarm(w *world.World, count int) Alarm {
 	return Alarm{Cause: CauseQuarantine, Detail: reason.New(reason.QuarantineAlarm, w.NodeName, jobs).String()}
 }
 
-// machineAlarms returns the alarms about this node's clock, table and drivers.
-func (l LocalObservations) machineAlarms(w *world.World) (out []Alarm) {
+// hostAlarms returns alarms if this node's clock is wrong, its cluster state is full, or it cannot use a driver.
+func (l LocalObservations) hostAlarms(w *world.World) (out []Alarm) {
 	if l.ClockOff > record.ClockLimit {
 		off := l.ClockOff.Round(time.Second)
 		out = append(out, Alarm{

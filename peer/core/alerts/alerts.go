@@ -44,9 +44,9 @@ func List(in Input) []api.Alert {
 }
 
 // currentAlerts returns the alerts that follow from the current state alone, without history. The result is unordered and never nil.
-func currentAlerts(in Input, away absences, events []Event) []api.Alert {
+func currentAlerts(in Input, unreachable blockedWorkByNode, events []Event) []api.Alert {
 	all := []api.Alert{}
-	all = append(all, nodeAlerts(in, away)...)
+	all = append(all, nodeAlerts(in, unreachable)...)
 	all = append(all, receiverAlerts(in.World)...)
 	all = append(all, addressAlerts(in)...)
 	all = append(all, domainAlerts(in)...)
@@ -54,7 +54,7 @@ func currentAlerts(in Input, away absences, events []Event) []api.Alert {
 
 	// Job alerts are dropped if they only repeat the alert about an unreachable node.
 	jobAlerts := withFailingRequests(in, jobAndDataAlerts(in, events))
-	jobAlerts = slices.DeleteFunc(jobAlerts, func(alert api.Alert) bool { return away.covers(in.World, alert) })
+	jobAlerts = slices.DeleteFunc(jobAlerts, func(alert api.Alert) bool { return unreachable.covers(in.World, alert) })
 	return append(all, mergeWaitingJobs(in.World, jobAlerts)...)
 }
 
@@ -89,7 +89,7 @@ func compareAlerts(a, b api.Alert) int {
 	}
 
 	return cmp.Or(
-		cmp.Compare(section(a.Kind), section(b.Kind)),
+		cmp.Compare(sortRank(a.Kind), sortRank(b.Kind)),
 		cmp.Compare(a.About, b.About),
 		cmp.Compare(a.ID, b.ID),
 	)
@@ -105,8 +105,8 @@ func indexOfKind(list []api.Alert, kind api.AlertKind) int {
 	return slices.IndexFunc(list, func(alert api.Alert) bool { return alert.Kind == kind })
 }
 
-// section returns the sort rank of an alert kind. Alerts about nodes come first, then data, then jobs.
-func section(kind api.AlertKind) int {
+// sortRank returns the sort rank of an alert kind. Alerts about nodes come first, then data, then jobs.
+func sortRank(kind api.AlertKind) int {
 	switch kind {
 	case api.AlertOtherSecret:
 		// A wrong cluster secret causes all other alerts on that node, so it goes at the top.

@@ -13,12 +13,12 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
-// Uncopied lists this node's anonymous volumes that belong to tasks whose other data is, or should be, copied to other nodes. Anonymous
-// volumes are not part of those copies, so the node reports the ones that contain files.
+// Uncopied lists the anonymous volumes on this node that a user may wrongly assume to have copies. They belong to tasks
+// whose named volumes are, or should be, copied to other nodes. The caller reports the ones that contain files.
 func Uncopied(w *world.World) (all []UncopiedData) {
 	for _, slot := range policy.Anonymous(w).SlotsOn(w.Self) {
 		job := w.Job(slot.Job).ForSlot(slot.Slot)
-		if !hasCopies(w, job, slot) {
+		if !wantsCopies(w, job, slot) {
 			continue
 		}
 
@@ -31,8 +31,8 @@ func Uncopied(w *world.World) (all []UncopiedData) {
 	return all
 }
 
-// hasCopies reports whether the job requests copies of its volumes, or the slot writes to a volume that should have copies.
-func hasCopies(w *world.World, job *record.Job, slot record.SlotKey) bool {
+// wantsCopies reports whether any of the task's volumes should be copied to other nodes.
+func wantsCopies(w *world.World, job *record.Job, slot record.SlotKey) bool {
 	if job.Spec.Copies > 0 {
 		return true
 	}
@@ -68,11 +68,12 @@ type uncopiedTask struct {
 	volumes []string // formatted for display
 }
 
-// uncopiedTasks returns the first task of each job that is reported to have uncopied data, keyed by job name.
+// uncopiedTasks finds the tasks that keep files in anonymous volumes, which are not copied to other nodes. It returns the
+// first such task of each job, by job name.
 func uncopiedTasks(in Input) map[string]*uncopiedTask {
 	byJob := map[string]*uncopiedTask{}
 	for _, id := range slices.Sorted(maps.Keys(in.Reports)) {
-		for data, since := range facts[UncopiedData](in.Reports[id]) {
+		for data, since := range factsOfType[UncopiedData](in.Reports[id]) {
 			if !isStillUncopied(in.World, id, data) {
 				continue
 			}
@@ -94,7 +95,8 @@ func uncopiedTasks(in Input) map[string]*uncopiedTask {
 	return byJob
 }
 
-// isStillUncopied reports whether a node's report of uncopied data still matches the table.
+// isStillUncopied checks a node's report of an anonymous volume without copies. It reports whether the task still uses
+// that volume, and should still have copies of its data.
 func isStillUncopied(w *world.World, reporter api.NodeID, data UncopiedData) bool {
 	job := w.Job(data.Job)
 	if job == nil || job.Removed {
@@ -103,14 +105,15 @@ func isStillUncopied(w *world.World, reporter api.NodeID, data UncopiedData) boo
 
 	slot := job.Slot(data.Slot)
 	set := w.AnonymousOf(job, slot)
-	volume, _ := set.At(data.Path)
+	volume, _ := set.At(data.Path) // a missing volume has an empty name
 	if volume.Name != data.Volume || set.Node != reporter {
 		return false // the task now uses another volume
 	}
-	return hasCopies(w, job, slot)
+	return wantsCopies(w, job, slot)
 }
 
-// addDataLeftByMoves adds an event to the map for each job whose task left anonymous volumes behind when it moved.
+// addDataLeftByMoves finds the tasks that moved to another node without their anonymous volumes. It stores the latest such
+// event of each job in byJob.
 func addDataLeftByMoves(w *world.World, byJob map[string]Event) {
 	var sets []*record.AnonymousSet
 	for _, set := range w.Index.Anonymous {

@@ -178,8 +178,8 @@ func (f DamagedReplica) volume() string { return f.Volume }
 func (f BlockedReplica) volume() string { return f.Volume }
 func (f LostVolume) volume() string     { return f.Volume }
 
-// facts iterates over the conditions whose fact has type F, and yields each fact with its start time.
-func facts[F Fact](conditions []Condition) iter.Seq2[F, time.Time] {
+// factsOfType iterates over the conditions whose fact has type F, and yields each fact with its start time.
+func factsOfType[F Fact](conditions []Condition) iter.Seq2[F, time.Time] {
 	return func(yield func(F, time.Time) bool) {
 		for _, c := range conditions {
 			if f, ok := c.Fact.(F); ok && !yield(f, c.Since) {

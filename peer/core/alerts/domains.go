@@ -39,8 +39,9 @@ func domainAlerts(in Input) (out []api.Alert) {
 	return out
 }
 
-// unservedDomain returns the first of the job's domains whose port the task should listen on but does not, or nil.
-func unservedDomain(job *record.Job, task *record.Assignment) *api.Domain {
+// domainWithClosedPort returns the first of the job's domains that cannot reach the task because the task is not
+// listening, or nil.
+func domainWithClosedPort(job *record.Job, task *record.Assignment) *api.Domain {
 	if len(job.Spec.Domains) == 0 || !shouldListen(job, task) {
 		return nil
 	}

@@ -27,7 +27,7 @@ type Event struct {
 // Events lists the past events that no user has dismissed, such as failovers, crashes, rollbacks and failed runs. The result is unordered.
 func Events(in Input) []Event {
 	w := in.World
-	events := slices.Concat(foundData(in), leftData(in), failovers(w), onlyRelays(in), crashes(in))
+	events := slices.Concat(foundDataEvents(in), leftDataEvents(in), failoverEvents(w), soleRelayEvents(in), agentCrashEvents(in))
 	for _, job := range w.Index.Jobs {
 		if isActive(job) {
 			events = append(events, jobEvents(w, job)...)
@@ -55,13 +55,13 @@ func jobEvents(w *world.World, job *record.Job) (out []Event) {
 		out = append(out, newEvent(alert, name, job.UpdatedAt.UnixMilli()))
 	}
 
-	if !reportsRuns(job) {
+	if !isScheduledOrAtMostOnce(job) {
 		return out
 	}
 	if event, ok := failedRunEvent(w, job); ok {
 		out = append(out, event)
 	}
-	if alert, due := missedRun(w, job); !due.IsZero() {
+	if alert, due := missedRunAlert(w, job); !due.IsZero() {
 		out = append(out, newEvent(alert, name, due.UnixMilli()))
 	}
 	return out
@@ -74,7 +74,7 @@ func failedRunEvent(w *world.World, job *record.Job) (Event, bool) {
 		return newEvent(failedRunAlert(job, task), name, task.Key.Incarnation), true
 	}
 
-	startedAt := unfinishedRun(w, job)
+	startedAt := lastUnfinishedRunStart(w, job)
 	if startedAt.IsZero() {
 		return Event{}, false
 	}
@@ -82,7 +82,8 @@ func failedRunEvent(w *world.World, job *record.Job) (Event, bool) {
 	return newEvent(alert, name, startedAt.UnixMilli()), true
 }
 
-// setAsideEvents returns an event for each volume that preserves data set aside from another volume.
+// setAsideEvents returns an event for each volume that orch created to save data from being overwritten, for example after
+// a failover.
 func setAsideEvents(w *world.World) (out []Event) {
 	for name, records := range w.Index.Volumes {
 		volume := records[0]
@@ -99,11 +100,13 @@ func setAsideEvents(w *world.World) (out []Event) {
 	return out
 }
 
-// reportsRuns reports whether the job is scheduled or runs at most once. A task failure in such a job is reported as a past event
-// rather than as an ongoing problem.
-func reportsRuns(j *record.Job) bool { return j.Lifecycle().Scheduled || j.Lifecycle().AtMostOnce }
+// isScheduledOrAtMostOnce reports whether the job is scheduled or runs at most once. A task failure in such a job is
+// reported as a past event rather than as an ongoing problem.
+func isScheduledOrAtMostOnce(j *record.Job) bool {
+	return j.Lifecycle().Scheduled || j.Lifecycle().AtMostOnce
+}
 
-// hasFailed reports whether a task of a batch run has failed, in this attempt or an earlier one, and has not completed since.
+// hasFailed reports whether a batch task has failed and has not succeeded on a retry.
 func hasFailed(w *world.World, job *record.Job, task *record.Assignment) bool {
 	// An unfinished task that runs at most once counts as failed if its node is lost.
 	inCurrentRun := task.Key.Incarnation == job.Incarnation()
@@ -117,8 +120,9 @@ func hasFailed(w *world.World, job *record.Job, task *record.Assignment) bool {
 	return task.State == api.Failed || task.Failures > 0
 }
 
-// earlierRuns returns the job's recorded runs before the current run, oldest first. It returns nil if the current run has succeeded.
-func earlierRuns(w *world.World, job *record.Job) []record.EarlierRun {
+// earlierRunsUnlessComplete returns the job's earlier runs, oldest first. It returns nil once the current run has
+// succeeded, because earlier failures then need no alert.
+func earlierRunsUnlessComplete(w *world.World, job *record.Job) []record.EarlierRun {
 	history := w.Index.Runs[job.Spec.Name]
 	if history == nil || history.Removed {
 		return nil
@@ -167,7 +171,7 @@ func failedTask(w *world.World, job *record.Job) *record.Assignment {
 	}
 
 	// Search the earlier runs, newest first.
-	for _, run := range slices.Backward(earlierRuns(w, job)) {
+	for _, run := range slices.Backward(earlierRunsUnlessComplete(w, job)) {
 		if hasSucceeded(run) {
 			return nil
 		}
@@ -206,9 +210,9 @@ func describeFailedRun(job *record.Job, task *record.Assignment) *reason.Reason 
 	return withExit(reason.New(reason.RunFailed, job.Spec.Name, startedAt), task.Crashes)
 }
 
-// missedRun returns an alert if a scheduled run of the job is overdue, was skipped, or was never placed on a node. It also returns when the
-// latest missed run was due, or the zero time if no run was missed.
-func missedRun(w *world.World, job *record.Job) (api.Alert, time.Time) {
+// missedRunAlert returns an alert if a scheduled run of the job is overdue, was skipped, or was never placed on a node. It
+// also returns when the latest missed run was due, or the zero time if no run was missed.
+func missedRunAlert(w *world.World, job *record.Job) (api.Alert, time.Time) {
 	if !job.Lifecycle().Scheduled {
 		return api.Alert{}, time.Time{}
 	}
@@ -225,7 +229,7 @@ func missedRun(w *world.World, job *record.Job) (api.Alert, time.Time) {
 		message := reason.New(reason.RunOverlaps, job.Spec.Name, timestamp(skipped))
 		return newJobAlert(api.AlertRunMissed, job, skipped, message, reason.RunTasks), skipped
 	}
-	return unplacedRun(w, job)
+	return unplacedRunAlert(w, job)
 }
 
 // describeOverdueRun returns the message about a scheduled run that has not started.
@@ -236,9 +240,10 @@ func describeOverdueRun(w *world.World, job *record.Job, due time.Time) *reason.
 	return reason.New(reason.RunOverdue, job.Spec.Name, timestamp(due))
 }
 
-// unplacedRun returns an alert and the due time of the job's previous run if no node accepted that run. Otherwise it returns zero values.
-func unplacedRun(w *world.World, job *record.Job) (api.Alert, time.Time) {
-	runs := earlierRuns(w, job)
+// unplacedRunAlert returns an alert if no node accepted the job's previous run, along with the time when that run was due.
+// Otherwise it returns zero values.
+func unplacedRunAlert(w *world.World, job *record.Job) (api.Alert, time.Time) {
+	runs := earlierRunsUnlessComplete(w, job)
 	if len(runs) == 0 {
 		return api.Alert{}, time.Time{}
 	}
@@ -247,7 +252,7 @@ func unplacedRun(w *world.World, job *record.Job) (api.Alert, time.Time) {
 		return api.Alert{}, time.Time{}
 	}
 
-	// The incarnation of a run is its start time.
+	// A run is identified by its start time, which is stored as its incarnation.
 	due := time.UnixMilli(previous.Incarnation)
 	since := time.UnixMilli(job.Incarnation())
 	message := reason.New(reason.RunUnplaced, job.Spec.Name, timestamp(due))
@@ -269,7 +274,7 @@ func mountsVolume(job *record.Job, volume string) bool {
 	return !job.Removed && len(job.Spec.Volumes) > 0 && job.Spec.Mounts(volume)
 }
 
-// setAsideAlert builds the alert for a volume that preserves data set aside from another volume.
+// setAsideAlert tells the user about a volume that orch created to save another volume's data from being overwritten.
 func setAsideAlert(w *world.World, volume *record.Volume) api.Alert {
 	name := volume.Key.Name
 	node := w.NameOf(w.NodeOfVolume(volume))

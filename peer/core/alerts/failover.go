@@ -13,8 +13,8 @@ import (
 // notifications.
 const failoverListed = 10 * time.Minute
 
-// failovers returns an event for each volume that failed over automatically, including dismissed events.
-func failovers(w *world.World) (out []Event) {
+// failoverEvents returns an event for each volume that failed over automatically, including dismissed events.
+func failoverEvents(w *world.World) (out []Event) {
 	for name, records := range w.Index.Volumes {
 		primary := record.PrimaryOf(records)
 		if primary == nil || primary.Failover == nil {
@@ -33,14 +33,15 @@ func failovers(w *world.World) (out []Event) {
 		from := formerName(w, failover.Node, former)
 		to := w.NameOf(w.NodeOfVolume(primary))
 		message := reason.New(reason.VolumeFailedOver, name, from, to, timestamp(failover.SnapshotTime))
-		alert := newVolumeAlert(api.AlertFailedOver, name, demand{}, failover.At, message)
+		alert := newVolumeAlert(api.AlertFailedOver, name, copyRequirement{}, failover.At, message)
 		alert.Node = to
 		out = append(out, newEvent(alert, name, failover.At.UnixMilli()))
 	}
 	return out
 }
 
-// isFailoverResolved reports whether the failover from the former primary, which may be nil, no longer needs an alert.
+// isFailoverResolved reports whether a volume's failover no longer needs an alert. The former argument is the primary
+// before the failover, and may be nil.
 func isFailoverResolved(w *world.World, primary, former *record.Volume) bool {
 	formerNode := w.Node(primary.Failover.Node)
 	if formerNode.Up() {

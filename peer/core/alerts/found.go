@@ -20,12 +20,13 @@ import (
 // VolumesElsewhere returns the sorted names of the volumes whose primary is on another engine and that are not expected to contain data on
 // this node's engine.
 func VolumesElsewhere(w *world.World) []string {
-	return slices.DeleteFunc(slices.Sorted(maps.Keys(w.Index.Volumes)), func(name string) bool { return !isElsewhere(w, name, w.Engine) })
+	names := slices.Sorted(maps.Keys(w.Index.Volumes))
+	return slices.DeleteFunc(names, func(name string) bool { return !shouldBeEmptyOn(w, name, w.Engine) })
 }
 
-// isElsewhere reports whether the named volume's primary is on another engine and no record explains why the volume would also contain data
-// on the given engine. An ordinary copy is no explanation, because a copy is stored outside the volume.
-func isElsewhere(w *world.World, name, engine string) bool {
+// shouldBeEmptyOn reports whether the cluster expects no data in the named volume on the given Docker daemon, because the
+// primary is elsewhere. That is true even if the daemon has an ordinary copy, since copies are stored outside the volume.
+func shouldBeEmptyOn(w *world.World, name, engine string) bool {
 	primary := w.PrimaryOf(name)
 	if engine == "" || primary == nil {
 		return false
@@ -54,14 +55,14 @@ type finding struct {
 	since       time.Time
 }
 
-// findings collects the nodes' reports of data left by a previous cluster, keyed by volume name. Each volume has at most one finding per
-// engine.
+// findings collects the nodes' reports of volumes that still contain data from a previous cluster, by volume name. Each
+// volume is listed at most once per Docker daemon.
 func findings(in Input) map[string][]finding {
 	byVolume := map[string][]finding{}
 	for _, id := range slices.Sorted(maps.Keys(in.Reports)) {
 		node := in.World.Node(id)
 		engine := node.Engine()
-		for data, since := range facts[FoundData](in.Reports[id]) {
+		for data, since := range factsOfType[FoundData](in.Reports[id]) {
 			if !isUnexpectedData(in.World, data, engine) {
 				continue
 			}
@@ -82,7 +83,7 @@ func findings(in Input) map[string][]finding {
 
 // isUnexpectedData reports whether no record of this cluster accounts for the data found on the engine.
 func isUnexpectedData(w *world.World, data FoundData, engine string) bool {
-	if !isElsewhere(w, data.Volume, engine) || w.Index.OnEachNode(data.Volume) {
+	if !shouldBeEmptyOn(w, data.Volume, engine) || w.Index.OnEachNode(data.Volume) {
 		return false
 	}
 	isKnownCopy := data.Replica && w.Index.HasReplica(data.Volume, engine)
@@ -99,9 +100,9 @@ func findingOn(all []finding, engine string) *finding {
 	return nil
 }
 
-// foundData returns an event for each volume and engine with data left by a previous cluster, including dismissed events. The events of one
-// volume are ordered newest data first.
-func foundData(in Input) (out []Event) {
+// foundDataEvents returns an event for each volume that still contains data from a previous cluster. If several hosts have
+// such a volume, the one with the newest data comes first. It includes events that a user has dismissed.
+func foundDataEvents(in Input) (out []Event) {
 	w := in.World
 	byVolume := findings(in)
 	for _, name := range slices.Sorted(maps.Keys(byVolume)) {
@@ -112,7 +113,7 @@ func foundData(in Input) (out []Event) {
 			alert := foundDataAlert(w, found.node, found.FoundVolume)
 			alert.Since = found.since
 
-			// Rank the findings only while the volume still awaits its data. Otherwise the volume in use may be the newest.
+			// Compare ages only while a restored cluster is still waiting for the data. Later, the volume in use may be the newest.
 			awaitsData := w.PrimaryOf(name).Awaited()
 			if awaitsData && len(all) > 1 {
 				alert.Message = withAgeRank(w, all, i, alert.Message)
@@ -134,8 +135,8 @@ func newestFindingFirst(a, b finding) int {
 	return cmp.Or(bidding.NewestFirst(a.FoundVolume, b.FoundVolume), cmp.Compare(b.incarnation, a.incarnation))
 }
 
-// NodeWithNewerData returns the name of the node on which a previous cluster left newer data of the named volume than on the given
-// engine. It returns "" if no such node is known.
+// NodeWithNewerData compares the data that a previous cluster left in the named volume on different hosts. It returns the
+// name of a node with newer data than the given Docker daemon has, or "" if none is known.
 func NodeWithNewerData(in Input, name, engine string) string {
 	all := findings(in)[name]
 	local := findingOn(all, engine)
@@ -164,8 +165,8 @@ func someNodeStillSearches(w *world.World, all []finding) bool {
 	return false
 }
 
-// withAgeRank extends the alert message for the finding at index i with how its age compares to the other findings. The slice must hold at
-// least two findings of one volume, sorted newest first.
+// withAgeRank helps a user choose between several nodes that have old data of one volume. It extends the message to say
+// whether all[i] is the newest. The slice must have at least two elements, sorted newest first.
 func withAgeRank(w *world.World, all []finding, i int, message string) string {
 	if isRankUnknown(all, all[i]) {
 		return reason.New(reason.FoundUnranked, len(all), message).String()
@@ -208,8 +209,8 @@ func mayBeNewer(found, first finding) bool {
 	return !found.Changed.Before(first.Changed) && found.Replica != first.Replica
 }
 
-// foundDataAlert builds the alert for data, or a copy, that a previous cluster left in a volume on the given node. The alert explains how
-// to start using that data.
+// foundDataAlert tells the user that a volume on the node contains data from a previous cluster, and how to start using
+// that data.
 func foundDataAlert(w *world.World, node *world.Node, found bidding.FoundVolume) api.Alert {
 	name := found.Volume
 	alert := api.Alert{
@@ -227,7 +228,7 @@ func foundDataAlert(w *world.World, node *world.Node, found bidding.FoundVolume)
 	summary := reason.New(code, alert.Node, name, found.Age())
 
 	primary := w.PrimaryOf(name)
-	if primary.Awaited() {
+	if primary.Awaited() { // the cluster was restored from a backup, and still needs this data
 		alert.Message = reason.New(reason.FoundAwaited, summary, primary.NodeName).String()
 		alert.Command = fmt.Sprintf(reason.RunVolumeCreate, name, nodeArgument(w, node))
 		return alert
@@ -241,7 +242,8 @@ func foundDataAlert(w *world.World, node *world.Node, found bidding.FoundVolume)
 	return alert
 }
 
-// moveArguments returns the arguments of the command that moves a task to the data found on the node.
+// moveArguments returns the arguments for an "orch move" command that makes a task use the data that a previous cluster
+// left on the node.
 func moveArguments(w *world.World, node *world.Node, found bidding.FoundVolume) (task, target string) {
 	target = nodeArgument(w, node)
 	if found.Replica || w.Index.HasReplica(found.Volume, node.Engine()) {

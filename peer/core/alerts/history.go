@@ -42,11 +42,11 @@ type pastAlert struct {
 func (h *History) List(in Input) []api.Alert {
 	w := in.World
 	h.dropUnreliable(in)
-	away := unreachableNodes(in)
+	unreachable := unreachableNodes(in)
 	events := Events(in)
-	all := currentAlerts(in, away, events)
+	all := currentAlerts(in, unreachable, events)
 	all = h.withFlapping(w, all, events)
-	all = h.withOutages(in, away, all)
+	all = h.withOutages(in, unreachable, all)
 	h.lastCheck = w.Now
 	return dateAndSort(in, all)
 }
@@ -70,15 +70,15 @@ func (h *History) dropUnreliable(in Input) {
 	}
 }
 
-// withFlapping records the current alerts and adds the flapping alerts that are resolved at the moment. A flapping alert keeps its id,
-// so receivers and Prometheus see one continuous alert.
+// withFlapping keeps alerts that come and go (flap) in the list between their occurrences, so that webhooks and Prometheus
+// see one continuous alert. It records the current alerts, and returns them with the flapping ones added.
 func (h *History) withFlapping(w *world.World, all []api.Alert, events []Event) []api.Alert {
 	h.expireAlerts(w)
 
 	// Record the active alerts, and mark the ones that are flapping.
 	active := map[string]bool{}
 	for i, alert := range all {
-		if !canFlap(alert.Kind) || isOfUnplacedRun(w, alert) {
+		if !canFlap(alert.Kind) || isAboutUnplacedRun(w, alert) {
 			continue
 		}
 
@@ -158,9 +158,9 @@ func canFlap(kind api.AlertKind) bool {
 	return false
 }
 
-// isOfUnplacedRun reports whether the alert is about a scheduled run that is waiting for a node. Such an alert recurs with every run but
-// does not count as flapping, because the run_missed alert covers the series.
-func isOfUnplacedRun(w *world.World, a api.Alert) bool {
+// isAboutUnplacedRun reports whether the alert is about a scheduled run that is waiting for a node. Such an alert recurs
+// with every run but does not count as flapping, because the run_missed alert covers the series.
+func isAboutUnplacedRun(w *world.World, a api.Alert) bool {
 	j := w.Index.Jobs[a.Job]
 	return a.Kind == api.AlertTaskUnserved && j != nil && j.Lifecycle().Scheduled
 }

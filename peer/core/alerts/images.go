@@ -13,10 +13,10 @@ import (
 
 // One node searches the cluster and the registries for images, and reports a [MissingImage] for each that it finds nowhere.
 
-// ImagesToSearch returns the images whose availability this node should check, mapped to whether any job allows pulling the image. Only
-// one node searches for each driver. On all other nodes the result is nil.
+// ImagesToSearch returns the images whose availability this node should check. An image maps to true if some job allows
+// pulling it. The result is nil if another node does the checking for the driver.
 func ImagesToSearch(w *world.World, driver string) (mayPull map[string]bool) {
-	if !isImageSearcher(w, driver) {
+	if !shouldCheckImages(w, driver) {
 		return nil
 	}
 
@@ -34,8 +34,9 @@ func ImagesToSearch(w *world.World, driver string) (mayPull map[string]bool) {
 	return mayPull
 }
 
-// isImageSearcher reports whether this node has the lowest id among the live nodes that have the driver and run the same release.
-func isImageSearcher(w *world.World, driver string) bool {
+// shouldCheckImages reports whether this node is the one that checks for missing images. Among the live nodes with the
+// driver and the same version of orch, the node with the lowest id does so.
+func shouldCheckImages(w *world.World, driver string) bool {
 	self := w.Node(w.Self)
 	for id, node := range w.Nodes {
 		if id >= w.Self {
@@ -82,7 +83,7 @@ func runsCurrentVersion(w *world.World, job *record.Job) bool {
 	return false
 }
 
-// needsNewTask reports whether a task will have to be started in the slot.
+// needsNewTask reports whether a new container will have to be started for the task, which then needs its image.
 func needsNewTask(w *world.World, job *record.Job, slot record.SlotKey) bool {
 	task := w.AssignmentOf(slot)
 	if task == nil {
@@ -122,7 +123,7 @@ func imageAlerts(in Input) (out []api.Alert) {
 func missingImages(in Input) map[string]time.Time {
 	missing := map[string]time.Time{}
 	for id, report := range in.Reports {
-		for fact, since := range facts[MissingImage](report) {
+		for fact, since := range factsOfType[MissingImage](report) {
 			if in.World.Node(id).Up() {
 				missing[fact.Image] = since
 			}

@@ -14,8 +14,9 @@ import (
 // A task whose only data is in its image's anonymous volumes is replaced while its node is cut off. When the partition heals, the original
 // task keeps running, without the data that its replacement wrote. The replacement's node reports those volumes as [LeftData].
 
-// MayHaveLeftData reports whether this node may hold anonymous volumes of a replacement task that was discarded. That is possible if
-// another node has taken back a slot with anonymous volumes, as happens after a partition.
+// MayHaveLeftData reports whether this node should look for orphaned anonymous volumes. During a network partition, it may
+// have run a replacement for another node's task. If that node has taken the task back, the replacement's volumes are
+// still here.
 func MayHaveLeftData(w *world.World) bool {
 	for _, tasks := range w.Index.Slots {
 		for _, task := range tasks {
@@ -23,7 +24,7 @@ func MayHaveLeftData(w *world.World) bool {
 				continue
 			}
 
-			// Losing a slot and taking it back advances the epoch at least twice.
+			// The epoch rises each time the task is assigned, so losing the task and taking it back adds at least two.
 			if task.Epoch() > task.OwnedSince()+1 {
 				return true
 			}
@@ -43,20 +44,21 @@ func LeftDataIn(w *world.World, volume runtime.TaskVolume) (fact LeftData, ok bo
 	return LeftData{Volume: volume.Name, Slot: slot, Path: volume.Path, CreatedAt: volume.Made}, true
 }
 
-// leftData returns an event for each job that left data behind in anonymous volumes, after a partition or in a move. Each event describes
-// the job's latest such case. Dismissed events are included.
-func leftData(in Input) []Event {
+// leftDataEvents returns an event for each job that left data behind in anonymous volumes, after a partition or in a move.
+// Each event describes the job's latest such case. Dismissed events are included.
+func leftDataEvents(in Input) []Event {
 	byJob := map[string]Event{}
 	addDataLeftByPartitions(in, byJob)
 	addDataLeftByMoves(in.World, byJob)
 	return slices.Collect(maps.Values(byJob))
 }
 
-// addDataLeftByPartitions adds an event to the map for each job for which a node reports the volume of a discarded replacement task.
+// addDataLeftByPartitions finds anonymous volumes that were written by a temporary replacement task during a network
+// partition. It stores the latest such event of each job in byJob.
 func addDataLeftByPartitions(in Input, byJob map[string]Event) {
 	w := in.World
 	for _, id := range slices.Sorted(maps.Keys(in.Reports)) {
-		for data, since := range facts[LeftData](in.Reports[id]) {
+		for data, since := range factsOfType[LeftData](in.Reports[id]) {
 			slot := data.Slot
 			job := jobOfIncarnation(w, slot.Job, slot.Incarnation)
 			task := w.AssignmentOf(slot)

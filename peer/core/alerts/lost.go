@@ -27,7 +27,8 @@ func IdleVolumes(w *world.World) []string {
 	return idle
 }
 
-// localVolumeUsers maps each local primary that a job needs to the number of running tasks that mount it, which may be 0.
+// localVolumeUsers counts, by volume name, the running tasks that mount each of this node's primary volumes. A volume that
+// a job needs is listed even if its count is 0.
 func localVolumeUsers(w *world.World) map[string]int {
 	users := map[string]int{}
 	for _, job := range w.Index.Jobs {
@@ -67,7 +68,8 @@ func isLost(in Input, primary *record.Volume) bool {
 	return gone || primary.Lost
 }
 
-// lostVolumeAlert builds the alert for a primary volume that is missing from its engine. The message states whether a copy exists.
+// lostVolumeAlert builds the alert for a primary volume that has disappeared from Docker. The message states whether a
+// copy exists.
 func lostVolumeAlert(w *world.World, primary *record.Volume) api.Alert {
 	name := primary.Key.Name
 	node := w.NameOf(w.NodeOfVolume(primary))
@@ -79,7 +81,7 @@ func lostVolumeAlert(w *world.World, primary *record.Volume) api.Alert {
 	}
 
 	job := firstJobMounting(w, name)
-	alert := newVolumeAlert(api.AlertCopyMissing, name, demand{job: job}, time.Time{}, reason.New(code, name, node))
+	alert := newVolumeAlert(api.AlertCopyMissing, name, copyRequirement{job: job}, time.Time{}, reason.New(code, name, node))
 	alert.Node = node
 	if job == nil {
 		alert.Command = fmt.Sprintf(reason.RunVolumesOnNode, node)

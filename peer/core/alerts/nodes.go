@@ -20,9 +20,9 @@ const (
 )
 
 // nodeAlerts returns the alerts about nodes, in any order.
-func nodeAlerts(in Input, away absences) []api.Alert {
+func nodeAlerts(in Input, unreachable blockedWorkByNode) []api.Alert {
 	w := in.World
-	out := slices.Concat(away.alerts(w), cutOffAlerts(in), narrowPathsAlert(in), versionsAlert(in), conflictAlerts(in))
+	out := slices.Concat(unreachable.alerts(w), cutOffAlerts(in), pathMTUAlerts(in), mixedVersionAlerts(in), conflictAlerts(in))
 	for _, node := range w.Nodes {
 		if !node.IsMember() {
 			continue
@@ -72,8 +72,8 @@ func nodeArgument(w *world.World, node *world.Node) string {
 	return name
 }
 
-// gossipAlerts returns the alerts derived from what the node gossips about itself. Unlike reports, gossip is also available from nodes that
-// run earlier releases.
+// gossipAlerts returns the alerts that follow from the status that the node publishes through gossip. They also work for
+// nodes whose version of orch is too old to send fault reports.
 func gossipAlerts(w *world.World, node *world.Node, alarms []Alarm) (out []api.Alert) {
 	name := w.NameOf(node.ID)
 	for _, alarm := range alarms {
@@ -143,8 +143,8 @@ func cloneAddresses(w *world.World, node *world.Node) (addresses reason.List) {
 	return slices.Compact(addresses)
 }
 
-// carriedOverAlerts returns the previous gossip-based alerts of members that are down or starting, since such a member cannot report that
-// the fault is over. It skips the alerts that are already in the current list.
+// carriedOverAlerts keeps the previous alerts about nodes that are down or starting, because such a node cannot report
+// that a fault is over. It returns only alerts that came from gossip and are missing from current.
 func carriedOverAlerts(in Input, current []api.Alert) (out []api.Alert) {
 	if len(in.Previous) == 0 {
 		return nil
@@ -159,7 +159,7 @@ func carriedOverAlerts(in Input, current []api.Alert) (out []api.Alert) {
 		}
 
 		for _, alert := range in.Previous {
-			if isGossipOf(node, alert) && !containsID(current, alert.ID) {
+			if isGossipAlertAbout(node, alert) && !containsID(current, alert.ID) {
 				out = append(out, alert)
 			}
 		}
@@ -167,8 +167,9 @@ func carriedOverAlerts(in Input, current []api.Alert) (out []api.Alert) {
 	return out
 }
 
-// isGossipOf reports whether the alert is about the given node and is of a kind that can be derived from the node's gossip.
-func isGossipOf(n *world.Node, a api.Alert) bool {
+// isGossipAlertAbout reports whether the alert is about the given node and is of a kind that can be derived from the
+// node's gossip.
+func isGossipAlertAbout(n *world.Node, a api.Alert) bool {
 	switch a.Kind {
 	case api.AlertEngineDown, api.AlertDockerSnap, api.AlertTableLost:
 		return a.ID == ID(a.Kind, n.ID.Short())
@@ -179,8 +180,8 @@ func isGossipOf(n *world.Node, a api.Alert) bool {
 	return false
 }
 
-// conditionAlerts converts the conditions reported by one node into alerts. It handles only the conditions that map directly to an alert
-// about that node, and skips the rest.
+// conditionAlerts converts the faults that a node reports about itself into alerts about that node. It skips other faults,
+// such as those of volumes.
 func conditionAlerts(w *world.World, node *world.Node, conditions []Condition) (out []api.Alert) {
 	for _, condition := range conditions {
 		if port, ok := condition.Fact.(ClosedPort); ok {

@@ -15,7 +15,7 @@ import (
 // isUnreachable reports whether the node should get an alert for being unreachable. This excludes a restarting node that the others are
 // still waiting for, and a node that was shut down on purpose.
 func isUnreachable(in Input, n *world.Node) bool {
-	return n.IsMember() && n.PresenceAt(in.World.Now, 0) == world.Gone && !isOffOnPurpose(in, n)
+	return n.IsMember() && n.PresenceAt(in.World.Now, noFailoverDelay) == world.Gone && !isOffOnPurpose(in, n)
 }
 
 // Ready returns a NotReady error if this node does not know enough yet to list alerts. A node that has just started may not have heard from
@@ -51,44 +51,48 @@ type blockedWork struct {
 	whyNeeded   *reason.Reason // why the node is needed apart from its tasks, or nil
 }
 
-// absences maps each unreachable node to the work that it blocks.
-type absences map[api.NodeID]*blockedWork
+// noFailoverDelay makes [world.Node.PresenceAt] judge a node without the extra delay that a job may request.
+const noFailoverDelay = 0
+
+// blockedWorkByNode maps each unreachable node to the work that it blocks.
+type blockedWorkByNode map[api.NodeID]*blockedWork
 
 // unreachableNodes finds the unreachable nodes and the work that each one blocks.
-func unreachableNodes(in Input) absences {
+func unreachableNodes(in Input) blockedWorkByNode {
 	w := in.World
-	away := absences{}
+	unreachable := blockedWorkByNode{}
 	for id, node := range w.Nodes {
 		if isUnreachable(in, node) {
-			away[id] = &blockedWork{whyNeeded: whyNeeded(in, node)}
+			unreachable[id] = &blockedWork{whyNeeded: whyNeeded(in, node)}
 		}
 	}
-	if len(away) > 0 {
-		away.collectBlockedWork(w)
+	if len(unreachable) > 0 {
+		unreachable.collectBlockedWork(w)
 	}
-	return away
+	return unreachable
 }
 
 // fewJobs is the maximum number of jobs that get their own alerts for tasks on one unreachable node. More alerts would bury the cause.
 const fewJobs = 3
 
 // covers reports whether a job alert is redundant because the alert about an unreachable node already explains it.
-func (away absences) covers(w *world.World, alert api.Alert) bool {
-	if len(away) == 0 {
+func (unreachable blockedWorkByNode) covers(w *world.World, alert api.Alert) bool {
+	if len(unreachable) == 0 {
 		return false
 	}
 
 	switch alert.Kind {
 	case api.AlertRunMissed:
-		return away.blocksScheduledRun(w, alert.Job)
+		return unreachable.blocksScheduledRun(w, alert.Job)
 	case api.AlertTaskUnserved:
-		return away.blocksScheduledRun(w, alert.Job) || away.isOneOfManyStranded(w, alert)
+		return unreachable.blocksScheduledRun(w, alert.Job) || unreachable.isOneOfManyStranded(w, alert)
 	}
 	return false
 }
 
-// isOneOfManyStranded reports whether the alert's task is on an unreachable node that has tasks of more than fewJobs jobs.
-func (away absences) isOneOfManyStranded(w *world.World, alert api.Alert) bool {
+// isOneOfManyStranded reports whether the alert's task is on an unreachable node that affects many jobs. One alert about
+// the node then replaces the alerts about its tasks.
+func (unreachable blockedWorkByNode) isOneOfManyStranded(w *world.World, alert api.Alert) bool {
 	id, err := api.ParseTaskID(alert.Task)
 	if err != nil { // the alert is not about a specific task
 		return false
@@ -100,13 +104,13 @@ func (away absences) isOneOfManyStranded(w *world.World, alert api.Alert) bool {
 		return false
 	}
 
-	blocked := away[task.Owner()]
+	blocked := unreachable[task.Owner()]
 	return blocked != nil && len(blocked.jobs) > fewJobs
 }
 
 // blocksScheduledRun reports whether the named job is scheduled and its run is waiting for an unreachable node.
-func (away absences) blocksScheduledRun(w *world.World, job string) bool {
-	for _, blocked := range away {
+func (unreachable blockedWorkByNode) blocksScheduledRun(w *world.World, job string) bool {
+	for _, blocked := range unreachable {
 		if slices.Contains(blocked.waitingJobs, job) {
 			return w.Job(job).Lifecycle().Scheduled
 		}
@@ -115,8 +119,8 @@ func (away absences) blocksScheduledRun(w *world.World, job string) bool {
 }
 
 // hasStrandedTasks reports whether the named job has tasks stranded on an unreachable node, so that the node's alert already covers them.
-func (away absences) hasStrandedTasks(job string) bool {
-	for _, blocked := range away {
+func (unreachable blockedWorkByNode) hasStrandedTasks(job string) bool {
+	for _, blocked := range unreachable {
 		if slices.Contains(blocked.jobs, job) {
 			return true
 		}
@@ -125,8 +129,8 @@ func (away absences) hasStrandedTasks(job string) bool {
 }
 
 // alerts returns an alert for each unreachable node. The message describes what depends on the node.
-func (away absences) alerts(w *world.World) (out []api.Alert) {
-	for id, blocked := range away {
+func (unreachable blockedWorkByNode) alerts(w *world.World) (out []api.Alert) {
+	for id, blocked := range unreachable {
 		node := w.Nodes[id]
 		message, command := describeUnreachable(w, node, blocked)
 		if len(blocked.waitingJobs) > 0 {
@@ -160,18 +164,18 @@ func describeUnreachable(w *world.World, node *world.Node, blocked *blockedWork)
 }
 
 // collectBlockedWork records, for each unreachable node, the tasks that are stranded on it and the jobs that are waiting for it.
-func (away absences) collectBlockedWork(w *world.World) {
+func (unreachable blockedWorkByNode) collectBlockedWork(w *world.World) {
 	for _, job := range w.CurrentJobs() {
-		away.noteAwarder(w, job)
+		unreachable.noteAwarder(w, job)
 
 		for i := range w.Wanted(job) {
 			slot := job.Slot(i)
 			task := w.AssignmentOf(slot)
 			if task == nil || task.State.Final() {
-				away.noteWaiting(w, job, slot)
+				unreachable.noteWaiting(w, job, slot)
 				continue
 			}
-			if blocked := away[task.Owner()]; blocked != nil {
+			if blocked := unreachable[task.Owner()]; blocked != nil {
 				blocked.addTask(w, job, slot)
 			}
 		}
@@ -203,17 +207,18 @@ func appendUnlessLast(names []string, name string) []string {
 
 // noteAwarder records that an unreachable node is needed because it is the only node that may start the job's scheduled runs. It does not
 // overwrite a reason that is already recorded.
-func (away absences) noteAwarder(w *world.World, job *record.Job) {
+func (unreachable blockedWorkByNode) noteAwarder(w *world.World, job *record.Job) {
 	if job.Due.IsZero() || !lacksAwarder(w, job) {
 		return
 	}
-	if blocked := away[job.Awarder.Node]; blocked != nil && blocked.whyNeeded == nil {
+	if blocked := unreachable[job.Awarder.Node]; blocked != nil && blocked.whyNeeded == nil {
 		blocked.whyNeeded = reason.New(reason.UnreachableWithRuns, w.NameOf(job.Awarder.Node), job.Spec.Name)
 	}
 }
 
-// noteWaiting adds the job to the waiting list of an unreachable node if only that node could run the unplaced slot.
-func (away absences) noteWaiting(w *world.World, job *record.Job, slot record.SlotKey) {
+// noteWaiting checks whether an unplaced task can run only on unreachable nodes. If so, it records that the job is waiting
+// for one of them.
+func (unreachable blockedWorkByNode) noteWaiting(w *world.World, job *record.Job, slot record.SlotKey) {
 	if job.Lifecycle().Global {
 		return
 	}
@@ -222,11 +227,11 @@ func (away absences) noteWaiting(w *world.World, job *record.Job, slot record.Sl
 		return
 	}
 
-	node := awaitedNode(w, job, slot)
+	node := unreachableCandidate(w, job, slot)
 	if node == nil {
 		return
 	}
-	if blocked := away[node.ID]; blocked != nil {
+	if blocked := unreachable[node.ID]; blocked != nil {
 		blocked.waitingJobs = appendUnlessLast(blocked.waitingJobs, job.Spec.Name)
 	}
 }
@@ -247,7 +252,8 @@ func (b *blockedWork) String() string {
 	return summary + ": " + strings.Join(outcomes, ", ")
 }
 
-// describeOutcomes returns a phrase for each outcome that applies to some of the tasks. The count is omitted if it equals the total.
+// describeOutcomes returns phrases such as "2 will move" for the tasks on an unreachable node. If all tasks have the same
+// outcome, the only phrase has no count.
 func (b *blockedWork) describeOutcomes(total int) (phrases []string) {
 	groups := []struct {
 		count   int

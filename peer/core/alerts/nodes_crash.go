@@ -20,8 +20,8 @@ func Crashed(c Crash, now time.Time) []Condition {
 	return []Condition{{Fact: c, Since: c.At}}
 }
 
-// crashes returns an event for the latest crash of each member.
-func crashes(in Input) (out []Event) {
+// agentCrashEvents returns an event for the latest crash of each node's agent.
+func agentCrashEvents(in Input) (out []Event) {
 	for _, node := range in.World.Nodes {
 		if !node.IsMember() {
 			continue
@@ -61,7 +61,7 @@ func describeAgentCrash(node string, crash Crash) (message *reason.Reason, comma
 // latestCrash returns the most recent crash in a report and the start time of its condition, or zero values if there is none. A report can
 // contain several crashes, because it keeps the previous agent's conditions for a moment after a restart.
 func latestCrash(report []Condition) (newest Crash, since time.Time) {
-	for crash, start := range facts[Crash](report) {
+	for crash, start := range factsOfType[Crash](report) {
 		if crash.At.After(newest.At) {
 			newest = crash
 			since = start

@@ -22,8 +22,8 @@ const DataDisk = "data"
 // scarceResource returns the resource that the disk is running out of, bytes or inodes, or "" if it has enough of both. If the disk was
 // already low, the threshold is 25% higher to prevent flapping.
 func scarceResource(disk world.Disk, wasLow bool) world.Shortage {
-	isLow := func(free, total, maxLimit int64) bool {
-		limit := min(total/lowShare, maxLimit)
+	isLow := func(free, total, maxThreshold int64) bool {
+		limit := min(total/lowShare, maxThreshold)
 		if wasLow {
 			limit += limit / 4
 		}
@@ -50,7 +50,7 @@ func DiskLow(dir string, d world.Disk, previous []Condition) []Condition {
 }
 
 func hasLowDisk(conditions []Condition, dir string) bool {
-	for d := range facts[LowDisk](conditions) {
+	for d := range factsOfType[LowDisk](conditions) {
 		if d.Dir == dir {
 			return true
 		}
@@ -61,7 +61,7 @@ func hasLowDisk(conditions []Condition, dir string) bool {
 // diskAlerts returns an alert for each of the node's disks that is full or nearly full.
 func diskAlerts(w *world.World, node *world.Node, alarms []Alarm, report []Condition) (out []api.Alert) {
 	dataDiskFull := slices.ContainsFunc(alarms, func(alarm Alarm) bool { return alarm.Cause == CauseDisk })
-	for disk, since := range facts[LowDisk](report) {
+	for disk, since := range factsOfType[LowDisk](report) {
 		var alert api.Alert
 		if disk.Dir == DataDisk && dataDiskFull {
 			alert = fullDiskAlert(w, node)

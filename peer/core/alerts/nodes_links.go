@@ -110,14 +110,14 @@ func minorityAlert(w *world.World) api.Alert {
 // inMinority reports whether more than half of the members are unreachable from this node.
 func inMinority(in Input) bool {
 	w := in.World
-	away := 0
+	unreachable := 0
 	for _, n := range w.Nodes {
 		if isUnreachable(in, n) {
-			away++
+			unreachable++
 		}
 	}
 	_, all := w.MembersAlive()
-	return 2*away > all
+	return 2*unreachable > all
 }
 
 // brokenLinks collects the reported broken links between members that are up.
@@ -129,7 +129,7 @@ func brokenLinks(in Input) linkGraph {
 			continue
 		}
 
-		for link, since := range facts[BrokenLink](report) {
+		for link, since := range factsOfType[BrokenLink](report) {
 			if link.To == id || !isLiveMember(w, link.To) {
 				continue
 			}

@@ -76,6 +76,8 @@ func (m *MemoryWatch) threshold(total api.Bytes) api.Bytes {
 // largestUsers names the jobs and other programs that use most of a node's memory: "db (900MiB), programs outside orch (80MiB)".
 func largestUsers(sample world.MemorySample, capacity api.Bytes, listing action.Listing) string {
 	usage := map[string]api.Bytes{}
+
+	// Mention other programs only if they cut into the capacity for tasks, but then show all that they use.
 	if sample.Other(capacity) > 0 {
 		usage["programs outside orch"] = sample.Other(sample.Total)
 	}

@@ -76,9 +76,9 @@ func hasIngress(w *world.World) bool {
 	return false
 }
 
-// awaitedNode returns the unreachable member that the slot is waiting for: the one with the lowest id among those that could run it. The
-// result is nil if any such member is up, or if there is none.
-func awaitedNode(w *world.World, job *record.Job, slot record.SlotKey) *world.Node {
+// unreachableCandidate finds the unreachable node that an unplaced task is waiting for. If several could run the task, it
+// picks the lowest id. It returns nil if no node could run the task, or if a suitable node is up.
+func unreachableCandidate(w *world.World, job *record.Job, slot record.SlotKey) *world.Node {
 	holders := w.Holders(job, slot)
 
 	var first *world.Node
@@ -96,7 +96,8 @@ func awaitedNode(w *world.World, job *record.Job, slot record.SlotKey) *world.No
 	return first
 }
 
-// couldRun reports whether the node could run the slot if it were up. The holders are the nodes with the slot's data, or nil.
+// couldRun reports whether the node could run the task if the node were up. The holders argument lists the nodes with the
+// task's data, and is nil if the task may run anywhere.
 func couldRun(w *world.World, node *world.Node, job *record.Job, slot record.SlotKey, holders *world.Holders) bool {
 	if !node.IsMember() {
 		return false

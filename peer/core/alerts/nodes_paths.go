@@ -18,16 +18,16 @@ func NarrowPaths(w *world.World) (out []Condition) {
 	return out
 }
 
-// narrowPathsAlert returns a single alert for all network paths that drop large packets, or nil if there are none. The paths are combined
-// because one router can affect many of them, and the nodes cannot tell which end is at fault.
-func narrowPathsAlert(in Input) []api.Alert {
+// pathMTUAlerts returns a single alert for all network paths that drop large packets, or nil if there are none. The paths
+// are combined because one router can affect many of them, and the nodes cannot tell which end is at fault.
+func pathMTUAlerts(in Input) []api.Alert {
 	w := in.World
 	isMember := func(id api.NodeID) bool { return w.Nodes[id] != nil && w.Nodes[id].IsMember() }
 
 	var pairs []string
 	var since time.Time
 	for id, report := range in.Reports {
-		for path, start := range facts[NarrowPath](report) {
+		for path, start := range factsOfType[NarrowPath](report) {
 			if isMember(id) && isMember(path.To) {
 				pairs = append(pairs, formatPair(w.NameOf(id), w.NameOf(path.To)))
 				since = earliest(since, start)

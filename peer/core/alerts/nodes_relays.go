@@ -27,8 +27,8 @@ const (
 	routesSettle    = 30 * time.Second // how long members and routes have to stay as they are before an alert about a relay begins or ends
 )
 
-// Routes returns conditions that list the members this node reaches through a relay, the relays it uses, and the members it can dial
-// directly. It returns nil if this node uses no relay.
+// Routes tells the other nodes how this node reaches them, so that they can detect a relay that is a single point of
+// failure. It returns the lists of [routeLists] as conditions, or nil if this node uses no relay.
 func Routes(w *world.World) (out []Condition) {
 	lists := routeLists(w)
 	if len(lists[listRelayed]) == 0 {
@@ -44,7 +44,8 @@ func Routes(w *world.World) (out []Condition) {
 	return sorted(out)
 }
 
-// routeLists groups the short ids of the other members by how this node reaches them. The keys are the names of the lists.
+// routeLists sorts the other nodes into three lists of short ids: nodes reached through a relay, those relays, and nodes
+// that can be dialed directly. The result is keyed by list name.
 func routeLists(w *world.World) map[string][]string {
 	lists := map[string][]string{}
 	for id, node := range w.Nodes {
@@ -67,7 +68,7 @@ func routeLists(w *world.World) map[string][]string {
 
 // decodeRouteList reassembles the named route list from one node's conditions and returns its short node ids.
 func decodeRouteList(conditions []Condition, name string) (ids []string) {
-	for list := range facts[RouteList](conditions) {
+	for list := range factsOfType[RouteList](conditions) {
 		if list.Name == name {
 			ids = append(ids, list.ShortIDs...)
 		}
@@ -102,15 +103,16 @@ func RelayedBy(w *world.World, reports map[api.NodeID][]Condition) map[api.NodeI
 func presentMembers(w *world.World) map[string]*world.Node {
 	out := map[string]*world.Node{}
 	for id, n := range w.Nodes {
-		if n.IsMember() && n.PresenceAt(w.Now, 0) != world.Gone {
+		if n.IsMember() && n.PresenceAt(w.Now, noFailoverDelay) != world.Gone {
 			out[id.Short()] = n
 		}
 	}
 	return out
 }
 
-// onlyRelays returns an event for each member that is the only possible relay between some pair of nodes, including dismissed events.
-func onlyRelays(in Input) (out []Event) {
+// soleRelayEvents returns an event for each node that is the only relay between two nodes that cannot connect directly. It
+// includes events that a user has dismissed.
+func soleRelayEvents(in Input) (out []Event) {
 	// While membership or routes are changing, the reports contradict each other. Keep the previous alerts.
 	if !routesSettled(in) {
 		return previousRelayEvents(in)
@@ -121,12 +123,15 @@ func onlyRelays(in Input) (out []Event) {
 		alert := nodeAlert(w, relay, api.AlertOnlyRelay)
 		alert.Message = reason.New(reason.OnlyRelay, alert.Node, namesOf(w, dependents)).String()
 		alert.Command = reason.ShowNodes
+
+		// Date the event by the latest join, so that a dismissed alert returns when another node joins.
 		out = append(out, newEvent(alert, string(relay.ID), lastJoined(w)))
 	}
 	return out
 }
 
-// previousRelayEvents returns an event for each only-relay alert of the previous list whose relay is still present.
+// previousRelayEvents repeats the previous check's alerts about nodes that are the only relay between two others. It drops
+// an alert if the relay is no longer present.
 func previousRelayEvents(in Input) (out []Event) {
 	for _, alert := range in.Previous {
 		if alert.Kind != api.AlertOnlyRelay {
@@ -156,14 +161,14 @@ func namesOf(w *world.World, nodes nodeSet) (names reason.List) {
 	return names
 }
 
-// routesSettled reports whether the members and their routes have been stable for routesSettle.
+// routesSettled reports whether it has been long enough since a node came up, went down, or changed its relays.
 func routesSettled(in Input) bool {
 	now := in.World.Now
 	for id, node := range in.World.Nodes {
 		if !node.IsMember() {
 			continue
 		}
-		if node.PresenceAt(now, 0) == world.Unknown {
+		if node.PresenceAt(now, noFailoverDelay) == world.Unknown {
 			return false // the member is restarting
 		}
 		if now.Sub(node.Since) < routesSettle {
@@ -179,8 +184,8 @@ func routesSettled(in Input) bool {
 	return true
 }
 
-// dependentsOfRelays finds the relays that are single points of failure, and maps each one to the members that depend on it. Two members
-// that need a relay depend on a node if it is the only node that both can dial.
+// dependentsOfRelays maps each relay that is a single point of failure to the nodes that depend on it. Two nodes that
+// cannot connect directly depend on a relay if it is the only node that both can dial.
 func dependentsOfRelays(in Input) map[*world.Node]nodeSet {
 	present := presentMembers(in.World)
 	dialable := dialableMembers(in, present)
@@ -221,7 +226,7 @@ func insert(sets map[*world.Node]nodeSet, key, n *world.Node) {
 	sets[key][n] = true
 }
 
-// onlyCommon returns the node that is in both sets, or nil unless there is exactly one.
+// onlyCommon returns the one node that the sets have in common. It returns nil if they share no node, or several.
 func onlyCommon(a, b nodeSet) (only *world.Node) {
 	for n := range a {
 		if !b[n] {

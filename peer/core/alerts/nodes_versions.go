@@ -48,11 +48,11 @@ func VersionsVary(since, now time.Time) []Condition {
 	return []Condition{{Fact: MixedVersions{}, Since: since}}
 }
 
-// versionsAlert returns an alert if the members run different versions and a live node reports that this has lasted too long.
-func versionsAlert(in Input) []api.Alert {
+// mixedVersionAlerts returns an alert if the nodes have been running different versions of orch for too long.
+func mixedVersionAlerts(in Input) []api.Alert {
 	var since time.Time
 	for id, report := range in.Reports {
-		for _, start := range facts[MixedVersions](report) {
+		for _, start := range factsOfType[MixedVersions](report) {
 			if in.World.Node(id).Alive {
 				since = earliest(since, start)
 			}
@@ -89,7 +89,7 @@ func conflictAlerts(in Input) (out []api.Alert) {
 			continue
 		}
 
-		for conflict, since := range facts[VersionConflict](in.Reports[id]) {
+		for conflict, since := range factsOfType[VersionConflict](in.Reports[id]) {
 			if seen[conflict.Node] {
 				continue
 			}

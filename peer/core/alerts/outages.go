@@ -22,11 +22,11 @@ type downtime struct {
 }
 
 // withOutages records which services have no ready task, and adds alerts to the list for outages that have lasted too long.
-func (h *History) withOutages(in Input, away absences, all []api.Alert) []api.Alert {
+func (h *History) withOutages(in Input, unreachable blockedWorkByNode, all []api.Alert) []api.Alert {
 	w := in.World
 	causes := outageCauses(all)
 	h.expireOutages(w)
-	h.noteOutages(w, away)
+	h.noteOutages(w, unreachable)
 	h.selectListedOutages(w, causes)
 
 	mergedIDs := map[string]bool{}
@@ -59,7 +59,8 @@ func outageCauses(all []api.Alert) map[string]api.Alert {
 	return causes
 }
 
-// selectListedOutages decides which outages get an alert of their own.
+// selectListedOutages decides which service outages get an alert of their own. The causes are existing alerts that already
+// explain an outage, by job name.
 func (h *History) selectListedOutages(w *world.World, causes map[string]api.Alert) {
 	for name, outage := range h.outages {
 		job := w.Index.Jobs[name]
@@ -83,7 +84,7 @@ func (h *History) selectListedOutages(w *world.World, causes map[string]api.Aler
 	}
 }
 
-// expireOutages forgets the outages that ended long ago or before an update, and those of stopped or removed jobs.
+// expireOutages forgets old service outages, and the outages of stopped or removed jobs.
 func (h *History) expireOutages(w *world.World) {
 	hasEnded := func(period faultPeriod) bool { return !period.last.Equal(h.lastCheck) }
 
@@ -123,7 +124,7 @@ func explainsOutage(a api.Alert) bool {
 }
 
 // noteOutages starts or extends an outage for each service that has no ready task now.
-func (h *History) noteOutages(w *world.World, away absences) {
+func (h *History) noteOutages(w *world.World, unreachable blockedWorkByNode) {
 	for name, job := range w.Index.Jobs {
 		if whyDown(w, job) == nil {
 			continue
@@ -133,7 +134,7 @@ func (h *History) noteOutages(w *world.World, away absences) {
 		if outage == nil {
 			outage = &downtime{hash: job.Hash}
 		}
-		if !outage.listed && away.hasStrandedTasks(name) {
+		if !outage.listed && unreachable.hasStrandedTasks(name) {
 			continue // the alert about the unreachable node already covers the outage
 		}
 		h.outages[name] = outage
@@ -157,8 +158,8 @@ func (o *downtime) isDue(w *world.World, job *record.Job) bool {
 	return o.flaps(w.Now, grace)
 }
 
-// whyDown explains why a service has no ready task, using the reason of its first affected slot. It returns nil if any task is ready, if no
-// task should be running, or if the tasks are only waiting for another job.
+// whyDown explains why a service has no ready task, using the first affected task as the example. It returns nil if the
+// service has no task that should run, or is only waiting for another job. It also returns nil if any task is ready.
 func whyDown(w *world.World, job *record.Job) *reason.Reason {
 	if !isActive(job) || job.Lifecycle().Batch {
 		return nil
@@ -183,8 +184,8 @@ func whyDown(w *world.World, job *record.Job) *reason.Reason {
 	return firstReason
 }
 
-// whyUnready explains why the slot has no ready instance, or returns nil if it has one. A task does not have to listen on a port to be
-// ready, because many tasks are only clients.
+// whyUnready explains why the task is not ready, or returns nil if it is. A ready task does not have to listen on a port,
+// because many tasks are only clients.
 func whyUnready(w *world.World, job *record.Job, slot record.SlotKey) *reason.Reason {
 	// The previous instance keeps serving while it is being replaced.
 	if previous := w.Earlier(job, slot); previous != nil && w.Node(previous.Node).Up() {

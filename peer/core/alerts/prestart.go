@@ -39,7 +39,8 @@ func preStartAlerts(w *world.World) (out []api.Alert) {
 	return out
 }
 
-// latestPreStartSteps maps each service that was stopped for pre_start steps to the latest of those steps.
+// latestPreStartSteps finds the services that a deploy has stopped in order to run their pre_start steps. Each step is a
+// job. The result maps a service to its newest step.
 func latestPreStartSteps(w *world.World) map[*record.Job]*record.Job {
 	steps := map[*record.Job]*record.Job{}
 	for _, step := range w.Index.Jobs {

@@ -25,9 +25,9 @@ type batchQueue struct {
 	reservedByServices map[api.NodeID]api.Resources // what services have reserved; nil until the table was read
 }
 
-// willServe reports whether an unplaced slot can be expected to run eventually: it is only waiting for other batch tasks to finish, and the
-// queue is making progress.
-func (q *batchQueue) willServe(job *record.Job, slot record.SlotKey) bool {
+// isWaitingItsTurn reports whether an unplaced batch task is only waiting for other batch tasks to finish, in a queue that
+// is making progress. Such a task needs no alert.
+func (q *batchQueue) isWaitingItsTurn(job *record.Job, slot record.SlotKey) bool {
 	w := q.w
 	if capacity.ClassOf(&job.Spec) != capacity.ClassBatch {
 		return false
@@ -36,13 +36,13 @@ func (q *batchQueue) willServe(job *record.Job, slot record.SlotKey) bool {
 		return false
 	}
 
-	// A slot that did not use capacity when it was free has some other problem.
+	// A task that did not use capacity when it was free has some other problem.
 	vacancy := w.VacancyOf(slot)
 	if vacancy != nil && vacancy.Skips > 0 {
 		return false
 	}
 
-	// Scan the table only once, on first use.
+	// Scan the cluster state only once, on first use.
 	if q.reservedByServices == nil {
 		q.reservedByServices = serviceReservations(w)
 		q.progressing = isQueueProgressing(w)

@@ -38,8 +38,8 @@ func NewReport(boot string, seq uint64, conditions []Condition, now time.Time) R
 	return r
 }
 
-// CarryOver returns the newly found conditions, sorted and truncated to the limits of a report. A condition that is also in the previous
-// list, which must be sorted, keeps its start time. A new condition without a start time starts now.
+// CarryOver prepares the faults found by the latest check for reporting: it sorts them, limits their number, and sets
+// their start times. A fault that is also in previous keeps its start time. The previous list must be sorted.
 func CarryOver(previous, found []Condition, now time.Time) []Condition {
 	out := slices.Clone(found)
 	for i := range out {
@@ -124,7 +124,7 @@ type ReceivedConditions struct {
 	restartedAt   time.Time   // when the first report of Boot came
 }
 
-// With returns the state updated with a newly received report.
+// With returns a copy of h that includes a new fault report from the node. It ignores outdated reports.
 func (h ReceivedConditions) With(report Report, now time.Time) ReceivedConditions {
 	if report.Seq == 0 {
 		return h // the report was sent before the node's first check

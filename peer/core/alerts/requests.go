@@ -86,7 +86,7 @@ func (r *Requests) trafficOf(job string, total RequestCount) *traffic {
 // update adds the requests since the last check to the current minute, and evaluates the minute if it is over.
 func (t *traffic) update(w *world.World, job *record.Job, total RequestCount) {
 	// Count requests only while the job should be able to answer. Otherwise a more specific alert explains the failures.
-	if shouldAnswer(w, job.Spec.Name) || servesWithoutTasks(job) {
+	if hasHealthyTask(w, job.Spec.Name) || servesWithoutTasks(job) {
 		t.current.All += total.All - t.total.All
 		t.current.Failed += total.Failed - t.total.Failed
 	}
@@ -150,7 +150,7 @@ func withFailingRequests(in Input, all []api.Alert) []api.Alert {
 		if len(domains) == 0 {
 			continue
 		}
-		if !shouldAnswer(w, name) && hasOutageCause(all, name) {
+		if !hasHealthyTask(w, name) && hasOutageCause(all, name) {
 			continue // the job has no healthy task, and another alert explains why
 		}
 
@@ -169,8 +169,8 @@ func failingJobs(in Input) reportedFaults {
 	w := in.World
 	faults := reportedFaults{}
 	for id, report := range in.Reports {
-		for failing, since := range facts[FailingRequests](report) {
-			if w.Node(id).PresenceAt(w.Now, 0) != world.Gone {
+		for failing, since := range factsOfType[FailingRequests](report) {
+			if w.Node(id).PresenceAt(w.Now, noFailoverDelay) != world.Gone {
 				faults.add(failing.Job, w.NameOf(id), since)
 			}
 		}

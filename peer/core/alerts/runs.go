@@ -62,7 +62,7 @@ func taskRunningFor(w *world.World, job *record.Job, duration time.Duration) *re
 // longestGoodRun returns the longest duration of a completed task in the job's earlier runs. The result is at least one second, or 0 if no
 // task has completed.
 func longestGoodRun(w *world.World, j *record.Job) (longest time.Duration) {
-	for _, run := range earlierRuns(w, j) {
+	for _, run := range earlierRunsUnlessComplete(w, j) {
 		for _, t := range run.Tasks {
 			if t.Ended.State == api.Complete && !t.Ended.StartedAt.IsZero() {
 				longest = max(longest, time.Second, t.Ended.FinishedAt.Sub(t.Ended.StartedAt))
@@ -72,9 +72,10 @@ func longestGoodRun(w *world.World, j *record.Job) (longest time.Duration) {
 	return longest
 }
 
-// unfinishedRun returns the start time of the previous run if the job's runs never finish. Otherwise it returns the zero time.
-func unfinishedRun(w *world.World, job *record.Job) time.Time {
-	runs := earlierRuns(w, job)
+// lastUnfinishedRunStart detects a job that has run several times without ever succeeding. It returns the start time of
+// the previous run, or the zero time for any other job.
+func lastUnfinishedRunStart(w *world.World, job *record.Job) time.Time {
+	runs := earlierRunsUnlessComplete(w, job)
 	if len(runs) < minUnfinished || slices.ContainsFunc(runs, hasSucceeded) {
 		return time.Time{}
 	}
@@ -83,5 +84,5 @@ func unfinishedRun(w *world.World, job *record.Job) time.Time {
 	if len(previous.Tasks) == 0 {
 		return time.Time{} // a run that was never placed is reported as missed
 	}
-	return time.UnixMilli(previous.Incarnation)
+	return time.UnixMilli(previous.Incarnation) // a run is identified by its start time
 }

@@ -66,12 +66,12 @@ func (s Service) needsOwnAlert(w *world.World) bool {
 	if s.HasInternalErrors {
 		return true
 	}
-	return s.refusedRecently(w.Now) && shouldAnswer(w, s.Name)
+	return s.refusedRecently(w.Now) && hasHealthyTask(w, s.Name)
 }
 
-// shouldAnswer reports whether the named job has a task that appears healthy, so that connections should succeed. A job without such a task
-// is stopped, is starting, or has a more specific alert.
-func shouldAnswer(w *world.World, name string) bool {
+// hasHealthyTask reports whether the named job has a task that appears healthy, so that connections should succeed. A job
+// without such a task is stopped, is starting, or has a more specific alert.
+func hasHealthyTask(w *world.World, name string) bool {
 	job := activeJob(w, name)
 	if job == nil {
 		return false
@@ -115,7 +115,7 @@ func refusingServices(in Input) reportedFaults {
 	w := in.World
 	faults := reportedFaults{}
 	for id, report := range in.Reports {
-		for refused, since := range facts[RefusedConnections](report) {
+		for refused, since := range factsOfType[RefusedConnections](report) {
 			if w.Node(id).Up() && hasLasted(w, since, refusalGrace) {
 				faults.add(refused.Service, w.NameOf(id), since)
 			}

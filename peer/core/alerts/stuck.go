@@ -10,13 +10,12 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
-// stuckDataAlerts returns alerts for volumes that cannot be promoted or demoted, and for primaries that should move to another node but
-// cannot.
+// stuckDataAlerts returns alerts for volumes that cannot switch between primary and copy, or cannot move to another node.
 func stuckDataAlerts(in Input) (out []api.Alert) {
 	w := in.World
 	for name, records := range w.Index.Volumes {
 		for _, volume := range records {
-			if why := whyBlocked(in, volume); why != nil {
+			if why := whyRoleChangeBlocked(in, volume); why != nil {
 				out = append(out, blockedCopyAlert(w, volume, why))
 			}
 		}
@@ -33,7 +32,7 @@ func blockedCopyAlert(w *world.World, volume *record.Volume, why *reason.Reason)
 		job = w.Job(jobs[0])
 	}
 
-	alert := newVolumeAlert(api.AlertCopyBlocked, name, demand{job: job}, time.Time{}, why)
+	alert := newVolumeAlert(api.AlertCopyBlocked, name, copyRequirement{job: job}, time.Time{}, why)
 	alert.ID = copyAlertID(w, alert.Kind, volume)
 	alert.Node = w.NameOf(w.NodeOfVolume(volume))
 	return alert
@@ -52,14 +51,14 @@ func stuckMoveAlerts(w *world.World, name string) []api.Alert {
 
 	node := w.NameOf(w.NodeOfVolume(primary))
 	message := reason.New(reason.MoveStuck, name, slot.Job, node, why)
-	alert := newVolumeAlert(api.AlertMoveStuck, name, demand{job: w.Job(slot.Job)}, time.Time{}, message)
+	alert := newVolumeAlert(api.AlertMoveStuck, name, copyRequirement{job: w.Job(slot.Job)}, time.Time{}, message)
 	alert.Node = node
 	return []api.Alert{alert}
 }
 
-// whyBlocked explains why a volume cannot change its role: demoting a former primary fails, or a running container prevents a copy from
-// being promoted. It returns nil if the volume is not blocked.
-func whyBlocked(in Input, volume *record.Volume) *reason.Reason {
+// whyRoleChangeBlocked explains why a former primary volume cannot become a copy, or why a copy cannot become the primary.
+// It returns nil if nothing is in the way.
+func whyRoleChangeBlocked(in Input, volume *record.Volume) *reason.Reason {
 	w := in.World
 	if volume.Role() == record.RoleDemoting && volume.Fault != "" && w.IsReachable(volume) {
 		return reason.New(reason.DemotionFails, volume.Key.Name, w.NameOf(w.NodeOfVolume(volume)))

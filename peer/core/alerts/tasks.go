@@ -21,8 +21,8 @@ const (
 	minCalm     = 30 * time.Second // a task that has crashed counts as crashing for at least this long after the last time
 )
 
-// jobTaskAlerts returns the alerts about the job's wanted tasks. Tasks with the same kind of problem share one alert, which describes the
-// first task and states how many are affected.
+// jobTaskAlerts returns the alerts about the job's tasks. Tasks with the same kind of problem share one alert, which
+// describes the first task and states how many are affected.
 func jobTaskAlerts(in Input, job *record.Job, queue *batchQueue) (out []api.Alert) {
 	w := in.World
 	if lacksEligibleNode(w, job) {
@@ -72,10 +72,10 @@ type taskProblem struct {
 	since time.Time
 }
 
-// problemToReport returns the problem for which a wanted slot needs an alert, or nil.
+// problemToReport returns the task's problem if it deserves an alert, or nil.
 func problemToReport(w *world.World, job *record.Job, slot record.SlotKey, queue *batchQueue) *taskProblem {
 	if problem := problemOf(w, job, slot); problem != nil {
-		if problem.kind == api.AlertTaskUnserved && queue.willServe(job, slot) {
+		if problem.kind == api.AlertTaskUnserved && queue.isWaitingItsTurn(job, slot) {
 			return nil // a batch task that is only waiting its turn
 		}
 		return problem
@@ -95,7 +95,7 @@ func hasLasted(w *world.World, start time.Time, d time.Duration) bool {
 	return w.Now.Sub(start).Abs() >= d
 }
 
-// problemOf returns the current problem of a wanted slot, or nil if it has none.
+// problemOf returns what is wrong with a task that should be running, or nil if nothing is.
 func problemOf(w *world.World, job *record.Job, slot record.SlotKey) *taskProblem {
 	task := w.AssignmentOf(slot)
 	if task == nil {
@@ -105,7 +105,7 @@ func problemOf(w *world.World, job *record.Job, slot record.SlotKey) *taskProble
 	if task.State == api.Complete || exitedNormally(job, task) {
 		return nil
 	}
-	if reportsRuns(job) && hasFailed(w, job, task) {
+	if isScheduledOrAtMostOnce(job) && hasFailed(w, job, task) {
 		return nil // a failed run is reported as an event
 	}
 	if task.WillNotRestart(job) { // the task has failed and will not be restarted
@@ -136,7 +136,7 @@ func problemOfUnfinished(w *world.World, job *record.Job, task *record.Assignmen
 
 // problemOfWaiting returns a problem if no task has served the slot for placeGrace, unless the slot is waiting for another job.
 func problemOfWaiting(w *world.World, job *record.Job, slot record.SlotKey) *taskProblem {
-	since, unserved := unservedSince(w, job, slot)
+	since, unserved := notRunningSince(w, job, slot)
 	if !unserved {
 		return nil
 	}
@@ -163,7 +163,7 @@ func isLiveTask(w *world.World, task *record.Assignment) bool {
 
 // isGone reports whether the assignment's node is unreachable and is not expected back shortly.
 func isGone(w *world.World, task *record.Assignment) bool {
-	return w.Node(task.Owner()).PresenceAt(w.Now, 0) == world.Gone
+	return w.Node(task.Owner()).PresenceAt(w.Now, noFailoverDelay) == world.Gone
 }
 
 // earlierVersionServes reports whether the slot is still served by an instance of a different job version, as during an update. An earlier
@@ -193,7 +193,7 @@ func problemOfRunning(w *world.World, job *record.Job, task *record.Assignment) 
 		return &taskProblem{kind: api.AlertTaskUnserved, since: changedAt}
 	}
 
-	portClosed := unservedPort(job, task) != nil || unservedDomain(job, task) != nil
+	portClosed := closedIngressPort(job, task) != nil || domainWithClosedPort(job, task) != nil
 	if portClosed && hasLasted(w, task.StartedAt, listenGrace) {
 		deadline := task.StartedAt.Add(listenGrace)
 		return &taskProblem{kind: api.AlertTaskUnserved, since: latest(changedAt, deadline)}
@@ -206,16 +206,16 @@ func shouldListen(job *record.Job, task *record.Assignment) bool {
 	return task.Hash == job.Hash && task.Good() && job.Spec.NetworkOf() == ""
 }
 
-// unservedPort returns an ingress port of the job that the task should listen on but does not, or nil.
-func unservedPort(job *record.Job, task *record.Assignment) *api.Port {
+// closedIngressPort returns an ingress port of the job that the task should listen on but does not, or nil.
+func closedIngressPort(job *record.Job, task *record.Assignment) *api.Port {
 	if !shouldListen(job, task) {
 		return nil
 	}
 
 	// A port that an update is waiting for is always required.
-	awaited := task.MissingPort(&job.Spec)
+	requiredPort := task.MissingPort(&job.Spec)
 	for i, port := range job.Spec.Ports {
-		if port.Ingress() && record.TargetOf(port) == awaited {
+		if port.Ingress() && record.TargetOf(port) == requiredPort {
 			return &job.Spec.Ports[i]
 		}
 	}
@@ -290,7 +290,7 @@ func crashesOccasionally(w *world.World, job *record.Job, task *record.Assignmen
 	if !task.IsCurrent(job) || isFinished(job, task) {
 		return false
 	}
-	if reportsRuns(job) {
+	if isScheduledOrAtMostOnce(job) {
 		return false // a failed run is reported as an event
 	}
 	if task.Crashes.Relapses < minRelapses {
@@ -302,9 +302,9 @@ func crashesOccasionally(w *world.World, job *record.Job, task *record.Assignmen
 	return !recovered
 }
 
-// unservedSince returns the time since which no task has served a wanted slot. It returns false if the slot is served, or if a live node is
-// starting or stopping its task normally.
-func unservedSince(w *world.World, job *record.Job, slot record.SlotKey) (since time.Time, ok bool) {
+// notRunningSince returns when a task that should be running began to wait. It returns false if the task is running, or is
+// starting or stopping normally.
+func notRunningSince(w *world.World, job *record.Job, slot record.SlotKey) (since time.Time, ok bool) {
 	task := w.AssignmentOf(slot)
 	if task == nil {
 		return unplacedSince(w, job, slot), true

@@ -14,7 +14,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
-// newTaskAlert builds the alert about a problem in one slot of the job.
+// newTaskAlert builds the alert about a problem of one task.
 func newTaskAlert(in Input, job *record.Job, slot record.SlotKey, problem *taskProblem) api.Alert {
 	w := in.World
 	message, command := describeTask(in, job, slot, problem.kind)
@@ -32,7 +32,7 @@ func newTaskAlert(in Input, job *record.Job, slot record.SlotKey, problem *taskP
 	return alert
 }
 
-// describeTask returns the message and the suggested command for an alert of the given kind about the slot.
+// describeTask returns the message and the suggested command for an alert of the given kind about a task.
 func describeTask(in Input, job *record.Job, slot record.SlotKey, kind api.AlertKind) (*reason.Reason, string) {
 	task := in.World.AssignmentOf(slot)
 	if task == nil {
@@ -46,12 +46,13 @@ func describeTask(in Input, job *record.Job, slot record.SlotKey, kind api.Alert
 		// Suggest inspecting the task, because only the task has the output of the health check.
 		return reason.New(reason.TaskUnhealthy, slot), fmt.Sprintf(reason.RunInspect, slot)
 	default:
-		return describeUnserved(in, job, task)
+		return describeUnavailableTask(in, job, task)
 	}
 }
 
-// describeUnserved returns the alert message and the suggested command for a task that has been placed but does not serve.
-func describeUnserved(in Input, job *record.Job, task *record.Assignment) (*reason.Reason, string) {
+// describeUnavailableTask returns the alert message and the suggested command for a task that was assigned to a node but
+// is not working.
+func describeUnavailableTask(in Input, job *record.Job, task *record.Assignment) (*reason.Reason, string) {
 	w := in.World
 	slot := task.Key
 	node := w.NameOf(task.Owner())
@@ -84,10 +85,10 @@ func describeUnserved(in Input, job *record.Job, task *record.Assignment) (*reas
 
 // describeClosedPort returns a message about an ingress port or a domain for which the task does not listen, or nil.
 func describeClosedPort(job *record.Job, task *record.Assignment) *reason.Reason {
-	if port := unservedPort(job, task); port != nil {
+	if port := closedIngressPort(job, task); port != nil {
 		return reason.New(reason.TaskNotListening, task.Key, record.TargetOf(*port), port.Published)
 	}
-	if domain := unservedDomain(job, task); domain != nil {
+	if domain := domainWithClosedPort(job, task); domain != nil {
 		port := cmp.Or(domain.Port, api.HTTPPort)
 		return reason.New(reason.DomainTargetNotListening, task.Key, port, domain.Name+domain.Path)
 	}
@@ -122,7 +123,7 @@ func withExit(message *reason.Reason, c record.Crashes) *reason.Reason {
 	return message
 }
 
-// describeWaiting returns the alert message and the suggested command for a slot that is not running on any node.
+// describeWaiting returns the alert message and the suggested command for a task that is not running on any node.
 func describeWaiting(in Input, job *record.Job, slot record.SlotKey) (*reason.Reason, string) {
 	w := in.World
 	listTasks := fmt.Sprintf(reason.RunTasks, slot.Job)
@@ -131,9 +132,9 @@ func describeWaiting(in Input, job *record.Job, slot record.SlotKey) (*reason.Re
 		return reason.New(reason.TaskWaits, slot, why), listTasks
 	}
 
-	message := reason.New(reason.TaskWaits, slot, whyUnserved(in, job, slot))
+	message := reason.New(reason.TaskWaits, slot, whyNotRunning(in, job, slot))
 	if policy.Recovery(w).Awaited(job, slot) != nil {
-		return message, listTasks
+		return message, listTasks // the task is waiting for its data after a cluster restore
 	}
 	return message, fmt.Sprintf(reason.RunExplain, slot.Job)
 }
@@ -147,7 +148,8 @@ func waitsForItsNode(w *world.World, job *record.Job, slot record.SlotKey) bool 
 	return holders != nil && slices.Contains(holders.Nodes, w.AssignmentOf(slot).Owner())
 }
 
-// describeOutlook explains what will happen to the slot if its node remains unreachable: it fails over, stays, or moves after a delay.
+// describeOutlook explains what will happen to the task if its node remains unreachable: it fails over, stays, or moves
+// after a delay.
 func describeOutlook(w *world.World, job *record.Job, slot record.SlotKey) *reason.Reason {
 	if job.Lifecycle().AtMostOnce {
 		return reason.New(reason.NotReplacedAtMostOnce)
@@ -167,9 +169,9 @@ func describeOutlook(w *world.World, job *record.Job, slot record.SlotKey) *reas
 	return reason.New(reason.MovesAfter, job.FailoverAfter())
 }
 
-// whyUnserved explains why the slot is not running. It uses only information that every node has, and not auction results, which only the
-// job's coordinator knows.
-func whyUnserved(in Input, job *record.Job, slot record.SlotKey) *reason.Reason {
+// whyNotRunning explains why a task is not running. It uses only information that every node has. That excludes the
+// details of failed placements, which only the node that schedules the job knows.
+func whyNotRunning(in Input, job *record.Job, slot record.SlotKey) *reason.Reason {
 	w := in.World
 	if why := w.WhyNoSecret(job); why != nil {
 		return why
@@ -187,7 +189,7 @@ func whyUnserved(in Input, job *record.Job, slot record.SlotKey) *reason.Reason 
 		}
 	}
 
-	// The slot may be tied to nodes that are down or cannot start it yet.
+	// The task may be tied to nodes that are down or cannot start it yet.
 	if holders := w.AbsentHolders(job, slot); holders != nil {
 		if len(holders.Nodes) > 0 && !holders.Sidecar {
 			return reason.New(reason.HolderUnreachable, holders.Why)
@@ -200,28 +202,28 @@ func whyUnserved(in Input, job *record.Job, slot record.SlotKey) *reason.Reason 
 	return whyUnplaced(w, job, slot)
 }
 
-// whyDataUnavailable returns a reason if the data of the slot's volumes is not copied yet, lost, misplaced or awaited, or nil otherwise.
+// whyDataUnavailable explains why a task cannot start for lack of its data. It returns nil if data is not the obstacle.
 func whyDataUnavailable(in Input, job *record.Job, slot record.SlotKey) *reason.Reason {
 	w := in.World
 	if why := policy.Replicas(w).WhyNoReplica(job, slot); why != nil {
-		return why
+		return why // the task reads a volume copy that no live node has
 	}
 	if why := whyLost(in, job, slot); why != nil {
 		return why
 	}
 	if why := w.WhyDataMisplaced(job, slot); why != nil {
-		return why
+		return why // constraints exclude every node with the data
 	}
 	if policy.Recovery(w).Awaited(job, slot) != nil {
-		return reason.New(reason.DataAwaited)
+		return reason.New(reason.DataAwaited) // the cluster was restored from a backup, but this data was not yet
 	}
 	return nil
 }
 
-// whyUnplaced explains why no node has taken a slot whose secrets and data are available.
+// whyUnplaced explains why no node has accepted a task whose secrets and data are available.
 func whyUnplaced(w *world.World, job *record.Job, slot record.SlotKey) *reason.Reason {
 	if job.Lifecycle().AtMostOnce && !w.Node(job.Awarder.Node).IsAwarderOf(job) {
-		return reason.New(reason.AwaitsAwarder)
+		return reason.New(reason.AwaitsAwarder) // the only node that may schedule the job is unavailable
 	}
 
 	task := w.AssignmentOf(slot)
@@ -231,7 +233,7 @@ func whyUnplaced(w *world.World, job *record.Job, slot record.SlotKey) *reason.R
 	if lacksCapacity(w, job, slot) {
 		return reason.New(reason.NoCapacity)
 	}
-	if node := awaitedNode(w, job, slot); node != nil {
+	if node := unreachableCandidate(w, job, slot); node != nil {
 		return reason.New(reason.AwaitsNode, w.NameOf(node.ID))
 	}
 	return reason.New(reason.NoNodeAccepts)

@@ -28,7 +28,7 @@ func (o *Overlaps) Observe(w *world.World, listing action.Listing) (out []Condit
 	overlapping := map[string]time.Time{}
 	for _, container := range listing.Containers {
 		if container.State != runtime.Running || listing.Unlisted[container.Driver] {
-			continue
+			continue // not running, or its driver did not respond
 		}
 
 		labels := container.Labels
@@ -55,8 +55,7 @@ func (o *Overlaps) Observe(w *world.World, listing action.Listing) (out []Condit
 	return out
 }
 
-// readyTask returns the assignment of a slot of the named job if its task is ready and its node is not considered dead. Otherwise it
-// returns nil.
+// readyTask looks up a task by job name and index. It returns nil if the task is not ready or its node is considered dead.
 func readyTask(w *world.World, name string, slot int) *record.Assignment {
 	job := activeJob(w, name)
 	if job == nil {
@@ -82,7 +81,7 @@ func overlapAlerts(in Input) (out []api.Alert) {
 			continue
 		}
 
-		for duplicate, since := range facts[SecondInstance](in.Reports[id]) {
+		for duplicate, since := range factsOfType[SecondInstance](in.Reports[id]) {
 			task := readyTask(w, duplicate.Job, duplicate.Slot)
 			if task == nil || listedJobs[duplicate.Job] {
 				continue

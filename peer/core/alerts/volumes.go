@@ -21,28 +21,28 @@ const (
 	unreachableGrace = 10 * time.Minute // how long a copy on an unreachable node still counts, until the primary replaces it
 )
 
-// A demand describes the copies that a volume should have, along with the job details that its alerts need.
-type demand struct {
+// A copyRequirement describes the copies that a volume should have, along with the job details that its alerts need.
+type copyRequirement struct {
 	record.ReplicaDemand
 	job        *record.Job        // the job that requests the copies, or else the first that mounts the volume, or nil
 	faultyTask *record.Assignment // a live assignment in which the primary has recorded a replication error, or nil
 }
 
-// demands returns the replication requirements of every volume that should have copies, keyed by volume name.
-func demands(w *world.World) map[string]demand {
-	out := map[string]demand{}
+// copyRequirements returns the replication requirements of every volume that should have copies, keyed by volume name.
+func copyRequirements(w *world.World) map[string]copyRequirement {
+	out := map[string]copyRequirement{}
 	for _, name := range w.Index.ReplicatedVolumes() {
-		wanted, _ := policy.Replicas(w).DemandOf(name)
-		if wanted.Count == 0 {
+		required, _ := policy.Replicas(w).DemandOf(name) // it does not matter whether the count was just lowered
+		if required.Count == 0 {
 			continue
 		}
 
 		slots := w.Index.SlotsMounting(name)
-		job := w.Index.Jobs[wanted.Job]
+		job := w.Index.Jobs[required.Job]
 		if job == nil {
 			job = firstJobOf(w, slots)
 		}
-		out[name] = demand{ReplicaDemand: wanted, job: job, faultyTask: taskWithReplicationError(w, slots)}
+		out[name] = copyRequirement{ReplicaDemand: required, job: job, faultyTask: taskWithReplicationError(w, slots)}
 	}
 	return out
 }
@@ -70,7 +70,7 @@ func taskWithReplicationError(w *world.World, slots []record.SlotKey) *record.As
 
 // requestingJob returns the name of the job that requests the copies, for use in a message. Without such a job it returns "it", meaning the
 // volume.
-func (d demand) requestingJob() string { return cmp.Or(d.Job, "it") }
+func (d copyRequirement) requestingJob() string { return cmp.Or(d.Job, "it") }
 
 // A Replica is the state of a volume copy, as observed by the node that stores it.
 type Replica struct {
@@ -88,7 +88,7 @@ func ReplicaConditions(w *world.World, copies map[string]Replica) (out []Conditi
 		return nil
 	}
 
-	byVolume := demands(w)
+	byVolume := copyRequirements(w)
 	for name, replica := range copies {
 		if replica.Writer != "" {
 			out = append(out, Condition{Fact: BlockedReplica{Volume: name, Container: replica.Writer}})
@@ -98,8 +98,8 @@ func ReplicaConditions(w *world.World, copies map[string]Replica) (out []Conditi
 		}
 
 		// The primary takes a snapshot at every interval, so even the copy of an idle volume keeps changing.
-		wanted, ok := byVolume[name]
-		if ok && replica.Unchanged > wanted.MaxReplicaAge() {
+		required, ok := byVolume[name]
+		if ok && replica.Unchanged > required.MaxReplicaAge() {
 			out = append(out, Condition{Fact: OldReplica{Volume: name, Snapshot: replica.SnapshotTime}})
 		}
 	}
@@ -110,9 +110,9 @@ func ReplicaConditions(w *world.World, copies map[string]Replica) (out []Conditi
 // date.
 func replicationAlerts(in Input) (out []api.Alert) {
 	w := in.World
-	wanted := demands(w)
+	required := copyRequirements(w)
 	for name, records := range w.Index.Volumes {
-		out = append(out, damagedCopyAlerts(in, records, wanted[name])...)
+		out = append(out, damagedCopyAlerts(in, records, required[name])...)
 
 		primary := w.PrimaryOf(name)
 		if primary == nil {
@@ -121,14 +121,14 @@ func replicationAlerts(in Input) (out []api.Alert) {
 		if isLost(in, primary) {
 			out = append(out, lostVolumeAlert(w, primary))
 		} else {
-			out = append(out, unmetDemandAlerts(in, primary, wanted[name])...)
+			out = append(out, missingOrOutdatedCopyAlerts(in, primary, required[name])...)
 		}
 	}
 	return out
 }
 
 // damagedCopyAlerts returns an alert for each copy of a volume that is damaged, according to its record or its node's report.
-func damagedCopyAlerts(in Input, records []*record.Volume, wanted demand) (out []api.Alert) {
+func damagedCopyAlerts(in Input, records []*record.Volume, required copyRequirement) (out []api.Alert) {
 	w := in.World
 	for _, volume := range records {
 		if !volume.Replica {
@@ -141,7 +141,7 @@ func damagedCopyAlerts(in Input, records []*record.Volume, wanted demand) (out [
 
 		name := volume.Key.Name
 		node := w.NameOf(w.NodeOfVolume(volume))
-		alert := newVolumeAlert(api.AlertCopyDamaged, name, wanted, since, reason.New(reason.CopyHasDamage, name, node))
+		alert := newVolumeAlert(api.AlertCopyDamaged, name, required, since, reason.New(reason.CopyHasDamage, name, node))
 		alert.ID = copyAlertID(w, alert.Kind, volume)
 		alert.Node = node
 		alert.Command = fmt.Sprintf(reason.RunVerify, name)
@@ -156,9 +156,9 @@ func copyAlertID(w *world.World, kind api.AlertKind, volume *record.Volume) stri
 	return ID(kind, volume.Key.Name, node.Short())
 }
 
-// unmetDemandAlerts returns alerts if the copies of a volume are missing or out of date.
-func unmetDemandAlerts(in Input, primary *record.Volume, wanted demand) (out []api.Alert) {
-	if wanted.Count <= 0 || primary.Unused {
+// missingOrOutdatedCopyAlerts returns alerts if the copies of a volume are missing or out of date.
+func missingOrOutdatedCopyAlerts(in Input, primary *record.Volume, required copyRequirement) (out []api.Alert) {
+	if required.Count <= 0 || primary.Unused {
 		return nil
 	}
 
@@ -168,9 +168,9 @@ func unmetDemandAlerts(in Input, primary *record.Volume, wanted demand) (out []a
 	}
 
 	candidates := []*api.Alert{
-		tooFewCopiesAlert(in, primary, wanted),
-		replicationErrorAlert(in.World, primary, wanted),
-		outdatedCopiesAlert(in, primary, wanted),
+		tooFewCopiesAlert(in, primary, required),
+		replicationErrorAlert(in.World, primary, required),
+		outdatedCopiesAlert(in, primary, required),
 	}
 
 	// Keep the first alert of each kind. A missing copy must not hide that the remaining copies are outdated.
@@ -186,7 +186,7 @@ func unmetDemandAlerts(in Input, primary *record.Volume, wanted demand) (out []a
 // its start time, and whether it was found.
 func findVolumeFact[F volumeFact](in Input, v *record.Volume) (F, time.Time, bool) {
 	for id, report := range in.Reports {
-		for f, since := range facts[F](report) {
+		for f, since := range factsOfType[F](report) {
 			if f.volume() == v.Key.Name && in.World.Node(id).Engine() == v.Key.Engine {
 				return f, since, true
 			}
@@ -196,9 +196,9 @@ func findVolumeFact[F volumeFact](in Input, v *record.Volume) (F, time.Time, boo
 	return none, time.Time{}, false
 }
 
-// newVolumeAlert builds an alert about the named volume. If the demand names a job, the alert and its suggested command refer to that job.
-// The demand may be the zero value.
-func newVolumeAlert(kind api.AlertKind, name string, wanted demand, since time.Time, message *reason.Reason) api.Alert {
+// newVolumeAlert builds an alert about the named volume. If required.job is set, the alert and its suggested command also
+// name that job.
+func newVolumeAlert(kind api.AlertKind, name string, required copyRequirement, since time.Time, message *reason.Reason) api.Alert {
 	alert := api.Alert{
 		ID:      ID(kind, name),
 		Kind:    kind,
@@ -208,7 +208,7 @@ func newVolumeAlert(kind api.AlertKind, name string, wanted demand, since time.T
 		Message: message.String(),
 		Command: reason.RunAllVolumes,
 	}
-	if job := wanted.job; job != nil {
+	if job := required.job; job != nil {
 		alert.Job = job.Spec.Name
 		alert.Project = job.Spec.Project()
 		alert.Command = fmt.Sprintf(reason.RunVolumes, job.Spec.Name)
@@ -216,9 +216,9 @@ func newVolumeAlert(kind api.AlertKind, name string, wanted demand, since time.T
 	return alert
 }
 
-// usableReplicas lists the copies of the named volume whose node is a member and is either up or has been unreachable for less than
-// unreachableGrace.
-func usableReplicas(w *world.World, name string) (usable []*record.Volume) {
+// usableCopies lists the copies of the named volume that are on a working node. A node that has only just become
+// unreachable still counts.
+func usableCopies(w *world.World, name string) (usable []*record.Volume) {
 	for _, volume := range w.Volumes(name) {
 		if !volume.Replica {
 			continue
@@ -249,21 +249,22 @@ func primarySince(w *world.World, primary *record.Volume) time.Time {
 }
 
 // tooFewCopiesAlert returns an alert if the volume has fewer usable copies than requested, or nil.
-func tooFewCopiesAlert(in Input, primary *record.Volume, wanted demand) *api.Alert {
+func tooFewCopiesAlert(in Input, primary *record.Volume, required copyRequirement) *api.Alert {
 	name := primary.Key.Name
-	usable := len(usableReplicas(in.World, name))
-	if usable >= wanted.Count || inCopyGrace(in, primary, wanted) {
+	usable := len(usableCopies(in.World, name))
+	if usable >= required.Count || inCopyGrace(in, primary, required) {
 		return nil
 	}
 
-	message := reason.New(reason.TooFewCopies, name, usable, wanted.Count, wanted.requestingJob())
-	alert := newVolumeAlert(api.AlertCopyMissing, name, wanted, time.Time{}, message)
+	message := reason.New(reason.TooFewCopies, name, usable, required.Count, required.requestingJob())
+	alert := newVolumeAlert(api.AlertCopyMissing, name, required, time.Time{}, message)
 	return &alert
 }
 
-// inCopyGrace reports whether the primary still has time to place its copies.
-func inCopyGrace(in Input, primary *record.Volume, wanted demand) bool {
-	if wanted.faultyTask != nil {
+// inCopyGrace reports whether it is too early to alert about missing copies, because the volume or its job has only just
+// changed.
+func inCopyGrace(in Input, primary *record.Volume, required copyRequirement) bool {
+	if required.faultyTask != nil {
 		return false // the primary has already reported an error
 	}
 
@@ -274,15 +275,16 @@ func inCopyGrace(in Input, primary *record.Volume, wanted demand) bool {
 
 	// Ignore the update time of a scheduled job, because every run updates the job.
 	start := primarySince(in.World, primary)
-	if wanted.job != nil && !wanted.job.Lifecycle().Scheduled {
-		start = latest(start, wanted.job.UpdatedAt)
+	if required.job != nil && !required.job.Lifecycle().Scheduled {
+		start = latest(start, required.job.UpdatedAt)
 	}
 	return !hasLasted(in.World, start, copyGrace)
 }
 
-// replicationErrorAlert returns an alert for the replication error that the primary's node has recorded in a task, or nil.
-func replicationErrorAlert(w *world.World, primary *record.Volume, wanted demand) *api.Alert {
-	task := wanted.faultyTask
+// replicationErrorAlert returns an alert if a node fails to copy its primary volume to other nodes, or nil. The node
+// stores that error in the record of a task that mounts the volume.
+func replicationErrorAlert(w *world.World, primary *record.Volume, required copyRequirement) *api.Alert {
+	task := required.faultyTask
 	if task == nil {
 		return nil
 	}
@@ -297,14 +299,14 @@ func replicationErrorAlert(w *world.World, primary *record.Volume, wanted demand
 
 	name := primary.Key.Name
 	why := reason.New(reason.TaskIs, task.Key, task.ReplicationError)
-	message := reason.New(reason.CopiesFault, name, wanted.requestingJob(), why)
-	alert := newVolumeAlert(kind, name, wanted, time.Time{}, message)
+	message := reason.New(reason.CopiesFault, name, required.requestingJob(), why)
+	alert := newVolumeAlert(kind, name, required, time.Time{}, message)
 	return &alert
 }
 
-// outdatedCopiesAlert returns an alert about the first copy that its node reports as outdated or incomplete. It returns nil if enough
-// copies are current, so surplus copies may be outdated.
-func outdatedCopiesAlert(in Input, primary *record.Volume, wanted demand) *api.Alert {
+// outdatedCopiesAlert returns an alert if a volume has too few up-to-date copies, or nil. The alert names the first copy
+// that is outdated or incomplete.
+func outdatedCopiesAlert(in Input, primary *record.Volume, required copyRequirement) *api.Alert {
 	w := in.World
 	if !hasLasted(w, primarySince(w, primary), copyGrace) {
 		return nil
@@ -312,7 +314,7 @@ func outdatedCopiesAlert(in Input, primary *record.Volume, wanted demand) *api.A
 
 	var firstOutdated *record.Volume
 	current := 0
-	for _, replica := range usableReplicas(w, primary.Key.Name) {
+	for _, replica := range usableCopies(w, primary.Key.Name) {
 		_, _, outdated := findVolumeFact[OldReplica](in, replica)
 		if !outdated {
 			current++
@@ -320,12 +322,13 @@ func outdatedCopiesAlert(in Input, primary *record.Volume, wanted demand) *api.A
 			firstOutdated = replica
 		}
 	}
-	if firstOutdated == nil || current >= wanted.Count {
+	if firstOutdated == nil || current >= required.Count {
 		return nil
 	}
 
-	alert := newOutdatedCopyAlert(in, firstOutdated, wanted)
-	if !primary.Demand.OutlastsJobs() {
+	alert := newOutdatedCopyAlert(in, firstOutdated, required)
+	primaryRunsOldVersion := !primary.Demand.OutlastsJobs()
+	if primaryRunsOldVersion {
 		advice := reason.New(reason.UpgradePrimary, w.NameOf(w.NodeOfVolume(primary)))
 		alert.Message = reason.Join(alert.Message, advice.String())
 	}
@@ -333,7 +336,7 @@ func outdatedCopiesAlert(in Input, primary *record.Volume, wanted demand) *api.A
 }
 
 // newOutdatedCopyAlert builds the alert for a copy that its node reports as outdated. A copy without a snapshot counts as missing.
-func newOutdatedCopyAlert(in Input, replica *record.Volume, wanted demand) api.Alert {
+func newOutdatedCopyAlert(in Input, replica *record.Volume, required copyRequirement) api.Alert {
 	name := replica.Key.Name
 	node := in.World.NameOf(in.World.NodeOfVolume(replica))
 	fact, since, _ := findVolumeFact[OldReplica](in, replica)
@@ -341,10 +344,10 @@ func newOutdatedCopyAlert(in Input, replica *record.Volume, wanted demand) api.A
 	var alert api.Alert
 	if fact.Snapshot.IsZero() {
 		message := reason.New(reason.CopyIncomplete, name, node)
-		alert = newVolumeAlert(api.AlertCopyMissing, name, wanted, since, message)
+		alert = newVolumeAlert(api.AlertCopyMissing, name, required, since, message)
 	} else {
 		message := reason.New(reason.CopyStale, name, node, timestamp(fact.Snapshot))
-		alert = newVolumeAlert(api.AlertCopyOld, name, wanted, since, message)
+		alert = newVolumeAlert(api.AlertCopyOld, name, required, since, message)
 	}
 	alert.Node = node
 	return alert

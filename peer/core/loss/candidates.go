@@ -20,7 +20,7 @@ import (
 // the outcome if that does not depend on capacity.
 func (f *forecast) displace(t *task) *displacedTask {
 	displaced := &displacedTask{task: t}
-	f.decideIfNotRescheduled(displaced)
+	f.decideSpecialCases(displaced)
 	if !displaced.isUndecided() {
 		return displaced
 	}
@@ -33,8 +33,9 @@ func (f *forecast) displace(t *task) *displacedTask {
 	return displaced
 }
 
-// decideIfNotRescheduled sets the outcome of a task that would not be rescheduled, or is in the middle of being replaced.
-func (f *forecast) decideIfNotRescheduled(t *displacedTask) {
+// decideSpecialCases sets the outcome for a task that would not simply move when its node fails. It leaves other tasks
+// undecided.
+func (f *forecast) decideSpecialCases(t *displacedTask) {
 	earlier := f.Earlier(t.job, t.Key)
 	oldInstanceSurvives := earlier != nil && earlier.Node != f.lost.ID
 
@@ -55,7 +56,7 @@ func (f *forecast) decideIfNotRescheduled(t *displacedTask) {
 func (f *forecast) findCandidates(t *displacedTask) {
 	group := f.GroupOf(t.Key).Slots
 	if len(group) > 1 {
-		t.group = group[0].String() // a group is named after its first slot
+		t.group = group[0].String() // a group is named after its first task
 	}
 
 	suitable := f.suitableNodes(t, group)
@@ -84,12 +85,12 @@ func (f *forecast) suitableNodes(t *displacedTask, group []record.SlotKey) []*no
 		return f.nodesWhere(func(n *node) bool { return n != f.lost && n.canRun(t.job) })
 	}
 
-	return filter(f.eligibleFor(t.job), func(n *node) bool { return n != f.lost && f.passesGate(t.task, n) })
+	return filter(f.eligibleFor(t.job), func(n *node) bool { return n != f.lost && f.passesDataChecks(t.task, n) })
 }
 
-// passesGate reports whether the data safety checks would let the task start with the volumes that exist on the node. It is meant for tasks
-// that are not tied to a node by their data.
-func (f *forecast) passesGate(t *task, n *node) bool {
+// passesDataChecks reports whether the data safety checks would let the task start with the volumes that exist on the
+// node. It is meant for tasks that are not tied to a node by their data.
+func (f *forecast) passesDataChecks(t *task, n *node) bool {
 	return len(t.job.Spec.Volumes) == 0 ||
 		policy.Gate(f.World, t.job, t.Key, n.ID, policy.EngineFindings{AnonymousLost: true}).FirstBlocking() == nil
 }
@@ -103,50 +104,50 @@ func (f *forecast) nodesWithData(t *displacedTask, holders *world.Holders, group
 	}
 
 	// A node can take over if it may run any one task of the group. The other tasks follow their data.
-	successors := f.planFailover(t, holders)
-	return filter(successors, func(id api.NodeID) bool { return f.meetsConstraintsOfAny(id, group) })
+	targets := f.planFailover(t, holders)
+	return filter(targets, func(id api.NodeID) bool { return f.meetsConstraintsOfAny(id, group) })
 }
 
-// planFailover returns the nodes that have copies of all the task's data. It marks the task as down if there is no such
-// node, or if a failover would lack votes.
+// planFailover predicts whether the task can fail over, and returns the nodes with copies of all its volumes. It marks the
+// task as down if there is no such node, or if too few nodes remain to approve the failover.
 func (f *forecast) planFailover(t *displacedTask, holders *world.Holders) []api.NodeID {
 	t.failsOver = true
 
-	dataSlot := cmp.Or(holders.DataOf, t.Key) // the task may follow the data of another slot
-	names := f.volumesWithData(dataSlot)
-	successors := f.commonSuccessors(names, dataSlot)
-	if len(successors) == 0 {
+	dataSlot := cmp.Or(holders.DataOf, t.Key) // the task may follow the data of another task
+	volumeNames := f.volumesWithData(dataSlot)
+	targets := f.commonFailoverTargets(volumeNames, dataSlot)
+	if len(targets) == 0 {
 		t.setOutcome(api.FateDown, api.LackCopy, reason.New(reason.LossNoCopy, holders.Why))
-	} else if !f.hasFailoverVotes(names) {
+	} else if !f.hasFailoverVotes(volumeNames) {
 		t.setOutcome(api.FateDown, api.LackQuorum, reason.New(reason.LossNoVotes, dataSlot))
 	}
-	return successors
+	return targets
 }
 
 // volumesWithData returns the names of the slot's volumes that have a primary and contain data.
 func (f *forecast) volumesWithData(key record.SlotKey) []string {
-	names := f.Job(key.Job).Spec.BindingVolumes(key.Slot)
-	return filter(names, func(name string) bool { return f.PrimaryOf(name) != nil && f.HasData(name) })
+	volumeNames := f.Job(key.Job).Spec.BindingVolumes(key.Slot)
+	return filter(volumeNames, func(name string) bool { return f.PrimaryOf(name) != nil && f.HasData(name) })
 }
 
-// commonSuccessors returns the nodes to which every one of the slot's named volumes could fail over.
-func (f *forecast) commonSuccessors(names []string, key record.SlotKey) []api.NodeID {
-	if len(names) == 0 {
+// commonFailoverTargets returns the nodes to which all the given volumes of a task could fail over.
+func (f *forecast) commonFailoverTargets(volumeNames []string, key record.SlotKey) []api.NodeID {
+	if len(volumeNames) == 0 {
 		return nil
 	}
 
-	common := volumes.Successors(f.World, names[0], key)
-	for _, name := range names[1:] {
-		successors := volumes.Successors(f.World, name, key)
-		common = filter(successors, func(id api.NodeID) bool { return slices.Contains(common, id) })
+	common := volumes.Successors(f.World, volumeNames[0], key)
+	for _, name := range volumeNames[1:] {
+		targets := volumes.Successors(f.World, name, key)
+		common = filter(targets, func(id api.NodeID) bool { return slices.Contains(common, id) })
 	}
 	return common
 }
 
 // hasFailoverVotes reports whether each named volume has enough votes for a failover without the lost node.
-func (f *forecast) hasFailoverVotes(names []string) bool {
+func (f *forecast) hasFailoverVotes(volumeNames []string) bool {
 	const forFailover = true
-	for _, name := range names {
+	for _, name := range volumeNames {
 		quorum := f.PrimaryOf(name).Quorum
 		if quorum == nil || !volumes.HasVotes(f.World, quorum, f.lost.ID, forFailover) {
 			return false
@@ -171,7 +172,7 @@ func (f *forecast) followOwners() {
 		if t.fate == api.FateDown || t.fate == api.FateEnds {
 			continue
 		}
-		if owner := f.ownerOf(t); owner != nil {
+		if owner := f.networkOwnerOf(t); owner != nil {
 			t.follow(owner)
 		}
 	}
@@ -189,8 +190,9 @@ func (s *displacedTask) follow(owner *displacedTask) {
 	s.setOutcome(owner.fate, lacks, reason.New(reason.LossNoOwner, owner.Key))
 }
 
-// ownerOf returns the displaced task whose network the given sidecar joins, or nil if there is none.
-func (f *forecast) ownerOf(sidecar *displacedTask) *displacedTask {
+// networkOwnerOf returns the task whose network namespace the sidecar joins. It returns nil unless that task also needs a
+// new node.
+func (f *forecast) networkOwnerOf(sidecar *displacedTask) *displacedTask {
 	ownerJob := f.Job(sidecar.job.Spec.NetworkOf())
 	if ownerJob == nil {
 		return nil
@@ -218,8 +220,8 @@ func (f *forecast) whyUncertain(t *displacedTask) *reason.Reason {
 	return whyNeedsHost(&t.job.Spec)
 }
 
-// whyNeedsHost returns a reason if the job needs a host path, IP address or device. The table cannot show whether
-// another node has these.
+// whyNeedsHost returns a reason if the job needs a host path, IP address or device. The cluster state does not show
+// whether another node has these.
 func whyNeedsHost(spec *api.Job) *reason.Reason {
 	for _, mount := range spec.Volumes {
 		if path.IsAbs(mount.Source) {

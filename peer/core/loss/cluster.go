@@ -88,18 +88,18 @@ func clusterOf(w *world.World) *cluster {
 // addLiveTasks adds each live task of the job to its node.
 func addLiveTasks(w *world.World, job *record.Job, preemptible preemptibleTasks, nodes map[api.NodeID]*node) {
 	for slot := range w.Wanted(job) {
-		attempt := w.AssignmentOf(job.Slot(slot))
-		if attempt == nil || !attempt.State.Live() {
+		assignment := w.AssignmentOf(job.Slot(slot))
+		if assignment == nil || !assignment.State.Live() {
 			continue
 		}
-		owner := nodes[attempt.Owner()]
+		owner := nodes[assignment.Owner()]
 		if owner == nil {
 			continue
 		}
 
 		version := job.ForSlot(slot)
 		owner.addTask(&task{
-			Assignment:  attempt,
+			Assignment:  assignment,
 			job:         version,
 			need:        version.Spec.Resources,
 			size:        capacity.Sizes(w).SizeOf(job, slot),

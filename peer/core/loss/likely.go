@@ -15,8 +15,8 @@ type placement struct {
 	groups map[string]*node // the node chosen for each group of tasks that must stay together
 }
 
-// simulate places the lost node's undecided tasks one at a time, in their likely order. It records which tasks find no
-// capacity, which tasks are preempted, and which nodes would use more memory than they have.
+// simulate reschedules the lost node's tasks in their likely order, skipping those whose outcome is already known. It
+// records which tasks find no capacity, which are preempted, and which nodes would run out of memory.
 func (f *forecast) simulate() {
 	state := newPlacement(f.nodes)
 	queue := filter(f.displaced, (*displacedTask).isUndecided)

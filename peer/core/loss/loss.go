@@ -15,7 +15,7 @@ func Of(w *world.World, id api.NodeID, missingImages map[string]string) api.Node
 	c := clusterOf(w)
 	f := c.forecastWithout(c.nodeByID(id), missingImages)
 	result := f.result()
-	result.Tasks = append(result.Tasks, f.lostLeases()...)
+	result.Tasks = append(result.Tasks, f.tasksLosingLeases()...)
 	return result
 }
 
@@ -112,8 +112,9 @@ func (f *forecast) result() api.NodeLoss {
 	return out
 }
 
-// lostLeases returns the tasks on other nodes that would be stopped because one of their volumes loses its write lease.
-func (f *forecast) lostLeases() []api.TaskFate {
+// tasksLosingLeases returns the tasks on surviving nodes that would be stopped too. They write to a volume whose write
+// lease cannot be renewed without the lost node's vote.
+func (f *forecast) tasksLosingLeases() []api.TaskFate {
 	var fates []api.TaskFate
 	for _, n := range f.nodes {
 		if !n.Up() || n == f.lost {

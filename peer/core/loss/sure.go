@@ -46,8 +46,8 @@ func (c competition) mayBePreempted(t *task) bool {
 	return slices.ContainsFunc(c.preemptors, func(preemptor *displacedTask) bool { return preemptor.mayPreempt(t) })
 }
 
-// decide sets the outcome of one task. The task stays down if it fits in no placement order, and moves if it fits in
-// every order. Otherwise it competes with the other tasks.
+// decide predicts what happens to one task of the lost node. The order in which tasks would be rescheduled is unknown. The
+// task moves if it fits in every order, and stays down if it fits in none. Otherwise it competes for capacity.
 func (f *forecast) decide(t *displacedTask, contest competition) {
 	need := fmt.Sprintf("%s cpus and %s", t.need.CPUs, t.need.Memory)
 
@@ -111,12 +111,13 @@ func (s *displacedTask) mayFit(isRemoved func(*task) bool) bool {
 	return false
 }
 
-// surelyFits reports whether the task finds capacity wherever the other displaced tasks are placed. Tasks that match
-// yields give up their capacity. The test is conservative: it may return false even though every order works.
-func (s *displacedTask) surelyFits(displaced []*displacedTask, yields func(*task) bool) bool {
+// surelyFits reports whether the task finds capacity no matter where the other displaced tasks are placed. It ignores the
+// reservations of tasks for which canPreempt is true. The test is conservative: it may return false for a task that always
+// fits.
+func (s *displacedTask) surelyFits(displaced []*displacedTask, canPreempt func(*task) bool) bool {
 	others := filter(displaced, func(other *displacedTask) bool { return other != s })
-	rivals := filter(others, func(other *displacedTask) bool { return !yields(other.task) })
-	rivalsToFill := s.rivalsToFillNodes(rivals, yields) // one count per candidate node, smallest first
+	rivals := filter(others, func(other *displacedTask) bool { return !canPreempt(other.task) })
+	rivalsToFill := s.rivalsToFillNodes(rivals, canPreempt) // one count per candidate node, smallest first
 
 	// A task with a conflicting port or per-node limit can block a node alone.
 	blockedNodes := len(filter(others, s.isExcludedBy))
@@ -140,12 +141,12 @@ func (s *displacedTask) surelyFits(displaced []*displacedTask, yields func(*task
 
 // rivalsToFillNodes returns, for each candidate node, how many of the largest rivals it takes to leave too little
 // capacity for the task. The counts are sorted in ascending order.
-func (s *displacedTask) rivalsToFillNodes(rivals []*displacedTask, yields func(*task) bool) []int {
-	reservations := worstSums(rivals)
+func (s *displacedTask) rivalsToFillNodes(rivals []*displacedTask, canPreempt func(*task) bool) []int {
+	reservations := maxCombinedReservations(rivals)
 
 	var counts []int
 	for _, candidate := range s.candidates {
-		free := candidate.freeWithout(yields)
+		free := candidate.freeWithout(canPreempt)
 		counts = append(counts, s.rivalsToFill(free, reservations))
 	}
 	slices.Sort(counts)
@@ -153,7 +154,7 @@ func (s *displacedTask) rivalsToFillNodes(rivals []*displacedTask, yields func(*
 }
 
 // rivalsToFill returns the smallest number of rivals that leave too little of the free capacity for the task. The
-// reservations come from [worstSums]. If the task always fits, the result exceeds the number of rivals.
+// reservations come from [maxCombinedReservations]. If the task always fits, the result exceeds the number of rivals.
 func (s *displacedTask) rivalsToFill(free api.Resources, reservations []api.Resources) int {
 	for count, reserved := range reservations {
 		if !reserved.Add(s.need).Fits(free) {
@@ -170,9 +171,9 @@ func (s *displacedTask) isExcludedBy(other *displacedTask) bool {
 	return sharesLimit || s.sharesPort(other.task)
 }
 
-// worstSums returns upper bounds on the rivals' combined reservations. Element i is the most that any i rivals can reserve together, with
-// CPU and memory maximized independently.
-func worstSums(rivals []*displacedTask) []api.Resources {
+// maxCombinedReservations returns how much the competing tasks can reserve in the worst case. Element i is the sum of the
+// i largest CPU reservations and of the i largest memory reservations.
+func maxCombinedReservations(rivals []*displacedTask) []api.Resources {
 	var cpus []api.CPUs
 	var memory []api.Bytes
 	for _, rival := range rivals {

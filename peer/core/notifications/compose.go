@@ -9,8 +9,8 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
-// compose updates a receiver's delivery record from the observed alerts, queues the record for storage, and fills in the message to send. A
-// node that is not Warm sends only urgent alerts.
+// compose fills in the next message for a webhook, and queues the updated delivery record for storage. A node that has
+// just started or may be out of date sends only urgent alerts.
 func (s *Sender) compose(w *world.World, delivery *record.Delivery, send *Send) {
 	if !s.watch.lastCheck.Equal(w.Now) {
 		return // the alerts were not checked in this step
@@ -34,7 +34,8 @@ func (s *Sender) compose(w *world.World, delivery *record.Delivery, send *Send) 
 	send.Others = countUnmentioned(w, delivery.Notices, send.Items)
 }
 
-// composeAll updates all notices of the receiver, and returns the items of its next message.
+// composeAll returns the contents of a webhook's next message: new alerts, resolved alerts and reminders. It updates the
+// delivery record to match the current alerts.
 func (s *Sender) composeAll(w *world.World, receiver *record.Receiver, delivery *record.Delivery) []Item {
 	delivery.Notices = s.watch.update(w, delivery.Notices)
 
@@ -82,7 +83,7 @@ func (s *Sender) limitToCutOffAlert(send *Send) {
 func countUnmentioned(w *world.World, notices []record.Notice, items []Item) int {
 	active := map[string]bool{}
 	for _, notice := range notices {
-		if notice.Open && !isDoubtful(w, notice) {
+		if notice.Open && !mayBePartitionArtifact(w, notice) {
 			active[notice.Alert.ID] = true
 		}
 	}

@@ -23,12 +23,12 @@ func (t Times) resolveDelay(n record.Notice) time.Duration {
 	return t.Clear
 }
 
-// suppresses reports whether a new notification for the notice's alert is suppressed because the alert is flapping.
+// suppresses reports whether a recurrence of the alert should be muted, because the alert keeps coming and going.
 func (v *watch) suppresses(notice record.Notice) bool {
 	if notice.Open || notice.Relapses < dampedAfter {
 		return false // only a closed notice that has recurred often is damped
 	}
-	if isUrgent(notice.Alert) || isListedLate(notice.Alert) {
+	if isUrgent(notice.Alert) || isRaisedAfterDelay(notice.Alert) {
 		return false
 	}
 	sighting := v.sightings[notice.Alert.ID]
@@ -41,13 +41,15 @@ func (v *watch) suppresses(notice record.Notice) bool {
 	return announcedRecently && brief
 }
 
-// isListedLate reports whether the alert is of a kind that is raised only after the fault has affected users for minutes.
-func isListedLate(a api.Alert) bool {
+// isRaisedAfterDelay reports whether the alert is of a kind that is raised only after the fault has affected users for
+// minutes.
+func isRaisedAfterDelay(a api.Alert) bool {
 	return a.Kind == api.AlertServiceDown || a.Kind == api.AlertDomainFailing
 }
 
-// coveredIDs returns the ids of the alerts that need no new notice. These alerts already have an open notice, are suppressed as flapping,
-// or concern this node's unstable connection and are left for the other members to report.
+// coveredIDs returns the ids of the alerts that must not start a new notification. An alert is covered if it is already
+// being reported, or is muted because it flaps. An alert about this node's unstable connection is covered if other nodes
+// report it.
 func (v *watch) coveredIDs(notices []record.Notice) map[string]bool {
 	covered := openIDs(notices)
 	for _, notice := range notices {

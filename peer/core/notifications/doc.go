@@ -49,7 +49,7 @@ type Times struct {
 	DampedClear time.Duration // replaces Clear for a flapping alert
 }
 
-// DefaultTimes returns the times that the manual states, divided by speedup.
+// DefaultTimes returns the documented notification intervals, divided by speedup. Pass 1 for the real intervals.
 func DefaultTimes(speedup int) Times {
 	second := time.Second / time.Duration(speedup)
 	return Times{

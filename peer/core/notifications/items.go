@@ -25,8 +25,8 @@ type Item struct {
 	SeenBy         string        `json:"seen_by,omitempty"`  // for a resolved alert, the name of the node that saw it begin
 }
 
-// dueItems returns an item for each notice with news for the receiver: an alert that has begun, recurred or been resolved since the last
-// message.
+// dueItems returns what a webhook has not been told yet: the alerts that have begun, recurred or been resolved since its
+// last message.
 func dueItems(w *world.World, notices []record.Notice) (items []Item) {
 	troubled := troubledSubjects(w, notices)
 	for _, notice := range notices {
@@ -61,23 +61,24 @@ func hasNews(notice record.Notice) bool {
 	return notice.UnreportedCount != 0 || opened || resolved
 }
 
-// troubledSubjects returns the subjects (the About fields) that still have a problem.
+// troubledSubjects returns the nodes, jobs and other subjects that still have an active alert, keyed by [api.Alert.About].
 func troubledSubjects(w *world.World, notices []record.Notice) map[string]bool {
 	subjects := map[string]bool{}
 	for _, notice := range notices {
 		if notice.Alert.Kind == api.AlertOnlyRelay {
 			continue // this alert does not mean that the relay is faulty
 		}
-		if notice.Open && !isDoubtful(w, notice) {
+		if notice.Open && !mayBePartitionArtifact(w, notice) {
 			subjects[notice.Alert.About] = true
 		}
 	}
 	return subjects
 }
 
-// isDoubtful reports whether the notice may be an artifact of a partition and should not be announced. That is the case if only a cut-off
-// node saw the alert, the receiver has not been told, and at least half of the members are reachable again.
-func isDoubtful(w *world.World, n record.Notice) bool {
+// mayBePartitionArtifact reports whether the notice may be an artifact of a partition and should not be announced. That is
+// the case if only a cut-off node saw the alert, the receiver has not been told, and at least half of the members are
+// reachable again.
+func mayBePartitionArtifact(w *world.World, n record.Notice) bool {
 	return n.CutOff && !n.ReportedActive && w.SeesHalfOfMembers()
 }
 
@@ -123,8 +124,8 @@ func (t Times) reminderInterval(notice record.Notice) time.Duration {
 	return t.Remind
 }
 
-// refreshItems brings the items up to date, since a notification may have waited for a long time. It drops the items about open alerts
-// that this node no longer sees, and updates the text of the others.
+// refreshItems updates the alerts in a message that may have waited for a long time. An active alert gets its current
+// text, or is dropped if this node no longer sees it.
 func (v *watch) refreshItems(items []Item) (out []Item) {
 	for _, item := range items {
 		sighting := v.activeSighting(item.Alert.ID)
@@ -192,7 +193,7 @@ func markSent(notices []record.Notice, items []Item, now time.Time) []record.Not
 	return notices
 }
 
-// markItemSent records in the notice that the receiver has accepted the item.
+// markItemSent updates an alert's notice after the webhook has accepted a message about that alert.
 func markItemSent(notice *record.Notice, item Item, now time.Time) {
 	notice.Unsure = false
 	notice.UnreportedCount = max(notice.UnreportedCount-item.Occurrences, 0) // the occurrences that remain to be reported

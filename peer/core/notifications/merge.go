@@ -7,9 +7,9 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
-// merge combines the delivery records that different sender nodes wrote for one receiver into a single view of what the receiver has been
-// told. The caller owns the result.
-func merge(records []*record.Delivery) record.Delivery {
+// mergeDeliveries combines the records of all nodes that have called one webhook into a single view of what the webhook
+// was told. The caller may modify the result.
+func mergeDeliveries(records []*record.Delivery) record.Delivery {
 	if len(records) == 0 {
 		return record.Delivery{}
 	}
@@ -30,7 +30,8 @@ func merge(records []*record.Delivery) record.Delivery {
 	return merged
 }
 
-// mergeNotices returns one notice for each alert in the records, in order of first appearance.
+// mergeNotices combines what several nodes have told one webhook. It returns one notice per alert, in order of first
+// appearance.
 func mergeNotices(records []*record.Delivery) (merged []record.Notice) {
 	var ids []string
 	versions := map[string][]record.Notice{}
@@ -51,11 +52,11 @@ func mergeNotices(records []*record.Delivery) (merged []record.Notice) {
 	return merged
 }
 
-// mergeNotice combines the versions of one notice that different senders wrote. The sender count includes senders that have no version of
-// the notice.
+// mergeNotice combines what several nodes have told a webhook about one alert, for example during a partition. The sender
+// count includes nodes that know nothing of the alert.
 func mergeNotice(versions []record.Notice, senderCount int) record.Notice {
 	// Start from the version that describes the alert best.
-	merged := slices.MaxFunc(versions, func(a, b record.Notice) int { return weight(a) - weight(b) })
+	merged := slices.MaxFunc(versions, func(a, b record.Notice) int { return mergePriority(a) - mergePriority(b) })
 	for _, version := range versions {
 		merged.Open = merged.Open || version.Open
 		merged.ReportedActive = merged.ReportedActive || version.ReportedActive
@@ -74,7 +75,8 @@ func mergeNotice(versions []record.Notice, senderCount int) record.Notice {
 	return merged
 }
 
-// sendersDisagree reports whether only some versions of a notice are open, or only some senders have announced its alert.
+// sendersDisagree reports whether the nodes that have called a webhook disagree about an alert: whether it is active, or
+// whether it was announced.
 func sendersDisagree(versions []record.Notice, senderCount int) bool {
 	var open, announced int
 	for _, version := range versions {
@@ -96,7 +98,8 @@ func withoutOutdated(versions []record.Notice) []record.Notice {
 	return slices.DeleteFunc(slices.Clone(versions), func(version record.Notice) bool { return isOutdated(version, versions) })
 }
 
-// isOutdated reports whether another sender has already reported the version's last notification as resolved.
+// isOutdated reports whether one node's version of a notice is obsolete: it says that the alert is active, but another
+// node has since reported that occurrence as resolved.
 func isOutdated(version record.Notice, all []record.Notice) bool {
 	fullyAnnounced := version.ReportedActive && version.UnreportedCount == 0
 	if !fullyAnnounced {
@@ -111,9 +114,9 @@ func isOutdated(version record.Notice, all []record.Notice) bool {
 	return false
 }
 
-// weight ranks the versions of a notice for merging. The version with the highest weight describes the alert best. A finished notice ranks
-// lowest, followed by a notice from a node that was cut off.
-func weight(n record.Notice) int {
+// mergePriority ranks the versions of a notice for merging. The version with the highest weight describes the alert best.
+// A finished notice ranks lowest, followed by a notice from a node that was cut off.
+func mergePriority(n record.Notice) int {
 	switch {
 	case isFinished(n):
 		return 0

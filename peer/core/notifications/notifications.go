@@ -46,7 +46,8 @@ func (v *watch) update(w *world.World, notices []record.Notice) []record.Notice 
 	return slices.DeleteFunc(updated, func(notice record.Notice) bool { return v.canForget(notice, w.Now) })
 }
 
-// updateActiveNotice updates the existing notice of an alert that is active now. Setting Times makes the next message announce the alert.
+// updateActiveNotice decides whether an active alert that already has a notice must be announced again. If so, it sets
+// UnreportedCount, which puts the alert into the next message.
 func (v *watch) updateActiveNotice(notice *record.Notice, current *sighting) {
 	// Reopen the notice if the alert returned before its resolution was known to be delivered.
 	resolutionPending := notice.ReportedActive || notice.UnreportedCount > 0
@@ -70,7 +71,7 @@ func (v *watch) updateActiveNotice(notice *record.Notice, current *sighting) {
 	}
 }
 
-// canForget reports whether the notice is finished and no longer needed.
+// canForget reports whether the record of a resolved alert can be deleted.
 func (v *watch) canForget(notice record.Notice, now time.Time) bool {
 	if !isFinished(notice) {
 		return false
@@ -87,7 +88,7 @@ func (v *watch) canForget(notice record.Notice, now time.Time) bool {
 	return now.Sub(lastActivity).Abs() >= v.times.Memory
 }
 
-// hasNewCause reports whether an announced run_missed alert now suggests a different command, which makes the advice sent earlier obsolete.
+// hasNewCause reports whether an alert about a missed run must be sent again, because it now suggests a different command.
 func hasNewCause(notice record.Notice, alert api.Alert) bool {
 	if alert.Kind != api.AlertRunMissed {
 		return false
@@ -130,7 +131,7 @@ func (v *watch) openNotices(w *world.World, notices []record.Notice) ([]record.N
 	return list.notices, overflows
 }
 
-// openNotice opens or reopens the alert's notice, and counts one more occurrence to report.
+// openNotice marks the alert as active in the list, so that the webhook's next message announces it.
 func (v *watch) openNotice(w *world.World, list *noticeList, alert api.Alert) {
 	alert.Message = reason.Cut(alert.Message, maxSentence)
 	notice := list.findOrAdd(w, alert)
@@ -182,13 +183,14 @@ func (l *noticeList) fits(alert api.Alert) bool {
 	return l.size < maxNotices
 }
 
-// findOrAdd returns the alert's notice, appending an empty one if there is none.
+// findOrAdd returns the notice that tracks what the webhook was told about the alert. If there is none, it appends an
+// empty notice for the caller to fill in.
 func (l *noticeList) findOrAdd(w *world.World, alert api.Alert) *record.Notice {
 	if i, ok := l.indexByID[alert.ID]; ok {
 		return &l.notices[i]
 	}
 
-	// Reserve space for the fields that are set later.
+	// Count the size of a filled-in notice toward the limit, because those fields are set later.
 	filled := record.Notice{Alert: alert, SeenBy: w.Self, Open: true, ReportedActive: true, Unsure: true, UnreportedCount: 1, ReportedAt: w.Now}
 	l.size += jsonSize(filled)
 
@@ -196,8 +198,8 @@ func (l *noticeList) findOrAdd(w *world.World, alert api.Alert) *record.Notice {
 	return &l.notices[len(l.notices)-1]
 }
 
-// closeNotices closes the notices of resolved alerts. To batch messages, it waits until one alert has been absent for long enough, and
-// then also closes the notices that would follow within Gather.
+// closeNotices marks the alerts that have disappeared as resolved. It waits until one alert has been absent for long
+// enough. Alerts that are nearly due are then resolved too, so that they share one message.
 func (v *watch) closeNotices(w *world.World, notices []record.Notice, overflows bool) {
 	if w.Bug == planted.NeverEndsAlerts {
 		return // injected fault: no alert is ever resolved
@@ -219,7 +221,8 @@ func (v *watch) closeNotices(w *world.World, notices []record.Notice, overflows 
 	}
 }
 
-// closableNotices returns the open notices that may be closed once their alerts have disappeared.
+// closableNotices returns the open notices that may be marked as resolved once their alerts have disappeared. The
+// overflows flag says that some alerts were left out because of the size limit.
 func (v *watch) closableNotices(notices []record.Notice, overflows bool) []*record.Notice {
 	unannounced := v.unannouncedSubjects(notices)
 	closable := make([]*record.Notice, 0, len(notices))

@@ -61,7 +61,7 @@ func Route(w *world.World, send Send) []api.NodeID {
 		return append(others, w.Self)
 	}
 
-	delivery := merge(storedDeliveries(w, send.Receiver))
+	delivery := mergeDeliveries(storedDeliveries(w, send.Receiver))
 	i := slices.IndexFunc(others, func(id api.NodeID) bool { return w.NameOf(id) == delivery.Sender })
 	if i < 0 || delivery.Error != "" { // no other node is known to reach the receiver
 		return append([]api.NodeID{w.Self}, others...)

@@ -52,14 +52,14 @@ func filterByReceiver(r *record.Receiver, all []*record.Delivery) []*record.Deli
 	})
 }
 
-// write queues the delivery as this sender's record for the receiver, and queues tombstones for the source records that it was merged from.
-// It does nothing if there is at most one source and the content is unchanged.
+// write queues a receiver's delivery record for storage in the cluster state. The record replaces the sources that it was
+// merged from. Nothing is written if there is at most one source and the content is unchanged.
 func (s *Sender) write(w *world.World, receiver *record.Receiver, sources []*record.Delivery, delivery record.Delivery) {
 	// Normalize an empty slice for the comparison below.
 	if len(delivery.Notices) == 0 {
 		delivery.Notices = nil
 	}
-	if len(sources) <= 1 && reflect.DeepEqual(delivery, merge(sources)) {
+	if len(sources) <= 1 && reflect.DeepEqual(delivery, mergeDeliveries(sources)) {
 		return
 	}
 

@@ -58,8 +58,8 @@ func (r *rejection) noteAccepted(items []Item) {
 	}
 }
 
-// noteRejected records that the receiver rejected a message with the given items, and reports whether the receiver is known to accept other
-// messages. If so, the batch size is halved. Otherwise the items are held back until another message succeeds.
+// noteRejected records that the webhook rejected a message. If the webhook is known to accept other messages, it halves
+// the batch size and returns true. Otherwise it holds the items back until another message succeeds.
 func (r *rejection) noteRejected(items []Item) (works bool) {
 	if r.limit > 0 {
 		r.limit = max(len(items)/2, 1)

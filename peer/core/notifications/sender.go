@@ -9,7 +9,7 @@ import (
 	"github.com/exitae337/orchestergo/runtime/util/timing"
 )
 
-// A Sender holds the notification state of one agent process. On every poll, the caller calls Look, if any receiver is enabled, and then
+// A Sender holds the notification state of one agent process. On every poll, the caller calls Observe, if any receiver is enabled, and then
 // Step. It calls Done with the result of each Send, and stores [Sender.Unstored] after Step and after Done. A Sender is not safe for
 // concurrent use.
 type Sender struct {
@@ -89,7 +89,8 @@ func (s *Sender) Readiness(now time.Time) Readiness {
 	return r
 }
 
-// Step returns the webhook calls to make now. The isFirst argument is the result of [IsFirst].
+// Step returns the webhook calls to make now. The isFirst argument says whether it is this node's turn to send; see
+// [IsFirst].
 func (s *Sender) Step(w *world.World, isFirst bool) (sends []Send) {
 	// A node sends only once it has been first for two consecutive steps. This keeps a single late answer from creating
 	// a second sender, and gives the previous sender's records time to arrive.
@@ -105,7 +106,7 @@ func (s *Sender) Step(w *world.World, isFirst bool) (sends []Send) {
 			continue
 		}
 
-		delivery := merge(s.deliveries(w, receiver))
+		delivery := mergeDeliveries(s.deliveries(w, receiver))
 		if isSender {
 			if send, ok := s.startSend(w, receiver, &delivery); ok {
 				sends = append(sends, send)
@@ -120,15 +121,15 @@ func (s *Sender) Step(w *world.World, isFirst bool) (sends []Send) {
 	return sends
 }
 
-// startSend updates the receiver's delivery record and returns the call to make. It returns false if there is nothing to send or the
-// receiver may not be called yet.
+// startSend prepares the next call to a receiver's webhook, and updates its delivery record. It returns false if there is
+// nothing to send or it is too early to call.
 func (s *Sender) startSend(w *world.World, receiver *record.Receiver, delivery *record.Delivery) (Send, bool) {
 	retry := s.retryStateOf(receiver)
 	send := Send{Receiver: receiver, Failures: retry.failures, startedAt: w.Now, unanswered: retry.unanswered}
 
 	if receiver.Format == api.ReceiverHeartbeat {
 		// Heartbeats stop while alerts cannot be delivered to any receiver.
-		if s.times.allFail(w, s.deliveries) {
+		if s.times.allReceiversFail(w, s.deliveries) {
 			return Send{}, false
 		}
 	} else {
@@ -166,16 +167,16 @@ func (s *Sender) noteReconnections(w *world.World) {
 	}
 }
 
-// allFail reports whether every enabled alert receiver has been failing for at least one heartbeat interval. It returns false if there is
-// no such receiver. The callback supplies each receiver's delivery records.
-func (t Times) allFail(w *world.World, recordsOf func(*world.World, *record.Receiver) []*record.Delivery) bool {
+// allReceiversFail reports whether every enabled alert receiver has been failing for at least one heartbeat interval. It
+// returns false if there is no such receiver. The callback supplies each receiver's delivery records.
+func (t Times) allReceiversFail(w *world.World, recordsOf func(*world.World, *record.Receiver) []*record.Delivery) bool {
 	failing := 0
 	for _, receiver := range w.Index.SortedReceivers() {
 		if receiver.Off || receiver.Format == api.ReceiverHeartbeat {
 			continue
 		}
 
-		since := merge(recordsOf(w, receiver)).FailingSince
+		since := mergeDeliveries(recordsOf(w, receiver)).FailingSince
 		if since.IsZero() || w.Now.Sub(since).Abs() < t.Heartbeat {
 			return false
 		}
@@ -211,7 +212,7 @@ func (s *Sender) Done(w *world.World, send Send, result Result) {
 	retry := s.retryStateOf(receiver)
 	retry.busy = false
 	records := s.deliveries(w, receiver)
-	delivery := merge(records)
+	delivery := mergeDeliveries(records)
 
 	if result.Rejected && !send.isHeartbeat() {
 		acceptsOthers := retry.rejection.noteRejected(send.Items)
@@ -310,13 +311,13 @@ func (t Times) nextCallDelay(send Send, result Result, failures int) time.Durati
 
 // FailingSince returns when calls to the receiver started failing, or the zero time if the last call succeeded.
 func FailingSince(w *world.World, r *record.Receiver) time.Time {
-	return merge(storedDeliveries(w, r)).FailingSince
+	return mergeDeliveries(storedDeliveries(w, r)).FailingSince
 }
 
 // Show returns the API representation of the receiver, including its delivery status.
 func Show(w *world.World, receiver *record.Receiver, times Times) api.Receiver {
-	delivery := merge(storedDeliveries(w, receiver))
-	if receiver.Format == api.ReceiverHeartbeat && !receiver.Off && times.allFail(w, storedDeliveries) {
+	delivery := mergeDeliveries(storedDeliveries(w, receiver))
+	if receiver.Format == api.ReceiverHeartbeat && !receiver.Off && times.allReceiversFail(w, storedDeliveries) {
 		delivery.Error = "heartbeats are paused because all alert receivers are failing"
 	}
 	return api.Receiver{

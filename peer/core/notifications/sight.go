@@ -12,8 +12,8 @@ import (
 // requestCountWarmup is how long a restarted agent needs to count requests before it can detect that most of them fail.
 const requestCountWarmup = 5 * time.Minute
 
-// missingFor returns how long the notice's alert has been absent, counting only time during which this node would have seen the alert. It
-// returns 0 if the absence does not prove that the problem is resolved.
+// missingFor returns how long an alert has been absent, in order to decide whether it is resolved. Time during which this
+// node could not have seen the alert does not count.
 func (v *watch) missingFor(w *world.World, notice record.Notice) time.Duration {
 	if v.mayStillBeActive(w, notice) {
 		return 0
@@ -36,7 +36,8 @@ func (v *watch) missingFor(w *world.World, notice record.Notice) time.Duration {
 	return v.lastCheck.Sub(start)
 }
 
-// mayStillBeActive reports whether the notice's problem may persist even if this node does not list its alert.
+// mayStillBeActive reports whether an alert may have disappeared only because this node cannot observe the problem at the
+// moment.
 func (v *watch) mayStillBeActive(w *world.World, notice record.Notice) bool {
 	// If this node and the node that saw the alert cannot query each other, both act as senders, and the other may still see it.
 	observer := w.Node(notice.SeenBy)
@@ -49,7 +50,7 @@ func (v *watch) mayStillBeActive(w *world.World, notice record.Notice) bool {
 	if notice.Alert.Kind == api.AlertDomainFailing && v.lastCheck.Sub(v.lastBoot) < requestCountWarmup {
 		return true
 	}
-	return isUnproven(w, notice.Alert) || lacksPrimary(w, notice.Alert) || v.isAboutOwnLink(notice)
+	return isTaskStillRecovering(w, notice.Alert) || lacksPrimary(w, notice.Alert) || v.isAboutOwnLink(notice)
 }
 
 // absentSince returns the time from which the absence of an alert with an open notice is counted.
@@ -69,8 +70,9 @@ func (v *watch) learnedAt(id string) time.Time {
 	return cmp.Or(v.openSince[id], v.lastCheck)
 }
 
-// isUnproven reports whether the alert is about a wanted task that has not yet proved to be healthy.
-func isUnproven(w *world.World, alert api.Alert) bool {
+// isTaskStillRecovering reports whether the alert is about a task that should run but is not known to work yet. It is then
+// too early to report the alert as resolved.
+func isTaskStillRecovering(w *world.World, alert api.Alert) bool {
 	if alert.Dismissible {
 		return false // the alert is about a past event
 	}
@@ -96,7 +98,7 @@ func isUnproven(w *world.World, alert api.Alert) bool {
 	return !running || !w.Node(task.Owner()).Up()
 }
 
-// wantedTask returns the assignment of the task with the given id, or nil unless the task exists and should run.
+// wantedTask looks up a task by its id. It returns nil if the task does not exist or should not be running.
 func wantedTask(w *world.World, taskID string) *record.Assignment {
 	id, err := api.ParseTaskID(taskID)
 	if err != nil {

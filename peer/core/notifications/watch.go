@@ -65,7 +65,8 @@ func (v *watch) observe(w *world.World, alerts []api.Alert) {
 	v.noteMembers(w)
 }
 
-// recordSightings records that the alerts are active now, marks the ones that should be announced, and returns their sightings.
+// recordSightings records that the alerts are active now, and marks the ones that should be announced. It returns each
+// alert's sighting, which tracks how long this node has seen the alert.
 func (v *watch) recordSightings(w *world.World, alerts []api.Alert) []*sighting {
 	active := make([]*sighting, 0, len(alerts))
 	for _, alert := range alerts {
@@ -102,7 +103,7 @@ func (v *watch) shouldAnnounce(w *world.World, current *sighting) bool {
 	return v.isOldEnough(current) && w.IsCurrent()
 }
 
-// expireSightings forgets the alerts that ended long ago, and returns the sightings of the ended alerts that are still remembered.
+// expireSightings forgets the alerts that ended long ago, and returns the ones that ended recently.
 func (v *watch) expireSightings(now time.Time) (ended []*sighting) {
 	for _, sighting := range v.inOrder {
 		if sighting.lastSeen.Equal(now) {
@@ -127,7 +128,8 @@ func (v *watch) expireSightings(now time.Time) (ended []*sighting) {
 // noteOwnLink records whether this node is cut off from the majority or has an unstable connection.
 func (v *watch) noteOwnLink(w *world.World, alerts []api.Alert) {
 	// If the node was connected at the previous check, a partition found below begins now.
-	if v.cutOffID == "" {
+	wasConnected := v.cutOffID == ""
+	if wasConnected {
 		v.cutOffSince = w.Now
 	}
 
@@ -181,7 +183,7 @@ func (v *watch) noteMembers(w *world.World) {
 	}
 }
 
-// noteOpen records which alerts have an open notice or are suppressed, given one set of alert ids per receiver.
+// noteOpen records which alerts need no new notification. It takes the result of [watch.coveredIDs] for each receiver.
 func (v *watch) noteOpen(coveredByReceiver []map[string]bool) {
 	openSince := map[string]time.Time{}
 	for _, covered := range coveredByReceiver {
@@ -208,7 +210,8 @@ func allContain(sets []map[string]bool, id string) bool {
 	return true
 }
 
-// readiness returns how well prepared this node is to send.
+// readiness returns whether this node may send all notifications (Warm), only urgent ones and heartbeats (Cold), or none
+// (Idle).
 func (v *watch) readiness(now time.Time) Readiness {
 	if v.lastCheck.IsZero() || now.Sub(v.lastCheck) > v.times.Clear {
 		return Idle // the alerts have not been checked recently
@@ -254,7 +257,7 @@ func (v *watch) activeSighting(id string) *sighting {
 	return nil
 }
 
-// alertsToAnnounce returns the alerts that have lasted long enough and are not covered by a notice yet.
+// alertsToAnnounce returns the alerts that have lasted long enough to be sent. It skips the ids in covered.
 func (v *watch) alertsToAnnounce(covered map[string]bool) (alerts []api.Alert) {
 	var oldest time.Time
 	for _, sighting := range v.inOrder {

@@ -8,10 +8,10 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
-// showAnonymous adds the location and the migration status of the slot's anonymous volumes to the API task.
-func showAnonymous(w *world.World, task *api.Task, job *record.Job, key record.SlotKey) {
+// fillAnonymousVolumes adds the location and the migration status of the task's anonymous volumes to the API task.
+func fillAnonymousVolumes(w *world.World, task *api.Task, job *record.Job, key record.SlotKey) {
 	rules := policy.Anonymous(w)
-	set := rules.Following(job, key)
+	set := rules.Following(job, key) // the volumes that must move with the task
 	if set == nil {
 		return
 	}
@@ -53,7 +53,7 @@ func describeVolumesLeftOn(w *world.World, node *world.Node) []string {
 	for _, job := range w.Index.SortedJobs() {
 		for slot := range job.Spec.Replicas {
 			key := job.Slot(slot)
-			paths, why := whyLeftOn(w, job.ForSlot(slot), key, node)
+			paths, why := anonymousVolumesLeftOn(w, job.ForSlot(slot), key, node)
 			if why == nil {
 				continue
 			}
@@ -64,16 +64,16 @@ func describeVolumesLeftOn(w *world.World, node *world.Node) []string {
 	return messages
 }
 
-// whyLeftOn returns the paths of the anonymous volumes that the slot has left or will leave behind on the node, and the
-// reason. The reason is nil if nothing is left behind.
-func whyLeftOn(w *world.World, job *record.Job, key record.SlotKey, node *world.Node) ([]string, *reason.Reason) {
+// anonymousVolumesLeftOn returns the mount paths of the anonymous volumes that a task leaves behind when it moves off the
+// node, and why. If the reason is nil, nothing is left behind and the paths should be ignored.
+func anonymousVolumesLeftOn(w *world.World, job *record.Job, key record.SlotKey, node *world.Node) ([]string, *reason.Reason) {
 	set := w.AnonymousOf(job, key)
 	if set == nil {
-		attempt := w.AssignmentOf(key)
-		if attempt == nil || attempt.Owner() != node.ID {
+		assignment := w.AssignmentOf(key)
+		if assignment == nil || assignment.Owner() != node.ID {
 			return nil, nil
 		}
-		return whyUnrecorded(w, job, attempt)
+		return unrecordedVolumesLeftBehind(w, job, assignment)
 	}
 
 	// The task may already have moved without some volumes.
@@ -96,26 +96,29 @@ func whyLeftOn(w *world.World, job *record.Job, key record.SlotKey, node *world.
 	return set.Paths(), reason.FromText(set.Error)
 }
 
-// whyUnrecorded returns the paths of the task's anonymous volumes that the table does not record, and why a move would
-// leave them behind. The reason is nil if there is nothing to report.
-func whyUnrecorded(w *world.World, job *record.Job, attempt *record.Assignment) ([]string, *reason.Reason) {
-	if attempt.StartedAt.IsZero() {
+// unrecordedVolumesLeftBehind finds the task's anonymous volumes that a move would leave behind because the cluster state
+// does not list them. It returns their mount paths and an explanation, or nil for both.
+func unrecordedVolumesLeftBehind(w *world.World, job *record.Job, assignment *record.Assignment) ([]string, *reason.Reason) {
+	if assignment.StartedAt.IsZero() {
 		return nil, nil
 	}
 	if job.Lifecycle().Batch || job.Lifecycle().Global {
 		return nil, nil
 	}
 
-	paths := w.UnrecordedPaths(job, attempt)
+	paths := w.UnrecordedPaths(job, assignment)
 	if len(paths) == 0 {
 		return nil, nil
 	}
 
-	if !w.Node(attempt.Owner()).MovesAnonymous {
-		return paths, reason.New(reason.AnonymousOldNode, w.NameOf(attempt.Owner()))
+	nodeTooOld := !w.Node(assignment.Owner()).MovesAnonymous
+	if nodeTooOld {
+		return paths, reason.New(reason.AnonymousOldNode, w.NameOf(assignment.Owner()))
 	}
-	if w.Index.Anonymous[attempt.Key.Pin()].Exists() {
-		return nil, nil // the slot has a record, and its node can move the volumes
+
+	recordKey := assignment.Key.Pin() // the job name and the task index
+	if w.Index.Anonymous[recordKey].Exists() {
+		return nil, nil // the volumes are recorded, and the node can move them
 	}
 	return paths, reason.New(reason.AnonymousUnknown)
 }

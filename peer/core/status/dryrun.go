@@ -21,22 +21,22 @@ func PlannedSlots(w *world.World, job *record.Job) []api.PlanSlot {
 	return plans
 }
 
-// planSlot returns the action that a dry run reports for one wanted slot.
+// planSlot returns what a dry run would do with one task: create, move or keep it.
 func planSlot(w *world.World, job *record.Job, key record.SlotKey) api.PlanSlot {
 	condition := w.Condition(job, key)
 	if condition == world.Unserved {
 		return api.PlanSlot{Task: key.String(), Action: "create"}
 	}
 
-	attempt := w.AssignmentOf(key)
-	plan := api.PlanSlot{Task: key.String(), From: attempt.Owner(), FromName: w.NameOf(attempt.Owner())}
+	assignment := w.AssignmentOf(key)
+	plan := api.PlanSlot{Task: key.String(), From: assignment.Owner(), FromName: w.NameOf(assignment.Owner())}
 	if condition == world.Served {
-		if !attempt.IsCurrent(job) {
+		if !assignment.IsCurrent(job) {
 			plan.Action = "move"
 			plan.Reason = "the job has changed"
 			return plan
 		}
-		if why := w.WhyMove(job, attempt); why != nil {
+		if why := w.WhyMove(job, assignment); why != nil {
 			plan.Action = "move"
 			plan.Reason = why.String()
 			return plan
@@ -49,13 +49,13 @@ func planSlot(w *world.World, job *record.Job, key record.SlotKey) api.PlanSlot 
 	return plan
 }
 
-// SlotsToStop lists the tasks that a dry run of the job would stop. These are active tasks on live nodes that belong to
-// another incarnation of the job, or to a slot that is no longer wanted.
+// SlotsToStop lists, for a dry run, the active tasks that submitting the job would stop. The job no longer needs them, or
+// they are left over from an earlier job or run with the same name.
 func SlotsToStop(w *world.World, job *record.Job) []api.PlanSlot {
 	var plans []api.PlanSlot
-	for key, attempt := range w.Index.Slots[job.Spec.Name] {
-		owner := attempt.Owner()
-		if attempt.State.Final() || !w.Node(owner).Alive {
+	for key, assignment := range w.Index.Slots[job.Spec.Name] {
+		owner := assignment.Owner()
+		if assignment.State.Final() || !w.Node(owner).Alive {
 			continue
 		}
 		if key.Incarnation == job.Incarnation() && w.Wants(job, key.Slot) {
@@ -71,8 +71,8 @@ func SlotsToStop(w *world.World, job *record.Job) []api.PlanSlot {
 	return plans
 }
 
-// FillPlan writes the result of a dry-run auction into job.Plan. Each slot to be created or moved gets the node that
-// would take it, or the reason why no node would.
+// FillPlan writes the placements of a dry run into job.Plan. Each task to be created or moved gets the node that would run
+// it, or the reason why no node would.
 func FillPlan(w *world.World, job api.Job, result bidding.Result) {
 	plansByTask := map[string]*api.PlanSlot{}
 	for i := range job.Plan.Slots {

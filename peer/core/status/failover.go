@@ -28,8 +28,8 @@ func dataOwner(w *world.World, job *record.Job, key record.SlotKey, holders *wor
 	return w.Job(holders.DataOf.Job), holders.DataOf
 }
 
-// WhyNoFailoverYet explains, for a slot whose primary is unreachable, when a copy of its data will be promoted or why
-// that will not happen. It returns nil if the slot's volumes have no quorum configured, or no usable copy.
+// WhyNoFailoverYet explains when a task whose volume is unreachable will fail over to a copy, or why it will not. It
+// returns nil if automatic failover is not set up or there is no usable copy.
 func WhyNoFailoverYet(w *world.World, job *record.Job, key record.SlotKey) *reason.Reason {
 	for _, name := range job.Spec.BindingVolumes(key.Slot) {
 		if !anyReplica(w.Volumes(name)) {
@@ -40,7 +40,7 @@ func WhyNoFailoverYet(w *world.World, job *record.Job, key record.SlotKey) *reas
 			continue
 		}
 
-		if len(primary.Mounts) > 0 {
+		if len(primary.Mounts) > 0 { // file systems mounted inside the volume are not copied
 			return reason.New(reason.MountsNotReplicated, reason.List(primary.Mounts))
 		}
 		if primary.Quorum != nil {
@@ -50,10 +50,11 @@ func WhyNoFailoverYet(w *world.World, job *record.Job, key record.SlotKey) *reas
 	return nil
 }
 
-// describeFailover explains what blocks the failover of the named volume, or else when it will happen.
-// It returns nil if the vote is possible but there is no usable copy.
+// describeFailover explains what blocks the failover of the named volume, or else when it will happen. It returns nil if
+// enough nodes are up to approve a failover, but none has a usable copy.
 func describeFailover(w *world.World, key record.SlotKey, name string, quorum *record.Quorum) *reason.Reason {
-	if quorum.OpensFailover() || len(quorum.Voters) == 1 {
+	votersWereChanging := quorum.OpensFailover() || len(quorum.Voters) == 1
+	if votersWereChanging {
 		return reason.New(reason.LostDuringPrimaryChange)
 	}
 	if why := whyTooFewVoters(w, quorum); why != nil {
@@ -64,7 +65,7 @@ func describeFailover(w *world.World, key record.SlotKey, name string, quorum *r
 	if !slices.ContainsFunc(w.Volumes(name), isUsable) {
 		return nil
 	}
-	if why := whyAllRefuse(w, key, name); why != nil {
+	if why := whyNoCopyNodeAccepts(w, key, name); why != nil {
 		return why
 	}
 
@@ -101,9 +102,9 @@ func isUsableReplica(w *world.World, volume *record.Volume) bool {
 	return volume.IsReplica() && !volume.Damaged && w.IsReachable(volume)
 }
 
-// whyAllRefuse returns a reason if every node with a usable copy of the named volume refuses to run the slot. The
-// reason describes the last such node. It returns nil if any of these nodes accepts, or if there is no usable copy.
-func whyAllRefuse(w *world.World, key record.SlotKey, name string) *reason.Reason {
+// whyNoCopyNodeAccepts explains why a task cannot fail over to any node with a usable copy of the named volume. The reason
+// describes the last of those nodes. It returns nil if one accepts the task, or if there is no usable copy.
+func whyNoCopyNodeAccepts(w *world.World, key record.SlotKey, name string) *reason.Reason {
 	var lastReason *reason.Reason
 	for _, volume := range w.Volumes(name) {
 		if !isUsableReplica(w, volume) {

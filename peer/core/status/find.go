@@ -40,7 +40,8 @@ func FindSlot(w *world.World, id api.TaskID, rawID string) (*record.Job, record.
 	return job, job.Slot(id.Index), nil
 }
 
-// slotExists reports whether users can refer to the slot: it is wanted, has been placed, or has data on a node.
+// slotExists reports whether users can refer to the task with the given index. They can if it should run, has been placed,
+// or has data on a node.
 func slotExists(w *world.World, job *record.Job, slot int) bool {
 	key := job.Slot(slot)
 	if w.Wants(job, slot) || w.AssignmentOf(key) != nil {
@@ -50,7 +51,7 @@ func slotExists(w *world.World, job *record.Job, slot int) bool {
 		return false
 	}
 
-	// A slot that is tied to a node counts even without a task, because a user may move it before it runs.
+	// A task with data on a node counts even if it was never placed, because a user may move it before it runs.
 	slotCount := max(1, job.Spec.Replicas)
 	return slot < slotCount && w.BoundNodes(job, key) != nil
 }
@@ -74,10 +75,10 @@ func FindNode(w *world.World, id string) (*world.Node, error) {
 
 // FindNodeFunc looks up a node by name, id or id prefix, like [FindNode]. If several members match exactly, it prefers
 // the members that satisfy the predicate. It returns an error unless exactly one node remains.
-func FindNodeFunc(w *world.World, id string, preferred func(*world.Node) bool) (*world.Node, error) {
-	matches := bestMatches(w, id, preferred)
+func FindNodeFunc(w *world.World, query string, preferred func(*world.Node) bool) (*world.Node, error) {
+	matches := bestMatches(w, query, preferred)
 	if len(matches) == 0 {
-		return nil, api.Errorf(api.NodeNotFound, "node %.80q not found", id).WithHint("to list nodes, run: orch nodes")
+		return nil, api.Errorf(api.NodeNotFound, "node %.80q not found", query).WithHint("to list nodes, run: orch nodes")
 	}
 	if len(matches) == 1 {
 		return matches[0], nil
@@ -88,12 +89,12 @@ func FindNodeFunc(w *world.World, id string, preferred func(*world.Node) bool) (
 		ids[i] = node.ID.Short()
 	}
 	slices.Sort(ids)
-	return nil, api.Errorf(api.AmbiguousName, "%q matches %d nodes: %s", id, len(matches), strings.Join(ids, ", ")).
+	return nil, api.Errorf(api.AmbiguousName, "%q matches %d nodes: %s", query, len(matches), strings.Join(ids, ", ")).
 		WithHint("use one of these short ids")
 }
 
-// bestMatches returns the nodes that match the query exactly, or else by id prefix. Members take precedence over nodes
-// that have left. The predicate breaks ties between exact matches.
+// bestMatches returns the nodes that a user may mean by a name or id. An exact match beats an id prefix, and a current
+// member beats a node that has left. The predicate breaks ties between exact matches.
 func bestMatches(w *world.World, query string, preferred func(*world.Node) bool) []*world.Node {
 	var exact, byPrefix []*world.Node
 	for _, node := range w.Nodes {

@@ -19,10 +19,10 @@ func History(w *world.World, job *record.Job) []api.Generation {
 		newer := versions[:i]
 		older := versions[i+1:]
 
-		entry := showVersion(w, version)
+		entry := toHistoryEntry(w, version)
 		entry.State, entry.Reason = versionState(job, version, newer)
 		if entry.State == "replaced" {
-			entry.Unproven = isUnproven(job, versions, i)
+			entry.Unproven = wasReplacedBeforeWorking(job, versions, i)
 		}
 
 		// A version that was created by a rollback shows the cause of that rollback.
@@ -37,8 +37,8 @@ func History(w *world.World, job *record.Job) []api.Generation {
 	return history
 }
 
-// showVersion returns a history entry with the fields that do not depend on other versions of the job.
-func showVersion(w *world.World, version index.Version) api.Generation {
+// toHistoryEntry returns a history entry with the fields that do not depend on other versions of the job.
+func toHistoryEntry(w *world.World, version index.Version) api.Generation {
 	spec := version.PublicSpec()
 	writer := record.WriterID(version.Stamp)
 	return api.Generation{
@@ -74,8 +74,12 @@ func versionState(current *record.Job, version index.Version, newer []index.Vers
 	return "replaced", ""
 }
 
-// isUnproven reports whether versions[i] is not known to have worked. The versions are sorted newest first.
-func isUnproven(job *record.Job, versions []index.Version, i int) bool {
+// ignoreRestarts is the restart count to pass to [api.Job.TemplateHash] in order to compare only the specs.
+const ignoreRestarts = 0
+
+// wasReplacedBeforeWorking reports whether versions[i] was replaced before any task ran well with it. The versions are
+// sorted newest first.
+func wasReplacedBeforeWorking(job *record.Job, versions []index.Version, i int) bool {
 	lastWorking := slices.IndexFunc(versions, func(version index.Version) bool { return isLastWorking(job, version) })
 	if lastWorking < 0 {
 		return false
@@ -85,9 +89,9 @@ func isUnproven(job *record.Job, versions []index.Version, i int) bool {
 	}
 
 	// A version with the same task template as the last working or the current version is not in doubt either.
-	template := versions[i].Spec.TemplateHash(0)
-	workingTemplate := versions[lastWorking].Spec.TemplateHash(0)
-	return template != workingTemplate && template != job.Spec.TemplateHash(0)
+	template := versions[i].Spec.TemplateHash(ignoreRestarts)
+	workingTemplate := versions[lastWorking].Spec.TemplateHash(ignoreRestarts)
+	return template != workingTemplate && template != job.Spec.TemplateHash(ignoreRestarts)
 }
 
 // isLastWorking reports whether the version is the one that a rollback restored, or else the job's previous version.

@@ -35,7 +35,7 @@ func OfJob(w *world.World, job *record.Job) *api.Status {
 	}
 	if job.Timer.AwaitsFirstRun {
 		status := &api.Status{State: api.JobScheduled}
-		showSchedule(w, job, status)
+		fillSchedule(w, job, status)
 		return status
 	}
 
@@ -44,7 +44,7 @@ func OfJob(w *world.World, job *record.Job) *api.Status {
 		why = reason.New(reason.CanariesWait, job.Spec.Name)
 	}
 	status.Reason = why.String()
-	showSchedule(w, job, &status)
+	fillSchedule(w, job, &status)
 
 	if status.State == api.JobRunning && status.Running > 1 {
 		status.OnlyNode = w.AvoidableSingleNode(job)
@@ -56,8 +56,8 @@ func OfJob(w *world.World, job *record.Job) *api.Status {
 	return &status
 }
 
-// summarizeTasks computes the job's status from its wanted tasks. It also returns the reason of the first failed task,
-// or else of the first waiting task.
+// summarizeTasks computes a job's status from the tasks that it should have. The reason describes the first failed task,
+// or else the first waiting task.
 func summarizeTasks(w *world.World, job *record.Job) (api.Status, *reason.Reason) {
 	spec := api.Job{Type: job.Spec.Type, Template: job.Hash}
 
@@ -75,10 +75,10 @@ func summarizeTasks(w *world.World, job *record.Job) (api.Status, *reason.Reason
 
 			failed := spec.Fails(task)
 			if failed && whyFailed == nil {
-				whyFailed = whyNotAsWanted(w, job, key, task.State)
+				whyFailed = whyNotInDesiredState(w, job, key, task.State)
 			}
 			if !failed && whyWaiting == nil {
-				whyWaiting = whyNotAsWanted(w, job, key, task.State)
+				whyWaiting = whyNotInDesiredState(w, job, key, task.State)
 			}
 
 			if !yield(task) {
@@ -94,31 +94,31 @@ func summarizeTasks(w *world.World, job *record.Job) (api.Status, *reason.Reason
 	return status, whyWaiting
 }
 
-// taskSummary returns a partial API task for the slot, with only the fields needed to compute the job's status.
+// taskSummary returns an API task with only the fields needed to compute the job's status.
 func taskSummary(w *world.World, job *record.Job, key record.SlotKey) api.Task {
 	task := api.Task{
 		State:   TaskState(w, job, key),
-		Serving: showOldInstance(w, key, w.Earlier(job, key)),
+		Serving: toAPIOldInstance(w, key, w.Earlier(job, key)),
 	}
 
-	attempt := w.AssignmentOf(key)
-	if attempt == nil {
+	assignment := w.AssignmentOf(key)
+	if assignment == nil {
 		return task
 	}
 
-	task.TemplateHash = attempt.Hash
-	task.Unproven = attempt.HoldsUpUpdate(job)
-	task.Health = string(attempt.Health)
-	task.Over = attempt.WillNotRestart(job)
+	task.TemplateHash = assignment.Hash
+	task.Unproven = assignment.HoldsUpUpdate(job)
+	task.Health = string(assignment.Health)
+	task.Over = assignment.WillNotRestart(job)
 	if task.State != api.Lost {
-		task.Unknown = whyUnknown(w, job, attempt).String()
+		task.Unknown = whyStateUnknown(w, job, assignment).String()
 	}
 	return task
 }
 
-// whyNotAsWanted explains why a wanted slot is not in its desired state, given the current state of its task. It
-// returns nil if the slot is fine or this node knows no reason.
-func whyNotAsWanted(w *world.World, job *record.Job, key record.SlotKey, state api.TaskState) *reason.Reason {
+// whyNotInDesiredState explains what keeps a task in the given state from running properly or completing. It returns nil
+// if the task is fine or this node knows no reason.
+func whyNotInDesiredState(w *world.World, job *record.Job, key record.SlotKey, state api.TaskState) *reason.Reason {
 	if state == api.Complete {
 		return nil
 	}
@@ -126,40 +126,41 @@ func whyNotAsWanted(w *world.World, job *record.Job, key record.SlotKey, state a
 		return describeRunningProblem(w, job, key)
 	}
 
-	attempt := w.AssignmentOf(key)
+	assignment := w.AssignmentOf(key)
 	usedOnlyAttempt := job.Lifecycle().AtMostOnce && w.Condition(job, key) == world.Spent
 	if usedOnlyAttempt {
-		if why := whyAtMostOnce(w, job, key); why != nil {
+		if why := whyBlockedByAtMostOnce(w, job, key); why != nil {
 			return withTaskName(key, why)
 		}
-		return withTaskName(key, reason.FromText(attempt.Reason))
+		return withTaskName(key, reason.FromText(assignment.Reason))
 	}
 
 	if state == api.Failed {
-		blockedRollback := whyNotRolledBack(w, job, attempt).String()
-		return reason.New(reason.TaskFailed, key, reason.Join(attempt.Reason, blockedRollback))
+		blockedRollback := whyNotRolledBack(w, job, assignment).String()
+		return reason.New(reason.TaskFailed, key, reason.Join(assignment.Reason, blockedRollback))
 	}
-	if state == api.Starting && attempt.RestartPending() {
-		return withTaskName(key, reason.FromText(attempt.Reason))
+	if state == api.Starting && assignment.RestartPending() {
+		return withTaskName(key, reason.FromText(assignment.Reason))
 	}
 	return withTaskName(key, WhyWaits(w, job, key))
 }
 
-// describeRunningProblem returns a reason if a running task is unconfirmed, is not healthy yet, or cannot be updated.
+// describeRunningProblem explains what is wrong with a task that is recorded as running: its node cannot confirm that, it
+// is not healthy yet, or it cannot be updated. Otherwise it returns nil.
 func describeRunningProblem(w *world.World, job *record.Job, key record.SlotKey) *reason.Reason {
-	attempt := w.AssignmentOf(key)
-	if why := whyUnknown(w, job, attempt); why != nil {
+	assignment := w.AssignmentOf(key)
+	if why := whyStateUnknown(w, job, assignment); why != nil {
 		return withTaskName(key, why)
 	}
-	if attempt.Health == runtime.HealthStarting {
+	if assignment.Health == runtime.HealthStarting {
 		return reason.New(reason.TaskIs, key, reason.New(reason.AwaitsHealthCheck))
 	}
-	if attempt.IsCurrent(job) {
+	if assignment.IsCurrent(job) {
 		return nil
 	}
 
 	// The task is running an outdated version.
-	if why := whyStays(w, job, key); why != nil {
+	if why := whyNotReplaced(w, job, key); why != nil {
 		return reason.New(reason.TaskIs, key, why)
 	}
 	return nil
@@ -175,8 +176,8 @@ func withTaskName(key record.SlotKey, why *reason.Reason) *reason.Reason {
 
 // whyNotRolledBack returns a reason if the assignment is a failed update whose automatic rollback is blocked because
 // too many members are unreachable. Otherwise it returns nil.
-func whyNotRolledBack(w *world.World, job *record.Job, attempt *record.Assignment) *reason.Reason {
-	if !isFailedUpdate(job, attempt) || !job.MayRollBack() {
+func whyNotRolledBack(w *world.World, job *record.Job, assignment *record.Assignment) *reason.Reason {
+	if !isFailedUpdate(job, assignment) || !job.MayRollBack() {
 		return nil
 	}
 	if w.SeesHalfOfMembers() || w.SeesAllDataOf(job) {
@@ -188,16 +189,16 @@ func whyNotRolledBack(w *world.World, job *record.Job, attempt *record.Assignmen
 }
 
 // isFailedUpdate reports whether the attempt failed while it was updating its slot to the job's current version.
-func isFailedUpdate(job *record.Job, attempt *record.Assignment) bool {
-	if attempt.State != api.Failed || attempt.Hash != job.Hash {
+func isFailedUpdate(job *record.Job, assignment *record.Assignment) bool {
+	if assignment.State != api.Failed || assignment.Hash != job.Hash {
 		return false
 	}
-	return attempt.ReplacedHash != "" && !attempt.OnRebalanceTrial()
+	return assignment.ReplacedHash != "" && !assignment.OnRebalanceTrial()
 }
 
-// showSchedule adds the schedule details to a job's status: when the next run is due, when a run was last skipped, and
-// why runs are not starting. It does nothing for a job without an upcoming run.
-func showSchedule(w *world.World, job *record.Job, status *api.Status) {
+// fillSchedule adds the schedule details to a job's status: when the next run is due, when a run was last skipped, and why
+// runs are not starting. It does nothing for a job without an upcoming run.
+func fillSchedule(w *world.World, job *record.Job, status *api.Status) {
 	if job.Removed || job.Stopped || job.Due.IsZero() {
 		return
 	}

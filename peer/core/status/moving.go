@@ -10,9 +10,9 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
-// showMigration adds the progress or the error of a user-requested volume move to the API task.
-// It shows the first error, or else the last volume that is moving.
-func showMigration(w *world.World, task *api.Task, job *record.Job, key record.SlotKey) {
+// fillMigration adds the progress or the error of a user-requested volume move to the API task. It shows the first error,
+// or else the last volume that is moving.
+func fillMigration(w *world.World, task *api.Task, job *record.Job, key record.SlotKey) {
 	var progress *reason.Reason
 	for _, name := range job.Spec.BindingVolumes(key.Slot) {
 		primary := w.PrimaryOf(name)
@@ -86,8 +86,8 @@ func anyActiveOn(w *world.World, slots []record.SlotKey, node *world.Node) bool 
 	return slices.ContainsFunc(slots, func(key record.SlotKey) bool { return w.IsActiveOn(key, node.Engine()) })
 }
 
-// whyVolumeStays explains why a primary volume, which the given slot needs, is not moving off the node. It returns nil
-// if nothing blocks the move.
+// whyVolumeStays explains why a primary volume is not moving off the node, or returns nil if nothing blocks the move. The
+// key identifies a task that needs the volume.
 func whyVolumeStays(w *world.World, node *world.Node, volume *record.Volume, key record.SlotKey) *reason.Reason {
 	moves := policy.Moves(w)
 	if why := moves.WhyNotSendable(volume); why != nil {
@@ -114,8 +114,9 @@ func whyVolumeStays(w *world.World, node *world.Node, volume *record.Volume, key
 	return reason.FromText(volume.MigrationError)
 }
 
-// WhyStuck explains why a primary volume that should leave its node is not moving, and returns a slot that needs it.
-// The reason is nil if the volume is moving, does not have to move, or is used by a task on that node.
+// WhyStuck explains why a primary volume is not leaving its node despite a drain or a user's move. It also returns a task
+// that needs the volume. The reason is nil if nothing is stuck, or if an active task on the node uses the volume and so
+// reports its own reason.
 func WhyStuck(w *world.World, volume *record.Volume) (record.SlotKey, *reason.Reason) {
 	node := w.Node(w.NodeOfVolume(volume))
 	if !node.Up() {

@@ -130,16 +130,16 @@ func driverFault(node *world.Node) string {
 	return fmt.Sprintf("%s (since %s)", node.Fault, earliest.UTC().Format(time.RFC3339))
 }
 
-// TasksOn counts the wanted tasks that are assigned to the given node and have not exited.
+// TasksOn counts the tasks on the node that should be running and have not exited.
 func TasksOn(w *world.World, id api.NodeID) int {
 	count := 0
 	for _, job := range w.Jobs {
 		for slot := range w.Wanted(job) {
-			attempt := w.AssignmentOf(job.Slot(slot))
-			if attempt == nil || attempt.State.Final() {
+			assignment := w.AssignmentOf(job.Slot(slot))
+			if assignment == nil || assignment.State.Final() {
 				continue
 			}
-			if attempt.Owner() == id {
+			if assignment.Owner() == id {
 				count++
 			}
 		}

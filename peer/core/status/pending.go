@@ -37,9 +37,9 @@ func (p Pending) Sentence(task string) string {
 // maxPending is the most slots that a coordinator reports in one response.
 const maxPending = 1000
 
-// PendingOf explains, by slot number, why slots of the given job incarnation are unplaced or have not been moved or
-// updated yet. It is called on the job's coordinator, which remembers the results of the auctions. The result has at
-// most maxPending entries.
+// PendingOf explains, by task index, why tasks of a job have not been placed, moved or updated. Only the node that
+// schedules the job knows this. The incarnation tells the job apart from earlier ones with the same name. The result has
+// at most maxPending entries.
 func PendingOf(w *world.World, jobName string, incarnation int64) map[int]Pending {
 	bySlot := map[int]Pending{}
 	job := w.Index.Jobs[jobName]
@@ -58,14 +58,15 @@ func PendingOf(w *world.World, jobName string, incarnation int64) map[int]Pendin
 	return bySlot
 }
 
-// explainPending explains why a slot has not been placed or replaced. It returns false if there is nothing to report.
+// explainPending explains why a task has not been placed or replaced, from what this node remembers of trying. It returns
+// false if there is nothing to report.
 func explainPending(w *world.World, job *record.Job, key record.SlotKey) (Pending, bool) {
 	memory := w.Memory[key]
 	if memory == nil {
 		return Pending{}, false
 	}
 
-	// A Vacancy describes an unplaced slot.
+	// A Vacancy describes a task that has no node.
 	if vacancy := memory.Vacancy; vacancy != nil {
 		placementFailed := vacancy.AuctionID != "" || vacancy.Why != ""
 		stale := w.WhySlotStale(job, key) != nil
@@ -79,7 +80,7 @@ func explainPending(w *world.World, job *record.Job, key record.SlotKey) (Pendin
 	if memory.Stay == (world.Stay{}) {
 		return Pending{}, false
 	}
-	if why := whyStays(w, job, key); why != nil {
+	if why := whyNotReplaced(w, job, key); why != nil {
 		return Pending{Why: why.String(), Epoch: w.AssignmentOf(key).Epoch()}, true
 	}
 	if why := whyReplacementWaits(w, job, key); why != nil {

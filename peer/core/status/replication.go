@@ -26,9 +26,9 @@ func WhyFailedOver(w *world.World, job *record.Job, key record.SlotKey) *reason.
 	return reason.New(reason.FailedOver, w.NameOf(newNode), failover.Agreed, failover.VoterCount, w.NameOf(failover.Node))
 }
 
-// whyDataOlder warns if the slot runs on a promoted copy that lacks the last writes to the former primary.
-// The warning explains where those writes are. It returns nil if no such writes are known.
-func whyDataOlder(w *world.World, job *record.Job, key record.SlotKey) *reason.Reason {
+// describeMissingWrites warns if the task's volume has failed over to a copy that lacks the latest writes, and says where
+// those writes are. It returns nil if no such writes are known.
+func describeMissingWrites(w *world.World, job *record.Job, key record.SlotKey) *reason.Reason {
 	primary := w.PromotedVolume(job, key)
 	if primary == nil {
 		return nil
@@ -54,8 +54,8 @@ func whyDataOlder(w *world.World, job *record.Job, key record.SlotKey) *reason.R
 	return nil
 }
 
-// divergedVolume returns the name of the volume in which the former primary preserved its unreplicated writes after the
-// failover. It returns "" if there is no such volume.
+// divergedVolume finds the volume in which a former primary saved the writes that had not been copied before a failover.
+// It returns the volume's name, or "" if there is none.
 func divergedVolume(w *world.World, original string, failover *record.Failover) string {
 	// First try the name that release 0.3.0 uses.
 	legacyName := policy.AsideName(original, w.NameOf(failover.Node), failover.At)
@@ -84,8 +84,8 @@ func preservesWrites(volume *record.Volume, original string, failover *record.Fa
 	return volume.Key.Engine == failover.Engine && createdMillis >= failover.At.UnixMilli()
 }
 
-// whyPrimaryLost returns a reason, with recovery advice, if the primary of one of the slot's volumes is recorded as
-// lost. It returns nil if no primary is lost or the affected node is unreachable.
+// whyPrimaryLost returns recovery advice if one of the task's primary volumes has disappeared from a reachable node.
+// Otherwise it returns nil.
 func whyPrimaryLost(w *world.World, job *record.Job, key record.SlotKey) *reason.Reason {
 	for _, name := range job.Spec.BindingVolumes(key.Slot) {
 		primary := w.PrimaryOf(name)
@@ -115,9 +115,9 @@ func anyReplica(volumes []*record.Volume) bool {
 	return slices.ContainsFunc(volumes, (*record.Volume).IsReplica)
 }
 
-// whyReplicaRemovable returns advice that a volume copy can be removed, or nil if the copy is needed.
-// It takes the copy's record, its entry in a volume listing, and the whole listing.
-func whyReplicaRemovable(w *world.World, volume *record.Volume, entry api.VolumeCopy, list []api.VolumeCopy) *reason.Reason {
+// adviseRemovingCopy returns advice that a volume copy can be removed, or nil if the copy is needed. It takes the copy's
+// record, its entry in a volume listing, and the whole listing.
+func adviseRemovingCopy(w *world.World, volume *record.Volume, entry api.VolumeCopy, list []api.VolumeCopy) *reason.Reason {
 	name := volume.Key.Name
 	if !volume.IsReplica() {
 		return nil
@@ -143,7 +143,7 @@ func whyReplicaRemovable(w *world.World, volume *record.Volume, entry api.Volume
 
 	// The copy is surplus if enough other copies are current and have a longer history.
 	cutoff := oldestAcceptableSnapshot(w, primary, snapshotTime)
-	if countBetterReplicas(w, volume, cutoff, list) >= wanted {
+	if countBetterCopies(w, volume, cutoff, list) >= wanted {
 		return reason.New(reason.ReplicaSurplus, wanted, name, entry.NodeName)
 	}
 	return nil
@@ -164,8 +164,8 @@ func healthyPrimary(w *world.World, name string) *record.Volume {
 // hasReplicationError reports whether any of the slots has recorded a replication error.
 func hasReplicationError(w *world.World, slots []record.SlotKey) bool {
 	for _, key := range slots {
-		attempt := w.AssignmentOf(key)
-		if attempt != nil && attempt.ReplicationError != "" {
+		assignment := w.AssignmentOf(key)
+		if assignment != nil && assignment.ReplicationError != "" {
 			return true
 		}
 	}
@@ -181,9 +181,8 @@ func whyIrreplaceable(volume *record.Volume, snapshot *time.Time) *reason.Reason
 	return reason.New(reason.LateWrites)
 }
 
-// whyOutdated returns advice to upgrade the node that stores a primary or a copy, if that node's release puts the data
-// at risk. Otherwise it returns nil.
-func whyOutdated(w *world.World, volume *record.Volume, entry api.VolumeCopy) *reason.Reason {
+// adviseUpgradeForVolume returns advice to upgrade the volume's node if its version of orch puts the data at risk, or nil.
+func adviseUpgradeForVolume(w *world.World, volume *record.Volume, entry api.VolumeCopy) *reason.Reason {
 	node := w.Node(entry.Node)
 	if !node.Up() {
 		return nil
@@ -196,7 +195,7 @@ func whyOutdated(w *world.World, volume *record.Volume, entry api.VolumeCopy) *r
 	}
 
 	// Release 0.4.0 can undo the failover of a group of volumes. It completes the group without consulting the copy's
-	// node, using a stamp that beats [record.Overruling].
+	// node, and its write takes precedence even over [record.Overruling].
 	mayUndoFailover := !node.MovesByVolume
 	if entry.Used && mayUndoFailover {
 		group := policy.Replicas(w).CopyGroupOf(volume.Key.Name)
@@ -216,8 +215,8 @@ func isAheadOfFailover(snapshot *time.Time, failover *record.Failover) bool {
 	return snapshot.After(failover.SnapshotTime) && !snapshot.After(failover.At)
 }
 
-// oldestAcceptableSnapshot returns how recent another copy must be to replace a copy with the given snapshot time.
-// The snapshot time may be nil.
+// oldestAcceptableSnapshot is used to decide whether a volume copy can be removed. Given that copy's snapshot time, which
+// may be nil, it returns how recent the remaining copies must be.
 func oldestAcceptableSnapshot(w *world.World, primary *record.Volume, snapshot *time.Time) time.Time {
 	// The other copy must be up to date.
 	demand, _ := policy.Replicas(w).DemandOf(primary.Key.Name)
@@ -236,9 +235,9 @@ func oldestAcceptableSnapshot(w *world.World, primary *record.Volume, snapshot *
 	return slices.MaxFunc(limits, time.Time.Compare)
 }
 
-// countBetterReplicas counts the copies in a volume listing that could replace the given copy. Such a copy is
-// undamaged, is reachable, was created earlier, and has a snapshot no older than the cutoff.
-func countBetterReplicas(w *world.World, replica *record.Volume, cutoff time.Time, list []api.VolumeCopy) int {
+// countBetterCopies counts the copies in a volume listing that could replace the given copy. Such a copy is undamaged, is
+// reachable, was created earlier, and has a snapshot no older than the cutoff.
+func countBetterCopies(w *world.World, replica *record.Volume, cutoff time.Time, list []api.VolumeCopy) int {
 	count := 0
 	for _, entry := range list {
 		if entry.Name != replica.Key.Name {
@@ -263,9 +262,9 @@ func countBetterReplicas(w *world.World, replica *record.Volume, cutoff time.Tim
 	return count
 }
 
-// whyUpgrade returns advice to upgrade if a node on release 0.3.0 stores the primary or a copy of the slot's data,
-// because that release overwrites diverged data. It returns nil if there is no such node.
-func whyUpgrade(w *world.World, key record.SlotKey) *reason.Reason {
+// adviseUpgradeForTask returns advice to upgrade a node that stores the task's data and runs orch 0.3.0, or nil. After a
+// failover, that version overwrites writes that had not been copied yet.
+func adviseUpgradeForTask(w *world.World, key record.SlotKey) *reason.Reason {
 	for _, name := range w.GroupOf(key).Volumes {
 		for _, volume := range w.Index.Volumes[name] {
 			isPrimaryOrCopy := volume.IsReplica() || volume == w.PrimaryOf(name)
@@ -283,9 +282,9 @@ func whyUpgrade(w *world.World, key record.SlotKey) *reason.Reason {
 	return nil
 }
 
-// faultOf returns the recurring error recorded for a replicated volume. It returns "" if there is no error, or if the
-// volume's node is no longer retrying.
-func faultOf(w *world.World, volume *record.Volume) string {
+// replicationFaultOf returns the recurring error recorded for a replicated volume. It returns "" if there is no error, or
+// if the volume's node is no longer retrying.
+func replicationFaultOf(w *world.World, volume *record.Volume) string {
 	if volume.Fault == "" {
 		return ""
 	}
@@ -310,7 +309,7 @@ func faultOf(w *world.World, volume *record.Volume) string {
 func whyFaulty(w *world.World, job *record.Job, key record.SlotKey) *reason.Reason {
 	for _, name := range job.Spec.BindingVolumes(key.Slot) {
 		for _, volume := range w.Index.Volumes[name] {
-			if fault := faultOf(w, volume); fault != "" {
+			if fault := replicationFaultOf(w, volume); fault != "" {
 				return reason.New(reason.VolumeFault, name, cmp.Or(volume.NodeName, volume.Node.Short()), fault)
 			}
 		}

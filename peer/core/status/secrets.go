@@ -17,7 +17,7 @@ func Secrets(w *world.World, name string) ([]api.Secret, error) {
 	secrets := []api.Secret{}
 	for _, secretName := range w.Index.SecretNames() {
 		if name == "" || secretName == name {
-			secrets = append(secrets, showSecret(w, secretName))
+			secrets = append(secrets, toAPISecret(w, secretName))
 		}
 	}
 
@@ -27,8 +27,8 @@ func Secrets(w *world.World, name string) ([]api.Secret, error) {
 	return secrets, nil
 }
 
-// showSecret returns the API representation of an existing secret, without its contents.
-func showSecret(w *world.World, name string) api.Secret {
+// toAPISecret returns the API representation of an existing secret, without its contents.
+func toAPISecret(w *world.World, name string) api.Secret {
 	secret := w.Index.Secrets[name]
 
 	var values []api.DeployedValue

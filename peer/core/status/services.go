@@ -27,10 +27,10 @@ func Services(w *world.World) []api.NamedService {
 	services := make([]api.NamedService, 0, len(jobs))
 	for _, job := range jobs {
 		service := newService(job)
-		showServiceTasks(w, &service, job)
+		fillServiceTasks(w, &service, job)
 		resolveNameConflict(&service, jobNames)
-		showOpenPorts(&service)
-		showIngress(w, &service, job, ingressOwners)
+		fillOpenPorts(&service)
+		fillIngress(w, &service, job, ingressOwners)
 		services = append(services, service)
 	}
 
@@ -69,8 +69,8 @@ func newService(job *record.Job) api.NamedService {
 	return service
 }
 
-// showServiceTasks fills in the service's tasks. If no task is ready, it also sets the service's reason.
-func showServiceTasks(w *world.World, service *api.NamedService, job *record.Job) {
+// fillServiceTasks fills in the service's tasks. If no task is ready, it also sets the service's reason.
+func fillServiceTasks(w *world.World, service *api.NamedService, job *record.Job) {
 	tasks, firstReason := serviceTasks(w, job)
 	avoidSilentNodes(w, job, tasks)
 
@@ -100,8 +100,8 @@ func resolveNameConflict(service *api.NamedService, jobNames map[scopedName]bool
 	}
 }
 
-// showOpenPorts sets the service's ports to the union of the ports of its ready tasks.
-func showOpenPorts(service *api.NamedService) {
+// fillOpenPorts sets the service's ports to the union of the ports of its ready tasks.
+func fillOpenPorts(service *api.NamedService) {
 	for _, task := range service.Tasks {
 		if !task.Ready {
 			continue
@@ -116,9 +116,9 @@ func showOpenPorts(service *api.NamedService) {
 	service.Ports = slices.Compact(service.Ports)
 }
 
-// showIngress adds the ingress ports that the job owns to the service. Only one job can own a port, so a port that
-// belongs to another job is reported in the service's reason.
-func showIngress(w *world.World, service *api.NamedService, job *record.Job, owners map[int]*record.Job) {
+// fillIngress adds the ingress ports that the job owns to the service. Only one job can own a port, so a port that belongs
+// to another job is reported in the service's reason.
+func fillIngress(w *world.World, service *api.NamedService, job *record.Job, owners map[int]*record.Job) {
 	for _, port := range job.Spec.Ports {
 		if !port.Ingress() {
 			continue
@@ -134,8 +134,8 @@ func showIngress(w *world.World, service *api.NamedService, job *record.Job, own
 	}
 }
 
-// currentIngress returns the mapping that is in effect for one of the job's ingress ports, given the ports that its
-// ready tasks listen on.
+// currentIngress returns the port mapping that a published port uses now. During an update, that may still be the previous
+// version's mapping. The open ports are those on which the job's ready tasks listen.
 func currentIngress(w *world.World, job *record.Job, port api.Port, openPorts []int) api.Port {
 	if slices.Contains(openPorts, port.Target) {
 		return port
@@ -154,17 +154,17 @@ func currentIngress(w *world.World, job *record.Job, port api.Port, openPorts []
 	return port
 }
 
-// isUpdating reports whether any slot still has an instance of another version of the job.
+// isUpdating reports whether any task still has a container or process of another version of the job.
 func isUpdating(w *world.World, job *record.Job) bool {
 	for _, key := range SlotsToShow(w, job, activeOnly) {
-		attempt := w.AssignmentOf(key)
-		if attempt == nil {
+		assignment := w.AssignmentOf(key)
+		if assignment == nil {
 			continue
 		}
-		if attempt.Hash != job.Hash {
+		if assignment.Hash != job.Hash {
 			return true
 		}
-		if attempt.OldInstance != nil && attempt.OldInstance.Hash != job.Hash {
+		if assignment.OldInstance != nil && assignment.OldInstance.Hash != job.Hash {
 			return true
 		}
 	}
@@ -186,8 +186,8 @@ func whyNoneReady(job *record.Job, tasks []api.ServiceTask, firstReason *reason.
 	return reason.New(reason.NoTaskReady, tasks[0].Task, firstReason)
 }
 
-// serviceTasks lists the service's placed tasks by slot number and marks the ones that accept connections.
-// It also returns the reason why the first task is not ready, if there is one.
+// serviceTasks lists the service's placed tasks by index, and marks the ones that accept connections. If the first task is
+// not ready, it also returns the reason.
 func serviceTasks(w *world.World, job *record.Job) ([]api.ServiceTask, *reason.Reason) {
 	list := serviceTaskList{job: job, udpPorts: job.Spec.UDPPorts(), tasks: []api.ServiceTask{}}
 	for _, key := range SlotsToShow(w, job, activeOnly) {
@@ -214,41 +214,42 @@ type serviceTaskList struct {
 	fallbacks   []int          // the indexes of the tasks that get connections only if no task is ready
 }
 
-// addSlot adds the slot's instances to the list: first an old instance that is being replaced, then the current one.
+// addSlot adds one task to the list. A task that is being replaced may get two entries: the old container, then the new
+// one.
 func (l *serviceTaskList) addSlot(w *world.World, key record.SlotKey) {
-	attempt := w.AssignmentOf(key)
-	if attempt == nil {
+	assignment := w.AssignmentOf(key)
+	if assignment == nil {
 		return
 	}
 
-	oldIsReady := l.addOldInstance(w, key, attempt)
-	if !attempt.Accepted() || attempt.State.Final() {
+	oldIsReady := l.addOldInstance(w, key, assignment)
+	if !assignment.Accepted() || assignment.State.Final() {
 		return
 	}
 
-	if servesBeforeHealthy(w, l.job, attempt) {
+	if servesBeforeHealthy(w, l.job, assignment) {
 		nextIndex := len(l.tasks)
 		l.fallbacks = append(l.fallbacks, nextIndex)
 	}
 
-	problem := whyNotServing(l.job, attempt)
+	problem := whyNotServing(l.job, assignment)
 	if problem == nil && oldIsReady {
 		// The old instance gets all connections until its replacement has proved healthy.
 		problem = reason.New(reason.NotProved)
 	}
 	l.add(w, instance{
-		id:       api.TaskID{Job: key.Job, Index: key.Slot, Epoch: attempt.RunEpoch()},
-		node:     attempt.Owner(),
-		tcpPorts: attempt.OpenPorts,
+		id:       api.TaskID{Job: key.Job, Index: key.Slot, Epoch: assignment.RunEpoch()},
+		node:     assignment.Owner(),
+		tcpPorts: assignment.OpenPorts,
 		problem:  problem,
 	})
 }
 
-// addOldInstance adds the instance that serves the slot until the given attempt is healthy.
-// It reports whether there is such an instance that accepts connections.
-func (l *serviceTaskList) addOldInstance(w *world.World, key record.SlotKey, attempt *record.Assignment) (ready bool) {
+// addOldInstance adds the task's old container, which keeps serving until its replacement is healthy. It reports whether
+// it added one that accepts connections.
+func (l *serviceTaskList) addOldInstance(w *world.World, key record.SlotKey, assignment *record.Assignment) (ready bool) {
 	old := w.Earlier(l.job, key)
-	if old == nil || attempt.Good() {
+	if old == nil || assignment.Good() {
 		return false
 	}
 
@@ -259,7 +260,7 @@ func (l *serviceTaskList) addOldInstance(w *world.World, key record.SlotKey, att
 	})
 }
 
-// add appends one instance to the list, and reports whether it accepts connections.
+// add appends one container or process to the service's task list, and reports whether it accepts connections.
 func (l *serviceTaskList) add(w *world.World, inst instance) (ready bool) {
 	node := w.Node(inst.node)
 	udpPorts := l.udpPortsOn(node)
@@ -300,8 +301,7 @@ type instance struct {
 	problem  *reason.Reason // why the task's own state rules out connections, or nil
 }
 
-// whyNotReady returns a reason if the instance accepts no connections, because of its node, its own state, or a lack
-// of open ports. Otherwise it returns nil.
+// whyNotReady explains why the container or process accepts no connections. It returns nil if it is ready.
 func (i instance) whyNotReady(job *record.Job, node *world.Node, udpPorts []int) *reason.Reason {
 	if !node.TakesConnections() {
 		return reason.New(reason.NodeSilent, cmp.Or(node.Reason, "restarting"))
@@ -352,44 +352,44 @@ func avoidSilentNodes(w *world.World, job *record.Job, tasks []api.ServiceTask) 
 
 // servesBeforeHealthy reports whether a task that has never been healthy may receive connections while its service has
 // no ready task. This lets a health check connect to its own service's name.
-func servesBeforeHealthy(w *world.World, job *record.Job, attempt *record.Assignment) bool {
-	if whyNoConnections(job, attempt) != nil {
+func servesBeforeHealthy(w *world.World, job *record.Job, assignment *record.Assignment) bool {
+	if whyNoConnections(job, assignment) != nil {
 		return false
 	}
 
-	awaitsFirstSuccess := attempt.WhyUnhealthy() != nil && attempt.HealthyAt.IsZero()
+	awaitsFirstSuccess := assignment.WhyUnhealthy() != nil && assignment.HealthyAt.IsZero()
 	if !awaitsFirstSuccess {
 		return false
 	}
 
-	hasOpenPort := attempt.OpenPorts != "" || len(job.Spec.UDPPorts()) > 0
-	if !hasOpenPort || !w.Node(attempt.Owner()).TakesConnections() {
+	hasOpenPort := assignment.OpenPorts != "" || len(job.Spec.UDPPorts()) > 0
+	if !hasOpenPort || !w.Node(assignment.Owner()).TakesConnections() {
 		return false
 	}
 
 	// A check that the node performs itself uses no service names, so it needs no exception.
-	return !job.SpecFor(attempt).Healthcheck.ByNode()
+	return !job.SpecFor(assignment).Healthcheck.ByNode()
 }
 
 // whyNotServing returns a reason if the task's state or its health rules out connections, or nil.
-func whyNotServing(job *record.Job, attempt *record.Assignment) *reason.Reason {
-	if why := whyNoConnections(job, attempt); why != nil {
+func whyNotServing(job *record.Job, assignment *record.Assignment) *reason.Reason {
+	if why := whyNoConnections(job, assignment); why != nil {
 		return why
 	}
-	return attempt.WhyUnhealthy()
+	return assignment.WhyUnhealthy()
 }
 
-// whyNoConnections explains why the assignment's task cannot accept connections even if its node is alive: the task is
-// stopping, not running, or paused. Otherwise it returns nil.
-func whyNoConnections(job *record.Job, attempt *record.Assignment) *reason.Reason {
+// whyNoConnections explains why a task's state prevents it from accepting connections: it is stopping, not running, or
+// paused. Otherwise it returns nil.
+func whyNoConnections(job *record.Job, assignment *record.Assignment) *reason.Reason {
 	switch {
-	case !job.Wants(attempt.Key.Slot), attempt.State == api.Stopping:
+	case !job.Wants(assignment.Key.Slot), assignment.State == api.Stopping:
 		return reason.New(reason.BeingStopped)
-	case attempt.RestartPending():
-		return reason.New(reason.HasExited, attempt.Reason)
-	case attempt.State != api.Running:
-		return reason.New(reason.NotRunning, attempt.State)
-	case attempt.Paused():
+	case assignment.RestartPending():
+		return reason.New(reason.HasExited, assignment.Reason)
+	case assignment.State != api.Running:
+		return reason.New(reason.NotRunning, assignment.State)
+	case assignment.Paused():
 		return reason.New(reason.HealthIs, "paused")
 	}
 	return nil

@@ -19,51 +19,51 @@ func ShouldReplace(w *world.World, job *record.Job, key record.SlotKey) bool {
 
 // shouldReplace reports whether the assignment's task is running and should be moved or updated. The assignment may be
 // nil.
-func shouldReplace(w *world.World, job *record.Job, attempt *record.Assignment) bool {
-	if attempt == nil || attempt.State != api.Running {
+func shouldReplace(w *world.World, job *record.Job, assignment *record.Assignment) bool {
+	if assignment == nil || assignment.State != api.Running {
 		return false
 	}
-	return !attempt.IsCurrent(job) || w.WhyMove(job, attempt) != nil
+	return !assignment.IsCurrent(job) || w.WhyMove(job, assignment) != nil
 }
 
-// whyStays explains why the slot's task has not been moved or updated even though it should be. It returns nil if the
-// task does not need to be replaced or this node knows no reason.
-func whyStays(w *world.World, job *record.Job, key record.SlotKey) *reason.Reason {
-	attempt := w.AssignmentOf(key)
-	if attempt == nil || !attempt.State.Live() {
+// whyNotReplaced explains why a task that should be moved or updated is still running unchanged. It returns nil if the
+// task needs no replacement or this node knows no reason.
+func whyNotReplaced(w *world.World, job *record.Job, key record.SlotKey) *reason.Reason {
+	assignment := w.AssignmentOf(key)
+	if assignment == nil || !assignment.State.Live() {
 		return nil
 	}
 	if job.Lifecycle().AtMostOnce && ShouldReplace(w, job, key) {
 		return reason.New(reason.StaysAtMostOnce)
 	}
 
-	if attempt.IsCurrent(job) {
-		return whyNotMoved(w, job, key, attempt)
+	if assignment.IsCurrent(job) {
+		return whyNotMoved(w, job, key, assignment)
 	}
-	return whyNotUpdated(w, job, key, attempt)
+	return whyNotUpdated(w, job, key, assignment)
 }
 
 // whyNotMoved returns a reason if an up-to-date task should leave its node but cannot, or nil.
-func whyNotMoved(w *world.World, job *record.Job, key record.SlotKey, attempt *record.Assignment) *reason.Reason {
+func whyNotMoved(w *world.World, job *record.Job, key record.SlotKey, assignment *record.Assignment) *reason.Reason {
 	// The task may be held on its node by data or by the task whose network it joins.
 	if w.Wants(job, key.Slot) {
-		if why := whyDataStays(w, job, attempt); why != nil {
+		if why := whyDataBlocksMove(w, job, assignment); why != nil {
 			return why
 		}
-		if why := whyMisplacedStays(w, job, attempt); why != nil {
+		if why := whyStaysDespiteConstraints(w, job, assignment); why != nil {
 			return why
 		}
 	}
 
-	lastAuction := w.MemoryOf(key).Stay
-	if lastAuction.Why != "" && stayStillApplies(w, job, attempt, lastAuction) {
-		return reason.New(reason.CannotMove, lastAuction.Why)
+	lastTry := w.MemoryOf(key).Stay
+	if lastTry.Why != "" && stayStillApplies(w, job, assignment, lastTry) {
+		return reason.New(reason.CannotMove, lastTry.Why)
 	}
 	return nil
 }
 
 // whyNotUpdated explains why an outdated task has not been replaced. It returns nil if this node knows no reason.
-func whyNotUpdated(w *world.World, job *record.Job, key record.SlotKey, attempt *record.Assignment) *reason.Reason {
+func whyNotUpdated(w *world.World, job *record.Job, key record.SlotKey, assignment *record.Assignment) *reason.Reason {
 	if job.Spec.Update.Paused && w.Wants(job, key.Slot) {
 		return reason.New(reason.UpdatePaused, job.Spec.Name)
 	}
@@ -77,34 +77,34 @@ func whyNotUpdated(w *world.World, job *record.Job, key record.SlotKey, attempt 
 		}
 	}
 
-	lastAuction := w.MemoryOf(key).Stay
-	if lastAuction.Why != "" && stayStillApplies(w, job, attempt, lastAuction) {
-		return reason.New(reason.CannotReplace, lastAuction.Why)
+	lastTry := w.MemoryOf(key).Stay
+	if lastTry.Why != "" && stayStillApplies(w, job, assignment, lastTry) {
+		return reason.New(reason.CannotReplace, lastTry.Why)
 	}
 	return nil
 }
 
-// WhyDataSplit returns a reason if the slot's data is split across several nodes, so that no node can run the slot.
-// Otherwise it returns nil.
+// WhyDataSplit returns a reason if a task cannot run because its data is spread over several nodes. Otherwise it returns
+// nil.
 func WhyDataSplit(w *world.World, job *record.Job, key record.SlotKey) *reason.Reason {
 	holders := w.DataHolders(job, key)
 	if holders == nil || len(holders.Nodes) > 0 {
 		return nil
 	}
 
-	// No node can run the slot. Split data is the cause only if the explanation lists several locations.
+	// No node can run the task. Split data is the cause only if the explanation lists several locations.
 	if holders.Why.Is(reason.JoinedByComma) {
 		return reason.New(reason.DataSplit, holders.Why, key)
 	}
 	return nil
 }
 
-// whyReplacementWaits explains what the replacement of the slot's task is waiting for, or returns nil.
+// whyReplacementWaits explains a temporary delay in moving or updating a task. It returns nil if there is none.
 func whyReplacementWaits(w *world.World, job *record.Job, key record.SlotKey) *reason.Reason {
 	// Another node may still be preparing, for example by pulling the image.
-	lastAuction := w.MemoryOf(key).Stay
-	preparation := lastAuction.Preparation
-	if preparation != "" && stayStillApplies(w, job, w.AssignmentOf(key), lastAuction) {
+	lastTry := w.MemoryOf(key).Stay
+	preparation := lastTry.Preparation
+	if preparation != "" && stayStillApplies(w, job, w.AssignmentOf(key), lastTry) {
 		return reason.New(reason.ReplacedSoon, preparation)
 	}
 
@@ -118,48 +118,48 @@ func whyReplacementWaits(w *world.World, job *record.Job, key record.SlotKey) *r
 
 // stayStillApplies reports whether the result of an earlier auction still explains why the task stays on its node. The
 // task must still need replacing, and neither the assignment nor the job may have changed since the auction.
-func stayStillApplies(w *world.World, job *record.Job, attempt *record.Assignment, stay world.Stay) bool {
-	if !shouldReplace(w, job, attempt) || !w.Wants(job, attempt.Key.Slot) {
+func stayStillApplies(w *world.World, job *record.Job, assignment *record.Assignment, stay world.Stay) bool {
+	if !shouldReplace(w, job, assignment) || !w.Wants(job, assignment.Key.Slot) {
 		return false
 	}
-	return attempt.Epoch() == stay.Epoch && job.Hash == stay.Hash
+	return assignment.Epoch() == stay.Epoch && job.Hash == stay.Hash
 }
 
-// whyDataStays explains why data keeps the task on its node, even though the node is draining or leaving or a user has
-// moved the slot. It returns nil if data does not block a move.
-func whyDataStays(w *world.World, job *record.Job, attempt *record.Assignment) *reason.Reason {
-	if why := whyNotMigrated(w, job, attempt); why != nil {
+// whyDataBlocksMove explains why a task's data keeps it on its node despite a drain or a user's move. It returns nil if
+// data is not the obstacle.
+func whyDataBlocksMove(w *world.World, job *record.Job, assignment *record.Assignment) *reason.Reason {
+	if why := whyNotMigrated(w, job, assignment); why != nil {
 		return why
 	}
-	if !w.Node(attempt.Owner()).IsEvacuating() {
+	if !w.Node(assignment.Owner()).IsEvacuating() {
 		return nil
 	}
 
-	holders := w.Holders(job, attempt.Key)
-	tiedToOwner := holders != nil && slices.Contains(w.EligibleHolders(holders), attempt.Owner())
+	holders := w.Holders(job, assignment.Key)
+	tiedToOwner := holders != nil && slices.Contains(w.EligibleHolders(holders), assignment.Owner())
 	if !tiedToOwner {
 		return nil
 	}
 
 	if holders.Sidecar {
-		return whySidecarStays(w, job, attempt)
+		return whySidecarStays(w, job, assignment)
 	}
-	return whyDataCannotDrain(w, job, attempt, holders)
+	return whyDataCannotDrain(w, job, assignment, holders)
 }
 
 // whyDataCannotDrain returns a reason, with advice, if the task's data cannot migrate off its node. Otherwise it
 // returns nil.
-func whyDataCannotDrain(w *world.World, job *record.Job, attempt *record.Assignment, holders *world.Holders) *reason.Reason {
-	// The data may belong to another slot that shares this task's network.
-	dataSlot := cmp.Or(holders.DataOf, attempt.Key)
+func whyDataCannotDrain(w *world.World, job *record.Job, assignment *record.Assignment, holders *world.Holders) *reason.Reason {
+	// The data may belong to another task that shares this task's network.
+	dataSlot := cmp.Or(holders.DataOf, assignment.Key)
 	dataJob := jobOf(w, job, dataSlot)
 
 	why := policy.Moves(w).WhyNotMigratable(dataJob, dataSlot)
 	if why == nil {
-		if attempt.MigrationError == "" {
+		if assignment.MigrationError == "" {
 			return nil // the node migrates the volumes, and the task follows them
 		}
-		why = reason.Stored(attempt.MigrationError, attempt.MigrationKind)
+		why = reason.Stored(assignment.MigrationError, assignment.MigrationKind)
 	}
 
 	switch why.Kind() {
@@ -172,22 +172,22 @@ func whyDataCannotDrain(w *world.World, job *record.Job, attempt *record.Assignm
 }
 
 // whyNotMigrated returns the error that keeps the task's data from migrating to the node that a user has chosen, or nil.
-func whyNotMigrated(w *world.World, job *record.Job, attempt *record.Assignment) *reason.Reason {
-	target := policy.Moves(w).MigratesTo(job, attempt.Key)
-	if target == "" || attempt.MigrationError == "" {
+func whyNotMigrated(w *world.World, job *record.Job, assignment *record.Assignment) *reason.Reason {
+	target := policy.Moves(w).MigratesTo(job, assignment.Key)
+	if target == "" || assignment.MigrationError == "" {
 		return nil
 	}
 
-	source := attempt.Owner()
+	source := assignment.Owner()
 	if !w.Node(source).Up() {
 		return nil // an old error must not hide why the task is lost
 	}
-	return reason.New(reason.NotMigratedYet, w.NameOf(target), attempt.MigrationError, attempt.Key, w.NameOf(source))
+	return reason.New(reason.NotMigratedYet, w.NameOf(target), assignment.MigrationError, assignment.Key, w.NameOf(source))
 }
 
-// whySidecarStays returns a reason if a sidecar cannot leave its node, because data holds its network owner there.
-// The network owner is the task whose network the sidecar joins.
-func whySidecarStays(w *world.World, sidecar *record.Job, attempt *record.Assignment) *reason.Reason {
+// whySidecarStays explains why a sidecar cannot leave its node, or returns nil. A sidecar shares the network of another
+// task, the owner, so it must stay while the owner's data cannot move.
+func whySidecarStays(w *world.World, sidecar *record.Job, assignment *record.Assignment) *reason.Reason {
 	ownerJob := w.Job(sidecar.Spec.NetworkOf())
 	if ownerJob == nil {
 		return nil
@@ -196,24 +196,24 @@ func whySidecarStays(w *world.World, sidecar *record.Job, attempt *record.Assign
 		return nil // do not follow a chain of sidecars
 	}
 
-	ownerKey := ownerJob.NetworkSlot(attempt.Key.Slot)
+	ownerKey := ownerJob.NetworkSlot(assignment.Key.Slot)
 	ownerAttempt := w.AssignmentOf(ownerKey)
-	onSameNode := ownerAttempt != nil && ownerAttempt.Owner() == attempt.Owner()
-	if onSameNode && whyDataStays(w, ownerJob, ownerAttempt) != nil {
+	onSameNode := ownerAttempt != nil && ownerAttempt.Owner() == assignment.Owner()
+	if onSameNode && whyDataBlocksMove(w, ownerJob, ownerAttempt) != nil {
 		return reason.New(reason.SidecarStays, ownerKey)
 	}
 	return nil
 }
 
-// whyMisplacedStays returns a reason if the task stays on a node that violates its job's constraints, because that node
-// has its data or the task whose network it joins. Otherwise it returns nil.
-func whyMisplacedStays(w *world.World, job *record.Job, attempt *record.Assignment) *reason.Reason {
-	holders := w.Holders(job, attempt.Key)
-	if holders == nil || !slices.Contains(holders.Nodes, attempt.Owner()) {
+// whyStaysDespiteConstraints explains why a task stays on a node that violates its placement constraints. Either its data
+// is there, or it shares the network of a task there. It returns nil if neither applies.
+func whyStaysDespiteConstraints(w *world.World, job *record.Job, assignment *record.Assignment) *reason.Reason {
+	holders := w.Holders(job, assignment.Key)
+	if holders == nil || !slices.Contains(holders.Nodes, assignment.Owner()) {
 		return nil
 	}
 
-	violation := w.WhyMisplaced(job, attempt)
+	violation := w.WhyMisplaced(job, assignment)
 	if violation == nil {
 		return nil
 	}

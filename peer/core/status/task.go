@@ -11,17 +11,17 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
-// Task returns the API representation of one of the job's slots. The slot may belong to an earlier run of the job.
+// Task returns the API representation of one of the job's tasks. The task may belong to an earlier run of the job.
 func Task(w *world.World, job *record.Job, key record.SlotKey) api.Task {
 	task := newPendingTask(w, job, key)
 	if key.Incarnation == job.Incarnation() {
 		version := job.ForSlot(key.Slot)
-		showCurrentRun(w, &task, job, key)
-		showMigration(w, &task, job, key)
-		showAnonymous(w, &task, version, key)
+		fillCurrentRun(w, &task, job, key)
+		fillMigration(w, &task, job, key)
+		fillAnonymousVolumes(w, &task, version, key)
 		task.Storage = w.Storage(version, key)
 	} else {
-		showEarlierRun(w, &task, job, key)
+		fillEarlierRun(w, &task, job, key)
 	}
 
 	// During a canary update, an up-to-date task is either held at the stable version or is a canary.
@@ -32,7 +32,7 @@ func Task(w *world.World, job *record.Job, key record.SlotKey) api.Task {
 	return task
 }
 
-// newPendingTask returns a pending API task with the job version that the slot should run.
+// newPendingTask returns an API task in the pending state, filled in from the job version that the task should run.
 func newPendingTask(w *world.World, job *record.Job, key record.SlotKey) api.Task {
 	version := job.ForSlot(key.Slot)
 	return api.Task{
@@ -54,49 +54,50 @@ func newPendingTask(w *world.World, job *record.Job, key record.SlotKey) api.Tas
 	}
 }
 
-// showEarlierRun fills in the API task for a slot of an earlier run of the job. It shows only what was recorded.
-func showEarlierRun(w *world.World, task *api.Task, job *record.Job, key record.SlotKey) {
-	attempt := w.AssignmentOf(key)
-	if attempt == nil {
+// fillEarlierRun fills in the API task for a slot of an earlier run of the job. It shows only what was recorded.
+func fillEarlierRun(w *world.World, task *api.Task, job *record.Job, key record.SlotKey) {
+	assignment := w.AssignmentOf(key)
+	if assignment == nil {
 		return
 	}
 
-	setEpoch(task, attempt.RunEpoch())
-	task.State = attempt.State
-	showAttempt(w, task, job, attempt)
+	setEpoch(task, assignment.RunEpoch())
+	task.State = assignment.State
+	fillFromAssignment(w, task, job, assignment)
 }
 
-// showCurrentRun fills in the state and the reason of the API task for a slot of the job's current run.
-func showCurrentRun(w *world.World, task *api.Task, job *record.Job, key record.SlotKey) {
+// fillCurrentRun fills in the state and the reason of a task that belongs to a service, or to the current run of a batch
+// job.
+func fillCurrentRun(w *world.World, task *api.Task, job *record.Job, key record.SlotKey) {
 	task.Desired = desiredState(w, job, key)
 	task.Home = dataNode(w, job, key)
 
 	whyWaiting := WhyWaits(w, job, key)
-	if why := whyAtMostOnce(w, job, key); why != nil {
+	if why := whyBlockedByAtMostOnce(w, job, key); why != nil {
 		setReason(task, why)
 	} else {
 		setReason(task, whyWaiting)
 	}
 
-	attempt := w.AssignmentOf(key)
-	if attempt == nil {
+	assignment := w.AssignmentOf(key)
+	if assignment == nil {
 		return
 	}
 
-	setEpoch(task, attempt.RunEpoch())
-	task.Serving = showOldInstance(w, key, w.Earlier(job, key))
+	setEpoch(task, assignment.RunEpoch())
+	task.Serving = toAPIOldInstance(w, key, w.Earlier(job, key))
 	task.State = TaskState(w, job, key)
 	if task.State == api.Pending {
 		// A task that ran before has been pending only since its last attempt stopped.
-		if !attempt.Declined && attempt.FinishedAt.After(task.CreatedAt) {
-			task.CreatedAt = attempt.FinishedAt
+		if !assignment.Declined && assignment.FinishedAt.After(task.CreatedAt) {
+			task.CreatedAt = assignment.FinishedAt
 		}
 		return
 	}
 
-	showAttempt(w, task, job, attempt)
+	fillFromAssignment(w, task, job, assignment)
 	if task.State == api.Lost {
-		showLost(w, task, job, key, whyWaiting)
+		setLostReason(w, task, job, key, whyWaiting)
 	}
 	mentionSkippedRun(task, job)
 	mentionOldInstance(task)
@@ -126,13 +127,13 @@ func dataNode(w *world.World, job *record.Job, key record.SlotKey) api.NodeID {
 	return holders.Nodes[0]
 }
 
-// showLost replaces the reason of a lost task with the reason why it has not been placed again.
-func showLost(w *world.World, task *api.Task, job *record.Job, key record.SlotKey, whyWaiting *reason.Reason) {
+// setLostReason explains in the API task why it has not been rescheduled after its node failed.
+func setLostReason(w *world.World, task *api.Task, job *record.Job, key record.SlotKey, whyWaiting *reason.Reason) {
 	if failedAuction := AuctionID(w, key); failedAuction != "" {
 		task.Auction = failedAuction
 	}
 
-	if why := whyAtMostOnce(w, job, key); why != nil {
+	if why := whyBlockedByAtMostOnce(w, job, key); why != nil {
 		setReason(task, why)
 		return
 	}
@@ -174,27 +175,27 @@ func setReason(task *api.Task, why *reason.Reason) {
 	task.ReasonCode = why.Kind().Public()
 }
 
-// showAttempt copies the details of an assignment into the API task, and derives the task's reason and warnings.
-func showAttempt(w *world.World, task *api.Task, job *record.Job, attempt *record.Assignment) {
-	copyAttemptFields(w, task, job, attempt)
+// fillFromAssignment fills in the API task from its stored record, including the reason for its state and any warnings.
+func fillFromAssignment(w *world.World, task *api.Task, job *record.Job, assignment *record.Assignment) {
+	copyAssignmentFields(w, task, job, assignment)
 
-	setReason(task, attemptReason(w, task, job, attempt))
-	task.Reason = reason.Join(task.Reason, whyNotRolledBack(w, job, attempt).String())
-	task.Stays = whyStays(w, job, attempt.Key).String()
+	setReason(task, mostRelevantReason(w, task, job, assignment))
+	task.Reason = reason.Join(task.Reason, whyNotRolledBack(w, job, assignment).String())
+	task.Stays = whyNotReplaced(w, job, assignment.Key).String()
 
-	unknown := whyUnknown(w, job, attempt)
+	unknown := whyStateUnknown(w, job, assignment)
 	task.Unknown = unknown.String()
 	task.UnknownCode = unknown.Kind().Public()
 
-	addVolumeWarnings(w, task, job, attempt)
-	addNodeWarnings(w, task, job, attempt)
+	addVolumeWarnings(w, task, job, assignment)
+	addNodeWarnings(w, task, job, assignment)
 }
 
-// copyAttemptFields copies the recorded facts of an assignment into the API task.
-func copyAttemptFields(w *world.World, task *api.Task, job *record.Job, attempt *record.Assignment) {
+// copyAssignmentFields copies the fields of the task's stored record into the API task.
+func copyAssignmentFields(w *world.World, task *api.Task, job *record.Job, assignment *record.Assignment) {
 	// An outdated task shows the spec that it was started with.
-	if !attempt.IsCurrent(job) {
-		old := specWithHash(w, job, attempt.Hash)
+	if !assignment.IsCurrent(job) {
+		old := specWithHash(w, job, assignment.Hash)
 		task.Driver = old.Driver
 		task.Image = old.Image
 		task.Digest = old.Digest
@@ -202,64 +203,65 @@ func copyAttemptFields(w *world.World, task *api.Task, job *record.Job, attempt 
 		task.Ports = slices.Clone(old.Ports)
 	}
 
-	task.Ports = record.PortsOn(attempt.PublishedOn, task.Ports)
-	task.TemplateHash = attempt.Hash
-	task.Node = attempt.Owner()
-	task.NodeName = w.NameOf(attempt.Owner())
-	task.ContainerID = attempt.ContainerID
-	task.PID = attempt.PID
-	task.Auction = attempt.Auction
+	task.Ports = record.PortsOn(assignment.PublishedOn, task.Ports)
+	task.TemplateHash = assignment.Hash
+	task.Node = assignment.Owner()
+	task.NodeName = w.NameOf(assignment.Owner())
+	task.ContainerID = assignment.ContainerID
+	task.PID = assignment.PID
+	task.Auction = assignment.Auction
 
-	task.Restarts = attempt.Restarts
-	task.Failures = attempt.Failures
-	task.ExitCode = attempt.ExitCode
-	task.Unproven = attempt.HoldsUpUpdate(job)
-	task.Over = attempt.WillNotRestart(job)
+	task.Restarts = assignment.Restarts
+	task.Failures = assignment.Failures
+	task.ExitCode = assignment.ExitCode
+	task.Unproven = assignment.HoldsUpUpdate(job)
+	task.Over = assignment.WillNotRestart(job)
 
-	task.CreatedAt = attempt.AcceptedAt
-	task.StartedAt = record.TimeOrNil(attempt.StartedAt)
-	task.FinishedAt = record.TimeOrNil(attempt.FinishedAt)
+	task.CreatedAt = assignment.AcceptedAt
+	task.StartedAt = record.TimeOrNil(assignment.StartedAt)
+	task.FinishedAt = record.TimeOrNil(assignment.FinishedAt)
 
 	if task.State == api.Running {
-		task.Health = string(attempt.Health)
-		task.HealthReport = attempt.HealthReport
+		task.Health = string(assignment.Health)
+		task.HealthReport = assignment.HealthReport
 	}
 }
 
-// attemptReason returns the most important reason to show for an attempt. The task's existing reason is the fallback.
-func attemptReason(w *world.World, task *api.Task, job *record.Job, attempt *record.Assignment) *reason.Reason {
-	if why := whyReplacementWaits(w, job, attempt.Key); why != nil {
+// mostRelevantReason picks the explanation to show next to a task's state. It falls back to the reason that the API task
+// already has.
+func mostRelevantReason(w *world.World, task *api.Task, job *record.Job, assignment *record.Assignment) *reason.Reason {
+	if why := whyReplacementWaits(w, job, assignment.Key); why != nil {
 		return why
 	}
-	if why := w.WhyNoNetwork(job, attempt); why != nil {
+	if why := w.WhyNoNetwork(job, assignment); why != nil {
 		return why
 	}
-	if why := whyUnproven(job, attempt); why != nil {
+	if why := whyUpdateWaits(job, assignment); why != nil {
 		return why
 	}
-	if attempt.Migration != "" {
-		return reason.New(reason.Migrating, attempt.Migration)
+	if assignment.Migration != "" {
+		return reason.New(reason.Migrating, assignment.Migration)
 	}
 
 	// Hide past problems of a healthy task, which would look like current faults.
-	if attempt.RunsWell(&job.Spec, w.Now) {
-		return attempt.CurrentReason()
+	if assignment.RunsWell(&job.Spec, w.Now) {
+		return assignment.CurrentReason()
 	}
-	if attempt.Reason != "" {
-		return reason.Stored(attempt.Reason, attempt.ReasonKind)
+	if assignment.Reason != "" {
+		return reason.Stored(assignment.Reason, assignment.ReasonKind)
 	}
 
 	// If the task came from another node, users want to know why.
-	wasMoved := attempt.AuctionReason != "" && attempt.AuctionKind != reason.KindFirstPlacement
-	if wasMoved && attempt.State.Live() {
-		return reason.FromText(attempt.AuctionReason)
+	wasMoved := assignment.AuctionReason != "" && assignment.AuctionKind != reason.KindFirstPlacement
+	if wasMoved && assignment.State.Live() {
+		return reason.FromText(assignment.AuctionReason)
 	}
 	return reason.Stored(task.Reason, reason.Kind(task.ReasonCode))
 }
 
-// showOldInstance returns the API representation of the earlier instance that still serves a slot while it is being
-// replaced. It returns nil if there is no such instance.
-func showOldInstance(w *world.World, key record.SlotKey, old *record.OldInstance) *api.Copy {
+// toAPIOldInstance returns the API representation of the old container or process that keeps serving while a task is being
+// replaced. It returns nil if old is nil.
+func toAPIOldInstance(w *world.World, key record.SlotKey, old *record.OldInstance) *api.Copy {
 	if old == nil {
 		return nil
 	}
@@ -273,40 +275,40 @@ func showOldInstance(w *world.World, key record.SlotKey, old *record.OldInstance
 	}
 }
 
-// TaskState returns the user-visible state of a slot, as used in tasks, listings, job status and metrics.
+// TaskState returns the state of a task as users see it in listings, job status and metrics.
 func TaskState(w *world.World, job *record.Job, key record.SlotKey) api.TaskState {
-	attempt := w.AssignmentOf(key)
-	if attempt == nil {
+	assignment := w.AssignmentOf(key)
+	if assignment == nil {
 		return api.Pending
 	}
 
 	// A task on an unreachable node keeps its recorded state until the node is considered dead.
-	if !attempt.State.Final() {
-		owner := w.Node(attempt.Owner())
+	if !assignment.State.Final() {
+		owner := w.Node(assignment.Owner())
 		if owner.PresenceAt(w.Now, job.FailoverAfter()) == world.Gone {
 			return api.Lost
 		}
 	}
 
-	switch attempt.State {
+	switch assignment.State {
 	case record.Awarded:
 		return api.Pending // the node has not accepted the task yet
 	case api.Stopped:
-		return stateAfterStop(w, job, key, attempt)
+		return stateAfterStop(w, job, key, assignment)
 	default:
-		return attempt.State
+		return assignment.State
 	}
 }
 
-// stateAfterStop returns the user-visible state of a slot whose attempt has stopped. It is pending if it will run again.
-func stateAfterStop(w *world.World, job *record.Job, key record.SlotKey, attempt *record.Assignment) api.TaskState {
-	if attempt.WillNotRestart(job) {
+// stateAfterStop returns the state that users see for a stopped task. A task that will run again is shown as pending.
+func stateAfterStop(w *world.World, job *record.Job, key record.SlotKey, assignment *record.Assignment) api.TaskState {
+	if assignment.WillNotRestart(job) {
 		return api.Complete
 	}
 	if !w.Wants(job, key.Slot) {
 		return api.Stopped
 	}
-	if attempt.Declined {
+	if assignment.Declined {
 		return api.Pending // the task never started
 	}
 	if job.Lifecycle().AtMostOnce {
@@ -318,21 +320,21 @@ func stateAfterStop(w *world.World, job *record.Job, key record.SlotKey, attempt
 // activeOnly is the showAll argument with which [SlotsToShow] lists only slots that are wanted or may be running.
 const activeOnly = false
 
-// SlotsToShow lists the job's wanted slots, plus unwanted slots whose task may still be running on a node that has not
-// left. If showAll is set, it includes every slot that has a record, even from earlier runs. The result is sorted by
-// slot number, then newest run first.
+// SlotsToShow selects the tasks for a listing: those that the job should have, and surplus ones that may still be running.
+// With showAll, it adds all other recorded tasks, including those of earlier runs. The result is sorted by task index,
+// then newest run first.
 func SlotsToShow(w *world.World, job *record.Job, showAll bool) []record.SlotKey {
 	var keys []record.SlotKey
 	for slot := range w.Wanted(job) {
 		keys = append(keys, job.Slot(slot))
 	}
 
-	// Add the unwanted slots of the current run.
-	for key, attempt := range w.Index.Slots[job.Spec.Name] {
+	// Add the surplus tasks of the current run.
+	for key, assignment := range w.Index.Slots[job.Spec.Name] {
 		if key.Incarnation != job.Incarnation() || w.Wants(job, key.Slot) {
 			continue
 		}
-		if showAll || mayBeRunning(w, attempt) {
+		if showAll || mayBeRunning(w, assignment) {
 			keys = append(keys, key)
 		}
 	}
@@ -349,16 +351,16 @@ func SlotsToShow(w *world.World, job *record.Job, showAll bool) []record.SlotKey
 }
 
 // mayBeRunning reports whether the attempt is unfinished, and its node is known and has not left.
-func mayBeRunning(w *world.World, attempt *record.Assignment) bool {
-	if attempt.State.Final() {
+func mayBeRunning(w *world.World, assignment *record.Assignment) bool {
+	if assignment.State.Final() {
 		return false
 	}
-	owner := w.Nodes[attempt.Owner()]
+	owner := w.Nodes[assignment.Owner()]
 	return owner != nil && !owner.Left
 }
 
-// EarlierRuns lists the slots with the given number from a batch job's earlier runs. A negative number selects all slots.
-func EarlierRuns(w *world.World, job *record.Job, number int) []record.SlotKey {
+// EarlierRuns lists the tasks with the given index in a batch job's earlier runs. A negative index selects all tasks.
+func EarlierRuns(w *world.World, job *record.Job, taskIndex int) []record.SlotKey {
 	if job.Removed {
 		return nil
 	}
@@ -368,13 +370,13 @@ func EarlierRuns(w *world.World, job *record.Job, number int) []record.SlotKey {
 		return nil
 	}
 	if int64(history.Stamp.Major) != job.Incarnation() {
-		return nil // the history was written for another incarnation of the job
+		return nil // the history was written for another run, or another job with this name
 	}
 
 	var keys []record.SlotKey
 	for _, run := range history.Runs {
 		for _, task := range run.Tasks {
-			if number < 0 || task.Slot == number {
+			if taskIndex < 0 || task.Slot == taskIndex {
 				keys = append(keys, task.Ended.Key)
 			}
 		}
@@ -382,18 +384,18 @@ func EarlierRuns(w *world.World, job *record.Job, number int) []record.SlotKey {
 	return keys
 }
 
-// whyUnproven explains what a new task must still do before the update can continue: listen on a port, or keep running
+// whyUpdateWaits explains what a new task must still do before the update can continue: listen on a port, or keep running
 // for the monitoring period. It returns nil if the task is not holding up an update.
-func whyUnproven(job *record.Job, attempt *record.Assignment) *reason.Reason {
-	if !attempt.HoldsUpUpdate(job) {
+func whyUpdateWaits(job *record.Job, assignment *record.Assignment) *reason.Reason {
+	if !assignment.HoldsUpUpdate(job) {
 		return nil
 	}
 
-	missingPort := attempt.MissingPort(&job.Spec)
+	missingPort := assignment.MissingPort(&job.Spec)
 	if missingPort == 0 {
 		return reason.New(reason.AwaitsMonitorPeriod, api.Duration(job.Spec.Monitor()))
 	}
-	if attempt.PortsDeferred {
+	if assignment.PortsDeferred {
 		return reason.New(reason.LacksPort, missingPort, job.Spec.Name)
 	}
 	return reason.New(reason.AwaitsPort, missingPort)

@@ -26,7 +26,7 @@ func Volumes(w *world.World, name string) ([]api.VolumeCopy, error) {
 
 		jobs := append([]string{}, w.Index.JobsMounting(volumeName)...)
 		for _, volume := range w.Index.Volumes[volumeName] {
-			out = append(out, showVolume(w, volume, jobs))
+			out = append(out, toAPIVolume(w, volume, jobs))
 		}
 	}
 
@@ -36,8 +36,8 @@ func Volumes(w *world.World, name string) ([]api.VolumeCopy, error) {
 	return out, nil
 }
 
-// showVolume returns the API representation of a volume record, given the jobs that mount the volume.
-func showVolume(w *world.World, volume *record.Volume, jobs []string) api.VolumeCopy {
+// toAPIVolume returns the API representation of a volume record, given the jobs that mount the volume.
+func toAPIVolume(w *world.World, volume *record.Volume, jobs []string) api.VolumeCopy {
 	name := volume.Key.Name
 	node := w.Node(w.NodeOfVolume(volume))
 	entry := api.VolumeCopy{
@@ -61,7 +61,7 @@ func showVolume(w *world.World, volume *record.Volume, jobs []string) api.Volume
 	} else {
 		entry.Reason = describeVolumeProblem(w, volume, node, entry)
 	}
-	entry.Reason = reason.Join(entry.Reason, faultOf(w, volume))
+	entry.Reason = reason.Join(entry.Reason, replicationFaultOf(w, volume))
 	return entry
 }
 
@@ -79,7 +79,7 @@ func volumeNodeName(w *world.World, volume *record.Volume, node *world.Node) str
 // "".
 func describeVolumeProblem(w *world.World, volume *record.Volume, node *world.Node, entry api.VolumeCopy) string {
 	primary := w.PrimaryOf(volume.Key.Name)
-	if text := describeDisuse(volume, primary, entry); text != "" {
+	if text := describeUnusedVolume(volume, primary, entry); text != "" {
 		return text
 	}
 	if text := describeAbsence(volume, node); text != "" {
@@ -91,19 +91,18 @@ func describeVolumeProblem(w *world.World, volume *record.Volume, node *world.No
 	return ""
 }
 
-// describePurpose describes a volume that has a special role: it is waiting for its data, preserves set-aside data, is
-// a task's anonymous volume, or is scratch space. It takes the volume's node and the jobs that mount the volume, and
-// returns nil for an ordinary volume.
+// describePurpose returns a note for a listing if the volume has a special role, or nil for an ordinary volume. The jobs
+// are those that mount the volume.
 func describePurpose(w *world.World, volume *record.Volume, node *world.Node, jobs []string) *reason.Reason {
 	if volume.Awaited() {
-		return reason.New(reason.NotAdoptedYet, volume.Key.Name)
+		return reason.New(reason.NotAdoptedYet, volume.Key.Name) // known from a cluster backup, but not on any node yet
 	}
 	if volume.IsReplica() || !node.Up() {
 		return nil
 	}
 
 	if volume.Aside != nil && len(jobs) == 0 {
-		return volume.DescribeSetAside(volume.Aside.Filled)
+		return volume.DescribeSetAside(volume.Aside.Filled) // holds data that was saved from being overwritten
 	}
 	if !volume.Shared && w.Index.IsScratch(volume.Key.Name, jobs) {
 		return describeScratch(w, volume.Key, jobs)
@@ -134,9 +133,9 @@ func isAnonymous(w *world.World, name string, jobs []string) bool {
 	return false
 }
 
-// describeDisuse explains why tasks do not use a volume: it was abandoned, or the primary is elsewhere. It returns ""
-// for a copy and for a volume that is in use. The primary may be nil.
-func describeDisuse(volume, primary *record.Volume, entry api.VolumeCopy) string {
+// describeUnusedVolume explains why tasks do not use a volume: it was abandoned, or the primary is elsewhere. It returns
+// "" for a copy and for a volume that is in use. The primary may be nil.
+func describeUnusedVolume(volume, primary *record.Volume, entry api.VolumeCopy) string {
 	if volume.IsReplica() {
 		return ""
 	}
@@ -180,8 +179,8 @@ func describePrimary(w *world.World, primary *record.Volume, nodeName string) st
 	return policy.Replicas(w).ReplicationError(name)
 }
 
-// TaskVolume returns the API representation of a task's anonymous volume on this node. The volume counts as used as
-// long as the task's next attempt would mount it.
+// TaskVolume returns the API representation of a task's anonymous volume on this node. The volume counts as used if the
+// task would mount it on its next start.
 func TaskVolume(w *world.World, volume runtime.TaskVolume) api.VolumeCopy {
 	entry := api.VolumeCopy{
 		Name:      volume.Name,
@@ -194,14 +193,14 @@ func TaskVolume(w *world.World, volume runtime.TaskVolume) api.VolumeCopy {
 	}
 
 	if key, recorded, ok := policy.Anonymous(w).SlotWith(volume.Name, w.Engine); ok {
-		return showRecorded(entry, key, recorded)
+		return completeRecordedEntry(entry, key, recorded)
 	}
-	return showUnrecorded(w, entry, volume)
+	return completeUnrecordedEntry(w, entry, volume)
 }
 
-// showUnrecorded completes the listing entry for an anonymous volume that the table does not record.
-// It infers the volume's status from the job and the slot's assignment.
-func showUnrecorded(w *world.World, entry api.VolumeCopy, volume runtime.TaskVolume) api.VolumeCopy {
+// completeUnrecordedEntry completes the listing entry for an anonymous volume that exists in Docker but not in the cluster
+// state. It infers from the job and the task whether the volume is still in use.
+func completeUnrecordedEntry(w *world.World, entry api.VolumeCopy, volume runtime.TaskVolume) api.VolumeCopy {
 	key := record.SlotKey{Job: volume.Job, Incarnation: volume.Incarnation, Slot: volume.Slot}
 	entry.Reason = fmt.Sprintf("%s of %s", volume.Path, key)
 
@@ -221,17 +220,17 @@ func showUnrecorded(w *world.World, entry api.VolumeCopy, volume runtime.TaskVol
 		return entry
 	}
 
-	// The volume is still in use if the slot has stayed on this node since the volume was created.
-	attempt := w.Index.Slot(key)
-	entry.Used = attempt != nil && attempt.Owner() == w.Self && attempt.Since == volume.Since
+	// The volume is still in use if the task has stayed on this node since the volume was created.
+	assignment := w.Index.Slot(key)
+	entry.Used = assignment != nil && assignment.Owner() == w.Self && assignment.Since == volume.Since
 	if !entry.Used {
 		entry.Reason += ", which started on another node without this volume"
 	}
 	return entry
 }
 
-// showRecorded completes the listing entry for an anonymous volume that the table records for the given slot.
-func showRecorded(entry api.VolumeCopy, key record.SlotKey, volume record.AnonymousVolume) api.VolumeCopy {
+// completeRecordedEntry completes the listing entry for an anonymous volume that the table records for the given slot.
+func completeRecordedEntry(entry api.VolumeCopy, key record.SlotKey, volume record.AnonymousVolume) api.VolumeCopy {
 	entry.Jobs = []string{key.Job}
 	entry.Reason = fmt.Sprintf("%s of %s", volume.Path, key)
 	entry.Used = !volume.Idle
@@ -241,9 +240,8 @@ func showRecorded(entry api.VolumeCopy, key record.SlotKey, volume record.Anonym
 	return entry
 }
 
-// AdviseOnVolumes appends advice to the entries of a volume listing: whether a copy or a former primary can be removed,
-// and whether a node should be upgraded. It also sets each entry's LateWrites field, which depends on the entry's
-// snapshot time.
+// AdviseOnVolumes adds advice to a volume listing: which copies or former primaries can be removed, and which nodes should
+// be upgraded. It also sets LateWrites, so the entries must already have their snapshot times.
 func AdviseOnVolumes(w *world.World, entries []api.VolumeCopy) {
 	for i := range entries {
 		entry := &entries[i]
@@ -259,7 +257,7 @@ func AdviseOnVolumes(w *world.World, entries []api.VolumeCopy) {
 		entry.Reason = reason.Join(entry.Reason, removalAdvice.String())
 
 		if anyReplica(w.Index.Volumes[entry.Name]) {
-			upgradeAdvice := whyOutdated(w, volume, *entry)
+			upgradeAdvice := adviseUpgradeForVolume(w, volume, *entry)
 			entry.Reason = reason.Join(entry.Reason, upgradeAdvice.String())
 		}
 	}
@@ -274,7 +272,7 @@ func adviseRemoval(w *world.World, volume *record.Volume, entry api.VolumeCopy, 
 	if !anyReplica(w.Index.Volumes[entry.Name]) {
 		return nil
 	}
-	return whyReplicaRemovable(w, volume, entry, list)
+	return adviseRemovingCopy(w, volume, entry, list)
 }
 
 // NameDirectories annotates the entries of a volume listing that are backed by a host directory. It sets the directory
@@ -290,16 +288,16 @@ func NameDirectories(w *world.World, entries []api.VolumeCopy) {
 		mount := api.Volume{Type: "volume", Options: volume.Options}
 		entry.Directory = mount.Directory()
 		if entry.Directory != "" {
-			showDirectoryUse(w, entry)
+			fillDirectoryUse(w, entry)
 		}
 	}
 }
 
-// showDirectoryUse adds the jobs that mount the entry's host directory, and mentions the directory if the volume is
+// fillDirectoryUse adds the jobs that mount the entry's host directory, and mentions the directory if the volume is
 // unused.
-func showDirectoryUse(w *world.World, entry *api.VolumeCopy) {
+func fillDirectoryUse(w *world.World, entry *api.VolumeCopy) {
 	note := reason.New(reason.InDirectory, entry.Directory)
-	if jobs := jobsPinnedTo(w, entry.Node, entry.Directory); len(jobs) > 0 {
+	if jobs := jobsUsingDirectory(w, entry.Node, entry.Directory); len(jobs) > 0 {
 		entry.DirectoryJobs = jobs
 		note = reason.New(reason.MountedBy, note, jobs)
 	}
@@ -311,9 +309,8 @@ func showDirectoryUse(w *world.World, entry *api.VolumeCopy) {
 	}
 }
 
-// jobsPinnedTo returns the sorted names of the jobs that keep data in the host directory and have a slot pinned to the
-// node.
-func jobsPinnedTo(w *world.World, node api.NodeID, dir string) reason.List {
+// jobsUsingDirectory returns the sorted names of the jobs that keep data in a host directory on the node.
+func jobsUsingDirectory(w *world.World, node api.NodeID, dir string) reason.List {
 	var names reason.List
 	for name, job := range w.Index.Jobs {
 		if job.Removed {
@@ -345,8 +342,8 @@ func IsAside(w *world.World, entry api.VolumeCopy) bool {
 	return v != nil && v.Aside != nil
 }
 
-// SnapshotAt finds the latest snapshot of a volume that was taken at or before the cutoff. A nil cutoff means no limit.
-// It returns the snapshot's node and time, or zero values if none matches, and the time of the oldest snapshot.
+// SnapshotAt finds a volume's latest snapshot at or before the cutoff, and the node that stores it. Both are zero if none
+// matches. A nil cutoff means no limit. The oldest snapshot's time is returned regardless of the cutoff.
 func SnapshotAt(entries []api.VolumeCopy, cutoff *time.Time) (node api.NodeID, latest, oldest time.Time) {
 	for _, entry := range entries {
 		for _, takenAt := range entry.Past {

@@ -11,13 +11,13 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
-// WhyWaits explains why a wanted slot has not been placed. It returns nil if the slot is not wanted or this node knows
+// WhyWaits explains why a task has not been placed on a node. It returns nil if the task should not run or this node knows
 // no reason.
 func WhyWaits(w *world.World, job *record.Job, key record.SlotKey) *reason.Reason {
 	if !w.Wants(job, key.Slot) {
 		return nil
 	}
-	if why := whyAtMostOnce(w, job, key); why != nil {
+	if why := whyBlockedByAtMostOnce(w, job, key); why != nil {
 		return why
 	}
 	if why := whyDataUnavailable(w, job, key); why != nil {
@@ -36,21 +36,21 @@ func WhyWaits(w *world.World, job *record.Job, key record.SlotKey) *reason.Reaso
 
 // whyVacant explains why no node has taken an unplaced slot, and mentions if its last task was preempted. The last
 // assignment may be nil.
-func whyVacant(vacancy *world.Vacancy, attempt *record.Assignment) *reason.Reason {
+func whyVacant(vacancy *world.Vacancy, assignment *record.Assignment) *reason.Reason {
 	// Capacity is being freed. Put that first, because a reason code describes the first part of the text.
 	if vacancy.FreeingCapacity {
-		return reason.Stored(reason.Join(vacancy.Why, whyPreempted(attempt)), reason.KindAwaitsRoom)
+		return reason.Stored(reason.Join(vacancy.Why, whyPreempted(assignment)), reason.KindAwaitsRoom)
 	}
-	return reason.FromText(reason.Join(whyPreempted(attempt), vacancy.Why))
+	return reason.FromText(reason.Join(whyPreempted(assignment), vacancy.Why))
 }
 
 // whyPreempted returns the recorded reason if the assignment was preempted by another task, or "" otherwise. The
 // assignment may be nil.
-func whyPreempted(attempt *record.Assignment) string {
-	if attempt == nil || !attempt.Preempted() {
+func whyPreempted(assignment *record.Assignment) string {
+	if assignment == nil || !assignment.Preempted() {
 		return ""
 	}
-	return attempt.Reason
+	return assignment.Reason
 }
 
 // AuctionID returns the id of the last auction in which this node failed to place the slot, or "" if there is none.
@@ -61,34 +61,35 @@ func AuctionID(w *world.World, key record.SlotKey) string {
 	return ""
 }
 
-// whyAtMostOnce returns a reason if the at-most-once guarantee keeps a slot from running, or nil.
-func whyAtMostOnce(w *world.World, job *record.Job, key record.SlotKey) *reason.Reason {
+// whyBlockedByAtMostOnce explains why a task is not being started, if the cause is that it must never run twice. Otherwise
+// it returns nil.
+func whyBlockedByAtMostOnce(w *world.World, job *record.Job, key record.SlotKey) *reason.Reason {
 	if !job.Lifecycle().AtMostOnce {
 		return nil
 	}
 
-	attempt := w.AssignmentOf(key)
+	assignment := w.AssignmentOf(key)
 	switch w.Condition(job, key) {
-	case world.Unserved:
+	case world.Unserved: // no node has the task
 		return whyAwarderUnavailable(w, job)
 	case world.Undecided:
-		if attempt.State == record.Awarded {
-			return reason.New(reason.AwardUnanswered, w.NameOf(attempt.Owner()))
+		if assignment.State == record.Awarded { // the chosen node has not confirmed the task
+			return reason.New(reason.AwardUnanswered, w.NameOf(assignment.Owner()))
 		}
-	case world.Spent:
+	case world.Spent: // the task must not run again
 		// If the only attempt never finished, it was lost with its node.
-		if attempt.State == api.Running {
-			return reason.New(reason.RanOnce, w.NameOf(attempt.Owner()), key.Job)
+		if assignment.State == api.Running {
+			return reason.New(reason.RanOnce, w.NameOf(assignment.Owner()), key.Job)
 		}
-		if !attempt.State.Final() {
-			return reason.New(reason.MayHaveRun, w.NameOf(attempt.Owner()), key.Job)
+		if !assignment.State.Final() {
+			return reason.New(reason.MayHaveRun, w.NameOf(assignment.Owner()), key.Job)
 		}
 	}
 	return nil
 }
 
-// whyAwarderUnavailable returns a reason if the awarder of an at-most-once job has left or is unreachable, or nil.
-// The awarder is the only node that may assign the job's tasks.
+// whyAwarderUnavailable explains why an at-most-once job cannot start tasks. Only one node, the awarder, may schedule
+// them. It returns nil if that node is available.
 func whyAwarderUnavailable(w *world.World, job *record.Job) *reason.Reason {
 	if !w.AwarderRemains(job) {
 		return reason.New(reason.AwarderLeft)
@@ -102,8 +103,8 @@ func whyAwarderUnavailable(w *world.World, job *record.Job) *reason.Reason {
 	return nil
 }
 
-// whyDataUnavailable returns a reason if the slot is waiting for a secret, a volume copy or a particular node, or nil.
-// Where possible, the reason tells the user how to start the task elsewhere.
+// whyDataUnavailable explains which secret, volume copy or node a task is waiting for. Where possible, it tells the user
+// how to start the task elsewhere. It returns nil if none of these is missing.
 func whyDataUnavailable(w *world.World, job *record.Job, key record.SlotKey) *reason.Reason {
 	if why := w.WhyNoSecret(job); why != nil {
 		return why
@@ -114,30 +115,30 @@ func whyDataUnavailable(w *world.World, job *record.Job, key record.SlotKey) *re
 
 	holders := w.Holders(job, key)
 	if holders == nil {
-		// No data ties the slot to a node, but a constraint may.
-		return whyDeployedElsewhere(w, job)
+		// No data ties the task to a node, but a constraint may.
+		return whyRequiredNodeGone(w, job)
 	}
 	if w.AnyUp(holders) {
 		return nil
 	}
 
-	// A slot that is waiting for another task or for a former primary gets no recovery advice.
+	// A task that is waiting for another task or for a former primary gets no recovery advice.
 	awaitsOldPrimary := holders.Why.Is(reason.OldPrimaryMayWrite) || holders.Why.Is(reason.OldPrimaryStops)
 	if holders.Sidecar || awaitsOldPrimary {
 		return holders.Why
 	}
 
-	// The advice must refer to the slot that owns the data.
+	// The advice must refer to the task that owns the data.
 	dataJob, dataKey := dataOwner(w, job, key, holders)
 	if why := policy.Recovery(w).WhyAwaits(dataJob, dataKey); why != nil {
 		return why
 	}
-	return whyHoldersUnavailable(w, dataJob, dataKey, holders)
+	return describeUnavailableDataNodes(w, dataJob, dataKey, holders)
 }
 
-// whyHoldersUnavailable explains that the slot is waiting for the unavailable nodes that hold its data, and lists the
+// describeUnavailableDataNodes explains that a task cannot start because no node with its data is available, and lists the
 // user's recovery options.
-func whyHoldersUnavailable(w *world.World, job *record.Job, key record.SlotKey, holders *world.Holders) *reason.Reason {
+func describeUnavailableDataNodes(w *world.World, job *record.Job, key record.SlotKey, holders *world.Holders) *reason.Reason {
 	if holders.Why.Is(reason.OnlyReplicas) {
 		if advice := adviseUsingCopy(w, job, key); advice != nil {
 			return joinReasons(holders.Why, advice)
@@ -148,7 +149,7 @@ func whyHoldersUnavailable(w *world.World, job *record.Job, key record.SlotKey, 
 	}
 
 	failover := WhyNoFailoverYet(w, job, key)
-	warning := whyUnfenced(w, job, key)
+	warning := warnMayStillRun(w, job, key)
 	options := withBackupAdvice(w, job, key, adviseMove(w, job, key, holders))
 	details := joinReasons(failover, joinReasons(warning, options))
 
@@ -163,13 +164,13 @@ func whyHoldersUnavailable(w *world.World, job *record.Job, key record.SlotKey, 
 // describeSplitData explains that no single node has all of the slot's data, and adds a warning or backup advice.
 func describeSplitData(w *world.World, job *record.Job, key record.SlotKey, holders *world.Holders) *reason.Reason {
 	split := reason.New(reason.DataSplit, holders.Why, key)
-	if warning := whyUnfenced(w, job, key); warning != nil {
+	if warning := warnMayStillRun(w, job, key); warning != nil {
 		return joinReasons(split, warning)
 	}
 	return withBackupAdvice(w, job, key, split)
 }
 
-// adviseMove tells the user how to start the slot on another node while its holders are unavailable.
+// adviseMove tells the user how to start a task elsewhere while the nodes with its data (the holders) are unavailable.
 func adviseMove(w *world.World, job *record.Job, key record.SlotKey, holders *world.Holders) *reason.Reason {
 	if holders.Fenced {
 		return reason.New(reason.HintMoveOnceStopped, key)
@@ -230,10 +231,10 @@ func lastSeen(w *world.World, nodes []api.NodeID) *world.Node {
 	return last
 }
 
-// whyUnfenced warns if the primary of one of the slot's replicated volumes is unreachable and has no lease that would
-// stop its tasks. A user who moves the task must then make sure that two instances do not run at once. It returns nil
-// if there is no such primary.
-func whyUnfenced(w *world.World, job *record.Job, key record.SlotKey) *reason.Reason {
+// warnMayStillRun warns that a task with replicated data may still be running on its unreachable node, because no expiring
+// write lease stops it. A user who moves the task could then have it running twice. It returns nil if there is no such
+// risk.
+func warnMayStillRun(w *world.World, job *record.Job, key record.SlotKey) *reason.Reason {
 	for _, name := range job.Spec.BindingVolumes(key.Slot) {
 		primary := w.PrimaryOf(name)
 		if primary == nil || !w.HasData(name) {
@@ -261,10 +262,10 @@ func whyUnfenced(w *world.World, job *record.Job, key record.SlotKey) *reason.Re
 // the original data is unreachable.
 func adviseRestore(w *world.World, job *record.Job, key record.SlotKey, holder api.NodeID) *reason.Reason {
 	advice := reason.New(reason.HintMoveAfterRestore, key)
-	if name := successor(w, holderName(w, job, key, holder)); name != "" {
+	if name := replacementNodeName(w, dataNodeName(w, job, key, holder)); name != "" {
 		advice = reason.New(reason.HintMoveToSuccessor, name, key)
 	}
-	if deployedOn(job) == holder {
+	if requiredNodeID(job) == holder {
 		advice = reason.New(reason.DeployThere, advice)
 	}
 	return advice
@@ -281,13 +282,13 @@ func withBackupAdvice(w *world.World, job *record.Job, key record.SlotKey, advic
 	return advice
 }
 
-// successor checks whether an unreachable node has been replaced by a node with the same name. It returns the name if
+// replacementNodeName checks whether an unreachable node has been replaced by a node with the same name. It returns the name if
 // exactly one live node has it, and "" otherwise.
 //
 // A reinstalled host has a new key, so it is a different node even if it has the old name and the old data. Only a user
 // knows whether the data is back. Tasks therefore keep waiting for the old node, and their reasons explain how to
 // continue on the new one.
-func successor(w *world.World, name string) string {
+func replacementNodeName(w *world.World, name string) string {
 	count := 0
 	for _, node := range w.Nodes {
 		if node.Up() && node.Name == name {
@@ -300,9 +301,9 @@ func successor(w *world.World, name string) string {
 	return name
 }
 
-// holderName returns the name of the given node, which holds the slot's data. It prefers the name stored in the slot's
-// pin or volume records, because those records keep the name after the node is removed.
-func holderName(w *world.World, job *record.Job, key record.SlotKey, id api.NodeID) string {
+// dataNodeName returns the name of a node that stores the task's data. It prefers the name in the records of the task's
+// bind mounts (the pin) and volumes, which keep it after the node is removed.
+func dataNodeName(w *world.World, job *record.Job, key record.SlotKey, id api.NodeID) string {
 	pin := w.Pin(job, key)
 	if pin != nil && pin.Node == id && pin.NodeName != "" {
 		return pin.NodeName
@@ -317,9 +318,9 @@ func holderName(w *world.World, job *record.Job, key record.SlotKey, id api.Node
 	return w.NameOf(id)
 }
 
-// deployedOn returns the node to which a node.id constraint ties a Compose service. It returns "" if the job has no
+// requiredNodeID returns the node to which a node.id constraint ties a Compose service. It returns "" if the job has no
 // such constraint or is not part of a project.
-func deployedOn(job *record.Job) api.NodeID {
+func requiredNodeID(job *record.Job) api.NodeID {
 	if job.Spec.Project() == "" {
 		return ""
 	}
@@ -332,10 +333,10 @@ func deployedOn(job *record.Job) api.NodeID {
 	return ""
 }
 
-// whyDeployedElsewhere returns a reason if a Compose service is tied to a node that has left the cluster or has been
+// whyRequiredNodeGone returns a reason if a Compose service is tied to a node that has left the cluster or has been
 // replaced by a new node with the same name. Otherwise it returns nil.
-func whyDeployedElsewhere(w *world.World, job *record.Job) *reason.Reason {
-	id := deployedOn(job)
+func whyRequiredNodeGone(w *world.World, job *record.Job) *reason.Reason {
+	id := requiredNodeID(job)
 	if id == "" {
 		return nil
 	}
@@ -346,7 +347,7 @@ func whyDeployedElsewhere(w *world.World, job *record.Job) *reason.Reason {
 	}
 
 	name := w.NameOf(id)
-	if successor(w, name) != "" {
+	if replacementNodeName(w, name) != "" {
 		return reason.New(reason.TiedToReplacedNode, name)
 	}
 	if !node.IsMember() {

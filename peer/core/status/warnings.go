@@ -11,33 +11,33 @@ import (
 )
 
 // addVolumeWarnings adds warnings about missing writes, failing replication and unavailable volumes to the API task.
-func addVolumeWarnings(w *world.World, task *api.Task, job *record.Job, attempt *record.Assignment) {
-	key := attempt.Key
+func addVolumeWarnings(w *world.World, task *api.Task, job *record.Job, assignment *record.Assignment) {
+	key := assignment.Key
 	if task.State == api.Running {
-		task.OlderData = whyDataOlder(w, job, key).String()
+		task.OlderData = describeMissingWrites(w, job, key).String()
 		task.Reason = reason.Join(task.Reason, task.OlderData)
 	}
 
 	if task.State.Live() {
 		isReplicated := job.Spec.Copies > 0 || hasReplicas(w, job, key)
 		if isReplicated {
-			task.NotCopied = reason.Join(attempt.ReplicationError, whyFaulty(w, job, key).String())
-			task.Reason = reason.Join(task.Reason, task.NotCopied, whyUpgrade(w, key).String())
+			task.NotCopied = reason.Join(assignment.ReplicationError, whyFaulty(w, job, key).String())
+			task.Reason = reason.Join(task.Reason, task.NotCopied, adviseUpgradeForTask(w, key).String())
 		}
 	} else {
 		task.Reason = reason.Join(task.Reason, whyPrimaryLost(w, job, key).String())
 	}
 
-	if attempt.AwaitsDisk() {
+	if assignment.AwaitsDisk() {
 		advice := policy.Recovery(w).AdviseReplica(key)
 		task.Reason = reason.Join(task.Reason, advice.String())
 	}
 }
 
-// addNodeWarnings points out if the task's recorded state cannot be confirmed, and whether a failover will follow.
-func addNodeWarnings(w *world.World, task *api.Task, job *record.Job, attempt *record.Assignment) {
+// addNodeWarnings warns in the API task if its node or Docker is not responding, and says whether a failover will follow.
+func addNodeWarnings(w *world.World, task *api.Task, job *record.Job, assignment *record.Assignment) {
 	// Listings show Unknown in place of the reason, so it must mention the failover too.
-	failover := failoverStatus(w, task.State, job, attempt)
+	failover := failoverStatus(w, task.State, job, assignment)
 	if task.Unknown != "" {
 		task.Unknown = reason.Join(task.Unknown, failover)
 	}
@@ -48,11 +48,11 @@ func addNodeWarnings(w *world.World, task *api.Task, job *record.Job, attempt *r
 	}
 
 	// For a running task, the warning replaces the reason.
-	owner := w.Node(attempt.Owner())
+	owner := w.Node(assignment.Owner())
 	if !owner.Up() {
 		cause := describeUnreachableOwner(task.NodeName, owner)
 		setReason(task, reason.New(reason.PresumedRunning, cause))
-		task.Reason = reason.Join(task.Reason, failover, describeLeaseWait(w, job, attempt.Key))
+		task.Reason = reason.Join(task.Reason, failover, describeLeaseWait(w, job, assignment.Key))
 	} else if task.Unknown != "" {
 		setReason(task, reason.New(reason.PresumedRunning, task.Unknown))
 	}
@@ -60,17 +60,17 @@ func addNodeWarnings(w *world.World, task *api.Task, job *record.Job, attempt *r
 
 // failoverStatus explains whether a failover will follow for an active task whose node and data are unreachable.
 // It returns "" for any other task.
-func failoverStatus(w *world.World, state api.TaskState, job *record.Job, attempt *record.Assignment) string {
+func failoverStatus(w *world.World, state api.TaskState, job *record.Job, assignment *record.Assignment) string {
 	if state == api.Lost || state.Final() {
 		return ""
 	}
-	if w.Node(attempt.Owner()).Up() {
+	if w.Node(assignment.Owner()).Up() {
 		return ""
 	}
-	if w.AbsentHolders(job, attempt.Key) == nil {
+	if w.AbsentHolders(job, assignment.Key) == nil {
 		return ""
 	}
-	return WhyNoFailoverYet(w, job, attempt.Key).String()
+	return WhyNoFailoverYet(w, job, assignment.Key).String()
 }
 
 // describeLeaseWait returns a message if the slot is waiting for the lease of a former primary to expire, or "".
@@ -82,29 +82,29 @@ func describeLeaseWait(w *world.World, job *record.Job, key record.SlotKey) stri
 	return ""
 }
 
-// whyUnknown explains why the task's actual state is unknown: its engine is not responding, or its node is not updating
-// the record. It returns nil if the record can be trusted. The assignment may be nil.
-func whyUnknown(w *world.World, job *record.Job, attempt *record.Assignment) *reason.Reason {
-	if attempt == nil || attempt.State.Final() || attempt.State == record.Awarded {
+// whyStateUnknown explains why the task's actual state is unknown: its engine is not responding, or its node is not
+// updating the record. It returns nil if the record can be trusted. The assignment may be nil.
+func whyStateUnknown(w *world.World, job *record.Job, assignment *record.Assignment) *reason.Reason {
+	if assignment == nil || assignment.State.Final() || assignment.State == record.Awarded {
 		return nil
 	}
-	if why := whyEngineSilent(w, job, attempt); why != nil {
+	if why := whyEngineUnresponsive(w, job, assignment); why != nil {
 		return why
 	}
-	return whyOwnerSilent(w, job, attempt)
+	return whyNodeCannotConfirm(w, job, assignment)
 }
 
-// whyOwnerSilent returns a reason if a wanted task's node is unreachable or starting, or nil.
-// The host may have been powered off since it last wrote the task's record.
-func whyOwnerSilent(w *world.World, job *record.Job, attempt *record.Assignment) *reason.Reason {
-	owner := w.Node(attempt.Owner())
+// whyNodeCannotConfirm warns that a task's recorded state may be wrong, because its node is unreachable or starting and
+// may have lost power. It returns nil if no warning is needed.
+func whyNodeCannotConfirm(w *world.World, job *record.Job, assignment *record.Assignment) *reason.Reason {
+	owner := w.Node(assignment.Owner())
 	if owner.Alive && owner.State != world.StateStarting {
 		return nil
 	}
-	if !w.Wants(job, attempt.Key.Slot) {
+	if !w.Wants(job, assignment.Key.Slot) {
 		return nil
 	}
-	if TaskState(w, job, attempt.Key) == api.Lost {
+	if TaskState(w, job, assignment.Key) == api.Lost {
 		return nil // the node is already considered dead
 	}
 
@@ -121,15 +121,15 @@ func describeUnreachableOwner(name string, node *world.Node) *reason.Reason {
 	return reason.New(reason.OwnerSilent, name, strings.TrimSuffix("unreachable, "+node.Reason, ", "))
 }
 
-// whyEngineSilent returns a reason if the engine that runs the task is not responding, or nil. The task's record is then
-// left unchanged, because its container may still be running, as with Docker's live-restore.
-func whyEngineSilent(w *world.World, job *record.Job, attempt *record.Assignment) *reason.Reason {
-	owner := w.Node(attempt.Owner())
+// whyEngineUnresponsive returns a warning if the task's driver, usually Docker, is not responding, or nil. The task keeps
+// its recorded state, because its container may still be running, as with Docker's live-restore.
+func whyEngineUnresponsive(w *world.World, job *record.Job, assignment *record.Assignment) *reason.Reason {
+	owner := w.Node(assignment.Owner())
 	if len(owner.LostDrivers) == 0 {
 		return nil
 	}
 
-	driver := specWithHash(w, job, attempt.Hash).Driver
+	driver := specWithHash(w, job, assignment.Hash).Driver
 	since, lost := owner.LostDrivers[driver]
 	if !lost {
 		return nil
@@ -138,8 +138,8 @@ func whyEngineSilent(w *world.World, job *record.Job, attempt *record.Assignment
 
 	// After [world.DriverGrace], tasks are started elsewhere. Tasks with data are not, because a second writer would be
 	// worse than an outage.
-	needsAnotherNode := !job.Lifecycle().Global && w.Wants(job, attempt.Key.Slot)
-	if needsAnotherNode && w.BoundNodes(job, attempt.Key) != nil {
+	needsAnotherNode := !job.Lifecycle().Global && w.Wants(job, assignment.Key.Slot)
+	if needsAnotherNode && w.BoundNodes(job, assignment.Key) != nil {
 		return reason.New(reason.EngineSilentWithData, engineName(driver), w.NameOf(owner.ID), silence)
 	}
 	return reason.New(reason.EngineSilent, engineName(driver), w.NameOf(owner.ID), silence)
