@@ -57,8 +57,9 @@ type Names struct {
 }
 
 var namesByCause = [causes]Names{
-	CauseClock:       {api.AlertClockOff, "clock_off", api.EventAlarmClock, "the clock is in sync with the other nodes again"},
-	CauseClone:       {api.AlertNodeTwin, api.AlarmClone, api.EventAlarmClone, "the clone is no longer detected"},
+	CauseClock: {api.AlertClockOff, "clock_off", api.EventAlarmClock, "the clock is in sync with the other nodes again"},
+	CauseClone: {api.AlertNodeTwin, api.AlarmClone, api.EventAlarmClone,
+		"no other agent is using the node's identity anymore"},
 	CauseDisk:        {api.AlertDiskLow, api.AlarmDiskFull, api.EventAlarmDiskFull, "the disk has free space again, or the node is gone"},
 	CauseDriver:      {api.AlertEngineDown, "driver", api.EventAlarmDriver, "driver SUBJECT is available again, or the node is gone"},
 	CauseIsolated:    {api.AlertNodeAway, "isolated", "", ""},
@@ -66,7 +67,7 @@ var namesByCause = [causes]Names{
 	CauseOtherSecret: {api.AlertOtherSecret, "other_secret", "", ""},
 	CauseQuarantine:  {api.AlertJobsSetAside, "set_aside", api.EventAlarmSetAside, ""},
 	CauseService: {api.AlertConnectionsRefused, "", api.EventAlarmService,
-		"connections to SUBJECT have not been refused for " + refusalLasts.String()},
+		"service SUBJECT has had no refused connections for " + refusalLasts.String()},
 	CauseSnap: {api.AlertDockerSnap, api.AlarmSnap, api.EventAlarmDriver,
 		"Docker is no longer installed from snap, or the node is gone"},
 	CauseTableFull:  {api.AlertTableFull, "table_full", api.EventAlarmTable, "the cluster state is no longer full"},

@@ -36,7 +36,7 @@ func serviceAlarms(w *world.World, services []Service) (out []Alarm) {
 			Cause:   CauseService,
 			Subject: service.Name,
 			Since:   since,
-			Event:   reason.Cut("connections to "+service.Name+" are refused: "+why, maxEventLength),
+			Event:   reason.Cut("connections to service "+service.Name+" are refused: "+why, maxEventLength),
 		}
 		if service.needsOwnAlert(w) {
 			alarm.fact = RefusedConnections{Service: service.Name}

@@ -161,9 +161,9 @@ func describeAbsence(volume *record.Volume, node *world.Node) string {
 	case volume.Shared || node.Up():
 		return ""
 	case !node.IsMember():
-		return "its node has left the cluster"
+		return "the volume's node has left the cluster"
 	}
-	return "its node has been unreachable since " + node.AbsentSince.UTC().Format(time.RFC3339)
+	return "the volume's node has been unreachable since " + node.AbsentSince.UTC().Format(time.RFC3339)
 }
 
 // describePrimary describes the problem of a primary volume on the named node: the volume is lost, or its replication
