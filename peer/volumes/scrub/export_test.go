@@ -3,4 +3,4 @@ package scrub
 import "time"
 
 // Schedule returns a function that reports whether one replica is due.
-func Schedule() func(verified, now time.Time) bool { return new(schedule).due }
+func Schedule() func(verified, now time.Time) bool { return new(schedule).isDue }

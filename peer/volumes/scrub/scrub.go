@@ -95,7 +95,7 @@ func (s *Scrubber) Verify(
 		case <-ticker.C:
 			current := progress.get()
 			if current.State.Final() {
-				continue
+				continue // the final state is returned, not reported as progress
 			}
 			if err := onProgress(current); err != nil {
 				cancel()
@@ -198,8 +198,8 @@ type verifyOptions struct {
 	newPace func(context.Context) pace // returns the pace of one pass over the replica
 }
 
-// verify reads the replica that progress names, and repairs it if asked to. It gives progress a final state unless it
-// returns an error.
+// verify checks a replica against its checksums, and repairs it if opts.repair is set. progress names the volume, and
+// receives the outcome unless verify returns an error.
 func (s *Scrubber) verify(ctx context.Context, progress *report, opts verifyOptions) error {
 	volume := progress.get().Volume
 	damaged, err := s.readReplica(ctx, volume, progress, opts.newPace(ctx))

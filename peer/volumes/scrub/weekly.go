@@ -52,8 +52,8 @@ type schedule struct {
 	notBefore  time.Time // the replica is not due before this time, whatever verified says
 }
 
-// due reports whether a replica has to be verified now, given the stored time of its last verification.
-func (s *schedule) due(verified, now time.Time) bool {
+// isDue reports whether a replica has to be verified now, given the stored time of its last verification.
+func (s *schedule) isDue(verified, now time.Time) bool {
 	// Remember when this process first saw the stored time.
 	if s.observedAt.IsZero() || !verified.Equal(s.verified) {
 		s.verified = verified
@@ -81,7 +81,7 @@ func (s *Scrubber) runIfDue(ctx context.Context, volume string, sched *schedule)
 		log.WithError(err).Debug("a copy cannot be verified now")
 		return
 	}
-	if !sched.due(verified, time.Now()) {
+	if !sched.isDue(verified, time.Now()) {
 		return
 	}
 
@@ -89,12 +89,12 @@ func (s *Scrubber) runIfDue(ctx context.Context, volume string, sched *schedule)
 	defer cancel()
 	end, err := s.begin(ctx, volume, cancel)
 	if err != nil {
-		return
+		return // ctx has ended
 	}
 	defer end()
 
 	progress := &report{current: api.Verification{Volume: volume}}
-	err = s.verify(ctx, progress, verifyOptions{repair: true, newPace: slowly})
+	err = s.verify(ctx, progress, verifyOptions{repair: true, newPace: backgroundPace})
 	if ctx.Err() != nil {
 		return // the run was interrupted, so leave the schedule as it is
 	}
@@ -109,8 +109,9 @@ func (s *Scrubber) runIfDue(ctx context.Context, volume string, sched *schedule)
 	log.WithField("state", result.State).WithField("reason", result.Reason).Info("checked a copy against its checksums")
 }
 
-// slowly returns the pace of a background run: slowRate, or as fast as is needed to finish within maxDuration.
-func slowly(ctx context.Context) pace {
+// backgroundPace returns a rate limiter for background verification. It allows slowRate bytes per second, or more if that
+// is needed to finish within maxDuration.
+func backgroundPace(ctx context.Context) pace {
 	var readAtLastSleep int64
 	return func(read, size int64) error {
 		bytesPerSecond := max(slowRate, float64(size)/maxDuration.Seconds())

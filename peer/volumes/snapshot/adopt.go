@@ -18,7 +18,7 @@ import (
 )
 
 // Adopt creates a complete replica with the snapshot time at in the directory root, from the tree of a volume on the same file system.
-// Nobody may write to the volume. Before each change to the disk Adopt calls alive, and stops if that returns an error.
+// Nobody may write to the volume. Before each change to the disk Adopt calls checkAborted, and stops if that returns an error.
 //
 // The replica's files are hard links to those of the volume, and get their checksums from the first [Store.SparseState]. Only files in
 // another btrfs subvolume are copied. Mounts below the volume are left out. The volume's tree stays as it is, and the caller removes it
@@ -26,25 +26,25 @@ import (
 //
 // root must be empty, or hold what an earlier Adopt has left. If that is a complete replica with the same time, Adopt does nothing, since
 // the caller may already have removed a part of the tree.
-func Adopt(root *os.Root, volume *os.Root, at time.Time, alive func() error) error {
+func Adopt(root *os.Root, volume *os.Root, at time.Time, checkAborted func() error) error {
 	current, err := readTime(root, indexFile)
 	if err != nil {
 		return err
 	}
 	if !current.IsZero() {
 		if current.Equal(at) {
-			return syncFile(root, ".")
+			return syncFile(root, ".") // the earlier call may have crashed before its sync
 		}
 		return fmt.Errorf("%s already has a copy from %s", root.Name(), current.Format(time.RFC3339))
 	}
 
-	store, err := Open(root, alive)
+	store, err := Open(root, checkAborted)
 	if err != nil {
 		return err
 	}
 
 	// Remove what an earlier attempt has left.
-	err = store.inOrder(
+	err = store.runSteps(
 		store.remove(erase.Unfinished, preparedFile),
 		store.remove(erase.Unfinished, committedFile),
 		store.remove(erase.Unfinished, filesDir),
@@ -73,18 +73,18 @@ func (s *Store) adoptVolume(volume *os.Root, at time.Time) error {
 	}
 
 	a := &adoption{
-		store:   s,
-		files:   files,
-		mounted: mounted,
-		names:   map[string]dirsync.Entry{".": rootEntry},
-		ids:     map[inode]uint64{},
-		usedIDs: map[uint64]bool{0: true}, // 0 is not a valid file ID
+		store:       s,
+		files:       files,
+		mountPoints: mounted,
+		entries:     map[string]dirsync.Entry{".": rootEntry},
+		ids:         map[inode]uint64{},
+		usedIDs:     map[uint64]bool{0: true}, // 0 is not a valid file ID
 	}
 	idx := &index{}
-	return s.inOrder(
+	return s.runSteps(
 		func() error { return a.walk(volume, ".") },
 		func() error { return dirsync.SyncFS(s.root) },
-		func() error { return idx.fill(at, a.names) },
+		func() error { return idx.fill(at, a.entries) },
 		func() error { return s.replaceIndex(idx, at) },
 	)
 }
@@ -92,15 +92,16 @@ func (s *Store) adoptVolume(volume *os.Root, at time.Time) error {
 type inode struct{ device, number uint64 }
 
 type adoption struct {
-	store   *Store
-	files   *os.File // the replica's filesDir
-	mounted []string
-	names   map[string]dirsync.Entry
-	ids     map[inode]uint64
-	usedIDs map[uint64]bool // the file IDs that are in use
+	store       *Store
+	files       *os.File // the replica's filesDir
+	mountPoints []string
+	entries     map[string]dirsync.Entry
+	ids         map[inode]uint64
+	usedIDs     map[uint64]bool // the file IDs that are in use
 }
 
-// walk adopts the contents of dir, whose path in the volume is dirPath. It skips mount points.
+// walk adds the contents of a volume's directory to the new replica, recursively. dirPath is the path of dir in the
+// volume. Mount points are skipped.
 func (a *adoption) walk(dir *os.Root, dirPath string) error {
 	dirFile, err := dir.Open(".")
 	if err != nil {
@@ -114,10 +115,10 @@ func (a *adoption) walk(dir *os.Root, dirPath string) error {
 
 	for _, child := range children {
 		name := path.Join(dirPath, child)
-		if slices.Contains(a.mounted, name) {
+		if slices.Contains(a.mountPoints, name) {
 			continue
 		}
-		if err := a.store.alive(); err != nil {
+		if err := a.store.checkAborted(); err != nil {
 			return err
 		}
 		if err := a.adoptEntry(dir, dirFile, name); err != nil {
@@ -127,8 +128,8 @@ func (a *adoption) walk(dir *os.Root, dirPath string) error {
 	return nil
 }
 
-// adoptEntry adopts one entry of dir, unless it is a socket. name is the entry's path in the volume, and dirFile is dir
-// as an open file.
+// adoptEntry adds one entry of dir to the new replica, unless it is a socket. name is the entry's path in the volume, and
+// dirFile is dir as an open file.
 func (a *adoption) adoptEntry(dir *os.Root, dirFile *os.File, name string) error {
 	base := path.Base(name)
 	info, err := dir.Lstat(base)
@@ -155,7 +156,7 @@ func (a *adoption) adoptEntry(dir *os.Root, dirFile *os.File, name string) error
 		return err
 	}
 
-	a.names[name] = entry
+	a.entries[name] = entry
 	return nil
 }
 
@@ -181,10 +182,10 @@ func (a *adoption) link(dir *os.Root, dirFile *os.File, base string, info fs.Fil
 	id := a.assignID(key)
 	err := unix.Linkat(int(dirFile.Fd()), base, int(a.files.Fd()), formatID(id), 0)
 	if errors.Is(err, unix.EXDEV) || errors.Is(err, unix.EMLINK) {
-		return id, copyFile(a.store.root, fileOf(id), dir, base, withoutSync)
+		return id, copyFile(a.store.root, dataPath(id), dir, base, withoutSync)
 	}
 	if err != nil {
-		return 0, &os.LinkError{Op: "link", Old: path.Join(dir.Name(), base), New: fileOf(id), Err: err}
+		return 0, &os.LinkError{Op: "link", Old: path.Join(dir.Name(), base), New: dataPath(id), Err: err}
 	}
 	return id, nil
 }

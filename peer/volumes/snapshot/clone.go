@@ -22,18 +22,18 @@ const (
 )
 
 // Clone clones the replica in the directory "from", with all its snapshots, into the empty directory "to". Both paths are
-// relative to above, and on one file system. The two share their files by hard links until one of them changes a file.
+// relative to parent, and on one file system. The two share their files by hard links until one of them changes a file.
 // The original may be updated meanwhile. The error is ErrIncomplete if it is not complete.
 //
 // A clone is meant for [Store.Rollback], and its history is never pruned.
-func Clone(ctx context.Context, above *os.Root, from, to string) error {
-	root, err := above.OpenRoot(from)
+func Clone(ctx context.Context, parent *os.Root, from, to string) error {
+	root, err := parent.OpenRoot(from)
 	if err != nil {
 		return err
 	}
 	defer root.Close()
 
-	c := cloner{above: above, root: root, from: from, to: to}
+	c := cloner{parent: parent, root: root, from: from, to: to}
 	start := time.Now()
 	for {
 		if err := ctx.Err(); err != nil {
@@ -44,16 +44,16 @@ func Clone(ctx context.Context, above *os.Root, from, to string) error {
 			return err
 		}
 		if consistent {
-			return above.WriteFile(path.Join(to, cloneFile), nil, 0o600)
+			return parent.WriteFile(path.Join(to, cloneFile), nil, 0o600)
 		}
 		timing.Sleep(ctx, clonePause)
 	}
 }
 
 type cloner struct {
-	above, root *os.Root
-	from, to    string
-	committed   bool // the original has a committed delta that is not fully applied
+	parent, root *os.Root
+	from, to     string
+	committed    bool // the original has a committed delta that is not fully applied
 }
 
 // try links the replica's files into the clone, and reports whether the replica stayed unchanged meanwhile. elapsed is
@@ -82,7 +82,7 @@ func (c cloner) try(elapsed time.Duration) (bool, error) {
 	}
 
 	if err := c.mirror("."); err != nil {
-		return false, unlessMissing(err)
+		return false, ignoreNotExist(err) // a file that vanished only calls for another attempt
 	}
 	after, err := stateKey(c.root)
 	if err != nil {
@@ -107,10 +107,10 @@ func (c cloner) belongsInClone(name string) bool {
 // mirror fills a directory of the clone with hard links to the original's files, and removes everything else from it.
 func (c cloner) mirror(dir string) error {
 	dstDir := path.Join(c.to, dir)
-	if err := c.above.MkdirAll(dstDir, 0o700); err != nil {
+	if err := c.parent.MkdirAll(dstDir, 0o700); err != nil {
 		return err
 	}
-	names, err := list(c.above, dstDir)
+	names, err := listDir(c.parent, dstDir)
 	if err != nil {
 		return err
 	}
@@ -120,7 +120,7 @@ func (c cloner) mirror(dir string) error {
 	}
 
 	// ReadDir sorts, so a file that moves from files/ to history/ is seen in at least one of them.
-	entries, err := fs.ReadDir(c.above.FS(), path.Join(c.from, dir))
+	entries, err := fs.ReadDir(c.parent.FS(), path.Join(c.from, dir))
 	if err != nil {
 		return err
 	}
@@ -136,7 +136,7 @@ func (c cloner) mirror(dir string) error {
 	}
 
 	for name := range leftovers {
-		if err := erase.Tree(erase.Scratch, c.above, path.Join(dstDir, name)); err != nil {
+		if err := erase.Tree(erase.Scratch, c.parent, path.Join(dstDir, name)); err != nil {
 			return err
 		}
 	}
@@ -154,16 +154,16 @@ func (c cloner) mirrorEntry(name string, entry fs.DirEntry, leftovers map[string
 	if leftovers[entry.Name()] {
 		return c.relink(src, dst)
 	}
-	return c.above.Link(src, dst)
+	return c.parent.Link(src, dst)
 }
 
 // relink replaces dst with a hard link to src. It keeps a link that is still right, which makes later attempts quicker.
 func (c cloner) relink(src, dst string) error {
-	srcInfo, err := c.above.Lstat(src)
+	srcInfo, err := c.parent.Lstat(src)
 	if err != nil {
 		return err
 	}
-	dstInfo, err := c.above.Lstat(dst)
+	dstInfo, err := c.parent.Lstat(dst)
 	if err != nil {
 		return err
 	}
@@ -171,8 +171,8 @@ func (c cloner) relink(src, dst string) error {
 		return nil
 	}
 
-	if err := erase.File(erase.Scratch, c.above, dst); err != nil {
+	if err := erase.File(erase.Scratch, c.parent, dst); err != nil {
 		return err
 	}
-	return c.above.Link(src, dst)
+	return c.parent.Link(src, dst)
 }

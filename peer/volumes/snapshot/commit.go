@@ -56,14 +56,15 @@ func (s *Store) commitIfPrepared(at time.Time) error {
 	if prepared.IsZero() || !prepared.Equal(at) {
 		return nil
 	}
-	return s.inOrder(s.rename(preparedFile, committedFile), s.sync("."))
+	return s.runSteps(s.rename(preparedFile, committedFile), s.sync("."))
 }
 
-// applyOrDiscard applies the store's delta if it is committed, and discards it otherwise.
+// applyOrDiscard ends the pending update: it applies the update if it was committed, and otherwise discards it. In both
+// cases it removes the update's temporary files.
 func (s *Store) applyOrDiscard() (applied bool, err error) {
-	s.release()
+	s.dropCachedState()
 	s.prepared = false
-	s.complete, err = exists(s.root, indexFile)
+	s.hasSnapshot, err = exists(s.root, indexFile)
 	if err != nil {
 		return false, err
 	}
@@ -95,13 +96,13 @@ func (s *Store) applyOrDiscard() (applied bool, err error) {
 
 // apply applies the committed delta to the files, and makes its index the current one. It can be repeated after a crash.
 func (s *Store) apply() error {
-	defer s.release()
+	defer s.dropCachedState()
 
 	// The undo record must be in the history before any file changes.
-	err := s.inOrder(
+	err := s.runSteps(
 		s.prepareLegacy,
 		s.checkDelta,
-		func() error { return s.retryIfFull(s.publish) },
+		func() error { return s.retryIfFull(s.publishDraft) },
 		s.fixSizes,
 	)
 	if err != nil {
@@ -116,16 +117,16 @@ func (s *Store) apply() error {
 	}
 
 	// Replace the index only once the files are durable.
-	err = s.inOrder(s.files.close, s.files.sync, s.rename(committedFile, indexFile), s.sync("."))
+	err = s.runSteps(s.files.close, s.files.sync, s.rename(committedFile, indexFile), s.sync("."))
 	if err != nil {
 		return err
 	}
-	s.release() // the cached index is out of date
-	s.complete = true
-	return s.inOrder(s.remove(erase.Replicated, damagedIndexFile), s.dropRepaired)
+	s.dropCachedState() // the cached index is out of date
+	s.hasSnapshot = true
+	return s.runSteps(s.remove(erase.Replicated, damagedIndexFile), s.dropRepaired)
 }
 
-// checkDelta returns an ErrDamaged if the file of the committed delta is shorter than its index says.
+// checkDelta returns an ErrDamaged if the file that holds the committed update has been truncated.
 func (s *Store) checkDelta() error {
 	var meta indexMeta
 	err := readJSON(s.root, committedFile, &meta)
@@ -150,17 +151,17 @@ func (s *Store) checkDelta() error {
 // invalidateIndex gives up an index that cannot be trusted. The replica is then like one whose initial sync was interrupted: the primary
 // sends all entries, and the blocks that differ. The undo records stay on the disk until they expire, but cannot be restored.
 func (s *Store) invalidateIndex() error {
-	s.release()
-	err := s.inOrder(
+	s.dropCachedState()
+	err := s.runSteps(
 		s.files.close,
-		func() error { return unlessMissing(s.root.Rename(indexFile, damagedIndexFile)) },
+		func() error { return ignoreNotExist(s.root.Rename(indexFile, damagedIndexFile)) },
 		s.sync("."),
 		s.remove(erase.Unfinished, committedFile),
 		s.sync("."),
 		s.remove(erase.Scratch, damageDir),
 	)
 	if err == nil {
-		s.complete = false
+		s.hasSnapshot = false
 	}
 	return err
 }
@@ -168,20 +169,20 @@ func (s *Store) invalidateIndex() error {
 // discardDelta removes the delta and the temporary files that belong to it. It removes preparedFile first, since that file vouches that
 // the delta is complete.
 func (s *Store) discardDelta() error {
-	return s.inOrder(
+	return s.runSteps(
 		s.files.close,
 		s.closeDelta,
 		s.remove(erase.Unfinished, preparedFile),
 		s.remove(erase.Unfinished, deltaFile),
 		s.remove(erase.Unfinished, draftFile),
 		s.remove(erase.Unfinished, mergedFile),
-		s.dropBases,
+		s.dropUnusedBases,
 	)
 }
 
-// dropBases removes the base files that the current index does not refer to.
-func (s *Store) dropBases() error {
-	names, err := list(s.root, ".")
+// dropUnusedBases removes the base files of earlier indexes. A base file holds the bulk of a large index.
+func (s *Store) dropUnusedBases() error {
+	names, err := listDir(s.root, ".")
 	if err != nil {
 		return err
 	}
@@ -192,12 +193,12 @@ func (s *Store) dropBases() error {
 		return nil // the index is damaged, or has the format of release 585abb0, without a base
 	}
 	if err != nil {
-		return unlessMissing(err)
+		return ignoreNotExist(err)
 	}
 
 	for _, name := range names {
 		if strings.HasPrefix(name, basePrefix) && name != meta.Base {
-			if err := s.inOrder(s.remove(erase.Scratch, name)); err != nil {
+			if err := s.runSteps(s.remove(erase.Scratch, name)); err != nil {
 				return err
 			}
 		}
@@ -208,11 +209,11 @@ func (s *Store) dropBases() error {
 // replaceIndex atomically replaces the replica's index with x. It sets the file's mtime to unchangedUntil, the latest time at which the
 // volume was known to be as the index describes it.
 func (s *Store) replaceIndex(x *index, unchangedUntil time.Time) error {
-	defer s.release()
-	return s.inOrder(
+	defer s.dropCachedState()
+	return s.runSteps(
 		func() error { return s.saveNewIndex(x) },
-		func() error { return s.root.Chtimes(newFile, unchangedUntil, unchangedUntil) },
-		s.rename(newFile, indexFile),
+		func() error { return s.root.Chtimes(newIndexFile, unchangedUntil, unchangedUntil) },
+		s.rename(newIndexFile, indexFile),
 		s.sync("."),
 	)
 }

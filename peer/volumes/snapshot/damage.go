@@ -68,7 +68,7 @@ func (d damage) join(other damage) {
 
 // confirm rereads the suspected blocks in d, and returns those that really differ from the checksums in the index.
 func (d damage) confirm(root *os.Root, idx *index) (damage, error) {
-	checker := damageChecker{root: root, index: idx, confirmed: damage{}, buf: make([]byte, block)}
+	checker := damageChecker{root: root, index: idx, confirmed: damage{}, buf: make([]byte, blockSize)}
 	for id, blocks := range d {
 		if err := checker.checkFile(id, blocks); err != nil {
 			return nil, err
@@ -95,7 +95,7 @@ func (c *damageChecker) checkFile(id uint64, suspect spans) error {
 		return nil
 	}
 
-	reader, err := openContent(c.root, fileOf(id), expected.size)
+	reader, err := openContent(c.root, dataPath(id), expected.size)
 	if err != nil {
 		return err
 	}
@@ -104,7 +104,7 @@ func (c *damageChecker) checkFile(id uint64, suspect spans) error {
 		c.confirmed.addFile(id)
 	}
 
-	if expected.unsummed {
+	if expected.noChecksums {
 		return nil // there are no checksums to compare with
 	}
 	for _, blockRange := range suspect {
@@ -116,15 +116,15 @@ func (c *damageChecker) checkFile(id uint64, suspect spans) error {
 }
 
 // checkBlocks checks a range of a file's blocks against their checksums.
-func (c *damageChecker) checkBlocks(reader *content, id uint64, blockRange span) error {
+func (c *damageChecker) checkBlocks(reader *contentReader, id uint64, blockRange span) error {
 	var chunkSums sums
 	end := min(blockRange.To, blocksIn(reader.size))
 	for blockNum := blockRange.From; blockNum < end; blockNum++ {
 		// Load the checksums for the first block, and again at the start of each chunk.
-		position := blockNum % chunkBlocks
+		position := blockNum % blocksPerChunk
 		if blockNum == blockRange.From || position == 0 {
 			var err error
-			chunkSums, err = c.index.sums(id, blockNum/chunkBlocks)
+			chunkSums, err = c.index.sums(id, blockNum/blocksPerChunk)
 			if err != nil {
 				return err
 			}
@@ -143,7 +143,7 @@ func (c *damageChecker) checkBlocks(reader *content, id uint64, blockRange span)
 
 // damageError returns an ErrDamaged that names the damaged files by their paths in the index.
 func damageError(idx *index, damaged damage) error {
-	names, err := idx.namesOf(damaged)
+	names, err := idx.damagedPaths(damaged)
 	if err != nil {
 		return err
 	}
@@ -163,7 +163,7 @@ func damageError(idx *index, damaged damage) error {
 }
 
 func damageNotes(root *os.Root) ([]string, error) {
-	names, err := list(root, damageDir)
+	names, err := listDir(root, damageDir)
 	return slices.DeleteFunc(names, func(name string) bool { return strings.HasSuffix(name, tempSuffix) }), err
 }
 
@@ -222,20 +222,21 @@ func (s *Store) replaceNotes(oldNotes []string, damaged damage) (string, error) 
 	}
 
 	for _, name := range oldNotes {
-		if err := s.inOrder(s.remove(erase.Scratch, path.Join(damageDir, name))); err != nil {
+		if err := s.runSteps(s.remove(erase.Scratch, path.Join(damageDir, name))); err != nil {
 			return "", err
 		}
 	}
 	return newNote, nil
 }
 
-// checkNewDamage returns an ErrDamaged if there is a damage note that is not among the known ones, and damage is confirmed.
+// checkNewDamage looks for damage notes other than the known ones. If there are any, it rechecks the damage, and returns
+// an ErrDamaged if it is still there.
 func (s *Store) checkNewDamage(known map[string]bool) error {
 	notes, err := damageNotes(s.root)
 	if err != nil {
 		return err
 	}
-	if !s.complete {
+	if !s.hasSnapshot {
 		return nil
 	}
 
@@ -247,7 +248,8 @@ func (s *Store) checkNewDamage(known map[string]bool) error {
 	return nil
 }
 
-// checkNotedDamage returns an ErrDamaged if the damage in the notes is confirmed. Otherwise it removes the notes.
+// checkNotedDamage rechecks the damage that earlier reads have noted on disk. It returns an ErrDamaged if the damage is
+// still there, and otherwise removes the notes.
 func (s *Store) checkNotedDamage() error {
 	damaged, notes, err := s.confirmedDamage()
 	if err != nil {
@@ -271,7 +273,8 @@ func (s *Store) checkNotedDamage() error {
 	return err
 }
 
-// confirmedDamage returns the damage that the notes list and that is still there, and the file names of the notes.
+// confirmedDamage rereads the blocks that earlier reads have noted on disk as damaged. It returns those that are still
+// damaged, and the names of the note files.
 func (s *Store) confirmedDamage() (damage, []string, error) {
 	suspect, notes, err := readDamage(s.root)
 	if err != nil {
@@ -291,7 +294,7 @@ func (s *Store) confirmedDamage() (damage, []string, error) {
 
 // dropRepaired removes the blocks that a delta has repaired from the damage notes. What remains counts as not yet reported to the primary.
 func (s *Store) dropRepaired() error {
-	s.reported = nil
+	s.reportedNotes = nil
 	damaged, notes, err := s.confirmedDamage()
 	if err != nil {
 		return err
@@ -300,7 +303,8 @@ func (s *Store) dropRepaired() error {
 	return err
 }
 
-// fixSizes gives the files in damage notes the sizes that the index has for them, since the delta was computed against those.
+// fixSizes resets the files that were noted as damaged to their sizes in the index. It runs before an update is applied,
+// because the primary has computed the update for those sizes.
 func (s *Store) fixSizes() error {
 	suspect, _, err := readDamage(s.root)
 	if err != nil {
@@ -309,7 +313,7 @@ func (s *Store) fixSizes() error {
 	if len(suspect) == 0 {
 		return nil
 	}
-	if !s.complete {
+	if !s.hasSnapshot {
 		return nil // there is no index yet
 	}
 

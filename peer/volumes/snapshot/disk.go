@@ -16,8 +16,8 @@ import (
 
 const bufferSize = 256 << 10
 
-// create replaces a file with what fill writes, and syncs it. After an error the file does not exist.
-func create(root *os.Root, name string, fill func(io.Writer) error) error {
+// writeFileSynced replaces a file with what fill writes, and syncs it. After an error the file does not exist.
+func writeFileSynced(root *os.Root, name string, fill func(io.Writer) error) error {
 	if err := erase.File(erase.Scratch, root, name); err != nil {
 		return err
 	}
@@ -60,7 +60,7 @@ func writeTable(out io.Writer, meta any, fill func(*sstable.Writer) error) error
 }
 
 func createTable(root *os.Root, name string, meta any, fill func(*sstable.Writer) error) error {
-	return create(root, name, func(out io.Writer) error { return writeTable(out, meta, fill) })
+	return writeFileSynced(root, name, func(out io.Writer) error { return writeTable(out, meta, fill) })
 }
 
 // tables is a stack of sstables together with their open files.
@@ -94,7 +94,7 @@ func (t *tables) add(f *os.File, name string, meta any) error {
 
 	if meta != nil {
 		if err := json.Unmarshal(table.Meta, meta); err != nil {
-			return unreadable(name, err)
+			return unreadableError(name, err)
 		}
 	}
 	t.Stack = append(t.Stack, table)
@@ -127,8 +127,9 @@ func readJSON(root *os.Root, name string, value any) error {
 	return t.open(root, name, value)
 }
 
-// unreadable returns the error for a file that cannot be decoded: an ErrDamaged, unless a system call failed with another error than EIO.
-func unreadable(name string, err error) error {
+// unreadableError returns the error for a file that cannot be decoded: an ErrDamaged, unless a system call
+// failed with another error than EIO.
+func unreadableError(name string, err error) error {
 	var errno syscall.Errno
 	if errors.As(err, &errno) && errno != syscall.EIO {
 		return err
@@ -144,11 +145,11 @@ func syncFile(root *os.Root, name string) error {
 	return errors.Join(f.Sync(), f.Close())
 }
 
-// list returns the names in a directory, or none if it does not exist.
-func list(root *os.Root, name string) ([]string, error) {
+// listDir returns the names in a directory, or none if it does not exist.
+func listDir(root *os.Root, name string) ([]string, error) {
 	dir, err := root.Open(name)
 	if err != nil {
-		return nil, unlessMissing(err)
+		return nil, ignoreNotExist(err)
 	}
 	defer dir.Close()
 	return dir.Readdirnames(-1)
@@ -156,7 +157,7 @@ func list(root *os.Root, name string) ([]string, error) {
 
 func exists(root *os.Root, name string) (bool, error) {
 	_, err := root.Lstat(name)
-	return err == nil, unlessMissing(err)
+	return err == nil, ignoreNotExist(err)
 }
 
 // isMissing reports whether a file is known not to exist. It returns false after any other error.
@@ -165,11 +166,13 @@ func isMissing(root *os.Root, name string) bool {
 	return errors.Is(err, fs.ErrNotExist)
 }
 
-func unlessMissing(err error) error {
+func ignoreNotExist(err error) error {
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}
 	return err
 }
 
-func isFull(err error) bool { return errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) }
+func isDiskFull(err error) bool {
+	return errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT)
+}

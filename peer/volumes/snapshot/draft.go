@@ -14,13 +14,13 @@ import (
 	"github.com/exitae337/orchestergo/peer/volumes/snapshot/sstable"
 )
 
-// writeDraft writes the draft of the undo record that leads back from the next snapshot, whose index has these changes.
-// It leaves neededBytes free on the disk, even at the cost of the history.
+// writeDraft saves the data that the pending update will overwrite, as a draft undo record. changes and next describe the
+// index after the update. If fewer than neededBytes would stay free on the disk, it deletes old snapshots.
 func (s *Store) writeDraft(changes sstable.Stack, next indexMeta, neededBytes int64) error {
-	if !s.complete {
+	if !s.hasSnapshot {
 		return nil // there is no snapshot to lead back to
 	}
-	ledger, err := s.ledger()
+	ledger, err := s.loadLedger()
 	if err != nil {
 		return err
 	}
@@ -38,16 +38,16 @@ func (s *Store) writeDraft(changes sstable.Stack, next indexMeta, neededBytes in
 	if err := s.ensureFree(neededBytes, neededBytes); err != nil {
 		return s.dropHistoryIfFull(err)
 	}
-	return s.inOrder(s.sync(historyDir))
+	return s.runSteps(s.sync(historyDir))
 }
 
 // dropHistoryIfFull handles a failure to store the draft. If the disk is full, it drops the draft and the whole history,
 // since keeping the replica current matters more. It returns any other error unchanged.
 func (s *Store) dropHistoryIfFull(draftErr error) error {
-	if !isFull(draftErr) {
+	if !isDiskFull(draftErr) {
 		return draftErr
 	}
-	if err := s.inOrder(s.remove(erase.Pruned, draftFile), s.dropAll); err != nil {
+	if err := s.runSteps(s.remove(erase.Pruned, draftFile), s.dropAll); err != nil {
 		return err
 	}
 	s.notify(fmt.Sprintf("not enough disk space to keep snapshot %s", formatTime(s.current.At)))
@@ -77,7 +77,7 @@ func newRecorder(store *Store, next indexMeta, clock time.Duration, knownDamage 
 		store:       store,
 		knownDamage: knownDamage,
 		meta:        recordMeta{Transition: transition, Next: next.At, Gaps: damage{}},
-		buf:         make([]byte, block),
+		buf:         make([]byte, blockSize),
 	}
 }
 
@@ -91,7 +91,8 @@ func (r *recorder) createDraft(changes sstable.Stack) error {
 	})
 }
 
-// write writes the three parts of the undo record, in the order of their keys.
+// write writes the undo record for the pending update to w. changes holds the index keys that the update changes. The
+// three parts must be written in this order, because a table's keys are sorted.
 func (r *recorder) write(w *sstable.Writer, changes sstable.Stack) error {
 	delta := r.store.pending
 	ids := slices.Sorted(maps.Keys(delta.files))
@@ -100,7 +101,7 @@ func (r *recorder) write(w *sstable.Writer, changes sstable.Stack) error {
 	undos := make([][]byte, len(ids))
 	for i, id := range ids {
 		u, saveErr := r.saveFile(w, id)
-		if err := errors.Join(saveErr, r.store.alive()); err != nil {
+		if err := errors.Join(saveErr, r.store.checkAborted()); err != nil {
 			return err
 		}
 		undos[i] = u.encode()
@@ -108,7 +109,7 @@ func (r *recorder) write(w *sstable.Writer, changes sstable.Stack) error {
 
 	// The old value of each index key that changes.
 	err := changes.Changes(nil, nil, func(key, _ []byte) error {
-		old, err := delta.before.Get(key)
+		old, err := delta.oldIndex.Get(key)
 		if err != nil {
 			return err
 		}
@@ -127,30 +128,32 @@ func (r *recorder) write(w *sstable.Writer, changes sstable.Stack) error {
 	return nil
 }
 
-// saveFile writes the old blocks of a file that the delta overwrites, and returns the file's undo.
-func (r *recorder) saveFile(w *sstable.Writer, id uint64) (undo, error) {
+// saveFile saves the data that the pending update destroys in one file. It returns the instructions for restoring the
+// file.
+func (r *recorder) saveFile(w *sstable.Writer, id uint64) (fileUndo, error) {
 	delta := r.store.pending
-	old, err := delta.before.file(id)
+	old, err := delta.oldIndex.file(id)
 	if err != nil {
-		return undo{}, err
+		return fileUndo{}, err
 	}
 	if old.size == 0 { // there is no data to save
-		return undo{absent: !old.exists}, nil
+		return fileUndo{absent: !old.exists}, nil
 	}
 
 	keptBytes := delta.files[id].minSize
 	if keptBytes == 0 {
-		// Nothing of the file survives, so all of it will be renamed into the history.
-		return r.renameUndo(id, old.size)
+		// Nothing of the file survives, so all of it will be moved into the history.
+		return r.undoFromArchive(id, old.size)
 	}
 
-	u := undo{size: old.size, keptBlocks: blocksIn(keptBytes)}
+	u := fileUndo{size: old.size, keptBlocks: blocksIn(keptBytes)}
 	return u, r.saveChangedBlocks(w, id, u)
 }
 
-// saveChangedBlocks writes the old blocks of a file that its undo alone would not restore.
-func (r *recorder) saveChangedBlocks(w *sstable.Writer, id uint64, u undo) error {
-	reader, err := openContent(r.store.root, fileOf(id), u.size)
+// saveChangedBlocks saves the old data of the blocks that the pending update changes in a file, so that a rollback can
+// restore them.
+func (r *recorder) saveChangedBlocks(w *sstable.Writer, id uint64, u fileUndo) error {
+	reader, err := openContent(r.store.root, dataPath(id), u.size)
 	if err != nil {
 		return err
 	}
@@ -158,7 +161,7 @@ func (r *recorder) saveChangedBlocks(w *sstable.Writer, id uint64, u undo) error
 
 	return r.store.pending.eachChunk(id, func(chunkNum int64, oldSums, newSums sums) error {
 		for i := range blocksInChunk(u.size, chunkNum) {
-			blockNum := chunkNum*chunkBlocks + i
+			blockNum := chunkNum*blocksPerChunk + i
 			oldSum := oldSums.at(i)
 			if u.restoresBlock(blockNum, oldSum, newSums.at(i)) {
 				continue
@@ -167,12 +170,12 @@ func (r *recorder) saveChangedBlocks(w *sstable.Writer, id uint64, u undo) error
 				return err
 			}
 		}
-		return r.store.alive()
+		return r.store.checkAborted()
 	})
 }
 
 // restoresBlock reports whether a rollback gives a block its old checksum even if the old data is not saved.
-func (u undo) restoresBlock(blockNum int64, oldSum, newSum uint64) bool {
+func (u fileUndo) restoresBlock(blockNum int64, oldSum, newSum uint64) bool {
 	if u.keepsBlock(blockNum) {
 		// This also holds for a repaired block, so the repair reaches earlier snapshots too.
 		return oldSum == newSum
@@ -180,14 +183,14 @@ func (u undo) restoresBlock(blockNum int64, oldSum, newSum uint64) bool {
 	return oldSum == zeroSum
 }
 
-// saveBlock saves the old data of a block, whose checksum should be wantSum. If the block is damaged, it records a gap
-// instead.
-func (r *recorder) saveBlock(w *sstable.Writer, reader *content, id uint64, blockNum int64, wantSum uint64) error {
+// saveBlock saves the old data of a block before it is overwritten. If the data does not match wantSum, the block is
+// listed in Gaps as impossible to restore.
+func (r *recorder) saveBlock(w *sstable.Writer, reader *contentReader, id uint64, blockNum int64, wantSum uint64) error {
 	if wantSum == zeroSum {
 		return r.writeData(w, id, blockNum, dirsync.Step{}) // a step without data stands for zeros
 	}
 
-	r.meta.Lost += block
+	r.meta.Lost += blockSize
 	data, intact, err := reader.readBlock(r.buf, blockNum, wantSum)
 	if err != nil {
 		return err
@@ -207,39 +210,40 @@ func (r *recorder) writeData(w *sstable.Writer, id uint64, blockNum int64, step 
 	return w.Add(partKey(dataKind, id, blockNum), r.value)
 }
 
-// renameUndo returns the undo for a file of which the delta keeps nothing, and which publish will rename into the history.
-func (r *recorder) renameUndo(id uint64, size int64) (undo, error) {
+// undoFromArchive returns the instructions for restoring a file that the pending update deletes or replaces entirely. No
+// blocks are copied, because publishDraft later moves the whole file into the history.
+func (r *recorder) undoFromArchive(id uint64, size int64) (fileUndo, error) {
 	damaged, err := r.recordGaps(id, size)
 	if err != nil {
-		return undo{}, err
+		return fileUndo{}, err
 	}
 
-	u := undo{
-		size:       size,
-		keptBlocks: blocksIn(size),
-		renamed:    true,
-		damaged:    damaged,
-		renamedAt:  r.meta.At,
-		fileSize:   size,
+	u := fileUndo{
+		size:         size,
+		keptBlocks:   blocksIn(size),
+		archived:     true,
+		damaged:      damaged,
+		archivedAt:   r.meta.At,
+		archivedSize: size,
 	}
 	err = r.store.current.eachChunk(id, func(chunkNum int64, checksums sums) error {
 		u.digest.add(chunkNum, checksums)
-		u.bytes += checksums.bytes()
+		u.archivedBytes += checksums.bytes()
 		return nil
 	})
 	if err != nil {
-		return undo{}, err
+		return fileUndo{}, err
 	}
 
-	r.meta.Lost += u.bytes
-	r.meta.Renamed += u.bytes
+	r.meta.Lost += u.archivedBytes
+	r.meta.Renamed += u.archivedBytes
 	return u, nil
 }
 
-// recordGaps rereads the suspected blocks of a file, and records the damaged ones as gaps. It reports whether the file
-// has damaged blocks or the wrong size.
+// recordGaps checks a file for damage before it is moved into the history, and lists damaged blocks in Gaps. It reports
+// whether the file has damaged blocks or the wrong size.
 func (r *recorder) recordGaps(id uint64, expectedSize int64) (bool, error) {
-	actualSize, err := sizeOf(r.store.root, fileOf(id))
+	actualSize, err := sizeOf(r.store.root, dataPath(id))
 	if err != nil {
 		return false, err
 	}
@@ -263,9 +267,9 @@ func (r *recorder) recordGaps(id uint64, expectedSize int64) (bool, error) {
 	return isDamaged, nil
 }
 
-// publish moves the files that the draft refers to into the history, and then renames the draft to an undo record. No step of the delta
-// may be applied before that.
-func (s *Store) publish() error {
+// publishDraft adds the undo record that Prepare has drafted to the snapshot history. It first moves the files that the
+// update deletes into the history. It must run before the update changes any file.
+func (s *Store) publishDraft() error {
 	var draft tables
 	defer draft.close()
 	var meta recordMeta
@@ -285,11 +289,11 @@ func (s *Store) publish() error {
 		return nil // the draft is left over from another delta
 	}
 
-	if err := s.renameFiles(draft.Stack, meta); err != nil {
+	if err := s.archiveFiles(draft.Stack, meta); err != nil {
 		return s.dropDraftIfDamaged(err)
 	}
 	name := recordName(meta.At, meta.Next)
-	if err := s.inOrder(s.rename(draftFile, name), s.sync(historyDir)); err != nil {
+	if err := s.runSteps(s.rename(draftFile, name), s.sync(historyDir)); err != nil {
 		return err
 	}
 
@@ -306,15 +310,16 @@ func (s *Store) dropDraftIfDamaged(draftErr error) error {
 	if !errors.Is(draftErr, ErrDamaged) {
 		return draftErr
 	}
-	return s.inOrder(s.remove(erase.Unfinished, draftFile))
+	return s.runSteps(s.remove(erase.Unfinished, draftFile))
 }
 
-// renameFiles durably moves the files that the draft lists as renamed into the history.
-func (s *Store) renameFiles(draft sstable.Stack, meta recordMeta) error {
-	dir := renamedDirOf(meta.At)
+// archiveFiles moves the files that the update deletes or replaces into the history, and makes that durable. The draft
+// undo record lists those files.
+func (s *Store) archiveFiles(draft sstable.Stack, meta recordMeta) error {
+	dir := archiveDirOf(meta.At)
 	dirCreated := false
-	err := eachUndo(draft, func(id uint64, u undo) error {
-		if !u.renamed {
+	err := eachUndo(draft, func(id uint64, u fileUndo) error {
+		if !u.archived {
 			return nil
 		}
 		if !dirCreated {
@@ -323,8 +328,8 @@ func (s *Store) renameFiles(draft sstable.Stack, meta recordMeta) error {
 			}
 			dirCreated = true
 		}
-		err := s.inOrder(s.rename(fileOf(id), u.renamedPath(id)))
-		return unlessMissing(err)
+		err := s.runSteps(s.rename(dataPath(id), u.archivePath(id)))
+		return ignoreNotExist(err)
 	})
 	if err != nil {
 		return err
@@ -333,5 +338,5 @@ func (s *Store) renameFiles(draft sstable.Stack, meta recordMeta) error {
 	if !dirCreated {
 		return nil // no file was moved
 	}
-	return s.inOrder(s.sync(dir), s.sync(renamedDir), s.sync(historyDir), s.sync(filesDir))
+	return s.runSteps(s.sync(dir), s.sync(archiveDir), s.sync(historyDir), s.sync(filesDir))
 }

@@ -6,14 +6,14 @@ import (
 	"syscall"
 )
 
-// evict drops snapshots before their time, until enough returns true or none is left. If it has dropped any, it calls Notify with a
-// sentence that begins with why.
+// evict frees disk space by deleting old snapshots early, until enough returns true or none is left. If it deletes any, it
+// notifies users and gives why as the reason.
 func (s *Store) evict(why string, enough func(*history) bool) error {
-	ledger, err := s.ledger()
+	ledger, err := s.loadLedger()
 	if err != nil {
 		return err
 	}
-	if s.clone {
+	if s.isClone {
 		return nil // a clone's history is only hard links, so dropping it frees nothing
 	}
 
@@ -55,15 +55,16 @@ func (s *Store) reportEvicted(why string, evicted, total int) {
 	}
 }
 
-// evictOnce drops the oldest broken record. If there is none, it drops the least valuable snapshots.
+// evictOnce frees some disk space. It deletes the oldest unusable undo record if there is one, and otherwise the least
+// valuable snapshots.
 func (s *Store) evictOnce(hist *history) error {
 	if len(hist.broken) > 0 {
-		return s.drop(hist.broken[0])
+		return s.dropRecord(hist.broken[0])
 	}
 
 	keep := hist.KeepUnderPressure(hist.snapshots())
 	err := s.keepOnly(hist, keep)
-	if isFull(err) { // there is no room to merge records
+	if isDiskFull(err) { // there is no room to merge records
 		return s.dropOldest(hist.ledger)
 	}
 	return err
@@ -78,7 +79,7 @@ func (s *Store) dropOldest(ledger *ledger) error {
 	if len(hist.usable) == 0 {
 		return nil
 	}
-	return s.drop(hist.usable[0])
+	return s.dropRecord(hist.usable[0])
 }
 
 const diskFull = "the copy's disk is full"
@@ -88,11 +89,11 @@ func (s *Store) dropAll() error { return s.evict(diskFull, func(*history) bool {
 
 // retryIfFull calls do. While that fails because the disk is full, it drops old snapshots and calls do again, until none is left.
 func (s *Store) retryIfFull(do func() error) error {
-	if err := s.alive(); err != nil {
+	if err := s.checkAborted(); err != nil {
 		return err
 	}
 	lastErr := do()
-	if !isFull(lastErr) {
+	if !isDiskFull(lastErr) {
 		return lastErr
 	}
 
@@ -103,24 +104,24 @@ func (s *Store) retryIfFull(do func() error) error {
 			return false
 		}
 		lastErr = do()
-		return !isFull(lastErr)
+		return !isDiskFull(lastErr)
 	}
 	evictErr := s.evict(diskFull, enoughSpace)
 	return errors.Join(lastErr, evictErr)
 }
 
-// ensureFree drops old snapshots until the disk has needed bytes free. If even dropping all of them would leave less than
-// worstCase bytes free, it keeps them and fails. worstCase must be at least needed.
+// ensureFree deletes old snapshots until the disk has needed bytes free. worstCase, which is at least needed, is the most
+// that the update may take. If deleting all snapshots could not provide that much, ensureFree keeps them and fails.
 func (s *Store) ensureFree(needed, worstCase int64) error {
-	if s.free() >= worstCase {
+	if s.freeBytes() >= worstCase {
 		return nil
 	}
 
 	diskTooSmall := false
 	err := s.evict(diskFull, func(hist *history) bool {
-		copied, renamed := hist.bytes()
-		free := s.free()
-		if free+copied+renamed < worstCase {
+		recordBytes, archivedBytes := hist.bytes()
+		free := s.freeBytes()
+		if free+recordBytes+archivedBytes < worstCase {
 			diskTooSmall = true
 			return true // stop, since dropping snapshots cannot help
 		}
@@ -132,7 +133,7 @@ func (s *Store) ensureFree(needed, worstCase int64) error {
 
 	if diskTooSmall {
 		return fmt.Errorf("the disk has only %d MB free, but the update may need %d MB: %w",
-			s.free()>>20, worstCase>>20, syscall.ENOSPC)
+			s.freeBytes()>>20, worstCase>>20, syscall.ENOSPC)
 	}
 	return nil
 }

@@ -15,12 +15,12 @@ import (
 	"github.com/exitae337/orchestergo/peer/volumes/internal/dirsync"
 )
 
-// Export copies the current snapshot as a plain tree into the empty directory to, with attributes, hard links and holes. The tree shares
+// Export copies the current snapshot as a plain tree into the empty directory dst, with attributes, hard links and holes. The tree shares
 // no inode with the replica, and is durable when Export returns. Unless only is nil, the tree has only the paths for which it returns
 // true, and their parent directories. Damaged files are copied as they are, and missing ones are left out: see [Check].
 //
 // Nobody may change the replica meanwhile. After an error, the directory may hold a part of the tree.
-func (s *Store) Export(to *os.Root, only func(name string) bool) error {
+func (s *Store) Export(dst *os.Root, only func(name string) bool) error {
 	if Consumed(s.root) {
 		return ErrIncomplete
 	}
@@ -33,12 +33,12 @@ func (s *Store) Export(to *os.Root, only func(name string) bool) error {
 	}
 	defer idx.close()
 
-	existing, err := list(to, ".")
+	existing, err := listDir(dst, ".")
 	if err != nil {
 		return err
 	}
 	if len(existing) > 0 {
-		return fmt.Errorf("%s is not empty", to.Name())
+		return fmt.Errorf("%s is not empty", dst.Name())
 	}
 	include, err := withParents(idx, only)
 	if err != nil {
@@ -47,13 +47,13 @@ func (s *Store) Export(to *os.Root, only func(name string) bool) error {
 
 	// Build the tree in a subdirectory first, since a dirsync.Target needs room for directories of its own.
 	workDir := ".orch-export-" + rand.Text()
-	return s.inOrder(
-		func() error { return to.Mkdir(workDir, 0o700) },
-		func() error { return s.copyTree(idx, to, workDir, include) },
-		func() error { return moveEntriesUp(to, path.Join(workDir, Tree)) },
-		func() error { return erase.Tree(erase.Scratch, to, workDir) },
-		func() error { return setRootAttributes(to, idx) },
-		func() error { return dirsync.SyncFS(to) },
+	return s.runSteps(
+		func() error { return dst.Mkdir(workDir, 0o700) },
+		func() error { return s.copyTree(idx, dst, workDir, include) },
+		func() error { return moveEntriesUp(dst, path.Join(workDir, Tree)) },
+		func() error { return erase.Tree(erase.Scratch, dst, workDir) },
+		func() error { return setRootAttributes(dst, idx) },
+		func() error { return dirsync.SyncFS(dst) },
 	)
 }
 
@@ -94,7 +94,7 @@ func (s *Store) copyTree(idx *index, dst *os.Root, workDir string, include func(
 		if firstName, ok := copiedTo[id]; ok {
 			return target.Apply(dirsync.Step{Do: dirsync.Hardlink, Name: name, From: firstName})
 		}
-		if err := copyFile(workRoot, path.Join(Tree, name), s.root, fileOf(id), withoutSync); err != nil {
+		if err := copyFile(workRoot, path.Join(Tree, name), s.root, dataPath(id), withoutSync); err != nil {
 			return err
 		}
 		copiedTo[id] = name
@@ -105,7 +105,7 @@ func (s *Store) copyTree(idx *index, dst *os.Root, workDir string, include func(
 
 // moveEntriesUp moves all entries of the subdirectory dir up into root.
 func moveEntriesUp(root *os.Root, dir string) error {
-	names, err := list(root, dir)
+	names, err := listDir(root, dir)
 	if err != nil {
 		return err
 	}

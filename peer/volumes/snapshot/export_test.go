@@ -9,7 +9,7 @@ import (
 var ReadStep, WriteStep = readStep, writeStep
 
 // SetFree replaces the function that returns the free bytes on the disk.
-func (s *Store) SetFree(free func() int64) { s.free = free }
+func (s *Store) SetFree(free func() int64) { s.freeBytes = free }
 
 // Crash closes all files and leaves the disk as it is, as a killed process does.
 func (s *Store) Crash() error {
@@ -19,9 +19,9 @@ func (s *Store) Crash() error {
 
 // NewProcess has the rest of a test run as if the agent had restarted. The test must not be parallel.
 func NewProcess(t *testing.T) {
-	old := process
-	process += "+"
-	t.Cleanup(func() { process = old })
+	old := processToken
+	processToken += "+"
+	t.Cleanup(func() { processToken = old })
 }
 
 // State is like [Store.SparseState], with all files in Sums.

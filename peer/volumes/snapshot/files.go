@@ -13,8 +13,8 @@ import (
 // manyFiles is the number of written files from which one syncfs(2) is quicker than an fsync(2) for each.
 const manyFiles = 500
 
-// fileOf returns the path, within the replica's directory, of the file with this ID.
-func fileOf(id uint64) string { return filesDir + "/" + formatID(id) }
+// dataPath returns the path, within the replica's directory, of the file with this ID.
+func dataPath(id uint64) string { return filesDir + "/" + formatID(id) }
 
 func formatID(id uint64) string { return strconv.FormatUint(id, 10) }
 
@@ -23,8 +23,8 @@ func parseID(name string) (uint64, bool) {
 	return id, err == nil && name[0] != '0'
 }
 
-// idOf returns the ID of the file that a step changes, or an error if the step is not valid for a replica.
-func idOf(step dirsync.Step) (uint64, error) {
+// validateStep checks that a replica can apply a step, and returns the ID of the file that the step changes.
+func validateStep(step dirsync.Step) (uint64, error) {
 	id, ok := parseID(step.Name)
 	if !ok {
 		return 0, fmt.Errorf("invalid file name %.300q in a copy", step.Name)
@@ -67,13 +67,13 @@ type files struct {
 // sync makes all written files durable. It syncs the whole file system only if there are many, since that also waits for the data of
 // other programs.
 func (f *files) sync() error {
-	if len(f.written) == manyFiles {
+	if len(f.written) == manyFiles { // the set stops growing at this size
 		if err := dirsync.SyncFS(f.root); err != nil {
 			return err
 		}
 	} else {
 		for id := range f.written {
-			err := syncFile(f.root, fileOf(id))
+			err := syncFile(f.root, dataPath(id))
 			if err != nil && !errors.Is(err, os.ErrNotExist) {
 				return err
 			}
@@ -98,7 +98,7 @@ func (f *files) close() error {
 func (f *files) unshare(name string) error {
 	info, err := f.root.Lstat(name)
 	if err != nil {
-		return unlessMissing(err)
+		return ignoreNotExist(err)
 	}
 	if dirsync.Links(info) == 1 {
 		return nil
@@ -141,7 +141,7 @@ func copyFile(dstRoot *os.Root, dstName string, srcRoot *os.Root, srcName string
 
 // apply applies one step. why is the reason to destroy the data that the step replaces.
 func (f *files) apply(why erase.Reason, step dirsync.Step) error {
-	id, err := idOf(step)
+	id, err := validateStep(step)
 	if err != nil {
 		return err
 	}
@@ -165,7 +165,7 @@ func (f *files) remove(why erase.Reason, id uint64) error {
 	if err := f.close(); err != nil {
 		return err
 	}
-	return erase.File(why, f.root, fileOf(id))
+	return erase.File(why, f.root, dataPath(id))
 }
 
 // modify applies a Resize or Write step to a file in place.
@@ -175,7 +175,7 @@ func (f *files) modify(why erase.Reason, id uint64, compressed dirsync.Step) err
 	}
 	step, err := f.compressor.Decompress(compressed)
 	if err != nil {
-		return unreadable(deltaFile, err)
+		return unreadableError(deltaFile, err)
 	}
 
 	return erase.Do(why, step.Name, func() error {
@@ -196,10 +196,10 @@ func (f *files) open(id uint64) error {
 		return err
 	}
 
-	if err := f.unshare(fileOf(id)); err != nil {
+	if err := f.unshare(dataPath(id)); err != nil {
 		return err
 	}
-	file, err := f.root.OpenFile(fileOf(id), os.O_WRONLY|os.O_CREATE, 0o600)
+	file, err := f.root.OpenFile(dataPath(id), os.O_WRONLY|os.O_CREATE, 0o600)
 	if err != nil {
 		return err
 	}

@@ -20,20 +20,20 @@ import (
 func FuzzValues(f *testing.F) {
 	f.Add(encodeEntry(dirsync.Entry{ID: 7, Mode: 0o600, Size: 5, Modified: -1, Link: "a", Extended: "{}"}))
 	f.Add(file{exists: true, size: 1 << 40}.encode())
-	f.Add(undo{renamed: true, size: 9, keptBlocks: 1, renamedAt: -5, digest: 7}.encode())
+	f.Add(fileUndo{archived: true, size: 9, keptBlocks: 1, archivedAt: -5, digest: 7}.encode())
 	f.Add(sums{1, zeroSum, 2}.encode())
 	f.Add(encodeData(nil, new(dirsync.Compressor).Compress(dirsync.Step{Data: zeros})))
 	f.Add(partKey(dataKind, 1, 2))
 	f.Fuzz(func(t *testing.T, b []byte) {
 		roundTrip(t, b, decodeFile, file.encode)
-		roundTrip(t, b, decodeUndo, undo.encode)
+		roundTrip(t, b, decodeUndo, fileUndo.encode)
 		if e, _ := decodeEntry(b); e != (dirsync.Entry{}) {
 			roundTrip(t, b, decodeEntry, encodeEntry)
 		}
 		if s, err := decodeSums(b); err == nil && !bytes.HasPrefix(b, s.encode()) {
 			t.Errorf("%x are the sums %x", b, s)
 		}
-		if data, err := decodeData(b, new(dirsync.Compressor)); err == nil && len(data) > block {
+		if data, err := decodeData(b, new(dirsync.Compressor)); err == nil && len(data) > blockSize {
 			t.Errorf("a block has %d bytes", len(data))
 		}
 		if id, n, err := splitKey(b); err == nil && n >= 0 && !bytes.Equal(b, partKey(b[0], id, n)) {

@@ -20,7 +20,7 @@ import (
 // times, in ns since 1970. So a missing record breaks the chain, and cannot produce a state that the volume never had.
 const (
 	historyDir = "history"
-	renamedDir = historyDir + "/files" // has a directory per snapshot, with the files that were deleted after it
+	archiveDir = historyDir + "/files" // has a directory per snapshot, with the archived files: those deleted after it
 	draftFile  = historyDir + "/draft" // the undo record for the prepared delta
 	mergedFile = historyDir + "/merged"
 )
@@ -38,15 +38,15 @@ type undoRecord struct {
 
 func recordName(at, next int64) string { return fmt.Sprintf("%s/%d_%d", historyDir, at, next) }
 
-func renamedDirOf(at int64) string { return path.Join(renamedDir, strconv.FormatInt(at, 10)) }
+func archiveDirOf(at int64) string { return path.Join(archiveDir, strconv.FormatInt(at, 10)) }
 
 // markDamaged marks an undo record as damaged by removing its write permission. That needs no disk space, and through a hard link in a
 // [Clone] it marks the original too.
 func markDamaged(root *os.Root, name string) error { return root.Chmod(name, 0o400) }
 
-// recordsOf lists the undo records of a replica by their file names alone, the oldest first.
-func recordsOf(root *os.Root) ([]undoRecord, error) {
-	names, err := list(root, historyDir)
+// listRecords lists the undo records of a replica by their file names alone, the oldest first.
+func listRecords(root *os.Root) ([]undoRecord, error) {
+	names, err := listDir(root, historyDir)
 	if err != nil {
 		return nil, err
 	}
@@ -57,7 +57,7 @@ func recordsOf(root *os.Root) ([]undoRecord, error) {
 			records = append(records, record)
 		}
 	}
-	records, err = withLegacy(root, records)
+	records, err = appendLegacyRecords(root, records)
 	if err != nil {
 		return nil, err
 	}
@@ -96,7 +96,8 @@ func compareRecords(a, b undoRecord) int {
 	return cmp.Compare(bit(a.legacy), bit(b.legacy))
 }
 
-// markCovered marks each record whose time range lies within that of an earlier one. The records must be sorted.
+// markCovered flags the undo records that a merge has made redundant: their time range lies within that of an earlier
+// record. The records must be sorted.
 func markCovered(records []undoRecord) {
 	if len(records) == 0 {
 		return
@@ -112,11 +113,11 @@ func markCovered(records []undoRecord) {
 	}
 }
 
-// historyOf lists the undo records of a replica with their sizes, damage marks and metadata, the oldest first. It caches
+// loadRecords lists the undo records of a replica with their sizes, damage marks and metadata, the oldest first. It caches
 // the metadata in cache, by file name.
-func historyOf(root *os.Root, cache map[string]recordMeta) ([]undoRecord, error) {
+func loadRecords(root *os.Root, cache map[string]recordMeta) ([]undoRecord, error) {
 	for {
-		records, err := recordsOf(root)
+		records, err := listRecords(root)
 		if err != nil {
 			return nil, err
 		}
@@ -184,8 +185,8 @@ func (r *undoRecord) readMeta(root *os.Root) (recordMeta, error) {
 	return meta, nil
 }
 
-// chain returns the undo records that lead back from the snapshot time newest without a gap, the oldest first. It
-// includes damaged records.
+// chain returns the unbroken sequence of undo records that ends at the snapshot time newest, the oldest first. It includes
+// damaged records.
 func chain(records []undoRecord, newest int64) []undoRecord {
 	var linked []undoRecord
 	reached := newest
@@ -242,7 +243,7 @@ func stateKey(root *os.Root) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	records, err := recordsOf(root)
+	records, err := listRecords(root)
 	if err != nil {
 		return "", err
 	}
@@ -264,7 +265,7 @@ func listOnce(root *os.Root) ([]time.Time, error) {
 	if current.IsZero() {
 		return nil, nil
 	}
-	records, err := historyOf(root, map[string]recordMeta{})
+	records, err := loadRecords(root, map[string]recordMeta{})
 	if err != nil {
 		return nil, err
 	}
@@ -274,7 +275,7 @@ func listOnce(root *os.Root) ([]time.Time, error) {
 	times := []time.Time{current}
 	gaps := damage{}
 	for _, record := range slices.Backward(usable) {
-		gaps, err = record.gaps(root, gaps)
+		gaps, err = record.unrestorableBlocks(root, gaps)
 		if errors.Is(err, ErrDamaged) {
 			break
 		}
@@ -289,9 +290,10 @@ func listOnce(root *os.Root) ([]time.Time, error) {
 	return times, nil
 }
 
-// gaps returns the blocks that cannot be restored for the snapshot of r, given those of the next snapshot.
-func (r undoRecord) gaps(root *os.Root, laterGaps damage) (damage, error) {
-	// The record's table only matters for later gaps and for renamed files. A legacy record has no table.
+// unrestorableBlocks returns the blocks that a rollback to the snapshot of r cannot restore. laterGaps is the result for
+// the next newer snapshot.
+func (r undoRecord) unrestorableBlocks(root *os.Root, laterGaps damage) (damage, error) {
+	// The record's table only matters for later gaps and for archived files. A legacy record has no table.
 	metadataSuffices := len(laterGaps) == 0 && r.Renamed == 0
 	if r.legacy || metadataSuffices {
 		gaps := maps.Clone(laterGaps)
@@ -308,22 +310,23 @@ func (r undoRecord) gaps(root *os.Root, laterGaps damage) (damage, error) {
 	if err != nil {
 		return nil, err
 	}
-	err = addLostRenamedFiles(root, table.Stack, gaps)
+	err = addLostArchivedFiles(root, table.Stack, gaps)
 	return gaps, err
 }
 
-// addLostRenamedFiles adds to gaps each renamed file of an undo record that is missing or has the wrong size.
-func addLostRenamedFiles(root *os.Root, record sstable.Stack, gaps damage) error {
-	return eachUndo(record, func(id uint64, u undo) error {
-		if !u.renamedIntact() {
+// addLostArchivedFiles checks the deleted files that the history keeps for an undo record. It adds those that are missing
+// or have the wrong size to gaps, the blocks that cannot be restored.
+func addLostArchivedFiles(root *os.Root, record sstable.Stack, gaps damage) error {
+	return eachUndo(record, func(id uint64, u fileUndo) error {
+		if !u.hasIntactArchive() {
 			return nil
 		}
-		actualSize, err := sizeOf(root, u.renamedPath(id))
+		actualSize, err := sizeOf(root, u.archivePath(id))
 		if err != nil {
 			return err
 		}
-		if actualSize != u.fileSize {
-			gaps.addSpan(id, span{From: 0, To: max(1, u.keptBlocks)})
+		if actualSize != u.archivedSize {
+			gaps.addSpan(id, span{From: 0, To: max(1, u.keptBlocks)}) // the span must not be empty
 		}
 		return nil
 	})
@@ -332,7 +335,7 @@ func addLostRenamedFiles(root *os.Root, record sstable.Stack, gaps damage) error
 // DamagedRecords returns how many undo records of a replica's history are known to be damaged. The primary cannot repair these, since it
 // has only the current data.
 func DamagedRecords(root *os.Root) (n int, err error) {
-	records, err := historyOf(root, map[string]recordMeta{})
+	records, err := loadRecords(root, map[string]recordMeta{})
 	for _, r := range records {
 		if r.damaged {
 			n++

@@ -68,7 +68,7 @@ func (x *index) load(root *os.Root, name string) error {
 	// The file also has the snapshot time as a gob value, before the table.
 	var at time.Time
 	if err := x.gobDecoder().Decode(&at); err != nil {
-		return unreadable(name, err)
+		return unreadableError(name, err)
 	}
 	if at.UnixNano() != x.At {
 		return fmt.Errorf("%w: its file %s has conflicting snapshot times", ErrDamaged, name)
@@ -84,35 +84,35 @@ func (x *index) load(root *os.Root, name string) error {
 	return err
 }
 
-// loadLegacy reads an open index file of release 585abb0, which has only the snapshot time and the entries.
+// loadLegacy reads an open index file in the old format (release 585abb0), which has no checksums.
 func (x *index) loadLegacy(name string) error {
 	x.legacy = true
 	decoder := x.gobDecoder()
 
 	var at time.Time
 	if err := decoder.Decode(&at); err != nil {
-		return unreadable(name, err)
+		return unreadableError(name, err)
 	}
-	var names map[string]dirsync.Entry
-	if err := decoder.Decode(&names); err != nil {
-		return unreadable(name, err)
+	var entries map[string]dirsync.Entry
+	if err := decoder.Decode(&entries); err != nil {
+		return unreadableError(name, err)
 	}
-	return x.fill(at, names)
+	return x.fill(at, entries)
 }
 
 // gobDecoder returns a decoder for the gob values at the beginning of the index file, which must just have been opened.
 func (x *index) gobDecoder() *gob.Decoder { return gob.NewDecoder(bufio.NewReader(x.files[0])) }
 
 // fill populates an empty index, in memory, from the entries of a snapshot. Its files have no checksums yet.
-func (x *index) fill(at time.Time, names map[string]dirsync.Entry) error {
+func (x *index) fill(at time.Time, entries map[string]dirsync.Entry) error {
 	x.indexMeta = indexMeta{At: at.UnixNano(), Unsummed: true}
 
 	var buf bytes.Buffer
 	err := writeTable(&buf, nil, func(w *sstable.Writer) error {
-		if err := addUnsummedFiles(w, names); err != nil {
+		if err := addFilesWithoutSums(w, entries); err != nil {
 			return err
 		}
-		return addNames(w, names)
+		return addEntries(w, entries)
 	})
 	if err != nil {
 		return err
@@ -123,17 +123,17 @@ func (x *index) fill(at time.Time, names map[string]dirsync.Entry) error {
 	return err
 }
 
-// addUnsummedFiles writes the key of each regular file among the entries, without checksums.
-func addUnsummedFiles(w *sstable.Writer, names map[string]dirsync.Entry) error {
+// addFilesWithoutSums writes the key of each regular file among the entries, without checksums.
+func addFilesWithoutSums(w *sstable.Writer, entries map[string]dirsync.Entry) error {
 	sizes := map[uint64]int64{}
-	for _, entry := range names {
+	for _, entry := range entries {
 		if entry.ID != 0 { // only regular files have an ID
 			sizes[entry.ID] = entry.Size
 		}
 	}
 
 	for _, id := range slices.Sorted(maps.Keys(sizes)) {
-		f := file{exists: true, size: sizes[id], unsummed: true}
+		f := file{exists: true, size: sizes[id], noChecksums: true}
 		if err := writeFileKey(w, id, f); err != nil {
 			return err
 		}
@@ -151,9 +151,9 @@ func writeChunkKey(w *sstable.Writer, id uint64, chunkNum int64, checksums sums)
 	return w.Add(partKey(fileKind, id, chunkNum), checksums.encode())
 }
 
-func addNames(w *sstable.Writer, names map[string]dirsync.Entry) error {
-	for _, name := range slices.Sorted(maps.Keys(names)) {
-		if err := w.Add(nameKey(name), encodeEntry(names[name])); err != nil {
+func addEntries(w *sstable.Writer, entries map[string]dirsync.Entry) error {
+	for _, name := range slices.Sorted(maps.Keys(entries)) {
+		if err := w.Add(nameKey(name), encodeEntry(entries[name])); err != nil {
 			return err
 		}
 	}
@@ -241,8 +241,8 @@ func (x *index) eachChunkFrom(id uint64, firstChunk int64, do func(chunkNum int6
 	})
 }
 
-// namesOf returns the sorted paths of the damaged files.
-func (x *index) namesOf(damaged damage) ([]string, error) {
+// damagedPaths returns the sorted paths of the damaged files.
+func (x *index) damagedPaths(damaged damage) ([]string, error) {
 	if len(damaged) == 0 {
 		return nil, nil
 	}
@@ -257,7 +257,8 @@ func (x *index) namesOf(damaged damage) ([]string, error) {
 	return names, err
 }
 
-// save writes the index to a file, and sets the file's mtime to the snapshot time. It writes a new base if the overlay has grown too large.
+// save writes the index to a file, and sets the file's mtime to the snapshot time. The file holds only the overlay: the
+// changes relative to a base file, if there is one. If the overlay has grown too large, save writes a new base file first.
 func (x *index) save(root *os.Root, name string) error {
 	meta := x.indexMeta
 	overlay := x.overlay()
@@ -275,7 +276,7 @@ func (x *index) save(root *os.Root, name string) error {
 	if err != nil {
 		return err
 	}
-	err = create(root, name, func(out io.Writer) error {
+	err = writeFileSynced(root, name, func(out io.Writer) error {
 		return writeIndex(out, meta, names, overlay)
 	})
 	if err != nil {
@@ -300,7 +301,8 @@ func (x *index) overlay() sstable.Stack {
 	return x.Stack[:len(x.Stack)-1]
 }
 
-// overlayTooLarge reports whether the overlay has grown enough to be merged into a new base.
+// overlayTooLarge reports whether the index should be compacted. A large index is stored as a base file, plus an overlay
+// with the changes since the base was written.
 func (x *index) overlayTooLarge() bool {
 	var size int64
 	for _, table := range x.overlay() {
@@ -317,8 +319,8 @@ func (x *index) overlayTooLarge() bool {
 	return size > base.Size/overlayShare
 }
 
-// writeIndex writes the content of an index file: the snapshot time and legacyNames as gob values, and then the overlay
-// as one table.
+// writeIndex writes an index file. The file begins with the snapshot time and legacyNames as gob values, which an older
+// release can read. A table with the keys of overlay follows.
 func writeIndex(out io.Writer, meta indexMeta, legacyNames any, overlay sstable.Stack) error {
 	at := time.Unix(0, meta.At).UTC()
 	encoder := gob.NewEncoder(out)
@@ -335,7 +337,8 @@ func writeIndex(out io.Writer, meta indexMeta, legacyNames any, overlay sstable.
 	})
 }
 
-// legacyNames returns the second gob value of an index file: the map of all entries, or a string if there are more than maxLegacyNames.
+// legacyNames returns the entries to store in an index file for an older release, in case of a downgrade. If there are too
+// many, it returns a placeholder string, which that release cannot mistake for entries.
 func (x *index) legacyNames() (any, error) {
 	count := 0
 	err := x.Scan([]byte{nameKind}, func(_, _ []byte) error {

@@ -22,7 +22,7 @@ const (
 	partKeySize = idKeySize + 8
 )
 
-var errValue = fmt.Errorf("%w: an index table has a malformed value", ErrDamaged)
+var errMalformedValue = fmt.Errorf("%w: an index table has a malformed value", ErrDamaged)
 
 func nameKey(name string) []byte { return append([]byte{nameKind}, name...) }
 
@@ -39,7 +39,7 @@ func partKey(kind byte, id uint64, n int64) []byte {
 // splitKey returns the file ID in a key, and the block or chunk number. The number is -1 if the key has only an ID.
 func splitKey(key []byte) (id uint64, number int64, err error) {
 	if len(key) != idKeySize && len(key) != partKeySize {
-		return 0, 0, errValue
+		return 0, 0, errMalformedValue
 	}
 
 	id = binary.BigEndian.Uint64(key[1:]) // the first byte is the kind
@@ -48,8 +48,8 @@ func splitKey(key []byte) (id uint64, number int64, err error) {
 	}
 
 	part := binary.BigEndian.Uint64(key[idKeySize:])
-	if part > maxFileSize/block {
-		return 0, 0, errValue
+	if part > maxFileSize/blockSize {
+		return 0, 0, errMalformedValue
 	}
 	return id, int64(part), nil
 }
@@ -67,7 +67,7 @@ func readNumbers(b []byte, numbers ...*uint64) ([]byte, error) {
 	for _, number := range numbers {
 		value, length := binary.Uvarint(rest)
 		if length <= 0 {
-			return nil, errValue
+			return nil, errMalformedValue
 		}
 		*number = value
 		rest = rest[length:]
@@ -103,7 +103,7 @@ func decodeEntry(value []byte) (dirsync.Entry, error) {
 		return dirsync.Entry{}, err
 	}
 	if linkLen > uint64(len(rest)) {
-		return dirsync.Entry{}, errValue
+		return dirsync.Entry{}, errMalformedValue
 	}
 
 	return dirsync.Entry{
@@ -121,16 +121,16 @@ func decodeEntry(value []byte) (dirsync.Entry, error) {
 
 // file is what an index stores about a regular file besides its checksums. The zero value stands for a file that does not exist.
 type file struct {
-	exists   bool
-	size     int64
-	unsummed bool // the file has no checksums yet
+	exists      bool
+	size        int64
+	noChecksums bool // the file has no checksums yet
 }
 
 func (f file) encode() []byte {
 	if !f.exists {
 		return nil
 	}
-	return appendNumbers(nil, uint64(f.size), bit(f.unsummed))
+	return appendNumbers(nil, uint64(f.size), bit(f.noChecksums))
 }
 
 // decodeFile decodes a table value that file.encode has written. The empty value is a file that does not exist.
@@ -144,9 +144,9 @@ func decodeFile(value []byte) (file, error) {
 		return file{}, err
 	}
 	if size > maxFileSize {
-		return file{}, errValue
+		return file{}, errMalformedValue
 	}
-	return file{exists: true, size: int64(size), unsummed: unsummed != 0}, nil
+	return file{exists: true, size: int64(size), noChecksums: unsummed != 0}, nil
 }
 
 // encode encodes the checksums as a table value, without trailing blocks of zeros. So a hole takes no room in the index.
@@ -162,8 +162,8 @@ func (s sums) encode() (b []byte) {
 }
 
 func decodeSums(b []byte) (sums, error) {
-	if len(b)%8 != 0 || len(b) > 8*chunkBlocks {
-		return nil, errValue
+	if len(b)%8 != 0 || len(b) > 8*blocksPerChunk {
+		return nil, errMalformedValue
 	}
 	s := make(sums, len(b)/8)
 	for i := range s {

@@ -27,9 +27,9 @@ const (
 	legacySuffix = ".legacy"
 )
 
-// withLegacy appends the files in legacyDir to the undo records of a replica.
-func withLegacy(root *os.Root, records []undoRecord) ([]undoRecord, error) {
-	names, err := list(root, legacyDir)
+// appendLegacyRecords appends the files in legacyDir to the undo records of a replica.
+func appendLegacyRecords(root *os.Root, records []undoRecord) ([]undoRecord, error) {
+	names, err := listDir(root, legacyDir)
 	if err != nil {
 		return nil, err
 	}
@@ -80,7 +80,8 @@ func snapshotTimes(root *os.Root, records []undoRecord) ([]int64, error) {
 	return times, nil
 }
 
-// importLegacy moves the files in legacyDir to historyDir, named as undo records, and removes legacyDir once it is empty.
+// importLegacy moves the history files of an older release from legacyDir to historyDir. Their content is converted later,
+// when it is needed.
 func (s *Store) importLegacy() error {
 	hasLegacyDir, err := exists(s.root, legacyDir)
 	if err != nil {
@@ -90,7 +91,7 @@ func (s *Store) importLegacy() error {
 		return nil
 	}
 
-	records, err := recordsOf(s.root)
+	records, err := listRecords(s.root)
 	if err != nil {
 		return err
 	}
@@ -112,32 +113,33 @@ func (s *Store) moveLegacyRecord(record undoRecord) error {
 		if err := s.root.MkdirAll(historyDir, 0o700); err != nil {
 			return err
 		}
-		return unlessMissing(s.root.Rename(record.name, newName))
+		return ignoreNotExist(s.root.Rename(record.name, newName))
 	})
 }
 
-// cleanUpLegacyDir removes an unfinished file from legacyDir, makes the moved records durable, and removes legacyDir if
-// it is empty.
+// cleanUpLegacyDir finishes the import of an old-format history. It makes the imported files durable, and removes the old
+// directory if nothing is left in it.
 func (s *Store) cleanUpLegacyDir() error {
-	err := s.inOrder(
-		s.remove(erase.Unfinished, path.Join(legacyDir, newFile)),
-		func() error { return unlessMissing(syncFile(s.root, historyDir)) },
+	err := s.runSteps(
+		s.remove(erase.Unfinished, path.Join(legacyDir, newIndexFile)),
+		func() error { return ignoreNotExist(syncFile(s.root, historyDir)) },
 	)
 	if err != nil {
 		return err
 	}
 
-	remaining, err := list(s.root, legacyDir)
+	remaining, err := listDir(s.root, legacyDir)
 	if err != nil {
 		return err
 	}
 	if len(remaining) > 0 {
 		return nil
 	}
-	return s.inOrder(s.remove(erase.Scratch, legacyDir))
+	return s.runSteps(s.remove(erase.Scratch, legacyDir))
 }
 
-// prepareLegacy writes the index and the undo record for a delta that release 585abb0 has committed, as Prepare would have.
+// prepareLegacy handles an update that an older release (585abb0) committed but did not finish applying. It writes the
+// index and the undo record that Prepare would have written.
 func (s *Store) prepareLegacy() error {
 	committed, err := openIndex(s.root, committedFile)
 	if err != nil {
@@ -147,11 +149,11 @@ func (s *Store) prepareLegacy() error {
 	if !committed.legacy {
 		return nil
 	}
-	if !s.complete {
+	if !s.hasSnapshot {
 		return nil // there is no snapshot to lead back to
 	}
 
-	records, err := recordsOf(s.root)
+	records, err := listRecords(s.root)
 	if err != nil {
 		return err
 	}
@@ -163,7 +165,8 @@ func (s *Store) prepareLegacy() error {
 	return s.upgradeCommitted(committed)
 }
 
-// upgradeCommitted replaces a committed legacy index with one that has checksums, and drafts the undo record.
+// upgradeCommitted rewrites the index of an update that an older release has committed. It adds checksums, and drafts the
+// undo record for rolling the update back.
 func (s *Store) upgradeCommitted(committed *index) error {
 	current, err := s.checksummedIndex()
 	if err != nil {
@@ -173,7 +176,7 @@ func (s *Store) upgradeCommitted(committed *index) error {
 	if err != nil {
 		return err
 	}
-	damaged, err := s.pending.completeFromSteps(s.root)
+	damaged, err := s.pending.sumPartialFromSteps(s.root)
 	if err != nil {
 		return err
 	}
@@ -181,28 +184,28 @@ func (s *Store) upgradeCommitted(committed *index) error {
 		return nil // the replica continues without checksums, which are computed later
 	}
 
-	names, err := committed.names()
+	entries, err := committed.names()
 	if err != nil {
 		return err
 	}
-	change, err := changeTo(current, names)
+	change, err := diffEntries(current, entries)
 	if err != nil {
 		return err
 	}
 
 	s.deltaBytes = 0 // reserve no disk space for the delta
-	return s.inOrder(
-		func() error { return s.writeNext(time.Unix(0, committed.At), change) },
-		s.rename(newFile, committedFile),
+	return s.runSteps(
+		func() error { return s.writeNextIndex(time.Unix(0, committed.At), change) },
+		s.rename(newIndexFile, committedFile),
 		s.sync("."),
 	)
 }
 
 // legacyRecord is a parsed history file of release 585abb0, without the data of its blocks.
 type legacyRecord struct {
-	names  map[string]dirsync.Entry
-	undos  map[uint64]undo
-	blocks []legacyBlock // sorted by file ID and block number
+	entries map[string]dirsync.Entry
+	undos   map[uint64]fileUndo
+	blocks  []legacyBlock // sorted by file ID and block number
 }
 
 type legacyBlock struct {
@@ -213,22 +216,22 @@ type legacyBlock struct {
 
 // readLegacy parses a history file of release 585abb0. name is the name of the file, for errors.
 func readLegacy(f io.ReadSeeker, name string) (legacyRecord, error) {
-	record := legacyRecord{undos: map[uint64]undo{}}
+	record := legacyRecord{undos: map[uint64]fileUndo{}}
 
 	// gob does not read ahead, since a bufio.Reader is an io.ByteReader.
 	in := bufio.NewReaderSize(f, bufferSize)
-	if err := gob.NewDecoder(in).Decode(&record.names); err != nil {
-		return legacyRecord{}, unreadable(name, err)
+	if err := gob.NewDecoder(in).Decode(&record.entries); err != nil {
+		return legacyRecord{}, unreadableError(name, err)
 	}
 
 	// The first step of a file gives its undo, and the others its old blocks.
 	err := eachStep(name, in, func(step dirsync.Step) error {
-		id, _ := parseID(step.Name)
+		id, _ := parseID(step.Name) // eachStep has validated the name
 		if _, ok := record.undos[id]; !ok {
 			return record.addUndo(id, step, name)
 		}
 		if !writesOneBlock(step) {
-			return unreadable(name, errLegacyOperation)
+			return unreadableError(name, errLegacyOperation)
 		}
 		return record.addBlock(id, step, f, in)
 	})
@@ -246,11 +249,11 @@ var errLegacyOperation = errors.New("unknown operation in the snapshot history")
 func (l *legacyRecord) addUndo(id uint64, step dirsync.Step, name string) error {
 	switch step.Do {
 	case dirsync.Remove:
-		l.undos[id] = undo{absent: true, unsummed: true}
+		l.undos[id] = fileUndo{absent: true, noChecksums: true}
 	case dirsync.Resize:
-		l.undos[id] = undo{size: step.Entry.Size, keptBlocks: blocksIn(step.Entry.Size), unsummed: true}
+		l.undos[id] = fileUndo{size: step.Entry.Size, keptBlocks: blocksIn(step.Entry.Size), noChecksums: true}
 	default:
-		return unreadable(name, errLegacyOperation)
+		return unreadableError(name, errLegacyOperation)
 	}
 	return nil
 }
@@ -268,7 +271,7 @@ func (l *legacyRecord) addBlock(id uint64, step dirsync.Step, f io.Seeker, buffe
 	stepEnd := position - int64(buffered.Buffered())
 	l.blocks = append(l.blocks, legacyBlock{
 		id:     id,
-		number: step.Offset / block,
+		number: step.Offset / blockSize,
 		offset: stepEnd - int64(len(step.Data)),
 		size:   len(step.Data),
 		packed: step.Packed,
@@ -291,7 +294,7 @@ func writesOneBlock(step dirsync.Step) bool {
 	if step.Do != dirsync.Write || step.Packed < 0 {
 		return false
 	}
-	return step.Offset%block == 0 && step.Len() <= block
+	return step.Offset%blockSize == 0 && step.Len() <= blockSize
 }
 
 // write writes the record in the current format, in key order: old blocks, files, names and undos. f is the history file.
@@ -303,13 +306,13 @@ func (l *legacyRecord) write(w *sstable.Writer, f io.ReaderAt) error {
 	ids := slices.Sorted(maps.Keys(l.undos))
 	for _, id := range ids {
 		u := l.undos[id]
-		old := file{exists: !u.absent, size: u.size, unsummed: true}
+		old := file{exists: !u.absent, size: u.size, noChecksums: true}
 		if err := writeFileKey(w, id, old); err != nil {
 			return err
 		}
 	}
 
-	if err := addNames(w, l.names); err != nil {
+	if err := addEntries(w, l.entries); err != nil {
 		return err
 	}
 
@@ -323,7 +326,7 @@ func (l *legacyRecord) write(w *sstable.Writer, f io.ReaderAt) error {
 
 // writeBlocks copies the old blocks from the history file f to w.
 func (l *legacyRecord) writeBlocks(w *sstable.Writer, f io.ReaderAt) error {
-	buf := make([]byte, block)
+	buf := make([]byte, blockSize)
 	var value []byte
 	for _, old := range l.blocks {
 		data := buf[:old.size]
@@ -339,8 +342,9 @@ func (l *legacyRecord) writeBlocks(w *sstable.Writer, f io.ReaderAt) error {
 	return nil
 }
 
-// convert replaces a history file of release 585abb0 with an undo record in the current format, and updates record.
-func (s *Store) convert(record *undoRecord) error {
+// convertLegacyRecord rewrites a history file from the old format (release 585abb0) to the current one, and points record
+// at the new file.
+func (s *Store) convertLegacyRecord(record *undoRecord) error {
 	newName := recordName(record.at, record.next)
 	converted, err := exists(s.root, newName)
 	if err != nil {
@@ -355,7 +359,7 @@ func (s *Store) convert(record *undoRecord) error {
 	legacyName := record.name
 	record.name = newName
 	record.legacy = false
-	return s.inOrder(s.remove(erase.Scratch, legacyName))
+	return s.runSteps(s.remove(erase.Scratch, legacyName))
 }
 
 // writeConverted reads a legacy record, and writes it to the file newName in the current format.
@@ -372,7 +376,7 @@ func (s *Store) writeConverted(record *undoRecord, newName string) error {
 
 	meta := recordMeta{Transition: retain.Transition{At: record.at}, Next: record.next, Undated: true}
 	writeKeys := func(w *sstable.Writer) error { return parsed.write(w, f) }
-	return s.inOrder(
+	return s.runSteps(
 		func() error { return createTable(s.root, mergedFile, meta, writeKeys) },
 		s.rename(mergedFile, newName),
 		s.sync(historyDir),

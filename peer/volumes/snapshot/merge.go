@@ -10,28 +10,30 @@ import (
 	"github.com/exitae337/orchestergo/peer/volumes/snapshot/sstable"
 )
 
-// combine merges two undos of one file into one that has the effect of applying later first, and then u.
-func (u undo) combine(later undo) undo {
+// combine merges the instructions for two consecutive rollbacks of one file. The result has the effect of applying later
+// first, and then u.
+func (u fileUndo) combine(later fileUndo) fileUndo {
 	merged := u
-	merged.unsummed = u.unsummed || later.unsummed
-	if u.absent || u.renamed {
+	merged.noChecksums = u.noChecksums || later.noChecksums
+	if u.absent || u.archived {
 		return merged // u replaces the whole file, whatever later has restored
 	}
 
 	merged.keptBlocks = min(u.keptBlocks, later.keptBlocks)
-	if merged.keptBlocks > 0 && later.renamed {
-		// The kept blocks come from the renamed file of later, so refer to that file.
+	if merged.keptBlocks > 0 && later.archived {
+		// The kept blocks come from the archived file of later, so refer to that file.
 		fromRenamed := later
 		fromRenamed.size = merged.size
 		fromRenamed.keptBlocks = merged.keptBlocks
-		fromRenamed.unsummed = merged.unsummed
+		fromRenamed.noChecksums = merged.noChecksums
 		return fromRenamed
 	}
 	return merged
 }
 
-// propagateGaps returns the blocks that cannot be restored for the snapshot of an undo record: its own gaps, and the gaps
-// of the next snapshot for which the record has no data.
+// propagateGaps returns the gaps (blocks that cannot be restored) of the snapshot that an undo record restores. ownGaps
+// are the blocks that the record failed to save. laterGaps are the gaps of the next snapshot, which carry over unless the
+// record replaces those blocks.
 func propagateGaps(record sstable.Stack, ownGaps, laterGaps damage) (damage, error) {
 	gaps := damage{}
 	gaps.join(ownGaps)
@@ -54,8 +56,9 @@ func propagateGaps(record sstable.Stack, ownGaps, laterGaps damage) (damage, err
 	return gaps, nil
 }
 
-// addUnsaved adds the blocks of a range that a file's undo keeps, and for which the record has no old data.
-func (d damage) addUnsaved(record sstable.Stack, id uint64, u undo, blockRange span) error {
+// addUnsaved takes a range of blocks that is lost in the next snapshot, and adds those to d that are still lost after the
+// undo record is applied. u is the record's entry for the file.
+func (d damage) addUnsaved(record sstable.Stack, id uint64, u fileUndo, blockRange span) error {
 	for blockNum := blockRange.From; blockNum < blockRange.To; blockNum++ {
 		if !u.keepsBlock(blockNum) {
 			break // no later block is kept either
@@ -71,8 +74,8 @@ func (d damage) addUnsaved(record sstable.Stack, id uint64, u undo, blockRange s
 	return nil
 }
 
-// mergeGroups returns the runs of records that consist of one kept record followed by one or more that are not kept.
-// isKept is called with an index into records.
+// mergeGroups finds the undo records to merge. Each group is a kept record and the unwanted records that directly follow
+// it. isKept is called with an index into records.
 func mergeGroups(records []undoRecord, isKept func(i int) bool) [][]undoRecord {
 	var groups [][]undoRecord
 	for start := range records {
@@ -104,7 +107,7 @@ func (s *Store) merge(group []undoRecord) error {
 	}
 
 	name := recordName(group[0].at, group[len(group)-1].next)
-	return s.inOrder(s.rename(mergedFile, name), s.sync(historyDir))
+	return s.runSteps(s.rename(mergedFile, name), s.sync(historyDir))
 }
 
 // openRecords opens undo records and adds them to stack, the first on top. It converts legacy records before it opens them.
@@ -112,7 +115,7 @@ func (s *Store) openRecords(stack *tables, records []undoRecord) error {
 	for i := range records {
 		record := &records[i]
 		if record.legacy {
-			if err := s.convert(record); err != nil {
+			if err := s.convertLegacyRecord(record); err != nil {
 				return err
 			}
 		}
@@ -126,13 +129,13 @@ func (s *Store) openRecords(stack *tables, records []undoRecord) error {
 // markIfDamaged returns err, a failure to use the records. If it is an ErrDamaged, the damaged records are marked first.
 func (s *Store) markIfDamaged(records []undoRecord, err error) error {
 	if errors.Is(err, ErrDamaged) {
-		return errors.Join(err, s.markRecords(records))
+		return errors.Join(err, s.markCorruptRecords(records))
 	}
 	return err
 }
 
-// markRecords reads undo records in full, and marks those that are damaged.
-func (s *Store) markRecords(records []undoRecord) error {
+// markCorruptRecords reads undo records in full, and marks those that are damaged.
+func (s *Store) markCorruptRecords(records []undoRecord) error {
 	for _, record := range records {
 		err := s.checkRecord(record)
 		if err == nil {
@@ -160,7 +163,7 @@ func (s *Store) checkRecord(record undoRecord) error {
 
 // fileMerge is the state of one file while several undo records are merged.
 type fileMerge struct {
-	undo undo
+	undo fileUndo
 	cuts []cut // at most one for each record, in the order of the records
 }
 
@@ -203,17 +206,18 @@ func mergeGaps(stack sstable.Stack, group []undoRecord) (damage, error) {
 	return gaps, nil
 }
 
-// mergeUndos combines the undos that the records have for each file, and returns the results by file ID.
+// mergeUndos combines the restore instructions of consecutive undo records into one per file, by file ID. The oldest
+// record comes first.
 func mergeUndos(records sstable.Stack) (map[uint64]*fileMerge, error) {
 	merges := map[uint64]*fileMerge{}
 	for rank := range records {
-		err := eachUndo(tableAt(records, rank), func(id uint64, u undo) error {
+		err := eachUndo(tableAt(records, rank), func(id uint64, u fileUndo) error {
 			if merge, ok := merges[id]; ok {
 				merge.undo = merge.undo.combine(u)
 			} else {
 				merges[id] = &fileMerge{undo: u}
 			}
-			merges[id].cutAfter(rank)
+			merges[id].limitLaterRecords(rank)
 			return nil
 		})
 		if err != nil {
@@ -223,8 +227,8 @@ func mergeUndos(records sstable.Stack) (map[uint64]*fileMerge, error) {
 	return merges, nil
 }
 
-// cutAfter notes that the records after rank only matter for the blocks that the undo so far inherits.
-func (f *fileMerge) cutAfter(rank int) {
+// limitLaterRecords notes that the records after rank only matter for the blocks that the undo so far inherits.
+func (f *fileMerge) limitLaterRecords(rank int) {
 	limit := f.undo.inheritedBlocks()
 	if len(f.cuts) > 0 && f.cuts[len(f.cuts)-1].blockLimit <= limit {
 		return // an earlier cut is at least as strict
@@ -232,7 +236,8 @@ func (f *fileMerge) cutAfter(rank int) {
 	f.cuts = append(f.cuts, cut{firstRank: rank + 1, blockLimit: limit})
 }
 
-// writeMergedKeys writes the keys of the merged record, and adds the bytes of its renamed files to meta.
+// writeMergedKeys writes the content of several undo records to w as one record, without the blocks that are no longer
+// needed. merges is the result of mergeUndos. The size of the archived files is added to meta.
 func (s *Store) writeMergedKeys(w *sstable.Writer, records sstable.Stack, merges map[uint64]*fileMerge, meta *recordMeta) error {
 	return records.Ranked(nil, nil, func(rank int, key, value []byte) error {
 		kind := key[0]
@@ -246,17 +251,17 @@ func (s *Store) writeMergedKeys(w *sstable.Writer, records sstable.Stack, merges
 		}
 		merge := merges[id]
 		if merge == nil {
-			return errValue
+			return errMalformedValue
 		}
 
 		if kind == undoKind {
-			meta.Renamed += merge.undo.bytes
-			return errors.Join(s.alive(), w.Add(key, merge.undo.encode()))
+			meta.Renamed += merge.undo.archivedBytes
+			return errors.Join(s.checkAborted(), w.Add(key, merge.undo.encode()))
 		}
 		if !merge.keepsBlock(rank, blockNum) {
 			return nil
 		}
-		return errors.Join(s.alive(), w.Add(key, value))
+		return errors.Join(s.checkAborted(), w.Add(key, value))
 	})
 }
 
@@ -270,20 +275,20 @@ func (f *fileMerge) keepsBlock(rank int, b int64) bool {
 	return true
 }
 
-// dropCovered removes the undo records that a merged record covers. It first removes the renamed files that only they
-// needed.
+// dropCovered cleans up after undo records were merged. It removes the original records, and the archived files that only
+// they needed.
 func (s *Store) dropCovered(records []undoRecord) error {
 	isKept := func(i int) bool { return !records[i].covered }
 	for _, group := range mergeGroups(records, isKept) {
 		// If the merged record is damaged, the files stay until it is dropped.
 		merged := group[0]
-		err := s.dropUnneeded(merged)
+		err := s.dropUnneededArchives(merged)
 		if err != nil && !errors.Is(err, ErrDamaged) {
 			return err
 		}
 
 		for _, covered := range group[1:] {
-			if err := s.inOrder(s.remove(erase.Pruned, covered.name)); err != nil {
+			if err := s.runSteps(s.remove(erase.Pruned, covered.name)); err != nil {
 				return err
 			}
 		}
@@ -291,9 +296,10 @@ func (s *Store) dropCovered(records []undoRecord) error {
 	return nil
 }
 
-// renamedDirTimes lists the snapshot times in the range [first, end) that have a directory in renamedDir.
-func (s *Store) renamedDirTimes(first, end int64) ([]int64, error) {
-	names, err := list(s.root, renamedDir)
+// archiveDirTimes returns the times in [first, end) of the snapshots for which the history keeps a directory of deleted
+// files.
+func (s *Store) archiveDirTimes(first, end int64) ([]int64, error) {
+	names, err := listDir(s.root, archiveDir)
 	if err != nil {
 		return nil, err
 	}
@@ -318,9 +324,10 @@ func parseTimes(names []string) []int64 {
 	return times
 }
 
-// dropUnneeded removes the renamed files of the snapshots that a merged record skips, unless the record needs them.
-func (s *Store) dropUnneeded(merged undoRecord) error {
-	skipped, err := s.renamedDirTimes(merged.at+1, merged.next)
+// dropUnneededArchives cleans up after a merge has removed snapshots. It deletes the files that were archived for those
+// snapshots, unless the merged record still refers to them.
+func (s *Store) dropUnneededArchives(merged undoRecord) error {
+	skipped, err := s.archiveDirTimes(merged.at+1, merged.next) // both ends are excluded
 	if err != nil {
 		return err
 	}
@@ -334,9 +341,9 @@ func (s *Store) dropUnneeded(merged undoRecord) error {
 		return err
 	}
 	needed := map[uint64]int64{}
-	err = eachUndo(table.Stack, func(id uint64, u undo) error {
-		if u.renamed {
-			needed[id] = u.renamedAt
+	err = eachUndo(table.Stack, func(id uint64, u fileUndo) error {
+		if u.archived {
+			needed[id] = u.archivedAt
 		}
 		return nil
 	})
@@ -345,18 +352,18 @@ func (s *Store) dropUnneeded(merged undoRecord) error {
 	}
 
 	for _, at := range skipped {
-		if err := s.dropFiles(at, needed); err != nil {
+		if err := s.pruneArchiveDir(at, needed); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// dropFiles removes the unneeded renamed files of one snapshot, and their directory if it becomes empty. needed maps a
-// file ID to the snapshot time whose version of the file must stay.
-func (s *Store) dropFiles(at int64, needed map[uint64]int64) error {
-	dir := renamedDirOf(at)
-	names, err := list(s.root, dir)
+// pruneArchiveDir removes the unneeded files that the history keeps for the snapshot time at, and their directory if it
+// becomes empty. A file stays if needed maps its ID to that time.
+func (s *Store) pruneArchiveDir(at int64, needed map[uint64]int64) error {
+	dir := archiveDirOf(at)
+	names, err := listDir(s.root, dir)
 	if err != nil {
 		return err
 	}
@@ -369,7 +376,7 @@ func (s *Store) dropFiles(at int64, needed map[uint64]int64) error {
 			kept++
 			continue
 		}
-		if err := s.inOrder(s.remove(erase.Pruned, path.Join(dir, name))); err != nil {
+		if err := s.runSteps(s.remove(erase.Pruned, path.Join(dir, name))); err != nil {
 			return err
 		}
 	}
@@ -377,5 +384,5 @@ func (s *Store) dropFiles(at int64, needed map[uint64]int64) error {
 	if kept > 0 {
 		return nil
 	}
-	return s.inOrder(s.remove(erase.Scratch, dir))
+	return s.runSteps(s.remove(erase.Scratch, dir))
 }

@@ -23,7 +23,8 @@ type stateVersion struct {
 	base               string
 }
 
-// versionOf reads the current stateVersion of a replica.
+// versionOf returns a value that changes whenever a replica begins or finishes applying an update. Readers compare it to
+// detect concurrent changes.
 func versionOf(root *os.Root) (stateVersion, error) {
 	committed, err := readTime(root, committedFile) // first, since it is renamed to indexFile
 	if err != nil {
@@ -36,7 +37,7 @@ func versionOf(root *os.Root) (stateVersion, error) {
 
 	// A missing or damaged index counts as one without a base.
 	var meta indexMeta
-	err = unlessMissing(readJSON(root, indexFile, &meta))
+	err = ignoreNotExist(readJSON(root, indexFile, &meta))
 	if err != nil && !errors.Is(err, ErrDamaged) {
 		return stateVersion{}, err
 	}
@@ -115,8 +116,8 @@ func (o *observer) readVersion(version stateVersion, read func() error) error {
 	return read()
 }
 
-// confirm rereads the suspected blocks, and returns those that are really damaged. It ignores the blocks that a delta in
-// flight is changing.
+// confirm rereads the suspected blocks, and returns those that are really damaged. It ignores blocks that a concurrent
+// update is changing.
 func (o *observer) confirm(suspect damage) (damage, error) {
 	var damaged damage
 	err := o.readConsistent(func() (err error) {
@@ -157,8 +158,8 @@ func (f *pendingFile) untouched(blocks spans) spans {
 	return result
 }
 
-// quickCheck returns the files that are missing, have the wrong size, or have confirmed damage notes. It reads the whole index, but of
-// the files only the blocks in damage notes.
+// quickCheck finds damage without reading all data. It verifies the index and the size of each file, and rereads only the
+// blocks that were noted as damaged before.
 func (o *observer) quickCheck() (damage, error) {
 	suspect, _, err := readDamage(o.root)
 	if err != nil {
@@ -170,7 +171,7 @@ func (o *observer) quickCheck() (damage, error) {
 		return nil, err
 	}
 	err = o.index.eachFile(func(id uint64, f file) error {
-		actualSize, err := sizeOf(o.root, fileOf(id))
+		actualSize, err := sizeOf(o.root, dataPath(id))
 		if err != nil {
 			return err
 		}
@@ -189,9 +190,11 @@ func (o *observer) quickCheck() (damage, error) {
 	return o.confirm(suspect)
 }
 
-// Check returns the sorted paths of a replica's files that are missing, have the wrong size, or were found damaged and are not repaired
-// yet. It changes nothing, reads only the blocks that were found damaged, and may be called while the replica is updated. The error is
-// ErrDamaged if the index cannot be read. A replica that has no index yet, or is [Store.Detached], has no damage.
+// Check looks for damage in a replica without reading all data, and returns the sorted paths of the damaged files. It
+// checks that each file exists and has the right size, and rereads only blocks that were found damaged before.
+//
+// It changes nothing, and may run during an update. The error is ErrDamaged if the index cannot be read. A replica that
+// has no index yet, or is [Store.Detached], has no damage.
 func Check(root *os.Root) (damaged []string, err error) {
 	detached, err := exists(root, DetachedTree)
 	if err != nil {
@@ -210,5 +213,5 @@ func Check(root *os.Root) (damaged []string, err error) {
 	if err != nil {
 		return nil, err
 	}
-	return replica.index.namesOf(found)
+	return replica.index.damagedPaths(found)
 }

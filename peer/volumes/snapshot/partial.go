@@ -11,10 +11,10 @@ func (p *pending) eachPartial(do func(id uint64, f *pendingFile, blockNum int64)
 	for id, f := range p.files {
 		for _, written := range f.chunks {
 			for i, sum := range written.sums {
-				if sum != partial {
+				if sum != partialSum {
 					continue
 				}
-				blockNum := written.number*chunkBlocks + int64(i)
+				blockNum := written.number*blocksPerChunk + int64(i)
 				if err := do(id, f, blockNum); err != nil {
 					return err
 				}
@@ -24,18 +24,18 @@ func (p *pending) eachPartial(do func(id uint64, f *pendingFile, blockNum int64)
 	return nil
 }
 
-// completeFromFiles computes the checksums of partly written blocks by reading the files. It is for an initial sync, whose steps have
+// sumPartialFromFiles computes the checksums of partly written blocks by reading the files. It is for an initial sync, whose steps have
 // already been applied.
-func (p *pending) completeFromFiles(root *os.Root) error {
-	buf := make([]byte, block)
+func (p *pending) sumPartialFromFiles(root *os.Root) error {
+	buf := make([]byte, blockSize)
 	return p.eachPartial(func(id uint64, f *pendingFile, blockNum int64) error {
-		reader, err := openContent(root, fileOf(id), f.size)
+		reader, err := openContent(root, dataPath(id), f.size)
 		if err != nil {
 			return err
 		}
 		defer reader.close()
 
-		data, _, err := reader.read(buf, blockNum*block)
+		data, _, err := reader.read(buf, blockNum*blockSize)
 		f.set(blockNum, sumOf(data))
 		return err
 	})
@@ -48,9 +48,9 @@ type patchedBlock struct {
 	damagedPrefix int64 // how many bytes at its beginning may still be damaged
 }
 
-// completeFromSteps computes the checksums of partly written blocks from their old data and the delta file. A primary sends whole blocks,
-// so there seldom are any. It returns the blocks that would keep a part of damaged old data.
-func (p *pending) completeFromSteps(root *os.Root) (damage, error) {
+// sumPartialFromSteps computes the new checksums of blocks that the pending update overwrites only in part, by patching
+// their old data in memory. Such blocks are rare. It returns the blocks in which damaged old data would survive.
+func (p *pending) sumPartialFromSteps(root *os.Root) (damage, error) {
 	blocksByFile := map[uint64][]*patchedBlock{}
 	err := p.eachPartial(func(id uint64, _ *pendingFile, blockNum int64) error {
 		old, err := p.readOld(root, id, blockNum)
@@ -74,10 +74,10 @@ func (p *pending) completeFromSteps(root *os.Root) (damage, error) {
 	return p.setPatchedSums(blocksByFile), nil
 }
 
-// patchBlocks applies the steps of the delta file to blocks in memory.
+// patchBlocks replays the pending update on the given blocks, in memory only.
 func (p *pending) patchBlocks(root *os.Root, blocksByFile map[uint64][]*patchedBlock) error {
 	return readSteps(root, func(compressed dirsync.Step) error {
-		id, err := idOf(compressed)
+		id, err := validateStep(compressed)
 		if err != nil {
 			return err
 		}
@@ -107,7 +107,7 @@ func (p *pending) setPatchedSums(blocksByFile map[uint64][]*patchedBlock) damage
 				damaged.add(id, patched.number)
 				continue
 			}
-			length := min(block, f.size-patched.number*block) // the last block may be short
+			length := min(blockSize, f.size-patched.number*blockSize) // the last block may be short
 			f.set(patched.number, sumOf(patched.data[:length]))
 		}
 	}
@@ -116,23 +116,23 @@ func (p *pending) setPatchedSums(blocksByFile map[uint64][]*patchedBlock) damage
 
 // readOld reads a block as it is before the delta. If it does not match its checksum, all its bytes count as damaged.
 func (p *pending) readOld(root *os.Root, id uint64, blockNum int64) (*patchedBlock, error) {
-	old, err := p.before.file(id)
+	old, err := p.oldIndex.file(id)
 	if err != nil {
 		return nil, err
 	}
-	checksums, err := p.before.sums(id, blockNum/chunkBlocks)
+	checksums, err := p.oldIndex.sums(id, blockNum/blocksPerChunk)
 	if err != nil {
 		return nil, err
 	}
-	wantSum := checksums.at(blockNum % chunkBlocks)
+	wantSum := checksums.at(blockNum % blocksPerChunk)
 
-	reader, err := openContent(root, fileOf(id), old.size)
+	reader, err := openContent(root, dataPath(id), old.size)
 	if err != nil {
 		return nil, err
 	}
 	defer reader.close()
 
-	patched := &patchedBlock{number: blockNum, data: make([]byte, block)}
+	patched := &patchedBlock{number: blockNum, data: make([]byte, blockSize)}
 	data, intact, err := reader.readBlock(patched.data, blockNum, wantSum)
 	if err != nil {
 		return nil, err
@@ -157,8 +157,8 @@ func (p *patchedBlock) apply(step dirsync.Step) {
 
 // clampOffset converts an offset in the file to the nearest offset in the block.
 func (p *patchedBlock) clampOffset(fileOffset int64) int64 {
-	relative := fileOffset - p.number*block
-	return min(max(0, relative), block)
+	relative := fileOffset - p.number*blockSize
+	return min(max(0, relative), blockSize)
 }
 
 // truncate zeroes the bytes of the block that lie beyond the given file size.
@@ -176,7 +176,7 @@ func (p *patchedBlock) write(fileOffset int64, data []byte) {
 		return
 	}
 
-	bytesBeforeBlock := max(0, p.number*block-fileOffset)
+	bytesBeforeBlock := max(0, p.number*blockSize-fileOffset)
 	copy(p.data[start:end], data[bytesBeforeBlock:])
 
 	// Overwriting the end of the damaged prefix shortens it.

@@ -13,13 +13,13 @@ import (
 
 // Values with a special meaning among the block checksums of a pendingFile.
 const (
-	unwritten = 0
-	partial   = 1 // steps have changed only a part of the block, so its checksum is still to be computed
+	unwrittenSum = 0
+	partialSum   = 1 // steps have changed only a part of the block, so its checksum is still to be computed
 )
 
 // pending tracks the steps of a delta as they arrive, and computes the checksums that the files will have after it.
 type pending struct {
-	before     *index
+	oldIndex   *index
 	files      map[uint64]*pendingFile
 	compressor dirsync.Compressor
 }
@@ -38,7 +38,7 @@ type pendingChunk struct {
 }
 
 func newPending(before *index) *pending {
-	return &pending{before: before, files: map[uint64]*pendingFile{}}
+	return &pending{oldIndex: before, files: map[uint64]*pendingFile{}}
 }
 
 // readPending rebuilds a pending from the delta file on the disk.
@@ -49,7 +49,7 @@ func readPending(root *os.Root, before *index) (*pending, error) {
 
 // add tracks the effect of one step on the size and the checksums of its file.
 func (p *pending) add(compressed dirsync.Step) error {
-	id, err := idOf(compressed)
+	id, err := validateStep(compressed)
 	if err != nil {
 		return err
 	}
@@ -80,7 +80,7 @@ func (p *pending) trackFile(id uint64) (*pendingFile, error) {
 		return f, nil
 	}
 
-	old, err := p.before.file(id)
+	old, err := p.oldIndex.file(id)
 	if err != nil {
 		return nil, err
 	}
@@ -93,41 +93,41 @@ func (f *pendingFile) find(n int64) (int, bool) {
 	return slices.BinarySearchFunc(f.chunks, n, func(c pendingChunk, n int64) int { return cmp.Compare(c.number, n) })
 }
 
-// sum returns the checksum that the delta has given a block, or unwritten.
+// sum returns the new checksum of a block, or unwrittenSum if the update has not written to the block.
 func (f *pendingFile) sum(blockNum int64) uint64 {
-	i, found := f.find(blockNum / chunkBlocks)
+	i, found := f.find(blockNum / blocksPerChunk)
 	if !found {
-		return unwritten
+		return unwrittenSum
 	}
 
 	checksums := f.chunks[i].sums
-	position := blockNum % chunkBlocks
+	position := blockNum % blocksPerChunk
 	if position >= int64(len(checksums)) {
-		return unwritten
+		return unwrittenSum
 	}
 	return checksums[position]
 }
 
 // set stores the checksum of a block. It adds or extends the block's chunk as needed.
 func (f *pendingFile) set(blockNum int64, sum uint64) {
-	chunkNum := blockNum / chunkBlocks
+	chunkNum := blockNum / blocksPerChunk
 	i, found := f.find(chunkNum)
 	if !found {
 		f.chunks = slices.Insert(f.chunks, i, pendingChunk{number: chunkNum})
 	}
 
 	target := &f.chunks[i]
-	position := blockNum % chunkBlocks
+	position := blockNum % blocksPerChunk
 	for int64(len(target.sums)) <= position {
-		target.sums = append(target.sums, unwritten)
+		target.sums = append(target.sums, unwrittenSum)
 	}
 	target.sums[position] = sum
 }
 
 // touches reports whether the delta changes block b of the file.
-func (f *pendingFile) touches(b int64) bool { return !f.keepsOldData(b) || f.sum(b) != unwritten }
+func (f *pendingFile) touches(b int64) bool { return !f.keepsOldData(b) || f.sum(b) != unwrittenSum }
 
-// resize tracks a change of the file's size.
+// resize records that the update truncates or extends the file, and drops the checksums that this invalidates.
 func (f *pendingFile) resize(size int64) {
 	if size == f.size {
 		return
@@ -137,13 +137,13 @@ func (f *pendingFile) resize(size int64) {
 	f.minSize = min(f.minSize, size)
 	f.dropSumsFrom(blocksIn(keptBytes))
 
-	if keptBytes%block == 0 {
+	if keptBytes%blockSize == 0 {
 		return
 	}
 	// The kept bytes end inside a block. Its length changes, so it needs a new checksum if it has any data.
-	lastBlock := keptBytes / block
-	if f.keepsOldData(lastBlock) || f.sum(lastBlock) != unwritten {
-		f.set(lastBlock, partial)
+	lastBlock := keptBytes / blockSize
+	if f.keepsOldData(lastBlock) || f.sum(lastBlock) != unwrittenSum {
+		f.set(lastBlock, partialSum)
 	}
 }
 
@@ -152,7 +152,7 @@ func (f *pendingFile) keepsOldData(blockNum int64) bool { return blockNum < bloc
 
 // dropSumsFrom forgets the checksums of the given block and all later ones.
 func (f *pendingFile) dropSumsFrom(blockNum int64) {
-	i, found := f.find(blockNum / chunkBlocks)
+	i, found := f.find(blockNum / blocksPerChunk)
 	if !found {
 		f.chunks = f.chunks[:i]
 		return
@@ -161,7 +161,7 @@ func (f *pendingFile) dropSumsFrom(blockNum int64) {
 	// The block's chunk becomes the last one, and is cut before the block.
 	f.chunks = f.chunks[:i+1]
 	last := &f.chunks[i]
-	position := blockNum % chunkBlocks
+	position := blockNum % blocksPerChunk
 	if position < int64(len(last.sums)) {
 		last.sums = last.sums[:position]
 	}
@@ -177,12 +177,12 @@ func (f *pendingFile) write(offset int64, data []byte) {
 	}
 
 	for len(data) > 0 {
-		restOfBlock := block - offset%block
+		restOfBlock := blockSize - offset%blockSize
 		length := min(int64(len(data)), restOfBlock)
 		if f.isWholeBlock(offset, length) {
-			f.set(offset/block, sumOf(data[:length]))
+			f.set(offset/blockSize, sumOf(data[:length]))
 		} else {
-			f.set(offset/block, partial)
+			f.set(offset/blockSize, partialSum)
 		}
 		offset += length
 		data = data[length:]
@@ -191,14 +191,14 @@ func (f *pendingFile) write(offset int64, data []byte) {
 
 // isWholeBlock reports whether a range of bytes within one block covers all of it. A file's last block may be short.
 func (f *pendingFile) isWholeBlock(offset, length int64) bool {
-	if offset%block != 0 {
+	if offset%blockSize != 0 {
 		return false
 	}
-	return length == block || offset+length == f.size
+	return length == blockSize || offset+length == f.size
 }
 
-// writeFiles writes the index keys of the files and checksums that the delta changes. It returns by how many bytes the
-// data grows, and how many bytes of disk space must be newly allocated.
+// writeFiles writes the new sizes and checksums of all changed files to the index table w. growth is the net change in
+// bytes of data, and allocation is the new disk space that the update needs.
 func (p *pending) writeFiles(w *sstable.Writer) (growth, allocation int64, err error) {
 	for _, id := range slices.Sorted(maps.Keys(p.files)) {
 		f := p.files[id]
@@ -235,7 +235,7 @@ func (p *pending) eachChunk(id uint64, do func(chunkNum int64, oldSums, newSums 
 
 	f := p.files[id]
 	for _, chunkNum := range changed {
-		oldSums, err := p.before.sums(id, chunkNum)
+		oldSums, err := p.oldIndex.sums(id, chunkNum)
 		if err != nil {
 			return err
 		}
@@ -252,8 +252,8 @@ func (p *pending) changedChunks(id uint64) ([]int64, error) {
 	f := p.files[id]
 
 	var changed []int64
-	firstTruncated := blocksIn(f.minSize) / chunkBlocks
-	err := p.before.eachChunkFrom(id, firstTruncated, func(chunkNum int64, _ sums) error {
+	firstTruncated := blocksIn(f.minSize) / blocksPerChunk
+	err := p.oldIndex.eachChunkFrom(id, firstTruncated, func(chunkNum int64, _ sums) error {
 		changed = append(changed, chunkNum)
 		return nil
 	})
@@ -273,10 +273,10 @@ func (f *pendingFile) sumsAfterDelta(chunkNum int64, oldSums sums) sums {
 	blockCount := blocksInChunk(f.size, chunkNum)
 	newSums := make(sums, blockCount)
 	for i := range blockCount {
-		blockNum := chunkNum*chunkBlocks + i
+		blockNum := chunkNum*blocksPerChunk + i
 		sum := f.sum(blockNum)
 		switch {
-		case sum != unwritten:
+		case sum != unwrittenSum:
 			newSums[i] = sum
 		case f.keepsOldData(blockNum):
 			newSums[i] = oldSums.at(i)
@@ -289,20 +289,20 @@ func (f *pendingFile) sumsAfterDelta(chunkNum int64, oldSums sums) sums {
 
 // scanFiles reads the files of a replica that has no index yet, and returns them as if a delta had just written them. That lets an
 // interrupted initial sync resume.
-func scanFiles(root *os.Root, before *index, alive func() error) (*pending, error) {
-	names, err := list(root, filesDir)
+func scanFiles(root *os.Root, before *index, checkAborted func() error) (*pending, error) {
+	names, err := listDir(root, filesDir)
 	if err != nil {
 		return nil, err
 	}
 
 	delta := newPending(before)
-	buf := make([]byte, chunk)
+	buf := make([]byte, chunkSize)
 	for _, name := range names {
 		id, ok := parseID(name)
 		if !ok {
 			continue
 		}
-		f, err := scanFile(root, id, buf, alive)
+		f, err := scanFile(root, id, buf, checkAborted)
 		if err != nil {
 			return nil, err
 		}
@@ -312,24 +312,24 @@ func scanFiles(root *os.Root, before *index, alive func() error) (*pending, erro
 }
 
 // scanFile reads one file of a replica, and returns its size and checksums.
-func scanFile(root *os.Root, id uint64, buf []byte, alive func() error) (*pendingFile, error) {
+func scanFile(root *os.Root, id uint64, buf []byte, checkAborted func() error) (*pendingFile, error) {
 	// No index says how large the file should be, so expect the size that it has.
-	reader, err := openContent(root, fileOf(id), 0)
+	reader, err := openContent(root, dataPath(id), 0)
 	if err != nil {
 		return nil, err
 	}
 	defer reader.close()
-	reader.size = max(0, reader.actualSize)
+	reader.size = max(0, reader.actualSize) // actualSize is negative for a missing file
 
 	f := &pendingFile{size: reader.size}
 	err = reader.eachChunk(buf, func(chunkNum int64, checksums sums) error {
 		for i, sum := range checksums {
-			if sum == unknown { // the block cannot be read, so the primary has to send it again
-				checksums[i] = partial
+			if sum == unknownSum { // the block cannot be read, so the primary has to send it again
+				checksums[i] = partialSum
 			}
 		}
 		f.chunks = append(f.chunks, pendingChunk{number: chunkNum, sums: checksums})
-		return alive()
+		return checkAborted()
 	})
 	if err != nil {
 		return nil, fmt.Errorf("read the copy: %w", err)

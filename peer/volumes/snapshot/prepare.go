@@ -16,27 +16,28 @@ import (
 //
 // The error is ErrDamaged if damage was found that [Store.SparseState] has not reported.
 func (s *Store) Prepare(at time.Time, names map[string]dirsync.Entry) error {
-	if err := s.inOrder(s.beginDelta); err != nil {
+	if err := s.runSteps(s.beginDelta); err != nil {
 		return err
 	}
-	change, err := changeTo(s.current, names)
+	change, err := diffEntries(s.current, names)
 	if err != nil {
 		return err
 	}
 	return s.PrepareChange(at, change)
 }
 
-// changeTo returns the entries in which names differs from the index. A removed path has the zero Entry.
-func changeTo(idx *index, names map[string]dirsync.Entry) (map[string]dirsync.Entry, error) {
+// diffEntries returns the entries that are new, changed or removed compared with the index. A removed path has the zero
+// Entry.
+func diffEntries(idx *index, entries map[string]dirsync.Entry) (map[string]dirsync.Entry, error) {
 	if len(idx.Stack) == 0 {
-		return names, nil
+		return entries, nil
 	}
 
 	// Find the changed and the removed paths.
 	change := map[string]dirsync.Entry{}
-	unmatched := len(names)
+	unmatched := len(entries)
 	err := idx.eachName(func(name string, old dirsync.Entry) error {
-		entry, ok := names[name]
+		entry, ok := entries[name] // the zero Entry if the path was removed
 		if ok {
 			unmatched--
 		}
@@ -50,7 +51,7 @@ func changeTo(idx *index, names map[string]dirsync.Entry) (map[string]dirsync.En
 	}
 
 	// The unmatched paths are new. Stop the lookups as soon as all of them are found.
-	for name, entry := range names {
+	for name, entry := range entries {
 		if unmatched == 0 {
 			break
 		}
@@ -66,12 +67,12 @@ func changeTo(idx *index, names map[string]dirsync.Entry) (map[string]dirsync.En
 	return change, nil
 }
 
-// PrepareChange is like [Store.Prepare], but takes only the entries that differ from those of [Store.Names]. The zero Entry stands for a
-// removed path.
+// PrepareChange makes the pending update durable as the snapshot with the time at, without applying it. Unlike
+// [Store.Prepare], it takes only the entries that differ from [Store.Names]. The zero Entry stands for a removed path.
 func (s *Store) PrepareChange(at time.Time, change map[string]dirsync.Entry) error {
-	err := s.inOrder(
+	err := s.runSteps(
 		s.beginDelta,
-		func() error { return s.checkNewDamage(s.reported) },
+		func() error { return s.checkNewDamage(s.reportedNotes) },
 		s.files.close,
 	)
 	if err != nil {
@@ -79,16 +80,16 @@ func (s *Store) PrepareChange(at time.Time, change map[string]dirsync.Entry) err
 	}
 
 	current := time.Unix(0, s.current.At)
-	if s.complete && !at.After(current) {
+	if s.hasSnapshot && !at.After(current) {
 		return fmt.Errorf("the copy's latest snapshot is from %s, and %s is not newer",
 			current.UTC().Format(time.RFC3339Nano), at.UTC().Format(time.RFC3339Nano))
 	}
 
-	err = s.inOrder(
+	err = s.runSteps(
 		s.flushDelta,
-		func() error { return s.writeNext(at, change) },
+		func() error { return s.writeNextIndex(at, change) },
 		s.closeDelta,
-		s.rename(newFile, preparedFile),
+		s.rename(newIndexFile, preparedFile),
 		s.sync("."),
 	)
 	if err != nil {
@@ -100,9 +101,9 @@ func (s *Store) PrepareChange(at time.Time, change map[string]dirsync.Entry) err
 
 // flushDelta makes all steps so far durable, and computes the checksums of the blocks that they have written only in part.
 func (s *Store) flushDelta() error {
-	if !s.complete {
+	if !s.hasSnapshot {
 		// An initial sync has written many files, so sync the whole file system.
-		err := s.pending.completeFromFiles(s.root)
+		err := s.pending.sumPartialFromFiles(s.root)
 		return errors.Join(err, dirsync.SyncFS(s.root))
 	}
 	if s.delta == nil { // the delta has no steps
@@ -110,10 +111,10 @@ func (s *Store) flushDelta() error {
 		return nil
 	}
 
-	if err := s.inOrder(s.buffer.Flush, s.delta.Sync); err != nil {
+	if err := s.runSteps(s.buffer.Flush, s.delta.Sync); err != nil {
 		return err
 	}
-	damaged, err := s.pending.completeFromSteps(s.root)
+	damaged, err := s.pending.sumPartialFromSteps(s.root)
 	if err != nil {
 		return err
 	}
@@ -124,15 +125,16 @@ func (s *Store) flushDelta() error {
 	return nil
 }
 
-// writeNext writes the index of the next snapshot to newFile, and the draft of the undo record that leads back from it.
-func (s *Store) writeNext(at time.Time, change map[string]dirsync.Entry) error {
+// writeNextIndex writes the index of the next snapshot to a temporary file, and drafts the undo record for rolling that
+// snapshot back. change holds the entries that differ from the current snapshot.
+func (s *Store) writeNextIndex(at time.Time, change map[string]dirsync.Entry) error {
 	var growth, allocation int64
-	changes, err := s.writeChange(func(w *sstable.Writer) (err error) {
+	changes, err := s.writeTempTable(func(w *sstable.Writer) (err error) {
 		growth, allocation, err = s.pending.writeFiles(w)
 		if err != nil {
 			return err
 		}
-		return addNames(w, change)
+		return addEntries(w, change)
 	})
 	if err != nil {
 		return err
@@ -150,21 +152,21 @@ func (s *Store) writeNext(at time.Time, change map[string]dirsync.Entry) error {
 
 	// There must be room to apply a committed delta, even on a copy-on-write file system.
 	neededBytes := min(allocation, s.deltaBytes)
-	return s.inOrder(
+	return s.runSteps(
 		func() error { return s.ensureFree(neededBytes, s.deltaBytes) },
 		func() error { return s.saveNewIndex(next) },
 		func() error { return s.writeDraft(changes.Stack, next.indexMeta, neededBytes) },
 	)
 }
 
-// saveNewIndex writes an index to newFile, and drops old snapshots if the disk is full.
+// saveNewIndex writes an index to newIndexFile, and drops old snapshots if the disk is full.
 func (s *Store) saveNewIndex(idx *index) error {
-	return s.retryIfFull(func() error { return idx.save(s.root, newFile) })
+	return s.retryIfFull(func() error { return idx.save(s.root, newIndexFile) })
 }
 
-// writeChange returns a temporary sstable with the changes to the index that fill adds. Its file is already unlinked, and the caller must
-// close it.
-func (s *Store) writeChange(fill func(*sstable.Writer) error) (*tables, error) {
+// writeTempTable returns a temporary sstable with the changes to the index that fill adds. Its file is already unlinked, and
+// the caller must close it.
+func (s *Store) writeTempTable(fill func(*sstable.Writer) error) (*tables, error) {
 	changes := &tables{}
 	err := s.retryIfFull(func() error {
 		f, err := s.root.Create(changeFile)

@@ -18,11 +18,11 @@ const ledgerFile = "ledger"
 // idlePruneInterval is how often the history of a volume that does not change is pruned.
 const idlePruneInterval = time.Minute
 
-// process identifies this run of the agent, and started is when it began. The ledger's clock advances only by the monotonic time within
-// one process, since no clock can be trusted for the time between two processes.
+// processToken identifies this run of the agent, which began at processStart. The ledger's clock advances only by the monotonic time
+// within one process, since no clock can be trusted for the time between two processes.
 var (
-	process = rand.Text()
-	started = time.Now()
+	processToken = rand.Text()
+	processStart = time.Now()
 )
 
 // ledger is a [retain.Ledger] with what is needed to advance its clock. It is stored as JSON, so its fields must keep their names.
@@ -35,19 +35,20 @@ type ledger struct {
 	Broken  string         `json:",omitempty"` // the newest unusable undo record that Store.Notify was told about
 }
 
-// ledger reads the replica's ledger and advances its clock.
-func (s *Store) ledger() (*ledger, error) {
+// loadLedger reads the stored state of the retention policy, and advances its clock. That clock measures the age of
+// snapshots, and runs only while an agent does.
+func (s *Store) loadLedger() (*ledger, error) {
 	ledger, err := readLedger(s.root)
 	if err != nil {
 		return nil, err
 	}
 
-	uptime := time.Since(started)
+	uptime := time.Since(processStart)
 	switch ledger.Process {
-	case process: // only the time within this process counts
+	case processToken: // only the time within this process counts
 		ledger.Clock += max(0, uptime-ledger.Uptime)
 	case "": // a new ledger begins at the clock of the newest undo record
-		records, err := historyOf(s.root, map[string]recordMeta{})
+		records, err := loadRecords(s.root, map[string]recordMeta{})
 		if err != nil {
 			return nil, err
 		}
@@ -56,7 +57,7 @@ func (s *Store) ledger() (*ledger, error) {
 		}
 	}
 
-	ledger.Process = process
+	ledger.Process = processToken
 	ledger.Uptime = uptime
 	return ledger, nil
 }
@@ -81,12 +82,13 @@ type history struct {
 	broken []undoRecord // the records that are damaged or cut off from that chain, the oldest first
 }
 
-// loadHistory finishes an interrupted merge, lets the ledger observe new undo records, and returns the history.
+// loadHistory reads the undo records, and divides them into usable and broken ones. It also cleans up after an interrupted
+// merge, and passes new records to ledger, the state of the retention policy.
 func (s *Store) loadHistory(ledger *ledger) (*history, error) {
-	if s.metas == nil {
-		s.metas = map[string]recordMeta{}
+	if s.metaCache == nil {
+		s.metaCache = map[string]recordMeta{}
 	}
-	records, err := historyOf(s.root, s.metas)
+	records, err := loadRecords(s.root, s.metaCache)
 	if err != nil {
 		return nil, err
 	}
@@ -135,7 +137,8 @@ func recordsExcept(records, excluded []undoRecord) []undoRecord {
 // hasMeta reports whether the record's metadata has been read. Legacy and unreadable records have none.
 func (r *undoRecord) hasMeta() bool { return r.Next != 0 }
 
-// observeRecords passes the transitions of the dated records to the retention policy, and marks legacy records as undated.
+// observeRecords tells the retention policy how the volume changed with each undo record. Records that come from the old
+// format lack this information, so they are marked as Undated and skipped.
 func (l *ledger) observeRecords(records []undoRecord) {
 	for i := range records {
 		record := &records[i]
@@ -151,8 +154,8 @@ func (l *ledger) observeRecords(records []undoRecord) {
 	}
 }
 
-// assignClocks sets the Clock of undated and unreadable records, which have none. It errs on the late side, so that they
-// are kept longer.
+// assignClocks estimates the age of undo records that have no Clock, because they are unreadable or come from the old
+// format. It errs on the young side, so that they are kept longer.
 func (l *ledger) assignClocks(records []undoRecord) {
 	l.updateUndatedClock(records)
 
@@ -187,13 +190,13 @@ func (h *history) snapshots() (all []retain.Snapshot) {
 	return all
 }
 
-// bytes returns the disk space of the history: that of its undo records, and that of the files that were renamed into it.
-func (h *history) bytes() (copied, renamed int64) {
+// bytes returns the disk space of the history: that of its undo records, and that of the files that were moved into it.
+func (h *history) bytes() (recordBytes, archivedBytes int64) {
 	for _, record := range slices.Concat(h.broken, h.usable) {
-		copied += record.size
-		renamed += record.Renamed
+		recordBytes += record.size
+		archivedBytes += record.Renamed
 	}
-	return copied, renamed
+	return recordBytes, archivedBytes
 }
 
 // volumeActivity says whether a volume has changed since the last snapshot.
@@ -214,7 +217,7 @@ func (s *Store) pruneIdle() error {
 // prune drops the snapshots that the retention policy does not keep, or that take too much space.
 func (s *Store) prune(activity volumeActivity) error {
 	s.prunedAt = time.Now()
-	if s.clone {
+	if s.isClone {
 		return nil
 	}
 	ledger, err := s.updateLedger(activity)
@@ -228,17 +231,18 @@ func (s *Store) prune(activity volumeActivity) error {
 		return err
 	}
 	err = s.pruneByAge(hist)
-	if err != nil && !isFull(err) { // a merge can wait until there is room
+	if err != nil && !isDiskFull(err) { // a merge can wait until there is room
 		return err
 	}
 
-	withinLimit := func(h *history) bool { return h.fits(s.free()) }
+	withinLimit := func(h *history) bool { return h.fits(s.freeBytes()) }
 	return s.evict("the snapshot history exceeded its space limit", withinLimit)
 }
 
-// updateLedger brings the ledger up to date with the history, saves it, and returns it.
+// updateLedger updates the stored state of the retention policy from the snapshot history, and returns it. It also
+// notifies users of snapshots that were lost to damage.
 func (s *Store) updateLedger(activity volumeActivity) (*ledger, error) {
-	ledger, err := s.ledger()
+	ledger, err := s.loadLedger()
 	if err != nil {
 		return nil, err
 	}
@@ -258,7 +262,8 @@ func (s *Store) updateLedger(activity volumeActivity) (*ledger, error) {
 	return ledger, err
 }
 
-// reportBroken notifies users of the newest broken undo record, once, unless it has expired anyway.
+// reportBroken tells users that old snapshots were lost to damage. broken lists the unusable undo records, the oldest
+// first. Each loss is reported only once.
 func (s *Store) reportBroken(ledger *ledger, broken []undoRecord) {
 	if len(broken) == 0 {
 		return
@@ -285,10 +290,10 @@ func (h *history) fits(free int64) bool {
 		}
 	}
 
-	// Undated records count only against the free disk space. They come from release 585abb0, which enforced the
-	// limit itself, and the ledger does not know how large the volume was then.
-	copied, renamed := h.bytes()
-	return h.Fits(copied-undatedBytes, renamed, free-undatedBytes)
+	// Undated records come from an older release (585abb0), which enforced the limit itself. The volume's size at that
+	// time is unknown, so they count only against the free disk space.
+	recordBytes, archivedBytes := h.bytes()
+	return h.Fits(recordBytes-undatedBytes, archivedBytes, free-undatedBytes)
 }
 
 // pruneByAge drops the broken records that have expired, and the snapshots that the retention policy does not keep.
@@ -297,7 +302,7 @@ func (s *Store) pruneByAge(hist *history) error {
 		if !hist.Expired(record.Clock) {
 			break
 		}
-		if err := s.drop(record); err != nil {
+		if err := s.dropRecord(record); err != nil {
 			return err
 		}
 	}
@@ -306,14 +311,14 @@ func (s *Store) pruneByAge(hist *history) error {
 	return s.keepOnly(hist, keep)
 }
 
-// keepOnly drops the usable snapshots for which keep is false.
+// keepOnly deletes snapshots from the history. keep[i] says whether the snapshot of hist.usable[i] stays.
 func (s *Store) keepOnly(hist *history, keep []bool) error {
 	// Nothing needs the records that are older than the first kept snapshot.
 	for i, record := range hist.usable {
 		if keep[i] {
 			break
 		}
-		if err := s.drop(record); err != nil {
+		if err := s.dropRecord(record); err != nil {
 			return err
 		}
 	}
@@ -323,13 +328,13 @@ func (s *Store) keepOnly(hist *history, keep []bool) error {
 	for _, group := range mergeGroups(hist.usable, isKept) {
 		err := s.merge(group)
 		if errors.Is(err, ErrDamaged) {
-			return s.alive() // merge has marked the damaged record, so stop without reporting it
+			return s.checkAborted() // merge has marked the damaged record, so stop without reporting it
 		}
 		if err != nil {
 			return err
 		}
 
-		records, err := recordsOf(s.root)
+		records, err := listRecords(s.root)
 		if err != nil {
 			return err
 		}
@@ -340,9 +345,10 @@ func (s *Store) keepOnly(hist *history, keep []bool) error {
 	return nil
 }
 
-// drop removes an undo record with its renamed files. No usable record may be older than it.
-func (s *Store) drop(record undoRecord) error {
-	times, err := s.renamedDirsOwnedBy(record)
+// dropRecord deletes an undo record and the files that are archived with it. The caller must ensure that no older snapshot
+// is still needed, since it could no longer be restored.
+func (s *Store) dropRecord(record undoRecord) error {
+	times, err := s.archiveDirsOwnedBy(record)
 	if err != nil {
 		return err
 	}
@@ -350,22 +356,23 @@ func (s *Store) drop(record undoRecord) error {
 	// Mark the record first, so that List omits it while its files are removed.
 	if len(times) > 0 {
 		mark := func() error { return markDamaged(s.root, record.name) }
-		if err := s.inOrder(mark, s.sync(record.name)); err != nil {
+		if err := s.runSteps(mark, s.sync(record.name)); err != nil {
 			return err
 		}
 	}
 
 	for _, at := range times {
-		if err := s.inOrder(s.remove(erase.Pruned, renamedDirOf(at))); err != nil {
+		if err := s.runSteps(s.remove(erase.Pruned, archiveDirOf(at))); err != nil {
 			return err
 		}
 	}
-	return s.inOrder(s.remove(erase.Pruned, record.name))
+	return s.runSteps(s.remove(erase.Pruned, record.name))
 }
 
-// renamedDirsOwnedBy returns the snapshot times of the directories in renamedDir that are removed along with a record.
-func (s *Store) renamedDirsOwnedBy(record undoRecord) ([]int64, error) {
-	all, err := recordsOf(s.root)
+// archiveDirsOwnedBy returns the directories of archived files to delete along with an undo record. Each is identified by
+// its snapshot time.
+func (s *Store) archiveDirsOwnedBy(record undoRecord) ([]int64, error) {
+	all, err := listRecords(s.root)
 	if err != nil {
 		return nil, err
 	}
@@ -373,7 +380,7 @@ func (s *Store) renamedDirsOwnedBy(record undoRecord) ([]int64, error) {
 	isOldest := len(all) > 0 && all[0].name == record.name
 	if isOldest {
 		// Include all older directories, whose records were lost.
-		return s.renamedDirTimes(math.MinInt64, record.next)
+		return s.archiveDirTimes(math.MinInt64, record.next)
 	}
-	return s.renamedDirTimes(record.at, record.next)
+	return s.archiveDirTimes(record.at, record.next)
 }

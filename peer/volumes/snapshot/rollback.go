@@ -17,21 +17,21 @@ import (
 //
 // Rollback verifies all files against their checksums. If the snapshot needs damaged data, the error is an ErrDamaged that names the files.
 func (s *Store) Rollback(to time.Time) error {
-	if !s.clone {
+	if !s.isClone {
 		return errors.New("only a clone can be rolled back to an earlier snapshot")
 	}
-	defer s.release()
+	defer s.dropCachedState()
 
 	current, err := s.index()
 	if err != nil {
 		return err
 	}
-	all, err := historyOf(s.root, map[string]recordMeta{})
+	all, err := loadRecords(s.root, map[string]recordMeta{})
 	if err != nil {
 		return err
 	}
 	records, found := recordsBackTo(all, current.At, to.UnixNano())
-	if !s.complete || !found {
+	if !s.hasSnapshot || !found {
 		return fmt.Errorf("the copy no longer has snapshot %s", to.Format(time.RFC3339))
 	}
 
@@ -43,7 +43,7 @@ func (s *Store) Rollback(to time.Time) error {
 	if err := s.rollback(current, records, recordTables.Stack, to); err != nil {
 		return s.markIfDamaged(records, err)
 	}
-	return s.inOrder(s.remove(erase.Scratch, historyDir), s.remove(erase.Scratch, damageDir), s.dropBases)
+	return s.runSteps(s.remove(erase.Scratch, historyDir), s.remove(erase.Scratch, damageDir), s.dropUnusedBases)
 }
 
 // recordsBackTo returns the undo records that lead from the snapshot time current back to target, the oldest first. It
@@ -70,7 +70,7 @@ func (s *Store) rollback(current *index, records []undoRecord, stack sstable.Sta
 	earlier := current.withChanges(stack)
 	restored := &index{indexMeta: indexMeta{At: to.UnixNano()}}
 	damaged := damage{}
-	table, err := s.writeChange(func(w *sstable.Writer) error {
+	table, err := s.writeTempTable(func(w *sstable.Writer) error {
 		return undoer.verifyAndWriteIndex(w, earlier, restored, damaged)
 	})
 	if err != nil {
@@ -88,7 +88,7 @@ func (s *Store) rollback(current *index, records []undoRecord, stack sstable.Sta
 
 // addFile writes a file of the index source to w, with its checksums, and adds it to the totals of x.
 func (x *index) addFile(w *sstable.Writer, source *index, id uint64, f file) error {
-	if f.unsummed {
+	if f.noChecksums {
 		x.Unsummed = true
 		return writeFileKey(w, id, f)
 	}
@@ -104,19 +104,19 @@ func (x *index) addFile(w *sstable.Writer, source *index, id uint64, f file) err
 
 // undoer applies undo records to the files of a clone. The rank of a record is its position among them; 0 is the oldest.
 type undoer struct {
-	store      *Store
-	replacedBy map[uint64]int  // by file ID, the rank of the oldest record that replaces the whole file
-	unsummed   map[uint64]bool // the IDs of the files whose old checksums are not known
-	compressor dirsync.Compressor
-	buf        []byte
+	store       *Store
+	replacedBy  map[uint64]int  // by file ID, the rank of the oldest record that replaces the whole file
+	noChecksums map[uint64]bool // the IDs of the files whose old checksums are not known
+	compressor  dirsync.Compressor
+	buf         []byte
 }
 
 func newUndoer(store *Store) *undoer {
 	return &undoer{
-		store:      store,
-		replacedBy: map[uint64]int{},
-		unsummed:   map[uint64]bool{},
-		buf:        make([]byte, chunk),
+		store:       store,
+		replacedBy:  map[uint64]int{},
+		noChecksums: map[uint64]bool{},
+		buf:         make([]byte, chunkSize),
 	}
 }
 
@@ -136,12 +136,12 @@ func (r *undoer) applyAll(records sstable.Stack) error {
 	return r.store.files.close()
 }
 
-// scanRecord notes which files an undo record has no checksums for, and which it replaces entirely. Records must be
-// scanned from the oldest to the newest.
+// scanRecord prepares a rollback by noting which files an undo record replaces entirely, and which lack checksums. rank is
+// the record's position, with 0 for the oldest. Records must be scanned in that order.
 func (r *undoer) scanRecord(record sstable.Stack, rank int) error {
-	return eachUndo(record, func(id uint64, u undo) error {
-		if u.unsummed {
-			r.unsummed[id] = true
+	return eachUndo(record, func(id uint64, u fileUndo) error {
+		if u.noChecksums {
+			r.noChecksums[id] = true
 		}
 		if _, ok := r.replacedBy[id]; ok {
 			return nil // an older record already replaces the file
@@ -155,12 +155,12 @@ func (r *undoer) scanRecord(record sstable.Stack, rank int) error {
 
 // applyStep applies a step to a file of the clone. Nothing is lost, since the original replica has all the data.
 func (r *undoer) applyStep(step dirsync.Step) error {
-	return r.store.inOrder(func() error { return r.store.files.apply(erase.Scratch, step) })
+	return r.store.runSteps(func() error { return r.store.files.apply(erase.Scratch, step) })
 }
 
 // applyRecord applies one undo record. It skips the files that an older record replaces entirely.
 func (r *undoer) applyRecord(record sstable.Stack, rank int) error {
-	return eachUndo(record, func(id uint64, u undo) error {
+	return eachUndo(record, func(id uint64, u fileUndo) error {
 		replacingRank, replaced := r.replacedBy[id]
 		if replaced && replacingRank < rank {
 			return nil
@@ -169,29 +169,29 @@ func (r *undoer) applyRecord(record sstable.Stack, rank int) error {
 	})
 }
 
-// restoreFile turns a file back into what it was at the snapshot of an undo record.
-func (r *undoer) restoreFile(record sstable.Stack, id uint64, u undo) error {
+// restoreFile rolls one file back by one undo record. u is the record's entry for the file.
+func (r *undoer) restoreFile(record sstable.Stack, id uint64, u fileUndo) error {
 	if u.absent {
 		return r.removeFile(id)
 	}
 
 	root := r.store.root
-	if u.renamed { // move the old file back from the history
+	if u.archived { // move the old file back from the history
 		if err := r.removeFile(id); err != nil {
 			return err
 		}
-		err := root.Rename(u.renamedPath(id), fileOf(id))
+		err := root.Rename(u.archivePath(id), dataPath(id))
 		if err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return err
 		}
 	}
 
 	// Cut off the blocks that are not kept.
-	size, err := sizeOf(root, fileOf(id))
+	size, err := sizeOf(root, dataPath(id))
 	if err != nil {
 		return err
 	}
-	if keptBytes := u.keptBlocks * block; size > keptBytes {
+	if keptBytes := u.keptBlocks * blockSize; size > keptBytes {
 		if err := r.applyStep(resizeStep(id, keptBytes)); err != nil {
 			return err
 		}
@@ -218,12 +218,12 @@ func (r *undoer) writeOldBlocks(record sstable.Stack, id uint64) error {
 		if err != nil {
 			return err
 		}
-		return r.applyStep(dirsync.Step{Do: dirsync.Write, Name: formatID(id), Offset: blockNum * block, Data: data})
+		return r.applyStep(dirsync.Step{Do: dirsync.Write, Name: formatID(id), Offset: blockNum * blockSize, Data: data})
 	})
 }
 
-// markDamagedRecords marks the undo records whose renamed files have turned out to be damaged. stack has the open tables
-// of the records.
+// markDamagedRecords runs after a rollback has produced damaged files. If such a file came from the archive of an undo
+// record, it marks that record as damaged. stack has the open tables of the records.
 func (r *undoer) markDamagedRecords(damaged damage, records []undoRecord, stack sstable.Stack) error {
 	for id := range damaged {
 		rank, replaced := r.replacedBy[id]
@@ -238,7 +238,7 @@ func (r *undoer) markDamagedRecords(damaged damage, records []undoRecord, stack 
 		if err != nil {
 			return err
 		}
-		if u.renamedIntact() { // so the file was damaged while it was in the history
+		if u.hasIntactArchive() { // so the file was damaged while it was in the history
 			if err := markDamaged(r.store.root, records[rank].name); err != nil {
 				return err
 			}
@@ -252,13 +252,13 @@ func hasGaps(records []undoRecord, id uint64) bool {
 	return slices.ContainsFunc(records, func(record undoRecord) bool { return len(record.Gaps[id]) > 0 })
 }
 
-// verifyAndWriteIndex writes the files and names of the index earlier to w, and computes the totals of restored. It
-// verifies each file on the way, and adds what it finds to damaged.
+// verifyAndWriteIndex checks the rolled-back files against earlier, the index of the snapshot being restored, and adds
+// mismatches to damaged. In the same pass it copies that index to w, and stores its totals in restored.
 func (r *undoer) verifyAndWriteIndex(w *sstable.Writer, earlier, restored *index, damaged damage) error {
 	restored.Bytes = 0 // this may be a retry after the disk was full
 	err := earlier.eachFile(func(id uint64, f file) error {
-		if earlier.Unsummed || r.unsummed[id] {
-			f.unsummed = true
+		if earlier.Unsummed || r.noChecksums[id] {
+			f.noChecksums = true
 		}
 		verifyErr := r.verifyFile(earlier, id, f, damaged)
 		writeErr := restored.addFile(w, earlier, id, f)
@@ -270,16 +270,17 @@ func (r *undoer) verifyAndWriteIndex(w *sstable.Writer, earlier, restored *index
 	return earlier.Scan([]byte{nameKind}, w.Add)
 }
 
-// verifyFile unshares a file of the clone, and compares it with the index. It adds the first difference to damaged.
+// verifyFile checks a rolled-back file against the index, and adds the first mismatch to damaged. It first breaks the
+// file's hard link to the original replica.
 func (r *undoer) verifyFile(idx *index, id uint64, f file, damaged damage) error {
 	store := r.store
-	if err := store.alive(); err != nil {
+	if err := store.checkAborted(); err != nil {
 		return err
 	}
-	if err := store.files.unshare(fileOf(id)); err != nil {
+	if err := store.files.unshare(dataPath(id)); err != nil {
 		return err
 	}
-	reader, err := openContent(store.root, fileOf(id), f.size)
+	reader, err := openContent(store.root, dataPath(id), f.size)
 	if err != nil {
 		return err
 	}
@@ -296,7 +297,7 @@ func (r *undoer) verifyFile(idx *index, id uint64, f file, damaged damage) error
 		if len(found) > 0 {
 			return nil
 		}
-		if err := store.alive(); err != nil {
+		if err := store.checkAborted(); err != nil {
 			return err
 		}
 

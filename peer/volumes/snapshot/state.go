@@ -13,8 +13,8 @@ import (
 	"github.com/exitae337/orchestergo/peer/volumes/snapshot/sstable"
 )
 
-// partBlocks is the number of block checksums in one list of [dirsync.State.Sparse]. It is a multiple of chunkBlocks.
-const partBlocks = 512
+// blocksPerPart is the number of block checksums in one list of [dirsync.State.Sparse]. It is a multiple of blocksPerChunk.
+const blocksPerPart = 512
 
 // Names returns the entries of the current snapshot by path, or none if the replica is not complete. If the index is damaged, the replica
 // becomes incomplete, so that the primary can rebuild it.
@@ -26,11 +26,11 @@ func (s *Store) Names() (map[string]dirsync.Entry, error) {
 	return x.names()
 }
 
-// verifiedIndex reads the whole index and returns it. If it is damaged and no delta is in progress, verifiedIndex invalidates it and
-// returns an empty one.
+// verifiedIndex checks the whole index against its checksums, and returns it. A damaged index is replaced with an empty
+// one, so that the primary rebuilds it. During an update, the damage is returned as an error instead.
 func (s *Store) verifiedIndex() (*index, error) {
 	if s.pending == nil {
-		s.release() // drop the cached index, so that all is read from the disk
+		s.dropCachedState() // drop the cached index, so that all is read from the disk
 	}
 	err := s.verifyCurrentIndex()
 	if err == nil {
@@ -74,7 +74,7 @@ func (s *Store) SparseState() (dirsync.State, error) {
 	}
 
 	// During the initial sync there is no index yet.
-	if !s.complete {
+	if !s.hasSnapshot {
 		builder.addPendingFiles(s.pending)
 		return builder.State, nil
 	}
@@ -115,7 +115,7 @@ func (sb *stateBuilder) addPendingFiles(delta *pending) {
 	}
 }
 
-// addIndexedFiles adds all files of an index. Damaged blocks get the checksum unknown.
+// addIndexedFiles adds all files of an index. Damaged blocks get the checksum unknownSum.
 func (sb *stateBuilder) addIndexedFiles(idx *index, damaged damage) error {
 	return idx.eachFile(func(id uint64, f file) error {
 		sb.beginFile(f.size)
@@ -137,34 +137,34 @@ func (sb *stateBuilder) beginFile(size int64) {
 	clear(sb.parts)
 }
 
-// sumsFrom returns the current file's checksums from the given block to the end of that block's part. The caller may
-// change them in place. The result is nil for a block beyond the end of the file.
+// sumsFrom returns a writable slice of the current file's checksums, starting at blockNum. Checksums are stored in parts
+// of blocksPerPart, and the slice ends with its part. It is nil beyond the end of the file.
 func (sb *stateBuilder) sumsFrom(blockNum int64) []uint64 {
 	fileBlocks := blocksIn(sb.size)
 	if blockNum >= fileBlocks {
 		return nil
 	}
 
-	partNum := blockNum / partBlocks
+	partNum := blockNum / blocksPerPart
 	if sb.parts[partNum] == nil {
 		// A new part starts out as blocks of zeros. The last part of a file may be shorter.
-		remainingBlocks := fileBlocks - partNum*partBlocks
-		length := min(partBlocks, remainingBlocks)
+		remainingBlocks := fileBlocks - partNum*blocksPerPart
+		length := min(blocksPerPart, remainingBlocks)
 		sb.parts[partNum] = slices.Repeat([]uint64{zeroSum}, int(length))
 	}
-	return sb.parts[partNum][blockNum%partBlocks:]
+	return sb.parts[partNum][blockNum%blocksPerPart:]
 }
 
 func (sb *stateBuilder) addChunk(chunkNum int64, checksums sums) {
-	copy(sb.sumsFrom(chunkNum*chunkBlocks), checksums)
+	copy(sb.sumsFrom(chunkNum*blocksPerChunk), checksums)
 }
 
-// markUnknown gives blocks of the current file the checksum unknown, so that the primary sends them again.
+// markUnknown gives blocks of the current file the checksum unknownSum, so that the primary sends them again.
 func (sb *stateBuilder) markUnknown(blocks spans) {
 	for _, blockRange := range blocks {
 		end := min(blockRange.To, blocksIn(sb.size))
 		for blockNum := blockRange.From; blockNum < end; blockNum++ {
-			sb.sumsFrom(blockNum)[0] = unknown
+			sb.sumsFrom(blockNum)[0] = unknownSum
 		}
 	}
 }
@@ -175,7 +175,7 @@ func (sb *stateBuilder) endFile(id uint64) {
 	sb.Entries[formatID(id)] = dirsync.Entry{ID: id, Size: sb.size}
 
 	partCount := int64(len(sb.parts))
-	hasHoles := partCount*partBlocks < blocksIn(sb.size)
+	hasHoles := partCount*blocksPerPart < blocksIn(sb.size)
 	if hasHoles {
 		if sb.Sparse == nil {
 			sb.Sparse = map[uint64]map[int64][]uint64{}
@@ -194,13 +194,14 @@ func (sb *stateBuilder) endFile(id uint64) {
 
 // convertShortBlock gives a short last block of zeros the checksum that package dirsync expects. See zeroSum.
 func (sb *stateBuilder) convertShortBlock() {
-	tail := sb.sumsFrom(sb.size / block)
+	tail := sb.sumsFrom(sb.size / blockSize)
 	if len(tail) > 0 && tail[0] == zeroSum {
-		tail[0] = xxhash.Sum64(zeros[:sb.size%block])
+		tail[0] = xxhash.Sum64(zeros[:sb.size%blockSize])
 	}
 }
 
-// findDamage returns the blocks that are known to be damaged or are missing, and replaces all damage notes with one.
+// findDamage returns the damaged or missing blocks that the primary has to send again. It also replaces the damage notes
+// on disk with a single, current one.
 func (s *Store) findDamage() (damage, error) {
 	idx := s.current
 	suspect, notes, err := readDamage(s.root)
@@ -225,31 +226,31 @@ func (s *Store) findDamage() (damage, error) {
 		// Only the size is wrong. The primary would send nothing for this file, so fix it here.
 		delete(damaged, id)
 		fixSize := func() error { return s.fixSize(idx, id) }
-		if err := s.inOrder(fixSize, s.files.close); err != nil {
+		if err := s.runSteps(fixSize, s.files.close); err != nil {
 			return nil, err
 		}
 	}
 
 	note, err := s.replaceNotes(notes, damaged)
-	s.reported = map[string]bool{note: true}
+	s.reportedNotes = map[string]bool{note: true}
 	return damaged, err
 }
 
 // suspectIfWrongSize adds a file to suspect if it does not have the expected size, together with the chunks that it may
 // have lost.
 func (s *Store) suspectIfWrongSize(suspect damage, id uint64, expectedSize int64) error {
-	actualSize, err := sizeOf(s.root, fileOf(id))
+	actualSize, err := sizeOf(s.root, dataPath(id))
 	if err != nil {
-		return errors.Join(err, s.alive())
+		return errors.Join(err, s.checkAborted())
 	}
 	if actualSize == expectedSize {
-		return s.alive()
+		return s.checkAborted()
 	}
 
 	suspect.addFile(id)
-	firstLostChunk := max(0, actualSize) / chunk // a missing file has the size -1
+	firstLostChunk := max(0, actualSize) / chunkSize // a missing file has the size -1
 	return s.current.eachChunkFrom(id, firstLostChunk, func(chunkNum int64, checksums sums) error {
-		firstBlock := chunkNum * chunkBlocks
+		firstBlock := chunkNum * blocksPerChunk
 		suspect.addSpan(id, span{From: firstBlock, To: firstBlock + int64(len(checksums))})
 		return nil
 	})
@@ -259,7 +260,7 @@ func (s *Store) suspectIfWrongSize(suspect damage, id uint64, expectedSize int64
 func sizeOf(root *os.Root, name string) (int64, error) {
 	info, err := root.Lstat(name)
 	if err != nil {
-		return -1, unlessMissing(err)
+		return -1, ignoreNotExist(err)
 	}
 	return info.Size(), nil
 }
@@ -274,7 +275,7 @@ func (s *Store) fixSize(idx *index, id uint64) error {
 		return nil
 	}
 
-	actualSize, err := sizeOf(s.root, fileOf(id))
+	actualSize, err := sizeOf(s.root, dataPath(id))
 	if err != nil {
 		return err
 	}
@@ -293,13 +294,13 @@ func (s *Store) checksummedIndex() (*index, error) {
 	if !idx.Unsummed {
 		return idx, nil
 	}
-	info, err := s.root.Stat(indexFile)
+	info, err := s.root.Stat(indexFile) // the new index must keep this mtime, see MarkUnchanged
 	if err != nil {
 		return nil, err
 	}
 
 	var addedBytes int64
-	changes, err := s.writeChange(func(w *sstable.Writer) (err error) {
+	changes, err := s.writeTempTable(func(w *sstable.Writer) (err error) {
 		addedBytes, err = s.writeMissingSums(w, idx)
 		return err
 	})
@@ -321,9 +322,9 @@ func (s *Store) checksummedIndex() (*index, error) {
 // of data in those files.
 func (s *Store) writeMissingSums(w *sstable.Writer, idx *index) (int64, error) {
 	var dataBytes int64
-	buf := make([]byte, chunk)
+	buf := make([]byte, chunkSize)
 	err := idx.eachFile(func(id uint64, f file) error {
-		if !f.unsummed {
+		if !f.noChecksums {
 			return nil
 		}
 		if err := writeFileKey(w, id, file{exists: true, size: f.size}); err != nil {
@@ -331,16 +332,16 @@ func (s *Store) writeMissingSums(w *sstable.Writer, idx *index) (int64, error) {
 		}
 		return s.readSums(buf, id, f.size, func(chunkNum int64, checksums sums) error {
 			dataBytes += checksums.bytes()
-			return errors.Join(s.alive(), writeChunkKey(w, id, chunkNum, checksums))
+			return errors.Join(s.checkAborted(), writeChunkKey(w, id, chunkNum, checksums))
 		})
 	})
 	return dataBytes, err
 }
 
 // readSums reads a file that should have the given size, and calls do with the checksums of each chunk that is not a hole. Blocks beyond
-// the file's real end get the checksum unknown.
+// the file's real end get the checksum unknownSum.
 func (s *Store) readSums(buf []byte, id uint64, size int64, do func(chunkNum int64, checksums sums) error) error {
-	reader, err := openContent(s.root, fileOf(id), size)
+	reader, err := openContent(s.root, dataPath(id), size)
 	if err != nil {
 		return err
 	}
@@ -354,9 +355,9 @@ func (s *Store) readSums(buf []byte, id uint64, size int64, do func(chunkNum int
 			return err
 		}
 		for i := range checksums {
-			blockNum := chunkNum*chunkBlocks + int64(i)
+			blockNum := chunkNum*blocksPerChunk + int64(i)
 			if blockNum >= firstMissing {
-				checksums[i] = unknown
+				checksums[i] = unknownSum
 			}
 		}
 

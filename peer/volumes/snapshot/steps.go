@@ -88,7 +88,7 @@ func unexpectedIfEOF(err error) error {
 func readSteps(root *os.Root, do func(dirsync.Step) error) error {
 	f, err := root.Open(deltaFile)
 	if err != nil {
-		return unlessMissing(err)
+		return ignoreNotExist(err)
 	}
 	defer f.Close()
 	return eachStep(deltaFile, bufio.NewReaderSize(f, bufferSize), do)
@@ -105,10 +105,10 @@ func eachStep(name string, in *bufio.Reader, do func(dirsync.Step) error) error 
 			return nil
 		}
 		if err != nil {
-			return unreadable(name, err)
+			return unreadableError(name, err)
 		}
-		if _, err := idOf(step); err != nil { // validates the step
-			return unreadable(name, err)
+		if _, err := validateStep(step); err != nil {
+			return unreadableError(name, err)
 		}
 
 		if err := do(step); err != nil {

@@ -18,7 +18,7 @@ const (
 	indexFile        = "names"
 	preparedFile     = "next"
 	committedFile    = "sure"
-	newFile          = "new"           // an index that is being written
+	newIndexFile     = "new"           // an index that is being written
 	changeFile       = "change"        // a temporary table of changes to the index
 	unshareFile      = "own"           // a private copy that is about to replace a file with other hard links
 	damagedIndexFile = "names.damaged" // a damaged index, kept until the replica is complete again
@@ -32,28 +32,28 @@ type Store struct {
 	// Notify, unless nil, is called with a sentence for users when snapshots are lost or dropped before their time.
 	Notify func(text string)
 
-	root  *os.Root
-	alive func() error
-	free  func() int64 // returns the free bytes on the disk
+	root         *os.Root
+	checkAborted func() error // returns an error if the Store must stop changing the disk
+	freeBytes    func() int64 // returns the free bytes on the disk
 
-	clone      bool // the replica was made by Clone
-	complete   bool // the replica has an index, and so a snapshot
-	files      files
-	current    *index        // the index of the current snapshot; nil until it is needed
-	pending    *pending      // tracks the steps of the next delta; nil until it is needed
-	prepared   bool          // Prepare has succeeded, and CommitOrAbort has not been called since
-	delta      *os.File      // the delta file while it is being written, or nil
-	buffer     *bufio.Writer // buffers the writes to delta
-	deltaBytes int64         // the uncompressed bytes that the delta writes
+	isClone     bool // the replica was made by Clone
+	hasSnapshot bool // the replica has an index, and so a snapshot
+	files       files
+	current     *index        // the index of the current snapshot; nil until it is needed
+	pending     *pending      // tracks the steps of the next delta; nil until it is needed
+	prepared    bool          // Prepare has succeeded, and CommitOrAbort has not been called since
+	delta       *os.File      // the delta file while it is being written, or nil
+	buffer      *bufio.Writer // buffers the writes to delta
+	deltaBytes  int64         // the uncompressed bytes that the delta writes
 
-	reported map[string]bool       // the damage notes that SparseState has reported to the primary
-	metas    map[string]recordMeta // caches the metadata of undo records, by file name
-	prunedAt time.Time             // when prune last ran
+	reportedNotes map[string]bool       // the damage notes that SparseState has reported to the primary
+	metaCache     map[string]recordMeta // caches the metadata of undo records, by file name
+	prunedAt      time.Time             // when prune last ran
 }
 
-// Open opens the replica in the directory root, which may be empty. The Store calls alive before each change to the disk, and stops if
-// that returns an error. [CommitOrAbort] must be called before anything else, to recover from a crash.
-func Open(root *os.Root, alive func() error) (*Store, error) {
+// Open opens the replica in the directory root, which may be empty. The Store calls checkAborted before each change to the disk,
+// and stops if that returns an error. [CommitOrAbort] must be called before anything else, to recover from a crash.
+func Open(root *os.Root, checkAborted func() error) (*Store, error) {
 	// Remove what a crash may have left.
 	treeErr := erase.Tree(erase.Scratch, root, Tree)
 	unshareErr := erase.File(erase.Scratch, root, unshareFile)
@@ -72,17 +72,17 @@ func Open(root *os.Root, alive func() error) (*Store, error) {
 		return nil, err
 	}
 	return &Store{
-		root:  root,
-		alive: alive,
-		free:  func() int64 { return dirsync.FreeBytes(root) },
-		clone: isClone,
-		files: files{root: root, written: map[uint64]bool{}, disposable: isClone},
+		root:         root,
+		checkAborted: checkAborted,
+		freeBytes:    func() int64 { return dirsync.FreeBytes(root) },
+		isClone:      isClone,
+		files:        files{root: root, written: map[uint64]bool{}, disposable: isClone},
 	}, nil
 }
 
 // Close closes the replica's files, and root. A delta that is not prepared is deleted.
 func (s *Store) Close() error {
-	s.release()
+	s.dropCachedState()
 	err := s.files.close()
 	if s.delta != nil {
 		err = errors.Join(err, s.closeDelta(), erase.File(erase.Unfinished, s.root, deltaFile))
@@ -95,7 +95,7 @@ func (s *Store) index() (*index, error) {
 	if s.current != nil {
 		return s.current, nil
 	}
-	if !s.complete {
+	if !s.hasSnapshot {
 		s.current = &index{}
 		return s.current, nil
 	}
@@ -108,8 +108,8 @@ func (s *Store) index() (*index, error) {
 	return idx, nil
 }
 
-// release closes the cached index, and forgets the pending steps.
-func (s *Store) release() {
+// dropCachedState closes the cached index, and forgets the pending steps.
+func (s *Store) dropCachedState() {
 	if s.current != nil {
 		s.current.close()
 	}
@@ -117,7 +117,8 @@ func (s *Store) release() {
 	s.pending = nil
 }
 
-// beginDelta makes the store ready for the steps of a delta: all files get checksums, and s.pending is set.
+// beginDelta prepares the store to receive an update, unless one has already begun. It computes any missing checksums, and
+// sets s.pending.
 func (s *Store) beginDelta() error {
 	if s.prepared {
 		return errors.New("the copy has a prepared snapshot that is still pending")
@@ -130,26 +131,26 @@ func (s *Store) beginDelta() error {
 	if err != nil {
 		return err
 	}
-	if s.complete {
+	if s.hasSnapshot {
 		s.pending = newPending(idx)
 		return nil
 	}
 
 	// An initial sync resumes with the files that are already on the disk.
-	s.pending, err = scanFiles(s.root, idx, s.alive)
+	s.pending, err = scanFiles(s.root, idx, s.checkAborted)
 	return err
 }
 
-// Add adds a step to the next delta. While the replica is not complete, it applies the step at once. After an error, [CommitOrAbort] must
-// be called before anything else.
+// Add appends one file operation to the pending update (the delta). During the initial sync there is no snapshot to
+// protect, so the operation is applied at once. After an error, [CommitOrAbort] must be called before anything else.
 func (s *Store) Add(step dirsync.Step) error {
-	if err := s.inOrder(s.beginDelta); err != nil {
+	if err := s.runSteps(s.beginDelta); err != nil {
 		return err
 	}
 	if err := s.pending.add(step); err != nil {
 		return err
 	}
-	if !s.complete {
+	if !s.hasSnapshot {
 		return s.applyStep(erase.Unfinished, step)
 	}
 
@@ -204,17 +205,17 @@ func (s *Store) closeDelta() error {
 // MarkUnchanged records that the volume was still as in the current snapshot at the later time at, which [Time] then returns. The error
 // is ErrDamaged if the replica has damage that waits for repair.
 func (s *Store) MarkUnchanged(at time.Time) error {
-	return s.inOrder(
+	return s.runSteps(
 		func() error { return s.checkNewDamage(nil) },
 		func() error { return s.root.Chtimes(indexFile, at, at) },
 		s.pruneIdle,
 	)
 }
 
-// inOrder calls the steps in order until one fails. It checks s.alive before each.
-func (s *Store) inOrder(steps ...func() error) error {
+// runSteps calls the steps in order until one fails. It checks s.checkAborted before each.
+func (s *Store) runSteps(steps ...func() error) error {
 	for _, step := range steps {
-		if err := s.alive(); err != nil {
+		if err := s.checkAborted(); err != nil {
 			return err
 		}
 		if err := step(); err != nil {

@@ -82,8 +82,9 @@ func Time(replicas []*os.Root) (time.Time, error) {
 	return time.Time{}, nil
 }
 
-// lastUnchangedTime returns the latest time at which all volumes were known to be still as in the given snapshot. That
-// is the earliest mtime of their indexes, which Store.MarkUnchanged sets.
+// lastUnchangedTime returns until when a snapshot is known to have been current for all replicas. An idle volume gets no
+// new snapshots. Instead, Store.MarkUnchanged advances the mtime of its index, so the result is the earliest of those
+// mtimes.
 func lastUnchangedTime(replicas []*os.Root, snapshotTime time.Time) (time.Time, error) {
 	var earliest time.Time
 	for _, root := range replicas {
@@ -111,13 +112,13 @@ func lastUnchangedTime(replicas []*os.Root, snapshotTime time.Time) (time.Time, 
 func readTime(root *os.Root, name string) (time.Time, error) {
 	f, err := root.Open(name)
 	if err != nil {
-		return time.Time{}, unlessMissing(err)
+		return time.Time{}, ignoreNotExist(err)
 	}
 	defer f.Close()
 
 	var at time.Time
 	if err := gob.NewDecoder(f).Decode(&at); err != nil {
-		return time.Time{}, unreadable(name, err)
+		return time.Time{}, unreadableError(name, err)
 	}
 	return at.UTC(), nil
 }

@@ -29,16 +29,16 @@ func (s *Store) BuildTree() error {
 		return err
 	}
 	err = idx.eachFile(func(id uint64, _ file) error {
-		return s.retryIfFull(func() error { return s.files.unshare(fileOf(id)) })
+		return s.retryIfFull(func() error { return s.files.unshare(dataPath(id)) })
 	})
 	if err != nil {
 		return err
 	}
-	return s.link(idx, s.root)
+	return s.linkTree(idx, s.root)
 }
 
-// link builds the tree that idx describes at Tree in the directory dst, with hard links to the replica's files.
-func (s *Store) link(idx *index, dst *os.Root) error {
+// linkTree builds the tree that idx describes at Tree in the directory dst, with hard links to the replica's files.
+func (s *Store) linkTree(idx *index, dst *os.Root) error {
 	files, err := s.root.Open(filesDir)
 	if err != nil {
 		return err
@@ -70,7 +70,7 @@ func (s *Store) buildTree(idx *index, dst *os.Root, include func(string) bool, c
 		if !include(name) {
 			return nil
 		}
-		if err := s.alive(); err != nil {
+		if err := s.checkAborted(); err != nil {
 			return err
 		}
 		return builder.add(name, entry)
@@ -122,7 +122,7 @@ func (b *treeBuilder) create(name string, entry dirsync.Entry) (bool, error) {
 	}
 
 	if err := b.createFile(b.target, name, entry.ID); err != nil {
-		return false, unlessMissing(err)
+		return false, ignoreNotExist(err)
 	}
 	return true, nil
 }
@@ -141,11 +141,11 @@ func (b *treeBuilder) setDirAttributes() error {
 // stays readable, but the replica cannot be updated any more. Detach can be called again after an error.
 func (s *Store) Detach() error {
 	if !s.Detached() {
-		if err := s.inOrder(func() error { return dirsync.SyncFS(s.root) }, s.rename(Tree, DetachedTree)); err != nil {
+		if err := s.runSteps(func() error { return dirsync.SyncFS(s.root) }, s.rename(Tree, DetachedTree)); err != nil {
 			return err
 		}
 	}
-	return s.inOrder(s.remove(erase.Scratch, filesDir))
+	return s.runSteps(s.remove(erase.Scratch, filesDir))
 }
 
 // Detached reports whether [Store.Detach] has put the complete tree at [DetachedTree].

@@ -15,104 +15,104 @@ import (
 type recordMeta struct {
 	retain.Transition
 	Next    int64  // the time of the snapshot from which the record leads back, in ns since 1970
-	Renamed int64  // the bytes in the files that were moved to renamedDir for this record
+	Renamed int64  // the bytes in the files that were moved to archiveDir for this record
 	Gaps    damage `json:",omitempty"` // old blocks that could not be saved, since they were damaged
 	Undated bool   `json:",omitempty"` // converted from release 585abb0, so Clock is not known
 }
 
-// undo says how to turn a file back into what it was at the earlier snapshot. The record's old blocks are written to it afterwards.
-type undo struct {
-	absent     bool  // the file did not exist
-	unsummed   bool  // the old checksums of the file are not known
-	size       int64 // the old size of the file
-	keptBlocks int64 // so many blocks at the beginning stay, and the others become zeros
+// fileUndo says how to turn a file back into what it was at the earlier snapshot. The record's old blocks are written to it afterwards.
+type fileUndo struct {
+	absent      bool  // the file did not exist
+	noChecksums bool  // the old checksums of the file are not known
+	size        int64 // the old size of the file
+	keptBlocks  int64 // so many blocks at the beginning stay, and the others become zeros
 
-	// If renamed is set, the file is first replaced with one from renamedDir, which the fields after it describe.
-	renamed   bool
-	damaged   bool  // the renamed file was damaged already when it was moved
-	renamedAt int64 // the snapshot time that names its directory
-	fileSize  int64
-	bytes     int64 // the bytes in its blocks that are not zeros
-	digest    digest
+	// If archived is set, the file is first replaced with one from archiveDir, which the fields after it describe.
+	archived      bool
+	damaged       bool  // the archived file was damaged already when it was moved
+	archivedAt    int64 // the snapshot time that names its directory
+	archivedSize  int64
+	archivedBytes int64 // the bytes in its blocks that are not zeros
+	digest        digest
 }
 
-// renamedPath returns the path of the renamed file, within the replica's directory.
-func (u undo) renamedPath(id uint64) string {
-	return path.Join(renamedDirOf(u.renamedAt), formatID(id))
+// archivePath returns the path of the archived file, within the replica's directory.
+func (u fileUndo) archivePath(id uint64) string {
+	return path.Join(archiveDirOf(u.archivedAt), formatID(id))
 }
 
 // The bits in the first number of an encoded undo.
 const (
 	absentFlag = 1 << iota
-	unsummedFlag
-	renamedFlag
+	noChecksumsFlag
+	archivedFlag
 	damagedFlag
 )
 
 // encode encodes the undo as a table value.
-func (u undo) encode() []byte {
+func (u fileUndo) encode() []byte {
 	var flags uint64
 	if u.absent {
 		flags |= absentFlag
 	}
-	if u.unsummed {
-		flags |= unsummedFlag
+	if u.noChecksums {
+		flags |= noChecksumsFlag
 	}
-	if u.renamed {
-		flags |= renamedFlag
+	if u.archived {
+		flags |= archivedFlag
 	}
 	if u.damaged {
 		flags |= damagedFlag
 	}
 
 	value := appendNumbers(nil, flags, uint64(u.size), uint64(u.keptBlocks))
-	return appendNumbers(value, uint64(u.renamedAt), uint64(u.fileSize), uint64(u.bytes), uint64(u.digest))
+	return appendNumbers(value, uint64(u.archivedAt), uint64(u.archivedSize), uint64(u.archivedBytes), uint64(u.digest))
 }
 
 // decodeUndo decodes a table value that undo.encode has written.
-func decodeUndo(value []byte) (undo, error) {
+func decodeUndo(value []byte) (fileUndo, error) {
 	var flags, size, keptBlocks, renamedAt, fileSize, dataBytes, fileDigest uint64
 	_, err := readNumbers(value, &flags, &size, &keptBlocks, &renamedAt, &fileSize, &dataBytes, &fileDigest)
 	if err != nil {
-		return undo{}, err
+		return fileUndo{}, err
 	}
 	if max(size, fileSize, dataBytes) > maxFileSize {
-		return undo{}, errValue
+		return fileUndo{}, errMalformedValue
 	}
-	if keptBlocks > maxFileSize/block {
-		return undo{}, errValue
+	if keptBlocks > maxFileSize/blockSize {
+		return fileUndo{}, errMalformedValue
 	}
 
-	return undo{
-		absent:     flags&absentFlag != 0,
-		unsummed:   flags&unsummedFlag != 0,
-		renamed:    flags&renamedFlag != 0,
-		damaged:    flags&damagedFlag != 0,
-		size:       int64(size),
-		keptBlocks: int64(keptBlocks),
-		renamedAt:  int64(renamedAt),
-		fileSize:   int64(fileSize),
-		bytes:      int64(dataBytes),
-		digest:     digest(fileDigest),
+	return fileUndo{
+		absent:        flags&absentFlag != 0,
+		noChecksums:   flags&noChecksumsFlag != 0,
+		archived:      flags&archivedFlag != 0,
+		damaged:       flags&damagedFlag != 0,
+		size:          int64(size),
+		keptBlocks:    int64(keptBlocks),
+		archivedAt:    int64(renamedAt),
+		archivedSize:  int64(fileSize),
+		archivedBytes: int64(dataBytes),
+		digest:        digest(fileDigest),
 	}, nil
 }
 
 // inheritedBlocks returns how many blocks at the beginning of the file come from its version in the next snapshot.
-func (u undo) inheritedBlocks() int64 {
-	if u.absent || u.renamed {
+func (u fileUndo) inheritedBlocks() int64 {
+	if u.absent || u.archived {
 		return 0
 	}
 	return u.keptBlocks
 }
 
-// renamedIntact reports whether the undo refers to a renamed file that was not known to be damaged when it was moved.
-func (u undo) renamedIntact() bool { return u.renamed && !u.damaged }
+// hasIntactArchive reports whether the undo refers to an archived file that was not known to be damaged when it was moved.
+func (u fileUndo) hasIntactArchive() bool { return u.archived && !u.damaged }
 
 // keepsBlock reports whether block b keeps the content that it has in the next snapshot, unless the record has old data for it.
-func (u undo) keepsBlock(b int64) bool { return b < u.inheritedBlocks() }
+func (u fileUndo) keepsBlock(b int64) bool { return b < u.inheritedBlocks() }
 
-// eachUndo calls do with the undo of each file in a record, sorted by ID.
-func eachUndo(record sstable.Stack, do func(id uint64, u undo) error) error {
+// eachUndo calls do with the restore instructions for each file in an undo record, sorted by file ID.
+func eachUndo(record sstable.Stack, do func(id uint64, u fileUndo) error) error {
 	return record.Scan([]byte{undoKind}, func(key, value []byte) error {
 		id, _, err := splitKey(key)
 		if err != nil {
@@ -127,13 +127,13 @@ func eachUndo(record sstable.Stack, do func(id uint64, u undo) error) error {
 }
 
 // undoOf returns the undo of a file, and whether the record has one.
-func undoOf(record sstable.Stack, id uint64) (undo, bool, error) {
+func undoOf(record sstable.Stack, id uint64) (fileUndo, bool, error) {
 	value, err := record.Get(idKey(undoKind, id))
 	if err != nil {
-		return undo{}, false, err
+		return fileUndo{}, false, err
 	}
 	if len(value) == 0 {
-		return undo{}, false, nil
+		return fileUndo{}, false, nil
 	}
 	u, err := decodeUndo(value)
 	return u, true, err
@@ -151,8 +151,8 @@ func decodeData(value []byte, compressor *dirsync.Compressor) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	if uncompressedSize > block || len(data) > block {
-		return nil, errValue
+	if uncompressedSize > blockSize || len(data) > blockSize {
+		return nil, errMalformedValue
 	}
 	if len(data) == 0 {
 		return zeros, nil
@@ -160,7 +160,7 @@ func decodeData(value []byte, compressor *dirsync.Compressor) ([]byte, error) {
 
 	step, err := compressor.Decompress(dirsync.Step{Packed: int(uncompressedSize), Data: data})
 	if err != nil {
-		return nil, errValue
+		return nil, errMalformedValue
 	}
 	return step.Data, nil
 }

@@ -50,7 +50,7 @@ func Verify(ctx context.Context, root *os.Root, progress func(read, size int64) 
 	if err != nil {
 		return nil, err
 	}
-	damaged, err = v.index.namesOf(confirmed)
+	damaged, err = v.index.damagedPaths(confirmed)
 	if err != nil {
 		return nil, err
 	}
@@ -62,23 +62,23 @@ func Verify(ctx context.Context, root *os.Root, progress func(read, size int64) 
 // verifier is the state of one call of Verify.
 type verifier struct {
 	observer
-	buf        []byte
-	found      damage
-	read, size int64 // the bytes that are verified so far, and the total
-	progress   func(read int64) error
-	stopErr    error // the error of progress or of the context, which ends the run
+	buf                   []byte
+	found                 damage
+	bytesRead, totalBytes int64 // the bytes that are verified so far, and the total
+	progress              func(read int64) error
+	stopErr               error // the error of progress or of the context, which ends the run
 }
 
 // newVerifier returns a verifier that stops when ctx ends or progress fails. progress may be nil.
 func newVerifier(ctx context.Context, root *os.Root, progress func(read, size int64) error) *verifier {
-	v := &verifier{observer: observer{root: root}, buf: make([]byte, chunk), found: damage{}}
+	v := &verifier{observer: observer{root: root}, buf: make([]byte, chunkSize), found: damage{}}
 	v.progress = func(read int64) error {
 		v.stopErr = ctx.Err()
 		if v.stopErr != nil {
 			return v.stopErr
 		}
 		if progress != nil {
-			v.stopErr = progress(min(read, v.size), v.size)
+			v.stopErr = progress(min(read, v.totalBytes), v.totalBytes)
 		}
 		return v.stopErr
 	}
@@ -102,11 +102,11 @@ func (v *verifier) run() error {
 	if err != nil {
 		return err
 	}
-	records, err := historyOf(v.root, map[string]recordMeta{})
+	records, err := loadRecords(v.root, map[string]recordMeta{})
 	if err != nil {
 		return err
 	}
-	v.size = totalSize(files, records)
+	v.totalBytes = totalSize(files, records)
 
 	for _, f := range files {
 		if err := v.verifyFile(f.id, f.size); err != nil {
@@ -118,7 +118,7 @@ func (v *verifier) run() error {
 			return err
 		}
 	}
-	return v.progress(v.size)
+	return v.progress(v.totalBytes)
 }
 
 // sizedFile is a file with the size that it had when Verify began.
@@ -136,7 +136,7 @@ func (v *verifier) listFiles() ([]sizedFile, error) {
 	return files, err
 }
 
-// totalSize returns the bytes in the files, in the undo records, and in the records' renamed files.
+// totalSize returns the bytes in the files, in the undo records, and in the records' archived files.
 func totalSize(files []sizedFile, records []undoRecord) int64 {
 	var total int64
 	for _, f := range files {
@@ -165,7 +165,7 @@ func (v *verifier) verifyFile(id uint64, size int64) error {
 	if err := v.verifyChunks(id, size, damaged); err != nil {
 		return errors.Join(err, v.recordDamage(damaged))
 	}
-	v.read += size
+	v.bytesRead += size
 	return v.recordDamage(damaged)
 }
 
@@ -173,7 +173,7 @@ func (v *verifier) verifyFile(id uint64, size int64) error {
 func (v *verifier) verifyChunks(id uint64, size int64, damaged damage) error {
 	var nextChunk int64
 	for {
-		chunkNum, suspect, more, err := v.compare(id, nextChunk)
+		chunkNum, suspect, more, err := v.compareNextChunk(id, nextChunk)
 		if err != nil {
 			return err
 		}
@@ -182,8 +182,8 @@ func (v *verifier) verifyChunks(id uint64, size int64, damaged damage) error {
 		}
 
 		nextChunk = chunkNum + 1
-		verifiedBytes := min(size, nextChunk*chunk)
-		if err := v.progress(v.read + verifiedBytes); err != nil {
+		verifiedBytes := min(size, nextChunk*chunkSize)
+		if err := v.progress(v.bytesRead + verifiedBytes); err != nil {
 			return err
 		}
 		if !more {
@@ -192,8 +192,8 @@ func (v *verifier) verifyChunks(id uint64, size int64, damaged damage) error {
 	}
 }
 
-// addConfirmed adds the suspected damage to damaged if a second reading confirms it. A block may also differ because an
-// update has changed it.
+// addConfirmed rereads the blocks in suspect, and adds those that still mismatch to damaged. The second read rules out
+// mismatches that a concurrent update has caused.
 func (v *verifier) addConfirmed(damaged, suspect damage) error {
 	if len(suspect) == 0 {
 		return nil
@@ -210,9 +210,9 @@ func (v *verifier) addConfirmed(damaged, suspect damage) error {
 	return err
 }
 
-// compare opens a file and verifies its next chunk, starting at firstChunk and skipping holes. It returns the chunk's
-// number, the blocks that differ from the index, and whether more chunks follow.
-func (v *verifier) compare(id uint64, firstChunk int64) (chunkNum int64, suspect damage, more bool, err error) {
+// compareNextChunk checks one chunk of a file against its checksums: the first from firstChunk on that is not a hole. It
+// returns the chunk's number, the mismatching blocks, and whether more chunks follow.
+func (v *verifier) compareNextChunk(id uint64, firstChunk int64) (chunkNum int64, suspect damage, more bool, err error) {
 	f, err := v.index.file(id)
 	if err != nil {
 		return firstChunk, nil, false, err
@@ -221,7 +221,7 @@ func (v *verifier) compare(id uint64, firstChunk int64) (chunkNum int64, suspect
 		return firstChunk, nil, false, nil
 	}
 
-	reader, err := openContent(v.root, fileOf(id), f.size)
+	reader, err := openContent(v.root, dataPath(id), f.size)
 	if err != nil {
 		return firstChunk, nil, false, err
 	}
@@ -234,7 +234,7 @@ func (v *verifier) compare(id uint64, firstChunk int64) (chunkNum int64, suspect
 
 // compareChunk verifies the size of a file and its next chunk, starting at firstChunk and skipping holes. It returns the
 // chunk's number and the differences from the index.
-func compareChunk(reader *content, idx *index, id uint64, f file, firstChunk int64, buf []byte) (int64, damage, error) {
+func compareChunk(reader *contentReader, idx *index, id uint64, f file, firstChunk int64, buf []byte) (int64, damage, error) {
 	chunkNum, wantSums, err := nextChunkToVerify(reader, idx, id, f, firstChunk)
 	if err != nil {
 		return chunkNum, nil, err
@@ -245,10 +245,10 @@ func compareChunk(reader *content, idx *index, id uint64, f file, firstChunk int
 		damaged.addFile(id)
 	}
 
-	gotSums, err := reader.sums(buf, chunkNum)
+	gotSums, err := reader.sums(buf, chunkNum) // after an error, the unread blocks have unknownSum
 	for i := range int64(len(gotSums)) {
 		if f.isBlockDamaged(gotSums[i], wantSums.at(i)) {
-			damaged.add(id, chunkNum*chunkBlocks+i)
+			damaged.add(id, chunkNum*blocksPerChunk+i)
 		}
 	}
 	return chunkNum, damaged, err
@@ -256,10 +256,10 @@ func compareChunk(reader *content, idx *index, id uint64, f file, firstChunk int
 
 // isBlockDamaged reports whether a block of the file is damaged, given its actual checksum and the one in the index.
 func (f file) isBlockDamaged(gotSum, wantSum uint64) bool {
-	if gotSum == unknown { // the block cannot be read
+	if gotSum == unknownSum { // the block cannot be read
 		return true
 	}
-	if f.unsummed {
+	if f.noChecksums {
 		return false
 	}
 	return gotSum != wantSum
@@ -267,9 +267,9 @@ func (f file) isBlockDamaged(gotSum, wantSum uint64) bool {
 
 // nextChunkToVerify returns the first chunk from firstChunk on that has data on the disk or checksums in the index. It
 // also returns those checksums, if there are any.
-func nextChunkToVerify(reader *content, idx *index, id uint64, f file, firstChunk int64) (int64, sums, error) {
+func nextChunkToVerify(reader *contentReader, idx *index, id uint64, f file, firstChunk int64) (int64, sums, error) {
 	chunkNum := reader.nextData(firstChunk)
-	if f.unsummed {
+	if f.noChecksums {
 		return chunkNum, nil, nil
 	}
 
@@ -284,11 +284,12 @@ func nextChunkToVerify(reader *content, idx *index, id uint64, f file, firstChun
 	return chunkNum, wantSums, err
 }
 
-// verifyRecord verifies an undo record and its renamed files, and marks the record if any of them is damaged.
+// verifyRecord checks one undo record of the snapshot history, and the deleted files that are archived with it. Damage is
+// not an error: the record is marked as damaged instead.
 func (v *verifier) verifyRecord(record undoRecord) error {
 	// The record counts in full towards the progress, however much of it is read.
-	progressEnd := v.read + record.size + record.Renamed
-	defer func() { v.read = progressEnd }()
+	progressEnd := v.bytesRead + record.size + record.Renamed
+	defer func() { v.bytesRead = progressEnd }()
 	if record.legacy || record.damaged {
 		return nil
 	}
@@ -298,14 +299,14 @@ func (v *verifier) verifyRecord(record undoRecord) error {
 		return v.stopErr
 	}
 	if errors.Is(err, ErrDamaged) {
-		// Pruning may have removed the renamed files. But then the record is already marked or covered by a merged
+		// Pruning may have removed the archived files. But then the record is already marked or covered by a merged
 		// one, so marking it does no harm.
-		return unlessMissing(markDamaged(v.root, record.name))
+		return ignoreNotExist(markDamaged(v.root, record.name))
 	}
-	return unlessMissing(err) // a missing record was pruned meanwhile
+	return ignoreNotExist(err) // a missing record was pruned meanwhile
 }
 
-// readRecord reads an undo record and its renamed files, and returns an ErrDamaged if any of them is damaged. The
+// readRecord reads an undo record and its archived files, and returns an ErrDamaged if any of them is damaged. The
 // reported progress does not exceed progressEnd.
 func (v *verifier) readRecord(name string, progressEnd int64) error {
 	var table tables
@@ -315,30 +316,31 @@ func (v *verifier) readRecord(name string, progressEnd int64) error {
 	}
 
 	// Reading all keys verifies the table's checksums.
-	lastReported := v.read
+	lastReported := v.bytesRead
 	err := table.Changes(nil, nil, func(key, value []byte) error {
-		v.read += int64(len(key) + len(value))
-		if v.read < lastReported+chunk {
+		v.bytesRead += int64(len(key) + len(value))
+		if v.bytesRead < lastReported+chunkSize {
 			return nil
 		}
-		lastReported = v.read
-		return v.progress(min(v.read, progressEnd))
+		lastReported = v.bytesRead
+		return v.progress(min(v.bytesRead, progressEnd))
 	})
 	if err != nil {
 		return err
 	}
 
-	return eachUndo(table.Stack, func(id uint64, u undo) error {
-		if !u.renamedIntact() {
+	return eachUndo(table.Stack, func(id uint64, u fileUndo) error {
+		if !u.hasIntactArchive() {
 			return nil
 		}
-		return v.verifyRenamed(id, u, progressEnd)
+		return v.verifyArchivedFile(id, u, progressEnd)
 	})
 }
 
-// verifyRenamed returns ErrDamaged unless a renamed file has the digest and the size that its undo has recorded.
-func (v *verifier) verifyRenamed(id uint64, u undo, progressEnd int64) error {
-	reader, err := openContent(v.root, u.renamedPath(id), u.fileSize)
+// verifyArchivedFile checks a deleted file that the history keeps for rollbacks. It returns ErrDamaged if the file's
+// checksum or size differs from the one recorded in u.
+func (v *verifier) verifyArchivedFile(id uint64, u fileUndo, progressEnd int64) error {
+	reader, err := openContent(v.root, u.archivePath(id), u.archivedSize)
 	if err != nil {
 		return err
 	}
@@ -347,14 +349,14 @@ func (v *verifier) verifyRenamed(id uint64, u undo, progressEnd int64) error {
 	var actualDigest digest
 	err = reader.eachChunk(v.buf, func(chunkNum int64, checksums sums) error {
 		actualDigest.add(chunkNum, checksums)
-		v.read += checksums.bytes()
-		return v.progress(min(v.read, progressEnd))
+		v.bytesRead += checksums.bytes()
+		return v.progress(min(v.bytesRead, progressEnd))
 	})
 	if err != nil {
 		return err
 	}
 
-	if actualDigest != u.digest || reader.actualSize != u.fileSize {
+	if actualDigest != u.digest || reader.actualSize != u.archivedSize {
 		return ErrDamaged
 	}
 	return nil

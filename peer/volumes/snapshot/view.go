@@ -10,12 +10,12 @@ import (
 // ErrIncomplete is returned for a replica that has no snapshot to read: its initial sync has not finished, or it has been promoted.
 var ErrIncomplete = errors.New("the copy is incomplete")
 
-// View builds the current snapshot as a read-only tree, at [Tree] in the directory to. Its files are hard links to those of the replica,
+// View builds the current snapshot as a read-only tree, at [Tree] in the directory dst. Its files are hard links to those of the replica,
 // so it takes no space at first. It stays unchanged when the replica is updated or removed. Nobody may change the replica during the
 // call, and nobody may ever write to the view.
 //
 // If [Check] would find damaged files, the error is an ErrDamaged that names them.
-func (s *Store) View(to *os.Root) error {
+func (s *Store) View(dst *os.Root) error {
 	committed, err := exists(s.root, committedFile)
 	if err != nil {
 		return err
@@ -40,7 +40,7 @@ func (s *Store) View(to *os.Root) error {
 	}
 
 	err = replica.index.eachName(func(_ string, entry dirsync.Entry) error {
-		if err := s.alive(); err != nil {
+		if err := s.checkAborted(); err != nil {
 			return err
 		}
 		return s.files.unshareIfDifferent(entry)
@@ -48,17 +48,17 @@ func (s *Store) View(to *os.Root) error {
 	if err != nil {
 		return err
 	}
-	return s.link(replica.index, to)
+	return s.linkTree(replica.index, dst)
 }
 
-// unshareIfDifferent unshares a file unless it already has the wanted attributes. All hard links share their attributes,
-// so changing them for a new view would also change the older views.
+// unshareIfDifferent replaces a hard-linked file with a private copy if its attributes differ from want. Otherwise,
+// setting the attributes would also change the trees that earlier calls of View have built.
 func (f *files) unshareIfDifferent(want dirsync.Entry) error {
 	if want.ID == 0 { // not a regular file
 		return nil
 	}
 
-	name := fileOf(want.ID)
+	name := dataPath(want.ID)
 	info, err := f.root.Lstat(name)
 	if err != nil {
 		return err

@@ -26,8 +26,8 @@ type storedLineage struct {
 	Fingerprint string // of the data when this node sent it in the last of Moves; "" if it has not sent it
 }
 
-// loadLineage returns the stored lineage of a volume's current data directory.
-// If there is none, only the Identity of the result is set.
+// loadLineage reads the recorded moves of a volume between nodes. If there is no record for the current data directory,
+// only the Identity of the result is set.
 func loadLineage(parent *paths.Parent) (storedLineage, error) {
 	identity, err := parent.Identity()
 	if err != nil {
@@ -65,14 +65,15 @@ func SaveLineage(p *paths.Parent, l Lineage) error {
 	return p.SaveMeta(paths.LineageFile, storedLineage{Identity: id, Moves: l})
 }
 
-// AddMove records a new move with the volume's current fingerprint, and returns the lineage for the receiver.
-// It must be called before the final round, so that any write that the round misses changes the fingerprint.
-func AddMove(p *paths.Parent) (Lineage, error) {
-	stored, err := loadLineage(p)
+// AddMove records that a volume is being moved to another node, along with a fingerprint of its files. It returns the IDs
+// of the volume's moves, which travel with the data. Call it before the final sync, so that any write that the sync misses
+// changes the fingerprint.
+func AddMove(parent *paths.Parent) (Lineage, error) {
+	stored, err := loadLineage(parent)
 	if err != nil {
 		return nil, err
 	}
-	stored.Fingerprint, err = p.Fingerprint(p.Data)
+	stored.Fingerprint, err = parent.Fingerprint(parent.Data)
 	if err != nil {
 		return nil, err
 	}
@@ -81,13 +82,14 @@ func AddMove(p *paths.Parent) (Lineage, error) {
 	if excess := len(stored.Moves) - maxMoves; excess > 0 {
 		stored.Moves = stored.Moves[excess:]
 	}
-	return stored.Moves, p.SaveMeta(paths.LineageFile, stored)
+	return stored.Moves, parent.SaveMeta(paths.LineageFile, stored)
 }
 
-// SupersededBy checks whether the data of a volume is only an earlier state of data with the lineage newer.
-// If so, it returns the move that proves it. Otherwise, and after an error, it returns zero.
-func SupersededBy(p *paths.Parent, newer Lineage) Move {
-	stored, err := loadLineage(p)
+// SupersededBy checks whether the local data of a volume is just a leftover from moving it to another node, and so is safe
+// to replace. newer lists the moves that the replacement has been through. It returns the ID of the move that left the
+// data behind, or zero if there is no proof.
+func SupersededBy(parent *paths.Parent, newer Lineage) Move {
+	stored, err := loadLineage(parent)
 	if err != nil {
 		return 0
 	}
@@ -101,7 +103,7 @@ func SupersededBy(p *paths.Parent, newer Lineage) Move {
 	}
 
 	// The data must be unchanged since it was sent. This check walks the whole tree.
-	current, err := p.Fingerprint(p.Data)
+	current, err := parent.Fingerprint(parent.Data)
 	if err != nil || current != stored.Fingerprint {
 		return 0
 	}

@@ -43,8 +43,8 @@ func (t Timeline) Extend(at time.Time) Timeline {
 	return out
 }
 
-// Resume returns the timeline with a new span that begins at the snapshot time at. It leaves a gap, because another primary may have sent
-// snapshots during the interruption.
+// Resume records that the primary sends snapshots again after an interruption, starting at the time at. It returns the
+// timeline with a new span. The interruption stays uncovered, because another primary may have sent snapshots during it.
 func (t Timeline) Resume(at time.Time) Timeline {
 	// Cut off everything from the new snapshot on.
 	justBefore := at.Add(-time.Nanosecond)
@@ -89,20 +89,21 @@ type storedTimeline struct {
 	Spans    Timeline
 }
 
-// LoadTimeline returns the timeline of a volume. It is empty if the volume never had replicas, or if its data directory has been replaced.
-func LoadTimeline(p *paths.Parent) (Timeline, error) {
-	identity, err := p.Identity()
+// LoadTimeline returns the periods in which snapshots of a volume's data were sent to replicas. The result is empty if the
+// volume never had replicas, or if its data directory has been replaced.
+func LoadTimeline(parent *paths.Parent) (Timeline, error) {
+	identity, err := parent.Identity()
 	if err != nil {
 		return nil, err
 	}
 
 	var stored storedTimeline
-	found, err := p.LoadMeta(paths.TimelineFile, &stored)
+	found, err := parent.LoadMeta(paths.TimelineFile, &stored)
 	if err != nil {
 		return nil, err
 	}
 	if !found {
-		return loadLegacyTimeline(p), nil
+		return loadLegacyTimeline(parent), nil
 	}
 	if stored.Identity != identity {
 		return nil, nil // the data directory has been replaced

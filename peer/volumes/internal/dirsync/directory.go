@@ -23,7 +23,7 @@ type fileStat struct {
 	device, inode uint64
 	ctime         int64 // in ns since 1970
 	allocated     int64 // bytes allocated on the disk
-	linked        bool  // the inode has several names
+	hasHardLinks  bool  // the inode has several names
 	mount         bool  // the name is a mount point
 	mountKnown    bool  // the kernel has reported whether it is a mount point, as Linux does since 5.8
 }
@@ -196,7 +196,7 @@ func (d *directory) enter(base string, id uint64) (*directory, error) {
 // entry builds the [Entry] of a name from its fileStat. It adds the file ID, link target and extended attributes.
 func (d *directory) entry(base string, st fileStat) (Entry, error) {
 	entry := st.Entry
-	if st.linked && entry.isSpecial() {
+	if st.hasHardLinks && entry.isSpecial() {
 		// Hard links to special files are recognized by an ID in Extended, see SpecialLinks.
 		entry.Extended = strconv.FormatUint(st.id, 10)
 	}

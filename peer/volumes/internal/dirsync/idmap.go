@@ -21,7 +21,8 @@ func sortedIDMap(pairs []idPair) IDMap {
 	return IDMap{pairs}
 }
 
-// newIDMap returns an IDMap that includes ids, which maps source IDs to store IDs and must be one-to-one.
+// newIDMap builds an IDMap from ids, a one-to-one map of source file IDs to target file IDs. It adds pairs as needed, so
+// that no two IDs map to the same one.
 func newIDMap(ids map[uint64]uint64) IDMap {
 	var pairs []idPair
 	isTarget := map[uint64]bool{}
@@ -118,7 +119,8 @@ var matchKeys = []func(name string, e Entry) matchKey{
 	func(name string, _ Entry) matchKey { return matchKey{name: name} },                                     // changed
 }
 
-// matchFiles guesses which file of a store corresponds to each source file. It returns the store IDs by source ID.
+// matchFiles guesses which existing file of the target corresponds to each source file, so that its data need not be sent
+// again. It returns the target's file IDs by source ID.
 func (x *index) matchFiles(storeEntries map[string]Entry) map[uint64]uint64 {
 	storeIDs := map[uint64]uint64{}
 	matched := map[uint64]bool{} // by store ID

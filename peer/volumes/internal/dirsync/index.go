@@ -18,30 +18,30 @@ type index struct {
 	orphans []*inode                          // files that have lost their last name, and may get a new one in the same scan
 	count   int                               // the number of names in the tree
 
-	missed  []node          // parent and base of the names that the last walk skipped because they were moving
-	differs bool            // an Entry was added, removed or changed since this flag was last cleared
-	changes map[string]bool // the paths of those entries, for Source.Changes; nil until its first call
+	missed         []node          // parent and base of the names that the last walk skipped because they were moving
+	entriesChanged bool            // an Entry was added, removed or changed since this flag was last cleared
+	changes        map[string]bool // the paths of those entries, for Source.Changes; nil until its first call
 }
 
 // node is a directory entry in the index: one name of an inode.
 type node struct {
-	parent  *node // nil for the root
-	base    string
-	inode   *inode   // nil once the name has been removed
-	next    *node    // the next hard link to the same inode
-	entries *[]*node // a directory's entries, sorted by base; nil for other types
+	parent   *node // nil for the root
+	base     string
+	inode    *inode   // nil once the name has been removed
+	nextLink *node    // the next hard link to the same inode
+	entries  *[]*node // a directory's entries, sorted by base; nil for other types
 }
 
 // inode is what the index knows of a source file of any type, and of its counterpart in the target.
 type inode struct {
-	id       uint64 // 0 for a mount point
-	names    *node
-	mode     fs.FileMode
-	uid, gid uint32
-	racy     bool  // it was scanned so soon after a change that a further change may have left the same ctime
-	trust    trust // how far sums can be trusted to match the source file
-	stored   bool  // the target is a store, and has the file
-	written  bool  // blocks of the file were sent in this round
+	id        uint64 // 0 for a mount point
+	firstLink *node
+	mode      fs.FileMode
+	uid, gid  uint32
+	racy      bool  // it was scanned so soon after a change that a further change may have left the same ctime
+	trust     trust // how far sums can be trusted to match the source file
+	inStore   bool  // the target is a store, and has the file
+	written   bool  // blocks of the file were sent in this round
 
 	size         int64
 	mtime, ctime int64         // in ns since 1970
@@ -172,7 +172,7 @@ func (x *index) lookup(name string) *inode {
 
 // markChanged records that the Entry of a node was added, removed or changed.
 func (x *index) markChanged(n *node) {
-	x.differs = true
+	x.entriesChanged = true
 	if x.changes != nil {
 		x.changes[n.path()] = true
 	}
@@ -190,8 +190,8 @@ func (x *index) updateInode(file *inode, entry Entry, allocated int64) {
 	file.extra = newInodeExtra(entry, allocated)
 
 	if changed {
-		for name := file.names; name != nil; name = name.next {
-			x.markChanged(name)
+		for dirEntry := file.firstLink; dirEntry != nil; dirEntry = dirEntry.nextLink {
+			x.markChanged(dirEntry)
 		}
 	}
 }
@@ -212,14 +212,14 @@ func newInodeExtra(entry Entry, allocated int64) *inodeExtra {
 
 // link adds a name for an inode to the index. The caller must insert the result among the children of parent.
 func (x *index) link(parent *node, base string, file *inode) *node {
-	name := &node{parent: parent, base: base, inode: file}
+	dirEntry := &node{parent: parent, base: base, inode: file}
 	if file.mode.IsDir() {
-		name.entries = new([]*node)
+		dirEntry.entries = new([]*node)
 	}
 
 	// Prepend the name to the inode's list of hard links.
-	name.next = file.names
-	file.names = name
+	dirEntry.nextLink = file.firstLink
+	file.firstLink = dirEntry
 
 	if !file.isMountPoint() {
 		fileType := file.mode.Type()
@@ -230,22 +230,22 @@ func (x *index) link(parent *node, base string, file *inode) *node {
 	}
 
 	x.count++
-	x.markChanged(name)
-	return name
+	x.markChanged(dirEntry)
+	return dirEntry
 }
 
 // unlink removes a name and everything below it from the index. The caller must remove it from its parent's children.
-func (x *index) unlink(name *node) {
-	if name == nil {
+func (x *index) unlink(dirEntry *node) {
+	if dirEntry == nil {
 		return
 	}
-	for _, child := range name.children() {
+	for _, child := range dirEntry.children() {
 		x.unlink(child)
 	}
 
-	file := name.inode
-	file.removeName(name)
-	if file.names == nil {
+	file := dirEntry.inode
+	file.removeName(dirEntry)
+	if file.firstLink == nil {
 		if file.mode.IsRegular() {
 			// Keep the file for now, since this scan may find it under a new name.
 			x.orphans = append(x.orphans, file)
@@ -254,22 +254,22 @@ func (x *index) unlink(name *node) {
 		}
 	}
 
-	name.inode = nil
-	name.entries = nil
+	dirEntry.inode = nil
+	dirEntry.entries = nil
 	x.count--
-	x.markChanged(name)
+	x.markChanged(dirEntry)
 }
 
 // removeName removes a name from the inode's linked list of hard links. The name must be in the list.
-func (f *inode) removeName(name *node) {
-	if f.names == name {
-		f.names = name.next
+func (f *inode) removeName(dirEntry *node) {
+	if f.firstLink == dirEntry {
+		f.firstLink = dirEntry.nextLink
 		return
 	}
 
-	previous := f.names
-	for previous.next != name {
-		previous = previous.next
+	previous := f.firstLink
+	for previous.nextLink != dirEntry {
+		previous = previous.nextLink
 	}
-	previous.next = name.next
+	previous.nextLink = dirEntry.nextLink
 }

@@ -16,8 +16,8 @@ const (
 	lastSeconds = farSeconds + 220_000_000_000 // about the year 9200, which stands for all later times
 )
 
-// EncodeTime returns t as a value of [Entry.Modified]. That is nanoseconds since 1970, but the part of a time beyond
-// farSeconds in either direction is counted in microseconds, to avoid an overflow.
+// EncodeTime converts t to a value of [Entry.Modified], normally nanoseconds since 1970. Times more than farSeconds from
+// 1970 could overflow, so the excess is counted in microseconds.
 func EncodeTime(t time.Time) int64 {
 	seconds := t.Unix()
 	micros := int64(t.Nanosecond() / 1000)

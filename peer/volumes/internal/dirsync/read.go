@@ -28,7 +28,7 @@ type reader struct {
 
 	mu    sync.Mutex // guards the fields below, inode.trust and inode.written, and calls of send and Progress
 	send  func(Step) error
-	round Round
+	stats Round
 	err   error
 }
 
@@ -63,7 +63,7 @@ func (r *reader) read(files []*inode) error {
 
 	for _, file := range files {
 		err := r.dispatch(file, jobs)
-		proceed := r.record(file, readResult{err: err})
+		proceed := r.recordResult(file, readResult{err: err})
 		if !proceed {
 			break
 		}
@@ -78,7 +78,7 @@ func (r *reader) read(files []*inode) error {
 		}
 	}
 	if !r.quiescent {
-		r.round.Unstable += countUnread(files)
+		r.stats.Unstable += countUnread(files)
 	}
 	return r.err
 }
@@ -107,13 +107,13 @@ type readResult struct {
 	err       error
 }
 
-// record adds a result to the round, keeps the first error, and reports progress.
+// recordResult adds a result to the round, keeps the first error, and reports progress.
 // It returns whether the round should continue.
-func (r *reader) record(file *inode, result readResult) bool {
+func (r *reader) recordResult(file *inode, result readResult) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 
-	r.round.Read += result.bytesRead
+	r.stats.Read += result.bytesRead
 	if isExpectedChange(result.err, r.quiescent) {
 		file.trust = unread // not a failure: the next round reads the file again
 	} else if r.err == nil {
@@ -123,7 +123,7 @@ func (r *reader) record(file *inode, result readResult) bool {
 		return false
 	}
 
-	r.err = r.source.progress(r.round)
+	r.err = r.source.progress(r.stats)
 	return r.err == nil
 }
 
@@ -135,9 +135,9 @@ func (r *reader) dispatch(file *inode, jobs chan<- chunkJob) error {
 	}
 	defer shared.release()
 
-	// Settling flushes the file, which would keep paused programs waiting. Without it, the file stays unread.
+	// Skip the flush while the writers are paused, to keep the pause short. The next round then reads the file again.
 	if !r.quiescent {
-		file.trust, err = file.settle(shared.File, r.quietBefore)
+		file.trust, err = file.flushAndAssess(shared.File, r.quietBefore)
 		if err != nil && !isMoved(err) {
 			return err
 		}
@@ -161,7 +161,7 @@ func (r *reader) queueChunks(shared *sharedFile, jobs chan<- chunkJob) {
 
 		// Between two chunks, report progress and stop if the round has failed.
 		if offset > 0 {
-			proceed := r.record(file, readResult{})
+			proceed := r.recordResult(file, readResult{})
 			if !proceed {
 				return
 			}
@@ -188,7 +188,7 @@ func (h *holeFinder) isHole(offset, length int64) bool {
 
 // open opens the source file of an inode, with a reference count of one.
 func (r *reader) open(file *inode) (*sharedFile, error) {
-	name := file.names.path()
+	name := file.firstLink.path()
 	opened, err := r.source.root.OpenFile(name, os.O_RDONLY|syscall.O_NONBLOCK, 0)
 	if err != nil {
 		return nil, err
@@ -231,7 +231,7 @@ func (r *reader) work(jobs <-chan chunkJob) {
 		start := time.Now()
 		bytesRead, err := r.readChunk(job, buf)
 		job.file.release()
-		r.record(job.file.inode, readResult{bytesRead: bytesRead, err: err})
+		r.recordResult(job.file.inode, readResult{bytesRead: bytesRead, err: err})
 		busyTime += time.Since(start)
 
 		// Sleep as long as the reads took, so that programs get the disk half of the time.
@@ -288,7 +288,7 @@ func readFullAt(file *os.File, buf []byte, offset int64) (int, error) {
 func (r *reader) sendBlocks(to *sharedFile, offset int64, data []byte) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.round.Sent += int64(len(data))
+	r.stats.Sent += int64(len(data))
 	to.inode.written = true
 	if err := r.send(Step{Do: Write, Name: to.targetName, Offset: offset, Data: data}); err != nil {
 		return errors.New(err.Error()) // not wrapped, so that isMoved never takes it for a change of the source

@@ -38,8 +38,8 @@ const (
 	wholeSubtree
 )
 
-// visit rescans the name base in dir. old is the name's node from the last scan, or nil.
-// Even after an error, it returns the node that replaces old, which is nil if the name is not indexed.
+// visit updates the index for the entry base of dir. old is the entry's node from the last scan, or nil. It returns the
+// node that the parent should now hold, even after an error. A nil node means that the entry is left out.
 func (s scanner) visit(dir *directory, parent *node, base string, old *node, depth scanDepth) (*node, error) {
 	st, err := dir.stat(base)
 	if err != nil {
@@ -80,25 +80,25 @@ func (s scanner) inodeFor(st fileStat, old *node) *inode {
 }
 
 // descend rescans the contents of a name in dir, if the name is a directory and not a mount point.
-func (s scanner) descend(dir *directory, name *node, st fileStat) error {
+func (s scanner) descend(dir *directory, dirEntry *node, st fileStat) error {
 	if !st.canDescend() {
 		return nil
 	}
 
-	subdir, err := dir.enter(name.base, st.id)
+	subdir, err := dir.enter(dirEntry.base, st.id)
 	if err != nil {
 		return err
 	}
 	defer subdir.close()
-	return s.scanChildren(subdir, name)
+	return s.scanChildren(subdir, dirEntry)
 }
 
-// refresh updates an inode from st. If the file has changed, its content is marked as unread.
+// refresh updates the indexed metadata of a file from st. If the file has changed, it is marked to be read again.
 func (s scanner) refresh(dir *directory, base string, file *inode, st fileStat) error {
 	// Compare more than the ctime: a write sets the ctime when it begins, so the size can still grow later.
 	isNew := file.ctimeSeen == 0
 	changed := isNew || !file.matches(st)
-	mayHaveChanged := changed || file.racy // a racy file can change and keep its ctime
+	mayHaveChanged := changed || file.racy // racy: last scanned so soon after a write that the ctime may hide another
 	if !mayHaveChanged {
 		return nil
 	}
@@ -226,7 +226,8 @@ func (r rescanSet) sortedDirs(root *node) []*node {
 	})
 }
 
-// namesToRescan returns the names that a report lists, and the names that the last walk has missed.
+// namesToRescan returns the directory entries that may have changed: those that the kernel has reported, and those that
+// the last full scan skipped because they were being moved.
 func (s scanner) namesToRescan(report *watch.Report) rescanSet {
 	pending := rescanSet{}
 	for file := range report.Files {
@@ -240,7 +241,7 @@ func (s scanner) namesToRescan(report *watch.Report) rescanSet {
 		if dir == nil {
 			continue
 		}
-		for parent := dir.names; parent != nil; parent = parent.next {
+		for parent := dir.firstLink; parent != nil; parent = parent.nextLink {
 			pending.add(parent, name.Base, wholeSubtree)
 		}
 	}
@@ -258,9 +259,9 @@ func (s scanner) addNamesOfInode(pending rescanSet, id uint64) {
 			continue
 		}
 
-		for name := file.names; name != nil; name = name.next {
-			if name != s.top { // the root is always rescanned
-				pending.add(name.parent, name.base, nameOnly)
+		for dirEntry := file.firstLink; dirEntry != nil; dirEntry = dirEntry.nextLink {
+			if dirEntry != s.top { // the root is always rescanned
+				pending.add(dirEntry.parent, dirEntry.base, nameOnly)
 			}
 		}
 	}

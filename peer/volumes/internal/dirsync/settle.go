@@ -53,8 +53,9 @@ func (f *inode) isQuiet(cutoff int64) bool {
 	return f.ctime < cutoff || uptime()-f.ctimeSeen >= settleTime
 }
 
-// settle flushes a file, and returns how far a read that begins now can be trusted.
-func (f *inode) settle(file *os.File, quietCutoff int64) (trust, error) {
+// flushAndAssess flushes a file that is about to be read, and returns whether that read will be final (settled) or may
+// have to be repeated. A file whose ctime is before quietCutoff is assumed to have no write in progress.
+func (f *inode) flushAndAssess(file *os.File, quietCutoff int64) (trust, error) {
 	racy := f.isRacy(f.ctime, time.Now())
 	quiet := f.isQuiet(quietCutoff)
 

@@ -11,11 +11,11 @@ import (
 // Source is the sending side of a sync: a directory tree, and what is known of its target. It is not safe for concurrent use.
 type Source struct {
 	index
-	root     *os.Root
-	target   State  // the target's initial state; after the first round, only the Entries of a plain tree, with source IDs
-	imported bool   // the first round has moved the initial state into the index
-	present  int64  // the value for Round.Present
-	store    *store // nil unless the target is a store, see NewStoreSource
+	root         *os.Root
+	target       State  // the target's initial state; after the first round, only the Entries of a plain tree, with source IDs
+	imported     bool   // the first round has moved the initial state into the index
+	presentBytes int64  // the value for Round.Present
+	store        *store // nil unless the target is a store, see NewStoreSource
 
 	// Throttled makes rounds sleep as long as they read, to leave the disk to other programs half of the time. It has no effect on rounds
 	// during which nobody writes.
@@ -76,19 +76,19 @@ func (s *Source) round(opts roundOptions, send func(Step) error) (Round, error) 
 		s.importState()
 	}
 
-	in := &reader{source: s, quiescent: opts.quiescent, quietBefore: quietBefore(), send: send}
-	stale := s.staleFiles(in, opts, readAll)
-	if err := s.progress(in.round); err != nil {
-		return in.round, err
+	fileReader := &reader{source: s, quiescent: opts.quiescent, quietBefore: quietBefore(), send: send}
+	stale := s.staleFiles(fileReader, opts, readAll)
+	if err := s.progress(fileReader.stats); err != nil {
+		return fileReader.stats, err
 	}
-	if err := s.syncTarget(in, stale); err != nil {
-		return in.round, err
+	if err := s.syncTarget(fileReader, stale); err != nil {
+		return fileReader.stats, err
 	}
 
-	stats := in.round
+	stats := fileReader.stats
 	contentUnchanged := stats.Sent == 0 && stats.Unstable == 0
-	stats.Unchanged = contentUnchanged && !s.differs
-	s.differs = false
+	stats.Unchanged = contentUnchanged && !s.entriesChanged
+	s.entriesChanged = false
 	return stats, nil
 }
 
@@ -121,10 +121,11 @@ func (s *Source) scan(opts roundOptions, readAll bool) error {
 	return err
 }
 
-// dropOrphans drops the regular files that have lost all their names from the index, and queues their removal from a store.
+// dropOrphans removes from the index the regular files whose last hard link was deleted. If the target stores such a file
+// by ID, it queues the removal there too.
 func (s *Source) dropOrphans() {
 	for _, file := range s.orphans {
-		if file.names != nil {
+		if file.firstLink != nil {
 			continue // the scan has found the file under a new name
 		}
 		if s.files[file.id] != file {
@@ -132,7 +133,7 @@ func (s *Source) dropOrphans() {
 		}
 
 		delete(s.files, file.id)
-		if file.stored {
+		if file.inStore {
 			s.store.pendingRemovals = append(s.store.pendingRemovals, file.id)
 		}
 	}
@@ -141,15 +142,15 @@ func (s *Source) dropOrphans() {
 
 // staleFiles returns the files that this round has to read, and marks them as unread.
 // It also adds the sizes of all files to the round's statistics.
-func (s *Source) staleFiles(in *reader, opts roundOptions, readAll bool) []*inode {
-	stats := &in.round
-	stats.Present = s.present
+func (s *Source) staleFiles(fileReader *reader, opts roundOptions, readAll bool) []*inode {
+	stats := &fileReader.stats
+	stats.Present = s.presentBytes
 
 	var stale []*inode
 	for _, file := range s.files {
 		stats.Size += file.size
 		stats.Allocated += file.allocated()
-		if readAll || file.needsRead(opts, in.quietBefore) {
+		if readAll || file.needsRead(opts, fileReader.quietBefore) {
 			file.trust = unread
 			stale = append(stale, file)
 		}
@@ -160,7 +161,8 @@ func (s *Source) staleFiles(in *reader, opts roundOptions, readAll bool) []*inod
 	return stale
 }
 
-// needsRead reports whether a round with these options has to read the file.
+// needsRead reports whether a sync round has to read the file to look for changes. A file whose ctime is before
+// quietCutoff is assumed to have no write in progress.
 func (f *inode) needsRead(opts roundOptions, quietCutoff int64) bool {
 	if f.trust == unread {
 		return true
@@ -200,13 +202,13 @@ func (s *Source) importState() {
 func (s *Source) importFile(file *inode, target Entry) {
 	sums := s.target.sumsOf(target)
 	if file == nil {
-		s.present += sums.dataBytes(target.Size)
+		s.presentBytes += sums.dataBytes(target.Size)
 		return
 	}
 
 	file.targetSize = target.Size
 	file.sums = sums
-	s.present += min(target.Size, file.allocated()) // includes allocated zeros, which need not be sent either
+	s.presentBytes += min(target.Size, file.allocated()) // includes allocated zeros, which need not be sent either
 }
 
 // Len returns the number of paths that the tree had in the last round.

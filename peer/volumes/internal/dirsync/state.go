@@ -18,7 +18,8 @@ type State struct {
 	Sparse map[uint64]map[int64][]uint64
 }
 
-// ScanSparse reads a tree to which nobody writes, and returns its state. Files with large holes are in Sparse.
+// ScanSparse returns the entries and block hashes of a tree to which nobody writes. The hashes of files with large holes
+// are in State.Sparse, and the others in State.Sums.
 func ScanSparse(root *os.Root) (State, error) {
 	// A round against an empty target hashes all files. Its steps are not needed.
 	source := NewStoreSource(root, State{})
@@ -48,7 +49,8 @@ func ScanSparse(root *os.Root) (State, error) {
 	return state, nil
 }
 
-// Dense returns the state with all files in Sums. There, a hole of 1 GiB takes 1 MiB of memory.
+// Dense returns the state with the hashes in Sparse expanded into Sums, for older nodes that do not know Sparse. A hole of
+// 1 GiB then takes 1 MiB of memory.
 func (s State) Dense() State {
 	if len(s.Sparse) == 0 {
 		return State{Entries: s.Entries, Sums: s.Sums}

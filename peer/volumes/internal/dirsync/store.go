@@ -9,7 +9,7 @@ import (
 // store is the extra state of a [Source] whose target is a store, see [NewStoreSource].
 type store struct {
 	pendingRemovals []uint64         // the IDs of files that the store still has and the source has lost
-	names           map[string]Entry // the store's entries as given to Source.Match; nil after the first round
+	entries         map[string]Entry // the store's entries as given to Source.Match; nil after the first round
 	ids             *IDMap
 }
 
@@ -31,15 +31,15 @@ func storeName(id uint64) string { return strconv.FormatUint(id, 10) }
 // store's entries, with its own IDs. Match must be called before the first round, which fills in the returned map before it sends a step.
 // The caller must pass all steps and entries for this store through that map, also after a [Source.Merge].
 func (s *Source) Match(names map[string]Entry) *IDMap {
-	s.store.names = names
+	s.store.entries = names
 	return s.store.ids
 }
 
-// importStoreState matches the files that a store already has with the source files, and records them in the index.
-// Files without a match are queued for removal.
+// importStoreState runs in the first round to a target that names its files by ID. It pairs the target's existing files
+// with source files, so that their data is reused, and queues the rest for removal.
 func (s *Source) importStoreState() {
-	// Fill in the map that Match has returned.
-	*s.store.ids = newIDMap(s.matchFiles(s.store.names))
+	// Assign through the pointer, which Source.Match has already handed to its caller.
+	*s.store.ids = newIDMap(s.matchFiles(s.store.entries))
 	toSourceID := s.store.ids.inverse()
 
 	for name, entry := range s.target.Entries {
@@ -52,7 +52,7 @@ func (s *Source) importStoreState() {
 		file := s.files[sourceID]
 		s.importFile(file, entry)
 		if file != nil {
-			file.stored = true
+			file.inStore = true
 		} else {
 			s.store.pendingRemovals = append(s.store.pendingRemovals, sourceID)
 		}
@@ -61,28 +61,29 @@ func (s *Source) importStoreState() {
 
 	// The initial state is no longer needed.
 	s.target = State{}
-	s.store.names = nil
+	s.store.entries = nil
 }
 
-// syncStore sends the steps of one round to a store: removals, then new files and sizes, then the changed blocks of the stale files.
-func (s *Source) syncStore(in *reader, stale []*inode) error {
-	if err := s.store.sendRemovals(in.send); err != nil {
+// syncStore brings a store (a target that names its files by ID) up to date. It sends removals first, then new files and
+// sizes, and then the changed blocks of the stale files.
+func (s *Source) syncStore(fileReader *reader, stale []*inode) error {
+	if err := s.store.sendRemovals(fileReader.send); err != nil {
 		return err
 	}
 
 	for _, file := range stale {
 		name := storeName(file.id)
-		if !file.stored {
-			file.stored = true
-			if err := in.send(Step{Do: Create, Name: name}); err != nil {
+		if !file.inStore {
+			file.inStore = true
+			if err := fileReader.send(Step{Do: Create, Name: name}); err != nil {
 				return err
 			}
 		}
-		if err := file.resize(name, in.send); err != nil {
+		if err := file.resize(name, fileReader.send); err != nil {
 			return err
 		}
 	}
-	return in.read(stale)
+	return fileReader.read(stale)
 }
 
 // sendRemovals sends the pending removals. After an error, those that were not passed to send stay pending.
@@ -98,11 +99,11 @@ func (s *store) sendRemovals(send func(Step) error) error {
 	return nil
 }
 
-// Merge makes s serve the stores of other too, so that the tree is read only once. Both sources must just have
-// completed a round of the same tree, and other is unusable afterwards.
+// Merge makes s sync to the targets of other too, so that the tree is read only once. All targets must be stores, see
+// [NewStoreSource]. Both sources must just have synced the same tree, and other is unusable afterwards.
 //
-// Merge gives all stores the same files and sizes, using sendOwn for the stores of s and sendOther for the rest.
-// The next round sends the blocks in which the stores differ.
+// Merge gives all targets the same files and sizes. sendOwn sends to the targets of s, and sendOther to those of other.
+// The next round sends the blocks that still differ.
 func (s *Source) Merge(other *Source, sendOwn, sendOther func(Step) error) error {
 	// Remove the files that only the other stores have.
 	for id := range other.files {
@@ -129,8 +130,8 @@ func (s *Source) Merge(other *Source, sendOwn, sendOther func(Step) error) error
 	return nil
 }
 
-// merge reconciles two stored versions of a file. It truncates the longer version, and makes the next round send
-// the blocks that differ.
+// merge reconciles the versions of a file on two sets of targets, for [Source.Merge]. It truncates the longer version, and
+// makes the next round send the blocks that differ.
 func (f *inode) merge(other *inode, sendOwn, sendOther func(Step) error) error {
 	if f.targetSize != other.targetSize {
 		var err error
@@ -158,8 +159,8 @@ func (f *inode) truncateInStore(size int64, send func(Step) error) error {
 	return nil
 }
 
-// invalidateDifferences invalidates the block hashes that differ from those of other, which must have the same size.
-// If there are any, it marks the file as unread.
+// invalidateDifferences makes the next round resend the blocks in which two targets' versions of a file differ. Both
+// versions must have the same size.
 func (f *inode) invalidateDifferences(other *inode) {
 	blockCount := blocksIn(f.targetSize)
 	chunks := append(f.sums.chunks(), other.sums.chunks()...) // all other chunks are zeros in both files

@@ -14,8 +14,8 @@ import (
 
 // The suffixes of the hidden names that exist next to two directories while they are swapped by renames.
 const (
-	swapMarker = ".orch-swap"    // next to each directory: a symbolic link to the other one
-	swapSpare  = ".orch-swapped" // next to the second directory: its temporary name during the swap
+	swapMarker     = ".orch-swap"    // next to each directory: a symbolic link to the other one
+	swapTempSuffix = ".orch-swapped" // next to the second directory: its temporary name during the swap
 )
 
 // swapping is held during a swap by renames, so that [RecoverSwap] does not mistake it for one that a crash has interrupted.
@@ -71,7 +71,7 @@ func runSteps(steps []func() error) error {
 // swapSteps returns the steps that swap two directories by renames, without the final removal of the markers. Each step is durable when
 // it returns.
 func swapSteps(a, b string) []func() error {
-	spare := hiddenSibling(b, swapSpare)
+	spare := hiddenSibling(b, swapTempSuffix)
 	return []func() error{
 		func() error { return writeSwapMarker(a, b) },
 		func() error { return writeSwapMarker(b, a) },
@@ -143,8 +143,8 @@ func followLinks(name string) string {
 	return current
 }
 
-// recoverSwap restores both names of a swap that has left a marker next to dir, and removes the markers.
-// The caller must hold the swapping mutex.
+// recoverSwap cleans up after a swap of dir with another directory, which may have been interrupted. A marker link next to
+// dir names the other directory. The caller must hold the swapping mutex.
 func recoverSwap(dir string) error {
 	relativeOther, err := os.Readlink(hiddenSibling(dir, swapMarker))
 	if errors.Is(err, fs.ErrNotExist) {
@@ -161,16 +161,17 @@ func recoverSwap(dir string) error {
 	other := filepath.Join(parent, relativeOther)
 
 	// Either directory may be the one that was moved to a temporary name.
-	if err := errors.Join(restoreSpare(dir, other), restoreSpare(other, dir)); err != nil {
+	if err := errors.Join(restoreFromTempName(dir, other), restoreFromTempName(other, dir)); err != nil {
 		return err
 	}
 	return errors.Join(removeSwapMarker(other), removeSwapMarker(dir))
 }
 
-// restoreSpare looks for a directory under the temporary name of b, and renames it to whichever of a and b is free.
-// An empty directory counts as free, since the engine may have created it after the crash.
-func restoreSpare(a, b string) error {
-	spare := hiddenSibling(b, swapSpare)
+// restoreFromTempName recovers from an interrupted swap of the directories a and b. If b was left under its temporary
+// name, it is renamed to whichever of the two paths is free. An empty directory counts as free, since Docker may have
+// created it after the crash.
+func restoreFromTempName(a, b string) error {
+	spare := hiddenSibling(b, swapTempSuffix)
 	if !exists(spare) {
 		return nil
 	}

@@ -30,7 +30,7 @@ func statAt(f *os.File, base string, cached bool) (fileStat, error) {
 	err := unix.Statx(int(f.Fd()), base, flags|syncFlag, unix.STATX_BASIC_STATS, &raw)
 	if errors.Is(err, unix.ENOSYS) || errors.Is(err, unix.EPERM) {
 		// statx is not available before Linux 4.11, or under an old seccomp filter.
-		raw, err = oldStat(f, base, flags)
+		raw, err = emulateStatx(f, base, flags)
 	}
 	if errors.Is(err, unix.EINTR) {
 		return statAt(f, base, cached)
@@ -53,19 +53,19 @@ func fromStatx(raw *unix.Statx_t) fileStat {
 	}
 
 	return fileStat{
-		Entry:      entry,
-		device:     unix.Mkdev(raw.Dev_major, raw.Dev_minor),
-		inode:      raw.Ino,
-		linked:     raw.Nlink > 1,
-		ctime:      raw.Ctime.Sec*1e9 + int64(raw.Ctime.Nsec),
-		allocated:  int64(raw.Blocks) * 512,
-		mount:      raw.Attributes&unix.STATX_ATTR_MOUNT_ROOT != 0,
-		mountKnown: raw.Attributes_mask&unix.STATX_ATTR_MOUNT_ROOT != 0,
+		Entry:        entry,
+		device:       unix.Mkdev(raw.Dev_major, raw.Dev_minor),
+		inode:        raw.Ino,
+		hasHardLinks: raw.Nlink > 1,
+		ctime:        raw.Ctime.Sec*1e9 + int64(raw.Ctime.Nsec),
+		allocated:    int64(raw.Blocks) * 512, // statx counts in units of 512 bytes
+		mount:        raw.Attributes&unix.STATX_ATTR_MOUNT_ROOT != 0,
+		mountKnown:   raw.Attributes_mask&unix.STATX_ATTR_MOUNT_ROOT != 0,
 	}
 }
 
-// oldStat emulates statx(2) with fstatat(2).
-func oldStat(f *os.File, base string, flags int) (unix.Statx_t, error) {
+// emulateStatx emulates statx(2) with fstatat(2).
+func emulateStatx(f *os.File, base string, flags int) (unix.Statx_t, error) {
 	var st unix.Stat_t
 	if err := unix.Fstatat(int(f.Fd()), base, &st, flags); err != nil {
 		return unix.Statx_t{}, err
@@ -126,7 +126,7 @@ var reliableCtime = []int64{unix.EXT4_SUPER_MAGIC, unix.XFS_SUPER_MAGIC, unix.BT
 func (s *Source) CtimeUnreliable() bool {
 	dir, err := s.root.Open(".")
 	if err != nil {
-		return true
+		return true // assume the worst
 	}
 	defer dir.Close()
 

@@ -17,13 +17,13 @@ type treeSync struct {
 	parked        map[uint64]bool   // the IDs of the files that are parked in the target
 }
 
-// syncTree sends the steps of one round to a target that is a plain directory tree: first names and sizes, then the changed blocks of the
-// stale files, then attributes.
-func (s *Source) syncTree(in *reader, stale []*inode) error {
+// syncTree brings a target that is a plain directory tree up to date. It sends paths and sizes first, then the changed
+// blocks of the stale files, and attributes last.
+func (s *Source) syncTree(fileReader *reader, stale []*inode) error {
 	tree := treeSync{
 		source:        s,
 		sourceEntries: s.Names(),
-		send:          in.send,
+		send:          fileReader.send,
 		special:       SpecialLinks{},
 		touchedDirs:   map[string]bool{},
 		targetNames:   map[uint64]string{},
@@ -32,7 +32,7 @@ func (s *Source) syncTree(in *reader, stale []*inode) error {
 	if err := tree.syncNames(); err != nil {
 		return err
 	}
-	if err := in.read(stale); err != nil {
+	if err := fileReader.read(stale); err != nil {
 		return err
 	}
 	err := tree.syncAttributes()
@@ -81,11 +81,12 @@ func (s *Source) importByPath(name string, target Entry, matched map[uint64]bool
 	}
 
 	const unmatchedBit = 1 << 63 // no inode number has this bit
-	s.importFile(nil, target)
+	s.importFile(nil, target)    // only counts the bytes that the target already has
 	return target.ID | unmatchedBit
 }
 
-// syncNames sends the steps that remove, rename and create names until the target has those of the source, and that resize its files.
+// syncNames gives the target the same paths and file sizes as the source. A file that was renamed is parked outside the
+// tree until its new path is created.
 func (t *treeSync) syncNames() error {
 	if err := t.removeNames(); err != nil {
 		return err
@@ -190,7 +191,7 @@ func (t *treeSync) sendNameChange(step Step) error {
 	return t.send(step)
 }
 
-// syncAttributes sends the owner, mode, mtime and extended attributes of each name for which those of the target may differ.
+// syncAttributes sends the owner, mode, mtime and extended attributes of each path where the target may be out of date.
 func (t *treeSync) syncAttributes() error {
 	for _, name := range childrenFirst(t.sourceEntries) {
 		entry := t.sourceEntries[name]

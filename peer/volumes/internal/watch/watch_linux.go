@@ -98,7 +98,8 @@ func (w *Watcher) readEvents() error {
 	}
 }
 
-// add adds the inode of a handle to the report. If base names an entry in that inode, it adds the entry too.
+// add records one fanotify event in the report. h identifies the changed file or directory, and base is the changed entry
+// of that directory, if any.
 func (w *Watcher) add(h handle, base string) error {
 	file, cached := w.resolved[h]
 	if !cached {

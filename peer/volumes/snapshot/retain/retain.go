@@ -17,13 +17,13 @@ const (
 )
 
 const (
-	minBudget    = 1 << 30          // the bytes that the history may take even if the volume is smaller
-	fewSnapshots = 8                // of at most so many, the oldest is dropped for room; of more, every second one
-	maxLossGap   = 10 * time.Minute // a loss may pause for this long and still count as the same one
-	largeShare   = 10               // a loss is large if it takes at least 1/10 of the volume
-	shrinkShare  = 1000             // a loss may begin when the volume shrinks by 1/1000, however much is overwritten
-	jumpFactor   = 4                // transitions whose lost bytes differ by more than this factor have different causes
-	maxLosses    = 16               // the most losses that a ledger keeps, of the ended and of the ongoing ones each
+	minBudget        = 1 << 30          // the bytes that the history may take even if the volume is smaller
+	fewSnapshots     = 8                // of at most so many, the oldest is dropped for room; of more, every second one
+	maxLossGap       = 10 * time.Minute // a loss may pause for this long and still count as the same one
+	largeLossDivisor = 10               // a loss is large if it takes at least 1/10 of the volume
+	shrinkDivisor    = 1000             // a loss may begin when the volume shrinks by 1/1000, however much is overwritten
+	spikeFactor      = 4                // transitions whose lost bytes differ by more than this factor have different causes
+	maxLosses        = 16               // the most losses that a ledger keeps, of the ended and of the ongoing ones each
 )
 
 // Transition describes the change of a replica from one snapshot to the next. It is stored as JSON, so its fields must keep their names.
@@ -66,11 +66,11 @@ type Loss struct {
 	Ended bool
 }
 
-// weight says how valuable the snapshot before the loss is. It is 0 unless the loss is large. Deleted data count more than overwritten
+// severity says how valuable the snapshot before the loss is. It is 0 unless the loss is large. Deleted data count more than overwritten
 // ones, and of those only the first hour counts, since a database overwrites all day.
-func (l Loss) weight() int64 {
+func (l Loss) severity() int64 {
 	sizeBefore := l.First.Before
-	if l.Bytes < sizeBefore/largeShare {
+	if l.Bytes < sizeBefore/largeLossDivisor {
 		return 0
 	}
 	lostInFirstHour := min(l.Early, sizeBefore)
@@ -78,7 +78,8 @@ func (l Loss) weight() int64 {
 	return lostInFirstHour + 2*deleted
 }
 
-// Observe updates the peaks and losses with a transition. It ignores one that is not later than the last that it has seen.
+// Observe records one update of the volume, in order to track the volume's peak size and to detect losses of data, such as
+// mass deletions. It ignores an update that is not newer than the last one.
 func (l *Ledger) Observe(t Transition) {
 	var previous Transition // zero before the first transition
 	if l.Last != nil {
@@ -91,47 +92,48 @@ func (l *Ledger) Observe(t Transition) {
 	l.Clock = max(l.Clock, t.Clock)
 	l.observePeak(t.Clock, max(t.Before, t.After))
 
-	jump := l.isJump(previous, t)
+	spike := l.isSpike(previous, t)
 	for i := range l.Losses {
-		l.Losses[i].follow(previous, t, jump)
+		l.Losses[i].follow(previous, t, spike)
 	}
-	if startsLoss(previous, t, jump) {
+	if startsLoss(previous, t, spike) {
 		l.Losses = append(l.Losses, newLoss(t))
 	}
 	l.prune()
 }
 
-// isJump reports whether t lost far more data than usual.
-func (l *Ledger) isJump(previous, t Transition) bool {
+// isSpike reports whether the update t deleted or overwrote far more data than usual. previous is the update before it.
+func (l *Ledger) isSpike(previous, t Transition) bool {
 	var usualLost int64 // the most bytes that one transition of an ongoing loss has lost
 	for _, loss := range l.Losses {
 		if !loss.Ended {
 			usualLost = max(usualLost, loss.Most)
 		}
 	}
-	if t.Lost > jumpFactor*usualLost {
+	if t.Lost > spikeFactor*usualLost {
 		return true
 	}
 
-	largeShareOfVolume := t.Lost >= t.Before/largeShare
+	largeShareOfVolume := t.Lost >= t.Before/largeLossDivisor
 	moreThanDoubled := t.Lost > 2*previous.Lost
 	return largeShareOfVolume && moreThanDoubled
 }
 
-// startsLoss reports whether t begins a new loss. jump says that t lost far more data than usual.
-func startsLoss(previous, t Transition, jump bool) bool {
+// startsLoss reports whether the update t begins a new episode of data loss, such as a mass deletion. previous is the
+// update before it. spike says that t destroyed far more data than usual.
+func startsLoss(previous, t Transition, spike bool) bool {
 	if t.Lost <= 0 {
 		return false
 	}
-	if jump {
+	if spike {
 		return true
 	}
 	if pause := t.Clock - previous.Clock; pause > maxLossGap {
 		return true
 	}
 
-	shrinksNoticeably := t.shrinkage() > t.Before/shrinkShare
-	shrinksMuchFaster := t.shrinkage() > jumpFactor*previous.shrinkage()
+	shrinksNoticeably := t.shrinkage() > t.Before/shrinkDivisor
+	shrinksMuchFaster := t.shrinkage() > spikeFactor*previous.shrinkage()
 	return shrinksNoticeably && shrinksMuchFaster
 }
 
@@ -148,18 +150,18 @@ func newLoss(t Transition) Loss {
 	}
 }
 
-// follow updates an ongoing loss with the next transition t, which may extend or end it. jump says that t lost far more
+// follow extends or ends this episode of data loss, depending on the next update t. spike says that t destroyed far more
 // data than usual.
-func (l *Loss) follow(previous, t Transition, jump bool) {
+func (l *Loss) follow(previous, t Transition, spike bool) {
 	if l.Ended {
 		return
 	}
-	if jump && !l.isSameEvent(previous, t) {
+	if spike && !l.isSameEvent(previous, t) {
 		l.Ended = true
 		return
 	}
 
-	keepsLosing := t.Lost >= l.First.Lost/jumpFactor
+	keepsLosing := t.Lost >= l.First.Lost/spikeFactor
 	if keepsLosing {
 		l.extend(t)
 		return
@@ -169,7 +171,8 @@ func (l *Loss) follow(previous, t Transition, jump bool) {
 	}
 }
 
-// isSameEvent reports whether t may have the same cause as the loss, although it lost far more data.
+// isSameEvent reports whether the update t, which destroyed far more data than usual, is still part of this episode of
+// data loss. previous is the update before t.
 func (l *Loss) isSameEvent(previous, t Transition) bool {
 	// The loss so far may be just the start of the event.
 	startedRecently := t.Clock-l.First.Clock <= maxLossGap
@@ -183,7 +186,7 @@ func (l *Loss) isSameEvent(previous, t Transition) bool {
 		return false
 	}
 	mostlyDeleted := 2*l.First.shrinkage() > l.First.Lost
-	stillShrinking := t.shrinkage() >= l.First.shrinkage()/jumpFactor
+	stillShrinking := t.shrinkage() >= l.First.shrinkage()/spikeFactor
 	return mostlyDeleted && stillShrinking
 }
 
@@ -229,7 +232,8 @@ func (l *Ledger) ObserveIdle() {
 	l.prune()
 }
 
-// prune forgets the peaks and losses that are too old or too small to matter.
+// prune forgets the peak sizes and the episodes of data loss that are too old or too small to affect which snapshots are
+// kept.
 func (l *Ledger) prune() {
 	l.Peaks = slices.DeleteFunc(l.Peaks, func(peak Peak) bool { return l.Expired(peak.Clock) })
 	l.Losses = slices.DeleteFunc(l.Losses, l.isObsolete)
@@ -254,19 +258,19 @@ func (l *Ledger) isObsolete(loss Loss) bool {
 	if l.Expired(loss.First.Clock) {
 		return true
 	}
-	return loss.Ended && loss.weight() == 0
+	return loss.Ended && loss.severity() == 0
 }
 
-// limitLosses removes the candidates with the least weight from the ledger, so that at most maxLosses of them remain.
+// limitLosses removes the candidates with the least severity from the ledger, so that at most maxLosses of them remain.
 func (l *Ledger) limitLosses(candidates []Loss) {
 	excess := len(candidates) - maxLosses
 	if excess <= 0 {
 		return
 	}
 
-	slices.SortStableFunc(candidates, func(a, b Loss) int { return cmp.Compare(a.weight(), b.weight()) })
-	lightest := candidates[:excess]
-	l.Losses = slices.DeleteFunc(l.Losses, func(loss Loss) bool { return slices.Contains(lightest, loss) })
+	slices.SortStableFunc(candidates, func(a, b Loss) int { return cmp.Compare(a.severity(), b.severity()) })
+	mildest := candidates[:excess]
+	l.Losses = slices.DeleteFunc(l.Losses, func(loss Loss) bool { return slices.Contains(mildest, loss) })
 }
 
 // Expired reports whether a snapshot that was replaced at that value of Clock is too old to be kept.
@@ -323,8 +327,8 @@ func (l *Ledger) isProtected(snapshot Snapshot) bool {
 	return beforeLoss
 }
 
-// KeepUnderPressure is like Keep for when disk space is short: it drops at least one snapshot. Those before large losses are dropped
-// last, and the one before the largest loss is the very last.
+// KeepUnderPressure reports for each snapshot whether to keep it when disk space is short. It drops at least one.
+// Snapshots taken just before a large loss of data are dropped last, in order of severity.
 func (l *Ledger) KeepUnderPressure(all []Snapshot) []bool {
 	var ordinary []int // the indexes of the snapshots that no loss follows
 	for i, snapshot := range all {
@@ -342,23 +346,24 @@ func (l *Ledger) KeepUnderPressure(all []Snapshot) []bool {
 	case len(ordinary) > 0: // drop the oldest
 		keep[ordinary[0]] = false
 	case len(all) > 0:
-		keep[l.beforeLightestLoss(all)] = false
+		keep[l.indexBeforeMildestLoss(all)] = false
 	}
 	return keep
 }
 
-// beforeLightestLoss returns the index of the snapshot whose loss has the least weight. A loss must follow each snapshot.
-func (l *Ledger) beforeLightestLoss(snapshots []Snapshot) int {
-	lightest := 0
-	leastWeight := int64(-1) // none yet
+// indexBeforeMildestLoss picks the least valuable of snapshots that were each taken just before a loss of data. It returns
+// the index of the one whose loss was the least severe.
+func (l *Ledger) indexBeforeMildestLoss(snapshots []Snapshot) int {
+	mildest := 0
+	leastSeverity := int64(-1) // none yet
 	for i, snapshot := range snapshots {
 		loss, _ := l.lossAfter(snapshot)
-		if leastWeight < 0 || loss.weight() < leastWeight {
-			lightest = i
-			leastWeight = loss.weight()
+		if leastSeverity < 0 || loss.severity() < leastSeverity {
+			mildest = i
+			leastSeverity = loss.severity()
 		}
 	}
-	return lightest
+	return mildest
 }
 
 // Fits reports whether a history may stay as large as it is. The arguments are the bytes in its undo records, the bytes in
@@ -371,8 +376,8 @@ func (l *Ledger) Fits(copied, renamed, free int64) bool {
 	return copied+renamed <= l.budget()
 }
 
-// budget returns the bytes that a history may take: the volume's largest size in the last week, at least minBudget, plus
-// its largest loss.
+// budget returns the most bytes that old snapshots may take. That is the volume's peak size in the last week (at least
+// minBudget), plus enough to undo the largest recent loss of data.
 func (l *Ledger) budget() int64 {
 	largestSize := int64(minBudget)
 	for _, peak := range l.Peaks {
@@ -381,7 +386,7 @@ func (l *Ledger) budget() int64 {
 
 	var largestLoss int64
 	for _, loss := range l.Losses {
-		if loss.weight() > 0 {
+		if loss.severity() > 0 {
 			lost := min(loss.Bytes, loss.First.Before) // at most the whole volume
 			largestLoss = max(largestLoss, lost)
 		}

@@ -43,7 +43,8 @@ func (s Stack) Changes(prefix, from []byte, do func(key, value []byte) error) er
 	return s.Ranked(prefix, from, func(_ int, key, value []byte) error { return do(key, value) })
 }
 
-// Ranked is like Changes, and also passes the index in the stack of the table that has the value.
+// Ranked calls do, in key order, for each key that has the prefix and is not less than from. Deleted keys are included,
+// with an empty value. rank is the position in the stack of the table that supplies the value.
 func (s Stack) Ranked(prefix, from []byte, do func(rank int, key, value []byte) error) error {
 	queue := make(cursorQueue, 0, len(s))
 	for rank, table := range s {

@@ -151,8 +151,8 @@ func cutChecksum(buf []byte) ([]byte, bool) {
 
 var errMalformed = fmt.Errorf("%w: an index table is malformed", ErrDamaged)
 
-// cut splits b after its first field, which is prefixed with its length as a uvarint.
-func cut(b []byte) (field, rest []byte, err error) {
+// cutField splits b after its first field, which is prefixed with its length as a uvarint.
+func cutField(b []byte) (field, rest []byte, err error) {
 	size, n := binary.Uvarint(b)
 	if n <= 0 || size > uint64(len(b)-n) {
 		return nil, nil, errMalformed
@@ -182,7 +182,7 @@ func (t *Table) readDirectory() error {
 		if size > uint64(t.dirAt-offset) { // the page would overlap the directory
 			return errMalformed
 		}
-		firstKey, rest, err := cut(directory[n:])
+		firstKey, rest, err := cutField(directory[n:])
 		if err != nil {
 			return err
 		}
@@ -264,10 +264,10 @@ func (c *cursor) next() error {
 	}
 
 	var err error
-	c.key, c.rest, err = cut(c.rest)
+	c.key, c.rest, err = cutField(c.rest)
 	if err != nil {
 		return err
 	}
-	c.value, c.rest, err = cut(c.rest)
+	c.value, c.rest, err = cutField(c.rest)
 	return err
 }
