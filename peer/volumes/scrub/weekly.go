@@ -78,7 +78,7 @@ func (s *Scrubber) runIfDue(ctx context.Context, volume string, sched *schedule)
 	log := s.cfg.Log.WithField("volume", volume)
 	verified, err := s.cfg.Verified(ctx, volume)
 	if err != nil {
-		log.WithError(err).Debug("a copy cannot be verified now")
+		log.WithError(err).Debug("cannot verify the volume copy now")
 		return
 	}
 	if !sched.isDue(verified, time.Now()) {
@@ -100,7 +100,7 @@ func (s *Scrubber) runIfDue(ctx context.Context, volume string, sched *schedule)
 	}
 	if err != nil {
 		sched.notBefore = time.Now().Add(errorDelay)
-		log.WithError(err).Warn("a copy could not be verified")
+		log.WithError(err).Warn("failed to verify the volume copy")
 		return
 	}
 

@@ -35,7 +35,7 @@ func Adopt(root *os.Root, volume *os.Root, at time.Time, checkAborted func() err
 		if current.Equal(at) {
 			return syncFile(root, ".") // the earlier call may have crashed before its sync
 		}
-		return fmt.Errorf("%s already has a copy from %s", root.Name(), current.Format(time.RFC3339))
+		return fmt.Errorf("directory %s already contains a volume copy with snapshot %s", root.Name(), current.Format(time.RFC3339))
 	}
 
 	store, err := Open(root, checkAborted)

@@ -298,7 +298,7 @@ func (s *Store) publishDraft() error {
 	}
 
 	if len(meta.Gaps) > 0 {
-		s.notify(fmt.Sprintf("damaged data was replaced before it could be repaired, "+
+		s.notify(fmt.Sprintf("damaged data in the copy was overwritten before it could be repaired, "+
 			"so snapshot %s and earlier snapshots with the same data can no longer be restored", formatTime(meta.At)))
 	}
 	return nil

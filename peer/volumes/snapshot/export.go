@@ -38,7 +38,7 @@ func (s *Store) Export(dst *os.Root, only func(name string) bool) error {
 		return err
 	}
 	if len(existing) > 0 {
-		return fmt.Errorf("%s is not empty", dst.Name())
+		return fmt.Errorf("directory %s is not empty", dst.Name())
 	}
 	include, err := withParents(idx, only)
 	if err != nil {

@@ -332,7 +332,7 @@ func scanFile(root *os.Root, id uint64, buf []byte, checkAborted func() error) (
 		return checkAborted()
 	})
 	if err != nil {
-		return nil, fmt.Errorf("read the copy: %w", err)
+		return nil, fmt.Errorf("cannot read the copy: %w", err)
 	}
 	return f, nil
 }

@@ -81,7 +81,7 @@ func (s *Store) PrepareChange(at time.Time, change map[string]dirsync.Entry) err
 
 	current := time.Unix(0, s.current.At)
 	if s.hasSnapshot && !at.After(current) {
-		return fmt.Errorf("the copy's latest snapshot is from %s, and %s is not newer",
+		return fmt.Errorf("cannot update the copy from snapshot %s to snapshot %s, which is not newer",
 			current.UTC().Format(time.RFC3339Nano), at.UTC().Format(time.RFC3339Nano))
 	}
 

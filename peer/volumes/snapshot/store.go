@@ -121,7 +121,7 @@ func (s *Store) dropCachedState() {
 // sets s.pending.
 func (s *Store) beginDelta() error {
 	if s.prepared {
-		return errors.New("the copy has a prepared snapshot that is still pending")
+		return errors.New("cannot update the copy: the previous update has not finished")
 	}
 	if s.pending != nil {
 		return nil // the delta has already begun

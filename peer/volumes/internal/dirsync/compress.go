@@ -40,7 +40,7 @@ func (c *Compressor) Decompress(step Step) (Step, error) {
 	size, err := s2.DecodedLen(step.Data)
 	validSize := size == step.Packed && size <= ioSize
 	if err != nil || !validSize {
-		return step, fmt.Errorf("the data for %.300q at offset %d is damaged", step.Name, step.Offset)
+		return step, fmt.Errorf("the compressed data for file %.300q at offset %d is damaged", step.Name, step.Offset)
 	}
 
 	step.Packed = 0

@@ -48,7 +48,7 @@ func (e Entry) ModTime() time.Time {
 func SetTime(dir *os.File, base string, e Entry) error {
 	at, err := unix.TimeToTimespec(e.ModTime())
 	if err != nil {
-		return fmt.Errorf("%s has modification time %s: %w", base, e.ModTime().UTC(), err)
+		return fmt.Errorf("cannot set the modification time of %s to %s: %w", base, e.ModTime().UTC(), err)
 	}
 	return unix.UtimesNanoAt(int(dir.Fd()), base, []unix.Timespec{at, at}, unix.AT_SYMLINK_NOFOLLOW)
 }

@@ -183,7 +183,7 @@ func restoreFromTempName(a, b string) error {
 		err = renameWithFallback(spare, b, a) // undo the swap
 	}
 	if err != nil {
-		return fmt.Errorf("a crash left the previous data of %s in %s; move the data elsewhere: %w", b, spare, err)
+		return fmt.Errorf("a crash left the previous data of directory %s in %s (move that data elsewhere to continue): %w", b, spare, err)
 	}
 	return nil
 }

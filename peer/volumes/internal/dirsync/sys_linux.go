@@ -218,7 +218,7 @@ func xattrsOf(file *os.File) (map[string][]byte, error) {
 	fd := int(file.Fd())
 	names, err := listXattrs(fd)
 	if err != nil {
-		return nil, fmt.Errorf("list extended attributes: %w", err)
+		return nil, fmt.Errorf("cannot list extended attributes: %w", err)
 	}
 	if len(names) == 0 {
 		return nil, nil
@@ -233,7 +233,7 @@ func xattrsOf(file *os.File) (map[string][]byte, error) {
 		value := make([]byte, maxXattrBytes)
 		n, err := unix.Fgetxattr(fd, name, value)
 		if err != nil {
-			return nil, fmt.Errorf("read extended attribute %s: %w", name, err)
+			return nil, fmt.Errorf("cannot read extended attribute %s: %w", name, err)
 		}
 		xattrs[name] = value[:n]
 	}
@@ -296,7 +296,7 @@ func updateXattrs(fd int, current, wanted map[string][]byte) error {
 			continue
 		}
 		if err := unix.Fremovexattr(fd, name); err != nil {
-			return fmt.Errorf("remove extended attribute %s: %w", name, err)
+			return fmt.Errorf("cannot remove extended attribute %s: %w", name, err)
 		}
 	}
 
@@ -306,7 +306,7 @@ func updateXattrs(fd int, current, wanted map[string][]byte) error {
 			continue
 		}
 		if err := unix.Fsetxattr(fd, name, value, 0); err != nil {
-			return fmt.Errorf("set extended attribute %s: %w", name, err)
+			return fmt.Errorf("cannot set extended attribute %s: %w", name, err)
 		}
 	}
 	return nil

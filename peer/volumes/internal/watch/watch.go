@@ -28,4 +28,4 @@ type Report struct {
 }
 
 // ErrOverflow says that a report would be incomplete, or too long to save time. The caller has to walk the tree instead.
-var ErrOverflow = errors.New("too many files have changed, or are open")
+var ErrOverflow = errors.New("too many changed or open files to track")

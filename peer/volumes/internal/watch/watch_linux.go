@@ -85,7 +85,7 @@ func (w *Watcher) readEvents() error {
 			continue
 		}
 		if err != nil {
-			return fmt.Errorf("read the events of fanotify: %w", err)
+			return fmt.Errorf("cannot read fanotify events: %w", err)
 		}
 
 		w.bytesRead += n

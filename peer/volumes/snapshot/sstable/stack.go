@@ -12,7 +12,7 @@ import (
 type Stack []*Table
 
 // ErrStop can be returned by the callback of a scan to end the scan without an error.
-var ErrStop = errors.New("the scan has found enough")
+var ErrStop = errors.New("scan stopped early")
 
 // Get returns the value of a key. It is empty if the key is missing or deleted.
 func (s Stack) Get(key []byte) ([]byte, error) {
