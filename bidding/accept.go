@@ -23,7 +23,7 @@ type SlotView struct {
 	// auctioneer, as [LatestSeq.Note] returns it. It is 0 if there was none.
 	LastSeq uint64
 
-	// The fields from Known to OwnerUnreachable come from the slot's record. They are zero if there is none.
+	// The fields from HasRecord to OwnerUnreachable come from the slot's record. They are zero if there is none.
 	HasRecord        bool // the bidder has a record of the slot
 	Epoch            uint64
 	Owner            api.NodeID
@@ -82,8 +82,8 @@ type Verdict struct {
 // stopsHere reports whether this node must stop an old instance or preempt tasks before the new task can start.
 func (v Verdict) stopsHere() bool { return v.StopFirst || len(v.Victims) > 0 }
 
-// DecideAward decides whether the bidder accepts one slot of an award. The order of the checks is part of the protocol,
-// because the auctioneer acts on the first reason for a refusal.
+// DecideAward decides whether this node accepts a task that it has won in an auction. The order of the checks is part of
+// the protocol, because the sender acts on the first reason for a refusal.
 //
 // If the slot is accepted, the caller must store the slot's record and the job's record together before it responds.
 // It must also hold the lock described at [SlotView] until the ledger includes the slot.
@@ -107,7 +107,7 @@ func DecideAward(award Award, slot AwardSlot, view SlotView, b Bidder) Verdict {
 
 	// This is a duplicate of a message that was refused. Another node may have the slot by now.
 	if award.Seq == view.LastSeq {
-		return Verdict{Refusal: refuseFor(time.Second, CodeStaleAward, "award %d was already answered", award.Seq)}
+		return Verdict{Refusal: refuseTemporarily(time.Second, CodeStaleAward, "award %d was already answered", award.Seq)}
 	}
 
 	if refusal := checkOtherNodes(slot, view, b.ID); refusal != nil {
@@ -129,13 +129,14 @@ func DecideAward(award Award, slot AwardSlot, view SlotView, b Bidder) Verdict {
 	return verdict
 }
 
-// checkAwardCurrent returns a refusal if a later award or a change of the job has made the award obsolete.
+// checkAwardCurrent returns a refusal if the award, the message that assigns a task to this node, is out of date. A later
+// award may have overtaken it, or the job may have changed.
 func checkAwardCurrent(award Award, slot AwardSlot, view SlotView) *api.Refusal {
 	if award.Seq < view.LastSeq {
-		return refuseFor(time.Second, CodeStaleAward, "award %d arrived after award %d", award.Seq, view.LastSeq)
+		return refuseTemporarily(time.Second, CodeStaleAward, "award %d arrived after award %d", award.Seq, view.LastSeq)
 	}
 	if !view.SameJob {
-		return refuseFor(time.Second, CodeStaleJob, "has a different version of the job")
+		return refuseTemporarily(time.Second, CodeStaleJob, "has a different version of the job")
 	}
 	if !view.Wanted {
 		return refuse(CodeNotWanted, RetryNever, "%s is no longer needed", taskName(view, slot))
@@ -143,12 +144,13 @@ func checkAwardCurrent(award Award, slot AwardSlot, view SlotView) *api.Refusal 
 	return nil
 }
 
-// checkNewAttempt returns a refusal if the awarded epoch is not usable, or if the task must not run again.
+// checkNewAttempt returns a refusal if a new attempt to run the task must not start. Each attempt has a number, its epoch,
+// which must exceed all earlier ones.
 func checkNewAttempt(slot AwardSlot, view SlotView) *api.Refusal {
 	highestEpoch := view.highestEpoch()
 	if slot.Epoch <= highestEpoch { // this includes an award without an epoch
 		const format = "epoch %d of %s already exists, so the award of epoch %d is stale"
-		return refuseFor(time.Second, CodeStaleEpoch, format, highestEpoch, taskName(view, slot), slot.Epoch)
+		return refuseTemporarily(time.Second, CodeStaleEpoch, format, highestEpoch, taskName(view, slot), slot.Epoch)
 	}
 	if slot.Epoch >= MaxEpoch {
 		return refuse(CodeStaleEpoch, RetryNever, "no epoch above %d can be awarded", uint64(MaxEpoch-1))
@@ -159,7 +161,8 @@ func checkNewAttempt(slot AwardSlot, view SlotView) *api.Refusal {
 	return nil
 }
 
-// checkOtherNodes returns a refusal if another node has the slot's data, or may be running a task that must not run twice.
+// checkOtherNodes returns a refusal if starting the task here would conflict with another node. That node may have the
+// task's data, may still run the task, or may be scheduling it too.
 func checkOtherNodes(slot AwardSlot, view SlotView, self api.NodeID) *api.Refusal {
 	// Starting here would give the task empty or outdated data.
 	if view.DataElsewhere != nil {
@@ -170,17 +173,18 @@ func checkOtherNodes(slot AwardSlot, view SlotView, self api.NodeID) *api.Refusa
 	onUnreachableNode := view.servedByOther(self) && view.OwnerUnreachable
 	if view.Job.Frozen() && onUnreachableNode {
 		const format = "%s may still be running on %s, which is unreachable"
-		return refuseFor(time.Second, CodeFrozen, format, taskName(view, slot), view.Owner.Short())
+		return refuseTemporarily(time.Second, CodeFrozen, format, taskName(view, slot), view.Owner.Short())
 	}
 
 	if view.Rival != "" {
 		const format = "%s is also scheduling %s and may have assigned it"
-		return refuseFor(time.Second, CodeRival, format, view.Rival.Short(), taskName(view, slot))
+		return refuseTemporarily(time.Second, CodeRival, format, view.Rival.Short(), taskName(view, slot))
 	}
 	return nil
 }
 
-// checkRequiredStops returns a refusal if something must stop before the new task starts, and this node cannot stop it now.
+// checkRequiredStops delays a task that can only start after another one has stopped. It returns a refusal if this node is
+// not ready to start the task, or if the instance to stop runs on another node.
 func checkRequiredStops(verdict Verdict, slot AwardSlot, view SlotView, self api.NodeID) *api.Refusal {
 	runsElsewhere := view.servedByOther(self) && view.OwnerAlive
 	mustStopElsewhere := view.Job.StopFirst() && runsElsewhere
@@ -196,12 +200,12 @@ func checkRequiredStops(verdict Verdict, slot AwardSlot, view SlotView, self api
 
 	if mustStopElsewhere {
 		const format = "%s is running on %s and must stop first"
-		return refuseFor(time.Second, CodeAfterStop, format, taskName(view, slot), view.Owner.Short())
+		return refuseTemporarily(time.Second, CodeAfterStop, format, taskName(view, slot), view.Owner.Short())
 	}
 	return nil
 }
 
-// decideByCapacity accepts the awarded slot if the bidder has capacity for its task, or can free enough.
+// decideByCapacity accepts a task if this node has capacity for it, or can free enough.
 func decideByCapacity(slot AwardSlot, view SlotView, b Bidder) Verdict {
 	claim := Claim{
 		Job:         view.Job.Name,
@@ -215,7 +219,7 @@ func decideByCapacity(slot AwardSlot, view SlotView, b Bidder) Verdict {
 
 	// The running container is reused, so it must not be counted twice.
 	if view.CanReuseContainer {
-		refusal := b.fitsInsteadOfOld(claim)
+		refusal := b.checkFitInsteadOfOld(claim)
 		return Verdict{Accept: refusal == nil, Refusal: refusal}
 	}
 
@@ -225,12 +229,12 @@ func decideByCapacity(slot AwardSlot, view SlotView, b Bidder) Verdict {
 	return decideNewInstance(claim, slot, b)
 }
 
-// decideReplacement decides on a slot whose old instance runs on this node. If possible, the new instance starts beside
-// the old one. Otherwise the old one is stopped first.
+// decideReplacement accepts or refuses a task whose old instance runs on this node. If possible, the new instance starts
+// beside the old one. Otherwise the old one is stopped first.
 func decideReplacement(claim Claim, slot AwardSlot, view SlotView, b Bidder) Verdict {
 	mayOverlap := !view.Job.StopFirst()
 	if mayOverlap {
-		refusal := b.fitsWithoutStopping(claim, slot.PrecedingAwards)
+		refusal := b.checkFitWithoutStopping(claim, slot.PrecedingAwards)
 		if refusal == nil {
 			return Verdict{Accept: true}
 		}
@@ -239,16 +243,16 @@ func decideReplacement(claim Claim, slot AwardSlot, view SlotView, b Bidder) Ver
 		}
 	}
 
-	if refusal := b.fitsInsteadOfOld(claim); refusal != nil {
+	if refusal := b.checkFitInsteadOfOld(claim); refusal != nil {
 		return Verdict{Refusal: refusal}
 	}
 	return Verdict{Accept: true, StopFirst: true}
 }
 
-// decideNewInstance decides on a slot that has no instance on this node. If the task does not fit, the award may permit
-// preempting other tasks.
+// decideNewInstance accepts or refuses a task that does not run on this node yet. If the task does not fit, it may be
+// allowed to preempt others.
 func decideNewInstance(claim Claim, slot AwardSlot, b Bidder) Verdict {
-	refusal := b.fitsWithoutStopping(claim, slot.PrecedingAwards)
+	refusal := b.checkFitWithoutStopping(claim, slot.PrecedingAwards)
 	if refusal == nil {
 		return decideByMemoryUse(slot, b)
 	}
@@ -264,17 +268,17 @@ func decideNewInstance(claim Claim, slot AwardSlot, b Bidder) Verdict {
 	return Verdict{Accept: true, Victims: victims}
 }
 
-// fitsWithoutStopping returns nil if the claim fits beside all running tasks without using withheld capacity, and a
+// checkFitWithoutStopping returns nil if the claim fits beside all running tasks without using withheld capacity, and a
 // refusal otherwise.
-func (b Bidder) fitsWithoutStopping(claim Claim, precedingInstances int) *api.Refusal {
+func (b Bidder) checkFitWithoutStopping(claim Claim, precedingInstances int) *api.Refusal {
 	if refusal := b.Ledger.Fits(claim); refusal != nil {
 		return refusal
 	}
-	return b.Withheld.refusal(claim.Resources, b.Ledger.Free(), precedingInstances)
+	return b.Withheld.checkFit(claim.Resources, b.Ledger.Free(), precedingInstances)
 }
 
-// fitsInsteadOfOld returns nil if the claim fits in place of its slot's existing instances, and a refusal otherwise.
-func (b Bidder) fitsInsteadOfOld(claim Claim) *api.Refusal {
+// checkFitInsteadOfOld returns nil if the claim fits in place of its slot's existing instances, and a refusal otherwise.
+func (b Bidder) checkFitInsteadOfOld(claim Claim) *api.Refusal {
 	withoutOld := b.Ledger.Without(claim.Job, claim.Incarnation, claim.Slot)
 	return withoutOld.Fits(claim)
 }
@@ -284,10 +288,10 @@ func (b Bidder) fitsInsteadOfOld(claim Claim) *api.Refusal {
 func decideByMemoryUse(slot AwardSlot, b Bidder) Verdict {
 	if spare := b.spareMemory(); spare < slot.MinSpare {
 		const format = "now has only %s of memory available, but the task needs %s"
-		return Verdict{Refusal: refuseFor(time.Second, CodeOverfills, format, spare, slot.MinSpare)}
+		return Verdict{Refusal: refuseTemporarily(time.Second, CodeOverfills, format, spare, slot.MinSpare)}
 	}
 	if b.Headroom() < slot.MinHeadroom {
-		return Verdict{Refusal: refuseFor(time.Second, CodeOutbid, "has less free capacity than when it bid")}
+		return Verdict{Refusal: refuseTemporarily(time.Second, CodeOutbid, "has less free capacity than when it bid")}
 	}
 	return Verdict{Accept: true}
 }

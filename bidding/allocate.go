@@ -100,25 +100,25 @@ type allocation struct {
 // zoneOffers holds the offers of the nodes in one zone. If [Rules.Instances] is nil, all nodes form a single zone.
 type zoneOffers struct {
 	instances int // instances of the job in the zone
-	curves    curveHeap
-	setAside  []*curveHead // curves removed from the heap while one slot is placed; see restore
+	nodes     curveHeap
+	setAside  []*nodeOffers // curves removed from the heap while one slot is placed; see restore
 }
 
 // offer is a node's score for the next instance.
 type offer struct {
-	node      api.NodeID
-	score     float64
-	tie       uint64    // orders nodes with equal scores
-	bonus     float64   // random bonus; see [Rules.NearTie]
-	volumes   float64   // as in [Curve]
-	shortfall api.Bytes // see [Shortfall]
+	node        api.NodeID
+	score       float64
+	tie         uint64    // orders nodes with equal scores
+	bonus       float64   // random bonus; see [Rules.NearTie]
+	volumeShare float64   // as in [Curve]
+	shortfall   api.Bytes // see [Shortfall]
 }
 
 // compare returns a negative number if this offer is better than the other, and a positive number if it is worse. More existing volumes
 // win, then a smaller memory shortfall, then a higher score.
 func (o offer) compare(other offer) int {
-	if o.volumes != other.volumes {
-		return cmp.Compare(other.volumes, o.volumes)
+	if o.volumeShare != other.volumeShare {
+		return cmp.Compare(other.volumeShare, o.volumeShare)
 	}
 	if o.shortfall != other.shortfall {
 		return cmp.Compare(o.shortfall, other.shortfall)
@@ -142,10 +142,10 @@ const (
 	shortOfMemory = "which is low on memory"
 )
 
-// outranks explains to users why this offer beat the loser for a reason other than its score. The result is a clause to follow the
-// losing node's name, or "" if the score decided.
-func (o offer) outranks(loser offer) string {
-	if o.volumes > loser.volumes {
+// explainWinOver tells users why this offer beat the loser, in a clause that follows the losing node's name. It returns ""
+// if the score decided.
+func (o offer) explainWinOver(loser offer) string {
+	if o.volumeShare > loser.volumeShare {
 		return lacksVolumes
 	}
 	if o.shortfall < loser.shortfall {
@@ -187,11 +187,11 @@ func groupByZone(curves []Curve, rules Rules) []*zoneOffers {
 			byName[name] = zone
 			zones = append(zones, zone)
 		}
-		zone.curves = append(zone.curves, newCurveHead(curve, rules))
+		zone.nodes = append(zone.nodes, newNodeOffers(curve, rules))
 	}
 
 	for _, zone := range zones {
-		heap.Init(&zone.curves)
+		heap.Init(&zone.nodes)
 	}
 	return zones
 }
@@ -207,19 +207,19 @@ func (r Rules) zoneOf(curve Curve) string {
 // before reports whether this zone should get the next slot in preference to the other zone. Existing volumes decide first, then the
 // lower instance count, then the better offer. Both zones must have an offer left.
 func (z *zoneOffers) before(other *zoneOffers) bool {
-	ownBest := z.curves[0]
-	otherBest := other.curves[0]
-	if ownBest.volumes == otherBest.volumes && z.instances != other.instances {
+	ownBest := z.nodes[0]
+	otherBest := other.nodes[0]
+	if ownBest.volumeShare == otherBest.volumeShare && z.instances != other.instances {
 		return z.instances < other.instances
 	}
 	return ownBest.compare(otherBest.offer) < 0
 }
 
 // popBest removes the zone's best offer from the heap and returns it.
-func (z *zoneOffers) popBest() *curveHead { return heap.Pop(&z.curves).(*curveHead) }
+func (z *zoneOffers) popBest() *nodeOffers { return heap.Pop(&z.nodes).(*nodeOffers) }
 
-// placeWithoutStopping assigns the slot to the best node that can run one more instance without stopping anything.
-// It skips the nodes of the avoided offers, and returns false if no node remains.
+// placeWithoutStopping picks the best node that can run the task without stopping anything. It skips the nodes in avoided,
+// and returns false if no node remains.
 func (a *allocation) placeWithoutStopping(slot int, avoided []offer) (Placement, bool) {
 	defer a.restore() // puts back the offers that are set aside below
 
@@ -232,10 +232,10 @@ func (a *allocation) placeWithoutStopping(slot int, avoided []offer) (Placement,
 
 	// With the winner removed, the best offer is the runner-up.
 	if nextZone := a.bestZone(slot, avoided); nextZone != nil {
-		runnerUp := nextZone.curves[0].offer
+		runnerUp := nextZone.nodes[0].offer
 		placement.RunnerUp = runnerUp.node
 		placement.RunnerUpScore = runnerUp.score
-		placement.Outranked = winner.outranks(runnerUp)
+		placement.Outranked = winner.explainWinOver(runnerUp)
 	}
 
 	zone.instances++
@@ -248,17 +248,17 @@ func (a *allocation) placeWithoutStopping(slot int, avoided []offer) (Placement,
 	return placement, true
 }
 
-// bestZone returns the zone that should get the slot, or nil if no zone has a usable offer. It sets aside the offers of
-// barred and avoided nodes, so the offer on top of the returned zone's heap is usable.
+// bestZone returns the zone that should get the task, or nil if no node can take it. Barred and avoided nodes are moved
+// from the top of each zone's heap to setAside, so the zone's first node is usable.
 func (a *allocation) bestZone(slot int, avoided []offer) *zoneOffers {
 	barred := a.rules.Barred[slot]
 
 	var best *zoneOffers
 	for _, zone := range a.zones {
-		for len(zone.curves) > 0 && isExcluded(zone.curves[0].node, barred, avoided) {
+		for len(zone.nodes) > 0 && isExcluded(zone.nodes[0].node, barred, avoided) {
 			zone.setAside = append(zone.setAside, zone.popBest())
 		}
-		if len(zone.curves) == 0 {
+		if len(zone.nodes) == 0 {
 			continue
 		}
 
@@ -281,14 +281,14 @@ func isExcluded(node api.NodeID, barred []api.NodeID, avoided []offer) bool {
 func (a *allocation) restore() {
 	for _, zone := range a.zones {
 		for _, head := range zone.setAside {
-			heap.Push(&zone.curves, head)
+			heap.Push(&zone.nodes, head)
 		}
 		zone.setAside = zone.setAside[:0]
 	}
 }
 
-// placeStopFirst assigns the slot to the best node that can take it after stopping its own old instance. It returns false if there is
-// no such node.
+// placeStopFirst picks the best of the nodes that must stop the task's old instance before they can start the new one. It
+// returns false if there is no such node.
 func (a *allocation) placeStopFirst(slot int) (Placement, bool) {
 	var offers []offer
 	for _, candidate := range a.stopFirstOffers[slot] {
@@ -309,29 +309,30 @@ func (a *allocation) placeStopFirst(slot int) (Placement, bool) {
 	return placement, true
 }
 
-// curveHead is a node's next offer, together with its remaining scores.
-type curveHead struct {
+// nodeOffers is a node's next offer, together with its remaining scores.
+type nodeOffers struct {
 	offer
 	laterScores []float64 // scores of the instances after the next one
 	spare       api.Bytes // the node's spare memory before the next instance is placed
 }
 
-// newCurveHead returns a node's offer for its first instance. The curve must have at least one score.
-func newCurveHead(curve Curve, rules Rules) *curveHead {
+// newNodeOffers prepares a node's scores for allocation, starting at the offer for its first task. The curve must have at
+// least one score.
+func newNodeOffers(curve Curve, rules Rules) *nodeOffers {
 	tie := tieBreak(rules.Seed, curve.Node)
 	first := offer{
-		node:      curve.Node,
-		score:     curve.Scores[0],
-		tie:       tie,
-		bonus:     rules.tieBreakBonus(tie),
-		volumes:   curve.Volumes,
-		shortfall: Shortfall(rules.TaskSize, curve.Spare),
+		node:        curve.Node,
+		score:       curve.Scores[0],
+		tie:         tie,
+		bonus:       rules.tieBreakBonus(tie),
+		volumeShare: curve.Volumes,
+		shortfall:   Shortfall(rules.TaskSize, curve.Spare),
 	}
-	return &curveHead{offer: first, laterScores: curve.Scores[1:], spare: curve.Spare}
+	return &nodeOffers{offer: first, laterScores: curve.Scores[1:], spare: curve.Spare}
 }
 
 // advance moves on to the node's next score after the node has won a task of the given size.
-func (h *curveHead) advance(taskSize api.Bytes) {
+func (h *nodeOffers) advance(taskSize api.Bytes) {
 	h.score = h.laterScores[0]
 	h.laterScores = h.laterScores[1:]
 	h.spare -= taskSize
@@ -339,7 +340,7 @@ func (h *curveHead) advance(taskSize api.Bytes) {
 }
 
 // curveHeap has the best next score on top.
-type curveHeap []*curveHead
+type curveHeap []*nodeOffers
 
 func (h curveHeap) Len() int { return len(h) }
 
@@ -348,7 +349,7 @@ func (h curveHeap) Less(i, j int) bool { return h[i].compare(h[j].offer) < 0 }
 func (h curveHeap) Swap(i, j int) { h[i], h[j] = h[j], h[i] }
 
 // Push implements [heap.Interface].
-func (h *curveHeap) Push(x any) { *h = append(*h, x.(*curveHead)) }
+func (h *curveHeap) Push(x any) { *h = append(*h, x.(*nodeOffers)) }
 
 // Pop implements [heap.Interface].
 func (h *curveHeap) Pop() any {

@@ -57,7 +57,7 @@ type bidder struct {
 	late          bool // the bid arrived after bidding had closed
 	bid           Bid
 	latency       time.Duration // time from the call to the bid
-	usedBeside    int           // how many of its scores for additional instances were awarded
+	usedRegular   int           // how many of its scores for additional instances were awarded
 	usedStopFirst map[int]bool  // slots of Bid.StopFirst that it was awarded
 	exclusion     *api.Refusal  // why the node gets no more awards; nil while it is eligible
 
@@ -90,11 +90,12 @@ type sentAward struct {
 type sentSlot struct {
 	Placement
 	row             int     // its index in Auction.rows
-	precedingAwards int     // as in [AwardSlot.After]
-	minHeadroom     float64 // as in [AwardSlot.IfHeadroom]
+	precedingAwards int     // as in [AwardSlot.PrecedingAwards]
+	minHeadroom     float64 // as in [AwardSlot.MinHeadroom]
 }
 
-// NewAuction returns an auction for the lot, which takes its award numbers from the given sequence. Call Start to begin it.
+// NewAuction returns an auction for the tasks and nodes listed in the lot. seq numbers the messages that assign tasks to
+// nodes. Call Start to begin.
 func NewAuction(lot Lot, seq *Sequence) *Auction {
 	if lot.Deadline <= 0 {
 		lot.Deadline = BidDeadline
@@ -146,16 +147,16 @@ func (a *Auction) addBidder(candidate Candidate) {
 	a.bidderList = append(a.bidderList, node)
 }
 
-// askMore starts another round of bidding with nodes from [Lot.More] if slots are still open. It returns the calls to send.
+// askMore invites fallback nodes to bid if some tasks still have no node. It returns the requests to send.
 func (a *Auction) askMore(now time.Time) []Effect {
-	reserve := a.lot.Fallbacks
-	if len(a.openSlots) == 0 || len(reserve) == 0 {
+	fallbacks := a.lot.Fallbacks
+	if len(a.openSlots) == 0 || len(fallbacks) == 0 {
 		return nil
 	}
 
 	// Each round at most doubles the number of bidders.
-	newBidders := firstN(reserve, len(a.bidderList))
-	a.lot.Fallbacks = reserve[len(newBidders):]
+	newBidders := firstN(fallbacks, len(a.bidderList))
+	a.lot.Fallbacks = fallbacks[len(newBidders):]
 
 	// Reopen the bidding.
 	a.roundStarted = now
@@ -187,7 +188,7 @@ func (a *Auction) Start(now time.Time) []Effect {
 
 // Bid records a node's bid, or the error if the call failed, and returns the messages to send next. A bid that arrives after bidding
 // has closed is still used for slots that need another node.
-func (a *Auction) Bid(node api.NodeID, bid Bid, err error, now time.Time) []Effect {
+func (a *Auction) Bid(node api.NodeID, bid Bid, callErr error, now time.Time) []Effect {
 	if a.Done() {
 		return nil
 	}
@@ -200,11 +201,11 @@ func (a *Auction) Bid(node api.NodeID, bid Bid, err error, now time.Time) []Effe
 	sender.late = !a.isBiddingOpen()
 	sender.latency = now.Sub(a.roundStarted)
 
-	if refusal := a.whyBidUnusable(bid, err); refusal != nil {
+	if refusal := a.whyBidUnusable(bid, callErr); refusal != nil {
 		sender.exclusion = refusal
 	} else {
 		sender.bid = bid
-		a.dropTaken(node, bid.Taken)
+		a.dropAssignedSlots(node, bid.Taken)
 	}
 	return a.advance(now)
 }
@@ -212,7 +213,7 @@ func (a *Auction) Bid(node api.NodeID, bid Bid, err error, now time.Time) []Effe
 // whyBidUnusable returns a refusal if the call for the bid failed, or if the bid is incompatible or invalid.
 func (a *Auction) whyBidUnusable(bid Bid, callErr error) *api.Refusal {
 	if callErr != nil {
-		return refuseFor(time.Second, CodeNoAnswer, "no bid: %v", callErr)
+		return refuseTemporarily(time.Second, CodeNoAnswer, "no bid: %v", callErr)
 	}
 
 	if incompatible := CheckWire(bid.Wire); incompatible != nil {
@@ -229,8 +230,9 @@ func (a *Auction) whyBidUnusable(bid Bid, callErr error) *api.Refusal {
 	return nil
 }
 
-// dropTaken removes the open slots that a bidder reports as already assigned, under an epoch that the auctioneer had not seen.
-func (a *Auction) dropTaken(reporter api.NodeID, assignedEpochs map[int]uint64) {
+// dropAssignedSlots stops placing the tasks that, according to a bidder, already have a node. assignedEpochs holds the
+// attempt number of each such task. A report of an earlier attempt than this auction's is ignored.
+func (a *Auction) dropAssignedSlots(reporter api.NodeID, assignedEpochs map[int]uint64) {
 	for _, index := range a.openSlots {
 		epoch, assigned := assignedEpochs[index]
 		if !assigned {
@@ -240,7 +242,7 @@ func (a *Auction) dropTaken(reporter api.NodeID, assignedEpochs map[int]uint64) 
 		slot := a.slots[index]
 		if epoch >= slot.Epoch {
 			const format = "the task is already assigned to another node (epoch %d)"
-			slot.addRefusal(reporter, refuseFor(time.Second, CodeStaleEpoch, format, epoch))
+			slot.addRefusal(reporter, refuseTemporarily(time.Second, CodeStaleEpoch, format, epoch))
 			slot.done = true
 		}
 	}
@@ -252,7 +254,7 @@ func (a *Auction) removeDoneSlots() {
 	a.openSlots = slices.DeleteFunc(a.openSlots, func(slot int) bool { return a.slots[slot].done })
 }
 
-// Settled records a node's response to the award with the given sequence number, and returns the messages to send next.
+// Settled records which of the tasks in message seq a node has accepted or refused. It returns the messages to send next.
 func (a *Auction) Settled(node api.NodeID, seq uint64, outcomes []Outcome, now time.Time) []Effect {
 	// Only the latest message of a resent award is pending, because the node may have decided differently each time.
 	award := a.pendingAwards[seq]
@@ -289,8 +291,8 @@ func (a *Auction) Unanswered(node api.NodeID, seq uint64, err error, now time.Ti
 	return a.advance(now)
 }
 
-// NotAlive records that a node is dead, and returns the messages to send next. The node gets no more awards. The slots of its
-// unanswered awards are offered to other nodes under a higher epoch, unless the lot is frozen.
+// NotAlive excludes a dead node from the auction, and returns the messages to send next. Tasks that the node has won but
+// not confirmed are offered to other nodes, unless the job must not risk running them twice ([Lot.Frozen]).
 func (a *Auction) NotAlive(node api.NodeID, now time.Time) []Effect {
 	dead := a.bidders[node]
 	if dead == nil || a.Done() {
@@ -302,7 +304,7 @@ func (a *Auction) NotAlive(node api.NodeID, now time.Time) []Effect {
 		dead.answered = true
 		dead.latency = now.Sub(a.started)
 	}
-	dead.exclusion = refuseFor(time.Second, CodeNoAnswer, "node is down")
+	dead.exclusion = refuseTemporarily(time.Second, CodeNoAnswer, "node is down")
 
 	for _, seq := range a.pendingSeqs() {
 		if a.pendingAwards[seq].to == node {
@@ -341,7 +343,7 @@ func (a *Auction) Cancel(now time.Time) {
 		a.giveUp(seq, "the auction was cancelled", now)
 	}
 	for _, slot := range a.openSlots {
-		a.slots[slot].addRefusal(byAuctioneer, refuseFor(time.Second, CodeCancelled, "the auction was cancelled"))
+		a.slots[slot].addRefusal(byAuctioneer, refuseTemporarily(time.Second, CodeCancelled, "the auction was cancelled"))
 	}
 	a.ended = now
 }

@@ -11,8 +11,8 @@ import (
 	"github.com/exitae337/orchestergo/gossip/wire"
 )
 
-// advance moves the auction forward after an event, and returns the messages to send. The auction ends when there is
-// no response left to wait for.
+// advance takes the auction's next step after a response or a timeout, and returns the messages to send. These either
+// assign tasks to nodes (awards) or ask for more bids (calls). The auction ends when no response is outstanding.
 func (a *Auction) advance(now time.Time) []Effect {
 	if a.Done() {
 		return nil
@@ -90,7 +90,8 @@ func (a *Auction) maxBidWait() time.Duration {
 	return MaxDeadline
 }
 
-// allocate chooses nodes for the open slots from the unused offers. It does not award anything.
+// allocate chooses nodes for the tasks that have none yet, from what remains of the bids. It does not commit to the
+// result.
 func (a *Auction) allocate() []Placement {
 	if len(a.openSlots) == 0 {
 		return nil
@@ -115,15 +116,15 @@ func (a *Auction) allocate() []Placement {
 	return Allocate(a.openSlots, curves, rules)
 }
 
-// usableCurves returns the unused offers of the bidders that may compete for the open slots.
+// usableCurves returns the remaining offers of each node that may compete for the unplaced tasks.
 func (a *Auction) usableCurves() []Curve {
 	// A node that has the job's volumes wins even if it must preempt. Any other node would start without the data.
-	minVolumes := a.volumesByPreempting()
+	minVolumeShare := a.maxPreemptorVolumeShare()
 
 	curves := make([]Curve, 0, len(a.bidderList))
 	for _, node := range a.bidderList {
 		curve := node.unusedOffers(a.lot.Call.TaskSize)
-		if curve.Volumes < minVolumes {
+		if curve.Volumes < minVolumeShare {
 			continue
 		}
 		curves = append(curves, curve)
@@ -158,17 +159,17 @@ func (a *Auction) instancesByZone() map[string]int {
 }
 
 // awardCount returns the number of slots that the bidder was awarded and has not refused.
-func (b *bidder) awardCount() int { return b.usedBeside + len(b.usedStopFirst) + b.usedPreemptions }
+func (b *bidder) awardCount() int { return b.usedRegular + len(b.usedStopFirst) + b.usedPreemptions }
 
-// unusedOffers returns the bidder's offers that have not been used for an award yet.
+// unusedOffers returns what remains of a node's bid after the tasks that it has already won.
 func (b *bidder) unusedOffers(taskSize api.Bytes) Curve {
-	curve := Curve{Node: b.ID, Zone: b.Zone, Volumes: b.bid.volumes(), Spare: b.remainingSpare(taskSize)}
+	curve := Curve{Node: b.ID, Zone: b.Zone, Volumes: b.bid.volumeShare(), Spare: b.remainingSpare(taskSize)}
 	if b.exclusion != nil || !b.answered {
 		return curve // the bidder offers nothing
 	}
 
 	regularScores, stopFirstScores := b.bid.splitScores()
-	used := min(b.usedBeside, len(regularScores))
+	used := min(b.usedRegular, len(regularScores))
 	curve.Scores = b.adjustedScores(regularScores[used:])
 
 	for i, slot := range b.bid.StopFirst {
@@ -194,7 +195,7 @@ func (b *bidder) useOffer(p Placement) {
 	case p.Preemption != nil:
 		b.usedPreemptions++
 	default:
-		b.usedBeside++
+		b.usedRegular++
 	}
 }
 
@@ -206,11 +207,12 @@ func (b *bidder) releaseOffer(p Placement) {
 	case p.Preemption != nil:
 		b.usedPreemptions--
 	default:
-		b.usedBeside--
+		b.usedRegular--
 	}
 }
 
-// award commits the placements and returns the award messages to send. A dry run marks the slots as placed and sends nothing.
+// award assigns the tasks to the nodes that won them, and returns the messages that notify these nodes. A dry run marks
+// the tasks as placed and sends nothing.
 func (a *Auction) award(placements []Placement, now time.Time) []Effect {
 	if len(placements) == 0 {
 		return nil
@@ -260,7 +262,7 @@ func (a *Auction) useOffers(placements []Placement) ([]api.NodeID, map[api.NodeI
 		})
 
 		a.bidders[node].useOffer(placement)
-		a.rows = append(a.rows, a.recordRow(placement))
+		a.rows = append(a.rows, a.rowForRecord(placement))
 		awardCount++
 	}
 	return winners, slotsByNode
@@ -283,7 +285,8 @@ func (a *Auction) initialAwardTimeout() time.Duration {
 	return AwardTimeout
 }
 
-// send builds the message for an award under a new sequence number, registers the award as unanswered, and restarts its timeout.
+// send builds the message that assigns tasks to a node, and starts waiting for the response. The caller transmits it. Each
+// message gets a new sequence number, even if it repeats an earlier one.
 func (a *Auction) send(pending *sentAward, now time.Time) Effect {
 	message := &Award{
 		Wire:    wire.MaxVersion,

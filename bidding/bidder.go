@@ -47,8 +47,8 @@ type Bidder struct {
 	Use          Use
 }
 
-// MakeBid computes a node's bid in response to a call. It does not reserve any capacity. Each score in the bid is for
-// one more instance, assuming that the preceding instances have been placed.
+// MakeBid computes how many of the requested tasks a node can run, and scores each. Every score assumes that the node also
+// gets the tasks before it. A bid does not reserve any capacity.
 func MakeBid(call Call, b Bidder) Bid {
 	bid := Bid{
 		Wire:      wire.MaxVersion,
@@ -98,7 +98,7 @@ func (b Bidder) whyIneligible(job api.Job) *api.Refusal {
 		return refuse(CodeNoDriver, RetryNever, "no driver %s", job.Driver)
 	}
 	if fault != "" {
-		return refuseFor(driverRetry, CodeNoDriver, "driver %s: %s", job.Driver, fault)
+		return refuseTemporarily(driverRetry, CodeNoDriver, "driver %s: %s", job.Driver, fault)
 	}
 
 	privileges := job.Access().Needs()
@@ -108,16 +108,16 @@ func (b Bidder) whyIneligible(job api.Job) *api.Refusal {
 	if b.Unsuitable != nil {
 		return b.Unsuitable
 	}
-	if port := b.missingAddress(job.Ports); port != nil {
+	if port := b.portOnMissingAddress(job.Ports); port != nil {
 		const format = "has no address %s to publish port %d/%s on"
-		return refuseFor(addressRetry, CodeNoAddress, format, port.HostIP, port.Published, transport(*port))
+		return refuseTemporarily(addressRetry, CodeNoAddress, format, port.HostIP, port.Published, transport(*port))
 	}
 	return b.Excluded // nil unless the job's tasks have failed here
 }
 
-// missingAddress returns the first port that would be published on an IP address that the node does not have. It returns nil if there
+// portOnMissingAddress returns the first port that would be published on an IP address that the node does not have. It returns nil if there
 // is no such port, or if the node's addresses are unknown.
-func (b Bidder) missingAddress(ports []api.Port) *api.Port {
+func (b Bidder) portOnMissingAddress(ports []api.Port) *api.Port {
 	if b.Addresses == nil {
 		return nil
 	}
@@ -174,7 +174,7 @@ func (c *bidBuilder) addWithoutStopping() *api.Refusal {
 	existingTasks := ledger.countSiblings(claim)
 	for {
 		free := ledger.capacity.Sub(c.used)
-		if refusal := c.bidder.Withheld.refusal(claim.Resources, free, c.instances); refusal != nil {
+		if refusal := c.bidder.Withheld.checkFit(claim.Resources, free, c.instances); refusal != nil {
 			return refusal
 		}
 
@@ -184,14 +184,14 @@ func (c *bidBuilder) addWithoutStopping() *api.Refusal {
 			return nil
 		}
 
-		if refusal := c.fitsAnother(claim, existingTasks); refusal != nil {
+		if refusal := c.checkAnotherFits(claim, existingTasks); refusal != nil {
 			return refusal
 		}
 	}
 }
 
-// fitsAnother returns nil if another instance fits after those that the bid already offers, and a refusal otherwise.
-func (c *bidBuilder) fitsAnother(claim Claim, existingTasks int) *api.Refusal {
+// checkAnotherFits returns nil if another instance fits after those that the bid already offers, and a refusal otherwise.
+func (c *bidBuilder) checkAnotherFits(claim Claim, existingTasks int) *api.Refusal {
 	if len(claim.Ports) > 0 {
 		port := claim.Ports[0]
 		const format = "limited to one task per node: each task needs port %s/%s"
@@ -202,7 +202,7 @@ func (c *bidBuilder) fitsAnother(claim Claim, existingTasks int) *api.Refusal {
 	}
 
 	totals := Ledger{capacity: c.bidder.Ledger.capacity, used: c.used}
-	return totals.fitsFree(claim.Resources)
+	return totals.checkFreeCapacity(claim.Resources)
 }
 
 // isContested reports whether the bid's first instance would use capacity that another service needs just as urgently.
@@ -213,11 +213,11 @@ func (c *bidBuilder) isContested() bool {
 
 	// Only a first instance may use such capacity, so check whether a later one would be refused.
 	const precedingInstances = 1
-	return c.bidder.Withheld.refusal(c.call.Job.Resources, c.bid.Free, precedingInstances) != nil
+	return c.bidder.Withheld.checkFit(c.call.Job.Resources, c.bid.Free, precedingInstances) != nil
 }
 
-// addStopFirst adds a score for each slot that the node could take after stopping its own old instance of that slot. It does nothing if
-// the bid already covers all slots.
+// addStopFirst extends the bid by the tasks that fit once their old instance on this node has stopped, as in an update on
+// a full node. It does nothing if the bid already covers all tasks.
 func (c *bidBuilder) addStopFirst() {
 	if c.instances == len(c.call.Slots) {
 		return
@@ -298,7 +298,7 @@ func (c *bidBuilder) addScore() []api.Term {
 		c.bid.Terms = terms
 		c.bid.Scores = append(c.bid.Scores, score(terms))
 	} else {
-		// A later instance cannot be placed alone, so its score never exceeds the previous one, even if the job packs.
+		// Offers are taken in order, so scores must not rise, even for a job that prefers full nodes.
 		capped := min(score(terms), c.lastScore())
 		c.bid.Scores = append(c.bid.Scores, capped)
 		if c.instances < maxRecordScores {
@@ -313,14 +313,15 @@ func (c *bidBuilder) addScore() []api.Term {
 // lastScore returns the most recently added score.
 func (c *bidBuilder) lastScore() float64 { return c.bid.Scores[c.instances-1] }
 
-// nextFitnessInput collects the inputs for scoring the next instance of the bid.
+// nextFitnessInput collects what is needed to score one more task on this node. The tasks already offered in this bid
+// count as running.
 func (c *bidBuilder) nextFitnessInput() fitnessInput {
 	node := &c.bidder
 	call := &c.call
 
 	// Stop-first instances add no memory use, because they replace instances that are already counted.
 	addedInstances := c.instances + 1 - len(c.bid.StopFirst)
-	addedMemory := api.Bytes(addedInstances) * call.excess()
+	addedMemory := api.Bytes(addedInstances) * call.memoryOverReservation()
 
 	return fitnessInput{
 		job:          &call.Job,

@@ -50,7 +50,7 @@
 //
 // # A job can say where its tasks run
 //
-// A node that fails one of the job's constraints is not asked, or refuses ([Bidder.Misfit]). The ledger enforces the per-node task
+// A node that fails one of the job's constraints is not asked, or refuses ([Bidder.Unsuitable]). The ledger enforces the per-node task
 // limit ([Claim.MaxPerNode]). It counts old instances too, so the limit holds no matter how many slots are awarded at once. Scores
 // cannot spread tasks over the values of a label, because a node does not know what the other nodes in its zone will win. The
 // auctioneer therefore gives each slot to the zone with the fewest instances ([Rules.Instances]).

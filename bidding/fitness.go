@@ -37,7 +37,7 @@ type fitnessInput struct {
 
 // terms returns the weighted parts of the score. Each value is in [0,1], and greater is better.
 func (s *fitnessInput) terms() []api.Term {
-	// A job that packs wants few nodes, so the terms that spread it get a weight of zero.
+	// spread is 0 for a job that packs its tasks onto few nodes, which turns off the terms that spread them.
 	spread := s.spread()
 	terms := []api.Term{
 		{Name: fitTerm, Value: s.fit(), Weight: 2},
@@ -49,7 +49,7 @@ func (s *fitnessInput) terms() []api.Term {
 		s.failuresTerm(),
 	}
 
-	// If a volume exists before the cluster knows it, a user created it and wants its data.
+	// Strongly prefer a node that already has a volume that is new to the cluster: a user created it and wants its data.
 	if s.newVolumes > 0 {
 		localShare := float64(s.localVolumes) / float64(s.newVolumes)
 		terms = append(terms, api.Term{Name: volumesTerm, Value: localShare, Weight: 10})
@@ -178,9 +178,9 @@ func (s *fitnessInput) spread() float64 {
 	return 1
 }
 
-// volumes returns the fraction of the job's new volumes that already exist on the bidder. A volume is new if the cluster has no record
+// volumeShare returns the fraction of the job's new volumes that already exist on the bidder. A volume is new if the cluster has no record
 // of it.
-func (b *Bid) volumes() float64 {
+func (b *Bid) volumeShare() float64 {
 	for _, t := range b.Terms {
 		if t.Name == volumesTerm {
 			return t.Value

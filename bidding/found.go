@@ -67,8 +67,8 @@ func (a *Auction) excludeByFoundVolumes() {
 	}
 }
 
-// barNodesWithWrongData restricts a slot to the container engine that has its leftover volumes, if there are any. If several
-// engines have them, or one has a copy, every node is barred until a user chooses.
+// barNodesWithWrongData keeps a task with the volumes that a previous cluster left behind, by barring the nodes that lack
+// them. If several Docker daemons have such volumes, or one has a copy, all nodes are barred until a user chooses.
 func (a *Auction) barNodesWithWrongData(slot *slotState, withVolumes []*bidder) {
 	names := a.lot.Call.Job.BindingVolumes(slot.Slot)
 	var found []FoundVolume
@@ -86,7 +86,7 @@ func (a *Auction) barNodesWithWrongData(slot *slotState, withVolumes []*bidder) 
 		if slices.Contains(slot.Barred, node.ID) {
 			continue
 		}
-		if refusal := node.refuseForFoundVolumes(names, found[0].Volume, engine); refusal != nil {
+		if refusal := node.checkFoundVolumes(names, found[0].Volume, engine); refusal != nil {
 			slot.Barred = append(slot.Barred, node.ID)
 			slot.addRefusal(node.ID, refusal)
 		}
@@ -116,12 +116,12 @@ func onlyEngine(found []FoundVolume) string {
 	return engine
 }
 
-// refuseForFoundVolumes returns a refusal unless the bidder has leftovers of the named volumes on the chosen engine.
-// The chosen engine is "" if a user must choose.
-func (b *bidder) refuseForFoundVolumes(names []string, exampleVolume, chosenEngine string) *api.Refusal {
+// checkFoundVolumes keeps a task off this node unless the node has the right data from a previous cluster. That data is in
+// the named volumes on chosenEngine, a Docker daemon. If chosenEngine is "", a user has yet to choose the data.
+func (b *bidder) checkFoundVolumes(names []string, exampleVolume, chosenEngine string) *api.Refusal {
 	local := b.foundVolumesNamed(names)
 	if len(local) == 0 {
-		return refuseFor(foundRetry, CodeDataFound, foundElsewhere, exampleVolume)
+		return refuseTemporarily(foundRetry, CodeDataFound, foundElsewhere, exampleVolume)
 	}
 	if local[0].Engine == chosenEngine {
 		return nil
@@ -130,8 +130,8 @@ func (b *bidder) refuseForFoundVolumes(names []string, exampleVolume, chosenEngi
 	// The bidder has data, but it is either a copy or one of several candidates.
 	for _, found := range local {
 		if found.Replica {
-			return refuseFor(foundRetry, CodeDataFound, foundReplica, found.Volume, found.Age())
+			return refuseTemporarily(foundRetry, CodeDataFound, foundReplica, found.Volume, found.Age())
 		}
 	}
-	return refuseFor(foundRetry, CodeDataFound, foundAmongOthers, local[0].Volume, local[0].Age())
+	return refuseTemporarily(foundRetry, CodeDataFound, foundAmongOthers, local[0].Volume, local[0].Age())
 }

@@ -13,7 +13,7 @@ const (
 	typicalRecord = 2 << 10
 )
 
-// splitByFrame divides the slots of one node into awards that each fit into a frame.
+// splitByFrame divides the tasks that one node has won into batches that each fit into one network message.
 func (a *Auction) splitByFrame(slots []sentSlot) [][]sentSlot {
 	var batches [][]sentSlot
 	var batch []sentSlot
@@ -37,7 +37,7 @@ func (a *Auction) splitByFrame(slots []sentSlot) [][]sentSlot {
 	return batches
 }
 
-// dropOversized removes a slot from the auction if an award of that slot alone would exceed the frame size.
+// dropOversized gives up on each task whose assignment would not fit into one network message, even on its own.
 func (a *Auction) dropOversized() {
 	for _, index := range a.openSlots {
 		slot := a.slots[index]

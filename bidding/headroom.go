@@ -24,7 +24,8 @@ func (b *Bidder) Headroom() float64 {
 	return round4(input.headroom())
 }
 
-// fitShare returns the weight of the score term "fit" as a fraction of all weights in the bid, or 0 if the bid has no such term.
+// fitShare returns the fraction of the bid's score that depends on how full the node is (the term "fit"). It returns 0 if
+// the bid has no such term.
 func (b *Bid) fitShare() float64 {
 	var fitWeight, totalWeight float64
 	for _, term := range b.Terms {
@@ -40,8 +41,9 @@ func (b *Bid) fitShare() float64 {
 	return fraction(fitWeight, totalWeight)
 }
 
-// requiredHeadroom returns the headroom (free fraction of capacity) that the winner of a placement needs to stay ahead of
-// the runner-up, or 0 if no check is needed. Call it before the placement is awarded.
+// requiredHeadroom returns the fraction of its capacity that the winning node must still have free when it accepts the
+// task, or 0 for no check. If concurrent auctions fill the node further, the runner-up is the better choice. Call it
+// before the winner's offer is marked as used.
 func (a *Auction) requiredHeadroom(placement Placement) float64 {
 	// Headroom is checked only together with spare memory.
 	if a.requiredSpareMemory(placement) == 0 {
@@ -78,8 +80,7 @@ func (a *Auction) noteOutbid(b *bidder, remaining float64) {
 	a.nearTie = headroomTolerance * b.bid.fitShare()
 }
 
-// adjustedScores returns the scores, reduced to reflect the headroom that the bidder has lost since its bid. It does not modify its
-// argument.
+// adjustedScores lowers a node's scores if the node has become fuller since it bid. It does not modify its argument.
 func (b *bidder) adjustedScores(scores []float64) []float64 {
 	if b.headroomLost == 0 {
 		return scores

@@ -34,8 +34,8 @@ func (r WithheldCapacity) applicableTo(preceding int) WithheldCapacity {
 	return slices.DeleteFunc(slices.Clone(r), func(k Withholding) bool { return k.ExceptFirst })
 }
 
-// refusal returns a refusal if a new instance would need capacity that is withheld for a waiting task, and nil otherwise.
-func (r WithheldCapacity) refusal(need, free api.Resources, precedingInstances int) *api.Refusal {
+// checkFit returns a refusal if a new instance would need capacity that is withheld for a waiting task, and nil otherwise.
+func (r WithheldCapacity) checkFit(need, free api.Resources, precedingInstances int) *api.Refusal {
 	available := free
 	for _, withheld := range r.applicableTo(precedingInstances) {
 		available = nonNegative(available.Sub(withheld.Resources))

@@ -31,8 +31,8 @@ func (h *LatestSeq) Highest(key SeqKey) uint64 {
 }
 
 // Note records the sequence number of a received award, and returns the highest number previously received for the key.
-func (h *LatestSeq) Note(key SeqKey, seq uint64) (before uint64) {
-	before = h.Highest(key)
+func (h *LatestSeq) Note(key SeqKey, seq uint64) (previousHighest uint64) {
+	previousHighest = h.Highest(key)
 
 	// If a new key does not fit, evict the older generation and start a new one.
 	_, exists := h.recent[key]
@@ -41,6 +41,6 @@ func (h *LatestSeq) Note(key SeqKey, seq uint64) (before uint64) {
 		h.recent = make(map[SeqKey]uint64, h.limit)
 	}
 
-	h.recent[key] = max(before, seq)
-	return before
+	h.recent[key] = max(previousHighest, seq)
+	return previousHighest
 }

@@ -133,7 +133,7 @@ func (l Ledger) With(claims ...Claim) Ledger {
 	return result
 }
 
-// Without returns a copy of the ledger with all claims of the slot removed, regardless of their epoch.
+// Without returns a copy of the ledger that no longer reserves resources or ports for any instance of the given task.
 func (l Ledger) Without(job string, incarnation int64, slot int) Ledger {
 	result := l.initialized()
 	prefix := slotPrefix(job, incarnation, slot)
@@ -164,7 +164,7 @@ func (l Ledger) Fits(claim Claim) *api.Refusal {
 		existing := value.(Claim)
 		need = nonNegative(need.Sub(existing.Resources))
 	}
-	if refusal := ledger.fitsFree(need); refusal != nil {
+	if refusal := ledger.checkFreeCapacity(need); refusal != nil {
 		return refusal
 	}
 
@@ -181,7 +181,7 @@ func (l Ledger) Fits(claim Claim) *api.Refusal {
 	return nil
 }
 
-// countSiblings counts the other claims of the same job, for checking the per-node limit. If the job has no such limit,
+// countSiblings counts the job's other tasks on this node, for checking the per-node limit. If the job has no such limit,
 // it returns 0 without counting.
 func (l Ledger) countSiblings(claim Claim) int {
 	if claim.MaxPerNode == 0 {
@@ -207,9 +207,9 @@ func refuseMaxPerNode(c Claim) *api.Refusal {
 	return refuse(CodeMaxPerNode, RetryCapacity, "has reached the per-node limit of %d for %s", c.MaxPerNode, c.Job)
 }
 
-// fitsFree returns nil if the needed resources are free, or else a refusal that names the shortage. The refusal is permanent if they
-// exceed the node's total capacity.
-func (l Ledger) fitsFree(need api.Resources) *api.Refusal {
+// checkFreeCapacity returns nil if the needed resources are free, or else a refusal that names the shortage. The refusal
+// is permanent if they exceed the node's total capacity.
+func (l Ledger) checkFreeCapacity(need api.Resources) *api.Refusal {
 	free := l.Free()
 	if need.Fits(free) {
 		return nil
@@ -230,7 +230,8 @@ func (l Ledger) fitsFree(need api.Resources) *api.Refusal {
 	return refuse(CodeNoRoom, RetryCapacity, "%s", reason)
 }
 
-// portHolder returns a claim whose host port collides with the given port. It ignores the claim with ownKey.
+// portHolder finds a task on this node whose host port collides with the given port. It ignores the task that is stored
+// under ownKey.
 func (l Ledger) portHolder(port api.Port, ownKey []byte) (holder Claim, taken bool) {
 	l.ports.Root().WalkPrefix(portPrefix(port), func(_ []byte, value any) (stop bool) {
 		other := value.(portClaim)

@@ -65,8 +65,8 @@ func (p Preemption) Compare(other Preemption) int {
 	return cmp.Or(order, cmp.Compare(other.Score, p.Score))
 }
 
-// compareLoss compares two offers like Compare, but ignores their scores. It also returns a clause that tells users why the worse offer
-// lost, or "" for a tie.
+// compareLoss returns a negative number if this offer does less harm than the other, and a positive number if it does
+// more. It also returns a clause that tells users why the worse offer lost, or "" for a tie.
 func (p Preemption) compareLoss(other Preemption) (int, string) {
 	if order := FalseFirst(p.HasData, other.HasData); order != 0 {
 		return order, "which would stop a task with data"
@@ -89,8 +89,8 @@ func (p Preemption) compareLoss(other Preemption) (int, string) {
 	return 0, ""
 }
 
-// lacksOnlyCapacity reports whether the node could take the claim if it had more CPU and memory, so that preemption would
-// help. The node is assumed to get precedingInstances new instances of the job first.
+// lacksOnlyCapacity reports whether the node could run the task if it had more CPU and memory. Only then can preemption
+// help. precedingInstances is the number of the job's tasks that the node gets before this one.
 func (b Bidder) lacksOnlyCapacity(claim Claim, precedingInstances int) bool {
 	// A preceding instance takes the host ports, and a node never preempts to free a port.
 	if precedingInstances > 0 && len(claim.Ports) > 0 {
@@ -118,8 +118,8 @@ func (b Bidder) victims() []Victim {
 	return b.Victims()
 }
 
-// preemptions returns offers to run the instances that do not fit into free capacity, by stopping lower-priority tasks. It returns nil
-// unless the call allows preemption and capacity is what limited the bid.
+// preemptions returns the node's offers to run more tasks by stopping lower-priority ones. It makes none unless the
+// auction allows preemption and the node has run out of capacity.
 func (c *bidBuilder) preemptions() []Preemption {
 	if !c.call.MayPreempt {
 		return nil
@@ -136,9 +136,9 @@ func (c *bidBuilder) preemptions() []Preemption {
 	return trial.addByPreempting()
 }
 
-// addByPreempting adds instances for as long as stopping other tasks frees enough capacity. It returns an offer for each.
+// addByPreempting returns an offer for each further task that this node could run by stopping lower-priority tasks.
 func (c *bidBuilder) addByPreempting() []Preemption {
-	claim := c.claim(c.call.Slots[0])
+	claim := c.claim(c.call.Slots[0]) // all tasks are the same size
 	candidates := c.bidder.victims()
 	newSlots := len(c.call.Slots) - len(c.ownOldSlots())
 
@@ -176,7 +176,7 @@ func (c *bidBuilder) addInPlaceOf(victims []Victim) Preemption {
 	preemption := PreemptionOf(victims)
 	preemption.Terms = terms
 	preemption.Score = c.lastScore()
-	preemption.Volumes = c.bid.volumes()
+	preemption.Volumes = c.bid.volumeShare()
 	preemption.Shortfall = Shortfall(c.call.TaskSize, spareMemory)
 	return preemption
 }
@@ -204,8 +204,9 @@ func (b *bidder) mayPreemptFor(slot *slotState) bool {
 	return b.usedPreemptions < len(b.bid.Preemptions)
 }
 
-// volumesByPreempting returns the largest share of the job's new volumes among the nodes that offer to preempt.
-func (a *Auction) volumesByPreempting() float64 {
+// maxPreemptorVolumeShare looks at the nodes that offer to stop other tasks for this job. It returns the largest fraction
+// of the job's new volumes that one of them already has.
+func (a *Auction) maxPreemptorVolumeShare() float64 {
 	// Checking one slot is enough, because slots with such volumes are auctioned one at a time.
 	slot := a.slots[a.openSlots[0]]
 
@@ -225,7 +226,8 @@ type preemptor struct {
 	zoneInstances int // instances of the job in the node's zone; 0 unless the job is spread over a label
 }
 
-// allocatePreempting assigns each open slot that may preempt to the bidder with the best preemption offer.
+// allocatePreempting places the remaining tasks on nodes that offer to stop lower-priority tasks for them. Each task gets
+// the best offer that is left, if any.
 func (a *Auction) allocatePreempting() []Placement {
 	zones := a.instancesByZone()
 	wins := map[*bidder]int{}
@@ -243,7 +245,7 @@ func (a *Auction) allocatePreempting() []Placement {
 			runnerUp := ranked[1]
 			placement.RunnerUp = runnerUp.node.ID
 			placement.RunnerUpScore = runnerUp.offer.Score
-			placement.Outranked = winner.outranks(runnerUp)
+			placement.Outranked = winner.explainWinOver(runnerUp)
 		}
 		placed = append(placed, placement)
 
@@ -255,16 +257,16 @@ func (a *Auction) allocatePreempting() []Placement {
 	return placed
 }
 
-// rankPreemptors returns the bidders that can preempt for the slot, best first. The wins are the offers of each bidder
-// that are already allocated but not yet awarded.
-func (a *Auction) rankPreemptors(slot *slotState, wins map[*bidder]int, zones map[string]int) []preemptor {
+// rankPreemptors returns the nodes that offer to stop other tasks for this one, best first. pendingWins counts the offers
+// of each node that the caller has already picked. zones counts the job's tasks in each zone.
+func (a *Auction) rankPreemptors(slot *slotState, pendingWins map[*bidder]int, zones map[string]int) []preemptor {
 	var ranked []preemptor
 	for _, node := range a.bidderList {
 		if !node.mayPreemptFor(slot) {
 			continue
 		}
 
-		used := node.usedPreemptions + wins[node]
+		used := node.usedPreemptions + pendingWins[node]
 		unused := node.bid.Preemptions[used:]
 		if len(unused) > 0 {
 			ranked = append(ranked, preemptor{node: node, offer: &unused[0], zoneInstances: zones[node.Zone]})
@@ -286,9 +288,9 @@ func (a *Auction) comparePreemptors(x, y preemptor) int {
 	)
 }
 
-// outranks explains to users why this bidder beat the loser. The result is a clause to follow the losing node's name,
+// explainWinOver explains to users why this bidder beat the loser. The result is a clause to follow the losing node's name,
 // or "" if the score decided.
-func (p preemptor) outranks(loser preemptor) string {
+func (p preemptor) explainWinOver(loser preemptor) string {
 	if p.offer.Volumes != loser.offer.Volumes {
 		return lacksVolumes
 	}

@@ -36,7 +36,7 @@ func (a *Auction) Record(now time.Time) api.Sheet {
 		AuctioneerName: a.lot.AuctioneerName,
 		StartedAt:      a.started,
 		Known:          a.lot.NodeCount,
-		Bids:           a.recordBids(),
+		Bids:           a.bidsForRecord(),
 		NotAsked:       a.notAsked(),
 		Awards:         append([]api.SheetRow{}, a.rows...),
 		CallMS:         milliseconds(biddingEnd.Sub(a.started)),
@@ -45,11 +45,11 @@ func (a *Auction) Record(now time.Time) api.Sheet {
 	}
 }
 
-// recordBids returns the bids for the auction record, ranked by their first offers.
-func (a *Auction) recordBids() []api.SheetBid {
+// bidsForRecord returns the bids for the auction record, ranked by their first offers.
+func (a *Auction) bidsForRecord() []api.SheetBid {
 	bids := make([]api.SheetBid, 0, len(a.bidderList))
 	for _, node := range a.bidderList {
-		bids = append(bids, node.recordBid(a.lot.Call.TaskSize))
+		bids = append(bids, node.bidForRecord(a.lot.Call.TaskSize))
 	}
 
 	slices.SortFunc(bids, func(x, y api.SheetBid) int {
@@ -58,20 +58,21 @@ func (a *Auction) recordBids() []api.SheetBid {
 	return bids
 }
 
-// firstOffer returns a bidder's offer for its first instance. A bid without scores gets an offer that ranks last.
+// firstOffer returns what a node offered for its first task, so that bids can be sorted. A node that offered nothing ranks
+// last.
 func (a *Auction) firstOffer(node api.NodeID) offer {
 	bid := &a.bidders[node].bid
 	tie := tieBreak(a.lot.Seed, node)
 	if len(bid.Scores) == 0 {
-		return offer{node: node, score: -1, volumes: -1, tie: tie}
+		return offer{node: node, score: -1, volumeShare: -1, tie: tie}
 	}
 
 	return offer{
-		node:      node,
-		score:     bid.Scores[0],
-		volumes:   bid.volumes(),
-		shortfall: Shortfall(a.lot.Call.TaskSize, bid.Spare),
-		tie:       tie,
+		node:        node,
+		score:       bid.Scores[0],
+		volumeShare: bid.volumeShare(),
+		shortfall:   Shortfall(a.lot.Call.TaskSize, bid.Spare),
+		tie:         tie,
 	}
 }
 
@@ -86,8 +87,8 @@ func (a *Auction) notAsked() []api.NotAsked {
 	return nodes
 }
 
-// recordBid returns the bidder's entry in the auction record, with long lists truncated.
-func (b *bidder) recordBid(taskSize api.Bytes) api.SheetBid {
+// bidForRecord returns the bidder's entry in the auction record, with long lists truncated.
+func (b *bidder) bidForRecord(taskSize api.Bytes) api.SheetBid {
 	bid := &b.bid
 	regularScores, _ := bid.splitScores()
 	entry := api.SheetBid{
@@ -98,7 +99,7 @@ func (b *bidder) recordBid(taskSize api.Bytes) api.SheetBid {
 		Free:      bid.Free,
 		HasImage:  bid.HasImage,
 		StopFirst: len(bid.StopFirst) > 0,
-		Refusal:   b.recordRefusal(),
+		Refusal:   b.refusalForRecord(),
 		TookMS:    milliseconds(b.latency),
 		Overfills: len(regularScores) > 0 && taskSize > bid.Spare,
 	}
@@ -119,8 +120,8 @@ func (b *bidder) recordBid(taskSize api.Bytes) api.SheetBid {
 	return entry
 }
 
-// recordRefusal returns the refusal that the auction record shows for the bidder, or nil.
-func (b *bidder) recordRefusal() *api.Refusal {
+// refusalForRecord returns the refusal that the auction record shows for the bidder, or nil.
+func (b *bidder) refusalForRecord() *api.Refusal {
 	// The bidder's own reason takes precedence over the auctioneer's.
 	if b.bid.Refusal != nil {
 		return b.withPreemptionNote(b.bid.Refusal)
@@ -129,7 +130,7 @@ func (b *bidder) recordRefusal() *api.Refusal {
 		return b.withPreemptionNote(refusal)
 	}
 	if b.late {
-		return refuseFor(time.Second, CodeNoAnswer, "bid after the deadline")
+		return refuseTemporarily(time.Second, CodeNoAnswer, "bid after the deadline")
 	}
 	return nil
 }
@@ -145,8 +146,9 @@ func (b *bidder) withPreemptionNote(refusal *api.Refusal) *api.Refusal {
 	return &annotated
 }
 
-// recordRow returns the row of the auction record for a slot that is about to be awarded.
-func (a *Auction) recordRow(placement Placement) api.SheetRow {
+// rowForRecord describes a placement for the auction record, which shows users why a node was chosen. The outcome is
+// updated when the node responds.
+func (a *Auction) rowForRecord(placement Placement) api.SheetRow {
 	row := api.SheetRow{
 		Slot:          placement.Slot,
 		Epoch:         a.slots[placement.Slot].Epoch,

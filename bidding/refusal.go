@@ -57,8 +57,8 @@ func refuse(code, retry, format string, args ...any) *api.Refusal {
 	return &api.Refusal{Code: code, Retry: retry, Reason: fmt.Sprintf(format, args...)}
 }
 
-// refuseFor returns a temporary refusal, which asks the auctioneer to retry after the delay.
-func refuseFor(delay time.Duration, code, format string, args ...any) *api.Refusal {
+// refuseTemporarily returns a temporary refusal, which asks the auctioneer to retry after the delay.
+func refuseTemporarily(delay time.Duration, code, format string, args ...any) *api.Refusal {
 	r := refuse(code, RetryAfter, format, args...)
 	r.After = api.Duration(delay)
 	return r

@@ -104,13 +104,13 @@ func (b *bidder) refusal() *api.Refusal {
 	case b.exclusion != nil:
 		return b.exclusion
 	case !b.answered:
-		return refuseFor(time.Second, CodeNoAnswer, "did not bid in time")
+		return refuseTemporarily(time.Second, CodeNoAnswer, "did not bid in time")
 	}
 	return b.bid.Refusal
 }
 
-// overrideRefusals merges the general refusals with the refusals of one slot, and returns a new list. If a node appears in both, its
-// refusal of the slot wins.
+// overrideRefusals lists why each node did not take one task. It starts from the nodes' general refusals, which apply to
+// all tasks. A node's refusal of this task replaces its general one.
 func overrideRefusals(general, ofSlot []NodeRefusal) []NodeRefusal {
 	merged := slices.Clone(general)
 	for _, refusal := range ofSlot {

@@ -7,7 +7,8 @@ import (
 	"github.com/exitae337/orchestergo/api"
 )
 
-// settleSlots applies the outcomes in a response to the slots of its award. It returns the slots that the response omits.
+// settleSlots records which of the tasks sent to a node it has accepted or refused. It returns those that the response
+// does not mention.
 func (a *Auction) settleSlots(award *sentAward, outcomes []Outcome, now time.Time) []sentSlot {
 	bySlot := make(map[int]Outcome, len(outcomes))
 	for _, outcome := range outcomes {
@@ -25,8 +26,8 @@ func (a *Auction) settleSlots(award *sentAward, outcomes []Outcome, now time.Tim
 	return omitted
 }
 
-// settleSlot records whether a node accepted or refused one slot of an award. A refused slot is offered again if that
-// can help.
+// settleSlot records whether a node accepted or refused a task that it won. A refused task is offered again if that can
+// help.
 func (a *Auction) settleSlot(sent sentSlot, outcome Outcome, latency time.Duration) {
 	slot := a.slots[sent.Slot]
 	row := &a.rows[sent.row]
@@ -40,7 +41,7 @@ func (a *Auction) settleSlot(sent sentSlot, outcome Outcome, latency time.Durati
 
 	refusal := outcome.Refusal
 	if refusal == nil {
-		refusal = refuseFor(time.Second, CodeStaleEpoch, "has a conflicting record of the task")
+		refusal = refuseTemporarily(time.Second, CodeStaleEpoch, "has a conflicting record of the task")
 	}
 	row.Outcome = "refused"
 	row.Reason = refusal.Reason
@@ -60,7 +61,9 @@ func (a *Auction) settleSlot(sent sentSlot, outcome Outcome, latency time.Durati
 	a.reopen(slot)
 }
 
-// isWorthRetrying reports whether this auction should offer the slot again after a refusal.
+// isWorthRetrying reports whether this auction should keep trying to place a task that a node has refused. The epochs
+// number the attempts to run the task: s.Epoch is the refused attempt, and outcome.Epoch is the latest that the node
+// knows.
 func (s *slotState) isWorthRetrying(outcome Outcome, refusalCode string) bool {
 	switch refusalCode {
 	case CodeStaleAward, CodeNotWanted, CodeRival, CodeMayHaveRun, CodeTooFewDisks:
@@ -80,12 +83,12 @@ func (s *slotState) isWorthRetrying(outcome Outcome, refusalCode string) bool {
 	return false // another node has the slot
 }
 
-// prepareRetry updates the slot or the bidder after a refusal, so that the next award is not refused for the same reason.
+// prepareRetry learns from a node's refusal of a task, so that the next try does not fail for the same reason.
 func (a *Auction) prepareRetry(sent sentSlot, outcome Outcome, refusalCode string) {
 	slot := a.slots[sent.Slot]
 	node := a.bidders[sent.Node]
 
-	// The awarded epoch has been used already. Retry with the next one.
+	// This attempt number (epoch) has been used already. Retry with the next one.
 	if outcome.Epoch >= slot.Epoch {
 		slot.Epoch = outcome.Epoch + 1
 		slot.epochRaises++
@@ -100,7 +103,7 @@ func (a *Auction) prepareRetry(sent sentSlot, outcome Outcome, refusalCode strin
 		return
 	}
 
-	// The node has less headroom than the award required.
+	// The node has filled up since its bid, so the runner-up may be better now.
 	if refusalCode == CodeOutbid && sent.minHeadroom > 0 {
 		a.noteOutbid(node, min(outcome.Headroom, sent.minHeadroom))
 		return
@@ -110,13 +113,13 @@ func (a *Auction) prepareRetry(sent sentSlot, outcome Outcome, refusalCode strin
 	slot.Barred = append(slot.Barred, sent.Node)
 }
 
-// giveUp stops waiting for the response to an award, and excludes the node from further awards. The slots are offered
-// to other nodes, unless the lot is frozen.
+// giveUp stops waiting for a node to confirm the tasks that it won, and gives it no more. The tasks are offered to other
+// nodes, unless the job must not risk running them twice ([Lot.Frozen]).
 func (a *Auction) giveUp(seq uint64, why string, now time.Time) {
 	award := a.pendingAwards[seq]
 	delete(a.pendingAwards, seq)
 
-	refusal := refuseFor(time.Second, CodeNoAnswer, "no response to the award: %s", why)
+	refusal := refuseTemporarily(time.Second, CodeNoAnswer, "no response to the award: %s", why)
 	if node := a.bidders[award.to]; node.exclusion == nil {
 		node.exclusion = refusal
 	}
@@ -130,7 +133,7 @@ func (a *Auction) giveUp(seq uint64, why string, now time.Time) {
 		slot := a.slots[sent.Slot]
 		slot.addRefusal(award.to, refusal)
 
-		// The node may have accepted this epoch, so the next award needs a higher one.
+		// The node may have accepted this attempt, so the next one needs a higher number (epoch).
 		slot.unansweredEpoch = slot.Epoch
 		slot.Epoch++
 		if a.lot.Frozen || slot.Epoch >= MaxEpoch {

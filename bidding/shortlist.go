@@ -40,7 +40,7 @@ type Candidate struct {
 //
 // The choice relies on gossip, which can be out of date. The third result therefore lists, best first, more nodes to ask
 // if slots stay open.
-func Shortlist(call Call, all []Candidate, rnd func() float64) (ask []Candidate, notAsked []api.NotAsked, more []Candidate) {
+func Shortlist(call Call, all []Candidate, rnd func() float64) (ask []Candidate, notAsked []api.NotAsked, fallbacks []Candidate) {
 	eligible, notAsked := filterEligible(&call.Job, all)
 	if shouldAskAll(&call.Job, len(eligible)) {
 		return eligible, notAsked, nil
@@ -60,11 +60,11 @@ func Shortlist(call Call, all []Candidate, rnd func() float64) (ask []Candidate,
 	why := fmt.Sprintf("not among the %d best candidates", count)
 	for _, node := range ranked[count:] {
 		notAsked = append(notAsked, node.notAsked(why))
-		if len(more) < shortlistMore && node.mayFitByPreempting(&call) {
-			more = append(more, *node)
+		if len(fallbacks) < shortlistMore && node.mayFitByPreempting(&call) {
+			fallbacks = append(fallbacks, *node)
 		}
 	}
-	return ask, notAsked, more
+	return ask, notAsked, fallbacks
 }
 
 // filterEligible returns the nodes that can run a task of the job, and a reason for each of the others.
@@ -79,7 +79,7 @@ func filterEligible(job *api.Job, all []Candidate) ([]Candidate, []api.NotAsked)
 			notAsked = append(notAsked, node.notAsked(why))
 			continue
 		}
-		if why := node.tooSmall(job); why != "" {
+		if why := node.whyTooSmall(job); why != "" {
 			entry := node.notAsked(why)
 			entry.Code = CodeNoRoom
 			notAsked = append(notAsked, entry)
@@ -118,15 +118,15 @@ func moveRandomToFront(nodes []*Candidate, rnd func() float64) int {
 // randomIndex returns a random integer in [0,n).
 func randomIndex(n int, rnd func() float64) int { return min(n-1, int(rnd()*float64(n))) }
 
-// howManyToAsk returns how many of the ranked candidates to ask, so that together they appear to have twice the capacity
-// that the slots need.
+// howManyToAsk returns how many of the best nodes to ask for bids. Together they should appear to have capacity for twice
+// the number of tasks.
 func howManyToAsk(call *Call, ranked []*Candidate) int {
 	wanted := 2 * len(call.Slots)
 
 	// These count the instances that fit on the nodes taken so far.
 	var fitByReservation, fitByMemoryUse int
 	for count, next := range ranked {
-		fitOnNext := next.estimateFitting(call)
+		fitOnNext := next.countFittingByUse(call)
 
 		if count >= ShortlistBest && fitByReservation >= wanted {
 			// The reservations fit. Continue only while spare memory is short and the next node has some.
@@ -136,7 +136,7 @@ func howManyToAsk(call *Call, ranked []*Candidate) int {
 			}
 		}
 
-		fitByReservation += next.estimateInstances(call)
+		fitByReservation += next.countFittingByReservation(call)
 		fitByMemoryUse += fitOnNext
 	}
 	return len(ranked)
@@ -215,8 +215,8 @@ func (c *Candidate) whyIneligible(job *api.Job, privileges []string) string {
 	return ""
 }
 
-// tooSmall returns a reason if one task of the job exceeds the candidate's total capacity, and "" otherwise.
-func (c *Candidate) tooSmall(job *api.Job) string {
+// whyTooSmall returns a reason if one task of the job exceeds the candidate's total capacity, and "" otherwise.
+func (c *Candidate) whyTooSmall(job *api.Job) string {
 	switch {
 	case job.Resources.Memory > c.Capacity.Memory:
 		return fmt.Sprintf("too small: %s of memory, %s needed", c.Capacity.Memory, job.Resources.Memory)
@@ -230,8 +230,8 @@ func (c *Candidate) notAsked(why string) api.NotAsked {
 	return api.NotAsked{Node: c.ID, NodeName: c.Name, Reason: why, Free: c.Free, Capacity: c.Capacity}
 }
 
-// estimateScore predicts the candidate's bid from gossiped data, using only the score terms "fit" and "siblings".
-// The result is negative if the task does not appear to fit.
+// estimateScore predicts a node's bid from gossip, to decide whether the node is worth asking. It considers only how full
+// the node is, and how many of the job's tasks it runs. The result is negative if the task does not appear to fit.
 func (c *Candidate) estimateScore(call *Call) float64 {
 	// A full node ranks last.
 	reserved := c.Capacity.Sub(c.Free)
@@ -247,13 +247,14 @@ func (c *Candidate) estimateScore(call *Call) float64 {
 
 	input := fitnessInput{job: &call.Job, capacity: c.Capacity, used: withTask, siblings: call.Siblings[c.ID]}
 	if call.TaskSize > 0 {
-		input.unreserved = c.Use.total() + call.excess()
+		input.unreserved = c.Use.total() + call.memoryOverReservation()
 		input.busyCPUs = c.Use.CPUs
 	}
 
 	// Take the weighted mean of the two terms, with the same weights as in a bid.
-	fitWeight := call.Weights.of(fitTerm, 2)
-	siblingsWeight := call.Weights.of("siblings", 2*input.spread())
+	const defaultWeight = 2
+	fitWeight := call.Weights.of(fitTerm, defaultWeight)
+	siblingsWeight := call.Weights.of("siblings", defaultWeight*input.spread())
 	totalWeight := fitWeight + siblingsWeight
 	if totalWeight == 0 {
 		return 0
@@ -265,11 +266,11 @@ func (c *Candidate) estimateScore(call *Call) float64 {
 func (c *Candidate) mayFitByPreempting(call *Call) bool {
 	emptied := *c
 	emptied.Free = c.Free.Add(c.Preemptible)
-	return emptied.estimateInstances(call) > 0
+	return emptied.countFittingByReservation(call) > 0
 }
 
-// estimateInstances estimates how many of the call's slots fit into the candidate's unreserved capacity.
-func (c *Candidate) estimateInstances(call *Call) int {
+// countFittingByReservation estimates how many of the call's slots fit into the candidate's unreserved capacity.
+func (c *Candidate) countFittingByReservation(call *Call) int {
 	need := call.Job.Resources
 	n := int64(c.maxNewInstances(call))
 	if need.CPUs > 0 {

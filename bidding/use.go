@@ -34,8 +34,8 @@ func (u Use) total() api.Bytes { return u.Excess + u.Other }
 // counts as none.
 func Shortfall(size, spare api.Bytes) api.Bytes { return max(0, size-max(0, spare)) }
 
-// excess returns by how much a task of the call is expected to exceed its reservation.
-func (c *Call) excess() api.Bytes { return max(0, c.TaskSize-c.Job.Resources.Memory) }
+// memoryOverReservation returns by how much a task of the call is expected to exceed its reservation.
+func (c *Call) memoryOverReservation() api.Bytes { return max(0, c.TaskSize-c.Job.Resources.Memory) }
 
 // spareMemory returns the node's memory that is neither reserved nor in use.
 func (b *Bidder) spareMemory() api.Bytes { return b.Use.Spare(b.Ledger.Free()) }
@@ -65,9 +65,9 @@ func (b *Bidder) spareMemoryFor(call *Call) api.Bytes {
 // spareMemory estimates the candidate's memory that is neither reserved nor in use.
 func (c *Candidate) spareMemory() api.Bytes { return c.Use.Spare(c.Free) }
 
-// estimateFitting estimates how many of the call's slots fit on the candidate, considering both reservations and actual memory use.
-func (c *Candidate) estimateFitting(call *Call) int {
-	n := c.estimateInstances(call)
+// countFittingByUse estimates how many of the call's slots fit on the candidate, considering both reservations and actual memory use.
+func (c *Candidate) countFittingByUse(call *Call) int {
+	n := c.countFittingByReservation(call)
 	if call.TaskSize == 0 {
 		return n
 	}
@@ -91,7 +91,7 @@ func (b *Bidder) describeUse(call *Call) string {
 
 // describeMemory describes the node's memory use for users. It returns "" if nothing is used beyond reservations.
 func (b *Bidder) describeMemory(call *Call) string {
-	if b.unreservedMemory()+call.excess() == 0 {
+	if b.unreservedMemory()+call.memoryOverReservation() == 0 {
 		return ""
 	}
 
@@ -107,14 +107,14 @@ func (b *Bidder) describeMemory(call *Call) string {
 	if call.TaskSize > b.spareMemory() {
 		return note + fmt.Sprintf(", not enough for a task of %s", call.TaskSize)
 	}
-	if call.excess() > 0 {
+	if call.memoryOverReservation() > 0 {
 		return note + fmt.Sprintf(", the task counts as %s", call.TaskSize)
 	}
 	return note
 }
 
-// awaitsBetterFit reports whether missing bids are worth waiting for: a placement exceeds its node's spare memory, and a node that
-// appears to have enough has not bid yet.
+// awaitsBetterFit reports whether late bids are worth waiting for. They are if a task would go to a node that is low on
+// memory, while a node that appears to have enough has not bid yet.
 func (a *Auction) awaitsBetterFit(placements []Placement) bool {
 	anyOverfills := slices.ContainsFunc(placements, func(p Placement) bool { return p.Overfills })
 	if !anyOverfills {
@@ -122,15 +122,15 @@ func (a *Auction) awaitsBetterFit(placements []Placement) bool {
 	}
 
 	for _, node := range a.bidderList {
-		if !node.answered && node.estimateFitting(&a.lot.Call) > 0 {
+		if !node.answered && node.countFittingByUse(&a.lot.Call) > 0 {
 			return true
 		}
 	}
 	return false
 }
 
-// requiredSpareMemory returns the spare memory that the winner must still have when the award arrives, or 0 for no check.
-// Concurrent auctions are all offered the same spare memory, so the winner has to check it again.
+// requiredSpareMemory returns how much unused memory the winning node must still have when it accepts the task, or 0 for
+// no check. A node offers the same memory to all concurrent auctions, so another task may take it first.
 func (a *Auction) requiredSpareMemory(placement Placement) api.Bytes {
 	stopsTasks := placement.StopFirst || placement.Preemption != nil
 	if placement.Overfills || stopsTasks {
@@ -140,7 +140,7 @@ func (a *Auction) requiredSpareMemory(placement Placement) api.Bytes {
 		return 0 // no other node could take the slot
 	}
 	if a.lot.Frozen {
-		return 0 // a second award could be lost, which would freeze the slot
+		return 0 // a refusal needs a second award, and losing that message would block the task
 	}
 	return a.lot.Call.TaskSize
 }
@@ -150,5 +150,5 @@ func (b *bidder) remainingSpare(size api.Bytes) api.Bytes {
 	if b.spareLeft != nil {
 		return *b.spareLeft
 	}
-	return b.bid.Spare - api.Bytes(b.usedBeside)*size
+	return b.bid.Spare - api.Bytes(b.usedRegular)*size
 }

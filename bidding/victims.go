@@ -50,8 +50,8 @@ func FalseFirst(a, b bool) int {
 	return 1
 }
 
-// ChooseVictims selects the least harmful candidates to stop in order to cover a resource shortage, and also returns the
-// rest. Every chosen victim is necessary. It returns false if stopping all candidates would not be enough.
+// ChooseVictims picks the tasks to stop in order to free the missing resources. It picks the least harmful candidates, and
+// none that is unnecessary. It returns false if stopping all of them would not be enough.
 func ChooseVictims(shortage api.Resources, candidates []Victim) (chosen, rest []Victim, ok bool) {
 	if !shortage.Fits(TotalReserved(candidates...)) {
 		return nil, candidates, false

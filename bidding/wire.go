@@ -188,8 +188,8 @@ func (a Answer) Check() error {
 	return nil
 }
 
-// Matches checks that the response lists the same slots as the award in the same order, and that this node can read its protocol
-// version.
+// Matches returns an error if the response does not belong to the award: both must list the same slots in the same order.
+// It also rejects a protocol version that this node cannot read.
 func (a Answer) Matches(award Award) error {
 	if len(a.Slots) != len(award.Slots) {
 		return fmt.Errorf("the response has %d slots, expected %d", len(a.Slots), len(award.Slots))

@@ -190,7 +190,8 @@ func (a *Auctioneer) call(ctx context.Context, to api.NodeID, call bidding.Call)
 	return exchange[bidding.Call, bidding.Bid](ctx, a.calls.Request, to, call)
 }
 
-// award sends an award to a node, merges the records in the response, and returns the outcome for each slot.
+// award asks a node to run the tasks that it won, and returns whether it accepted each. The records in the response are
+// merged into this node's cluster state.
 func (a *Auctioneer) award(ctx context.Context, to api.NodeID, award bidding.Award) ([]bidding.Outcome, error) {
 	ctx, cancel := context.WithTimeout(ctx, awardTimeout)
 	defer cancel()

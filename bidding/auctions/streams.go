@@ -118,8 +118,8 @@ func (h Handlers) handleCall(ctx context.Context, from api.NodeID, call bidding.
 	return bid
 }
 
-// handleAward responds in the protocol version of the award, or refuses all its slots if this node does not support
-// that version.
+// handleAward serves another node's request to run tasks here. It responds in the protocol version of the request, or
+// refuses all tasks if that version is unsupported.
 func (h Handlers) handleAward(ctx context.Context, from api.NodeID, award bidding.Award) bidding.Answer {
 	if refusal := bidding.CheckWire(award.Wire); refusal != nil {
 		refused := []bidding.AnswerSlot{}

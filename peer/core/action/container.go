@@ -57,8 +57,9 @@ func BySlot(all []Container) map[record.SlotKey][]Container {
 	return bySlot
 }
 
-// ContainerOf returns the local container that runs the assignment's task, or nil. Usually that container was
-// created for the assignment's epoch. Otherwise the assignment may reuse an up-to-date container of an earlier one.
+// ContainerOf returns the local container that runs an assigned task, or nil. Usually the container was created for this
+// attempt to run the task, and is labeled with its number (epoch). Otherwise an up-to-date container of an earlier attempt
+// may be reused.
 func ContainerOf(a *record.Assignment, containers []Container) *Container {
 	var recorded, running *Container
 	for i := range containers {

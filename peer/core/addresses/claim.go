@@ -159,8 +159,8 @@ func (c *Claim) SetDraining(draining bool, now time.Time) Step {
 	return Step{}
 }
 
-// Tick advances the state machine once its timer is due. A holder renews the address, or releases it if it has expired. A standby sends the
-// next probe, or takes the address if all probes went unanswered.
+// Tick does the periodic work for a floating IP address. The node that holds the address renews it, or releases it if it
+// has expired. Any other node sends ARP probes, and takes the address if none is answered.
 func (c *Claim) Tick(now time.Time) Step {
 	if now.Before(c.due) {
 		return Step{}
@@ -188,19 +188,19 @@ func (c *Claim) Tick(now time.Time) Step {
 // HandlePacket handles an ARP packet from another host and returns the node's response.
 func (c *Claim) HandlePacket(p Packet, now time.Time) Step {
 	if c.Holds() {
-		return c.hearAsHolder(p, now)
+		return c.handleAsHolder(p, now)
 	}
 
-	c.hearAsStandby(p, now)
+	c.handleAsStandby(p, now)
 	if p.Signal == Offer && !c.draining {
-		// A probe accepts the offer: it makes the draining holder yield.
+		// The sender wants to hand over the address, and releases it when it receives a probe.
 		return Step{Send: []Signal{Probe}}
 	}
 	return Step{}
 }
 
-// hearAsHolder handles a packet while this node holds the address.
-func (c *Claim) hearAsHolder(p Packet, now time.Time) Step {
+// handleAsHolder handles a packet while this node holds the address.
+func (c *Claim) handleAsHolder(p Packet, now time.Time) Step {
 	if c.HasExpired(now) {
 		return c.Yield(now)
 	}
@@ -218,9 +218,9 @@ func (c *Claim) hearAsHolder(p Packet, now time.Time) Step {
 	return Step{}
 }
 
-// hearAsStandby handles a packet while this node does not hold the address. It records who uses the address and reschedules the next round
-// of probes.
-func (c *Claim) hearAsStandby(p Packet, now time.Time) {
+// handleAsStandby handles a packet while this node does not hold the address. It records who uses the address and
+// reschedules the next round of probes.
+func (c *Claim) handleAsStandby(p Packet, now time.Time) {
 	switch p.Signal {
 	case Announce, Offer:
 		c.holder.add(p.From, now, Lifetime)

@@ -33,7 +33,8 @@ type Role struct {
 	Service   Service          `json:"service,omitzero"`
 }
 
-// Role returns the node's current role. The caller fills in the node and interface names.
+// Role reports whether this node holds the floating address, and which other hosts it has seen using it. The caller fills
+// in the node and interface names.
 func (c *Claim) Role(now time.Time) Role {
 	role := Role{State: api.AddressStandsBy, MAC: c.self}
 	if c.Holds() {
@@ -167,14 +168,14 @@ func (all Roles) Show(a *record.Address, now time.Time) api.FloatingAddress {
 	nodes := []api.AddressNode{}
 	for _, state := range states {
 		for _, role := range all.In(state) {
-			nodes = append(nodes, all.showRole(role, now))
+			nodes = append(nodes, all.roleToAPI(role, now))
 		}
 	}
 	return api.FloatingAddress{Address: a.IP.String(), CreatedAt: a.Added(), Nodes: nodes}
 }
 
-// showRole returns the API representation of one node's role.
-func (all Roles) showRole(role Role, now time.Time) api.AddressNode {
+// roleToAPI returns the API representation of one node's role.
+func (all Roles) roleToAPI(role Role, now time.Time) api.AddressNode {
 	node := api.AddressNode{
 		Node:      role.Node,
 		State:     role.State,

@@ -25,8 +25,9 @@ type Service struct {
 // Failed returns the number of closed ports that no update explains.
 func (s Service) Failed() int { return s.Closed - s.Updating }
 
-// ServiceOf counts the ports on which this node refuses connections. These are the unopened ports, which the agent
-// failed to open, and the host ports of global jobs whose local task is not serving.
+// ServiceOf counts the ports on which this node refuses connections, so that a floating address can go to a better node.
+// unopened is the number of ports that the agent failed to open. The host ports of a global job count too while its local
+// task is not serving.
 func ServiceOf(w *world.World, unopened int, isDown func(driver string) bool) Service {
 	service := Service{Known: true, Closed: unopened}
 	for _, job := range w.Index.Jobs {
@@ -81,12 +82,12 @@ type Deference struct {
 	AsHolder  bool // as the holder, the node offers the address to the others
 }
 
-// DeferenceOf decides whether this node should leave the address to a node with fewer closed ports. The arguments are
-// this node's service and how long its ports have been failing.
+// DeferenceOf decides whether this node should leave the floating address to a node that refuses connections on fewer
+// ports. own counts this node's closed ports, and failedFor is how long they have been failing.
 func (all Roles) DeferenceOf(own Service, failedFor time.Duration) Deference {
 	candidates := slices.Concat(all.In(api.AddressHolds), all.In(api.AddressStandsBy))
 
-	// A node of an earlier release accepts any offer, whether it can serve or not.
+	// An older node does not report its ports, and would take the address even if it cannot serve.
 	mayOffer := failedFor >= YieldAfter && candidates.allReportService()
 
 	return Deference{

@@ -18,12 +18,12 @@ import (
 
 // PreemptionRules decide which running tasks may be stopped to free capacity for a task with a higher priority.
 type PreemptionRules struct {
-	facts      preemptionFacts
-	index      *index.Index
-	now        time.Time
-	nodes      map[api.NodeID]*world.Node
-	slotRecord func(record.SlotKey) *record.Assignment
-	bug        planted.Bug
+	facts        preemptionFacts
+	index        *index.Index
+	now          time.Time
+	nodes        map[api.NodeID]*world.Node
+	assignmentOf func(record.SlotKey) *record.Assignment
+	bug          planted.Bug
 }
 
 // preemptionFacts is the part of [world.World] that [PreemptionRules] use.
@@ -40,14 +40,14 @@ type preemptionFacts interface {
 
 // Preemption returns the PreemptionRules for the given view of the cluster.
 func Preemption(w *world.World) PreemptionRules {
-	return PreemptionRules{facts: w, index: w.Index, now: w.Now, nodes: w.Nodes, slotRecord: w.AssignmentOf, bug: w.Bug}
+	return PreemptionRules{facts: w, index: w.Index, now: w.Now, nodes: w.Nodes, assignmentOf: w.AssignmentOf, bug: w.Bug}
 }
 
 // MayPreempt reports whether other tasks may be stopped to place the slot. That is allowed only if no instance serves the slot, or if its
 // task must leave its node. The extra instance started by an update or a rebalance therefore never preempts.
 func (r PreemptionRules) MayPreempt(j *record.Job, k record.SlotKey) bool {
 	if r.facts.Condition(j, k) == world.Served {
-		return r.facts.WhyMove(j, r.slotRecord(k)) != nil
+		return r.facts.WhyMove(j, r.assignmentOf(k)) != nil
 	}
 	return r.facts.Earlier(j, k) == nil
 }
@@ -118,8 +118,8 @@ func (r PreemptionRules) groupWithSidecars(preemptible []*record.Assignment) map
 	return groups
 }
 
-// NodeByPreempting returns a node that could run the replacement of a running task, but only by preempting other tasks. It returns "" if
-// there is none. It reads Index.Reserved, so the world must not be a snapshot.
+// NodeByPreempting finds a node on which a running task's replacement would fit only if other tasks were stopped. It
+// returns "" if there is none. It needs Index.Reserved, so it does not work on a snapshot of the cluster state.
 func (r PreemptionRules) NodeByPreempting(job *record.Job, task *record.Assignment) api.NodeID {
 	need := job.ForSlot(task.Key.Slot).Spec.Resources
 	victims := r.Victims(&job.Spec)
@@ -153,15 +153,15 @@ func (r PreemptionRules) outranksAny(spec *api.Job) bool {
 		return false
 	}
 	for _, j := range r.index.Jobs {
-		if !j.Removed && r.outranks(spec, j) {
+		if !j.Removed && r.mayPreemptJob(spec, j) {
 			return true
 		}
 	}
 	return false
 }
 
-// outranks reports whether the preemptor may stop tasks of the victim job.
-func (r PreemptionRules) outranks(preemptor *api.Job, victim *record.Job) bool {
+// mayPreemptJob reports whether the preemptor may stop tasks of the victim job.
+func (r PreemptionRules) mayPreemptJob(preemptor *api.Job, victim *record.Job) bool {
 	if !r.hasHigherPriority(preemptor, &victim.Spec) {
 		return false
 	}
@@ -201,7 +201,7 @@ func (r PreemptionRules) isPreemptible(job *record.Job, task *record.Assignment,
 	if task.Unreadable || migratesVolumes {
 		return false
 	}
-	return r.outranks(preemptor, job)
+	return r.mayPreemptJob(preemptor, job)
 }
 
 // sidecarsOf returns the assignments of the unfinished sidecars that share the given task's node and network.
@@ -210,7 +210,7 @@ func (r PreemptionRules) sidecarsOf(task *record.Assignment) []*record.Assignmen
 
 	var sidecars []*record.Assignment
 	for _, key := range r.facts.SidecarSlots(job, task.Key) {
-		sidecar := r.slotRecord(key)
+		sidecar := r.assignmentOf(key)
 		if sidecar == nil || sidecar.State.Final() {
 			continue
 		}

@@ -21,14 +21,14 @@ import (
 
 // QueueRules sort the waiting tasks of all jobs into one queue, and set capacity aside for them in that order.
 type QueueRules struct {
-	facts      queueFacts
-	index      *index.Index
-	now        time.Time
-	nodes      map[api.NodeID]*world.Node
-	slotRecord func(record.SlotKey) *record.Assignment
-	changedAt  func(record.SlotKey) time.Time
-	bug        planted.Bug
-	preemption PreemptionRules
+	facts        queueFacts
+	index        *index.Index
+	now          time.Time
+	nodes        map[api.NodeID]*world.Node
+	assignmentOf func(record.SlotKey) *record.Assignment
+	changedAt    func(record.SlotKey) time.Time
+	bug          planted.Bug
+	preemption   PreemptionRules
 }
 
 // queueFacts is the part of [world.World] that [QueueRules] use.
@@ -46,14 +46,14 @@ type queueFacts interface {
 // Queueing returns the QueueRules for the given view of the cluster.
 func Queueing(w *world.World) QueueRules {
 	return QueueRules{
-		facts:      w,
-		index:      w.Index,
-		now:        w.Now,
-		nodes:      w.Nodes,
-		slotRecord: w.AssignmentOf,
-		changedAt:  w.Changed,
-		bug:        w.Bug,
-		preemption: Preemption(w),
+		facts:        w,
+		index:        w.Index,
+		now:          w.Now,
+		nodes:        w.Nodes,
+		assignmentOf: w.AssignmentOf,
+		changedAt:    w.Changed,
+		bug:          w.Bug,
+		preemption:   Preemption(w),
 	}
 }
 
@@ -118,8 +118,9 @@ func (t *Waiter) Compare(other *Waiter) int {
 	}
 
 	// Order jobs created in the same millisecond by a hash, so that names early in the alphabet have no advantage.
-	hash := world.Rendezvous(t.Key.Job, "")
-	otherHash := world.Rendezvous(other.Key.Job, "")
+	const noNode = ""
+	hash := world.Rendezvous(t.Key.Job, noNode)
+	otherHash := world.Rendezvous(other.Key.Job, noNode)
 	if hash != otherHash {
 		return cmp.Compare(hash, otherHash)
 	}
@@ -141,7 +142,7 @@ type Queue struct {
 
 // Queue builds the queue for the named jobs, which should be all jobs with unserved slots. It reads Index.Reserved, so the world must not
 // be a snapshot.
-func (r QueueRules) Queue(jobs []string) *Queue { return r.queue(jobs, "") }
+func (r QueueRules) Queue(jobs []string) *Queue { return r.buildQueue(jobs, "") }
 
 // QueueForBid is like [QueueRules.Queue], but for deciding a bid or an award for bidJob, which is never skipped. That job is about to
 // choose its node. If it is down, it is queued behind the other services that are down, so that it does not take a node that they need.
@@ -149,15 +150,15 @@ func (r QueueRules) QueueForBid(jobs []string, bidJob string) *Queue {
 	if _, listed := slices.BinarySearch(jobs, bidJob); !listed {
 		jobs = append(slices.Clip(jobs), bidJob)
 	}
-	return r.queue(jobs, bidJob)
+	return r.buildQueue(jobs, bidJob)
 }
 
-// queue collects the waiting slots of the jobs, sorts them, and sets capacity aside for them in order. See [QueueRules.QueueForBid] for
-// bidJob, which may be "".
-func (r QueueRules) queue(jobs []string, bidJob string) *Queue {
+// buildQueue sorts the jobs' tasks that are waiting for a node, and sets capacity aside for them in that order. bidJob is
+// the job that this node is bidding for, or ""; see [QueueRules.QueueForBid].
+func (r QueueRules) buildQueue(jobs []string, bidJob string) *Queue {
 	queue := r.unsortedQueue(jobs, bidJob)
 	r.sortWaiters(queue.Waiters)
-	queue.Overflows = r.seatAll(queue.Waiters)
+	queue.Overflows = r.assignSeats(queue.Waiters)
 
 	for _, waiter := range queue.Waiters {
 		if waiter.Seat.Ready {
@@ -167,7 +168,8 @@ func (r QueueRules) queue(jobs []string, bidJob string) *Queue {
 	return queue
 }
 
-// unsortedQueue returns a queue with the waiting slots of the jobs. bidJob names the job that is being auctioned, if any.
+// unsortedQueue collects the jobs' tasks that are waiting for a node. bidJob is the job that this node is bidding for, or
+// "".
 func (r QueueRules) unsortedQueue(jobs []string, bidJob string) *Queue {
 	queue := &Queue{first: make(map[string]*Waiter, len(jobs)), ready: map[string]bool{}}
 	var slots []int // one buffer for all jobs, since each tick and bid makes a queue
@@ -289,7 +291,7 @@ func (r QueueRules) mayStart(job *record.Job) bool {
 
 // IsInQueue reports whether the slot is waiting only for a node, and its last attempt has not failed.
 func (r QueueRules) IsInQueue(job *record.Job, key record.SlotKey) bool {
-	attempt := r.slotRecord(key)
+	attempt := r.assignmentOf(key)
 	if attempt != nil && attempt.State == api.Failed {
 		return false
 	}
@@ -335,8 +337,8 @@ func newProjectLoads(waiters []*Waiter) map[string]*projectLoad {
 	return loads
 }
 
-// setShares records in each waiting batch task how much of the cluster its project will hold when the task's turn
-// comes. The waiters must be sorted by age.
+// setShares lets projects take turns at running batch tasks. It gives each waiting task the fraction of the cluster that
+// its project will be using when the task's turn comes. The waiters must be sorted by age.
 func (r QueueRules) setShares(waiters []*Waiter, loads map[string]*projectLoad) {
 	var total api.Resources
 	for _, node := range r.nodes {

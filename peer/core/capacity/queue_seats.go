@@ -49,8 +49,9 @@ type expectedCapacity struct {
 	ending      map[api.NodeID]api.Resources // the preemptible tasks, batch tasks and those that are stopping
 }
 
-// seatAll sets capacity aside for the waiters, which must be in queue order. It reports whether it stopped early at maxWaiters seats.
-func (r QueueRules) seatAll(waiters []*Waiter) (overflows bool) {
+// assignSeats sets capacity aside for the waiting tasks, which must be in queue order. It serves at most maxWaiters tasks,
+// and reports whether that limit left any out.
+func (r QueueRules) assignSeats(waiters []*Waiter) (overflows bool) {
 	if len(waiters) == 0 {
 		return false
 	}
@@ -62,7 +63,7 @@ func (r QueueRules) seatAll(waiters []*Waiter) (overflows bool) {
 			return true
 		}
 
-		seated := s.seat(waiter)
+		seated := s.assignSeat(waiter)
 		if seated {
 			seats++
 		}
@@ -70,7 +71,7 @@ func (r QueueRules) seatAll(waiters []*Waiter) (overflows bool) {
 	return false
 }
 
-// newSeating returns a seating that starts with the free capacity of the live nodes.
+// newSeating prepares to divide the free capacity of the live nodes among the waiting tasks.
 func (r QueueRules) newSeating() *seating {
 	s := &seating{
 		rules:    r,
@@ -90,8 +91,8 @@ func (r QueueRules) newSeating() *seating {
 	return s
 }
 
-// subtractAwarded subtracts the resources of at-most-once tasks whose awards are still being recorded. These tasks have left the queue,
-// but the table does not count them against their nodes yet.
+// subtractAwarded reduces the free capacity by the at-most-once tasks that were just assigned to a node. These tasks have
+// left the queue, but are not part of their node's reservations yet.
 func (s *seating) subtractAwarded() {
 	for name, tasks := range s.rules.index.Slots {
 		for key, task := range tasks {
@@ -122,8 +123,9 @@ func (s *seating) updateMaxFree() {
 	}
 }
 
-// seat sets capacity aside for a waiting task, and reports whether it found any.
-func (s *seating) seat(waiter *Waiter) bool {
+// assignSeat picks a node for a waiting task, and sets its capacity aside so that later tasks in the queue cannot take it.
+// It reports whether the task got a node.
+func (s *seating) assignSeat(waiter *Waiter) bool {
 	seat := s.chooseSeat(waiter)
 	if seat.Node == "" {
 		return false
@@ -163,11 +165,12 @@ func (s *seating) chooseSeat(waiter *Waiter) Seat {
 	}
 
 	// Otherwise wait for other tasks to exit.
-	return Seat{Node: s.reserve(waiter)}
+	return Seat{Node: s.reserveNode(waiter)}
 }
 
-// reserve picks a node that will hold its capacity for the waiter while other tasks exit, or returns "".
-func (s *seating) reserve(waiter *Waiter) api.NodeID {
+// reserveNode picks a node for a task that does not fit yet, but will once other tasks exit. It returns "" if there is
+// none, or if the task may not reserve one.
+func (s *seating) reserveNode(waiter *Waiter) api.NodeID {
 	if !s.mayReserve(waiter) {
 		return ""
 	}
@@ -209,7 +212,8 @@ func (r QueueRules) pausesReserving(key record.SlotKey) bool {
 	return elapsed%cycle >= ReserveFor
 }
 
-// bestNode returns the best node on which the waiter fits, or "". It counts the expected capacity as available.
+// bestNode returns the best node for a waiting task, or "" if it fits nowhere. expected is the capacity that each node
+// will gain when other tasks stop, and may be nil.
 func (s *seating) bestNode(waiter *Waiter, expected map[api.NodeID]api.Resources) api.NodeID {
 	need := waiter.Job.Spec.Resources
 
@@ -226,7 +230,7 @@ func (s *seating) bestNode(waiter *Waiter, expected map[api.NodeID]api.Resources
 			tiebreak: world.Rendezvous(waiter.Key.Job, id),
 		}
 		isBetter := best == "" || score.beats(bestScore)
-		if isBetter && s.suits(s.rules.nodes[id], waiter) {
+		if isBetter && s.canRun(s.rules.nodes[id], waiter) {
 			best = id
 			bestScore = score
 		}
@@ -249,8 +253,8 @@ func (s seatScore) beats(other seatScore) bool {
 	return s.tiebreak > other.tiebreak
 }
 
-// suits reports whether the node could run the waiting task according to the table, ignoring free capacity.
-func (s *seating) suits(node *world.Node, waiter *Waiter) bool {
+// canRun reports whether the node meets all requirements of a waiting task, apart from free capacity.
+func (s *seating) canRun(node *world.Node, waiter *Waiter) bool {
 	job := waiter.Job
 	if !s.rules.facts.Suits(node, job, waiter.Key) {
 		return false
@@ -349,7 +353,8 @@ func (r QueueRules) LacksOnlyCapacity(j *record.Job, k record.SlotKey) bool {
 	return r.FitsWithReserved(j, k, nil)
 }
 
-// FitsWithReserved reports whether some node could run the slot if only the given resources were reserved on each node.
+// FitsWithReserved reports whether the task would fit on some node, using the given reservations in place of the nodes'
+// real ones.
 func (r QueueRules) FitsWithReserved(job *record.Job, key record.SlotKey, reserved map[api.NodeID]api.Resources) bool {
 	for id, node := range r.nodes {
 		free := node.Capacity.Sub(reserved[id])

@@ -64,8 +64,8 @@ func (r SizeRules) SizeOf(j *record.Job, slot int) api.Bytes {
 	return max(j.Spec.Resources.Memory, r.ExpectedWorkingSet(j, slot))
 }
 
-// SizeInCall returns the [bidding.Call.Size] for an auction of the given slots. A bid applies to any of the slots, so the largest size is
-// used.
+// SizeInCall returns the [bidding.Call.TaskSize] for an auction of the given slots. A bid applies to any of the slots, so
+// the largest size is used.
 func (r SizeRules) SizeInCall(j *record.Job, slots []int) (size api.Bytes) {
 	if !r.CountsUse() {
 		return 0

@@ -21,7 +21,7 @@ func (e *Editor) AddAddress(ip netip.Addr, now time.Time) (*record.Address, *gos
 		return old, nil, nil
 	}
 
-	if err := e.mayCreate(); err != nil {
+	if err := e.checkClock(); err != nil {
 		return nil, nil, err
 	}
 	if err := e.checkAddressFree(ip); err != nil {
@@ -47,7 +47,7 @@ func (e *Editor) checkAddressFree(ip netip.Addr) error {
 		if member.Removed {
 			continue
 		}
-		endpoint, _ := netip.ParseAddrPort(member.Address)
+		endpoint, _ := netip.ParseAddrPort(member.Address) // an invalid address matches nothing
 		if endpoint.Addr() == ip {
 			return api.Errorf(api.Invalid, "%s is already the address of node %s", ip, member.Name).
 				WithHint("choose a free address in the same subnet")
@@ -69,7 +69,7 @@ func (e *Editor) UndoAddress(previous, added *record.Address, now time.Time) (*g
 
 	// The call created the address, so remove it.
 	if previous == nil {
-		rec, err := e.removedAddress(added).Record(now)
+		rec, err := e.addressTombstone(added).Record(now)
 		return &rec, err
 	}
 
@@ -85,16 +85,16 @@ func (e *Editor) RemoveAddress(address string, now time.Time) (*record.Address, 
 		return nil, nil, err
 	}
 
-	ip, _ := netip.ParseAddr(address) // no record has the zero address
+	ip, _ := netip.ParseAddr(address) // an invalid address is reported as not found below
 	old := e.Index.Address(ip)
 	if old == nil {
 		return nil, nil, api.Errorf(api.AddressNotFound, "floating address %.80q not found", address).
 			WithHint("to list addresses, run: orch address ls")
 	}
-	r, err := e.removedAddress(old).Record(now)
+	r, err := e.addressTombstone(old).Record(now)
 	return old, &r, err
 }
 
-func (e *Editor) removedAddress(old *record.Address) *record.Address {
+func (e *Editor) addressTombstone(old *record.Address) *record.Address {
 	return &record.Address{IP: old.IP, Removed: true, Stamp: e.Writer.Removal(old.Stamp)}
 }

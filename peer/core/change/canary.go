@@ -24,8 +24,8 @@ func dropIdleCanaries(spec *api.Job, old *record.Job) {
 // setRollbackTarget sets next.Previous, the version to roll back to. It also starts, continues or ends the canary phase,
 // during which the non-canary slots keep running that version. The old version is nil for a new job.
 func (e *Editor) setRollbackTarget(old, next *record.Job, now time.Time) error {
-	if keepsStableVersion(old, next) || e.keepsPrevious(old, next) {
-		next.Previous = inheritedPrevious(old, next)
+	if keepsStableVersion(old, next) || e.keepsRollbackTarget(old, next) {
+		next.Previous = inheritedRollbackTarget(old, next)
 	}
 
 	wantsCanaries := !next.Removed && next.Spec.Update.Canary != 0
@@ -57,7 +57,7 @@ func endCanaries(job *record.Job) {
 	job.CanarySlots = nil
 }
 
-// chooseCanarySlots picks the slots of a global job that run its canaries. Slots that are already canaries are
+// chooseCanarySlots picks the tasks of a global job that try a new version first. Tasks that are already canaries are
 // preferred. It does nothing for stopped or non-global jobs.
 func (e *Editor) chooseCanarySlots(job *record.Job, now time.Time) {
 	if !job.Lifecycle().Global || job.Stopped {
@@ -78,10 +78,10 @@ func (e *Editor) chooseCanarySlots(job *record.Job, now time.Time) {
 	job.CanarySlots = candidates[:count]
 }
 
-// beginCanaries starts the canary phase of an update. It stores the stable version, which is the one that works in the
-// non-canary slots, in next.Previous. It fails if an earlier update has not finished.
+// beginCanaries starts an update in which only a few tasks, the canaries, get the new version. The others keep the version
+// that works now, which is stored in next.Previous. It fails if an earlier update has not finished.
 func (e *Editor) beginCanaries(old, next *record.Job, now time.Time) error {
-	workingHashes := e.stableTemplates(next, now)
+	workingHashes := e.stableHashes(next, now)
 
 	// Without another working version to keep running, the update proceeds without canaries.
 	if len(workingHashes) == 0 || containsOnly(workingHashes, next.Hash) {
@@ -109,8 +109,9 @@ func containsOnly(hashes []string, hash string) bool {
 	return len(hashes) == 1 && hashes[0] == hash
 }
 
-// stableTemplates returns the template hashes that last worked in the job's non-canary slots.
-func (e *Editor) stableTemplates(job *record.Job, now time.Time) []string {
+// stableHashes returns the versions of the job that its non-canary tasks last ran successfully, as hashes of their task
+// templates.
+func (e *Editor) stableHashes(job *record.Job, now time.Time) []string {
 	allSlots := slices.Collect(e.World(now).Wanted(job))
 
 	var stableSlots []int
@@ -123,23 +124,24 @@ func (e *Editor) stableTemplates(job *record.Job, now time.Time) []string {
 		return nil
 	}
 
-	if hashes := e.lastGood(job, stableSlots); len(hashes) > 0 {
+	if hashes := e.lastWorkingHashes(job, stableSlots); len(hashes) > 0 {
 		return hashes
 	}
 
 	// These slots have had no working task yet, for example because they are new. Consider the canary slots too.
-	return e.lastGood(job, allSlots)
+	return e.lastWorkingHashes(job, allSlots)
 }
 
-// lastGood returns the distinct template hashes that last worked in the given slots of the job.
-func (e *Editor) lastGood(job *record.Job, slots []int) []string {
+// lastWorkingHashes returns the versions of the job that last worked for the given tasks. Each version appears once, as
+// the hash of its task template.
+func (e *Editor) lastWorkingHashes(job *record.Job, slots []int) []string {
 	var hashes []string
 	for _, slot := range slots {
-		attempt := e.Index.Slot(job.Slot(slot))
-		if attempt == nil {
+		task := e.Index.Slot(job.Slot(slot))
+		if task == nil {
 			continue
 		}
-		hash := attempt.LastGood()
+		hash := task.LastGood()
 		if hash != "" && !slices.Contains(hashes, hash) {
 			hashes = append(hashes, hash)
 		}

@@ -46,15 +46,15 @@ func newChange(operation, name string, options api.WriteOptions, body any) Chang
 	return ch
 }
 
-// edited completes a change that modifies an existing job. The edit callback modifies a copy of the job that already
-// has the next stamp, and reports whether it changed anything.
-func edited(ch Change, edit func(e *Editor, job *record.Job) (changed bool, err error)) Change {
+// withEdit makes ch modify an existing job through the edit callback. The callback receives a copy of the job, already
+// numbered as the next version, and reports whether it changed anything.
+func withEdit(ch Change, edit func(e *Editor, job *record.Job) (changed bool, err error)) Change {
 	ch.apply = func(e *Editor, ch Change, old *record.Job, now time.Time) (*record.Job, error) {
 		if !jobExists(old) {
 			return nil, world.JobNotFound(ch.Name)
 		}
 
-		next := e.nextOf(old, now)
+		next := e.nextVersionOf(old, now)
 		changed, err := edit(e, next)
 		if err != nil {
 			return nil, err
@@ -98,7 +98,7 @@ func (e *Editor) Next(ch Change, now time.Time) (*record.Job, error) {
 
 	// Check permissions first, because later errors could reveal details of other projects.
 	old := e.Index.Jobs[ch.Name]
-	if err := e.permitted(ch, old, ch.requestedSpec(old)); err != nil {
+	if err := e.checkPermitted(ch, old, ch.requestedSpec(old)); err != nil {
 		return nil, err
 	}
 	if err := e.checkPrecondition(ch, old, now); err != nil {
@@ -121,7 +121,7 @@ func (e *Editor) Next(ch Change, now time.Time) (*record.Job, error) {
 		next.Keys = record.WithKey(next.Keys, ch.key)
 	}
 	sign(next, ch.By)
-	confine(next, ch, old)
+	recordTokenLimits(next, ch, old)
 	return next, nil
 }
 
@@ -129,7 +129,7 @@ func (e *Editor) Next(ch Change, now time.Time) (*record.Job, error) {
 func (e *Editor) validateVersion(ch Change, old, next *record.Job, now time.Time) error {
 	// The request of an older client is merged with the stored job, so the result may need more permissions.
 	if !next.Removed {
-		if err := e.permitted(ch, old, &next.Spec); err != nil {
+		if err := e.checkPermitted(ch, old, &next.Spec); err != nil {
 			return err
 		}
 	}
@@ -155,7 +155,7 @@ func (e *Editor) setDerivedFields(old, next *record.Job, now time.Time) error {
 	if err := e.setNextRun(next, now); err != nil {
 		return err
 	}
-	next.RemovedVolumes = e.removedBefore(old, next)
+	next.RemovedVolumes = e.removedVolumesToAvoid(old, next)
 	next.Rehash(old)
 
 	if err := e.setRollbackTarget(old, next, now); err != nil {
@@ -198,9 +198,9 @@ func (e *Editor) Done(ch Change) bool {
 	return ch.Options.Key != "" && e.Index.Jobs[ch.Name].HasKey(ch.key)
 }
 
-// keepsPrevious reports whether a write should keep the job's existing rollback target. Normally the replaced version
-// becomes the target, but a rollback must not return to a version that never worked.
-func (e *Editor) keepsPrevious(old, next *record.Job) bool {
+// keepsRollbackTarget reports whether old.Previous should remain the version to roll back to. Normally old takes its
+// place, but a rollback must not return to a version that never worked.
+func (e *Editor) keepsRollbackTarget(old, next *record.Job) bool {
 	if old == nil || old.Previous == nil {
 		return false
 	}
@@ -241,14 +241,15 @@ func (e *Editor) templateWorked(job *record.Job, hash string) bool {
 // newIncarnation returns the first version of a newly created job. It fails if this node's clock is too far off,
 // because incarnation numbers are timestamps. The predecessor is the last record with the same job name, or nil.
 func (e *Editor) newIncarnation(spec api.Job, predecessor *record.Job, now time.Time) (*record.Job, error) {
-	if err := e.mayCreate(); err != nil {
+	if err := e.checkClock(); err != nil {
 		return nil, err
 	}
 	return e.incarnationAfter(spec, predecessor, now), nil
 }
 
-// incarnationAfter returns the first version of a newly created job, with an incarnation number above that of its
-// predecessor, which may be nil. Unlike newIncarnation, it does not check this node's clock.
+// incarnationAfter creates a job that supersedes its predecessor, an earlier job of the same name or nil. The two are told
+// apart by their incarnation, a number based on the creation time. Unlike newIncarnation, it does not check this node's
+// clock.
 func (e *Editor) incarnationAfter(spec api.Job, predecessor *record.Job, now time.Time) *record.Job {
 	incarnation := record.NextIncarnation(now.UnixMilli(), predecessor)
 	job := &record.Job{
@@ -260,7 +261,8 @@ func (e *Editor) incarnationAfter(spec api.Job, predecessor *record.Job, now tim
 
 	// Only one node may assign the tasks of an at-most-once job. This node is the first to have that role.
 	if spec.Once() {
-		job.Awarder = e.awarder(0)
+		const earlierAwarders = 0
+		job.Awarder = e.awarder(earlierAwarders)
 	}
 
 	// Keep the idempotency keys, so that retries of earlier requests are still recognized.
@@ -270,9 +272,9 @@ func (e *Editor) incarnationAfter(spec api.Job, predecessor *record.Job, now tim
 	return job
 }
 
-// nextOf returns a copy of the job with the next stamp, for the caller to modify. Fields that describe only a single
+// nextVersionOf returns a copy of the job with the next stamp, for the caller to modify. Fields that describe only a single
 // write are cleared.
-func (e *Editor) nextOf(old *record.Job, now time.Time) *record.Job {
+func (e *Editor) nextVersionOf(old *record.Job, now time.Time) *record.Job {
 	next := *old
 	next.Rollback = nil
 	next.StopTimeout = nil
@@ -292,8 +294,8 @@ func (e *Editor) awarder(predecessors uint64) *record.Awarder {
 	return a
 }
 
-// inheritedPrevious returns a copy of the old version's rollback target, for use by the next version.
-func inheritedPrevious(old, next *record.Job) *api.Job {
+// inheritedRollbackTarget returns a copy of old.Previous, for a write that keeps it as the version to roll back to.
+func inheritedRollbackTarget(old, next *record.Job) *api.Job {
 	target := *old.Previous
 
 	// If the write leaves the task template alone, its scale, placement, domains and priority should survive a rollback.

@@ -61,7 +61,7 @@ func (e *Editor) checkDomain(domain api.Domain, old, next *record.Job) error {
 		return nil
 	}
 
-	if owner := e.otherProjectWith(domain.Name, next); owner != nil {
+	if owner := e.foreignJobWithDomain(domain.Name, next); owner != nil {
 		return api.Errorf(api.DomainTaken, "job %s cannot use domain %s: already in use by project %s (job %s)",
 			next.Spec.Name, domain.Name, projectName(owner), owner.Spec.Name).
 			WithHint(reason.TryOtherDomain, owner.Spec.Name)
@@ -89,7 +89,7 @@ func (e *Editor) checkWildcard(domain api.Domain, job *record.Job) error {
 	}
 
 	_, parent, _ := strings.Cut(domain.Name, ".")
-	owner := e.otherProjectWith("*."+parent, job)
+	owner := e.foreignJobWithDomain("*."+parent, job)
 	if owner == nil {
 		return nil
 	}
@@ -105,9 +105,8 @@ func servesAllPaths(job *record.Job, host string) bool {
 	})
 }
 
-// otherProjectWith returns the oldest job that has the named domain and belongs to a different project than the given
-// job, or nil.
-func (e *Editor) otherProjectWith(name string, job *record.Job) *record.Job {
+// foreignJobWithDomain returns the oldest job outside this job's project that uses the named domain, or nil.
+func (e *Editor) foreignJobWithDomain(name string, job *record.Job) *record.Job {
 	var oldest *record.Job
 	for _, other := range e.Index.Jobs {
 		if other.Removed || !other.Spec.HasDomain(name) {
@@ -132,7 +131,8 @@ func (e *Editor) checkDomainPorts(old, next *record.Job) error {
 	return e.checkDomainPort(api.HTTPSPort, old, next)
 }
 
-// checkDomainPort returns an error if the write would make one job use the port for domains and another for ingress.
+// checkDomainPort returns an error if one job would publish a port on all nodes while another job needs that port for its
+// domains. Only conflicts that this write adds count.
 func (e *Editor) checkDomainPort(port int, old, next *record.Job) error {
 	gainsDomain := next.HasDomainPort(port) && !old.HasDomainPort(port)
 	gainsIngress := publishesIngress(next, port) && !publishesIngress(old, port)

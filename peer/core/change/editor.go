@@ -27,9 +27,9 @@ type Editor struct {
 	World func(now time.Time) *world.World
 }
 
-// mayCreate returns an error if this node's clock is too far off to create a job, secret or token. Their incarnation
+// checkClock returns an error if this node's clock is too far off to create a job, secret or token. Their incarnation
 // numbers are timestamps from that clock.
-func (e *Editor) mayCreate() error {
+func (e *Editor) checkClock() error {
 	off := e.ClockSkew
 	if off <= record.ClockLimit {
 		return nil

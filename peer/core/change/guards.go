@@ -52,16 +52,16 @@ func (e *Editor) checkDomainOptionsSupported(oldSpec *api.Job, next *record.Job,
 	return nil
 }
 
-// addsGuard reports whether one of the new domains has an access rule that the old domain for its route lacks.
+// addsGuard reports whether an update adds or changes an access rule (guard) on any domain.
 func addsGuard(oldDomains, newDomains []api.Domain) bool {
 	for _, domain := range newDomains {
 		if slices.Contains(oldDomains, domain) {
 			continue
 		}
 
-		before, _ := api.MatchDomain(oldDomains, domain.Name, domain.Path)
-		after := before.WithGuards(domain)
-		if after != before {
+		oldRoute, _ := api.MatchDomain(oldDomains, domain.Name, domain.Path) // zero if no route matched
+		withNewRules := oldRoute.WithGuards(domain)
+		if withNewRules != oldRoute {
 			return true
 		}
 	}
@@ -77,7 +77,7 @@ func hasDomainOptions(spec api.Job) bool {
 	return spec.OnlyRoutes() || domainsOnly.Format() >= api.FormatFive
 }
 
-// checkGuardsSupported returns an error unless every member is known to enforce guards, the access rules of domains. An
+// checkGuardsSupported returns an error unless every node is known to enforce the access rules (guards) of domains. An
 // older node would keep serving the last version of the job that it can read, without the new rules.
 func (e *Editor) checkGuardsSupported(job *record.Job, now time.Time) error {
 	if err := e.requireFormat(api.FormatFive, job, "a guard on a domain", now); err != nil {
@@ -98,10 +98,11 @@ func (e *Editor) checkGuardsSupported(job *record.Job, now time.Time) error {
 	return nil
 }
 
-// keepUnseenGuards copies existing guards (access rules of domains) into a spec sent by an older client, which cannot see
-// them and would otherwise remove them. The old version is nil for a new job.
+// keepUnseenGuards keeps an older client from removing the access rules (guards) of domains by accident. Such a client
+// cannot see the rules, so they are copied into the spec that it sent. old is nil for a new job.
 func (e *Editor) keepUnseenGuards(ch Change, spec *api.Job, old *record.Job) {
-	if ch.Options.Knows(api.FormatFive) || len(spec.Domains) == 0 {
+	clientKnowsGuards := ch.Options.Knows(api.FormatFive)
+	if clientKnowsGuards || len(spec.Domains) == 0 {
 		return
 	}
 
@@ -110,7 +111,7 @@ func (e *Editor) keepUnseenGuards(ch Change, spec *api.Job, old *record.Job) {
 		stored = old.Spec.Domains
 	}
 	related := e.relatedGuardedDomains(spec.Project(), old)
-	isRollback := ch.Options.KeepDigest // the sign by which a client's rollback is recognized
+	isRollback := ch.Options.KeepDigest // clients set this option when they roll back
 
 	merged := slices.Clone(api.KeepGuards(spec.Domains, stored))
 	for i, requested := range spec.Domains {
@@ -129,8 +130,8 @@ func (e *Editor) keepUnseenGuards(ch Change, spec *api.Job, old *record.Job) {
 	spec.Domains = merged
 }
 
-// relatedGuardedDomains returns the domains with access rules in the job's previous version, followed by those of all
-// jobs in the project. The job may be nil.
+// relatedGuardedDomains collects the domains from which a job's new route may inherit access rules. Those of the job's
+// previous version come first, then those of all jobs in the project. The job may be nil.
 func (e *Editor) relatedGuardedDomains(project string, job *record.Job) []api.Domain {
 	var domains []api.Domain
 	if job != nil && job.Previous != nil {

@@ -6,7 +6,7 @@ import (
 )
 
 // AskRegistry is returned by [Editor.Next] and [core.Core.DryRun] when a change needs an image's digest from its
-// registry. The caller must look up the digest through the driver, and retry with Change.Digest set and Change.CanAsk
+// registry. The caller must look up the digest through the driver, and retry with Change.Digest set and Change.CanQueryRegistry
 // false.
 type AskRegistry struct {
 	Driver, Image string
@@ -72,9 +72,9 @@ func hasSameImage(spec, old *api.Job) bool {
 	return old != nil && spec.Image == old.Image && spec.Driver == old.Driver
 }
 
-// resolveAgain refreshes the image digest when a job with the pull policy "always" is restarted. A job without a pinned
+// refreshDigest refreshes the image digest when a job with the pull policy "always" is restarted. A job without a pinned
 // digest needs no lookup, because each node pulls the tag itself.
-func (e *Editor) resolveAgain(ch Change, next, old *record.Job) error {
+func (e *Editor) refreshDigest(ch Change, next, old *record.Job) error {
 	if next.Spec.Pull != "always" || next.Spec.Digest == "" {
 		return nil
 	}

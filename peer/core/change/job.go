@@ -86,7 +86,7 @@ func (e *Editor) replaceSpec(spec api.Job, old *record.Job, now time.Time) (*rec
 		return e.replaceIncarnation(spec, old, now)
 	}
 
-	next := e.nextOf(old, now)
+	next := e.nextVersionOf(old, now)
 	next.Spec = spec
 	next.Previous = old.PublicSpec()
 
@@ -97,7 +97,8 @@ func (e *Editor) replaceSpec(spec api.Job, old *record.Job, now time.Time) (*rec
 	return next, nil
 }
 
-// replaceIncarnation returns a new incarnation of the job with the given spec. A scheduled job keeps its run history.
+// replaceIncarnation recreates a job with a new spec, so that all its tasks start over. A scheduled job keeps its run
+// history.
 func (e *Editor) replaceIncarnation(spec api.Job, old *record.Job, now time.Time) (*record.Job, error) {
 	next, err := e.newIncarnation(spec, old, now)
 	if err != nil {
@@ -105,7 +106,7 @@ func (e *Editor) replaceIncarnation(spec api.Job, old *record.Job, now time.Time
 	}
 
 	if next.Lifecycle().Scheduled && old.Lifecycle().Scheduled {
-		next.EarlierRuns = e.runsBefore(next, old, now)
+		next.EarlierRuns = e.extendRunHistory(next, old, now)
 	}
 	next.Previous = old.PublicSpec()
 	return next, nil
@@ -161,7 +162,7 @@ func (e *Editor) firstVersion(ch Change, spec api.Job, tombstone *record.Job, no
 	return e.newIncarnation(spec, tombstone, now)
 }
 
-// Restore returns the change that recreates a quarantined job, which this node took out of its table after a long downtime.
+// Restore returns the change that recreates a job that this node set aside (quarantined) after a long downtime.
 func Restore(request api.Restoring, quarantined *record.Job, options api.WriteOptions) Change {
 	ch := newChange("restore", request.Job, options, request)
 	ch.apply = func(e *Editor, _ Change, old *record.Job, now time.Time) (*record.Job, error) {
@@ -181,15 +182,15 @@ func Restore(request api.Restoring, quarantined *record.Job, options api.WriteOp
 	return ch
 }
 
-// restoredVersion returns a new incarnation of a quarantined job. The tombstone is that of a removed job with the same
-// name, or nil.
+// restoredVersion recreates a job that this node set aside (quarantined) after a long downtime. tombstone is the record of
+// a removed job with the same name, or nil.
 func (e *Editor) restoredVersion(quarantined, tombstone *record.Job, now time.Time) (*record.Job, error) {
 	next, err := e.newIncarnation(quarantined.Spec, tombstone, now)
 	if err != nil {
 		return nil, err
 	}
 
-	// The new incarnation must win if the quarantined record ever reappears.
+	// The restored job must win if the quarantined record ever reappears.
 	next.Stamp.Major = record.NextIncarnation(next.Incarnation(), quarantined)
 
 	next.Stopped = quarantined.Stopped
@@ -207,7 +208,7 @@ func (e *Editor) restoredVersion(quarantined, tombstone *record.Job, now time.Ti
 // Remove returns the change that removes a job for good.
 func Remove(name string, options api.WriteOptions) Change {
 	ch := newChange("remove", name, options, options.Force)
-	return edited(ch, func(_ *Editor, job *record.Job) (bool, error) {
+	return withEdit(ch, func(_ *Editor, job *record.Job) (bool, error) {
 		job.Removed = true
 		job.Forced = options.Force
 		job.Stamp.Mid = record.RemovedMid
@@ -218,7 +219,7 @@ func Remove(name string, options api.WriteOptions) Change {
 // Scale returns the change that sets the number of tasks of a service.
 func Scale(name string, replicas int, options api.WriteOptions) Change {
 	ch := newChange("scale", name, options, replicas)
-	return edited(ch, func(_ *Editor, job *record.Job) (bool, error) {
+	return withEdit(ch, func(_ *Editor, job *record.Job) (bool, error) {
 		if job.Lifecycle().Batch {
 			return false, api.Errorf(api.NotScalable, "cannot scale batch job %s: its number of tasks is fixed", name).
 				WithHint("submit a new job with the number of tasks you need")
@@ -236,7 +237,7 @@ func Scale(name string, replicas int, options api.WriteOptions) Change {
 
 // Stop returns the change that stops the tasks of a job, but keeps the job.
 func Stop(name string, options api.WriteOptions) Change {
-	ch := edited(newChange("stop", name, options, options.StopTimeout), func(_ *Editor, job *record.Job) (bool, error) {
+	ch := withEdit(newChange("stop", name, options, options.StopTimeout), func(_ *Editor, job *record.Job) (bool, error) {
 		changed := !job.Stopped
 		job.Stopped = true
 		return changed, nil
@@ -262,14 +263,15 @@ func Restart(name string, options api.WriteOptions) Change {
 			return e.restartInPlace(ch, old, now)
 		}
 
-		// A task that may have run does not run again in the same incarnation, so a new one is created.
-		if err := e.mayCreate(); err != nil {
+		// The tasks of such a job run again only if the job is recreated, which needs a correct clock.
+		if err := e.checkClock(); err != nil {
 			return nil, err
 		}
 		if options.NoRun && lifecycle.Scheduled {
 			return e.resumeSchedule(ch, old, now)
 		}
-		return e.runAgain(ch, old, now, now)
+		dueTime := now
+		return e.runAgain(ch, old, dueTime, now)
 	}
 	return withStopTimeout(ch)
 }
@@ -280,11 +282,11 @@ func (e *Editor) restartInPlace(ch Change, old *record.Job, now time.Time) (*rec
 		return nil, err
 	}
 
-	next := e.nextOf(old, now)
+	next := e.nextVersionOf(old, now)
 	next.Stopped = false
 
 	// Tasks that are running, or have exited for good, only restart if the template hash changes.
-	needsNewHash := !old.Stopped || e.anyTaskOver(next)
+	needsNewHash := !old.Stopped || e.anyTaskExitedForGood(next)
 	if needsNewHash {
 		next.RestartSeq++ // part of the hash
 
@@ -295,11 +297,11 @@ func (e *Editor) restartInPlace(ch Change, old *record.Job, now time.Time) (*rec
 		}
 	}
 
-	err := e.resolveAgain(ch, next, old)
+	err := e.refreshDigest(ch, next, old)
 	return next, err
 }
 
-// checkRestartable returns an error if the job is not stopped and its tasks cannot be restarted.
+// checkRestartable returns an error if a restart would not replace the job's tasks. A stopped job can always be started.
 func (e *Editor) checkRestartable(job *record.Job) error {
 	if job.Stopped {
 		return nil
@@ -310,7 +312,7 @@ func (e *Editor) checkRestartable(job *record.Job) error {
 		return api.Errorf(api.Invalid, "job %s is paused at the canary, so only its canary tasks would restart", name).
 			WithHint(reason.TryPromote, name)
 	}
-	if job.Lifecycle().Batch && !e.anyTaskOver(job) {
+	if job.Lifecycle().Batch && !e.anyTaskExitedForGood(job) {
 		return api.Errorf(api.Invalid, "cannot restart batch job %s: completed tasks do not run again", name).
 			WithHint("submit the job under another name")
 	}
@@ -330,8 +332,8 @@ func (e *Editor) resumeSchedule(ch Change, old *record.Job, now time.Time) (*rec
 	return next, err
 }
 
-// anyTaskOver reports whether any task of the job has exited and will not restart until the job's template changes.
-func (e *Editor) anyTaskOver(job *record.Job) bool {
+// anyTaskExitedForGood reports whether any task of the job has exited and will not restart until the job's template changes.
+func (e *Editor) anyTaskExitedForGood(job *record.Job) bool {
 	for key, attempt := range e.Index.Slots[job.Spec.Name] {
 		if key.Incarnation == job.Incarnation() && attempt.WillNotRestart(job) {
 			return true

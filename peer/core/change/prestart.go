@@ -24,7 +24,7 @@ func (e *Editor) checkPreStart(job *record.Job, now time.Time) error {
 		if step.Spec.Attended {
 			continue // such a step only fetches an image
 		}
-		if mayRun(e.World(now), step) {
+		if hasUnfinishedTask(e.World(now), step) {
 			return api.Errorf(api.VolumeInUse, "job %s cannot start while its pre_start step %s is running", job.Spec.Name, name).
 				WithHint(reason.TryAwaitStep, job.Spec.Name, name)
 		}
@@ -37,9 +37,9 @@ func isPreStartOf(step, job *record.Job) bool {
 	return step.Spec.Labels[api.LabelPreStartOf] == job.Spec.Name && step.Spec.Project() == job.Spec.Project()
 }
 
-// mayRun reports whether any task of a pre_start step is running or has yet to run. Once the step is stopped, its
+// hasUnfinishedTask reports whether any task of a pre_start step is running or has yet to run. Once the step is stopped, its
 // pending and lost tasks no longer count.
-func mayRun(w *world.World, step *record.Job) bool {
+func hasUnfinishedTask(w *world.World, step *record.Job) bool {
 	for i := range step.Spec.Replicas {
 		state := status.TaskState(w, step, step.Slot(i))
 		pendingOrLost := state == api.Pending || state == api.Lost

@@ -16,7 +16,7 @@ func (e *Editor) AddReceiver(receiver record.Receiver, now time.Time) (*gossip.R
 	if err := e.NotReady; err != nil {
 		return nil, err
 	}
-	if err := e.mayCreate(); err != nil {
+	if err := e.checkClock(); err != nil {
 		return nil, err
 	}
 

@@ -27,11 +27,11 @@ func Of(request action.Rewrite) Change {
 	panic(fmt.Sprintf("no change for the action %T", request))
 }
 
-// becomeAwarder returns the change that makes this node the awarder of an at-most-once job: the only node that may
-// assign its tasks.
+// becomeAwarder returns the change by which this node takes over the scheduling of an at-most-once job. Only one node, the
+// awarder, may assign the tasks of such a job.
 func becomeAwarder(request action.BecomeAwarder) Change {
 	ch := newChange("inherit", request.Job, api.WriteOptions{}, nil)
-	return edited(ch, func(e *Editor, job *record.Job) (bool, error) {
+	return withEdit(ch, func(e *Editor, job *record.Job) (bool, error) {
 		predecessors := uint64(1)
 		if job.Awarder != nil {
 			predecessors += job.Awarder.After
@@ -53,7 +53,7 @@ func rollBack(request action.RollBack) Change {
 			return nil, nil // somebody has changed the job since
 		}
 
-		next := e.nextOf(old, now)
+		next := e.nextVersionOf(old, now)
 		next.Spec = previousWithGuards(old)
 		next.Previous = old.PublicSpec()
 
@@ -83,7 +83,7 @@ func followSecrets(request action.FollowSecrets) Change {
 			return nil, nil // somebody has changed the job since
 		}
 
-		next := e.nextOf(old, now)
+		next := e.nextVersionOf(old, now)
 		next.Spec.Secrets = e.Index.CurrentSecrets(&old.Spec)
 		next.Previous = old.PublicSpec()
 

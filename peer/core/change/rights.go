@@ -9,9 +9,9 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/rights"
 )
 
-// permitted returns a Forbidden error if the requesting token may not make the change. The old version is nil for a new
+// checkPermitted returns a Forbidden error if the requesting token may not make the change. The old version is nil for a new
 // job.
-func (e *Editor) permitted(ch Change, old *record.Job, next *api.Job) error {
+func (e *Editor) checkPermitted(ch Change, old *record.Job, next *api.Job) error {
 	token := ch.By
 	if !isRestricted(token) {
 		return nil
@@ -29,7 +29,7 @@ func (e *Editor) permitted(ch Change, old *record.Job, next *api.Job) error {
 	}
 
 	// Enlarging a job that has a priority needs a permission of its own.
-	return mayGrow(*token, old, next)
+	return checkGrowth(*token, old, next)
 }
 
 // isRestricted reports whether the token's permissions are limited. Admins and orch itself (nil) may do anything.
@@ -52,11 +52,11 @@ func (e *Editor) checkSpecPermitted(ch Change, spec *api.Job) error {
 	if err := cluster.MayStore(token, *spec); err != nil {
 		return err
 	}
-	return e.mayChooseValues(cluster, token, spec)
+	return e.checkSecretVersions(cluster, token, spec)
 }
 
-// mayGrow calls [rights.MayGrow] if both the job and its new spec exist.
-func mayGrow(token api.Token, old *record.Job, next *api.Job) error {
+// checkGrowth calls [rights.MayGrow] if both the job and its new spec exist.
+func checkGrowth(token api.Token, old *record.Job, next *api.Job) error {
 	if !jobExists(old) || next == nil {
 		return nil
 	}
@@ -103,16 +103,16 @@ func lastN[T any](items []T, n int) []T {
 	return items[len(items)-n:]
 }
 
-// confine records in the job's Keys the token whose permissions limit the job. Nothing is recorded for an admin. See
-// [record.ConfinementPrefix].
-func confine(job *record.Job, ch Change, old *record.Job) {
-	token := confiningToken(ch, old, job)
+// recordTokenLimits stores the name and permissions of the API token that limits the job. Nothing is stored for an admin.
+// The entry shares the list job.Keys with the idempotency keys; see [record.ConfinementPrefix].
+func recordTokenLimits(job *record.Job, ch Change, old *record.Job) {
+	token := limitingToken(ch, old, job)
 	job.Keys = keysWithoutPrefix(job.Keys, record.ConfinementPrefix)
 	if !isRestricted(token) {
 		return
 	}
 
-	// If the list is full, drop its second entry, because the first may be the signature.
+	// If the list is full, drop its second entry, because the first may record who wrote the job (see sign).
 	if len(job.Keys) >= record.KeysKept {
 		job.Keys = slices.Delete(job.Keys, 1, 2)
 	}
@@ -127,9 +127,9 @@ func confine(job *record.Job, ch Change, old *record.Job) {
 	job.Keys = append([]record.UsedKey{entry}, job.Keys...)
 }
 
-// confiningToken returns the last token that changed the job's spec, not counting scaling. It may return nil instead of
-// an admin's token.
-func confiningToken(ch Change, old, next *record.Job) *api.Token {
+// limitingToken returns the API token whose permissions limit the job after a change. This is the last token that changed
+// the spec, not counting scaling. For an admin's token, the result may be nil.
+func limitingToken(ch Change, old, next *record.Job) *api.Token {
 	var current *api.Token
 	if jobExists(old) {
 		current = old.Creator()

@@ -63,7 +63,7 @@ func (e *Editor) mayResetLastRun(job *record.Job) bool {
 	}
 
 	writtenByUser := job.Timer.BasedOn == (gossip.Stamp{})
-	return writtenByUser && e.mayCreate() == nil
+	return writtenByUser && e.checkClock() == nil
 }
 
 // isTimerLastRedundant reports whether the job would be due at the same time without Timer.Last.
@@ -90,28 +90,28 @@ func beginRun(request action.BeginRun) Change {
 		if !request.Skip {
 			return e.runAgain(ch, old, request.Due, now)
 		}
-		next := e.nextOf(old, now)
+		next := e.nextVersionOf(old, now)
 		next.Timer.Skipped = request.Due
 		return next, nil
 	}
-	return onSchedule(request.Job, request.ETag, request.Due, edit)
+	return scheduledChange(request.Job, request.ETag, request.Due, edit)
 }
 
 // resetTimer returns the change that sets the time from which a job's next scheduled run is computed.
 func resetTimer(request action.ResetTimer) Change {
 	edit := func(e *Editor, _ Change, old *record.Job, now time.Time) (*record.Job, error) {
-		next := e.nextOf(old, now)
+		next := e.nextVersionOf(old, now)
 		if record.InFuture(next.Timer.Skipped, now) {
 			next.Timer.Skipped = time.Time{}
 		}
 		return next, nil
 	}
-	return onSchedule(request.Job, request.ETag, request.From, edit)
+	return scheduledChange(request.Job, request.ETag, request.From, edit)
 }
 
-// onSchedule wraps the edit callback in an automatic change to a scheduled job. The change does nothing if the job's
-// ETag no longer matches. Afterwards, the next run is the first scheduled time after lastRun.
-func onSchedule(job, etag string, lastRun time.Time, edit func(*Editor, Change, *record.Job, time.Time) (*record.Job, error)) Change {
+// scheduledChange returns a change that orch itself makes to a scheduled job, such as starting a run. edit computes the
+// new version, unless the job's ETag no longer matches. The schedule then continues from lastRun.
+func scheduledChange(job, etag string, lastRun time.Time, edit func(*Editor, Change, *record.Job, time.Time) (*record.Job, error)) Change {
 	ch := newChange("run", job, api.WriteOptions{}, nil)
 	ch.apply = func(e *Editor, ch Change, old *record.Job, now time.Time) (*record.Job, error) {
 		if !hasETag(old, etag) {
@@ -133,12 +133,13 @@ func onSchedule(job, etag string, lastRun time.Time, edit func(*Editor, Change, 
 	return ch
 }
 
-// runAgain returns a new incarnation of a batch job, which runs all its tasks again.
+// runAgain recreates a batch job so that all its tasks run again. dueTime is when the run was due, and matters only for a
+// scheduled job.
 func (e *Editor) runAgain(ch Change, old *record.Job, dueTime, now time.Time) (*record.Job, error) {
 	next := e.incarnationAfter(old.Spec, old, now)
 	if old.Lifecycle().Scheduled {
-		// The incarnation (Major) of a scheduled run is its due time, raised if necessary to exceed the old one.
-		// The version (Minor) keeps counting.
+		// Major identifies the run. It is the due time, raised if necessary to exceed the old run's.
+		// Minor is the job's version, which keeps counting across runs.
 		next.Stamp.Major = record.NextIncarnation(dueTime.UnixMilli(), old)
 		next.Stamp.Minor = old.Version() + 1
 
@@ -146,21 +147,20 @@ func (e *Editor) runAgain(ch Change, old *record.Job, dueTime, now time.Time) (*
 		next.Previous = old.Previous
 		next.Timer = record.Timer{}
 	}
-	next.EarlierRuns = e.runsBefore(next, old, now)
+	next.EarlierRuns = e.extendRunHistory(next, old, now)
 
-	err := e.resolveAgain(ch, next, old)
+	err := e.refreshDigest(ch, next, old)
 	return next, err
 }
 
 // runsKept is how many earlier runs of a job are remembered.
 const runsKept = record.ExitedKept
 
-// runsBefore returns the run history to store together with a new run of a batch job. It extends the existing history
-// by the outcome of the run that is being replaced.
-func (e *Editor) runsBefore(next, old *record.Job, now time.Time) *record.Runs {
+// extendRunHistory returns a batch job's history with the old run appended. It is stored when the next run starts.
+func (e *Editor) extendRunHistory(next, old *record.Job, now time.Time) *record.Runs {
 	runs := e.storedRuns(old)
 
-	// An incarnation that was only waiting for its first scheduled time is not a run.
+	// A job that was still waiting for its first scheduled time has no run to add.
 	if !old.Timer.AwaitsFirstRun {
 		runs = append(runs, e.summarizeRun(old, now))
 	}
@@ -184,21 +184,21 @@ func (e *Editor) storedRuns(job *record.Job) []record.EarlierRun {
 // summarizeRun returns the history entry for the job's current run. Unfinished tasks are recorded as stopped.
 func (e *Editor) summarizeRun(job *record.Job, now time.Time) record.EarlierRun {
 	run := record.EarlierRun{Incarnation: job.Incarnation()}
-	for key, attempt := range e.Index.Slots[job.Spec.Name] {
+	for key, task := range e.Index.Slots[job.Spec.Name] {
 		if key.Incarnation != run.Incarnation {
 			continue
 		}
-		if !attempt.Accepted() || attempt.Unreadable {
+		if !task.Accepted() || task.Unreadable {
 			continue
 		}
 
-		ended := *attempt
-		if !attempt.State.Final() {
+		ended := *task
+		if !task.State.Final() {
 			ended.State = api.Stopped
 			ended.FinishedAt = now
 			ended.SetReason(reason.FromText("its job was started again"))
 		}
-		run.Tasks = append(run.Tasks, record.RunTask{Slot: key.Slot, Stamp: attempt.Stamp, Ended: ended})
+		run.Tasks = append(run.Tasks, record.RunTask{Slot: key.Slot, Stamp: task.Stamp, Ended: ended})
 	}
 
 	slices.SortFunc(run.Tasks, func(a, b record.RunTask) int { return a.Slot - b.Slot })

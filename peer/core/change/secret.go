@@ -32,7 +32,7 @@ func (e *Editor) SetSecret(name string, value record.SealedValue, now time.Time)
 		}
 		return secret.RecordWith(nil, now)
 	}
-	if old.Version() == value.Version && !e.keepsOtherValue(old) {
+	if old.Version() == value.Version && !e.anyJobKeepsOtherValue(old) {
 		return nil, nil
 	}
 
@@ -45,7 +45,7 @@ func (e *Editor) SetSecret(name string, value record.SealedValue, now time.Time)
 		Stamp:     e.Writer.Next(old.Stamp),
 	}
 
-	// Skip ahead, so that this write wins over deployed values published on the other side of a partition.
+	// Skip some version numbers, so that this write wins over deploys on the other side of a partition.
 	if len(deployed) > 0 {
 		next.Stamp.Minor += userVersionSkip
 	}
@@ -69,7 +69,7 @@ func overrideTime(secret *record.Secret, deployed []*record.Deployed, now time.T
 
 // newSecret returns the first version of a secret that does not exist, or an error if this node may not create it.
 func (e *Editor) newSecret(name string, value record.SealedValue, now time.Time) (*record.Secret, error) {
-	if err := e.mayCreate(); err != nil {
+	if err := e.checkClock(); err != nil {
 		return nil, err
 	}
 	if count := len(e.Index.SecretNames()); count >= api.MaxSecrets {

@@ -26,10 +26,10 @@ func (e *Editor) SendValue(project, name string, value record.SealedValue, now t
 
 	// Preserve the values that this one replaces, dated just before it.
 	justBefore := now.Add(-time.Millisecond)
-	writes := e.adoptValues(key, justBefore)
+	writes := e.preserveValues(key, justBefore)
 
 	// Write the value unless a job already uses it. A stored but unused value may be about to be garbage collected,
-	// and a new incarnation wins over that removal.
+	// and a fresh record wins over that removal.
 	inUse := e.Index.ValueInForce(key) != nil && len(e.Index.JobsWithValue(key)) > 0
 	if !inUse {
 		writes = append(writes, e.newValue(key, value, now))
@@ -47,9 +47,9 @@ func (e *Editor) SendValue(project, name string, value record.SealedValue, now t
 	return encodeAll(writes, now)
 }
 
-// adoptValues returns records that preserve the values of a secret that a project's jobs use now. A deploy is about to
-// replace these values, and a rollback will need them.
-func (e *Editor) adoptValues(sentKey record.DeployedKey, createdAt time.Time) []record.Value {
+// preserveValues returns records that save the values of a secret that a project's jobs use now. A deploy is about to
+// replace them with the value under sentKey, and a rollback will need them.
+func (e *Editor) preserveValues(sentKey record.DeployedKey, createdAt time.Time) []record.Value {
 	secret := e.Index.Secret(sentKey.Secret)
 	if secret == nil {
 		return nil
@@ -114,8 +114,8 @@ func encodeAll(values []record.Value, now time.Time) (recs []gossip.Record, err 
 	return recs, nil
 }
 
-// keepsOtherValue reports whether some job is pinned to a deployed value that differs from the secret's current value.
-func (e *Editor) keepsOtherValue(s *record.Secret) bool {
+// anyJobKeepsOtherValue reports whether some job is pinned to a deployed value that differs from the secret's current value.
+func (e *Editor) anyJobKeepsOtherValue(s *record.Secret) bool {
 	return slices.ContainsFunc(e.Index.DeployedValues(s.Name), func(d *record.Deployed) bool {
 		return d.Key.Version != s.Version() && !s.Overrides(d) && len(e.Index.JobsWithValue(d.Key)) > 0
 	})
@@ -133,23 +133,24 @@ func (e *Editor) resolveSecrets(ch Change, spec *api.Job) {
 	}
 }
 
-// mayChooseValues returns a Forbidden error if the new spec starts using a deployed value of a secret that the token
-// may not set. The value would later reach every other job that uses the secret.
-func (e *Editor) mayChooseValues(cluster *rights.Cluster, token api.Token, next *api.Job) error {
+// checkSecretVersions returns a Forbidden error if the spec switches to another deployed version of a secret that the
+// token may not set. Choosing a version amounts to setting the secret, because the value later reaches every job that uses
+// it.
+func (e *Editor) checkSecretVersions(cluster *rights.Cluster, token api.Token, next *api.Job) error {
 	storedJob := e.Index.Jobs[next.Name]
-	for _, file := range next.Secrets {
-		key := record.DeployedKeyOf(next, file)
+	for _, mounted := range next.Secrets {
+		key := record.DeployedKeyOf(next, mounted)
 		if slices.Contains(e.Index.JobsWithValue(key), storedJob) {
 			continue // the job already uses this value
 		}
 		if e.Index.DeployedValue(key) == nil {
 			continue
 		}
-		if file.Version == e.Index.Secret(file.Secret).Version() {
+		if mounted.Version == e.Index.Secret(mounted.Secret).Version() {
 			continue // this is the secret's current value anyway
 		}
 
-		if err := cluster.MaySetSecret(token, file.Secret); err != nil {
+		if err := cluster.MaySetSecret(token, mounted.Secret); err != nil {
 			return err
 		}
 	}

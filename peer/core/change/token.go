@@ -17,7 +17,7 @@ func (e *Editor) CreateToken(request api.TokenRequest, hash [32]byte, now time.T
 	if err := e.NotReady; err != nil {
 		return nil, err
 	}
-	if err := e.mayCreate(); err != nil {
+	if err := e.checkClock(); err != nil {
 		return nil, err
 	}
 

@@ -102,8 +102,9 @@ func volumeSettings(volume *record.Volume, oldMount *api.Volume) (settings api.V
 	return api.Volume{}, false
 }
 
-// removedBefore lists the incarnations of removed volumes whose leftover data the job's next version must not reuse.
-func (e *Editor) removedBefore(old, next *record.Job) []int64 {
+// removedVolumesToAvoid lists removed volumes whose names the job mounts, so that its tasks do not start on their leftover
+// data. Each is identified by its incarnation, a number that differs each time a volume is created.
+func (e *Editor) removedVolumesToAvoid(old, next *record.Job) []int64 {
 	hasNamedVolumes := slices.ContainsFunc(next.Spec.Volumes, api.Volume.Named)
 	if next.Removed || !hasNamedVolumes {
 		return nil

@@ -22,11 +22,11 @@ func (p *Project) differences(job *record.Job, stored api.Job) []string {
 	current.Secrets = slices.Clone(current.Secrets)
 
 	// Secret values that users set directly are not part of a release, so make their versions compare equal.
-	for i, file := range current.Secrets {
+	for i, secret := range current.Secrets {
 		if i >= len(stored.Secrets) {
 			break
 		}
-		deployedValue := p.w.Index.ValueInForce(record.DeployedKeyOf(&current, file))
+		deployedValue := p.w.Index.ValueInForce(record.DeployedKeyOf(&current, secret))
 		if deployedValue == nil {
 			current.Secrets[i].Version = stored.Secrets[i].Version
 		}
@@ -64,7 +64,7 @@ func (p *Project) releaseOf(job string) *record.ProjectRelease {
 	}
 
 	// Several releases may match. Prefer the last successful one, and then newer ones.
-	lastGood := p.lastGood()
+	lastGood := p.lastSuccessful()
 	if p.matchesRelease(serviceIn(lastGood, job), tuningFields) {
 		return lastGood
 	}
@@ -85,7 +85,7 @@ func (p *Project) hasNewestChanges(job string) bool {
 	}
 
 	// Ignore no fields, since the release may have changed only tuning fields such as the replica count.
-	lastGood := serviceIn(p.lastGood(), job)
+	lastGood := serviceIn(p.lastSuccessful(), job)
 	return p.matchesRelease(newest, nil) && !p.matchesRelease(lastGood, nil)
 }
 
@@ -110,24 +110,25 @@ func changedFields(oldJob, nextJob api.Job) []string {
 	return slices.DeleteFunc(fields, func(field string) bool { return field == "labels" })
 }
 
-// copyChangedSecrets updates the old spec's secret files that differ in the next spec, and returns their paths.
+// copyChangedSecrets returns the paths of the mounted secrets that differ between two specs. It also copies them from next
+// to old, so that a later comparison ignores them.
 func copyChangedSecrets(old, next *api.Job) []string {
 	old.Secrets = slices.Clone(old.Secrets)
 
 	var paths []string
-	for _, file := range next.Secrets {
-		samePath := func(other api.SecretFile) bool { return other.Path == file.Path }
+	for _, secret := range next.Secrets {
+		samePath := func(other api.SecretFile) bool { return other.Path == secret.Path }
 		i := slices.IndexFunc(old.Secrets, samePath)
-		if i >= 0 && old.Secrets[i] != file {
-			old.Secrets[i] = file
-			paths = append(paths, file.Path)
+		if i >= 0 && old.Secrets[i] != secret {
+			old.Secrets[i] = secret
+			paths = append(paths, secret.Path)
 		}
 	}
 	return paths
 }
 
-// copyChangedImageMounts updates the old spec's image mounts that have another source in the next spec, and returns
-// their paths.
+// copyChangedImageMounts returns the paths of the image mounts whose source differs between two specs. It also copies them
+// from next to old, so that a later comparison ignores them.
 func copyChangedImageMounts(old, next *api.Job) []string {
 	old.Volumes = slices.Clone(old.Volumes)
 

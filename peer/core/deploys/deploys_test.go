@@ -198,7 +198,7 @@ func FuzzRecords(f *testing.F) {
 			n.Index.Apply(gossip.Record{Key: key, Value: []byte(value), Stamp: writer.First(1)}, time.Time{})
 		}
 		n.deploy(api.DeploySucceeded, "1", "web")
-		if Of(n.World, "shop").lastGood() == nil {
+		if Of(n.World, "shop").lastSuccessful() == nil {
 			t.Error("got no good release")
 		}
 	})

@@ -76,7 +76,7 @@ func (e *Edit) isLockFree(lock *record.ProjectLock) bool {
 
 // acquireLock grants the lock to the requesting deploy. The new record supersedes the old one, which may be nil.
 func (e *Edit) acquireLock(request api.LockRequest, old *record.ProjectLock) api.ProjectLock {
-	e.Maintain(partialTable) // clears the history of a project that was just removed
+	e.Maintain(mayLackJobs) // clears the history of a project that was just removed
 
 	incarnation := record.NextIncarnation(e.w.Now.UnixMilli(), old)
 	return e.writeLock(record.ProjectLock{
@@ -107,25 +107,26 @@ func (e *Edit) writeLock(lock record.ProjectLock) api.ProjectLock {
 	return api.ProjectLock{Granted: !lock.Removed, By: lock.Deployer, Since: lock.Since}
 }
 
-// partialTable tells [Edit.Maintain] that this node may not know all jobs.
-const partialTable = false
+// mayLackJobs tells [Edit.Maintain] that this node may not know all jobs.
+const mayLackJobs = false
 
-// Maintain deletes the releases of a removed or long-empty project. Otherwise it marks the newest release as successful
-// once its jobs run well, and records which services have exited. Set wholeTable if this node knows all jobs.
-func (e *Edit) Maintain(wholeTable bool) {
+// Maintain brings the project's release history up to date with its jobs. It deletes the history if the project was
+// removed or has long had no jobs. Otherwise it records a late success of the newest release, and which services have
+// exited.
+func (e *Edit) Maintain(knowsAllJobs bool) {
 	newest := e.newest()
 	if newest == nil {
 		return
 	}
 
-	isAbandoned := wholeTable && e.isEmpty() && e.w.Now.Sub(newest.Began) > emptyGrace
+	isAbandoned := knowsAllJobs && e.isEmpty() && e.w.Now.Sub(newest.Began) > emptyGrace
 	if isAbandoned || e.wasRemoved() {
 		// Keep no history, because the environment variables in it may be secret.
 		e.removeAll()
 		return
 	}
 
-	if e.hasBecomeGood(newest) {
+	if e.succeededUnwatched(newest) {
 		e.writable(newest).Outcome = api.DeploySucceeded
 	}
 	e.recordFinalStates()
@@ -139,8 +140,8 @@ func (e *Edit) removeAll() {
 	e.removeUnusedSpecs()
 }
 
-// writable replaces the release with a next version that the caller may modify, and queues that version for writing. A
-// release that is already queued is returned as it is.
+// writable returns a copy of the release that the caller may modify. The copy replaces the original in the project, and is
+// stored with this edit. Calling writable on the copy returns the same copy.
 func (e *Edit) writable(release *record.ProjectRelease) *record.ProjectRelease {
 	if slices.Contains(e.values, record.Value(release)) {
 		return release
@@ -166,7 +167,7 @@ func (e *Edit) remove(release *record.ProjectRelease) {
 // prune removes the oldest releases that exceed the retention limit. It always keeps the last successful release, and the release with
 // the target number, which an unfinished rollback still needs.
 func (e *Edit) prune(target int) {
-	isRemovable := func(r *record.ProjectRelease) bool { return r != e.lastGood() && r.Number != target }
+	isRemovable := func(r *record.ProjectRelease) bool { return r != e.lastSuccessful() && r.Number != target }
 	for len(e.releases) > api.ProjectReleasesKept {
 		e.remove(e.releases[slices.IndexFunc(e.releases, isRemovable)])
 	}

@@ -39,7 +39,8 @@ func (f finalState) updates(service record.ReleasedService) bool {
 	return f.end != service.End
 }
 
-// finalStates returns each job's final state, based on the latest successful release that contains the job.
+// finalStates returns, by job name, whether each service has completed or was stopped. Each job is compared with the
+// latest successful release that contains it.
 func (p *Project) finalStates() map[string]finalState {
 	states := map[string]finalState{}
 	for _, release := range slices.Backward(p.releases) {
@@ -55,7 +56,8 @@ func (p *Project) finalStates() map[string]finalState {
 	return states
 }
 
-// applyFinalStates updates the release's services with the final states of their jobs. It skips a renumbered release.
+// applyFinalStates records in the release which of its services have completed or were stopped. It skips a release that
+// was renumbered because a concurrent deploy used the same number.
 func (e *Edit) applyFinalStates(release *record.ProjectRelease, states map[string]finalState) {
 	var updated *record.ProjectRelease // created at the first change
 	for i, service := range release.Services {
@@ -71,8 +73,8 @@ func (e *Edit) applyFinalStates(release *record.ProjectRelease, states map[strin
 	}
 }
 
-// finalStateOf returns whether a released service has completed or was stopped. It returns "" if the job is still running, has a different
-// spec, is a batch job, or is no longer known.
+// finalStateOf returns how a release's service has ended: it completed or was stopped. It returns "" if the service still
+// runs, or if its job is no longer the one in the release. Batch jobs have no such state.
 func (p *Project) finalStateOf(service record.ReleasedService) api.ServiceEnd {
 	job := p.w.Index.Jobs[service.Job]
 	if job == nil || job.Spec.Project() != p.Name {

@@ -86,8 +86,8 @@ func (p *Project) newest() *record.ProjectRelease {
 	return p.releases[len(p.releases)-1]
 }
 
-// lastGood returns the last successful release, or nil.
-func (p *Project) lastGood() *record.ProjectRelease {
+// lastSuccessful returns the last successful release, or nil.
+func (p *Project) lastSuccessful() *record.ProjectRelease {
 	for _, r := range slices.Backward(p.releases) {
 		if r.Outcome == api.DeploySucceeded {
 			return r
@@ -161,7 +161,7 @@ func Images(w *world.World) []string {
 	// The last successful releases come first.
 	var images []string
 	for _, project := range projects {
-		if release := project.lastGood(); release != nil {
+		if release := project.lastSuccessful(); release != nil {
 			images = project.appendImages(images, release)
 		}
 	}

@@ -35,7 +35,7 @@ func (e *Edit) Begin(request api.ReleaseBegin) (int, error) {
 	for _, service := range request.Services {
 		release.Services = append(release.Services, record.ReleasedService{DeployedService: service})
 	}
-	e.addOthersUntouched(release)
+	e.addOthersUnchanged(release)
 
 	e.add(release)
 	e.removeUnusedSpecs()
@@ -44,7 +44,7 @@ func (e *Edit) Begin(request api.ReleaseBegin) (int, error) {
 
 // storeDerivedState stores the derived outcomes and numbers of existing releases, which can no longer be derived once a new release starts.
 func (e *Edit) storeDerivedState() {
-	e.Maintain(partialTable)
+	e.Maintain(mayLackJobs)
 	for _, release := range e.releases {
 		hasUnrecordedFailure := release.Outcome != api.DeployFailed && e.state(release) == api.ReleaseFailed
 		if hasUnrecordedFailure {
@@ -77,10 +77,10 @@ func (e *Edit) recordBaseline(request api.ReleaseBegin) {
 	baseline.Outcome = api.DeploySucceeded
 	for _, planned := range request.Services {
 		if job := e.job(planned.Job); job != nil {
-			e.addUntouched(baseline, job, planned)
+			e.addUnchanged(baseline, job, planned)
 		}
 	}
-	e.addOthersUntouched(baseline)
+	e.addOthersUnchanged(baseline)
 	if len(baseline.Services) == 0 {
 		return
 	}
@@ -112,7 +112,7 @@ func (e *Edit) needsBaseline(request api.ReleaseBegin) bool {
 		// The jobs may have been deployed by orch 0.4.0, which kept no releases.
 		return true
 	}
-	return newest == e.lastGood() && e.changedByHand(request)
+	return newest == e.lastSuccessful() && e.changedByHand(request)
 }
 
 // changedByHand reports whether the project's jobs differ from the newest release.
@@ -161,10 +161,10 @@ func (e *Edit) isOneOff(job *record.Job) bool {
 	return job.Lifecycle().HasOneRun() && serviceIn(e.newest(), job.Spec.Name) == nil
 }
 
-// addOthersUntouched adds the project's remaining jobs to the release, marked as untouched by the deploy.
-func (e *Edit) addOthersUntouched(r *record.ProjectRelease) {
+// addOthersUnchanged adds the project's remaining jobs to the release, marked as untouched by the deploy.
+func (e *Edit) addOthersUnchanged(r *record.ProjectRelease) {
 	for _, j := range e.jobsOutside(r) {
-		e.addUntouched(r, j, api.DeployedService{Name: e.serviceName(r, j.Spec.Name), Job: j.Spec.Name})
+		e.addUnchanged(r, j, api.DeployedService{Name: e.serviceName(r, j.Spec.Name), Job: j.Spec.Name})
 	}
 }
 
@@ -180,16 +180,16 @@ func (e *Edit) serviceName(release *record.ProjectRelease, job string) string {
 	return name
 }
 
-// addUntouched adds a job to the release in its current state, marked as untouched by the deploy. The fallback
+// addUnchanged adds a job to the release in its current state, marked as untouched by the deploy. The fallback
 // describes the service if no release does.
-func (e *Edit) addUntouched(release *record.ProjectRelease, job *record.Job, fallback api.DeployedService) {
+func (e *Edit) addUnchanged(release *record.ProjectRelease, job *record.Job, fallback api.DeployedService) {
 	service := record.ReleasedService{DeployedService: e.describeService(job, fallback), Unchanged: true}
 	e.setSpec(release, &service, job.PublicSpec())
 	release.Services = append(release.Services, service)
 }
 
-// describeService returns the job's service description from the release that the job matches. Otherwise it uses the
-// newest release or the fallback, with the job's current image.
+// describeService returns the description of a job to store in a new release. It prefers that of the release that the job
+// currently runs. Otherwise it takes the one in the newest release, or else the fallback, and updates the image.
 func (e *Edit) describeService(job *record.Job, fallback api.DeployedService) api.DeployedService {
 	name := fallback.Job
 	if matching := serviceIn(e.releaseOf(name), name); matching != nil {
@@ -204,8 +204,8 @@ func (e *Edit) describeService(job *record.Job, fallback api.DeployedService) ap
 	return description
 }
 
-// RecordJobWrite records a job version that was just written in the release being deployed. It does nothing unless that deploy planned to write the
-// job. The old version is nil for a new job.
+// RecordJobWrite adds a job's new spec to the release that is being deployed, and notes which fields changed. It ignores
+// jobs that are not part of that deploy. old is nil for a new job.
 func (e *Edit) RecordJobWrite(old *record.Job, written api.Job) {
 	open := e.openReleaseOf(e.lockHolder())
 	if !deployWrites(open, written.Name) {
@@ -236,7 +236,7 @@ func (e *Edit) addsService(old *record.Job, jobName string) bool {
 	if old == nil || old.Removed {
 		return true
 	}
-	return old.Stopped && serviceIn(e.lastGood(), jobName) == nil
+	return old.Stopped && serviceIn(e.lastSuccessful(), jobName) == nil
 }
 
 // End records the outcome of a deploy in its release, and prunes old releases. A retry does nothing.
@@ -246,8 +246,9 @@ func (e *Edit) End(end api.ReleaseEnd) {
 		return
 	}
 
-	// A rollback that keeps all mounts may change no job. It is still recorded, so that the next one goes further back.
-	mustKeep := rollsBackFurther(open, e.lastGood())
+	// A rollback may change no job, for example if it keeps all mounts. Keep its release anyway, so that the next
+	// rollback goes further back.
+	mustKeep := rollsBackFurther(open, e.lastSuccessful())
 	release := e.writable(open)
 	e.setOutcome(release, end.Outcome)
 	if !mustKeep {
@@ -273,18 +274,19 @@ func rollsBackFurther(release, lastGood *record.ProjectRelease) bool {
 	return release.BackTo != lastGood.Number && release.BackTo != lastGood.BackTo
 }
 
-// setOutcome records a deploy's outcome in its writable release, and finalizes the release's services.
+// setOutcome records how a deploy ended, and finalizes its release. The release must come from [Edit.writable].
 func (e *Edit) setOutcome(release *record.ProjectRelease, outcome api.DeployOutcome) {
-	previousGood := e.lastGood()
+	previousGood := e.lastSuccessful()
 	release.Outcome = outcome
 
+	// Drop the jobs that the deploy did not write and that have been stopped or removed since.
 	wasPruned := func(s record.ReleasedService) bool { return s.Unchanged && e.isStoppedOrRemoved(s.Job) }
 	release.Services = slices.DeleteFunc(release.Services, wasPruned)
 	if outcome != api.DeploySucceeded {
 		return
 	}
 
-	e.complete(release)
+	e.finalizeSuccess(release)
 
 	// Mark a release that equals the last successful one as a rollback to it. Otherwise the next rollback would change
 	// nothing.
@@ -304,7 +306,7 @@ func (e *Edit) mergeIfUnchanged(release *record.ProjectRelease) {
 		return
 	}
 	predecessor := e.releases[position-1]
-	if !e.repeats(release, predecessor) {
+	if !e.isRepeatOf(release, predecessor) {
 		return
 	}
 
@@ -328,8 +330,8 @@ func sameVersions(a, b *record.ProjectRelease) bool {
 	return true
 }
 
-// complete finalizes the release of a successful deploy.
-func (e *Edit) complete(release *record.ProjectRelease) {
+// finalizeSuccess finalizes the release of a successful deploy.
+func (e *Edit) finalizeSuccess(release *record.ProjectRelease) {
 	// Fill in the specs of jobs that were written through a node that did not record them.
 	for i := range release.Services {
 		service := &release.Services[i]
@@ -345,8 +347,8 @@ func (e *Edit) complete(release *record.ProjectRelease) {
 	}
 }
 
-// repeats reports whether a release changes nothing compared with its predecessor, and neither of the two has failed.
-func (e *Edit) repeats(release, predecessor *record.ProjectRelease) bool {
+// isRepeatOf reports whether a release changes nothing compared with its predecessor, and neither of the two has failed.
+func (e *Edit) isRepeatOf(release, predecessor *record.ProjectRelease) bool {
 	if release.Outcome == api.DeployFailed || predecessor.Outcome == api.DeployFailed {
 		return false
 	}

@@ -13,7 +13,7 @@ const conditionCompleted = "service_completed_successfully"
 
 // state returns the state of the release as shown to users.
 func (p *Project) state(release *record.ProjectRelease) api.ReleaseState {
-	if release == p.lastGood() {
+	if release == p.lastSuccessful() {
 		return api.ReleaseCurrent
 	}
 	switch release.Outcome {
@@ -86,14 +86,14 @@ func (p *Project) waitsAtCanaries(r *record.ProjectRelease) bool {
 	})
 }
 
-// hasBecomeGood reports whether a release that no deploy command is watching has succeeded: every job that it wrote matches the release
-// and runs well.
-func (p *Project) hasBecomeGood(release *record.ProjectRelease) bool {
+// succeededUnwatched reports whether a release has succeeded after its deploy command exited without a result. Every job
+// that the deploy wrote must match the release and run well.
+func (p *Project) succeededUnwatched(release *record.ProjectRelease) bool {
 	if p.isBeingDeployed(release) {
 		return false
 	}
 
-	// An unwatched release is in this state only if its jobs match it.
+	// Without a deploy command, a release counts as deploying only while its jobs match it.
 	if p.state(release) != api.ReleaseDeploying {
 		return false
 	}
@@ -170,7 +170,7 @@ func (p *Project) List() []api.ProjectRelease {
 
 	// Show a success right away, even if the next tick has yet to store it.
 	newest := p.newest()
-	if newest != nil && p.hasBecomeGood(newest) {
+	if newest != nil && p.succeededUnwatched(newest) {
 		succeeded := *newest
 		succeeded.Outcome = api.DeploySucceeded
 		p.releases[len(p.releases)-1] = &succeeded
@@ -178,7 +178,7 @@ func (p *Project) List() []api.ProjectRelease {
 
 	active := p.activeReleases()
 	for _, release := range slices.Backward(p.releases) {
-		list = append(list, p.showRelease(release, active))
+		list = append(list, p.releaseToAPI(release, active))
 	}
 	return list
 }
@@ -196,8 +196,8 @@ func (p *Project) activeReleases() map[string]*record.ProjectRelease {
 	return active
 }
 
-// showRelease returns the API representation of a release. The map holds the active release of each job.
-func (p *Project) showRelease(release *record.ProjectRelease, active map[string]*record.ProjectRelease) api.ProjectRelease {
+// releaseToAPI returns the API representation of a release. The map holds the active release of each job.
+func (p *Project) releaseToAPI(release *record.ProjectRelease, active map[string]*record.ProjectRelease) api.ProjectRelease {
 	result := api.ProjectRelease{
 		Number:   release.Number,
 		State:    p.state(release),
@@ -238,12 +238,12 @@ type Split struct {
 // Split describes which services run which release in a partly deployed project. It returns nil if the project is not
 // in that state.
 func (p *Project) Split() *Split {
-	if !p.mayBeSplit() {
+	if !p.mayBePartlyDeployed() {
 		return nil
 	}
 
 	// The project is split if some service runs a release other than the last successful one.
-	lastGood := p.lastGood()
+	lastGood := p.lastSuccessful()
 	services := p.servicesByRelease()
 	for number := range services {
 		if number != lastGood.Number {
@@ -253,9 +253,9 @@ func (p *Project) Split() *Split {
 	return nil
 }
 
-// mayBeSplit reports whether the last deploy may have left the project between two releases.
-func (p *Project) mayBeSplit() bool {
-	lastGood := p.lastGood()
+// mayBePartlyDeployed reports whether the last deploy may have updated only some of the project's services.
+func (p *Project) mayBePartlyDeployed() bool {
+	lastGood := p.lastSuccessful()
 	isDeploying := p.lockHolder() != ""
 	if lastGood == nil || isDeploying {
 		return false
@@ -270,8 +270,8 @@ func (p *Project) mayBeSplit() bool {
 	return state == api.ReleaseFailed || state == api.ReleaseInterrupted
 }
 
-// servicesByRelease groups the names of the newest release's services by the number of the release that each one runs.
-// Migrations and stopped jobs are ignored.
+// servicesByRelease maps release numbers to the names of the services that currently run that release. It covers the
+// services of the newest release, except for stopped ones and those that run once, such as database migrations.
 func (p *Project) servicesByRelease() map[int][]string {
 	newest := p.newest()
 	names := map[int][]string{}

@@ -69,7 +69,8 @@ func (a Advice) nextRequestTime(cert *record.Certificate, now time.Time) time.Ti
 	return now.Add(wait)
 }
 
-// renewalTime returns when to renew the certificate. The planned time changes only if it is outside the suggested window.
+// renewalTime returns when to renew the certificate, given the time window that the certificate authority suggests. The
+// planned time changes only if it is outside that window.
 func (a Advice) renewalTime(cert *record.Certificate) time.Time {
 	// Do not let the authority postpone renewal into the last sixth of the certificate's lifetime.
 	deadline := cert.NotAfter.Add(-cert.Lifetime() / 6)

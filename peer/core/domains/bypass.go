@@ -87,9 +87,9 @@ func isWeaker(d, other api.Domain) bool {
 	return d.WithGuards(other) != d && other.WithGuards(d) == other
 }
 
-// bypass returns a warning if the route exposes a backend path that another route of the same job protects with
-// stronger access rules. Otherwise it returns nil.
-func (e Exposure) bypass(site Site, route Route) *reason.Reason {
+// bypassWarning warns if clients can use this route to get around access rules. That happens when another route to the
+// same job protects the same content more strictly. Otherwise it returns nil.
+func (e Exposure) bypassWarning(site Site, route Route) *reason.Reason {
 	if route.Domain.Allow == api.AllowAll {
 		// The route is open on purpose.
 		return nil

@@ -27,14 +27,15 @@ func (s *Site) resolveGuards(w *world.World) {
 	}
 }
 
-// inheritGuards fills in each kind of access rule that the route lacks from the routes that enclose it.
+// inheritGuards gives a route the access rules of its parent paths, so that /admin/api is protected like /admin. The
+// route's own rules take precedence.
 func (s *Site) inheritGuards(w *world.World, route *Route) {
 	for _, enclosing := range s.enclosingRoutes(w, route) {
 		// Apply the route's own rules last, so that they override the inherited ones.
 		inherited := route.Domain.WithGuards(enclosing.Domain)
 		merged := inherited.WithGuards(route.Domain)
 		if merged == route.Domain {
-			continue
+			continue // nothing new to inherit
 		}
 
 		route.Domain = merged
@@ -44,8 +45,9 @@ func (s *Site) inheritGuards(w *world.World, route *Route) {
 	}
 }
 
-// enclosingRoutes returns the routes that contain the given route's path, longest path first. It searches the other
-// jobs that have access rules, including stopped jobs and shadowed routes.
+// enclosingRoutes returns the routes from which this route may inherit access rules: those of other jobs for the same path
+// or a parent path. The longest path comes first. Routes count even if their job is stopped or another job serves their
+// path.
 func (s *Site) enclosingRoutes(w *world.World, route *Route) []api.DomainRoute {
 	var enclosing []api.DomainRoute
 	for _, name := range s.guardingJobs {
@@ -140,7 +142,7 @@ func (e Exposure) Warnings(site Site) []string {
 // routeWarnings returns the warnings for one route of the site.
 func (e Exposure) routeWarnings(site Site, route Route) []*reason.Reason {
 	var warnings []*reason.Reason
-	if warning := e.bypass(site, route); warning != nil {
+	if warning := e.bypassWarning(site, route); warning != nil {
 		warnings = append(warnings, warning)
 	}
 
@@ -170,7 +172,7 @@ func (e Exposure) guardWarnings(route Route) []*reason.Reason {
 	}
 	if domain.ReachesTasks() {
 		job := e.w.Index.Jobs[route.Job]
-		if warning := openPort(&job.Spec, domain.Name); warning != nil {
+		if warning := directAccessWarning(&job.Spec, domain.Name); warning != nil {
 			warnings = append(warnings, warning)
 		}
 	}
@@ -182,9 +184,9 @@ func isPrivateName(name string) bool {
 	return api.Domain{Name: name}.Source() == api.SourceCluster || !strings.Contains(name, ".") || strings.HasSuffix(name, ".local")
 }
 
-// openPort returns a warning if other hosts can bypass the named domain's access rules by connecting to the job's tasks directly, through a
-// published TCP port or the host network. Otherwise it returns nil.
-func openPort(spec *api.Job, domainName string) *reason.Reason {
+// directAccessWarning returns a warning if other hosts can bypass the named domain's access rules by connecting to the
+// job's tasks directly, through a published TCP port or the host network. Otherwise it returns nil.
+func directAccessWarning(spec *api.Job, domainName string) *reason.Reason {
 	var openPorts reason.List
 	for _, port := range spec.Ports {
 		ip, _ := netip.ParseAddr(port.HostIP) // zero if the port is bound to all addresses
@@ -213,8 +215,8 @@ func whyNoLogin(r Route, services map[string]api.NamedService) *reason.Reason {
 	return nil
 }
 
-// WhyLoginFails returns a reason if the route's login service has been running for a while but none of its tasks listens on the
-// forward-auth port. It returns nil for a service without running tasks, which has its own alerts.
+// WhyLoginFails detects a wrong forward-auth port: the route's login service has been running for a while, but no task
+// listens on that port. Otherwise it returns nil. A service without running tasks has its own alerts.
 func WhyLoginFails(w *world.World, route Route) *reason.Reason {
 	login := w.Index.Jobs[route.AuthJob]
 	if !route.Runs || login == nil {
@@ -253,7 +255,8 @@ func listensOn(task *record.Assignment, port int) bool {
 	return slices.Contains(record.ParsePorts(task.OpenPorts), port)
 }
 
-// ClosedPaths returns the site's paths that are closed to all clients, because the service that should protect them has no route for them.
+// ClosedPaths returns the site's paths that must reject all clients. A job expects these paths to have access rules, but
+// no route provides them.
 func (s Site) ClosedPaths(w *world.World) []api.DomainRoute {
 	var closed []api.DomainRoute
 	for _, route := range s.Routes {

@@ -224,13 +224,14 @@ func (n CertState) expiresSoon() bool {
 	return c != nil && c.NotAfter.Sub(n.World.Now) < c.Lifetime()/6
 }
 
-// stamped returns the order with a stamp that supersedes the domain's stored order record.
-func (n CertState) stamped(o record.Order, by record.Writer) *record.Order {
+// withNextStamp returns the order with a stamp that supersedes the domain's stored order record.
+func (n CertState) withNextStamp(o record.Order, by record.Writer) *record.Order {
 	o.Stamp = by.First(record.NextIncarnation(n.World.Now.UnixMilli(), n.World.Index.Orders[n.Name]))
 	return &o
 }
 
-// Begin returns the order record to store when this node starts an attempt. The record keeps other nodes from trying for OrderTimeout.
+// Begin returns the record to store when this node starts to order a certificate. The record keeps other nodes from trying
+// for OrderTimeout.
 func (n CertState) Begin(writer record.Writer) *record.Order {
 	now := n.World.Now.UTC()
 	order := n.Order()
@@ -243,7 +244,7 @@ func (n CertState) Begin(writer record.Writer) *record.Order {
 	if excess := len(order.Recent) - triesPerHour; excess > 0 {
 		order.Recent = order.Recent[excess:]
 	}
-	return n.stamped(order, writer)
+	return n.withNextStamp(order, writer)
 }
 
 // Abandon returns the order record to store when this node gives up its attempt without a result, for example because the agent is
@@ -256,7 +257,7 @@ func (n CertState) Abandon(writer record.Writer) *record.Order {
 
 	order.By = ""
 	order.Next = time.Time{}
-	return n.stamped(order, writer)
+	return n.withNextStamp(order, writer)
 }
 
 // A Failure describes a failed attempt to order a certificate.
@@ -271,8 +272,8 @@ type Failure struct {
 // maxRetryAfter is the longest wait that an authority can ask for.
 const maxRetryAfter = 7 * 24 * time.Hour
 
-// Fail returns the order record to store after this node's attempt has failed, including the time of the next retry.
-// It returns nil if the order has become obsolete.
+// Fail records that this node failed to get a certificate, and schedules the retry. It returns the updated order to store,
+// or nil if the order has become obsolete.
 func (n CertState) Fail(failure Failure, writer record.Writer) *record.Order {
 	order := n.Order()
 	if order.Tries == 0 {
@@ -299,7 +300,7 @@ func (n CertState) Fail(failure Failure, writer record.Writer) *record.Order {
 	if order.RetryAfter.Sub(now) > maxRetryAfter {
 		order.RetryAfter = now.Add(maxRetryAfter)
 	}
-	return n.stamped(order, writer)
+	return n.withNextStamp(order, writer)
 }
 
 // retryDelay returns the delay before retrying a failed order.
@@ -342,8 +343,8 @@ func (n CertState) IsBackingOff() bool {
 	return hasFailed(order) && !n.IsDue()
 }
 
-// WithCheckResult returns the order record updated with the result of checking whether the domain points to the cluster. It
-// returns nil if the order is not waiting for a retry, or if the result is unchanged.
+// WithCheckResult updates a failed certificate order after checking whether the domain points to the cluster. fault is the
+// problem found, or "". It returns nil if the order is not waiting for a retry, or if the result is unchanged.
 func (n CertState) WithCheckResult(fault string, writer record.Writer) *record.Order {
 	if !n.IsBackingOff() {
 		return nil
@@ -359,7 +360,7 @@ func (n CertState) WithCheckResult(fault string, writer record.Writer) *record.O
 		// The domain points to the cluster now, so retry immediately.
 		order.Next = time.Time{}
 	}
-	return n.stamped(order, writer)
+	return n.withNextStamp(order, writer)
 }
 
 // isFresh reports whether Let's Encrypt issued the current certificate less than two days ago and renewal is not due. Renewing that often
@@ -395,7 +396,7 @@ func (n CertState) Renew(writer record.Writer) (*record.Order, error) {
 	order.Next = time.Time{}
 	order.Error = ""
 	order.Fault = ""
-	return n.stamped(order, writer), nil
+	return n.withNextStamp(order, writer), nil
 }
 
 // checkRateLimits returns an Invalid error if the authority's rate limits do not allow a new order now.
@@ -426,6 +427,7 @@ func (n CertState) CompleteCertificate(cert record.Certificate, writer record.Wr
 	// Renew after two thirds of the lifetime, until the authority suggests another time.
 	cert.RenewAt = cert.NotBefore.Add(cert.Lifetime() / 3 * 2)
 
+	// Stamp the record so that it supersedes the domain's stored certificate.
 	validFrom := max(cert.NotBefore.UnixMilli(), 1)
 	incarnation := record.NextIncarnation(validFrom, n.World.Index.Certificates[n.Name])
 	cert.Stamp = writer.First(incarnation)

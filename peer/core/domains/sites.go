@@ -96,14 +96,14 @@ func buildSites(jobs []*record.Job) map[string]*Site {
 	for _, job := range jobs {
 		for _, domain := range job.Spec.Domains {
 			if job.Serves(domain) {
-				sites[domain.Name].add(job, domain, owners[domain.Name])
+				sites[domain.Name].addRoute(job, domain, owners[domain.Name])
 			}
 		}
 	}
 	for _, job := range jobs {
 		for _, domain := range job.Spec.Domains {
 			if !job.Serves(domain) {
-				sites[domain.Name].add(job, domain, owners[domain.Name])
+				sites[domain.Name].addRoute(job, domain, owners[domain.Name])
 			}
 		}
 	}
@@ -123,9 +123,9 @@ func ownersOfNames(jobs []*record.Job) map[string]*record.Job {
 	return owners
 }
 
-// add adds a route for one of the job's domains, unless the job belongs to another project or the path is taken. The
+// addRoute adds a route for one of the job's domains, unless the job belongs to another project or the path is taken. The
 // owner is the oldest job that uses the site's name.
-func (s *Site) add(job *record.Job, domain api.Domain, owner *record.Job) {
+func (s *Site) addRoute(job *record.Job, domain api.Domain, owner *record.Job) {
 	name := job.Spec.Name
 	route := Route{DomainRoute: api.DomainRoute{Job: name, Domain: domain}, Runs: job.Serves(domain)}
 	if !sameProject(job.Spec.Project(), s.Project) {
@@ -210,14 +210,14 @@ func Target(d api.Domain, t api.ServiceTask) int {
 	return record.DomainTarget(d, 0, t.Ports)
 }
 
-// InheritedPort returns the port that the job's tasks inherited from their predecessors, for domains that specify no
-// port. It returns 0 if no task listens on an inherited port.
+// InheritedPort returns the task port for domains that specify none. A task inherits this port from the task that it
+// replaces. The result is 0 if no task listens on its inherited port.
 func InheritedPort(w *world.World, job *record.Job) int {
 	if !record.HasPortlessDomain(&job.Spec) {
 		return 0
 	}
 
-	// One task decides for all, including tasks on nodes whose release does not record the port.
+	// One task decides for all, including tasks on nodes whose version of orch does not record the port.
 	for slot := range w.Wanted(job) {
 		task := w.AssignmentOf(job.Slot(slot))
 		if task == nil || task.DomainPort == 0 {
@@ -242,8 +242,8 @@ func portlessTargets(w *world.World, j *record.Job, d api.Domain) []api.Domain {
 	return []api.Domain{{Port: api.HTTPPort}, {Port: InheritedPort(w, j)}, d}
 }
 
-// Targets returns the candidate task ports for a route, expressed as domains in order of preference. For each task, the
-// first candidate with a nonzero [Target] is used.
+// Targets lists the ports to which a route's requests may be sent, in order of preference. Each port is wrapped in a
+// Domain, to be passed to [Target]. A task uses the first one for which Target is nonzero.
 func Targets(w *world.World, route Route) []api.Domain {
 	job := w.Index.Jobs[route.Job]
 	targets := []api.Domain{route.Domain}
@@ -274,7 +274,7 @@ func previousDomain(job *record.Job, domain api.Domain) (api.Domain, bool) {
 	return api.Domain{}, false
 }
 
-// hasOutdatedTask reports whether some slot of the job still has an instance of an older version.
+// hasOutdatedTask reports whether some task of the job is still on an older version, or still has an old instance that is.
 func hasOutdatedTask(w *world.World, job *record.Job) bool {
 	for slot := range w.Wanted(job) {
 		task := w.AssignmentOf(job.Slot(slot))

@@ -210,8 +210,9 @@ func (n CertState) describeFailure(order record.Order) string {
 	return text
 }
 
-// loops reports whether one of the site's domains causes a redirect loop, because its redirect target is routed back to the same domain.
-func (s Site) loops(domain api.Domain) bool {
+// hasRedirectLoop reports whether one of the site's domains causes a redirect loop, because its redirect target is routed
+// back to the same domain.
+func (s Site) hasRedirectLoop(domain api.Domain) bool {
 	if domain.RedirectPath == "" {
 		return false
 	}
@@ -237,7 +238,7 @@ func WhyUnserved(site Site, services map[string]api.NamedService) string {
 	}
 
 	for _, route := range site.Routes {
-		if site.loops(route.Domain) {
+		if site.hasRedirectLoop(route.Domain) {
 			why := reason.New(reason.RedirectLoops, site.Name+route.Domain.Path, site.Name+route.Domain.RedirectPath)
 			problems = append(problems, why.String())
 		}

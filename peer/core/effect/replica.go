@@ -47,8 +47,8 @@ type ReplicaState struct {
 	Promoting    bool      // the node is about to promote its copies, so one with older copies has to wait
 }
 
-// Compare returns a positive number if the receiver is the better copy to promote, and a negative number if the argument is. The newer
-// snapshot wins. In a tie, a node with capacity for the tasks wins.
+// Compare ranks two nodes' copies of the same volumes for a failover. It returns a positive number if a is better, and a
+// negative number if b is. Newer data wins, then a node with capacity for the tasks.
 func (a ReplicaState) Compare(b ReplicaState) int {
 	if order := cmp.Compare(a.SnapshotTime.UnixMilli(), b.SnapshotTime.UnixMilli()); order != 0 {
 		return order

@@ -79,8 +79,8 @@ func (f *Flow) Resume(err error, now time.Time) effect.Effect {
 	return e
 }
 
-// Progress reports that the current effect has made progress. It extends the deadline, if there is one, and calls OnProgress at a
-// limited rate.
+// Progress notes that the pending I/O, such as an image pull, is still advancing. It extends the deadline, if there is
+// one, and calls OnProgress at a limited rate.
 func (f *Flow) Progress(state api.TaskState, detail string, now time.Time) {
 	if !f.Deadline.IsZero() {
 		f.Deadline = now.Add(f.Timeout)

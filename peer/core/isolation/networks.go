@@ -10,7 +10,8 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
-// internalNetworks returns the networks that an active job marks as internal, each mapped to the first such job by name.
+// internalNetworks returns the networks that an active job marks as internal. Each maps to the name of that job, or to the
+// alphabetically first of several.
 func internalNetworks(jobs map[string]*record.Job) map[string]string {
 	markedBy := map[string]string{}
 	for name, job := range jobs {
@@ -19,7 +20,7 @@ func internalNetworks(jobs map[string]*record.Job) map[string]string {
 			continue
 		}
 
-		for _, network := range markedInternal(wantedSpecs(job)) {
+		for _, network := range markedInternal(activeSpecs(job)) {
 			if markedBy[network] == "" || name < markedBy[network] {
 				markedBy[network] = name
 			}
@@ -58,7 +59,7 @@ func attachmentOf(jobs map[string]*record.Job, job *record.Job, internal map[str
 		return attachment
 	}
 
-	// The job's own marks always count, so that its tasks do not gain egress while they stop.
+	// Networks that the job itself marks as internal always count, so that its tasks do not gain egress while they stop.
 	ownInternal := markedInternal(specs)
 	for _, network := range attachment.Networks {
 		isInternal := internal[network] != "" || slices.Contains(ownInternal, network)
@@ -92,7 +93,8 @@ func networksOf(specs []*api.Job) []string {
 	return slices.Compact(networks)
 }
 
-// namespaceSpecs returns the job specs that define the network namespaces of the job's tasks.
+// namespaceSpecs returns the specs that decide which networks the job's tasks are on. These are the job's own, unless it
+// shares the network of another job. visited lists the jobs followed so far, and is nil at first.
 func namespaceSpecs(jobs map[string]*record.Job, job *record.Job, visited []*record.Job) []*api.Job {
 	if job == nil || job.Removed {
 		return nil
@@ -103,7 +105,7 @@ func namespaceSpecs(jobs map[string]*record.Job, job *record.Job, visited []*rec
 	}
 
 	var specs []*api.Job
-	for _, spec := range wantedSpecs(job) {
+	for _, spec := range activeSpecs(job) {
 		if spec.NetworkMode == "" {
 			specs = append(specs, spec)
 			continue
@@ -118,8 +120,8 @@ func namespaceSpecs(jobs map[string]*record.Job, job *record.Job, visited []*rec
 	return specs
 }
 
-// wantedSpecs returns the job's current spec and, during a canary deployment, also its stable spec.
-func wantedSpecs(j *record.Job) []*api.Job {
+// activeSpecs returns the job's current spec and, during a canary deployment, also its stable spec.
+func activeSpecs(j *record.Job) []*api.Job {
 	if j.HasCanaries() {
 		return []*api.Job{&j.Spec, j.Previous}
 	}
@@ -144,8 +146,8 @@ func Networks(w *world.World) api.NetworkList {
 	return api.NetworkList{Isolated: w.Index.Isolation.Isolated, Networks: networks, Jobs: attachments}
 }
 
-// Denials sums the denied connections counted by several nodes. It returns one entry for each client and service that
-// are still separated, sorted.
+// Denials adds up the blocked connections that several nodes have counted. It returns a sorted list with one entry per
+// client and service, and omits the pairs that are allowed to connect by now.
 func Denials(jobs map[string]api.Attachment, counted []api.Denial) []api.Denial {
 	sorted := slices.Clone(counted)
 	slices.SortFunc(sorted, comparePairs)

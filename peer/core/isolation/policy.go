@@ -35,12 +35,12 @@ func (p *Policy) Separates(from, to string) bool {
 	return hasClient && hasService && !client.Reaches(service)
 }
 
-// NextPolicy computes the policy for the current cluster state. listed tells whether the node's running containers are
-// known.
-func NextPolicy(last Policy, w *world.World, running []action.Container, listed bool) Policy {
+// NextPolicy computes which networks each job is on, and whether they are isolated. runningKnown is false if the node's
+// running containers have not been listed.
+func NextPolicy(last Policy, w *world.World, running []action.Container, runningKnown bool) Policy {
 	next := Policy{Isolated: w.Index.Isolation.Isolated, Jobs: Attachments(w.Index.Jobs)}
 
-	// Never lift isolation while the node is not ready, because it may have lost its table.
+	// Never lift isolation while the node is not ready, because it may have lost its cluster state.
 	if last.Isolated && w.NotReady != nil {
 		next.Isolated = true
 	}
@@ -55,7 +55,7 @@ func NextPolicy(last Policy, w *world.World, running []action.Container, listed 
 		if _, exists := next.Jobs[job]; exists {
 			continue
 		}
-		if hasContainers[job] || !listed {
+		if hasContainers[job] || !runningKnown {
 			next.Jobs[job] = attachment
 		}
 	}

@@ -19,9 +19,9 @@ type bidCacheKey struct {
 	size api.Bytes
 }
 
-// moveOf returns the move of the task from its source node to the highest-scoring node that has enough memory for it. If there is no such
-// node, the move's To field is empty.
-func (j *job) moveOf(t task, source *node) Move {
+// bestMoveOf returns the move of the task from its source node to the highest-scoring node that has enough memory for it.
+// If there is no such node, the move's To field is empty.
+func (j *job) bestMoveOf(t task, source *node) Move {
 	current := j.currentBid(t, source)
 	move := Move{
 		Key:       j.Slot(t.slot),
@@ -45,7 +45,8 @@ func (j *job) moveOf(t task, source *node) Move {
 	return move
 }
 
-// currentBid returns the bid of the node that runs the task. The bid is cached until the node changes.
+// currentBid scores the node that runs the task now, for comparison with the nodes that it could move to. The result is
+// cached until the node changes.
 func (j *job) currentBid(t task, source *node) bid {
 	if cached := j.currentBids[t.slot]; cached.version == source.version {
 		return cached
@@ -61,8 +62,8 @@ func (j *job) currentBid(t task, source *node) bid {
 	return current
 }
 
-// offersFor returns the other nodes' bids for a task that would leave the source node, indexed like j.targets. Each bid
-// is cached until its node changes.
+// offersFor scores each node that the task could move to, in the order of j.targets. The entry for the source node is not
+// updated. Each score is cached until its node changes.
 func (j *job) offersFor(t task, source *node) []bid {
 	key := bidCacheKey{zone: source.ZoneOf(j.Job), size: t.roughSize()}
 	if j.offers[key] == nil {
@@ -97,7 +98,7 @@ func (j *job) offerOf(target, source *node, t task) bid {
 func (j *job) bidOf(n *node, t task) bid {
 	bidder := bidding.Bidder{
 		ID:         n.ID,
-		Drivers:    map[string]string{j.Spec.Driver: ""},
+		Drivers:    map[string]string{j.Spec.Driver: ""}, // "" means that the driver works
 		Allow:      n.Allow,
 		Zone:       n.ZoneOf(j.Job),
 		HasImage:   true,

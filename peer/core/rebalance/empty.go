@@ -31,9 +31,9 @@ func occupiedNodes(w *world.World) map[api.NodeID]bool {
 		}
 
 		for slot := range w.Wanted(job) {
-			attempt := w.AssignmentOf(job.Slot(slot))
-			if attempt != nil && attempt.State.Live() {
-				occupied[attempt.Owner()] = true
+			assignment := w.AssignmentOf(job.Slot(slot))
+			if assignment != nil && assignment.State.Live() {
+				occupied[assignment.Owner()] = true
 			}
 		}
 	}

@@ -177,16 +177,16 @@ func (t task) roughSize() api.Bytes {
 func clusterOf(w *world.World, refused map[Refusal]bool) (*cluster, []UnmovableTask) {
 	c := emptyCluster(w)
 
-	var stays []UnmovableTask
+	var allUnmovable []UnmovableTask
 	for _, stored := range w.CurrentJobs() {
 		j := c.newJob(w, stored, refused)
 		unmovable := c.addLiveTasks(w, j)
-		stays = append(stays, unmovable...)
+		allUnmovable = append(allUnmovable, unmovable...)
 		if len(j.tasks) > 0 {
 			c.jobs = append(c.jobs, j)
 		}
 	}
-	return c, stays
+	return c, allUnmovable
 }
 
 // emptyCluster returns a model of the nodes that are up, without any tasks.
@@ -200,7 +200,7 @@ func emptyCluster(w *world.World) *cluster {
 			Node:    n,
 			ledger:  bidding.NewLedger(n.Capacity, nil),
 			use:     bidding.Use{Other: n.OtherMemory()},
-			version: 1,
+			version: 1, // an empty cache entry has version 0, and must count as stale
 		}
 	}
 
@@ -214,30 +214,30 @@ func emptyCluster(w *world.World) *cluster {
 func (c *cluster) addLiveTasks(w *world.World, j *job) []UnmovableTask {
 	jobReason := whyJobStays(w, j.Job)
 
-	var stays []UnmovableTask
+	var unmovable []UnmovableTask
 	for slot := range w.Wanted(j.Job) {
-		attempt := w.AssignmentOf(j.Slot(slot))
-		if attempt == nil || !attempt.State.Live() {
+		assignment := w.AssignmentOf(j.Slot(slot))
+		if assignment == nil || !assignment.State.Live() {
 			continue
 		}
-		owner := attempt.Owner()
+		owner := assignment.Owner()
 		if c.byID[owner] == nil {
 			continue // the node is down
 		}
 
 		// Every task uses resources, but only movable tasks are added to the job's task lists.
 		size := capacity.Sizes(w).SizeInCall(j.Job, []int{slot})
-		t := task{slot: slot, epoch: attempt.Epoch(), size: size}
+		t := task{slot: slot, epoch: assignment.Epoch(), size: size}
 		j.addTask(c.byID[owner], t)
 
-		taskReason := w.WhyStays(j.Job, attempt)
+		taskReason := w.WhyStays(j.Job, assignment)
 		if taskReason == nil && jobReason == nil {
 			j.tasks[owner] = append(j.tasks[owner], t)
 			continue
 		}
-		stays = append(stays, UnmovableTask{Key: attempt.Key, Node: owner, Why: cmp.Or(taskReason, jobReason)})
+		unmovable = append(unmovable, UnmovableTask{Key: assignment.Key, Node: owner, Why: cmp.Or(taskReason, jobReason)})
 	}
-	return stays
+	return unmovable
 }
 
 // whyJobStays returns a reason if none of the job's tasks may move, or nil.
@@ -311,7 +311,7 @@ func (c *cluster) bestMove(j *job) Move {
 				continue
 			}
 
-			move := j.moveOf(t, source)
+			move := j.bestMoveOf(t, source)
 			if move.To != "" && move.beats(best) {
 				best = move
 			}
@@ -330,7 +330,7 @@ func (c *cluster) apply(j *job, move Move) {
 	j.removeTask(source, moved)
 	c.placementHash -= j.hashOn(source, moved)
 
-	// Put its next attempt on the target.
+	// Put it on the target, which counts as a new attempt to run it.
 	target := c.byID[move.To]
 	moved.epoch++
 	j.tasks[move.To] = append(j.tasks[move.To], moved)

@@ -9,40 +9,42 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
-// Progress returns the state of a move that a coordinator has started. For a failed move it also returns the reason.
+// Progress returns the state of a task's move to another node, and the reason if it failed. A task's epoch rises each time
+// it is assigned to a node, and move.Epoch is the one before the move.
 func Progress(w *world.World, move Move) (api.MoveState, *reason.Reason) {
 	job := w.Job(move.Key.Job)
 	isWanted := job.Wants(move.Key.Slot) && job.Incarnation() == move.Key.Incarnation
-	attempt := w.AssignmentOf(move.Key)
-	if !isWanted || attempt == nil {
+	assignment := w.AssignmentOf(move.Key)
+	if !isWanted || assignment == nil {
 		return api.MoveFailed, reason.New(reason.ChangedDuringMove)
 	}
 
-	if attempt.Epoch() <= move.Epoch {
-		// The record of the new attempt has not arrived yet.
+	if assignment.Epoch() <= move.Epoch {
+		// The record of the new assignment has not arrived yet.
 		return api.MoveBegun, nil
 	}
-	if attempt.Owner() == move.To {
-		return progressOnTarget(w, attempt)
+	if assignment.Owner() == move.To {
+		return progressOnTarget(w, assignment)
 	}
-	if attempt.Epoch() > move.Epoch+1 {
-		// The attempt on the target node has already been replaced by a later one.
-		return api.MoveFailed, reason.New(reason.MovedInstanceStopped, w.NameOf(move.To), attempt.AuctionReason)
+	if assignment.Epoch() > move.Epoch+1 {
+		// The assignment on the target node has already been replaced by a later one.
+		return api.MoveFailed, reason.New(reason.MovedInstanceStopped, w.NameOf(move.To), assignment.AuctionReason)
 	}
 
 	// The slot went to a node other than the target.
 	return api.MoveFailed, reason.New(reason.ChangedDuringMove)
 }
 
-// progressOnTarget returns the state of a move whose new attempt is on the target node, and the reason if it failed.
-func progressOnTarget(w *world.World, attempt *record.Assignment) (api.MoveState, *reason.Reason) {
-	if attempt.Good() {
+// progressOnTarget returns the state of a move whose task is already assigned to the target node. For a failed move it
+// also returns the reason.
+func progressOnTarget(w *world.World, assignment *record.Assignment) (api.MoveState, *reason.Reason) {
+	if assignment.Good() {
 		return api.MoveDone, nil
 	}
 
-	target := attempt.Owner()
-	if !attempt.State.Live() {
-		return api.MoveFailed, reason.New(reason.MovedInstanceStopped, w.NameOf(target), attempt.Reason)
+	target := assignment.Owner()
+	if !assignment.State.Live() {
+		return api.MoveFailed, reason.New(reason.MovedInstanceStopped, w.NameOf(target), assignment.Reason)
 	}
 	if !w.Node(target).Up() {
 		return api.MoveFailed, reason.New(reason.MoveLostNode, w.NameOf(target))
@@ -50,16 +52,17 @@ func progressOnTarget(w *world.World, attempt *record.Assignment) (api.MoveState
 	return api.MoveBegun, nil
 }
 
-// AnyMoveInProgress reports whether any move is still waiting for its new instance to prove healthy, for example after an interrupted rebalance.
+// AnyMoveInProgress reports whether a moved task has yet to prove healthy on its new node, for example after an
+// interrupted rebalance.
 func AnyMoveInProgress(w *world.World) bool {
 	for _, job := range w.CurrentJobs() {
 		for slot := range w.Wanted(job) {
-			attempt := w.AssignmentOf(job.Slot(slot))
-			if attempt == nil || !attempt.OnRebalanceTrial() {
+			assignment := w.AssignmentOf(job.Slot(slot))
+			if assignment == nil || !assignment.OnRebalanceTrial() {
 				continue
 			}
-			if w.Condition(job, attempt.Key) == world.Served {
-				return true
+			if w.Condition(job, assignment.Key) == world.Served {
+				return true // the new node is alive, and is starting or running the task
 			}
 		}
 	}

@@ -7,15 +7,15 @@ import (
 	"github.com/exitae337/orchestergo/api"
 )
 
-// mayUseOptions returns a Forbidden error unless the token may use the domain's external server, password secret and
+// checkDomainOptions returns a Forbidden error unless the token may use the domain's external server, password secret and
 // forward-auth service. Options that the token's projects already use are allowed, so that a deploy can keep what an
 // admin has set.
-func (c *Cluster) mayUseOptions(token api.Token, next *api.Job, domain api.Domain) error {
+func (c *Cluster) checkDomainOptions(token api.Token, next *api.Job, domain api.Domain) error {
 	existing := c.domainsOf(token)
 
 	hasExternalServer := domain.To != ""
 	if hasExternalServer && !slices.Contains(existing, domain) {
-		return serverForbidden(token, domain)
+		return externalServerError(token, domain)
 	}
 
 	if addsPasswords(existing, domain) {
@@ -85,21 +85,22 @@ func (c *Cluster) inferProject(token api.Token, job *api.Job, serviceName string
 	if _, project, _ := strings.Cut(serviceName, "."); project != "" {
 		return project
 	}
-	if project := c.owner(token, serviceName, "-"); project != "" {
+	if project := c.projectByPrefix(token, serviceName, jobSeparator); project != "" {
 		return project
 	}
 	return projectOf(job)
 }
 
-// keepsServerGuards returns a Forbidden error if an update drops the guards (access rules) of a path whose requests
-// would then go to a server outside the cluster.
-func keepsServerGuards(token api.Token, current, next *api.Job) error {
+// checkExternalGuardsKept protects servers outside the cluster to which domains are routed. It returns a Forbidden error
+// if an update would let a path reach such a server without its current access rules (guards).
+func checkExternalGuardsKept(token api.Token, current, next *api.Job) error {
 	nextDomains := next.Spec().Domains
 	for _, domain := range current.Domains {
 		// If the update deletes the path, its requests fall through to a broader route.
 		newRoute, _ := api.MatchDomain(nextDomains, domain.Name, domain.Path)
 		staysInCluster := newRoute.To == ""
-		keepsGuards := newRoute.WithGuards(domain) == newRoute
+		withOldGuards := newRoute.WithGuards(domain)
+		keepsGuards := newRoute == withOldGuards
 		if staysInCluster || keepsGuards {
 			continue
 		}
@@ -107,7 +108,7 @@ func keepsServerGuards(token api.Token, current, next *api.Job) error {
 		// The update is forbidden. If it also changes the server, report that.
 		oldRoute, _ := api.MatchDomain(current.Domains, newRoute.Name, newRoute.Path)
 		if oldRoute.To != newRoute.To {
-			return serverForbidden(token, newRoute)
+			return externalServerError(token, newRoute)
 		}
 		return api.Errorf(api.Forbidden, "token %s cannot remove the guard of %s, which routes to a server outside the cluster",
 			token.Name, domain.Name+domain.Path).WithHint("ask an admin to make this change")
@@ -115,8 +116,8 @@ func keepsServerGuards(token api.Token, current, next *api.Job) error {
 	return nil
 }
 
-// serverForbidden returns the error for a token that adds or changes a route to a server outside the cluster.
-func serverForbidden(token api.Token, d api.Domain) error {
+// externalServerError returns the error for a token that adds or changes a route to a server outside the cluster.
+func externalServerError(token api.Token, d api.Domain) error {
 	return api.Errorf(api.Forbidden, "token %s cannot route %s to a server outside the cluster", token.Name, d.Name+d.Path).
 		WithHint("ask an admin to add the domain with to=; later deploys with this token can keep it unchanged")
 }

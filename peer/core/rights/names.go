@@ -9,10 +9,10 @@ import (
 
 // A job that holds a name or a port receives the traffic meant for it, so a token must not take names or ports of other projects.
 
-// mayUseName returns a Forbidden error if a job name starts with the prefix of another project. orch deploy gives such names to that
+// checkJobName returns a Forbidden error if a job name starts with the prefix of another project. orch deploy gives such names to that
 // project's jobs, and other programs may connect to them.
-func (c *Cluster) mayUseName(token api.Token, name string) error {
-	if owner := c.owner(token, name, "-"); owner != "" && !slices.Contains(token.Projects, owner) {
+func (c *Cluster) checkJobName(token api.Token, name string) error {
+	if owner := c.projectByPrefix(token, name, jobSeparator); owner != "" && !slices.Contains(token.Projects, owner) {
 		return api.Errorf(api.Forbidden, "the name %s belongs to project %s, but token %s is limited to %s",
 			name, owner, token.Name, projects(token)).
 			WithHint("choose another name")
@@ -20,22 +20,22 @@ func (c *Cluster) mayUseName(token api.Token, name string) error {
 	return nil
 }
 
-// mayResolveAs returns a Forbidden error if the job would answer to another project's DNS name on a shared network. Names that the job
+// checkDNSNames returns a Forbidden error if the job would answer to another project's DNS name on a shared network. Names that the job
 // already has on that network are allowed. The current spec is nil for a new job.
-func (c *Cluster) mayResolveAs(token api.Token, current, next *api.Job) error {
+func (c *Cluster) checkDNSNames(token api.Token, current, next *api.Job) error {
 	for _, network := range next.Networks() {
-		if err := c.mayResolveOn(token, current, next, network); err != nil {
+		if err := c.checkDNSNamesOn(token, current, next, network); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// mayResolveOn returns a Forbidden error if one of the job's new DNS names on the network belongs to another project.
-func (c *Cluster) mayResolveOn(token api.Token, current, next *api.Job, network string) error {
+// checkDNSNamesOn returns a Forbidden error if one of the job's new DNS names on the network belongs to another project.
+func (c *Cluster) checkDNSNamesOn(token api.Token, current, next *api.Job, network string) error {
 	// Any name is allowed on the token's own network while no other project uses that network.
 	foreignJobs := c.foreignJobsOn(token, network)
-	if len(foreignJobs) == 0 && slices.Contains(token.Projects, c.owner(token, network, "_")) {
+	if len(foreignJobs) == 0 && slices.Contains(token.Projects, c.projectByPrefix(token, network, resourceSeparator)) {
 		return nil
 	}
 
@@ -75,8 +75,8 @@ func resolvesAs(job *api.Job, network, name string) bool {
 // dnsNames returns the job's aliases and its service name.
 func dnsNames(job *api.Job) []string { return append(aliases(job), job.NameInProject()) }
 
-// nameConflict checks whether the job may use a DNS name on a network that it shares with jobs of other projects. It
-// returns "" if so, and otherwise a phrase for the error message that names the owner.
+// nameConflict describes who else has a right to a DNS name on a shared network, as a phrase for an error message. It
+// returns "" if the job may use the name. foreignJobs are the other projects' jobs on that network.
 func (c *Cluster) nameConflict(token api.Token, job *api.Job, name string, foreignJobs []*api.Job) string {
 	// Only aliases must be unique. Many projects have a service "web" or "app", and a proxy finds them by other names.
 	isAlias := name != job.NameInProject()
@@ -93,7 +93,7 @@ func (c *Cluster) nameConflict(token api.Token, job *api.Job, name string, forei
 		return "may belong to another project's service or to an internet host"
 	}
 
-	owner := c.owner(token, name, "-_")
+	owner := c.projectByPrefix(token, name, anySeparator)
 	if owner != "" && !slices.Contains(token.Projects, owner) {
 		return "belongs to project " + owner
 	}
@@ -122,14 +122,14 @@ func aliases(j *api.Job) (names []string) {
 	return names
 }
 
-// mayPublish returns a Forbidden error unless the token may publish every port that the next spec adds. The
+// checkPorts returns a Forbidden error unless the token may publish every port that the next spec adds. The
 // current spec is nil for a new job.
-func (c *Cluster) mayPublish(token api.Token, current, next *api.Job) error {
+func (c *Cluster) checkPorts(token api.Token, current, next *api.Job) error {
 	for _, port := range next.Spec().Ports {
 		if current != nil && publishes(current, port) {
 			continue
 		}
-		if err := c.mayPublishPort(token, port); err != nil {
+		if err := c.checkPort(token, port); err != nil {
 			return err
 		}
 	}
@@ -143,10 +143,10 @@ func publishes(job *api.Job, port api.Port) bool {
 	})
 }
 
-// mayPublishPort returns a Forbidden error if the port would take traffic from orch itself or from another project.
-func (c *Cluster) mayPublishPort(token api.Token, port api.Port) error {
+// checkPort returns a Forbidden error if the port would take traffic from orch itself or from another project.
+func (c *Cluster) checkPort(token api.Token, port api.Port) error {
 	if port.Ingress() {
-		return c.mayPublishIngress(token, port)
+		return c.checkIngressPort(token, port)
 	}
 	if slices.Contains(c.OwnPorts, port.Published) {
 		return api.Errorf(api.Forbidden, "port %d is reserved for orch, so token %s cannot publish it", port.Published, token.Name).
@@ -155,9 +155,9 @@ func (c *Cluster) mayPublishPort(token api.Token, port api.Port) error {
 	return nil
 }
 
-// mayPublishIngress returns a Forbidden error if a running job of another project uses the ingress port as a host port.
+// checkIngressPort returns a Forbidden error if a running job of another project uses the ingress port as a host port.
 // Collisions with existing ingress ports are refused for all users, and are not checked here.
-func (c *Cluster) mayPublishIngress(token api.Token, port api.Port) error {
+func (c *Cluster) checkIngressPort(token api.Token, port api.Port) error {
 	for _, job := range c.Jobs {
 		spec := job.current()
 		if !job.Runs || token.Has(*spec) {
@@ -171,31 +171,32 @@ func (c *Cluster) mayPublishIngress(token api.Token, port api.Port) error {
 	return nil
 }
 
-// mayServe returns a Forbidden error unless the token may use the names, certificates and options of the job's domains. Anything that the
-// token's projects already use is allowed, so that a deploy can keep what an admin has set.
-func (c *Cluster) mayServe(token api.Token, next *api.Job) error {
+// checkDomains returns a Forbidden error unless the token may use the names, certificates and options of the job's
+// domains. Anything that the token's projects already use is allowed, so that a deploy can keep what an admin has set.
+func (c *Cluster) checkDomains(token api.Token, next *api.Job) error {
 	if old := c.job(next.Name); old != nil {
-		if err := keepsServerGuards(token, old.current(), next); err != nil {
+		if err := checkExternalGuardsKept(token, old.current(), next); err != nil {
 			return err
 		}
 	}
 
-	for _, domain := range next.Spec().Domains {
-		if err := c.mayUseOptions(token, next, domain); err != nil {
+	withDefaults := next.Spec()
+	for _, domain := range withDefaults.Domains {
+		if err := c.checkDomainOptions(token, next, domain); err != nil {
 			return err
 		}
-		if err := c.mayUseDomainName(token, domain.Name); err != nil {
+		if err := c.checkDomainName(token, domain.Name); err != nil {
 			return err
 		}
-		if err := c.mayUseCertificate(token, domain.Cert); err != nil {
+		if err := c.checkCertificate(token, domain.Cert); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// mayUseDomainName returns a Forbidden error unless the token's projects already serve the name, or the token allows it.
-func (c *Cluster) mayUseDomainName(token api.Token, name string) error {
+// checkDomainName returns a Forbidden error unless the token's projects already serve the name, or the token allows it.
+func (c *Cluster) checkDomainName(token api.Token, name string) error {
 	servesName := func(job *api.Job) bool { return job.HasDomain(name) }
 	if c.usedBy(token, servesName) {
 		return nil
@@ -203,9 +204,9 @@ func (c *Cluster) mayUseDomainName(token api.Token, name string) error {
 	return token.MayServe(name)
 }
 
-// mayUseCertificate returns a Forbidden error unless the token's projects own the certificate's secret, or already use
+// checkCertificate returns a Forbidden error unless the token's projects own the certificate's secret, or already use
 // it as a certificate. The secret is "" for a domain without one.
-func (c *Cluster) mayUseCertificate(token api.Token, secret string) error {
+func (c *Cluster) checkCertificate(token api.Token, secret string) error {
 	usesCertificate := func(job *api.Job) bool { return job.HasCertificate(secret) }
 	if secret == "" || c.usedBy(token, usesCertificate) {
 		return nil

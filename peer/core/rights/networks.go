@@ -7,8 +7,8 @@ import (
 	"github.com/exitae337/orchestergo/api"
 )
 
-// mayJoin returns a Forbidden error unless the token may use the job's networks. Only an isolated cluster restricts them.
-func (c *Cluster) mayJoin(token api.Token, next *api.Job) error {
+// checkNetworks returns a Forbidden error unless the token may use the job's networks. Only an isolated cluster restricts them.
+func (c *Cluster) checkNetworks(token api.Token, next *api.Job) error {
 	if !c.Isolated {
 		return nil
 	}
@@ -17,16 +17,16 @@ func (c *Cluster) mayJoin(token api.Token, next *api.Job) error {
 		if c.ownsNetwork(token, network) {
 			continue
 		}
-		if err := c.mayJoinForeign(token, next, network); err != nil {
+		if err := c.checkForeignNetwork(token, next, network); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// mayJoinForeign returns a Forbidden error unless the token's projects already use another project's network in the way
-// that the job does.
-func (c *Cluster) mayJoinForeign(token api.Token, next *api.Job, network string) error {
+// checkForeignNetwork returns a Forbidden error unless the job may join another project's network. It may if one of the
+// token's jobs is already on that network. The same rule applies to marking the network as internal.
+func (c *Cluster) checkForeignNetwork(token api.Token, next *api.Job, network string) error {
 	joins := func(job *api.Job) bool { return slices.Contains(job.Networks(), network) }
 	if !c.usedBy(token, joins) {
 		return api.Errorf(api.Forbidden, "job %s cannot join network %s: token %s is limited to %s",
@@ -49,7 +49,7 @@ func (c *Cluster) mayJoinForeign(token api.Token, next *api.Job, network string)
 func (c *Cluster) ownsNetwork(token api.Token, network string) bool {
 	owner, isDefault := strings.CutSuffix(network, "_default")
 	if !isDefault {
-		owner = c.owner(token, network, "_")
+		owner = c.projectByPrefix(token, network, resourceSeparator)
 	}
 	return slices.Contains(token.Projects, owner)
 }

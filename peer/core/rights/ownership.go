@@ -12,30 +12,30 @@ import (
 // A volume or secret belongs to the projects whose jobs use it. If no job uses it, its name prefix decides: shop_data belongs to shop. A
 // prefix can be ambiguous, as shop_eu_data fits both shop and shop_eu, so the project that used the volume or secret is recorded too.
 
-// mayShare returns a Forbidden error if a job version uses a network, a network namespace, a volume or a secret that the
-// token's projects neither own nor use already.
-func (c *Cluster) mayShare(token api.Token, version *api.Job) error {
+// checkSharedResources returns a Forbidden error if the job uses a network, network namespace, volume or secret without
+// permission. A token may use those that its projects own or already use.
+func (c *Cluster) checkSharedResources(token api.Token, version *api.Job) error {
 	if owner := version.NetworkOf(); owner != "" {
-		if err := c.mayJoinNamespace(token, owner); err != nil {
+		if err := c.checkJoinNamespace(token, owner); err != nil {
 			return err
 		}
 	}
 	for _, mount := range version.Volumes {
-		if err := c.mayMount(token, mount); err != nil {
+		if err := c.checkMount(token, mount); err != nil {
 			return err
 		}
 	}
 	for _, file := range version.Secrets {
-		if err := c.mayReadSecret(token, file.Secret); err != nil {
+		if err := c.checkReadSecret(token, file.Secret); err != nil {
 			return err
 		}
 	}
-	return c.mayJoin(token, version)
+	return c.checkNetworks(token, version)
 }
 
-// mayJoinNamespace returns a Forbidden error unless the token's projects own the named job, or already join its network
+// checkJoinNamespace returns a Forbidden error unless the token's projects own the named job, or already join its network
 // namespace.
-func (c *Cluster) mayJoinNamespace(token api.Token, ownerName string) error {
+func (c *Cluster) checkJoinNamespace(token api.Token, ownerName string) error {
 	joins := func(job *api.Job) bool { return job.NetworkOf() == ownerName }
 	if c.usedBy(token, joins) {
 		return nil
@@ -43,13 +43,14 @@ func (c *Cluster) mayJoinNamespace(token api.Token, ownerName string) error {
 	if owner := c.job(ownerName); owner != nil {
 		return token.MayHave(*owner.current())
 	}
-	return c.mayUseName(token, ownerName)
+	return c.checkJobName(token, ownerName)
 }
 
-// mayMount returns a Forbidden error unless the token's projects own the mount's volumes, or already have such access.
-func (c *Cluster) mayMount(token api.Token, mount api.Volume) error {
+// checkMount returns a Forbidden error unless the token may mount the volumes. Its projects must either own each volume,
+// or already mount it with at least the same access.
+func (c *Cluster) checkMount(token api.Token, mount api.Volume) error {
 	isReadOnly := mount.ReadOnly || mount.OfCopy()
-	for _, name := range c.namesOf(mount) {
+	for _, name := range c.volumeNamesOf(mount) {
 		// Existing write access permits any mount. Existing read access permits only reading.
 		if c.usedBy(token, writerOf(name)) {
 			continue
@@ -65,8 +66,8 @@ func (c *Cluster) mayMount(token api.Token, mount api.Volume) error {
 	return nil
 }
 
-// mayReadSecret returns a Forbidden error unless the token's projects own the secret, or their tasks already read it.
-func (c *Cluster) mayReadSecret(token api.Token, name string) error {
+// checkReadSecret returns a Forbidden error unless the token's projects own the secret, or their tasks already read it.
+func (c *Cluster) checkReadSecret(token api.Token, name string) error {
 	readsSecret := func(job *api.Job) bool { return job.UsesSecret(name) }
 	if c.usedBy(token, readsSecret) {
 		return nil
@@ -88,7 +89,7 @@ func (c *Cluster) OwnsSecret(token api.Token, name string) error {
 	if c.usedBy(token, readsSecret) {
 		return nil
 	}
-	return c.ownsByName(token, "secret", name, c.Secrets[name])
+	return c.checkOwnedByName(token, "secret", name, c.Secrets[name])
 }
 
 // OwnsVolume returns a Forbidden error unless the volume belongs exclusively to the token's projects.
@@ -102,7 +103,7 @@ func (c *Cluster) OwnsVolume(token api.Token, name string) error {
 
 	volume := c.Volumes[name] // zero if the volume does not exist
 	if !c.isOwnAnonymousVolume(token, name) {
-		if err := c.ownsByName(token, "volume", name, volume.Project); err != nil {
+		if err := c.checkOwnedByName(token, "volume", name, volume.Project); err != nil {
 			return err
 		}
 	}
@@ -122,7 +123,7 @@ func (c *Cluster) isOwnAnonymousVolume(token api.Token, name string) bool {
 		return false
 	}
 	rest, hasPrefix := strings.CutPrefix(name, project+"-")
-	return hasPrefix && strings.Contains(rest, "_")
+	return hasPrefix && strings.Contains(rest, resourceSeparator)
 }
 
 // projectOfVolume returns the project of the named volume, or "". For an existing volume only the recorded project
@@ -131,7 +132,7 @@ func (c *Cluster) projectOfVolume(token api.Token, name string) string {
 	if volume, exists := c.Volumes[name]; exists {
 		return volume.Project
 	}
-	return c.owner(token, name, "-_")
+	return c.projectByPrefix(token, name, anySeparator)
 }
 
 // Permit returns a Forbidden error if the volume exposes host files or was created outside orch, unless the token allows host mounts.
@@ -153,13 +154,13 @@ func (v Volume) Permit(token api.Token, name string) error {
 	return nil
 }
 
-// mayExposeHost returns a Forbidden error if one of the job's named volumes exposes host files and the token does not allow that.
+// checkHostExposure returns a Forbidden error if one of the job's named volumes exposes host files and the token does not allow that.
 //
 // Checking the job's own mount options is not enough. An engine mounts an existing volume as it is, and another job may create the volume
 // first, so all known definitions of the volume are checked.
-func (c *Cluster) mayExposeHost(token api.Token, version *api.Job) error {
+func (c *Cluster) checkHostExposure(token api.Token, version *api.Job) error {
 	for _, mount := range version.Volumes {
-		for _, name := range c.namesOf(mount) {
+		for _, name := range c.volumeNamesOf(mount) {
 			volume := Volume{Definitions: c.definitionsOf(name)}
 			if err := volume.Permit(token, name); err != nil {
 				return err
@@ -207,16 +208,18 @@ func (c *Cluster) checkUnshared(token api.Token, subject string, uses func(*api.
 	return nil
 }
 
-// ownsByName returns a Forbidden error unless both the name prefix and the recorded project of a volume or secret belong to the token. If
-// no project is recorded, the project with the longest matching prefix is assumed.
-func (c *Cluster) ownsByName(token api.Token, kind, name, recordedProject string) error {
-	if !token.Names(name) {
+// checkOwnedByName returns a Forbidden error unless a volume or secret belongs to the token's projects. Its name must
+// begin with one of them, as in "shop_data". Its owner, which is recordedProject or else follows from the name, must be
+// one of them too.
+func (c *Cluster) checkOwnedByName(token api.Token, kind, name, recordedProject string) error {
+	hasOwnPrefix := token.Names(name)
+	if !hasOwnPrefix {
 		return token.NotNamed(kind + " " + name)
 	}
 
 	owner := recordedProject
 	if owner == "" {
-		owner = c.owner(token, name, "_")
+		owner = c.projectByPrefix(token, name, resourceSeparator)
 	}
 	if !slices.Contains(token.Projects, owner) {
 		return api.Errorf(api.Forbidden, "%s %s belongs to project %s, but token %s is limited to %s",
@@ -226,9 +229,16 @@ func (c *Cluster) ownsByName(token api.Token, kind, name, recordedProject string
 	return nil
 }
 
-// owner returns the project that a name belongs to by its prefix, or "". The prefix is a project name followed by one of the separator
-// characters, and the longest match wins.
-func (c *Cluster) owner(token api.Token, name, separators string) string {
+// These characters may follow the project in a name.
+const (
+	resourceSeparator = "_" // volumes, secrets and networks, as in shop_data
+	jobSeparator      = "-" // jobs, as in shop-web
+	anySeparator      = jobSeparator + resourceSeparator
+)
+
+// projectByPrefix returns the project whose name begins the given name, such as "shop" for "shop_data", or "". One of the
+// separator characters must follow the project's name. The longest match wins.
+func (c *Cluster) projectByPrefix(token api.Token, name, separators string) string {
 	known := slices.Concat(c.Projects, token.Projects)
 	for _, job := range c.Jobs {
 		known = append(known, projectOf(job.current()))
@@ -252,17 +262,18 @@ func hasProjectPrefix(name, project, separators string) bool {
 	return strings.Contains(separators, rest[:1])
 }
 
-// namesOf returns the names of the volumes that a mount can refer to.
-func (c *Cluster) namesOf(mount api.Volume) []string {
+// volumeNamesOf returns the names of the volumes that a mount can refer to.
+func (c *Cluster) volumeNamesOf(mount api.Volume) []string {
 	if !mount.Named() && !mount.OfCopy() {
 		return nil
 	}
-	dependsOnSlot := mount.For(0).Source != mount.Source
-	if !dependsOnSlot {
+	firstTaskMount := mount.For(0)
+	isPerTask := firstTaskMount.Source != mount.Source
+	if !isPerTask {
 		return []string{mount.Source}
 	}
 
-	// Each task has its own volume. Take those of the first slots, and every known name that matches.
+	// Each task has its own volume. Take those of the first tasks, and every known name that matches.
 	candidates := append(c.knownVolumeNames(), firstSlotNames(mount)...)
 	slices.Sort(candidates)
 

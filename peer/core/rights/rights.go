@@ -47,24 +47,24 @@ type Volume struct {
 // MayStore returns a Forbidden error unless the token may create or update a job with the given spec.
 func (c *Cluster) MayStore(token api.Token, next api.Job) error {
 	if old := c.job(next.Name); old != nil {
-		return c.mayUpdate(token, old, &next)
+		return c.checkUpdate(token, old, &next)
 	}
-	return c.mayCreate(token, &next)
+	return c.checkCreate(token, &next)
 }
 
-// mayCreate returns a Forbidden error unless the token may create a job with the given spec.
-func (c *Cluster) mayCreate(token api.Token, spec *api.Job) error {
+// checkCreate returns a Forbidden error unless the token may create a job with the given spec.
+func (c *Cluster) checkCreate(token api.Token, spec *api.Job) error {
 	if err := token.MayHave(*spec); err != nil {
 		return err
 	}
-	if err := c.mayUseName(token, spec.Name); err != nil {
+	if err := c.checkJobName(token, spec.Name); err != nil {
 		return err
 	}
 	return c.checkSpec(token, nil, spec)
 }
 
-// mayUpdate returns a Forbidden error unless the token may update an existing job to the given spec.
-func (c *Cluster) mayUpdate(token api.Token, job *Job, next *api.Job) error {
+// checkUpdate returns a Forbidden error unless the token may update an existing job to the given spec.
+func (c *Cluster) checkUpdate(token api.Token, job *Job, next *api.Job) error {
 	current := job.current()
 	if err := token.MayHave(*current); err != nil {
 		return err
@@ -78,7 +78,7 @@ func (c *Cluster) mayUpdate(token api.Token, job *Job, next *api.Job) error {
 
 	// A token may change only a job that it could have created itself.
 	if err := c.checkNoEscalation(token, job.Versions...); err != nil {
-		return refuse(err, "change job "+next.Name)
+		return withDeniedAction(err, "change job "+next.Name)
 	}
 	return c.checkSpec(token, current, next)
 }
@@ -86,27 +86,27 @@ func (c *Cluster) mayUpdate(token api.Token, job *Job, next *api.Job) error {
 // checkSpec returns a Forbidden error unless the token may use everything that the next spec asks for. The current spec
 // is nil for a new job.
 func (c *Cluster) checkSpec(token api.Token, current, next *api.Job) error {
-	if err := c.mayShare(token, next); err != nil {
+	if err := c.checkSharedResources(token, next); err != nil {
 		return err
 	}
 	if err := c.checkNoEscalation(token, next); err != nil {
 		return err
 	}
-	if err := c.mayResolveAs(token, current, next); err != nil {
+	if err := c.checkDNSNames(token, current, next); err != nil {
 		return err
 	}
-	if err := c.mayPublish(token, current, next); err != nil {
+	if err := c.checkPorts(token, current, next); err != nil {
 		return err
 	}
-	if err := c.mayServe(token, next); err != nil {
+	if err := c.checkDomains(token, next); err != nil {
 		return err
 	}
-	return mayPrioritize(token, current, next)
+	return checkPriority(token, current, next)
 }
 
-// mayPrioritize returns a Forbidden error if the write raises the job's priority above 0, which would let it preempt tasks of other
+// checkPriority returns a Forbidden error if the write raises the job's priority above 0, which would let it preempt tasks of other
 // projects. A priority that an admin has already set may be kept. The current spec is nil for a new job.
-func mayPrioritize(token api.Token, current, next *api.Job) error {
+func checkPriority(token api.Token, current, next *api.Job) error {
 	limit := 0
 	if current != nil {
 		limit = max(0, current.Priority)
@@ -127,7 +127,7 @@ func OnlyScales(old, next api.Job) bool {
 
 // normalize returns the job's spec without the replica count, the secret versions and the origin label.
 func normalize(job api.Job) api.Job {
-	spec := job.Spec()
+	spec := job.Spec() // fills in defaults, and clears the fields that the cluster sets
 	spec.Replicas = 0
 	for i := range spec.Secrets {
 		spec.Secrets[i].Version = ""
@@ -150,9 +150,9 @@ func (c *Cluster) MayExecIn(token api.Token, job api.Job, task Job) error {
 		return err
 	}
 	if task.HasUnknownVersion {
-		return unknownVersion(token, job.Name)
+		return unknownVersionError(token, job.Name)
 	}
-	return refuse(c.checkNoEscalation(token, task.Versions...), "run a command in this task")
+	return withDeniedAction(c.checkNoEscalation(token, task.Versions...), "run a command in this task")
 }
 
 // MaySetSecret returns a Forbidden error unless the token may change a secret's value. The value influences the jobs that use it, so the
@@ -167,11 +167,12 @@ func (c *Cluster) MaySetSecret(token api.Token, name string) error {
 			consumers = append(consumers, version)
 		}
 	}
-	return refuse(c.checkNoEscalation(token, consumers...), "set secret "+name)
+	return withDeniedAction(c.checkNoEscalation(token, consumers...), "set secret "+name)
 }
 
-// checkNoEscalation returns a Forbidden error unless the token could have created the given job versions, and every job
-// that their programs could take control of, directly or through other jobs.
+// checkNoEscalation keeps a token from gaining privileges through other jobs. A job can take control of another through a
+// shared volume or network namespace. It returns a Forbidden error if the given jobs, or any job reachable in this way,
+// have more privileges than the token.
 func (c *Cluster) checkNoEscalation(token api.Token, versions ...*api.Job) error {
 	// For each version found so far, paths describes how it was reached, for the error message.
 	paths := map[*api.Job]string{}
@@ -188,7 +189,7 @@ func (c *Cluster) checkNoEscalation(token api.Token, versions ...*api.Job) error
 			return err
 		}
 
-		for other, link := range c.controlled(version) {
+		for other, link := range c.controllableFrom(version) {
 			if _, found := paths[other]; !found {
 				queue = append(queue, other)
 				paths[other] = paths[version] + link + "; "
@@ -198,26 +199,26 @@ func (c *Cluster) checkNoEscalation(token api.Token, versions ...*api.Job) error
 	return nil
 }
 
-// checkPrivileges returns a Forbidden error if one job version may have more privileges than the token allows. The path
-// tells the user how the token would gain control of that version.
-func (c *Cluster) checkPrivileges(token api.Token, version *api.Job, path string) error {
+// checkPrivileges returns a Forbidden error if a version of a job may have more privileges than the token allows.
+// howReached explains in that error how the token would gain control of the job.
+func (c *Cluster) checkPrivileges(token api.Token, version *api.Job, howReached string) error {
 	if err := token.MayUse(*version); err != nil {
-		return prefixed(err, path)
+		return prefixed(err, howReached)
 	}
-	if err := c.mayExposeHost(token, version); err != nil {
-		return prefixed(err, path)
+	if err := c.checkHostExposure(token, version); err != nil {
+		return prefixed(err, howReached)
 	}
 
 	networkOwner := c.job(version.NetworkOf())
 	if networkOwner != nil && networkOwner.HasUnknownVersion {
-		return unknownVersion(token, version.NetworkOf())
+		return unknownVersionError(token, version.NetworkOf())
 	}
 	return nil
 }
 
-// controlled yields the job versions that a program in the given version could take control of directly, through a shared network
-// namespace or a volume. Each comes with a description of the link, for error messages.
-func (c *Cluster) controlled(version *api.Job) iter.Seq2[*api.Job, string] {
+// controllableFrom yields the jobs that code in the given job could take over directly, through a shared network namespace
+// or volume. Each version of such a job comes with a description of the link, for error messages.
+func (c *Cluster) controllableFrom(version *api.Job) iter.Seq2[*api.Job, string] {
 	return func(yield func(*api.Job, string) bool) {
 		writable := c.writableVolumes(version)
 		for _, other := range c.versions() {
@@ -237,7 +238,7 @@ func (c *Cluster) writableVolumes(version *api.Job) []string {
 	var names []string
 	for _, mount := range version.Volumes {
 		if mount.Named() && !mount.ReadOnly {
-			names = append(names, c.namesOf(mount)...)
+			names = append(names, c.volumeNamesOf(mount)...)
 		}
 	}
 	return names
@@ -293,14 +294,16 @@ func (c *Cluster) versions() iter.Seq2[*Job, *api.Job] {
 	}
 }
 
-func unknownVersion(token api.Token, job string) error {
+func unknownVersionError(token api.Token, job string) error {
 	return api.Errorf(api.Forbidden,
 		"a task runs an older version of job %s that is unknown to this node and may exceed the permissions of token %s", job, token.Name).
 		WithHint("wait until the task is replaced, or connect to another node")
 }
 
-// refuse prefixes the error with "the token cannot ACTION: ". It returns nil if the error is nil.
-func refuse(err error, action string) error { return prefixed(err, "the token cannot "+action+": ") }
+// withDeniedAction prefixes the error with "the token cannot ACTION: ". It returns nil if the error is nil.
+func withDeniedAction(err error, action string) error {
+	return prefixed(err, "the token cannot "+action+": ")
+}
 
 // prefixed returns a copy of an *api.Error with the prefix added to its detail. Other errors and nil are returned unchanged.
 func prefixed(err error, prefix string) error {
