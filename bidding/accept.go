@@ -107,7 +107,7 @@ func DecideAward(award Award, slot AwardSlot, view SlotView, b Bidder) Verdict {
 
 	// This is a duplicate of a message that was refused. Another node may have the slot by now.
 	if award.Seq == view.LastSeq {
-		return Verdict{Refusal: refuseTemporarily(time.Second, CodeStaleAward, "award %d was already answered", award.Seq)}
+		return Verdict{Refusal: refuseTemporarily(time.Second, CodeStaleAward, "assignment request %d was already answered", award.Seq)}
 	}
 
 	if refusal := checkOtherNodes(slot, view, b.ID); refusal != nil {
@@ -133,7 +133,8 @@ func DecideAward(award Award, slot AwardSlot, view SlotView, b Bidder) Verdict {
 // award may have overtaken it, or the job may have changed.
 func checkAwardCurrent(award Award, slot AwardSlot, view SlotView) *api.Refusal {
 	if award.Seq < view.LastSeq {
-		return refuseTemporarily(time.Second, CodeStaleAward, "award %d arrived after award %d", award.Seq, view.LastSeq)
+		const format = "assignment request %d arrived after the newer request %d"
+		return refuseTemporarily(time.Second, CodeStaleAward, format, award.Seq, view.LastSeq)
 	}
 	if !view.SameJob {
 		return refuseTemporarily(time.Second, CodeStaleJob, "has a different version of the job")
@@ -149,11 +150,11 @@ func checkAwardCurrent(award Award, slot AwardSlot, view SlotView) *api.Refusal 
 func checkNewAttempt(slot AwardSlot, view SlotView) *api.Refusal {
 	highestEpoch := view.highestEpoch()
 	if slot.Epoch <= highestEpoch { // this includes an award without an epoch
-		const format = "epoch %d of %s already exists, so the award of epoch %d is stale"
+		const format = "attempt %d of task %s already exists, so attempt %d is out of date"
 		return refuseTemporarily(time.Second, CodeStaleEpoch, format, highestEpoch, taskName(view, slot), slot.Epoch)
 	}
 	if slot.Epoch >= MaxEpoch {
-		return refuse(CodeStaleEpoch, RetryNever, "no epoch above %d can be awarded", uint64(MaxEpoch-1))
+		return refuse(CodeStaleEpoch, RetryNever, "the task has reached the limit of %d attempts", uint64(MaxEpoch-1))
 	}
 	if view.MayHaveRun {
 		return refuse(CodeMayHaveRun, RetryNever, "%s runs at most once and may already have run", taskName(view, slot))
@@ -177,7 +178,7 @@ func checkOtherNodes(slot AwardSlot, view SlotView, self api.NodeID) *api.Refusa
 	}
 
 	if view.Rival != "" {
-		const format = "%s is also scheduling %s and may have assigned it"
+		const format = "node %s is also scheduling task %s and may have assigned it"
 		return refuseTemporarily(time.Second, CodeRival, format, view.Rival.Short(), taskName(view, slot))
 	}
 	return nil

@@ -241,7 +241,7 @@ func (a *Auction) dropAssignedSlots(reporter api.NodeID, assignedEpochs map[int]
 
 		slot := a.slots[index]
 		if epoch >= slot.Epoch {
-			const format = "the task is already assigned to another node (epoch %d)"
+			const format = "the task is already assigned to another node (attempt %d)"
 			slot.addRefusal(reporter, refuseTemporarily(time.Second, CodeStaleEpoch, format, epoch))
 			slot.done = true
 		}

@@ -348,7 +348,7 @@ func (a *Auction) checkBid(bid Bid) error {
 
 	regularScores, _ := bid.splitScores()
 	if len(regularScores) > len(a.lot.Call.Slots) {
-		return fmt.Errorf("%d scores for %d slots", len(regularScores), len(a.lot.Call.Slots))
+		return fmt.Errorf("the bid has %d scores for %d tasks", len(regularScores), len(a.lot.Call.Slots))
 	}
 
 	namedSlots := slices.Clone(bid.StopFirst)
@@ -357,7 +357,7 @@ func (a *Auction) checkBid(bid Bid) error {
 	}
 	for _, slot := range namedSlots {
 		if a.slots[slot] == nil {
-			return errors.New("the bid names a slot that is not in the auction")
+			return errors.New("the bid names a task that is not in the auction")
 		}
 	}
 	return nil

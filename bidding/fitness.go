@@ -108,7 +108,7 @@ func (s *fitnessInput) siblingsNote() string {
 	if s.siblings <= 0 {
 		return ""
 	}
-	return fmt.Sprintf("already runs %d of %s", s.siblings, s.job.Name)
+	return fmt.Sprintf("already runs %d of the tasks of %s", s.siblings, s.job.Name)
 }
 
 // zoneValue returns the score term "zone", which is 1 for the zone with the fewest instances of the job and lower for

@@ -44,9 +44,9 @@ const (
 	foundAmongOthers = "is one of several nodes with data in volume %s from a previous cluster%s; " +
 		"to choose a node, run: orch volume create %[1]s --node NODE"
 	foundReplica = "has only a copy of volume %s from a previous cluster%s; " +
-		"to start from the copy and discard its snapshots, run for that node: orch volume create %[1]s --node NODE"
+		"to start from the copy and discard its snapshots, run: orch volume create %[1]s --node NODE"
 	foundElsewhere = "lacks volume %s, which another node has from a previous cluster; " +
-		"to start without that data, run for the node that lacks it: orch volume create %[1]s --node NODE"
+		"to start on a node without that data, run: orch volume create %[1]s --node NODE"
 )
 
 // excludeByFoundVolumes keeps tasks from starting on the wrong data when bidders report volumes left by a previous cluster.

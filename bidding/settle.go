@@ -119,7 +119,7 @@ func (a *Auction) giveUp(seq uint64, why string, now time.Time) {
 	award := a.pendingAwards[seq]
 	delete(a.pendingAwards, seq)
 
-	refusal := refuseTemporarily(time.Second, CodeNoAnswer, "no response to the award: %s", why)
+	refusal := refuseTemporarily(time.Second, CodeNoAnswer, "did not confirm the task: %s", why)
 	if node := a.bidders[award.to]; node.exclusion == nil {
 		node.exclusion = refusal
 	}

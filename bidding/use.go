@@ -108,7 +108,7 @@ func (b *Bidder) describeMemory(call *Call) string {
 		return note + fmt.Sprintf(", not enough for a task of %s", call.TaskSize)
 	}
 	if call.memoryOverReservation() > 0 {
-		return note + fmt.Sprintf(", the task counts as %s", call.TaskSize)
+		return note + fmt.Sprintf(", the task is expected to use %s", call.TaskSize)
 	}
 	return note
 }

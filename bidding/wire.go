@@ -46,7 +46,7 @@ func (a Answer) version() int { return a.Wire }
 // Check validates the call's ID, job and slots. It implements [Message].
 func (c Call) Check() error {
 	if !isValidID(c.Auction) {
-		return fmt.Errorf("auction id of %d bytes (1 to %d are allowed)", len(c.Auction), maxID)
+		return fmt.Errorf("invalid auction ID: %d bytes long (must be 1 to %d)", len(c.Auction), maxID)
 	}
 	if !api.ValidJobName(c.Job.Name) {
 		return fmt.Errorf("invalid job name %.80q", c.Job.Name)
@@ -55,16 +55,16 @@ func (c Call) Check() error {
 		return errors.New("resources out of range")
 	}
 	if len(c.Job.Ports) > api.MaxPorts {
-		return fmt.Errorf("%d ports (at most %d)", len(c.Job.Ports), api.MaxPorts)
+		return fmt.Errorf("too many ports: %d (limit %d)", len(c.Job.Ports), api.MaxPorts)
 	}
 	if len(c.Slots) == 0 {
-		return errors.New("no slots in the call for bids")
+		return errors.New("the request for bids lists no tasks")
 	}
 
 	previous := -1
 	for _, slot := range c.Slots {
 		if slot <= previous || !api.ValidIndex(slot) {
-			return fmt.Errorf("slot %d out of order or range", slot)
+			return fmt.Errorf("task index %d is out of order or out of range", slot)
 		}
 		previous = slot
 	}
@@ -96,22 +96,22 @@ func (b Bid) Check() error {
 	seen := make(map[int]bool, len(b.StopFirst))
 	for _, slot := range b.StopFirst {
 		if !api.ValidIndex(slot) || seen[slot] {
-			return fmt.Errorf("slot %d out of range or duplicated", slot)
+			return fmt.Errorf("task index %d is out of range or duplicated", slot)
 		}
 		seen[slot] = true
 	}
 	if len(b.StopFirst) > len(b.Scores) {
-		return fmt.Errorf("%d scores for %d slots", len(b.Scores), len(b.StopFirst))
+		return fmt.Errorf("the bid has %d scores for %d tasks", len(b.Scores), len(b.StopFirst))
 	}
 
 	if len(b.Preemptions) > maxPreemptions {
-		return fmt.Errorf("%d offers to preempt (at most %d)", len(b.Preemptions), maxPreemptions)
+		return fmt.Errorf("too many preemption offers: %d (limit %d)", len(b.Preemptions), maxPreemptions)
 	}
 	if slices.ContainsFunc(b.Preemptions, Preemption.isOutOfRange) {
-		return errors.New("an offer to preempt is out of range")
+		return errors.New("a preemption offer has a value that is out of range")
 	}
 	if len(b.Terms) > maxTerms {
-		return fmt.Errorf("%d terms (at most %d)", len(b.Terms), maxTerms)
+		return fmt.Errorf("too many score terms: %d (limit %d)", len(b.Terms), maxTerms)
 	}
 	return nil
 }
@@ -139,16 +139,16 @@ func (p Preemption) isOutOfRange() bool {
 // Check validates the award's IDs, job record and slots. It implements [Message].
 func (a Award) Check() error {
 	if !isValidID(a.Auction) {
-		return fmt.Errorf("auction id of %d bytes (1 to %d are allowed)", len(a.Auction), maxID)
+		return fmt.Errorf("invalid auction ID: %d bytes long (must be 1 to %d)", len(a.Auction), maxID)
 	}
 	if !isValidID(a.Boot) {
-		return fmt.Errorf("boot id of %d bytes (1 to %d are allowed)", len(a.Boot), maxID)
+		return fmt.Errorf("invalid boot ID: %d bytes long (must be 1 to %d)", len(a.Boot), maxID)
 	}
 	if a.Seq == 0 {
-		return errors.New("award without a sequence number")
+		return errors.New("the task assignment has no sequence number")
 	}
 	if len(a.Job) == 0 {
-		return errors.New("award without the job's record")
+		return errors.New("the task assignment does not include the job")
 	}
 	return checkAwardSlots(a.Slots)
 }
@@ -156,16 +156,16 @@ func (a Award) Check() error {
 // checkAwardSlots validates the number of slots in an award, and the index, epoch and failure count of each.
 func checkAwardSlots(slots []AwardSlot) error {
 	if len(slots) == 0 || len(slots) > MaxAwardSlots {
-		return fmt.Errorf("%d slots (1 to %d are allowed)", len(slots), MaxAwardSlots)
+		return fmt.Errorf("invalid number of tasks: %d (must be 1 to %d)", len(slots), MaxAwardSlots)
 	}
 
 	seen := make(map[int]bool, len(slots))
 	for _, slot := range slots {
 		if !api.ValidIndex(slot.Slot) || seen[slot.Slot] {
-			return fmt.Errorf("slot %d out of range or duplicated", slot.Slot)
+			return fmt.Errorf("task index %d is out of range or duplicated", slot.Slot)
 		}
 		if slot.Epoch == 0 || slot.Epoch >= MaxEpoch {
-			return fmt.Errorf("epoch %d (1 to %d are allowed)", slot.Epoch, uint64(MaxEpoch-1))
+			return fmt.Errorf("invalid attempt number %d (must be 1 to %d)", slot.Epoch, uint64(MaxEpoch-1))
 		}
 		if slot.Failures < 0 {
 			return fmt.Errorf("invalid failure count %d", slot.Failures)
@@ -178,11 +178,11 @@ func checkAwardSlots(slots []AwardSlot) error {
 // Check implements [Message].
 func (a Answer) Check() error {
 	if len(a.Slots) > MaxAwardSlots {
-		return fmt.Errorf("%d slots (at most %d)", len(a.Slots), MaxAwardSlots)
+		return fmt.Errorf("too many tasks: %d (limit %d)", len(a.Slots), MaxAwardSlots)
 	}
 	for _, s := range a.Slots {
 		if !api.ValidIndex(s.Slot) {
-			return fmt.Errorf("slot %d out of range", s.Slot)
+			return fmt.Errorf("task index %d is out of range", s.Slot)
 		}
 	}
 	return nil
@@ -192,11 +192,11 @@ func (a Answer) Check() error {
 // It also rejects a protocol version that this node cannot read.
 func (a Answer) Matches(award Award) error {
 	if len(a.Slots) != len(award.Slots) {
-		return fmt.Errorf("the response has %d slots, expected %d", len(a.Slots), len(award.Slots))
+		return fmt.Errorf("the response lists %d tasks, expected %d", len(a.Slots), len(award.Slots))
 	}
 	for i, answered := range a.Slots {
 		if expected := award.Slots[i].Slot; answered.Slot != expected {
-			return fmt.Errorf("the response has slot %d, expected slot %d", answered.Slot, expected)
+			return fmt.Errorf("the response has task index %d, expected %d", answered.Slot, expected)
 		}
 	}
 

@@ -159,7 +159,7 @@ func checkCanaries(job *record.Job, now time.Time) error {
 
 	// Only the current version's data is leased, copied and moved, so both versions must use the same data.
 	if !slices.Equal(dataOf(canary), dataOf(stable)) {
-		return canaryError(job, "the update changes where it keeps data")
+		return canaryError(job, "the update changes where the job stores data")
 	}
 
 	// Encode the job only to measure it.
@@ -169,7 +169,7 @@ func checkCanaries(job *record.Job, now time.Time) error {
 		return err
 	}
 	if len(encoded.Value) > gossip.MaxValue-reservedKeyBytes {
-		return canaryError(job, "its two versions are too large for one record")
+		return canaryError(job, "the old and new versions together exceed the size limit of a job")
 	}
 	return nil
 }

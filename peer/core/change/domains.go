@@ -149,7 +149,7 @@ func (e *Editor) checkDomainPort(port int, old, next *record.Job) error {
 				next.Spec.Name, port, other.Spec.Name).WithHint(reason.TryFreePort, other.Spec.Name)
 		}
 		if gainsIngress && other.HasDomainPort(port) {
-			return api.Errorf(api.PortTaken, "job %s cannot publish port %d on all nodes: the port serves the domains of %s",
+			return api.Errorf(api.PortTaken, "job %s cannot publish port %d on all nodes: the port serves the domains of job %s",
 				next.Spec.Name, port, other.Spec.Name).WithHint(reason.TryDomainInstead)
 		}
 	}

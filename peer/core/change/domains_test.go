@@ -47,7 +47,7 @@ func TestWhoMayHaveADomain(t *testing.T) {
 	tries(change.Stop("proxy", api.WriteOptions{}), fine)
 	tries(put(job("shop", "shop", "shop.lan,cert=typo", 0)), "typo")
 	tries(put(job("shop", "shop", "shop.lan", 0)), fine)
-	tries(change.Restart("proxy", api.WriteOptions{}), "the port serves the domains of shop")
+	tries(change.Restart("proxy", api.WriteOptions{}), "the port serves the domains of job shop")
 	tries(put(job("api", "shop", "shop.lan/api", 0)), fine)
 	tries(change.Stop("shop", api.WriteOptions{}), fine)
 	tries(put(job("blog", "blog", "shop.lan/blog", 0)), "already in use by project shop (job")

@@ -80,7 +80,7 @@ func hasDomainOptions(spec api.Job) bool {
 // checkGuardsSupported returns an error unless every node is known to enforce the access rules (guards) of domains. An
 // older node would keep serving the last version of the job that it can read, without the new rules.
 func (e *Editor) checkGuardsSupported(job *record.Job, now time.Time) error {
-	if err := e.requireFormat(api.FormatFive, job, "a guard on a domain", now); err != nil {
+	if err := e.requireFormat(api.FormatFive, job, "access rules on a domain", now); err != nil {
 		return err
 	}
 
@@ -91,7 +91,7 @@ func (e *Editor) checkGuardsSupported(job *record.Job, now time.Time) error {
 		if node.IsMember() && !node.CanRead(api.FormatFive) {
 			name := cmp.Or(w.NameOf(id), id.Short())
 			return api.Errorf(api.NewerRelease,
-				"job %s cannot have a guard on a domain: node %s is unreachable and its version is unknown",
+				"job %s cannot have access rules on a domain: node %s is unreachable and its version is unknown",
 				job.Spec.Name, name).WithHint(reason.TryBringBack, name)
 		}
 	}

@@ -36,7 +36,7 @@ func (e *Edit) Records() ([]gossip.Record, error) {
 			return nil, err
 		}
 		if len(encoded.Value) > gossip.MaxValue {
-			return nil, api.Errorf(api.TooLarge, "the service list of %s is too large: %d bytes (limit %d)",
+			return nil, api.Errorf(api.TooLarge, "the service list of project %s is too large: %d bytes (limit %d)",
 				e.Name, len(encoded.Value), gossip.MaxValue)
 		}
 		records = append(records, encoded)

@@ -26,7 +26,8 @@ func (c *Cluster) checkDomainOptions(token api.Token, next *api.Job, domain api.
 
 	if addsForwardAuth(existing, domain) && !c.mayUseAuthService(token, next, domain) {
 		name, _, _ := domain.AuthService()
-		return api.Errorf(api.Forbidden, "job %s shares no network with service %s, so token %s cannot use that service for forward-auth",
+		return api.Errorf(api.Forbidden,
+			"job %s shares no network with service %s, so token %s is not allowed to use that service for forward-auth",
 			next.Name, name, token.Name).WithHint("ask an admin to set the option; later deploys with this token can keep it")
 	}
 	return nil
@@ -110,7 +111,8 @@ func checkExternalGuardsKept(token api.Token, current, next *api.Job) error {
 		if oldRoute.To != newRoute.To {
 			return externalServerError(token, newRoute)
 		}
-		return api.Errorf(api.Forbidden, "token %s cannot remove the guard of %s, which routes to a server outside the cluster",
+		return api.Errorf(api.Forbidden,
+			"token %s is not allowed to remove the access rules of %s, which routes to a server outside the cluster",
 			token.Name, domain.Name+domain.Path).WithHint("ask an admin to make this change")
 	}
 	return nil
@@ -118,6 +120,6 @@ func checkExternalGuardsKept(token api.Token, current, next *api.Job) error {
 
 // externalServerError returns the error for a token that adds or changes a route to a server outside the cluster.
 func externalServerError(token api.Token, d api.Domain) error {
-	return api.Errorf(api.Forbidden, "token %s cannot route %s to a server outside the cluster", token.Name, d.Name+d.Path).
+	return api.Errorf(api.Forbidden, "token %s is not allowed to route %s to a server outside the cluster", token.Name, d.Name+d.Path).
 		WithHint("ask an admin to add the domain with to=; later deploys with this token can keep it unchanged")
 }

@@ -22,10 +22,10 @@ func TestTokenAndOptionsOfDomains(t *testing.T) {
 	const nas = "a.lan,to=http://nas"
 	for _, tt := range []struct{ from, to, want string }{
 		{"a.lan", nas, "outside the cluster"},
-		{"a.lan,allow=private", nas, "cannot route a.lan to a server"},
+		{"a.lan,allow=private", nas, "not allowed to route a.lan to a server"},
 		{nas, nas, ""},
 		{nas + ",allow=private", nas, "outside the cluster"},
-		{nas + " a.lan/admin,to=http://nas,allow=private", nas, "remove the guard"},
+		{nas + " a.lan/admin,to=http://nas,allow=private", nas, "remove the access rules"},
 		{"a.lan", "a.lan,auth=shop_users", ""},
 		{"a.lan", "a.lan,auth=staff", "secret staff"},
 		{"a.lan", "a.lan,auth=shop_lent", "blog-db uses"},

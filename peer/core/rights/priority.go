@@ -18,7 +18,7 @@ func MayGrow(token api.Token, current, next *api.Job) error {
 		return nil
 	}
 
-	return api.Errorf(api.Forbidden, "token %s cannot %s job %s, whose priority %d would stop tasks of other projects",
+	return api.Errorf(api.Forbidden, "token %s is not allowed to %s job %s: with priority %d, the job could stop tasks of other projects",
 		token.Name, growth, next.Name, next.Priority).WithHint("set the priority to 0, or ask an admin to make this change")
 }
 

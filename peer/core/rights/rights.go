@@ -114,7 +114,7 @@ func checkPriority(token api.Token, current, next *api.Job) error {
 	if next.Priority <= limit {
 		return nil
 	}
-	return api.Errorf(api.Forbidden, "token %s cannot raise the priority of job %s above %d", token.Name, next.Name, limit).
+	return api.Errorf(api.Forbidden, "token %s is not allowed to raise the priority of job %s above %d", token.Name, next.Name, limit).
 		WithHint("ask an admin to set the priority; later deploys with this token can keep it")
 }
 
@@ -296,7 +296,7 @@ func (c *Cluster) versions() iter.Seq2[*Job, *api.Job] {
 
 func unknownVersionError(token api.Token, job string) error {
 	return api.Errorf(api.Forbidden,
-		"a task runs an older version of job %s that is unknown to this node and may exceed the permissions of token %s", job, token.Name).
+		"a task runs an older version of job %s, which this node cannot check against the permissions of token %s", job, token.Name).
 		WithHint("wait until the task is replaced, or connect to another node")
 }
 
