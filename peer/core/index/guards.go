@@ -19,7 +19,8 @@ func (x *Index) AuthJob(project string, d api.Domain) string {
 	return ""
 }
 
-// AuthPorts returns the ports of a login service to which the currently served domains send forward-auth requests.
+// AuthPorts returns the ports on which a login service receives forward-auth requests. It collects them from all served
+// domains that the service protects.
 func (x *Index) AuthPorts(login *record.Job) []int {
 	formerPorts := record.ParsePorts(login.Spec.Labels[api.LabelFormerAuthPorts])
 

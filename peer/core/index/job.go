@@ -68,8 +68,8 @@ func (x *Index) WasApplied(name string, request record.UsedKey) (bool, error) {
 	return false, nil
 }
 
-// PortOwner returns the job that owns an ingress port which the next version of a job wants to publish.
-// It returns nil if there is no conflict. The old version may be nil.
+// PortOwner checks whether a job that changes from old to next may publish a port on all nodes. It returns the job that
+// already has the port, or nil if there is no conflict. old is nil for a new job.
 func (x *Index) PortOwner(port api.Port, old, next *record.Job) *record.Job {
 	if !port.Ingress() || !next.ShouldRun() {
 		return nil
@@ -91,8 +91,9 @@ func (x *Index) PortOwner(port api.Port, old, next *record.Job) *record.Job {
 	return owners[port.Published]
 }
 
-// DropTakenPorts removes from an automatic rollback the ingress ports that other jobs have taken in the meantime.
-// It returns a clause for the rollback message that names the last dropped port, or "".
+// DropTakenPorts prepares an automatic rollback from old to next. It removes from next the ingress ports that other
+// jobs have taken in the meantime. It returns a clause for the rollback message that names the last removed port, or
+// "".
 func (x *Index) DropTakenPorts(old, next *record.Job) string {
 	if len(next.Spec.Ports) == 0 {
 		return ""
@@ -278,8 +279,8 @@ func (x *Index) StoppedFor(step *record.Job) *record.Job {
 		return nil
 	}
 
-	// The deploy may add one version to the one in the label. Any more means that a user has changed the service
-	// since: a manual start and stop add two versions.
+	// The deploy itself raises the service's version by at most one. A higher version means that a user has changed the
+	// service since, for example by starting and stopping it.
 	if service.Version() > stoppedVersion+1 {
 		return nil
 	}

@@ -71,8 +71,9 @@ func (x *Index) referencedProjects() []string {
 	return slices.Compact(projects)
 }
 
-// IncarnationsOf describes a job for permission checks. It returns the current incarnation, unless the job is removed, followed by each
-// past incarnation that may still have a task.
+// IncarnationsOf describes a job for permission checks. A job that was recreated or rerun has one incarnation for each
+// creation, and old ones may still have tasks. The result has an entry for each, starting with the current one unless
+// the job is removed.
 func (x *Index) IncarnationsOf(job *record.Job) []rights.Job {
 	hashes := x.hashesByIncarnation(job)
 
@@ -103,7 +104,8 @@ func (x *Index) describeCurrentIncarnation(job *record.Job, hashes []string) rig
 	return current
 }
 
-// hashesByIncarnation collects the template hashes that the job's tasks run or may return to.
+// hashesByIncarnation collects the hashes of the specs that the job's tasks run or may roll back to. They are grouped
+// by incarnation, which tells apart jobs that were created under the same name.
 func (x *Index) hashesByIncarnation(job *record.Job) map[int64][]string {
 	hashes := map[int64][]string{}
 	for slot, task := range x.Slots[job.Spec.Name] {
@@ -132,12 +134,12 @@ func (x *Index) hashesByIncarnation(job *record.Job) map[int64][]string {
 	return hashes
 }
 
-// restartsKnown is the number of past restarts that [Index.VersionsWith] tries when it matches a template hash. Each restart changes the
+// maxRestartsSearched is the number of past restarts that [Index.VersionsWith] tries when it matches a template hash. Each restart changes the
 // hash of a spec.
-const restartsKnown = 16
+const maxRestartsSearched = 16
 
-// VersionsWith finds the specs that match the given template hashes in one incarnation of a job.
-// The result is marked Unknown if some hash has no confirmed match. The hashes slice is modified.
+// VersionsWith finds the versions of a job's spec that have the given hashes, for checking permissions on the tasks
+// that run them. It sets HasUnknownVersion if some hash has no certain match. The hashes slice is modified.
 func (x *Index) VersionsWith(job *record.Job, incarnation int64, hashes []string) rights.Job {
 	slices.Sort(hashes)
 	isCurrentService := incarnation == job.Incarnation() && !job.Lifecycle().Batch
@@ -158,7 +160,8 @@ func (x *Index) VersionsWith(job *record.Job, incarnation int64, hashes []string
 	return result
 }
 
-// specsWithHash returns the known specs of a job that match a template hash, and whether any match is confirmed.
+// specsWithHash returns the known versions of a job's spec that a task with the given hash may be running. It also
+// reports whether at least one of them is a certain match.
 func (x *Index) specsWithHash(job *record.Job, incarnation int64, hash string) ([]*api.Job, bool) {
 	var specs []*api.Job
 	confirmed := false
@@ -183,7 +186,8 @@ type hashedSpec struct {
 	storedHash string
 }
 
-// knownSpecs lists a job's current and previous spec, followed by the history of the given incarnation.
+// knownSpecs lists a job's current and previous spec, followed by older versions. The incarnation selects the older
+// versions, since several jobs may have had this name.
 func (x *Index) knownSpecs(job *record.Job, incarnation int64) []hashedSpec {
 	specs := []hashedSpec{{spec: &job.Spec, storedHash: job.Hash}}
 	if job.Previous != nil {
@@ -205,7 +209,7 @@ func (s hashedSpec) confirmsHash(hash string, restartCount uint64) bool {
 	}
 
 	// Each restart changes the hash, so compute it for each recent restart.
-	limit := min(restartCount, restartsKnown)
+	limit := min(restartCount, maxRestartsSearched)
 	for restartsAgo := uint64(0); restartsAgo <= limit; restartsAgo++ {
 		if s.spec.TemplateHash(restartCount-restartsAgo) == hash {
 			return true

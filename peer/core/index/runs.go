@@ -10,8 +10,8 @@ import (
 // runHistoryWait is how long a node waits for a job's run history after the job was written. It allows for clock skew.
 const runHistoryWait = 2 * record.ClockLimit
 
-// AwaitsRunHistory reports whether a job's run history may still be on its way to this node. The history is written together with the job, but
-// the message that awards a task carries only the job, and may arrive first.
+// AwaitsRunHistory reports whether a batch job's run history may still be on its way to this node. The two are written
+// together, but the job can arrive first, in the message that assigns a task.
 func (x *Index) AwaitsRunHistory(name string, now time.Time) bool {
 	job := x.Jobs[name]
 	if job == nil || job.Removed {
@@ -32,8 +32,8 @@ func (x *Index) AwaitsRunHistory(name string, now time.Time) bool {
 // latestIncarnation returns the job incarnation with which a run history was written. It is later than the listed runs.
 func latestIncarnation(history *record.Runs) int64 { return int64(history.Stamp.Major) }
 
-// InRunHistory reports whether an incarnation of a batch job belongs to the job's run history. It also returns true while the history may still
-// be on its way.
+// InRunHistory reports whether a batch job's history includes the run with the given incarnation number. It also
+// returns true while the history may still be on its way to this node.
 func (x *Index) InRunHistory(job string, incarnation int64, now time.Time) bool {
 	if x.AwaitsRunHistory(job, now) {
 		return true

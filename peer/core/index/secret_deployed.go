@@ -46,8 +46,8 @@ func (x *Index) SealedValue(k record.DeployedKey) *record.SealedValue {
 	return x.Secret(k.Secret).Value(k.Version)
 }
 
-// CurrentSecrets returns a copy of the spec's secret files, each updated to the current version of its secret.
-// A file stays unchanged if it is pinned to a deployed value, or if its secret does not exist.
+// CurrentSecrets returns a copy of spec.Secrets in which each entry refers to the current version of its secret. An
+// entry stays unchanged if it uses a value that a deploy has sent, or if its secret does not exist.
 func (x *Index) CurrentSecrets(spec *api.Job) []api.SecretFile {
 	files := slices.Clone(spec.Secrets)
 	for i, file := range files {
@@ -61,13 +61,14 @@ func (x *Index) CurrentSecrets(spec *api.Job) []api.SecretFile {
 	return files
 }
 
-// PinnedValues returns the [record.Deployed.After] time of each secret that the spec pins to a deployed value, or nil
-// if there are none. A job stores the result in its Deployed field.
+// PinnedValues finds the secrets for which the spec uses a value that a deploy has sent. It maps each name to when a
+// user had last set that secret directly, see [record.Deployed.SecretSetAt]. It returns nil if there are none. A job
+// stores the result in its Deployed field.
 func (x *Index) PinnedValues(spec *api.Job) map[string]time.Time {
 	bySecret := map[string]time.Time{}
 	for _, file := range spec.Secrets {
-		if after, pinned := x.pinsDeployedValue(spec, file); pinned {
-			bySecret[file.Secret] = after
+		if setAt, pinned := x.pinsDeployedValue(spec, file); pinned {
+			bySecret[file.Secret] = setAt
 		}
 	}
 
@@ -78,22 +79,22 @@ func (x *Index) PinnedValues(spec *api.Job) map[string]time.Time {
 }
 
 // pinsDeployedValue reports whether a secret file of the spec is pinned to a deployed value.
-// If so, it also returns the value's [record.Deployed.After] time.
+// If so, it also returns the value's [record.Deployed.SecretSetAt] time.
 func (x *Index) pinsDeployedValue(spec *api.Job, file api.SecretFile) (time.Time, bool) {
-	after, isDeployed := x.deployedAfter(spec.Name, record.DeployedKeyOf(spec, file))
+	setAt, isDeployed := x.secretSetAt(spec.Name, record.DeployedKeyOf(spec, file))
 	if !isDeployed {
 		return time.Time{}, false
 	}
 
 	// A user who sets the secret directly overrides the deployed value.
-	overridden := x.Secret(file.Secret).LastSet().After(after)
-	return after, !overridden
+	overridden := x.Secret(file.Secret).LastSet().After(setAt)
+	return setAt, !overridden
 }
 
-// deployedAfter returns the [record.Deployed.After] time of a deployed value, and whether the value is known.
-func (x *Index) deployedAfter(jobName string, key record.DeployedKey) (time.Time, bool) {
+// secretSetAt returns the [record.Deployed.SecretSetAt] time of a deployed value, and whether the value is known.
+func (x *Index) secretSetAt(jobName string, key record.DeployedKey) (time.Time, bool) {
 	// The job's record has the time too, and may arrive before the value's own record. The later time wins.
-	fromJob, jobHasTime := deployedAfterInJob(x.Jobs[jobName], key)
+	fromJob, jobHasTime := secretSetAtInJob(x.Jobs[jobName], key)
 	deployed := x.DeployedValue(key)
 	if deployed == nil || deployed.SecretSetAt.Before(fromJob) {
 		return fromJob, jobHasTime
@@ -101,13 +102,13 @@ func (x *Index) deployedAfter(jobName string, key record.DeployedKey) (time.Time
 	return deployed.SecretSetAt, true
 }
 
-// deployedAfterInJob returns the After time that a job has stored for a deployed value, if any. The job may be nil.
-func deployedAfterInJob(job *record.Job, key record.DeployedKey) (time.Time, bool) {
+// secretSetAtInJob returns the SecretSetAt time that a job has stored for a deployed value, if any. The job may be nil.
+func secretSetAtInJob(job *record.Job, key record.DeployedKey) (time.Time, bool) {
 	if job == nil || job.Removed || !referencesValue(&job.Spec, key) {
 		return time.Time{}, false
 	}
-	after, ok := job.Deployed[key.Secret]
-	return after, ok
+	setAt, ok := job.Deployed[key.Secret]
+	return setAt, ok
 }
 
 // JobsWithValue lists the jobs whose current specification names that value, sorted by name.

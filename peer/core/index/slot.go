@@ -72,7 +72,7 @@ func (x *Index) applySlot(r gossip.Record, receivedAt time.Time) (changed bool, 
 	return true, readErr
 }
 
-// setSlot replaces a slot's assignment, or deletes it if given nil. It keeps Mine, Displaced and Reserved up to date.
+// setSlot replaces a slot's assignment, or deletes it if given nil. It keeps LocalSlots, Displaced and Reserved up to date.
 func (x *Index) setSlot(key record.SlotKey, task *record.Assignment) {
 	if task == nil {
 		x.deleteSlot(key)
@@ -86,10 +86,10 @@ func (x *Index) setSlot(key record.SlotKey, task *record.Assignment) {
 
 	slots := x.slotsOf(task.Key.Job)
 	slots[task.Key] = task
-	x.updateMine(old, task)
+	x.updateLocalSlots(old, task)
 }
 
-// deleteSlot removes a slot's assignment from Slots, Mine and Reserved.
+// deleteSlot removes a slot's assignment from Slots, LocalSlots and Reserved.
 func (x *Index) deleteSlot(key record.SlotKey) {
 	delete(x.LocalSlots, key)
 	x.release(x.Slots[key.Job][key])
@@ -101,8 +101,8 @@ func (x *Index) deleteSlot(key record.SlotKey) {
 	}
 }
 
-// updateMine adds a slot to Mine if it involves this node, and removes it if it no longer does.
-func (x *Index) updateMine(old, next *record.Assignment) {
+// updateLocalSlots adds a slot to LocalSlots if it involves this node, and removes it if it no longer does.
+func (x *Index) updateLocalSlots(old, next *record.Assignment) {
 	if next.Involves(x.self) {
 		x.LocalSlots[next.Key] = next
 		x.Commitments++

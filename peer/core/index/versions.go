@@ -11,9 +11,9 @@ import (
 
 // Limits of what a node remembers of earlier versions of jobs.
 const (
-	versionsKept   = 16       // versions of one job
-	versionsAll    = 16384    // versions of all jobs together
-	versionsMemory = 16 << 20 // bytes of their specifications, as JSON
+	maxVersionsPerJob = 16       // versions of one job
+	maxVersionsTotal  = 16384    // versions of all jobs together
+	maxVersionBytes   = 16 << 20 // bytes of their specifications, as JSON
 )
 
 // versions has the versions of jobs that this node saw replaced. The disk has them too, except those of jobs that were removed,
@@ -46,7 +46,7 @@ func (v *versions) add(old, successor *record.Job) {
 	// The history needs neither the previous spec nor the idempotency keys.
 	trimmed := *old
 	trimmed.Previous = nil
-	trimmed.Keys = record.Signatures(old.Keys)
+	trimmed.Keys = record.Signatures(old.Keys) // keep only the entries that name the author
 	lostConflict := record.Conflicting(old, successor)
 	v.Append(Version{Job: &trimmed, Void: lostConflict})
 
@@ -80,10 +80,10 @@ func (v *versions) Append(version Version) {
 	v.Changed[name] = true
 
 	// Enforce the limit per job, and then the limits for all jobs together.
-	if len(byJob[name]) > versionsKept {
+	if len(byJob[name]) > maxVersionsPerJob {
 		v.dropOldest(name)
 	}
-	for len(v.order) > versionsAll || v.bytes > versionsMemory {
+	for len(v.order) > maxVersionsTotal || v.bytes > maxVersionBytes {
 		v.dropOldest(v.order[0])
 	}
 }

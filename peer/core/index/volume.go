@@ -80,7 +80,8 @@ func (x *Index) JobsMounting(name string) (out []string) {
 	return out
 }
 
-// OthersMount reports whether any slot other than the given one has an unfinished task that mounts the volume on the volume's engine.
+// OthersMount reports whether an unfinished task mounts the volume on the Docker engine that stores it. The task in the
+// slot except is ignored.
 func (x *Index) OthersMount(except record.SlotKey, volume record.VolumeKey) bool {
 	for _, job := range x.Jobs {
 		for key, task := range x.Slots[job.Spec.Name] {
@@ -120,7 +121,8 @@ func (x *Index) IsScratch(name string, jobs []string) bool {
 	return true
 }
 
-// needsVolumeData reports whether the data of the named volume matters to a job that mounts it.
+// needsVolumeData reports whether a job that mounts the named volume needs its data, as opposed to using it as
+// temporary space.
 func needsVolumeData(job *record.Job, name string) bool {
 	if job.Lifecycle().Global {
 		return true
@@ -143,8 +145,8 @@ func needsVolumeData(job *record.Job, name string) bool {
 	return spec.Mounts(name)
 }
 
-// JobMissedByRemoval returns the first job by name that still needs a removed volume, or nil.
-// The removing node did not know about such a job, so the removal must be undone.
+// JobMissedByRemoval detects that a volume was removed by a node that did not know about a job which needs it. Such a
+// removal must be undone. It returns the first such job by name, or nil.
 func (x *Index) JobMissedByRemoval(volume *record.Volume) *record.Job {
 	if !volume.Removed {
 		return nil

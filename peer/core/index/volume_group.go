@@ -7,8 +7,8 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
-// SlotsMounting lists the slots that must run on the node with the named volume, including slots of stopped jobs.
-// Slots whose volumes are split across engines are returned only if there are no others.
+// SlotsMounting lists the tasks that must run on the node with the named volume, including those of stopped jobs. It
+// leaves out tasks whose volumes are on different nodes, unless that would leave none.
 func (x *Index) SlotsMounting(volume string) []record.SlotKey {
 	var slots []record.SlotKey
 	for _, name := range x.JobsMounting(volume) {
@@ -28,8 +28,8 @@ func (x *Index) SlotsMounting(volume string) []record.SlotKey {
 	return runnable
 }
 
-// IsSplit reports whether no node has all the volumes that the slot needs. Either their primaries are on different engines, or one volume
-// has copies but no primary.
+// IsSplit reports whether a task cannot run because no single node has all its volumes. Either the volumes are on
+// different Docker engines, or only standby copies remain of one.
 func (x *Index) IsSplit(key record.SlotKey) bool {
 	job := x.Jobs[key.Job]
 
@@ -65,8 +65,8 @@ func (x *Index) HasReplicas(group record.VolumeGroup, engine string) bool {
 	return true
 }
 
-// LeadingSlot picks the slot that represents a volume group in hints for users.
-// It returns a placeholder if the group has no slots.
+// LeadingSlot picks which task to name in a hint about a group of tasks that share volumes. It returns a placeholder if
+// the group has no tasks.
 func (x *Index) LeadingSlot(group record.VolumeGroup) record.SlotKey {
 	if len(group.Slots) == 0 {
 		return record.SlotKey{Job: "JOB"}
@@ -82,8 +82,8 @@ func (x *Index) LeadingSlot(group record.VolumeGroup) record.SlotKey {
 	return group.Slots[0]
 }
 
-// CombinedJob returns a synthetic job whose task needs the combined resources, host ports and constraints of the given slots, along with
-// that task's index. Auctioning the task finds a node with capacity for a whole volume group.
+// CombinedJob is used to find a node with capacity for several tasks that must move together. It returns a synthetic
+// job in which one task needs all their resources, host ports and constraints. It also returns that task's index.
 func (x *Index) CombinedJob(slots []record.SlotKey) (*record.Job, int) {
 	// Start from a copy of the first job, with its requirements reset.
 	first := slots[0]

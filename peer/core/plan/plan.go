@@ -12,8 +12,9 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
-// Plan returns this node's scheduling actions for all jobs. A job's coordinator auctions its slots. Other nodes ask about
-// slots that stay unserved, and step in if no higher-ranked node is handling them.
+// Plan returns this node's scheduling actions for all jobs. Each job has a coordinator node, which places tasks by
+// asking nodes for bids (an auction). If a task stays without a node, the other nodes step in, in a fixed order (their
+// rank).
 //
 // Plan has no side effects: the same world always yields the same actions.
 func Plan(w *world.World) []action.Action {
@@ -25,7 +26,7 @@ func Plan(w *world.World) []action.Action {
 		if w.Auctions[job.Spec.Name] {
 			continue // a job has one auction at a time
 		}
-		if becomesAwarder(w, job) {
+		if shouldBecomeAwarder(w, job) {
 			actions = append(actions, action.BecomeAwarder{Job: job.Spec.Name, Incarnation: job.Incarnation()})
 			continue
 		}
@@ -40,8 +41,8 @@ func Plan(w *world.World) []action.Action {
 	return actions
 }
 
-// planJob returns the scheduling actions for one job, given this node's rank among the job's possible coordinators. The
-// result is either a rollback, or at most one auction and one query to the higher-ranked nodes.
+// planJob returns the scheduling actions for one job. It either rolls the job back, or places tasks with an auction. It
+// may also ask the nodes that are ahead of this one in line to schedule the job whether they are placing its tasks.
 func planJob(w *world.World, job *record.Job, ownRank *rank) []action.Action {
 	slots := tallyOf(w, job, ownRank)
 
@@ -51,8 +52,8 @@ func planJob(w *world.World, job *record.Job, ownRank *rank) []action.Action {
 	}
 
 	// Only the highest-ranked node rolls a job back.
-	rollback := rollBack(w, job, slots)
-	if rollback != nil && len(ownRank.higher()) == 0 {
+	rollback := planRollback(w, job, slots)
+	if rollback != nil && len(ownRank.higherNodes()) == 0 {
 		return []action.Action{*rollback}
 	}
 
@@ -65,16 +66,16 @@ func planJob(w *world.World, job *record.Job, ownRank *rank) []action.Action {
 			Job:         job.Spec.Name,
 			Incarnation: job.Incarnation(),
 			Slots:       slots.toQuery,
-			Higher:      ownRank.higher(),
+			Higher:      ownRank.higherNodes(),
 		})
 	}
 	return actions
 }
 
-// mostUrgentAuction returns the job's next auction, or nil. Unserved slots come first, then spare instances, moves,
-// updates and rebalancing.
+// mostUrgentAuction chooses which of the job's tasks to place next, and returns the auction for them, or nil. Tasks
+// without a node come first. Then come spares for tasks on unresponsive nodes, moves, updates and rebalancing.
 func mostUrgentAuction(w *world.World, job *record.Job, slots *tally) *action.Auction {
-	if unserved := auctionedTogether(w, job, slots.unserved); len(unserved) > 0 {
+	if unserved := slotsForNextAuction(w, job, slots.unserved); len(unserved) > 0 {
 		return newAuction(job, unserved, whyUnserved(w, job, unserved))
 	}
 	if len(slots.spare) > 0 {
@@ -101,9 +102,9 @@ func newAuction(job *record.Job, slots []int, why string) *action.Auction {
 
 // moveAuction returns an auction for the slots that have to leave their nodes, or nil if none may move now.
 func moveAuction(w *world.World, job *record.Job, slots *tally) *action.Auction {
-	limit := job.Spec.MaxParallel - slots.inMotion
-	candidates := auctionedTogether(w, job, slots.move)
-	due := dueMoves(w, job, candidates, limit)
+	limit := job.Spec.MaxParallel - slots.startingOrStopping
+	candidates := slotsForNextAuction(w, job, slots.move)
+	due := slotsReadyToMove(w, job, candidates, limit)
 	if len(due) == 0 {
 		return nil
 	}
@@ -113,15 +114,16 @@ func moveAuction(w *world.World, job *record.Job, slots *tally) *action.Auction 
 	return auction
 }
 
-// updateAuction returns an auction for the slots that run an older version of the job, or nil if none may be updated now.
+// updateAuction returns the next step of a rolling update: an auction that finds nodes for the replacements of outdated
+// tasks. It returns nil if no task may be updated now.
 func updateAuction(w *world.World, job *record.Job, slots *tally) *action.Auction {
 	// Tasks that are starting, stopping or still being monitored count against MaxParallel. So do failures beyond the
 	// job's tolerance.
-	excessFailures := max(0, slots.broken-job.Spec.MayFail(slots.wanted))
-	limit := job.Spec.MaxParallel - slots.inMotion - slots.unproven - excessFailures
+	excessFailures := max(0, slots.failing-job.Spec.MayFail(slots.desired))
+	limit := job.Spec.MaxParallel - slots.startingOrStopping - slots.onTrial - excessFailures
 
-	candidates := auctionedTogether(w, job, slots.update)
-	due := dueMoves(w, job, candidates, limit)
+	candidates := slotsForNextAuction(w, job, slots.update)
+	due := slotsReadyToMove(w, job, candidates, limit)
 	if len(due) == 0 || job.Spec.Update.Paused {
 		return nil
 	}
@@ -134,16 +136,16 @@ func updateAuction(w *world.World, job *record.Job, slots *tally) *action.Auctio
 	return auction
 }
 
-// spareAuction returns an auction that starts spare instances for tasks on an unresponsive node. It includes only the
-// slots that have the same owner and job version as the first slot.
+// spareAuction returns an auction that finds nodes for second instances (spares) of tasks whose node does not respond.
+// It covers only the tasks with the same node and job version as the first.
 func spareAuction(w *world.World, job *record.Job, slots []int) *action.Auction {
 	first := w.AssignmentOf(job.Slot(slots[0]))
 	owner := first.Owner()
 
 	var ownerSlots []int
 	for _, slot := range slots {
-		attempt := w.AssignmentOf(job.Slot(slot))
-		if attempt.Owner() == owner {
+		task := w.AssignmentOf(job.Slot(slot))
+		if task.Owner() == owner {
 			ownerSlots = append(ownerSlots, slot)
 		}
 	}
@@ -173,9 +175,9 @@ func sameVersionSlots(job *record.Job, slots []int) []int {
 	return current
 }
 
-// dueMoves returns the slots that may move now, up to the limit. It skips slots that are backing off after an auction
-// found no node for them.
-func dueMoves(w *world.World, job *record.Job, slots []int, limit int) []int {
+// slotsReadyToMove returns the slots whose tasks may move now, up to the limit. It skips those that are backing off
+// because no node accepted them last time.
+func slotsReadyToMove(w *world.World, job *record.Job, slots []int, limit int) []int {
 	var due []int
 	for _, slot := range slots {
 		if len(due) >= limit {
@@ -200,29 +202,30 @@ func whyUnserved(w *world.World, job *record.Job, slots []int) string {
 	return strings.Join(slices.Compact(reasons), "; ")
 }
 
-// maxBoundSlots limits how many slots that are tied to specific nodes go into one auction. Each such slot lists the
+// maxBoundSlots limits how many slots that are bound to specific nodes go into one auction. Each such slot lists the
 // other slots' nodes as excluded, so the auction's size grows quadratically.
 const maxBoundSlots = 64
 
-// auctionedTogether returns the subset of a job's slots that can share the next auction.
-func auctionedTogether(w *world.World, job *record.Job, slots []int) []int {
+// slotsForNextAuction selects those of the given tasks that can be placed together, in one round of bids. The others
+// wait for a later auction.
+func slotsForNextAuction(w *world.World, job *record.Job, slots []int) []int {
 	ready := withoutPendingVolumes(w, job, slots)
 	if len(ready) == 0 {
 		return ready
 	}
 
-	// Slots that are tied to specific nodes go first and separately, because only those nodes are asked.
-	var tied []int
+	// Slots that are bound to specific nodes go first and separately, because only those nodes are asked.
+	var bound []int
 	for _, slot := range ready {
 		if w.PreferredNodes(job, job.Slot(slot)) != nil {
-			tied = append(tied, slot)
+			bound = append(bound, slot)
 		}
 	}
-	if len(tied) > 0 {
-		return limitTiedSlots(w, job, tied)
+	if len(bound) > 0 {
+		return limitBoundSlots(w, job, bound)
 	}
 
-	// The volumes of an untied slot have no record yet. Such slots go one at a time: they may share a volume that only
+	// The volumes of an unbound slot have no record yet. Such slots go one at a time: they may share a volume that only
 	// one node should create, or an engine may already have it.
 	if hasBindingVolumes(job, ready[0]) {
 		return ready[:1]
@@ -230,19 +233,19 @@ func auctionedTogether(w *world.World, job *record.Job, slots []int) []int {
 	return ready
 }
 
-// limitTiedSlots returns as many of the slots, which are tied to specific nodes, as can share one auction.
-func limitTiedSlots(w *world.World, job *record.Job, tied []int) []int {
-	// A slot can be tied by something other than data, such as a shared network. Its volumes then have no record yet,
+// limitBoundSlots takes tasks that are bound to specific nodes, and returns as many as can be placed in one auction.
+func limitBoundSlots(w *world.World, job *record.Job, bound []int) []int {
+	// A slot can be bound by something other than data, such as a shared network. Its volumes then have no record yet,
 	// so it is auctioned alone.
-	first := tied[0]
+	first := bound[0]
 	if hasBindingVolumes(job, first) && w.BoundNodes(job, job.Slot(first)) == nil {
-		return tied[:1]
+		return bound[:1]
 	}
 
-	if len(tied) > maxBoundSlots {
-		return tied[:maxBoundSlots]
+	if len(bound) > maxBoundSlots {
+		return bound[:maxBoundSlots]
 	}
-	return tied
+	return bound
 }
 
 // hasBindingVolumes reports whether the slot mounts a volume that ties it to the node with the data.
@@ -293,17 +296,17 @@ func pendingVolumes(w *world.World, job *record.Job) map[string]bool {
 
 // isStartingCurrentVersion reports whether the slot has an up-to-date task that is not running yet.
 func isStartingCurrentVersion(w *world.World, job *record.Job, slot int) bool {
-	attempt := w.AssignmentOf(job.Slot(slot))
-	if attempt == nil || attempt.State == api.Running {
+	task := w.AssignmentOf(job.Slot(slot))
+	if task == nil || task.State == api.Running {
 		return false
 	}
-	return attempt.IsCurrent(job) && w.Condition(job, attempt.Key) == world.Served
+	return task.IsCurrent(job) && w.Condition(job, task.Key) == world.Served
 }
 
 // rebalanceAuction returns an auction for the first of the given slots that may be rebalanced now, or nil. The node
 // that received the user's request ran the same checks, but its table may have been out of date.
 func rebalanceAuction(w *world.World, job *record.Job, slots []int) *action.Auction {
-	due := dueMoves(w, job, slots, len(slots))
+	due := slotsReadyToMove(w, job, slots, len(slots))
 	if len(due) == 0 || !mayRebalance(w, job) {
 		return nil
 	}

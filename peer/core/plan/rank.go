@@ -26,7 +26,8 @@ func (r *rank) compute() {
 	}
 }
 
-// mayAct reports whether this node may schedule the job.
+// mayAct reports whether this node may schedule the job. The first node in the job's ranking is its coordinator, and
+// the others are fallbacks.
 func (r *rank) mayAct() bool {
 	r.compute()
 	if r.above < 0 {
@@ -40,36 +41,36 @@ func (r *rank) mayAct() bool {
 	}
 
 	// A coordinator that has just become ready waits. Its predecessor may not know about it yet, or may still be running
-	// an auction, and both nodes would award the same epoch.
+	// an auction, and both nodes would assign the same task.
 	self := r.w.Node(r.w.Self)
 	return !self.JustStarted
 }
 
-// higher returns the nodes that rank above this one, the coordinator first.
-func (r *rank) higher() []api.NodeID {
+// higherNodes returns the nodes that rank above this one, the coordinator first.
+func (r *rank) higherNodes() []api.NodeID {
 	r.compute()
 	return r.all[:max(r.above, 0)]
 }
 
-// The top firstRanks nodes ask about an unserved slot without extra delay. Each further rank waits patiencePerRank longer.
+// The top firstRanks nodes ask about an unserved slot without extra delay. Each further rank waits delayPerRank longer.
 const (
-	firstRanks      = 8
-	patiencePerRank = 2 * time.Second
+	firstRanks   = 8
+	delayPerRank = 2 * time.Second
 )
 
 // queueTime returns the extra delay before a node asks about an unserved slot, given the number of nodes that rank
 // above it. Without this staggering, hundreds of nodes could query an overloaded coordinator, time out, and all step
 // in.
 func queueTime(higher int) time.Duration {
-	return time.Duration(max(0, higher+1-firstRanks)) * patiencePerRank
+	return time.Duration(max(0, higher+1-firstRanks)) * delayPerRank
 }
 
 // stepInAfter is how long a node keeps asking higher ranks that are connected but silent, before it steps in.
 const stepInAfter = 2 * PatienceMin
 
-// stepsIn reports whether this node should place a vacant slot itself, because no higher-ranked node has confirmed that
-// it will.
-func stepsIn(w *world.World, vacancy *world.Vacancy, higher []api.NodeID) bool {
+// shouldStepIn reports whether this node should place a task itself, although other nodes (higher) are ahead of it in
+// line. That requires that they were asked, and that none confirmed that it will place the task.
+func shouldStepIn(w *world.World, vacancy *world.Vacancy, higher []api.NodeID) bool {
 	if !vacancy.StepIn {
 		return false
 	}
@@ -128,14 +129,15 @@ func startsSpares(w *world.World, higher []api.NodeID) bool {
 	return true
 }
 
-// becomesAwarder reports whether this node should become the awarder of an at-most-once job, the only node allowed to
-// assign its tasks. The oldest member takes over a vacant role once the job has tasks to assign.
-func becomesAwarder(w *world.World, job *record.Job) bool {
+// shouldBecomeAwarder is for a job whose tasks must never start twice. Only one node, the awarder, may assign such
+// tasks. It reports whether this node should take over that role. The oldest member does so if the role is vacant and
+// there is work to do.
+func shouldBecomeAwarder(w *world.World, job *record.Job) bool {
 	if !lacksAwarder(w, job) {
 		return false
 	}
 
-	// Any member may hold the record of an earlier award, so this node must have synced with all of them.
+	// Any member may hold the record of an earlier assignment, so this node must have synced with all of them.
 	if !isOldestMember(w) || !isSyncedWithAllMembers(w) {
 		return false
 	}

@@ -168,14 +168,14 @@ func isFinished(w *world.World, job *record.Job) bool {
 	if job.Lifecycle().Scheduled {
 		return false
 	}
-	if becomesAwarder(w, job) {
+	if shouldBecomeAwarder(w, job) {
 		return false // this node has yet to take over the job
 	}
 
 	for slot := range w.Wanted(job) {
 		key := job.Slot(slot)
-		attempt := w.AssignmentOf(key)
-		completed := attempt != nil && attempt.State == api.Complete && attempt.IsCurrent(job)
+		task := w.AssignmentOf(key)
+		completed := task != nil && task.State == api.Complete && task.IsCurrent(job)
 		if !completed {
 			return false
 		}

@@ -21,37 +21,37 @@ type tally struct {
 	spare     []int // served slots on silent nodes, whose spares this node should start
 	rebalance []int // served slots that a user has asked to rebalance
 
-	wanted   int                  // how many slots the job wants
-	whyMove  *reason.Reason       // why the last slot in move has to move
-	inMotion int                  // how many slots are starting or stopping already
-	broken   int                  // how many tasks of the current version have failed or wait for a restart
-	unproven int                  // how many tasks of the current version run, and have yet to prove themselves
-	failed   []*record.Assignment // the failed attempts of the current version that were to replace a good task
+	desired            int                  // how many slots the job wants
+	whyMove            *reason.Reason       // why the last slot in move has to move
+	startingOrStopping int                  // how many slots are starting or stopping already
+	failing            int                  // how many tasks of the current version have failed or wait for a restart
+	onTrial            int                  // how many tasks of the current version run, and have yet to prove themselves
+	failedUpdates      []*record.Assignment // the failed attempts of the current version that were to replace a good task
 }
 
-// tallyOf groups the job's desired slots by the action that they need from this node, and counts the tasks that hold
-// back an update.
+// tallyOf groups the job's tasks by the action that they need from this node. It also counts the tasks that hold back a
+// rolling update.
 func tallyOf(w *world.World, job *record.Job, ownRank *rank) tally {
 	var slots tally
 	var failed []*record.Assignment
 	for slot := range w.Wanted(job) {
-		slots.wanted++
+		slots.desired++
 		key := job.Slot(slot)
-		attempt := w.AssignmentOf(key)
+		task := w.AssignmentOf(key)
 
 		switch w.Condition(job, key) {
 		case world.Unserved:
-			currentVersionFailed := attempt != nil && attempt.State == api.Failed && attempt.Hash == job.Hash
+			currentVersionFailed := task != nil && task.State == api.Failed && task.Hash == job.Hash
 			if currentVersionFailed {
-				failed = append(failed, attempt)
+				failed = append(failed, task)
 			}
 			tallyUnserved(w, &slots, job.ForSlot(slot), key, ownRank)
 		case world.Undecided:
-			if attempt.State == api.Stopping {
-				slots.inMotion++ // the task is stopping so that the next attempt can start
+			if task.State == api.Stopping {
+				slots.startingOrStopping++ // the task is stopping so that the next attempt can start
 			}
 		case world.Served:
-			tallyServed(w, &slots, job, attempt, ownRank)
+			tallyServed(w, &slots, job, task, ownRank)
 		}
 	}
 
@@ -59,33 +59,33 @@ func tallyOf(w *world.World, job *record.Job, ownRank *rank) tally {
 	if job.Lifecycle().Global {
 		failed = withoutLoneNode(failed)
 	}
-	slots.broken += len(failed)
-	slots.failed = onlyUpdates(failed)
+	slots.failing += len(failed)
+	slots.failedUpdates = onlyUpdates(failed)
 	return slots
 }
 
 // onlyUpdates removes first attempts and rebalancing moves from the list, in place. Only failed updates cause a rollback.
 func onlyUpdates(attempts []*record.Assignment) []*record.Assignment {
-	return slices.DeleteFunc(attempts, func(attempt *record.Assignment) bool {
-		return attempt.ReplacedHash == "" || attempt.OnRebalanceTrial()
+	return slices.DeleteFunc(attempts, func(task *record.Assignment) bool {
+		return task.ReplacedHash == "" || task.OnRebalanceTrial()
 	})
 }
 
-// tallyUnserved adds a slot without a live task to the tally. This node either auctions the slot itself, or asks the
-// higher-ranked nodes about it.
+// tallyUnserved decides what this node does about a task that has no node, and adds the task to the matching list. This
+// node places the task itself, waits, or asks the nodes that are ahead of it in line to schedule the job.
 func tallyUnserved(w *world.World, slots *tally, job *record.Job, key record.SlotKey, ownRank *rank) {
 	vacancy := w.VacancyOf(key)
 	if vacancy == nil {
 		return
 	}
-	attempt := w.AssignmentOf(key)
-	backoffEnd := auctionAt(w, job, attempt, vacancy)
+	task := w.AssignmentOf(key)
+	backoffEnd := earliestAuctionTime(w, job, task, vacancy)
 	if w.Now.Before(backoffEnd) || isPlacementBlocked(w, job, key) {
 		return
 	}
 
-	higher := ownRank.higher()
-	if shouldAuction(w, attempt, vacancy, higher) {
+	higher := ownRank.higherNodes()
+	if shouldAuction(w, task, vacancy, higher) {
 		slots.unserved = append(slots.unserved, key.Slot)
 		return
 	}
@@ -98,7 +98,7 @@ func tallyUnserved(w *world.World, slots *tally, job *record.Job, key record.Slo
 	slots.toQuery = append(slots.toQuery, key.Slot)
 }
 
-// isPlacementBlocked reports whether an unserved slot cannot be auctioned yet.
+// isPlacementBlocked reports whether something prevents this node from finding a node for the task now.
 func isPlacementBlocked(w *world.World, job *record.Job, key record.SlotKey) bool {
 	if w.WhyNoSecret(job) != nil {
 		return true // a secret is missing
@@ -119,33 +119,33 @@ func isPlacementBlocked(w *world.World, job *record.Job, key record.SlotKey) boo
 
 // shouldAuction reports whether this node should place an unserved slot, instead of leaving it to the higher-ranked
 // nodes. The slot's last attempt may be nil.
-func shouldAuction(w *world.World, attempt *record.Assignment, vacancy *world.Vacancy, higher []api.NodeID) bool {
+func shouldAuction(w *world.World, task *record.Assignment, vacancy *world.Vacancy, higher []api.NodeID) bool {
 	isCoordinator := len(higher) == 0
-	if isCoordinator || stepsIn(w, vacancy, higher) {
+	if isCoordinator || shouldStepIn(w, vacancy, higher) {
 		return true
 	}
 
 	// If an unserved slot is recorded as live, its node has failed.
-	ownerLost := attempt != nil && attempt.State.Live()
+	ownerLost := task != nil && task.State.Live()
 	return ownerLost && higherRanksAreNew(w, higher)
 }
 
-// tallyServed adds a slot with a starting or running task to the tally. It counts the task against the job's update
-// limits, and lists the slot if it needs a spare instance, an update, a move or rebalancing.
-func tallyServed(w *world.World, slots *tally, job *record.Job, attempt *record.Assignment, ownRank *rank) {
-	key := attempt.Key
-	if isSpareDue(w, job, attempt, ownRank) {
+// tallyServed adds a starting or running task to the tally. It counts the task if it holds back a rolling update, and
+// lists it if it needs a second instance or a replacement.
+func tallyServed(w *world.World, slots *tally, job *record.Job, task *record.Assignment, ownRank *rank) {
+	key := task.Key
+	if isSpareDue(w, job, task, ownRank) {
 		slots.spare = append(slots.spare, key.Slot)
 	}
 
-	if attempt.RestartPending() && attempt.Hash == job.Hash {
-		slots.broken++
+	if task.RestartPending() && task.Hash == job.Hash {
+		slots.failing++
 	}
-	if attempt.IsCurrent(job) && attempt.HoldsUpUpdate(job) {
-		slots.unproven++
+	if task.IsCurrent(job) && task.HoldsUpUpdate(job) {
+		slots.onTrial++
 	}
-	if isStartingOrMoving(w, job, attempt) {
-		slots.inMotion++
+	if isStartingOrMoving(w, job, task) {
+		slots.startingOrStopping++
 		return
 	}
 
@@ -155,76 +155,76 @@ func tallyServed(w *world.World, slots *tally, job *record.Job, attempt *record.
 	if policy.Anonymous(w).AwaitsMove(job.ForSlot(key.Slot), key) {
 		return // the task's anonymous volumes have to move first
 	}
-	tallyReplacement(w, slots, job, attempt, ownRank)
+	tallyReplacement(w, slots, job, task, ownRank)
 }
 
-// tallyReplacement lists a served slot for an update, a move or rebalancing, in that order of precedence. The slot is
-// listed only if this node is responsible for moving the job's tasks.
-func tallyReplacement(w *world.World, slots *tally, job *record.Job, attempt *record.Assignment, ownRank *rank) {
-	slot := attempt.Key.Slot
+// tallyReplacement checks whether a running task should be updated, moved or rebalanced, and adds it to the first list
+// that applies. It does so only if this node is responsible for moving the job's tasks.
+func tallyReplacement(w *world.World, slots *tally, job *record.Job, task *record.Assignment, ownRank *rank) {
+	slot := task.Key.Slot
 
 	// Each case calls mayMove last, because ranking the nodes is costly.
-	outdated := !attempt.IsCurrent(job) && !attempt.Unreadable
+	outdated := !task.IsCurrent(job) && !task.Unreadable
 	if outdated {
-		if mayMove(w, ownRank.higher()) {
+		if mayMove(w, ownRank.higherNodes()) {
 			slots.update = append(slots.update, slot)
 		}
 		return
 	}
 
-	if why := w.WhyMove(job, attempt); why != nil {
-		if mayMove(w, ownRank.higher()) {
+	if why := w.WhyMove(job, task); why != nil {
+		if mayMove(w, ownRank.higherNodes()) {
 			slots.move = append(slots.move, slot)
 			slots.whyMove = why
 		}
 		return
 	}
 
-	request := w.MemoryOf(attempt.Key).Rebalancing
-	rebalanceRequested := request.Epoch == attempt.Epoch() && w.Now.Before(request.Until)
-	if rebalanceRequested && mayMove(w, ownRank.higher()) {
+	request := w.MemoryOf(task.Key).Rebalancing
+	rebalanceRequested := request.Epoch == task.Epoch() && w.Now.Before(request.Until)
+	if rebalanceRequested && mayMove(w, ownRank.higherNodes()) {
 		slots.rebalance = append(slots.rebalance, slot)
 	}
 }
 
-// isStartingOrMoving reports whether the assignment's task is starting, or its node has been asked to stop it for a
+// isStartingOrMoving reports whether the task is starting, or its node has been asked to stop it for a
 // move. Such tasks count against the job's MaxParallel.
-func isStartingOrMoving(w *world.World, job *record.Job, attempt *record.Assignment) bool {
-	request := w.MemoryOf(attempt.Key).Release
-	starting := attempt.State != api.Running && !attempt.RestartPending() && w.WhyDriverLost(job, attempt) == nil
-	releasing := request.Epoch == attempt.Epoch() && w.Now.Before(request.Until)
+func isStartingOrMoving(w *world.World, job *record.Job, task *record.Assignment) bool {
+	request := w.MemoryOf(task.Key).Release
+	starting := task.State != api.Running && !task.RestartPending() && w.WhyDriverLost(job, task) == nil
+	releasing := request.Epoch == task.Epoch() && w.Now.Before(request.Until)
 	return starting || releasing
 }
 
-// isSpareDue reports whether this node should now auction a spare instance because the assignment's node is unresponsive.
-func isSpareDue(w *world.World, job *record.Job, attempt *record.Assignment, r *rank) bool {
-	return w.NeedsSpare(job, attempt) && startsSpares(w, r.higher()) && !w.Now.Before(w.MemoryOf(attempt.Key).SpareAt)
+// isSpareDue reports whether this node should now auction a spare instance because the task's node is unresponsive.
+func isSpareDue(w *world.World, job *record.Job, task *record.Assignment, r *rank) bool {
+	return w.NeedsSpare(job, task) && startsSpares(w, r.higherNodes()) && !w.Now.Before(w.MemoryOf(task.Key).SpareAt)
 }
 
 // withoutLoneNode filters the failed attempts of a global job. If exactly one attempt never started, it is dropped. Its
 // node may be broken, and no other node can take the slot, so the failure must not block the update on the other nodes.
 func withoutLoneNode(failed []*record.Assignment) []*record.Assignment {
-	started := slices.DeleteFunc(slices.Clone(failed), func(attempt *record.Assignment) bool { return attempt.StartedAt.IsZero() })
+	started := slices.DeleteFunc(slices.Clone(failed), func(task *record.Assignment) bool { return task.StartedAt.IsZero() })
 	if len(failed)-len(started) == 1 {
 		return started
 	}
 	return failed
 }
 
-// auctionAt returns the earliest time at which an unserved slot may be auctioned. The backoff grows with consecutive
-// task failures, and with auctions that found no node. The assignment may be nil.
-func auctionAt(w *world.World, job *record.Job, attempt *record.Assignment, vacancy *world.Vacancy) time.Time {
-	// Another node may have the slot. Its record has until HeardAt to arrive.
+// earliestAuctionTime returns when this node may next try to find a node for a task. The backoff grows with consecutive
+// task failures, and with auctions that found no node. The task is nil if it was never placed.
+func earliestAuctionTime(w *world.World, job *record.Job, task *record.Assignment, vacancy *world.Vacancy) time.Time {
+	// Another node may have the slot. Its record has until AwaitRecordUntil to arrive.
 	earliest := laterOf(vacancy.RetryAt, vacancy.AwaitRecordUntil)
 
-	failed := attempt != nil && attempt.State == api.Failed && attempt.Failures > 0
-	if !failed || changedSince(w, job, attempt) {
+	failed := task != nil && task.State == api.Failed && task.Failures > 0
+	if !failed || changedSince(w, job, task) {
 		return earliest
 	}
 
 	const fixedJitter = 0.5
-	backoff := bidding.Backoff(attempt.Failures, fixedJitter)
-	failedAt := w.Changed(attempt.Key)
+	backoff := bidding.Backoff(task.Failures, fixedJitter)
+	failedAt := w.Changed(task.Key)
 	return laterOf(earliest, failedAt.Add(backoff))
 }
 
@@ -237,12 +237,12 @@ func laterOf(a, b time.Time) time.Time {
 
 // changedSince reports whether the job was modified after the attempt ended. The change may have fixed the failure, so
 // the user should not have to wait out the backoff.
-func changedSince(w *world.World, job *record.Job, attempt *record.Assignment) bool {
-	if !attempt.IsCurrent(job) {
+func changedSince(w *world.World, job *record.Job, task *record.Assignment) bool {
+	if !task.IsCurrent(job) {
 		return true
 	}
 	if job.UpdatedAt.After(w.Now) {
 		return false // a wrong clock must not disable the backoff
 	}
-	return job.UpdatedAt.After(w.Changed(attempt.Key))
+	return job.UpdatedAt.After(w.Changed(task.Key))
 }

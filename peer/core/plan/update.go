@@ -9,10 +9,10 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
-// rollBack returns the action that restores the job's previous version, or nil if no rollback is due. A job is rolled
+// planRollback returns the action that restores the job's previous version, or nil if no rollback is due. A job is rolled
 // back when more new tasks have failed than it tolerates.
-func rollBack(w *world.World, job *record.Job, slots tally) *action.RollBack {
-	withinTolerance := len(slots.failed) <= job.Spec.MayFail(slots.wanted)
+func planRollback(w *world.World, job *record.Job, slots tally) *action.RollBack {
+	withinTolerance := len(slots.failedUpdates) <= job.Spec.MayFail(slots.desired)
 	if withinTolerance || !job.MayRollBack() {
 		return nil
 	}
@@ -23,25 +23,25 @@ func rollBack(w *world.World, job *record.Job, slots tally) *action.RollBack {
 	}
 
 	previousWorksElsewhere := previousStillWorks(w, job)
-	for _, attempt := range slots.failed {
+	for _, task := range slots.failedUpdates {
 		// One failed start may be the fault of one node.
-		if attempt.StartedAt.IsZero() && attempt.Failures < 2 {
+		if task.StartedAt.IsZero() && task.Failures < 2 {
 			continue
 		}
 
 		// Roll back only to a version that is known to work.
-		previousWorkedHere := attempt.ReplacedHash == job.Previous.Template
+		previousWorkedHere := task.ReplacedHash == job.Previous.Template
 		if previousWorkedHere || previousWorksElsewhere {
-			why := fmt.Sprintf("%s: %s", attempt.Key, attempt.Reason)
+			why := fmt.Sprintf("%s: %s", task.Key, task.Reason)
 			return &action.RollBack{Job: job.Spec.Name, ETag: job.ETag, Why: why}
 		}
 	}
 	return nil
 }
 
-// previousStillWorks reports whether a healthy task still runs the job's previous template, and that template differs
-// from the current one. The failed slots alone cannot always show this, because their tasks may have replaced canaries
-// rather than the previous version.
+// previousStillWorks reports whether a healthy task still runs the job's previous version, which shows that a rollback
+// would help. The failed tasks cannot always show this: they may have replaced canaries rather than the previous
+// version.
 func previousStillWorks(w *world.World, job *record.Job) bool {
 	previousHash := job.Previous.Template
 	if previousHash == job.Hash {
@@ -49,8 +49,8 @@ func previousStillWorks(w *world.World, job *record.Job) bool {
 	}
 
 	for slot := range w.Wanted(job) {
-		attempt := w.AssignmentOf(job.Slot(slot))
-		if attempt != nil && attempt.Good() && attempt.Hash == previousHash {
+		task := w.AssignmentOf(job.Slot(slot))
+		if task != nil && task.Good() && task.Hash == previousHash {
 			return true
 		}
 	}
@@ -101,5 +101,6 @@ func hasStaleSecrets(w *world.World, job *record.Job) bool {
 	failedSpec := job.Previous
 	updatedSpec := job.Spec
 	updatedSpec.Secrets = current
-	return updatedSpec.TemplateHash(0) != failedSpec.TemplateHash(0)
+	const restartCount = 0 // compare only the specs
+	return updatedSpec.TemplateHash(restartCount) != failedSpec.TemplateHash(restartCount)
 }

@@ -14,9 +14,9 @@ const (
 	PatienceJitter = 5 * time.Second
 )
 
-// Observe returns the updates that the caller must apply to the vacancies in w.Memory before calling [Plan]. A vacancy
-// tracks a desired slot that has no live task. A nil value means that the slot is no longer vacant. The random function
-// must return numbers in [0,1).
+// Observe tracks which tasks should be running but have no node (vacancies). It returns the changes that the caller
+// must apply to w.Memory before calling [Plan]. A nil value deletes a vacancy. The random function must return numbers
+// in [0,1).
 func Observe(w *world.World, random func() float64) map[record.SlotKey]*world.Vacancy {
 	vacant := map[record.SlotKey]bool{}
 	updates := map[record.SlotKey]*world.Vacancy{}
@@ -43,7 +43,8 @@ func Observe(w *world.World, random func() float64) map[record.SlotKey]*world.Va
 	return updates
 }
 
-// updatedVacancy returns the vacancy to store for an unserved slot, or nil if the stored one is up to date.
+// updatedVacancy maintains the timers of a task that has no node (a vacancy). They determine when this node steps in
+// for a coordinator that fails to place the task. It returns the new state, or nil if the stored one is up to date.
 func updatedVacancy(w *world.World, key record.SlotKey, random func() float64) *world.Vacancy {
 	stored := w.VacancyOf(key)
 	if stored == nil {

@@ -90,7 +90,7 @@ type Assignment struct {
 	// ReplacedHash is the template hash of the slot's last good task. It is set while an updated task is on trial, that is, until it has run
 	// for [api.Job.Monitor]. Meanwhile the old instance keeps running, and no other slot is updated.
 	//
-	// Replaces is the task's own hash if the task was stopped so that the next attempt can start, and during a rebalance. See
+	// ReplacedHash is the task's own hash if the task was stopped so that the next attempt can start, and during a rebalance. See
 	// [Assignment.OnRebalanceTrial].
 	ReplacedHash string `json:"replaces,omitempty"`
 	// RequiredPorts lists the published TCP ports on which the old instance accepts connections, such as "80 443". This attempt is not
@@ -293,8 +293,8 @@ func (a *Assignment) AwaitsPreemption() bool {
 // Preempted reports whether the attempt is stopping, or was stopped, for a task of a higher priority.
 func (a *Assignment) Preempted() bool { return a.ReasonKind == reason.KindPreempted }
 
-// Stuck reports whether the assignment has been unchanged for so long that a coordinator may give up on the task.
-// The tasks of a job with on_partition "freeze" are never stuck.
+// Stuck reports whether a task has made no progress in starting for so long that it may be placed again. unchangedFor
+// is the time since its record last changed. Tasks of a job with on_partition "freeze" are never stuck.
 func (a *Assignment) Stuck(spec api.Job, unchangedFor time.Duration) bool {
 	if spec.Frozen() || a.awaitsResource() {
 		return false
@@ -339,7 +339,7 @@ func (a *Assignment) OldInstanceStillRuns(job *Job) bool {
 	return a.OldInstance.Hash == job.HashFor(a.Key.Slot) && isRunning
 }
 
-// AdoptOldInstance clears the Earlier field if the attempt's container is the old instance itself. A healthy attempt inherits the time at
+// AdoptOldInstance clears the OldInstance field if the attempt's container is the old instance itself. A healthy attempt inherits the time at
 // which that instance became healthy.
 func (a *Assignment) AdoptOldInstance(container *runtime.Container) {
 	oldInstance := a.OldInstance
@@ -392,7 +392,7 @@ func DecodeAssignment(r gossip.Record) (*Assignment, error) {
 	// Clamp numbers that are out of range.
 	task.Failures = max(task.Failures, 0)
 	task.Restarts = max(task.Restarts, 0)
-	task.WorkingSet = plausibleMemory(task.WorkingSet)
+	task.WorkingSet = clampMemory(task.WorkingSet)
 
 	task.Key = key
 	task.Stamp = r.Stamp

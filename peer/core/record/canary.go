@@ -31,8 +31,8 @@ func (j *Job) HashFor(slot int) string {
 	return j.Hash
 }
 
-// ForSlot returns the job version to run in the given slot. For a slot that a canary update holds at the stable
-// version, the result is a modified copy, which must not be stored. The job may be nil.
+// ForSlot returns the job version to run in the given slot. During a canary update, tasks other than the canaries stay
+// on the previous version. For those, the result is a modified copy, which must not be stored. The job may be nil.
 func (j *Job) ForSlot(slot int) *Job {
 	if !j.HoldsAtStable(slot) {
 		return j

@@ -54,5 +54,5 @@ func Unmarshal(b []byte) (gossip.Record, error) {
 // maxMemory limits memory measurements in records, so that their sums cannot overflow.
 const maxMemory = 1 << 46
 
-// plausibleMemory clamps a memory measurement from a record to the range from 0 to maxMemory.
-func plausibleMemory(b api.Bytes) api.Bytes { return min(max(b, 0), maxMemory) }
+// clampMemory clamps a memory measurement from a record to the range from 0 to maxMemory.
+func clampMemory(b api.Bytes) api.Bytes { return min(max(b, 0), maxMemory) }

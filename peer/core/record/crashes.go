@@ -59,8 +59,8 @@ func (a *Assignment) NoteCrash(now time.Time, container *runtime.Container) {
 	crashes.updateRelapses(sinceLastCrash)
 }
 
-// updateRelapses counts the latest crash as a relapse if the task had run steadily since the crash before.
-// After a very long gap between the two, it resets the count instead.
+// updateRelapses counts relapses: crashes of a task that seemed to have recovered. gap is the time since the previous
+// crash. A very long gap resets the count.
 func (c *Crashes) updateRelapses(gap time.Duration) {
 	if gap > relapseGap {
 		c.Relapses = 0

@@ -193,7 +193,8 @@ func (c cycle) parse(text string) (int, bool) {
 
 // Next returns the first time of the schedule after t, in UTC, or the zero time if there is none.
 func (s Schedule) Next(t time.Time) time.Time {
-	if s.fields.Hour&everyHour != 0 {
+	runsEveryHour := s.fields.Hour&everyHour != 0
+	if runsEveryHour {
 		return s.nextElapsed(t)
 	}
 

@@ -65,7 +65,7 @@ type Notice struct {
 	SeenBy          api.NodeID `json:"seen_by"`          // the node that saw it begin
 	Open            bool       `json:"open,omitempty"`   // the alert is still active
 	ReportedActive  bool       `json:"told,omitempty"`   // the last message reported the alert as active
-	Unsure          bool       `json:"unsure,omitempty"` // there were several senders, and Told may be wrong
+	Unsure          bool       `json:"unsure,omitempty"` // there were several senders, and ReportedActive may be wrong
 	UnreportedCount int        `json:"times,omitempty"`  // how often the alert started without being reported
 	ReportedAt      time.Time  `json:"said_at,omitzero"` // when the alert was last reported as active
 

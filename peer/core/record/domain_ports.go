@@ -44,8 +44,8 @@ func (a *Assignment) KeepDomainPort(spec *api.Job, openPorts string) {
 	}
 }
 
-// RequireDomains records in RequiredTargets the ports of the job's domains that the old instance serves.
-// The new task must open these ports before it replaces the old instance.
+// RequireDomains keeps domains reachable while a task is replaced. For each domain that the old container serves, it
+// records in RequiredTargets the port that the new container must open first.
 func (a *Assignment) RequireDomains(job *Job, oldSpec *api.Job, oldPorts string) {
 	served := servedRoutes(oldSpec, ParsePorts(oldPorts))
 

@@ -43,7 +43,7 @@ type Job struct {
 	Awarder *Awarder `json:"taker,omitempty"`
 	// Rollback says why a coordinator wrote this version in place of one that failed. It is nil for any other version.
 	Rollback *Rollback `json:"back,omitempty"`
-	// Deployed has an entry for each secret that Spec pins to a deployed value, with that value's After time. A node that has not
+	// Deployed has an entry for each secret that Spec pins to a deployed value, with that value's SecretSetAt time. A node that has not
 	// received the value's record then knows to wait for it, instead of using the secret's current value.
 	Deployed map[string]time.Time `json:"deployed,omitempty"`
 	// RemovedVolumes has the incarnations of removed volumes whose data the job's tasks must not find again.
@@ -197,7 +197,7 @@ func (j *Job) SpecFor(a *Assignment) *api.Job { return cmp.Or(j.SpecOf(a.Hash), 
 
 // PublicSpec returns a copy of the job's specification as users read it, with id, generation, ETag and times filled in.
 func (j *Job) PublicSpec() *api.Job {
-	spec := j.Spec.Spec()
+	spec := j.Spec.Spec() // a normalized copy, without the read-only fields
 	spec.ID = fmt.Sprintf("%s-%d", j.Spec.Name, j.Incarnation())
 	spec.Generation = j.Version()
 	spec.ETag = j.ETag
@@ -226,7 +226,8 @@ func (j *Job) Rehash(old *Job) {
 	j.Hash = j.Spec.TemplateHash(j.RestartSeq)
 }
 
-// inheritsHash reports whether this job version keeps the template hash of the old version, which may be nil.
+// inheritsHash reports whether this job version keeps the old version's template hash, so that its tasks are not
+// replaced. The old version may be nil.
 func (j *Job) inheritsHash(old *Job) bool {
 	if old == nil || old.Incarnation() != j.Incarnation() {
 		return false
@@ -253,7 +254,8 @@ func (j *Job) SetFormat() {
 	}
 }
 
-// Follows reports whether this job version was derived from the old version, directly or through later ones.
+// Follows reports whether this version of a job was written with knowledge of the old version, as opposed to
+// concurrently.
 func (j *Job) Follows(old *Job) bool {
 	// A version written by the schedule follows the old one unless it has missed a user's write.
 	if j.writtenBySchedule() {
@@ -292,12 +294,12 @@ func Conflicting(loser, winner *Job) bool {
 		return false
 	}
 
-	// Within an incarnation, concurrent writes get the same version number. A removal is not a conflict.
+	// Unless the job was recreated, concurrent writes get the same version number. A removal is not a conflict.
 	if loser.Incarnation() == winner.Incarnation() {
 		return loser.Version() == winner.Version() && !winner.Removed
 	}
 
-	// A later incarnation conflicts unless it was derived from the loser.
+	// A recreated job conflicts unless it was derived from the loser.
 	return loser.Incarnation() < winner.Incarnation() && !winner.Follows(loser)
 }
 

@@ -22,7 +22,7 @@ type Timer struct {
 	// Last overrides the time from which the next run is computed. It is the last run's due time, or the time at which a node found that
 	// due time to be in the future. It is needed after a fast clock has started a run, because incarnation numbers cannot decrease.
 	//
-	// Last is zero if the incarnation, Set and Skipped give the same next run. Older nodes refuse to change a job that has the field.
+	// Last is zero if the incarnation, ChangedAt and Skipped give the same next run. Older nodes refuse to change a job that has the field.
 	Last time.Time `json:"last,omitzero"`
 }
 

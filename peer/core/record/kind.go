@@ -82,6 +82,7 @@ func declare[K comparable, V Pointer](kind Kind[K, V]) *Kind[K, V] {
 		panic("two kinds of records have the prefix " + kind.Prefix)
 	}
 
+	// A kind with an encrypted part needs both a function to re-encrypt it and a name for it.
 	onlySeal := kind.Seal != nil && kind.Sealed == ""
 	onlySealed := kind.Seal == nil && kind.Sealed != ""
 	if onlySeal || onlySealed {
@@ -178,8 +179,8 @@ func Restore(r gossip.Record, seal Sealer, fresh gossip.Stamp) (Value, error) {
 	return k.restore(r, seal, fresh)
 }
 
-// restore decodes a record from a backup, re-encrypts it and adapts it to the new cluster.
-// It returns nil for a transient kind.
+// restore decodes a record from a backup, re-encrypts it and adapts it to the new cluster. fresh is the stamp for new
+// records there. It returns nil for transient records, which are not restored.
 func (k *Kind[K, V]) restore(r gossip.Record, seal Sealer, fresh gossip.Stamp) (Value, error) {
 	if k.Transient {
 		return nil, nil

@@ -37,7 +37,8 @@ func kindOfReason(text string) reason.Kind {
 	return ""
 }
 
-// kindOfAuctionReason derives the kind of an auction reason from its text. It returns "" for an unknown text.
+// kindOfAuctionReason classifies the message that says why a task was placed. Old versions of orch stored only this
+// text, without a kind. It returns "" for an unknown text.
 func kindOfAuctionReason(text string) reason.Kind {
 	if text == "first placement" {
 		return reason.KindFirstPlacement

@@ -99,7 +99,7 @@ func DecodeMember(r gossip.Record) (*Member, error) {
 		return nil, err
 	}
 
-	member.OtherMemory = plausibleMemory(member.OtherMemory)
+	member.OtherMemory = clampMemory(member.OtherMemory)
 	member.ID = id
 	member.Stamp = r.Stamp
 	member.Removed = r.Removed

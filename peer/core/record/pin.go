@@ -139,8 +139,9 @@ func (p *Pin) PinnedPaths(spec *api.Job) []string {
 	return append(dirs, p.AnonymousOf(spec)...)
 }
 
-// MovedAway lists the pinned directories that have migrated to the target node as named volumes of the slot.
-// The pin must follow them, because the job may mount them as directories again.
+// MovedAway is for host directories that the job now mounts as named volumes. It lists those that have moved to the
+// target node with the task. The pin, which records their node, must follow them, because the job may mount them as
+// directories again.
 func (p *Pin) MovedAway(spec *api.Job, slot int, target api.NodeID) []string {
 	if p == nil || p.Node == "" || p.Node == target {
 		return nil
@@ -169,9 +170,10 @@ func (p *Pin) Describe(spec *api.Job) *reason.Reason {
 // because jobs with unique names come and go by the thousand.
 const pinWeeks = 4
 
-// Expire starts, cancels or completes the pin's expiry, depending on whether its job exists. It returns the updated
-// pin, which needs a new stamp, or nil if nothing changes. The week argument is the unit of the retention period.
-// The job may be nil.
+// Expire manages the lifetime of a pin, the record of which node has a task's directories. A pin expires one or more
+// weeks after its job is removed, unless the job is recreated. week is the length of a week, and the job may be nil.
+//
+// It returns the updated pin, which needs a new stamp, or nil if nothing changes.
 func (p *Pin) Expire(job *Job, week time.Duration, now time.Time) *Pin {
 	if p.Removed {
 		return nil
@@ -189,7 +191,8 @@ func (p *Pin) Expire(job *Job, week time.Duration, now time.Time) *Pin {
 	return &next
 }
 
-// advanceExpiry returns the next version of a pin whose job is gone, or nil if nothing changes.
+// advanceExpiry is called once the pin's job is gone. It first sets an expiry time, and removes the pin when that time
+// has passed. A pin that points to no data is removed at once. It returns the updated pin, or nil if nothing changes.
 func (p *Pin) advanceExpiry(retention time.Duration, now time.Time) *Pin {
 	hasExpiry := !p.ExpiresAt.IsZero()
 	expired := hasExpiry && now.After(p.ExpiresAt)

@@ -15,10 +15,10 @@ import (
 // counts as good without them, provided that it listens on some port and no published one is missing.
 const ListenWait = 30 * time.Second
 
-// maxListens is how many ports Assignment.Listens names at most. The lowest ones are kept.
-const maxListens = 100
+// maxOpenPorts is how many ports Assignment.OpenPorts names at most. The lowest ones are kept.
+const maxOpenPorts = 100
 
-// ListensOn returns the Listens value to record for the attempt's container: the TCP ports on which the task can be reached.
+// ListensOn returns the TCP ports on which the task's container can be reached, formatted for the OpenPorts field.
 func (a *Assignment) ListensOn(job *Job, container *runtime.Container) string {
 	if container.Listens != nil {
 		return formatPorts(slices.Clone(container.Listens))
@@ -48,12 +48,12 @@ func assumedPorts(job *Job, container *runtime.Container) []uint16 {
 	return append(ports, job.DomainPortsOnNode(container)...)
 }
 
-// formatPorts formats ports as a sorted list such as "80 443", keeping only the lowest maxListens. It modifies the slice.
+// formatPorts formats ports as a sorted list such as "80 443", keeping only the lowest maxOpenPorts. It modifies the slice.
 func formatPorts(ports []uint16) string {
 	slices.Sort(ports)
 	unique := slices.Compact(ports)
-	if len(unique) > maxListens {
-		unique = unique[:maxListens]
+	if len(unique) > maxOpenPorts {
+		unique = unique[:maxOpenPorts]
 	}
 
 	words := make([]string, 0, len(unique))
@@ -74,7 +74,7 @@ func filterPorts(list string, keep func(port int) bool) string {
 	return formatPorts(kept)
 }
 
-// ParsePorts parses a port list such as "80 443", as in Assignment.Listens. It skips other words, which a newer version of orch may
+// ParsePorts parses a port list such as "80 443", as in Assignment.OpenPorts. It skips other words, which a newer version of orch may
 // write.
 func ParsePorts(listens string) []int {
 	ports := []int{}
@@ -88,8 +88,8 @@ func ParsePorts(listens string) []int {
 	return ports
 }
 
-// MissesPorts reports whether the task has yet to open a port on which the slot's old instance listens. The old instance keeps running
-// until then, so that no request fails.
+// MissesPorts reports whether the task has yet to open a port that is open in the container it replaces. The old
+// container keeps running until then, so that no request fails.
 func (a *Assignment) MissesPorts() bool {
 	oldInstance := a.OldInstance
 	if oldInstance == nil {

@@ -112,6 +112,7 @@ func (j *ReleasedJob) Record(now time.Time) (gossip.Record, error) {
 	return Encode(j.Key.under(ReleasedJobPrefix), j, j.Stamp, j.Removed, now)
 }
 
+// decodeReleasedJob decodes the record of a job spec that was saved for a project's release.
 func decodeReleasedJob(r gossip.Record) (*ReleasedJob, error) {
 	job, key, err := decode[ReleasedJob](r, parseProjectKey)
 	if err != nil {

@@ -5,7 +5,9 @@ import (
 )
 
 // Rules tells the replicated table how records depend on each other, and which can be quarantined, see [Traits].
-func Rules() gossip.Rules { return gossip.Rules{Parent: parentOf, Keep: keeps, Created: createdAt} }
+func Rules() gossip.Rules {
+	return gossip.Rules{Parent: parentOf, Keep: shouldKeep, Created: createdAt}
+}
 
 // parentOf returns the key of the parent of the record with that key, or "".
 func parentOf(key string) string {
@@ -20,9 +22,9 @@ func parentOf(key string) string {
 	return parent
 }
 
-// keeps reports whether a record should stay in the table. A record that depends on a parent stays only while that
-// parent exists with the same incarnation.
-func keeps(r, parent gossip.Record) bool {
+// shouldKeep reports whether a record should stay in the table. Some records have a parent, as a task has its job. They
+// are dropped when the parent is gone or has been recreated.
+func shouldKeep(r, parent gossip.Record) bool {
 	traits := traitsOf(r.Key)
 	if traits.Parent == nil {
 		return true

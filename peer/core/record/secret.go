@@ -101,7 +101,8 @@ func (s *Secret) Record(now time.Time) (gossip.Record, error) {
 	return r, err
 }
 
-// RecordWith encodes the secret for the table, together with as many of the earlier values as fit into a record.
+// RecordWith encodes the secret as a table record. It adds as many of the secret's earlier values as fit, because tasks
+// may still use them.
 func (s *Secret) RecordWith(earlier []SealedValue, now time.Time) (*gossip.Record, error) {
 	secret := s
 	for _, value := range earlier {

@@ -8,9 +8,9 @@ import (
 	"github.com/exitae337/orchestergo/gossip"
 )
 
-// signedBy begins the value of a record that [Sign] has signed. No type of record decodes that field, so the next version has no
+// signatureStart begins the value of a record that [Sign] has signed. No type of record decodes that field, so the next version has no
 // name in it unless it is signed too.
-const signedBy = `{"by":"`
+const signatureStart = `{"by":"`
 
 // Sign inserts the name of the writing API token as the first JSON field of the record's value. This is for the audit trail, and is not
 // cryptographic. The record is returned unchanged if the name is empty or does not fit. Jobs use [SignatureOf] instead.
@@ -23,7 +23,7 @@ func Sign(r gossip.Record, token string) gossip.Record {
 		return r
 	}
 
-	header := signedBy + token + `",`
+	header := signatureStart + token + `",`
 	if len(header)+len(r.Value) > gossip.MaxValue {
 		return r // a secret can be so large that the name does not fit
 	}
@@ -33,7 +33,7 @@ func Sign(r gossip.Record, token string) gossip.Record {
 
 // SignerOf returns the token name that [Sign] added to the record, or "".
 func SignerOf(r gossip.Record) string {
-	rest, ok := bytes.CutPrefix(r.Value, []byte(signedBy))
+	rest, ok := bytes.CutPrefix(r.Value, []byte(signatureStart))
 	name, _, _ := bytes.Cut(rest, []byte(`"`))
 	if !ok || !api.ValidTokenName(string(name)) {
 		return ""

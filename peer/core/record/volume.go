@@ -186,8 +186,8 @@ func PrimaryFirst(a, b *Volume) int {
 	)
 }
 
-// PrimaryOf returns the primary among the records of one volume name, which must be sorted by [PrimaryFirst]. It returns nil if
-// all are given up, copies, or on network storage.
+// PrimaryOf takes the records of one volume on different nodes, sorted by [PrimaryFirst], and returns the one that
+// tasks must use, or nil. Standby copies, network storage and volumes that a user has given up do not qualify.
 func PrimaryOf(records []*Volume) *Volume {
 	// Given-up volumes sort last, so if the first is given up, all are.
 	if len(records) == 0 || records[0].IsGivenUp() {

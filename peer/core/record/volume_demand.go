@@ -36,7 +36,7 @@ func (d *ReplicaDemand) CopyRequests() []Ask {
 }
 
 // OutlastsJobs reports whether the record was written by a version of orch that keeps copying a volume after no job requests copies. Only
-// those versions set Every. The receiver may be nil.
+// those versions set Interval. The receiver may be nil.
 func (d *ReplicaDemand) OutlastsJobs() bool { return d != nil && d.Interval != 0 }
 
 // MaxReplicaAge returns how long a copy counts as up to date. It allows for one missed update, plus one minute.

@@ -87,8 +87,9 @@ func (v *Volume) IsGivenUp() bool { return v.Priority == GivenUp }
 // IsSettled reports whether tasks must use the volume as it is. They may neither start without it nor recreate it.
 func (v *Volume) IsSettled() bool { return !v.MayBeEmpty && !v.IsGivenUp() }
 
-// Promote makes the volume the primary with the given priority, and clears the state of its earlier roles. Until [Volume.MarkPresent] is
-// called, a task starts with an empty volume if the engine has none.
+// Promote makes this the volume that tasks use (the primary), and clears the state of its earlier roles. Among volumes
+// of one name, the highest priority wins. If the volume is missing, tasks may start with an empty one until
+// [Volume.MarkPresent] is called.
 func (v *Volume) Promote(priority int) {
 	v.Priority = priority
 	v.MayBeEmpty = true

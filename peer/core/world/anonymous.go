@@ -43,7 +43,8 @@ func setMount(mounts []api.Storage, mount api.Storage) []api.Storage {
 	return append(others, mount)
 }
 
-// RecordsAnonymous reports whether the table tracks the anonymous volumes of the job's task in the given slot.
+// RecordsAnonymous reports whether the cluster records where a task's anonymous volumes are stored, so that its next
+// container can reuse them.
 func RecordsAnonymous(spec *api.Job, slot int) bool {
 	lifecycle := record.LifecycleOf(spec)
 	if lifecycle.Global {
@@ -105,14 +106,15 @@ func (w *World) AnonymousFor(spec *api.Job, key record.SlotKey) *record.Anonymou
 
 // isSetOutdated reports whether the task has run on another node since its anonymous volumes were recorded.
 // Older versions of orch move tasks without updating that record. The attempt may be nil.
-func isSetOutdated(set *record.AnonymousSet, attempt *record.Assignment) bool {
-	if attempt == nil || attempt.StartedAt.IsZero() {
+func isSetOutdated(set *record.AnonymousSet, task *record.Assignment) bool {
+	if task == nil || task.StartedAt.IsZero() {
 		return false
 	}
-	return attempt.Owner() != set.Node && set.Predates(attempt)
+	return task.Owner() != set.Node && set.Predates(task)
 }
 
-// isInheritable reports whether a volume of the set may be passed on to a task of the given job incarnation.
+// isInheritable reports whether a new container may reuse an anonymous volume. Most such volumes are not reused once
+// their job is removed and recreated, which changes the job's incarnation number.
 func isInheritable(w *World, set *record.AnonymousSet, volume record.AnonymousVolume, incarnation int64) bool {
 	// A volume with a name of its own lasts until it is removed.
 	if volume.Named {
@@ -146,9 +148,9 @@ func (w *World) AnonymousOwner(spec *api.Job, key record.SlotKey) record.SlotKey
 // UnrecordedPaths lists the container paths of a task's anonymous volumes, using only the assignment and the job's
 // spec. It is the fallback for tasks that ran under an older version of orch, which wrote no separate record of
 // anonymous volumes.
-func (w *World) UnrecordedPaths(job *record.Job, attempt *record.Assignment) []string {
-	paths := attempt.AnonymousPaths()
-	if attempt.StartedAt.IsZero() {
+func (w *World) UnrecordedPaths(job *record.Job, task *record.Assignment) []string {
+	paths := task.AnonymousPaths()
+	if task.StartedAt.IsZero() {
 		return paths
 	}
 	if w.Bug == planted.ForgetsAnonymous {
@@ -181,9 +183,9 @@ func (w *World) ShouldLeaveNode(job *record.Job, key record.SlotKey, node *Node)
 		return true
 	}
 
-	attempt := w.AssignmentOf(key)
-	if attempt != nil && attempt.Owner() == node.ID {
-		return w.WhyMisplaced(job, attempt) != nil
+	task := w.AssignmentOf(key)
+	if task != nil && task.Owner() == node.ID {
+		return w.WhyMisplaced(job, task) != nil
 	}
 	return !w.MeetsConstraints(node, job)
 }

@@ -91,7 +91,8 @@ func volumesFrom(w *World, job, owner *record.Job) *record.AnonymousSet {
 	})
 }
 
-// serviceAnonymousSet returns the anonymous volumes that a pre_start step's slot mounts from its service, or nil.
+// serviceAnonymousSet is for a pre_start step, a job that runs before a service starts. It returns the service's
+// anonymous volumes that the step mounts, or nil.
 func (w *World) serviceAnonymousSet(step *record.Job, key record.SlotKey) *record.AnonymousSet {
 	recorded := w.AnonymousFor(&step.Spec, key)
 	set := recorded.Filter(func(volume record.AnonymousVolume) bool { return stepMounts(step, volume) })
@@ -129,10 +130,10 @@ func stepMayRunOn(w *World, step *record.Job, key record.SlotKey, id api.NodeID)
 	return w.MeetsConstraints(w.Node(id), step)
 }
 
-// withShared restricts a slot to the node that stores the anonymous volumes it mounts from other tasks. The given
+// restrictToSharedVolumes restricts a slot to the node that stores the anonymous volumes it mounts from other tasks. The given
 // holders are the nodes with the slot's own data, or nil if it has none. If no node meets all requirements, the result
 // lists no nodes and explains why.
-func (w *World) withShared(job *record.Job, key record.SlotKey, dataHolders *Holders) *Holders {
+func (w *World) restrictToSharedVolumes(job *record.Job, key record.SlotKey, dataHolders *Holders) *Holders {
 	holders := dataHolders
 	for _, shared := range w.SharedWith(job, key) {
 		holders = restrictToSharedSet(w, job, holders, shared)
@@ -143,8 +144,9 @@ func (w *World) withShared(job *record.Job, key record.SlotKey, dataHolders *Hol
 	return holders
 }
 
-// restrictToSharedSet narrows the holders to the node that stores the shared volumes. If the job cannot run on that
-// node, the result lists no nodes and explains why.
+// restrictToSharedSet is for a task that mounts another task's anonymous volumes. It narrows the task's possible nodes
+// (holders, nil for any node) to the node with those volumes. If the task cannot run there, the result lists no nodes
+// and explains why.
 func restrictToSharedSet(w *World, job *record.Job, holders *Holders, shared SharedSet) *Holders {
 	paths := reason.List(shared.Paths())
 	location := reason.New(reason.HasSharedVolumes, w.NameOf(shared.Node), shared.Owner, paths)

@@ -45,8 +45,8 @@ func (w *World) WhyDataMisplaced(job *record.Job, key record.SlotKey) *reason.Re
 	return whyAllHoldersExcluded(w, job, key, holders)
 }
 
-// whyAllHoldersExcluded returns a reason if every holder is up but fails one of the job's constraints.
-// The reason describes the last holder.
+// whyAllHoldersExcluded returns a reason if the nodes with a task's data (holders) are all up, but none meets the job's
+// constraints. The reason describes the last of them. Otherwise it returns nil.
 func whyAllHoldersExcluded(w *World, job *record.Job, key record.SlotKey, holders *Holders) *reason.Reason {
 	var lastReason *reason.Reason
 	for _, id := range holders.Nodes {
@@ -77,8 +77,8 @@ func (w *World) wasPointedAtData(job *record.Job, key record.SlotKey) bool {
 
 // WasPlaced reports whether any node has accepted one of the job's tasks, in the current run or an earlier one.
 func (w *World) WasPlaced(job *record.Job) bool {
-	for key, attempt := range w.Index.Slots[job.Spec.Name] {
-		if key.Incarnation == job.Incarnation() && attempt.Accepted() {
+	for key, task := range w.Index.Slots[job.Spec.Name] {
+		if key.Incarnation == job.Incarnation() && task.Accepted() {
 			return true
 		}
 	}
@@ -126,38 +126,38 @@ func (n *Node) ZoneOf(job *record.Job) string {
 	return traits.Labels[job.Spec.SpreadOver]
 }
 
-// AnnotateCandidates prepares the candidate nodes for an auction of the given slots. It sets each candidate's Zone, and
-// sets Misfit to an explanation if the candidate can run none of the slots.
+// AnnotateCandidates fills in Zone and UnmetConstraint for each node that is considered for the given tasks.
+// UnmetConstraint stays empty unless the node can run none of them.
 func (w *World) AnnotateCandidates(job *record.Job, slots []int, candidates []bidding.Candidate) {
 	for i := range candidates {
 		candidate := &candidates[i]
 		node := w.Node(candidate.ID)
 		candidate.Zone = node.ZoneOf(job)
 
-		misfit := w.WhyConstraintUnmet(job, node)
-		if misfit == nil {
-			misfit = w.lacksReplicasForAll(job, slots, node.ID)
+		unmet := w.WhyConstraintUnmet(job, node)
+		if unmet == nil {
+			unmet = w.whyCopiesExcludeAllSlots(job, slots, node.ID)
 		}
-		candidate.UnmetConstraint = misfit.String()
+		candidate.UnmetConstraint = unmet.String()
 	}
 }
 
 // WhyMisplaced returns a reason if the assignment violates the job's placement rules: its node fails a constraint, or
 // runs more of the job's tasks than MaxPerNode allows. It returns nil if the task may stay.
-func (w *World) WhyMisplaced(job *record.Job, attempt *record.Assignment) *reason.Reason {
-	node := w.Node(attempt.Owner())
+func (w *World) WhyMisplaced(job *record.Job, task *record.Assignment) *reason.Reason {
+	node := w.Node(task.Owner())
 	if why := w.WhyConstraintUnmet(job, node); why != nil {
 		return reason.New(reason.Misplaced, node.NameOr("its node"), why)
 	}
-	if w.surplus(job)[attempt.Key.Slot] {
+	if w.slotsOverNodeLimit(job)[task.Key.Slot] {
 		return reason.New(reason.ExceedsMaxPerNode, node.NameOr("its node"), job.Spec.MaxPerNode, job.Spec.Name)
 	}
 	return nil
 }
 
-// surplus returns the slots that exceed the job's MaxPerNode limit. On each node, the slots with the highest numbers
+// slotsOverNodeLimit returns the slots that exceed the job's MaxPerNode limit. On each node, the slots with the highest numbers
 // count as the excess. The result is cached.
-func (w *World) surplus(job *record.Job) map[int]bool {
+func (w *World) slotsOverNodeLimit(job *record.Job) map[int]bool {
 	if job.Spec.MaxPerNode <= 0 {
 		return nil
 	}
@@ -168,11 +168,11 @@ func (w *World) surplus(job *record.Job) map[int]bool {
 	overLimit := map[int]bool{}
 	tasksPerNode := map[api.NodeID]int{}
 	for slot := range w.Wanted(job) {
-		attempt := w.AssignmentOf(job.Slot(slot))
-		if attempt == nil || !attempt.State.Live() {
+		task := w.AssignmentOf(job.Slot(slot))
+		if task == nil || !task.State.Live() {
 			continue
 		}
-		owner := attempt.Owner()
+		owner := task.Owner()
 		tasksPerNode[owner]++
 		overLimit[slot] = tasksPerNode[owner] > job.Spec.MaxPerNode
 	}

@@ -69,7 +69,7 @@ func (w *World) WhyJobStale(job *record.Job) *reason.Reason {
 		return nil
 	}
 	if job.Lifecycle().AtMostOnce {
-		return nil // only one node awards the job's tasks
+		return nil // only one node may assign the job's tasks
 	}
 
 	createdMillis := job.Incarnation()
@@ -79,8 +79,8 @@ func (w *World) WhyJobStale(job *record.Job) *reason.Reason {
 	return w.Stale
 }
 
-// WhySlotStale returns a reason if this node's view of the cluster is too stale to auction an unserved slot, or nil.
-// It is more lenient than [World.WhyJobStale], so that a stale node can restart its own tasks.
+// WhySlotStale returns a reason if this node's view of the cluster is too old to find a node for a task, or nil. It is
+// more lenient than [World.WhyJobStale], so that a stale node can restart its own tasks.
 func (w *World) WhySlotStale(job *record.Job, key record.SlotKey) *reason.Reason {
 	why := w.WhyJobStale(job)
 	if why == nil {
@@ -90,8 +90,8 @@ func (w *World) WhySlotStale(job *record.Job, key record.SlotKey) *reason.Reason
 		return nil // only one node can take the slot
 	}
 
-	if attempt := w.AssignmentOf(key); attempt != nil {
-		owner := w.Node(attempt.Owner())
+	if task := w.AssignmentOf(key); task != nil {
+		owner := w.Node(task.Owner())
 		if owner.Up() && !owner.Unsynced {
 			return nil // this node is in sync with the slot's last owner
 		}

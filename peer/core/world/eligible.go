@@ -59,18 +59,18 @@ func (w *World) hasCapacity(node *Node, job *record.Job, key record.SlotKey) boo
 	}
 
 	// A node that already has an instance of the slot can stop that instance first.
-	attempt := w.AssignmentOf(key)
-	if attempt == nil {
+	task := w.AssignmentOf(key)
+	if task == nil {
 		return false
 	}
-	if attempt.Owner() == node.ID {
+	if task.Owner() == node.ID {
 		return true
 	}
-	return attempt.OldInstance != nil && attempt.OldInstance.Node == node.ID
+	return task.OldInstance != nil && task.OldInstance.Node == node.ID
 }
 
-// AvoidableSingleNode returns the name of the node that runs all tasks of a service, if another node could run them too.
-// It returns "" otherwise, and for jobs that ask to be packed.
+// AvoidableSingleNode detects a service whose tasks all run on one node, although another node could run them too. It
+// returns the name of that one node, or "". Jobs that ask to be packed onto few nodes are ignored.
 func (w *World) AvoidableSingleNode(job *record.Job) string {
 	if job.Lifecycle().Batch || job.Spec.Pack {
 		return ""
@@ -89,25 +89,25 @@ func (w *World) AvoidableSingleNode(job *record.Job) string {
 	return ""
 }
 
-// commonOwner returns the node that owns all wanted slots of the job. It returns false if a slot was never placed, or
-// if the owners differ.
+// commonOwner returns the node to which all of the job's tasks are assigned. It returns false if a task was never
+// assigned, or if the tasks are on different nodes.
 func commonOwner(w *World, job *record.Job) (api.NodeID, bool) {
 	var owner api.NodeID
 	for slot := range w.Wanted(job) {
-		attempt := w.AssignmentOf(job.Slot(slot))
-		if attempt == nil {
+		task := w.AssignmentOf(job.Slot(slot))
+		if task == nil {
 			return "", false
 		}
-		if owner != "" && attempt.Owner() != owner {
+		if owner != "" && task.Owner() != owner {
 			return "", false
 		}
-		owner = attempt.Owner()
+		owner = task.Owner()
 	}
 	return owner, true
 }
 
-// WhyCannotRead returns a reason if the node is up but its version of orch is too old to read the job of one of the
-// slots. Otherwise it returns nil.
+// WhyCannotRead returns a reason if the node's version of orch is too old to run one of the given tasks, or nil. A node
+// that is down is not checked.
 func (w *World) WhyCannotRead(node *Node, slots ...record.SlotKey) *reason.Reason {
 	for _, key := range slots {
 		job := w.Index.Jobs[key.Job]
@@ -132,20 +132,20 @@ func (w *World) WhyPortTaken(node *Node, job *record.Job) *reason.Reason {
 			if !slices.ContainsFunc(other.Spec.HostPorts(), port.Collides) {
 				continue
 			}
-			if attempt := liveAttemptOn(w, other, node); attempt != nil {
-				return reason.New(reason.PortTakenBy, attempt.Key, port.Published)
+			if task := liveTaskOn(w, other, node); task != nil {
+				return reason.New(reason.PortTakenBy, task.Key, port.Published)
 			}
 		}
 	}
 	return nil
 }
 
-// liveAttemptOn returns the assignment of the job's first wanted slot that is live on the node, or nil.
-func liveAttemptOn(w *World, job *record.Job, node *Node) *record.Assignment {
+// liveTaskOn returns the assignment of the job's first wanted slot that is live on the node, or nil.
+func liveTaskOn(w *World, job *record.Job, node *Node) *record.Assignment {
 	for slot := range w.Wanted(job) {
-		attempt := w.AssignmentOf(job.Slot(slot))
-		if attempt != nil && attempt.Owner() == node.ID && attempt.State.Live() {
-			return attempt
+		task := w.AssignmentOf(job.Slot(slot))
+		if task != nil && task.Owner() == node.ID && task.State.Live() {
+			return task
 		}
 	}
 	return nil

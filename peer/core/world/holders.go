@@ -21,23 +21,24 @@ type Holders struct {
 	Sidecar bool           // the slot is tied to the node of another task, whose network or anonymous volumes it uses
 }
 
-// Holders returns the nodes to which the slot is tied, or nil if it may run anywhere. A slot is tied by its own data,
-// by its sidecars' data, and by any network or anonymous volumes that it shares with another task.
+// Holders returns the only nodes on which a task can run, or nil if it can run anywhere. These nodes hold something
+// that the task needs: its data, its sidecars' data, or a network or anonymous volumes that it shares with another
+// task.
 func (w *World) Holders(job *record.Job, key record.SlotKey) *Holders {
 	dataHolders := w.DataHolders(job, key)
-	holders := w.withShared(job, key, dataHolders)
+	holders := w.restrictToSharedVolumes(job, key, dataHolders)
 	if job == nil || w.Job == nil {
 		return holders
 	}
 
 	// A sidecar follows the task whose network it joins.
 	if job.Spec.NetworkOf() != "" {
-		return w.withNetworkOwner(job, key, holders)
+		return w.restrictToNetworkOwner(job, key, holders)
 	}
 
 	// A task without data follows the data of its sidecars.
 	if holders == nil {
-		return w.withSidecars(job, key)
+		return w.sidecarDataHolders(job, key)
 	}
 	return holders
 }
@@ -52,8 +53,9 @@ func (w *World) BoundNodes(job *record.Job, key record.SlotKey) *Holders {
 	return holders
 }
 
-// DataHolders returns the nodes that have all of the slot's own data, or nil if the slot has no data.
-// The list is empty if no node can safely run the slot. Sidecars' data is ignored.
+// DataHolders returns the nodes that store all of a task's own data, ignoring its sidecars.
+//
+// A nil result means that no data restricts the task. A result without nodes means that it must not start anywhere.
 func (w *World) DataHolders(job *record.Job, key record.SlotKey) *Holders {
 	if job == nil {
 		return nil
@@ -74,8 +76,11 @@ func (w *World) DataHolders(job *record.Job, key record.SlotKey) *Holders {
 	return storageHolders(w, job, key)
 }
 
-// storageHolders returns the nodes that have the slot's host directories and the primaries of all its volumes.
-// It returns nil if the slot has neither, and lists no nodes if a volume is unsafe to use.
+// storageHolders returns the nodes that store all host directories and named volumes of a task. Copies of a volume do
+// not count.
+//
+// A nil result means that no such data restricts the task. A result without nodes means that it must not start
+// anywhere.
 func storageHolders(w *World, job *record.Job, key record.SlotKey) *Holders {
 	var holders *Holders
 	if pin := w.Pin(job, key); pin != nil {
@@ -138,9 +143,9 @@ func (w *World) Pin(job *record.Job, key record.SlotKey) *record.Pin {
 	return pin
 }
 
-// FencingPin returns the slot's pin if a task of the job's earlier incarnation may still be writing to one of the
-// slot's volumes, or nil. This prevents a second writer after a job with on_partition "freeze" is recreated: only the
-// pinned node may start the slot.
+// FencingPin prevents a second writer after a job with on_partition "freeze" is removed and recreated. If a task of the
+// removed job may still be writing to the slot's volumes, it returns the record of that task's node (the pin). Only
+// that node may start the new task. Otherwise it returns nil.
 func (w *World) FencingPin(job *record.Job, key record.SlotKey) *record.Pin {
 	if w.Pins == nil || !job.Spec.Frozen() {
 		return nil
@@ -176,8 +181,8 @@ func (w *World) MayBeFenced(pin *record.Pin) bool {
 	return slices.ContainsFunc(pin.Sources, isVolume)
 }
 
-// EligibleHolders returns the holders that accept new tasks. If none does, it returns all holders, because no other
-// node could run the slot.
+// EligibleHolders filters the nodes on which a task can run down to those that accept new tasks. If none does, it
+// returns them all, because the task has nowhere else to go.
 func (w *World) EligibleHolders(holders *Holders) []api.NodeID {
 	inService := make([]api.NodeID, 0, len(holders.Nodes))
 	for _, id := range holders.Nodes {
@@ -220,56 +225,57 @@ func (w *World) PreferredNodes(job *record.Job, key record.SlotKey) *Holders {
 
 	// Next comes a node with anonymous volumes or a reusable instance of the slot or a sidecar.
 	// This is only a preference: if that node fails, the task starts elsewhere without the volumes.
-	if preferred := w.preferredFor(job, key); preferred != nil {
+	if preferred := w.preferredNodeOfSlot(job, key); preferred != nil {
 		return preferred
 	}
 	for sidecar, sidecarKey := range w.SidecarSlots(job, key) {
-		if preferred := w.preferredFor(sidecar, sidecarKey); preferred != nil {
+		if preferred := w.preferredNodeOfSlot(sidecar, sidecarKey); preferred != nil {
 			return preferred
 		}
 	}
 	return nil
 }
 
-// preferredFor returns the node that stores the slot's anonymous volumes, or that still runs an earlier instance with
-// the job's current version. It returns nil if there is no such node, or if the slot has to leave it.
-func (w *World) preferredFor(job *record.Job, key record.SlotKey) *Holders {
+// preferredNodeOfSlot returns the node where a task can reuse its anonymous volumes or its old container. It returns
+// nil if there is no such node, or if the task has to leave it.
+func (w *World) preferredNodeOfSlot(job *record.Job, key record.SlotKey) *Holders {
 	if set := w.AnonymousOf(job.ForSlot(key.Slot), key); set != nil {
 		return w.anonymousHolder(job, key, set)
 	}
 
-	attempt := w.AssignmentOf(key)
-	if attempt == nil || job.Lifecycle().Batch {
+	task := w.AssignmentOf(key)
+	if task == nil || job.Lifecycle().Batch {
 		return nil
 	}
-	if holder := earlierInstanceHolder(w, job, attempt); holder != nil {
+	if holder := oldInstanceHolder(w, job, task); holder != nil {
 		return holder
 	}
 
 	// Older versions of orch keep no separate record of anonymous volumes.
-	paths := w.UnrecordedPaths(job, attempt)
-	if len(paths) == 0 || !w.mayStay(job, attempt) {
+	paths := w.UnrecordedPaths(job, task)
+	if len(paths) == 0 || !w.mayStay(job, task) {
 		return nil
 	}
-	why := reason.New(reason.HasData, w.NameOf(attempt.Owner()), reason.List(paths))
-	return &Holders{Nodes: []api.NodeID{attempt.Owner()}, Why: why}
+	why := reason.New(reason.HasData, w.NameOf(task.Owner()), reason.List(paths))
+	return &Holders{Nodes: []api.NodeID{task.Owner()}, Why: why}
 }
 
-// earlierInstanceHolder returns the node that still runs an earlier instance of the slot with the job's current
-// version. It returns nil if there is no such instance, or if the slot cannot stay on that node.
-func earlierInstanceHolder(w *World, job *record.Job, attempt *record.Assignment) *Holders {
-	if !attempt.OldInstanceStillRuns(job) {
+// oldInstanceHolder lets a task return to its old container, as after a rollback. It returns the node where that
+// container still runs with the job's current version. It returns nil if there is none, or if the task may not stay
+// there.
+func oldInstanceHolder(w *World, job *record.Job, task *record.Assignment) *Holders {
+	if !task.OldInstanceStillRuns(job) {
 		return nil
 	}
 
-	// Check the placement as if the earlier instance's node owned the slot. Stamp.Mid holds an assignment's owner.
-	earlier := *attempt
-	earlier.Stamp.Mid = string(attempt.OldInstance.Node)
-	if !w.mayStay(job, &earlier) {
+	// Check the placement as if the old instance's node owned the slot. Stamp.Mid holds an assignment's owner.
+	onOldNode := *task
+	onOldNode.Stamp.Mid = string(task.OldInstance.Node)
+	if !w.mayStay(job, &onOldNode) {
 		return nil
 	}
 
-	id := earlier.Owner()
+	id := onOldNode.Owner()
 	if !w.Node(id).CanRead(job.Format) {
 		return nil
 	}
@@ -278,12 +284,13 @@ func earlierInstanceHolder(w *World, job *record.Job, attempt *record.Assignment
 
 // mayStay reports whether the slot's next task may run on the same node as the given assignment. It ignores whether
 // that node can read the job, because waiting for an upgrade is better than leaving anonymous volumes behind.
-func (w *World) mayStay(job *record.Job, attempt *record.Assignment) bool {
-	node := w.Node(attempt.Owner())
-	return node.InService() && w.WhyDriverLost(job, attempt) == nil && w.WhyMisplaced(job, attempt) == nil
+func (w *World) mayStay(job *record.Job, task *record.Assignment) bool {
+	node := w.Node(task.Owner())
+	return node.InService() && w.WhyDriverLost(job, task) == nil && w.WhyMisplaced(job, task) == nil
 }
 
-// PreferredNodesOf returns the sorted union of the eligible [World.PreferredNodes] of the given slots.
+// PreferredNodesOf merges the [World.PreferredNodes] of several tasks into one sorted list. Each task's nodes are first
+// filtered by [World.EligibleHolders].
 func (w *World) PreferredNodesOf(job *record.Job, slots []int) []api.NodeID {
 	if job == nil {
 		return nil
@@ -300,8 +307,8 @@ func (w *World) PreferredNodesOf(job *record.Job, slots []int) []api.NodeID {
 	return slices.Compact(nodes)
 }
 
-// RestrictToHolders restricts an auction to the holders, the nodes to which its slots are tied. It returns the
-// candidates to ask for bids, and an explanation for the skipped ones. Without holders, all candidates are asked.
+// RestrictToHolders selects the nodes to ask for bids when tasks can run only on certain nodes (holders), such as those
+// with their data. It also explains why each other node is skipped. If holders is empty, all candidates are asked.
 func (w *World) RestrictToHolders(
 	job *record.Job, slots []int, holders []api.NodeID, candidates []bidding.Candidate,
 ) (ask []bidding.Candidate, skipped []api.NotAsked) {
@@ -309,7 +316,7 @@ func (w *World) RestrictToHolders(
 		return candidates, nil
 	}
 
-	skipReason := whyOnlyHolders(w, job, job.Slot(slots[0]))
+	skipReason := whyNodesSkipped(w, job, job.Slot(slots[0]))
 	for _, candidate := range candidates {
 		if slices.Contains(holders, candidate.ID) {
 			// A holder is asked even if it is draining or cordoned.
@@ -324,8 +331,9 @@ func (w *World) RestrictToHolders(
 	return ask, skipped
 }
 
-// whyOnlyHolders explains what the nodes that are left out of the slot's auction lack.
-func whyOnlyHolders(w *World, job *record.Job, key record.SlotKey) *reason.Reason {
+// whyNodesSkipped is for a task that can run only on certain nodes. It tells users why the other nodes were not
+// considered.
+func whyNodesSkipped(w *World, job *record.Job, key record.SlotKey) *reason.Reason {
 	if job.Spec.NetworkOf() != "" {
 		return reason.New(reason.LacksNetworkOwner)
 	}
@@ -364,7 +372,8 @@ func (w *World) BarredNodes(job *record.Job, key record.SlotKey, nodes []api.Nod
 	return slices.DeleteFunc(slices.Clone(nodes), isEligible)
 }
 
-// TemplateOf returns the template hash of the task in a local container.
+// TemplateOf returns the template hash of a local container. The hash identifies the version of the job's spec that the
+// container runs.
 func (w *World) TemplateOf(container *runtime.Container) string {
 	labels := &container.Labels
 	job := w.Index.Jobs[labels.Job]
@@ -372,11 +381,11 @@ func (w *World) TemplateOf(container *runtime.Container) string {
 		return labels.TemplateHash
 	}
 
-	// A container that was reused for a later attempt still has the old hash in its labels.
-	attempt := w.Index.Slot(job.Slot(labels.Slot))
-	reused := attempt != nil && attempt.Owner() == w.Self && attempt.ReusedContainer == container.ID
+	// A container that was reused for a later task still has the old hash in its labels.
+	task := w.Index.Slot(job.Slot(labels.Slot))
+	reused := task != nil && task.Owner() == w.Self && task.ReusedContainer == container.ID
 	if reused {
-		return attempt.Hash
+		return task.Hash
 	}
 	return labels.TemplateHash
 }

@@ -25,8 +25,8 @@ func JobNotFound(name string) *api.Error {
 	return api.Errorf(api.JobNotFound, "job %.80q not found", name).WithHint(reason.TryJobs)
 }
 
-// WhyNoSecret returns a reason if the job's tasks cannot start because a secret or value that they mount is missing, or
-// because the job does not refer to a version of a secret yet. Otherwise it returns nil.
+// WhyNoSecret returns a reason if the job's tasks cannot start because one of their secrets is not available yet, or
+// nil.
 func (w *World) WhyNoSecret(job *record.Job) *reason.Reason {
 	if w.Secrets == nil {
 		return nil
@@ -44,7 +44,7 @@ func (w *World) WhyNoSecret(job *record.Job) *reason.Reason {
 	if !job.Lifecycle().Batch && slices.ContainsFunc(job.Spec.Secrets, lacksVersion) {
 		return reason.New(reason.SecretsNew)
 	}
-	return whyValueMissing(w, job)
+	return whyDeployedSecretMissing(w, job)
 }
 
 // missingSecrets lists the secrets that the job mounts but that do not exist, without duplicates.
@@ -58,8 +58,8 @@ func missingSecrets(w *World, job *record.Job) []string {
 	return missing
 }
 
-// whyValueMissing returns a reason if a secret value that was deployed with the job is not in the table, or nil.
-func whyValueMissing(w *World, job *record.Job) *reason.Reason {
+// whyDeployedSecretMissing returns a reason if a secret value that was deployed with the job is not in the table, or nil.
+func whyDeployedSecretMissing(w *World, job *record.Job) *reason.Reason {
 	for _, file := range job.Spec.Secrets {
 		if _, deployed := job.Deployed[file.Secret]; !deployed {
 			continue
@@ -163,8 +163,8 @@ func imagesIn(value []byte) ([]string, error) {
 // NodesOfJob returns the nodes that own the latest attempts at the slots of a job, sorted. They probably have its image.
 func (w *World) NodesOfJob(job string) []api.NodeID {
 	var nodes []api.NodeID
-	for _, attempt := range w.Index.Slots[job] {
-		nodes = append(nodes, attempt.Owner())
+	for _, task := range w.Index.Slots[job] {
+		nodes = append(nodes, task.Owner())
 	}
 	slices.Sort(nodes)
 	return slices.Compact(nodes)

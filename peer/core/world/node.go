@@ -154,7 +154,8 @@ func (n *Node) Cordoned() bool { return n.Record != nil && !n.Record.Removed && 
 // gossipTrustAfter is how long a node has to be alive before it is trusted although only gossip reaches it.
 const gossipTrustAfter = time.Minute
 
-// Trusted reports whether the node's claim to run a new instance of a task is reliable enough to stop the old instance.
+// Trusted reports whether to believe that a task is running on the node when its record says so. Only then is it safe
+// to stop the container that the task replaces.
 func (n *Node) Trusted(now time.Time) bool {
 	if !n.Alive {
 		return false
@@ -208,7 +209,7 @@ type Contact struct {
 	KeepsConnections   bool      // that run carries connections until its successor does
 	RestartAnnouncedAt time.Time // when it said so
 	RestartDeadline    time.Time // until when this node waits for that return
-	BackAt             time.Time // when another run was first seen alive, if that was before GoodbyeUntil
+	BackAt             time.Time // when another run was first seen alive, if that was before RestartDeadline
 	AwaitedUntil       time.Time // until when the absent node was last waited for because its relay restarts
 
 	// Drivers has each driver that the other node has had, with the time at which it broke, or zero while it works. The map
@@ -308,8 +309,8 @@ func (w *World) SeesHalfOfMembers() bool {
 	return 2*alive >= all
 }
 
-// SeesAllDataOf reports whether every wanted slot of the job is tied by its data to nodes that are up. If so, none of
-// the job's tasks can be running normally on the other side of a partition, no matter how many members are unreachable.
+// SeesAllDataOf reports whether every task of the job has data, and all nodes with that data are up. If so, the job
+// cannot be running normally on the other side of a network partition.
 func (w *World) SeesAllDataOf(job *record.Job) bool {
 	if job.Lifecycle().Global {
 		return false

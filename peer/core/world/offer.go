@@ -28,7 +28,8 @@ const (
 	OtherOffer                      // the node is new, takes tasks again, or has other labels or drivers
 )
 
-// Change reports whether and how a node's next offer improves on this one. The receiver may be nil.
+// Change compares what a node could offer to tasks at the last tick with what it offers now. An improvement lets
+// waiting tasks be retried early. The receiver may be nil.
 func (o *Offer) Change(next *Offer) OfferChange {
 	if o == nil {
 		return OtherOffer // the node was unreachable

@@ -23,7 +23,8 @@ func Ranks(job string, format int, nodes map[api.NodeID]*Node) []api.NodeID {
 	return out
 }
 
-// Ranks lists the nodes that may coordinate the job, starting with the coordinator. The caller must not modify the list.
+// Ranks lists the nodes that may schedule the job's tasks. The first is the job's coordinator, and the others are its
+// fallbacks, in order. The caller must not modify the list.
 func (w *World) Ranks(job *record.Job) []api.NodeID {
 	// A job that runs at most once has one designated node, its awarder. No other node stands in for it.
 	if job.Lifecycle().AtMostOnce {
@@ -137,7 +138,7 @@ func hashCoordinators(nodes map[api.NodeID]*Node) uint64 {
 	return sum
 }
 
-// get returns the job's ranks, computing them only on a cache miss.
+// get returns the result of [Ranks] for the job, computing it only on a cache miss.
 func (c *RankCache) get(job *record.Job, nodes map[api.NodeID]*Node) []api.NodeID {
 	key := rankKey{job: job.Spec.Name, format: job.Format}
 	if ranks, ok := c.thisTick[key]; ok {

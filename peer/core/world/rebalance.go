@@ -19,16 +19,16 @@ type Rebalancing struct {
 	Refusal string     // why that node has not taken the slot in the auction, or ""
 }
 
-// WhyStays returns a reason if a rebalance must not move the assignment's task, or nil. Rebalancing is optional, so it
+// WhyStays returns a reason if a rebalance must not move the task, or nil. Rebalancing is optional, so it
 // moves only tasks that can briefly run twice and that leave no data behind.
-func (w *World) WhyStays(job *record.Job, attempt *record.Assignment) *reason.Reason {
+func (w *World) WhyStays(job *record.Job, task *record.Assignment) *reason.Reason {
 	if job.Lifecycle().Batch {
 		return reason.New(reason.StaysBatch)
 	}
 	if job.Lifecycle().Global {
 		return reason.New(reason.StaysGlobal)
 	}
-	if usesData(w, job, attempt) {
+	if usesData(w, job, task) {
 		return reason.New(reason.TiedByData)
 	}
 
@@ -38,34 +38,34 @@ func (w *World) WhyStays(job *record.Job, attempt *record.Assignment) *reason.Re
 	if job.Spec.Frozen() {
 		return reason.New(reason.NeverTwice)
 	}
-	if why := whyTiedToNode(w, job, attempt.Key); why != nil {
+	if why := whyTiedToNode(w, job, task.Key); why != nil {
 		return why
 	}
 
-	// A packed task seeks the load that other tasks avoid, so they would chase each other forever.
+	// A packed task prefers busy nodes, which other tasks then leave, so rebalancing would never end.
 	if job.Spec.Pack {
 		return reason.New(reason.StaysPacked)
 	}
-	if attempt.Paused() {
+	if task.Paused() {
 		return reason.New(reason.StaysPaused)
 	}
-	if w.Node(attempt.Owner()).Cordoned() {
-		return reason.New(reason.StaysCordoned, w.NameOf(attempt.Owner()))
+	if w.Node(task.Owner()).Cordoned() {
+		return reason.New(reason.StaysCordoned, w.NameOf(task.Owner()))
 	}
 	return nil
 }
 
 // usesData reports whether the task writes to a mount, or uses a named volume, a volume copy or an anonymous volume.
-func usesData(w *World, job *record.Job, attempt *record.Assignment) bool {
-	if job.Spec.Writes() || attempt.AnonymousVolumes != "" {
+func usesData(w *World, job *record.Job, task *record.Assignment) bool {
+	if job.Spec.Writes() || task.AnonymousVolumes != "" {
 		return true
 	}
 
-	slot := attempt.Key.Slot
+	slot := task.Key.Slot
 	if len(job.Spec.BindingVolumes(slot)) > 0 || len(job.Spec.CopiesRead(slot)) > 0 {
 		return true
 	}
-	return w.AnonymousOf(job, attempt.Key) != nil
+	return w.AnonymousOf(job, task.Key) != nil
 }
 
 // whyTiedToNode returns a reason if a shared network, data or the host's address ties the slot to its node, or nil.
@@ -103,9 +103,9 @@ func (w *World) WhyUnsettled(job *record.Job) *reason.Reason {
 
 // IsSettled reports whether the slot has a healthy task that runs the job's current version and does not need to move.
 func (w *World) IsSettled(job *record.Job, key record.SlotKey) bool {
-	attempt := w.AssignmentOf(key)
-	if attempt == nil || !attempt.Good() || attempt.Hash != job.Hash {
+	task := w.AssignmentOf(key)
+	if task == nil || !task.Good() || task.Hash != job.Hash {
 		return false
 	}
-	return w.Condition(job, key) == Served && w.WhyMove(job, attempt) == nil
+	return w.Condition(job, key) == Served && w.WhyMove(job, task) == nil
 }

@@ -18,7 +18,8 @@ type Replicas struct {
 	Primary api.NodeID   // the node with the first primary that has copies; "" if there is none, or one is unreachable
 }
 
-// ReplicasOf returns the nodes that have copies of the volumes in the slot's volume group, or nil if there are no copies.
+// ReplicasOf returns the nodes that keep copies of a task's volumes, or nil if there are none. It includes all volumes
+// that must stay on the same node as the task, see [World.GroupOf].
 func (w *World) ReplicasOf(key record.SlotKey) *Replicas {
 	if w.Index == nil || w.Volumes == nil {
 		return nil
@@ -45,8 +46,9 @@ func (w *World) ReplicasOf(key record.SlotKey) *Replicas {
 	}
 }
 
-// firstPrimaryNode returns the node with the primary of the first named volume that has copies.
-// It returns "" if no volume has copies, or if the primary of any such volume is unreachable.
+// firstPrimaryNode returns the node that holds the live data (the primary) of a group of volumes. Volumes without
+// copies are skipped, and the first of the others decides. It returns "" if there is none, or if any of their primaries
+// is unreachable.
 func firstPrimaryNode(w *World, names []string) api.NodeID {
 	var first api.NodeID
 	for _, name := range names {
@@ -82,7 +84,8 @@ func (w *World) ReplicaNodes(name string) []*Node {
 	return nodes
 }
 
-// LacksReplicas returns a reason if volume copies prevent the slot from running on the node, or nil.
+// LacksReplicas returns a reason if a task cannot run on the node because of standby copies of volumes, or nil. Either
+// the node lacks a copy that the task reads, or it has one that the task would write to.
 func (w *World) LacksReplicas(job *record.Job, key record.SlotKey, id api.NodeID) *reason.Reason {
 	if job == nil || w.Volumes == nil {
 		return nil
@@ -96,23 +99,23 @@ func (w *World) LacksReplicas(job *record.Job, key record.SlotKey, id api.NodeID
 	}
 
 	// The task must not write to a volume that the node keeps a copy of.
-	return w.whyBlocksReplica(job, key, id)
+	return w.whyWouldWriteToCopy(job, key, id)
 }
 
-// whyBlocksReplica returns a reason if the slot's task would write to a volume that the node keeps a copy of, or nil.
-// A copy can be neither updated nor promoted while its volume has files or writers.
-func (w *World) whyBlocksReplica(job *record.Job, key record.SlotKey, id api.NodeID) *reason.Reason {
+// whyWouldWriteToCopy returns a reason if the node keeps a standby copy of a volume, and the task would write to that
+// volume there. Such writes would block updates of the copy, and failover to it. Otherwise it returns nil.
+func (w *World) whyWouldWriteToCopy(job *record.Job, key record.SlotKey, id api.NodeID) *reason.Reason {
 	for _, mount := range job.Spec.Volumes {
 		if !mount.Named() || mount.ReadOnly {
 			continue
 		}
 
 		name := mount.For(key.Slot).Source
-		if !hasReplicaOn(w, name, id) {
+		if !hasCopyOn(w, name, id) {
 			continue
 		}
 
-		// Most mounts tie the task to the primary. Only scratch space and the mounts of global jobs do not.
+		// Most mounts make the task run where the live data is. Only temporary volumes and those of global jobs do not.
 		tiedToPrimary := slices.Contains(job.Spec.BindingVolumes(key.Slot), name)
 		if !tiedToPrimary {
 			return reason.New(reason.WritesToReplica, name)
@@ -121,8 +124,8 @@ func (w *World) whyBlocksReplica(job *record.Job, key record.SlotKey, id api.Nod
 	return nil
 }
 
-// hasReplicaOn reports whether the node has a copy of the named volume.
-func hasReplicaOn(w *World, name string, id api.NodeID) bool {
+// hasCopyOn reports whether the node has a copy of the named volume.
+func hasCopyOn(w *World, name string, id api.NodeID) bool {
 	return slices.ContainsFunc(w.ReplicaNodes(name), func(node *Node) bool { return node.ID == id })
 }
 
@@ -131,15 +134,15 @@ func (w *World) WhyLacksReplica(name string, id api.NodeID) *reason.Reason {
 	if w.Bug == planted.ReadsAnywhere {
 		return nil // simulator fault: assume that every node has a copy
 	}
-	if hasReplicaOn(w, name, id) {
+	if hasCopyOn(w, name, id) {
 		return nil
 	}
 	return reason.New(reason.NoReplicaHere, name)
 }
 
-// lacksReplicasForAll returns a reason if [World.LacksReplicas] rules out the node for all of the given slots. It
+// whyCopiesExcludeAllSlots returns a reason if [World.LacksReplicas] rules out the node for all of the given slots. It
 // returns nil if the node could run at least one of them.
-func (w *World) lacksReplicasForAll(job *record.Job, slots []int, id api.NodeID) *reason.Reason {
+func (w *World) whyCopiesExcludeAllSlots(job *record.Job, slots []int, id api.NodeID) *reason.Reason {
 	var why *reason.Reason
 	for _, slot := range slots {
 		why = w.LacksReplicas(job, job.Slot(slot), id)
@@ -162,8 +165,8 @@ func (w *World) PromotedVolume(job *record.Job, key record.SlotKey) *record.Volu
 	return nil
 }
 
-// WhyOldPrimaryWrites returns a reason if tasks on a former primary of the named volume may still hold a lease to
-// write, or nil. A slot that a user has moved must wait for that lease to end.
+// WhyOldPrimaryWrites prevents two writers after a volume has moved to another node. Tasks on the old node may write
+// until its lease ends. It returns a reason if the given task must wait for that, or nil.
 func (w *World) WhyOldPrimaryWrites(name string, key record.SlotKey) *reason.Reason {
 	if w.Volumes == nil {
 		return nil
@@ -173,8 +176,8 @@ func (w *World) WhyOldPrimaryWrites(name string, key record.SlotKey) *reason.Rea
 	}
 
 	primary := w.PrimaryOf(name)
-	attempt := w.AssignmentOf(key)
-	if primary != nil && isHandoverComplete(w, primary, attempt) {
+	task := w.AssignmentOf(key)
+	if primary != nil && isHandoverComplete(w, primary, task) {
 		return nil
 	}
 
@@ -184,7 +187,7 @@ func (w *World) WhyOldPrimaryWrites(name string, key record.SlotKey) *reason.Rea
 		if volume == primary || !wasPrimaryWithLease(volume) {
 			continue
 		}
-		if why := w.whyLeaseLasts(volume, primary, attempt); why != nil {
+		if why := w.whyOldLeaseActive(volume, primary, task); why != nil {
 			return why
 		}
 	}
@@ -193,11 +196,11 @@ func (w *World) WhyOldPrimaryWrites(name string, key record.SlotKey) *reason.Rea
 
 // isHandoverComplete reports whether the voters approved the failover to the primary, or the slot is already there.
 // The attempt may be nil.
-func isHandoverComplete(w *World, primary *record.Volume, attempt *record.Assignment) bool {
+func isHandoverComplete(w *World, primary *record.Volume, task *record.Assignment) bool {
 	if primary.Failover != nil && primary.Failover.Agreed > 0 {
 		return true
 	}
-	return attempt != nil && w.Node(attempt.Owner()).Engine() == primary.Key.Engine
+	return task != nil && w.Node(task.Owner()).Engine() == primary.Key.Engine
 }
 
 // wasPrimaryWithLease reports whether the volume is a former primary whose tasks wrote under a lease.
@@ -209,9 +212,9 @@ func wasPrimaryWithLease(volume *record.Volume) bool {
 	return wasPrimary && hadLease
 }
 
-// whyLeaseLasts returns a reason if tasks may still be writing under the lease of a volume's old primary, or nil. The
-// current primary and the assignment may be nil.
-func (w *World) whyLeaseLasts(old, primary *record.Volume, attempt *record.Assignment) *reason.Reason {
+// whyOldLeaseActive returns a reason if tasks may still be writing to a volume on the node that it has moved away from,
+// or nil. old is the volume's record on that node, and primary is the one on the new node. primary and task may be nil.
+func (w *World) whyOldLeaseActive(old, primary *record.Volume, task *record.Assignment) *reason.Reason {
 	oldNode := w.Node(w.NodeOfVolume(old))
 	lease := time.Duration(old.Quorum.LeaseTime)
 	movedRecently := w.Now.Before(old.LeftAt.Add(lease))
@@ -227,12 +230,12 @@ func (w *World) whyLeaseLasts(old, primary *record.Volume, attempt *record.Assig
 		return nil
 	}
 
-	if attempt != nil && attempt.Owner() == oldNode.ID {
+	if task != nil && task.Owner() == oldNode.ID {
 		return nil // the slot has not left the old node yet
 	}
 
 	// A reachable node clears old.Quorum once its tasks have stopped, which ends this wait.
-	// Nodes up to version 0.3.0, which lack SetsAside, are not waited for.
+	// Nodes up to version 0.3.0, which lack KeepsDivergedData, are not waited for.
 	if oldNode.KeepsDivergedData && movedRecently {
 		return reason.New(reason.OldPrimaryStops, primaryNodeName(w, primary), w.NameOf(oldNode.ID))
 	}

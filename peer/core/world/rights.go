@@ -11,17 +11,17 @@ import (
 // Rights returns the facts about the cluster that package rights needs to decide what a token may do.
 func (w *World) Rights() *rights.Cluster { return w.Index.Rights() }
 
-// MayExec checks whether the token may run a command inside the task with the given slot and epoch. It returns a
-// Forbidden error if not, or JobNotFound if the slot does not exist.
+// MayExec checks whether the token may run a command inside a task. The epoch selects which of the task's containers is
+// meant. It returns a Forbidden error if not, or JobNotFound if the task does not exist.
 func (w *World) MayExec(token api.Token, key record.SlotKey, epoch uint64) error {
 	job := w.Index.Jobs[key.Job]
-	attempt := w.Index.Slot(key)
-	if job == nil || attempt == nil {
+	task := w.Index.Slot(key)
+	if job == nil || task == nil {
 		return JobNotFound(key.Job)
 	}
 
 	// The task may run an older version of the job, so look up that version by its template hash.
-	hashes := templateHashesAt(attempt, epoch)
+	hashes := templateHashesAt(task, epoch)
 	versions := w.Index.VersionsWith(job, key.Incarnation, hashes)
 	if len(hashes) == 0 {
 		versions.HasUnknownVersion = true
@@ -30,13 +30,13 @@ func (w *World) MayExec(token api.Token, key record.SlotKey, epoch uint64) error
 }
 
 // templateHashesAt returns the template hashes of the slot's instances that have the given epoch.
-func templateHashesAt(attempt *record.Assignment, epoch uint64) []string {
+func templateHashesAt(task *record.Assignment, epoch uint64) []string {
 	var hashes []string
-	if attempt.Epoch() == epoch || attempt.RunEpoch() == epoch {
-		hashes = append(hashes, attempt.Hash)
+	if task.Epoch() == epoch || task.RunEpoch() == epoch {
+		hashes = append(hashes, task.Hash)
 	}
-	if attempt.OldInstance != nil && attempt.OldInstance.Epoch == epoch {
-		hashes = append(hashes, attempt.OldInstance.Hash)
+	if task.OldInstance != nil && task.OldInstance.Epoch == epoch {
+		hashes = append(hashes, task.OldInstance.Hash)
 	}
 	return hashes
 }

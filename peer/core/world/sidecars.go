@@ -14,8 +14,8 @@ import (
 // data there: it waits until the owner runs, and follows it. If sidecars have data, their network owner runs where that
 // data is.
 
-// SidecarSlots yields the job and slot of every sidecar that joins the given slot's network. A sidecar joins the slot
-// with the same number as its own, or slot 0 if the job has no such slot.
+// SidecarSlots yields the job and slot of each sidecar of a task. A sidecar is a task of another job that shares this
+// task's network. Sidecar number N joins task number N, or task 0 if there is no task N.
 func (w *World) SidecarSlots(job *record.Job, key record.SlotKey) iter.Seq2[*record.Job, record.SlotKey] {
 	return func(yield func(*record.Job, record.SlotKey) bool) {
 		if w.Sidecars == nil {
@@ -44,9 +44,9 @@ func (w *World) SidecarSlots(job *record.Job, key record.SlotKey) iter.Seq2[*rec
 	}
 }
 
-// networkOwnerOf returns the node that runs the task whose network a sidecar slot joins, or "" if that task is not
-// running. In both cases it also returns an explanation for users.
-func (w *World) networkOwnerOf(sidecar *record.Job, key record.SlotKey) (api.NodeID, *reason.Reason) {
+// nodeOfNetworkOwner finds the task whose network a sidecar joins. It returns that task's node, or "" if the task is
+// not running. In both cases it also returns an explanation for users.
+func (w *World) nodeOfNetworkOwner(sidecar *record.Job, key record.SlotKey) (api.NodeID, *reason.Reason) {
 	owner := w.Job(sidecar.Spec.NetworkOf())
 	if owner == nil || owner.Removed {
 		return "", reason.New(reason.NoNetworkOwner, sidecar.Spec.NetworkOf())
@@ -58,23 +58,25 @@ func (w *World) networkOwnerOf(sidecar *record.Job, key record.SlotKey) (api.Nod
 	}
 
 	// During a replacement, the old instance has the network until the new one is healthy.
-	earlier := w.Earlier(owner, ownerKey)
-	if earlier != nil && w.Node(earlier.Node).Up() {
-		return earlier.Node, reason.New(reason.HasNetwork, w.NameOf(earlier.Node), ownerKey)
+	oldInstance := w.Earlier(owner, ownerKey)
+	if oldInstance != nil && w.Node(oldInstance.Node).Up() {
+		return oldInstance.Node, reason.New(reason.HasNetwork, w.NameOf(oldInstance.Node), ownerKey)
 	}
 
-	attempt := w.AssignmentOf(ownerKey)
-	isRunning := attempt != nil && attempt.State == api.Running
-	if isRunning && w.Node(attempt.Owner()).Up() {
-		return attempt.Owner(), reason.New(reason.HasNetwork, w.NameOf(attempt.Owner()), ownerKey)
+	task := w.AssignmentOf(ownerKey)
+	isRunning := task != nil && task.State == api.Running
+	if isRunning && w.Node(task.Owner()).Up() {
+		return task.Owner(), reason.New(reason.HasNetwork, w.NameOf(task.Owner()), ownerKey)
 	}
 	return "", reason.New(reason.AwaitsNetworkOwner, ownerKey)
 }
 
-// withNetworkOwner restricts a sidecar slot to the node of the task whose network it joins. It takes the nodes with the
-// sidecar's own data, or nil if there is no data. The result lists no nodes if the sidecar has to wait.
-func (w *World) withNetworkOwner(sidecar *record.Job, key record.SlotKey, dataHolders *Holders) *Holders {
-	node, why := w.networkOwnerOf(sidecar, key)
+// restrictToNetworkOwner returns the only node on which a sidecar can run: the node of the task whose network it joins.
+// The result lists no nodes if the sidecar has to wait.
+//
+// dataHolders lists the nodes with the sidecar's own data, and is nil if it has none.
+func (w *World) restrictToNetworkOwner(sidecar *record.Job, key record.SlotKey, dataHolders *Holders) *Holders {
+	node, why := w.nodeOfNetworkOwner(sidecar, key)
 	if node == "" {
 		// The other task is not running.
 		return &Holders{Why: why, Sidecar: true}
@@ -87,8 +89,9 @@ func (w *World) withNetworkOwner(sidecar *record.Job, key record.SlotKey, dataHo
 	return &Holders{Nodes: []api.NodeID{node}, Why: why, Sidecar: true}
 }
 
-// withSidecars returns the nodes that have the data of the slot's sidecars, or nil if the sidecars have no data.
-func (w *World) withSidecars(job *record.Job, key record.SlotKey) *Holders {
+// sidecarDataHolders returns the nodes that store the data of a task's sidecars, or nil if they have no data. Sidecars
+// share the task's network, so the task must run on one of these nodes too.
+func (w *World) sidecarDataHolders(job *record.Job, key record.SlotKey) *Holders {
 	var result *Holders
 	for sidecar, sidecarKey := range w.SidecarSlots(job, key) {
 		holders := w.DataHolders(sidecar, sidecarKey)
@@ -122,11 +125,11 @@ func describeSidecarData(sidecar record.SlotKey, location *reason.Reason) *reaso
 
 // WhyNoNetwork returns a reason if a running sidecar has lost its network, because the task that owns the network is
 // not running on the same node. Otherwise it returns nil.
-func (w *World) WhyNoNetwork(job *record.Job, attempt *record.Assignment) *reason.Reason {
-	if w.Job == nil || job.Spec.NetworkOf() == "" || attempt.State != api.Running {
+func (w *World) WhyNoNetwork(job *record.Job, task *record.Assignment) *reason.Reason {
+	if w.Job == nil || job.Spec.NetworkOf() == "" || task.State != api.Running {
 		return nil
 	}
-	if node, why := w.networkOwnerOf(job, attempt.Key); node != attempt.Owner() {
+	if node, why := w.nodeOfNetworkOwner(job, task.Key); node != task.Owner() {
 		return reason.New(reason.HasNoNetwork, why)
 	}
 	return nil

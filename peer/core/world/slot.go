@@ -30,62 +30,65 @@ const (
 	healWait = 10 * time.Second
 )
 
-// Condition returns the scheduling status of a slot, which follows from its latest attempt and the state of its owner.
+// Condition tells the scheduler whether a task needs a node (Unserved), has one (Served), must wait (Undecided), or
+// will not run again.
 func (w *World) Condition(job *record.Job, key record.SlotKey) Condition {
-	attempt := w.AssignmentOf(key)
-	if attempt == nil {
+	task := w.AssignmentOf(key)
+	if task == nil {
 		return Unserved
 	}
 	if job.Lifecycle().AtMostOnce {
-		return w.conditionAtMostOnce(job, attempt)
+		return w.conditionAtMostOnce(job, task)
 	}
 
 	// A finished task stays finished, even if its node dies.
-	if attempt.State == api.Complete {
+	if task.State == api.Complete {
 		return Done
 	}
-	if attempt.WillNotRestart(job) {
+	if task.WillNotRestart(job) {
 		return Spent
 	}
 
-	// With on_partition "freeze", sync with the owner first. It may know of a later attempt on an unreachable node.
-	if job.Spec.Frozen() && w.Node(attempt.Owner()).Unsynced {
+	// With on_partition "freeze", sync with the owner first. It may know of a newer task on an unreachable node.
+	if job.Spec.Frozen() && w.Node(task.Owner()).Unsynced {
 		return Undecided
 	}
 
-	if attempt.State.Live() || mustExitFirst(job, attempt) {
-		return conditionOfActive(w, job, key, attempt)
+	if task.State.Live() || mustExitFirst(job, task) {
+		return conditionOfActive(w, job, key, task)
 	}
 	return Unserved
 }
 
-// conditionOfActive returns the scheduling status of a slot whose task is recorded as live or stopping.
-func conditionOfActive(w *World, job *record.Job, key record.SlotKey, attempt *record.Assignment) Condition {
-	owner := w.Node(attempt.Owner())
+// conditionOfActive implements [World.Condition] for a task that is recorded as starting, running or stopping. The
+// record may be out of date, so the result depends on the state of the task's node.
+func conditionOfActive(w *World, job *record.Job, key record.SlotKey, task *record.Assignment) Condition {
+	owner := w.Node(task.Owner())
 	switch owner.PresenceAt(w.Now, job.FailoverAfter()) {
 	case Gone:
 		return conditionWithOwnerGone(w, job, key, owner)
 	case Unknown:
-		if w.mayStopWaiting(job, attempt) {
+		if w.mayStopWaiting(job, task) {
 			return Unserved
 		}
 		return Undecided // the owner may come back
 	}
 
-	if attempt.State == api.Stopping {
+	if task.State == api.Stopping {
 		return Undecided // no second instance may start before the owner reports the first one gone
 	}
 
 	// A task is stuck if it is not running after twice the start timeout plus the restart delay.
 	// Stuck exempts frozen slots, because their task may be running without other nodes knowing.
 	unchangedFor := w.Now.Sub(w.Changed(key))
-	if attempt.Stuck(job.Spec, unchangedFor) {
+	if task.Stuck(job.Spec, unchangedFor) {
 		return Unserved
 	}
 	return Served
 }
 
-// conditionWithOwnerGone returns the scheduling status of a slot whose owner counts as dead or has left the cluster.
+// conditionWithOwnerGone decides what happens to a task whose node (its owner) is dead or has left the cluster. It
+// returns Unserved if the task needs a new node, or Undecided if it must wait.
 func conditionWithOwnerGone(w *World, job *record.Job, key record.SlotKey, owner *Node) Condition {
 	if owner.Left {
 		return Unserved
@@ -106,29 +109,29 @@ func conditionWithOwnerGone(w *World, job *record.Job, key record.SlotKey, owner
 	return Unserved
 }
 
-// mustExitFirst reports whether the assignment's task is stopping and must exit before its slot is placed again. That
+// mustExitFirst reports whether the task is stopping and must exit before its slot is placed again. That
 // includes a preempted task, which would otherwise keep running until its replacement is healthy.
-func mustExitFirst(job *record.Job, attempt *record.Assignment) bool {
-	if attempt.State != api.Stopping {
+func mustExitFirst(job *record.Job, task *record.Assignment) bool {
+	if task.State != api.Stopping {
 		return false
 	}
-	return job.Spec.StopFirst() || attempt.Preempted()
+	return job.Spec.StopFirst() || task.Preempted()
 }
 
-// conditionAtMostOnce implements [World.Condition] for a job that runs at most once. Such a slot can be placed again
-// only if its node declined it. In every other case, the task may already have run.
-func (w *World) conditionAtMostOnce(job *record.Job, attempt *record.Assignment) Condition {
-	if attempt.Declined {
+// conditionAtMostOnce implements [World.Condition] for a task that must never start twice. The task gets another node
+// only if its node declined it. In every other case, it may already have run.
+func (w *World) conditionAtMostOnce(job *record.Job, task *record.Assignment) Condition {
+	if task.Declined {
 		return Unserved
 	}
-	if attempt.State == api.Complete {
+	if task.State == api.Complete {
 		return Done
 	}
-	if attempt.State.Final() {
+	if task.State.Final() {
 		return Spent
 	}
 
-	owner := w.Node(attempt.Owner())
+	owner := w.Node(task.Owner())
 	switch owner.PresenceAt(w.Now, job.FailoverAfter()) {
 	case Gone:
 		return Spent
@@ -136,20 +139,21 @@ func (w *World) conditionAtMostOnce(job *record.Job, attempt *record.Assignment)
 		return Undecided
 	}
 
-	if attempt.State == record.Awarded || attempt.State == api.Stopping {
+	if task.State == record.Awarded || task.State == api.Stopping {
 		return Undecided
 	}
 	return Served
 }
 
-// mayStopWaiting reports whether a slot can stop waiting for its unreachable owner, because its data has failed over.
-func (w *World) mayStopWaiting(job *record.Job, attempt *record.Assignment) bool {
+// mayStopWaiting reports whether a task on an unreachable node may be replaced before the usual timeout, because its
+// volume has already failed over to another node.
+func (w *World) mayStopWaiting(job *record.Job, task *record.Assignment) bool {
 	if job.Spec.Frozen() {
 		return false // the task may still be running on the owner
 	}
 
-	primary := w.PromotedVolume(job, attempt.Key)
-	failedOverFromOwner := primary != nil && primary.Failover.Node == attempt.Owner()
+	primary := w.PromotedVolume(job, task.Key)
+	failedOverFromOwner := primary != nil && primary.Failover.Node == task.Owner()
 	if !failedOverFromOwner {
 		return false
 	}
@@ -162,26 +166,27 @@ func (w *World) mayStopWaiting(job *record.Job, attempt *record.Assignment) bool
 	return members <= 2
 }
 
-// WhyUnserved explains why a slot has no running task. The assignment is nil if the slot was never placed.
-func (w *World) WhyUnserved(job *record.Job, attempt *record.Assignment) *reason.Reason {
+// WhyUnserved explains why a slot has no running task. The task is nil if the slot was never placed.
+func (w *World) WhyUnserved(job *record.Job, task *record.Assignment) *reason.Reason {
 	switch {
-	case attempt == nil:
+	case task == nil:
 		return reason.New(reason.FirstPlacement)
-	case attempt.Declined:
-		return reason.New(reason.AwardDeclined, attempt.Reason)
-	case attempt.State == api.Failed:
-		return reason.New(reason.AttemptFailed, attempt.RunEpoch(), attempt.Reason)
-	case attempt.Preempted():
-		return reason.FromText(attempt.Reason)
-	case !attempt.State.Live():
-		return reason.New(reason.TaskWas, attempt.State)
+	case task.Declined:
+		return reason.New(reason.AwardDeclined, task.Reason)
+	case task.State == api.Failed:
+		return reason.New(reason.AttemptFailed, task.RunEpoch(), task.Reason)
+	case task.Preempted():
+		return reason.FromText(task.Reason)
+	case !task.State.Live():
+		return reason.New(reason.TaskWas, task.State)
 	}
 
 	// The assignment is still live, so the problem is with its node.
-	return describeOwnerProblem(w, job, w.Node(attempt.Owner()))
+	return describeOwnerProblem(w, job, w.Node(task.Owner()))
 }
 
-// describeOwnerProblem explains that the owner of an unserved slot has left, is late, or has failed.
+// describeOwnerProblem tells users why a task needs a new node: its current node (the owner) has left, is late, or has
+// failed.
 func describeOwnerProblem(w *World, job *record.Job, owner *Node) *reason.Reason {
 	name := owner.NameOr("node " + owner.ID.Short())
 	if owner.Left {
@@ -201,107 +206,108 @@ func describeOwnerProblem(w *World, job *record.Job, owner *Node) *reason.Reason
 // DriverGrace is how long tasks stay on a node whose driver stopped working.
 const DriverGrace = time.Minute
 
-// WhyMove returns a reason if an up-to-date task should move to another node, or nil if it may stay.
-// A task on the only node with its data always stays.
-func (w *World) WhyMove(job *record.Job, attempt *record.Assignment) *reason.Reason {
-	version := job.ForSlot(attempt.Key.Slot)
+// WhyMove returns a reason if an up-to-date task should move to another node, or nil if it may stay. A task on the only
+// node with its data always stays.
+func (w *World) WhyMove(job *record.Job, task *record.Assignment) *reason.Reason {
+	version := job.ForSlot(task.Key.Slot)
 
 	// Placement rules do not apply to a task that is tied to certain nodes.
-	if holders := w.Holders(version, attempt.Key); holders != nil {
-		return whyMoveToHolder(w, version, attempt, holders)
+	if holders := w.Holders(version, task.Key); holders != nil {
+		return whyMoveToHolder(w, version, task, holders)
 	}
 
-	if why := whyOwnerUnusable(w, version, attempt); why != nil {
+	if why := whyOwnerUnusable(w, version, task); why != nil {
 		return why
 	}
-	return w.WhyMisplaced(version, attempt)
+	return w.WhyMisplaced(version, task)
 }
 
-// whyMoveToHolder returns a reason if a task that is tied to the holders should move to one of them, or nil.
-func whyMoveToHolder(w *World, job *record.Job, attempt *record.Assignment, holders *Holders) *reason.Reason {
+// whyMoveToHolder is for a task that must run on certain nodes (holders), such as those with its data. It returns a
+// reason if the task should move to one of them now, or nil.
+func whyMoveToHolder(w *World, job *record.Job, task *record.Assignment, holders *Holders) *reason.Reason {
 	// A task on any other node moves as soon as a holder is up.
-	if !slices.Contains(holders.Nodes, attempt.Owner()) {
+	if !slices.Contains(holders.Nodes, task.Owner()) {
 		if w.AnyUp(holders) {
 			return holders.Why
 		}
 		return nil
 	}
 
-	if slices.Contains(w.EligibleHolders(holders), attempt.Owner()) {
+	if slices.Contains(w.EligibleHolders(holders), task.Owner()) {
 		return nil // no better holder is available
 	}
-	return whyOwnerUnusable(w, job, attempt)
+	return whyOwnerUnusable(w, job, task)
 }
 
 // whyOwnerUnusable returns a reason if the task's node is draining or leaving, or has lost the job's driver.
-func whyOwnerUnusable(w *World, job *record.Job, attempt *record.Assignment) *reason.Reason {
-	owner := w.Node(attempt.Owner())
+func whyOwnerUnusable(w *World, job *record.Job, task *record.Assignment) *reason.Reason {
+	owner := w.Node(task.Owner())
 	if owner.IsEvacuating() {
 		return reason.New(reason.NodeMoving, owner.NameOr("node"), owner.State)
 	}
-	return w.WhyDriverLost(job, attempt)
+	return w.WhyDriverLost(job, task)
 }
 
-// WhyDriverLost returns a reason if the job's driver has been broken on the assignment's node for at least
+// WhyDriverLost returns a reason if the job's driver has been broken on the task's node for at least
 // [DriverGrace], or nil. A task that is running there has to move, and a task that is starting there will never run.
-func (w *World) WhyDriverLost(job *record.Job, attempt *record.Assignment) *reason.Reason {
-	since, lost := w.Node(attempt.Owner()).LostDrivers[job.Spec.Driver]
+func (w *World) WhyDriverLost(job *record.Job, task *record.Assignment) *reason.Reason {
+	since, lost := w.Node(task.Owner()).LostDrivers[job.Spec.Driver]
 	if !lost || w.Now.Sub(since) < DriverGrace {
 		return nil
 	}
 	return reason.New(reason.DriverLost, job.Spec.Driver)
 }
 
-// EarlierOf returns the instance that will keep serving a slot while a replacement starts, or nil if there is none. It
-// takes the slot's current assignment, which may be nil. The caller stores the result in the replacement's assignment.
-func (w *World) EarlierOf(attempt *record.Assignment) *record.OldInstance {
-	if attempt == nil || attempt.Unreadable {
+// EarlierOf is called when a task is about to be replaced. It describes the container that keeps serving until the
+// replacement is ready, or returns nil if there is none. The task may be nil.
+func (w *World) EarlierOf(task *record.Assignment) *record.OldInstance {
+	if task == nil || task.Unreadable {
 		return nil
 	}
 
-	// Until the current attempt has taken over, its predecessor keeps serving.
-	stillReplacing := attempt.ReplacedHash != "" && attempt.OldInstance != nil
-	if attempt.State != api.Running || stillReplacing {
-		return attempt.OldInstance
+	// Until this task has taken over, its predecessor keeps serving.
+	stillReplacing := task.ReplacedHash != "" && task.OldInstance != nil
+	if task.State != api.Running || stillReplacing {
+		return task.OldInstance
 	}
 
-	if !w.Node(attempt.Owner()).Up() {
+	if !w.Node(task.Owner()).Up() {
 		return nil
 	}
 	return &record.OldInstance{
-		Epoch:       attempt.RunEpoch(),
-		Node:        attempt.Owner(),
-		Hash:        attempt.Hash,
-		ContainerID: attempt.ContainerID,
-		StartedAt:   attempt.StartedAt,
-		Listens:     attempt.OpenPorts,
-		HealthyAt:   attempt.HealthyAt,
+		Epoch:       task.RunEpoch(),
+		Node:        task.Owner(),
+		Hash:        task.Hash,
+		ContainerID: task.ContainerID,
+		StartedAt:   task.StartedAt,
+		Listens:     task.OpenPorts,
+		HealthyAt:   task.HealthyAt,
 	}
 }
 
-// Earlier returns the previous instance that still serves the slot until its replacement is healthy. It returns nil if
-// there is no such instance, if the instance is not running or its node is dead, or if the slot is no longer wanted.
+// Earlier returns the old container that keeps serving a slot until its replacement is healthy. It returns nil if no
+// such container is running, or if the job no longer needs the task.
 func (w *World) Earlier(job *record.Job, key record.SlotKey) *record.OldInstance {
-	attempt := w.AssignmentOf(key)
-	if attempt == nil {
+	task := w.AssignmentOf(key)
+	if task == nil {
 		return nil
 	}
 
-	earlier := attempt.OldInstance
-	if earlier == nil || earlier.StartedAt.IsZero() {
+	oldInstance := task.OldInstance
+	if oldInstance == nil || oldInstance.StartedAt.IsZero() {
 		return nil
 	}
 	if !w.Wants(job, key.Slot) {
 		return nil
 	}
-	if w.Node(earlier.Node).PresenceAt(w.Now, job.FailoverAfter()) == Gone {
+	if w.Node(oldInstance.Node).PresenceAt(w.Now, job.FailoverAfter()) == Gone {
 		return nil
 	}
-	return earlier
+	return oldInstance
 }
 
-// MayReclaim reports whether this node may take back a slot that was given to another node during a partition.
-// It takes this node's own, superseded assignment.
+// MayReclaim reports whether this node may take back a task that was reassigned during a network partition. superseded
+// is the task's record from when it was still assigned to this node.
 func (w *World) MayReclaim(job *record.Job, superseded *record.Assignment) bool {
 	key := superseded.Key
 	if !w.Index.CanRead(key.Job) {
@@ -314,9 +320,9 @@ func (w *World) MayReclaim(job *record.Job, superseded *record.Assignment) bool 
 		return false
 	}
 
-	// Reclaim the slot only if the scheduler would then leave it here.
+	// Simulate the result in a copy of the world. Reclaim the task only if the scheduler would then leave it here.
 	reclaimed := *w
-	reclaimed.Surpluses = nil // this cache depends on Slots
+	reclaimed.Surpluses = nil // this cache depends on AssignmentOf
 	reclaimed.AssignmentOf = func(slot record.SlotKey) *record.Assignment {
 		if slot == key {
 			return superseded
@@ -332,12 +338,12 @@ func movesOnlyExplicitly(w *World, job *record.Job, key record.SlotKey) bool {
 	if job.Lifecycle().AtMostOnce || job.Spec.Frozen() {
 		return true
 	}
-	return !w.sharesAllData(job, key) || w.BoundNodes(job, key) != nil
+	return !w.hasOnlyNetworkStorage(job, key) || w.BoundNodes(job, key) != nil
 }
 
-// sharesAllData reports whether all of the slot's data is known to be on network storage. It returns true for a slot
-// without data.
-func (w *World) sharesAllData(job *record.Job, key record.SlotKey) bool {
+// hasOnlyNetworkStorage reports whether all directories and volumes of a task are known to be on network storage. It
+// returns true for a task without data.
+func (w *World) hasOnlyNetworkStorage(job *record.Job, key record.SlotKey) bool {
 	pin := w.Pins(key.Pin())
 	for _, directory := range job.Spec.Data() {
 		if pin == nil || !slices.Contains(pin.Shared, directory) {
@@ -366,6 +372,6 @@ func isOnNetworkStorage(records []*record.Volume) bool {
 // AwaitsDisk reports whether the node owns the slot and is waiting for the file system with the slot's data to be
 // mounted.
 func (w *World) AwaitsDisk(key record.SlotKey, node api.NodeID) bool {
-	attempt := w.AssignmentOf(key)
-	return attempt != nil && attempt.AwaitsDisk() && attempt.Owner() == node
+	task := w.AssignmentOf(key)
+	return task != nil && task.AwaitsDisk() && task.Owner() == node
 }

@@ -23,13 +23,13 @@ func (w *World) Avoids(job *record.Job, key record.SlotKey, node api.NodeID) boo
 }
 
 // NeedsSpare reports whether a second instance of a task, a spare, should start elsewhere because the task's node has
-// stopped responding. The assignment may be nil.
-func (w *World) NeedsSpare(job *record.Job, attempt *record.Assignment) bool {
-	if attempt == nil {
+// stopped responding. If that node recovers, it takes the task back and the spare stops. The task may be nil.
+func (w *World) NeedsSpare(job *record.Job, task *record.Assignment) bool {
+	if task == nil {
 		return false
 	}
 
-	owner := w.Node(attempt.Owner())
+	owner := w.Node(task.Owner())
 	if !owner.IsSilent() {
 		return false
 	}
@@ -42,34 +42,35 @@ func (w *World) NeedsSpare(job *record.Job, attempt *record.Assignment) bool {
 
 	// A record that changed after the silence began is a sign of life. Without this rule, a slot that its owner has just
 	// taken back would immediately get another spare.
-	if w.Changed(attempt.Key).After(owner.SilentSince) {
+	if w.Changed(task.Key).After(owner.SilentSince) {
 		return false
 	}
-	return mayHaveSpare(w, job, attempt)
+	return mayHaveSpare(w, job, task)
 }
 
-// mayHaveSpare reports whether a second instance of the task is safe: the task is stable, stateless and may run twice.
-func mayHaveSpare(w *World, job *record.Job, attempt *record.Assignment) bool {
+// mayHaveSpare reports whether it is safe to start a second instance of the task (a spare) while its node does not
+// respond. If the node recovers, it takes the task back from the spare.
+func mayHaveSpare(w *World, job *record.Job, task *record.Assignment) bool {
 	// Taking the slot back from a spare resets the restart count, which would keep a failing task on its node for longer.
-	restartedRecently := attempt.Restarts > 0 && w.Now.Sub(attempt.StartedAt) < time.Minute
+	restartedRecently := task.Restarts > 0 && w.Now.Sub(task.StartedAt) < time.Minute
 	if restartedRecently {
 		return false
 	}
 
 	// Only a healthy task can be taken back, and only then are the VOLUMEs of its image known.
-	isSettled := attempt.Good() && attempt.IsCurrent(job) && attempt.OldInstance == nil
+	isSettled := task.Good() && task.IsCurrent(job) && task.OldInstance == nil
 	if !isSettled {
 		return false
 	}
 
-	version := job.ForSlot(attempt.Key.Slot)
+	version := job.ForSlot(task.Key.Slot)
 	if !w.mayRunTwice(version) {
 		return false
 	}
 	if w.Bug == planted.SparesAnyTask {
 		return true // simulator fault: start a spare even for a task with state
 	}
-	return w.isStateless(version, attempt.Key)
+	return w.isStateless(version, task.Key)
 }
 
 // mayRunTwice reports whether the job is a service that tolerates an extra instance.
@@ -91,8 +92,8 @@ func (w *World) mayRunTwice(job *record.Job) bool {
 	return slices.ContainsFunc(spec.Domains, api.Domain.ReachesTasks) || slices.ContainsFunc(spec.Ports, api.Port.Ingress)
 }
 
-// isStateless reports whether the slot has no data of any kind, and its job is not configured to wait for an old
-// instance to stop.
+// isStateless reports whether a task can be replaced at once: it has no data, and its job does not ask to wait for the
+// old container to stop.
 func (w *World) isStateless(job *record.Job, key record.SlotKey) bool {
 	spec := &job.Spec
 	waitsForOldInstance := spec.StopFirst() || spec.Frozen() || spec.FailoverAfter > 0
@@ -101,8 +102,8 @@ func (w *World) isStateless(job *record.Job, key record.SlotKey) bool {
 	}
 
 	// The assignment may list anonymous volumes that have no other record yet.
-	attempt := w.AssignmentOf(key)
-	if attempt != nil && attempt.AnonymousVolumes != "" {
+	task := w.AssignmentOf(key)
+	if task != nil && task.AnonymousVolumes != "" {
 		return false
 	}
 

@@ -67,7 +67,7 @@ func (n *Node) ReadTags(tags map[string]string) {
 	n.SupportsSpares = DetectsSilence(tags)
 }
 
-// featureLevel returns the level in [TagKeeps]. Each level includes the features of the lower ones.
+// featureLevel returns the level in [TagFeatureLevel]. Each level includes the features of the lower ones.
 // An unknown value counts as the highest level.
 func featureLevel(tags map[string]string) int {
 	switch tags[TagFeatureLevel] {
@@ -83,7 +83,7 @@ func featureLevel(tags map[string]string) int {
 }
 
 // DetectsSilence reports whether a node with these tags detects unresponsive nodes, and takes its tasks back from
-// spares. Both features were added in 0.6.0, which gossips feature level 3 in [TagKeeps].
+// spares. Both features were added in 0.6.0, which gossips feature level 3 in [TagFeatureLevel].
 func DetectsSilence(tags map[string]string) bool {
 	return featureLevel(tags) >= 3
 }

@@ -26,16 +26,17 @@ func (w *World) WorkingSetOf(job *record.Job) api.Bytes {
 	return mean
 }
 
-// meanWorkingSet averages the memory use that the job's wanted tasks have reported. It returns 0 without reports.
+// meanWorkingSet averages the memory use that the job's current tasks have reported. It returns 0 without reports.
 func meanWorkingSet(w *World, job *record.Job) api.Bytes {
 	var sum api.Bytes
 	count := 0
-	for _, attempt := range w.Index.Slots[job.Spec.Name] {
-		if attempt.WorkingSet <= 0 {
+	for _, task := range w.Index.Slots[job.Spec.Name] {
+		if task.WorkingSet <= 0 {
 			continue
 		}
-		if attempt.Key.Incarnation == job.Incarnation() && job.Wants(attempt.Key.Slot) {
-			sum += attempt.WorkingSet
+		isCurrentTask := task.Key.Incarnation == job.Incarnation() && job.Wants(task.Key.Slot)
+		if isCurrentTask {
+			sum += task.WorkingSet
 			count++
 		}
 	}

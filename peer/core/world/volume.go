@@ -21,7 +21,8 @@ func (w *World) PrimaryOf(name string) *record.Volume {
 	return record.PrimaryOf(w.Volumes(name))
 }
 
-// PrimaryFor is like [World.PrimaryOf], but works around records written by version 0.2.0.
+// PrimaryFor returns the record of the volume that holds a task's live data, or nil. Unlike [World.PrimaryOf], it works
+// around records written by version 0.2.0.
 func (w *World) PrimaryFor(job *record.Job, key record.SlotKey, name string) *record.Volume {
 	if w.Volumes == nil {
 		return nil
@@ -38,11 +39,11 @@ func (w *World) PrimaryFor(job *record.Job, key record.SlotKey, name string) *re
 	return nil
 }
 
-// volumeOnLastOwner returns the record of the named volume on the node where the slot last ran. It returns nil if that
-// node has at most a copy, or if the volume was given up.
+// volumeOnLastOwner returns the record of the named volume on the node where the task last ran, or nil. Standby copies
+// do not count, and neither does a volume that a user has given up.
 func volumeOnLastOwner(w *World, key record.SlotKey, name string) *record.Volume {
-	attempt := w.AssignmentOf(key)
-	if attempt == nil {
+	task := w.AssignmentOf(key)
+	if task == nil {
 		return nil
 	}
 
@@ -51,7 +52,7 @@ func volumeOnLastOwner(w *World, key record.SlotKey, name string) *record.Volume
 		return nil
 	}
 
-	owner := w.Node(attempt.Owner())
+	owner := w.Node(task.Owner())
 	for _, volume := range volumes {
 		if volume.Replica {
 			continue
@@ -83,11 +84,11 @@ func (w *World) HasData(name string) bool {
 
 	// A running task may have written to a volume that is still recorded as possibly empty.
 	for _, key := range w.Index.SlotsMounting(name) {
-		attempt := w.Index.Slot(key)
-		if attempt == nil || attempt.State != api.Running {
+		task := w.Index.Slot(key)
+		if task == nil || task.State != api.Running {
 			continue
 		}
-		if w.Node(attempt.Owner()).Engine() == primary.Key.Engine {
+		if w.Node(task.Owner()).Engine() == primary.Key.Engine {
 			return true
 		}
 	}
@@ -220,6 +221,6 @@ func (n *Node) CanMigrate() bool { return n.Up() && n.Engine() != "" && n.CanRea
 
 // IsActiveOn reports whether the slot has an unfinished task on a node that uses the given container engine.
 func (w *World) IsActiveOn(key record.SlotKey, engine string) bool {
-	attempt := w.AssignmentOf(key)
-	return attempt != nil && !attempt.State.Final() && w.Node(attempt.Owner()).Engine() == engine
+	task := w.AssignmentOf(key)
+	return task != nil && !task.State.Final() && w.Node(task.Owner()).Engine() == engine
 }

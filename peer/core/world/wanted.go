@@ -10,8 +10,8 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
-// Wants reports whether the job's slot with the given number should be running or complete now. For a global job, that
-// depends on the node to which the slot belongs.
+// Wants reports whether the job should have a task with the given slot number. A global job has one slot number per
+// node, so the answer depends on that node.
 func (w *World) Wants(job *record.Job, slot int) bool {
 	if !job.Wants(slot) {
 		return false
@@ -25,7 +25,8 @@ func (w *World) Wants(job *record.Job, slot int) bool {
 	return node != nil && w.WantsOn(job, node, knownToRun)
 }
 
-// Wanted yields the numbers of the job's slots that should be running or complete now, in ascending order.
+// Wanted yields the slot number of each task that the job should have now, in ascending order. Completed batch tasks
+// are included.
 func (w *World) Wanted(job *record.Job) iter.Seq[int] {
 	return func(yield func(int) bool) {
 		if !job.Lifecycle().Global {
@@ -49,8 +50,8 @@ func (w *World) Wanted(job *record.Job) iter.Seq[int] {
 	}
 }
 
-// WantsOn reports whether a global job should have a task on the node. The caller sets isRunning if it knows that a
-// task is running there, regardless of the assignment.
+// WantsOn reports whether a global job, which runs one task per node, should have a task on this node. Pass isRunning
+// as true if the task is known to be running there, even if its record says otherwise.
 func (w *World) WantsOn(job *record.Job, node *Node, isRunning bool) bool {
 	slot := api.NodeIndex(node.ID)
 	version := job.ForSlot(slot)
@@ -62,22 +63,23 @@ func (w *World) WantsOn(job *record.Job, node *Node, isRunning bool) bool {
 	}
 
 	// A node keeps an existing task, even if it would not get a new one.
-	attempt := w.AssignmentOf(version.Slot(slot))
-	if isRunning || isLiveOrStopping(attempt) {
+	task := w.AssignmentOf(version.Slot(slot))
+	if isRunning || isLiveOrStopping(task) {
 		return true
 	}
-	return wantsNewTaskOn(w, version, node, attempt)
+	return wantsNewTaskOn(w, version, node, task)
 }
 
 // isLiveOrStopping reports whether the attempt's task is live or still stopping. The attempt may be nil.
-func isLiveOrStopping(attempt *record.Assignment) bool {
-	if attempt == nil {
+func isLiveOrStopping(task *record.Assignment) bool {
+	if task == nil {
 		return false
 	}
-	return attempt.State.Live() || attempt.State == api.Stopping
+	return task.State.Live() || task.State == api.Stopping
 }
 
-// wantsNewTaskOn reports whether a global job should start a task on a node that has none. The last attempt may be nil.
+// wantsNewTaskOn reports whether a global job should start a task on a node that has none. last is the job's previous
+// task on that node, or nil.
 func wantsNewTaskOn(w *World, job *record.Job, node *Node, last *record.Assignment) bool {
 	if !node.Coordinates() {
 		return false // the node is starting or unreachable
@@ -165,17 +167,17 @@ func (w *World) AwaitsNode(job *record.Job, key record.SlotKey) bool {
 
 // isInBackoff reports whether the job's current version has failed in the slot, and it is too early to retry.
 func isInBackoff(w *World, job *record.Job, key record.SlotKey) bool {
-	attempt := w.AssignmentOf(key)
-	if attempt == nil || attempt.State != api.Failed {
+	task := w.AssignmentOf(key)
+	if task == nil || task.State != api.Failed {
 		return false
 	}
-	if !attempt.IsCurrent(job) {
+	if !task.IsCurrent(job) {
 		return false
 	}
 
 	const meanJitter = 0.5
 	sinceFailure := w.Now.Sub(w.Changed(key))
-	return sinceFailure < bidding.Backoff(attempt.Failures, meanJitter)
+	return sinceFailure < bidding.Backoff(task.Failures, meanJitter)
 }
 
 // AppendAwaitingNode appends the numbers of the job's slots that are ready to be placed, in ascending order. It stops

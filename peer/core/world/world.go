@@ -51,7 +51,7 @@ type World struct {
 
 	// Caches.
 	RankCache   *RankCache                   // the order of nodes for each job; nil to compute it each time
-	Surpluses   map[*record.Job]map[int]bool // the slots beyond MaxPerNode, by job; set it to nil when Slots changes
+	Surpluses   map[*record.Job]map[int]bool // the slots beyond MaxPerNode, by job; set it to nil when AssignmentOf changes
 	workingSets map[*record.Job]api.Bytes    // the results of WorkingSetOf; nil until first needed
 	globalNodes map[int]api.NodeID           // the node of each slot number of global jobs; nil until first needed
 	globalOrder []int                        // the keys of globalNodes, sorted
