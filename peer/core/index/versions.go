@@ -126,7 +126,7 @@ func (r Replaced) Encode(cluster string) ([]byte, error) {
 	for _, version := range r {
 		encoded, err := json.Marshal(version.Job)
 		if err != nil {
-			return nil, fmt.Errorf("encode version %d of job %s: %w", version.Version(), version.Spec.Name, err)
+			return nil, fmt.Errorf("cannot encode version %d of job %s: %w", version.Version(), version.Spec.Name, err)
 		}
 		saved := savedVersion{Stamp: version.Stamp, ETag: version.ETag, Void: version.Void, Record: encoded}
 		file.Versions = append(file.Versions, saved)

@@ -48,7 +48,7 @@ func (a *Address) Record(now time.Time) (gossip.Record, error) {
 func parseAddressKey(key string) (netip.Addr, error) {
 	ip, err := netip.ParseAddr(strings.TrimPrefix(key, AddressPrefix))
 	if err != nil || !ip.Is4() {
-		return netip.Addr{}, fmt.Errorf("%.80q is not the key of a floating address", key)
+		return netip.Addr{}, fmt.Errorf("invalid record key %.80q for a floating address", key)
 	}
 	return ip, nil
 }
@@ -60,7 +60,7 @@ func decodeAddress(r gossip.Record) (*Address, error) {
 	}
 	a := &Address{IP: ip, Stamp: r.Stamp, Removed: r.Removed, By: SignerOf(r)}
 	if err := wire.Unmarshal(r.Value, a); err != nil {
-		return nil, fmt.Errorf("decode %s: %w", r.Key, err)
+		return nil, fmt.Errorf("cannot decode record %s: %w", r.Key, err)
 	}
 	return a, nil
 }

@@ -77,7 +77,7 @@ func parseAnonymousKey(key string) (PinKey, error) {
 	rest, ok := strings.CutPrefix(key, AnonymousPrefix)
 	k, err := ParsePinKey(PinPrefix + rest)
 	if !ok || err != nil {
-		return PinKey{}, fmt.Errorf("%.80q is not the key of a task's anonymous volumes", key)
+		return PinKey{}, fmt.Errorf("invalid record key %.80q for a task's anonymous volumes", key)
 	}
 	return k, nil
 }

@@ -383,10 +383,10 @@ func DecodeAssignment(r gossip.Record) (*Assignment, error) {
 		return nil, err
 	}
 	if !isKnownState(task.State) {
-		return nil, fmt.Errorf("decode %s: state %.40q is unknown to this version of orch", r.Key, task.State)
+		return nil, fmt.Errorf("cannot decode record %s: state %.40q is unknown to this version of orch", r.Key, task.State)
 	}
 	if len(task.Hash) > maxHash {
-		return nil, fmt.Errorf("decode %s: template hash is too long: %d bytes (limit %d)", r.Key, len(task.Hash), maxHash)
+		return nil, fmt.Errorf("cannot decode record %s: template hash is too long: %d bytes (limit %d)", r.Key, len(task.Hash), maxHash)
 	}
 
 	// Clamp numbers that are out of range.

@@ -14,7 +14,7 @@ import (
 func Encode(key string, value any, stamp gossip.Stamp, removed bool, now time.Time) (gossip.Record, error) {
 	b, err := json.Marshal(value)
 	if err != nil {
-		return gossip.Record{}, fmt.Errorf("encode %s: %w", key, err)
+		return gossip.Record{}, fmt.Errorf("cannot encode record %s: %w", key, err)
 	}
 	return gossip.Record{Key: key, Value: b, Stamp: stamp, Removed: removed, Time: now.UnixMilli()}, nil
 }
@@ -28,7 +28,7 @@ func decode[T, K any](r gossip.Record, parseKey func(string) (K, error)) (*T, K,
 
 	value := new(T)
 	if err := wire.Unmarshal(r.Value, value); err != nil {
-		return nil, key, fmt.Errorf("decode %s: %w", r.Key, err)
+		return nil, key, fmt.Errorf("cannot decode record %s: %w", r.Key, err)
 	}
 	return value, key, nil
 }
@@ -46,7 +46,7 @@ func Marshal(r gossip.Record) []byte {
 func Unmarshal(b []byte) (gossip.Record, error) {
 	var r gossip.Record
 	if err := wire.Unmarshal(b, &r); err != nil {
-		return r, fmt.Errorf("decode a record: %w", err)
+		return r, fmt.Errorf("cannot decode a record: %w", err)
 	}
 	return r, r.Check()
 }

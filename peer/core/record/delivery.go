@@ -26,7 +26,7 @@ func ParseDeliveryKey(key string) (DeliveryKey, error) {
 	rest, ok := strings.CutPrefix(key, DeliveryPrefix)
 	name, writer, _ := strings.Cut(rest, "/")
 	if !ok || !api.ValidReceiverName(name) || writer == "" {
-		return DeliveryKey{}, fmt.Errorf("%.80q is not the key of a delivery", key)
+		return DeliveryKey{}, fmt.Errorf("invalid record key %.80q for a notification delivery", key)
 	}
 	return DeliveryKey{name, Writer(writer)}, nil
 }

@@ -48,7 +48,7 @@ func ParseDismissalKey(key string) (DismissalKey, error) {
 	}
 
 	if !hasPrefix || !parsed.hasValidSubject() {
-		return DismissalKey{}, fmt.Errorf("%.80q is not the key of a dismissal", key)
+		return DismissalKey{}, fmt.Errorf("invalid record key %.80q for a dismissed alert", key)
 	}
 	return parsed, nil
 }

@@ -129,7 +129,7 @@ func domainKeyParser(prefix string) func(string) (string, error) {
 	return func(key string) (string, error) {
 		name, ok := strings.CutPrefix(key, prefix)
 		if !ok || !api.ValidDomainName(name) {
-			return "", fmt.Errorf("%.80q does not name a domain", key)
+			return "", fmt.Errorf("invalid record key %.80q for a domain", key)
 		}
 		return name, nil
 	}
@@ -147,7 +147,7 @@ type DomainSettings struct {
 
 // DomainSettingsKind declares the record with the key "domains".
 var DomainSettingsKind = declare(Kind[string, *DomainSettings]{
-	Traits: Traits{Prefix: DomainSettingsKey, Subject: func(string) string { return "the settings of domains" }},
+	Traits: Traits{Prefix: DomainSettingsKey, Subject: func(string) string { return "the domain settings" }},
 	Key:    nameIn[string],
 	Decode: decodeDomainSettings,
 	Restore: func(s *DomainSettings, fresh gossip.Stamp) {

@@ -18,7 +18,7 @@ type Isolation struct {
 
 // IsolationKind declares the record with the key "isolation".
 var IsolationKind = declare(Kind[string, *Isolation]{
-	Traits:  Traits{Prefix: IsolationKey, Subject: func(string) string { return "the isolation of networks" }},
+	Traits:  Traits{Prefix: IsolationKey, Subject: func(string) string { return "the network isolation setting" }},
 	Key:     nameIn[string],
 	Decode:  decodeIsolation,
 	Restore: func(i *Isolation, fresh gossip.Stamp) { i.Stamp = fresh },

@@ -64,12 +64,12 @@ const maxIncarnation = 1 << 62
 func DecodeJob(r gossip.Record, zones Zones) (*Job, error) {
 	job, err := readJobOrTombstone(r)
 	if err != nil {
-		return nil, fmt.Errorf("decode %.80q: %w", r.Key, err)
+		return nil, fmt.Errorf("cannot decode record %.80q: %w", r.Key, err)
 	}
 
 	hasValidName := r.Key == JobKey(job.Spec.Name) && api.ValidJobName(job.Spec.Name)
 	if !hasValidName || r.Stamp.Major > maxIncarnation {
-		return nil, fmt.Errorf("decode %.80q: invalid record for job %.80q", r.Key, job.Spec.Name)
+		return nil, fmt.Errorf("cannot decode record %.80q: job %.80q has an invalid name or creation time", r.Key, job.Spec.Name)
 	}
 
 	job.Spec = job.Spec.Spec() // normalize, and clear the read-only fields
@@ -82,7 +82,7 @@ func DecodeJob(r gossip.Record, zones Zones) (*Job, error) {
 	}
 
 	if err := job.SetDue(zones); err != nil {
-		return nil, fmt.Errorf("decode %.80q: %w", r.Key, err)
+		return nil, fmt.Errorf("cannot decode record %.80q: %w", r.Key, err)
 	}
 	return job, nil
 }

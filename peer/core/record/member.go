@@ -24,7 +24,7 @@ var memberKey = regexp.MustCompile(`^` + MemberPrefix + `12D3KooW[1-9A-HJ-NP-Za-
 // parseMemberKey parses what MemberKey returns.
 func parseMemberKey(key string) (api.NodeID, error) {
 	if !memberKey.MatchString(key) {
-		return "", fmt.Errorf("%.80q is not the key of a node", key)
+		return "", fmt.Errorf("invalid record key %.80q for a node", key)
 	}
 	return api.NodeID(strings.TrimPrefix(key, MemberPrefix)), nil
 }

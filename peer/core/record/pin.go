@@ -56,7 +56,7 @@ func ParsePinKey(key string) (PinKey, error) {
 }
 
 func invalidPinKey(key string) error {
-	return fmt.Errorf("%.80q is not the key of a task's data location", key)
+	return fmt.Errorf("invalid record key %.80q for a task's data location", key)
 }
 
 // Pin ties a slot to the node that has its data in host directories. Only that node takes the slot, for as long as the job mounts

@@ -22,7 +22,7 @@ type ProjectKey struct{ Project, ID string }
 func parseProjectKey(key string) (ProjectKey, error) {
 	project, id, _ := strings.Cut(key[len(PrefixOf(key)):], "/")
 	if !api.ValidProjectName(project) || id == "" {
-		return ProjectKey{}, fmt.Errorf("%.80q is not the key of a project record", key)
+		return ProjectKey{}, fmt.Errorf("invalid record key %.80q for a project", key)
 	}
 	return ProjectKey{project, id}, nil
 }
@@ -119,7 +119,7 @@ func decodeReleasedJob(r gossip.Record) (*ReleasedJob, error) {
 		return nil, err
 	}
 	if job.Format > Format {
-		return nil, fmt.Errorf("decode %s: unsupported format %d (this version of orch reads up to %d)", r.Key, job.Format, Format)
+		return nil, fmt.Errorf("cannot decode record %s: unsupported format %d (this version of orch reads up to %d)", r.Key, job.Format, Format)
 	}
 	job.Key = key
 	job.Stamp = r.Stamp

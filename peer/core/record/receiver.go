@@ -69,10 +69,10 @@ func (r *Receiver) Record(now time.Time) (gossip.Record, error) {
 func decodeReceiver(rec gossip.Record) (*Receiver, error) {
 	r := blankReceiver(rec)
 	if r == nil {
-		return nil, fmt.Errorf("%.80q is not the key of a receiver", rec.Key)
+		return nil, fmt.Errorf("invalid record key %.80q for a notification receiver", rec.Key)
 	}
 	if err := wire.Unmarshal(rec.Value, r); err != nil {
-		return nil, fmt.Errorf("decode %s: %w", rec.Key, err)
+		return nil, fmt.Errorf("cannot decode record %s: %w", rec.Key, err)
 	}
 	return r, nil
 }

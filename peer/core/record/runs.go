@@ -53,7 +53,7 @@ func (r *Runs) Record(now time.Time) (gossip.Record, error) {
 	for {
 		value, err := json.Marshal(r)
 		if err != nil {
-			return gossip.Record{}, fmt.Errorf("encode the earlier runs of %s: %w", r.Job, err)
+			return gossip.Record{}, fmt.Errorf("cannot encode the run history of job %s: %w", r.Job, err)
 		}
 		if len(value) <= gossip.MaxValue {
 			return gossip.Record{

@@ -131,14 +131,14 @@ func (s *Secret) fitsInRecord(now time.Time) bool {
 func DecodeSecret(r gossip.Record) (*Secret, error) {
 	name := strings.TrimPrefix(r.Key, SecretPrefix)
 	if err := api.CheckSecretName(name); err != nil {
-		return nil, fmt.Errorf("%.80q is not the key of a secret", r.Key)
+		return nil, fmt.Errorf("invalid record key %.80q for a secret", r.Key)
 	}
 
 	// The value of a removed secret need not be readable.
 	secret := &Secret{}
 	err := secret.unmarshal(r.Value)
 	if err != nil && !r.Removed {
-		return nil, fmt.Errorf("decode %s: %w", r.Key, err)
+		return nil, fmt.Errorf("cannot decode record %s: %w", r.Key, err)
 	}
 
 	secret.Name = name
@@ -172,7 +172,7 @@ func splitSealed(sealed []byte, values []SealedValue) error {
 	for i := range values {
 		length := values[i].Length
 		if length < 0 || length > len(rest) {
-			return errors.New("a value is truncated")
+			return errors.New("secret value is truncated")
 		}
 		values[i].Sealed = slices.Clip(rest[:length])
 		rest = rest[length:]

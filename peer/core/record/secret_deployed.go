@@ -38,7 +38,7 @@ func parseDeployedKey(key string) (DeployedKey, error) {
 			return parsed, nil
 		}
 	}
-	return DeployedKey{}, fmt.Errorf("%.80q is not the key of a deployed value", key)
+	return DeployedKey{}, fmt.Errorf("invalid record key %.80q for a deployed secret value", key)
 }
 
 // Deployed is the record of a secret value sent by a deploy. A job of the project that refers to this version stays pinned to it until a
@@ -97,11 +97,11 @@ func DecodeDeployed(r gossip.Record) (*Deployed, error) {
 
 	header, sealed, _ := bytes.Cut(r.Value, []byte("\n"))
 	if err := wire.Unmarshal(header, deployed); err != nil {
-		return nil, fmt.Errorf("decode %.200q: %w", r.Key, err)
+		return nil, fmt.Errorf("cannot decode record %.200q: %w", r.Key, err)
 	}
 	truncated := len(sealed) == 0 || deployed.Value.Length != len(sealed)
 	if truncated || deployed.Value.Version != key.Version {
-		return nil, fmt.Errorf("decode %.200q: value is truncated or has the wrong version", r.Key)
+		return nil, fmt.Errorf("cannot decode record %.200q: value is truncated or has the wrong version", r.Key)
 	}
 
 	deployed.Value.Sealed = sealed

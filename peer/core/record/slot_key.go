@@ -60,4 +60,4 @@ func ParseSlotKey(key string) (SlotKey, error) {
 	return parsed, nil
 }
 
-func invalidSlotKey(key string) error { return fmt.Errorf("%.80q is not the key of a slot", key) }
+func invalidSlotKey(key string) error { return fmt.Errorf("invalid record key %.80q for a task", key) }

@@ -54,7 +54,7 @@ func (t *Token) Record(now time.Time) (gossip.Record, error) {
 func DecodeToken(r gossip.Record) (*Token, error) {
 	t := blankToken(r)
 	if t == nil {
-		return nil, fmt.Errorf("%.80q is not the key of a token", r.Key)
+		return nil, fmt.Errorf("invalid record key %.80q for a token", r.Key)
 	}
 	if r.Removed {
 		return t, nil

@@ -26,7 +26,7 @@ func ParseVolumeKey(key string) (VolumeKey, error) {
 	rest, hasPrefix := strings.CutPrefix(key, VolumePrefix)
 	name, engine, _ := strings.Cut(rest, "/")
 	if !hasPrefix || !api.ValidVolumeName(name) || !ValidEngine(engine) {
-		return VolumeKey{}, fmt.Errorf("%.80q is not the key of a volume", key)
+		return VolumeKey{}, fmt.Errorf("invalid record key %.80q for a volume", key)
 	}
 	return VolumeKey{Name: name, Engine: engine}, nil
 }

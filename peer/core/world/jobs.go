@@ -146,7 +146,7 @@ func imagesIn(value []byte) ([]string, error) {
 		return nil, err
 	}
 	if decoded.Spec.Image == "" {
-		return nil, fmt.Errorf("this version of orch finds no image in the job's record")
+		return nil, fmt.Errorf("the job's record has no image field that this version of orch can read")
 	}
 
 	var images []string
