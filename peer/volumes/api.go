@@ -44,7 +44,7 @@ func (m *Manager) volumes(ctx context.Context, name string) ([]api.VolumeCopy, e
 	named, err := status.Volumes(m.state.View(), name)
 	m.addDetails(ctx, name, named)
 
-	// Anonymous volumes have no volume record, so the table's "not found" does not apply to them.
+	// Anonymous volumes have no volume record, so "not found" does not apply to them.
 	if len(anonymous) > 0 && api.CodeOf(err) == api.VolumeNotFound {
 		err = nil
 	}
@@ -55,7 +55,7 @@ func (m *Manager) volumes(ctx context.Context, name string) ([]api.VolumeCopy, e
 // only if the listing is for a single volume, whose name is given.
 func (m *Manager) addDetails(ctx context.Context, name string, entries []api.VolumeCopy) {
 	m.addSnapshotTimes(ctx, entries)
-	m.checkDiverged(ctx, entries)
+	m.addSetAsideStatus(ctx, entries)
 	m.noteMissingPrimaries(ctx, entries)
 	status.AdviseOnVolumes(m.state.View(), entries)
 	status.NameDirectories(m.state.View(), entries)
@@ -96,7 +96,7 @@ func (m *Manager) CreateVolume(ctx context.Context, creation api.VolumeCreation)
 
 	// The cluster already knew the volume: it was expected after a restore, was lost, or has been on the target all along.
 	if hadPrimary {
-		return m.adoptedVolume(ctx, creation.Name, target, nodeWithNewerData)
+		return m.listAdoptedVolume(ctx, creation.Name, target, nodeWithNewerData)
 	}
 	return m.Volume(ctx, creation.Name)
 }
@@ -108,7 +108,7 @@ func (m *Manager) RemoveVolume(ctx context.Context, name, node string) ([]api.Vo
 	if err != nil {
 		return nil, err
 	}
-	if err := m.state.May(ctx, ownsVolume, name); err != nil {
+	if err := m.state.May(ctx, checkVolumeOwner, name); err != nil {
 		return nil, err
 	}
 
@@ -126,7 +126,7 @@ func (m *Manager) RemoveVolume(ctx context.Context, name, node string) ([]api.Vo
 		return removed, nil
 	}
 
-	written, err := m.writeRemoval(ctx, name, m.removalOf(name, nodeID, entries))
+	written, err := m.writeRemoval(ctx, name, m.removalBuilder(name, nodeID, entries))
 	if err != nil {
 		return nil, err
 	}
@@ -136,8 +136,8 @@ func (m *Manager) RemoveVolume(ctx context.Context, name, node string) ([]api.Vo
 // A recordBuilder builds the records for one attempt of a write to the table.
 type recordBuilder = func(*core.Core, time.Time) ([]gossip.Record, error)
 
-// writeRemoval writes the records that remove a volume. The write is retried after a conflict, and the result has the
-// records of all attempts.
+// writeRemoval marks a volume as removed in the cluster state, and retries if another node writes at the same time. It
+// returns the records that build produced in all attempts.
 func (m *Manager) writeRemoval(ctx context.Context, name string, build recordBuilder) ([]gossip.Record, error) {
 	var written []gossip.Record
 	_, err := m.state.WriteRecords(ctx, "volume "+name, func(c *core.Core, now time.Time) ([]gossip.Record, error) {
@@ -155,7 +155,8 @@ func (m *Manager) writeRemoval(ctx context.Context, name string, build recordBui
 	return written, err
 }
 
-// entriesWithRecord filters the entries of a volume in place. It keeps each entry whose record is among the records.
+// entriesWithRecord narrows the listing of a volume to the entries that the given records refer to. This shows the user
+// what a removal has affected. It reuses the entries slice.
 func entriesWithRecord(name string, entries []api.VolumeCopy, records []gossip.Record) []api.VolumeCopy {
 	recorded := map[string]bool{}
 	for _, rec := range records {
@@ -164,17 +165,17 @@ func entriesWithRecord(name string, entries []api.VolumeCopy, records []gossip.R
 
 	kept := entries[:0]
 	for _, entry := range entries {
-		key := record.VolumeKey{Name: name, Engine: entry.Engine}
-		if recorded[key.Record()] {
+		recordKey := record.VolumeKey{Name: name, Engine: entry.Engine}.Record()
+		if recorded[recordKey] {
 			kept = append(kept, entry)
 		}
 	}
 	return kept
 }
 
-// removalOf returns a function that builds the records to remove a volume from the given node, or from all nodes if
+// removalBuilder returns a function that builds the records to remove a volume from the given node, or from all nodes if
 // node is empty.
-func (m *Manager) removalOf(name string, node api.NodeID, entries []api.VolumeCopy) recordBuilder {
+func (m *Manager) removalBuilder(name string, node api.NodeID, entries []api.VolumeCopy) recordBuilder {
 	// A user who removes one copy has not agreed to lose data. If the copy has writes that exist nowhere else, withdraw
 	// it instead, which preserves the data in a new volume.
 	if diverged := m.divergedReplicaOn(name, node, entries); diverged != nil {
@@ -241,9 +242,9 @@ func findEntry(entries []api.VolumeCopy, name string, node api.NodeID) *api.Volu
 	return nil
 }
 
-// checkDiverged updates the entries of set-aside volumes, which preserve data that would otherwise have been overwritten. It asks all nodes
-// which of these volumes no longer match their records. Entries that a job uses are left unchanged.
-func (m *Manager) checkDiverged(ctx context.Context, entries []api.VolumeCopy) {
+// addSetAsideStatus corrects a volume listing for the volumes in which orch has saved data instead of overwriting it. It
+// asks the nodes whether such a volume has since disappeared or been filled. Entries that a job uses are left unchanged.
+func (m *Manager) addSetAsideStatus(ctx context.Context, entries []api.VolumeCopy) {
 	w := m.state.View()
 	isSetAside := func(entry api.VolumeCopy) bool { return status.IsAside(w, entry) }
 	if !slices.ContainsFunc(entries, isSetAside) {
@@ -261,13 +262,14 @@ func (m *Manager) checkDiverged(ctx context.Context, entries []api.VolumeCopy) {
 	}
 }
 
-// adoptedVolume lists a volume that a node has just adopted, after the volume was lost or the cluster was restored from a backup. The entry
-// of that node gets a warning if tasks will find no data there, or if nodeWithNewerData is not empty.
-func (m *Manager) adoptedVolume(ctx context.Context, name string, node api.Node, nodeWithNewerData string) ([]api.VolumeCopy, error) {
+// listAdoptedVolume builds the response to CreateVolume when a node's volume has replaced a missing one. It lists the
+// volume on all nodes. The entry of that node warns if the volume is empty, is only a copy, or is older than the data on
+// nodeWithNewerData.
+func (m *Manager) listAdoptedVolume(ctx context.Context, name string, node api.Node, nodeWithNewerData string) ([]api.VolumeCopy, error) {
 	engine := m.state.View().Node(node.ID).Engine()
 	adopted := m.waitForRecord(ctx, record.VolumeKey{Name: name, Engine: engine})
 
-	entries, err := m.Volume(ctx, name)
+	entries, err := m.Volume(ctx, name) // an error is returned with the entries
 	if adopted == nil {
 		return entries, err
 	}
@@ -296,8 +298,8 @@ func (m *Manager) adoptedVolume(ctx context.Context, name string, node api.Node,
 	return entries, err
 }
 
-// waitForRecord waits for the record of a new volume to arrive by gossip, and returns it. After a timeout, the result
-// is nil or the record of a removed volume.
+// waitForRecord waits until this node learns of a volume that was just created, and returns the volume's record. On
+// timeout it returns whatever this node has: nil, or a record that is marked as removed.
 func (m *Manager) waitForRecord(ctx context.Context, key record.VolumeKey) *record.Volume {
 	ctx, cancel := context.WithTimeout(ctx, state.EngineWait)
 	defer cancel()
@@ -324,15 +326,15 @@ func (m *Manager) noteMissingPrimaries(ctx context.Context, entries []api.Volume
 	active, _ := m.alerter.Alerts(ctx) // on failure, the entries merely lack their explanations
 	for _, alert := range active {
 		for i, entry := range entries {
-			if entry.Reason == "" && reportsMissingPrimary(alert, entry) {
+			if entry.Reason == "" && isMissingPrimaryAlert(alert, entry) {
 				entries[i].Reason = alert.Message
 			}
 		}
 	}
 }
 
-// reportsMissingPrimary reports whether the alert says that the entry's volume is missing from its primary.
-func reportsMissingPrimary(alert api.Alert, entry api.VolumeCopy) bool {
+// isMissingPrimaryAlert reports whether the alert says that the entry's volume is missing from its primary.
+func isMissingPrimaryAlert(alert api.Alert, entry api.VolumeCopy) bool {
 	if alert.Kind != api.AlertCopyMissing {
 		return false
 	}
@@ -341,9 +343,9 @@ func reportsMissingPrimary(alert api.Alert, entry api.VolumeCopy) bool {
 	return entry.Used && entry.Name == alert.Volume && entry.NodeName == alert.Node
 }
 
-// ownsVolume returns an error if a named volume belongs to a project that the API token does not cover. Anonymous volumes pass this check,
-// because they have no record and belong to their job.
-func ownsVolume(cluster *rights.Cluster, token api.Token, name string) error {
+// checkVolumeOwner returns an error if a named volume belongs to a project that the API token does not cover. Anonymous
+// volumes pass this check, because they have no record and belong to their job.
+func checkVolumeOwner(cluster *rights.Cluster, token api.Token, name string) error {
 	if _, named := cluster.Volumes[name]; !named {
 		return nil
 	}

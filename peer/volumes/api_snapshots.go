@@ -65,7 +65,7 @@ func (m *Manager) restoreVolume(ctx context.Context, creation api.VolumeCreation
 
 	created, err := m.Volume(ctx, creation.Name)
 	for i := range created {
-		created[i].Shows = &snapshotTime
+		created[i].Shows = &snapshotTime // tells the user which snapshot was restored
 	}
 	return created, err
 }

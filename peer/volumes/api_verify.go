@@ -46,7 +46,7 @@ func (m *Manager) replicasToVerify(ctx context.Context, name, node string) ([]ap
 	if !api.ValidVolumeName(name) {
 		return nil, api.Errorf(api.VolumeNotFound, "invalid volume name %.80q", name)
 	}
-	if err := m.state.May(ctx, ownsVolume, name); err != nil {
+	if err := m.state.May(ctx, checkVolumeOwner, name); err != nil {
 		return nil, err
 	}
 
@@ -127,13 +127,13 @@ func (m *Manager) verifyReplica(ctx context.Context, entry api.VolumeCopy, repor
 
 	if err != nil || !latest.State.Final() {
 		latest.State = api.CopyUnverified
-		latest.Reason = whyUnverified(entry.NodeName, err)
+		latest.Reason = describeVerifyFailure(entry.NodeName, err)
 	}
 	return report(latest)
 }
 
-// whyUnverified explains why a verification on a node has no result, given the error of the request, if any.
-func whyUnverified(node string, err error) string {
+// describeVerifyFailure explains why a verification on a node has no result, given the error of the request, if any.
+func describeVerifyFailure(node string, err error) string {
 	if err == nil {
 		return "the node did not report a result"
 	}
@@ -143,9 +143,9 @@ func whyUnverified(node string, err error) string {
 	return err.Error()
 }
 
-// unverifiedNote returns a warning if a migration will use the target's existing copy without verifying it first. That happens when the
-// source or the target runs a release that cannot verify copies. Otherwise it returns "".
-func (m *Manager) unverifiedNote(ctx context.Context, source volumes.Source, target api.NodeID) string {
+// skippedVerificationWarning returns a warning if a migration will use the target's existing copy without verifying it
+// first. That happens when the source or the target runs a release that cannot verify copies. Otherwise it returns "".
+func (m *Manager) skippedVerificationWarning(ctx context.Context, source volumes.Source, target api.NodeID) string {
 	if !m.hasReplicaOn(source.Volumes[0], target) {
 		return ""
 	}

@@ -21,12 +21,12 @@ func (m *Manager) BidFacts(ctx context.Context, call bidding.Call) core.LocalFac
 		facts.Findings.Incomplete = []string{name}
 	}
 	facts.Findings.Empty = m.unfilledVolumes(ctx, call)
-	facts.FoundVolumes, facts.Findings.Writers = m.foundVolumes(ctx, call)
+	facts.FoundVolumes, facts.Findings.Writers = m.findLeftoverVolumes(ctx, call)
 	return facts
 }
 
-// countUnrecordedVolumes counts the named volumes of the auctioned job that exist on this node's engine but have no
-// record in the table.
+// countUnrecordedVolumes counts the volumes that already exist on this node although the cluster has no record of them. It
+// considers only the named volumes of the job that is being scheduled.
 func (m *Manager) countUnrecordedVolumes(ctx context.Context, driver runtime.Driver, call bidding.Call) int {
 	volumeDriver, ok := driver.(runtime.VolumeDriver)
 	if !ok || len(call.Job.Volumes) == 0 {
@@ -34,10 +34,10 @@ func (m *Manager) countUnrecordedVolumes(ctx context.Context, driver runtime.Dri
 	}
 
 	var unrecorded []string
-	var tableLost bool
+	var clusterStateLost bool
 	m.state.Read(func(c *core.Core) {
 		unrecorded = c.Volumes.NewVolumes(call)
-		tableLost = c.Table.Loss() != nil
+		clusterStateLost = c.Table.Loss() != nil
 	})
 	if len(unrecorded) == 0 {
 		return 0
@@ -53,8 +53,8 @@ func (m *Manager) countUnrecordedVolumes(ctx context.Context, driver runtime.Dri
 		if slices.Contains(missing, name) {
 			continue
 		}
-		// After a loss of the table, a local copy does not count, because its primary is on another node.
-		if tableLost && m.isReplica(ctx, name) {
+		// If the cluster state was lost, a local copy does not count, because its primary is on another node.
+		if clusterStateLost && m.isReplica(ctx, name) {
 			continue
 		}
 		count++
@@ -62,8 +62,9 @@ func (m *Manager) countUnrecordedVolumes(ctx context.Context, driver runtime.Dri
 	return count
 }
 
-// missingReplica returns the name of a volume whose copy an auctioned task reads, but which has no usable copy on this
-// node. It returns "" if at least one of the offered slots has all the copies that it needs.
+// missingReplica checks whether this node can run tasks that read the local copy of a volume, such as backups. It returns
+// "" if at least one of the tasks being scheduled has all its copies here. Otherwise it names a volume whose copy is
+// missing or unusable.
 func (m *Manager) missingReplica(ctx context.Context, call bidding.Call) string {
 	var missing string
 	for _, slot := range call.Slots {
@@ -104,30 +105,30 @@ func (m *Manager) isReplica(ctx context.Context, name string) bool {
 	return err == nil && !snapshotTime.IsZero()
 }
 
-// unfilledVolumes lists the volumes of the offered slots that are still waiting for their data. Such a volume used to
-// hold data, was empty when this node adopted it, and still contains no files.
+// unfilledVolumes lists the volumes that a user must fill before the tasks being scheduled can start here. Each is an
+// empty replacement for a volume that used to have data.
 func (m *Manager) unfilledVolumes(ctx context.Context, call bidding.Call) []string {
 	if len(call.Job.Volumes) == 0 {
 		return nil
 	}
 
-	adoptedEmpty := state.Get(m.state, func(c *core.Core) []string { return c.Volumes.ToBeFilled(call) })
+	replacements := state.Get(m.state, func(c *core.Core) []string { return c.Volumes.ToBeFilled(call) })
 
 	var unfilled []string
-	for _, name := range adoptedEmpty {
-		if m.isUnfilled(ctx, name) {
+	for _, name := range replacements {
+		if m.lacksData(ctx, name) {
 			unfilled = append(unfilled, name)
 		}
 	}
 	return unfilled
 }
 
-// isUnfilled reports whether this node has neither files nor a complete copy of the named volume.
-func (m *Manager) isUnfilled(ctx context.Context, name string) bool {
+// lacksData reports whether this node has no data for the named volume: no files in it, and no complete copy beside it.
+func (m *Manager) lacksData(ctx context.Context, name string) bool {
 	driver := state.DriverWith[runtime.VolumeDriver](m.state)
 	contents, err := m.contentsOf(ctx, driver, api.NamedVolume(name, ""))
 	if err != nil {
-		// An unreadable volume counts as unfilled, so that no task starts without its data.
+		// An unreadable volume counts as empty, so that no task starts without its data.
 		return true
 	}
 
@@ -138,18 +139,19 @@ func (m *Manager) isUnfilled(ctx context.Context, name string) bool {
 	return contents == volumes.NoData
 }
 
-// foundVolumes looks for data that an earlier cluster left on this node in the volumes of an auctioned job. The caller must fill in the
-// engine of each result. The writers map gives, by volume name, a running container that may still write to the volume.
-func (m *Manager) foundVolumes(ctx context.Context, call bidding.Call) (found []bidding.FoundVolume, writers map[string]string) {
+// findLeftoverVolumes looks for data that an earlier cluster left on this node, in the volumes of a job that is being
+// scheduled. The caller must fill in the engine of each result. If a running container may still write to a volume,
+// writers maps the volume's name to that container.
+func (m *Manager) findLeftoverVolumes(ctx context.Context, call bidding.Call) (found []bidding.FoundVolume, writers map[string]string) {
 	if len(call.Job.Volumes) == 0 {
 		return nil, nil
 	}
 
 	var names []string
-	var tableLost bool
+	var clusterStateLost bool
 	m.state.Read(func(c *core.Core) {
 		names = c.Volumes.Unrecorded(call)
-		tableLost = c.Table.Loss() != nil
+		clusterStateLost = c.Table.Loss() != nil
 	})
 
 	writers = map[string]string{}
@@ -157,22 +159,23 @@ func (m *Manager) foundVolumes(ctx context.Context, call bidding.Call) (found []
 		// An error can be ignored, because the inspector repeats the search in the background.
 		leftover, _ := m.findEarlierData(ctx, name, bidScanLimit)
 
-		// After a loss of the table, a copy belongs to this cluster. Skip it, because it is no newer than its primary.
-		isOwnCopy := tableLost && leftover.Replica
+		// If the cluster state was lost, a copy belongs to this cluster. Skip it, because it is no newer than its primary.
+		isOwnCopy := clusterStateLost && leftover.Replica
 		if leftover.hasData() && !isOwnCopy {
 			found = append(found, bidding.FoundVolume{Volume: name, Replica: leftover.Replica, Changed: leftover.Changed})
 		}
 
-		// After a loss of the table, the writer is a task of this cluster, which stops when its job is created again.
-		if leftover.Writer != "" && !tableLost {
+		// If the cluster state was lost, the writer is a task of this cluster, which stops when its job is created again.
+		if leftover.Writer != "" && !clusterStateLost {
 			writers[name] = leftover.Writer
 		}
 	}
 	return found, writers
 }
 
-// RefuseAward refuses an award whose tasks would mount another cluster's data, so that the tasks wait instead of failing repeatedly.
-// Otherwise it returns nil. The check queries the engine, which is too slow for a bid.
+// RefuseAward checks the tasks that the scheduler has just given to this node. It returns a refusal if they would mount
+// another cluster's data, so that they wait instead of failing repeatedly. The check queries the container engine, so it
+// is too slow to run before the node is chosen.
 func (m *Manager) RefuseAward(ctx context.Context, jobName string, award bidding.Award) *api.Refusal {
 	job := state.Get(m.state, func(c *core.Core) *record.Job { return c.Table.Job(jobName) })
 	if job == nil || len(job.Spec.Volumes) == 0 {
@@ -189,12 +192,12 @@ func (m *Manager) RefuseAward(ctx context.Context, jobName string, award bidding
 	defer cancel()
 
 	// An error is ignored, because the check is repeated when the task starts.
-	conflict, _ := m.whyUsedByOtherCluster(ctx, mounts)
+	conflict, _ := m.findClusterConflict(ctx, mounts)
 	return core.RefuseInUse(conflict)
 }
 
-// LostVolumes returns the named volumes that are expected for the given slots of a job but are missing from this node's engine. If the
-// engine does not respond, no volume is reported as lost.
+// LostVolumes returns the named volumes that some tasks of a job need to find on this node, but that the container engine
+// does not have. The slots are the indexes of those tasks. If the engine does not respond, no volume is reported as lost.
 func (m *Manager) LostVolumes(ctx context.Context, jobName string, slots []int) []string {
 	var expected []string
 	var job *record.Job

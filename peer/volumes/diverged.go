@@ -35,9 +35,9 @@ func (m *Manager) recordDiverged(ctx context.Context, r aside.Record) error {
 	return err
 }
 
-// serveCheckDiverged lists this node's set-aside volumes that no longer match their records. These volumes preserve
-// data that would otherwise have been overwritten. No record is changed, because a missing volume reappears
-// if the engine merely started without its disk.
+// serveCheckDiverged checks the volumes in which this node has saved data instead of overwriting it. It lists those that
+// have disappeared or been filled since they were recorded. It changes no record, because a volume may be missing only
+// until its disk is mounted.
 func (m *Manager) serveCheckDiverged(ctx context.Context, _ rpc.Empty) (rpc.VolumesResponse, error) {
 	var resp rpc.VolumesResponse
 	if !m.canCopy {
@@ -61,8 +61,8 @@ func (m *Manager) serveCheckDiverged(ctx context.Context, _ rpc.Empty) (rpc.Volu
 	return resp, nil
 }
 
-// setAsideMismatch describes a set-aside volume that is missing, or that has data although its record says otherwise.
-// It returns nil in all other cases.
+// setAsideMismatch compares a volume of saved data with its record. It returns a note for the user if the volume is gone,
+// or if it has data but is not recorded as filled. Otherwise it returns nil.
 func (m *Manager) setAsideMismatch(ctx context.Context, volume *record.Volume) *reason.Reason {
 	empty, err := m.replicator.IsEmpty(ctx, volume.Key.Name)
 	if errors.Is(err, runtime.ErrNoVolume) {

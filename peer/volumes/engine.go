@@ -44,8 +44,8 @@ func (m *Manager) watchEngine(ctx context.Context) {
 	}
 }
 
-// compareIfDue compares this node's engine with the engines that report the same id, if the core requests that. It
-// returns the pause before the next check.
+// compareIfDue runs one check for a cloned container engine, if a check is due. Nodes that report the same engine id
+// either share an engine or run on cloned hosts. It returns how long to wait before the next call.
 func (m *Manager) compareIfDue(ctx context.Context, driver runtime.EngineRenamer) time.Duration {
 	var comparison *core.Comparison
 	var pause time.Duration
@@ -103,10 +103,11 @@ func (m *Manager) compareEngines(ctx context.Context, driver runtime.EngineRenam
 	if err := addLocalIncarnations(ctx, driver, comparison); err != nil {
 		return err
 	}
-	return m.splitEngine(ctx, driver, comparison, newID, keeper)
+	return m.separateClonedEngine(ctx, driver, comparison, newID, keeper)
 }
 
-// addLocalIncarnations stores in comparison.Here the incarnation of each compared volume that the local engine has.
+// addLocalIncarnations fills in comparison.LocalVolumes. For each compared volume that exists on this node, it stores the
+// incarnation: the number with which orch labelled the volume when creating it.
 func addLocalIncarnations(ctx context.Context, driver runtime.VolumeDriver, comparison *core.Comparison) error {
 	missing, err := driver.LostVolumes(ctx, comparison.Volumes)
 	if err != nil {
@@ -119,7 +120,8 @@ func addLocalIncarnations(ctx context.Context, driver runtime.VolumeDriver, comp
 		}
 
 		// The volume exists, so MakeVolume only looks it up.
-		volume, err := driver.MakeVolume(ctx, api.Volume{Type: "volume", Source: name}, 0)
+		const noIncarnation = 0
+		volume, err := driver.MakeVolume(ctx, api.Volume{Type: "volume", Source: name}, noIncarnation)
 		if err != nil {
 			return err
 		}
@@ -195,9 +197,11 @@ func (m *Manager) serveCompareEngine(ctx context.Context, req rpc.EngineRequest)
 	return listExisting(ctx, driver, req.Volumes)
 }
 
-// splitEngine gives a cloned container engine a new id, and moves the records of its volumes to that id. The keeper is the node whose
-// engine retains the old id. If the split is interrupted, either the next comparison repeats it, or some volumes are listed twice.
-func (m *Manager) splitEngine(
+// separateClonedEngine gives this node's container engine a new id, because it is a clone of the engine of the node
+// keeper. The records of the local volumes move to the new id.
+//
+// After an interruption, either the next comparison starts over, or some volumes stay listed under both ids.
+func (m *Manager) separateClonedEngine(
 	ctx context.Context, driver runtime.EngineRenamer, comparison *core.Comparison, newID string, keeper api.NodeID,
 ) error {
 	m.engineMu.Lock()

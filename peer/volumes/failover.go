@@ -25,8 +25,8 @@ func (m *Manager) askReplicas(ctx context.Context, e *effect.AskReplicas) error 
 	return ctx.Err()
 }
 
-// readSnapshotTime reads the common snapshot time of this node's copies of the volumes, and checks the copies for damage. The results are
-// stored in the effect. A zero time means that there is no complete common snapshot.
+// readSnapshotTime finds out how recent this node's copies of e.Volumes are, and whether they are damaged. It sets
+// e.SnapshotTime and e.Damaged. The time is zero unless all copies have the same complete snapshot.
 func (m *Manager) readSnapshotTime(ctx context.Context, e *effect.ReadSnapshotTime) error {
 	if !m.canCopy {
 		return nil
@@ -78,8 +78,8 @@ func (m *Manager) serveReplicaState(ctx context.Context, req rpc.VolumesRequest)
 	return rpc.EncodeReplicaState(result), nil
 }
 
-// promoteReplicas turns the copies of the volumes into primaries, and stores their snapshot time in the effect. It acts on the node that
-// the effect names, or on this node by default.
+// promoteReplicas turns a node's copies of e.Volumes into writable volumes, and sets e.SnapshotTime to the time of their
+// data. The node is e.On, or this node if e.On is empty.
 func (m *Manager) promoteReplicas(ctx context.Context, e *effect.PromoteReplicas) (err error) {
 	if e.On != "" {
 		e.SnapshotTime, err = m.promoteOn(ctx, e.On, rpc.PromoteRequest{Volumes: e.Volumes, Damaged: e.Damaged})

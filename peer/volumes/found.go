@@ -49,8 +49,8 @@ func (m *Manager) findEarlierData(ctx context.Context, name string, scanLimit in
 	return m.describeEarlierData(ctx, name, files, contents, scanLimit)
 }
 
-// describeEarlierData describes a volume in which leftover data was found. It dates a plain volume by its files, and a
-// copy by its snapshot.
+// describeEarlierData describes the data that an earlier cluster left in a volume. The time of the last change comes from
+// the files, or from the snapshot time if only a copy is left.
 func (m *Manager) describeEarlierData(
 	ctx context.Context, name string, files runtime.VolumeFiles, contents volumes.Contents, scanLimit int,
 ) (foundVolume, error) {

@@ -38,8 +38,8 @@ func (s cachedScan) isDue() bool {
 	return s.hasData() && !time.Now().Before(s.nextScan)
 }
 
-// checkEarlierClusterData reports the volumes that belong on another engine, but for which this node has leftover data
-// from an earlier cluster. Results are cached by volume name.
+// checkEarlierClusterData looks for data that an earlier cluster left on this node, while this cluster keeps a volume of
+// the same name elsewhere. It returns one alert condition per volume.
 func (in *inspector) checkEarlierClusterData(ctx context.Context, w *world.World, cache map[string]cachedScan) []alerts.Condition {
 	names := alerts.VolumesElsewhere(w)
 	in.refreshScans(ctx, names, cache)

@@ -10,8 +10,8 @@ import (
 	"github.com/exitae337/orchestergo/runtime"
 )
 
-// checkAnonymousVolumes reports the anonymous volumes on this node whose data was left behind by a task or is not copied. It queries the
-// engine only once nextQuery has passed, and then advances that time. Between queries, or if a query fails, it returns the previous result.
+// checkAnonymousVolumes is a rate-limited call of anonymousConditions, which finds the anonymous volumes that need an
+// alert. Before *nextQuery, or if the call fails, it returns the previous result. A successful call advances *nextQuery.
 func (in *inspector) checkAnonymousVolumes(ctx context.Context, w *world.World, nextQuery *time.Time) []alerts.Condition {
 	if !alerts.MayHaveLeftData(w) && len(alerts.Uncopied(w)) == 0 {
 		return nil
@@ -31,8 +31,8 @@ func (in *inspector) checkAnonymousVolumes(ctx context.Context, w *world.World, 
 	return found
 }
 
-// anonymousConditions returns a condition for each anonymous volume on this node that is not copied to other nodes, or
-// that its task has left behind. Volumes without files are skipped.
+// anonymousConditions finds the anonymous volumes on this node that need an alert. There are two kinds: volumes that are
+// not copied to other nodes, and volumes that their task has left behind. Volumes without files are skipped.
 func (m *Manager) anonymousConditions(ctx context.Context, w *world.World) ([]alerts.Condition, error) {
 	var conditions []alerts.Condition
 	for _, fact := range alerts.Uncopied(w) {
@@ -43,7 +43,7 @@ func (m *Manager) anonymousConditions(ctx context.Context, w *world.World) ([]al
 	}
 
 	driver := state.DriverWith[runtime.VolumeDriver](m.state)
-	anonymous, err := driver.TaskVolumes(ctx)
+	anonymous, err := driver.TaskVolumes(ctx) // an error is returned with the conditions found so far
 	for _, volume := range anonymous {
 		fact, leftBehind := alerts.LeftDataIn(w, volume)
 		if !leftBehind || m.hasNoFile(ctx, volume.Name) {

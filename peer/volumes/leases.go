@@ -57,8 +57,8 @@ func callEach[Req, Resp any](ctx context.Context, m *Manager, op rpc.Op[Req, Res
 	return out
 }
 
-// serveLeaseRequests grants the calling node the leases that the core allows. It responds only after the underlying
-// records are on disk, so that they survive a restart.
+// serveLeaseRequests votes on another node's requests for leases, which allow it to write to volumes for a limited time.
+// It flushes the cluster state to disk before responding, so that the basis of the vote survives a restart.
 func (m *Manager) serveLeaseRequests(ctx context.Context, req rpc.LeasesRequest) (rpc.LeasesResponse, error) {
 	var granted []string
 	m.state.Update(func(c *core.Core) { granted = c.Volumes.Grant(rpc.From(ctx), req.Requests, time.Now()) })

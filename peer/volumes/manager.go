@@ -78,15 +78,15 @@ func New(s *state.State, tunnels *tunnel.Tunnel, alerter Alerter) *Manager {
 	m.inspector = m.newInspector()
 	m.loadMounts()
 	if m.canCopy {
-		m.openCopying(files, tunnels)
+		m.setUpTransfers(files, tunnels)
 	}
 
 	m.registerHandlers()
 	return m
 }
 
-// openCopying sets up the replication, migration and verification of named volumes, and starts accepting volume data from other nodes.
-func (m *Manager) openCopying(driver runtime.FilesDriver, tunnels *tunnel.Tunnel) {
+// setUpTransfers sets up the replication, migration and verification of named volumes, and starts accepting volume data from other nodes.
+func (m *Manager) setUpTransfers(driver runtime.FilesDriver, tunnels *tunnel.Tunnel) {
 	engine := paths.Recovering{FilesDriver: driver}
 	locks := &paths.Locks{}
 	saver := &aside.Saver{Engine: engine, Name: m.divergedName, Record: m.recordDiverged, Notify: m.announce}
@@ -100,7 +100,7 @@ func (m *Manager) openCopying(driver runtime.FilesDriver, tunnels *tunnel.Tunnel
 		Locks:       locks,
 		Log:         m.log,
 		Aside:       saver,
-		VolumeInfo:  m.volumeFacts,
+		VolumeInfo:  m.volumeInfo,
 		Notify:      m.announce,
 		ReportFault: m.noteFault,
 		Now:         m.cfg.Now,
@@ -114,11 +114,11 @@ func (m *Manager) openCopying(driver runtime.FilesDriver, tunnels *tunnel.Tunnel
 		Prepare:         m.prepareForData,
 		IsBeingRemoved:  m.isRemoved,
 		Locks:           locks,
-		MayReplace:      m.mayReplace,
+		MayReplace:      m.checkReplaceable,
 		Aside:           saver,
 		Log:             m.log,
 		SetAsideReplica: m.replicator.Vacate,
-		MovedAwayAt:     func(name string) time.Time { return m.volumeFacts(name).TasksLeftAt },
+		MovedAwayAt:     func(name string) time.Time { return m.volumeInfo(name).TasksLeftAt },
 	})
 
 	m.scrubber = scrub.New(scrub.Config{

@@ -109,7 +109,8 @@ func (m *Manager) serveCheckVolumes(ctx context.Context, req rpc.CheckVolumesReq
 	return m.checkAsReceiver(ctx, req.Volumes)
 }
 
-// checkAsSender lists the named volumes that this node has lost, and the mount points inside the remaining volumes.
+// checkAsSender checks what this node could not send if the named volumes were moved. The response lists the volumes that
+// are gone, and the file systems that are mounted inside the others.
 func (m *Manager) checkAsSender(ctx context.Context, names []string) (rpc.CheckVolumesResponse, error) {
 	lost, err := m.migrator.LostVolumes(ctx, names)
 	if err != nil {

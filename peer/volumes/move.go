@@ -118,7 +118,7 @@ func (mv *move) taskAfterMove(ctx context.Context, id string, task api.Task, tar
 
 	moved, err := mv.state.Task(ctx, id)
 	if err != nil {
-		// The move succeeded anyway. A slot that its job no longer wants can be found only while it has data.
+		// The move succeeded anyway. A task that its job no longer needs is listed only while it has data.
 		task.Home = target
 		return task
 	}
@@ -128,13 +128,13 @@ func (mv *move) taskAfterMove(ctx context.Context, id string, task api.Task, tar
 // moveBoundTask moves a task that is tied to a node by named volumes or host directories. Any anonymous volumes follow automatically.
 func (mv *move) moveBoundTask(ctx context.Context, w *world.World) error {
 	copies := w.ReplicasOf(mv.slot)
-	awaited := policy.Recovery(w).Awaited(w.Job(mv.slot.Job), mv.slot)
-	if awaited == nil {
+	missingData := policy.Recovery(w).Awaited(w.Job(mv.slot.Job), mv.slot)
+	if missingData == nil {
 		return mv.moveFromPrimaries(ctx, w, copies)
 	}
 
 	// The cluster was restored from a backup, and the task is still waiting for its data. That may decide the target.
-	id, err := volumes.TargetOfAwaited(w, mv.slot, awaited, mv.target.ID, mv.withoutData)
+	id, err := volumes.TargetOfAwaited(w, mv.slot, missingData, mv.target.ID, mv.withoutData)
 	if err != nil {
 		return err
 	}
@@ -151,8 +151,8 @@ func (mv *move) moveBoundTask(ctx context.Context, w *world.World) error {
 	return mv.placeOnTarget(ctx)
 }
 
-// moveFromPrimaries chooses how to move the task, depending on whether the primaries of its volumes are reachable. The
-// copies argument is nil if the volumes are not replicated.
+// moveFromPrimaries chooses how to move the task, depending on whether the nodes with its live data (the primaries) are
+// reachable. The copies argument is nil if the volumes are not replicated.
 func (mv *move) moveFromPrimaries(ctx context.Context, w *world.World, copies *world.Replicas) error {
 	reachable, unreachable := volumes.SplitByReachability(w, mv.slot)
 	partlyReachable := len(reachable) > 0 && len(unreachable) > 0
@@ -181,7 +181,7 @@ func (mv *move) moveReplicated(ctx context.Context, w *world.World, copies *worl
 		if mv.withoutData {
 			return mv.startWithoutData(ctx, copies)
 		}
-		return mv.startWithReplica(ctx, copies)
+		return mv.failOverToCopy(ctx, copies)
 	}
 
 	// The user named no node, so nothing is transferred or promoted.
@@ -202,9 +202,8 @@ func (mv *move) canUpdateTarget(ctx context.Context, w *world.World, copies *wor
 	return targetHasCopy && !mv.primaryHasLost(ctx, copies)
 }
 
-// moveFromMixedPrimaries moves a task that has some volumes on reachable primaries and others on unreachable primaries.
-// The unreachable volumes first fail over to their copies, if they have any. The reachable volumes are then migrated to
-// the target.
+// moveFromMixedPrimaries moves a task whose volumes are on several nodes, some of them unreachable. First, the unreachable
+// volumes are replaced by their copies, if they have any. Then the reachable volumes are sent to the target.
 func (mv *move) moveFromMixedPrimaries(ctx context.Context, w *world.World, reachable, unreachable []string) error {
 	if mv.target.ID == "" {
 		return api.Errorf(api.NotMovable, "%s, and that node is up: specify the node to move %s to",
@@ -223,7 +222,7 @@ func (mv *move) moveFromMixedPrimaries(ctx context.Context, w *world.World, reac
 
 	// Fail over only the unreachable volumes.
 	mv.keptVolumes = reachable
-	if err := mv.startWithReplica(ctx, &world.Replicas{Volumes: unreachable, Nodes: copyNodes}); err != nil {
+	if err := mv.failOverToCopy(ctx, &world.Replicas{Volumes: unreachable, Nodes: copyNodes}); err != nil {
 		return err
 	}
 
@@ -241,8 +240,8 @@ func (mv *move) primaryHasLost(ctx context.Context, replicas *world.Replicas) bo
 	return err == nil && len(lost) > 0
 }
 
-// writePlacement writes the records that bind the task to the given node and make it use the volumes there. The
-// promoted argument describes the copies, if any, that became primaries for this move.
+// writePlacement records in the cluster state that the task must run on the given node and use the volumes there. If
+// copies were turned into writable volumes for this move, promoted describes them.
 func (mv *move) writePlacement(ctx context.Context, node api.Node, promoted volumes.Promoted) error {
 	// Retries of the write share this map, so that a retry does not count as a second move.
 	promoted.WrittenPriorities = map[string]int{}
@@ -279,8 +278,8 @@ func (mv *move) write(ctx context.Context, subject string, build recordBuilder) 
 	return err
 }
 
-// stayOnPrimary handles a move to the node that is already the primary. The task keeps that node's data, even if the
-// copies differ from it. It fails if the primary has lost a volume.
+// stayOnPrimary handles a move to the node that already has the task's live data. The user thereby chooses that data over
+// any copies that differ. It fails if the node has lost one of the volumes.
 func (mv *move) stayOnPrimary(ctx context.Context, replicas *world.Replicas) error {
 	lost, _, err := mv.checkSender(ctx, replicas.Primary, replicas.Volumes)
 	if err != nil {

@@ -13,9 +13,9 @@ import (
 	"github.com/exitae337/orchestergo/peer/internal/state"
 )
 
-// startWithReplica fails the task over to the best copy of its volumes when their primary is unreachable. If that copy is not on the
-// requested node, the data is migrated there afterward.
-func (mv *move) startWithReplica(ctx context.Context, copies *world.Replicas) error {
+// failOverToCopy restarts a task from the best copy of its volumes, because the node with the live data is unreachable. If
+// that copy is not on the requested node, the data is sent there afterward.
+func (mv *move) failOverToCopy(ctx context.Context, copies *world.Replicas) error {
 	states := mv.replicaStates(ctx, copies.Nodes, copies.Volumes)
 	w := mv.state.View()
 	best, err := volumes.PickReplica(w, mv.slot, copies, states, mv.target.ID)
@@ -73,16 +73,16 @@ func (mv *move) startWithoutData(ctx context.Context, copies *world.Replicas) er
 	promoted := volumes.Promoted{SnapshotTimes: map[string]time.Time{}}
 	targetHasCopies := volumes.OnEngineOf(w, target.ID, copies.Nodes...)
 	if targetHasCopies {
-		if err := mv.promoteComplete(ctx, target, copies.Volumes, promoted.SnapshotTimes); err != nil {
+		if err := mv.promoteCompleteCopies(ctx, target, copies.Volumes, promoted.SnapshotTimes); err != nil {
 			return err
 		}
 	}
 	return mv.writePlacement(ctx, target, promoted)
 }
 
-// promoteComplete promotes each complete copy that a node has of the named volumes, and adds its snapshot time to
-// snapshotTimes. A damaged copy is promoted too, with a warning for the user.
-func (mv *move) promoteComplete(ctx context.Context, node api.Node, names []string, snapshotTimes map[string]time.Time) error {
+// promoteCompleteCopies turns a node's copies of the named volumes into writable volumes, and fills in snapshotTimes.
+// Incomplete copies are skipped. Damaged copies are used, with a warning for the user.
+func (mv *move) promoteCompleteCopies(ctx context.Context, node api.Node, names []string, snapshotTimes map[string]time.Time) error {
 	anyDamaged := false
 	for _, name := range names {
 		replica, ok := mv.replicaState(ctx, node.ID, []string{name})
@@ -96,7 +96,7 @@ func (mv *move) promoteComplete(ctx context.Context, node api.Node, names []stri
 			continue
 		}
 
-		req := rpc.PromoteRequest{Volumes: []string{name}, Damaged: true}
+		req := rpc.PromoteRequest{Volumes: []string{name}, Damaged: true} // accept a damaged copy
 		if err := mv.promote(ctx, node, req, snapshotTimes); err != nil {
 			return err
 		}

@@ -80,8 +80,9 @@ func (mv *move) useManualCopies(ctx context.Context, w *world.World, migration *
 	return mv.writePlacement(ctx, mv.target, volumes.Promoted{Group: true})
 }
 
-// confirmPrimaries checks the volumes that a user has chosen as primaries but that no task has used yet. It asks their
-// nodes whether they exist, and returns a world in which the existing volumes are marked as present.
+// confirmPrimaries lets a move include volumes that a user has chosen for the task, but that no task has used yet. The
+// cluster does not know whether they exist, so their nodes are asked. The result is w with the sendable volumes marked as
+// present.
 func (mv *move) confirmPrimaries(ctx context.Context, w *world.World) (*world.World, error) {
 	// Only admins may confirm a volume. One that orch did not create could belong to anyone, and the move would make it
 	// part of the caller's project.
@@ -102,7 +103,8 @@ func (mv *move) confirmPrimaries(ctx context.Context, w *world.World) (*world.Wo
 	return confirmed, nil
 }
 
-// canSendToTarget reports whether a volume exists on another engine than the target's, and its node can send it.
+// canSendToTarget reports whether a volume can be sent to the target of the move. It returns false if the volume is
+// already there, is gone, or cannot be sent by its node.
 func (mv *move) canSendToTarget(ctx context.Context, w *world.World, volume *record.Volume) (bool, error) {
 	if policy.Moves(w).WhyNotSendable(volume) != nil {
 		return false, nil
@@ -122,8 +124,8 @@ func (mv *move) canSendToTarget(ctx context.Context, w *world.World, volume *rec
 	return len(lost) == 0, nil
 }
 
-// presentOnTarget takes the names of volumes whose primary is the target, and returns the ones that really exist there.
-// A move must not mark these volumes as possibly empty, because tasks would then stop waiting for data from a backup.
+// presentOnTarget asks the target which of the named volumes it really has. The move must not mark these as possibly
+// empty, because tasks would then stop waiting for data from a backup.
 func (mv *move) presentOnTarget(ctx context.Context, w *world.World, names []string) []string {
 	if len(names) == 0 {
 		return nil
@@ -136,10 +138,10 @@ func (mv *move) presentOnTarget(ctx context.Context, w *world.World, names []str
 	for _, name := range volumes.Without(names, lost) {
 		primary := w.PrimaryOf(name)
 		if primary == nil || primary.WasLeft() {
-			continue
+			continue // the volume is unknown, or tasks have moved away from it
 		}
 
-		// An unchecked volume may be lost. Count it only if it was adopted empty anyway.
+		// An unchecked volume may be lost. Count it only if it is already recorded as an empty replacement.
 		if checkFailed && !primary.TakenEmpty {
 			continue
 		}
@@ -199,7 +201,7 @@ func (mv *move) planTransfer(ctx context.Context, w *world.World, migration *vol
 		return nil, err
 	}
 
-	found, err := mv.inspectTransfer(ctx, w, source)
+	inventory, err := mv.inspectTransfer(ctx, w, source)
 	if api.CodeOf(err) == api.NotMovable {
 		return nil, rpc.AsError(err).WithHint(
 			"stop the job, copy the data manually into a volume with the same name on %s, then move the task; the task will use that volume",
@@ -209,8 +211,8 @@ func (mv *move) planTransfer(ctx context.Context, w *world.World, migration *vol
 		return nil, err
 	}
 
-	if len(found.lost) > 0 {
-		return mv.planForLostVolumes(ctx, w, migration, found)
+	if len(inventory.lost) > 0 {
+		return mv.planForLostVolumes(ctx, w, migration, inventory)
 	}
 
 	if volumes.WarnedOfDamage(w, mv.slot, migration.To) {
@@ -218,9 +220,9 @@ func (mv *move) planTransfer(ctx context.Context, w *world.World, migration *vol
 		migration.Damaged = true
 		mv.addSourceNote("fails over to the copy on " + mv.target.Name)
 	} else {
-		mv.addSourceNote(mv.describeTransfer(ctx, w, found))
+		mv.addSourceNote(mv.describeTransfer(ctx, w, inventory))
 	}
-	return found.missing, nil
+	return inventory.missing, nil
 }
 
 // checkDockerResponds returns an error if Docker is down on the source of a migration. The node can then neither stop
@@ -252,60 +254,62 @@ func (mv *move) inspectTransfer(ctx context.Context, w *world.World, source volu
 		return transfer{}, err
 	}
 
-	found := transfer{
+	inventory := transfer{
 		source:   source,
 		existing: existing,
 		missing:  volumes.Without(source.Volumes, existing),
 	}
-	if len(found.missing) == 0 {
-		return found, nil
+	if len(inventory.missing) == 0 {
+		return inventory, nil
 	}
 
-	found.lost, found.mounts, err = mv.checkSender(ctx, source.From, source.Volumes)
-	return found, err
+	inventory.lost, inventory.mounts, err = mv.checkSender(ctx, source.From, source.Volumes)
+	return inventory, err
 }
 
-// planForLostVolumes plans a transfer whose source has lost volumes, and returns the volumes that have to be sent. The
-// task fails over to copies if there are any. Otherwise it moves without the lost volumes.
-func (mv *move) planForLostVolumes(ctx context.Context, w *world.World, migration *volumes.Migration, found transfer) ([]string, error) {
-	if !anyReplicated(w, found.source.Volumes) {
-		migration.LeaveBehind(found.lost)
-		return volumes.Without(found.missing, found.lost), nil
+// planForLostVolumes adjusts a move when volumes have disappeared from the node that should send them. If there are
+// copies, the task fails over to them. Otherwise it moves without the lost volumes. The result is the volumes to send.
+func (mv *move) planForLostVolumes(
+	ctx context.Context, w *world.World, migration *volumes.Migration, inventory transfer,
+) ([]string, error) {
+	if !anyReplicated(w, inventory.source.Volumes) {
+		migration.LeaveBehind(inventory.lost)
+		return volumes.Without(inventory.missing, inventory.lost), nil
 	}
 
-	sourceName := w.NameOf(found.source.From)
-	runsOldRelease := !w.Node(found.source.From).KeepsDivergedData
+	sourceName := w.NameOf(inventory.source.From)
+	runsOldRelease := !w.Node(inventory.source.From).KeepsDivergedData
 	if runsOldRelease {
-		return nil, api.Errorf(api.NotMovable, "%s has lost its volume %s and runs an older version of orch", sourceName, found.lost[0]).
+		return nil, api.Errorf(api.NotMovable, "%s has lost its volume %s and runs an older version of orch", sourceName, inventory.lost[0]).
 			WithHint("upgrade %s so that the task can fail over to a copy", sourceName)
 	}
 
 	// Without a usable copy, the primary would retry forever without telling the user.
-	damaged, err := mv.checkReplica(ctx, mv.slot, found.lost, migration.To)
+	damaged, err := mv.checkReplica(ctx, mv.slot, inventory.lost, migration.To)
 	if err != nil {
 		return nil, err
 	}
 	migration.Damaged = damaged
 
-	lostNames := strings.Join(found.lost, ", ")
+	lostNames := strings.Join(inventory.lost, ", ")
 	mv.addSourceNote("fails over to a copy of its data, because " + sourceName + " has lost its volume " + lostNames)
-	return found.missing, nil
+	return inventory.missing, nil
 }
 
 // describeTransfer returns the note for the user on a transfer whose source has lost no volume.
-func (mv *move) describeTransfer(ctx context.Context, w *world.World, found transfer) string {
-	source := found.source
+func (mv *move) describeTransfer(ctx context.Context, w *world.World, inventory transfer) string {
+	source := inventory.source
 	if anyReplicated(w, source.Volumes) && w.AwaitsDisk(mv.slot, source.From) {
 		return "fails over to a copy of its data, because the data disk is not mounted on " + w.NameOf(source.From)
 	}
-	if len(found.existing) > 0 {
-		return describeExisting(mv.target.Name, found.existing, found.missing)
+	if len(inventory.existing) > 0 {
+		return describeExisting(mv.target.Name, inventory.existing, inventory.missing)
 	}
 
 	return reason.Join(
 		"copies its data to "+mv.target.Name,
-		volumes.MountsLeftOut(w, found.mounts, source.From),
-		mv.unverifiedNote(ctx, source, mv.target.ID),
+		volumes.MountsLeftOut(w, inventory.mounts, source.From),
+		mv.skippedVerificationWarning(ctx, source, mv.target.ID),
 	)
 }
 

@@ -15,9 +15,9 @@ import (
 
 // This file prevents a node from using volumes and directories that belong to other clusters on the same container engine.
 
-// whyUsedByOtherCluster checks whether another cluster on this node's container engine uses any of the mounts. It returns a description of
+// findClusterConflict checks whether another cluster on this node's container engine uses any of the mounts. It returns a description of
 // the first conflict, or nil if there is no conflict.
-func (m *Manager) whyUsedByOtherCluster(ctx context.Context, mounts []api.Volume) (*reason.Reason, error) {
+func (m *Manager) findClusterConflict(ctx context.Context, mounts []api.Volume) (*reason.Reason, error) {
 	driver := state.DriverWith[runtime.SharedDriver](m.state)
 	exclusive := volumes.ExclusiveMounts(mounts)
 	if driver == nil || len(exclusive) == 0 {
@@ -60,7 +60,7 @@ func (m *Manager) findOtherClusters(ctx context.Context, driver runtime.SharedDr
 		return others, nil
 	}
 
-	nodes, err := driver.OtherNodes(ctx)
+	nodes, err := driver.OtherNodes(ctx) // an error is returned with the partial result
 	for _, node := range nodes {
 		if m.otherAgentRuns(node.DataDir) || isStillMember(node) {
 			others.Agents = append(others.Agents, node)

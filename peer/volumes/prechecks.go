@@ -23,26 +23,27 @@ func (m *Manager) localVolume(name string) volumes.LocalVolume {
 	return facts
 }
 
-// mayTouchData returns an error unless it is certain that no other cluster uses the mounts. If this cluster was restored from a backup, it
-// also fails while the backed-up cluster still uses this node's engine. See [volumes.MayTouchData].
-func (m *Manager) mayTouchData(ctx context.Context, mounts ...api.Volume) error {
+// checkSafeToWrite returns an error unless it is certain that no other cluster uses the mounts. If this cluster was
+// restored from a backup, it also fails while the backed-up cluster still uses this node's engine. See
+// [volumes.MayTouchData].
+func (m *Manager) checkSafeToWrite(ctx context.Context, mounts ...api.Volume) error {
 	use := volumes.ForeignUse{FormerCluster: m.checkFormerCluster(ctx)}
 	if use.FormerCluster == nil {
-		use.OtherCluster, use.LookupErr = m.whyUsedByOtherCluster(ctx, mounts)
+		use.OtherCluster, use.LookupErr = m.findClusterConflict(ctx, mounts)
 	}
 	return volumes.MayTouchData(m.cfg.Name, use)
 }
 
-// checkOtherClusters returns an error unless it is certain that no other cluster uses the mounts. Unlike mayTouchData, it does not check
-// whether a backed-up cluster still uses the engine.
+// checkOtherClusters returns an error unless it is certain that no other cluster uses the mounts. Unlike checkSafeToWrite,
+// it does not check whether a backed-up cluster still uses the engine.
 func (m *Manager) checkOtherClusters(ctx context.Context, mounts ...api.Volume) error {
-	why, err := m.whyUsedByOtherCluster(ctx, mounts)
+	why, err := m.findClusterConflict(ctx, mounts)
 	return volumes.MayTouchData(m.cfg.Name, volumes.ForeignUse{OtherCluster: why, LookupErr: err})
 }
 
-// mayReplace returns an error if migrating the named volume to this node would overwrite data of the former cluster, from whose backup this
-// cluster was restored. See [volumes.LocalVolume.MayReplace].
-func (m *Manager) mayReplace(ctx context.Context, name string) error {
+// checkReplaceable protects old data after the cluster was restored from a backup. It fails if moving the named volume to
+// this node would overwrite data of the original cluster. See [volumes.LocalVolume.MayReplace].
+func (m *Manager) checkReplaceable(ctx context.Context, name string) error {
 	local := m.localVolume(name)
 	if !local.MayHoldFormerData() {
 		return nil
@@ -55,10 +56,10 @@ func (m *Manager) mayReplace(ctx context.Context, name string) error {
 	return local.MayReplace(contents)
 }
 
-// mayAdopt checks a volume that a user wants to create or adopt on this node. It returns an error if this cluster's tasks would become a
-// second writer of the volume. See [volumes.LocalVolume.MayAdopt].
-func (m *Manager) mayAdopt(ctx context.Context, volume api.Volume) error {
-	conflict, checkErr := m.whyUsedByOtherCluster(ctx, []api.Volume{volume})
+// checkAdoptable checks a volume that a user wants to create or adopt on this node. It returns an error if this cluster's
+// tasks would become a second writer of the volume. See [volumes.LocalVolume.MayAdopt].
+func (m *Manager) checkAdoptable(ctx context.Context, volume api.Volume) error {
+	conflict, checkErr := m.findClusterConflict(ctx, []api.Volume{volume})
 	use := volumes.ForeignUse{OtherCluster: conflict, LookupErr: checkErr}
 	if conflict != nil {
 		use.FormerCluster = m.checkFormerCluster(ctx)

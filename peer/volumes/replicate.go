@@ -36,8 +36,8 @@ func (m *Manager) acceptsReplica(volume string, primary peer.ID) (incarnation in
 	return incarnation, ok
 }
 
-// volumeFacts returns what the table says about a volume on this node, for the packages that replicate and migrate it.
-func (m *Manager) volumeFacts(volume string) replicate.VolumeInfo {
+// volumeInfo looks up a volume of this node in the cluster state, for packages replicate and migrate.
+func (m *Manager) volumeInfo(volume string) replicate.VolumeInfo {
 	// After a restore from a backup, the prefix distinguishes this cluster's copies from the copies of the backed-up cluster.
 	var clusterPrefix string
 	if m.isRestored() {
@@ -45,21 +45,21 @@ func (m *Manager) volumeFacts(volume string) replicate.VolumeInfo {
 	}
 
 	return state.Get(m.state, func(c *core.Core) replicate.VolumeInfo {
-		known := replicate.VolumeInfo{
+		info := replicate.VolumeInfo{
 			Node:           m.cfg.Name,
 			Tenure:         clusterPrefix + c.Volumes.Term(volume),
 			RestoredPrefix: clusterPrefix,
 		}
 		if own := c.Volumes.OwnRecord(volume); own != nil {
-			known.Incarnation = int64(own.Stamp.Major)
-			known.TasksLeftAt = own.LeftAt
+			info.Incarnation = int64(own.Stamp.Major)
+			info.TasksLeftAt = own.LeftAt
 		}
-		return known
+		return info
 	})
 }
 
-// inspectVolumes determines which of the given volumes this node has lost, and finds the mount points inside the remaining volumes. The
-// results are stored in the effect.
+// inspectVolumes checks e.Volumes on this node. It sets e.Lost to the volumes that are gone, and e.Mounts to the mount
+// points inside the others.
 func (m *Manager) inspectVolumes(ctx context.Context, e *effect.InspectVolumes) (err error) {
 	e.Lost, e.Mounts, err = m.replicator.Inspect(ctx, e.Volumes)
 
@@ -123,9 +123,10 @@ func addUpdateFailure(e *effect.UpdateReplicas, node api.NodeID, err error) {
 // verifyReplicas asks each of the given nodes to verify its copies of the volumes. It returns [snapshot.ErrDamaged] as soon as a copy does
 // not match its checksums.
 func (w *worker) verifyReplicas(ctx context.Context, e effect.VerifyReplicas) error {
+	ignoreProgress := func(string) {}
 	for _, node := range e.On {
 		for _, volume := range e.Volumes {
-			result, err := w.verifyAt(ctx, node, volume, func(string) {})
+			result, err := w.verifyOnNode(ctx, node, volume, ignoreProgress)
 			if err != nil {
 				return err
 			}
@@ -235,7 +236,7 @@ func (m *Manager) serveListReplicas(ctx context.Context, req rpc.VolumesRequest)
 	return rpc.VolumesResponse{Volumes: entries}, nil
 }
 
-// listGroup returns an entry for this node's copy of each volume in a group, sorted by name.
+// listGroup lists this node's copies of volumes that are snapshotted together, sorted by name.
 func (m *Manager) listGroup(ctx context.Context, names []string) []api.VolumeCopy {
 	groupEntry := m.describeReplicas(ctx, names)
 	lacksCommonSnapshot := len(names) > 1 && groupEntry.Shows == nil

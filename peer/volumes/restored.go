@@ -25,8 +25,8 @@ func (m *Manager) isRestored() bool {
 	return restored
 }
 
-// checkFormerCluster protects the data of a former cluster, from whose backup this cluster was restored. It returns an error if a former
-// cluster still has running containers or a live agent on this node's engine, or if the check itself fails.
+// checkFormerCluster keeps a cluster that was restored from a backup away from the original cluster's data. It fails if
+// the original still has running containers or an agent on this node's container engine, or if that cannot be determined.
 func (m *Manager) checkFormerCluster(ctx context.Context) error {
 	driver := state.DriverWith[runtime.SharedDriver](m.state)
 	originRecord, restored := m.state.Table.Get(record.OriginKey)
@@ -51,8 +51,8 @@ func (m *Manager) checkFormerCluster(ctx context.Context) error {
 			}
 		}
 
-		if why := volumes.WhyFormerClusterRuns(cluster, liveAgents, use.Tasks); why != nil {
-			return why.Err()
+		if conflict := volumes.WhyFormerClusterRuns(cluster, liveAgents, use.Tasks); conflict != nil {
+			return conflict.Err()
 		}
 	}
 	return nil
@@ -61,7 +61,7 @@ func (m *Manager) checkFormerCluster(ctx context.Context) error {
 // CheckJoin returns an error if this node must not join the cluster. That is the case if the cluster was restored from a
 // backup and the backed-up cluster still runs on this host.
 func (m *Manager) CheckJoin(ctx context.Context) error {
-	// Only the table shows whether the cluster was restored, so wait for the first sync.
+	// Only the cluster state shows whether the cluster was restored, so wait for the first sync.
 	for m.needsFirstSync() {
 		if !timing.Sleep(ctx, 10*time.Millisecond) {
 			// The context is done. The node repeats the check before it becomes ready.
@@ -106,16 +106,16 @@ func (m *Manager) isMember() bool {
 // prepareForData fetches the images of a job before this node receives the job's volumes. It fails if this cluster was restored from a
 // backup and the backed-up cluster still uses the engine.
 func (m *Manager) prepareForData(ctx context.Context, job string) error {
-	if err := m.mayTouchData(ctx); err != nil {
+	if err := m.checkSafeToWrite(ctx); err != nil {
 		return err
 	}
 	return m.state.AskLoop(ctx, func(loop state.Executor) error { return loop.PrepareJob(ctx, job) })
 }
 
-// adoptVolume adopts a volume on this node in place of a volume that the cluster is missing. The missing volume was
-// either lost, or has been awaited since the cluster was restored from a backup.
+// adoptVolume makes a volume on this node the replacement for one that the cluster is missing. If wasLost is set, the
+// original has disappeared. Otherwise the cluster was restored from a backup, and has not located the volume yet.
 func (m *Manager) adoptVolume(ctx context.Context, driver runtime.VolumeDriver, volume api.Volume, wasLost bool) error {
-	if err := m.mayTouchData(ctx, volume); err != nil {
+	if err := m.checkSafeToWrite(ctx, volume); err != nil {
 		return err
 	}
 	if err := m.NoteEngine(ctx, driver); err != nil {
@@ -129,7 +129,7 @@ func (m *Manager) adoptVolume(ctx context.Context, driver runtime.VolumeDriver, 
 
 	name := volume.Source
 	if !wasLost {
-		return m.recordAwaited(ctx, name, local, contents)
+		return m.recordRestoredVolume(ctx, name, local, contents)
 	}
 	_, err = m.state.WriteRecords(ctx, "volume "+name, func(c *core.Core, now time.Time) ([]gossip.Record, error) {
 		return c.Volumes.Replace(name, local, contents, now)
@@ -137,7 +137,8 @@ func (m *Manager) adoptVolume(ctx context.Context, driver runtime.VolumeDriver, 
 	return err
 }
 
-// makeReplacement returns the local volume to adopt, and what it contains. It creates the volume if necessary.
+// makeReplacement finds or creates the local volume that will replace a missing one. It also reports whether the volume
+// has data.
 func (m *Manager) makeReplacement(
 	ctx context.Context, driver runtime.VolumeDriver, volume api.Volume,
 ) (runtime.Volume, volumes.Contents, error) {
@@ -173,9 +174,9 @@ func (m *Manager) makeHostVolume(
 	return local, contents, err
 }
 
-// recordAwaited records a local volume as the one that a restored cluster has been waiting for. It writes one record at
-// a time, in order, because a node that saw no record for the volume would start the task with an empty one.
-func (m *Manager) recordAwaited(ctx context.Context, name string, local runtime.Volume, contents volumes.Contents) error {
+// recordRestoredVolume tells a cluster that was restored from a backup that the named volume is on this node. The records
+// are written one at a time, in order. Otherwise a node could briefly see none, and start the task with an empty volume.
+func (m *Manager) recordRestoredVolume(ctx context.Context, name string, local runtime.Volume, contents volumes.Contents) error {
 	done := false
 	buildNext := func(c *core.Core, now time.Time) ([]gossip.Record, error) {
 		next, err := c.Volumes.AdoptAwaited(name, local, contents, now)

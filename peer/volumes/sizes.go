@@ -44,7 +44,8 @@ func (m *Manager) VolumeSizes(ctx context.Context, node api.NodeID) (map[string]
 // serveVolumeSizes returns the cached disk usage of this node's named volumes, excluding copies and shared storage. If the cache is stale,
 // it starts a new measurement and waits up to sizesWait for the result.
 func (m *Manager) serveVolumeSizes(ctx context.Context, _ rpc.Empty) (rpc.VolumeSizesResponse, error) {
-	all, err := status.Volumes(m.state.View(), "")
+	const anyName = ""
+	all, err := status.Volumes(m.state.View(), anyName)
 	if err != nil {
 		return rpc.VolumeSizesResponse{}, err
 	}

@@ -13,7 +13,7 @@ func (m *Manager) MayStart(ctx context.Context, spec runtime.Spec) error {
 	// After a restore from a backup, tasks that write data must wait until the backed-up cluster has stopped using the engine.
 	mounts := spec.Access.Volumes
 	if volumes.WaitsForFormerCluster(mounts) {
-		if err := m.mayTouchData(ctx); err != nil {
+		if err := m.checkSafeToWrite(ctx); err != nil {
 			return err
 		}
 	}
@@ -30,8 +30,9 @@ func (m *Manager) MayStart(ctx context.Context, spec runtime.Spec) error {
 	return nil
 }
 
-// Attach prepares the volumes of a task just before the task starts, and fails if another cluster uses them. It adds two callbacks to the
-// spec: one pins the snapshots that the task reads, and the other provides its first lease. The caller must call done after the start.
+// Attach prepares the volumes of a task that is about to start, and fails if another cluster uses them. It sets spec.View,
+// which provides the snapshots that the task reads, and spec.Lease, which provides its time-limited right to write. The
+// caller must call done after the start.
 func (m *Manager) Attach(ctx context.Context, spec *runtime.Spec) (done func(), err error) {
 	if err := m.checkOtherClusters(ctx, spec.Access.Volumes...); err != nil {
 		return nil, err

@@ -104,7 +104,7 @@ func (w *worker) repairReplicas(ctx context.Context, node api.NodeID, update rep
 func (w *worker) repairReplica(ctx context.Context, node api.NodeID, volume string, update replicate.Update) error {
 	var lastUpdateErr error
 	for repairs := 0; ; repairs++ {
-		result, err := w.verifyAt(ctx, node, volume, update.Progress)
+		result, err := w.verifyOnNode(ctx, node, volume, update.Progress)
 		if err != nil {
 			return fmt.Errorf("cannot verify the target node's copy of %s: %w", volume, err)
 		}
@@ -138,9 +138,9 @@ func stillDamagedError(volume string, updateErr error) error {
 	return fmt.Errorf("the target node's copy of %s is still damaged: %w", volume, cause)
 }
 
-// verifyAt asks a node to verify its copy of a volume, and passes progress messages to the report callback. It returns
+// verifyOnNode asks a node to verify its copy of a volume, and passes progress messages to the report callback. It returns
 // an empty result and no error if there is nothing to verify.
-func (w *worker) verifyAt(ctx context.Context, node api.NodeID, volume string, report func(string)) (api.Verification, error) {
+func (w *worker) verifyOnNode(ctx context.Context, node api.NodeID, volume string, report func(string)) (api.Verification, error) {
 	var latest api.Verification
 	req := rpc.VerifyRequest{Volumes: []string{volume}}
 	err := rpc.Verify.Stream(ctx, w.state.RPC, node, req, func(resp rpc.VerifyResponse) error {

@@ -39,8 +39,9 @@ func viewName(l runtime.Labels) string {
 	return fmt.Sprintf("%s.%s.%d.%d.%d", l.Node, l.Job, l.Incarnation, l.Slot, l.Epoch)
 }
 
-// prepareView returns the callback for runtime.Spec.View, which pins a snapshot of each volume copy that the task reads.
-// The callback is nil if the task reads no copies. The caller must call done after starting the task.
+// prepareView supports tasks that read the local copy of a volume, such as backups. The returned pin function creates a
+// view: read-only snapshots for the task to mount. It is nil if the task reads no copies. The caller must call done after
+// starting the task.
 func (m *Manager) prepareView(spec runtime.Spec) (pin func(context.Context) (map[string]string, error), done func()) {
 	var volumeNames []string
 	for _, volume := range spec.Access.Volumes {
@@ -131,7 +132,8 @@ func (m *Manager) DropViews(ctx context.Context) {
 	m.dropViews(ctx, m.state.Listing)
 }
 
-// dropViews implements DropViews. The latestListing function returns the most recent list of this node's containers.
+// dropViews removes the read-only snapshots (views) that finished tasks had mounted. The latestListing function returns
+// the most recent list of this node's containers.
 func (m *Manager) dropViews(ctx context.Context, latestListing func() action.Listing) {
 	listing := latestListing()
 	m.views.forgetStartsBefore(listing.At)
@@ -177,7 +179,8 @@ func (v *views) isCleared() bool {
 	return v.cleared
 }
 
-// mayBeInUse reports whether the task of the named view is starting, or may still be running.
+// mayBeInUse reports whether a task may still need the named view (its read-only snapshots). That is the case while the
+// task is starting, and until the list of containers shows that it has exited.
 func (v *views) mayBeInUse(name string, latestListing func() action.Listing) bool {
 	v.mu.Lock()
 	_, starting := v.starts[name]

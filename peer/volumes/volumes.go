@@ -64,7 +64,7 @@ func (m *Manager) executeVolume(ctx context.Context, e effect.Effect) error {
 
 // makeVolume creates a named volume unless it exists, and stores the engine's description of it in the effect.
 func (m *Manager) makeVolume(ctx context.Context, driver runtime.VolumeDriver, e *effect.MakeVolume) error {
-	if err := m.mayTouchData(ctx, e.Volume); err != nil {
+	if err := m.checkSafeToWrite(ctx, e.Volume); err != nil {
 		return err
 	}
 
@@ -80,7 +80,7 @@ func (m *Manager) makeVolume(ctx context.Context, driver runtime.VolumeDriver, e
 
 // deleteVolume deletes a named volume, unless another cluster on this engine may be using it.
 func (m *Manager) deleteVolume(ctx context.Context, driver runtime.VolumeDriver, e effect.DeleteVolume) error {
-	if err := m.mayTouchData(ctx, api.NamedVolume(e.Name, "")); err != nil {
+	if err := m.checkSafeToWrite(ctx, api.NamedVolume(e.Name, "")); err != nil {
 		return err
 	}
 
@@ -109,7 +109,7 @@ func (m *Manager) serveCreateVolume(ctx context.Context, req rpc.CreateVolumeReq
 	}
 
 	name := req.Volume.Source
-	if err := m.mayAdopt(ctx, *req.Volume); err != nil {
+	if err := m.checkAdoptable(ctx, *req.Volume); err != nil {
 		return rpc.Empty{}, api.Errorf(api.VolumeInUse, "%v", err)
 	}
 
@@ -144,8 +144,9 @@ func (m *Manager) cannotCreateError(name string, cause error) error {
 	return api.Errorf(api.Invalid, "node %s cannot create volume %s: %v", m.cfg.Name, name, cause)
 }
 
-// createOrAdopt creates the requested volume. If the cluster has lost a volume of that name, or expects one after a restore from a backup,
-// it adopts the local volume as the replacement instead. The missing flag means that the volume does not exist on the engine.
+// createOrAdopt creates the requested volume. If the cluster is looking for a volume of that name, after a loss or a
+// restore from a backup, the local volume becomes its replacement. The missing flag means that the container engine has no
+// such volume.
 func (m *Manager) createOrAdopt(
 	ctx context.Context, loop state.Executor, driver runtime.VolumeDriver, req rpc.CreateVolumeRequest, missing bool,
 ) error {
@@ -153,7 +154,7 @@ func (m *Manager) createOrAdopt(
 	var wasLost, shouldAdopt bool
 	var createErr error
 
-	// RunFlow waits for the flow that the callback returns. An adoption needs no flow, and is done afterward.
+	// RunFlow runs the operation that the callback returns, and waits for it. An adoption is done afterward instead.
 	loop.RunFlow(ctx, func(c *core.Core) *flow.Flow {
 		wasLost = c.Volumes.Replaces(volume.Source, missing, time.Now())
 		shouldAdopt = wasLost || c.Volumes.Awaits(volume.Source)

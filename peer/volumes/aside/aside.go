@@ -55,8 +55,9 @@ func (s *Saver) Move(ctx context.Context, volume string, p *paths.Parent, dir, w
 	return s.Put(ctx, volume, p, why, func(to *paths.Parent) error { return to.Swap(p, dir) })
 }
 
-// Put sets aside data of a volume. It creates an empty volume on the same disk, and calls fill to install the data there
-// atomically. After an error, the next call reuses the new volume.
+// Put saves data that would otherwise be overwritten or deleted. It creates an empty volume on the same disk as the given
+// volume, and calls fill, which must install the data atomically. The text why describes the data to users. A retry after
+// an error reuses the new volume.
 func (s *Saver) Put(ctx context.Context, volume string, parent *paths.Parent, why string, fill func(to *paths.Parent) error) error {
 	record := Record{Origin: volume, Description: why}
 	if err := s.fillTarget(ctx, parent, &record, fill); err != nil {

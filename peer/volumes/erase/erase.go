@@ -83,8 +83,8 @@ func Tree(why Reason, root *os.Root, name string) error {
 	return Dir(why, filepath.Join(root.Name(), name), func() error { return root.RemoveAll(name) })
 }
 
-// Dir is [Do] for a directory that destroy removes by other means, such as the container engine. It fails with [ErrMounted] if a file
-// system is mounted at or below dir.
+// Dir calls destroy to remove a directory, for example through the container engine. Like [Do], it requires a valid
+// reason. It fails with [ErrMounted] if a file system is mounted at or below dir.
 func Dir(why Reason, dir string, destroy func() error) error {
 	return Do(why, dir, func() error {
 		points, err := mountinfo.PointsIn(dir)

@@ -17,8 +17,8 @@ import (
 // notCreated is the incarnation in the marker of a volume that existed before its migration.
 const notCreated = 0
 
-// saveMarker writes a file that marks an incoming migration of a volume as begun. The file holds the incarnation with
-// which the migration created the volume, or notCreated.
+// saveMarker writes a marker file for an incoming volume, so that an abandoned transfer can be cleaned up later. If the
+// transfer created the volume, incarnation is the number that the volume was labelled with. Otherwise it is notCreated.
 func (mig *Migrator) saveMarker(name string, incarnation int64) error {
 	if err := os.MkdirAll(mig.cfg.Dir, 0o700); err != nil {
 		return err
@@ -88,8 +88,8 @@ func (mig *Migrator) isAbandoned(marker os.DirEntry) bool {
 	return time.Since(info.ModTime()) >= partialTTL
 }
 
-// removePartial removes the data and the marker of an unfinished incoming migration. It also removes the volume if the
-// migration created it, and it is still empty and unused.
+// removePartial cleans up after an abandoned transfer of a volume to this node. It deletes what the transfer has left, and
+// then the marker file that tracks the transfer.
 func (mig *Migrator) removePartial(name string) error {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()

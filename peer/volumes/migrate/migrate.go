@@ -27,7 +27,7 @@ const (
 	progressInterval = 500 * time.Millisecond
 )
 
-// Config configures a [Migrator]. All fields but Left and Vacate are required.
+// Config configures a [Migrator]. All fields but MayReplace, MovedAwayAt and SetAsideReplica are required.
 type Config struct {
 	// MayReplace returns an error if what orch has left on this node under the name of a volume must stay as it is. It may be nil.
 	MayReplace func(ctx context.Context, volume string) error
@@ -61,8 +61,8 @@ func Open(cfg Config) *Migrator {
 	return mig
 }
 
-// ForeignVolumes returns those of the named volumes that exist on this node with data that orch has not put there. A migration must not overwrite
-// these. Check fails if this node can neither send nor receive volumes.
+// ForeignVolumes returns the named volumes that a migration must not overwrite, because they contain data that orch has
+// not put there. It fails if this node can neither send nor receive volumes.
 func (mig *Migrator) ForeignVolumes(ctx context.Context, names []string) (foreign []string, err error) {
 	for _, name := range names {
 		isForeign, err := mig.isForeign(ctx, name)
@@ -172,10 +172,10 @@ type message struct {
 	Jobs     []string          // the jobs whose tasks move with the volume
 	Timeline ancestry.Timeline // the ancestry of the data, so that existing replicas accept the new primary
 	Outdated bool              // the receiver's data are obsolete, see Volume.Outdated
-	Chosen   bool              // see Volume.Chosen
+	Chosen   bool              // see Volume.TargetChosenByUser
 	Sparse   bool              // the sender understands dirsync.State.Sparse; release 585abb0 does not
 
-	Unnamed runtime.TaskVolume // see Volume.Unnamed
+	Unnamed runtime.TaskVolume // see Volume.Anonymous
 
 	Step dirsync.Step
 	End  bool // ends a round, and asks for a reply

@@ -44,7 +44,7 @@ func (mig *Migrator) serve(ctx context.Context, conn *p2p.Stream) error {
 	stop := context.AfterFunc(ctx, func() { _ = conn.Reset() })
 	defer stop()
 
-	recv, err := mig.open(ctx, header)
+	recv, err := mig.openReceiver(ctx, header)
 	if err != nil {
 		unprepared := errors.As(err, new(UnpreparedError))
 		return out.Encode(reply{Error: err.Error(), Unprepared: unprepared})
@@ -80,9 +80,9 @@ type receiver struct {
 	timeline   ancestry.Timeline // the ancestry of the incoming data
 }
 
-// open prepares to receive the volume that the header names, and creates it if necessary. It returns nil and no error if
+// openReceiver prepares to receive the volume that the header names, and creates it if necessary. It returns nil and no error if
 // this node has a volume of that name with somebody else's data.
-func (mig *Migrator) open(ctx context.Context, header message) (*receiver, error) {
+func (mig *Migrator) openReceiver(ctx context.Context, header message) (*receiver, error) {
 	for _, job := range header.Jobs {
 		if err := mig.cfg.Prepare(ctx, job); err != nil {
 			return nil, UnpreparedError{err}
@@ -98,7 +98,7 @@ func (mig *Migrator) open(ctx context.Context, header message) (*receiver, error
 		return nil, fmt.Errorf("%w: mount the disk or recreate the directory", filesErr)
 	}
 	if errors.Is(filesErr, runtime.ErrNoVolume) {
-		if err := mig.create(ctx, header); err != nil {
+		if err := mig.createVolume(ctx, header); err != nil {
 			return nil, err
 		}
 		files, filesErr = mig.cfg.Engine.VolumeFiles(ctx, header.Volume)
@@ -170,8 +170,8 @@ func (mig *Migrator) isOutdated(header message) bool {
 	return header.Chosen && newOnHostDir
 }
 
-// create creates the volume that the header names.
-func (mig *Migrator) create(ctx context.Context, header message) error {
+// createVolume creates the volume that the header names.
+func (mig *Migrator) createVolume(ctx context.Context, header message) error {
 	if anonymous := header.Unnamed; anonymous.Name != "" {
 		anonymous.Name = header.Volume
 		return mig.cfg.Engine.MakeTaskVolume(ctx, anonymous)
@@ -260,8 +260,8 @@ func (r *receiver) receiveRound(in *gob.Decoder, extendDeadline func()) (roundRe
 	}
 }
 
-// finish replaces the volume's data with the received tree, whose lineage is given. It fails if somebody has begun to
-// use the volume meanwhile.
+// finish replaces the volume's data with the received files. It fails if the volume has come into use meanwhile. The
+// lineage lists the moves that the received data has been through.
 func (r *receiver) finish(lineage ancestry.Lineage) error {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
@@ -303,7 +303,8 @@ func (r *receiver) checkUnused(ctx context.Context) error {
 	return nil
 }
 
-// recheckContent returns an error if data that must stay was written to the volume during the transfer.
+// recheckContent runs just before the received data replaces the volume's. It fails if something has written to the volume
+// during the transfer, unless the volume's data is known to be obsolete.
 func (r *receiver) recheckContent() error {
 	content, err := r.parent.Content()
 	if err != nil {
@@ -325,7 +326,7 @@ func (r *receiver) recheckContent() error {
 	return nil
 }
 
-// install closes the received tree, moves the volume's old data and replica out of the way, and swaps the tree in.
+// install puts the received files in place as the volume's data. It first clears away the old data and any replica.
 func (r *receiver) install(ctx context.Context, lineage ancestry.Lineage) error {
 	err := r.target.Close()
 	r.target = nil

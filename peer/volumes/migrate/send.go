@@ -49,15 +49,15 @@ type Migration struct {
 	Foreign     bool
 	Incarnation int64 // the incarnation with which the receiver's engine has labelled the volume
 
-	name   string
-	inUse  bool
-	engine runtime.FilesDriver
-	client *stream.Client
-	parent *paths.Parent
-	data   *os.Root
-	source *dirsync.Source
-	free   int64            // free bytes on the receiver's disk
-	moves  ancestry.Lineage // nil until the final round
+	name      string
+	inUse     bool
+	engine    runtime.FilesDriver
+	client    *stream.Client
+	parent    *paths.Parent
+	data      *os.Root
+	source    *dirsync.Source
+	freeBytes int64            // free bytes on the receiver's disk
+	lineage   ancestry.Lineage // nil until the final round
 }
 
 // Begin starts to migrate a volume of this node to another node, and learns what that node already has. The caller must close the result.
@@ -71,35 +71,35 @@ func (mig *Migrator) Begin(ctx context.Context, to peer.ID, v Volume) (*Migratio
 }
 
 // begin opens the volume and a stream to the receiver, and exchanges the first messages.
-func (s *Migration) begin(ctx context.Context, tunnels *tunnel.Tunnel, to peer.ID, volume Volume) error {
-	files, err := s.engine.VolumeFiles(ctx, volume.Name)
+func (m *Migration) begin(ctx context.Context, tunnels *tunnel.Tunnel, to peer.ID, volume Volume) error {
+	files, err := m.engine.VolumeFiles(ctx, volume.Name)
 	if err != nil {
 		return err
 	}
-	s.parent, err = paths.Open(files.Dir)
+	m.parent, err = paths.Open(files.Dir)
 	if err != nil {
 		return err
 	}
-	s.data, err = s.parent.OpenRoot(s.parent.Data)
+	m.data, err = m.parent.OpenRoot(m.parent.Data)
 	if err != nil {
 		return err
 	}
 
-	s.client, err = stream.Open(ctx, tunnels, to, migrateProtocol)
+	m.client, err = stream.Open(ctx, tunnels, to, migrateProtocol)
 	if err != nil {
 		return err
 	}
-	return s.handshake(ctx, volume, files.BoundDir())
+	return m.handshake(ctx, volume, files.BoundDir())
 }
 
 // handshake announces the volume to the receiver, and prepares to send the data that the receiver lacks.
-func (s *Migration) handshake(ctx context.Context, volume Volume, hostDir string) error {
-	timeline, err := ancestry.LoadTimeline(s.parent)
+func (m *Migration) handshake(ctx context.Context, volume Volume, hostDir string) error {
+	timeline, err := ancestry.LoadTimeline(m.parent)
 	if err != nil {
 		return err
 	}
 
-	resp, err := s.call(ctx, message{
+	resp, err := m.call(ctx, message{
 		Volume:   volume.nameOnReceiver(),
 		Life:     volume.Incarnation,
 		Dir:      hostDir,
@@ -114,11 +114,11 @@ func (s *Migration) handshake(ctx context.Context, volume Volume, hostDir string
 		return err
 	}
 
-	s.Foreign = resp.Foreign
-	s.Incarnation = resp.Made
-	s.free = resp.Free
-	s.source = dirsync.NewSource(s.data, resp.Has)
-	s.source.Throttled = true
+	m.Foreign = resp.Foreign
+	m.Incarnation = resp.Made
+	m.freeBytes = resp.Free
+	m.source = dirsync.NewSource(m.data, resp.Has)
+	m.source.Throttled = true
 	return nil
 }
 
@@ -131,20 +131,20 @@ func (v Volume) nameOnReceiver() string {
 }
 
 // Close ends the migration. If it is unfinished, the receiver keeps the data for an hour, so that a retry can resume.
-func (s *Migration) Close() {
-	if s.client != nil {
-		s.client.Close()
+func (m *Migration) Close() {
+	if m.client != nil {
+		m.client.Close()
 	}
-	if s.data != nil {
-		_ = s.data.Close()
+	if m.data != nil {
+		_ = m.data.Close()
 	}
-	if s.parent != nil {
-		_ = s.parent.Close()
+	if m.parent != nil {
+		_ = m.parent.Close()
 	}
 }
 
-func (s *Migration) call(ctx context.Context, m message) (r reply, err error) {
-	if err := s.client.Call(ctx, m, &r); err != nil {
+func (m *Migration) call(ctx context.Context, msg message) (r reply, err error) {
+	if err := m.client.Call(ctx, msg, &r); err != nil {
 		return r, err
 	}
 	return r, r.err()
@@ -152,11 +152,11 @@ func (s *Migration) call(ctx context.Context, m message) (r reply, err error) {
 
 // Precopy sends the volume while programs still write to it, until little is left for Finish. It calls progress with a text such as "40%
 // of 2 GB".
-func (s *Migration) Precopy(ctx context.Context, progress func(string)) error {
+func (m *Migration) Precopy(ctx context.Context, progress func(string)) error {
 	const last = false // Finish sends the last round
 	for range maxRounds {
 		began := time.Now()
-		if err := s.round(ctx, last, progress); err != nil {
+		if err := m.round(ctx, last, progress); err != nil {
 			return err
 		}
 		if time.Since(began) < shortRound {
@@ -168,45 +168,46 @@ func (s *Migration) Precopy(ctx context.Context, progress func(string)) error {
 
 // Finish sends the remaining changes, and fails if a container still writes to the volume. When it succeeds, the receiver has installed
 // all data.
-func (s *Migration) Finish(ctx context.Context) error {
+func (m *Migration) Finish(ctx context.Context) error {
 	// Other tasks keep using the volume on this node, so writers are allowed. The receiver gets the files as they are now.
-	if s.inUse {
-		return s.lastRound(ctx)
+	if m.inUse {
+		return m.lastRound(ctx)
 	}
 
-	files, err := s.engine.VolumeFiles(ctx, s.name)
+	files, err := m.engine.VolumeFiles(ctx, m.name)
 	if err != nil {
 		return err
 	}
 	if len(files.Writers) > 0 {
-		return fmt.Errorf("container %s is still writing to volume %s", strings.Join(files.Writers, ", "), s.name)
+		return fmt.Errorf("container %s is still writing to volume %s", strings.Join(files.Writers, ", "), m.name)
 	}
 
-	s.moves, err = ancestry.AddMove(s.parent)
+	// Add this move to the data's history, which the last round sends along.
+	m.lineage, err = ancestry.AddMove(m.parent)
 	if err != nil {
 		return err
 	}
-	if err := s.lastRound(ctx); err != nil {
+	if err := m.lastRound(ctx); err != nil {
 		return err
 	}
-	return s.parent.MarkTransferred(s.parent.Data)
+	return m.parent.MarkTransferred(m.parent.Data)
 }
 
 // lastRound sends the final round, without progress reports. The receiver then installs the data.
-func (s *Migration) lastRound(ctx context.Context) error {
+func (m *Migration) lastRound(ctx context.Context) error {
 	const last = true
-	return s.round(ctx, last, func(string) {})
+	return m.round(ctx, last, func(string) {})
 }
 
 // round sends the changes since the previous round, and waits until the receiver has applied them.
-func (s *Migration) round(ctx context.Context, last bool, progress func(string)) error {
-	stop := context.AfterFunc(ctx, s.client.Close)
+func (m *Migration) round(ctx context.Context, last bool, progress func(string)) error {
+	stop := context.AfterFunc(ctx, m.client.Close)
 	defer stop()
 
 	var lastReport time.Time
-	s.source.Progress = func(stats dirsync.Round) error {
+	m.source.Progress = func(stats dirsync.Round) error {
 		if !last {
-			if err := s.checkFreeSpace(stats); err != nil {
+			if err := m.checkFreeSpace(stats); err != nil {
 				return err
 			}
 		}
@@ -217,22 +218,22 @@ func (s *Migration) round(ctx context.Context, last bool, progress func(string))
 		return ctx.Err()
 	}
 
-	sendStep := func(step dirsync.Step) error { return s.client.Send(message{Step: step}) }
-	if _, err := s.source.Round(last, sendStep); err != nil {
+	sendStep := func(step dirsync.Step) error { return m.client.Send(message{Step: step}) }
+	if _, err := m.source.Round(last, sendStep); err != nil {
 		return errors.Join(ctx.Err(), err)
 	}
 
-	_, err := s.call(ctx, message{End: true, Last: last, Lineage: s.moves})
+	_, err := m.call(ctx, message{End: true, Last: last, Lineage: m.lineage})
 	return err
 }
 
 // checkFreeSpace returns an error if the volume does not fit on the receiver's disk. It checks only at the start of a
 // round, before any data is read.
-func (s *Migration) checkFreeSpace(stats dirsync.Round) error {
+func (m *Migration) checkFreeSpace(stats dirsync.Round) error {
 	needed := stats.Allocated - stats.Present
-	if stats.Read == 0 && needed > s.free {
+	if stats.Read == 0 && needed > m.freeBytes {
 		return fmt.Errorf("the target disk has only %s free, but volume %s needs %s",
-			api.Bytes(s.free), s.name, api.Bytes(stats.Allocated))
+			api.Bytes(m.freeBytes), m.name, api.Bytes(stats.Allocated))
 	}
 	return nil
 }

@@ -125,8 +125,8 @@ func (p *Parent) Fingerprint(dir string) (string, error) {
 	return dirsync.Fingerprint(root)
 }
 
-// MarkTransferred saves a fingerprint of the tree dir, which was received from or sent to another node. The volume's
-// data counts as [Transferred] as long as it matches the fingerprint.
+// MarkTransferred saves a fingerprint of dir, a directory that is being moved to or from another node. [Parent.Content]
+// later uses the fingerprint to tell whether anything has written to the data since.
 func (p *Parent) MarkTransferred(dir string) error {
 	fingerprints, err := p.Fingerprint(dir)
 	if err != nil {
@@ -178,7 +178,8 @@ func (p *Parent) Swap(other *Parent, dir string) error {
 	})
 }
 
-// InCommonRoot opens the nearest common ancestor of the absolute paths a and b, and calls do with it and both paths relative to it.
+// InCommonRoot lets one operation reach two absolute paths through a single [os.Root]. It opens their nearest common
+// ancestor, and calls do with both paths made relative to that directory.
 func InCommonRoot(a, b string, do func(root *os.Root, a, b string) error) error {
 	ancestor := filepath.Dir(a)
 	for ancestor != "/" && !strings.HasPrefix(b, ancestor+"/") {

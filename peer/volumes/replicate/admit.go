@@ -26,14 +26,14 @@ import (
 // primary since the replica last followed one, these files are set aside and the replica follows. If not, the primary has lost data, and
 // the replica stays as it is.
 
-// ErrNewer is the error in Updated.Failed for a node whose replicas have data that the primary never had or has lost.
+// ErrNewer is the error in UpdateResult.Failed for a node whose replicas have data that the primary never had or has lost.
 var ErrNewer = errors.New("the copy has data that is missing from the primary")
 
 // replicaState is the persistent state of a replica, kept in [paths.ReplicaStateFile].
 //
 // It is encoded with gob, so the names and types of its fields must not change.
 type replicaState struct {
-	Tenure   string            // the primary's Known.Tenure when the replica last followed it or refused to
+	Tenure   string            // the primary's VolumeInfo.Tenure when the replica last followed it or refused to
 	Timeline ancestry.Timeline // the ancestry of the replica's data; its last span implicitly extends to the current snapshot
 	Unproven bool              // the replica is a demoted primary, and may have writes that no snapshot included
 	Cleared  time.Time         // the snapshot time for which diverged files have already been set aside
@@ -65,9 +65,10 @@ func loadReplicaState(parent *paths.Parent) (replicaState, error) {
 	return state, err
 }
 
-// admit makes sure that no replica loses data by following a primary that has just connected.
-// It sets diverged files aside, or fails with ErrNewer.
-func (rep *Replicator) admit(ctx context.Context, first message, primary peer.ID, stores []*snapshot.Store) error {
+// protectReplicas runs when a node (the primary) connects to update this node's replicas. A replica may have files that
+// the primary lacks, which the update would destroy. Such files are saved in a new volume, or the update is refused with
+// ErrNewer.
+func (rep *Replicator) protectReplicas(ctx context.Context, first message, primary peer.ID, stores []*snapshot.Store) error {
 	for i, name := range first.Volumes {
 		store := stores[i]
 		snapshotTime, err := snapshot.TimeOfStores([]*snapshot.Store{store})
@@ -80,7 +81,7 @@ func (rep *Replicator) admit(ctx context.Context, first message, primary peer.ID
 		}
 
 		err = rep.withParent(ctx, name, func(parent *paths.Parent) error {
-			return rep.admitOne(ctx, admission{
+			return rep.protectReplica(ctx, admission{
 				volume:       name,
 				parent:       parent,
 				store:        store,
@@ -110,9 +111,10 @@ type admission struct {
 	lineage      ancestry.Lineage
 }
 
-// admitOne checks one replica for files that the primary lacks. It sets such files aside if the primary was chosen
-// in place of the replica's data, and otherwise fails with ErrNewer.
-func (rep *Replicator) admitOne(ctx context.Context, replica admission) error {
+// protectReplica keeps an update from destroying files that only this replica has. If a failover or a user has chosen the
+// sender as the new primary, the files are saved in a new volume. Otherwise the sender has lost data, and is refused with
+// ErrNewer.
+func (rep *Replicator) protectReplica(ctx context.Context, replica admission) error {
 	state, err := loadReplicaState(replica.parent)
 	if err != nil {
 		return err
@@ -121,7 +123,7 @@ func (rep *Replicator) admitOne(ctx context.Context, replica admission) error {
 		return nil
 	}
 
-	cluster := rep.known(replica.volume)
+	cluster := rep.volumeInfo(replica.volume)
 	mustFollow := state.mustFollowPrimary(cluster)
 	refusedBefore := state.Refused.Equal(replica.snapshotTime)
 	if refusedBefore && !mustFollow {
@@ -151,21 +153,22 @@ func (rep *Replicator) admitOne(ctx context.Context, replica admission) error {
 	return replica.parent.SaveMeta(paths.ReplicaStateFile, state)
 }
 
-// isSafeToOverwrite reports whether the replica can follow the primary without a comparison of their files.
+// isSafeToOverwrite reports whether the saved state proves that an update from the primary destroys no data in the
+// replica. Without such proof, their files have to be compared.
 func (a admission) isSafeToOverwrite(state replicaState) bool {
 	if a.lineage.Has(state.SentIn) {
 		return true // the primary's data descends from this data through a move
 	}
 	if state.Cleared.Equal(a.snapshotTime) {
-		return true // the diverged files have already been set aside
+		return true // the files that differ are already saved in another volume
 	}
 	if state.Unproven {
-		return false // a demoted primary may have writes that no snapshot included
+		return false // this node was the primary, and may have writes that no snapshot included
 	}
 	if !a.hasTimeline {
 		return true // the primary's release is too old for this check
 	}
-	return a.timeline.Has(a.snapshotTime)
+	return a.timeline.Has(a.snapshotTime) // the primary's history includes the replica's snapshot
 }
 
 // describe returns a description of the replica's data for users.
@@ -176,7 +179,8 @@ func (a admission) describe(state replicaState) string {
 	return a.volume + " as it was at " + a.snapshotTime.Format(time.RFC3339)
 }
 
-// mustFollowPrimary reports whether a failover or a user has chosen a new primary since the state was saved.
+// mustFollowPrimary reports whether the replica must accept updates even though its data differs. That is the case if a
+// failover or a user has chosen a new primary since the state was saved. Each such choice has its own Tenure.
 func (s replicaState) mustFollowPrimary(cluster VolumeInfo) bool {
 	if s.Unproven {
 		return true // this node was the primary, and has been replaced
@@ -193,17 +197,17 @@ func (s replicaState) mustFollowPrimary(cluster VolumeInfo) bool {
 // smallVolume is the size in bytes up to which a diverged replica is set aside in full, however little of it differs.
 const smallVolume = 1 << 30
 
-// saveDiverged exports a diverged replica to a new volume. If a full export would be too large, it exports only
-// the diverged paths, which must be sorted.
+// saveDiverged saves a replica in a new volume before the primary overwrites it. Of a large replica, it saves only the
+// files that the primary lacks. Their paths are in diverged, which must be sorted.
 func (rep *Replicator) saveDiverged(
 	ctx context.Context, replica admission, files dirsync.Manifest, diverged []string, description string,
 ) error {
-	var reason string
+	var note string
 	var filter func(string) bool // nil selects all files
 	if canExportAll(replica.parent, files, diverged) {
-		reason = fmt.Sprintf("%s, because the primary is missing data in %s", description, quoteFew(diverged))
+		note = fmt.Sprintf("%s, because the primary is missing data in %s", description, quoteFew(diverged))
 	} else {
-		reason = fmt.Sprintf("part of %s (only the files with data missing from the primary): %s",
+		note = fmt.Sprintf("part of %s (only the files with data missing from the primary): %s",
 			description, quoteFew(diverged))
 		filter = func(name string) bool {
 			_, found := slices.BinarySearch(diverged, name)
@@ -211,13 +215,13 @@ func (rep *Replicator) saveDiverged(
 		}
 	}
 
-	return rep.cfg.Aside.Put(ctx, replica.volume, replica.parent, reason, func(target *paths.Parent) error {
+	return rep.cfg.Aside.Put(ctx, replica.volume, replica.parent, note, func(target *paths.Parent) error {
 		return exportToVolume(replica.store, target, filter)
 	})
 }
 
-// canExportAll reports whether a diverged replica is small enough to be set aside in full.
-// A full export is preferred, because programs need all their files.
+// canExportAll decides whether to save a whole replica before it is overwritten, or only the files that differ from the
+// primary (diverged). The whole replica is preferred if it is small enough, because programs need all their files.
 func canExportAll(parent *paths.Parent, files dirsync.Manifest, diverged []string) bool {
 	var totalSize, divergedSize int64
 	for _, item := range files {
@@ -276,8 +280,8 @@ type follower struct {
 	dirs    map[string]string // the data directories of the volumes, once their replicas have followed
 }
 
-// checkPromotable fails if data has appeared in one of the volumes since the primary connected.
-// A replica can only be promoted into an empty volume.
+// checkPromotable fails if the replicas have become useless for a failover. A replica is stored next to its volume and
+// takes the volume's place in a failover, so the volume must stay empty.
 func (f *follower) checkPromotable() error {
 	for _, dir := range f.dirs {
 		parent, err := paths.Open(dir)
@@ -293,10 +297,11 @@ func (f *follower) checkPromotable() error {
 	return nil
 }
 
-// acceptSnapshot checks that the replicas may still follow the primary, and prepares the snapshot that msg ends.
+// acceptSnapshot makes a fully received snapshot durable; msg is its last message. It first checks that the sender is
+// still the volumes' primary, and that the replicas are still usable.
 func (f *follower) acceptSnapshot(ctx context.Context, primary peer.ID, stores []*snapshot.Store, msg message) error {
 	for _, name := range f.first.Volumes {
-		if _, err := f.accepts(name, primary); err != nil {
+		if _, err := f.checkReplicaExpected(name, primary); err != nil {
 			return err
 		}
 	}
@@ -307,14 +312,15 @@ func (f *follower) acceptSnapshot(ctx context.Context, primary peer.ID, stores [
 	if err := prepareSnapshot(stores, msg); err != nil {
 		return err
 	}
-	return f.recordFollowing(ctx, time.Unix(0, msg.At))
+	return f.saveCurrentPrimary(ctx, time.Unix(0, msg.At))
 }
 
-// recordFollowing saves with each replica which primary it follows. It is called after the replicas have prepared
-// a snapshot, and before the primary gets the reply.
-func (f *follower) recordFollowing(ctx context.Context, snapshotTime time.Time) error {
+// saveCurrentPrimary saves with each replica the tenure (term of office) of the primary that updates it, so that a later
+// change of primary can be detected. It is called for each snapshot before the reply is sent, and skips tenures that this
+// connection has already saved.
+func (f *follower) saveCurrentPrimary(ctx context.Context, snapshotTime time.Time) error {
 	for i, name := range f.first.Volumes {
-		tenure := f.known(name).Tenure
+		tenure := f.volumeInfo(name).Tenure
 		savedTenure, savedBefore := f.tenures[name]
 		if savedBefore && savedTenure == tenure {
 			continue

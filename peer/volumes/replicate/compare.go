@@ -138,8 +138,8 @@ func (rep *Replicator) serveComparison(ctx context.Context, conn *p2p.Stream) er
 	return out.Encode(comparisonResult{Lacking: missing})
 }
 
-// missingFiles returns the paths in files that the volume neither has now, nor had when it was promoted.
-// It deletes all other paths from files.
+// missingFiles takes the file list of a replica, and returns the paths whose content this node's volume lacks. Files that
+// the volume had when it became the primary do not count as missing. The files map is modified.
 func (rep *Replicator) missingFiles(ctx context.Context, volume string, files dirsync.Manifest) ([]string, error) {
 	parent, err := rep.openParent(ctx, volume)
 	if err != nil {
@@ -147,11 +147,11 @@ func (rep *Replicator) missingFiles(ctx context.Context, volume string, files di
 	}
 	defer parent.Close()
 
-	promoted, err := loadPromotionChecksums(parent)
+	atPromotion, err := loadPromotionChecksums(parent)
 	if err != nil {
 		return nil, err
 	}
-	dropEqual(files, promoted)
+	dropEqual(files, atPromotion)
 
 	// Only files of the same size can be equal, so no others are read.
 	hasSameSize := func(name string, size int64) bool {
@@ -166,8 +166,8 @@ func (rep *Replicator) missingFiles(ctx context.Context, volume string, files di
 	return slices.Collect(maps.Keys(files)), err
 }
 
-// loadPromotionChecksums returns the checksums that were saved when a volume was promoted.
-// It returns nil if there are none for the current data directory.
+// loadPromotionChecksums returns the checksums of the files that a volume had when a failover made it the primary. It
+// returns nil if none were saved, or if the data directory has been replaced since.
 func loadPromotionChecksums(parent *paths.Parent) (dirsync.Manifest, error) {
 	identity, err := parent.Identity()
 	if err != nil {

@@ -11,9 +11,11 @@ import (
 	"github.com/exitae337/orchestergo/runtime"
 )
 
-// Delete deletes the given incarnation of a volume with its replica and snapshots, but keeps a bound host directory.
-// Unless the reason is [erase.Named], complete data is set aside instead of being deleted.
-// Delete can be called again after an error.
+// Delete deletes a volume with its replica and snapshots, but keeps a bound host directory. The incarnation distinguishes
+// the volume from a later one of the same name.
+//
+// Unless why is [erase.UserRequested], complete data is first saved in a new volume. Delete can be called again after an
+// error.
 func (rep *Replicator) Delete(ctx context.Context, volume string, incarnation int64, why erase.Reason) error {
 	files, err := rep.cfg.Engine.VolumeFiles(ctx, volume)
 	if errors.Is(err, runtime.ErrNoDirectory) && canRecreateDir(files, incarnation) {
@@ -42,7 +44,8 @@ func canRecreateDir(files runtime.VolumeFiles, incarnation int64) bool {
 	return incarnation != 0 && files.Made == incarnation && files.BoundDir() == ""
 }
 
-// deleteInaccessible handles the deletion of a volume whose files could not be located because of accessErr.
+// deleteInaccessible deletes a volume whose files this node cannot reach, if that is safe. The decision depends on
+// accessErr, the error from looking up the files.
 func (rep *Replicator) deleteInaccessible(
 	ctx context.Context, volume string, incarnation int64, why erase.Reason, accessErr error,
 ) error {
@@ -53,7 +56,7 @@ func (rep *Replicator) deleteInaccessible(
 	case errors.As(accessErr, &hidden):
 		// The volume may contain data, so it is only deleted if a user has named it.
 		if why != erase.UserRequested {
-			return rep.reportHidden(ctx, volume, accessErr)
+			return rep.reportUndeletedVolume(ctx, volume, accessErr)
 		}
 		return erase.Do(why, volume, removeFromEngine)
 	case errors.Is(accessErr, runtime.ErrNoDirectory):
@@ -65,7 +68,8 @@ func (rep *Replicator) deleteInaccessible(
 	}
 }
 
-// mayDelete reports whether a request to delete an incarnation applies to the volume that the engine has.
+// mayDelete reports whether the existing volume is the one that a deletion is meant for. Names can be reused, so orch
+// labels each volume that it creates with a number, the incarnation.
 func (rep *Replicator) mayDelete(
 	ctx context.Context, volume string, incarnation int64, files runtime.VolumeFiles, why erase.Reason,
 ) (bool, error) {
@@ -139,8 +143,8 @@ func (rep *Replicator) reportMounted(volume string, incarnation int64, err error
 	}
 }
 
-// reportHidden publishes an event that a volume was kept because this node cannot check it for data.
-func (rep *Replicator) reportHidden(ctx context.Context, volume string, accessErr error) error {
+// reportUndeletedVolume publishes an event that a volume was kept because this node cannot check it for data.
+func (rep *Replicator) reportUndeletedVolume(ctx context.Context, volume string, accessErr error) error {
 	lost, err := rep.cfg.Engine.LostVolumes(ctx, []string{volume})
 	if err != nil {
 		return err
@@ -156,7 +160,8 @@ func (rep *Replicator) reportHidden(ctx context.Context, volume string, accessEr
 	return nil
 }
 
-// setAsideBeforeDelete sets aside the complete replica and the data of a volume that is about to be deleted.
+// setAsideBeforeDelete moves a volume's data and its complete replica, if any, to new volumes, so that deleting the volume
+// loses nothing.
 func (rep *Replicator) setAsideBeforeDelete(
 	ctx context.Context, volume string, parent *paths.Parent, files runtime.VolumeFiles,
 ) error {
@@ -171,6 +176,6 @@ func (rep *Replicator) setAsideBeforeDelete(
 	if err := parent.CheckReplaceable(); err != nil {
 		return err
 	}
-	reason := "unexpected data found in volume " + volume + " on this node, which orch no longer needs"
-	return rep.cfg.Aside.Move(ctx, volume, parent, parent.Data, reason)
+	description := "unexpected data found in volume " + volume + " on this node, which orch no longer needs"
+	return rep.cfg.Aside.Move(ctx, volume, parent, parent.Data, description)
 }

@@ -63,8 +63,8 @@ func (rep *Replicator) Demote(ctx context.Context, d Demotion) (demoted []string
 	return demoted, err
 }
 
-// demoteLocked checks all volumes of a demotion, and then turns them into replicas. It returns their names.
-// The caller must hold the locks of the volumes.
+// demoteLocked converts volumes into replicas after their tasks have moved to another node. It checks all volumes before
+// changing any, and returns the names of those that it did not skip. The caller must hold the locks of the volumes.
 func (rep *Replicator) demoteLocked(ctx context.Context, demotion Demotion) ([]string, error) {
 	var names []string
 	parents := map[string]*paths.Parent{}
@@ -100,7 +100,7 @@ func (rep *Replicator) demoteLocked(ctx context.Context, demotion Demotion) ([]s
 	return names, nil
 }
 
-// demoteOne turns one volume of a demotion into a replica.
+// demoteOne converts one volume into a replica after its tasks have moved to another node.
 func (rep *Replicator) demoteOne(ctx context.Context, name string, parent *paths.Parent, demotion Demotion) error {
 	content, err := parent.Content()
 	if err != nil {
@@ -108,10 +108,10 @@ func (rep *Replicator) demoteOne(ctx context.Context, name string, parent *paths
 	}
 
 	if demotion.FinalSnapshotTime.IsZero() { // after a failover, there is no final snapshot
-		return rep.adopt(ctx, name, parent, adoption{at: demotion.TasksLeftAt})
+		return rep.convertOrSetAside(ctx, name, parent, conversion{takenAt: demotion.TasksLeftAt})
 	}
 	unchangedSinceSent := content != paths.Foreign
-	return rep.adopt(ctx, name, parent, adoption{at: demotion.FinalSnapshotTime, sent: unchangedSinceSent})
+	return rep.convertOrSetAside(ctx, name, parent, conversion{takenAt: demotion.FinalSnapshotTime, sentAsSnapshot: unchangedSinceSent})
 }
 
 // IsUnproven reports whether the replica of a volume comes from a demotion, and has had no update since.
@@ -127,17 +127,18 @@ func (rep *Replicator) IsUnproven(ctx context.Context, volume string) (bool, err
 	return state.Unproven, err
 }
 
-// An adoption is what a node knows of the data that becomes a replica.
-type adoption struct {
-	at     time.Time     // the snapshot time of the new replica
-	sent   bool          // the data is exactly what this node has sent as that snapshot
-	sentIn ancestry.Move // the data is exactly what this node has sent in that move, and the primary's data descends from it; or zero
+// An conversion is what a node knows of the data that becomes a replica.
+type conversion struct {
+	takenAt        time.Time     // the snapshot time of the new replica
+	sentAsSnapshot bool          // the data is exactly what this node has sent as that snapshot
+	sentInMove     ancestry.Move // the move that sent exactly this data, if the primary's data descends from it; or zero
 }
 
-// snapshotTime returns the time of the replica's first snapshot, which is no earlier than the timeline of the data.
-func (a adoption) snapshotTime(now time.Time, timeline ancestry.Timeline) time.Time {
-	at := a.at
-	if !a.sent && at.After(now) { // at comes from another node, whose clock is ahead
+// snapshotTime returns the time to give the first snapshot of the new replica. The time is never before the last snapshot
+// in the timeline, the data's history.
+func (c conversion) snapshotTime(now time.Time, timeline ancestry.Timeline) time.Time {
+	at := c.takenAt
+	if !c.sentAsSnapshot && at.After(now) { // the time comes from another node, whose clock is ahead
 		at = now
 	}
 
@@ -148,9 +149,9 @@ func (a adoption) snapshotTime(now time.Time, timeline ancestry.Timeline) time.T
 	return at
 }
 
-// adopt turns the data of a volume into a replica, and leaves the volume empty.
-// Data with no known relation to the primary is set aside instead.
-func (rep *Replicator) adopt(ctx context.Context, name string, parent *paths.Parent, data adoption) error {
+// convertOrSetAside empties a volume whose live data is now on another node. If the local data shares a history with the
+// live data, it is converted into a replica. Otherwise it is saved in a new volume.
+func (rep *Replicator) convertOrSetAside(ctx context.Context, name string, parent *paths.Parent, data conversion) error {
 	state, err := loadReplicaState(parent)
 	if err != nil {
 		return err
@@ -159,8 +160,8 @@ func (rep *Replicator) adopt(ctx context.Context, name string, parent *paths.Par
 	if err != nil {
 		return err
 	}
-	if status == complete && parent.IsEmpty(parent.Data) { // an earlier call has already adopted the data
-		return rep.endAdoption(ctx, name, parent, state)
+	if status == complete && parent.IsEmpty(parent.Data) { // an earlier call has already converted the data
+		return rep.finishConversion(ctx, name, parent, state)
 	}
 
 	timeline, err := ancestry.LoadTimeline(parent)
@@ -175,7 +176,7 @@ func (rep *Replicator) adopt(ctx context.Context, name string, parent *paths.Par
 		if parent.IsEmpty(parent.Data) {
 			return nil
 		}
-		relatedByMove := data.sentIn != 0 && !data.at.IsZero()
+		relatedByMove := data.sentInMove != 0 && !data.takenAt.IsZero()
 		if !relatedByMove {
 			return rep.setLeftoverAside(ctx, name, parent)
 		}
@@ -183,12 +184,13 @@ func (rep *Replicator) adopt(ctx context.Context, name string, parent *paths.Par
 	return rep.convertToReplica(ctx, name, parent, data, timeline)
 }
 
-// convertToReplica creates a replica from the data of a volume, and then empties the volume.
+// convertToReplica creates a replica from the data of a volume, and then empties the volume. The timeline is the snapshot
+// history of that data.
 func (rep *Replicator) convertToReplica(
-	ctx context.Context, name string, parent *paths.Parent, data adoption, timeline ancestry.Timeline,
+	ctx context.Context, name string, parent *paths.Parent, data conversion, timeline ancestry.Timeline,
 ) error {
 	snapshotTime := data.snapshotTime(rep.now(), timeline)
-	tenure := rep.known(name).Tenure
+	tenure := rep.volumeInfo(name).Tenure
 	identity, err := parent.Identity()
 	if err != nil {
 		return err
@@ -198,8 +200,8 @@ func (rep *Replicator) convertToReplica(
 	state := replicaState{
 		Tenure:   tenure,
 		Timeline: timeline.Resume(snapshotTime),
-		Unproven: !data.sent,
-		SentIn:   data.sentIn,
+		Unproven: !data.sentAsSnapshot, // the data may have writes that no other node has
+		SentIn:   data.sentInMove,
 		Adopting: true,
 		Adopted:  identity,
 	}
@@ -214,10 +216,10 @@ func (rep *Replicator) convertToReplica(
 	if err := linkIntoReplica(ctx, parent, snapshotTime); err != nil {
 		return err
 	}
-	if err := emptyAdoptedVolume(ctx, parent); err != nil {
+	if err := emptyConvertedVolume(ctx, parent); err != nil {
 		return err
 	}
-	return rep.endAdoption(ctx, name, parent, state)
+	return rep.finishConversion(ctx, name, parent, state)
 }
 
 // linkIntoReplica makes the files of a volume the first snapshot in its empty replica directory.
@@ -240,16 +242,16 @@ func (rep *Replicator) setLeftoverAside(ctx context.Context, name string, parent
 		return err
 	}
 
-	reason := "the data that this node had in " + name + " before it received a copy of the volume"
+	description := "the data that this node had in " + name + " before it received a copy of the volume"
 	if content == paths.Transferred {
-		reason += ": an earlier state, unchanged since it was fully copied during a move"
+		description += ": an earlier state, unchanged since it was fully copied during a move"
 	}
-	return rep.cfg.Aside.Move(ctx, name, parent, parent.Data, reason)
+	return rep.cfg.Aside.Move(ctx, name, parent, parent.Data, description)
 }
 
-// emptyAdoptedVolume empties a volume by atomically swapping its data directory with an empty [paths.SpareDir].
-// It fails if the new replica lacks one of the volume's files.
-func emptyAdoptedVolume(ctx context.Context, parent *paths.Parent) error {
+// emptyConvertedVolume empties a volume whose files were just linked into a replica. It atomically swaps the data
+// directory with an empty one. It fails if files were created meanwhile, since the replica lacks them.
+func emptyConvertedVolume(ctx context.Context, parent *paths.Parent) error {
 	spare := parent.Sibling(paths.SpareDir)
 	err := errors.Join(
 		erase.Tree(erase.Scratch, parent.Root, spare),
@@ -260,7 +262,7 @@ func emptyAdoptedVolume(ctx context.Context, parent *paths.Parent) error {
 		return err
 	}
 
-	newFiles, err := unadoptedFiles(ctx, parent, parent.Data)
+	newFiles, err := filesCreatedSinceConversion(ctx, parent, parent.Data)
 	if err != nil {
 		return err
 	}
@@ -271,9 +273,9 @@ func emptyAdoptedVolume(ctx context.Context, parent *paths.Parent) error {
 	return parent.Swap(parent, spare)
 }
 
-// unadoptedFiles lists the files that a program has created in dir since the replica was made from that directory.
-func unadoptedFiles(ctx context.Context, parent *paths.Parent, dir string) ([]string, error) {
-	// The replica has hard links to the adopted files, so only a file with a single link can be new.
+// filesCreatedSinceConversion lists the files that a program has created in dir since the replica was made from that directory.
+func filesCreatedSinceConversion(ctx context.Context, parent *paths.Parent, dir string) ([]string, error) {
+	// The replica has hard links to the converted files, so only a file with a single link can be new.
 	candidates := filesWithOneLink(parent, dir)
 	if len(candidates) == 0 {
 		return nil, nil
@@ -291,9 +293,9 @@ func unadoptedFiles(ctx context.Context, parent *paths.Parent, dir string) ([]st
 	}
 
 	// Files in btrfs subvolumes were copied instead of linked. Recognize them by size and mtime.
-	adopted, err := store.Names()
+	inReplica, err := store.Names() // an error is returned below, with the candidates
 	for name, info := range candidates {
-		entry, ok := adopted[name]
+		entry, ok := inReplica[name]
 		if !ok {
 			continue
 		}
@@ -321,24 +323,24 @@ func filesWithOneLink(parent *paths.Parent, dir string) map[string]fs.FileInfo {
 	return files
 }
 
-// endAdoption finishes a demotion, if one is in progress. It removes the former data directory, whose files are now
-// in the replica, and the metadata that only a primary needs.
-func (rep *Replicator) endAdoption(ctx context.Context, name string, parent *paths.Parent, state replicaState) error {
+// finishConversion cleans up after a volume's data was converted into a replica. It removes the former data directory, and
+// the metadata that only a primary needs. It does nothing if no conversion is in progress.
+func (rep *Replicator) finishConversion(ctx context.Context, name string, parent *paths.Parent, state replicaState) error {
 	if !state.Adopting {
 		return nil
 	}
 
 	formerData := parent.Sibling(paths.SpareDir)
-	newFiles, err := unadoptedFiles(ctx, parent, formerData)
+	newFiles, err := filesCreatedSinceConversion(ctx, parent, formerData)
 	if err != nil {
 		return err
 	}
 	if len(newFiles) > 0 {
 		// A program has created files at the last instant, so the directory must be kept.
-		reason := fmt.Sprintf(
+		description := fmt.Sprintf(
 			"the data that this node had in %s, because a process wrote to %s while the volume was being converted into a copy",
 			name, quoteFew(newFiles))
-		if err := rep.cfg.Aside.Move(ctx, name, parent, formerData, reason); err != nil {
+		if err := rep.cfg.Aside.Move(ctx, name, parent, formerData, description); err != nil {
 			return err
 		}
 	}

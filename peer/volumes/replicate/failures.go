@@ -5,7 +5,7 @@ import (
 	"sync"
 )
 
-// Some work is retried until it succeeds, and no caller waits for its result. If it keeps failing, Config.Fault tells the users.
+// Some work is retried until it succeeds, and no caller waits for its result. If it keeps failing, Config.ReportFault tells the users.
 
 const (
 	faultAfter = 3  // the consecutive failures that cause the first report; fewer may be transient
@@ -19,7 +19,7 @@ type failureCounts struct {
 }
 
 // reportAttempt records the outcome of one attempt at background work on a volume.
-// It reports repeated failures through Config.Fault, and clears the report after a success.
+// It reports repeated failures through Config.ReportFault, and clears the report after a success.
 func (rep *Replicator) reportAttempt(volume, description string, err error) {
 	failures := rep.failures.record(volume, err)
 	if rep.cfg.ReportFault == nil {

@@ -17,8 +17,9 @@ import (
 // maxPauseBytes limits the changed data that are buffered in memory while containers are frozen.
 const maxPauseBytes = 256 << 20
 
-// finalPass freezes the containers that write to the volumes, reads the last changes, and resumes the containers.
-// The caller must send the buffered steps even after an error, since the sources count them as sent.
+// finalPass takes a consistent snapshot: it freezes the containers that write to the volumes, reads the last changes, and
+// resumes the containers. The caller must send the changes in the result even after an error, because they will not be
+// read again.
 func (g *volumeGroup) finalPass(ctx context.Context, request Update, watched watchers) (passResult, error) {
 	volumes := strings.Join(g.names, ", ")
 	frozen, err := g.freeze(ctx, request.MaxPause)
@@ -99,7 +100,7 @@ func (g *volumeGroup) pausedRound(
 		source.Progress = func(dirsync.Round) error {
 			if time.Now().After(deadline) {
 				return fmt.Errorf("%w: containers may be paused for at most %s, but %s needs longer (--max-pause)%s",
-					errPauseExceeded, maxPause, volumes, whySlow(g.names[i], source, watchErr))
+					errPauseExceeded, maxPause, volumes, slowPauseHint(g.names[i], source, watchErr))
 			}
 			if bufferedBytes > maxPauseBytes {
 				return fmt.Errorf("%w: more than %s of %s changed at once",
@@ -121,8 +122,8 @@ func (g *volumeGroup) pausedRound(
 	return steps, nil
 }
 
-// whySlow explains a long pause, as a suffix for an error message. It returns "" if there is no special cause.
-func whySlow(volume string, source *dirsync.Source, watchErr error) string {
+// slowPauseHint explains a long pause, as a suffix for an error message. It returns "" if there is no special cause.
+func slowPauseHint(volume string, source *dirsync.Source, watchErr error) string {
 	if source.CtimeUnreliable() {
 		return fmt.Sprintf(": every pause must read all files of %s, because file timestamps are reliable only on ext4, "+
 			"XFS, btrfs and F2FS", volume)
@@ -150,8 +151,8 @@ type pauseBackoff struct {
 	err      error
 }
 
-// blocked returns the last error if it is too early to try again, or nil.
-func (b *pauseBackoff) blocked(now time.Time, maxPause time.Duration) error {
+// checkRetryDue returns the last error if it is too early to try again, or nil.
+func (b *pauseBackoff) checkRetryDue(now time.Time, maxPause time.Duration) error {
 	if maxPause > b.maxPause {
 		return nil // a higher limit is tried at once
 	}
@@ -161,7 +162,9 @@ func (b *pauseBackoff) blocked(now time.Time, maxPause time.Duration) error {
 	return nil
 }
 
-// record updates the backoff with the outcome of a paused round. It reports whether to reconnect the replicas.
+// record notes the result of an attempt to take a snapshot while containers are paused. If the attempt exceeded its
+// limits, the next one is delayed. After every resyncAfter such failures it returns true, and the caller should reconnect
+// the replicas.
 func (b *pauseBackoff) record(now time.Time, maxPause time.Duration, err error) bool {
 	if err == nil {
 		*b = pauseBackoff{}

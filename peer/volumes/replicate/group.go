@@ -23,7 +23,7 @@ const idleTimeout = 3 * time.Hour
 type volumeGroup struct {
 	*Replicator
 	names   []string // the names of the volumes, sorted
-	tenures string   // the Known.Tenure of each volume when the group was created, joined
+	tenures string   // the VolumeInfo.Tenure of each volume when the group was created, joined
 	lock    chan struct{}
 	ctx     context.Context // ends when the group is closed
 	cancel  context.CancelFunc
@@ -111,12 +111,12 @@ func (g *volumeGroup) unlock() {
 // isActive reports whether the group can still be used.
 func (g *volumeGroup) isActive() bool { return g.ctx.Err() == nil }
 
-// groupOf returns the group with exactly these volumes. It creates a new group if there is none, or if the volumes
-// have had another primary in the meantime.
+// groupOf returns the replication state for exactly this set of volumes. It starts afresh if there is none, or if the
+// volumes have moved or failed over since the state was created.
 func (rep *Replicator) groupOf(names []string) (*volumeGroup, error) {
-	var tenures string
+	var tenures string // changes with each move or failover
 	for _, name := range names {
-		tenures += rep.known(name).Tenure + " "
+		tenures += rep.volumeInfo(name).Tenure + " "
 	}
 
 	rep.mu.Lock()
@@ -131,7 +131,7 @@ func (rep *Replicator) groupOf(names []string) (*volumeGroup, error) {
 		return existing, nil
 	}
 
-	// Close overlapping groups. If one were used again, its timeline would lack snapshots, or claim those of
+	// Close overlapping groups. If one were used again, its history would lack snapshots, or claim those of
 	// another primary.
 	for _, other := range rep.groups {
 		if other.hasAnyVolume(names) {
@@ -150,7 +150,8 @@ func (g *volumeGroup) hasAnyVolume(names []string) bool {
 	return false
 }
 
-// addGroup registers a new group, which is removed when it is cancelled or idle. The caller must hold rep.mu.
+// addGroup registers a set of volumes that are replicated together. The group is removed when it is cancelled or idle. The
+// tenures string is kept to detect a change of primary. The caller must hold rep.mu.
 func (rep *Replicator) addGroup(key string, names []string, tenures string) *volumeGroup {
 	group := &volumeGroup{
 		Replicator: rep,
@@ -296,7 +297,8 @@ func (g *volumeGroup) setPeers(request Update) {
 	}
 }
 
-// reconnect connects again to the nodes that were in sync and whose connection broke. It reports whether there were such nodes.
+// reconnect replaces the broken connections to nodes whose replicas had been up to date. It reports whether it replaced
+// any.
 func (g *volumeGroup) reconnect(request Update) bool {
 	reconnected := false
 	for id, node := range g.remotes {

@@ -15,7 +15,7 @@ import (
 
 // markComplete records in a marker file that this node has a complete replica of a volume.
 func (rep *Replicator) markComplete(volume string) {
-	rep.writeMarker(volume, fmt.Sprint(rep.known(volume).Incarnation))
+	rep.writeMarker(volume, fmt.Sprint(rep.volumeInfo(volume).Incarnation))
 }
 
 // markGone empties the marker file of a volume, since this node is no longer expected to have a complete replica.
@@ -23,7 +23,7 @@ func (rep *Replicator) markGone(volume string) { rep.writeMarker(volume, "") }
 
 // reportIfLost is called when this node finds no complete replica of a volume. It publishes an event if the marker says that it had one.
 func (rep *Replicator) reportIfLost(volume string) {
-	if rep.markedIncarnation(volume) == fmt.Sprint(rep.known(volume).Incarnation) {
+	if rep.markedIncarnation(volume) == fmt.Sprint(rep.volumeInfo(volume).Incarnation) {
 		rep.notify(volume, api.EventVolumeDamaged,
 			"the copy and all its snapshots are missing, possibly after docker volume prune; creating a new copy")
 		rep.markGone(volume)
@@ -38,7 +38,9 @@ func (rep *Replicator) markedIncarnation(volume string) string {
 	return string(b)
 }
 
-// writeMarker updates the marker file of a volume. A failure is only logged.
+// writeMarker notes in a file outside the volume whether this node has a complete replica, so that the replica's
+// disappearance can be noticed. The incarnation identifies the volume, and is "" if there is no replica. A failure is only
+// logged.
 func (rep *Replicator) writeMarker(volume, incarnation string) {
 	if rep.cfg.Dir == "" { // markers are disabled
 		return

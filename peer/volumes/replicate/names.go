@@ -11,18 +11,18 @@ import (
 // message for as long as the connection lasts.
 var namesPerMessage = 4096
 
-// namesMessage returns a function that builds, for one node, the message with the entries of the last round.
-func (g *volumeGroup) namesMessage() func(*remote) message {
+// entriesMessage returns a function that builds, for one node, the message with the entries of the last round.
+func (g *volumeGroup) entriesMessage() func(*remote) message {
 	var changes []map[string]dirsync.Entry
 	for _, source := range g.sources {
 		changes = append(changes, source.Changes())
 	}
-	return func(node *remote) message { return node.namesMessage(g.sources, changes) }
+	return func(node *remote) message { return node.entriesMessage(g.sources, changes) }
 }
 
-// namesMessage builds the message with the directory entries of a snapshot. It has only the changed entries,
+// entriesMessage builds the message with the directory entries of a snapshot. It has only the changed entries,
 // unless the node has just connected or speaks protocol version 0.
-func (r *remote) namesMessage(sources []*dirsync.Source, changes []map[string]dirsync.Entry) message {
+func (r *remote) entriesMessage(sources []*dirsync.Source, changes []map[string]dirsync.Entry) message {
 	changesSuffice := r.hasNames && r.version > 0
 
 	var msg message
@@ -31,8 +31,8 @@ func (r *remote) namesMessage(sources []*dirsync.Source, changes []map[string]di
 			withRemoteIDs := r.ids[i].Names(changes[i])
 			msg.Changes = append(msg.Changes, withRemoteIDs)
 		} else {
-			unsent := r.sendNames(i, source) // full batches are sent ahead of the message
-			msg.Names = append(msg.Names, unsent)
+			remainder := r.sendFullBatches(i, source)
+			msg.Names = append(msg.Names, remainder)
 		}
 	}
 
@@ -48,9 +48,9 @@ func (g *volumeGroup) countNames() (names int) {
 	return names
 }
 
-// sendNames sends the entries of a volume in full batches, and returns the entries that are left over.
-// It stores a failure in r.err.
-func (r *remote) sendNames(volume int, source *dirsync.Source) map[string]dirsync.Entry {
+// sendFullBatches sends the directory entries of a volume in batches of namesPerMessage. It returns the remainder, which
+// the caller sends in the snapshot's last message. A send error is stored in r.err.
+func (r *remote) sendFullBatches(volume int, source *dirsync.Source) map[string]dirsync.Entry {
 	remoteIDs := r.ids[volume]
 	supportsBatches := r.version > 0
 

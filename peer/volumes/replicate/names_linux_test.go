@@ -21,7 +21,7 @@ func TestOnlyNamesThatChangeAreSent(t *testing.T) {
 		testkit.Write(t, filepath.Join(dir, file), content)
 		_, err := l.sources[0].Round(true, func(dirsync.Step) error { return nil })
 		testkit.Must(t, err)
-		return l.namesMessage()
+		return l.entriesMessage()
 	}
 	node := func(version int) *remote { return &remote{version: version, ids: []*dirsync.IDMap{{}}} }
 	known, old := node(version), node(0)

@@ -42,28 +42,29 @@ func (rep *Replicator) Promote(ctx context.Context, volumes []string) (time.Time
 	return rep.PromoteWith(ctx, volumes, PromoteOptions{})
 }
 
-// PromoteWith is [Replicator.Promote] with options, for a planned move or for damaged replicas.
-func (rep *Replicator) PromoteWith(ctx context.Context, volumes []string, how PromoteOptions) (at time.Time, err error) {
+// PromoteWith turns this node's replicas into the live data of their volumes, and returns the time of the snapshot used.
+// Unlike [Replicator.Promote], it takes options for a planned move or for damaged replicas.
+func (rep *Replicator) PromoteWith(ctx context.Context, volumes []string, opts PromoteOptions) (snapshotTime time.Time, err error) {
 	names := slices.Sorted(slices.Values(volumes))
 	_, unlock := rep.lockVolumes(ctx, names) // an old primary that reconnects has to wait
 	defer unlock()
 
-	at, err = rep.SnapshotTime(ctx, names)
+	snapshotTime, err = rep.SnapshotTime(ctx, names)
 	if err != nil {
-		return at, err
+		return snapshotTime, err
 	}
-	if at.IsZero() {
-		return at, fmt.Errorf("this node has no complete copy of %s", strings.Join(names, ", "))
+	if snapshotTime.IsZero() {
+		return snapshotTime, fmt.Errorf("this node has no complete copy of %s", strings.Join(names, ", "))
 	}
 
-	group := &promotion{volumes: names, snapshotTime: at, options: how}
+	group := &promotion{volumes: names, snapshotTime: snapshotTime, options: opts}
 	defer group.close()
 	for _, name := range names {
 		if err := rep.openForPromotion(ctx, group, name); err != nil {
-			return at, err
+			return snapshotTime, err
 		}
 	}
-	return at, rep.promoteOpened(ctx, group)
+	return snapshotTime, rep.promoteOpened(ctx, group)
 }
 
 // promotion holds the replicas of a volume group while they are promoted.
@@ -83,8 +84,8 @@ func (p *promotion) close() {
 	}
 }
 
-// openForPromotion checks that the data directory of a volume can be replaced. It adds the volume's open parent
-// directory and store to the group, which closes them.
+// openForPromotion opens a volume whose replica is about to become its live data, and checks that the data directory can
+// be replaced. Everything that it opens is added to group, and closed with it.
 func (rep *Replicator) openForPromotion(ctx context.Context, group *promotion, name string) error {
 	files, err := rep.cfg.Engine.VolumeFiles(ctx, name)
 	if err != nil {
@@ -180,9 +181,9 @@ func (rep *Replicator) recordPromotion(name string, parent *paths.Parent) error 
 	})
 }
 
-// Revive repairs a primary volume that has a complete replica next to it. That happens when the node is restored
-// from a backup that was made while it held the replica.
-func (rep *Replicator) Revive(ctx context.Context, volume string, how PromoteOptions) error {
+// Revive repairs a volume after its host was restored from an old backup. The cluster expects live data here, but the
+// backup may date from when the node had only a replica. Revive does nothing unless it finds a complete replica.
+func (rep *Replicator) Revive(ctx context.Context, volume string, opts PromoteOptions) error {
 	var hasReplica, hasData bool
 	_ = rep.withParent(ctx, volume, func(parent *paths.Parent) error { // the next use of the volume reports any error
 		hasReplica = hasCompleteReplica(parent)
@@ -201,15 +202,15 @@ func (rep *Replicator) Revive(ctx context.Context, volume string, how PromoteOpt
 	}
 
 	// Fill the empty volume from the replica. This data is old, so newer replicas will refuse to follow it.
-	if _, err := rep.PromoteWith(ctx, []string{volume}, how); err != nil {
+	if _, err := rep.PromoteWith(ctx, []string{volume}, opts); err != nil {
 		return fmt.Errorf("volume %s is empty, possibly because this node was restored to an earlier state, "+
 			"and the local copy cannot be used: %w", volume, err)
 	}
 	return nil
 }
 
-// installTrees turns each replica into a plain tree, and installs the tree as the data directory of its volume.
-// It can be called again after an error.
+// installTrees rebuilds an ordinary directory tree from each replica (stores[i]), and makes it the data directory of the
+// volume (parents[i]). It can be called again after an error.
 func installTrees(parents []*paths.Parent, stores []*snapshot.Store) error {
 	// Build all trees before the first one is installed.
 	var pending []int
@@ -255,7 +256,8 @@ func (rep *Replicator) CheckPromotable(ctx context.Context, volumes []string) er
 	return lastErr
 }
 
-// checkVolumePromotable fails if the directory of a volume is missing, or if data in the volume blocks its replica.
+// checkVolumePromotable fails if a failover could not put the replica in the volume's place. That is the case if the
+// volume's directory is missing or already contains data.
 func (rep *Replicator) checkVolumePromotable(ctx context.Context, name string) error {
 	parent, err := rep.openParent(ctx, name)
 	if err != nil {
@@ -297,11 +299,11 @@ func (rep *Replicator) damagedFiles(ctx context.Context, volumes []string, verif
 	}
 	defer closeRoots(roots)
 
-	// A consumed replica has no files left to check.
-	unconsumed := slices.DeleteFunc(slices.Clone(roots), snapshot.Consumed)
+	// Skip the replicas that have no files left, for example after a promotion.
+	withFiles := slices.DeleteFunc(slices.Clone(roots), snapshot.Consumed)
 
 	var damaged []string
-	for _, root := range unconsumed {
+	for _, root := range withFiles {
 		if verify {
 			if err := verifyIfSmall(ctx, root); err != nil {
 				return nil, err
@@ -333,8 +335,8 @@ func verifyIfSmall(ctx context.Context, root *os.Root) error {
 	return err
 }
 
-// initPrimary saves the ancestry of a volume that has just been promoted, before any task writes to it.
-// After a failover, it also saves checksums of the files.
+// initPrimary writes the metadata of a volume whose replica has just become the live data. It saves the history of
+// snapshots and moves and, after a failover, checksums of the files. It must run before any task writes to the volume.
 func (p *promotion) initPrimary(ctx context.Context, parent *paths.Parent) error {
 	state, err := loadReplicaState(parent)
 	if err != nil {
@@ -355,7 +357,8 @@ func (p *promotion) initPrimary(ctx context.Context, parent *paths.Parent) error
 	return errors.Join(err, removeErr)
 }
 
-// ancestryOf returns the timeline and the lineage that a promoted volume inherits from its replica.
+// ancestryOf returns the history that a volume inherits when its replica becomes the live data. The timeline lists past
+// snapshots, and the lineage lists past moves between nodes.
 func (p *promotion) ancestryOf(state replicaState) (ancestry.Timeline, ancestry.Lineage) {
 	if p.damaged {
 		// Start a new timeline just after the snapshot, so that other replicas set their intact files aside.
@@ -370,8 +373,9 @@ func (p *promotion) ancestryOf(state replicaState) (ancestry.Timeline, ancestry.
 	return timeline, state.Lineage
 }
 
-// savePromotionChecksums saves checksums of a promoted volume, for later comparisons with diverged replicas.
-// It reads at most maxPromotionFiles files and maxPromotionBytes bytes.
+// savePromotionChecksums records which files a volume has right after a failover. Other replicas are later compared with
+// this list, so that files which tasks have changed since do not look lost. It reads at most maxPromotionFiles files and
+// maxPromotionBytes bytes.
 func savePromotionChecksums(ctx context.Context, parent *paths.Parent) error {
 	identity, err := parent.Identity()
 	if err != nil {

@@ -101,8 +101,9 @@ func startKeepalive(out *gob.Encoder) (stop func()) {
 	}
 }
 
-// accepts returns the incarnation of a volume if this node should hold a replica of it for that primary, and an error otherwise.
-func (rep *Replicator) accepts(name string, primary peer.ID) (incarnation int64, err error) {
+// checkReplicaExpected returns the incarnation of a volume if this node should hold a replica of it for that primary, and
+// an error otherwise.
+func (rep *Replicator) checkReplicaExpected(name string, primary peer.ID) (incarnation int64, err error) {
 	incarnation, ok := rep.cfg.Accepts(name, primary)
 	if !ok {
 		return 0, fmt.Errorf("the target node does not expect a copy of volume %s from this sender", name)
@@ -134,8 +135,8 @@ func closeStores(all []*snapshot.Store) {
 	}
 }
 
-// handleFirstMessage opens or creates the replicas for a primary, and checks that they may follow it.
-// It returns their stores, which the caller must close, and the reply that describes them.
+// handleFirstMessage performs the receiver's side of the handshake. It opens or creates the replicas, and checks that the
+// primary may overwrite them. It returns their stores, which the caller must close, and the reply to send.
 func (rep *Replicator) handleFirstMessage(
 	ctx context.Context, first message, primary peer.ID,
 ) (_ []*snapshot.Store, _ reply, retErr error) {
@@ -158,17 +159,17 @@ func (rep *Replicator) handleFirstMessage(
 	if err := rep.commitOrAbort(stores); err != nil {
 		return nil, reply{}, err
 	}
-	if err := rep.admit(ctx, first, primary, stores); err != nil {
+	if err := rep.protectReplicas(ctx, first, primary, stores); err != nil {
 		return nil, reply{}, err
 	}
-	if err := response.describeAll(stores, first.Version); err != nil {
+	if err := response.addReplicas(stores, first.Version); err != nil {
 		return nil, reply{}, err
 	}
 	return stores, response, nil
 }
 
-// openStores opens or creates the replica of each volume in the first message.
-// It also returns a partial reply, with the incarnations of the volumes and the free disk space.
+// openStores opens or creates the replica of each volume that the primary's first message names. It also starts the reply,
+// with the free disk space and the number that labels each volume (its incarnation).
 func (rep *Replicator) openStores(ctx context.Context, first message, primary peer.ID) ([]*snapshot.Store, reply, error) {
 	var stores []*snapshot.Store
 	var response reply
@@ -194,15 +195,15 @@ func (rep *Replicator) openStores(ctx context.Context, first message, primary pe
 	return stores, response, nil
 }
 
-// describeAll adds the state and the snapshot time of the replicas to the first reply.
-func (r *reply) describeAll(stores []*snapshot.Store, primaryVersion int) error {
+// addReplicas adds the contents and the snapshot time of the replicas to the handshake reply.
+func (r *reply) addReplicas(stores []*snapshot.Store, primaryVersion int) error {
 	for _, store := range stores {
-		if err := r.describe(store, primaryVersion); err != nil {
+		if err := r.addReplica(store, primaryVersion); err != nil {
 			return err
 		}
 	}
 
-	// Read the time last: if describe has found a damaged index, there is no snapshot any more.
+	// Read the time last: if addReplica has found a damaged index, there is no snapshot any more.
 	snapshotTime, err := snapshot.TimeOfStores(stores)
 	if err != nil {
 		return err
@@ -213,24 +214,25 @@ func (r *reply) describeAll(stores []*snapshot.Store, primaryVersion int) error 
 	return nil
 }
 
-// describe adds the state of one replica to the first reply, in the form that the primary's protocol version needs.
-func (r *reply) describe(store *snapshot.Store, primaryVersion int) error {
+// addReplica adds to the handshake reply what one replica already contains, so that the primary sends only differences.
+// The format depends on the primary's protocol version.
+func (r *reply) addReplica(store *snapshot.Store, primaryVersion int) error {
 	state, err := store.SparseState()
 	if err != nil {
 		return err
 	}
-	if primaryVersion == 0 { // this version supports neither sparse states nor names
+	if primaryVersion == 0 { // this version supports neither sparse states nor directory entries
 		r.Has = append(r.Has, state.Dense())
 		return nil
 	}
 
-	names, err := store.Names()
+	entries, err := store.Names()
 	if err != nil {
 		return err
 	}
 	r.Version = version
 	r.Has = append(r.Has, state)
-	r.Names = append(r.Names, names)
+	r.Names = append(r.Names, entries)
 	return nil
 }
 
@@ -252,14 +254,15 @@ func openStore(parent *paths.Parent, checkCancelled func() error) (*snapshot.Sto
 	return store, err
 }
 
-// receiveDeltas receives one delta after another, until the stream ends or fails.
-// For each delta it calls prepare, replies to the primary, and commits the snapshot.
+// receiveDeltas applies snapshots from the primary until the stream ends or fails. Each arrives as a delta: the changes
+// since the previous snapshot. The prepare callback must make the delta durable, after which it is acknowledged and
+// committed.
 func (rep *Replicator) receiveDeltas(
 	stores []*snapshot.Store, in *stream.Decoder, out *gob.Encoder, prepare func(message) error,
 ) error {
 	deltas := deltaReader{in: in, stores: stores, batches: nameBatches{}}
 	for {
-		end, err := deltas.readDelta()
+		lastMsg, err := deltas.readDelta()
 		if err != nil {
 			return err
 		}
@@ -267,10 +270,10 @@ func (rep *Replicator) receiveDeltas(
 			return rep.replyWithError(out, deltas.storeErr)
 		}
 
-		stopKeepalive := startKeepalive(out) // saving the old blocks for the history may take long
-		nameCount := deltas.batches.complete(end.Names)
-		err = prepare(*end)
-		end.Names = nil // lets the entries be garbage collected during the commit
+		stopKeepalive := startKeepalive(out)                 // saving the old blocks for the history may take long
+		entryCount := deltas.batches.complete(lastMsg.Names) // adds the directory entries that were sent ahead
+		err = prepare(*lastMsg)
+		lastMsg.Names = nil // lets the entries be garbage collected during the commit
 		stopKeepalive()
 		if err != nil {
 			return rep.replyWithError(out, err)
@@ -283,7 +286,7 @@ func (rep *Replicator) receiveDeltas(
 		if err := rep.commitOrAbort(stores); err != nil {
 			return err
 		}
-		releaseMemory(nameCount)
+		releaseMemory(entryCount)
 	}
 }
 
@@ -301,7 +304,8 @@ type deltaReader struct {
 	storeErr error  // the first failure to store a step
 }
 
-// readDelta stores the steps and the batches of entries of one delta, and returns the message that ends the delta.
+// readDelta reads the changes from one snapshot to the next, and returns their final message. File data goes to the
+// stores, and directory entries to d.batches. A failure to store data is kept in d.storeErr instead of being returned.
 func (d *deltaReader) readDelta() (*message, error) {
 	for {
 		msg := &message{Step: dirsync.Step{Data: d.buffer[:0]}}
@@ -346,7 +350,8 @@ func (rep *Replicator) commitOrAbort(all []*snapshot.Store) error {
 	return snapshot.CommitOrAbort(all)
 }
 
-// prepareSnapshot makes the received delta of each replica durable. msg is the last message of the delta.
+// prepareSnapshot makes the changes that each replica has received durable, without applying them yet. The snapshot's last
+// message, msg, carries all directory entries, only the changed entries, or none if nothing has changed.
 func prepareSnapshot(stores []*snapshot.Store, msg message) error {
 	snapshotTime := time.Unix(0, msg.At).UTC()
 	for i, store := range stores {
@@ -385,8 +390,8 @@ func closeRoots(roots []*os.Root) {
 	}
 }
 
-// replicaRoot opens the replica directory of a volume. It returns nil without an error if the volume is missing,
-// contains foreign data, or has no replica.
+// replicaRoot opens the replica directory of a volume. It returns nil, nil if there is no usable replica: the volume or
+// the replica is missing, or a task or user has written to the volume.
 func (rep *Replicator) replicaRoot(ctx context.Context, name string) (*os.Root, error) {
 	parent, err := rep.openParent(ctx, name)
 	if errors.Is(err, runtime.ErrNoVolume) {

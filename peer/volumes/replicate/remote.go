@@ -42,7 +42,8 @@ type remote struct {
 	err          error // why its replicas are no longer updated
 }
 
-// connect returns a remote for a node, and starts a goroutine that connects to it and lets its replicas catch up.
+// connect starts connecting to a node and syncing its replicas in the background. The caughtUp channel of the result is
+// closed when that has finished or failed.
 func (g *volumeGroup) connect(to peer.ID, request Update) *remote {
 	ctx, cancel := context.WithCancel(g.ctx)
 	node := &remote{
@@ -103,8 +104,8 @@ func (r *remote) hasFailed() bool { return r.isCaughtUp() && r.err != nil }
 // wasInSync reports whether a failed node has answered the first message, and has no sources of its own.
 func (r *remote) wasInSync() bool { return r.sources == nil && r.incarnations != nil }
 
-// staleReason returns why the node's replicas are not current, or nil if they are in sync.
-func (r *remote) staleReason() error {
+// checkInSync returns why the node's replicas are not current, or nil if they are in sync.
+func (r *remote) checkInSync() error {
 	if !r.isCaughtUp() || r.awaitsMerge() {
 		return fmt.Errorf("the node is catching up (%s)", *r.detail.Load())
 	}
@@ -117,7 +118,8 @@ func (r *remote) close() {
 	<-r.caughtUp
 }
 
-// catchUp opens the stream, sends the first message, and then sends what the replicas lack until little is left.
+// catchUp connects to a node and performs the initial sync of its replicas. Tasks keep writing meanwhile, so it repeats
+// the sync until a round is short, at most maxRounds times.
 func (r *remote) catchUp(ctx context.Context, cfg Config, to peer.ID, first message, volumes []*volume) error {
 	client, err := stream.Open(ctx, cfg.Tunnel, to, replicateProtocol)
 	if err != nil {
@@ -190,7 +192,8 @@ func (r reply) coversVolumes(count int) bool {
 	return len(r.Has) == count && len(r.Made) == count
 }
 
-// createSources creates the node's own source for each volume, from the state that the node has reported.
+// createSources sets up a change scanner (a source) for each volume. Each starts from what the node says it already has,
+// so only differences are sent.
 func (r *remote) createSources(ctx context.Context, names []string, volumes []*volume, response reply) {
 	states := response.Has
 	nodeIsEmpty := !slices.ContainsFunc(states, containsData)
@@ -198,7 +201,7 @@ func (r *remote) createSources(ctx context.Context, names []string, volumes []*v
 	for i, volume := range volumes {
 		source := dirsync.NewStoreSource(volume.data, states[i])
 		source.Throttled = true
-		source.Progress = r.progress(ctx, names[i], response.Free, nodeIsEmpty)
+		source.Progress = r.progressCallback(ctx, names[i], response.Free, nodeIsEmpty)
 		r.sources = append(r.sources, source)
 
 		// Protocol version 0 reports no entries. Files are then matched by their IDs.
@@ -210,9 +213,9 @@ func (r *remote) createSources(ctx context.Context, names []string, volumes []*v
 	}
 }
 
-// progress returns the Progress callback for catching up one volume.
-// The callback updates r.detail, and aborts the round if the volume does not fit on the node's disk.
-func (r *remote) progress(ctx context.Context, name string, freeBytes int64, nodeIsEmpty bool) func(dirsync.Round) error {
+// progressCallback returns the function that tracks the initial sync of a volume to the node. The function updates the
+// progress text, and aborts the sync if the volume does not fit on the node's disk.
+func (r *remote) progressCallback(ctx context.Context, name string, freeBytes int64, nodeIsEmpty bool) func(dirsync.Round) error {
 	return func(round dirsync.Round) error {
 		total := api.Bytes(round.Allocated)
 		missingBytes := round.Allocated - round.Present

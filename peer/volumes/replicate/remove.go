@@ -52,8 +52,8 @@ func (rep *Replicator) removeReplica(ctx context.Context, name string, parent *p
 	)
 }
 
-// salvageReplica preserves the data of a replica that is about to be removed.
-// It returns the reason for which the rest of the replica may be erased.
+// salvageReplica rescues any data worth keeping from a replica that is about to be removed. It returns the justification
+// that package erase requires for deleting the rest.
 func (rep *Replicator) salvageReplica(
 	ctx context.Context, name string, parent *paths.Parent, replica replicaInfo,
 ) (erase.Reason, error) {
@@ -82,7 +82,8 @@ func (rep *Replicator) salvageReplica(
 	}
 }
 
-// salvageIncomplete sets an incomplete replica aside if it was complete until its index got damaged.
+// salvageIncomplete handles a replica that has no usable snapshot and is about to be removed. If the replica was once
+// complete, its index is damaged, so its files are saved in a new volume.
 func (rep *Replicator) salvageIncomplete(ctx context.Context, name string, parent *paths.Parent) error {
 	root, err := parent.OpenRoot(parent.Sibling(replicaDir))
 	if err != nil {
@@ -112,7 +113,8 @@ func (rep *Replicator) setDamagedAside(ctx context.Context, name string, parent 
 		"a copy of "+name+" whose file index was damaged: its files are stored under numeric names in the directory named files")
 }
 
-// detach turns the replica next to a volume into a plain tree, at [snapshot.DetachedTree] in the replica's directory.
+// detach rebuilds an ordinary directory tree from a replica, which gives up its older snapshots. The tree is left at
+// [snapshot.DetachedTree] in the replica's directory.
 func (rep *Replicator) detach(ctx context.Context, name string, parent *paths.Parent) error {
 	store, err := openStore(parent, ctx.Err)
 	if err != nil {
@@ -131,7 +133,8 @@ func (rep *Replicator) detach(ctx context.Context, name string, parent *paths.Pa
 	return store.Detach()
 }
 
-// notifyHistoryEnds publishes an event that the older snapshots of a replica are about to be dropped, if it has any.
+// notifyHistoryEnds warns users that a replica's older snapshots are about to be deleted. It does nothing if there are
+// none.
 func (rep *Replicator) notifyHistoryEnds(name string, parent *paths.Parent) {
 	times, _ := listSnapshots(parent) // there is no event if the snapshots cannot be listed
 	if len(times) <= 1 {

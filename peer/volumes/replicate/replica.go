@@ -31,7 +31,8 @@ type VolumeInfo struct {
 	RestoredPrefix string
 }
 
-func (rep *Replicator) known(volume string) VolumeInfo {
+// volumeInfo returns what the cluster state says about a volume on this node.
+func (rep *Replicator) volumeInfo(volume string) VolumeInfo {
 	if rep.cfg.VolumeInfo == nil {
 		return VolumeInfo{}
 	}
@@ -106,8 +107,8 @@ func hasCompleteReplica(parent *paths.Parent) bool {
 	return status == complete
 }
 
-// prepareVolume creates or empties a volume, so that a replica can be stored next to it.
-// It returns the parent directory, which the caller must close, and the incarnation in the volume's label.
+// prepareVolume creates or empties a volume, so that a replica can be stored next to it. It returns the parent directory,
+// which the caller must close, and the number that the volume was labelled with at creation (its incarnation).
 func (rep *Replicator) prepareVolume(
 	ctx context.Context, spec api.Volume, primary peer.ID, primaryLineage ancestry.Lineage,
 ) (*paths.Parent, int64, error) {
@@ -115,7 +116,7 @@ func (rep *Replicator) prepareVolume(
 	if !api.ValidVolumeName(name) {
 		return nil, 0, fmt.Errorf("invalid volume name %.80q", name)
 	}
-	incarnation, err := rep.accepts(name, primary)
+	incarnation, err := rep.checkReplicaExpected(name, primary)
 	if err != nil {
 		return nil, 0, err
 	}
@@ -142,15 +143,15 @@ func (rep *Replicator) prepareVolume(
 // ensureVolume returns the location of a volume's files. It creates the volume if it is missing.
 func (rep *Replicator) ensureVolume(ctx context.Context, spec api.Volume, incarnation int64) (runtime.VolumeFiles, error) {
 	name := spec.Source
-	record := rep.known(name)
+	info := rep.volumeInfo(name)
 	files, err := rep.cfg.Engine.VolumeFiles(ctx, name)
 
 	if errors.Is(err, runtime.ErrNoDirectory) {
-		hadReplica := rep.markedIncarnation(name) == fmt.Sprint(record.Incarnation)
+		hadReplica := rep.markedIncarnation(name) == fmt.Sprint(info.Incarnation)
 		if hadReplica {
 			// A new directory would be on the wrong disk, and hidden once the right disk is mounted.
 			return files, fmt.Errorf("%w: mount the disk, or to discard the copy, run: orch volume rm %s --node %s",
-				err, name, record.Node)
+				err, name, info.Node)
 		}
 	}
 
@@ -167,8 +168,9 @@ func (rep *Replicator) ensureVolume(ctx context.Context, spec api.Volume, incarn
 // table names this node as the primary.
 const promotionGrace = 10 * time.Minute
 
-// emptyVolume empties a volume that is about to get a replica. Data that orch or its tasks have left there becomes
-// the replica. It fails if the volume contains other data, or was just promoted.
+// emptyVolume prepares a volume for keeping a replica next to it, which requires the volume to be empty. Data that orch or
+// its tasks left there is converted into the replica or saved in a new volume. It fails if the volume has anyone else's
+// data, or if tasks are about to start on it.
 func (rep *Replicator) emptyVolume(ctx context.Context, name string, parent *paths.Parent, primaryLineage ancestry.Lineage) error {
 	replica, err := loadReplicaInfo(parent)
 	if err != nil {
@@ -178,7 +180,7 @@ func (rep *Replicator) emptyVolume(ctx context.Context, name string, parent *pat
 		return fmt.Errorf("%w: %w", replica.refusalError(), err)
 	}
 
-	tasksLeftAt := rep.known(name).TasksLeftAt
+	tasksLeftAt := rep.volumeInfo(name).TasksLeftAt
 	if replica.isPromotedButUnused(tasksLeftAt) {
 		sincePromotion := rep.now().Sub(replica.state.TakenAt)
 		if sincePromotion.Abs() < promotionGrace {
@@ -192,25 +194,26 @@ func (rep *Replicator) emptyVolume(ctx context.Context, name string, parent *pat
 	}
 	if content == paths.Empty {
 		// Only the remains of a promotion or a demotion have to be cleaned up.
-		if replica.status == consumed {
+		if replica.status == consumed { // the replica has no files left
 			return rep.removeReplica(ctx, name, parent)
 		}
-		return rep.endAdoption(ctx, name, parent, replica.state)
+		return rep.finishConversion(ctx, name, parent, replica.state)
 	}
 
-	snapshotTime, adoptable := rep.adoptionTime(name, replica, content, tasksLeftAt)
-	if !adoptable {
+	snapshotTime, convertible := rep.conversionTime(name, replica, content, tasksLeftAt)
+	if !convertible {
 		return foreignDataError(replica.refusalError(), parent)
 	}
-	return rep.adopt(ctx, name, parent, adoption{
-		at:     snapshotTime,
-		sentIn: ancestry.SupersededBy(parent, primaryLineage),
+	return rep.convertOrSetAside(ctx, name, parent, conversion{
+		takenAt:    snapshotTime,
+		sentInMove: ancestry.SupersededBy(parent, primaryLineage),
 	})
 }
 
-// adoptionTime returns the snapshot time for a replica that is made from the data in a volume.
-// It returns false if the data may belong to somebody else.
-func (rep *Replicator) adoptionTime(
+// conversionTime decides whether the data found in a volume may be converted into a replica, and returns the snapshot time
+// to give it. It returns false if the data may not be this cluster's. tasksLeftAt is zero if no task has moved away from
+// this volume.
+func (rep *Replicator) conversionTime(
 	name string, replica replicaInfo, content paths.Content, tasksLeftAt time.Time,
 ) (time.Time, bool) {
 	if content == paths.Transferred && replica.isPromotedButUnused(tasksLeftAt) {
@@ -226,7 +229,7 @@ func (rep *Replicator) adoptionTime(
 			return time.Time{}, false // the data appeared after the replica was made
 		}
 	}
-	if neverPrimary && rep.known(name).RestoredPrefix != "" {
+	if neverPrimary && rep.volumeInfo(name).RestoredPrefix != "" {
 		return time.Time{}, false // the data may date from before the cluster was restored
 	}
 	return tasksLeftAt, true

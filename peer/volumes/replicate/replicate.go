@@ -24,7 +24,7 @@ import (
 
 const replicateProtocol protocol.ID = "/orch/copies/1" // one stream per volume group, on a data connection
 
-// Config configures a [Replicator]. Freezer, Known, Fault, Notify, Now and Dir are optional.
+// Config configures a [Replicator]. Freezer, VolumeInfo, ReportFault, Notify, Now and Dir are optional.
 type Config struct {
 	Engine runtime.FilesDriver
 	// Freezer freezes containers while the last changes for a snapshot are read. Without it, programs that write meanwhile can cause a
@@ -132,6 +132,7 @@ type reply struct {
 	Version int
 }
 
+// err converts the failure that a reply reports into an error. It returns nil for a successful reply.
 func (r reply) err() error {
 	if r.Error == "" {
 		return nil
@@ -145,8 +146,8 @@ func (r reply) err() error {
 	return fmt.Errorf("%.500s", r.Error)
 }
 
-// ErrRefused is the error in Updated.Failed for a node that cannot hold a new replica: its disk is too small, or it has a volume of that
-// name with somebody else's data.
+// ErrRefused is the error in UpdateResult.Failed for a node that cannot hold a new replica: its disk is too small, or it
+// has a volume of that name with somebody else's data.
 var ErrRefused = errors.New("the node cannot store a copy")
 
 // Update is the request for one round of replication. This node must be the primary of the volumes.
@@ -170,8 +171,9 @@ type UpdateResult struct {
 	Failed       map[peer.ID]error            // the nodes whose replicas are stale or not complete yet, and why
 }
 
-// Update takes a snapshot of a volume group and sends it to the replicas. If no replica is in sync yet, it waits for
-// one. Other slow initial syncs continue in the background, and Updated.Failed has their progress.
+// Update takes one snapshot of the volumes and sends it to their replicas. If no node has finished its initial sync,
+// Update waits for the first. Slower nodes continue in the background, and are listed in UpdateResult.Failed with their
+// progress.
 func (rep *Replicator) Update(ctx context.Context, u Update) (out UpdateResult, err error) {
 	group, err := rep.lockGroup(ctx, u)
 	if err != nil {
@@ -202,7 +204,8 @@ func (rep *Replicator) Update(ctx context.Context, u Update) (out UpdateResult, 
 	return result, err
 }
 
-// addNodeResult adds one node to the result of an update: the incarnations of its volumes, and its error if any.
+// addNodeResult records the outcome of an update for one node. The node's own error takes precedence over updateErr, the
+// error of the update as a whole.
 func (g *volumeGroup) addNodeResult(result *UpdateResult, id peer.ID, updateErr error) {
 	node := g.remotes[id]
 	if node.isCaughtUp() && node.incarnations != nil {
@@ -213,7 +216,7 @@ func (g *volumeGroup) addNodeResult(result *UpdateResult, id peer.ID, updateErr 
 		result.Incarnations[id] = incarnations
 	}
 
-	if nodeErr := node.staleReason(); nodeErr != nil {
+	if nodeErr := node.checkInSync(); nodeErr != nil {
 		result.Failed[id] = nodeErr
 	} else if updateErr != nil {
 		result.Failed[id] = updateErr

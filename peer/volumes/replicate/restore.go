@@ -117,7 +117,7 @@ func restoreInto(ctx context.Context, target, source *paths.Parent, snapshotTime
 	if err := installTrees([]*paths.Parent{target}, stores); err != nil {
 		return err
 	}
-	return target.MarkForeign()
+	return target.MarkForeign() // protects the restored files as a user's data
 }
 
 // cloneReplica replaces the replica directory of the target with a clone of the source's replica.

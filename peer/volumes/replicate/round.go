@@ -40,8 +40,8 @@ func (g *volumeGroup) needsRepeat() bool {
 	return len(g.inSync()) == 0
 }
 
-// awaitFirstReplica waits until a node has caught up, and then gives the other nodes a grace period.
-// It returns at once if a replica is already in sync. progress is optional, and is called twice a second.
+// awaitFirstReplica waits until one node has finished its initial sync, and then gives the others a grace period. It
+// returns at once if a replica is already up to date. The optional progress callback is called twice a second.
 func (g *volumeGroup) awaitFirstReplica(ctx context.Context, progress func(string)) {
 	if g.sources != nil { // shared sources exist once a replica is in sync
 		return
@@ -122,7 +122,7 @@ func (g *volumeGroup) update(ctx context.Context, request Update) (time.Time, ti
 	if request.TasksStopped {
 		return g.updateStopped(ctx, request)
 	}
-	if err := g.backoff.blocked(time.Now(), request.MaxPause); err != nil {
+	if err := g.backoff.checkRetryDue(time.Now(), request.MaxPause); err != nil {
 		return g.snapshotTime, 0, err
 	}
 
@@ -157,19 +157,19 @@ func (g *volumeGroup) updateStopped(ctx context.Context, request Update) (time.T
 	return g.sendSnapshot(ctx, request, watchers{})
 }
 
-// sendSnapshot runs the final pass, sends its changes, and commits the snapshot on the nodes that are in sync.
-// It returns the time of the last confirmed snapshot, and how long the containers were frozen.
+// sendSnapshot briefly freezes the containers to read the last changes, and completes the snapshot on the up-to-date
+// nodes. It returns the time of the last confirmed snapshot, and how long the containers were frozen.
 func (g *volumeGroup) sendSnapshot(ctx context.Context, request Update, watched watchers) (time.Time, time.Duration, error) {
 	pass, passErr := g.finalPass(ctx, request, watched)
 	shouldReconnect := g.backoff.record(time.Now(), request.MaxPause, passErr)
 	if shouldReconnect {
-		// Disconnect the nodes, since their pending deltas grow with each failed attempt.
+		// Disconnect the nodes, since their uncommitted changes grow with each failed attempt.
 		for _, node := range g.inSync() {
 			node.err = passErr
 		}
 	}
 
-	// The sources count these steps as sent, so they must be sent even if the pass has failed.
+	// These changes will not be read again, so send them even if the pass has failed.
 	g.sendBuffered(pass.steps)
 	pass.steps = nil // lets the buffered data be garbage collected
 	if passErr != nil {
@@ -177,7 +177,7 @@ func (g *volumeGroup) sendSnapshot(ctx context.Context, request Update, watched 
 	}
 
 	sendsAllNames := g.anyNodeLacksNames()
-	g.commit(ctx, pass.snapshotTime, g.namesMessage())
+	g.commit(ctx, pass.snapshotTime, g.entriesMessage())
 	if sendsAllNames {
 		releaseMemory(g.countNames())
 	}
@@ -204,8 +204,8 @@ func (g *volumeGroup) anyNodeLacksNames() bool {
 	return false
 }
 
-// precopy sends the changes that can be found while programs still write, and brings caught-up nodes in sync.
-// It sets *watched to watchers that record all later changes.
+// precopy sends as much as possible while the containers still run, to keep the later pause short. It also takes in the
+// nodes that have finished their initial sync. It sets *watched to file watchers that record all later changes.
 func (g *volumeGroup) precopy(ctx context.Context, watched *watchers) error {
 	const attempts = 2 // try once more if the watchers overflow: the burst of writes may be over
 	for range attempts {
@@ -230,7 +230,8 @@ func (g *volumeGroup) precopy(ctx context.Context, watched *watchers) error {
 	return nil
 }
 
-// round runs one sync round for the nodes that are in sync, while programs write. It sets dirty if anything has changed.
+// round scans the volumes once without pausing the containers, and sends the changes to the up-to-date nodes. It sets
+// g.dirty if anything has changed.
 func (g *volumeGroup) round(ctx context.Context) error {
 	for i, source := range g.sources {
 		source.Thorough = true
@@ -247,8 +248,8 @@ func (g *volumeGroup) round(ctx context.Context) error {
 	return ctx.Err()
 }
 
-// stepSender returns a function that compresses a step of a volume, and sends it to the nodes that are in sync now.
-// The function never fails: it stores each error in the node that caused it.
+// stepSender returns a function that compresses one change (a step) to a volume, and sends it to all up-to-date nodes. The
+// function always returns nil. It stores errors in node.err, so that one failing node does not stop the others.
 func (g *volumeGroup) stepSender(volume int) func(dirsync.Step) error {
 	nodes := g.inSync()
 	return func(step dirsync.Step) error {
@@ -274,7 +275,9 @@ func (g *volumeGroup) mergeCaughtUp(ctx context.Context) error {
 	return ctx.Err()
 }
 
-// mergeNode switches a node from its own sources to the shared sources of the group. It stores a failure in node.err.
+// mergeNode adds a node that has finished its initial sync to the regular updates. So far the node had its own change
+// scanners (sources). From now on it shares the group's, so that one scan serves all nodes. A failure is stored in
+// node.err.
 func (g *volumeGroup) mergeNode(node *remote) {
 	// Send what has changed since the node caught up.
 	node.err = node.round()
@@ -287,7 +290,7 @@ func (g *volumeGroup) mergeNode(node *remote) {
 	if len(g.inSync()) == 0 {
 		// No other node is in sync, so this node's sources become the shared ones.
 		g.sources = node.sources
-		g.continuous = false
+		g.continuous = false // the snapshot history may have a gap
 	} else {
 		for i := range g.sources {
 			g.mergeSource(node, i)
@@ -296,7 +299,8 @@ func (g *volumeGroup) mergeNode(node *remote) {
 	node.sources = nil
 }
 
-// mergeSource merges a node's source for one volume into the shared source. It stores a failure in node.err.
+// mergeSource merges a node's own change scanner for one volume into the scanner that the other nodes share. The merge may
+// send changes to both sides. A failure is stored in node.err.
 func (g *volumeGroup) mergeSource(node *remote, volume int) {
 	send := node.stepSender(volume)
 	sendToNode := func(step dirsync.Step) error {
@@ -311,8 +315,8 @@ func (g *volumeGroup) mergeSource(node *remote, volume int) {
 	node.err = errors.Join(node.err, err)
 }
 
-// commit ends the delta on all nodes that are in sync, and waits until each has made the snapshot durable or has
-// failed. It calls buildMessage concurrently, once for each node.
+// commit sends the last message of a snapshot to all up-to-date nodes, and waits until each has stored the snapshot or
+// failed. It calls buildMessage concurrently, once per node. Failures are stored in node.err.
 func (g *volumeGroup) commit(ctx context.Context, snapshotTime time.Time, buildMessage func(*remote) message) {
 	g.recordInTimelines(snapshotTime)
 

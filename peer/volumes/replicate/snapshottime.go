@@ -14,7 +14,8 @@ const clockSlack = time.Minute
 // node's wall clock showed then.
 type clockSample struct{ remote, received, local time.Time }
 
-// nextSnapshotTime returns the time for a snapshot that is taken now, checked against the clocks of the nodes with replicas.
+// nextSnapshotTime returns the timestamp for a snapshot that is taken now. The local clock may be wrong, so it is compared
+// with estimates of the other nodes' clocks.
 func (g *volumeGroup) nextSnapshotTime() time.Time {
 	localTime := g.now()
 	var remoteTimes []time.Time
@@ -67,8 +68,8 @@ func chooseSnapshotTime(last, local time.Time, remotes []time.Time) time.Time {
 // toSnapshotTime returns t in UTC and in whole milliseconds, which is the precision of the cluster state.
 func toSnapshotTime(t time.Time) time.Time { return t.UTC().Truncate(time.Millisecond) }
 
-// recordInTimelines adds a snapshot time to the timeline of each volume.
-// It must be called before any replica gets the snapshot.
+// recordInTimelines adds a snapshot to the saved history (timeline) of each volume. Replicas use the history to check that
+// the primary has all their data, so this must be called before any of them gets the snapshot.
 func (g *volumeGroup) recordInTimelines(snapshotTime time.Time) {
 	const warning = "failed to record the state of the copies; after a restart you may have to confirm this node as the primary"
 

@@ -55,7 +55,8 @@ func removeView(parent *paths.Parent, name string) error {
 	return erase.Tree(erase.Scratch, parent.Root, path.Join(viewsDir, name))
 }
 
-// createView creates a view of one volume's replica in the new directory dir below parent.
+// createView creates a read-only snapshot of a volume's replica for a task to mount, in the new directory dir below
+// parent.
 func (rep *Replicator) createView(ctx context.Context, volume string, parent *paths.Parent, dir string) error {
 	replica, err := rep.openReplica(ctx, volume)
 	if err != nil {
@@ -95,8 +96,8 @@ func (rep *Replicator) openViews(ctx context.Context) (*paths.Parent, error) {
 	return paths.Open(files.Dir)
 }
 
-// DropViews removes the views for which keep returns false, given their name and creation time.
-// It reports whether views may remain, which is always the case after an error.
+// DropViews removes the read-only snapshots that [Replicator.View] has created, except those for which keep returns true.
+// It reports whether any may remain, which is always the case after an error.
 func (rep *Replicator) DropViews(ctx context.Context, keep func(name string, made time.Time) bool) (mayRemain bool, err error) {
 	parent, err := rep.openViews(ctx)
 	if err != nil {

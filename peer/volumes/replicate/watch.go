@@ -21,7 +21,8 @@ type watcher struct {
 // watchers has one watcher for each volume of a group.
 type watchers []watcher
 
-// watch starts to watch those volumes of the group that are large. The caller must close the result.
+// watch starts file watchers on the group's large volumes, so that they need no full scan while containers are paused. The
+// caller must close the result.
 func (g *volumeGroup) watch() watchers {
 	all := make(watchers, len(g.volumes))
 	_, canListProcesses := g.cfg.Freezer.(runtime.ProcessFreezer)
