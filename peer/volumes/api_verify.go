@@ -138,7 +138,7 @@ func describeVerifyFailure(node string, err error) string {
 		return "the node did not report a result"
 	}
 	if rpc.IsUnknown(err) {
-		return fmt.Sprintf("%s runs an older version of orch, which keeps no checksums for copies: upgrade orch on %[1]s", node)
+		return fmt.Sprintf("node %s runs an older version of orch, which keeps no checksums for copies: upgrade orch on %[1]s", node)
 	}
 	return err.Error()
 }

@@ -192,7 +192,8 @@ func (m *Manager) serveCompareEngine(ctx context.Context, req rpc.EngineRequest)
 
 	hasInvalidName := slices.ContainsFunc(req.Volumes, func(name string) bool { return !api.ValidVolumeName(name) })
 	if hasInvalidName || m.cfg.Dir.Engine(m.log) != req.Engine {
-		return rpc.VolumesResponse{}, api.Errorf(api.Stale, "node %s has no such engine, or no such volumes", m.cfg.Name)
+		return rpc.VolumesResponse{}, api.Errorf(api.Stale,
+			"node %s has a different container engine id than requested, or a volume name is invalid", m.cfg.Name)
 	}
 	return listExisting(ctx, driver, req.Volumes)
 }

@@ -65,7 +65,7 @@ func (m *Manager) moveTarget(task api.Task, nameOrID string) (api.Node, error) {
 	}
 	if status.IsUnreachable(target.Status) {
 		return api.Node{}, api.Errorf(api.NodeUnreachable,
-			"node %s is %s: %s cannot run there", target.Name, target.Status, task.ID)
+			"node %s is %s: task %s cannot run there", target.Name, target.Status, task.ID)
 	}
 	return target, nil
 }
@@ -206,7 +206,7 @@ func (mv *move) canUpdateTarget(ctx context.Context, w *world.World, copies *wor
 // volumes are replaced by their copies, if they have any. Then the reachable volumes are sent to the target.
 func (mv *move) moveFromMixedPrimaries(ctx context.Context, w *world.World, reachable, unreachable []string) error {
 	if mv.target.ID == "" {
-		return api.Errorf(api.NotMovable, "%s, and that node is up: specify the node to move %s to",
+		return api.Errorf(api.NotMovable, "%s, and that node is up: specify the node to move task %s to",
 			w.DescribeVolume(w.PrimaryOf(reachable[0])), mv.slot).WithHint(reason.TryMoveWithData, mv.slot)
 	}
 

@@ -88,7 +88,7 @@ func (mv *move) promoteCompleteCopies(ctx context.Context, node api.Node, names 
 		replica, ok := mv.replicaState(ctx, node.ID, []string{name})
 		if !ok {
 			// The node may have a complete copy, which must not be passed over for an empty volume.
-			return api.Errorf(api.NodeUnreachable, "node %s did not report whether its copy of %s is complete", node.Name, name)
+			return api.Errorf(api.NodeUnreachable, "node %s did not report whether its copy of volume %s is complete", node.Name, name)
 		}
 
 		// An incomplete copy has no snapshot time, and cannot be promoted.

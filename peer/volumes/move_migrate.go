@@ -37,7 +37,7 @@ func (mv *move) moveWithData(ctx context.Context, w *world.World, copies *world.
 
 	// Giving up a replicated volume requires --without-data.
 	if anyReplicated(w, migration.LeftBehind) {
-		return api.Errorf(api.NotMovable, "the data of %s cannot be copied to %s", mv.slot, mv.target.Name).
+		return api.Errorf(api.NotMovable, "the data of task %s cannot be copied to node %s", mv.slot, mv.target.Name).
 			WithHint("with --without-data, the task starts there with empty volumes; for the cause, run: orch explain %s", mv.slot)
 	}
 
@@ -280,8 +280,9 @@ func (mv *move) planForLostVolumes(
 	sourceName := w.NameOf(inventory.source.From)
 	runsOldRelease := !w.Node(inventory.source.From).KeepsDivergedData
 	if runsOldRelease {
-		return nil, api.Errorf(api.NotMovable, "%s has lost its volume %s and runs an older version of orch", sourceName, inventory.lost[0]).
-			WithHint("upgrade %s so that the task can fail over to a copy", sourceName)
+		return nil, api.Errorf(api.NotMovable,
+			"node %s has lost its volume %s and runs an older version of orch", sourceName, inventory.lost[0]).
+			WithHint("upgrade orch on node %s so that the task can fail over to a copy", sourceName)
 	}
 
 	// Without a usable copy, the primary would retry forever without telling the user.

@@ -31,8 +31,8 @@ func (mv *move) checkPaths(ctx context.Context, w *world.World) error {
 		}
 
 		return api.Errorf(api.NotMovable,
-			"%s mounts %s, which does not exist on %s and is not copied by a move", mv.slot, path, mv.target.Name).
-			WithHint("stop %s, copy the path to %s, then move the task", mv.slot.Job, mv.target.Name)
+			"task %s mounts %s, which does not exist on %s and is not copied by a move", mv.slot, path, mv.target.Name).
+			WithHint("stop job %s, copy the path to node %s, then move the task", mv.slot.Job, mv.target.Name)
 	}
 	return nil
 }

@@ -211,7 +211,7 @@ func (m *Manager) servePromote(ctx context.Context, req rpc.PromoteRequest) (rpc
 	snapshotTime, err := m.replicator.PromoteWith(ctx, req.Volumes, opts)
 	if err != nil {
 		return rpc.VolumesResponse{}, api.Errorf(api.NotMovable,
-			"node %s cannot use its copy of %s: %v", m.cfg.Name, strings.Join(req.Volumes, ", "), err)
+			"node %s cannot use its copy of volume %s: %v", m.cfg.Name, strings.Join(req.Volumes, ", "), err)
 	}
 
 	// The volumes share their snapshot time, so one entry is enough.
@@ -259,7 +259,7 @@ func (m *Manager) describeSeparately(ctx context.Context, name string) api.Volum
 	entry := m.describeReplicas(ctx, []string{name})
 	if entry.Shows != nil {
 		entry.Reason = reason.Join(entry.Reason,
-			"no automatic failover: this node lacks the same snapshot of the other volumes that the tasks use")
+			"no automatic failover: this node's copies of the tasks' volumes have no snapshot in common")
 	}
 	return entry
 }

@@ -106,7 +106,7 @@ func (w *worker) repairReplica(ctx context.Context, node api.NodeID, volume stri
 	for repairs := 0; ; repairs++ {
 		result, err := w.verifyOnNode(ctx, node, volume, update.Progress)
 		if err != nil {
-			return fmt.Errorf("cannot verify the target node's copy of %s: %w", volume, err)
+			return fmt.Errorf("cannot verify the target node's copy of volume %s: %w", volume, err)
 		}
 		if result.State != api.CopyDamaged {
 			return nil
@@ -135,7 +135,7 @@ func stillDamagedError(volume string, updateErr error) error {
 	if cause == nil {
 		cause = errors.New("its disk may be failing")
 	}
-	return fmt.Errorf("the target node's copy of %s is still damaged: %w", volume, cause)
+	return fmt.Errorf("the target node's copy of volume %s is still damaged: %w", volume, cause)
 }
 
 // verifyOnNode asks a node to verify its copy of a volume, and passes progress messages to the report callback. It returns

@@ -68,7 +68,7 @@ func (s *Saver) Put(ctx context.Context, volume string, parent *paths.Parent, wh
 	record.Filled = true
 	if err := s.Record(context.WithoutCancel(ctx), record); err != nil {
 		// Only report the error. If Put failed now, its caller would fill a second volume.
-		text = fmt.Sprintf("%s. The volume is complete, but could not be marked as complete: %v", text, err)
+		text = fmt.Sprintf("%s. All data was saved, but the volume could not be marked as complete: %v", text, err)
 	}
 	s.Notify(volume, api.EventVolumeSetAside, text)
 

@@ -268,7 +268,7 @@ func emptyConvertedVolume(ctx context.Context, parent *paths.Parent) error {
 	}
 	if len(newFiles) > 0 {
 		dataDir := filepath.Join(parent.Name(), parent.Data)
-		return fmt.Errorf("a process is still writing to %s in %s", quoteFew(newFiles), dataDir)
+		return fmt.Errorf("a process is still writing to %s in directory %s", quoteFew(newFiles), dataDir)
 	}
 	return parent.Swap(parent, spare)
 }

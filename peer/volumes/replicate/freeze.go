@@ -24,7 +24,7 @@ func (g *volumeGroup) finalPass(ctx context.Context, request Update, watched wat
 	volumes := strings.Join(g.names, ", ")
 	frozen, err := g.freeze(ctx, request.MaxPause)
 	if err != nil {
-		return passResult{}, fmt.Errorf("cannot pause the containers that write to %s: %w", volumes, err)
+		return passResult{}, fmt.Errorf("cannot pause the containers that write to volume %s: %w", volumes, err)
 	}
 
 	result := passResult{snapshotTime: g.nextSnapshotTime()}
@@ -41,7 +41,7 @@ func (g *volumeGroup) finalPass(ctx context.Context, request Update, watched wat
 		return result, roundErr
 	}
 	if resumeErr != nil {
-		return result, fmt.Errorf("the containers that write to %s did not stay paused: %w", volumes, resumeErr)
+		return result, fmt.Errorf("the containers that write to volume %s did not stay paused: %w", volumes, resumeErr)
 	}
 	return result, nil
 }
@@ -81,7 +81,7 @@ func (g *volumeGroup) lastRound(ctx context.Context) error {
 }
 
 // errPauseExceeded is wrapped by the error of a paused round that would have taken too much time or memory.
-var errPauseExceeded = errors.New("could not collect the latest changes within the pause")
+var errPauseExceeded = errors.New("cannot finish the snapshot while containers are paused")
 
 // pausedRound reads the changes of each volume into memory while the containers are frozen.
 // It fails with errPauseExceeded if that takes longer than maxPause, or more than maxPauseBytes.
@@ -99,11 +99,11 @@ func (g *volumeGroup) pausedRound(
 
 		source.Progress = func(dirsync.Round) error {
 			if time.Now().After(deadline) {
-				return fmt.Errorf("%w: containers may be paused for at most %s, but %s needs longer (--max-pause)%s",
+				return fmt.Errorf("%w: containers may be paused for at most %s, but volume %s needs longer (--max-pause)%s",
 					errPauseExceeded, maxPause, volumes, slowPauseHint(g.names[i], source, watchErr))
 			}
 			if bufferedBytes > maxPauseBytes {
-				return fmt.Errorf("%w: more than %s of %s changed at once",
+				return fmt.Errorf("%w: more than %s of data in volume %s changed at once",
 					errPauseExceeded, api.Bytes(maxPauseBytes), volumes)
 			}
 			return ctx.Err()
@@ -129,7 +129,7 @@ func slowPauseHint(volume string, source *dirsync.Source, watchErr error) string
 			"XFS, btrfs and F2FS", volume)
 	}
 	if watchErr != nil {
-		return fmt.Sprintf(": all %d files in %s had to be checked during the pause, "+
+		return fmt.Sprintf(": all %d files in volume %s had to be checked during the pause, "+
 			"because the kernel did not report which had changed (%v)",
 			source.Len(), volume, watchErr)
 	}

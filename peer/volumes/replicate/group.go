@@ -62,7 +62,7 @@ func (v *volume) close() {
 func (rep *Replicator) lockGroup(ctx context.Context, request Update) (*volumeGroup, error) {
 	names := slices.Sorted(slices.Values(request.Volumes))
 	if !isValidGroup(names) {
-		return nil, fmt.Errorf("%.300q cannot be copied together", names)
+		return nil, fmt.Errorf("volumes %.300q cannot be copied together", names)
 	}
 
 	group, err := rep.acquireGroup(ctx, names)
@@ -239,7 +239,7 @@ func (v *volume) checkSameDir(name, dir string) error {
 
 	opened, err := v.data.Stat(".")
 	if err != nil || !os.SameFile(opened, current) {
-		return fmt.Errorf("volume %s was replaced since it was last copied and will be copied again", name)
+		return fmt.Errorf("the directory of volume %s was replaced; the volume will be copied again", name)
 	}
 	return nil
 }

@@ -54,7 +54,7 @@ func (rep *Replicator) PromoteWith(ctx context.Context, volumes []string, opts P
 		return snapshotTime, err
 	}
 	if snapshotTime.IsZero() {
-		return snapshotTime, fmt.Errorf("this node has no complete copy of %s", strings.Join(names, ", "))
+		return snapshotTime, fmt.Errorf("this node has no complete copy of volume %s", strings.Join(names, ", "))
 	}
 
 	group := &promotion{volumes: names, snapshotTime: snapshotTime, options: opts}

@@ -36,7 +36,7 @@ func (rep *Replicator) serve(ctx context.Context, conn *p2p.Stream) error {
 		return err
 	}
 	if !isValidGroup(first.Volumes) || len(first.Dirs) != len(first.Volumes) {
-		return out.Encode(reply{Error: "these volumes cannot be copied together"})
+		return out.Encode(reply{Error: "the request has an invalid list of volumes to copy"})
 	}
 
 	// Lock the volumes, and reset the stream if another operation preempts a lock.

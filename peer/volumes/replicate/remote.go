@@ -157,7 +157,8 @@ func (r *remote) handshake(ctx context.Context, first message) (reply, error) {
 		return reply{}, err
 	}
 	if !response.coversVolumes(len(first.Volumes)) {
-		return reply{}, fmt.Errorf("the node responded for %d of %d volumes", len(response.Has), len(first.Volumes))
+		return reply{}, fmt.Errorf("invalid response from the target node: got the state of %d volumes, expected %d",
+			len(response.Has), len(first.Volumes))
 	}
 	r.incarnations = response.Made
 	r.snapshotTime = time.Unix(0, response.At)

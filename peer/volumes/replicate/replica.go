@@ -184,7 +184,7 @@ func (rep *Replicator) emptyVolume(ctx context.Context, name string, parent *pat
 	if replica.isPromotedButUnused(tasksLeftAt) {
 		sincePromotion := rep.now().Sub(replica.state.TakenAt)
 		if sincePromotion.Abs() < promotionGrace {
-			return errors.New("tasks are about to use the copy")
+			return errors.New("cannot update the target node's copy of the volume: the copy is becoming the primary")
 		}
 	}
 

@@ -90,7 +90,7 @@ func (rep *Replicator) Check(ctx context.Context, volume string) error {
 		return err
 	}
 	if len(damaged) > 0 {
-		return fmt.Errorf("%.200q has not been fetched again yet", damaged[0])
+		return fmt.Errorf("damaged file %.200q has not been repaired yet", damaged[0])
 	}
 
 	snapshotTime, err := snapshot.Time([]*os.Root{root})
