@@ -253,7 +253,7 @@ func checkMixedCluster(ctx context.Context, t *testing.T, lab *lab.Lab, release 
 	})
 	types := typist(ctx, t, lab, upgraded)
 	if release.Format == api.FormatFour {
-		says(t, "a guard", types(4, guardedWiki...).Stderr, "cannot have a guard")
+		says(t, "a guard", types(4, guardedWiki...).Stderr, "cannot have access rules")
 		status, err := lab.Orch(ctx, "status", "--api", old.APIAddr())
 		must(t, err)
 		says(t, "the status of an old node", status.Stderr, "n1 runs a newer version of orch")

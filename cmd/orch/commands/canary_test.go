@@ -55,7 +55,7 @@ func TestCanariesOutlastFaults(t *testing.T) {
 	asOperator(t, func(t *testing.T, o *operator) {
 		o.orch("run --name web --replicas 3 --update-monitor 2s v1", exit.Done)
 		o.orch("update web --image v2 --canary 3", exit.Usage, "leaves no task")
-		o.orch("update web --image v2 --canary 1 -v data:/data", exit.Usage, "where it keeps data")
+		o.orch("update web --image v2 --canary 1 -v data:/data", exit.Usage, "where the job stores data")
 		o.orch("update web --image v2 --canary 1", exit.Done, "orch promote web")
 		if got := o.orch("ps web", exit.Done).Out; strings.Count(got, "running (canary)") != 1 {
 			t.Errorf("got\n%swant one canary", got)

@@ -309,7 +309,7 @@ func TestDeployEndsWhenItLosesTheLock(t *testing.T) {
 		time.Sleep(api.ProjectLockTime)
 		r.Did(r.Nodes[0].Agent.LockProject(t.Context(), "shop", api.LockRequest{Deploy: "otherone", Action: api.LockTake, By: "bob"}))
 		cutOff.Store(false)
-		a().Want(t, exit.Refused, "a deploy by bob took the lock of shop")
+		a().Want(t, exit.Refused, "a deploy by bob took the lock on project shop")
 		r.wantWords("jobs -q", "shop-migrate")
 	})
 }
