@@ -272,7 +272,7 @@ func decideNewInstance(claim Claim, slot AwardSlot, b Bidder) Verdict {
 // checkFitWithoutStopping returns nil if the claim fits beside all running tasks without using withheld capacity, and a
 // refusal otherwise.
 func (b Bidder) checkFitWithoutStopping(claim Claim, precedingInstances int) *api.Refusal {
-	if refusal := b.Ledger.Fits(claim); refusal != nil {
+	if refusal := b.Ledger.CheckFit(claim); refusal != nil {
 		return refusal
 	}
 	return b.Withheld.checkFit(claim.Resources, b.Ledger.Free(), precedingInstances)
@@ -281,7 +281,7 @@ func (b Bidder) checkFitWithoutStopping(claim Claim, precedingInstances int) *ap
 // checkFitInsteadOfOld returns nil if the claim fits in place of its slot's existing instances, and a refusal otherwise.
 func (b Bidder) checkFitInsteadOfOld(claim Claim) *api.Refusal {
 	withoutOld := b.Ledger.Without(claim.Job, claim.Incarnation, claim.Slot)
-	return withoutOld.Fits(claim)
+	return withoutOld.CheckFit(claim)
 }
 
 // decideByMemoryUse is the last check for a task whose reservation fits. It refuses the slot if the bidder's spare memory or headroom has

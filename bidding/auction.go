@@ -254,8 +254,8 @@ func (a *Auction) removeDoneSlots() {
 	a.openSlots = slices.DeleteFunc(a.openSlots, func(slot int) bool { return a.slots[slot].done })
 }
 
-// Settled records which of the tasks in message seq a node has accepted or refused. It returns the messages to send next.
-func (a *Auction) Settled(node api.NodeID, seq uint64, outcomes []Outcome, now time.Time) []Effect {
+// HandleOutcomes records which of the tasks in message seq a node has accepted or refused. It returns the messages to send next.
+func (a *Auction) HandleOutcomes(node api.NodeID, seq uint64, outcomes []Outcome, now time.Time) []Effect {
 	// Only the latest message of a resent award is pending, because the node may have decided differently each time.
 	award := a.pendingAwards[seq]
 	if award == nil || award.to != node {
@@ -276,9 +276,9 @@ func (a *Auction) Settled(node api.NodeID, seq uint64, outcomes []Outcome, now t
 	return a.advance(now)
 }
 
-// Unanswered records that an award or its response was lost, and returns the messages to send next. The node may still have received
+// HandleLostAward records that an award or its response was lost, and returns the messages to send next. The node may still have received
 // and accepted the award.
-func (a *Auction) Unanswered(node api.NodeID, seq uint64, err error, now time.Time) []Effect {
+func (a *Auction) HandleLostAward(node api.NodeID, seq uint64, err error, now time.Time) []Effect {
 	award := a.pendingAwards[seq]
 	if award == nil || award.to != node {
 		return nil
@@ -291,9 +291,9 @@ func (a *Auction) Unanswered(node api.NodeID, seq uint64, err error, now time.Ti
 	return a.advance(now)
 }
 
-// NotAlive excludes a dead node from the auction, and returns the messages to send next. Tasks that the node has won but
+// HandleNodeDown excludes a dead node from the auction, and returns the messages to send next. Tasks that the node has won but
 // not confirmed are offered to other nodes, unless the job must not risk running them twice ([Lot.Frozen]).
-func (a *Auction) NotAlive(node api.NodeID, now time.Time) []Effect {
+func (a *Auction) HandleNodeDown(node api.NodeID, now time.Time) []Effect {
 	dead := a.bidders[node]
 	if dead == nil || a.Done() {
 		return nil

@@ -118,7 +118,7 @@ func (m *simulation) execute(effects []bidding.Effect) {
 		if n.silent {
 			if m.lot.StopFirst && !m.dead[e.To] { // otherwise a batch job would wait for ever
 				m.dead[e.To] = true
-				m.in(5*time.Second, func() { m.execute(m.auction.NotAlive(e.To, m.now)) })
+				m.in(5*time.Second, func() { m.execute(m.auction.HandleNodeDown(e.To, m.now)) })
 			}
 			if e.Call == nil || m.rnd.IntN(2) == 0 {
 				continue // some bid first, and are silent then
@@ -132,11 +132,11 @@ func (m *simulation) execute(effects []bidding.Effect) {
 			continue
 		}
 		if m.loss > 0 && m.rnd.IntN(20) == 0 {
-			m.in(0, func() { m.execute(m.auction.Unanswered(e.To, e.Award.Seq, errors.New("reset"), m.now)) })
+			m.in(0, func() { m.execute(m.auction.HandleLostAward(e.To, e.Award.Seq, errors.New("reset"), m.now)) })
 		}
 		m.arrives(func() {
 			outcomes := m.decide(n, *e.Award)
-			m.arrives(func() { m.execute(m.auction.Settled(e.To, e.Award.Seq, outcomes, m.now)) })
+			m.arrives(func() { m.execute(m.auction.HandleOutcomes(e.To, e.Award.Seq, outcomes, m.now)) })
 		})
 	}
 }
@@ -176,7 +176,7 @@ func (m *simulation) decide(n *simBidder, aw bidding.Award) []bidding.Outcome {
 		v := bidding.DecideAward(aw, s, st, n.Bidder)
 		if v.Accept && !v.AlreadyAccepted {
 			claim := claim(s.Slot, s.Epoch, m.lot.Call.Job.Resources)
-			if refusal := n.Ledger.Fits(claim); refusal != nil {
+			if refusal := n.Ledger.CheckFit(claim); refusal != nil {
 				m.t.Fatalf("%s accepts beyond its capacity: %s", n.ID, refusal.Reason)
 			}
 			n.Ledger, n.held[s.Slot], n.epochs[s.Slot], n.owners[s.Slot] = n.Ledger.With(claim), claim, s.Epoch, n.ID

@@ -89,7 +89,7 @@ func TestAuctionAccepted(t *testing.T) {
 	if a.Done() {
 		t.Fatal("done before the answer")
 	}
-	if more := a.Settled("y", aw.Seq, accepted(0), after(3*time.Millisecond)); len(more) != 0 || !a.Done() {
+	if more := a.HandleOutcomes("y", aw.Seq, accepted(0), after(3*time.Millisecond)); len(more) != 0 || !a.Done() {
 		t.Fatalf("after the answer: %+v, done=%v", more, a.Done())
 	}
 	r := a.Result()
@@ -119,11 +119,11 @@ func TestAuctionAccepted(t *testing.T) {
 
 func TestRefusalGoesToTheNextBestAtTheSameEpoch(t *testing.T) {
 	a, aw := wonByY(t, false)
-	next := only(t, a.Settled("y", aw.Seq, refused(0, "no_room"), start), "x", 5)
+	next := only(t, a.HandleOutcomes("y", aw.Seq, refused(0, "no_room"), start), "x", 5)
 	if next.Seq <= aw.Seq {
 		t.Errorf("sending %d after %d: numbers must rise", next.Seq, aw.Seq)
 	}
-	a.Settled("x", next.Seq, refused(0, "no_room"), start)
+	a.HandleOutcomes("x", next.Seq, refused(0, "no_room"), start)
 	r := a.Result()
 	if !a.Done() || len(r.Unplaced) != 1 || r.Unplaced[0].Retry != "capacity" || !r.Unplaced[0].Refused("no_room") ||
 		len(r.Unanswered) != 0 {
@@ -143,10 +143,10 @@ func TestUnansweredServiceGetsTheNextEpochElsewhere(t *testing.T) {
 		t.Errorf("next at %v, want %v", got, want)
 	}
 	second := only(t, a.Tick(a.Next()), "x", 6)
-	if got := a.Settled("y", first.Seq, refused(0, "no_room"), after(bidding.AwardTimeout+time.Second)); len(got) != 0 || a.Done() {
+	if got := a.HandleOutcomes("y", first.Seq, refused(0, "no_room"), after(bidding.AwardTimeout+time.Second)); len(got) != 0 || a.Done() {
 		t.Fatalf("a late answer changed something: %+v", got)
 	}
-	a.Settled("x", second.Seq, accepted(0), after(bidding.AwardTimeout+time.Second))
+	a.HandleOutcomes("x", second.Seq, accepted(0), after(bidding.AwardTimeout+time.Second))
 	r := a.Result()
 	if len(r.Placed) != 1 || r.Placed[0].Epoch != 6 || !slices.Equal(r.Unanswered, []bidding.SlotEpoch{{Slot: 0, Epoch: 5}}) {
 		t.Errorf("got %+v, want epoch 6 placed and epoch 5 remembered as unanswered", r)
@@ -171,12 +171,12 @@ func TestUnansweredFrozenSlotGoesToNobodyElse(t *testing.T) {
 
 func TestFailedAwardCountsAsUnanswered(t *testing.T) {
 	a, aw := wonByY(t, false)
-	only(t, a.Unanswered("y", aw.Seq, errors.New("stream reset"), start), "x", 6)
+	only(t, a.HandleLostAward("y", aw.Seq, errors.New("stream reset"), start), "x", 6)
 }
 
 func TestBatchRepeatsToTheSameNode(t *testing.T) {
 	a, first := wonByY(t, true)
-	if got := a.Unanswered("y", first.Seq, errors.New("stream reset"), start); len(got) != 0 {
+	if got := a.HandleLostAward("y", first.Seq, errors.New("stream reset"), start); len(got) != 0 {
 		t.Fatalf("an error is repeated in its turn, not at once: %+v", got)
 	}
 	last := first
@@ -192,14 +192,14 @@ func TestBatchRepeatsToTheSameNode(t *testing.T) {
 		}
 		last = again
 	}
-	if got := a.Settled("y", first.Seq, refused(0, "no_room"), after(time.Minute)); len(got) != 0 {
+	if got := a.HandleOutcomes("y", first.Seq, refused(0, "no_room"), after(time.Minute)); len(got) != 0 {
 		t.Fatalf("a refusal of an earlier sending took the slot away: %+v", got)
 	}
-	only(t, a.Settled("y", last.Seq, refused(0, "no_room"), after(time.Minute)), "x", 5)
+	only(t, a.HandleOutcomes("y", last.Seq, refused(0, "no_room"), after(time.Minute)), "x", 5)
 	if got := a.Waiting(); !slices.Equal(got, []api.NodeID{"x"}) {
 		t.Errorf("waiting for %v, want x", got)
 	}
-	a.NotAlive("x", after(time.Minute))
+	a.HandleNodeDown("x", after(time.Minute))
 	r := a.Result()
 	if !a.Done() || len(r.Unplaced) != 1 || !slices.Equal(r.Unanswered, []bidding.SlotEpoch{{Slot: 0, Epoch: 5}}) {
 		t.Errorf("got %+v, want the slot left and epoch 5 unanswered", r)
@@ -208,7 +208,7 @@ func TestBatchRepeatsToTheSameNode(t *testing.T) {
 
 func TestDeadBatchBidderIsReplacedUnderTheNextEpoch(t *testing.T) {
 	a, _ := wonByY(t, true)
-	only(t, a.NotAlive("y", after(time.Second)), "x", 6)
+	only(t, a.HandleNodeDown("y", after(time.Second)), "x", 6)
 }
 
 func TestKnownEpochs(t *testing.T) {
@@ -217,17 +217,17 @@ func TestKnownEpochs(t *testing.T) {
 	}
 	t.Run("somebody has it", func(t *testing.T) {
 		a, aw := wonByY(t, false)
-		if got := a.Settled("y", aw.Seq, held(7, false), start); len(got) != 0 || !a.Done() || len(a.Result().Unplaced) != 1 {
+		if got := a.HandleOutcomes("y", aw.Seq, held(7, false), start); len(got) != 0 || !a.Done() || len(a.Result().Unplaced) != 1 {
 			t.Errorf("got %+v, done=%v; want the slot left alone", got, a.Done())
 		}
 	})
 	t.Run("nobody serves it", func(t *testing.T) {
 		a, aw := wonByY(t, false)
-		only(t, a.Settled("y", aw.Seq, held(7, true), start), "y", 8)
+		only(t, a.HandleOutcomes("y", aw.Seq, held(7, true), start), "y", 8)
 	})
 	t.Run("complete", func(t *testing.T) {
 		a, aw := wonByY(t, true)
-		if got := a.Settled("y", aw.Seq, held(bidding.MaxEpoch, true), start); len(got) != 0 || !a.Done() {
+		if got := a.HandleOutcomes("y", aw.Seq, held(bidding.MaxEpoch, true), start); len(got) != 0 || !a.Done() {
 			t.Errorf("got %+v, done=%v; want nothing above the epoch of complete", got, a.Done())
 		}
 	})
@@ -236,7 +236,7 @@ func TestKnownEpochs(t *testing.T) {
 func TestRivalKeepsTheSlot(t *testing.T) {
 	a, effects := begin(t, lot(true, 1, "x", "y"), map[api.NodeID]bidding.Bid{"x": bidOf(.9), "y": bidOf(.8)})
 	aw := only(t, effects, "x", 5)
-	if got := a.Settled("x", aw.Seq, refused(0, "rival"), start); len(got) != 0 || !a.Done() {
+	if got := a.HandleOutcomes("x", aw.Seq, refused(0, "rival"), start); len(got) != 0 || !a.Done() {
 		t.Errorf("got %+v, done=%v; want the slot left to who auctions it too", got, a.Done())
 	}
 }
@@ -251,7 +251,7 @@ func TestTakenSlotsAreNotAwarded(t *testing.T) {
 		if want == 2 {
 			continue
 		}
-		a.Settled("x", effects[0].Award.Seq, accepted(0), start)
+		a.HandleOutcomes("x", effects[0].Award.Seq, accepted(0), start)
 		if r := a.Result(); !a.Done() || len(r.Unplaced) != 1 || r.Unplaced[0].Slot != 1 || !r.Unplaced[0].Refused("stale_epoch") {
 			t.Errorf("one slot is had by epoch %d: %+v, done=%v; want it left", known, r, a.Done())
 		}
@@ -261,11 +261,11 @@ func TestTakenSlotsAreNotAwarded(t *testing.T) {
 func TestRefusalOfOneSlotLeavesTheNodeForOthers(t *testing.T) {
 	a, effects := begin(t, lot(true, 2, "x"), map[api.NodeID]bidding.Bid{"x": bidOf(.9)}) // room for one of two
 	aw := only(t, effects, "x", 5)
-	next := only(t, a.Settled("x", aw.Seq, refused(0, "after_stop"), start), "x", 5)
+	next := only(t, a.HandleOutcomes("x", aw.Seq, refused(0, "after_stop"), start), "x", 5)
 	if next.Slots[0].Slot != 1 {
 		t.Fatalf("slot %d is awarded, want 1: the place in the curve is free again", next.Slots[0].Slot)
 	}
-	a.Settled("x", next.Seq, accepted(1), start)
+	a.HandleOutcomes("x", next.Seq, accepted(1), start)
 	if r := a.Result(); len(r.Placed) != 1 || len(r.Unplaced) != 1 || !r.Unplaced[0].Refused("after_stop") {
 		t.Errorf("got %+v", r)
 	}

@@ -167,7 +167,7 @@ func (c *bidBuilder) addWithoutStopping() *api.Refusal {
 	// All instances are the same size, so one claim stands for each of them.
 	ledger := c.bidder.Ledger
 	claim := c.claim(c.call.Slots[0])
-	if refusal := ledger.Fits(claim); refusal != nil {
+	if refusal := ledger.CheckFit(claim); refusal != nil {
 		return refusal
 	}
 
@@ -227,7 +227,7 @@ func (c *bidBuilder) addStopFirst() {
 	for _, slot := range c.ownOldSlots() {
 		claim := c.claim(slot)
 		withoutOld := ledger.Without(claim.Job, claim.Incarnation, slot)
-		if refusal := withoutOld.Fits(claim); refusal != nil {
+		if refusal := withoutOld.CheckFit(claim); refusal != nil {
 			// The bid reports only the first refusal.
 			if c.bid.Refusal == nil {
 				c.bid.Refusal = refusal

@@ -305,7 +305,7 @@ func checkCurve(t *rapid.T, c bidding.Call, b bidding.Bidder, bid bidding.Bid) {
 	fresh := bidding.Claim{Job: "web", Incarnation: 1, Epoch: 9, Resources: c.Job.Resources, Ports: c.Job.Ports, MaxPerNode: b.MaxPerNode}
 	for i := range beside {
 		fresh.Slot = 1000 + i
-		if refusal := ledger.Fits(fresh); refusal != nil {
+		if refusal := ledger.CheckFit(fresh); refusal != nil {
 			t.Fatalf("copy %d of %d does not fit: %s", i+1, beside, refusal.Reason)
 		}
 		ledger = ledger.With(fresh)
@@ -316,7 +316,7 @@ func checkCurve(t *rapid.T, c bidding.Call, b bidding.Bidder, bid bidding.Bid) {
 		}
 		fresh.Slot = slot
 		without := ledger.Without("web", 1, slot)
-		if refusal := without.Fits(fresh); refusal != nil {
+		if refusal := without.CheckFit(fresh); refusal != nil {
 			t.Fatalf("slot %d does not fit without its old copy: %s", slot, refusal.Reason)
 		}
 		ledger = without.With(fresh)

@@ -50,7 +50,7 @@ func TestWhyThereIsNoRoom(t *testing.T) {
 		bids := map[api.NodeID]bidding.Bid{}
 		for _, n := range l.Candidates {
 			ledger := bidding.NewLedger(n.Capacity, []bidding.Claim{{Job: "other", Epoch: 1, Resources: c.used[n.ID]}})
-			refusal := ledger.Fits(bidding.Claim{Job: "big", Epoch: 1, Resources: c.need})
+			refusal := ledger.CheckFit(bidding.Claim{Job: "big", Epoch: 1, Resources: c.need})
 			bids[n.ID] = bidding.Bid{Wire: wire.MaxVersion, Free: ledger.Free(), Refusal: refusal}
 		}
 		a, _ := begin(t, l, bids)

@@ -34,8 +34,8 @@ func TestAuctionRanksAgainByHeadroom(t *testing.T) {
 	if got := aw.Slots[0].MinHeadroom; got < .76 || got > .77 {
 		t.Errorf("got IfHeadroom %v, want 0.9 less the lead of 0.1 and the tolerance", got)
 	}
-	aw = only(t, a.Settled("y", aw.Seq, outbid(.7), start), "x", 5)
-	only(t, a.Settled("x", aw.Seq, outbid(.5), start), "y", 5)
+	aw = only(t, a.HandleOutcomes("y", aw.Seq, outbid(.7), start), "x", 5)
+	only(t, a.HandleOutcomes("x", aw.Seq, outbid(.5), start), "y", 5)
 
 	packs := lot(false, 1, "x", "y")
 	packs.Call.Job.Pack = true
@@ -48,7 +48,7 @@ func TestAuctionRanksAgainByHeadroom(t *testing.T) {
 func TestAuctionEndsAlthoughAllAreOutbid(t *testing.T) {
 	a, effects := withHeadroom(t, lot(false, 1, "x", "y"))
 	for awards := 0; len(effects) > 0 && awards < 64; awards++ {
-		effects = a.Settled(effects[0].To, effects[0].Award.Seq, outbid(1), start)
+		effects = a.HandleOutcomes(effects[0].To, effects[0].Award.Seq, outbid(1), start)
 	}
 	if !a.Done() {
 		t.Errorf("got %+v, want the end of the auction", effects)

@@ -152,9 +152,9 @@ func (l Ledger) Without(job string, incarnation int64, slot int) Ledger {
 	return result
 }
 
-// Fits returns nil if the claim can be added to the ledger, and a refusal otherwise. It checks resources, the per-node
+// CheckFit returns nil if the claim can be added to the ledger, and a refusal otherwise. It checks resources, the per-node
 // task limit and host ports.
-func (l Ledger) Fits(claim Claim) *api.Refusal {
+func (l Ledger) CheckFit(claim Claim) *api.Refusal {
 	ledger := l.initialized()
 	key := claim.key()
 

@@ -58,13 +58,13 @@ func TestLedgerFits(t *testing.T) {
 		if test.code != "" {
 			want = &api.Refusal{Code: test.code, Reason: test.reason, Retry: test.retry}
 		}
-		if got := ledger.Fits(test.claim); !reflect.DeepEqual(got, want) {
+		if got := ledger.CheckFit(test.claim); !reflect.DeepEqual(got, want) {
 			t.Errorf("%s: got refusal %+v, want %+v", test.name, got, want)
 		}
 	}
 	udp := claim(1, 1, mem(1))
 	udp.Ports = []api.Port{{Published: 80, Protocol: "udp"}}
-	if got := ledger.Fits(udp); got != nil {
+	if got := ledger.CheckFit(udp); got != nil {
 		t.Errorf("80/udp beside 80/tcp: got %v, want no refusal", got.Reason)
 	}
 }
@@ -86,14 +86,14 @@ func TestLedgerCountsPortsByAddress(t *testing.T) {
 		"":          "port 6379/tcp is in use by web.0",
 	} {
 		got := ""
-		if refusal := ledger.Fits(at(1, ip)); refusal != nil {
+		if refusal := ledger.CheckFit(at(1, ip)); refusal != nil {
 			got = refusal.Reason
 		}
 		if got != want {
 			t.Errorf("beside 127.0.0.1 and 10.0.0.1, on %q: got %q, want %q", ip, got, want)
 		}
 	}
-	if refusal := ledger.Without("web", 1, 0).Fits(at(1, "")); refusal != nil {
+	if refusal := ledger.Without("web", 1, 0).CheckFit(at(1, "")); refusal != nil {
 		t.Errorf("a port of a claim that is gone: %s", refusal.Reason)
 	}
 }
@@ -116,17 +116,17 @@ func TestLedgerMergesRecordAndContainer(t *testing.T) {
 	if got := gone.Used(); got != (api.Resources{}) {
 		t.Errorf("without the slot: used %v, want nothing", got)
 	}
-	if refusal := gone.Fits(claim(1, 1, api.Resources{}, 80)); refusal != nil {
+	if refusal := gone.CheckFit(claim(1, 1, api.Resources{}, 80)); refusal != nil {
 		t.Errorf("the port of the slot that went: %s", refusal.Reason)
 	}
-	if refusal := ledger.Fits(claim(1, 1, api.Resources{}, 80)); refusal == nil {
+	if refusal := ledger.CheckFit(claim(1, 1, api.Resources{}, 80)); refusal == nil {
 		t.Error("With and Without changed the ledger that they were called on")
 	}
 }
 
 func TestZeroLedgerRefuses(t *testing.T) {
 	var ledger bidding.Ledger
-	if refusal := ledger.Fits(claim(0, 1, mem(1))); refusal == nil || refusal.Retry != "never" {
+	if refusal := ledger.CheckFit(claim(0, 1, mem(1))); refusal == nil || refusal.Retry != "never" {
 		t.Errorf("got %v, want a refusal for good", refusal)
 	}
 	if got := ledger.With(claim(0, 1, mem(1))).Without("web", 1, 0).Used(); got != (api.Resources{}) {
@@ -170,7 +170,7 @@ func TestLedgerAgainstModel(t *testing.T) {
 					}
 				}
 			} else {
-				refusal := ledger.Fits(c)
+				refusal := ledger.CheckFit(c)
 				if want := modelFits(model, key, c, capacity); (refusal == nil) != want {
 					t.Fatalf("Fits(%+v) is %v beside %v, want fits=%v", c, refusal, model, want)
 				}

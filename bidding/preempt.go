@@ -107,7 +107,7 @@ func (b Bidder) lacksOnlyCapacity(claim Claim, precedingInstances int) bool {
 
 	// With the resources cleared, Fits checks only ports and the per-node limit.
 	claim.Resources = api.Resources{}
-	return b.Ledger.Fits(claim) == nil
+	return b.Ledger.CheckFit(claim) == nil
 }
 
 // victims returns the tasks that the node may preempt for the job.

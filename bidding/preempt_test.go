@@ -63,7 +63,7 @@ func TestContestedRoomIsTheLastResort(t *testing.T) {
 	contested.Contested = true
 	a, effects := begin(t, lot(false, 1, "x", "y"), map[api.NodeID]bidding.Bid{"x": bidOf(.5), "y": contested})
 	aw := only(t, effects, "x", 5)
-	only(t, a.Settled("x", aw.Seq, refused(0, bidding.CodeNoRoom), start), "y", 5)
+	only(t, a.HandleOutcomes("x", aw.Seq, refused(0, bidding.CodeNoRoom), start), "y", 5)
 }
 
 // Gossip shows room on two of forty nodes, so that not all are asked at first. Each can stop a task, and only one differs from the others.

@@ -96,7 +96,7 @@ func TestAuctionRanksAgainByUse(t *testing.T) {
 		}
 		outcomes := refused(0, bidding.CodeOverfills)
 		outcomes[0].Spare = step.spare
-		effects = a.Settled(step.to, aw.Seq, outcomes, start)
+		effects = a.HandleOutcomes(step.to, aw.Seq, outcomes, start)
 	}
 	if !a.Done() {
 		t.Errorf("got %+v, want the end of the auction", effects)

@@ -188,9 +188,9 @@ func (a Answer) Check() error {
 	return nil
 }
 
-// Matches returns an error if the response does not belong to the award: both must list the same slots in the same order.
+// CheckMatches returns an error if the response does not belong to the award: both must list the same slots in the same order.
 // It also rejects a protocol version that this node cannot read.
-func (a Answer) Matches(award Award) error {
+func (a Answer) CheckMatches(award Award) error {
 	if len(a.Slots) != len(award.Slots) {
 		return fmt.Errorf("the response lists %d tasks, expected %d", len(a.Slots), len(award.Slots))
 	}

@@ -16,7 +16,7 @@ import (
 func areCurrent(nodes ...*peertest.Node) func() string {
 	return func() string {
 		for _, n := range nodes {
-			if w := n.Agent.State().View(); w.Ready() != nil || !w.IsCurrent() {
+			if w := n.Agent.State().View(); w.CheckReady() != nil || !w.IsCaughtUp() {
 				return n.Name + ": " + w.NotReady.String() + w.Stale.String()
 			}
 		}

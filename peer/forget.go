@@ -54,5 +54,5 @@ func (p *Peer) forgetRemoved(ctx context.Context) error {
 func (p *Peer) knowsAllMembers() bool {
 	synced := p.state.Table.EverSynced()
 	_, lost := p.state.Config.Dir.Lost()
-	return state.Get(p.state, func(c *core.Core) bool { return !lost && c.Phase.Ready() == nil && (synced || c.Table.Alone()) })
+	return state.Get(p.state, func(c *core.Core) bool { return !lost && c.Phase.CheckReady() == nil && (synced || c.Table.Alone()) })
 }

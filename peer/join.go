@@ -114,7 +114,7 @@ func (p *Peer) helpers() []peer.ID {
 		return nil
 	}
 	w := p.state.View()
-	starting := func(id peer.ID) bool { return !w.Node(rpc.NodeID(id)).Coordinates() }
+	starting := func(id peer.ID) bool { return !w.Node(rpc.NodeID(id)).MayCoordinate() }
 	if ready := slices.DeleteFunc(slices.Clone(ids), starting); len(ready) > 0 {
 		ids = ready
 	}

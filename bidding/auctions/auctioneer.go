@@ -132,7 +132,7 @@ func (a *Auctioneer) reportDeadNodes(ctx context.Context, auction *bidding.Aucti
 		if node == a.cfg.Self || a.cfg.Alive(node) {
 			continue
 		}
-		sender.send(ctx, auction.NotAlive(node, time.Now()))
+		sender.send(ctx, auction.HandleNodeDown(node, time.Now()))
 	}
 }
 
@@ -171,11 +171,11 @@ func (a *Auctioneer) send(ctx context.Context, e bidding.Effect) event {
 	outcomes, err := a.award(ctx, e.To, *e.Award)
 	if err != nil {
 		return func(auction *bidding.Auction, now time.Time) []bidding.Effect {
-			return auction.Unanswered(e.To, seq, err, now)
+			return auction.HandleLostAward(e.To, seq, err, now)
 		}
 	}
 	return func(auction *bidding.Auction, now time.Time) []bidding.Effect {
-		return auction.Settled(e.To, seq, outcomes, now)
+		return auction.HandleOutcomes(e.To, seq, outcomes, now)
 	}
 }
 
@@ -209,7 +209,7 @@ func (a *Auctioneer) award(ctx context.Context, to api.NodeID, award bidding.Awa
 	if err != nil {
 		return nil, err
 	}
-	if err := answer.Matches(award); err != nil {
+	if err := answer.CheckMatches(award); err != nil {
 		return nil, err
 	}
 	return a.cfg.Settle(ctx, to, award, answer), nil

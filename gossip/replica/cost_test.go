@@ -169,7 +169,7 @@ func startJobCluster(t *testing.T, n int) *jobCluster {
 	for i, id := range c.ids {
 		m := record.Member{
 			ID: api.NodeID(id.String()), Name: fmt.Sprint("node-", i), Address: "192.0.2.1:7071", OS: "linux", Arch: "amd64",
-			Stamp: c.writer(i).First(uint64(time.Now().UnixMilli())),
+			Stamp: c.writer(i).FirstStamp(uint64(time.Now().UnixMilli())),
 		}
 		members.Put = append(members.Put, encoded(t, m.Record))
 	}
@@ -248,7 +248,7 @@ func (c *jobCluster) countHolder(changed []gossip.Record, _ []string) {
 
 // runJob writes the record of a job at the node entry, and has the coordinator award a task to each owner.
 func (c *jobCluster) runJob(t *testing.T, name string, entry, coordinator int, owners []int) {
-	j := &record.Job{Spec: api.NewJob(), UpdatedAt: time.Now().UTC(), Stamp: c.writer(entry).First(uint64(time.Now().UnixMilli()))}
+	j := &record.Job{Spec: api.NewJob(), UpdatedAt: time.Now().UTC(), Stamp: c.writer(entry).FirstStamp(uint64(time.Now().UnixMilli()))}
 	j.Spec.Name, j.Spec.Replicas, j.Spec.Resources = name, len(owners), api.Resources{CPUs: 500, Memory: 256 << 20}
 	j.Spec.Image, j.Spec.Digest = "registry.example/team/service:1.2.3", "sha256:"+strings.Repeat("0", 64)
 	j.Rehash(nil)
@@ -261,8 +261,8 @@ func (c *jobCluster) runJob(t *testing.T, name string, entry, coordinator int, o
 	var tasks sync.WaitGroup
 	for slot, owner := range owners {
 		a := &record.Assignment{
-			Key: j.Slot(slot), State: api.Accepted, Hash: j.Hash, Since: 1, AcceptedAt: time.Now(),
-			Auction: "0123456789abcdef", Auctioneer: api.NodeID(c.ids[coordinator].String()),
+			Key: j.Slot(slot), State: api.Accepted, Hash: j.Hash, OwnedSinceEpoch: 1, AcceptedAt: time.Now(),
+			AuctionID: "0123456789abcdef", Auctioneer: api.NodeID(c.ids[coordinator].String()),
 			WinReason: "best of 18 bids, with fitness 0.87",
 			Stamp:     gossip.Stamp{Major: 1, Mid: c.ids[owner].String(), Minor: 1, Writer: string(c.writer(owner))},
 		}
@@ -288,6 +288,6 @@ func (c *jobCluster) runTask(t *testing.T, job gossip.Record, a *record.Assignme
 	time.Sleep(latency)
 	c.nodes[coordinator].ReceiveAsync(c.ids[owner], job, accepted)
 	time.Sleep(startTime)
-	a.State, a.StartedAt, a.ContainerID, a.Stamp = api.Running, time.Now(), strings.Repeat("0", 64), c.writer(owner).Next(a.Stamp)
+	a.State, a.StartedAt, a.ContainerID, a.Stamp = api.Running, time.Now(), strings.Repeat("0", 64), c.writer(owner).NextStamp(a.Stamp)
 	post(0)
 }

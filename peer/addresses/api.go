@@ -33,7 +33,7 @@ var notHeard = addresses.Role{State: api.AddressUnknown, Why: "has not synced th
 // FloatingAddresses lists the floating addresses, see api.AddressKeeper.
 func (k *Keeper) FloatingAddresses(ctx context.Context) ([]api.FloatingAddress, error) {
 	w := k.state.View()
-	if err := w.Ready(); err != nil {
+	if err := w.CheckReady(); err != nil {
 		return nil, err
 	}
 	all := []api.FloatingAddress{}
@@ -160,7 +160,7 @@ func (k *Keeper) ask(ctx context.Context, n *world.Node) (roles map[netip.Addr]a
 func (all answers) about(a *record.Address) (roles addresses.Roles) {
 	for _, of := range all {
 		r := cmp.Or(of.roles[a.IP], of.other)
-		if a.Off {
+		if a.Disabled {
 			r = addresses.Role{State: api.AddressCannot, Why: "disabled since the restore; to enable, run: orch address add " + a.IP.String()}
 		}
 		r.Node = of.node

@@ -85,7 +85,7 @@ func (k *Keeper) follow() {
 	var wanted []*record.Address
 	var nodeState string
 	k.state.Read(func(c *core.Core) { wanted, nodeState = c.FloatingAddresses() })
-	wanted = slices.DeleteFunc(wanted, func(a *record.Address) bool { return a.Off })
+	wanted = slices.DeleteFunc(wanted, func(a *record.Address) bool { return a.Disabled })
 
 	before := k.all()
 	after := map[netip.Addr]*claimant{}

@@ -251,7 +251,7 @@ func TestConflicts(t *testing.T) {
 func TestRestoredAddressWaitsForItsUser(t *testing.T) {
 	atHome(t, 2, func(h home) {
 		h.Did(h.Nodes[0].Agent.State().WriteRecord(h.T.Context(), "it", func(c *core.Core, now time.Time) (*gossip.Record, error) {
-			r, err := (&record.Address{IP: ip, Off: true, Stamp: c.Editor().Writer.First(uint64(now.UnixMilli()))}).Record(now)
+			r, err := (&record.Address{IP: ip, Disabled: true, Stamp: c.Editor().Writer.FirstStamp(uint64(now.UnixMilli()))}).Record(now)
 			return &r, err
 		}))
 		h.LAN.Split(h.Nodes[0])

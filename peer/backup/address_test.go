@@ -16,7 +16,7 @@ func TestFloatingAddressIsRestoredOff(t *testing.T) {
 	testkit.Must(t, err)
 	b.Records = append(b.Records, r)
 	w, _, report := rebuilt(t, b, newKey)
-	if got := w.Index.Address(ip); got == nil || !got.Off {
+	if got := w.Index.Address(ip); got == nil || !got.Disabled {
 		t.Errorf("got %+v, want an address that is off", got)
 	}
 	if want := []string{ip.String()}; !slices.Equal(report.Addresses, want) {

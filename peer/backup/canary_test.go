@@ -11,7 +11,7 @@ import (
 )
 
 func TestRestoredJobWaitsAtItsCanaries(t *testing.T) {
-	b, stamp := example(t), record.Writer("w").First(1)
+	b, stamp := example(t), record.Writer("w").FirstStamp(1)
 	add := func(v record.Value) {
 		r, err := v.Record(then)
 		testkit.Must(t, err)
@@ -42,7 +42,7 @@ func TestRestoredJobWaitsAtItsCanaries(t *testing.T) {
 	if j.HashFor(0) == j.HashFor(1) || j.Format != api.FormatFive {
 		t.Errorf("got the templates %s and %s in format %d, want two in format 5", j.HashFor(0), j.HashFor(1), j.Format)
 	}
-	specs := map[string]*api.Job{"canary": &j.ForSlot(0).Spec, "stable": &j.ForSlot(1).Spec, "released": &x.ReleasedJobs[release].Spec}
+	specs := map[string]*api.Job{"canary": &j.VersionForSlot(0).Spec, "stable": &j.VersionForSlot(1).Spec, "released": &x.ReleasedJobs[release].Spec}
 	for want, spec := range specs {
 		sealed := x.SealedValue(record.DeployedKeyOf(spec, spec.Secrets[0]))
 		if sealed == nil {

@@ -12,7 +12,7 @@ import (
 func TestRestoredClusterKeepsItsIsolation(t *testing.T) {
 	for _, want := range []bool{false, true} {
 		b := example(t)
-		r, err := (&record.Isolation{Isolated: want, Stamp: record.Writer("w").First(1)}).Record(then)
+		r, err := (&record.Isolation{Isolated: want, Stamp: record.Writer("w").FirstStamp(1)}).Record(then)
 		testkit.Must(t, err)
 		b.Records = append(b.Records, r)
 		recs, _, err := Rebuild(b, Founder{Node: first, Seal: newKey.Seal, Now: now})

@@ -74,7 +74,7 @@ type rebuild struct {
 
 // stamp returns the stamp of a record that is new in the cluster.
 func (r *rebuild) stamp() gossip.Stamp {
-	return record.Writer(string(r.Node) + ".restore").First(uint64(r.Now.UnixMilli()))
+	return record.Writer(string(r.Node) + ".restore").FirstStamp(uint64(r.Now.UnixMilli()))
 }
 
 // add adds the result of an encoder to the new table.
@@ -152,8 +152,8 @@ func (r *rebuild) readJob(old gossip.Record) error {
 	switch {
 	case err != nil:
 		return err
-	case j.Unknown != "":
-		return fmt.Errorf("field %s requires a newer version of orch", j.Unknown)
+	case j.UnknownField != "":
+		return fmt.Errorf("field %s requires a newer version of orch", j.UnknownField)
 	case old.Key != record.JobKey(j.Spec.Name) || !api.ValidJobName(j.Spec.Name):
 		return fmt.Errorf("unexpected job name %.80q", j.Spec.Name)
 	}
@@ -178,7 +178,7 @@ func (r *rebuild) addSecret(old gossip.Record) error {
 	if err != nil {
 		return err
 	}
-	next := &record.Secret{Name: s.Name, UpdatedAt: s.UpdatedAt, Project: s.Project, Deployed: s.Deployed, SetAt: s.SetAt, Stamp: r.stamp()}
+	next := &record.Secret{Name: s.Name, UpdatedAt: s.UpdatedAt, Project: s.Project, FromDeploy: s.FromDeploy, SetAt: s.SetAt, Stamp: r.stamp()}
 	versions := map[string]string{}
 	maps.Copy(versions, r.versions[s.Name])
 	for i, v := range s.Values {
@@ -212,7 +212,7 @@ func (r *rebuild) reseal(name string, v record.SealedValue) (record.SealedValue,
 func (r *rebuild) addJob(old *record.Job) {
 	j := &record.Job{
 		Spec: r.withNewVersions(old.Spec), Stopped: true, RestartSeq: old.RestartSeq, UpdatedAt: r.Now.UTC(), Rollback: old.Rollback,
-		Timer: record.Timer{AwaitsFirstRun: old.Lifecycle().Scheduled}, Deployed: old.Deployed, Stamp: r.stamp(),
+		Timer: record.Timer{AwaitsFirstRun: old.Lifecycle().Scheduled}, DeployedSecrets: old.DeployedSecrets, Stamp: r.stamp(),
 	}
 	j.Stamp.Minor, j.Hash = max(1, old.Version()), j.Spec.TemplateHash(j.RestartSeq)
 	if old.Previous != nil {

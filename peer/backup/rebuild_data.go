@@ -61,14 +61,14 @@ func (r *rebuild) addPins() {
 			pins[k] = &record.Pin{NodeName: cmp.Or(r.nodes[old.Node], old.NodeName), Sources: dirs}
 		}
 		if old.Node != "" && old.Unused { // the former cluster was restored too, and still waited for them
-			pins[k].Anonymous = old.Anonymous
+			pins[k].AnonymousPaths = old.AnonymousPaths
 		}
-		if len(old.Shared) > 0 && r.jobs[k.Job] != nil {
+		if len(old.SharedPaths) > 0 && r.jobs[k.Job] != nil {
 			r.report.Unheld = append(r.report.Unheld, k.Job)
 		}
 	}
 	for _, a := range r.slots {
-		j, k := r.jobs[a.Key.Job], a.Key.Pin()
+		j, k := r.jobs[a.Key.Job], a.Key.PinKey()
 		if j == nil || j.Incarnation() != a.Key.Incarnation || a.AnonymousVolumes == "" || j.Lifecycle().Batch {
 			continue // each run of a batch job begins with new ones
 		}
@@ -77,13 +77,13 @@ func (r *rebuild) addPins() {
 			continue
 		}
 		pins[k] = cmp.Or(pins[k], &record.Pin{NodeName: r.nameOf(a.Owner())})
-		pins[k].Anonymous = strings.Split(a.AnonymousVolumes, ":")
+		pins[k].AnonymousPaths = strings.Split(a.AnonymousVolumes, ":")
 	}
 	for _, k := range slices.SortedFunc(maps.Keys(pins), func(a, b record.PinKey) int {
 		return cmp.Or(strings.Compare(a.Job, b.Job), a.Slot-b.Slot)
 	}) {
 		pin := pins[k]
-		if len(pin.Sources)+len(pin.Anonymous) == 0 {
+		if len(pin.Sources)+len(pin.AnonymousPaths) == 0 {
 			continue
 		}
 		pin.Node = record.FormerNode

@@ -27,11 +27,11 @@ func rebuilt(t *testing.T, b *Backup, key identity.Secret) (*world.World, []goss
 	for _, r := range recs {
 		x.Apply(r, now)
 	}
-	if len(x.Unreadable) > 0 {
-		t.Fatalf("jobs that cannot be read: %v", x.Unreadable)
+	if len(x.UnreadableJobs) > 0 {
+		t.Fatalf("jobs that cannot be read: %v", x.UnreadableJobs)
 	}
 	return &world.World{
-		Index: x, Now: now, Volumes: x.VolumesNamed, AssignmentOf: x.Slot, Pins: func(k record.PinKey) *record.Pin { return x.Pins[k] },
+		Index: x, Now: now, Volumes: x.VolumesNamed, AssignmentOf: x.Slot, PinRecord: func(k record.PinKey) *record.Pin { return x.Pins[k] },
 	}, recs, report
 }
 
@@ -69,12 +69,12 @@ func checkExample(t *testing.T, b *Backup) {
 		}
 	}
 	for _, v := range x.VolumeRecords {
-		if !v.Awaited() || v.Incarnation != 0 || v.Quorum != nil {
+		if !v.AwaitsRestore() || v.Incarnation != 0 || v.Quorum != nil {
 			t.Errorf("the record %+v lets a node act on an old volume", v)
 		}
 	}
 	web := x.Jobs["web"]
-	if got := web.Creator(); got == nil || got.Name != "ci" {
+	if got := web.LimitingToken(); got == nil || got.Name != "ci" {
 		t.Errorf("the rights of web: got those of %v, want those of ci", got)
 	}
 	for want, spec := range map[string]*api.Job{"current": &web.Spec, "earlier": web.Previous} {
@@ -91,8 +91,8 @@ func checkExample(t *testing.T, b *Backup) {
 		t.Errorf("the login: got %q and %v, want me:mine", got, err)
 	}
 	chat := x.Receivers["chat"]
-	if got, err := newKey.Open(record.ReceiverSeal("chat"), chat.SealedURL()); string(got) != "https://chat.example/hook" || !chat.Off {
-		t.Errorf("the receiver: got %q, %v and off %t, want its URL, and off", got, err, chat.Off)
+	if got, err := newKey.Open(record.ReceiverSealName("chat"), chat.SealedURL()); string(got) != "https://chat.example/hook" || !chat.Disabled {
+		t.Errorf("the receiver: got %q, %v and off %t, want its URL, and off", got, err, chat.Disabled)
 	}
 	for _, r := range recs {
 		if old := oldKey.Seal("password", []byte("current")).Version; bytes.Contains(r.Value, []byte(old)) {
@@ -119,7 +119,7 @@ func TestWhyATaskWaits(t *testing.T) {
 		"cache": "orch update cache -v NAME:/var/cache",
 	} {
 		j := w.Index.Jobs[name]
-		got := policy.Recovery(w).WhyAwaits(j, j.Slot(0)).String()
+		got := policy.Recovery(w).WhyWaitsForData(j, j.Slot(0)).String()
 		if !strings.Contains(got, want) || !strings.Contains(got, name+".0 NODE --without-data") {
 			t.Errorf("%s: got %q, want %q and the move without data", name, got, want)
 		}
@@ -152,7 +152,7 @@ func TestWhatCannotBeRestoredIsNamed(t *testing.T) {
 			t.Errorf("left out: got %q, want %q in it", got, want)
 		}
 	}
-	if !w.PrimaryOf("pgdata").Awaited() {
+	if !w.PrimaryOf("pgdata").AwaitsRestore() {
 		t.Error("a job db that is created again would start empty")
 	}
 }

@@ -12,7 +12,7 @@ import (
 )
 
 func TestReleasesAreRestoredWithoutTheLock(t *testing.T) {
-	key, stamp := record.ProjectKey{Project: "shop", ID: "1"}, record.Writer("w").First(1)
+	key, stamp := record.ProjectKey{Project: "shop", ID: "1"}, record.Writer("w").FirstStamp(1)
 	for value, want := range map[record.Value]bool{
 		&record.ProjectRelease{Key: key, Number: 14, Stamp: stamp}:      true,
 		&record.ReleasedJob{Key: key, Spec: api.NewJob(), Stamp: stamp}: true,

@@ -31,7 +31,7 @@ var (
 // example returns the backup of a cluster of two nodes that has one of each kind of record, in the middle of a rotation of its secret.
 func example(t testing.TB) *Backup {
 	b := &Backup{Time: then, Release: "0.4.0", Tokens: []string{oldKey.Token(), earlierKey.Token()}}
-	stamp := record.Writer(first + ".boot").First(uint64(then.UnixMilli()))
+	stamp := record.Writer(first + ".boot").FirstStamp(uint64(then.UnixMilli()))
 	add := func(r gossip.Record, err error) {
 		testkit.Must(t, err)
 		b.Records = append(b.Records, r)
@@ -62,7 +62,7 @@ func example(t testing.TB) *Backup {
 	add((&record.Secret{Name: "password", Values: values, Stamp: stamp}).Record(then))
 	login := api.LoginPrefix + "registry.example"
 	add((&record.Secret{Name: login, Values: []record.SealedValue{seal(earlierKey, login, "me:mine")}, Stamp: stamp}).Record(then))
-	url := seal(oldKey, record.ReceiverSeal("chat"), "https://chat.example/hook").Sealed
+	url := seal(oldKey, record.ReceiverSealName("chat"), "https://chat.example/hook").Sealed
 	add((&record.Receiver{Name: "chat", Host: "chat.example", URL: url, Stamp: stamp}).Record(then))
 	add(record.Encode("t/ci", record.Token{Hash: "00", Role: api.DeployRole, Projects: []string{"shop"}}, stamp, false, then))
 
@@ -75,7 +75,7 @@ func example(t testing.TB) *Backup {
 	})
 	job("db", func(j *record.Job) { j.Spec.Volumes = mount("volume", "pgdata") })
 	volume("pgdata", first, record.Volume{Quorum: &record.Quorum{Voters: []api.NodeID{first, second}}})
-	volume("pgdata", second, record.Volume{Replica: true, Priority: record.GivenUp})
+	volume("pgdata", second, record.Volume{Replica: true, Priority: record.PriorityGivenUp})
 	job("files", func(j *record.Job) {
 		j.Spec.Volumes, j.Spec.Constraints = mount("bind", "/srv/files"), []string{"node.id==" + string(second)}
 	})

@@ -11,7 +11,7 @@ import (
 )
 
 func TestRestoredJobKeepsItsDeployedValue(t *testing.T) {
-	b, stamp := example(t), record.Writer("w").First(1)
+	b, stamp := example(t), record.Writer("w").FirstStamp(1)
 	v := oldKey.Seal("password", []byte("deployed"))
 	v.Length = len(v.Sealed)
 	key := record.DeployedKey{Project: "shop", Secret: "password", Version: v.Version}

@@ -155,7 +155,7 @@ func (bd *Bidder) Answer(award bidding.Award, job gossip.Record, refusals []*api
 			bd.correctBid(&slotAnswer, now)
 		}
 		if key, ok := awardKey(job, slot.Slot); ok {
-			slotAnswer.Record = bd.table.encodedRecord(key.Record())
+			slotAnswer.Record = bd.table.encodedRecord(key.TableKey())
 		}
 		answer.Slots = append(answer.Slots, slotAnswer)
 	}
@@ -305,7 +305,7 @@ func (bd *Bidder) decline(key record.SlotKey, epoch uint64, why string, now time
 	declined.Declined = true
 	declined.FinishedAt = now
 	declined.SetReason(reason.FromText(reason.Cut(why, maxReasonLength)))
-	declined.Stamp = bd.writer.Next(assignment.Stamp)
+	declined.Stamp = bd.writer.NextStamp(assignment.Stamp)
 
 	encoded, err := declined.Record(now)
 	if err != nil {

@@ -35,8 +35,8 @@ func inheritPorts(w *world.World, job *record.Job, assignment, old *record.Assig
 
 	// No working instance shows which ports are needed, so carry over the previous attempt's requirements.
 	assignment.RequiredPorts = old.RequiredPorts
-	assignment.RequiredTargets = old.RequiredTargets
-	assignment.RequireAuth(w.Index.AuthPorts(job), old.RequiredAuth)
+	assignment.RequiredDomainPorts = old.RequiredDomainPorts
+	assignment.RequireAuth(w.Index.AuthPorts(job), old.RequiredAuthPorts)
 	if assignment.RequiresPorts() {
 		assignment.PortsDeferred = mustDefer || old.PortsDeferred
 	}
@@ -53,16 +53,16 @@ func (t *Table) updateRequiredPorts(old, updated *record.Assignment) {
 	// A task that is serving or has completed has met the requirements.
 	if updated.Good() || updated.State == api.Complete {
 		updated.RequiredPorts = ""
-		updated.RequiredTargets = ""
-		updated.RequiredAuth = ""
+		updated.RequiredDomainPorts = ""
+		updated.RequiredAuthPorts = ""
 		updated.PortsDeferred = false
 		return
 	}
 
 	// Record now which ports the successor must open. The list of open ports is gone by the time the successor is accepted.
-	stopsForUpdate := updated.State == api.Stopping && !updated.IsCurrent(job)
+	stopsForUpdate := updated.State == api.Stopping && !updated.IsUpToDate(job)
 	if old.Good() && stopsForUpdate {
-		nextVersion := job.ForSlot(updated.Key.Slot)
+		nextVersion := job.VersionForSlot(updated.Key.Slot)
 		requirePorts(t.index, nextVersion, updated, old.Hash, old.OpenPorts)
 		deferPorts(t.index, nextVersion, updated, old.Hash, old.OpenPorts)
 	}
@@ -101,7 +101,7 @@ func deferPorts(idx *index.Index, job *record.Job, assignment *record.Assignment
 // servingInstance returns the template hash and the open ports of the proven instance that serves a slot, if there is one.
 func servingInstance(assignment *record.Assignment) (hash, listens string, ok bool) {
 	if e := assignment.OldInstance; e != nil {
-		return e.Hash, e.Listens, true
+		return e.Hash, e.OpenPorts, true
 	}
 	return assignment.Hash, assignment.OpenPorts, assignment.State == api.Running && assignment.ReplacedHash == ""
 }
@@ -111,7 +111,7 @@ func servedPorts(spec *api.Job, openPorts string) string {
 	var out []string
 	open := record.ParsePorts(openPorts)
 	for _, port := range spec.Ports {
-		if record.IsTCP(port) && slices.Contains(open, record.TargetOf(port)) {
+		if record.IsTCP(port) && slices.Contains(open, record.ContainerPortOf(port)) {
 			out = append(out, strconv.Itoa(port.Published))
 		}
 	}

@@ -95,7 +95,7 @@ func TestDomainKeepsItsPortThroughAStop(t *testing.T) {
 		}
 		metrics := &runtime.Container{State: runtime.Running, Listens: []uint16{9100}}
 		s.Report(action.Report{Key: k, Epoch: epoch + 1, State: api.Running, Proven: true, Container: metrics}, s.Now)
-		if a := s.Table.Slot(k); !a.Good() || !a.HoldsUpUpdate(s.Table.Job("site")) {
+		if a := s.Table.Slot(k); !a.Good() || !a.BlocksUpdate(s.Table.Job("site")) {
 			t.Errorf("the %s version: got %+v, want a good task that holds up its update", version, a)
 		}
 		w := s.World(s.Now)

@@ -28,7 +28,7 @@ func (bd *Bidder) acceptedRecord(w *world.World, offer *slotOffer, verdict biddi
 		assignment.OwnsNetwork = len(bd.index.Sidecars[offer.key.Job]) > 0
 		if !verdict.StopFirst {
 			// The old instance keeps serving until the new one is ready.
-			assignment.OldInstance = w.EarlierOf(previous)
+			assignment.OldInstance = w.OldInstanceToKeep(previous)
 		}
 	}
 
@@ -48,19 +48,19 @@ const maxWinReasonLength = 100
 func (bd *Bidder) newAssignment(w *world.World, offer *slotOffer, verdict bidding.Verdict) *record.Assignment {
 	slot := offer.slot
 	assignment := &record.Assignment{
-		State:      api.Accepted,
-		Hash:       offer.job.Hash,
-		Failures:   slot.Failures,
-		StopFirst:  verdict.StopFirst,
-		Auction:    offer.award.Auction,
-		Auctioneer: offer.auctioneer,
-		WinReason:  reason.Cut(slot.WinReason, maxWinReasonLength),
-		AcceptedAt: w.Now,
-		Key:        offer.key,
-		Prepared:   bd.prefetcher.isPrepared(offer.job),
-		WorkingSet: capacity.Sizes(w).ExpectedWorkingSet(offer.job, slot.Slot),
-		Since:      slot.Epoch,
-		Stamp:      gossip.Stamp{Major: slot.Epoch, Mid: string(bd.cfg.ID), Minor: 1, Writer: string(bd.writer)},
+		State:           api.Accepted,
+		Hash:            offer.job.Hash,
+		Failures:        slot.Failures,
+		StopFirst:       verdict.StopFirst,
+		AuctionID:       offer.award.Auction,
+		Auctioneer:      offer.auctioneer,
+		WinReason:       reason.Cut(slot.WinReason, maxWinReasonLength),
+		AcceptedAt:      w.Now,
+		Key:             offer.key,
+		ImagePrefetched: bd.prefetcher.isPrepared(offer.job),
+		WorkingSet:      capacity.Sizes(w).ExpectedWorkingSet(offer.job, slot.Slot),
+		OwnedSinceEpoch: slot.Epoch,
+		Stamp:           gossip.Stamp{Major: slot.Epoch, Mid: string(bd.cfg.ID), Minor: 1, Writer: string(bd.writer)},
 	}
 	assignment.SetAuctionReason(reason.Stored(slot.Reason, reason.Kind(slot.ReasonCode)))
 	assignment.SetReason(reason.FromText(slot.Reason))
@@ -78,7 +78,7 @@ func (bd *Bidder) inheritHistory(assignment, previous *record.Assignment, now ti
 	if previous.Owner() == bd.cfg.ID && !previous.Declined {
 		// The slot stays on this node. Keep track of its anonymous volumes even if this attempt never runs.
 		assignment.AnonymousVolumes = previous.AnonymousVolumes
-		assignment.Since = cmp.Or(previous.Since, previous.RunEpoch())
+		assignment.OwnedSinceEpoch = cmp.Or(previous.OwnedSinceEpoch, previous.RunEpoch())
 	}
 
 	sameVersion := previous.Hash == assignment.Hash
@@ -87,7 +87,7 @@ func (bd *Bidder) inheritHistory(assignment, previous *record.Assignment, now ti
 		assignment.Crashes = previous.Crashes
 	}
 
-	if previous.Preemptions.Recent(now) > 0 {
+	if previous.Preemptions.RecentCount(now) > 0 {
 		assignment.Preemptions = previous.Preemptions
 	}
 }

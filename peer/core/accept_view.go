@@ -20,7 +20,7 @@ func (bd *Bidder) slotView(w *world.World, key record.SlotKey, jobRecord gossip.
 
 		// If the job's latest record is unreadable, the index holds an older version.
 		view.SameJob = job.Stamp.Compare(jobRecord.Stamp) == 0 && bd.index.CanRead(key.Job)
-		view.Wanted = matchesIncarnation(job, key) && w.Wants(job, key.Slot)
+		view.Wanted = matchesIncarnation(job, key) && w.WantsSlot(job, key.Slot)
 		view.NotPrepared = bd.prefetcher.pullRefusal(job, w.Now)
 	}
 

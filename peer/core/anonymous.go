@@ -46,7 +46,7 @@ func (t *Tasks) mountAnonymous(start action.Start, spec *runtime.Spec, now time.
 // mayHaveAnonymous reports whether the table may hold information about the slot's anonymous volumes. This cheap check
 // lets most starts skip building a view of the cluster.
 func (t *Tasks) mayHaveAnonymous(job *record.Job, key record.SlotKey) bool {
-	return len(job.Spec.Scratch) > 0 || world.SharesAnonymous(&job.Spec) || t.index.Anonymous[key.Pin()].Exists()
+	return len(job.Spec.Scratch) > 0 || world.SharesAnonymous(&job.Spec) || t.index.Anonymous[key.PinKey()].Exists()
 }
 
 // hasOutdatedMounts reports whether an exited container mounts different anonymous volumes than the new spec requires.

@@ -38,7 +38,7 @@ func (au *Auctioneer) BeginAuction(auction action.Auction, now time.Time) (biddi
 		return bidding.Lot{}, false // the job is being changed
 	}
 	if job.HasCanaries() {
-		job = job.ForSlot(auction.Slots[0]) // all slots of an auction want the same version
+		job = job.VersionForSlot(auction.Slots[0]) // all slots of an auction want the same version
 	}
 
 	w := au.view(now)
@@ -57,13 +57,13 @@ func (au *Auctioneer) BeginAuction(auction action.Auction, now time.Time) (biddi
 
 // markAuctionRunning adds the job to the copy-on-write set of running auctions.
 func (au *Auctioneer) markAuctionRunning(job string) {
-	running := index.Own(au.index.Owned, &au.auctions)
+	running := index.Writable(au.index.Owned, &au.auctions)
 	running[job] = true
 }
 
 // markAuctionDone removes the job from the copy-on-write set of running auctions.
 func (au *Auctioneer) markAuctionDone(job string) {
-	running := index.Own(au.index.Owned, &au.auctions)
+	running := index.Writable(au.index.Owned, &au.auctions)
 	delete(running, job)
 }
 
@@ -155,7 +155,7 @@ func (au *Auctioneer) countSiblings(w *world.World, job *record.Job, auctioned [
 		}
 	}
 
-	for slot := range w.Wanted(job) {
+	for slot := range w.DesiredSlots(job) {
 		assignment := au.index.Slot(job.Slot(slot))
 		if assignment == nil || !assignment.State.Live() {
 			continue
@@ -230,8 +230,8 @@ func (au *Auctioneer) lotSlot(
 ) bidding.LotSlot {
 	key := job.Slot(slot)
 	assignment := au.index.Slot(key)
-	unansweredEpoch := w.MemoryOf(key).Unanswered // may have been accepted, so it must not be reused
-	pinRecordKey := key.Pin().Record()            // the pin says which node has the task's data
+	unansweredEpoch := w.SlotMemoryOf(key).UnansweredEpoch // may have been accepted, so it must not be reused
+	pinRecordKey := key.PinKey().TableKey()                // the pin says which node has the task's data
 
 	entry := bidding.LotSlot{
 		Slot:       slot,
@@ -244,7 +244,7 @@ func (au *Auctioneer) lotSlot(
 	}
 	if assignment != nil {
 		entry.Failures = failuresToCarryOver(assignment, w.Now)
-		entry.Record = au.table.encodedRecord(key.Record())
+		entry.Record = au.table.encodedRecord(key.TableKey())
 	}
 	return entry
 }
@@ -263,7 +263,7 @@ func failuresToCarryOver(assignment *record.Assignment, now time.Time) int {
 func (au *Auctioneer) dryLot(
 	job *record.Job, slot int, why string, now time.Time, filter func(*world.Node) bool,
 ) (bidding.Lot, bool) {
-	version := job.ForSlot(slot)
+	version := job.VersionForSlot(slot)
 	w := au.unconstrainedView(now, filter)
 	if len(w.Nodes) == 0 {
 		return bidding.Lot{}, false
@@ -298,8 +298,8 @@ func (au *Auctioneer) unconstrainedView(now time.Time, filter func(*world.Node) 
 
 	w.Nodes = nodes
 	w.Sidecars = nil
-	w.Pins = nil
-	w.Anonymous = nil
+	w.PinRecord = nil
+	w.AnonymousRecord = nil
 	w.Volumes = nil
 	w.AssignmentOf = func(record.SlotKey) *record.Assignment { return nil } // treat all slots as unassigned
 	return w
@@ -328,7 +328,7 @@ func candidates(nodes map[api.NodeID]*world.Node, format int) []bidding.Candidat
 			Allow:         node.Allow,
 			Capacity:      node.Capacity,
 			Free:          node.Free,
-			Use:           node.Use(),
+			Use:           node.UnreservedUse(),
 			Tasks:         node.Tasks,
 			VersionTooOld: tooOld,
 		})

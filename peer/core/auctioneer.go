@@ -37,10 +37,10 @@ func (au *Auctioneer) plan(w *world.World) []action.Action {
 	// Hide the jobs that need no scheduling until this function returns.
 	allJobs := w.Jobs
 	defer func() { w.Jobs = allJobs }()
-	w.Jobs = au.steady.Unsteady(w)
+	w.Jobs = au.steady.JobsToPlan(w)
 
 	// The memory map is copy-on-write, so w.Memory must be refreshed after each of the following steps.
-	for key, vacancy := range plan.Observe(w, au.cfg.Random) {
+	for key, vacancy := range plan.VacancyUpdates(w, au.cfg.Random) {
 		au.writableMemory(key).Vacancy = vacancy
 	}
 	w.Memory = au.memory
@@ -59,7 +59,7 @@ func (au *Auctioneer) plan(w *world.World) []action.Action {
 func (au *Auctioneer) writableMemory(key record.SlotKey) *world.SlotMemory {
 	au.steady.Forget(key.Job)
 
-	bySlot := index.Own(au.index.Owned, &au.memory)
+	bySlot := index.Writable(au.index.Owned, &au.memory)
 	sharedWithSnapshot := !au.index.Owned[key]
 	if bySlot[key] == nil {
 		bySlot[key] = &world.SlotMemory{}
@@ -87,8 +87,8 @@ func (au *Auctioneer) clearBackoff(key record.SlotKey) {
 	}
 
 	memory := au.writableMemory(key)
-	memory.MoveAt = time.Time{}
-	memory.Stay = world.Stay{}
+	memory.MoveRetryAt = time.Time{}
+	memory.BlockedMove = world.BlockedMove{}
 	if memory.Vacancy != nil {
 		memory.Vacancy.RetryAt = time.Time{}
 	}
@@ -118,7 +118,7 @@ func (au *Auctioneer) noteJobChange(old, next *record.Job) {
 func (au *Auctioneer) forgetMemory(gone func(record.SlotKey) bool) {
 	for key := range au.memory {
 		if gone(key) {
-			delete(index.Own(au.index.Owned, &au.memory), key)
+			delete(index.Writable(au.index.Owned, &au.memory), key)
 		}
 	}
 }

@@ -246,7 +246,7 @@ func (bd *Bidder) oldInstances(job string, incarnation int64, slots []int) map[i
 // refusalAssumingData returns why this node would refuse a task even if the task's data were here. It returns nil if the
 // node could run the task, if necessary by preempting others.
 func (bd *Bidder) refusalAssumingData(job *record.Job, slot int, now time.Time) *api.Refusal {
-	version := job.ForSlot(slot)
+	version := job.VersionForSlot(slot)
 	call := bidding.Call{
 		Wire:        wire.MaxVersion,
 		Job:         bd.machine.withAddresses(version.Spec),

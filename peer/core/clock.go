@@ -41,7 +41,7 @@ func (c *Clock) SetComparison(offsets []time.Duration, comparedAt time.Time) {
 
 // ComparisonDue reports whether this node should compare its clock with others now.
 func (c *Clock) ComparisonDue(now time.Time) bool {
-	return len(c.offsets) == 0 || c.Offset() > record.ClockLimit || !c.comparedWithin(clocksEvery, now)
+	return len(c.offsets) == 0 || c.Offset() > record.MaxClockSkew || !c.comparedWithin(clocksEvery, now)
 }
 
 // comparedWithin reports whether the last clock comparison is younger than maxAge. It uses the wall clock (Round(0)
@@ -65,7 +65,7 @@ func (c *Clock) Offset() time.Duration {
 // comparedClock classifies this node's clock based on the last comparison with other nodes.
 func (c *Clock) comparedClock(nodes map[api.NodeID]*world.Node, now time.Time) world.ClockState {
 	comparedRecently := len(c.offsets) > 0 && c.comparedWithin(clocksValid, now)
-	if comparedRecently && c.Offset() <= record.ClockLimit {
+	if comparedRecently && c.Offset() <= record.MaxClockSkew {
 		return world.ClockRight
 	}
 
@@ -98,7 +98,7 @@ func (c *Clock) countLivePeers(nodes map[api.NodeID]*world.Node) int {
 func (c *Clock) majorityDisagrees() bool {
 	disagreeing := 0
 	for _, offset := range c.offsets {
-		if offset.Abs() > record.ClockLimit {
+		if offset.Abs() > record.MaxClockSkew {
 			disagreeing++
 		}
 	}
@@ -130,5 +130,5 @@ func (c *Clock) noteClock(w *world.World) {
 // trustsDates reports whether this node may delete things because of their age. Deletion can wait, so a disagreement
 // between clocks postpones it.
 func (c *Clock) trustsDates(w *world.World) bool {
-	return w.Clock.Usable() && c.Offset() <= record.ClockLimit
+	return w.Clock.Usable() && c.Offset() <= record.MaxClockSkew
 }

@@ -87,11 +87,11 @@ func TestCloneWithTheAddressOfTheOriginal(t *testing.T) {
 			second.CloneCheck.JudgeTwins(seen1, nil, now)
 			nodetest.Tick(first.Core, now)
 			nodetest.Tick(second.Core, now)
-			if !tt.secondActs && first.Phase.Ready() == nil && second.Phase.Ready() == nil {
+			if !tt.secondActs && first.Phase.CheckReady() == nil && second.Phase.CheckReady() == nil {
 				t.Fatalf("%s: the second has begun to act beside the first", tt.what)
 			}
 		}
-		got := [2]bool{first.Phase.Ready() == nil, second.Phase.Ready() == nil}
+		got := [2]bool{first.Phase.CheckReady() == nil, second.Phase.CheckReady() == nil}
 		if want := [2]bool{tt.wantSecondGoes, !tt.wantSecondGoes}; got != want || len(first.asTwin())+len(second.asTwin()) != 1 {
 			t.Errorf("%s: the first and the second act: %v, want %v and one clone", tt.what, got, want)
 		}

@@ -339,16 +339,16 @@ func (c *Core) World(now time.Time) *world.World { return c.snapshot(c.view(now)
 // changes.
 func (c *Core) view(now time.Time) *world.World {
 	w := &world.World{
-		Self:       c.cfg.ID,
-		Now:        now,
-		Nodes:      c.Peers.nodes(now),
-		Unseen:     c.Peers.unseen(),
-		NotReady:   c.Phase.notReady,
-		NodeName:   c.cfg.Name,
-		Engine:     c.Machine.engine,
-		Loss:       c.Table.loss,
-		Clones:     c.CloneCheck.clones,
-		EmptySince: c.Auctioneer.empty.since,
+		Self:        c.cfg.ID,
+		Now:         now,
+		Nodes:       c.Peers.nodes(now),
+		UnknownNode: c.Peers.unseen(),
+		NotReady:    c.Phase.notReady,
+		NodeName:    c.cfg.Name,
+		Engine:      c.Machine.engine,
+		TableLoss:   c.Table.loss,
+		Clones:      c.CloneCheck.clones,
+		EmptySince:  c.Auctioneer.empty.since,
 	}
 	w.Clock = c.Clock.state(w.Nodes, now)
 	c.attachIndex(w, c.index)
@@ -365,7 +365,7 @@ func (c *Core) snapshot(w *world.World) *world.World {
 
 	// Drop the scheduler's caches.
 	w.RankCache = nil
-	w.Surpluses = nil
+	w.OverNodeLimit = nil
 	return w
 }
 
@@ -373,14 +373,14 @@ func (c *Core) snapshot(w *world.World) *world.World {
 func (c *Core) attachIndex(w *world.World, idx *index.Index) {
 	w.Index = idx
 	w.AssignmentOf = idx.Slot
-	w.Pins = idx.Pin
-	w.Anonymous = idx.AnonymousSet
+	w.PinRecord = idx.Pin
+	w.AnonymousRecord = idx.AnonymousSet
 	w.Volumes = idx.VolumesNamed
 	w.Secrets = idx.Secret
 	w.Job = idx.Job
 	w.Sidecars = idx.SidecarsOf
-	w.Changed = idx.ChangedAt
+	w.SlotChangedAt = idx.ChangedAt
 	w.Memory = c.Auctioneer.memory
-	w.Auctions = c.Auctioneer.auctions
+	w.AuctionInProgress = c.Auctioneer.auctions
 	w.Bug = c.faults.Bug
 }

@@ -80,7 +80,7 @@ func mixedCore(t *testing.T, seed uint64, jobs int) *core.Core {
 		for slot := range 5 {
 			k, owner := j.Slot(slot), owners[random.IntN(len(owners))]
 			if oneIn(2) && len(j.Spec.Volumes) > 0 {
-				take(gossip.Record{Key: k.Pin().Record(), Value: fmt.Appendf(nil, `{"node":%q,"sources":["/srv"]}`, owner),
+				take(gossip.Record{Key: k.PinKey().TableKey(), Value: fmt.Appendf(nil, `{"node":%q,"sources":["/srv"]}`, owner),
 					Stamp: gossip.Stamp{Minor: 1, Writer: "b"}}, nil)
 			}
 			if oneIn(5) {
@@ -90,7 +90,7 @@ func mixedCore(t *testing.T, seed uint64, jobs int) *core.Core {
 				api.Running, api.Running, api.Running, api.Stopping, api.Stopped, api.Failed, api.Complete}
 			a := &record.Assignment{
 				State: states[random.IntN(len(states))], Hash: hashes[random.IntN(len(hashes))],
-				AuctionReason: "first placement", Auction: "sheet", Auctioneer: "b",
+				AuctionReason: "first placement", AuctionID: "sheet", Auctioneer: "b",
 				AcceptedAt: now.Add(-time.Hour), Key: k,
 				Stamp: gossip.Stamp{Major: 1 + random.Uint64N(3), Mid: owner, Minor: 1, Writer: "w"},
 			}

@@ -172,7 +172,7 @@ func (f *Freshness) hasWitness(wait *catchUp, nodes map[api.NodeID]*world.Node) 
 	}
 
 	for id, node := range nodes {
-		if !wait.synced[id] || !node.Coordinates() {
+		if !wait.synced[id] || !node.MayCoordinate() {
 			continue
 		}
 		if f.faults.Bug == planted.TrustsAnyWitness {
@@ -353,7 +353,7 @@ func (f *Freshness) noteDownMembers(w *world.World) {
 		}
 	}
 
-	if !w.IsCurrent() {
+	if !w.IsCaughtUp() {
 		return
 	}
 	for id, node := range w.Nodes {
@@ -384,7 +384,7 @@ func (f *Freshness) LoadDownMembers(ids []api.NodeID) {
 
 // stallAfter is the gap between two ticks that counts as a stall of the agent: other nodes may have stepped in for it
 // meanwhile.
-const stallAfter = plan.PatienceMin
+const stallAfter = plan.MinStepInDelay
 
 // tickTime says when a node last ticked, so that it notices a stall.
 type tickTime struct {

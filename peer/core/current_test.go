@@ -65,7 +65,7 @@ func TestViewAfterAStall(t *testing.T) {
 				do(&all[1], &all[2])
 			}
 			nodetest.Tick(c, now)
-			if !c.World(now).IsCurrent() {
+			if !c.World(now).IsCaughtUp() {
 				got = second + 1
 			}
 		}

@@ -22,7 +22,7 @@ func TestDismissalGoesWithItsRelay(t *testing.T) {
 	if !c.World(c.Now).Index.IsDismissed(key, 7) {
 		t.Error("the dismissal is gone while the relay is a member")
 	}
-	removal, err := c.Membership.Removal(nodetest.ID("n2"), c.Now)
+	removal, err := c.Membership.RemovalRecord(nodetest.ID("n2"), c.Now)
 	testkit.Must(t, err)
 	c.Take(*removal)
 	c.Pass(time.Minute)

@@ -21,7 +21,7 @@ func (p *Peers) DurableDisks(now time.Time) int {
 
 	// A live, ready node counts even if its member record has not arrived yet.
 	for id, node := range p.nodes(now) {
-		if p.index.Members[id] == nil && node.Coordinates() {
+		if p.index.Members[id] == nil && node.MayCoordinate() {
 			count++
 		}
 	}

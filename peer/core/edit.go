@@ -27,7 +27,7 @@ func (c *Core) Editor() *change.Editor {
 		Writer:    c.writer,
 		Zones:     c.cfg.Zones,
 		Index:     c.index,
-		NotReady:  c.Phase.Ready(),
+		NotReady:  c.Phase.CheckReady(),
 		ClockSkew: c.Clock.Offset(),
 		World:     c.view,
 	}
@@ -163,7 +163,7 @@ func (t *Table) isSecretUsedOutside(secret, project string) bool {
 func (t *Table) setSecretProject(secret *record.Secret, project string, now time.Time) {
 	next := *secret
 	next.Project = project
-	next.Stamp = t.writer.Next(secret.Stamp)
+	next.Stamp = t.writer.NextStamp(secret.Stamp)
 	next.Stamp.Writer = record.AutoWriter + next.Stamp.Writer // a user's concurrent write wins over this one
 
 	encoded, err := next.Record(now)

@@ -312,7 +312,7 @@ func (e *EngineCheck) recordUnderNewID(volume *record.Volume, newID string, now 
 	moved.Key.Engine = newID
 
 	incarnation := e.index.NextVolumeIncarnation(moved.Key, now)
-	moved.Stamp = e.writer.First(uint64(incarnation))
+	moved.Stamp = e.writer.FirstStamp(uint64(incarnation))
 	return moved
 }
 
@@ -322,14 +322,14 @@ func (e *EngineCheck) retiredRecord(comparison *Comparison, volume *record.Volum
 	otherNode := comparison.otherNodeWith(volume.Key.Name)
 	if otherNode == "" || volume.Replica {
 		// Mark the volume as already deleted, so that the other engine deletes nothing.
-		return e.writer.Deleted(volume)
+		return e.writer.MarkDataDeleted(volume)
 	}
 
 	// The other engine has the volume too, so it stays listed there.
 	retired := inactiveVolumeRecord(*volume, now)
 	retired.Node = otherNode
 	retired.NodeName = e.view(now).NameOf(otherNode)
-	retired.Stamp = e.writer.Next(volume.Stamp)
+	retired.Stamp = e.writer.NextStamp(volume.Stamp)
 	return retired
 }
 
@@ -337,19 +337,19 @@ func (e *EngineCheck) retiredRecord(comparison *Comparison, volume *record.Volum
 // if a user chooses it.
 func inactiveVolumeRecord(volume record.Volume, now time.Time) *record.Volume {
 	out := &record.Volume{
-		Node:        volume.Node,
-		NodeName:    volume.NodeName,
-		Shared:      volume.Shared,
-		Incarnation: volume.Incarnation,
-		Project:     volume.Project,
-		Driver:      volume.Driver,
-		Options:     volume.Options,
-		Origin:      volume.Origin,
-		Key:         volume.Key,
-		Stamp:       volume.Stamp,
+		Node:             volume.Node,
+		NodeName:         volume.NodeName,
+		OnNetworkStorage: volume.OnNetworkStorage,
+		Incarnation:      volume.Incarnation,
+		Project:          volume.Project,
+		Driver:           volume.Driver,
+		Options:          volume.Options,
+		Origin:           volume.Origin,
+		Key:              volume.Key,
+		Stamp:            volume.Stamp,
 	}
-	if !volume.Shared {
-		out.Leave(now)
+	if !volume.OnNetworkStorage {
+		out.MarkTasksMovedAway(now)
 		out.GiveUp()
 	}
 	return out

@@ -55,7 +55,7 @@ func TestEngineIsCompared(t *testing.T) {
 	now := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
 	for _, view := range []core.EngineView{{Same: true}, {Unknown: true}} {
 		c, _ := sharingID(t, now, firstOfID, false)
-		if c.Wake(now) {
+		if c.BeforeTick(now) {
 			t.Fatal("the node acts before it has compared its engine")
 		}
 		due := c.EngineCheck.DueComparison(now)
@@ -63,7 +63,7 @@ func TestEngineIsCompared(t *testing.T) {
 			t.Errorf("without an answer: got the id %q, want none and another comparison", id)
 		}
 		due.Answers[firstOfID] = view
-		if id, _ := c.EngineCheck.EvaluateComparison(due); id != "" || c.EngineCheck.DueComparison(now) != nil || !c.Wake(now) {
+		if id, _ := c.EngineCheck.EvaluateComparison(due); id != "" || c.EngineCheck.DueComparison(now) != nil || !c.BeforeTick(now) {
 			t.Errorf("with the answer %+v: got the id %q, want that the node acts with the one that it has", view, id)
 		}
 	}

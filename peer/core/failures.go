@@ -100,7 +100,7 @@ func (m *failureMemory) failuresAndRefusal(job, hash string, now time.Time) (fai
 // bid must not wait for a registry.
 func (m *failureMemory) noteMissingPlatform(image string, now time.Time) {
 	for other, at := range m.absentImages {
-		if now.Sub(at) >= world.ImageAbsentFor {
+		if now.Sub(at) >= world.MissingImageRetryDelay {
 			delete(m.absentImages, other)
 		}
 	}
@@ -115,7 +115,7 @@ func (m *failureMemory) platformRefusal(image string, now time.Time) *api.Refusa
 		return nil
 	}
 
-	remaining := failedAt.Add(world.ImageAbsentFor).Sub(now)
+	remaining := failedAt.Add(world.MissingImageRetryDelay).Sub(now)
 	if remaining <= 0 {
 		return nil
 	}

@@ -70,7 +70,7 @@ func (t *Tasks) hooksOf(labels runtime.Labels) (postStart, preStop []api.Hook) {
 	job := t.index.Jobs[labels.Job]
 	exists := job != nil && !job.Removed
 	if exists && job.Incarnation() == labels.Incarnation {
-		if spec := job.SpecOf(labels.TemplateHash); spec != nil {
+		if spec := job.SpecWithHash(labels.TemplateHash); spec != nil {
 			return spec.PostStart, spec.PreStop
 		}
 	}
@@ -80,7 +80,7 @@ func (t *Tasks) hooksOf(labels runtime.Labels) (postStart, preStop []api.Hook) {
 		if version.Incarnation() != labels.Incarnation {
 			continue
 		}
-		if spec := version.SpecOf(labels.TemplateHash); spec != nil {
+		if spec := version.SpecWithHash(labels.TemplateHash); spec != nil {
 			return spec.PostStart, spec.PreStop
 		}
 	}

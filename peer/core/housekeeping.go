@@ -61,7 +61,7 @@ func (h *housekeeper) expirePins(w *world.World) {
 func (h *housekeeper) expiryUpdates(w *world.World) []*record.Pin {
 	var updates []*record.Pin
 	for key, pin := range h.index.Pins {
-		next := pin.Expire(h.index.Jobs[key.Job], h.cfg.Forget, w.Now)
+		next := pin.UpdateExpiry(h.index.Jobs[key.Job], h.cfg.Forget, w.Now)
 		if next == nil {
 			continue
 		}
@@ -75,7 +75,7 @@ func (h *housekeeper) expiryUpdates(w *world.World) []*record.Pin {
 			continue // only the job's highest-ranked node writes the update
 		}
 
-		next.Stamp = h.writer.Next(pin.Stamp)
+		next.Stamp = h.writer.NextStamp(pin.Stamp)
 		updates = append(updates, next)
 	}
 
@@ -125,7 +125,7 @@ func (h *housekeeper) forgetRuns(w *world.World) {
 
 	slices.SortFunc(orphaned, func(a, b *record.Runs) int { return cmp.Compare(a.Job, b.Job) })
 	for _, history := range orphaned {
-		tombstone := &record.Runs{Job: history.Job, Stamp: h.writer.Next(history.Stamp), Removed: true}
+		tombstone := &record.Runs{Job: history.Job, Stamp: h.writer.NextStamp(history.Stamp), Removed: true}
 		h.table.put(tombstone.Record, w.Now)
 	}
 }
@@ -149,11 +149,11 @@ func (h *housekeeper) forgetDismissals(w *world.World) {
 			obsolete = append(obsolete, dismissal)
 		}
 	}
-	slices.SortFunc(obsolete, func(a, b *record.Dismissal) int { return cmp.Compare(a.Key.Record(), b.Key.Record()) })
+	slices.SortFunc(obsolete, func(a, b *record.Dismissal) int { return cmp.Compare(a.Key.TableKey(), b.Key.TableKey()) })
 
 	// Every node writes the tombstones, because the highest-ranked node may run an earlier release that does not.
 	for _, dismissal := range obsolete {
-		tombstone := &record.Dismissal{Key: dismissal.Key, Stamp: h.writer.Removal(dismissal.Stamp), Removed: true}
+		tombstone := &record.Dismissal{Key: dismissal.Key, Stamp: h.writer.RemovalStamp(dismissal.Stamp), Removed: true}
 		h.table.put(tombstone.Record, w.Now)
 	}
 }

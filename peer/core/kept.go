@@ -171,7 +171,7 @@ func replacesExistingTask(w *world.World, job *record.Job, key record.SlotKey) b
 	if w.NeedsSpare(job, assignment) {
 		return false // a spare runs in addition to the original, and frees nothing
 	}
-	return wasStoppedForSuccessor(assignment) || w.Condition(job, key) == world.Served || w.Earlier(job, key) != nil
+	return wasStoppedForSuccessor(assignment) || w.Condition(job, key) == world.Served || w.RunningOldInstance(job, key) != nil
 }
 
 // wasStoppedForSuccessor reports whether the task was stopped to make way for the slot's next attempt.

@@ -39,7 +39,7 @@ type Departure struct {
 // Leave makes the node give up its tasks in order to leave the cluster. With force it does not wait until they run
 // elsewhere. Once [Departure.ReadyToDepart] is true, the caller stops ticking, and executes the flow of [Departure.Depart].
 func (d *Departure) Leave(force bool) error {
-	if err := d.phase.Ready(); err != nil {
+	if err := d.phase.CheckReady(); err != nil {
 		return err
 	}
 
@@ -115,7 +115,7 @@ func (d *Departure) expectsVolume(w *world.World) bool {
 		if !d.machine.isOnOtherEngine(primary) {
 			continue
 		}
-		if primary.MigrateTo == d.cfg.ID || anyEvacuating(w, w.NodesWith(primary)) {
+		if primary.MigrateTo == d.cfg.ID || anyEvacuating(w, w.NodesWithVolume(primary)) {
 			return true
 		}
 	}
@@ -170,7 +170,7 @@ func (d *Departure) Depart() *flow.Flow {
 // record.
 func (d *Departure) storeRemoval(f *flow.Flow) error {
 	for range removalTries {
-		removal, err := d.membership.Removal(d.cfg.ID, f.Now)
+		removal, err := d.membership.RemovalRecord(d.cfg.ID, f.Now)
 		if err != nil {
 			return err
 		}

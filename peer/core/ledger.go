@@ -34,7 +34,7 @@ type ledgerCache struct {
 // assigned slots, existing containers, and starts in progress. If a record and its container disagree, the larger value
 // counts until the engine reports the container gone.
 func (l *Ledger) Committed() (bidding.Ledger, int) {
-	if l.cache == nil || l.cache.version != l.index.Commitments || l.cache.listings != l.machine.listings {
+	if l.cache == nil || l.cache.version != l.index.CommitmentVersion || l.cache.listings != l.machine.listings {
 		l.cache = l.recount()
 	}
 	return l.cache.ledger, l.cache.tasks
@@ -44,14 +44,14 @@ func (l *Ledger) Committed() (bidding.Ledger, int) {
 // full recount after each would be too slow.
 func (l *Ledger) noteAccepted(job *record.Job, key record.SlotKey) {
 	cache := l.cache
-	if cache == nil || cache.version+1 != l.index.Commitments {
+	if cache == nil || cache.version+1 != l.index.CommitmentVersion {
 		// The slot's record is not the only change since the last count, so a full recount is needed.
 		return
 	}
 
 	claim := l.claimOf(job, l.index.Slot(key))
 	cache.ledger = cache.ledger.With(claim)
-	cache.version = l.index.Commitments
+	cache.version = l.index.CommitmentVersion
 	cache.tasks++
 	cache.starting++
 }
@@ -83,7 +83,7 @@ func (l *Ledger) recount() *ledgerCache {
 		ledger:   bidding.NewLedger(l.cfg.Capacity, claims),
 		tasks:    tasks,
 		starting: l.countStarting(),
-		version:  l.index.Commitments,
+		version:  l.index.CommitmentVersion,
 		listings: l.machine.listings,
 	}
 }
@@ -156,10 +156,10 @@ func claimOfContainer(labels *runtime.Labels) bidding.Claim {
 // It returns nil if the container would not be restarted: the job no longer needs the task, or the old spec is unknown.
 func (l *Ledger) oldInstanceClaims(key record.SlotKey, old *record.OldInstance) []bidding.Claim {
 	job := l.index.Jobs[key.Job]
-	if !matchesIncarnation(job, key) || !job.Wants(key.Slot) {
+	if !matchesIncarnation(job, key) || !job.WantsSlot(key.Slot) {
 		return nil
 	}
-	spec := job.SpecOf(old.Hash)
+	spec := job.SpecWithHash(old.Hash)
 	if spec == nil {
 		return nil
 	}
@@ -176,7 +176,7 @@ func (l *Ledger) oldInstanceClaims(key record.SlotKey, old *record.OldInstance) 
 
 // claimOf returns the resources and ports that an assignment needs on this node, according to its job's spec.
 func (l *Ledger) claimOf(job *record.Job, assignment *record.Assignment) bidding.Claim {
-	spec := job.SpecFor(assignment)
+	spec := job.SpecOfTask(assignment)
 	return bidding.Claim{
 		Job:         assignment.Key.Job,
 		Incarnation: assignment.Key.Incarnation,

@@ -32,11 +32,11 @@ func (c *Core) WhyLeftover(container runtime.Container, now time.Time) *reason.R
 	key := record.SlotKey{Job: labels.Job, Incarnation: labels.Incarnation, Slot: labels.Slot}
 	tableComplete := c.Table.isComplete(c.view(now))
 	leftover := reconcile.Leftover{
-		Container:         container,
-		Job:               c.index.Jobs[labels.Job],
-		Slot:              c.index.Slot(key),
-		IncarnationsKnown: tableComplete,
-		Now:               now,
+		Container:    container,
+		Job:          c.index.Jobs[labels.Job],
+		Slot:         c.index.Slot(key),
+		AllJobsKnown: tableComplete,
+		Now:          now,
 	}
 
 	if member := c.index.Members[labels.Node]; member != nil {

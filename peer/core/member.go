@@ -35,10 +35,10 @@ func Drain(d api.Draining) Amendment {
 		}
 
 		member.Draining = true
-		member.DrainBy = time.Time{}
+		member.DrainDeadline = time.Time{}
 		if d.Timeout != nil {
 			deadline := now.Add(time.Duration(*d.Timeout))
-			member.DrainBy = deadline.Round(0).UTC() // without the monotonic reading
+			member.DrainDeadline = deadline.Round(0).UTC() // without the monotonic reading
 		}
 		return nil
 	}
@@ -57,7 +57,7 @@ func Resume() Amendment {
 	return func(ms *Membership, member *record.Member, _ time.Time) error {
 		ms.phase.leaving = false
 		member.Draining = false
-		member.DrainBy = time.Time{}
+		member.DrainDeadline = time.Time{}
 		member.Cordoned = false
 		return nil
 	}
@@ -92,7 +92,7 @@ func Label(change api.LabelChange) Amendment {
 // Amend returns this node's member record with the amendment applied, and reports whether it changed. The caller must
 // write it to the table.
 func (ms *Membership) Amend(change Amendment, now time.Time) (next *record.Member, changed bool, err error) {
-	if err := ms.phase.Ready(); err != nil {
+	if err := ms.phase.CheckReady(); err != nil {
 		return nil, false, err
 	}
 
@@ -105,11 +105,11 @@ func (ms *Membership) Amend(change Amendment, now time.Time) (next *record.Membe
 	if err := change(ms, &member, now); err != nil {
 		return nil, false, err
 	}
-	if member.Same(old) {
+	if member.SameContent(old) {
 		return old, false, nil
 	}
 
-	member.Stamp = ms.writer.Next(old.Stamp)
+	member.Stamp = ms.writer.NextStamp(old.Stamp)
 
 	// Skip a version, so that this record wins if a tick writes new usage data before the caller stores it.
 	member.Stamp.Minor++
@@ -133,7 +133,7 @@ func (ms *Membership) buildMemberRecord(now time.Time) (gossip.Record, bool) {
 	old := ms.index.Members[ms.cfg.ID]
 	if isCurrentMember(old) {
 		ms.carryOver(member, old, now)
-		if member.Same(old) {
+		if member.SameContent(old) {
 			return gossip.Record{}, false
 		}
 		member.Stamp = gossip.Stamp{Major: old.Stamp.Major, Minor: old.Stamp.Minor + 1, Writer: string(ms.writer)}
@@ -156,7 +156,7 @@ func (ms *Membership) buildMemberRecord(now time.Time) (gossip.Record, bool) {
 func (ms *Membership) carryOver(member, old *record.Member, now time.Time) {
 	// Preserve the settings that users made.
 	member.Draining = old.Draining
-	member.DrainBy = old.DrainBy
+	member.DrainDeadline = old.DrainDeadline
 	member.Cordoned = old.Cordoned
 	member.UserLabels = old.UserLabels
 	member.Labels = ms.machine.labels(old.UserLabels)
@@ -166,8 +166,8 @@ func (ms *Membership) carryOver(member, old *record.Member, now time.Time) {
 	member.Address = ms.cloneCheck.addressToRecord(old.Address)
 }
 
-// Removal returns the record that removes a member, or nil if the node is not a member.
-func (ms *Membership) Removal(id api.NodeID, now time.Time) (*gossip.Record, error) {
+// RemovalRecord returns the record that removes a member, or nil if the node is not a member.
+func (ms *Membership) RemovalRecord(id api.NodeID, now time.Time) (*gossip.Record, error) {
 	member := ms.index.Members[id]
 	if member == nil && id != ms.cfg.ID {
 		// A node that died right after joining may have no member record.
@@ -179,7 +179,7 @@ func (ms *Membership) Removal(id api.NodeID, now time.Time) (*gossip.Record, err
 
 	tombstone := *member
 	tombstone.Removed = true
-	tombstone.Stamp = ms.writer.Removal(member.Stamp)
+	tombstone.Stamp = ms.writer.RemovalStamp(member.Stamp)
 	encoded, err := tombstone.Record(now)
 	return &encoded, err
 }

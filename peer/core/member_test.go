@@ -21,7 +21,7 @@ func TestRemoveANodeWithoutARecord(t *testing.T) {
 	if n := c.World(now).Nodes[nodetest.Somebody]; n == nil || status.OfNode(c.World(now), n) != api.NodeFailed {
 		t.Fatalf("the dead node is %+v, want failed", n)
 	}
-	r, err := c.Membership.Removal(nodetest.Somebody, now)
+	r, err := c.Membership.RemovalRecord(nodetest.Somebody, now)
 	if err != nil || r == nil {
 		t.Fatalf("Removal: %v, %v; want a record", r, err)
 	}
@@ -30,7 +30,7 @@ func TestRemoveANodeWithoutARecord(t *testing.T) {
 		t.Errorf("after its removal the node is %s, want left", status.OfNode(c.World(now), n))
 	}
 	for _, id := range []api.NodeID{nodetest.Somebody, "nobody"} {
-		if r, err := c.Membership.Removal(id, now); err != nil || r != nil {
+		if r, err := c.Membership.RemovalRecord(id, now); err != nil || r != nil {
 			t.Errorf("Removal of %s: %v, %v; want no record", id, r, err)
 		}
 	}

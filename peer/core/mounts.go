@@ -27,7 +27,7 @@ type Mounts struct {
 // Mounted records the mount points of a slot's data directories at the time when its task last started on this node.
 type Mounted struct {
 	MountPoints map[string]string `json:"at"`              // the mount point, by directory; those on the root file system are left out
-	Moves       uint64            `json:"moves,omitempty"` // the pin's Stamp.Major then; a user's move raises it and voids MountPoints
+	PinMajor    uint64            `json:"moves,omitempty"` // the pin's Stamp.Major then; a user's move raises it and voids MountPoints
 }
 
 // SetMounted restores what [Mounts.Mounted] returned before the agent restarted.
@@ -45,7 +45,7 @@ func (m *Mounts) dataDirs(key record.SlotKey) []string {
 		return nil
 	}
 
-	spec := job.SpecFor(assignment)
+	spec := job.SpecOfTask(assignment)
 	dirs := spec.Data()
 	for _, volume := range spec.NamedVolumes(key.Slot) {
 		if dir := volume.Directory(); dir != "" {
@@ -60,17 +60,17 @@ func (m *Mounts) dataDirs(key record.SlotKey) []string {
 func (m *Mounts) noteMounted(key record.SlotKey, mountPoints map[string]string) bool {
 	m.recorded[key] = true
 
-	pinRecordKey := key.Pin().Record()
+	pinRecordKey := key.PinKey().TableKey()
 	previous := m.byPin[pinRecordKey]
 	current := Mounted{MountPoints: m.mountPointsToRecord(key, mountPoints, previous)}
-	if pin := m.index.Pins[key.Pin()]; pin != nil {
-		current.Moves = pin.Stamp.Major
+	if pin := m.index.Pins[key.PinKey()]; pin != nil {
+		current.PinMajor = pin.Stamp.Major
 	}
 
 	if len(previous.MountPoints) == 0 && len(current.MountPoints) == 0 {
 		return false
 	}
-	if maps.Equal(previous.MountPoints, current.MountPoints) && previous.Moves == current.Moves {
+	if maps.Equal(previous.MountPoints, current.MountPoints) && previous.PinMajor == current.PinMajor {
 		return false
 	}
 
@@ -104,7 +104,7 @@ func (m *Mounts) mountPointsToRecord(key record.SlotKey, observed map[string]str
 
 // isUnmounted reports whether the disk on which a task's data directory was last seen is currently not mounted.
 func (m *Mounts) isUnmounted(key record.SlotKey, dir string) bool {
-	pinRecordKey := key.Pin().Record()
+	pinRecordKey := key.PinKey().TableKey()
 	previous := m.byPin[pinRecordKey]
 	mountPoint := previous.MountPoints[dir]
 	if mountPoint == "" {
@@ -112,8 +112,8 @@ func (m *Mounts) isUnmounted(key record.SlotKey, dir string) bool {
 	}
 
 	// A user who has since moved the slot to this node accepts whatever data is there.
-	pin := m.index.Pins[key.Pin()]
-	movedByUser := pin != nil && pin.Stamp.Major > previous.Moves
+	pin := m.index.Pins[key.PinKey()]
+	movedByUser := pin != nil && pin.Stamp.Major > previous.PinMajor
 	if movedByUser {
 		return false
 	}
@@ -124,7 +124,7 @@ func (m *Mounts) isUnmounted(key record.SlotKey, dir string) bool {
 func (m *Mounts) missingDisk(key record.SlotKey) string {
 	for _, dir := range m.dataDirs(key) {
 		if m.isUnmounted(key, dir) {
-			return m.byPin[key.Pin().Record()].MountPoints[dir]
+			return m.byPin[key.PinKey().TableKey()].MountPoints[dir]
 		}
 	}
 	return ""
@@ -139,7 +139,7 @@ func (m *Mounts) awaitedDisk(key record.SlotKey) string {
 	}
 
 	job := m.index.Jobs[key.Job]
-	spec := job.SpecFor(m.index.Slot(key))
+	spec := job.SpecOfTask(m.index.Slot(key))
 	for _, name := range spec.BindingVolumes(key.Slot) {
 		primary := record.PrimaryOf(m.index.Volumes[name])
 		if m.machine.isOnOtherEngine(primary) {
@@ -161,7 +161,7 @@ func (m *Mounts) whyDiskMissing(job *record.Job) *reason.Reason {
 				continue
 			}
 			if m.isUnmounted(key, dir) {
-				pinRecordKey := key.Pin().Record()
+				pinRecordKey := key.PinKey().TableKey()
 				previous := m.byPin[pinRecordKey]
 				return reason.New(reason.DiskNotMounted, previous.MountPoints[dir], volume.Source, m.cfg.Name)
 			}

@@ -89,7 +89,7 @@ func (p *Peers) gossipedNodes(now time.Time) map[api.NodeID]*world.Node {
 		node := &storage[len(storage)-1]
 
 		p.fillFromGossip(node, &member, now)
-		node.Member = !p.index.Forgotten[node.ID] // the member record may not have arrived yet
+		node.Member = !p.index.ForgottenMembers[node.ID] // the member record may not have arrived yet
 		nodes[node.ID] = node
 	}
 
@@ -125,12 +125,12 @@ func (p *Peers) unseenMember(id api.NodeID, name string) *world.Node {
 	node := p.unseen()
 	node.ID = id
 	node.Name = name
-	node.Reason = "not seen since this node started"
-	node.Since = p.cfg.Started
+	node.DownReason = "not seen since this node started"
+	node.AliveChangedAt = p.cfg.Started
 
 	if contact := p.contacts[id]; contact != nil {
 		node.Contact = *contact
-		node.Contact.Drivers = nil
+		node.Contact.DriverBrokenSince = nil
 	}
 	return &node
 }
@@ -155,10 +155,10 @@ func (p *Peers) unseen() world.Node {
 // fillFromGossip fills in a node's address, route and liveness from its latest gossip entry. The node's ID and tags must
 // already be set.
 func (p *Peers) fillFromGossip(node *world.Node, member *members.Member, now time.Time) {
-	node.Excess = p.index.Reserved[node.ID].Excess
+	node.ExcessMemory = p.index.Reserved[node.ID].ExcessMemory
 	node.Boot = member.Boot
 	node.Address = member.GossipAddr()
-	node.Since = member.Since
+	node.AliveChangedAt = member.Since
 	node.AbsentSince = member.Since
 	if contact := p.contacts[node.ID]; contact != nil {
 		node.Contact = *contact
@@ -169,12 +169,12 @@ func (p *Peers) fillFromGossip(node *world.Node, member *members.Member, now tim
 		return
 	}
 
-	node.Reserve(p.index.Reserved[node.ID])
+	node.ApplyReservations(p.index.Reserved[node.ID])
 	route := p.cfg.Cluster.RouteTo(string(node.ID))
 	node.Undialable = route.Undialable
-	node.Via = api.NodeID(route.Via)
+	node.Relay = api.NodeID(route.Via)
 	node.LinkBroken = route.Broken
-	node.PathNarrow = route.Narrow
+	node.DropsLargePackets = route.Narrow
 
 	p.setLiveness(node, member)
 	if node.Alive {
@@ -195,7 +195,7 @@ func (p *Peers) fillSelf(self *world.Node, now time.Time) {
 	// The features of this release.
 	self.ReadsFormat = record.Format
 	self.KeepsDivergedData = true
-	self.MovesByVolume = true
+	self.SupportsPerVolumeMoves = true
 
 	ledger, tasks := p.ledger.Committed()
 	self.Free = ledger.Free()
@@ -208,16 +208,16 @@ func (p *Peers) setLiveness(node *world.Node, member *members.Member) {
 	node.Alive = member.Status == members.Alive
 	node.Left = member.Status == members.Left
 	if !node.Alive {
-		node.Reason = "not responding to gossip"
+		node.DownReason = "not responding to gossip"
 		return
 	}
 
 	// A failure can be detected before gossip declares it.
 	if dead, why, since := p.cfg.Cluster.Dead(string(node.ID)); dead {
 		node.Alive = false
-		node.Reason = why
+		node.DownReason = why
 		node.AbsentSince = since
-		node.Since = since
+		node.AliveChangedAt = since
 	}
 }
 
@@ -227,11 +227,11 @@ func (p *Peers) fillAlive(node *world.Node, startTime int64, now time.Time) {
 	contact := &node.Contact
 	contact.Seen = true
 	contact.AbsentSince = time.Time{}
-	contact.AwaitedUntil = time.Time{}
+	contact.RelayDeadline = time.Time{}
 	recordReturn(contact, node.Boot, now)
 
 	// Remember when this boot of the node was first seen to be ready.
-	if node.Coordinates() && contact.ActingBoot != node.Boot {
+	if node.MayCoordinate() && contact.ActingBoot != node.Boot {
 		contact.ActingBoot = node.Boot
 		contact.ActingSince = now
 		contact.SyncedAt = time.Time{}
@@ -241,7 +241,7 @@ func (p *Peers) fillAlive(node *world.Node, startTime int64, now time.Time) {
 	if synced {
 		contact.SyncedAt = now
 	}
-	aliveFor := now.Sub(node.Since)
+	aliveFor := now.Sub(node.AliveChangedAt)
 	unsyncedFor := now.Sub(contact.SyncedAt)
 	node.Unsynced = !synced
 	node.GossipOnly = aliveFor > gossipOnlyAfter && unsyncedFor > gossipOnlyAfter
@@ -259,11 +259,11 @@ func (p *Peers) fillAlive(node *world.Node, startTime int64, now time.Time) {
 func recordReturn(contact *world.Contact, liveBoot string, now time.Time) {
 	if liveBoot == contact.RestartingBoot {
 		// The node has not restarted yet. Gossip may have shown an older boot when the announcement arrived.
-		contact.BackAt = time.Time{}
+		contact.ReturnedAt = time.Time{}
 		return
 	}
-	if contact.BackAt.IsZero() && now.Before(contact.RestartDeadline) {
-		contact.BackAt = now
+	if contact.ReturnedAt.IsZero() && now.Before(contact.RestartDeadline) {
+		contact.ReturnedAt = now
 	}
 }
 
@@ -272,7 +272,7 @@ func recordReturn(contact *world.Contact, liveBoot string, now time.Time) {
 func (p *Peers) fillAbsent(node *world.Node, now time.Time) {
 	node.State = ""
 	contact := &node.Contact
-	contact.Drivers = nil
+	contact.DriverBrokenSince = nil
 
 	// Keep the earliest time of absence, because gossip confirms a death seconds after it was found.
 	if !contact.AbsentSince.IsZero() && contact.AbsentSince.Before(node.AbsentSince) {
@@ -290,7 +290,7 @@ func (p *Peers) fillAbsent(node *world.Node, now time.Time) {
 	if restarting && restartDeadline.After(node.UnknownUntil) {
 		node.UnknownUntil = restartDeadline
 		node.Restarting = true
-		node.Reason = "restarting"
+		node.DownReason = "restarting"
 	}
 }
 
@@ -322,7 +322,7 @@ func (p *Peers) NoteRestartAnnouncement(sender api.NodeID, boot string, downtime
 	contact.KeepsConnections = false
 	contact.RestartAnnouncedAt = now
 	contact.RestartDeadline = now.Add(min(downtime, maxRestartWait))
-	contact.BackAt = time.Time{}
+	contact.ReturnedAt = time.Time{}
 }
 
 // NoteLingering records that a restarting node's old agent keeps serving connections until its successor takes over.

@@ -28,14 +28,14 @@ func (au *Auctioneer) nextEpoch(job *record.Job, assignment *record.Assignment) 
 	awardedByThisNode := assignment != nil && assignment.Auctioneer == au.cfg.ID
 	if job.Lifecycle().AtMostOnce && !awardedByThisNode {
 		// Nodes that scheduled this job before may have recorded attempts without sending them. Skip those numbers.
-		previousAwarders := job.Awarder.After
+		previousAwarders := job.Awarder.Predecessors
 		return epoch + awarderGap*previousAwarders
 	}
 	return epoch
 }
 
-// AwardsOnce reports whether an award is for a job whose tasks run at most once, and if so returns the job's name.
-func (au *Auctioneer) AwardsOnce(award bidding.Award) (job string, once bool) {
+// IsAtMostOnceAward reports whether an award is for a job whose tasks run at most once, and if so returns the job's name.
+func (au *Auctioneer) IsAtMostOnceAward(award bidding.Award) (job string, once bool) {
 	j, once := au.atMostOnceJob(award)
 	if !once {
 		return "", false
@@ -88,7 +88,7 @@ func (au *Auctioneer) NoteAward(
 			return award, nil, malformed(err)
 		}
 		slots[i].Record = record.Marshal(slotRecord)
-		keys[i] = key.Record()
+		keys[i] = key.TableKey()
 	}
 
 	award.Slots = slots
@@ -103,7 +103,7 @@ func (au *Auctioneer) pendingAssignment(
 	assignment := &record.Assignment{
 		State:      record.Awarded,
 		Hash:       job.Hash,
-		Auction:    auctionID,
+		AuctionID:  auctionID,
 		Auctioneer: au.cfg.ID,
 		WinReason:  reason.Cut(slot.WinReason, maxWinReasonLength),
 		Key:        job.Slot(slot.Slot),

@@ -17,8 +17,8 @@ type Phase struct {
 	leaving     bool           // a user has told the node to leave the cluster
 }
 
-// Ready returns nil if this node is ready, and otherwise an error that explains why it is not.
-func (p *Phase) Ready() error { return world.NotReadyError(p.cfg.Name, p.notReady) }
+// CheckReady returns nil if this node is ready, and otherwise an error that explains why it is not.
+func (p *Phase) CheckReady() error { return world.NotReadyError(p.cfg.Name, p.notReady) }
 
 // isOperating reports whether the node is ready to schedule, bid and run tasks. A ready node stays ready, unless it turns
 // out to be a clone.
@@ -44,5 +44,5 @@ func (p *Phase) Started() time.Time { return p.cfg.Started }
 // drainExpired reports whether the deadline of this node's drain has passed.
 func (p *Phase) drainExpired(now time.Time) bool {
 	self := p.index.Members[p.cfg.ID]
-	return self != nil && self.Draining && deadlineReached(self.DrainBy, now)
+	return self != nil && self.Draining && deadlineReached(self.DrainDeadline, now)
 }

@@ -31,7 +31,7 @@ func (t *Tasks) pathsToPin(key record.SlotKey, epoch uint64) ([]string, error) {
 	if !t.table.ownsAttempt(assignment, epoch) || !matchesIncarnation(job, key) {
 		return nil, nil
 	}
-	return reconcile.PathsToPin(job, assignment, t.index.Pins[key.Pin()], t.cfg.ID)
+	return reconcile.PathsToPin(job, assignment, t.index.Pins[key.PinKey()], t.cfg.ID)
 }
 
 // pinRecord builds the record that ties a task to this node because of its data. The record must be on
@@ -42,15 +42,15 @@ func (t *Tasks) pathsToPin(key record.SlotKey, epoch uint64) ([]string, error) {
 func (t *Tasks) pinRecord(
 	key record.SlotKey, epoch uint64, localPaths, sharedPaths []string, now time.Time,
 ) (gossip.Record, error) {
-	old := t.index.Pins[key.Pin()]
+	old := t.index.Pins[key.PinKey()]
 	pin := &record.Pin{
-		Node:     t.cfg.ID,
-		NodeName: t.cfg.Name,
-		Sources:  localPaths,
-		Shared:   sharedPaths,
-		Unused:   true,
-		Key:      key.Pin(),
-		Stamp:    t.pinStamp(key, epoch, old),
+		Node:        t.cfg.ID,
+		NodeName:    t.cfg.Name,
+		Sources:     localPaths,
+		SharedPaths: sharedPaths,
+		Unused:      true,
+		Key:         key.PinKey(),
+		Stamp:       t.pinStamp(key, epoch, old),
 	}
 
 	if old != nil {
@@ -90,7 +90,7 @@ const maxClaims = 10
 func (f *taskFlow) ensureDataRecorded(job *api.Job, spec *runtime.Spec) error {
 	start := f.start
 	paths, pathsErr := f.tasks.pathsToPin(start.Key, start.Epoch)
-	newVolumes, volumesErr := f.tasks.volumes.VolumesToMake(start.Key, start.Epoch, f.Now)
+	newVolumes, volumesErr := f.tasks.volumes.VolumesToCreate(start.Key, start.Epoch, f.Now)
 	if pathsErr != nil {
 		return pathsErr
 	}
@@ -218,7 +218,7 @@ func (t *Tasks) liftFences(local *reconcile.State, now time.Time) {
 			next.Node = ""
 			next.NodeName = ""
 		}
-		next.Stamp = t.writer.Next(pin.Stamp)
+		next.Stamp = t.writer.NextStamp(pin.Stamp)
 		t.table.put(next.Record, now)
 	}
 }
@@ -235,18 +235,18 @@ func (t *Tasks) mayWritePinnedData(key record.PinKey, pin *record.Pin) bool {
 
 	job := t.index.Jobs[key.Job]
 	jobExists := job != nil && !job.Removed
-	if jobExists && pin.OfIncarnation(job.Slot(key.Slot)) {
+	if jobExists && pin.IsCurrentFor(job.Slot(key.Slot)) {
 		return true
 	}
 
 	for slot := range t.ledger.busySlots() {
-		if slot.Pin() == key {
+		if slot.PinKey() == key {
 			return true
 		}
 	}
 
 	for _, container := range t.machine.listing.Containers {
-		if container.Key().Pin() == key && container.State != runtime.Exited {
+		if container.Key().PinKey() == key && container.State != runtime.Exited {
 			return true
 		}
 	}

@@ -38,7 +38,7 @@ func TestHomeFollowsADirectoryThatHasMoved(t *testing.T) {
 		}
 		c.Take(c.Table.Outbox()...)
 	}
-	if h := c.World(c.Now).Pins(j.Slot(0).Pin()); h.Node != nodetest.ID("n1") || strings.Join(h.Sources, " ") != "/srv/data" {
+	if h := c.World(c.Now).PinRecord(j.Slot(0).PinKey()); h.Node != nodetest.ID("n1") || strings.Join(h.Sources, " ") != "/srv/data" {
 		t.Errorf("the home is %+v, want n1 with /srv/data", h)
 	}
 }

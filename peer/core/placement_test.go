@@ -85,7 +85,7 @@ func TestAcceptKeepsToTheMaximum(t *testing.T) {
 func TestCallCountsCopiesByLabel(t *testing.T) {
 	now := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
 	c, r := placed(t, now, func(j *api.Job) { j.SpreadOver = "rack" })
-	slot := gossip.Record{Key: c.Table.Job("web").Slot(1).Record(), Value: []byte(`{"state":"running"}`),
+	slot := gossip.Record{Key: c.Table.Job("web").Slot(1).TableKey(), Value: []byte(`{"state":"running"}`),
 		Stamp: gossip.Stamp{Major: 1, Mid: string(nodetest.There), Minor: 1, Writer: string(nodetest.There) + ".b2"}, Time: now.UnixMilli()}
 	c.Table.Apply(now, []gossip.Record{slot}, nil)
 	lot, _ := c.Auctioneer.BeginAuction(action.Auction{Job: "web", Incarnation: int64(r.Stamp.Major), Slots: []int{0}}, now)
@@ -112,7 +112,7 @@ func TestDataWinsOverConstraints(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	slot := gossip.Record{Key: j.Slot(0).Record(), Value: []byte(`{"state":"running","template_hash":"` + j.Hash + `"}`),
+	slot := gossip.Record{Key: j.Slot(0).TableKey(), Value: []byte(`{"state":"running","template_hash":"` + j.Hash + `"}`),
 		Stamp: gossip.Stamp{Major: 1, Mid: string(nodetest.Here), Minor: 1, Writer: string(nodetest.Here) + ".b1"}, Time: now.UnixMilli()}
 	c.Table.Apply(now, []gossip.Record{home, slot}, nil)
 	w := c.World(now)

@@ -56,7 +56,7 @@ func (bd *Bidder) markPreempted(victim *record.Assignment, winner record.SlotKey
 	}
 
 	victim.State = api.Stopping
-	victim.Preemptions = victim.Preemptions.With(winner.Job, now)
+	victim.Preemptions = victim.Preemptions.WithPreemption(winner.Job, now)
 	victim.SetReason(reason.New(reason.Preempted, bd.cfg.Name, winner, priority))
 }
 
@@ -70,7 +70,7 @@ func notePreemptible(all []bidding.Candidate, victims map[api.NodeID][]bidding.V
 // whyNotPreempting returns an explanation for users if a running task's update would fit by preempting other tasks, but
 // is not allowed to preempt. Otherwise it returns nil.
 func whyNotPreempting(w *world.World, job *record.Job, assignment *record.Assignment) *reason.Reason {
-	if assignment.IsCurrent(job) || capacity.Preemption(w).MayPreempt(job, assignment.Key) {
+	if assignment.IsUpToDate(job) || capacity.Preemption(w).MayPreempt(job, assignment.Key) {
 		return nil
 	}
 	node := capacity.Preemption(w).NodeByPreempting(job, assignment)

@@ -80,7 +80,7 @@ func (p *Publisher) tagsAreDue(tags map[string]string, now time.Time) bool {
 	if !p.allAdjustUsage() {
 		return p.isCorrectionDue(&estimated, &actual, now) // some nodes use the tags alone
 	}
-	estimated.Reserve(p.index.Reserved[p.cfg.ID])
+	estimated.ApplyReservations(p.index.Reserved[p.cfg.ID])
 
 	if p.faults.Bug == planted.KeepsFiguresToItself {
 		return false // simulated fault: never correct the estimate
@@ -170,7 +170,7 @@ func (p *Publisher) Tags() map[string]string {
 		world.TagFree:         world.EncodeResources(ledger.Free()),
 		world.TagTasks:        strconv.Itoa(tasks),
 		world.TagZone:         p.machine.zone(),
-		world.TagReads:        strconv.Itoa(record.Format),
+		world.TagReadsFormat:  strconv.Itoa(record.Format),
 		world.TagFeatureLevel: featureLevel,
 		world.TagTableLost:    "",
 		world.TagStale:        "",

@@ -71,7 +71,7 @@ func TestNodeThatFillsUpGossipsNothing(t *testing.T) {
 	}
 
 	f.Nodes[2].Tags = maps.Clone(f.Nodes[2].Tags)
-	f.Nodes[2].Tags[world.TagReads] = "3"
+	f.Nodes[2].Tags[world.TagReadsFormat] = "3"
 	look(f)
 	if got := f.Publisher.TagsToGossip(f.Now)[world.TagTasks]; got != "1" {
 		t.Errorf("beside a node of release 0.3.0 it gossips %q tasks, want 1", got)
@@ -131,7 +131,7 @@ func TestWhoHasAPart(t *testing.T) {
 	self := api.NodeID(f.Nodes[0].ID)
 	for i := range 100 {
 		a := runTask(t, f, fmt.Sprint("new-", i), 10, 1)
-		job, slot := []gossip.Record{{Key: record.JobKey(a.Key.Job)}}, []gossip.Record{{Key: a.Key.Record()}}
+		job, slot := []gossip.Record{{Key: record.JobKey(a.Key.Job)}}, []gossip.Record{{Key: a.Key.TableKey()}}
 		coordinator := f.World(f.Now).Coordinator(f.Table.Job(a.Key.Job))
 		others := func(ids ...api.NodeID) []api.NodeID {
 			slices.Sort(ids)

@@ -165,8 +165,8 @@ func resetRetries(vacancy *world.Vacancy, now time.Time) {
 	vacancy.Tries = 0
 
 	// A lower-ranked node gives the coordinator the usual time to use the capacity.
-	if askAt := now.Add(vacancy.StepInDelay); askAt.Before(vacancy.AskAt) {
-		vacancy.AskAt = askAt
+	if askAt := now.Add(vacancy.StepInDelay); askAt.Before(vacancy.NextQueryAt) {
+		vacancy.NextQueryAt = askAt
 	}
 }
 
@@ -230,7 +230,7 @@ func (au *Auctioneer) postponeQuery(query action.AskHigher, now time.Time) {
 	for _, slot := range query.Slots {
 		vacancy := au.writableMemory(job.Slot(slot)).Vacancy
 		vacancy.WaitsForCapacity = true
-		vacancy.AskAt = askAt
+		vacancy.NextQueryAt = askAt
 	}
 }
 

@@ -80,7 +80,7 @@ func (ms *Membership) whyUpgradeNeeded(now time.Time) *reason.Reason {
 // anyUpgradedNodeActive reports whether another node on a release after 0.2.0 is already active.
 func (ms *Membership) anyUpgradedNodeActive(now time.Time) bool {
 	for id, node := range ms.peers.nodes(now) {
-		if id != ms.cfg.ID && node.Coordinates() && node.CanRead(api.FormatThree) {
+		if id != ms.cfg.ID && node.MayCoordinate() && node.CanRead(api.FormatThree) {
 			return true
 		}
 	}

@@ -56,7 +56,7 @@ func TestMemberOfTheFirstRelease(t *testing.T) {
 			Cluster: besideOld{nodetest.Cluster{Replica: table, Others: &tt.others}}, Log: testkit.Quiet()})
 		c.Machine.SetContainers(nil, nil, now)
 		c.Table.Apply(now, table.Load(now, tt.table...).Changed, nil)
-		if ready := c.Wake(now); ready != tt.ready {
+		if ready := c.BeforeTick(now); ready != tt.ready {
 			t.Errorf("%s: ready is %v, want %v (%s)", tt.name, ready, tt.ready, c.World(now).NotReady.String())
 		}
 		if want := "node n2 at"; !tt.ready && (!strings.Contains(c.World(now).NotReady.String(), want) ||

@@ -20,14 +20,14 @@ const RebalanceWait = propagationTime
 // scheduler then auctions the slot with the given reason.
 func (au *Auctioneer) AskToMove(key record.SlotKey, epoch uint64, target api.NodeID, why string, now time.Time) {
 	job := au.index.Jobs[key.Job]
-	if matchesIncarnation(job, key) && job.Wants(key.Slot) {
+	if matchesIncarnation(job, key) && job.WantsSlot(key.Slot) {
 		au.writableMemory(key).Rebalancing = world.Rebalancing{Epoch: epoch, To: target, Why: why, Until: now.Add(RebalanceWait)}
 	}
 }
 
-// MoveAnswer reports whether a move requested with [Auctioneer.AskToMove] has finished. The refusal explains why the task
+// MoveResult reports whether a move requested with [Auctioneer.AskToMove] has finished. The refusal explains why the task
 // did not move, and is "" if the task has been reassigned.
-func (au *Auctioneer) MoveAnswer(key record.SlotKey, epoch uint64, now time.Time) (finished bool, refusal string) {
+func (au *Auctioneer) MoveResult(key record.SlotKey, epoch uint64, now time.Time) (finished bool, refusal string) {
 	assignment := au.index.Slot(key)
 	if assignment != nil && assignment.Epoch() > epoch {
 		return true, ""
@@ -57,7 +57,7 @@ func (au *Auctioneer) MoveAnswer(key record.SlotKey, epoch uint64, now time.Time
 // does not show every reason for a refusal. It returns false if the job or the node no longer exists.
 func (au *Auctioneer) MoveLot(move rebalance.Move, now time.Time) (bidding.Lot, bool) {
 	job := au.index.Jobs[move.Key.Job]
-	if !job.Wants(move.Key.Slot) {
+	if !job.WantsSlot(move.Key.Slot) {
 		return bidding.Lot{}, false
 	}
 
@@ -96,7 +96,7 @@ func (au *Auctioneer) endRebalancing(auction action.Auction, result bidding.Resu
 		retryAt := now.Add(unplaced.After)
 		if unplaced.Retry == bidding.RetryAfter && retryAt.Before(expiry) {
 			request.Until = expiry
-			memory.MoveAt = retryAt
+			memory.MoveRetryAt = retryAt
 		}
 	}
 }

@@ -114,7 +114,7 @@ func (t *Tasks) reclaim(w *world.World, local *reconcile.State) {
 
 		// Show the new record to the reconciler, and drop the scheduler's cache.
 		local.Slots[key] = t.index.Slot(key)
-		w.Surpluses = nil
+		w.OverNodeLimit = nil
 	}
 }
 
@@ -131,7 +131,7 @@ func displacedSlots(local *reconcile.State) []record.SlotKey {
 		}
 	}
 
-	byRecordKey := func(a, b record.SlotKey) int { return cmp.Compare(a.Record(), b.Record()) }
+	byRecordKey := func(a, b record.SlotKey) int { return cmp.Compare(a.TableKey(), b.TableKey()) }
 	slices.SortFunc(owners, byRecordKey)
 	slices.SortFunc(sidecars, byRecordKey)
 	return append(owners, sidecars...)
@@ -153,7 +153,7 @@ func (t *Tasks) reclaimedAssignment(
 ) *record.Assignment {
 	next := *original
 	next.Stamp = gossip.Stamp{Major: replacement.Epoch() + 1, Mid: string(t.cfg.ID), Minor: 1, Writer: string(t.writer)}
-	next.Since = original.OwnedSince()
+	next.OwnedSinceEpoch = original.OwnedSince()
 	next.ReusedContainer = original.ContainerID
 	next.AcceptedAt = now
 	next.Restarts = 0
@@ -193,5 +193,5 @@ func (t *Tasks) tryCountReclaim(w *world.World, replacement *record.Assignment) 
 
 // hasEnded reports whether the last reclaim was at least reclaimPause ago, or the other node has been unreachable since.
 func (r *reclaims) hasEnded(w *world.World, otherNode api.NodeID) bool {
-	return w.Now.Sub(r.at) >= reclaimPause || w.Node(otherNode).Since.After(r.at)
+	return w.Now.Sub(r.at) >= reclaimPause || w.Node(otherNode).AliveChangedAt.After(r.at)
 }

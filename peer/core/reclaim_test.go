@@ -36,8 +36,8 @@ func newHealing(t *testing.T) *healing {
 	all = []members.Member{{ID: string(here), Boot: "b1", Status: members.Alive, Tags: tags}, {ID: string(there), Boot: "b2", Status: members.Alive, Tags: tags}}
 	h.spec.Name, h.spec.Driver = "app", "fake"
 	h.held = action.Container{Driver: "fake", Container: runtime.Container{ID: "c2", State: runtime.Running, PID: 5, StartedAt: h.Now}}
-	h.mine = record.Assignment{State: api.Running, ContainerID: "c2", PID: 5, StartedAt: h.Now, Since: 2, Stamp: gossip.Stamp{Major: 2, Mid: string(here), Minor: 3, Writer: "w"}}
-	h.other = record.Assignment{State: api.Running, ContainerID: "c3", Since: 3, Stamp: gossip.Stamp{Major: 3, Mid: string(there), Minor: 3, Writer: "w"}}
+	h.mine = record.Assignment{State: api.Running, ContainerID: "c2", PID: 5, StartedAt: h.Now, OwnedSinceEpoch: 2, Stamp: gossip.Stamp{Major: 2, Mid: string(here), Minor: 3, Writer: "w"}}
+	h.other = record.Assignment{State: api.Running, ContainerID: "c3", OwnedSinceEpoch: 3, Stamp: gossip.Stamp{Major: 3, Mid: string(there), Minor: 3, Writer: "w"}}
 	return h
 }
 
@@ -73,7 +73,7 @@ func (h *healing) displace() bool {
 	if a.Owner() != h.mine.Owner() {
 		return false
 	}
-	if a.Epoch() != h.other.Epoch()+1 || a.State != api.Running || a.ContainerID != "c2" || a.Since != h.mine.Since {
+	if a.Epoch() != h.other.Epoch()+1 || a.State != api.Running || a.ContainerID != "c2" || a.OwnedSinceEpoch != h.mine.OwnedSinceEpoch {
 		h.T.Errorf("the new record is %+v, want the next epoch, with the container and Since as before", a)
 	}
 	for _, act := range actions {
@@ -119,8 +119,8 @@ func TestOlderAttemptStays(t *testing.T) {
 			}
 		}, true},
 
-		{"the other attempt is older", func(h *healing) { h.other.Since = 1 }, false},
-		{"both are as old", func(h *healing) { h.other.Since = 2 }, false},
+		{"the other attempt is older", func(h *healing) { h.other.OwnedSinceEpoch = 1 }, false},
+		{"both are as old", func(h *healing) { h.other.OwnedSinceEpoch = 2 }, false},
 		{"a planned move", func(h *healing) {
 			h.other.OldInstance = &record.OldInstance{Epoch: 2, Node: h.mine.Owner(), ContainerID: "c2"}
 		}, false},
@@ -139,7 +139,7 @@ func TestOlderAttemptStays(t *testing.T) {
 			h.spec.Type, h.spec.Restart.Policy = api.BatchJob, "on-failure"
 			h.other.State, h.other.RanEpoch, h.other.Stamp.Major = api.Complete, 3, bidding.MaxEpoch
 		}, false},
-		{"a service that has ended by itself", func(h *healing) { h.other.State, h.other.Over = api.Stopped, true }, false},
+		{"a service that has ended by itself", func(h *healing) { h.other.State, h.other.NoRestart = api.Stopped, true }, false},
 		{"a frozen job", func(h *healing) { h.spec.OnPartition = "freeze" }, false},
 		{"a directory, before the record of the move", func(h *healing) {
 			h.spec.Volumes = []api.Volume{{Type: "bind", Source: "/srv", Target: "/data"}}

@@ -27,7 +27,7 @@ func (p *Peers) allowForRelayRestarts(nodes map[api.NodeID]*world.Node, now time
 	}
 
 	for _, node := range nodes {
-		relay := nodes[node.Via]
+		relay := nodes[node.Relay]
 		if relay == nil || relay.Left || node.Left {
 			continue
 		}
@@ -42,16 +42,16 @@ func (p *Peers) allowForRelayRestarts(nodes map[api.NodeID]*world.Node, now time
 // markAwaitingReconnect gives a node until the deadline to reconnect, because the node that relays its traffic is
 // restarting.
 func markAwaitingReconnect(node, relay *world.Node, deadline time.Time) {
-	relayIsBack := !relay.Contact.BackAt.IsZero()
+	relayIsBack := !relay.Contact.ReturnedAt.IsZero()
 	reconnected := relayIsBack && node.Alive && !node.Unsynced
 	node.AwaitsRelay = !reconnected
 
 	if !node.Alive && deadline.After(node.UnknownUntil) {
 		relayName := relay.NameOr(relay.ID.Short())
 		node.UnknownUntil = deadline
-		node.Contact.AwaitedUntil = deadline
+		node.Contact.RelayDeadline = deadline
 		node.Restarting = true
-		node.Reason = reason.New(reason.RelayRestarts, relayName).String()
+		node.DownReason = reason.New(reason.RelayRestarts, relayName).String()
 	}
 }
 
@@ -63,7 +63,7 @@ func restartingRelay(nodes map[api.NodeID]*world.Node) *world.Node {
 		if !node.AwaitsRelay {
 			continue
 		}
-		relayID := node.Via
+		relayID := node.Relay
 		if lowest == nil || relayID < lowest.ID {
 			lowest = nodes[relayID]
 		}
@@ -75,7 +75,7 @@ func restartingRelay(nodes map[api.NodeID]*world.Node) *world.Node {
 // may be zero or in the past.
 func reconnectDeadline(member, relay *world.Node) time.Time {
 	deadline := relay.Contact.RestartDeadline
-	if returnedAt := relay.Contact.BackAt; !returnedAt.IsZero() {
+	if returnedAt := relay.Contact.ReturnedAt; !returnedAt.IsZero() {
 		deadline = returnedAt.Add(relayGrace)
 	}
 	if member.Alive {
@@ -97,7 +97,7 @@ func reconnectDeadline(member, relay *world.Node) time.Time {
 // wasConsideredDeadAt reports whether a member was already absent at the given time, and not expected back.
 func wasConsideredDeadAt(member *world.Node, at time.Time) bool {
 	contact := &member.Contact
-	if contact.AwaitedUntil.After(at) {
+	if contact.RelayDeadline.After(at) {
 		return false // its relay was restarting
 	}
 	if contact.RestartingBoot == member.Boot && contact.RestartDeadline.After(at) {

@@ -108,7 +108,7 @@ func applyReportedFlags(assignment *record.Assignment, report action.Report) {
 		assignment.Declined = true
 	}
 	if report.Over {
-		assignment.Over = true
+		assignment.NoRestart = true
 	}
 	if report.Proven {
 		// The new version works, so the old version and its instance are no longer needed.
@@ -144,7 +144,7 @@ func (t *Tasks) noteContainer(assignment *record.Assignment, container *runtime.
 		assignment.ReusedContainer = container.ID // an earlier attempt created the container
 	}
 
-	assignment.OpenPorts = assignment.ListensOn(t.index.Jobs[assignment.Key.Job], container)
+	assignment.OpenPorts = assignment.OpenPortsOf(t.index.Jobs[assignment.Key.Job], container)
 	assignment.AnonymousVolumes = assignment.AnonymousVolumesOf(container)
 	assignment.ContainerID = container.ID
 	assignment.PID = container.PID
@@ -183,7 +183,7 @@ func (t *Tasks) noteNoPlatform(assignment *record.Assignment, now time.Time) {
 		return
 	}
 
-	t.failures.noteMissingPlatform(job.SpecFor(assignment).PinnedImage(), now)
+	t.failures.noteMissingPlatform(job.SpecOfTask(assignment).PinnedImage(), now)
 	if job.Lifecycle().Global && assignment.ReplacedHash == "" {
 		assignment.State = api.Stopped
 		assignment.Declined = true
@@ -243,7 +243,7 @@ func (t *Tasks) defaultHostIP(assignment *record.Assignment, labelPorts []api.Po
 	}
 
 	// The labels list the same ports as the spec, in the same order.
-	for i, port := range job.SpecFor(assignment).HostPorts() {
+	for i, port := range job.SpecOfTask(assignment).HostPorts() {
 		if port.HostIP == "" && i < len(labelPorts) {
 			return labelPorts[i].HostIP
 		}
@@ -273,7 +273,7 @@ func (t *Tasks) recordOldInstance(request action.Serve, now time.Time) {
 		next.OldInstance = &restarting
 	}
 
-	next.Stamp = t.writer.Next(old.Stamp)
+	next.Stamp = t.writer.NextStamp(old.Stamp)
 	t.table.put(next.Record, now)
 }
 
@@ -288,7 +288,7 @@ func (t *Tasks) describeOldInstance(
 		Hash:        container.Labels.TemplateHash,
 		ContainerID: container.ID,
 		StartedAt:   container.StartedAt,
-		Listens:     assignment.ListensOn(job, &container.Container),
+		OpenPorts:   assignment.OpenPortsOf(job, &container.Container),
 	}
 	if container.Health == runtime.Healthy {
 		instance.HealthyAt = now

@@ -65,7 +65,7 @@ func (au *Auctioneer) retireUncertainEpochs(auction action.Auction, result biddi
 	// An unanswered award may have been accepted.
 	for _, award := range result.Unanswered {
 		memory := au.writableMemory(auctionSlotKey(auction, award.Slot))
-		memory.Unanswered = max(memory.Unanswered, award.Epoch)
+		memory.UnansweredEpoch = max(memory.UnansweredEpoch, award.Epoch)
 	}
 
 	// If the record of an accepted award is missing here, the node may have failed and lost it.
@@ -74,7 +74,7 @@ func (au *Auctioneer) retireUncertainEpochs(auction action.Auction, result biddi
 		assignment := au.index.Slot(key)
 		if assignment == nil || assignment.Epoch() < placed.Epoch {
 			memory := au.writableMemory(key)
-			memory.Unanswered = max(memory.Unanswered, placed.Epoch)
+			memory.UnansweredEpoch = max(memory.UnansweredEpoch, placed.Epoch)
 		}
 	}
 }
@@ -119,7 +119,7 @@ const sparePause = 2 * time.Second
 func (au *Auctioneer) pauseSpares(auction action.Auction, now time.Time) {
 	for _, slot := range auction.Slots {
 		memory := au.writableMemory(auctionSlotKey(auction, slot))
-		memory.SpareAt = now.Add(sparePause)
+		memory.SpareRetryAt = now.Add(sparePause)
 	}
 }
 
@@ -239,7 +239,7 @@ const maxMoveBackoff = time.Minute
 func (au *Auctioneer) noteFailedMove(key record.SlotKey, unplaced bidding.UnplacedSlot, now time.Time) {
 	memory := au.writableMemory(key)
 	defaultDelay := bidding.Backoff(firstMoveBackoffStep, au.cfg.Random())
-	memory.MoveAt = now.Add(defaultDelay)
+	memory.MoveRetryAt = now.Add(defaultDelay)
 
 	assignment := au.index.Slot(key)
 	job := au.index.Jobs[key.Job]
@@ -250,15 +250,15 @@ func (au *Auctioneer) noteFailedMove(key record.SlotKey, unplaced bidding.Unplac
 	// Do not count a failure if a node will accept the slot once the old instance has stopped.
 	awaitsStop := unplaced.Refused(bidding.CodeAfterStop)
 	if awaitsStop {
-		memory.Release = world.ReleaseRequest{Epoch: assignment.Epoch(), Until: memory.MoveAt}
+		memory.Release = world.ReleaseRequest{Epoch: assignment.Epoch(), Until: memory.MoveRetryAt}
 	}
 
 	// The same applies if a node will accept the slot once it has pulled the image.
 	if pulling, ok := findPullingNode(unplaced); ok {
 		pullDelay := max(time.Duration(pulling.Refusal.After), time.Second)
 		progress := au.view(now).NameOf(pulling.Node) + " " + pulling.Refusal.Reason
-		memory.MoveAt = now.Add(pullDelay)
-		memory.Stay = world.Stay{Epoch: assignment.Epoch(), Hash: job.Hash, Preparation: progress}
+		memory.MoveRetryAt = now.Add(pullDelay)
+		memory.BlockedMove = world.BlockedMove{Epoch: assignment.Epoch(), Hash: job.Hash, Preparation: progress}
 		return
 	}
 
@@ -273,12 +273,12 @@ func (au *Auctioneer) backOffMove(
 ) {
 	// Earlier tries count only if they were for the same attempt and the same version of the job.
 	earlierTries := 0
-	if memory.Stay.Epoch == assignment.Epoch() && memory.Stay.Hash == job.Hash {
-		earlierTries = memory.Stay.Tries
+	if memory.BlockedMove.Epoch == assignment.Epoch() && memory.BlockedMove.Hash == job.Hash {
+		earlierTries = memory.BlockedMove.Tries
 	}
 
 	hint := whyNotPreempting(au.view(now), job, assignment)
-	memory.Stay = world.Stay{
+	memory.BlockedMove = world.BlockedMove{
 		Epoch: assignment.Epoch(),
 		Hash:  job.Hash,
 		Why:   reason.Join(why, hint.String()),
@@ -286,7 +286,7 @@ func (au *Auctioneer) backOffMove(
 	}
 
 	backoff := bidding.Backoff(firstMoveBackoffStep+earlierTries, au.cfg.Random())
-	memory.MoveAt = now.Add(min(backoff, maxMoveBackoff))
+	memory.MoveRetryAt = now.Add(min(backoff, maxMoveBackoff))
 }
 
 // retryOnFreedCapacity ends the backoff of tasks that are waiting to be placed or moved, if a node may be able to accept
@@ -307,7 +307,7 @@ func (au *Auctioneer) retryOnFreedCapacity(w *world.World, queue *capacity.Queue
 		vacancy := memory.Vacancy
 		if vacancy == nil || !w.Now.Before(vacancy.RetryAt) {
 			// No placement is backing off, but a move may be.
-			if w.Now.Before(memory.MoveAt) && anyMayAccept(w, improved, job, key) {
+			if w.Now.Before(memory.MoveRetryAt) && anyMayAccept(w, improved, job, key) {
 				au.endBackoff(key, w.Now)
 			}
 			continue
@@ -366,7 +366,7 @@ func anyMayAccept(w *world.World, improved map[*world.Node]world.OfferChange, jo
 	capacityHelps := vacancy == nil || vacancy.WaitsForCapacity
 
 	for node, change := range improved {
-		onlyGainedCapacity := change != world.OtherOffer
+		onlyGainedCapacity := change != world.CapabilitiesChanged
 		if onlyGainedCapacity && !capacityHelps {
 			continue
 		}
@@ -380,7 +380,7 @@ func anyMayAccept(w *world.World, improved map[*world.Node]world.OfferChange, jo
 // endBackoff lets the slot be placed or moved now.
 func (au *Auctioneer) endBackoff(key record.SlotKey, now time.Time) {
 	memory := au.writableMemory(key)
-	memory.MoveAt = now
+	memory.MoveRetryAt = now
 	if memory.Vacancy != nil && now.Before(memory.Vacancy.RetryAt) {
 		memory.Vacancy.RetryAt = now
 	}
@@ -389,7 +389,7 @@ func (au *Auctioneer) endBackoff(key record.SlotKey, now time.Time) {
 // retryInTurn marks a vacant slot as waiting for capacity, so that [noteSeat] retries it when its turn in the queue comes.
 func (au *Auctioneer) retryInTurn(key record.SlotKey, now time.Time) {
 	memory := au.writableMemory(key)
-	memory.MoveAt = now
+	memory.MoveRetryAt = now
 	memory.Vacancy.WaitsForCapacity = true
 }
 
@@ -403,7 +403,7 @@ func (au *Auctioneer) trackImprovedNodes(w *world.World) map[*world.Node]world.O
 			contact.Offer = nil
 			continue
 		}
-		next := &world.Offer{Open: node.TakesTasks(), Free: node.Free, Drivers: node.Drivers, Record: node.Record}
+		next := &world.Offer{TakesTasks: node.TakesTasks(), Free: node.Free, Drivers: node.Drivers, Record: node.Record}
 		if change := contact.Offer.Change(next); change != world.NoBetter {
 			improved[node] = change
 		}

@@ -59,7 +59,7 @@ func (r *runTimer) dueRuns(w *world.World) []action.Action {
 		if !w.IsDue(job) {
 			continue
 		}
-		if w.Auctions[job.Spec.Name] {
+		if w.AuctionInProgress[job.Spec.Name] {
 			continue // wait for the job's auction to end
 		}
 
@@ -79,7 +79,7 @@ func actionForDueJob(job *record.Job, stillRunning bool, now time.Time) action.A
 		return action.ResetTimer{Job: job.Spec.Name, ETag: job.ETag, From: now.UTC()}
 	}
 
-	due := job.Schedule.Last(job.Due, now)
+	due := job.Schedule.Last(job.NextRunAt, now)
 	if job.HasRun(due, now) {
 		// A wrong clock has made a past run due again.
 		return action.ResetTimer{Job: job.Spec.Name, ETag: job.ETag, From: due}
@@ -123,13 +123,13 @@ func (r *runTimer) dueSince(job *record.Job, now time.Time) time.Time {
 // reapplyLostWrites restores users' changes to scheduled jobs that were lost because a run began at the same time. Each
 // run recreates the job's record, which overwrites any concurrent change.
 func (r *runTimer) reapplyLostWrites(now time.Time) {
-	for _, name := range slices.Sorted(maps.Keys(r.index.Overruled)) {
-		overruled := index.Own(r.index.Owned, &r.index.Overruled) // the map is copy-on-write
+	for _, name := range slices.Sorted(maps.Keys(r.index.OverwrittenUserWrites)) {
+		overruled := index.Writable(r.index.Owned, &r.index.OverwrittenUserWrites) // the map is copy-on-write
 		lostWrite := overruled[name]
 		delete(overruled, name)
 
 		run := r.index.Jobs[name]
-		if run == nil || !run.Overrules(lostWrite) {
+		if run == nil || !run.MissedUserWrite(lostWrite) {
 			continue // another node was faster, or the user has written again
 		}
 
@@ -151,9 +151,9 @@ func (r *runTimer) rebaseWrite(lostWrite, run *record.Job) *record.Job {
 	next.Timer.BasedOn = lostWrite.UserStamp()
 
 	// If the run has a recorded time, use the later of that time and the time when the user set the schedule.
-	next.Timer.Last = run.Timer.Last
-	if !run.Timer.Last.IsZero() && lostWrite.Timer.ChangedAt.After(run.Timer.Last) {
-		next.Timer.Last = lostWrite.Timer.ChangedAt
+	next.Timer.LastRunOverride = run.Timer.LastRunOverride
+	if !run.Timer.LastRunOverride.IsZero() && lostWrite.Timer.ChangedAt.After(run.Timer.LastRunOverride) {
+		next.Timer.LastRunOverride = lostWrite.Timer.ChangedAt
 	}
 
 	keepsIncarnation := lostWrite.Removed || run.KeepsRun(&lostWrite.Spec)

@@ -55,7 +55,7 @@ func TestRunsAreDue(t *testing.T) {
 	ch(change.Stop("report", api.WriteOptions{}))
 	check("while it is stopped", 3*time.Hour)
 	ch(change.Restart("report", api.WriteOptions{}))
-	if j := s.Table.Job("report"); j.Incarnation() != s.Now.UnixMilli() || j.Stopped || !j.Wants(0) {
+	if j := s.Table.Job("report"); j.Incarnation() != s.Now.UnixMilli() || j.Stopped || !j.WantsSlot(0) {
 		t.Errorf("a restart does not run the job now: it has the life %d", j.Incarnation())
 	}
 	check("after a restart", 50*time.Minute, "09:00")

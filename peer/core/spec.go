@@ -25,7 +25,7 @@ func (t *Tasks) specToRun(job *record.Job, start action.Start) runtime.Spec {
 
 	image, pull := imageOf(&spec)
 	isFirstStart := assignment.Restarts == 0 && hash == assignment.Hash
-	if isFirstStart && assignment.Prepared {
+	if isFirstStart && assignment.ImagePrefetched {
 		pull = PullAfterFetch(pull) // the image was already pulled before the award was accepted
 	}
 
@@ -44,7 +44,7 @@ func (t *Tasks) specToRun(job *record.Job, start action.Start) runtime.Spec {
 		Keep:      keepsImageVolumes(&spec),
 		Scratch:   spec.UserScratch(),
 		Writes:    !record.LifecycleOf(&spec).Batch && spec.Writes(),
-		Since:     cmp.Or(assignment.Since, start.Epoch),
+		Since:     cmp.Or(assignment.OwnedSinceEpoch, start.Epoch),
 		Again:     t.reusableContainer(job, assignment, start),
 		Network:   t.networkFor(&spec, slot),
 		KeepEmpty: t.volumes.VolumesToKeepEmpty(&spec, slot),
@@ -112,7 +112,7 @@ func mayReuseContainer(job *record.Job, assignment *record.Assignment) bool {
 	if assignment.Hash != job.Hash {
 		return false // the job has changed
 	}
-	if assignment.Since == 0 {
+	if assignment.OwnedSinceEpoch == 0 {
 		return false // it is not known since when the slot has been on this node
 	}
 	if job.Lifecycle().Batch || assignment.Failures > 0 {
@@ -126,11 +126,11 @@ func isResumable(container *action.Container, job *record.Job, assignment *recor
 	if container.State != runtime.Exited || container.StartedAt.IsZero() {
 		return false
 	}
-	if container.Labels.Epoch < assignment.Since {
+	if container.Labels.Epoch < assignment.OwnedSinceEpoch {
 		return false // the task has since run on another node
 	}
 
-	hasLatestSpec := job.SpecOf(container.Labels.TemplateHash) == &job.Spec
+	hasLatestSpec := job.SpecWithHash(container.Labels.TemplateHash) == &job.Spec
 	return hasLatestSpec && container.Driver == job.Spec.Driver
 }
 

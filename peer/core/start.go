@@ -105,7 +105,7 @@ func (f *taskFlow) announceStart(hooks []api.Hook) error {
 
 	if mustPersist {
 		// If the agent crashes, its successor must know that this start had begun.
-		return f.Do(effect.Sync{Key: f.start.Key.Record()})
+		return f.Do(effect.Sync{Key: f.start.Key.TableKey()})
 	}
 	return nil
 }
@@ -243,7 +243,7 @@ func (f *taskFlow) awaitSecrets() ([]record.SealedValue, error) {
 // checkNetworkSharing returns an error if a sidecar job is not allowed to share another job's network. The token that
 // created the sidecar needs every privilege that any known version of the other job uses.
 func checkNetworkSharing(idx *index.Index, sidecar *record.Job) error {
-	token := sidecar.Creator()
+	token := sidecar.LimitingToken()
 	networkOwner := idx.Jobs[sidecar.Spec.NetworkOf()]
 	if token == nil || networkOwner == nil {
 		return nil
@@ -261,7 +261,7 @@ func checkNetworkSharing(idx *index.Index, sidecar *record.Job) error {
 
 // secretFiles returns the secret files of the current attempt at the slot.
 func (t *Tasks) secretFiles(key record.SlotKey) []api.SecretFile {
-	return t.index.Jobs[key.Job].SpecFor(t.index.Slot(key)).Secrets
+	return t.index.Jobs[key.Job].SpecOfTask(t.index.Slot(key)).Secrets
 }
 
 // RestartTask marks a task on this node as restarting in place, and returns the flow that restarts it. It fails if the
@@ -270,7 +270,7 @@ func (t *Tasks) RestartTask(
 	key record.SlotKey, epoch uint64, stopTimeout *api.Duration, now time.Time,
 ) (*flow.Flow, error) {
 	if !t.phase.isOperating() {
-		return nil, t.phase.Ready() // the error says why the node is not ready
+		return nil, t.phase.CheckReady() // the error says why the node is not ready
 	}
 
 	id := api.TaskID{Job: key.Job, Index: key.Slot, Epoch: epoch}
@@ -301,7 +301,7 @@ func (t *Tasks) RestartTask(
 func (t *Tasks) checkRestartable(key record.SlotKey, id api.TaskID) error {
 	assignment := t.index.Slot(key)
 	job := t.index.Jobs[key.Job]
-	wanted := matchesIncarnation(job, key) && job.Wants(key.Slot)
+	wanted := matchesIncarnation(job, key) && job.WantsSlot(key.Slot)
 	if !wanted || !t.table.ownsAttempt(assignment, id.Epoch) {
 		return api.Errorf(api.NotRunning, "node %s is no longer running %s", t.cfg.Name, id)
 	}
@@ -314,7 +314,7 @@ func (t *Tasks) checkRestartable(key record.SlotKey, id api.TaskID) error {
 		return api.Errorf(api.NotRunning, "task %s is %s", id, assignment.State)
 	}
 
-	if !assignment.IsCurrent(job) {
+	if !assignment.IsUpToDate(job) {
 		return api.Errorf(api.NotRunning, "task %s is about to be replaced because its job has changed", id)
 	}
 	if t.ledger.isBusy(key) {
@@ -366,7 +366,7 @@ func (t *Tasks) versionToStart(start action.Start) *record.Job {
 	if t.table.isOldInstance(assignment, start.Epoch) {
 		version.Spec = *specOrLatest(job, assignment.OldInstance.Hash)
 	} else {
-		version.Spec = *job.SpecFor(assignment)
+		version.Spec = *job.SpecOfTask(assignment)
 	}
 	return &version
 }

@@ -14,7 +14,7 @@ import (
 
 // askTime limits how long a node spends asking higher-ranked nodes whether they are handling a job. It asks all of them
 // if necessary, because any of them may be about to step in too.
-const askTime = plan.PatienceMin
+const askTime = plan.MinStepInDelay
 
 // askMax is the longest pause between two rounds of asking the higher ranks about an unserved slot.
 const askMax = 5 * time.Minute
@@ -47,7 +47,7 @@ func (au *Auctioneer) isSteppingIn(job *record.Job) bool {
 		if memory == nil || memory.Vacancy == nil {
 			continue
 		}
-		if memory.Vacancy.Asking || memory.Vacancy.StepIn {
+		if memory.Vacancy.QueryInProgress || memory.Vacancy.StepIn {
 			return true
 		}
 	}
@@ -57,12 +57,12 @@ func (au *Auctioneer) isSteppingIn(job *record.Job) bool {
 // askHigher checks whether any node that is ahead of this one in line for a job is placing the job's waiting tasks. If
 // none confirms in time, it marks the tasks so that this node auctions them itself.
 func (au *Auctioneer) askHigher(f *flow.Flow, query action.AskHigher) {
-	backoff := timing.Backoff{Min: plan.PatienceMin, Max: askMax}
+	backoff := timing.Backoff{Min: plan.MinStepInDelay, Max: askMax}
 	var vacantSlots []int
 	for _, slot := range query.Slots {
 		if vacancy := au.vacancyOf(query, slot); vacancy != nil {
-			vacancy.AskAt = f.Now.Add(backoff.At(vacancy.Asked))
-			vacancy.Asking = true
+			vacancy.NextQueryAt = f.Now.Add(backoff.At(vacancy.QueryCount))
+			vacancy.QueryInProgress = true
 			vacantSlots = append(vacantSlots, slot)
 		}
 	}
@@ -72,8 +72,8 @@ func (au *Auctioneer) askHigher(f *flow.Flow, query action.AskHigher) {
 	// Look up the vacancies again, because slots may have been filled in the meantime.
 	for _, slot := range vacantSlots {
 		if vacancy := au.vacancyOf(query, slot); vacancy != nil {
-			vacancy.Asked++
-			vacancy.Asking = false
+			vacancy.QueryCount++
+			vacancy.QueryInProgress = false
 			vacancy.StepIn = mustStepIn
 		}
 	}

@@ -136,9 +136,9 @@ func (t *Table) entry(key string) Entry {
 	return Entry{}
 }
 
-// Correct resets a key in the index to the table's record. The caller uses it when the table rejects a record from
+// RevertKey resets a key in the index to the table's record. The caller uses it when the table rejects a record from
 // [Table.Outbox].
-func (t *Table) Correct(key string) {
+func (t *Table) RevertKey(key string) {
 	var seenAt time.Time
 	if assignment := t.entry(key).Slot; assignment != nil {
 		seenAt = assignment.SeenAt

@@ -22,7 +22,7 @@ func (t *Table) ChangedHistories() []string {
 // History returns the earlier versions of a job that should be kept on disk. Versions of removed jobs are omitted,
 // because their variables may contain secrets.
 func (t *Table) History(job string) index.Replaced {
-	return slices.DeleteFunc(slices.Clone(t.index.Versions.ByJob[job]), func(v index.Version) bool { return v.Gone })
+	return slices.DeleteFunc(slices.Clone(t.index.Versions.ByJob[job]), func(v index.Version) bool { return v.JobGone })
 }
 
 // LoadHistory loads a job's earlier versions from the contents of its history file, and reports whether the file is still
@@ -70,7 +70,7 @@ func (t *Table) loadVersions(job string, file index.ReplacedFile, currentETag st
 		version.Spec = version.Spec.Spec() // normalize, and clear read-only fields
 		version.Stamp = entry.Stamp
 		version.ETag = entry.ETag
-		t.index.Versions.Append(index.Version{Job: version, Void: entry.Void})
+		t.index.Versions.Append(index.Version{Job: version, LostConflict: entry.Void})
 	}
 	return errs
 }

@@ -27,7 +27,7 @@ func (t *Table) jobFor(key record.SlotKey) *record.Job {
 	if t.faults.Bug == planted.SpreadsCanaries {
 		return job // simulated fault: every slot runs the canary version
 	}
-	return job.ForSlot(key.Slot)
+	return job.VersionForSlot(key.Slot)
 }
 
 // isUnreadable reports whether this release cannot read the job's latest record.
@@ -40,7 +40,7 @@ func matchesIncarnation(job *record.Job, key record.SlotKey) bool {
 
 // specOrLatest returns the job's spec with the given template hash, or its latest spec if the hash is unknown.
 func specOrLatest(job *record.Job, hash string) *api.Job {
-	if spec := job.SpecOf(hash); spec != nil {
+	if spec := job.SpecWithHash(hash); spec != nil {
 		return spec
 	}
 	return &job.Spec
@@ -136,7 +136,7 @@ func (t *Table) secretValue(job *record.Job, file api.SecretFile) (record.Sealed
 	}
 
 	acceptsAnyVersion := file.Version == ""
-	if _, deployed := job.Deployed[file.Secret]; deployed {
+	if _, deployed := job.DeployedSecrets[file.Secret]; deployed {
 		// A value that was deployed with the job has no fallback.
 		return record.SealedValue{}, acceptsAnyVersion
 	}

@@ -69,9 +69,9 @@ func (t *Tasks) localState(w *world.World) *reconcile.State {
 		Containers:          t.machine.listing.Containers,
 		UnresponsiveDrivers: t.machine.listing.Unlisted,
 		Busy:                t.ledger.busySlots(),
-		EarlierRestarts:     t.oldInstanceRestarts(),
+		OldInstanceRestarts: t.oldInstanceRestarts(),
 		StopRequested:       t.stopRequests,
-		IncarnationsKnown:   t.table.isComplete(w),
+		AllJobsKnown:        t.table.isComplete(w),
 		Unwanted:            t.unwantedGlobalJobs(w),
 		DrainExpired:        t.phase.drainExpired(w.Now),
 		ClockInDoubt:        !t.clock.trustsDates(w),
@@ -107,7 +107,7 @@ func (t *Tasks) attachLookups(w *world.World, local *reconcile.State) {
 		return t.index.InRunHistory(job, incarnation, w.Now)
 	}
 	local.Unreadable = func(job string) (int64, bool) {
-		unreadable, ok := t.index.Unreadable[job]
+		unreadable, ok := t.index.UnreadableJobs[job]
 		return int64(unreadable.Stamp.Major), ok
 	}
 }
@@ -165,7 +165,7 @@ func (t *Tasks) unwantedGlobalJobs(w *world.World) map[string]bool {
 	self := w.Node(t.cfg.ID)
 	unwanted := map[string]bool{}
 	for name, job := range t.index.Jobs {
-		if job.Lifecycle().Global && !w.WantsOn(job, self, running[name]) {
+		if job.Lifecycle().Global && !w.WantsTaskOn(job, self, running[name]) {
 			unwanted[name] = true
 		}
 	}
@@ -197,8 +197,8 @@ func (t *Tasks) replacedMayStillRun(w *world.World, assignment *record.Assignmen
 	}
 
 	// Wait until this node's view is current, and the previous owner has had time to reclaim the slot.
-	justReturned := previousOwner.Up() && w.Now.Sub(previousOwner.Since) < reclaimTime
-	return !w.IsCurrent() || justReturned
+	justReturned := previousOwner.Up() && w.Now.Sub(previousOwner.AliveChangedAt) < reclaimTime
+	return !w.IsCaughtUp() || justReturned
 }
 
 // failedOwnerOf returns the other member whose apparent failure caused the attempt, or nil.

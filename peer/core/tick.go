@@ -92,12 +92,12 @@ func (c *Core) decide(w *world.World, now time.Time) []action.Action {
 	return remaining
 }
 
-// Wake must be called before every [Core.Tick]. It detects stalls, and reports whether a node that is not ready yet may
+// BeforeTick must be called before every [Core.Tick]. It detects stalls, and reports whether a node that is not ready yet may
 // now become ready. If so, the caller persists the required state and calls [Core.Begin].
 //
 // A node may become ready after syncing with another node, after timing out waiting for other nodes, or if it is the
 // first node of a new cluster. Its containers must have been listed at least once.
-func (c *Core) Wake(now time.Time) (begin bool) {
+func (c *Core) BeforeTick(now time.Time) (begin bool) {
 	if wasStalled := c.Freshness.noteStall(now); wasStalled {
 		c.Volumes.NoteStall(now) // the grants of volume leases may have expired
 	}
@@ -120,9 +120,9 @@ func (c *Core) Wake(now time.Time) (begin bool) {
 	return true
 }
 
-// Begin makes the node ready after [Core.Wake] has returned true. The caller passes the result of persisting the required
+// BecomeReady makes the node ready after [Core.Wake] has returned true. The caller passes the result of persisting the required
 // state. If that failed, the node stays unready and reports the error as the reason.
-func (c *Core) Begin(now time.Time, storeErr error) {
+func (c *Core) BecomeReady(now time.Time, storeErr error) {
 	if storeErr != nil {
 		c.Phase.notReady = reason.FromText(storeErr.Error())
 		return

@@ -37,7 +37,7 @@ func (c *Core) IsUrgent(rec gossip.Record) bool {
 	if hasSidecars || freesNeededCapacity || slot.Involves(c.cfg.ID) {
 		return true
 	}
-	if slot.IsFirst() {
+	if slot.IsFirstStart() {
 		return false // a first attempt that is starting or running on another node needs no reaction
 	}
 
@@ -105,7 +105,7 @@ func appendSlotRecipients(ids []api.NodeID, c *Core, assignment *record.Assignme
 	ids = append(ids, record.WriterID(job.Stamp))
 
 	// The coordinator does not have to react to a first attempt that is starting or running.
-	if !assignment.IsFirst() {
+	if !assignment.IsFirstStart() {
 		ids = append(ids, c.lastCoordinator(job))
 	}
 
@@ -121,7 +121,7 @@ func (c *Core) SendDelay(records ...gossip.Record) time.Duration {
 	hasStartBacklog := len(c.flows.running) > c.cfg.MaxStarts
 	for _, rec := range records {
 		assignment := c.Table.entry(rec.Key).Slot
-		if assignment == nil || !assignment.IsFirst() {
+		if assignment == nil || !assignment.IsFirstStart() {
 			return 0
 		}
 

@@ -64,7 +64,7 @@ func TestPressesForTasks(t *testing.T) {
 		a := record.Assignment{State: tt.state, Hash: j.Hash, Key: j.Slot(0),
 			Stamp: gossip.Stamp{Major: tt.epoch, Mid: owner, Minor: 1, Writer: owner + ".b1"}}
 		nodetest.Learn(t, f.Core, f.Replica, &a, f.Now)
-		if got := f.IsUrgent(gossip.Record{Key: a.Key.Record()}); got != tt.want {
+		if got := f.IsUrgent(gossip.Record{Key: a.Key.TableKey()}); got != tt.want {
 			t.Errorf("%s: got %t, want %t", tt.name, got, tt.want)
 		}
 	}
@@ -82,7 +82,7 @@ func TestDelay(t *testing.T) {
 		a := record.Assignment{State: tt.state, Hash: j.Hash, Key: j.Slot(0),
 			Stamp: gossip.Stamp{Major: tt.epoch, Mid: owner, Minor: 1, Writer: owner + ".b1"}}
 		nodetest.Learn(t, f.Core, f.Replica, &a, f.Now)
-		if got := f.SendDelay(gossip.Record{Key: a.Key.Record()}); got != tt.want {
+		if got := f.SendDelay(gossip.Record{Key: a.Key.TableKey()}); got != tt.want {
 			t.Errorf("attempt %d is %s: got %s, want %s", tt.epoch, tt.state, got, tt.want)
 		}
 	}

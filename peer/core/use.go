@@ -136,7 +136,7 @@ func (u *Usage) otherMemoryToRecord(recorded api.Bytes) api.Bytes {
 		return recorded
 	}
 	capacity := u.cfg.Capacity.Memory
-	return u.other.smooth(recorded, u.sample.Other(capacity), capacity/otherShare, u.sampledAt)
+	return u.other.smooth(recorded, u.sample.UsedOutside(capacity), capacity/otherShare, u.sampledAt)
 }
 
 // memoryUse returns the memory used on this node beyond reservations. For each task it takes the larger of the usage
@@ -145,7 +145,7 @@ func (u *Usage) memoryUse(now time.Time) bidding.Use {
 	sample := u.MemorySample(now)
 
 	// Start with the excess that the table shows, and add what the sample shows beyond that.
-	excess := u.index.Reserved[u.cfg.ID].Excess
+	excess := u.index.Reserved[u.cfg.ID].ExcessMemory
 	for i := range u.machine.listing.Containers {
 		container := &u.machine.listing.Containers[i]
 		if container.State == runtime.Exited {
@@ -158,7 +158,7 @@ func (u *Usage) memoryUse(now time.Time) bidding.Use {
 			excess += measured - accounted
 		}
 	}
-	return bidding.Use{Excess: excess, Other: sample.Other(u.cfg.Capacity.Memory)}
+	return bidding.Use{Excess: excess, Other: sample.UsedOutside(u.cfg.Capacity.Memory)}
 }
 
 // accountedMemory returns the larger of a container's reservation and the usage that the table records for it.
@@ -197,7 +197,7 @@ func (u *Usage) countUnsizedTasks(now time.Time) int {
 		}
 
 		isNew := assignment.StartedAt.IsZero() || now.Sub(assignment.StartedAt) < smallAfter
-		if isNew && !declaresSize(job.SpecFor(assignment)) {
+		if isNew && !declaresSize(job.SpecOfTask(assignment)) {
 			count++
 		}
 	}

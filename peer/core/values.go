@@ -50,7 +50,7 @@ func (u valueUse) takesPrecedence(other valueUse) bool {
 // publishValues updates each secret to the value that a project was deployed with, once the project's tasks work with
 // that value. Jobs outside the project then get the value too.
 func (h *housekeeper) publishValues(w *world.World) {
-	if len(h.index.Deployed) == 0 || len(h.index.Unreadable) > 0 {
+	if len(h.index.Deployed) == 0 || len(h.index.UnreadableJobs) > 0 {
 		return
 	}
 
@@ -83,7 +83,7 @@ func (h *housekeeper) preferredUses(w *world.World) map[string]valueUse {
 		}
 
 		for _, file := range job.Spec.Secrets {
-			value := h.index.ValueInForce(record.DeployedKeyOf(&job.Spec, file))
+			value := h.index.EffectiveDeployedValue(record.DeployedKeyOf(&job.Spec, file))
 			if value == nil {
 				continue
 			}
@@ -128,18 +128,18 @@ func (h *housekeeper) useOf(job *record.Job, value *record.Deployed) valueUse {
 // user's value wins.
 func (h *housekeeper) publishValue(old *record.Secret, deployed *record.Deployed, now time.Time) {
 	next := &record.Secret{
-		Name:      old.Name,
-		Project:   old.Project,
-		UpdatedAt: now.UTC(),
-		Values:    []record.SealedValue{deployed.Value},
-		Deployed:  true,
-		SetAt:     old.LastSet(),
-		Stamp:     h.writer.Next(old.Stamp),
+		Name:       old.Name,
+		Project:    old.Project,
+		UpdatedAt:  now.UTC(),
+		Values:     []record.SealedValue{deployed.Value},
+		FromDeploy: true,
+		SetAt:      old.LastSet(),
+		Stamp:      h.writer.NextStamp(old.Stamp),
 	}
 	next.Stamp.Writer = record.AutoWriter + next.Stamp.Writer
 
 	encode := func(now time.Time) (gossip.Record, error) {
-		r, err := next.RecordWith(h.index.ValuesInUse(old), now)
+		r, err := next.RecordWithOldValues(h.index.ValuesInUse(old), now)
 		return *r, err
 	}
 	h.table.put(encode, now)
@@ -200,7 +200,7 @@ func (h *housekeeper) unusedValues(w *world.World) []*record.Deployed {
 		unused = append(unused, value)
 	}
 
-	slices.SortFunc(unused, func(a, b *record.Deployed) int { return cmp.Compare(a.Key.Record(), b.Key.Record()) })
+	slices.SortFunc(unused, func(a, b *record.Deployed) int { return cmp.Compare(a.Key.TableKey(), b.Key.TableKey()) })
 	return unused
 }
 
@@ -223,7 +223,7 @@ func (h *housekeeper) seesAllReferences(w *world.World) bool {
 			return false // an unreachable member may have a job that uses a value
 		}
 	}
-	return len(h.index.Unreadable) == 0 && h.table.isComplete(w)
+	return len(h.index.UnreadableJobs) == 0 && h.table.isComplete(w)
 }
 
 // referencedValues returns the secret values from deploys that are still in use: by a job, by a job's previous version,

@@ -147,7 +147,7 @@ func FuzzDecodeDeployed(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, key string, value []byte) {
 		d, err := record.DecodeDeployed(gossip.Record{Key: key, Value: value})
-		if err == nil && (!strings.HasSuffix(d.Key.Record(), key) || len(d.Value.Sealed) != d.Value.Length) {
+		if err == nil && (!strings.HasSuffix(d.Key.TableKey(), key) || len(d.Value.Sealed) != d.Value.Length) {
 			t.Errorf("got %+v of the key %q", d, key)
 		}
 	})

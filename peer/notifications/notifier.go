@@ -89,12 +89,12 @@ func (n *Notifier) Run(ctx context.Context) error {
 // poll looks at the alerts once, and returns the calls to make.
 func (n *Notifier) poll(ctx context.Context) []notifications.Send {
 	w := n.state.View()
-	if w.Ready() != nil {
+	if w.CheckReady() != nil {
 		return nil
 	}
 	on := false
 	for _, r := range w.Index.SortedReceivers() {
-		on = on || !r.Off
+		on = on || !r.Disabled
 	}
 	var alerts []api.Alert
 	first := false

@@ -23,7 +23,7 @@ var _ api.Notifier = (*Notifier)(nil) // the server of the API looks for it
 // Receivers lists the receivers, see api.Notifier.
 func (n *Notifier) Receivers(context.Context) ([]api.Receiver, error) {
 	w := n.state.View()
-	if err := w.Ready(); err != nil {
+	if err := w.CheckReady(); err != nil {
 		return nil, err
 	}
 	all := []api.Receiver{}
@@ -47,7 +47,7 @@ func (n *Notifier) show(w *world.World, r *record.Receiver) api.Receiver {
 // find returns what this node knows, and in that the named receiver.
 func (n *Notifier) find(name string) (*world.World, *record.Receiver, error) {
 	w := n.state.View()
-	if err := w.Ready(); err != nil {
+	if err := w.CheckReady(); err != nil {
 		return nil, nil, err
 	}
 	if r := w.Index.Receiver(name); r != nil {
@@ -82,14 +82,16 @@ func (n *Notifier) AddReceiver(ctx context.Context, req api.ReceiverRequest) (ap
 	format := cmp.Or(req.Format, webhook.FormatOf(u))
 	nativeURL, nativeFormat := webhook.Native(req.URL, format) // nodes of earlier releases call what is stored
 	var name string
-	sealedURL := func() []byte { return n.state.Config.Secret.Seal(record.ReceiverSeal(name), []byte(nativeURL)).Sealed }
+	sealedURL := func() []byte {
+		return n.state.Config.Secret.Seal(record.ReceiverSealName(name), []byte(nativeURL)).Sealed
+	}
 	err := n.write(ctx, func(e *change.Editor, now time.Time) (*gossip.Record, error) {
 		for _, r := range e.Index.SortedReceivers() {
 			stored, _ := n.state.ReceiverURL(r) // it is "" after an error
 			if has, _ := webhook.Native(stored, format); has == nativeURL && cmp.Or(req.Name, r.Name) == r.Name {
 				name = r.Name
 				return e.EditReceiver(name, func(r *record.Receiver) {
-					r.Off = false
+					r.Disabled = false
 					r.ClusterName = cmp.Or(req.ClusterName, r.ClusterName)
 					if stored != nativeURL {
 						r.URL = sealedURL()
@@ -123,7 +125,7 @@ func (n *Notifier) RemoveReceiver(ctx context.Context, name string) (api.Receive
 // SwitchReceiver turns a receiver on or off, see api.Notifier.
 func (n *Notifier) SwitchReceiver(ctx context.Context, name string, on bool) (api.Receiver, error) {
 	err := n.write(ctx, func(e *change.Editor, now time.Time) (*gossip.Record, error) {
-		return e.EditReceiver(name, func(r *record.Receiver) { r.Off = !on }, now)
+		return e.EditReceiver(name, func(r *record.Receiver) { r.Disabled = !on }, now)
 	})
 	if err != nil {
 		return api.Receiver{}, err

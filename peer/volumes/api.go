@@ -58,7 +58,7 @@ func (m *Manager) addDetails(ctx context.Context, name string, entries []api.Vol
 	m.addSetAsideStatus(ctx, entries)
 	m.noteMissingPrimaries(ctx, entries)
 	status.AdviseOnVolumes(m.state.View(), entries)
-	status.NameDirectories(m.state.View(), entries)
+	status.AddHostDirectories(m.state.View(), entries)
 	if name != "" {
 		m.addSnapshots(ctx, name, entries)
 	}
@@ -165,7 +165,7 @@ func entriesWithRecord(name string, entries []api.VolumeCopy, records []gossip.R
 
 	kept := entries[:0]
 	for _, entry := range entries {
-		recordKey := record.VolumeKey{Name: name, Engine: entry.Engine}.Record()
+		recordKey := record.VolumeKey{Name: name, Engine: entry.Engine}.TableKey()
 		if recorded[recordKey] {
 			kept = append(kept, entry)
 		}
@@ -199,7 +199,7 @@ func (m *Manager) divergedReplicaOn(name string, node api.NodeID, entries []api.
 		}
 
 		volume := w.Index.Volume(record.VolumeKey{Name: name, Engine: entry.Engine})
-		if volume.IsReplica() && slices.Contains(w.NodesWith(volume), node) {
+		if volume.IsReplica() && slices.Contains(w.NodesWithVolume(volume), node) {
 			return volume
 		}
 	}
@@ -291,7 +291,7 @@ func (m *Manager) listAdoptedVolume(ctx context.Context, name string, node api.N
 			entry.Reason = reason.New(reason.AdoptedReplica, node.Name, name).String()
 		case nodeWithNewerData != "":
 			entry.Reason = reason.New(reason.AdoptedOlderData, nodeWithNewerData).String()
-		case adopted.TakenEmpty:
+		case adopted.AdoptedEmpty:
 			entry.Reason = reason.New(reason.AdoptedEmpty, node.Name).String()
 		}
 	}
@@ -349,7 +349,7 @@ func checkVolumeOwner(cluster *rights.Cluster, token api.Token, name string) err
 	if _, named := cluster.Volumes[name]; !named {
 		return nil
 	}
-	return cluster.OwnsVolume(token, name)
+	return cluster.CheckVolumeOwner(token, name)
 }
 
 // volumesIn extracts the volumes from a response, for use with [state.ListFromAll].

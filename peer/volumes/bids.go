@@ -202,7 +202,7 @@ func (m *Manager) LostVolumes(ctx context.Context, jobName string, slots []int) 
 	var expected []string
 	var job *record.Job
 	m.state.Read(func(c *core.Core) {
-		expected = c.Volumes.VolumesHere(jobName, slots)
+		expected = c.Volumes.ExpectedVolumes(jobName, slots)
 		expected = append(expected, c.Bidder.MayBeElsewhere(jobName, slots)...)
 		job = c.Table.Job(jobName)
 	})

@@ -75,7 +75,7 @@ func (m *Manager) compareIfDue(ctx context.Context, driver runtime.EngineRenamer
 
 // compareInterval returns how often to check whether an engine comparison is due.
 func compareInterval(c *core.Core) time.Duration {
-	startingUp := c.Phase.Ready() != nil && time.Since(c.Phase.Started()) < time.Minute
+	startingUp := c.Phase.CheckReady() != nil && time.Since(c.Phase.Started()) < time.Minute
 	if startingUp {
 		return compareSoon
 	}

@@ -72,7 +72,7 @@ func (m *Manager) serveReplicaState(ctx context.Context, req rpc.VolumesRequest)
 	result := effect.ReplicaState{SnapshotTime: local.SnapshotTime, Damaged: local.Damaged}
 	m.state.Read(func(c *core.Core) {
 		now := time.Now()
-		result.Room = c.Volumes.CanRunTasks(req.Volumes, now)
+		result.HasCapacity = c.Volumes.CanRunTasks(req.Volumes, now)
 		result.Promoting = c.Volumes.Promoting(req.Volumes, now)
 	})
 	return rpc.EncodeReplicaState(result), nil

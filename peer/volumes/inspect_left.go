@@ -13,7 +13,7 @@ import (
 // checkAnonymousVolumes is a rate-limited call of anonymousConditions, which finds the anonymous volumes that need an
 // alert. Before *nextQuery, or if the call fails, it returns the previous result. A successful call advances *nextQuery.
 func (in *inspector) checkAnonymousVolumes(ctx context.Context, w *world.World, nextQuery *time.Time) []alerts.Condition {
-	if !alerts.MayHaveLeftData(w) && len(alerts.Uncopied(w)) == 0 {
+	if !alerts.MayHaveLeftData(w) && len(alerts.UncopiedAnonymousVolumes(w)) == 0 {
 		return nil
 	}
 	if time.Now().Before(*nextQuery) {
@@ -35,7 +35,7 @@ func (in *inspector) checkAnonymousVolumes(ctx context.Context, w *world.World, 
 // not copied to other nodes, and volumes that their task has left behind. Volumes without files are skipped.
 func (m *Manager) anonymousConditions(ctx context.Context, w *world.World) ([]alerts.Condition, error) {
 	var conditions []alerts.Condition
-	for _, fact := range alerts.Uncopied(w) {
+	for _, fact := range alerts.UncopiedAnonymousVolumes(w) {
 		if m.hasNoFile(ctx, fact.Volume) {
 			continue
 		}

@@ -117,17 +117,17 @@ func (m *Manager) setUpTransfers(driver runtime.FilesDriver, tunnels *tunnel.Tun
 		MayReplace:      m.checkReplaceable,
 		Aside:           saver,
 		Log:             m.log,
-		SetAsideReplica: m.replicator.Vacate,
+		SetAsideReplica: m.replicator.SetAsideReplica,
 		MovedAwayAt:     func(name string) time.Time { return m.volumeInfo(name).TasksLeftAt },
 	})
 
 	m.scrubber = scrub.New(scrub.Config{
-		Volumes:  func() []string { return slices.Concat(volumes.OwnReplicas(m.state.View())...) },
-		Verify:   m.verifyAndReport,
-		Verified: m.replicator.Verified,
-		Check:    m.replicator.Check,
-		Update:   m.askForUpdate,
-		Log:      m.log,
+		Volumes:      func() []string { return slices.Concat(volumes.OwnReplicas(m.state.View())...) },
+		Verify:       m.verifyAndReport,
+		LastVerified: m.replicator.Verified,
+		Check:        m.replicator.Check,
+		Update:       m.askForUpdate,
+		Log:          m.log,
 	})
 }
 

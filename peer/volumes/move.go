@@ -90,7 +90,7 @@ type move struct {
 // starts without its data.
 func (mv *move) run(ctx context.Context) error {
 	w := mv.state.View()
-	if err := volumes.RefuseMove(w, mv.slot, mv.target.ID, mv.withoutData); err != nil {
+	if err := volumes.CheckMove(w, mv.slot, mv.target.ID, mv.withoutData); err != nil {
 		return err
 	}
 	if err := mv.checkPaths(ctx, w); err != nil {
@@ -216,7 +216,7 @@ func (mv *move) moveFromMixedPrimaries(ctx context.Context, w *world.World, reac
 	}
 
 	// Check first, so that no copy is promoted for a move that cannot finish.
-	if err := volumes.MigrationOf(w, mv.slot, mv.target.ID).Check(w); err != nil {
+	if err := volumes.PlanMigration(w, mv.slot, mv.target.ID).Check(w); err != nil {
 		return err
 	}
 
@@ -250,12 +250,12 @@ func (mv *move) writePlacement(ctx context.Context, node api.Node, promoted volu
 	// Even in a move without data, volumes that exist on the target must not be marked as possibly empty.
 	w := mv.state.View()
 	if mv.withoutData && node.ID == mv.target.ID {
-		primariesOnTarget := volumes.MigrationOf(w, mv.slot, node.ID).OnTarget
+		primariesOnTarget := volumes.PlanMigration(w, mv.slot, node.ID).OnTarget
 		promoted.Present = mv.presentOnTarget(ctx, w, primariesOnTarget)
 	}
 
 	if mv.note == "" {
-		mv.note = volumes.DataLeftOut(mv.state.View(), mv.slot, node.ID, mv.keptVolumes)
+		mv.note = volumes.DescribeDataLeftOut(mv.state.View(), mv.slot, node.ID, mv.keptVolumes)
 	}
 
 	return mv.write(ctx, "the placement of "+mv.slot.String(), func(c *core.Core, now time.Time) ([]gossip.Record, error) {

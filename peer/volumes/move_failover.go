@@ -41,7 +41,7 @@ func (mv *move) failOverToCopy(ctx context.Context, copies *world.Replicas) erro
 	if damaged {
 		mv.addNote(replicaIsDamaged)
 	}
-	mv.addNote(volumes.MountsLeftOutOf(w, mv.slot))
+	mv.addNote(volumes.NestedMountsWarningFor(w, mv.slot))
 	return mv.writePlacement(ctx, newPrimary, promoted)
 }
 

@@ -29,7 +29,7 @@ func (mv *move) moveWithData(ctx context.Context, w *world.World, copies *world.
 		return err
 	}
 
-	migration := volumes.MigrationOf(w, mv.slot, mv.target.ID)
+	migration := volumes.PlanMigration(w, mv.slot, mv.target.ID)
 	needsTransfer, err := mv.planTransfers(ctx, w, migration)
 	if err != nil {
 		return err
@@ -41,7 +41,7 @@ func (mv *move) moveWithData(ctx context.Context, w *world.World, copies *world.
 			WithHint("with --without-data, the task starts there with empty volumes; for the cause, run: orch explain %s", mv.slot)
 	}
 
-	mv.addNote(volumes.VolumesLeftBehind(w, migration))
+	mv.addNote(volumes.DescribeVolumesLeftBehind(w, migration))
 	if needsTransfer || migration.CancelsPendingMove {
 		return mv.migrate(ctx, w, migration)
 	}
@@ -75,7 +75,7 @@ func (mv *move) moveWithoutTransfer(ctx context.Context, w *world.World, migrati
 // the records of the copied volumes and of the volumes left behind have to change.
 func (mv *move) useManualCopies(ctx context.Context, w *world.World, migration *volumes.Migration) error {
 	changed := slices.Concat(migration.Sent(), migration.LeftBehind)
-	unchanged := volumes.Without(w.GroupOf(mv.slot).Volumes, changed)
+	unchanged := volumes.Without(w.VolumeGroupOf(mv.slot).Volumes, changed)
 	mv.keptVolumes = slices.Concat(migration.OnTarget, unchanged)
 	return mv.writePlacement(ctx, mv.target, volumes.Promoted{Group: true})
 }
@@ -137,12 +137,12 @@ func (mv *move) presentOnTarget(ctx context.Context, w *world.World, names []str
 	present := []string{}
 	for _, name := range volumes.Without(names, lost) {
 		primary := w.PrimaryOf(name)
-		if primary == nil || primary.WasLeft() {
+		if primary == nil || primary.TasksMovedAway() {
 			continue // the volume is unknown, or tasks have moved away from it
 		}
 
 		// An unchecked volume may be lost. Count it only if it is already recorded as an empty replacement.
-		if checkFailed && !primary.TakenEmpty {
+		if checkFailed && !primary.AdoptedEmpty {
 			continue
 		}
 		present = append(present, name)
@@ -309,7 +309,7 @@ func (mv *move) describeTransfer(ctx context.Context, w *world.World, inventory 
 
 	return reason.Join(
 		"copies its data to "+mv.target.Name,
-		volumes.MountsLeftOut(w, inventory.mounts, source.From),
+		volumes.NestedMountsWarning(w, inventory.mounts, source.From),
 		mv.skippedVerificationWarning(ctx, source, mv.target.ID),
 	)
 }

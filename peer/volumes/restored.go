@@ -151,7 +151,7 @@ func (m *Manager) makeReplacement(
 	}
 
 	// Check the contents before creating anything, so that no task starts without its data.
-	err = state.Get(m.state, func(c *core.Core) error { return c.Volumes.MayAdoptAsReplacement(volume.Source, contents) })
+	err = state.Get(m.state, func(c *core.Core) error { return c.Volumes.CheckReplacement(volume.Source, contents) })
 	if err != nil {
 		return runtime.Volume{}, contents, err
 	}

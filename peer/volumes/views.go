@@ -112,7 +112,7 @@ func (m *Manager) checkCurrent(ctx context.Context, volumes []string) error {
 // checkNotDiverged returns an error if this node's copy of a volume used to be the primary, and is still waiting for its first update from
 // the new primary. Such a copy may be recent, but it does not hold the data that the tasks have used since the failover.
 func (m *Manager) checkNotDiverged(ctx context.Context, name string) error {
-	unproven, err := m.replicator.IsUnproven(ctx, name)
+	unproven, err := m.replicator.MayHaveUnsentWrites(ctx, name)
 	if unproven && policy.Replicas(m.state.View()).CanUpdate(name) {
 		return reason.New(reason.ReplicaIncomplete, name).Err()
 	}

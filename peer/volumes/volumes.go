@@ -117,7 +117,7 @@ func (m *Manager) serveCreateVolume(ctx context.Context, req rpc.CreateVolumeReq
 	missing := len(lost) > 0
 	if missing {
 		// A new, empty volume must not take the place of a lost volume whose copies still have the data.
-		err := state.Get(m.state, func(c *core.Core) error { return c.Volumes.RefuseRecreateIfReplicated(name, time.Now()) })
+		err := state.Get(m.state, func(c *core.Core) error { return c.Volumes.CheckRecreate(name, time.Now()) })
 		if err != nil {
 			return rpc.Empty{}, err
 		}
@@ -156,7 +156,7 @@ func (m *Manager) createOrAdopt(
 
 	// RunFlow runs the operation that the callback returns, and waits for it. An adoption is done afterward instead.
 	loop.RunFlow(ctx, func(c *core.Core) *flow.Flow {
-		wasLost = c.Volumes.Replaces(volume.Source, missing, time.Now())
+		wasLost = c.Volumes.WouldReplaceLost(volume.Source, missing, time.Now())
 		shouldAdopt = wasLost || c.Volumes.Awaits(volume.Source)
 		if shouldAdopt {
 			volume = c.Volumes.WithFormerOptions(volume)

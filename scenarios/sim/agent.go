@@ -227,8 +227,8 @@ func (a *agent) tick() {
 	if a.sim.plan.checksClocks {
 		a.compareClocks()
 	}
-	if a.core.Wake(a.now()) {
-		a.core.Begin(a.now(), nil)
+	if a.core.BeforeTick(a.now()) {
+		a.core.BecomeReady(a.now(), nil)
 	}
 	_, actions := a.core.Tick(a.now())
 	a.flush()

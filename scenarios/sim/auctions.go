@@ -50,7 +50,7 @@ func (a *agent) tickAuction(au *auction) {
 	a.after(max(time.Millisecond, min(200*time.Millisecond, au.Next().Sub(a.now()))), func() {
 		for _, node := range au.Waiting() {
 			if node != a.id && !a.core.Peers.IsResponsive(node, a.now()) {
-				a.apply(au, au.NotAlive(node, a.now()))
+				a.apply(au, au.HandleNodeDown(node, a.now()))
 			}
 		}
 		a.apply(au, au.Tick(a.now()))
@@ -120,10 +120,10 @@ func (a *agent) callForBid(au *auction, to api.NodeID, call bidding.Call) {
 func (a *agent) award(au *auction, to api.NodeID, aw bidding.Award) {
 	aw, refusal := a.core.Auctioneer.AwardToSend(to, aw)
 	if refusal != nil && !a.sim.bug.AwardGone {
-		a.apply(au, au.Settled(to, aw.Seq, aw.Refused(refusal), a.now()))
+		a.apply(au, au.HandleOutcomes(to, aw.Seq, aw.Refused(refusal), a.now()))
 		return
 	}
-	job, once := a.core.Auctioneer.AwardsOnce(aw)
+	job, once := a.core.Auctioneer.IsAtMostOnceAward(aw)
 	if !once {
 		a.sendAward(au, to, aw)
 		return
@@ -132,7 +132,7 @@ func (a *agent) award(au *auction, to api.NodeID, aw bidding.Award) {
 		aw, keys, refusal := a.core.Auctioneer.NoteAward(to, aw, a.now())
 		a.flush()
 		if refusal != nil {
-			a.apply(au, au.Settled(to, aw.Seq, aw.Refused(refusal), a.now()))
+			a.apply(au, au.HandleOutcomes(to, aw.Seq, aw.Refused(refusal), a.now()))
 			return
 		}
 		a.confirm(keys, func() { a.sendAward(au, to, aw) })
@@ -152,10 +152,10 @@ func (a *agent) sendAward(au *auction, to api.NodeID, aw bidding.Award) {
 				if recs := core.AnswerRecords(ans); to != a.id && a.trusts(dst, answered) {
 					a.propagate(a.table.Merge(a.now(), recs...), to)
 				}
-				a.apply(au, au.Settled(to, aw.Seq, a.core.Auctioneer.Outcomes(to, aw, ans, a.now()), a.now()))
+				a.apply(au, au.HandleOutcomes(to, aw.Seq, a.core.Auctioneer.Outcomes(to, aw, ans, a.now()), a.now()))
 			})
 		})
-	}, func(err error) { a.apply(au, au.Unanswered(to, aw.Seq, err, a.now())) })
+	}, func(err error) { a.apply(au, au.HandleLostAward(to, aw.Seq, err, a.now())) })
 }
 
 // receiveAward handles an award from another agent, or from this one.

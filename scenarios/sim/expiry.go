@@ -24,7 +24,7 @@ func (s *Sim) checkExpired(job string) {
 			continue
 		}
 		j, exists := h.agent.table.Get(record.JobKey(job))
-		pin, kept := h.agent.table.Get(record.PinKey{Job: job}.Record())
+		pin, kept := h.agent.table.Get(record.PinKey{Job: job}.TableKey())
 		switch {
 		case j.Removed:
 			left = j.String()

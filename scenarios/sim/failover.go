@@ -43,7 +43,7 @@ func (w *worker) askReplicas(e *effect.AskReplicas, done func(error)) {
 	e.Found = map[api.NodeID]effect.ReplicaState{}
 	w.askEach(e.At, func(id api.NodeID, dst *agent, answer func(func())) {
 		found := effect.ReplicaState{SnapshotTime: dst.host.engine.snapshotTime(e.Volumes),
-			Room: dst.core.Volumes.CanRunTasks(e.Volumes, dst.now()), Promoting: dst.core.Volumes.Promoting(e.Volumes, dst.now())}
+			HasCapacity: dst.core.Volumes.CanRunTasks(e.Volumes, dst.now()), Promoting: dst.core.Volumes.Promoting(e.Volumes, dst.now())}
 		answer(func() { e.Found[id] = found })
 	}, done)
 }

@@ -54,7 +54,7 @@ func (s *Sim) undone(view *core.Core) string {
 
 // forgetFinished is a planted bug that makes a coordinator forget that tasks have ended by themselves.
 func forgetFinished(w *world.World) {
-	slotsAs(w, func(a *record.Assignment) { a.Over = false })
+	slotsAs(w, func(a *record.Assignment) { a.NoRestart = false })
 }
 
 // alwaysAgain is a planted bug that makes a node restart tasks that have ended well.

@@ -141,7 +141,7 @@ func (h *host) wipe() {
 }
 
 // ready reports whether an agent runs on h and is ready.
-func (h *host) ready() bool { return h.agent != nil && h.agent.core.Phase.Ready() == nil }
+func (h *host) ready() bool { return h.agent != nil && h.agent.core.Phase.CheckReady() == nil }
 
 // restore puts back an earlier copy of the disk.
 func (h *host) restore() {

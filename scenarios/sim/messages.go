@@ -162,7 +162,7 @@ func (a *agent) sync(id api.NodeID) {
 			return
 		}
 		dst := h.agent
-		if a.sim.bug.SyncWhenReady && dst.core.Phase.Ready() != nil {
+		if a.sim.bug.SyncWhenReady && dst.core.Phase.CheckReady() != nil {
 			return
 		}
 		c.sides, c.boots = [2]*agent{a, dst}, [2]string{a.boot, dst.boot}

@@ -83,10 +83,10 @@ func (e *engine) dataToSend(name string) int {
 // migrateTo has the node on at migrate the first task of st.Job with its volumes to the host with the index st.N.
 func (s *Sim) migrateTo(at *host, st Step) {
 	a := at.agent
-	if !at.awake() || a.core.Phase.Ready() != nil || a.core.Table.Job(st.Job) == nil {
+	if !at.awake() || a.core.Phase.CheckReady() != nil || a.core.Table.Job(st.Job) == nil {
 		return
 	}
-	send := volumes.MigrationOf(a.core.World(a.now()), a.core.Table.Job(st.Job).Slot(0), s.hosts[st.N].id)
+	send := volumes.PlanMigration(a.core.World(a.now()), a.core.Table.Job(st.Job).Slot(0), s.hosts[st.N].id)
 	recs, err := a.core.Volumes.Migrate(send, a.now())
 	if err != nil {
 		return

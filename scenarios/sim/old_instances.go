@@ -16,13 +16,13 @@ const reportTime = 15 * time.Second
 // checkEarlier checks that no record says for longer than reportTime that an old instance on this node still serves a slot, when its
 // container has exited. It looks at slots whose last attempt has ended.
 func (a *agent) checkEarlier() {
-	if a.core.Phase.Ready() != nil || a.host.engine.down {
+	if a.core.Phase.CheckReady() != nil || a.host.engine.down {
 		return
 	}
 	for _, name := range jobNames {
 		j := a.core.Table.Job(name)
 		for i := range 8 {
-			if !j.Wants(i) {
+			if !j.WantsSlot(i) {
 				break
 			}
 			rec := a.core.Table.Slot(j.Slot(i))

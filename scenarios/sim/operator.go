@@ -90,7 +90,7 @@ func (s *Sim) write(at *host, what string, change change.Change) {
 		a.whenAwake(func() { s.write(at, what, change) })
 		return
 	}
-	if !at.awake() || a.core.Phase.Ready() != nil {
+	if !at.awake() || a.core.Phase.CheckReady() != nil {
 		return
 	}
 	next, err := s.next(a, change)

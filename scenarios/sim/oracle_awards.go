@@ -20,7 +20,7 @@ func (s *Sim) accepted(a, from *agent, recs []gossip.Record) {
 			s.violate("restless", "%s accepts %s, which %s has accepted before", a.host.name, r, had)
 		}
 		s.takes[r.Key] = a.host.name
-		if j := a.core.Table.Job(k.Job); j == nil || j.Incarnation() != k.Incarnation || !j.Wants(k.Slot) {
+		if j := a.core.Table.Job(k.Job); j == nil || j.Incarnation() != k.Incarnation || !j.WantsSlot(k.Slot) {
 			s.violate("unwanted", "%s accepts %s, although its own table does not want the slot", a.host.name, r)
 		}
 		s.checkPlace(a.host, k.Job)

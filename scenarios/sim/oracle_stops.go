@@ -56,7 +56,7 @@ func (s *Sim) checkReplaced(c *runtime.Container) {
 		if j == nil {
 			continue // it may have forgotten the job
 		}
-		if j.Incarnation() != c.Labels.Incarnation || !j.Wants(c.Labels.Slot) {
+		if j.Incarnation() != c.Labels.Incarnation || !j.WantsSlot(c.Labels.Slot) {
 			return
 		}
 		wanted = true

@@ -51,7 +51,7 @@ func nodesAs(w *world.World, change func(n *world.Node)) {
 		nodes[id] = &changed
 	}
 	w.Nodes = nodes
-	change(&w.Unseen)
+	change(&w.UnknownNode)
 }
 
 // stopSuperseded is a planted bug: a node stops an old instance as soon as another node has the slot, before the new one runs.
@@ -143,7 +143,9 @@ func neverAdopt(actions []action.Action, _ *reconcile.State) []action.Action {
 }
 
 // noStartTimeout is a planted bug: the scheduler waits for ever for a task to start.
-func noStartTimeout(w *world.World) { w.Changed = func(record.SlotKey) time.Time { return w.Now } }
+func noStartTimeout(w *world.World) {
+	w.SlotChangedAt = func(record.SlotKey) time.Time { return w.Now }
+}
 
 // noStartTimeoutLocal is a planted bug: a node waits for ever for its own tasks to start.
 func noStartTimeoutLocal(l *reconcile.State) {
@@ -152,8 +154,8 @@ func noStartTimeoutLocal(l *reconcile.State) {
 
 // noBackoff is a planted bug: a failed slot is tried again at once.
 func noBackoff(w *world.World) {
-	changed := w.Changed
-	w.Changed = func(k record.SlotKey) time.Time {
+	changed := w.SlotChangedAt
+	w.SlotChangedAt = func(k record.SlotKey) time.Time {
 		if a := w.AssignmentOf(k); a != nil && a.State == api.Failed {
 			return time.Time{}
 		}
@@ -256,10 +258,10 @@ func leaveRecords(actions []action.Action, l *reconcile.State) []action.Action {
 }
 
 // allIncarnationsKnown is a planted bug: a job incarnation that the table lacks always counts as removed.
-func allIncarnationsKnown(l *reconcile.State) { l.IncarnationsKnown = true }
+func allIncarnationsKnown(l *reconcile.State) { l.AllJobsKnown = true }
 
 // noIncarnationsKnown is a planted bug: a job incarnation that the table lacks never counts as removed.
-func noIncarnationsKnown(l *reconcile.State) { l.IncarnationsKnown = false }
+func noIncarnationsKnown(l *reconcile.State) { l.AllJobsKnown = false }
 
 // noFailoverAfter is a planted bug: no job waits for an absent node.
 func noFailoverAfter(w *world.World) { jobsAs(w, func(j *api.Job) { j.FailoverAfter = 0 }) }

@@ -42,7 +42,7 @@ func (s *Sim) subjects(st Step) (out []*host) {
 func (s *Sim) coordinator(job string) *host {
 	nodes := map[api.NodeID]*world.Node{}
 	for _, h := range s.hosts {
-		if h.agent != nil && h.agent.core.Phase.Ready() == nil {
+		if h.agent != nil && h.agent.core.Phase.CheckReady() == nil {
 			nodes[h.id] = &world.Node{ID: h.id, Alive: true, State: world.StateReady}
 		}
 	}
@@ -139,7 +139,7 @@ func (s *Sim) outstanding() map[string]bool {
 		}
 		for i := range j.Spec.Replicas {
 			slot := fmt.Sprintf("%s/%d/%d", name, j.Incarnation(), i)
-			if instances := s.instances(slot); j.Wants(i) && (len(instances) == 0 || s.plan.checksHealth && !s.works(instances)) {
+			if instances := s.instances(slot); j.WantsSlot(i) && (len(instances) == 0 || s.plan.checksHealth && !s.works(instances)) {
 				found["late: "+slot+" is not served"] = true
 			}
 		}

@@ -125,7 +125,7 @@ func (s *Sim) forget() {
 			if m := h.agent.members[id]; m != nil && m.Status == members.Alive {
 				continue
 			}
-			if r, err := h.agent.core.Membership.Removal(id, h.agent.now()); err == nil && r != nil {
+			if r, err := h.agent.core.Membership.RemovalRecord(id, h.agent.now()); err == nil && r != nil {
 				h.agent.put(nil, *r)
 				s.removed[id] = true
 				break
@@ -195,7 +195,7 @@ func (s *Sim) healed() (out []*agent) {
 func (s *Sim) unsettled() string {
 	agents := s.healed()
 	for _, a := range agents {
-		if a.core.Phase.Ready() != nil {
+		if a.core.Phase.CheckReady() != nil {
 			return "unready: " + a.host.name
 		}
 		if a.table.Digest() != agents[0].table.Digest() {
@@ -310,7 +310,7 @@ func (s *Sim) misplacedSlot(agents []*agent, j *record.Job, i int, have []*runti
 	k := j.Slot(i)
 	rec := agents[0].core.Table.Slot(k)
 	switch {
-	case !j.Wants(i):
+	case !j.WantsSlot(i):
 		if len(have) > 0 {
 			return "leftover:" + places(have) + " is not wanted"
 		}

@@ -55,7 +55,7 @@ func (s *Sim) measure(h *host) {
 			sample.Tasks[c.ID] = workingSet
 		}
 	}
-	sample.Available = sample.Total - otherMemory[h.index] - sample.OfTasks()
+	sample.Available = sample.Total - otherMemory[h.index] - sample.UsedByTasks()
 	if sample.Available < 0 {
 		s.violate("overfilled", "%s lacks %s, although another node has the memory", h.name, -sample.Available)
 	}

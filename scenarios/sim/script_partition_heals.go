@@ -56,7 +56,7 @@ func reclaimAsNew(r, _ gossip.Record) gossip.Record {
 	if err != nil || a.ReusedContainer == "" {
 		return r
 	}
-	a.Since = a.Epoch()
+	a.OwnedSinceEpoch = a.Epoch()
 	if changed, err := a.Record(time.UnixMilli(r.Time)); err == nil {
 		return changed
 	}

@@ -55,7 +55,7 @@ var _ = register(Script{
 
 // rebalance has the node on a host ask for all moves of its plan at once, as several users could. The coordinator has to keep the pace.
 func (s *Sim) rebalance(h *host) {
-	if !h.awake() || h.agent.core.Phase.Ready() != nil {
+	if !h.awake() || h.agent.core.Phase.CheckReady() != nil {
 		return
 	}
 	w := h.agent.core.World(h.agent.now())

@@ -36,7 +36,7 @@ func (s *Sim) startClients(checked time.Duration) {
 			return
 		}
 		for _, h := range s.hosts {
-			if s.now > first && h.awake() && h.agent.core.Phase.Ready() == nil {
+			if s.now > first && h.awake() && h.agent.core.Phase.CheckReady() == nil {
 				s.connect(h)
 			}
 		}
@@ -133,7 +133,7 @@ func forgetPorts(l *reconcile.State) {
 	for k, a := range l.Slots {
 		if a.OldInstance != nil {
 			c, e := *a, *a.OldInstance
-			e.Listens, c.OldInstance = "", &e
+			e.OpenPorts, c.OldInstance = "", &e
 			l.Slots[k] = &c
 		}
 	}

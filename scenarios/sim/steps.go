@@ -242,10 +242,10 @@ func (s *Sim) remaining() (n int) {
 // forgetHost has a node remove another one from the cluster, if it takes that one for dead.
 func (s *Sim) forgetHost(at, gone *host) {
 	a := at.agent
-	if !at.awake() || a.core.Phase.Ready() != nil || a.members[gone.id] != nil && a.members[gone.id].Status == members.Alive {
+	if !at.awake() || a.core.Phase.CheckReady() != nil || a.members[gone.id] != nil && a.members[gone.id].Status == members.Alive {
 		return
 	}
-	if r, err := a.core.Membership.Removal(gone.id, a.now()); err == nil && r != nil {
+	if r, err := a.core.Membership.RemovalRecord(gone.id, a.now()); err == nil && r != nil {
 		a.put(nil, *r)
 		s.removed[gone.id] = true
 	}

@@ -57,7 +57,7 @@ func (a *agent) lostVolumes(aw bidding.Award, job gossip.Record) []string {
 	for _, s := range aw.Slots {
 		slots = append(slots, s.Slot)
 	}
-	return a.host.engine.lostVolumes(a.core.Volumes.VolumesHere(strings.TrimPrefix(job.Key, record.JobPrefix), slots))
+	return a.host.engine.lostVolumes(a.core.Volumes.ExpectedVolumes(strings.TrimPrefix(job.Key, record.JobPrefix), slots))
 }
 
 // hasVolumes counts those volumes of a call for bids that the engine has although the table has no record of them.
@@ -107,7 +107,7 @@ func (e *engine) inUse(volume string) bool {
 
 // removeVolumes removes the volumes of the jobs "vault" and jobReplicated, as a user does.
 func (s *Sim) removeVolumes(at *host, what string) {
-	if !at.awake() || at.agent.core.Phase.Ready() != nil {
+	if !at.awake() || at.agent.core.Phase.CheckReady() != nil {
 		return
 	}
 	a := at.agent

@@ -34,7 +34,7 @@ func asNeedless(r, _ gossip.Record) gossip.Record {
 // copy of the data, the operator names one that has none.
 func (s *Sim) move(at *host, st Step) {
 	a := at.agent
-	if !at.awake() || a.core.Phase.Ready() != nil || a.core.Table.Job(st.Job) == nil {
+	if !at.awake() || a.core.Phase.CheckReady() != nil || a.core.Table.Job(st.Job) == nil {
 		return
 	}
 	k, to := a.core.Table.Job(st.Job).Slot(0), api.Node{}

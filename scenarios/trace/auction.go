@@ -72,7 +72,7 @@ func (o *orch) place(at int, t Task) []int {
 			winners = append(winners, node)
 			outcomes = append(outcomes, bidding.Outcome{Slot: s.Slot, Accepted: true, Epoch: s.Epoch})
 		}
-		todo = append(todo, auction.Settled(e.To, e.Award.Seq, outcomes, start)...)
+		todo = append(todo, auction.HandleOutcomes(e.To, e.Award.Seq, outcomes, start)...)
 	}
 	return winners
 }

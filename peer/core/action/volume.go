@@ -69,7 +69,7 @@ type Discard struct {
 }
 
 // DiscardOf returns the action that deletes a removed volume.
-func DiscardOf(v *record.Volume) Discard { return Discard{v.Key, v.Incarnation, v.Unfinished} }
+func DiscardOf(v *record.Volume) Discard { return Discard{v.Key, v.Incarnation, v.RemovalUnrequested} }
 
 func (a Discard) String() string { return "delete volume " + a.Volume.Name }
 

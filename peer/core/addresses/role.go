@@ -171,7 +171,7 @@ func (all Roles) Show(a *record.Address, now time.Time) api.FloatingAddress {
 			nodes = append(nodes, all.roleToAPI(role, now))
 		}
 	}
-	return api.FloatingAddress{Address: a.IP.String(), CreatedAt: a.Added(), Nodes: nodes}
+	return api.FloatingAddress{Address: a.IP.String(), CreatedAt: a.AddedAt(), Nodes: nodes}
 }
 
 // roleToAPI returns the API representation of one node's role.

@@ -60,10 +60,10 @@ func ServiceOf(w *world.World, unopened int, isDown func(driver string) bool) Se
 
 // isUpdating reports whether the task is the old or the new instance of an update, and has not failed.
 func isUpdating(w *world.World, job *record.Job, task *record.Assignment) bool {
-	if task.State == api.Failed || !w.Wants(job, task.Key.Slot) {
+	if task.State == api.Failed || !w.WantsSlot(job, task.Key.Slot) {
 		return false
 	}
-	return !task.IsCurrent(job) || task.ReplacedHash != ""
+	return !task.IsUpToDate(job) || task.ReplacedHash != ""
 }
 
 // publicPorts counts the job's host ports that are bound to all addresses of a node.

@@ -41,7 +41,7 @@ func addressAlerts(in Input) (out []api.Alert) {
 
 		ip := address.IP.String()
 		alert := api.Alert{ID: ID(kind, ip), Kind: kind, About: "address " + ip, Message: why.String(), Command: reason.ShowAddresses}
-		if address.Off {
+		if address.Disabled {
 			alert.Command = fmt.Sprintf(reason.RunAddressAdd, ip)
 		}
 		out = append(out, alert)
@@ -53,7 +53,7 @@ func addressAlerts(in Input) (out []api.Alert) {
 // not held at all. Otherwise the reason is nil.
 func addressFault(in Input, address *record.Address) (api.AlertKind, *reason.Reason) {
 	ip := address.IP.String()
-	if address.Off {
+	if address.Disabled {
 		return api.AlertAddressUnheld, reason.New(reason.AddressDisabled, ip)
 	}
 
@@ -68,7 +68,7 @@ func addressFault(in Input, address *record.Address) (api.AlertKind, *reason.Rea
 	if holders := longTermHolders(in, ip); len(holders) > 1 {
 		return api.AlertAddressConflict, reason.New(reason.AddressHeldBySeveral, ip, formatNames(holders))
 	}
-	if !held && hasLasted(in.World, address.Added(), addressGrace) {
+	if !held && hasLasted(in.World, address.AddedAt(), addressGrace) {
 		return api.AlertAddressUnheld, reason.New(reason.AddressUnheld, ip)
 	}
 	return "", nil
@@ -79,7 +79,7 @@ func addressFault(in Input, address *record.Address) (api.AlertKind, *reason.Rea
 func isAddressHeld(in Input, ip string) bool {
 	for id, report := range in.Reports {
 		node := in.World.Node(id)
-		if !node.Alive && hasLasted(in.World, node.Since, addressGrace) {
+		if !node.Alive && hasLasted(in.World, node.AliveChangedAt, addressGrace) {
 			continue // the node has been down for too long
 		}
 
@@ -103,7 +103,7 @@ func longTermHolders(in Input, ip string) (names []string) {
 		}
 
 		// Skip a node that has just returned, because its report may predate its outage.
-		stable := hasLasted(w, node.Since, holdersGrace) && hasLasted(w, node.Contact.ActingSince, holdersGrace)
+		stable := hasLasted(w, node.AliveChangedAt, holdersGrace) && hasLasted(w, node.Contact.ActingSince, holdersGrace)
 		if !stable {
 			continue
 		}

@@ -24,7 +24,7 @@ func NodeAlarms(w *world.World, node *world.Node) (out []Alarm) {
 	if why := diskAlarm(w, node); why != nil {
 		add(CauseDisk, why)
 	}
-	if node.Alive && node.Snap {
+	if node.Alive && node.EngineFromSnap {
 		warning := status.SnapWarning(w.NameOf(node.ID))
 		add(CauseSnap, reason.FromText(warning))
 	}
@@ -85,27 +85,27 @@ func lostStateAlarm(w *world.World, node *world.Node) *reason.Reason {
 	}
 
 	// The details of a loss are known only for the local node.
-	loss := w.Loss
+	loss := w.TableLoss
 	if loss == nil {
 		return nil
 	}
-	if loss.Damaged != "" {
-		return reason.New(reason.TableLost, w.NodeName, reason.New(reason.TableDamaged, loss.Damaged), loss.Dir)
+	if loss.DamagedFile != "" {
+		return reason.New(reason.TableLost, w.NodeName, reason.New(reason.TableDamaged, loss.DamagedFile), loss.Dir)
 	}
 	return reason.New(reason.TableLost, w.NodeName, reason.New(reason.TableMissing), loss.Dir)
 }
 
 // diskAlarm returns a warning, with advice, if the node is alive and its disk is full. Otherwise it returns nil.
 func diskAlarm(w *world.World, node *world.Node) *reason.Reason {
-	if !node.Alive || node.Shortage == "" {
+	if !node.Alive || node.DiskShortage == "" {
 		return nil
 	}
 
 	var detail *reason.Reason
-	switch node.Shortage {
+	switch node.DiskShortage {
 	case world.NoInodes:
 		detail = reason.New(reason.DiskNoInodes)
-	case world.Unwritten:
+	case world.TableUnwritable:
 		detail = reason.New(reason.DiskUnwritten)
 	default:
 		detail = reason.New(reason.DiskFreeBytes, node.DiskFree, node.DiskSize)

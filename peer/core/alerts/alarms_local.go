@@ -77,7 +77,7 @@ func quarantineAlarm(w *world.World, count int) Alarm {
 
 // hostAlarms returns alarms if this node's clock is wrong, its cluster state is full, or it cannot use a driver.
 func (l LocalObservations) hostAlarms(w *world.World) (out []Alarm) {
-	if l.ClockOff > record.ClockLimit {
+	if l.ClockOff > record.MaxClockSkew {
 		off := l.ClockOff.Round(time.Second)
 		out = append(out, Alarm{
 			Cause:  CauseClock,
@@ -119,7 +119,7 @@ func (l LocalObservations) membershipAlarms(w *world.World) (out []Alarm) {
 		out = append(out, Alarm{Cause: CauseVersions, Detail: fact.Why, fact: fact})
 	}
 
-	jobNames := slices.Collect(maps.Keys(w.Index.Unreadable))
+	jobNames := slices.Collect(maps.Keys(w.Index.UnreadableJobs))
 	unreadable := UnreadableJobs{Jobs: formatNames(jobNames)}
 	for _, why := range status.UnreadableJobs(w) {
 		out = append(out, Alarm{Cause: CauseUnreadable, Detail: node + " " + why, fact: unreadable})

@@ -29,10 +29,10 @@ func TestEachAlarmHasAnAlert(t *testing.T) {
 	}{
 		alerts.CauseClock:       {0, func(n *node) { n.local.ClockOff = time.Hour }},
 		alerts.CauseClone:       {0, func(n *node) { n.w.Clones = []members.Member{{ID: string(n.ID)}} }},
-		alerts.CauseDisk:        {0, func(n *node) { n.Shortage = world.NoBytes }},
+		alerts.CauseDisk:        {0, func(n *node) { n.DiskShortage = world.NoBytes }},
 		alerts.CauseDriver:      {0, func(n *node) { n.LostDrivers = map[string]time.Time{"docker": n.w.Now} }},
 		alerts.CauseOtherSecret: {time.Minute, func(n *node) { n.local.OtherSecret = true }},
-		alerts.CauseSnap:        {0, func(n *node) { n.Snap = true }},
+		alerts.CauseSnap:        {0, func(n *node) { n.EngineFromSnap = true }},
 		alerts.CauseTableFull:   {0, func(n *node) { n.local.TableFullSince = n.w.Now }},
 		alerts.CauseTableLost:   {0, func(n *node) { n.w.Nodes[idOf("a2")].TableLost = true }},
 		alerts.CauseVersions:    {0, func(n *node) { n.local.Conflicts = make([]members.VersionConflict, 2) }},
@@ -52,7 +52,7 @@ func TestEachAlarmHasAnAlert(t *testing.T) {
 			n.local.Services = []alerts.Service{{Name: "db", ListenErrors: []string{"taken"}, HasInternalErrors: true}}
 		}},
 		alerts.CauseUnreadable: {10 * time.Minute, func(n *node) {
-			n.w.Index.Unreadable = map[string]index.UnreadableJob{"web": {}}
+			n.w.Index.UnreadableJobs = map[string]index.UnreadableJob{"web": {}}
 		}},
 	}
 	for cause := range alerts.Causes {
@@ -68,7 +68,7 @@ func TestEachAlarmHasAnAlert(t *testing.T) {
 		if got := alerts.Alarms(w, n.local); len(got) == 0 || got[0].Cause != cause {
 			t.Errorf("%s: the alarms are %+v, want cause %d", want, got, cause)
 		}
-		in.Reports[w.Self] = alerts.CarryOver(nil, append(n.local.Conditions(w), n.report...), w.Now)
+		in.Reports[w.Self] = alerts.PrepareConditions(nil, append(n.local.Conditions(w), n.report...), w.Now)
 		w.Now = w.Now.Add(tt.grace - time.Second)
 		if got := alerts.List(in); tt.grace > 0 && len(got) > 0 {
 			t.Errorf("%s: got %+v, want no alert before %s", want, got, tt.grace)
@@ -92,7 +92,7 @@ func TestRefusedConnections(t *testing.T) {
 			w := c.World(c.Now)
 			s := alerts.Service{Name: "app", Refusal: nodetest.SecretOutput, RefusedAt: c.Now.Add(-lastRefusal)}
 			found := alerts.LocalObservations{Services: []alerts.Service{s}}.Conditions(w)
-			c.Reports[w.Self] = alerts.CarryOver(c.Reports[w.Self], found, c.Now)
+			c.Reports[w.Self] = alerts.PrepareConditions(c.Reports[w.Self], found, c.Now)
 		}
 	}
 	pass(8*time.Minute, 0)

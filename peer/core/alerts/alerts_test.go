@@ -70,7 +70,7 @@ func BenchmarkAlerts5000(b *testing.B) {
 				w := f.World(f.Now)
 				links.Observe(w, func(api.NodeID) bool { return true })
 				alerts.MixedVersionsSince(w, time.Time{})
-				alerts.ImagesToSearch(w, "fake")
+				alerts.ImagesToCheck(w, "fake")
 				in.World = f.World(f.Now)
 				in.Previous = history.List(in)
 			}

@@ -13,16 +13,16 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
-// Uncopied lists the anonymous volumes on this node that a user may wrongly assume to have copies. They belong to tasks
+// UncopiedAnonymousVolumes lists the anonymous volumes on this node that a user may wrongly assume to have copies. They belong to tasks
 // whose named volumes are, or should be, copied to other nodes. The caller reports the ones that contain files.
-func Uncopied(w *world.World) (all []UncopiedData) {
+func UncopiedAnonymousVolumes(w *world.World) (all []UncopiedData) {
 	for _, slot := range policy.Anonymous(w).SlotsOn(w.Self) {
-		job := w.Job(slot.Job).ForSlot(slot.Slot)
+		job := w.Job(slot.Job).VersionForSlot(slot.Slot)
 		if !wantsCopies(w, job, slot) {
 			continue
 		}
 
-		for _, volume := range w.AnonymousOf(job, slot).Volumes {
+		for _, volume := range w.MountedAnonymous(job, slot).Volumes {
 			if volume.Name != "" {
 				all = append(all, UncopiedData{Volume: volume.Name, Job: slot.Job, Slot: slot.Slot, Path: volume.Path})
 			}
@@ -39,7 +39,7 @@ func wantsCopies(w *world.World, job *record.Job, slot record.SlotKey) bool {
 
 	for _, volume := range job.Spec.WrittenVolumes() {
 		name := volume.For(slot.Slot).Source
-		if policy.Replicas(w).Wanted(name) > 0 {
+		if policy.Replicas(w).WantedCopies(name) > 0 {
 			return true
 		}
 	}
@@ -104,8 +104,8 @@ func isStillUncopied(w *world.World, reporter api.NodeID, data UncopiedData) boo
 	}
 
 	slot := job.Slot(data.Slot)
-	set := w.AnonymousOf(job, slot)
-	volume, _ := set.At(data.Path) // a missing volume has an empty name
+	set := w.MountedAnonymous(job, slot)
+	volume, _ := set.VolumeAt(data.Path) // a missing volume has an empty name
 	if volume.Name != data.Volume || set.Node != reporter {
 		return false // the task now uses another volume
 	}

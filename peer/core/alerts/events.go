@@ -111,7 +111,7 @@ func hasFailed(w *world.World, job *record.Job, task *record.Assignment) bool {
 	// An unfinished task that runs at most once counts as failed if its node is lost.
 	inCurrentRun := task.Key.Incarnation == job.Incarnation()
 	if inCurrentRun && job.Lifecycle().AtMostOnce && !task.State.Final() {
-		return w.Condition(job, task.Key) == world.Spent
+		return w.Condition(job, task.Key) == world.WillNotRun
 	}
 
 	if task.State == api.Complete {
@@ -141,7 +141,7 @@ func earlierRunsUnlessComplete(w *world.World, job *record.Job) []record.Earlier
 
 // allTasksComplete reports whether every wanted task of the job's current run has completed.
 func allTasksComplete(w *world.World, job *record.Job) bool {
-	for i := range w.Wanted(job) {
+	for i := range w.DesiredSlots(job) {
 		task := w.AssignmentOf(job.Slot(i))
 		if task == nil || task.State != api.Complete {
 			return false
@@ -153,7 +153,7 @@ func allTasksComplete(w *world.World, job *record.Job) bool {
 // hasSucceeded reports whether an earlier run had tasks and all of them completed.
 func hasSucceeded(run record.EarlierRun) bool {
 	for _, task := range run.Tasks {
-		if task.Ended.State != api.Complete {
+		if task.FinalState.State != api.Complete {
 			return false
 		}
 	}
@@ -163,7 +163,7 @@ func hasSucceeded(run record.EarlierRun) bool {
 // failedTask returns a failed task from the job's most recent failed run. It returns nil if no run has failed or a later run has succeeded.
 func failedTask(w *world.World, job *record.Job) *record.Assignment {
 	// Search the current run.
-	for i := range w.Wanted(job) {
+	for i := range w.DesiredSlots(job) {
 		task := w.AssignmentOf(job.Slot(i))
 		if task != nil && hasFailed(w, job, task) {
 			return task
@@ -176,7 +176,7 @@ func failedTask(w *world.World, job *record.Job) *record.Assignment {
 			return nil
 		}
 		for i := range run.Tasks {
-			task := &run.Tasks[i].Ended
+			task := &run.Tasks[i].FinalState
 			if hasFailed(w, job, task) {
 				return task
 			}
@@ -218,14 +218,14 @@ func missedRunAlert(w *world.World, job *record.Job) (api.Alert, time.Time) {
 	}
 
 	cutoff := w.Now.Add(-runGrace)
-	overdue := !job.Due.IsZero() && job.Due.Before(cutoff)
+	overdue := !job.NextRunAt.IsZero() && job.NextRunAt.Before(cutoff)
 	if overdue && w.Clock.Usable() {
-		due := job.Schedule.Last(job.Due, cutoff)
+		due := job.Schedule.Last(job.NextRunAt, cutoff)
 		message := describeOverdueRun(w, job, due)
-		return newJobAlert(api.AlertRunMissed, job, job.Due, message, reason.RunInspect), due
+		return newJobAlert(api.AlertRunMissed, job, job.NextRunAt, message, reason.RunInspect), due
 	}
 
-	if skipped := job.Timer.Skipped; !skipped.IsZero() {
+	if skipped := job.Timer.LastSkipped; !skipped.IsZero() {
 		message := reason.New(reason.RunOverlaps, job.Spec.Name, timestamp(skipped))
 		return newJobAlert(api.AlertRunMissed, job, skipped, message, reason.RunTasks), skipped
 	}

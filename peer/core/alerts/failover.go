@@ -22,7 +22,7 @@ func failoverEvents(w *world.World) (out []Event) {
 		}
 
 		failover := primary.Failover
-		if failover.Agreed == 0 {
+		if failover.VotesInFavor == 0 {
 			continue // no quorum voted for the failover, so it was not automatic
 		}
 		former := w.Index.Volume(record.VolumeKey{Name: name, Engine: failover.Engine})

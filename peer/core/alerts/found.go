@@ -31,7 +31,7 @@ func shouldBeEmptyOn(w *world.World, name, engine string) bool {
 	if engine == "" || primary == nil {
 		return false
 	}
-	if primary.Shared || primary.MigrateTo != "" {
+	if primary.OnNetworkStorage || primary.MigrateTo != "" {
 		return false // a shared or migrating volume may have data on several engines
 	}
 
@@ -83,7 +83,7 @@ func findings(in Input) map[string][]finding {
 
 // isUnexpectedData reports whether no record of this cluster accounts for the data found on the engine.
 func isUnexpectedData(w *world.World, data FoundData, engine string) bool {
-	if !shouldBeEmptyOn(w, data.Volume, engine) || w.Index.OnEachNode(data.Volume) {
+	if !shouldBeEmptyOn(w, data.Volume, engine) || w.Index.IsMountedByGlobalJob(data.Volume) {
 		return false
 	}
 	isKnownCopy := data.Replica && w.Index.HasReplica(data.Volume, engine)
@@ -114,7 +114,7 @@ func foundDataEvents(in Input) (out []Event) {
 			alert.Since = found.since
 
 			// Compare ages only while a restored cluster is still waiting for the data. Later, the volume in use may be the newest.
-			awaitsData := w.PrimaryOf(name).Awaited()
+			awaitsData := w.PrimaryOf(name).AwaitsRestore()
 			if awaitsData && len(all) > 1 {
 				alert.Message = withAgeRank(w, all, i, alert.Message)
 			}
@@ -157,7 +157,7 @@ func NodeWithNewerData(in Input, name, engine string) string {
 // someNodeStillSearches reports whether a node without a finding joined so recently that it may not have searched its volumes yet.
 func someNodeStillSearches(w *world.World, all []finding) bool {
 	for _, node := range w.Nodes {
-		justJoined := node.Up() && !hasLasted(w, node.Since, redetectTime)
+		justJoined := node.Up() && !hasLasted(w, node.AliveChangedAt, redetectTime)
 		if justJoined && findingOn(all, node.Engine()) == nil {
 			return true
 		}
@@ -228,7 +228,7 @@ func foundDataAlert(w *world.World, node *world.Node, found bidding.FoundVolume)
 	summary := reason.New(code, alert.Node, name, found.Age())
 
 	primary := w.PrimaryOf(name)
-	if primary.Awaited() { // the cluster was restored from a backup, and still needs this data
+	if primary.AwaitsRestore() { // the cluster was restored from a backup, and still needs this data
 		alert.Message = reason.New(reason.FoundAwaited, summary, primary.NodeName).String()
 		alert.Command = fmt.Sprintf(reason.RunVolumeCreate, name, nodeArgument(w, node))
 		return alert

@@ -13,9 +13,9 @@ import (
 
 // One node searches the cluster and the registries for images, and reports a [MissingImage] for each that it finds nowhere.
 
-// ImagesToSearch returns the images whose availability this node should check. An image maps to true if some job allows
+// ImagesToCheck returns the images whose availability this node should check. An image maps to true if some job allows
 // pulling it. The result is nil if another node does the checking for the driver.
-func ImagesToSearch(w *world.World, driver string) (mayPull map[string]bool) {
+func ImagesToCheck(w *world.World, driver string) (mayPull map[string]bool) {
 	if !shouldCheckImages(w, driver) {
 		return nil
 	}
@@ -42,7 +42,7 @@ func shouldCheckImages(w *world.World, driver string) bool {
 		if id >= w.Self {
 			continue
 		}
-		if node.Coordinates() && node.Version == self.Version && node.HasDriver(driver) {
+		if node.MayCoordinate() && node.Version == self.Version && node.HasDriver(driver) {
 			return false
 		}
 	}
@@ -61,7 +61,7 @@ func needsImages(w *world.World, job *record.Job) bool {
 		return true
 	}
 
-	for i := range w.Wanted(job) {
+	for i := range w.DesiredSlots(job) {
 		if needsNewTask(w, job, job.Slot(i)) {
 			return true
 		}
@@ -71,7 +71,7 @@ func needsImages(w *world.World, job *record.Job) bool {
 
 // runsCurrentVersion reports whether a task of the job's current version is running on a live node.
 func runsCurrentVersion(w *world.World, job *record.Job) bool {
-	for i := range w.Wanted(job) {
+	for i := range w.DesiredSlots(job) {
 		task := w.AssignmentOf(job.Slot(i))
 		if task == nil || task.State != api.Running {
 			continue
@@ -89,7 +89,7 @@ func needsNewTask(w *world.World, job *record.Job, slot record.SlotKey) bool {
 	if task == nil {
 		return hasLasted(w, job.UpdatedAt, placeGrace)
 	}
-	if task.State == api.Complete || w.Condition(job, slot) == world.Spent {
+	if task.State == api.Complete || w.Condition(job, slot) == world.WillNotRun {
 		return false // the task will not be started again
 	}
 

@@ -13,10 +13,10 @@ import (
 // beginRun lets the next run of app begin, or be skipped.
 func beginRun(c *nodetest.Watched, skip bool) {
 	j := c.Table.Job("app")
-	c.Now = j.Due
-	c.Write(change.Of(action.BeginRun{Job: "app", ETag: j.ETag, Due: j.Due, Skip: skip}))
-	if runs := c.Table.Job("app").Incarnation(); !skip && runs != j.Due.UnixMilli() {
-		c.T.Fatalf("the run of %s has not begun", j.Due)
+	c.Now = j.NextRunAt
+	c.Write(change.Of(action.BeginRun{Job: "app", ETag: j.ETag, Due: j.NextRunAt, Skip: skip}))
+	if runs := c.Table.Job("app").Incarnation(); !skip && runs != j.NextRunAt.UnixMilli() {
+		c.T.Fatalf("the run of %s has not begun", j.NextRunAt)
 	}
 }
 

@@ -96,14 +96,14 @@ func gossipAlerts(w *world.World, node *world.Node, alarms []Alarm) (out []api.A
 		return out
 	}
 
-	if node.Fault != "" || len(node.LostDrivers) > 0 {
+	if node.DriverErrors != "" || len(node.LostDrivers) > 0 {
 		out = append(out, engineDownAlert(w, node))
 	}
 
 	starting := node.Up() && node.State == world.StateStarting
-	if starting && hasLasted(w, node.Since, startGrace) {
+	if starting && hasLasted(w, node.AliveChangedAt, startGrace) {
 		alert := newGossipAlert(w, node, api.AlertNodeNotReady, reason.New(reason.StaysUnready, name))
-		alert.Since = node.Since
+		alert.Since = node.AliveChangedAt
 		out = append(out, alert)
 	}
 	return out
@@ -120,7 +120,7 @@ func newGossipAlert(w *world.World, node *world.Node, kind api.AlertKind, messag
 // engineDownAlert builds the alert for a node that reports a driver fault or has lost drivers.
 func engineDownAlert(w *world.World, node *world.Node) api.Alert {
 	lostDrivers := slices.Sorted(maps.Keys(node.LostDrivers))
-	fault := node.Fault
+	fault := node.DriverErrors
 	if fault == "" {
 		fault = strings.Join(lostDrivers, ", ")
 	}

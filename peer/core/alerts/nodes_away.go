@@ -21,7 +21,7 @@ func isUnreachable(in Input, n *world.Node) bool {
 // Ready returns a NotReady error if this node does not know enough yet to list alerts. A node that has just started may not have heard from
 // all members, and cannot tell whether they are down.
 func Ready(w *world.World) error {
-	if err := w.Ready(); err != nil {
+	if err := w.CheckReady(); err != nil {
 		return err
 	}
 
@@ -168,7 +168,7 @@ func (unreachable blockedWorkByNode) collectBlockedWork(w *world.World) {
 	for _, job := range w.CurrentJobs() {
 		unreachable.noteAwarder(w, job)
 
-		for i := range w.Wanted(job) {
+		for i := range w.DesiredSlots(job) {
 			slot := job.Slot(i)
 			task := w.AssignmentOf(slot)
 			if task == nil || task.State.Final() {
@@ -208,7 +208,7 @@ func appendUnlessLast(names []string, name string) []string {
 // noteAwarder records that an unreachable node is needed because it is the only node that may start the job's scheduled runs. It does not
 // overwrite a reason that is already recorded.
 func (unreachable blockedWorkByNode) noteAwarder(w *world.World, job *record.Job) {
-	if job.Due.IsZero() || !lacksAwarder(w, job) {
+	if job.NextRunAt.IsZero() || !lacksAwarder(w, job) {
 		return
 	}
 	if blocked := unreachable[job.Awarder.Node]; blocked != nil && blocked.whyNeeded == nil {

@@ -49,7 +49,7 @@ func TestEachCrashAlertsUntilItIsDismissed(t *testing.T) {
 
 func TestFailedReloadAlerts(t *testing.T) {
 	h := newHomes("a1", "a2")
-	h.reports[idOf("a2")] = alerts.CarryOver(nil, []alerts.Condition{{Fact: alerts.FailedReload{}}}, h.now)
+	h.reports[idOf("a2")] = alerts.PrepareConditions(nil, []alerts.Condition{{Fact: alerts.FailedReload{}}}, h.now)
 	if got := alerts.List(h.input()); len(got) != 1 || got[0].Kind != "reload_failed" || got[0].Node != "a2" {
 		t.Errorf("got %v, want only reload_failed of a2", got)
 	}

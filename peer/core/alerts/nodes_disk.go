@@ -81,7 +81,7 @@ func diskAlerts(w *world.World, node *world.Node, alarms []Alarm, report []Condi
 
 // fullDiskAlert builds the alert for a node whose gossip says that its data disk is full.
 func fullDiskAlert(w *world.World, node *world.Node) api.Alert {
-	space := describeFreeSpace(node.DiskFree, node.DiskSize, node.Shortage)
+	space := describeFreeSpace(node.DiskFree, node.DiskSize, node.DiskShortage)
 	return newDiskAlert(w, node, DataDisk, reason.New(reason.DataDiskFull, w.NameOf(node.ID), space))
 }
 

@@ -78,8 +78,8 @@ func largestUsers(sample world.MemorySample, capacity api.Bytes, listing action.
 	usage := map[string]api.Bytes{}
 
 	// Mention other programs only if they cut into the capacity for tasks, but then show all that they use.
-	if sample.Other(capacity) > 0 {
-		usage["programs outside orch"] = sample.Other(sample.Total)
+	if sample.UsedOutside(capacity) > 0 {
+		usage["programs outside orch"] = sample.UsedOutside(sample.Total)
 	}
 	for _, container := range listing.Containers {
 		if used := sample.Tasks[container.ID]; used > 0 {

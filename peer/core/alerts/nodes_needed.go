@@ -38,7 +38,7 @@ func whyNeeded(in Input, node *world.Node) *reason.Reason {
 // unreachableBehind returns the names of the unreachable members that used the relay. Drained members are left out.
 func unreachableBehind(w *world.World, relay *world.Node) (names []string) {
 	for id, node := range w.Nodes {
-		if node.Via != relay.ID || !node.IsMember() {
+		if node.Relay != relay.ID || !node.IsMember() {
 			continue
 		}
 		if !node.Alive && !isDrained(node) {
@@ -108,5 +108,5 @@ func couldRun(w *world.World, node *world.Node, job *record.Job, slot record.Slo
 	if isDrained(node) || node.Cordoned() {
 		return false
 	}
-	return w.WhyConstraintUnmet(job, node) == nil && w.LacksReplicas(job, slot, node.ID) == nil
+	return w.WhyConstraintUnmet(job, node) == nil && w.WhyCopiesExcludeNode(job, slot, node.ID) == nil
 }

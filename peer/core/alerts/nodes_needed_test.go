@@ -27,7 +27,7 @@ func TestWhichDrainedNodeIsOffOnPurpose(t *testing.T) {
 		}, "domains and ingress ports are unavailable"},
 		"a relay": {func(in alerts.Input, n *world.Node) {
 			home := in.World.Nodes[nodetest.ID("n3")]
-			home.Alive, home.Via = false, n.ID
+			home.Alive, home.Relay = false, n.ID
 		}, "was the relay to n3"},
 	} {
 		c := newShop(t)

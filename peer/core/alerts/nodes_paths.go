@@ -11,7 +11,7 @@ import (
 // NarrowPaths returns a condition for each member whose network path to this node drops large packets.
 func NarrowPaths(w *world.World) (out []Condition) {
 	for id, n := range w.Nodes {
-		if n.IsMember() && n.PathNarrow {
+		if n.IsMember() && n.DropsLargePackets {
 			out = append(out, Condition{Fact: NarrowPath{id}})
 		}
 	}

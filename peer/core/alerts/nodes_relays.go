@@ -27,9 +27,9 @@ const (
 	routesSettle    = 30 * time.Second // how long members and routes have to stay as they are before an alert about a relay begins or ends
 )
 
-// Routes tells the other nodes how this node reaches them, so that they can detect a relay that is a single point of
+// RouteConditions tells the other nodes how this node reaches them, so that they can detect a relay that is a single point of
 // failure. It returns the lists of [routeLists] as conditions, or nil if this node uses no relay.
-func Routes(w *world.World) (out []Condition) {
+func RouteConditions(w *world.World) (out []Condition) {
 	lists := routeLists(w)
 	if len(lists[listRelayed]) == 0 {
 		return nil
@@ -56,9 +56,9 @@ func routeLists(w *world.World) map[string][]string {
 			continue // a broken link has its own alert
 		}
 
-		if node.Via != "" {
+		if node.Relay != "" {
 			lists[listRelayed] = append(lists[listRelayed], id.Short())
-			lists[listRelays] = append(lists[listRelays], node.Via.Short())
+			lists[listRelays] = append(lists[listRelays], node.Relay.Short())
 		} else if node.Contact.Seen && !node.Undialable {
 			lists[listDialable] = append(lists[listDialable], id.Short())
 		}
@@ -171,7 +171,7 @@ func routesSettled(in Input) bool {
 		if node.PresenceAt(now, noFailoverDelay) == world.Unknown {
 			return false // the member is restarting
 		}
-		if now.Sub(node.Since) < routesSettle {
+		if now.Sub(node.AliveChangedAt) < routesSettle {
 			return false // the member has just come up or gone down
 		}
 

@@ -45,14 +45,14 @@ func newHomes(names ...string) *homes {
 
 func (h *homes) join(name string) {
 	id := idOf(name)
-	h.nodes[id] = &world.Node{ID: id, Name: name, Member: true, Alive: true, Since: h.now, Contact: world.Contact{Seen: true}}
+	h.nodes[id] = &world.Node{ID: id, Name: name, Member: true, Alive: true, AliveChangedAt: h.now, Contact: world.Contact{Seen: true}}
 	h.index.Members[id] = &record.Member{ID: id, Name: name, Stamp: gossip.Stamp{Major: uint64(h.now.UnixMilli())}}
 }
 
 // set lets a node come or go. One that goes is waited for as long as goodbye says.
 func (h *homes) set(name string, alive bool, goodbye time.Duration) {
 	n := h.nodes[idOf(name)]
-	n.Alive, n.Since, n.AbsentSince, n.UnknownUntil = alive, h.now, h.now, h.now.Add(goodbye)
+	n.Alive, n.AliveChangedAt, n.AbsentSince, n.UnknownUntil = alive, h.now, h.now, h.now.Add(goodbye)
 }
 
 func (h *homes) worldOf(self *world.Node) *world.World {
@@ -61,7 +61,7 @@ func (h *homes) worldOf(self *world.Node) *world.World {
 		n := *known
 		n.Undialable = n.Name[0] != 'v' && n.Name[0] != self.Name[0] || n.Name == h.silent
 		if n.Undialable && n.Name[0] != 'v' && self.Name[0] != 'v' {
-			n.Via = idOf(h.via)
+			n.Relay = idOf(h.via)
 		}
 		w.Nodes[id] = &n
 	}
@@ -77,7 +77,7 @@ func (h *homes) pass(d time.Duration) (seen []string) {
 	for end := h.now.Add(d); h.now.Before(end); h.now = h.now.Add(5 * time.Second) {
 		for id, n := range h.nodes {
 			if n.Alive {
-				h.reports[id] = alerts.CarryOver(h.reports[id], alerts.Routes(h.worldOf(n)), h.now)
+				h.reports[id] = alerts.PrepareConditions(h.reports[id], alerts.RouteConditions(h.worldOf(n)), h.now)
 			}
 		}
 		h.list = slices.DeleteFunc(alerts.List(h.input()), func(a api.Alert) bool { return a.Kind != api.AlertOnlyRelay })
@@ -173,8 +173,8 @@ func TestRoutesOfALargeClusterFitAReport(t *testing.T) {
 	for i := range 1000 {
 		h.join(fmt.Sprintf("%c%07d", "ab"[i%2], i))
 	}
-	found := alerts.Routes(h.worldOf(h.nodes[idOf("a1")]))
-	if kept := alerts.CarryOver(nil, found, h.now); len(found) != 22 || !slices.EqualFunc(found, kept, alerts.Same) {
+	found := alerts.RouteConditions(h.worldOf(h.nodes[idOf("a1")]))
+	if kept := alerts.PrepareConditions(nil, found, h.now); len(found) != 22 || !slices.EqualFunc(found, kept, alerts.Same) {
 		t.Errorf("got %d conditions, of which a report has %d or cuts some; want 22, all of them whole", len(found), len(kept))
 	}
 }

@@ -166,7 +166,7 @@ func whyDown(w *world.World, job *record.Job) *reason.Reason {
 	}
 
 	var firstReason *reason.Reason
-	for i := range w.Wanted(job) {
+	for i := range w.DesiredSlots(job) {
 		slot := job.Slot(i)
 		task := w.AssignmentOf(slot)
 		if task != nil && exitedNormally(job, task) {
@@ -188,7 +188,7 @@ func whyDown(w *world.World, job *record.Job) *reason.Reason {
 // because many tasks are only clients.
 func whyUnready(w *world.World, job *record.Job, slot record.SlotKey) *reason.Reason {
 	// The previous instance keeps serving while it is being replaced.
-	if previous := w.Earlier(job, slot); previous != nil && w.Node(previous.Node).Up() {
+	if previous := w.RunningOldInstance(job, slot); previous != nil && w.Node(previous.Node).Up() {
 		return nil
 	}
 
@@ -212,7 +212,7 @@ func whyUnready(w *world.World, job *record.Job, slot record.SlotKey) *reason.Re
 // time if the records do not show that. This estimate lets an outage alert survive a restart of the agent.
 func startingSince(w *world.World, job *record.Job) time.Time {
 	var since time.Time
-	for i := range w.Wanted(job) {
+	for i := range w.DesiredSlots(job) {
 		task := w.AssignmentOf(job.Slot(i))
 		if task == nil || !isStarting(w, task) {
 			return w.Now

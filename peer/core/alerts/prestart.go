@@ -44,7 +44,7 @@ func preStartAlerts(w *world.World) (out []api.Alert) {
 func latestPreStartSteps(w *world.World) map[*record.Job]*record.Job {
 	steps := map[*record.Job]*record.Job{}
 	for _, step := range w.Index.Jobs {
-		service := w.Index.StoppedFor(step)
+		service := w.Index.ServiceStoppedFor(step)
 		if service == nil {
 			continue
 		}

@@ -60,7 +60,7 @@ func serviceReservations(w *world.World) map[api.NodeID]api.Resources {
 		for _, task := range w.Index.Slots[name] {
 			if isLiveTask(w, task) {
 				node := task.Owner()
-				reserved[node] = reserved[node].Add(job.SpecFor(task).Resources)
+				reserved[node] = reserved[node].Add(job.SpecOfTask(task).Resources)
 			}
 		}
 	}
@@ -124,14 +124,14 @@ func isAboutUnplacedBatchJob(w *world.World, alert api.Alert) bool {
 
 // preemptionAlerts returns an alert for the job's first task that keeps being preempted, or nil if there is none.
 func preemptionAlerts(w *world.World, job *record.Job) []api.Alert {
-	for i := range w.Wanted(job) {
+	for i := range w.DesiredSlots(job) {
 		task := w.AssignmentOf(job.Slot(i))
-		if task == nil || task.State == api.Complete || task.Preemptions.Recent(w.Now) < minPreemptions {
+		if task == nil || task.State == api.Complete || task.Preemptions.RecentCount(w.Now) < minPreemptions {
 			continue
 		}
 
 		series := task.Preemptions
-		message := reason.New(reason.OftenPreempted, task.Key, series.Count, series.For)
+		message := reason.New(reason.OftenPreempted, task.Key, series.Count, series.ByJob)
 		alert := newJobAlert(api.AlertTaskPreempted, job, series.First, message, reason.RunExplain)
 		alert.Task = task.Key.String()
 		return []api.Alert{alert}

@@ -18,7 +18,7 @@ const receiverGrace = 5 * time.Minute
 // until a notification is missed.
 func receiverAlerts(w *world.World) (out []api.Alert) {
 	for _, receiver := range w.Index.SortedReceivers() {
-		if receiver.Off {
+		if receiver.Disabled {
 			continue
 		}
 		since := notifications.FailingSince(w, receiver)

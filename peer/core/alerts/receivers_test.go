@@ -19,7 +19,7 @@ func TestAlertOfAFailingReceiver(t *testing.T) {
 	testkit.Must(t, err)
 	d := record.Delivery{FailingSince: c.Now, Error: "refused",
 		Key: record.DeliveryKey{Receiver: "ntfy", Writer: core.NewWriter(nodetest.ID("n2"), "b1")}}
-	d.Stamp = d.Key.Writer.First(added.Stamp.Major)
+	d.Stamp = d.Key.Writer.FirstStamp(added.Stamp.Major)
 	failing, err := d.Record(c.Now)
 	testkit.Must(t, err)
 	c.Take(*added, failing)
@@ -34,7 +34,7 @@ func TestAlertOfAFailingReceiver(t *testing.T) {
 	if !down() {
 		t.Error("there is no alert after six minutes")
 	}
-	off, err := c.Editor().EditReceiver("ntfy", func(r *record.Receiver) { r.Off = true }, c.Now)
+	off, err := c.Editor().EditReceiver("ntfy", func(r *record.Receiver) { r.Disabled = true }, c.Now)
 	testkit.Must(t, err)
 	c.Take(*off)
 	if down() {

@@ -38,9 +38,9 @@ func NewReport(boot string, seq uint64, conditions []Condition, now time.Time) R
 	return r
 }
 
-// CarryOver prepares the faults found by the latest check for reporting: it sorts them, limits their number, and sets
+// PrepareConditions prepares the faults found by the latest check for reporting: it sorts them, limits their number, and sets
 // their start times. A fault that is also in previous keeps its start time. The previous list must be sorted.
-func CarryOver(previous, found []Condition, now time.Time) []Condition {
+func PrepareConditions(previous, found []Condition, now time.Time) []Condition {
 	out := slices.Clone(found)
 	for i := range out {
 		out[i].Fact = normalizeFact(out[i].Fact)
@@ -142,7 +142,7 @@ func (h ReceivedConditions) With(report Report, now time.Time) ReceivedCondition
 
 	h.Boot = report.Boot
 	h.seq = report.Seq
-	h.latest = CarryOver(previous, report.localConditions(now), now)
+	h.latest = PrepareConditions(previous, report.localConditions(now), now)
 	return h
 }
 

@@ -57,11 +57,11 @@ func TestManyConditionsFitOneFrame(t *testing.T) {
 	for port := range 5000 {
 		found = append(found, alerts.Condition{Fact: alerts.ClosedPort{Job: "web", Port: port, Why: strings.Repeat("<", 4000)}})
 	}
-	kept := alerts.CarryOver(nil, found, noon)
+	kept := alerts.PrepareConditions(nil, found, noon)
 	if got := kept[len(kept)-1].Fact; got != (alerts.MixedVersions{}) {
 		t.Errorf("the last condition is %T, want that the ports do not crowd out %s", got, api.AlertVersionsVary)
 	}
-	b, err := json.Marshal(alerts.NewReport("a", 1, alerts.CarryOver(nil, found[1:], noon), noon))
+	b, err := json.Marshal(alerts.NewReport("a", 1, alerts.PrepareConditions(nil, found[1:], noon), noon))
 	if err != nil || len(b) > wire.MaxFrame {
 		t.Errorf("the report has %d bytes, %v, want at most %d", len(b), err, wire.MaxFrame)
 	}

@@ -24,7 +24,7 @@ func slowRunAlerts(w *world.World, job *record.Job) []api.Alert {
 	if !job.Lifecycle().Scheduled || job.Spec.TimeLimit > 0 {
 		return nil
 	}
-	if !job.Timer.Skipped.IsZero() {
+	if !job.Timer.LastSkipped.IsZero() {
 		return nil // the skipped run already has an alert
 	}
 
@@ -47,7 +47,7 @@ func slowRunAlerts(w *world.World, job *record.Job) []api.Alert {
 
 // taskRunningFor returns the job's first task that has been running for at least the given duration, or nil.
 func taskRunningFor(w *world.World, job *record.Job, duration time.Duration) *record.Assignment {
-	for i := range w.Wanted(job) {
+	for i := range w.DesiredSlots(job) {
 		task := w.AssignmentOf(job.Slot(i))
 		if task == nil || task.State != api.Running {
 			continue
@@ -64,8 +64,8 @@ func taskRunningFor(w *world.World, job *record.Job, duration time.Duration) *re
 func longestGoodRun(w *world.World, j *record.Job) (longest time.Duration) {
 	for _, run := range earlierRunsUnlessComplete(w, j) {
 		for _, t := range run.Tasks {
-			if t.Ended.State == api.Complete && !t.Ended.StartedAt.IsZero() {
-				longest = max(longest, time.Second, t.Ended.FinishedAt.Sub(t.Ended.StartedAt))
+			if t.FinalState.State == api.Complete && !t.FinalState.StartedAt.IsZero() {
+				longest = max(longest, time.Second, t.FinalState.FinishedAt.Sub(t.FinalState.StartedAt))
 			}
 		}
 	}

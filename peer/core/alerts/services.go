@@ -77,7 +77,7 @@ func hasHealthyTask(w *world.World, name string) bool {
 		return false
 	}
 
-	for i := range w.Wanted(job) {
+	for i := range w.DesiredSlots(job) {
 		task := w.AssignmentOf(job.Slot(i))
 		if task == nil || !task.Good() {
 			continue

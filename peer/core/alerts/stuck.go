@@ -44,7 +44,7 @@ func stuckMoveAlerts(w *world.World, name string) []api.Alert {
 	if primary == nil {
 		return nil
 	}
-	slot, why := status.WhyStuck(w, primary)
+	slot, why := status.WhyVolumeMoveStuck(w, primary)
 	if why == nil {
 		return nil
 	}

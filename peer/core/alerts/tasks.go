@@ -31,7 +31,7 @@ func jobTaskAlerts(in Input, job *record.Job, queue *batchQueue) (out []api.Aler
 	}
 
 	affected := map[api.AlertKind]int{}
-	for i := range w.Wanted(job) {
+	for i := range w.DesiredSlots(job) {
 		slot := job.Slot(i)
 		problem := problemToReport(w, job, slot, queue)
 		if problem == nil {
@@ -60,7 +60,7 @@ func lacksEligibleNode(w *world.World, job *record.Job) bool {
 	if !job.Lifecycle().Global {
 		return false
 	}
-	for range w.Wanted(job) {
+	for range w.DesiredSlots(job) {
 		return false // any slot proves that a node is eligible, since a global job has one per eligible node
 	}
 	return hasLasted(w, job.UpdatedAt, placeGrace)
@@ -169,7 +169,7 @@ func isGone(w *world.World, task *record.Assignment) bool {
 // earlierVersionServes reports whether the slot is still served by an instance of a different job version, as during an update. An earlier
 // instance of the same version, as after a move, does not count, because it is no better than the latest attempt.
 func earlierVersionServes(w *world.World, job *record.Job, slot record.SlotKey) bool {
-	previous := w.Earlier(job, slot)
+	previous := w.RunningOldInstance(job, slot)
 	return previous != nil && previous.Hash != job.HashFor(slot.Slot)
 }
 
@@ -182,7 +182,7 @@ func isOnUnresponsiveEngine(w *world.World, job *record.Job, task *record.Assign
 
 // problemOfRunning returns a problem if a running task is unhealthy, stays paused, or does not listen on a required port.
 func problemOfRunning(w *world.World, job *record.Job, task *record.Assignment) *taskProblem {
-	changedAt := w.Changed(task.Key)
+	changedAt := w.SlotChangedAt(task.Key)
 	if task.Health == runtime.Unhealthy {
 		return &taskProblem{kind: api.AlertTaskUnhealthy, since: changedAt}
 	}
@@ -215,7 +215,7 @@ func closedIngressPort(job *record.Job, task *record.Assignment) *api.Port {
 	// A port that an update is waiting for is always required.
 	requiredPort := task.MissingPort(&job.Spec)
 	for i, port := range job.Spec.Ports {
-		if port.Ingress() && record.TargetOf(port) == requiredPort {
+		if port.Ingress() && record.ContainerPortOf(port) == requiredPort {
 			return &job.Spec.Ports[i]
 		}
 	}
@@ -228,7 +228,7 @@ func closedIngressPort(job *record.Job, task *record.Assignment) *api.Port {
 		}
 
 		openPorts := record.ParsePorts(task.OpenPorts)
-		if slices.Contains(openPorts, record.TargetOf(port)) {
+		if slices.Contains(openPorts, record.ContainerPortOf(port)) {
 			return nil
 		}
 		if firstClosed == nil {
@@ -240,7 +240,7 @@ func closedIngressPort(job *record.Job, task *record.Assignment) *api.Port {
 
 // isCrashing reports whether the task is in a crash loop.
 func isCrashing(w *world.World, job *record.Job, task *record.Assignment) bool {
-	if !task.IsCurrent(job) {
+	if !task.IsUpToDate(job) {
 		return false
 	}
 	if task.State == api.Stopping || task.State == api.Stopped {
@@ -287,7 +287,7 @@ func recoveryTime(crashes record.Crashes) time.Duration {
 
 // crashesOccasionally reports whether the task crashes several times a day while running steadily in between.
 func crashesOccasionally(w *world.World, job *record.Job, task *record.Assignment) bool {
-	if !task.IsCurrent(job) || isFinished(job, task) {
+	if !task.IsUpToDate(job) || isFinished(job, task) {
 		return false
 	}
 	if isScheduledOrAtMostOnce(job) {
@@ -309,7 +309,7 @@ func notRunningSince(w *world.World, job *record.Job, slot record.SlotKey) (sinc
 	if task == nil {
 		return unplacedSince(w, job, slot), true
 	}
-	if w.Earlier(job, slot) != nil {
+	if w.RunningOldInstance(job, slot) != nil {
 		return time.Time{}, false // the previous instance is still serving
 	}
 	if task.State.Final() {
@@ -325,7 +325,7 @@ func notRunningSince(w *world.World, job *record.Job, slot record.SlotKey) (sinc
 
 	blocked := task.AwaitsDisk() || task.AwaitsQuorum() || task.AwaitsNetwork()
 	if blocked || w.Condition(job, slot) == world.Unserved {
-		return w.Changed(slot), true
+		return w.SlotChangedAt(slot), true
 	}
 	return time.Time{}, false
 }
@@ -338,7 +338,7 @@ func unplacedSince(w *world.World, job *record.Job, slot record.SlotKey) time.Ti
 
 	// The slot of a global job cannot have been waiting for longer than its node has been up.
 	node := w.Node(w.Holders(job, slot).Nodes[0])
-	return latest(job.UpdatedAt, node.Since)
+	return latest(job.UpdatedAt, node.AliveChangedAt)
 }
 
 // waitsForOtherJob reports whether the slot is only waiting for another job: either for the task whose network it joins, or for the first

@@ -86,7 +86,7 @@ func describeUnavailableTask(in Input, job *record.Job, task *record.Assignment)
 // describeClosedPort returns a message about an ingress port or a domain for which the task does not listen, or nil.
 func describeClosedPort(job *record.Job, task *record.Assignment) *reason.Reason {
 	if port := closedIngressPort(job, task); port != nil {
-		return reason.New(reason.TaskNotListening, task.Key, record.TargetOf(*port), port.Published)
+		return reason.New(reason.TaskNotListening, task.Key, record.ContainerPortOf(*port), port.Published)
 	}
 	if domain := domainWithClosedPort(job, task); domain != nil {
 		port := cmp.Or(domain.Port, api.HTTPPort)
@@ -127,7 +127,7 @@ func withExit(message *reason.Reason, c record.Crashes) *reason.Reason {
 func describeWaiting(in Input, job *record.Job, slot record.SlotKey) (*reason.Reason, string) {
 	w := in.World
 	listTasks := fmt.Sprintf(reason.RunTasks, slot.Job)
-	if job.Lifecycle().AtMostOnce && w.Condition(job, slot) == world.Spent {
+	if job.Lifecycle().AtMostOnce && w.Condition(job, slot) == world.WillNotRun {
 		why := reason.New(reason.NotRepeated, slot.Job)
 		return reason.New(reason.TaskWaits, slot, why), listTasks
 	}
@@ -191,7 +191,7 @@ func whyNotRunning(in Input, job *record.Job, slot record.SlotKey) *reason.Reaso
 
 	// The task may be tied to nodes that are down or cannot start it yet.
 	if holders := w.AbsentHolders(job, slot); holders != nil {
-		if len(holders.Nodes) > 0 && !holders.Sidecar {
+		if len(holders.Nodes) > 0 && !holders.FollowsOtherTask {
 			return reason.New(reason.HolderUnreachable, holders.Why)
 		}
 		return holders.Why

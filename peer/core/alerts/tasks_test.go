@@ -99,7 +99,7 @@ func TestFailoverIsAnnounced(t *testing.T) {
 		c.Take(r)
 	}
 	k := primary.Table.Job("db").Slot(0)
-	for _, key := range []string{record.JobKey("db"), k.Record()} {
+	for _, key := range []string{record.JobKey("db"), k.TableKey()} {
 		r, _ := primary.Replica.Get(key)
 		c.Take(r)
 	}

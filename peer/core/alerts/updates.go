@@ -69,13 +69,13 @@ type updateProgress struct {
 // progressOfUpdate determines the progress of the job's update from its tasks on live nodes.
 func progressOfUpdate(w *world.World, job *record.Job) updateProgress {
 	progress := updateProgress{advancedAt: job.UpdatedAt}
-	for i := range w.Wanted(job) {
+	for i := range w.DesiredSlots(job) {
 		task := w.AssignmentOf(job.Slot(i))
 		if task == nil || task.State.Final() || !w.Node(task.Owner()).Up() {
 			continue
 		}
 
-		if !task.IsCurrent(job) {
+		if !task.IsUpToDate(job) {
 			if progress.firstOutdated == nil {
 				progress.firstOutdated = task
 			}

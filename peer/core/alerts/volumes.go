@@ -152,7 +152,7 @@ func damagedCopyAlerts(in Input, records []*record.Volume, required copyRequirem
 
 // copyAlertID returns the id of an alert about one copy of a volume. The id includes the copy's node.
 func copyAlertID(w *world.World, kind api.AlertKind, volume *record.Volume) string {
-	node := w.NodesWith(volume)[0]
+	node := w.NodesWithVolume(volume)[0]
 	return ID(kind, volume.Key.Name, node.Short())
 }
 
@@ -238,7 +238,7 @@ func usableCopies(w *world.World, name string) (usable []*record.Volume) {
 // primarySince returns the time since which the primary has been able to update its copies. This is the latest of its creation, its node
 // coming up, a move, and a failover.
 func primarySince(w *world.World, primary *record.Volume) time.Time {
-	since := latest(time.UnixMilli(int64(primary.Stamp.Major)), w.Node(w.NodeOfVolume(primary)).Since)
+	since := latest(time.UnixMilli(int64(primary.Stamp.Major)), w.Node(w.NodeOfVolume(primary)).AliveChangedAt)
 	for _, v := range w.Volumes(primary.Key.Name) {
 		since = latest(since, v.LeftAt) // when the tasks were moved
 	}
@@ -288,7 +288,7 @@ func replicationErrorAlert(w *world.World, primary *record.Volume, required copy
 	if task == nil {
 		return nil
 	}
-	if !slices.Contains(w.NodesWith(primary), task.Owner()) {
+	if !slices.Contains(w.NodesWithVolume(primary), task.Owner()) {
 		return nil // the error is not from the primary's node
 	}
 
@@ -327,7 +327,7 @@ func outdatedCopiesAlert(in Input, primary *record.Volume, required copyRequirem
 	}
 
 	alert := newOutdatedCopyAlert(in, firstOutdated, required)
-	primaryRunsOldVersion := !primary.Demand.OutlastsJobs()
+	primaryRunsOldVersion := !primary.CopyDemand.OutlastsJobs()
 	if primaryRunsOldVersion {
 		advice := reason.New(reason.UpgradePrimary, w.NameOf(w.NodeOfVolume(primary)))
 		alert.Message = reason.Join(alert.Message, advice.String())

@@ -56,7 +56,7 @@ func TestConditionsOnTheWire(t *testing.T) {
 		alerts.Crashed(alerts.Crash{At: noon.Add(-time.Minute), Trace: "/trace"}, noon),
 		alerts.Crashed(alerts.Crash{At: noon.Add(-time.Second), Trace: "/trace", Stuck: true}, noon),
 		alerts.DiskLow(alerts.DataDisk, world.Disk{Free: 1000 << 20, Size: 100 << 30}, nil),
-		alerts.Routes(newHomes("v1", "a1", "a2", "b1").input().World),
+		alerts.RouteConditions(newHomes("v1", "a1", "a2", "b1").input().World),
 		alerts.VersionsVary(noon.Add(-48*time.Hour), noon),
 		[]alerts.Condition{
 			dataFound("a", 7, true, noon),
@@ -88,7 +88,7 @@ func TestConditionsOnTheWire(t *testing.T) {
 			{Fact: alerts.OtherSecret{}},
 			{Fact: alerts.VersionConflict{Node: "id", Why: "too old"}},
 		})
-	sent := alerts.NewReport("a", 1, alerts.CarryOver(nil, found, noon), noon)
+	sent := alerts.NewReport("a", 1, alerts.PrepareConditions(nil, found, noon), noon)
 	var got strings.Builder
 	for _, c := range sent.Conditions {
 		testkit.Must(t, json.NewEncoder(&got).Encode(c))

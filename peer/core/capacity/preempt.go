@@ -28,13 +28,13 @@ type PreemptionRules struct {
 
 // preemptionFacts is the part of [world.World] that [PreemptionRules] use.
 type preemptionFacts interface {
-	AnonymousOf(j *record.Job, k record.SlotKey) *record.AnonymousSet
+	MountedAnonymous(j *record.Job, k record.SlotKey) *record.AnonymousSet
 	Condition(j *record.Job, k record.SlotKey) world.Condition
 	DataHolders(j *record.Job, k record.SlotKey) *world.Holders
-	Earlier(j *record.Job, k record.SlotKey) *record.OldInstance
+	RunningOldInstance(j *record.Job, k record.SlotKey) *record.OldInstance
 	Node(id api.NodeID) *world.Node
 	SidecarSlots(j *record.Job, k record.SlotKey) iter.Seq2[*record.Job, record.SlotKey]
-	Suits(n *world.Node, j *record.Job, k record.SlotKey) bool
+	IsSuitable(n *world.Node, j *record.Job, k record.SlotKey) bool
 	WhyMove(j *record.Job, a *record.Assignment) *reason.Reason
 }
 
@@ -49,7 +49,7 @@ func (r PreemptionRules) MayPreempt(j *record.Job, k record.SlotKey) bool {
 	if r.facts.Condition(j, k) == world.Served {
 		return r.facts.WhyMove(j, r.assignmentOf(k)) != nil
 	}
-	return r.facts.Earlier(j, k) == nil
+	return r.facts.RunningOldInstance(j, k) == nil
 }
 
 // Victims returns, by node, the tasks that may be stopped to free capacity for the given job. The newest tasks come first, because they
@@ -121,18 +121,18 @@ func (r PreemptionRules) groupWithSidecars(preemptible []*record.Assignment) map
 // NodeByPreempting finds a node on which a running task's replacement would fit only if other tasks were stopped. It
 // returns "" if there is none. It needs Index.Reserved, so it does not work on a snapshot of the cluster state.
 func (r PreemptionRules) NodeByPreempting(job *record.Job, task *record.Assignment) api.NodeID {
-	need := job.ForSlot(task.Key.Slot).Spec.Resources
+	need := job.VersionForSlot(task.Key.Slot).Spec.Resources
 	victims := r.Victims(&job.Spec)
 	for _, id := range slices.Sorted(maps.Keys(victims)) {
 		node := r.facts.Node(id)
-		if !r.facts.Suits(node, job, task.Key) {
+		if !r.facts.IsSuitable(node, job, task.Key) {
 			continue
 		}
 
 		free := node.Capacity.Sub(r.index.Reserved[id].Resources)
 		if id == task.Owner() {
 			// The replaced task frees its own resources.
-			free = free.Add(job.SpecFor(task).Resources)
+			free = free.Add(job.SpecOfTask(task).Resources)
 		}
 		if need.Fits(free) {
 			continue // no preemption is needed here
@@ -192,12 +192,12 @@ func (r PreemptionRules) hasHigherPriority(preemptor, victim *api.Job) bool {
 func (r PreemptionRules) isPreemptible(job *record.Job, task *record.Assignment, preemptor *api.Job) bool {
 	if task.State == api.Stopping {
 		// A task that is stopping for good frees its capacity regardless of priority.
-		if task.Preempted() || !job.Wants(task.Key.Slot) {
+		if task.Preempted() || !job.WantsSlot(task.Key.Slot) {
 			return true
 		}
 	}
 
-	migratesVolumes := task.Migration != ""
+	migratesVolumes := task.MigrationProgress != ""
 	if task.Unreadable || migratesVolumes {
 		return false
 	}
@@ -232,7 +232,7 @@ func (r PreemptionRules) victimOf(tasks []*record.Assignment) bidding.Victim {
 			Incarnation: task.Key.Incarnation,
 			Slot:        task.Key.Slot,
 			Epoch:       task.Epoch(),
-			Resources:   job.SpecFor(task).Resources,
+			Resources:   job.SpecOfTask(task).Resources,
 		})
 		if task.State == api.Stopping {
 			continue
@@ -240,7 +240,7 @@ func (r PreemptionRules) victimOf(tasks []*record.Assignment) bidding.Victim {
 
 		victim.Stopping = false
 		victim.Priority = max(victim.Priority, job.Spec.Priority)
-		victim.Repeats = max(victim.Repeats, task.Preemptions.Recent(r.now))
+		victim.Repeats = max(victim.Repeats, task.Preemptions.RecentCount(r.now))
 		victim.IsLast = victim.IsLast || r.isLastTask(job, task)
 		victim.HasData = victim.HasData || r.hasData(job, task)
 	}
@@ -252,8 +252,8 @@ func (r PreemptionRules) hasData(job *record.Job, task *record.Assignment) bool 
 	if task.AnonymousVolumes != "" {
 		return true
 	}
-	version := job.ForSlot(task.Key.Slot)
-	return r.facts.AnonymousOf(version, task.Key) != nil || r.facts.DataHolders(version, task.Key) != nil
+	version := job.VersionForSlot(task.Key.Slot)
+	return r.facts.MountedAnonymous(version, task.Key) != nil || r.facts.DataHolders(version, task.Key) != nil
 }
 
 // isLastTask reports whether preempting the task would take its service down.
@@ -293,7 +293,7 @@ func (r PreemptionRules) AnyHasCapacity(job *record.Job, key record.SlotKey) boo
 	for _, node := range r.nodes {
 		preemptible := bidding.TotalReserved(victims[node.ID]...)
 		available := node.Free.Add(preemptible)
-		if job.Spec.Resources.Fits(available) && r.facts.Suits(node, job, key) {
+		if job.Spec.Resources.Fits(available) && r.facts.IsSuitable(node, job, key) {
 			return true
 		}
 	}

@@ -37,7 +37,7 @@ type queueFacts interface {
 	AwaitsNode(j *record.Job, k record.SlotKey) bool
 	IsDown(j *record.Job) bool
 	Node(id api.NodeID) *world.Node
-	Suits(n *world.Node, j *record.Job, k record.SlotKey) bool
+	IsSuitable(n *world.Node, j *record.Job, k record.SlotKey) bool
 	VacancyOf(k record.SlotKey) *world.Vacancy
 	WhyNoSecret(j *record.Job) *reason.Reason
 	WhyPortTaken(n *world.Node, j *record.Job) *reason.Reason
@@ -51,7 +51,7 @@ func Queueing(w *world.World) QueueRules {
 		now:          w.Now,
 		nodes:        w.Nodes,
 		assignmentOf: w.AssignmentOf,
-		changedAt:    w.Changed,
+		changedAt:    w.SlotChangedAt,
 		bug:          w.Bug,
 		preemption:   Preemption(w),
 	}
@@ -268,7 +268,7 @@ func (r QueueRules) waitersOf(j *record.Job, slots []int) []*Waiter {
 	class := ClassOf(&j.Spec)
 	waiters := make([]*Waiter, len(slots))
 	for i, slot := range slots {
-		waiters[i] = &Waiter{Job: j.ForSlot(slot), Key: j.Slot(slot), Class: class}
+		waiters[i] = &Waiter{Job: j.VersionForSlot(slot), Key: j.Slot(slot), Class: class}
 	}
 
 	// One task is enough to bring a service back, so only the first is urgent.

@@ -256,7 +256,7 @@ func (s seatScore) beats(other seatScore) bool {
 // canRun reports whether the node meets all requirements of a waiting task, apart from free capacity.
 func (s *seating) canRun(node *world.Node, waiter *Waiter) bool {
 	job := waiter.Job
-	if !s.rules.facts.Suits(node, job, waiter.Key) {
+	if !s.rules.facts.IsSuitable(node, job, waiter.Key) {
 		return false
 	}
 	if missingRight := api.Lacks(s.rightsOf(job), node.Allow); missingRight != "" {
@@ -323,10 +323,10 @@ func (r QueueRules) sumExpectedCapacity(priority int) *expectedCapacity {
 			node := task.Owner()
 			isPreemptible := r.preemption.isPreemptible(job, task, preemptor)
 			if isPreemptible && mayPreempt {
-				preemptible[node] = preemptible[node].Add(job.SpecFor(task).Resources)
+				preemptible[node] = preemptible[node].Add(job.SpecOfTask(task).Resources)
 			}
 			if isPreemptible || job.Lifecycle().Batch {
-				ending[node] = ending[node].Add(job.SpecFor(task).Resources)
+				ending[node] = ending[node].Add(job.SpecOfTask(task).Resources)
 			}
 		}
 	}
@@ -358,7 +358,7 @@ func (r QueueRules) LacksOnlyCapacity(j *record.Job, k record.SlotKey) bool {
 func (r QueueRules) FitsWithReserved(job *record.Job, key record.SlotKey, reserved map[api.NodeID]api.Resources) bool {
 	for id, node := range r.nodes {
 		free := node.Capacity.Sub(reserved[id])
-		if !job.Spec.Resources.Fits(free) || !r.facts.Suits(node, job, key) {
+		if !job.Spec.Resources.Fits(free) || !r.facts.IsSuitable(node, job, key) {
 			continue
 		}
 

@@ -50,7 +50,7 @@ func (r SizeRules) CountsCPU() bool {
 // KnowsUse reports whether some live node uses more than its reservations.
 func (r SizeRules) KnowsUse() bool {
 	for _, n := range r.nodes {
-		if n.Alive && n.Use() != (bidding.Use{}) {
+		if n.Alive && n.UnreservedUse() != (bidding.Use{}) {
 			return true
 		}
 	}
@@ -60,7 +60,7 @@ func (r SizeRules) KnowsUse() bool {
 // SizeOf returns how much memory the slot's task is assumed to need on any node: the greater of its reservation and its expected working
 // set.
 func (r SizeRules) SizeOf(j *record.Job, slot int) api.Bytes {
-	j = j.ForSlot(slot)
+	j = j.VersionForSlot(slot)
 	return max(j.Spec.Resources.Memory, r.ExpectedWorkingSet(j, slot))
 }
 

@@ -17,7 +17,7 @@ func (e *Editor) AddAddress(ip netip.Addr, now time.Time) (*record.Address, *gos
 	}
 
 	old := e.Index.Address(ip)
-	if old != nil && !old.Off {
+	if old != nil && !old.Disabled {
 		return old, nil, nil
 	}
 
@@ -35,7 +35,7 @@ func (e *Editor) AddAddress(ip netip.Addr, now time.Time) (*record.Address, *gos
 	}
 
 	incarnation := record.NextIncarnation(now.UnixMilli(), e.Index.Addresses[ip])
-	address := &record.Address{IP: ip, Stamp: e.Writer.First(incarnation)}
+	address := &record.Address{IP: ip, Stamp: e.Writer.FirstStamp(incarnation)}
 	rec, err := address.Record(now)
 	return address, &rec, err
 }
@@ -74,7 +74,7 @@ func (e *Editor) UndoAddress(previous, added *record.Address, now time.Time) (*g
 	}
 
 	// The call enabled an existing address, so disable it again.
-	disabled := &record.Address{IP: added.IP, Off: true, Stamp: e.Writer.Next(added.Stamp)}
+	disabled := &record.Address{IP: added.IP, Disabled: true, Stamp: e.Writer.NextStamp(added.Stamp)}
 	rec, err := disabled.Record(now)
 	return &rec, err
 }
@@ -96,5 +96,5 @@ func (e *Editor) RemoveAddress(address string, now time.Time) (*record.Address, 
 }
 
 func (e *Editor) addressTombstone(old *record.Address) *record.Address {
-	return &record.Address{IP: old.IP, Removed: true, Stamp: e.Writer.Removal(old.Stamp)}
+	return &record.Address{IP: old.IP, Removed: true, Stamp: e.Writer.RemovalStamp(old.Stamp)}
 }

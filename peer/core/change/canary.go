@@ -65,7 +65,7 @@ func (e *Editor) chooseCanarySlots(job *record.Job, now time.Time) {
 	}
 
 	var canaries, others []int
-	for slot := range e.World(now).Wanted(job) {
+	for slot := range e.World(now).DesiredSlots(job) {
 		if slices.Contains(job.CanarySlots, slot) {
 			canaries = append(canaries, slot)
 		} else {
@@ -112,11 +112,11 @@ func containsOnly(hashes []string, hash string) bool {
 // stableHashes returns the versions of the job that its non-canary tasks last ran successfully, as hashes of their task
 // templates.
 func (e *Editor) stableHashes(job *record.Job, now time.Time) []string {
-	allSlots := slices.Collect(e.World(now).Wanted(job))
+	allSlots := slices.Collect(e.World(now).DesiredSlots(job))
 
 	var stableSlots []int
 	for _, slot := range allSlots {
-		if job.HoldsAtStable(slot) {
+		if job.KeepsStableVersion(slot) {
 			stableSlots = append(stableSlots, slot)
 		}
 	}

@@ -165,7 +165,7 @@ func (e *Editor) setDerivedFields(old, next *record.Job, now time.Time) error {
 		return err
 	}
 
-	next.Deployed = e.Index.PinnedValues(&next.Spec)
+	next.DeployedSecrets = e.Index.PinnedValues(&next.Spec)
 	next.SetFormat()
 	return nil
 }
@@ -173,7 +173,7 @@ func (e *Editor) setDerivedFields(old, next *record.Job, now time.Time) error {
 // dropsUnknownFields reports whether writing the next version would lose stored fields that this version of orch does
 // not know. The old version may be nil.
 func dropsUnknownFields(old, next *record.Job) bool {
-	return jobExists(old) && old.Unknown != "" && !next.Removed
+	return jobExists(old) && old.UnknownField != "" && !next.Removed
 }
 
 // checkPrecondition returns a Stale error if the job's current version, which may be nil, does not meet the request's
@@ -228,7 +228,7 @@ func (e *Editor) keepsRollbackTarget(old, next *record.Job) bool {
 // templateWorked reports whether the template with the given hash is the last one that worked in some slot of the job.
 func (e *Editor) templateWorked(job *record.Job, hash string) bool {
 	for key, attempt := range e.Index.Slots[job.Spec.Name] {
-		if key.Incarnation != job.Incarnation() || !job.Wants(key.Slot) {
+		if key.Incarnation != job.Incarnation() || !job.WantsSlot(key.Slot) {
 			continue
 		}
 		if attempt.LastGood() == hash {
@@ -256,7 +256,7 @@ func (e *Editor) incarnationAfter(spec api.Job, predecessor *record.Job, now tim
 		Spec:      spec,
 		Timer:     record.Timer{AwaitsFirstRun: record.LifecycleOf(&spec).Scheduled},
 		UpdatedAt: now.UTC(),
-		Stamp:     e.Writer.First(incarnation),
+		Stamp:     e.Writer.FirstStamp(incarnation),
 	}
 
 	// Only one node may assign the tasks of an at-most-once job. This node is the first to have that role.
@@ -280,14 +280,14 @@ func (e *Editor) nextVersionOf(old *record.Job, now time.Time) *record.Job {
 	next.StopTimeout = nil
 	next.UpdatedAt = now.UTC()
 	next.Timer.BasedOn = gossip.Stamp{}
-	next.Stamp = e.Writer.Next(old.Stamp)
+	next.Stamp = e.Writer.NextStamp(old.Stamp)
 	return &next
 }
 
 // awarder names this node as the only one that may assign the tasks of an at-most-once job. The argument is the number
 // of nodes that had this role before.
 func (e *Editor) awarder(predecessors uint64) *record.Awarder {
-	a := &record.Awarder{Node: e.Self, After: predecessors}
+	a := &record.Awarder{Node: e.Self, Predecessors: predecessors}
 	if member := e.Index.Members[e.Self]; member != nil {
 		a.Joined = int64(member.Stamp.Major)
 	}

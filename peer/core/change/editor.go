@@ -31,7 +31,7 @@ type Editor struct {
 // numbers are timestamps from that clock.
 func (e *Editor) checkClock() error {
 	off := e.ClockSkew
-	if off <= record.ClockLimit {
+	if off <= record.MaxClockSkew {
 		return nil
 	}
 	err := api.Errorf(api.ClockOff, "the clock of node %s differs from the other nodes by %s", e.Name, off.Round(time.Second)).

@@ -40,6 +40,6 @@ func (e *Editor) staleError(j *record.Job, now time.Time) error {
 func (e *Editor) newerVersionError(job *record.Job, now time.Time) error {
 	return api.Errorf(api.NewerRelease,
 		"cannot change job %s: its field %.80s is unknown to this node (%s, orch %s) and would be lost; the job was written by node %s",
-		job.Spec.Name, job.Unknown, e.Name, e.Version, e.World(now).DescribeWriter(job.Stamp)).
+		job.Spec.Name, job.UnknownField, e.Name, e.Version, e.World(now).DescribeWriter(job.Stamp)).
 		WithHint("upgrade this node, or connect to a node with the version of orch that wrote the job")
 }

@@ -28,7 +28,7 @@ func putDomains(t *testing.T, format int, name, domains string) change.Change {
 func upgraded(t *testing.T) *nodetest.Watched {
 	c := nodetest.NewWatched(t, 0)
 	for _, m := range c.Others {
-		m.Tags[world.TagReads] = "5"
+		m.Tags[world.TagReadsFormat] = "5"
 	}
 	c.Pass(1)
 	return c

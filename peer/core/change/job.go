@@ -119,7 +119,7 @@ func restartTimer(job *record.Job, now time.Time) {
 		return
 	}
 	job.Timer.ChangedAt = now.UTC()
-	job.Timer.Last = time.Time{}
+	job.Timer.LastRunOverride = time.Time{}
 }
 
 // onlyReprioritizes reports whether a client's spec changes only the priority of an unscheduled batch job.
@@ -174,7 +174,7 @@ func Restore(request api.Restoring, quarantined *record.Job, options api.WriteOp
 		if jobExists(old) {
 			return nil, e.nameTaken(old, now)
 		}
-		if quarantined.Unknown != "" {
+		if quarantined.UnknownField != "" {
 			return nil, e.newerVersionError(quarantined, now)
 		}
 		return e.restoredVersion(quarantined, old, now)
@@ -196,7 +196,7 @@ func (e *Editor) restoredVersion(quarantined, tombstone *record.Job, now time.Ti
 	next.Stopped = quarantined.Stopped
 	next.RestartSeq = quarantined.RestartSeq
 	next.Previous = quarantined.PublicSpec()
-	next.Restored = quarantined.Incarnation()
+	next.RestoredFrom = quarantined.Incarnation()
 
 	// A restore must not promote canaries, so it uses the stable version.
 	if quarantined.HasCanaries() {
@@ -210,7 +210,7 @@ func Remove(name string, options api.WriteOptions) Change {
 	ch := newChange("remove", name, options, options.Force)
 	return withEdit(ch, func(_ *Editor, job *record.Job) (bool, error) {
 		job.Removed = true
-		job.Forced = options.Force
+		job.ForceRemoved = options.Force
 		job.Stamp.Mid = record.RemovedMid
 		return true, nil
 	})

@@ -29,7 +29,7 @@ func (e *Editor) AddReceiver(receiver record.Receiver, now time.Time) (*gossip.R
 			WithHint("remove a receiver with orch notify rm; to list receivers, run: orch notify ls")
 	}
 
-	receiver.Stamp = e.Writer.First(record.NextIncarnation(now.UnixMilli(), e.Index.Receivers[receiver.Name]))
+	receiver.Stamp = e.Writer.FirstStamp(record.NextIncarnation(now.UnixMilli(), e.Index.Receivers[receiver.Name]))
 	rec, err := receiver.Record(now)
 	return &rec, err
 }
@@ -44,12 +44,12 @@ func (e *Editor) EditReceiver(name string, edit func(*record.Receiver), now time
 
 	next := *old
 	edit(&next)
-	sameSettings := next.Off == old.Off && next.Format == old.Format && next.ClusterName == old.ClusterName
+	sameSettings := next.Disabled == old.Disabled && next.Format == old.Format && next.ClusterName == old.ClusterName
 	if sameSettings && bytes.Equal(next.URL, old.URL) {
 		return nil, nil
 	}
 
-	next.Stamp = e.Writer.Next(old.Stamp)
+	next.Stamp = e.Writer.NextStamp(old.Stamp)
 	rec, err := next.Record(now)
 	return &rec, err
 }
@@ -60,7 +60,7 @@ func (e *Editor) RemoveReceiver(name string, now time.Time) (*gossip.Record, err
 	if err != nil {
 		return nil, err
 	}
-	tombstone := record.Receiver{Name: name, Removed: true, Stamp: e.Writer.Removal(old.Stamp)}
+	tombstone := record.Receiver{Name: name, Removed: true, Stamp: e.Writer.RemovalStamp(old.Stamp)}
 	rec, err := tombstone.Record(now)
 	return &rec, err
 }

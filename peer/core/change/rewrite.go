@@ -34,7 +34,7 @@ func becomeAwarder(request action.BecomeAwarder) Change {
 	return withEdit(ch, func(e *Editor, job *record.Job) (bool, error) {
 		predecessors := uint64(1)
 		if job.Awarder != nil {
-			predecessors += job.Awarder.After
+			predecessors += job.Awarder.Predecessors
 		}
 		job.Awarder = e.awarder(predecessors)
 

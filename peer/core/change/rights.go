@@ -49,7 +49,7 @@ func (e *Editor) checkSpecPermitted(ch Change, spec *api.Job) error {
 	}
 
 	token := *ch.By
-	if err := cluster.MayStore(token, *spec); err != nil {
+	if err := cluster.CheckStore(token, *spec); err != nil {
 		return err
 	}
 	return e.checkSecretVersions(cluster, token, spec)
@@ -60,7 +60,7 @@ func checkGrowth(token api.Token, old *record.Job, next *api.Job) error {
 	if !jobExists(old) || next == nil {
 		return nil
 	}
-	return rights.MayGrow(token, &old.Spec, next)
+	return rights.CheckGrowth(token, &old.Spec, next)
 }
 
 // requestedSpec returns the spec that the job would have after the change, except that the image digest is not resolved
@@ -84,7 +84,7 @@ func sign(job *record.Job, token *api.Token) {
 
 	// The signature goes first, because record.Conflicting compares the last entry.
 	signature := record.SignatureOf(job.Stamp, token.Name)
-	others := lastN(job.Keys, record.KeysKept-1)
+	others := lastN(job.Keys, record.MaxUsedKeys-1)
 	job.Keys = append([]record.UsedKey{signature}, others...)
 }
 
@@ -113,7 +113,7 @@ func recordTokenLimits(job *record.Job, ch Change, old *record.Job) {
 	}
 
 	// If the list is full, drop its second entry, because the first may record who wrote the job (see sign).
-	if len(job.Keys) >= record.KeysKept {
+	if len(job.Keys) >= record.MaxUsedKeys {
 		job.Keys = slices.Delete(job.Keys, 1, 2)
 	}
 
@@ -132,7 +132,7 @@ func recordTokenLimits(job *record.Job, ch Change, old *record.Job) {
 func limitingToken(ch Change, old, next *record.Job) *api.Token {
 	var current *api.Token
 	if jobExists(old) {
-		current = old.Creator()
+		current = old.LimitingToken()
 	}
 
 	if ch.spec == nil {

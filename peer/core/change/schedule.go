@@ -34,22 +34,22 @@ func normalizeSchedule(spec, old *api.Job) error {
 
 // setNextRun computes when a scheduled job runs next, before a new version is written.
 func (e *Editor) setNextRun(job *record.Job, now time.Time) error {
-	if err := job.SetDue(e.Zones); err != nil {
+	if err := job.ComputeNextRun(e.Zones); err != nil {
 		return err
 	}
-	if job.Due.IsZero() {
+	if job.NextRunAt.IsZero() {
 		return nil
 	}
 
 	// A wrong clock may have dated the last run in the future.
 	if record.InFuture(job.LastRun(), now) && e.mayResetLastRun(job) {
-		job.Timer.Last = now.UTC()
-		job.Due = job.Schedule.Next(now)
+		job.Timer.LastRunOverride = now.UTC()
+		job.NextRunAt = job.Schedule.Next(now)
 	}
 
 	// Omit Timer.Last if possible, because older nodes refuse to change a job that has the field.
 	if isTimerLastRedundant(job, now) {
-		job.Timer.Last = time.Time{}
+		job.Timer.LastRunOverride = time.Time{}
 	}
 	return nil
 }
@@ -69,9 +69,9 @@ func (e *Editor) mayResetLastRun(job *record.Job) bool {
 // isTimerLastRedundant reports whether the job would be due at the same time without Timer.Last.
 func isTimerLastRedundant(job *record.Job, now time.Time) bool {
 	withoutLast := *job
-	withoutLast.Timer.Last = time.Time{}
+	withoutLast.Timer.LastRunOverride = time.Time{}
 	lastRun := withoutLast.LastRun()
-	return job.Schedule.Next(lastRun).Equal(job.Due) && !record.InFuture(lastRun, now)
+	return job.Schedule.Next(lastRun).Equal(job.NextRunAt) && !record.InFuture(lastRun, now)
 }
 
 // checkTimeLimitSupported returns an error if the write adds a time limit while some member does not support time
@@ -91,7 +91,7 @@ func beginRun(request action.BeginRun) Change {
 			return e.runAgain(ch, old, request.Due, now)
 		}
 		next := e.nextVersionOf(old, now)
-		next.Timer.Skipped = request.Due
+		next.Timer.LastSkipped = request.Due
 		return next, nil
 	}
 	return scheduledChange(request.Job, request.ETag, request.Due, edit)
@@ -101,8 +101,8 @@ func beginRun(request action.BeginRun) Change {
 func resetTimer(request action.ResetTimer) Change {
 	edit := func(e *Editor, _ Change, old *record.Job, now time.Time) (*record.Job, error) {
 		next := e.nextVersionOf(old, now)
-		if record.InFuture(next.Timer.Skipped, now) {
-			next.Timer.Skipped = time.Time{}
+		if record.InFuture(next.Timer.LastSkipped, now) {
+			next.Timer.LastSkipped = time.Time{}
 		}
 		return next, nil
 	}
@@ -123,7 +123,7 @@ func scheduledChange(job, etag string, lastRun time.Time, edit func(*Editor, Cha
 			return nil, err
 		}
 
-		next.Timer.Last = lastRun
+		next.Timer.LastRunOverride = lastRun
 		next.Timer.BasedOn = old.UserStamp()
 
 		// The prefix makes this write lose to a concurrent write by a user.
@@ -154,7 +154,7 @@ func (e *Editor) runAgain(ch Change, old *record.Job, dueTime, now time.Time) (*
 }
 
 // runsKept is how many earlier runs of a job are remembered.
-const runsKept = record.ExitedKept
+const runsKept = record.MaxExitedContainers
 
 // extendRunHistory returns a batch job's history with the old run appended. It is stored when the next run starts.
 func (e *Editor) extendRunHistory(next, old *record.Job, now time.Time) *record.Runs {
@@ -168,7 +168,7 @@ func (e *Editor) extendRunHistory(next, old *record.Job, now time.Time) *record.
 	return &record.Runs{
 		Job:   old.Spec.Name,
 		Runs:  lastN(runs, runsKept),
-		Stamp: e.Writer.First(next.Stamp.Major),
+		Stamp: e.Writer.FirstStamp(next.Stamp.Major),
 	}
 }
 
@@ -198,7 +198,7 @@ func (e *Editor) summarizeRun(job *record.Job, now time.Time) record.EarlierRun 
 			ended.FinishedAt = now
 			ended.SetReason(reason.FromText("its job was started again"))
 		}
-		run.Tasks = append(run.Tasks, record.RunTask{Slot: key.Slot, Stamp: task.Stamp, Ended: ended})
+		run.Tasks = append(run.Tasks, record.RunTask{Slot: key.Slot, Stamp: task.Stamp, FinalState: ended})
 	}
 
 	slices.SortFunc(run.Tasks, func(a, b record.RunTask) int { return a.Slot - b.Slot })

@@ -30,7 +30,7 @@ func (e *Editor) SetSecret(name string, value record.SealedValue, now time.Time)
 		if err != nil {
 			return nil, err
 		}
-		return secret.RecordWith(nil, now)
+		return secret.RecordWithOldValues(nil, now)
 	}
 	if old.Version() == value.Version && !e.anyJobKeepsOtherValue(old) {
 		return nil, nil
@@ -42,14 +42,14 @@ func (e *Editor) SetSecret(name string, value record.SealedValue, now time.Time)
 		Project:   old.Project,
 		UpdatedAt: overrideTime(old, deployed, now),
 		Values:    []record.SealedValue{value},
-		Stamp:     e.Writer.Next(old.Stamp),
+		Stamp:     e.Writer.NextStamp(old.Stamp),
 	}
 
 	// Skip some version numbers, so that this write wins over deploys on the other side of a partition.
 	if len(deployed) > 0 {
 		next.Stamp.Minor += userVersionSkip
 	}
-	return next.RecordWith(e.Index.ValuesInUse(old), now)
+	return next.RecordWithOldValues(e.Index.ValuesInUse(old), now)
 }
 
 // overrideTime returns the timestamp for a new value of the secret. It is later than that of every value that it
@@ -76,7 +76,7 @@ func (e *Editor) newSecret(name string, value record.SealedValue, now time.Time)
 		return nil, api.Errorf(api.TableFull, "too many secrets: %d exist (limit %d)", count, api.MaxSecrets).
 			WithHint(reason.TryRemoveSecrets)
 	}
-	stamp := e.Writer.First(record.NextIncarnation(now.UnixMilli(), e.Index.Secrets[name]))
+	stamp := e.Writer.FirstStamp(record.NextIncarnation(now.UnixMilli(), e.Index.Secrets[name]))
 	return &record.Secret{Name: name, UpdatedAt: now.UTC(), Values: []record.SealedValue{value}, Stamp: stamp}, nil
 }
 
@@ -87,7 +87,7 @@ func (e *Editor) RemoveSecret(name string, now time.Time) (*gossip.Record, error
 		return nil, err
 	}
 
-	if len(e.Index.Unreadable) > 0 {
+	if len(e.Index.UnreadableJobs) > 0 {
 		return nil, api.Errorf(api.NewerRelease, "node %s cannot read some jobs, so secret %s may still be in use", e.Name, name).
 			WithHint("upgrade this node, or connect to a node with the latest version of orch")
 	}
@@ -101,7 +101,7 @@ func (e *Editor) RemoveSecret(name string, now time.Time) (*gossip.Record, error
 			WithHint(reason.TryOtherSecret)
 	}
 
-	tombstone := &record.Secret{Name: name, UpdatedAt: now.UTC(), Removed: true, Stamp: e.Writer.Removal(old.Stamp)}
+	tombstone := &record.Secret{Name: name, UpdatedAt: now.UTC(), Removed: true, Stamp: e.Writer.RemovalStamp(old.Stamp)}
 	r, err := tombstone.Record(now)
 	return &r, err
 }

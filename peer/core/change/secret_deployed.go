@@ -30,7 +30,7 @@ func (e *Editor) SendValue(project, name string, value record.SealedValue, now t
 
 	// Write the value unless a job already uses it. A stored but unused value may be about to be garbage collected,
 	// and a fresh record wins over that removal.
-	inUse := e.Index.ValueInForce(key) != nil && len(e.Index.JobsWithValue(key)) > 0
+	inUse := e.Index.EffectiveDeployedValue(key) != nil && len(e.Index.JobsWithValue(key)) > 0
 	if !inUse {
 		writes = append(writes, e.newValue(key, value, now))
 	}
@@ -40,7 +40,7 @@ func (e *Editor) SendValue(project, name string, value record.SealedValue, now t
 		if err != nil {
 			return nil, err
 		}
-		secret.Deployed = true
+		secret.FromDeploy = true
 		writes = append(writes, secret)
 	}
 
@@ -61,7 +61,7 @@ func (e *Editor) preserveValues(sentKey record.DeployedKey, createdAt time.Time)
 		if key == sentKey {
 			continue
 		}
-		if e.Index.ValueInForce(key) != nil {
+		if e.Index.EffectiveDeployedValue(key) != nil {
 			continue // the value already has its own record
 		}
 		if e.anyJobKeepsValue(secret, key) {
@@ -89,7 +89,7 @@ func (e *Editor) newValue(key record.DeployedKey, value record.SealedValue, crea
 		Key:         key,
 		Value:       value,
 		SecretSetAt: e.Index.Secret(key.Secret).LastSet(),
-		Stamp:       e.Writer.First(incarnation),
+		Stamp:       e.Writer.FirstStamp(incarnation),
 	}
 }
 
@@ -150,7 +150,7 @@ func (e *Editor) checkSecretVersions(cluster *rights.Cluster, token api.Token, n
 			continue // this is the secret's current value anyway
 		}
 
-		if err := cluster.MaySetSecret(token, mounted.Secret); err != nil {
+		if err := cluster.CheckSetSecret(token, mounted.Secret); err != nil {
 			return err
 		}
 	}

@@ -16,14 +16,14 @@ func (e *Editor) SetIsolation(isolated bool, now time.Time) (*gossip.Record, err
 		return nil, err
 	}
 	next := record.Isolation{Isolated: isolated}
-	next.Stamp = e.Writer.First(record.NextIncarnation(now.UnixMilli(), &e.Index.Isolation))
+	next.Stamp = e.Writer.FirstStamp(record.NextIncarnation(now.UnixMilli(), &e.Index.Isolation))
 	rec, err := next.Record(now)
 	return &rec, err
 }
 
 // RequestLog returns the record that replaces the request log settings.
 func RequestLog(w *world.World, s api.RequestLogSettings, writer record.Writer) *record.RequestLog {
-	return &record.RequestLog{RequestLogSettings: s, Stamp: writer.First(record.NextIncarnation(w.Now.UnixMilli(), w.Index.RequestLog))}
+	return &record.RequestLog{RequestLogSettings: s, Stamp: writer.FirstStamp(record.NextIncarnation(w.Now.UnixMilli(), w.Index.RequestLog))}
 }
 
 // Dismiss returns the record that ends the alert about one past event.
@@ -31,6 +31,6 @@ func (e *Editor) Dismiss(key record.DismissalKey, event int64, now time.Time) (g
 	if err := e.NotReady; err != nil {
 		return gossip.Record{}, err
 	}
-	d := &record.Dismissal{Key: key, Event: event, Stamp: e.Writer.First(record.NextIncarnation(max(event, 0), e.Index.Dismissals[key]))}
+	d := &record.Dismissal{Key: key, Event: event, Stamp: e.Writer.FirstStamp(record.NextIncarnation(max(event, 0), e.Index.Dismissals[key]))}
 	return d.Record(now)
 }

@@ -38,7 +38,7 @@ func (e *Editor) CreateToken(request api.TokenRequest, hash [32]byte, now time.T
 		Projects: request.Projects,
 		Allow:    request.Allow,
 		Domains:  request.Domains,
-		Stamp:    e.Writer.First(incarnation),
+		Stamp:    e.Writer.FirstStamp(incarnation),
 	}
 	if request.Expires > 0 {
 		token.ExpiresAt = now.Add(time.Duration(request.Expires)).UTC()
@@ -59,7 +59,7 @@ func (e *Editor) RemoveToken(name string, now time.Time) (*gossip.Record, error)
 		return nil, api.Errorf(api.TokenNotFound, "token %.80q not found", name).WithHint(reason.TryTokens)
 	}
 
-	tombstone := record.Token{Name: name, Removed: true, Stamp: e.Writer.Removal(old.Stamp)}
+	tombstone := record.Token{Name: name, Removed: true, Stamp: e.Writer.RemovalStamp(old.Stamp)}
 	r, err := tombstone.Record(now)
 	return &r, err
 }

@@ -76,7 +76,7 @@ func volumeIn(job *api.Job, mount api.Volume) *api.Volume {
 // name. It returns "" if they match.
 func (e *Editor) volumeMismatch(mount api.Volume, oldMount *api.Volume, name string) string {
 	for _, existing := range e.Index.Volumes[name] {
-		if !existing.IsSettled() {
+		if !existing.IsDataRequired() {
 			continue
 		}
 		actual, known := volumeSettings(existing, oldMount)

@@ -26,7 +26,7 @@ func (p *Project) differences(job *record.Job, stored api.Job) []string {
 		if i >= len(stored.Secrets) {
 			break
 		}
-		deployedValue := p.w.Index.ValueInForce(record.DeployedKeyOf(&current, secret))
+		deployedValue := p.w.Index.EffectiveDeployedValue(record.DeployedKeyOf(&current, secret))
 		if deployedValue == nil {
 			current.Secrets[i].Version = stored.Secrets[i].Version
 		}

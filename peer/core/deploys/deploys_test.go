@@ -68,7 +68,7 @@ func (n node) deploy(outcome api.DeployOutcome, value string, jobs ...string) (r
 	})
 	for _, name := range jobs {
 		old := n.Index.Jobs[name]
-		j := &record.Job{Spec: api.NewJob(), Stamp: writer.First(record.NextIncarnation(1, old))}
+		j := &record.Job{Spec: api.NewJob(), Stamp: writer.FirstStamp(record.NextIncarnation(1, old))}
 		j.Spec.Name, j.Spec.Env["V"], j.Spec.Labels[api.LabelProject] = name, value, "shop"
 		r, err := j.Record(n.Now)
 		testkit.Must(n.t, err)
@@ -195,7 +195,7 @@ func FuzzRecords(f *testing.F) {
 	f.Fuzz(func(t *testing.T, release, job, lock string) {
 		n := newNode(t)
 		for key, value := range map[string]string{"r/shop/x": release, "rj/shop/x": job, "rl/shop": lock} {
-			n.Index.Apply(gossip.Record{Key: key, Value: []byte(value), Stamp: writer.First(1)}, time.Time{})
+			n.Index.Apply(gossip.Record{Key: key, Value: []byte(value), Stamp: writer.FirstStamp(1)}, time.Time{})
 		}
 		n.deploy(api.DeploySucceeded, "1", "web")
 		if Of(n.World, "shop").lastSuccessful() == nil {

@@ -84,19 +84,19 @@ func (e *Edit) acquireLock(request api.LockRequest, old *record.ProjectLock) api
 		Deploy:   request.Deploy,
 		Deployer: request.By,
 		Since:    e.w.Now.UTC(),
-		Stamp:    e.writer.First(incarnation),
+		Stamp:    e.writer.FirstStamp(incarnation),
 	})
 }
 
 // renewLock extends the lock for its holder.
 func (e *Edit) renewLock(lock record.ProjectLock) api.ProjectLock {
-	lock.Stamp = e.writer.Next(lock.Stamp)
+	lock.Stamp = e.writer.NextStamp(lock.Stamp)
 	return e.writeLock(lock)
 }
 
 // releaseLock replaces the lock with a tombstone.
 func (e *Edit) releaseLock(lock record.ProjectLock) api.ProjectLock {
-	lock.Stamp = e.writer.Removal(lock.Stamp)
+	lock.Stamp = e.writer.RemovalStamp(lock.Stamp)
 	lock.Removed = true
 	return e.writeLock(lock)
 }
@@ -119,7 +119,7 @@ func (e *Edit) Maintain(knowsAllJobs bool) {
 		return
 	}
 
-	isAbandoned := knowsAllJobs && e.isEmpty() && e.w.Now.Sub(newest.Began) > emptyGrace
+	isAbandoned := knowsAllJobs && e.isEmpty() && e.w.Now.Sub(newest.StartedAt) > emptyGrace
 	if isAbandoned || e.wasRemoved() {
 		// Keep no history, because the environment variables in it may be secret.
 		e.removeAll()
@@ -149,7 +149,7 @@ func (e *Edit) writable(release *record.ProjectRelease) *record.ProjectRelease {
 
 	next := *release
 	next.Services = slices.Clone(release.Services)
-	next.Stamp = e.writer.Next(release.Stamp)
+	next.Stamp = e.writer.NextStamp(release.Stamp)
 
 	position := slices.Index(e.releases, release)
 	e.releases[position] = &next
@@ -160,7 +160,7 @@ func (e *Edit) writable(release *record.ProjectRelease) *record.ProjectRelease {
 // remove replaces the release with a tombstone.
 func (e *Edit) remove(release *record.ProjectRelease) {
 	queued := e.writable(release)
-	*queued = record.ProjectRelease{Key: queued.Key, Stamp: e.writer.Removal(queued.Stamp), Removed: true}
+	*queued = record.ProjectRelease{Key: queued.Key, Stamp: e.writer.RemovalStamp(queued.Stamp), Removed: true}
 	e.releases = slices.DeleteFunc(e.releases, func(other *record.ProjectRelease) bool { return other == queued })
 }
 
@@ -190,7 +190,7 @@ func (e *Edit) removeUnusedSpecs() {
 
 	for _, id := range slices.Sorted(maps.Keys(unused)) {
 		spec := unused[id]
-		tombstone := &record.ReleasedJob{Key: spec.Key, Stamp: e.writer.Removal(spec.Stamp), Removed: true}
+		tombstone := &record.ReleasedJob{Key: spec.Key, Stamp: e.writer.RemovalStamp(spec.Stamp), Removed: true}
 		e.values = append(e.values, tombstone)
 	}
 }
@@ -211,7 +211,7 @@ func (e *Edit) setSpec(release *record.ProjectRelease, service *record.ReleasedS
 		Key:    key,
 		Spec:   spec,
 		Format: spec.Format(),
-		Stamp:  e.writer.First(incarnation),
+		Stamp:  e.writer.FirstStamp(incarnation),
 	})
 }
 

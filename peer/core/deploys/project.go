@@ -58,7 +58,7 @@ func All(w *world.World) []*Project {
 // newProject returns a project with its releases sorted, oldest first.
 func newProject(w *world.World, name string, releases []*record.ProjectRelease) *Project {
 	slices.SortFunc(releases, func(a, b *record.ProjectRelease) int {
-		return cmp.Or(cmp.Compare(a.Number, b.Number), a.Began.Compare(b.Began), cmp.Compare(a.Key.ID, b.Key.ID))
+		return cmp.Or(cmp.Compare(a.Number, b.Number), a.StartedAt.Compare(b.StartedAt), cmp.Compare(a.Key.ID, b.Key.ID))
 	})
 
 	// Both sides of a partition may have used the same number. Renumber copies of the later releases.

@@ -30,7 +30,7 @@ func (e *Edit) Begin(request api.ReleaseBegin) (int, error) {
 	release.Deploy = request.Deploy
 	release.Deployer = e.w.Index.ProjectLocks[e.Name].Deployer
 	release.Commit = request.Commit
-	release.BackTo = request.BackTo
+	release.RollbackTo = request.BackTo
 	release.Subject = request.Subject
 	for _, service := range request.Services {
 		release.Services = append(release.Services, record.ReleasedService{DeployedService: service})
@@ -57,12 +57,12 @@ func (e *Edit) storeDerivedState() {
 
 // newRelease returns a release with the next number, whose key no other deploy uses.
 func (e *Edit) newRelease(deploy string) *record.ProjectRelease {
-	r := &record.ProjectRelease{Number: 1, Began: e.w.Now.UTC()}
+	r := &record.ProjectRelease{Number: 1, StartedAt: e.w.Now.UTC()}
 	if last := e.newest(); last != nil {
 		r.Number = last.Number + 1
 	}
 	r.Key = record.ProjectKey{Project: e.Name, ID: fmt.Sprintf("%d-%s", r.Number, deploy)}
-	r.Stamp = e.writer.First(record.NextIncarnation(e.w.Now.UnixMilli(), e.w.Index.ProjectReleases[r.Key]))
+	r.Stamp = e.writer.FirstStamp(record.NextIncarnation(e.w.Now.UnixMilli(), e.w.Index.ProjectReleases[r.Key]))
 	return r
 }
 
@@ -258,7 +258,7 @@ func (e *Edit) End(end api.ReleaseEnd) {
 	// Keep the target of a rollback that has not succeeded yet.
 	rollbackTarget := 0
 	if end.Outcome != api.DeploySucceeded {
-		rollbackTarget = release.BackTo
+		rollbackTarget = release.RollbackTo
 	}
 	e.prune(rollbackTarget)
 	e.removeUnusedSpecs()
@@ -267,11 +267,11 @@ func (e *Edit) End(end api.ReleaseEnd) {
 // rollsBackFurther reports whether the release is a rollback to something other than the last successful release, or
 // the release which that one restored.
 func rollsBackFurther(release, lastGood *record.ProjectRelease) bool {
-	isRollback := release.BackTo != 0
+	isRollback := release.RollbackTo != 0
 	if !isRollback || lastGood == nil {
 		return false
 	}
-	return release.BackTo != lastGood.Number && release.BackTo != lastGood.BackTo
+	return release.RollbackTo != lastGood.Number && release.RollbackTo != lastGood.RollbackTo
 }
 
 // setOutcome records how a deploy ended, and finalizes its release. The release must come from [Edit.writable].
@@ -290,12 +290,12 @@ func (e *Edit) setOutcome(release *record.ProjectRelease, outcome api.DeployOutc
 
 	// Mark a release that equals the last successful one as a rollback to it. Otherwise the next rollback would change
 	// nothing.
-	isRollback := release.BackTo != 0
+	isRollback := release.RollbackTo != 0
 	if isRollback || previousGood == nil {
 		return
 	}
 	if sameVersions(release, previousGood) {
-		release.BackTo = previousGood.Number
+		release.RollbackTo = previousGood.Number
 	}
 }
 

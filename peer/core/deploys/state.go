@@ -116,12 +116,12 @@ func (p *Project) runsWell(job *record.Job) bool {
 		return true
 	}
 
-	for slot := range p.w.Wanted(job) {
+	for slot := range p.w.DesiredSlots(job) {
 		task := p.w.AssignmentOf(job.Slot(slot))
 		if task == nil || task.Hash != job.Hash {
 			return false
 		}
-		if task.HoldsUpUpdate(job) {
+		if task.BlocksUpdate(job) {
 			return false
 		}
 		if !p.isStable(job, task) && !hasFinished(job, task) {
@@ -201,10 +201,10 @@ func (p *Project) releaseToAPI(release *record.ProjectRelease, active map[string
 	result := api.ProjectRelease{
 		Number:   release.Number,
 		State:    p.state(release),
-		Time:     release.Began,
+		Time:     release.StartedAt,
 		By:       release.Deployer,
 		Commit:   release.Commit,
-		BackTo:   release.BackTo,
+		BackTo:   release.RollbackTo,
 		Found:    release.Deploy == "", // a baseline, which no deploy made
 		Subject:  release.Subject,
 		Services: []api.ReleasedService{},
@@ -247,7 +247,7 @@ func (p *Project) Split() *Split {
 	services := p.servicesByRelease()
 	for number := range services {
 		if number != lastGood.Number {
-			return &Split{Good: lastGood.Number, Since: p.newest().Began, Services: services}
+			return &Split{Good: lastGood.Number, Since: p.newest().StartedAt, Services: services}
 		}
 	}
 	return nil
@@ -313,7 +313,7 @@ func (p *Project) wasRemoved() bool {
 	}
 	return p.anyJob(func(name string) bool {
 		j := p.w.Index.Jobs[name]
-		return j != nil && !j.UpdatedAt.Before(p.newest().Began)
+		return j != nil && !j.UpdatedAt.Before(p.newest().StartedAt)
 	})
 }
 

@@ -38,8 +38,8 @@ func (n CertState) NeedsAdvice() bool {
 	}
 
 	// A time too far in the future was written by a clock that was ahead, and counts as due.
-	wait := cert.AskAt.Sub(n.World.Now)
-	clockWasAhead := wait > maxAdviceInterval(cert)+record.ClockLimit
+	wait := cert.RenewalCheckAt.Sub(n.World.Now)
+	clockWasAhead := wait > maxAdviceInterval(cert)+record.MaxClockSkew
 	return wait <= 0 || clockWasAhead
 }
 
@@ -53,8 +53,8 @@ func (n CertState) MayRequestAdvice(neededSince time.Time) bool {
 // suggested.
 func (n CertState) WithAdvice(advice Advice, writer record.Writer) *record.Certificate {
 	cert := *n.Certificate()
-	cert.Stamp = writer.Next(cert.Stamp)
-	cert.AskAt = advice.nextRequestTime(&cert, n.World.Now).UTC()
+	cert.Stamp = writer.NextStamp(cert.Stamp)
+	cert.RenewalCheckAt = advice.nextRequestTime(&cert, n.World.Now).UTC()
 	cert.RenewAt = advice.renewalTime(&cert)
 	return &cert
 }

@@ -150,6 +150,6 @@ func Settings(w *world.World, edit func(*record.DomainSettings), by record.Write
 	edit(&s)
 	s.Force = false
 	s.ClusterRoot = ""
-	s.Stamp = by.First(record.NextIncarnation(w.Now.UnixMilli(), &s))
+	s.Stamp = by.FirstStamp(record.NextIncarnation(w.Now.UnixMilli(), &s))
 	return &s
 }

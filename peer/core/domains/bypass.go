@@ -33,7 +33,7 @@ func backendRouteOf(w *world.World, s Site, r Route) backendRoute {
 
 // defaultPort returns the task port for the job's domains that do not specify a port. It assumes 80 while no task is listening.
 func defaultPort(w *world.World, job *record.Job) int {
-	for slot := range w.Wanted(job) {
+	for slot := range w.DesiredSlots(job) {
 		task := w.AssignmentOf(job.Slot(slot))
 		if task != nil && task.OpenPorts != "" {
 			return record.DomainTarget(api.Domain{}, task.DomainPort, record.ParsePorts(task.OpenPorts))

@@ -21,7 +21,7 @@ func TombstonesForUnused(w *world.World, sites []Site, writer record.Writer) ([]
 		if cert.Removed || isNameInUse(w, sites, name) {
 			continue
 		}
-		tombstones = append(tombstones, &record.Certificate{Name: name, Removed: true, Stamp: writer.Removal(cert.Stamp)})
+		tombstones = append(tombstones, &record.Certificate{Name: name, Removed: true, Stamp: writer.RemovalStamp(cert.Stamp)})
 	}
 
 	for name, order := range w.Index.Orders {
@@ -31,7 +31,7 @@ func TombstonesForUnused(w *world.World, sites []Site, writer record.Writer) ([]
 
 		// Keep an order until its delays have passed, so that recreating a job does not bypass the rate limits.
 		if delaysHavePassed(order, w.Now) {
-			tombstones = append(tombstones, &record.Order{Name: name, Removed: true, Stamp: writer.Removal(order.Stamp)})
+			tombstones = append(tombstones, &record.Order{Name: name, Removed: true, Stamp: writer.RemovalStamp(order.Stamp)})
 		}
 	}
 	return encodeAll(tombstones, w.Now)
@@ -50,7 +50,7 @@ func mayCleanUp(w *world.World) bool {
 	}
 
 	// An unreadable job might still use a domain.
-	return len(w.Index.Unreadable) == 0
+	return len(w.Index.UnreadableJobs) == 0
 }
 
 // isNameInUse reports whether a job uses the domain name, or the name has an unexpired certificate.

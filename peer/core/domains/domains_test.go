@@ -249,7 +249,7 @@ func TestExposedCertificateIsReplacedOnce(t *testing.T) {
 	id, _ := c.next(time.Second)
 	c.issues(id)
 	for _, next := range []string{"second", "third"} {
-		c.put(domains.Settings(c.world("a"), func(s *record.DomainSettings) { s.Exposed = c.account }, writer("a")).Record)
+		c.put(domains.Settings(c.world("a"), func(s *record.DomainSettings) { s.ExposedAccount = c.account }, writer("a")).Record)
 		if c.begins() != "" {
 			t.Fatal("it is replaced while the member that is put out could open the next one")
 		}

@@ -50,7 +50,7 @@ func (n CertState) hasValidCert() bool {
 // cluster used at the time. The result is "" if there was no such removal, and also while that account is still in use: until the cluster
 // secret changes, the removed member could read the key of a new certificate too.
 func (n CertState) exposure() string {
-	if exposed := n.World.Index.DomainSettings.Exposed; exposed != n.Account {
+	if exposed := n.World.Index.DomainSettings.ExposedAccount; exposed != n.Account {
 		return exposed
 	}
 	return ""
@@ -59,7 +59,7 @@ func (n CertState) exposure() string {
 // Exposed reports whether a removed member has the private key of the current certificate.
 func (n CertState) Exposed() bool {
 	c := n.Certificate()
-	return c != nil && n.exposure() != "" && c.Exposure != n.exposure()
+	return c != nil && n.exposure() != "" && c.AfterExposedAccount != n.exposure()
 }
 
 // orderFingerprint returns a fingerprint of what the next order is for. It changes with the current certificate, the authority settings,
@@ -86,7 +86,7 @@ func (n CertState) Order() record.Order {
 }
 
 // isInProgress reports whether some node has started an attempt, and has not recorded its result yet.
-func isInProgress(order record.Order) bool { return order.By != "" }
+func isInProgress(order record.Order) bool { return order.OrderingNode != "" }
 
 // hasFailed reports whether the order's last finished attempt failed.
 func hasFailed(order record.Order) bool { return order.Error != "" }
@@ -134,25 +134,25 @@ func (n CertState) NextTry() time.Time {
 
 // retryAt returns when the order's recorded delay ends, or the zero time if the delay does not apply.
 func (n CertState) retryAt(order record.Order) time.Time {
-	if isInProgress(order) && !n.World.Node(order.By).Alive {
+	if isInProgress(order) && !n.World.Node(order.OrderingNode).Alive {
 		// The ordering node has died.
 		return time.Time{}
 	}
-	if order.Next.Sub(n.World.Now) > maxRetryDelay+record.ClockLimit {
+	if order.NextTryAt.Sub(n.World.Now) > maxRetryDelay+record.MaxClockSkew {
 		// Such a long delay was written by a clock that was ahead.
 		return time.Time{}
 	}
-	return order.Next
+	return order.NextTryAt
 }
 
 // allowedAt returns the earliest time at which rate limits allow another attempt. It respects both the limit of triesPerHour and any wait
 // that the certificate authority has requested.
 func allowedAt(order record.Order, now time.Time) time.Time {
 	authorityLimit := order.RetryAfter
-	if len(order.Recent) != triesPerHour {
+	if len(order.RecentTries) != triesPerHour {
 		return authorityLimit
 	}
-	oldestTry := order.Recent[0]
+	oldestTry := order.RecentTries[0]
 	if oldestTry.After(now) {
 		// Ignore a time from a clock that was ahead.
 		return authorityLimit
@@ -226,7 +226,7 @@ func (n CertState) expiresSoon() bool {
 
 // withNextStamp returns the order with a stamp that supersedes the domain's stored order record.
 func (n CertState) withNextStamp(o record.Order, by record.Writer) *record.Order {
-	o.Stamp = by.First(record.NextIncarnation(n.World.Now.UnixMilli(), n.World.Index.Orders[n.Name]))
+	o.Stamp = by.FirstStamp(record.NextIncarnation(n.World.Now.UnixMilli(), n.World.Index.Orders[n.Name]))
 	return &o
 }
 
@@ -236,13 +236,13 @@ func (n CertState) Begin(writer record.Writer) *record.Order {
 	now := n.World.Now.UTC()
 	order := n.Order()
 	order.Tries++
-	order.By = n.World.Self
-	order.Next = now.Add(OrderTimeout)
+	order.OrderingNode = n.World.Self
+	order.NextTryAt = now.Add(OrderTimeout)
 
 	// Keep the start times of the last triesPerHour attempts for rate limiting.
-	order.Recent = append(slices.Clone(order.Recent), now)
-	if excess := len(order.Recent) - triesPerHour; excess > 0 {
-		order.Recent = order.Recent[excess:]
+	order.RecentTries = append(slices.Clone(order.RecentTries), now)
+	if excess := len(order.RecentTries) - triesPerHour; excess > 0 {
+		order.RecentTries = order.RecentTries[excess:]
 	}
 	return n.withNextStamp(order, writer)
 }
@@ -251,12 +251,12 @@ func (n CertState) Begin(writer record.Writer) *record.Order {
 // stopping. It returns nil if this node has no attempt in progress.
 func (n CertState) Abandon(writer record.Writer) *record.Order {
 	order := n.Order()
-	if order.By != n.World.Self {
+	if order.OrderingNode != n.World.Self {
 		return nil
 	}
 
-	order.By = ""
-	order.Next = time.Time{}
+	order.OrderingNode = ""
+	order.NextTryAt = time.Time{}
 	return n.withNextStamp(order, writer)
 }
 
@@ -281,9 +281,9 @@ func (n CertState) Fail(failure Failure, writer record.Writer) *record.Order {
 		return nil
 	}
 
-	order.By = ""
+	order.OrderingNode = ""
 	order.Error = reason.Cut(failure.Error, maxErrorLength)
-	order.Fault = reason.Cut(failure.Fault, maxErrorLength)
+	order.ReachabilityError = reason.Cut(failure.Fault, maxErrorLength)
 
 	// Count only consecutive outages of the authority.
 	if failure.Outage {
@@ -293,7 +293,7 @@ func (n CertState) Fail(failure Failure, writer record.Writer) *record.Order {
 	}
 
 	now := n.World.Now.UTC()
-	order.Next = now.Add(n.retryDelay(order))
+	order.NextTryAt = now.Add(n.retryDelay(order))
 
 	// Respect the wait that the authority asks for, up to a limit.
 	order.RetryAfter = failure.RetryAfter.UTC()
@@ -351,14 +351,14 @@ func (n CertState) WithCheckResult(fault string, writer record.Writer) *record.O
 	}
 	order := n.Order()
 	newFault := reason.Cut(fault, maxErrorLength)
-	if newFault == order.Fault {
+	if newFault == order.ReachabilityError {
 		return nil
 	}
 
-	order.Fault = newFault
+	order.ReachabilityError = newFault
 	if newFault == "" {
 		// The domain points to the cluster now, so retry immediately.
-		order.Next = time.Time{}
+		order.NextTryAt = time.Time{}
 	}
 	return n.withNextStamp(order, writer)
 }
@@ -393,9 +393,9 @@ func (n CertState) Renew(writer record.Writer) (*record.Order, error) {
 	}
 
 	order.RenewalRequested = true
-	order.Next = time.Time{}
+	order.NextTryAt = time.Time{}
 	order.Error = ""
-	order.Fault = ""
+	order.ReachabilityError = ""
 	return n.withNextStamp(order, writer), nil
 }
 
@@ -421,7 +421,7 @@ func (n CertState) CompleteCertificate(cert record.Certificate, writer record.Wr
 	}
 
 	cert.Name = n.Name
-	cert.Exposure = n.exposure()
+	cert.AfterExposedAccount = n.exposure()
 	cert.OrderedAt = n.World.Now.UTC()
 
 	// Renew after two thirds of the lifetime, until the authority suggests another time.
@@ -430,7 +430,7 @@ func (n CertState) CompleteCertificate(cert record.Certificate, writer record.Wr
 	// Stamp the record so that it supersedes the domain's stored certificate.
 	validFrom := max(cert.NotBefore.UnixMilli(), 1)
 	incarnation := record.NextIncarnation(validFrom, n.World.Index.Certificates[n.Name])
-	cert.Stamp = writer.First(incarnation)
+	cert.Stamp = writer.FirstStamp(incarnation)
 	return &cert
 }
 

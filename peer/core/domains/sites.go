@@ -218,7 +218,7 @@ func InheritedPort(w *world.World, job *record.Job) int {
 	}
 
 	// One task decides for all, including tasks on nodes whose version of orch does not record the port.
-	for slot := range w.Wanted(job) {
+	for slot := range w.DesiredSlots(job) {
 		task := w.AssignmentOf(job.Slot(slot))
 		if task == nil || task.DomainPort == 0 {
 			continue
@@ -234,7 +234,7 @@ func InheritedPort(w *world.World, job *record.Job) int {
 // preference is port 80, the inherited port (see [InheritedPort]), and the task's lowest open port, which the domain itself stands for.
 func portlessTargets(w *world.World, j *record.Job, d api.Domain) []api.Domain {
 	// While an update waits for a task to open the old port, omit the lowest port, which may not be meant for clients.
-	for i := range w.Wanted(j) {
+	for i := range w.DesiredSlots(j) {
 		if a := w.AssignmentOf(j.Slot(i)); a != nil && a.DefersDomainPort() {
 			return []api.Domain{{Port: api.HTTPPort}, {Port: a.DomainPort}}
 		}
@@ -276,7 +276,7 @@ func previousDomain(job *record.Job, domain api.Domain) (api.Domain, bool) {
 
 // hasOutdatedTask reports whether some task of the job is still on an older version, or still has an old instance that is.
 func hasOutdatedTask(w *world.World, job *record.Job) bool {
-	for slot := range w.Wanted(job) {
+	for slot := range w.DesiredSlots(job) {
 		task := w.AssignmentOf(job.Slot(slot))
 		if task == nil {
 			continue

@@ -27,7 +27,7 @@ func (o UserCertificate) WhyInvalid(now time.Time) string {
 		return o.Fault
 	case !now.Before(o.NotAfter):
 		return "the certificate expired at " + timestamp(o.NotAfter)
-	case o.NotBefore.Sub(now) > record.ClockLimit:
+	case o.NotBefore.Sub(now) > record.MaxClockSkew:
 		return "the certificate is not valid before " + timestamp(o.NotBefore)
 	case isStagingIssuer(o.Issuer):
 		return "the certificate is from a staging certificate authority"
@@ -194,7 +194,7 @@ func (n CertState) describeOrderState(order record.Order) string {
 		return n.describeFailure(order)
 	}
 	if isInProgress(order) {
-		return reason.New(reason.OrderUnderWay, n.World.NameOf(order.By)).String()
+		return reason.New(reason.OrderUnderWay, n.World.NameOf(order.OrderingNode)).String()
 	}
 	return reason.New(reason.NotOrderedYet).String()
 }
@@ -202,7 +202,7 @@ func (n CertState) describeOrderState(order record.Order) string {
 // describeFailure explains why an order has failed. A fault that the user can fix precedes the authority's error.
 func (n CertState) describeFailure(order record.Order) string {
 	authorityError := reason.New(reason.OrderFailed, order.Error)
-	text := reason.Join(order.Fault, authorityError.String())
+	text := reason.Join(order.ReachabilityError, authorityError.String())
 	if order.RetryAfter.After(n.World.Now) {
 		rateLimit := reason.New(reason.OrderLimited, timestamp(order.RetryAfter))
 		return reason.Join(rateLimit.String(), text)

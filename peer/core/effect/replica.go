@@ -42,7 +42,7 @@ type ReadSnapshotTime struct {
 // ReplicaState describes how suitable one node's copies of a volume group are for promotion.
 type ReplicaState struct {
 	SnapshotTime time.Time // the instant of the copies' data, exact to the ms; zero if one is incomplete
-	Room         bool      // the node has capacity for the group's tasks
+	HasCapacity  bool      // the node has capacity for the group's tasks
 	Damaged      bool      // files are missing, or known to differ from their checksums
 	Promoting    bool      // the node is about to promote its copies, so one with older copies has to wait
 }
@@ -53,10 +53,10 @@ func (a ReplicaState) Compare(b ReplicaState) int {
 	if order := cmp.Compare(a.SnapshotTime.UnixMilli(), b.SnapshotTime.UnixMilli()); order != 0 {
 		return order
 	}
-	if a.Room && !b.Room {
+	if a.HasCapacity && !b.HasCapacity {
 		return 1
 	}
-	if b.Room && !a.Room {
+	if b.HasCapacity && !a.HasCapacity {
 		return -1
 	}
 	return 0

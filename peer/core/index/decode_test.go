@@ -29,7 +29,7 @@ func checkError(t *testing.T, err error) {
 }
 
 func FuzzDecodeMember(f *testing.F) {
-	good := nodetest.Encode(f, (*record.Member).Record, &record.Member{ID: nodetest.Somebody, Name: "vps1", Address: "192.0.2.1:7071", Labels: map[string]string{"zone": "a"}, DrainBy: nodetest.Now, Stamp: gossip.Stamp{Major: 1, Writer: "w"}})
+	good := nodetest.Encode(f, (*record.Member).Record, &record.Member{ID: nodetest.Somebody, Name: "vps1", Address: "192.0.2.1:7071", Labels: map[string]string{"zone": "a"}, DrainDeadline: nodetest.Now, Stamp: gossip.Stamp{Major: 1, Writer: "w"}})
 	id, err := p2ppeer.Decode(nodetest.Somebody)
 	if err != nil {
 		f.Fatal(err)
@@ -60,7 +60,7 @@ func FuzzDecodeMember(f *testing.F) {
 			t.Errorf("%q was read as the record of %s", key, id)
 		}
 		again, err := record.DecodeMember(nodetest.Encode(t, (*record.Member).Record, m))
-		if err != nil || !(*record.Member).Same(again, m) || again.ID != m.ID || again.Stamp != m.Stamp {
+		if err != nil || !(*record.Member).SameContent(again, m) || again.ID != m.ID || again.Stamp != m.Stamp {
 			t.Errorf("got %+v, %v, want %+v", again, err, m)
 		}
 	})

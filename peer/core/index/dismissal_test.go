@@ -21,7 +21,7 @@ func FuzzDecodeDismissal(f *testing.F) {
 		x := newIndex(testkit.Quiet())
 		apply(x, r)
 		for k, d := range x.Dismissals {
-			if k.Record() != key || !x.IsDismissed(k, d.Event) || x.IsDismissed(k, d.Event+1) {
+			if k.TableKey() != key || !x.IsDismissed(k, d.Event) || x.IsDismissed(k, d.Event+1) {
 				t.Errorf("%q with %q was read as %+v", key, value, d)
 			}
 		}

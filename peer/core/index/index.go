@@ -20,8 +20,8 @@ type Index struct {
 	jobNames []string
 	// Sidecars maps a job name to the sorted names of the jobs that join its network namespace.
 	Sidecars map[string][]string
-	// Unreadable has the jobs whose latest record cannot be decoded, by name.
-	Unreadable map[string]UnreadableJob
+	// UnreadableJobs has the jobs whose latest record cannot be decoded, by name.
+	UnreadableJobs map[string]UnreadableJob
 	// Slots has the records of slots by job name, for all incarnations that the table keeps.
 	Slots map[string]map[record.SlotKey]*record.Assignment
 	// LocalSlots holds the slots that this node owns, or whose old instance it runs. It is changed in place, so a read-only view (a World) must
@@ -77,20 +77,20 @@ type Index struct {
 	ProjectLocks map[string]*record.ProjectLock
 	// Members has the nodes of the cluster, including tombstones.
 	Members map[api.NodeID]*record.Member
-	// Forgotten has the former members whose tombstones have left the table too.
-	Forgotten map[api.NodeID]bool
+	// ForgottenMembers has the former members whose tombstones have left the table too.
+	ForgottenMembers map[api.NodeID]bool
 	// Versions has the earlier versions of jobs that this node saw replaced.
 	Versions versions
-	// Overruled maps a job name to a user's write that was overwritten by a concurrent scheduled run. The core reapplies the write on top
+	// OverwrittenUserWrites maps a job name to a user's write that was overwritten by a concurrent scheduled run. The core reapplies the write on top
 	// of the run, and deletes the entry.
-	Overruled map[string]*record.Job
-	self      api.NodeID // the node whose table this is
-	started   time.Time  // when that node's agent started
-	zones     record.Zones
-	// Commitments rises whenever a record changes that may affect which resources this node has committed to tasks. A cached sum
+	OverwrittenUserWrites map[string]*record.Job
+	self                  api.NodeID // the node whose table this is
+	started               time.Time  // when that node's agent started
+	zones                 record.Zones
+	// CommitmentVersion rises whenever a record changes that may affect which resources this node has committed to tasks. A cached sum
 	// of these resources is valid while it stays the same.
-	Commitments uint64
-	log         logrus.FieldLogger
+	CommitmentVersion uint64
+	log               logrus.FieldLogger
 	// Owned says which of the maps no read-only view (a World) shares, so that they may be changed in place. See [Own].
 	Owned Owned
 }
@@ -135,24 +135,24 @@ type UnreadableJob struct {
 func New(self api.NodeID, started time.Time, zones record.Zones, log logrus.FieldLogger) *Index {
 	owned := Owned{}
 	x := &Index{
-		Owned:         owned,
-		self:          self,
-		started:       started,
-		zones:         zones,
-		Jobs:          map[string]*record.Job{},
-		Sidecars:      map[string][]string{},
-		Unreadable:    map[string]UnreadableJob{},
-		Slots:         map[string]map[record.SlotKey]*record.Assignment{},
-		LocalSlots:    map[record.SlotKey]*record.Assignment{},
-		Displaced:     map[record.SlotKey]*record.Assignment{},
-		Reserved:      map[api.NodeID]Reserved{},
-		VolumeRecords: map[record.VolumeKey]*record.Volume{},
-		Volumes:       map[string][]*record.Volume{},
-		Members:       map[api.NodeID]*record.Member{},
-		Forgotten:     map[api.NodeID]bool{},
-		Overruled:     map[string]*record.Job{},
-		Versions:      versions{ByJob: map[string][]Version{}, Changed: map[string]bool{}, owned: owned},
-		log:           log,
+		Owned:                 owned,
+		self:                  self,
+		started:               started,
+		zones:                 zones,
+		Jobs:                  map[string]*record.Job{},
+		Sidecars:              map[string][]string{},
+		UnreadableJobs:        map[string]UnreadableJob{},
+		Slots:                 map[string]map[record.SlotKey]*record.Assignment{},
+		LocalSlots:            map[record.SlotKey]*record.Assignment{},
+		Displaced:             map[record.SlotKey]*record.Assignment{},
+		Reserved:              map[api.NodeID]Reserved{},
+		VolumeRecords:         map[record.VolumeKey]*record.Volume{},
+		Volumes:               map[string][]*record.Volume{},
+		Members:               map[api.NodeID]*record.Member{},
+		ForgottenMembers:      map[api.NodeID]bool{},
+		OverwrittenUserWrites: map[string]*record.Job{},
+		Versions:              versions{ByJob: map[string][]Version{}, Changed: map[string]bool{}, owned: owned},
+		log:                   log,
 	}
 
 	// The stores create the remaining maps.
@@ -182,7 +182,7 @@ func (x *Index) Apply(r gossip.Record, receivedAt time.Time) (changed bool) {
 
 // Drop forgets the record with that key, which has left the table.
 func (x *Index) Drop(key string) {
-	x.Commitments++
+	x.CommitmentVersion++
 	if s := stores[record.PrefixOf(key)]; s != nil {
 		s.drop(x, key)
 	}
@@ -214,7 +214,7 @@ func (x *Index) applyProjectLock(r gossip.Record, receivedAt time.Time) (bool, e
 		lock.SeenAt = receivedAt
 	}
 
-	locks := Own(x.Owned, &x.ProjectLocks)
+	locks := Writable(x.Owned, &x.ProjectLocks)
 	locks[lock.Project] = lock
 	return true, nil
 }

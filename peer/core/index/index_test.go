@@ -110,16 +110,16 @@ func TestIndex(t *testing.T) {
 // they say must not cause a panic.
 func planAround(x *index.Index, now time.Time) {
 	w := world.World{
-		Self: "n", Now: now, Jobs: x.SortedJobs(), AssignmentOf: x.Slot, Changed: func(record.SlotKey) time.Time { return now.Add(-time.Hour) },
+		Self: "n", Now: now, Jobs: x.SortedJobs(), AssignmentOf: x.Slot, SlotChangedAt: func(record.SlotKey) time.Time { return now.Add(-time.Hour) },
 		Nodes:  map[api.NodeID]*world.Node{"n": {ID: "n", Alive: true, State: world.StateReady}},
-		Memory: map[record.SlotKey]*world.SlotMemory{}, Auctions: map[string]bool{},
+		Memory: map[record.SlotKey]*world.SlotMemory{}, AuctionInProgress: map[string]bool{},
 	}
 	nodetest.Observe(&w)
 	_ = nodetest.Strings(plan.Plan(&w))
 	l := reconcile.State{
 		Self: "n", Now: now, Jobs: map[string]*record.Job{}, Slots: map[record.SlotKey]*record.Assignment{},
-		Busy: map[record.SlotKey]bool{}, IncarnationsKnown: true,
-		Trusted: func(api.NodeID) bool { return true }, Changed: w.Changed,
+		Busy: map[record.SlotKey]bool{}, AllJobsKnown: true,
+		Trusted: func(api.NodeID) bool { return true }, Changed: w.SlotChangedAt,
 	}
 	for _, j := range w.Jobs {
 		l.Jobs[j.Spec.Name] = j
@@ -176,8 +176,8 @@ func FuzzDecodeAssignment(f *testing.F) {
 		x := newIndex(testkit.Quiet())
 		apply(x, nodetest.Encode(t, (*record.Job).Record, nodetest.Job("web", 2)))
 		news := apply(x, r)
-		if k, err := record.ParseSlotKey(key); err == nil && news && record.SlotKey.Record(k) != key {
-			t.Errorf("%q was read as the record of %s", key, record.SlotKey.Record(k))
+		if k, err := record.ParseSlotKey(key); err == nil && news && record.SlotKey.TableKey(k) != key {
+			t.Errorf("%q was read as the record of %s", key, record.SlotKey.TableKey(k))
 		}
 		planAround(x, nodetest.Now)
 	})
@@ -226,7 +226,7 @@ func TestUnreadableRecords(t *testing.T) {
 	}
 
 	k := record.SlotKey{Job: "web", Incarnation: 7, Slot: 1}
-	apply(x, gossip.Record{Key: record.SlotKey.Record(k), Value: []byte(`{"state":"hibernating"}`),
+	apply(x, gossip.Record{Key: record.SlotKey.TableKey(k), Value: []byte(`{"state":"hibernating"}`),
 		Stamp: gossip.Stamp{Major: 5, Mid: "n2", Minor: 1, Writer: "n2.b"}})
 	if a := x.Slot(k); a == nil || !a.Unreadable || a.Epoch() != 5 || a.Owner() != "n2" || !a.State.Live() {
 		t.Errorf("unreadable record of a slot: got %+v, want its epoch, its owner and a live state", a)

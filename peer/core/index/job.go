@@ -38,7 +38,7 @@ func (x *Index) sortedJobNames() []string {
 
 // CanRead reports whether this release can decode the latest record of a job. It is true of a job that does not exist.
 func (x *Index) CanRead(job string) bool {
-	_, unreadable := x.Unreadable[job]
+	_, unreadable := x.UnreadableJobs[job]
 	return !unreadable
 }
 
@@ -124,7 +124,7 @@ func (x *Index) applyJob(r gossip.Record, _ time.Time) (changed bool, err error)
 
 	// Invalidate cached resource sums, which depend on the specs of jobs with tasks.
 	if len(x.Slots[name]) > 0 {
-		x.Commitments++
+		x.CommitmentVersion++
 	}
 
 	job, err := record.DecodeJob(r, x.zones)
@@ -142,8 +142,8 @@ func (x *Index) applyJob(r gossip.Record, _ time.Time) (changed bool, err error)
 	}
 
 	// If a scheduled run has overwritten a user's write, keep that write for the core to reapply.
-	if job.Overrules(old) {
-		overruled := Own(x.Owned, &x.Overruled)
+	if job.MissedUserWrite(old) {
+		overruled := Writable(x.Owned, &x.OverwrittenUserWrites)
 		overruled[name] = old
 	}
 
@@ -157,7 +157,7 @@ func (x *Index) isNewerJobRecord(name string, stamp gossip.Stamp) bool {
 	if !record.Supersedes(stamp, x.Jobs[name]) {
 		return false
 	}
-	if unreadable, ok := x.Unreadable[name]; ok {
+	if unreadable, ok := x.UnreadableJobs[name]; ok {
 		return stamp.Compare(unreadable.Stamp) > 0
 	}
 	return true
@@ -165,7 +165,7 @@ func (x *Index) isNewerJobRecord(name string, stamp gossip.Stamp) bool {
 
 // setUnreadableJob remembers that the latest record of the named job cannot be decoded.
 func (x *Index) setUnreadableJob(name string, r gossip.Record, why error) {
-	unreadable := Own(x.Owned, &x.Unreadable)
+	unreadable := Writable(x.Owned, &x.UnreadableJobs)
 	unreadable[name] = UnreadableJob{Stamp: r.Stamp, Value: slices.Clone(r.Value), Why: why}
 
 	// A new incarnation ends the old one, even if its record is unreadable.
@@ -177,7 +177,7 @@ func (x *Index) setUnreadableJob(name string, r gossip.Record, why error) {
 
 // setReadableJob is like setJob, and also forgets an unreadable record of the job.
 func (x *Index) setReadableJob(name string, j *record.Job) {
-	delete(Own(x.Owned, &x.Unreadable), name)
+	delete(Writable(x.Owned, &x.UnreadableJobs), name)
 	x.setJob(name, j)
 }
 
@@ -187,7 +187,7 @@ func (x *Index) setJob(name string, job *record.Job) {
 	x.releaseJob(name)
 	defer x.reserveJob(name)
 
-	jobs := Own(x.Owned, &x.Jobs)
+	jobs := Writable(x.Owned, &x.Jobs)
 	if old := jobs[name]; old != nil {
 		x.removeSidecar(name, old)
 	}
@@ -210,7 +210,7 @@ func (x *Index) addSidecar(name string, job *record.Job) {
 		return
 	}
 
-	sidecars := Own(x.Owned, &x.Sidecars)
+	sidecars := Writable(x.Owned, &x.Sidecars)
 	names := slices.Clone(sidecars[networkOwner])
 	names = append(names, name)
 	slices.Sort(names)
@@ -224,7 +224,7 @@ func (x *Index) removeSidecar(name string, job *record.Job) {
 		return
 	}
 
-	sidecars := Own(x.Owned, &x.Sidecars)
+	sidecars := Writable(x.Owned, &x.Sidecars)
 	names := slices.Clone(sidecars[networkOwner])
 	names = slices.DeleteFunc(names, func(other string) bool { return other == name })
 	if len(names) == 0 {
@@ -258,9 +258,9 @@ func (x *Index) ownJobNames() {
 	}
 }
 
-// StoppedFor returns the service that a deploy stopped in order to run the given pre_start step. It returns nil if there is no such
+// ServiceStoppedFor returns the service that a deploy stopped in order to run the given pre_start step. It returns nil if there is no such
 // service, or if the job is not a pre_start step.
-func (x *Index) StoppedFor(step *record.Job) *record.Job {
+func (x *Index) ServiceStoppedFor(step *record.Job) *record.Job {
 	if step.Removed {
 		return nil
 	}
@@ -295,7 +295,7 @@ func (x *Index) AwaitsPreStart(name string) bool {
 	}
 
 	for _, step := range x.Jobs {
-		if x.StoppedFor(step) == service {
+		if x.ServiceStoppedFor(step) == service {
 			return true
 		}
 	}

@@ -8,7 +8,7 @@ import (
 
 // IsRemovedNode reports whether a node was removed from the cluster, even if its tombstone has left the table since.
 func (x *Index) IsRemovedNode(id api.NodeID) bool {
-	if x.Forgotten[id] {
+	if x.ForgottenMembers[id] {
 		return true
 	}
 	member := x.Members[id]
@@ -28,8 +28,8 @@ func (x *Index) member(id api.NodeID) *record.Member { return x.Members[id] }
 
 // setMember replaces a member's record, or deletes it if given nil. Deleted members are remembered in Forgotten.
 func (x *Index) setMember(id api.NodeID, member *record.Member) {
-	members := Own(x.Owned, &x.Members)
-	forgotten := Own(x.Owned, &x.Forgotten)
+	members := Writable(x.Owned, &x.Members)
+	forgotten := Writable(x.Owned, &x.ForgottenMembers)
 	if member == nil {
 		delete(members, id)
 		forgotten[id] = true

@@ -41,7 +41,7 @@ func TestHomesMerge(t *testing.T) {
 			t.Errorf("%q is accepted as the key of a home", key)
 		}
 	}
-	if got := (record.PinKey{Job: "pg", Slot: 3}).Record(); !strings.HasPrefix(got, "h/") ||
+	if got := (record.PinKey{Job: "pg", Slot: 3}).TableKey(); !strings.HasPrefix(got, "h/") ||
 		record.Rules().Parent(got) != "" || !record.Rules().Keep(gossip.Record{Key: got}, gossip.Record{}) {
 		t.Errorf("record %s does not stay when its job is removed", got)
 	}

@@ -42,9 +42,9 @@ func FuzzDecodeReceiver(f *testing.F) {
 
 // The removal of a receiver wins over a concurrent write, in whichever order they arrive.
 func TestReceiverWritesMeet(t *testing.T) {
-	first := record.Writer("a").First(7)
-	off := nodetest.Encode(t, (*record.Receiver).Record, &record.Receiver{Name: "r", Off: true, Stamp: record.Writer("z").Next(first)})
-	removal := record.Writer("a").Removal(first)
+	first := record.Writer("a").FirstStamp(7)
+	off := nodetest.Encode(t, (*record.Receiver).Record, &record.Receiver{Name: "r", Disabled: true, Stamp: record.Writer("z").NextStamp(first)})
+	removal := record.Writer("a").RemovalStamp(first)
 	gone := nodetest.Encode(t, (*record.Receiver).Record, &record.Receiver{Name: "r", Removed: true, Stamp: removal})
 	for _, order := range [][2]gossip.Record{{off, gone}, {gone, off}} {
 		x := newIndex(testkit.Quiet())

@@ -8,9 +8,9 @@ import (
 // Reserved sums the resources of the tasks that the table assigns to one node. The node itself may count more, such as containers that
 // are being stopped, but never less.
 type Reserved struct {
-	Resources api.Resources
-	Tasks     int
-	Excess    api.Bytes // by how much the working sets of attempts exceed their reservations
+	Resources    api.Resources
+	Tasks        int
+	ExcessMemory api.Bytes // by how much the working sets of attempts exceed their reservations
 }
 
 // reserve adds a task's reservation, if it has one, to the total of its node.
@@ -23,7 +23,7 @@ func (x *Index) reserve(task *record.Assignment) {
 	total := x.Reserved[task.Owner()]
 	total.Resources = total.Resources.Add(reservation.Resources)
 	total.Tasks += reservation.Tasks
-	total.Excess += reservation.Excess
+	total.ExcessMemory += reservation.ExcessMemory
 	x.setReserved(task.Owner(), total)
 }
 
@@ -37,7 +37,7 @@ func (x *Index) release(task *record.Assignment) {
 	total := x.Reserved[task.Owner()]
 	total.Resources = total.Resources.Sub(reservation.Resources)
 	total.Tasks -= reservation.Tasks
-	total.Excess -= reservation.Excess
+	total.ExcessMemory -= reservation.ExcessMemory
 	x.setReserved(task.Owner(), total)
 }
 
@@ -52,9 +52,9 @@ func (x *Index) reservationOf(task *record.Assignment) (Reserved, bool) {
 		return Reserved{}, false
 	}
 
-	resources := job.SpecFor(task).Resources
+	resources := job.SpecOfTask(task).Resources
 	excessMemory := max(0, task.WorkingSet-resources.Memory)
-	return Reserved{Resources: resources, Tasks: 1, Excess: excessMemory}, true
+	return Reserved{Resources: resources, Tasks: 1, ExcessMemory: excessMemory}, true
 }
 
 // setReserved stores a node's total, or deletes it if the node has no tasks.

@@ -48,7 +48,7 @@ func countReserved(x *index.Index) map[api.NodeID]index.Reserved {
 	for name, j := range x.Jobs {
 		for k, a := range x.Slots[name] {
 			if sum := all[a.Owner()]; k.Incarnation == j.Incarnation() && a.State != api.Stopped {
-				all[a.Owner()] = index.Reserved{Resources: sum.Resources.Add(j.SpecFor(a).Resources), Tasks: sum.Tasks + 1}
+				all[a.Owner()] = index.Reserved{Resources: sum.Resources.Add(j.SpecOfTask(a).Resources), Tasks: sum.Tasks + 1}
 			}
 		}
 	}

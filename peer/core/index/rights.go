@@ -86,7 +86,7 @@ func (x *Index) IncarnationsOf(job *record.Job) []rights.Job {
 
 	// The remaining hashes belong to past incarnations.
 	for _, incarnation := range slices.Sorted(maps.Keys(hashes)) {
-		past := x.VersionsWith(job, incarnation, hashes[incarnation])
+		past := x.VersionsWithHashes(job, incarnation, hashes[incarnation])
 		if len(past.Versions) > 0 {
 			past.Gone = true
 			incarnations = append(incarnations, past)
@@ -97,7 +97,7 @@ func (x *Index) IncarnationsOf(job *record.Job) []rights.Job {
 
 // describeCurrentIncarnation describes a job by its current spec, followed by the specs with the given hashes.
 func (x *Index) describeCurrentIncarnation(job *record.Job, hashes []string) rights.Job {
-	current := x.VersionsWith(job, job.Incarnation(), hashes)
+	current := x.VersionsWithHashes(job, job.Incarnation(), hashes)
 	specs := append([]*api.Job{&job.Spec}, current.Versions...)
 	current.Versions = slices.Compact(specs)
 	current.Runs = job.ShouldRun()
@@ -138,9 +138,9 @@ func (x *Index) hashesByIncarnation(job *record.Job) map[int64][]string {
 // hash of a spec.
 const maxRestartsSearched = 16
 
-// VersionsWith finds the versions of a job's spec that have the given hashes, for checking permissions on the tasks
+// VersionsWithHashes finds the versions of a job's spec that have the given hashes, for checking permissions on the tasks
 // that run them. It sets HasUnknownVersion if some hash has no certain match. The hashes slice is modified.
-func (x *Index) VersionsWith(job *record.Job, incarnation int64, hashes []string) rights.Job {
+func (x *Index) VersionsWithHashes(job *record.Job, incarnation int64, hashes []string) rights.Job {
 	slices.Sort(hashes)
 	isCurrentService := incarnation == job.Incarnation() && !job.Lifecycle().Batch
 

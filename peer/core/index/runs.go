@@ -8,7 +8,7 @@ import (
 )
 
 // runHistoryWait is how long a node waits for a job's run history after the job was written. It allows for clock skew.
-const runHistoryWait = 2 * record.ClockLimit
+const runHistoryWait = 2 * record.MaxClockSkew
 
 // AwaitsRunHistory reports whether a batch job's run history may still be on its way to this node. The two are written
 // together, but the job can arrive first, in the message that assigns a task.
@@ -62,7 +62,7 @@ func (x *Index) slotInRunHistory(key record.SlotKey) *record.Assignment {
 		}
 		for i := range run.Tasks {
 			if run.Tasks[i].Slot == key.Slot {
-				return &run.Tasks[i].Ended
+				return &run.Tasks[i].FinalState
 			}
 		}
 	}

@@ -24,12 +24,12 @@ func (x *Index) DeployedValues(name string) (out []*record.Deployed) {
 			out = append(out, d)
 		}
 	}
-	slices.SortFunc(out, func(a, b *record.Deployed) int { return strings.Compare(a.Key.Record(), b.Key.Record()) })
+	slices.SortFunc(out, func(a, b *record.Deployed) int { return strings.Compare(a.Key.TableKey(), b.Key.TableKey()) })
 	return out
 }
 
-// ValueInForce is like [Index.DeployedValue], but also returns nil if a user has set the secret since the value was sent.
-func (x *Index) ValueInForce(key record.DeployedKey) *record.Deployed {
+// EffectiveDeployedValue is like [Index.DeployedValue], but also returns nil if a user has set the secret since the value was sent.
+func (x *Index) EffectiveDeployedValue(key record.DeployedKey) *record.Deployed {
 	deployed := x.DeployedValue(key)
 	if deployed == nil || x.Secret(key.Secret).Overrides(deployed) {
 		return nil
@@ -107,7 +107,7 @@ func secretSetAtInJob(job *record.Job, key record.DeployedKey) (time.Time, bool)
 	if job == nil || job.Removed || !referencesValue(&job.Spec, key) {
 		return time.Time{}, false
 	}
-	setAt, ok := job.Deployed[key.Secret]
+	setAt, ok := job.DeployedSecrets[key.Secret]
 	return setAt, ok
 }
 

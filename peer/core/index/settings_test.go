@@ -16,9 +16,9 @@ func FuzzIsolation(f *testing.F) {
 	f.Add([]byte(`{"isolated":`))
 	f.Fuzz(func(t *testing.T, value []byte) {
 		now := time.UnixMilli(1)
-		isolate, err := (&record.Isolation{Isolated: true, Stamp: record.Writer("a").First(1)}).Record(now)
+		isolate, err := (&record.Isolation{Isolated: true, Stamp: record.Writer("a").FirstStamp(1)}).Record(now)
 		testkit.Must(t, err)
-		later := gossip.Record{Key: record.IsolationKey, Stamp: record.Writer("b").First(2), Value: value}
+		later := gossip.Record{Key: record.IsolationKey, Stamp: record.Writer("b").FirstStamp(2), Value: value}
 		decoded, err := record.IsolationKind.Decode(later)
 		want := err != nil || decoded.Isolated
 		for _, order := range [][2]gossip.Record{{isolate, later}, {later, isolate}} {

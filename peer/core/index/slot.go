@@ -105,12 +105,12 @@ func (x *Index) deleteSlot(key record.SlotKey) {
 func (x *Index) updateLocalSlots(old, next *record.Assignment) {
 	if next.Involves(x.self) {
 		x.LocalSlots[next.Key] = next
-		x.Commitments++
+		x.CommitmentVersion++
 		return
 	}
 	if old != nil && old.Involves(x.self) {
 		delete(x.LocalSlots, next.Key)
-		x.Commitments++
+		x.CommitmentVersion++
 	}
 }
 
@@ -144,7 +144,7 @@ func (x *Index) displacesLocalTask(next *record.Assignment) bool {
 // slotsOf returns the map of a job's slots, ready to be changed in place: it is cloned first if a read-only view (a World) may
 // share it.
 func (x *Index) slotsOf(job string) map[record.SlotKey]*record.Assignment {
-	slotsByJob := Own(x.Owned, &x.Slots)
+	slotsByJob := Writable(x.Owned, &x.Slots)
 	if slotsByJob[job] == nil {
 		slotsByJob[job] = map[record.SlotKey]*record.Assignment{}
 	} else if !x.Owned[job] {

@@ -41,7 +41,7 @@ func (field mapField[K, V]) get(x *Index, key K) V { return (*field(x))[key] }
 
 // set replaces a record in the map, or deletes it if given nil.
 func (field mapField[K, V]) set(x *Index, key K, value V) {
-	records := Own(x.Owned, field(x))
+	records := Writable(x.Owned, field(x))
 	if isNil(value) {
 		delete(records, key)
 		return
@@ -71,7 +71,7 @@ type typedStore[K comparable, V record.Pointer] struct {
 
 // lookup returns the record with the given table key, or nil.
 func (s typedStore[K, V]) lookup(x *Index, tableKey string) record.Value {
-	key, err := s.kind.Key(tableKey)
+	key, err := s.kind.ParseKey(tableKey)
 	if err != nil {
 		return nil
 	}
@@ -85,7 +85,7 @@ func (s typedStore[K, V]) lookup(x *Index, tableKey string) record.Value {
 
 // apply decodes and stores a record if it is newer than the known one, and reports whether it was stored.
 func (s typedStore[K, V]) apply(x *Index, r gossip.Record, _ time.Time) (bool, error) {
-	key, err := s.kind.Key(r.Key)
+	key, err := s.kind.ParseKey(r.Key)
 	if err != nil {
 		return false, err
 	}
@@ -106,7 +106,7 @@ func (s typedStore[K, V]) apply(x *Index, r gossip.Record, _ time.Time) (bool, e
 
 // drop deletes the record with the given table key.
 func (s typedStore[K, V]) drop(x *Index, tableKey string) {
-	key, err := s.kind.Key(tableKey)
+	key, err := s.kind.ParseKey(tableKey)
 	if err != nil {
 		return
 	}

@@ -29,9 +29,9 @@ type versions struct {
 // A Version is an earlier version of a job, which a later one has replaced.
 type Version struct {
 	*record.Job
-	Void bool // the version lost to a concurrent write
-	Gone bool // the job was removed, or recreated, after this version
-	size int  // bytes of the specification, as JSON
+	LostConflict bool // the version lost to a concurrent write
+	JobGone      bool // the job was removed, or recreated, after this version
+	size         int  // bytes of the specification, as JSON
 }
 
 // add appends a replaced job version to the history.
@@ -48,9 +48,9 @@ func (v *versions) add(old, successor *record.Job) {
 	trimmed.Previous = nil
 	trimmed.Keys = record.Signatures(old.Keys) // keep only the entries that name the author
 	lostConflict := record.Conflicting(old, successor)
-	v.Append(Version{Job: &trimmed, Void: lostConflict})
+	v.Append(Version{Job: &trimmed, LostConflict: lostConflict})
 
-	recreated := successor.Incarnation() != old.Incarnation() && !successor.Follows(old)
+	recreated := successor.Incarnation() != old.Incarnation() && !successor.DerivesFrom(old)
 	if successor.Removed || recreated {
 		v.markGone(old.Spec.Name)
 	}
@@ -60,10 +60,10 @@ func (v *versions) add(old, successor *record.Job) {
 func (v *versions) markGone(name string) {
 	history := slices.Clone(v.ByJob[name])
 	for i := range history {
-		history[i].Gone = true
+		history[i].JobGone = true
 	}
 
-	byJob := Own(v.owned, &v.ByJob)
+	byJob := Writable(v.owned, &v.ByJob)
 	byJob[name] = history
 }
 
@@ -73,7 +73,7 @@ func (v *versions) Append(version Version) {
 	version.size = len(encoded)
 
 	name := version.Spec.Name
-	byJob := Own(v.owned, &v.ByJob)
+	byJob := Writable(v.owned, &v.ByJob)
 	byJob[name] = append(byJob[name], version)
 	v.order = append(v.order, name)
 	v.bytes += version.size
@@ -90,7 +90,7 @@ func (v *versions) Append(version Version) {
 
 // dropOldest forgets the oldest version of the named job.
 func (v *versions) dropOldest(name string) {
-	byJob := Own(v.owned, &v.ByJob)
+	byJob := Writable(v.owned, &v.ByJob)
 	oldest := byJob[name][0]
 	byJob[name] = byJob[name][1:]
 	if len(byJob[name]) == 0 {
@@ -128,7 +128,7 @@ func (r Replaced) Encode(cluster string) ([]byte, error) {
 		if err != nil {
 			return nil, fmt.Errorf("cannot encode version %d of job %s: %w", version.Version(), version.Spec.Name, err)
 		}
-		saved := savedVersion{Stamp: version.Stamp, ETag: version.ETag, Void: version.Void, Record: encoded}
+		saved := savedVersion{Stamp: version.Stamp, ETag: version.ETag, Void: version.LostConflict, Record: encoded}
 		file.Versions = append(file.Versions, saved)
 	}
 	return json.Marshal(file)

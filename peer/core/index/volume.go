@@ -67,7 +67,7 @@ func isReplicated(volume *record.Volume) bool {
 	if volume.Replica {
 		return true
 	}
-	return volume.Demand != nil && volume.Demand.Count > 0
+	return volume.CopyDemand != nil && volume.CopyDemand.Count > 0
 }
 
 // JobsMounting lists the names of the jobs that mount the named volume, sorted.
@@ -80,9 +80,9 @@ func (x *Index) JobsMounting(name string) (out []string) {
 	return out
 }
 
-// OthersMount reports whether an unfinished task mounts the volume on the Docker engine that stores it. The task in the
+// IsMountedByOthers reports whether an unfinished task mounts the volume on the Docker engine that stores it. The task in the
 // slot except is ignored.
-func (x *Index) OthersMount(except record.SlotKey, volume record.VolumeKey) bool {
+func (x *Index) IsMountedByOthers(except record.SlotKey, volume record.VolumeKey) bool {
 	for _, job := range x.Jobs {
 		for key, task := range x.Slots[job.Spec.Name] {
 			if key == except || task.State.Final() {
@@ -93,7 +93,7 @@ func (x *Index) OthersMount(except record.SlotKey, volume record.VolumeKey) bool
 				continue
 			}
 
-			mounted := job.SpecFor(task).BindingVolumes(key.Slot)
+			mounted := job.SpecOfTask(task).BindingVolumes(key.Slot)
 			if slices.Contains(mounted, volume.Name) {
 				return true
 			}
@@ -102,8 +102,8 @@ func (x *Index) OthersMount(except record.SlotKey, volume record.VolumeKey) bool
 	return false
 }
 
-// OnEachNode reports whether a global job mounts the named volume, so that each node uses its own volume of that name.
-func (x *Index) OnEachNode(name string) bool {
+// IsMountedByGlobalJob reports whether a global job mounts the named volume, so that each node uses its own volume of that name.
+func (x *Index) IsMountedByGlobalJob(name string) bool {
 	return slices.ContainsFunc(x.JobsMounting(name), func(job string) bool { return x.Jobs[job].Lifecycle().Global })
 }
 
@@ -175,7 +175,7 @@ func (x *Index) JobMissedByRemoval(volume *record.Volume) *record.Job {
 
 // setVolume replaces a volume record, or deletes it if given nil. It keeps the per-name lists in Volumes up to date.
 func (x *Index) setVolume(key record.VolumeKey, volume *record.Volume) {
-	records := Own(x.Owned, &x.VolumeRecords)
+	records := Writable(x.Owned, &x.VolumeRecords)
 	if volume == nil {
 		delete(records, key)
 	} else {
@@ -183,7 +183,7 @@ func (x *Index) setVolume(key record.VolumeKey, volume *record.Volume) {
 	}
 
 	// Replace the record in a copy of the list, since read-only views may share the original.
-	byName := Own(x.Owned, &x.Volumes)
+	byName := Writable(x.Owned, &x.Volumes)
 	list := slices.Clone(byName[key.Name])
 	list = slices.DeleteFunc(list, func(other *record.Volume) bool { return other.Key == key })
 	if volume.Exists() {

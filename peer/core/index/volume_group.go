@@ -21,16 +21,16 @@ func (x *Index) SlotsMounting(volume string) []record.SlotKey {
 	}
 
 	// A split slot cannot run, and must not block replication or migration for the other slots.
-	runnable := slices.DeleteFunc(slices.Clone(slots), x.IsSplit)
+	runnable := slices.DeleteFunc(slices.Clone(slots), x.HasSplitVolumes)
 	if len(runnable) == 0 {
 		return slots
 	}
 	return runnable
 }
 
-// IsSplit reports whether a task cannot run because no single node has all its volumes. Either the volumes are on
+// HasSplitVolumes reports whether a task cannot run because no single node has all its volumes. Either the volumes are on
 // different Docker engines, or only standby copies remain of one.
-func (x *Index) IsSplit(key record.SlotKey) bool {
+func (x *Index) HasSplitVolumes(key record.SlotKey) bool {
 	job := x.Jobs[key.Job]
 
 	var previousEngine string
@@ -65,9 +65,9 @@ func (x *Index) HasReplicas(group record.VolumeGroup, engine string) bool {
 	return true
 }
 
-// LeadingSlot picks which task to name in a hint about a group of tasks that share volumes. It returns a placeholder if
+// RepresentativeSlot picks which task to name in a hint about a group of tasks that share volumes. It returns a placeholder if
 // the group has no tasks.
-func (x *Index) LeadingSlot(group record.VolumeGroup) record.SlotKey {
+func (x *Index) RepresentativeSlot(group record.VolumeGroup) record.SlotKey {
 	if len(group.Slots) == 0 {
 		return record.SlotKey{Job: "JOB"}
 	}
@@ -99,7 +99,7 @@ func (x *Index) CombinedJob(slots []record.SlotKey) (*record.Job, int) {
 
 		// The record format counts even for a job that is not running now.
 		combined.Format = max(combined.Format, job.Format)
-		if job.Wants(key.Slot) {
+		if job.WantsSlot(key.Slot) {
 			addRequirements(&combined.Spec, &job.Spec)
 		}
 	}

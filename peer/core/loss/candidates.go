@@ -36,7 +36,7 @@ func (f *forecast) displace(t *task) *displacedTask {
 // decideSpecialCases sets the outcome for a task that would not simply move when its node fails. It leaves other tasks
 // undecided.
 func (f *forecast) decideSpecialCases(t *displacedTask) {
-	earlier := f.Earlier(t.job, t.Key)
+	earlier := f.RunningOldInstance(t.job, t.Key)
 	oldInstanceSurvives := earlier != nil && earlier.Node != f.lost.ID
 
 	switch {
@@ -54,7 +54,7 @@ func (f *forecast) decideSpecialCases(t *displacedTask) {
 // findCandidates finds the nodes that could run a displaced task, ignoring capacity, and records the group of tasks that it must stay with.
 // If no node qualifies, the task is marked as down.
 func (f *forecast) findCandidates(t *displacedTask) {
-	group := f.GroupOf(t.Key).Slots
+	group := f.VolumeGroupOf(t.Key).Slots
 	if len(group) > 1 {
 		t.group = group[0].String() // a group is named after its first task
 	}
@@ -113,7 +113,7 @@ func (f *forecast) nodesWithData(t *displacedTask, holders *world.Holders, group
 func (f *forecast) planFailover(t *displacedTask, holders *world.Holders) []api.NodeID {
 	t.failsOver = true
 
-	dataSlot := cmp.Or(holders.DataOf, t.Key) // the task may follow the data of another task
+	dataSlot := cmp.Or(holders.SidecarWithData, t.Key) // the task may follow the data of another task
 	volumeNames := f.volumesWithData(dataSlot)
 	targets := f.commonFailoverTargets(volumeNames, dataSlot)
 	if len(targets) == 0 {
@@ -136,9 +136,9 @@ func (f *forecast) commonFailoverTargets(volumeNames []string, key record.SlotKe
 		return nil
 	}
 
-	common := volumes.Successors(f.World, volumeNames[0], key)
+	common := volumes.FailoverTargets(f.World, volumeNames[0], key)
 	for _, name := range volumeNames[1:] {
-		targets := volumes.Successors(f.World, name, key)
+		targets := volumes.FailoverTargets(f.World, name, key)
 		common = filter(targets, func(id api.NodeID) bool { return slices.Contains(common, id) })
 	}
 	return common

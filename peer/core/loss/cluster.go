@@ -87,7 +87,7 @@ func clusterOf(w *world.World) *cluster {
 
 // addLiveTasks adds each live task of the job to its node.
 func addLiveTasks(w *world.World, job *record.Job, preemptible preemptibleTasks, nodes map[api.NodeID]*node) {
-	for slot := range w.Wanted(job) {
+	for slot := range w.DesiredSlots(job) {
 		assignment := w.AssignmentOf(job.Slot(slot))
 		if assignment == nil || !assignment.State.Live() {
 			continue
@@ -97,7 +97,7 @@ func addLiveTasks(w *world.World, job *record.Job, preemptible preemptibleTasks,
 			continue
 		}
 
-		version := job.ForSlot(slot)
+		version := job.VersionForSlot(slot)
 		owner.addTask(&task{
 			Assignment:  assignment,
 			job:         version,

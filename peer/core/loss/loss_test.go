@@ -36,8 +36,8 @@ func nodeID(i int) api.NodeID { return api.NodeID(fmt.Sprint("n", i)) }
 func worldOf(t interface{ Fatal(...any) }, nodes int, jobs ...job) *world.World {
 	x := index.New("n0", nodetest.Now, time.LoadLocation, logrus.New())
 	w := &world.World{
-		Self: "n0", Now: nodetest.Now, Nodes: map[api.NodeID]*world.Node{}, Index: x, AssignmentOf: x.Slot, Pins: x.Pin,
-		Volumes: x.VolumesNamed, Job: x.Job, Sidecars: x.SidecarsOf, Changed: x.ChangedAt,
+		Self: "n0", Now: nodetest.Now, Nodes: map[api.NodeID]*world.Node{}, Index: x, AssignmentOf: x.Slot, PinRecord: x.Pin,
+		Volumes: x.VolumesNamed, Job: x.Job, Sidecars: x.SidecarsOf, SlotChangedAt: x.ChangedAt,
 	}
 	for i := range nodes {
 		id := nodeID(i)

@@ -93,7 +93,7 @@ func (f *forecast) describeMove(t *displacedTask, contest competition) *reason.R
 
 // anonymousPaths returns the mount paths of the task's anonymous volumes, which a move leaves behind.
 func (f *forecast) anonymousPaths(t *displacedTask) []string {
-	if set := f.AnonymousOf(t.job, t.Key); set != nil {
+	if set := f.MountedAnonymous(t.job, t.Key); set != nil {
 		return set.Paths()
 	}
 	return t.AnonymousPaths()

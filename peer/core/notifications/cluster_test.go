@@ -89,7 +89,7 @@ func newCluster(t testing.TB, nodes int, format api.ReceiverFormat) *cluster {
 		n.boot()
 		c.nodes = append(c.nodes, n)
 	}
-	c.receiver = record.Receiver{Name: "r", Format: format, Stamp: record.Writer("user").First(7)}
+	c.receiver = record.Receiver{Name: "r", Format: format, Stamp: record.Writer("user").FirstStamp(7)}
 	c.store()
 	c.pass(5 * time.Minute)
 	c.heard, c.calls = nil, 0
@@ -166,9 +166,9 @@ func (c *cluster) poll(rank int, n *node) {
 		o := c.nodes[slices.IndexFunc(c.nodes, func(o *node) bool { return o.id == id })]
 		return o.sender.Readiness(c.now.Add(o.clock))
 	})
-	if n.blind && !c.receiver.Off {
+	if n.blind && !c.receiver.Disabled {
 		n.sender.Observe(w, nil)
-	} else if !c.receiver.Off {
+	} else if !c.receiver.Disabled {
 		n.sender.Observe(w, slices.Concat(c.alerts, n.extra))
 	}
 	sends := n.sender.Step(w, first)

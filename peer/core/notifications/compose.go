@@ -83,7 +83,7 @@ func (s *Sender) limitToCutOffAlert(send *Send) {
 func countUnmentioned(w *world.World, notices []record.Notice, items []Item) int {
 	active := map[string]bool{}
 	for _, notice := range notices {
-		if notice.Open && !mayBePartitionArtifact(w, notice) {
+		if notice.Active && !mayBePartitionArtifact(w, notice) {
 			active[notice.Alert.ID] = true
 		}
 	}

@@ -25,7 +25,7 @@ func (t Times) resolveDelay(n record.Notice) time.Duration {
 
 // suppresses reports whether a recurrence of the alert should be muted, because the alert keeps coming and going.
 func (v *watch) suppresses(notice record.Notice) bool {
-	if notice.Open || notice.Relapses < dampedAfter {
+	if notice.Active || notice.Relapses < dampedAfter {
 		return false // only a closed notice that has recurred often is damped
 	}
 	if isUrgent(notice.Alert) || isRaisedAfterDelay(notice.Alert) {

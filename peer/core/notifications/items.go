@@ -35,12 +35,12 @@ func dueItems(w *world.World, notices []record.Notice) (items []Item) {
 		}
 
 		announcedBefore := !notice.ReportedAt.IsZero()
-		if w.Bug == planted.HidesRelapses && notice.Open && announcedBefore {
+		if w.Bug == planted.HidesRelapses && notice.Active && announcedBefore {
 			continue // injected fault: a recurrence is not announced
 		}
 
 		item := Item{Alert: notice.Alert, AnnouncedBefore: announcedBefore}
-		if notice.Open {
+		if notice.Active {
 			item.Occurrences = max(notice.UnreportedCount, 1) // an active alert has occurred at least once
 		} else {
 			item.Resolved = true
@@ -56,8 +56,8 @@ func dueItems(w *world.World, notices []record.Notice) (items []Item) {
 
 // hasNews reports whether the notice has unreported occurrences, or its state differs from what the receiver was last told.
 func hasNews(notice record.Notice) bool {
-	opened := notice.Open && !notice.ReportedActive
-	resolved := !notice.Open && notice.ReportedActive
+	opened := notice.Active && !notice.ReportedActive
+	resolved := !notice.Active && notice.ReportedActive
 	return notice.UnreportedCount != 0 || opened || resolved
 }
 
@@ -68,7 +68,7 @@ func troubledSubjects(w *world.World, notices []record.Notice) map[string]bool {
 		if notice.Alert.Kind == api.AlertOnlyRelay {
 			continue // this alert does not mean that the relay is faulty
 		}
-		if notice.Open && !mayBePartitionArtifact(w, notice) {
+		if notice.Active && !mayBePartitionArtifact(w, notice) {
 			subjects[notice.Alert.About] = true
 		}
 	}
@@ -79,7 +79,7 @@ func troubledSubjects(w *world.World, notices []record.Notice) map[string]bool {
 // the case if only a cut-off node saw the alert, the receiver has not been told, and at least half of the members are
 // reachable again.
 func mayBePartitionArtifact(w *world.World, n record.Notice) bool {
-	return n.CutOff && !n.ReportedActive && w.SeesHalfOfMembers()
+	return n.SeenOnlyWhileCutOff && !n.ReportedActive && w.SeesHalfOfMembers()
 }
 
 // week is both the number of daily reminders and the number of days between later reminders.
@@ -113,7 +113,7 @@ func (v *watch) needsReminders(notice record.Notice) bool {
 	if notice.UnreportedCount > 0 {
 		return false
 	}
-	return notice.Open && notice.ReportedActive && v.activeSighting(notice.Alert.ID) != nil
+	return notice.Active && notice.ReportedActive && v.activeSighting(notice.Alert.ID) != nil
 }
 
 // reminderInterval returns the time between two reminders: daily at first, then weekly.
@@ -195,7 +195,7 @@ func markSent(notices []record.Notice, items []Item, now time.Time) []record.Not
 
 // markItemSent updates an alert's notice after the webhook has accepted a message about that alert.
 func markItemSent(notice *record.Notice, item Item, now time.Time) {
-	notice.Unsure = false
+	notice.ReportUncertain = false
 	notice.UnreportedCount = max(notice.UnreportedCount-item.Occurrences, 0) // the occurrences that remain to be reported
 
 	if item.Resolved {

@@ -58,9 +58,9 @@ func mergeNotice(versions []record.Notice, senderCount int) record.Notice {
 	// Start from the version that describes the alert best.
 	merged := slices.MaxFunc(versions, func(a, b record.Notice) int { return mergePriority(a) - mergePriority(b) })
 	for _, version := range versions {
-		merged.Open = merged.Open || version.Open
+		merged.Active = merged.Active || version.Active
 		merged.ReportedActive = merged.ReportedActive || version.ReportedActive
-		merged.Unsure = merged.Unsure || version.Unsure
+		merged.ReportUncertain = merged.ReportUncertain || version.ReportUncertain
 		merged.UnreportedCount = max(merged.UnreportedCount, version.UnreportedCount)
 		merged.ReportedAt = later(merged.ReportedAt, version.ReportedAt)
 		merged.EndedAt = later(merged.EndedAt, version.EndedAt)
@@ -70,7 +70,7 @@ func mergeNotice(versions []record.Notice, senderCount int) record.Notice {
 
 	// A sender that considers the alert resolved may have announced that, so the receiver's last message is unknown.
 	if sendersDisagree(versions, senderCount) {
-		merged.Unsure = true
+		merged.ReportUncertain = true
 	}
 	return merged
 }
@@ -80,7 +80,7 @@ func mergeNotice(versions []record.Notice, senderCount int) record.Notice {
 func sendersDisagree(versions []record.Notice, senderCount int) bool {
 	var open, announced int
 	for _, version := range versions {
-		if version.Open {
+		if version.Active {
 			open++
 		}
 		if version.ReportedActive {
@@ -120,7 +120,7 @@ func mergePriority(n record.Notice) int {
 	switch {
 	case isFinished(n):
 		return 0
-	case n.CutOff:
+	case n.SeenOnlyWhileCutOff:
 		return 1
 	}
 	return 2

@@ -33,7 +33,7 @@ var overflowAlert = api.Alert{
 func (v *watch) update(w *world.World, notices []record.Notice) []record.Notice {
 	for i := range notices {
 		notice := &notices[i]
-		if notice.ReportedAt.Sub(w.Now) > record.ClockLimit { // written by a clock that was ahead
+		if notice.ReportedAt.Sub(w.Now) > record.MaxClockSkew { // written by a clock that was ahead
 			notice.ReportedAt = recordTime(w.Now)
 		}
 		if sighting := v.activeSighting(notice.Alert.ID); sighting != nil {
@@ -51,9 +51,9 @@ func (v *watch) update(w *world.World, notices []record.Notice) []record.Notice 
 func (v *watch) updateActiveNotice(notice *record.Notice, current *sighting) {
 	// Reopen the notice if the alert returned before its resolution was known to be delivered.
 	resolutionPending := notice.ReportedActive || notice.UnreportedCount > 0
-	if !notice.Open && resolutionPending {
-		notice.Open = true
-		notice.Unsure = notice.ReportedActive
+	if !notice.Active && resolutionPending {
+		notice.Active = true
+		notice.ReportUncertain = notice.ReportedActive
 	}
 
 	// Announce the alert again if its cause has changed.
@@ -65,8 +65,8 @@ func (v *watch) updateActiveNotice(notice *record.Notice, current *sighting) {
 	}
 
 	// Announce the alert again if the receiver may believe that it is resolved.
-	if notice.Open && notice.Unsure && v.isOldEnough(current) {
-		notice.Unsure = false
+	if notice.Active && notice.ReportUncertain && v.isOldEnough(current) {
+		notice.ReportUncertain = false
 		notice.UnreportedCount = max(notice.UnreportedCount, 1)
 	}
 }
@@ -99,7 +99,7 @@ func hasNewCause(notice record.Notice, alert api.Alert) bool {
 		return false
 	}
 
-	announced := notice.Open && notice.ReportedActive && notice.UnreportedCount == 0
+	announced := notice.Active && notice.ReportedActive && notice.UnreportedCount == 0
 	return announced && alert.Command != notice.Alert.Command
 }
 
@@ -137,12 +137,12 @@ func (v *watch) openNotice(w *world.World, list *noticeList, alert api.Alert) {
 	notice := list.findOrAdd(w, alert)
 	notice.Alert = alert
 	notice.SeenBy = w.Self
-	notice.Open = true
+	notice.Active = true
 
 	// Mark an alert that has been seen only during a partition, unless it is the alert about the partition itself.
 	seenInPartition := v.cutOffID != "" && v.cutOffID != alert.ID
-	seenWhileConnected := notice.UnreportedCount != 0 && !notice.CutOff
-	notice.CutOff = seenInPartition && !seenWhileConnected
+	seenWhileConnected := notice.UnreportedCount != 0 && !notice.SeenOnlyWhileCutOff
+	notice.SeenOnlyWhileCutOff = seenInPartition && !seenWhileConnected
 
 	notice.UnreportedCount++
 }
@@ -191,7 +191,7 @@ func (l *noticeList) findOrAdd(w *world.World, alert api.Alert) *record.Notice {
 	}
 
 	// Count the size of a filled-in notice toward the limit, because those fields are set later.
-	filled := record.Notice{Alert: alert, SeenBy: w.Self, Open: true, ReportedActive: true, Unsure: true, UnreportedCount: 1, ReportedAt: w.Now}
+	filled := record.Notice{Alert: alert, SeenBy: w.Self, Active: true, ReportedActive: true, ReportUncertain: true, UnreportedCount: 1, ReportedAt: w.Now}
 	l.size += jsonSize(filled)
 
 	l.notices = append(l.notices, record.Notice{})
@@ -227,7 +227,7 @@ func (v *watch) closableNotices(notices []record.Notice, overflows bool) []*reco
 	unannounced := v.unannouncedSubjects(notices)
 	closable := make([]*record.Notice, 0, len(notices))
 	for i, notice := range notices {
-		if !notice.Open {
+		if !notice.Active {
 			continue
 		}
 		if unannounced[notice.Alert.About] {
@@ -254,12 +254,12 @@ func (v *watch) unannouncedSubjects(notices []record.Notice) map[string]bool {
 
 // closeNotice marks the notice's alert as resolved.
 func closeNotice(notice *record.Notice, endedAt time.Time) {
-	notice.Open = false
+	notice.Active = false
 	notice.EndedAt = recordTime(endedAt)
 
 	// Drop the pending announcement if the alert was an artifact of a partition, or another sender has already delivered it.
 	alreadyDelivered := notice.ReportedActive && notice.UnreportedCount == 1
-	if notice.CutOff || alreadyDelivered {
+	if notice.SeenOnlyWhileCutOff || alreadyDelivered {
 		notice.UnreportedCount = 0
 	}
 }
@@ -268,7 +268,7 @@ func closeNotice(notice *record.Notice, endedAt time.Time) {
 func openIDs(notices []record.Notice) map[string]bool {
 	open := map[string]bool{}
 	for _, n := range notices {
-		if n.Open {
+		if n.Active {
 			open[n.Alert.ID] = true
 		}
 	}
@@ -285,4 +285,6 @@ func jsonSize(v any) int {
 func recordTime(t time.Time) time.Time { return t.UTC().Truncate(time.Second) }
 
 // isFinished reports whether the notice's alert is resolved and nothing remains to be sent.
-func isFinished(n record.Notice) bool { return !n.Open && !n.ReportedActive && n.UnreportedCount == 0 }
+func isFinished(n record.Notice) bool {
+	return !n.Active && !n.ReportedActive && n.UnreportedCount == 0
+}

@@ -72,14 +72,14 @@ func (s *Sender) write(w *world.World, receiver *record.Receiver, sources []*rec
 
 	delivery.Key = record.DeliveryKey{Receiver: receiver.Name, Writer: s.writer}
 	delivery.WrittenAt = w.Now
-	delivery.Stamp = s.writer.First(receiver.Stamp.Major)
+	delivery.Stamp = s.writer.FirstStamp(receiver.Stamp.Major)
 	delivery.Stamp.Minor = s.version
 	s.pending[delivery.Key] = &delivery
 }
 
 // remove queues a tombstone for the delivery record. If the record's own sender writes again, that write supersedes the tombstone.
 func (s *Sender) remove(w *world.World, d *record.Delivery) {
-	s.pending[d.Key] = &record.Delivery{Key: d.Key, Stamp: s.writer.Next(d.Stamp), Removed: true, WrittenAt: w.Now}
+	s.pending[d.Key] = &record.Delivery{Key: d.Key, Stamp: s.writer.NextStamp(d.Stamp), Removed: true, WrittenAt: w.Now}
 }
 
 // tidy removes the delivery records and the retry state of receivers that no longer exist.

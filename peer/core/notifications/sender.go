@@ -102,7 +102,7 @@ func (s *Sender) Step(w *world.World, isFirst bool) (sends []Send) {
 
 	var covered []map[string]bool // for each alert receiver, the alerts that need no new notice
 	for _, receiver := range w.Index.SortedReceivers() {
-		if receiver.Off {
+		if receiver.Disabled {
 			continue
 		}
 
@@ -172,7 +172,7 @@ func (s *Sender) noteReconnections(w *world.World) {
 func (t Times) allReceiversFail(w *world.World, recordsOf func(*world.World, *record.Receiver) []*record.Delivery) bool {
 	failing := 0
 	for _, receiver := range w.Index.SortedReceivers() {
-		if receiver.Off || receiver.Format == api.ReceiverHeartbeat {
+		if receiver.Disabled || receiver.Format == api.ReceiverHeartbeat {
 			continue
 		}
 
@@ -189,7 +189,7 @@ func (t Times) allReceiversFail(w *world.World, recordsOf func(*world.World, *re
 // written by a clock that was ahead.
 func isPaused(d record.Delivery, now time.Time) bool {
 	left := d.PausedUntil.Sub(now)
-	return left > 0 && left <= maxPause+record.ClockLimit
+	return left > 0 && left <= maxPause+record.MaxClockSkew
 }
 
 // retryStateOf returns the retry state for the receiver. The state starts fresh if the receiver is new or was recreated.
@@ -317,14 +317,14 @@ func FailingSince(w *world.World, r *record.Receiver) time.Time {
 // Show returns the API representation of the receiver, including its delivery status.
 func Show(w *world.World, receiver *record.Receiver, times Times) api.Receiver {
 	delivery := mergeDeliveries(storedDeliveries(w, receiver))
-	if receiver.Format == api.ReceiverHeartbeat && !receiver.Off && times.allReceiversFail(w, storedDeliveries) {
+	if receiver.Format == api.ReceiverHeartbeat && !receiver.Disabled && times.allReceiversFail(w, storedDeliveries) {
 		delivery.Error = "heartbeats are paused because all alert receivers are failing"
 	}
 	return api.Receiver{
 		Name:         receiver.Name,
 		Format:       receiver.Format,
 		Host:         receiver.Host,
-		Off:          receiver.Off,
+		Off:          receiver.Disabled,
 		CreatedAt:    time.UnixMilli(int64(receiver.Stamp.Major)).UTC(),
 		SentAt:       record.TimeOrNil(delivery.SentAt),
 		Sender:       delivery.Sender,

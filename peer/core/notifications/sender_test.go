@@ -294,10 +294,10 @@ func TestMessages(t *testing.T) {
 		}, "2m10s n0 +a; 5m50s n0 -a; 12m0s n1 +a"},
 		{"off and on", func(c *cluster) {
 			c.lasts(3*minute, "a", "b")
-			c.receiver.Off = true
+			c.receiver.Disabled = true
 			c.store()
 			c.lasts(10*minute, "b", "c", "d")
-			c.receiver.Off = false
+			c.receiver.Disabled = false
 			c.store()
 			c.set("b", "c")
 		}, "2m0s n0 +a +b; 15m0s n0 +c -a"},

@@ -106,7 +106,7 @@ func wantedTask(w *world.World, taskID string) *record.Assignment {
 	}
 
 	job := w.Job(id.Job)
-	if job == nil || job.Removed || !w.Wants(job, id.Index) {
+	if job == nil || job.Removed || !w.WantsSlot(job, id.Index) {
 		return nil
 	}
 

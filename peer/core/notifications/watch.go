@@ -51,7 +51,7 @@ func (v *watch) observe(w *world.World, alerts []api.Alert) {
 			lastDown:  map[string]time.Time{},
 		}
 	}
-	if !w.IsCurrent() {
+	if !w.IsCaughtUp() {
 		v.lastStale = w.Now
 	}
 
@@ -100,7 +100,7 @@ func (v *watch) shouldAnnounce(w *world.World, current *sighting) bool {
 	if isUrgent(current.alert) {
 		return true
 	}
-	return v.isOldEnough(current) && w.IsCurrent()
+	return v.isOldEnough(current) && w.IsCaughtUp()
 }
 
 // expireSightings forgets the alerts that ended long ago, and returns the ones that ended recently.
@@ -176,7 +176,7 @@ func (v *watch) noteMembers(w *world.World) {
 		}
 
 		v.lastDown[w.NameOf(id)] = w.Now
-		behindNAT := node.Undialable || node.Via != ""
+		behindNAT := node.Undialable || node.Relay != ""
 		if behindNAT {
 			v.lastRelayedDown = w.Now
 		}
@@ -229,7 +229,7 @@ func (v *watch) readiness(now time.Time) Readiness {
 // isAboutOwnLink reports whether the notice is the other members' open report that this node is unreachable, while this node's connection
 // is still unstable.
 func (v *watch) isAboutOwnLink(notice record.Notice) bool {
-	if v.unstableLink == nil || !notice.Open {
+	if v.unstableLink == nil || !notice.Active {
 		return false
 	}
 	return notice.Alert.Kind == api.AlertNodeAway && notice.Alert.Node == v.unstableLink.alert.Node

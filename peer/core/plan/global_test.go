@@ -54,10 +54,10 @@ func TestGlobalJobWants(t *testing.T) {
 		if tt.want {
 			want = []int{api.NodeIndex(id)} // the other nodes have no valid ids
 		}
-		if got := slices.Collect(w.Wanted(w.job)); !slices.Equal(got, want) {
+		if got := slices.Collect(w.DesiredSlots(w.job)); !slices.Equal(got, want) {
 			t.Errorf("%s: got %v, want %v", tt.name, got, want)
 		}
-		if w.Wants(w.job, 0) {
+		if w.WantsSlot(w.job, 0) {
 			t.Errorf("%s: the job wants a numbered slot", tt.name)
 		}
 	}

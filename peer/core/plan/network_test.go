@@ -21,8 +21,8 @@ func TestGuests(t *testing.T) {
 	}
 	data := func(w world, j *record.Job, at api.NodeID) { // on one node
 		j.Spec.Volumes = []api.Volume{{Type: "bind", Source: "/d", Target: "/d"}}
-		w.homes[j.Slot(0).Pin()] = &record.Pin{Node: at, NodeName: string(at),
-			Sources: []string{"/d"}, Key: j.Slot(0).Pin(), Stamp: gossip.Stamp{Major: 7}}
+		w.homes[j.Slot(0).PinKey()] = &record.Pin{Node: at, NodeName: string(at),
+			Sources: []string{"/d"}, Key: j.Slot(0).PinKey(), Stamp: gossip.Stamp{Major: 7}}
 	}
 	for _, tt := range []struct {
 		what   string
@@ -67,7 +67,7 @@ func TestGuests(t *testing.T) {
 			clear(w.slots)
 			w.put(w.job, 0, 1, "b", api.Running)
 			w.Jobs = append(w.Jobs, w.app)
-			w.Pins = func(k record.PinKey) *record.Pin { return w.homes[k] }
+			w.PinRecord = func(k record.PinKey) *record.Pin { return w.homes[k] }
 			w.Volumes = func(string) []*record.Volume { return nil }
 			w.Job = func(name string) *record.Job { return map[string]*record.Job{"web": w.job, "app": w.app}[name] }
 			w.Sidecars = func(name string) []*record.Job {

@@ -23,7 +23,7 @@ func Plan(w *world.World) []action.Action {
 		if job.Stopped || job.Spec.Replicas == 0 {
 			continue
 		}
-		if w.Auctions[job.Spec.Name] {
+		if w.AuctionInProgress[job.Spec.Name] {
 			continue // a job has one auction at a time
 		}
 		if shouldBecomeAwarder(w, job) {
@@ -162,14 +162,14 @@ func spareAuction(w *world.World, job *record.Job, slots []int) *action.Auction 
 func sameVersionSlots(job *record.Job, slots []int) []int {
 	var stable, current []int
 	for _, slot := range slots {
-		if job.HoldsAtStable(slot) {
+		if job.KeepsStableVersion(slot) {
 			stable = append(stable, slot)
 		} else {
 			current = append(current, slot)
 		}
 	}
 
-	if job.HoldsAtStable(slots[0]) {
+	if job.KeepsStableVersion(slots[0]) {
 		return stable
 	}
 	return current
@@ -183,7 +183,7 @@ func slotsReadyToMove(w *world.World, job *record.Job, slots []int, limit int) [
 		if len(due) >= limit {
 			break
 		}
-		backoffEnd := w.MemoryOf(job.Slot(slot)).MoveAt
+		backoffEnd := w.SlotMemoryOf(job.Slot(slot)).MoveRetryAt
 		if w.Now.Before(backoffEnd) {
 			continue
 		}
@@ -280,7 +280,7 @@ func pendingVolumes(w *world.World, job *record.Job) map[string]bool {
 		return pending
 	}
 
-	for slot := range w.Wanted(job) {
+	for slot := range w.DesiredSlots(job) {
 		if !isStartingCurrentVersion(w, job, slot) {
 			continue
 		}
@@ -300,7 +300,7 @@ func isStartingCurrentVersion(w *world.World, job *record.Job, slot int) bool {
 	if task == nil || task.State == api.Running {
 		return false
 	}
-	return task.IsCurrent(job) && w.Condition(job, task.Key) == world.Served
+	return task.IsUpToDate(job) && w.Condition(job, task.Key) == world.Served
 }
 
 // rebalanceAuction returns an auction for the first of the given slots that may be rebalanced now, or nil. The node
@@ -313,12 +313,12 @@ func rebalanceAuction(w *world.World, job *record.Job, slots []int) *action.Auct
 
 	for _, slot := range due {
 		key := job.Slot(slot)
-		mustStay := w.WhyStays(job, w.AssignmentOf(key)) != nil
+		mustStay := w.WhyCannotRebalance(job, w.AssignmentOf(key)) != nil
 		if mustStay {
 			continue
 		}
 
-		request := w.MemoryOf(key).Rebalancing
+		request := w.SlotMemoryOf(key).Rebalancing
 		auction := newAuction(job, []int{slot}, request.Why)
 		auction.Move = true
 		auction.To = request.To

@@ -53,7 +53,7 @@ func drawWorld(t *rapid.T) *planWorld {
 		}
 		j.Spec.OnPartition = rapid.SampledFrom([]string{"replace", "replace", "freeze"}).Draw(t, "on partition")
 		j.Spec.FailoverAfter = api.Duration(rapid.SampledFrom([]time.Duration{0, 0, 30 * time.Second}).Draw(t, "failover"))
-		w.Auctions[j.Spec.Name] = rapid.IntRange(0, 5).Draw(t, "busy") == 0
+		w.AuctionInProgress[j.Spec.Name] = rapid.IntRange(0, 5).Draw(t, "busy") == 0
 		for i := range 5 {
 			drawSlot(t, w, j, i, ids)
 		}
@@ -78,10 +78,10 @@ func drawSlot(t *rapid.T, w *planWorld, j *record.Job, i int, ids []api.NodeID) 
 	}
 	if rapid.IntRange(0, 2).Draw(t, "remembered") == 0 {
 		w.Memory[k] = vacant(world.Vacancy{
-			Since: w.Now.Add(-nodetest.DrawAge(t, "since")), StepInDelay: plan.PatienceMin,
+			Since: w.Now.Add(-nodetest.DrawAge(t, "since")), StepInDelay: plan.MinStepInDelay,
 			StepIn: rapid.Bool().Draw(t, "take over"), StepInSince: w.Now.Add(-nodetest.DrawAge(t, "silent")),
-			RetryAt: w.Now.Add(time.Duration(rapid.IntRange(-1, 1).Draw(t, "retry"))),
-			AskAt:   w.Now.Add(time.Duration(rapid.IntRange(-1, 1).Draw(t, "ask"))),
+			RetryAt:     w.Now.Add(time.Duration(rapid.IntRange(-1, 1).Draw(t, "retry"))),
+			NextQueryAt: w.Now.Add(time.Duration(rapid.IntRange(-1, 1).Draw(t, "ask"))),
 		})
 	}
 	if rapid.IntRange(0, 3).Draw(t, "no taker") == 0 {
@@ -146,11 +146,11 @@ func planned(w *planWorld, name string) *record.Job {
 func checkAuction(t *rapid.T, w *planWorld, a action.Auction) {
 	j := planned(w, a.Job)
 	switch {
-	case j == nil || j.Incarnation() != a.Incarnation || j.Stopped || w.Auctions[a.Job]:
+	case j == nil || j.Incarnation() != a.Incarnation || j.Stopped || w.AuctionInProgress[a.Job]:
 		t.Fatalf("%s: the job is not known, stopped, or has an auction already", a)
 	case len(a.Slots) == 0 || !slices.IsSorted(a.Slots) || a.Slots[0] < 0 || a.Slots[len(a.Slots)-1] >= j.Spec.Replicas:
 		t.Fatalf("%s: want sorted slots of a job with %d replicas", a, j.Spec.Replicas)
-	case !w.Nodes[w.Self].Coordinates():
+	case !w.Nodes[w.Self].MayCoordinate():
 		t.Fatalf("%s: a node in state %s must not hold auctions", a, w.Nodes[w.Self].State)
 	}
 	ranks := world.Ranks(a.Job, api.FormatOne, w.Nodes)
@@ -167,7 +167,7 @@ func checkAuction(t *rapid.T, w *planWorld, a action.Auction) {
 			!(rec != nil && oldest >= 0 && ranks[oldest] == w.Self) || w.Now.Before(w.Memory[k].Vacancy.RetryAt)):
 			t.Fatalf("%s: this node must not place slot %d now: it is coordinator: %v, and remembers %+v", a, i, coordinator, w.Memory[k])
 		case c == world.Served && (!a.Move || !coordinator || rec.State != api.Running ||
-			w.Memory[k] != nil && w.Now.Before(w.Memory[k].MoveAt)):
+			w.Memory[k] != nil && w.Now.Before(w.Memory[k].MoveRetryAt)):
 			t.Fatalf("%s: this node must not move slot %d now: the task is %s, and the node is coordinator: %v",
 				a, i, rec.State, coordinator)
 		case c == world.Served && rec.Hash == j.Hash && !w.Nodes[rec.Owner()].IsEvacuating():
@@ -192,12 +192,12 @@ func checkAuction(t *rapid.T, w *planWorld, a action.Auction) {
 func checkNoneMissed(t *rapid.T, w *planWorld, inAction map[record.SlotKey]int) {
 	for _, j := range w.Jobs {
 		ranks := world.Ranks(j.Spec.Name, api.FormatOne, w.Nodes)
-		if len(ranks) == 0 || ranks[0] != w.Self || w.Auctions[j.Spec.Name] || len(ranks) > 1 && w.Nodes[w.Self].JustStarted {
+		if len(ranks) == 0 || ranks[0] != w.Self || w.AuctionInProgress[j.Spec.Name] || len(ranks) > 1 && w.Nodes[w.Self].JustStarted {
 			continue
 		}
 		for i := range j.Spec.Replicas {
 			k := j.Slot(i)
-			if !j.Wants(i) || w.Condition(j, k) != world.Unserved || w.Now.Before(w.Memory[k].Vacancy.RetryAt) {
+			if !j.WantsSlot(i) || w.Condition(j, k) != world.Unserved || w.Now.Before(w.Memory[k].Vacancy.RetryAt) {
 				continue
 			}
 			a := w.slots[k]

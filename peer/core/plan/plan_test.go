@@ -34,9 +34,9 @@ func newPlanWorld() *planWorld {
 	w := &planWorld{job: nodetest.Job("web", 3), slots: map[record.SlotKey]*record.Assignment{}, changed: map[record.SlotKey]time.Time{}}
 	w.World = world.World{
 		Now: nodetest.Now, Jobs: []*record.Job{w.job}, Nodes: map[api.NodeID]*world.Node{},
-		AssignmentOf: func(k record.SlotKey) *record.Assignment { return w.slots[k] },
-		Changed:      func(k record.SlotKey) time.Time { return w.changed[k] },
-		Memory:       map[record.SlotKey]*world.SlotMemory{}, Auctions: map[string]bool{},
+		AssignmentOf:  func(k record.SlotKey) *record.Assignment { return w.slots[k] },
+		SlotChangedAt: func(k record.SlotKey) time.Time { return w.changed[k] },
+		Memory:        map[record.SlotKey]*world.SlotMemory{}, AuctionInProgress: map[string]bool{},
 	}
 	for _, id := range []api.NodeID{"a", "b", "c", "d"} {
 		w.Nodes[id] = &world.Node{ID: id, Alive: true, State: world.StateReady, Member: true}
@@ -69,7 +69,7 @@ func (w *planWorld) moveAt(k record.SlotKey, at time.Time) {
 	if w.Memory[k] == nil {
 		w.Memory[k] = &world.SlotMemory{}
 	}
-	w.Memory[k].MoveAt = at
+	w.Memory[k].MoveRetryAt = at
 }
 
 // vacant returns what the node remembers about an unserved slot.
@@ -119,8 +119,8 @@ func TestPlan(t *testing.T) {
 		{"scaled down", func(w *planWorld) { w.job.Spec.Replicas = 1; w.die(1); w.die(2) }, nil},
 		{"no replicas", func(w *planWorld) { w.job.Spec.Replicas = 0; clear(w.slots) }, nil},
 		{"the job is stopped", func(w *planWorld) { w.job.Stopped = true; clear(w.slots) }, nil},
-		{"an auction of the job is under way", func(w *planWorld) { w.Auctions["web"] = true; w.die(0) }, nil},
-		{"an auction of another job is under way", func(w *planWorld) { w.Auctions["db"] = true; w.die(0) },
+		{"an auction of the job is under way", func(w *planWorld) { w.AuctionInProgress["web"] = true; w.die(0) }, nil},
+		{"an auction of another job is under way", func(w *planWorld) { w.AuctionInProgress["db"] = true; w.die(0) },
 			[]string{"place web[0]: node $0 failed"}},
 
 		{"owner died", func(w *planWorld) { w.die(0) }, []string{"place web[0]: node $0 failed"}},
@@ -131,11 +131,11 @@ func TestPlan(t *testing.T) {
 		{"owner is not known at all", func(w *planWorld) { delete(w.Nodes, w.owner[0]) }, []string{"place web[0]: node $0 failed"}},
 		{"owner not seen yet since this node started", func(w *planWorld) {
 			delete(w.Nodes, w.owner[0])
-			w.Unseen = world.Node{AbsentSince: w.Now.Add(-29 * time.Second), UnknownUntil: w.Now.Add(time.Second)}
+			w.UnknownNode = world.Node{AbsentSince: w.Now.Add(-29 * time.Second), UnknownUntil: w.Now.Add(time.Second)}
 		}, nil},
 		{"owner not seen for 30 seconds since this node started", func(w *planWorld) {
 			delete(w.Nodes, w.owner[0])
-			w.Unseen = world.Node{AbsentSince: w.Now.Add(-30 * time.Second), UnknownUntil: w.Now}
+			w.UnknownNode = world.Node{AbsentSince: w.Now.Add(-30 * time.Second), UnknownUntil: w.Now}
 		}, []string{"place web[0]: node $0 failed"}},
 		{"owner is restarting, as it announced", func(w *planWorld) {
 			w.die(0)
@@ -153,7 +153,7 @@ func TestPlan(t *testing.T) {
 			[]string{"place web[0]: node $0 failed"}},
 		{"owner died, and its name and the reason are known", func(w *planWorld) {
 			w.die(0)
-			w.node(0, func(n *world.Node) { n.Name, n.Reason = "vps2", "connection refused" })
+			w.node(0, func(n *world.Node) { n.Name, n.DownReason = "vps2", "connection refused" })
 		}, []string{"place web[0]: vps2 failed (connection refused at $t)"}},
 		{"owner left: no deadline counts", func(w *planWorld) {
 			w.job.Spec.FailoverAfter = api.Duration(time.Hour)
@@ -467,7 +467,7 @@ func TestPlanOfOthers(t *testing.T) {
 		t.Fatalf("got unserved slots %v, want %s", w.vacancies(), k)
 	}
 	m := w.Memory[k].Vacancy
-	if !m.Since.Equal(w.Now) || m.StepInDelay != plan.PatienceMin+plan.PatienceJitter/2 {
+	if !m.Since.Equal(w.Now) || m.StepInDelay != plan.MinStepInDelay+plan.StepInJitter/2 {
 		t.Fatalf("the node remembers %+v about the unserved slot", m)
 	}
 	w.Now = w.Now.Add(m.StepInDelay - 1)
@@ -478,11 +478,11 @@ func TestPlanOfOthers(t *testing.T) {
 		(action.AskHigher{Job: "web", Incarnation: 7, Slots: []int{0}, Higher: higher}); !reflect.DeepEqual(got, want) {
 		t.Fatalf("got %+v, want %+v", got, want)
 	}
-	m.AskAt, m.Asked = w.Now.Add(5*time.Second), 1 // a higher rank takes care of it
+	m.NextQueryAt, m.QueryCount = w.Now.Add(5*time.Second), 1 // a higher rank takes care of it
 	expect("when a higher rank takes care of the slot")
 	w.Now = w.Now.Add(5 * time.Second)
 	expect("when the slot is still unserved after that", "ask 2 higher ranks about web[0]")
-	m.StepIn, m.AskAt = true, w.Now.Add(time.Hour)
+	m.StepIn, m.NextQueryAt = true, w.Now.Add(time.Hour)
 	expect("when the higher ranks do not answer, but are connected")
 	for _, id := range higher {
 		w.Nodes[id].Unsynced = true
@@ -491,7 +491,7 @@ func TestPlanOfOthers(t *testing.T) {
 	for _, id := range higher {
 		w.Nodes[id].Unsynced = false
 	}
-	w.Now = w.Now.Add(2 * plan.PatienceMin)
+	w.Now = w.Now.Add(2 * plan.MinStepInDelay)
 	expect("when the higher ranks have not answered for long", "place web[0]: node "+w.owner[0].Short()+" failed")
 	m.RetryAt = w.Now.Add(time.Second)
 	expect("when the pause after an auction without a taker lasts")

@@ -66,7 +66,7 @@ func queueTime(higher int) time.Duration {
 }
 
 // stepInAfter is how long a node keeps asking higher ranks that are connected but silent, before it steps in.
-const stepInAfter = 2 * PatienceMin
+const stepInAfter = 2 * MinStepInDelay
 
 // shouldStepIn reports whether this node should place a task itself, although other nodes (higher) are ahead of it in
 // line. That requires that they were asked, and that none confirmed that it will place the task.
@@ -142,7 +142,7 @@ func shouldBecomeAwarder(w *world.World, job *record.Job) bool {
 		return false
 	}
 
-	for slot := range w.Wanted(job) {
+	for slot := range w.DesiredSlots(job) {
 		if w.Condition(job, job.Slot(slot)) == world.Unserved {
 			return true
 		}

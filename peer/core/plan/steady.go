@@ -46,9 +46,9 @@ func ownerStateOf(node *world.Node) ownerState {
 // job's slots changes.
 func (s *Steady) Forget(job string) { delete(s.jobs, job) }
 
-// Unsteady returns the jobs that may need scheduling, in their original order, and caches the others as steady.
+// JobsToPlan returns the jobs that may need scheduling, in their original order, and caches the others as steady.
 // [Observe] and [Plan] give the same results for the returned jobs as for all jobs.
-func (s *Steady) Unsteady(w *world.World) []*record.Job {
+func (s *Steady) JobsToPlan(w *world.World) []*record.Job {
 	s.forgetChangedOwners(w)
 
 	var unsteady []*record.Job
@@ -139,7 +139,7 @@ func isSteady(w *world.World, job *record.Job) ([]api.NodeID, bool) {
 	}
 
 	var owners []api.NodeID
-	for slot := range w.Wanted(job) {
+	for slot := range w.DesiredSlots(job) {
 		key := job.Slot(slot)
 		if !w.IsSettled(job, key) {
 			return nil, false
@@ -149,7 +149,7 @@ func isSteady(w *world.World, job *record.Job) ([]api.NodeID, bool) {
 		if !ownerStateOf(w.Node(owner)).healthy {
 			return nil, false
 		}
-		rebalancePending := w.Now.Before(w.MemoryOf(key).Rebalancing.Until)
+		rebalancePending := w.Now.Before(w.SlotMemoryOf(key).Rebalancing.Until)
 		if rebalancePending {
 			return nil, false
 		}
@@ -172,10 +172,10 @@ func isFinished(w *world.World, job *record.Job) bool {
 		return false // this node has yet to take over the job
 	}
 
-	for slot := range w.Wanted(job) {
+	for slot := range w.DesiredSlots(job) {
 		key := job.Slot(slot)
 		task := w.AssignmentOf(key)
-		completed := task != nil && task.State == api.Complete && task.IsCurrent(job)
+		completed := task != nil && task.State == api.Complete && task.IsUpToDate(job)
 		if !completed {
 			return false
 		}

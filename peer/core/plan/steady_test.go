@@ -48,11 +48,11 @@ func TestWhatEndsASteadyJob(t *testing.T) {
 	} {
 		w, steady := newPlanWorld(), new(plan.Steady)
 		w.Sidecars = func(string) []*record.Job { return nil }
-		if got := steady.Unsteady(&w.World); len(got) != 0 {
+		if got := steady.JobsToPlan(&w.World); len(got) != 0 {
 			t.Fatalf("a job whose tasks all run is not steady")
 		}
 		tt.change(w, steady)
-		if got := len(steady.Unsteady(&w.World)) > 0; got != tt.ends {
+		if got := len(steady.JobsToPlan(&w.World)) > 0; got != tt.ends {
 			t.Errorf("%s: the job is examined: %t, want %t", name, got, tt.ends)
 		}
 	}

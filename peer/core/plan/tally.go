@@ -34,7 +34,7 @@ type tally struct {
 func tallyOf(w *world.World, job *record.Job, ownRank *rank) tally {
 	var slots tally
 	var failed []*record.Assignment
-	for slot := range w.Wanted(job) {
+	for slot := range w.DesiredSlots(job) {
 		slots.desired++
 		key := job.Slot(slot)
 		task := w.AssignmentOf(key)
@@ -45,7 +45,7 @@ func tallyOf(w *world.World, job *record.Job, ownRank *rank) tally {
 			if currentVersionFailed {
 				failed = append(failed, task)
 			}
-			tallyUnserved(w, &slots, job.ForSlot(slot), key, ownRank)
+			tallyUnserved(w, &slots, job.VersionForSlot(slot), key, ownRank)
 		case world.Undecided:
 			if task.State == api.Stopping {
 				slots.startingOrStopping++ // the task is stopping so that the next attempt can start
@@ -92,7 +92,7 @@ func tallyUnserved(w *world.World, slots *tally, job *record.Job, key record.Slo
 
 	// Give the higher-ranked nodes time to place the slot before asking them.
 	timeout := vacancy.StepInDelay + queueTime(len(higher))
-	if w.Now.Sub(vacancy.Since) < timeout || w.Now.Before(vacancy.AskAt) {
+	if w.Now.Sub(vacancy.Since) < timeout || w.Now.Before(vacancy.NextQueryAt) {
 		return
 	}
 	slots.toQuery = append(slots.toQuery, key.Slot)
@@ -141,7 +141,7 @@ func tallyServed(w *world.World, slots *tally, job *record.Job, task *record.Ass
 	if task.RestartPending() && task.Hash == job.Hash {
 		slots.failing++
 	}
-	if task.IsCurrent(job) && task.HoldsUpUpdate(job) {
+	if task.IsUpToDate(job) && task.BlocksUpdate(job) {
 		slots.onTrial++
 	}
 	if isStartingOrMoving(w, job, task) {
@@ -152,7 +152,7 @@ func tallyServed(w *world.World, slots *tally, job *record.Job, task *record.Ass
 	if job.Lifecycle().AtMostOnce {
 		return // the task must never be replaced
 	}
-	if policy.Anonymous(w).AwaitsMove(job.ForSlot(key.Slot), key) {
+	if policy.Anonymous(w).AwaitsMove(job.VersionForSlot(key.Slot), key) {
 		return // the task's anonymous volumes have to move first
 	}
 	tallyReplacement(w, slots, job, task, ownRank)
@@ -164,7 +164,7 @@ func tallyReplacement(w *world.World, slots *tally, job *record.Job, task *recor
 	slot := task.Key.Slot
 
 	// Each case calls mayMove last, because ranking the nodes is costly.
-	outdated := !task.IsCurrent(job) && !task.Unreadable
+	outdated := !task.IsUpToDate(job) && !task.Unreadable
 	if outdated {
 		if mayMove(w, ownRank.higherNodes()) {
 			slots.update = append(slots.update, slot)
@@ -180,7 +180,7 @@ func tallyReplacement(w *world.World, slots *tally, job *record.Job, task *recor
 		return
 	}
 
-	request := w.MemoryOf(task.Key).Rebalancing
+	request := w.SlotMemoryOf(task.Key).Rebalancing
 	rebalanceRequested := request.Epoch == task.Epoch() && w.Now.Before(request.Until)
 	if rebalanceRequested && mayMove(w, ownRank.higherNodes()) {
 		slots.rebalance = append(slots.rebalance, slot)
@@ -190,7 +190,7 @@ func tallyReplacement(w *world.World, slots *tally, job *record.Job, task *recor
 // isStartingOrMoving reports whether the task is starting, or its node has been asked to stop it for a
 // move. Such tasks count against the job's MaxParallel.
 func isStartingOrMoving(w *world.World, job *record.Job, task *record.Assignment) bool {
-	request := w.MemoryOf(task.Key).Release
+	request := w.SlotMemoryOf(task.Key).Release
 	starting := task.State != api.Running && !task.RestartPending() && w.WhyDriverLost(job, task) == nil
 	releasing := request.Epoch == task.Epoch() && w.Now.Before(request.Until)
 	return starting || releasing
@@ -198,7 +198,7 @@ func isStartingOrMoving(w *world.World, job *record.Job, task *record.Assignment
 
 // isSpareDue reports whether this node should now auction a spare instance because the task's node is unresponsive.
 func isSpareDue(w *world.World, job *record.Job, task *record.Assignment, r *rank) bool {
-	return w.NeedsSpare(job, task) && startsSpares(w, r.higherNodes()) && !w.Now.Before(w.MemoryOf(task.Key).SpareAt)
+	return w.NeedsSpare(job, task) && startsSpares(w, r.higherNodes()) && !w.Now.Before(w.SlotMemoryOf(task.Key).SpareRetryAt)
 }
 
 // withoutLoneNode filters the failed attempts of a global job. If exactly one attempt never started, it is dropped. Its
@@ -224,7 +224,7 @@ func earliestAuctionTime(w *world.World, job *record.Job, task *record.Assignmen
 
 	const fixedJitter = 0.5
 	backoff := bidding.Backoff(task.Failures, fixedJitter)
-	failedAt := w.Changed(task.Key)
+	failedAt := w.SlotChangedAt(task.Key)
 	return laterOf(earliest, failedAt.Add(backoff))
 }
 
@@ -238,11 +238,11 @@ func laterOf(a, b time.Time) time.Time {
 // changedSince reports whether the job was modified after the attempt ended. The change may have fixed the failure, so
 // the user should not have to wait out the backoff.
 func changedSince(w *world.World, job *record.Job, task *record.Assignment) bool {
-	if !task.IsCurrent(job) {
+	if !task.IsUpToDate(job) {
 		return true
 	}
 	if job.UpdatedAt.After(w.Now) {
 		return false // a wrong clock must not disable the backoff
 	}
-	return job.UpdatedAt.After(w.Changed(task.Key))
+	return job.UpdatedAt.After(w.SlotChangedAt(task.Key))
 }

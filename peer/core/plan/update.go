@@ -48,7 +48,7 @@ func previousStillWorks(w *world.World, job *record.Job) bool {
 		return false
 	}
 
-	for slot := range w.Wanted(job) {
+	for slot := range w.DesiredSlots(job) {
 		task := w.AssignmentOf(job.Slot(slot))
 		if task != nil && task.Good() && task.Hash == previousHash {
 			return true
@@ -69,7 +69,7 @@ func FollowSecrets(w *world.World) []action.Action {
 		if len(job.Spec.Secrets) == 0 {
 			continue
 		}
-		if w.Auctions[job.Spec.Name] {
+		if w.AuctionInProgress[job.Spec.Name] {
 			continue // wait for the auction in progress
 		}
 		if hasStaleSecrets(w, job) && w.JobDuty(job).IsFirst() {

@@ -10,18 +10,18 @@ import (
 // A node waits PatienceMin plus a random part of PatienceJitter before asking higher-ranked nodes about an unserved
 // slot. The jitter keeps the nodes from all asking at once.
 const (
-	PatienceMin    = 5 * time.Second
-	PatienceJitter = 5 * time.Second
+	MinStepInDelay = 5 * time.Second
+	StepInJitter   = 5 * time.Second
 )
 
-// Observe tracks which tasks should be running but have no node (vacancies). It returns the changes that the caller
+// VacancyUpdates tracks which tasks should be running but have no node (vacancies). It returns the changes that the caller
 // must apply to w.Memory before calling [Plan]. A nil value deletes a vacancy. The random function must return numbers
 // in [0,1).
-func Observe(w *world.World, random func() float64) map[record.SlotKey]*world.Vacancy {
+func VacancyUpdates(w *world.World, random func() float64) map[record.SlotKey]*world.Vacancy {
 	vacant := map[record.SlotKey]bool{}
 	updates := map[record.SlotKey]*world.Vacancy{}
 	for _, job := range w.Jobs {
-		for slot := range w.Wanted(job) {
+		for slot := range w.DesiredSlots(job) {
 			key := job.Slot(slot)
 			if w.Condition(job, key) != world.Unserved {
 				continue
@@ -48,8 +48,8 @@ func Observe(w *world.World, random func() float64) map[record.SlotKey]*world.Va
 func updatedVacancy(w *world.World, key record.SlotKey, random func() float64) *world.Vacancy {
 	stored := w.VacancyOf(key)
 	if stored == nil {
-		jitter := time.Duration(random() * float64(PatienceJitter))
-		return &world.Vacancy{Since: w.Now, StepInDelay: PatienceMin + jitter}
+		jitter := time.Duration(random() * float64(StepInJitter))
+		return &world.Vacancy{Since: w.Now, StepInDelay: MinStepInDelay + jitter}
 	}
 
 	// If the StepIn flag has changed since the last tick, set or clear its timestamp to match.

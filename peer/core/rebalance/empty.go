@@ -30,7 +30,7 @@ func occupiedNodes(w *world.World) map[api.NodeID]bool {
 			continue
 		}
 
-		for slot := range w.Wanted(job) {
+		for slot := range w.DesiredSlots(job) {
 			assignment := w.AssignmentOf(job.Slot(slot))
 			if assignment != nil && assignment.State.Live() {
 				occupied[assignment.Owner()] = true

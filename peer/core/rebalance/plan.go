@@ -215,7 +215,7 @@ func (c *cluster) addLiveTasks(w *world.World, j *job) []UnmovableTask {
 	jobReason := whyJobStays(w, j.Job)
 
 	var unmovable []UnmovableTask
-	for slot := range w.Wanted(j.Job) {
+	for slot := range w.DesiredSlots(j.Job) {
 		assignment := w.AssignmentOf(j.Slot(slot))
 		if assignment == nil || !assignment.State.Live() {
 			continue
@@ -230,7 +230,7 @@ func (c *cluster) addLiveTasks(w *world.World, j *job) []UnmovableTask {
 		t := task{slot: slot, epoch: assignment.Epoch(), size: size}
 		j.addTask(c.byID[owner], t)
 
-		taskReason := w.WhyStays(j.Job, assignment)
+		taskReason := w.WhyCannotRebalance(j.Job, assignment)
 		if taskReason == nil && jobReason == nil {
 			j.tasks[owner] = append(j.tasks[owner], t)
 			continue

@@ -13,7 +13,7 @@ import (
 // it is assigned to a node, and move.Epoch is the one before the move.
 func Progress(w *world.World, move Move) (api.MoveState, *reason.Reason) {
 	job := w.Job(move.Key.Job)
-	isWanted := job.Wants(move.Key.Slot) && job.Incarnation() == move.Key.Incarnation
+	isWanted := job.WantsSlot(move.Key.Slot) && job.Incarnation() == move.Key.Incarnation
 	assignment := w.AssignmentOf(move.Key)
 	if !isWanted || assignment == nil {
 		return api.MoveFailed, reason.New(reason.ChangedDuringMove)
@@ -56,7 +56,7 @@ func progressOnTarget(w *world.World, assignment *record.Assignment) (api.MoveSt
 // interrupted rebalance.
 func AnyMoveInProgress(w *world.World) bool {
 	for _, job := range w.CurrentJobs() {
-		for slot := range w.Wanted(job) {
+		for slot := range w.DesiredSlots(job) {
 			assignment := w.AssignmentOf(job.Slot(slot))
 			if assignment == nil || !assignment.OnRebalanceTrial() {
 				continue

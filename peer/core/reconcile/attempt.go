@@ -110,7 +110,7 @@ func (s *State) startIfReady(
 		return s.awaitDisk(key, attempt, mountPoint)
 	}
 
-	if s.Jobs[key.Job].SpecOf(attempt.Hash) == nil {
+	if s.Jobs[key.Job].SpecWithHash(attempt.Hash) == nil {
 		const why = "the job has changed, and this node no longer has the task's original specification"
 		return []action.Action{abandonAttempt(key, attempt, containers, why)}
 	}
@@ -296,7 +296,7 @@ func (s *State) isRecordOutdated(key record.SlotKey, attempt *record.Assignment,
 		return true
 	}
 
-	openPorts := attempt.ListensOn(s.Jobs[key.Job], &container.Container)
+	openPorts := attempt.OpenPortsOf(s.Jobs[key.Job], &container.Container)
 	if attempt.OpenPorts != openPorts {
 		return true
 	}
@@ -382,7 +382,7 @@ func (s *State) reconcileVanished(key record.SlotKey, attempt *record.Assignment
 func (s *State) stopIfHalfStarted(attempt *record.Assignment, container *action.Container) []action.Action {
 	job := s.Jobs[attempt.Key.Job]
 	starting := attempt.State == api.Starting || attempt.State == api.Pulling
-	hooksUnconfirmed := starting && len(job.SpecFor(attempt).PostStart) > 0
+	hooksUnconfirmed := starting && len(job.SpecOfTask(attempt).PostStart) > 0
 	halfStarted := container.State == runtime.Created || hooksUnconfirmed
 	if !halfStarted {
 		return nil

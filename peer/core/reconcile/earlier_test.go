@@ -28,7 +28,7 @@ func TestReconcileServes(t *testing.T) {
 		&record.OldInstance{Epoch: 1, Node: "third", ContainerID: "c1"}
 	known := func(w *localWorld, runs bool, restarts int) *record.OldInstance { // its specification is known
 		e := &record.OldInstance{Epoch: 2, Node: me, ContainerID: "c2", Hash: w.job.Hash}
-		w.EarlierRestarts[w.job.Slot(0)] = reconcile.Restarts{Epoch: 2, Count: restarts, At: w.Now.Add(-time.Second)}
+		w.OldInstanceRestarts[w.job.Slot(0)] = reconcile.Restarts{Epoch: 2, Count: restarts, At: w.Now.Add(-time.Second)}
 		if runs {
 			e.StartedAt = nodetest.Now
 		}

@@ -75,7 +75,7 @@ func TestEarlierCopyGoesOnUntilTheNextListens(t *testing.T) {
 	next := func(listens, hash string) func(*localWorld) {
 		return func(w *localWorld) {
 			a := w.record(3, "other", api.Running)
-			a.Hash, a.OpenPorts, a.OldInstance = hash, listens, &record.OldInstance{Epoch: 2, Node: me, ContainerID: "c2", Hash: "x", Listens: "80"}
+			a.Hash, a.OpenPorts, a.OldInstance = hash, listens, &record.OldInstance{Epoch: 2, Node: me, ContainerID: "c2", Hash: "x", OpenPorts: "80"}
 			w.listening("c2", 2)
 			w.changed[a.Key] = w.Now.Add(-time.Minute)
 		}
@@ -95,7 +95,7 @@ func TestEarlierCopyGoesOnUntilTheNextListens(t *testing.T) {
 		{"443", 29 * time.Second, false}, {"443", 30 * time.Second, true}, {"80", time.Hour, false}} {
 		w := newLocalWorld()
 		a := w.running(3, "c3")
-		a.OpenPorts, a.OldInstance = tt.listens, &record.OldInstance{Epoch: 2, Node: "other", ContainerID: "c2", Hash: a.Hash, Listens: "80"}
+		a.OpenPorts, a.OldInstance = tt.listens, &record.OldInstance{Epoch: 2, Node: "other", ContainerID: "c2", Hash: a.Hash, OpenPorts: "80"}
 		h := w.held("c3", 3, runtime.Running)
 		h.StartedAt, h.Address = w.Now.Add(-tt.ran), netip.MustParseAddr("10.0.0.2") // the driver has not looked yet
 		got := slices.ContainsFunc(reconcile.Reconcile(&w.State), func(a action.Action) bool {

@@ -51,7 +51,7 @@ func TestContainersOfAnUnreadableJob(t *testing.T) {
 	l := &reconcile.State{Self: "me", Now: nodetest.Now, Jobs: map[string]*record.Job{},
 		Slots: map[record.SlotKey]*record.Assignment{}, Containers: []action.Container{held, ended},
 		Unreadable: func(string) (int64, bool) { return 7, unread }, Trusted: func(api.NodeID) bool { return true },
-		IncarnationsKnown: true, Changed: func(record.SlotKey) time.Time { return nodetest.Now }}
+		AllJobsKnown: true, Changed: func(record.SlotKey) time.Time { return nodetest.Now }}
 	if got := nodetest.Strings(reconcile.Reconcile(l)); len(got) != 2 {
 		t.Errorf("job that nobody knows: got %q, want one container stopped and the other removed", got)
 	}

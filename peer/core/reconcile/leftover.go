@@ -13,18 +13,18 @@ import (
 // keeps the container running after its slot is placed elsewhere, so another agent on the host has to stop it.
 type Leftover struct {
 	runtime.Container
-	Job               *record.Job        // the job that the container's labels name, or nil
-	Slot              *record.Assignment // the record of the container's slot, or nil
-	NodeGone          bool               // the container's node has left or was removed, and will not come back
-	IncarnationsKnown bool               // a job that the table lacks is known to have been removed
-	Now               time.Time
+	Job          *record.Job        // the job that the container's labels name, or nil
+	Slot         *record.Assignment // the record of the container's slot, or nil
+	NodeGone     bool               // the container's node has left or was removed, and will not come back
+	AllJobsKnown bool               // a job that the table lacks is known to have been removed
+	Now          time.Time
 }
 
 // WhyRemove returns why a dead node's container should be stopped and removed, or nil if it may stay.
 func (o Leftover) WhyRemove() *reason.Reason {
 	jobUnknown := o.Job == nil || o.Job.Incarnation() < o.Labels.Incarnation
 	if jobUnknown {
-		if o.IncarnationsKnown {
+		if o.AllJobsKnown {
 			return reason.New(reason.UnknownJob)
 		}
 		return nil // the job's record may not have arrived yet
@@ -45,7 +45,7 @@ func (o Leftover) whyRemoveExited() *reason.Reason {
 	if o.NodeGone {
 		return reason.New(reason.NodeGone)
 	}
-	if o.Now.Sub(o.FinishedAt) > record.LogsKept {
+	if o.Now.Sub(o.FinishedAt) > record.LogRetention {
 		return reason.New(reason.LogsTooOld)
 	}
 	return nil
@@ -55,7 +55,7 @@ func (o Leftover) whyRemoveExited() *reason.Reason {
 // container should be removed, or nil if it should keep serving.
 func (o Leftover) whyRemoveRunning() *reason.Reason {
 	// A global job wants no task on a dead node.
-	if o.Job.Lifecycle().Global || !o.Job.Wants(o.Labels.Slot) {
+	if o.Job.Lifecycle().Global || !o.Job.WantsSlot(o.Labels.Slot) {
 		return reason.New(reason.SlotUnwanted)
 	}
 

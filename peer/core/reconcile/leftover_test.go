@@ -61,18 +61,18 @@ func TestLeftover(t *testing.T) {
 		{"nobody knows the life of the job", container(0), job(6, false, false), nil, true, false, "its job is unknown"},
 		{"this node does not know the life of the job, but others may", container(0), job(6, false, false), nil, false, false, ""},
 		{"exited, and another node runs the slot", exited(0, 0), job(7, false, false), owned("other", 4), true, false, ""},
-		{"exited, and the slot is not wanted", exited(2, record.LogsKept), job(7, false, false), nil, true, false, ""},
-		{"exited more than a day ago", exited(0, record.LogsKept+1), job(7, false, false),
+		{"exited, and the slot is not wanted", exited(2, record.LogRetention), job(7, false, false), nil, true, false, ""},
+		{"exited more than a day ago", exited(0, record.LogRetention+1), job(7, false, false),
 			owned("dead", 3), true, false, "its log retention period has expired"},
 		{"exited, and the job was removed", exited(0, 0), job(7, true, false), nil, true, false, "its job was removed"},
 		{"exited, and nobody knows the job", exited(0, 0), nil, nil, true, false, "its job is unknown"},
-		{"exited, and this node does not know the job, but others may", exited(0, record.LogsKept+1), nil, nil, false, true, ""},
+		{"exited, and this node does not know the job, but others may", exited(0, record.LogRetention+1), nil, nil, false, true, ""},
 		{"exited, and the node is gone for good", exited(0, 0), job(7, false, false),
 			owned("dead", 3), true, true, "its node has left the cluster"},
 		{"running, and the node is gone for good", container(0), job(7, false, false), accepted("other", 4), true, true, ""},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			o := reconcile.Leftover{Container: tt.c, Job: tt.job, Slot: tt.slot, NodeGone: tt.gone, IncarnationsKnown: tt.known, Now: now}
+			o := reconcile.Leftover{Container: tt.c, Job: tt.job, Slot: tt.slot, NodeGone: tt.gone, AllJobsKnown: tt.known, Now: now}
 			if got := o.WhyRemove().String(); got != tt.want {
 				t.Errorf("WhyRemove() = %q, want %q", got, tt.want)
 			}

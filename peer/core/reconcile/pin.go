@@ -19,13 +19,13 @@ func (s *State) recordDataLocation(key record.SlotKey, attempt *record.Assignmen
 	}
 
 	job := s.Jobs[key.Job]
-	pin := s.Pins(key.Pin())
+	pin := s.Pins(key.PinKey())
 	pathsToPin, err := PathsToPin(job, attempt, pin, s.Self)
 	if err != nil {
 		return nil // if another node has the data, the coordinator moves the task
 	}
 
-	spec := job.SpecFor(attempt)
+	spec := job.SpecOfTask(attempt)
 	if len(pathsToPin) > 0 || s.hasUnrecordedVolumes(spec, key.Slot) || s.hasUnrecordedDisks(key) {
 		return []action.Action{action.RecordPin{Key: key, Epoch: attempt.Epoch()}}
 	}
@@ -55,7 +55,7 @@ func (s *State) hasUnrecordedDisks(key record.SlotKey) bool {
 // lacksDriver reports whether this node wrote the volume record under an older release, which did not record the volume
 // driver.
 func (s *State) lacksDriver(volume *record.Volume) bool {
-	return volume.Node == s.Self && volume.Driver == "" && volume.IsSettled()
+	return volume.Node == s.Self && volume.Driver == "" && volume.IsDataRequired()
 }
 
 // PathsToPin returns the directories and volumes to list in a task's pin. The pin is the record that keeps the task on
@@ -64,10 +64,10 @@ func (s *State) lacksDriver(volume *record.Volume) bool {
 // The result is nil if the pin is up to date. The error is an [action.ElsewhereError] if another node has the data.
 func PathsToPin(job *record.Job, attempt *record.Assignment, pin *record.Pin, self api.NodeID) ([]string, error) {
 	// A pin lists the host directories that the task writes to, and the volumes that allow only one writer.
-	spec := job.SpecFor(attempt)
+	spec := job.SpecOfTask(attempt)
 	slot := attempt.Key.Slot
 	directories := spec.Data()
-	paths := slices.Concat(directories, record.FencedVolumes(spec, slot), pin.MovedAway(spec, slot, self))
+	paths := slices.Concat(directories, record.FencedVolumes(spec, slot), pin.MigratedDirs(spec, slot, self))
 	if len(paths) == 0 || job.Lifecycle().Global {
 		return nil, nil
 	}
@@ -87,7 +87,7 @@ func PathsToPin(job *record.Job, attempt *record.Assignment, pin *record.Pin, se
 
 	// The pin already names this node. Rewrite it if a job with such volumes was recreated, or if a path is missing.
 	hasVolumes := len(paths) > len(directories)
-	if hasVolumes && !pin.OfIncarnation(attempt.Key) {
+	if hasVolumes && !pin.IsCurrentFor(attempt.Key) {
 		return paths, nil
 	}
 	if !listsAllPaths(pin, paths) {
@@ -98,7 +98,7 @@ func PathsToPin(job *record.Job, attempt *record.Assignment, pin *record.Pin, se
 
 func listsAllPaths(pin *record.Pin, paths []string) bool {
 	for _, path := range paths {
-		listed := slices.Contains(pin.Sources, path) || slices.Contains(pin.Shared, path)
+		listed := slices.Contains(pin.Sources, path) || slices.Contains(pin.SharedPaths, path)
 		if !listed {
 			return false
 		}

@@ -36,15 +36,15 @@ type State struct {
 	// EarlierRun reports whether an ended incarnation is a past run of a batch job that still exists, so that its containers are
 	// kept for their logs. It may be nil.
 	EarlierRun func(job string, incarnation int64) bool
-	// IncarnationsKnown indicates that the table is complete enough to conclude that a job which it lacks was removed.
-	IncarnationsKnown bool
+	// AllJobsKnown indicates that the table is complete enough to conclude that a job which it lacks was removed.
+	AllJobsKnown bool
 
 	// The containers of this node.
 	Containers          []action.Container          // the containers as the drivers last listed them
 	ListAge             time.Duration               // how long ago the drivers were asked for that list
 	UnresponsiveDrivers map[string]bool             // the drivers that did not answer: their containers are from an older list
 	Busy                map[record.SlotKey]bool     // the slots for whose containers an action is in progress
-	EarlierRestarts     map[record.SlotKey]Restarts // how often the old instance of a slot was restarted
+	OldInstanceRestarts map[record.SlotKey]Restarts // how often the old instance of a slot was restarted
 	StopRequested       map[string]time.Time        // when this run of the agent first told a container to stop, by its ID
 
 	// MissingDisk returns the mount point of a slot's data if nothing is mounted there, or "". It may be nil.
@@ -122,7 +122,7 @@ func (s *State) stopAction(container *action.Container, why *reason.Reason) acti
 
 // Wanted reports whether the slot belongs to the current incarnation of its job, and the job wants it to run.
 func (s *State) Wanted(key record.SlotKey) bool {
-	return s.belongsToCurrentJob(key) && s.Jobs[key.Job].Wants(key.Slot) && !s.Unwanted[key.Job]
+	return s.belongsToCurrentJob(key) && s.Jobs[key.Job].WantsSlot(key.Slot) && !s.Unwanted[key.Job]
 }
 
 // belongsToCurrentJob reports whether the slot belongs to the job that now has its name, and not to another job that
@@ -152,7 +152,7 @@ func (s *State) gracePeriod(container *action.Container) time.Duration {
 
 	// A forced removal allows no time at all.
 	sameJob := job.Incarnation() == container.Labels.Incarnation // false if the job was recreated
-	if job.Removed && job.Forced && sameJob {
+	if job.Removed && job.ForceRemoved && sameJob {
 		return 0
 	}
 
@@ -226,7 +226,7 @@ func othersCouldServe(job *record.Job, attempt *record.Assignment, container *ac
 	if job.Removed || job.Stopped || job.Lifecycle().Batch {
 		return false
 	}
-	hasPorts := attempt.ListensOn(job, &container.Container) != "" || len(job.Spec.UDPPorts()) > 0
+	hasPorts := attempt.OpenPortsOf(job, &container.Container) != "" || len(job.Spec.UDPPorts()) > 0
 	if !hasPorts {
 		return false
 	}
@@ -237,7 +237,7 @@ func othersCouldServe(job *record.Job, attempt *record.Assignment, container *ac
 	// The container's own slot counts only if a replacement is ready there.
 	servingSlots := job.Spec.Replicas
 	replacementReady := attempt.Good() && attempt.ContainerID != container.ID
-	if job.Wants(container.Key().Slot) && !replacementReady {
+	if job.WantsSlot(container.Key().Slot) && !replacementReady {
 		servingSlots--
 	}
 	return servingSlots != 0

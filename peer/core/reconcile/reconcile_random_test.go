@@ -32,7 +32,7 @@ func drawLocal(t *rapid.T) *localWorld {
 	if rapid.IntRange(0, 2).Draw(t, "batch") == 0 {
 		j.Spec.Type = api.BatchJob
 	}
-	w.IncarnationsKnown = rapid.Bool().Draw(t, "lives known")
+	w.AllJobsKnown = rapid.Bool().Draw(t, "lives known")
 	w.alive["other"] = rapid.Bool().Draw(t, "other alive")
 	switch rapid.IntRange(0, 9).Draw(t, "job") {
 	case 0:
@@ -187,7 +187,7 @@ func checkStart(t *rapid.T, w *localWorld, s action.Start) {
 	case s.Earlier && a != nil && a.OldInstance != nil && a.OldInstance.Node == me && a.OldInstance.Epoch == s.Epoch:
 	case a == nil || a.Owner() != me || a.Epoch() != s.Epoch || !a.State.Live():
 		t.Fatalf("%s: the node has no such attempt: the record is %+v", s, a)
-	case j == nil || j.Incarnation() != s.Key.Incarnation || !j.Wants(s.Key.Slot):
+	case j == nil || j.Incarnation() != s.Key.Incarnation || !j.WantsSlot(s.Key.Slot):
 		t.Fatalf("%s: the slot is not wanted", s)
 	}
 	for _, h := range w.Containers {
@@ -206,11 +206,11 @@ func checkStop(t *rapid.T, w *localWorld, s action.Stop) {
 	if s.Container.State == runtime.Exited {
 		t.Fatalf("%s: the container has exited", s)
 	}
-	if j == nil && !w.IncarnationsKnown {
+	if j == nil && !w.AllJobsKnown {
 		t.Fatalf("%s: other nodes may know the job", s)
 	}
 	if a == nil || j == nil || j.Incarnation() != s.Container.Labels.Incarnation ||
-		!j.Wants(s.Container.Labels.Slot) || s.Container.State == runtime.Created {
+		!j.WantsSlot(s.Container.Labels.Slot) || s.Container.State == runtime.Created {
 		return
 	}
 	if a.Owner() == me && a.State.Live() && a.Epoch() == s.Container.Labels.Epoch &&
@@ -243,7 +243,7 @@ func (w *localWorld) carryOut(actions []action.Action) {
 			h.Labels.Slot, h.Labels.TemplateHash, h.StartedAt = a.Key.Slot, w.Slots[a.Key].Hash, w.Now
 			if a.Earlier {
 				h.Labels.TemplateHash = w.Slots[a.Key].OldInstance.Hash
-				w.EarlierRestarts[a.Key] = reconcile.Restarts{Epoch: a.Epoch, Count: a.Restarts, At: w.Now}
+				w.OldInstanceRestarts[a.Key] = reconcile.Restarts{Epoch: a.Epoch, Count: a.Restarts, At: w.Now}
 				continue
 			}
 			w.write(a.Key, func(rec *record.Assignment) {
@@ -340,10 +340,10 @@ func checkRest(t *rapid.T, w *localWorld, k record.SlotKey) {
 	good := a != nil && a.ReplacedHash == "" && (a.Health == "" || a.Health == runtime.Healthy) // else earlier copies go on
 	switch {
 	case j == nil:
-		if w.IncarnationsKnown && len(up) > 0 {
+		if w.AllJobsKnown && len(up) > 0 {
 			t.Fatalf("%s: its job is unknown, but containers %v run", k, ids)
 		}
-	case j.Incarnation() != k.Incarnation || !j.Wants(k.Slot):
+	case j.Incarnation() != k.Incarnation || !j.WantsSlot(k.Slot):
 		if len(up) > 0 {
 			t.Fatalf("%s is not wanted, but containers %v run", k, ids)
 		}

@@ -35,7 +35,7 @@ func newLocalWorld() *localWorld {
 	w.State = reconcile.State{
 		Self: me, Boot: "boot", Now: nodetest.Now, Jobs: map[string]*record.Job{"web": w.job},
 		Slots: map[record.SlotKey]*record.Assignment{},
-		Busy:  map[record.SlotKey]bool{}, EarlierRestarts: map[record.SlotKey]reconcile.Restarts{}, IncarnationsKnown: true,
+		Busy:  map[record.SlotKey]bool{}, OldInstanceRestarts: map[record.SlotKey]reconcile.Restarts{}, AllJobsKnown: true,
 		Trusted: func(id api.NodeID) bool { return w.alive[id] },
 		Changed: func(k record.SlotKey) time.Time { return w.changed[k] },
 	}
@@ -415,11 +415,11 @@ func TestReconcileOwn(t *testing.T) {
 		}, []string{"remove web.0@2 [c2]"}},
 		{"stopped: its logs are kept", func(w *localWorld) {
 			w.running(2, "c2").State = api.Stopped
-			w.held("c2", 2, runtime.Exited).FinishedAt = w.Now.Add(-record.LogsKept)
+			w.held("c2", 2, runtime.Exited).FinishedAt = w.Now.Add(-record.LogRetention)
 		}, nil},
 		{"stopped more than a day ago: its logs are not kept", func(w *localWorld) {
 			w.running(2, "c2").State = api.Stopped
-			w.held("c2", 2, runtime.Exited).FinishedAt = w.Now.Add(-record.LogsKept - 1)
+			w.held("c2", 2, runtime.Exited).FinishedAt = w.Now.Add(-record.LogRetention - 1)
 		}, []string{"remove web.0@2 [c2]"}},
 		{"failed, without a container", func(w *localWorld) { w.record(2, me, api.Failed) }, nil},
 		{"failed, but its container runs", func(w *localWorld) { w.record(2, me, api.Failed); w.held("c2", 2, runtime.Running) },
@@ -467,26 +467,26 @@ func TestReconcileSuperseded(t *testing.T) {
 			w.record(2, "other", api.Starting)
 		}, nil},
 		{"more exited containers than are kept", func(w *localWorld) {
-			for epoch := range uint64(record.ExitedKept + 2) {
+			for epoch := range uint64(record.MaxExitedContainers + 2) {
 				w.held(fmt.Sprintf("c%d", epoch+1), epoch+1, runtime.Exited)
 			}
-			w.record(record.ExitedKept+3, "other", api.Running)
+			w.record(record.MaxExitedContainers+3, "other", api.Running)
 		}, []string{"remove web.0@1 [c1]", "remove web.0@2 [c2]"}},
 		{"more exited containers than are kept, and one that runs", func(w *localWorld) {
-			for epoch := range uint64(record.ExitedKept + 1) {
+			for epoch := range uint64(record.MaxExitedContainers + 1) {
 				w.held(fmt.Sprintf("c%d", epoch+1), epoch+1, runtime.Exited)
 			}
-			w.running(record.ExitedKept+2, "c9")
-			w.held("c9", record.ExitedKept+2, runtime.Running)
+			w.running(record.MaxExitedContainers+2, "c9")
+			w.held("c9", record.MaxExitedContainers+2, runtime.Running)
 		}, []string{"remove web.0@1 [c1]"}},
 		{"more exited containers than are kept, and a restart is due", func(w *localWorld) {
-			for epoch := range uint64(record.ExitedKept + 1) {
+			for epoch := range uint64(record.MaxExitedContainers + 1) {
 				w.held(fmt.Sprintf("c%d", epoch+1), epoch+1, runtime.Exited)
 			}
-			w.running(record.ExitedKept+1, fmt.Sprintf("c%d", record.ExitedKept+1))
-		}, []string{"remove web.0@1 [c1]", fmt.Sprintf("start web.0@%d (restarts 1)", record.ExitedKept+1)}},
+			w.running(record.MaxExitedContainers+1, fmt.Sprintf("c%d", record.MaxExitedContainers+1))
+		}, []string{"remove web.0@1 [c1]", fmt.Sprintf("start web.0@%d (restarts 1)", record.MaxExitedContainers+1)}},
 		{"exited more than a day ago", func(w *localWorld) {
-			w.held("c1", 1, runtime.Exited).FinishedAt = w.Now.Add(-record.LogsKept - 1)
+			w.held("c1", 1, runtime.Exited).FinishedAt = w.Now.Add(-record.LogRetention - 1)
 			w.record(2, "other", api.Running)
 		}, []string{"remove web.0@1 [c1]"}},
 		{"not wanted, and another node has the slot", func(w *localWorld) {
@@ -631,19 +631,19 @@ func TestReconcileLabels(t *testing.T) {
 		{"this node does not know its job, but others may", func(w *localWorld) {
 			w.held("c2", 2, runtime.Running)
 			clear(w.Jobs)
-			w.IncarnationsKnown = false
+			w.AllJobsKnown = false
 		}, nil},
 		{"nobody knows its life of the job", func(w *localWorld) { w.held("c2", 2, runtime.Running); w.job.Stamp.Major = 6 },
 			[]string{"stop web.0@2: its job is unknown [c2] (grace 4s)"}},
 		{"this node does not know its life of the job, but others may", func(w *localWorld) {
 			w.held("c2", 2, runtime.Running)
 			w.job.Stamp.Major = 6
-			w.IncarnationsKnown = false
+			w.AllJobsKnown = false
 		}, nil},
 		{"its job was removed and created again", func(w *localWorld) {
 			w.held("c2", 2, runtime.Running)
 			w.job.Stamp.Major = 8
-			w.IncarnationsKnown = false
+			w.AllJobsKnown = false
 		},
 			[]string{"stop web.0@2: its job was removed [c2] (grace 4s)"}},
 		{"its job was removed and created again, and the old record is still here", func(w *localWorld) {
@@ -654,16 +654,16 @@ func TestReconcileLabels(t *testing.T) {
 		{"its job was removed", func(w *localWorld) {
 			w.held("c2", 2, runtime.Running)
 			w.job.Removed = true
-			w.IncarnationsKnown = false
+			w.AllJobsKnown = false
 		},
 			[]string{"stop web.0@2: its job was removed [c2] (grace 4s)"}},
 		{"a later life of its job was removed", func(w *localWorld) {
 			w.held("c2", 2, runtime.Running)
-			w.job.Removed, w.job.Stamp.Major, w.IncarnationsKnown = true, 8, false
+			w.job.Removed, w.job.Stamp.Major, w.AllJobsKnown = true, 8, false
 		}, []string{"stop web.0@2: its job was removed [c2] (grace 4s)"}},
 		{"an earlier life of its job was removed", func(w *localWorld) {
 			w.held("c2", 2, runtime.Running)
-			w.job.Removed, w.job.Stamp.Major, w.IncarnationsKnown = true, 6, false
+			w.job.Removed, w.job.Stamp.Major, w.AllJobsKnown = true, 6, false
 		}, nil},
 		{"exited: its job was removed", func(w *localWorld) {
 			w.held("c2", 2, runtime.Exited)
@@ -676,7 +676,7 @@ func TestReconcileLabels(t *testing.T) {
 		{"exited: this node does not know its job, but others may", func(w *localWorld) {
 			w.held("c2", 2, runtime.Exited)
 			clear(w.Jobs)
-			w.IncarnationsKnown = false
+			w.AllJobsKnown = false
 		}, nil},
 	})
 }

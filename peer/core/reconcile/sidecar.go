@@ -40,7 +40,7 @@ func NetworkOwners(
 // lacksNetwork reports whether the attempt is a sidecar that cannot start, because the task whose network it shares is
 // not running on this node.
 func (s *State) lacksNetwork(key record.SlotKey, attempt *record.Assignment) bool {
-	spec := s.Jobs[key.Job].SpecFor(attempt)
+	spec := s.Jobs[key.Job].SpecOfTask(attempt)
 	if spec.NetworkOf() == "" {
 		return false
 	}
@@ -53,7 +53,7 @@ func (s *State) lacksNetwork(key record.SlotKey, attempt *record.Assignment) boo
 // assignment.
 func (s *State) awaitNetwork(key record.SlotKey, attempt *record.Assignment, containers []action.Container) []action.Action {
 	job := s.Jobs[key.Job]
-	ownerSlot, _ := NetworkOwners(job.SpecFor(attempt), key.Slot, s.Jobs, nil)
+	ownerSlot, _ := NetworkOwners(job.SpecOfTask(attempt), key.Slot, s.Jobs, nil)
 	if s.isAssignedHere(ownerSlot) {
 		return reportWaitingOnce(key, attempt, reason.New(reason.AwaitsNetworkOwner, ownerSlot))
 	}
@@ -82,7 +82,7 @@ func (s *State) isAssignedHere(key record.SlotKey) bool {
 // namespace. Otherwise it returns nil.
 func (s *State) whyNetworkLost(key record.SlotKey, attempt *record.Assignment, container *action.Container) *reason.Reason {
 	job := s.Jobs[key.Job]
-	spec := job.SpecFor(attempt)
+	spec := job.SpecOfTask(attempt)
 	if spec.NetworkOf() == "" {
 		return nil // not a sidecar
 	}

@@ -79,7 +79,7 @@ func (s *State) whyStopStray(key record.SlotKey, attempt *record.Assignment, con
 	job := s.Jobs[key.Job]
 	jobUnknown := job == nil || job.Incarnation() < key.Incarnation
 	if jobUnknown {
-		if s.IncarnationsKnown {
+		if s.AllJobsKnown {
 			return reason.New(reason.UnknownJob)
 		}
 		return nil // the job's record may not have arrived yet
@@ -157,13 +157,13 @@ func surplusExited(containers []action.Container) map[string]bool {
 			exited = append(exited, container)
 		}
 	}
-	if len(exited) <= record.ExitedKept {
+	if len(exited) <= record.MaxExitedContainers {
 		return nil
 	}
 
 	slices.SortFunc(exited, compareNewestFirst)
 	surplus := map[string]bool{}
-	for _, container := range exited[record.ExitedKept:] {
+	for _, container := range exited[record.MaxExitedContainers:] {
 		surplus[container.ID] = true
 	}
 	return surplus
@@ -188,7 +188,7 @@ func (s *State) mayRemove(key record.SlotKey, container *action.Container) bool 
 	// An unknown job counts as removed only if the table is known to be complete.
 	job := s.Jobs[key.Job]
 	if job == nil || job.Incarnation() < key.Incarnation {
-		return s.IncarnationsKnown
+		return s.AllJobsKnown
 	}
 	if job.Removed {
 		return true
@@ -207,7 +207,7 @@ func (s *State) mayRemove(key record.SlotKey, container *action.Container) bool 
 
 // logsExpired reports whether the logs of an exited container have been kept for long enough.
 func (s *State) logsExpired(container *action.Container) bool {
-	return !s.ClockInDoubt && s.Now.Sub(container.FinishedAt) > record.LogsKept
+	return !s.ClockInDoubt && s.Now.Sub(container.FinishedAt) > record.LogRetention
 }
 
 // WinsOverReplacement decides which of two duplicate tasks survives when a network partition heals. It returns true to
@@ -224,7 +224,7 @@ func (s *State) WinsOverReplacement(original, replacement *record.Assignment) bo
 
 	// The job may have changed on the other side of the partition.
 	job := s.Jobs[key.Job]
-	if !original.IsCurrent(job) || job.SpecOf(replacement.Hash) == nil {
+	if !original.IsUpToDate(job) || job.SpecWithHash(replacement.Hash) == nil {
 		return false
 	}
 
@@ -241,7 +241,7 @@ func (s *State) WinsOverReplacement(original, replacement *record.Assignment) bo
 
 // mustKeepReplacement reports whether a replacement keeps its slot, whatever the state of the original task.
 func mustKeepReplacement(replacement *record.Assignment) bool {
-	if replacement.Unreadable || replacement.Over {
+	if replacement.Unreadable || replacement.NoRestart {
 		return true
 	}
 	if replacement.Epoch() >= bidding.MaxEpoch-1 {

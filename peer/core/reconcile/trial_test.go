@@ -20,7 +20,7 @@ func TestNewCopyAnswersOnPublishedPorts(t *testing.T) {
 				{Published: 443, Target: 8443}, {Published: 80, Target: 53, Protocol: "udp"}}
 			a, h := w.running(3, "c3"), w.held("c3", 3, runtime.Running)
 			a.OpenPorts, a.RequiredPorts, a.ReplacedHash, a.StartedAt = listens, "80 22", replaces, w.Now.Add(-ran)
-			a.OldInstance = &record.OldInstance{Epoch: 2, Node: "other", ContainerID: "c2", Hash: "x", Listens: "8080 9000"}
+			a.OldInstance = &record.OldInstance{Epoch: 2, Node: "other", ContainerID: "c2", Hash: "x", OpenPorts: "8080 9000"}
 			if replaces == "" {
 				a.OldInstance.Hash = a.Hash
 			}
@@ -32,7 +32,7 @@ func TestNewCopyAnswersOnPublishedPorts(t *testing.T) {
 	}
 	withDomain := func(w *localWorld) {
 		w.job.Spec.Domains = []api.Domain{{Name: "x.lan", Port: 9000}}
-		w.Slots[w.job.Slot(0)].RequiredTargets = "9000"
+		w.Slots[w.job.Slot(0)].RequiredDomainPorts = "9000"
 	}
 	good := []string{"report web.0@3 running [c3]"}
 	runLocal(t, []localTest{

@@ -19,12 +19,12 @@ import (
 // count.
 func (s *State) passedMonitoring(attempt *record.Assignment, container *action.Container, listAge time.Duration) bool {
 	isUpdate := attempt.ReplacedHash != ""
-	isMonitored := isUpdate || attempt.MissesPorts()
+	isMonitored := isUpdate || attempt.LacksOldPorts()
 	if !isMonitored {
 		return false
 	}
 
-	spec := &s.Jobs[attempt.Key.Job].ForSlot(attempt.Key.Slot).Spec
+	spec := &s.Jobs[attempt.Key.Job].VersionForSlot(attempt.Key.Slot).Spec
 	if isUpdate && lacksRequiredPort(attempt, spec) {
 		return false
 	}
@@ -66,7 +66,7 @@ func monitoringPeriod(attempt *record.Assignment, spec *api.Job) time.Duration {
 	if isUpdate {
 		period = spec.Monitor()
 	}
-	if !attempt.MissesPorts() {
+	if !attempt.LacksOldPorts() {
 		return period
 	}
 
@@ -88,7 +88,7 @@ func (s *State) whyStartTimedOut(attempt *record.Assignment, container *action.C
 	}
 
 	// There is no timeout if the old instance had to stop first, for example because both write to the same data.
-	spec := &s.Jobs[attempt.Key.Job].ForSlot(attempt.Key.Slot).Spec
+	spec := &s.Jobs[attempt.Key.Job].VersionForSlot(attempt.Key.Slot).Spec
 	if spec.StopFirst() {
 		return nil
 	}
@@ -244,7 +244,7 @@ func (s *State) restartOldInstance(
 	key record.SlotKey, attempt *record.Assignment, containers []action.Container,
 ) []action.Action {
 	old := attempt.OldInstance
-	spec := s.Jobs[key.Job].SpecOf(old.Hash)
+	spec := s.Jobs[key.Job].SpecWithHash(old.Hash)
 	if spec == nil || s.DrainExpired {
 		return abandonOldInstance(key, attempt)
 	}
@@ -291,7 +291,7 @@ type oldInstanceExit struct {
 // number of the assignment that started that container. The exit counts as a failure if the container is gone or was
 // asked to stop.
 func (s *State) lastOldInstanceExit(key record.SlotKey, epoch uint64, containers []action.Container) oldInstanceExit {
-	history := s.EarlierRestarts[key]
+	history := s.OldInstanceRestarts[key]
 	if history.Epoch != epoch {
 		history = Restarts{} // the history is that of another instance
 	}

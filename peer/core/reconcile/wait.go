@@ -64,7 +64,7 @@ func (s *State) dataInUse(key record.SlotKey) bool {
 	}
 
 	for _, container := range s.Containers {
-		sameData := container.Key().Pin() == key.Pin() // same job name and task index
+		sameData := container.Key().PinKey() == key.PinKey() // same job name and task index
 		otherIncarnation := container.Labels.Incarnation != key.Incarnation
 		if sameData && otherIncarnation && container.State != runtime.Exited {
 			return true

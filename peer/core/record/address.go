@@ -15,8 +15,8 @@ const AddressPrefix = "ip/"
 
 // Address is the record of a floating address. It does not say who holds the address. It is never changed in place.
 type Address struct {
-	// Off disables the address. A restore sets it, because the original cluster may still be running in the same LAN.
-	Off bool `json:"off,omitempty"`
+	// Disabled disables the address. A restore sets it, because the original cluster may still be running in the same LAN.
+	Disabled bool `json:"off,omitempty"`
 
 	IP      netip.Addr   `json:"-"`
 	Stamp   gossip.Stamp `json:"-"` // Major is when the address was added, in Unix ms
@@ -26,19 +26,19 @@ type Address struct {
 
 // AddressKind declares the records ip/ADDRESS.
 var AddressKind = declare(Kind[netip.Addr, *Address]{
-	Traits: Traits{Prefix: AddressPrefix, Subject: subjectWithNoun("floating address"), Created: incarnationOf},
-	Key:    parseAddressKey,
-	Decode: decodeAddress,
+	Traits:   Traits{Prefix: AddressPrefix, Subject: subjectWithNoun("floating address"), Created: incarnationOf},
+	ParseKey: parseAddressKey,
+	Decode:   decodeAddress,
 	Restore: func(a *Address, fresh gossip.Stamp) {
-		a.Off = true
+		a.Disabled = true
 		a.Stamp = fresh
 	},
 })
 
 func (a *Address) stamp() *gossip.Stamp { return &a.Stamp }
 
-// Added returns when the address was added.
-func (a *Address) Added() time.Time { return time.UnixMilli(int64(a.Stamp.Major)).UTC() }
+// AddedAt returns when the address was added.
+func (a *Address) AddedAt() time.Time { return time.UnixMilli(int64(a.Stamp.Major)).UTC() }
 
 // Record encodes the address for the table.
 func (a *Address) Record(now time.Time) (gossip.Record, error) {

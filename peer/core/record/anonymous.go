@@ -40,14 +40,14 @@ type AnonymousSet struct {
 
 // An AnonymousVolume is one volume of an [AnonymousSet].
 type AnonymousVolume struct {
-	Path     string `json:"path"`               // in the container
-	Name     string `json:"name,omitempty"`     // on the engine; "" if the next container gets a new volume
-	Declared bool   `json:"declared,omitempty"` // the image declares Path as a VOLUME
+	Path            string `json:"path"`               // in the container
+	Name            string `json:"name,omitempty"`     // on the engine; "" if the next container gets a new volume
+	DeclaredByImage bool   `json:"declared,omitempty"` // the image declares Path as a VOLUME
 	// Named is set if the volume also has a [Volume] record, as for the first task of a Compose service. Only such volumes outlive their
 	// job.
 	Named bool `json:"named,omitempty"`
-	// Idle says that the last container did not mount the volume. It is remembered for a rollback, but ties the task to nothing.
-	Idle bool `json:"idle,omitempty"`
+	// Unmounted says that the last container did not mount the volume. It is remembered for a rollback, but ties the task to nothing.
+	Unmounted bool `json:"idle,omitempty"`
 }
 
 // LeftVolumes describes anonymous volumes that stayed on a node although that node was up.
@@ -60,9 +60,9 @@ type LeftVolumes struct {
 
 // AnonymousKind declares the records av/JOB/SLOT. A restored cluster has other nodes, so a restore drops them.
 var AnonymousKind = declare(Kind[PinKey, *AnonymousSet]{
-	Traits: Traits{Prefix: AnonymousPrefix, Transient: true},
-	Key:    parseAnonymousKey,
-	Decode: decodeAnonymousSet,
+	Traits:   Traits{Prefix: AnonymousPrefix, Transient: true},
+	ParseKey: parseAnonymousKey,
+	Decode:   decodeAnonymousSet,
 })
 
 func (s *AnonymousSet) stamp() *gossip.Stamp { return &s.Stamp }
@@ -113,8 +113,8 @@ func (s *AnonymousSet) Paths() (paths []string) {
 	return paths
 }
 
-// At returns the volume at that path. The set may be nil.
-func (s *AnonymousSet) At(path string) (AnonymousVolume, bool) {
+// VolumeAt returns the volume at that path. The set may be nil.
+func (s *AnonymousSet) VolumeAt(path string) (AnonymousVolume, bool) {
 	if s == nil {
 		return AnonymousVolume{}, false
 	}
@@ -148,12 +148,12 @@ func (s *AnonymousSet) Filter(keep func(AnonymousVolume) bool) *AnonymousSet {
 	return &filtered
 }
 
-// HasDeclared reports whether the image declares the path of one of the volumes as a VOLUME.
-func (s *AnonymousSet) HasDeclared() bool {
-	return slices.ContainsFunc(s.Volumes, func(v AnonymousVolume) bool { return v.Declared })
+// HasImageVolume reports whether the image declares the path of one of the volumes as a VOLUME.
+func (s *AnonymousSet) HasImageVolume() bool {
+	return slices.ContainsFunc(s.Volumes, func(v AnonymousVolume) bool { return v.DeclaredByImage })
 }
 
 // Storage returns the volume in API form.
 func (v AnonymousVolume) Storage() api.Storage {
-	return api.Storage{Path: v.Path, Kind: api.StorageAnonymous, Source: v.Name, Declared: v.Declared}
+	return api.Storage{Path: v.Path, Kind: api.StorageAnonymous, Source: v.Name, Declared: v.DeclaredByImage}
 }

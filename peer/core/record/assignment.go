@@ -19,21 +19,21 @@ const Awarded api.TaskState = "awarded"
 // Assignment is the record of a slot: the node that owns it, and the state of the current attempt to run its task. Only the owner writes
 // the record, with two exceptions: [Awarded] and [action.Serve].
 type Assignment struct {
-	State         api.TaskState `json:"state"`
-	Hash          string        `json:"template_hash"`        // the template hash of the job version that was awarded
-	Failures      int           `json:"failures,omitempty"`   // failed attempts in a row, this one included once it has failed
-	StopFirst     bool          `json:"stop_first,omitempty"` // the owner stops its old instance before it starts this one
-	Prepared      bool          `json:"prepared,omitempty"`   // the image was fetched before the award was accepted
-	RanEpoch      uint64        `json:"ran_epoch,omitempty"`  // the epoch in which a complete task ran; else 0
-	Auction       string        `json:"auction,omitempty"`    // the id of the auction that awarded the slot
-	Auctioneer    api.NodeID    `json:"auctioneer,omitempty"` // the node that held that auction
-	AuctionReason string        `json:"because,omitempty"`    // why the slot was auctioned; it stays when Reason changes
-	WinReason     string        `json:"won,omitempty"`        // why the owner won the auction
-	Reason        string        `json:"reason,omitempty"`     // why the attempt is in its state, for users
-	ContainerID   string        `json:"container_id,omitempty"`
-	PID           int           `json:"pid,omitempty"`
-	ExitCode      *int          `json:"exit_code,omitempty"`
-	Restarts      int           `json:"restarts,omitempty"`
+	State           api.TaskState `json:"state"`
+	Hash            string        `json:"template_hash"`        // the template hash of the job version that was awarded
+	Failures        int           `json:"failures,omitempty"`   // failed attempts in a row, this one included once it has failed
+	StopFirst       bool          `json:"stop_first,omitempty"` // the owner stops its old instance before it starts this one
+	ImagePrefetched bool          `json:"prepared,omitempty"`   // the image was fetched before the award was accepted
+	RanEpoch        uint64        `json:"ran_epoch,omitempty"`  // the epoch in which a complete task ran; else 0
+	AuctionID       string        `json:"auction,omitempty"`    // the id of the auction that awarded the slot
+	Auctioneer      api.NodeID    `json:"auctioneer,omitempty"` // the node that held that auction
+	AuctionReason   string        `json:"because,omitempty"`    // why the slot was auctioned; it stays when Reason changes
+	WinReason       string        `json:"won,omitempty"`        // why the owner won the auction
+	Reason          string        `json:"reason,omitempty"`     // why the attempt is in its state, for users
+	ContainerID     string        `json:"container_id,omitempty"`
+	PID             int           `json:"pid,omitempty"`
+	ExitCode        *int          `json:"exit_code,omitempty"`
+	Restarts        int           `json:"restarts,omitempty"`
 	// PublishedOn is the host address of the published ports for which the specification names none; "" is all addresses.
 	PublishedOn string    `json:"published_on,omitempty"`
 	AcceptedAt  time.Time `json:"accepted_at,omitzero"`
@@ -51,15 +51,15 @@ type Assignment struct {
 	// AnonymousVolumes has the VOLUME paths of the image at which the task has anonymous volumes, separated by colons. Releases up to
 	// 0.5.0 record nothing else about them, see [AnonymousSet].
 	AnonymousVolumes string `json:"kept,omitempty"`
-	// Since is the epoch since which this owner has held the slot without interruption. Data that earlier attempts left on the node is
+	// OwnedSinceEpoch is the epoch since which this owner has held the slot without interruption. Data that earlier attempts left on the node is
 	// outdated. When two attempts meet after a partition, the one with the lower Since is kept.
-	Since uint64 `json:"since,omitempty"`
+	OwnedSinceEpoch uint64 `json:"since,omitempty"`
 	// ReusedContainer is the ID of an earlier attempt's container that this attempt reuses. It must be recorded here because the epoch in
 	// a container's labels cannot change.
 	ReusedContainer string `json:"again,omitempty"`
 
-	// Migration is the progress of moving the task's named volumes to another node, such as "to n2: 40% of 1.1GiB".
-	Migration string `json:"carried,omitempty"`
+	// MigrationProgress is the progress of moving the task's named volumes to another node, such as "to n2: 40% of 1.1GiB".
+	MigrationProgress string `json:"carried,omitempty"`
 	// MigrationError explains why the task's volumes cannot be moved, although the task should leave its node.
 	MigrationError string `json:"not_carried,omitempty"`
 	// ReplicationError says why the task's volumes have fewer copies than its job wants, or stale ones.
@@ -82,9 +82,9 @@ type Assignment struct {
 	MigrationKind   reason.Kind `json:"not_carried_code,omitempty"`
 	ReplicationKind reason.Kind `json:"not_copied_code,omitempty"`
 
-	// Over is set when a service's task has exited and will not restart until the job's template changes. After a successful exit, the
+	// NoRestart is set when a service's task has exited and will not restart until the job's template changes. After a successful exit, the
 	// state is Stopped. A batch task sets it only when it exceeds its time limit.
-	Over bool `json:"over,omitempty"`
+	NoRestart bool `json:"over,omitempty"`
 	// Declined means that the award was refused: the attempt has not run and never will.
 	Declined bool `json:"declined,omitempty"`
 	// ReplacedHash is the template hash of the slot's last good task. It is set while an updated task is on trial, that is, until it has run
@@ -96,10 +96,10 @@ type Assignment struct {
 	// RequiredPorts lists the published TCP ports on which the old instance accepts connections, such as "80 443". This attempt is not
 	// good until it listens on them too, and the field is cleared then.
 	RequiredPorts string `json:"answered,omitempty"`
-	// RequiredTargets is like RequiredPorts, for the container ports on which the old instance serves domains.
-	RequiredTargets string `json:"required_targets,omitempty"`
-	// RequiredAuth is the same for the container ports at which the old instance answers for forward-auth.
-	RequiredAuth string `json:"required_auth,omitempty"`
+	// RequiredDomainPorts is like RequiredPorts, for the container ports on which the old instance serves domains.
+	RequiredDomainPorts string `json:"required_targets,omitempty"`
+	// RequiredAuthPorts is the same for the container ports at which the old instance answers for forward-auth.
+	RequiredAuthPorts string `json:"required_auth,omitempty"`
 	// PortsDeferred says that the attempt becomes good without those ports, and only its update waits for them. See
 	// [Assignment.DeferPorts].
 	PortsDeferred bool `json:"ports_deferred,omitempty"`
@@ -130,7 +130,7 @@ var SlotKind = declare(Kind[SlotKey, *Assignment]{
 			return JobKey(k.Job), k.Incarnation, err
 		},
 	},
-	Key:        ParseSlotKey,
+	ParseKey:   ParseSlotKey,
 	Decode:     DecodeAssignment,
 	Unreadable: UnreadableSlot,
 })
@@ -149,7 +149,7 @@ type OldInstance struct {
 	Hash        string     `json:"template_hash,omitempty"`
 	ContainerID string     `json:"container_id"`
 	StartedAt   time.Time  `json:"started_at,omitzero"` // zero while the instance does not run, and is to be started again
-	Listens     string     `json:"listens,omitempty"`   // TCP ports on which the instance can be reached, such as "80 443"
+	OpenPorts   string     `json:"listens,omitempty"`   // TCP ports on which the instance can be reached, such as "80 443"
 	HealthyAt   time.Time  `json:"healthy_at,omitzero"` // when the instance last became healthy
 }
 
@@ -208,7 +208,7 @@ func (a *Assignment) RunEpoch() uint64 {
 func (a *Assignment) Owner() api.NodeID { return api.NodeID(a.Stamp.Mid) }
 
 // OwnedSince returns the epoch since which the owner has had the slot without a break.
-func (a *Assignment) OwnedSince() uint64 { return cmp.Or(a.Since, a.RunEpoch()) }
+func (a *Assignment) OwnedSince() uint64 { return cmp.Or(a.OwnedSinceEpoch, a.RunEpoch()) }
 
 // Involves reports whether the node owns the slot, or has the old instance that serves it until the current attempt is good.
 func (a *Assignment) Involves(id api.NodeID) bool {
@@ -221,16 +221,16 @@ func (a *Assignment) Involves(id api.NodeID) bool {
 // Accepted reports whether the owner has accepted the award. Before that, nobody has the slot.
 func (a *Assignment) Accepted() bool { return a.State != Awarded && !a.Declined }
 
-// IsFirst reports whether this is the slot's first attempt, and its task has neither exited nor restarted.
-func (a *Assignment) IsFirst() bool { return a.Epoch() <= 1 && a.State.Live() && a.Restarts == 0 }
+// IsFirstStart reports whether this is the slot's first attempt, and its task has neither exited nor restarted.
+func (a *Assignment) IsFirstStart() bool { return a.Epoch() <= 1 && a.State.Live() && a.Restarts == 0 }
 
 // Good reports whether the task is ready to replace an old instance. It must be running, be past the monitoring period of an update, pass
 // any health checks, and listen on the old instance's ports.
 func (a *Assignment) Good() bool {
-	if a.State != api.Running || a.Unproven() {
+	if a.State != api.Running || a.InMonitorPeriod() {
 		return false
 	}
-	return a.passesChecks() && !a.MissesPorts()
+	return a.passesChecks() && !a.LacksOldPorts()
 }
 
 // passesChecks reports whether the task is healthy, or has no health checks.
@@ -247,8 +247,8 @@ func (a *Assignment) LastGood() string {
 	return ""
 }
 
-// Unproven reports whether the task is running as the replacement of a good task, and is still in its monitoring period.
-func (a *Assignment) Unproven() bool { return a.State == api.Running && a.ReplacedHash != "" }
+// InMonitorPeriod reports whether the task is running as the replacement of a good task, and is still in its monitoring period.
+func (a *Assignment) InMonitorPeriod() bool { return a.State == api.Running && a.ReplacedHash != "" }
 
 // OnRebalanceTrial reports whether the task was moved by a rebalance and is still in its monitoring period. A failure then does not count
 // against the job's version, which runs well in the old instance.
@@ -256,13 +256,13 @@ func (a *Assignment) OnRebalanceTrial() bool {
 	return a.AuctionKind == reason.KindRebalanced && a.ReplacedHash != ""
 }
 
-// RunsWell reports whether the task is good and has been running for at least the spec's monitoring period.
-func (a *Assignment) RunsWell(spec *api.Job, now time.Time) bool {
+// IsStable reports whether the task is good and has been running for at least the spec's monitoring period.
+func (a *Assignment) IsStable(spec *api.Job, now time.Time) bool {
 	return a.Good() && now.Sub(a.StartedAt) >= spec.Monitor()
 }
 
 // WillNotRestart reports whether the task has exited and will not restart until the job's template changes.
-func (a *Assignment) WillNotRestart(j *Job) bool { return a.Over && a.IsCurrent(j) }
+func (a *Assignment) WillNotRestart(j *Job) bool { return a.NoRestart && a.IsUpToDate(j) }
 
 // RestartPending reports whether the task has exited and its owner will restart it after a delay. The owner still serves the slot.
 func (a *Assignment) RestartPending() bool { return a.State == api.Starting && !a.FinishedAt.IsZero() }
@@ -307,7 +307,7 @@ func (a *Assignment) Stuck(spec api.Job, unchangedFor time.Duration) bool {
 	}
 
 	// The owner of a healthy task should update the record when the monitoring period is over.
-	if a.Unproven() && a.passesChecks() {
+	if a.InMonitorPeriod() && a.passesChecks() {
 		return unchangedFor > timeout+spec.Monitor()
 	}
 
@@ -373,7 +373,7 @@ func (a *Assignment) AnonymousPaths() []string {
 
 // Record encodes the assignment for the table.
 func (a *Assignment) Record(now time.Time) (gossip.Record, error) {
-	return Encode(a.Key.Record(), a, a.Stamp, false, now)
+	return Encode(a.Key.TableKey(), a, a.Stamp, false, now)
 }
 
 // DecodeAssignment reads the record of a slot.
@@ -428,6 +428,6 @@ func UnreadableSlot(r gossip.Record, why error) *Assignment {
 // An exited container that no slot wants is kept for its logs while its job exists, within these limits. They keep a task that
 // fails again and again from filling the disk.
 const (
-	LogsKept   = 24 * time.Hour // how long after its exit a container is kept
-	ExitedKept = 3              // how many exited containers of one slot are kept
+	LogRetention        = 24 * time.Hour // how long after its exit a container is kept
+	MaxExitedContainers = 3              // how many exited containers of one slot are kept
 )

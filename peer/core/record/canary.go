@@ -8,8 +8,8 @@ import "slices"
 // HasCanaries reports whether the job is in a canary update, where only some slots run its current version. The job may be nil.
 func (j *Job) HasCanaries() bool { return j != nil && j.Spec.Update.Canary > 0 && j.Previous != nil }
 
-// HoldsAtStable reports whether a slot stays on the stable version during a canary update. The job may be nil.
-func (j *Job) HoldsAtStable(slot int) bool {
+// KeepsStableVersion reports whether a slot stays on the stable version during a canary update. The job may be nil.
+func (j *Job) KeepsStableVersion(slot int) bool {
 	if !j.HasCanaries() {
 		return false
 	}
@@ -25,16 +25,16 @@ func (j *Job) HoldsAtStable(slot int) bool {
 
 // HashFor returns the template hash that the task in the given slot should have.
 func (j *Job) HashFor(slot int) string {
-	if j.HoldsAtStable(slot) {
+	if j.KeepsStableVersion(slot) {
 		return j.Previous.Template
 	}
 	return j.Hash
 }
 
-// ForSlot returns the job version to run in the given slot. During a canary update, tasks other than the canaries stay
+// VersionForSlot returns the job version to run in the given slot. During a canary update, tasks other than the canaries stay
 // on the previous version. For those, the result is a modified copy, which must not be stored. The job may be nil.
-func (j *Job) ForSlot(slot int) *Job {
-	if !j.HoldsAtStable(slot) {
+func (j *Job) VersionForSlot(slot int) *Job {
+	if !j.KeepsStableVersion(slot) {
 		return j
 	}
 
@@ -51,5 +51,5 @@ func (j *Job) ForSlot(slot int) *Job {
 	return &stable
 }
 
-// IsCurrent reports whether the attempt has the template that the job wants in its slot.
-func (a *Assignment) IsCurrent(j *Job) bool { return a.Hash == j.HashFor(a.Key.Slot) }
+// IsUpToDate reports whether the attempt has the template that the job wants in its slot.
+func (a *Assignment) IsUpToDate(j *Job) bool { return a.Hash == j.HashFor(a.Key.Slot) }

@@ -2,12 +2,12 @@ package record
 
 import "time"
 
-// ClockLimit is how far the clock of a node may be off from the others. A node that is off by more creates no jobs, since
+// MaxClockSkew is how far the clock of a node may be off from the others. A node that is off by more creates no jobs, since
 // incarnations are told apart by their creation times.
-const ClockLimit = 60 * time.Second
+const MaxClockSkew = 60 * time.Second
 
 // clockSpread is the largest possible difference between two clocks that are both within ClockLimit.
-const clockSpread = 2 * ClockLimit
+const clockSpread = 2 * MaxClockSkew
 
 // InFuture reports whether t is so far after now that one of the two comes from a wrong clock.
 func InFuture(t, now time.Time) bool { return t.Sub(now) > clockSpread }

@@ -8,7 +8,7 @@ import (
 
 // RequiresPorts reports whether the attempt has to listen on some port for the clients of the old instance.
 func (a *Assignment) RequiresPorts() bool {
-	return a.RequiredPorts != "" || a.RequiredTargets != "" || a.RequiredAuth != ""
+	return a.RequiredPorts != "" || a.RequiredDomainPorts != "" || a.RequiredAuthPorts != ""
 }
 
 // DeferPorts lets the task become good before it listens on its required ports. The rolling update waits for the
@@ -19,8 +19,8 @@ func (a *Assignment) RequiresPorts() bool {
 func (a *Assignment) DeferPorts(spec *api.Job, keep func(target int) bool) {
 	// Of the published ports, only ingress ports remain required.
 	a.RequiredPorts = a.requiredIngressPorts(spec, keep)
-	a.RequiredTargets = filterPorts(a.RequiredTargets, keep)
-	a.RequiredAuth = filterPorts(a.RequiredAuth, keep)
+	a.RequiredDomainPorts = filterPorts(a.RequiredDomainPorts, keep)
+	a.RequiredAuthPorts = filterPorts(a.RequiredAuthPorts, keep)
 	a.PortsDeferred = a.RequiresPorts()
 }
 
@@ -33,7 +33,7 @@ func (a *Assignment) requiredIngressPorts(spec *api.Job, keep func(target int) b
 		if !port.Ingress() || !IsTCP(port) {
 			continue
 		}
-		if slices.Contains(required, port.Published) && keep(TargetOf(port)) {
+		if slices.Contains(required, port.Published) && keep(ContainerPortOf(port)) {
 			kept = append(kept, uint16(port.Published))
 		}
 	}
@@ -42,19 +42,19 @@ func (a *Assignment) requiredIngressPorts(spec *api.Job, keep func(target int) b
 
 // AwaitsRequiredPort reports whether the task has yet to listen on a port that its update waits for. See [Assignment.DeferPorts].
 func (a *Assignment) AwaitsRequiredPort(j *Job) bool {
-	return a.PortsDeferred && a.MissingPort(j.SpecFor(a)) != 0
+	return a.PortsDeferred && a.MissingPort(j.SpecOfTask(a)) != 0
 }
 
 // DefersDomainPort reports whether a.DomainPort is one of the deferred ports.
 func (a *Assignment) DefersDomainPort() bool {
-	return a.PortsDeferred && slices.Contains(ParsePorts(a.RequiredTargets), a.DomainPort)
+	return a.PortsDeferred && slices.Contains(ParsePorts(a.RequiredDomainPorts), a.DomainPort)
 }
 
-// HoldsUpUpdate reports whether the job's rolling update is waiting for this running task, either to finish its monitoring period or to
+// BlocksUpdate reports whether the job's rolling update is waiting for this running task, either to finish its monitoring period or to
 // open a required port.
-func (a *Assignment) HoldsUpUpdate(job *Job) bool {
+func (a *Assignment) BlocksUpdate(job *Job) bool {
 	if a.State != api.Running {
 		return false
 	}
-	return a.Unproven() || a.AwaitsRequiredPort(job)
+	return a.InMonitorPeriod() || a.AwaitsRequiredPort(job)
 }

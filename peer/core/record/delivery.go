@@ -52,9 +52,9 @@ type Delivery struct {
 
 // DeliveryKind declares the records nd/RECEIVER/WRITER. An unreadable record is ignored, which may repeat a message.
 var DeliveryKind = declare(Kind[DeliveryKey, *Delivery]{
-	Traits: Traits{Prefix: DeliveryPrefix, Transient: true},
-	Key:    ParseDeliveryKey,
-	Decode: decodeDelivery,
+	Traits:   Traits{Prefix: DeliveryPrefix, Transient: true},
+	ParseKey: ParseDeliveryKey,
+	Decode:   decodeDelivery,
 })
 
 func (d *Delivery) stamp() *gossip.Stamp { return &d.Stamp }
@@ -63,17 +63,17 @@ func (d *Delivery) stamp() *gossip.Stamp { return &d.Stamp }
 type Notice struct {
 	Alert           api.Alert  `json:"alert"`            // the alert as of its latest start
 	SeenBy          api.NodeID `json:"seen_by"`          // the node that saw it begin
-	Open            bool       `json:"open,omitempty"`   // the alert is still active
+	Active          bool       `json:"open,omitempty"`   // the alert is still active
 	ReportedActive  bool       `json:"told,omitempty"`   // the last message reported the alert as active
-	Unsure          bool       `json:"unsure,omitempty"` // there were several senders, and ReportedActive may be wrong
+	ReportUncertain bool       `json:"unsure,omitempty"` // there were several senders, and ReportedActive may be wrong
 	UnreportedCount int        `json:"times,omitempty"`  // how often the alert started without being reported
 	ReportedAt      time.Time  `json:"said_at,omitzero"` // when the alert was last reported as active
 
 	// A sender of 0.4.0 drops the fields below.
-	EndedAt   time.Time `json:"ended_at,omitzero"`   // when it last ended
-	CutOff    bool      `json:"cut_off,omitempty"`   // only a node that was cut off has seen it, so it may never have been true
-	Relapses  int       `json:"relapses,omitempty"`  // how often the alert was reported as recurring
-	Reminders int       `json:"reminders,omitempty"` // how many reminders were sent
+	EndedAt             time.Time `json:"ended_at,omitzero"`   // when it last ended
+	SeenOnlyWhileCutOff bool      `json:"cut_off,omitempty"`   // only a node that was cut off has seen it, so it may never have been true
+	Relapses            int       `json:"relapses,omitempty"`  // how often the alert was reported as recurring
+	Reminders           int       `json:"reminders,omitempty"` // how many reminders were sent
 }
 
 // Record encodes the delivery for the table.

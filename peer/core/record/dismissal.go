@@ -32,8 +32,8 @@ func (k DismissalKey) IsAboutNode() bool {
 	return k.Kind == api.AlertOnlyRelay || k.Kind == api.AlertAgentCrashed
 }
 
-// Record returns the key of the dismissal in the table.
-func (k DismissalKey) Record() string {
+// TableKey returns the key of the dismissal in the table.
+func (k DismissalKey) TableKey() string {
 	return strings.TrimSuffix(DismissalPrefix+string(k.Kind)+"/"+k.Name+"/"+k.Engine, "/")
 }
 
@@ -84,16 +84,16 @@ type Dismissal struct {
 
 // DismissalKind declares the records d/KIND/NAME. An unreadable record dismisses nothing.
 var DismissalKind = declare(Kind[DismissalKey, *Dismissal]{
-	Traits: Traits{Prefix: DismissalPrefix, Transient: true},
-	Key:    ParseDismissalKey,
-	Decode: decodeDismissal,
+	Traits:   Traits{Prefix: DismissalPrefix, Transient: true},
+	ParseKey: ParseDismissalKey,
+	Decode:   decodeDismissal,
 })
 
 func (d *Dismissal) stamp() *gossip.Stamp { return &d.Stamp }
 
 // Record encodes the dismissal for the table.
 func (d *Dismissal) Record(now time.Time) (gossip.Record, error) {
-	return Encode(d.Key.Record(), d, d.Stamp, d.Removed, now)
+	return Encode(d.Key.TableKey(), d, d.Stamp, d.Removed, now)
 }
 
 // decodeDismissal decodes the record of a dismissal.

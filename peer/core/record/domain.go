@@ -21,15 +21,15 @@ const (
 type Certificate struct {
 	// Sealed holds the PEM chain and key, and the key of the account that ordered them. It is encrypted like a secret, under the name
 	// from [CertificateSeal].
-	Sealed    []byte    `json:"sealed,omitempty"`
-	NotBefore time.Time `json:"not_before,omitzero"`
-	NotAfter  time.Time `json:"not_after,omitzero"`
-	Issuer    string    `json:"issuer,omitempty"`
-	Authority string    `json:"authority,omitempty"` // the URL of its directory
-	Exposure  string    `json:"exposure,omitempty"`  // the DomainSettings.Exposed after which it was ordered
-	OrderedAt time.Time `json:"ordered_at,omitzero"` // by the clock of the node that ordered it
-	RenewAt   time.Time `json:"renew_at,omitzero"`
-	AskAt     time.Time `json:"ask_at,omitzero"` // when to ask the authority again for RenewAt
+	Sealed              []byte    `json:"sealed,omitempty"`
+	NotBefore           time.Time `json:"not_before,omitzero"`
+	NotAfter            time.Time `json:"not_after,omitzero"`
+	Issuer              string    `json:"issuer,omitempty"`
+	Authority           string    `json:"authority,omitempty"` // the URL of its directory
+	AfterExposedAccount string    `json:"exposure,omitempty"`  // the DomainSettings.Exposed after which it was ordered
+	OrderedAt           time.Time `json:"ordered_at,omitzero"` // by the clock of the node that ordered it
+	RenewAt             time.Time `json:"renew_at,omitzero"`
+	RenewalCheckAt      time.Time `json:"ask_at,omitzero"` // when to ask the authority again for RenewAt
 
 	Name    string       `json:"-"`
 	Stamp   gossip.Stamp `json:"-"` // Major is NotBefore in Unix ms, and above that of the certificate before. Lifetimes may shrink
@@ -38,11 +38,11 @@ type Certificate struct {
 
 // CertificateKind declares the records c/NAME.
 var CertificateKind = declare(Kind[string, *Certificate]{
-	Traits: Traits{Prefix: CertificatePrefix, Subject: subjectWithNoun("the certificate of"), Sealed: "this certificate"},
-	Key:    nameIn[string],
-	Decode: decodeCertificate,
+	Traits:   Traits{Prefix: CertificatePrefix, Subject: subjectWithNoun("the certificate of"), SealedPartName: "this certificate"},
+	ParseKey: nameIn[string],
+	Decode:   decodeCertificate,
 	Seal: func(c *Certificate, seal Sealer) (*Certificate, bool) {
-		content, changed := seal(CertificateSeal(c.Name), SealedValue{Sealed: c.Sealed})
+		content, changed := seal(CertificateSealName(c.Name), SealedValue{Sealed: c.Sealed})
 		next := *c
 		next.Sealed = content.Sealed
 		return &next, changed
@@ -52,8 +52,8 @@ var CertificateKind = declare(Kind[string, *Certificate]{
 
 func (c *Certificate) stamp() *gossip.Stamp { return &c.Stamp }
 
-// CertificateSeal returns the name under which the certificate of a domain is sealed. No secret can have that name.
-func CertificateSeal(name string) string { return "certificate@" + name }
+// CertificateSealName returns the name under which the certificate of a domain is sealed. No secret can have that name.
+func CertificateSealName(name string) string { return "certificate@" + name }
 
 // Lifetime returns the length of the certificate's validity period.
 func (c *Certificate) Lifetime() time.Duration { return c.NotAfter.Sub(c.NotBefore) }
@@ -80,15 +80,15 @@ func decodeCertificate(r gossip.Record) (*Certificate, error) {
 // is not repeated after a restart or by another node. It is never changed in place.
 type Order struct {
 	// Goal identifies the certificate to replace and the authority to use. The record is ignored once either changes.
-	Goal             string      `json:"goal,omitempty"`
-	Tries            int         `json:"tries,omitempty"`
-	Recent           []time.Time `json:"recent,omitempty"` // when the latest tries began, oldest first
-	By               api.NodeID  `json:"by,omitempty"`     // the node whose try is under way, or ""
-	Next             time.Time   `json:"next,omitzero"`    // the earliest time for the next try, unless the node in By has died
-	RetryAfter       time.Time   `json:"hold,omitzero"`    // the earliest time at which the authority accepts another try
-	RenewalRequested bool        `json:"asked,omitempty"`  // a user wants a new certificate, although the present one is not due
-	Error            string      `json:"error,omitempty"`  // why the last finished try failed
-	Fault            string      `json:"fault,omitempty"`  // why the name does not lead to the cluster, as a node last found; "" if it does
+	Goal              string      `json:"goal,omitempty"`
+	Tries             int         `json:"tries,omitempty"`
+	RecentTries       []time.Time `json:"recent,omitempty"` // when the latest tries began, oldest first
+	OrderingNode      api.NodeID  `json:"by,omitempty"`     // the node whose try is under way, or ""
+	NextTryAt         time.Time   `json:"next,omitzero"`    // the earliest time for the next try, unless the node in By has died
+	RetryAfter        time.Time   `json:"hold,omitzero"`    // the earliest time at which the authority accepts another try
+	RenewalRequested  bool        `json:"asked,omitempty"`  // a user wants a new certificate, although the present one is not due
+	Error             string      `json:"error,omitempty"`  // why the last finished try failed
+	ReachabilityError string      `json:"fault,omitempty"`  // why the name does not lead to the cluster, as a node last found; "" if it does
 	// Outages counts the latest tries in a row that have failed because the authority was unavailable.
 	Outages int `json:"outages,omitempty"`
 
@@ -99,9 +99,9 @@ type Order struct {
 
 // OrderKind declares the records o/NAME.
 var OrderKind = declare(Kind[string, *Order]{
-	Traits: Traits{Prefix: OrderPrefix, Transient: true},
-	Key:    nameIn[string],
-	Decode: decodeOrder,
+	Traits:   Traits{Prefix: OrderPrefix, Transient: true},
+	ParseKey: nameIn[string],
+	Decode:   decodeOrder,
 })
 
 func (o *Order) stamp() *gossip.Stamp { return &o.Stamp }
@@ -138,20 +138,20 @@ func domainKeyParser(prefix string) func(string) (string, error) {
 // DomainSettings is the record of the settings of all domains. It is never changed in place.
 type DomainSettings struct {
 	api.DomainSettings
-	// Exposed names the ACME account that was in use when a member was last expelled. That member may still have the keys of all
+	// ExposedAccount names the ACME account that was in use when a member was last expelled. That member may still have the keys of all
 	// certificates. They are replaced and revoked once the cluster has a new secret, and with it a new account.
-	Exposed string `json:"exposed,omitempty"`
+	ExposedAccount string `json:"exposed,omitempty"`
 
 	Stamp gossip.Stamp `json:"-"`
 }
 
 // DomainSettingsKind declares the record with the key "domains".
 var DomainSettingsKind = declare(Kind[string, *DomainSettings]{
-	Traits: Traits{Prefix: DomainSettingsKey, Subject: func(string) string { return "the domain settings" }},
-	Key:    nameIn[string],
-	Decode: decodeDomainSettings,
+	Traits:   Traits{Prefix: DomainSettingsKey, Subject: func(string) string { return "the domain settings" }},
+	ParseKey: nameIn[string],
+	Decode:   decodeDomainSettings,
 	Restore: func(s *DomainSettings, fresh gossip.Stamp) {
-		s.Exposed = "" // the new cluster must not revoke what the former one serves
+		s.ExposedAccount = "" // the new cluster must not revoke what the former one serves
 		s.Stamp = fresh
 	},
 })

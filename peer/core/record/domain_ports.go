@@ -58,7 +58,7 @@ func (a *Assignment) RequireDomains(job *Job, oldSpec *api.Job, oldPorts string)
 			ports = append(ports, uint16(port))
 		}
 	}
-	a.RequiredTargets = formatPorts(ports)
+	a.RequiredDomainPorts = formatPorts(ports)
 }
 
 // servedRoutes returns which of the spec's domains a task with the given open ports serves, keyed by name and path.
@@ -87,11 +87,11 @@ func (a *Assignment) requiredPortFor(job *Job, domain api.Domain) int {
 // MissingDomain returns a domain whose required port the task has not opened yet, with that port filled in. It returns the zero value if
 // there is none.
 func (a *Assignment) MissingDomain(spec *api.Job) api.Domain {
-	if a.RequiredTargets == "" {
+	if a.RequiredDomainPorts == "" {
 		return api.Domain{}
 	}
 
-	required := ParsePorts(a.RequiredTargets)
+	required := ParsePorts(a.RequiredDomainPorts)
 	open := ParsePorts(a.OpenPorts)
 	for _, domain := range spec.Domains {
 		if !domain.ReachesTasks() {
@@ -115,12 +115,12 @@ func (a *Assignment) MissingDomain(spec *api.Job) api.Domain {
 
 // RequireAuth records in RequiredAuth the forward-auth ports on which the old instance listens. The new task must open them too.
 func (a *Assignment) RequireAuth(authPorts []int, oldPorts string) {
-	a.RequiredAuth = filterPorts(oldPorts, func(port int) bool { return slices.Contains(authPorts, port) })
+	a.RequiredAuthPorts = filterPorts(oldPorts, func(port int) bool { return slices.Contains(authPorts, port) })
 }
 
 // MissingAuthPort returns a port of a.RequiredAuth on which the attempt does not listen yet, or 0.
 func (a *Assignment) MissingAuthPort() int {
-	for _, port := range ParsePorts(a.RequiredAuth) {
+	for _, port := range ParsePorts(a.RequiredAuthPorts) {
 		if !slices.Contains(ParsePorts(a.OpenPorts), port) {
 			return port
 		}
@@ -135,7 +135,7 @@ func (j *Job) DomainPortsOnNode(container *runtime.Container) []uint16 {
 		return nil
 	}
 
-	spec := j.SpecOf(container.Labels.TemplateHash)
+	spec := j.SpecWithHash(container.Labels.TemplateHash)
 	if spec == nil {
 		spec = &j.Spec
 	}

@@ -18,7 +18,7 @@ func TestDomainsOpenPortsOfTheNode(t *testing.T) {
 		"a network of its own":    {api.Job{Driver: "docker"}, ""},
 	} {
 		tt.spec.Domains = []api.Domain{{Name: "a.lan", Port: 8123}, {Name: "b.lan"}, {Name: "c.lan", Port: 80}}
-		if got := new(record.Assignment).ListensOn(&record.Job{Spec: tt.spec}, &runtime.Container{}); got != tt.want {
+		if got := new(record.Assignment).OpenPortsOf(&record.Job{Spec: tt.spec}, &runtime.Container{}); got != tt.want {
 			t.Errorf("%s: got the ports %q, want %q", name, got, tt.want)
 		}
 	}

@@ -18,10 +18,10 @@ type Isolation struct {
 
 // IsolationKind declares the record with the key "isolation".
 var IsolationKind = declare(Kind[string, *Isolation]{
-	Traits:  Traits{Prefix: IsolationKey, Subject: func(string) string { return "the network isolation setting" }},
-	Key:     nameIn[string],
-	Decode:  decodeIsolation,
-	Restore: func(i *Isolation, fresh gossip.Stamp) { i.Stamp = fresh },
+	Traits:   Traits{Prefix: IsolationKey, Subject: func(string) string { return "the network isolation setting" }},
+	ParseKey: nameIn[string],
+	Decode:   decodeIsolation,
+	Restore:  func(i *Isolation, fresh gossip.Stamp) { i.Stamp = fresh },
 })
 
 func (i *Isolation) stamp() *gossip.Stamp { return &i.Stamp }

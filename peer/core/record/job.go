@@ -37,19 +37,19 @@ type Job struct {
 	// Keys has the idempotency keys of the last requests that changed the job, oldest first. Entries that name a token come
 	// before them, see [SignatureOf] and [ConfinementPrefix].
 	Keys []UsedKey `json:"keys,omitempty"`
-	// Restored is the quarantined incarnation from which `orch recover` made this one, or 0.
-	Restored int64 `json:"restored,omitempty"`
+	// RestoredFrom is the quarantined incarnation from which `orch recover` made this one, or 0.
+	RestoredFrom int64 `json:"restored,omitempty"`
 	// Awarder is the only node that may award the job's slots. It is nil unless each task runs at most once.
 	Awarder *Awarder `json:"taker,omitempty"`
 	// Rollback says why a coordinator wrote this version in place of one that failed. It is nil for any other version.
 	Rollback *Rollback `json:"back,omitempty"`
-	// Deployed has an entry for each secret that Spec pins to a deployed value, with that value's SecretSetAt time. A node that has not
+	// DeployedSecrets has an entry for each secret that Spec pins to a deployed value, with that value's SecretSetAt time. A node that has not
 	// received the value's record then knows to wait for it, instead of using the secret's current value.
-	Deployed map[string]time.Time `json:"deployed,omitempty"`
+	DeployedSecrets map[string]time.Time `json:"deployed,omitempty"`
 	// RemovedVolumes has the incarnations of removed volumes whose data the job's tasks must not find again.
 	RemovedVolumes []int64 `json:"without,omitempty"`
 	Timer          Timer   `json:"timer,omitzero"`   // the state of the cron schedule, if the job has one
-	Forced         bool    `json:"forced,omitempty"` // the job was removed by force: its tasks are killed, not asked to end
+	ForceRemoved   bool    `json:"forced,omitempty"` // the job was removed by force: its tasks are killed, not asked to end
 	// StopTimeout overrides the stop timeout for the tasks that this write stops. It is nil unless a user requested it.
 	StopTimeout *api.Duration `json:"stop_timeout,omitempty"`
 	// Hash is the template hash that the tasks should have, as the node that wrote the record
@@ -63,17 +63,17 @@ type Job struct {
 	ETag    string       `json:"-"` // the version, and a hash of the whole record
 	// EarlierRuns is the record that has to be written together with this version, if this version begins another run of a batch
 	// job. It is nil in a decoded job.
-	EarlierRuns *Runs  `json:"-"`
-	Unknown     string `json:"-"` // the name of a field of the record that this release does not know, or ""
+	EarlierRuns  *Runs  `json:"-"`
+	UnknownField string `json:"-"` // the name of a field of the record that this release does not know, or ""
 
-	Schedule Schedule  `json:"-"` // the parsed Spec.Schedule, if there is one
-	Due      time.Time `json:"-"` // when the next scheduled run should begin; zero without a schedule
+	Schedule  Schedule  `json:"-"` // the parsed Spec.Schedule, if there is one
+	NextRunAt time.Time `json:"-"` // when the next scheduled run should begin; zero without a schedule
 }
 
 // JobKind declares the records j/NAME. It has no Decode, since [DecodeJob] needs time zones.
 var JobKind = declare(Kind[string, *Job]{
-	Traits: Traits{Prefix: JobPrefix, Subject: subjectWithNoun("job"), Created: incarnationOf},
-	Key:    nameIn[string],
+	Traits:   Traits{Prefix: JobPrefix, Subject: subjectWithNoun("job"), Created: incarnationOf},
+	ParseKey: nameIn[string],
 })
 
 func (j *Job) stamp() *gossip.Stamp { return &j.Stamp }
@@ -86,9 +86,9 @@ func (j *Job) stamp() *gossip.Stamp { return &j.Stamp }
 // The node responds with the next version of the record, accepted or declined. Only a declined slot is offered again. If the node is lost
 // before its response is known, the task may have run, and a user must decide what to do.
 type Awarder struct {
-	Node   api.NodeID `json:"node"`
-	Joined int64      `json:"joined"`          // the incarnation of the node's membership, which changes if it joins again
-	After  uint64     `json:"after,omitempty"` // how many nodes were the job's awarder before this one
+	Node         api.NodeID `json:"node"`
+	Joined       int64      `json:"joined"`          // the incarnation of the node's membership, which changes if it joins again
+	Predecessors uint64     `json:"after,omitempty"` // how many nodes were the job's awarder before this one
 }
 
 // Rollback marks a job version as an automatic rollback. A coordinator writes one if a task fails soon after an update and the previous
@@ -109,8 +109,8 @@ func (j *Job) Slot(i int) SlotKey {
 	return SlotKey{Job: j.Spec.Name, Incarnation: j.Incarnation(), Slot: i}
 }
 
-// Wants reports whether the job wants the given slot to be running or complete. A nil job wants nothing.
-func (j *Job) Wants(slot int) bool {
+// WantsSlot reports whether the job wants the given slot to be running or complete. A nil job wants nothing.
+func (j *Job) WantsSlot(slot int) bool {
 	if j == nil || j.Removed || j.Stopped {
 		return false
 	}
@@ -162,8 +162,8 @@ func (j *Job) MayRollBack() bool {
 	return j.Spec.Update.FailureAction != api.FailurePause
 }
 
-// SpecOf returns the job's current or previous spec, whichever matches the template hash. It returns nil if neither does.
-func (j *Job) SpecOf(hash string) *api.Job {
+// SpecWithHash returns the job's current or previous spec, whichever matches the template hash. It returns nil if neither does.
+func (j *Job) SpecWithHash(hash string) *api.Job {
 	// Try the stored hashes first.
 	if hash == j.Hash {
 		return &j.Spec
@@ -191,9 +191,9 @@ func (j *Job) matchesComputedHash(spec *api.Job, hash string) bool {
 	return j.RestartSeq > 0 && spec.TemplateHash(j.RestartSeq-1) == hash
 }
 
-// SpecFor returns the spec that the assignment's task runs, even if the job has changed since. It falls back to the current spec if that
+// SpecOfTask returns the spec that the assignment's task runs, even if the job has changed since. It falls back to the current spec if that
 // version is no longer known.
-func (j *Job) SpecFor(a *Assignment) *api.Job { return cmp.Or(j.SpecOf(a.Hash), &j.Spec) }
+func (j *Job) SpecOfTask(a *Assignment) *api.Job { return cmp.Or(j.SpecWithHash(a.Hash), &j.Spec) }
 
 // PublicSpec returns a copy of the job's specification as users read it, with id, generation, ETag and times filled in.
 func (j *Job) PublicSpec() *api.Job {
@@ -246,7 +246,7 @@ func (j *Job) inheritsHash(old *Job) bool {
 // running it or may return to it.
 func (j *Job) SetFormat() {
 	j.Format = j.Spec.Format()
-	if len(j.Deployed) > 0 {
+	if len(j.DeployedSecrets) > 0 {
 		j.Format = max(j.Format, api.FormatFive)
 	}
 	if j.Previous != nil {
@@ -254,12 +254,12 @@ func (j *Job) SetFormat() {
 	}
 }
 
-// Follows reports whether this version of a job was written with knowledge of the old version, as opposed to
+// DerivesFrom reports whether this version of a job was written with knowledge of the old version, as opposed to
 // concurrently.
-func (j *Job) Follows(old *Job) bool {
+func (j *Job) DerivesFrom(old *Job) bool {
 	// A version written by the schedule follows the old one unless it has missed a user's write.
 	if j.writtenBySchedule() {
-		return !j.Overrules(old)
+		return !j.MissedUserWrite(old)
 	}
 
 	// Each run of a scheduled job is a new incarnation, but the version numbers continue.
@@ -286,7 +286,7 @@ func Conflicting(loser, winner *Job) bool {
 		return false
 	}
 	if winner.writtenBySchedule() {
-		return winner.Overrules(loser)
+		return winner.MissedUserWrite(loser)
 	}
 
 	// Both versions may come from the same request, for example one that was retried on another node.
@@ -300,7 +300,7 @@ func Conflicting(loser, winner *Job) bool {
 	}
 
 	// A recreated job conflicts unless it was derived from the loser.
-	return loser.Incarnation() < winner.Incarnation() && !winner.Follows(loser)
+	return loser.Incarnation() < winner.Incarnation() && !winner.DerivesFrom(loser)
 }
 
 // hasLatestKeyOf reports whether this job version has the latest idempotency key of the other version.

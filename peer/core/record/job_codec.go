@@ -81,7 +81,7 @@ func DecodeJob(r gossip.Record, zones Zones) (*Job, error) {
 		job.Hash = job.Spec.TemplateHash(job.RestartSeq)
 	}
 
-	if err := job.SetDue(zones); err != nil {
+	if err := job.ComputeNextRun(zones); err != nil {
 		return nil, fmt.Errorf("cannot decode record %.80q: %w", r.Key, err)
 	}
 	return job, nil
@@ -135,7 +135,7 @@ func unmarshalJob(value []byte) (*Job, error) {
 		return nil, err
 	}
 	if strictErr != nil {
-		lenient.Unknown = strings.TrimPrefix(strictErr.Error(), "json: unknown field ")
+		lenient.UnknownField = strings.TrimPrefix(strictErr.Error(), "json: unknown field ")
 	}
 	return lenient, nil
 }

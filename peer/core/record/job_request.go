@@ -11,9 +11,9 @@ import (
 	"github.com/exitae337/orchestergo/gossip"
 )
 
-// KeysKept is how many entries Job.Keys has at most. Retries come within seconds, so the last few idempotency keys are enough.
+// MaxUsedKeys is how many entries Job.Keys has at most. Retries come within seconds, so the last few idempotency keys are enough.
 // They outlive the removal of the job.
-const KeysKept = 16
+const MaxUsedKeys = 16
 
 // UsedKey is an idempotency key stored in the job that its request changed, so that every node with the change also knows the key. The
 // same type is used to record tokens. See [SignatureOf] and [ConfinementPrefix].
@@ -42,10 +42,10 @@ func WithKey(keys []UsedKey, key UsedKey) []UsedKey {
 
 // latestKeys returns the last [KeysKept] entries of the list.
 func latestKeys(keys []UsedKey) []UsedKey {
-	if len(keys) <= KeysKept {
+	if len(keys) <= MaxUsedKeys {
 		return keys
 	}
-	return keys[len(keys)-KeysKept:]
+	return keys[len(keys)-MaxUsedKeys:]
 }
 
 // HasKey reports whether the request with this idempotency key has already been applied to the job. The job may be nil.
@@ -65,8 +65,8 @@ func SignatureOf(s gossip.Stamp, token string) UsedKey {
 	return UsedKey{Key: SignaturePrefix + digest(b), Request: token}
 }
 
-// Token returns the name of the API token with which this version of the job was written, or "" if none is recorded.
-func (j *Job) Token() string {
+// TokenName returns the name of the API token with which this version of the job was written, or "" if none is recorded.
+func (j *Job) TokenName() string {
 	for _, k := range j.Keys {
 		if k == SignatureOf(j.Stamp, k.Request) {
 			return k.Request
@@ -93,9 +93,9 @@ func Signatures(keys []UsedKey) (out []UsedKey) {
 // because nodes of version 0.2.0 refuse to change a job with an unknown field.
 const ConfinementPrefix = "within "
 
-// Creator returns the token whose permissions limit the job, or nil if an admin stored the job. The token's projects are not filled in.
+// LimitingToken returns the token whose permissions limit the job, or nil if an admin stored the job. The token's projects are not filled in.
 // See [ConfinementPrefix].
-func (j *Job) Creator() *api.Token {
+func (j *Job) LimitingToken() *api.Token {
 	for _, k := range j.Keys {
 		if strings.HasPrefix(k.Key, ConfinementPrefix) {
 			words := strings.Split(k.Request, " ")

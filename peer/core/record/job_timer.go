@@ -16,20 +16,20 @@ import (
 type Timer struct {
 	AwaitsFirstRun bool         `json:"waits,omitempty"`  // the first run has yet to come
 	ChangedAt      time.Time    `json:"set,omitzero"`     // when the schedule was last changed, if that was during this incarnation
-	Skipped        time.Time    `json:"skipped,omitzero"` // the due time of the last run skipped because this one was still running
+	LastSkipped    time.Time    `json:"skipped,omitzero"` // the due time of the last run skipped because this one was still running
 	BasedOn        gossip.Stamp `json:"follows,omitzero"` // the stamp of the last version by a user, if a coordinator wrote this one
 
-	// Last overrides the time from which the next run is computed. It is the last run's due time, or the time at which a node found that
+	// LastRunOverride overrides the time from which the next run is computed. It is the last run's due time, or the time at which a node found that
 	// due time to be in the future. It is needed after a fast clock has started a run, because incarnation numbers cannot decrease.
 	//
 	// Last is zero if the incarnation, ChangedAt and Skipped give the same next run. Older nodes refuse to change a job that has the field.
-	Last time.Time `json:"last,omitzero"`
+	LastRunOverride time.Time `json:"last,omitzero"`
 }
 
-// SetDue parses the job's schedule into j.Schedule, and sets j.Due to the time of the next run, or to zero if the job is removed
+// ComputeNextRun parses the job's schedule into j.Schedule, and sets j.Due to the time of the next run, or to zero if the job is removed
 // or has no schedule. The result depends only on the record, not on a clock.
-func (j *Job) SetDue(zones Zones) (err error) {
-	j.Due = time.Time{}
+func (j *Job) ComputeNextRun(zones Zones) (err error) {
+	j.NextRunAt = time.Time{}
 	if !j.Lifecycle().Scheduled || j.Removed {
 		return nil
 	}
@@ -37,17 +37,17 @@ func (j *Job) SetDue(zones Zones) (err error) {
 	if err != nil {
 		return err
 	}
-	j.Due = j.Schedule.Next(j.LastRun())
+	j.NextRunAt = j.Schedule.Next(j.LastRun())
 	return nil
 }
 
 // LastRun returns the time from which the job's next scheduled run is computed: normally when the last run was due or skipped, or
 // when the schedule was set.
 func (j *Job) LastRun() time.Time {
-	if !j.Timer.Last.IsZero() {
-		return j.Timer.Last
+	if !j.Timer.LastRunOverride.IsZero() {
+		return j.Timer.LastRunOverride
 	}
-	return slices.MaxFunc([]time.Time{time.UnixMilli(j.Incarnation()), j.Timer.ChangedAt, j.Timer.Skipped}, time.Time.Compare)
+	return slices.MaxFunc([]time.Time{time.UnixMilli(j.Incarnation()), j.Timer.ChangedAt, j.Timer.LastSkipped}, time.Time.Compare)
 }
 
 // RunAt returns the time for which the current run of a scheduled job was due. It is valid only in the version that begins the
@@ -58,7 +58,7 @@ func (j *Job) RunAt() time.Time { return j.LastRun().UTC() }
 // time and now. This happens when a node with a slow clock resets the timer after the run.
 func (j *Job) HasRun(due, now time.Time) bool {
 	began := time.UnixMilli(j.Incarnation())
-	missed := due.After(j.Due) || now.Sub(due) > clockSpread
+	missed := due.After(j.NextRunAt) || now.Sub(due) > clockSpread
 	return missed && !began.Before(due) && !began.After(now)
 }
 
@@ -96,9 +96,9 @@ func (j *Job) UserStamp() gossip.Stamp {
 	return j.Stamp
 }
 
-// Overrules reports whether this version was written by the schedule without knowledge of a user write contained in the old version. That
+// MissedUserWrite reports whether this version was written by the schedule without knowledge of a user write contained in the old version. That
 // write must then be reapplied on top of this version.
-func (j *Job) Overrules(old *Job) bool {
+func (j *Job) MissedUserWrite(old *Job) bool {
 	if old == nil || !j.writtenBySchedule() {
 		return false
 	}

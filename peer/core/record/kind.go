@@ -41,8 +41,8 @@ type Traits struct {
 	// Created returns when the object that a record describes was created, in Unix ms. Only kinds that define it can be quarantined when
 	// a node returns from a long downtime.
 	Created func(r gossip.Record) int64
-	// Sealed names the sealed part in errors, such as "its URL". It is "" if there is none.
-	Sealed string
+	// SealedPartName names the sealed part in errors, such as "its URL". It is "" if there is none.
+	SealedPartName string
 	// ResealWhenReady delays re-encrypting the records until the node knows the table.
 	ResealWhenReady bool
 	// Transient says that the records are about events in one cluster, so that a restore drops them without a warning.
@@ -52,8 +52,8 @@ type Traits struct {
 // A Kind declares a kind of record, whose keys are parsed into a K and whose values are decoded into a V.
 type Kind[K comparable, V Pointer] struct {
 	Traits
-	// Key parses a key of the table. It may leave it to Decode to refuse a malformed name.
-	Key func(key string) (K, error)
+	// ParseKey parses a key of the table. It may leave it to Decode to refuse a malformed name.
+	ParseKey func(key string) (K, error)
 	// Decode returns the value of r, or nil and an error.
 	Decode func(r gossip.Record) (V, error)
 	// Unreadable returns a placeholder for a record that Decode rejects. If the function or its result is nil, the previous version of
@@ -83,8 +83,8 @@ func declare[K comparable, V Pointer](kind Kind[K, V]) *Kind[K, V] {
 	}
 
 	// A kind with an encrypted part needs both a function to re-encrypt it and a name for it.
-	onlySeal := kind.Seal != nil && kind.Sealed == ""
-	onlySealed := kind.Seal == nil && kind.Sealed != ""
+	onlySeal := kind.Seal != nil && kind.SealedPartName == ""
+	onlySealed := kind.Seal == nil && kind.SealedPartName != ""
 	if onlySeal || onlySealed {
 		panic("the kind of record " + kind.Prefix + " has only one of Seal and Sealed")
 	}
@@ -148,7 +148,7 @@ func (w Writer) Reseal(key string, old Value, seal Sealer, now time.Time) (*goss
 		return nil, nil
 	}
 
-	*next.stamp() = w.Next(*old.stamp())
+	*next.stamp() = w.NextStamp(*old.stamp())
 	encoded, err := next.Record(now)
 	if err != nil {
 		return nil, err
@@ -196,7 +196,7 @@ func (k *Kind[K, V]) restore(r gossip.Record, seal Sealer, fresh gossip.Stamp) (
 	if k.Seal != nil {
 		resealed, ok := k.Seal(value, seal)
 		if !ok {
-			return nil, fmt.Errorf("no cluster secret can decrypt %s", k.Sealed)
+			return nil, fmt.Errorf("no cluster secret can decrypt %s", k.SealedPartName)
 		}
 		value = resealed
 	}

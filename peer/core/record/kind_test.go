@@ -26,8 +26,8 @@ func TestReseal(t *testing.T) {
 		seal := func(name string, v record.SealedValue) (record.SealedValue, bool) {
 			return record.SealedValue{Sealed: []byte(name)}, string(v.Sealed) != name
 		}
-		old := build([]byte("old"), w.First(7), false)
-		next := build([]byte(sealName), w.Next(w.First(7)), false)
+		old := build([]byte("old"), w.FirstStamp(7), false)
+		next := build([]byte(sealName), w.NextStamp(w.FirstStamp(7)), false)
 		want, err := next.Record(nodetest.Now)
 		testkit.Must(t, err)
 		for range 2 { // old must stay as it is
@@ -35,7 +35,7 @@ func TestReseal(t *testing.T) {
 				t.Errorf("Reseal(%+v) = %+v, %v, want %+v", old, got, err, want)
 			}
 		}
-		for _, v := range []record.Value{nil, next, build([]byte("old"), w.First(7), true)} {
+		for _, v := range []record.Value{nil, next, build([]byte("old"), w.FirstStamp(7), true)} {
 			if got, err := w.Reseal(want.Key, v, seal, nodetest.Now); got != nil || err != nil {
 				t.Errorf("Reseal(%+v) = %+v, %v, want nothing", v, got, err)
 			}

@@ -39,8 +39,8 @@ type Member struct {
 	Arch    string            `json:"arch"`
 	// Draining means that the node gives up its tasks and takes no new ones.
 	Draining bool `json:"draining,omitempty"`
-	// DrainBy is when the node stops the tasks that nobody took, by its own clock; zero is never.
-	DrainBy time.Time `json:"drain_by,omitzero"`
+	// DrainDeadline is when the node stops the tasks that nobody took, by its own clock; zero is never.
+	DrainDeadline time.Time `json:"drain_by,omitzero"`
 	// Cordoned means that the node takes no new tasks and keeps those it has.
 	Cordoned bool `json:"cordoned,omitempty"`
 	// UserLabels are the labels set by `orch node label`. They win over those that the agent was started with.
@@ -62,22 +62,22 @@ type Member struct {
 // MemberKind declares the records m/ID.
 var MemberKind = declare(Kind[api.NodeID, *Member]{
 	Traits:     Traits{Prefix: MemberPrefix},
-	Key:        nameIn[api.NodeID],
+	ParseKey:   nameIn[api.NodeID],
 	Decode:     DecodeMember,
 	Unreadable: unreadableMember,
 })
 
 func (m *Member) stamp() *gossip.Stamp { return &m.Stamp }
 
-// Same reports whether two records of a member have the same content, whatever their stamps.
-func (m *Member) Same(other *Member) bool {
+// SameContent reports whether two records of a member have the same content, whatever their stamps.
+func (m *Member) SameContent(other *Member) bool {
 	return m.Name == other.Name &&
 		m.Address == other.Address &&
 		m.OS == other.OS &&
 		m.Arch == other.Arch &&
 		m.Removed == other.Removed &&
 		m.Draining == other.Draining &&
-		m.DrainBy.Equal(other.DrainBy) &&
+		m.DrainDeadline.Equal(other.DrainDeadline) &&
 		m.Cordoned == other.Cordoned &&
 		m.Engine == other.Engine &&
 		m.GPUs == other.GPUs &&

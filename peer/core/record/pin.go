@@ -22,11 +22,11 @@ type PinKey struct {
 	Slot int
 }
 
-// Pin returns the key of the slot's [Pin], which says which node has the slot's data.
-func (k SlotKey) Pin() PinKey { return PinKey{k.Job, k.Slot} }
+// PinKey returns the key of the slot's [Pin], which says which node has the slot's data.
+func (k SlotKey) PinKey() PinKey { return PinKey{k.Job, k.Slot} }
 
-// Record returns the key of the pin's record in the table.
-func (k PinKey) Record() string { return PinPrefix + k.Job + "/" + strconv.Itoa(k.Slot) }
+// TableKey returns the key of the pin's record in the table.
+func (k PinKey) TableKey() string { return PinPrefix + k.Job + "/" + strconv.Itoa(k.Slot) }
 
 // IsPin reports whether a key in the table is that of a pin.
 func IsPin(key string) bool { return strings.HasPrefix(key, PinPrefix) }
@@ -49,7 +49,7 @@ func ParsePinKey(key string) (PinKey, error) {
 
 	// Reject other spellings, such as leading zeros.
 	parsed := PinKey{Job: job, Slot: slot}
-	if parsed.Record() != key {
+	if parsed.TableKey() != key {
 		return PinKey{}, invalidPinKey(key)
 	}
 	return parsed, nil
@@ -63,14 +63,14 @@ func invalidPinKey(key string) error {
 // one of the paths with data there. The node writes the pin before it starts the slot's first container, and only a user points
 // it elsewhere, with `orch move`. A pin outlives its job for a while, so that a new job of that name finds the data again.
 type Pin struct {
-	Node     api.NodeID `json:"node,omitempty"`    // the node with the data; "" if a user has given the data up
-	NodeName string     `json:"name,omitempty"`    // the name of Node, whose member record may go before the pin
-	Sources  []string   `json:"sources,omitempty"` // paths that only Node has, and volumes from [FencedVolumes]
-	Shared   []string   `json:"shared,omitempty"`  // paths that other nodes have too, and that do not tie the slot
-	Unused   bool       `json:"unused,omitempty"`  // no task of the slot has run on Node yet
+	Node        api.NodeID `json:"node,omitempty"`    // the node with the data; "" if a user has given the data up
+	NodeName    string     `json:"name,omitempty"`    // the name of Node, whose member record may go before the pin
+	Sources     []string   `json:"sources,omitempty"` // paths that only Node has, and volumes from [FencedVolumes]
+	SharedPaths []string   `json:"shared,omitempty"`  // paths that other nodes have too, and that do not tie the slot
+	Unused      bool       `json:"unused,omitempty"`  // no task of the slot has run on Node yet
 
-	// Anonymous has the paths in the container at which the task had unnamed volumes in the former cluster, see [FormerNode].
-	Anonymous []string `json:"kept,omitempty"`
+	// AnonymousPaths has the paths in the container at which the task had unnamed volumes in the former cluster, see [FormerNode].
+	AnonymousPaths []string `json:"kept,omitempty"`
 
 	LeftBehind []LeftData `json:"left,omitempty"`  // older data of the slot on other nodes
 	ExpiresAt  time.Time  `json:"forget,omitzero"` // when the pin expires, since its job was removed; zero while the job exists
@@ -82,9 +82,9 @@ type Pin struct {
 
 // PinKind declares the records h/JOB/SLOT.
 var PinKind = declare(Kind[PinKey, *Pin]{
-	Traits: Traits{Prefix: PinPrefix, Created: func(r gossip.Record) int64 { return r.Time }},
-	Key:    ParsePinKey,
-	Decode: DecodePin,
+	Traits:   Traits{Prefix: PinPrefix, Created: func(r gossip.Record) int64 { return r.Time }},
+	ParseKey: ParsePinKey,
+	Decode:   DecodePin,
 })
 
 func (p *Pin) stamp() *gossip.Stamp { return &p.Stamp }
@@ -93,7 +93,7 @@ func (p *Pin) stamp() *gossip.Stamp { return &p.Stamp }
 type LeftData struct {
 	Node    api.NodeID `json:"node"`
 	Sources []string   `json:"sources"` // the paths of the directories
-	Until   time.Time  `json:"until"`   // when the slot left the node
+	LeftAt  time.Time  `json:"until"`   // when the slot left the node
 }
 
 // WithoutNode returns a copy of the list without the given node's entries.
@@ -105,9 +105,9 @@ func WithoutNode(entries []LeftData, node api.NodeID) []LeftData {
 // wins. A pin written by a user has a higher Major, and wins regardless.
 func PinMid(k SlotKey, epoch uint64) string { return fmt.Sprintf("%016x.%014x", k.Incarnation, epoch) }
 
-// OfIncarnation reports whether the pin was written for the slot's job incarnation or a later one, as opposed to being left over from a
+// IsCurrentFor reports whether the pin was written for the slot's job incarnation or a later one, as opposed to being left over from a
 // removed job with the same name.
-func (p *Pin) OfIncarnation(k SlotKey) bool { return p.Stamp.Mid >= PinMid(k, 0) }
+func (p *Pin) IsCurrentFor(k SlotKey) bool { return p.Stamp.Mid >= PinMid(k, 0) }
 
 // FencedVolumes lists the slot's named volumes that must never have two writers. These are the writable volumes of a job with
 // on_partition "freeze".
@@ -139,10 +139,10 @@ func (p *Pin) PinnedPaths(spec *api.Job) []string {
 	return append(dirs, p.AnonymousOf(spec)...)
 }
 
-// MovedAway is for host directories that the job now mounts as named volumes. It lists those that have moved to the
+// MigratedDirs is for host directories that the job now mounts as named volumes. It lists those that have moved to the
 // target node with the task. The pin, which records their node, must follow them, because the job may mount them as
 // directories again.
-func (p *Pin) MovedAway(spec *api.Job, slot int, target api.NodeID) []string {
+func (p *Pin) MigratedDirs(spec *api.Job, slot int, target api.NodeID) []string {
 	if p == nil || p.Node == "" || p.Node == target {
 		return nil
 	}
@@ -170,11 +170,11 @@ func (p *Pin) Describe(spec *api.Job) *reason.Reason {
 // because jobs with unique names come and go by the thousand.
 const pinWeeks = 4
 
-// Expire manages the lifetime of a pin, the record of which node has a task's directories. A pin expires one or more
+// UpdateExpiry manages the lifetime of a pin, the record of which node has a task's directories. A pin expires one or more
 // weeks after its job is removed, unless the job is recreated. week is the length of a week, and the job may be nil.
 //
 // It returns the updated pin, which needs a new stamp, or nil if nothing changes.
-func (p *Pin) Expire(job *Job, week time.Duration, now time.Time) *Pin {
+func (p *Pin) UpdateExpiry(job *Job, week time.Duration, now time.Time) *Pin {
 	if p.Removed {
 		return nil
 	}
@@ -219,7 +219,7 @@ func pinRetention(job *Job, week time.Duration) time.Duration {
 
 // Record encodes the pin for the table.
 func (p *Pin) Record(now time.Time) (gossip.Record, error) {
-	return Encode(p.Key.Record(), p, p.Stamp, p.Removed, now)
+	return Encode(p.Key.TableKey(), p, p.Stamp, p.Removed, now)
 }
 
 // DecodePin decodes the record of a pin.

@@ -18,8 +18,8 @@ const ListenWait = 30 * time.Second
 // maxOpenPorts is how many ports Assignment.OpenPorts names at most. The lowest ones are kept.
 const maxOpenPorts = 100
 
-// ListensOn returns the TCP ports on which the task's container can be reached, formatted for the OpenPorts field.
-func (a *Assignment) ListensOn(job *Job, container *runtime.Container) string {
+// OpenPortsOf returns the TCP ports on which the task's container can be reached, formatted for the OpenPorts field.
+func (a *Assignment) OpenPortsOf(job *Job, container *runtime.Container) string {
 	if container.Listens != nil {
 		return formatPorts(slices.Clone(container.Listens))
 	}
@@ -42,7 +42,7 @@ func assumedPorts(job *Job, container *runtime.Container) []uint16 {
 	var ports []uint16
 	for _, port := range container.Labels.Ports {
 		if IsTCP(port) {
-			ports = append(ports, uint16(TargetOf(port)))
+			ports = append(ports, uint16(ContainerPortOf(port)))
 		}
 	}
 	return append(ports, job.DomainPortsOnNode(container)...)
@@ -88,9 +88,9 @@ func ParsePorts(listens string) []int {
 	return ports
 }
 
-// MissesPorts reports whether the task has yet to open a port that is open in the container it replaces. The old
+// LacksOldPorts reports whether the task has yet to open a port that is open in the container it replaces. The old
 // container keeps running until then, so that no request fails.
-func (a *Assignment) MissesPorts() bool {
+func (a *Assignment) LacksOldPorts() bool {
 	oldInstance := a.OldInstance
 	if oldInstance == nil {
 		return false
@@ -106,7 +106,7 @@ func (a *Assignment) MissesPorts() bool {
 	}
 
 	open := ParsePorts(a.OpenPorts)
-	for _, port := range ParsePorts(oldInstance.Listens) {
+	for _, port := range ParsePorts(oldInstance.OpenPorts) {
 		if !slices.Contains(open, port) {
 			return true
 		}
@@ -121,7 +121,7 @@ func (a *Assignment) MissingPort(spec *api.Job) int {
 	open := ParsePorts(a.OpenPorts)
 	for _, port := range spec.Ports {
 		isRequired := IsTCP(port) && slices.Contains(required, port.Published)
-		target := TargetOf(port)
+		target := ContainerPortOf(port)
 		if isRequired && !slices.Contains(open, target) {
 			return target
 		}
@@ -136,8 +136,8 @@ func (a *Assignment) MissingPort(spec *api.Job) int {
 // IsTCP reports whether p is a TCP port, as it is by default.
 func IsTCP(p api.Port) bool { return cmp.Or(p.Protocol, "tcp") == "tcp" }
 
-// TargetOf returns the port in the container to which the published port p leads.
-func TargetOf(p api.Port) int { return cmp.Or(p.Target, p.Published) }
+// ContainerPortOf returns the port in the container to which the published port p leads.
+func ContainerPortOf(p api.Port) int { return cmp.Or(p.Target, p.Published) }
 
 // PortsOn returns a copy of ports in which each host port without an address is bound to ip. Ingress ports stay as they are.
 func PortsOn(ip string, ports []api.Port) []api.Port {

@@ -14,11 +14,11 @@ type Preemptions struct {
 	Count int       `json:"count"`
 	First time.Time `json:"first"`
 	Last  time.Time `json:"last"`
-	For   string    `json:"for"` // the job for which the task was last stopped
+	ByJob string    `json:"for"` // the job for which the task was last stopped
 }
 
-// Recent returns the number of preemptions in the series, or 0 if the last one was so long ago that the series has ended.
-func (p Preemptions) Recent(now time.Time) int {
+// RecentCount returns the number of preemptions in the series, or 0 if the last one was so long ago that the series has ended.
+func (p Preemptions) RecentCount(now time.Time) int {
 	if now.Sub(p.Last).Abs() >= p.quietPeriod() {
 		return 0
 	}
@@ -34,10 +34,10 @@ func (p Preemptions) quietPeriod() time.Duration {
 	return min(max(2*meanGap, minPreemptionCalm), maxPreemptionCalm)
 }
 
-// With returns the series after one more preemption for the named job.
-func (p Preemptions) With(job string, now time.Time) Preemptions {
-	if p.Recent(now) == 0 {
-		return Preemptions{Count: 1, First: now, Last: now, For: job}
+// WithPreemption returns the series after one more preemption for the named job.
+func (p Preemptions) WithPreemption(job string, now time.Time) Preemptions {
+	if p.RecentCount(now) == 0 {
+		return Preemptions{Count: 1, First: now, Last: now, ByJob: job}
 	}
-	return Preemptions{Count: p.Count + 1, First: p.First, Last: now, For: job}
+	return Preemptions{Count: p.Count + 1, First: p.First, Last: now, ByJob: job}
 }

@@ -32,15 +32,15 @@ func (k ProjectKey) under(prefix string) string { return prefix + k.Project + "/
 // ProjectRelease is the record of one release of a project. Its key is not its number, so that the releases of both sides of a
 // partition are kept. It is never changed in place.
 type ProjectRelease struct {
-	Number   int               `json:"number"`
-	Deploy   string            `json:"deploy,omitempty"`  // the deploy that created it; "" if it records jobs that already existed
-	Outcome  api.DeployOutcome `json:"outcome,omitempty"` // "" until an outcome is recorded
-	Began    time.Time         `json:"began"`
-	Deployer string            `json:"deployer,omitempty"`
-	Commit   string            `json:"commit,omitempty"`
-	Subject  string            `json:"subject,omitempty"`
-	BackTo   int               `json:"back_to,omitempty"`
-	Services []ReleasedService `json:"services"`
+	Number     int               `json:"number"`
+	Deploy     string            `json:"deploy,omitempty"`  // the deploy that created it; "" if it records jobs that already existed
+	Outcome    api.DeployOutcome `json:"outcome,omitempty"` // "" until an outcome is recorded
+	StartedAt  time.Time         `json:"began"`
+	Deployer   string            `json:"deployer,omitempty"`
+	Commit     string            `json:"commit,omitempty"`
+	Subject    string            `json:"subject,omitempty"`
+	RollbackTo int               `json:"back_to,omitempty"`
+	Services   []ReleasedService `json:"services"`
 
 	Key     ProjectKey   `json:"-"`
 	Stamp   gossip.Stamp `json:"-"`
@@ -61,10 +61,10 @@ type ReleasedService struct {
 
 // ProjectReleaseKind declares the records r/PROJECT/ID.
 var ProjectReleaseKind = declare(Kind[ProjectKey, *ProjectRelease]{
-	Traits:  Traits{Prefix: ProjectReleasePrefix, Created: incarnationOf},
-	Key:     parseProjectKey,
-	Decode:  decodeProjectRelease,
-	Restore: func(r *ProjectRelease, fresh gossip.Stamp) { r.Stamp = fresh },
+	Traits:   Traits{Prefix: ProjectReleasePrefix, Created: incarnationOf},
+	ParseKey: parseProjectKey,
+	Decode:   decodeProjectRelease,
+	Restore:  func(r *ProjectRelease, fresh gossip.Stamp) { r.Stamp = fresh },
 })
 
 func (r *ProjectRelease) stamp() *gossip.Stamp { return &r.Stamp }
@@ -99,10 +99,10 @@ type ReleasedJob struct {
 
 // ReleasedJobKind declares the records rj/PROJECT/ID.
 var ReleasedJobKind = declare(Kind[ProjectKey, *ReleasedJob]{
-	Traits:  Traits{Prefix: ReleasedJobPrefix, Created: incarnationOf},
-	Key:     parseProjectKey,
-	Decode:  decodeReleasedJob,
-	Restore: func(j *ReleasedJob, fresh gossip.Stamp) { j.Stamp = fresh },
+	Traits:   Traits{Prefix: ReleasedJobPrefix, Created: incarnationOf},
+	ParseKey: parseProjectKey,
+	Decode:   decodeReleasedJob,
+	Restore:  func(j *ReleasedJob, fresh gossip.Stamp) { j.Stamp = fresh },
 })
 
 func (j *ReleasedJob) stamp() *gossip.Stamp { return &j.Stamp }
@@ -141,9 +141,9 @@ type ProjectLock struct {
 
 // ProjectLockKind declares the records rl/PROJECT.
 var ProjectLockKind = declare(Kind[string, *ProjectLock]{
-	Traits: Traits{Prefix: ProjectLockPrefix, Transient: true},
-	Key:    nameIn[string],
-	Decode: decodeProjectLock,
+	Traits:   Traits{Prefix: ProjectLockPrefix, Transient: true},
+	ParseKey: nameIn[string],
+	Decode:   decodeProjectLock,
 })
 
 func (l *ProjectLock) stamp() *gossip.Stamp { return &l.Stamp }

@@ -15,10 +15,10 @@ const ReceiverPrefix = "n/"
 
 // Receiver is the record of a webhook that is notified of alerts. It is never changed in place.
 type Receiver struct {
-	Format api.ReceiverFormat `json:"format"`
-	Host   string             `json:"host"`          // what may be shown of the URL
-	URL    []byte             `json:"url"`           // encrypted like a secret, under the name from [ReceiverSeal]
-	Off    bool               `json:"off,omitempty"` // nothing is sent to it
+	Format   api.ReceiverFormat `json:"format"`
+	Host     string             `json:"host"`          // what may be shown of the URL
+	URL      []byte             `json:"url"`           // encrypted like a secret, under the name from [ReceiverSeal]
+	Disabled bool               `json:"off,omitempty"` // nothing is sent to it
 
 	ClusterName string `json:"cluster_name,omitempty"` // what its messages call the cluster; may be ""
 
@@ -35,28 +35,28 @@ var ReceiverKind = declare(Kind[string, *Receiver]{
 		Prefix:          ReceiverPrefix,
 		Subject:         subjectWithNoun("receiver"),
 		Created:         incarnationOf,
-		Sealed:          "its URL",
+		SealedPartName:  "its URL",
 		ResealWhenReady: true,
 	},
-	Key:        nameIn[string],
+	ParseKey:   nameIn[string],
 	Decode:     decodeReceiver,
 	Unreadable: func(r gossip.Record, _ error) *Receiver { return blankReceiver(r) },
 	Seal: func(r *Receiver, seal Sealer) (*Receiver, bool) {
-		url, changed := seal(ReceiverSeal(r.Name), r.SealedURL())
+		url, changed := seal(ReceiverSealName(r.Name), r.SealedURL())
 		next := *r
 		next.URL = url.Sealed
 		return &next, changed
 	},
 	Restore: func(r *Receiver, fresh gossip.Stamp) {
-		r.Off = true
+		r.Disabled = true
 		r.Stamp = fresh
 	},
 })
 
 func (r *Receiver) stamp() *gossip.Stamp { return &r.Stamp }
 
-// ReceiverSeal returns the name under which the URL of the named receiver is sealed. No secret can have that name.
-func ReceiverSeal(name string) string { return "receiver@" + name }
+// ReceiverSealName returns the name under which the URL of the named receiver is sealed. No secret can have that name.
+func ReceiverSealName(name string) string { return "receiver@" + name }
 
 // SealedURL returns the encrypted URL as a value that can be decrypted with the cluster secret.
 func (r *Receiver) SealedURL() SealedValue { return SealedValue{Sealed: r.URL} }

@@ -24,12 +24,12 @@ func drawSlotKey(t *rapid.T) record.SlotKey {
 }
 
 func TestSlotKeys(t *testing.T) {
-	if got, want := record.SlotKey.Record(record.SlotKey{Job: "web", Incarnation: 7, Slot: 3}), "a/web/7/3"; got != want {
+	if got, want := record.SlotKey.TableKey(record.SlotKey{Job: "web", Incarnation: 7, Slot: 3}), "a/web/7/3"; got != want {
 		t.Errorf("got %q, want %q", got, want)
 	}
 	rapid.Check(t, func(t *rapid.T) {
 		k := drawSlotKey(t)
-		key := record.SlotKey.Record(k)
+		key := record.SlotKey.TableKey(k)
 		if got, err := record.ParseSlotKey(key); err != nil || got != k {
 			t.Fatalf("%+v became %q became %+v, %v", k, key, got, err)
 		}
@@ -63,7 +63,7 @@ func TestRecordRoundTrips(t *testing.T) {
 	j.Stopped, j.RestartSeq, j.UpdatedAt, j.Previous = true, 4, nodetest.Now.UTC(), &prev
 	j.Hash = j.Spec.TemplateHash(4)
 	j.Spec = j.Spec.Spec()
-	j.Keys, j.Forced = []record.UsedKey{{Key: "a", Request: "b"}}, true
+	j.Keys, j.ForceRemoved = []record.UsedKey{{Key: "a", Request: "b"}}, true
 	r := nodetest.Encode(t, (*record.Job).Record, j)
 	j.ETag = record.ETagOf(r)
 	if r.Key != "j/web" || r.Stamp != j.Stamp || r.Removed || r.Time != nodetest.Now.UnixMilli() {
@@ -76,7 +76,7 @@ func TestRecordRoundTrips(t *testing.T) {
 	code := 3
 	a := &record.Assignment{
 		State: api.Failed, Hash: "h", Failures: 2, StopFirst: true, RanEpoch: 1,
-		Auction: "x", Auctioneer: "n", Reason: "why", ContainerID: "c", PID: 9,
+		AuctionID: "x", Auctioneer: "n", Reason: "why", ContainerID: "c", PID: 9,
 		ExitCode: &code, Restarts: 3, AcceptedAt: nodetest.Now.UTC(), StartedAt: nodetest.Now.UTC(), FinishedAt: nodetest.Now.UTC(),
 		Key: j.Slot(2), Stamp: gossip.Stamp{Major: 5, Mid: "n", Minor: 2, Writer: "n.boot"},
 	}
@@ -229,14 +229,14 @@ func TestWants(t *testing.T) {
 		"first": {j, 0, true}, "last": {j, 1, true}, "beyond": {j, 2, false},
 		"stopped": {&stopped, 0, false}, "removed": {&removed, 0, false}, "none": {nil, 0, false},
 	} {
-		if got := test.j.Wants(test.i); got != test.want {
+		if got := test.j.WantsSlot(test.i); got != test.want {
 			t.Errorf("%s: got %v, want %v", what, got, test.want)
 		}
 	}
 }
 
 func TestKeys(t *testing.T) {
-	keys := []string{record.JobKey("web"), record.MemberKey("n1"), record.SlotKey.Record(record.SlotKey{Job: "web", Incarnation: 7})}
+	keys := []string{record.JobKey("web"), record.MemberKey("n1"), record.SlotKey.TableKey(record.SlotKey{Job: "web", Incarnation: 7})}
 	if want := []string{"j/web", "m/n1", "a/web/7/0"}; !slices.Equal(keys, want) {
 		t.Errorf("got %q, want %q", keys, want)
 	}
@@ -280,12 +280,12 @@ func TestStoredHashIsUsed(t *testing.T) {
 	r.Value = []byte(
 		`{"spec":{"name":"web","driver":"process","command":["sleep"],"gpu":1},"template_hash":"of-the-future","colour":"red"}`)
 	j, err := record.DecodeJob(r, time.LoadLocation)
-	if err != nil || j.Hash != "of-the-future" || j.Unknown == "" {
+	if err != nil || j.Hash != "of-the-future" || j.UnknownField == "" {
 		t.Errorf("got %+v, %v, want the stored hash, and the unknown field", j, err)
 	}
 	r.Value = []byte(`{"spec":{"name":"web","driver":"process","command":["sleep"]}}`)
 	j, err = record.DecodeJob(r, time.LoadLocation)
-	if err != nil || j.Hash != j.Spec.TemplateHash(0) || j.Unknown != "" {
+	if err != nil || j.Hash != j.Spec.TemplateHash(0) || j.UnknownField != "" {
 		t.Errorf("got %+v, %v, want the hash of the specification", j, err)
 	}
 }
@@ -293,7 +293,7 @@ func TestStoredHashIsUsed(t *testing.T) {
 // A node writes its member record again only if a field has changed. The test changes each field.
 func TestSameMember(t *testing.T) {
 	base := record.Member{Labels: map[string]string{}}
-	if again := (record.Member{UserLabels: map[string]string{}}); !(*record.Member).Same(&base, &again) {
+	if again := (record.Member{UserLabels: map[string]string{}}); !(*record.Member).SameContent(&base, &again) {
 		t.Error("a record with nil labels differs from one with empty labels")
 	}
 	for i := range reflect.TypeFor[record.Member]().NumField() {
@@ -316,7 +316,7 @@ func TestSameMember(t *testing.T) {
 		default:
 			t.Fatalf("this test cannot change %s, which is a %T", name, v)
 		}
-		if (*record.Member).Same(&base, &changed) {
+		if (*record.Member).SameContent(&base, &changed) {
 			t.Errorf("two records with different %s count as the same", name)
 		}
 	}

@@ -19,10 +19,10 @@ type RequestLog struct {
 
 // RequestLogKind declares the record with the key "request-log".
 var RequestLogKind = declare(Kind[string, *RequestLog]{
-	Traits:  Traits{Prefix: requestLogKey, Subject: func(string) string { return "the request log settings" }},
-	Key:     nameIn[string],
-	Decode:  decodeRequestLog,
-	Restore: func(l *RequestLog, fresh gossip.Stamp) { l.Stamp = fresh },
+	Traits:   Traits{Prefix: requestLogKey, Subject: func(string) string { return "the request log settings" }},
+	ParseKey: nameIn[string],
+	Decode:   decodeRequestLog,
+	Restore:  func(l *RequestLog, fresh gossip.Stamp) { l.Stamp = fresh },
 })
 
 func (l *RequestLog) stamp() *gossip.Stamp { return &l.Stamp }

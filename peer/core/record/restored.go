@@ -19,11 +19,11 @@ const FormerNode api.NodeID = "former"
 // FormerEngine is the placeholder engine for data that a restored cluster is waiting for.
 const FormerEngine = "formercluster"
 
-// Awaited reports whether the volume comes from a restored backup and no node has adopted it yet. The volume may be nil.
-func (v *Volume) Awaited() bool { return v != nil && !v.Removed && v.Key.Engine == FormerEngine }
+// AwaitsRestore reports whether the volume comes from a restored backup and no node has adopted it yet. The volume may be nil.
+func (v *Volume) AwaitsRestore() bool { return v != nil && !v.Removed && v.Key.Engine == FormerEngine }
 
-// Awaited reports whether the pin comes from a restored backup and no node has adopted its data yet. The pin may be nil.
-func (p *Pin) Awaited() bool { return p != nil && p.Node == FormerNode }
+// AwaitsRestore reports whether the pin comes from a restored backup and no node has adopted its data yet. The pin may be nil.
+func (p *Pin) AwaitsRestore() bool { return p != nil && p.Node == FormerNode }
 
 // AnonymousOf lists the paths of the anonymous volumes from before a restore that still tie the task to the pinned node. A path stops
 // counting once the spec mounts something there, or once the task has run.
@@ -32,7 +32,7 @@ func (p *Pin) AnonymousOf(spec *api.Job) []string {
 		return nil
 	}
 	isMounted := func(target string) bool { return mountsAt(spec, target) }
-	return slices.DeleteFunc(slices.Clone(p.Anonymous), isMounted)
+	return slices.DeleteFunc(slices.Clone(p.AnonymousPaths), isMounted)
 }
 
 // mountsAt reports whether the spec mounts something at the given path in the container.
@@ -55,9 +55,9 @@ type Origin struct {
 
 // OriginKind declares the record with the key "origin".
 var OriginKind = declare(Kind[string, *Origin]{
-	Traits: Traits{Prefix: OriginKey},
-	Key:    nameIn[string],
-	Decode: DecodeOrigin,
+	Traits:   Traits{Prefix: OriginKey},
+	ParseKey: nameIn[string],
+	Decode:   DecodeOrigin,
 })
 
 func (o *Origin) stamp() *gossip.Stamp { return &o.Stamp }

@@ -28,9 +28,9 @@ type Runs struct {
 
 // RunsKind declares the records e/JOB.
 var RunsKind = declare(Kind[string, *Runs]{
-	Traits: Traits{Prefix: RunsPrefix, Transient: true},
-	Key:    nameIn[string],
-	Decode: decodeRuns,
+	Traits:   Traits{Prefix: RunsPrefix, Transient: true},
+	ParseKey: nameIn[string],
+	Decode:   decodeRuns,
 })
 
 func (r *Runs) stamp() *gossip.Stamp { return &r.Stamp }
@@ -43,9 +43,9 @@ type EarlierRun struct {
 
 // RunTask says how one task of a past run has ended.
 type RunTask struct {
-	Slot  int          `json:"slot"`
-	Stamp gossip.Stamp `json:"stamp"` // the stamp of Ended, which its JSON lacks
-	Ended Assignment   `json:"ended"` // the last record of the slot
+	Slot       int          `json:"slot"`
+	Stamp      gossip.Stamp `json:"stamp"` // the stamp of Ended, which its JSON lacks
+	FinalState Assignment   `json:"ended"` // the last record of the slot
 }
 
 // Record encodes the run history for the table. A history that is too large is trimmed in place until it fits.
@@ -93,8 +93,8 @@ func decodeRuns(r gossip.Record) (*Runs, error) {
 	for _, run := range history.Runs {
 		for i := range run.Tasks {
 			task := &run.Tasks[i]
-			task.Ended.Key = SlotKey{Job: job, Incarnation: run.Incarnation, Slot: task.Slot}
-			task.Ended.Stamp = task.Stamp
+			task.FinalState.Key = SlotKey{Job: job, Incarnation: run.Incarnation, Slot: task.Slot}
+			task.FinalState.Stamp = task.Stamp
 		}
 	}
 	return history, nil

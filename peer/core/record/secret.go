@@ -30,9 +30,9 @@ type Secret struct {
 	Values []SealedValue `json:"values"`
 	// Project is the project of the jobs that used the secret last, see [core.Core.NoteSecrets].
 	Project string `json:"project,omitempty"`
-	// Deployed says that the current value is the copy of a [Deployed]. SetAt is the [Secret.LastSet] of such a secret.
-	Deployed bool      `json:"deployed,omitempty"`
-	SetAt    time.Time `json:"set_at,omitzero"`
+	// FromDeploy says that the current value is the copy of a [Deployed]. SetAt is the [Secret.LastSet] of such a secret.
+	FromDeploy bool      `json:"deployed,omitempty"`
+	SetAt      time.Time `json:"set_at,omitzero"`
 
 	Name    string       `json:"-"`
 	Stamp   gossip.Stamp `json:"-"` // Major is when the secret was created, in Unix ms
@@ -42,9 +42,9 @@ type Secret struct {
 
 // SecretKind declares the records s/NAME.
 var SecretKind = declare(Kind[string, *Secret]{
-	Traits: Traits{Prefix: SecretPrefix, Subject: subjectWithNoun("secret"), Created: incarnationOf, Sealed: "this secret"},
-	Key:    nameIn[string],
-	Decode: DecodeSecret,
+	Traits:   Traits{Prefix: SecretPrefix, Subject: subjectWithNoun("secret"), Created: incarnationOf, SealedPartName: "this secret"},
+	ParseKey: nameIn[string],
+	Decode:   DecodeSecret,
 	Seal: func(s *Secret, seal Sealer) (*Secret, bool) {
 		changed := false
 		next := *s
@@ -101,9 +101,9 @@ func (s *Secret) Record(now time.Time) (gossip.Record, error) {
 	return r, err
 }
 
-// RecordWith encodes the secret as a table record. It adds as many of the secret's earlier values as fit, because tasks
+// RecordWithOldValues encodes the secret as a table record. It adds as many of the secret's earlier values as fit, because tasks
 // may still use them.
-func (s *Secret) RecordWith(earlier []SealedValue, now time.Time) (*gossip.Record, error) {
+func (s *Secret) RecordWithOldValues(earlier []SealedValue, now time.Time) (*gossip.Record, error) {
 	secret := s
 	for _, value := range earlier {
 		if secret.Value(value.Version) != nil {

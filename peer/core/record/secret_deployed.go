@@ -24,8 +24,8 @@ func DeployedKeyOf(spec *api.Job, f api.SecretFile) DeployedKey {
 	return DeployedKey{spec.Project(), f.Secret, f.Version}
 }
 
-// Record returns the key in the table.
-func (k DeployedKey) Record() string {
+// TableKey returns the key in the table.
+func (k DeployedKey) TableKey() string {
 	return DeployedPrefix + k.Project + "/" + k.Secret + "/" + k.Version
 }
 
@@ -56,9 +56,9 @@ type Deployed struct {
 
 // DeployedKind declares the records f/PROJECT/SECRET/VERSION. They are not quarantined: one that comes back is collected again.
 var DeployedKind = declare(Kind[DeployedKey, *Deployed]{
-	Traits: Traits{Prefix: DeployedPrefix, Subject: subjectWithNoun("deployed value"), Sealed: "this value"},
-	Key:    parseDeployedKey,
-	Decode: DecodeDeployed,
+	Traits:   Traits{Prefix: DeployedPrefix, Subject: subjectWithNoun("deployed value"), SealedPartName: "this value"},
+	ParseKey: parseDeployedKey,
+	Decode:   DecodeDeployed,
 	Seal: func(d *Deployed, seal Sealer) (*Deployed, bool) {
 		resealed, changed := seal(d.Key.Secret, d.Value)
 		next := *d
@@ -73,12 +73,12 @@ func (d *Deployed) stamp() *gossip.Stamp { return &d.Stamp }
 
 // Tombstone returns the record that removes the deployed value. It does not contain the value.
 func (d *Deployed) Tombstone(w Writer) *Deployed {
-	return &Deployed{Key: d.Key, Stamp: w.Removal(d.Stamp), Removed: true}
+	return &Deployed{Key: d.Key, Stamp: w.RemovalStamp(d.Stamp), Removed: true}
 }
 
 // Record encodes the value for the table.
 func (d *Deployed) Record(now time.Time) (gossip.Record, error) {
-	r, err := Encode(d.Key.Record(), d, d.Stamp, d.Removed, now)
+	r, err := Encode(d.Key.TableKey(), d, d.Stamp, d.Removed, now)
 	r.Value = slices.Concat(r.Value, []byte("\n"), d.Value.Sealed)
 	return r, err
 }
@@ -114,7 +114,7 @@ func (s *Secret) LastSet() time.Time {
 	switch {
 	case s == nil:
 		return time.Time{}
-	case s.Deployed:
+	case s.FromDeploy:
 		return s.SetAt
 	}
 	return s.UpdatedAt

@@ -27,8 +27,8 @@ func (k SlotKey) Compare(o SlotKey) int {
 // String returns the name of the slot as users see it, without the incarnation.
 func (k SlotKey) String() string { return api.TaskID{Job: k.Job, Index: k.Slot}.Slot() }
 
-// Record returns the key of the slot's record in the table.
-func (k SlotKey) Record() string {
+// TableKey returns the key of the slot's record in the table.
+func (k SlotKey) TableKey() string {
 	return SlotPrefix + k.Job + "/" + strconv.FormatInt(k.Incarnation, 10) + "/" + strconv.Itoa(k.Slot)
 }
 
@@ -54,7 +54,7 @@ func ParseSlotKey(key string) (SlotKey, error) {
 
 	// Reject other spellings, such as leading zeros, so that the table never has two records of one slot.
 	parsed := SlotKey{Job: job, Incarnation: incarnation, Slot: slot}
-	if parsed.Record() != key {
+	if parsed.TableKey() != key {
 		return SlotKey{}, invalidSlotKey(key)
 	}
 	return parsed, nil

@@ -19,23 +19,23 @@ const AutoWriter = "-"
 // starts on an old image of the disk.
 type Writer string
 
-// First returns the stamp of the first version of an incarnation.
-func (w Writer) First(incarnation uint64) gossip.Stamp {
+// FirstStamp returns the stamp of the first version of an incarnation.
+func (w Writer) FirstStamp(incarnation uint64) gossip.Stamp {
 	return gossip.Stamp{Major: incarnation, Minor: 1, Writer: string(w)}
 }
 
-// Next returns the stamp for the version after the given one.
-func (w Writer) Next(old gossip.Stamp) gossip.Stamp {
+// NextStamp returns the stamp for the version after the given one.
+func (w Writer) NextStamp(old gossip.Stamp) gossip.Stamp {
 	next := old
 	next.Minor++
 	next.Writer = string(w)
 	return next
 }
 
-// Removal returns the stamp for a tombstone that follows the given version.
-func (w Writer) Removal(old gossip.Stamp) gossip.Stamp {
+// RemovalStamp returns the stamp for a tombstone that follows the given version.
+func (w Writer) RemovalStamp(old gossip.Stamp) gossip.Stamp {
 	old.Mid = RemovedMid
-	return w.Next(old)
+	return w.NextStamp(old)
 }
 
 // overruled exceeds the number of incarnations of a copy that a partitioned primary can create. Each needs a removal by a user and a
@@ -43,9 +43,9 @@ func (w Writer) Removal(old gossip.Stamp) gossip.Stamp {
 // bound.
 const overruled = 1000
 
-// Overruling raises a stamp so far that it wins over anything a partitioned node can write to the same record. That includes any number
+// OverridingStamp raises a stamp so far that it wins over anything a partitioned node can write to the same record. That includes any number
 // of new versions, a removal, and the incarnations that directly follow a removal.
-func Overruling(s gossip.Stamp) gossip.Stamp {
+func OverridingStamp(s gossip.Stamp) gossip.Stamp {
 	s.Major += overruled
 	return s
 }

@@ -33,7 +33,7 @@ type Token struct {
 // the new one forbids.
 var TokenKind = declare(Kind[string, *Token]{
 	Traits:     Traits{Prefix: TokenPrefix, Subject: subjectWithNoun("API token"), Created: incarnationOf},
-	Key:        nameIn[string],
+	ParseKey:   nameIn[string],
 	Decode:     DecodeToken,
 	Unreadable: func(r gossip.Record, _ error) *Token { return blankToken(r) },
 })

@@ -18,8 +18,8 @@ const VolumePrefix = "v/"
 // VolumeKey names a named volume on one container engine.
 type VolumeKey struct{ Name, Engine string }
 
-// Record returns the key of the volume record in the table.
-func (k VolumeKey) Record() string { return VolumePrefix + k.Name + "/" + k.Engine }
+// TableKey returns the key of the volume record in the table.
+func (k VolumeKey) TableKey() string { return VolumePrefix + k.Name + "/" + k.Engine }
 
 // ParseVolumeKey parses a table key of the form v/NAME/ENGINE.
 func ParseVolumeKey(key string) (VolumeKey, error) {
@@ -47,9 +47,9 @@ func ValidEngine(s string) bool {
 	return true
 }
 
-// GivenUp is the Volume.Priority of a volume on which no task may start: a copy, or a volume that a user does not want to wait
+// PriorityGivenUp is the Volume.Priority of a volume on which no task may start: a copy, or a volume that a user does not want to wait
 // for.
-const GivenUp = -1
+const PriorityGivenUp = -1
 
 // Volume records that one engine has a named volume, either as the primary or as a copy. A node writes the record before it starts the
 // first task that mounts the volume there. Tasks use only the primary, which is the volume most recently chosen by a user or a failover.
@@ -62,8 +62,8 @@ type Volume struct {
 	// Priority decides which record of a name is the primary: the highest wins. See also [GivenUp].
 	Priority int `json:"chosen,omitempty"`
 	// MayBeEmpty says that a user chose this engine: if it has no such volume, the next task starts with an empty one.
-	MayBeEmpty bool `json:"empty,omitempty"`
-	Shared     bool `json:"shared,omitempty"` // the data is on network storage, and tie no task to this engine
+	MayBeEmpty       bool `json:"empty,omitempty"`
+	OnNetworkStorage bool `json:"shared,omitempty"` // the data is on network storage, and tie no task to this engine
 	// Unused is set until a task starts with the volume. In a tombstone, it means that no task was using the volume when it was removed.
 	Unused bool `json:"unused,omitempty"`
 	Filling
@@ -81,8 +81,8 @@ type Volume struct {
 	SnapshotTime time.Time `json:"shows,omitzero"`
 	// Damaged says that files of a copy were missing or differed from their checksums when SnapshotTime was recorded.
 	Damaged bool `json:"damaged,omitempty"`
-	// Refusal says why the node of a copy could run none of its tasks when a failover was due.
-	Refusal string `json:"refusal,omitempty"`
+	// FailoverRefusal says why the node of a copy could run none of its tasks when a failover was due.
+	FailoverRefusal string `json:"refusal,omitempty"`
 
 	// MigrateTo is the node to which a user moves the volume's tasks. This volume stays the primary until its data is there too.
 	MigrateTo api.NodeID `json:"to,omitempty"`
@@ -101,19 +101,19 @@ type Volume struct {
 	// Failover says how this volume was promoted from a copy. It is nil if it was not.
 	Failover *Failover `json:"came,omitempty"`
 
-	// Demand describes the copies that the volume should have. Only a primary with copies records this field and the next two.
-	Demand *ReplicaDemand `json:"asked,omitempty"`
-	Mounts []string       `json:"mounts,omitempty"` // mount points below the volume, whose data no copy has
-	Lost   bool           `json:"lost,omitempty"`   // the primary's engine does not have the volume any more
+	// CopyDemand describes the copies that the volume should have. Only a primary with copies records this field and the next two.
+	CopyDemand   *ReplicaDemand `json:"asked,omitempty"`
+	NestedMounts []string       `json:"mounts,omitempty"` // mount points below the volume, whose data no copy has
+	Lost         bool           `json:"lost,omitempty"`   // the primary's engine does not have the volume any more
 
 	// Fault tells users what the volume's node keeps failing to do with it, see [volumes.Manager.NoteFault].
 	Fault string `json:"fault,omitempty"`
 
 	// Aside is set if orch created this volume to preserve data of another one that would have been overwritten.
 	Aside *Aside `json:"aside,omitempty"`
-	// Unfinished marks a removed volume whose data no user asked to delete, such as one that orch created but did not need. If the data
+	// RemovalUnrequested marks a removed volume whose data no user asked to delete, such as one that orch created but did not need. If the data
 	// is complete, the node preserves it in a separate volume.
-	Unfinished bool `json:"unfinished,omitempty"`
+	RemovalUnrequested bool `json:"unfinished,omitempty"`
 
 	Project string `json:"project,omitempty"` // the project of the job that used the volume first, see package rights
 	// Origin is one of the origins of [api.VolumeCopy], or "" if it is unknown. Earlier releases drop it when they write a record, so
@@ -142,8 +142,8 @@ var VolumeKind = declare(Kind[VolumeKey, *Volume]{
 			return "volume " + name
 		},
 	},
-	Key:    ParseVolumeKey,
-	Decode: DecodeVolume,
+	ParseKey: ParseVolumeKey,
+	Decode:   DecodeVolume,
 })
 
 func (v *Volume) stamp() *gossip.Stamp { return &v.Stamp }
@@ -156,7 +156,7 @@ type Failover struct {
 	SnapshotTime time.Time  `json:"moment"`       // the instant of the promoted data: later writes are only on Engine
 	LastSeen     time.Time  `json:"seen"`         // when Node was last seen
 	At           time.Time  `json:"at"`           // when the tasks left Node
-	Agreed       int        `json:"agreed"`       // how many voters agreed that Node was gone; 0 if a user decided
+	VotesInFavor int        `json:"agreed"`       // how many voters agreed that Node was gone; 0 if a user decided
 	VoterCount   int        `json:"of,omitempty"` // how many voters there were
 }
 
@@ -171,9 +171,9 @@ type Aside struct {
 // VolumeGroup is a set of slots and the named volumes that they mount, which are migrated, replicated and failed over together.
 // It is computed from the records, and not stored.
 type VolumeGroup struct {
-	Slots   []SlotKey
-	Volumes []string // the names of the volumes that exist
-	Unmade  []string // the names of volumes with which no task has started yet, so that they have no data
+	Slots              []SlotKey
+	Volumes            []string // the names of the volumes that exist
+	VolumesWithoutData []string // the names of volumes with which no task has started yet, so that they have no data
 }
 
 // PrimaryFirst orders the records of one volume name: by falling priority, then by age, then by engine. So the primary comes
@@ -194,7 +194,7 @@ func PrimaryOf(records []*Volume) *Volume {
 		return nil
 	}
 	for _, volume := range records {
-		if !volume.Shared && !volume.Replica {
+		if !volume.OnNetworkStorage && !volume.Replica {
 			return volume
 		}
 	}
@@ -209,7 +209,7 @@ func LacksPrimary(records []*Volume) bool {
 		return false
 	}
 	primary := PrimaryOf(records)
-	return primary == nil || primary.WasLeft() || primary.IsPlaceholder()
+	return primary == nil || primary.TasksMovedAway() || primary.IsPlaceholder()
 }
 
 // MayHaveLateWrites reports whether the volume was the primary until a failover, and may still contain writes that the new primary lacks.
@@ -251,19 +251,19 @@ func (v *Volume) DescribeSetAsideLost(node string, engineHasVolume bool) *reason
 func (w Writer) Remove(v *Volume) *Volume {
 	next := *v
 	next.Removed = true
-	next.Stamp = w.Removal(v.Stamp)
+	next.Stamp = w.RemovalStamp(v.Stamp)
 	return &next
 }
 
-// Withdraw is like [Writer.Remove], for a volume whose data no user asked to delete. See [Volume.Unfinished].
-func (w Writer) Withdraw(v *Volume) *Volume {
+// RemoveUnrequested is like [Writer.Remove], for a volume whose data no user asked to delete. See [Volume.Unfinished].
+func (w Writer) RemoveUnrequested(v *Volume) *Volume {
 	next := w.Remove(v)
-	next.Unfinished = true
+	next.RemovalUnrequested = true
 	return next
 }
 
-// Deleted returns a tombstone that also records that the engine has deleted the volume's data.
-func (w Writer) Deleted(v *Volume) *Volume {
+// MarkDataDeleted returns a tombstone that also records that the engine has deleted the volume's data.
+func (w Writer) MarkDataDeleted(v *Volume) *Volume {
 	next := w.Remove(v)
 	next.Incarnation = 0
 	return next
@@ -271,7 +271,7 @@ func (w Writer) Deleted(v *Volume) *Volume {
 
 // Record encodes the volume record for the table.
 func (v *Volume) Record(now time.Time) (gossip.Record, error) {
-	return Encode(v.Key.Record(), v, v.Stamp, v.Removed, now)
+	return Encode(v.Key.TableKey(), v, v.Stamp, v.Removed, now)
 }
 
 // EncodeVolumes encodes several volume records for the table.
@@ -302,12 +302,12 @@ func DecodeVolume(r gossip.Record) (*Volume, error) {
 
 // Filling tracks the progress of filling a [Volume] from a backup. It is cleared once a job listed in FillFor has run with the volume.
 type Filling struct {
-	// TakenEmpty says that the volume had no data when it took the place of an awaited or lost one, see [Volume.Awaited].
-	TakenEmpty bool `json:"taken_empty,omitempty"`
-	// FillFor lists the jobs that mounted the volume at that time. They do not start while it is empty. A job created later may fill it.
-	FillFor []string `json:"fill_for,omitempty"`
-	// Filler is a job that has begun to fill it and has not succeeded, or "". It stays when that job is removed.
-	Filler string `json:"filler,omitempty"`
-	// Program is a hash of what Filler ran. Only the success of a job with that name or that program finishes its work.
-	Program string `json:"program,omitempty"`
+	// AdoptedEmpty says that the volume had no data when it took the place of an awaited or lost one, see [Volume.Awaited].
+	AdoptedEmpty bool `json:"taken_empty,omitempty"`
+	// WaitingJobs lists the jobs that mounted the volume at that time. They do not start while it is empty. A job created later may fill it.
+	WaitingJobs []string `json:"fill_for,omitempty"`
+	// FillerJob is a job that has begun to fill it and has not succeeded, or "". It stays when that job is removed.
+	FillerJob string `json:"filler,omitempty"`
+	// FillerHash is a hash of what Filler ran. Only the success of a job with that name or that program finishes its work.
+	FillerHash string `json:"program,omitempty"`
 }

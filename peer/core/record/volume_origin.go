@@ -29,7 +29,7 @@ func isAdopted(records []*Volume) bool {
 		}
 
 		// A network volume has orch's label only on the engine that created it, so it merely looks adopted elsewhere.
-		if volume.Shared && createdByOrch {
+		if volume.OnNetworkStorage && createdByOrch {
 			continue
 		}
 		if volume.existedBefore() {
@@ -45,14 +45,14 @@ func (v *Volume) createdByOrch() bool { return v.Incarnation != 0 }
 // existedBefore reports whether the volume exists on its engine without having been created by orch.
 func (v *Volume) existedBefore() bool {
 	// These records can be written before the volume exists.
-	if v.MayBeEmpty || v.Replica || v.Awaited() {
+	if v.MayBeEmpty || v.Replica || v.AwaitsRestore() {
 		return false
 	}
 	return !v.createdByOrch()
 }
 
-// Inherit copies the project and origin from the volume's other records, so that this information survives the removal of any one record.
-func (v *Volume) Inherit(records []*Volume) {
+// InheritProjectAndOrigin copies the project and origin from the volume's other records, so that this information survives the removal of any one record.
+func (v *Volume) InheritProjectAndOrigin(records []*Volume) {
 	for _, other := range records {
 		if v.Project == "" {
 			v.Project = other.Project

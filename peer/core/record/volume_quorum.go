@@ -28,12 +28,14 @@ func (q *Quorum) Margin() time.Duration { return time.Duration(q.LeaseTime) / ma
 // old.
 func (q *Quorum) AllowsFailover() bool { return len(q.Voters) > 2 || len(q.OldVoters) > 2 }
 
-// OpensFailover reports whether the voter set is growing from at most two to three or more. Failover becomes possible as soon as the old
+// IsEnablingFailover reports whether the voter set is growing from at most two to three or more. Failover becomes possible as soon as the old
 // voters stop counting.
-func (q *Quorum) OpensFailover() bool {
+func (q *Quorum) IsEnablingFailover() bool {
 	return q.AllowsFailover() && q.OldVoters != nil && len(q.OldVoters) <= 2
 }
 
-// Fences reports whether the primary's tasks stop automatically when its node is partitioned, because their leases expire. The quorum may
+// StopsPartitionedPrimary reports whether the primary's tasks stop automatically when its node is partitioned, because their leases expire. The quorum may
 // be nil.
-func (q *Quorum) Fences() bool { return q != nil && len(q.Voters) > 2 && !q.OpensFailover() }
+func (q *Quorum) StopsPartitionedPrimary() bool {
+	return q != nil && len(q.Voters) > 2 && !q.IsEnablingFailover()
+}

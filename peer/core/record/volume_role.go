@@ -46,7 +46,7 @@ func (v *Volume) Role() VolumeRole {
 		return RoleReplica
 	case v.AwaitsDemotion:
 		return RoleDemoting
-	case v.WasLeft():
+	case v.TasksMovedAway():
 		return RoleLeft
 	case v.IsGivenUp():
 		return RoleGivenUp
@@ -75,17 +75,17 @@ func (v *Volume) IsOutdated() bool {
 	if !v.IsOriginal() {
 		return false
 	}
-	return v.WasLeft() || v.IsGivenUp()
+	return v.TasksMovedAway() || v.IsGivenUp()
 }
 
-// WasLeft reports whether tasks were moved away from the volume, regardless of its current role.
-func (v *Volume) WasLeft() bool { return !v.LeftAt.IsZero() }
+// TasksMovedAway reports whether tasks were moved away from the volume, regardless of its current role.
+func (v *Volume) TasksMovedAway() bool { return !v.LeftAt.IsZero() }
 
 // IsGivenUp reports whether no task may start on the volume. This is also true of copies.
-func (v *Volume) IsGivenUp() bool { return v.Priority == GivenUp }
+func (v *Volume) IsGivenUp() bool { return v.Priority == PriorityGivenUp }
 
-// IsSettled reports whether tasks must use the volume as it is. They may neither start without it nor recreate it.
-func (v *Volume) IsSettled() bool { return !v.MayBeEmpty && !v.IsGivenUp() }
+// IsDataRequired reports whether tasks must use the volume as it is. They may neither start without it nor recreate it.
+func (v *Volume) IsDataRequired() bool { return !v.MayBeEmpty && !v.IsGivenUp() }
 
 // Promote makes this the volume that tasks use (the primary), and clears the state of its earlier roles. Among volumes
 // of one name, the highest priority wins. If the volume is missing, tasks may start with an empty one until
@@ -96,14 +96,14 @@ func (v *Volume) Promote(priority int) {
 
 	// Clear how the volume was used.
 	v.Filling = Filling{}
-	v.Shared = false
+	v.OnNetworkStorage = false
 	v.Unused = false
 	v.ForReaders = false
 
 	// Clear the state of a copy.
 	v.Replica = false
 	v.Damaged = false
-	v.Refusal = ""
+	v.FailoverRefusal = ""
 	v.Diverged = false
 	v.SnapshotTime = time.Time{}
 
@@ -115,8 +115,8 @@ func (v *Volume) Promote(priority int) {
 	v.AwaitsDemotion = false
 	v.Quorum = nil
 	v.Failover = nil
-	v.Mounts = nil
-	v.Demand = nil
+	v.NestedMounts = nil
+	v.CopyDemand = nil
 }
 
 // Outrank sets the volume's priority to one above the other volume's. Both may be the same record.
@@ -126,16 +126,16 @@ func (v *Volume) Outrank(other *Volume) { v.Priority = other.Priority + 1 }
 // volume was given up, the priority becomes 0.
 func (v *Volume) TakeOverFrom(old *Volume) {
 	v.Priority = max(old.Priority, 0)
-	v.Demand = old.Demand
+	v.CopyDemand = old.CopyDemand
 }
 
-// Leave records when tasks were moved away from the volume, and clears the fields that only a primary uses.
-func (v *Volume) Leave(leftAt time.Time) {
+// MarkTasksMovedAway records when tasks were moved away from the volume, and clears the fields that only a primary uses.
+func (v *Volume) MarkTasksMovedAway(leftAt time.Time) {
 	v.LeftAt = leftAt
 	v.SnapshotTime = time.Time{}
 	v.Lost = false
-	v.Mounts = nil
-	v.Demand = nil
+	v.NestedMounts = nil
+	v.CopyDemand = nil
 }
 
 // Reinstate records that tasks use the volume again, because its successor is gone.
@@ -145,7 +145,7 @@ func (v *Volume) Reinstate() {
 }
 
 // GiveUp records that no task may start on the volume.
-func (v *Volume) GiveUp() { v.Priority = GivenUp }
+func (v *Volume) GiveUp() { v.Priority = PriorityGivenUp }
 
 // BeginDemotion marks a former primary to be converted to a copy. Pass the time of the last snapshot that it sent during a migration, or
 // zero after a failover.
@@ -168,7 +168,7 @@ func (v *Volume) EndDemotion(sentAll bool) {
 // BecomeReplica turns a new record or a former primary into a copy.
 func (v *Volume) BecomeReplica() {
 	v.Replica = true
-	v.Priority = GivenUp
+	v.Priority = PriorityGivenUp
 	v.Unused = true
 	v.MayBeEmpty = false
 	v.AwaitsDemotion = false
@@ -178,7 +178,7 @@ func (v *Volume) BecomeReplica() {
 // AdoptReplica marks a new record as describing a copy that a former cluster left on the engine.
 func (v *Volume) AdoptReplica() {
 	v.Replica = true
-	v.Priority = GivenUp
+	v.Priority = PriorityGivenUp
 }
 
 // UndoReplica turns a copy back into the ordinary volume whose data it still has. Tasks still may not start on it.
@@ -200,13 +200,13 @@ func (v *Volume) MarkUsed() {
 	v.ForReaders = false
 }
 
-// Restore returns a record that undoes the removal of a volume.
-func (w Writer) Restore(v *Volume) *Volume {
+// UndoRemoval returns a record that undoes the removal of a volume.
+func (w Writer) UndoRemoval(v *Volume) *Volume {
 	next := *v
 	next.Removed = false
-	next.Unfinished = false
+	next.RemovalUnrequested = false
 
 	// Only a new incarnation can win over a tombstone.
-	next.Stamp = w.First(v.Stamp.Major + 1)
+	next.Stamp = w.FirstStamp(v.Stamp.Major + 1)
 	return &next
 }

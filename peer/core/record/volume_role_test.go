@@ -11,7 +11,7 @@ import (
 
 func TestVolumeTransitions(t *testing.T) {
 	type V = record.Volume
-	const givenUp = record.GivenUp
+	const givenUp = record.PriorityGivenUp
 	at, quorum, stamp := time.Unix(100, 0), &record.Quorum{}, gossip.Stamp{Major: 7}
 	for _, tt := range []struct {
 		name       string
@@ -25,8 +25,8 @@ func TestVolumeTransitions(t *testing.T) {
 				LeftAt: at, SnapshotTime: at, Quorum: quorum, Incarnation: 5,
 			},
 			V{Priority: 3, MayBeEmpty: true, Incarnation: 5}},
-		{"leave keeps the quorum", func(v *V) { v.Leave(at) }, record.RoleLeft,
-			V{Quorum: quorum, Lost: true, SnapshotTime: at, Mounts: []string{"a"}}, V{Quorum: quorum, LeftAt: at}},
+		{"leave keeps the quorum", func(v *V) { v.MarkTasksMovedAway(at) }, record.RoleLeft,
+			V{Quorum: quorum, Lost: true, SnapshotTime: at, NestedMounts: []string{"a"}}, V{Quorum: quorum, LeftAt: at}},
 		{"begin demotion", func(v *V) { v.BeginDemotion(at) }, record.RoleDemoting,
 			V{LeftAt: at}, V{LeftAt: at, AwaitsDemotion: true, SnapshotTime: at}},
 		{"become replica", (*V).BecomeReplica, record.RoleReplica,
@@ -66,7 +66,7 @@ func TestRoleOfOddVolume(t *testing.T) {
 		{nil, record.RoleRemoved},
 		{&record.Volume{Removed: true, Replica: true}, record.RoleRemoved},
 		{&record.Volume{Replica: true, AwaitsDemotion: true}, record.RoleReplica},
-		{&record.Volume{AwaitsDemotion: true, Priority: record.GivenUp}, record.RoleDemoting},
+		{&record.Volume{AwaitsDemotion: true, Priority: record.PriorityGivenUp}, record.RoleDemoting},
 		{&record.Volume{Diverged: true}, record.RolePrimary},
 	} {
 		if got := tt.v.Role(); got != tt.want {

@@ -107,7 +107,7 @@ func TestEveryFieldOfAJobIsKnown(t *testing.T) {
 
 func TestCheckedFieldsAreRefused(t *testing.T) {
 	for name, use := range checked {
-		if err := example().MayStore(ci, *job("shop", "new", use)); api.CodeOf(err) != api.Forbidden {
+		if err := example().CheckStore(ci, *job("shop", "new", use)); api.CodeOf(err) != api.Forbidden {
 			t.Errorf("%s: got %v, want %s", name, err, api.Forbidden)
 		}
 	}

@@ -19,7 +19,7 @@ func (c *Cluster) checkDomainOptions(token api.Token, next *api.Job, domain api.
 	}
 
 	if addsPasswords(existing, domain) {
-		if err := c.OwnsSecret(token, domain.Auth); err != nil {
+		if err := c.CheckSecretOwner(token, domain.Auth); err != nil {
 			return err
 		}
 	}

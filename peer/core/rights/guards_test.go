@@ -46,6 +46,6 @@ func TestTokenAndOptionsOfDomains(t *testing.T) {
 		}
 		next := job("shop", "web", on("front"), domains(tt.to))
 		next.Image = "next:1"
-		want(t, tt.from+" to "+tt.to, c.MayStore(ci, *next), tt.want)
+		want(t, tt.from+" to "+tt.to, c.CheckStore(ci, *next), tt.want)
 	}
 }

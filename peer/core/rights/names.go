@@ -211,5 +211,5 @@ func (c *Cluster) checkCertificate(token api.Token, secret string) error {
 	if secret == "" || c.usedBy(token, usesCertificate) {
 		return nil
 	}
-	return c.OwnsSecret(token, secret)
+	return c.CheckSecretOwner(token, secret)
 }

@@ -28,8 +28,8 @@ func TestTokenStaysOnItsNetworks(t *testing.T) {
 		"of nobody":              {job("shop", "new", on("edge")), "join network edge"},
 	} {
 		c.Isolated = true
-		want(t, name, c.MayStore(ci, *tt.next), tt.want)
+		want(t, name, c.CheckStore(ci, *tt.next), tt.want)
 		c.Isolated = false
-		want(t, name+", in an open cluster", c.MayStore(ci, *tt.next), "")
+		want(t, name+", in an open cluster", c.CheckStore(ci, *tt.next), "")
 	}
 }

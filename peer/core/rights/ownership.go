@@ -59,7 +59,7 @@ func (c *Cluster) checkMount(token api.Token, mount api.Volume) error {
 			continue
 		}
 
-		if err := c.OwnsVolume(token, name); err != nil {
+		if err := c.CheckVolumeOwner(token, name); err != nil {
 			return err
 		}
 	}
@@ -72,11 +72,11 @@ func (c *Cluster) checkReadSecret(token api.Token, name string) error {
 	if c.usedBy(token, readsSecret) {
 		return nil
 	}
-	return c.OwnsSecret(token, name)
+	return c.CheckSecretOwner(token, name)
 }
 
-// OwnsSecret returns a Forbidden error unless the secret belongs exclusively to the token's projects.
-func (c *Cluster) OwnsSecret(token api.Token, name string) error {
+// CheckSecretOwner returns a Forbidden error unless the secret belongs exclusively to the token's projects.
+func (c *Cluster) CheckSecretOwner(token api.Token, name string) error {
 	needsSecret := func(job *api.Job) bool {
 		return job.UsesSecret(name) || job.HasCertificate(name) || job.HasPasswords(name)
 	}
@@ -92,8 +92,8 @@ func (c *Cluster) OwnsSecret(token api.Token, name string) error {
 	return c.checkOwnedByName(token, "secret", name, c.Secrets[name])
 }
 
-// OwnsVolume returns a Forbidden error unless the volume belongs exclusively to the token's projects.
-func (c *Cluster) OwnsVolume(token api.Token, name string) error {
+// CheckVolumeOwner returns a Forbidden error unless the volume belongs exclusively to the token's projects.
+func (c *Cluster) CheckVolumeOwner(token api.Token, name string) error {
 	if err := c.checkUnshared(token, "volume "+name, readerOf(name)); err != nil {
 		return err
 	}
@@ -112,7 +112,7 @@ func (c *Cluster) OwnsVolume(token api.Token, name string) error {
 	if volume.Project != "" {
 		volume.Foreign = false
 	}
-	return volume.Permit(token, name)
+	return volume.CheckHostAccess(token, name)
 }
 
 // isOwnAnonymousVolume reports whether the name is that of an anonymous volume in one of the token's projects. orch
@@ -135,8 +135,8 @@ func (c *Cluster) projectOfVolume(token api.Token, name string) string {
 	return c.projectByPrefix(token, name, anySeparator)
 }
 
-// Permit returns a Forbidden error if the volume exposes host files or was created outside orch, unless the token allows host mounts.
-func (v Volume) Permit(token api.Token, name string) error {
+// CheckHostAccess returns a Forbidden error if the volume exposes host files or was created outside orch, unless the token allows host mounts.
+func (v Volume) CheckHostAccess(token api.Token, name string) error {
 	if slices.Contains(token.Allow, api.AllowHostMounts) {
 		return nil
 	}
@@ -162,7 +162,7 @@ func (c *Cluster) checkHostExposure(token api.Token, version *api.Job) error {
 	for _, mount := range version.Volumes {
 		for _, name := range c.volumeNamesOf(mount) {
 			volume := Volume{Definitions: c.definitionsOf(name)}
-			if err := volume.Permit(token, name); err != nil {
+			if err := volume.CheckHostAccess(token, name); err != nil {
 				return err
 			}
 		}

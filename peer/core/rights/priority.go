@@ -7,9 +7,9 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
-// MayGrow returns a Forbidden error if an update enlarges a job with a positive priority. An admin granted the priority
+// CheckGrowth returns a Forbidden error if an update enlarges a job with a positive priority. An admin granted the priority
 // for the job's current size. A larger job could preempt the tasks of all other projects.
-func MayGrow(token api.Token, current, next *api.Job) error {
+func CheckGrowth(token api.Token, current, next *api.Job) error {
 	if current.Priority <= 0 || next.Priority <= 0 {
 		return nil
 	}

@@ -32,7 +32,7 @@ func TestMayGrow(t *testing.T) {
 		"global on more nodes":    {api.GlobalJob, anywhere, "add nodes"},
 		"global with a new image": {api.GlobalJob, newImage, ""},
 	} {
-		want(t, name, rights.MayGrow(ci, with(tt.kind, func(*api.Job) {}), with(tt.kind, tt.edit)), tt.want)
+		want(t, name, rights.CheckGrowth(ci, with(tt.kind, func(*api.Job) {}), with(tt.kind, tt.edit)), tt.want)
 	}
 }
 
@@ -45,6 +45,6 @@ func TestTokenKeepsAPriorityAndRaisesNone(t *testing.T) {
 		c := rights.Cluster{Jobs: []rights.Job{{Versions: []*api.Job{with(tt.from)}}}}
 		next := with(tt.to)
 		next.Image = "next:1"
-		want(t, fmt.Sprint(tt.from, " to ", tt.to), c.MayStore(ci, *next), tt.want)
+		want(t, fmt.Sprint(tt.from, " to ", tt.to), c.CheckStore(ci, *next), tt.want)
 	}
 }

@@ -44,8 +44,8 @@ type Volume struct {
 	Definitions []api.Volume // the driver and the options that it has on each engine
 }
 
-// MayStore returns a Forbidden error unless the token may create or update a job with the given spec.
-func (c *Cluster) MayStore(token api.Token, next api.Job) error {
+// CheckStore returns a Forbidden error unless the token may create or update a job with the given spec.
+func (c *Cluster) CheckStore(token api.Token, next api.Job) error {
 	if old := c.job(next.Name); old != nil {
 		return c.checkUpdate(token, old, &next)
 	}
@@ -143,9 +143,9 @@ func normalize(job api.Job) api.Job {
 	return spec
 }
 
-// MayExecIn returns a Forbidden error unless the token may run a command in a task of the job. The task argument lists the job versions
+// CheckExec returns a Forbidden error unless the token may run a command in a task of the job. The task argument lists the job versions
 // that this task may be running.
-func (c *Cluster) MayExecIn(token api.Token, job api.Job, task Job) error {
+func (c *Cluster) CheckExec(token api.Token, job api.Job, task Job) error {
 	if err := token.MayHave(job); err != nil {
 		return err
 	}
@@ -155,10 +155,10 @@ func (c *Cluster) MayExecIn(token api.Token, job api.Job, task Job) error {
 	return withDeniedAction(c.checkNoEscalation(token, task.Versions...), "run a command in this task")
 }
 
-// MaySetSecret returns a Forbidden error unless the token may change a secret's value. The value influences the jobs that use it, so the
+// CheckSetSecret returns a Forbidden error unless the token may change a secret's value. The value influences the jobs that use it, so the
 // token must also be permitted to create those jobs.
-func (c *Cluster) MaySetSecret(token api.Token, name string) error {
-	if err := c.OwnsSecret(token, name); err != nil {
+func (c *Cluster) CheckSetSecret(token api.Token, name string) error {
+	if err := c.CheckSecretOwner(token, name); err != nil {
 		return err
 	}
 	var consumers []*api.Job

@@ -134,14 +134,14 @@ func TestMayStore(t *testing.T) {
 		"an alias that an admin gave":  {job("shop", "db", newImage, on("proxy", "db.example.org")), ""},
 		"it on another network":        {job("shop", "db", on("ledger_default", "db.example.org")), "internet host"},
 	} {
-		want(t, what, example().MayStore(ci, *tt.job), tt.want)
+		want(t, what, example().CheckStore(ci, *tt.job), tt.want)
 	}
 }
 
 func TestMaySetSecret(t *testing.T) {
 	for name, text := range map[string]string{"shop_new": "", "shop_db_key": "",
 		"shop_script": "job shop-cron requires host-mounts", "shop_eu_key": "project shop_eu", "shop_us_key": "project shop_us"} {
-		want(t, name, example().MaySetSecret(ci, name), text)
+		want(t, name, example().CheckSetSecret(ci, name), text)
 	}
 }
 
@@ -149,7 +149,7 @@ func TestMaySetSecret(t *testing.T) {
 func TestAllowances(t *testing.T) {
 	who, c := ci, example()
 	who.Allow = []string{api.AllowHostMounts}
-	want(t, "the secret", c.MaySetSecret(who, "shop_script"), "")
-	want(t, "the volumes", c.MayStore(who, *job("shop", "new", volume("shop_scripts"), volume("shop_old"), volume("shop_etc"))), "")
-	want(t, "the network", c.MayStore(who, *job("shop", "new", lentBy("shop-vpn"))), "requires host-namespaces")
+	want(t, "the secret", c.CheckSetSecret(who, "shop_script"), "")
+	want(t, "the volumes", c.CheckStore(who, *job("shop", "new", volume("shop_scripts"), volume("shop_old"), volume("shop_etc"))), "")
+	want(t, "the network", c.CheckStore(who, *job("shop", "new", lentBy("shop-vpn"))), "requires host-namespaces")
 }

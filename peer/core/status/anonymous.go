@@ -11,7 +11,7 @@ import (
 // fillAnonymousVolumes adds the location and the migration status of the task's anonymous volumes to the API task.
 func fillAnonymousVolumes(w *world.World, task *api.Task, job *record.Job, key record.SlotKey) {
 	rules := policy.Anonymous(w)
-	set := rules.Following(job, key) // the volumes that must move with the task
+	set := rules.VolumesToSendAhead(job, key) // the volumes that must move with the task
 	if set == nil {
 		return
 	}
@@ -53,7 +53,7 @@ func describeVolumesLeftOn(w *world.World, node *world.Node) []string {
 	for _, job := range w.Index.SortedJobs() {
 		for slot := range job.Spec.Replicas {
 			key := job.Slot(slot)
-			paths, why := anonymousVolumesLeftOn(w, job.ForSlot(slot), key, node)
+			paths, why := anonymousVolumesLeftOn(w, job.VersionForSlot(slot), key, node)
 			if why == nil {
 				continue
 			}
@@ -67,7 +67,7 @@ func describeVolumesLeftOn(w *world.World, node *world.Node) []string {
 // anonymousVolumesLeftOn returns the mount paths of the anonymous volumes that a task leaves behind when it moves off the
 // node, and why. If the reason is nil, nothing is left behind and the paths should be ignored.
 func anonymousVolumesLeftOn(w *world.World, job *record.Job, key record.SlotKey, node *world.Node) ([]string, *reason.Reason) {
-	set := w.AnonymousOf(job, key)
+	set := w.MountedAnonymous(job, key)
 	if set == nil {
 		assignment := w.AssignmentOf(key)
 		if assignment == nil || assignment.Owner() != node.ID {
@@ -106,17 +106,17 @@ func unrecordedVolumesLeftBehind(w *world.World, job *record.Job, assignment *re
 		return nil, nil
 	}
 
-	paths := w.UnrecordedPaths(job, assignment)
+	paths := w.LegacyAnonymousPaths(job, assignment)
 	if len(paths) == 0 {
 		return nil, nil
 	}
 
-	nodeTooOld := !w.Node(assignment.Owner()).MovesAnonymous
+	nodeTooOld := !w.Node(assignment.Owner()).SupportsAnonymousVolumes
 	if nodeTooOld {
 		return paths, reason.New(reason.AnonymousOldNode, w.NameOf(assignment.Owner()))
 	}
 
-	recordKey := assignment.Key.Pin() // the job name and the task index
+	recordKey := assignment.Key.PinKey() // the job name and the task index
 	if w.Index.Anonymous[recordKey].Exists() {
 		return nil, nil // the volumes are recorded, and the node can move them
 	}

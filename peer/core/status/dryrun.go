@@ -15,7 +15,7 @@ import (
 // "create".
 func PlannedSlots(w *world.World, job *record.Job) []api.PlanSlot {
 	var plans []api.PlanSlot
-	for slot := range w.Wanted(job) {
+	for slot := range w.DesiredSlots(job) {
 		plans = append(plans, planSlot(w, job, job.Slot(slot)))
 	}
 	return plans
@@ -31,7 +31,7 @@ func planSlot(w *world.World, job *record.Job, key record.SlotKey) api.PlanSlot 
 	assignment := w.AssignmentOf(key)
 	plan := api.PlanSlot{Task: key.String(), From: assignment.Owner(), FromName: w.NameOf(assignment.Owner())}
 	if condition == world.Served {
-		if !assignment.IsCurrent(job) {
+		if !assignment.IsUpToDate(job) {
 			plan.Action = "move"
 			plan.Reason = "the job has changed"
 			return plan
@@ -58,7 +58,7 @@ func SlotsToStop(w *world.World, job *record.Job) []api.PlanSlot {
 		if assignment.State.Final() || !w.Node(owner).Alive {
 			continue
 		}
-		if key.Incarnation == job.Incarnation() && w.Wants(job, key.Slot) {
+		if key.Incarnation == job.Incarnation() && w.WantsSlot(job, key.Slot) {
 			continue
 		}
 		plans = append(plans, api.PlanSlot{Task: key.String(), Action: "stop", From: owner, FromName: w.NameOf(owner)})

@@ -22,10 +22,10 @@ func FailsOver(w *world.World, job *record.Job, key record.SlotKey) bool {
 // dataOwner returns the job and slot whose data ties the given slot to its holders. That is the slot itself or one of
 // its sidecars. The holders may be nil.
 func dataOwner(w *world.World, job *record.Job, key record.SlotKey, holders *world.Holders) (*record.Job, record.SlotKey) {
-	if holders == nil || holders.DataOf == (record.SlotKey{}) {
+	if holders == nil || holders.SidecarWithData == (record.SlotKey{}) {
 		return job, key
 	}
-	return w.Job(holders.DataOf.Job), holders.DataOf
+	return w.Job(holders.SidecarWithData.Job), holders.SidecarWithData
 }
 
 // WhyNoFailoverYet explains when a task whose volume is unreachable will fail over to a copy, or why it will not. It
@@ -40,8 +40,8 @@ func WhyNoFailoverYet(w *world.World, job *record.Job, key record.SlotKey) *reas
 			continue
 		}
 
-		if len(primary.Mounts) > 0 { // file systems mounted inside the volume are not copied
-			return reason.New(reason.MountsNotReplicated, reason.List(primary.Mounts))
+		if len(primary.NestedMounts) > 0 { // file systems mounted inside the volume are not copied
+			return reason.New(reason.MountsNotReplicated, reason.List(primary.NestedMounts))
 		}
 		if primary.Quorum != nil {
 			return describeFailover(w, key, name, primary.Quorum)
@@ -53,7 +53,7 @@ func WhyNoFailoverYet(w *world.World, job *record.Job, key record.SlotKey) *reas
 // describeFailover explains what blocks the failover of the named volume, or else when it will happen. It returns nil if
 // enough nodes are up to approve a failover, but none has a usable copy.
 func describeFailover(w *world.World, key record.SlotKey, name string, quorum *record.Quorum) *reason.Reason {
-	votersWereChanging := quorum.OpensFailover() || len(quorum.Voters) == 1
+	votersWereChanging := quorum.IsEnablingFailover() || len(quorum.Voters) == 1
 	if votersWereChanging {
 		return reason.New(reason.LostDuringPrimaryChange)
 	}
@@ -126,8 +126,8 @@ func whyNodeRefuses(w *world.World, node *world.Node, key record.SlotKey, replic
 	if node.IsEvacuating() {
 		return reason.New(reason.ReplicaDrains, w.NameOf(node.ID))
 	}
-	if why := w.WhyCannotRead(node, key); why != nil {
+	if why := w.WhyNodeTooOld(node, key); why != nil {
 		return why
 	}
-	return reason.FromText(replica.Refusal)
+	return reason.FromText(replica.FailoverRefusal)
 }

@@ -44,7 +44,7 @@ func FindSlot(w *world.World, id api.TaskID, rawID string) (*record.Job, record.
 // or has data on a node.
 func slotExists(w *world.World, job *record.Job, slot int) bool {
 	key := job.Slot(slot)
-	if w.Wants(job, slot) || w.AssignmentOf(key) != nil {
+	if w.WantsSlot(job, slot) || w.AssignmentOf(key) != nil {
 		return true
 	}
 	if job.Lifecycle().Global {

@@ -52,7 +52,7 @@ func toHistoryEntry(w *world.World, version index.Version) api.Generation {
 		Changed:    []string{},
 		Writer:     writer,
 		WriterName: w.NameOf(writer),
-		Token:      version.Token(),
+		Token:      version.TokenName(),
 	}
 }
 
@@ -62,7 +62,7 @@ func versionState(current *record.Job, version index.Version, newer []index.Vers
 	if version.Job == current {
 		return "current", ""
 	}
-	if version.Void {
+	if version.LostConflict {
 		return "void", ""
 	}
 	if rollback := rollbackFrom(newer, version); rollback != nil {
@@ -123,7 +123,7 @@ func matchesVersion(ref string, version index.Version) bool {
 	if ref == version.ETag {
 		return true
 	}
-	return !version.Void && ref == strconv.FormatUint(version.Version(), 10)
+	return !version.LostConflict && ref == strconv.FormatUint(version.Version(), 10)
 }
 
 // versionsOf lists the known versions of a job, newest first, given its current record.

@@ -69,7 +69,7 @@ func summarizeTasks(w *world.World, job *record.Job) (api.Status, *reason.Reason
 	// The reasons are collected while StatusOf iterates over the tasks.
 	var whyFailed, whyWaiting *reason.Reason
 	tasks := func(yield func(api.Task) bool) {
-		for slot := range w.Wanted(job) {
+		for slot := range w.DesiredSlots(job) {
 			key := job.Slot(slot)
 			task := taskSummary(w, job, key)
 
@@ -98,7 +98,7 @@ func summarizeTasks(w *world.World, job *record.Job) (api.Status, *reason.Reason
 func taskSummary(w *world.World, job *record.Job, key record.SlotKey) api.Task {
 	task := api.Task{
 		State:   TaskState(w, job, key),
-		Serving: toAPIOldInstance(w, key, w.Earlier(job, key)),
+		Serving: toAPIOldInstance(w, key, w.RunningOldInstance(job, key)),
 	}
 
 	assignment := w.AssignmentOf(key)
@@ -107,7 +107,7 @@ func taskSummary(w *world.World, job *record.Job, key record.SlotKey) api.Task {
 	}
 
 	task.TemplateHash = assignment.Hash
-	task.Unproven = assignment.HoldsUpUpdate(job)
+	task.Unproven = assignment.BlocksUpdate(job)
 	task.Health = string(assignment.Health)
 	task.Over = assignment.WillNotRestart(job)
 	if task.State != api.Lost {
@@ -127,7 +127,7 @@ func whyNotInDesiredState(w *world.World, job *record.Job, key record.SlotKey, s
 	}
 
 	assignment := w.AssignmentOf(key)
-	usedOnlyAttempt := job.Lifecycle().AtMostOnce && w.Condition(job, key) == world.Spent
+	usedOnlyAttempt := job.Lifecycle().AtMostOnce && w.Condition(job, key) == world.WillNotRun
 	if usedOnlyAttempt {
 		if why := whyBlockedByAtMostOnce(w, job, key); why != nil {
 			return withTaskName(key, why)
@@ -155,7 +155,7 @@ func describeRunningProblem(w *world.World, job *record.Job, key record.SlotKey)
 	if assignment.Health == runtime.HealthStarting {
 		return reason.New(reason.TaskIs, key, reason.New(reason.AwaitsHealthCheck))
 	}
-	if assignment.IsCurrent(job) {
+	if assignment.IsUpToDate(job) {
 		return nil
 	}
 
@@ -199,12 +199,12 @@ func isFailedUpdate(job *record.Job, assignment *record.Assignment) bool {
 // fillSchedule adds the schedule details to a job's status: when the next run is due, when a run was last skipped, and why
 // runs are not starting. It does nothing for a job without an upcoming run.
 func fillSchedule(w *world.World, job *record.Job, status *api.Status) {
-	if job.Removed || job.Stopped || job.Due.IsZero() {
+	if job.Removed || job.Stopped || job.NextRunAt.IsZero() {
 		return
 	}
 
-	status.NextRun = record.TimeOrNil(job.Due)
-	status.SkippedRun = record.TimeOrNil(job.Timer.Skipped)
+	status.NextRun = record.TimeOrNil(job.NextRunAt)
+	status.SkippedRun = record.TimeOrNil(job.Timer.LastSkipped)
 
 	if job.Lifecycle().AtMostOnce {
 		if why := whyAwarderStartsNoRun(w, job); why != nil {
@@ -214,7 +214,7 @@ func fillSchedule(w *world.World, job *record.Job, status *api.Status) {
 	}
 
 	// A node with a stale view of the cluster starts no runs.
-	if w.IsDue(job) && !w.IsCurrent() {
+	if w.IsDue(job) && !w.IsCaughtUp() {
 		status.Reason = reason.Join(status.Reason, w.Stale.String())
 	}
 }
@@ -235,7 +235,7 @@ func whyAwarderStartsNoRun(w *world.World, job *record.Job) *reason.Reason {
 // CountStates increments the counter for the task state of each of the job's wanted slots. A slot that is still served
 // by an old instance counts as running.
 func CountStates(w *world.World, job *record.Job, states map[api.TaskState]int) {
-	for slot := range w.Wanted(job) {
+	for slot := range w.DesiredSlots(job) {
 		task := taskSummary(w, job, job.Slot(slot))
 		if task.Runs() {
 			task.State = api.Running
@@ -247,7 +247,7 @@ func CountStates(w *world.World, job *record.Job, states map[api.TaskState]int) 
 // CountHealth increments the counter for the health status of each of the job's running tasks. Tasks without health
 // checks are not counted.
 func CountHealth(w *world.World, job *record.Job, counts map[runtime.Health]int) {
-	for slot := range w.Wanted(job) {
+	for slot := range w.DesiredSlots(job) {
 		key := job.Slot(slot)
 		if TaskState(w, job, key) != api.Running {
 			continue
@@ -261,7 +261,7 @@ func CountHealth(w *world.World, job *record.Job, counts map[runtime.Health]int)
 // CheckReadable returns an error if the table has a record of the named job that this node cannot read, as when a later
 // release wrote it.
 func CheckReadable(w *world.World, name string) error {
-	unreadable, ok := w.Index.Unreadable[name]
+	unreadable, ok := w.Index.UnreadableJobs[name]
 	if !ok {
 		return nil
 	}
@@ -273,7 +273,7 @@ func CheckReadable(w *world.World, name string) error {
 // UnreadableJobs returns a message for each job that this node cannot read. The result is unordered.
 func UnreadableJobs(w *world.World) []string {
 	var why []string
-	for name, unreadable := range w.Index.Unreadable {
+	for name, unreadable := range w.Index.UnreadableJobs {
 		why = append(why, fmt.Sprintf("cannot read job %s, written by node %s, and does not manage its tasks: %v",
 			name, w.DescribeWriter(unreadable.Stamp), unreadable.Why))
 	}

@@ -49,7 +49,7 @@ func HomeAfterMove(w *world.World, task api.Task, target api.NodeID) api.NodeID 
 
 	engine := w.Node(target).Engine()
 	movedVolume := &record.Volume{Node: target, Key: record.VolumeKey{Engine: engine}}
-	return w.NodesWith(movedVolume)[0]
+	return w.NodesWithVolume(movedVolume)[0]
 }
 
 // volumesToEvacuate returns the volumes that must move off the node before it can finish draining or leaving. It
@@ -96,14 +96,14 @@ func whyVolumeStays(w *world.World, node *world.Node, volume *record.Volume, key
 
 	group := moves.GroupAt(volume)
 	job := w.Index.Jobs[key.Job]
-	awaitsStart := w.Wants(job, key.Slot) && w.Condition(job, key) == world.Unserved
+	awaitsStart := w.WantsSlot(job, key.Slot) && w.Condition(job, key) == world.Unserved
 	if !awaitsStart {
 		if len(group.Volumes) == 0 {
 			return reason.New(reason.NotUsedYet, key.Job)
 		}
 
 		// An older node does not drain the volumes of jobs that are not running.
-		if !node.MovesByVolume && volume.MigrateTo == "" {
+		if !node.SupportsPerVolumeMoves && volume.MigrateTo == "" {
 			return reason.New(reason.UpgradeToMove, w.NameOf(node.ID))
 		}
 	}
@@ -114,10 +114,10 @@ func whyVolumeStays(w *world.World, node *world.Node, volume *record.Volume, key
 	return reason.FromText(volume.MigrationError)
 }
 
-// WhyStuck explains why a primary volume is not leaving its node despite a drain or a user's move. It also returns a task
+// WhyVolumeMoveStuck explains why a primary volume is not leaving its node despite a drain or a user's move. It also returns a task
 // that needs the volume. The reason is nil if nothing is stuck, or if an active task on the node uses the volume and so
 // reports its own reason.
-func WhyStuck(w *world.World, volume *record.Volume) (record.SlotKey, *reason.Reason) {
+func WhyVolumeMoveStuck(w *world.World, volume *record.Volume) (record.SlotKey, *reason.Reason) {
 	node := w.Node(w.NodeOfVolume(volume))
 	if !node.Up() {
 		return record.SlotKey{}, nil

@@ -43,8 +43,8 @@ func Node(w *world.World, node *world.Node) api.Node {
 	if node.Alive {
 		out.OldAgents = node.OldAgents
 	}
-	if node.Via != "" {
-		out.Via = w.NameOf(node.Via)
+	if node.Relay != "" {
+		out.Via = w.NameOf(node.Relay)
 	}
 	if member := node.Record; member != nil {
 		out.Labels = maps.Clone(member.Labels)
@@ -55,7 +55,7 @@ func Node(w *world.World, node *world.Node) api.Node {
 
 	// The last reported task count and free capacity of an unreachable node are out of date.
 	if !node.Alive && !node.Left {
-		out.SeenAt = node.Since.UTC()
+		out.SeenAt = node.AliveChangedAt.UTC()
 		out.Tasks = 0
 		out.Free = api.Resources{}
 		if node.Restarting {
@@ -71,8 +71,8 @@ func describeNodeProblem(node *world.Node) string {
 	if node.IsSilent() {
 		return reason.New(reason.MachineSilent).String()
 	}
-	if node.Reason != "" {
-		return node.Reason
+	if node.DownReason != "" {
+		return node.DownReason
 	}
 	return driverFault(node)
 }
@@ -113,7 +113,7 @@ func isDrained(w *world.World, node *world.Node) bool {
 // driverFault returns the node's driver error, with the time of the earliest failure if known. It returns "" if all
 // drivers work.
 func driverFault(node *world.Node) string {
-	if node.Fault == "" {
+	if node.DriverErrors == "" {
 		return ""
 	}
 
@@ -125,16 +125,16 @@ func driverFault(node *world.Node) string {
 	}
 
 	if earliest.IsZero() {
-		return node.Fault
+		return node.DriverErrors
 	}
-	return fmt.Sprintf("%s (since %s)", node.Fault, earliest.UTC().Format(time.RFC3339))
+	return fmt.Sprintf("%s (since %s)", node.DriverErrors, earliest.UTC().Format(time.RFC3339))
 }
 
 // TasksOn counts the tasks on the node that should be running and have not exited.
 func TasksOn(w *world.World, id api.NodeID) int {
 	count := 0
 	for _, job := range w.Jobs {
-		for slot := range w.Wanted(job) {
+		for slot := range w.DesiredSlots(job) {
 			assignment := w.AssignmentOf(job.Slot(slot))
 			if assignment == nil || assignment.State.Final() {
 				continue
@@ -152,10 +152,10 @@ func Disk(node *world.Node) *api.Disk {
 	if !node.Alive {
 		return nil
 	}
-	if node.DiskSize == 0 && node.Shortage == "" {
+	if node.DiskSize == 0 && node.DiskShortage == "" {
 		return nil
 	}
-	return &api.Disk{Size: node.DiskSize, Free: node.DiskFree, Full: node.Shortage != ""}
+	return &api.Disk{Size: node.DiskSize, Free: node.DiskFree, Full: node.DiskShortage != ""}
 }
 
 // MatchesNodeExactly reports whether the user's query equals the node's name, id or short id.

@@ -12,10 +12,10 @@ import (
 // Pending is the explanation that a job's coordinator gives other nodes for a slot that is unplaced, or that stays on its node because no
 // other node accepts it.
 type Pending struct {
-	Why       string `json:"why"`             // why the slot is unserved, or stays
-	AuctionID string `json:"sheet"`           // the id of the auction in which no node took the slot
-	Epoch     uint64 `json:"epoch,omitempty"` // the epoch of the attempt that stays; 0 if the slot is unserved
-	Soon      string `json:"soon,omitempty"`  // in place of Why: what is being done before the attempt is replaced
+	Why         string `json:"why"`             // why the slot is unserved, or stays
+	AuctionID   string `json:"sheet"`           // the id of the auction in which no node took the slot
+	Epoch       uint64 `json:"epoch,omitempty"` // the epoch of the attempt that stays; 0 if the slot is unserved
+	Preparation string `json:"soon,omitempty"`  // in place of Why: what is being done before the attempt is replaced
 	// Code is the code of Soon, or of Why if the slot is unserved. Releases up to 0.3.0 send none.
 	Code api.ReasonCode `json:"code,omitempty"`
 	// Stale is set if the slot is waiting because the coordinator's view of the cluster is out of date.
@@ -47,7 +47,7 @@ func PendingOf(w *world.World, jobName string, incarnation int64) map[int]Pendin
 		return bySlot
 	}
 
-	for slot := range w.Wanted(job) {
+	for slot := range w.DesiredSlots(job) {
 		if len(bySlot) >= maxPending {
 			break
 		}
@@ -77,14 +77,14 @@ func explainPending(w *world.World, job *record.Job, key record.SlotKey) (Pendin
 	}
 
 	// A Stay describes a running task that is waiting to be replaced.
-	if memory.Stay == (world.Stay{}) {
+	if memory.BlockedMove == (world.BlockedMove{}) {
 		return Pending{}, false
 	}
 	if why := whyNotReplaced(w, job, key); why != nil {
 		return Pending{Why: why.String(), Epoch: w.AssignmentOf(key).Epoch()}, true
 	}
 	if why := whyReplacementWaits(w, job, key); why != nil {
-		return Pending{Soon: why.String(), Code: why.Kind().Public(), Epoch: w.AssignmentOf(key).Epoch()}, true
+		return Pending{Preparation: why.String(), Code: why.Kind().Public(), Epoch: w.AssignmentOf(key).Epoch()}, true
 	}
 	return Pending{}, false
 }

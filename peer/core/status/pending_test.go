@@ -7,7 +7,7 @@ import (
 )
 
 func TestPendingReasonUsesLowestSlotWithReason(t *testing.T) {
-	soon := status.Pending{Soon: "n2 is pulling the image", Epoch: 1}
+	soon := status.Pending{Preparation: "n2 is pulling the image", Epoch: 1}
 	unplaced := status.Pending{Why: "no capacity"}
 	staying := status.Pending{Why: "cannot move", Epoch: 1}
 

@@ -17,13 +17,13 @@ import (
 // returns nil if no quorum has promoted a copy of the slot's data.
 func WhyFailedOver(w *world.World, job *record.Job, key record.SlotKey) *reason.Reason {
 	primary := w.PromotedVolume(job, key)
-	if primary == nil || primary.Failover.Agreed == 0 {
+	if primary == nil || primary.Failover.VotesInFavor == 0 {
 		return nil
 	}
 
 	failover := primary.Failover
-	newNode := w.NodesWith(primary)[0]
-	return reason.New(reason.FailedOver, w.NameOf(newNode), failover.Agreed, failover.VoterCount, w.NameOf(failover.Node))
+	newNode := w.NodesWithVolume(primary)[0]
+	return reason.New(reason.FailedOver, w.NameOf(newNode), failover.VotesInFavor, failover.VoterCount, w.NameOf(failover.Node))
 }
 
 // describeMissingWrites warns if the task's volume has failed over to a copy that lacks the latest writes, and says where
@@ -136,7 +136,7 @@ func adviseRemovingCopy(w *world.World, volume *record.Volume, entry api.VolumeC
 		return nil
 	}
 
-	wanted := policy.Replicas(w).Wanted(group.Volumes...)
+	wanted := policy.Replicas(w).WantedCopies(group.Volumes...)
 	if wanted == 0 {
 		return reason.New(reason.ReplicaUnwanted, name, entry.NodeName)
 	}
@@ -196,7 +196,7 @@ func adviseUpgradeForVolume(w *world.World, volume *record.Volume, entry api.Vol
 
 	// Release 0.4.0 can undo the failover of a group of volumes. It completes the group without consulting the copy's
 	// node, and its write takes precedence even over [record.Overruling].
-	mayUndoFailover := !node.MovesByVolume
+	mayUndoFailover := !node.SupportsPerVolumeMoves
 	if entry.Used && mayUndoFailover {
 		group := policy.Replicas(w).CopyGroupOf(volume.Key.Name)
 		if len(group.Volumes) > 1 {
@@ -265,7 +265,7 @@ func countBetterCopies(w *world.World, replica *record.Volume, cutoff time.Time,
 // adviseUpgradeForTask returns advice to upgrade a node that stores the task's data and runs orch 0.3.0, or nil. After a
 // failover, that version overwrites writes that had not been copied yet.
 func adviseUpgradeForTask(w *world.World, key record.SlotKey) *reason.Reason {
-	for _, name := range w.GroupOf(key).Volumes {
+	for _, name := range w.VolumeGroupOf(key).Volumes {
 		for _, volume := range w.Index.Volumes[name] {
 			isPrimaryOrCopy := volume.IsReplica() || volume == w.PrimaryOf(name)
 			if !isPrimaryOrCopy {
@@ -298,7 +298,7 @@ func replicationFaultOf(w *world.World, volume *record.Volume) string {
 	if !isRetried {
 		return ""
 	}
-	if policy.Replicas(w).Wanted(volume.Key.Name) == 0 {
+	if policy.Replicas(w).WantedCopies(volume.Key.Name) == 0 {
 		return "" // the volume is not replicated
 	}
 	return volume.Fault

@@ -248,7 +248,7 @@ func (l *serviceTaskList) addSlot(w *world.World, key record.SlotKey) {
 // addOldInstance adds the task's old container, which keeps serving until its replacement is healthy. It reports whether
 // it added one that accepts connections.
 func (l *serviceTaskList) addOldInstance(w *world.World, key record.SlotKey, assignment *record.Assignment) (ready bool) {
-	old := w.Earlier(l.job, key)
+	old := w.RunningOldInstance(l.job, key)
 	if old == nil || assignment.Good() {
 		return false
 	}
@@ -256,7 +256,7 @@ func (l *serviceTaskList) addOldInstance(w *world.World, key record.SlotKey, ass
 	return l.add(w, instance{
 		id:       api.TaskID{Job: key.Job, Index: key.Slot, Epoch: old.Epoch},
 		node:     old.Node,
-		tcpPorts: old.Listens,
+		tcpPorts: old.OpenPorts,
 	})
 }
 
@@ -304,7 +304,7 @@ type instance struct {
 // whyNotReady explains why the container or process accepts no connections. It returns nil if it is ready.
 func (i instance) whyNotReady(job *record.Job, node *world.Node, udpPorts []int) *reason.Reason {
 	if !node.TakesConnections() {
-		return reason.New(reason.NodeSilent, cmp.Or(node.Reason, "restarting"))
+		return reason.New(reason.NodeSilent, cmp.Or(node.DownReason, "restarting"))
 	}
 	if i.problem != nil {
 		return i.problem
@@ -343,7 +343,7 @@ func avoidSilentNodes(w *world.World, job *record.Job, tasks []api.ServiceTask) 
 		if err != nil {
 			continue
 		}
-		if w.Avoids(job, job.Slot(id.Index), task.Node) {
+		if w.ShouldRouteAround(job, job.Slot(id.Index), task.Node) {
 			task.Ready = false
 			task.Reason = reason.New(reason.OnSilentNode).String()
 		}
@@ -368,7 +368,7 @@ func servesBeforeHealthy(w *world.World, job *record.Job, assignment *record.Ass
 	}
 
 	// A check that the node performs itself uses no service names, so it needs no exception.
-	return !job.SpecFor(assignment).Healthcheck.ByNode()
+	return !job.SpecOfTask(assignment).Healthcheck.ByNode()
 }
 
 // whyNotServing returns a reason if the task's state or its health rules out connections, or nil.
@@ -383,7 +383,7 @@ func whyNotServing(job *record.Job, assignment *record.Assignment) *reason.Reaso
 // paused. Otherwise it returns nil.
 func whyNoConnections(job *record.Job, assignment *record.Assignment) *reason.Reason {
 	switch {
-	case !job.Wants(assignment.Key.Slot), assignment.State == api.Stopping:
+	case !job.WantsSlot(assignment.Key.Slot), assignment.State == api.Stopping:
 		return reason.New(reason.BeingStopped)
 	case assignment.RestartPending():
 		return reason.New(reason.HasExited, assignment.Reason)

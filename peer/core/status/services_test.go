@@ -19,7 +19,7 @@ import (
 
 func TestTasksThatTakeConnections(t *testing.T) {
 	earlier := func(node api.NodeID, listens string) *record.OldInstance {
-		return &record.OldInstance{StartedAt: time.Unix(1, 0), Epoch: 1, Node: node, ContainerID: "c1", Listens: listens}
+		return &record.OldInstance{StartedAt: time.Unix(1, 0), Epoch: 1, Node: node, ContainerID: "c1", OpenPorts: listens}
 	}
 	for name, tt := range map[string]struct {
 		on     string

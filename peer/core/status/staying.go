@@ -14,7 +14,7 @@ import (
 // ShouldReplace reports whether the slot is wanted and has a running task that should move to another node or be
 // updated to the job's current version.
 func ShouldReplace(w *world.World, job *record.Job, key record.SlotKey) bool {
-	return w.Wants(job, key.Slot) && shouldReplace(w, job, w.AssignmentOf(key))
+	return w.WantsSlot(job, key.Slot) && shouldReplace(w, job, w.AssignmentOf(key))
 }
 
 // shouldReplace reports whether the assignment's task is running and should be moved or updated. The assignment may be
@@ -23,7 +23,7 @@ func shouldReplace(w *world.World, job *record.Job, assignment *record.Assignmen
 	if assignment == nil || assignment.State != api.Running {
 		return false
 	}
-	return !assignment.IsCurrent(job) || w.WhyMove(job, assignment) != nil
+	return !assignment.IsUpToDate(job) || w.WhyMove(job, assignment) != nil
 }
 
 // whyNotReplaced explains why a task that should be moved or updated is still running unchanged. It returns nil if the
@@ -37,7 +37,7 @@ func whyNotReplaced(w *world.World, job *record.Job, key record.SlotKey) *reason
 		return reason.New(reason.StaysAtMostOnce)
 	}
 
-	if assignment.IsCurrent(job) {
+	if assignment.IsUpToDate(job) {
 		return whyNotMoved(w, job, key, assignment)
 	}
 	return whyNotUpdated(w, job, key, assignment)
@@ -46,7 +46,7 @@ func whyNotReplaced(w *world.World, job *record.Job, key record.SlotKey) *reason
 // whyNotMoved returns a reason if an up-to-date task should leave its node but cannot, or nil.
 func whyNotMoved(w *world.World, job *record.Job, key record.SlotKey, assignment *record.Assignment) *reason.Reason {
 	// The task may be held on its node by data or by the task whose network it joins.
-	if w.Wants(job, key.Slot) {
+	if w.WantsSlot(job, key.Slot) {
 		if why := whyDataBlocksMove(w, job, assignment); why != nil {
 			return why
 		}
@@ -55,7 +55,7 @@ func whyNotMoved(w *world.World, job *record.Job, key record.SlotKey, assignment
 		}
 	}
 
-	lastTry := w.MemoryOf(key).Stay
+	lastTry := w.SlotMemoryOf(key).BlockedMove
 	if lastTry.Why != "" && stayStillApplies(w, job, assignment, lastTry) {
 		return reason.New(reason.CannotMove, lastTry.Why)
 	}
@@ -64,11 +64,11 @@ func whyNotMoved(w *world.World, job *record.Job, key record.SlotKey, assignment
 
 // whyNotUpdated explains why an outdated task has not been replaced. It returns nil if this node knows no reason.
 func whyNotUpdated(w *world.World, job *record.Job, key record.SlotKey, assignment *record.Assignment) *reason.Reason {
-	if job.Spec.Update.Paused && w.Wants(job, key.Slot) {
+	if job.Spec.Update.Paused && w.WantsSlot(job, key.Slot) {
 		return reason.New(reason.UpdatePaused, job.Spec.Name)
 	}
 
-	if job.Wants(key.Slot) {
+	if job.WantsSlot(key.Slot) {
 		if why := w.WhyNoSecret(job); why != nil {
 			return reason.New(reason.NotReplaced, why)
 		}
@@ -77,7 +77,7 @@ func whyNotUpdated(w *world.World, job *record.Job, key record.SlotKey, assignme
 		}
 	}
 
-	lastTry := w.MemoryOf(key).Stay
+	lastTry := w.SlotMemoryOf(key).BlockedMove
 	if lastTry.Why != "" && stayStillApplies(w, job, assignment, lastTry) {
 		return reason.New(reason.CannotReplace, lastTry.Why)
 	}
@@ -102,7 +102,7 @@ func WhyDataSplit(w *world.World, job *record.Job, key record.SlotKey) *reason.R
 // whyReplacementWaits explains a temporary delay in moving or updating a task. It returns nil if there is none.
 func whyReplacementWaits(w *world.World, job *record.Job, key record.SlotKey) *reason.Reason {
 	// Another node may still be preparing, for example by pulling the image.
-	lastTry := w.MemoryOf(key).Stay
+	lastTry := w.SlotMemoryOf(key).BlockedMove
 	preparation := lastTry.Preparation
 	if preparation != "" && stayStillApplies(w, job, w.AssignmentOf(key), lastTry) {
 		return reason.New(reason.ReplacedSoon, preparation)
@@ -118,8 +118,8 @@ func whyReplacementWaits(w *world.World, job *record.Job, key record.SlotKey) *r
 
 // stayStillApplies reports whether the result of an earlier auction still explains why the task stays on its node. The
 // task must still need replacing, and neither the assignment nor the job may have changed since the auction.
-func stayStillApplies(w *world.World, job *record.Job, assignment *record.Assignment, stay world.Stay) bool {
-	if !shouldReplace(w, job, assignment) || !w.Wants(job, assignment.Key.Slot) {
+func stayStillApplies(w *world.World, job *record.Job, assignment *record.Assignment, stay world.BlockedMove) bool {
+	if !shouldReplace(w, job, assignment) || !w.WantsSlot(job, assignment.Key.Slot) {
 		return false
 	}
 	return assignment.Epoch() == stay.Epoch && job.Hash == stay.Hash
@@ -141,7 +141,7 @@ func whyDataBlocksMove(w *world.World, job *record.Job, assignment *record.Assig
 		return nil
 	}
 
-	if holders.Sidecar {
+	if holders.FollowsOtherTask {
 		return whySidecarStays(w, job, assignment)
 	}
 	return whyDataCannotDrain(w, job, assignment, holders)
@@ -151,7 +151,7 @@ func whyDataBlocksMove(w *world.World, job *record.Job, assignment *record.Assig
 // returns nil.
 func whyDataCannotDrain(w *world.World, job *record.Job, assignment *record.Assignment, holders *world.Holders) *reason.Reason {
 	// The data may belong to another task that shares this task's network.
-	dataSlot := cmp.Or(holders.DataOf, assignment.Key)
+	dataSlot := cmp.Or(holders.SidecarWithData, assignment.Key)
 	dataJob := jobOf(w, job, dataSlot)
 
 	why := policy.Moves(w).WhyNotMigratable(dataJob, dataSlot)
@@ -217,7 +217,7 @@ func whyStaysDespiteConstraints(w *world.World, job *record.Job, assignment *rec
 	if violation == nil {
 		return nil
 	}
-	if holders.Sidecar {
+	if holders.FollowsOtherTask {
 		return reason.New(reason.MisplacedSidecar, holders.Why, violation)
 	}
 	return reason.New(reason.MisplacedHolder, holders.Why, violation)

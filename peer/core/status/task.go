@@ -15,7 +15,7 @@ import (
 func Task(w *world.World, job *record.Job, key record.SlotKey) api.Task {
 	task := newPendingTask(w, job, key)
 	if key.Incarnation == job.Incarnation() {
-		version := job.ForSlot(key.Slot)
+		version := job.VersionForSlot(key.Slot)
 		fillCurrentRun(w, &task, job, key)
 		fillMigration(w, &task, job, key)
 		fillAnonymousVolumes(w, &task, version, key)
@@ -26,7 +26,7 @@ func Task(w *world.World, job *record.Job, key record.SlotKey) api.Task {
 
 	// During a canary update, an up-to-date task is either held at the stable version or is a canary.
 	if job.HasCanaries() && task.TemplateHash == job.HashFor(key.Slot) {
-		task.Held = job.HoldsAtStable(key.Slot)
+		task.Held = job.KeepsStableVersion(key.Slot)
 		task.Canary = !task.Held
 	}
 	return task
@@ -34,7 +34,7 @@ func Task(w *world.World, job *record.Job, key record.SlotKey) api.Task {
 
 // newPendingTask returns an API task in the pending state, filled in from the job version that the task should run.
 func newPendingTask(w *world.World, job *record.Job, key record.SlotKey) api.Task {
-	version := job.ForSlot(key.Slot)
+	version := job.VersionForSlot(key.Slot)
 	return api.Task{
 		ID:           key.String(),
 		Attempt:      key.String(),
@@ -85,7 +85,7 @@ func fillCurrentRun(w *world.World, task *api.Task, job *record.Job, key record.
 	}
 
 	setEpoch(task, assignment.RunEpoch())
-	task.Serving = toAPIOldInstance(w, key, w.Earlier(job, key))
+	task.Serving = toAPIOldInstance(w, key, w.RunningOldInstance(job, key))
 	task.State = TaskState(w, job, key)
 	if task.State == api.Pending {
 		// A task that ran before has been pending only since its last attempt stopped.
@@ -105,7 +105,7 @@ func fillCurrentRun(w *world.World, task *api.Task, job *record.Job, key record.
 
 // desiredState returns the state that the slot's task should reach, for [api.Task.Desired].
 func desiredState(w *world.World, job *record.Job, key record.SlotKey) string {
-	if !w.Wants(job, key.Slot) {
+	if !w.WantsSlot(job, key.Slot) {
 		return "stopped"
 	}
 	if job.Lifecycle().Batch {
@@ -143,7 +143,7 @@ func setLostReason(w *world.World, task *api.Task, job *record.Job, key record.S
 
 // mentionSkippedRun extends the reason of a live task if a scheduled run of its job was skipped.
 func mentionSkippedRun(task *api.Task, job *record.Job) {
-	skippedAt := job.Timer.Skipped
+	skippedAt := job.Timer.LastSkipped
 	if skippedAt.IsZero() || !task.State.Live() {
 		return
 	}
@@ -194,7 +194,7 @@ func fillFromAssignment(w *world.World, task *api.Task, job *record.Job, assignm
 // copyAssignmentFields copies the fields of the task's stored record into the API task.
 func copyAssignmentFields(w *world.World, task *api.Task, job *record.Job, assignment *record.Assignment) {
 	// An outdated task shows the spec that it was started with.
-	if !assignment.IsCurrent(job) {
+	if !assignment.IsUpToDate(job) {
 		old := specWithHash(w, job, assignment.Hash)
 		task.Driver = old.Driver
 		task.Image = old.Image
@@ -209,12 +209,12 @@ func copyAssignmentFields(w *world.World, task *api.Task, job *record.Job, assig
 	task.NodeName = w.NameOf(assignment.Owner())
 	task.ContainerID = assignment.ContainerID
 	task.PID = assignment.PID
-	task.Auction = assignment.Auction
+	task.Auction = assignment.AuctionID
 
 	task.Restarts = assignment.Restarts
 	task.Failures = assignment.Failures
 	task.ExitCode = assignment.ExitCode
-	task.Unproven = assignment.HoldsUpUpdate(job)
+	task.Unproven = assignment.BlocksUpdate(job)
 	task.Over = assignment.WillNotRestart(job)
 
 	task.CreatedAt = assignment.AcceptedAt
@@ -239,12 +239,12 @@ func mostRelevantReason(w *world.World, task *api.Task, job *record.Job, assignm
 	if why := whyUpdateWaits(job, assignment); why != nil {
 		return why
 	}
-	if assignment.Migration != "" {
-		return reason.New(reason.Migrating, assignment.Migration)
+	if assignment.MigrationProgress != "" {
+		return reason.New(reason.Migrating, assignment.MigrationProgress)
 	}
 
 	// Hide past problems of a healthy task, which would look like current faults.
-	if assignment.RunsWell(&job.Spec, w.Now) {
+	if assignment.IsStable(&job.Spec, w.Now) {
 		return assignment.CurrentReason()
 	}
 	if assignment.Reason != "" {
@@ -305,7 +305,7 @@ func stateAfterStop(w *world.World, job *record.Job, key record.SlotKey, assignm
 	if assignment.WillNotRestart(job) {
 		return api.Complete
 	}
-	if !w.Wants(job, key.Slot) {
+	if !w.WantsSlot(job, key.Slot) {
 		return api.Stopped
 	}
 	if assignment.Declined {
@@ -325,13 +325,13 @@ const activeOnly = false
 // then newest run first.
 func SlotsToShow(w *world.World, job *record.Job, showAll bool) []record.SlotKey {
 	var keys []record.SlotKey
-	for slot := range w.Wanted(job) {
+	for slot := range w.DesiredSlots(job) {
 		keys = append(keys, job.Slot(slot))
 	}
 
 	// Add the surplus tasks of the current run.
 	for key, assignment := range w.Index.Slots[job.Spec.Name] {
-		if key.Incarnation != job.Incarnation() || w.Wants(job, key.Slot) {
+		if key.Incarnation != job.Incarnation() || w.WantsSlot(job, key.Slot) {
 			continue
 		}
 		if showAll || mayBeRunning(w, assignment) {
@@ -377,7 +377,7 @@ func EarlierRuns(w *world.World, job *record.Job, taskIndex int) []record.SlotKe
 	for _, run := range history.Runs {
 		for _, task := range run.Tasks {
 			if taskIndex < 0 || task.Slot == taskIndex {
-				keys = append(keys, task.Ended.Key)
+				keys = append(keys, task.FinalState.Key)
 			}
 		}
 	}
@@ -387,7 +387,7 @@ func EarlierRuns(w *world.World, job *record.Job, taskIndex int) []record.SlotKe
 // whyUpdateWaits explains what a new task must still do before the update can continue: listen on a port, or keep running
 // for the monitoring period. It returns nil if the task is not holding up an update.
 func whyUpdateWaits(job *record.Job, assignment *record.Assignment) *reason.Reason {
-	if !assignment.HoldsUpUpdate(job) {
+	if !assignment.BlocksUpdate(job) {
 		return nil
 	}
 

@@ -47,7 +47,7 @@ func toAPIVolume(w *world.World, volume *record.Volume, jobs []string) api.Volum
 		Engine:    volume.Key.Engine,
 		CreatedAt: time.UnixMilli(int64(volume.Stamp.Major)).UTC(),
 		Used:      policy.Replicas(w).IsUsed(volume),
-		Shared:    volume.Shared,
+		Shared:    volume.OnNetworkStorage,
 		Adopted:   volume.Incarnation == 0,
 		Jobs:      jobs,
 		Copy:      volume.IsReplica(),
@@ -94,7 +94,7 @@ func describeVolumeProblem(w *world.World, volume *record.Volume, node *world.No
 // describePurpose returns a note for a listing if the volume has a special role, or nil for an ordinary volume. The jobs
 // are those that mount the volume.
 func describePurpose(w *world.World, volume *record.Volume, node *world.Node, jobs []string) *reason.Reason {
-	if volume.Awaited() {
+	if volume.AwaitsRestore() {
 		return reason.New(reason.NotAdoptedYet, volume.Key.Name) // known from a cluster backup, but not on any node yet
 	}
 	if volume.IsReplica() || !node.Up() {
@@ -104,7 +104,7 @@ func describePurpose(w *world.World, volume *record.Volume, node *world.Node, jo
 	if volume.Aside != nil && len(jobs) == 0 {
 		return volume.DescribeSetAside(volume.Aside.Filled) // holds data that was saved from being overwritten
 	}
-	if !volume.Shared && w.Index.IsScratch(volume.Key.Name, jobs) {
+	if !volume.OnNetworkStorage && w.Index.IsScratch(volume.Key.Name, jobs) {
 		return describeScratch(w, volume.Key, jobs)
 	}
 	return nil
@@ -158,7 +158,7 @@ func describeUnusedVolume(volume, primary *record.Volume, entry api.VolumeCopy) 
 // returns "" if the node is up or the volume is shared.
 func describeAbsence(volume *record.Volume, node *world.Node) string {
 	switch {
-	case volume.Shared || node.Up():
+	case volume.OnNetworkStorage || node.Up():
 		return ""
 	case !node.IsMember():
 		return "the volume's node has left the cluster"
@@ -215,14 +215,14 @@ func completeUnrecordedEntry(w *world.World, entry api.VolumeCopy, volume runtim
 		entry.Used = true
 		return entry
 	}
-	if w.AnonymousFor(&job.Spec, key) != nil {
+	if w.InheritableAnonymous(&job.Spec, key) != nil {
 		entry.Reason += ", left behind when the task moved to another node"
 		return entry
 	}
 
 	// The volume is still in use if the task has stayed on this node since the volume was created.
 	assignment := w.Index.Slot(key)
-	entry.Used = assignment != nil && assignment.Owner() == w.Self && assignment.Since == volume.Since
+	entry.Used = assignment != nil && assignment.Owner() == w.Self && assignment.OwnedSinceEpoch == volume.Since
 	if !entry.Used {
 		entry.Reason += ", which started on another node without this volume"
 	}
@@ -233,8 +233,8 @@ func completeUnrecordedEntry(w *world.World, entry api.VolumeCopy, volume runtim
 func completeRecordedEntry(entry api.VolumeCopy, key record.SlotKey, volume record.AnonymousVolume) api.VolumeCopy {
 	entry.Jobs = []string{key.Job}
 	entry.Reason = fmt.Sprintf("%s of %s", volume.Path, key)
-	entry.Used = !volume.Idle
-	if volume.Idle {
+	entry.Used = !volume.Unmounted
+	if volume.Unmounted {
 		entry.Reason += ", which no longer mounts it"
 	}
 	return entry
@@ -275,13 +275,13 @@ func adviseRemoval(w *world.World, volume *record.Volume, entry api.VolumeCopy, 
 	return adviseRemovingCopy(w, volume, entry, list)
 }
 
-// NameDirectories annotates the entries of a volume listing that are backed by a host directory. It sets the directory
+// AddHostDirectories annotates the entries of a volume listing that are backed by a host directory. It sets the directory
 // and the jobs that mount the same directory by path.
-func NameDirectories(w *world.World, entries []api.VolumeCopy) {
+func AddHostDirectories(w *world.World, entries []api.VolumeCopy) {
 	for i := range entries {
 		entry := &entries[i]
 		volume := w.Index.Volume(record.VolumeKey{Name: entry.Name, Engine: entry.Engine})
-		if !volume.IsOriginal() || volume.Awaited() {
+		if !volume.IsOriginal() || volume.AwaitsRestore() {
 			continue
 		}
 
@@ -328,7 +328,7 @@ func jobsUsingDirectory(w *world.World, node api.NodeID, dir string) reason.List
 // isPinnedTo reports whether any slot of the job is pinned to the node.
 func isPinnedTo(w *world.World, job *record.Job, node api.NodeID) bool {
 	for slot := range job.Spec.Replicas {
-		pin := w.Pin(job, job.Slot(slot))
+		pin := w.ActivePin(job, job.Slot(slot))
 		if pin != nil && pin.Node == node {
 			return true
 		}

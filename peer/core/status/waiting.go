@@ -14,7 +14,7 @@ import (
 // WhyWaits explains why a task has not been placed on a node. It returns nil if the task should not run or this node knows
 // no reason.
 func WhyWaits(w *world.World, job *record.Job, key record.SlotKey) *reason.Reason {
-	if !w.Wants(job, key.Slot) {
+	if !w.WantsSlot(job, key.Slot) {
 		return nil
 	}
 	if why := whyBlockedByAtMostOnce(w, job, key); why != nil {
@@ -76,7 +76,7 @@ func whyBlockedByAtMostOnce(w *world.World, job *record.Job, key record.SlotKey)
 		if assignment.State == record.Awarded { // the chosen node has not confirmed the task
 			return reason.New(reason.AwardUnanswered, w.NameOf(assignment.Owner()))
 		}
-	case world.Spent: // the task must not run again
+	case world.WillNotRun: // the task must not run again
 		// If the only attempt never finished, it was lost with its node.
 		if assignment.State == api.Running {
 			return reason.New(reason.RanOnce, w.NameOf(assignment.Owner()), key.Job)
@@ -124,13 +124,13 @@ func whyDataUnavailable(w *world.World, job *record.Job, key record.SlotKey) *re
 
 	// A task that is waiting for another task or for a former primary gets no recovery advice.
 	awaitsOldPrimary := holders.Why.Is(reason.OldPrimaryMayWrite) || holders.Why.Is(reason.OldPrimaryStops)
-	if holders.Sidecar || awaitsOldPrimary {
+	if holders.FollowsOtherTask || awaitsOldPrimary {
 		return holders.Why
 	}
 
 	// The advice must refer to the task that owns the data.
 	dataJob, dataKey := dataOwner(w, job, key, holders)
-	if why := policy.Recovery(w).WhyAwaits(dataJob, dataKey); why != nil {
+	if why := policy.Recovery(w).WhyWaitsForData(dataJob, dataKey); why != nil {
 		return why
 	}
 	return describeUnavailableDataNodes(w, dataJob, dataKey, holders)
@@ -240,7 +240,7 @@ func warnMayStillRun(w *world.World, job *record.Job, key record.SlotKey) *reaso
 		if primary == nil || !w.HasData(name) {
 			continue
 		}
-		if primary.Quorum.Fences() {
+		if primary.Quorum.StopsPartitionedPrimary() {
 			continue // a lease stops the tasks
 		}
 		if w.IsReachable(primary) {
@@ -304,7 +304,7 @@ func replacementNodeName(w *world.World, name string) string {
 // dataNodeName returns the name of a node that stores the task's data. It prefers the name in the records of the task's
 // bind mounts (the pin) and volumes, which keep it after the node is removed.
 func dataNodeName(w *world.World, job *record.Job, key record.SlotKey, id api.NodeID) string {
-	pin := w.Pin(job, key)
+	pin := w.ActivePin(job, key)
 	if pin != nil && pin.Node == id && pin.NodeName != "" {
 		return pin.NodeName
 	}

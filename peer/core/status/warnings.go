@@ -101,7 +101,7 @@ func whyNodeCannotConfirm(w *world.World, job *record.Job, assignment *record.As
 	if owner.Alive && owner.State != world.StateStarting {
 		return nil
 	}
-	if !w.Wants(job, assignment.Key.Slot) {
+	if !w.WantsSlot(job, assignment.Key.Slot) {
 		return nil
 	}
 	if TaskState(w, job, assignment.Key) == api.Lost {
@@ -118,7 +118,7 @@ func whyNodeCannotConfirm(w *world.World, job *record.Job, assignment *record.As
 
 // describeUnreachableOwner returns the message that a task's node is unreachable, including the cause if known.
 func describeUnreachableOwner(name string, node *world.Node) *reason.Reason {
-	return reason.New(reason.OwnerSilent, name, strings.TrimSuffix("unreachable, "+node.Reason, ", "))
+	return reason.New(reason.OwnerSilent, name, strings.TrimSuffix("unreachable, "+node.DownReason, ", "))
 }
 
 // whyEngineUnresponsive returns a warning if the task's driver, usually Docker, is not responding, or nil. The task keeps
@@ -138,7 +138,7 @@ func whyEngineUnresponsive(w *world.World, job *record.Job, assignment *record.A
 
 	// After [world.DriverGrace], tasks are started elsewhere. Tasks with data are not, because a second writer would be
 	// worse than an outage.
-	needsAnotherNode := !job.Lifecycle().Global && w.Wants(job, assignment.Key.Slot)
+	needsAnotherNode := !job.Lifecycle().Global && w.WantsSlot(job, assignment.Key.Slot)
 	if needsAnotherNode && w.BoundNodes(job, assignment.Key) != nil {
 		return reason.New(reason.EngineSilentWithData, engineName(driver), w.NameOf(owner.ID), silence)
 	}

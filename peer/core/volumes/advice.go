@@ -35,9 +35,9 @@ func OutdatedOn(w *world.World, key record.SlotKey, id api.NodeID) (names []stri
 	return names
 }
 
-// VolumesLeftBehind tells users which volumes and host directories a move will not transfer. It omits volumes on
+// DescribeVolumesLeftBehind tells users which volumes and host directories a move will not transfer. It omits volumes on
 // unreachable nodes, and returns "" if there is nothing to report.
-func VolumesLeftBehind(w *world.World, plan *Migration) string {
+func DescribeVolumesLeftBehind(w *world.World, plan *Migration) string {
 	job := w.Index.Jobs[plan.Slot.Job]
 	if job == nil || plan.To == "" {
 		return ""
@@ -52,7 +52,7 @@ func VolumesLeftBehind(w *world.World, plan *Migration) string {
 		}
 	}
 
-	pin := w.Pin(job, plan.Slot)
+	pin := w.ActivePin(job, plan.Slot)
 	if pin != nil && pin.Node != plan.To {
 		dirs := reason.List(pin.PinnedPaths(&job.Spec))
 		if len(dirs) > 0 {
@@ -79,7 +79,7 @@ func PickReplica(
 	best := bestReplica(nodes.intact, states)
 
 	// A node that cannot read the job could neither run the task nor send the volumes elsewhere.
-	if why := w.WhyCannotRead(w.Node(best), key); why != nil {
+	if why := w.WhyNodeTooOld(w.Node(best), key); why != nil {
 		return "", api.Errorf(api.NotMovable, "cannot use the newest copy of %s: %s", names, why)
 	}
 	if best != "" {
@@ -184,7 +184,7 @@ func (m *Manager) KeepPrimary(volumes []string, now time.Time) ([]gossip.Record,
 		if primary := m.primaryOf(name); primary != nil {
 			next := *primary
 			next.Outrank(primary)
-			next.Stamp = m.writer.Next(primary.Stamp)
+			next.Stamp = m.writer.NextStamp(primary.Stamp)
 			records = append(records, &next)
 		}
 	}
@@ -197,19 +197,19 @@ func LostAtPrimary(w *world.World, key record.SlotKey, primary api.NodeID, lost 
 		WithHint("%s; %s", policy.Recovery(w).AdviseReplica(key), reason.New(reason.HintStartEmpty, key, w.NameOf(primary)))
 }
 
-// MountsLeftOut returns a warning that file systems mounted inside a task's volumes stay on the node when the task moves. It returns "" if
+// NestedMountsWarning returns a warning that file systems mounted inside a task's volumes stay on the node when the task moves. It returns "" if
 // there are no mounts.
-func MountsLeftOut(w *world.World, mounts []string, node api.NodeID) string {
+func NestedMountsWarning(w *world.World, mounts []string, node api.NodeID) string {
 	if len(mounts) == 0 {
 		return ""
 	}
 	return reason.New(reason.MountsLeftOut, reason.List(mounts), w.NameOf(node)).String()
 }
 
-// MountsLeftOutOf returns a warning that file systems mounted inside a task's volumes will not move with the task. It
+// NestedMountsWarningFor returns a warning that file systems mounted inside a task's volumes will not move with the task. It
 // returns "" if there are none.
-func MountsLeftOutOf(w *world.World, key record.SlotKey) string {
-	group := w.GroupOf(key)
+func NestedMountsWarningFor(w *world.World, key record.SlotKey) string {
+	group := w.VolumeGroupOf(key)
 	mounts := nestedMountsOf(w, group)
 	if len(mounts) == 0 {
 		return ""
@@ -217,7 +217,7 @@ func MountsLeftOutOf(w *world.World, key record.SlotKey) string {
 
 	for _, name := range group.Volumes {
 		if primary := w.PrimaryOf(name); primary != nil {
-			return MountsLeftOut(w, mounts, w.NodeOfVolume(primary))
+			return NestedMountsWarning(w, mounts, w.NodeOfVolume(primary))
 		}
 	}
 	return ""
@@ -227,7 +227,7 @@ func MountsLeftOutOf(w *world.World, key record.SlotKey) string {
 func nestedMountsOf(w *world.World, group record.VolumeGroup) (all reason.List) {
 	for _, name := range group.Volumes {
 		if primary := w.PrimaryOf(name); primary != nil {
-			all = append(all, primary.Mounts...)
+			all = append(all, primary.NestedMounts...)
 		}
 	}
 	return all
@@ -255,17 +255,17 @@ func OwnReplicas(w *world.World) (groups [][]string) {
 // has no data, or if its group is split.
 func volumesGroupedWith(w *world.World, name string) []string {
 	slots := w.Index.SlotsMounting(name)
-	if len(slots) == 0 || !w.HasData(name) || w.Index.IsSplit(slots[0]) {
+	if len(slots) == 0 || !w.HasData(name) || w.Index.HasSplitVolumes(slots[0]) {
 		return []string{name}
 	}
-	return w.GroupOf(slots[0]).Volumes
+	return w.VolumeGroupOf(slots[0]).Volumes
 }
 
-// RefuseMove validates a user's request to move a task, and returns an error if the move is unsafe. The target is "" if
+// CheckMove validates a user's request to move a task, and returns an error if the move is unsafe. The target is "" if
 // the user named none.
-func RefuseMove(w *world.World, key record.SlotKey, target api.NodeID, withoutData bool) error {
+func CheckMove(w *world.World, key record.SlotKey, target api.NodeID, withoutData bool) error {
 	// Data must not move to a node that cannot read the group's jobs.
-	unreadable := w.WhyCannotRead(w.Node(target), w.GroupOf(key).Slots...)
+	unreadable := w.WhyNodeTooOld(w.Node(target), w.VolumeGroupOf(key).Slots...)
 	if unreadable != nil && !hasAllData(w, key, target) {
 		return api.Errorf(api.NotMovable, "%s", unreadable)
 	}
@@ -288,7 +288,7 @@ func RefuseMove(w *world.World, key record.SlotKey, target api.NodeID, withoutDa
 // checkBindMountConstraints rejects a move that would separate a running task's host directories from its volumes. That
 // happens if the task's constraints rule out the target. orch deploy adds such constraints for bind mounts.
 func checkBindMountConstraints(w *world.World, key record.SlotKey, target api.NodeID) error {
-	group := w.GroupOf(key)
+	group := w.VolumeGroupOf(key)
 	if len(group.Volumes) == 0 {
 		return nil
 	}
@@ -299,7 +299,7 @@ func checkBindMountConstraints(w *world.World, key record.SlotKey, target api.No
 		if job == nil || !runsOnOtherNode(w, task, target) {
 			continue
 		}
-		if w.Pin(job, slot) == nil {
+		if w.ActivePin(job, slot) == nil {
 			continue // no host directories
 		}
 

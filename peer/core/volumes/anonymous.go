@@ -27,7 +27,7 @@ func (m *Manager) RecordAnonymous(task *record.Assignment, container *runtime.Co
 		return
 	}
 
-	spec := job.SpecFor(task)
+	spec := job.SpecOfTask(task)
 	if !m.needsAnonymousUpdate(task, container, spec) {
 		return
 	}
@@ -43,7 +43,7 @@ func (m *Manager) RecordAnonymous(task *record.Assignment, container *runtime.Co
 // needsAnonymousUpdate reports whether the record of a task's anonymous volumes may have to be updated from the
 // container's mounts.
 func (m *Manager) needsAnonymousUpdate(task *record.Assignment, container *runtime.Container, spec *api.Job) bool {
-	hasRecord := m.index.Anonymous[task.Key.Pin()] != nil
+	hasRecord := m.index.Anonymous[task.Key.PinKey()] != nil
 	if len(container.Anonymous) == 0 && !hasRecord {
 		return false
 	}
@@ -59,7 +59,7 @@ func (m *Manager) needsAnonymousUpdate(task *record.Assignment, container *runti
 // isAnonymousRecordCurrent reports whether the record of a task's anonymous volumes can stay as it is, given what the
 // task's container mounts.
 func (m *Manager) isAnonymousRecordCurrent(task *record.Assignment, container *runtime.Container, spec *api.Job) bool {
-	set := m.index.Anonymous[task.Key.Pin()]
+	set := m.index.Anonymous[task.Key.PinKey()]
 	if !set.Exists() {
 		return len(m.mountedBy(container, spec)) == 0
 	}
@@ -76,8 +76,8 @@ func (m *Manager) isAnonymousRecordCurrent(task *record.Assignment, container *r
 	}
 
 	for _, mounted := range m.mountedBy(container, spec) {
-		recorded, _ := set.At(mounted.Path)
-		if recorded.Name != mounted.Name || recorded.Idle {
+		recorded, _ := set.VolumeAt(mounted.Path)
+		if recorded.Name != mounted.Name || recorded.Unmounted {
 			return false
 		}
 	}
@@ -87,7 +87,7 @@ func (m *Manager) isAnonymousRecordCurrent(task *record.Assignment, container *r
 // mountedBy lists the container's own anonymous volumes that the spec preserves. Volumes shared from other tasks are left out.
 func (m *Manager) mountedBy(container *runtime.Container, spec *api.Job) (all []record.AnonymousVolume) {
 	for _, mount := range container.Anonymous {
-		volume := record.AnonymousVolume{Path: mount.Path, Name: mount.Volume, Declared: mount.Declared}
+		volume := record.AnonymousVolume{Path: mount.Path, Name: mount.Volume, DeclaredByImage: mount.Declared}
 		volume.Named = m.OwnRecord(volume.Name).Exists()
 		if !mount.Shared && spec.Keeps(volume.Storage()) {
 			all = append(all, volume)
@@ -102,8 +102,8 @@ func (m *Manager) nextAnonymousRecord(
 	w *world.World, task *record.Assignment, container *runtime.Container, spec *api.Job,
 ) *record.AnonymousSet {
 	owner := w.AnonymousOwner(spec, task.Key)
-	old := m.index.Anonymous[owner.Pin()]
-	inherited := w.AnonymousFor(spec, task.Key)
+	old := m.index.Anonymous[owner.PinKey()]
+	inherited := w.InheritableAnonymous(spec, task.Key)
 	mounted := m.mountedBy(container, spec)
 
 	next := m.baseAnonymousRecord(task, spec, owner, inherited)
@@ -116,7 +116,7 @@ func (m *Manager) nextAnonymousRecord(
 
 	// Mark all volumes as idle, then overwrite those that the container still mounts.
 	for i := range next.Volumes {
-		next.Volumes[i].Idle = true
+		next.Volumes[i].Unmounted = true
 	}
 	next.Volumes = mergeByPath(next.Volumes, mounted)
 
@@ -132,22 +132,22 @@ func (m *Manager) nextAnonymousRecord(
 func (m *Manager) baseAnonymousRecord(
 	task *record.Assignment, spec *api.Job, owner record.SlotKey, inherited *record.AnonymousSet,
 ) *record.AnonymousSet {
-	old := m.index.Anonymous[owner.Pin()]
-	fresh := &record.AnonymousSet{Node: m.self, Engine: m.engine, Project: spec.Project(), Key: owner.Pin()}
+	old := m.index.Anonymous[owner.PinKey()]
+	fresh := &record.AnonymousSet{Node: m.self, Engine: m.engine, Project: spec.Project(), Key: owner.PinKey()}
 	if inherited == nil || inherited.Node != m.self {
-		fresh.Stamp = m.writer.First(takeoverStampMajor(old, task.Key.Incarnation))
+		fresh.Stamp = m.writer.FirstStamp(takeoverStampMajor(old, task.Key.Incarnation))
 		return fresh
 	}
 
 	// A recreated job keeps the volumes, but none of the other fields.
 	if inherited.Incarnation != owner.Incarnation {
 		fresh.Volumes = inherited.Volumes
-		fresh.Stamp = m.writer.Next(old.Stamp)
+		fresh.Stamp = m.writer.NextStamp(old.Stamp)
 		return fresh
 	}
 
 	next := *inherited
-	next.Stamp = m.writer.Next(old.Stamp)
+	next.Stamp = m.writer.NextStamp(old.Stamp)
 	return &next
 }
 
@@ -164,7 +164,7 @@ func (m *Manager) addPreStartVolumes(
 
 	var created []record.AnonymousVolume
 	for _, volume := range mounted {
-		recorded, _ := next.At(volume.Path)
+		recorded, _ := next.VolumeAt(volume.Path)
 		if recorded.Name != volume.Name {
 			created = append(created, volume)
 		}
@@ -188,7 +188,7 @@ func (m *Manager) belongsToOtherProject(w *world.World, key record.SlotKey, proj
 		return true
 	}
 
-	set := m.index.Anonymous[key.Pin()]
+	set := m.index.Anonymous[key.PinKey()]
 	return set.Exists() && set.Project != project
 }
 
@@ -205,7 +205,7 @@ func (m *Manager) mayHaveVolumesElsewhere(w *world.World, key record.SlotKey, re
 	}
 
 	// Versions of orch that cannot move anonymous volumes do not record them either.
-	runsOldRelease := !w.Node(task.Owner()).MovesAnonymous
+	runsOldRelease := !w.Node(task.Owner()).SupportsAnonymousVolumes
 	return task.AnonymousVolumes != "" || runsOldRelease
 }
 
@@ -246,14 +246,14 @@ func describeLeftBehind(w *world.World, old, next *record.AnonymousSet) *record.
 // wasReplaced reports whether a task got a different volume instead of keeping the given anonymous volume. The records
 // old and next list the task's volumes before and after it changed nodes.
 func wasReplaced(volume record.AnonymousVolume, old, next *record.AnonymousSet) bool {
-	if volume.Idle || volume.Name == "" {
+	if volume.Unmounted || volume.Name == "" {
 		return false // the volume was not in use
 	}
 	if old.Incarnation != next.Incarnation && !volume.Named {
 		return false // a recreated job inherits only volumes with a name
 	}
 
-	current, ok := next.At(volume.Path)
+	current, ok := next.VolumeAt(volume.Path)
 	if !ok {
 		return false
 	}
@@ -269,7 +269,7 @@ func (m *Manager) claimListedVolumes(set *record.AnonymousSet, now time.Time) {
 
 	self := api.Node{ID: m.self, Name: m.name}
 	for _, volume := range set.Volumes {
-		if !volume.Named || volume.Idle {
+		if !volume.Named || volume.Unmounted {
 			continue
 		}
 
@@ -355,7 +355,7 @@ func (m *Manager) ForgetAnonymous(w *world.World) {
 		return cmp.Or(cmp.Compare(a.Key.Job, b.Key.Job), cmp.Compare(a.Key.Slot, b.Key.Slot))
 	})
 	for _, set := range orphans {
-		removal := &record.AnonymousSet{Key: set.Key, Stamp: m.writer.Removal(set.Stamp), Removed: true}
+		removal := &record.AnonymousSet{Key: set.Key, Stamp: m.writer.RemovalStamp(set.Stamp), Removed: true}
 		m.host.Put(removal.Record, w.Now)
 	}
 }

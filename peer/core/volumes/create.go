@@ -33,10 +33,10 @@ type ToMake struct {
 	Discard     action.Discard // deletes a removed volume of that name first, unless its Incarnation is 0
 }
 
-// VolumesToMake lists the named volumes that may have to be created before a task starts. It returns an
+// VolumesToCreate lists the named volumes that may have to be created before a task starts. It returns an
 // [action.ElsewhereError] if a volume's data is on another node. The epoch is the number of the task's assignment, and
 // the list is empty if the task has been reassigned since.
-func (m *Manager) VolumesToMake(key record.SlotKey, epoch uint64, now time.Time) ([]ToMake, error) {
+func (m *Manager) VolumesToCreate(key record.SlotKey, epoch uint64, now time.Time) ([]ToMake, error) {
 	task := m.index.Slot(key)
 	if task == nil || task.Owner() != m.self || task.Epoch() != epoch {
 		return nil, nil
@@ -48,7 +48,7 @@ func (m *Manager) VolumesToMake(key record.SlotKey, epoch uint64, now time.Time)
 
 	// Use the version of the job that this task runs.
 	version := *job
-	version.Spec = *job.SpecFor(task)
+	version.Spec = *job.SpecOfTask(task)
 
 	// Leave out the anonymous volumes that get a different name.
 	if len(version.Spec.AnonymousVolumes()) > 0 {
@@ -111,7 +111,7 @@ func (m *Manager) bindingPrimary(name string, binding []string) *record.Volume {
 // specifies neither network nor local storage.
 func (m *Manager) mustExistOnNetwork(spec *api.Job, mount api.Volume) bool {
 	records := m.index.Volumes[mount.Source]
-	if len(records) == 0 || !records[0].Shared {
+	if len(records) == 0 || !records[0].OnNetworkStorage {
 		return false
 	}
 	return !mount.Anywhere() && !spec.StaysOnNode(mount.Source)
@@ -166,7 +166,7 @@ func (m *Manager) RecordVolumes(volumes []CreatedVolume) (records []*record.Volu
 		next := m.newVolumeRecord(created)
 		if old.Exists() {
 			next.TakeOverFrom(old)
-			next.Stamp = m.writer.Next(old.Stamp)
+			next.Stamp = m.writer.NextStamp(old.Stamp)
 		} else if created.isNew() {
 			next.MarkUnused()
 			next.ForReaders = created.Unbound && created.ReadOnlyUse
@@ -179,14 +179,14 @@ func (m *Manager) RecordVolumes(volumes []CreatedVolume) (records []*record.Volu
 // newVolumeRecord returns a fresh record for a volume on this node's engine.
 func (m *Manager) newVolumeRecord(created CreatedVolume) *record.Volume {
 	volume := &record.Volume{
-		Node:        m.self,
-		NodeName:    m.name,
-		Shared:      created.Shared,
-		Incarnation: created.Made,
-		Key:         record.VolumeKey{Name: created.Source, Engine: m.engine},
-		Driver:      cmp.Or(created.Driver, "local"),
-		Options:     created.Options,
-		Stamp:       m.writer.First(uint64(created.Incarnation)),
+		Node:             m.self,
+		NodeName:         m.name,
+		OnNetworkStorage: created.Shared,
+		Incarnation:      created.Made,
+		Key:              record.VolumeKey{Name: created.Source, Engine: m.engine},
+		Driver:           cmp.Or(created.Driver, "local"),
+		Options:          created.Options,
+		Stamp:            m.writer.FirstStamp(uint64(created.Incarnation)),
 	}
 
 	// Docker reports no options for a plugin's volume that was created from another machine. Use the requested ones.
@@ -218,8 +218,8 @@ func (m *Manager) shouldKeepRecord(old *record.Volume, created CreatedVolume) bo
 		return false
 	}
 
-	fullyRecorded := old.IsSettled() && old.Driver != ""
-	return fullyRecorded && old.Shared == created.Shared
+	fullyRecorded := old.IsDataRequired() && old.Driver != ""
+	return fullyRecorded && old.OnNetworkStorage == created.Shared
 }
 
 // WithdrawVolumes undoes the creation of a task's volumes if another node created one of them first. The local volumes
@@ -241,16 +241,16 @@ func (m *Manager) WithdrawVolumes(key record.SlotKey, volumes []CreatedVolume) (
 		if !local.Exists() || int64(local.Stamp.Major) != created.Incarnation {
 			continue // the record does not describe the volume that was just created
 		}
-		if m.index.OthersMount(key, local.Key) {
+		if m.index.IsMountedByOthers(key, local.Key) {
 			continue // another task may be using it
 		}
-		records = append(records, m.writer.Withdraw(local))
+		records = append(records, m.writer.RemoveUnrequested(local))
 	}
 	return records
 }
 
-// VolumesHere lists the named volumes that the given tasks of a job expect to find on this node.
-func (m *Manager) VolumesHere(jobName string, slots []int) (names []string) {
+// ExpectedVolumes lists the named volumes that the given tasks of a job expect to find on this node.
+func (m *Manager) ExpectedVolumes(jobName string, slots []int) (names []string) {
 	job := m.index.Jobs[jobName]
 	if job == nil || m.engine == "" {
 		return nil
@@ -353,7 +353,7 @@ func (f *volumeFlow) makeOnEngine(driver string, job *record.Job, requests []ToM
 // creator must be permitted to use the volumes; a nil job skips that check. It returns an [action.ElsewhereError] if another node is the
 // primary of one of the volumes.
 func (m *Manager) MakeVolumes(f *flow.Flow, driver string, job *record.Job, key record.SlotKey, epoch uint64) error {
-	return (&volumeFlow{f, m}).makeVolumes(driver, job, key, func() ([]ToMake, error) { return m.VolumesToMake(key, epoch, f.Now) })
+	return (&volumeFlow{f, m}).makeVolumes(driver, job, key, func() ([]ToMake, error) { return m.VolumesToCreate(key, epoch, f.Now) })
 }
 
 // makeVolume creates one volume on the engine. If a removed volume with the same name is still there, it is deleted first.
@@ -409,7 +409,7 @@ func (f *volumeFlow) createVolume(driver string, mount api.Volume, project strin
 	// An unused volume would be removed if its first task failed to start.
 	next := *created
 	next.MarkUsed()
-	next.Stamp = f.m.writer.Next(created.Stamp)
+	next.Stamp = f.m.writer.NextStamp(created.Stamp)
 	_, err := f.StoreVolumes(&next)
 	return err
 }
@@ -417,7 +417,7 @@ func (f *volumeFlow) createVolume(driver string, mount api.Volume, project strin
 // checkMountPermission returns an error if the job's creator is not allowed to use the volume. It checks the volume's
 // actual driver and options, not the requested ones. A nil job, or one without a recorded creator, may mount anything.
 func checkMountPermission(idx *index.Index, job *record.Job, created CreatedVolume, engine string) error {
-	if job == nil || job.Creator() == nil {
+	if job == nil || job.LimitingToken() == nil {
 		return nil
 	}
 
@@ -430,5 +430,5 @@ func checkMountPermission(idx *index.Index, job *record.Job, created CreatedVolu
 		Foreign:     !createdByOrch && !usedByCluster,
 		Definitions: []api.Volume{{Type: "volume", Driver: created.Driver, Options: created.Options}},
 	}
-	return volume.Permit(*job.Creator(), created.Source)
+	return volume.CheckHostAccess(*job.LimitingToken(), created.Source)
 }

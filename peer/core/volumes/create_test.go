@@ -75,7 +75,7 @@ func TestAVolumeIsMadeOnce(t *testing.T) {
 	if again := v.MakeVolumes(1); len(again) != 0 {
 		t.Errorf("then it makes %+v", again)
 	}
-	if got := v.Volumes.VolumesHere("db", []int{0}); !slices.Equal(got, []string{"data"}) {
+	if got := v.Volumes.ExpectedVolumes("db", []int{0}); !slices.Equal(got, []string{"data"}) {
 		t.Errorf("the engine must have %q, want data", got)
 	}
 	if _, refusal := v.Award(2, "data"), v.Award(3, "data"); refusal == nil ||
@@ -102,7 +102,7 @@ func TestTheOlderVolumeIsUsed(t *testing.T) {
 		v.Award(1)
 		made := v.MakeVolumes(1)
 		v.Take(onOtherEngine(tt.major))
-		if _, err := v.Volumes.VolumesToMake(v.Key, 1, v.Now); errors.As(err, new(action.ElsewhereError)) != tt.elsewhere {
+		if _, err := v.Volumes.VolumesToCreate(v.Key, 1, v.Now); errors.As(err, new(action.ElsewhereError)) != tt.elsewhere {
 			t.Errorf("%s: the attempt is stopped because of %v", name, err)
 		}
 		if got := withdraw(v, made); (len(got) == 1) != tt.elsewhere {
@@ -148,7 +148,7 @@ func TestVolumeOfAFailedStartIsDeletedOnlyByTheAgentThatMadeIt(t *testing.T) {
 		v.MakeVolumes(1)
 		v.ReportByStart(action.Report{Key: v.Key, Epoch: 1, State: api.Failed}, started.Add(time.Hour))
 		c.Table.Apply(started, table.Load(started, c.Table.Outbox()...).Changed, nil)
-		if got := c.Volumes.OwnRecord("data"); got == nil || !got.Removed || got.Unfinished != setAside {
+		if got := c.Volumes.OwnRecord("data"); got == nil || !got.Removed || got.RemovalUnrequested != setAside {
 			t.Errorf("a volume made %s after the agent started has the record %+v, want it removed, and its contents set aside: %t", after, got, setAside)
 		}
 	}
@@ -190,7 +190,7 @@ func TestCreateVolume(t *testing.T) {
 func TestCreateVolumeElsewhere(t *testing.T) {
 	v := nodetest.NewVolumeNode(t)
 	other := record.VolumeKey{Name: "data", Engine: "engineOfB"}
-	v.Take(gossip.Record{Key: other.Record(), Value: []byte(`{"node":"b","name":"b","driver":"local"}`), Stamp: gossip.Stamp{Major: 5, Minor: 1, Writer: "b"}, Time: v.Now.UnixMilli()})
+	v.Take(gossip.Record{Key: other.TableKey(), Value: []byte(`{"node":"b","name":"b","driver":"local"}`), Stamp: gossip.Stamp{Major: 5, Minor: 1, Writer: "b"}, Time: v.Now.UnixMilli()})
 	if err := createVolume(v); !errors.As(err, new(action.ElsewhereError)) {
 		t.Errorf("with a volume of that name on another node: %v", err)
 	}

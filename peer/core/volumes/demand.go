@@ -64,7 +64,7 @@ func (m *Manager) saveDemands(w *world.World, volumes []string) {
 // forgetUserRemovals clears the mark that a user removed copies of a volume, while a job still requests more copies
 // than exist. Otherwise those old removals would lower the number of copies as soon as the job is removed.
 func (m *Manager) forgetUserRemovals(w *world.World, name string) {
-	demand := w.PrimaryOf(name).Demand
+	demand := w.PrimaryOf(name).CopyDemand
 	if demand == nil || demand.Job == "" {
 		return
 	}
@@ -81,13 +81,13 @@ func (m *Manager) forgetUserRemovals(w *world.World, name string) {
 
 	slices.SortFunc(deleted, record.PrimaryFirst)
 	for _, volume := range deleted {
-		m.host.Put(m.writer.Withdraw(volume).Record, w.Now)
+		m.host.Put(m.writer.RemoveUnrequested(volume).Record, w.Now)
 	}
 }
 
 // isReplicaDeletedByUser reports whether the volume is a copy that a user removed and that its engine has deleted.
 func isReplicaDeletedByUser(volume *record.Volume) bool {
-	removedByUser := volume.Removed && !volume.Unfinished
+	removedByUser := volume.Removed && !volume.RemovalUnrequested
 	deletedFromEngine := volume.Incarnation == 0
 	return volume.Replica && removedByUser && deletedFromEngine
 }
@@ -103,7 +103,7 @@ func (m *Manager) recordDemands(group record.VolumeGroup, now time.Time) {
 		if len(group.Slots) > 0 {
 			demand.Group = group.Volumes[0]
 		}
-		volume.Demand = &demand
+		volume.CopyDemand = &demand
 	})
 }
 
@@ -146,7 +146,7 @@ func (f *volumeFlow) removeReplicas(state *replication, engines []string) error 
 		mayHaveUniqueData := state.hasNewerData[engine] || state.snapshotTimes[engine].IsZero()
 		if mayHaveUniqueData {
 			// Unlike Remove, Withdraw saves the data in a separate volume.
-			removals = append(removals, m.forgetReplicas(state, engine, m.writer.Withdraw)...)
+			removals = append(removals, m.forgetReplicas(state, engine, m.writer.RemoveUnrequested)...)
 		} else {
 			removals = append(removals, m.forgetReplicas(state, engine, m.writer.Remove)...)
 		}

@@ -44,13 +44,13 @@ func TestDemandOfAnEarlierRelease(t *testing.T) {
 		fmt.Sprintf(`{"job":"db","life":%d,"count":2}`, life):   0,
 	} {
 		v := *c.Volumes.OwnRecord("data")
-		v.Demand = nil
+		v.CopyDemand = nil
 		v.Stamp.Minor++
-		testkit.Must(t, json.Unmarshal([]byte(stored), &v.Demand))
+		testkit.Must(t, json.Unmarshal([]byte(stored), &v.CopyDemand))
 		r, err := v.Record(c.Now)
 		testkit.Must(t, err)
 		c.Take(r)
-		if got := policy.Replicas(c.World(c.Now)).Wanted("data"); got != want {
+		if got := policy.Replicas(c.World(c.Now)).WantedCopies("data"); got != want {
 			t.Errorf("%s: got %d replicas, want %d", stored, got, want)
 		}
 	}

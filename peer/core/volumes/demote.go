@@ -69,7 +69,7 @@ func (m *Manager) awaitsDemotion(name string) bool {
 	}
 
 	primary := m.primaryOf(name)
-	return primary != nil && primary.Key != local.Key && !primary.WasLeft()
+	return primary != nil && primary.Key != local.Key && !primary.TasksMovedAway()
 }
 
 // hasLocalWriter reports whether a container of this node may still write to a volume.
@@ -179,7 +179,7 @@ func (m *Manager) RecordSetAside(volume api.Volume, incarnation int64, origin re
 	var next record.Volume
 	if old := m.index.Volume(key); old.Exists() {
 		next = *old
-		next.Stamp = m.writer.Next(old.Stamp)
+		next.Stamp = m.writer.NextStamp(old.Stamp)
 	} else {
 		next = record.Volume{
 			Node:        m.self,
@@ -224,6 +224,6 @@ func (m *Manager) NoteFault(volume, text string, now time.Time) {
 
 	next := *local
 	next.Fault = fault
-	next.Stamp = m.writer.Next(local.Stamp)
+	next.Stamp = m.writer.NextStamp(local.Stamp)
 	m.host.Put(next.Record, now)
 }

@@ -38,7 +38,7 @@ type candidacy struct {
 // duePromotions starts failovers. It returns a Promote action for each group of volumes whose node is dead, if this
 // node has copies of them. Whether these copies are the newest is checked when the action runs.
 func (m *Manager) duePromotions(w *world.World) (actions []action.Action) {
-	if m.engine == "" || w.Node(m.self).IsEvacuating() || !w.IsCurrent() {
+	if m.engine == "" || w.Node(m.self).IsEvacuating() || !w.IsCaughtUp() {
 		return nil
 	}
 
@@ -80,7 +80,7 @@ func primaryIsGone(w *world.World, primary *record.Volume) bool {
 	}
 
 	leaseTime := time.Duration(primary.Quorum.LeaseTime)
-	for _, id := range w.NodesWith(primary) {
+	for _, id := range w.NodesWithVolume(primary) {
 		if w.Node(id).PresenceAt(w.Now, leaseTime) != world.Gone {
 			return false
 		}
@@ -207,7 +207,7 @@ func (f *volumeFlow) checkNewest(volumes []string, attempt *candidacy) error {
 		return nil
 	}
 
-	own := effect.ReplicaState{SnapshotTime: local.SnapshotTime, Room: m.CanRunTasks(volumes, f.Now)}
+	own := effect.ReplicaState{SnapshotTime: local.SnapshotTime, HasCapacity: m.CanRunTasks(volumes, f.Now)}
 	if local.SnapshotTime.IsZero() || local.Damaged {
 		return errors.New("the volume copies on this node are incomplete or damaged")
 	}
@@ -297,7 +297,7 @@ func (m *Manager) recordsForFailover(group record.VolumeGroup, snapshotTime time
 
 	// A volume without data follows the others, unless its primary is alive: a task may be starting with it there.
 	var withoutData []string
-	for _, name := range group.Unmade {
+	for _, name := range group.VolumesWithoutData {
 		primary := w.PrimaryOf(name)
 		if primary == nil || !w.IsReachable(primary) {
 			withoutData = append(withoutData, name)
@@ -311,7 +311,7 @@ func (m *Manager) recordsForFailover(group record.VolumeGroup, snapshotTime time
 		for _, next := range m.recordsForPromotion(w, oldPrimary, local, self, snapshotTime) {
 			if next.Key == local.Key {
 				next.Quorum = unconfirmedCopyOf(oldPrimary.Quorum)
-				next.Failover.Agreed = votes.agreed
+				next.Failover.VotesInFavor = votes.agreed
 				next.Failover.VoterCount = votes.voters
 			}
 			records = append(records, next)
@@ -392,7 +392,7 @@ func (f *volumeFlow) recordSnapshotTime(a action.RecordSnapshotTime) {
 		next := *local
 		next.SnapshotTime = onDisk.SnapshotTime.UTC()
 		next.Damaged = onDisk.Damaged
-		next.Stamp = m.writer.Next(local.Stamp)
+		next.Stamp = m.writer.NextStamp(local.Stamp)
 		records = append(records, &next)
 	}
 	_, _ = f.StoreVolumes(records...) // even if too few nodes store the records, the local table has them

@@ -16,7 +16,7 @@ import (
 // slotsToRunAfterFailover lists the slots of a volume group that are to run after a failover.
 func slotsToRunAfterFailover(w *world.World, group record.VolumeGroup) (wanted []record.SlotKey) {
 	for _, key := range policy.Replicas(w).FailoverSlots(group) {
-		if w.Index.Jobs[key.Job].Wants(key.Slot) {
+		if w.Index.Jobs[key.Job].WantsSlot(key.Slot) {
 			wanted = append(wanted, key)
 		}
 	}
@@ -29,7 +29,7 @@ func cannotReadAnyJob(w *world.World, node *world.Node, volume string) bool {
 	group := policy.Replicas(w).CopyGroupOf(volume)
 	slots := slotsToRunAfterFailover(w, group)
 	for _, key := range slots {
-		if w.WhyCannotRead(node, key) == nil {
+		if w.WhyNodeTooOld(node, key) == nil {
 			return false
 		}
 	}
@@ -137,25 +137,25 @@ func withoutSidecars(w *world.World, slots []record.SlotKey) []record.SlotKey {
 func (m *Manager) noteRefusal(volumes []string, explanation string, now time.Time) {
 	for _, name := range volumes {
 		local := m.OwnRecord(name)
-		if !local.IsReplica() || local.Refusal == explanation {
+		if !local.IsReplica() || local.FailoverRefusal == explanation {
 			continue
 		}
 
 		// Do not replace one explanation with another, because the numbers in them change constantly.
-		if local.Refusal != "" && explanation != "" {
+		if local.FailoverRefusal != "" && explanation != "" {
 			continue
 		}
 
 		next := *local
-		next.Refusal = explanation
-		next.Stamp = m.writer.Next(local.Stamp)
+		next.FailoverRefusal = explanation
+		next.Stamp = m.writer.NextStamp(local.Stamp)
 		m.host.Put(next.Record, now)
 	}
 }
 
-// Successors returns the live nodes that could take over a task and its volume if their node failed. It assumes that
+// FailoverTargets returns the live nodes that could take over a task and its volume if their node failed. It assumes that
 // the copies are intact, and that enough nodes would vote for the failover.
-func Successors(w *world.World, name string, key record.SlotKey) []api.NodeID {
+func FailoverTargets(w *world.World, name string, key record.SlotKey) []api.NodeID {
 	group := policy.Replicas(w).CopyGroupOf(name)
 	if !qualifiesForFailover(w, group) {
 		return nil
@@ -167,7 +167,7 @@ func Successors(w *world.World, name string, key record.SlotKey) []api.NodeID {
 	var nodes []api.NodeID
 	for _, volume := range w.Volumes(name) {
 		if w.Index.HasReplicas(group, volume.Key.Engine) {
-			nodes = append(nodes, w.NodesWith(volume)...)
+			nodes = append(nodes, w.NodesWithVolume(volume)...)
 		}
 	}
 

@@ -28,7 +28,7 @@ func (f *volumeFlow) inspectPrimary(group record.VolumeGroup) (*effect.InspectVo
 
 	f.m.updatePrimaries(group, f.Now, func(primary *record.Volume) {
 		primary.Lost = slices.Contains(found.Lost, primary.Key.Name)
-		primary.Mounts = found.Mounts[primary.Key.Name]
+		primary.NestedMounts = found.Mounts[primary.Key.Name]
 		if !primary.Lost {
 			primary.MarkPresent()
 			primary.Reinstate() // a former primary is current again if a user has removed its successor
@@ -46,7 +46,7 @@ func (m *Manager) whyLost(group record.VolumeGroup, found *effect.InspectVolumes
 		return reason.New(reason.PrimaryNoDisk, mountPoint, nodeName)
 	}
 	if len(found.Lost) > 0 {
-		return policy.Recovery(w).WhyVolumeLost(m.index.LeadingSlot(group), nodeName, found.Lost[0])
+		return policy.Recovery(w).WhyVolumeLost(m.index.RepresentativeSlot(group), nodeName, found.Lost[0])
 	}
 	return nil
 }
@@ -75,7 +75,7 @@ func (m *Manager) whyCannotSend(group record.VolumeGroup, found *effect.InspectV
 		return why
 	}
 	if newer := m.nodesWithNewerCopies(group, now); len(newer) > 0 {
-		return explainNewerCopy(m.host.World(now), m.index.LeadingSlot(group), newer[0])
+		return explainNewerCopy(m.host.World(now), m.index.RepresentativeSlot(group), newer[0])
 	}
 	return nil
 }
@@ -123,7 +123,7 @@ func (m *Manager) missingDiskOf(group record.VolumeGroup) string {
 // WarnedOfDamage reports whether an earlier try to move the task to the target has already told the user that no copy
 // is intact.
 func WarnedOfDamage(w *world.World, key record.SlotKey, target api.NodeID) bool {
-	for _, slot := range w.GroupOf(key).Slots {
+	for _, slot := range w.VolumeGroupOf(key).Slots {
 		task := w.AssignmentOf(slot)
 		job := w.Index.Jobs[slot.Job]
 		if task == nil || job == nil {
@@ -148,7 +148,7 @@ type fallbackReplica struct {
 // considered.
 func (f *volumeFlow) moveUsingCopy(move action.Migrate, state *migration, cause *reason.Reason, candidates []api.NodeID, lost []string) error {
 	w := f.m.host.World(f.Now)
-	key := f.m.index.LeadingSlot(move.VolumeGroup)
+	key := f.m.index.RepresentativeSlot(move.VolumeGroup)
 	replicas := w.ReplicasOf(key)
 	if replicas == nil {
 		return cause.Err()
@@ -223,7 +223,7 @@ func (m *Manager) recordsForFallback(
 
 // findFallback returns the best copy that contains all of the lost volumes. The copy may be damaged.
 func (f *volumeFlow) findFallback(move action.Migrate, replicas *world.Replicas, lost []string) (fallbackReplica, error) {
-	key := f.m.index.LeadingSlot(move.VolumeGroup)
+	key := f.m.index.RepresentativeSlot(move.VolumeGroup)
 	query := &effect.AskReplicas{Volumes: move.Volumes, At: replicas.Nodes}
 	if err := f.Do(query); err != nil {
 		return fallbackReplica{}, err

@@ -23,7 +23,7 @@ func (m *Manager) ToBeFilled(call bidding.Call) (names []string) {
 	for _, slot := range call.Slots {
 		for _, name := range call.Job.BindingVolumes(slot) {
 			local := m.OwnRecord(name)
-			if local.Exists() && slices.Contains(local.FillFor, call.Job.Name) {
+			if local.Exists() && slices.Contains(local.WaitingJobs, call.Job.Name) {
 				names = appendUnique(names, name)
 			}
 		}
@@ -35,21 +35,21 @@ func (m *Manager) ToBeFilled(call bidding.Call) (names []string) {
 // tasks, see [Manager.NoteFillProgress].
 func (m *Manager) noteFilled(task *record.Assignment, now time.Time) {
 	if job := m.index.Jobs[task.Key.Job]; job != nil && !job.Spec.Attended {
-		m.NoteFillProgress(task.Key, task.State == api.Complete, now)
+		m.NoteRestoreProgress(task.Key, task.State == api.Complete, now)
 	}
 }
 
-// NoteFillProgress tracks the restore of a task's volumes from a backup. It is called when the task runs or succeeds.
+// NoteRestoreProgress tracks the restore of a task's volumes from a backup. It is called when the task runs or succeeds.
 // For a task with an attached client, the caller must not wait for the result to be recorded, because orch run --rm
 // removes the job first.
-func (m *Manager) NoteFillProgress(key record.SlotKey, succeeded bool, now time.Time) {
+func (m *Manager) NoteRestoreProgress(key record.SlotKey, succeeded bool, now time.Time) {
 	job := m.index.Jobs[key.Job]
 	task := m.index.Slot(key)
 	if job == nil || task == nil || len(job.Spec.Volumes) == 0 {
 		return
 	}
 
-	spec := job.SpecFor(task)
+	spec := job.SpecOfTask(task)
 	for _, name := range spec.BindingVolumes(key.Slot) {
 		volume := m.OwnRecord(name)
 		if !volume.Exists() {
@@ -62,7 +62,7 @@ func (m *Manager) NoteFillProgress(key record.SlotKey, succeeded bool, now time.
 
 		next := *volume
 		next.Filling = progress
-		next.Stamp = m.writer.Next(volume.Stamp)
+		next.Stamp = m.writer.NextStamp(volume.Stamp)
 		m.host.Put(next.Record, now)
 	}
 }
@@ -73,7 +73,7 @@ func nextRestoreProgress(volume *record.Volume, job *record.Job, spec *api.Job, 
 	progress := volume.Filling
 
 	// A job that was waiting for the restore has started, so the volume may be empty from now on.
-	if slices.Contains(progress.FillFor, job.Spec.Name) {
+	if slices.Contains(progress.WaitingJobs, job.Spec.Name) {
 		return record.Filling{}, true
 	}
 	if job.Removed || !policy.IsRestoreJob(job, volume) {
@@ -81,9 +81,9 @@ func nextRestoreProgress(volume *record.Volume, job *record.Job, spec *api.Job, 
 	}
 
 	// A restore has begun.
-	if !succeeded && progress.Filler == "" {
-		progress.Filler = job.Spec.Name
-		progress.Program = commandHash(spec)
+	if !succeeded && progress.FillerJob == "" {
+		progress.FillerJob = job.Spec.Name
+		progress.FillerHash = commandHash(spec)
 		return progress, true
 	}
 
@@ -92,10 +92,10 @@ func nextRestoreProgress(volume *record.Volume, job *record.Job, spec *api.Job, 
 	}
 
 	// The restore, or a retry of the same command, has succeeded.
-	sameRestore := progress.Filler == job.Spec.Name || progress.Program == commandHash(spec)
+	sameRestore := progress.FillerJob == job.Spec.Name || progress.FillerHash == commandHash(spec)
 	if sameRestore {
-		progress.Filler = ""
-		progress.Program = ""
+		progress.FillerJob = ""
+		progress.FillerHash = ""
 		return progress, true
 	}
 	return progress, false
@@ -141,7 +141,7 @@ func (m *Manager) checkVolumesStayTogether(name string) error {
 
 // isEmptyReplacementElsewhere reports whether the primary, which may be nil, was created empty on another member's engine.
 func (m *Manager) isEmptyReplacementElsewhere(primary *record.Volume) bool {
-	if primary == nil || !primary.TakenEmpty || m.isLocal(primary) {
+	if primary == nil || !primary.AdoptedEmpty || m.isLocal(primary) {
 		return false
 	}
 	member := m.index.Members[primary.Node]

@@ -28,7 +28,7 @@ func TestNodeThatCannotReadAJobIsNoTarget(t *testing.T) {
 		for what, got := range map[string]bool{
 			"may take it":       w.MayTake(w.Node(n2), j, k),
 			"is advised":        policy.Recovery(w).NodeWithoutData(j, k, nil) == n2,
-			"may be named":      volumes.RefuseMove(w, k, n2, true) == nil,
+			"may be named":      volumes.CheckMove(w, k, n2, true) == nil,
 			"gets its group":    w.Node(n2).CanRun(both),
 			"has the best copy": picked == n2,
 		} {

@@ -337,7 +337,7 @@ func (m *Manager) leasedVolumesOf(key record.SlotKey) (primaries []*record.Volum
 		return nil
 	}
 
-	spec := job.SpecFor(task)
+	spec := job.SpecOfTask(task)
 	for _, name := range spec.BindingVolumes(key.Slot) {
 		if primary := m.primaryOf(name); m.hasQuorumHere(primary) {
 			primaries = append(primaries, primary)

@@ -55,7 +55,7 @@ func TestPromise(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			recs = append(recs, gossip.Record{Key: record.VolumeKey{Name: "data", Engine: "engineOf0"}.Record(),
+			recs = append(recs, gossip.Record{Key: record.VolumeKey{Name: "data", Engine: "engineOf0"}.TableKey(),
 				Value: value, Stamp: home, Time: now.UnixMilli()})
 			c.Table.Apply(now, table.Load(now, recs...).Changed, nil)
 			for i, q := range asks {

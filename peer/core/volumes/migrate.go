@@ -254,7 +254,7 @@ func (m *Manager) prepareTargetAuction(move action.Migrate, now time.Time) (bidd
 	combined, slot := m.index.CombinedJob(move.Slots)
 	w := m.host.World(now)
 	for _, key := range move.Slots {
-		pin := w.Pin(m.index.Jobs[key.Job], key)
+		pin := w.ActivePin(m.index.Jobs[key.Job], key)
 		if pin != nil && pin.Node == move.To {
 			combined.Spec.Constraints = nil // the slot's host directories are on the target, which overrides constraints
 		}

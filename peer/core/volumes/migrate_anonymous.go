@@ -25,7 +25,7 @@ const (
 // anonymousIn returns the subset of the slots whose anonymous volumes this node must send when they move.
 func (m *Manager) anonymousIn(w *world.World, slots []record.SlotKey) (out []record.SlotKey) {
 	for _, key := range slots {
-		if set := policy.Anonymous(w).Following(m.jobOf(key), key); set != nil && set.Node == m.self {
+		if set := policy.Anonymous(w).VolumesToSendAhead(m.jobOf(key), key); set != nil && set.Node == m.self {
 			out = append(out, key)
 		}
 	}
@@ -33,7 +33,9 @@ func (m *Manager) anonymousIn(w *world.World, slots []record.SlotKey) (out []rec
 }
 
 // jobOf returns the version of the job that the slot should run, or nil.
-func (m *Manager) jobOf(k record.SlotKey) *record.Job { return m.index.Jobs[k.Job].ForSlot(k.Slot) }
+func (m *Manager) jobOf(k record.SlotKey) *record.Job {
+	return m.index.Jobs[k.Job].VersionForSlot(k.Slot)
+}
 
 // anonymousMigrations lists the migrations needed for anonymous volumes on this node. It skips the slots in the given
 // migrations of named volumes, which carry anonymous volumes along.
@@ -48,13 +50,13 @@ func (m *Manager) anonymousMigrations(w *world.World, named []action.Migrate) (m
 		}
 
 		job := m.jobOf(key)
-		move, wanted := m.anonymousMigrationFor(w, job, key, w.AnonymousOf(job, key))
+		move, wanted := m.anonymousMigrationFor(w, job, key, w.MountedAnonymous(job, key))
 		if !wanted {
 			m.setTransferStatus(key, transferStatus{}, w.Now) // clear the errors of earlier attempts
 			continue
 		}
 
-		if policy.Anonymous(w).Following(job, key) == nil {
+		if policy.Anonymous(w).VolumesToSendAhead(job, key) == nil {
 			continue // the volumes do not follow the task
 		}
 		if policy.Moves(w).IsRunningAtMostOnce(job, key) {
@@ -95,13 +97,13 @@ func (m *Manager) needsOtherNode(w *world.World, job *record.Job, key record.Slo
 	task := w.AssignmentOf(key)
 	unserved := w.Condition(job, key) == world.Unserved
 	needsNewTask := unserved || awaitsUpdate(job, task)
-	if !w.Wants(job, key.Slot) || !needsNewTask {
+	if !w.WantsSlot(job, key.Slot) || !needsNewTask {
 		return false
 	}
 
 	// A start may fail for a local reason, such as a port in use by another program. But a volume that the image
 	// declares with VOLUME may be too large to move on suspicion.
-	if unserved && m.isSecondFailedStart(task) && !set.HasDeclared() {
+	if unserved && m.isSecondFailedStart(task) && !set.HasImageVolume() {
 		return true
 	}
 
@@ -114,7 +116,7 @@ func awaitsUpdate(job *record.Job, task *record.Assignment) bool {
 	if task == nil || !task.State.Live() {
 		return false
 	}
-	return !task.IsCurrent(job) && !job.Spec.Update.Paused
+	return !task.IsUpToDate(job) && !job.Spec.Update.Paused
 }
 
 // isSecondFailedStart reports whether the task, which may be nil, failed to start here as its slot's second failure.
@@ -158,7 +160,7 @@ func (m *Manager) isWithinParallelLimit(w *world.World, move action.Migrate, beg
 func (m *Manager) countMovingSiblings(w *world.World, move action.Migrate, key record.SlotKey, begun []action.Action) int {
 	job := m.index.Jobs[key.Job]
 	count := 0
-	for i := range w.Wanted(job) {
+	for i := range w.DesiredSlots(job) {
 		sibling := job.Slot(i)
 		if slices.Contains(move.Slots, sibling) {
 			continue
@@ -182,17 +184,17 @@ func (m *Manager) isSending(key record.SlotKey, begun []action.Action) bool {
 // waiting, another task of the same job, so that the job is not interrupted everywhere at once.
 func isStartingOrMoving(w *world.World, key, waiting record.SlotKey) bool {
 	task := w.AssignmentOf(key)
-	if task == nil || task.Over || !w.Node(task.Owner()).Up() {
+	if task == nil || task.NoRestart || !w.Node(task.Owner()).Up() {
 		return false
 	}
 
 	switch task.State {
 	case api.Stopped:
 		// A task that stopped recently may be about to start on its new node.
-		return w.Now.Sub(w.Changed(key)) < arrivalTimeout
+		return w.Now.Sub(w.SlotChangedAt(key)) < arrivalTimeout
 	case api.Running:
 		// If both slots migrate from different nodes, the lower slot goes first.
-		migratesFirst := task.Migration != "" && key.Slot < waiting.Slot
+		migratesFirst := task.MigrationProgress != "" && key.Slot < waiting.Slot
 		return task.Health == runtime.HealthStarting || migratesFirst
 	default:
 		return !task.State.Final() && !task.RestartPending()
@@ -236,7 +238,7 @@ func (m *Manager) noteTransferError(move action.Migrate, state *migration, err e
 	keepsFailing := isPermanent || state.failedTransfers >= maxFailedTransfers
 	for _, key := range move.Anonymous {
 		w := m.host.World(now)
-		set := w.AnonymousOf(m.jobOf(key), key)
+		set := w.MountedAnonymous(m.jobOf(key), key)
 		if set == nil {
 			continue
 		}
@@ -261,7 +263,7 @@ func (m *Manager) mayAbandon(w *world.World, move action.Migrate, key record.Slo
 	}
 
 	// A task that merely lacks capacity here waits, rather than abandon a volume that its image declares with VOLUME.
-	return !set.HasDeclared()
+	return !set.HasImageVolume()
 }
 
 // userChoseTarget reports whether the migration's target was named by a user.
@@ -275,7 +277,7 @@ type transferStatus struct {
 
 // setTransferStatus writes the status to the record of a slot's anonymous volumes, if this node stores them.
 func (m *Manager) setTransferStatus(key record.SlotKey, status transferStatus, now time.Time) {
-	old := m.index.Anonymous[key.Pin()]
+	old := m.index.Anonymous[key.PinKey()]
 	if !old.Exists() || old.Node != m.self {
 		return
 	}
@@ -286,6 +288,6 @@ func (m *Manager) setTransferStatus(key record.SlotKey, status transferStatus, n
 	next := *old
 	next.Error = status.message
 	next.GivenUp = status.abandoned
-	next.Stamp = m.writer.Next(old.Stamp)
+	next.Stamp = m.writer.NextStamp(old.Stamp)
 	m.host.Put(next.Record, now)
 }

@@ -32,7 +32,7 @@ func (f *volumeFlow) inspectAnonymous(move action.Migrate) (*anonymousTransfer, 
 
 	var names []string
 	for _, key := range move.Anonymous {
-		if set := w.AnonymousOf(f.m.jobOf(key), key); set != nil {
+		if set := w.MountedAnonymous(f.m.jobOf(key), key); set != nil {
 			transfer.sets[key] = set
 			names = append(names, namesToSend(set)...)
 		}
@@ -131,7 +131,7 @@ func (m *Manager) addToTransfer(
 	salt := fmt.Sprint(send.To, " ", set.Stamp.Major)
 	renamed.Name = runtime.TaskVolumeName(renamed, salt)
 	send.Unnamed[volume.Name] = renamed
-	return record.AnonymousVolume{Path: volume.Path, Name: renamed.Name, Declared: volume.Declared}
+	return record.AnonymousVolume{Path: volume.Path, Name: renamed.Name, DeclaredByImage: volume.DeclaredByImage}
 }
 
 // isNameFree reports whether no slot uses the volume, either as an anonymous volume on that engine or by name.
@@ -150,7 +150,7 @@ func (m *Manager) isUsedBySibling(key record.SlotKey, name string) bool {
 		}
 
 		for _, volume := range set.Volumes {
-			if volume.Name == name && !volume.Idle {
+			if volume.Name == name && !volume.Unmounted {
 				return true
 			}
 		}
@@ -242,7 +242,7 @@ func (tr *anonymousTransfer) primaryRecords(m *Manager, w *world.World, key reco
 // checkUnchanged verifies that the anonymous volumes sent for a task can still be handed over. It fails if the task now
 // has different volumes, or if a task outside the migration has started to use them.
 func checkUnchanged(w *world.World, move action.Migrate, job *record.Job, key record.SlotKey, sent *record.AnonymousSet) error {
-	current := w.AnonymousOf(job, key)
+	current := w.MountedAnonymous(job, key)
 	if current == nil || current.Node != sent.Node || !slices.Equal(current.Volumes, sent.Volumes) {
 		return errors.New("the task's anonymous volumes changed during the move")
 	}
@@ -259,7 +259,7 @@ func checkUnchanged(w *world.World, move action.Migrate, job *record.Job, key re
 func (m *Manager) anonymousHandoverRecord(
 	w *world.World, key record.SlotKey, volumes []record.AnonymousVolume, target api.NodeID,
 ) *record.AnonymousSet {
-	old := m.index.Anonymous[key.Pin()]
+	old := m.index.Anonymous[key.PinKey()]
 	next := &record.AnonymousSet{
 		Node:        target,
 		Engine:      w.Node(target).Engine(),
@@ -267,7 +267,7 @@ func (m *Manager) anonymousHandoverRecord(
 		Incarnation: key.Incarnation,
 		Volumes:     volumes,
 		Key:         old.Key,
-		Stamp:       m.writer.First(takeoverStampMajor(old, key.Incarnation)),
+		Stamp:       m.writer.FirstStamp(takeoverStampMajor(old, key.Incarnation)),
 	}
 	if task := w.AssignmentOf(key); task != nil {
 		next.Epoch = task.RunEpoch()

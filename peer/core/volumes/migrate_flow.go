@@ -57,7 +57,7 @@ func (m *Manager) handleMigrationFailure(move action.Migrate, state *migration, 
 // noteMigration publishes a migration's progress and failure in the group's records. Empty values clear them.
 func (m *Manager) noteMigration(group record.VolumeGroup, progress string, failure *reason.Reason, now time.Time) {
 	m.updateTasks(group.Slots, now, func(task *record.Assignment) {
-		task.Migration = reason.Cut(progress, maxStatusText)
+		task.MigrationProgress = reason.Cut(progress, maxStatusText)
 		task.SetMigrationError(failure, maxStatusText)
 	})
 
@@ -138,7 +138,7 @@ func (f *volumeFlow) migrate(move action.Migrate, state *migration) error {
 	// File systems mounted inside a volume are not sent, so only a user may decide to leave them behind.
 	isAutomatic := move.To == ""
 	if len(innerMounts) > 0 && isAutomatic {
-		return reason.New(reason.MountsStay, innerMounts, m.index.LeadingSlot(group), "NODE").Err()
+		return reason.New(reason.MountsStay, innerMounts, m.index.RepresentativeSlot(group), "NODE").Err()
 	}
 
 	anonymous, err := f.inspectAnonymous(move)
@@ -163,7 +163,7 @@ func (f *volumeFlow) migrateTo(move action.Migrate, state *migration, target api
 	err := f.sendNamed(send)
 	if send.Newer {
 		// The target's copy is newer than this primary. Use that copy instead of overwriting it, whatever err is.
-		cause := explainNewerCopy(m.host.World(f.Now), m.index.LeadingSlot(move.VolumeGroup), target)
+		cause := explainNewerCopy(m.host.World(f.Now), m.index.RepresentativeSlot(move.VolumeGroup), target)
 		return f.moveUsingCopy(move, state, cause, []api.NodeID{target}, nil)
 	}
 	if err != nil {
@@ -256,7 +256,7 @@ func (m *Manager) newSendRequest(group record.VolumeGroup, volumes []string, tar
 
 	for _, key := range group.Slots {
 		job := m.index.Jobs[key.Job]
-		if job != nil && job.Wants(key.Slot) {
+		if job != nil && job.WantsSlot(key.Slot) {
 			send.Jobs = appendUnique(send.Jobs, key.Job)
 		}
 	}

@@ -45,7 +45,7 @@ func (f *volumeFlow) dissolveQuorums(group record.VolumeGroup, state *migration)
 	// Save the quorums, so that the new primary can inherit them.
 	for _, name := range group.Volumes {
 		primary := f.m.primaryOf(name)
-		if primary != nil && primary.Quorum.Fences() {
+		if primary != nil && primary.Quorum.StopsPartitionedPrimary() {
 			state.quorums[name] = primary.Quorum
 		}
 	}
@@ -168,7 +168,7 @@ func (m *Manager) targetIsLeaving(target *world.Node) bool {
 func (m *Manager) namedHandoverRecords(
 	w *world.World, group record.VolumeGroup, target api.Node, recordsFor recordsFunc,
 ) ([]*record.Volume, error) {
-	all := m.recordsForUnmade(w, group.Unmade, target)
+	all := m.recordsForUnmade(w, group.VolumesWithoutData, target)
 	for _, name := range group.Volumes {
 		primary := w.PrimaryOf(name)
 		if !m.isLocal(primary) {
@@ -191,7 +191,7 @@ func (m *Manager) namedHandoverRecords(
 // stillOwnsAny reports whether the table still lists this node as the owner of any volume that the migration has sent.
 func (m *Manager) stillOwnsAny(move action.Migrate, anonymous *anonymousTransfer) bool {
 	for key := range anonymous.sets {
-		set := m.index.Anonymous[key.Pin()]
+		set := m.index.Anonymous[key.PinKey()]
 		if set.Exists() && set.Node == m.self {
 			return true
 		}
@@ -216,7 +216,7 @@ func (m *Manager) reportMoved(key record.SlotKey, targetName string, now time.Ti
 	isService := job != nil && !job.Lifecycle().Batch
 	m.host.UpdateSlot(key, task.Epoch(), now, func(next *record.Assignment) {
 		next.OldInstance = nil
-		if isService && !next.IsCurrent(job) {
+		if isService && !next.IsUpToDate(job) {
 			next.ReplacedHash = next.LastGood() // the next attempt is an update, which can be rolled back
 		}
 	})

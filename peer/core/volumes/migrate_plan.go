@@ -30,9 +30,9 @@ type Source struct {
 	Volumes []string
 }
 
-// MigrationOf plans a move of the slot to the given node. It sorts the slot's volumes into three kinds: already on the target, to be sent,
+// PlanMigration plans a move of the slot to the given node. It sorts the slot's volumes into three kinds: already on the target, to be sent,
 // and left behind.
-func MigrationOf(w *world.World, key record.SlotKey, to api.NodeID) *Migration {
+func PlanMigration(w *world.World, key record.SlotKey, to api.NodeID) *Migration {
 	plan := &Migration{Slot: key, To: to}
 	job := w.Index.Jobs[key.Job]
 	if job == nil || job.Incarnation() != key.Incarnation {
@@ -61,7 +61,7 @@ func MigrationOf(w *world.World, key record.SlotKey, to api.NodeID) *Migration {
 
 		group := policy.Moves(w).GroupAt(primary)
 		plan.add(w.NodeOfVolume(primary), sendableVolumes(w, group))
-		reassigned = append(reassigned, group.Unmade...)
+		reassigned = append(reassigned, group.VolumesWithoutData...)
 	}
 
 	// Volumes without data are not sent, but they follow their group and so do not stay behind.
@@ -142,7 +142,7 @@ func (s *Migration) LeaveBehind(names []string) {
 
 // LeavesData reports whether the slot has volumes or directories that the target lacks, and that no node sends.
 func (s *Migration) LeavesData(w *world.World) bool {
-	pin := w.Pin(w.Index.Jobs[s.Slot.Job], s.Slot)
+	pin := w.ActivePin(w.Index.Jobs[s.Slot.Job], s.Slot)
 	leavesDirectories := pin != nil && pin.Node != s.To
 	return len(s.LeftBehind) > 0 || leavesDirectories
 }
@@ -164,7 +164,7 @@ func (s *Migration) Check(w *world.World) error {
 		return nil
 	}
 	for _, source := range s.Sources {
-		if !w.Node(source.From).MovesByVolume {
+		if !w.Node(source.From).SupportsPerVolumeMoves {
 			return api.Errorf(api.NotMovable, "%s", reason.New(reason.UpgradeToMove, w.NameOf(source.From)))
 		}
 	}
@@ -176,7 +176,7 @@ func (s *Migration) isSimple(w *world.World, job *record.Job) bool {
 	if len(s.Sources) != 1 || len(s.OnTarget) > 0 {
 		return false
 	}
-	if slices.ContainsFunc(s.LeftBehind, w.HasData) || w.Pin(job, s.Slot) != nil {
+	if slices.ContainsFunc(s.LeftBehind, w.HasData) || w.ActivePin(job, s.Slot) != nil {
 		return false // some volumes or directories are not sent
 	}
 	return !job.Lifecycle().AtMostOnce && job.Spec.Replicas > 0
@@ -228,14 +228,14 @@ func (m *Manager) migrationRequest(w *world.World, plan *Migration, primary *rec
 
 	next.MigrationError = ""
 	next.AcceptDamaged = plan.Damaged
-	next.Stamp = m.writer.Next(primary.Stamp)
+	next.Stamp = m.writer.NextStamp(primary.Stamp)
 	return &next
 }
 
 // SplitByReachability splits the volumes that move with the slot by whether their primary is reachable. Volumes without
 // data are left out.
 func SplitByReachability(w *world.World, key record.SlotKey) (reachable, unreachable []string) {
-	names := w.GroupOf(key).Volumes
+	names := w.VolumeGroupOf(key).Volumes
 	if job := w.Index.Jobs[key.Job]; job != nil {
 		outsideGroup := Without(job.Spec.BindingVolumes(key.Slot), names)
 		names = append(names, outsideGroup...)
@@ -271,7 +271,7 @@ func ReplicaNodes(w *world.World, names []string) (nodes []api.NodeID) {
 // Unconfirmed lists the primaries in the slot's group that a user has chosen but no task has used since. Only their nodes know whether they
 // contain data, which a user may have copied there by hand.
 func Unconfirmed(w *world.World, key record.SlotKey) (out []*record.Volume) {
-	for _, name := range w.GroupOf(key).Unmade {
+	for _, name := range w.VolumeGroupOf(key).VolumesWithoutData {
 		if primary := w.PrimaryOf(name); primary != nil {
 			out = append(out, primary)
 		}

@@ -33,10 +33,10 @@ func TestMoveSendsWhatTheTargetLacks(t *testing.T) {
 		testkit.Must(t, err)
 		c.Take(r)
 		w := c.World(c.Now)
-		if got := volumes.MigrationOf(w, k, nodetest.ID("n2")).Sent(); !slices.Equal(got, want) {
+		if got := volumes.PlanMigration(w, k, nodetest.ID("n2")).Sent(); !slices.Equal(got, want) {
 			t.Errorf("bug %d: got %q sent, want %q", bug, got, want)
 		}
-		err = volumes.MigrationOf(w, k, nodetest.ID("n3")).Check(w)
+		err = volumes.PlanMigration(w, k, nodetest.ID("n3")).Check(w)
 		if want := "n2 runs an older version of orch"; !strings.Contains(fmt.Sprint(err), want) {
 			t.Errorf("got %v, want %q", err, want)
 		}

@@ -123,7 +123,7 @@ func hasLiveData(w *world.World, job *record.Job, key record.SlotKey, dataNodes 
 	}
 
 	// No live node has all of the data, but one may have the directories or some of the volumes.
-	pin := w.Pin(job, key)
+	pin := w.ActivePin(job, key)
 	if pin != nil && w.Node(pin.Node).Up() {
 		return true
 	}
@@ -135,7 +135,7 @@ func hasLiveData(w *world.World, job *record.Job, key record.SlotKey, dataNodes 
 // pinAfterMove returns a task's pin as it should be after a move to the target, or nil if it does not change. The pin
 // is the record of which node has the task's host directories.
 func (m *Manager) pinAfterMove(w *world.World, job *record.Job, key record.SlotKey, target api.Node) *record.Pin {
-	old := w.Pins(key.Pin())
+	old := w.PinRecord(key.PinKey())
 	if old == nil || old.Node == target.ID {
 		return nil
 	}
@@ -148,15 +148,15 @@ func (m *Manager) pinAfterMove(w *world.World, job *record.Job, key record.SlotK
 		NodeName:   target.Name,
 		LeftBehind: oldDataAfterMove(old, target.ID, w.Now),
 		Key:        old.Key,
-		Stamp:      m.writer.First(old.Stamp.Major + 1),
+		Stamp:      m.writer.FirstStamp(old.Stamp.Major + 1),
 	}
 	if target.ID != "" {
 		next.Sources = job.Spec.Data()
 	}
 
 	// After a cluster restore, only this pin ties the task to the chosen node until its first start.
-	if old.Awaited() && len(next.Sources) == 0 {
-		next.Anonymous = old.Anonymous
+	if old.AwaitsRestore() && len(next.Sources) == 0 {
+		next.AnonymousPaths = old.AnonymousPaths
 		next.Unused = true
 	}
 	return next
@@ -168,7 +168,7 @@ func pinIsRelevant(w *world.World, job *record.Job, key record.SlotKey, pin *rec
 	if pin.Node == "" {
 		return len(job.Spec.Data()) > 0
 	}
-	return w.FencingPin(job, key) != nil || w.Pin(job, key) != nil
+	return w.FencingPin(job, key) != nil || w.ActivePin(job, key) != nil
 }
 
 // oldDataAfterMove lists the host directories that a task will have left on other nodes once it moves to the target.
@@ -185,7 +185,7 @@ func oldDataAfterMove(pin *record.Pin, target api.NodeID, now time.Time) []recor
 	oldData := record.WithoutNode(pin.LeftBehind, target)
 	wasUsed := pin.Node != "" && !pin.Unused
 	if wasUsed && len(paths) > 0 {
-		oldData = append(oldData, record.LeftData{Node: pin.Node, Sources: paths, Until: now.UTC()})
+		oldData = append(oldData, record.LeftData{Node: pin.Node, Sources: paths, LeftAt: now.UTC()})
 	}
 
 	// Forget the oldest entries if there are too many.
@@ -236,11 +236,11 @@ func (m *Manager) moveVolumes(
 // volumesToMove lists the volumes that a user's move of the slot reassigns. It fails if the move would leave a writer behind.
 func volumesToMove(w *world.World, job *record.Job, key record.SlotKey, target api.Node, promoted Promoted) ([]string, error) {
 	own := job.Spec.BindingVolumes(key.Slot)
-	group := w.GroupOf(key)
+	group := w.VolumeGroupOf(key)
 
 	// A group's copies belong to one snapshot, so promoting them moves the whole group.
 	if len(promoted.SnapshotTimes) > 0 || promoted.Group {
-		others := Without(slices.Concat(group.Volumes, group.Unmade), own)
+		others := Without(slices.Concat(group.Volumes, group.VolumesWithoutData), own)
 		return Without(slices.Concat(own, others), promoted.Keep), nil
 	}
 
@@ -341,8 +341,8 @@ func primariesOnOtherEngines(w *world.World, volumes []string, engine string) (n
 // moveHere handles a move to the node on which the slot is already waiting for an unmounted disk. It returns a pin that lets the task start
 // with whatever data is there.
 func (m *Manager) moveHere(key record.SlotKey, task *record.Assignment, target api.Node, now time.Time) ([]gossip.Record, error) {
-	next := &record.Pin{Node: target.ID, NodeName: target.Name, Key: key.Pin()}
-	if old := m.index.Pins[key.Pin()]; old != nil {
+	next := &record.Pin{Node: target.ID, NodeName: target.Name, Key: key.PinKey()}
+	if old := m.index.Pins[key.PinKey()]; old != nil {
 		*next = *old
 	}
 	next.Stamp = gossip.Stamp{Major: next.Stamp.Major + 1, Mid: record.PinMid(key, task.Epoch()), Minor: 1, Writer: string(m.writer)}

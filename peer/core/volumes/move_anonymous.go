@@ -14,8 +14,8 @@ import (
 // OnlyAnonymous returns a task's anonymous volumes if they are its only data. It returns nil if anything else ties the
 // task to a node, or if the volumes' node is down.
 func OnlyAnonymous(w *world.World, key record.SlotKey) *record.AnonymousSet {
-	job := w.Job(key.Job).ForSlot(key.Slot)
-	set := w.AnonymousOf(job, key)
+	job := w.Job(key.Job).VersionForSlot(key.Slot)
+	set := w.MountedAnonymous(job, key)
 	if set == nil || !w.Node(set.Node).Up() {
 		return nil
 	}
@@ -41,7 +41,7 @@ func (m *Manager) MoveAnonymous(key record.SlotKey, target api.NodeID, withoutDa
 		return nil, err
 	}
 
-	next := *m.index.Anonymous[key.Pin()]
+	next := *m.index.Anonymous[key.PinKey()]
 	if target == set.Node {
 		next.MoveTo = ""
 		next.WithoutData = false
@@ -51,7 +51,7 @@ func (m *Manager) MoveAnonymous(key record.SlotKey, target api.NodeID, withoutDa
 	}
 	next.Error = ""
 	next.GivenUp = false
-	next.Stamp = m.writer.Next(next.Stamp)
+	next.Stamp = m.writer.NextStamp(next.Stamp)
 
 	encoded, err := next.Record(now)
 	return []gossip.Record{encoded}, err
@@ -91,8 +91,8 @@ func checkAnonymousMove(w *world.World, key record.SlotKey, set *record.Anonymou
 // DescribeAnonymousMove tells users whether the slot's anonymous volumes will follow when it moves to the target with its other data. It
 // returns "" if there is no target, or if the slot has no anonymous volumes on another node.
 func DescribeAnonymousMove(w *world.World, key record.SlotKey, target api.NodeID) string {
-	job := w.Job(key.Job).ForSlot(key.Slot)
-	set := w.AnonymousOf(job, key)
+	job := w.Job(key.Job).VersionForSlot(key.Slot)
+	set := w.MountedAnonymous(job, key)
 	if set == nil || target == "" || set.Node == target {
 		return ""
 	}

@@ -38,7 +38,7 @@ func (m *Manager) recordsForMove(
 	}
 
 	if oldPrimary != nil {
-		newPrimary.Demand = oldPrimary.Demand
+		newPrimary.CopyDemand = oldPrimary.CopyDemand
 		if hasData {
 			newPrimary.Options = oldPrimary.Options
 			newPrimary.Filling = oldPrimary.Filling
@@ -60,7 +60,7 @@ func (m *Manager) supersededRecords(w *world.World, name string, oldPrimary *rec
 		}
 
 		next := m.supersededRecord(volume, oldPrimary, target, w.Now)
-		justAbandoned := !volume.Shared && next.Priority != volume.Priority
+		justAbandoned := !volume.OnNetworkStorage && next.Priority != volume.Priority
 		if volume == oldPrimary || justAbandoned {
 			records = append(records, next)
 		}
@@ -71,20 +71,20 @@ func (m *Manager) supersededRecords(w *world.World, name string, oldPrimary *rec
 // supersededRecord returns the updated record of a volume that stays behind when its tasks move to the target. An empty
 // target abandons the volume's data.
 func (m *Manager) supersededRecord(volume, oldPrimary *record.Volume, target api.NodeID, now time.Time) *record.Volume {
-	if volume.Awaited() {
-		return m.writer.Deleted(volume) // the move ends a restored cluster's wait for the volume
+	if volume.AwaitsRestore() {
+		return m.writer.MarkDataDeleted(volume) // the move ends a restored cluster's wait for the volume
 	}
 
 	// Quorum is kept, in case the old primary receives this record before the new primary's.
 	next := *volume
-	next.Stamp = m.writer.Next(volume.Stamp)
+	next.Stamp = m.writer.NextStamp(volume.Stamp)
 	next.MigrateTo = ""
 	next.MigrationError = ""
 	next.AcceptDamaged = false
 	next.Failover = nil
 
 	if volume == oldPrimary {
-		next.Leave(now.UTC())
+		next.MarkTasksMovedAway(now.UTC())
 	}
 	if target == "" {
 		next.GiveUp()
@@ -108,11 +108,11 @@ func (m *Manager) recordsForPromotion(
 	w *world.World, oldPrimary, promoted *record.Volume, target api.Node, snapshotTime time.Time,
 ) []*record.Volume {
 	records := m.recordsForMove(w, promoted.Key.Name, oldPrimary, target, promoted.Incarnation)
-	if oldPrimary == nil || oldPrimary.Awaited() {
+	if oldPrimary == nil || oldPrimary.AwaitsRestore() {
 		return records // there is no primary to demote
 	}
 
-	oldNode := w.Node(w.NodesWith(oldPrimary)[0])
+	oldNode := w.Node(w.NodesWithVolume(oldPrimary)[0])
 	newPrimaryIn(records).Failover = &record.Failover{
 		Engine:       oldPrimary.Key.Engine,
 		Node:         oldNode.ID,
@@ -132,7 +132,7 @@ func (m *Manager) recordsForPromotion(
 
 	// The old primary may be cut off and still writing both records, so make these versions win over its writes.
 	for _, volume := range records {
-		volume.Stamp = record.Overruling(volume.Stamp)
+		volume.Stamp = record.OverridingStamp(volume.Stamp)
 	}
 	return records
 }
@@ -143,12 +143,12 @@ func (m *Manager) primaryRecord(key record.VolumeKey, node api.Node, priority in
 	var next record.Volume
 	if old := m.index.Volume(key); old.Exists() {
 		next = *old
-		next.Stamp = m.writer.Next(old.Stamp)
+		next.Stamp = m.writer.NextStamp(old.Stamp)
 	} else {
 		next = record.Volume{Node: node.ID, NodeName: node.Name, Key: key, Stamp: m.firstStamp(key, now)}
 	}
 
-	next.Inherit(m.index.Volumes[key.Name])
+	next.InheritProjectAndOrigin(m.index.Volumes[key.Name])
 	next.Promote(priority)
 	return &next
 }
@@ -156,5 +156,5 @@ func (m *Manager) primaryRecord(key record.VolumeKey, node api.Node, priority in
 // firstStamp returns the stamp for the first record of a new volume.
 func (m *Manager) firstStamp(key record.VolumeKey, now time.Time) gossip.Stamp {
 	incarnation := m.index.NextVolumeIncarnation(key, now)
-	return m.writer.First(uint64(incarnation))
+	return m.writer.FirstStamp(uint64(incarnation))
 }

@@ -39,7 +39,7 @@ func (m *Manager) setOwner(volume *record.Volume, created CreatedVolume) {
 		volume.Origin = created.Origin
 	}
 
-	volume.Inherit(slices.Concat(others, []*record.Volume{volume}))
+	volume.InheritProjectAndOrigin(slices.Concat(others, []*record.Volume{volume}))
 	volume.Project = cmp.Or(m.index.ProjectOfVolume(created.Source), created.Project)
 }
 
@@ -60,7 +60,7 @@ func (m *Manager) fillInMissingOrigins(w *world.World) {
 	for _, name := range names {
 		group := record.VolumeGroup{Volumes: []string{name}}
 		m.updatePrimaries(group, w.Now, func(primary *record.Volume) {
-			primary.Inherit(m.index.Volumes[name]) // another record of the volume may have the origin
+			primary.InheritProjectAndOrigin(m.index.Volumes[name]) // another record of the volume may have the origin
 			if primary.Origin == "" {
 				primary.Origin = api.OriginProject
 			}
@@ -76,7 +76,7 @@ func (m *Manager) isDeclaredByProject(w *world.World, volume *record.Volume) boo
 	if project == "" || volume != m.primaryOf(name) {
 		return false
 	}
-	return m.projectDeclares(project, name) && m.manages(w, volume) && w.IsCurrent()
+	return m.projectDeclares(project, name) && m.manages(w, volume) && w.IsCaughtUp()
 }
 
 // projectDeclares reports whether any job of the project declares the volume.

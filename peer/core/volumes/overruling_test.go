@@ -10,7 +10,7 @@ import (
 // A primary begins at most one incarnation of a replica in each round, and none on a node that has been away for replaceAfter.
 func TestFailoverOutranksAllIncarnationsOfACutOffPrimary(t *testing.T) {
 	rounds := uint64(replaceAfter / replicaCheckPause)
-	if got := record.Overruling(gossip.Stamp{}).Major; got <= 2*rounds { // twice, since it takes time to notice an absence
+	if got := record.OverridingStamp(gossip.Stamp{}).Major; got <= 2*rounds { // twice, since it takes time to notice an absence
 		t.Errorf("a failover skips %d incarnations, want more than %d", got, 2*rounds)
 	}
 }

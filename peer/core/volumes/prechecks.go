@@ -70,7 +70,7 @@ type LocalVolume struct {
 // acceptable. This recovers a primary whose disk was rolled back to a time when it was a copy.
 func (l LocalVolume) ShouldFillFromReplica() (whole, damaged bool) {
 	r := l.Record
-	if !r.IsOriginal() || r.WasLeft() {
+	if !r.IsOriginal() || r.TasksMovedAway() {
 		return false, false
 	}
 	return true, r.MayBeEmpty // a person has just chosen this node
@@ -111,7 +111,7 @@ func (l LocalVolume) MayAdopt(use ForeignUse, writer string) error {
 // DataRecords returns the key prefixes of the records that locate a task's data. The task must not write while a full disk prevents saving
 // any of these records, because after a restart the node would not know that it has the data.
 func DataRecords(task runtime.Labels, mounts []api.Volume) []string {
-	keys := []string{record.PinKey{Job: task.Job, Slot: task.Slot}.Record()}
+	keys := []string{record.PinKey{Job: task.Job, Slot: task.Slot}.TableKey()}
 	for _, volume := range mounts {
 		if volume.Named() {
 			keys = append(keys, record.VolumePrefix+volume.Source+"/")

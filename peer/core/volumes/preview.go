@@ -199,7 +199,7 @@ func (p slotPreview) nodeWithData(mount api.Volume) api.NodeID {
 	}
 
 	// The slot's pin records the location of host directories.
-	pin := p.w.Pins(p.slot.Pin())
+	pin := p.w.PinRecord(p.slot.PinKey())
 	if pin != nil && mount.OfNode() && slices.Contains(pin.Sources, mount.Source) {
 		return pin.Node
 	}
@@ -271,7 +271,7 @@ func (p slotPreview) looksRenamed(former, mount api.Volume) bool {
 // counts too, because the task would see an empty volume there.
 func (p slotPreview) isOutdatedOn(mount api.Volume, nodes []api.NodeID) bool {
 	// For host directories, the slot's pin lists the old data.
-	pin := p.w.Pins(p.slot.Pin())
+	pin := p.w.PinRecord(p.slot.PinKey())
 	if pin != nil && mount.OfNode() {
 		return slices.ContainsFunc(pin.LeftBehind, func(oldData record.LeftData) bool {
 			return slices.Contains(oldData.Sources, mount.Source) && OnEngineOf(p.w, oldData.Node, nodes...)
@@ -303,7 +303,7 @@ func (p slotPreview) adviseKeeping(former, replacement api.Volume) *reason.Reaso
 
 // adviseVolume advises a user to mount the volume with its current number of copies, so that no copy is deleted.
 func (p slotPreview) adviseVolume(volume api.Volume) *reason.Reason {
-	return reason.New(reason.PlanKeepVolume, volume.Source, policy.Replicas(p.w).Wanted(volume.Source))
+	return reason.New(reason.PlanKeepVolume, volume.Source, policy.Replicas(p.w).WantedCopies(volume.Source))
 }
 
 // formerMountEntries returns a preview entry for each volume or directory that the slot uses now and the next version would leave behind.
@@ -338,9 +338,9 @@ func (p slotPreview) stillMounts(former api.Volume) bool {
 	return false
 }
 
-// DataLeftOut tells users which data the slot leaves behind if it moves to the target and only the listed volumes are sent. The target may
+// DescribeDataLeftOut tells users which data the slot leaves behind if it moves to the target and only the listed volumes are sent. The target may
 // be "". It returns "" if nothing is left behind.
-func DataLeftOut(w *world.World, key record.SlotKey, target api.NodeID, sent []string) string {
+func DescribeDataLeftOut(w *world.World, key record.SlotKey, target api.NodeID, sent []string) string {
 	preview := slotPreview{w: w, slot: key}
 
 	var messages []string

@@ -10,7 +10,7 @@ import (
 // anonymousEntries returns a preview entry for each of the slot's anonymous volumes, stating whether the job's next version keeps the
 // volume or leaves it behind.
 func (p slotPreview) anonymousEntries() (entries []api.PlanData) {
-	set := p.w.AnonymousOf(p.old, p.slot)
+	set := p.w.MountedAnonymous(p.old, p.slot)
 	scaledAway := p.slot.Slot >= p.next.Spec.Replicas
 	if set == nil || scaledAway {
 		return nil

@@ -78,7 +78,7 @@ func replicaPlanEntry(w *world.World, name string, group []string) api.PlanData 
 	}
 
 	// Copies are deleted only if a user has lowered their number.
-	surplus := len(nodes) - policy.Replicas(w).Wanted(group...)
+	surplus := len(nodes) - policy.Replicas(w).WantedCopies(group...)
 	if surplus > 0 && isCopyCountLowered(w, group...) {
 		detail := reason.New(reason.PlanCopiesDeleted, name, surplus, strings.Join(nodes, ", "))
 		return api.PlanData{Effect: api.CopiesEnded, Source: name, Detail: detail.String()}

@@ -57,7 +57,7 @@ func (m *Manager) advanceQuorum(w *world.World, primary *record.Volume, voters [
 
 	next := *primary
 	next.Quorum = quorum
-	next.Stamp = m.writer.Next(primary.Stamp)
+	next.Stamp = m.writer.NextStamp(primary.Stamp)
 
 	// The first step after a failover confirms the promotion. This record must then win over that of any other node
 	// that was promoted at the same time.
@@ -109,14 +109,14 @@ func (m *Manager) dropFormerQuorums(w *world.World) {
 
 		next := *m.OwnRecord(name)
 		next.Quorum = nil
-		next.Stamp = m.writer.Next(next.Stamp)
+		next.Stamp = m.writer.NextStamp(next.Stamp)
 		m.host.Put(next.Record, w.Now)
 	}
 }
 
 // managesFormerPrimary reports whether the volume is a former primary that this node is responsible for.
 func (m *Manager) managesFormerPrimary(w *world.World, volume *record.Volume) bool {
-	if volume.Removed || !volume.WasLeft() {
+	if volume.Removed || !volume.TasksMovedAway() {
 		return false
 	}
 	return m.manages(w, volume) && volume != m.primaryOf(volume.Key.Name)
@@ -124,7 +124,7 @@ func (m *Manager) managesFormerPrimary(w *world.World, volume *record.Volume) bo
 
 // mayFailOver reports whether a volume's copy may be promoted automatically.
 func (m *Manager) mayFailOver(w *world.World, primary *record.Volume) bool {
-	if len(primary.Mounts) > 0 {
+	if len(primary.NestedMounts) > 0 {
 		return false // copies lack the file systems that are mounted inside the volume
 	}
 
@@ -176,7 +176,7 @@ func failoverNeedsUpgrade(w *world.World, group record.VolumeGroup) bool {
 	nodes := ReplicaNodes(w, group.Volumes)
 	for _, id := range nodes {
 		node := w.Node(id)
-		upToDate := node.MovesByVolume // the older versions lack this feature too
+		upToDate := node.SupportsPerVolumeMoves // the older versions lack this feature too
 		versionUnknown := node.Version == ""
 		if upToDate || versionUnknown {
 			return false
@@ -241,7 +241,7 @@ func (m *Manager) finishVoterChange(w *world.World, primary *record.Volume) *rec
 	}
 
 	// A container without a lease would keep writing after a failover.
-	if joint.OpensFailover() && !m.allWritersFenced(primary.Key.Name) {
+	if joint.IsEnablingFailover() && !m.allWritersFenced(primary.Key.Name) {
 		return joint
 	}
 
@@ -282,7 +282,7 @@ func (m *Manager) chooseVoters(w *world.World, current *record.Quorum) []api.Nod
 
 // canBeVoter reports whether the node is a coordinating member whose version of orch can grant leases.
 func canBeVoter(node *world.Node) bool {
-	return node.Member && node.Coordinates() && node.CanRead(api.FormatThree)
+	return node.Member && node.MayCoordinate() && node.CanRead(api.FormatThree)
 }
 
 // nodesByAge lists the nodes in the order in which they joined.
@@ -314,7 +314,7 @@ func (m *Manager) leaseTimeOf(primary *record.Volume) api.Duration {
 // longestFailoverAfter returns the longest FailoverAfter among the jobs that mount the volume and request copies, or 0.
 func (m *Manager) longestFailoverAfter(primary *record.Volume) api.Duration {
 	// Read-only jobs count only if all copies exist for their sake.
-	demand := primary.Demand
+	demand := primary.CopyDemand
 	ignoreReaders := demand != nil && demand.Count > demand.ForReaders
 
 	var longest api.Duration
@@ -362,7 +362,7 @@ func (f *volumeFlow) awaitNoQuorum(group record.VolumeGroup) error {
 func (f *volumeFlow) awaitQuorum(group record.VolumeGroup) error {
 	isForming := func(name string) bool {
 		primary := f.m.primaryOf(name)
-		return primary != nil && primary.Quorum != nil && primary.Quorum.OpensFailover()
+		return primary != nil && primary.Quorum != nil && primary.Quorum.IsEnablingFailover()
 	}
 
 	deadline := f.Now.Add(quorumWait)

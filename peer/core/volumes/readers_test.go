@@ -55,7 +55,7 @@ func TestReaderGivesUpOnlyItsOwnReplicas(t *testing.T) {
 		reader.Copies = 2
 		nodetest.Create(t, c.Core, c.Replica, reader.Spec(), c.Now)
 		c.Pass(time.Minute)
-		if got := policy.Replicas(c.World(c.Now)).Wanted("data"); got != 2 {
+		if got := policy.Replicas(c.World(c.Now)).WantedCopies("data"); got != 2 {
 			t.Errorf("with the bug %d: got %d replicas, want the 2 that the reader asks for", bug, got)
 		}
 
@@ -63,7 +63,7 @@ func TestReaderGivesUpOnlyItsOwnReplicas(t *testing.T) {
 		r, err = nodetest.NextRecord(c.Core, change.Replace(reader.Spec(), api.WriteOptions{}), c.Now)
 		testkit.Must(t, err)
 		c.Take(*r)
-		if got := policy.Replicas(c.World(c.Now)).Wanted("data"); got != want {
+		if got := policy.Replicas(c.World(c.Now)).WantedCopies("data"); got != want {
 			t.Errorf("with the bug %d: got %d replicas, want %d", bug, got, want)
 		}
 	}

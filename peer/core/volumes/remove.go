@@ -51,7 +51,7 @@ func (m *Manager) dueDiscards(now time.Time) (actions []action.Action) {
 
 	slices.SortFunc(restoredTooLate, record.PrimaryFirst)
 	for _, volume := range restoredTooLate {
-		m.host.Put(m.writer.Deleted(volume).Record, now)
+		m.host.Put(m.writer.MarkDataDeleted(volume).Record, now)
 	}
 
 	slices.SortFunc(actions, func(a, b action.Action) int { return cmp.Compare(a.String(), b.String()) })
@@ -117,7 +117,7 @@ func (m *Manager) RestoreRemoved(w *world.World) {
 
 // undoRemoval restores the record of a removed volume that a job still uses.
 func (m *Manager) undoRemoval(volume *record.Volume, now time.Time) {
-	next := m.writer.Restore(volume)
+	next := m.writer.UndoRemoval(volume)
 
 	// The older of two volumes is the primary. Make this the newer one, so that tasks keep using the other.
 	existsElsewhere := len(m.index.Volumes[volume.Key.Name]) > 0
@@ -133,7 +133,7 @@ func (m *Manager) undoRemoval(volume *record.Volume, now time.Time) {
 
 // anyTaskMounts reports whether any task may have the volume mounted.
 func (m *Manager) anyTaskMounts(volume *record.Volume) bool {
-	return m.index.OthersMount(record.SlotKey{}, volume.Key) // the zero key excludes no slot
+	return m.index.IsMountedByOthers(record.SlotKey{}, volume.Key) // the zero key excludes no slot
 }
 
 // Undeleted lists the removed volumes that may still exist on the engine, including volumes whose deletion has just failed.
@@ -155,7 +155,7 @@ func (m *Manager) NoteDiscarded(discard action.Discard, now time.Time) {
 
 	volume := m.index.Volume(discard.Volume)
 	if volume != nil && volume.Removed && volume.Incarnation == discard.Incarnation {
-		m.host.Put(m.writer.Deleted(volume).Record, now)
+		m.host.Put(m.writer.MarkDataDeleted(volume).Record, now)
 	}
 }
 
@@ -164,7 +164,7 @@ func (m *Manager) NoteDiscarded(discard action.Discard, now time.Time) {
 func (m *Manager) WithdrawVolume(name string, now time.Time) ([]gossip.Record, error) {
 	var out []*record.Volume
 	for _, volume := range m.index.Volumes[name] {
-		out = append(out, m.writer.Withdraw(volume))
+		out = append(out, m.writer.RemoveUnrequested(volume))
 	}
 	return record.EncodeVolumes(out, now)
 }
@@ -175,13 +175,13 @@ func (m *Manager) WithdrawReplica(key record.VolumeKey, now time.Time) ([]gossip
 	if !volume.IsReplica() {
 		return nil, world.VolumeNotFound(key.Name)
 	}
-	return record.EncodeVolumes([]*record.Volume{m.writer.Withdraw(volume)}, now)
+	return record.EncodeVolumes([]*record.Volume{m.writer.RemoveUnrequested(volume)}, now)
 }
 
 // RemoveVolume returns the records that remove a named volume from one node, or from all nodes if node is "". It refuses
 // to remove data that a job uses.
 func (m *Manager) RemoveVolume(name string, node api.NodeID, now time.Time) ([]gossip.Record, error) {
-	if len(m.index.Unreadable) > 0 {
+	if len(m.index.UnreadableJobs) > 0 {
 		return nil, api.Errorf(api.NewerRelease, "node %s cannot read some jobs, so volume %s may still be in use", m.name, name).
 			WithHint("upgrade this node, or connect to a node with the latest version of orch")
 	}
@@ -192,7 +192,7 @@ func (m *Manager) RemoveVolume(name string, node api.NodeID, now time.Time) ([]g
 
 	var removals []*record.Volume
 	for _, volume := range m.index.Volumes[name] {
-		if singleNode && !slices.Contains(w.NodesWith(volume), node) {
+		if singleNode && !slices.Contains(w.NodesWithVolume(volume), node) {
 			continue
 		}
 
@@ -206,7 +206,7 @@ func (m *Manager) RemoveVolume(name string, node api.NodeID, now time.Time) ([]g
 
 		// A former primary may have writes that were never replicated. Unfinished makes its node save them.
 		if singleNode && volume.IsOriginal() && policy.Replicas(w).HasLateWrites(volume, nil) {
-			removal.Unfinished = true
+			removal.RemovalUnrequested = true
 		}
 		removals = append(removals, removal)
 	}

@@ -15,9 +15,9 @@ import (
 // A volume that is lost with all its copies is restored from an external backup. A node claims it in the same way as an awaited
 // volume: either with the data that a user has put there, or empty, to be filled later.
 
-// Replaces reports whether creating the named volume on this node would replace a lost volume. The caller sets missing if the local engine
+// WouldReplaceLost reports whether creating the named volume on this node would replace a lost volume. The caller sets missing if the local engine
 // has no volume with that name.
-func (m *Manager) Replaces(name string, missing bool, now time.Time) bool {
+func (m *Manager) WouldReplaceLost(name string, missing bool, now time.Time) bool {
 	w := m.host.World(now)
 	if primary := w.PrimaryOf(name); m.isLocal(primary) {
 		lostHere := missing && !primary.MayBeEmpty
@@ -36,9 +36,9 @@ func (m *Manager) Replaces(name string, missing bool, now time.Time) bool {
 	return policy.Recovery(w).IsGone(name)
 }
 
-// RefuseRecreateIfReplicated keeps a user from replacing a lost volume with an empty one by accident. It returns an
+// CheckRecreate keeps a user from replacing a lost volume with an empty one by accident. It returns an
 // error if this node has lost the volume, and other nodes still have copies.
-func (m *Manager) RefuseRecreateIfReplicated(name string, now time.Time) error {
+func (m *Manager) CheckRecreate(name string, now time.Time) error {
 	w := m.host.World(now)
 	primary := w.PrimaryOf(name)
 	if !m.isLocal(primary) || primary.MayBeEmpty {
@@ -68,7 +68,7 @@ func (m *Manager) Replace(name string, replacement runtime.Volume, contents Cont
 	if primary == nil || claimedElsewhere {
 		return nil, api.Errorf(api.VolumeDiffers, "volume %s was just claimed or removed by another node", name)
 	}
-	if err := m.MayAdoptAsReplacement(name, contents); err != nil {
+	if err := m.CheckReplacement(name, contents); err != nil {
 		return nil, err
 	}
 
@@ -77,11 +77,11 @@ func (m *Manager) Replace(name string, replacement runtime.Volume, contents Cont
 	local := newPrimaryIn(records)
 	local.Driver = cmp.Or(replacement.Driver, "local")
 	local.Options = replacement.Options
-	local.Shared = replacement.Shared
+	local.OnNetworkStorage = replacement.Shared
 
 	if contents == NoData {
 		// The volume's jobs wait until it is filled from a backup.
-		local.Filling = record.Filling{TakenEmpty: true, FillFor: m.index.JobsMounting(name)}
+		local.Filling = record.Filling{AdoptedEmpty: true, WaitingJobs: m.index.JobsMounting(name)}
 	} else {
 		local.Filling = record.Filling{}
 	}

@@ -10,7 +10,7 @@ import (
 
 func TestOnlyALostVolumeIsReplaced(t *testing.T) {
 	primary := record.Volume{Priority: 1}
-	replica := record.Volume{Replica: true, Priority: record.GivenUp}
+	replica := record.Volume{Replica: true, Priority: record.PriorityGivenUp}
 	bound := record.Volume{Options: api.NamedVolume("pgdata", "/mnt/pg").Options}
 	for name, tt := range map[string]struct {
 		on   map[string]record.Volume
@@ -29,7 +29,7 @@ func TestOnlyALostVolumeIsReplaced(t *testing.T) {
 		for node, v := range tt.on {
 			c.SetVolume(node, "engineof"+node, v)
 		}
-		if got := c.Volumes.Replaces("pgdata", true, c.Now); got != tt.want {
+		if got := c.Volumes.WouldReplaceLost("pgdata", true, c.Now); got != tt.want {
 			t.Errorf("%s: got %t, want %t", name, got, tt.want)
 		}
 	}

@@ -279,7 +279,7 @@ func (m *Manager) canHoldReplica(w *world.World, group record.VolumeGroup, node 
 		if node.Up() && !slices.Contains(node.Drivers, job.Spec.Driver) {
 			return false
 		}
-		if w.WhyConstraintUnmet(job, node) != nil || w.WhyCannotRead(node, key) != nil {
+		if w.WhyConstraintUnmet(job, node) != nil || w.WhyNodeTooOld(node, key) != nil {
 			return false
 		}
 	}
@@ -298,7 +298,7 @@ func (m *Manager) replicaRecord(name string, node *world.Node, now time.Time) (r
 	var next record.Volume
 	if old.Exists() { // for example, a former primary
 		next = *old
-		next.Stamp = m.writer.Next(old.Stamp)
+		next.Stamp = m.writer.NextStamp(old.Stamp)
 	} else {
 		incarnation := m.newReplicaIncarnation(key, now)
 		next = record.Volume{
@@ -307,14 +307,14 @@ func (m *Manager) replicaRecord(name string, node *world.Node, now time.Time) (r
 			Driver:      "local",
 			Incarnation: incarnation,
 			Key:         key,
-			Stamp:       m.writer.First(uint64(incarnation)),
+			Stamp:       m.writer.FirstStamp(uint64(incarnation)),
 		}
 	}
 
 	if primary := m.primaryOf(name); primary != nil {
 		next.Options = primary.Options
 	}
-	next.Inherit(m.index.Volumes[name])
+	next.InheritProjectAndOrigin(m.index.Volumes[name])
 	next.BecomeReplica()
 	return &next, true
 }
@@ -333,12 +333,12 @@ func (m *Manager) newReplicaIncarnation(key record.VolumeKey, now time.Time) int
 // refusedReplica returns the record that cancels a copy whose engine refused the first snapshot. A former primary, or a volume that was
 // created for read-only tasks, becomes a regular volume again and keeps its data.
 func (m *Manager) refusedReplica(volume *record.Volume) *record.Volume {
-	if !volume.WasLeft() && !volume.ForReaders {
-		return m.writer.Withdraw(volume)
+	if !volume.TasksMovedAway() && !volume.ForReaders {
+		return m.writer.RemoveUnrequested(volume)
 	}
 	next := *volume
 	next.UndoReplica()
-	next.Stamp = m.writer.Next(volume.Stamp)
+	next.Stamp = m.writer.NextStamp(volume.Stamp)
 	return &next
 }
 
@@ -346,7 +346,7 @@ func (m *Manager) refusedReplica(volume *record.Volume) *record.Volume {
 // there is none. The placement failure, if not nil, explains why no further copy could be added.
 func (m *Manager) replicationProblem(w *world.World, state *replication, placementFailure *reason.Reason) *reason.Reason {
 	if newer := m.nodesWithNewerCopies(state.VolumeGroup, w.Now); len(newer) > 0 {
-		return explainNewerCopy(w, m.index.LeadingSlot(state.VolumeGroup), newer[0])
+		return explainNewerCopy(w, m.index.RepresentativeSlot(state.VolumeGroup), newer[0])
 	}
 
 	engines, usableCount := m.replicaEngines(w, state)
@@ -382,7 +382,7 @@ func (m *Manager) describeStaleReplica(w *world.World, state *replication, engin
 
 		// A surplus copy matters only if it is reachable and keeps failing, because tasks can read it.
 		isSurplus := rank >= state.count
-		steadilyUp := staysUp(node) && w.Now.Sub(node.Since) > staleGrace
+		steadilyUp := staysUp(node) && w.Now.Sub(node.AliveChangedAt) > staleGrace
 		keepsFailing := steadilyUp && state.failures[engine] != ""
 		if isSurplus && !keepsFailing {
 			continue

@@ -240,7 +240,7 @@ func (m *Manager) replicaRecordsAfterUpdate(engine string, incarnations map[stri
 
 		old := m.index.Volume(record.VolumeKey{Name: name, Engine: engine})
 		next := *old
-		next.Refusal = ""
+		next.FailoverRefusal = ""
 		if updateSucceeded {
 			next.Damaged = false
 		}
@@ -248,13 +248,13 @@ func (m *Manager) replicaRecordsAfterUpdate(engine string, incarnations map[stri
 		if reported := incarnations[name]; reported != 0 {
 			// The engine may have reused an existing volume with the same name.
 			next.Incarnation = reported
-		} else if old.WasLeft() {
+		} else if old.TasksMovedAway() {
 			// An older version of orch demoted this adopted volume without recording the adoption.
 			next.Origin = api.OriginAdopted
 		}
 
 		if !reflect.DeepEqual(&next, old) {
-			next.Stamp = m.writer.Next(old.Stamp)
+			next.Stamp = m.writer.NextStamp(old.Stamp)
 			records = append(records, &next)
 		}
 	}
@@ -272,7 +272,7 @@ func (m *Manager) updatePrimaries(group record.VolumeGroup, now time.Time, chang
 		next := *primary
 		change(&next)
 		if !reflect.DeepEqual(&next, primary) {
-			next.Stamp = m.writer.Next(primary.Stamp)
+			next.Stamp = m.writer.NextStamp(primary.Stamp)
 			m.host.Put(next.Record, now)
 		}
 	}

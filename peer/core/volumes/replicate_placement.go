@@ -246,7 +246,7 @@ func (m *Manager) canTakeNewReplica(w *world.World, state *replication, node *wo
 	}
 	if !m.canHoldReplica(w, state.VolumeGroup, node) {
 		writers := policy.Replicas(w).WriterSlots(state.VolumeGroup)
-		return false, w.WhyCannotRead(node, writers...)
+		return false, w.WhyNodeTooOld(node, writers...)
 	}
 
 	refusedRecently := w.Now.Before(state.refusedUntil[node.Engine()])
@@ -274,7 +274,7 @@ func conflictsWithReplica(volume *record.Volume, nodeName string) (blocks bool, 
 		return false, nil
 	}
 
-	hasOwnData := volume.Incarnation != 0 && !volume.WasLeft()
+	hasOwnData := volume.Incarnation != 0 && !volume.TasksMovedAway()
 	if hasOwnData {
 		return true, reason.New(reason.BlockedByUnusedVolume, nodeName, volume.Key.Name)
 	}

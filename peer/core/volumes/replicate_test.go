@@ -150,7 +150,7 @@ func TestMountsKeepAFailoverWaiting(t *testing.T) {
 	if want := "copies do not include the file system mounted at /srv/data/archive, so automatic failover is disabled"; replicationError(c) != want {
 		t.Errorf("it says %q, want %q", replicationError(c), want)
 	}
-	if got, want := volumes.MountsLeftOutOf(c.World(c.Now), c.Table.Job("db").Slot(0)),
+	if got, want := volumes.NestedMountsWarningFor(c.World(c.Now), c.Table.Job("db").Slot(0)),
 		"excludes the file system mounted at /srv/data/archive, which stays on n1"; got != want {
 		t.Errorf("a move says %q, want %q", got, want)
 	}
@@ -195,7 +195,7 @@ func TestReplicaStaysUntilReady(t *testing.T) {
 	c.SetEngine("engineof" + name)
 	for _, ready := range []bool{false, true} {
 		if ready {
-			c.Begin(now, nil)
+			c.BecomeReady(now, nil)
 		}
 		if _, got := c.Volumes.AcceptsReplica("data", nodetest.ID("n1"), now); got != ready {
 			t.Errorf("ready is %v: it accepts an update: got %v, want %v", ready, got, ready)

@@ -27,7 +27,7 @@ const (
 )
 
 // Awaits reports whether the cluster was restored from a backup and is still waiting for a node to provide the named volume.
-func (m *Manager) Awaits(name string) bool { return m.primaryOf(name).Awaited() }
+func (m *Manager) Awaits(name string) bool { return m.primaryOf(name).AwaitsRestore() }
 
 // WithFormerOptions fills in the driver and options that a lost or awaited volume used to have, unless the caller has specified either.
 func (m *Manager) WithFormerOptions(volume api.Volume) api.Volume {
@@ -42,10 +42,10 @@ func (m *Manager) WithFormerOptions(volume api.Volume) api.Volume {
 	return volume
 }
 
-// MayAdoptAsReplacement returns an error if a local volume must not take the place of one that the cluster is missing.
+// CheckReplacement returns an error if a local volume must not take the place of one that the cluster is missing.
 // A volume with data is always accepted. An empty one is rejected if a job would start with it right away, or if the
 // task's other volumes are on another node.
-func (m *Manager) MayAdoptAsReplacement(name string, contents Contents) error {
+func (m *Manager) CheckReplacement(name string, contents Contents) error {
 	if contents != NoData {
 		return nil
 	}
@@ -74,8 +74,8 @@ func (m *Manager) AdoptAwaited(name string, local runtime.Volume, contents Conte
 
 	alreadyRecorded := m.OwnRecord(name).IsOriginal()
 	if alreadyRecorded {
-		if former.Awaited() {
-			return m.writer.Deleted(former), nil
+		if former.AwaitsRestore() {
+			return m.writer.MarkDataDeleted(former), nil
 		}
 		return nil, nil
 	}
@@ -86,7 +86,7 @@ func (m *Manager) AdoptAwaited(name string, local runtime.Volume, contents Conte
 	if !m.Awaits(name) {
 		return nil, api.Errorf(api.VolumeDiffers, "volume %s was just claimed by another node", name)
 	}
-	if err := m.MayAdoptAsReplacement(name, contents); err != nil {
+	if err := m.CheckReplacement(name, contents); err != nil {
 		return nil, err
 	}
 	return m.adoptionRecord(former, local, contents, now), nil
@@ -97,23 +97,23 @@ func (m *Manager) AdoptAwaited(name string, local runtime.Volume, contents Conte
 func (m *Manager) adoptionRecord(former *record.Volume, local runtime.Volume, contents Contents, now time.Time) *record.Volume {
 	key := record.VolumeKey{Name: former.Key.Name, Engine: m.engine}
 	adopted := &record.Volume{
-		Node:        m.self,
-		NodeName:    m.name,
-		Shared:      local.Shared,
-		Incarnation: local.Made,
-		Project:     former.Project,
-		Origin:      former.Origin,
-		Driver:      cmp.Or(local.Driver, "local"),
-		Options:     local.Options,
-		Key:         key,
-		Stamp:       m.firstStamp(key, now),
+		Node:             m.self,
+		NodeName:         m.name,
+		OnNetworkStorage: local.Shared,
+		Incarnation:      local.Made,
+		Project:          former.Project,
+		Origin:           former.Origin,
+		Driver:           cmp.Or(local.Driver, "local"),
+		Options:          local.Options,
+		Key:              key,
+		Stamp:            m.firstStamp(key, now),
 	}
 	adopted.Outrank(former)
 
 	switch contents {
 	case NoData:
 		// The volume's jobs wait until it is filled from a backup.
-		adopted.Filling = record.Filling{TakenEmpty: true, FillFor: m.index.JobsMounting(key.Name)}
+		adopted.Filling = record.Filling{AdoptedEmpty: true, WaitingJobs: m.index.JobsMounting(key.Name)}
 	case OnlyReplica:
 		// The copy stays a copy and the tasks keep waiting, because a promotion would discard its snapshots.
 		adopted.AdoptReplica()
@@ -129,7 +129,7 @@ func TargetOfAwaited(
 	w *world.World, key record.SlotKey, awaited *policy.Awaited, requested api.NodeID, withoutData bool,
 ) (api.NodeID, error) {
 	job := w.Index.Jobs[key.Job]
-	errAwaitsData := api.Errorf(api.NotMovable, "%s %s", key, policy.Recovery(w).WhyAwaits(job, key))
+	errAwaitsData := api.Errorf(api.NotMovable, "%s %s", key, policy.Recovery(w).WhyWaitsForData(job, key))
 
 	if !withoutData {
 		if mayStartWithoutRestoredData(w, key, awaited, requested) {

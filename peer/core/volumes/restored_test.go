@@ -13,12 +13,12 @@ import (
 func TestVolumesOfATaskAreFilledOnOneNode(t *testing.T) {
 	for node, refused := range map[string]bool{"n1": false, "n2": true, "removed": false} {
 		c := nodetest.NewWatched(t, 0)
-		c.SetVolume(node, "engineof"+node, record.Volume{Node: nodetest.ID(node), Filling: record.Filling{TakenEmpty: true}})
+		c.SetVolume(node, "engineof"+node, record.Volume{Node: nodetest.ID(node), Filling: record.Filling{AdoptedEmpty: true}})
 		c.AddApp(func(j *api.Job) {
 			j.Volumes = []api.Volume{{Type: "volume", Source: "pgdata", Target: "/data"}, {Type: "volume", Source: "wal", Target: "/wal"}}
 		})
 		c.Write(change.Stop("app", api.WriteOptions{}))
-		if err := c.Volumes.MayAdoptAsReplacement("wal", volumes.NoData); (err != nil) != refused {
+		if err := c.Volumes.CheckReplacement("wal", volumes.NoData); (err != nil) != refused {
 			t.Errorf("with the other volume on %s: got %v, want a refusal: %t", node, err, refused)
 		}
 	}

@@ -41,14 +41,14 @@ func (m *Manager) markDataUsed(task *record.Assignment, now time.Time) {
 	if pin := m.unusedPin(task); pin != nil {
 		next := *pin
 		next.Unused = false
-		next.Stamp = m.writer.Next(pin.Stamp)
+		next.Stamp = m.writer.NextStamp(pin.Stamp)
 		m.host.Put(next.Record, now)
 	}
 
 	for _, volume := range m.unusedVolumes(task) {
 		next := *volume
 		next.MarkUsed()
-		next.Stamp = m.writer.Next(volume.Stamp)
+		next.Stamp = m.writer.NextStamp(volume.Stamp)
 		m.host.Put(next.Record, now)
 	}
 }
@@ -58,19 +58,19 @@ func (m *Manager) markDataUsed(task *record.Assignment, now time.Time) {
 func (m *Manager) releaseUnusedData(task *record.Assignment, now time.Time) {
 	if pin := m.unusedPin(task); pin != nil {
 		// A pin without a node releases the slot.
-		released := &record.Pin{LeftBehind: pin.LeftBehind, Key: pin.Key, Stamp: m.writer.Next(pin.Stamp)}
+		released := &record.Pin{LeftBehind: pin.LeftBehind, Key: pin.Key, Stamp: m.writer.NextStamp(pin.Stamp)}
 		m.host.Put(released.Record, now)
 	}
 
 	for _, volume := range m.unusedVolumes(task) {
-		if m.index.OthersMount(task.Key, volume.Key) {
+		if m.index.IsMountedByOthers(task.Key, volume.Key) {
 			continue // another task may be writing to it
 		}
 
 		createdAt := int64(volume.Stamp.Major)
 		if createdAt < m.started.UnixMilli() {
 			// The volume predates this agent, so it may have unrecorded writes. Withdrawing it preserves them.
-			m.host.Put(m.writer.Withdraw(volume).Record, now)
+			m.host.Put(m.writer.RemoveUnrequested(volume).Record, now)
 		} else {
 			// The volume contains at most what the engine copied from the image.
 			m.host.Put(m.writer.Remove(volume).Record, now)
@@ -80,7 +80,7 @@ func (m *Manager) releaseUnusedData(task *record.Assignment, now time.Time) {
 
 // unusedPin returns the pin that ties the task's slot to this node if no task has used it yet, or nil.
 func (m *Manager) unusedPin(task *record.Assignment) *record.Pin {
-	pin := m.index.Pins[task.Key.Pin()]
+	pin := m.index.Pins[task.Key.PinKey()]
 	if pin != nil && pin.Unused && pin.Node == m.self {
 		return pin
 	}
@@ -94,7 +94,7 @@ func (m *Manager) unusedVolumes(task *record.Assignment) (unused []*record.Volum
 		return nil
 	}
 
-	for _, name := range job.SpecFor(task).BindingVolumes(task.Key.Slot) {
+	for _, name := range job.SpecOfTask(task).BindingVolumes(task.Key.Slot) {
 		volume := m.OwnRecord(name)
 		if volume.IsOriginal() && volume.Unused {
 			unused = append(unused, volume)

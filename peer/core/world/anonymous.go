@@ -19,13 +19,13 @@ import (
 func (w *World) Storage(job *record.Job, key record.SlotKey) []api.Storage {
 	mounts := job.Spec.Storage(key.Slot)
 
-	if own := w.AnonymousOf(job, key); own != nil {
+	if own := w.MountedAnonymous(job, key); own != nil {
 		for _, volume := range own.Volumes {
 			mounts = setMount(mounts, volume.Storage())
 		}
 	}
 
-	for _, shared := range w.SharedWith(job, key) {
+	for _, shared := range w.SharedAnonymous(job, key) {
 		for _, volume := range shared.Volumes {
 			mount := volume.Storage()
 			mount.ReadOnly = shared.ReadOnly
@@ -64,23 +64,23 @@ func RecordsAnonymous(spec *api.Job, slot int) bool {
 // that it prepares.
 func IsPreStartStep(spec *api.Job) bool { return spec.Labels[api.LabelPreStartOf] != "" }
 
-// AnonymousOf returns the recorded anonymous volumes that the slot's task mounts and will keep using, or nil if there
+// MountedAnonymous returns the recorded anonymous volumes that the slot's task mounts and will keep using, or nil if there
 // are none.
-func (w *World) AnonymousOf(job *record.Job, key record.SlotKey) *record.AnonymousSet {
+func (w *World) MountedAnonymous(job *record.Job, key record.SlotKey) *record.AnonymousSet {
 	if job == nil || IsPreStartStep(&job.Spec) {
 		return nil
 	}
 
-	set := w.AnonymousFor(&job.Spec, key)
+	set := w.InheritableAnonymous(&job.Spec, key)
 	return set.Filter(func(volume record.AnonymousVolume) bool {
-		return !volume.Idle && job.Spec.Keeps(volume.Storage())
+		return !volume.Unmounted && job.Spec.Keeps(volume.Storage())
 	})
 }
 
-// AnonymousFor returns the anonymous volumes that a new container in the slot can inherit, whether or not the spec
+// InheritableAnonymous returns the anonymous volumes that a new container in the slot can inherit, whether or not the spec
 // mounts them. It returns nil if there are none.
-func (w *World) AnonymousFor(spec *api.Job, key record.SlotKey) *record.AnonymousSet {
-	if w.Anonymous == nil {
+func (w *World) InheritableAnonymous(spec *api.Job, key record.SlotKey) *record.AnonymousSet {
+	if w.AnonymousRecord == nil {
 		return nil
 	}
 	if w.Bug == planted.ForgetsAnonymous {
@@ -88,7 +88,7 @@ func (w *World) AnonymousFor(spec *api.Job, key record.SlotKey) *record.Anonymou
 	}
 
 	ownerSlot := w.AnonymousOwner(spec, key)
-	set := w.Anonymous(ownerSlot.Pin())
+	set := w.AnonymousRecord(ownerSlot.PinKey())
 	if !set.Exists() || set.Project != spec.Project() {
 		return nil
 	}
@@ -145,10 +145,10 @@ func (w *World) AnonymousOwner(spec *api.Job, key record.SlotKey) record.SlotKey
 	return service.Slot(key.Slot)
 }
 
-// UnrecordedPaths lists the container paths of a task's anonymous volumes, using only the assignment and the job's
+// LegacyAnonymousPaths lists the container paths of a task's anonymous volumes, using only the assignment and the job's
 // spec. It is the fallback for tasks that ran under an older version of orch, which wrote no separate record of
 // anonymous volumes.
-func (w *World) UnrecordedPaths(job *record.Job, task *record.Assignment) []string {
+func (w *World) LegacyAnonymousPaths(job *record.Job, task *record.Assignment) []string {
 	paths := task.AnonymousPaths()
 	if task.StartedAt.IsZero() {
 		return paths
@@ -165,9 +165,9 @@ func (w *World) UnrecordedPaths(job *record.Job, task *record.Assignment) []stri
 	return paths
 }
 
-// IsWithinReach reports whether a set of anonymous volumes still counts as available to the job. It does not if its
+// IsAnonymousAvailable reports whether a set of anonymous volumes still counts as available to the job. It does not if its
 // node is considered dead, or if the job's driver has been broken on that node for [DriverGrace].
-func (w *World) IsWithinReach(job *record.Job, set *record.AnonymousSet) bool {
+func (w *World) IsAnonymousAvailable(job *record.Job, set *record.AnonymousSet) bool {
 	node := w.Node(set.Node)
 	lostAt, lost := node.LostDrivers[job.Spec.Driver]
 	if lost && w.Now.Sub(lostAt) >= DriverGrace {
@@ -193,7 +193,7 @@ func (w *World) ShouldLeaveNode(job *record.Job, key record.SlotKey, node *Node)
 // anonymousHolder returns the node that stores the slot's anonymous volumes, if the slot's next task should run there.
 // It returns nil if the volumes were abandoned or are unavailable, or if the slot has to leave that node.
 func (w *World) anonymousHolder(job *record.Job, key record.SlotKey, set *record.AnonymousSet) *Holders {
-	if set.GivenUp || !w.IsWithinReach(job, set) {
+	if set.GivenUp || !w.IsAnonymousAvailable(job, set) {
 		return nil
 	}
 	if w.ShouldLeaveNode(job, key, w.Node(set.Node)) {

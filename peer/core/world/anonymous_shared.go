@@ -24,10 +24,10 @@ func SharesAnonymous(spec *api.Job) bool {
 	return IsPreStartStep(spec) || spec.Labels[api.LabelVolumesFrom] != ""
 }
 
-// SharedWith lists the anonymous volumes that the slot mounts from other tasks, as a pre_start step or through
+// SharedAnonymous lists the anonymous volumes that the slot mounts from other tasks, as a pre_start step or through
 // volumes_from. If the job has its own mount at a path, that mount takes precedence.
-func (w *World) SharedWith(job *record.Job, key record.SlotKey) []SharedSet {
-	if job == nil || w.Anonymous == nil {
+func (w *World) SharedAnonymous(job *record.Job, key record.SlotKey) []SharedSet {
+	if job == nil || w.AnonymousRecord == nil {
 		return nil
 	}
 	if !SharesAnonymous(&job.Spec) || job.Lifecycle().Global {
@@ -82,7 +82,7 @@ func mayMountFrom(job, owner *record.Job) bool {
 
 // volumesFrom returns the anonymous volumes that the job mounts from the owner's first task, or nil.
 func volumesFrom(w *World, job, owner *record.Job) *record.AnonymousSet {
-	set := w.AnonymousOf(owner.ForSlot(0), owner.Slot(0))
+	set := w.MountedAnonymous(owner.VersionForSlot(0), owner.Slot(0))
 	if set == nil || !w.Node(set.Node).IsMember() {
 		return nil
 	}
@@ -94,9 +94,9 @@ func volumesFrom(w *World, job, owner *record.Job) *record.AnonymousSet {
 // serviceAnonymousSet is for a pre_start step, a job that runs before a service starts. It returns the service's
 // anonymous volumes that the step mounts, or nil.
 func (w *World) serviceAnonymousSet(step *record.Job, key record.SlotKey) *record.AnonymousSet {
-	recorded := w.AnonymousFor(&step.Spec, key)
+	recorded := w.InheritableAnonymous(&step.Spec, key)
 	set := recorded.Filter(func(volume record.AnonymousVolume) bool { return stepMounts(step, volume) })
-	if set == nil || !w.IsWithinReach(step, set) {
+	if set == nil || !w.IsAnonymousAvailable(step, set) {
 		return nil // the service would start without them too
 	}
 	if stepMayRunOn(w, step, key, set.Node) {
@@ -105,7 +105,7 @@ func (w *World) serviceAnonymousSet(step *record.Job, key record.SlotKey) *recor
 
 	// A deploy that moves the service to another node runs its steps there. The step may then go without a disposable
 	// volume such as node_modules, but never without a volume that the image declares with VOLUME.
-	if set.HasDeclared() {
+	if set.HasImageVolume() {
 		return set
 	}
 	return nil
@@ -113,13 +113,13 @@ func (w *World) serviceAnonymousSet(step *record.Job, key record.SlotKey) *recor
 
 // stepMounts reports whether a pre_start step mounts the given anonymous volume of its service.
 func stepMounts(step *record.Job, volume record.AnonymousVolume) bool {
-	if volume.Idle {
+	if volume.Unmounted {
 		return false
 	}
 	if step.Spec.Keeps(volume.Storage()) {
 		return true
 	}
-	return volume.Declared && !step.Spec.MountsAt(volume.Path)
+	return volume.DeclaredByImage && !step.Spec.MountsAt(volume.Path)
 }
 
 // stepMayRunOn reports whether the node has the data of a pre_start step. For a step without data, constraints decide.
@@ -135,7 +135,7 @@ func stepMayRunOn(w *World, step *record.Job, key record.SlotKey, id api.NodeID)
 // lists no nodes and explains why.
 func (w *World) restrictToSharedVolumes(job *record.Job, key record.SlotKey, dataHolders *Holders) *Holders {
 	holders := dataHolders
-	for _, shared := range w.SharedWith(job, key) {
+	for _, shared := range w.SharedAnonymous(job, key) {
 		holders = restrictToSharedSet(w, job, holders, shared)
 		if len(holders.Nodes) == 0 {
 			break
@@ -155,15 +155,15 @@ func restrictToSharedSet(w *World, job *record.Job, holders *Holders, shared Sha
 	if holders == nil {
 		if unmet := w.WhyConstraintUnmet(job, w.Node(shared.Node)); unmet != nil {
 			why := reason.New(reason.SharedVolumesMisplaced, location, unmet, shared.Owner)
-			return &Holders{Why: why, Sidecar: true}
+			return &Holders{Why: why, FollowsOtherTask: true}
 		}
-		return &Holders{Nodes: []api.NodeID{shared.Node}, Why: location, Sidecar: true}
+		return &Holders{Nodes: []api.NodeID{shared.Node}, Why: location, FollowsOtherTask: true}
 	}
 
 	// With other data, the node must store that data too.
 	if !slices.Contains(holders.Nodes, shared.Node) {
 		why := reason.New(reason.SharedVolumesSplit, holders.Why, location, shared.Owner)
-		return &Holders{Why: why, Sidecar: true}
+		return &Holders{Why: why, FollowsOtherTask: true}
 	}
-	return &Holders{Nodes: []api.NodeID{shared.Node}, Why: holders.Why, Sidecar: true}
+	return &Holders{Nodes: []api.NodeID{shared.Node}, Why: holders.Why, FollowsOtherTask: true}
 }

@@ -67,7 +67,7 @@ func whyAllHoldersExcluded(w *World, job *record.Job, key record.SlotKey, holder
 // wasPointedAtData reports whether a user may have specified where the slot's data is, for example after a restore. The
 // constraints of such a job may name nodes that no longer exist.
 func (w *World) wasPointedAtData(job *record.Job, key record.SlotKey) bool {
-	if w.Pin(job, key) != nil { // a pin does not record whether a user or an earlier task created it
+	if w.ActivePin(job, key) != nil { // a pin does not record whether a user or an earlier task created it
 		return true
 	}
 	return slices.ContainsFunc(job.Spec.BindingVolumes(key.Slot), func(name string) bool {
@@ -161,13 +161,13 @@ func (w *World) slotsOverNodeLimit(job *record.Job) map[int]bool {
 	if job.Spec.MaxPerNode <= 0 {
 		return nil
 	}
-	if cached, ok := w.Surpluses[job]; ok {
+	if cached, ok := w.OverNodeLimit[job]; ok {
 		return cached
 	}
 
 	overLimit := map[int]bool{}
 	tasksPerNode := map[api.NodeID]int{}
-	for slot := range w.Wanted(job) {
+	for slot := range w.DesiredSlots(job) {
 		task := w.AssignmentOf(job.Slot(slot))
 		if task == nil || !task.State.Live() {
 			continue
@@ -177,9 +177,9 @@ func (w *World) slotsOverNodeLimit(job *record.Job) map[int]bool {
 		overLimit[slot] = tasksPerNode[owner] > job.Spec.MaxPerNode
 	}
 
-	if w.Surpluses == nil {
-		w.Surpluses = map[*record.Job]map[int]bool{}
+	if w.OverNodeLimit == nil {
+		w.OverNodeLimit = map[*record.Job]map[int]bool{}
 	}
-	w.Surpluses[job] = overLimit
+	w.OverNodeLimit[job] = overLimit
 	return overLimit
 }

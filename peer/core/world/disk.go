@@ -16,7 +16,7 @@ import (
 type Disk struct {
 	Free, Size         int64 // in bytes; Size is 0 if it is not known
 	FreeInodes, Inodes int64 // Inodes is 0 if there is no limit
-	Unwritten          bool  // changes of the table could not be written, and wait for free space
+	TableWriteFailed   bool  // changes of the table could not be written, and wait for free space
 }
 
 // A Shortage is the resource that a full disk has run out of, or "" if the disk is not full. It is a single letter because it is gossiped.
@@ -24,9 +24,9 @@ type Shortage string
 
 // The shortages.
 const (
-	NoBytes   Shortage = "b"
-	NoInodes  Shortage = "i"
-	Unwritten Shortage = "w" // not even the table can be written
+	NoBytes         Shortage = "b"
+	NoInodes        Shortage = "i"
+	TableUnwritable Shortage = "w" // not even the table can be written
 )
 
 // A disk is full when fewer than minFreeBytes or minFreeInodes are free. On a small disk, the threshold is 1/minFreeShare of the total
@@ -39,8 +39,8 @@ const (
 
 // Shortage returns what the disk has run out of, or "" if it is not full. It takes the result of the previous check.
 func (d Disk) Shortage(previous Shortage) Shortage {
-	if d.Unwritten {
-		return Unwritten
+	if d.TableWriteFailed {
+		return TableUnwritable
 	}
 
 	requiredBytes := min(minFreeBytes, d.Size/minFreeShare)

@@ -21,7 +21,7 @@ func TestDiskLacks(t *testing.T) {
 		"small, and half empty":    {world.Disk{Free: 8 * mib, Size: 16 * mib}, "", ""},
 		"without inodes":           {world.Disk{Free: gib, Size: 2 * gib, FreeInodes: 3, Inodes: 100_000}, "", world.NoInodes},
 		"the last of a few inodes": {world.Disk{Free: gib, Size: 2 * gib, Inodes: 20}, "", world.NoInodes},
-		"a quota is used up":       {world.Disk{Free: gib, Size: 2 * gib, Unwritten: true}, "", world.Unwritten},
+		"a quota is used up":       {world.Disk{Free: gib, Size: 2 * gib, TableWriteFailed: true}, "", world.TableUnwritable},
 	} {
 		if got := tt.disk.Shortage(tt.was); got != tt.want {
 			t.Errorf("%s: got %q, want %q", name, got, tt.want)

@@ -19,7 +19,7 @@ type Duty struct {
 // Duty returns the duty identified by the key. Only nodes that can read the given record format take part, see [Ranks].
 // A key must never change once it has shipped, or nodes of different versions would disagree on the order.
 func (w *World) Duty(key string, format int) Duty {
-	return Duty{self: w.Self, ranks: Ranks(key, format, w.Nodes), stale: !w.IsCurrent()}
+	return Duty{self: w.Self, ranks: Ranks(key, format, w.Nodes), stale: !w.IsCaughtUp()}
 }
 
 // JobDuty returns the duty of coordinating the job, see [World.Ranks]. A job that runs at most once has only one
@@ -28,7 +28,7 @@ func (w *World) JobDuty(job *record.Job) Duty {
 	return Duty{
 		self:  w.Self,
 		ranks: w.Ranks(job),
-		stale: !w.IsCurrent() && !job.Lifecycle().AtMostOnce,
+		stale: !w.IsCaughtUp() && !job.Lifecycle().AtMostOnce,
 	}
 }
 
@@ -59,13 +59,13 @@ func (d Duty) TurnAfter(tries int) int {
 // IsShared reports whether more than one node takes a turn.
 func (d Duty) IsShared() bool { return len(d.ranks) > 1 }
 
-// IsCurrent reports whether this node has caught up with the cluster. A node that has not may have missed changes by
+// IsCaughtUp reports whether this node has caught up with the cluster. A node that has not may have missed changes by
 // other nodes, so it manages only its own tasks.
-func (w *World) IsCurrent() bool { return w.Stale == nil }
+func (w *World) IsCaughtUp() bool { return w.Stale == nil }
 
 // WhyJobStale returns a reason if this node's view of the cluster is too stale to coordinate the job, or nil.
 func (w *World) WhyJobStale(job *record.Job) *reason.Reason {
-	if w.IsCurrent() {
+	if w.IsCaughtUp() {
 		return nil
 	}
 	if job.Lifecycle().AtMostOnce {

@@ -36,11 +36,11 @@ func (w *World) MeetsConstraints(node *Node, job *record.Job) bool {
 // MayTake reports whether the node could run the slot now. Unlike [World.IsEligible], it also checks free capacity and
 // whether the slot is tied to particular nodes.
 func (w *World) MayTake(node *Node, job *record.Job, key record.SlotKey) bool {
-	return w.hasCapacity(node, job, key) && w.Suits(node, job, key)
+	return w.hasCapacity(node, job, key) && w.IsSuitable(node, job, key)
 }
 
-// Suits reports whether the node could run the slot, ignoring free capacity.
-func (w *World) Suits(node *Node, job *record.Job, key record.SlotKey) bool {
+// IsSuitable reports whether the node could run the slot, ignoring free capacity.
+func (w *World) IsSuitable(node *Node, job *record.Job, key record.SlotKey) bool {
 	if !node.Alive || !node.CanRun(job) {
 		return false
 	}
@@ -49,7 +49,7 @@ func (w *World) Suits(node *Node, job *record.Job, key record.SlotKey) bool {
 	if preferred := w.PreferredNodes(job, key); preferred != nil {
 		return slices.Contains(w.EligibleHolders(preferred), node.ID)
 	}
-	return node.TakesTasks() && w.MeetsConstraints(node, job) && w.LacksReplicas(job, key, node.ID) == nil
+	return node.TakesTasks() && w.MeetsConstraints(node, job) && w.WhyCopiesExcludeNode(job, key, node.ID) == nil
 }
 
 // hasCapacity reports whether the node has enough CPU and memory for the slot.
@@ -82,7 +82,7 @@ func (w *World) AvoidableSingleNode(job *record.Job) string {
 	}
 
 	for id, node := range w.Nodes {
-		if id != owner && w.Suits(node, job, job.Slot(0)) {
+		if id != owner && w.IsSuitable(node, job, job.Slot(0)) {
 			return w.NameOf(owner)
 		}
 	}
@@ -93,7 +93,7 @@ func (w *World) AvoidableSingleNode(job *record.Job) string {
 // assigned, or if the tasks are on different nodes.
 func commonOwner(w *World, job *record.Job) (api.NodeID, bool) {
 	var owner api.NodeID
-	for slot := range w.Wanted(job) {
+	for slot := range w.DesiredSlots(job) {
 		task := w.AssignmentOf(job.Slot(slot))
 		if task == nil {
 			return "", false
@@ -106,9 +106,9 @@ func commonOwner(w *World, job *record.Job) (api.NodeID, bool) {
 	return owner, true
 }
 
-// WhyCannotRead returns a reason if the node's version of orch is too old to run one of the given tasks, or nil. A node
+// WhyNodeTooOld returns a reason if the node's version of orch is too old to run one of the given tasks, or nil. A node
 // that is down is not checked.
-func (w *World) WhyCannotRead(node *Node, slots ...record.SlotKey) *reason.Reason {
+func (w *World) WhyNodeTooOld(node *Node, slots ...record.SlotKey) *reason.Reason {
 	for _, key := range slots {
 		job := w.Index.Jobs[key.Job]
 		if job == nil {
@@ -142,7 +142,7 @@ func (w *World) WhyPortTaken(node *Node, job *record.Job) *reason.Reason {
 
 // liveTaskOn returns the assignment of the job's first wanted slot that is live on the node, or nil.
 func liveTaskOn(w *World, job *record.Job, node *Node) *record.Assignment {
-	for slot := range w.Wanted(job) {
+	for slot := range w.DesiredSlots(job) {
 		task := w.AssignmentOf(job.Slot(slot))
 		if task != nil && task.Owner() == node.ID && task.State.Live() {
 			return task

@@ -14,11 +14,11 @@ import (
 // Holders are the nodes to which a slot is tied, because they have its data or the network that it joins. A nil *Holders
 // means that the slot is tied to no node.
 type Holders struct {
-	Nodes   []api.NodeID   // the nodes, sorted; empty if no node has all that the slot needs
-	Why     *reason.Reason // which node has what, for users
-	Fenced  bool           // the data is on network storage, but only these nodes know when its last writer has ended
-	DataOf  record.SlotKey // the sidecar whose data ties the slot; zero if the data is the slot's own
-	Sidecar bool           // the slot is tied to the node of another task, whose network or anonymous volumes it uses
+	Nodes            []api.NodeID   // the nodes, sorted; empty if no node has all that the slot needs
+	Why              *reason.Reason // which node has what, for users
+	Fenced           bool           // the data is on network storage, but only these nodes know when its last writer has ended
+	SidecarWithData  record.SlotKey // the sidecar whose data ties the slot; zero if the data is the slot's own
+	FollowsOtherTask bool           // the slot is tied to the node of another task, whose network or anonymous volumes it uses
 }
 
 // Holders returns the only nodes on which a task can run, or nil if it can run anywhere. These nodes hold something
@@ -47,7 +47,7 @@ func (w *World) Holders(job *record.Job, key record.SlotKey) *Holders {
 // [World.Holders], it ignores that a sidecar must follow the task whose network it joins.
 func (w *World) BoundNodes(job *record.Job, key record.SlotKey) *Holders {
 	holders := w.Holders(job, key)
-	if holders != nil && holders.Sidecar {
+	if holders != nil && holders.FollowsOtherTask {
 		return w.DataHolders(job, key)
 	}
 	return holders
@@ -83,7 +83,7 @@ func (w *World) DataHolders(job *record.Job, key record.SlotKey) *Holders {
 // anywhere.
 func storageHolders(w *World, job *record.Job, key record.SlotKey) *Holders {
 	var holders *Holders
-	if pin := w.Pin(job, key); pin != nil {
+	if pin := w.ActivePin(job, key); pin != nil {
 		holders = &Holders{Nodes: []api.NodeID{pin.Node}, Why: pin.Describe(&job.Spec)}
 	}
 	if w.Bug == planted.SkipsGate {
@@ -95,7 +95,7 @@ func storageHolders(w *World, job *record.Job, key record.SlotKey) *Holders {
 			// Any node would start the task empty, or on old data.
 			return &Holders{Why: reason.New(reason.OnlyReplicas, name)}
 		}
-		if why := w.WhyOldPrimaryWrites(name, key); why != nil {
+		if why := w.WhyOldPrimaryMayWrite(name, key); why != nil {
 			// Two writers would diverge.
 			return &Holders{Why: why}
 		}
@@ -108,7 +108,7 @@ func storageHolders(w *World, job *record.Job, key record.SlotKey) *Holders {
 
 // restrictToVolume narrows the holders, in place, to the nodes that have the volume. Nil holders stand for all nodes.
 func restrictToVolume(w *World, holders *Holders, volume *record.Volume) *Holders {
-	nodes := w.NodesWith(volume)
+	nodes := w.NodesWithVolume(volume)
 	location := w.DescribeVolume(volume)
 	if holders == nil {
 		return &Holders{Nodes: nodes, Why: location}
@@ -130,13 +130,13 @@ func intersect(nodes, others []api.NodeID) []api.NodeID {
 	return common
 }
 
-// Pin returns the record that ties the slot to the node with its host directories. It returns nil if there is no such
+// ActivePin returns the record that ties the slot to the node with its host directories. It returns nil if there is no such
 // record, or if the job no longer mounts any of those directories.
-func (w *World) Pin(job *record.Job, key record.SlotKey) *record.Pin {
-	if w.Pins == nil || job == nil || job.Lifecycle().Global {
+func (w *World) ActivePin(job *record.Job, key record.SlotKey) *record.Pin {
+	if w.PinRecord == nil || job == nil || job.Lifecycle().Global {
 		return nil
 	}
-	pin := w.Pins(key.Pin())
+	pin := w.PinRecord(key.PinKey())
 	if len(pin.PinnedPaths(&job.Spec)) == 0 {
 		return nil
 	}
@@ -147,15 +147,15 @@ func (w *World) Pin(job *record.Job, key record.SlotKey) *record.Pin {
 // removed job may still be writing to the slot's volumes, it returns the record of that task's node (the pin). Only
 // that node may start the new task. Otherwise it returns nil.
 func (w *World) FencingPin(job *record.Job, key record.SlotKey) *record.Pin {
-	if w.Pins == nil || !job.Spec.Frozen() {
+	if w.PinRecord == nil || !job.Spec.Frozen() {
 		return nil
 	}
 
-	pin := w.Pins(key.Pin())
+	pin := w.PinRecord(key.PinKey())
 	if pin == nil || pin.Node == "" {
 		return nil
 	}
-	if pin.OfIncarnation(key) {
+	if pin.IsCurrentFor(key) {
 		return nil // the job has not been recreated
 	}
 	if !w.Node(pin.Node).IsMember() {
@@ -239,7 +239,7 @@ func (w *World) PreferredNodes(job *record.Job, key record.SlotKey) *Holders {
 // preferredNodeOfSlot returns the node where a task can reuse its anonymous volumes or its old container. It returns
 // nil if there is no such node, or if the task has to leave it.
 func (w *World) preferredNodeOfSlot(job *record.Job, key record.SlotKey) *Holders {
-	if set := w.AnonymousOf(job.ForSlot(key.Slot), key); set != nil {
+	if set := w.MountedAnonymous(job.VersionForSlot(key.Slot), key); set != nil {
 		return w.anonymousHolder(job, key, set)
 	}
 
@@ -252,7 +252,7 @@ func (w *World) preferredNodeOfSlot(job *record.Job, key record.SlotKey) *Holder
 	}
 
 	// Older versions of orch keep no separate record of anonymous volumes.
-	paths := w.UnrecordedPaths(job, task)
+	paths := w.LegacyAnonymousPaths(job, task)
 	if len(paths) == 0 || !w.mayStay(job, task) {
 		return nil
 	}
@@ -372,9 +372,9 @@ func (w *World) BarredNodes(job *record.Job, key record.SlotKey, nodes []api.Nod
 	return slices.DeleteFunc(slices.Clone(nodes), isEligible)
 }
 
-// TemplateOf returns the template hash of a local container. The hash identifies the version of the job's spec that the
+// TemplateHashOf returns the template hash of a local container. The hash identifies the version of the job's spec that the
 // container runs.
-func (w *World) TemplateOf(container *runtime.Container) string {
+func (w *World) TemplateHashOf(container *runtime.Container) string {
 	labels := &container.Labels
 	job := w.Index.Jobs[labels.Job]
 	if job == nil || job.Incarnation() != labels.Incarnation {

@@ -61,7 +61,7 @@ func missingSecrets(w *World, job *record.Job) []string {
 // whyDeployedSecretMissing returns a reason if a secret value that was deployed with the job is not in the table, or nil.
 func whyDeployedSecretMissing(w *World, job *record.Job) *reason.Reason {
 	for _, file := range job.Spec.Secrets {
-		if _, deployed := job.Deployed[file.Secret]; !deployed {
+		if _, deployed := job.DeployedSecrets[file.Secret]; !deployed {
 			continue
 		}
 
@@ -75,10 +75,10 @@ func whyDeployedSecretMissing(w *World, job *record.Job) *reason.Reason {
 
 // IsDue reports whether it is time for the next run of a scheduled job.
 func (w *World) IsDue(job *record.Job) bool {
-	if job.Due.IsZero() || job.Stopped {
+	if job.NextRunAt.IsZero() || job.Stopped {
 		return false
 	}
-	if !w.Now.Before(job.Due) {
+	if !w.Now.Before(job.NextRunAt) {
 		return true
 	}
 
@@ -90,7 +90,7 @@ func (w *World) IsDue(job *record.Job) bool {
 // Failed and unplaced tasks do not count as running: they are left to the next run.
 func (w *World) StillRuns(job *record.Job) (runs, known bool) {
 	uncertainSlots := 0
-	for slot := range w.Wanted(job) {
+	for slot := range w.DesiredSlots(job) {
 		key := job.Slot(slot)
 		switch w.Condition(job, key) {
 		case Undecided:
@@ -111,7 +111,7 @@ func (w *World) StillRuns(job *record.Job) (runs, known bool) {
 // Images returns the images of the current and previous versions of all jobs in the cluster, including stopped jobs. It
 // fails if the list might be incomplete, in which case the caller must not remove any image.
 func (w *World) Images() ([]string, error) {
-	if err := w.Ready(); err != nil {
+	if err := w.CheckReady(); err != nil {
 		return nil, err
 	}
 
@@ -124,7 +124,7 @@ func (w *World) Images() ([]string, error) {
 	}
 
 	// Jobs written by a newer version of orch need their images too.
-	for name, unreadable := range w.Index.Unreadable {
+	for name, unreadable := range w.Index.UnreadableJobs {
 		images, err := imagesIn(unreadable.Value)
 		if err != nil {
 			return nil, fmt.Errorf("cannot determine the image of job %s: %w", name, err)

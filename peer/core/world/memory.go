@@ -9,20 +9,20 @@ import (
 
 // SlotMemory is a node's local scheduling state for one slot. It is neither replicated nor stored, and is lost when the agent exits.
 type SlotMemory struct {
-	Vacancy *Vacancy       // nil unless the slot is wanted and nobody serves it
-	MoveAt  time.Time      // the slot is not moved before this time, since no node took it in the last auction
-	SpareAt time.Time      // when to try again to place a spare
-	Stay    Stay           // why the slot has not moved
-	Release ReleaseRequest // this node's last request that the owner stop the slot's task
-	// Unanswered is the highest epoch that this node awarded without receiving a response, or without receiving the record that the
+	Vacancy      *Vacancy       // nil unless the slot is wanted and nobody serves it
+	MoveRetryAt  time.Time      // the slot is not moved before this time, since no node took it in the last auction
+	SpareRetryAt time.Time      // when to try again to place a spare
+	BlockedMove  BlockedMove    // why the slot has not moved
+	Release      ReleaseRequest // this node's last request that the owner stop the slot's task
+	// UnansweredEpoch is the highest epoch that this node awarded without receiving a response, or without receiving the record that the
 	// response referred to. The next award needs a higher epoch.
-	Unanswered uint64
+	UnansweredEpoch uint64
 
 	Rebalancing Rebalancing // the last request of a user to move the slot
 }
 
-// MemoryOf returns a shallow copy of this node's local state for the slot, or the zero SlotMemory.
-func (w *World) MemoryOf(key record.SlotKey) SlotMemory {
+// SlotMemoryOf returns a shallow copy of this node's local state for the slot, or the zero SlotMemory.
+func (w *World) SlotMemoryOf(key record.SlotKey) SlotMemory {
 	if m := w.Memory[key]; m != nil {
 		return *m
 	}
@@ -52,11 +52,11 @@ type Vacancy struct {
 	Skips         int        // how often the job was skipped
 
 	// Before it steps in, this node asks the higher-ranked nodes whether one of them is placing the slot.
-	AskAt       time.Time // no request before this time
-	Asked       int       // how often the higher ranks were asked
-	Asking      bool      // a request is in progress
-	StepIn      bool      // no higher rank said that it takes care of the slot
-	StepInSince time.Time // since when StepIn is true; zero if it is false
+	NextQueryAt     time.Time // no request before this time
+	QueryCount      int       // how often the higher ranks were asked
+	QueryInProgress bool      // a request is in progress
+	StepIn          bool      // no higher rank said that it takes care of the slot
+	StepInSince     time.Time // since when StepIn is true; zero if it is false
 }
 
 // VacancyOf returns this node's local state for an unserved slot, or nil.
@@ -67,9 +67,9 @@ func (w *World) VacancyOf(key record.SlotKey) *Vacancy {
 	return nil
 }
 
-// A Stay explains why a task that should be moved or replaced is still in place: no node accepted it in the last auction. Only the job's
+// A BlockedMove explains why a task that should be moved or replaced is still in place: no node accepted it in the last auction. Only the job's
 // coordinator has this information.
-type Stay struct {
+type BlockedMove struct {
 	Epoch       uint64 // the epoch of the attempt that stays
 	Hash        string // the template hash of the job at that auction
 	Why         string // why no node took the slot

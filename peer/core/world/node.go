@@ -13,26 +13,26 @@ import (
 
 // A Node is what this node knows of one node, which may be itself, at one instant.
 type Node struct {
-	ID         api.NodeID
-	Boot       string         // the run of the node's agent that was last seen
-	Record     *record.Member // the node's member record; nil if this node does not have it
-	Joined     int64          // when the node became a member, in Unix ms by its own clock; 0 without Record
-	Member     bool           // the node is a member that was not removed
-	Left       bool           // the node left or was removed, so it is gone at once, whatever the deadlines
-	Alive      bool           // gossip says that the node is alive; most decisions ask Up
-	Since      time.Time      // when Alive last changed
-	Reason     string         // why the node is not alive
-	Restarting bool           // the node is not alive, and it or its relay said that it would be back
+	ID             api.NodeID
+	Boot           string         // the run of the node's agent that was last seen
+	Record         *record.Member // the node's member record; nil if this node does not have it
+	Joined         int64          // when the node became a member, in Unix ms by its own clock; 0 without Record
+	Member         bool           // the node is a member that was not removed
+	Left           bool           // the node left or was removed, so it is gone at once, whatever the deadlines
+	Alive          bool           // gossip says that the node is alive; most decisions ask Up
+	AliveChangedAt time.Time      // when Alive last changed
+	DownReason     string         // why the node is not alive
+	Restarting     bool           // the node is not alive, and it or its relay said that it would be back
 
 	AbsentSince  time.Time // since when the node has been unreachable, if it is not alive
 	UnknownUntil time.Time // the node does not count as dead before this: it or its relay restarts, or this node has just started
 
 	// How this node reaches the node, or last did.
-	LinkBroken  bool       // the node is relayed only because a direct link that has worked does not anymore
-	PathNarrow  bool       // the path to the node drops large packets
-	Undialable  bool       // the node does not answer at its address, as behind NAT
-	Via         api.NodeID // the member that relays the connection; "" if it is direct
-	AwaitsRelay bool       // that relay restarts, and the two nodes have not met again; gossip may not have missed the node yet
+	LinkBroken        bool       // the node is relayed only because a direct link that has worked does not anymore
+	DropsLargePackets bool       // the path to the node drops large packets
+	Undialable        bool       // the node does not answer at its address, as behind NAT
+	Relay             api.NodeID // the member that relays the connection; "" if it is direct
+	AwaitsRelay       bool       // that relay restarts, and the two nodes have not met again; gossip may not have missed the node yet
 
 	// SilentSince is set while the node is alive, and its machine does not answer. Only spare.go decides anything by it.
 	SilentSince    time.Time
@@ -53,26 +53,26 @@ type Node struct {
 	Commit            string         // the first digits of the commit of its program; "" if it does not tell
 	ReadsFormat       int            // the newest format of job records that the node reads
 	KeepsDivergedData bool           // the node keeps diverged data of a volume rather than overwrite it
-	// MovesByVolume says that the node can migrate a volume regardless of where the job's other data is. When it
+	// SupportsPerVolumeMoves says that the node can migrate a volume regardless of where the job's other data is. When it
 	// drains, it also migrates the volumes of jobs that are not running.
-	MovesByVolume  bool
-	MovesAnonymous bool // the node records anonymous volumes, and migrates them with their tasks
-	MeasuresCPU    bool // the bids of the node can count the CPU in use
-	Zone           string
-	Drivers        []string // the drivers that work on the node
-	Fault          string   // the drivers that do not work and why, as "driver: why; driver: why"
-	Allow          []string // what the node's operator allows tasks beyond the default
-	Capacity       api.Resources
-	Free           api.Resources
-	Excess         api.Bytes // the memory that its tasks use beyond their reservations; this is from the table
-	Tasks          int       // how many tasks the node has
-	OldAgents      int       // how many agents stay for their connections after a reload
-	TableLost      bool      // the node's table was damaged or lost, and is not restored yet
-	Stale          bool      // the node's view is not current; releases up to 0.4.0 do not tell
-	Snap           bool      // the node's container engine was installed from snap
+	SupportsPerVolumeMoves   bool
+	SupportsAnonymousVolumes bool // the node records anonymous volumes, and migrates them with their tasks
+	MeasuresCPU              bool // the bids of the node can count the CPU in use
+	Zone                     string
+	Drivers                  []string // the drivers that work on the node
+	DriverErrors             string   // the drivers that do not work and why, as "driver: why; driver: why"
+	Allow                    []string // what the node's operator allows tasks beyond the default
+	Capacity                 api.Resources
+	Free                     api.Resources
+	ExcessMemory             api.Bytes // the memory that its tasks use beyond their reservations; this is from the table
+	Tasks                    int       // how many tasks the node has
+	OldAgents                int       // how many agents stay for their connections after a reload
+	TableLost                bool      // the node's table was damaged or lost, and is not restored yet
+	Stale                    bool      // the node's view is not current; releases up to 0.4.0 do not tell
+	EngineFromSnap           bool      // the node's container engine was installed from snap
 
 	DiskFree, DiskSize api.Bytes // the disk with the node's data directory; both are 0 if the node does not say
-	Shortage           Shortage  // what that disk lacks, if it is full
+	DiskShortage       Shortage  // what that disk lacks, if it is full
 
 	Contact Contact // what this node has to remember of the node until the next tick
 }
@@ -137,8 +137,8 @@ func (n *Node) PresenceAt(now time.Time, failoverDelay time.Duration) Presence {
 	return Gone
 }
 
-// Coordinates reports whether the node may coordinate jobs.
-func (n *Node) Coordinates() bool {
+// MayCoordinate reports whether the node may coordinate jobs.
+func (n *Node) MayCoordinate() bool {
 	if !n.Alive {
 		return false
 	}
@@ -166,7 +166,7 @@ func (n *Node) Trusted(now time.Time) bool {
 	}
 	if n.Unsynced {
 		// The node has reappeared in gossip but has not responded, so it may be dead by now.
-		return now.Sub(n.Since) > gossipTrustAfter
+		return now.Sub(n.AliveChangedAt) > gossipTrustAfter
 	}
 	return true
 }
@@ -209,12 +209,12 @@ type Contact struct {
 	KeepsConnections   bool      // that run carries connections until its successor does
 	RestartAnnouncedAt time.Time // when it said so
 	RestartDeadline    time.Time // until when this node waits for that return
-	BackAt             time.Time // when another run was first seen alive, if that was before RestartDeadline
-	AwaitedUntil       time.Time // until when the absent node was last waited for because its relay restarts
+	ReturnedAt         time.Time // when another run was first seen alive, if that was before RestartDeadline
+	RelayDeadline      time.Time // until when the absent node was last waited for because its relay restarts
 
-	// Drivers has each driver that the other node has had, with the time at which it broke, or zero while it works. The map
+	// DriverBrokenSince has each driver that the other node has had, with the time at which it broke, or zero while it works. The map
 	// is replaced, never changed.
-	Drivers map[string]time.Time
+	DriverBrokenSince map[string]time.Time
 
 	Offer *Offer // what the other node could do for tasks at the last tick; nil while it is unreachable
 }
@@ -236,7 +236,7 @@ func (n *Node) NoteDrivers(now time.Time) {
 			continue
 		}
 
-		since := n.Contact.Drivers[driver]
+		since := n.Contact.DriverBrokenSince[driver]
 		if since.IsZero() {
 			since = now // the driver has just broken
 		}
@@ -248,7 +248,7 @@ func (n *Node) NoteDrivers(now time.Time) {
 		n.LostDrivers[driver] = since
 	}
 
-	n.Contact.Drivers = brokenSince
+	n.Contact.DriverBrokenSince = brokenSince
 }
 
 // expectedDrivers lists the drivers that count as lost if they do not work on the node.
@@ -258,17 +258,17 @@ func (n *Node) expectedDrivers() []string {
 	if n.State == StateStarting {
 		return n.brokenDrivers()
 	}
-	return slices.Collect(maps.Keys(n.Contact.Drivers))
+	return slices.Collect(maps.Keys(n.Contact.DriverBrokenSince))
 }
 
 // hasSameDrivers reports whether the node has the same working drivers as at the last tick, and has lost none.
 func (n *Node) hasSameDrivers() bool {
-	if len(n.Drivers) != len(n.Contact.Drivers) {
+	if len(n.Drivers) != len(n.Contact.DriverBrokenSince) {
 		return false
 	}
 
 	for _, driver := range n.Drivers {
-		brokenSince, known := n.Contact.Drivers[driver]
+		brokenSince, known := n.Contact.DriverBrokenSince[driver]
 		wasWorking := known && brokenSince.IsZero()
 		if !wasWorking {
 			return false
@@ -280,7 +280,7 @@ func (n *Node) hasSameDrivers() bool {
 // brokenDrivers extracts the driver names from the node's Fault, which has the form "driver: why; driver: why".
 func (n *Node) brokenDrivers() []string {
 	var drivers []string
-	for _, fault := range strings.Split(n.Fault, "; ") {
+	for _, fault := range strings.Split(n.DriverErrors, "; ") {
 		if driver, _, ok := strings.Cut(fault, ": "); ok && !strings.Contains(driver, " ") {
 			drivers = append(drivers, driver)
 		}
@@ -316,7 +316,7 @@ func (w *World) SeesAllDataOf(job *record.Job) bool {
 		return false
 	}
 
-	for slot := range w.Wanted(job) {
+	for slot := range w.DesiredSlots(job) {
 		holders := w.BoundNodes(job, job.Slot(slot))
 		if holders == nil || len(holders.Nodes) == 0 {
 			return false
@@ -336,6 +336,6 @@ func (w *World) DrainTimedOut(node *Node) bool {
 	if node.Record == nil || node.State == StateLeaving {
 		return false
 	}
-	deadline := node.Record.DrainBy
+	deadline := node.Record.DrainDeadline
 	return !deadline.IsZero() && !w.Now.Before(deadline)
 }

@@ -12,10 +12,10 @@ import (
 
 // An Offer captures a node's ability to accept tasks at one tick.
 type Offer struct {
-	Open    bool // the node took new tasks
-	Free    api.Resources
-	Drivers []string
-	Record  *record.Member
+	TakesTasks bool // the node took new tasks
+	Free       api.Resources
+	Drivers    []string
+	Record     *record.Member
 }
 
 // An OfferChange says how the offer of a node has changed from one tick to the next.
@@ -23,22 +23,22 @@ type OfferChange int
 
 // The changes of an offer.
 const (
-	NoBetter     OfferChange = iota // the node can take nothing that it could not take before
-	MoreCapacity                    // the node has more free CPU or memory
-	OtherOffer                      // the node is new, takes tasks again, or has other labels or drivers
+	NoBetter            OfferChange = iota // the node can take nothing that it could not take before
+	MoreCapacity                           // the node has more free CPU or memory
+	CapabilitiesChanged                    // the node is new, takes tasks again, or has other labels or drivers
 )
 
 // Change compares what a node could offer to tasks at the last tick with what it offers now. An improvement lets
 // waiting tasks be retried early. The receiver may be nil.
 func (o *Offer) Change(next *Offer) OfferChange {
 	if o == nil {
-		return OtherOffer // the node was unreachable
+		return CapabilitiesChanged // the node was unreachable
 	}
-	if next.Open && !o.Open {
-		return OtherOffer // the node takes tasks again
+	if next.TakesTasks && !o.TakesTasks {
+		return CapabilitiesChanged // the node takes tasks again
 	}
 	if next.Record != o.Record || !slices.Equal(next.Drivers, o.Drivers) {
-		return OtherOffer
+		return CapabilitiesChanged
 	}
 
 	if next.Free.CPUs > o.Free.CPUs || next.Free.Memory > o.Free.Memory {

@@ -85,7 +85,7 @@ func (r rankedNode) compare(o rankedNode) int {
 func rankedNodes(job string, format int, nodes map[api.NodeID]*Node) []rankedNode {
 	all := make([]rankedNode, 0, len(nodes))
 	for id, n := range nodes {
-		if n.Coordinates() && n.CanRead(format) {
+		if n.MayCoordinate() && n.CanRead(format) {
 			all = append(all, rankedNode{id, Rendezvous(job, id)})
 		}
 	}
@@ -130,7 +130,7 @@ func hashCoordinators(nodes map[api.NodeID]*Node) uint64 {
 	// Summing the hashes makes the result independent of map order.
 	var sum uint64
 	for id, node := range nodes {
-		if node.Coordinates() {
+		if node.MayCoordinate() {
 			idHash := FNV1a(FNVOffset, string(id))
 			sum += mix(idHash + uint64(node.ReadsFormat))
 		}
@@ -179,13 +179,13 @@ func mix(x uint64) uint64 {
 
 // memberPropagation is how long after the last write to a job some nodes may still lack the member record of the writer. It
 // allows for two clocks that differ by [record.ClockLimit].
-const memberPropagation = 2 * record.ClockLimit
+const memberPropagation = 2 * record.MaxClockSkew
 
 // IsAwarderOf reports whether the node can currently award the tasks of a job that runs at most once. It must be called
 // on the node named in the job's Awarder field. That node qualifies if it may coordinate jobs, and has not left and
 // rejoined since it was chosen.
 func (n *Node) IsAwarderOf(job *record.Job) bool {
-	return n.Joined == job.Awarder.Joined && n.Coordinates()
+	return n.Joined == job.Awarder.Joined && n.MayCoordinate()
 }
 
 // AwarderRemains reports whether the node that was chosen to award the tasks of an at-most-once job has been a member

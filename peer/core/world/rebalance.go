@@ -19,9 +19,9 @@ type Rebalancing struct {
 	Refusal string     // why that node has not taken the slot in the auction, or ""
 }
 
-// WhyStays returns a reason if a rebalance must not move the task, or nil. Rebalancing is optional, so it
+// WhyCannotRebalance returns a reason if a rebalance must not move the task, or nil. Rebalancing is optional, so it
 // moves only tasks that can briefly run twice and that leave no data behind.
-func (w *World) WhyStays(job *record.Job, task *record.Assignment) *reason.Reason {
+func (w *World) WhyCannotRebalance(job *record.Job, task *record.Assignment) *reason.Reason {
 	if job.Lifecycle().Batch {
 		return reason.New(reason.StaysBatch)
 	}
@@ -65,7 +65,7 @@ func usesData(w *World, job *record.Job, task *record.Assignment) bool {
 	if len(job.Spec.BindingVolumes(slot)) > 0 || len(job.Spec.CopiesRead(slot)) > 0 {
 		return true
 	}
-	return w.AnonymousOf(job, task.Key) != nil
+	return w.MountedAnonymous(job, task.Key) != nil
 }
 
 // whyTiedToNode returns a reason if a shared network, data or the host's address ties the slot to its node, or nil.
@@ -92,9 +92,9 @@ func whyTiedToNode(w *World, job *record.Job, key record.SlotKey) *reason.Reason
 // there is none. Slots that will never run again are ignored. A rebalance waits for nil, so that it moves only one task
 // of a job at a time.
 func (w *World) WhyUnsettled(job *record.Job) *reason.Reason {
-	for slot := range w.Wanted(job) {
+	for slot := range w.DesiredSlots(job) {
 		key := job.Slot(slot)
-		if !w.IsSettled(job, key) && w.Condition(job, key) != Spent {
+		if !w.IsSettled(job, key) && w.Condition(job, key) != WillNotRun {
 			return reason.New(reason.StaysUnsettled, key)
 		}
 	}

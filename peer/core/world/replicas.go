@@ -25,7 +25,7 @@ func (w *World) ReplicasOf(key record.SlotKey) *Replicas {
 		return nil
 	}
 
-	names := w.GroupOf(key).Volumes
+	names := w.VolumeGroupOf(key).Volumes
 	var nodes []api.NodeID
 	for _, name := range names {
 		for _, volume := range w.Volumes(name) {
@@ -84,9 +84,9 @@ func (w *World) ReplicaNodes(name string) []*Node {
 	return nodes
 }
 
-// LacksReplicas returns a reason if a task cannot run on the node because of standby copies of volumes, or nil. Either
+// WhyCopiesExcludeNode returns a reason if a task cannot run on the node because of standby copies of volumes, or nil. Either
 // the node lacks a copy that the task reads, or it has one that the task would write to.
-func (w *World) LacksReplicas(job *record.Job, key record.SlotKey, id api.NodeID) *reason.Reason {
+func (w *World) WhyCopiesExcludeNode(job *record.Job, key record.SlotKey, id api.NodeID) *reason.Reason {
 	if job == nil || w.Volumes == nil {
 		return nil
 	}
@@ -145,7 +145,7 @@ func (w *World) WhyLacksReplica(name string, id api.NodeID) *reason.Reason {
 func (w *World) whyCopiesExcludeAllSlots(job *record.Job, slots []int, id api.NodeID) *reason.Reason {
 	var why *reason.Reason
 	for _, slot := range slots {
-		why = w.LacksReplicas(job, job.Slot(slot), id)
+		why = w.WhyCopiesExcludeNode(job, job.Slot(slot), id)
 		if why == nil {
 			return nil
 		}
@@ -165,9 +165,9 @@ func (w *World) PromotedVolume(job *record.Job, key record.SlotKey) *record.Volu
 	return nil
 }
 
-// WhyOldPrimaryWrites prevents two writers after a volume has moved to another node. Tasks on the old node may write
+// WhyOldPrimaryMayWrite prevents two writers after a volume has moved to another node. Tasks on the old node may write
 // until its lease ends. It returns a reason if the given task must wait for that, or nil.
-func (w *World) WhyOldPrimaryWrites(name string, key record.SlotKey) *reason.Reason {
+func (w *World) WhyOldPrimaryMayWrite(name string, key record.SlotKey) *reason.Reason {
 	if w.Volumes == nil {
 		return nil
 	}
@@ -197,7 +197,7 @@ func (w *World) WhyOldPrimaryWrites(name string, key record.SlotKey) *reason.Rea
 // isHandoverComplete reports whether the voters approved the failover to the primary, or the slot is already there.
 // The attempt may be nil.
 func isHandoverComplete(w *World, primary *record.Volume, task *record.Assignment) bool {
-	if primary.Failover != nil && primary.Failover.Agreed > 0 {
+	if primary.Failover != nil && primary.Failover.VotesInFavor > 0 {
 		return true
 	}
 	return task != nil && w.Node(task.Owner()).Engine() == primary.Key.Engine

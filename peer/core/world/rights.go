@@ -11,9 +11,9 @@ import (
 // Rights returns the facts about the cluster that package rights needs to decide what a token may do.
 func (w *World) Rights() *rights.Cluster { return w.Index.Rights() }
 
-// MayExec checks whether the token may run a command inside a task. The epoch selects which of the task's containers is
+// CheckExec checks whether the token may run a command inside a task. The epoch selects which of the task's containers is
 // meant. It returns a Forbidden error if not, or JobNotFound if the task does not exist.
-func (w *World) MayExec(token api.Token, key record.SlotKey, epoch uint64) error {
+func (w *World) CheckExec(token api.Token, key record.SlotKey, epoch uint64) error {
 	job := w.Index.Jobs[key.Job]
 	task := w.Index.Slot(key)
 	if job == nil || task == nil {
@@ -22,11 +22,11 @@ func (w *World) MayExec(token api.Token, key record.SlotKey, epoch uint64) error
 
 	// The task may run an older version of the job, so look up that version by its template hash.
 	hashes := templateHashesAt(task, epoch)
-	versions := w.Index.VersionsWith(job, key.Incarnation, hashes)
+	versions := w.Index.VersionsWithHashes(job, key.Incarnation, hashes)
 	if len(hashes) == 0 {
 		versions.HasUnknownVersion = true
 	}
-	return w.Rights().MayExecIn(token, job.Spec, versions)
+	return w.Rights().CheckExec(token, job.Spec, versions)
 }
 
 // templateHashesAt returns the template hashes of the slot's instances that have the given epoch.

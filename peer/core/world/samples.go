@@ -14,8 +14,8 @@ type MemorySample struct {
 	Total, Available api.Bytes
 }
 
-// OfTasks returns the sum of the working sets.
-func (s MemorySample) OfTasks() api.Bytes {
+// UsedByTasks returns the sum of the working sets.
+func (s MemorySample) UsedByTasks() api.Bytes {
 	var sum api.Bytes
 	for _, b := range s.Tasks {
 		sum += b
@@ -23,19 +23,19 @@ func (s MemorySample) OfTasks() api.Bytes {
 	return sum
 }
 
-// Other returns how much of a node's capacity is used outside orch: memory that tasks do not use and that is still not
+// UsedOutside returns how much of a node's capacity is used outside orch: memory that tasks do not use and that is still not
 // available.
-func (s MemorySample) Other(capacity api.Bytes) api.Bytes {
+func (s MemorySample) UsedOutside(capacity api.Bytes) api.Bytes {
 	if s.Total == 0 {
 		return 0
 	}
-	return max(0, capacity-s.OfTasks()-s.Available)
+	return max(0, capacity-s.UsedByTasks()-s.Available)
 }
 
 // Free returns the memory left for tasks: the node's capacity minus the tasks' working sets, limited to what the host
 // has available.
 func (s MemorySample) Free(capacity api.Bytes) api.Bytes {
-	return max(0, capacity-s.OfTasks()-s.Other(capacity))
+	return max(0, capacity-s.UsedByTasks()-s.UsedOutside(capacity))
 }
 
 // A CPUSample is one reading of the CPU counters of this node.

@@ -53,12 +53,12 @@ func (w *World) nodeOfNetworkOwner(sidecar *record.Job, key record.SlotKey) (api
 	}
 
 	ownerKey := owner.NetworkSlot(key.Slot)
-	if !w.Wants(owner, ownerKey.Slot) {
+	if !w.WantsSlot(owner, ownerKey.Slot) {
 		return "", reason.New(reason.NetworkOwnerNotWanted, ownerKey)
 	}
 
 	// During a replacement, the old instance has the network until the new one is healthy.
-	oldInstance := w.Earlier(owner, ownerKey)
+	oldInstance := w.RunningOldInstance(owner, ownerKey)
 	if oldInstance != nil && w.Node(oldInstance.Node).Up() {
 		return oldInstance.Node, reason.New(reason.HasNetwork, w.NameOf(oldInstance.Node), ownerKey)
 	}
@@ -79,14 +79,14 @@ func (w *World) restrictToNetworkOwner(sidecar *record.Job, key record.SlotKey, 
 	node, why := w.nodeOfNetworkOwner(sidecar, key)
 	if node == "" {
 		// The other task is not running.
-		return &Holders{Why: why, Sidecar: true}
+		return &Holders{Why: why, FollowsOtherTask: true}
 	}
 
 	if dataHolders != nil && !slices.Contains(dataHolders.Nodes, node) {
 		conflict := reason.New(reason.NetworkOwnerElsewhere, dataHolders.Why, why, key, w.NameOf(node))
-		return &Holders{Why: conflict, Sidecar: true}
+		return &Holders{Why: conflict, FollowsOtherTask: true}
 	}
-	return &Holders{Nodes: []api.NodeID{node}, Why: why, Sidecar: true}
+	return &Holders{Nodes: []api.NodeID{node}, Why: why, FollowsOtherTask: true}
 }
 
 // sidecarDataHolders returns the nodes that store the data of a task's sidecars, or nil if they have no data. Sidecars
@@ -101,7 +101,7 @@ func (w *World) sidecarDataHolders(job *record.Job, key record.SlotKey) *Holders
 
 		why := describeSidecarData(sidecarKey, holders.Why)
 		if result == nil {
-			result = &Holders{Nodes: holders.Nodes, Why: why, DataOf: sidecarKey}
+			result = &Holders{Nodes: holders.Nodes, Why: why, SidecarWithData: sidecarKey}
 			continue
 		}
 

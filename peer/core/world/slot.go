@@ -15,11 +15,11 @@ type Condition int
 
 // The conditions.
 const (
-	Unserved  Condition = iota // nobody has the slot, so it has to be placed
-	Undecided                  // the slot has to wait: its owner may come back, or is stopping the task
-	Served                     // a live node has the slot
-	Done                       // the slot's batch task is complete, forever
-	Spent                      // the slot must not run again: its only attempt is over or lost, or its program has ended by itself
+	Unserved   Condition = iota // nobody has the slot, so it has to be placed
+	Undecided                   // the slot has to wait: its owner may come back, or is stopping the task
+	Served                      // a live node has the slot
+	Done                        // the slot's batch task is complete, forever
+	WillNotRun                  // the slot must not run again: its only attempt is over or lost, or its program has ended by itself
 )
 
 // When a partition heals, records of owners on the other side arrive before the owners are seen
@@ -46,7 +46,7 @@ func (w *World) Condition(job *record.Job, key record.SlotKey) Condition {
 		return Done
 	}
 	if task.WillNotRestart(job) {
-		return Spent
+		return WillNotRun
 	}
 
 	// With on_partition "freeze", sync with the owner first. It may know of a newer task on an unreachable node.
@@ -80,7 +80,7 @@ func conditionOfActive(w *World, job *record.Job, key record.SlotKey, task *reco
 
 	// A task is stuck if it is not running after twice the start timeout plus the restart delay.
 	// Stuck exempts frozen slots, because their task may be running without other nodes knowing.
-	unchangedFor := w.Now.Sub(w.Changed(key))
+	unchangedFor := w.Now.Sub(w.SlotChangedAt(key))
 	if task.Stuck(job.Spec, unchangedFor) {
 		return Unserved
 	}
@@ -101,7 +101,7 @@ func conditionWithOwnerGone(w *World, job *record.Job, key record.SlotKey, owner
 
 	// When a partition heals, the owner's records can arrive before gossip reports it alive.
 	// Treat a fresh record as a sign of life.
-	changedAt := w.Changed(key)
+	changedAt := w.SlotChangedAt(key)
 	changedWhileAbsent := changedAt.Sub(owner.AbsentSince) > healGap
 	if changedWhileAbsent && w.Now.Sub(changedAt) < healWait {
 		return Undecided
@@ -128,13 +128,13 @@ func (w *World) conditionAtMostOnce(job *record.Job, task *record.Assignment) Co
 		return Done
 	}
 	if task.State.Final() {
-		return Spent
+		return WillNotRun
 	}
 
 	owner := w.Node(task.Owner())
 	switch owner.PresenceAt(w.Now, job.FailoverAfter()) {
 	case Gone:
-		return Spent
+		return WillNotRun
 	case Unknown:
 		return Undecided
 	}
@@ -195,12 +195,12 @@ func describeOwnerProblem(w *World, job *record.Job, owner *Node) *reason.Reason
 	if owner.PresenceAt(w.Now, job.FailoverAfter()) != Gone {
 		return reason.New(reason.OwnerLate, name)
 	}
-	if owner.Reason == "" {
+	if owner.DownReason == "" {
 		return reason.New(reason.OwnerFailed, name)
 	}
 
 	since := owner.AbsentSince.UTC().Format("15:04:05.000Z")
-	return reason.New(reason.OwnerFailedAs, name, owner.Reason, since)
+	return reason.New(reason.OwnerFailedAs, name, owner.DownReason, since)
 }
 
 // DriverGrace is how long tasks stay on a node whose driver stopped working.
@@ -209,7 +209,7 @@ const DriverGrace = time.Minute
 // WhyMove returns a reason if an up-to-date task should move to another node, or nil if it may stay. A task on the only
 // node with its data always stays.
 func (w *World) WhyMove(job *record.Job, task *record.Assignment) *reason.Reason {
-	version := job.ForSlot(task.Key.Slot)
+	version := job.VersionForSlot(task.Key.Slot)
 
 	// Placement rules do not apply to a task that is tied to certain nodes.
 	if holders := w.Holders(version, task.Key); holders != nil {
@@ -258,9 +258,9 @@ func (w *World) WhyDriverLost(job *record.Job, task *record.Assignment) *reason.
 	return reason.New(reason.DriverLost, job.Spec.Driver)
 }
 
-// EarlierOf is called when a task is about to be replaced. It describes the container that keeps serving until the
+// OldInstanceToKeep is called when a task is about to be replaced. It describes the container that keeps serving until the
 // replacement is ready, or returns nil if there is none. The task may be nil.
-func (w *World) EarlierOf(task *record.Assignment) *record.OldInstance {
+func (w *World) OldInstanceToKeep(task *record.Assignment) *record.OldInstance {
 	if task == nil || task.Unreadable {
 		return nil
 	}
@@ -280,14 +280,14 @@ func (w *World) EarlierOf(task *record.Assignment) *record.OldInstance {
 		Hash:        task.Hash,
 		ContainerID: task.ContainerID,
 		StartedAt:   task.StartedAt,
-		Listens:     task.OpenPorts,
+		OpenPorts:   task.OpenPorts,
 		HealthyAt:   task.HealthyAt,
 	}
 }
 
-// Earlier returns the old container that keeps serving a slot until its replacement is healthy. It returns nil if no
+// RunningOldInstance returns the old container that keeps serving a slot until its replacement is healthy. It returns nil if no
 // such container is running, or if the job no longer needs the task.
-func (w *World) Earlier(job *record.Job, key record.SlotKey) *record.OldInstance {
+func (w *World) RunningOldInstance(job *record.Job, key record.SlotKey) *record.OldInstance {
 	task := w.AssignmentOf(key)
 	if task == nil {
 		return nil
@@ -297,7 +297,7 @@ func (w *World) Earlier(job *record.Job, key record.SlotKey) *record.OldInstance
 	if oldInstance == nil || oldInstance.StartedAt.IsZero() {
 		return nil
 	}
-	if !w.Wants(job, key.Slot) {
+	if !w.WantsSlot(job, key.Slot) {
 		return nil
 	}
 	if w.Node(oldInstance.Node).PresenceAt(w.Now, job.FailoverAfter()) == Gone {
@@ -322,7 +322,7 @@ func (w *World) MayReclaim(job *record.Job, superseded *record.Assignment) bool 
 
 	// Simulate the result in a copy of the world. Reclaim the task only if the scheduler would then leave it here.
 	reclaimed := *w
-	reclaimed.Surpluses = nil // this cache depends on AssignmentOf
+	reclaimed.OverNodeLimit = nil // this cache depends on AssignmentOf
 	reclaimed.AssignmentOf = func(slot record.SlotKey) *record.Assignment {
 		if slot == key {
 			return superseded
@@ -344,9 +344,9 @@ func movesOnlyExplicitly(w *World, job *record.Job, key record.SlotKey) bool {
 // hasOnlyNetworkStorage reports whether all directories and volumes of a task are known to be on network storage. It
 // returns true for a task without data.
 func (w *World) hasOnlyNetworkStorage(job *record.Job, key record.SlotKey) bool {
-	pin := w.Pins(key.Pin())
+	pin := w.PinRecord(key.PinKey())
 	for _, directory := range job.Spec.Data() {
-		if pin == nil || !slices.Contains(pin.Shared, directory) {
+		if pin == nil || !slices.Contains(pin.SharedPaths, directory) {
 			return false
 		}
 	}
@@ -362,7 +362,7 @@ func (w *World) hasOnlyNetworkStorage(job *record.Job, key record.SlotKey) bool 
 // isOnNetworkStorage reports whether a volume has records, and all of them mark it as shared between nodes.
 func isOnNetworkStorage(records []*record.Volume) bool {
 	for _, volume := range records {
-		if !volume.Shared {
+		if !volume.OnNetworkStorage {
 			return false
 		}
 	}

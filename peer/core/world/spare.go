@@ -16,9 +16,9 @@ import (
 // IsSilent reports whether the node's host has stopped responding, although gossip still considers the node alive.
 func (n *Node) IsSilent() bool { return !n.SilentSince.IsZero() }
 
-// Avoids reports whether new connections should bypass the slot's task on the given node. They should if the node has
+// ShouldRouteAround reports whether new connections should bypass the slot's task on the given node. They should if the node has
 // stopped responding and the task is stateless.
-func (w *World) Avoids(job *record.Job, key record.SlotKey, node api.NodeID) bool {
+func (w *World) ShouldRouteAround(job *record.Job, key record.SlotKey, node api.NodeID) bool {
 	return w.Node(node).IsSilent() && w.isStateless(job, key)
 }
 
@@ -42,7 +42,7 @@ func (w *World) NeedsSpare(job *record.Job, task *record.Assignment) bool {
 
 	// A record that changed after the silence began is a sign of life. Without this rule, a slot that its owner has just
 	// taken back would immediately get another spare.
-	if w.Changed(task.Key).After(owner.SilentSince) {
+	if w.SlotChangedAt(task.Key).After(owner.SilentSince) {
 		return false
 	}
 	return mayHaveSpare(w, job, task)
@@ -58,12 +58,12 @@ func mayHaveSpare(w *World, job *record.Job, task *record.Assignment) bool {
 	}
 
 	// Only a healthy task can be taken back, and only then are the VOLUMEs of its image known.
-	isSettled := task.Good() && task.IsCurrent(job) && task.OldInstance == nil
+	isSettled := task.Good() && task.IsUpToDate(job) && task.OldInstance == nil
 	if !isSettled {
 		return false
 	}
 
-	version := job.ForSlot(task.Key.Slot)
+	version := job.VersionForSlot(task.Key.Slot)
 	if !w.mayRunTwice(version) {
 		return false
 	}

@@ -22,7 +22,7 @@ const (
 	TagFree         = "f" // the resources that no task has reserved, see EncodeResources
 	TagTasks        = "t" // the number of tasks
 	TagZone         = "z"
-	TagReads        = "r"  // the newest format of a job's record that the node reads
+	TagReadsFormat  = "r"  // the newest format of a job's record that the node reads
 	TagFeatureLevel = "k"  // "1" if the node keeps diverged data, as version 0.3.0 does not; "2" if it also moves by volume; "3" anonymous ones too
 	TagTableLost    = "l"  // "1" while the node's table is lost
 	TagStale        = "o"  // "1" while the node's view is not current
@@ -36,12 +36,12 @@ func (n *Node) ReadTags(tags map[string]string) {
 	n.Name = tags[TagName]
 	n.State = tags[TagState]
 	n.Zone = tags[TagZone]
-	n.Fault = tags[TagFault]
+	n.DriverErrors = tags[TagFault]
 	n.Version, n.Commit, _ = strings.Cut(tags[TagVersion], "+")
 
 	n.Capacity = DecodeResources(tags[TagCapacity])
 	n.Free = DecodeResources(tags[TagFree])
-	n.DiskFree, n.DiskSize, n.Shortage = DecodeDisk(tags[TagDisk])
+	n.DiskFree, n.DiskSize, n.DiskShortage = DecodeDisk(tags[TagDisk])
 
 	if drivers := tags[TagDrivers]; drivers != "" {
 		n.Drivers = strings.Split(drivers, ",")
@@ -52,17 +52,17 @@ func (n *Node) ReadTags(tags map[string]string) {
 
 	n.TableLost = tags[TagTableLost] != ""
 	n.Stale = tags[TagStale] != ""
-	n.Snap = tags[TagSnap] != ""
+	n.EngineFromSnap = tags[TagSnap] != ""
 
 	// A missing or malformed number counts as 0.
 	n.Tasks, _ = strconv.Atoi(tags[TagTasks])
 	n.OldAgents, _ = strconv.Atoi(tags[TagOldAgents])
-	n.ReadsFormat, _ = strconv.Atoi(tags[TagReads])
+	n.ReadsFormat, _ = strconv.Atoi(tags[TagReadsFormat])
 
 	level := featureLevel(tags)
 	n.KeepsDivergedData = level >= 1
-	n.MovesByVolume = level >= 2
-	n.MovesAnonymous = level >= 3
+	n.SupportsPerVolumeMoves = level >= 2
+	n.SupportsAnonymousVolumes = level >= 3
 	n.MeasuresCPU = level >= 3 // also added in 0.6.0, and there is no space for a tag of its own
 	n.SupportsSpares = DetectsSilence(tags)
 }
@@ -88,9 +88,9 @@ func DetectsSilence(tags map[string]string) bool {
 	return featureLevel(tags) >= 3
 }
 
-// Reserve corrects the node's gossiped free capacity and task count with the reservations in the table, keeping
+// ApplyReservations corrects the node's gossiped free capacity and task count with the reservations in the table, keeping
 // whichever shows more load. The table shows new tasks sooner than gossip, but omits tasks that are stopping.
-func (n *Node) Reserve(reserved index.Reserved) {
+func (n *Node) ApplyReservations(reserved index.Reserved) {
 	unreserved := n.Capacity.Sub(reserved.Resources).Max(api.Resources{})
 	n.Free = api.Resources{
 		CPUs:   min(n.Free.CPUs, unreserved.CPUs),
@@ -121,7 +121,7 @@ func OnlyUsageDiffers(before, after map[string]string) bool {
 
 // IsFirstRelease reports whether a node that gossips these tags runs version 0.1.0 of orch. All later ones set
 // [TagReads].
-func IsFirstRelease(tags map[string]string) bool { return tags[TagReads] == "" }
+func IsFirstRelease(tags map[string]string) bool { return tags[TagReadsFormat] == "" }
 
 // EncodeVersion returns the value of [TagVersion], such as "0.4.0+1a2b3c4". The short commit is appended as SemVer
 // build metadata, because there is no space for another tag. Older versions of orch display the whole string as the

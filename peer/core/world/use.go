@@ -34,7 +34,7 @@ func meanWorkingSet(w *World, job *record.Job) api.Bytes {
 		if task.WorkingSet <= 0 {
 			continue
 		}
-		isCurrentTask := task.Key.Incarnation == job.Incarnation() && job.Wants(task.Key.Slot)
+		isCurrentTask := task.Key.Incarnation == job.Incarnation() && job.WantsSlot(task.Key.Slot)
 		if isCurrentTask {
 			sum += task.WorkingSet
 			count++
@@ -47,9 +47,9 @@ func meanWorkingSet(w *World, job *record.Job) api.Bytes {
 	return sum / api.Bytes(count)
 }
 
-// Use returns what is in use on the node beyond reservations.
-func (n *Node) Use() bidding.Use {
-	use := bidding.Use{Excess: n.Excess, Other: n.OtherMemory()}
+// UnreservedUse returns what is in use on the node beyond reservations.
+func (n *Node) UnreservedUse() bidding.Use {
+	use := bidding.Use{Excess: n.ExcessMemory, Other: n.OtherMemory()}
 	if n.Record != nil {
 		use.CPUs = n.Record.BusyCPUs
 	}

@@ -48,7 +48,7 @@ func volumeOnLastOwner(w *World, key record.SlotKey, name string) *record.Volume
 	}
 
 	volumes := w.Volumes(name)
-	if len(volumes) > 0 && volumes[0].Priority == record.GivenUp {
+	if len(volumes) > 0 && volumes[0].Priority == record.PriorityGivenUp {
 		return nil
 	}
 
@@ -95,9 +95,9 @@ func (w *World) HasData(name string) bool {
 	return false
 }
 
-// NodesWith returns the sorted nodes that use the container engine on which the volume is stored. If there are none, it
+// NodesWithVolume returns the sorted nodes that use the container engine on which the volume is stored. If there are none, it
 // returns the node named in the record, so the list is never empty.
-func (w *World) NodesWith(volume *record.Volume) []api.NodeID {
+func (w *World) NodesWithVolume(volume *record.Volume) []api.NodeID {
 	var ids []api.NodeID
 	for id, node := range w.Nodes {
 		if node.Engine() == volume.Key.Engine && !node.Left {
@@ -115,12 +115,12 @@ func (w *World) NodesWith(volume *record.Volume) []api.NodeID {
 // NodeOfVolume returns the node that manages the volume. If several nodes share the volume's engine, it returns the
 // first one that is up, or simply the first if all are down.
 func (w *World) NodeOfVolume(volume *record.Volume) api.NodeID {
-	return preferUp(w, w.NodesWith(volume))
+	return preferUp(w, w.NodesWithVolume(volume))
 }
 
 // NodeOfEngine returns the node that manages a container engine's volumes, or nil if no node uses the engine anymore.
 func (w *World) NodeOfEngine(engine string) *Node {
-	nodes := w.NodesWith(&record.Volume{Key: record.VolumeKey{Engine: engine}})
+	nodes := w.NodesWithVolume(&record.Volume{Key: record.VolumeKey{Engine: engine}})
 	if nodes[0] == "" { // NodesWith found no node, and fell back to the empty Node field
 		return nil
 	}
@@ -139,13 +139,13 @@ func preferUp(w *World, nodes []api.NodeID) api.NodeID {
 
 // IsReachable reports whether any node with access to the volume is up.
 func (w *World) IsReachable(volume *record.Volume) bool {
-	return slices.ContainsFunc(w.NodesWith(volume), func(id api.NodeID) bool { return w.Node(id).Up() })
+	return slices.ContainsFunc(w.NodesWithVolume(volume), func(id api.NodeID) bool { return w.Node(id).Up() })
 }
 
 // DescribeVolume returns a message for users that names the node which stores the volume.
 func (w *World) DescribeVolume(volume *record.Volume) *reason.Reason {
 	name := cmp.Or(volume.NodeName, volume.Node.Short())
-	if nodes := w.NodesWith(volume); !slices.Contains(nodes, volume.Node) {
+	if nodes := w.NodesWithVolume(volume); !slices.Contains(nodes, volume.Node) {
 		name = w.NameOf(nodes[0]) // a different node uses the engine now
 	}
 	return reason.New(reason.HasVolume, name, volume.Key.Name)
@@ -156,9 +156,9 @@ func VolumeNotFound(name string) error {
 	return api.Errorf(api.VolumeNotFound, "volume %.80q not found", name).WithHint(reason.TryVolumes)
 }
 
-// GroupOf returns a slot's volume group: all slots and volumes that must stay on the same node as the slot. It follows
+// VolumeGroupOf returns a slot's volume group: all slots and volumes that must stay on the same node as the slot. It follows
 // shared volumes and shared networks transitively.
-func (w *World) GroupOf(first record.SlotKey) record.VolumeGroup {
+func (w *World) VolumeGroupOf(first record.SlotKey) record.VolumeGroup {
 	// Search breadth-first. The list of slots is also the queue, and grows during the loop.
 	found := record.VolumeGroup{Slots: []record.SlotKey{first}}
 	for i := 0; i < len(found.Slots); i++ {
@@ -177,7 +177,7 @@ func (w *World) GroupOf(first record.SlotKey) record.VolumeGroup {
 		if w.HasData(name) {
 			group.Volumes = append(group.Volumes, name)
 		} else {
-			group.Unmade = append(group.Unmade, name)
+			group.VolumesWithoutData = append(group.VolumesWithoutData, name)
 		}
 	}
 	return group

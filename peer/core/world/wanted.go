@@ -10,10 +10,10 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
-// Wants reports whether the job should have a task with the given slot number. A global job has one slot number per
+// WantsSlot reports whether the job should have a task with the given slot number. A global job has one slot number per
 // node, so the answer depends on that node.
-func (w *World) Wants(job *record.Job, slot int) bool {
-	if !job.Wants(slot) {
+func (w *World) WantsSlot(job *record.Job, slot int) bool {
+	if !job.WantsSlot(slot) {
 		return false
 	}
 	if !job.Lifecycle().Global {
@@ -22,15 +22,15 @@ func (w *World) Wants(job *record.Job, slot int) bool {
 
 	const knownToRun = false // rely on the slot's assignment
 	node := w.nodeOfGlobalSlot(slot)
-	return node != nil && w.WantsOn(job, node, knownToRun)
+	return node != nil && w.WantsTaskOn(job, node, knownToRun)
 }
 
-// Wanted yields the slot number of each task that the job should have now, in ascending order. Completed batch tasks
+// DesiredSlots yields the slot number of each task that the job should have now, in ascending order. Completed batch tasks
 // are included.
-func (w *World) Wanted(job *record.Job) iter.Seq[int] {
+func (w *World) DesiredSlots(job *record.Job) iter.Seq[int] {
 	return func(yield func(int) bool) {
 		if !job.Lifecycle().Global {
-			for slot := 0; job.Wants(slot); slot++ {
+			for slot := 0; job.WantsSlot(slot); slot++ {
 				if !yield(slot) {
 					return
 				}
@@ -40,7 +40,7 @@ func (w *World) Wanted(job *record.Job) iter.Seq[int] {
 
 		// A global job has one possible slot per node.
 		for _, slot := range w.globalSlots() {
-			if !w.Wants(job, slot) {
+			if !w.WantsSlot(job, slot) {
 				continue
 			}
 			if !yield(slot) {
@@ -50,11 +50,11 @@ func (w *World) Wanted(job *record.Job) iter.Seq[int] {
 	}
 }
 
-// WantsOn reports whether a global job, which runs one task per node, should have a task on this node. Pass isRunning
+// WantsTaskOn reports whether a global job, which runs one task per node, should have a task on this node. Pass isRunning
 // as true if the task is known to be running there, even if its record says otherwise.
-func (w *World) WantsOn(job *record.Job, node *Node, isRunning bool) bool {
+func (w *World) WantsTaskOn(job *record.Job, node *Node, isRunning bool) bool {
 	slot := api.NodeIndex(node.ID)
-	version := job.ForSlot(slot)
+	version := job.VersionForSlot(slot)
 	if node.PresenceAt(w.Now, version.FailoverAfter()) == Gone {
 		return false
 	}
@@ -81,7 +81,7 @@ func isLiveOrStopping(task *record.Assignment) bool {
 // wantsNewTaskOn reports whether a global job should start a task on a node that has none. last is the job's previous
 // task on that node, or nil.
 func wantsNewTaskOn(w *World, job *record.Job, node *Node, last *record.Assignment) bool {
-	if !node.Coordinates() {
+	if !node.MayCoordinate() {
 		return false // the node is starting or unreachable
 	}
 
@@ -92,17 +92,17 @@ func wantsNewTaskOn(w *World, job *record.Job, node *Node, last *record.Assignme
 		}
 
 		// A node declines the task if the image does not exist for its platform.
-		imageAbsent := last.Declined && last.IsCurrent(job)
-		if imageAbsent && w.Now.Sub(last.FinishedAt).Abs() < ImageAbsentFor {
+		imageAbsent := last.Declined && last.IsUpToDate(job)
+		if imageAbsent && w.Now.Sub(last.FinishedAt).Abs() < MissingImageRetryDelay {
 			return false
 		}
 	}
 	return !node.Cordoned() && node.CanRun(job)
 }
 
-// ImageAbsentFor is how long a node takes no tasks whose image does not exist for its platform. Then it tries again, since the
+// MissingImageRetryDelay is how long a node takes no tasks whose image does not exist for its platform. Then it tries again, since the
 // image may have been published for more platforms.
-const ImageAbsentFor = time.Hour
+const MissingImageRetryDelay = time.Hour
 
 // globalSlots returns the slot numbers that global jobs have on the known nodes, in ascending order.
 func (w *World) globalSlots() []int {
@@ -135,7 +135,7 @@ func indexGlobalSlots(w *World) {
 // IsRunningOrDue reports whether the slot's task is running or should start, as opposed to being stopped or finished.
 func (w *World) IsRunningOrDue(job *record.Job, key record.SlotKey) bool {
 	condition := w.Condition(job, key)
-	return w.Wants(job, key.Slot) && condition != Done && condition != Spent
+	return w.WantsSlot(job, key.Slot) && condition != Done && condition != WillNotRun
 }
 
 // IsDown reports whether the job is a service with no running or starting task.
@@ -144,12 +144,12 @@ func (w *World) IsDown(job *record.Job) bool {
 		return false
 	}
 
-	for slot := range w.Wanted(job) {
+	for slot := range w.DesiredSlots(job) {
 		key := job.Slot(slot)
 		if w.Condition(job, key) == Served {
 			return false
 		}
-		if w.Earlier(job, key) != nil {
+		if w.RunningOldInstance(job, key) != nil {
 			return false // the old instance is still running
 		}
 	}
@@ -159,7 +159,7 @@ func (w *World) IsDown(job *record.Job) bool {
 // AwaitsNode reports whether the slot is ready to be placed: no instance serves it, and it is not backing off after a
 // failure.
 func (w *World) AwaitsNode(job *record.Job, key record.SlotKey) bool {
-	if w.Condition(job, key) != Unserved || w.Earlier(job, key) != nil {
+	if w.Condition(job, key) != Unserved || w.RunningOldInstance(job, key) != nil {
 		return false
 	}
 	return !isInBackoff(w, job, key)
@@ -171,19 +171,19 @@ func isInBackoff(w *World, job *record.Job, key record.SlotKey) bool {
 	if task == nil || task.State != api.Failed {
 		return false
 	}
-	if !task.IsCurrent(job) {
+	if !task.IsUpToDate(job) {
 		return false
 	}
 
 	const meanJitter = 0.5
-	sinceFailure := w.Now.Sub(w.Changed(key))
+	sinceFailure := w.Now.Sub(w.SlotChangedAt(key))
 	return sinceFailure < bidding.Backoff(task.Failures, meanJitter)
 }
 
 // AppendAwaitingNode appends the numbers of the job's slots that are ready to be placed, in ascending order. It stops
 // when the slice's length reaches the limit.
 func (w *World) AppendAwaitingNode(slots []int, job *record.Job, limit int) []int {
-	for slot := range w.Wanted(job) {
+	for slot := range w.DesiredSlots(job) {
 		if len(slots) >= limit {
 			break
 		}

@@ -16,45 +16,45 @@ import (
 // A World is one node's view of the cluster at one instant. Reading it does not affect the core, and it stays unchanged while the core
 // continues. It is not safe for concurrent use, because its methods fill caches.
 type World struct {
-	Self     api.NodeID     // the id of this node
-	NodeName string         // the name of this node
-	Engine   string         // the id of this node's container engine
-	Now      time.Time      // the instant that the World shows
-	Clock    ClockState     // whether other nodes agree with this node's clock
-	NotReady *reason.Reason // why this node does not act; nil if it does
-	Loss     *TableLoss     // set while this node's table is lost
+	Self      api.NodeID     // the id of this node
+	NodeName  string         // the name of this node
+	Engine    string         // the id of this node's container engine
+	Now       time.Time      // the instant that the World shows
+	Clock     ClockState     // whether other nodes agree with this node's clock
+	NotReady  *reason.Reason // why this node does not act; nil if it does
+	TableLoss *TableLoss     // set while this node's table is lost
 
 	Stale      *reason.Reason // why this node's view may be old; nil if it is current, see [World.IsCurrent]
 	StaleSince time.Time      // when the wait for that reason began
 
 	// The table. The functions read Index; tests of the scheduler have no Index, and set only the functions that they need.
-	Index        *index.Index
-	Jobs         []*record.Job                           // the jobs to plan for, sorted by name: readable and not removed
-	Job          func(string) *record.Job                // the job of that name, or nil
-	Sidecars     func(string) []*record.Job              // the jobs that use the network of the named job, sorted by name
-	AssignmentOf func(record.SlotKey) *record.Assignment // the record of a slot; nil if it was never placed
-	Changed      func(record.SlotKey) time.Time          // when this node last saw the record of a slot change
-	Pins         func(record.PinKey) *record.Pin         // the pin of a slot; nil if no node has data of it
-	Volumes      func(string) []*record.Volume           // the records of a named volume on all engines, the primary first
-	Secrets      func(string) *record.Secret             // the secret of that name, or nil
+	Index         *index.Index
+	Jobs          []*record.Job                           // the jobs to plan for, sorted by name: readable and not removed
+	Job           func(string) *record.Job                // the job of that name, or nil
+	Sidecars      func(string) []*record.Job              // the jobs that use the network of the named job, sorted by name
+	AssignmentOf  func(record.SlotKey) *record.Assignment // the record of a slot; nil if it was never placed
+	SlotChangedAt func(record.SlotKey) time.Time          // when this node last saw the record of a slot change
+	PinRecord     func(record.PinKey) *record.Pin         // the pin of a slot; nil if no node has data of it
+	Volumes       func(string) []*record.Volume           // the records of a named volume on all engines, the primary first
+	Secrets       func(string) *record.Secret             // the secret of that name, or nil
 
-	Anonymous func(record.PinKey) *record.AnonymousSet // the record of a slot's anonymous volumes, or nil
+	AnonymousRecord func(record.PinKey) *record.AnonymousSet // the record of a slot's anonymous volumes, or nil
 
-	Nodes  map[api.NodeID]*Node // all nodes that this one knows, itself included
-	Unseen Node                 // what is assumed of a node that is not in Nodes
-	Clones []members.Member     // agents that gossip under the id of another agent, as on a cloned machine
+	Nodes       map[api.NodeID]*Node // all nodes that this one knows, itself included
+	UnknownNode Node                 // what is assumed of a node that is not in Nodes
+	Clones      []members.Member     // agents that gossip under the id of another agent, as on a cloned machine
 
 	EmptySince map[api.NodeID]time.Time // since when nodes have had no task of a replicated service; up to a minute old
 
-	Memory   map[record.SlotKey]*SlotMemory // what this node remembers of slots; most slots have no entry
-	Auctions map[string]bool                // the names of the jobs for which this node holds an auction now
+	Memory            map[record.SlotKey]*SlotMemory // what this node remembers of slots; most slots have no entry
+	AuctionInProgress map[string]bool                // the names of the jobs for which this node holds an auction now
 
 	// Caches.
-	RankCache   *RankCache                   // the order of nodes for each job; nil to compute it each time
-	Surpluses   map[*record.Job]map[int]bool // the slots beyond MaxPerNode, by job; set it to nil when AssignmentOf changes
-	workingSets map[*record.Job]api.Bytes    // the results of WorkingSetOf; nil until first needed
-	globalNodes map[int]api.NodeID           // the node of each slot number of global jobs; nil until first needed
-	globalOrder []int                        // the keys of globalNodes, sorted
+	RankCache     *RankCache                   // the order of nodes for each job; nil to compute it each time
+	OverNodeLimit map[*record.Job]map[int]bool // the slots beyond MaxPerNode, by job; set it to nil when AssignmentOf changes
+	workingSets   map[*record.Job]api.Bytes    // the results of WorkingSetOf; nil until first needed
+	globalNodes   map[int]api.NodeID           // the node of each slot number of global jobs; nil until first needed
+	globalOrder   []int                        // the keys of globalNodes, sorted
 
 	Bug planted.Bug // the bug that the simulator has planted in this node, if any
 }
@@ -64,7 +64,7 @@ func (w *World) Node(id api.NodeID) *Node {
 	if node := w.Nodes[id]; node != nil {
 		return node
 	}
-	node := w.Unseen
+	node := w.UnknownNode
 	node.ID = id
 	if w.Index != nil && w.Index.Members[id] != nil {
 		node.Left = w.Index.Members[id].Removed
@@ -93,8 +93,8 @@ func (w *World) DescribeWriter(s gossip.Stamp) string {
 	return name
 }
 
-// Ready returns nil if this node is ready. Otherwise it returns an API error that explains why not.
-func (w *World) Ready() error { return NotReadyError(w.NodeName, w.NotReady) }
+// CheckReady returns nil if this node is ready. Otherwise it returns an API error that explains why not.
+func (w *World) CheckReady() error { return NotReadyError(w.NodeName, w.NotReady) }
 
 // NotReadyError returns the API error for a node that is not ready, or nil if the reason is nil. The error asks the
 // client to retry after a second.
@@ -123,7 +123,7 @@ func (s ClockState) Usable() bool { return s == ClockRight || s == ClockUnconfir
 
 // A TableLoss says that this node found its stored table damaged or missing.
 type TableLoss struct {
-	At      time.Time // when the loss was noticed; zero if that is not known
-	Dir     string    // the node's data directory
-	Damaged string    // the path under which the damaged file is kept, or ""
+	At          time.Time // when the loss was noticed; zero if that is not known
+	Dir         string    // the node's data directory
+	DamagedFile string    // the path under which the damaged file is kept, or ""
 }

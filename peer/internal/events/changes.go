@@ -57,7 +57,7 @@ func memberEvent(before, after *record.Member) (e api.Event) {
 	}
 	var words []string
 	switch {
-	case after.Draining && (!before.Draining || !before.DrainBy.Equal(after.DrainBy)):
+	case after.Draining && (!before.Draining || !before.DrainDeadline.Equal(after.DrainDeadline)):
 		words = append(words, "drain requested")
 	case before.Draining && !after.Draining, before.Cordoned && !after.Cordoned:
 		words = append(words, "accepts tasks again")
@@ -90,7 +90,7 @@ func (b Builder) volumeEvent(before, after *record.Volume) (e api.Event) {
 	e = api.Event{Type: api.EventVolumeMoved, Node: after.Node, NodeName: b.Name(after.Node)}
 	on := fmt.Sprintf("volume %s on %s", after.Key.Name, e.NodeName)
 	// Nodes remove by themselves the volumes that no task has used, which is no event.
-	matters := after.By != "" || !before.Unused || before.Replica && !after.Unfinished
+	matters := after.By != "" || !before.Unused || before.Replica && !after.RemovalUnrequested
 	switch {
 	case after.Key.Engine == record.FormerEngine: // the record only stands for data that are awaited
 		return api.Event{}
@@ -155,7 +155,7 @@ func addressEvent(before, after *record.Address) (e api.Event) {
 	switch {
 	case after.Removed && (before == nil || !before.Removed):
 		e.Type, e.Message = api.EventAddressRemoved, what+" removed"
-	case after.Removed, after.Off:
+	case after.Removed, after.Disabled:
 		return e
 	default:
 		e.Type, e.Message = api.EventAddressAdded, what+" added"
@@ -174,9 +174,9 @@ func receiverEvent(before, after *record.Receiver) (e api.Event) {
 		return e
 	case before == nil || before.Stamp.Major != after.Stamp.Major:
 		e.Type, e.Message = api.EventReceiverSet, what+" added"
-	case after.Off && !before.Off:
+	case after.Disabled && !before.Disabled:
 		e.Type, e.Message = api.EventReceiverSet, what+" turned off"
-	case before.Off && !after.Off:
+	case before.Disabled && !after.Disabled:
 		e.Type, e.Message = api.EventReceiverSet, what+" turned on"
 	default:
 		return e

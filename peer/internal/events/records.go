@@ -94,7 +94,7 @@ func Job(before, after *record.Job, at time.Time) []api.Event {
 func jobEvent(t api.EventType, j *record.Job, at time.Time, what string) api.Event {
 	return signed(api.Event{
 		Type: t, Time: at, UID: UID(t, j.Spec.Name, j.Stamp), Message: j.Spec.Name + " " + what,
-		Job: j.Spec.Name, Life: j.Incarnation(), Generation: j.Version(), Token: j.Token(),
+		Job: j.Spec.Name, Life: j.Incarnation(), Generation: j.Version(), Token: j.TokenName(),
 	})
 }
 
@@ -118,10 +118,10 @@ func whatChanged(before, after *record.Job) string {
 	if after.Rollback != nil {
 		return fmt.Sprintf("rolling back because version %d failed: %s", after.Rollback.From, after.Rollback.Why)
 	}
-	if skipped := after.Timer.Skipped; !skipped.IsZero() && !skipped.Equal(before.Timer.Skipped) {
+	if skipped := after.Timer.LastSkipped; !skipped.IsZero() && !skipped.Equal(before.Timer.LastSkipped) {
 		return fmt.Sprintf("skipped the run scheduled for %s because the previous run is still in progress", skipped.UTC().Format(time.RFC3339))
 	}
-	if after.Timer.BasedOn != (gossip.Stamp{}) && !after.Timer.Last.Equal(before.Timer.Last) {
+	if after.Timer.BasedOn != (gossip.Stamp{}) && !after.Timer.LastRunOverride.Equal(before.Timer.LastRunOverride) {
 		return "resumed its schedule after a clock error"
 	}
 	var words []string
@@ -187,9 +187,9 @@ func (b Builder) progress(before, after *record.Assignment, at time.Time) (out [
 		if changed || restarted || before.ContainerID != after.ContainerID {
 			out = append(out, b.running(after, at))
 		}
-		if after.Migration != "" && !fresh && before.Migration != after.Migration {
-			e := b.event(api.EventTaskCopying, after, at, api.CopiesData+after.Migration)
-			e.UID = UID(e.UID, after.Migration)
+		if after.MigrationProgress != "" && !fresh && before.MigrationProgress != after.MigrationProgress {
+			e := b.event(api.EventTaskCopying, after, at, api.CopiesData+after.MigrationProgress)
+			e.UID = UID(e.UID, after.MigrationProgress)
 			out = append(out, e)
 		}
 		if fresh || before.Health != after.Health || restarted {

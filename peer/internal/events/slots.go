@@ -78,7 +78,7 @@ func (t *Tracker) supersede(old, next *record.Assignment, now time.Time) {
 func attemptOf(a *record.Assignment) api.Attempt {
 	out := api.Attempt{
 		Attempt: AttemptOf(a), Epoch: a.RunEpoch(), Node: a.Owner(), From: a.AcceptedAt.UTC(),
-		Because: a.AuctionReason, Reason: a.Reason, Auction: a.Auction,
+		Because: a.AuctionReason, Reason: a.Reason, Auction: a.AuctionID,
 	}
 	if a.State.Final() {
 		out.Ended, out.Until = string(a.State), record.TimeOrNil(a.FinishedAt)

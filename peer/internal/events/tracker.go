@@ -142,9 +142,9 @@ func (t *Tracker) assumedBefore(n Node) *Node {
 // snapshotOf returns the state of a node at the time of w.
 func (t *Tracker) snapshotOf(w *world.World, n *world.Node) nodeState {
 	s := nodeState{
-		Node: Node{ID: n.ID, Name: n.Name, Boot: n.Boot, Status: status.OfNode(w, n), Why: n.Reason, Since: n.Since, Silent: n.IsSilent()},
+		Node: Node{ID: n.ID, Name: n.Name, Boot: n.Boot, Status: status.OfNode(w, n), Why: n.DownReason, Since: n.AliveChangedAt, Silent: n.IsSilent()},
 		figures: figures{
-			tasks: n.Tasks, free: n.Free, capacity: n.Capacity, drivers: strings.Join(n.Drivers, ","), name: n.Name, why: n.Reason,
+			tasks: n.Tasks, free: n.Free, capacity: n.Capacity, drivers: strings.Join(n.Drivers, ","), name: n.Name, why: n.DownReason,
 		},
 	}
 	if n.Alive {
@@ -229,7 +229,7 @@ func (t *Tracker) vacantSlot(w *world.World, k record.SlotKey, v *world.Vacancy)
 	if a := o.Record; a != nil && !a.State.Final() {
 		o.OwnerFlaps = t.nodes[a.Owner()].Flaps
 		if status.TaskState(w, j, k) == api.Lost {
-			o.Gone, o.Why = true, "its node failed: "+w.Node(a.Owner()).Reason
+			o.Gone, o.Why = true, "its node failed: "+w.Node(a.Owner()).DownReason
 		}
 	}
 	return o

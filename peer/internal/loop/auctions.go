@@ -144,7 +144,7 @@ func (l *Loop) beforeAward(ctx context.Context, winner api.NodeID, draft bidding
 	)
 	l.state.Update(func(c *core.Core) {
 		award, refusal = c.Auctioneer.AwardToSend(winner, draft)
-		job, atMostOnce = c.Auctioneer.AwardsOnce(award)
+		job, atMostOnce = c.Auctioneer.IsAtMostOnceAward(award)
 	})
 	if refusal != nil {
 		return award, refusal

@@ -76,7 +76,7 @@ func (l *Loop) judgeTwins(ctx context.Context) cloneVerdict {
 	var verdict cloneVerdict
 	l.state.Update(func(c *core.Core) {
 		previous, _ := c.CloneCheck.Standing()
-		verdict.wasActive = c.Phase.Ready() == nil
+		verdict.wasActive = c.Phase.CheckReady() == nil
 
 		c.CloneCheck.SetClones(clones)
 		c.CloneCheck.JudgeTwins(twins, addresses, time.Now())

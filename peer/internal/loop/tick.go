@@ -116,7 +116,7 @@ func (l *Loop) tick(ctx context.Context, now time.Time) {
 	var becomesReady bool
 	l.update(func(c *core.Core) {
 		l.runObserved()
-		becomesReady = c.Wake(now)
+		becomesReady = c.BeforeTick(now)
 		if !becomesReady {
 			work = l.decide(c, now)
 		}
@@ -146,7 +146,7 @@ func (l *Loop) becomeReadyAndDecide(ctx context.Context) []func(context.Context)
 	var work []func(context.Context)
 	l.update(func(c *core.Core) {
 		now := time.Now()
-		c.Begin(now, storeErr)
+		c.BecomeReady(now, storeErr)
 		work = l.decide(c, now)
 	})
 	return work

@@ -30,7 +30,7 @@ func (m *Monitor) watch(ctx context.Context, own *machine) error {
 	own.loadVaried()
 	var readyAt time.Time
 	for informed := false; ; {
-		if w := m.state.View(); w.Ready() == nil {
+		if w := m.state.View(); w.CheckReady() == nil {
 			if readyAt.IsZero() {
 				readyAt = w.Now
 			}

@@ -65,7 +65,7 @@ type image struct {
 
 // searchDue searches for those of the needed images that are due, the longest due first, and returns the conditions of all.
 func (s *imageSearch) searchDue(ctx context.Context, w *world.World, known map[string]*image) (out []alerts.Condition) {
-	mayPull := alerts.ImagesToSearch(w, s.driver)
+	mayPull := alerts.ImagesToCheck(w, s.driver)
 	maps.DeleteFunc(known, func(name string, i *image) bool {
 		_, needed := mayPull[name]
 		i.missing = i.missing && needed

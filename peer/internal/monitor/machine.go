@@ -63,7 +63,7 @@ func (m *machine) look(w *world.World) []alerts.Condition {
 		found = append(found, source()...)
 	}
 	found = slices.Concat(found, m.lowDisks(data, w.Now), m.links.Observe(w, m.state.RPC.Connected), alerts.NarrowPaths(w),
-		alerts.VersionsVary(m.varied, w.Now), alerts.Routes(w), m.requests.Observe(w, m.counts()), m.overlaps.Observe(w, listing))
+		alerts.VersionsVary(m.varied, w.Now), alerts.RouteConditions(w), m.requests.Observe(w, m.counts()), m.overlaps.Observe(w, listing))
 	if c, ok := crash.Latest(m.state.Config.Dir.Path); ok {
 		found = append(found, alerts.Crashed(alerts.Crash{At: c.At, Trace: c.Trace, Stuck: c.Stuck}, w.Now)...)
 	}
@@ -73,7 +73,7 @@ func (m *machine) look(w *world.World) []alerts.Condition {
 	if d := state.DriverWith[runtime.LimitDriver](m.state); d != nil && d.DropsMemoryLimits() {
 		found = append(found, alerts.NoMemoryLimit(w)...)
 	}
-	m.last = alerts.CarryOver(m.last, found, w.Now)
+	m.last = alerts.PrepareConditions(m.last, found, w.Now)
 	return m.last
 }
 

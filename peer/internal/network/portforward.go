@@ -92,7 +92,7 @@ func (n *Network) forwardTargets(ctx context.Context, name string) (targets []fo
 	}
 	if who, w := api.CallerOf(ctx), n.state.View(); who.Role != api.AdminRole {
 		targets = slices.DeleteFunc(targets, func(t forwardTarget) bool {
-			refusal := w.MayExec(who, record.SlotKey{Job: t.id.Job, Incarnation: t.life, Slot: t.id.Index}, t.id.Epoch)
+			refusal := w.CheckExec(who, record.SlotKey{Job: t.id.Job, Incarnation: t.life, Slot: t.id.Index}, t.id.Epoch)
 			err = cmp.Or(err, refusal)
 			return refusal != nil
 		})

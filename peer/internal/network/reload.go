@@ -92,7 +92,7 @@ func (n *Network) takeOver(ctx context.Context) error {
 
 // canServe reports whether this node is ready, and reaches its own tasks and that many other nodes.
 func (n *Network) canServe(peers int) bool {
-	ready := state.Get(n.state, func(c *core.Core) bool { return c.Phase.Ready() == nil && !c.Machine.Listing().At.IsZero() })
+	ready := state.Get(n.state, func(c *core.Core) bool { return c.Phase.CheckReady() == nil && !c.Machine.Listing().At.IsZero() })
 	return ready && n.mesh.CanDial() && n.ConnectedPeers() >= peers
 }
 

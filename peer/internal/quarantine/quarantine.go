@@ -139,7 +139,7 @@ func (q *Store) notRestored(f replica.Quarantine) (left []quarantinedJob, restor
 		h := quarantinedJob{file: f}
 		h.job, h.fault = record.DecodeJob(r, state.Zone)
 		if h.fault == nil {
-			if now := w.Job(h.job.Spec.Name); now != nil && now.Restored == h.job.Incarnation() {
+			if now := w.Job(h.job.Spec.Name); now != nil && now.RestoredFrom == h.job.Incarnation() {
 				restored = append(restored, jobOf(r))
 				continue
 			}

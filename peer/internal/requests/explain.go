@@ -78,7 +78,7 @@ func taskStory(w *world.World, tracker *events.Tracker, t api.Task, sheet *api.S
 	s := api.TaskStory{Task: t, History: tracker.Attempts(w, k, t.State == api.Lost)}
 	a, j := w.AssignmentOf(k), w.Job(t.Job)
 	switch {
-	case state.TaskWaits(t) && j != nil && w.Condition(j, k) != world.Spent:
+	case state.TaskWaits(t) && j != nil && w.Condition(j, k) != world.WillNotRun:
 		s.Because = w.WhyUnserved(j, a).String()
 	case a != nil:
 		s.Because = a.AuctionReason
@@ -184,7 +184,7 @@ func (rq *Requests) Auction(ctx context.Context, id string, back int) (api.Sheet
 func (rq *Requests) lastAuctionRecord(ctx context.Context, t api.Task) (api.Sheet, error) {
 	k := record.SlotKey{Job: t.Job, Incarnation: t.Life, Slot: t.Index}
 	w, keeper := rq.state.View(), rq.state.ID
-	if a := w.AssignmentOf(k); a != nil && a.Auction == t.Auction {
+	if a := w.AssignmentOf(k); a != nil && a.AuctionID == t.Auction {
 		keeper = a.Auctioneer
 	} else if first := w.Coordinator(w.Job(t.Job)); first != "" && status.AuctionID(w, k) != t.Auction {
 		keeper = first

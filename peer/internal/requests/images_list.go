@@ -39,7 +39,7 @@ func NewImageLister(s *state.State) *ImageLister {
 // ListImages lists the images of the nodes, see api.ImageLister.
 func (il *ImageLister) ListImages(ctx context.Context) (api.ImageList, error) {
 	w := il.state.View()
-	if err := w.Ready(); err != nil {
+	if err := w.CheckReady(); err != nil {
 		return api.ImageList{}, err
 	}
 	var jobs []api.Job
@@ -52,7 +52,7 @@ func (il *ImageLister) ListImages(ctx context.Context) (api.ImageList, error) {
 // OutdatedImages says which jobs are outdated, see api.ImageLister.
 func (il *ImageLister) OutdatedImages(ctx context.Context, refresh bool) (api.ImageReport, error) {
 	w := il.state.View()
-	if err := w.Ready(); err != nil {
+	if err := w.CheckReady(); err != nil {
 		return api.ImageReport{}, err
 	}
 	var jobs []catalog.Job

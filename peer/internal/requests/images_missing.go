@@ -21,7 +21,7 @@ var _ api.ImageChecker = (*Requests)(nil) // the server of the API looks for it
 // MissingImages lists the images of jobs that cannot be had any more, see api.ImageChecker.
 func (rq *Requests) MissingImages(ctx context.Context) ([]api.MissingImage, error) {
 	w := rq.state.View()
-	if err := w.Ready(); err != nil {
+	if err := w.CheckReady(); err != nil {
 		return nil, err
 	}
 	specs := lastingJobs(w)

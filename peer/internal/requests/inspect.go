@@ -73,7 +73,7 @@ func (rq *Requests) serveContainers(
 		list = rq.state.OwnContainers(name, list)
 		w := rq.state.View()
 		for i := range list {
-			list[i].Labels.TemplateHash = w.TemplateOf(&list[i])
+			list[i].Labels.TemplateHash = w.TemplateHashOf(&list[i])
 		}
 		slices.SortFunc(list, func(a, b runtime.Container) int { return cmp.Compare(a.ID, b.ID) })
 		for some := range slices.Chunk(list, containersPerFrame) {

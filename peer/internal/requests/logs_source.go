@@ -112,7 +112,7 @@ func (l *taskLogs) listIn(w *world.World, tracker *events.Tracker, strict bool) 
 				return nil, false, err
 			}
 			out = addLog(out, current...)
-			if w.Wants(j, k.Slot) && w.Condition(j, k) != world.Done {
+			if w.WantsSlot(j, k.Slot) && w.Condition(j, k) != world.Done {
 				more = true
 			}
 			if strict { // whoever follows the logs has read the attempts that fail later
@@ -152,7 +152,7 @@ func currentLogs(w *world.World, tracker *events.Tracker, j *record.Job, k recor
 		}
 		t = before
 	}
-	e := w.Earlier(j, k)
+	e := w.RunningOldInstance(j, k)
 	switch {
 	case e == nil:
 		return []logTask{t}, nil
@@ -228,7 +228,7 @@ func namedSlots(w *world.World, id api.TaskID) (*record.Job, []record.SlotKey, e
 func findLogTask(w *world.World, tracker *events.Tracker, j *record.Job, k record.SlotKey, epoch uint64) (logTask, error) {
 	t := logTask{
 		id: api.TaskID{Job: k.Job, Index: k.Slot, Epoch: epoch}, incarnation: k.Incarnation, state: api.Pending,
-		spare: epoch == 0 && !w.Wants(j, k.Slot),
+		spare: epoch == 0 && !w.WantsSlot(j, k.Slot),
 	}
 	a := w.AssignmentOf(k)
 	switch {
@@ -260,7 +260,7 @@ func findLogTask(w *world.World, tracker *events.Tracker, j *record.Job, k recor
 func logTaskBefore(w *world.World, tracker *events.Tracker, j *record.Job, k record.SlotKey, t logTask) (logTask, error) {
 	a := w.AssignmentOf(k)
 	if a == nil {
-		t.soon = w.Wants(j, k.Slot) && status.WhyWaits(w, j, k) == nil
+		t.soon = w.WantsSlot(j, k.Slot) && status.WhyWaits(w, j, k) == nil
 		return t, nil
 	}
 	last := a.RunEpoch() - 1

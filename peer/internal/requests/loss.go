@@ -14,7 +14,7 @@ var _ api.LossForecaster = (*Requests)(nil) // the server of the API looks for i
 // NodeLoss says what would happen if a node died now, see api.LossForecaster. The table does not say who has an image, so it asks.
 func (rq *Requests) NodeLoss(ctx context.Context, node string) (api.NodeLoss, error) {
 	w := rq.state.View()
-	if err := w.Ready(); err != nil {
+	if err := w.CheckReady(); err != nil {
 		return api.NodeLoss{}, err
 	}
 	n, err := status.FindNode(w, node)
@@ -52,7 +52,7 @@ func (rq *Requests) NodeLoss(ctx context.Context, node string) (api.NodeLoss, er
 // RiskyLosses lists the losses of one node for which room or memory is short, see api.LossForecaster.
 func (rq *Requests) RiskyLosses(context.Context) ([]api.NodeLoss, error) {
 	w := rq.state.View()
-	if err := w.Ready(); err != nil {
+	if err := w.CheckReady(); err != nil {
 		return nil, err
 	}
 	return loss.Risky(w), nil

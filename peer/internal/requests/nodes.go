@@ -78,7 +78,7 @@ func (rq *Requests) RemoveNode(ctx context.Context, id string) (api.Node, error)
 		return n, err
 	}
 	removed, err := rq.state.WriteRecord(ctx, "the removal of node "+n.Name, func(c *core.Core, now time.Time) (*gossip.Record, error) {
-		return c.Membership.Removal(n.ID, now)
+		return c.Membership.RemovalRecord(n.ID, now)
 	})
 	switch {
 	case err != nil:

@@ -18,7 +18,7 @@ var _ api.Deployer = (*Requests)(nil) // the server of the API looks for it
 // ProjectReleases lists the releases of a project, see api.Deployer.
 func (rq *Requests) ProjectReleases(ctx context.Context, project string, q api.ReleaseQuery) (out []api.ProjectRelease, err error) {
 	w := rq.state.View()
-	if err := w.Ready(); err != nil {
+	if err := w.CheckReady(); err != nil {
 		return nil, err
 	}
 	unasked := func(r api.ProjectRelease) bool { return q.Number != 0 && r.Number != q.Number }
@@ -127,7 +127,7 @@ func (rq *Requests) editProject(ctx context.Context, project string, change func
 		return api.Errorf(api.Invalid, "invalid project name %.80q", project)
 	}
 	_, err := rq.state.WriteRecords(ctx, "project "+project, func(c *core.Core, now time.Time) ([]gossip.Record, error) {
-		if err := c.Phase.Ready(); err != nil {
+		if err := c.Phase.CheckReady(); err != nil {
 			return nil, err
 		}
 		e := c.EditProject(project, now)

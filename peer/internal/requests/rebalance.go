@@ -87,7 +87,7 @@ func (rq *Requests) planMoves(
 	ctx context.Context, limit int, refused map[rebalance.Refusal]bool,
 ) (w *world.World, moves []rebalance.Move, stays []rebalance.UnmovableTask, err error) {
 	w = rq.state.View()
-	if err := w.Ready(); err != nil {
+	if err := w.CheckReady(); err != nil {
 		return nil, nil, nil, err
 	}
 	if old := rebalance.OutdatedNodes(w); len(old) > 0 {
@@ -235,7 +235,7 @@ func (rq *Requests) serveRebalance(ctx context.Context, req rpc.RebalanceRequest
 	rq.state.Update(func(c *core.Core) { c.Auctioneer.AskToMove(k, req.Epoch, req.To, reason.Cut(req.Why, 200), time.Now()) })
 	rq.state.Wake()
 	err := rq.await(ctx, func() (over bool) {
-		rq.state.Read(func(c *core.Core) { over, resp.Refusal = c.Auctioneer.MoveAnswer(k, req.Epoch, time.Now()) })
+		rq.state.Read(func(c *core.Core) { over, resp.Refusal = c.Auctioneer.MoveResult(k, req.Epoch, time.Now()) })
 		return over
 	})
 	return resp, err

@@ -42,7 +42,7 @@ func (rq *Requests) SetSecret(ctx context.Context, name string, value []byte) er
 	if err := rq.checkValue(ctx, name, value); err != nil {
 		return err
 	}
-	refusal := rq.state.May(ctx, (*rights.Cluster).MaySetSecret, name)
+	refusal := rq.state.May(ctx, (*rights.Cluster).CheckSetSecret, name)
 	_, err := rq.state.WriteRecord(ctx, "secret "+name, func(c *core.Core, now time.Time) (*gossip.Record, error) {
 		r, err := c.Editor().SetSecret(name, rq.seal(c, name, value), now)
 		if r != nil && refusal != nil { // the same value again feeds nobody, and each deploy sends it
@@ -58,7 +58,7 @@ func (rq *Requests) SendValue(ctx context.Context, name string, value []byte, o 
 	if err := cmp.Or(checkSender(api.CallerOf(ctx), o.Project, name), rq.checkValue(ctx, name, value)); err != nil {
 		return api.DeployedValue{}, err
 	}
-	refusal := rq.state.May(ctx, (*rights.Cluster).MaySetSecret, name)
+	refusal := rq.state.May(ctx, (*rights.Cluster).CheckSetSecret, name)
 	key := record.DeployedKey{Project: o.Project, Secret: name}
 	_, err := rq.state.WriteRecords(ctx, "secret "+name, func(c *core.Core, now time.Time) ([]gossip.Record, error) {
 		e, sealed := c.Editor(), rq.seal(c, name, value)
@@ -70,7 +70,7 @@ func (rq *Requests) SendValue(ctx context.Context, name string, value []byte, o 
 			return nil, refusal
 		case !o.DryRun:
 			return recs, err
-		case !isCurrent && e.Index.ValueInForce(key) == nil:
+		case !isCurrent && e.Index.EffectiveDeployedValue(key) == nil:
 			key.Version = api.UnsentVersion
 		}
 		return nil, err
@@ -99,7 +99,7 @@ func (rq *Requests) checkValue(ctx context.Context, name string, value []byte) e
 	if err := api.CheckSecret(name, value); err != nil {
 		return err
 	}
-	if err := rq.state.May(ctx, (*rights.Cluster).OwnsSecret, name); err != nil {
+	if err := rq.state.May(ctx, (*rights.Cluster).CheckSecretOwner, name); err != nil {
 		return err
 	}
 	return rq.parts.Network.CheckSecret(name, value)
@@ -127,7 +127,7 @@ func (rq *Requests) RemoveSecret(ctx context.Context, name string) (api.Secret, 
 	if err != nil {
 		return was, err
 	}
-	if err := rq.state.May(ctx, (*rights.Cluster).OwnsSecret, name); err != nil {
+	if err := rq.state.May(ctx, (*rights.Cluster).CheckSecretOwner, name); err != nil {
 		return api.Secret{}, err
 	}
 	_, err = rq.state.WriteRecords(ctx, "secret "+name, func(c *core.Core, now time.Time) ([]gossip.Record, error) {

@@ -23,7 +23,7 @@ func (rq *Requests) TokenOf(value string) (t api.Token, ok bool) {
 // Tokens lists the tokens for the API, see api.Service.
 func (rq *Requests) Tokens(context.Context) ([]api.Token, error) {
 	w := rq.state.View()
-	if err := w.Ready(); err != nil {
+	if err := w.CheckReady(); err != nil {
 		return nil, err
 	}
 	return status.Tokens(w), nil

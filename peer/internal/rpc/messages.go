@@ -104,7 +104,7 @@ type ReplicaStateResponse struct {
 
 // EncodeReplicaState returns the response that carries s.
 func EncodeReplicaState(s effect.ReplicaState) ReplicaStateResponse {
-	r := ReplicaStateResponse{Room: s.Room, Damaged: s.Damaged, Promoting: s.Promoting}
+	r := ReplicaStateResponse{Room: s.HasCapacity, Damaged: s.Damaged, Promoting: s.Promoting}
 	if !s.SnapshotTime.IsZero() {
 		r.SnapshotTime = s.SnapshotTime.UnixMilli()
 	}
@@ -113,7 +113,7 @@ func EncodeReplicaState(s effect.ReplicaState) ReplicaStateResponse {
 
 // Decode is the reverse of [EncodeReplicaState].
 func (r ReplicaStateResponse) Decode() effect.ReplicaState {
-	s := effect.ReplicaState{Room: r.Room, Damaged: r.Damaged, Promoting: r.Promoting}
+	s := effect.ReplicaState{HasCapacity: r.Room, Damaged: r.Damaged, Promoting: r.Promoting}
 	if r.SnapshotTime != 0 {
 		s.SnapshotTime = time.UnixMilli(r.SnapshotTime)
 	}

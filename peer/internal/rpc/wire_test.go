@@ -54,7 +54,7 @@ func samples() []sample {
 		secret  = rpc.SecretRequest{Token: "s"}
 		line    = rpc.LogsResponse{Line: &api.LogLine{Line: "up"}}
 		closed  = alerts.Encoded{Kind: api.AlertPortClosed, Subject: "web/80", Detail: "taken"}
-		report  = alerts.Report{Boot: "b1", Seq: 2, Conditions: []alerts.Aged{{Encoded: closed, Age: 60}}}
+		report  = alerts.Report{Boot: "b1", Seq: 2, Conditions: []alerts.AgedCondition{{Encoded: closed, Age: 60}}}
 	)
 	return []sample{
 		of(rpc.Time, none, rpc.TimeResponse{Time: 1763842000000}),
@@ -109,14 +109,14 @@ func samples() []sample {
 			rpc.AuctionsResponse{Auctions: []rpc.AuctionRef{{ID: "a1", At: at, Node: "n"}}}),
 		of(rpc.AddressRoles, none, rpc.AddressRolesResponse{Cannot: "lab", Roles: map[netip.Addr]addresses.Role{
 			netip.MustParseAddr("192.0.2.50"): {
-				State: api.AddressHolds, Why: "w", Pending: true, Interface: "eth0", MAC: "a", HeldFor: 1, Hears: "b", Rival: "c", RivalFor: 2,
+				State: api.AddressHolds, Why: "w", Pending: true, Interface: "eth0", MAC: "a", HeldFor: 1, Announcer: "b", Rival: "c", RivalFor: 2,
 			},
 		}}),
 		of(rpc.PreparePath, rpc.PathRequest{Path: "/srv", Create: true}, api.NodePath{Found: api.PathEmpty}),
 		of(rpc.Notifies, none, rpc.NotifiesResponse{Readiness: notifications.Warm}),
 		of(rpc.CallReceiver, rpc.CallReceiverRequest{Receiver: "ntfy", Incarnation: 7, Others: 3,
-			Items: []notifications.Item{{Alert: api.Alert{ID: "a", Since: at}, Over: true, Times: 2, Again: true,
-				Reminder: true, Partly: true, Lasted: 4, SeenBy: "n1"}}},
+			Items: []notifications.Item{{Alert: api.Alert{ID: "a", Since: at}, Resolved: true, Occurrences: 2, AnnouncedBefore: true,
+				Reminder: true, PartlyResolved: true, Lasted: 4, SeenBy: "n1"}}},
 			rpc.CallReceiverResponse{Failure: "no", TooMany: true, Rejected: true, Pause: 5, Unanswered: true}),
 		of(rpc.Rebalance, rpc.RebalanceRequest{Job: "web", Incarnation: 7, Slot: 1, Epoch: 2, To: "n", Why: "better"},
 			rpc.RebalanceResponse{Refusal: "no room"}),

@@ -132,7 +132,7 @@ func (s *State) HandlePutError(r gossip.Record, err error) {
 	}
 	s.lock()
 	defer s.unlock()
-	s.core.Table.Correct(r.Key)
+	s.core.Table.RevertKey(r.Key)
 }
 
 // Listing returns the last list of this node's containers. It must not be changed.

@@ -52,7 +52,7 @@ func (s *State) WatchDisk(ctx context.Context) error {
 // updateDisk tells the core how much room the disk has, and logs when it becomes full or has room again.
 func (s *State) updateDisk() {
 	r := s.room()
-	d := world.Disk{Free: r.Free, Size: r.Size, FreeInodes: r.FreeInodes, Inodes: r.Inodes, Unwritten: s.Table.DiskFull() != nil}
+	d := world.Disk{Free: r.Free, Size: r.Size, FreeInodes: r.FreeInodes, Inodes: r.Inodes, TableWriteFailed: s.Table.DiskFull() != nil}
 	if d == (world.Disk{}) && !s.diskFull.Load() {
 		return
 	}

@@ -20,7 +20,7 @@ func (s *State) loss() *world.TableLoss {
 	}
 	l := &world.TableLoss{At: at, Dir: dir.Path}
 	if kept := dir.DamagedTables(); len(kept) > 0 {
-		l.Damaged = dir.File(kept[len(kept)-1])
+		l.DamagedFile = dir.File(kept[len(kept)-1])
 	}
 	return l
 }

@@ -23,7 +23,7 @@ type Poller struct {
 // Run calls search in each round in which the node is ready, until ctx ends.
 func (p *Poller) Run(ctx context.Context, view func() *world.World, search func(*world.World) []alerts.Condition) {
 	for timing.Sleep(ctx, timing.OnGrid(pollPause)) {
-		if w := view(); w.Ready() == nil {
+		if w := view(); w.CheckReady() == nil {
 			found := search(w)
 			p.mu.Lock()
 			p.found = found

@@ -37,9 +37,9 @@ func (s *State) Reseal(ctx context.Context) error {
 		if !timing.Sleep(ctx, sealPause+rand.N(sealPause)) {
 			return nil
 		}
-		err := s.View().Ready() // until the node knows the table, more records may come
+		err := s.View().CheckReady() // until the node knows the table, more records may come
 		for _, kind := range record.Kinds() {
-			if kind.Sealed != "" {
+			if kind.SealedPartName != "" {
 				err = errors.Join(err, s.resealKind(ctx, kind))
 			}
 		}
@@ -91,7 +91,7 @@ func (s *State) resealed(name string, v record.SealedValue) (record.SealedValue,
 
 // ReceiverURL decrypts the URL of a receiver.
 func (s *State) ReceiverURL(r *record.Receiver) (string, error) {
-	url, err := s.Unseal(record.ReceiverSeal(r.Name), r.SealedURL())
+	url, err := s.Unseal(record.ReceiverSealName(r.Name), r.SealedURL())
 	if err != nil {
 		return "", errors.New("cannot decrypt the URL: remove the receiver, and add it again")
 	}

@@ -138,7 +138,9 @@ func newBoot() string {
 }
 
 // Ready returns nil if the node takes requests, and otherwise why not.
-func (s *State) Ready() error { return Get(s, func(c *core.Core) error { return c.Phase.Ready() }) }
+func (s *State) Ready() error {
+	return Get(s, func(c *core.Core) error { return c.Phase.CheckReady() })
+}
 
 // Wake has the loop tick at once. It never blocks.
 func (s *State) Wake() { Signal(s.Woken) }

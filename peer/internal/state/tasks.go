@@ -139,7 +139,7 @@ func (s *State) explainTasks(ctx context.Context, tasks []api.Task, shouldGo map
 		resp, _ := rpc.Pending.Call(ctx, s.RPC, coordinator, j) // if it fails, only the reasons are missing
 		for _, t := range open {
 			known, ok := resp.Slots[t.Index]
-			saidAlready := known.Stale && !s.View().IsCurrent() // this node has said for whom it waits itself
+			saidAlready := known.Stale && !s.View().IsCaughtUp() // this node has said for whom it waits itself
 			if ok && !saidAlready {
 				explainTask(t, known)
 			}
@@ -153,8 +153,8 @@ func explainTask(t *api.Task, known status.Pending) {
 	case known.Epoch != 0 && known.Epoch != t.Epoch: // about another attempt
 	case known.Epoch != 0:
 		t.Stays = known.Why
-		if known.Soon != "" {
-			t.Reason, t.ReasonCode = known.Soon, known.Code
+		if known.Preparation != "" {
+			t.Reason, t.ReasonCode = known.Preparation, known.Code
 		}
 	default:
 		if t.State == api.Pending || t.Reason == "" {

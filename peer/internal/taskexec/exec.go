@@ -84,7 +84,7 @@ func (x *Executor) Exec(ctx context.Context, name string, e api.Exec, c api.Exec
 		return api.ExecEnd{}, state.TaskNotRunning(t, epoch)
 	}
 	if who := api.CallerOf(ctx); who.Role != api.AdminRole {
-		if err := x.state.View().MayExec(who, record.SlotKey{Job: q.Job, Incarnation: q.Life, Slot: q.Slot}, q.Epoch); err != nil {
+		if err := x.state.View().CheckExec(who, record.SlotKey{Job: q.Job, Incarnation: q.Life, Slot: q.Slot}, q.Epoch); err != nil {
 			return api.ExecEnd{}, err
 		}
 	}
@@ -157,7 +157,7 @@ func (x *Executor) execHere(ctx context.Context, q execRequest, c api.ExecClient
 
 // noteProgram tells the core that the program of the attended task in slot k begins, or has succeeded. It may fill a volume.
 func (x *Executor) noteProgram(k record.SlotKey, succeeded bool) {
-	x.state.Update(func(c *core.Core) { c.Volumes.NoteFillProgress(k, succeeded, time.Now()) })
+	x.state.Update(func(c *core.Core) { c.Volumes.NoteRestoreProgress(k, succeeded, time.Now()) })
 }
 
 // execThere has another node run a command.

@@ -86,7 +86,7 @@ func (rep *Replicator) mayDelete(
 	if why == erase.UserRequested {
 		return true, nil
 	}
-	return rep.IsUnproven(ctx, volume)
+	return rep.MayHaveUnsentWrites(ctx, volume)
 }
 
 // deleteFiles deletes a volume whose files this node can access, together with its replica.

@@ -114,9 +114,9 @@ func (rep *Replicator) demoteOne(ctx context.Context, name string, parent *paths
 	return rep.convertOrSetAside(ctx, name, parent, conversion{takenAt: demotion.FinalSnapshotTime, sentAsSnapshot: unchangedSinceSent})
 }
 
-// IsUnproven reports whether the replica of a volume comes from a demotion, and has had no update since.
+// MayHaveUnsentWrites reports whether the replica of a volume comes from a demotion, and has had no update since.
 // Such a replica may contain writes that the primary never had.
-func (rep *Replicator) IsUnproven(ctx context.Context, volume string) (bool, error) {
+func (rep *Replicator) MayHaveUnsentWrites(ctx context.Context, volume string) (bool, error) {
 	parent, err := rep.openParent(ctx, volume)
 	if err != nil {
 		return false, err
@@ -315,7 +315,7 @@ func filesWithOneLink(parent *paths.Parent, dir string) map[string]fs.FileInfo {
 		}
 
 		info, err := entry.Info()
-		if err == nil && dirsync.Links(info) == 1 {
+		if err == nil && dirsync.LinkCount(info) == 1 {
 			files[strings.TrimPrefix(name, dir+"/")] = info
 		}
 		return nil

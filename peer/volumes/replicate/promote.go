@@ -198,7 +198,7 @@ func (rep *Replicator) Revive(ctx context.Context, volume string, opts PromoteOp
 		// Keep the data. Set the replica aside, since no listing would show it here.
 		_, unlock := rep.cfg.Locks.Acquire(ctx, volume)
 		defer unlock()
-		return rep.Vacate(ctx, volume)
+		return rep.SetAsideReplica(ctx, volume)
 	}
 
 	// Fill the empty volume from the replica. This data is old, so newer replicas will refuse to follow it.
@@ -300,7 +300,7 @@ func (rep *Replicator) damagedFiles(ctx context.Context, volumes []string, verif
 	defer closeRoots(roots)
 
 	// Skip the replicas that have no files left, for example after a promotion.
-	withFiles := slices.DeleteFunc(slices.Clone(roots), snapshot.Consumed)
+	withFiles := slices.DeleteFunc(slices.Clone(roots), snapshot.IsDetachedOrLost)
 
 	var damaged []string
 	for _, root := range withFiles {

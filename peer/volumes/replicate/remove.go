@@ -13,9 +13,9 @@ import (
 	"github.com/exitae337/orchestergo/peer/volumes/snapshot"
 )
 
-// Vacate removes the replica of a volume that is about to get data from elsewhere, and sets it aside if it is complete. The caller must
+// SetAsideReplica removes the replica of a volume that is about to get data from elsewhere, and sets it aside if it is complete. The caller must
 // hold the lock of the volume.
-func (rep *Replicator) Vacate(ctx context.Context, volume string) error {
+func (rep *Replicator) SetAsideReplica(ctx context.Context, volume string) error {
 	return rep.withParent(ctx, volume, func(p *paths.Parent) error { return rep.removeReplica(ctx, volume, p) })
 }
 

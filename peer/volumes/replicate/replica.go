@@ -95,7 +95,7 @@ func statusOf(parent *paths.Parent) (replicaStatus, time.Time, error) {
 	if neverCompleted {
 		return incomplete, snapshotTime, nil
 	}
-	if snapshot.Consumed(root) {
+	if snapshot.IsDetachedOrLost(root) {
 		return consumed, snapshotTime, nil
 	}
 	return complete, snapshotTime, nil

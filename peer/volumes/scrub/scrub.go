@@ -35,8 +35,8 @@ type Config struct {
 	// Verify reads a replica, records which files differ from their checksums, and returns their paths. It calls progress with the bytes
 	// read so far and the total, and stops if that returns an error.
 	Verify func(ctx context.Context, volume string, progress func(read, size int64) error) (damaged []string, err error)
-	// Verified returns when Verify last read a replica to its end, or the zero time.
-	Verified func(ctx context.Context, volume string) (time.Time, error)
+	// LastVerified returns when Verify last read a replica to its end, or the zero time.
+	LastVerified func(ctx context.Context, volume string) (time.Time, error)
 	// Check returns an error as long as a replica has recorded damage that is not repaired. It must be cheap.
 	Check func(ctx context.Context, volume string) error
 	// Update asks the primary of a volume to update its replicas now, and does not wait for the update.

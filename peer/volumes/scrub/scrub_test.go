@@ -74,7 +74,7 @@ func (d *disk) scrubber() *scrub.Scrubber {
 	return scrub.New(scrub.Config{
 		Volumes: func() []string { return slices.Sorted(maps.Keys(d.replicas)) },
 		Verify:  d.verify,
-		Verified: func(_ context.Context, volume string) (at time.Time, _ error) {
+		LastVerified: func(_ context.Context, volume string) (at time.Time, _ error) {
 			d.with(volume, func(c *replica) { at = c.verified })
 			return at, nil
 		},

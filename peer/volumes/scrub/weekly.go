@@ -76,7 +76,7 @@ func (s *schedule) isDue(verified, now time.Time) bool {
 // runIfDue verifies and repairs the replica of a volume if its schedule says so.
 func (s *Scrubber) runIfDue(ctx context.Context, volume string, sched *schedule) {
 	log := s.cfg.Log.WithField("volume", volume)
-	verified, err := s.cfg.Verified(ctx, volume)
+	verified, err := s.cfg.LastVerified(ctx, volume)
 	if err != nil {
 		log.WithError(err).Debug("cannot verify the volume copy now")
 		return

@@ -108,7 +108,7 @@ func (r *recorder) write(w *sstable.Writer, changes sstable.Stack) error {
 	}
 
 	// The old value of each index key that changes.
-	err := changes.Changes(nil, nil, func(key, _ []byte) error {
+	err := changes.ScanWithTombstones(nil, nil, func(key, _ []byte) error {
 		old, err := delta.oldIndex.Get(key)
 		if err != nil {
 			return err

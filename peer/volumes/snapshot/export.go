@@ -21,7 +21,7 @@ import (
 //
 // Nobody may change the replica meanwhile. After an error, the directory may hold a part of the tree.
 func (s *Store) Export(dst *os.Root, only func(name string) bool) error {
-	if Consumed(s.root) {
+	if IsDetachedOrLost(s.root) {
 		return ErrIncomplete
 	}
 	idx, err := openIndex(s.root, indexFile)

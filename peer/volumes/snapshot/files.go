@@ -100,7 +100,7 @@ func (f *files) unshare(name string) error {
 	if err != nil {
 		return ignoreNotExist(err)
 	}
-	if dirsync.Links(info) == 1 {
+	if dirsync.LinkCount(info) == 1 {
 		return nil
 	}
 

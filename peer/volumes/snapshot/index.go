@@ -166,7 +166,9 @@ func (x *index) withChanges(changes sstable.Stack) *index {
 }
 
 // verify reads all pages of the tables, and returns an ErrDamaged if one is damaged.
-func (t *tables) verify() error { return t.Changes(nil, nil, func(_, _ []byte) error { return nil }) }
+func (t *tables) verify() error {
+	return t.ScanWithTombstones(nil, nil, func(_, _ []byte) error { return nil })
+}
 
 // eachName calls do for all entries, sorted by path. So a directory comes before its contents, but "." need not be first.
 func (x *index) eachName(do func(name string, e dirsync.Entry) error) error {
@@ -224,7 +226,7 @@ func (x *index) eachChunk(id uint64, do func(chunkNum int64, checksums sums) err
 func (x *index) eachChunkFrom(id uint64, firstChunk int64, do func(chunkNum int64, checksums sums) error) error {
 	prefix := idKey(fileKind, id)
 	firstKey := partKey(fileKind, id, firstChunk)
-	return x.Changes(prefix, firstKey, func(key, value []byte) error {
+	return x.ScanWithTombstones(prefix, firstKey, func(key, value []byte) error {
 		_, chunkNum, err := splitKey(key)
 		if err != nil {
 			return err
@@ -333,7 +335,7 @@ func writeIndex(out io.Writer, meta indexMeta, legacyNames any, overlay sstable.
 			return overlay.Scan(nil, w.Add)
 		}
 		// Include the tombstones, which hide keys of the base.
-		return overlay.Changes(nil, nil, w.Add)
+		return overlay.ScanWithTombstones(nil, nil, w.Add)
 	})
 }
 

@@ -239,7 +239,7 @@ func (f *fileMerge) limitLaterRecords(rank int) {
 // writeMergedKeys writes the content of several undo records to w as one record, without the blocks that are no longer
 // needed. merges is the result of mergeUndos. The size of the archived files is added to meta.
 func (s *Store) writeMergedKeys(w *sstable.Writer, records sstable.Stack, merges map[uint64]*fileMerge, meta *recordMeta) error {
-	return records.Ranked(nil, nil, func(rank int, key, value []byte) error {
+	return records.ScanWithRank(nil, nil, func(rank int, key, value []byte) error {
 		kind := key[0]
 		if kind != dataKind && kind != undoKind {
 			return w.Add(key, value) // an index key keeps the value from the oldest record

@@ -154,8 +154,8 @@ func (s *Store) Detached() bool {
 	return err == nil
 }
 
-// Consumed reports whether the replica in root has been detached or has lost its files, so that it can no longer be updated or read.
-func Consumed(root *os.Root) bool {
+// IsDetachedOrLost reports whether the replica in root has been detached or has lost its files, so that it can no longer be updated or read.
+func IsDetachedOrLost(root *os.Root) bool {
 	detached, _ := exists(root, DetachedTree)
 	filesLost := isMissing(root, filesDir)
 	return detached || filesLost

@@ -34,7 +34,7 @@ func Verify(ctx context.Context, root *os.Root, progress func(read, size int64) 
 	if v.stopErr != nil { // the caller has stopped the run
 		return nil, err
 	}
-	if Consumed(root) {
+	if IsDetachedOrLost(root) {
 		return nil, ErrIncomplete
 	}
 	if errors.Is(err, ErrDamaged) {
@@ -87,7 +87,7 @@ func newVerifier(ctx context.Context, root *os.Root, progress func(read, size in
 
 // run makes a quick check of the replica, and then verifies all its files and undo records.
 func (v *verifier) run() error {
-	if Consumed(v.root) {
+	if IsDetachedOrLost(v.root) {
 		return ErrIncomplete
 	}
 	damaged, err := v.quickCheck()
@@ -152,7 +152,7 @@ func (v *verifier) recordDamage(bad damage) error {
 	if len(bad) == 0 {
 		return nil
 	}
-	if Consumed(v.root) { // the replica was promoted or removed meanwhile
+	if IsDetachedOrLost(v.root) { // the replica was promoted or removed meanwhile
 		return ErrIncomplete
 	}
 	v.found.join(bad)
@@ -317,7 +317,7 @@ func (v *verifier) readRecord(name string, progressEnd int64) error {
 
 	// Reading all keys verifies the table's checksums.
 	lastReported := v.bytesRead
-	err := table.Changes(nil, nil, func(key, value []byte) error {
+	err := table.ScanWithTombstones(nil, nil, func(key, value []byte) error {
 		v.bytesRead += int64(len(key) + len(value))
 		if v.bytesRead < lastReported+chunkSize {
 			return nil

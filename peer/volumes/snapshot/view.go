@@ -25,7 +25,7 @@ func (s *Store) View(dst *os.Root) error {
 			return err
 		}
 	}
-	if Consumed(s.root) {
+	if IsDetachedOrLost(s.root) {
 		return ErrIncomplete
 	}
 
@@ -63,7 +63,7 @@ func (f *files) unshareIfDifferent(want dirsync.Entry) error {
 	if err != nil {
 		return err
 	}
-	if dirsync.Links(info) == 1 {
+	if dirsync.LinkCount(info) == 1 {
 		return nil
 	}
 

@@ -16,19 +16,19 @@ import (
 // placement returns a [placement.Planner] that modifies this plan, based on the cluster state read so far.
 func (p *plan) placement() *placement.Planner {
 	return &placement.Planner{
-		Plan:   &p.Plan,
-		All:    p.allServices,
-		Jobs:   p.stored,
-		Host:   p.site.host,
-		Local:  p.hasNodeDir() || isLocal(p.site.host),
-		DryRun: p.opts.DryRun,
+		Plan:         &p.Plan,
+		AllServices:  p.allServices,
+		Jobs:         p.stored,
+		Host:         p.site.host,
+		HostHasPaths: p.hasNodeDir() || isLocal(p.site.host),
+		DryRun:       p.opts.DryRun,
 	}
 }
 
 // collectResults prints the placement planner's notes, and records the permissions that its decisions require on the project's host.
 func (pc *placer) collectResults(p *placement.Planner) {
 	pc.report.All(p.Notes)
-	pc.hostPermissions = append(pc.hostPermissions, p.Needs...)
+	pc.hostPermissions = append(pc.hostPermissions, p.HostPermissions...)
 }
 
 // placeMonitoring places services that mount the Docker socket, /proc, /sys or / on the host of the project, together

@@ -42,7 +42,7 @@ func NewFleet(t testing.TB, nodes, jobs, waiting int) *Fleet {
 			members.Member{ID: string(id), Boot: "b1", Status: members.Alive, Started: f.Now.UnixMilli(), Since: f.Now, Tags: tags})
 	}
 	f.Now = f.Now.Add(time.Hour)
-	f.Wake(f.Now)
+	f.BeforeTick(f.Now)
 	var held []action.Container
 	for i := range jobs {
 		spec := api.NewJob()

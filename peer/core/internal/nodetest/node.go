@@ -104,8 +104,8 @@ func NewCoreOf(t testing.TB, id api.NodeID, now time.Time, others *[]members.Mem
 
 // Tick lets the node look at everything once, and returns what it decides to do.
 func Tick(c *core.Core, now time.Time) []action.Action {
-	if c.Wake(now) {
-		c.Begin(now, nil)
+	if c.BeforeTick(now) {
+		c.BecomeReady(now, nil)
 	}
 	_, actions := c.Tick(now)
 	return actions

@@ -36,7 +36,7 @@ func half() float64 { return 0.5 }
 
 // Observe has w remember the vacancies that there are, as a Core does at each tick.
 func Observe(w *world.World) {
-	for k, v := range plan.Observe(w, half) {
+	for k, v := range plan.VacancyUpdates(w, half) {
 		if m := w.Memory[k]; m != nil && m.Vacancy != nil && v != nil {
 			*m.Vacancy = *v // tests change it further
 		} else {

@@ -54,7 +54,7 @@ func (v *VolumeNode) Award(epoch uint64, lost ...string) *api.Refusal {
 // MakeVolumes makes the volumes that an attempt needs.
 func (v *VolumeNode) MakeVolumes(epoch uint64) []volumes.CreatedVolume {
 	v.T.Helper()
-	todo, err := v.Volumes.VolumesToMake(v.Key, epoch, v.Now)
+	todo, err := v.Volumes.VolumesToCreate(v.Key, epoch, v.Now)
 	testkit.Must(v.T, err)
 	var made []volumes.CreatedVolume
 	for _, m := range todo {

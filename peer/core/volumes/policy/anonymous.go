@@ -25,18 +25,18 @@ type AnonymousRules struct {
 
 // anonymousFacts is the part of [world.World] that [AnonymousRules] use.
 type anonymousFacts interface {
-	AnonymousFor(spec *api.Job, k record.SlotKey) *record.AnonymousSet
-	AnonymousOf(j *record.Job, k record.SlotKey) *record.AnonymousSet
+	InheritableAnonymous(spec *api.Job, k record.SlotKey) *record.AnonymousSet
+	MountedAnonymous(j *record.Job, k record.SlotKey) *record.AnonymousSet
 	AnyUp(h *world.Holders) bool
 	EligibleHolders(h *world.Holders) []api.NodeID
 	Holders(j *record.Job, k record.SlotKey) *world.Holders
 	DrainTimedOut(n *world.Node) bool
 	IsRunningOrDue(j *record.Job, k record.SlotKey) bool
 	ShouldLeaveNode(j *record.Job, k record.SlotKey, n *world.Node) bool
-	IsWithinReach(j *record.Job, set *record.AnonymousSet) bool
+	IsAnonymousAvailable(j *record.Job, set *record.AnonymousSet) bool
 	NameOf(id api.NodeID) string
 	Node(id api.NodeID) *world.Node
-	SharedWith(j *record.Job, k record.SlotKey) (all []world.SharedSet)
+	SharedAnonymous(j *record.Job, k record.SlotKey) (all []world.SharedSet)
 }
 
 // Anonymous returns the AnonymousRules for the given view of the cluster.
@@ -44,11 +44,11 @@ func Anonymous(w *world.World) AnonymousRules {
 	return AnonymousRules{facts: w, index: w.Index, engine: w.Engine, nodes: w.Nodes}
 }
 
-// Following returns the anonymous volumes that must be sent ahead before a task can start on another node. It returns
+// VolumesToSendAhead returns the anonymous volumes that must be sent ahead before a task can start on another node. It returns
 // nil if there are none, or if the task may start without them.
-func (r AnonymousRules) Following(job *record.Job, key record.SlotKey) *record.AnonymousSet {
-	set := r.facts.AnonymousOf(job, key)
-	if set == nil || !r.facts.IsWithinReach(job, set) {
+func (r AnonymousRules) VolumesToSendAhead(job *record.Job, key record.SlotKey) *record.AnonymousSet {
+	set := r.facts.MountedAnonymous(job, key)
+	if set == nil || !r.facts.IsAnonymousAvailable(job, set) {
 		return nil
 	}
 	if r.WhyCannotMigrate(set) != nil {
@@ -80,7 +80,7 @@ func (r AnonymousRules) WhyMigrationUnsupported() *reason.Reason {
 	// Name the node with the lowest ID, so that the message is stable.
 	var oldNode *world.Node
 	for _, node := range r.nodes {
-		if !node.Alive || node.MovesAnonymous {
+		if !node.Alive || node.SupportsAnonymousVolumes {
 			continue
 		}
 		if oldNode == nil || node.ID < oldNode.ID {
@@ -115,7 +115,7 @@ func (r AnonymousRules) MustLeave(job *record.Job, key record.SlotKey, set *reco
 
 // AwaitsMove reports whether the slot's auction must wait until its anonymous volumes have migrated.
 func (r AnonymousRules) AwaitsMove(job *record.Job, key record.SlotKey) bool {
-	set := r.Following(job, key)
+	set := r.VolumesToSendAhead(job, key)
 	if set == nil {
 		return false
 	}
@@ -130,8 +130,8 @@ func (r AnonymousRules) ToSend(node *world.Node) []record.SlotKey {
 
 // mayStayBehind reports whether a drain may finish without migrating the slot's anonymous volumes.
 func (r AnonymousRules) mayStayBehind(key record.SlotKey) bool {
-	job := r.index.Jobs[key.Job].ForSlot(key.Slot)
-	set := r.Following(job, key)
+	job := r.index.Jobs[key.Job].VersionForSlot(key.Slot)
+	set := r.VolumesToSendAhead(job, key)
 	if set == nil {
 		return true
 	}
@@ -160,7 +160,7 @@ func (r AnonymousRules) SlotWith(name, engine string) (record.SlotKey, record.An
 
 		// The job's current spec must still use the volume at that path.
 		slot := job.Slot(key.Slot)
-		mounted, _ := r.facts.AnonymousFor(&job.Spec, slot).At(path)
+		mounted, _ := r.facts.InheritableAnonymous(&job.Spec, slot).VolumeAt(path)
 		if mounted.Name != name {
 			continue
 		}
@@ -204,7 +204,7 @@ func (r AnonymousRules) SlotsOn(id api.NodeID) []record.SlotKey {
 		}
 
 		slot := job.Slot(key.Slot)
-		if r.facts.AnonymousOf(job.ForSlot(key.Slot), slot) != nil {
+		if r.facts.MountedAnonymous(job.VersionForSlot(key.Slot), slot) != nil {
 			slots = append(slots, slot)
 		}
 	}
@@ -222,7 +222,7 @@ func dataSlotCount(job *record.Job) int {
 // shared from other tasks. The driver adds the image's VOLUME paths.
 func (r AnonymousRules) Mounts(job *record.Job, key record.SlotKey) []runtime.AnonymousMount {
 	mounts := r.ownMounts(job, key)
-	for _, shared := range r.facts.SharedWith(job, key) {
+	for _, shared := range r.facts.SharedAnonymous(job, key) {
 		for _, volume := range shared.Volumes {
 			existsHere := volume.Name != "" && shared.Engine == r.engine
 			if !existsHere || hasMountAt(mounts, volume.Path) {
@@ -270,7 +270,7 @@ func hasMountAt(mounts []runtime.AnonymousMount, path string) bool {
 // InheritedVolumes returns the anonymous volumes on this node's engine that a new container for the slot reuses, as a
 // map from container path to volume name.
 func (r AnonymousRules) InheritedVolumes(spec *api.Job, key record.SlotKey) map[string]string {
-	set := r.facts.AnonymousFor(spec, key)
+	set := r.facts.InheritableAnonymous(spec, key)
 	if set == nil || set.Engine != r.engine {
 		return nil
 	}

@@ -104,7 +104,7 @@ func Gate(w *world.World, job *record.Job, key record.SlotKey, node api.NodeID, 
 	verdicts := g.mountVerdicts()
 
 	// The task must not start without anonymous volumes that another node can still send.
-	anonymous := Anonymous(w).Following(job, key)
+	anonymous := Anonymous(w).VolumesToSendAhead(job, key)
 	onOtherNode := anonymous != nil && anonymous.Node != node
 	if onOtherNode && !findings.AnonymousLost {
 		verdicts = append(verdicts, Verdict{
@@ -150,12 +150,12 @@ type gateFacts interface {
 	LacksPrimary(name string) bool
 	NameOf(id api.NodeID) string
 	Node(id api.NodeID) *world.Node
-	NodesWith(v *record.Volume) (out []api.NodeID)
-	Pin(j *record.Job, k record.SlotKey) *record.Pin
+	NodesWithVolume(v *record.Volume) (out []api.NodeID)
+	ActivePin(j *record.Job, k record.SlotKey) *record.Pin
 	PrimaryFor(j *record.Job, k record.SlotKey, name string) *record.Volume
 	WasPlaced(j *record.Job) bool
 	WhyLacksReplica(name string, id api.NodeID) *reason.Reason
-	WhyOldPrimaryWrites(volume string, k record.SlotKey) *reason.Reason
+	WhyOldPrimaryMayWrite(volume string, k record.SlotKey) *reason.Reason
 }
 
 // volumes lists the named volumes to check: volumes that tie the slot to a node, and network volumes that must have
@@ -185,7 +185,7 @@ func (g gate) mountVerdicts() Verdicts {
 	}
 
 	// Anonymous volumes that a restored cluster waits for are checked like directories.
-	pin := g.facts.Pin(g.job, g.slot)
+	pin := g.facts.ActivePin(g.job, g.slot)
 	paths := append(spec.Data(), pin.AnonymousOf(spec)...)
 	for _, path := range paths {
 		state, why := g.directoryVerdict(path)
@@ -239,7 +239,7 @@ func (g gate) bindingVolumeVerdict(name string) (DataState, *reason.Reason) {
 	}
 
 	// Two primaries would diverge, so the lease of the old one has to end first.
-	if why := g.facts.WhyOldPrimaryWrites(name, g.slot); why != nil {
+	if why := g.facts.WhyOldPrimaryMayWrite(name, g.slot); why != nil {
 		return DataInUse, why
 	}
 	if primary := g.facts.PrimaryFor(g.job, g.slot, name); primary != nil {
@@ -254,7 +254,7 @@ func (g gate) bindingVolumeVerdict(name string) (DataState, *reason.Reason) {
 
 	// A volume on network storage needs no primary.
 	for _, volume := range g.volumeRecords(name) {
-		if volume.Shared {
+		if volume.OnNetworkStorage {
 			return DataNewest, nil
 		}
 	}
@@ -264,10 +264,10 @@ func (g gate) bindingVolumeVerdict(name string) (DataState, *reason.Reason) {
 // primaryVerdict checks that a volume's primary is on the node and ready for use. It returns a reason if the task must
 // wait.
 func (g gate) primaryVerdict(primary *record.Volume) (DataState, *reason.Reason) {
-	if primary.Awaited() {
-		return DataAwaited, g.recovery.WhyAwaits(g.job, g.slot)
+	if primary.AwaitsRestore() {
+		return DataAwaited, g.recovery.WhyWaitsForData(g.job, g.slot)
 	}
-	if !slices.Contains(g.facts.NodesWith(primary), g.node) {
+	if !slices.Contains(g.facts.NodesWithVolume(primary), g.node) {
 		return DataElsewhere, g.facts.DescribeVolume(primary)
 	}
 
@@ -298,12 +298,12 @@ func (g gate) directoryVerdict(path string) (DataState, *reason.Reason) {
 	}
 
 	// The pin records which node has the slot's directories.
-	pin := g.facts.Pin(g.job, g.slot)
+	pin := g.facts.ActivePin(g.job, g.slot)
 	if !slices.Contains(pin.PinnedPaths(&g.job.Spec), path) {
 		return DataNew, nil
 	}
-	if pin.Awaited() {
-		return DataAwaited, g.recovery.WhyAwaits(g.job, g.slot)
+	if pin.AwaitsRestore() {
+		return DataAwaited, g.recovery.WhyWaitsForData(g.job, g.slot)
 	}
 	if pin.Node != g.node {
 		return DataElsewhere, pin.Describe(&g.job.Spec)
@@ -340,7 +340,7 @@ func (g gate) whyDirectoryIsStale(path string, node api.NodeID) *reason.Reason {
 		if !volume.Exists() {
 			continue
 		}
-		movedAway := volume.Replica || volume.WasLeft()
+		movedAway := volume.Replica || volume.TasksMovedAway()
 		if !movedAway {
 			continue
 		}

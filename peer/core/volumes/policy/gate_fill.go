@@ -16,7 +16,7 @@ import (
 // wait.
 func (g gate) whyWaitsForRestore(job *record.Job, key record.SlotKey, volume *record.Volume) *reason.Reason {
 	// These jobs mounted the volume when it was replaced with an empty one.
-	waitingJobs := volume.FillFor
+	waitingJobs := volume.WaitingJobs
 	if len(waitingJobs) == 0 {
 		return nil
 	}
@@ -53,8 +53,8 @@ func (g gate) whyRestoreIncomplete(key record.SlotKey, volume *record.Volume) *r
 	}
 
 	// If the job that began to fill the volume is not among them, the files may be half of a backup.
-	if volume.Filler != "" && !slices.Contains(succeeded, volume.Filler) {
-		return reason.New(reason.HalfFilled, volume.Key.Name, volume.Filler, key, volume.NodeName)
+	if volume.FillerJob != "" && !slices.Contains(succeeded, volume.FillerJob) {
+		return reason.New(reason.HalfFilled, volume.Key.Name, volume.FillerJob, key, volume.NodeName)
 	}
 	return nil
 }
@@ -80,7 +80,7 @@ func (g gate) whyWaitsForOtherRestore(job *record.Job, volume *record.Volume) *r
 // IsRestoreJob reports whether the job counts as restoring the volume from a backup: it runs once, and writes to a volume that
 // other jobs are waiting to have filled.
 func IsRestoreJob(job *record.Job, volume *record.Volume) bool {
-	forOthers := len(volume.FillFor) > 0 && !slices.Contains(volume.FillFor, job.Spec.Name)
+	forOthers := len(volume.WaitingJobs) > 0 && !slices.Contains(volume.WaitingJobs, job.Spec.Name)
 	return job.Lifecycle().HasOneRun() && forOthers && api.Job{Volumes: job.Spec.WrittenVolumes()}.Mounts(volume.Key.Name)
 }
 

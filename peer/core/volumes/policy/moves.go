@@ -32,16 +32,16 @@ type moveFacts interface {
 	LacksPrimary(name string) bool
 	NameOf(id api.NodeID) string
 	Node(id api.NodeID) *world.Node
-	NodesWith(v *record.Volume) (out []api.NodeID)
-	Pin(j *record.Job, k record.SlotKey) *record.Pin
+	NodesWithVolume(v *record.Volume) (out []api.NodeID)
+	ActivePin(j *record.Job, k record.SlotKey) *record.Pin
 	PrimaryOf(name string) *record.Volume
-	SharedWith(j *record.Job, k record.SlotKey) (all []world.SharedSet)
+	SharedAnonymous(j *record.Job, k record.SlotKey) (all []world.SharedSet)
 	SidecarSlots(j *record.Job, k record.SlotKey) iter.Seq2[*record.Job, record.SlotKey]
 }
 
 // Moves returns the MoveRules for the given view of the cluster.
 func Moves(w *world.World) MoveRules {
-	return MoveRules{facts: w, index: w.Index, slotRecord: w.AssignmentOf, anonymousRecord: w.Anonymous, bug: w.Bug}
+	return MoveRules{facts: w, index: w.Index, slotRecord: w.AssignmentOf, anonymousRecord: w.AnonymousRecord, bug: w.Bug}
 }
 
 // GroupAt returns the slots and volumes that must migrate together with a primary volume. It follows shared volumes and
@@ -88,7 +88,7 @@ func (r MoveRules) addLinkedSlots(group *record.VolumeGroup, job *record.Job, ke
 
 	// Add the slots that mount this slot's anonymous volumes, then the owners of the ones that it mounts.
 	group.Slots = appendMissing(group.Slots, r.SharersOf(key)...)
-	for _, shared := range r.facts.SharedWith(job, key) {
+	for _, shared := range r.facts.SharedAnonymous(job, key) {
 		ownerExists := shared.Owner.Incarnation != 0
 		if ownerExists {
 			group.Slots = appendMissing(group.Slots, shared.Owner)
@@ -105,7 +105,7 @@ func (r MoveRules) addVolumes(group *record.VolumeGroup, names map[string]bool) 
 		if r.facts.HasData(name) {
 			group.Volumes = append(group.Volumes, name)
 		} else {
-			group.Unmade = append(group.Unmade, name)
+			group.VolumesWithoutData = append(group.VolumesWithoutData, name)
 		}
 	}
 }
@@ -133,7 +133,7 @@ func (r MoveRules) SlotsNeeding(primary *record.Volume) []record.SlotKey {
 
 			// An active slot counts as runnable even if it is split: an earlier version of its job writes to the volume.
 			key := job.Slot(slot)
-			if r.index.IsSplit(key) && !r.facts.IsActiveOn(key, primary.Key.Engine) {
+			if r.index.HasSplitVolumes(key) && !r.facts.IsActiveOn(key, primary.Key.Engine) {
 				split = append(split, key)
 			} else {
 				runnable = append(runnable, key)
@@ -167,7 +167,7 @@ func (r MoveRules) WhyNotSendable(volume *record.Volume) *reason.Reason {
 		return reason.New(reason.CannotMigrateCustomDriver)
 	}
 
-	nodes := r.facts.NodesWith(volume)
+	nodes := r.facts.NodesWithVolume(volume)
 	for _, id := range nodes {
 		if r.facts.Node(id).CanMigrate() {
 			return nil
@@ -224,7 +224,7 @@ func (r MoveRules) whySlotCannotMigrate(job *record.Job, key record.SlotKey, vol
 	}
 
 	// Host directories are not sent, so the task would arrive without them.
-	pin := r.facts.Pin(job, key)
+	pin := r.facts.ActivePin(job, key)
 	if pin != nil && pin.Node != target {
 		return reason.New(reason.CannotMigrateBindMounts)
 	}
@@ -270,7 +270,7 @@ func (r MoveRules) NeededOn(id api.NodeID) []*record.Volume {
 			continue // the engine has only old data
 		}
 
-		holders := &world.Holders{Nodes: r.facts.NodesWith(primary)}
+		holders := &world.Holders{Nodes: r.facts.NodesWithVolume(primary)}
 		if !slices.Contains(r.facts.EligibleHolders(holders), id) {
 			continue // another node on the same engine takes over the tasks
 		}
@@ -297,7 +297,7 @@ func (r MoveRules) isNeeded(primary *record.Volume) bool {
 // SharersOf lists the slots that mount the given slot's anonymous volumes. It omits tasks that have finished and will
 // not run again.
 func (r MoveRules) SharersOf(owner record.SlotKey) []record.SlotKey {
-	hasVolumes := r.anonymousRecord != nil && r.anonymousRecord(owner.Pin()).Exists()
+	hasVolumes := r.anonymousRecord != nil && r.anonymousRecord(owner.PinKey()).Exists()
 	if !hasVolumes {
 		return nil
 	}
@@ -327,7 +327,7 @@ func (r MoveRules) isFinished(job *record.Job, key record.SlotKey) bool {
 
 // mountsVolumesOf reports whether the slot mounts the anonymous volumes of the owner slot.
 func (r MoveRules) mountsVolumesOf(job *record.Job, key, owner record.SlotKey) bool {
-	for _, shared := range r.facts.SharedWith(job, key) {
+	for _, shared := range r.facts.SharedAnonymous(job, key) {
 		if shared.Owner == owner {
 			return true
 		}

@@ -30,18 +30,18 @@ type RecoveryRules struct {
 
 // recoveryFacts is the part of [world.World] that [RecoveryRules] use.
 type recoveryFacts interface {
-	GroupOf(first record.SlotKey) (group record.VolumeGroup)
+	VolumeGroupOf(first record.SlotKey) (group record.VolumeGroup)
 	IsReachable(v *record.Volume) bool
 	MeetsConstraints(n *world.Node, j *record.Job) bool
 	NameOf(id api.NodeID) string
 	Node(id api.NodeID) *world.Node
 	NodeOfVolume(v *record.Volume) api.NodeID
-	NodesWith(v *record.Volume) (out []api.NodeID)
-	Pin(j *record.Job, k record.SlotKey) *record.Pin
+	NodesWithVolume(v *record.Volume) (out []api.NodeID)
+	ActivePin(j *record.Job, k record.SlotKey) *record.Pin
 	PrimaryFor(j *record.Job, k record.SlotKey, name string) *record.Volume
 	PrimaryOf(name string) *record.Volume
 	ReplicasOf(k record.SlotKey) *world.Replicas
-	WhyCannotRead(n *world.Node, slots ...record.SlotKey) *reason.Reason
+	WhyNodeTooOld(n *world.Node, slots ...record.SlotKey) *reason.Reason
 	WhyPortTaken(n *world.Node, j *record.Job) *reason.Reason
 }
 
@@ -53,7 +53,7 @@ func Recovery(w *world.World) RecoveryRules {
 		self:          w.Self,
 		now:           w.Now,
 		nodes:         w.Nodes,
-		pinRecord:     w.Pins,
+		pinRecord:     w.PinRecord,
 		volumeRecords: w.Volumes,
 	}
 }
@@ -102,7 +102,7 @@ func (r RecoveryRules) WhyVolumeLost(key record.SlotKey, node, volume string) *r
 // describeLoss says that the node has lost the volume, and names any other volumes whose replication pauses as a result.
 func (r RecoveryRules) describeLoss(key record.SlotKey, node, volume string) *reason.Reason {
 	lost := reason.New(reason.PrimaryLost, node, volume)
-	group := r.facts.GroupOf(key)
+	group := r.facts.VolumeGroupOf(key)
 	others := slices.DeleteFunc(group.Volumes, func(name string) bool { return name == volume })
 	if len(others) == 0 || r.facts.ReplicasOf(key) == nil {
 		return lost
@@ -302,7 +302,7 @@ func (r RecoveryRules) OldDataOf(job *record.Job, key record.SlotKey) []OldData 
 
 // oldDirectories lists the host directories that the slot left behind on the nodes where it used to run.
 func (r RecoveryRules) oldDirectories(job *record.Job, key record.SlotKey) []OldData {
-	pin := r.pinRecord(key.Pin())
+	pin := r.pinRecord(key.PinKey())
 	if pin == nil {
 		return nil
 	}
@@ -317,8 +317,8 @@ func (r RecoveryRules) oldDirectories(job *record.Job, key record.SlotKey) []Old
 			node:     former.Node,
 			nodeName: r.facts.NameOf(former.Node),
 			paths:    paths,
-			until:    former.Until,
-			age:      r.now.Sub(former.Until),
+			until:    former.LeftAt,
+			age:      r.now.Sub(former.LeftAt),
 		})
 	}
 	return old
@@ -335,13 +335,13 @@ func (r RecoveryRules) oldVolumes(job *record.Job, key record.SlotKey, name stri
 
 	var old []OldData
 	for _, volume := range r.volumeRecords(name) {
-		isCurrent := volume == primary || volume.Shared
+		isCurrent := volume == primary || volume.OnNetworkStorage
 		if isCurrent || isEmpty(volume) {
 			continue
 		}
 
 		until := lastUpToDateAt(volume, primary)
-		for _, id := range r.facts.NodesWith(volume) {
+		for _, id := range r.facts.NodesWithVolume(volume) {
 			old = append(old, OldData{
 				node:     id,
 				nodeName: r.facts.NameOf(id),
@@ -425,7 +425,7 @@ func (r RecoveryRules) whyCannotRunOnCopy(replica *record.Volume, key record.Slo
 		return nil
 	}
 
-	if why := r.facts.WhyCannotRead(node, key); why != nil {
+	if why := r.facts.WhyNodeTooOld(node, key); why != nil {
 		return why
 	}
 	if why := r.facts.WhyPortTaken(node, job); why != nil {
@@ -442,5 +442,5 @@ func (r RecoveryRules) whyCannotRunOnCopy(replica *record.Volume, key record.Slo
 	if !r.facts.MeetsConstraints(node, job) {
 		return nil
 	}
-	return reason.FromText(replica.Refusal)
+	return reason.FromText(replica.FailoverRefusal)
 }

@@ -14,7 +14,7 @@ import (
 // IsGone reports whether the nodes with the primary and the copies of the named volume have all left, or were removed.
 func (r RecoveryRules) IsGone(name string) bool {
 	primary := r.facts.PrimaryOf(name)
-	if primary == nil || primary.Awaited() {
+	if primary == nil || primary.AwaitsRestore() {
 		return false
 	}
 	return !r.isOnMember(primary) && !r.memberHasReplica(name)
@@ -30,7 +30,7 @@ func (r RecoveryRules) CanRecreate(name string) bool {
 
 // isOnMember reports whether the volume is stored on a node that is up or still belongs to the cluster.
 func (r RecoveryRules) isOnMember(volume *record.Volume) bool {
-	return slices.ContainsFunc(r.facts.NodesWith(volume), func(id api.NodeID) bool {
+	return slices.ContainsFunc(r.facts.NodesWithVolume(volume), func(id api.NodeID) bool {
 		node := r.facts.Node(id)
 		return node.Up() || node.IsMember()
 	})
@@ -88,7 +88,7 @@ func (r RecoveryRules) Awaited(job *record.Job, key record.SlotKey) *Awaited {
 		if primary == nil {
 			continue
 		}
-		if primary.Awaited() {
+		if primary.AwaitsRestore() {
 			awaited.Volumes = append(awaited.Volumes, primary)
 		} else {
 			awaited.NodeWithOtherVolumes = r.facts.NodeOfVolume(primary)
@@ -96,8 +96,8 @@ func (r RecoveryRules) Awaited(job *record.Job, key record.SlotKey) *Awaited {
 	}
 
 	// The slot's pin records its directories and anonymous volumes.
-	pin := r.facts.Pin(job, key)
-	if pin.Awaited() {
+	pin := r.facts.ActivePin(job, key)
+	if pin.AwaitsRestore() {
 		awaited.FormerNodeName = pin.NodeName
 		awaited.Anonymous = pin.AnonymousOf(&job.Spec)
 		awaited.Dirs = dataPathsAmong(job, pin.Sources)
@@ -110,9 +110,9 @@ func (r RecoveryRules) Awaited(job *record.Job, key record.SlotKey) *Awaited {
 	return &awaited
 }
 
-// WhyAwaits explains which data the slot is waiting for after a cluster restore, how to provide that data, and how to
+// WhyWaitsForData explains which data the slot is waiting for after a cluster restore, how to provide that data, and how to
 // start without it. It returns nil if the slot is not waiting.
-func (r RecoveryRules) WhyAwaits(job *record.Job, key record.SlotKey) *reason.Reason {
+func (r RecoveryRules) WhyWaitsForData(job *record.Job, key record.SlotKey) *reason.Reason {
 	awaited := r.Awaited(job, key)
 	if awaited == nil {
 		return nil

@@ -27,13 +27,13 @@ type ReplicaRules struct {
 
 // replicaFacts is the part of [world.World] that [ReplicaRules] use.
 type replicaFacts interface {
-	GroupOf(first record.SlotKey) (group record.VolumeGroup)
+	VolumeGroupOf(first record.SlotKey) (group record.VolumeGroup)
 	IsActiveOn(k record.SlotKey, engine string) bool
 	IsReachable(v *record.Volume) bool
 	LacksPrimary(name string) bool
-	LacksReplicas(j *record.Job, k record.SlotKey, id api.NodeID) *reason.Reason
+	WhyCopiesExcludeNode(j *record.Job, k record.SlotKey, id api.NodeID) *reason.Reason
 	NameOf(id api.NodeID) string
-	NodesWith(v *record.Volume) (out []api.NodeID)
+	NodesWithVolume(v *record.Volume) (out []api.NodeID)
 	PrimaryOf(name string) *record.Volume
 	ReplicaEngines(name string) (engines []string)
 	ReplicaNodes(name string) (out []*world.Node)
@@ -59,7 +59,7 @@ const slowUpdateGrace = time.Hour
 // records of its running tasks, so it returns false if no task is running.
 func (r ReplicaRules) isReplicationHealthy(primary *record.Volume, demand record.ReplicaDemand) bool {
 	// Older versions of orch silently stop replicating when no job requests copies.
-	if len(demand.Requests) == 0 && !primary.Demand.OutlastsJobs() {
+	if len(demand.Requests) == 0 && !primary.CopyDemand.OutlastsJobs() {
 		return false
 	}
 
@@ -111,7 +111,7 @@ func (r ReplicaRules) CanUpdate(name string) bool {
 // in the assignments of the tasks that mount the volume.
 func (r ReplicaRules) ReplicationError(name string) string {
 	primary := r.facts.PrimaryOf(name)
-	if primary == nil || r.Wanted(name) == 0 {
+	if primary == nil || r.WantedCopies(name) == 0 {
 		return ""
 	}
 
@@ -125,7 +125,7 @@ func (r ReplicaRules) ReplicationError(name string) string {
 				continue // the node can no longer update the error
 			}
 
-			onPrimary := slices.Contains(r.facts.NodesWith(primary), attempt.Owner())
+			onPrimary := slices.Contains(r.facts.NodesWithVolume(primary), attempt.Owner())
 			if onPrimary && slices.Contains(job.Spec.BindingVolumes(key.Slot), name) {
 				return attempt.ReplicationError
 			}
@@ -136,7 +136,7 @@ func (r ReplicaRules) ReplicationError(name string) string {
 
 // CheckReplicas returns an [action.ElsewhereError] unless this node has the volume copies that the slot reads.
 func (r ReplicaRules) CheckReplicas(key record.SlotKey) error {
-	if why := r.facts.LacksReplicas(r.index.Jobs[key.Job], key, r.self); why != nil {
+	if why := r.facts.WhyCopiesExcludeNode(r.index.Jobs[key.Job], key, r.self); why != nil {
 		return action.ElsewhereError{Why: why}
 	}
 	return nil
@@ -196,10 +196,10 @@ func QuorumSize(voters, remaining int, failover bool) int {
 
 // IsUsed reports whether the volume record describes data that tasks mount, as opposed to a copy or outdated data.
 func (r ReplicaRules) IsUsed(volume *record.Volume) bool {
-	if volume == r.facts.PrimaryOf(volume.Key.Name) || volume.Shared {
+	if volume == r.facts.PrimaryOf(volume.Key.Name) || volume.OnNetworkStorage {
 		return true
 	}
-	return !volume.IsReplica() && r.index.OnEachNode(volume.Key.Name)
+	return !volume.IsReplica() && r.index.IsMountedByGlobalJob(volume.Key.Name)
 }
 
 // HasLateWrites reports whether the volume is a former primary that may contain writes which the current primary lacks.

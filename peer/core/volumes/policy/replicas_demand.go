@@ -117,8 +117,8 @@ func setsCopyCount(job *record.Job, volume string) bool {
 // replicaDefaults holds the default replication timing, for jobs that specify only a number of copies.
 var replicaDefaults = api.Job{Copies: 1}.Spec()
 
-// Wanted returns how many copies a group of volumes should have, which is the highest number wanted for any of them.
-func (r ReplicaRules) Wanted(volumes ...string) (count int) {
+// WantedCopies returns how many copies a group of volumes should have, which is the highest number wanted for any of them.
+func (r ReplicaRules) WantedCopies(volumes ...string) (count int) {
 	for _, name := range volumes {
 		d, _ := r.DemandOf(name)
 		count = max(count, d.Count)
@@ -166,8 +166,8 @@ func strictestDemand(jobs []*record.Job) record.ReplicaDemand {
 // recordedDemand returns the replication settings recorded on the named volume's primary. Older versions of orch clear
 // them when no job requests copies. If they are missing, the volume therefore keeps its current number of copies.
 func (r ReplicaRules) recordedDemand(name string) record.ReplicaDemand {
-	if primary := r.facts.PrimaryOf(name); primary != nil && primary.Demand != nil {
-		return *primary.Demand
+	if primary := r.facts.PrimaryOf(name); primary != nil && primary.CopyDemand != nil {
+		return *primary.CopyDemand
 	}
 	return record.ReplicaDemand{Ask: record.Ask{Count: len(r.facts.ReplicaEngines(name))}}
 }
@@ -228,7 +228,7 @@ func (r ReplicaRules) userRemovedCopy(name string) bool {
 		}
 
 		// A removal marked Unfinished was made by orch itself.
-		if volume.Removed && !volume.Unfinished {
+		if volume.Removed && !volume.RemovalUnrequested {
 			return true
 		}
 	}

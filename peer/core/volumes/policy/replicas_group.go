@@ -15,7 +15,7 @@ func (r ReplicaRules) CopyGroupOf(name string) record.VolumeGroup {
 		return record.VolumeGroup{Volumes: r.idleGroupOf(name)}
 	}
 
-	group := r.facts.GroupOf(slots[0])
+	group := r.facts.VolumeGroupOf(slots[0])
 	hasData := slices.Contains(group.Volumes, name)
 	if !hasData {
 		return record.VolumeGroup{Slots: slots, Volumes: []string{name}}
@@ -28,7 +28,7 @@ func (r ReplicaRules) CopyGroupOf(name string) record.VolumeGroup {
 	})
 
 	// Drop the slots that mount only dropped volumes.
-	keptVolumes := slices.Concat(group.Volumes, group.Unmade)
+	keptVolumes := slices.Concat(group.Volumes, group.VolumesWithoutData)
 	group.Slots = slices.DeleteFunc(group.Slots, func(key record.SlotKey) bool {
 		return r.mountsOnlyOtherVolumes(key, keptVolumes)
 	})
@@ -66,7 +66,7 @@ func (r ReplicaRules) snapshotClassOf(name string) snapshotClass {
 
 	if slots := r.index.SlotsMounting(name); len(slots) > 0 {
 		class.mounted = true
-		class.split = r.index.IsSplit(slots[0]) // either all of these slots are split, or none
+		class.split = r.index.HasSplitVolumes(slots[0]) // either all of these slots are split, or none
 	}
 	return class
 }
@@ -122,7 +122,7 @@ func (r ReplicaRules) WriterSlots(group record.VolumeGroup) []record.SlotKey {
 
 	var replicated []string
 	for _, name := range group.Volumes {
-		if r.Wanted(name) > 0 {
+		if r.WantedCopies(name) > 0 {
 			replicated = append(replicated, name)
 		}
 	}

@@ -115,7 +115,7 @@ func (c *Certifier) sealedOf(w *world.World, s domains.Site) *opened {
 	var name, version string
 	var value record.SealedValue
 	if cert := w.Index.Certificate(s.Name); s.Source == api.SourceAuthority && cert != nil {
-		name = record.CertificateSeal(s.Name)
+		name = record.CertificateSealName(s.Name)
 		version = fmt.Sprint(cert.Stamp)
 		value = record.SealedValue{Sealed: cert.Sealed}
 	} else if secret := w.Index.Secret(s.Secret); s.Source == api.SourceSecret && secret != nil {

@@ -53,7 +53,7 @@ func (c *Certifier) Run(ctx context.Context) error {
 			w := c.state.View()
 			maps.DeleteFunc(names, func(name string, p *progress) bool { _, has := domains.Find(sites, name); return !has && !p.busy })
 			for _, s := range sites {
-				if s.Source != api.SourceAuthority || w.Ready() != nil {
+				if s.Source != api.SourceAuthority || w.CheckReady() != nil {
 					continue
 				}
 				if names[s.Name] == nil {
@@ -90,7 +90,7 @@ func (c *Certifier) Run(ctx context.Context) error {
 // next returns what this node has to do for a name now, or nil. The result owns p until it has returned.
 func (c *Certifier) next(n domains.CertState, p *progress) func(context.Context) {
 	now := n.World.Now
-	current := n.World.IsCurrent() // the nodes before this one may have had to wait too
+	current := n.World.IsCaughtUp() // the nodes before this one may have had to wait too
 	if !n.IsDue() || !current {
 		p.dueSince = time.Time{}
 	} else if p.dueSince.IsZero() {
@@ -102,7 +102,7 @@ func (c *Certifier) next(n domains.CertState, p *progress) func(context.Context)
 		p.askSince = now
 	}
 	switch {
-	case n.Order().By == n.World.Self: // an earlier agent has ended during a try
+	case n.Order().OrderingNode == n.World.Self: // an earlier agent has ended during a try
 		return func(ctx context.Context) { c.writeOrder(ctx, n.Site, domains.CertState.Abandon) }
 	case n.MayBegin(p.dueSince):
 		return func(ctx context.Context) { c.try(ctx, n) }
@@ -254,7 +254,7 @@ func (c *Certifier) askWhen(ctx context.Context, n domains.CertState) error {
 
 // seal returns b as the record of the certificate of a name has it.
 func (c *Certifier) seal(name string, b *acme.Bundle) []byte {
-	return c.state.Config.Secret.Seal(record.CertificateSeal(name), b.PEM).Sealed
+	return c.state.Config.Secret.Seal(record.CertificateSealName(name), b.PEM).Sealed
 }
 
 // An encoder is the method Record of a record.
@@ -291,7 +291,7 @@ func (c *Certifier) writeOrder(ctx context.Context, s domains.Site, next func(do
 func (c *Certifier) tidy(ctx context.Context) {
 	_, err := c.state.WriteRecords(ctx, "unused certificates", func(node *core.Core, now time.Time) ([]gossip.Record, error) {
 		w := node.World(now)
-		if err := w.Ready(); err != nil {
+		if err := w.CheckReady(); err != nil {
 			return nil, err
 		}
 		return domains.TombstonesForUnused(w, domains.Sites(w), c.writer)

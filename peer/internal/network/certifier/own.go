@@ -102,6 +102,6 @@ func isSelfSigned(b *acme.Bundle) bool { return bytes.Equal(b.Leaf.RawIssuer, b.
 func isTrusted(b *acme.Bundle, roots *x509.CertPool) bool {
 	chain := x509.NewCertPool()
 	chain.AppendCertsFromPEM(b.PEM)
-	_, err := b.Leaf.Verify(x509.VerifyOptions{Roots: roots, Intermediates: chain, CurrentTime: time.Now().Add(record.ClockLimit)})
+	_, err := b.Leaf.Verify(x509.VerifyOptions{Roots: roots, Intermediates: chain, CurrentTime: time.Now().Add(record.MaxClockSkew)})
 	return err == nil
 }

@@ -56,7 +56,7 @@ func (c *Certifier) NoteExposure(ctx context.Context) error {
 	if len(c.state.View().Index.Certificates) == 0 {
 		return nil
 	}
-	return c.editSettings(ctx, func(next *record.DomainSettings) { next.Exposed = c.checker.Account.Thumbprint })
+	return c.editSettings(ctx, func(next *record.DomainSettings) { next.ExposedAccount = c.checker.Account.Thumbprint })
 }
 
 func (c *Certifier) editSettings(ctx context.Context, edit func(*record.DomainSettings)) error {

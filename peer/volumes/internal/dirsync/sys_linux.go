@@ -115,8 +115,8 @@ func modeOf(raw uint16) fs.FileMode {
 	return mode
 }
 
-// Links returns the number of hard links to a file.
-func Links(info fs.FileInfo) int { return int(info.Sys().(*syscall.Stat_t).Nlink) }
+// LinkCount returns the number of hard links to a file.
+func LinkCount(info fs.FileInfo) int { return int(info.Sys().(*syscall.Stat_t).Nlink) }
 
 // reliableCtime lists the file systems that update a file's ctime on the first write through mmap to a clean page.
 var reliableCtime = []int64{unix.EXT4_SUPER_MAGIC, unix.XFS_SUPER_MAGIC, unix.BTRFS_SUPER_MAGIC, unix.F2FS_SUPER_MAGIC}

@@ -13,8 +13,8 @@ import (
 
 func statAt(*os.File, string, bool) (fileStat, error) { return fileStat{}, errors.ErrUnsupported }
 
-// Links returns the number of hard links to a file. Here it is always 1.
-func Links(fs.FileInfo) int { return 1 }
+// LinkCount returns the number of hard links to a file. Here it is always 1.
+func LinkCount(fs.FileInfo) int { return 1 }
 
 // CopySparse copies a file and preserves holes. Here it is unsupported.
 func CopySparse(_, _ *os.File) error { return errors.ErrUnsupported }

@@ -30,7 +30,7 @@ func (s Stack) Get(key []byte) ([]byte, error) {
 
 // Scan calls do, in key order, for the keys with the prefix that are not deleted.
 func (s Stack) Scan(prefix []byte, do func(key, value []byte) error) error {
-	return s.Changes(prefix, prefix, func(key, value []byte) error {
+	return s.ScanWithTombstones(prefix, prefix, func(key, value []byte) error {
 		if len(value) == 0 {
 			return nil
 		}
@@ -38,14 +38,14 @@ func (s Stack) Scan(prefix []byte, do func(key, value []byte) error) error {
 	})
 }
 
-// Changes calls do, in key order, for the keys with the prefix that are not less than from, including tombstones.
-func (s Stack) Changes(prefix, from []byte, do func(key, value []byte) error) error {
-	return s.Ranked(prefix, from, func(_ int, key, value []byte) error { return do(key, value) })
+// ScanWithTombstones calls do, in key order, for the keys with the prefix that are not less than from, including tombstones.
+func (s Stack) ScanWithTombstones(prefix, from []byte, do func(key, value []byte) error) error {
+	return s.ScanWithRank(prefix, from, func(_ int, key, value []byte) error { return do(key, value) })
 }
 
-// Ranked calls do, in key order, for each key that has the prefix and is not less than from. Deleted keys are included,
+// ScanWithRank calls do, in key order, for each key that has the prefix and is not less than from. Deleted keys are included,
 // with an empty value. rank is the position in the stack of the table that supplies the value.
-func (s Stack) Ranked(prefix, from []byte, do func(rank int, key, value []byte) error) error {
+func (s Stack) ScanWithRank(prefix, from []byte, do func(rank int, key, value []byte) error) error {
 	queue := make(cursorQueue, 0, len(s))
 	for rank, table := range s {
 		c := &cursor{table: table, rank: rank}

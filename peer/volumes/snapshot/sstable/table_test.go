@@ -30,7 +30,7 @@ func read(b []byte) (map[string]string, error) {
 		return nil, err
 	}
 	all := map[string]string{"": string(one.Meta)}
-	return all, sstable.Stack{one}.Changes(nil, nil, func(key, value []byte) error {
+	return all, sstable.Stack{one}.ScanWithTombstones(nil, nil, func(key, value []byte) error {
 		all[string(key)] = string(value)
 		return nil
 	})

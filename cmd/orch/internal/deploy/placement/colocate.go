@@ -9,8 +9,8 @@ import (
 	"github.com/exitae337/orchestergo/cmd/orch/compose"
 )
 
-// Auction returns the node on which the cluster would place a task of job, or "" if no node would take it. It stores nothing.
-type Auction func(job api.Job) api.NodeID
+// NodePredictor returns the node on which the cluster would place a task of job, or "" if no node would take it. It stores nothing.
+type NodePredictor func(job api.Job) api.NodeID
 
 // GroupsWithVolumes returns the groups that [Planner.Colocate] must place. A group qualifies if a volume ties it to one machine, and it
 // either contains several services or has a reason to run on the local machine.
@@ -33,7 +33,7 @@ func (p *Planner) mayRunAnywhere(g Group) bool {
 // disabledServiceNeedsHost reports whether a currently disabled service would need one of the group's volumes to be on the
 // project's host, p.Host.
 func (p *Planner) disabledServiceNeedsHost(g Group) bool {
-	if !p.Local {
+	if !p.HostHasPaths {
 		return false
 	}
 	for _, volume := range g.volumes() {
@@ -47,7 +47,7 @@ func (p *Planner) disabledServiceNeedsHost(g Group) bool {
 // Colocate makes services that share a volume start on the same machine. Each service gets the constraints of its whole
 // group. The caller must create the returned volumes before any service starts. Colocate fails if the constraints conflict,
 // or if a new bind mount and a volume of one group are on different machines.
-func (p *Planner) Colocate(groups []Group, c Cluster, predictNode Auction) ([]NewVolumes, error) {
+func (p *Planner) Colocate(groups []Group, c Cluster, predictNode NodePredictor) ([]NewVolumes, error) {
 	var toCreate []NewVolumes
 	for _, group := range groups {
 		currentVolumes := group.primaries(c.Volumes)
@@ -182,7 +182,7 @@ func (p *Planner) reportInheritedConstraint(s *compose.Service, g Group) {
 		return
 	}
 	mounter := g[i]
-	p.Needs = append(p.Needs, s.Job.Access().Needs()...)
+	p.HostPermissions = append(p.HostPermissions, s.Job.Access().Needs()...)
 
 	alreadyReported := slices.Contains(p.Jobs[s.Job.Name].Constraints, OnNode(p.Host.ID))
 	if alreadyReported && !p.DryRun {

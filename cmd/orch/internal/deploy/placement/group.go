@@ -71,10 +71,10 @@ func (p *Planner) groups() []Group {
 // otherServices returns the project's services that are not part of this deploy. They are copies, so changing them has
 // no effect.
 func (p *Planner) otherServices() []*compose.Service {
-	hostIsKnown := p.Host.ID != "" && p.Local
+	hostIsKnown := p.Host.ID != "" && p.HostHasPaths
 
 	var others []*compose.Service
-	for _, s := range p.All {
+	for _, s := range p.AllServices {
 		if p.Plan.Has(s.Job.Name) {
 			continue
 		}

@@ -127,7 +127,7 @@ func (p *Planner) hostCanRun(g Group) bool {
 
 	// On a local host, the deploy later asks the user to grant any missing permission.
 	permitted := api.Lacks(g.permissions(), p.Host.Allow) == ""
-	return p.Local || permitted
+	return p.HostHasPaths || permitted
 }
 
 // permissions returns what a node has to allow (orch start --allow) to run the group.
@@ -142,7 +142,7 @@ func (g Group) permissions() []string {
 // placeOnHost places a monitoring service and the rest of its group on the node that the user deploys on (p.Host), and tells
 // the user.
 func (p *Planner) placeOnHost(g Group, currentVolumes []api.VolumeCopy) {
-	p.Needs = append(p.Needs, g.permissions()...)
+	p.HostPermissions = append(p.HostPermissions, g.permissions()...)
 	monitor := g.monitor()
 	mounts := strings.Join(monitor.Watches, ", ")
 

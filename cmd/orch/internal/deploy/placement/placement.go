@@ -19,15 +19,15 @@ import (
 
 // A Planner places the services of one project. Its methods change the services of Plan in place.
 type Planner struct {
-	Plan   *compose.Plan      // the services being deployed
-	All    []compose.Service  // all services of the Compose files if Plan has only some of them, else nil
-	Jobs   map[string]api.Job // the project's jobs that the cluster has already, by name
-	Host   api.Node           // the project's host: the node in Plan.NodeDir, or else the connected node; zero if not read yet
-	Local  bool               // Host has the paths that services mount: the NodeDir names it, or orch deploy runs there
-	DryRun bool               // no volume will be created, so constraints have to show where the volumes would be
+	Plan         *compose.Plan      // the services being deployed
+	AllServices  []compose.Service  // all services of the Compose files if Plan has only some of them, else nil
+	Jobs         map[string]api.Job // the project's jobs that the cluster has already, by name
+	Host         api.Node           // the project's host: the node in Plan.NodeDir, or else the connected node; zero if not read yet
+	HostHasPaths bool               // Host has the paths that services mount: the NodeDir names it, or orch deploy runs there
+	DryRun       bool               // no volume will be created, so constraints have to show where the volumes would be
 
-	Notes []output.Message // output: tells the user what was decided, in order
-	Needs []string         // output: what Host has to allow (orch start --allow) for the services that were placed on it
+	Notes           []output.Message // output: tells the user what was decided, in order
+	HostPermissions []string         // output: what Host has to allow (orch start --allow) for the services that were placed on it
 }
 
 // A Cluster is the state of the cluster on which the decisions of a [Planner] are based.

@@ -23,7 +23,7 @@ type NewVolumes struct {
 // placeVolumes chooses the node for the group's missing volumes. Creating them there before any service starts makes all
 // services start on that node, because tasks follow their volumes. It returns false if no volume needs to be created in
 // advance.
-func (p *Planner) placeVolumes(g Group, currentVolumes []api.VolumeCopy, nodes []api.Node, predictNode Auction) (NewVolumes, bool) {
+func (p *Planner) placeVolumes(g Group, currentVolumes []api.VolumeCopy, nodes []api.Node, predictNode NodePredictor) (NewVolumes, bool) {
 	existing, existingNode := p.existingVolumes(g, currentVolumes)
 	missing := p.missingVolumes(g, existing)
 	if len(missing) == 0 {
@@ -106,7 +106,7 @@ func (g Group) commonVolumes() []api.Volume {
 
 // nodeForVolumes returns the node on which to create the volumes, or "" if there is none. It prefers the node that has
 // the group's existing volumes.
-func (p *Planner) nodeForVolumes(volumes NewVolumes, existingNode api.NodeID, nodes []api.Node, predictNode Auction) api.NodeID {
+func (p *Planner) nodeForVolumes(volumes NewVolumes, existingNode api.NodeID, nodes []api.Node, predictNode NodePredictor) api.NodeID {
 	if slices.ContainsFunc(volumes.Volumes, isPerTask) {
 		return "" // each task has a volume of its own, on any node
 	}
@@ -130,7 +130,7 @@ func (p *Planner) pinNewServices(g Group, node api.NodeID) {
 
 // chooseNode returns a node that can run all services of the group, or "" if there is none. It combines the services into a
 // single task, and asks where the cluster would place that task.
-func (p *Planner) chooseNode(g Group, nodes []api.Node, predictNode Auction) api.NodeID {
+func (p *Planner) chooseNode(g Group, nodes []api.Node, predictNode NodePredictor) api.NodeID {
 	base := p.inDeploy(g).firstWithOwnNetwork()
 	if base == nil {
 		return ""
