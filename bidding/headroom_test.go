@@ -32,7 +32,7 @@ func TestAuctionRanksAgainByHeadroom(t *testing.T) {
 	a, effects := withHeadroom(t, lot(false, 1, "x", "y"))
 	aw := only(t, effects, "y", 5)
 	if got := aw.Slots[0].MinHeadroom; got < .76 || got > .77 {
-		t.Errorf("got IfHeadroom %v, want 0.9 less the lead of 0.1 and the tolerance", got)
+		t.Errorf("got MinHeadroom %v, want 0.9 less the lead of 0.1 and the tolerance", got)
 	}
 	aw = only(t, a.HandleOutcomes("y", aw.Seq, outbid(.7), start), "x", 5)
 	only(t, a.HandleOutcomes("x", aw.Seq, outbid(.5), start), "y", 5)
@@ -41,7 +41,7 @@ func TestAuctionRanksAgainByHeadroom(t *testing.T) {
 	packs.Call.Job.Pack = true
 	_, effects = withHeadroom(t, packs)
 	if got := only(t, effects, "y", 5).Slots[0].MinHeadroom; got != 0 {
-		t.Errorf("a job that packs: got IfHeadroom %v, want 0", got)
+		t.Errorf("a job that packs: got MinHeadroom %v, want 0", got)
 	}
 }
 

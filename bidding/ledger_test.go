@@ -172,7 +172,7 @@ func TestLedgerAgainstModel(t *testing.T) {
 			} else {
 				refusal := ledger.CheckFit(c)
 				if want := modelFits(model, key, c, capacity); (refusal == nil) != want {
-					t.Fatalf("Fits(%+v) is %v beside %v, want fits=%v", c, refusal, model, want)
+					t.Fatalf("CheckFit(%+v) is %v beside %v, want fits=%v", c, refusal, model, want)
 				}
 				if refusal != nil {
 					continue

@@ -92,7 +92,7 @@ func TestAuctionRanksAgainByUse(t *testing.T) {
 	}{{"y", 100, 10}, {"x", 100, 500}, {"x", 0, 500}, {"y", 0, 10}} {
 		aw := only(t, effects, step.to, 5)
 		if got := aw.Slots[0].MinSpare; got != step.ifSpare {
-			t.Errorf("award %d: got IfSpare %d, want %d", i, got, step.ifSpare)
+			t.Errorf("award %d: got MinSpare %d, want %d", i, got, step.ifSpare)
 		}
 		outcomes := refused(0, bidding.CodeOverfills)
 		outcomes[0].Spare = step.spare
@@ -105,6 +105,6 @@ func TestAuctionRanksAgainByUse(t *testing.T) {
 	l.Frozen = true
 	_, effects = begin(t, l, bids)
 	if got := only(t, effects, "y", 5).Slots[0].MinSpare; got != 0 {
-		t.Errorf("a slot that freezes: got IfSpare %d, want 0", got)
+		t.Errorf("a slot that freezes: got MinSpare %d, want 0", got)
 	}
 }

@@ -81,7 +81,7 @@ func (c *CloneCheck) SetOrigin(origin Origin) {
 	recorded := c.recordedAddress()
 	if recorded != "" && recorded != origin.Address {
 		c.Begin(nil, c.cfg.Started)
-		c.standing.OnOtherHardware = origin.OnOtherHardware // restore the flag, which Begin clears
+		c.standing.OnOtherHardware = origin.OnOtherHardware // restore the flag, which BecomeReady clears
 	}
 }
 

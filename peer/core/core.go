@@ -89,7 +89,7 @@ type Config struct {
 // what spans them: ticks, snapshots and user edits.
 //
 // Real nodes and the simulator use the same methods: they report events to a part and execute its decisions. State
-// changes only on such reports and on ticks (see [Core.Wake] and [Core.Tick]), never on queries. The time passed in must
+// changes only on such reports and on ticks (see [Core.BeforeTick] and [Core.Tick]), never on queries. The time passed in must
 // not go backward. A Core and its parts are not safe for concurrent use, and must be guarded by a single lock.
 type Core struct {
 	*basis

@@ -13,7 +13,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
-// This file decides whether a node's view is current (see [world.World.IsCurrent]). The view is stale while a relay
+// This file decides whether a node's view is current (see [world.World.IsCaughtUp]). The view is stale while a relay
 // restarts, and while the node catches up after a boot or a stall. The node has caught up once it has synced with all
 // expected members or with a witness, or when the wait times out. A witness is a member that gossips that its own view is
 // current. As a result, members that are down do not delay a node that returns to a working cluster, and nodes that were

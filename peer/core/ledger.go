@@ -26,7 +26,7 @@ type ledgerCache struct {
 	ledger   bidding.Ledger
 	tasks    int    // attempts in the ledger
 	starting int    // how many of these attempts do not run yet
-	version  uint64 // Index.Commitments when this was counted
+	version  uint64 // Index.CommitmentVersion when this was counted
 	listings uint64 // Machine.listings when this was counted
 }
 

@@ -23,7 +23,7 @@ func TestRemoveANodeWithoutARecord(t *testing.T) {
 	}
 	r, err := c.Membership.RemovalRecord(nodetest.Somebody, now)
 	if err != nil || r == nil {
-		t.Fatalf("Removal: %v, %v; want a record", r, err)
+		t.Fatalf("RemovalRecord: %v, %v; want a record", r, err)
 	}
 	c.Table.Apply(now, table.Load(now, *r).Changed, nil)
 	if n := c.World(now).Nodes[nodetest.Somebody]; n != nil && !n.Left {
@@ -31,7 +31,7 @@ func TestRemoveANodeWithoutARecord(t *testing.T) {
 	}
 	for _, id := range []api.NodeID{nodetest.Somebody, "nobody"} {
 		if r, err := c.Membership.RemovalRecord(id, now); err != nil || r != nil {
-			t.Errorf("Removal of %s: %v, %v; want no record", id, r, err)
+			t.Errorf("RemovalRecord of %s: %v, %v; want no record", id, r, err)
 		}
 	}
 }

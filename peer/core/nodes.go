@@ -55,7 +55,7 @@ func (p *Peers) contact(id api.NodeID) *world.Contact {
 	return known
 }
 
-// rememberContacts saves the contact history in the node views for later ticks. Only Wake and Tick call it, so that
+// rememberContacts saves the contact history in the node views for later ticks. Only BeforeTick and Tick call it, so that
 // queries between ticks have no side effects.
 func (p *Peers) rememberContacts(nodes map[api.NodeID]*world.Node) {
 	for id, node := range nodes {

@@ -16,7 +16,7 @@ import (
 
 // This file decides when a node gossips its tags. Gossip is expensive: Serf sends each change to every node about twenty
 // times. Other nodes estimate a node's free resources and task count from its last tags and the table (see
-// [world.Node.Reserve]), so the node gossips new numbers only when that estimate is wrong.
+// [world.Node.ApplyReservations]), so the node gossips new numbers only when that estimate is wrong.
 
 const (
 	// usageTagsInterval is the minimum interval between tag updates that only correct small errors.

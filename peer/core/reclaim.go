@@ -20,7 +20,7 @@ import (
 // slot: it records a new attempt that reuses its existing container. Other nodes, including older releases, see an
 // ordinary attempt and stop the replacement. The node decides this alone, without waiting for any other node.
 //
-// The original is the attempt whose node has owned the slot since the lower epoch (see [record.Assignment.Since]). The
+// The original is the attempt whose node has owned the slot since the lower epoch (see [record.Assignment.OwnedSinceEpoch]). The
 // new record keeps that epoch, so the replacement's node does not reclaim the slot in turn.
 
 // Other nodes may consider a node dead even though its records reach them, and keep replacing its tasks. A node therefore

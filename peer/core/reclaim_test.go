@@ -74,7 +74,7 @@ func (h *healing) displace() bool {
 		return false
 	}
 	if a.Epoch() != h.other.Epoch()+1 || a.State != api.Running || a.ContainerID != "c2" || a.OwnedSinceEpoch != h.mine.OwnedSinceEpoch {
-		h.T.Errorf("the new record is %+v, want the next epoch, with the container and Since as before", a)
+		h.T.Errorf("the new record is %+v, want the next epoch, with the container and OwnedSinceEpoch as before", a)
 	}
 	for _, act := range actions {
 		switch act.(type) {

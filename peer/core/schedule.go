@@ -21,7 +21,7 @@ import (
 // reapplies it on top of the run.
 //
 // A clock that is ahead creates an incarnation numbered in the future. Later incarnations cannot go back, so they count
-// up by one, and [record.Timer.Last] holds their real time. A node starts no runs while a majority disagrees with its
+// up by one, and [record.Timer.LastRunOverride] holds their real time. A node starts no runs while a majority disagrees with its
 // clock; the next-ranked node does so instead.
 
 // Before starting a due run, a node waits stepInAfter for each node that ranks above it, counting at most stepInRanks

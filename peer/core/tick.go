@@ -93,7 +93,7 @@ func (c *Core) decide(w *world.World, now time.Time) []action.Action {
 }
 
 // BeforeTick must be called before every [Core.Tick]. It detects stalls, and reports whether a node that is not ready yet may
-// now become ready. If so, the caller persists the required state and calls [Core.Begin].
+// now become ready. If so, the caller persists the required state and calls [Core.BecomeReady].
 //
 // A node may become ready after syncing with another node, after timing out waiting for other nodes, or if it is the
 // first node of a new cluster. Its containers must have been listed at least once.
@@ -116,18 +116,18 @@ func (c *Core) BeforeTick(now time.Time) (begin bool) {
 		return false
 	}
 
-	c.Phase.notReady = reason.New(reason.Starting) // until the caller calls Begin
+	c.Phase.notReady = reason.New(reason.Starting) // until the caller calls BecomeReady
 	return true
 }
 
-// BecomeReady makes the node ready after [Core.Wake] has returned true. The caller passes the result of persisting the required
+// BecomeReady makes the node ready after [Core.BeforeTick] has returned true. The caller passes the result of persisting the required
 // state. If that failed, the node stays unready and reports the error as the reason.
 func (c *Core) BecomeReady(now time.Time, storeErr error) {
 	if storeErr != nil {
 		c.Phase.notReady = reason.FromText(storeErr.Error())
 		return
 	}
-	if c.CloneCheck.isExcluded() { // the result of the clone check may have changed since Wake
+	if c.CloneCheck.isExcluded() { // the result of the clone check may have changed since BeforeTick
 		return
 	}
 

@@ -245,7 +245,7 @@ func (c *cluster) spare() *machine {
 	return first(c.those(func(m *machine) bool { return !slices.Contains(has, m) }))
 }
 
-// asidesOf returns the volumes in which orch has set data of the volume aside.
+// asides returns the volumes in which orch has set data of the volume aside.
 func (c *cluster) asides() []api.VolumeCopy {
 	return slices.DeleteFunc(c.volumes(), func(v api.VolumeCopy) bool { return !strings.HasPrefix(v.Name, volume+".") })
 }

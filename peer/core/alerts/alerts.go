@@ -33,7 +33,7 @@ type Input struct {
 	Reports map[api.NodeID][]Condition
 	// Domains holds the status of each site. Its reasons cover only problems with certificates and access rules.
 	Domains []api.DomainStatus
-	// Previous is the previous result of List, or nil.
+	// Previous is what List last returned, or nil.
 	Previous []api.Alert
 }
 

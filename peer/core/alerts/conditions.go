@@ -85,7 +85,7 @@ type (
 	// NarrowPath says that large packets to or from a node are dropped, while small ones pass.
 	NarrowPath struct{ To api.NodeID }
 
-	// RouteList is one chunk of a list built by [Routes].
+	// RouteList is one chunk of a list built by [RouteConditions].
 	RouteList struct {
 		Name     string
 		ShortIDs []string

@@ -55,7 +55,7 @@ func (e *Editor) checkSpecPermitted(ch Change, spec *api.Job) error {
 	return e.checkSecretVersions(cluster, token, spec)
 }
 
-// checkGrowth calls [rights.MayGrow] if both the job and its new spec exist.
+// checkGrowth calls [rights.CheckGrowth] if both the job and its new spec exist.
 func checkGrowth(token api.Token, old *record.Job, next *api.Job) error {
 	if !jobExists(old) || next == nil {
 		return nil

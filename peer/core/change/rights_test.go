@@ -8,7 +8,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/internal/nodetest"
 )
 
-// job returns a job of a project.
+// jobOf returns a job of a project.
 func jobOf(project, name string) api.Job {
 	j := api.NewJob()
 	j.Name, j.Image, j.Labels = name, "x", map[string]string{api.LabelProject: project}

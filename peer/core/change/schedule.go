@@ -47,7 +47,7 @@ func (e *Editor) setNextRun(job *record.Job, now time.Time) error {
 		job.NextRunAt = job.Schedule.Next(now)
 	}
 
-	// Omit Timer.Last if possible, because older nodes refuse to change a job that has the field.
+	// Omit Timer.LastRunOverride if possible, because older nodes refuse to change a job that has the field.
 	if isTimerLastRedundant(job, now) {
 		job.Timer.LastRunOverride = time.Time{}
 	}
@@ -57,7 +57,7 @@ func (e *Editor) setNextRun(job *record.Job, now time.Time) error {
 // mayResetLastRun reports whether this write may correct the time of the job's last run. It must be a user's write, on
 // a node whose clock is right.
 func (e *Editor) mayResetLastRun(job *record.Job) bool {
-	// If another node assigns the job's tasks, that node may be too old to support Timer.Last.
+	// If another node assigns the job's tasks, that node may be too old to support Timer.LastRunOverride.
 	if job.Awarder != nil && job.Awarder.Node != e.Self {
 		return false
 	}
@@ -66,7 +66,7 @@ func (e *Editor) mayResetLastRun(job *record.Job) bool {
 	return writtenByUser && e.checkClock() == nil
 }
 
-// isTimerLastRedundant reports whether the job would be due at the same time without Timer.Last.
+// isTimerLastRedundant reports whether the job would be due at the same time without Timer.LastRunOverride.
 func isTimerLastRedundant(job *record.Job, now time.Time) bool {
 	withoutLast := *job
 	withoutLast.Timer.LastRunOverride = time.Time{}

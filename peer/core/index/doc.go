@@ -7,6 +7,6 @@
 //   - A record in the index is never changed. Whoever wants to write makes a modified copy, and stores that in the table.
 //   - A record that cannot be read, as one of a later release, is logged and not acted on.
 //   - The index has no lock. A read-only view (a [world.World]) shares its maps, and may be read while the node goes on. So each
-//     map is cloned before the first write after a view was made, see [Own]. LocalSlots, Displaced and Versions.Changed are not cloned,
+//     map is cloned before the first write after a view is made, see [Writable]. LocalSlots, Displaced and Versions.Changed are not cloned,
 //     and are only for the core.
 package index

@@ -91,7 +91,7 @@ type Index struct {
 	// of these resources is valid while it stays the same.
 	CommitmentVersion uint64
 	log               logrus.FieldLogger
-	// Owned says which of the maps no read-only view (a World) shares, so that they may be changed in place. See [Own].
+	// Owned says which of the maps no read-only view (a World) shares, so that they may be changed in place. See [Writable].
 	Owned Owned
 }
 

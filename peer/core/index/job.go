@@ -250,7 +250,7 @@ func (x *Index) removeJobName(name string) {
 	}
 }
 
-// ownJobNames clones the list of job names if a read-only view may share it, as [Own] does for maps.
+// ownJobNames clones the list of job names if a read-only view may share it, as [Writable] does for maps.
 func (x *Index) ownJobNames() {
 	if !x.Owned[&x.jobNames] {
 		x.jobNames = slices.Clone(x.jobNames)

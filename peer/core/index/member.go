@@ -26,7 +26,7 @@ func (x *Index) WriterName(s gossip.Stamp) string {
 
 func (x *Index) member(id api.NodeID) *record.Member { return x.Members[id] }
 
-// setMember replaces a member's record, or deletes it if given nil. Deleted members are remembered in Forgotten.
+// setMember replaces a member's record, or deletes it if given nil. Deleted members are remembered in ForgottenMembers.
 func (x *Index) setMember(id api.NodeID, member *record.Member) {
 	members := Writable(x.Owned, &x.Members)
 	forgotten := Writable(x.Owned, &x.ForgottenMembers)

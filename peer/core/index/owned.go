@@ -7,8 +7,8 @@ import "maps"
 // set.
 type Owned map[any]bool
 
-// Writable makes a map safe to modify and returns it. If a read-only view (a [world.World]) may share the map, Own first replaces it with a
-// clone, and marks the clone as owned.
+// Writable makes a map safe to modify and returns it. If a read-only view (a [world.World]) may share the map, Writable first replaces
+// it with a clone, and marks the clone as owned.
 func Writable[K comparable, V any](owned Owned, m *map[K]V) map[K]V {
 	if !owned[m] {
 		*m = maps.Clone(*m)

@@ -134,8 +134,8 @@ func (x *Index) hashesByIncarnation(job *record.Job) map[int64][]string {
 	return hashes
 }
 
-// maxRestartsSearched is the number of past restarts that [Index.VersionsWith] tries when it matches a template hash. Each restart changes the
-// hash of a spec.
+// maxRestartsSearched is the number of past restarts that [Index.VersionsWithHashes] tries when it matches a template hash. Each restart
+// changes the hash of a spec.
 const maxRestartsSearched = 16
 
 // VersionsWithHashes finds the versions of a job's spec that have the given hashes, for checking permissions on the tasks

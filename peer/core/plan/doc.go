@@ -3,7 +3,7 @@
 // [Plan] takes a [world.World] and returns actions. It does no I/O, keeps no state, and looks only at the current state of the cluster.
 // Node failures, drains and updates therefore need no separate code: in each case a slot differs from what its job wants, and an
 // auction corrects it. The bids in that auction decide which node gets the slot. State that must survive between ticks is in
-// [world.SlotMemory], which the caller maintains using [Observe].
+// [world.SlotMemory], which the caller maintains using [VacancyUpdates].
 //
 // # Who auctions a job
 //
@@ -40,7 +40,7 @@
 // If the tasks of a new version fail, the coordinator gives the job the last version that worked, see [action.RollBack]. If
 // a user changes the job at the same time, the user's change wins.
 //
-// An update with canaries pauses once the canaries run. The other slots stay on the previous version. See [record.Job.HoldsAtStable].
+// An update with canaries pauses once the canaries run. The other slots stay on the previous version. See [record.Job.KeepsStableVersion].
 //
 // When a secret gets a new value, the coordinator writes the new version of the secret into the jobs that use it, see
 // [FollowSecrets]. Their tasks are then replaced as after any other change, so there is only one way to update tasks.

@@ -20,7 +20,7 @@ const steadyFor = 10 * time.Second
 // of its tasks changes. The zero value is ready to use.
 type Steady struct {
 	jobs  map[string]steadyJob
-	nodes map[api.NodeID]ownerState // as of the last call of Unsteady
+	nodes map[api.NodeID]ownerState // as of the last call of JobsToPlan
 }
 
 type steadyJob struct {
@@ -47,7 +47,7 @@ func ownerStateOf(node *world.Node) ownerState {
 func (s *Steady) Forget(job string) { delete(s.jobs, job) }
 
 // JobsToPlan returns the jobs that may need scheduling, in their original order, and caches the others as steady.
-// [Observe] and [Plan] give the same results for the returned jobs as for all jobs.
+// [VacancyUpdates] and [Plan] give the same results for the returned jobs as for all jobs.
 func (s *Steady) JobsToPlan(w *world.World) []*record.Job {
 	s.forgetChangedOwners(w)
 

@@ -7,7 +7,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
-// A node waits PatienceMin plus a random part of PatienceJitter before asking higher-ranked nodes about an unserved
+// A node waits MinStepInDelay plus a random part of StepInJitter before asking higher-ranked nodes about an unserved
 // slot. The jitter keeps the nodes from all asking at once.
 const (
 	MinStepInDelay = 5 * time.Second

@@ -148,7 +148,7 @@ func (s *State) isNewerThanRecord(container *action.Container, attempt *record.A
 	return attempt == nil || s.LabelStamp(container).Compare(attempt.Stamp) > 0
 }
 
-// surplusExited returns the IDs of a task's exited containers that are too old to keep. The newest [record.ExitedKept]
+// surplusExited returns the IDs of a task's exited containers that are too old to keep. The newest [record.MaxExitedContainers]
 // are kept.
 func surplusExited(containers []action.Container) map[string]bool {
 	var exited []action.Container

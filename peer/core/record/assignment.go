@@ -52,7 +52,7 @@ type Assignment struct {
 	// 0.5.0 record nothing else about them, see [AnonymousSet].
 	AnonymousVolumes string `json:"kept,omitempty"`
 	// OwnedSinceEpoch is the epoch since which this owner has held the slot without interruption. Data that earlier attempts left on the node is
-	// outdated. When two attempts meet after a partition, the one with the lower Since is kept.
+	// outdated. When two attempts meet after a partition, the one with the lower OwnedSinceEpoch is kept.
 	OwnedSinceEpoch uint64 `json:"since,omitempty"`
 	// ReusedContainer is the ID of an earlier attempt's container that this attempt reuses. It must be recorded here because the epoch in
 	// a container's labels cannot change.

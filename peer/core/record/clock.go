@@ -6,7 +6,7 @@ import "time"
 // incarnations are told apart by their creation times.
 const MaxClockSkew = 60 * time.Second
 
-// clockSpread is the largest possible difference between two clocks that are both within ClockLimit.
+// clockSpread is the largest possible difference between two clocks that are both within MaxClockSkew.
 const clockSpread = 2 * MaxClockSkew
 
 // InFuture reports whether t is so far after now that one of the two comes from a wrong clock.

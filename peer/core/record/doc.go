@@ -32,7 +32,7 @@
 //   - A removal wins over every other write to the same incarnation, also over a concurrent one on the other side of a partition. To
 //     get the job back, a user creates it again.
 //   - No clock orders two records, and no record is refused for its time. A node with a wrong clock would otherwise overwrite the
-//     others, or be ignored. Only incarnations come from clocks, so a node whose clock is off by more than [ClockLimit] creates no
+//     others, or be ignored. Only incarnations come from clocks, so a node whose clock is off by more than [MaxClockSkew] creates no
 //     jobs, and leaves scheduled runs to others.
 //   - The [Writer] is one boot of an agent, not a node. A node that starts on an old image of its disk would otherwise give two
 //     different records the same stamp.

@@ -20,13 +20,13 @@ const (
 // because authorities limit how often they issue certificates. It is never changed in place.
 type Certificate struct {
 	// Sealed holds the PEM chain and key, and the key of the account that ordered them. It is encrypted like a secret, under the name
-	// from [CertificateSeal].
+	// from [CertificateSealName].
 	Sealed              []byte    `json:"sealed,omitempty"`
 	NotBefore           time.Time `json:"not_before,omitzero"`
 	NotAfter            time.Time `json:"not_after,omitzero"`
 	Issuer              string    `json:"issuer,omitempty"`
 	Authority           string    `json:"authority,omitempty"` // the URL of its directory
-	AfterExposedAccount string    `json:"exposure,omitempty"`  // the DomainSettings.Exposed after which it was ordered
+	AfterExposedAccount string    `json:"exposure,omitempty"`  // the DomainSettings.ExposedAccount after which it was ordered
 	OrderedAt           time.Time `json:"ordered_at,omitzero"` // by the clock of the node that ordered it
 	RenewAt             time.Time `json:"renew_at,omitzero"`
 	RenewalCheckAt      time.Time `json:"ask_at,omitzero"` // when to ask the authority again for RenewAt
@@ -84,7 +84,7 @@ type Order struct {
 	Tries             int         `json:"tries,omitempty"`
 	RecentTries       []time.Time `json:"recent,omitempty"` // when the latest tries began, oldest first
 	OrderingNode      api.NodeID  `json:"by,omitempty"`     // the node whose try is under way, or ""
-	NextTryAt         time.Time   `json:"next,omitzero"`    // the earliest time for the next try, unless the node in By has died
+	NextTryAt         time.Time   `json:"next,omitzero"`    // the earliest time for the next try, unless the node in OrderingNode has died
 	RetryAfter        time.Time   `json:"hold,omitzero"`    // the earliest time at which the authority accepts another try
 	RenewalRequested  bool        `json:"asked,omitempty"`  // a user wants a new certificate, although the present one is not due
 	Error             string      `json:"error,omitempty"`  // why the last finished try failed

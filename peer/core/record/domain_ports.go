@@ -45,7 +45,7 @@ func (a *Assignment) KeepDomainPort(spec *api.Job, openPorts string) {
 }
 
 // RequireDomains keeps domains reachable while a task is replaced. For each domain that the old container serves, it
-// records in RequiredTargets the port that the new container must open first.
+// records in RequiredDomainPorts the port that the new container must open first.
 func (a *Assignment) RequireDomains(job *Job, oldSpec *api.Job, oldPorts string) {
 	served := servedRoutes(oldSpec, ParsePorts(oldPorts))
 
@@ -113,12 +113,12 @@ func (a *Assignment) MissingDomain(spec *api.Job) api.Domain {
 	return api.Domain{}
 }
 
-// RequireAuth records in RequiredAuth the forward-auth ports on which the old instance listens. The new task must open them too.
+// RequireAuth records in RequiredAuthPorts the forward-auth ports on which the old instance listens. The new task must open them too.
 func (a *Assignment) RequireAuth(authPorts []int, oldPorts string) {
 	a.RequiredAuthPorts = filterPorts(oldPorts, func(port int) bool { return slices.Contains(authPorts, port) })
 }
 
-// MissingAuthPort returns a port of a.RequiredAuth on which the attempt does not listen yet, or 0.
+// MissingAuthPort returns a port of a.RequiredAuthPorts on which the attempt does not listen yet, or 0.
 func (a *Assignment) MissingAuthPort() int {
 	for _, port := range ParsePorts(a.RequiredAuthPorts) {
 		if !slices.Contains(ParsePorts(a.OpenPorts), port) {

@@ -32,7 +32,7 @@ type Job struct {
 	// Previous is the specification before this one, or the last one that worked, with its generation and ETag. A rollback
 	// returns to it.
 	Previous *api.Job `json:"previous,omitempty"`
-	// CanarySlots are the slots of a global job that have its canaries, see [Job.HoldsAtStable].
+	// CanarySlots are the slots of a global job that have its canaries, see [Job.KeepsStableVersion].
 	CanarySlots []int `json:"canary_slots,omitempty"`
 	// Keys has the idempotency keys of the last requests that changed the job, oldest first. Entries that name a token come
 	// before them, see [SignatureOf] and [ConfinementPrefix].
@@ -121,7 +121,7 @@ func (j *Job) WantsSlot(slot int) bool {
 }
 
 // hasSlot reports whether the index is that of one of the job's slots. A global job has a slot for every node;
-// [world.World.Wants] narrows them to the eligible nodes.
+// [world.World.WantsSlot] narrows them to the eligible nodes.
 func (j *Job) hasSlot(index int) bool {
 	if j.Lifecycle().Global {
 		// Per-node slots are numbered from MaxReplicas upward.

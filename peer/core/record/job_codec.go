@@ -100,8 +100,8 @@ func readJobOrTombstone(r gossip.Record) (*Job, error) {
 	return blank, nil
 }
 
-// ReadJob decodes only the value of a job record. If the value has a field that this version of orch does not know, Job.Unknown names the
-// field, and [change.Editor.Next] refuses to overwrite the record.
+// ReadJob decodes only the value of a job record. If the value has a field that this version of orch does not know, Job.UnknownField
+// names the field, and [change.Editor.Next] refuses to overwrite the record.
 func ReadJob(value []byte) (*Job, error) {
 	job, err := unmarshalJob(value)
 	if err != nil {
@@ -117,7 +117,7 @@ func ReadJob(value []byte) (*Job, error) {
 	return job, job.Spec.Workable()
 }
 
-// unmarshalJob decodes a job from JSON. If the JSON has an unknown field, its name is stored in Job.Unknown.
+// unmarshalJob decodes a job from JSON. If the JSON has an unknown field, its name is stored in Job.UnknownField.
 func unmarshalJob(value []byte) (*Job, error) {
 	decoder := json.NewDecoder(bytes.NewReader(value))
 	decoder.DisallowUnknownFields()

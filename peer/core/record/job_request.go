@@ -34,13 +34,13 @@ func digest(b []byte) string {
 	return hex.EncodeToString(sum[:12])
 }
 
-// WithKey returns a copy of the list with the key appended. The oldest entries beyond [KeysKept] are dropped.
+// WithKey returns a copy of the list with the key appended. The oldest entries beyond [MaxUsedKeys] are dropped.
 func WithKey(keys []UsedKey, key UsedKey) []UsedKey {
 	extended := append(slices.Clone(keys), key)
 	return latestKeys(extended)
 }
 
-// latestKeys returns the last [KeysKept] entries of the list.
+// latestKeys returns the last [MaxUsedKeys] entries of the list.
 func latestKeys(keys []UsedKey) []UsedKey {
 	if len(keys) <= MaxUsedKeys {
 		return keys

@@ -19,15 +19,17 @@ type Timer struct {
 	LastSkipped    time.Time    `json:"skipped,omitzero"` // the due time of the last run skipped because this one was still running
 	BasedOn        gossip.Stamp `json:"follows,omitzero"` // the stamp of the last version by a user, if a coordinator wrote this one
 
-	// LastRunOverride overrides the time from which the next run is computed. It is the last run's due time, or the time at which a node found that
-	// due time to be in the future. It is needed after a fast clock has started a run, because incarnation numbers cannot decrease.
+	// LastRunOverride replaces the time from which the next run is computed. It is the last run's due time, or the time at which a node
+	// found that due time to be in the future. It is needed after a fast clock has started a run, because incarnation numbers cannot
+	// decrease.
 	//
-	// Last is zero if the incarnation, ChangedAt and Skipped give the same next run. Older nodes refuse to change a job that has the field.
+	// LastRunOverride is zero if the incarnation, ChangedAt and LastSkipped give the same next run. Older nodes refuse to change a job that
+	// has the field.
 	LastRunOverride time.Time `json:"last,omitzero"`
 }
 
-// ComputeNextRun parses the job's schedule into j.Schedule, and sets j.Due to the time of the next run, or to zero if the job is removed
-// or has no schedule. The result depends only on the record, not on a clock.
+// ComputeNextRun parses the job's schedule into j.Schedule, and sets j.NextRunAt to the time of the next run, or to zero if the job is
+// removed or has no schedule. The result depends only on the record, not on a clock.
 func (j *Job) ComputeNextRun(zones Zones) (err error) {
 	j.NextRunAt = time.Time{}
 	if !j.Lifecycle().Scheduled || j.Removed {
@@ -96,8 +98,8 @@ func (j *Job) UserStamp() gossip.Stamp {
 	return j.Stamp
 }
 
-// MissedUserWrite reports whether this version was written by the schedule without knowledge of a user write contained in the old version. That
-// write must then be reapplied on top of this version.
+// MissedUserWrite reports whether this version was written by the schedule without knowledge of a user write contained in the old
+// version. That write must then be reapplied on top of this version.
 func (j *Job) MissedUserWrite(old *Job) bool {
 	if old == nil || !j.writtenBySchedule() {
 		return false

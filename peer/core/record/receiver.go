@@ -17,7 +17,7 @@ const ReceiverPrefix = "n/"
 type Receiver struct {
 	Format   api.ReceiverFormat `json:"format"`
 	Host     string             `json:"host"`          // what may be shown of the URL
-	URL      []byte             `json:"url"`           // encrypted like a secret, under the name from [ReceiverSeal]
+	URL      []byte             `json:"url"`           // encrypted like a secret, under the name from [ReceiverSealName]
 	Disabled bool               `json:"off,omitempty"` // nothing is sent to it
 
 	ClusterName string `json:"cluster_name,omitempty"` // what its messages call the cluster; may be ""

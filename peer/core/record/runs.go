@@ -44,7 +44,7 @@ type EarlierRun struct {
 // RunTask says how one task of a past run has ended.
 type RunTask struct {
 	Slot       int          `json:"slot"`
-	Stamp      gossip.Stamp `json:"stamp"` // the stamp of Ended, which its JSON lacks
+	Stamp      gossip.Stamp `json:"stamp"` // the stamp of FinalState, which its JSON lacks
 	FinalState Assignment   `json:"ended"` // the last record of the slot
 }
 

@@ -59,11 +59,11 @@ const PriorityGivenUp = -1
 type Volume struct {
 	Node     api.NodeID `json:"node"` // the node that wrote the record; other nodes can share its engine
 	NodeName string     `json:"name"` // the name of Node, whose member record may go before this one
-	// Priority decides which record of a name is the primary: the highest wins. See also [GivenUp].
+	// Priority decides which record of a name is the primary: the highest wins. See also [PriorityGivenUp].
 	Priority int `json:"chosen,omitempty"`
 	// MayBeEmpty says that a user chose this engine: if it has no such volume, the next task starts with an empty one.
 	MayBeEmpty       bool `json:"empty,omitempty"`
-	OnNetworkStorage bool `json:"shared,omitempty"` // the data is on network storage, and tie no task to this engine
+	OnNetworkStorage bool `json:"shared,omitempty"` // the data is on network storage, and ties no task to this engine
 	// Unused is set until a task starts with the volume. In a tombstone, it means that no task was using the volume when it was removed.
 	Unused bool `json:"unused,omitempty"`
 	Filling
@@ -73,7 +73,7 @@ type Volume struct {
 	// if orch did not create the volume, or if the volume has been removed and its data deleted.
 	Incarnation int64 `json:"made,omitempty"`
 
-	// Replica says that this volume is a copy, which the primary's node keeps up to date. Priority is [GivenUp] then, so that
+	// Replica says that this volume is a copy, which the primary's node keeps up to date. Priority is [PriorityGivenUp] then, so that
 	// nodes of version 0.2.0, which know no copies, start no task on it either.
 	Replica bool `json:"copy,omitempty"`
 	// SnapshotTime is the time of a copy's data, as recorded by its node while the primary was unreachable. It is zero if the time is
@@ -127,7 +127,7 @@ type Volume struct {
 	Options map[string]string `json:"options,omitempty"`
 
 	Key     VolumeKey    `json:"-"`
-	Stamp   gossip.Stamp `json:"-"` // Major is the creation time on this engine, in Unix ms; a failover raises it, see [Overruling]
+	Stamp   gossip.Stamp `json:"-"` // Major is the creation time on this engine, in Unix ms; a failover raises it, see [OverridingStamp]
 	Removed bool         `json:"-"`
 	By      string       `json:"-"` // the name of the token with which a user wrote this version, see [Sign]
 }
@@ -255,7 +255,7 @@ func (w Writer) Remove(v *Volume) *Volume {
 	return &next
 }
 
-// RemoveUnrequested is like [Writer.Remove], for a volume whose data no user asked to delete. See [Volume.Unfinished].
+// RemoveUnrequested is like [Writer.Remove], for a volume whose data no user asked to delete. See [Volume.RemovalUnrequested].
 func (w Writer) RemoveUnrequested(v *Volume) *Volume {
 	next := w.Remove(v)
 	next.RemovalUnrequested = true
@@ -300,14 +300,14 @@ func DecodeVolume(r gossip.Record) (*Volume, error) {
 	return volume, nil
 }
 
-// Filling tracks the progress of filling a [Volume] from a backup. It is cleared once a job listed in FillFor has run with the volume.
+// Filling tracks the progress of filling a [Volume] from a backup. It is cleared once a job listed in WaitingJobs has run with the volume.
 type Filling struct {
-	// AdoptedEmpty says that the volume had no data when it took the place of an awaited or lost one, see [Volume.Awaited].
+	// AdoptedEmpty says that the volume had no data when it took the place of an awaited or lost one, see [Volume.AwaitsRestore].
 	AdoptedEmpty bool `json:"taken_empty,omitempty"`
 	// WaitingJobs lists the jobs that mounted the volume at that time. They do not start while it is empty. A job created later may fill it.
 	WaitingJobs []string `json:"fill_for,omitempty"`
 	// FillerJob is a job that has begun to fill it and has not succeeded, or "". It stays when that job is removed.
 	FillerJob string `json:"filler,omitempty"`
-	// FillerHash is a hash of what Filler ran. Only the success of a job with that name or that program finishes its work.
+	// FillerHash is a hash of what FillerJob ran. Only the success of a job with that name or that program finishes its work.
 	FillerHash string `json:"program,omitempty"`
 }

@@ -5,20 +5,20 @@ import "time"
 // VolumeRole is what a volume is to the tasks that mount its name. It is derived from the fields of a [Volume], and
 // not stored. These transitions change it:
 //
-//	transition      from                      to
-//	Promote         any                       primary
-//	Leave           primary                   left
-//	BeginDemotion   left                      demoting
-//	BecomeReplica   new, left, demoting       replica
-//	EndDemotion     replica                   replica, diverged
-//	EndDemotion     demoting                  left
-//	UndoReplica     replica that was left     left
-//	Reinstate       left, demoting            primary
-//	GiveUp          primary                   given up
-//	TakeOverFrom    given up                  primary
-//	AdoptReplica    new                       replica
-//	Writer.Remove   any                       removed
-//	Writer.Restore  removed                   the role before
+//	transition          from                      to
+//	Promote             any                       primary
+//	MarkTasksMovedAway  primary                   left
+//	BeginDemotion       left                      demoting
+//	BecomeReplica       new, left, demoting       replica
+//	EndDemotion         replica                   replica, diverged
+//	EndDemotion         demoting                  left
+//	UndoReplica         replica that was left     left
+//	Reinstate           left, demoting            primary
+//	GiveUp              primary                   given up
+//	TakeOverFrom        given up                  primary
+//	AdoptReplica        new                       replica
+//	Writer.Remove       any                       removed
+//	Writer.UndoRemoval  removed                   the role before
 //
 // A transition does not check the starting role, because older nodes write records too. The methods modify the Volume in place, so call
 // them on a clone of the record and give the clone a new stamp.

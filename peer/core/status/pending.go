@@ -16,7 +16,7 @@ type Pending struct {
 	AuctionID   string `json:"sheet"`           // the id of the auction in which no node took the slot
 	Epoch       uint64 `json:"epoch,omitempty"` // the epoch of the attempt that stays; 0 if the slot is unserved
 	Preparation string `json:"soon,omitempty"`  // in place of Why: what is being done before the attempt is replaced
-	// Code is the code of Soon, or of Why if the slot is unserved. Releases up to 0.3.0 send none.
+	// Code is the code of Preparation, or of Why if the slot is unserved. Releases up to 0.3.0 send none.
 	Code api.ReasonCode `json:"code,omitempty"`
 	// Stale is set if the slot is waiting because the coordinator's view of the cluster is out of date.
 	Stale bool `json:"stale,omitempty"`
@@ -90,7 +90,7 @@ func explainPending(w *world.World, job *record.Job, key record.SlotKey) (Pendin
 }
 
 // PendingReason returns the reason to show for a job: the coordinator's explanation for the lowest slot that has one.
-// Slots with only Soon are skipped. It returns "" if no slot has a reason.
+// Slots with only Preparation are skipped. It returns "" if no slot has a reason.
 func PendingReason(job string, pending map[int]Pending) string {
 	for _, slot := range slices.Sorted(maps.Keys(pending)) {
 		if pending[slot].Why == "" {

@@ -17,9 +17,9 @@ func TestPendingReasonUsesLowestSlotWithReason(t *testing.T) {
 		want    string
 	}{
 		{"no slots", nil, ""},
-		{"only Soon", map[int]status.Pending{0: soon}, ""},
+		{"only Preparation", map[int]status.Pending{0: soon}, ""},
 		{"lowest slot has a reason", map[int]status.Pending{0: staying, 1: unplaced}, "web.0 cannot move"},
-		{"lowest slot has only Soon", map[int]status.Pending{0: soon, 2: unplaced, 10: staying}, "web.2: no capacity"},
+		{"lowest slot has only Preparation", map[int]status.Pending{0: soon, 2: unplaced, 10: staying}, "web.2: no capacity"},
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {

@@ -195,7 +195,7 @@ func adviseUpgradeForVolume(w *world.World, volume *record.Volume, entry api.Vol
 	}
 
 	// Release 0.4.0 can undo the failover of a group of volumes. It completes the group without consulting the copy's
-	// node, and its write takes precedence even over [record.Overruling].
+	// node, and its write takes precedence even over [record.OverridingStamp].
 	mayUndoFailover := !node.SupportsPerVolumeMoves
 	if entry.Used && mayUndoFailover {
 		group := policy.Replicas(w).CopyGroupOf(volume.Key.Name)

@@ -145,7 +145,7 @@ func (f *volumeFlow) removeReplicas(state *replication, engines []string) error 
 	for _, engine := range engines {
 		mayHaveUniqueData := state.hasNewerData[engine] || state.snapshotTimes[engine].IsZero()
 		if mayHaveUniqueData {
-			// Unlike Remove, Withdraw saves the data in a separate volume.
+			// Unlike Remove, RemoveUnrequested saves the data in a separate volume.
 			removals = append(removals, m.forgetReplicas(state, engine, m.writer.RemoveUnrequested)...)
 		} else {
 			removals = append(removals, m.forgetReplicas(state, engine, m.writer.Remove)...)

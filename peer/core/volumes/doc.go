@@ -91,7 +91,7 @@
 // that cannot read their jobs gets no votes. See failover_fit.go.
 //
 // The old primary may keep writing records while it is cut off. The records of an automatic or manual failover override
-// them: see [record.Overruling].
+// them: see [record.OverridingStamp].
 //
 // # Demotion
 //

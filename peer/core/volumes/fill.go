@@ -32,7 +32,7 @@ func (m *Manager) ToBeFilled(call bidding.Call) (names []string) {
 }
 
 // noteFilled updates the restore progress ([record.Filling]) of the volumes that the assignment's task has run with. It skips attended
-// tasks, see [Manager.NoteFillProgress].
+// tasks, see [Manager.NoteRestoreProgress].
 func (m *Manager) noteFilled(task *record.Assignment, now time.Time) {
 	if job := m.index.Jobs[task.Key.Job]; job != nil && !job.Spec.Attended {
 		m.NoteRestoreProgress(task.Key, task.State == api.Complete, now)
@@ -101,7 +101,7 @@ func nextRestoreProgress(volume *record.Volume, job *record.Job, spec *api.Job, 
 	return progress, false
 }
 
-// commandHash returns a hash of the job's image and command, for [record.Filling.Program]. It identifies retries of the same restore.
+// commandHash returns a hash of the job's image and command, for [record.Filling.FillerHash]. It identifies retries of the same restore.
 func commandHash(spec *api.Job) string {
 	sum := sha256.Sum256(fmt.Appendf(nil, "%q %q %q", spec.Image, spec.Entrypoint, spec.Command))
 	return hex.EncodeToString(sum[:8])

@@ -324,7 +324,7 @@ func (m *Manager) newReplicaIncarnation(key record.VolumeKey, now time.Time) int
 	old := m.index.Volume(key)
 	deletionUnconfirmed := old != nil && old.Replica && old.Incarnation != 0
 	if deletionUnconfirmed {
-		// The node may yet promote the removed copy. Stay low enough for [record.Overruling] to win in that case.
+		// The node may yet promote the removed copy. Stay low enough for [record.OverridingStamp] to win in that case.
 		return int64(old.Stamp.Major) + 1
 	}
 	return m.index.NextVolumeIncarnation(key, now)

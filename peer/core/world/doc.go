@@ -30,7 +30,7 @@
 //
 // A global job has one task on each node that may run it. Its slots are not numbered from zero: each belongs to a node, see
 // [api.NodeIndex], and only that node takes it. Which slots the job wants follows from the nodes that are there, see
-// [World.Wants]. So nothing special happens when a node joins, dies, drains or gets other labels: the job then wants other
+// [World.WantsSlot]. So nothing special happens when a node joins, dies, drains or gets other labels: the job then wants other
 // slots, and a wanted slot that is unserved is auctioned like any other. The price is that a task is not updated while the
 // link between the job's coordinator and the task's node is broken, even if both are alive.
 //
@@ -41,9 +41,9 @@
 //   - Data binds a slot. Only a node that has all of it may run the slot: the node of its pin, which stands for directories
 //     that the task writes to, and the node with the primary of each named volume. See [World.Holders].
 //   - A sidecar, which is a task that joins the network of another one, runs on the node of that network owner.
-//   - A task that reads copies of a volume runs on a node that has them, see [World.LacksReplicas].
+//   - A task that reads copies of a volume runs on a node that has them, see [World.WhyCopiesExcludeNode].
 //   - Constraints and MaxPerNode exclude nodes, see [World.WhyMisplaced]. They do not hold against data.
-//   - Anonymous volumes keep a slot on their node until that has sent them to another one, see policy.AnonymousRules.Following.
+//   - Anonymous volumes keep a slot on their node until that has sent them to another one, see policy.AnonymousRules.VolumesToSendAhead.
 //
 // # Coordinators
 //

@@ -277,7 +277,7 @@ func (n *Node) hasSameDrivers() bool {
 	return true
 }
 
-// brokenDrivers extracts the driver names from the node's Fault, which has the form "driver: why; driver: why".
+// brokenDrivers extracts the driver names from the node's DriverErrors, which has the form "driver: why; driver: why".
 func (n *Node) brokenDrivers() []string {
 	var drivers []string
 	for _, fault := range strings.Split(n.DriverErrors, "; ") {

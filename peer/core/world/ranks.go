@@ -178,7 +178,7 @@ func mix(x uint64) uint64 {
 }
 
 // memberPropagation is how long after the last write to a job some nodes may still lack the member record of the writer. It
-// allows for two clocks that differ by [record.ClockLimit].
+// allows for two clocks that differ by [record.MaxClockSkew].
 const memberPropagation = 2 * record.MaxClockSkew
 
 // IsAwarderOf reports whether the node can currently award the tasks of a job that runs at most once. It must be called

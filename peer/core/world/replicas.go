@@ -19,7 +19,7 @@ type Replicas struct {
 }
 
 // ReplicasOf returns the nodes that keep copies of a task's volumes, or nil if there are none. It includes all volumes
-// that must stay on the same node as the task, see [World.GroupOf].
+// that must stay on the same node as the task, see [World.VolumeGroupOf].
 func (w *World) ReplicasOf(key record.SlotKey) *Replicas {
 	if w.Index == nil || w.Volumes == nil {
 		return nil
@@ -140,7 +140,7 @@ func (w *World) WhyLacksReplica(name string, id api.NodeID) *reason.Reason {
 	return reason.New(reason.NoReplicaHere, name)
 }
 
-// whyCopiesExcludeAllSlots returns a reason if [World.LacksReplicas] rules out the node for all of the given slots. It
+// whyCopiesExcludeAllSlots returns a reason if [World.WhyCopiesExcludeNode] rules out the node for all of the given slots. It
 // returns nil if the node could run at least one of them.
 func (w *World) whyCopiesExcludeAllSlots(job *record.Job, slots []int, id api.NodeID) *reason.Reason {
 	var why *reason.Reason

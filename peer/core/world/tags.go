@@ -120,7 +120,7 @@ func OnlyUsageDiffers(before, after map[string]string) bool {
 }
 
 // IsFirstRelease reports whether a node that gossips these tags runs version 0.1.0 of orch. All later ones set
-// [TagReads].
+// [TagReadsFormat].
 func IsFirstRelease(tags map[string]string) bool { return tags[TagReadsFormat] == "" }
 
 // EncodeVersion returns the value of [TagVersion], such as "0.4.0+1a2b3c4". The short commit is appended as SemVer

@@ -121,7 +121,7 @@ func (w *World) NodeOfVolume(volume *record.Volume) api.NodeID {
 // NodeOfEngine returns the node that manages a container engine's volumes, or nil if no node uses the engine anymore.
 func (w *World) NodeOfEngine(engine string) *Node {
 	nodes := w.NodesWithVolume(&record.Volume{Key: record.VolumeKey{Engine: engine}})
-	if nodes[0] == "" { // NodesWith found no node, and fell back to the empty Node field
+	if nodes[0] == "" { // NodesWithVolume found no node, and fell back to the empty Node field
 		return nil
 	}
 	return w.Node(preferUp(w, nodes))

@@ -24,7 +24,7 @@ type World struct {
 	NotReady  *reason.Reason // why this node does not act; nil if it does
 	TableLoss *TableLoss     // set while this node's table is lost
 
-	Stale      *reason.Reason // why this node's view may be old; nil if it is current, see [World.IsCurrent]
+	Stale      *reason.Reason // why this node's view may be old; nil if it is current, see [World.IsCaughtUp]
 	StaleSince time.Time      // when the wait for that reason began
 
 	// The table. The functions read Index; tests of the scheduler have no Index, and set only the functions that they need.

@@ -162,7 +162,7 @@ type Update struct {
 	Progress     func(string) // is called often with the progress of an initial sync; may be nil
 }
 
-// UpdateResult is the result of an update.
+// UpdateResult describes the snapshot that an update has sent.
 type UpdateResult struct {
 	SnapshotTime time.Time                    // the snapshot time of the replicas that are current; zero if none is
 	Pause        time.Duration                // how long the containers were frozen; 0 if nothing had changed

@@ -69,7 +69,7 @@ func (u fileUndo) encode() []byte {
 	return appendNumbers(value, uint64(u.archivedAt), uint64(u.archivedSize), uint64(u.archivedBytes), uint64(u.digest))
 }
 
-// decodeUndo decodes a table value that undo.encode has written.
+// decodeUndo decodes a table value that fileUndo.encode has written.
 func decodeUndo(value []byte) (fileUndo, error) {
 	var flags, size, keptBlocks, renamedAt, fileSize, dataBytes, fileDigest uint64
 	_, err := readNumbers(value, &flags, &size, &keptBlocks, &renamedAt, &fileSize, &dataBytes, &fileDigest)

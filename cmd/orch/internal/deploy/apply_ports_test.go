@@ -25,7 +25,7 @@ func portsFile(services ...string) string {
 	return text
 }
 
-// strictCluster is an obedientCluster that fails the test if two jobs ever have the same port, or a write is stale.
+// strictCluster is a [clitest.ObedientCluster] that fails the test if two jobs ever have the same port, or a write is stale.
 func strictCluster(t *testing.T) *clitest.Fake {
 	f := clitest.ObedientCluster("")
 	put := f.OnPut

@@ -14,7 +14,7 @@ import (
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
 )
 
-// Two databases on the same files destroy them.
+// databaseFile is a Compose file with a database. Two databases on the same files destroy them.
 const databaseFile = "services:\n  db:\n    image: postgres:16\n    volumes: [\"pg:/data\"]\nvolumes: {pg: {}}\n"
 
 // TestDeployBesideCompose has a cluster on which docker compose runs containers.

@@ -227,7 +227,7 @@ func (r ReplicaRules) userRemovedCopy(name string) bool {
 			continue
 		}
 
-		// A removal marked Unfinished was made by orch itself.
+		// With RemovalUnrequested, orch itself removed the volume.
 		if volume.Removed && !volume.RemovalUnrequested {
 			return true
 		}

@@ -64,7 +64,7 @@ func fromStatx(raw *unix.Statx_t) fileStat {
 	}
 }
 
-// emulateStatx emulates statx(2) with fstatat(2).
+// emulateStatx implements statx(2) with fstatat(2).
 func emulateStatx(f *os.File, base string, flags int) (unix.Statx_t, error) {
 	var st unix.Stat_t
 	if err := unix.Fstatat(int(f.Fd()), base, &st, flags); err != nil {
