@@ -54,7 +54,7 @@ func (o *operator) runs(job, want string) {
 func TestCanariesOutlastFaults(t *testing.T) {
 	asOperator(t, func(t *testing.T, o *operator) {
 		o.orch("run --name web --replicas 3 --update-monitor 2s v1", exit.Done)
-		o.orch("update web --image v2 --canary 3", exit.Usage, "leaves no task")
+		o.orch("update web --image v2 --canary 3", exit.Usage, "would replace every task")
 		o.orch("update web --image v2 --canary 1 -v data:/data", exit.Usage, "where the job stores data")
 		o.orch("update web --image v2 --canary 1", exit.Done, "orch promote web")
 		if got := o.orch("ps web", exit.Done).Out; strings.Count(got, "running (canary)") != 1 {

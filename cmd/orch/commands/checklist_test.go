@@ -9,7 +9,7 @@ import (
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
 )
 
-const barePriority = "has a priority but no reservation"
+const barePriority = "has a priority but no memory reservation"
 
 func TestWritesOfAJobShareWarnings(t *testing.T) {
 	withReleases(t, 1, "", func(_ *testing.T, r *releaseRig) {
@@ -39,11 +39,11 @@ func TestChangesWarnOnlyOfWhatTheySet(t *testing.T) {
 		{Name: "nfs", Shared: true},
 	}
 
-	clitest.Waited(t, f, "update -d web -v a:/a -v b:/b --replicas 2").Want(t, exit.Done, "volume a is on n1 and b is on n2")
+	clitest.Waited(t, f, "update -d web -v a:/a -v b:/b --replicas 2").Want(t, exit.Done, "volume a is on node n1 and volume b is on node n2")
 	clitest.Waited(t, f, "update -d web -v nfs:/data").Want(t, exit.Done)
-	clitest.Waited(t, f, "scale -d web=1").Want(t, exit.Done, "both may write")
+	clitest.Waited(t, f, "scale -d web=1").Want(t, exit.Done, "its replacement may write")
 
-	if got := clitest.Waited(t, f, "update -d web -e A=1").Want(t, exit.Done); strings.Contains(got.Err, "both may write") {
+	if got := clitest.Waited(t, f, "update -d web -e A=1").Want(t, exit.Done); strings.Contains(got.Err, "its replacement may write") {
 		t.Errorf("got\n%swant no warning about the volume", got.Transcript())
 	}
 }

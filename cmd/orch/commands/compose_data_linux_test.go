@@ -64,7 +64,7 @@ func TestDetachedRunWarnsOfVolumesOnTwoNodes(t *testing.T) {
 	withVolumes(t, func(_ *testing.T, r *volumeRig) {
 		r.must("volume create app --node n0")
 		r.must("volume create backups --node n1")
-		r.must("run -d --name dump -v app:/d -v backups:/b db", "warning: dump cannot start", "app is on n0 and backups is on n1")
+		r.must("run -d --name dump -v app:/d -v backups:/b db", "warning: job dump cannot start", "app is on node n0 and volume backups is on node n1")
 	})
 }
 

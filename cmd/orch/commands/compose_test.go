@@ -42,7 +42,7 @@ configs: {conf: {content: x}}
 		}
 
 		o.orch(compose+"down", exit.Done)
-		o.orch(compose+"down", exit.Done, "nothing to remove")
+		o.orch(compose+"down", exit.Done, "Nothing to remove")
 		o.orch("jobs -q", exit.Done).WantOut(t, "")
 		o.Pass(time.Minute)
 		o.node = o.Nodes[1]

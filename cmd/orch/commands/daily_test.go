@@ -111,7 +111,7 @@ func TestHintsAboutNames(t *testing.T) {
 	withReleases(t, 1, loneWeb, func(_ *testing.T, r *releaseRig) {
 		r.do("deploy", exit.Done)
 		for _, verb := range []string{"rollback", "history", "ps", "restart", "rm", "stop", "logs"} {
-			r.do(verb+" shop", exit.NotFound, "hint: shop is a project: orch "+verb+" -p shop\n")
+			r.do(verb+" shop", exit.NotFound, "hint: shop is a project, not a job; use: orch "+verb+" -p shop\n")
 		}
 		r.do("rollback --dry-run shop 3", exit.NotFound, "orch rollback -p shop 3 --dry-run\n")
 		r.do("logs wbe", exit.NotFound, "hint: did you mean shop-web?")

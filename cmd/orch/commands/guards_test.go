@@ -49,7 +49,7 @@ func TestNoRollbackRemovesAGuard(t *testing.T) {
 				r.do("TAG=1 deploy", exit.Done)
 				r.do("OPTIONS=,sticky,allow=private "+tt.deploy, tt.code)
 				if tt.back != "" {
-					r.do(tt.back, exit.Done, "keeps the current guards")
+					r.do(tt.back, exit.Done, "keeps the current access rules")
 				}
 				r.wantWeb("app:1 [shop.lan,allow=private]")
 				r.do("TAG=1 deploy", exit.Done)

@@ -64,7 +64,7 @@ func TestExecChoosesATask(t *testing.T) {
 		o.orch("run --name web --replicas 3 v1", exit.Done)
 		o.orch("exec web id", exit.Done, "using web.0, the first of 3").WantOut(t, "id\n")
 		o.orch("exec --index 4 web id", exit.NoExec, "the highest index of web is 3")
-		o.orch("exec --index 1 web.1 id", exit.NoExec, "omit --index")
+		o.orch("exec --index 1 web.1 id", exit.NoExec, "--index cannot be used with the task name web.1")
 		o.orch("exec nosuch id", exit.NoExec, `job "nosuch" not found`)
 		for _, index := range []string{"1", "2", "3"} { // on this node and on others
 			o.orch("exec -dit --index "+index+" web wait", exit.Done).WantOut(t, "").WantErr(t, "")

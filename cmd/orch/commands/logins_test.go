@@ -77,7 +77,7 @@ func TestRollbackKeepsTheLoginService(t *testing.T) {
 }
 
 func TestEndingALoginServiceWarns(t *testing.T) {
-	const warning = "warning: shop.lan now rejects all requests, because shop-login is its login service"
+	const warning = "warning: domain shop.lan now rejects all requests, because its login service shop-login is not running"
 	withReleases(t, 1, shopWithLogin, func(t *testing.T, r *releaseRig) {
 		r.listenByTag()
 		warns := map[string]bool{"stop shop-login": true, "rm shop-login": true, "scale shop-login=0": true, "stop -p shop": false}

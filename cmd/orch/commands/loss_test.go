@@ -41,12 +41,12 @@ func TestLossOfANodeIsForetold(t *testing.T) {
 func TestPriorityWithoutAReservation(t *testing.T) {
 	asOperator(t, func(t *testing.T, o *operator) {
 		o.orch("run --name web --priority 1001 v1", exit.Usage, "1000")
-		o.orch("run --name web --priority -1 v1", exit.Done, "web has a priority but no reservation", "orch update web --reserve-memory")
+		o.orch("run --name web --priority -1 v1", exit.Done, "web has a priority but no memory reservation", "orch update web --reserve-memory")
 		got := o.orch("deploy -p shop "+clitest.Save(t, `
 services:
   app: {image: v1, x-orch-priority: 5}
   db: {image: v1, x-orch-priority: 9, mem_reservation: 100m}
-`), exit.Done, "shop-app has a priority but no reservation", "mem_reservation")
+`), exit.Done, "shop-app has a priority but no memory reservation", "mem_reservation")
 		if strings.Contains(got.Err, "shop-db has a priority") {
 			t.Errorf("got\n%swant no warning of a service with a reservation", got.Err)
 		}

@@ -118,16 +118,16 @@ func TestChangesOfEgressAreNamed(t *testing.T) {
 		file := clitest.Save(t, unmarked)
 		o.orch("deploy -p shop "+file, exit.Done)
 		testkit.Write(t, file, shopWithNetworks)
-		o.orch("deploy -p shop "+file, exit.Done, "shop-db has lost its egress", "shop-side has lost")
+		o.orch("deploy -p shop "+file, exit.Done, "shop-db can no longer reach the LAN", "shop-side can no longer")
 		o.orch("rollback -p shop 1", exit.Done, "shop-db can now reach the LAN")
 
 		o.orch("run --name edge --network proxy v1", exit.Done)
-		o.orch("run --name mark --network proxy -l orch.internal-networks=proxy v1", exit.Done, "edge has lost its egress")
+		o.orch("run --name mark --network proxy -l orch.internal-networks=proxy v1", exit.Done, "edge can no longer reach the LAN")
 		o.orch("update edge --network proxy,out", exit.Done, "edge can now reach")
-		o.orch("rollback edge", exit.Done, "edge has lost")
+		o.orch("rollback edge", exit.Done, "edge can no longer")
 		o.orch("stop mark", exit.Done, "edge can now reach")
 		o.orch("network open", exit.Done)
-		if got := o.orch("restart mark", exit.Done).Err; strings.Contains(got, "egress") {
+		if got := o.orch("restart mark", exit.Done).Err; strings.Contains(got, "reach the LAN") {
 			t.Errorf("got %q, want no warning in an open cluster", got)
 		}
 	})

@@ -191,7 +191,7 @@ func TestWatchWarnsOnce(t *testing.T) {
 func TestUnsyncedNodesAreTold(t *testing.T) {
 	f := clitest.ExampleCluster()
 	f.OwnView.Synced = false
-	clitest.Orch(f, "jobs").Want(t, exit.Done, "warning: vps1 has not synced with another node since it started")
+	clitest.Orch(f, "jobs").Want(t, exit.Done, "warning: node vps1 has not synced with another node since it started")
 }
 
 // With -o json, errors are JSON as well.

@@ -135,7 +135,7 @@ func TestBadCommandLines(t *testing.T) {
 		{"run -f " + clitest.Save(t, `{"image":"a","replicas":1,"replicas":5}`), "replicas: is given twice"},
 		{"run -f " + clitest.Save(t, `{"image":"a","replicas":1,"Replicas":5}`), "Replicas: is not a known field; did you mean replicas?"},
 		{"run -f " + clitest.Save(t, `{"image":"a","stop_timeout":true}`), "stop_timeout"},
-		{"ps web.0", "web.0 is a task; its job is web"},
+		{"ps web.0", "expected a job, but web.0 is a task of job web"},
 		{"ps Web", `invalid job name "Web"`},
 		{"ps ../../etc", "invalid job name"},
 		{"ps -f colour=red", `invalid filter "colour": must be one of job, node, state`},

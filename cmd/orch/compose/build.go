@@ -106,7 +106,7 @@ func (p part) buildInputs() {
 		if service, ok := strings.CutPrefix(from, types.ServicePrefix); ok {
 			i := slices.IndexFunc(p.plan.Services, func(s Service) bool { return s.Name == service })
 			if i < 0 {
-				p.refuse(p.at("build", "additional_contexts", name), "the service %s is not built before this one", service)
+				p.refuse(p.at("build", "additional_contexts", name), "service %s must be built before the service that uses it as a build context", service)
 				continue
 			}
 			from = "docker-image://" + p.plan.Services[i].Job.Image

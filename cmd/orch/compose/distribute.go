@@ -153,7 +153,7 @@ func (p part) mountDistributed(at []string, m bindMount, readOnly bool) bool {
 	h, ok := p.distributed[mountUse{m, readOnly}]
 	if !ok {
 		if file := p.private[m]; file != "" {
-			p.warn(at, "%s is not copied to other nodes, because %s is private", m.source, file)
+			p.warn(at, "directory %s is not copied to other nodes, because %s has restricted permissions or contains a private key", m.source, file)
 		}
 		return false
 	}

@@ -28,7 +28,7 @@ func (p part) checkEngineClient() {
 	switch {
 	case slices.ContainsFunc(replacers, is):
 		p.warn(p.at("image"),
-			"this image replaces containers, which orch treats as failures; remove the service, and update images with: orch deploy --pull")
+			"this image replaces containers, and orch counts each replacement as a failure. Remove the service, and update images with: orch deploy --pull")
 	case is(restarter):
 		p.warn(p.at("image"), "orch restarts unhealthy tasks itself: remove this service")
 	case slices.ContainsFunc(proxies, is):

@@ -94,7 +94,7 @@ func (p part) warnOfOwnFiles() {
 			continue
 		}
 		if i := slices.IndexFunc(p.ComposeFiles, func(name string) bool { return liesIn(name, v.Directory()) }); i >= 0 {
-			p.warn(p.at("volumes"), "%s contains %s, and will be emptied on this host when the service moves to another node; "+
+			p.warn(p.at("volumes"), "directory %s contains %s, and will be emptied on this host when the service moves to another node; "+
 				"to keep the project files here, mount a subdirectory such as ./data", v.Directory(), filepath.Base(p.ComposeFiles[i]))
 		}
 	}

@@ -113,7 +113,7 @@ func (p part) staysCopy(c Copy, w writer) bool {
 		p.warn(c.at, "%s is still copied instead of mounted, because a change would rerun this completed service; to mount it, "+
 			"deploy again after running: orch rm %s", c.Name, p.job.Name)
 	case w.moves && !c.isDir && w.job == p.owner().Job.Name && p.owner().Here() == "":
-		p.warn(c.at, "%s is copied instead of mounted, because its directory can move; to read the live file, "+
+		p.warn(c.at, "file %s is copied instead of mounted, because its directory can move to another node; to read the live file, "+
 			"use its path in the mounted directory", c.Name)
 	default:
 		return false
@@ -150,7 +150,7 @@ func (p part) beginsToMove() bool {
 
 // checkMoves refuses the bind mount that replaces c if x-orch-copies lets the service move, or the directory of w, which may be zero.
 func (p part) checkMoves(c Copy, w writer, isStored bool) {
-	const leftBehind = "%s overlaps with %s, which moves with %s because of " + copiesKey + ". Mount that whole directory or volume instead"
+	const leftBehind = "%s overlaps with %s, which moves between nodes with job %s because of " + copiesKey + ". Mount that whole directory or volume instead"
 	wantsToMove := p.Extensions[copiesKey] != nil && (!isStored || p.beginsToMove())
 	switch {
 	case w.moves && (isStored || p.made.Here() != ""): // it works until the directory moves
@@ -158,11 +158,11 @@ func (p part) checkMoves(c Copy, w writer, isStored bool) {
 	case w.moves:
 		p.refuse(c.at, leftBehind, c.Name, w.at.path, w.job)
 	case wantsToMove && w.job != "":
-		p.refuse(c.at, "%s must be mounted, because %s writes to %s, which pins the service to one node; store it elsewhere, or remove %s",
+		p.refuse(c.at, "%s must be a bind mount, because job %s writes to %s. The mount pins the service to one node; use another path, or remove %s",
 			c.Name, w.job, w.at.path, copiesKey)
 	case wantsToMove:
-		p.refuse(c.at, "%s is mounted, and a copy would lose what tasks write to it. "+
-			"With %s, add :ro if they only read it, or else mount a directory that contains it", c.Name, copiesKey)
+		p.refuse(c.at, "cannot replace the bind mount of %s with a copy: changes made by tasks would be lost. "+
+			"With %s, add :ro if tasks only read the path, or else mount its parent directory", c.Name, copiesKey)
 	}
 }
 

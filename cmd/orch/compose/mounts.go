@@ -126,7 +126,7 @@ func (p part) bind(at []string, c types.ServiceVolumeConfig) {
 		return
 	}
 	if p.job.Type == api.GlobalJob {
-		p.warn(at, "%s must exist on every node, because the service is global", c.Source)
+		p.warn(at, "path %s must exist on every node, because the service is global", c.Source)
 		return
 	}
 	if c.Bind == nil || bool(c.Bind.CreateHostPath) {

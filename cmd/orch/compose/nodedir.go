@@ -50,7 +50,7 @@ func ParseNodeDir(text string) (NodeDir, error) {
 	case len(text) > maxNodeDir || notLabel != nil:
 		return NodeDir{}, fmt.Errorf("%.80q contains control characters or is longer than %d bytes", text, maxNodeDir)
 	case node == "self":
-		return NodeDir{}, fmt.Errorf("self depends on which node you connect to; put a node name before :%s", dir)
+		return NodeDir{}, fmt.Errorf("cannot use self as the node, because its meaning depends on the connection; put a node name before :%s", dir)
 	case IsSystemPath(path.Clean(dir)):
 		return NodeDir{}, fmt.Errorf("%s is a system path; choose a directory such as /srv/shop", dir)
 	}

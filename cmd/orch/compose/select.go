@@ -131,7 +131,7 @@ func (p *Project) Scale(name string, n int) error {
 	s, ok := p.Services[name]
 	switch {
 	case !ok || p.derived[name].path != nil:
-		return fmt.Errorf("%s has no service %.80q", p.Name, name)
+		return fmt.Errorf("project %s has no service %.80q", p.Name, name)
 	case s.Deploy != nil && s.Deploy.Mode == "global":
 		return fmt.Errorf("cannot scale %s: a global service runs one task on each node", name)
 	}

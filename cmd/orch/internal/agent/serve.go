@@ -129,7 +129,7 @@ func (a *agent) serverConfig(n *node) rest.Config {
 	var err error
 	cfg.Key, _, err = identity.ReadProofKey(a.dir.Path)
 	if err != nil {
-		a.Log.WithError(err).Warn("failed to read the key with which orch join authenticates this agent")
+		a.Log.WithError(err).Warn("failed to read the key that authenticates this agent to orch join")
 	}
 	cfg.Metrics, cfg.Observe = metrics(n.Peer, a.freed, a.Version)
 	if a.Profiling {

@@ -37,7 +37,7 @@ func adviseOnName(env *console.Env, cmd *cobra.Command, c console.Client, err er
 	var hint string
 	isProject := slices.ContainsFunc(jobs, func(j api.Job) bool { return j.Project() == args[0] })
 	if isProject && cmd.Flags().Lookup("project") != nil {
-		hint = fmt.Sprintf("%s is a project: %s", args[0], CommandLine(cmd, append([]string{"-p"}, args...)...))
+		hint = fmt.Sprintf("%s is a project, not a job; use: %s", args[0], CommandLine(cmd, append([]string{"-p"}, args...)...))
 	} else if similar := similarJobs(jobs, project, args[0]); len(similar) > 0 {
 		hint = "did you mean " + strings.Join(similar, " or ") + "?"
 	} else {

@@ -90,7 +90,7 @@ func checkSameCluster(ctx context.Context, env *console.Env, t console.Target, a
 		return api.Errorf(api.OtherCluster, "%s belongs to cluster %s, but data directory %s belongs to cluster %s",
 			address, named.ID, dataDir, secret.ClusterID()).WithHint("%s", advice)
 	case isUnreachable && mayServe(env, address, dataDir) && isStopped(dataDir):
-		env.Report().Warnf("%s is unreachable; assuming it is the stopped agent of %s",
+		env.Report().Warnf("cannot connect to %s; assuming that the address belongs to the stopped agent with data directory %s",
 			address, dataDir)
 		return nil
 	case isUnreachable:

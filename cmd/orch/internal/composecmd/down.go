@@ -103,7 +103,7 @@ func (d *down) translate(p *project, services []string) (sc script, _ error) {
 	}
 
 	if len(sc.steps) == 0 {
-		sc.report().Notef("%s has nothing to remove", p.name)
+		sc.report().Notef("Nothing to remove in project %s", p.name)
 	}
 	return sc, nil
 }

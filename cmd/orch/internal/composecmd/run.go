@@ -135,7 +135,7 @@ func (r *run) translate(job api.Job, service string, command []string, terminal 
 	case r.detach && r.remove:
 		sc.report().Warnf("--rm is ignored with -d; to remove the job, run: orch compose down --remove-orphans")
 	case !r.detach && !r.remove && r.name != "":
-		sc.report().Warnf("%s is removed when its command exits, as with --rm", r.name)
+		sc.report().Warnf("job %s will be removed when its command exits, even without --rm", r.name)
 	}
 
 	next := runStep{like: job, command: command, streams: r.streams(terminal), withoutData: r.withoutData}

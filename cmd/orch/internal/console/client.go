@@ -74,9 +74,9 @@ func ViewWarning(c Client) string {
 	switch {
 	case !ok:
 	case v.Isolated:
-		return fmt.Sprintf("%s cannot reach any other node (%d known): its information may be out of date", v.Name, v.Known-1)
+		return fmt.Sprintf("node %s cannot reach any other node (%d known): its information may be out of date", v.Name, v.Known-1)
 	case !v.Synced && v.Known > 1:
-		return fmt.Sprintf("%s has not synced with another node since it started: its information may be out of date", v.Name)
+		return fmt.Sprintf("node %s has not synced with another node since it started: its information may be out of date", v.Name)
 	}
 	return ""
 }

@@ -42,7 +42,7 @@ func (s *screen) admit(ctx context.Context, address string) error {
 	}
 	if err != nil {
 		if len(s.context.Addresses) > 1 && ctx.Err() == nil {
-			s.env.ReportOnce().Warnf("skipping %s of context %s: %v", address, s.context.Name, err)
+			s.env.ReportOnce().Warnf("skipping address %s of context %s: %v", address, s.context.Name, err)
 		}
 		return err
 	}

@@ -33,7 +33,7 @@ func CheckJobName(name string) error {
 		return nil
 	}
 	if id, err := api.ParseTaskID(name); err == nil {
-		return exit.Usagef("%s is a task; its job is %s", name, id.Job)
+		return exit.Usagef("expected a job, but %s is a task of job %s", name, id.Job)
 	}
 	return HintAtCapitals(exit.Usagef("invalid job name %.80q", name), name)
 }
@@ -100,7 +100,7 @@ func TaskToEnter(ctx context.Context, env *Env, c Client, name string, index int
 	case index < 0:
 		return "", exit.Usagef("invalid --index %d: must be at least 1", index)
 	case IsTask(name) && index > 0:
-		return "", exit.Usagef("%s is already a task: omit --index", name)
+		return "", exit.Usagef("--index cannot be used with the task name %s", name)
 	case IsTask(name):
 		return name, nil
 	}

@@ -69,7 +69,7 @@ func TestADeadAddressIsPassedOverOnce(t *testing.T) {
 	u.cluster = nil
 	nobody := testkit.Nobody(t)
 	u.must("context create prod "+nobody+" "+newNode(t, "one").address, "context use prod")
-	u.run("secret rm a").Want(t, exit.Done, "skipping "+nobody+" of context prod")
+	u.run("secret rm a").Want(t, exit.Done, "skipping address "+nobody+" of context prod")
 	if got := u.run("secret rm a").Want(t, exit.Done).Err; strings.Contains(got, nobody) {
 		t.Errorf("got %q, want that %s is not tried", got, nobody)
 	}

@@ -28,7 +28,7 @@ func (v *view) reportRelease(event deploy.Event) {
 		if e.CanUndo {
 			report.Notef("--atomic: the deploy failed")
 		} else {
-			report.Notef("--atomic: cannot roll back, because %s has no known successful release", e.Project)
+			report.Notef("--atomic: cannot roll back, because project %s has no known successful release", e.Project)
 		}
 	case deploy.RollbackStarted:
 		report.Notef("Rolling back %s to release %d", e.Project, e.Release)
@@ -56,11 +56,12 @@ func (v *view) reportRollout(event deploy.Event) {
 		reportf("the new version of %s answered %d of %d requests with a server error (previous version: %d of %d). To see them: "+
 			"orch logs --requests %[1]s", e.Job, e.New.Errors, e.New.Total, e.Old.Errors, e.Old.Total)
 	case deploy.DomainsKept:
-		report.Notef("%s keeps serving %s until a deploy succeeds", e.Job, strings.Join(e.Domains, ", "))
+		report.Notef("Job %s keeps serving its old domains (%s) until a deploy succeeds", e.Job, strings.Join(e.Domains, ", "))
 	case deploy.OldWriterStopped:
-		report.Notef("Stopping %s first, because %s will use its data", e.Orphan, e.Service)
+		report.Notef("Stopping job %s first, because service %s will use its data", e.Orphan, e.Service)
 	case deploy.OldWriterKept:
-		report.Notef("%s was stopped for %s, but not removed. To switch back: orch rm %s && orch restart %[1]s", e.Orphan, e.Service, e.Job)
+		report.Notef("Job %s was stopped so that service %s could use its data, and was not removed. To switch back: orch rm %s && orch restart %[1]s",
+			e.Orphan, e.Service, e.Job)
 	case deploy.OrphansKept:
 		report.Notef("No longer in the Compose file: %s. To remove, use --prune", strings.Join(e.Jobs, ", "))
 	case deploy.OrphanRemoved:
@@ -91,9 +92,9 @@ func (v *view) reportStep(event deploy.Event) {
 	case deploy.StepUnwatched:
 		report.Notef("%s continues in the background. To follow: orch logs -f %[1]s", e.Step)
 	case deploy.ServiceStopped:
-		report.Notef("Stopping %s first, because %s can write to %s", e.Job, e.Step, e.Data)
+		report.Notef("Stopping job %s first, because step %s can write to %s", e.Job, e.Step, e.Data)
 	case deploy.ServiceLeftStopped:
-		report.Notef("%s stays stopped, because %s may still be writing to its data. To wait for the step and continue: orch deploy",
+		report.Notef("Job %s stays stopped, because step %s may still be writing to the job's data. To wait for the step and continue: orch deploy",
 			e.Job, e.Step)
 	case deploy.ServiceRestarted:
 		if e.Err != nil {

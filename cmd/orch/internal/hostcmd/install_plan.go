@@ -90,7 +90,7 @@ func checkSystem(f machine.Facts) (problems console.ErrorList) {
 	case !f.Systemd:
 		refuse("copy the binary to the host and configure its init system to run orch start", "systemd is not running")
 	case f.Masked:
-		refuse("run on the host: systemctl unmask orch", "the unit orch is masked")
+		refuse("run on the host: systemctl unmask orch", "the systemd unit orch.service is masked")
 	case f.Unit != "" && f.Program == "" && !strings.HasPrefix(f.Command, machine.ProgramPath+" "):
 		program, _, _ := strings.Cut(f.Command, " ")
 		refuse("copy orch to "+cmp.Or(program,
@@ -159,9 +159,9 @@ func checkCluster(c candidate, seed machine.Facts, settings machine.Settings) co
 		return refuse("only a single node without jobs can switch clusters; start the agent on the host (systemctl start orch) and try again",
 			"%s contains data of another cluster, which cannot be checked while the agent is stopped", c.DataDir)
 	case len(c.Agent.Others()) > 0:
-		return refuse(either, "already a member of another cluster, with %s", machine.Names(c.Agent.Others()))
+		return refuse(either, "the host is already in another cluster, with %s", machine.Names(c.Agent.Others()))
 	case c.Jobs+c.Secrets+c.Volumes > 0:
-		return refuse(either, "already runs its own cluster, with %s, %s and %s",
+		return refuse(either, "the host already runs its own cluster, with %s, %s and %s",
 			output.Count(c.Jobs, "job"), output.Count(c.Secrets, "secret"), output.Count(c.Volumes, "volume"))
 	}
 	return nil

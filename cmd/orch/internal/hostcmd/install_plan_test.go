@@ -53,7 +53,7 @@ func TestDecide(t *testing.T) {
 		{name: "other ports", change: func(c *candidate) { c.Listens = c.Settings.Ports() },
 			given: machine.Settings{"ORCH_PORTS": "8000"}, want: all},
 
-		{name: "another cluster", change: func(c *candidate) { run(c, "own", "x", "y") }, says: "member of another cluster, with x, y"},
+		{name: "another cluster", change: func(c *candidate) { run(c, "own", "x", "y") }, says: "already in another cluster, with x, y"},
 		{name: "jobs", change: func(c *candidate) { run(c, "own"); c.Jobs = 2 }, says: "its own cluster, with 2 jobs"},
 		{name: "only a secret", change: func(c *candidate) { run(c, "own"); c.Secrets = 1 }, says: "1 secret"},
 		{name: "only a volume", change: func(c *candidate) { run(c, "own"); c.Volumes = 1 }, says: "1 volume"},

@@ -137,7 +137,7 @@ func (c *upgradeCommand) upgradeAll(ctx context.Context) error {
 		result, err := c.upgrade(ctx, m, ids)
 		if err != nil {
 			if rest := len(c.machines) - i - 1; rest > 0 {
-				c.log.Notef("stopped at %s, with %s remaining", m.Name, output.Count(rest, "host"))
+				c.log.Notef("the upgrade stopped at host %s, with %s remaining", m.Name, output.Count(rest, "host"))
 			}
 			return err
 		}
@@ -312,7 +312,7 @@ func swap(ctx context.Context, m *machine.Machine, variables string) error {
 		return m.Fail(fmt.Errorf("the new agent %s; rolled back to the old agent after %.1fs%s", how, gap, log),
 			"for the new agent's full log, run on the host: journalctl -u orch")
 	case "unchanged":
-		return m.Fail(fmt.Errorf("%s cannot be replaced", m.Program),
+		return m.Fail(fmt.Errorf("cannot replace the binary %s", m.Program),
 			"the running agent was not changed; for details, run on the host: journalctl -u "+unit)
 	}
 	hint := "the old binary was restored; for details, run on the host: journalctl -u orch"
@@ -332,7 +332,7 @@ func watch(ctx context.Context, m *machine.Machine, before []api.Task) error {
 		if err := m.AskAgent(ctx, machine.Question{Command: "ps", Answer: &after}); errors.Is(err, ssh.ErrConnection) {
 			return err
 		} else if err != nil {
-			failure = fmt.Errorf("is no longer responding: %w%s", err, m.LastWords(ctx))
+			failure = fmt.Errorf("the agent is no longer responding: %w%s", err, m.LastWords(ctx))
 			return nil
 		}
 		stopped, unsure := compareTasks(node, before, after)
@@ -340,9 +340,9 @@ func watch(ctx context.Context, m *machine.Machine, before []api.Task) error {
 		case m.Agent.Self.ID != node:
 			failure = fmt.Errorf("the node's ID changed (now %s)", m.Agent.Self.ID.Short())
 		case len(stopped) > 0:
-			failure = fmt.Errorf("its tasks are not running as before:%s", machine.Indent(strings.Join(stopped, "\n")))
+			failure = fmt.Errorf("some tasks stopped or restarted during the upgrade:%s", machine.Indent(strings.Join(stopped, "\n")))
 		case len(unsure) > 0:
-			return fmt.Errorf("its tasks are not running as before:%s", machine.Indent(strings.Join(unsure, "\n")))
+			return fmt.Errorf("cannot confirm that these tasks are healthy after the upgrade:%s", machine.Indent(strings.Join(unsure, "\n")))
 		default:
 			return m.Agent.CheckUp(node)
 		}

@@ -14,7 +14,7 @@ func TestImagePush(t *testing.T) {
 		says string
 	}{
 		"image push app:1 n2": {exit.Done, "n2 10% of 104MiB from n1\nn2 has the image\n"},
-		"image push app:1":    {exit.Failed, "n3 failed: its disk is full\n1 of 2 nodes did not receive app:1"},
+		"image push app:1":    {exit.Failed, "n3 failed: its disk is full\n1 of 2 nodes did not receive image app:1"},
 		"image push app:2":    {exit.NotFound, "node n1 has no image app:2"},
 		"image push":          {exit.Usage, "missing image"},
 	} {

@@ -53,7 +53,7 @@ func TestChanges(t *testing.T) {
 		"stop detached": {"stop -d web", [][]api.Task{list(stopping)}, 0, "web\n", "stored on 3 nodes",
 			"stop web", [2]time.Duration{0, 0}},
 		"stop with a dead node": {"stop web", [][]api.Task{list(clitest.Task(0, api.Lost, "n1"))}, 0, "web\n",
-			"warning: web.0 was on n1, which is down",
+			"warning: task web.0 was on node n1, which is down",
 			"stop web", [2]time.Duration{0, time.Second}},
 		"rm": {"rm web", [][]api.Task{list(running), list(stopping), list(stopped)}, 0, "web\n", "web all tasks stopped\n",
 			"remove web", [2]time.Duration{100 * time.Millisecond, time.Second}},
@@ -177,7 +177,7 @@ func TestDrainLeavesData(t *testing.T) {
 		says string
 	}{
 		"node drain home": {exit.Waiting,
-			"home accepts no new tasks, but keeps web.0 because of local data. Use --force to stop the remaining tasks\n"},
+			"Node home accepts no new tasks, but tasks with local data cannot move: web.0. Use --force to stop the remaining tasks\n"},
 		"node drain home --force --timeout 2s": {exit.Done, ""},
 		"leave":                                {exit.Waiting, "home still has web.0; the node is still leaving. Use --force to leave now. To cancel: orch node resume self\n  web.0 stays, since home has its data\n"},
 	} {

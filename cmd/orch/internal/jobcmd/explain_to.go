@@ -82,7 +82,7 @@ func readReach(ctx context.Context, c console.Client, job, service string) (reac
 	if !r.Allowed {
 		r.Public, err = publicEntries(ctx, c, to)
 	} else if !resolves(list, from, to, name) {
-		r.Hint = fmt.Sprintf("the name %s does not resolve in %s: use %s", service, from.Name, prefix+to.FullName())
+		r.Hint = fmt.Sprintf("the name %s does not resolve from job %s: use %s", service, from.Name, prefix+to.FullName())
 	}
 	if at := slices.IndexFunc(to.Denials, func(d api.Denial) bool { return d.From == from.Name }); at >= 0 {
 		r.Denial = &to.Denials[at]

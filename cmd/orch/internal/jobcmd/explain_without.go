@@ -30,7 +30,7 @@ func (e *explainCommand) runWithout(cmd *cobra.Command, args []string) error {
 		}
 		loss, err := forecaster.NodeLoss(ctx, e.without[0])
 		if err != nil {
-			return fmt.Errorf("cannot explain the loss of %s: %w", e.without[0], err)
+			return fmt.Errorf("cannot predict the effect of losing node %s: %w", e.without[0], err)
 		}
 		if e.format == "json" || e.format == "ndjson" {
 			return output.PrintJSON(e.env.Stdout, loss)

@@ -161,7 +161,8 @@ func warnOfNewVolumes(ctx context.Context, env *console.Env, c console.Client, t
 		}
 		for _, v := range volumesOf(ctx, c, t.ID) {
 			if v.Name == old.Name && v.Used && v.Engine != old.Engine && !v.Adopted {
-				env.Report().Warnf("%s had no volume %s, so %s started with a new volume. To restore your data, run: orch stop %s; replace the files in the volume; and only when all files are in place, run: orch restart %[4]s",
+				env.Report().Warnf("node %s had no volume %s, so task %s started with a new volume. To restore your data, run orch stop %s "+
+					"and replace the files in the volume. Only when all files are in place, run: orch restart %[4]s",
 					v.NodeName, v.Name, t.ID, t.Job)
 			}
 		}

@@ -253,7 +253,7 @@ func (u *updateCommand) checkCanaries(job api.Job) error {
 		return exit.Usagef("--canary requires a running service")
 	case u.canary >= tasks:
 		return &exit.UsageError{
-			Text: fmt.Sprintf("--canary %d leaves no task with the earlier version: the job has %s", u.canary, output.Count(tasks, "task")),
+			Text: fmt.Sprintf("--canary %d would replace every task: the job has only %s", u.canary, output.Count(tasks, "task")),
 			Hint: "use fewer canaries or more --replicas, or --canary 0 to replace all tasks",
 		}
 	}
@@ -263,7 +263,7 @@ func (u *updateCommand) checkCanaries(job api.Job) error {
 // noteNoCanaries says so if --canary has had no effect on the job, as it was stored.
 func (u *updateCommand) noteNoCanaries(job api.Job) {
 	if u.canary > 0 && job.Update.Canary == 0 {
-		u.env.Report().Notef("%s is updated without canaries: it has no working tasks of an earlier version", job.Name)
+		u.env.Report().Notef("Updating job %s without canaries: it has no working tasks of an earlier version", job.Name)
 	}
 }
 

@@ -184,7 +184,7 @@ func (l *logPrinter) printRequests(ctx context.Context, c console.Client, names 
 	found := false
 	err = logger.RequestLog(ctx, names, o, func(line api.LogLine) error {
 		if line.Fault != nil {
-			l.env.Report().Notef("%s: requests are missing (%s)", line.Node, line.Fault.Detail)
+			l.env.Report().Notef("the request log of node %s is incomplete (%s)", line.Node, line.Fault.Detail)
 			return nil //nolint:nilerr // the lines of the other nodes still count
 		}
 

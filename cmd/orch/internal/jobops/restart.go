@@ -106,7 +106,7 @@ func (ch Changer) restartInPlace(ctx context.Context, c console.Client, j *progr
 		return nil, err
 	}
 	if why != "" {
-		ch.report().Warnf("replacing the tasks of %s, which may lose files outside volumes, because %s",
+		ch.report().Warnf("replacing the containers of job %s (files outside volumes may be lost), because %s",
 			j.Name, why)
 		return nil, nil
 	}

@@ -113,7 +113,7 @@ func (r *Run) jobLike(ctx context.Context, job api.Job, words []string) (api.Job
 	ownProgram := len(words) > 0 || r.Spec.Given("entrypoint")
 	if data := writtenByBoth(like, job); data != "" && !ownProgram && MayRun(like) {
 		return job, &exit.UsageError{
-			Text: fmt.Sprintf("without a command, the program of %s would run a second time on %s", name, data),
+			Text: fmt.Sprintf("no command given: a second instance of job %s would write to %s", name, data),
 			Hint: fmt.Sprintf("specify a command: orch run --like %s -- COMMAND", name),
 		}
 	}

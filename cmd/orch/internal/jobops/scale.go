@@ -67,7 +67,7 @@ func scaleBy(ctx context.Context, c console.Client, name string, more int) (api.
 	for {
 		n := job.Replicas + more
 		if n < 0 || n > api.MaxReplicas {
-			return api.Written{}, api.Errorf(api.Invalid, "the job has %s, and the new number must be from 0 to %d",
+			return api.Written{}, api.Errorf(api.Invalid, "the job has %s, and can only be scaled to between 0 and %d",
 				output.Count(job.Replicas, "task"), api.MaxReplicas)
 		}
 		w, err := c.Scale(ctx, name, n, api.WriteOptions{IfMatch: job.ETag})

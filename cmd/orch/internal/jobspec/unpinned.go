@@ -18,5 +18,5 @@ func UnpinnedWarning(old, now api.Job) string {
 		return ""
 	}
 	return fmt.Sprintf("%s will use the image currently tagged %s, because no digest was recorded. "+
-		"If that tag has moved, this is not the earlier image", old.Name, old.Image)
+		"The tag may now point to a newer image", old.Name, old.Image)
 }

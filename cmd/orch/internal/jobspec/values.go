@@ -22,7 +22,7 @@ func CheckValues(ctx context.Context, c api.SecretStore, specs ...api.Job) (note
 				continue
 			}
 			if isCollected(s, kept) {
-				return nil, api.Errorf(api.SecretNotFound, "the cluster no longer has the file %s from that version of %s", f.Path, spec.Name).
+				return nil, api.Errorf(api.SecretNotFound, "the cluster no longer stores the file %s that the requested version of job %s needs", f.Path, spec.Name).
 					WithHint("run orch deploy with the files of that version")
 			}
 			note := fmt.Sprintf("secret %s changed after the target version and is not rolled back; to change it, run: orch secret create %[1]s", s.Name)

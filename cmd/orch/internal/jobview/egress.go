@@ -44,7 +44,7 @@ func egressChanges(before, after api.NetworkList) (lines []string) {
 		switch {
 		case len(was.Networks) == 0, len(now.Networks) == 0, was.Internal == now.Internal:
 		case now.Internal:
-			lines = append(lines, fmt.Sprintf("%s has lost its egress: all its networks (%s) are internal now", job, networks))
+			lines = append(lines, fmt.Sprintf("job %s can no longer reach the LAN or the internet: all its networks (%s) are now internal", job, networks))
 		default:
 			lines = append(lines, job+" can now reach the LAN and the internet: it is no longer limited to internal networks")
 		}

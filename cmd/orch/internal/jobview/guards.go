@@ -156,7 +156,7 @@ func warnOfLostLogins(ctx context.Context, report output.Reporter, c console.Cli
 	for _, use := range jobspec.LoginUses(slices.Concat(all, ended)) {
 		isServed := slices.ContainsFunc(served, func(o jobspec.LoginUse) bool { return o.Job == use.Job && o.Domain == use.Domain })
 		if active[use.Job] && !isServed {
-			report.Warnf("%s now rejects all requests, because %s is its login service",
+			report.Warnf("domain %s now rejects all requests, because its login service %s is not running",
 				use.Domain.Name+use.Domain.Path, use.Login)
 		}
 	}

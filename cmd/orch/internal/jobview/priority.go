@@ -22,7 +22,7 @@ func warnOfBarePriority(ctx context.Context, report output.Reporter, c console.C
 			mebibytes := (use + 1<<20 - 1) >> 20
 			measured, amount = fmt.Sprintf(" (currently %dMiB)", mebibytes), fmt.Sprintf("%dm", mebibytes)
 		}
-		report.Warnf("%s has a priority but no reservation, so preemption assumes it needs %s. Reserve the memory that a task uses%s: %s",
+		report.Warnf("job %s has a priority but no memory reservation, so preemption assumes that each task needs %s. Reserve the memory that a task uses%s: %s",
 			job.Name, job.Resources.Memory, measured, fmt.Sprintf(advice, job.Name, amount))
 	}
 }

@@ -46,7 +46,8 @@ func warnOfTwoWriters(ctx context.Context, report output.Reporter, c console.Cli
 		for _, v := range job.WrittenVolumes() {
 			shared := slices.ContainsFunc(known, func(k api.VolumeCopy) bool { return k.Name == v.For(0).Source && k.Shared })
 			if v.Anywhere() || shared && !job.StaysOnNode(v.Source) {
-				report.Warnf("%s writes to the network volume %s. If its node becomes unreachable, another node starts the task, and both may write to the same files. To prevent this, as a database requires: %s",
+				report.Warnf("job %s writes to the network volume %s. If a task's node becomes unreachable, "+
+					"the task and its replacement may write to the same files. To prevent this (required for databases): %s",
 					job.Name, v.Source, fmt.Sprintf(advice, job.Name))
 				break
 			}
@@ -72,7 +73,7 @@ func warnOfSplitVolumes(ctx context.Context, report output.Reporter, c console.C
 		return
 	}
 	a, b := all[0], all[apart]
-	report.Warnf("%s cannot start, because volume %s is on %s and %s is on %s; to move them to one node, run: orch move %[1]s.0 NODE",
+	report.Warnf("job %s cannot start, because volume %s is on node %s and volume %s is on node %s; to move them to one node, run: orch move %[1]s.0 NODE",
 		job.Name, a.Name, a.NodeName, b.Name, b.NodeName)
 }
 
@@ -145,7 +146,7 @@ func warnOfAnonymousVolumes(ctx context.Context, report output.Reporter, c conso
 
 		told[v.Jobs[0]+v.Path] = true
 		path := output.Clean(v.Path)
-		report.Notef("%s has data in the anonymous volume at %s, and starts without it if its node fails. To prevent that, %s",
+		report.Notef("Job %s has data in the anonymous volume at %s, and will restart without the data if the node fails. To keep the data, %s",
 			v.Jobs[0], path, fmt.Sprintf(advice, path, v.Name))
 	}
 }

@@ -111,7 +111,7 @@ func resultOf(ctx context.Context, env *console.Env, arg, which string) (string,
 
 func printDifferences(env *console.Env, o output.Options, all []results.Difference) error {
 	if len(all) == 0 {
-		return exit.Usagef("the results have no settings and measure in common; run both scenarios with the same --nodes")
+		return exit.Usagef("cannot compare the results: no measurement was taken with the same settings in both; run both scenarios with the same --nodes")
 	}
 	median := func(head, key string, get func(results.Difference) results.Number) output.Column[results.Difference] {
 		return output.Column[results.Difference]{Head: head, Key: key,

@@ -314,7 +314,7 @@ func eachReceiver[T any](env *console.Env, cmd *cobra.Command, verb string, name
 				return fmt.Errorf("cannot list receivers: %w", err)
 			}
 			if len(all) == 0 {
-				return api.Errorf(api.ReceiverNotFound, "the cluster has no receiver").
+				return api.Errorf(api.ReceiverNotFound, "the cluster has no notification receivers").
 					WithHint("to add a receiver, run: orch notify add URL")
 			}
 			all = slices.DeleteFunc(all, func(r api.Receiver) bool { return !usual(r) })

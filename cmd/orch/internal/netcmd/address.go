@@ -161,7 +161,7 @@ func newAddressRemoveCommand(env *console.Env) *cobra.Command {
 			remove := func(ctx context.Context, name string) (addressRow, error) {
 				a, err := askKeeper(c, func(k api.AddressKeeper) (api.FloatingAddress, error) { return k.RemoveAddress(ctx, name) })
 				if len(nodesIn(a, api.AddressUnknown)) > 0 {
-					env.Report().Warnf("an unreachable node may keep %s until it reconnects", name)
+					env.Report().Warnf("an unreachable node may keep using address %s until it reconnects", name)
 				}
 				return addressRow{Address: a.Address}, err
 			}

@@ -86,6 +86,6 @@ func sayKept(env *console.Env, node api.Node, change api.LabelChange) {
 	}
 	slices.Sort(kept)
 	if len(kept) > 0 {
-		env.Report().Notef("%s keeps the labels that its agent was started with: %s", node.Name, strings.Join(kept, ", "))
+		env.Report().Notef("Node %s keeps the labels that were set with orch start: %s", node.Name, strings.Join(kept, ", "))
 	}
 }

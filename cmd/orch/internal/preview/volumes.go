@@ -101,7 +101,7 @@ func RemovedVolume(report output.Reporter, removed []api.VolumeCopy, node string
 		case node != "" && setsAside(v):
 			report.Warnf("%s", describeAside(v))
 		case v.Directory != "":
-			report.Notef("on %s, the files of %s stay in %s", v.NodeName, v.Name, describeDirectory(v))
+			report.Notef("On node %s, the files of volume %s are kept in %s", v.NodeName, v.Name, describeDirectory(v))
 		case v.Adopted:
 			report.Notef("Volume %s on %s was not created by orch, so its data is kept. To delete the data: docker volume rm %[1]s",
 				v.Name, v.NodeName)

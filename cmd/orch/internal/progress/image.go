@@ -39,7 +39,7 @@ func (w *Waiter) PushImage(ctx context.Context, push api.ImagePush, what string)
 	case err != nil:
 		return fmt.Errorf("cannot push %s: %w", push.Image, err)
 	case failed > 0:
-		w.Report().Notef("%d of %s did not receive %s; push again to send only the missing data",
+		w.Report().Notef("%d of %s did not receive image %s; push again to send only the missing data",
 			failed, output.Count(done+failed, "node"), push.Image)
 		return exit.Status(exit.Failed)
 	case done == 0 && !push.Temporary:

@@ -177,7 +177,7 @@ func (j *Job) UntilGone(ctx context.Context, before Status) error {
 	for _, t := range slices.Concat(before.Tasks, before.Leaving) {
 		incarnation = max(incarnation, t.Life)
 		if t.State == api.Lost {
-			j.Report().Warnf("%s was on %s, which is down: the task will be stopped if the node returns", t.ID, t.NodeName)
+			j.Report().Warnf("task %s was on node %s, which is down: the task will be stopped if the node returns", t.ID, t.NodeName)
 		}
 	}
 	s := Status{Name: j.Name}

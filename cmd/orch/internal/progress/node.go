@@ -64,7 +64,7 @@ func (w *Waiter) UntilDrained(ctx context.Context, node api.Node, force bool) er
 		w.sayLeft(ctx, node, left, "draining continues. Use --force to leave the data on the node")
 		return exit.Status(exit.Waiting)
 	case err == nil:
-		w.Report().Notef("%s accepts no new tasks, but keeps %s because of local data. Use --force to stop the remaining tasks",
+		w.Report().Notef("Node %s accepts no new tasks, but tasks with local data cannot move: %s. Use --force to stop the remaining tasks",
 			node.Name, taskIDs(left))
 		for _, line := range node.Stays {
 			w.Report().Notef("  %s", line)

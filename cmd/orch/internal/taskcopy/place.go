@@ -36,7 +36,7 @@ func ParsePlaces(args []string) (from, to Place, _ error) {
 	case from.Path == "" || to.Path == "":
 		return from, to, exit.Usagef("path must not be empty: use . for the current directory, or / for the root of a task")
 	case from.Name == "" && to.Name == "":
-		return from, to, exit.Usagef("neither %.80q nor %.80q is in a task: write one of them as web:/PATH", args[0], args[1])
+		return from, to, exit.Usagef("both %.80q and %.80q are local paths: one must be a path in a task, such as web:/PATH", args[0], args[1])
 	case from.Name != "" && to.Name != "":
 		return from, to, &exit.UsageError{Text: "files cannot be copied from one task to another",
 			Hint: "prefix a local path that contains a colon with ./; to copy between tasks, run: orch cp A:PATH - | orch cp - B:DIRECTORY"}

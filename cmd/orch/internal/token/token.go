@@ -97,7 +97,7 @@ func derive(source, token string, err error) (string, error) {
 	}
 	secret, err := identity.ParseToken(token)
 	if err != nil {
-		return "", fmt.Errorf("token from %s: %w", source, err)
+		return "", fmt.Errorf("cannot use the token from %s: %w", source, err)
 	}
 	return secret.APIToken(), nil
 }

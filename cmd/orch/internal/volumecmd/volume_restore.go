@@ -129,7 +129,7 @@ the snapshot, until you move them with orch move.`,
 				return fmt.Errorf("cannot restore %.80q: %w", v.From, err)
 			}
 			if m := made[0]; m.Shows != nil {
-				env.Report().Notef("Created %s from the snapshot of %s, on %s",
+				env.Report().Notef("Created volume %s from the snapshot taken at %s, on node %s",
 					v.Name, m.Shows.In(env.Now().Location()).Format(time.RFC3339), m.NodeName)
 			}
 			_, err = fmt.Fprintln(env.Stdout, v.Name)
