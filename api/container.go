@@ -187,7 +187,7 @@ func (j Job) validateExtraHosts(bad *fieldErrors) {
 func (j Job) validateAttended(bad *fieldErrors) {
 	if j.Attended && !j.Once() {
 		bad.add("attended",
-			"waiting for a client requires a batch job with the restart policy \"no\"")
+			"attaching a client requires a batch job with the restart policy \"no\"")
 	}
 }
 

@@ -219,9 +219,9 @@ func (j Job) validateDomains(bad *fieldErrors) {
 		case paths[d.Name+d.Path].Name != "":
 			bad.add(at, "%s is given twice", d.Name+d.Path)
 		case f.HTTP != d.HTTP || f.Cert != d.Cert:
-			bad.add(at, "all paths of %s must have the same cert and http options", d.Name)
+			bad.add(at, "all paths of domain %s must have the same cert and http options", d.Name)
 		case d.Redirects() && paths[d.redirectTarget()].redirectTarget() == d.Name+d.Path:
-			bad.add(at, "%s and %s redirect to each other", d.Name+d.Path, d.redirectTarget())
+			bad.add(at, "domains %s and %s redirect to each other", d.Name+d.Path, d.redirectTarget())
 		}
 		paths[d.Name+d.Path] = d
 	}
@@ -255,6 +255,6 @@ func (t Token) MayServe(name string) error {
 	}) {
 		return nil
 	}
-	return Errorf(Forbidden, "token %s does not allow the domain %s", t.Name, name).
+	return Errorf(Forbidden, "token %s is not allowed to use domain %s", t.Name, name).
 		WithHint("unless another project owns the domain, an admin can add it to the job or create a token with --domain '%s'", name)
 }

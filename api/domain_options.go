@@ -151,7 +151,7 @@ func (d Domain) checkRedirect() error {
 	case d.Redirect != "" && (checkDomainName(d.Redirect) != nil || d.Redirect[0] == '*'),
 		d.RedirectPath != "" && (!validRequestURI(d.RedirectPath) || strings.Contains(d.RedirectPath, "?")),
 		d.redirectTarget() == d.Name+d.Path:
-		return errors.New("redirect= needs another name or path, without a scheme, port or query")
+		return errors.New("redirect= must be a different domain or path, without a scheme, port or query")
 	case d.To != "" || d.TLS || d.Strip || d.Sticky:
 		return errors.New("redirect= cannot be combined with the options to, tls, strip or sticky")
 	}

@@ -30,7 +30,7 @@ func TestParseDomain(t *testing.T) {
 		"example.org/api/*":                    "the path is a prefix",
 		"example.org,cert=/etc/ssl/a.pem":      "not a file",
 		"example.org,cert=a,http":              "http and cert cannot be combined",
-		"example.org,redirect=example.org":     "another name",
+		"example.org,redirect=example.org":     "different domain",
 		"":                                     "letters, digits",
 	} {
 		d, err := api.ParseDomain(text)

@@ -166,10 +166,10 @@ func (j Job) validateNeeds(bad *fieldErrors) {
 			bad.add(at, "invalid service name %.80q: expected a name such as db, or shop-db for another project", name)
 		case notShellName(variable):
 			bad.add(at,
-				"%s would set the variable %s_HOST, which begins with a digit: use the job name or a project prefix, such as shop-%s",
+				"service %s would set the variable %s_HOST, which begins with a digit: use the job name or a project prefix, such as shop-%s",
 				name, variable, name)
 		case taken:
-			bad.add(at, "%s and %s would both set the variable %s_HOST", other, name, variable)
+			bad.add(at, "services %s and %s would both set the variable %s_HOST", other, name, variable)
 		}
 		variables[variable] = name
 	}

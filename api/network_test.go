@@ -62,8 +62,8 @@ func TestNeeds(t *testing.T) {
 		"a process":     {procJob(), []string{"db", "shop-cache"}, ""},
 		"a container":   {webJob(), []string{"db"}, "needs: only applies to the process driver"},
 		"no name":       {procJob(), []string{"db", "db.shop"}, `needs/1: invalid service name "db.shop"`},
-		"one variable":  {procJob(), []string{"my-db", "my_db"}, "needs/1: my-db and my_db would both set the variable MY_DB_HOST"},
-		"a digit first": {procJob(), []string{"2db"}, "needs/0: 2db would set the variable 2DB_HOST"},
+		"one variable":  {procJob(), []string{"my-db", "my_db"}, "needs/1: services my-db and my_db would both set the variable MY_DB_HOST"},
+		"a digit first": {procJob(), []string{"2db"}, "needs/0: service 2db would set the variable 2DB_HOST"},
 		"too many":      {procJob(), strings.Split(strings.Repeat("x ", 65), " ")[:65], "needs: must have at most 64"},
 	} {
 		tt.job.Needs = tt.needs

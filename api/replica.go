@@ -49,7 +49,7 @@ func (j Job) whyNotReplicable() string {
 	case len(j.Data()) > 0:
 		return "host directories cannot have copies: use a named volume instead (-v NAME:/path)"
 	case !slices.ContainsFunc(j.Volumes, binds):
-		return "there is no named volume to copy (-v NAME:/path)"
+		return "copies require a named volume (-v NAME:/path)"
 	case slices.ContainsFunc(j.Volumes, func(v Volume) bool { return binds(v) && !v.CanCopy() }):
 		return "volumes with a custom driver or options cannot have copies, unless they are bound to a directory"
 	}

@@ -146,7 +146,7 @@ func (t Token) Names(name string) bool {
 // NotNamed returns the Forbidden error for a volume or secret that no job uses, and whose name belongs to no project of t. What
 // describes it for the message.
 func (t Token) NotNamed(what string) error {
-	return Errorf(Forbidden, "%s does not belong to a project of token %s", what, t.Name).
+	return Errorf(Forbidden, "%s does not belong to a project that token %s can access", what, t.Name).
 		WithHint("choose a name that begins with %s_, or ask an admin", cmp.Or(strings.Join(t.Projects, "_ or "), "PROJECT"))
 }
 

@@ -98,7 +98,7 @@ func (j Job) validateScratch(bad *fieldErrors) {
 		}
 		checkPath(bad, at, dir)
 		if !slices.ContainsFunc(j.Volumes, func(v Volume) bool { return v.isIn(dir) }) {
-			bad.add(at, "nothing is mounted at %.80s in the task: name the TARGET of a volume", dir)
+			bad.add(at, "no volume is mounted at %.80s in the task: specify the mount path of a volume", dir)
 		}
 	}
 }

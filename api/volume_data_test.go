@@ -80,7 +80,7 @@ func TestScratchNamesAMount(t *testing.T) {
 	j := api.NewJob()
 	j.Name, j.Image, j.Volumes = "web", "x", []api.Volume{{Source: "/d", Target: "/cache"}}
 	for dir, want := range map[string]string{
-		"/cache": "", "/other": "nothing is mounted at /other", "cache": "must be a mount path", "/": "must be a mount path",
+		"/cache": "", "/other": "no volume is mounted at /other", "cache": "must be a mount path", "/": "must be a mount path",
 		"/cache/": "must be an absolute path",
 	} {
 		j.Scratch = []string{dir}

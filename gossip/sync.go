@@ -13,7 +13,7 @@ import (
 
 // ErrProtocol is wrapped by errors about a peer that violates the protocol or speaks no version of
 // it that this node speaks.
-var ErrProtocol = errors.New("sync protocol")
+var ErrProtocol = errors.New("sync protocol error")
 
 // errSyncInvalidated says that the table has changed during the sync in a way that makes its result wrong:
 // another sync has learned of removals, or a tombstone that was offered has been dropped.
@@ -223,7 +223,7 @@ func (s *Session) checkHello(m SyncMessage) error {
 	h := m.Hello
 	switch {
 	case h == nil || !m.Last || h.Boot == "" || len(h.Boot) > MaxKey:
-		return fmt.Errorf("%w: no hello", ErrProtocol)
+		return fmt.Errorf("%w: missing or invalid hello message", ErrProtocol)
 	case !wire.SupportedVersions().Overlaps(wire.Versions{Min: h.Min, Max: h.Max}):
 		return fmt.Errorf("%w: the peer supports versions %d to %d, but this node supports %v: "+
 			"nodes must run the same or consecutive versions of orch",

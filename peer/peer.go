@@ -152,7 +152,7 @@ func (p *Peer) Run(ctx context.Context) error {
 	}
 	p.loop.StopAuctions()
 	if fault := members.end(); disk.IsFull(fault) {
-		p.state.Log.WithError(fault).Warn("the next agent may not know the latest addresses of the other nodes")
+		p.state.Log.WithError(fault).Warn("failed to save the addresses of the other nodes; they may be outdated when the agent restarts")
 	} else {
 		err = errors.Join(err, fault)
 	}

@@ -38,7 +38,7 @@ func (l Labels) Check() error {
 		return fmt.Errorf("invalid job name %.80q", l.Job)
 	}
 	if l.Slot < 0 || l.Incarnation < 0 {
-		return fmt.Errorf("invalid task: slot %d, incarnation %d", l.Slot, l.Incarnation)
+		return fmt.Errorf("invalid task: index %d, incarnation %d", l.Slot, l.Incarnation)
 	}
 	return nil
 }

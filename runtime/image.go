@@ -47,7 +47,7 @@ var (
 	// ErrIncomplete means that the engine which has saved the archive lacks layers of the image.
 	ErrIncomplete = errors.New("docker cannot export the image: some layers were never downloaded because they were already unpacked")
 	// ErrNeedsAllLayers means that layers were left out of the archive, and the engine cannot do without them after all.
-	ErrNeedsAllLayers = errors.New("the docker engine requires the omitted layers")
+	ErrNeedsAllLayers = errors.New("the docker engine cannot load an archive with omitted layers")
 )
 
 // ImageDriver is a Driver whose images can be transferred from one node to another, without a registry.

@@ -30,7 +30,7 @@ var ErrNoNetwork = errors.New("tasks on this docker engine cannot reach services
 
 // ErrNoGateway is wrapped by the error of OpenNetwork if the engine works, but cannot run the gateway. Later calls may
 // succeed.
-var ErrNoGateway = errors.New("the engine cannot run the gateway")
+var ErrNoGateway = errors.New("the docker engine cannot run orch's gateway container")
 
 // Gateway opens sockets in the network of the tasks. Its methods are safe for concurrent use.
 type Gateway interface {

@@ -64,7 +64,7 @@ const EngineVolume = "orch-engine"
 var ErrNoVolume = errors.New("no such volume")
 
 // ErrNoDirectory wraps ErrNoVolume. It is the error for a volume that the engine knows, but whose directory does not exist.
-var ErrNoDirectory = fmt.Errorf("%w: its directory does not exist", ErrNoVolume)
+var ErrNoDirectory = fmt.Errorf("%w: the volume's directory does not exist", ErrNoVolume)
 
 // HiddenError says why this agent can never see the files of a volume, as with an engine that is rootless or on another machine.
 type HiddenError string

@@ -9,7 +9,7 @@ import (
 	"github.com/exitae337/orchestergo/api/internal/optional"
 )
 
-var statsReader = optional.Interface[api.StatsReader]{Missing: "this node does not measure tasks"}
+var statsReader = optional.Interface[api.StatsReader]{Missing: "this node does not report task resource usage"}
 
 // extraWait is how long a view waits for what it can do without: the use of tasks, their last lines, and the volumes of a job.
 const extraWait = 2 * time.Second

@@ -164,7 +164,7 @@ func (p *Page) spec(ctx context.Context, r request) (view, error) {
 	key := r.Get("version")
 	at := slices.IndexFunc(all, func(v version) bool { return v.Key() == key || key == "" && v.State == "current" })
 	if at < 0 {
-		return view{}, api.Errorf(api.JobNotFound, "version %.40q of %s not found on this node", key, job.Name).
+		return view{}, api.Errorf(api.JobNotFound, "version %.40q of job %s not found on this node", key, job.Name).
 			WithHint("the job's page lists the versions on this node; other nodes may have more")
 	}
 	who := viewerOf(ctx)

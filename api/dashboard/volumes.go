@@ -106,7 +106,7 @@ type volumeSizer interface {
 	VolumeSizes(ctx context.Context, node api.NodeID) (map[string]api.Bytes, error)
 }
 
-var sizeSource = optional.Interface[volumeSizer]{Missing: "this node does not measure volumes"}
+var sizeSource = optional.Interface[volumeSizer]{Missing: "this node does not report volume sizes"}
 
 // addSizes sets the sizes that the nodes report in time.
 func (p *Page) addSizes(ctx context.Context, volumes []volume) {

@@ -103,7 +103,7 @@ func eventFilter(r *http.Request, now time.Time) (api.EventFilter, error) {
 	}
 	if f.Task != "" {
 		if _, err := api.ParseTaskID(f.Task); err != nil {
-			return f, api.Errorf(api.BadQuery, "task=%.80q is not a task", f.Task).WithHint("use web.3, or web.3@2 for a specific attempt")
+			return f, api.Errorf(api.BadQuery, "task=%.80q is not a valid task ID", f.Task).WithHint("use web.3, or web.3@2 for a specific attempt")
 		}
 	}
 	return f, nil

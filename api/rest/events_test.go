@@ -103,7 +103,7 @@ func TestEventsRefused(t *testing.T) {
 		"type=reset":       "type=reset is not a type of event",
 		"since=yesterday":  "since=yesterday is not a time",
 		"follow=maybe":     "follow=maybe is neither true nor false",
-		"task=web":         "task=web is not a task",
+		"task=web":         "task=web is not a valid task ID",
 		"job=a&job=b":      "the parameter job is given 2 times",
 		"upto=1h":          `unknown parameter "upto"`,
 		"until=tomorrow":   "until=tomorrow is not a time",

@@ -24,7 +24,7 @@ var (
 
 var (
 	imageLoader  = optional.Interface[api.ImageLoader]{Missing: "this server does not accept image uploads"}
-	layerCounter = optional.Interface[api.ImageLayerCounter]{Missing: "this server does not count the layers of images"}
+	layerCounter = optional.Interface[api.ImageLayerCounter]{Missing: "this server cannot report which image layers it has"}
 	imageChecker = optional.Interface[api.ImageChecker]{Missing: "this server does not check for missing images"}
 )
 

@@ -29,7 +29,7 @@ const (
 const maxChallenge = 128
 
 // errUnproven is the error if a server does not prove that it has the key.
-var errUnproven = errors.New("the server did not prove that it has the key")
+var errUnproven = errors.New("the server did not prove that it has the token's key")
 
 // proofOf returns the proof that one has key, for a challenge on the connection that between describes. Since it is bound to the
 // connection, a man in the middle cannot pass on the proof of a node as its own.

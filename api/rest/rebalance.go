@@ -13,7 +13,7 @@ import (
 var maxParam = parameter{name: "max", schema: schema{Type: "integer", Minimum: new(0)},
 	about: "the maximum number of moves, choosing the largest gains; no limit if omitted or 0"}
 
-var rebalancer = optional.Interface[api.Rebalancer]{Missing: "this server does not rebalance"}
+var rebalancer = optional.Interface[api.Rebalancer]{Missing: "this server does not support rebalancing"}
 
 var (
 	planRebalance = jsonRoute((*Server).planRebalance, route{

@@ -45,7 +45,7 @@ func namesNoJobs(r *http.Request) bool {
 // ownRequests is like ownLogs for the request log, which can also be that of the whole cluster.
 func ownRequests(s *Server, r *http.Request, who api.Token) error {
 	if namesNoJobs(r) {
-		return api.Errorf(api.Forbidden, "token %s is limited to %s and cannot read all requests: specify a job or project",
+		return api.Errorf(api.Forbidden, "token %s is limited to %s and cannot read the whole request log: specify a job or project",
 			who.Name, strings.Join(who.Projects, ", "))
 	}
 	return ownLogs(s, r, who)

@@ -11,7 +11,7 @@ import (
 	"github.com/exitae337/orchestergo/api/internal/optional"
 )
 
-var statsReader = optional.Interface[api.StatsReader]{Missing: "this server does not measure tasks"}
+var statsReader = optional.Interface[api.StatsReader]{Missing: "this server does not report task resource usage"}
 
 var versionsParam = parameter{name: "versions", schema: schema{Type: "boolean"},
 	about: "return recent request counts by version instead of resource usage"}

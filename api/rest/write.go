@@ -86,7 +86,8 @@ func writeWritten(w http.ResponseWriter, wr api.Written) error {
 	}
 	if !wr.Durable() {
 		h.Set("Warning",
-			fmt.Sprintf(`199 orch "stored on %d of %d disks so far; if these fail before others have it, it is lost"`, wr.Disks, wr.Wanted))
+			fmt.Sprintf(`199 orch "stored on %d of %d disks so far; the change is lost if these disks fail before it is replicated"`,
+				wr.Disks, wr.Wanted))
 		wr.Job.Durability = &api.Durability{Disks: wr.Disks, Wanted: wr.Wanted}
 		status = http.StatusAccepted
 	}

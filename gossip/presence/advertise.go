@@ -154,7 +154,7 @@ func fromNetwork(peer string, source netip.Addr, ifaces []NetInterface) Advertis
 			return Advertised{Addr: i.Addrs[0], Reason: "the first address; there is no default route"}
 		}
 	}
-	return Advertised{Addr: loopback, Reason: "no other address: only this machine reaches it"}
+	return Advertised{Addr: loopback, Reason: "no other address: reachable only from this host"}
 }
 
 // SplitAdvertise splits the value of --advertise into an address or interface name, and a port,

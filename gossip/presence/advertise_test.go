@@ -28,7 +28,7 @@ func TestPickAdvertise(t *testing.T) {
 		{"toward this machine", "", "127.0.0.1", "127.0.0.1", ifaces, "127.0.0.1", "lo, the way to 127.0.0.1", ""},
 		{"the engine's route", "", "", "172.17.0.1", ifaces, "203.0.113.7", "eth0, the first address; there is no default route", ""},
 		{"no route", "", "", "", ifaces, "203.0.113.7", "eth0, the first address; there is no default route", ""},
-		{"only engines", "", "", "", engines, "127.0.0.1", "lo, no other address: only this machine reaches it", ""},
+		{"only engines", "", "", "", engines, "127.0.0.1", "lo, no other address: reachable only from this host", ""},
 		{"an address", "198.51.100.9", "", "203.0.113.7", ifaces, "198.51.100.9", "--advertise", ""},
 		{"an address and a port", "198.51.100.9:8000", "", "203.0.113.7", ifaces, "198.51.100.9", "--advertise", ""},
 		{"an IPv6 address", "2001:db8::7", "", "", ifaces, "2001:db8::7", "eth0, --advertise", ""},

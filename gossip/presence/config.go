@@ -87,7 +87,7 @@ func checkConfig(cfg Config) error {
 	case len(cfg.Key) != 32:
 		return fmt.Errorf("the gossip key has %d bytes, expected 32", len(cfg.Key))
 	case cfg.Log == nil:
-		return errors.New("the log is missing")
+		return errors.New("a logger is required")
 	case cfg.Host != nil && cfg.Host.ID().String() != cfg.ID:
 		return fmt.Errorf("libp2p host ID %s does not match node ID %s", cfg.Host.ID(), cfg.ID)
 	case cfg.Bind != "" && net.ParseIP(cfg.Bind) == nil:

@@ -53,7 +53,7 @@ func (m *Membership) CheckReachable(ctx context.Context, helper peer.ID) error {
 	defer cancel()
 	other, ok := m.newestBoot(helper.String())
 	if !ok {
-		return fmt.Errorf("cannot check reachability: %s is not a member", helper)
+		return fmt.Errorf("cannot check reachability: node %s is not in the cluster", helper)
 	}
 	if err := connectMember(ctx, m.cfg.Host, other); err != nil {
 		if back := m.cfg.Host.Network().Connectedness(helper); back != network.Connected {
@@ -158,11 +158,11 @@ func ExplainDialback(from string, self members.Member, a DialbackResponse) error
 func (m *Membership) serveDialback(ctx context.Context, st *p2p.Stream) error {
 	var req dialbackRequest
 	if err := st.Receive(&req); err != nil {
-		return fmt.Errorf("cannot read the dialback request: %w", err)
+		return fmt.Errorf("cannot read the request for a reachability check: %w", err)
 	}
 	asker, ok := m.awaitMember(ctx, st.Conn().RemotePeer().String(), req.Boot)
 	if !ok {
-		return errors.New("the node that asks for a dialback is not a member")
+		return errors.New("refused a reachability check from a node that is not in the cluster")
 	}
 	var answer DialbackResponse
 	var probes sync.WaitGroup

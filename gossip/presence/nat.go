@@ -24,7 +24,7 @@ import (
 // This file connects Serf with packages routes and relay, by which members behind NAT are reached.
 
 // errPrivate is the error of a dial that Config.Filter forbids.
-var errPrivate = errors.New("the address is private and this host is on the internet, so the other node must open the connection")
+var errPrivate = errors.New("cannot connect to a private address from a public host: the other node must open the connection")
 
 // filtered returns dial without the addresses that filter blocks.
 func filtered(dial DialFunc, filter *p2p.Filter) DialFunc {
@@ -192,7 +192,8 @@ func (m *Membership) CheckBehindNAT(err error) (note string, _ error) {
 	if p2p.IsPrivate(m.cfg.Advertise) && slices.ContainsFunc(slices.Collect(maps.Values(others)), isPublic) {
 		return fmt.Sprintf("this node is behind NAT (%s): other nodes reach it through its outbound connections", m.cfg.Advertise), nil
 	}
-	return fmt.Sprintf("%v. Until then, this node is reachable only through its outbound connections and cannot act as a relay", err), nil
+	return fmt.Sprintf("%v. Until this is fixed, this node is reachable only through its outbound connections and cannot act as a relay",
+		err), nil
 }
 
 // CheckOldMembers returns an error if this node is on the internet, and does not reach living members with private addresses that are

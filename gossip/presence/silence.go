@@ -160,7 +160,7 @@ func (m *Membership) askSilence(ctx context.Context, to string, req silenceReque
 func (m *Membership) serveSilence(ctx context.Context, st *p2p.Stream) error {
 	var req silenceRequest
 	if err := st.Receive(&req); err != nil {
-		return fmt.Errorf("cannot read the silence request: %w", err)
+		return fmt.Errorf("cannot read the request to check an unresponsive node: %w", err)
 	}
 
 	var resp silenceResponse
@@ -187,14 +187,14 @@ func (m *Membership) beginSilence(mem members.Member) bool {
 		return false
 	}
 	log := m.log.WithField("node", m.NameOf(mem.ID))
-	log.Warn("a node is silent")
+	log.Warn("a node is not responding")
 	m.cfg.OnChange()
 
 	m.tasks.Go(func() {
 		answered := m.awaitAnswer(mem, m.cfg.Profile.DetectionTime(alive))
 		m.silences.End(mem.ID, answered, time.Now())
 		if answered {
-			log.Info("a silent node is responding again")
+			log.Info("a node is responding again")
 		}
 		m.cfg.OnChange()
 	})

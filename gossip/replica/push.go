@@ -81,7 +81,7 @@ func (r *Replica) CountDisks(ctx context.Context, disks int, keys ...string) (Ac
 	for _, key := range keys {
 		rec, ok := r.Get(key)
 		if !ok {
-			return Ack{}, fmt.Errorf("cannot confirm %s: %w", key, gossip.ErrNotKept)
+			return Ack{}, fmt.Errorf("cannot confirm the write of record %s: %w", key, gossip.ErrNotKept)
 		}
 		recs = append(recs, rec)
 	}
@@ -190,13 +190,13 @@ func (r *Replica) pushTo(ctx context.Context, id peer.ID, recs []gossip.Record, 
 	switch {
 	case len(kept) == len(recs):
 	case req.Durable:
-		return nil, fmt.Errorf("cannot push to %s: %w", id, gossip.ErrNotKept)
+		return nil, fmt.Errorf("cannot send changes to node %s: %w", id, gossip.ErrNotKept)
 	case len(kept) == 0:
 		return nil, nil
 	}
 	release, err := r.takePushSlot(ctx, id)
 	if err != nil {
-		return nil, fmt.Errorf("cannot push to %s: %w", id, err)
+		return nil, fmt.Errorf("cannot send changes to node %s: %w", id, err)
 	}
 	defer release()
 	for {
@@ -234,16 +234,16 @@ func (r *Replica) pushOnce(ctx context.Context, id peer.ID, recs []gossip.Record
 	for _, req.Records = range r.table.Split(recs) {
 		var reply pushReply
 		if err := r.pushes.Request(ctx, id, req, &reply); err != nil {
-			return greater, fmt.Errorf("cannot push to %s: %w", id, err)
+			return greater, fmt.Errorf("cannot send changes to node %s: %w", id, err)
 		}
 		if reply.Unsynced {
 			return greater, errNotSynced
 		}
 		if reply.Busy {
-			return greater, fmt.Errorf("cannot push to %s: %w: %.200s", id, errBusy, reply.Error)
+			return greater, fmt.Errorf("cannot send changes to node %s: %w: %.200s", id, errBusy, reply.Error)
 		}
 		if reply.Error != "" {
-			return greater, fmt.Errorf("cannot push to %s: %w: %.200s", id, gossip.ErrProtocol, reply.Error)
+			return greater, fmt.Errorf("cannot send changes to node %s: %w: %.200s", id, gossip.ErrProtocol, reply.Error)
 		}
 		greater = append(greater, reply.Greater...)
 		refused += len(reply.Refused) + max(0, len(reply.Stale)-len(reply.Greater))
@@ -253,7 +253,7 @@ func (r *Replica) pushOnce(ctx context.Context, id peer.ID, recs []gossip.Record
 		r.broadcast(m.Changed, id, 0)
 	}
 	if refused > 0 && req.Durable && len(greater) == 0 {
-		return nil, fmt.Errorf("cannot push to %s: %w", id, gossip.ErrNotKept)
+		return nil, fmt.Errorf("cannot send changes to node %s: %w", id, gossip.ErrNotKept)
 	}
 	return greater, nil
 }

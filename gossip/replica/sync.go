@@ -23,7 +23,7 @@ const (
 
 // errNotMember refuses a sync with a peer that Config.Admits rejects. That can also be a node that has only just
 // joined; the sync is then retried.
-var errNotMember = errors.New("the other node is not known as a member")
+var errNotMember = errors.New("the other node is not a known cluster member")
 
 // Synced reports whether a sync with id has completed on the current connection, between the
 // current boots of both nodes.
@@ -73,7 +73,7 @@ func (r *Replica) SyncNow(ctx context.Context, id peer.ID) error {
 	case p.syncSlot <- struct{}{}:
 		defer func() { <-p.syncSlot }()
 	case <-ctx.Done():
-		return fmt.Errorf("cannot sync with %s: %w", id, context.Cause(ctx))
+		return fmt.Errorf("cannot sync with node %s: %w", id, context.Cause(ctx))
 	}
 	began := time.Now()
 	err := r.syncWith(ctx, id)
@@ -82,7 +82,7 @@ func (r *Replica) SyncNow(ctx context.Context, id peer.ID) error {
 	}
 	if err != nil {
 		r.markBehind(id)
-		return fmt.Errorf("cannot sync with %s: %w", id, err)
+		return fmt.Errorf("cannot sync with node %s: %w", id, err)
 	}
 	r.peersMu.Lock()
 	defer r.peersMu.Unlock()

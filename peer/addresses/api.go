@@ -67,7 +67,7 @@ func (k *Keeper) AddAddress(ctx context.Context, req api.AddressRequest) (api.Fl
 	if roles.MayHideHolder() { // to undo it would remove an address that was added beyond a partition
 		silent := roles.In(api.AddressUnknown).Names()
 		return api.FloatingAddress{}, api.Errorf(api.NodeUnreachable,
-			"%s is already in use, possibly by %s, so the address stays added", ip, silent).
+			"floating address %s was added, but is already in use, possibly by %s", ip, silent).
 			WithHint("when all nodes are reachable, run: orch address ls")
 	}
 	err = k.write(context.WithoutCancel(ctx), func(e *change.Editor, now time.Time) (*gossip.Record, error) {
@@ -92,7 +92,7 @@ func (k *Keeper) RemoveAddress(ctx context.Context, address string) (api.Floatin
 	}
 	shown := before.about(was).Show(was, time.Now())
 	if holders := k.await(ctx, was, addresses.Roles.NoneCanHold).In(api.AddressHolds); len(holders) > 0 {
-		return shown, api.Errorf(api.NodeUnreachable, "%s is removed, but still held by %s", address, holders.Names())
+		return shown, api.Errorf(api.NodeUnreachable, "floating address %s was removed, but is still held by %s", address, holders.Names())
 	}
 	return shown, nil
 }

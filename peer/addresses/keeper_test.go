@@ -147,7 +147,7 @@ func TestBothSidesOfCutGossipAddIt(t *testing.T) {
 		h.Did(h.Nodes[1].Agent.AddAddress(h.T.Context(), api.AddressRequest{Address: ip.String()}))
 		holder := h.holder()
 		h.Pass(time.Minute)
-		h.Refused(api.NodeUnreachable, "stays added")(h.add(ip.String()))
+		h.Refused(api.NodeUnreachable, "was added, but")(h.add(ip.String()))
 		h.Heal()
 		h.stays(holder, time.Minute)
 	})

@@ -61,7 +61,7 @@ func Save(path string, b *Backup, passphrase string, force bool) (_ *Backup, err
 		b, err = Decode(bytes.NewReader(written), passphrase)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("cannot read %s back: %w", path, err)
+		return nil, fmt.Errorf("cannot verify the written backup %s: %w", path, err)
 	}
 	if err := os.Rename(draft, path); err != nil {
 		return nil, err

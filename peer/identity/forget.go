@@ -21,7 +21,7 @@ func (d *Dir) Forget() error {
 		err = d.forget(points)
 	}
 	if err != nil {
-		return fmt.Errorf("cannot forget the cluster: %w", err)
+		return fmt.Errorf("cannot remove this node's cluster data: %w", err)
 	}
 	return nil
 }

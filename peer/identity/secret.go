@@ -90,7 +90,7 @@ func (s Secret) Token() string {
 func (s Secret) derive(purpose string, n int) []byte {
 	key, err := hkdf.Key(sha256.New, s.Key[:], nil, "orch "+purpose, n)
 	if err != nil {
-		panic(fmt.Sprintf("derive the %s key: %v", purpose, err)) // only for absurd n
+		panic(fmt.Sprintf("cannot derive the %s key: %v", purpose, err)) // only for absurd n
 	}
 	return key
 }
@@ -167,5 +167,5 @@ func (s Secret) box() cipher.AEAD {
 			return box
 		}
 	}
-	panic(fmt.Sprintf("create a cipher: %v", err)) // only for a key of another length
+	panic(fmt.Sprintf("cannot create a cipher: %v", err)) // only for a key of another length
 }

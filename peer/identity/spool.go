@@ -36,7 +36,7 @@ func CreateSpool(dir, what string) (*Spool, error) {
 // WriteAt implements io.WriterAt. It fails with api.TooLarge before it fills the disk.
 func (f *Spool) WriteAt(b []byte, at int64) (int, error) {
 	if room, err := disk.RoomAt(f.dir); err == nil && room.Free < spoolReserve {
-		return 0, api.Errorf(api.TooLarge, "%s does not fit on the node's disk: after writing %s, %s has only %s free",
+		return 0, api.Errorf(api.TooLarge, "%s does not fit on the node's disk: after writing %s, directory %s has only %s free",
 			f.what, api.Bytes(at), f.dir, api.Bytes(room.Free))
 	}
 	return f.File.WriteAt(b, at)

@@ -26,7 +26,7 @@ const (
 
 // Why an old agent ends before its connections have.
 var (
-	errDayOver     = errors.New("the old agent reached its limit of one day")
+	errDayOver     = errors.New("the old agent reached its one-day limit for draining connections")
 	errOtherSecret = errors.New("the node has left its cluster, or the cluster secret was rotated")
 	errAlone       = errors.New("the node no longer has an agent")
 	errStopped     = errors.New("the agent was stopped")

@@ -49,7 +49,7 @@ func (t mountPoints) memoryBelow(dir string) []string {
 
 // errInMemory returns the error for a path in the file system in memory at point.
 func errInMemory(name, point string) error {
-	return api.Errorf(api.Invalid, "Docker cannot copy %s, since %s is in memory (tmpfs)", name, point).
+	return api.Errorf(api.Invalid, "Docker cannot copy %s because %s is in memory (tmpfs)", name, point).
 		WithHint("to copy files in a tmpfs, run cat or tar with orch exec")
 }
 

@@ -200,7 +200,7 @@ func TestNoSuchImageOrProgram(t *testing.T) {
 		"never":       {"localhost:1/none:v1", "never", []string{"localhost:1/none:v1 is not on this node", "policy is never"}, false},
 		"unreachable": {"localhost:1/none:v1", "missing", []string{"image localhost:1/none:v1: ", "connection refused"}, true},
 		"always":      {"localhost:1/none", "always", []string{"image localhost:1/none: ", "connection refused"}, true},
-		"no image":    {"", "missing", []string{"needs an image"}, false},
+		"no image":    {"", "missing", []string{"requires an image"}, false},
 		"no name":     {"Not An Image", "missing", []string{"invalid reference format"}, false},
 		"no program":  {nope, "missing", []string{`cannot run "/nope": `, "no such file"}, false},
 	} {

@@ -485,7 +485,7 @@ func TestOddLogs(t *testing.T) {
 		"cut head":   {frame(1, stamp+"a\n") + "\x01\x00", []string{"stdout a 1"}, "ended early"},
 		"cut text":   {frame(1, stamp+"a\n")[:20], nil, "ended early"},
 		"no text":    {frame(1, stamp+"a\n")[:8], nil, "ended early"},
-		"huge":       {"\x01\x00\x00\x00\xff\xff\xff\xff", nil, "frame of 4294967295 bytes"},
+		"huge":       {"\x01\x00\x00\x00\xff\xff\xff\xff", nil, "oversized frame (4294967295 bytes)"},
 		"odd stream": {frame(9, stamp+"a\n"), nil, "stream 9"},
 		"engine's":   {frame(3, "disk on fire"), nil, "error from the docker engine: disk on fire"},
 		"two in long": {

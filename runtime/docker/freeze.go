@@ -57,7 +57,7 @@ func (d *Driver) FreezeProcesses(ctx context.Context, volumes []string, longest 
 		}
 		after, err := d.writersOf(ctx, volumes)
 		if err == nil && slices.ContainsFunc(after, func(id string) bool { return !slices.Contains(before, id) }) {
-			err = errors.New("another container has started writing")
+			err = errors.New("another container has started writing to the volume")
 		}
 		return held, err
 	}

@@ -82,7 +82,7 @@ func (d *Driver) openGateway(ctx context.Context, addresses netip.Prefix) (runti
 	if err == nil && !inContainer(in.State.Pid, in.ID) {
 		select {
 		case <-g.Done():
-			err = errors.New("the gateway exited immediately")
+			err = errors.New("the gateway container exited immediately")
 		case <-time.After(time.Second): // the gateway runs, but the agent cannot see on which ports tasks listen
 			err = fmt.Errorf("%w: the agent cannot see container processes: run it in the host's PID namespace", runtime.ErrNoNetwork)
 			err = errors.Join(err, d.removeNetwork(ctx, d.cfg.Node))

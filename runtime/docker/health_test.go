@@ -55,7 +55,7 @@ func TestHealthByNode(t *testing.T) {
 		"good":   {api.Healthcheck{HTTP: ":8080/204"}, false, runtime.Healthy, ""},
 		"bad":    {api.Healthcheck{HTTP: ":8080/503"}, false, runtime.Unhealthy, "GET :8080/503: 503 (Host: localhost:8080)"},
 		"open":   {api.Healthcheck{TCP: ":8080"}, false, runtime.Healthy, ""},
-		"closed": {api.Healthcheck{TCP: ":8081"}, false, runtime.Unhealthy, "connect to :8081: connection refused"},
+		"closed": {api.Healthcheck{TCP: ":8081"}, false, runtime.Unhealthy, "cannot connect to :8081: connection refused"},
 		"host":   {api.Healthcheck{HTTP: fmt.Sprintf(":%d/200", port)}, true, runtime.Healthy, ""},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -45,7 +45,7 @@ func (d *Driver) mountImages(ctx context.Context, conn *engine.Conn, p *plan) (m
 			mounts = append(mounts, one)
 		}
 		if err != nil {
-			return mounts, fmt.Errorf("cannot mount %s of the image %s: %w", v.Target, v.Source, plainError(err))
+			return mounts, fmt.Errorf("cannot mount %s from image %s: %w", v.Target, v.Source, plainError(err))
 		}
 		if !one.file {
 			host.VolumesFrom = append(host.VolumesFrom, one.id+":ro")

@@ -54,7 +54,7 @@ func TestFilesOfAnotherImage(t *testing.T) {
 
 	spec.Access.Volumes[0].Target = "/none"
 	spec.Labels.Epoch++
-	if _, err := r.Start(t.Context(), spec, nil); err == nil || !strings.Contains(err.Error(), "mount /none of the image "+files) {
+	if _, err := r.Start(t.Context(), spec, nil); err == nil || !strings.Contains(err.Error(), "mount /none from image "+files) {
 		t.Errorf("with a path that the image does not have: %v", err)
 	}
 	left, err := r.cli.ContainerList(t.Context(),

@@ -31,7 +31,7 @@ func (d *Driver) Prepare(ctx context.Context, spec runtime.Spec, progress func(a
 		return err
 	}
 	if spec.Image == "" {
-		return errors.New("driver docker needs an image")
+		return errors.New("the docker driver requires an image")
 	}
 	return d.images.Prepare(ctx, spec.Image, spec.Pull, progress)
 }

@@ -221,7 +221,7 @@ func (d *Driver) owns(l runtime.Labels) bool {
 func (d *Driver) inspect(ctx context.Context, id string) (container.InspectResponse, runtime.Container, error) {
 	in, c, err := d.inspectAny(ctx, id)
 	if err == nil && !d.owns(c.Labels) {
-		err = fmt.Errorf("%.12s: %w (it belongs to another node or cluster)", id, runtime.ErrNotFound)
+		err = fmt.Errorf("%.12s: %w (the container belongs to another node or cluster)", id, runtime.ErrNotFound)
 	}
 	return in, c, err
 }
@@ -241,7 +241,7 @@ func (d *Driver) inspectAny(ctx context.Context, id string) (container.InspectRe
 	}
 	labels, err := readLabels(in.Config.Labels)
 	if err != nil {
-		return in, runtime.Container{}, fmt.Errorf("%.12s: %w (it is not managed by orch)", id, runtime.ErrNotFound)
+		return in, runtime.Container{}, fmt.Errorf("%.12s: %w (the container is not managed by orch)", id, runtime.ErrNotFound)
 	}
 	c := containerOf(labels, in)
 	d.explainKill(ctx, in, &c)

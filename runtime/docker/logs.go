@@ -31,7 +31,7 @@ func (d *Driver) Logs(ctx context.Context, id string, o api.LogOptions, each fun
 		return fmt.Errorf("logs: %w", err)
 	}
 	if err := runtime.CheckStreams(o); err != nil {
-		return fmt.Errorf("logs of %s: %w", c.Labels.Task(), err)
+		return fmt.Errorf("logs of task %s: %w", c.Labels.Task(), err)
 	}
 	if o.Tail == 0 && !o.Follow {
 		return nil
@@ -39,12 +39,12 @@ func (d *Driver) Logs(ctx context.Context, id string, o api.LogOptions, each fun
 	if options := logOptions(o); o.Tail > 0 && (options.ShowStdout != options.ShowStderr || options.Until != "" || o.Grep != "") {
 		o, err = d.resolveTail(ctx, in, o)
 		if err != nil {
-			return fmt.Errorf("logs of %s: %w", c.Labels.Task(), explainUnreadable(in, err))
+			return fmt.Errorf("logs of task %s: %w", c.Labels.Task(), explainUnreadable(in, err))
 		}
 	}
 	fromEach, err := d.logs(ctx, in, o, each)
 	if err != nil && !fromEach {
-		return fmt.Errorf("logs of %s: %w", c.Labels.Task(), explainUnreadable(in, err))
+		return fmt.Errorf("logs of task %s: %w", c.Labels.Task(), explainUnreadable(in, err))
 	}
 	return err
 }
@@ -156,7 +156,7 @@ func readFrame(in *bufio.Reader) (stream string, text []byte, err error) {
 	}
 	size := binary.BigEndian.Uint32(head[4:])
 	if size > maxFrame {
-		return "", nil, fmt.Errorf("the engine sent a frame of %d bytes, more than allowed", size)
+		return "", nil, fmt.Errorf("the docker engine sent an oversized frame (%d bytes)", size)
 	}
 	text = make([]byte, size)
 	if _, err := io.ReadFull(in, text); errors.Is(err, io.EOF) {
@@ -172,7 +172,7 @@ func readFrame(in *bufio.Reader) (stream string, text []byte, err error) {
 	case 3:
 		return "", nil, fmt.Errorf("error from the docker engine: %.400s", text)
 	}
-	return "", nil, fmt.Errorf("the engine sent a frame for unknown stream %d", head[0])
+	return "", nil, fmt.Errorf("the docker engine sent a frame for unknown stream %d", head[0])
 }
 
 // readRaw reads a line of what a program wrote to a terminal, which the engine sends without frames. It fails with

@@ -48,7 +48,7 @@ func planOf(spec runtime.Spec, netRaw bool) (plan, error) {
 		return plan{}, err
 	}
 	if spec.Image == "" {
-		return plan{}, errors.New("driver docker needs an image")
+		return plan{}, errors.New("the docker driver requires an image")
 	}
 	env, err := environment(spec)
 	if err != nil {

@@ -243,7 +243,7 @@ func (d *Driver) emptyHelper(ctx context.Context, conn *engine.Conn, f *secretHe
 		err = conn.CopyToContainer(ctx, f.id, helperFolder, &files, container.CopyToContainerOptions{AllowOverwriteDirWithFile: true})
 	}
 	if err != nil {
-		d.cfg.Log.WithError(err).Warn("a task's secrets stay in the docker engine's memory until another task starts")
+		d.cfg.Log.WithError(err).Warn("failed to remove a task's secrets from the docker engine's memory; they stay until another task starts")
 	}
 	d.discard(ctx, f.id)
 }
@@ -255,7 +255,7 @@ func (d *Driver) sweepHelpers(ctx context.Context, conn *engine.Conn) {
 		All: true, Filters: filters.NewArgs(filters.Arg("label", labelHelper+"="+d.cfg.Cluster)),
 	})
 	if err != nil {
-		d.cfg.Log.WithError(err).Debug("secrets of earlier starts may be left in the memory of the docker engine")
+		d.cfg.Log.WithError(err).Debug("failed to check for leftover secrets in the docker engine's memory")
 	}
 	for _, c := range all {
 		for _, name := range c.Names {

@@ -33,12 +33,12 @@ func (d *Driver) Reap(ctx context.Context, c runtime.Container) error {
 		return nil
 	case err != nil:
 	case !d.isSibling(now), now.Labels.Node != c.Labels.Node, nameOf(now.Labels) != nameOf(c.Labels):
-		err = errors.New("not a task of another node in this cluster")
+		err = errors.New("the container does not belong to another node in this cluster")
 	default:
 		err = d.remove(ctx, c.ID, true)
 	}
 	if err != nil {
-		return fmt.Errorf("cannot reap %.80s: %w", c.Labels.Task(), err)
+		return fmt.Errorf("cannot remove orphaned task %.80s: %w", c.Labels.Task(), err)
 	}
 	if err := d.removeNetwork(ctx, c.Labels.Node); err != nil { // as long as other tasks of the node use it
 		d.cfg.Log.WithError(err).Debug("failed to remove the network of a dead node")

@@ -46,7 +46,7 @@ func (d *Driver) Watch(ctx context.Context, changed func()) error {
 			try = 0
 		}
 		if try == 0 {
-			d.cfg.Log.WithError(err).Warn("no events from the docker engine, trying again")
+			d.cfg.Log.WithError(err).Warn("cannot receive events from the docker engine; retrying")
 		}
 		changed()
 		if !timing.Sleep(ctx, backoff.At(try)) {

@@ -81,7 +81,7 @@ func (h *freeze) end() (time.Duration, error) {
 		return h.ended, fmt.Errorf("the containers resumed automatically after %s", h.ended.Round(time.Millisecond))
 	}
 	if h.file == nil {
-		return 0, errors.New("the containers resumed too early")
+		return 0, errors.New("the paused containers resumed too early")
 	}
 	held := time.Since(h.since)
 	return held, h.resume()

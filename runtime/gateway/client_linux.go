@@ -171,7 +171,7 @@ func askToListen[T io.Closer](g *client, network string, at netip.AddrPort, use 
 	what = network + " " + at.String()
 	f, err := g.request("listen " + what)
 	if err != nil {
-		return l, "", fmt.Errorf("cannot listen on %s in the gateway: %w", at, err)
+		return l, "", fmt.Errorf("cannot listen on %s in the gateway container: %w", at, err)
 	}
 	defer f.Close()
 	l, err = use(f)

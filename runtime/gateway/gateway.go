@@ -39,7 +39,7 @@ const protocol = "orch-gateway-2"
 const maxMessage = 512
 
 // ErrOther is the error of Open if the program is of a release with another protocol.
-var ErrOther = errors.New("the gateway runs a different version of orch")
+var ErrOther = errors.New("the gateway container runs a different version of orch")
 
 // greeting returns the first message that the gateway's program sends to each agent: its protocol and its addresses.
 func greeting(addresses netip.Prefix) string { return protocol + " " + addresses.String() }

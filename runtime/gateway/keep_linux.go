@@ -30,7 +30,7 @@ func (g *client) Keep(name string, l *net.TCPListener) error {
 func (g *client) Inherit(name string) (net.Listener, error) {
 	f, err := g.request("inherit " + keptPrefix + name)
 	if err != nil {
-		return nil, fmt.Errorf("cannot inherit %s from the gateway: %w", name, err)
+		return nil, fmt.Errorf("cannot inherit listener %s from the gateway container: %w", name, err)
 	}
 	defer f.Close()
 	return net.FileListener(f)

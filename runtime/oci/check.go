@@ -17,7 +17,7 @@ const (
 
 // ErrIncomplete is the error of [Archive.Check] if files of the image are missing. The containerd image store does not download layers
 // that it has unpacked for another image, and then saves such an archive without an error (moby issue 49473).
-var ErrIncomplete = errors.New("the archive lacks layers of the image")
+var ErrIncomplete = errors.New("the archive is missing some image layers")
 
 // Check fails unless the archive has the image with that ID, no other image, and no tags, which would replace those of the engine.
 //

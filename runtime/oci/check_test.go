@@ -49,9 +49,9 @@ func TestCheck(t *testing.T) {
 			"found image",
 		},
 		"a missing layer": {
-			hash(config), map[string]string{"c.json": config, "manifest.json": `[{"Config":"c.json","Layers":["l.tar"]}]`}, "lacks layers",
+			hash(config), map[string]string{"c.json": config, "manifest.json": `[{"Config":"c.json","Layers":["l.tar"]}]`}, "missing some image layers",
 		},
-		"a missing configuration": {hash(list), map[string]string{"manifest.json": manifest, blob(list): list}, "lacks layers"},
+		"a missing configuration": {hash(list), map[string]string{"manifest.json": manifest, blob(list): list}, "missing some image layers"},
 		"no image":                {hash(config), map[string]string{"c.json": config}, "manifest.json"},
 		"a second image": {
 			hash(config), map[string]string{"c.json": config, "manifest.json": `[{"Config":"c.json"},{"Config":"c.json"}]`}, "2 images",

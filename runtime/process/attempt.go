@@ -90,10 +90,10 @@ func (d *Driver) load(id string) (attempt, error) {
 		return attempt{}, fmt.Errorf("%s: %w", id, runtime.ErrNotFound)
 	}
 	if err != nil {
-		return attempt{}, fmt.Errorf("%s: %w (its %s cannot be read: %w)", id, runtime.ErrNotFound, labelsFile, err)
+		return attempt{}, fmt.Errorf("%s: %w (cannot read the task's %s file: %w)", id, runtime.ErrNotFound, labelsFile, err)
 	}
 	if name, err := attemptID(a.labels); err != nil || name != id || a.labels.Cluster != d.cfg.Cluster || a.labels.Node != d.cfg.Node {
-		return attempt{}, fmt.Errorf("%s: %w (it belongs to another node or cluster)", id, runtime.ErrNotFound)
+		return attempt{}, fmt.Errorf("%s: %w (the task belongs to another node or cluster)", id, runtime.ErrNotFound)
 	}
 	// Without a readable process number there is no process, and the attempt is over.
 	if err := readJSON(filepath.Join(a.dir, leaderFile), &a.wrapper); err != nil || a.wrapper.PID < 0 {

@@ -28,10 +28,10 @@ func (d *Driver) command(id string, spec runtime.Spec) (*exec.Cmd, error) {
 		return nil, fmt.Errorf("the task belongs to node %s in cluster %q, not to this node", spec.Labels.Node, spec.Labels.Cluster)
 	}
 	if spec.Image != "" {
-		return nil, errors.New("driver process does not support images")
+		return nil, errors.New("the process driver does not support images")
 	}
 	if len(spec.Command) == 0 || spec.Command[0] == "" {
-		return nil, errors.New("driver process needs a command")
+		return nil, errors.New("the process driver requires a command")
 	}
 	dir := filepath.Join(d.cfg.Dir, id)
 	env, path, err := environment(spec, dir)

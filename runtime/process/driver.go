@@ -121,10 +121,10 @@ func (d *Driver) Name() string { return "process" }
 // Check fails if there is no shell for the wrapper, or if the directory cannot be written.
 func (d *Driver) Check(context.Context) error {
 	if err := unix.Access(shell, unix.X_OK); err != nil {
-		return fmt.Errorf("driver process needs %s: %w", shell, err)
+		return fmt.Errorf("the process driver requires %s: %w", shell, err)
 	}
 	if err := unix.Access(d.cfg.Dir, unix.W_OK|unix.X_OK); err != nil {
-		return fmt.Errorf("driver process cannot write %s: %w", d.cfg.Dir, err)
+		return fmt.Errorf("the process driver cannot write to %s: %w", d.cfg.Dir, err)
 	}
 	return nil
 }

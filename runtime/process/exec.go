@@ -36,7 +36,7 @@ const (
 func (d *Driver) Exec(ctx context.Context, id string, e api.Exec, c api.ExecClient) (api.ExecEnd, error) {
 	a, err := d.load(id)
 	if err == nil && (a.end != nil || !a.wrapper.alive()) {
-		err = fmt.Errorf("%s has exited: %w", a.labels.Task(), runtime.ErrNotFound)
+		err = fmt.Errorf("task %s has exited: %w", a.labels.Task(), runtime.ErrNotFound)
 	}
 	if err != nil {
 		return api.ExecEnd{}, fmt.Errorf("cannot run the command: %w", err)
@@ -51,7 +51,7 @@ func (d *Driver) Exec(ctx context.Context, id string, e api.Exec, c api.ExecClie
 	if e.User != "" || e.Privileged {
 		return api.ExecEnd{}, api.Errorf(api.Invalid, "task %s is a plain process: commands run as the user of its agent",
 			a.labels.Task().Slot()).
-			WithHint("leave out --user and --privileged")
+			WithHint("omit --user and --privileged")
 	}
 	cmd, err := execCommand(a, e)
 	if err != nil {

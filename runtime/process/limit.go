@@ -121,7 +121,7 @@ func (d *Driver) dropOutput(path string, end int64, written time.Time) error {
 		err = os.Chtimes(path, time.Time{}, written) // Logs estimates the times of lines by it
 	}
 	if err != nil {
-		return fmt.Errorf("cannot drop old output: %w", err)
+		return fmt.Errorf("cannot trim the task's log: %w", err)
 	}
 	return nil
 }

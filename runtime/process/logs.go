@@ -36,7 +36,7 @@ func (d *Driver) Logs(ctx context.Context, id string, o api.LogOptions, each fun
 	ended := d.hasEnded(ctx, a) // before the sizes of the files are read, so that they are final
 	sources, err := openLogs(a, o)
 	if err != nil {
-		return fmt.Errorf("logs of %s: %w", a.labels.Task(), err)
+		return fmt.Errorf("logs of task %s: %w", a.labels.Task(), err)
 	}
 	defer func() {
 		for _, s := range sources {
@@ -94,7 +94,7 @@ func openLogs(a attempt, o api.LogOptions) ([]*logFile, error) {
 			s.file.Close()
 		}
 		if errors.Is(err, fs.ErrNotExist) {
-			return nil, fmt.Errorf("%w (it was removed)", runtime.ErrNotFound)
+			return nil, fmt.Errorf("%w (the task was removed)", runtime.ErrNotFound)
 		}
 		return nil, err
 	}

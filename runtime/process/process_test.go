@@ -265,7 +265,7 @@ func TestStartErrors(t *testing.T) {
 			"not executable in PATH", func(s *runtime.Spec) { s.Command = []string{"plain"}; s.Env = map[string]string{"PATH": bin} },
 			"permission denied",
 		},
-		{"no command", func(s *runtime.Spec) { s.Command = nil }, "needs a command"},
+		{"no command", func(s *runtime.Spec) { s.Command = nil }, "requires a command"},
 		{"image", func(s *runtime.Spec) { s.Image = "nginx" }, "does not support images"},
 		{"bad name", func(s *runtime.Spec) { s.Env = map[string]string{"A=B": ""} }, `invalid environment variable name "A=B"`},
 		{"bad value", func(s *runtime.Spec) { s.Env = map[string]string{"A": "\x00"} }, "the value of A has a NUL byte"},

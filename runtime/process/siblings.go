@@ -91,12 +91,12 @@ func hasIdentity(env map[string]string, l runtime.Labels, dir string) bool {
 // by now.
 func (d *Driver) Reap(ctx context.Context, c runtime.Container) error {
 	if c.Labels.Cluster != d.cfg.Cluster || c.Labels.Node == d.cfg.Node || c.ID == "" {
-		return fmt.Errorf("cannot reap %s: not a task of another node in this cluster", c.Labels.Task())
+		return fmt.Errorf("cannot remove task %s as an orphan: it does not belong to another node in this cluster", c.Labels.Task())
 	}
 	for {
 		all, err := d.table.read(ctx)
 		if err != nil {
-			return fmt.Errorf("cannot reap %s: %w", c.Labels.Task(), err)
+			return fmt.Errorf("cannot remove orphaned task %s: %w", c.Labels.Task(), err)
 		}
 		left := 0
 		for _, p := range all {
@@ -116,7 +116,7 @@ func (d *Driver) Reap(ctx context.Context, c runtime.Container) error {
 			return nil
 		}
 		if !timing.Sleep(ctx, 20*time.Millisecond) {
-			return fmt.Errorf("cannot reap %s: %w", c.Labels.Task(), ctx.Err())
+			return fmt.Errorf("cannot remove orphaned task %s: %w", c.Labels.Task(), ctx.Err())
 		}
 	}
 }

@@ -68,7 +68,7 @@ func (h handshaker) finish(ctx context.Context, c sec.SecureConn, under *underla
 	defer context.AfterFunc(ctx, func() { _ = socket.Close() })()
 	for _, step := range steps {
 		if err := step(c); err != nil {
-			return fmt.Errorf("cannot exchange proofs of the network's key: %w", err)
+			return fmt.Errorf("the network key handshake failed: %w", err)
 		}
 	}
 	return nil

@@ -182,7 +182,7 @@ func (r *Relay) serveCallback(ctx context.Context, s *p2p.Stream) error {
 func (r *Relay) present(ctx context.Context, via peer.ID, t ticket) (*net.TCPConn, error) {
 	addr, ok := r.cfg.GossipAddr(via)
 	if !ok {
-		return nil, fmt.Errorf("the relay %s is not a member", via)
+		return nil, fmt.Errorf("relay node %s is not in the cluster", via)
 	}
 	c, err := r.cfg.Dial(ctx, "tcp", addr.String())
 	if err != nil {

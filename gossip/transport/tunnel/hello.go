@@ -25,7 +25,7 @@ func signed(data peer.ID) []byte { return []byte("orch data host " + data.String
 func newHello(node host.Host, data peer.ID) (hello, error) {
 	key := node.Peerstore().PrivKey(node.ID())
 	if key == nil {
-		return hello{}, errors.New("the main host has no key")
+		return hello{}, errors.New("this node's libp2p host has no private key")
 	}
 	signature, err := key.Sign(signed(data))
 	return hello{Node: node.ID().String(), Signature: signature}, err
@@ -42,7 +42,7 @@ func (h hello) verify(data peer.ID) (peer.ID, error) {
 		return "", fmt.Errorf("cannot get the key of node %s: %w", node, err)
 	}
 	if ok, err := key.Verify(signed(data), h.Signature); err != nil || !ok {
-		return "", errors.Join(fmt.Errorf("%s did not sign for %s", node, data), err)
+		return "", errors.Join(fmt.Errorf("invalid signature from node %s for data connection peer %s", node, data), err)
 	}
 	return node, nil
 }
@@ -57,7 +57,7 @@ type helloResponse struct {
 func (t *Tunnel) sendHello(ctx context.Context, node peer.ID) error {
 	var answer helloResponse
 	if err := p2p.Request(noDial(ctx), t.data, node, helloProtocol, frameLimits, t.hello, &answer); err != nil {
-		return fmt.Errorf("cannot send hello: %w", err)
+		return fmt.Errorf("the data connection handshake failed: %w", err)
 	}
 	if answer.Error != "" {
 		return fmt.Errorf("the other node refused the connection: %.200s", answer.Error)

@@ -64,7 +64,7 @@ func TestVerdicts(t *testing.T) {
 		"another digest":           {web("a"), images{held("n1", "1", 1, "@a")}, false, "b", "outdated " + update},
 		"no node says what it has": {web("a"), nil, true, "b", "outdated " + update},
 		"a project":                {inProject, nil, false, "b", "outdated orch deploy --pull, in the directory of project shop"},
-		"the registry is down":     {web("a"), images{held("n1", "1", 1, "@a")}, false, "", "unknown cannot query docker.io: down"},
+		"the registry is down":     {web("a"), images{held("n1", "1", 1, "@a")}, false, "", "unknown cannot query registry docker.io: down"},
 		"built, and then uploaded": {web("1"), images{held("n1", "1", 1, "app:latest @a")}, false, "a", "current"},
 		"no digest, pulled":        {web(""), images{held("n1", "1", 1, "app:latest @a web")}, false, "a", "current"},
 		"no digest, one task old": {web(""), images{held("n1", "1", 2, "@b web"), held("n2", "2", 1, "@a web")}, false, "b",

@@ -84,7 +84,7 @@ func (c comparison) byRegistry(a answer) api.JobImage {
 	out := c.job.blank()
 	out.Source, out.Checked, out.Latest, out.State = c.name.registry, a.at, a.digest, api.ImageCurrent
 	if a.err != nil {
-		return unknown(out, fmt.Sprintf("cannot query %s: %v", c.name.registry, a.err))
+		return unknown(out, fmt.Sprintf("cannot query registry %s: %v", c.name.registry, a.err))
 	}
 	isOld := func(h Held) bool { return !slices.Contains(h.digestsIn(c.name.repository), a.digest) }
 	old := slices.IndexFunc(c.running, isOld)

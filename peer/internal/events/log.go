@@ -195,7 +195,7 @@ func (l *Log) follow(ctx context.Context, f api.EventFilter, each func(api.Event
 		var missed bool
 		at, missed = l.begin(f)
 		if missed {
-			err = each(l.streamEvent(api.EventReset, at, "events were missed: list again"))
+			err = each(l.streamEvent(api.EventReset, at, "events were missed: reload the current state"))
 		} else if f.Follow {
 			err = each(l.streamEvent(api.EventMark, at, ""))
 		}
@@ -209,7 +209,7 @@ func (l *Log) follow(ctx context.Context, f api.EventFilter, each func(api.Event
 		news := l.news.wait()
 		some, upto, ok := l.read(at, selects)
 		if !ok {
-			return each(l.streamEvent(api.EventReset, upto, "the reader was too slow, and events were missed: list again"))
+			return each(l.streamEvent(api.EventReset, upto, "the client was too slow, and events were missed: reload the current state"))
 		}
 		for _, e := range some {
 			if err := each(e); err != nil {

@@ -60,7 +60,7 @@ func (d *download) run(ctx context.Context) (localID string, err error) {
 			return "", ctx.Err()
 		}
 
-		err = fmt.Errorf("cannot get the image from %s: %w", d.images.cfg.NameOf(source.Node), err)
+		err = fmt.Errorf("cannot get the image from node %s: %w", d.images.cfg.NameOf(source.Node), err)
 		if !d.prepareRetry(ctx, err) {
 			return "", err
 		}
@@ -149,7 +149,8 @@ func (d *download) receive(ctx context.Context, file *os.File, source Source, te
 		expected = response.Size
 	}
 	if room, err := disk.RoomAt(d.images.cfg.Dir); err == nil && room.Free < expected-have {
-		return 0, fmt.Errorf("%s has only %s free, and the image needs %s", d.images.cfg.Dir, api.Bytes(room.Free), api.Bytes(expected-have))
+		return 0, fmt.Errorf("directory %s has only %s free, and the image needs %s",
+			d.images.cfg.Dir, api.Bytes(room.Free), api.Bytes(expected-have))
 	}
 	return d.copyFrames(file, have, stream, func(size int64) { tell(progress(size, expected)) })
 }

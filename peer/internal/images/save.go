@@ -36,7 +36,7 @@ func (i *Images) openArchive(ctx context.Context, id string, skip int) (outgoing
 		if err == nil || ctx.Err() != nil {
 			return archive, err
 		}
-		i.cfg.Log.WithError(err).WithField("image", id).Warn("cannot leave out the layers that the other node has, sending the whole image")
+		i.cfg.Log.WithError(err).WithField("image", id).Warn("cannot skip the layers that the other node already has; sending the whole image")
 	}
 
 	whole, err := i.cfg.Engine.SaveImage(ctx, id)

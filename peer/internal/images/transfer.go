@@ -130,7 +130,7 @@ func (i *Images) fetch(ctx context.Context, from []Source, tell func(string)) (l
 	d := &download{images: i, path: i.partPath(transferKey(image)), tell: tell}
 	d.sources = slices.DeleteFunc(slices.Clone(from), func(s Source) bool { return !s.canSend() })
 	if len(d.sources) == 0 {
-		return "", fmt.Errorf("cannot get the image from %s: %w", i.cfg.NameOf(from[0].Node), runtime.ErrIncomplete)
+		return "", fmt.Errorf("cannot get the image from node %s: %w", i.cfg.NameOf(from[0].Node), runtime.ErrIncomplete)
 	}
 
 	if len(image.Layers) > 0 {

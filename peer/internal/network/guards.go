@@ -113,7 +113,8 @@ func checkPasswords(w *world.World, name string, value []byte) error {
 			continue
 		}
 		if _, err := htpasswd.Parse(value); err != nil {
-			return api.Errorf(api.Invalid, "secret %s was not changed: nobody could log in to %s with the new value: %v", name, s.Name, err).
+			return api.Errorf(api.Invalid,
+				"secret %s was not changed: the new value is not a valid password file for domain %s: %v", name, s.Name, err).
 				WithHint("to generate the line for a user, run: htpasswd -nB USER")
 		}
 	}

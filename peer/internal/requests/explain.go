@@ -239,7 +239,7 @@ func (rq *Requests) earlierAuctionRecord(ctx context.Context, t api.Task, back i
 	// If the record of the last auction is gone, last is -1, since all others are earlier.
 	last := slices.IndexFunc(all, func(h rpc.AuctionRef) bool { return h.ID == t.Auction })
 	if last+back >= len(all) {
-		return api.Sheet{}, api.Errorf(api.AuctionExpired, "no live node has the auction record of %s (%d before the latest)", t.ID,
+		return api.Sheet{}, api.Errorf(api.AuctionExpired, "no live node has the auction record of task %s (%d before the latest)", t.ID,
 			back)
 	}
 	h := all[last+back]

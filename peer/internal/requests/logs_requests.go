@@ -84,7 +84,7 @@ func (*requestLogs) follows(logTask) bool { return true }
 func (l *requestLogs) newSince() time.Time { return l.began }
 
 func (*requestLogs) tooMany(n int) *api.Error {
-	return api.Errorf(api.TooLarge, "only %d of %d nodes can be read at once", maxSources, n)
+	return api.Errorf(api.TooLarge, "request logs can be read from only %d of %d nodes at once", maxSources, n)
 }
 
 func (l *requestLogs) read(ctx context.Context, t logTask, o api.LogOptions, each func(*api.LogLine) error) error {

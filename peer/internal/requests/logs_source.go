@@ -68,7 +68,7 @@ func (l *taskLogs) follows(t logTask) bool { return !slices.Contains(l.names, t.
 func (*taskLogs) newSince() time.Time { return time.Time{} }
 
 func (*taskLogs) tooMany(n int) *api.Error {
-	return api.Errorf(api.TooLarge, "only %d of %d tasks can be read at once: specify fewer tasks", maxSources, n)
+	return api.Errorf(api.TooLarge, "logs can be read from only %d of %d tasks at once: specify fewer tasks", maxSources, n)
 }
 
 func (l *taskLogs) list(strict bool) (tasks []logTask, more bool, err error) {
@@ -378,7 +378,7 @@ func (ls *LogServer) localLogs(ctx context.Context, req rpc.LogsRequest, each fu
 	id := api.TaskID{Job: req.Job, Index: req.Slot, Epoch: req.Epoch}
 	driver, container := ls.state.Container(record.SlotKey{Job: req.Job, Incarnation: req.Incarnation, Slot: req.Slot}, req.Epoch)
 	if ls.state.Drivers[driver] == nil {
-		return api.Errorf(api.TaskNotFound, "node %s no longer has logs of %s", ls.state.Config.Name, id)
+		return api.Errorf(api.TaskNotFound, "node %s no longer has logs of task %s", ls.state.Config.Name, id)
 	}
 	err := ls.state.Drivers[driver].Logs(ctx, container, req.Options, func(l api.LogLine) error {
 		l.Task = id.Slot()
@@ -387,7 +387,7 @@ func (ls *LogServer) localLogs(ctx context.Context, req rpc.LogsRequest, each fu
 		return each(l)
 	})
 	if errors.Is(err, runtime.ErrNotFound) {
-		return api.Errorf(api.TaskNotFound, "node %s no longer has logs of %s", ls.state.Config.Name, id)
+		return api.Errorf(api.TaskNotFound, "node %s no longer has logs of task %s", ls.state.Config.Name, id)
 	}
 	return err
 }

@@ -50,7 +50,7 @@ func (rq *Requests) servePath(_ context.Context, r rpc.PathRequest) (api.NodePat
 	if found == api.PathMissing && r.Create {
 		if err := os.MkdirAll(r.Path, 0o755); err != nil {
 			return api.NodePath{}, api.Errorf(api.Invalid, "node %s: %v", rq.cfg.Name, err).
-				WithHint("create the directory %s on %s manually, and try again", r.Path, rq.cfg.Name)
+				WithHint("create the directory %s on node %s manually, and try again", r.Path, rq.cfg.Name)
 		}
 	}
 	return api.NodePath{Found: found}, nil

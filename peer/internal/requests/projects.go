@@ -101,7 +101,7 @@ func (rq *Requests) BeginRelease(ctx context.Context, project string, b api.Rele
 		return api.ProjectRelease{}, err
 	}
 	if len(begun) == 0 {
-		return api.ProjectRelease{}, api.Errorf(api.Stale, "release %d of %s was removed by a concurrent request", q.Number, project)
+		return api.ProjectRelease{}, api.Errorf(api.Stale, "release %d of project %s was removed by a concurrent request", q.Number, project)
 	}
 	return begun[0], nil
 }

@@ -80,7 +80,8 @@ func (rq *Requests) whoStays(ctx context.Context, r api.Rotation) (out api.Rotat
 			return out, err
 		}
 		if n.Self {
-			return out, api.Errorf(api.Invalid, "node %s cannot exclude itself", n.Name).WithHint("connect to a node that stays in the cluster")
+			return out, api.Errorf(api.Invalid, "node %s cannot exclude itself from the secret rotation", n.Name).
+				WithHint("connect to a node that stays in the cluster")
 		}
 		out.Out = append(out.Out, n.ID)
 	}
@@ -89,7 +90,8 @@ func (rq *Requests) whoStays(ctx context.Context, r api.Rotation) (out api.Rotat
 		switch {
 		case slices.Contains(out.Out, n.ID):
 		case len(r.Stay) > 0 && !slices.Contains(r.Stay, n.ID):
-			return out, api.Errorf(api.Stale, "node %s (%s) is also in the cluster, but is not listed as staying", n.Name, n.ID.Short()).
+			return out, api.Errorf(api.Stale, "node %s (%s) is in the cluster, but the rotation request neither keeps nor excludes it",
+				n.Name, n.ID.Short()).
 				WithHint("check the nodes before you try again: orch nodes")
 		case n.Status == api.NodeFailed:
 			out.Away = append(out.Away, n.ID)
@@ -110,7 +112,7 @@ func (rq *Requests) checkTokens(ctx context.Context, r api.Rotation) error {
 	for _, t := range tokens {
 		there[t.Name] = true
 		if r.Keep != nil && !slices.Contains(r.Keep, t.Name) && !slices.Contains(r.Revoke, t.Name) {
-			return api.Errorf(api.Stale, "token %s also exists, but is not listed as kept or revoked", t.Name).
+			return api.Errorf(api.Stale, "token %s exists, but the rotation request neither keeps nor revokes it", t.Name).
 				WithHint("check the tokens before you try again: orch api-token ls")
 		}
 	}

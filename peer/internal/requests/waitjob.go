@@ -31,7 +31,7 @@ func (rq *Requests) WaitJob(ctx context.Context, name string, goal api.Goal) (jo
 			reached = !rq.hasTasks(ctx, name)
 		case goal == api.GoalComplete && !record.LifecycleOf(&job).Batch && job.Restart.Policy == "always":
 			return job, false, api.Errorf(api.Invalid, "job %s is a service that always runs: it never completes", name).
-				WithHint("wait for running or gone")
+				WithHint("wait for the state \"running\" or \"gone\" instead")
 		default:
 			reached = isReached(job, goal)
 		}

@@ -111,7 +111,7 @@ func (s *State) Claim(driver string, list []runtime.Container) []runtime.Contain
 	s.unlock()
 	if changed {
 		if err := s.writeClaims(noted); err != nil {
-			s.Log.WithError(err).Warn("after a restart this node may count other containers as its own")
+			s.Log.WithError(err).Warn("after a restart, this node may adopt containers that it did not start")
 		}
 	}
 	for _, c := range others {

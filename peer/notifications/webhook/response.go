@@ -56,7 +56,7 @@ func checkResponse(res *http.Response, format api.ReceiverFormat) error {
 func checkPing(body string) error {
 	switch strings.TrimSpace(body) {
 	case "OK (not found)":
-		return &FinalError{text: "the server reported that the check is not found: remove the receiver, and add the correct URL"}
+		return &FinalError{text: "heartbeat check not found on the server: remove the receiver, and add the correct URL"}
 	case "OK (rate limited)":
 		return &FinalError{text: "the server ignored the request: rate limited"}
 	}

@@ -35,7 +35,7 @@ func Connect(ctx context.Context, h api.Healthcheck, address string) error {
 	if h.TCP != "" {
 		conn, err := new(net.Dialer).DialContext(ctx, "tcp", address)
 		if err != nil {
-			return fmt.Errorf("connect to %s: %w", h.TCP, plain(ctx, err))
+			return fmt.Errorf("cannot connect to %s: %w", h.TCP, plain(ctx, err))
 		}
 		return conn.Close()
 	}

@@ -47,7 +47,7 @@ func TestConnect(t *testing.T) {
 		{api.Healthcheck{HTTP: ":80/rude"}, open, "GET :80/rude: the server closed the connection without a response"},
 		{api.Healthcheck{HTTP: ":80/ready"}, closed, "GET :80/ready: connection refused"},
 		{api.Healthcheck{TCP: ":80"}, open, ""},
-		{api.Healthcheck{TCP: ":80"}, closed, "connect to :80: connection refused"},
+		{api.Healthcheck{TCP: ":80"}, closed, "cannot connect to :80: connection refused"},
 	} {
 		patience := 10 * time.Second
 		if strings.HasSuffix(tt.check.HTTP, "slow") {

@@ -15,7 +15,7 @@ import (
 
 // ErrUnchanged says that the kernel has accepted the conntrack entry but has not translated the source address, so the server would see
 // the address of this machine.
-var ErrUnchanged = errors.New("the kernel does not translate addresses because this host has no NAT rule")
+var ErrUnchanged = errors.New("cannot preserve the client's address: this host has no NAT rule")
 
 // Dialer connects to the containers of one network with the source addresses of their clients. Its methods are safe for concurrent use.
 type Dialer struct {

@@ -52,11 +52,12 @@ func (c *Certifier) CheckSecret(w *world.World, name string, value []byte) error
 		if why := describeOwn(s.Name, next, err).WhyInvalid(w.Now); why != "" {
 			return api.Errorf(api.Invalid,
 				"secret %s was not changed: the new value is not a valid certificate for domain %s: %s", name, s.Name, why).
-				WithHint("store a valid certificate, or first remove the cert option from that domain of %s", s.Routes[0].Job)
+				WithHint("store a valid certificate, or first remove the domain's cert option from job %s", s.Routes[0].Job)
 		}
 		if why := whyLessTrusted(old, next, nil); why != "" {
-			return api.Errorf(api.Invalid, "secret %s was not changed: clients of %s may not trust the new certificate: %s", name, s.Name, why).
-				WithHint("to use the certificate anyway, store it in another secret and set the cert option of %s to that secret", s.Routes[0].Job)
+			return api.Errorf(api.Invalid,
+				"secret %s was not changed: clients of domain %s may not trust the new certificate: %s", name, s.Name, why).
+				WithHint("to use the certificate anyway, store it in another secret and update the cert option of job %s", s.Routes[0].Job)
 		}
 	}
 	return nil

@@ -54,7 +54,7 @@ func (b *addressBook) check() error {
 	for _, entries := range []map[string]*entry{b.Services, b.Projects, b.Locals, b.Tasks} {
 		for owner, e := range entries {
 			if e == nil {
-				return fmt.Errorf("%.80q has no entry", owner)
+				return fmt.Errorf("the address entry for %.80q is empty", owner)
 			}
 			if other, ok := owners[e.Address]; ok && e.Address.IsValid() {
 				return fmt.Errorf("%.80q and %.80q have the same address %s", owner, other, e.Address)

@@ -151,7 +151,7 @@ func (m *Mesh) Dial(ctx context.Context, client, to netip.AddrPort) (net.Conn, e
 		err = tcp.SetKeepAliveConfig(net.KeepAliveConfig{Enable: true, Idle: 15 * time.Second, Interval: 5 * time.Second, Count: 3})
 	}
 	if err != nil {
-		return nil, errors.Join(fmt.Errorf("connection to %s: %w", to, err), c.Close())
+		return nil, errors.Join(fmt.Errorf("cannot set up the connection to %s: %w", to, err), c.Close())
 	}
 	return c, nil
 }

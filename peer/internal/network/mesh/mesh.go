@@ -197,7 +197,7 @@ func (m *Mesh) Local(project, service string) (netip.AddrPort, error) {
 			return at, nil
 		}
 	}
-	return netip.AddrPort{}, fmt.Errorf("%s needs a port on this node to reach %s, and none from %d to %d is free",
+	return netip.AddrPort{}, fmt.Errorf("project %s needs a local port to reach service %s, but no port from %d to %d is free on this node",
 		need.project, service, firstLocal, lastLocal)
 }
 
@@ -267,7 +267,7 @@ func (m *Mesh) Prepare(ctx context.Context, project string) (netip.Addr, error) 
 	}
 }
 
-var errFull = errors.New("all addresses for services and projects of this node are in use: remove some jobs")
+var errFull = errors.New("this node has run out of IP addresses for services and projects: remove some jobs")
 
 func (m *Mesh) prepare(project string) (netip.Addr, error) {
 	m.mu.Lock()

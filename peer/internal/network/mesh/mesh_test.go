@@ -210,7 +210,7 @@ func TestTaskThatDoesNotAnswer(t *testing.T) {
 	n.Set([]api.NamedService{db}, nil)
 	testkit.Await(t, "a reset", func() bool { return n.call(shop, "db", 5432) == "reset" })
 	s := n.Stats()["shop-db"]
-	if want := "shop-db.0@1 on n1 is not responding on port 5432: connection refused"; s.Refused != 1 || s.Refusal != want || s.Recovered {
+	if want := "task shop-db.0@1 on node n1 is not responding on port 5432: connection refused"; s.Refused != 1 || s.Refusal != want || s.Recovered {
 		t.Errorf("%d refusals, the last for %q, and it answers: %t; want 1 for %q", s.Refused, s.Refusal, s.Recovered, want)
 	}
 	f.start("shop-db.0@1", 5432)
@@ -386,7 +386,7 @@ func TestNoAddressLeft(t *testing.T) {
 			t.Errorf("Prepare(%s): %v", project, err)
 		}
 	}
-	if _, err := n.Prepare(t.Context(), "wiki"); err == nil || !strings.Contains(err.Error(), "all addresses") {
+	if _, err := n.Prepare(t.Context(), "wiki"); err == nil || !strings.Contains(err.Error(), "run out of IP addresses") {
 		t.Errorf("Prepare fails with %v, want an error that says that all addresses are in use", err)
 	}
 }

@@ -141,16 +141,16 @@ func (m *Mesh) tryTasks(ctx context.Context, p *plan, client Client, t target) (
 	if err != nil {
 		return nil, false, err
 	}
-	err = fmt.Errorf("no ready task of %s listens on port %d", s.Job, port)
+	err = fmt.Errorf("no ready task of job %s listens on port %d", s.Job, port)
 	if !slices.ContainsFunc(s.Tasks, func(t api.ServiceTask) bool { return t.Ready }) {
-		err = fmt.Errorf("no task of %s is ready: %s", s.Job, cmp.Or(s.Reason, "no task listens on a port"))
+		err = fmt.Errorf("no task of job %s is ready: %s", s.Job, cmp.Or(s.Reason, "no task listens on a port"))
 	}
 	tasks := m.backends.ready(s.Tasks, servicePort{job: s.Job, port: port}, m.cfg.Node)
 	again = len(tasks) == 0 && (slices.Contains(s.Ports, port) || m.isLearning()) // one was ready a moment ago, or may be
 	c, faults := balancer.Dial(ctx, balancer.Choose(tasks, m.policyFor(s.Job)), func(ctx context.Context, b *backend) (Conn, error) {
 		conn, err := m.dial(ctx, client, b.task, port)
 		if err != nil {
-			return nil, fmt.Errorf("%s on %s is not responding on port %d: %w", b.task.Task, b.task.NodeName, port, err)
+			return nil, fmt.Errorf("task %s on node %s is not responding on port %d: %w", b.task.Task, b.task.NodeName, port, err)
 		}
 		return conn, nil
 	})

@@ -240,7 +240,7 @@ func (s *udpProxy) try(ctx context.Context, one *sender, p *plan, t target) (Ses
 	case len(faults) > 0:
 		return nil, faults[len(faults)-1]
 	case opened == nil:
-		return nil, fmt.Errorf("no task of %s is ready", to.Job)
+		return nil, fmt.Errorf("no task of job %s is ready", to.Job)
 	}
 	context.AfterFunc(one.ctx, opened.Use.End)
 	s.mu.Lock()
@@ -258,7 +258,7 @@ func (s *udpProxy) dial(ctx context.Context, b *backend, port int) (Session, err
 	defer cancel()
 	session, err := s.mesh.cfg.DialSession(ctx, b.task.Node, b.task.Task, uint16(port))
 	if err != nil {
-		return nil, fmt.Errorf("%s on %s cannot be reached: %w", b.task.Task, b.task.NodeName, err)
+		return nil, fmt.Errorf("task %s on node %s cannot be reached: %w", b.task.Task, b.task.NodeName, err)
 	}
 	return session, nil
 }

@@ -130,7 +130,7 @@ func (e *Engine) dial(ctx context.Context) (*Conn, error) {
 		return nil, err
 	}
 	if versions.LessThan(ping.APIVersion, oldestAPI) {
-		return nil, fmt.Errorf("the docker engine at %s is too old: it speaks API %q and orch needs %s (Docker 20.10) or later",
+		return nil, fmt.Errorf("the docker engine at %s is too old: its API version is %q, but orch needs %s (Docker 20.10) or later",
 			e.host, ping.APIVersion, oldestAPI)
 	}
 	if ping.OSType != "" && ping.OSType != "linux" {
