@@ -8,8 +8,8 @@ const (
 	DuplicateKey Code = "another agent is using this node's key at %s: stop that agent, " +
 		"or remove the copied data directory and join again"
 	ReachabilityUnconfirmed Code = "waiting for confirmation that other nodes can reach this node"
-	ReachedNobody           Code = "has not reached any node of the cluster yet"
-	NotSyncedYet            Code = "has not synced with another node yet"
+	ReachedNobody           Code = "waiting to connect to another node of the cluster"
+	NotSyncedYet            Code = "waiting to sync with another node"
 	AwaitsOtherNodes        Code = "waiting for other nodes"
 )
 
@@ -34,9 +34,9 @@ const (
 // What users are told when two agents run with one node's key, as after a machine was cloned.
 const (
 	ChecksKey      Code = "checking whether another agent is using this node's key"
-	AwaitsOriginal Code = "the address has changed and this may be a different host; " +
+	AwaitsOriginal Code = "this node's address has changed, so this host may be a clone; " +
 		"waiting up to %s to see whether the node is still running at %s"
-	ComparesEngine Code = "checking whether the container engine is shared with %s, which reports the same engine id"
+	ComparesEngine Code = "checking whether Docker is shared with node %s, which reports the same engine id"
 	IsClone        Code = "this host is a clone of node %s: another agent is using this node's key at %s. " +
 		"No tasks run here until you resolve this, and volumes are left untouched. %s"
 	CloneSteps Code = "To make the clone a separate node, stop its agent, move %s elsewhere, " +
@@ -64,7 +64,7 @@ const (
 	DiskFreeBytes      Code = "%s of %s free"
 	DiskNoInodes       Code = "no inodes left"
 	DiskUnwritten      Code = "changes to the cluster state are only in memory"
-	FullDiskBlocksMove Code = "the disk of %s is full, so its tasks could not restart if the move failed: " +
+	FullDiskBlocksMove Code = "the disk of node %s is full, so its tasks could not restart if the move failed: " +
 		"free some space on that node first"
 	DiskFullRefuse Code = "has a full disk"
 )
@@ -80,7 +80,8 @@ const (
 const (
 	StaleAfterBoot   Code = "node %s has just started and is waiting for %s until %s, to avoid running tasks twice"
 	StaleAfterStall  Code = "node %s was suspended or stalled and is waiting for %s until %s, to avoid running tasks twice"
-	StaleBehindRelay Code = "node %s is waiting for the nodes behind its restarting relay %s, to avoid running tasks twice"
+	StaleBehindRelay Code = "node %s is waiting for the nodes that it reaches through the restarting node %s, " +
+		"to avoid running tasks twice"
 )
 
 // NodeAndMore names one of several nodes, and counts the others.

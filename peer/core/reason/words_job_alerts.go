@@ -8,7 +8,7 @@ const (
 	TaskNeverStarts        Code = "%s keeps failing to start"
 	TaskUnhealthy          Code = "%s is failing its health check"
 	TaskStaysDown          Code = "%s has failed and stays down until you update the job or restart it (orch restart %s)"
-	TaskEngineUnresponsive Code = "%s may be down: the container engine of node %s is not responding, " +
+	TaskEngineUnresponsive Code = "%s may be down: Docker on node %s is not responding, " +
 		"and the task cannot move because its data is there"
 	TaskPaused           Code = "%s is paused on node %s and is not responding"
 	TaskNotListening     Code = "%s is running but not listening on port %d, the target of ingress port %d"
@@ -17,7 +17,8 @@ const (
 	PreviousVersionRuns  Code = "%s; the previous version is still running"
 	WithTaskCount        Code = "%s (%d tasks affected)"
 	JobHasNoEligibleNode Code = "%s is not running: no node is eligible"
-	UpdateStuck          Code = "the update of %s is stuck: %s is still running a previous version; to cancel, run: orch rollback %[1]s"
+	UpdateStuck          Code = "the update of job %s is stuck: task %s is still running a previous version; " +
+		"to cancel, run: orch rollback %[1]s"
 )
 
 // Why a task does not run, or what becomes of it.
@@ -28,7 +29,7 @@ const (
 	NoNodeAccepts         Code = "no node accepts the task"
 	LastFailed            Code = "the last attempt failed"
 	HolderUnreachable     Code = "%s and is unreachable"
-	AwaitsMount           Code = "waiting for its data disk to be mounted on %s"
+	AwaitsMount           Code = "waiting for the task's data disk to be mounted on node %s"
 	AwaitsLease           Code = "node %s cannot reach enough other nodes to write safely to a volume with copies"
 	AwaitsAwarder         Code = "the task runs at most once, and the only node that can schedule it is unreachable"
 	DataLostOn            Code = "node %s has lost volume %s"
@@ -40,11 +41,11 @@ const (
 
 // Past events. The first fact is the job.
 const (
-	UpdateRolledBack Code = "the update of %s to version %d failed and was rolled back"
-	RunFailed        Code = "the run of %s started at %s failed"
-	RunOverdue       Code = "the run of %s scheduled for %s has not started"
-	RunOverlaps      Code = "the run of %s scheduled for %s was skipped because the previous run had not finished"
-	RunUnplaced      Code = "no node accepted the run of %s scheduled for %s"
+	UpdateRolledBack Code = "the update of job %s to version %d failed and was rolled back"
+	RunFailed        Code = "the run of job %s started at %s failed"
+	RunOverdue       Code = "the run of job %s scheduled for %s has not started"
+	RunOverlaps      Code = "the run of job %s scheduled for %s was skipped because the previous run had not finished"
+	RunUnplaced      Code = "no node accepted the run of job %s scheduled for %s"
 )
 
 // Why a job cannot start. The facts are the job and the image.
@@ -61,14 +62,14 @@ const (
 	VolumeMissingNoCopies  Code = "volume %s is missing from node %s and has no copies (possible causes: docker volume prune, " +
 		"an unmounted disk)"
 	CopiesFault    Code = "volume %s is not being copied as %s requires: %s"
-	CopyStale      Code = "the copy of volume %s on %s has not been updated since %s"
-	UpgradePrimary Code = "if %s runs an older version of orch, upgrade it: " +
+	CopyStale      Code = "the copy of volume %s on node %s has not been updated since %s"
+	UpgradePrimary Code = "if node %s runs an older version of orch, upgrade it: " +
 		"older versions stop updating copies when their jobs change"
-	CopyIncomplete    Code = "the copy of volume %s on %s is incomplete"
-	CopyHasDamage     Code = "the copy of volume %s on %s has missing files or checksum mismatches"
-	HoldsSetAsideData Code = "volume %s on %s holds data from volume %s that may exist nowhere else; " +
+	CopyIncomplete    Code = "the copy of volume %s on node %s is incomplete"
+	CopyHasDamage     Code = "the copy of volume %s on node %s has missing files or checksum mismatches"
+	HoldsSetAsideData Code = "volume %s on node %s holds data from volume %s that may exist nowhere else; " +
 		"mount it in a task to inspect it; to keep it: orch status --dismiss %[1]s; to delete it: orch volume rm %[1]s"
-	VolumeFailedOver Code = "volume %s failed over from %s to %s and has its data as of %s; any later writes are only on %[2]s"
+	VolumeFailedOver Code = "volume %s failed over from node %s to node %s and has its data as of %s; any later writes are only on %[2]s"
 )
 
 // The commands that alerts name. They are plain format strings, whose verb is for a job, task, node or volume.
@@ -96,11 +97,11 @@ const (
 const (
 	ServiceDown  Code = "%s has no ready task: %s"
 	ServiceFlaps Code = "%s is flapping: it had no ready task %d times in the last hour"
-	RequestsFail Code = "most of the recent requests for %s at %s failed on %s (status 5xx or no response)"
+	RequestsFail Code = "most of the recent requests for job %s at %s failed on %s (status 5xx or no response)"
 	RunsTwice    Code = "%s is running twice: node %s has not stopped its container, although the task now runs on %s; " +
 		"check the agent log on %[2]s"
-	RunSlow        Code = "the run of %s started at %s is still running; previous runs took at most %s"
-	RunsUnfinished Code = "none of the recent runs of %s finished"
+	RunSlow        Code = "the run of job %s started at %s is still running; previous runs took at most %s"
+	RunsUnfinished Code = "none of the recent runs of job %s finished"
 	TaskRelapses   Code = "%s keeps crashing, at intervals of up to %s"
 )
 
@@ -123,8 +124,8 @@ const (
 
 // The consequences of an unreachable node. The first fact is its name.
 const (
-	UnreachableWithRuns Code = "node %s is unreachable, and no other node can start the runs of %s: check its power and network"
+	UnreachableWithRuns Code = "node %s is unreachable, and no other node can start the runs of job %s: check its power and network"
 	UnreachableIngress  Code = "node %s is unreachable, so domains and ingress ports are unavailable at its address"
-	UnreachableRelay    Code = "node %s is unreachable and was the relay to %s"
+	UnreachableRelay    Code = "node %s is unreachable, so it no longer relays traffic to %s"
 	AwaitsNode          Code = "node %s is unreachable, and no other node is eligible"
 )

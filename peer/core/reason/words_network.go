@@ -27,15 +27,15 @@ const (
 
 // Why a job does not get the requests for one of its domains.
 const (
-	RouteShadowed     Code = "%s receives no requests for %s because the older job %s has the same route"
-	RouteForeign      Code = "%s receives no requests because the domain belongs to the project of %s"
-	RouteOtherTLS     Code = "the cert and http options of %s are ignored because the older job %s takes precedence"
+	RouteShadowed     Code = "job %s receives no requests for %s because the older job %s has the same route"
+	RouteForeign      Code = "job %s receives no requests because the domain belongs to the project of job %s"
+	RouteOtherTLS     Code = "the cert and http options of job %s are ignored because the older job %s takes precedence"
 	RouteNotListening Code = "no ready task of %s is listening on port %d (open ports: %v)"
 	RouteUnready      Code = "%s is not accepting requests: %s"
-	DomainPortOf      Code = "port %d is in use on all nodes as an ingress port of %s"
+	DomainPortOf      Code = "port %d is in use on all nodes as an ingress port of job %s"
 	DomainPortClosed  Code = "cannot open port %d on %s: find the process that uses the port (ss -ltnp 'sport = %[1]d'), " +
 		"or set ORCH_NO_DOMAINS=true in /etc/orch/env to serve no domains there"
-	PortOfDomains Code = "port %d is in use on all nodes for the domains of %s"
+	PortOfDomains Code = "port %d is in use on all nodes for the domains of job %s"
 )
 
 // DomainPortTimeout says why a task of a new version has failed.
@@ -52,10 +52,10 @@ const (
 
 // Hints and commands about domains.
 const (
-	TryOtherDomain = "a domain can belong to only one project: choose another domain, or remove it from %s first"
-	TryWholeName   = "a domain can belong to only one project: run the job in that project, " +
+	TryOtherDomain = "a domain can belong to only one project: choose another domain, or remove it from job %s first"
+	TryWholeName   = "a domain can belong to only one project: run the job in the domain's project, " +
 		"or first add %s without a path to one of your jobs"
-	TryFreePort       = "give %s a domain instead of the port, or stop the job first: orch stop %[1]s"
+	TryFreePort       = "give job %s a domain instead of the port, or stop the job first: orch stop %[1]s"
 	TryDomainInstead  = "use a domain for this job too, or choose another port"
 	TryUpgrade        = "to upgrade all nodes, run: orch upgrade; if the node is permanently gone, run: orch node rm %s"
 	TryDomains        = "to list domains, run: orch domain ls"
@@ -69,12 +69,13 @@ const (
 const (
 	PrivateNameOpen Code = "anyone can reach %s through the public address of node %s: add allow=private to the domain, " +
 		"or allow=all if this is intended"
-	GuardBypassedByPort Code = "%s also publishes port %s, which bypasses the access rules of %s: if the port serves the same site, " +
-		"remove it or bind it to 127.0.0.1"
-	GuardBypassedByHostNetwork Code = "%s uses the host network, which bypasses the access rules of %s: make the job listen on 127.0.0.1 only"
-	GuardInherited             Code = "route %s of job %s inherits the access rules of %s, but only while that job has them: " +
+	GuardBypassedByPort Code = "job %s also publishes port %s, which bypasses the access rules of %s: " +
+		"if the port serves the same site, remove it or bind it to 127.0.0.1"
+	GuardBypassedByHostNetwork Code = "job %s uses the host network, which bypasses the access rules of %s: " +
+		"make the job listen on 127.0.0.1 only"
+	GuardInherited Code = "route %s of job %s inherits the access rules of job %s and loses them if that job drops them: " +
 		"set the same options on this route, or allow=all if it is public"
-	GuardBypassed Code = "%s exposes %s of job %s without the access rules of %s: set the same options on %s, " +
+	GuardBypassed Code = "%s exposes path %s of job %s without the access rules of %s: set the same options on %s, " +
 		"or allow=all if this is intended"
 	GuardUnsupported Code = "node %s runs an older version of orch that cannot enforce the access rules of %s; " +
 		"to upgrade, run: orch upgrade"

@@ -20,7 +20,7 @@ const (
 	KeyShared      Code = "another agent is using the key of node %s at %s: stop that agent, or make its host a separate node"
 	PortNotOpen    Code = "node %s cannot serve job %s: %s"
 	TableGone      Code = "the cluster state of node %s was damaged or lost, and no other node has restored it"
-	TableRefuses   Code = "the cluster state of node %s is full and has rejected records: remove unused jobs"
+	TableRefuses   Code = "the cluster state of node %s is full, so changes were rejected: remove unused jobs"
 	Quarantines    Code = "node %s was down for a long time and has set aside jobs that are unknown to the other nodes: %s"
 )
 
@@ -50,7 +50,7 @@ const (
 )
 
 // ServiceRefuses is the alert about refused connections. The facts are the service and the nodes that refuse them.
-const ServiceRefuses Code = "connections to %s keep being refused on %s; for details, run on that node: orch events"
+const ServiceRefuses Code = "connections to service %s keep being refused on %s; for details, run on that node: orch events"
 
 // RelayRestarts is why a member is unreachable and does not count as dead. The fact is the name of its relay.
 const RelayRestarts Code = "reached through %s, which is restarting"
@@ -107,16 +107,16 @@ const ReceiverFails Code = "cannot deliver notifications to receiver %s at %s"
 
 // Alarms of a node that name a command.
 const (
-	QuarantineAlarm Code = "node %s set aside %s unknown to the other nodes; to list or restore, run: orch recover"
-	TableFullAlarm  Code = "the cluster state of node %s is full and has rejected records: remove unused jobs with orch rm"
-	TableFullEvent  Code = "the cluster state is full and new records are rejected: remove unused jobs with orch rm"
+	QuarantineAlarm Code = "node %s set aside %s that the other nodes do not have; to list or restore, run: orch recover"
+	TableFullAlarm  Code = "the cluster state of node %s is full, so changes were rejected: remove unused jobs with orch rm"
+	TableFullEvent  Code = "the cluster state is full, so changes are rejected: remove unused jobs with orch rm"
 )
 
 // FilterFault begins the fault of a driver that cannot enforce networks. Nodes gossip a fault as text, so it keeps its spelling.
 const FilterFault = "networks cannot be isolated"
 
 // NotIsolated is the alert about containers that the filter of an isolated cluster does not cover.
-const NotIsolated Code = "tasks of %s on %s are not isolated, because they run on Docker's default bridge. Restart these jobs"
+const NotIsolated Code = "tasks of %s on node %s are not isolated, because they run on Docker's default bridge. Restart these jobs"
 
 // UnknownOperation is the error of a node that does not serve an operation. Released nodes look for these words.
 const UnknownOperation Code = "node %s does not know the question %.40q"

@@ -8,7 +8,7 @@ import "github.com/exitae337/orchestergo/api"
 const FirstPlacement Code = "first placement"
 
 // RanAllAlong is why a node reclaims a slot after a partition. Its fact is the node with the replacement.
-const RanAllAlong Code = "the original task kept running, so its replacement on %s is stopped"
+const RanAllAlong Code = "the original task kept running, so its replacement on node %s is stopped"
 
 // Why a slot is placed, or moved to another node.
 const (
@@ -45,10 +45,10 @@ const (
 	SecretMissing  Code = "secret %s does not exist; to create it, run: orch secret create %[1]s"
 	SecretsMissing Code = "secrets %s do not exist; create them with orch secret create"
 	ValueMissing   Code = "the content of file %s has not reached this node; to send it again, run: orch deploy"
-	SecretsNew     Code = "its secrets have just been created"
+	SecretsNew     Code = "waiting for the job to pick up its newly created secrets"
 
 	NoNetworkOwner        Code = "needs the network of job %s, which does not exist"
-	NetworkOwnerNotWanted Code = "needs the network of %s, which is not scheduled to run"
+	NetworkOwnerNotWanted Code = "needs the network of task %s, which is not scheduled to run"
 	AwaitsNetworkOwner    Code = api.AwaitsNetwork + "%s"
 	NetworkOwnerElsewhere Code = "%s, but %s; to start the task with the data on %[4]s, run: orch move %[3]s %[4]s"
 
@@ -70,15 +70,15 @@ const (
 	HintUseOldData  Code = "to start with that data, run: orch move %s %s; %s"
 	HintSkipOldData Code = "to start without the data, run: orch move %s %s"
 	DeleteVolume    Code = "to start without the data, first delete that old copy: orch volume rm %s --node %s"
-	DeletePaths     Code = "to start without the data, first move %s on %s elsewhere"
+	DeletePaths     Code = "to start without the data, first move %s on node %s to another path"
 
 	AwarderLeft Code = "the task runs at most once, and the node that scheduled it has left: " +
 		"scheduling resumes when all nodes are reachable; remove permanently lost nodes with orch node rm"
 	AwarderUnreachable Code = "the task runs at most once and can only be scheduled by node %s, which is unreachable; " +
 		"if the node is permanently gone, remove it with orch node rm"
 	AwardUnanswered Code = "assigned to %s, which has not responded yet"
-	RanOnce         Code = "the task ran on %s, which is lost; to run the whole job again: orch restart %s"
-	MayHaveRun      Code = "the task may have run on %s, which is lost; to run the whole job again: orch restart %s"
+	RanOnce         Code = "the task ran on node %s, which is lost; to run the whole job again: orch restart %s"
+	MayHaveRun      Code = "the task may have run on node %s, which is lost; to run the whole job again: orch restart %s"
 )
 
 // Why a task stays where it is, although it should run elsewhere or in another version of its job.
@@ -98,7 +98,7 @@ const (
 
 // The sentences about a silent node.
 const (
-	SpareForSilent Code = "started as a spare because %s went silent"
+	SpareForSilent Code = "started as a spare because node %s stopped responding"
 	OnSilentNode   Code = "its node is silent"
 	MachineSilent  Code = "silent: not responding, but not yet declared failed"
 )
@@ -136,8 +136,9 @@ const (
 
 // What a node does for a task that no node has taken yet. Users get both with [KindAwaitsRoom].
 const (
-	CapacityBeingReserved Code = "waiting for capacity on %s, which is reserving it as other tasks finish (for %d minutes at a time)"
-	CapacityAfterPull     Code = "waiting for capacity on %s, which %s"
+	CapacityBeingReserved Code = "waiting for capacity on %s, " +
+		"which is reserving capacity as other tasks finish (for %d minutes at a time)"
+	CapacityAfterPull Code = "waiting for capacity on %s, which %s"
 )
 
 // UpdateDoesNotPreempt says how an update gets the capacity of tasks with a lower priority. The facts are the node, and twice the job.
@@ -145,7 +146,7 @@ const UpdateDoesNotPreempt Code = "updates do not preempt other tasks: scale dow
 	"or, to preempt at the cost of downtime, run: orch stop %s && orch restart %s"
 
 // BehindReservation replaces [InQueue] while a node reserves its capacity for another task.
-const BehindReservation Code = "waiting in the queue: %s is reserving capacity for %s"
+const BehindReservation Code = "waiting in the queue: node %s is reserving capacity for task %s"
 
 // Rebalanced is the reason for the auction of a slot that a rebalance moves. The facts are the score on the new node and that on the
 // old one, each with the name of the node.
@@ -173,11 +174,11 @@ const (
 
 // Why the move of a task has failed.
 const (
-	NotChosen            Code = "the rebalance chose %s"
+	NotChosen            Code = "the rebalance chose node %s"
 	ChangedDuringMove    Code = "the task or its job changed during the move"
 	MoveNotBegun         Code = "node %s, which coordinates the job, did not start the move: try again"
 	MoveLostNode         Code = "node %s became unreachable before the new instance was ready"
-	MovedInstanceStopped Code = "the new instance on %s stopped: %s"
+	MovedInstanceStopped Code = "the new instance on node %s stopped: %s"
 )
 
 // What would become of a task if a node died.
@@ -188,21 +189,21 @@ const (
 	LossLeavesData  Code = "%s; the task starts without its data in %s"
 	LossLikelyRuns  Code = "%s is likely to be available, unless other tasks claim it first"
 	LossLikelyWaits Code = "other tasks are likely to claim the required capacity: %s"
-	LossPreempted   Code = "likely to be preempted on %s by %s"
+	LossPreempted   Code = "likely to be preempted on node %s by task %s"
 	LossNoCapacity  Code = "no eligible node has %s free"
 	LossNoNode      Code = "no other node is eligible"
 	LossPortOrLimit Code = "on every other eligible node, the port is in use or the per-node task limit is reached"
 	LossFrozen      Code = "with --on-partition freeze, the task is not replaced until you run: orch node rm %s"
 	LossNoCopy      Code = "%s, and no reachable node has a copy to fail over to"
 	LossNoVotes     Code = "too few nodes would remain for an automatic failover; " +
-		"after such a failure, you could start from a copy with: orch move %s NODE"
-	LossNoLease        Code = "%s would stop the task: too few nodes would remain to confirm that it is the only writer of %s"
+		"to start from a copy manually, you would run: orch move %s NODE"
+	LossNoLease        Code = "node %s would stop the task: too few nodes would remain to confirm that it is the only writer of volume %s"
 	LossNoImage        Code = "image %s was not found on any other node or in a registry"
-	LossNoOwner        Code = "the task needs the network of %s"
-	LossGlobal         Code = "each node has its own task of a global job"
+	LossNoOwner        Code = "the task needs the network of task %s"
+	LossGlobal         Code = "the tasks of a global job do not move to other nodes"
 	LossAtMostOnce     Code = "the task runs at most once"
-	LossReplaced       Code = "the task is being replaced, and its previous instance is running on %s"
-	LossCopyFails      Code = "the copies of %s may be unusable: %s"
+	LossReplaced       Code = "the task is being replaced, and its previous instance is running on node %s"
+	LossCopyFails      Code = "the copies of volume %s may be unusable: %s"
 	LossNeedsLocal     Code = "the task needs %s, which other nodes may not have"
-	LossImageUnchecked Code = "capacity is available, but %s runs no containers and cannot check for the image: query another node"
+	LossImageUnchecked Code = "capacity is available, but node %s runs no containers and cannot check for the image: query another node"
 )

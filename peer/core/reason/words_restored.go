@@ -11,9 +11,9 @@ const (
 		"adopt a volume: orch volume create NAME --node NODE; then mount it: orch update %[3]s -v NAME:%s"
 	HintStartWithAnyData Code = "to start with whatever data the node has, if any, run: orch move %s %s --without-data"
 	NotAdoptedYet        Code = "not adopted since the restore; to adopt the volume on a node, run: orch volume create %s --node NODE"
-	AdoptedEmpty         Code = "created empty because %s had no data under this name: " +
+	AdoptedEmpty         Code = "created empty because node %s had no data under this name: " +
 		"finish filling the volume before you start the jobs that mount it. For an example, see: orch volume create --help"
-	AdoptedReplica Code = "%s has only a copy of the volume; to list its snapshots: orch volume history %s; " +
+	AdoptedReplica Code = "node %s has only a copy of the volume; to list its snapshots: orch volume history %s; " +
 		"to start from the copy: orch move TASK %[1]s"
 	StillEmpty Code = "volume %s had data but is now empty: " +
 		"stop the job (orch stop %s) and fill the volume (see orch volume create --help); " +
@@ -23,8 +23,8 @@ const (
 	BeingFilled Code = "waiting while job %s fills volume %s; to inspect the partial data, mount the volume with :ro"
 	HalfFilled  Code = "waiting for volume %s: job %s was removed before it finished filling the volume; " +
 		"run the job again with --name %[2]s, or start with the partial data: orch move %s %s --without-data"
-	OtherVolumeElsewhere Code = "%s also needs volume %s, which is on %s; run: orch volume create %s --node %[3]s"
-	AdoptedOlderData     Code = "%s has newer data under this name; to use that data, run: orch move TASK %[1]s"
+	OtherVolumeElsewhere Code = "%s also needs volume %s, which is on node %s; run: orch volume create %s --node %[3]s"
+	AdoptedOlderData     Code = "node %s has newer data in a volume of this name; to use that data, run: orch move TASK %[1]s"
 	WouldBeEmpty         Code = "the node has no data in a volume of this name, so %s would start empty. " +
 		"Specify the node that has the data; or, to create an empty volume to fill, first run: orch stop %s"
 )
@@ -36,7 +36,7 @@ const (
 	ReplicaRemains Code = "another node has a copy; to see how to use it, run: orch ps --no-trunc; " +
 		"if that node is also permanently gone, remove both nodes with orch node rm"
 	RemoveFirst      Code = "bring the node back; if it is permanently gone, remove it (orch node rm %s) and try again"
-	BlockedByOldData Code = "the volume's node is gone, but %s has old data under this name: specify another node, " +
+	BlockedByOldData Code = "the volume's node is gone, but node %s has old data in a volume of this name: specify another node, " +
 		"or delete the old data if you do not need it: orch volume rm %s --node %[1]s"
 )
 
@@ -48,7 +48,7 @@ const TryBackupInstead = "if the copies are also lost, or to restore a backup: s
 const (
 	OtherClusterRuns Code = "container %s of cluster %s is using %s: use another host. " +
 		"Only if that cluster is no longer needed, stop its agent and run: docker stop %[1]s"
-	OtherClusterAgent Code = "%s may belong to cluster %s, whose agent (%s) uses the same container engine: use another host. " +
+	OtherClusterAgent Code = "%s may belong to cluster %s, whose agent (%s) uses the same Docker daemon: use another host. " +
 		"Only if that cluster is no longer needed, stop its agent and move %[3]s elsewhere"
 )
 
@@ -56,9 +56,9 @@ const (
 const (
 	FormerClusterRuns Code = "the backed-up cluster is still running %s on this host. " +
 		"If that cluster is no longer needed, stop its containers: docker stop $(docker ps -q --filter label=orch.cluster=%s)"
-	FormerClusterAgent Code = "an agent of the backed-up cluster (%s) is using this host's container engine. " +
+	FormerClusterAgent Code = "an agent of the backed-up cluster (%s) is using this host's Docker daemon. " +
 		"If that cluster is no longer needed, stop the agent and then its containers"
-	FormerHasData Code = "refusing to modify data on %s because %s"
+	FormerHasData Code = "refusing to modify data on node %s because %s"
 
 	BlockedByFormerData Code = "the node has data from before the restore in volume %s; " +
 		"to start with that data, use orch move --without-data; if you do not need it, run on that node: docker volume rm %[1]s"
@@ -70,11 +70,11 @@ const (
 	FoundReplica  Code = "node %s has a copy of volume %s from a previous cluster%s"
 	FoundAwaited  Code = "%s, and the volume has not been adopted since the restore; at backup time it was on %s"
 	FoundNewest   Code = "newest of %d: %s"
-	FoundOlder    Code = "older than on %s: %s"
+	FoundOlder    Code = "older than the data on node %s: %s"
 	FoundUnranked Code = "one of %d (cannot tell which is newest): %s"
 	FoundSoFar    Code = "%s; wait a moment: a node that just joined may have newer data"
-	FoundLater    Code = "%s; the copy on %s has a later snapshot, which is newer if the task had moved off this node"
-	FoundUnused   Code = "%s, but tasks use the volume on %s; to use the previous cluster's data instead, run: orch move %s %s"
+	FoundLater    Code = "%s; the copy on node %s has a later snapshot, so prefer that copy if the task had moved off this node"
+	FoundUnused   Code = "%s, but tasks use the volume on node %s; to use the previous cluster's data instead, run: orch move %s %s"
 	FoundInUse    Code = "container %s is still using a previous cluster's data in volume %s: " +
 		"if that cluster is no longer needed, run on %[3]s: docker stop %[1]s"
 	DataAwaited Code = "waiting for its data from before the restore"

@@ -14,7 +14,7 @@ const (
 	Superseded             Code = "superseded"
 	StopsBeforeReplacement Code = "must stop before its replacement starts"
 	StartInterrupted       Code = "its start was interrupted"
-	AttemptEnded           Code = "the attempt is over (%s)"
+	AttemptEnded           Code = "the task is no longer active (%s)"
 	DrainTimedOut          Code = "the drain timed out before another node accepted the task"
 	Unhealthy              Code = "unhealthy: %s"
 	HealthTimeout          Code = "not healthy within its start timeout: %s"
@@ -60,7 +60,7 @@ const (
 const (
 	NameTaken     Code = "the name %s is already used by another job"
 	PortTaken     Code = "ingress port %d is already used by the older job %s"
-	PortForwarded Code = "port %d is forwarded to %s on every node"
+	PortForwarded Code = "port %d is forwarded to job %s on every node"
 	JobStopped    Code = "the job is stopped"
 	NoTasks       Code = "the job has no tasks"
 	NoTaskRunning Code = "no task is running yet"
@@ -87,9 +87,8 @@ const (
 	VolumeLostWithAdvice Code = "has lost volume %s; %s; %s"
 	LacksInstance        Code = "is not the node that is running the task"
 	LacksNetworkOwner    Code = "does not run the task whose network this task shares"
-	VolumeLost           Code = "has lost volume %s: not found in the container engine; " +
-		"to start with an empty volume, run: orch move %s %s"
-	DiskMissing Code = "waits for the disk of its data: nothing is mounted at %s. " +
+	VolumeLost           Code = "has lost volume %s: not found in Docker; to start with an empty volume, run: orch move %s %s"
+	DiskMissing          Code = "waits for the disk of its data: nothing is mounted at %s. " +
 		"If the data is now in that directory, run: orch move %s %s"
 	RollbackAlsoFailed Code = "version %d also failed, so the task stays down until you update the job or run: orch restart %s"
 	RunsClockWrong     Code = "the job runs at most once, so only node %s can start the next run, but its clock is wrong: " +
@@ -101,7 +100,7 @@ const (
 // The state of a canary update. The first fact is the job.
 const (
 	CanariesWait      Code = "the update is paused at the canary; to continue: orch promote %s; to undo: orch rollback %[1]s"
-	CanariesForgotten Code = "the update of %s is still paused at the canary; to continue: orch promote %[1]s; " +
+	CanariesForgotten Code = "the update of job %s is still paused at the canary; to continue: orch promote %[1]s; " +
 		"to undo: orch rollback %[1]s"
 )
 
@@ -119,22 +118,22 @@ const (
 
 // Why a service is down. The facts are its job, and that of the last step of its pre_start.
 const (
-	AwaitsPreStart     Code = "%s was stopped for its pre_start, which is still running; to check progress, run: orch logs %s"
-	StoppedForPreStart Code = "%s was stopped for its pre_start (%s), and the deploy did not continue; " +
+	AwaitsPreStart     Code = "%s was stopped for its pre_start hook, which is still running; to check progress, run: orch logs %s"
+	StoppedForPreStart Code = "%s was stopped for its pre_start hook (%s), and the deploy did not continue; " +
 		"to start the existing version on the current data, run: orch restart %[1]s"
 )
 
 // Why a run of a batch job has failed, or waits.
 const (
 	PastTimeLimit    Code = "exceeded its time limit of %s"
-	RunTooLong       Code = "the run of %s started at %s exceeded its time limit and was stopped"
-	RunAwaitsAwarder Code = "the run of %s scheduled for %s is waiting for unreachable node %s, " +
+	RunTooLong       Code = "the run of job %s started at %s exceeded its time limit and was stopped"
+	RunAwaitsAwarder Code = "the run of job %s scheduled for %s is waiting for unreachable node %s, " +
 		"the only node that can start this at-most-once job: start the node, or if it is permanently gone, run: orch node rm %[3]s"
 )
 
 // What is wrong with a project.
 const (
-	PartlyDeployed Code = "%s is only partly deployed (%s); the last good release is %d"
+	PartlyDeployed Code = "project %s is only partly deployed (%s); the last good release is %d"
 	ReleaseHas     Code = "release %d: %s"
 )
 

@@ -8,11 +8,11 @@ const (
 	CannotMigrateBindMounts Code = "bind mounts cannot be copied: to convert them to volumes, set x-orch-copies: " +
 		"0 on the service in the Compose file"
 	CannotMigrateCustomDriver Code = "volumes with a custom driver or options cannot be copied, unless they bind a directory"
-	TooOldToMigrate           Code = "%s runs an older version of orch that cannot copy volumes"
+	TooOldToMigrate           Code = "node %s runs an older version of orch that cannot copy volumes"
 	MigratesWith              Code = "%s must move too: %s"
-	EngineShared              Code = "node %s shares the container engine and runs %s"
-	TargetHasVolume           Code = "%s already has a different volume named %s"
-	TargetUnavailable         Code = "%s is unreachable or does not support volumes"
+	EngineShared              Code = "node %s uses the same Docker daemon and runs task %s"
+	TargetHasVolume           Code = "node %s already has a different volume named %s"
+	TargetUnavailable         Code = "node %s is unreachable or does not support volumes"
 	NoTarget                  Code = "no other node can store the data"
 	DiskNotMounted            Code = "nothing is mounted at %s: mount the disk, or discard its data: orch volume rm %s --node %s"
 	NoBidder                  Code = "no other node accepts the task: %s"
@@ -25,9 +25,9 @@ const (
 	NoReplicaYet Code = "has no complete copy of its data on %s yet: %s"
 	StaleReplica Code = "has an outdated copy of its data on %s (snapshot from %s): %s"
 	NotUpdated   Code = "cannot update the copies of its data: %s"
-	NotDemoted   Code = "the volume on %s becomes a copy once its disk is mounted and no container uses it (docker ps --filter " +
+	NotDemoted   Code = "the volume on node %s becomes a copy once its disk is mounted and no container uses it (docker ps --filter " +
 		"volume=%s)"
-	BlockedByUnusedVolume Code = "%s has an unused volume named %s that blocks the copy; " +
+	BlockedByUnusedVolume Code = "node %s has an unused volume named %s that blocks the copy; " +
 		"if you do not need its data, run: orch volume rm %[2]s --node %[1]s"
 	ReplicaNodeUnreachable Code = "the node has been unreachable since %s"
 
@@ -38,14 +38,15 @@ const (
 // Why a primary sends nothing to its copies, and what a user can do if it has lost its data or its node is lost.
 const (
 	PrimaryLost        Code = "%s has lost volume %s, so the copies are not updated"
-	OtherVolumesPaused Code = "copying of the other volumes (%s) is paused, and they are outdated if the host was rolled back"
-	PrimaryNoDisk      Code = "nothing is mounted at %s on %s, so the copies are not updated"
-	PrimaryBehind      Code = "the copy on %s has data that %s lacks (disk replaced or rolled back?) and is not updated; " +
-		"to use the copy: orch move %s %[1]s; to keep the primary: orch move %[3]s %[2]s; either way, the other data is set aside"
-	ReplicaAheadOfPrimary Code = "the copy on %s has data that the primary lacks, " +
+	OtherVolumesPaused Code = "copying of the other volumes (%s) is paused, and those volumes are outdated if the host was rolled back"
+	PrimaryNoDisk      Code = "nothing is mounted at %s on node %s, so the copies are not updated"
+	PrimaryBehind      Code = "the copy on node %s has data that the primary on node %s lacks (disk replaced or rolled back?) and is " +
+		"not updated; to use the copy: orch move %s %[1]s; to keep the primary: orch move %[3]s %[2]s; " +
+		"either way, the other data is set aside"
+	ReplicaAheadOfPrimary Code = "the copy on node %s has data that the primary lacks, " +
 		"and is not updated until its node is upgraded and can set the data aside"
-	OldPrimaryMayWrite Code = "starts on %s once %s has been unreachable for %s, because a disconnected node may still be writing"
-	OldPrimaryStops    Code = "starts on %s once %s has stopped writing to the volume"
+	OldPrimaryMayWrite Code = "starts on %s once node %s has been unreachable for %s, because a disconnected node may still be writing"
+	OldPrimaryStops    Code = "starts on %s once node %s has stopped writing to the volume"
 	OnlyReplicas       Code = "only copies of volume %s are left"
 	UseReplicaOfTime   Code = "%s has a copy of volume %s from %s; to start from this copy, run: orch move %s %[1]s"
 	UseReplica         Code = "%s has a copy of volume %s; to start from this copy, run: orch move %s %[1]s"
@@ -56,15 +57,15 @@ const (
 
 	MountsNotReplicated Code = "copies do not include the file system mounted at %s, so automatic failover is disabled"
 	MountsStay          Code = "the file system mounted at %s would be left behind; to move the rest, run: orch move %s %s"
-	DirsStayBehind      Code = "leaves %s behind and starts with whatever %s has at the same path, if anything"
-	StaysBehind         Code = "leaves the data of volume %s behind on %s"
-	MountsLeftOut       Code = "excludes the file system mounted at %s, which stays on %s"
+	DirsStayBehind      Code = "leaves %s behind and starts with whatever node %s has at the same path, if anything"
+	StaysBehind         Code = "leaves the data of volume %s behind on node %s"
+	MountsLeftOut       Code = "excludes the file system mounted at %s, which stays on node %s"
 
 	ReplicaUnwanted       Code = "not updated because no job requests copies; to remove it, run: orch volume rm %s --node %s"
 	ReplicaSurplus        Code = "extra copy beyond --copies %d; to remove it, run: orch volume rm %s --node %s"
-	UpgradeNode           Code = "%s runs an older version of orch that may delete copies and their snapshots: upgrade the node"
-	UpgradeToKeepFailover Code = "%s runs an older version of orch that can undo a failover if you remove a copy while the node is " +
-		"disconnected: upgrade the node"
+	UpgradeNode           Code = "node %s runs an older version of orch that may delete copies and their snapshots: upgrade the node"
+	UpgradeToKeepFailover Code = "node %s runs an older version of orch that can undo a failover if you remove a copy while the node " +
+		"is disconnected: upgrade the node"
 	CannotMoveBecause Code = "cannot move because %s"
 )
 
@@ -91,7 +92,7 @@ const (
 	ReplicaPromoted         Code = "node %s promoted its copy of volume %s to primary, so the copy can no longer be read"
 	NoReplicas              Code = "no node has a copy of volume %s; to create a copy, run: orch update %s --copies 1"
 	ReplicaPending          Code = "no node has a copy of volume %s yet (requested by %s): %s"
-	ReplicaUnreachableSince Code = "the copy of volume %s is on %s, which has been unreachable since %s"
+	ReplicaUnreachableSince Code = "the copy of volume %s is on node %s, which has been unreachable since %s"
 	ReplicasUnwanted        Code = "no node has a copy of volume %s because no job uses the volume"
 	NoSuchVolume            Code = "volume %s does not exist, so it has no copy; to list volumes, run: orch volume ls"
 )
@@ -102,12 +103,13 @@ const (
 	ReplicaRefuses          Code = "%s has a copy, but failover is blocked until that node can run the task: %s"
 	ReplicaDrains           Code = "the node is draining or leaving (to cancel: orch node resume %s)"
 	LostDuringPrimaryChange Code = "automatic failover is not possible because the node was lost during a change of primary"
-	Unfenced                Code = "first make sure that %s is powered off: if it is only disconnected, the task is still running there"
-	TooFewMembers           Code = "%d of %d nodes are reachable, but automatic failover requires %d"
-	FailedOver              Code = "%s had the newest copy of the data, and %d of %d nodes agreed that %s was down"
-	LateWritesOnOldPrimary  Code = "started from a snapshot taken at %s; " +
+	Unfenced                Code = "first make sure that node %s is powered off: if it is only disconnected, " +
+		"the task is still running there"
+	TooFewMembers          Code = "%d of %d nodes are reachable, but automatic failover requires %d"
+	FailedOver             Code = "%s had the newest copy of the data, and %d of %d nodes agreed that %s was down"
+	LateWritesOnOldPrimary Code = "started from a snapshot taken at %s; " +
 		"%s may have up to %s of later writes, or more if it was only disconnected"
-	LateWritesSetAside Code = "started from a snapshot taken at %s; the data from %s, including any later writes, is in volume %s"
+	LateWritesSetAside Code = "started from a snapshot taken at %s; the data from node %s, including any later writes, is in volume %s"
 )
 
 // Why a node does not promote its copies yet, although the primary is unreachable.
