@@ -268,7 +268,7 @@ func TestRoomIsKeptForALimitedTime(t *testing.T) {
 			return 20 * time.Second
 		})
 		c.NoStarts(9*time.Minute, "while the room is kept")
-		c.Says("worker.9", func(task api.Task) bool { return strings.Contains(task.Reason, "is reserving capacity for big.0") })
+		c.Says("worker.9", func(task api.Task) bool { return strings.Contains(task.Reason, "is reserving capacity for task big.0") })
 		c.Within(2*time.Minute, "the batch goes on", peertest.Running(4, "worker", c.Nodes...))
 	})
 }

@@ -87,7 +87,7 @@ func TestSpareTakesOverFromADeadMachine(t *testing.T) {
 		if got := services[0].Tasks[0]; got.NodeName != victim.Name || got.Ready {
 			t.Errorf("got the first task %+v, want the one on %s without connections", got, victim.Name)
 		}
-		want := "started as a spare because " + victim.Name + " went silent"
+		want := "started as a spare because node " + victim.Name + " stopped responding"
 		if got := peertest.LastAuction(t, witness, "web.0").Reason; got != want {
 			t.Errorf("got the reason %q, want %q", got, want)
 		}

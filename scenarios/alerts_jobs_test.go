@@ -198,7 +198,7 @@ func TestAlertsOfJobs(t *testing.T) {
 		job.Type, job.Schedule, job.Restart.Policy = api.BatchJob, "0 3 29 2 *", "no"
 		submit(ctx, t, first, job)
 		typist(ctx, t, l, first)(0, "restart", "-d", "backup")
-		o.follows(quiet(t, o.sees("run_failed/backup", "the run of backup started at ", " failed")), output)
+		o.follows(quiet(t, o.sees("run_failed/backup", "the run of job backup started at ", " failed")), output)
 		testkit.Write(t, file, "")
 		o.types(0, "restart", "-d", "backup")
 		o.seesNone("job backup")

@@ -28,7 +28,7 @@ func TestDockerCopiesStopInSilence(t *testing.T) {
 
 	c.engines[primary.Name].Freeze()
 	idle()
-	reader.follows(reader.sees("copy_old/data", "on n2 has not been updated since"), "copy, ", " old")
+	reader.follows(reader.sees("copy_old/data", "on node n2 has not been updated since"), "copy, ", " old")
 	c.engines[primary.Name].Thaw()
 	reader.seesNone("volume data") // although nothing was written
 }

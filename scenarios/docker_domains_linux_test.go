@@ -66,7 +66,7 @@ func TestDockerDomainTraffic(t *testing.T) {
 	}
 	echoes(ctx, t, n, b)
 	a.refuses(ctx, t, "orch run --pull never --name other --domain "+shopName+"/admin tiny:1 site 80", "already in use by project shop")
-	a.refuses(ctx, t, "orch run --pull never --name other --ingress 443:80 tiny:1 site 80", "domains of shop-web")
+	a.refuses(ctx, t, "orch run --pull never --name other --ingress 443:80 tiny:1 site 80", "domains of job shop-web")
 
 	n.noneFails(ctx, "during an update and a drain", 200, shopURL+"?wait=20ms", all, func() {
 		a.must("orch update shop-web -e VERSION=2 && orch node drain b && orch node resume b")

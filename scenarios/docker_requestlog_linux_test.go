@@ -55,7 +55,7 @@ func TestDockerRequestLog(t *testing.T) {
 	_ = socket.Close(websocket.StatusNormalClosure, "") // a busy task may confirm it too late
 	a.shows(ctx, logs, ` 101 GET https://web.lan/socket `)
 
-	a.shows(ctx, logs+" 2>&1", `b: requests are missing \(the node runs an older version of orch`)
+	a.shows(ctx, logs+" 2>&1", `log of node b is incomplete \(the node runs an older version of orch`)
 	b.shows(ctx, logs+" 2>&1", "error: cannot read the request log: the node runs an older version of orch")
 	a.must("orch domain logging with-queries")
 	b.must(old + " domain config --trusted-proxy 203.0.113.7")
@@ -69,7 +69,7 @@ func TestDockerRequestLog(t *testing.T) {
 	b.must("test ! -e /var/lib/orch/requests")
 
 	a.must("mount -t tmpfs -o size=4k full /var/lib/orch/requests && { cat /dev/zero >/var/lib/orch/requests/filler; true; }")
-	a.shows(ctx, atA+"https://web.lan/; "+logs+" 2>&1", `(?s)^web.0.*a: requests are missing .*no space left on device`)
+	a.shows(ctx, atA+"https://web.lan/; "+logs+" 2>&1", `(?s)^web.0.*log of node a is incomplete .*no space left on device`)
 	a.must("umount -l /var/lib/orch/requests")
 }
 

@@ -110,7 +110,7 @@ func TestDockerRestore(t *testing.T) {
 	a.must("orch move mail.0 a --without-data")
 	a.shows(ctx, "orch logs --raw mail.0", `run 1`)
 	a.must("orch exec mail.0 /tiny count /data/runs && orch node resume b")
-	a.shows(ctx, "orch ps --no-trunc", `the copy on b has data that a lacks.* orch move mail.0 a;`)
+	a.shows(ctx, "orch ps --no-trunc", `the copy on node b has data that the primary on node a lacks.* orch move mail.0 a;`)
 	if now := b.types(ctx, checksumsOf("mail")).stdout; now != mailCopy || !strings.Contains(now, "orch-copy") {
 		t.Errorf("the old copy of mail was\n%sand is\n%s", mailCopy, now)
 	}

@@ -204,7 +204,7 @@ func (f *fleet) refuseOtherCluster(t *testing.T) {
 	f.laptop.Must(t, "orch install root@third admin@second")
 	f.hasContexts(t, "third ssh://root@third,ssh://admin@second")
 	f.stays(t, agentProcess+"; ls /usr/local/bin; orch nodes -q 2>&1; true", func() {
-		exitsWith(t, f.laptop, "orch install root@first root@third", 4, "root@third: already a member of another cluster, with second")
+		exitsWith(t, f.laptop, "orch install root@first root@third", 4, "root@third: the host is already in another cluster, with second")
 	})
 	f.laptop.Must(t, "orch uninstall admin@second")
 	f.third.Must(t, "orch run --name notes -v notes:/data tiny count /data/lines sleep")
@@ -403,7 +403,7 @@ func (f *fleet) takeBack(t *testing.T, failure, meanwhile string, words ...strin
 	f.first.Write(t, "/opt/failure", failure)
 	second := f.second.Must(t, agentProcess)
 	f.stays(t, `cksum </usr/local/bin/orch; cksum </proc/$(systemctl show orch -p MainPID --value)/exe`, func() {
-		out := exitsWith(t, f.laptop, duringSwap("--from failing "+allServers, meanwhile), 1, append(words, "stopped at root@first")...)
+		out := exitsWith(t, f.laptop, duringSwap("--from failing "+allServers, meanwhile), 1, append(words, "stopped at host root@first")...)
 		gap := append(regexp.MustCompile(`rolled back to the old agent after ([\d.]+)s`).FindStringSubmatch(out), "", "")[1]
 		if seconds, err := strconv.ParseFloat(gap, 64); err != nil || seconds > 30 {
 			t.Errorf("no agent was up for %q seconds, want at most 30", gap)

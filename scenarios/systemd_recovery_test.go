@@ -130,7 +130,7 @@ func (f *fleet) restoreOnOldDisks(t *testing.T) {
 	exitsWith(t, f.first, "cd /tmp\n"+restore+"systemctl is-active orch", 3, "inactive") // the files are not there
 	f.first.Must(t, restore)
 	f.third.Must(t, "systemctl start orch && ssh root@first orch token | orch join first --token-file -")
-	status := f.first.Await(t, "orch status || true", `(?s)newest of 2: node third .*older than on third: node first `)
+	status := f.first.Await(t, "orch status || true", `(?s)newest of 2: node third .*older than the data on node third: node first `)
 	says(t, "the first advice", adviceIn(t, status, `orch volume create .*`), "--node third")
 	warning := exitsWith(t, f.first, "orch volume create pgdata --node first", 0, "third has newer data")
 	f.first.Must(t, strings.Replace(adviceIn(t, warning, `orch move .*`), "TASK", "pg.0", 1)+" && orch restart pg")

@@ -79,7 +79,7 @@ func TestReaderWaitsForACopy(t *testing.T) {
 	}
 	c.SetAway("n2")
 	c.SetAway("n3")
-	if got := whyReaderWaits(c); !strings.HasPrefix(got, "the copy of volume data is on n2, which has been unreachable since ") {
+	if got := whyReaderWaits(c); !strings.HasPrefix(got, "the copy of volume data is on node n2, which has been unreachable since ") {
 		t.Errorf("it waits, since %q, want that the nodes with copies are away", got)
 	}
 	k := c.Table.Job("backup").Slot(0)

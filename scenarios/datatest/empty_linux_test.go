@@ -30,9 +30,9 @@ func TestEmptyingNamesTheDataThatStay(t *testing.T) {
 		y.play(`
 			orch run --name a -v va:/va --constraint node.hostname==m2 a:1
 			orch stop a`)
-		y.do("orch node drain m2").want(5, "volume va, used by a", "constraint")
+		y.do("orch node drain m2").want(5, "volume va, used by job a", "constraint")
 		y.do("orch node drain m2 --force --timeout 1s").want(0)
-		y.do("m2: orch leave").want(5, "volume va, used by a")
+		y.do("m2: orch leave").want(5, "volume va, used by job a")
 		y.do("m2: orch leave --force").want(0)
 	})
 }

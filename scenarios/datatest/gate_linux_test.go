@@ -163,7 +163,7 @@ func TestStuckVolumeHasAnAlert(t *testing.T) {
 		y.do("orch stop a")
 		for _, steps := range [][2]string{{"orch move a.0 m1 -d", "orch move a.0 m2"}, {"orch node drain m2", "orch node resume m2"}} {
 			y.play(steps[0])
-			y.wantAlert(api.AlertMoveStuck, "volume va, used by a, cannot move off m2")
+			y.wantAlert(api.AlertMoveStuck, "volume va, used by job a, cannot move off node m2")
 			y.play(steps[1])
 			y.wantNoAlert(api.AlertMoveStuck)
 		}
@@ -179,7 +179,7 @@ func TestDataOfAReplacementAreNamed(t *testing.T) {
 			isolate m3`)
 		y.wantOn("redis", y.named("m2"))
 		y.do("boot m3")
-		y.wantAlert(api.AlertDataLeft, "data on m3. The other instance's writes to /data on m2 are in volume orch-redis-")
+		y.wantAlert(api.AlertDataLeft, "data on node m3. The other instance's writes to /data on node m2 are in volume orch-redis-")
 		y.do("orch status --dismiss")
 		y.do("orch status").want(6, "ran twice")
 		y.do("orch status --dismiss redis")
@@ -227,7 +227,7 @@ func TestImmutableFileOnAFormerHomeHasAnAlert(t *testing.T) {
 		}
 		defer func() { y.must(chattr(0)) }()
 		y.do("orch move a.0 m2").want(0)
-		y.wantAlert(api.AlertCopyBlocked, "va on m1, a former primary, cannot be converted to a copy")
+		y.wantAlert(api.AlertCopyBlocked, "va on node m1 is no longer the primary but cannot be converted to a copy")
 		y.do("orch volume ls --no-trunc -f job=a").want(0, "fixed")
 		y.must(chattr(0))
 		y.wantCopies("va", 1)

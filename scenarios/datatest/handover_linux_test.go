@@ -37,7 +37,7 @@ func (c *cluster) setBackBehindReplicas() files {
 	newer := c.writeAndReplicate()
 	primary.setBack(true)
 	c.bringBack(primary)
-	c.wantMessage("has data that " + primary.Name + " lacks")
+	c.wantMessage("has data that the primary on node " + primary.Name + " lacks")
 	return newer
 }
 
@@ -55,7 +55,7 @@ func TestAdviceSaysThatAHomeWithoutALeaseMayStillWrite(t *testing.T) {
 	inCluster(t, setup{machines: 2, copies: 1}, func(c *cluster) {
 		primary := c.primary()
 		primary.isolate()
-		c.wantMessage("first make sure that " + primary.Name + " is powered off")
+		c.wantMessage("first make sure that node " + primary.Name + " is powered off")
 	})
 }
 
@@ -252,7 +252,7 @@ func TestLostVolumePutsTheOthersInDoubt(t *testing.T) {
 		c.writeAndReplicate()
 		primary.setBack(true)
 		c.bringBack(primary)
-		c.wantMessage("copying of the other volumes (data) is paused, and they are outdated if the host was rolled back")
+		c.wantMessage("copying of the other volumes (data) is paused, and those volumes are outdated if the host was rolled back")
 	})
 }
 

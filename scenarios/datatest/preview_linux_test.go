@@ -40,7 +40,7 @@ func TestDeployRefusesARenamedProjectWhoseDataHaveMoved(t *testing.T) {
 					rename shop prod`)
 				y.deployDB("prod", key, "").want(4, "shop/data is on m2", "--without-data")
 				y.deployDB("prod", "", "").want(4, "shop/data is on m2", "--without-data")
-				y.deployDB("prod", key, " --without-data --dry-run").want(0, "would start with the data on m1")
+				y.deployDB("prod", key, " --without-data --dry-run").want(0, "would start with the data on node m1")
 				y.do("rename prod shop")
 				y.deployDB("shop", key, "").want(0)
 				y.wantOn("shop-db", y.named("m2"))
@@ -75,7 +75,7 @@ func TestDryRunsSayWhatBecomesOfData(t *testing.T) {
 	inYear(t, setup{machines: 2}, func(y *year) {
 		y.runCopied(y.named("m1"))
 		y.do("orch run --dry-run --name b -v va:/va -v vb:/vb b:1").
-			want(0, "b.0 keeps using volume va on m1", "volume vb (created if missing)")
+			want(0, "b.0 keeps using volume va on node m1", "volume vb (created if missing)")
 		y.do("orch update a --dry-run --copies 0").want(0, "va will lose 1 of its copies on m2")
 		y.do("orch update a --dry-run -v vb:/va").want(0, "no longer uses volume va", "va keeps its copies on m2")
 		y.do("orch move a.0 m2 --dry-run").want(0, "copies its data to m2")
@@ -88,13 +88,13 @@ func TestDryRunsSayWhatBecomesOfData(t *testing.T) {
 		y.wantHome("m1", "va")
 
 		y.do("orch run --name b -v vb:/vb --constraint node.hostname==m1 b:1").want(0)
-		y.do("orch update b -v vc:/vb").want(0, "warning: b.0 no longer uses volume vb, which stays on m1")
+		y.do("orch update b -v vc:/vb").want(0, "warning: b.0 no longer uses volume vb, which stays on node m1")
 		y.do("orch rollback b --dry-run").want(0, "keeps using volume vb", "no longer uses volume vc")
 
 		y.do("crash m1")
 		y.do("wait 30s")
 		y.do("orch move a.0 --dry-run").want(0, "in the copy on m2")
-		y.do("orch move b.0 m2 --dry-run").want(0, "starts without the data of volume vc on m1")
+		y.do("orch move b.0 m2 --dry-run").want(0, "starts without the data of volume vc on node m1")
 		y.do("orch node rm m2 --dry-run").want(4, "only a failed node")
 		y.do("orch node rm m1 --dry-run").want(0, "volume vc on m1 has no copy")
 		y.wantHome("m1", "va", "vc")
@@ -105,7 +105,7 @@ func TestDryRunsSayWhatBecomesOfData(t *testing.T) {
 func TestReplacingAJobEndsCopiesOnlyByANumber(t *testing.T) {
 	inYear(t, setup{machines: 2}, func(y *year) {
 		y.runCopied(y.named("m1"))
-		y.do("orch run --name a --if-match * -v va:/va a:2").want(0, "a keeps --copies 1")
+		y.do("orch run --name a --if-match * -v va:/va a:2").want(0, "a keeps its current number of volume copies (1)")
 		y.wantCopies("va", 1)
 		y.do("orch run --name b -v va:/va:ro b:1").want(0)
 		y.do("orch update b --copies 0").want(0, "because a requests 1")

@@ -129,7 +129,8 @@ func (c *cluster) orch(format string, args ...any) error {
 func (c *cluster) move(id string, m api.Moving) error {
 	if old := c.writer(); old != nil && !old.reachable() {
 		j, err := c.service().Job(c.t.Context(), job)
-		if err != nil || j.Copies == 0 || strings.Contains(strings.Join(c.messages(), "\n"), "make sure that "+old.Name+" is powered off") {
+		if err != nil || j.Copies == 0 ||
+			strings.Contains(strings.Join(c.messages(), "\n"), "make sure that node "+old.Name+" is powered off") {
 			old.crash()
 		}
 	}

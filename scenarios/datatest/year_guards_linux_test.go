@@ -98,7 +98,7 @@ func TestScriptWithARollbackToAnOpenDomain(t *testing.T) {
 		y.do("wait 30s")
 		y.expect("the path is protected", func() bool { return len(y.protected) == 1 })
 		y.do("orch update a --domain other.lan,redirect=inside.lan").want(0)
-		y.do("orch rollback a 1").want(0, "keeps the current guards")
+		y.do("orch rollback a 1").want(0, "keeps the current access rules")
 	})
 }
 
@@ -128,7 +128,7 @@ func TestScriptWithAGuardAndAnAbsentMachine(t *testing.T) {
 		y.play("crash m3\nwait 30s")
 		y.do("m1: orch update a --image a:2 %s,allow=private", site).want(0)
 		y.play("boot m3\nwait 30s")
-		y.do("m3: orch rollback a").want(0, "keeps the current guards")
+		y.do("m3: orch rollback a").want(0, "keeps the current access rules")
 		y.do("m2: orch domain ls").want(0, "http://192.0.2.1 (allow)")
 	})
 }

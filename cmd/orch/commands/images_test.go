@@ -42,7 +42,7 @@ app         1    111111111111  1h ago   1MiB  n0,n1,n2  fixed,web
 		registry.Digests = map[string]string{"app:1": hash("b")}
 		c.Pass(5 * time.Second)
 		orch("image outdated").Want(t, exit.Waiting, "to update web: orch update web --image app:1\n",
-			"cannot tell whether db is outdated: cannot query docker.io").
+			"cannot tell whether db is outdated: cannot query registry docker.io").
 			WantOut(t, `JOB  IMAGE  STATE     RUNNING       LATEST        SOURCE
 db   db:2   unknown   dddddddddddd  -             docker.io
 web  app:1  outdated  aaaaaaaaaaaa  bbbbbbbbbbbb  docker.io

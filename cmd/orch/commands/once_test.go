@@ -27,7 +27,7 @@ services:
 		o.Pass(2 * time.Minute)
 		o.WantStarts(began, 1, "the one-off command")
 		got := o.orch("status -o json", exit.Failed).Out
-		for _, want := range []string{"is waiting for unreachable node " + off.Name, "no other node can start the runs of shop-bills"} {
+		for _, want := range []string{"is waiting for unreachable node " + off.Name, "no other node can start the runs of job shop-bills"} {
 			if !strings.Contains(got, want) {
 				t.Errorf("got\n%swant an alert with %q", got, want)
 			}

@@ -132,7 +132,7 @@ func TestFailedReleaseAndTheWayBack(t *testing.T) {
 		if !strings.HasSuffix(got, want) {
 			t.Errorf("got\n%swant at its end\n%s", got, want)
 		}
-		r.wantAlert("shop is only partly deployed (release 2: web; release 3: worker); " +
+		r.wantAlert("project shop is only partly deployed (release 2: web; release 3: worker); " +
 			"the last good release is 2 | orch rollback -p shop 2")
 		if got := r.do("history -p shop", exit.Done).Out; !strings.Contains(got, "ann@") || !strings.Contains(got, "web, worker: app:2") {
 			t.Errorf("got\n%swant who has deployed which tag", got)
@@ -193,7 +193,7 @@ func TestInterruptedAndKilledDeploys(t *testing.T) {
 			if got := wait(); !kills {
 				got.Want(t, exit.Interrupted, "release 2 of shop is incomplete\n  release 2: migrate, worker\n  release 1: web\n")
 			}
-			r.wantAlert(fmt.Sprintf("shop is only partly deployed (release %d: web; release %d: worker); "+
+			r.wantAlert(fmt.Sprintf("project shop is only partly deployed (release %d: web; release %d: worker); "+
 				"the last good release is %[1]d | orch rollback -p shop %[1]d", good, good+1))
 			if took := time.Since(died); took > 30*time.Second || kills != (took > 15*time.Second) {
 				t.Errorf("killed %t: the lock has ended after %s", kills, took)
@@ -339,7 +339,7 @@ func TestDeploysOnBothSidesOfAPartition(t *testing.T) {
 		r.do("TAG=2 deploy worker", exit.Done, "is running release 2")
 		r.begin(t.Context(), r.dials[1], "TAG=3 deploy web")().Want(t, exit.Done, "is running release 2")
 		r.Heal()
-		r.wantAlert("shop is only partly deployed (release 2: worker; release 3: web); " +
+		r.wantAlert("project shop is only partly deployed (release 2: worker; release 3: web); " +
 			"the last good release is 3 | orch rollback -p shop 3")
 		r.do("rollback -p shop 3", exit.Done)
 		r.wantAlert("")

@@ -28,7 +28,7 @@ func TestCommandsAwaitKeptRoom(t *testing.T) {
 		work.Type = api.BatchJob
 		o.Submit(o.node, work)
 		o.Pass(5 * time.Second)
-		const kept = "waiting for capacity on n0, which is reserving it"
+		const kept = "waiting for capacity on n0, which is reserving capacity"
 		o.orch("run --name huge --reserve-cpu 5 v1", exit.Waiting, "total capacity")
 		o.orch("run --name big --reserve-cpu 3 v1", exit.Done, kept)
 		o.orch("rm big", exit.Done)
@@ -47,7 +47,7 @@ func TestCommandsEndBehindLongBatchTasks(t *testing.T) {
 		work.Type = api.BatchJob
 		o.Submit(o.node, work)
 		o.Pass(5 * time.Second)
-		const kept = "waiting for capacity on n0, which is reserving it as other tasks finish"
+		const kept = "waiting for capacity on n0, which is reserving capacity as other tasks finish"
 		o.orch("run --name a --timeout 0 v1", exit.Waiting, kept, "The job will start")
 		o.Says("a.0", func(task api.Task) bool { return task.ReasonCode == api.ReasonAwaitsRoom })
 		o.orch("run --name b --timeout 5s v1", exit.Waiting, kept)

@@ -181,7 +181,7 @@ func TestDrainWarnsOfAnonymousVolumesThatCannotMove(t *testing.T) {
 		_, volume := r.mounted("db.0", "/pg/data")
 		r.Nodes[node].Volumes.Outsiders.Store(volume, "debugger")
 
-		r.must("node drain "+r.Nodes[node].Name, "warning: the anonymous volumes of db.0 (/pg/data) stay on "+r.Nodes[node].Name)
+		r.must("node drain "+r.Nodes[node].Name, "warning: the anonymous volumes of task db.0 (/pg/data) stay on node "+r.Nodes[node].Name)
 		r.must("wait db")
 		r.wantAt("db.0", "/pg/data", "")
 		if got := r.read(node, volume); got != "db.0" {

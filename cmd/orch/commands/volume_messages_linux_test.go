@@ -67,7 +67,7 @@ func TestReceiversAreToldOfAFailover(t *testing.T) {
 		var want []string
 		for _, v := range r.volumes() {
 			if v.Copy {
-				want = append(want, "volume "+v.Name+" failed over from n0 to n1", v.Shows.UTC().Format(time.RFC3339))
+				want = append(want, "volume "+v.Name+" failed over from node n0 to node n1", v.Shows.UTC().Format(time.RFC3339))
 			}
 		}
 		r.awaitTask("db", 1)

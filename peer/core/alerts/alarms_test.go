@@ -101,7 +101,7 @@ func TestRefusedConnections(t *testing.T) {
 	pass(4*time.Minute, 0)
 	c.Wants("at first")
 	pass(2*time.Minute, 0)
-	c.Says(c.Wants("when it goes on", "connections_refused/app"), "to app keep being refused", reason.ShowRefusals)
+	c.Says(c.Wants("when it goes on", "connections_refused/app"), "to service app keep being refused", reason.ShowRefusals)
 	pass(time.Minute, time.Minute)
 	c.Wants("a minute after the last")
 	c.Write(change.Stop("app", api.WriteOptions{}))

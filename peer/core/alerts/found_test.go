@@ -22,11 +22,11 @@ func TestNewestFoundDataComeFirst(t *testing.T) {
 		n2, n3 []alerts.Condition
 		want   [2]string
 	}{
-		{found(1, 100, false), found(2, 200, false), [2]string{"newest of 2: node n3", "older than on n3: node n2"}},
-		{found(1, 200, false), found(2, 100, false), [2]string{"newest of 2: node n2", "older than on n2: node n3"}},
+		{found(1, 100, false), found(2, 200, false), [2]string{"newest of 2: node n3", "older than the data on node n3: node n2"}},
+		{found(1, 200, false), found(2, 100, false), [2]string{"newest of 2: node n2", "older than the data on node n2: node n3"}},
 		{found(1, 100, false), found(2, 100, false), [2]string{unranked + "n3", unranked + "n2"}},
 		{found(1, 100, false), found(2, 0, false), [2]string{unranked + "n2", unranked + "n3"}},
-		{found(1, 200, true), found(2, 100, false), [2]string{"the copy on n2 has a later snapshot", "node n2 has a copy"}},
+		{found(1, 200, true), found(2, 100, false), [2]string{"the copy on node n2 has a later snapshot", "node n2 has a copy"}},
 	} {
 		reports := map[api.NodeID][]alerts.Condition{nodetest.ID("n2"): tt.n2, nodetest.ID("n3"): tt.n3}
 		var got []string
@@ -64,7 +64,7 @@ func TestAlertOfFoundData(t *testing.T) {
 	finds("n1", 7, false)
 	c.Wants("when the report is of the node whose volume tasks use")
 	finds("n2", 7, false)
-	c.Says(c.Wants("when another node has data", id("n2")), "(as of 2001-09-09T01:46:40Z), but tasks use the volume on n1",
+	c.Says(c.Wants("when another node has data", id("n2")), "(as of 2001-09-09T01:46:40Z), but tasks use the volume on node n1",
 		"orch status --dismiss data")
 	dismiss(c)
 	c.Pass(time.Minute)

@@ -124,7 +124,7 @@ func TestEverySecondRunFails(t *testing.T) {
 	c.saw("at first", "run_failed", "", "run_failed", "")
 	run(slices.Repeat(pair, 5)...)
 	c.saw("from the third failure on", "run_failed")
-	c.Says(c.last, "flapping (7 times in the last hour), currently resolved: the run of app", "orch logs app")
+	c.Says(c.last, "flapping (7 times in the last hour), currently resolved: the run of job app", "orch logs app")
 	run(slices.Repeat(pair[1:], 5)...)
 	c.saw("after good runs", "run_failed", "")
 	run(api.Failed)

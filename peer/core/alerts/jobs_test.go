@@ -97,7 +97,7 @@ func TestAlertOfRunsThatAreCutShort(t *testing.T) {
 		c.AcceptApp()
 		c.Runs("")
 	}
-	c.Says(c.Wants("after three", "run_failed/app"), "none of the recent runs of app finished", "orch ps --all --no-trunc app")
+	c.Says(c.Wants("after three", "run_failed/app"), "none of the recent runs of job app finished", "orch ps --all --no-trunc app")
 	c.Tell(action.Report{State: api.Complete})
 	c.Wants("after a good one")
 }

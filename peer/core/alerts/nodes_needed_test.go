@@ -28,7 +28,7 @@ func TestWhichDrainedNodeIsOffOnPurpose(t *testing.T) {
 		"a relay": {func(in alerts.Input, n *world.Node) {
 			home := in.World.Nodes[nodetest.ID("n3")]
 			home.Alive, home.Relay = false, n.ID
-		}, "was the relay to n3"},
+		}, "no longer relays traffic to n3"},
 	} {
 		c := newShop(t)
 		in := alerts.Input{World: c.World(c.Now), Reports: map[api.NodeID][]alerts.Condition{}}

@@ -57,7 +57,7 @@ func TestAlertOfFailingRequests(t *testing.T) {
 				continue
 			}
 			got += "!"
-			c.Says(c.Wants(name, "domain_failing/app"), "for app at shop.lan failed on n1", "orch logs --requests app")
+			c.Says(c.Wants(name, "domain_failing/app"), "for job app at shop.lan failed on n1", "orch logs --requests app")
 		}
 		if got[1:] != tt.want {
 			t.Errorf("%s: got %s, want %s", name, got[1:], tt.want)

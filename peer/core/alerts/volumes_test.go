@@ -35,9 +35,9 @@ func TestAlertsOfCopies(t *testing.T) {
 	finds(alerts.Replica{SnapshotTime: c.Now, Unchanged: 2 * time.Minute})
 	c.Wants("when it has missed one update")
 	finds(alerts.Replica{SnapshotTime: c.Now, Unchanged: time.Hour})
-	c.Says(c.Wants("when the primary has stopped in silence", "copy_old/data"), "on n2 has not been updated since", list)
+	c.Says(c.Wants("when the primary has stopped in silence", "copy_old/data"), "on node n2 has not been updated since", list)
 	finds(alerts.Replica{Unchanged: time.Hour})
-	c.Says(c.Wants("when the copy was deleted", "copy_missing/data"), "on n2 is incomplete", list)
+	c.Says(c.Wants("when the copy was deleted", "copy_missing/data"), "on node n2 is incomplete", list)
 	finds(alerts.Replica{SnapshotTime: c.Now, Damaged: true})
 	c.Says(c.Wants("when it is damaged", "copy_damaged/data/"+nodetest.ID("n2").Short()), "checksum mismatches", "orch volume verify data")
 

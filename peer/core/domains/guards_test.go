@@ -99,14 +99,15 @@ func listeningOn(ports string) func(record.SlotKey) *record.Assignment {
 
 func TestWarningOfAWayAroundAGuard(t *testing.T) {
 	for texts, want := range map[string]string{
-		"a.lan/admin:80,auth=u a.lan/api:80,strip": "a.lan/api/admin exposes /admin of job web without the access rules of a.lan/admin",
-		"a.lan/admin,auth=u b.lan:3000":            "b.lan/admin exposes /admin of job web without the access rules of a.lan/admin",
+		"a.lan/admin:80,auth=u a.lan/api:80,strip": "a.lan/api/admin exposes path /admin of job web " +
+			"without the access rules of a.lan/admin",
+		"a.lan/admin,auth=u b.lan:3000": "b.lan/admin exposes path /admin of job web without the access rules of a.lan/admin",
 
-		"a.lan,auth=u b.lan/x":                           "b.lan/x exposes /x of job web without the access rules of a.lan/x",
-		"a.lan,auth=u a.lan/hook,strip":                  "a.lan/hook exposes / of job web without the access rules of a.lan",
-		"a.lan/admin,strip,auth=u a.lan":                 "a.lan exposes / of job web without the access rules of a.lan/admin",
-		"a.lan,auth=u,allow=private b.lan,allow=private": "b.lan exposes / of job web without the access rules of a.lan",
-		"a.lan,auth=u,to=http://nas b.lan,to=http://nas": "b.lan exposes / of job web without the access rules of a.lan",
+		"a.lan,auth=u b.lan/x":                           "b.lan/x exposes path /x of job web without the access rules of a.lan/x",
+		"a.lan,auth=u a.lan/hook,strip":                  "a.lan/hook exposes path / of job web without the access rules of a.lan",
+		"a.lan/admin,strip,auth=u a.lan":                 "a.lan exposes path / of job web without the access rules of a.lan/admin",
+		"a.lan,auth=u,allow=private b.lan,allow=private": "b.lan exposes path / of job web without the access rules of a.lan",
+		"a.lan,auth=u,to=http://nas b.lan,to=http://nas": "b.lan exposes path / of job web without the access rules of a.lan",
 
 		"a.lan/admin,auth=u a.lan/api,strip,allow=all": "",
 		"a.lan/admin,auth=u a.lan/api:81,strip":        "",

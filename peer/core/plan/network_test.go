@@ -35,7 +35,8 @@ func TestGuests(t *testing.T) {
 			w.put(w.job, 0, 2, "b", api.Starting)
 			w.changed[w.job.Slot(0)] = w.Now
 		}, "", "waits for the network of web.0"},
-		{"the other job is stopped", func(w world) { w.job.Stopped = true }, "", "needs the network of web.0, which is not scheduled to run"},
+		{"the other job is stopped", func(w world) { w.job.Stopped = true }, "",
+			"needs the network of task web.0, which is not scheduled to run"},
 		{"there is no other job", func(w world) { w.app.Spec.NetworkMode = "job:vpn" }, "", "needs the network of job vpn, which does not exist"},
 		{"both run on one node", func(w world) { w.put(w.app, 0, 1, "b", api.Running) }, "", ""},
 		{"the other task has moved", func(w world) { w.put(w.app, 0, 1, "c", api.Running) },

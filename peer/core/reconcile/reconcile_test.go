@@ -423,12 +423,12 @@ func TestReconcileOwn(t *testing.T) {
 		}, []string{"remove web.0@2 [c2]"}},
 		{"failed, without a container", func(w *localWorld) { w.record(2, me, api.Failed) }, nil},
 		{"failed, but its container runs", func(w *localWorld) { w.record(2, me, api.Failed); w.held("c2", 2, runtime.Running) },
-			[]string{"stop web.0@2: the attempt is over (failed) [c2] (grace 4s)"}},
+			[]string{"stop web.0@2: the task is no longer active (failed) [c2] (grace 4s)"}},
 		{"complete, but its container runs", batch(func(w *localWorld) {
 			a := w.record(2, me, api.Complete)
 			a.RanEpoch, a.Stamp.Major = 2, bidding.MaxEpoch
 			w.held("c2", 2, runtime.Running)
-		}), []string{"stop web.0@2: the attempt is over (complete) [c2] (grace 4s)"}},
+		}), []string{"stop web.0@2: the task is no longer active (complete) [c2] (grace 4s)"}},
 		{"complete", batch(func(w *localWorld) {
 			a := w.record(2, me, api.Complete)
 			a.RanEpoch, a.Stamp.Major = 2, bidding.MaxEpoch

@@ -233,10 +233,10 @@ func TestOldestJobHasThePortOfAllNodes(t *testing.T) {
 	other.Published, udp.Protocol = 81, "udp"
 	local.Published, outside.Published, outside.HostIP = 90, 90, "10.0.0.1"
 	for what, tt := range map[string]struct{ got, want string }{
-		"port 80 of a node":    {bid("web", host), "port_taken: port 80 is forwarded to first on every node"},
+		"port 80 of a node":    {bid("web", host), "port_taken: port 80 is forwarded to job first on every node"},
 		"port 81 of a node":    {bid("web", other), ""},
 		"port 80/udp":          {bid("web", udp), ""},
-		"port 90 of a node":    {bid("web", local), "port_taken: port 90 is forwarded to local on every node"},
+		"port 90 of a node":    {bid("web", local), "port_taken: port 90 is forwarded to job local on every node"},
 		"port 90 elsewhere":    {bid("web", outside), ""},
 		"port 80 of all nodes": {bid("again", api.Port{Target: 80, Published: 80, Mode: api.PortIngress}), ""},
 	} {

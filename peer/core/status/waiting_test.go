@@ -28,7 +28,7 @@ func TestMoveToACopyWaitsForTheLease(t *testing.T) {
 			}
 		}
 		if got := status.WhyWaits(w, j, j.Slot(0)).String(); strings.Contains(got,
-			"starts on n2 once n1 has been unreachable for 10m0s") != waits {
+			"starts on n2 once node n1 has been unreachable for 10m0s") != waits {
 			t.Errorf("after %s it says %q, want that it waits: %t", away, got, waits)
 		}
 	}

@@ -71,7 +71,8 @@ func TestOldCopiesAreNamed(t *testing.T) {
 		"a volume": {api.Volume{Type: "volume", Source: "data", Target: "/data"},
 			"a has an old copy of the task's volume data, last used 112 days ago (2026-01-01)", "orch volume rm data --node a"},
 		"a directory": {api.Volume{Type: "bind", Source: "/srv", Target: "/data"},
-			"a has an old copy of the task's data (/srv), last used 112 days ago (2026-01-01)", "first move /srv on a elsewhere"},
+			"a has an old copy of the task's data (/srv), last used 112 days ago (2026-01-01)",
+			"first move /srv on node a to another path"},
 	} {
 		v := nodetest.NewVolumeNode(t)
 		spec := v.Table.Job("db").Spec

@@ -62,7 +62,8 @@ func TestCopiesLeaveNodesOfTheSecondReleaseAlone(t *testing.T) {
 	c := nodetest.NewPrimary(t, 3, "2", nil)
 	c.Pass(time.Minute)
 	if got, want := replicationError(c),
-		"has 2 of 3 copies of its data: n4 runs an older version of orch that cannot copy volumes"; replicaNodes(c) != "n2 n3" || got != want {
+		"has 2 of 3 copies of its data: "+
+			"node n4 runs an older version of orch that cannot copy volumes"; replicaNodes(c) != "n2 n3" || got != want {
 		t.Errorf("copies on %q (%s), want n2 n3 (%s)", replicaNodes(c), got, want)
 	}
 }
@@ -151,7 +152,7 @@ func TestMountsKeepAFailoverWaiting(t *testing.T) {
 		t.Errorf("it says %q, want %q", replicationError(c), want)
 	}
 	if got, want := volumes.NestedMountsWarningFor(c.World(c.Now), c.Table.Job("db").Slot(0)),
-		"excludes the file system mounted at /srv/data/archive, which stays on n1"; got != want {
+		"excludes the file system mounted at /srv/data/archive, which stays on node n1"; got != want {
 		t.Errorf("a move says %q, want %q", got, want)
 	}
 }

@@ -75,8 +75,8 @@ func TestRequestLogCommands(t *testing.T) {
 		forgetRequestLog(c.Nodes[1])
 		c.Crash(c.Nodes[2])
 		check("logs --requests", 0, "/p2", "the request log is off",
-			c.Nodes[1].Name+": requests are missing (the node runs an older version of orch",
-			c.Nodes[2].Name+": requests are missing (node unreachable)")
+			c.Nodes[1].Name+" is incomplete (the node runs an older version of orch",
+			c.Nodes[2].Name+" is incomplete (node unreachable)")
 	})
 }
 

@@ -234,7 +234,7 @@ func TestPreStartOnTheDataOfItsService(t *testing.T) {
 		h.file(migratesData, "app:1", 1, "1s 0")
 		h.want("deploy", 0)
 		h.file(migratesData, "app:2", 1, "1s 1")
-		h.want("deploy", exit.Failed, "Stopping shop-web first", "Restarting shop-web")
+		h.want("deploy", exit.Failed, "Stopping job shop-web first", "Restarting shop-web")
 		h.wantWeb(api.JobRunning, "app:1")
 
 		since := h.Now()

@@ -17,7 +17,7 @@ volumes:
 `
 
 func TestWarningOfTwoWriters(t *testing.T) {
-	const warning = "both may write to the same files"
+	const warning = "its replacement may write to the same files"
 	for file, want := range map[string]bool{
 		nfsFile: true,
 		strings.Replace(nfsFile, "image: \"postgres:17\"", "image: \"postgres:17\", x-orch-on-partition: freeze", 1): false,

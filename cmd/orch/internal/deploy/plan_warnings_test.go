@@ -40,7 +40,7 @@ func TestDeployTellsOfDataThatCanBeLeftBehind(t *testing.T) {
 		f := groupCluster(t, "volumes: {v: {}, w: {}}\nservices:\n  fixed: {image: x, volumes: [\"w:/w\"]}\n  db: {image: x"+keys+"}\n")
 		f.VolumeList = []api.VolumeCopy{{Name: "unnamed", Jobs: []string{"shop-db"}, Path: "/data"}}
 		if got := runDeploy(t, f, "--detach").Want(t, exit.Done); strings.Contains(got.Err,
-			"starts without it if its node fails") != want {
+			"will restart without the data if the node fails") != want {
 			t.Errorf("with %q: got %s, want the advice: %t", keys, got.Text(), want)
 		}
 	}

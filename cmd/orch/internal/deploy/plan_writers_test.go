@@ -90,7 +90,7 @@ func TestDeployRenamed(t *testing.T) {
 		says    string
 	}{
 		{"shop-database", 6, "stop shop-db, put shop-database", "To switch back: orch rm shop-database && orch restart shop-db"},
-		{"", 0, "stop shop-db, put shop-database, remove shop-db", "Stopping shop-db first"},
+		{"", 0, "stop shop-db, put shop-database, remove shop-db", "Stopping job shop-db first"},
 	} {
 		f.JobList = slices.DeleteFunc(f.JobList, func(j api.Job) bool { return j.Name == "shop-database" })
 		failing = c.failing

@@ -113,7 +113,7 @@ func TestRollbackFollowsARenamedOrRemovedService(t *testing.T) {
 	withHookCluster(t, 1, func(t *testing.T, h *hookCluster) {
 		h.release("db: image: db:1, volumes: ['old:/d']")
 		h.release("pg: image: db:1, volumes: ['new:/d']")
-		h.want("rollback -p shop", exit.Done, "db keeps shop_new mounted at /d", "Stopping shop-pg first")
+		h.want("rollback -p shop", exit.Done, "db keeps shop_new mounted at /d", "Stopping job shop-pg first")
 		h.wantService("db", "db:1 shop_new:/d")
 
 		h.release("db: image: db:2, volumes: ['new:/d']")
