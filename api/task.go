@@ -62,7 +62,7 @@ const AwaitsNetwork = "waits for the network of "
 // up to release 0.3.0 send none.
 type ReasonCode string
 
-// The codes of Task.Reason. Each is about the first part of the reason, before any semicolon.
+// The codes of Task.Reason. Each but ReasonAwaitsNode is about the first part of the reason, before any semicolon.
 const (
 	ReasonNotRestarted   ReasonCode = "not_restarted"    // see NotRestarted
 	ReasonNotYetReplaced ReasonCode = "not_yet_replaced" // see NotYetReplaced
@@ -70,6 +70,7 @@ const (
 	ReasonAwaitsNetwork  ReasonCode = "awaits_network"   // see AwaitsNetwork
 	ReasonAwaitsAnswer   ReasonCode = "awaits_answer"    // the task was awarded to a node, whose answer has not come yet
 	ReasonAwaitsRoom     ReasonCode = "awaits_room"      // a node is making room for the task
+	ReasonAwaitsNode     ReasonCode = "awaits_node"      // no ready node accepts the task, but another node is starting
 	ReasonLacksPort      ReasonCode = "lacks_port"       // the task has replaced an old one, and does not listen where that has served
 	ReasonTimeLimit      ReasonCode = "time_limit"       // the task was stopped at the time limit of its job
 )
@@ -126,7 +127,7 @@ type Task struct {
 	// is changed or restarted.
 	Over bool `json:"over,omitempty"`
 	// ReasonCode says for programs what the reason begins with, if that is not_restarted, not_yet_replaced, copies_data, awaits_network,
-	// awaits_answer, awaits_room or lacks_port.
+	// awaits_answer, awaits_room or lacks_port. It is awaits_node if no ready node accepts the task while another node is starting.
 	ReasonCode ReasonCode `json:"reason_code,omitempty"`
 	// UnknownCode says for programs why the state is not known: node_silent or engine_silent.
 	UnknownCode ReasonCode `json:"unknown_code,omitempty"`

@@ -17,6 +17,7 @@ type Lot struct {
 	NotAsked       []api.NotAsked // the other nodes, for the auction record
 	Fallbacks      []Candidate    // nodes of NotAsked to ask in later rounds if the candidates do not take all slots
 	NodeCount      int            // how many nodes there are in all
+	NodeStarting   bool           // a node cannot be asked yet, because it is starting
 	Reason         string         // why the slots are to be placed, for display
 	Auctioneer     api.NodeID
 	AuctioneerName string

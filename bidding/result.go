@@ -36,6 +36,8 @@ type UnplacedSlot struct {
 	Why      string        // the refusals as text for users, with equal reasons grouped
 	Retry    string        // as in [api.Refusal]; the value that allows the earliest retry among the refusals
 	After    time.Duration // for [RetryAfter]: the shortest
+
+	NodeStarting bool // as in [Lot]
 }
 
 // Refused reports whether some node has refused the slot with this code.
@@ -127,14 +129,19 @@ func overrideRefusals(general, ofSlot []NodeRefusal) []NodeRefusal {
 // summarizeRefusals builds the result for a slot that no node accepted, with an explanation and advice on when to retry.
 // The caller sets the slot number.
 func (a *Auction) summarizeRefusals(refusals []NodeRefusal) UnplacedSlot {
-	why := a.explainUnplaced(refusals)
-	if a.isRefusedPermanently(refusals) {
-		return UnplacedSlot{Refusals: refusals, Why: why, Retry: RetryNever}
+	unplaced := UnplacedSlot{Refusals: refusals, Why: a.explainUnplaced(refusals), NodeStarting: a.lot.NodeStarting}
+
+	delay, hasDelay := shortestRetryDelay(refusals)
+	switch {
+	case a.isRefusedPermanently(refusals):
+		unplaced.Retry = RetryNever
+	case hasDelay:
+		unplaced.Retry = RetryAfter
+		unplaced.After = delay
+	default:
+		unplaced.Retry = RetryCapacity
 	}
-	if delay, ok := shortestRetryDelay(refusals); ok {
-		return UnplacedSlot{Refusals: refusals, Why: why, Retry: RetryAfter, After: delay}
-	}
-	return UnplacedSlot{Refusals: refusals, Why: why, Retry: RetryCapacity}
+	return unplaced
 }
 
 // isRefusedPermanently reports whether every refusal is permanent and all nodes were asked.

@@ -101,6 +101,7 @@ func (au *Auctioneer) emptyLot(w *world.World, job *record.Job, auction action.A
 		ID:             call.Auction,
 		Call:           call,
 		NodeCount:      len(all),
+		NodeStarting:   slices.ContainsFunc(all, isStartingNode),
 		Reason:         auction.Reason,
 		Auctioneer:     au.cfg.ID,
 		AuctioneerName: au.cfg.Name,
@@ -125,6 +126,10 @@ func (au *Auctioneer) emptyLot(w *world.World, job *record.Job, auction action.A
 	}
 	lot.NotAsked = append(lot.NotAsked, ineligible...)
 	return lot
+}
+
+func isStartingNode(node bidding.Candidate) bool {
+	return node.Alive && node.State == world.StateStarting
 }
 
 // newCall builds the call for bids for an auction.

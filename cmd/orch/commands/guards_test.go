@@ -115,7 +115,7 @@ func TestJobWithOnlyDomains(t *testing.T) {
 		r.do("status", exit.Done)
 		r.do("run -d --name files --domain nas.lan/files app:1", exit.Done,
 			"warning: route nas.lan/files of job files inherits the access rules of job nas")
-		r.do("domain ls", exit.Done, "warning: nas.lan/files")
+		r.do("domain ls", exit.Done, "warning: route nas.lan/files")
 		r.do("run --name door --domain box.lan,to=http://192.0.2.2,allow=private", exit.Done)
 		r.do("update -d files --domain box.lan/files", exit.Done)
 		r.do("rm door", exit.Done, "warning: box.lan/files is no longer protected by allow=private")

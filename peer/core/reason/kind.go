@@ -22,6 +22,9 @@ const (
 	KindNotRestarted       = Kind(api.ReasonNotRestarted)
 )
 
+// KindAwaitsNode marks the refusals of an auction that a starting node has missed. It has no sentence of its own.
+const KindAwaitsNode = Kind(api.ReasonAwaitsNode)
+
 // KindFirstPlacement marks the auction of a slot that has never been assigned.
 const KindFirstPlacement Kind = "first_placement"
 
@@ -106,6 +109,9 @@ func (r *Reason) advisesMove() bool {
 
 // Public returns the API reason code for the kind, or "" if there is none.
 func (k Kind) Public() api.ReasonCode {
+	if k == KindAwaitsNode {
+		return api.ReasonAwaitsNode
+	}
 	for _, code := range publicCodes {
 		if Kind(code) == k {
 			return code

@@ -59,7 +59,7 @@ const RelayRestarts Code = "reached through %s, which is restarting"
 const (
 	WillStay     = "not start elsewhere automatically"
 	WillFailOver = "fail over to a copy"
-	WillMove     = "start elsewhere when a node is available"
+	WillMove     = "start elsewhere when a suitable node is available"
 )
 
 // What is wrong with a disk. The first fact is the node, and the last how much space there is.

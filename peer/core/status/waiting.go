@@ -41,7 +41,12 @@ func whyVacant(vacancy *world.Vacancy, assignment *record.Assignment) *reason.Re
 	if vacancy.FreeingCapacity {
 		return reason.Stored(reason.Join(vacancy.Why, whyPreempted(assignment)), reason.KindAwaitsRoom)
 	}
-	return reason.FromText(reason.Join(whyPreempted(assignment), vacancy.Why))
+
+	why := reason.Join(whyPreempted(assignment), vacancy.Why)
+	if vacancy.NodeStarting {
+		return reason.Stored(why, reason.KindAwaitsNode)
+	}
+	return reason.FromText(why)
 }
 
 // whyPreempted returns the recorded reason if the assignment was preempted by another task, or "" otherwise. The

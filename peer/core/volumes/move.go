@@ -81,11 +81,11 @@ func checkMovable(w *world.World, job *record.Job, key record.SlotKey, target ap
 		}
 	}
 	if job.Lifecycle().Global {
-		return api.Errorf(api.NotMovable, "cannot move tasks of global job %s: each node runs its own task", key.Job).
+		return api.Errorf(api.NotMovable, "job %s is global, so each node runs its own task", key.Job).
 			WithHint(reason.TryConstraint, key.Job)
 	}
 	if dataNodes == nil && len(oldData) == 0 {
-		return api.Errorf(api.NotMovable, "cannot move task %s: only tasks with data on a node can be moved", key).
+		return api.Errorf(api.NotMovable, "task %s has no data on a node, and only tasks with data can be moved", key).
 			WithHint(reason.TryCordon)
 	}
 	if target != "" {

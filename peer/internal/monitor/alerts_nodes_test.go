@@ -82,7 +82,7 @@ func TestClusterAlertOfDeadNode(t *testing.T) {
 		c.Holds("all is well", listOnly(c.Nodes))
 		c.Crash(dead)
 		one := listOnly(rest, "node_away node n2: node n2 is unreachable and has 40 tasks (web0, web1, web2 and 1 more): "+
-			"10 will not start elsewhere automatically, 30 will start elsewhere when a node is available [orch ps -f node=n2]")
+			"10 will not start elsewhere automatically, 30 will start elsewhere when a suitable node is available [orch ps -f node=n2]")
 		c.Within(time.Minute, "the others name it", one)
 		keeps(c, 3*time.Minute, "it stays one alert", peertest.AllOf(one, sameAlerts(rest, attention(rest[0]))))
 

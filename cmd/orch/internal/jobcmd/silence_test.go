@@ -74,6 +74,22 @@ func TestNodeIsStillStarting(t *testing.T) {
 	clitest.Waited(t, f, "scale web=1").Want(t, exit.Waiting).WantTook(t, 20*time.Second, 30*time.Second)
 }
 
+// TestOnlyTheAuctioneerSeesAStartingNode covers a command that is sent to the new node, which already knows that it is ready.
+func TestOnlyTheAuctioneerSeesAStartingNode(t *testing.T) {
+	pending := clitest.Task(0, api.Pending, "")
+	pending.Reason = "n1: starting"
+	pending.ReasonCode = api.ReasonAwaitsNode
+
+	f := clitest.WithJobs(func(poll int) ([]api.Task, error) {
+		if poll < 40 {
+			return []api.Task{pending}, nil
+		}
+		return []api.Task{clitest.Task(0, api.Running, "n1")}, nil
+	}, "web")
+	f.NodeList = []api.Node{{Name: "n1", Status: api.NodeReady}}
+	clitest.Waited(t, f, "scale web=1").Want(t, exit.Done)
+}
+
 // TestUnknownTasksAreShown wants lists to say that nobody knows how a task is, and why. The state stays one
 // that programs know.
 func TestUnknownTasksAreShown(t *testing.T) {

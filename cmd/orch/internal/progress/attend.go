@@ -42,7 +42,7 @@ func (j *Job) UntilAttended(ctx context.Context) error {
 		if stuck && twice {
 			return true, nil
 		}
-		return blocked.isFinal(ctx, j, s.Job.Driver, outcome)
+		return blocked.isFinal(ctx, j, s, outcome)
 	})
 	j.clear()
 	s.Name = j.Name

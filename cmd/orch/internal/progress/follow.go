@@ -100,7 +100,7 @@ func (f *follower) noteRunning(all bool) {
 func (f *follower) decide(ctx context.Context, twice bool) (bool, error) {
 	j, s := f.job, f.status
 	if !j.WaitForRoom {
-		refused, err := f.refusal.isFinal(ctx, j, s.Job.Driver, f.outcome)
+		refused, err := f.refusal.isFinal(ctx, j, s, f.outcome)
 		if err != nil {
 			return false, err
 		}

@@ -16,7 +16,7 @@ type refusal struct {
 }
 
 // isFinal reports whether the job is blocked, and waiting longer is pointless. It must be called after every poll.
-func (r *refusal) isFinal(ctx context.Context, j *Job, driver string, outcome Outcome) (bool, error) {
+func (r *refusal) isFinal(ctx context.Context, j *Job, s Status, outcome Outcome) (bool, error) {
 	if outcome != Blocked {
 		*r = refusal{}
 		return false, nil
@@ -27,7 +27,7 @@ func (r *refusal) isFinal(ctx context.Context, j *Job, driver string, outcome Ou
 		return false, err
 	}
 	now := j.Now()
-	if anyTemporarilyUnavailable(nodes, driver) {
+	if slices.ContainsFunc(s.Tasks, awaitsStartingNode) || anyTemporarilyUnavailable(nodes, s.Job.Driver) {
 		r.unavailable = now
 	}
 
@@ -43,6 +43,10 @@ func (r *refusal) isFinal(ctx context.Context, j *Job, driver string, outcome Ou
 	// A task keeps showing a node's old refusal until the next auction.
 	return now.Sub(r.unavailable) >= askWait, nil
 }
+
+// awaitsStartingNode reports whether the task's last auction left out a starting node. The node list may already show that node as ready,
+// because the auction may have been held by another node.
+func awaitsStartingNode(task api.Task) bool { return task.ReasonCode == api.ReasonAwaitsNode }
 
 // anyTemporarilyUnavailable reports whether a node is still starting, or cannot use the driver at present.
 func anyTemporarilyUnavailable(nodes []api.Node, driver string) bool {
