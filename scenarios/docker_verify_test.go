@@ -71,7 +71,7 @@ func TestDockerVerify(t *testing.T) {
 	c.damage(n3, len(files["short"]), func(f *os.File) error { return f.Truncate(1000) })
 	bringBack(c.ctx, t, c.Lab, n3)
 	reader := onCall{t, c.ctx, c.Lab, n1}
-	reader.follows(reader.sees("copy_damaged/data", "on n3"), "n3    repaired")
+	reader.follows(reader.sees("copy_damaged/data", "on node n3"), "n3    repaired")
 	reader.seesNone("volume data")
 
 	damage()

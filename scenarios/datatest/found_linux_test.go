@@ -68,7 +68,7 @@ func TestMoveSetsAsideOldFilesInTheDirectoryOfAVolume(t *testing.T) {
 			compose shop {services: {db: {image: "db:1", volumes: ["./data:/data"], x-orch-copies: 0}}}
 			m1: orch deploy $SRV/shop/compose.yaml`)
 		y.do("orch move shop-db.0 m2").want(0, "copies its data")
-		y.wantAlert(api.AlertDataSetAside, "on m2")
+		y.wantAlert(api.AlertDataSetAside, "on node m2")
 	})
 }
 

@@ -133,7 +133,7 @@ func TestContainerOnACopyIsNamed(t *testing.T) {
 	inYear(t, setup{machines: 3}, func(y *year) {
 		to := y.runCopied(y.named("m1"))
 		to.Volumes.Outsiders.Store("va", "shell")
-		y.wantAlert(api.AlertCopyBlocked, "container shell on "+to.Name)
+		y.wantAlert(api.AlertCopyBlocked, "container shell on node "+to.Name)
 		y.do("crash m1")
 		y.wantAlert(api.AlertTaskUnserved, "failover is blocked until that node can run the task: container shell")
 		y.do("orch ps --no-trunc").want(0, "cannot run the task (container shell")

@@ -19,7 +19,7 @@ func TestDeployRefusesADirectoryThatHasMoved(t *testing.T) {
 		y.do("orch move shop-db.0 m2").want(0)
 		y.do("wait 10s")
 		for _, flags := range []string{" --dry-run", " --prune", " --without-data"} {
-			y.deployDB("shop", "", flags).want(4, "on m2", "x-orch-copies: 1")
+			y.deployDB("shop", "", flags).want(4, "on node m2", "x-orch-copies: 1")
 		}
 		y.wantCopies(name, 1)
 		y.wantOn("shop-web", y.named("m2"))
@@ -38,8 +38,8 @@ func TestDeployRefusesARenamedProjectWhoseDataHaveMoved(t *testing.T) {
 					wait 15s
 					orch rm -p shop
 					rename shop prod`)
-				y.deployDB("prod", key, "").want(4, "shop/data is on m2", "--without-data")
-				y.deployDB("prod", "", "").want(4, "shop/data is on m2", "--without-data")
+				y.deployDB("prod", key, "").want(4, "shop/data is on node m2", "--without-data")
+				y.deployDB("prod", "", "").want(4, "shop/data is on node m2", "--without-data")
 				y.deployDB("prod", key, " --without-data --dry-run").want(0, "would start with the data on node m1")
 				y.do("rename prod shop")
 				y.deployDB("shop", key, "").want(0)
@@ -54,7 +54,7 @@ func TestCopiesForAMovedDirectoryBeginWithItsNewestData(t *testing.T) {
 		y.deployDB("shop", "", "").want(0)
 		y.do("orch move shop-db.0 m2").want(0)
 		refused := y.deployDB("shop", ", x-orch-copies: 0", "")
-		refused.want(4, "is on m2", "--without-data")
+		refused.want(4, "is on node m2", "--without-data")
 		y.do("%s", regexp.MustCompile(`orch volume create [^;]*`).FindString(refused.out.String())).want(0)
 		y.deployDB("shop", ", x-orch-copies: 0", "").want(0)
 		y.wantOn("shop-db", y.named("m2"))
@@ -67,7 +67,7 @@ func TestRollbackRefusesADirectoryThatHasMoved(t *testing.T) {
 		y.deployDB("shop", ", x-orch-copies: 0", "").want(0)
 		y.do("orch stop shop-db").want(0)
 		y.do("orch move shop-db.0 m2").want(0)
-		y.do("orch rollback shop-db 1").want(4, "on m2", "Nothing was changed")
+		y.do("orch rollback shop-db 1").want(4, "on node m2", "Nothing was changed")
 	})
 }
 
@@ -108,7 +108,7 @@ func TestReplacingAJobEndsCopiesOnlyByANumber(t *testing.T) {
 		y.do("orch run --name a --if-match * -v va:/va a:2").want(0, "a keeps its current number of volume copies (1)")
 		y.wantCopies("va", 1)
 		y.do("orch run --name b -v va:/va:ro b:1").want(0)
-		y.do("orch update b --copies 0").want(0, "because a requests 1")
+		y.do("orch update b --copies 0").want(0, "because job a requests 1")
 		y.do("orch run --name a --if-match * -v va:/va --copies 0 a:2").want(0, "will lose 1 of its copies")
 		y.wantCopies("va", 0)
 	})

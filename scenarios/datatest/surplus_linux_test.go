@@ -19,7 +19,7 @@ func TestOldHomeFollowsAGroupThatHasGrown(t *testing.T) {
 	inYear(t, setup{machines: 3}, func(y *year) {
 		y.growAfterFailover()
 		y.do("boot m1")
-		y.wantAlert(api.AlertDataSetAside, "on m1")
+		y.wantAlert(api.AlertDataSetAside, "on node m1")
 		y.wantCopies("va", 2)
 	})
 }
@@ -34,7 +34,7 @@ func TestOldHomeThatCannotFollowHasAnAlertAndNoReader(t *testing.T) {
 			want(5, "no complete copy")
 		y.wantAlert(api.AlertCopyMissing, "container shell is using volume vb")
 		y.named("m1").Volumes.Outsiders.Clear()
-		y.wantAlert(api.AlertDataSetAside, "on m1")
+		y.wantAlert(api.AlertDataSetAside, "on node m1")
 		y.do("orch wait --for complete backup").want(0)
 	})
 }
@@ -48,7 +48,7 @@ func TestOldHomeDoesNotWaitForALongInterval(t *testing.T) {
 			orch update a --copy-every 1h
 			wait 20s
 			boot m1`)
-		y.wantAlert(api.AlertDataSetAside, "on m1")
+		y.wantAlert(api.AlertDataSetAside, "on node m1")
 	})
 }
 
@@ -60,7 +60,7 @@ func TestOldHomeWithAVolumeInTheWayKeepsItsLateWrites(t *testing.T) {
 		y.wantAlert(api.AlertCopyMissing, "orch volume rm vb --node m1")
 		y.do("orch volume ls").want(0, "may have writes that the new home lacks")
 		y.do("orch volume rm vb --node m1").want(0)
-		y.wantAlert(api.AlertDataSetAside, "on m1")
+		y.wantAlert(api.AlertDataSetAside, "on node m1")
 		y.wantCopies("vb", 2)
 		y.do("orch volume ls").want(0, "to remove it, run: orch volume rm va --node m2")
 	})
@@ -82,7 +82,7 @@ func TestRemovedCopyOfAnOldHomeKeepsItsLateWrites(t *testing.T) {
 				y.do("boot m1")
 				y.expect("m1 is a copy", func() bool { return len(y.copiesOf("va")) == 2 })
 				y.do("orch volume rm va --node m1").want(0, "so it is set aside")
-				y.wantAlert(api.AlertDataSetAside, "on m1")
+				y.wantAlert(api.AlertDataSetAside, "on node m1")
 				y.expect("the late writes are kept", func() bool { return late != "" && covers(y.keptLogs(), late) })
 			})
 		})

@@ -34,7 +34,7 @@ func TestMovedDirectoryIsNamedWhereItIs(t *testing.T) {
 		y.wantOn("shop-db", y.named("m2"))
 		y.do("orch volume ls --no-trunc").want(0, "mounted by shop-db")
 		y.do("orch volume rm $SRV/shop/data --dry-run").want(0, "its files stay in", "shop/data, mounted by shop-db")
-		y.do("orch volume rm $SRV/shop/data").want(0, "on m2, the files of", "shop/data, mounted by shop-db")
+		y.do("orch volume rm $SRV/shop/data").want(0, "On node m2, the files of", "shop/data, mounted by shop-db")
 	})
 }
 

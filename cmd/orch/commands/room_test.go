@@ -98,8 +98,8 @@ func TestCommandsAwaitPreemptedRoom(t *testing.T) {
 	onFourCPUs(t, func(t *testing.T, o *operator) {
 		o.Script(fake.Behaviour{StopTakes: 8 * time.Second})
 		o.orch("run --name work --reserve-cpu 1 -n 4 v1", exit.Done)
-		o.orch("run --name low --priority -1 v1", exit.Waiting, "no reservation")
-		o.orch("deploy -p low "+clitest.Save(t, "services: {app: {image: v1, x-orch-priority: -1}}"), exit.Waiting, "no reservation")
+		o.orch("run --name low --priority -1 v1", exit.Waiting, "no memory reservation")
+		o.orch("deploy -p low "+clitest.Save(t, "services: {app: {image: v1, x-orch-priority: -1}}"), exit.Waiting, "no memory reservation")
 
 		began := time.Now()
 		o.Script(fake.Behaviour{PullTakes: 10 * time.Second})
