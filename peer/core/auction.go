@@ -101,7 +101,7 @@ func (au *Auctioneer) emptyLot(w *world.World, job *record.Job, auction action.A
 		ID:             call.Auction,
 		Call:           call,
 		NodeCount:      len(all),
-		NodeStarting:   slices.ContainsFunc(all, isStartingNode),
+		NodeStarting:   anyNodeStarting(w),
 		Reason:         auction.Reason,
 		Auctioneer:     au.cfg.ID,
 		AuctioneerName: au.cfg.Name,
@@ -128,8 +128,20 @@ func (au *Auctioneer) emptyLot(w *world.World, job *record.Job, auction action.A
 	return lot
 }
 
-func isStartingNode(node bidding.Candidate) bool {
-	return node.Alive && node.State == world.StateStarting
+// anyNodeStarting reports whether a node cannot bid yet, because its agent is starting or has only just joined.
+func anyNodeStarting(w *world.World) bool {
+	for _, node := range w.Nodes {
+		if node.Alive && node.State == world.StateStarting {
+			return true
+		}
+
+		// A new member's record can arrive before gossip reports the node alive.
+		justJoined := w.Now.Sub(time.UnixMilli(node.Joined)) < propagationTime
+		if justJoined && !node.Alive && !node.Contact.Seen {
+			return true
+		}
+	}
+	return false
 }
 
 // newCall builds the call for bids for an auction.

@@ -127,7 +127,7 @@ func (au *Auctioneer) pauseSpares(auction action.Auction, now time.Time) {
 // random number in [0,1).
 func scheduleRetry(vacancy *world.Vacancy, unplaced bidding.UnplacedSlot, auctionID string, jitter float64, now time.Time) {
 	vacancy.Why = unplaced.Why
-	vacancy.NodeStarting = unplaced.NodeStarting
+	vacancy.NodeStarting = unplaced.NodeStarting || unplaced.Refused(codeNotSynced)
 	vacancy.AuctionID = auctionID
 	vacancy.WaitsForCapacity = waitsForCapacity(unplaced)
 
