@@ -21,6 +21,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/effect"
 	"github.com/exitae337/orchestergo/peer/core/internal/nodetest"
 	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/status"
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
@@ -491,5 +492,32 @@ func TestOnlyNodesThatReadAJobServeIt(t *testing.T) {
 				t.Errorf("the other node is not asked, because it %q; want it asked: %v", why, tt.asked)
 			}
 		})
+	}
+}
+
+// A refusal is marked as temporary if a node missed the auction because it was starting, so that commands keep waiting.
+func TestRefusalWhileANodeStarts(t *testing.T) {
+	const other = "12D3KooWGXg32yrRxeESAyTxra3m9UgfqwbCn8ue9r2tieto12wW"
+	for state, want := range map[string]api.ReasonCode{world.StateStarting: api.ReasonAwaitsNode, world.StateDraining: ""} {
+		now := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
+		c, table, _ := nodetest.NewCore(t, now, &[]members.Member{
+			{ID: "a", Boot: "b1", Status: members.Alive, Since: now},
+			{ID: other, Boot: "b2", Status: members.Alive, Since: now, Tags: map[string]string{"s": state}},
+		})
+		spec := api.NewJob()
+		spec.Name = "web"
+		spec.Driver = "missing"
+		incarnation := int64(nodetest.Create(t, c, table, spec, now).Stamp.Major)
+		nodetest.Tick(c, now)
+
+		auction := action.Auction{Job: "web", Incarnation: incarnation, Slots: []int{0}}
+		lot, _ := c.Auctioneer.BeginAuction(auction, now)
+		unplaced := bidding.UnplacedSlot{Why: "no node fits", NodeStarting: lot.NodeStarting}
+		c.Auctioneer.EndAuction(auction, lot.ID, bidding.Result{Unplaced: []bidding.UnplacedSlot{unplaced}}, now)
+
+		got := status.PendingOf(c.World(now), "web", incarnation)[0]
+		if got.Code != want || got.Why != unplaced.Why {
+			t.Errorf("the other node is %s: got %+v, want %q with the code %q", state, got, unplaced.Why, want)
+		}
 	}
 }
