@@ -26,15 +26,16 @@ var _ = register(Script{
 			p.add(at+time.Duration(11+6*turn)*time.Second, i, "isolate", 1700*time.Millisecond)
 		}
 	},
-	steps: map[string]func(*Sim, *host, Step){
-		"keeporiginals": func(s *Sim, h *host, _ Step) {
-			for _, c := range h.engine.containers {
-				s.keeps[c.ID] = c.State == runtime.Running && c.Labels.Epoch == 1
-			}
-		},
-	},
+	steps: map[string]func(*Sim, *host, Step){"keeporiginals": keepOriginals},
 	bugs: []Bug{
 		plant("spare-with-data", "only stateless tasks get a spare", core.Faults{Bug: planted.SparesAnyTask}).from(1),
 		plant("spare-wins", "a node that was only silent keeps its tasks", core.Faults{Bug: planted.YieldsToSpares}).from(1),
 	},
 })
+
+// keepOriginals tells the oracle that no node may stop the first attempts that run on h now.
+func keepOriginals(s *Sim, h *host, _ Step) {
+	for _, c := range h.engine.containers {
+		s.keeps[c.ID] = c.State == runtime.Running && c.Labels.Epoch == 1
+	}
+}

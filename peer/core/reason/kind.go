@@ -31,6 +31,9 @@ const KindFirstPlacement Kind = "first_placement"
 // KindSpare marks an auction that starts a second instance because the slot's owner has stopped responding.
 const KindSpare Kind = "spare"
 
+// KindReclaimed marks an attempt with which a node has taken its task back from a replacement.
+const KindReclaimed Kind = "reclaimed"
+
 // KindOwnerFailed returns the kind that marks an auction held because the slot's owner, the named node, has failed.
 func KindOwnerFailed(node string) Kind { return Kind("owner_failed:" + node) }
 
@@ -77,6 +80,8 @@ func (r *Reason) Kind() Kind {
 		return KindRestarted
 	case FirstPlacement:
 		return KindFirstPlacement
+	case RanAllAlong:
+		return KindReclaimed
 	case OwnerFailed, OwnerFailedAs:
 		return KindOwnerFailed(fmt.Sprint(r.facts[0]))
 	case NoIntactReplica:

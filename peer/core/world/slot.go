@@ -66,7 +66,7 @@ func conditionOfActive(w *World, job *record.Job, key record.SlotKey, task *reco
 	owner := w.Node(task.Owner())
 	switch owner.PresenceAt(w.Now, job.FailoverAfter()) {
 	case Gone:
-		return conditionWithOwnerGone(w, job, key, owner)
+		return conditionWithOwnerGone(w, job, task, owner)
 	case Unknown:
 		if w.mayStopWaiting(job, task) {
 			return Unserved
@@ -89,7 +89,7 @@ func conditionOfActive(w *World, job *record.Job, key record.SlotKey, task *reco
 
 // conditionWithOwnerGone decides what happens to a task whose node (its owner) is dead or has left the cluster. It
 // returns Unserved if the task needs a new node, or Undecided if it must wait.
-func conditionWithOwnerGone(w *World, job *record.Job, key record.SlotKey, owner *Node) Condition {
+func conditionWithOwnerGone(w *World, job *record.Job, task *record.Assignment, owner *Node) Condition {
 	if owner.Left {
 		return Unserved
 	}
@@ -100,13 +100,27 @@ func conditionWithOwnerGone(w *World, job *record.Job, key record.SlotKey, owner
 	}
 
 	// When a partition heals, the owner's records can arrive before gossip reports it alive.
-	// Treat a fresh record as a sign of life.
-	changedAt := w.SlotChangedAt(key)
-	changedWhileAbsent := changedAt.Sub(owner.AbsentSince) > healGap
-	if changedWhileAbsent && w.Now.Sub(changedAt) < healWait {
+	if isSignOfLife(w, task, owner) {
 		return Undecided
 	}
 	return Unserved
+}
+
+// isSignOfLife reports whether the task's record shows that its owner, which gossip reports dead, was running recently.
+func isSignOfLife(w *World, task *record.Assignment, owner *Node) bool {
+	changedAt := w.SlotChangedAt(task.Key)
+	if w.Now.Sub(changedAt) >= healWait {
+		return false
+	}
+
+	// A reclaim answers a replacement, so the owner has outlived its supposed death. Replacing the task again would use up
+	// the owner's few reclaims, and the task would lose the data in its container and its anonymous volumes.
+	if task.AuctionKind == reason.KindReclaimed {
+		return changedAt.After(owner.AbsentSince)
+	}
+
+	// Any other record may have been on its way when the owner died.
+	return changedAt.Sub(owner.AbsentSince) > healGap
 }
 
 // mustExitFirst reports whether the task is stopping and must exit before its slot is placed again. That
