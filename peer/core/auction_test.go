@@ -505,17 +505,17 @@ func TestRefusalWhileANodeStarts(t *testing.T) {
 			{ID: other, Boot: "b2", Status: members.Alive, Since: now, Tags: map[string]string{"s": state}},
 		})
 		spec := api.NewJob()
-		spec.Name = "web"
+		spec.Name = "late"
 		spec.Driver = "missing"
 		incarnation := int64(nodetest.Create(t, c, table, spec, now).Stamp.Major)
 		nodetest.Tick(c, now)
 
-		auction := action.Auction{Job: "web", Incarnation: incarnation, Slots: []int{0}}
+		auction := action.Auction{Job: "late", Incarnation: incarnation, Slots: []int{0}}
 		lot, _ := c.Auctioneer.BeginAuction(auction, now)
 		unplaced := bidding.UnplacedSlot{Why: "no node fits", NodeStarting: lot.NodeStarting}
 		c.Auctioneer.EndAuction(auction, lot.ID, bidding.Result{Unplaced: []bidding.UnplacedSlot{unplaced}}, now)
 
-		got := status.PendingOf(c.World(now), "web", incarnation)[0]
+		got := status.PendingOf(c.World(now), "late", incarnation)[0]
 		if got.Code != want || got.Why != unplaced.Why {
 			t.Errorf("the other node is %s: got %+v, want %q with the code %q", state, got, unplaced.Why, want)
 		}
