@@ -18,7 +18,7 @@ var (
 	maxLabel  = 256
 	maxImage  = 512
 	maxWord   = 32 << 10 // one argument, or the name of an environment variable
-	nameRules = "1 to 63 of a-z 0-9 _ -, beginning and ending with a letter or digit"
+	nameRules = "use 1 to 63 lowercase letters, digits, underscores or hyphens, and begin and end with a letter or digit"
 )
 
 // maxVariable is how many bytes the name and the value of a variable can have together. Linux takes 128 KiB with = and a NUL byte.

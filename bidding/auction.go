@@ -279,6 +279,7 @@ func (a *Auction) HandleOutcomes(node api.NodeID, seq uint64, outcomes []Outcome
 // HandleLostAward records that an award or its response was lost, and returns the messages to send next. The node may still have received
 // and accepted the award.
 func (a *Auction) HandleLostAward(node api.NodeID, seq uint64, err error, now time.Time) []Effect {
+	// An award tells the winning node to start tasks. Ignore one that is no longer pending for this node.
 	award := a.pendingAwards[seq]
 	if award == nil || award.to != node {
 		return nil

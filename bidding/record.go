@@ -104,7 +104,7 @@ func (b *bidder) bidForRecord(taskSize api.Bytes) api.SheetBid {
 		Overfills: len(regularScores) > 0 && taskSize > bid.Spare,
 	}
 
-	// LaterTerms begins with the second score.
+	// Terms explains the first score. LaterTerms explains the others, so it has one entry fewer than Scores.
 	for _, values := range firstN(bid.LaterTerms, maxRecordScores-1) {
 		entry.LaterTerms = append(entry.LaterTerms, firstN(values, len(entry.Terms)))
 	}

@@ -15,7 +15,7 @@ var ErrNotFound = errors.New("no such container")
 var ErrBusy = errors.New("a container already exists for this attempt")
 
 // ErrNoNetworkOwner is returned by Start for a sidecar if the container whose network namespace it is to join does not run.
-var ErrNoNetworkOwner = errors.New("the container whose network the task shares is not running")
+var ErrNoNetworkOwner = errors.New("cannot join the other task's network: its container is not running")
 
 // ErrNoLease is returned by Start if Spec.Lease has returned it: the node has no lease from a quorum, so the task must not write.
 var ErrNoLease = errors.New("the task's node cannot reach enough other nodes")

@@ -113,6 +113,7 @@ func (bd *Bidder) addLocalFacts(w *world.World, state *bidding.Bidder, call bidd
 
 // withheldFromCall returns the capacity that a bid must leave for more urgent tasks.
 func (bd *Bidder) withheldFromCall(w *world.World, call *bidding.Call) bidding.WithheldCapacity {
+	// A call is a request for bids. A dry run or a call without tasks takes no capacity.
 	if call.Dry || len(call.Slots) == 0 {
 		return nil
 	}

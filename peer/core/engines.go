@@ -274,24 +274,25 @@ func (e *EngineCheck) SplitEngine(comparison *Comparison, newID string, now time
 			return split, api.Errorf(api.Stale, "volume %s was created during the check for a duplicate Docker engine ID", name)
 		}
 
-		moved := e.recordUnderNewID(volume, newID, now)
+		newRecord := e.recordUnderNewID(volume, newID, now)
 		incarnation, existsHere := comparison.LocalVolumes[name]
 		if !e.belongsToThisEngine(comparison, volume) {
 			// The volume here may have data of its own, so it stays listed although no task uses it.
 			if existsHere && !volume.Replica {
-				moved.Incarnation = incarnation
-				added = append(added, inactiveVolumeRecord(moved, now))
+				newRecord.Incarnation = incarnation
+				added = append(added, inactiveVolumeRecord(newRecord, now))
 			}
 			continue
 		}
 
+		// The volume belongs to this host: list it under the new ID, and retire its old record.
 		if volume == record.PrimaryOf(e.index.Volumes[name]) {
-			moved.Outrank(volume) // the new record is the primary while both exist
+			newRecord.Outrank(volume) // the new record is the primary while both exist
 		}
 		if existsHere {
-			moved.Incarnation = incarnation
+			newRecord.Incarnation = incarnation
 		}
-		added = append(added, &moved)
+		added = append(added, &newRecord)
 		retired = append(retired, e.retiredRecord(comparison, volume, now))
 		split.Names = append(split.Names, name)
 	}

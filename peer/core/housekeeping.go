@@ -118,6 +118,7 @@ func (h *housekeeper) forgetRuns(w *world.World) {
 		if !h.isJobGone(w, name, history) || h.index.AwaitsRunHistory(name, w.Now) {
 			continue // the history is still needed
 		}
+		// Of the nodes that can read run histories, only the first in the job's ranking removes them.
 		if w.Duty(name, api.FormatThree).IsFirst() {
 			orphaned = append(orphaned, history)
 		}

@@ -50,6 +50,7 @@ func (c *Core) WhyLeftover(container runtime.Container, now time.Time) *reason.R
 // AnyLeftovers reports whether a dead or removed node may have left containers on this host. If not, the caller need not
 // list the containers of other nodes.
 func (c *Core) AnyLeftovers(now time.Time) bool {
+	// This agent has not run long enough to tell whether another node is gone for good.
 	if now.Sub(c.cfg.Started) < c.cfg.Leftover {
 		return false
 	}

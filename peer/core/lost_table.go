@@ -49,6 +49,7 @@ func (t *Table) recoveryCutoff(containers []action.Container) int64 {
 	cutoff := lostAt.UnixMilli()
 	for _, container := range containers {
 		if t.lacksJobOf(container) {
+			// A job's incarnation is its creation time. It stands in if the container has no start time.
 			jobCreated := container.Labels.Incarnation
 			started := max(jobCreated, container.StartedAt.UnixMilli())
 			cutoff = min(cutoff, started)

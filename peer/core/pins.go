@@ -53,6 +53,7 @@ func (t *Tasks) pinRecord(
 		Stamp:       t.pinStamp(key, epoch, old),
 	}
 
+	// Keep the list of other nodes that still have earlier data of this task.
 	if old != nil {
 		pin.LeftBehind = record.WithoutNode(old.LeftBehind, t.cfg.ID)
 		if old.Node == t.cfg.ID {

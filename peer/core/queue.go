@@ -79,6 +79,7 @@ func (au *Auctioneer) updateQueue(w *world.World) *capacity.Queue {
 func (au *Auctioneer) updateSeats(w *world.World, queue *capacity.Queue) {
 	var seated []record.SlotKey
 	hasSeat := map[record.SlotKey]bool{}
+	// Record the seat of each task that is still unplaced, which means that its slot has a vacancy.
 	for _, waiter := range queue.Waiters {
 		if waiter.Seat.Node == "" || w.VacancyOf(waiter.Key) == nil {
 			continue

@@ -34,7 +34,7 @@ func (m *Manager) serveVerify(
 		return rpc.VerifyResponse{}, m.noReplicaError(ctx, volume)
 	}
 
-	// Any other error is described in the result.
+	// Verify has put any other error into the result, so err is not returned. Also report any lost snapshots.
 	result.Reason = reason.Join(result.Reason, m.replicator.LostHistory(ctx, volume))
 	return rpc.VerifyResponse{Verification: &result}, nil
 }

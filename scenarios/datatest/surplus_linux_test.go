@@ -67,7 +67,7 @@ func TestOldHomeWithAVolumeInTheWayKeepsItsLateWrites(t *testing.T) {
 }
 
 func TestRemovedCopyOfAnOldHomeKeepsItsLateWrites(t *testing.T) {
-	for maker, whileAway := range map[string]string{"orch": "so it is set aside", "user": "its data is kept"} {
+	for maker, whileAway := range map[string]string{"orch": "so it would be set aside", "user": "its data would be kept"} {
 		t.Run(maker, func(t *testing.T) {
 			inYear(t, setup{machines: 3}, func(y *year) {
 				old := y.named("m1")

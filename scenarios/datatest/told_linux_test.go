@@ -33,7 +33,7 @@ func TestMovedDirectoryIsNamedWhereItIs(t *testing.T) {
 		y.deployDB("shop", "", "").want(0, "db has its data on m2")
 		y.wantOn("shop-db", y.named("m2"))
 		y.do("orch volume ls --no-trunc").want(0, "mounted by shop-db")
-		y.do("orch volume rm $SRV/shop/data --dry-run").want(0, "its files stay in", "shop/data, mounted by shop-db")
+		y.do("orch volume rm $SRV/shop/data --dry-run").want(0, "its files would stay in", "shop/data, mounted by shop-db")
 		y.do("orch volume rm $SRV/shop/data").want(0, "On node m2, the files of", "shop/data, mounted by shop-db")
 	})
 }

@@ -58,7 +58,7 @@ func TestBadCommandLines(t *testing.T) {
 		{"run --name web.0 nginx", `"web.0" is not a job name`},
 		{"run --name web/0 nginx", `"web/0" is not a job name`},
 		{"run --name web\x1b[2J nginx", `"web\x1b[2J" is not a job name`},
-		{"run --name " + strings.Repeat("x", 300) + " nginx", "1 to 63 of a-z"},
+		{"run --name " + strings.Repeat("x", 300) + " nginx", "use 1 to 63 lowercase letters"},
 		{"run -n 1e12 nginx", `invalid argument "1e12"`},
 		{"run -n 100001 nginx", "replicas: must be from 0 to 100000"},
 		{"run -n -1 nginx", "replicas: must be from 0 to 100000"},

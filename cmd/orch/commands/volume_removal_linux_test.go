@@ -38,7 +38,7 @@ func TestRemovalKeepsTheVolumesOfOneOffCommands(t *testing.T) {
 				r.must(compose + "run -d -v backups:/b -v shop_dumps:/dumps db cp")
 
 				dryRun := r.must(removal+" --dry-run", "backups", "shop_dumps", "shop_data")
-				if strings.Contains(dryRun.Err, "volume rm backups shop") || strings.Contains(dryRun.Err, "backups on n0 is deleted") {
+				if strings.Contains(dryRun.Err, "volume rm backups shop") || strings.Contains(dryRun.Err, "backups on n0 would be deleted") {
 					t.Errorf("got\n%swant that backups stays", dryRun.Err)
 				}
 				r.must(removal, "volume backups is kept", "volume shop_dumps is kept")

@@ -95,7 +95,7 @@ func (all Roles) Check(ip netip.Addr) error {
 	const needsARP = "nodes in the subnet must receive each other's ARP broadcasts; in a cloud, use the provider's load balancer instead"
 
 	if all.NoneCanHold() {
-		return api.Errorf(api.Invalid, "no node can hold %s: %s", ip, all.reasons()).
+		return api.Errorf(api.Invalid, "no node can hold the address %s: %s", ip, all.reasons()).
 			WithHint("choose a free address on a wired LAN with at least one node")
 	}
 

@@ -273,12 +273,13 @@ func inCopyGrace(in Input, primary *record.Volume, required copyRequirement) boo
 		return false
 	}
 
+	// The grace period starts when the volume became the primary or the job was updated, whichever is later.
 	// Ignore the update time of a scheduled job, because every run updates the job.
-	start := primarySince(in.World, primary)
+	graceStart := primarySince(in.World, primary)
 	if required.job != nil && !required.job.Lifecycle().Scheduled {
-		start = latest(start, required.job.UpdatedAt)
+		graceStart = latest(graceStart, required.job.UpdatedAt)
 	}
-	return !hasLasted(in.World, start, copyGrace)
+	return !hasLasted(in.World, graceStart, copyGrace)
 }
 
 // replicationErrorAlert returns an alert if a node fails to copy its primary volume to other nodes, or nil. The node

@@ -313,7 +313,7 @@ func (e *Editor) checkRestartable(job *record.Job) error {
 			WithHint(reason.TryPromote, name)
 	}
 	if job.Lifecycle().Batch && !e.anyTaskExitedForGood(job) {
-		return api.Errorf(api.Invalid, "cannot restart batch job %s: completed tasks do not run again", name).
+		return api.Errorf(api.Invalid, "%s is a batch job, and its completed tasks do not run again", name).
 			WithHint("submit the job under another name")
 	}
 	return nil

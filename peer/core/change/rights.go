@@ -112,7 +112,7 @@ func recordTokenLimits(job *record.Job, ch Change, old *record.Job) {
 		return
 	}
 
-	// If the list is full, drop its second entry, because the first may record who wrote the job (see sign).
+	// Make room in a full list. Entry 0 may name the job's author, so drop entry 1 instead (see sign).
 	if len(job.Keys) >= record.MaxUsedKeys {
 		job.Keys = slices.Delete(job.Keys, 1, 2)
 	}

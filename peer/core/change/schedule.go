@@ -123,6 +123,7 @@ func scheduledChange(job, etag string, lastRun time.Time, edit func(*Editor, Cha
 			return nil, err
 		}
 
+		// Record where the schedule continues, and which of the user's versions this one is based on.
 		next.Timer.LastRunOverride = lastRun
 		next.Timer.BasedOn = old.UserStamp()
 

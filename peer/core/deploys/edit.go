@@ -204,6 +204,7 @@ func (e *Edit) setSpec(release *record.ProjectRelease, service *record.ReleasedS
 		return
 	}
 
+	// The spec is new. Its record must supersede any earlier record with the same key.
 	service.SpecID = release.Key.ID + "/" + service.Job
 	key := record.ProjectKey{Project: e.Name, ID: service.SpecID}
 	incarnation := record.NextIncarnation(e.w.Now.UnixMilli(), e.w.Index.ReleasedJobs[key])

@@ -262,6 +262,7 @@ func (s Site) ClosedPaths(w *world.World) []api.DomainRoute {
 	for _, route := range s.Routes {
 		job := w.Index.Jobs[route.Job]
 		for _, guarded := range job.Spec.GuardedPaths() {
+			// Without a route of its own, the path would be served by a broader route that lacks its access rules.
 			if guarded.Name == s.Name && s.routeAt(guarded.Path) == nil {
 				closed = append(closed, api.DomainRoute{Job: route.Job, Domain: guarded})
 			}

@@ -294,8 +294,9 @@ func (x *Index) AwaitsPreStart(name string) bool {
 		return false
 	}
 
-	for _, step := range x.Jobs {
-		if x.ServiceStoppedFor(step) == service {
+	// Each pre_start step runs as a job of its own. Look for one that this service was stopped for.
+	for _, job := range x.Jobs {
+		if x.ServiceStoppedFor(job) == service {
 			return true
 		}
 	}

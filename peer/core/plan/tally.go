@@ -180,6 +180,7 @@ func tallyReplacement(w *world.World, slots *tally, job *record.Job, task *recor
 		return
 	}
 
+	// A rebalance request applies to one attempt (epoch) of the task, and expires.
 	request := w.SlotMemoryOf(task.Key).Rebalancing
 	rebalanceRequested := request.Epoch == task.Epoch() && w.Now.Before(request.Until)
 	if rebalanceRequested && mayMove(w, ownRank.higherNodes()) {

@@ -24,14 +24,14 @@ func planRollback(w *world.World, job *record.Job, slots tally) *action.RollBack
 
 	previousWorksElsewhere := previousStillWorks(w, job)
 	for _, task := range slots.failedUpdates {
-		// One failed start may be the fault of one node.
+		// If the task never started, wait for a second failure: the first may be the fault of its node.
 		if task.StartedAt.IsZero() && task.Failures < 2 {
 			continue
 		}
 
 		// Roll back only to a version that is known to work.
-		previousWorkedHere := task.ReplacedHash == job.Previous.Template
-		if previousWorkedHere || previousWorksElsewhere {
+		previousWorkedInThisSlot := task.ReplacedHash == job.Previous.Template
+		if previousWorkedInThisSlot || previousWorksElsewhere {
 			why := fmt.Sprintf("%s: %s", task.Key, task.Reason)
 			return &action.RollBack{Job: job.Spec.Name, ETag: job.ETag, Why: why}
 		}

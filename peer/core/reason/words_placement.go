@@ -61,9 +61,9 @@ const (
 	HintMoveAfterRestore Code = "if you restore the data on another node, run: orch move %s NODE"
 	HintMoveToSuccessor  Code = "a new node is now named %s: restore the data there, then run: orch move %s %[1]s"
 	DeployThere          Code = "%s; then run on that node: orch deploy"
-	TiedToReplacedNode   Code = "the job is tied to the node where it was deployed, and the name %s now belongs to a new node: " +
+	TiedToReplacedNode   Code = "the job can run only on the node where it was deployed, but the name %s now belongs to a new node: " +
 		"restore the project files on the new node, then run there: orch deploy"
-	TiedToDepartedNode Code = "the job is tied to the node where it was deployed, which has left the cluster; " +
+	TiedToDepartedNode Code = "the job can run only on the node where it was deployed, but that node has left the cluster; " +
 		"on a node that has the project files, run: orch deploy"
 
 	OnlyOldData     Code = "%s; to start with that data, run: orch move %s %s"

@@ -34,7 +34,7 @@ const (
 	FromBackup     Code = "to restore the data from a backup, first run: orch stop %s && orch volume create %s --node %s"
 	ListVolumes    Code = "to list volumes and their nodes, run: orch volume ls"
 	ReplicaRemains Code = "another node has a copy; to see how to use it, run: orch ps --no-trunc; " +
-		"if that node is also permanently gone, remove both nodes with orch node rm"
+		"if the node with the copy is also gone for good, remove both nodes with orch node rm"
 	RemoveFirst      Code = "bring the node back; if it is permanently gone, remove it (orch node rm %s) and try again"
 	BlockedByOldData Code = "the volume's node is gone, but node %s has old data in a volume of this name: specify another node, " +
 		"or delete the old data if you do not need it: orch volume rm %s --node %[1]s"
@@ -68,7 +68,7 @@ const (
 const (
 	FoundData     Code = "node %s has data in volume %s from a previous cluster%s"
 	FoundReplica  Code = "node %s has a copy of volume %s from a previous cluster%s"
-	FoundAwaited  Code = "%s, and the volume has not been adopted since the restore; at backup time it was on %s"
+	FoundAwaited  Code = "%s; the restored cluster is still waiting for this volume, which was on node %s at backup time"
 	FoundNewest   Code = "newest of %d: %s"
 	FoundOlder    Code = "older than the data on node %s: %s"
 	FoundUnranked Code = "one of %d (cannot tell which is newest): %s"

@@ -42,7 +42,7 @@ const (
 	PrimaryNoDisk      Code = "nothing is mounted at %s on node %s, so the copies are not updated"
 	PrimaryBehind      Code = "the copy on node %s has data that the primary on node %s lacks (disk replaced or rolled back?) and is " +
 		"not updated; to use the copy: orch move %s %[1]s; to keep the primary: orch move %[3]s %[2]s; " +
-		"either way, the other data is set aside"
+		"the data that you do not choose is set aside"
 	ReplicaAheadOfPrimary Code = "the copy on node %s has data that the primary lacks, " +
 		"and is not updated until its node is upgraded and can set the data aside"
 	OldPrimaryMayWrite Code = "starts on %s once node %s has been unreachable for %s, because a disconnected node may still be writing"
@@ -57,7 +57,7 @@ const (
 
 	MountsNotReplicated Code = "copies do not include the file system mounted at %s, so automatic failover is disabled"
 	MountsStay          Code = "the file system mounted at %s would be left behind; to move the rest, run: orch move %s %s"
-	DirsStayBehind      Code = "leaves %s behind and starts with whatever node %s has at the same path, if anything"
+	DirsStayBehind      Code = "leaves %s behind and uses the same path on node %s, which may be empty or hold other files"
 	StaysBehind         Code = "leaves the data of volume %s behind on node %s"
 	MountsLeftOut       Code = "excludes the file system mounted at %s, which stays on node %s"
 

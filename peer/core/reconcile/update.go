@@ -166,16 +166,17 @@ func (s *State) maySuperviseOldInstance(attempt *record.Assignment) bool {
 // reconcileRunningOldInstance looks after an old container that keeps serving during an update, and stops it if it
 // turns unhealthy. If the replacement has ended, it also keeps the record of the old container up to date.
 func (s *State) reconcileRunningOldInstance(
-	key record.SlotKey, attempt *record.Assignment, container *action.Container,
+	key record.SlotKey, replacement *record.Assignment, container *action.Container,
 ) []action.Action {
-	if attempt.State.Final() && isOldInstanceRecordOutdated(attempt, container) {
-		return []action.Action{action.Serve{Key: key, Epoch: attempt.Epoch(), Container: container}}
+	// The Serve action records this container as the one that still serves the task.
+	if replacement.State.Final() && isOldInstanceRecordOutdated(replacement, container) {
+		return []action.Action{action.Serve{Key: key, Epoch: replacement.Epoch(), Container: container}}
 	}
-	if !isRecordedAsOldInstance(attempt, container) || container.Reason == runtime.Paused {
+	if !isRecordedAsOldInstance(replacement, container) || container.Reason == runtime.Paused {
 		return nil
 	}
 
-	wasHealthy := !attempt.OldInstance.HealthyAt.IsZero()
+	wasHealthy := !replacement.OldInstance.HealthyAt.IsZero()
 	if wasHealthy && container.Health == runtime.Unhealthy {
 		why := reason.New(reason.Unhealthy, container.HealthReport)
 		return []action.Action{s.stopAction(container, why)}

@@ -170,16 +170,16 @@ func MatchesNode(query string, id api.NodeID, name string) bool {
 	}
 
 	// All node ids begin with the same characters. The query may omit them, or include all of them.
-	const sharedLen = 8
-	if len(id) <= sharedLen || query == "" {
+	const commonPrefixLen = 8
+	if len(id) <= commonPrefixLen || query == "" {
 		return false
 	}
 
-	uniquePart := string(id[sharedLen:])
+	uniquePart := string(id[commonPrefixLen:])
 	if strings.HasPrefix(uniquePart, query) {
 		return true
 	}
-	return len(query) >= sharedLen && strings.HasPrefix(string(id), query)
+	return len(query) >= commonPrefixLen && strings.HasPrefix(string(id), query)
 }
 
 // SnapWarning returns the warning, with advice, for a node whose Docker was installed from snap.

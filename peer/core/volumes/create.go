@@ -218,6 +218,7 @@ func (m *Manager) shouldKeepRecord(old *record.Volume, created CreatedVolume) bo
 		return false
 	}
 
+	// Otherwise, rewrite the record only if it is incomplete or the kind of storage has changed.
 	fullyRecorded := old.IsDataRequired() && old.Driver != ""
 	return fullyRecorded && old.OnNetworkStorage == created.Shared
 }

@@ -155,7 +155,8 @@ func (s *Migration) Check(w *world.World) error {
 
 	job := w.Index.Jobs[s.Slot.Job]
 	if policy.Moves(w).IsRunningAtMostOnce(job, s.Slot) {
-		return api.Errorf(api.NotMovable, "cannot interrupt task %s: it runs at most once and is still using its volumes", s.Slot).
+		return api.Errorf(api.NotMovable, "task %s is still using its volumes, and must not be interrupted because it runs at most once",
+			s.Slot).
 			WithHint("move the task after it exits")
 	}
 

@@ -357,6 +357,6 @@ func checkNotTiedToOtherTask(w *world.World, job *record.Job, key record.SlotKey
 	if holders == nil || w.DataHolders(job, key) != nil {
 		return nil
 	}
-	return api.Errorf(api.NotMovable, "%s must run on the same node as another task: %s", key, holders.Why).
+	return api.Errorf(api.NotMovable, "task %s must run on the same node as another task: %s", key, holders.Why).
 		WithHint("move the other task, and %s will follow", key)
 }

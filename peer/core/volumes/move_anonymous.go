@@ -71,7 +71,7 @@ func checkAnonymousMove(w *world.World, key record.SlotKey, set *record.Anonymou
 
 	job := w.Job(key.Job)
 	if policy.Moves(w).IsRunningAtMostOnce(job, key) {
-		return api.Errorf(api.NotMovable, "cannot interrupt task %s: it runs at most once and is still using its volumes", key).
+		return api.Errorf(api.NotMovable, "task %s is still using its volumes, and must not be interrupted because it runs at most once", key).
 			WithHint("move the task after it exits")
 	}
 	if why := w.WhyConstraintUnmet(job, w.Node(target)); why != nil {

@@ -162,6 +162,7 @@ func (w *World) FencingPin(job *record.Job, key record.SlotKey) *record.Pin {
 		return nil // a former member is assumed to have stopped writing
 	}
 
+	// The old task is a danger only if it uses one of the new task's volumes.
 	for _, name := range record.FencedVolumes(&job.Spec, key.Slot) {
 		if slices.Contains(pin.Sources, name) {
 			return pin

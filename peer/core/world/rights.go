@@ -47,6 +47,7 @@ func (w *World) UnknownVolumes(spec api.Job) []string {
 	const maxSlots = 16 // the node that starts a task checks its volumes again
 	slotCount := max(spec.Replicas, 1)
 
+	// A volume's name can depend on the task's index (slot), so each slot may have different volumes.
 	var unknown []string
 	for slot := range min(slotCount, maxSlots) {
 		for _, mount := range spec.NamedVolumes(slot) {

@@ -32,10 +32,11 @@ func (i *Images) Load(ctx context.Context, load api.ImageLoad, archive io.Reader
 		return api.Errorf(api.Invalid, "%.300s", err).WithHint("to create the archive, run: docker save ID")
 	}
 	if errors.Is(err, runtime.ErrNeedsAllLayers) {
-		return api.Errorf(api.Invalid, "cannot load image %s: %.300s", load.Image, err).WithHint("send the archive with all its layers")
+		return api.Errorf(api.Invalid, "the archive of image %s was rejected: %.300s", load.Image, err).
+			WithHint("send the archive with all its layers")
 	}
 	if err != nil {
-		return fmt.Errorf("cannot load image %s: %w", load.Image, err)
+		return fmt.Errorf("the import of image %s failed: %w", load.Image, err)
 	}
 	return i.cfg.Engine.NameImage(ctx, runtime.Image{ID: localID, OtherIDs: []string{id}}, load.Image)
 }

@@ -59,7 +59,8 @@ func (rq *Requests) Rotate(ctx context.Context, r api.Rotation) (api.Rotated, er
 		defer cancel()
 		_ = rq.sendSecret(ctx, rpc.ForgetSecret, out.Stay, next) // those that do not hear it forget it later
 		if api.CodeOf(err) == api.NodeUnreachable {
-			err = api.Errorf(api.NodeUnreachable, "%v", err).WithHint("try again when the node is ready or failed; to check, run: orch nodes")
+			err = api.Errorf(api.NodeUnreachable, "%v", err).
+				WithHint("try again once the node is back or is marked as failed; to check, run: orch nodes")
 		}
 		return out, err
 	}
@@ -90,7 +91,7 @@ func (rq *Requests) whoStays(ctx context.Context, r api.Rotation) (out api.Rotat
 		switch {
 		case slices.Contains(out.Out, n.ID):
 		case len(r.Stay) > 0 && !slices.Contains(r.Stay, n.ID):
-			return out, api.Errorf(api.Stale, "node %s (%s) is in the cluster, but the rotation request neither keeps nor excludes it",
+			return out, api.Errorf(api.Stale, "node %s (%s) is missing from the rotation's list of nodes to keep or exclude",
 				n.Name, n.ID.Short()).
 				WithHint("check the nodes before you try again: orch nodes")
 		case n.Status == api.NodeFailed:

@@ -376,17 +376,18 @@ func (p *promotion) ancestryOf(state replicaState) (ancestry.Timeline, ancestry.
 // savePromotionChecksums records which files a volume has right after a failover. Other replicas are later compared with
 // this list, so that files which tasks have changed since do not look lost. It reads at most maxPromotionFiles files and
 // maxPromotionBytes bytes.
-func savePromotionChecksums(ctx context.Context, parent *paths.Parent) error {
-	identity, err := parent.Identity()
+func savePromotionChecksums(ctx context.Context, volumeDir *paths.Parent) error {
+	identity, err := volumeDir.Identity()
 	if err != nil {
 		return err
 	}
-	data, err := parent.OpenRoot(parent.Data)
+	data, err := volumeDir.OpenRoot(volumeDir.Data)
 	if err != nil {
 		return err
 	}
 	defer data.Close()
 
+	// Files beyond either limit get no checksum, and are dropped from the list below.
 	bytesLeft := int64(maxPromotionBytes)
 	fileCount := 0
 	shouldRead := func(_ string, size int64) bool {
@@ -408,5 +409,5 @@ func savePromotionChecksums(ctx context.Context, parent *paths.Parent) error {
 			delete(files, name)
 		}
 	}
-	return parent.SaveMeta(paths.PromotionFile, promotionChecksums{Identity: identity, Files: files})
+	return volumeDir.SaveMeta(paths.PromotionFile, promotionChecksums{Identity: identity, Files: files})
 }

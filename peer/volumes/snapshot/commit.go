@@ -137,6 +137,7 @@ func (s *Store) checkDelta() error {
 		return err
 	}
 
+	// Difference is the size that the file had when it was committed, or 0 if none was recorded.
 	expectedSize := meta.Difference
 	actualSize, err := sizeOf(s.root, deltaFile)
 	if err != nil {

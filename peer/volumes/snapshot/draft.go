@@ -218,7 +218,7 @@ func (r *recorder) undoFromArchive(id uint64, size int64) (fileUndo, error) {
 		return fileUndo{}, err
 	}
 
-	u := fileUndo{
+	undo := fileUndo{
 		size:         size,
 		keptBlocks:   blocksIn(size),
 		archived:     true,
@@ -227,17 +227,18 @@ func (r *recorder) undoFromArchive(id uint64, size int64) (fileUndo, error) {
 		archivedSize: size,
 	}
 	err = r.store.current.eachChunk(id, func(chunkNum int64, checksums sums) error {
-		u.digest.add(chunkNum, checksums)
-		u.archivedBytes += checksums.bytes()
+		undo.digest.add(chunkNum, checksums)
+		undo.archivedBytes += checksums.bytes()
 		return nil
 	})
 	if err != nil {
 		return fileUndo{}, err
 	}
 
-	r.meta.Lost += u.archivedBytes
-	r.meta.Renamed += u.archivedBytes
-	return u, nil
+	// The file's bytes count in two totals: data that the update removes, and data that is moved into the history.
+	r.meta.Lost += undo.archivedBytes
+	r.meta.Renamed += undo.archivedBytes
+	return undo, nil
 }
 
 // recordGaps checks a file for damage before it is moved into the history, and lists damaged blocks in Gaps. It reports

@@ -19,14 +19,15 @@ func (u fileUndo) combine(later fileUndo) fileUndo {
 		return merged // u replaces the whole file, whatever later has restored
 	}
 
+	// A block stays in place only if both rollbacks keep it.
 	merged.keptBlocks = min(u.keptBlocks, later.keptBlocks)
 	if merged.keptBlocks > 0 && later.archived {
 		// The kept blocks come from the archived file of later, so refer to that file.
-		fromRenamed := later
-		fromRenamed.size = merged.size
-		fromRenamed.keptBlocks = merged.keptBlocks
-		fromRenamed.noChecksums = merged.noChecksums
-		return fromRenamed
+		fromArchive := later
+		fromArchive.size = merged.size
+		fromArchive.keptBlocks = merged.keptBlocks
+		fromArchive.noChecksums = merged.noChecksums
+		return fromArchive
 	}
 	return merged
 }

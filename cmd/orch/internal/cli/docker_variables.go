@@ -70,7 +70,7 @@ func CheckBeforeChange(env *console.Env, cmd *cobra.Command) error {
 		}
 	}
 	for _, v := range variables {
-		env.ReportOnce().Warnf("%s does not select the cluster for orch; using %s", v.key, t.Describe())
+		env.ReportOnce().Warnf("orch ignores %s when choosing a cluster; using %s", v.key, t.Describe())
 	}
 	return nil
 }

@@ -196,7 +196,7 @@ func (p *preStart) watch() *progress.Job {
 // stopped. Each pull runs a placeholder job whose command is never executed. The stoppedGeneration is the version number
 // that the service's job will have once it is stopped.
 func (p *preStart) fetchImages(ctx context.Context, steps []api.Job, stoppedGeneration uint64) error {
-	placeholder, err := p.pullJobFor(steps[0])
+	pullJob, err := p.pullJobFor(steps[0])
 	if err != nil {
 		return err
 	}
@@ -208,10 +208,10 @@ func (p *preStart) fetchImages(ctx context.Context, steps []api.Job, stoppedGene
 			continue
 		}
 		fetched[job.Image] = true
-		copyImage(&placeholder, job)
+		copyImage(&pullJob, job)
 
 		// If this deploy is interrupted, the label tells the next one that the service was stopped for a step.
-		outcome, err := p.runner.run(ctx, withStopLabel(placeholder, stoppedGeneration))
+		outcome, err := p.runner.run(ctx, withStopLabel(pullJob, stoppedGeneration))
 		if outcome == stepUnplaced {
 			continue // the step can pull the image itself
 		}

@@ -56,7 +56,7 @@ func showRequests(ctx context.Context, report output.Reporter, c console.Client,
 		report.Notef("%s", RequestsText(s))
 	}
 	for _, m := range stats.Missing {
-		report.Warnf("requests may be missing: %s", m.Reason)
+		report.Warnf("the request counts may be incomplete: %s", m.Reason)
 	}
 }
 

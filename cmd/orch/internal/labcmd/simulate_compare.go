@@ -52,7 +52,7 @@ func (c *comparison) parse(cmd *cobra.Command, report output.Reporter) error {
 
 		for _, term := range slices.Sorted(maps.Keys(weights)) {
 			if !slices.Contains(trace.VaryingTerms, term) {
-				report.Warnf("--weights: the term %s is the same on all simulated nodes", term)
+				report.Warnf("--weights: changing %s has no effect, because all simulated nodes score the same on it", term)
 			}
 		}
 	}

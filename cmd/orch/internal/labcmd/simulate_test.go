@@ -26,7 +26,7 @@ func TestSimulate(t *testing.T) {
 		{"--weights siblings=0 --weights fit=2,balance=0", "1 (1-1)\nfit=2,balance=0 ", 0},
 		{"--weights fit=1 -o json", `"weights":{"fit":1},"runs":10`, 0},
 		{"--repeat 2 -o json", `"services_lost":{"median":0,"low":null,"high":null}`, 0},
-		{"--weights zone=3", "the term zone is the same on all", 0},
+		{"--weights zone=3", "changing zone has no effect", 0},
 		{"--weights fit", "expected TERM=WEIGHT", 2},
 		{"--weights fat=1", `unknown term "fat"`, 2},
 		{"--weights fit=1,fit=2", "fit is given twice", 2},

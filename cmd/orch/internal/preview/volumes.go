@@ -33,7 +33,7 @@ func RemoveJobs(ctx context.Context, report output.Reporter, c console.Client, r
 			if withVolumes {
 				sayRemoved(report, entry)
 			} else {
-				report.DryRunf("%s is kept", describe(entry))
+				report.DryRunf("%s would be kept", describe(entry))
 			}
 		}
 	}
@@ -85,7 +85,7 @@ func RemoveVolumes(ctx context.Context, report output.Reporter, c console.Client
 
 		for _, v := range legacy.CompleteVolume(own) {
 			if node != "" && setsAside(v) {
-				report.DryRunf("%s", describeAside(v))
+				report.DryRunf("%s %s, so it would be set aside as a separate volume", describe(v), lateWrites)
 			} else {
 				sayRemoved(report, v)
 			}
@@ -126,13 +126,13 @@ func RemovedNode(report output.Reporter, all []api.VolumeCopy, node api.NodeID) 
 func sayRemoved(report output.Reporter, v api.VolumeCopy) {
 	switch {
 	case v.Copy:
-		report.DryRunf("%s is deleted with its history", describe(v))
+		report.DryRunf("%s would be deleted with its history", describe(v))
 	case v.Directory != "":
-		report.DryRunf("%s is removed, but its files stay in %s", describe(v), describeDirectory(v))
+		report.DryRunf("%s would be removed, but its files would stay in %s", describe(v), describeDirectory(v))
 	case v.Adopted:
-		report.DryRunf("%s is removed from the cluster; its data is kept, because orch did not create it", describe(v))
+		report.DryRunf("%s would be removed from the cluster; its data would be kept, because orch did not create it", describe(v))
 	default:
-		report.DryRunf("%s is deleted", describe(v))
+		report.DryRunf("%s would be deleted", describe(v))
 	}
 }
 

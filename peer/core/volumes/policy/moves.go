@@ -131,7 +131,7 @@ func (r MoveRules) SlotsNeeding(primary *record.Volume) []record.SlotKey {
 				continue
 			}
 
-			// An active slot counts as runnable even if it is split: an earlier version of its job writes to the volume.
+			// A task with split volumes may still be running an earlier version of its job. It then counts as runnable.
 			key := job.Slot(slot)
 			if r.index.HasSplitVolumes(key) && !r.facts.IsActiveOn(key, primary.Key.Engine) {
 				split = append(split, key)

@@ -143,6 +143,7 @@ func (f *inode) merge(other *inode, sendOwn, sendOther func(Step) error) error {
 		if err != nil {
 			return err
 		}
+		// The sizes differed, so the source file must be read again.
 		f.trust = unread
 	}
 

@@ -172,18 +172,18 @@ func (p *Planner) startOnHost(g Group, currentVolumes []api.VolumeCopy) {
 		exists[primary.Name] = true
 	}
 
-	for _, s := range g {
-		ownVolumes := Group{s}.volumes()
-		for _, volume := range ownVolumes {
+	for _, service := range g {
+		serviceVolumes := Group{service}.volumes()
+		for _, volume := range serviceVolumes {
 			if exists[volume.Source] || isPerTask(volume) {
 				continue
 			}
-			s.Adopts = append(s.Adopts, volume)
+			service.Adopts = append(service.Adopts, volume)
 		}
 
 		// A dry run creates no volumes, so use a constraint to show the same placement.
-		if p.DryRun && len(s.Adopts) > 0 {
-			pin(s, p.Host.ID)
+		if p.DryRun && len(service.Adopts) > 0 {
+			pin(service, p.Host.ID)
 		}
 	}
 }
