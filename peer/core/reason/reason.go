@@ -110,3 +110,14 @@ func (s Silence) String() string {
 		return fmt.Sprintf("has not responded for %d h", d/time.Hour)
 	}
 }
+
+// Combine joins two reasons with a semicolon. If one is nil, it returns the other.
+func Combine(first, second *Reason) *Reason {
+	if first == nil {
+		return second
+	}
+	if second == nil {
+		return first
+	}
+	return New(JoinedBySemicolon, first, second)
+}

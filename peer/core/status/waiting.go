@@ -146,7 +146,7 @@ func whyDataUnavailable(w *world.World, job *record.Job, key record.SlotKey) *re
 func describeUnavailableDataNodes(w *world.World, job *record.Job, key record.SlotKey, holders *world.Holders) *reason.Reason {
 	if holders.Why.Is(reason.OnlyReplicas) {
 		if advice := adviseUsingCopy(w, job, key); advice != nil {
-			return joinReasons(holders.Why, advice)
+			return reason.Combine(holders.Why, advice)
 		}
 	}
 	if len(holders.Nodes) == 0 {
@@ -156,7 +156,7 @@ func describeUnavailableDataNodes(w *world.World, job *record.Job, key record.Sl
 	failover := WhyNoFailoverYet(w, job, key)
 	warning := warnMayStillRun(w, job, key)
 	options := withBackupAdvice(w, job, key, adviseMove(w, job, key, holders))
-	details := joinReasons(failover, joinReasons(warning, options))
+	details := reason.Combine(failover, reason.Combine(warning, options))
 
 	node := lastSeen(w, holders.Nodes)
 	if !node.IsMember() {
@@ -170,7 +170,7 @@ func describeUnavailableDataNodes(w *world.World, job *record.Job, key record.Sl
 func describeSplitData(w *world.World, job *record.Job, key record.SlotKey, holders *world.Holders) *reason.Reason {
 	split := reason.New(reason.DataSplit, holders.Why, key)
 	if warning := warnMayStillRun(w, job, key); warning != nil {
-		return joinReasons(split, warning)
+		return reason.Combine(split, warning)
 	}
 	return withBackupAdvice(w, job, key, split)
 }
@@ -189,7 +189,7 @@ func adviseMove(w *world.World, job *record.Job, key record.SlotKey, holders *wo
 		return lastResort
 	}
 	restore := adviseRestore(w, job, key, holders.Nodes[0])
-	return joinReasons(restore, lastResort)
+	return reason.Combine(restore, lastResort)
 }
 
 // adviseUsingCopy tells the user how to start the slot on a copy of its data, or why that copy cannot be used.
@@ -200,7 +200,7 @@ func adviseUsingCopy(w *world.World, job *record.Job, key record.SlotKey) *reaso
 	if advice == nil {
 		return nil
 	}
-	return joinReasons(advice, recovery.AdviseEmpty(job, key))
+	return reason.Combine(advice, recovery.AdviseEmpty(job, key))
 }
 
 // adviseOldOrNoData tells the user how to start the slot with older data on a live node, or else without its data.
@@ -211,17 +211,6 @@ func adviseOldOrNoData(w *world.World, job *record.Job, key record.SlotKey) *rea
 		return reason.New(reason.JoinedBySemicolon, location, hint)
 	}
 	return reason.New(reason.HintMoveWithoutData, key)
-}
-
-// joinReasons joins two reasons with a semicolon. If one is nil, it returns the other.
-func joinReasons(first, second *reason.Reason) *reason.Reason {
-	if first == nil {
-		return second
-	}
-	if second == nil {
-		return first
-	}
-	return reason.New(reason.JoinedBySemicolon, first, second)
 }
 
 // lastSeen returns the node that became unreachable most recently. The list must not be empty. Nodes that are no longer

@@ -95,8 +95,8 @@ func (r RecoveryRules) WhyVolumeLost(key record.SlotKey, node, volume string) *r
 	// The option that preserves data is listed first.
 	problem := r.describeLoss(key, node, volume)
 	startEmpty := reason.New(reason.HintStartEmpty, key, node)
-	options := joinReasons(advice, startEmpty)
-	return joinReasons(problem, options)
+	options := reason.Combine(advice, startEmpty)
+	return reason.Combine(problem, options)
 }
 
 // describeLoss says that the node has lost the volume, and names any other volumes whose replication pauses as a result.
@@ -109,18 +109,7 @@ func (r RecoveryRules) describeLoss(key record.SlotKey, node, volume string) *re
 	}
 
 	paused := reason.New(reason.OtherVolumesPaused, strings.Join(others, ", "))
-	return joinReasons(lost, paused)
-}
-
-// joinReasons joins two reasons with a semicolon. Either may be nil.
-func joinReasons(first, second *reason.Reason) *reason.Reason {
-	if first == nil {
-		return second
-	}
-	if second == nil {
-		return first
-	}
-	return reason.New(reason.JoinedBySemicolon, first, second)
+	return reason.Combine(lost, paused)
 }
 
 // AdviseReplica tells a user how to start the slot from the best known copy of its data, or why that copy cannot be

@@ -126,20 +126,20 @@ func (r RecoveryRules) WhyWaitsForData(job *record.Job, key record.SlotKey) *rea
 
 	var why *reason.Reason
 	for _, volume := range awaited.Volumes {
-		why = joinReasons(why, reason.New(reason.AwaitsVolume, volume.Key.Name, volume.NodeName))
+		why = reason.Combine(why, reason.New(reason.AwaitsVolume, volume.Key.Name, volume.NodeName))
 	}
 	if len(awaited.Volumes) > 0 {
-		why = joinReasons(why, r.AdviseReplica(key))
+		why = reason.Combine(why, r.AdviseReplica(key))
 	}
 	if len(awaited.Dirs) > 0 {
 		paths := reason.List(awaited.Dirs)
-		why = joinReasons(why, reason.New(reason.AwaitsDirectories, paths, awaited.FormerNodeName, key, node))
+		why = reason.Combine(why, reason.New(reason.AwaitsDirectories, paths, awaited.FormerNodeName, key, node))
 	}
 	if len(awaited.Anonymous) > 0 {
 		paths := reason.List(awaited.Anonymous)
 		example := awaited.Anonymous[0]
-		why = joinReasons(why, reason.New(reason.AwaitsAnonymous, paths, awaited.FormerNodeName, key.Job, example))
+		why = reason.Combine(why, reason.New(reason.AwaitsAnonymous, paths, awaited.FormerNodeName, key.Job, example))
 	}
 
-	return joinReasons(why, reason.New(reason.HintStartWithAnyData, key, node))
+	return reason.Combine(why, reason.New(reason.HintStartWithAnyData, key, node))
 }
