@@ -40,7 +40,7 @@ func (r WithheldCapacity) checkFit(need, free api.Resources, precedingInstances 
 	for _, withheld := range r.applicableTo(precedingInstances) {
 		available = nonNegative(available.Sub(withheld.Resources))
 		if !need.Fits(available) {
-			return refuse(CodeRoomKept, RetryCapacity, "is reserving capacity for %s, %s", withheld.Task, withheld.Why)
+			return refuse(CodeRoomKept, RetryCapacity, "is reserving capacity for task %s, %s", withheld.Task, withheld.Why)
 		}
 	}
 	return nil

@@ -77,7 +77,7 @@ func TestDockerVariables(t *testing.T) {
 			code := commands.Run(t.Context(), commands.Call{Args: strings.Fields(tt.line), Environ: environ, Stderr: &errs, Dial: dial})
 
 			got := ""
-			switch mentions := strings.Count(errs.String(), "warning: DOCKER_"); {
+			switch mentions := strings.Count(errs.String(), "warning: orch ignores DOCKER_"); {
 			case code == exit.Usage && strings.HasPrefix(errs.String(), "error: DOCKER_"):
 				got = "refused"
 			case code == exit.Done && mentions == 1:
