@@ -7,6 +7,8 @@ import (
 	"github.com/exitae337/orchestergo/api"
 )
 
+// This file records a node's answer to the tasks that it was awarded.
+
 // settleSlots records which of the tasks sent to a node it has accepted or refused. It returns those that the response
 // does not mention.
 func (a *Auction) settleSlots(award *sentAward, outcomes []Outcome, now time.Time) []sentSlot {

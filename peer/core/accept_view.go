@@ -9,6 +9,8 @@ import (
 	"github.com/exitae337/orchestergo/runtime"
 )
 
+// This file collects the facts from which a node decides whether to accept an awarded task.
+
 // slotView collects what this node knows about a task that it has won: the job, the current assignment, and any local
 // containers. jobRecord is the version of the job that the auctioneer sent.
 func (bd *Bidder) slotView(w *world.World, key record.SlotKey, jobRecord gossip.Record) bidding.SlotView {

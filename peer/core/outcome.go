@@ -10,6 +10,8 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
+// This file interprets a node's answer to an award.
+
 // AnswerRecords returns the records in a node's answer to an award. They have to be merged into the table before
 // [Auctioneer.Outcomes] is called.
 func AnswerRecords(answer bidding.Answer) []gossip.Record {

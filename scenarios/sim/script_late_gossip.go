@@ -9,7 +9,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
-// This script has gossip report a node dead for a few seconds while its records still arrive, as when a short partition heals. The
+// In this script, gossip reports a node dead for a few seconds while its records still arrive, as when a short partition heals. The
 // node's tasks must stay.
 var _ = register(Script{
 	Name: "late-gossip",

@@ -9,6 +9,8 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
+// This file builds the messages for webhooks.
+
 // compose fills in the next message for a webhook, and queues the updated delivery record for storage. A node that has
 // just started or may be out of date sends only urgent alerts.
 func (s *Sender) compose(w *world.World, delivery *record.Delivery, send *Send) {

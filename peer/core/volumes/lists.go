@@ -2,6 +2,8 @@ package volumes
 
 import "slices"
 
+// This file has helpers for slices.
+
 // intersection returns the elements of a that are also in b, in the order of a.
 func intersection(a, b []string) (common []string) {
 	for _, name := range a {

@@ -10,6 +10,8 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
+// This file builds the records with which a task and its volumes move to another node.
+
 // notMigrated is passed instead of an incarnation when the new primary has not received the old primary's data.
 const notMigrated = -1
 

@@ -24,7 +24,7 @@ const (
 
 // When a partition heals, records of owners on the other side arrive before the owners are seen
 // to be alive. A record that changes more than healGap after its owner was last seen is a sign
-// of life, and the owner gets healWait to follow.
+// of life, and gossip then gets healWait to confirm it. A reclaim needs no such gap: see isSignOfLife.
 const (
 	healGap  = 5 * time.Second
 	healWait = 10 * time.Second

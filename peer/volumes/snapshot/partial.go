@@ -6,6 +6,8 @@ import (
 	"github.com/exitae337/orchestergo/peer/volumes/internal/dirsync"
 )
 
+// This file computes the checksums of partly written blocks.
+
 // eachPartial calls do for the partly written blocks, whose checksums are still to be computed.
 func (p *pending) eachPartial(do func(id uint64, f *pendingFile, blockNum int64) error) error {
 	for id, f := range p.files {

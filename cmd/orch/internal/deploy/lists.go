@@ -2,6 +2,8 @@ package deploy
 
 import "slices"
 
+// This file has helpers for slices.
+
 // filter returns a new slice with the items for which keep is true. The result is nil only if items is nil.
 func filter[T any](items []T, keep func(T) bool) []T {
 	return slices.DeleteFunc(slices.Clone(items), func(item T) bool { return !keep(item) })

@@ -34,8 +34,8 @@ func TestCodesOfOldSentences(t *testing.T) {
 		{api.Task{Unknown: "n1 is away", UnknownCode: "node_silent"}, true},
 		{api.Task{Unknown: "node n1 has no engine", UnknownCode: "engine_silent"}, false},
 	} {
-		if got := awaitsNode(legacy.WithUnknown(tt.task)); got != tt.want {
-			t.Errorf("with the reason %q and unknown %q, awaitsNode is %t", tt.task.Reason, tt.task.Unknown, got)
+		if got := onUnreachableNode(legacy.WithUnknown(tt.task)); got != tt.want {
+			t.Errorf("with the reason %q and unknown %q, onUnreachableNode is %t", tt.task.Reason, tt.task.Unknown, got)
 		}
 	}
 }

@@ -10,15 +10,15 @@ import (
 	"github.com/exitae337/orchestergo/cmd/orch/internal/legacy"
 )
 
-// How long a wait goes on while the Docker engine that has to act does not answer.
+// How long a command waits for a Docker engine that is not responding. engineWait also limits the wait for a starting node.
 const (
 	engineWait    = 20 * time.Second // if only that engine can help: the task is pinned there, or has to stop
 	elsewhereWait = 90 * time.Second // if the task can be replaced on another node meanwhile
 )
 
-// awaitsNode reports whether the state of t is unknown because its node is unreachable, rather than because the node's engine does
+// onUnreachableNode reports whether the state of t is unknown because its node is unreachable, rather than because the node's engine does
 // not answer. That ends by itself: the node comes back, or the task is declared lost and starts elsewhere.
-func awaitsNode(t api.Task) bool { return legacy.UnknownCode(t) == api.ReasonNodeSilent }
+func onUnreachableNode(t api.Task) bool { return legacy.UnknownCode(t) == api.ReasonNodeSilent }
 
 // A silence tracks for how long the tasks of a wait have been unchanged while a Docker engine does not answer.
 type silence struct {
@@ -34,7 +34,7 @@ func (s *silence) lasts(now time.Time, tasks []api.Task) bool {
 	why, patience := "", elsewhereWait
 	for _, t := range tasks {
 		fmt.Fprintln(&seen, t.Attempt, t.State, t.Unknown == "")
-		if t.Unknown == "" || awaitsNode(t) {
+		if t.Unknown == "" || onUnreachableNode(t) {
 			continue
 		}
 		why = cmp.Or(why, t.Unknown)
