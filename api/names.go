@@ -21,17 +21,18 @@ var (
 	nameRules = "use 1 to 63 lowercase letters, digits, underscores or hyphens, and begin and end with a letter or digit"
 )
 
-// maxVariable is how many bytes the name and the value of a variable can have together. Linux takes 128 KiB with = and a NUL byte.
+// maxVariable is the maximum combined size of a variable's name and value. Linux allows 128 KiB, including = and a NUL byte.
 const maxVariable = 128<<10 - 2
 
-// ValidJobName reports whether s can be the name of a job. It can have no dot, since web.0 is a
-// task, and no character that is special in a path, a label or a shell.
+// ValidJobName reports whether s is a valid job name. A name cannot contain a dot, which is the separator in task IDs such as web.0, or any
+// character that is special in a path, a label or a shell.
 func ValidJobName(s string) bool { return jobName.MatchString(s) }
 
-// ValidNodeName reports whether s can be the name of a node. All host names can.
+// ValidNodeName reports whether s is a valid node name: 1 to 63 letters, digits, dots, underscores or hyphens, with a letter or digit at
+// both ends.
 func ValidNodeName(s string) bool { return nodeName.MatchString(s) }
 
-// checkLabel returns what is wrong with a label, or "".
+// checkLabel returns an error message for an invalid label, or "".
 func checkLabel(key, value string) string {
 	switch {
 	case !labelKey.MatchString(key):
@@ -44,7 +45,7 @@ func checkLabel(key, value string) string {
 	return ""
 }
 
-// checkVariable returns what is wrong with an environment variable, or "".
+// checkVariable returns an error message for an invalid environment variable, or "".
 func checkVariable(driver, name, value string) string {
 	switch {
 	case name == "" || len(name) > maxWord || strings.ContainsAny(name, "=\x00"):
@@ -60,10 +61,10 @@ func checkVariable(driver, name, value string) string {
 	return ""
 }
 
-// notShellName reports whether a shell cannot have a variable of that name.
+// notShellName reports whether name is invalid as a shell variable name.
 func notShellName(name string) bool { return !shellName.MatchString(name) }
 
-// checkImage returns what is wrong with an image reference, or "".
+// checkImage returns an error message for an invalid image reference, or "".
 func checkImage(image string) string {
 	err := reference.ErrReferenceInvalidFormat
 	if len(image) <= maxImage && !strings.ContainsFunc(image, unicode.IsControl) {
@@ -75,15 +76,14 @@ func checkImage(image string) string {
 	return fmt.Sprintf("invalid image %.80q: %s", image, strings.TrimPrefix(err.Error(), "invalid reference format: "))
 }
 
-// TaskID identifies a task of a job or, if Epoch is not 0, one attempt at it.
+// TaskID identifies a task or, if Epoch is not 0, one attempt to run the task.
 type TaskID struct {
 	Job   string
-	Index int // of a task of a global job, see NodeIndex
+	Index int // for global jobs, see NodeIndex
 	Epoch uint64
 }
 
-// ParseTaskID reads "web.3", "web.3@2", or "agent.8Qm3vT4k", the task of a global job on the node
-// with that short id.
+// ParseTaskID parses "web.3", "web.3@2" or "agent.8Qm3vT4k". The last form identifies a global job's task by its node's short ID.
 func ParseTaskID(s string) (TaskID, error) {
 	bad := func() (TaskID, error) {
 		return TaskID{}, Errorf(Invalid, "invalid task %.80q: expected JOB.INDEX, such as web.0, or web.0@2 for a specific attempt", s)
@@ -111,7 +111,7 @@ func ParseTaskID(s string) (TaskID, error) {
 	return id, nil
 }
 
-// Slot returns the id of the task, such as "web.3", also for an attempt.
+// Slot returns the task ID without the epoch, such as "web.3".
 func (id TaskID) Slot() string { return id.Job + "." + IndexName(id.Index) }
 
 // String returns "web.3", or "web.3@2" for an attempt.

@@ -14,50 +14,49 @@ const DefaultProject = "default"
 
 var projectName = regexp.MustCompile(`^[a-z0-9][a-z0-9_-]{0,62}$`)
 
-// ValidProjectName reports whether s can be the name of a project, as Compose has them.
+// ValidProjectName reports whether s is a valid Compose project name.
 func ValidProjectName(s string) bool { return projectName.MatchString(s) }
 
-// NamedService is a job as tasks of other jobs reach it: by its name.
+// NamedService is the service discovery entry of a job.
 //
-// Tasks of its project, and those on one of its networks, connect to Name. All others connect to
-// Name.Project or, which is the same for all, to the name of the job. Jobs without a project are in
-// [DefaultProject]. In an isolated cluster, only tasks that share a network with it reach it by any name.
+// Tasks in the same project or on a shared network connect to Name. Other tasks connect to Name.Project or to the job name, which is the
+// same in every project. Jobs without a project are in [DefaultProject]. In an isolated cluster, only tasks that share a network with the
+// service can reach it, whichever name they use.
 type NamedService struct {
-	Name    string   `json:"name"`    // in its project, such as "db"
-	Project string   `json:"project"` // "" for jobs without one
+	Name    string   `json:"name"`    // the name within the project, such as "db"
+	Project string   `json:"project"` // empty if the job has no project
 	Job     string   `json:"job"`
-	Aliases []string `json:"aliases,omitempty"` // other names in its project
-	// Hostname is that of its tasks, if it has a dot. It is a name of the service where no DNS server
-	// outside the cluster knows it.
+	Aliases []string `json:"aliases,omitempty"` // additional names within the project
+	// Hostname is the hostname of the tasks, if it contains a dot. It resolves to the service unless an external DNS server resolves it.
 	Hostname string        `json:"hostname,omitempty"`
-	Ports    []int         `json:"ports"`               // TCP ports on which a task that is ready listens, sorted
-	UDPPorts []int         `json:"udp_ports,omitempty"` // UDP ports that the job names, if a task is ready, sorted
-	Ingress  []Port        `json:"ingress"`             // ports that every node has for this job
+	Ports    []int         `json:"ports"`               // TCP ports that ready tasks listen on, sorted
+	UDPPorts []int         `json:"udp_ports,omitempty"` // the job's declared UDP ports, sorted; omitted if no task is ready
+	Ingress  []Port        `json:"ingress"`             // ports published on every node
 	Tasks    []ServiceTask `json:"tasks"`
-	Reason   string        `json:"reason,omitempty"` // why nobody answers, or why it lacks a name or a port that another job has
-	// Networks are those on which tasks of other projects reach it by Name and Aliases. If several
-	// services have a name there, it means the one that was created first. A stopped job is on none.
+	Reason   string        `json:"reason,omitempty"` // why the service is unavailable, or a name or port conflict with another job
+	// Networks lists the networks on which tasks of other projects can reach the service by Name and Aliases. If several services on a
+	// network share a name, the name resolves to the oldest service. A stopped job has no networks.
 	Networks  []string  `json:"networks,omitempty"`
 	CreatedAt time.Time `json:"created_at,omitzero"`
-	// ClosedPorts are the ports of Ingress that a node cannot open, by port and node. Nodes that do not answer are left out.
+	// ClosedPorts lists the ingress ports that nodes cannot open, by port and node. Unreachable nodes are omitted.
 	ClosedPorts []ClosedPort `json:"closed_ports,omitempty"`
-	// Denials are the clients that an isolated cluster has refused, and that still share no network with the service.
+	// Denials lists the clients that network isolation has blocked and that still share no network with the service.
 	Denials []Denial `json:"denials,omitempty"`
 	// Fault is the part of Reason that still applies. Earlier releases send only Reason.
 	Fault string `json:"fault,omitempty"`
-	// LastRefusal is the rest of Reason: when and why the node that answers has recently refused a connection to the service.
+	// LastRefusal is the rest of Reason: when and why the responding node recently refused a connection to the service.
 	LastRefusal string `json:"last_refusal,omitempty"`
 }
 
-// ClosedPort is an ingress port that one node cannot open, so that clients do not reach the service there.
+// ClosedPort is an ingress port that a node cannot open. Clients cannot reach the service through that port on that node.
 type ClosedPort struct {
 	Port     int    `json:"port"`
 	Node     NodeID `json:"node"`
 	NodeName string `json:"node_name"`
-	Reason   string `json:"reason"` // why, and what to do
+	Reason   string `json:"reason"` // the cause and how to fix it
 }
 
-// ClosedPortsText says in a sentence for each port and reason on which nodes the ports of s are closed.
+// ClosedPortsText returns one sentence for each closed port and reason, listing the affected nodes.
 func (s NamedService) ClosedPortsText() (sentences []string) {
 	for i, c := range s.ClosedPorts {
 		alike := func(o ClosedPort) bool { return o.Port == c.Port && o.Reason == c.Reason }
@@ -84,10 +83,10 @@ type ServiceTask struct {
 	Task     string `json:"task"` // the attempt, such as "db.0@2"
 	Node     NodeID `json:"node"`
 	NodeName string `json:"node_name"`
-	Ports    []int  `json:"ports"`               // TCP ports on which it listens, sorted
-	UDPPorts []int  `json:"udp_ports,omitempty"` // UDP ports on which it gets datagrams, sorted
-	Ready    bool   `json:"ready"`               // it takes new connections
-	Reason   string `json:"reason,omitempty"`    // why not, or why it does so only while no other task does
+	Ports    []int  `json:"ports"`               // TCP ports that the task listens on, sorted
+	UDPPorts []int  `json:"udp_ports,omitempty"` // UDP ports on which the task receives datagrams, sorted
+	Ready    bool   `json:"ready"`               // whether the task receives new connections
+	Reason   string `json:"reason,omitempty"`    // why the task is not ready, or is used only when no other task is ready
 }
 
 // Project returns the project of j, or "" if that is [DefaultProject].
@@ -98,8 +97,8 @@ func (j Job) Project() string {
 	return ""
 }
 
-// NameInProject returns the name by which the tasks of its project reach j: that of the job, without
-// the project before it. So shop-db is db in the project shop.
+// NameInProject returns the job name without its project prefix, such as db for shop-db in project shop. Tasks in the same project reach j
+// by this name.
 func (j Job) NameInProject() string {
 	if short, ok := strings.CutPrefix(j.Name, cmp.Or(j.Project(), DefaultProject)+"-"); ok && ValidJobName(short) {
 		return short
@@ -107,9 +106,8 @@ func (j Job) NameInProject() string {
 	return j.Name
 }
 
-// FindService returns the service of that name: db in any project, db.shop, or the name of a job. If
-// several projects have a db, it fails with AmbiguousName unless one of the jobs has just that name. If
-// there is none, it fails with JobNotFound.
+// FindService looks up a service by short name (db), full name (db.shop), alias or job name. A job name takes precedence. It fails with
+// AmbiguousName if several services match, and with JobNotFound if none does.
 func FindService(all []NamedService, name string) (NamedService, error) {
 	if at := slices.IndexFunc(all, func(s NamedService) bool { return s.Job == name }); at >= 0 {
 		return all[at], nil
@@ -137,7 +135,7 @@ func FindService(all []NamedService, name string) (NamedService, error) {
 // FullName returns the name by which tasks of all projects reach the service, such as "db.shop".
 func (s NamedService) FullName() string { return s.Name + "." + cmp.Or(s.Project, DefaultProject) }
 
-// suggestService returns the hint for somebody who asked for a name that no service has: a similar name, if there is one.
+// suggestService returns the hint for an unknown service name. It suggests a similar name if there is one.
 func suggestService(all []NamedService, name string) string {
 	short, _, _ := strings.Cut(name, ".")
 	for _, s := range all {
@@ -148,8 +146,7 @@ func suggestService(all []NamedService, name string) string {
 	return "to list services, run: orch services"
 }
 
-// validateNeeds checks the names of services that the tasks connect to. Containers need not name them,
-// since they can ask for any name.
+// validateNeeds checks the service names in Job.Needs. Containers do not use the field, because they can resolve any service name.
 func (j Job) validateNeeds(bad *fieldErrors) {
 	if len(j.Needs) > 0 && j.Driver != "process" {
 		bad.add("needs", "only applies to the process driver; containers already reach services by name")
@@ -175,14 +172,14 @@ func (j Job) validateNeeds(bad *fieldErrors) {
 	}
 }
 
-// NeedVariable returns the prefix of the variables that tell a process where a service of Job.Needs is: MY_DB for my-db, so
-// that they are MY_DB_HOST and MY_DB_PORT.
+// NeedVariable returns the prefix of the environment variables that hold the address of a service in Job.Needs. For my-db, the prefix is
+// MY_DB and the variables are MY_DB_HOST and MY_DB_PORT.
 func NeedVariable(service string) string {
 	return strings.ToUpper(strings.ReplaceAll(service, "-", "_"))
 }
 
-// LabelNetworks is the label that has the full names of the networks of a job, with a comma after
-// each but the last. What finds no room in it is in the labels orch.networks.2, orch.networks.3 and so on.
+// LabelNetworks is the label that lists the full names of a job's networks, separated by commas. A list that is too long for one label
+// continues in orch.networks.2, orch.networks.3 and so on.
 const LabelNetworks = "orch.networks"
 
 // numberedLabel returns the key of the n-th label of a list that begins in the label key, counted from 1; see [LabelNetworks].
@@ -193,8 +190,8 @@ func numberedLabel(key string, n int) string {
 	return fmt.Sprintf("%s.%d", key, n)
 }
 
-// Networks returns the full names of the networks of j. Tasks that share one find each other by short
-// names, also across projects. Without a label that is PROJECT_default, as in Compose.
+// Networks returns the full names of the job's networks. The default is PROJECT_default, as in Compose. Tasks that share a network can
+// reach each other by short name, even across projects.
 func (j Job) Networks() []string {
 	names := j.listLabel(LabelNetworks)
 	if names == nil {
@@ -203,8 +200,7 @@ func (j Job) Networks() []string {
 	return names
 }
 
-// SetNetworks stores the names of networks in the labels of j, where [Job.Networks] reads them. Without names it removes these
-// labels.
+// SetNetworks stores network names in the labels that [Job.Networks] reads. An empty list removes the labels.
 func (j *Job) SetNetworks(names []string) { j.setListLabel(LabelNetworks, names) }
 
 // listLabel returns the list that begins in the label key.

@@ -6,8 +6,8 @@ import (
 	"time"
 )
 
-// NodeID identifies a node for ever. It is the libp2p peer ID, as text, of the key in the
-// node's data directory. The address and the name of a node can change.
+// NodeID is the permanent identifier of a node, whose address and name can change. It is the text form of the libp2p peer ID of the key in
+// the node's data directory.
 type NodeID string
 
 // Short returns the short id, characters 9 to 16. The first eight are the same in all ids.
@@ -18,75 +18,76 @@ func (id NodeID) Short() string {
 	return string(id[8:16])
 }
 
-// NodeStatus is the status of a node, as far as the node that answers knows.
+// NodeStatus is the status of a node, as seen by the responding node.
 type NodeStatus string
 
 // The statuses of a node.
 const (
-	NodeStarting   NodeStatus = "starting" // has not compared its table with another node's yet
+	NodeStarting   NodeStatus = "starting" // has not synced the cluster state with another node yet
 	NodeReady      NodeStatus = "ready"
-	NodeRestarting NodeStatus = "restarting" // has announced that it restarts, or the relay through which it is reached has
+	NodeRestarting NodeStatus = "restarting" // the node or its relay has announced a restart
 	NodeDraining   NodeStatus = "draining"   // its tasks are moving to other nodes
-	NodeDrained    NodeStatus = "drained"    // has no tasks and takes none
-	NodeFailed     NodeStatus = "failed"     // does not answer
+	NodeDrained    NodeStatus = "drained"    // runs no tasks and accepts none
+	NodeFailed     NodeStatus = "failed"     // is not responding
 	NodeLeft       NodeStatus = "left"
 )
 
-// Node is a node of the cluster, as far as the node that answers knows.
+// Node is a cluster node, as seen by the responding node.
 type Node struct {
 	ID         NodeID            `json:"id"`
 	ShortID    string            `json:"short_id"`
 	Name       string            `json:"name"` // several nodes may have the same name
 	Status     NodeStatus        `json:"status"`
-	Self       bool              `json:"self"`     // this is the node that answers
-	Cordoned   bool              `json:"cordoned"` // takes no new tasks, and keeps the tasks that it has
+	Self       bool              `json:"self"`     // whether this is the responding node
+	Cordoned   bool              `json:"cordoned"` // whether the node refuses new tasks while keeping its current ones
 	Address    string            `json:"address"`
-	Undialable bool              `json:"undialable,omitempty"` // the node that answers does not reach it at Address, as behind NAT
-	Via        string            `json:"via,omitempty"`        // the name of the member that relays between it and the node that answers
-	RelayFor   []string          `json:"relay_for,omitempty"`  // the names of the members that reach others through it
+	Undialable bool              `json:"undialable,omitempty"` // the responding node cannot dial Address, for example because of NAT
+	Via        string            `json:"via,omitempty"`        // the name of the node that relays traffic to the responding node
+	RelayFor   []string          `json:"relay_for,omitempty"`  // the names of the nodes that use this node as a relay
 	Version    string            `json:"version"`
-	Commit     string            `json:"commit,omitempty"` // the first 7 digits of the commit that its program was built from, if it tells
+	Commit     string            `json:"commit,omitempty"` // the first 7 digits of the binary's git commit, if reported
 	Labels     map[string]string `json:"labels"`
-	Drivers    []string          `json:"drivers"`            // those that work
-	Unusable   []string          `json:"unusable,omitempty"` // drivers that do not work any more; Reason says why
-	Allow      []string          `json:"allow"`              // the values of --allow that it was started with, such as "privileged"
+	Drivers    []string          `json:"drivers"`            // the working drivers
+	Unusable   []string          `json:"unusable,omitempty"` // drivers that have stopped working; see Reason
+	Allow      []string          `json:"allow"`              // the node's --allow values, such as "privileged"
 	Capacity   Resources         `json:"capacity"`
-	Free       Resources         `json:"free"`           // up to date only if the node itself answers; others know what it last told them
-	Disk       *Disk             `json:"disk,omitempty"` // missing if the node is not alive, or runs an older orch
+	Free       Resources         `json:"free"`           // current for the responding node; as last reported for other nodes
+	Disk       *Disk             `json:"disk,omitempty"` // omitted if the node is down or runs an older version of orch
 	Tasks      int               `json:"tasks"`
-	GPUs       int               `json:"gpus,omitempty"` // that containers can use; several can use the same one
+	GPUs       int               `json:"gpus,omitempty"` // the number of GPUs available to containers, which can share them
 	Arch       string            `json:"arch"`
 	OS         string            `json:"os"`
 	SeenAt     time.Time         `json:"seen_at"`
-	Reachable  bool              `json:"reachable"`       // the node that answers has a connection to it
-	Restarting Duration          `json:"restarting_left"` // how much longer the others wait for it to restart
-	Reason     string            `json:"reason"`          // why it has failed, is not ready or cannot use a driver
-	// Stays says, of a node that drains or leaves, why it cannot give away the data of jobs that have no task on it. It is missing while
-	// some of these data are still on their way.
+	Reachable  bool              `json:"reachable"`       // whether the responding node is connected to this node
+	Restarting Duration          `json:"restarting_left"` // how much longer other nodes will wait for this node to restart
+	Reason     string            `json:"reason"`          // why the node has failed, is not ready or cannot use a driver
+	// Stays explains why a draining or leaving node cannot migrate the data of jobs that have no task on it. It is omitted while some of
+	// that data is still being transferred.
 	Stays []string `json:"stays,omitempty"`
-	// Leaves says, of a node that drains or leaves, which anonymous volumes do not follow their tasks, and why.
+	// Leaves lists the anonymous volumes of a draining or leaving node that do not move with their tasks, with the reasons.
 	Leaves []string `json:"leaves,omitempty"`
-	// EmptySince is since when the node has taken tasks and had none, other than those of global and batch jobs. The node that answers
-	// looks once a minute, and forgets it when it restarts.
+	// EmptySince is the time since which the node has been schedulable but has had no tasks, ignoring global and batch jobs. The responding
+	// node checks once a minute and does not keep the value across restarts.
 	EmptySince time.Time `json:"empty_since,omitzero"`
-	// OnlyRelayFor has the names of the members that can meet through this node only. Only the answer to a drain has it.
+	// OnlyRelayFor lists the names of the nodes that can reach each other only through this node. It is set only in a drain response.
 	OnlyRelayFor []string `json:"only_relay_for,omitempty"`
-	// OldAgents is how many agents of the node have been replaced by a reload, and stay for their open connections.
+	// OldAgents is the number of agent processes that a reload has replaced but that are still serving open connections.
 	OldAgents int `json:"old_agents,omitempty"`
-	// Silent says that the node's machine has not responded for a second. Status stays as it is until the node is declared dead.
+	// Silent is true if the host has not responded for one second. Status does not change until the node is declared dead.
 	Silent bool `json:"silent,omitempty"`
-	// Alarms say what a person has to decide about this node, with the steps: "clone", "table_lost", "disk_full" or "docker_snap".
+	// Alarms lists problems that need an operator's decision, with the steps to resolve them. The kinds are "clone", "table_lost",
+	// "disk_full" and "docker_snap".
 	Alarms []Alarm `json:"alarms,omitempty"`
 }
 
-// Disk is the file system with the data directory of a node, as the node last told the others.
+// Disk is the last reported state of the file system that holds a node's data directory.
 type Disk struct {
 	Size Bytes `json:"size"`
 	Free Bytes `json:"free"` // rounded down, by up to 3% or 1MiB
-	Full bool  `json:"full"` // it has too little room or too few inodes, so the node takes no new tasks
+	Full bool  `json:"full"` // whether the node refuses new tasks because it is low on space or inodes
 }
 
-// CheckRemovable returns the NodeAlive error with which [Service.RemoveNode] refuses n, or nil if n has failed or left.
+// CheckRemovable returns nil if n has failed or left. Otherwise it returns the same NodeAlive error as [Service.RemoveNode].
 func (n Node) CheckRemovable() error {
 	if n.Status == NodeFailed || n.Status == NodeLeft {
 		return nil
@@ -95,11 +96,10 @@ func (n Node) CheckRemovable() error {
 		WithHint("for a failed node with the same name, use its short ID; to list IDs, run: orch nodes")
 }
 
-// Draining says how long a node that drains waits for other nodes to take its tasks.
+// Draining holds the options for draining a node.
 type Draining struct {
-	// Timeout is how long to wait. Then the tasks that no other node has taken are stopped, and
-	// stay pending until a node has room for them. 0 stops them at once. Without a timeout, the
-	// node waits for as long as it takes.
+	// Timeout is how long to wait for tasks to move to other nodes. Any remaining tasks are then stopped, and stay pending until a node has
+	// capacity. A value of 0 stops them immediately. If omitted, the node waits indefinitely.
 	Timeout *Duration `json:"timeout,omitempty"`
 }
 
@@ -116,13 +116,13 @@ func (d Draining) Validate() error {
 	return bad.invalid("the request to drain is not valid")
 }
 
-// MaxGivenLabels is how many labels LabelNode can set on one node.
+// MaxGivenLabels is the maximum number of labels that LabelNode can set on one node.
 const MaxGivenLabels = 64
 
-// LabelChange sets labels of a node, by key. A null removes the label that was set before.
+// LabelChange maps node label keys to new values. A null value removes a previously set label.
 type LabelChange map[string]*string
 
-// Validate returns an Invalid error with all that is wrong with c, or nil.
+// Validate returns an Invalid error that lists every problem in c, or nil.
 func (c LabelChange) Validate() error {
 	var bad fieldErrors
 	for _, key := range slices.Sorted(maps.Keys(c)) {
@@ -140,58 +140,56 @@ func (c LabelChange) Validate() error {
 	return bad.invalid("the labels are not valid")
 }
 
-// View says how much of the cluster the node that answers sees.
+// View describes how much of the cluster the responding node can see.
 type View struct {
 	Node     NodeID `json:"node"`
 	Name     string `json:"name"`
-	Alive    int    `json:"alive"`    // how many nodes are alive, this one included
-	Known    int    `json:"known"`    // how many members have not left
-	Synced   bool   `json:"synced"`   // has compared its table with another node's since it started
-	Isolated bool   `json:"isolated"` // knows other nodes and sees none of them
+	Alive    int    `json:"alive"`    // the number of live nodes, including this one
+	Known    int    `json:"known"`    // the number of nodes that have joined and not left
+	Synced   bool   `json:"synced"`   // whether the node has synced the cluster state with another node since it started
+	Isolated bool   `json:"isolated"` // whether the node knows of other nodes but can reach none of them
 }
 
-// Usage is what all programs of a node's machine use, those of other owners included.
+// Usage is the resource usage of a node's entire host, including processes that orch does not manage.
 type Usage struct {
 	Node NodeID    `json:"node"`
 	Name string    `json:"name"`
-	Used Resources `json:"used"` // of the CPUs, the mean since somebody last asked
-	Has  Resources `json:"has"`  // of the machine, which may be more than the node offers to jobs
+	Used Resources `json:"used"` // current usage; CPU is averaged since the previous query
+	Has  Resources `json:"has"`  // the host's total resources, which may exceed what the node offers to jobs
 }
 
-// ComposeContainer is a container of docker compose on a node. It runs, or the engine starts it again
-// when the engine or the machine restarts.
+// ComposeContainer is a Docker Compose container on a node. It is either running, or will start when Docker or the host restarts.
 type ComposeContainer struct {
 	Name    string   `json:"name"`    // such as "shop-db-1"
-	Project string   `json:"project"` // as docker compose calls it
+	Project string   `json:"project"` // the Docker Compose project name
 	Service string   `json:"service"`
-	Dir     string   `json:"dir"` // the directory of the project on that machine, or ""
+	Dir     string   `json:"dir"` // the project directory on the host; may be empty
 	Image   string   `json:"image"`
 	Running bool     `json:"running"`
-	Volumes []Volume `json:"volumes"` // what it mounts; links in the paths of directories are followed
+	Volumes []Volume `json:"volumes"` // the mounts, with symbolic links in directory paths resolved
 }
 
-// Aside is a job that a node has set aside. A node does that when it comes back after a long
-// absence with jobs that the others do not know, since these may have been removed meanwhile.
-// The job is kept in a file, and can be restored if it is still needed.
+// Aside is a quarantined job. A node that rejoins after a long downtime quarantines jobs that are unknown to the other nodes, because those
+// jobs may have been removed in the meantime. The job is saved to a file and can be restored.
 type Aside struct {
 	Job      string    `json:"job"` // empty if the file cannot be read
 	Life     int64     `json:"life"`
-	Node     NodeID    `json:"node"` // the node that set it aside
+	Node     NodeID    `json:"node"` // the node that quarantined the job
 	NodeName string    `json:"node_name"`
-	Time     time.Time `json:"time"`     // when it was set aside
-	Reason   string    `json:"reason"`   // why it was set aside, or why the file cannot be read
-	Spec     *Job      `json:"spec"`     // the job as it was
-	Stopped  bool      `json:"stopped"`  // the job was stopped
-	Complete int       `json:"complete"` // how many tasks were complete; they run again if the job is restored
-	Taken    bool      `json:"taken"`    // there is a job of that name now, so this one cannot be restored
-	File     string    `json:"file"`     // the name of the file with the job; it may have other jobs too
+	Time     time.Time `json:"time"`     // when the job was quarantined
+	Reason   string    `json:"reason"`   // why the job was quarantined, or why the file cannot be read
+	Spec     *Job      `json:"spec"`     // the saved job specification
+	Stopped  bool      `json:"stopped"`  // whether the job was stopped
+	Complete int       `json:"complete"` // the number of completed tasks; they run again if the job is restored
+	Taken    bool      `json:"taken"`    // whether another job has this name, which prevents restoring this one
+	File     string    `json:"file"`     // the name of the file that contains the job, possibly along with other jobs
 	Path     string    `json:"path"`     // the path of the file on the node
 }
 
-// Restoring says which job to restore that a node has set aside.
+// Restoring selects a quarantined job to restore.
 type Restoring struct {
 	Job  string `json:"job"`
-	File string `json:"file"` // which file to take the job from, if several have it; empty for the one with its latest version
+	File string `json:"file"` // the file to restore from; defaults to the file with the latest version of the job
 }
 
 // Validate returns an Invalid error unless r names a job.

@@ -9,17 +9,17 @@ import (
 	"unicode"
 )
 
-// ReceiverFormat says what a receiver is sent.
+// ReceiverFormat is the format of the notifications sent to a receiver.
 type ReceiverFormat string
 
 // The formats of receivers.
 const (
-	ReceiverNtfy      ReceiverFormat = "ntfy"      // text for a topic of ntfy
-	ReceiverSlack     ReceiverFormat = "slack"     // a message for an incoming webhook of Slack
-	ReceiverDiscord   ReceiverFormat = "discord"   // a message for a webhook of Discord
-	ReceiverGotify    ReceiverFormat = "gotify"    // a message for an application of Gotify
-	ReceiverJSON      ReceiverFormat = "json"      // the alerts as JSON, for programs
-	ReceiverHeartbeat ReceiverFormat = "heartbeat" // no messages, but a GET each minute while a node lives and messages get out
+	ReceiverNtfy      ReceiverFormat = "ntfy"      // text for an ntfy topic
+	ReceiverSlack     ReceiverFormat = "slack"     // a message for a Slack incoming webhook
+	ReceiverDiscord   ReceiverFormat = "discord"   // a message for a Discord webhook
+	ReceiverGotify    ReceiverFormat = "gotify"    // a message for a Gotify application
+	ReceiverJSON      ReceiverFormat = "json"      // the alerts as JSON
+	ReceiverHeartbeat ReceiverFormat = "heartbeat" // only a GET request every minute, while a node is up and notifications are delivered
 )
 
 // Limits of receivers.
@@ -28,33 +28,33 @@ const (
 	MaxReceiverURL = 2048 // bytes
 )
 
-// A Receiver is a webhook that is told when alerts begin and end. The cluster never tells its URL, which works as a password.
+// A Receiver is a webhook that is notified when alerts are raised and resolved. Its URL is a credential, so the API never returns it.
 type Receiver struct {
 	Name      string         `json:"name"`
 	Format    ReceiverFormat `json:"format"`
-	Host      string         `json:"host"` // of its URL; without its first label if the URL has nothing but the host
-	Off       bool           `json:"off"`  // it is sent nothing
+	Host      string         `json:"host"` // the URL's host; the first DNS label is hidden if the URL is only a host
+	Off       bool           `json:"off"`  // whether the receiver is disabled
 	CreatedAt time.Time      `json:"created_at"`
-	SentAt    *time.Time     `json:"sent_at,omitempty"` // when it last took a message; heartbeats do not count
-	Sender    string         `json:"sender,omitempty"`  // the name of the node that last reached it, or tried to
-	Waiting   int            `json:"waiting"`           // of how many alerts it has yet to be told
-	// FailingSince is when the first of the attempts failed that have all failed since. Orch goes on trying.
+	SentAt    *time.Time     `json:"sent_at,omitempty"` // when a message was last delivered, excluding heartbeats
+	Sender    string         `json:"sender,omitempty"`  // the name of the node that made the last delivery attempt
+	Waiting   int            `json:"waiting"`           // the number of alerts waiting to be delivered
+	// FailingSince is when the current series of delivery failures began. Orch keeps retrying.
 	FailingSince *time.Time `json:"failing_since,omitempty"`
 	Error        string     `json:"error,omitempty"` // why the last attempt failed, or why a heartbeat has stopped
-	// ClusterName is what its messages call the cluster. Without one, they have the id.
+	// ClusterName is the cluster name shown in messages. If it is empty, messages show the cluster ID.
 	ClusterName string `json:"cluster_name,omitempty"`
 }
 
 // A ReceiverRequest adds a receiver.
 type ReceiverRequest struct {
-	URL    string         `json:"url"`              // http or https; a user and password in it are sent as basic authentication
-	Name   string         `json:"name,omitempty"`   // "" is the format, with a number if that name is taken
-	Format ReceiverFormat `json:"format,omitempty"` // "" is what the URL tells, or else json
-	// ClusterName is what its messages call the cluster. "" keeps the name that the receiver has.
+	URL    string         `json:"url"`              // an HTTP or HTTPS URL; credentials in it are sent as basic authentication
+	Name   string         `json:"name,omitempty"`   // defaults to the format name, with a number appended if that is taken
+	Format ReceiverFormat `json:"format,omitempty"` // detected from the URL by default, falling back to json
+	// ClusterName is the cluster name shown in messages. An empty value keeps the receiver's current setting.
 	ClusterName string `json:"cluster_name,omitempty"`
 }
 
-// Validate returns an Invalid error with all that is wrong with r. The error has no part of the URL.
+// Validate returns an Invalid error that lists every problem in r, or nil. The error never includes any part of the URL.
 func (r ReceiverRequest) Validate() error {
 	var bad fieldErrors
 	u, err := url.Parse(r.URL)
@@ -85,27 +85,28 @@ func (r ReceiverRequest) Validate() error {
 	return bad.invalid("the receiver is not valid")
 }
 
-// ValidReceiverName reports whether s can be the name of a receiver. The rules are those of secrets.
+// ValidReceiverName reports whether s is a valid receiver name. The rules are the same as for secret names.
 func ValidReceiverName(s string) bool { return ValidSecretName(s) }
 
-// A ReceiverTest says what became of a test message.
+// A ReceiverTest is the result of sending a test message.
 type ReceiverTest struct {
-	Name   string `json:"name"`             // of the receiver
-	Sender string `json:"sender,omitempty"` // the name of the node from which the receiver took the message
-	Error  string `json:"error,omitempty"`  // why it took it from none
+	Name   string `json:"name"`             // the name of the receiver
+	Sender string `json:"sender,omitempty"` // the name of the node that delivered the message
+	Error  string `json:"error,omitempty"`  // why no node could deliver the message
 }
 
-// A Notifier is a Service that tells receivers of its alerts. Only admins may use it.
+// A Notifier is a Service that sends alerts to receivers. It requires the admin role.
 type Notifier interface {
 	// Receivers lists the receivers by name.
 	Receivers(ctx context.Context) ([]Receiver, error)
-	// AddReceiver adds a receiver. If one has that URL already, and r names no other, that one is turned on and gets the format and
-	// the cluster name that r has, if any. It fails with Invalid if the name is that of a receiver with another URL.
+	// AddReceiver adds a receiver. If a receiver with the same URL exists and r does not specify a different name, that receiver is enabled
+	// and updated with any format and cluster name in r. It fails with Invalid if a receiver with another URL has the name.
 	AddReceiver(ctx context.Context, r ReceiverRequest) (Receiver, error)
 	// RemoveReceiver removes a receiver and returns it, or fails with ReceiverNotFound.
 	RemoveReceiver(ctx context.Context, name string) (Receiver, error)
-	// SwitchReceiver turns a receiver on or off. Once on again, it is told what differs from what it was last told.
+	// SwitchReceiver enables or disables a receiver. A re-enabled receiver is sent the changes since its last notification.
 	SwitchReceiver(ctx context.Context, name string, on bool) (Receiver, error)
-	// TestReceiver sends a receiver a test message at once, even if it is off. That the receiver refuses it is no error.
+	// TestReceiver sends a test message immediately, even to a disabled receiver. A failed delivery is reported in the result, not as an
+	// error.
 	TestReceiver(ctx context.Context, name string) (ReceiverTest, error)
 }

@@ -6,9 +6,8 @@ import (
 	"time"
 )
 
-// The formats in which jobs are stored. Version 0.1.0 knows only FormatOne, 0.2.0 also FormatTwo, 0.3.0 also FormatThree,
-// 0.4.0 also FormatFour, and 0.5.0 also FormatFive. A node leaves a job of a format that it does not know alone: it neither places
-// nor runs its tasks.
+// The storage formats of jobs. Version 0.1.0 supports only FormatOne. FormatTwo requires 0.2.0, FormatThree 0.3.0, FormatFour 0.4.0 and
+// FormatFive 0.5.0. A node neither schedules nor runs the tasks of a job whose format it does not support.
 const (
 	FormatOne   = 1
 	FormatTwo   = 2
@@ -17,11 +16,10 @@ const (
 	FormatFive  = 5
 )
 
-// optionTable returns one row for each field of [Job], with all that this package knows about the field; see [option].
-// [Job.Validate] reports errors in the order of the rows. A row without a field is a rule about several fields.
+// optionTable returns one [option] row for each field of [Job]. [Job.Validate] reports errors in row order. A row without a field is a rule
+// that covers several fields.
 //
-// A released format does not change, so a new field needs a format that no release has yet. Its zero value must mean what
-// orch did before there was the field.
+// A released format never changes, so a new field needs an unreleased format. Its zero value must preserve the existing behavior.
 func optionTable() []option {
 	return []option{
 		// What runs.
@@ -38,7 +36,7 @@ func optionTable() []option {
 		{field: "labels", check: Job.validateLabels, normalize: func(j *Job) { j.Labels = mapOrEmpty(j.Labels) }},
 		{field: "digest", format: FormatTwo, effect: replacesTasks, check: Job.validateDigest, keep: keepDigest},
 
-		// How much of the nodes the tasks take.
+		// Replicas, resources, ports and domains.
 		{field: "replicas", essential: true, check: Job.validateReplicas},
 		{field: "resources", effect: replacesTasks, essential: true, check: Job.validateResources},
 		{field: "limits", effect: replacesTasks, essential: true, check: Job.validateLimits},
@@ -47,7 +45,7 @@ func optionTable() []option {
 			normalize: func(j *Job) { j.Ports = appendSpecs([]Port{}, j.Ports, Port.spec) },
 			values: []laterValue{
 				{format: FormatTwo, keep: keepHostIPs},
-				{format: FormatThree, in: func(j Job) bool { return len(j.Ports) > 64 }}, // earlier nodes refuse so many
+				{format: FormatThree, in: func(j Job) bool { return len(j.Ports) > 64 }}, // older nodes allow at most 64
 				{ // version 0.2.0 would open the port on all addresses
 					format: FormatThree, in: anyPort(func(p Port) bool { return p.Ingress() && p.HostIP != "" }),
 				},
@@ -64,7 +62,7 @@ func optionTable() []option {
 			},
 		},
 
-		// What the tasks can use of their node.
+		// Host access.
 		{check: Job.validateProcessAccess},
 		{field: "privileged", drivers: dockerOnly, effect: replacesTasks},
 		{
@@ -78,7 +76,7 @@ func optionTable() []option {
 				{format: FormatTwo, keep: keepVolumeDrivers},
 				{format: FormatThree, in: anyVolume(func(v Volume) bool { return v.Data != "" }), keep: keepVolumeData},
 				{format: FormatThree, in: anyVolume(Volume.hasLocalPlugin)}, // version 0.2.0 would start tasks without their data
-				{format: FormatThree, in: anyVolume(Volume.OfCopy)},         // version 0.2.0 knows no such type
+				{format: FormatThree, in: anyVolume(Volume.OfCopy)},         // version 0.2.0 does not support this type
 			},
 		},
 		{
@@ -178,7 +176,7 @@ func optionTable() []option {
 			check: func(j Job, bad *fieldErrors) { checkRange(bad, "priority", j.Priority, -MaxPriority, MaxPriority) },
 		},
 
-		// What the node does for a task.
+		// Hooks, health checks, service addresses and secrets.
 		{
 			field: "post_start", format: FormatFive, drivers: perDriver, effect: replacesTasks,
 			check:     func(j Job, bad *fieldErrors) { j.validateHooks(bad, "post_start", j.PostStart) },
@@ -204,11 +202,11 @@ func optionTable() []option {
 
 		// When tasks start, stop and are replaced.
 		{field: "schedule", format: FormatThree, check: Job.validateSchedule, keep: keepSchedule},
-		{field: "time_zone"}, // the row of schedule checks and keeps it
+		{field: "time_zone"}, // checked and preserved by the schedule row
 		{field: "time_limit", format: FormatFive, check: Job.validateTimeLimit, keep: keepTimeLimit},
 		{
 			field: "restart", essential: true, check: Job.validateRestart,
-			values: []laterValue{{format: FormatThree, in: Job.mayStayEnded}}, // version 0.2.0 would restart the tasks for ever
+			values: []laterValue{{format: FormatThree, in: Job.mayStayEnded}}, // version 0.2.0 would restart the tasks forever
 		},
 		{
 			field: "stop_timeout", effect: replacesTasks, essential: true,
@@ -252,12 +250,12 @@ func optionTable() []option {
 			check: func(j Job, bad *fieldErrors) { checkChoice(bad, "pull", j.Pull, "missing", "always", "never") },
 		},
 
-		// The replicas of the named volumes.
+		// Replication of named volumes.
 		{field: "copies", format: FormatThree, check: Job.validateCopies, normalize: normalizeCopies, keep: keepCopies},
-		{field: "copy_every"}, // the row of copies checks and keeps it
-		{field: "max_pause"},  // the row of copies checks and keeps it
+		{field: "copy_every"}, // checked and preserved by the copies row
+		{field: "max_pause"},  // checked and preserved by the copies row
 
-		// What the cluster sets.
+		// Fields set by the cluster.
 		{field: "id", readOnly: true},
 		{field: "generation", readOnly: true},
 		{field: "etag", readOnly: true},
@@ -272,64 +270,64 @@ func optionTable() []option {
 	}
 }
 
-// option is a row of [optionTable]. It says how one field of [Job] is checked, stored and compared. Any of its functions may be nil.
+// option is a row of [optionTable]. It defines how one field of [Job] is checked, stored and compared. Any of its functions may be nil.
 type option struct {
 	field    string      // the JSON name of the field; empty in a row that only checks several fields together
 	format   int         // the first format that has the field; a job that sets the field is stored in it. 0 is FormatOne
-	drivers  driverScope // for which drivers the field is
-	effect   effect      // what a change of the field does to the tasks
+	drivers  driverScope // the drivers that the field applies to
+	effect   effect      // how changing the field affects the tasks
 	readOnly bool        // the cluster sets the field, so [Job.Spec] clears it
 
-	// check adds to bad what is wrong with the field. It gets the fields of [ContainerOptions] normalized, and the others as
-	// they were sent.
+	// check adds the field's validation errors to bad. The fields of [ContainerOptions] are normalized first, and all others are passed as
+	// sent.
 	check func(j Job, bad *fieldErrors)
 	// essential makes check a part of [Job.Workable], which stored jobs have to pass. Such a check must never get stricter.
 	essential bool
-	// normalize gives the field its canonical value for [Job.Spec]. It must not write to the lists and maps that j has.
+	// normalize sets the field to its canonical value for [Job.Spec]. It must not modify the slices and maps of j in place.
 	normalize func(j *Job)
-	// keep copies the field from the stored job old to j, which comes from a client that does not know format. Without the
-	// function, the field is copied if it is empty in j.
+	// keep copies the field from the stored job old to j when the client does not support format. If keep is nil, the field is copied when
+	// it is empty in j.
 	keep func(j *Job, old Job)
-	// values lists the values and parts of the field that came with a later format than the field itself.
+	// values lists the values and parts of the field that require a later format than the field itself.
 	values []laterValue
 
-	index []int // where reflect finds the field in a Job; not written in the table
+	index []int // the field's reflect index in Job; set by init
 }
 
-// laterValue describes values of a field of [Job] that nodes of earlier formats would drop, refuse or take for something else.
+// laterValue describes values of a [Job] field that older nodes would drop, reject or misinterpret.
 type laterValue struct {
 	format int // the first format that has such values
 	// in reports whether a job has such a value. It is nil for FormatTwo, since no job is stored in an older format.
 	in func(Job) bool
-	// keep copies the value from the stored job old to j, which comes from a client that does not know format and has no such
-	// value. It is nil if these clients send the value back themselves.
+	// keep copies the value from the stored job old to j when j lacks it and the client does not support format. It is nil if older clients
+	// preserve the value themselves.
 	keep func(j *Job, old Job)
 }
 
-// driverScope says for which drivers a field of [Job] is.
+// driverScope specifies which drivers a field of [Job] applies to.
 type driverScope int
 
 const (
 	anyDriver  driverScope = iota // the field means the same for all drivers
-	perDriver                     // its value suits one driver, and so is not kept for an older client that changes the driver
-	dockerOnly                    // as perDriver, and a job of the driver process cannot have the field, so its check is skipped there
+	perDriver                     // the value is driver-specific, so it is dropped when an older client changes the driver
+	dockerOnly                    // like perDriver, but the process driver does not allow the field and skips its check
 )
 
-// effect says what happens to the tasks of a job when one of its fields changes.
+// effect describes what happens to the tasks of a job when one of its fields changes.
 type effect int
 
 const (
-	keepsTasks       effect = iota // the tasks go on
+	keepsTasks       effect = iota // the tasks keep running
 	replacesTasks                  // the tasks are replaced: the field is part of [Job.TemplateHash]
-	changesPlacement               // other nodes may run the tasks: [Job.SamePlacement] compares the field
+	changesPlacement               // the eligible nodes may change: [Job.SamePlacement] compares the field
 )
 
-// anyPort returns a function that reports whether is holds for some port of a job.
+// anyPort returns a function that reports whether any port of a job satisfies the predicate.
 func anyPort(is func(Port) bool) func(Job) bool {
 	return func(j Job) bool { return slices.ContainsFunc(j.Ports, is) }
 }
 
-// anyVolume returns a function that reports whether is holds for some volume of a job.
+// anyVolume returns a function that reports whether any volume of a job satisfies the predicate.
 func anyVolume(is func(Volume) bool) func(Job) bool {
 	return func(j Job) bool { return slices.ContainsFunc(j.Volumes, is) }
 }

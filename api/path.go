@@ -6,19 +6,19 @@ import (
 	"strings"
 )
 
-// A PathPreparer looks at the paths of nodes that jobs are to mount, for clients on other machines. The [Service] of a node and that of
-// package rest are PathPreparers.
+// A PathPreparer lets remote clients inspect and create bind mount sources on a node. Both a node's [Service] and the client in package
+// rest implement it.
 type PathPreparer interface {
-	// PreparePath says what a node has at a path, and makes a directory there if that is asked for and there is nothing. It fails with
-	// Forbidden unless the node and the token allow a job to mount the path, and with NotSupported for a node of an earlier release.
+	// PreparePath reports what exists at a path on a node. If the path is missing and r.Create is set, it creates a directory. It fails
+	// with Forbidden unless both the node and the token allow mounting the path, and with NotSupported if the node's version is too old.
 	PreparePath(ctx context.Context, r PathRequest) (NodePath, error)
 }
 
-// PathRequest names a path of a node.
+// PathRequest identifies a path on a node.
 type PathRequest struct {
-	Node   string `json:"node,omitempty"` // id, short id or name; empty for the node that answers
+	Node   string `json:"node,omitempty"` // the node's ID, short ID or name; defaults to the responding node
 	Path   string `json:"path"`
-	Create bool   `json:"create,omitempty"` // make a missing directory, with those above it
+	Create bool   `json:"create,omitempty"` // create the directory and its parents if missing
 }
 
 // Validate returns an Invalid error unless the path is absolute and clean.
@@ -31,17 +31,17 @@ func (r PathRequest) Validate() error {
 	return bad.invalid("the path is not valid")
 }
 
-// NodePath says what a node has at a path.
+// NodePath describes what exists at a path on a node.
 type NodePath struct {
-	// Found is what was there before the request: "nothing", "empty" for a directory without data, "directory" for any other, also
-	// one that the node may not read, "file", or "unknown" if the node may not look.
+	// Found is what existed before the request: "nothing", "empty" (a directory without data), "directory" (any other directory, including
+	// an unreadable one), "file", or "unknown" (the node lacks permission to check).
 	Found PathContent `json:"found"`
 }
 
-// PathContent is what a node has at a path, see [NodePath].
+// PathContent is the kind of entry found at a path on a node. See [NodePath].
 type PathContent string
 
-// What a node can have at a path.
+// The values of PathContent.
 const (
 	PathMissing   PathContent = "nothing"
 	PathEmpty     PathContent = "empty"

@@ -7,35 +7,35 @@ import (
 	"strings"
 )
 
-// maxConstraints is how many constraints a job can have.
+// maxConstraints is the maximum number of constraints per job.
 const maxConstraints = 32
 
-// Traits are the properties of a node that decide whether it meets the constraints of a job, and has the GPUs for it.
+// Traits are the node properties that are matched against a job's constraints and GPU requirements.
 type Traits struct {
 	ID       NodeID
 	Name     string
 	OS, Arch string // as in Go: "linux", "amd64"
 	Labels   map[string]string
-	GPUs     int // that containers can use
+	GPUs     int // the number of GPUs available to containers
 }
 
-// Traits returns the properties of n that the constraints of jobs are compared with.
+// Traits returns the properties of n that are matched against job constraints.
 func (n Node) Traits() Traits {
 	return Traits{ID: n.ID, Name: n.Name, OS: n.OS, Arch: n.Arch, Labels: n.Labels, GPUs: n.GPUs}
 }
 
-// Anywhere reports whether every node meets the constraints of j, and has the GPUs that it needs.
+// Anywhere reports whether j has neither placement constraints nor GPU requirements.
 func (j Job) Anywhere() bool { return len(j.Constraints) == 0 && j.GPUs.IsZero() }
 
-// Misfit says which constraint of j a node does not meet, and what the node has instead, or which GPUs
-// it lacks. It returns "" if the node meets them all.
+// Misfit explains why a node cannot run j: missing GPUs, or an unmet constraint along with the node's actual value. It returns "" if the
+// node meets all requirements.
 func (j Job) Misfit(n Traits) string {
 	if why := j.GPUs.shortage(n.GPUs); why != "" {
 		return why
 	}
 	for _, text := range j.Constraints {
 		c, err := parseConstraint(text)
-		if err != nil { // a later release may know more than this one
+		if err != nil { // the constraint may come from a newer version
 			return fmt.Sprintf("does not support the constraint %.300s", text)
 		}
 		own, has := c.valuesOf(n)
@@ -54,7 +54,7 @@ func (j Job) Misfit(n Traits) string {
 type constraint struct {
 	key   string // in lower case, except for the key of a label
 	not   bool   // the values must differ
-	value string // capitals make no difference
+	value string // case-insensitive
 }
 
 const labelPrefix = "node.labels."
@@ -103,15 +103,15 @@ func parseConstraint(s string) (constraint, error) {
 	return c, nil
 }
 
-// archNames maps the name that Go has for an architecture to the other names that Docker uses for it.
+// archNames maps Go architecture names to Docker's aliases for them.
 var archNames = map[string][]string{"amd64": {"x86_64"}, "arm64": {"aarch64"}, "386": {"i386", "i686"}, "arm": {"armv6l", "armv7l"}}
 
-// valuesOf returns the values that the node n has for the key of c, and a phrase for people that says so, such as "is linux".
-// It returns nil for an unknown key. A missing label has the value "".
+// valuesOf returns the node's values for the key of c, and a readable description such as "is linux". It returns nil for an unknown key. A
+// missing label has the value "".
 func (c constraint) valuesOf(n Traits) (own []string, has string) {
 	switch c.key {
 	case "node.hostname", "node.name":
-		return []string{n.Name}, "" // the text is about a node whose name is shown
+		return []string{n.Name}, "" // the message already shows the node name
 	case "node.id":
 		return []string{string(n.ID), n.ID.Short()}, "is " + n.ID.Short()
 	case "node.platform.os":
@@ -130,7 +130,7 @@ func (c constraint) valuesOf(n Traits) (own []string, has string) {
 	return []string{value}, "has " + label + "=" + value
 }
 
-// constraintSpec returns a constraint in its canonical spelling, or as it is if it is not valid.
+// constraintSpec returns the canonical form of a constraint. An invalid constraint is returned unchanged.
 func constraintSpec(text string) string {
 	if c, err := parseConstraint(text); err == nil {
 		return c.String()

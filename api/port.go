@@ -11,22 +11,22 @@ import (
 	"strings"
 )
 
-// Port is a port of the node that belongs to a task.
+// Port is a published port of a task.
 type Port struct {
-	Target    int    `json:"target"`    // the port in the container; the driver process ignores it
+	Target    int    `json:"target"`    // the container port; ignored by the process driver
 	Published int    `json:"published"` // the port on the node
 	Protocol  string `json:"protocol"`  // "tcp" or "udp"
-	// Mode is "host" for a port of the task's node, or "ingress" for a port of every node, which leads to a healthy task.
+	// Mode is "host" to publish the port on the task's node, or "ingress" to publish it on every node and route to a healthy task.
 	Mode string `json:"mode"`
-	// HostIP is the address of the node to publish on. If it is empty, that is the one that the node has from --publish-on, or else
-	// all. With mode ingress, it is one that every node has, such as 127.0.0.1.
+	// HostIP is the host address to bind to. It defaults to the node's --publish-on address, or to all addresses if that is not set. In
+	// ingress mode, it must be empty or a loopback address such as 127.0.0.1.
 	HostIP string `json:"host_ip,omitempty"`
-	// ProxyProtocol tells the task the address of each client by the PROXY protocol, version 1. Only with mode ingress.
+	// ProxyProtocol passes the client address to the task using version 1 of the PROXY protocol. It requires ingress mode.
 	ProxyProtocol bool `json:"proxy_protocol,omitempty"`
 }
 
-// String returns what templates of --format print for a port, such as {80 8080 tcp host}. The
-// address is appended only if there is one, so that scripts for version 0.1.0 still work.
+// String formats p for --format templates, such as {80 8080 tcp host}. The address is appended only if set, for compatibility with scripts
+// written for version 0.1.0.
 func (p Port) String() string {
 	fields := []any{p.Target, p.Published, p.Protocol, p.Mode}
 	if p.HostIP != "" {
@@ -35,13 +35,13 @@ func (p Port) String() string {
 	return "{" + strings.TrimSuffix(fmt.Sprintln(fields...), "\n") + "}"
 }
 
-// MaxPorts is how many ports a job can have. Servers for voice and video calls need a hundred or two.
+// MaxPorts is the maximum number of ports per job. Voice and video servers need 100 to 200.
 const MaxPorts = 256
 
-// PortIngress is the Port.Mode of a port that every node has.
+// PortIngress is the Port.Mode that publishes a port on every node.
 const PortIngress = "ingress"
 
-// Ingress reports whether every node has the port.
+// Ingress reports whether p is published on every node.
 func (p Port) Ingress() bool { return p.Mode == PortIngress }
 
 // HostPort returns where p is published on its node, such as "80" or "127.0.0.1:80".
@@ -62,14 +62,14 @@ func (p Port) Collides(q Port) bool {
 	}
 	a, errA := netip.ParseAddr(p.HostIP)
 	b, errB := netip.ParseAddr(q.HostIP)
-	if errA != nil || errB != nil { // an address is missing or cannot be read
+	if errA != nil || errB != nil { // an address is missing or invalid
 		return true
 	}
 	a, b = a.Unmap(), b.Unmap()
 	return a == b || a.Is4() == b.Is4() && (a.IsUnspecified() || b.IsUnspecified())
 }
 
-// spec returns p with defaults in place of empty values, and with the address in its usual form.
+// spec returns p with defaults in place of empty values, and with the address in canonical form.
 func (p Port) spec() Port {
 	p.Protocol = cmp.Or(p.Protocol, "tcp")
 	p.Mode = cmp.Or(p.Mode, "host")
@@ -125,8 +125,8 @@ func (j Job) validatePorts(bad *fieldErrors) {
 	}
 }
 
-// validateIngress checks a port that every node has. It leads to the tasks as their names do, and so
-// only to TCP ports of containers that have a network of their own.
+// validateIngress checks an ingress port. Ingress traffic is routed like traffic to a service name, so the target must be a TCP port of a
+// container with its own network namespace.
 func (j Job) validateIngress(bad *fieldErrors, at string, p Port) {
 	switch {
 	case j.Type == BatchJob:
@@ -141,8 +141,7 @@ func (j Job) validateIngress(bad *fieldErrors, at string, p Port) {
 	}
 }
 
-// CheckIngressIP returns an error unless s can be the address of a port with mode ingress: it is empty, or a loopback address,
-// which every node has.
+// CheckIngressIP returns an error unless s is empty or a loopback address. An ingress port needs an address that exists on every node.
 func CheckIngressIP(s string) error {
 	if ip, err := netip.ParseAddr(s); s == "" || err == nil && ip.Unmap().IsLoopback() {
 		return nil
@@ -150,24 +149,24 @@ func CheckIngressIP(s string) error {
 	return errors.New("an ingress port is opened on every node: omit the address, or use an address that every node has, such as 127.0.0.1")
 }
 
-// HasIngress reports whether j publishes that port on every node, with mode ingress.
+// HasIngress reports whether j publishes the given port in ingress mode.
 func (j Job) HasIngress(port int) bool {
 	return slices.ContainsFunc(j.Ports, func(p Port) bool { return p.Ingress() && p.Published == port })
 }
 
-// PortHeld returns the PortTaken error that says that job cannot have an ingress port, since holder has it.
+// PortHeld returns the PortTaken error for a job that requests an ingress port already used by holder.
 func PortHeld(job string, port int, holder string) *Error {
 	return Errorf(PortTaken, "job %s cannot use ingress port %d: already in use by %s", job, port, holder).
 		WithHint("choose another port; or, to free the port, run: orch update %s --port-rm %d", holder, port)
 }
 
-// HostPorts returns the ports that belong to the node of each task, and not to every node.
+// HostPorts returns the ports that j publishes in host mode.
 func (j Job) HostPorts() []Port {
 	return slices.DeleteFunc(slices.Clone(j.Ports), Port.Ingress)
 }
 
-// validateHostIP checks the address of a port. It refuses one for tasks that open their ports
-// themselves, since orch cannot make them use it.
+// validateHostIP checks the address of a port. It rejects an address for tasks that listen directly on the host, because orch cannot
+// control what they bind to.
 func (j Job) validateHostIP(bad *fieldErrors, at, ip string) {
 	if _, err := ParseHostIP(ip); err != nil {
 		bad.add(at, "%s", err)
@@ -201,13 +200,13 @@ func keepProxyProtocol(j *Job, old Job) {
 	}
 }
 
-// LabelExpose is the label that names UDP ports of the tasks which other services reach, besides those of
-// Job.Ports: "53/udp,5000-5010/udp". TCP ports need no name.
+// LabelExpose is the label that exposes UDP ports to other services in addition to Job.Ports, such as "53/udp,5000-5010/udp". TCP ports do
+// not need to be declared.
 const LabelExpose = "orch.expose"
 
-// UDPPorts returns the UDP ports on which other services reach the tasks of j, sorted. They are at most [MaxPorts].
+// UDPPorts returns the UDP ports on which other services reach the tasks of j, sorted. It returns at most [MaxPorts].
 func (j Job) UDPPorts() []int {
-	onNode := j.Driver == "process" || slices.Contains(j.HostNamespaces, "network") // so that only Port says where
+	onNode := j.Driver == "process" || slices.Contains(j.HostNamespaces, "network") // only Job.Ports applies on the host network
 	var ports []int
 	for _, p := range j.Ports {
 		if p.Protocol == "udp" {
@@ -228,8 +227,8 @@ func (j Job) UDPPorts() []int {
 	return ports[:min(len(ports), MaxPorts)]
 }
 
-// Expose sets the label [LabelExpose] of j to the UDP ports among ports, which are written as for docker run --expose: "53/udp"
-// or "5000-5010/udp". It checks TCP ports too, and leaves them out. Without a UDP port it removes the label.
+// Expose stores the given UDP ports in [LabelExpose], or removes the label if there are none. Ports use the syntax of docker run --expose,
+// such as "53/udp" or "5000-5010/udp". TCP ports are validated but not stored.
 func (j *Job) Expose(ports []string) error {
 	var words []string
 	count := 0

@@ -9,90 +9,90 @@ import (
 	"time"
 )
 
-// ProjectReleasesKept is how many releases of a project a cluster keeps. The last good one is always among them.
+// ProjectReleasesKept is the number of releases retained per project. They always include the last successful release.
 const ProjectReleasesKept = 10
 
-// ProjectLockTime is how long the lock of a project lasts unless it is renewed.
+// ProjectLockTime is how long a project lock lasts unless it is renewed.
 const ProjectLockTime = 25 * time.Second
 
-// AlertBetweenReleases says that a deploy has left the services of a project with different releases.
+// AlertBetweenReleases is raised when a deploy leaves the services of a project on different releases.
 const AlertBetweenReleases AlertKind = "between_releases"
 
-// A Deployer keeps the releases of projects, and lets one deploy of a project run at a time. The [Service] of a node and that of
-// package rest are Deployers.
+// A Deployer records project releases and allows one deploy per project at a time. Both a node's [Service] and the client in package rest
+// implement it.
 //
-// A deploy takes the lock, begins a release, writes its jobs with Put, ends the release, and unlocks. The lock holds up other
-// deploys, and no writes to jobs.
+// A deploy acquires the lock, begins a release, writes its jobs with Put, ends the release, and unlocks. The lock blocks other deploys but
+// does not block writes to jobs.
 type Deployer interface {
 	// ProjectReleases lists the releases of a project, newest first. The list is empty if there is no such project.
 	ProjectReleases(ctx context.Context, project string, q ReleaseQuery) ([]ProjectRelease, error)
-	// LockProject takes, renews or gives up the lock of a project. It does not wait for another deploy.
+	// LockProject acquires, renews or releases a project lock. It does not wait if another deploy holds the lock.
 	LockProject(ctx context.Context, project string, r LockRequest) (ProjectLock, error)
-	// BeginRelease begins the next release of a project. It fails with Stale unless the deploy has the lock.
+	// BeginRelease begins the next release of a project. It fails with Stale unless the deploy holds the lock.
 	BeginRelease(ctx context.Context, project string, b ReleaseBegin) (ProjectRelease, error)
-	// EndRelease ends the release that a deploy has begun, and lists the releases. One that neither failed nor changed
-	// anything is dropped.
+	// EndRelease finishes the deploy's release and returns the project's releases. A release that changed nothing is discarded unless it
+	// failed.
 	EndRelease(ctx context.Context, project string, e ReleaseEnd) ([]ProjectRelease, error)
 }
 
-// ReleaseState says what has become of a release of a project.
+// ReleaseState is the state of a project release.
 type ReleaseState string
 
-// The states of a release of a project.
+// The states of a project release.
 const (
-	ReleaseDeploying   ReleaseState = "deploying"   // its jobs are being written, or their tasks are not all good yet
-	ReleaseCanary      ReleaseState = "canary"      // its canaries wait to be promoted
-	ReleaseCurrent     ReleaseState = "current"     // it is the last good one
-	ReleaseReplaced    ReleaseState = "replaced"    // it was good, and so is a later one
+	ReleaseDeploying   ReleaseState = "deploying"   // jobs are being written, or some tasks are not ready yet
+	ReleaseCanary      ReleaseState = "canary"      // canaries are waiting for promotion
+	ReleaseCurrent     ReleaseState = "current"     // the latest successful release
+	ReleaseReplaced    ReleaseState = "replaced"    // succeeded, and was superseded by a later successful release
 	ReleaseFailed      ReleaseState = "failed"      // a service has failed
-	ReleaseInterrupted ReleaseState = "interrupted" // its command ended early, or another release began before it was good
+	ReleaseInterrupted ReleaseState = "interrupted" // the command exited early, or another release began before this one succeeded
 )
 
-// Good reports whether all services of the release have run, so that a rollback can go back to it.
+// Good reports whether the release succeeded, which makes it a valid rollback target.
 func (s ReleaseState) Good() bool { return s == ReleaseCurrent || s == ReleaseReplaced }
 
-// ProjectRelease is the versions of all jobs of a project after one deploy or rollback.
+// ProjectRelease records the versions of all jobs in a project after a deploy or rollback.
 type ProjectRelease struct {
 	Number   int               `json:"number"`
 	State    ReleaseState      `json:"state"`             // "deploying", "canary", "current", "replaced", "failed" or "interrupted"
-	Time     time.Time         `json:"time"`              // when it began
-	By       string            `json:"by,omitempty"`      // the name of the token, or else who the client says it is
-	Commit   string            `json:"commit,omitempty"`  // of the git checkout that was deployed
+	Time     time.Time         `json:"time"`              // when the release began
+	By       string            `json:"by,omitempty"`      // the token name or, without one, the identity reported by the client
+	Commit   string            `json:"commit,omitempty"`  // the git commit that was deployed
 	Subject  string            `json:"subject,omitempty"` // the first line of that commit's message
-	BackTo   int               `json:"back_to,omitempty"` // of a rollback: the release that it went back to
-	Found    bool              `json:"found,omitempty"`   // no deploy has made it: the next one found the jobs like this
+	BackTo   int               `json:"back_to,omitempty"` // for a rollback, the number of the target release
+	Found    bool              `json:"found,omitempty"`   // whether this records the state that a deploy found, rather than produced
 	Services []ReleasedService `json:"services"`
-	Missing  []string          `json:"missing,omitempty"` // what it needs, and the cluster does not have any more
+	Missing  []string          `json:"missing,omitempty"` // what the release requires that is no longer available in the cluster
 }
 
-// DeployedService is what a Compose file says of a service beyond its job.
+// DeployedService holds the Compose settings of a service that are not part of its job.
 type DeployedService struct {
 	Name      string            `json:"name"`
 	Job       string            `json:"job"`
-	Image     string            `json:"image,omitempty"`      // as the user wrote it
+	Image     string            `json:"image,omitempty"`      // the image reference as the user wrote it
 	DependsOn map[string]string `json:"depends_on,omitempty"` // the condition for each service, as in Compose
 }
 
 // ReleasedService is a service in one release of its project.
 type ReleasedService struct {
 	Service DeployedService `json:"service"`
-	ETag    string          `json:"etag,omitempty"`    // of the job's version; empty if the deploy did not get to it
-	Added   bool            `json:"added,omitempty"`   // the release has created the job
-	Changed []string        `json:"changed,omitempty"` // the fields of the job that the release has changed, and the paths of such files
-	Active  bool            `json:"active,omitempty"`  // the job has this release now
-	Spec    *Job            `json:"spec,omitempty"`    // only if one release was asked for
-	// End is "completed" or "stopped" once this version of the service has stopped running. It is empty while the version runs, if an
-	// update has replaced it, and if no node of a release that records this saw it end.
+	ETag    string          `json:"etag,omitempty"`    // the ETag of the job version; empty if the deploy did not reach it
+	Added   bool            `json:"added,omitempty"`   // whether the release created the job
+	Changed []string        `json:"changed,omitempty"` // the job fields and the paths of the files that the release changed
+	Active  bool            `json:"active,omitempty"`  // whether the job is currently on this release
+	Spec    *Job            `json:"spec,omitempty"`    // included only when a single release is requested
+	// End is "completed" or "stopped" once this version of the service has stopped running. It is empty if the version is still running,
+	// was replaced by an update, or ended without being observed by a node that supports this field.
 	End ServiceEnd `json:"end,omitempty"`
 }
 
-// ServiceEnd says why a version of a service has stopped running.
+// ServiceEnd is the reason why a version of a service stopped running.
 type ServiceEnd string
 
-// The ends of a service.
+// The values of ServiceEnd.
 const (
-	ServiceCompleted ServiceEnd = "completed" // all its tasks have exited by themselves with code 0, as those of a one-time import do
-	ServiceStopped   ServiceEnd = "stopped"   // it was stopped or removed before that
+	ServiceCompleted ServiceEnd = "completed" // all tasks exited on their own with code 0, as in a one-time import
+	ServiceStopped   ServiceEnd = "stopped"   // the service was stopped or removed before it completed
 )
 
 // builtTag matches the tag that orch deploy gives an image after a build.
@@ -101,7 +101,7 @@ var builtTag = regexp.MustCompile(`^[0-9a-f]{12}$`)
 // BuildID returns the short ID of the job's image if its project has built that image, and otherwise "".
 func (j Job) BuildID() string {
 	tag := j.Image[strings.LastIndexByte(j.Image, ':')+1:]
-	built := j.Labels[LabelBuild] != "" || builtTag.MatchString(tag) // only the service with the key build has the label
+	built := j.Labels[LabelBuild] != "" || builtTag.MatchString(tag) // only the service with the build key has the label
 	if !built || j.Pull != "never" {
 		return ""
 	}
@@ -124,7 +124,7 @@ func (j Job) ImageData(tasks []Task, volumes []VolumeCopy) (paths []string) {
 		}
 	}
 
-	// Nodes up to 0.5.0 report no storage of tasks.
+	// Nodes up to 0.5.0 do not report Task.Storage.
 	for _, v := range volumes {
 		if v.Path != "" && slices.Contains(v.Jobs, j.Name) && j.LeavesToImage(v.Path) {
 			paths = append(paths, v.Path)
@@ -135,62 +135,62 @@ func (j Job) ImageData(tasks []Task, volumes []VolumeCopy) (paths []string) {
 	return slices.Compact(paths)
 }
 
-// ReleaseQuery says what to list of the releases of a project.
+// ReleaseQuery holds the options for listing project releases.
 type ReleaseQuery struct {
-	Number int  // only this release, with the specifications of its jobs; 0 lists all without them
-	Check  bool // ask nodes and registries whether they still have the images
+	Number int  // return only this release, with its job specifications; 0 lists all releases without specifications
+	Check  bool // check that the images are still available on nodes or in registries
 }
 
-// LockAction says what to do with the lock of a project.
+// LockAction is an operation on a project lock.
 type LockAction string
 
-// What a deploy can do with the lock of a project.
+// The operations on a project lock.
 const (
-	LockTake   LockAction = "take"   // succeeds unless another deploy has the lock
-	LockRenew  LockAction = "renew"  // succeeds unless another deploy has had the lock since
-	LockGiveUp LockAction = "unlock" // does nothing unless the deploy has the lock
+	LockTake   LockAction = "take"   // succeeds unless another deploy holds the lock
+	LockRenew  LockAction = "renew"  // succeeds unless another deploy has acquired the lock in the meantime
+	LockGiveUp LockAction = "unlock" // does nothing unless the deploy holds the lock
 )
 
-// LockRequest is about the lock of a project.
+// LockRequest acquires, renews or releases a project lock.
 type LockRequest struct {
 	Deploy string     `json:"deploy"`       // identifies the deploy: 8 to 32 random letters and digits
 	Action LockAction `json:"action"`       // "take", "renew" or "unlock"
-	By     string     `json:"by,omitempty"` // who deploys, such as "ann@laptop"; the name of the token wins over it
+	By     string     `json:"by,omitempty"` // who is deploying, such as "ann@laptop"; the token name takes precedence
 }
 
-// ProjectLock says who has the lock of a project, or had it last.
+// ProjectLock describes the current or most recent holder of a project lock.
 type ProjectLock struct {
-	Granted bool      `json:"granted"` // the deploy that asks has it
+	Granted bool      `json:"granted"` // whether the requesting deploy holds the lock
 	By      string    `json:"by,omitempty"`
 	Since   time.Time `json:"since,omitzero"`
 }
 
 // ReleaseBegin describes a release whose jobs are about to be written.
 type ReleaseBegin struct {
-	Deploy   string            `json:"deploy"` // as for the lock
+	Deploy   string            `json:"deploy"` // the deploy ID used to acquire the lock
 	Commit   string            `json:"commit,omitempty"`
-	Subject  string            `json:"subject,omitempty"` // of the commit; earlier releases refuse the field
-	BackTo   int               `json:"back_to,omitempty"` // of a rollback: the release that it goes back to
-	Services []DeployedService `json:"services"`          // those to be written; the other jobs of the project are taken as they are
+	Subject  string            `json:"subject,omitempty"` // the commit subject; older versions of orch reject this field
+	BackTo   int               `json:"back_to,omitempty"` // for a rollback, the number of the target release
+	Services []DeployedService `json:"services"`          // the services to write; the project's other jobs are included unchanged
 }
 
-// DeployOutcome says how a deploy has ended.
+// DeployOutcome is the result of a deploy.
 type DeployOutcome string
 
 // The outcomes of a deploy.
 const (
 	DeploySucceeded DeployOutcome = "succeeded"
 	DeployFailed    DeployOutcome = "failed"
-	DeployUnwatched DeployOutcome = "unwatched" // the command does not wait; the release is good once all its jobs run it
+	DeployUnwatched DeployOutcome = "unwatched" // the client did not wait; the release succeeds once all its jobs are running it
 )
 
 // ReleaseEnd ends a release.
 type ReleaseEnd struct {
-	Deploy  string        `json:"deploy"`  // as for the lock
+	Deploy  string        `json:"deploy"`  // the deploy ID used to acquire the lock
 	Outcome DeployOutcome `json:"outcome"` // "succeeded", "failed" or "unwatched"
 }
 
-// Limits of what a client says of a deploy, in bytes and in services.
+// Limits of a deploy request: the size of a text field in bytes, and the number of services.
 const (
 	maxDeployText       = 512
 	maxDeployedServices = 1000
@@ -210,7 +210,7 @@ func checkDeployText(bad *fieldErrors, at, text string) {
 	}
 }
 
-// Validate returns an Invalid error with all that is wrong with r.
+// Validate returns an Invalid error that lists every problem in r, or nil.
 func (r LockRequest) Validate() error {
 	var bad fieldErrors
 	checkDeployID(&bad, r.Deploy)
@@ -219,7 +219,7 @@ func (r LockRequest) Validate() error {
 	return bad.invalid("the lock request is not valid")
 }
 
-// Validate returns an Invalid error with all that is wrong with b.
+// Validate returns an Invalid error that lists every problem in b, or nil.
 func (b ReleaseBegin) Validate() error {
 	var bad fieldErrors
 	checkDeployID(&bad, b.Deploy)
@@ -245,7 +245,7 @@ func (b ReleaseBegin) Validate() error {
 	return bad.invalid("the release is not valid")
 }
 
-// Validate returns an Invalid error with all that is wrong with e.
+// Validate returns an Invalid error that lists every problem in e, or nil.
 func (e ReleaseEnd) Validate() error {
 	var bad fieldErrors
 	checkDeployID(&bad, e.Deploy)

@@ -2,35 +2,35 @@ package api
 
 import "context"
 
-// MoveState says how far the move of a task in a rebalance is. Later releases may add states.
+// MoveState is the state of a task move during a rebalance. Future versions may add states.
 type MoveState string
 
-// The states of a move. A dry run has only the first two, and a rebalance only the others.
+// The states of a move. A dry run reports only the first two, and a real rebalance only the others.
 const (
 	MovePlanned MoveState = "planned" // the task would move
-	MoveStays   MoveState = "stays"   // the task may not move, whatever the scores
-	MoveBegun   MoveState = "moving"  // the new instance starts, and the old one serves
-	MoveDone    MoveState = "moved"   // the new instance serves
-	MoveFailed  MoveState = "failed"  // the new instance did not start or did not last, and the old one was not stopped for it
+	MoveStays   MoveState = "stays"   // the task cannot be moved, regardless of scores
+	MoveBegun   MoveState = "moving"  // the new instance is starting while the old one keeps serving
+	MoveDone    MoveState = "moved"   // the new instance is serving
+	MoveFailed  MoveState = "failed"  // the new instance did not start or did not stay up; the move did not stop the old one
 )
 
-// A TaskMove is the move of one task to a node that an auction would clearly prefer, or the reason why the task stays.
+// A TaskMove describes the move of a task to a node with a clearly better placement score, or explains why the task cannot move.
 type TaskMove struct {
 	Task      string    `json:"task"` // such as "web.3"
 	Job       string    `json:"job"`
 	State     MoveState `json:"state"`
 	From      NodeID    `json:"from"`
 	FromName  string    `json:"from_name"`
-	FromScore float64   `json:"from_score"` // what its node would bid for the task, from 0 to 1; 0 if the task stays
+	FromScore float64   `json:"from_score"` // the current node's placement score, from 0 to 1; 0 if the task stays
 	To        NodeID    `json:"to"`         // empty if the task stays
 	ToName    string    `json:"to_name"`
-	ToScore   float64   `json:"to_score"` // what the other node would bid, after the moves before this one
+	ToScore   float64   `json:"to_score"` // the target node's placement score, after the preceding moves
 	Reason    string    `json:"reason"`   // why the task stays, or why the move has failed
 }
 
 // RebalanceOptions limit a rebalance.
 type RebalanceOptions struct {
-	Max int `json:"max,omitempty"` // how many moves to make at most; 0 is no limit
+	Max int `json:"max,omitempty"` // the maximum number of moves; 0 means no limit
 }
 
 // Validate returns an Invalid error if the limit is negative.
@@ -42,12 +42,13 @@ func (o RebalanceOptions) Validate() error {
 	return bad.invalid("the request to rebalance is not valid")
 }
 
-// A Rebalancer moves tasks to nodes that an auction would clearly prefer now, such as one that has come back. The [Service] of a node
-// and that of package rest are Rebalancers. Both methods fail with NewerRelease while a live node runs a release that cannot take part.
+// A Rebalancer moves tasks to nodes with a clearly better placement score, such as a node that has recovered. Both a node's [Service] and
+// the client in package rest implement it. Both methods fail with NewerRelease if a live node runs a version that does not support
+// rebalancing.
 type Rebalancer interface {
-	// PlanRebalance lists the moves that Rebalance would make, in their order, and then the tasks that may not move.
+	// PlanRebalance lists the moves that Rebalance would make, in order, followed by the tasks that cannot move.
 	PlanRebalance(ctx context.Context, o RebalanceOptions) ([]TaskMove, error)
-	// Rebalance makes the moves, and calls each when one begins and when it ends, one call at a time. A move that fails is no error.
-	// If ctx ends, the nodes finish the moves that have begun, and begin no others.
+	// Rebalance performs the moves. It invokes the callback serially, at the start and end of every move. A failed move is not returned as
+	// an error. If ctx is canceled, moves in progress finish and no new ones start.
 	Rebalance(ctx context.Context, o RebalanceOptions, each func(TaskMove) error) error
 }

@@ -7,18 +7,17 @@ import (
 	"time"
 )
 
-// The defaults of CopyEvery, MaxPause and FailoverAfter for a job whose named volumes have replicas.
+// The defaults of CopyEvery, MaxPause and FailoverAfter for a job whose named volumes have copies.
 const (
 	defaultCopyEvery     = Duration(time.Minute)
 	defaultMaxPause      = Duration(time.Second)
 	defaultFailoverAfter = Duration(2 * time.Minute) // longer than a reboot, which loses no data, unlike a failover
 )
 
-// maxCopies is the most replicas that a job can have of each of its volumes.
+// maxCopies is the maximum number of copies per volume.
 const maxCopies = 5
 
-// normalizeCopies fills in the default times of a job with replicas of its volumes. Without replicas, it clears the times of
-// replication.
+// normalizeCopies fills in the default durations for a job with volume copies. For other jobs, it clears CopyEvery and MaxPause.
 func normalizeCopies(j *Job) {
 	if j.Copies == 0 {
 		j.CopyEvery, j.MaxPause = 0, 0
@@ -38,7 +37,7 @@ func keepCopies(j *Job, old Job) {
 	}
 }
 
-// whyNotReplicable returns, as a message for users, why the named volumes of j cannot have replicas, or "" if they can.
+// whyNotReplicable returns a user-facing reason why the named volumes of j cannot be replicated, or "" if they can.
 func (j Job) whyNotReplicable() string {
 	binds := func(v Volume) bool { return v.Named() && !v.Anywhere() && !j.isScratch(v) }
 	switch {
@@ -76,41 +75,40 @@ func (j Job) validateCopies(bad *fieldErrors) {
 	}
 }
 
-// A VolumeVerifier has nodes read their copies of a volume against the checksums that lie with them. The [Service] of a node
-// and that of package rest are VolumeVerifiers.
+// A VolumeVerifier verifies the copies of a volume against their stored checksums. Both a node's [Service] and the client in package rest
+// implement it.
 type VolumeVerifier interface {
-	// VerifyVolume has each node with a copy of a named volume read it now, or only the named node if that is not "". What
-	// differs is fetched again from the node where tasks use the volume. VerifyVolume calls each as the nodes go on, one
-	// call at a time, and returns when the last one has ended. If ctx ends, the nodes stop. It fails with VolumeNotFound if
-	// there is no such copy.
+	// VerifyVolume verifies the copy of a named volume on the given node, or all copies if node is empty. Damaged data is fetched again
+	// from the primary. VerifyVolume reports progress through serial calls to the callback, and returns when all nodes have finished.
+	// Canceling ctx stops the verification. It fails with VolumeNotFound if there is no matching copy.
 	VerifyVolume(ctx context.Context, name, node string, each func(Verification) error) error
 }
 
-// VerificationState says how far a node is with verifying a copy, or what it has found.
+// VerificationState is the current phase or the result of verifying a volume copy.
 type VerificationState string
 
 // The states of a verification. All but the first two are final.
 const (
-	CopyReading    VerificationState = "reading"    // the node reads the copy
-	CopyRepairing  VerificationState = "repairing"  // the node fetches what differs, and then reads the copy again
+	CopyReading    VerificationState = "reading"    // the node is reading the copy
+	CopyRepairing  VerificationState = "repairing"  // the node is fetching damaged data again, and will then recheck the copy
 	CopyIntact     VerificationState = "intact"     // all files match their checksums
-	CopyRepaired   VerificationState = "repaired"   // some files differed, and now all match
-	CopyDamaged    VerificationState = "damaged"    // some files differ, and have not been fetched again yet
+	CopyRepaired   VerificationState = "repaired"   // damaged files were found and repaired
+	CopyDamaged    VerificationState = "damaged"    // damaged files were found and are not repaired yet
 	CopyUnverified VerificationState = "unverified" // the copy could not be read
 )
 
 // Final reports whether the verification has ended.
 func (s VerificationState) Final() bool { return s != CopyReading && s != CopyRepairing }
 
-// Verification says how far a node is with verifying its copy of a volume. The last one of each node has a final state.
+// Verification is a progress report from a node that is verifying its copy of a volume. Each node's last report has a final state.
 type Verification struct {
 	Volume   string            `json:"volume"`
 	Node     NodeID            `json:"node"`
 	NodeName string            `json:"node_name"`
 	State    VerificationState `json:"state"`
-	Read     int64             `json:"read"`             // bytes that the node has read
-	Size     int64             `json:"size"`             // bytes that it has to read; 0 while that is not known
-	Damaged  int               `json:"damaged"`          // how many files differed from their checksums
-	Files    []string          `json:"files,omitempty"`  // the first 100 of these, by their paths in the volume
-	Reason   string            `json:"reason,omitempty"` // why the copy is unverified, or stays damaged
+	Read     int64             `json:"read"`             // bytes read so far
+	Size     int64             `json:"size"`             // total bytes to read; 0 if not known yet
+	Damaged  int               `json:"damaged"`          // the number of files that did not match their checksums
+	Files    []string          `json:"files,omitempty"`  // the paths in the volume of the first 100 damaged files
+	Reason   string            `json:"reason,omitempty"` // why the copy could not be verified or repaired
 }

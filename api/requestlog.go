@@ -5,44 +5,44 @@ import (
 	"time"
 )
 
-// LoggedRequest is a request at a domain, as the request log has it. Its texts are printable ASCII, with other bytes written as %XX.
-// One that was too long ends in "...".
+// LoggedRequest is the log entry for an HTTP request to a domain. Strings are printable ASCII, with other bytes encoded as %XX. Truncated
+// strings end in "...".
 type LoggedRequest struct {
-	Time      time.Time `json:"time,omitzero"`  // when it ended
-	Node      string    `json:"node,omitempty"` // the name of the node that the client has connected to
-	Client    string    `json:"client"`         // its address, also behind a trusted proxy
+	Time      time.Time `json:"time,omitzero"`  // when the request finished
+	Node      string    `json:"node,omitempty"` // the name of the node that the client connected to
+	Client    string    `json:"client"`         // the original client address, even behind a trusted proxy
 	Method    string    `json:"method"`
-	Scheme    string    `json:"scheme"` // of the connection to the node: http or https
+	Scheme    string    `json:"scheme"` // the scheme used to connect to the node: http or https
 	Host      string    `json:"host"`
 	Path      string    `json:"path"`
-	Query     string    `json:"query,omitempty"` // only in the mode with-queries
+	Query     string    `json:"query,omitempty"` // logged only in with-queries mode
 	Protocol  string    `json:"protocol"`        // such as HTTP/2.0
 	UserAgent string    `json:"user_agent,omitempty"`
-	Status    int       `json:"status"`  // 101 for a WebSocket, and 499 if the client has left before an answer
-	Bytes     int64     `json:"bytes"`   // of the body that the task has answered with
-	Seconds   float64   `json:"seconds"` // how long it took
+	Status    int       `json:"status"`  // the HTTP status; 101 for a WebSocket, 499 if the client disconnected first
+	Bytes     int64     `json:"bytes"`   // the size of the task's response body
+	Seconds   float64   `json:"seconds"` // the duration of the request
 	Project   string    `json:"project,omitempty"`
-	Job       string    `json:"job,omitempty"`    // that has the route; missing if there is none
-	Task      string    `json:"task,omitempty"`   // the attempt that was tried last, such as web.0@2, or a server outside the cluster
-	Reason    string    `json:"reason,omitempty"` // why the node has answered by itself, or why the answer broke off
+	Job       string    `json:"job,omitempty"`    // the job that owns the route; omitted if no route matched
+	Task      string    `json:"task,omitempty"`   // the last backend tried: an attempt such as web.0@2, or an external server
+	Reason    string    `json:"reason,omitempty"` // why the node generated the response itself, or why the response was cut short
 }
 
-// RequestLogMode says what nodes write to their request logs.
+// RequestLogMode controls what nodes write to their request logs.
 type RequestLogMode string
 
 // The modes of the request log.
 const (
-	RequestLogOn          RequestLogMode = "on"           // each request, without its query string; the default
-	RequestLogWithQueries RequestLogMode = "with-queries" // also query strings, which can hold secrets
-	RequestLogOff         RequestLogMode = "off"          // nothing; what was written before stays
+	RequestLogOn          RequestLogMode = "on"           // log every request without its query string; the default
+	RequestLogWithQueries RequestLogMode = "with-queries" // include query strings, which may contain secrets
+	RequestLogOff         RequestLogMode = "off"          // log nothing; existing entries are kept
 )
 
-// RequestLogSettings are the same for all nodes of a cluster.
+// RequestLogSettings holds the cluster-wide settings of the request log.
 type RequestLogSettings struct {
 	Mode RequestLogMode `json:"mode"`
 }
 
-// Validate returns an Invalid error with all that is wrong with s.
+// Validate returns an Invalid error that lists every problem in s, or nil.
 func (s RequestLogSettings) Validate() error {
 	var bad fieldErrors
 	if s.Mode != RequestLogOn && s.Mode != RequestLogWithQueries && s.Mode != RequestLogOff {
@@ -51,14 +51,14 @@ func (s RequestLogSettings) Validate() error {
 	return bad.invalid("the request log settings are not valid")
 }
 
-// A RequestLogger is a Service that logs the requests at its domains.
+// A RequestLogger is a Service that logs HTTP requests to its domains.
 type RequestLogger interface {
-	// RequestLog is like Service.Logs for the requests that all nodes have served for the named jobs and tasks. Without names and a project
-	// it has all requests, also those that no job has a route for. Tail counts the lines of each node, and Streams is ignored. Each line has
-	// a Request, or else a Fault that says why requests of its Node are missing.
+	// RequestLog is like Service.Logs, but streams the requests that any node served for the named jobs and tasks. With no names and no
+	// project, it includes all requests, even those that matched no route. Tail applies per node, and Streams is ignored. Each line has
+	// either a Request, or a Fault that explains why its Node's requests are missing.
 	RequestLog(ctx context.Context, names []string, o LogOptions, each func(LogLine) error) error
 	// RequestLogSettings returns the settings of the request log.
 	RequestLogSettings(ctx context.Context) (RequestLogSettings, error)
-	// SetRequestLogSettings replaces them.
+	// SetRequestLogSettings replaces the settings of the request log.
 	SetRequestLogSettings(ctx context.Context, s RequestLogSettings) (RequestLogSettings, error)
 }

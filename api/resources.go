@@ -50,7 +50,7 @@ func (c CPUs) String() string { return strconv.FormatFloat(c.Cores(), 'f', -1, 6
 // MarshalJSON writes a number of cores.
 func (c CPUs) MarshalJSON() ([]byte, error) { return []byte(c.String()), nil }
 
-// UnmarshalJSON reads a number of cores, or a string with one.
+// UnmarshalJSON accepts a number of cores as a JSON number or string.
 func (c *CPUs) UnmarshalJSON(b []byte) error {
 	v, err := ParseCPUs(strings.Trim(string(b), `"`))
 	if err != nil {
@@ -107,8 +107,8 @@ func (b *Bytes) UnmarshalJSON(data []byte) error {
 // Duration is a length of time. In JSON it is a string such as "10s" or "1m30s".
 type Duration time.Duration
 
-// ParseDuration parses a length of time, such as "1m30s". Beyond what [time.ParseDuration] reads,
-// it can begin with days ("1d12h"), and a number without a unit is seconds.
+// ParseDuration parses a duration such as "1m30s". In addition to the syntax of [time.ParseDuration], it accepts a leading number of days
+// ("1d12h") and treats a number without a unit as seconds.
 func ParseDuration(s string) (Duration, error) {
 	text := s
 	if days, rest, ok := strings.Cut(s, "d"); ok {
@@ -131,7 +131,7 @@ func (d Duration) String() string { return time.Duration(d).String() }
 // MarshalText writes d as String does.
 func (d Duration) MarshalText() ([]byte, error) { return []byte(d.String()), nil }
 
-// UnmarshalText reads what [ParseDuration] reads.
+// UnmarshalText parses b with [ParseDuration].
 func (d *Duration) UnmarshalText(b []byte) error {
 	v, err := ParseDuration(string(b))
 	if err != nil {
@@ -176,7 +176,7 @@ func (r Resources) Max(o Resources) Resources {
 // Fits reports whether o has at least as much CPU and memory as r.
 func (r Resources) Fits(o Resources) bool { return r.CPUs <= o.CPUs && r.Memory <= o.Memory }
 
-// String returns r for people, such as "0.25 cpus, 64MiB".
+// String returns r in human-readable form, such as "0.25 cpus, 64MiB".
 func (r Resources) String() string { return r.CPUs.String() + " cpus, " + r.Memory.String() }
 
 // ParseLabel parses "key=value". For "key" alone, the value is empty.

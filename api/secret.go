@@ -10,55 +10,54 @@ import (
 	"time"
 )
 
-// SecretFile is a file in the containers of a job that has the value of a secret or config. Both are kept
-// by the cluster and named by users.
+// SecretFile mounts a secret or config as a file in a job's containers. The cluster stores both under user-defined names.
 type SecretFile struct {
 	Secret string `json:"secret"`         // the name of the secret
-	Path   string `json:"path"`           // of the file in the container; "" is /run/secrets/SECRET
+	Path   string `json:"path"`           // the path in the container; defaults to /run/secrets/SECRET
 	UID    int    `json:"uid,omitempty"`  // owner of the file
 	GID    int    `json:"gid,omitempty"`  // group of the file
-	Mode   int    `json:"mode,omitempty"` // permissions of the file; 0 is 0444, as with Docker
-	// Writable lets the task change the file. The change is lost when the task ends.
+	Mode   int    `json:"mode,omitempty"` // the file permissions; 0 means 0444, as in Docker
+	// Writable lets the task modify the file. Changes are lost when the task exits.
 	Writable bool `json:"writable,omitempty"`
-	// Version says which value of the secret the tasks have. The cluster sets it, unless it names a value that the job's project
-	// has deployed.
+	// Version identifies the secret value that the tasks use. The cluster sets this field, unless it already refers to a value deployed by
+	// the job's project.
 	Version string `json:"version,omitempty"`
 }
 
-// Secret is what the cluster tells of a secret or config. It never tells the value.
+// Secret is the metadata of a secret or config. The API never returns the value.
 type Secret struct {
 	Name      string    `json:"name"`
-	Version   string    `json:"version"` // changes with the value; the same value has the same version again
-	Size      int       `json:"size"`    // of the value, in bytes
+	Version   string    `json:"version"` // identifies the value; setting the same value again gives the same version
+	Size      int       `json:"size"`    // the size of the value in bytes
 	CreatedAt time.Time `json:"created_at"`
 	UpdatedAt time.Time `json:"updated_at"`
-	Jobs      []string  `json:"jobs"` // the jobs that use it
-	// Values has what deploys have sent, as far as it is still stored.
+	Jobs      []string  `json:"jobs"` // the jobs that use the secret
+	// Values describes the values uploaded by deploys that are still stored.
 	Values []DeployedValue `json:"deployed_values,omitempty"`
 }
 
-// SecretStore keeps the secrets of a cluster.
+// SecretStore manages the secrets of a cluster.
 type SecretStore interface {
 	// Secrets lists the secrets by name, without their values.
 	Secrets(ctx context.Context) ([]Secret, error)
 	// Secret returns one secret, or SecretNotFound.
 	Secret(ctx context.Context, name string) (Secret, error)
-	// SetSecret stores a value under a name, and replaces the one that was there. The tasks that use
-	// it are then replaced step by step. If the value is the same as before, nothing happens.
+	// SetSecret creates or replaces a secret, which triggers a rolling update of the tasks that use it. Setting an unchanged value has no
+	// effect.
 	SetSecret(ctx context.Context, name string, value []byte) error
 	// RemoveSecret removes a secret and returns what was removed. It fails with SecretInUse if a job
 	// uses the secret.
 	RemoveSecret(ctx context.Context, name string) (Secret, error)
 }
 
-// Limits of secrets. The size is that of Docker.
+// Limits of secrets. The size limit matches Docker's.
 const (
-	MaxSecretSize  = 500 << 10 // bytes of a value
-	MaxSecrets     = 1000      // in a cluster
-	maxSecretFiles = 64        // of a job
+	MaxSecretSize  = 500 << 10 // bytes per value
+	MaxSecrets     = 1000      // per cluster
+	maxSecretFiles = 64        // per job
 )
 
-// secretsFolder is where a task has its secrets, unless the job says otherwise.
+// secretsFolder is the default directory for a task's secrets.
 const secretsFolder = "/run/secrets/"
 
 var (
@@ -66,11 +65,11 @@ var (
 	registryName = regexp.MustCompile(`^[a-zA-Z0-9.:\[\]-]{1,255}$`)
 )
 
-// ValidSecretName reports whether s can be the name of a secret that jobs mount. The rules are those of
-// Docker: up to 64 letters, digits and characters of "_.-", with a letter or digit at both ends.
+// ValidSecretName reports whether s is a valid name for a mountable secret. As in Docker, a name has up to 64 letters, digits, underscores,
+// dots or hyphens, with a letter or digit at both ends.
 func ValidSecretName(s string) bool { return secretName.MatchString(s) }
 
-// CheckSecretName returns an Invalid error if nothing can be stored under that name.
+// CheckSecretName returns an Invalid error unless name is valid for a secret or a registry login.
 func CheckSecretName(name string) error {
 	if registry, login := strings.CutPrefix(name, LoginPrefix); ValidSecretName(name) || login && registryName.MatchString(registry) {
 		return nil
@@ -79,7 +78,7 @@ func CheckSecretName(name string) error {
 		name)
 }
 
-// CheckSecret returns an error if a secret cannot have that name or value.
+// CheckSecret returns an error if the name is invalid or the value is too large.
 func CheckSecret(name string, value []byte) error {
 	if err := CheckSecretName(name); err != nil {
 		return err
@@ -145,31 +144,30 @@ func (j Job) validateSecrets(bad *fieldErrors) {
 	}
 }
 
-// maxID is the greatest number of a user or group.
+// maxID is the largest user or group ID.
 const maxID = 1<<31 - 1
 
-// A DeployedValue is a value that a deploy has sent for a secret or config. A job of that project which names its version keeps it,
-// whatever later deploys send. It is stored while a job or a release names it, and for an hour after that.
+// A DeployedValue is a secret or config value uploaded by a deploy. A job in the project that references this version keeps using it, even
+// if later deploys upload other values. The value is retained for one hour after the last job or release stops referencing it.
 type DeployedValue struct {
 	Project string `json:"project"`
-	Version string `json:"version"` // for the field of that name in the secrets of a job
-	// Overridden says that the secret was set directly after this value was sent. A job that names it gets the current value.
+	Version string `json:"version"` // the version to specify in a job's secrets
+	// Overridden is true if the secret was set directly after this upload. Jobs that reference this version get the current value instead.
 	Overridden bool `json:"overridden,omitempty"`
 }
 
-// UnsentVersion is the version that a dry run gives a value which the cluster does not have. The dry run of a job accepts it.
+// UnsentVersion is the placeholder version that a dry run returns for a value not stored in the cluster. A job's dry run accepts it.
 const UnsentVersion = "unsent"
 
-// ValueOptions says for whom a value is sent.
+// ValueOptions holds the options for [ValueSender.SendValue].
 type ValueOptions struct {
 	Project string
 	DryRun  bool // store nothing
 }
 
-// ValueSender is an optional interface of a [Service] that makes files a part of the versions of jobs.
+// ValueSender is an optional interface of a [Service] that versions secret and config files together with their jobs.
 type ValueSender interface {
-	// SendValue stores a value of a secret for the jobs of a project, and creates the secret if there is none. It changes no job.
-	// The value becomes the current one of the secret when a job runs well with it. SendValue fails with NewerRelease while a member
-	// runs a release before 0.5.0.
+	// SendValue stores a secret value for a project's jobs, creating the secret if needed. It does not modify any job. The value becomes
+	// the secret's current value once a job runs successfully with it. SendValue fails with NewerRelease if any node is older than 0.5.0.
 	SendValue(ctx context.Context, name string, value []byte, o ValueOptions) (DeployedValue, error)
 }

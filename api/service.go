@@ -5,186 +5,167 @@ import "context"
 // Written is the result of a write that succeeded.
 type Written struct {
 	Job     Job
-	Disks   int    // how many nodes have the write on disk
-	Wanted  int    // how many nodes must have it for it to be safe: 3, or all members if there are fewer
+	Disks   int    // the number of nodes that have persisted the write
+	Wanted  int    // the number of nodes required for durability: 3, or all nodes in a smaller cluster
 	Created bool   // the job did not exist before
-	Existed bool   // nothing was written: the job was already like this, or an earlier request with the same key did it
-	Refused string // what the registry says if it does not tell the node which image this is, since it wants another login
+	Existed bool   // nothing was written: the job was up to date, or a request with the same key was already applied
+	Refused string // the registry's error, if it requires other credentials to resolve the image digest
 }
 
-// Durable reports whether enough nodes have the write on disk. If not, it is still being
-// copied to others, and it is lost if the nodes that have it fail before that.
+// Durable reports whether enough nodes have persisted the write. If not, replication is still in progress, and the write is lost if the
+// nodes that have it fail first.
 func (w Written) Durable() bool { return w.Disks >= w.Wanted }
 
-// TaskFilter selects tasks. Zero fields select all.
+// TaskFilter selects tasks. Empty fields match all tasks.
 type TaskFilter struct {
 	Job   string
-	Node  string // id, short id or name
+	Node  string // the node's ID, short ID or name
 	State TaskState
 	All   bool // also list tasks that have ended and are no longer needed
 }
 
-// Service is everything that a cluster can be asked. Every node can answer every call.
+// Service is the API of a cluster. Any node can handle any call.
 //
-// Errors that the caller can cause are of type *Error. After any other error of a write, and
-// after one with the code Internal, the write may or may not have happened. The caller owns
-// the results. Lists are sorted by name, and tasks by job and index.
+// Errors caused by the caller have type *Error. If a write fails with any other error, or with the code Internal, it may or may not have
+// been applied. The caller owns the results. Lists are sorted by name, and tasks by job and index.
 type Service interface {
 	Membership
 	SecretStore
 	TokenStore
 
-	// Submit creates a job. If a job of that name exists, it fails with JobExists, and the
-	// error has that job as Current.
+	// Submit creates a job. If the name is taken, it fails with JobExists, and the error's Current field holds the existing job.
 	Submit(ctx context.Context, job Job, o WriteOptions) (Written, error)
-	// Put creates a job, or replaces the specification of the job of that name. Tasks that
-	// the change does not affect keep running, and the others are replaced step by step. A
-	// batch job is removed and created again.
+	// Put creates a job or replaces its specification. Affected tasks are replaced in a rolling update, and the others keep running. A
+	// batch job is removed and recreated.
 	Put(ctx context.Context, job Job, o WriteOptions) (Written, error)
 	// Jobs lists the jobs that are not removed.
 	Jobs(ctx context.Context) ([]Job, error)
 	// Job returns one job, or JobNotFound.
 	Job(ctx context.Context, name string) (Job, error)
-	// Plan is a dry run of Put or, with create, of Submit. It returns the job as it would be
-	// stored, with its Plan, and with the ETag of the job that exists now. It stores nothing.
+	// Plan is a dry run of Put, or of Submit if create is true. It returns the job as it would be stored, with its Plan field set and the
+	// ETag of the existing job. It stores nothing.
 	Plan(ctx context.Context, job Job, create bool, o WriteOptions) (Job, error)
-	// History lists the versions of a job that this node knows, newest first: the current
-	// one, the one before it, and up to 16 more that it has seen, including writes that a
-	// concurrent write made void. Other nodes may know other versions.
+	// History lists the versions of a job known to this node, newest first: the current version, the previous one, and up to 16 more. These
+	// include writes that lost to a concurrent write. The list may differ between nodes.
 	History(ctx context.Context, name string) ([]Generation, error)
-	// Generation returns the job as it was in one of these versions, which is a number or an
-	// ETag. It fails with JobNotFound if this node does not know that version.
+	// Generation returns one version of a job, selected by number or ETag. It fails with JobNotFound if this node does not have the
+	// version.
 	Generation(ctx context.Context, name, which string) (Job, error)
-	// Remove removes a job for good. Its tasks stop soon after.
+	// Remove permanently removes a job. Its tasks stop shortly afterwards.
 	Remove(ctx context.Context, name string, o WriteOptions) (Written, error)
-	// Scale sets the number of replicas. It restarts nothing.
+	// Scale sets the number of replicas without restarting any task.
 	Scale(ctx context.Context, name string, replicas int, o WriteOptions) (Written, error)
 	// Stop stops all tasks of a job and keeps the job.
 	Stop(ctx context.Context, name string, o WriteOptions) (Written, error)
-	// Restart starts a stopped job again, or replaces the tasks of a running one step by step.
+	// Restart starts a stopped job, or replaces the tasks of a running job in a rolling update.
 	Restart(ctx context.Context, name string, o WriteOptions) (Written, error)
 
-	// Tasks lists the tasks that jobs want now, running or not, and what else f asks for.
+	// Tasks lists the desired tasks that match f, whether or not they are running. With f.All, it includes finished tasks that are no
+	// longer needed.
 	Tasks(ctx context.Context, f TaskFilter) ([]Task, error)
-	// Task returns a task ("web.3") or one attempt at it ("web.3@2"), or TaskNotFound.
+	// Task returns a task ("web.3") or a specific attempt ("web.3@2"), or fails with TaskNotFound.
 	Task(ctx context.Context, id string) (Task, error)
-	// RestartTask has the node of a running task stop it and start it again. It stays the
-	// same attempt, with one more restart. RestartTask returns when the node has begun. It
-	// fails with NotRunning if the task does not run.
+	// RestartTask restarts a running task on its current node. The attempt stays the same and its restart count increases. RestartTask
+	// returns once the restart has begun. It fails with NotRunning if the task is not running.
 	RestartTask(ctx context.Context, id string) (Task, error)
-	// MoveTask moves a task that is bound to the node with its data. If m names a node, the
-	// task moves there with its named volumes: its present node copies them first, and
-	// MoveTask does not wait for that. Volumes that the other node has already are used as
-	// they are, and so are directories. Task.Moves says what becomes of the data.
-	// If the node of the task is lost, the task starts with a whole copy of its volumes, also
-	// if m names another node or none. Only if there is no copy, or with m.WithoutData, it
-	// starts without data. MoveTask fails with NotMovable if no data bind the task to a node,
-	// if its node is alive and m names no other, or if the copy is out of reach.
+	// MoveTask moves a task that is pinned to a node by its data. If m specifies a node, the task's named volumes are copied there before
+	// the task moves. MoveTask does not wait for the transfer. Volumes and directories that already exist on the target are used unchanged.
+	// Task.Moves describes what happens to the data.
+	//
+	// If the task's node is lost, the task starts from a complete copy of its volumes, regardless of m.Node. It starts without its data
+	// only if there is no copy or m.WithoutData is set.
+	//
+	// MoveTask fails with NotMovable if the task is not pinned by data, if its node is alive and m specifies no other node, or if the copy
+	// is unreachable.
 	MoveTask(ctx context.Context, id string, m Moving) (Task, error)
-	// Logs calls each with the log lines of jobs and tasks, ordered by time, from all nodes
-	// that have them. For a job ("web") these are the lines of the latest attempt at every
-	// slot, for a task ("web.3") those of the latest attempt, and for an attempt ("web.3@2")
-	// what its node still has. With o.Project, there are no names.
+	// Logs streams log lines from all nodes to the callback, in time order. A job name ("web") selects the latest attempt of every task,
+	// and a task ID ("web.3") the latest attempt of that task. An attempt ID ("web.3@2") selects the logs that its node has retained. If
+	// o.Project is set, names must be empty.
 	//
-	// It returns after the last line. With o.Follow it returns when nothing that was named can
-	// write any more, and attempts that start meanwhile are included. If the lines of some
-	// tasks cannot be read, each gets a line with a Fault for them, and the others go on. Logs
-	// fails if it can read none at all, and if each returns an error.
+	// Logs returns after the last line. With o.Follow, it includes new attempts and returns when nothing selected can produce more output.
+	// If some tasks' logs are unreadable, the callback receives a line with a Fault for them and the stream continues. Logs fails if no
+	// logs are readable or the callback returns an error.
 	Logs(ctx context.Context, names []string, o LogOptions, each func(LogLine) error) error
-	// Exec runs a command in a running task, and returns how the command ended. A job ("web")
-	// stands for its only running task. If an earlier attempt still runs, Exec takes the latest
-	// one that does. It fails with NotRunning if the task does not run, and with
-	// NodeUnreachable if its node does not answer at once.
+	// Exec runs a command in a running task and returns its exit status. A job name ("web") selects the job's only running task. If an
+	// earlier attempt is still running, Exec uses the latest running attempt. It fails with NotRunning if the task is not running, and with
+	// NodeUnreachable if its node does not respond promptly.
 	//
-	// When ctx ends, so does the command, as far as the driver can end it: see runtime.Driver.
+	// Canceling ctx terminates the command if the driver is able to. See runtime.Driver.
 	Exec(ctx context.Context, name string, e Exec, c ExecClient) (ExecEnd, error)
-	// Explain says why the tasks of a job ("web") or one task ("web.3") are where they are, or
-	// why they have no node.
+	// Explain reports why a job's tasks ("web") or a single task ("web.3") were placed on their nodes, or why they are unscheduled.
 	Explain(ctx context.Context, name string) (Explanation, error)
-	// Auction returns the record of the auction that placed a task or, if the task has no node,
-	// of the latest one that tried. With back = n it returns the n-th auction for the same
-	// slot before that one. It fails with AuctionExpired if the record is no longer kept.
+	// Auction returns the record of the auction that placed a task or, for an unscheduled task, of its latest auction. A positive back
+	// selects the auction that many steps earlier for the same task. It fails with AuctionExpired if the record has been discarded.
 	Auction(ctx context.Context, id string, back int) (Sheet, error)
 
-	// Services lists the services by project and name: how tasks reach them, and which of their tasks
-	// take connections, as far as the node that answers knows.
+	// Services lists the services as seen by the responding node, sorted by project and name. Each entry shows how to reach the service and
+	// which tasks accept connections.
 	Services(ctx context.Context) ([]NamedService, error)
-	// NamedService returns one service, see FindService.
+	// NamedService returns one service. See [FindService] for the accepted names.
 	NamedService(ctx context.Context, name string) (NamedService, error)
 
-	// Volumes lists the copies of all named volumes, by name. Of each name, the copy that tasks use
-	// comes first.
+	// Volumes lists the copies of all named volumes, sorted by name. For each volume, the primary (the one that tasks use) comes first.
 	Volumes(ctx context.Context) ([]VolumeCopy, error)
 	// Volume lists the copies of one named volume, or fails with VolumeNotFound.
 	Volume(ctx context.Context, name string) ([]VolumeCopy, error)
-	// CreateVolume makes a named volume on a node, or has tasks use the one that its engine has already. Tasks that mount it
-	// run there. It returns the copies of the volume, and fails with VolumeDiffers if tasks use that of another node.
-	// A volume that is lost with all its copies is replaced, but by an empty one only while the jobs that mount it are stopped.
+	// CreateVolume creates a named volume on a node, or adopts an existing Docker volume there. Tasks that mount the volume run on that
+	// node. It returns the volume's copies, and fails with VolumeDiffers if the primary is on another node. A volume that was lost with all
+	// its copies is replaced. The replacement can be empty only if the jobs that mount the volume are stopped.
 	CreateVolume(ctx context.Context, v VolumeCreation) ([]VolumeCopy, error)
-	// RemoveVolume removes a named volume with its data, from one node or, if node is "", from all.
-	// It returns the copies that it removed. A node that is away deletes the data when it is back.
-	// RemoveVolume fails with VolumeInUse if a job uses the volume.
+	// RemoveVolume removes a named volume and its data from one node, or from all nodes if node is empty. It returns the removed copies. An
+	// unreachable node deletes the data when it reconnects. RemoveVolume fails with VolumeInUse if a job uses the volume.
 	RemoveVolume(ctx context.Context, name, node string) ([]VolumeCopy, error)
 
-	// PushImage hands an image that this node's engine has to other nodes, which need no registry for it
-	// then. It calls each as they go on, one call at a time, and returns when the last one has ended. If
-	// ctx ends, the nodes stop. It fails with ImageNotFound if this node lacks the image.
+	// PushImage copies an image from this node to other nodes without a registry. It reports progress through serial calls to the callback,
+	// and returns when all nodes have finished. Canceling ctx stops the transfers. It fails with ImageNotFound if this node lacks the
+	// image.
 	PushImage(ctx context.Context, p ImagePush, each func(ImageCopy) error) error
 
-	// Events calls each with events, in the order in which this node learns of them. It
-	// returns after the last event that the node has kept. With f.Follow it goes on until ctx
-	// ends.
+	// Events streams events to the callback in the order that this node observed them. It returns after the last stored event or, with
+	// f.Follow, when ctx is canceled. A node keeps a day or more of events on disk, across restarts.
 	//
-	// A node remembers the events of a day and more on disk, also those of its earlier runs.
+	// The stream starts after the event f.After if that is set, and otherwise with the stored events since f.Since. If neither is set, a
+	// followed stream starts with the next event.
 	//
-	// It begins after the event f.After, or else with the kept events since f.Since. With
-	// neither, a followed stream begins with the next event. If events after f.After are
-	// missing, the first event is an EventReset. That is always so if f.After is the ID of an
-	// event from another node. After one of an earlier run of this node, only a page (f.Limit) goes on
-	// without. A stream whose reader is too slow ends with an EventReset. Any
-	// other followed stream begins with an EventMark, and has more of them while nothing
-	// happens.
+	// If events after f.After are missing, the first event is an EventReset. This always happens if f.After comes from another node. It
+	// also happens if f.After predates this node's last restart, except in paged requests (f.Limit). Any other followed stream starts with
+	// an EventMark, and sends more marks while idle. If the reader is too slow, the stream ends with an EventReset.
 	Events(ctx context.Context, f EventFilter, each func(Event) error) error
-	// WaitJob waits until a job has reached the goal, or until ctx ends. It returns the job as
-	// it is then, and whether it has reached the goal. It fails with JobNotFound if there is no
-	// such job and the goal is not GoalGone, and with Invalid if the goal is GoalComplete and
-	// the job is a service.
+	// WaitJob blocks until a job reaches the goal or ctx is done. It returns the job's latest state and whether the goal was reached. It
+	// fails with JobNotFound if the job does not exist, unless the goal is GoalGone. It fails with Invalid for GoalComplete on a service.
 	WaitJob(ctx context.Context, name string, goal Goal) (job Job, reached bool, err error)
 
-	// Nodes lists the members of the cluster that have not left, this node included.
+	// Nodes lists the nodes that have not left the cluster, including this one.
 	Nodes(ctx context.Context) ([]Node, error)
-	// Node returns a node by id, unique prefix of an id, short id or unique name.
+	// Node returns a node by ID, unique ID prefix, short ID or unique name.
 	Node(ctx context.Context, id string) (Node, error)
-	// RemoveNode removes a dead node from the cluster. It fails with NodeAlive if the node lives.
+	// RemoveNode removes a dead node from the cluster. It fails with NodeAlive if the node is alive.
 	RemoveNode(ctx context.Context, id string) (Node, error)
-	// DrainNode moves the tasks of a live node to other nodes. The node takes no tasks until
-	// ResumeNode, also after a restart. DrainNode returns at once. The status of the node changes
-	// from draining to drained when its last task has gone. A second call replaces d.
+	// DrainNode starts moving the tasks of a live node to other nodes, and returns immediately. The node accepts no tasks until ResumeNode
+	// is called, even after a restart. Its status changes from draining to drained when no tasks remain. Calling DrainNode again replaces
+	// the options.
 	DrainNode(ctx context.Context, id string, d Draining) (Node, error)
-	// CordonNode makes a live node take no new tasks until ResumeNode, also after a restart.
-	// The node keeps the tasks that it has.
+	// CordonNode stops a live node from accepting new tasks until ResumeNode is called, even after a restart. Existing tasks keep running.
 	CordonNode(ctx context.Context, id string) (Node, error)
-	// ResumeNode ends the effect of DrainNode, of CordonNode, and of a Leave that is not
-	// complete yet.
+	// ResumeNode cancels DrainNode, CordonNode or an unfinished Leave.
 	ResumeNode(ctx context.Context, id string) (Node, error)
-	// LabelNode sets labels of a live node. They survive restarts and take precedence over the
-	// labels that the node is started with. A nil value removes the label that was set, so that
-	// the one from the start applies again.
+	// LabelNode sets labels on a live node. They persist across restarts and override the node's startup labels. A nil value removes the
+	// override, so the startup label applies again.
 	LabelNode(ctx context.Context, id string, change LabelChange) (Node, error)
-	// Leave makes this node leave the cluster for good. The node drains, and ends when its last
-	// task has gone or, with force, at once. Leave does not wait for that.
+	// Leave permanently removes this node from the cluster. The node drains and exits when no tasks remain, or exits immediately if force
+	// is true. Leave does not wait for the exit.
 	Leave(ctx context.Context, force bool) error
 
-	// Ready returns nil if the node takes requests, or else a NotReady error that says why not.
+	// Ready returns nil if the node is accepting requests, or a NotReady error with the reason.
 	Ready(ctx context.Context) error
-	// Version describes the program that answers.
+	// Version returns the build information of the responding node.
 	Version(ctx context.Context) (Version, error)
 }
 
 // Version describes a build of orch.
 type Version struct {
 	Version string `json:"version"`
-	Wire    [2]int `json:"wire"` // the oldest and the newest version of the protocol between nodes that it speaks
+	Wire    [2]int `json:"wire"` // the oldest and newest supported versions of the node-to-node protocol
 	Go      string `json:"go"`
 	OS      string `json:"os"`
 	Arch    string `json:"arch"`

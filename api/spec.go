@@ -10,7 +10,7 @@ import (
 	"strings"
 )
 
-// This file has what is computed from the rows of optionTable: the specification of a job, its checks, its hash and its format.
+// This file derives a job's specification, validation, hash and format from the rows of optionTable.
 
 var (
 	options      []option // the rows of optionTable, each with its index
@@ -40,11 +40,11 @@ func init() {
 	}
 }
 
-// of returns the field of j that the row describes. It can be set.
+// of returns the row's field in j as a settable value.
 func (o *option) of(j *Job) reflect.Value { return reflect.ValueOf(j).Elem().FieldByIndex(o.index) }
 
-// isEmpty reports whether v, an addressable field of a job, asks for nothing. Unlike with [reflect.Value.IsZero], an empty list
-// or map does not, and a struct with a method IsZero decides for itself.
+// isEmpty reports whether v, an addressable field of a job, is unset. Unlike [reflect.Value.IsZero], it treats empty slices and maps as
+// unset, and uses a struct's IsZero method if there is one.
 func isEmpty(v reflect.Value) bool {
 	switch v.Kind() {
 	case reflect.Slice, reflect.Map:
@@ -77,8 +77,8 @@ func (j Job) Spec() Job {
 	return j
 }
 
-// Validate returns nil if the job can be stored. Otherwise it returns one *Error with all
-// that is wrong with the specification. Its code is Invalid or TooLarge.
+// Validate returns nil if the job can be stored. Otherwise it returns one *Error, with the code Invalid or TooLarge, that describes the
+// problems in the specification.
 func (j Job) Validate() error {
 	spec := j.Spec()
 	if b, err := json.Marshal(spec); err == nil && len(b) > MaxJobSize {
@@ -94,10 +94,9 @@ func (j Job) Validate() error {
 	return bad.invalid("the job is not valid")
 }
 
-// Workable returns an Invalid error if this release of orch cannot run the job. It checks only
-// what all nodes rely on: the type, the amounts and the policies. Jobs that are read back from
-// disk have to pass this check and not Validate, so that a stored job stays valid when a later
-// release has stricter rules.
+// Workable returns an Invalid error if this version of orch cannot run the job. It checks only what all nodes rely on: the type, quantities
+// and policies. Jobs loaded from disk are checked with Workable instead of Validate, so they stay valid when a later version has stricter
+// rules.
 func (j Job) Workable() error {
 	var bad fieldErrors
 	for i := range options {
@@ -131,9 +130,8 @@ type template struct {
 	Later       map[string]any   `json:",omitempty"` // the fields of formats after FormatThree that are set, by JSON name
 }
 
-// TemplateHash returns a hash of everything that a task of j is made of. When it changes, the
-// tasks are replaced. Replicas, labels and policies are not part of it, so changing them
-// replaces nothing. To replace the tasks of a job that has not changed, raise restartSeq.
+// TemplateHash returns a hash of the fields that define the job's tasks. Tasks are replaced when the hash changes. It excludes replicas,
+// labels and policies. To replace the tasks of an unchanged job, increment restartSeq.
 func (j Job) TemplateHash(restartSeq uint64) string {
 	s := j.Spec()
 	t := template{
@@ -151,7 +149,7 @@ func (j Job) TemplateHash(restartSeq uint64) string {
 			t.Later[o.field] = o.of(&s).Interface()
 		}
 	}
-	b, _ := json.Marshal(t) // cannot fail, and writes maps in the order of their keys
+	b, _ := json.Marshal(t) // cannot fail, and sorts map keys
 	sum := sha256.Sum256(b)
 	return hex.EncodeToString(sum[:6])
 }
@@ -168,8 +166,8 @@ func (j Job) SamePlacement(o Job) bool {
 	return true
 }
 
-// Format returns the oldest format that has everything that j needs, but at least FormatTwo, which all nodes of a cluster know.
-// The job is stored in that format, so that nodes that would run it wrongly do not run it at all.
+// Format returns the oldest format that can represent j. The minimum is FormatTwo, which all nodes support. The job is stored in this
+// format, so nodes that are too old to run it correctly do not run it at all.
 func (j Job) Format() int {
 	format := FormatTwo
 	for i := range options {
@@ -186,10 +184,10 @@ func (j Job) Format() int {
 	return format
 }
 
-// Replacing returns the specification j as it is to replace old.
+// Replacing returns the specification to store when j replaces old.
 //
-// A client cannot read fields of formats later than o.Format, so when it sends back a job that it
-// has read, they are empty. Where they are empty, the result has the values of old.
+// A client that reads a job and sends it back drops the fields of formats newer than o.Format. If those fields are empty in j, Replacing
+// fills them from old.
 func (o WriteOptions) Replacing(old, j Job) Job {
 	for format := newestFormat; format > FormatOne && !o.Knows(format); format-- {
 		for i := range options {
@@ -199,7 +197,7 @@ func (o WriteOptions) Replacing(old, j Job) Job {
 	return j
 }
 
-// keepFormat copies from the stored job old to j what the row's field has gained with that format, where j lacks it.
+// keepFormat copies the field's values that were introduced in format from the stored job old to j, if j lacks them.
 func (o *option) keepFormat(format int, j, old *Job) {
 	switch {
 	case o.format != format:

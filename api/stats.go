@@ -2,58 +2,59 @@ package api
 
 import "context"
 
-// A StatsReader is a Service that measures what tasks use. The [Service] of a node and that of package rest are StatsReaders.
+// A StatsReader is a Service that measures the resource usage of tasks. Both a node's [Service] and the client in package rest implement
+// it.
 type StatsReader interface {
-	// Stats asks the nodes what their running tasks use now. A node that nobody has asked lately needs half a second to measure,
-	// and one that is asked again within that time repeats its answer. A node that does not answer is no error: it is in Missing.
-	// Stats fails with JobNotFound, TaskNotFound or NodeNotFound if f names what does not exist.
+	// Stats queries the nodes for the current resource usage of running tasks. A node that has not been queried recently takes half a
+	// second to measure, and returns the same result if queried again within that time. Unreachable nodes are listed in Missing and do not
+	// cause an error. Stats fails with JobNotFound, TaskNotFound or NodeNotFound if f refers to something that does not exist.
 	Stats(ctx context.Context, f StatsFilter) (Stats, error)
 }
 
-// StatsFilter selects tasks. Zero fields select all.
+// StatsFilter selects tasks. Empty fields match all tasks.
 type StatsFilter struct {
 	Names   []string // jobs, tasks ("web.3") and attempts ("web.3@2")
 	Project string
-	Node    string // id, short id or name
-	// Versions asks only for Stats.Versions, for which nodes need not measure. Earlier releases refuse it.
+	Node    string // the node's ID, short ID or name
+	// Versions requests only Stats.Versions, which needs no measurement. Older versions of orch reject this option.
 	Versions bool
 }
 
-// Stats is what running tasks use.
+// Stats is the resource usage of running tasks.
 type Stats struct {
-	Tasks   []TaskStats    `json:"tasks"`   // by job, index and epoch; during an update a task can have two entries
-	Missing []MissingStats `json:"missing"` // by the name of the node
-	// Canaries has an entry for each selected job that has canaries and a domain, by name.
+	Tasks   []TaskStats    `json:"tasks"`   // sorted by job, index and epoch; a task can have two entries during an update
+	Missing []MissingStats `json:"missing"` // nodes with missing statistics, sorted by name
+	// Canaries has an entry for each selected job that has canaries and a domain, sorted by name.
 	Canaries []CanaryStats `json:"canaries,omitempty"`
-	// Versions has, if they were asked for, the requests of the selected jobs by version. Nodes of earlier releases count none.
+	// Versions holds request counts for each version of the selected jobs, if requested. Older nodes do not count requests.
 	Versions []VersionStats `json:"versions,omitempty"`
 }
 
-// VersionStats counts the latest requests that the tasks of one version of a job got at its domains, up to 100 from each node. It leaves
-// out those that ended with 503 or 504, which maintenance pages and long polls cause too.
+// VersionStats counts the latest HTTP requests that one version of a job received through its domains, up to 100 per node. It excludes 503
+// and 504 responses, which maintenance pages and long polling can also cause.
 type VersionStats struct {
 	Job          string `json:"job"`
 	TemplateHash string `json:"template_hash"`
 	Total        int    `json:"total"`
-	Errors       int    `json:"errors"` // those with a status from 500 on
-	Recent       int    `json:"recent"` // those of the last ten seconds
+	Errors       int    `json:"errors"` // requests with a status of 500 or higher
+	Recent       int    `json:"recent"` // requests in the last ten seconds
 }
 
-// CanaryStats compares the canaries of a job with its other tasks, by the requests at its domains. Each node counts from the time at
-// which it first saw a canary ready, or from the start of its agent.
+// CanaryStats compares the HTTP requests that a job's canaries and its other tasks received through its domains. Each node counts from when
+// it first saw a ready canary, or from when its agent started.
 type CanaryStats struct {
 	Job    string       `json:"job"`
 	Canary RequestCount `json:"canary"`
-	Stable RequestCount `json:"stable"` // the tasks with the earlier version
+	Stable RequestCount `json:"stable"` // requests to tasks that run the previous version
 }
 
-// RequestCount counts the HTTP requests that some tasks were sent.
+// RequestCount counts the HTTP requests sent to a group of tasks.
 type RequestCount struct {
 	Total  uint64 `json:"total"`
-	Failed uint64 `json:"failed"` // those with a status from 500 on, or without an answer
+	Failed uint64 `json:"failed"` // requests with a status of 500 or higher, or with no response
 }
 
-// TaskStats is what one container or process of a task uses, with the numbers of docker stats. Totals count from its latest start.
+// TaskStats is the resource usage of a task's container or process, with the same metrics as docker stats. Totals reset on each start.
 type TaskStats struct {
 	Task        string `json:"task"`    // "web.3"
 	Attempt     string `json:"attempt"` // "web.3@2"
@@ -62,15 +63,15 @@ type TaskStats struct {
 	Node        NodeID `json:"node"`
 	NodeName    string `json:"node_name"`
 	ContainerID string `json:"container_id"`
-	// CPUPercent is the mean use of CPUs since the node last measured, at most ten seconds ago. 100 is one core.
+	// CPUPercent is the average CPU usage since the previous sample, which is at most ten seconds old. 100 means one full core.
 	CPUPercent  float64   `json:"cpu_percent"`
-	CPUSeconds  float64   `json:"cpu_seconds"`       // the total time for which CPUs have worked for it
-	Memory      Bytes     `json:"memory"`            // without the inactive page cache, which the kernel can take back
-	MemoryLimit Bytes     `json:"memory_limit"`      // its limit, or else the memory of the machine; 0 if that is not known
-	Reserved    Resources `json:"reserved"`          // what the task reserves on its node
-	Network     *NetIO    `json:"network,omitempty"` // missing if it has no network of its own, as a process or a sidecar
-	Disk        *BlockIO  `json:"disk,omitempty"`    // missing if the machine does not count it
-	PIDs        int       `json:"pids"`              // its processes and their threads
+	CPUSeconds  float64   `json:"cpu_seconds"`       // the total CPU time used
+	Memory      Bytes     `json:"memory"`            // memory usage, excluding the reclaimable inactive page cache
+	MemoryLimit Bytes     `json:"memory_limit"`      // the task's limit, or the host's memory if unlimited; 0 if unknown
+	Reserved    Resources `json:"reserved"`          // the resources reserved for the task
+	Network     *NetIO    `json:"network,omitempty"` // omitted for tasks without their own network, such as processes and sidecars
+	Disk        *BlockIO  `json:"disk,omitempty"`    // omitted if the host does not track block I/O
+	PIDs        int       `json:"pids"`              // the number of processes and threads
 }
 
 // MemoryPercent returns Memory as a percentage of MemoryLimit, or 0 if that is not known.
@@ -81,21 +82,21 @@ func (s TaskStats) MemoryPercent() float64 {
 	return 100 * float64(s.Memory) / float64(s.MemoryLimit)
 }
 
-// NetIO is the total of bytes that a task has received and sent over the network.
+// NetIO is the total number of bytes that a task has received and sent over the network.
 type NetIO struct {
 	Received int64 `json:"received"`
 	Sent     int64 `json:"sent"`
 }
 
-// BlockIO is the total of bytes that a task has read from and written to block devices.
+// BlockIO is the total number of bytes that a task has read from and written to block devices.
 type BlockIO struct {
 	Read    int64 `json:"read"`
 	Written int64 `json:"written"`
 }
 
-// MissingStats names a node that has not said what some or all of the selected tasks use.
+// MissingStats identifies a node that did not report statistics for some or all of the selected tasks.
 type MissingStats struct {
 	Node     NodeID `json:"node"`
 	NodeName string `json:"node_name"`
-	Reason   string `json:"reason"` // a sentence that names the node
+	Reason   string `json:"reason"` // an explanation that includes the node name
 }

@@ -7,38 +7,38 @@ import (
 	"strings"
 )
 
-// Labels with which a job uses the anonymous volumes of another job of its project. Releases up to 0.5.0 ignore them.
+// Labels that let a job use the anonymous volumes of another job in its project. Versions up to 0.5.0 ignore them.
 const (
 	// LabelVolumesFrom lists the jobs whose anonymous volumes the tasks mount too, separated by commas. A name that ends with ":ro"
 	// mounts them read-only.
 	LabelVolumesFrom = "orch.volumes-from"
-	// LabelLike is on a one-off command, and names the job that it was copied from. It gets new anonymous volumes in place of that job's.
+	// LabelLike names the job that a one-off command was copied from. The command gets new anonymous volumes instead of that job's.
 	LabelLike = "orch.like"
-	// LabelPreStartImage is "true" on a step of pre_start that runs the image of its service. The service inherits the volumes that the
-	// step gets for the image's VOLUME paths.
+	// LabelPreStartImage is "true" on a pre_start step that runs the image of its service. The service inherits the volumes that the step
+	// gets for the image's VOLUME paths.
 	LabelPreStartImage = "orch.pre-start.image"
 )
 
-// StorageKind says what keeps the files at a path of a task.
+// StorageKind is the type of storage mounted at a path in a task.
 type StorageKind string
 
 // The kinds of storage.
 const (
 	StorageVolume    StorageKind = "volume"    // a named volume
-	StorageDirectory StorageKind = "directory" // a file or directory of the node
-	// StorageAnonymous is an anonymous volume of a Compose file, or a VOLUME of the image. It follows its task in updates, moves and
-	// drains. It has no copies, and the task starts without it if its node fails.
+	StorageDirectory StorageKind = "directory" // a bind mount of a host file or directory
+	// StorageAnonymous is an anonymous volume from a Compose file or an image's VOLUME instruction. It stays with its task through updates,
+	// moves and drains. It is not replicated, so the task starts without it if the node fails.
 	StorageAnonymous StorageKind = "anonymous"
 )
 
-// Storage is a path at which the files of a task outlive its container.
+// Storage is a mount whose files outlive the task's container.
 type Storage struct {
-	Path     string      `json:"path"` // in the container
+	Path     string      `json:"path"` // the path in the container
 	Kind     StorageKind `json:"kind"`
-	Source   string      `json:"source,omitempty"` // the name of the volume or the path on the node; empty until the volume is created
+	Source   string      `json:"source,omitempty"` // the volume name or host path; empty until the volume is created
 	ReadOnly bool        `json:"read_only,omitempty"`
-	Scratch  bool        `json:"scratch,omitempty"` // the files may be lost, see Job.Scratch
-	// Declared says that the image declares the path of an anonymous volume as a VOLUME. Such a volume has one writer at a time.
+	Scratch  bool        `json:"scratch,omitempty"` // whether the data is disposable; see Job.Scratch
+	// Declared is true for an anonymous volume whose path is a VOLUME of the image. Such a volume has one writer at a time.
 	Declared bool `json:"declared,omitempty"`
 }
 
@@ -64,13 +64,13 @@ func (j Job) Storage(index int) (all []Storage) {
 	return all
 }
 
-// AnonymousVolume returns the mount that stands for an anonymous volume of the named job at target. Job.Scratch must get an entry for
-// target too: that is how all releases store an anonymous volume, and how those up to 0.5.0 run it.
+// AnonymousVolume returns the mount that represents an anonymous volume of the named job at target. The caller must also add target to
+// Job.Scratch. All versions store an anonymous volume as a scratch volume, and versions up to 0.5.0 also run it as one.
 func AnonymousVolume(job, target string) Volume {
 	return Volume{Type: "volume", Source: job + strings.ReplaceAll(target, "/", "_"), Target: target}
 }
 
-// IsAnonymous reports whether v, a mount of j, is an anonymous volume. One that the user has also declared as scratch is not.
+// IsAnonymous reports whether the mount v of j is an anonymous volume. It returns false if the user also declared the path as scratch.
 func (j Job) IsAnonymous(v Volume) bool {
 	return j.hasAnonymousName(v) && slices.Contains(j.Scratch, v.Target) && !slices.ContainsFunc(j.UserScratch(), v.isIn)
 }
@@ -102,8 +102,8 @@ func (j Job) hasAnonymousName(v Volume) bool {
 	return v.Named() && v.Source == AnonymousVolume(owner, v.Target).Source
 }
 
-// LeavesToImage reports whether a VOLUME of the image at target gets an anonymous volume that is kept: j mounts nothing there, and has
-// not declared it as scratch.
+// LeavesToImage reports whether an image VOLUME at target gets a persistent anonymous volume. This is the case if j neither mounts anything
+// at target nor declares it as scratch.
 func (j Job) LeavesToImage(target string) bool {
 	return !j.MountsAt(target) && !slices.ContainsFunc(j.UserScratch(), Volume{Target: target}.isIn)
 }
@@ -118,7 +118,7 @@ func (j Job) MountsAt(target string) bool {
 	return slices.ContainsFunc(j.Volumes, func(v Volume) bool { return v.Target == target })
 }
 
-// Keeps reports whether a task of j goes on with s, an anonymous volume that an earlier version of the task has used.
+// Keeps reports whether a task of j reuses s, an anonymous volume from an earlier version of the task.
 func (j Job) Keeps(s Storage) bool {
 	inFile := slices.ContainsFunc(j.AnonymousVolumes(), func(v Volume) bool { return v.Target == s.Path })
 	return inFile || s.Declared && j.LeavesToImage(s.Path)

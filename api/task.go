@@ -7,26 +7,25 @@ import (
 	"time"
 )
 
-// TaskState says how far an attempt at a task has got.
+// TaskState is the lifecycle state of a task attempt. An attempt is one assignment of the task to a node.
 type TaskState string
 
-// The states of a task. From accepted to running, the task belongs to its node for as long as
-// that node is alive. After stopped, failed and complete, the state of an attempt does not
-// change any more.
+// The states of a task. From accepted through running, the task stays assigned to its node while that node is alive. Stopped, failed and
+// complete are the final states of an attempt.
 const (
-	Pending  TaskState = "pending"  // no node has the task
+	Pending  TaskState = "pending"  // not assigned to a node
 	Accepted TaskState = "accepted" // a node has accepted the task
-	Pulling  TaskState = "pulling"  // the node pulls the image
+	Pulling  TaskState = "pulling"  // the node is pulling the image
 	Starting TaskState = "starting"
 	Running  TaskState = "running"
 	Stopping TaskState = "stopping"
-	Stopped  TaskState = "stopped"  // orch has stopped it
-	Failed   TaskState = "failed"   // it failed, also after all restarts on its node
-	Complete TaskState = "complete" // it has ended with exit code 0, and need not run again
-	Lost     TaskState = "lost"     // its node is dead, as far as the node that answers knows
+	Stopped  TaskState = "stopped"  // stopped by orch
+	Failed   TaskState = "failed"   // failed, with no restarts left on its node
+	Complete TaskState = "complete" // exited with code 0 and does not need to run again
+	Lost     TaskState = "lost"     // the responding node considers the task's node dead
 )
 
-// Live reports whether the task belongs to its node for as long as that node is alive.
+// Live reports whether s is accepted, pulling, starting or running. Such a task stays assigned to its node while that node is alive.
 func (s TaskState) Live() bool {
 	return s == Accepted || s == Pulling || s == Starting || s == Running
 }
@@ -34,114 +33,113 @@ func (s TaskState) Live() bool {
 // Final reports whether the attempt has ended.
 func (s TaskState) Final() bool { return s == Stopped || s == Failed || s == Complete }
 
-// Moving says to which node a task moves.
+// Moving holds the options for moving a task to another node.
 type Moving struct {
-	Node string `json:"node"` // id, short id or name; empty for any node that takes the task
-	// WithoutData starts the task with what the node has, or with empty volumes, although another node has a copy of its data.
+	Node string `json:"node"` // the target node's ID, short ID or name; empty for any eligible node
+	// WithoutData starts the task with the target node's existing data or with empty volumes, even if another node has a copy of its data.
 	WithoutData bool `json:"without_data,omitempty"`
-	// DryRun changes nothing: Task.Moves says what would become of the data. Release 0.4.0 and earlier ones refuse the field.
+	// DryRun reports in Task.Moves what would happen to the data, without moving the task. Versions up to 0.4.0 reject this field.
 	DryRun bool `json:"dry_run,omitempty"`
 }
 
-// NotRestarted begins the Reason of a task that still runs because something that it needs to
-// start again, such as its image, could not be fetched.
+// NotRestarted is the Reason prefix for a task that was left running because something required for its restart, such as the image, could
+// not be fetched.
 const NotRestarted = "not restarted: "
 
-// NotYetReplaced begins the Reason of a task that still runs because its node first fetches what the next instance needs, such
-// as its image.
+// NotYetReplaced is the Reason prefix for a task that keeps running while its node fetches what the replacement needs, such as the image.
 const NotYetReplaced = "not replaced yet: "
 
-// CopiesData begins the Reason of a running task whose volumes are being migrated to another node, where the task goes on
-// afterwards. The name of that node and the progress follow.
+// CopiesData is the Reason prefix for a running task whose volumes are being migrated before the task moves. The target node's name and the
+// progress follow the prefix.
 const CopiesData = "copies its data "
 
-// AwaitsNetwork begins the Reason of a sidecar task that waits for the task whose network it joins to run.
+// AwaitsNetwork is the Reason prefix for a sidecar that is waiting for the task whose network it shares to start.
 const AwaitsNetwork = "waits for the network of "
 
-// ReasonCode tells programs what a sentence about a task says, so that they need not read it. Most sentences have no code, and nodes
-// up to release 0.3.0 send none.
+// ReasonCode is a machine-readable code for a task's status message. Most messages have no code. Nodes up to version 0.3.0 send no codes.
 type ReasonCode string
 
-// The codes of Task.Reason. Each but ReasonAwaitsNode is about the first part of the reason, before any semicolon.
+// The codes for Task.Reason. Except for ReasonAwaitsNode, each describes the part of the reason before the first semicolon.
 const (
 	ReasonNotRestarted   ReasonCode = "not_restarted"    // see NotRestarted
 	ReasonNotYetReplaced ReasonCode = "not_yet_replaced" // see NotYetReplaced
 	ReasonCopiesData     ReasonCode = "copies_data"      // see CopiesData
 	ReasonAwaitsNetwork  ReasonCode = "awaits_network"   // see AwaitsNetwork
-	ReasonAwaitsAnswer   ReasonCode = "awaits_answer"    // the task was awarded to a node, whose answer has not come yet
-	ReasonAwaitsRoom     ReasonCode = "awaits_room"      // a node is making room for the task
+	ReasonAwaitsAnswer   ReasonCode = "awaits_answer"    // the task was assigned to a node that has not confirmed yet
+	ReasonAwaitsRoom     ReasonCode = "awaits_room"      // a node is freeing capacity for the task
 	ReasonAwaitsNode     ReasonCode = "awaits_node"      // no ready node accepts the task, but another node is starting
-	ReasonLacksPort      ReasonCode = "lacks_port"       // the task has replaced an old one, and does not listen where that has served
+	ReasonLacksPort      ReasonCode = "lacks_port"       // the task is not listening on a port that its predecessor served
 	ReasonTimeLimit      ReasonCode = "time_limit"       // the task was stopped at the time limit of its job
 )
 
 // The codes of Task.Unknown.
 const (
-	ReasonNodeSilent   ReasonCode = "node_silent"   // the task's node is away, or its agent is starting
-	ReasonEngineSilent ReasonCode = "engine_silent" // the container engine of the task's node does not answer
+	ReasonNodeSilent   ReasonCode = "node_silent"   // the task's node is unreachable, or its agent is starting
+	ReasonEngineSilent ReasonCode = "engine_silent" // the container engine on the task's node is not responding
 )
 
-// Task is one of the tasks of a job, as far as the node that answers knows.
+// Task is one container or process of a job, as seen by the responding node.
 type Task struct {
 	ID           string     `json:"id"`      // "web.3"
-	Attempt      string     `json:"attempt"` // the latest attempt, "web.3@2"; the same as id if no node has ever had the task
+	Attempt      string     `json:"attempt"` // the latest attempt, such as "web.3@2"; equals id if the task was never assigned
 	Job          string     `json:"job"`
-	Life         int64      `json:"life"`  // tells apart jobs that had the same name one after the other
-	Index        int        `json:"index"` // from 0
-	Epoch        uint64     `json:"epoch"` // rises with each attempt
+	Life         int64      `json:"life"`  // distinguishes a recreated job from earlier jobs with the same name
+	Index        int        `json:"index"` // zero-based
+	Epoch        uint64     `json:"epoch"` // increases with each attempt
 	TemplateHash string     `json:"template_hash"`
 	State        TaskState  `json:"state"`
-	Desired      string     `json:"desired"` // the state that it should have: "running", "complete" or "stopped"
+	Desired      string     `json:"desired"` // the desired state: "running", "complete" or "stopped"
 	Node         NodeID     `json:"node"`    // empty while pending
 	NodeName     string     `json:"node_name"`
 	Driver       string     `json:"driver"`
 	Image        string     `json:"image"`
-	Digest       string     `json:"digest,omitempty"` // which image of that name it runs; empty if its node decides
+	Digest       string     `json:"digest,omitempty"` // the image digest; empty if the node resolves the image itself
 	Resources    Resources  `json:"resources"`
 	Ports        []Port     `json:"ports"`
 	ContainerID  string     `json:"container_id"`
-	PID          int        `json:"pid"` // 0 if the driver does not tell it
+	PID          int        `json:"pid"` // 0 if the driver does not report a process ID
 	ExitCode     *int       `json:"exit_code"`
-	Restarts     int        `json:"restarts"` // how often its node has restarted this attempt
-	Failures     int        `json:"failures"` // how many attempts in a row had failed before this one
-	Reason       string     `json:"reason"`   // why it is in this state
-	Stays        string     `json:"stays"`    // why it has not been moved or replaced yet, if it should be
-	Home         NodeID     `json:"home"`     // the only node that may run it, because its data are there; empty if any node may
-	Auction      string     `json:"auction"`  // id of the auction that placed it
+	Restarts     int        `json:"restarts"` // the number of times this attempt was restarted on its node
+	Failures     int        `json:"failures"` // the number of consecutive failed attempts before this one
+	Reason       string     `json:"reason"`   // why the task is in this state
+	Stays        string     `json:"stays"`    // why a pending move or replacement has not happened yet
+	Home         NodeID     `json:"home"`     // the node that the task is pinned to by its data; empty if not pinned
+	Auction      string     `json:"auction"`  // the ID of the auction that placed the task
 	CreatedAt    time.Time  `json:"created_at"`
 	StartedAt    *time.Time `json:"started_at"`
 	FinishedAt   *time.Time `json:"finished_at"`
-	// Unproven says that the task runs a new version of its job, and not yet for as long as the job's update.monitor says, or
-	// does not yet listen where the old task has served.
+	// Unproven is true if the task runs a new version of its job and either has not run for the update.monitor period yet, or is not yet
+	// listening on the ports that its predecessor served.
 	Unproven     bool   `json:"unproven,omitempty"`
 	Serving      *Copy  `json:"serving,omitempty"`       // an earlier attempt that keeps running until this one runs
-	Health       string `json:"health,omitempty"`        // of a running task with health checks: "starting", "healthy" or "unhealthy"
-	HealthReport string `json:"health_report,omitempty"` // why it is unhealthy, or why its node cannot check that
-	// Unknown says why it is not known whether the task still is in this state, as when its node is away, or Docker there does not
-	// answer.
+	Health       string `json:"health,omitempty"`        // "starting", "healthy" or "unhealthy" for a running task with a health check
+	HealthReport string `json:"health_report,omitempty"` // why the task is unhealthy, or why its health cannot be checked
+	// Unknown explains why State may be out of date, for example because the node is unreachable or its Docker daemon is not responding.
 	Unknown string `json:"unknown,omitempty"`
-	Moves   string `json:"moves,omitempty"` // in the answer to a request to move it: what becomes of its data
-	// NotCopied says why the volumes of the task have fewer copies on other nodes than its job wants, or older ones.
+	Moves   string `json:"moves,omitempty"` // what happens to the task's data; set only in the response to a move request
+	// NotCopied explains why the task's volumes have fewer or older copies on other nodes than the job specifies.
 	NotCopied string `json:"not_copied,omitempty"`
-	// Over says that the task of a service has ended, or that of a batch job has passed its time limit. It starts again only when its job
-	// is changed or restarted.
+	// Over is true if the task will not start again until its job is updated or restarted. This applies to a service task that has exited
+	// permanently, and to a batch task that exceeded its time limit.
 	Over bool `json:"over,omitempty"`
-	// ReasonCode says for programs what the reason begins with, if that is not_restarted, not_yet_replaced, copies_data, awaits_network,
-	// awaits_answer, awaits_room or lacks_port. It is awaits_node if no ready node accepts the task while another node is starting.
+	// ReasonCode is the machine-readable code for the first part of Reason, if any: not_restarted, not_yet_replaced, copies_data,
+	// awaits_network, awaits_answer, awaits_room, lacks_port or time_limit. It is awaits_node if no ready node accepts the task while
+	// another node is starting.
 	ReasonCode ReasonCode `json:"reason_code,omitempty"`
-	// UnknownCode says for programs why the state is not known: node_silent or engine_silent.
+	// UnknownCode is the machine-readable code for Unknown: node_silent or engine_silent.
 	UnknownCode ReasonCode `json:"unknown_code,omitempty"`
-	// Canary says that the task has a version of its job that is not promoted yet.
+	// Canary is true if the task runs a version of its job that has not been promoted yet.
 	Canary bool `json:"canary,omitempty"`
-	// Held says that the task keeps the earlier version of its job until the canaries are promoted.
+	// Held is true if the task stays on the previous version of its job until the canaries are promoted.
 	Held bool `json:"held,omitempty"`
-	// OlderData says that the task runs with a copy of its volume after a failover, of which time that is, and where later writes are.
+	// OlderData is set if the task runs on a copy of its volume after a failover. It gives the snapshot time and the location of later
+	// writes.
 	OlderData string `json:"older_data,omitempty"`
-	// Storage lists the paths at which the task's files outlive its container, sorted. Nodes up to release 0.5.0 do not send it.
+	// Storage lists the mounts whose files outlive the container, sorted by path. Nodes up to version 0.5.0 omit it.
 	Storage []Storage `json:"storage,omitempty"`
 }
 
-// Copy is an earlier attempt at a task that still runs.
+// Copy is an earlier attempt of a task that is still running.
 type Copy struct {
 	Attempt      string     `json:"attempt"` // "web.3@1"
 	Node         NodeID     `json:"node"`
@@ -151,19 +149,17 @@ type Copy struct {
 	StartedAt    *time.Time `json:"started_at"`
 }
 
-// The tasks of a service or a batch job are numbered. A global job has one task on each node, and
-// nodes may join on both sides of a partition, so numbers would collide. The index of such a task is
-// made from the short id of its node: that id, read as a number to the base 58, plus MaxReplicas.
-// People see the id itself, as in agent.8Qm3vT4k. Every JSON reader keeps these numbers exactly.
+// Tasks of service and batch jobs are numbered sequentially. A global job has one task per node, and sequential numbers would collide if
+// nodes joined on both sides of a partition. Its task index is therefore the node's short ID, read as a base-58 number, plus MaxReplicas.
+// Users see the short ID, as in agent.8Qm3vT4k. The indexes are small enough for any JSON parser to represent exactly.
 
 const (
 	base58   = "123456789ABCDEFGHJKLMNPQRSTUVWXYZabcdefghijkmnopqrstuvwxyz" // the digits of node ids
-	shortLen = 8                                                            // of a short id, in characters
-	maxIndex = MaxReplicas + 58*58*58*58*58*58*58*58                        // no index is as high
+	shortLen = 8                                                            // the length of a short ID
+	maxIndex = MaxReplicas + 58*58*58*58*58*58*58*58                        // the exclusive upper bound of an index
 )
 
-// NodeIndex returns the index of the task that a global job has on a node, or -1 if id is not the id
-// of a node.
+// NodeIndex returns the index of a global job's task on the given node, or -1 if id is not a valid node ID.
 func NodeIndex(id NodeID) int {
 	if i, ok := parseShort(id.Short()); ok {
 		return i
@@ -171,7 +167,7 @@ func NodeIndex(id NodeID) int {
 	return -1
 }
 
-// parseShort returns the index of the task that a global job has on the node with the short id s.
+// parseShort returns the index of a global job's task on the node with short ID s.
 func parseShort(s string) (index int, ok bool) {
 	if len(s) != shortLen {
 		return 0, false
@@ -186,10 +182,10 @@ func parseShort(s string) (index int, ok bool) {
 	return index + MaxReplicas, true
 }
 
-// ValidIndex reports whether a task can have that index.
+// ValidIndex reports whether index is a valid task index.
 func ValidIndex(index int) bool { return index >= 0 && index < maxIndex }
 
-// IndexName returns an index as it is written in the id of a task: "3", or the short id of a node.
+// IndexName formats an index for use in a task ID: a number such as "3", or a node's short ID.
 func IndexName(index int) string {
 	if index < MaxReplicas || !ValidIndex(index) {
 		return strconv.Itoa(index)
@@ -211,19 +207,19 @@ func parseIndex(s string) (index int, ok bool) {
 	return index, err == nil && index >= 0 && strconv.Itoa(index) == s
 }
 
-// A TaskRestarter restarts a task with other settings than those of its job. The [Service] of a node and that of package rest are
-// TaskRestarters.
+// A TaskRestarter restarts a task with options that override the job's settings. Both a node's [Service] and the client in package rest
+// implement it.
 type TaskRestarter interface {
 	// RestartTaskWith is like RestartTask of [Service], with options.
 	RestartTaskWith(ctx context.Context, id string, o TaskRestart) (Task, error)
 }
 
-// TaskRestart has the options for one restart of a task.
+// TaskRestart holds the options for a single task restart.
 type TaskRestart struct {
-	// StopTimeout replaces the stop timeout of the job, unless it is nil. A node that does not know it refuses the request with BadQuery
-	// if it answers the request, and ignores the field if it only runs the task.
+	// StopTimeout, if not nil, overrides the job's stop timeout. A node that does not support this option fails with BadQuery if it handles
+	// the request, and ignores the option if it only runs the task.
 	StopTimeout *Duration
 }
 
-// Validate returns an Invalid error if the stop timeout cannot be used.
+// Validate returns an Invalid error if the stop timeout is out of range.
 func (o TaskRestart) Validate() error { return WriteOptions{StopTimeout: o.StopTimeout}.Validate() }

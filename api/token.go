@@ -9,72 +9,72 @@ import (
 	"time"
 )
 
-// Role says what the holder of a token can do through the API.
+// Role determines which API operations a token permits.
 type Role string
 
-// The roles. SECURITY.md describes them for users, and package api/rest has a table of what each may do.
+// The roles. SECURITY.md describes them for users, and package api/rest has the permission table.
 const (
-	ReadRole   Role = "read"   // sees everything but the values of variables, and changes nothing
-	DeployRole Role = "deploy" // also changes what belongs to its projects, and sees all of that
-	AdminRole  Role = "admin"  // everything
+	ReadRole   Role = "read"   // read-only access, excluding the values of environment variables
+	DeployRole Role = "deploy" // read access, plus full read and write access to the token's projects
+	AdminRole  Role = "admin"  // full access
 )
 
-// TokenPrefix begins all tokens that a [TokenStore] has created.
+// TokenPrefix is the prefix of every token created by a [TokenStore].
 const TokenPrefix = "orch-api-2-"
 
-// AllowProcess is a value of [Token.Allow] besides those of [Allowances]: the driver process, whose tasks can do all
-// that the user of the agent can.
+// AllowProcess permits the process driver, whose tasks have all the privileges of the agent's user. It is valid in [Token.Allow] in
+// addition to the [Allowances].
 const AllowProcess = "process"
 
-// MaxTokens is how many tokens a cluster can have.
+// MaxTokens is the maximum number of tokens in a cluster.
 const MaxTokens = 1000
 
-// Token is what the cluster tells of a token for the API. It never tells the token itself.
+// Token is the metadata of an API token. It never includes the token's value.
 type Token struct {
 	Name     string   `json:"name"`
 	Role     Role     `json:"role"`
-	Projects []string `json:"projects,omitempty"` // for the role deploy: the projects whose jobs it changes
-	// Allow is for the role deploy. It says what the jobs that are deployed with the token can use of their nodes, in the
-	// words of orch start --allow. The nodes have to allow it too.
+	Projects []string `json:"projects,omitempty"` // the projects whose jobs a deploy token can modify
+	// Allow lists the host access that a deploy token can grant to jobs, using the values of orch start --allow. The nodes must also allow
+	// it.
 	Allow []string `json:"allow,omitempty"`
-	// Domains is for the role deploy: the names that it can give its jobs as domains. "*.example.org" stands for all below example.org.
+	// Domains lists the domains that a deploy token can assign to jobs. "*.example.org" matches all subdomains of example.org.
 	Domains   []string   `json:"domains,omitempty"`
 	CreatedAt time.Time  `json:"created_at"`
-	ExpiresAt *time.Time `json:"expires_at,omitempty"` // null if it never expires
-	Expired   bool       `json:"expired"`              // it does not work any more
+	ExpiresAt *time.Time `json:"expires_at,omitempty"` // omitted if the token never expires
+	Expired   bool       `json:"expired"`              // whether the token has expired
 }
 
-// TokenRequest asks for a new token.
+// TokenRequest is a request to create a token.
 type TokenRequest struct {
 	Name     string   `json:"name"`
 	Role     Role     `json:"role"` // "read", "deploy" or "admin"
 	Projects []string `json:"projects,omitempty"`
 	Allow    []string `json:"allow,omitempty"`
 	Domains  []string `json:"domains,omitempty"`
-	Expires  Duration `json:"expires,omitempty"` // how long the token works; without it, until it is removed
+	Expires  Duration `json:"expires,omitempty"` // the token's lifetime; if omitted, the token is valid until removed
 }
 
-// NewToken is a token that was just created. Only this answer has its value.
+// NewToken is a newly created token. This is the only response that includes its value.
 type NewToken struct {
 	Token
-	Value string `json:"value"` // what the holder sends
+	Value string `json:"value"` // the bearer token that clients send
 }
 
-// TokenStore keeps the tokens of a cluster. The nodes know only their hashes.
+// TokenStore manages the API tokens of a cluster. Nodes store only their hashes.
 type TokenStore interface {
-	// Tokens lists the tokens by name, also those that have expired.
+	// Tokens lists all tokens, including expired ones, sorted by name.
 	Tokens(ctx context.Context) ([]Token, error)
-	// CreateToken creates a token. It fails with TokenExists if there is one of that name that has not expired.
+	// CreateToken creates a token. It fails with TokenExists if an unexpired token has the same name.
 	CreateToken(ctx context.Context, r TokenRequest) (NewToken, error)
-	// RemoveToken removes a token, or fails with TokenNotFound. A node that hears of it refuses the token, and ends the
-	// streams that were opened with it.
+	// RemoveToken revokes a token, or fails with TokenNotFound. Once the removal reaches a node, that node rejects the token and closes the
+	// streams opened with it.
 	RemoveToken(ctx context.Context, name string) (Token, error)
 }
 
-// ValidTokenName reports whether s can be the name of a token. The rules are those for the names of jobs.
+// ValidTokenName reports whether s is a valid token name. The rules are the same as for job names.
 func ValidTokenName(s string) bool { return ValidJobName(s) }
 
-// Validate returns an Invalid error with all that is wrong with r.
+// Validate returns an Invalid error that lists every problem in r, or nil.
 func (r TokenRequest) Validate() error {
 	var bad fieldErrors
 	if !ValidTokenName(r.Name) {
@@ -115,21 +115,21 @@ func (r TokenRequest) Validate() error {
 	return bad.invalid("the token request is not valid")
 }
 
-// Has reports whether j belongs to the holder of t: t has the role admin, or the role deploy and the project of j. The holder
-// may then change the job and see the values of its variables.
+// Has reports whether t is an admin token, or a deploy token for the project of j. Such a token can modify the job and read the values of
+// its environment variables.
 func (t Token) Has(j Job) bool {
 	return t.Role == AdminRole || t.Role == DeployRole && slices.Contains(t.Projects, cmp.Or(j.Project(), DefaultProject))
 }
 
 type callerKey struct{}
 
-// WithCaller returns a context for calls of a [Service] by the holder of t.
+// WithCaller returns a context that identifies t as the caller of a [Service].
 func WithCaller(ctx context.Context, t Token) context.Context {
 	return context.WithValue(ctx, callerKey{}, t)
 }
 
-// CallerOf returns the token with which a [Service] is called. It has no name if the call comes from the program itself,
-// from a client that needs no token, or from one with the token that orch token --api prints. These may do everything.
+// CallerOf returns the token of the caller of a [Service]. It returns an unnamed admin token for in-process calls, for clients that need no
+// token, and for clients that use the token from orch token --api.
 func CallerOf(ctx context.Context) Token {
 	if t, ok := ctx.Value(callerKey{}).(Token); ok {
 		return t
@@ -137,24 +137,24 @@ func CallerOf(ctx context.Context) Token {
 	return Token{Role: AdminRole}
 }
 
-// Names reports whether the name of a volume or secret belongs to a project of t, as in shop_data. Compose files have
-// such names, unless they say otherwise.
+// Names reports whether t is an admin token, or a volume or secret name is prefixed with one of its projects, as in shop_data. Compose
+// generates such names by default.
 func (t Token) Names(name string) bool {
 	return t.Role == AdminRole || slices.ContainsFunc(t.Projects, func(p string) bool { return strings.HasPrefix(name, p+"_") })
 }
 
-// NotNamed returns the Forbidden error for a volume or secret that no job uses, and whose name belongs to no project of t. What
-// describes it for the message.
+// NotNamed returns the Forbidden error for an unused volume or secret whose name matches none of the token's projects. The argument
+// describes the volume or secret in the message.
 func (t Token) NotNamed(what string) error {
 	return Errorf(Forbidden, "%s does not belong to a project that token %s can access", what, t.Name).
 		WithHint("choose a name that begins with %s_, or ask an admin", cmp.Or(strings.Join(t.Projects, "_ or "), "PROJECT"))
 }
 
-// Hidden stands for a value that the reader may not see.
+// Hidden is the placeholder for a value that the caller is not allowed to read.
 const Hidden = "(hidden)"
 
-// Show returns j as the holder of t may see it. Unless [Token.Has] holds for the job, the values of its variables and the
-// options of its volumes, which can have a password, are [Hidden]. The maps and lists of j are not changed.
+// Show returns j redacted for t. Unless [Token.Has] is true for the job, the values of environment variables and volume options are
+// replaced with [Hidden], because they may contain passwords. The maps and slices of j are not modified.
 func (t Token) Show(j Job) Job {
 	if t.Has(j) {
 		return j
@@ -187,7 +187,7 @@ func hideValues(m map[string]string) map[string]string {
 	return out
 }
 
-// MayHave returns a Forbidden error unless the holder of t may change j or look inside it.
+// MayHave returns a Forbidden error unless t can modify j and access its contents.
 func (t Token) MayHave(j Job) error {
 	if t.Has(j) {
 		return nil
@@ -203,13 +203,13 @@ func (t Token) MayHave(j Job) error {
 		WithHint("a job's project is its label %s, which is set by orch deploy or orch run --project", LabelProject)
 }
 
-// Refuse returns the Forbidden error that says that the role of t does not allow what.
+// Refuse returns the Forbidden error for an operation that the token's role does not allow.
 func (t Token) Refuse(what string) error {
 	return Errorf(Forbidden, "token %s has the role %s, which does not allow %s", t.Name, t.Role, what).
 		WithHint("ask a cluster admin to do this or to create a token with another role (orch api-token create NAME --role ROLE)")
 }
 
-// MayUse returns a Forbidden error if the tasks of j would have more of their nodes than t allows.
+// MayUse returns a Forbidden error if j requires more host access than t allows.
 func (t Token) MayUse(j Job) error {
 	needs := j.Access().Needs()
 	if j.Driver == AllowProcess {
@@ -225,7 +225,7 @@ func (t Token) MayUse(j Job) error {
 		WithHint("an admin can run the job, or create a token with --allow %s", list)
 }
 
-// MayExec returns a Forbidden error if e is a privileged command and t does not allow these. It does not look at the job.
+// MayExec returns a Forbidden error if e is privileged and t does not allow privileged commands. It does not check access to the job.
 func (t Token) MayExec(e Exec) error {
 	if t.Role == AdminRole || !e.Privileged || slices.Contains(t.Allow, AllowPrivileged) {
 		return nil
@@ -233,7 +233,7 @@ func (t Token) MayExec(e Exec) error {
 	return Errorf(Forbidden, "token %s does not allow privileged commands", t.Name).WithHint("omit --privileged")
 }
 
-// Session lets a browser use the API for some time. Every node of the cluster takes its token.
+// Session gives a browser temporary access to the API. Its token is valid on every node.
 type Session struct {
 	Token     string    `json:"token"` // for the header Authorization: Bearer TOKEN
 	ExpiresAt time.Time `json:"expires_at"`

@@ -12,37 +12,36 @@ import (
 // Limits of a job.
 const (
 	MaxReplicas = 100_000
-	MaxJobSize  = 256 << 10 // bytes of its specification as JSON
+	MaxJobSize  = 256 << 10 // the size of the JSON specification in bytes
 
-	minMemory Bytes = 1 << 20 // less is taken for an amount without its unit
+	minMemory Bytes = 1 << 20 // a smaller value is assumed to be missing its unit
 	minLimit  Bytes = 6 << 20 // Docker refuses a lower limit
 )
 
 const day = 24 * time.Hour
 
-// fieldErrors collects what is wrong with the fields of a request. Checks name a field by its JSON pointer without "#/", such
-// as "ports/0/target".
+// fieldErrors collects the validation errors of a request. Checks name a field by its JSON pointer without "#/", such as "ports/0/target".
 type fieldErrors []FieldError
 
 func (f *fieldErrors) add(pointer, format string, args ...any) {
 	*f = append(*f, FieldError{Pointer: "#/" + pointer, Detail: fmt.Sprintf(format, args...)})
 }
 
-// atMost adds an error for the list at pointer if n, the number of its items, is above most.
+// atMost adds an error for the list at pointer if its length n exceeds the limit.
 func (f *fieldErrors) atMost(pointer string, n, most int) {
 	if n > most {
 		f.add(pointer, "must have at most %d items", most)
 	}
 }
 
-// checkRange adds an error for the field at the JSON pointer at, unless value is from least to most.
+// checkRange adds an error at the given JSON pointer if value is outside the inclusive range.
 func checkRange[T cmp.Ordered](bad *fieldErrors, at string, value, least, most T) {
 	if value < least || value > most {
 		bad.add(at, "must be from %v to %v", least, most)
 	}
 }
 
-// checkChoice adds an error for the field at the JSON pointer at, unless value is one of the choices.
+// checkChoice adds an error at the given JSON pointer unless value is one of the choices.
 func checkChoice(bad *fieldErrors, at, value string, choices ...string) {
 	if !slices.Contains(choices, value) {
 		bad.add(at, "%.40q must be one of %s", value, strings.Join(choices, ", "))
@@ -63,8 +62,7 @@ func (j Job) validateName(bad *fieldErrors) {
 	}
 }
 
-// validateType checks the type, and that a global job has no fields that are about several tasks on
-// a node.
+// validateType checks the job type, and rejects placement fields that do not apply to a global job.
 func (j Job) validateType(bad *fieldErrors) {
 	checkChoice(bad, "type", string(j.Type), string(ServiceJob), string(BatchJob), string(GlobalJob))
 	if j.Type != GlobalJob {
@@ -118,7 +116,7 @@ func (j Job) validateLabels(bad *fieldErrors) {
 	}
 }
 
-// checkWords adds an error for each word of the command line at the JSON pointer at that is too long or has a NUL byte.
+// checkWords adds an error under the given JSON pointer for each argument that is too long or contains a NUL byte.
 func checkWords(bad *fieldErrors, at string, words []string) {
 	for i, word := range words {
 		if len(word) > maxWord || strings.ContainsRune(word, 0) {
@@ -153,8 +151,7 @@ func (j Job) validateLimits(bad *fieldErrors) {
 	}
 }
 
-// validateMemory refuses amounts of memory that are too small. It leaves out a limit below the
-// reservation, which [Job.validateLimits] refuses.
+// validateMemory rejects memory amounts that are too small. It skips a limit below the reservation, which [Job.validateLimits] reports.
 func (j Job) validateMemory(bad *fieldErrors) {
 	tooLittle := func(b Bytes) bool { return b > 0 && b < minMemory }
 	if b := j.Resources.Memory; tooLittle(b) {
@@ -170,8 +167,8 @@ func (j Job) validateMemory(bad *fieldErrors) {
 	}
 }
 
-// suggestUnit returns a question to append to a message if b is so little that its unit was
-// probably left out, and otherwise "". Most people who leave it out mean MiB.
+// suggestUnit returns a "did you mean" suffix if b is so small that its unit was probably omitted, or "" otherwise. Most users who omit the
+// unit mean MiB.
 func suggestUnit(b Bytes) string {
 	switch {
 	case b <= 0 || b >= minMemory:

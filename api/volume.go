@@ -10,59 +10,56 @@ import (
 	"time"
 )
 
-// A named volume is one thing, and lives in one place: all tasks that mount it, of all jobs, run on
-// a node that has it. There are two exceptions. The data of some volumes is on the network, see
-// [Volume.Anywhere], and that below a mount of Job.Scratch may be lost.
+// A named volume is unique in the cluster and stored in one place. Every task that mounts it, from any job, runs on a node that has it. The
+// exceptions are volumes on network storage (see [Volume.Anywhere]) and disposable volumes mounted under a Job.Scratch path.
 
-// VolumeCopy is a named volume as one container engine has it. There can be several of one name,
-// for instance if both sides of a partition made it. Tasks use one of them; nobody removes the
-// others but a user.
+// VolumeCopy is a named volume on one container engine. Several engines can have a volume with the same name, for example if both sides of
+// a network partition created it. Tasks use one of them, the primary. The others are kept until a user removes them.
 type VolumeCopy struct {
 	Name      string    `json:"name"`
-	Node      NodeID    `json:"node"` // one of the nodes whose engine has it
+	Node      NodeID    `json:"node"` // a node whose engine stores the volume
 	NodeName  string    `json:"node_name"`
-	Engine    string    `json:"engine"`           // the id that orch gave the engine; several agents can share one
-	CreatedAt time.Time `json:"created_at"`       // when the cluster first used it there
-	Used      bool      `json:"used"`             // tasks use this copy; false if they use another one, or start with a new one
-	Shared    bool      `json:"shared"`           // its data is on the network, so that tasks can run on any node
-	Adopted   bool      `json:"adopted"`          // orch did not make it, and will not delete its data
+	Engine    string    `json:"engine"`           // the engine ID assigned by orch; several nodes can share an engine
+	CreatedAt time.Time `json:"created_at"`       // when the cluster first used the volume on this engine
+	Used      bool      `json:"used"`             // whether tasks use this copy, rather than another copy or a new volume
+	Shared    bool      `json:"shared"`           // whether the data is on network storage, so tasks can run on any node
+	Adopted   bool      `json:"adopted"`          // whether the volume was created outside orch; if so, orch does not delete its data
 	Jobs      []string  `json:"jobs"`             // the jobs that mount volumes of this name
-	Path      string    `json:"path,omitempty"`   // where a task has it, if its image keeps data there and the job does not name a volume
-	Reason    string    `json:"reason,omitempty"` // why tasks cannot use it now, or use another one
+	Path      string    `json:"path,omitempty"`   // the mount path in the task, for an anonymous volume
+	Reason    string    `json:"reason,omitempty"` // why tasks cannot use this copy, or use a different one
 
-	// Origin says for whom the volume was created, and so which removals delete it: "project", "manual", "adopted" or "unknown". All
-	// entries of a named volume have the same. It is empty for an entry with a Path, and in the answers of earlier releases.
+	// Origin records how the volume was created, which determines the removal operations that delete it: "project", "manual", "adopted" or
+	// "unknown". It is the same in all entries of a named volume. It is empty if Path is set, and in responses from older versions.
 	Origin  string `json:"origin,omitempty"`
 	Project string `json:"project,omitempty"` // the project that used the volume first; it owns the volume if Origin is "project"
-	// LateWrites says that this is a former primary with writes that the present one may lack. If it is removed from its node
-	// alone, these are set aside.
+	// LateWrites is true for a former primary with writes that the current primary may lack. If the volume is removed from this node only,
+	// those writes are preserved in a separate volume.
 	LateWrites    bool     `json:"late_writes,omitempty"`
-	Directory     string   `json:"directory,omitempty"`      // the directory of the node that has the files, and outlasts the volume
+	Directory     string   `json:"directory,omitempty"`      // the host directory that stores the files; kept when the volume is removed
 	DirectoryJobs []string `json:"directory_jobs,omitempty"` // the jobs that mount Directory by its path
-	// SetAside says that the volume preserves data that was set aside, such as the late writes of a former primary. It is false while
-	// a job mounts the volume, or its node is unreachable.
+	// SetAside is true if the volume holds data preserved for recovery, such as unreplicated writes of a former primary. It is false while
+	// a job mounts the volume or its node is unreachable.
 	SetAside bool `json:"set_aside,omitempty"`
 
-	// Copy says that the node has a copy of the volume that tasks use, in case that is lost. Shows is the moment that the copy
-	// shows; null if its node does not say so, or if the copy is not whole. When CreateVolume returns, it is the moment whose data
-	// the new volume has.
+	// Copy is true for a standby copy, which is kept in case the primary is lost. Shows is the time of its snapshot, and is omitted if the
+	// copy is incomplete or its node does not report a time. In the result of CreateVolume, Shows is the time of the restored snapshot.
 	Copy  bool       `json:"copy,omitempty"`
 	Shows *time.Time `json:"shows,omitempty"`
-	// Past has the moments that VolumeCreation.From can bring back from this copy, the oldest first. Only answers about one volume
-	// have it.
+	// Past lists the times of the snapshots that VolumeCreation.From can restore from this copy, oldest first. It is included only when a
+	// single volume is requested.
 	Past []time.Time `json:"past,omitempty"`
 }
 
-// VolumeCreation says which named volume to make.
+// VolumeCreation is a request to create a named volume.
 type VolumeCreation struct {
 	Name    string            `json:"name"`
-	Node    string            `json:"node,omitempty"`    // id, short id or name; empty for the node that answers
-	Driver  string            `json:"driver,omitempty"`  // empty for that of Docker
-	Options map[string]string `json:"options,omitempty"` // for the driver
-	Project string            `json:"project,omitempty"` // whose tokens may use it; empty leaves that to its name
+	Node    string            `json:"node,omitempty"`    // the node's ID, short ID or name; defaults to the responding node
+	Driver  string            `json:"driver,omitempty"`  // the volume driver; defaults to Docker's local driver
+	Options map[string]string `json:"options,omitempty"` // driver-specific options
+	Project string            `json:"project,omitempty"` // the project whose tokens can use the volume; if empty, the name decides
 
-	// From is a volume with copies (Job.Copies). The new one gets the data of a copy, on the node that has it: as they were At
-	// the latest moment that is not after this, or the last one if At is null. See VolumeCopy.Past.
+	// From names a replicated volume (see Job.Copies) to restore from. The new volume is created on the node that has the copy. It gets the
+	// latest snapshot taken no later than At, or the newest snapshot if At is omitted. See VolumeCopy.Past.
 	From string     `json:"from,omitempty"`
 	At   *time.Time `json:"at,omitempty"`
 }
@@ -72,7 +69,7 @@ func (c VolumeCreation) Volume() Volume {
 	return Volume{Type: "volume", Source: c.Name, Target: "/", Driver: c.Driver, Options: c.Options}.spec()
 }
 
-// Validate returns an Invalid error unless c can be made.
+// Validate returns an Invalid error if c is not a valid request.
 func (c VolumeCreation) Validate() error {
 	var bad fieldErrors
 	if strings.Contains(c.Name, "{{") || !ValidVolumeName(c.Name) {
@@ -97,34 +94,32 @@ func (c VolumeCreation) Validate() error {
 	return bad.invalid("the volume is not valid")
 }
 
-// CopyMark follows the name of a volume where users mount a replica of it, as in pgdata@copy:/data:ro.
+// CopyMark is the volume name suffix that mounts a copy of the volume, as in pgdata@copy:/data:ro.
 const CopyMark = "@copy"
 
-// slotMark stands for the index of a task in the name of a volume, as in Swarm.
+// slotMark matches the placeholder for the task index in a volume name, as in Swarm.
 var slotMark = regexp.MustCompile(`\{\{ *\.Task\.Slot *\}\}`)
 
 // volumeName matches the names of volumes that Docker accepts, up to 128 characters.
 var volumeName = regexp.MustCompile(`^[a-zA-Z0-9][a-zA-Z0-9_.-]{1,127}$`)
 
-// ValidVolumeName reports whether s can be the name of a volume.
+// ValidVolumeName reports whether s is a valid volume name.
 func ValidVolumeName(s string) bool { return volumeName.MatchString(s) }
 
 // Named reports whether v is a named volume.
 func (v Volume) Named() bool { return v.Type == "volume" }
 
-// OfImage reports whether v is a file or directory of another image. Each task has a copy of its own. It
-// cannot change a directory; what it changes in a file is lost with the task.
+// OfImage reports whether v mounts a file or directory from another image. Each task gets its own copy. Directories are read-only, and
+// changes to a file are discarded with the task.
 func (v Volume) OfImage() bool { return v.Type == "image" }
 
-// OfCopy reports whether v mounts a replica of a named volume, see Job.Copies. A task reads what the replica had when the task
-// started.
+// OfCopy reports whether v mounts a copy of a named volume (see Job.Copies). A task sees the copy as it was when the task started.
 func (v Volume) OfCopy() bool { return v.Type == "copy" }
 
 // OfNode reports whether v is a bind mount of a file or directory of the node.
 func (v Volume) OfNode() bool { return !v.Named() && !v.OfImage() && !v.OfCopy() }
 
-// Images returns the images that the tasks of j need: first the one that they run, then those of which
-// they mount something.
+// Images returns the images that j requires: the image that it runs, followed by the images that it mounts.
 func (j Job) Images() []string {
 	images := []string{j.PinnedImage()}
 	for _, v := range j.Volumes {
@@ -143,8 +138,7 @@ func (v Volume) For(index int) Volume {
 	return v
 }
 
-// NamedVolumes returns the named volumes of the task with that index, each once, in the order of
-// the job.
+// NamedVolumes returns the named volumes of the task with the given index, in specification order and without duplicates.
 func (j Job) NamedVolumes(index int) []Volume {
 	var out []Volume
 	for _, v := range j.Volumes {
@@ -156,8 +150,7 @@ func (j Job) NamedVolumes(index int) []Volume {
 	return out
 }
 
-// BindingVolumes returns the names of the volumes that bind the task with that index to the nodes
-// that have them.
+// BindingVolumes returns the names of the volumes that pin the task with the given index to the nodes that store them.
 func (j Job) BindingVolumes(index int) []string {
 	if j.Type == GlobalJob {
 		return nil // each node has its own task, and its own volumes
@@ -172,7 +165,7 @@ func (j Job) BindingVolumes(index int) []string {
 	return out
 }
 
-// CopiesRead returns the names of the volumes of which the task with that index mounts a replica, sorted.
+// CopiesRead returns the sorted names of the volumes whose copies are mounted by the task with the given index.
 func (j Job) CopiesRead(index int) (names []string) {
 	for _, v := range j.Volumes {
 		if v.OfCopy() {
@@ -183,12 +176,12 @@ func (j Job) CopiesRead(index int) (names []string) {
 	return slices.Compact(names)
 }
 
-// Mounts reports whether some task of j mounts the volume of that name.
+// Mounts reports whether any task of j mounts the named volume.
 func (j Job) Mounts(name string) bool {
 	return slices.ContainsFunc(j.Volumes, func(v Volume) bool { return v.Named() && v.matchesName(name) })
 }
 
-// ReadsCopy reports whether some task of j mounts a replica of the volume of that name.
+// ReadsCopy reports whether any task of j mounts a copy of the named volume.
 func (j Job) ReadsCopy(name string) bool {
 	return slices.ContainsFunc(j.Volumes, func(v Volume) bool { return v.OfCopy() && v.matchesName(name) })
 }
@@ -206,8 +199,7 @@ func (v Volume) matchesName(name string) bool {
 	return ok
 }
 
-// exposesNode reports whether v can show files of the node to a task. A volume that Docker's own
-// driver makes does so only with options that mount something of the node.
+// exposesNode reports whether v can expose host files to a task. With Docker's local driver, this depends on the mount options.
 func (v Volume) exposesNode() bool {
 	if v.OfImage() || v.OfCopy() {
 		return false
@@ -217,7 +209,7 @@ func (v Volume) exposesNode() bool {
 	}
 	free := len(v.Options) == 0 || v.Options["type"] == "tmpfs" || slices.Contains(networkTypes, v.Options["type"])
 	return !free || slices.ContainsFunc(strings.Split(v.Options["o"], ","), func(o string) bool {
-		return slices.Contains([]string{"bind", "rbind", "move", "remount"}, strings.TrimSpace(o)) // these make the type void
+		return slices.Contains([]string{"bind", "rbind", "move", "remount"}, strings.TrimSpace(o)) // these override the type
 	})
 }
 
@@ -235,7 +227,7 @@ func (v Volume) spec() Volume {
 	return v
 }
 
-// maxOptions is how many options a named volume can have.
+// maxOptions is the maximum number of options for a named volume.
 const maxOptions = 32
 
 func (v Volume) validateName(bad *fieldErrors, at string) {
@@ -247,7 +239,7 @@ func (v Volume) validateName(bad *fieldErrors, at string) {
 	}
 }
 
-// validateNamed checks v, a named volume, which is at the JSON pointer at.
+// validateNamed checks the named volume v and reports errors under the given JSON pointer.
 func (v Volume) validateNamed(bad *fieldErrors, at string) {
 	v.validateName(bad, at)
 	checkChoice(bad, at+"/data", cmp.Or(v.Data, DataOnNode), DataOnNode, DataOnNetwork)
@@ -269,7 +261,7 @@ func (v Volume) validateImage(bad *fieldErrors, at string) {
 	v.validatePlain(bad, at)
 }
 
-// validateReplica checks v, a mount of a replica of a volume, which is at the JSON pointer at.
+// validateReplica checks a mount of a volume copy and reports errors under the given JSON pointer.
 func (v Volume) validateReplica(bad *fieldErrors, at string) {
 	v.validateName(bad, at)
 	v.validatePlain(bad, at)
@@ -320,9 +312,8 @@ func (v Volume) creationOptions() map[string]string {
 	return out
 }
 
-// Unlike compares the driver and options of v with those of has, a volume that exists. It returns "" if they are
-// the same, and otherwise what differs: "it has o=addr=10.0.0.1, and the job asks for o=addr=10.0.0.2". It leaves
-// out passwords and the like.
+// Unlike compares the driver and options of v with those of an existing volume. It returns "" if they match, or a description such as "the
+// volume has o=addr=10.0.0.1, but the job specifies o=addr=10.0.0.2". Credentials are masked.
 func (v Volume) Unlike(has Volume) string {
 	want, got := v.creationOptions(), has.creationOptions()
 	all := maps.Clone(want)
@@ -356,8 +347,7 @@ var (
 	secretInURL = regexp.MustCompile(`(://[^/:@]*:)[^/@]*@`)
 )
 
-// withoutSecrets returns the value of an option, which can be a list as in "username=me,password=x", with *** in place
-// of what only the owner should know.
+// withoutSecrets returns an option value with credentials replaced by ***. The value can be a list, such as "username=me,password=x".
 func withoutSecrets(key, value string) string {
 	if value == "" {
 		return ""

@@ -8,9 +8,9 @@ import (
 	"strings"
 )
 
-// Data returns the paths on the node where the tasks of j keep data, sorted. These are the sources of all writable bind mounts,
-// except those in Scratch and those that hold no data: sockets, the time zone, and what is below /dev, /proc and /sys. A task
-// that has data stays on the node that has them, and two instances of it never run at once.
+// Data returns the sorted host paths where the tasks of j store data. These are the sources of all writable bind mounts, except Scratch
+// mounts, sockets, time zone files, and paths under /dev, /proc and /sys. A task with such data is pinned to its node, and never has two
+// instances running at once.
 func (j Job) Data() []string {
 	var out []string
 	for _, v := range j.written() {
@@ -22,11 +22,10 @@ func (j Job) Data() []string {
 	return slices.Compact(out)
 }
 
-// Writes reports whether the tasks of j write data that must not be lost: to directories of their
-// node, or to named volumes.
+// Writes reports whether the tasks of j write persistent data to host directories or named volumes.
 func (j Job) Writes() bool { return len(j.written()) > 0 }
 
-// WrittenVolumes returns the named volumes to which the tasks of j write data that must not be lost.
+// WrittenVolumes returns the named volumes to which the tasks of j write persistent data.
 func (j Job) WrittenVolumes() []Volume {
 	return slices.DeleteFunc(j.written(), func(v Volume) bool { return !v.Named() })
 }
@@ -42,7 +41,7 @@ func (j Job) BothWrite(o Job) string {
 	return ""
 }
 
-// written returns the mounts of j to which its tasks write data that must not be lost.
+// written returns the mounts of j to which its tasks write persistent data.
 func (j Job) written() []Volume {
 	return slices.DeleteFunc(slices.Clone(j.Volumes), func(v Volume) bool {
 		if v.ReadOnly || v.OfImage() {
@@ -103,7 +102,7 @@ func (j Job) validateScratch(bad *fieldErrors) {
 	}
 }
 
-// keepScratch gives j, if it has no scratch paths, those of old at which it still mounts something.
+// keepScratch copies the scratch paths that still have a mount from old to j, unless j has its own.
 func keepScratch(j *Job, old Job) {
 	if len(j.Scratch) == 0 {
 		j.Scratch = slices.DeleteFunc(slices.Clone(old.Scratch), func(dir string) bool {
@@ -112,7 +111,7 @@ func keepScratch(j *Job, old Job) {
 	}
 }
 
-// Where the data of a named volume can be, see [Volume.Data].
+// The storage locations of a named volume. See [Volume.Data].
 const (
 	DataOnNode    = "node"
 	DataOnNetwork = "network"
@@ -121,9 +120,8 @@ const (
 // networkTypes are the types of file systems that every node can mount.
 var networkTypes = []string{"nfs", "nfs4", "cifs", "smb3"}
 
-// networkDriver matches the names of volume drivers, and what they call their types, whose data another
-// node finds too: on a file server, in a distributed file system, or on a disk that moves to the machine
-// which mounts it. What drivers say of their scope does not tell: sshfs calls itself local.
+// networkDriver matches the volume drivers and types whose data is accessible from other nodes: file servers, distributed file systems and
+// attachable disks. The scope that a driver reports is unreliable. For example, sshfs reports "local".
 var networkDriver = regexp.MustCompile(`(?i)(^|[^a-z0-9])(` + strings.Join([]string{
 	"nfs[34]?", "cifs", "smb[23]?", "smbfs", "samba", "netshare", "sshfs", "ssh", "sftp", "s?ftpfs", "curlftpfs", "(web)?davf?s?", "rclone",
 	"gluster(fs)?", "ceph(fs)?", "rbd", "moosefs", "lizardfs", "seaweedfs", "juicefs", "beegfs", "quobyte", "lustre", "gpfs", "ocfs2",
@@ -133,13 +131,12 @@ var networkDriver = regexp.MustCompile(`(?i)(^|[^a-z0-9])(` + strings.Join([]str
 	"netapp(dvp)?", "ndvp", "trident", "vsphere", "vmdk", "nimble", "hpe", "hpedockervolumeplugin", "pure(storage)?", "isilon", "scaleio",
 }, "|") + `)([^a-z0-9]|$)`)
 
-// onServer matches options that name a directory of another machine: host:/path, user@host:path and //host/path.
+// onServer matches options that name a remote directory: host:/path, user@host:path and //host/path.
 var onServer = regexp.MustCompile(`^(//[^/]+/|[^/:]+:/($|[^/])|[^/:@]+@[^/:]+:)`)
 
-// Anywhere reports whether the data of a named volume is on the network, so that it does not bind tasks to
-// a node. That is so if the volume has a network file system, or a driver that is known for it or is given a
-// directory of another machine. The data of other drivers, such as local-persist, is taken to be on the
-// node, since a task that waits for its node loses nothing. Data says so if that is wrong.
+// Anywhere reports whether a named volume is on network storage, and so does not pin tasks to a node. This is true for network file
+// systems, known network drivers, and drivers whose options name a remote directory. Other drivers, such as local-persist, are assumed to
+// be local, because waiting for a node loses no data. Volume.Data overrides this detection.
 func (v Volume) Anywhere() bool {
 	switch {
 	case v.Data != "":
@@ -157,8 +154,7 @@ func (v Volume) Anywhere() bool {
 	return false
 }
 
-// NamedVolume returns a mount of the named volume with "/" for its target. If dir is not "", the volume has the options with
-// which Docker keeps its data in that directory of the node.
+// NamedVolume returns a mount of the named volume at "/". If dir is not empty, the volume's options bind it to that host directory.
 func NamedVolume(name, dir string) Volume {
 	v := Volume{Type: "volume", Source: name, Target: "/"}
 	if dir != "" {
@@ -167,8 +163,7 @@ func NamedVolume(name, dir string) Volume {
 	return v
 }
 
-// Directory returns the directory of the node that a named volume stands for, as the options of Docker's own driver say, or ""
-// if the engine chooses where its data are.
+// Directory returns the host directory that a named volume is bound to by the options of Docker's local driver, or "" if there is none.
 func (v Volume) Directory() string {
 	if !v.Named() || v.hasPlugin() || v.Options["o"] != "bind" {
 		return ""
@@ -185,15 +180,14 @@ func (v Volume) Directory() string {
 	return dir
 }
 
-// CanCopy reports whether nodes can migrate and replicate the named volume v: it has Docker's own driver, and either no options
-// or only those that bind a directory of the node.
+// CanCopy reports whether the named volume v can be migrated and replicated. It must use Docker's local driver, with no options other than
+// those that bind a host directory.
 func (v Volume) CanCopy() bool { return !v.hasPlugin() && (len(v.Options) == 0 || v.Directory() != "") }
 
-// hasPlugin reports whether v has another driver than Docker's own.
+// hasPlugin reports whether v uses a driver other than Docker's local driver.
 func (v Volume) hasPlugin() bool { return v.Driver != "" && v.Driver != "local" }
 
-// StaysOnNode reports whether j mounts the volume of that name with a plugin or with Volume.Data, and these say that its data
-// is on one node and not on the network.
+// StaysOnNode reports whether j mounts the named volume with a plugin or a Volume.Data setting that indicates node-local storage.
 func (j Job) StaysOnNode(name string) bool {
 	return slices.ContainsFunc(j.Volumes, func(v Volume) bool {
 		saysWhere := v.hasPlugin() || v.Data != ""
@@ -204,18 +198,18 @@ func (j Job) StaysOnNode(name string) bool {
 // hasLocalPlugin reports whether v is a named volume of a volume plugin that keeps its data on the node.
 func (v Volume) hasLocalPlugin() bool { return v.Named() && v.hasPlugin() && !v.Anywhere() }
 
-// LabelOneOff marks a one-off command of a project, which is none of its services.
+// LabelOneOff marks a job as a one-off command rather than a service of its project.
 const LabelOneOff = "orch.one-off"
 
 // The origins of a named volume, see [VolumeCopy.Origin].
 const (
 	OriginProject = "project" // orch created it for the services of VolumeCopy.Project
-	OriginManual  = "manual"  // orch created it for no project, as with orch volume create
+	OriginManual  = "manual"  // orch created it outside any project, as with orch volume create
 	OriginAdopted = "adopted" // it existed before orch used it, even if orch has since moved or copied it
 	OriginUnknown = "unknown" // an earlier release, a one-off command or an external mount created it
 )
 
-// WritesVolume reports whether some task of j mounts the named volume writable.
+// WritesVolume reports whether any task of j mounts the named volume read-write.
 func (j Job) WritesVolume(name string) bool {
 	return slices.ContainsFunc(j.Volumes, func(v Volume) bool { return v.Named() && !v.ReadOnly && v.matchesName(name) })
 }

@@ -5,48 +5,43 @@ import (
 	"time"
 )
 
-// MaxKey is how many characters an idempotency key can have.
+// MaxKey is the maximum length of an idempotency key.
 const MaxKey = 255
 
-// WriteOptions are the conditions of a write to a job, and its idempotency key. The zero value
-// has neither.
+// WriteOptions holds the preconditions, idempotency key and other options of a write to a job. The zero value sets none of them.
 type WriteOptions struct {
-	// IfMatch lists ETags in the form of the HTTP header, quoted and separated by commas. A
-	// single one needs no quotes, and "*" matches any. If the job has none of them, the write
-	// fails with Stale and changes nothing.
+	// IfMatch lists quoted, comma-separated ETags, as in the HTTP If-Match header. A single ETag needs no quotes, and "*" matches any ETag.
+	// If none matches the job, the write fails with Stale and changes nothing.
 	IfMatch string
 	// IfNoneMatch lists ETags that the job must not have. With "*", the write fails if there is
 	// a job of that name.
 	IfNoneMatch string
-	// Key identifies the request. A request that is sent again with the same key, to any node and
-	// after any error, is carried out only once. Another request with the same key fails with
-	// KeyReused. Nodes remember the last few keys of each job.
+	// Key is the idempotency key. A request retried with the same key is applied only once, on any node and after any error. A different
+	// request with the same key fails with KeyReused. Nodes remember the last few keys of each job.
 	Key string
-	// Format is for Put. It is the newest format that the client knows, and 0 stands for that of
-	// this release. Fields of later formats that are missing or empty in the request keep the
-	// value that they have.
+	// Format applies to Put. It is the newest job format that the client supports, or 0 for this version's newest format. Fields of later
+	// formats keep their stored values if they are missing or empty in the request.
 	Format int
-	// Older stands for a Format of FormatOne.
+	// Older is equivalent to setting Format to FormatOne.
 	Older bool
-	// KeepDigest is for Put. It says that the job was read without a digest, and that its image is to
-	// stay as it is: an empty Digest stays empty, and no registry is asked.
+	// KeepDigest makes Put leave the image unchanged for a job that was read without a digest. An empty Digest stays empty, and no registry
+	// is queried.
 	KeepDigest bool
-	// Force is for Remove. It kills the tasks without asking them to end first.
+	// Force makes Remove kill the tasks without a graceful shutdown.
 	Force bool
-	// StopTimeout is for Stop and Restart. The tasks that this write ends get it in place of the job's stop timeout, unless the
-	// job is changed again before they are asked to end.
+	// StopTimeout overrides the job's stop timeout for the tasks that this Stop or Restart terminates. It is ignored if the job changes
+	// again before the tasks are signaled.
 	StopTimeout *Duration `json:",omitempty"`
-	// NoRun is for Restart. A job with a schedule then begins no run, and waits for its next time. Release 0.4.0 and earlier ones
-	// refuse it.
+	// NoRun makes Restart resume a scheduled job without running it until its next scheduled time. Versions up to 0.4.0 reject this option.
 	NoRun bool `json:",omitempty"`
 }
 
-// Knows reports whether the client that sent the write knows the fields of jobs of that format, such as [FormatTwo].
+// Knows reports whether the client supports the given job format, such as [FormatTwo].
 func (o WriteOptions) Knows(format int) bool {
 	return !(o.Older && format > FormatOne) && (o.Format == 0 || o.Format >= format)
 }
 
-// Validate returns an Invalid error if the key or the stop timeout cannot be used.
+// Validate returns an Invalid error if the key or the stop timeout is invalid.
 func (o WriteOptions) Validate() error {
 	if len(o.Key) > MaxKey || strings.ContainsFunc(o.Key, func(c rune) bool { return c < ' ' || c > '~' }) {
 		return Errorf(Invalid, "the idempotency key must have 1 to %d printable ASCII characters", MaxKey).
@@ -64,8 +59,7 @@ func (o WriteOptions) Meets(etag string) bool {
 	return (o.IfMatch == "" || matches(o.IfMatch, etag)) && (o.IfNoneMatch == "" || !matches(o.IfNoneMatch, etag))
 }
 
-// matches reports whether list, the value of a header If-Match or If-None-Match, has etag or "*". Weak ETags and the empty one
-// never match.
+// matches reports whether list, an If-Match or If-None-Match header value, contains etag or "*". Weak and empty ETags never match.
 func matches(list, etag string) bool {
 	if etag == "" {
 		return false
@@ -79,72 +73,71 @@ func matches(list, etag string) bool {
 	return false
 }
 
-// Plan is the result of a dry run: what a write would do if it were made now. It reserves
-// nothing, so the real write may go another way. It treats all tasks at once, although an update
-// would replace them a few at a time.
+// Plan is the result of a dry run: what a write would do if applied now. It reserves no resources, so the actual result may differ. It
+// evaluates all tasks at once, although an update replaces them a few at a time.
 type Plan struct {
 	Action string     `json:"action"` // "create", "update", "unchanged", or "replace" for a batch job, which is removed and created again
-	Slots  []PlanSlot `json:"slots"`  // by index; with "replace", the tasks of the old job come first
-	// Data says what would become of volumes, directories and copies. It is missing in the answers of 0.4.0 and earlier releases.
+	Slots  []PlanSlot `json:"slots"`  // sorted by index; for "replace", the old job's tasks come first
+	// Data lists the effects on volumes, directories and copies. Versions up to 0.4.0 omit it.
 	Data []PlanData `json:"data,omitzero"`
 }
 
-// PlanData says what a write would do to one volume or directory.
+// PlanData describes the effect that a write would have on one volume or directory.
 type PlanData struct {
 	Effect DataEffect `json:"effect"`
 	Source string     `json:"source"`         // the name of the volume, or the path of the directory
 	Task   string     `json:"task,omitempty"` // empty if the effect is on copies
-	Detail string     `json:"detail"`         // a sentence for people
-	Hint   string     `json:"hint,omitempty"` // how to get another effect
+	Detail string     `json:"detail"`         // a human-readable description
+	Hint   string     `json:"hint,omitempty"` // how to get a different result
 }
 
-// DataEffect is a kind of [PlanData]. A write is carried out whatever its effects are, so it is for the client to refuse it.
+// DataEffect is the kind of effect in a [PlanData]. The cluster applies a write regardless of its effects, so the client must decide
+// whether to proceed.
 type DataEffect string
 
 // The effects of a write on data. Later releases may add more.
 const (
-	DataKept    DataEffect = "kept"     // the task finds the newest data
-	DataNew     DataEffect = "new"      // the cluster knows no data: the task starts with what its node has, or with none
-	DataLeft    DataEffect = "left"     // the task does not mount the data any more, and they stay where they are
+	DataKept    DataEffect = "kept"     // the task uses the latest data
+	DataNew     DataEffect = "new"      // the cluster has no record of the data; the task uses what exists on its node, if anything
+	DataLeft    DataEffect = "left"     // the task stops mounting the data, which stays in place
 	DataAwaited DataEffect = "awaited"  // the task waits for its data
-	DataOther   DataEffect = "other"    // the task may start on other data than the newest, although it names no others
-	DataBarred  DataEffect = "barred"   // the task could run only where its data are not, and no node would start it
-	CopiesAsked DataEffect = "copied"   // the volume has copies, or gets them, for which a job asks
-	CopiesKept  DataEffect = "retained" // the volume keeps more copies than any job asks for
+	DataOther   DataEffect = "other"    // the task may start with outdated data, although the job does not request different data
+	DataBarred  DataEffect = "barred"   // the task cannot start, because no eligible node has its data
+	CopiesAsked DataEffect = "copied"   // the volume has or will get the copies that a job requests
+	CopiesKept  DataEffect = "retained" // the volume keeps more copies than any job requests
 	CopiesEnded DataEffect = "deleted"  // copies are deleted with their history
 )
 
-// PlanSlot says what would happen to one task.
+// PlanSlot describes what would happen to one task.
 type PlanSlot struct {
 	Task      string  `json:"task"`   // "web.3"
 	Action    string  `json:"action"` // "create", "keep", "move" (replaced, maybe on the same node) or "stop"
-	From      NodeID  `json:"from"`   // the node that has it now; empty if none has
+	From      NodeID  `json:"from"`   // the task's current node; empty if unassigned
 	FromName  string  `json:"from_name"`
-	Node      NodeID  `json:"node"` // the node that would get it; empty if none would
+	Node      NodeID  `json:"node"` // the node that would run the task; empty if there is none
 	NodeName  string  `json:"node_name"`
-	Score     float64 `json:"score"`      // of the node's bid, if the task would be created or moved
+	Score     float64 `json:"score"`      // the node's placement score, if the task would be created or moved
 	StopFirst bool    `json:"stop_first"` // the old task would have to stop before the new one starts
-	Reason    string  `json:"reason"`     // why it would be moved, or why no node would take it
+	Reason    string  `json:"reason"`     // why the task would be moved, or why no node would accept it
 }
 
-// Generation is one version of a job that the node that answers knows.
+// Generation is one version in a job's history, as known to the responding node.
 type Generation struct {
 	Generation uint64 `json:"generation"`
 	ETag       string `json:"etag"`
-	ID         string `json:"id"` // the id of the job; if the job was removed and created again, it has changed
-	// State is "current", "replaced", "failed" if the job went back from this version by itself, or "void" if another write was
-	// made at the same time and this one has no effect.
-	// A replaced version that only canaries had is "canary".
+	ID         string `json:"id"` // the job ID, which changes when the job is removed and recreated
+	// State is "current", "replaced", "failed" (rolled back automatically), "void" (lost to a concurrent write and has no effect), or
+	// "canary" (replaced after running only on canaries).
 	State      string    `json:"state"`
-	Writer     NodeID    `json:"writer"` // the node that took the request; empty if that is no longer known
+	Writer     NodeID    `json:"writer"` // the node that handled the request; empty if no longer known
 	WriterName string    `json:"writer_name"`
-	Token      string    `json:"token,omitempty"` // the name of the token with which the request came, if it has one
+	Token      string    `json:"token,omitempty"` // the name of the token used for the request, if any
 	Time       time.Time `json:"time"`
 	Image      string    `json:"image"`
-	Digest     string    `json:"digest,omitempty"` // which image of that name; empty if each node decides
+	Digest     string    `json:"digest,omitempty"` // the image digest; empty if each node resolves the image itself
 	Replicas   int       `json:"replicas"`
-	Reason     string    `json:"reason,omitempty"` // why it failed, or why the job went back to this version by itself
+	Reason     string    `json:"reason,omitempty"` // why this version failed, or why the job automatically rolled back to it
 	Changed    []string  `json:"changed"`          // the fields that differ from the next older version in this list
-	// Unproven says that the version is known to have been replaced before a task ran well with it. A rollback passes over it.
+	// Unproven is true if the version is known to have been replaced before any task ran it successfully. Rollbacks skip such versions.
 	Unproven bool `json:"unproven,omitempty"`
 }
