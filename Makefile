@@ -1,12 +1,12 @@
-# Everything there is to do with this tree. On a fresh machine with Go and make:
-# `make demo` shows it, `make test` proves it.
+# Builds, tests and checks orch. You need Go and make.
+# Start with `make demo` or `make test`. `make help` lists the targets.
 
 VERSION := $(shell sed -n 's/^var version = "\(.*\)"$$/\1/p' cmd/orch/version.go)
 COMMIT  := $(shell git rev-parse --short HEAD 2>/dev/null)
 
-# All is compiled in one way, or a fresh machine would compile every module anew for each
-# command. The race detector needs cgo. GOGC buys the compiler time for memory,
-# and it makes nothing for debuggers, since nothing that is linked here would keep it.
+# All targets use the same compiler flags, so that they share the build cache. Only the race detector needs cgo.
+# Debug information is disabled because the linker would strip it anyway.
+# GOGC=400 speeds up the compiler at the cost of memory.
 export CGO_ENABLED = 0
 export GOFLAGS := $(GOFLAGS) -trimpath -gcflags=all=-dwarf=false
 
@@ -16,21 +16,21 @@ CHECKERS  = ./.ci/arrows ./.ci/binary ./.ci/dist ./.ci/headers ./.ci/promises ./
 TOOL      = go tool -modfile=.ci/tools/go.mod
 LINT      = $(TOOL) golangci-lint
 
-# .ci/suite/groups.go says which tests each target runs. Memory is cheaper than time
-# here: two cores run thousands of nodes.
+# .ci/suite/groups.go defines which tests each target runs. GOGC=400 trades memory for speed,
+# because the tests run thousands of nodes on as few as two cores.
 SUITE = go build -o .cache/suite ./.ci/suite && GOGC=400 ORCH_BIN='$(CURDIR)/bin/orch' exec .cache/suite
 
 .PHONY: help build dist quick test test-all test-stores test-vm preflight stress page race fuzz soak client check lint vuln demo demo-stop sim bench docs clean
 
-help: ## this list
+help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / {printf "  make %-10s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
 
-build: ## bin/orch, static
+build: ## build the static binary bin/orch
 	$(BUILD) -o bin/orch ./cmd/orch
 
 DIST ?= dist
 
-dist: ## archives, .deb and .rpm packages and checksums in DIST=dist (PLATFORMS=linux/amd64 narrows it)
+dist: ## build archives, .deb and .rpm packages, and checksums in DIST=dist (for one platform: PLATFORMS=linux/amd64)
 	$(BUILD) -o '$(DIST)/.programs/native' ./cmd/orch
 	@for p in $(PLATFORMS); do \
 		echo "build for $$p"; \
@@ -39,22 +39,22 @@ dist: ## archives, .deb and .rpm packages and checksums in DIST=dist (PLATFORMS=
 	go run ./.ci/dist -version '$(VERSION)' -programs '$(DIST)/.programs' -o '$(DIST)' $(PLATFORMS)
 	@rm -r '$(DIST)/.programs'
 
-quick: ## the tests of cores, codecs and commands
+quick: ## run the unit tests
 	@$(SUITE) quick
 
-test: build ## also virtual clusters, and a short run of real nodes on loopback
+test: build ## run make quick, the virtual cluster tests, and a smoke test with real nodes
 	@$(SUITE) test
 
-test-all: build ## also seeded runs, engines, machines, browser and race detector (AFTER=test leaves out what make test runs)
+test-all: build ## run make test and the seeded, Docker, systemd, browser and race tests (AFTER=test skips make test)
 	@$(SUITE) -after '$(AFTER)' test-all
 
-test-stores: build ## images between several image stores, with a registry, and after an upgrade of Docker (needs root and docker-registry)
+test-stores: build ## test images across image stores, with a registry, and after a Docker upgrade (needs root and docker-registry)
 	@$(SUITE) stores
 
-test-vm: ## the package on a real kernel: Debian 13 in QEMU (needs root, debootstrap and qemu-system-x86)
+test-vm: ## test the package on a real kernel: Debian 13 in QEMU (needs root, debootstrap and qemu-system-x86)
 	@$(SUITE) vm
 
-# Without BASE, the change is all that the upstream branch lacks. If that is nothing, as in a fresh clone, it is the last commit.
+# BASE defaults to the merge base with the upstream branch. If nothing differs from it, as in a fresh clone, HEAD~1 is used.
 UPSTREAM    = $(shell git merge-base HEAD '@{upstream}' 2>/dev/null || git rev-parse HEAD)
 CHANGE_BASE = $(or $(BASE),$(if $(shell git diff --name-only $(UPSTREAM) -- | head -n 1),$(UPSTREAM),HEAD~1))
 
@@ -65,29 +65,29 @@ preflight: build lint ## before you push: lint, vet for macOS, make test, and th
 
 COUNT ?= 5
 
-stress: build ## the tests of the packages that differ from BASE=HEAD, COUNT=5 times on busy cores
+stress: build ## test the packages changed since BASE=HEAD, COUNT=5 times under CPU load
 	@$(SUITE) -changed '$(or $(BASE),HEAD)' -count $(COUNT) -busy test-all
 
-page: build ## of test-all: the dashboard in Chromium, also with 30 real nodes, and with 1,000 lines a second for a minute
+page: build ## test the dashboard in Chromium, also with 30 real nodes and a minute of 1,000 log lines a second (part of test-all)
 	@$(SUITE) page
 
-race: ## of test-all: the tests of one process under the race detector
+race: ## run the single-process tests under the race detector (part of test-all)
 	@$(SUITE) race
 
-# Every decoder of what comes by wire or from disk has a target beside its tests. An input
-# that breaks one is kept under testdata/fuzz, and from then on every run of the tests has it.
-# They are counted, since go test may take the end of a time limit for a failure.
+# Every decoder of network or disk data has a fuzz target next to its tests.
+# A failing input is saved in testdata/fuzz and becomes a regression test.
+# The limit is a number of inputs, because go test can report an expired time limit as a failure.
 INPUTS ?= 30000
 
-fuzz: ## feed the decoders of wire and disk with anything, INPUTS=30000 to each
+fuzz: ## fuzz the decoders of network and disk data, with INPUTS=30000 inputs each
 	@for t in $$(grep -ro --include='*_test.go' '^func Fuzz[A-Za-z]*' . | sed 's/func //'); do \
 		echo "$$t"; \
 		go test -run '^$$' -fuzz "^$${t##*:}\$$" -fuzztime $(INPUTS)x $${t%/*} || exit 1; \
 	done
 
-# What make soak does; with RACE=1 the agents are built with the race detector. Without
-# SEED the clock gives one. A run that fails says which, and how to repeat it. With NAT=1
-# nothing is broken: five nodes, three of them behind NAT, must take nobody for dead.
+# Options of make soak. RACE=1 builds the agents with the race detector.
+# By default, the seed comes from the clock. A failed run prints its seed and how to repeat it.
+# NAT=1 injects no faults. It runs five nodes, three of them behind NAT, and checks that none is declared dead.
 MINUTES ?= 30
 FAULTS  ?= 300
 NODES   ?= 7
@@ -97,18 +97,18 @@ SEED    ?= 0
 SOAKED   = $(CURDIR)/bin/orch$(if $(filter-out 0,$(RACE)),-race)
 SOAK     = $(if $(filter-out 0,$(NAT)),-run '^$$' -bench '^BenchmarkNATSoak$$',-run '^TestSoak$$')
 
-soak: build ## break nodes for MINUTES=30 in FAULTS=300 ways, and look (NODES=7 JOBS=40 ROUNDS=6 SEED= RACE=1 NAT=1 LOGS=dir)
+soak: build ## inject FAULTS=300 faults over MINUTES=30 and check the cluster (NODES=7 JOBS=40 ROUNDS=6 SEED= RACE=1 NAT=1 LOGS=dir)
 	$(if $(filter-out 0,$(RACE)),CGO_ENABLED=1 go build -race -o '$(SOAKED)' ./cmd/orch)
 	ORCH_BIN='$(SOAKED)' go test ./scenarios -count=1 -v $(SOAK) -timeout 6h -args -soak.over $(MINUTES)m \
 		-soak.faults $(FAULTS) -soak.nodes $(NODES) -soak.jobs $(JOBS) -soak.rounds $(ROUNDS) -soak.seed $(SEED) -soak.quiet 1m \
 		$(if $(filter-out 0,$(RACE)),-soak.raced) $(if $(LOGS),-soak.logs $(abspath $(LOGS)))
 
-client: build ## a Go client made of the OpenAPI document, in use against a real node
+client: build ## generate a Go client from the OpenAPI document and test it against a real node
 	mkdir -p .ci/client/orch
 	$(TOOL) oapi-codegen -config .ci/client/config.yaml api/rest/openapi.json
 	cd .ci/client && go mod tidy -diff && go vet ./... && ORCH_BIN='$(CURDIR)/bin/orch' go test -count=1 ./...
 
-check: build lint ## what must hold of the source: format, vet, lint, imports, modules, platforms
+check: build lint ## check formatting, vet, lint, imports and modules, and build for all platforms
 	go run ./.ci/arrows
 	go mod tidy -diff
 	@for p in $(PLATFORMS); do \
@@ -125,31 +125,31 @@ lint:
 	go vet ./... $(CHECKERS)
 	$(LINT) run ./... $(CHECKERS)
 
-vuln: ## known vulnerabilities in what orch calls; asks vuln.go.dev, or GOVULNDB
+vuln: ## check the code that orch calls for known vulnerabilities (queries vuln.go.dev or GOVULNDB)
 	@mkdir -p .cache && rm -f .cache/vuln.json
 	$(TOOL) govulncheck -format json ./... > .cache/vuln.part && mv .cache/vuln.part .cache/vuln.json
 	@go run ./.ci/vuln .github/SECURITY.md < .cache/vuln.json
 
-demo: build ## five nodes on this machine, a job, a death, the repair (KEEP=1 leaves them up)
+demo: build ## run a job on five local nodes, kill a node, and show the recovery (KEEP=1 keeps the cluster running)
 	@KEEP=$(KEEP) scenarios/demo.sh
 
-demo-stop: ## end what make demo KEEP=1 left up
+demo-stop: ## stop the cluster left by make demo KEEP=1
 	@bin/orch lab down
 
 RUNS ?= 1000
 
-sim: ## simulate clusters in chaos, RUNS=1000 from SEED=0: the same seed, the same run
+sim: ## run RUNS=1000 deterministic simulations with faults, starting at SEED=0
 	go run ./scenarios/sim/run --runs $(RUNS) --seed $(SEED)
 
-bench: build ## measure: repair, clusters of up to a hundred, jobs beside a plain program and Swarm, a busy machine, idle cost, and the cores
+bench: build ## run the benchmarks: recovery, up to 300 nodes, comparisons with a plain program and Swarm, a busy host, idle cost, the core
 	GOMEMLIMIT=13GiB go test ./peer -v -run '^TestLargeCluster$$' -timeout 3h -large.nodes 300
 	ORCH_BIN='$(CURDIR)/bin/orch' go test -run '^$$' -bench . -timeout 3h ./...
 
-docs: ## the generated files: the OpenAPI document, and the pages of commands, Compose keys and metrics
+docs: ## regenerate the OpenAPI document and the references for commands, Compose keys and metrics
 	UPDATE_GOLDEN=1 go test -count=1 -run '^TestOpenAPI$$' ./api/rest
 	UPDATE_GOLDEN=1 go test -count=1 -run '^TestTable$$' ./cmd/orch/compose
 	UPDATE_GOLDEN=1 go test -count=1 -run '^(TestDocs|TestMetricsAreDocumented)$$' ./cmd/orch/commands ./cmd/orch/internal/agentcmd
 	UPDATE_GOLDEN=1 go test -count=1 -run '^TestFamiliesAreDocumented$$' ./peer/internal/monitor/metrics
 
-clean: ## remove what was built
+clean: ## remove build output
 	rm -rf bin dist .cache .ci/client/orch

@@ -17,9 +17,8 @@
 //
 // # A node never exceeds its capacity
 //
-// Each node keeps a [Ledger] of what its tasks take. It checks the ledger twice: when it
-// bids, and again when it is awarded a slot. The second check and the acceptance happen
-// under one lock, so it does not matter how many auctions ask the node at once.
+// Each node keeps a [Ledger] of the resources that its tasks reserve. It checks the ledger twice: when it bids, and again when it is
+// awarded a slot. The second check and the acceptance happen under one lock, so it does not matter how many auctions ask the node at once.
 //
 // A bid reserves nothing. Reservations leak capacity when the auctioneer dies or the award
 // is lost, and timeouts on them are always too short or too long. The price is that a node
@@ -48,7 +47,7 @@
 // has found free capacity. The winner accepts the slot immediately, and starts the task once the victims have exited. A node also
 // withholds free capacity that a waiting task of another job needs more urgently ([WithheldCapacity]).
 //
-// # A job can say where its tasks run
+// # Placement constraints
 //
 // A node that fails one of the job's constraints is not asked, or refuses ([Bidder.Unsuitable]). The ledger enforces the per-node task
 // limit ([Claim.MaxPerNode]). It counts old instances too, so the limit holds no matter how many slots are awarded at once. Scores
@@ -57,24 +56,21 @@
 //
 // # Epochs tell the awards of a slot apart
 //
-// Each award of a slot has an epoch. When two instances of a slot run, the one with the higher
-// epoch stays. So an auctioneer must never award one epoch to a second node while the first
-// may have accepted it. These rules see to that:
+// Each award of a slot has an epoch. When two instances of a slot run, the one with the higher epoch stays. So an auctioneer must never
+// award one epoch to a second node while the first may have accepted it. These rules ensure this:
 //
-//   - An auction begins above the epoch in the slot's record, and above every epoch that the
-//     auctioneer remembers to have awarded without a response.
+//   - An auction begins above the epoch in the slot's record, and above every epoch that the auctioneer remembers awarding without a
+//     response.
 //   - A bidder refuses an epoch that is not above those it knows, from its record of the slot
 //     and from the labels of its own containers. The labels matter when a disk was lost.
 //   - After a refusal the next best node gets the slot under the same epoch. After silence it
 //     gets the next epoch, since the silent node may have accepted.
-//   - Each time an award is sent it has a higher number ([Award.Seq]). A bidder refuses a
-//     number below the latest one that it has received for the slot, and does not accept a
-//     number that it has refused before. Otherwise a delayed message could be accepted after
-//     the slot has gone to another node. Likewise the auctioneer heeds only the response to the
-//     latest message.
+//   - Each time an award is sent it has a higher number ([Award.Seq]). A bidder refuses a number below the latest one that it has received
+//     for the slot, and does not accept a number that it has refused before. Otherwise a delayed message could be accepted after the slot
+//     has gone to another node. Likewise the auctioneer accepts only the response to the latest message.
 //
-// Two auctioneers that do not see each other can still award the same epoch. Then the table
-// orders the two records by the node that wrote them, and everybody agrees on one.
+// Two auctioneers that do not see each other can still award the same epoch. Then the table orders the two records by the node that wrote
+// them, and all nodes agree on one.
 //
 // The response to an award is the bidder's current records, whatever it has decided. So a
 // repeated award is harmless, and an auctioneer with old records learns the new ones.
@@ -90,8 +86,8 @@
 //
 // # Some tasks must not run twice at once
 //
-// A second instance of a service does no harm for a moment. For batch jobs, and for tasks that
-// write data that stays with them, it does ([api.Job.StopFirst]). More rules apply to them:
+// A service tolerates a brief second instance. Batch jobs and tasks that write local data do not ([api.Job.StopFirst]). More rules apply to
+// them:
 //
 //   - An award without a response is repeated to the same node until it answers or is dead.
 //   - A node refuses such a slot while another live node runs it (after_stop). Package peer
@@ -118,9 +114,8 @@
 //
 // # Limits
 //
-// Any node with the cluster's secret can send messages, also a faulty one. So a message has
-// at most 1 MiB and 131,072 elements, and one peer has at most 64 requests served at once,
-// for 25 seconds each.
+// A node that has the cluster secret may still be faulty. A message is therefore limited to 1 MiB and 131,072 elements, and each peer to 64
+// concurrent requests of 25 seconds each.
 //
 // # Terms
 //

@@ -2,10 +2,9 @@
 // cluster has on its own disk. Any node can write, and there is no leader. Once messages get
 // through, all nodes have the same records.
 //
-// This package decides, without locks, clocks, sockets or files. Package gossip/replica keeps the
-// [Table] of a running node in a file, and exchanges records with the other nodes. Neither knows what
-// the records mean. Their user describes them in [Rules]. Which nodes are alive is the subject of
-// package gossip/members, and no record is deleted because of that.
+// This package contains only the logic, and uses no locks, clocks, sockets or files. Package gossip/replica stores a running node's [Table]
+// and exchanges records with other nodes. Records are opaque to both packages; the caller describes them in [Rules]. Package gossip/members
+// tracks which nodes are alive, which never causes a record to be deleted.
 //
 // # Terms
 //
@@ -18,8 +17,8 @@
 // Two nodes that have different versions of a record both keep the one with the greater [Stamp]. So
 // the order in which records arrive does not matter, nor does it matter if one arrives twice.
 //
-// No clock takes part in this. If stamps were times, a node with a fast clock would win over all
-// later changes of the others, and a node with a slow clock could not change anything.
+// Merging does not depend on clocks. If stamps were times, a node with a fast clock would win over all later changes of the others, and a
+// node with a slow clock could not change anything.
 //
 // A stamp also names the boot of its writer, so that two different values never have the same
 // stamp. A node that was restored from an old copy of its disk does not know which versions it has
@@ -31,26 +30,24 @@
 //
 // # Pushes and syncs
 //
-// A node pushes each change at once to all live peers. If there are more than 16, it pushes to those that wait for the change, and
-// to its neighbors in a spanning [Tree], which pass it on in batches.
-// News of a task that starts may first wait up to 200 ms for the next news. A write that has to
-// be safe asks two peers to put it on their disks at once, and more if these are slow. A push can get lost, so
-// each node also syncs with a random peer every two seconds on average (anti-entropy). A sync compares the two
-// tables by hashes of 256 parts, and exchanges only what differs. [Session] describes the messages. Changes do not
-// travel as events of Serf, since these can have only about 1 KB each, and only some tens a second get through.
+// A node pushes each change at once to all live peers. If there are more than 16, it pushes to those that wait for the change, and to its
+// neighbors in a spanning [Tree], which pass it on in batches. Records of a starting task may be delayed by up to 200 ms for batching. A
+// durable write asks two peers to store it immediately, and asks more peers if those are slow. A push can get lost, so each node also syncs
+// with a random peer every two seconds on average (anti-entropy). A sync compares the two tables by hashes of 256 parts, and exchanges only
+// what differs. [Session] describes the messages. Serf events are not used, because they are limited to about 1 KB each and a few dozen per
+// second.
 //
-// A node merges records that a peer pushes only if the two have completed a sync on the current
-// connection. The same holds for records that come inside the messages of other packages. A peer
-// that was away may still have records that were removed meanwhile. A sync finds that out, as
-// described below; a push cannot, and would bring these records back.
+// A node merges records that a peer pushes only if the two have completed a sync on the current connection. The same holds for records that
+// come inside the messages of other packages. A peer that was unreachable may still have records that were removed meanwhile. A sync finds
+// that out, as described below; a push cannot, and would bring these records back.
 //
 // # Durable writes
 //
-// Replica.Replicate in package replica returns on how many disks a write is. A disk counts when its node has said
-// so after writing to it. It does not count if the node has a newer version, for then the write has no effect: the
-// caller gets that version instead. Nor does it count while the node might start the next time without this data
-// file (see DiskCounts in replica.Config). If too few disks are reached in time, nothing is undone: the records go
-// on spreading. A node whose disk is full keeps its changes in memory until there is room, and goes on syncing.
+// Replica.Replicate in package replica returns the number of disks that store a write. A disk counts once its node acknowledges that it has
+// written the record. It does not count if the node has a newer version; the write then has no effect, and the caller receives that
+// version. It also does not count if the node might restart without its data file (see DiskCounts in replica.Config). If too few nodes
+// acknowledge in time, the write is not rolled back and keeps replicating. A node with a full disk keeps syncing, and holds its changes in
+// memory until space is available.
 //
 // # Removals
 //
@@ -63,19 +60,16 @@
 // A node knows what a peer has from their last complete sync. This counts only for the peer's
 // current boot, since a restarted peer may run on an old copy of its disk.
 //
-// Nodes drop a tombstone at different times. Therefore tombstones past the retention are left out
-// of the hashes, and offered by key to peers that were not yet seen to have them. A node also
-// remembers which ones it has dropped, and does not take them again. Otherwise the nodes would
-// teach each other the same tombstones for ever.
+// Nodes drop a tombstone at different times. Therefore tombstones past the retention are left out of the hashes, and offered by key to
+// peers that were not yet seen to have them. A node also remembers which ones it has dropped, and does not take them again. Otherwise the
+// nodes would exchange the same tombstones forever.
 //
 // # Absences
 //
-// A node that has left the cluster, or was away for so long that it no longer counts as a member,
-// does not hold up the dropping of tombstones. When it comes back, it may have records whose
-// removal nobody remembers. It must not bring these back, and it must not lose the others: a power
-// cut that stops the whole cluster for a week may not cost a single record. So no table is ever
-// dropped because of an absence. Instead, a sync finds out who has missed what, from two times that
-// each node keeps:
+// A node that has left the cluster, or was unreachable for so long that it no longer counts as a member, does not hold up the dropping of
+// tombstones. When it comes back, it may have records whose removal nobody remembers. It must not bring these back, and it must not lose
+// the others: a power cut that stops the whole cluster for a week must not lose a single record. So no table is ever dropped because of an
+// absence. Instead, a sync finds out who has missed what, from two times that each node keeps:
 //
 //   - The floor is the time of the newest tombstone that any node is known to have dropped.
 //   - [Table.Synced] is the time up to which the node certainly knows all removals.
@@ -85,21 +79,19 @@
 // them from the table to a file (replica.Quarantine), from which the user can restore them. If each side has
 // missed removals of the other, nobody can tell what was removed; then all records are kept, and the log says so.
 //
-// A node's own last sync does not prove that it knows all removals. Two nodes that were both away
-// may have synced with each other first. So the nodes tell each other when anyone last synced with
-// each member, and the earliest of these times counts.
+// A node's own last sync does not prove that it knows all removals. Two nodes that were both disconnected may have synced with each other
+// first. So the nodes tell each other when anyone last synced with each member, and the earliest of these times counts.
 //
-// While one sync finds that this node has missed removals, another may be receiving such records from a third node
-// that was away as well. Therefore all other syncs in progress are then invalidated. And once a node has
-// quarantined records, it merges nothing more from its other peers until they have synced again.
+// While one sync finds that this node has missed removals, another may be receiving such records from a third node that was also
+// disconnected. Therefore all other syncs in progress are then invalidated. And once a node has quarantined records, it merges nothing more
+// from its other peers until they have synced again.
 //
 // # Clocks
 //
-// The age of tombstones, the floor, Synced and Rules.Created are wall-clock times. Nothing else in
-// this package depends on a clock. Comparisons allow for clocks that are up to a minute apart.
-// Times in the future are ignored, as they come from a clock that was ahead. If the clocks of two
-// nodes differ so much that it cannot be told who was away, the nodes refuse to sync, and log this
-// until one clock is corrected.
+// The age of tombstones, the floor, Synced and Rules.Created are wall-clock times. Nothing else in this package depends on a clock.
+// Comparisons allow for clocks that are up to a minute apart. Times in the future are ignored, as they come from a clock that was ahead. If
+// the clocks of two nodes differ so much that they cannot determine which one was absent, the nodes refuse to sync, and log this until one
+// clock is corrected.
 //
 // # Limits
 //

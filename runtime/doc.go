@@ -1,20 +1,18 @@
-// Package runtime runs tasks on this machine. A [Driver] is one way to do so: the packages
-// docker, process and fake below this one each have one. This package has what drivers promise,
-// what they share, and the rule for restarting a task in place ([AfterExit]). Package health
-// makes health checks for them.
+// Package runtime runs tasks on the local host. It defines the [Driver] interface, which the subpackages docker, process and fake
+// implement. It also contains their shared code and the rule for restarting a task in place ([AfterExit]). Package health runs their health
+// checks.
 //
-// These promises let the agent be killed, upgraded or cut off at any time without harm to
-// its tasks:
+// Drivers provide the following guarantees, so that the agent can be killed, upgraded or disconnected at any time without affecting its
+// tasks:
 //
-//   - A driver keeps no state that it could not read back from the machine. The tasks go on
-//     when the agent ends, and the next agent finds them with List.
-//   - Labels stay with a container as long as it exists, and say which attempt of which
-//     task it is. If the table of a node was lost, they tell as much as its records did.
+//   - A driver keeps no state that it could not read back from the machine. Tasks keep running when the agent exits, and the next agent
+//     finds them with List.
+//   - A container's labels are permanent, and identify its task and attempt. If a node loses its table, it can rebuild the task's record
+//     from them.
 //   - A driver touches only containers with labels of its own cluster and node. The one
 //     exception is [Reaper], for nodes that share a machine.
-//   - A driver says that a container is gone only if the engine says so. An engine that
-//     does not answer is an error. Otherwise a task could be started again elsewhere while
-//     its old instance still runs.
+//   - A driver reports a container as gone only if the engine confirms it. An engine that does not answer is an error. Otherwise a task
+//     could be started again elsewhere while its old instance still runs.
 //
 // # Packages
 //

@@ -1,30 +1,25 @@
-// Package discover finds the nodes of a cluster for a machine that knows no address of them: on the
-// local network by mDNS, and elsewhere by a DNS name.
+// Package discover finds a cluster's nodes without a known address, using mDNS on the local network and DNS elsewhere.
 //
 // # mDNS
 //
-// A machine that wants to join asks the local network ([Find]), and the nodes whose users allow it answer
-// ([Answer]). Nobody announces anything unasked. The query has a nonce and its HMAC, with a key from the cluster's
-// secret. Only nodes of that cluster recognise it, and only the secret opens their answers. Others learn that the
-// machines use orch, and nothing else.
+// A joining host queries the local network ([Find]), and nodes that have discovery enabled respond ([Answer]). There are no unsolicited
+// announcements. A query contains a nonce and its HMAC, with a key derived from the cluster secret. Only that cluster's nodes recognize the
+// query, and decrypting their responses requires the secret. An observer learns only that the hosts use orch.
 //
-// Nodes do not remember nonces, so anybody can replay a query. That is harmless: the responses are encrypted and
-// rate limited. A recorded response does not match another query. Somebody who relays queries and responses
-// between two networks can make a machine dial an address at which no node is. At worst that join fails, since the
-// gossip key decides who is a member, and not this package.
+// Nodes do not remember nonces, so anybody can replay a query. That is harmless: the responses are encrypted and rate limited. A recorded
+// response does not match another query. Somebody who relays queries and responses between two networks can make a host dial a wrong
+// address. At worst that join fails, since the gossip key decides who is a member, and not this package.
 //
-// The packets are multicast, which no router passes on. They go through all interfaces, with IPv4 and
-// IPv6, except those of container engines. Several nodes on one machine share the port, also with
-// other programs such as Avahi. Over the loopback interface they find each other even without a
-// network.
+// The packets are multicast, so routers do not forward them. They are sent on all interfaces, with IPv4 and IPv6, except those of container
+// engines. Several nodes on one machine share the port, also with other programs such as Avahi. Over the loopback interface they find each
+// other even without a network.
 //
 // A response has the node's advertised address. If the asking machine cannot reach that, it uses the response's
 // source address.
 //
 // # DNS
 //
-// A [Name] stands for all nodes that its records name, SRV records with a port and A and AAAA records
-// without.
+// A [Name] resolves to all nodes in its SRV, A and AAAA records. Only SRV records include a port.
 //
 // # Files
 //

@@ -1,20 +1,15 @@
-// Package presence makes a node a member of its cluster. It says which other nodes there are, where
-// they are, and which of them are alive.
+// Package presence manages cluster membership. It reports the other nodes, their addresses, and which of them are alive.
 //
-// Its core is Serf, a gossip protocol with failure detection. [Membership] adds a libp2p connection
-// to every living member, a faster detection of dead processes, and a file of known nodes, by which
-// a cluster finds itself again after all nodes were off.
+// It is built on Serf, a gossip protocol with failure detection. [Membership] adds a libp2p connection to every live member, faster
+// detection of dead processes, and a file of known nodes that lets a cluster reconnect after a full shutdown.
 //
-// What this package says is the view of one node. It can be wrong for a while, and differ from the
-// view of another node. So no data may be deleted because of it.
+// The results are one node's view, which can be temporarily wrong or differ between nodes. Callers must never delete data based on it.
 //
 // # Boots
 //
-// Every start of a node is a boot with a random ID, and Serf knows a node by its ID and its boot.
-// The ID of the node alone would not do. If a node restarted with a new address before the others
-// had noticed its end, they would take it for a second node with a stolen name, and Serf would shut
-// it down. If it restarted quickly with the same address, nobody would notice that it had ever
-// stopped.
+// Every start of a node is a boot with a random ID, and Serf knows a node by its ID and its boot. The node ID alone is not enough. If a
+// node restarted with a new address before the others noticed that it had stopped, Serf would detect a name conflict and shut it down. If
+// it restarted quickly with the same address, nobody would notice that it had ever stopped.
 //
 // # Dead nodes
 //
@@ -25,44 +20,41 @@
 // then breaks, and a new one is refused. If a second node is refused as well, the process is dead.
 // The confirmation is needed because a firewall between two nodes can look the same.
 //
-// An overloaded node may get the answers of the others too late, and take healthy nodes for dead.
-// So a node measures how late its own timers fire. While they are late, it asks a node once more
-// before it believes that the node has failed ([members.OverloadMonitor]).
+// An overloaded node may process responses too late and declare healthy nodes dead. So a node measures how late its own timers fire. While
+// they are late, it asks a node once more before it believes that the node has failed ([members.OverloadMonitor]).
 //
-// A node that is cut off needs a minute or more until Serf has declared all others failed.
-// [Membership.Isolated] says so much earlier.
+// A node that is cut off needs a minute or more until Serf has declared all others failed. [Membership.Isolated] detects the isolation much
+// earlier.
 //
 // # Joining and finding the cluster again
 //
-// A node joins through the address of any member. After that it remembers the addresses of all members in its peer
-// book, a file, and redials those that are not alive for as long as they are in it. So a cluster also comes
-// together again after a power cut, or when a network was divided for days. Serf has a similar file, but empties
-// it when a node stops in an orderly way.
+// A node joins through the address of any member. After that it remembers the addresses of all members in its peer book, a file, and
+// redials those that are not alive until they are removed from the book. A cluster therefore reconnects after a power failure or a
+// partition that lasts for days. Serf has a similar file, but clears it on a graceful shutdown.
 //
 // Nodes that have left or were removed ([Membership.Remove]) are deleted from the book, and are not dialled any
 // more, not even as seeds.
 //
-// A node can also be given a DNS name instead of an address. It then asks the DNS again and again, and dials all
-// nodes that the name stands for. So all machines can have the same settings, and start in any order.
+// A node can also be given a DNS name instead of an address. It resolves the name repeatedly and dials every address, so all nodes can have
+// the same settings, and start in any order.
 //
 // The book keeps earlier addresses as well. When a node gets a new address, some members may reach
 // it only at the old one.
 //
 // # Addresses
 //
-// A node tells the others at which address they reach it. [ChooseAdvertise] chooses that address,
-// and the node stores it, so that it does not change with every restart on a machine with several
-// interfaces.
+// Each node advertises an address to the others. [ChooseAdvertise] chooses that address, and the node stores it, so that it does not change
+// with every restart on a machine with several interfaces.
 //
 // Outgoing connections do not prove that a node can be reached. Therefore a member dials a new node
 // back at all its ports ([Membership.CheckReachable]), and the error names the closed one.
 //
 // # NAT
 //
-// A node that cannot be dialled is a member all the same, if all members have version 2 of the protocol ([Membership.CheckBehindNAT]).
-// Package routes carries Serf's traffic to it, and package relay connects two such nodes. At its address another machine may refuse a
-// connection, so its death is left to Serf and to its heartbeats. While there is such a member, its peers announce version 2 as their
-// oldest, which keeps out nodes that would declare it dead.
+// A node that cannot be dialled can still be a member if all members support version 2 of the protocol ([Membership.CheckBehindNAT]).
+// Package routes carries Serf's traffic to it, and package relay connects two such nodes. A refused connection may come from another host
+// with the same address, so only Serf and heartbeats can declare such a node dead. While there is such a member, its peers announce version
+// 2 as their oldest, which keeps out nodes that would declare it dead.
 //
 // # Clones
 //
@@ -72,10 +64,9 @@
 //
 // # Releases
 //
-// Two nodes whose releases have no version of the protocol in common cannot exchange anything. Such
-// a node is refused when it joins, even through a third node that could talk with both.
-// [Membership.VersionConflicts] lists such pairs. Nodes of version 0.1.0 are kept out in the same way,
-// whatever they speak: see Config.Outdated.
+// Two nodes whose releases have no version of the protocol in common cannot exchange anything. Such a node is refused when it joins, even
+// through a third node that could talk with both. [Membership.VersionConflicts] lists such pairs. Nodes of version 0.1.0 are also rejected,
+// regardless of their protocol version: see Config.Outdated.
 //
 // # Limits
 //
@@ -99,7 +90,7 @@
 //   - sockets.go, transport.go, nat.go: Serf's sockets, and members behind NAT
 //   - paths.go: paths that drop large packets
 //   - dialback.go, udpprobe.go, ports.go: whether the ports of a node can be reached
-//   - advertise.go, netinterface.go: the address that a node tells the others
+//   - advertise.go, netinterface.go: the advertised address
 //   - streamgate.go, streamhead.go: protection of the gossip port
 //   - logs.go: the log of Serf
 package presence

@@ -9,6 +9,7 @@
 //   - sync_schedule.go: when to sync, and with which peers
 //   - push.go, outbox.go, frames.go: pushes, and writes that wait for the disks of other nodes
 //   - store.go, store_format.go, store_scrub.go: the data file
-//   - store_full.go: what the data file does on a full disk
+//   - store_full.go: handling a full disk
+//   - store_read.go, store_salvage.go: reading a data file that is in use or damaged
 //   - quarantine.go: the files of quarantined records
 package replica

@@ -1,5 +1,4 @@
-// Package wire is what all messages between nodes have in common: the form of a frame and the limits of
-// its size, the versions of the protocol, and the form of a node's ID.
+// Package wire defines the basics of all messages between nodes: the frame format and its size limits, protocol versions, and node IDs.
 //
 // Nodes of different releases can work in one cluster. Every build supports a range of protocol
 // versions ([Versions]), and two nodes use the newest one that both support. Unknown fields of a

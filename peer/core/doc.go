@@ -9,10 +9,10 @@
 // All nodes have a replica of the same table of records, which package gossip spreads. Once a second, and soon after every change, a
 // node ticks. [Core.Tick] builds a [world.World] from the table and from gossip, and asks three deciders:
 //
-//   - [plan.Plan] goes over the slots of the jobs that this node coordinates. A slot, the place of one task in a job, is put up for
-//     auction if it is not as its job wants it.
-//   - [reconcile.Reconcile] compares this node's own slots with its containers, and says what to start, to stop and to report.
-//   - [volumes.Manager.Reconcile] says which volumes to migrate, replicate, promote or delete, and which leases to renew.
+//   - [plan.Plan] goes over the slots of the jobs that this node coordinates. A slot, the place of one task in a job, is put up for auction
+//     if it differs from its desired state.
+//   - [reconcile.Reconcile] compares this node's own slots with its containers, and decides what to start, stop and report.
+//   - [volumes.Manager.Reconcile] decides which volumes to migrate, replicate, promote or delete, and which leases to renew.
 //
 // Each returns [action.Action] values based only on the current state, not on past events. Node failures, updates, and duplicate
 // instances after a partition therefore need no separate code. In each case a slot differs from its desired state, and the same auction
@@ -28,7 +28,7 @@
 //
 // From the bottom up. None of them imports core.
 //
-//	reason          why something is so: a code for decisions, and a sentence for users
+//	reason          explanations: a code for decisions, and a message for users
 //	planted         bugs that the simulator plants to test itself
 //	record          the keys and records of the table, and which of two records wins
 //	rights          what a deploy token may do
@@ -43,14 +43,14 @@
 //	rebalance       which running tasks would be better on another node
 //	reconcile       the reconciler of this node's containers
 //	volumes         migration, replication, leases and failover
-//	loss            what would become of the tasks if one node died
+//	loss            what would happen to the tasks if one node died
 //	deploys         the releases of projects, and the lock of a deploy
 //	domains         which job gets a name, and when its certificate is ordered
 //	isolation       the networks of jobs, and which jobs may reach which
 //	addresses       which node holds a floating address
 //	status          what users are shown
 //	alerts          what needs attention
-//	notifications   what receivers are told of alerts, and by which node
+//	notifications   which alerts are sent to receivers, and by which node
 //	change          the records for users' writes
 //
 // The helpers for their tests are below internal.
@@ -87,9 +87,9 @@
 //
 // # Limits
 //
-// In a partition both sides keep a job running, so a task can run twice until the partition heals. A job can ask for "freeze" instead,
-// and a batch job without restarts runs each task at most once: see [record.Awarder]. It is not possible to place several tasks all
-// together or not at all.
+// In a partition both sides keep a job running, so a task can run twice until the partition heals. A job can ask for "freeze" instead, and
+// a batch job without restarts runs each task at most once: see [record.Awarder]. All-or-nothing placement of several tasks (gang
+// scheduling) is not supported.
 //
 // # Terms
 //

@@ -11,26 +11,26 @@
 // A package that peer imports can use peertest from its external tests. Nothing in a test may wait for a real socket or
 // process, since virtual time stands still meanwhile.
 //
-// A test that fails prints the logs of the agents. ORCH_TEST_LOG=debug makes them write more.
+// A test that fails prints the logs of the agents. ORCH_TEST_LOG=debug enables debug logging.
 //
 // # Files
 //
 // The harness:
 //
-//   - cluster, node: [Test], and how agents start and end
-//   - engine, volumes: container engines, without and with directories for volumes
+//   - cluster, node: [Test], and how agents start and stop
+//   - engine, volumes, taskvolumes: container engines, without and with directories for volumes
 //   - host, outside, serve: the connections of an agent to nodes, to other services and to clients
-//   - dir: the directory with all disks
+//   - lan: an in-memory LAN for floating addresses
 //
 // What a test does with it:
 //
-//   - jobs: requests that note what has to run
+//   - jobs: submitting jobs and recording what should run
 //   - faults, rekeys: broken links and disks, and a new secret
 //   - wait: [Cluster.Within], and conditions for it
 //   - history, observe: what engines have done, and what nodes report
 //
 // What is checked:
 //
-//   - settled: all that is wanted runs once, and all nodes say so
+//   - settled: every desired task runs exactly once, and all nodes agree
 //   - invariants: what has to be true at all times, in every test
 package peertest

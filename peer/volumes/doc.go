@@ -1,7 +1,7 @@
 // Package volumes controls the volumes of a node.
 //
-// Package core/volumes decides what happens to volumes, and the packages below this one move their bytes. The
-// [Manager] connects them: it gathers facts for the decisions, and carries the decisions out. Work reaches it in four ways:
+// Package core/volumes decides what happens to volumes, and this package's subpackages transfer and store the data. The [Manager] connects
+// them: it gathers facts for the decisions, and carries the decisions out. Work reaches it in four ways:
 //
 //   - Flows of the core request I/O on volumes: effects.go.
 //   - The loop consults it before it bids, accepts an award, or starts a task: bids.go and start.go.
@@ -56,7 +56,7 @@
 //
 // # Compatibility
 //
-// Nodes of release 585abb0 exchange messages with these packages, and have written files that they read. Both use gob or JSON with
-// the Go names of struct fields. The comment of each such struct says so, and its fields keep their names and types, even where the
-// source now uses another word.
+// Nodes of release 0.3.0 exchange messages with these packages, and have written files that they read. Both use gob or JSON with the Go
+// names of struct fields. The comment of each such struct says so, and its fields keep their names and types, even where the source uses
+// another word.
 package volumes

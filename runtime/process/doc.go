@@ -1,10 +1,9 @@
 // Package process runs tasks as plain processes of this machine. It is for machines without a
 // container engine, for demonstrations, and for many nodes on one machine.
 //
-// The job's command runs under a small /bin/sh script, the wrapper. The wrapper does what a
-// container engine would: it goes on when the agent ends, and stores how the command ended.
-// The task writes its output to files itself. So nothing of a task depends on the agent, and
-// the next agent finds it by its process ID and start time.
+// The job's command runs under a small /bin/sh script, the wrapper. The wrapper does what a container engine would: it outlives the agent
+// and records the command's exit code. The task writes its output to files itself. A task therefore does not depend on the agent, and the
+// next agent finds it by its process ID and start time.
 //
 // # Files
 //
@@ -13,9 +12,9 @@
 // directory, and begins a new log.
 //
 //	labels.json   runtime.Labels, written once
-//	health.json   how to check the task, if its job says so
+//	health.json   the health check, if the job has one
 //	leader.json   the wrapper's process ID, start stamp and start time
-//	stdout.log    what the task wrote
+//	stdout.log    the task's output
 //	stderr.log
 //	work/         the working directory of the task, unless the job names another
 //	signal        exists if the wrapper got a SIGTERM; it writes this before exit
@@ -33,58 +32,50 @@
 // A process ID alone identifies nothing, since the system reuses IDs. The driver compares
 // the start stamp as well.
 //
-// An attempt consists of all processes in the wrapper's session, and of all that have
-// ORCH_DIR=<its directory> in their environment. The driver sends signals to no others. An
-// attempt has exited only when none of these processes is left. If the wrapper ends before
-// them, the driver kills the rest.
+// An attempt consists of all processes in the wrapper's session, and of all that have ORCH_DIR=<its directory> in their environment. The
+// driver sends signals to no others. An attempt has exited only when none of these processes is left. If the wrapper exits before them, the
+// driver kills the rest.
 //
 // Tasks of other nodes are found by their environment alone. They must have all variables that
 // the driver sets, in a process of the agent's own user.
 //
-// Commands that [Driver.Exec] runs have that variable too, and a session of their own. So they end
-// with the attempt, and if their client goes away before that, their session is ended alone.
+// Commands that [Driver.Exec] runs have that variable too, and a session of their own. They are terminated with the attempt. If their
+// client disconnects earlier, only their session is terminated.
 //
 // # Interrupted tasks
 //
-// Many programs exit with 0 when they are asked to end, whether their work is done or not. So if a
-// task got a SIGTERM while no agent was running, or if the machine has restarted since, it counts
-// as interrupted, whatever its exit code. Any other task that ends without an agent is judged by
-// its exit code.
+// Many programs exit with 0 when they are asked to stop, whether their work is done or not. So if a task got a SIGTERM while no agent was
+// running, or if the machine has restarted since, it counts as interrupted, whatever its exit code. Any other task that exits without an
+// agent is judged by its exit code.
 //
 // # Health checks
 //
-// The driver makes all checks itself, also those of commands. A command for a check has the user, the
-// environment and the directory of the task, and counts as one of its processes. It gets a process
-// group of its own, which is killed when the check takes too long. If the agent is killed during a
-// check, that command can go on until the task ends.
+// The driver runs all checks itself, including command checks. A check command uses the task's user, environment and working directory, and
+// counts as one of its processes. It gets a process group of its own, which is killed when the check takes too long. If the agent is killed
+// during a check, that command can keep running until the task exits.
 //
 // # The size of logs
 //
-// When stdout.log and stderr.log together take more than 30 MB of the disk, the driver drops the
-// oldest output and keeps the last 20 MB. Driver docker has the same limits for a container. A
-// stream that writes much leaves the other one up to 10 MB.
+// When stdout.log and stderr.log together take more than 30 MB of the disk, the driver drops the oldest output and keeps the last 20 MB.
+// The Docker driver has the same limits. If one stream is much busier, up to 10 MB of the other is still kept.
 //
-// The driver makes a hole at the beginning of the file: the system frees the disk space, and all
-// that is left stays at its place. So the task writes on as before and needs neither the agent nor
-// another process for that. No line is lost or repeated between two files, readers keep their
-// place, and the files of older releases are limited in the same way. The file seems to grow, so
-// ls -s tells its size on the disk, and ls -l tells how much the task has written.
+// The driver punches a hole at the start of the file, which frees disk space without changing offsets. The task keeps writing without the
+// agent or a helper process. No line is lost or repeated by rotation, readers keep their position, and the method also works on files from
+// older releases. The apparent size keeps growing: ls -l shows the total output, and ls -s shows the disk usage.
 //
-// Some file systems cannot make holes or do not say where they are, and macOS does not do so
-// reliably. There the driver empties the file instead, so the newest lines are lost too. It also
-// does that after each TiB that a task has written, before the file reaches the largest length that
-// the system allows.
+// Some file systems cannot punch or report holes, and macOS does not do so reliably. There the driver empties the file instead, so the
+// newest lines are lost too. It also does that after each TiB that a task has written, before the file reaches the largest length that the
+// system allows.
 //
 // # Limits
 //
 //   - Spec.Limits is ignored: nothing limits what a plain process uses.
-//   - There is no isolation. A task may do whatever the agent's user may, also to the agent and
-//     its files.
+//   - There is no isolation. A task has all permissions of the agent's user, including access to the agent and its files.
 //   - Health is checked only while an agent runs.
 //   - The size of logs is limited only while an agent runs, which checks it every few seconds. A
 //     task that writes fast can use more of the disk until then.
-//   - Lines of logs have no times, so [Driver.Logs] estimates them.
-//   - A service manager that ends all processes of a service also ends the tasks when the agent
-//     stops. With systemd, KillMode=process prevents that.
+//   - Log lines have no timestamps, so [Driver.Logs] estimates them.
+//   - A service manager that kills all processes of a service also kills the tasks when the agent stops. With systemd, KillMode=process
+//     prevents that.
 //   - Only one driver at a time may use a Dir.
 package process

@@ -1,23 +1,23 @@
-// Package datatest tests that orch never loses good data of a named volume. It has nothing but tests, for Linux, which need
-// neither root nor Docker.
+// Package datatest tests that orch never loses good data of a named volume. It contains only Linux tests, which need neither root nor
+// Docker.
 //
-// Whole nodes run in one process, in the virtual time of package peertest. The network and the containers are in memory. The
-// tables, volumes, replicas and histories are real files, and the tests reach the nodes only through api.Service. One task writes
-// to one volume. A model knows what it has written, and checks after each step:
+// Whole nodes run in one process, in the virtual time of package peertest. The network and the containers are in memory. The tables,
+// volumes, copies and histories are real files, and the tests reach the nodes only through api.Service. One task writes to one volume. A
+// model knows what it has written, and checks after each step:
 //
-//   - Each snapshot that a replica lists can be restored, and has what the volume had then.
-//   - Each file that the task has neither deleted nor overwritten is in a listed volume or replica, unless a user has removed
-//     that by name, or the file was only on a disk that was destroyed.
-//   - A replica keeps its history.
-//   - The task never runs on two machines. It starts only on data that the volume has had, and on an empty volume only if a
-//     person has asked for that. While nothing is wrong with its machine, it starts with all that it has left there.
+//   - Each snapshot that a copy lists can be restored, and matches the volume's contents at that time.
+//   - Each file that the task has neither deleted nor overwritten is in a listed volume or copy, unless a user has explicitly removed that
+//     volume or copy, or the file was only on a disk that was destroyed.
+//   - A copy keeps its history.
+//   - The task never runs on two machines. It starts only on data that the volume has had, and on an empty volume only if a person has
+//     asked for that. On a healthy host, it starts with all the data that it wrote there.
 //
-// Some things are simpler than on real machines. The task writes whole changes between two steps of the agents. A crash loses
-// nothing that was written to a file, and no disk is full. A wrong clock is seen only by the code that dates replicas. Disks are
-// directories, so only the engine knows of mounts.
+// Some things are simpler than on real machines. The task writes whole changes between two steps of the agents. A crash loses nothing that
+// was written to a file, and no disk is full. A wrong clock is seen only by the code that timestamps snapshots. Disks are directories, so
+// only the engine knows of mounts.
 //
-// TestSeeds draws its steps from a seed, and a run that fails prints them. The order in which goroutines run is not drawn, so a
-// seed may need several runs to fail again:
+// TestSeeds generates its steps from a seed, and prints them on failure. The seed does not control goroutine scheduling, so a seed may need
+// several runs to fail again:
 //
 //	go test ./scenarios/datatest -run TestSeeds -seeds 2000
 //	go test ./scenarios/datatest -run TestSeeds -seed 17 -count 10
@@ -26,10 +26,10 @@
 //
 // # An operator's year
 //
-// TestYear uses all features together, through the real commands, on the same machines. Each container appends to a log in each
-// writable mount and in its own files, when it starts and every few seconds. A ledger knows what each service last wrote at each
-// path, the newest log of each volume and directory, and what the user has asked for or accepted. It learns what is data from the
-// user's flags and files, and never from orch. A failure names its check; the constants of type check say what each demands.
+// TestYear uses all features together, through the real commands, on the same machines. Each container appends to a log in each writable
+// mount and in its own files, when it starts and every few seconds. A ledger knows what each service last wrote at each path, the newest
+// log of each volume and directory, and what the user has asked for or accepted. The ledger identifies persistent data from the user's
+// flags and files, never from orch. A failure names its check; the constants of type check document each one.
 //
 //	go test ./scenarios/datatest -run 'TestYear$' -years 200
 //	go test ./scenarios/datatest -run 'TestYear$' -years 200 -keep-going | grep ': seed '    # one line for each failed check
@@ -38,7 +38,7 @@
 //	go test ./scenarios/datatest -run 'TestYear$' -years 50 -ignore stalled,empty
 //	go test ./scenarios/datatest -run 'TestYear$' -years 500 -without gate -failfast    # has to fail
 //
-// A failure prints the steps and the story of the year, in which a line with FAILED marks the moment of the finding.
+// A failure prints the steps and the year's event log, in which FAILED marks where the check failed.
 //
 // A step is a line of text:
 //
@@ -50,14 +50,14 @@
 //	crash m1               also: kill (only the agent), isolate, and boot, which ends all three
 //	forecast m1            ends all faults, and checks orch explain --without m1 by a crash; ends one year in 6 (-forecast-every)
 //	cut m1 m2              one link, until: mend
-//	powercut 20m           all machines are off for so long
+//	powercut 20m           all machines are off for that duration
 //	save m1                takes a snapshot, for: setback m1
-//	prune m1 va            deletes a volume or a copy behind the back of orch
+//	prune m1 va            deletes a volume or a copy without orch's knowledge
 //	compose shop YAML      writes $SRV/shop/compose.yaml, for: m1: orch deploy $SRV/shop/compose.yaml
 //	config shop TEXT       writes $SRV/shop/conf, which a service can have as /conf
 //	rename shop prod       moves that directory on m1
 //
-// A command of orch compose has its flags after its name and its services, and is judged as the command of orch that it stands for.
+// A command of orch compose has its flags after its name and its services, and is checked like the equivalent native command.
 //
 // $SRV is a directory that each machine has. In orch volume, $SRV/shop/data is the volume that stands for that directory. The
 // image or config "bad" fails to start, and the images "redis" and "pg" have a VOLUME. The command "sleep N" exits after N seconds.
@@ -75,13 +75,13 @@
 //		y.wantOn("a", to)
 //	})
 //
-// Each year has a receiver of messages, which isolated machines do not reach, and a client that sends requests to each service.
-// Since a year is over in minutes, one in 15 ends with 26 minutes of faults and calm in which the operator is away:
+// Each year has a notification receiver, which isolated machines do not reach, and a client that sends requests to each service. Since a
+// year is over in minutes, one in 15 ends with 26 minutes of faults and quiet periods without operator action:
 //
 //	go test ./scenarios/datatest -run TestYear -absent-every 1
 //
-// .github/TESTING.md lists what the year does not judge, and whoever loosens a check adds to that list. Damaged files,
-// missing disks and wrong clocks are drawn only by TestSeeds.
+// .github/TESTING.md lists what TestYear does not check. If you relax a check, add it to that list. Damaged files, missing disks and wrong
+// clocks are drawn only by TestSeeds.
 //
 // # Files
 //
@@ -89,8 +89,8 @@
 //   - faults: what can happen to a machine and its disks
 //   - files: the contents of a volume, and how the task changes them
 //   - user: commands, and the advice in messages
-//   - model: what the task has written, and what a user or a fault has allowed to go
-//   - check: what has to be true
+//   - model: what the task has written, and what a user or a fault may have deleted
+//   - check: the invariants
 //   - seeds, cases: the tests
 //   - year, year_draw, year_steps: TestYear, what it draws, and how steps are played
 //   - year_programs: the images and commands of containers, and what they write
@@ -99,10 +99,11 @@
 //   - year_once: that one-time services and migrations run only when they may
 //   - year_storage_draw: the draws of anonymous volumes, VOLUMEs, profiles, one-time services and rollbacks
 //   - year_rules: that a year fails without each rule about data
-//   - year_check, year_copies, year_exit: what has to be true of data, of copies, and after a command
+//   - year_check, year_copies, year_exit: checks of data, copies and command results
 //   - year_exit_settings, year_release: the same for commands about nodes and secrets, and for deploys
-//   - year_receiver, year_doubles, year_absence: what has to be true of messages, that nothing runs twice, and the long ending
-//   - year_forecast: priorities, and that the loss of a machine does what was foretold
+//   - year_receiver, year_doubles, year_absence: checks of notifications and duplicate tasks, and the unattended final period
+//   - year_forecast: priorities, and checks of node failure forecasts
+//   - year_address, year_guards, year_networks: floating addresses, access rules and network isolation
 //   - year_compose: the commands of orch compose, and the flags that orch deploy has for them
 //   - year_requests: the requests of the client, and how containers answer
 //   - found: years that have failed, as scripts

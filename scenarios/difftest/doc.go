@@ -9,8 +9,8 @@
 // both sides from their Docker engines, and asks orch only whether a command has finished.
 //
 // The generator leaves out three things that orch does not offer: a task with volumes that are on different nodes, cp with a stopped
-// service, and an edit of a shipped file without a deploy. It also leaves out volumes_from with several replicas, of which Docker Compose
-// takes any.
+// service, and an edit of a shipped file without a deploy. It also leaves out volumes_from with several replicas, where Docker Compose
+// picks an arbitrary one.
 //
 // TestSameAsDockerCompose in package scenarios provides the machines. It needs root, .ci/get-docker and a static busybox:
 //

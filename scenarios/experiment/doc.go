@@ -1,7 +1,7 @@
-// Package experiment defines what an experiment with a cluster is: a question, and steps such as
-// "kill the node with most tasks" that are done to fresh clusters again and again.
+// Package experiment defines cluster experiments. An experiment consists of a question and steps, such as "kill the node with most tasks",
+// that are repeated on fresh clusters.
 //
-// A [File] is read from YAML with [Parse]. [File.Cases] are the combinations of its settings, and
-// [Target.Pick] chooses the nodes that a step is about. Nothing here does any I/O: package live does the
-// steps to real nodes, and package results makes figures and reports of what was recorded.
+// A [File] is read from YAML with [Parse]. [File.Cases] are the combinations of its settings, and [Target.Pick] chooses the nodes that a
+// step applies to. This package does no I/O. Package live runs the steps on real nodes, and package results turns the recordings into
+// statistics and reports.
 package experiment

@@ -1,2 +1,2 @@
-// Package packages has only tests: those of what make dist and go install make, on machines with systemd.
+// Package packages tests the output of make dist and go install on hosts with systemd. It contains only tests.
 package packages

@@ -1,5 +1,4 @@
-// Package p2p carries the messages between nodes. Every two nodes have one libp2p connection for
-// them, and each exchange of messages has its own stream in it.
+// Package p2p carries the messages between nodes. Each pair of nodes shares one libp2p connection, and each exchange uses its own stream.
 //
 // # Connections
 //
@@ -30,9 +29,10 @@
 //   - retire.go: connections that stay only for their open streams
 //   - filter.go: private addresses, to which a machine on the internet sends nothing
 //   - window.go: how much of a stream may be in flight
-//   - data.go: how a node's data host, which carries data between tasks, is told from a member
-//   - bulk_linux.go, sockets.go: how that data lets other packets go first
-//   - handshake.go, batch.go: how it gets by with one cipher, and with few system calls
+//   - pings.go, pulse.go: keepalives
+//   - data.go: distinguishing a member from its data host, which carries task traffic
+//   - bulk_linux.go, sockets.go: giving other packets priority over task traffic
+//   - handshake.go, batch.go: avoiding double encryption, and batching system calls
 //   - stream.go, client.go: streams that carry frames
 //   - serve.go, streamlimit.go: handlers of streams, and how many are open at once
 package p2p

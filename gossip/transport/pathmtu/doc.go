@@ -1,19 +1,20 @@
 // Package pathmtu keeps connections between nodes working on a narrow path: one that drops large packets without the ICMP message by which
 // TCP would adapt. That is known as a PMTU black hole (RFC 2923). Handshakes and heartbeats pass it, and the first full segment stalls its
-// connection for good.
+// connection permanently.
 //
-// Linux's remedy, tcp_mtu_probing, is off by default, and a setting of the whole machine. What a program can set is TCP_MAXSEG, and only
-// before it connects. The SYN then announces that size, so it holds in both directions, and only the node that dials has to know.
+// Linux's workaround, tcp_mtu_probing, is system-wide and off by default. A program can only set TCP_MAXSEG before it connects. The SYN
+// announces that size, so it applies in both directions and only the dialing node needs to know it.
 //
-// So all connections of a node are opened by one [Dialer]. It probes a path after each dial, and its paths in turn from then on. When one
-// turns out to be narrow, it resets the connections whose segments are too large. Their owners dial again, as after any break.
+// A node therefore opens all connections through one [Dialer], which probes a path after each dial and then rechecks its paths in turn.
+// When one turns out to be narrow, it resets the connections whose segments are too large. Their owners dial again, as after any break.
 //
-// Most narrow paths are the lines of homes. So from a private address to a public one, segments are always small enough for the usual ones.
+// Most narrow paths are residential links. Connections from a private address to a public one therefore always use segments that fit
+// typical residential links.
 //
 // # Files
 //
 //   - dialer.go: the paths, and their sockets
-//   - watch.go: when which path is probed
-//   - measure.go: what follows from probes
+//   - watch.go: scheduling probes
+//   - measure.go: evaluating probe results
 //   - probe.go: both ends of one probe
 package pathmtu

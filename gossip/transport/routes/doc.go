@@ -3,11 +3,11 @@
 // # Dialable members
 //
 // A member is dialable if it answers a probe at its gossip address, and its peer port is open. The probe names the boot and needs the
-// cluster's key, so another machine with the same private address cannot answer it. A [Router] probes after each new connection, and
-// an undialable member again every 45 s at most. There are no roles, and nothing is gossiped or stored: a server is dialable for a machine
-// at home, and that machine is not for the server.
+// cluster's key, so another machine with the same private address cannot answer it. A [Router] probes after each new connection, and an
+// undialable member again every 45 s at most. Nodes have no fixed roles, and the results are neither gossiped nor stored. Reachability can
+// be asymmetric: a host behind NAT can dial a server, but not the reverse.
 //
-// Between members that are dialable for each other, this package does nothing more.
+// For members that can dial each other, this package only probes.
 //
 // # Gossip streams
 //
@@ -30,5 +30,5 @@
 //   - router.go: what is known of each member
 //   - probe.go: whether a member is dialable
 //   - stream.go: gossip streams, and their heartbeats
-//   - connect.go: a connection by whatever route
+//   - connect.go: connecting directly or through a relay
 package routes

@@ -1,5 +1,5 @@
-// Package capacity decides who gets the resources of the cluster when they are scarce. Each node computes the answers from its own
-// world, so coordinators and bidders agree without asking each other.
+// Package capacity allocates the cluster's resources when they are scarce. Each node computes the answers from its own world, so
+// coordinators and bidders agree without asking each other.
 //
 //   - [QueueRules] order the tasks that wait for a node.
 //   - [PreemptionRules] find the tasks that may be stopped to free capacity.

@@ -8,6 +8,6 @@
 //   - The rights of the token are checked before any error that could reveal other projects, and again on the result.
 //   - A job whose record has a field that this release does not know can be removed, but not changed, which would lose the field.
 //   - A node whose clock is far off creates nothing for users, since incarnations come from clocks.
-//   - A rollback, a scheduled run or an update of secrets that a node writes by itself loses to a user's concurrent write, or has
-//     that repeated on top of it.
+//   - A rollback, a scheduled run or an update of secrets that a node writes by itself never overrides a user's concurrent write. The
+//     user's write either wins or is reapplied on top.
 package change

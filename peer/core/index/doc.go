@@ -3,10 +3,10 @@
 //
 // The core passes each record of the table to [Index.Apply], and each key that leaves it to [Index.Drop]. These rules hold:
 //
-//   - Of two records of one key the greater stamp wins, so neither order nor repetition matters.
-//   - A record in the index is never changed. Whoever wants to write makes a modified copy, and stores that in the table.
-//   - A record that cannot be read, as one of a later release, is logged and not acted on.
-//   - The index has no lock. A read-only view (a [world.World]) shares its maps, and may be read while the node goes on. So each
+//   - If two records have the same key, the greater stamp wins, so neither order nor repetition matters.
+//   - A record in the index is never changed. A writer stores a modified copy in the table.
+//   - A record that cannot be read, such as one from a later release, is logged and not acted on.
+//   - The index has no lock. A read-only view (a [world.World]) shares its maps, and may be read while the index is being updated. So each
 //     map is cloned before the first write after a view is made, see [Writable]. LocalSlots, Displaced and Versions.Changed are not cloned,
 //     and are only for the core.
 package index

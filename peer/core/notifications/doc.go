@@ -1,4 +1,4 @@
-// Package notifications decides what the receivers of notifications are told, when, and by which node. It does no I/O and reads no clock.
+// Package notifications decides which notifications are sent, when, and by which node. It does no I/O and reads no clock.
 //
 // While a cluster has receivers, every node watches the list of alerts, so that any node knows how long an alert has lasted if it has to
 // take over. Only one node sends; see [IsFirst]. The sender keeps a [record.Notice] for each alert and receiver in the table, and updates

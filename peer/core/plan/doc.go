@@ -23,22 +23,22 @@
 //
 // # What is auctioned
 //
-// A node holds one auction for a job at a time. It takes the first of these for which there are slots:
+// A node holds one auction for a job at a time. It picks the first of these categories that is not empty:
 //
 //   - Unserved slots. The pause before the next auction grows with the attempts that failed in a row, and with the auctions
 //     in which no node took the slot. A slot that waits for a secret, or for the node with its data, is left out.
 //   - Slots that have to leave their node, see [world.World.WhyMove].
-//   - Slots that run an older version of the job. A new task that has yet to prove itself holds up the next one, and so do
-//     more failed tasks than the job tolerates.
+//   - Slots that run an older version of the job. The update waits until each new task is good, and while more tasks have failed than the
+//     job tolerates.
 //   - One slot that a user has asked to rebalance, while all tasks of the job are good, see [world.Rebalancing].
 //
-// Moves and updates stay within the job's MaxParallel. A node where a task failed sits out the job's next auctions: a node
-// where every task fails at once always looks the emptiest, and would otherwise win every time.
+// Moves and updates stay within the job's MaxParallel. A node where a task failed is excluded from the job's next auctions: a node where
+// every task fails at once always looks the emptiest, and would otherwise win every time.
 //
 // # Changes to jobs
 //
-// If the tasks of a new version fail, the coordinator gives the job the last version that worked, see [action.RollBack]. If
-// a user changes the job at the same time, the user's change wins.
+// If the tasks of a new version fail, the coordinator rolls the job back to the last version that worked, see [action.RollBack]. If a user
+// changes the job at the same time, the user's change wins.
 //
 // An update with canaries pauses once the canaries run. The other slots stay on the previous version. See [record.Job.KeepsStableVersion].
 //

@@ -1,9 +1,9 @@
 // Package reconcile decides what a node does with its own containers.
 //
-// [Reconcile] takes a [State], which has the records of this node's slots and the containers that its drivers list, and
-// returns actions: start, stop, remove or adopt a container, or report a change in the record of a slot. It does no I/O and
-// keeps no state. It compares what is with what should be, so the same code deals with a crash, a restart of the agent and
-// the end of a partition. Which node gets a slot is not decided here, but by package plan and the auction.
+// [Reconcile] takes a [State], which has the records of this node's slots and the containers that its drivers list, and returns actions:
+// start, stop, remove or adopt a container, or report a change in the record of a slot. It does no I/O and keeps no state. It compares
+// actual and desired state, so the same code deals with a crash, a restart of the agent and the end of a partition. Which node gets a slot
+// is not decided here, but by package plan and the auction.
 //
 // A slot is the place of one task in a job, and an attempt is one award of a slot to a node, its owner. An instance is a
 // running container of a slot. A slot can have two for a while: that of its latest attempt, and an old instance that serves
@@ -20,11 +20,11 @@
 //   - An old instance stops when the one that replaces it is good, see [record.OldInstance], not when that is accepted.
 //     Otherwise nothing would serve the slot while an image is pulled, or if the new version of a job crashes. Where there
 //     must never be two instances, the old one stops first, but not before the new image has been fetched.
-//   - A task is stopped only a moment after its record says that it gets no more connections. Until then, nodes that have
-//     not heard of that still send it some.
-//   - A task that turns unhealthy ends like one that has crashed. Its record says why before it is stopped, since its exit
-//     code does not. A task that has not been healthy since its start keeps running: it may be loading its data, and stopping it
-//     could ruin that.
+//   - A task is stopped shortly after its record withdraws it from load balancing. The delay covers nodes that have not received the record
+//     yet.
+//   - A task that turns unhealthy is treated as crashed. The reason is recorded before the task is stopped, because the exit code would not
+//     show it. A task that has not been healthy since its start keeps running: it may be loading its data, and stopping it could corrupt
+//     the data.
 //   - A container whose labels are newer than the record of its slot is adopted: the record is written again from the
 //     labels. The table may have lost it.
 //   - A container of an unknown job is stopped only after this node has synced with every live node. Its own disk

@@ -39,9 +39,9 @@
 //
 // # Anonymous volumes
 //
-// The node that starts a task records its anonymous volumes in one [record.AnonymousSet], see anonymous.go. They have no copies, and
-// do not bind the task. While their node can send them, the task starts only there. If it has to leave, they migrate first, together
-// with its group if it has one: see migrate_anonymous.go. After three failures the task goes without them, and the record says so.
+// The node that starts a task records its anonymous volumes in one [record.AnonymousSet], see anonymous.go. They have no copies, and do not
+// bind the task. While their node can send them, the task starts only there. If it has to leave, they migrate first, together with its
+// group if it has one: see migrate_anonymous.go. After three failures the task moves without them, which is noted in the record.
 //
 // # Replication
 //
@@ -52,9 +52,9 @@
 // table records which engines have copies, but records their age only while the primary is unreachable. See replicate.go,
 // replicate_flow.go and replicate_placement.go.
 //
-// A copy has a history of snapshots that no other machine has. So it is deleted only if a user removes it, or lowers the number
-// in the job that asked for it. It stays if that job is removed and another one asks for fewer, or if it is surplus because its node
-// is back after it was replaced.
+// A copy has a history of snapshots that no other machine has. It is therefore deleted only if a user removes it, or lowers the number of
+// copies in the job that requested it. The copy is kept if that job is removed and another job requests fewer copies. It is also kept if
+// its node returns after the copy was replaced.
 //
 // Reading a volume does not change its replication. A global or scratch reader mounts the empty volume beside a copy, and leaves
 // the record alone. A task that would write there does not run on that node.
@@ -64,18 +64,17 @@
 // There must never be two primaries that write. So the primary of a replicated volume writes only while it has a lease: grants from
 // enough of the voters in its [record.Quorum]. quorum.go keeps the voters, grants.go gives and counts the grants. The rules:
 //
-//   - A primary needs the grants of half of the voters, and a copy that is promoted those of more than half. So some voter would
-//     have to grant the volume to both.
-//   - A voter grants a volume to one of the two at a time. The primary counts from when it asked, so it has stopped its tasks before
-//     the voter grants the volume to another node. This needs no clocks that agree.
+//   - A primary needs grants from half of the voters, and promoting a copy needs more than half. The two sets always overlap.
+//   - A voter grants a volume to one of the two at a time. The primary counts from when it asked, so it has stopped its tasks before the
+//     voter grants the volume to another node. This does not require synchronized clocks.
 //   - A voter grants only if it has the same record of the primary as the node that asks. So once more than half know of a new
 //     primary, the old one never gets half again, however long it was unreachable.
 //   - A voter that restarts forgets its grants. For one lease time it therefore votes for no failover. It still grants to the
 //     primary: no other node can have had more than half, or the voters would know of it.
-//   - Members join and leave, and not all hear of that at once. So only the primary changes the voters. Until half of the old and
-//     half of the new ones know of the change, the primary needs half of the old ones, and a failover more than half of both.
-//   - A removed member is gone for good, as the user who removes it vouches. If all remaining voters have granted, nobody is left who
-//     could have granted the volume to another node.
+//   - Membership changes reach nodes at different times, so only the primary changes the voters. Until half of the old and half of the new
+//     ones know of the change, the primary needs half of the old ones, and a failover more than half of both.
+//   - By removing a member, the user confirms that it is permanently gone. If all remaining voters have granted, nobody is left who could
+//     have granted the volume to another node.
 //   - A task that writes to the directory of a volume through a bind mount needs the volume's lease too.
 //   - An agent that is stalled or dead cannot stop its tasks. The fence, a separate process, does so when their leases end: see
 //     lease.go.
@@ -111,7 +110,7 @@
 //
 // # Removal
 //
-// When a user removes a volume, its record is marked first. The nodes on its engine delete it as soon as no container has it, or when
-// they are back, and record that. Volumes that orch did not create are only forgotten. If the removing node had not yet heard of a job
+// When a user removes a volume, its record is marked first. The nodes on its engine delete it as soon as they are running and no container
+// uses it, and record the deletion. Volumes that orch did not create are only forgotten. If the removing node had not yet heard of a job
 // that uses the volume, the job wins, and the record is restored. See remove.go.
 package volumes

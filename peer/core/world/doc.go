@@ -1,4 +1,4 @@
-// Package world is what one node knows of the cluster at one instant, and what follows from that.
+// Package world provides an immutable snapshot of one node's view of the cluster, and queries on that snapshot.
 //
 // A [World] combines the replicated table (jobs, slots, volumes, pins), the gossiped state of each [Node], and this node's local
 // [SlotMemory] of slots. The core builds it. The scheduler (package plan), the volume manager and package status all query it, so they get
@@ -29,21 +29,21 @@
 // # Global jobs
 //
 // A global job has one task on each node that may run it. Its slots are not numbered from zero: each belongs to a node, see
-// [api.NodeIndex], and only that node takes it. Which slots the job wants follows from the nodes that are there, see
-// [World.WantsSlot]. So nothing special happens when a node joins, dies, drains or gets other labels: the job then wants other
-// slots, and a wanted slot that is unserved is auctioned like any other. The price is that a task is not updated while the
-// link between the job's coordinator and the task's node is broken, even if both are alive.
+// [api.NodeIndex], and only that node takes it. The set of slots is derived from the current nodes, see [World.WantsSlot]. So nothing
+// special happens when a node joins, dies, drains or gets other labels: the job then wants other slots, and a wanted slot that is unserved
+// is auctioned like any other. The price is that a task is not updated while the link between the job's coordinator and the task's node is
+// broken, even if both are alive.
 //
 // # Where a slot may run
 //
-// From the strongest tie to the weakest:
+// These rules apply in order of precedence:
 //
 //   - Data binds a slot. Only a node that has all of it may run the slot: the node of its pin, which stands for directories
 //     that the task writes to, and the node with the primary of each named volume. See [World.Holders].
 //   - A sidecar, which is a task that joins the network of another one, runs on the node of that network owner.
 //   - A task that reads copies of a volume runs on a node that has them, see [World.WhyCopiesExcludeNode].
-//   - Constraints and MaxPerNode exclude nodes, see [World.WhyMisplaced]. They do not hold against data.
-//   - Anonymous volumes keep a slot on their node until that has sent them to another one, see policy.AnonymousRules.VolumesToSendAhead.
+//   - Constraints and MaxPerNode exclude nodes, see [World.WhyMisplaced]. The location of data overrides them.
+//   - Anonymous volumes keep a slot on their node until they have been sent to another node, see policy.AnonymousRules.VolumesToSendAhead.
 //
 // # Coordinators
 //

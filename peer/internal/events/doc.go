@@ -1,10 +1,8 @@
-// Package events tells what happens in a cluster.
+// Package events implements the cluster's event log.
 //
-// No node sends events. Each node works them out from what it sees: the records of the table, and
-// the nodes. So nothing has to be delivered, and a node that was away adds the events when it sees
-// the results. Events about the same change have the same UID on all nodes.
+// Events are not replicated. Each node derives them from changes to the table and the membership, so a node that was unreachable adds the
+// events when it catches up. Events about the same change have the same UID on all nodes.
 //
-// The functions that make events are pure: they compare the state before with the state now. A [Tracker]
-// remembers the state before, [Log] keeps the latest events for readers, and [Revisions]
-// wakes those who wait for any change.
+// Pure functions create events by comparing the previous state with the current one. A [Tracker] holds the previous state, [Log] keeps the
+// latest events for readers, [Journal] stores them on disk, and [Revisions] wakes callers that wait for a change.
 package events

@@ -4,12 +4,12 @@
 // dirsync ([Migration.Precopy]). The final round comes when nothing writes to the volume any more ([Migration.Finish]).
 //
 // The receiver builds the tree next to the volume, in a directory that no container ever sees. When the final round is durable, that
-// directory atomically replaces the volume's. So whenever a node or an agent crashes, the volume has no data, its earlier data, or all
-// of the new data. The data of an interrupted migration are kept for an hour, and a retry in that time sends only what is missing.
+// directory atomically replaces the volume's. So whenever a node or an agent crashes, the volume has no data, its earlier data, or all of
+// the new data. The data of an interrupted migration is kept for an hour, and a retry in that time sends only what is missing.
 //
-// A node accepts a volume only if it has none of that name, an empty one, or one that moved away from it and that nobody has changed
-// since. The old data are set aside, unless the incoming data include them all or provably descend from them, see package ancestry. Other
-// data belong to somebody else, and stay.
+// A node accepts a volume only if it has none of that name, an empty one, or one that moved away from it and that nobody has changed since.
+// The old data is set aside, unless the incoming data includes all of it or provably descends from it; see package ancestry. Unrelated data
+// is never touched.
 //
 // # Files
 //

@@ -31,9 +31,9 @@
 //
 //   - group.go: a volume group and its connections
 //   - remote.go: one node with replicas, and how it catches up
-//   - round.go: the course of an update
+//   - round.go: the steps of an update
 //   - freeze.go: the final pass, while containers are frozen
-//   - watch.go: sparing that pass a walk
+//   - watch.go: avoiding a tree walk in that pass
 //   - snapshottime.go: choosing the time of a snapshot, and recording it in the timeline
 //
 // A node with replicas:
@@ -42,7 +42,7 @@
 //   - replica.go: the replica next to a volume, and its life cycle
 //   - remove.go: removing a replica, and setting its data aside
 //   - markers.go: noticing that a replica has vanished
-//   - verify.go: reading a replica against its checksums; package scrub says when
+//   - verify.go: verifying a replica's checksums, as scheduled by package scrub
 //   - restore.go: restoring an earlier snapshot to a new volume
 //   - view.go: read-only trees of replicas, for tasks
 package replicate

@@ -1,18 +1,14 @@
-// Package soak breaks a running cluster at random for as long as one likes, and checks from
-// outside that it keeps its promises.
+// Package soak injects random faults into a running cluster for a given duration, and checks its guarantees from outside.
 //
-// [Schedule] turns a seed into a list of faults: which node is killed, paused, cut off or
-// given an old disk, when, and for how long. [Run] injects them into the nodes of a
-// [lab.Lab] while it sends requests to random nodes. After each round of faults it
-// repairs everything and checks the cluster. It ends with a time in which nothing may happen.
+// [Schedule] turns a seed into a list of faults: which node is killed, paused, cut off or given an old disk, when, and for how long. [Run]
+// injects them into the nodes of a [lab.Lab] while it sends requests to random nodes. After each round of faults it repairs everything and
+// checks the cluster. It ends with a quiet period in which the cluster must not change.
 //
-// The checks use what the nodes answered ([journal] notes it, and with it what each job may
-// be), what they answer now, and samples of the process table ([watch]). The same seed gives
-// the same faults and the same kinds of requests, but not the same run: the timing of the
-// nodes differs.
+// The checks use the nodes' earlier responses (from which [journal] derives each job's possible states), their current responses, and
+// samples of the process table ([watch]). The same seed gives the same faults and the same kinds of requests, but not the same run: the
+// timing of the nodes differs.
 //
-// Pure: schedule.go (the faults), journal.go (what each job may be), watch.go (what the
-// samples show), verdict.go (what is wrong once the cluster should have settled) and most of
-// split.go (which duplicate instances a cut explains). The edges: faults.go, workload.go, sample.go,
-// foreign.go, quiet.go, vitals.go. run.go puts them together.
+// These files do no I/O: schedule.go (faults), journal.go (possible job states), watch.go (sample analysis), verdict.go (checks of the
+// settled cluster) and most of split.go (duplicate instances caused by a partition). The I/O is in faults.go, workload.go, sample.go,
+// foreign.go, quiet.go and vitals.go. run.go combines them.
 package soak

@@ -1,9 +1,9 @@
-// Package daemon lets a lab outlive the command that created it, and yet leave nothing behind.
+// Package daemon lets a lab outlive the command that created it, and cleans up when the lab is shut down.
 //
-// The agents and tasks of a lab keep running when the program that started them ends, as those of a real node do. So one background
-// process, the lab daemon, owns each lab, and commands send it requests through a Unix socket. For root on Linux it runs in a PID
-// namespace of its own: however it ends, the kernel then ends every process in the namespace, and with the last of them go the
-// nodes' networks and all faults. A Docker lab has no such namespace: if its daemon is killed, orch lab down removes what is left.
+// The agents and tasks of a lab keep running when the program that started them exits, as those of a real node do. So one background
+// process, the lab daemon, owns each lab, and commands send it requests through a Unix socket. For root on Linux it runs in a PID namespace
+// of its own. When the daemon exits for any reason, the kernel kills every process in the namespace, which also removes the nodes' networks
+// and all faults. A Docker lab has no such namespace: if its daemon is killed, orch lab down removes what is left.
 package daemon
 
 // InitCommand is the subcommand of this program that calls [Init] with its arguments.

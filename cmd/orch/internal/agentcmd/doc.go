@@ -1,3 +1,3 @@
-// Package agentcmd has the commands that run the agent of this machine and take it into and out of a cluster, and the
-// hidden commands that orch starts itself.
+// Package agentcmd implements the commands that run the local agent and join or leave a cluster, and the hidden commands that orch runs as
+// subprocesses.
 package agentcmd

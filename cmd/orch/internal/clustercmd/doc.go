@@ -1,2 +1,2 @@
-// Package clustercmd has the commands about a cluster as a whole: its tokens, its backups, and recovery.
+// Package clustercmd implements the cluster-wide commands for tokens, backups and recovery.
 package clustercmd

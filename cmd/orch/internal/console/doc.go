@@ -1,6 +1,6 @@
-// Package console is how a command reaches the outside, without its command line: the streams and variables in an [Env], the [Client] of
-// a node's API, and the [Session] that hands both to a library. It does not depend on cobra; package cli has the half that does.
+// Package console provides a command's I/O. An [Env] holds the standard streams and environment variables, a [Client] calls a node's API,
+// and a [Session] passes both to a library. Helpers that depend on cobra are in package cli.
 //
-// Results go to stdout. Notes, warnings and hints go to stderr, through [Env.Report]. Errors are returned, and printed once by the caller
-// at the top.
+// Results go to stdout. Notes, warnings and hints go to stderr, through [Env.Report]. Errors are returned, and printed once by the
+// top-level caller.
 package console

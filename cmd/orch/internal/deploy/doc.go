@@ -12,8 +12,8 @@
 //  3. Apply (apply_*.go) changes what runs. The [applier] writes each job when its dependencies are ready and its pre_start has run, and
 //     waits for its tasks.
 //
-// The plan is what passes from one part to the next. Meanwhile the [releaseLog] (release_*.go) holds the lock of the project, and has the
-// cluster record the third part as a release.
+// Each part passes the plan to the next. The [releaseLog] (release_*.go) holds the project's lock, and records the apply phase in the
+// cluster as a release.
 //
 // # Other operations
 //

@@ -1,2 +1,2 @@
-// Package jobcmd has the commands that run, change and show jobs and their tasks.
+// Package jobcmd implements the commands that run, change and show jobs and their tasks.
 package jobcmd

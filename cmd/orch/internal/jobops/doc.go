@@ -1,6 +1,5 @@
-// Package jobops does what the commands about jobs and tasks ask for: it runs, changes and removes jobs, reads logs, and runs commands in
-// tasks. The commands of package jobcmd, orch compose and the rollbacks of the API all call it with values, so each has the same checks
-// and messages.
+// Package jobops runs, changes and removes jobs, reads logs, and runs commands in tasks. Package jobcmd, orch compose and the API's
+// rollback all call it, so they share the same checks and messages.
 //
-// A [Changer] takes every change to stored jobs through the same steps. [Run], [Exec] and [Logs] are the other requests.
+// A [Changer] applies all changes to stored jobs with the same sequence of steps. [Run], [Exec] and [Logs] are the other operations.
 package jobops

@@ -1,2 +1,2 @@
-// Package monitorcmd has the commands that tell how a cluster is doing: status, stats, events, check, notify and ui.
+// Package monitorcmd implements the monitoring commands: status, stats, events, inspect, check, notify and ui.
 package monitorcmd

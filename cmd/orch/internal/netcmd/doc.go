@@ -1,2 +1,2 @@
-// Package netcmd has the commands about how tasks are reached: services, domains and forwarded ports.
+// Package netcmd implements the commands for services, domains, networks, floating addresses and port forwarding.
 package netcmd

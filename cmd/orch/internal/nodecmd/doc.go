@@ -1,2 +1,2 @@
-// Package nodecmd has the commands that list and change nodes, and orch rebalance.
+// Package nodecmd implements the commands that list and change nodes, and orch rebalance.
 package nodecmd

@@ -1,2 +1,2 @@
-// Package volumecmd has the command orch volume.
+// Package volumecmd implements orch volume.
 package volumecmd

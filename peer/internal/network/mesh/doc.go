@@ -1,6 +1,6 @@
-// Package mesh lets tasks reach the services of the cluster by name, on any node. It runs on each node: it gives
-// every service an address in the network of this node's tasks, answers their DNS queries with it, and proxies the
-// connections that come there to a ready task of the service, which package balancer chooses.
+// Package mesh lets tasks reach the services of the cluster by name, on any node. It runs on each node: it gives every service an address
+// in the network of this node's tasks, answers their DNS queries with it, and proxies the connections to that address to a ready task of
+// the service, which package balancer chooses.
 //
 // A node has one [Mesh], which works as follows:
 //
@@ -18,17 +18,15 @@
 //
 // # Names
 //
-// A service db of the project shop is db in its project, and for the tasks on its networks unless their
-// project has a db too. If several services have a name on the networks of a task, the oldest job wins.
-// Everywhere it is db.shop and shop-db, and also shop-db-1 and shop_db_1, as Compose names its
-// containers. Jobs without a project are in the project default. If two services could be meant, the one
-// whose job has just that name wins. Names of services win over those of the internet.
+// The service db of the project shop resolves as db within its project. Other tasks on its networks can also use that name, unless their
+// own project has a db. If several services on a task's networks share a name, the oldest job wins. The names db.shop and shop-db work in
+// all projects, as do the Compose container names shop-db-1 and shop_db_1. Jobs without a project belong to the project "default". If a
+// name is ambiguous, the job with exactly that name wins. Service names take precedence over external DNS names.
 //
-// A host name with a dot, such as www.example.org, is a name of the service only where no DNS server outside
-// the cluster knows it. Names without a dot, and tasks.db, are never asked outside.
+// A host name with a dot, such as www.example.org, resolves to the service only if external DNS does not know it. Queries for tasks.db and
+// for names without a dot are never forwarded.
 //
-// The only task of a service gets its own address for the names of the service, so that its program can
-// listen there.
+// If a service has a single task, the service's names resolve to the task's own address inside that task, so that it can listen on them.
 //
 // The names tasks.db and tasks.db.shop have one address for each ready task, which leads to just that task. If no task is
 // ready, they have one for each task that has a node. A task of the service finds its own address there.
@@ -40,13 +38,12 @@
 //
 // # Addresses
 //
-// The address of a service and that of a project's DNS server stay the same for good. An address is
-// used again only when there is no fresh one, and not before its owner was gone for an hour. If there
-// are more services and projects than addresses (a /21 has 2046), new ones get none, which the log
-// says. Queries for such a service fail, and so does Prepare for such a project.
+// The addresses of services and of each project's DNS server are stable. An address is reused only when no unused address is left, and at
+// least an hour after its owner was removed. If the addresses run out (a /21 has 2046), new services and projects get none, and the mesh
+// logs this. Queries for such a service fail, and so does Prepare for such a project.
 //
-// The address of a task stays the same as well, also when the task is replaced or moves. Tasks get half of the addresses at
-// most, and those without one are left out of the answers.
+// The address of a task is also stable, even when the task is replaced or moves. Tasks get half of the addresses at most, and those without
+// one are left out of the answers.
 //
 // # Ports
 //
@@ -55,15 +52,14 @@
 //
 // UDP ports are those that the job names. Datagrams wait for the next task in the same way.
 //
-// Ingress ports, and those for domains, are opened on the node itself, and stay open while its agent restarts. Programs that run
-// there without a container get a port on its loopback for each service they need, which leads to the lowest port that the service has at
-// that moment. It can be had before the service exists.
+// Ingress ports, and those for domains, are opened on the node itself, and stay open while its agent restarts. Programs that run there
+// without a container get a port on its loopback for each service they need, which leads to the lowest port that the service has at that
+// moment. The port can be allocated before the service exists.
 //
 // # Limits
 //
-// A node proxies 16384 connections at once, or fewer if its agent may open few files. Beyond that, the client or
-// task with the most connections is refused or evicted first. A client waits up to ten seconds for a task to
-// accept, and two seconds for each task.
+// A node proxies 16384 connections at once, or fewer if the agent's open file limit is low. Beyond that, the client or task with the most
+// connections is refused or evicted first. A client waits up to ten seconds for a task to accept, and two seconds for each task.
 //
 // A node has 4096 UDP sessions at once, or fewer. Beyond that, the task with the most loses its oldest. Datagrams
 // that do not fit into the queue of a port, 4 MiB, are dropped.
