@@ -8,46 +8,44 @@ import (
 	"strings"
 )
 
-// Kinds of access to its node that a container has only if the node was started with --allow for
-// it. With any of them except AllowNetRaw, a container can become root on the node.
+// Kinds of host access that a node grants to containers only if they are listed in its --allow flag. All of them except AllowNetRaw let a
+// container become root on the node.
 const (
 	AllowCapabilities   = "capabilities"    // capabilities that Docker does not give a container by default
-	AllowDevices        = "devices"         // devices of the node
-	AllowEngineSocket   = "engine-socket"   // the socket of the container engine, which can start any container
-	AllowHostMounts     = "host-mounts"     // files and directories of the node
-	AllowHostNamespaces = "host-namespaces" // the node's network, which includes the API on loopback, its processes, or its shared memory
-	AllowNetRaw         = "net-raw"         // the capability NET_RAW, which all containers on the node then have
+	AllowDevices        = "devices"         // host devices
+	AllowEngineSocket   = "engine-socket"   // the container engine's socket, which can be used to start any container
+	AllowHostMounts     = "host-mounts"     // bind mounts of host files and directories
+	AllowHostNamespaces = "host-namespaces" // the host's network, PID or IPC namespace; the network includes the API on loopback
+	AllowNetRaw         = "net-raw"         // the NET_RAW capability, which every container on the node then gets
 	AllowPrivileged     = "privileged"      // privileged containers
 )
 
-// NoNetworkVolumes is a value of --allow that takes something away: volumes on NFS and CIFS. The engine mounts them as
-// root, and file servers often trust the address of the node.
+// NoNetworkVolumes is a value of --allow that forbids NFS and CIFS volumes. These are a risk because the engine mounts them as root, and
+// file servers often trust the node's address.
 const NoNetworkVolumes = "no-network-volumes"
 
-// Allowances returns the values of --allow that give something.
+// Allowances returns the values of --allow that grant access.
 func Allowances() []string {
 	return []string{AllowCapabilities, AllowDevices, AllowEngineSocket, AllowHostMounts, AllowHostNamespaces, AllowNetRaw, AllowPrivileged}
 }
 
-// Volume is something that is mounted into a task: a file or directory of the node, a named volume or a copy of one, or a
-// file or directory of another image.
+// Volume is a mount in a task: a bind mount, a named volume, a copy of a named volume, or a file or directory from another image.
 type Volume struct {
 	Type string `json:"type"` // "bind", "volume" for a named volume, "copy" for a copy of one, or "image"
-	// Source is the path on the node, the name of the volume, or the image. In the name of a volume, {{.Task.Slot}} stands for the
-	// index of the task.
+	// Source is the host path, volume name or image name. In a volume name, {{.Task.Slot}} is replaced with the task's index.
 	Source   string            `json:"source"`
-	Target   string            `json:"target"` // the path in the task and, for the type image, also in that image
+	Target   string            `json:"target"` // the mount path in the task; for the "image" type, also the path in the source image
 	ReadOnly bool              `json:"read_only"`
-	Driver   string            `json:"driver,omitempty"`  // the volume driver that makes a named volume; "" is Docker's own
-	Options  map[string]string `json:"options,omitempty"` // for that driver, such as "type": "nfs"
-	// Data says where the data of a named volume is, if the driver and options do not tell: "network" if
-	// every node can mount it, or "node" if it stays on the node that made the volume.
+	Driver   string            `json:"driver,omitempty"`  // the volume driver of a named volume; empty for Docker's default
+	Options  map[string]string `json:"options,omitempty"` // volume driver options, such as "type": "nfs"
+	// Data specifies where a named volume's data is stored, if this cannot be inferred from the driver and options: "network" if every node
+	// can mount it, or "node" if it is local to the node that created the volume.
 	Data string `json:"data,omitempty"`
-	// External says that a named volume has data which is not the job's own: orch rm --volumes keeps it.
+	// External marks a named volume that the job does not own. The volume is not removed by orch rm --volumes.
 	External bool `json:"external,omitempty"`
 }
 
-// Device is a device of the node that a task can use.
+// Device is a host device that is exposed to a task.
 type Device struct {
 	Source      string `json:"source"`      // the path on the node
 	Target      string `json:"target"`      // the path in the task
@@ -61,21 +59,21 @@ func (d Device) spec() Device {
 	return d
 }
 
-// Access says what the tasks of a job can use of their node.
+// Access describes the host access of a job's tasks.
 type Access struct {
 	Privileged     bool
 	HostNamespaces []string // "ipc", "network", "pid"
 	Volumes        []Volume
 	Devices        []Device
-	CapAdd         []string `json:",omitempty"` // capabilities; privileged tasks have all of them anyway
-	// ByName says that Job.GPUs names a CDI device that is no GPU, which needs [AllowDevices]. It is left out of JSON, since
-	// [Job.TemplateHash] covers Job.GPUs itself.
+	CapAdd         []string `json:",omitempty"` // added capabilities; privileged tasks already have all capabilities
+	// ByName is set if Job.GPUs names a CDI device other than a GPU, which requires [AllowDevices]. It is omitted from JSON because
+	// [Job.TemplateHash] already covers Job.GPUs.
 	ByName bool `json:"-"`
-	// PrivilegedHook says that a hook runs with all capabilities, which needs [AllowPrivileged] although the container has no more.
+	// PrivilegedHook is set if a hook runs with all capabilities. This requires [AllowPrivileged] even if the container is unprivileged.
 	PrivilegedHook bool `json:"-"`
 }
 
-// Access returns what the tasks of j can use of their node.
+// Access returns the host access that the tasks of j request.
 func (j Job) Access() Access {
 	s := j.Spec()
 	return Access{
@@ -84,7 +82,7 @@ func (j Job) Access() Access {
 	}
 }
 
-// For returns the access of the task with that index: in the names of its volumes, the index replaces {{.Task.Slot}}.
+// For returns a copy of a in which {{.Task.Slot}} in volume names is replaced with the given task index.
 func (a Access) For(index int) Access {
 	a.Volumes = slices.Clone(a.Volumes)
 	for i, v := range a.Volumes {
@@ -93,9 +91,9 @@ func (a Access) For(index int) Access {
 	return a
 }
 
-// Needs returns, sorted, the values that --allow must have on a node for a task to get this access. The exception is
-// [NoNetworkVolumes]: if the result has it, the node must not. Sockets are the paths of sockets of container engines on the
-// node, besides the usual ones.
+// Needs returns the sorted --allow values that a node must have to grant this access. [NoNetworkVolumes] is the exception: if the result
+// includes it, the node must not have it. The sockets argument lists the node's container engine sockets, in addition to the standard
+// paths.
 func (a Access) Needs(sockets ...string) []string {
 	var needs []string
 	if !a.Privileged {
@@ -124,13 +122,13 @@ func (a Access) Needs(sockets ...string) []string {
 	return needs
 }
 
-// mountsFile reports whether v mounts that file of the node, or a directory above it.
+// mountsFile reports whether v mounts the given host file or one of its parent directories.
 func (v Volume) mountsFile(file string) bool {
 	source, file := runDir(v.Source), runDir(path.Clean(file))
 	return v.OfNode() && (source == file || strings.HasPrefix(file, strings.TrimSuffix(source, "/")+"/"))
 }
 
-// runDir replaces /var/run, which is a link to /run on today's machines, with /run.
+// runDir replaces a leading /var/run with /run. On modern systems, /var/run is a symbolic link to /run.
 func runDir(file string) string {
 	if rest, ok := strings.CutPrefix(file, "/var/run"); ok && (rest == "" || rest[0] == '/') {
 		return "/run" + rest
@@ -138,8 +136,8 @@ func runDir(file string) string {
 	return file
 }
 
-// Lacks compares what a task needs with what its node allows. It returns a message that says what is
-// missing and how to allow it, or "" if nothing is missing.
+// Lacks compares the --allow values that a task needs with a node's values. It returns a message that names the missing access and how to
+// allow it, or "" if nothing is missing.
 func Lacks(needs, allowed []string) string {
 	if slices.Contains(needs, NoNetworkVolumes) && slices.Contains(allowed, NoNetworkVolumes) {
 		return "does not allow NFS or CIFS volumes (its --allow or ORCH_ALLOW includes " + NoNetworkVolumes + ")"
@@ -152,7 +150,7 @@ func Lacks(needs, allowed []string) string {
 	return fmt.Sprintf("does not allow %s (missing from its --allow or ORCH_ALLOW)", strings.Join(missing, ","))
 }
 
-// validateProcessAccess refuses the fields that give a container access to its node in a job of the driver process.
+// validateProcessAccess rejects the host access fields if the job uses the process driver.
 func (j Job) validateProcessAccess(bad *fieldErrors) {
 	for _, f := range []struct {
 		name  string
@@ -190,7 +188,7 @@ func (j Job) validateDevices(bad *fieldErrors) {
 	}
 }
 
-// maxMounts is how many volumes a job can have, and how many devices.
+// maxMounts is the maximum number of volumes in a job. Devices and tmpfs mounts each have the same limit.
 const maxMounts = 64
 
 func (j Job) validateVolumes(bad *fieldErrors) {
@@ -219,7 +217,7 @@ func (j Job) validateVolumes(bad *fieldErrors) {
 	}
 }
 
-// checkPath adds an error for the field at the JSON pointer at, unless file is an absolute path in its shortest form.
+// checkPath adds an error for the field at the given JSON pointer, unless file is a clean absolute path.
 func checkPath(bad *fieldErrors, at, file string) {
 	if !path.IsAbs(file) || path.Clean(file) != file || len(file) > 4096 || strings.ContainsRune(file, 0) {
 		bad.add(at, "%.80q must be an absolute path without .. or a trailing slash, such as /srv/data", file)
@@ -231,8 +229,7 @@ const (
 	netRaw          = "NET_RAW"
 )
 
-// defaultCapabilities are the Linux capabilities that Docker gives each container, without NET_RAW, which orch gives only on
-// nodes that allow it.
+// defaultCapabilities are Docker's default Linux capabilities, except NET_RAW, which orch grants only on nodes that allow it.
 var defaultCapabilities = strings.Fields(`
 	AUDIT_WRITE CHOWN DAC_OVERRIDE FOWNER FSETID KILL MKNOD NET_BIND_SERVICE SETFCAP SETGID SETPCAP
 	SETUID SYS_CHROOT`)
@@ -244,8 +241,8 @@ var specialCapabilities = strings.Fields(`
 	SYS_ADMIN SYS_BOOT SYS_MODULE SYS_NICE SYS_PACCT SYS_PTRACE SYS_RAWIO SYS_RESOURCE SYS_TIME
 	SYS_TTY_CONFIG WAKE_ALARM`)
 
-// capabilities returns names of capabilities as the kernel's documentation has them, but without
-// CAP_, sorted and each once. As with Docker, they can be given in any case and with CAP_.
+// capabilities normalizes capability names: upper case, without the CAP_ prefix, sorted and deduplicated. As in Docker, the input is
+// case-insensitive and the prefix is optional.
 func capabilities(names []string) []string {
 	var out []string
 	for _, name := range names {
@@ -255,8 +252,7 @@ func capabilities(names []string) []string {
 	return slices.Compact(out)
 }
 
-// capabilityNeeds returns the values that --allow must have on a node for a task to get these
-// capabilities.
+// capabilityNeeds returns the --allow values that a node must have to grant the named capabilities.
 func capabilityNeeds(names []string) (needs []string) {
 	names = capabilities(names)
 	if slices.ContainsFunc(names, func(name string) bool { return name != netRaw && !slices.Contains(defaultCapabilities, name) }) {

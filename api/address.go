@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// MaxAddresses is how many floating addresses a cluster can have.
+// MaxAddresses is the maximum number of floating addresses in a cluster.
 const MaxAddresses = 32
 
 // Kinds of alerts about floating addresses.
@@ -15,40 +15,40 @@ const (
 	AlertAddressConflict AlertKind = "address_conflict" // another device uses a floating address, or two nodes hold it
 )
 
-// AddressState says what a node does for a floating address.
+// AddressState is a node's role for a floating address.
 type AddressState string
 
-// The states of a node for a floating address.
+// Values of [AddressState].
 const (
-	AddressHolds    AddressState = "holds"   // the node has the address
-	AddressStandsBy AddressState = "standby" // the node takes the address when nobody has it
+	AddressHolds    AddressState = "holds"   // the node holds the address
+	AddressStandsBy AddressState = "standby" // the node is ready to claim the address if no other node holds it
 	AddressCannot   AddressState = "cannot"  // the node cannot hold the address
-	AddressUnknown  AddressState = "unknown" // the node does not answer
+	AddressUnknown  AddressState = "unknown" // the node is not responding
 )
 
-// A FloatingAddress is an IPv4 address that one node of a LAN holds, and that another takes over when that node fails.
+// A FloatingAddress is an IPv4 address that is held by one node on a LAN. If that node fails, the address fails over to another node.
 type FloatingAddress struct {
 	Address   string        `json:"address"`
 	CreatedAt time.Time     `json:"created_at"`
-	Nodes     []AddressNode `json:"nodes"` // all members: first the holder, then those that stand by, and each of these by name
+	Nodes     []AddressNode `json:"nodes"` // all nodes: the holder first, then the standby nodes, with each group sorted by name
 }
 
-// An AddressNode says what one member does for a floating address.
+// An AddressNode is the status of a floating address on one node.
 type AddressNode struct {
-	Node      string       `json:"node"` // its name
+	Node      string       `json:"node"` // the node name
 	State     AddressState `json:"state"`
-	Interface string       `json:"interface,omitempty"` // on which it holds the address, or would
-	MAC       string       `json:"mac,omitempty"`       // of that interface
-	Since     *time.Time   `json:"since,omitempty"`     // since when its agent has held the address
-	Reason    string       `json:"reason,omitempty"`    // why it cannot hold the address, or what else is wrong
+	Interface string       `json:"interface,omitempty"` // the network interface that holds or would hold the address
+	MAC       string       `json:"mac,omitempty"`       // the MAC address of the interface
+	Since     *time.Time   `json:"since,omitempty"`     // when the node's agent started holding the address
+	Reason    string       `json:"reason,omitempty"`    // why the node cannot hold the address, or any other problem
 }
 
-// An AddressRequest adds a floating address.
+// An AddressRequest is a request to add a floating address.
 type AddressRequest struct {
-	Address string `json:"address"` // a free IPv4 address of a subnet that has nodes, without the length of a prefix
+	Address string `json:"address"` // an unused IPv4 address in a subnet that contains nodes, without a prefix length
 }
 
-// Validate returns an Invalid error if no node could hold the address of r.
+// Validate returns an Invalid error unless r.Address is a usable IPv4 unicast address.
 func (r AddressRequest) Validate() error {
 	var bad fieldErrors
 	ip, err := netip.ParseAddr(r.Address)
@@ -61,13 +61,14 @@ func (r AddressRequest) Validate() error {
 	return bad.invalid("the floating address is not valid")
 }
 
-// An AddressKeeper is a Service whose nodes hold floating addresses.
+// An AddressKeeper is a Service that manages floating addresses.
 type AddressKeeper interface {
-	// FloatingAddresses lists the floating addresses in ascending order. It asks all live nodes.
+	// FloatingAddresses queries all live nodes and lists the floating addresses in ascending order.
 	FloatingAddresses(ctx context.Context) ([]FloatingAddress, error)
-	// AddAddress adds a floating address, and waits until one node holds it and all that stand by hear that one. If that is not so
-	// within ten seconds, it undoes the change and fails with Invalid. Of an address that exists, it only checks this.
+	// AddAddress adds a floating address, and waits until one node holds it and all standby nodes receive that node's announcements. If
+	// this takes more than ten seconds, AddAddress undoes the change and fails with Invalid. If the address already exists, only the check
+	// is performed.
 	AddAddress(ctx context.Context, r AddressRequest) (FloatingAddress, error)
-	// RemoveAddress removes a floating address and returns it as it was, or fails with AddressNotFound.
+	// RemoveAddress removes a floating address and returns its last state, or fails with AddressNotFound.
 	RemoveAddress(ctx context.Context, address string) (FloatingAddress, error)
 }

@@ -5,114 +5,114 @@ import (
 	"time"
 )
 
-// AlertKind says what is wrong. Later releases may add kinds.
+// AlertKind identifies the problem that an alert reports. Later releases may add kinds.
 type AlertKind string
 
 // Kinds of alerts about nodes.
 const (
-	AlertNodeAway     AlertKind = "node_away"      // a member is dead, or cannot be told from dead
-	AlertNodeCutOff   AlertKind = "node_cut_off"   // a node lives, and does not reach others
-	AlertOnlyRelay    AlertKind = "only_relay"     // members behind NAT meet through one node only
-	AlertEngineDown   AlertKind = "engine_down"    // the engine of a node does not answer
-	AlertDiskLow      AlertKind = "disk_low"       // a disk of a node is full or nearly so
-	AlertMemoryLow    AlertKind = "memory_low"     // a node has had hardly any free memory for minutes
-	AlertClockOff     AlertKind = "clock_off"      // the clock of a node differs from those of the others
-	AlertNodeTwin     AlertKind = "node_twin"      // two agents have the key of one node
+	AlertNodeAway     AlertKind = "node_away"      // a node is down or unreachable
+	AlertNodeCutOff   AlertKind = "node_cut_off"   // a node is alive but cannot reach some other nodes
+	AlertOnlyRelay    AlertKind = "only_relay"     // nodes behind NAT depend on a single relay node
+	AlertEngineDown   AlertKind = "engine_down"    // a node's container engine is not responding
+	AlertDiskLow      AlertKind = "disk_low"       // a node's disk is full or almost full
+	AlertMemoryLow    AlertKind = "memory_low"     // a node has been almost out of memory for several minutes
+	AlertClockOff     AlertKind = "clock_off"      // a node's clock is out of sync with the other nodes
+	AlertNodeTwin     AlertKind = "node_twin"      // two agents are using the same node key
 	AlertPortClosed   AlertKind = "port_closed"    // a node cannot open an ingress port
-	AlertVersionsVary AlertKind = "versions_vary"  // the members have run different versions for more than a day
-	AlertDockerSnap   AlertKind = "docker_snap"    // a node has Docker from snap, where no task starts
-	AlertTableLost    AlertKind = "table_lost"     // the table of a node was damaged or lost, and no member has given it back
-	AlertTableFull    AlertKind = "table_full"     // the table of a node has refused records
-	AlertJobsSetAside AlertKind = "jobs_set_aside" // a node came back after a long absence with jobs that the others do not know
-	AlertReceiverDown AlertKind = "receiver_down"  // no node can call a receiver of notifications
+	AlertVersionsVary AlertKind = "versions_vary"  // the nodes have run different versions of orch for more than a day
+	AlertDockerSnap   AlertKind = "docker_snap"    // a node uses the snap package of Docker, which cannot start tasks
+	AlertTableLost    AlertKind = "table_lost"     // a node's cluster state was corrupted or lost, and no other node has restored it
+	AlertTableFull    AlertKind = "table_full"     // a node has rejected records because the cluster state is full
+	AlertJobsSetAside AlertKind = "jobs_set_aside" // a node returned from a long outage with jobs that are unknown to the other nodes
+	AlertReceiverDown AlertKind = "receiver_down"  // no node can deliver notifications to a receiver
 
-	AlertAgentCrashed  AlertKind = "agent_crashed"   // the agent of a node has crashed or was killed, and was started again
-	AlertReloadFailed  AlertKind = "reload_failed"   // a new agent did not start at a reload, so the next restart may fail too
-	AlertNotIsolated   AlertKind = "not_isolated"    // a node of an isolated cluster runs containers that it cannot filter
-	AlertNoMemoryLimit AlertKind = "no_memory_limit" // the engine of a node runs tasks without their limits of memory
+	AlertAgentCrashed  AlertKind = "agent_crashed"   // a node's agent was restarted after it crashed or was killed
+	AlertReloadFailed  AlertKind = "reload_failed"   // the new agent failed to start during a reload, so the next restart may fail too
+	AlertNotIsolated   AlertKind = "not_isolated"    // network isolation is on, but a node cannot filter its containers' traffic
+	AlertNoMemoryLimit AlertKind = "no_memory_limit" // a node's container engine does not enforce memory limits
 
-	AlertNodeNotReady    AlertKind = "node_not_ready"   // the agent of a member runs, and does not become ready
-	AlertJobsUnreadable  AlertKind = "jobs_unreadable"  // a node cannot read jobs that a newer release has written
-	AlertVersionConflict AlertKind = "version_conflict" // a node is kept out, since its release is too old or too new
-	AlertOtherSecret     AlertKind = "other_secret"     // a node is alone, and the others have another secret
-	AlertPathMTU         AlertKind = "path_mtu"         // the network between nodes drops large packets without a word
+	AlertNodeNotReady    AlertKind = "node_not_ready"   // a node's agent is running but does not become ready
+	AlertJobsUnreadable  AlertKind = "jobs_unreadable"  // a node cannot read jobs written by a newer release
+	AlertVersionConflict AlertKind = "version_conflict" // a node is excluded because its version is too old or too new
+	AlertOtherSecret     AlertKind = "other_secret"     // a node is disconnected because the others use a different cluster secret
+	AlertPathMTU         AlertKind = "path_mtu"         // the network between nodes silently drops large packets
 )
 
 // Kinds of alerts about jobs.
 const (
-	AlertTaskUnserved  AlertKind = "task_unserved"  // a task that should run does not
+	AlertTaskUnserved  AlertKind = "task_unserved"  // a task should be running but is not
 	AlertTaskUnhealthy AlertKind = "task_unhealthy" // a task fails its health check
-	AlertTaskCrashing  AlertKind = "task_crashing"  // a task ends again and again
-	AlertUpdateStuck   AlertKind = "update_stuck"   // an update neither goes on nor back
+	AlertTaskCrashing  AlertKind = "task_crashing"  // a task keeps crashing
+	AlertUpdateStuck   AlertKind = "update_stuck"   // an update is neither progressing nor rolling back
 	AlertCanaryWaiting AlertKind = "canary_waiting" // canaries were neither promoted nor rolled back
-	AlertRolledBack    AlertKind = "rolled_back"    // an update failed and went back
+	AlertRolledBack    AlertKind = "rolled_back"    // an update failed and was rolled back
 	AlertRunFailed     AlertKind = "run_failed"     // the latest scheduled run failed
-	AlertRunMissed     AlertKind = "run_missed"     // a scheduled run did not take place
-	AlertImageMissing  AlertKind = "image_missing"  // no node and no registry has the image of a job
+	AlertRunMissed     AlertKind = "run_missed"     // a scheduled run was missed
+	AlertImageMissing  AlertKind = "image_missing"  // a job's image is not available from any node or registry
 
 	AlertConnectionsRefused AlertKind = "connections_refused" // nodes keep refusing connections to a service
 
-	AlertServiceDown AlertKind = "service_down" // a service has had no ready task for minutes, or time and again
-	AlertTaskTwice   AlertKind = "task_twice"   // a task goes on beside the one that has replaced it
-	AlertRunSlow     AlertKind = "run_slow"     // a scheduled run takes far longer than those before
+	AlertServiceDown AlertKind = "service_down" // a service has had no ready task for several minutes, or keeps going down
+	AlertTaskTwice   AlertKind = "task_twice"   // a task is still running alongside its replacement
+	AlertRunSlow     AlertKind = "run_slow"     // a scheduled run is taking much longer than previous runs
 
-	AlertTaskPreempted AlertKind = "task_preempted" // a task is preempted again and again
-	AlertQueueStuck    AlertKind = "queue_stuck"    // many batch jobs cannot start; it stands for their "task_unserved"
+	AlertTaskPreempted AlertKind = "task_preempted" // a task keeps being preempted
+	AlertQueueStuck    AlertKind = "queue_stuck"    // many batch jobs cannot start; replaces their "task_unserved" alerts
 )
 
 // Kinds of alerts about data.
 const (
-	AlertCopyOld      AlertKind = "copy_old"       // a copy of a volume is no longer kept current
-	AlertCopyDamaged  AlertKind = "copy_damaged"   // a copy of a volume differs from its checksums
-	AlertCopyMissing  AlertKind = "copy_missing"   // a volume has fewer copies than its job asks for
-	AlertDataSetAside AlertKind = "data_set_aside" // data that may exist nowhere else wait for a decision
-	AlertDataFound    AlertKind = "data_found"     // a node has data of an earlier cluster under the name of a volume
-	AlertDataLeft     AlertKind = "data_left"      // a task goes on without data that it has in an anonymous volume of another node
-	AlertCopyBlocked  AlertKind = "copy_blocked"   // a copy cannot take over, or a former home cannot become a copy
-	AlertMoveStuck    AlertKind = "move_stuck"     // a volume that no task uses now should leave its node, and does not
-	AlertFailedOver   AlertKind = "failed_over"    // a copy has replaced a lost volume, whose later writes are missing
+	AlertCopyOld      AlertKind = "copy_old"       // a volume copy is not being kept up to date
+	AlertCopyDamaged  AlertKind = "copy_damaged"   // a volume copy does not match its checksums
+	AlertCopyMissing  AlertKind = "copy_missing"   // a volume has fewer copies than its job specifies
+	AlertDataSetAside AlertKind = "data_set_aside" // data that may exist nowhere else was set aside and needs a user's decision
+	AlertDataFound    AlertKind = "data_found"     // a node has a volume of the same name with data from an earlier cluster
+	AlertDataLeft     AlertKind = "data_left"      // a task is running without the data it left in an anonymous volume on another node
+	AlertCopyBlocked  AlertKind = "copy_blocked"   // a copy cannot become the primary, or a former primary cannot become a copy
+	AlertMoveStuck    AlertKind = "move_stuck"     // a volume that no task is using cannot be moved off its node
+	AlertFailedOver   AlertKind = "failed_over"    // a lost volume failed over to a copy, which lacks the most recent writes
 
-	AlertDataNotCopied AlertKind = "data_not_copied" // a task with copies has files in an anonymous volume, which they lack
+	AlertDataNotCopied AlertKind = "data_not_copied" // a task with volume copies has files in an anonymous volume, which is not copied
 )
 
 // Kinds of alerts about domains.
 const (
 	AlertCertificateMissing AlertKind = "certificate_missing" // a domain of a running job has no valid certificate
-	AlertCertificateLate    AlertKind = "certificate_late"    // a certificate is not renewed in time
-	AlertCertificateStaging AlertKind = "certificate_staging" // a certificate, or the next one, is from an authority for tests
-	AlertDomainLocked       AlertKind = "domain_locked"       // a guard of a domain cannot work, so nobody gets in
-	AlertDomainFailing      AlertKind = "domain_failing"      // most requests at the domains of a job have failed for minutes
+	AlertCertificateLate    AlertKind = "certificate_late"    // a certificate's renewal is overdue
+	AlertCertificateStaging AlertKind = "certificate_staging" // the current or next certificate comes from a staging CA
+	AlertDomainLocked       AlertKind = "domain_locked"       // a domain's access rule cannot be applied, so all clients are denied
+	AlertDomainFailing      AlertKind = "domain_failing"      // most requests to a job's domains have failed for several minutes
 )
 
-// An Alert is something that needs a person's attention.
+// An Alert is a problem that needs an operator's attention.
 type Alert struct {
-	ID      string    `json:"id"` // the same on every node, for as long as the alert lasts
+	ID      string    `json:"id"` // stable while the alert is active, and the same on every node
 	Kind    AlertKind `json:"kind"`
-	About   string    `json:"about"`             // its subject, such as "node n2", "job web" or "volume db_data"
-	Node    string    `json:"node,omitempty"`    // the name of the node that it concerns
-	Project string    `json:"project,omitempty"` // of Job
-	Job     string    `json:"job,omitempty"`     // the job that it concerns
-	Task    string    `json:"task,omitempty"`    // the task that it concerns, or the first of several
-	Volume  string    `json:"volume,omitempty"`  // the volume that it concerns
-	Since   time.Time `json:"since"`             // when it began, as far as the node that answers knows
-	Message string    `json:"message"`           // what is wrong, in one sentence; it has no output of tasks
-	Command string    `json:"command"`           // the command that helps; it deletes no data
-	// Dismissible is set if the alert is about a past event. It ends with the next good run or update, or when it is dismissed.
-	// It is also set for "only_relay", which may be as intended.
+	About   string    `json:"about"`             // the subject of the alert, such as "node n2", "job web" or "volume db_data"
+	Node    string    `json:"node,omitempty"`    // the name of the affected node
+	Project string    `json:"project,omitempty"` // the project of the affected job
+	Job     string    `json:"job,omitempty"`     // the affected job
+	Task    string    `json:"task,omitempty"`    // the affected task, or the first one if there are several
+	Volume  string    `json:"volume,omitempty"`  // the affected volume
+	Since   time.Time `json:"since"`             // when the problem began, according to the responding node
+	Message string    `json:"message"`           // a one-sentence description of the problem; never includes task output
+	Command string    `json:"command"`           // a suggested command, which never deletes data
+	// Dismissible is set if the alert reports a past event. Such an alert clears after the next successful run or update, or when it is
+	// dismissed. The field is also set for "only_relay", because a single relay may be intentional.
 	Dismissible bool `json:"dismissible,omitempty"`
 }
 
 // Dismissal selects the alerts to dismiss.
 type Dismissal struct {
-	IDs []string `json:"ids,omitempty"` // none selects all about past updates and runs, and none about data or nodes
+	IDs []string `json:"ids,omitempty"` // if empty, selects all alerts about past updates and runs, but no data or node alerts
 }
 
-// An Alerter is a Service that knows what needs attention.
+// An Alerter is a Service that reports alerts.
 type Alerter interface {
-	// Alerts lists what needs attention now: first nodes, then data, then jobs, and each of these by About.
-	// It fails with NotReady while the node does not know the cluster yet, so an empty list means that all is well.
+	// Alerts lists the active alerts: node alerts first, then data alerts, then job alerts, with each group sorted by About. It fails with
+	// NotReady until the node knows the cluster state, so an empty list always means that there are no alerts.
 	Alerts(ctx context.Context) ([]Alert, error)
-	// DismissAlerts ends alerts about past events on all nodes, and returns them. It fails with Invalid, and
-	// dismisses nothing, if d names an alert that does not exist or is not dismissible.
+	// DismissAlerts clears alerts about past events on all nodes, and returns the cleared alerts. It fails with Invalid, and dismisses
+	// nothing, if d names an alert that does not exist or is not dismissible.
 	DismissAlerts(ctx context.Context, d Dismissal) ([]Alert, error)
 }

@@ -2,32 +2,32 @@ package api
 
 import "path"
 
-// An Archive copies files out of or into a task, as an [Exec] without a command. The image needs no program for that. Release 0.4.0 and
-// earlier ones refuse it.
+// An Archive is a request to copy files to or from a task. It is sent in an [Exec] without a command, and requires no tools in the image.
+// Versions 0.4.0 and earlier reject it.
 type Archive struct {
 	Action ArchiveAction `json:"action"` // stat, get or put
 	Path   string        `json:"path"`   // an absolute path in the task
 }
 
-// An ArchiveAction says what an [Archive] does.
+// An ArchiveAction is the operation that an [Archive] performs.
 type ArchiveAction string
 
-// The actions of an [Archive]. Only ArchivePut follows a symbolic link at the end of the path. ArchiveGet leaves out the secrets of the
-// task, and names each in a line on stderr.
+// Values of [ArchiveAction]. Only ArchivePut follows a symbolic link in the last path element. ArchiveGet skips the task's secrets, and
+// prints a line to stderr for each one.
 const (
 	ArchiveStat ArchiveAction = "stat" // the output is a [FileStat] as JSON
-	ArchiveGet  ArchiveAction = "get"  // the output is a tar archive, whose names begin with the last part of the path
-	ArchivePut  ArchiveAction = "put"  // stdin is a tar archive, which is extracted in the directory at the path
+	ArchiveGet  ArchiveAction = "get"  // the output is a tar archive whose entry names begin with the last path element
+	ArchivePut  ArchiveAction = "put"  // stdin is a tar archive, which is extracted into the directory at the path
 )
 
-// A FileStat says what a task has at a path.
+// A FileStat describes a path in a task's file system.
 type FileStat struct {
 	Exists bool   `json:"exists"`
 	IsDir  bool   `json:"is_dir,omitempty"`
-	Link   string `json:"link,omitempty"` // of a symbolic link: the absolute path to which it leads in the end
+	Link   string `json:"link,omitempty"` // for a symbolic link, the absolute path of its final target
 }
 
-// validateArchive adds to bad what is wrong with e, which has an Archive.
+// validateArchive adds the validation errors of e to bad. e.Archive must not be nil.
 func (e Exec) validateArchive(bad *fieldErrors) {
 	a := e.Archive
 	runs := len(e.Command) > 0 || e.Main || e.Detach || e.TTY || e.Privileged

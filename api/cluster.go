@@ -6,41 +6,35 @@ import (
 	"time"
 )
 
-// Membership is the part of [Service] that is about the cluster as a whole, its members, and what single nodes have and see.
+// Membership is the part of [Service] that manages the cluster and its members, and inspects individual nodes.
 type Membership interface {
 	// Cluster describes the cluster as this node sees it.
 	Cluster(ctx context.Context) (Cluster, error)
-	// JoinCluster makes this node a member of the cluster that the token belongs to, and returns
-	// when the node is ready. If the node is a member already, it connects to the given peers.
-	// A node that is alone and never had a job leaves its own cluster for that, and returns to
-	// it if it cannot join the other. On any other node, JoinCluster fails with OtherCluster and
-	// changes nothing.
+	// JoinCluster joins this node to the cluster that the token belongs to, and returns when the node is ready. If the node is already a
+	// member, it connects to the given peers. A standalone node that has never had a job leaves its own cluster first, and returns to it if
+	// the join fails. On any other node, JoinCluster fails with OtherCluster and changes nothing.
 	JoinCluster(ctx context.Context, j Joining) (Joined, error)
-	// Rotate gives the cluster another secret, and the nodes that r names do not get it: from then on they reach
-	// no other one. All members that stay store it first, or nothing changes. When Rotate returns, they
-	// begin to use it, and answer again after some seconds. Tasks go on. Rotate fails with NotSupported
-	// if a member runs a release that cannot do this, and with Stale if there is a member that r does not name.
+	// Rotate replaces the cluster secret. The nodes in r.Without do not receive the new secret, and lose access to all other nodes. The
+	// remaining members must all store the new secret first; otherwise nothing changes. They switch to it when Rotate returns, and respond
+	// again after a few seconds. Tasks keep running. Rotate fails with NotSupported if a member's version does not support rotation, and
+	// with Stale if there is a member that r does not list (see [Rotation.Stay]).
 	Rotate(ctx context.Context, r Rotation) (Rotated, error)
-	// Usage says how much of their CPUs and memory the machines of all live nodes use now, sorted by name. Nodes that do
-	// not answer within half a second are missing, and so are those that run an older orch.
+	// Usage returns the current host CPU and memory usage of all live nodes, sorted by name. It omits nodes that do not respond within half
+	// a second or that run an older version of orch.
 	Usage(ctx context.Context) ([]Usage, error)
-	// NodeContainers lists the containers and processes of this cluster that the drivers of one
-	// node have now, including those that have exited. It sorts them by driver and id.
+	// NodeContainers lists this cluster's containers and processes on one node, including exited ones, sorted by driver and ID.
 	NodeContainers(ctx context.Context, node string) ([]Container, error)
-	// NodeCompose lists the containers of docker compose on one node that run, or that start again with
-	// its container engine, by name. It fails with NotSupported if the node runs an older orch.
+	// NodeCompose lists the Docker Compose containers on one node that are running or that restart with the container engine, sorted by
+	// name. It fails with NotSupported if the node runs an older version of orch.
 	NodeCompose(ctx context.Context, node string) ([]ComposeContainer, error)
-	// NodeDigest returns the digest of one node's table. Nodes with the same digest have the
-	// same table.
+	// NodeDigest returns the digest of one node's copy of the cluster state. Nodes with equal digests have the same state.
 	NodeDigest(ctx context.Context, node string) (Digest, error)
-	// NodeView lists the nodes as one of them sees them. It is Nodes, answered by that node.
+	// NodeView lists the nodes as the given node sees them. It is equivalent to calling Nodes on that node.
 	NodeView(ctx context.Context, node string) ([]Node, error)
-	// NodeAsides lists the jobs that one node has set aside (see [Aside]) and that nobody has
-	// restored, oldest first.
+	// NodeAsides lists the jobs that one node has set aside (see [Aside]) and that have not been restored, oldest first.
 	NodeAsides(ctx context.Context, node string) ([]Aside, error)
-	// Restore creates a job again that a node has set aside, with the same specification. If the
-	// job was stopped, the new one is stopped too. Restore fails with JobExists if there is a job
-	// of that name, and with JobNotFound if the node has not set aside the job that r names.
+	// Restore recreates a job that a node has set aside, with the same specification. A stopped job is restored as stopped. Restore fails
+	// with JobExists if the name is in use, and with JobNotFound if the node has not set aside the job that r names.
 	Restore(ctx context.Context, node string, r Restoring, o WriteOptions) (Written, error)
 }
 
@@ -48,39 +42,37 @@ type Membership interface {
 type Cluster struct {
 	ID       string         `json:"id"` // identifies the cluster; not a secret
 	Nodes    NodeCount      `json:"nodes"`
-	Jobs     int            `json:"jobs"`     // how many jobs are not removed
-	Ready    bool           `json:"ready"`    // the node that answers takes requests
-	Isolated bool           `json:"isolated"` // the node that answers knows other nodes and sees none of them
-	Synced   bool           `json:"synced"`   // the node that answers has compared its table with another node's since it started
-	Profile  string         `json:"profile"`  // the timing of gossip: "lan" or "fast"
-	Versions map[string]int `json:"versions"` // for each version of orch, how many live nodes run it
-	Alarms   []Alarm        `json:"alarms"`   // what needs somebody's attention
-	// CA is the certificate, as PEM, with which clients check the API of the nodes. It is not a secret.
+	Jobs     int            `json:"jobs"`     // the number of jobs, excluding removed jobs
+	Ready    bool           `json:"ready"`    // the responding node accepts requests
+	Isolated bool           `json:"isolated"` // the responding node knows of other nodes but cannot reach any of them
+	Synced   bool           `json:"synced"`   // the responding node has synchronized with another node since it started
+	Profile  string         `json:"profile"`  // the gossip timing profile: "lan" or "fast"
+	Versions map[string]int `json:"versions"` // the number of live nodes that run each version of orch
+	Alarms   []Alarm        `json:"alarms"`   // problems that need an operator's attention
+	// CA is the PEM-encoded certificate that clients use to verify the nodes' API. It is not a secret.
 	CA string `json:"ca,omitempty"`
 }
 
 // NodeCount counts nodes.
 type NodeCount struct {
-	Known int `json:"known"` // how many members have not left
-	Alive int `json:"alive"` // how many are alive, the node that answers included
+	Known int `json:"known"` // the number of members that have not left the cluster
+	Alive int `json:"alive"` // the number of live nodes, including the responding node
 }
 
-// Alarm is a problem of the node that answers, which will not soon go away by itself.
+// Alarm is a persistent problem reported by the responding node.
 type Alarm struct {
-	// Code is for programs. It is "not_ready", "isolated", "clock_off", "driver" (a driver cannot
-	// be used), "table_full", "set_aside" (the node has set aside jobs), "versions" (the version of
-	// another node is too old or too new to work with this one), "other_secret" (the cluster has got
-	// another secret, which this node does not have), "clone" (a second agent runs with the key of a
-	// node, as on a cloned machine), "table_lost" (the table of a node was damaged or lost, and no
-	// other member has given it back), "disk_full" (a node takes no new tasks until its disk has room),
-	// "docker_snap" (a node has Docker from snap, in which tasks do not start),
-	// or "unreadable" (a newer version has written a job that this node cannot read,
-	// so the node leaves the job and its tasks alone).
+	// Code is the machine-readable type of the alarm: "not_ready", "isolated", "clock_off", "driver" (a driver is unavailable),
+	// "table_full", "set_aside" (the node has set aside jobs), "versions" (another node's version is too old or too new to work with this
+	// node), "other_secret" (the cluster secret has changed, and this node does not have the new one), "clone" (two agents use the same
+	// node key, as on a cloned host), "table_lost" (a node's cluster state was corrupted or lost, and no other node has restored it),
+	// "disk_full" (a node accepts no new tasks until disk space is freed), "docker_snap" (a node uses the snap package of Docker, which
+	// cannot start tasks), or "unreadable" (this node cannot read a job written by a newer version, so it does not touch the job or its
+	// tasks).
 	Code   string `json:"code"`
-	Detail string `json:"detail"` // for people
+	Detail string `json:"detail"` // a human-readable description
 }
 
-// The codes of alarms that wait for a person.
+// Codes of the alarms that require operator action.
 const (
 	AlarmClone     = "clone"
 	AlarmTableLost = "table_lost"
@@ -88,22 +80,21 @@ const (
 	AlarmSnap      = "docker_snap"
 )
 
-// Joining is what a node needs to join a cluster.
+// Joining is a request to join a cluster.
 type Joining struct {
-	Token   string   `json:"token,omitempty"` // the join token of the cluster; a member needs none to find its own cluster again
-	Peers   []string `json:"peers"`           // addresses of members, HOST or HOST:PORT, with the port for gossip
-	Timeout Duration `json:"timeout"`         // how long to try, at most 5m; 10s if it is 0
+	Token   string   `json:"token,omitempty"` // the cluster's join token; not required when a member reconnects to its own cluster
+	Peers   []string `json:"peers"`           // the gossip addresses of existing members, as HOST or HOST:PORT
+	Timeout Duration `json:"timeout"`         // how long to keep trying, at most 5m; 0 means 10s
 }
 
-// Limits of a Joining. JoinTimeout is the default of its Timeout.
+// Limits of a [Joining]. JoinTimeout is the default for Joining.Timeout.
 const (
 	MaxJoinPeers   = 16
 	JoinTimeout    = 10 * time.Second
 	MaxJoinTimeout = 5 * time.Minute
 )
 
-// Validate returns an Invalid error with all that is wrong with j, or nil. It does not check whether the
-// token can be read.
+// Validate returns an Invalid error that lists all invalid fields of j, or nil. It does not check the token's format.
 func (j Joining) Validate() error {
 	var bad fieldErrors
 	if len(j.Peers) == 0 || len(j.Peers) > MaxJoinPeers {
@@ -118,68 +109,66 @@ func (j Joining) Validate() error {
 // Within returns how long the node tries to join: Timeout, or [JoinTimeout] if that is 0.
 func (j Joining) Within() time.Duration { return cmp.Or(time.Duration(j.Timeout), JoinTimeout) }
 
-// Joined is the answer to a request to join a cluster.
+// Joined is the response to a request to join a cluster.
 type Joined struct {
-	Already bool    `json:"already"` // the node was a member before
+	Already bool    `json:"already"` // the node was already a member
 	Cluster Cluster `json:"cluster"`
-	Note    string  `json:"note,omitempty"` // what the user should know, such as that the others cannot dial this node
+	Note    string  `json:"note,omitempty"` // a notice for the user, for example that other nodes cannot connect to this node
 }
 
-// Container is one attempt at a task as the driver of its node reports it: a container or a
-// process.
+// Container is the container or process of one task attempt, as reported by the node's driver.
 type Container struct {
-	ID          string     `json:"id"` // given by the driver
+	ID          string     `json:"id"` // the ID assigned by the driver
 	Driver      string     `json:"driver"`
 	Node        NodeID     `json:"node"`
-	Attempt     string     `json:"attempt"` // "web.3@2"
+	Attempt     string     `json:"attempt"` // the attempt ID, such as "web.3@2"
 	Job         string     `json:"job"`
 	Life        int64      `json:"life"`
 	Index       int        `json:"index"`
 	Epoch       uint64     `json:"epoch"`
 	Hash        string     `json:"template_hash"`
-	Boot        string     `json:"boot"`  // identifies the run of the agent that started it
+	Boot        string     `json:"boot"`  // identifies the agent run that started the container
 	State       string     `json:"state"` // created, running or exited
-	PID         int        `json:"pid"`   // 0 if the driver does not tell it
+	PID         int        `json:"pid"`   // the process ID; 0 if the driver does not report it
 	Resources   Resources  `json:"resources"`
 	Ports       []Port     `json:"ports"`
-	StopTimeout Duration   `json:"stop_timeout"` // how long it has to end after it is asked to, before it is killed
+	StopTimeout Duration   `json:"stop_timeout"` // how long the container has to stop gracefully before it is killed
 	StartedAt   *time.Time `json:"started_at"`
 	FinishedAt  *time.Time `json:"finished_at"`
 	ExitCode    *int       `json:"exit_code"`
 	Reason      string     `json:"reason"`
 }
 
-// Digest identifies the content of a node's table of jobs and tasks.
+// Digest is a hash of one node's copy of the cluster state, which holds the jobs and tasks.
 type Digest struct {
 	Node    NodeID `json:"node"`
 	Name    string `json:"name"`
 	Digest  string `json:"digest"`
-	Records int    `json:"records"` // how many records the table has, including those of removed jobs
+	Records int    `json:"records"` // the number of records in the cluster state, including records of removed jobs
 }
 
-// Rotation asks for another secret of the cluster, which some members do not get.
+// Rotation is a request to replace the cluster secret, optionally excluding some nodes.
 type Rotation struct {
-	// Without names the nodes to put out, by id, short id or name. They cannot reach the others any more, and can
-	// no longer use the API.
+	// Without lists the nodes to exclude, by ID, short ID or name. They lose access to the other nodes and to the API.
 	Without []string `json:"without,omitempty"`
-	// Stay lists the members that a person knows. If there is another one that is not in Without, nothing
-	// changes: whoever took a machine may have added it. Without a list, all others stay.
+	// Stay lists the nodes that are expected to remain. If a member is in neither Stay nor Without, the request is rejected, because an
+	// attacker with a compromised host may have added that member. If Stay is empty, all nodes that are not in Without remain.
 	Stay []NodeID `json:"stay,omitempty"`
-	// Revoke names the tokens for the API that stop working.
+	// Revoke lists the names of the API tokens to revoke.
 	Revoke []string `json:"revoke,omitempty"`
-	// Keep lists the tokens that a person knows, and that go on working. If there is another one that is not in
-	// Revoke, nothing changes. If it is null, all others go on.
+	// Keep lists the API tokens that are expected to remain valid. If a token is in neither Keep nor Revoke, the request is rejected. If
+	// Keep is null, all tokens that are not in Revoke remain valid.
 	Keep []string `json:"keep,omitzero"`
 }
 
-// Rotated says who uses the new secret.
+// Rotated is the result of a rotation. It lists which nodes use the new cluster secret.
 type Rotated struct {
 	Stay []NodeID `json:"stay"`
-	Away []NodeID `json:"away"` // members that were not alive: each needs the new join token
+	Away []NodeID `json:"away"` // nodes that were down; each needs the new join token
 	Out  []NodeID `json:"out"`
 }
 
-// Validate returns an Invalid error if r names too many nodes.
+// Validate returns an Invalid error if r lists too many nodes or tokens.
 func (r Rotation) Validate() error {
 	var bad fieldErrors
 	for field, count := range map[string]int{"without": len(r.Without), "stay": len(r.Stay), "revoke": len(r.Revoke), "keep": len(r.Keep)} {

@@ -12,68 +12,65 @@ import (
 	"github.com/docker/go-units"
 )
 
-// ContainerOptions are the options of docker run that set up a container and need no --allow. Names
-// and values are those of Compose. What is empty is as the image says, or as Docker has it by
-// default. Of these options, the driver process has only WorkingDir.
+// ContainerOptions are the docker run options that configure a container and do not require --allow. Names and values follow Compose. Empty
+// fields use the image's setting or Docker's default. The process driver supports only WorkingDir.
 type ContainerOptions struct {
-	User string `json:"user,omitempty"` // who runs the program: a name or number, and after a colon the group
-	// WorkingDir is the absolute path in the task where the program starts. Docker creates the directory, and the driver process
-	// does not.
+	User string `json:"user,omitempty"` // the user to run as: a name or UID, optionally followed by a colon and a group
+	// WorkingDir is the absolute path of the task's working directory. Docker creates it if it is missing; the process driver does not.
 	WorkingDir string `json:"working_dir,omitempty"`
-	// Entrypoint replaces the entry point and the command of the image. [""] removes both, and an empty list or null keeps them.
+	// Entrypoint overrides the image's entrypoint and command. [""] clears both, and an empty list or null keeps them.
 	Entrypoint []string `json:"entrypoint,omitempty"`
 	Hostname   string   `json:"hostname,omitempty"`
-	// ExtraHosts are names that the task can look up, each with its address: "db:10.0.0.5". The address "host-gateway" is that of
-	// the node.
+	// ExtraHosts are additional host-to-IP mappings, such as "db:10.0.0.5". The address "host-gateway" resolves to the node.
 	ExtraHosts []string `json:"extra_hosts,omitempty"`
-	// Init runs an init process as process 1, which passes on signals and reaps processes.
+	// Init runs an init process as PID 1, which forwards signals and reaps processes.
 	Init     bool `json:"init,omitempty"`
-	ReadOnly bool `json:"read_only,omitempty"` // let the task write only to its mounts
-	// Tmpfs lists paths in the task for files in memory, each with its mount options: "/run:size=64m".
+	ReadOnly bool `json:"read_only,omitempty"` // make the root file system read-only, so the task can write only to its mounts
+	// Tmpfs lists tmpfs mounts, each as a path with optional mount options, such as "/run:size=64m".
 	Tmpfs      []string          `json:"tmpfs,omitempty"`
-	Ulimits    map[string]Ulimit `json:"ulimits,omitempty"`     // by name, such as "nofile"
-	CapDrop    []string          `json:"cap_drop,omitempty"`    // capabilities that the task does not have, such as "CHOWN", or "ALL"
-	StopSignal string            `json:"stop_signal,omitempty"` // what asks the task to end, such as "SIGINT"
+	Ulimits    map[string]Ulimit `json:"ulimits,omitempty"`     // resource limits by name, such as "nofile"
+	CapDrop    []string          `json:"cap_drop,omitempty"`    // Linux capabilities to drop, such as "CHOWN", or "ALL"
+	StopSignal string            `json:"stop_signal,omitempty"` // the signal that stops the task, such as "SIGINT"
 	ShmSize    Bytes             `json:"shm_size,omitempty"`    // the size of /dev/shm
-	// Sysctls are settings of the kernel for this task, such as "net.core.somaxconn": "1024".
+	// Sysctls are kernel parameters to set in the task, such as "net.core.somaxconn": "1024".
 	Sysctls  map[string]string `json:"sysctls,omitempty"`
-	GroupAdd []string          `json:"group_add,omitempty"` // more groups that the user is in
-	// StdinOpen keeps the standard input open and empty, so that a shell does not end at once.
+	GroupAdd []string          `json:"group_add,omitempty"` // additional groups for the user
+	// StdinOpen keeps standard input open, without sending any input, so that a shell does not exit immediately.
 	StdinOpen bool `json:"stdin_open,omitempty"`
-	// TTY gives the program a terminal that nobody watches. Most programs then print each line at once, and in colour.
+	// TTY allocates a pseudo-terminal with no client attached. Most programs then write line-buffered, coloured output.
 	TTY     bool    `json:"tty,omitempty"`
 	Logging Logging `json:"logging,omitzero"`
-	// NetworkMode is "none" for a task without a network, or "job:NAME" for the network of the tasks of another job. For that of
-	// the node, see Job.HostNamespaces.
+	// NetworkMode is "none" to disable networking, or "job:NAME" to join the network namespace of another job's tasks. To use the host
+	// network, see Job.HostNamespaces.
 	NetworkMode string `json:"network_mode,omitempty"`
-	// PidsLimit is how many processes and threads the task can have. 0 is 16384, and -1 is no limit.
+	// PidsLimit is the maximum number of processes and threads in the task. 0 means the default of 16384, and -1 means unlimited.
 	PidsLimit int64 `json:"pids_limit,omitempty"`
-	// NewPrivileges lets programs such as sudo gain the rights that root has in the task.
+	// NewPrivileges lets programs such as sudo gain root privileges inside the task.
 	NewPrivileges bool `json:"new_privileges,omitempty"`
-	// Attended has the container wait until a client runs the program, with an [Exec] that has Main. It ends with the
-	// program, or after five minutes if nobody comes.
+	// Attended makes the container wait until a client starts its command by sending an [Exec] with Main set. The container exits when the
+	// command exits, or after five minutes if no client attaches.
 	Attended bool     `json:"attended,omitempty"`
-	GPUs     GPUs     `json:"gpus,omitzero"`     // the GPUs of the node that the task uses
-	Aliases  []string `json:"aliases,omitempty"` // other names by which tasks of the project reach the service, such as "db.local"
-	// ContainerLabels are for programs that ask the node's engine, such as a proxy. Job.Labels are for
-	// orch and its users.
+	GPUs     GPUs     `json:"gpus,omitzero"`     // the GPUs to expose to the task
+	Aliases  []string `json:"aliases,omitempty"` // additional DNS names for the service within its project, such as "db.local"
+	// ContainerLabels are set on the container, for tools that query the node's container engine, such as a proxy. For labels that orch and
+	// its users read, see Job.Labels.
 	ContainerLabels map[string]string `json:"container_labels,omitempty"`
 }
 
-// Logging says how the engine keeps what a task writes.
+// Logging configures how the container engine stores a task's output.
 type Logging struct {
-	Driver  string            `json:"driver,omitempty"`  // "json-file", "local" or "none"; "" is what the node's engine has by default
-	Options map[string]string `json:"options,omitempty"` // for that driver, such as "max-size": "50m"
+	Driver  string            `json:"driver,omitempty"`  // "json-file", "local" or "none"; empty for the engine's default
+	Options map[string]string `json:"options,omitempty"` // logging driver options, such as "max-size": "50m"
 }
 
-// Ulimit is a limit of the kernel for a process. -1 is no limit.
+// Ulimit is a per-process resource limit. -1 means unlimited.
 type Ulimit struct {
 	Soft int64 `json:"soft"`
-	Hard int64 `json:"hard"` // how far the process can raise the soft limit
+	Hard int64 `json:"hard"` // the ceiling for the soft limit
 }
 
 var (
-	userName   = regexp.MustCompile(`^[^:[:cntrl:]]{0,128}(:[^:[:cntrl:]]{0,128})?$`) // as with Docker, both can be empty
+	userName   = regexp.MustCompile(`^[^:[:cntrl:]]{0,128}(:[^:[:cntrl:]]{0,128})?$`) // as in Docker, user and group can be empty
 	extraName  = regexp.MustCompile(`^[A-Za-z0-9_.-]{1,253}$`)
 	groupName  = regexp.MustCompile(`^[^:[:cntrl:]]{1,128}$`)
 	signalName = regexp.MustCompile(`^((SIG)?[A-Z][A-Z0-9]{1,9}([+-][0-9]{1,2})?|[0-9]{1,2})$`)
@@ -91,7 +88,7 @@ func cleanUnlessEmpty(dir string) string {
 	return path.Clean(dir)
 }
 
-// extraHostSpec returns an item of ExtraHosts as NAME:ADDRESS, or as it is if it is not valid.
+// extraHostSpec normalizes an ExtraHosts entry to NAME:ADDRESS. An invalid entry is returned unchanged.
 func extraHostSpec(word string) string {
 	if host, err := parseExtraHost(word); err == nil {
 		return host
@@ -99,7 +96,7 @@ func extraHostSpec(word string) string {
 	return word
 }
 
-// tmpfsSpec returns an item of Tmpfs with a clean path, and without a colon that no options follow.
+// tmpfsSpec normalizes a Tmpfs entry: it cleans the path, and drops the colon if there are no options.
 func tmpfsSpec(word string) string {
 	target, flags, _ := strings.Cut(word, ":")
 	switch {
@@ -112,8 +109,8 @@ func tmpfsSpec(word string) string {
 	}
 }
 
-// ParseSecurityOpt reads a value of docker run --security-opt. Known is false for all but no-new-privileges. Gain is the value
-// for [ContainerOptions.NewPrivileges].
+// ParseSecurityOpt parses a value of docker run --security-opt. The gain result is the value for [ContainerOptions.NewPrivileges]. The
+// known result is false for any option other than no-new-privileges.
 func ParseSecurityOpt(option string) (gain, known bool) {
 	switch strings.Replace(option, "=", ":", 1) {
 	case "no-new-privileges", "no-new-privileges:true":
@@ -124,8 +121,8 @@ func ParseSecurityOpt(option string) (gain, known bool) {
 	return false, false
 }
 
-// parseExtraHost reads NAME:ADDRESS or NAME=ADDRESS, where an IPv6 address can be in brackets. It
-// returns NAME:ADDRESS, the form that Docker's API takes.
+// parseExtraHost parses NAME:ADDRESS or NAME=ADDRESS, where an IPv6 address can be in brackets. It returns NAME:ADDRESS, the form that
+// Docker's API expects.
 func parseExtraHost(s string) (string, error) {
 	name, address, ok := strings.Cut(s, "=")
 	if !ok {
@@ -153,11 +150,11 @@ func (j Job) validateWorkingDir(bad *fieldErrors) {
 	}
 }
 
-// validateProcessOptions refuses all ContainerOptions but WorkingDir in a job of the driver process.
+// validateProcessOptions rejects all ContainerOptions except WorkingDir if the job uses the process driver.
 func (j Job) validateProcessOptions(bad *fieldErrors) {
 	if j.Driver == "process" {
 		j.WorkingDir = ""
-		for _, name := range slices.Sorted(maps.Keys(jsonFields(j.ContainerOptions))) { // those that are not empty
+		for _, name := range slices.Sorted(maps.Keys(jsonFields(j.ContainerOptions))) { // only the non-empty fields
 			bad.add(name, "not supported by the process driver; the only container option it supports is working_dir")
 		}
 	}
@@ -203,7 +200,7 @@ func (j Job) validateShmSize(bad *fieldErrors) {
 	}
 }
 
-// maxPids is how many processes and threads a machine can have.
+// maxPids is the maximum number of processes and threads on a host.
 const maxPids = 1 << 22
 
 func (j Job) validatePidsLimit(bad *fieldErrors) {
@@ -212,7 +209,7 @@ func (j Job) validatePidsLimit(bad *fieldErrors) {
 	}
 }
 
-// validateShmOfNode refuses a size of /dev/shm for a task that uses the shared memory of its node.
+// validateShmOfNode rejects ShmSize if the task uses the host's IPC namespace.
 func (j Job) validateShmOfNode(bad *fieldErrors) {
 	if j.ShmSize > 0 && slices.Contains(j.HostNamespaces, "ipc") {
 		bad.add("shm_size", "cannot be set when the task uses the host's shared memory")
@@ -265,8 +262,7 @@ func (j Job) validateGroups(bad *fieldErrors) {
 	}
 }
 
-// NetworkOf returns the name of the job whose tasks own the network namespace that these containers join as sidecars, or "" if
-// they join none.
+// NetworkOf returns the name of the job whose network namespace the containers join as sidecars, or "" if there is none.
 func (o ContainerOptions) NetworkOf() string {
 	if name, ok := strings.CutPrefix(o.NetworkMode, "job:"); ok {
 		return name

@@ -16,45 +16,46 @@ const (
 	HTTPSPort = 443
 )
 
-// MaxDomains is how many domains a job can have.
+// MaxDomains is the maximum number of domains in a job.
 const MaxDomains = 1000
 
-// A Domain has every node pass the HTTP requests for a name to the tasks of a job.
+// A Domain routes HTTP requests for a host name to a job's tasks. Every node serves the domain.
 type Domain struct {
-	Name string `json:"name"` // such as "shop.example.org"; "*.example.org" stands for any one label
-	// Path selects the requests for that path and those below it. Of the paths of a name, the longest wins.
+	Name string `json:"name"` // the host name, such as "shop.example.org"; in "*.example.org", the wildcard matches one label
+	// Path restricts the route to this path and its subpaths. If several paths of a host name match a request, the longest wins.
 	Path string `json:"path,omitempty"`
-	Port int    `json:"port,omitempty"` // of the tasks; 0 is 80 if they listen there, or else their lowest port
-	// Cert names a secret with the chain and the key of a certificate, in PEM. Without it, orch gets a certificate.
+	Port int    `json:"port,omitempty"` // the task port; 0 means 80 if the tasks listen on it, and otherwise their lowest port
+	// Cert names a secret that contains a PEM-encoded certificate chain and key. If it is empty, orch obtains a certificate.
 	Cert     string `json:"cert,omitempty"`
-	HTTP     bool   `json:"http,omitempty"`     // the name is served without TLS, on port 80 alone
-	H2C      bool   `json:"h2c,omitempty"`      // the tasks speak HTTP/2 without TLS, as for gRPC
-	Redirect string `json:"redirect,omitempty"` // a name to which clients are sent instead, with the same path and query
-	// RedirectPath takes the place of Path in the address to which clients are sent. Without Redirect, they stay at the name.
+	HTTP     bool   `json:"http,omitempty"`     // serve the domain without TLS, on port 80 only
+	H2C      bool   `json:"h2c,omitempty"`      // connect to the tasks using HTTP/2 without TLS, for example for gRPC
+	Redirect string `json:"redirect,omitempty"` // a host name to redirect clients to, keeping the path and query
+	// RedirectPath replaces Path in the redirect URL. If Redirect is empty, the redirect keeps the host name.
 	RedirectPath string `json:"redirect_path,omitempty"`
-	// To is the URL of a server outside the cluster that gets the requests, also while the job has no tasks. Only an admin can set it.
+	// To is the URL of a server outside the cluster to proxy requests to, even while the job has no tasks. Only an admin can set it.
 	To      string     `json:"to,omitempty"`
-	TLS     bool       `json:"tls,omitempty"`     // the tasks, or the server of To, speak TLS with a certificate that is not verified
-	Strip   bool       `json:"strip,omitempty"`   // Path is cut off, and passed in X-Forwarded-Prefix
-	Sticky  bool       `json:"sticky,omitempty"`  // a cookie keeps a client with its task
-	Headers StringList `json:"headers,omitempty"` // set in each answer, as "NAME:VALUE"; an empty value deletes the header
+	TLS     bool       `json:"tls,omitempty"`     // connect to the tasks or the To server over TLS, without verifying the certificate
+	Strip   bool       `json:"strip,omitempty"`   // strip Path from the request path, and send it in X-Forwarded-Prefix
+	Sticky  bool       `json:"sticky,omitempty"`  // use a cookie to route each client to the same task
+	Headers StringList `json:"headers,omitempty"` // headers to set in every response, as "NAME:VALUE"; an empty value removes one
 
-	// Allow lists the clients that get in: addresses, networks such as "192.0.2.0/24", "private", or only "all".
+	// Allow lists the allowed clients: IP addresses, networks such as "192.0.2.0/24", "private", or "all" on its own.
 	Allow StringList `json:"allow,omitempty"`
-	// Auth names a secret with the users of basic authentication, as htpasswd -B writes them. Its current value counts.
+	// Auth names a secret that contains the users for basic authentication, in the format of htpasswd -B. The secret's current value is
+	// always used.
 	Auth string `json:"auth,omitempty"`
-	// ForwardAuth is SERVICE:PORT/PATH, which is asked before each request whether the client gets in.
+	// ForwardAuth is the authentication service, as SERVICE:PORT/PATH. It is called before each request to allow or deny the client.
 	ForwardAuth string `json:"forward_auth,omitempty"`
-	// AuthHeaders names more headers of that service's answer that the tasks get. Clients cannot send them.
+	// AuthHeaders lists additional headers to pass from the authentication service's response to the tasks. Clients cannot set them.
 	AuthHeaders StringList `json:"auth_headers,omitempty"`
-	AuthPrefix  string     `json:"auth_prefix,omitempty"` // a path of the name that leads to that service without a login
-	AuthSignIn  string     `json:"auth_signin,omitempty"` // a path to which clients are sent if that service answers with 401
+	AuthPrefix  string     `json:"auth_prefix,omitempty"` // a path that is routed to the authentication service without a login
+	AuthSignIn  string     `json:"auth_signin,omitempty"` // the path to redirect clients to if the authentication service returns 401
 }
 
 const domainForm = "NAME[/PATH][:PORT][,OPTION]"
 
-// ParseDomain parses NAME[/PATH][:PORT][,OPTION]..., such as "wiki.lan:3000,allow=private". An option with a comma or a quote is
-// quoted as in CSV. The result is valid.
+// ParseDomain parses and validates NAME[/PATH][:PORT][,OPTION]..., such as "wiki.lan:3000,allow=private". An option that contains a comma
+// or a quote must be quoted as in CSV.
 func ParseDomain(s string) (Domain, error) {
 	d, err := parseDomain(strings.TrimSpace(s))
 	if err == nil {
@@ -95,7 +96,7 @@ func (d Domain) String() string {
 	return strings.Join(append([]string{s}, d.Options()...), ",")
 }
 
-// spec returns d with its names as DNS compares them, and its path without a slash at the end.
+// spec returns d in canonical form: host names are lower case without a trailing dot, and the path has no trailing slash.
 func (d Domain) spec() Domain {
 	canonical := func(name string) string { return strings.TrimSuffix(strings.ToLower(name), ".") }
 	d.Name = canonical(d.Name)
@@ -106,18 +107,18 @@ func (d Domain) spec() Domain {
 	return d
 }
 
-// PrivateDomains returns the domains that exist only in private networks. The cluster itself signs certificates for names in them.
+// PrivateDomains returns the domain suffixes that are used only in private networks. The cluster signs certificates for such names itself.
 func PrivateDomains() []string { return []string{"home.arpa", "internal", "lan", "localhost"} }
 
-// CertificateSource says where the certificate of a name comes from.
+// CertificateSource identifies where a domain's certificate comes from.
 type CertificateSource string
 
-// The sources of certificates.
+// Values of [CertificateSource].
 const (
-	SourceAuthority CertificateSource = "authority" // orch orders and renews it by ACME
-	SourceSecret    CertificateSource = "secret"    // it is in a secret
-	SourceCluster   CertificateSource = "cluster"   // the cluster signs it, since the name is private
-	SourceNone      CertificateSource = "none"      // the name is served without TLS
+	SourceAuthority CertificateSource = "authority" // orch orders and renews the certificate through ACME
+	SourceSecret    CertificateSource = "secret"    // the certificate is stored in a secret
+	SourceCluster   CertificateSource = "cluster"   // the cluster signs the certificate, because the domain is private
+	SourceNone      CertificateSource = "none"      // the domain is served without TLS
 )
 
 // Source returns where the certificate of d comes from.
@@ -133,7 +134,7 @@ func (d Domain) Source() CertificateSource {
 	return SourceAuthority
 }
 
-// check returns the first thing that is wrong with d.
+// check returns the first validation error of d, or nil.
 func (d Domain) check() error {
 	d = d.spec()
 	if err := checkDomainName(d.Name); err != nil {
@@ -153,7 +154,7 @@ func validDomainPath(path string) bool {
 	return strings.HasPrefix(path, "/") && len(path) <= 256 && !strings.ContainsFunc(path, forbidden)
 }
 
-// checkCertificate returns an error if d, which is canonical and has a valid name, cannot get its certificate.
+// checkCertificate returns an error if no certificate can be obtained for d. d must be canonical and have a valid name.
 func (d Domain) checkCertificate() error {
 	switch {
 	case d.Cert != "" && !ValidSecretName(d.Cert):
@@ -186,7 +187,7 @@ func checkDomainName(name string) error {
 	return nil
 }
 
-// validDNSLabel reports whether label can stand between the dots of a host name in lower case.
+// validDNSLabel reports whether label is a valid lowercase DNS label.
 func validDNSLabel(label string) bool {
 	if label == "" || len(label) > 63 {
 		return false
@@ -195,7 +196,7 @@ func validDNSLabel(label string) bool {
 	return !strings.ContainsFunc(label, forbidden) && label[0] != '-' && label[len(label)-1] != '-'
 }
 
-// ValidDomainName reports whether s is the name of a domain as the cluster stores it.
+// ValidDomainName reports whether s is a valid domain name in the canonical form that the cluster stores.
 func ValidDomainName(s string) bool { return checkDomainName(s) == nil }
 
 func (j Job) validateDomains(bad *fieldErrors) {
@@ -232,7 +233,7 @@ func (j Job) HasDomain(name string) bool {
 	return slices.ContainsFunc(j.Domains, func(d Domain) bool { return d.Name == name })
 }
 
-// HasCertificate reports whether a domain of j has its certificate from the named secret.
+// HasCertificate reports whether a domain of j uses the named secret as its certificate.
 func (j Job) HasCertificate(secret string) bool {
 	return slices.ContainsFunc(j.Domains, func(d Domain) bool { return d.Cert == secret })
 }
@@ -248,7 +249,7 @@ func (j Job) DomainPorts() []int {
 	return []int{HTTPPort}
 }
 
-// MayServe returns a Forbidden error unless the holder of t may give jobs the domain of that name.
+// MayServe returns a Forbidden error unless t is allowed to assign the named domain to jobs.
 func (t Token) MayServe(name string) error {
 	if t.Role == AdminRole || slices.ContainsFunc(t.Domains, func(pattern string) bool {
 		return pattern == name || strings.HasPrefix(pattern, "*.") && strings.HasSuffix(name, pattern[1:])

@@ -12,18 +12,18 @@ import (
 	"github.com/exitae337/orchestergo/api/urlpath"
 )
 
-// The words that stand for networks in [Domain.Allow].
+// Keywords that can be used instead of networks in [Domain.Allow].
 const (
 	AllowPrivate = "private" // RFC 1918, 100.64.0.0/10, and loopback, link-local and unique local addresses
-	AllowAll     = "all"     // every client: the domain is public on purpose, and gets no guards from other jobs
+	AllowAll     = "all"     // all clients: the domain is explicitly public, and inherits no access rules from other jobs
 )
 
-// Guarded reports whether d has a guard: an option that keeps some clients out.
+// Guarded reports whether d has an access rule (a guard): an address allowlist, basic authentication or forward authentication.
 func (d Domain) Guarded() bool { return d.limitsClients() || d.Auth != "" || d.ForwardAuth != "" }
 
 func (d Domain) limitsClients() bool { return d.Allow != "" && d.Allow != AllowAll }
 
-// AllowedNetworks returns Allow as networks. Those that are not valid contain no address.
+// AllowedNetworks returns Allow as network prefixes. An invalid entry yields a prefix that matches no address.
 func (d Domain) AllowedNetworks() (out []netip.Prefix) {
 	for _, item := range d.Allow.Items() {
 		texts := []string{item}
@@ -50,7 +50,7 @@ func (d Domain) AuthService() (name string, port int, path string) {
 	return name, portNumber(number), cmp.Or(path, "/")
 }
 
-// HasPasswords reports whether a domain of j has its users and passwords from the named secret.
+// HasPasswords reports whether a domain of j uses the named secret for basic authentication.
 func (j Job) HasPasswords(secret string) bool {
 	return slices.ContainsFunc(j.Domains, func(d Domain) bool { return d.Auth == secret })
 }
@@ -71,8 +71,8 @@ func (d Domain) checkGuards() error {
 	return d.checkForwardAuth()
 }
 
-// AuthJob returns the one of jobs that ForwardAuth names, for a domain of the given project, or nil. The name of another project's service
-// has to include that project, so that nobody can step in for a missing service and let clients in.
+// AuthJob returns the job in jobs that ForwardAuth refers to, or nil. The project argument is the domain's project. A service in another
+// project must be qualified with its project name, so that no other job can impersonate a missing service and admit clients.
 func (d Domain) AuthJob(project string, jobs []*Job) *Job {
 	if d.ForwardAuth == "" {
 		return nil
@@ -119,8 +119,8 @@ func (d Domain) checkForwardAuth() error {
 	return nil
 }
 
-// MatchDomain returns the one of domains that gets the requests for a name and path: that with the longest path, and a wildcard only if
-// none has the name itself.
+// MatchDomain returns the domain that handles requests for a host name and path. The longest matching path wins. Wildcards are considered
+// only if no domain has the exact name.
 func MatchDomain(domains []Domain, name, path string) (best Domain, ok bool) {
 	if !slices.ContainsFunc(domains, func(d Domain) bool { return d.Name == name }) {
 		_, parent, _ := strings.Cut(name, ".")
@@ -134,7 +134,7 @@ func MatchDomain(domains []Domain, name, path string) (best Domain, ok bool) {
 	return best, ok
 }
 
-// WithGuards returns d with each guard that other has, in place of its own of that kind.
+// WithGuards returns d with the access rules of other. Each rule that other sets replaces d's rule of the same kind.
 func (d Domain) WithGuards(other Domain) Domain {
 	if other.limitsClients() {
 		d.Allow = other.Allow
@@ -147,8 +147,9 @@ func (d Domain) WithGuards(other Domain) Domain {
 	return d
 }
 
-// KeepGuards returns the domains next with the guards of current, so that no request gets through that current keeps out. A rollback
-// passes its domains through it. If all ways to the tasks are guarded now, one that current lacks gets the guards of the first.
+// KeepGuards returns next with the access rules of current applied, so that any request that current denies is still denied. Rollbacks use
+// it for the domains that they restore. If all routes in current other than redirects have access rules, a new route without rules inherits
+// them from the first protected domain.
 func KeepGuards(next, current []Domain) []Domain {
 	if !slices.ContainsFunc(current, Domain.Guarded) {
 		return next
@@ -174,7 +175,8 @@ func KeepGuards(next, current []Domain) []Domain {
 	return out
 }
 
-// withGuardedNames returns a copy of next in which each name with a guard in current has domains of its own, if a wildcard would serve it.
+// withGuardedNames returns a copy of next with explicit domains for each host name that has an access rule in current and would otherwise
+// be served by a wildcard.
 func withGuardedNames(next, current []Domain) []Domain {
 	out := slices.Clone(next)
 	for _, now := range current {
@@ -192,7 +194,7 @@ func withGuardedNames(next, current []Domain) []Domain {
 	return out
 }
 
-// keepGuardedPath adds guarded, which is one of current, to next wherever a wider domain of next would get its requests.
+// keepGuardedPath adds guarded, an element of current, to next wherever a broader domain in next would receive its requests.
 func keepGuardedPath(next []Domain, guarded Domain, current []Domain) []Domain {
 	names := []string{guarded.Name}
 	for _, d := range next {
@@ -211,7 +213,7 @@ func keepGuardedPath(next []Domain, guarded Domain, current []Domain) []Domain {
 		kept := guarded.WithGuards(wider).WithGuards(guarded)
 		kept.Name = name
 		kept.Cert, kept.HTTP = wider.Cert, wider.HTTP
-		if kept.ReachesTasks() && wider.ReachesTasks() { // the tasks are those of next
+		if kept.ReachesTasks() && wider.ReachesTasks() { // the port and protocol must match the tasks of next
 			kept.Port = wider.Port
 			kept.H2C, kept.TLS = wider.H2C, wider.TLS
 		}
@@ -220,8 +222,8 @@ func keepGuardedPath(next []Domain, guarded Domain, current []Domain) []Domain {
 	return next
 }
 
-// LabelGuardedPaths lists the paths below a job's domains that other services of its Compose file guard, such as "example.org/admin". The
-// job never gets their requests, even while such a service is not stored.
+// LabelGuardedPaths is the label that lists paths under a job's domains, such as "example.org/admin", that other services in its Compose
+// file protect with access rules. The job never receives requests for these paths, even while the other service does not exist.
 const LabelGuardedPaths = "orch.guarded-paths"
 
 // GuardedPaths returns the names and paths that [LabelGuardedPaths] lists.
@@ -233,7 +235,7 @@ func (j Job) GuardedPaths() (paths []Domain) {
 	return paths
 }
 
-// AddGuardedPaths adds the names and paths of the given domains to [LabelGuardedPaths], as far as j would otherwise get their requests.
+// AddGuardedPaths adds the name and path of each given domain to [LabelGuardedPaths], if j would otherwise receive its requests.
 func (j *Job) AddGuardedPaths(guarded []Domain) {
 	var items []string
 	for _, d := range slices.Concat(j.GuardedPaths(), guarded) {

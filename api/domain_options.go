@@ -19,16 +19,16 @@ const (
 	maxOptionURL    = 2048
 )
 
-// A domainOption ties the key of an option to its field of a [Domain]. One of the pointers is set.
+// A domainOption maps an option key to its [Domain] field. Exactly one of the pointers is set.
 type domainOption struct {
 	key  string
-	form string // of its value
+	form string // the syntax of the value
 	flag *bool
 	text *string
 	list *StringList // the option can be repeated
 }
 
-// options lists the options of d in the order in which they are printed. Redirect stands for the two fields of that option.
+// options lists the options of d in print order. The redirect argument holds Redirect and RedirectPath, which form a single option.
 func (d *Domain) options(redirect *string) []domainOption {
 	return []domainOption{
 		{key: "cert", form: "SECRET", text: &d.Cert},
@@ -49,12 +49,12 @@ func (d *Domain) options(redirect *string) []domainOption {
 	}
 }
 
-// parseOptions sets the options of d from text, which is one line of CSV, as the value of docker run --mount is.
+// parseOptions sets the options of d from text, which is one line of CSV, like the value of docker run --mount.
 func (d *Domain) parseOptions(text string) error {
 	r := csv.NewReader(strings.NewReader(strings.ReplaceAll(text, "\n", " ")))
 	r.TrimLeadingSpace = true
 	fields, err := r.Read()
-	if err != nil { // also an open quote, which would swallow the guards after it
+	if err != nil { // includes an unclosed quote, which would swallow any access rules after it
 		return errors.New(
 			`expected an option after each comma; quote an option that contains a comma or quote, and double its inner quotes`)
 	}
@@ -93,7 +93,7 @@ func (o domainOption) set(value string, hasValue bool) error {
 		return fmt.Errorf("the option %s needs a value: %[1]s=%s", o.key, o.form)
 	case o.list != nil:
 		*o.list = NewStringList(append(o.list.Items(), value)...)
-	case *o.text != "" && o.key != "cert" && o.key != "redirect": // of these two the last one counts, as in version 0.4.0
+	case *o.text != "" && o.key != "cert" && o.key != "redirect": // for cert and redirect the last value wins, as in version 0.4.0
 		return fmt.Errorf("the option %s is given twice", o.key)
 	default:
 		*o.text = value
@@ -133,18 +133,18 @@ func cutPath(s string) (before, path string) {
 	return s, ""
 }
 
-// Redirects reports whether the clients of d are sent elsewhere.
+// Redirects reports whether d redirects its clients.
 func (d Domain) Redirects() bool { return d.Redirect != "" || d.RedirectPath != "" }
 
 // ReachesTasks reports whether the requests for d go to the tasks of its job.
 func (d Domain) ReachesTasks() bool { return !d.Redirects() && d.To == "" }
 
-// OnlyRoutes reports whether j is nothing but domains that lead elsewhere. Such a job has no image and no tasks.
+// OnlyRoutes reports whether j consists only of domains that redirect or proxy to an external server. Such a job has no image or tasks.
 func (j Job) OnlyRoutes() bool {
 	return j.Image == "" && j.Driver == "docker" && len(j.Domains) > 0 && !slices.ContainsFunc(j.Domains, Domain.ReachesTasks)
 }
 
-// checkRedirect returns an error if d, which is canonical, redirects to what is no place, or to itself.
+// checkRedirect returns an error if d has an invalid redirect or redirects to itself. d must be canonical.
 func (d Domain) checkRedirect() error {
 	switch {
 	case !d.Redirects():
@@ -158,12 +158,12 @@ func (d Domain) checkRedirect() error {
 	return nil
 }
 
-// redirectTarget returns the name and path to which d sends a client that asks for its own.
+// redirectTarget returns the host name and path that a request for d's own name and path is redirected to.
 func (d Domain) redirectTarget() string {
 	return cmp.Or(d.Redirect, d.Name) + strings.TrimRight(cmp.Or(d.RedirectPath, d.Path), "/")
 }
 
-// checkServer returns an error if the options that say how d passes requests on do not fit.
+// checkServer returns an error if the proxy options of d are invalid or conflict.
 func (d Domain) checkServer() error {
 	switch {
 	case d.Strip && d.Path == "":
@@ -191,7 +191,7 @@ func validServerURL(text string) bool {
 	return (u.Scheme == "http" || u.Scheme == "https") && u.Hostname() != "" && u.User == nil
 }
 
-// portNumber returns the port in text, or 0 if it is none.
+// portNumber parses text as a port number. It returns 0 if text is invalid.
 func portNumber(text string) int {
 	port, err := strconv.ParseUint(text, 10, 16)
 	if err != nil {
@@ -200,7 +200,7 @@ func portNumber(text string) int {
 	return int(port)
 }
 
-// validRequestURI reports whether text is a path, perhaps with a query, that no browser takes for another host.
+// validRequestURI reports whether text is a path with an optional query, which no browser would interpret as a URL of another host.
 func validRequestURI(text string) bool {
 	if _, err := url.ParseRequestURI(text); err != nil || len(text) > maxOptionURL {
 		return false
@@ -242,17 +242,17 @@ func headerSpec(header string) string {
 	return name + ":" + strings.TrimSpace(value)
 }
 
-// inFormatFour returns what version 0.4.0 knows of d.
+// inFormatFour returns d with only the fields that version 0.4.0 supports.
 func (d Domain) inFormatFour() Domain {
 	return Domain{Name: d.Name, Path: d.Path, Port: d.Port, Cert: d.Cert, HTTP: d.HTTP, H2C: d.H2C, Redirect: d.Redirect}
 }
 
-// hasLaterDomains reports whether version 0.4.0 would serve the domains of j wrongly.
+// hasLaterDomains reports whether the domains of j use options that version 0.4.0 does not support, and so would serve incorrectly.
 func (j Job) hasLaterDomains() bool {
 	return slices.ContainsFunc(j.Domains, func(d Domain) bool { return d != d.inFormatFour() })
 }
 
-// keepDomainOptions gives the domains of j, which comes from a client of [FormatFour], the later options that they have in old.
+// keepDomainOptions copies the domain options that are newer than [FormatFour] from old to j, which was sent by a FormatFour client.
 func keepDomainOptions(j *Job, old Job) {
 	j.Domains = appendSpecs(nil, j.Domains, Domain.spec)
 	for i, sent := range j.Domains {

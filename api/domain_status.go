@@ -12,57 +12,58 @@ import (
 // DefaultAuthority is the ACME directory of Let's Encrypt.
 const DefaultAuthority = "https://acme-v02.api.letsencrypt.org/directory"
 
-// DomainState says whether a name is served as it should be. Later releases may add states.
+// DomainState indicates whether a domain is being served correctly. Later releases may add states.
 type DomainState string
 
-// The states of names.
+// Values of [DomainState].
 const (
-	DomainReady       DomainState = "ready"       // it has a valid certificate, or needs none
-	DomainOrdering    DomainState = "ordering"    // its certificate is on its way
-	DomainUncertified DomainState = "uncertified" // it has no valid certificate, and a person has to act
-	DomainExpiring    DomainState = "expiring"    // its certificate is still valid, but is not renewed in time
-	DomainStaging     DomainState = "staging"     // its certificate, or the next one, is from an authority for tests, which no browser trusts
-	DomainFailing     DomainState = "failing"     // its certificate is in order, but most requests for one of its jobs fail
-	DomainLocked      DomainState = "locked"      // one of its guards cannot work, so nobody gets in
-	DomainIdle        DomainState = "idle"        // none of its jobs runs, so no certificate is ordered
+	DomainReady       DomainState = "ready"       // the domain has a valid certificate, or does not need one
+	DomainOrdering    DomainState = "ordering"    // a certificate is being ordered
+	DomainUncertified DomainState = "uncertified" // the domain has no valid certificate, and operator action is required
+	DomainExpiring    DomainState = "expiring"    // the certificate is still valid, but its renewal is overdue
+	DomainStaging     DomainState = "staging"     // the current or next certificate comes from a staging CA, which browsers do not trust
+	DomainFailing     DomainState = "failing"     // the certificate is valid, but most requests to one of the domain's jobs fail
+	DomainLocked      DomainState = "locked"      // an access rule cannot be applied, so all clients are denied
+	DomainIdle        DomainState = "idle"        // none of the domain's jobs is running, so no certificate is ordered
 )
 
-// OrderState says how the order of a certificate stands.
+// OrderState is the state of a certificate order.
 type OrderState string
 
-// The states of orders.
+// Values of [OrderState].
 const (
-	OrderPending OrderState = "pending" // it is due or under way
-	OrderFailed  OrderState = "failed"  // the last try has failed, and the next is not due yet
+	OrderPending OrderState = "pending" // the order is due or in progress
+	OrderFailed  OrderState = "failed"  // the last attempt failed, and the next is not due yet
 )
 
-// A DomainStatus describes one name that jobs have as a domain.
+// A DomainStatus is the status of a domain name that one or more jobs use.
 type DomainStatus struct {
 	Name    string            `json:"name"`
-	Project string            `json:"project,omitempty"` // to which the name belongs
-	Routes  []DomainRoute     `json:"routes"`            // by path
+	Project string            `json:"project,omitempty"` // the project that owns the domain
+	Routes  []DomainRoute     `json:"routes"`            // the domain's routes, sorted by path
 	State   DomainState       `json:"state"`
 	Source  CertificateSource `json:"source"`
-	Issuer  string            `json:"issuer,omitempty"` // who has signed the certificate
+	Issuer  string            `json:"issuer,omitempty"` // the issuer of the certificate
 	// Authority is the URL of the ACME directory from which the certificate was ordered.
 	Authority string `json:"authority,omitempty"`
 
-	ExpiresAt *time.Time `json:"expires_at,omitempty"` // of the certificate
-	Order     OrderState `json:"order,omitempty"`      // "" while no certificate is due
-	OrderAt   *time.Time `json:"order_at,omitempty"`   // when orch next asks the authority for a certificate
-	// Reason says why State is not ready, and what else keeps requests from their tasks, such as a port that a node cannot open.
+	ExpiresAt *time.Time `json:"expires_at,omitempty"` // when the certificate expires
+	Order     OrderState `json:"order,omitempty"`      // the state of the certificate order; empty if no order is due
+	OrderAt   *time.Time `json:"order_at,omitempty"`   // when orch will next order a certificate
+	// Reason explains why State is not "ready". It also reports other problems that keep requests from reaching the tasks, such as a port
+	// that a node cannot open.
 	Reason string `json:"reason,omitempty"`
-	// Warnings say how clients may get in whom the name is not meant for, such as by an open port beside a guard.
+	// Warnings describe how unintended clients could gain access, such as through an open port that bypasses an access rule.
 	Warnings []string `json:"warnings,omitempty"`
 }
 
-// A DomainRoute says to which job the requests for a path of a name go.
+// A DomainRoute maps one path of a domain to the job that handles its requests.
 type DomainRoute struct {
 	Job    string `json:"job"`
 	Domain Domain `json:"domain"`
 }
 
-// URL returns the address at which browsers reach the name.
+// URL returns the HTTP or HTTPS URL of the domain.
 func (s DomainStatus) URL() string {
 	if s.Source == SourceNone {
 		return "http://" + s.Name
@@ -70,16 +71,16 @@ func (s DomainStatus) URL() string {
 	return "https://" + s.Name
 }
 
-// DomainSettings are the same for all domains of a cluster.
+// DomainSettings are the cluster-wide settings for all domains.
 type DomainSettings struct {
-	Authority string `json:"authority,omitempty"` // the URL of an ACME directory; "" is that of Let's Encrypt
-	// AuthorityRoot has certificates in PEM by which nodes check the server of Authority. Without it, they trust what their machines do.
+	Authority string `json:"authority,omitempty"` // the URL of an ACME directory; empty for Let's Encrypt
+	// AuthorityRoot contains PEM-encoded root certificates for verifying the ACME server. If it is empty, nodes use the system trust store.
 	AuthorityRoot string `json:"authority_root,omitempty"`
-	// TrustedProxies are addresses and networks, such as "192.0.2.0/24", whose X-Forwarded headers are believed.
+	// TrustedProxies lists the addresses and networks, such as "192.0.2.0/24", whose X-Forwarded headers are trusted.
 	TrustedProxies []string `json:"trusted_proxies,omitempty"`
-	// ClusterRoot is the certificate in PEM that signs those of private names. The cluster sets it.
+	// ClusterRoot is the PEM-encoded root certificate that signs the certificates of private domains. It is set by the cluster.
 	ClusterRoot string `json:"cluster_root,omitempty"`
-	// Force changes Authority although valid certificates would be replaced by ones that clients may not trust. It is not stored.
+	// Force changes Authority even if valid certificates would be replaced by ones that clients may not trust. It is not stored.
 	Force bool `json:"force,omitempty"`
 }
 
@@ -98,7 +99,7 @@ func validDirectoryURL(text string) bool {
 	return u.Scheme == "https" && u.Host != "" && u.User == nil
 }
 
-// Validate returns an Invalid error with all that is wrong with s.
+// Validate returns an Invalid error that lists all invalid fields of s, or nil.
 func (s DomainSettings) Validate() error {
 	var bad fieldErrors
 	if s.Authority != "" && !validDirectoryURL(s.Authority) {
@@ -116,7 +117,7 @@ func (s DomainSettings) Validate() error {
 	return bad.invalid("the domain settings are not valid")
 }
 
-// TrustedNetworks returns TrustedProxies as networks. Those that are not valid contain no address.
+// TrustedNetworks returns TrustedProxies as network prefixes. An invalid entry yields a prefix that matches no address.
 func (s DomainSettings) TrustedNetworks() (out []netip.Prefix) {
 	for _, text := range s.TrustedProxies {
 		out = append(out, parseNetwork(text))
@@ -129,20 +130,21 @@ func parseNetwork(text string) netip.Prefix {
 	if ip, err := netip.ParseAddr(text); err == nil {
 		return netip.PrefixFrom(ip.Unmap(), ip.Unmap().BitLen())
 	}
-	network, _ := netip.ParsePrefix(text) // it is zero after an error
+	network, _ := netip.ParsePrefix(text) // returns the zero Prefix on error
 	return network
 }
 
 // A DomainServer is a Service that serves domains.
 type DomainServer interface {
-	// Domains lists the names that jobs have as domains, sorted.
+	// Domains lists the domains of all jobs, sorted by name.
 	Domains(ctx context.Context) ([]DomainStatus, error)
-	// RenewDomain has a new certificate ordered for a name at once, and does not wait for it. It fails with DomainNotFound if no job has
-	// the name, and with Invalid if orch orders none for it, or the limits of the authority forbid another one yet.
+	// RenewDomain orders a new certificate for a domain immediately, without waiting for the result. It fails with DomainNotFound if no job
+	// uses the domain. It fails with Invalid if orch does not order the domain's certificates, or if the certificate authority's rate
+	// limits do not allow another order yet.
 	RenewDomain(ctx context.Context, name string) (DomainStatus, error)
 	// DomainSettings returns the settings of all domains.
 	DomainSettings(ctx context.Context) (DomainSettings, error)
-	// SetDomainSettings replaces them. With another authority, all certificates of the earlier one are replaced.
-	// Without Force, it fails with Invalid if the new ones may be worse.
+	// SetDomainSettings replaces the settings. Changing Authority replaces all certificates from the previous authority. Unless Force is
+	// set, the call fails with Invalid if clients may not trust the new certificates.
 	SetDomainSettings(ctx context.Context, s DomainSettings) (DomainSettings, error)
 }

@@ -8,72 +8,71 @@ import (
 	"time"
 )
 
-// Code says why a request was refused. Programs can rely on it. Titles and details are for
-// people and may change.
+// Code identifies why a request was rejected. Codes are stable, so programs can rely on them. Titles and details are human-readable and may
+// change.
 type Code string
 
-// The codes. Package api/rest maps each to an HTTP status.
+// Error codes. Package api/rest maps each to an HTTP status.
 const (
-	BadRequest      Code = "bad_request"      // the body cannot be read: it is not JSON, or a value has the wrong type
-	UnknownField    Code = "unknown_field"    // the body has a field that this version of orch does not know
-	BadQuery        Code = "bad_query"        // the query has an unknown parameter, or a value that cannot be read
-	Invalid         Code = "invalid"          // the request can be read, but a value is not allowed
-	NotSupported    Code = "not_supported"    // not in this version of orch, or not in that of the node that has to do it
-	JobExists       Code = "job_exists"       // there is a job of that name
-	JobNotFound     Code = "job_not_found"    // there is no job of that name
-	TaskNotFound    Code = "task_not_found"   // there is no such task
-	NodeNotFound    Code = "node_not_found"   // there is no such node
-	VolumeNotFound  Code = "volume_not_found" // there is no named volume of that name, or not on that node
-	ImageNotFound   Code = "image_not_found"  // the node that is asked does not have the image
-	RelayInUse      Code = "relay_in_use"     // members meet through this node only, so it cannot leave without force
+	BadRequest      Code = "bad_request"      // the body is not valid JSON, or a value has the wrong type
+	UnknownField    Code = "unknown_field"    // the body has a field that this version of orch does not recognize
+	BadQuery        Code = "bad_query"        // the query has an unknown parameter or a malformed value
+	Invalid         Code = "invalid"          // the request is well-formed, but a value is not allowed
+	NotSupported    Code = "not_supported"    // the operation is not supported by this node's version, or by the target node's
+	JobExists       Code = "job_exists"       // a job with that name already exists
+	JobNotFound     Code = "job_not_found"    // the job does not exist
+	TaskNotFound    Code = "task_not_found"   // the task does not exist
+	NodeNotFound    Code = "node_not_found"   // the node does not exist
+	VolumeNotFound  Code = "volume_not_found" // the named volume does not exist, or is not on the given node
+	ImageNotFound   Code = "image_not_found"  // the responding node does not have the image
+	RelayInUse      Code = "relay_in_use"     // the node is the only relay between some nodes, so it cannot leave without force
 	VolumeInUse     Code = "volume_in_use"    // a job mounts the volume, so it cannot be removed
-	VolumeDiffers   Code = "volume_differs"   // the job asks for a volume that exists, but with another driver or other options
-	PortTaken       Code = "port_taken"       // the job would take a port of all nodes from a running job, or from orch itself
-	SecretNotFound  Code = "secret_not_found" // there is no secret of that name
+	VolumeDiffers   Code = "volume_differs"   // one of the job's volumes already exists with a different driver or options
+	PortTaken       Code = "port_taken"       // a port that the job needs on all nodes is in use by a running job or by orch itself
+	SecretNotFound  Code = "secret_not_found" // the secret does not exist
 	SecretInUse     Code = "secret_in_use"    // a job uses the secret, so it cannot be removed
-	TokenExists     Code = "token_exists"     // there is a token of that name, and it has not expired
-	TokenNotFound   Code = "token_not_found"  // there is no token of that name
-	NotRunning      Code = "not_running"      // the task does not run, so it cannot be restarted or run a command
-	AuctionExpired  Code = "auction_expired"  // the record of the auction is no longer kept, or the node that had it is gone
-	AmbiguousName   Code = "ambiguous_name"   // several nodes have that name or prefix, or several tasks of the job run
+	TokenExists     Code = "token_exists"     // an unexpired token with that name already exists
+	TokenNotFound   Code = "token_not_found"  // the token does not exist
+	NotRunning      Code = "not_running"      // the task is not running, so it cannot be restarted or run a command
+	AuctionExpired  Code = "auction_expired"  // the auction record has expired, or the node that stored it is gone
+	AmbiguousName   Code = "ambiguous_name"   // the name or prefix matches several nodes, or the job has several running tasks
 	OtherCluster    Code = "other_cluster"    // the node is in another cluster, which it must leave first
 	JoinFailed      Code = "join_failed"      // the cluster could not be joined; nothing has changed
-	WrongToken      Code = "wrong_token"      // the cluster to join has another token; nothing has changed
+	WrongToken      Code = "wrong_token"      // the join token does not match the cluster; nothing has changed
 	NodeAlive       Code = "node_alive"       // the node is alive, so it cannot be removed
-	NotScalable     Code = "not_scalable"     // jobs of this type have no number of replicas
-	NotMovable      Code = "not_movable"      // no data bind the task to a node, or that node is alive and the request names no other
-	NewerRelease    Code = "newer_release"    // a newer version of orch has written the job, and this node would lose a part of it
+	NotScalable     Code = "not_scalable"     // jobs of this type cannot be scaled
+	NotMovable      Code = "not_movable"      // the task is not bound to a node by its data, or its node is alive and no target is given
+	NewerRelease    Code = "newer_release"    // the job was written by a newer version of orch, and this node would lose part of it
 	Stale           Code = "stale"            // the job has changed since it was read
-	KeyReused       Code = "key_reused"       // the idempotency key was used for another request
+	KeyReused       Code = "key_reused"       // the idempotency key was already used for a different request
 	NotReady        Code = "not_ready"        // the node is starting or stopping
-	ClockOff        Code = "clock_off"        // the clock of the node differs too much from those of the others
-	NodeUnreachable Code = "node_unreachable" // the node that has the answer cannot be reached from the one that was asked
+	ClockOff        Code = "clock_off"        // the node's clock is too far out of sync with the other nodes
+	NodeUnreachable Code = "node_unreachable" // the responding node cannot reach the node that must handle the request
 	TooLarge        Code = "too_large"        // the body or the job is too large
-	TableFull       Code = "table_full"       // the cluster has as many records as it can keep
+	TableFull       Code = "table_full"       // the cluster state has reached its record limit
 	TooMany         Code = "too_many"         // the node has too many open streams
 	Unauthorized    Code = "unauthorized"     // the token is missing or wrong, was removed, or has expired
-	Forbidden       Code = "forbidden"        // the token's role does not allow it, or the request comes from a page of another origin
-	WrongHost       Code = "wrong_host"       // the header Host has a name that this node does not answer to
-	WrongMethod     Code = "wrong_method"     // the path does not have that method
+	Forbidden       Code = "forbidden"        // the token's role does not permit the operation, or the request is cross-origin
+	WrongHost       Code = "wrong_host"       // the node does not accept the name in the Host header
+	WrongMethod     Code = "wrong_method"     // the path does not support the HTTP method
 	WrongMedia      Code = "wrong_media"      // the body is not application/json
-	NotAcceptable   Code = "not_acceptable"   // the header Accept allows no media type that the answer can have
-	NotFound        Code = "not_found"        // there is no such path
-	Internal        Code = "internal"         // something went wrong in orch
+	NotAcceptable   Code = "not_acceptable"   // the Accept header allows none of the available media types
+	NotFound        Code = "not_found"        // the path does not exist
+	Internal        Code = "internal"         // an internal error occurred in orch
 
-	AddressNotFound  Code = "address_not_found"  // the cluster has no such floating address
-	DomainNotFound   Code = "domain_not_found"   // no job has a domain of that name
-	DomainTaken      Code = "domain_taken"       // the name belongs to another project
-	ReceiverNotFound Code = "receiver_not_found" // there is no receiver of notifications of that name
+	AddressNotFound  Code = "address_not_found"  // the floating address does not exist
+	DomainNotFound   Code = "domain_not_found"   // no job uses the domain
+	DomainTaken      Code = "domain_taken"       // the domain belongs to another project
+	ReceiverNotFound Code = "receiver_not_found" // the notification receiver does not exist
 )
 
-// FieldError says what is wrong with one field of a request body.
+// FieldError describes an invalid field in a request body.
 type FieldError struct {
 	Pointer string `json:"pointer"` // the field, as a JSON pointer: "#/resources/cpus"
-	Detail  string `json:"detail"`  // what is wrong
+	Detail  string `json:"detail"`  // why the field is invalid
 }
 
-// PointerToken escapes a key for use in a JSON pointer that is a URI fragment (RFC 6901). It
-// cuts keys after 80 characters.
+// PointerToken escapes a key for use in a JSON pointer in URI fragment form (RFC 6901). It truncates the key to 80 characters.
 func PointerToken(key string) string {
 	if runes := []rune(key); len(runes) > 80 {
 		key = string(runes[:80]) + "…"
@@ -83,17 +82,17 @@ func PointerToken(key string) string {
 
 var pointerEscapes = strings.NewReplacer("~", "~0", "/", "~1")
 
-// Error says why a request was refused and, in Hint, what to do about it.
+// Error describes why a request was rejected. Hint suggests a fix.
 type Error struct {
 	Code       Code          `json:"code"`
 	Detail     string        `json:"detail"`
-	Fields     []FieldError  `json:"errors,omitempty"` // what is wrong with the fields of the body
+	Fields     []FieldError  `json:"errors,omitempty"` // the invalid fields of the request body
 	Hint       string        `json:"hint,omitempty"`
-	Current    *Job          `json:"current,omitempty"` // for Stale and JobExists: the job as it is now
+	Current    *Job          `json:"current,omitempty"` // for Stale and JobExists: the current version of the job
 	RetryAfter time.Duration `json:"-"`                 // for NotReady, ClockOff and TooMany: how long to wait before trying again
 }
 
-// Error returns the detail, followed by what is wrong with each field.
+// Error returns the detail, followed by each field error.
 func (e *Error) Error() string {
 	if len(e.Fields) == 0 {
 		return e.Detail

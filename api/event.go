@@ -6,86 +6,85 @@ import (
 	"time"
 )
 
-// EventType says what happened, such as "task.running". The word before the dot is its family.
+// EventType identifies the kind of an event, such as "task.running". The part before the dot is the event's family.
 type EventType string
 
-// The types of events about jobs and tasks.
+// Job and task events.
 const (
 	EventJobCreated  EventType = "job.created"
-	EventJobUpdated  EventType = "job.updated" // changed, scaled, restarted or started again; the message says which
+	EventJobUpdated  EventType = "job.updated" // the job was changed, scaled, restarted or started again; see the message
 	EventJobStopped  EventType = "job.stopped"
 	EventJobRemoved  EventType = "job.removed"
-	EventJobConflict EventType = "job.conflict" // two writes were made at the same time, and one of them has no effect
+	EventJobConflict EventType = "job.conflict" // two writes were concurrent, and one of them was discarded
 
-	EventTaskPending    EventType = "task.pending"    // no node has had the task for a while
+	EventTaskPending    EventType = "task.pending"    // the task has been waiting for a node for some time
 	EventTaskPlaced     EventType = "task.placed"     // a node has accepted the task
-	EventTaskPulling    EventType = "task.pulling"    // the node pulls the image
-	EventTaskCopying    EventType = "task.copying"    // its volumes are copied to another node, while it runs
-	EventTaskRunning    EventType = "task.running"    // also when the node of a lost task is back
-	EventTaskHealthy    EventType = "task.healthy"    // its health checks pass
-	EventTaskUnhealthy  EventType = "task.unhealthy"  // its health checks fail; its node restarts it if they have passed before
-	EventTaskExited     EventType = "task.exited"     // it ended by itself, and its node starts it again
-	EventTaskFailed     EventType = "task.failed"     // it failed, also after all restarts on its node
-	EventTaskStopped    EventType = "task.stopped"    // orch has stopped it
-	EventTaskSuperseded EventType = "task.superseded" // there is a newer attempt; this one ends when the newer one runs
-	EventTaskLost       EventType = "task.lost"       // its node is dead
+	EventTaskPulling    EventType = "task.pulling"    // the node is pulling the image
+	EventTaskCopying    EventType = "task.copying"    // the running task's volumes are being copied to another node
+	EventTaskRunning    EventType = "task.running"    // the task is running; also sent when the node of a lost task returns
+	EventTaskHealthy    EventType = "task.healthy"    // the task's health checks pass
+	EventTaskUnhealthy  EventType = "task.unhealthy"  // the task's health checks fail; it is restarted if it was healthy before
+	EventTaskExited     EventType = "task.exited"     // the task exited on its own, and its node will restart it
+	EventTaskFailed     EventType = "task.failed"     // the task failed and has no restarts left on its node
+	EventTaskStopped    EventType = "task.stopped"    // orch stopped the task
+	EventTaskSuperseded EventType = "task.superseded" // a newer attempt exists; this attempt stops once the newer one is running
+	EventTaskLost       EventType = "task.lost"       // the task's node is down
 	EventTaskComplete   EventType = "task.complete"   // a batch task has succeeded
 )
 
-// The types of events about nodes, and of alarms, which need somebody's attention.
+// Node events, and alarm events, which need an operator's attention.
 const (
 	EventNodeJoined     EventType = "node.joined"
 	EventNodeReady      EventType = "node.ready"
 	EventNodeDraining   EventType = "node.draining"
 	EventNodeDrained    EventType = "node.drained"
 	EventNodeRestarting EventType = "node.restarting"
-	EventNodeSilent     EventType = "node.silent" // its machine has not responded for a second; it then fails, or responds again
+	EventNodeSilent     EventType = "node.silent" // the host has not responded for a second; the node then fails or recovers
 	EventNodeFailed     EventType = "node.failed"
 	EventNodeLeft       EventType = "node.left"
-	EventNodeIsolated   EventType = "node.isolated" // the node that reports this sees none of the others
-	EventNodeChanged    EventType = "node.changed"  // somebody drains or cordons it, has it take tasks again, or changes its labels
+	EventNodeIsolated   EventType = "node.isolated" // the reporting node cannot reach any other node
+	EventNodeChanged    EventType = "node.changed"  // a user drained, cordoned or reactivated the node, or changed its labels
 
-	EventAlarmDriver    EventType = "alarm.driver"     // a node can no longer use one of its drivers
-	EventAlarmClock     EventType = "alarm.clock_off"  // the clock of this node differs too much from the others'
-	EventAlarmSetAside  EventType = "alarm.set_aside"  // a node came back after a long absence, and set aside jobs that no other node knows
-	EventAlarmTable     EventType = "alarm.table_full" // the table of a node is full, and a record was not stored
-	EventAlarmService   EventType = "alarm.service"    // a node cannot carry connections to a service
-	EventAlarmClone     EventType = "alarm.clone"      // a second machine has the key of a node, or the id of its container engine
-	EventAlarmTableLost EventType = "alarm.table_lost" // the table of a node was damaged or lost
-	EventAlarmDiskFull  EventType = "alarm.disk_full"  // the disk of a node is full, so it takes no new tasks
-	EventAlarmCleared   EventType = "alarm.cleared"    // the problem of an earlier alarm is gone
+	EventAlarmDriver    EventType = "alarm.driver"     // one of a node's drivers has become unavailable
+	EventAlarmClock     EventType = "alarm.clock_off"  // this node's clock is too far out of sync with the other nodes
+	EventAlarmSetAside  EventType = "alarm.set_aside"  // after a long outage, a node set aside jobs that are unknown to the other nodes
+	EventAlarmTable     EventType = "alarm.table_full" // a node did not store a record because the cluster state is full
+	EventAlarmService   EventType = "alarm.service"    // a node cannot forward connections to a service
+	EventAlarmClone     EventType = "alarm.clone"      // two hosts have the same node key or container engine ID
+	EventAlarmTableLost EventType = "alarm.table_lost" // a node's cluster state was corrupted or lost
+	EventAlarmDiskFull  EventType = "alarm.disk_full"  // a node's disk is full, so the node accepts no new tasks
+	EventAlarmCleared   EventType = "alarm.cleared"    // an earlier alarm was resolved
 )
 
-// The types of events about what else people change.
+// Volume, secret, token, receiver and floating address events.
 const (
-	EventVolumeMoved    EventType = "volume.moved" // tasks are to use the copy of another node, or none
+	EventVolumeMoved    EventType = "volume.moved" // a volume is moving, tasks switch to another node's copy, or they stop waiting for it
 	EventVolumeRemoved  EventType = "volume.removed"
-	EventVolumeSetAside EventType = "volume.set_aside" // data that would have been replaced are kept under another name
-	EventVolumeHistory  EventType = "volume.history"   // earlier moments have gone before their time
-	EventVolumeDamaged  EventType = "volume.damaged"   // a copy differs from its checksums, or has gone
-	EventSecretSet      EventType = "secret.set"       // also of logins for registries, which are secrets
+	EventVolumeSetAside EventType = "volume.set_aside" // data that would have been overwritten was saved under another name
+	EventVolumeHistory  EventType = "volume.history"   // older snapshots are deleted ahead of schedule
+	EventVolumeDamaged  EventType = "volume.damaged"   // a copy is missing or does not match its checksums
+	EventSecretSet      EventType = "secret.set"       // also sent for registry logins, which are stored as secrets
 	EventSecretRemoved  EventType = "secret.removed"
 	EventTokenCreated   EventType = "token.created"
 	EventTokenRemoved   EventType = "token.removed"
 
-	EventReceiverSet     EventType = "receiver.set" // a receiver of notifications was added, or turned on or off
+	EventReceiverSet     EventType = "receiver.set" // a notification receiver was added, enabled or disabled
 	EventReceiverRemoved EventType = "receiver.removed"
 
 	EventAddressAdded   EventType = "address.added" // a floating address was added
 	EventAddressRemoved EventType = "address.removed"
 )
 
-// The types of events about the stream itself. Nodes do not keep them.
+// Events about the stream itself. Nodes do not store them.
 const (
-	// EventReset says that events are missing from the stream, so what the reader knows may be out
-	// of date: list the jobs, tasks or nodes again. After it, the stream is complete.
+	// EventReset indicates that the stream has missed events, so the client's state may be out of date. The client should list the jobs,
+	// tasks or nodes again. The stream is complete from this event on.
 	EventReset EventType = "reset"
-	// EventMark shows that the stream still works while nothing happens. Its ID is that of the
-	// last event.
+	// EventMark is a heartbeat that is sent while the stream is idle. It has the ID of the last event.
 	EventMark EventType = "mark"
 )
 
-// EventTypes returns all types of events that nodes keep, by family.
+// EventTypes returns all event types that nodes store, grouped by family.
 func EventTypes() []EventType {
 	return []EventType{
 		EventJobCreated, EventJobUpdated, EventJobStopped, EventJobRemoved, EventJobConflict,
@@ -101,30 +100,28 @@ func EventTypes() []EventType {
 	}
 }
 
-// Event is something that happened in the cluster, as one node learnt of it. Every node learns
-// of every event, but each has its own IDs for them.
+// Event is a cluster event as observed by one node. Every node observes every event, but assigns its own event IDs.
 type Event struct {
-	// ID is "BOOT.NUMBER": BOOT identifies the run of the agent that reports the event, and NUMBER rises by one with each event.
+	// ID has the form "BOOT.NUMBER". BOOT identifies the run of the reporting agent, and NUMBER increases by one with each event.
 	ID         string    `json:"id"`
 	Type       EventType `json:"type"`
-	Time       time.Time `json:"time"`    // when it happened, by the clock of the node where it happened
-	Seen       time.Time `json:"seen"`    // when the node that reports it learnt of it
-	MonoNS     int64     `json:"mono_ns"` // Seen in nanoseconds since that node started; a change of its clock does not affect it
-	UID        string    `json:"uid"`     // the same on all nodes for the same event
-	Message    string    `json:"message"` // one line for people
+	Time       time.Time `json:"time"`    // when the event occurred, by the clock of the node where it occurred
+	Seen       time.Time `json:"seen"`    // when the reporting node observed the event
+	MonoNS     int64     `json:"mono_ns"` // Seen as nanoseconds since the reporting node started; unaffected by clock changes
+	UID        string    `json:"uid"`     // an identifier for the event that is the same on all nodes
+	Message    string    `json:"message"` // a human-readable, one-line description
 	Job        string    `json:"job,omitempty"`
-	Life       int64     `json:"life,omitempty"`       // tells apart jobs that had the same name one after the other
-	Generation uint64    `json:"generation,omitempty"` // of the job
-	Task       string    `json:"task,omitempty"`       // "web.3"
-	Epoch      uint64    `json:"epoch,omitempty"`      // the attempt is Task@Epoch
+	Life       int64     `json:"life,omitempty"`       // distinguishes the job from earlier and later jobs with the same name
+	Generation uint64    `json:"generation,omitempty"` // the job's version number
+	Task       string    `json:"task,omitempty"`       // the task name, such as "web.3"
+	Epoch      uint64    `json:"epoch,omitempty"`      // the attempt number; the attempt ID is Task@Epoch
 	Node       NodeID    `json:"node,omitempty"`
 	NodeName   string    `json:"node_name,omitempty"`
-	ExitCode   *int      `json:"exit_code,omitempty"` // only of a task that ended by itself
-	Token      string    `json:"token,omitempty"`     // the name of the token with which somebody made the change, if it has one
+	ExitCode   *int      `json:"exit_code,omitempty"` // set only if the task exited on its own
+	Token      string    `json:"token,omitempty"`     // the name of the API token used to make the change, if it has a name
 }
 
-// Attempt returns the attempt that the event is about, such as "web.3@2", or the task if no
-// node has ever had it.
+// Attempt returns the ID of the event's attempt, such as "web.3@2", or the task name if the task has never been placed.
 func (e Event) Attempt() string {
 	id, err := ParseTaskID(e.Task)
 	if err != nil {
@@ -134,19 +131,19 @@ func (e Event) Attempt() string {
 	return id.String()
 }
 
-// EventFilter selects events. Zero fields select all.
+// EventFilter selects events. A field with the zero value matches all events.
 type EventFilter struct {
 	Since  time.Time   // only events that happened at this time or later
-	After  string      // only events after the one with this ID, which the same node has reported
+	After  string      // only events after this event ID, which must come from the same node
 	Types  []EventType // types ("task.running") and families ("task")
 	Job    string
-	Task   string // "web.3", or one attempt "web.3@2"
-	Node   string // id, short id or name
-	Follow bool   // keep the stream open for new events, until Until
-	// Until selects only events that happened until this time, unless it is zero. Then those that happened
-	// before Since are left out, even if the node has learnt of them later.
+	Task   string // a task such as "web.3", or an attempt such as "web.3@2"
+	Node   string // ID, short ID or name
+	Follow bool   // keep streaming new events, up to Until if it is set
+	// Until, if not zero, selects only events that occurred up to this time. Setting it also excludes events that occurred before Since but
+	// that the node observed later.
 	Until time.Time
-	// Limit is how many events to return at most, unless it is 0. The next page begins after the last of them.
+	// Limit is the maximum number of events to return, or 0 for no limit. The next page starts after the last event returned.
 	Limit int
 }
 
@@ -156,19 +153,19 @@ func (f EventFilter) HasType(t EventType) bool {
 	return len(f.Types) == 0 || slices.Contains(f.Types, t) || slices.Contains(f.Types, EventType(family))
 }
 
-// KnownEventType reports whether t is a type of event that nodes keep, or a family.
+// KnownEventType reports whether t is an event type that nodes store, or a family of such types.
 func KnownEventType(t EventType) bool {
 	return slices.ContainsFunc(EventTypes(), func(known EventType) bool { return EventFilter{Types: []EventType{t}}.HasType(known) })
 }
 
-// Goal is a state of a job to wait for.
+// Goal is a job state that a client can wait for.
 type Goal string
 
-// The goals.
+// Values of [Goal].
 const (
-	GoalRunning  Goal = "running"  // all tasks run or are complete
+	GoalRunning  Goal = "running"  // all tasks are running or complete
 	GoalComplete Goal = "complete" // all tasks of a batch job have succeeded
-	GoalGone     Goal = "gone"     // there is no such job, and none of its tasks is left
+	GoalGone     Goal = "gone"     // the job does not exist, and none of its tasks remain
 )
 
 // Goals returns all goals.

@@ -11,27 +11,27 @@ import (
 	"unicode/utf8"
 )
 
-// MaxExec is how many bytes the words, variables and names of an Exec can have together. Linux
-// allows so many for a single word.
+// MaxExec is the maximum combined size in bytes of an Exec's command, environment variables, user and paths. It equals the Linux limit for
+// a single argument.
 const MaxExec = 128 << 10
 
-// Exec is a command that runs in a task which already runs.
+// Exec is a command to run in a running task.
 type Exec struct {
 	Command    []string          `json:"command"`              // the program and its arguments
-	Main       bool              `json:"main,omitempty"`       // run the program of an attended task; Command is empty then
-	Env        map[string]string `json:"env,omitempty"`        // more variables, besides those of the task
-	User       string            `json:"user,omitempty"`       // a user of the container, or UID:GID; empty for that of the task
-	Workdir    string            `json:"workdir,omitempty"`    // an absolute path; empty for the directory of the task
-	Privileged bool              `json:"privileged,omitempty"` // all capabilities; only on nodes that allow privileged containers
-	Stdin      bool              `json:"stdin,omitempty"`      // the command reads what the client sends; otherwise it reads nothing
-	TTY        bool              `json:"tty,omitempty"`        // the command has a terminal, which has only one stream of output
+	Main       bool              `json:"main,omitempty"`       // run the main command of an attended task; Command must be empty
+	Env        map[string]string `json:"env,omitempty"`        // environment variables to add to the task's environment
+	User       string            `json:"user,omitempty"`       // a user in the container, or UID:GID; defaults to the task's user
+	Workdir    string            `json:"workdir,omitempty"`    // an absolute path; defaults to the task's working directory
+	Privileged bool              `json:"privileged,omitempty"` // run with all capabilities; the node must allow privileged containers
+	Stdin      bool              `json:"stdin,omitempty"`      // attach the client's input to stdin; otherwise stdin is empty
+	TTY        bool              `json:"tty,omitempty"`        // allocate a pseudo-terminal, which merges stdout and stderr
 	Rows       int               `json:"rows,omitempty"`       // the height of the terminal
-	Cols       int               `json:"cols,omitempty"`       // its width
-	Detach     bool              `json:"detach,omitempty"`     // answer once the command has started; it runs on, and its output is dropped
-	Archive    *Archive          `json:"archive,omitempty"`    // copy files, and run no command
+	Cols       int               `json:"cols,omitempty"`       // the width of the terminal
+	Detach     bool              `json:"detach,omitempty"`     // return once the command starts; it keeps running, with output discarded
+	Archive    *Archive          `json:"archive,omitempty"`    // copy files instead of running a command
 }
 
-// Validate returns an Invalid error with all that is wrong with e if no node could run it, or nil.
+// Validate returns an Invalid error that lists all invalid fields of e, or nil. It makes only the checks that apply on every node.
 func (e Exec) Validate() error {
 	var bad fieldErrors
 	size := 0
@@ -66,7 +66,7 @@ func (e Exec) Validate() error {
 	return bad.invalid("the command is not valid")
 }
 
-// validateProgram adds to bad what is wrong with the program that e runs.
+// validateProgram adds the validation errors of e's command to bad.
 func (e Exec) validateProgram(bad *fieldErrors) {
 	if e.Main && len(e.Command) > 0 {
 		bad.add("command", "cannot be combined with main, which uses the task's own command")
@@ -82,51 +82,51 @@ func (e Exec) validateProgram(bad *fieldErrors) {
 // maxTerminal is the largest height and width of a terminal that a kernel can store.
 const maxTerminal = 1<<16 - 1
 
-// ExecClient is who runs a command, and what is connected to the command. The reader may be in use
-// for a while after the command has ended. The writers are not. Two goroutines may use them at once.
+// ExecClient identifies the caller of a command and holds the command's streams. Stdin may still be read for a while after the command
+// exits, but Stdout and Stderr are not written after that. Two goroutines may use the writers concurrently.
 type ExecClient struct {
-	Name    string             // for the log of the node
-	Stdin   io.Reader          // used if the Exec has Stdin
-	Stdout  io.Writer          // also has the output of a terminal
+	Name    string             // identifies the caller in the node's log
+	Stdin   io.Reader          // used only if Exec.Stdin is set
+	Stdout  io.Writer          // also receives terminal output
 	Stderr  io.Writer          // unused with a terminal
 	Control <-chan ExecControl // may be nil; it is never closed
 }
 
-// ExecControl changes the size of a command's terminal, or sends the command a signal.
+// ExecControl resizes a command's terminal, or sends a signal to the command.
 type ExecControl struct {
 	Rows   int    `json:"rows,omitempty"`
 	Cols   int    `json:"cols,omitempty"`
 	Signal string `json:"signal,omitempty"` // one of ExecSignals
 }
 
-// ExecSignals returns the signals that a command can be sent.
+// ExecSignals returns the signals that can be sent to a command.
 func ExecSignals() []string { return []string{"INT", "TERM", "HUP", "QUIT", "KILL"} }
 
-// Exit codes of commands that did not run, as shells and Docker have them.
+// Exit codes for a command that could not be started. Shells and Docker use the same values.
 const (
 	ExitCannotInvoke = 126
 	ExitNoCommand    = 127
 )
 
-// ExecEnd is how a command ended.
+// ExecEnd is the exit status of a command.
 type ExecEnd struct {
-	ExitCode int    `json:"exit_code"`        // 128 and the number of the signal if a signal ended it
-	Reason   string `json:"reason,omitempty"` // why it did not run at all; the exit code is 126 or 127 then
+	ExitCode int    `json:"exit_code"`        // the exit code; 128 plus the signal number if a signal terminated the command
+	Reason   string `json:"reason,omitempty"` // why the command could not be started, in which case the exit code is 126 or 127
 }
 
-// ExecEntry is one line of the answer to a command, as JSON: some output, or how it ended.
+// ExecEntry is one JSON line of an exec response. It contains either output or the command's exit status.
 type ExecEntry struct {
 	Stream  string  `json:"stream,omitempty"`   // stdout or stderr
-	Data    *string `json:"data,omitempty"`     // output; it need not end with a line
+	Data    *string `json:"data,omitempty"`     // a chunk of output, which may end in the middle of a line
 	DataB64 string  `json:"data_b64,omitempty"` // the output in Base64, if it is not valid UTF-8
-	// End is only in the last line. If the answer ends without one, the connection broke.
+	// End is set only in the last line. If the response ends without it, the connection was lost.
 	End   *ExecEnd `json:"end,omitempty"`
-	Error string   `json:"error,omitempty"` // instead of End: why it is not known how the command ended
-	Code  Code     `json:"code,omitempty"`  // the code of the error
-	Hint  string   `json:"hint,omitempty"`  // what to do about it
+	Error string   `json:"error,omitempty"` // set instead of End if the exit status is unknown, and gives the reason
+	Code  Code     `json:"code,omitempty"`  // the error code
+	Hint  string   `json:"hint,omitempty"`  // a suggested fix for the error
 }
 
-// ExecOutput returns the JSON of an ExecEntry with output of a stream.
+// ExecOutput returns a JSON-encoded ExecEntry that contains output from the given stream.
 func ExecOutput(stream string, output []byte) ([]byte, error) {
 	e := ExecEntry{Stream: stream}
 	if text := string(output); utf8.ValidString(text) {

@@ -11,22 +11,21 @@ import (
 	"strings"
 )
 
-// AllGPUs as GPUs.Count stands for all that the node has.
+// AllGPUs is the value of GPUs.Count that requests all of a node's GPUs.
 const AllGPUs = -1
 
-// GPUs are those of its node that a task uses, as with docker run --gpus. As there, several tasks can use the same GPU
-// at the same time.
+// GPUs selects the GPUs that a task uses on its node, like docker run --gpus. As in Docker, several tasks can share a GPU.
 type GPUs struct {
-	Count  int      `json:"count,omitempty"`  // how many, the first ones; -1 is all
-	IDs    []string `json:"ids,omitempty"`    // which ones, in place of Count: numbers from 0, or ids of the driver
-	Driver string   `json:"driver,omitempty"` // such as "nvidia"; "" is the one that the node's engine finds
-	// Capabilities say what the GPU driver gives the task, such as "compute". Without any, it gives its usual ones.
+	Count  int      `json:"count,omitempty"`  // the number of GPUs, starting with the node's first; -1 means all
+	IDs    []string `json:"ids,omitempty"`    // specific GPUs, instead of Count: zero-based indexes or the driver's device IDs
+	Driver string   `json:"driver,omitempty"` // the GPU driver, such as "nvidia"; if empty, the container engine selects one
+	// Capabilities lists the driver capabilities to enable, such as "compute". If it is empty, the driver's defaults apply.
 	Capabilities []string          `json:"capabilities,omitempty"`
-	Options      map[string]string `json:"options,omitempty"` // for the driver
+	Options      map[string]string `json:"options,omitempty"` // GPU driver options
 }
 
-// ParseGPUs reads a value of docker run --gpus: "all", "2", "device=0" or, with quotes inside, `"device=0,2"`. The values ""
-// and "0" ask for no GPU.
+// ParseGPUs parses a value of docker run --gpus: "all", "2", "device=0" or, with inner quotes, `"device=0,2"`. The values "" and "0"
+// request no GPU.
 func ParseGPUs(s string) (GPUs, error) {
 	fields, err := csv.NewReader(strings.NewReader(s)).Read()
 	if s == "" {
@@ -73,8 +72,8 @@ func ParseGPUs(s string) (GPUs, error) {
 // IsZero reports whether a task uses no GPU.
 func (g GPUs) IsZero() bool { return g.Count == 0 && len(g.IDs) == 0 }
 
-// namesOtherDevices reports whether g names a device of the Container Device Interface, VENDOR/CLASS=NAME, whose class is not gpu.
-// Such a device can be anything of the node. Drivers join ids with commas, so one id can hide several.
+// namesOtherDevices reports whether g names a Container Device Interface device (VENDOR/CLASS=NAME) whose class is not gpu. Such a device
+// can expose anything on the host. Drivers join IDs with commas, so a single entry can contain several IDs.
 func (g GPUs) namesOtherDevices() bool {
 	return slices.ContainsFunc(strings.Split(strings.Join(g.IDs, ","), ","), func(id string) bool {
 		kind, _, named := strings.Cut(id, "=")
@@ -98,7 +97,7 @@ func (g GPUs) spec() GPUs {
 	return g
 }
 
-// minCount returns how many GPUs a node must have to give a task those that g asks for.
+// minCount returns the minimum number of GPUs that a node needs to satisfy g.
 func (g GPUs) minCount() int {
 	if len(g.IDs) == 0 {
 		return cmp.Or(max(g.Count, 0), 1)
@@ -112,7 +111,7 @@ func (g GPUs) minCount() int {
 	return least
 }
 
-// shortage says why a node with has GPUs cannot run a task that asks for g. It returns "" if the node has enough.
+// shortage returns the reason why a node with the given number of GPUs cannot satisfy g, or "" if the node has enough.
 func (g GPUs) shortage(has int) string {
 	need := g.minCount()
 	switch {
@@ -127,7 +126,7 @@ func (g GPUs) shortage(has int) string {
 	}
 }
 
-// maxGPUs is how many GPUs a node can have.
+// maxGPUs is the maximum number of GPUs on a node.
 const maxGPUs = 1024
 
 func (g GPUs) validate(bad *fieldErrors) {
@@ -145,7 +144,7 @@ func (g GPUs) validate(bad *fieldErrors) {
 	}
 }
 
-// ValidGPUs returns an error if no node can have so many GPUs.
+// ValidGPUs returns an error if n is not a valid number of GPUs for a node.
 func ValidGPUs(n int) error {
 	if n < 0 || n > maxGPUs {
 		return fmt.Errorf("the number of GPUs must be from 0 to %d", maxGPUs)

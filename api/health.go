@@ -8,32 +8,31 @@ import (
 	"time"
 )
 
-// Healthcheck says how to find out whether a task that runs also works. A task that was
-// healthy since its start, and is not any more, is restarted, and after some restarts placed elsewhere.
-// Names and values are those of Compose. What is empty is as the image says, or as Docker has it by
+// Healthcheck configures the health check of a running task. A task that becomes unhealthy after it has been healthy is restarted. After
+// repeated restarts, it is moved to another node. Names and values follow Compose. Empty fields use the image's setting or Docker's
 // default.
 type Healthcheck struct {
-	// Test is a command in the task that exits with 0 if the task works: ["CMD", PROGRAM, ARGUMENT...], or ["CMD-SHELL", LINE] for
-	// a line of the shell, where more words are its $0, $1 and so on.
+	// Test is a command to run in the task. Exit code 0 means healthy. Use ["CMD", PROGRAM, ARGUMENT...] to run a program, or ["CMD-SHELL",
+	// LINE] to run a shell command. Any elements after LINE become the shell's $0, $1 and so on.
 	Test []string `json:"test,omitempty"`
-	// HTTP is a port and path of the task that the node asks for with a GET: ":8080/ready". A name before the port is sent as the
-	// header Host. A status from 200 to 399 passes.
+	// HTTP is the task port and path that the node sends a GET request to, such as ":8080/ready". A host name before the port is sent as
+	// the Host header. A status from 200 to 399 means healthy.
 	HTTP        string   `json:"http,omitempty"`
-	TCP         string   `json:"tcp,omitempty"`          // a port of the task to which the node connects: ":5432"
-	Interval    Duration `json:"interval,omitempty"`     // between two checks; 30s by default
-	Timeout     Duration `json:"timeout,omitempty"`      // how long a check may take before it has failed; 30s by default
-	Retries     int      `json:"retries,omitempty"`      // after how many failures in a row the task is unhealthy; 3 by default
-	StartPeriod Duration `json:"start_period,omitempty"` // how long after the start of the task failures do not count; 0s by default
-	Disable     bool     `json:"disable,omitempty"`      // make no checks, not even those of the image
+	TCP         string   `json:"tcp,omitempty"`          // the task port that the node connects to, such as ":5432"
+	Interval    Duration `json:"interval,omitempty"`     // the time between checks; 30s by default
+	Timeout     Duration `json:"timeout,omitempty"`      // the maximum duration of a check before it fails; 30s by default
+	Retries     int      `json:"retries,omitempty"`      // consecutive failures needed to mark the task unhealthy; 3 by default
+	StartPeriod Duration `json:"start_period,omitempty"` // the time after the task starts in which failures are ignored; 0s by default
+	Disable     bool     `json:"disable,omitempty"`      // disable all health checks, including the image's
 }
 
-// IsZero reports whether no field of h is set, so that the image decides about health checks.
+// IsZero reports whether no field of h is set, in which case the image's health check applies.
 func (h Healthcheck) IsZero() bool {
 	defaultTiming := h.Interval == 0 && h.Timeout == 0 && h.Retries == 0 && h.StartPeriod == 0
 	return len(h.Test) == 0 && !h.ByNode() && defaultTiming && !h.Disable
 }
 
-// ByNode reports whether the node makes the check itself, from outside of the task.
+// ByNode reports whether the node performs the check itself, from outside the task.
 func (h Healthcheck) ByNode() bool { return h.HTTP != "" || h.TCP != "" }
 
 // Port returns the port of the task that the node checks. It returns 0 if there is none, or it is not
@@ -57,7 +56,7 @@ func (h Healthcheck) spec() Healthcheck {
 	return h
 }
 
-// validateHealthcheck checks how the health of the tasks is found out.
+// validateHealthcheck validates the job's health check.
 func (j Job) validateHealthcheck(bad *fieldErrors) {
 	h := j.Healthcheck.spec()
 	if h.Disable {
@@ -84,7 +83,7 @@ func (j Job) validateHealthcheck(bad *fieldErrors) {
 	h.validateTiming(bad)
 }
 
-// validateProbe checks what a health check runs or connects to.
+// validateProbe validates the command, HTTP target or TCP port of a health check.
 func (h Healthcheck) validateProbe(bad *fieldErrors) {
 	u, err := url.ParseRequestURI("http://" + h.HTTP)
 	validURL := err == nil && u.User == nil && !strings.Contains(h.HTTP, "#")
@@ -103,7 +102,7 @@ func (h Healthcheck) validateProbe(bad *fieldErrors) {
 	}
 }
 
-// validateTiming checks how often and how long a health check is made.
+// validateTiming validates the durations and the retry count of a health check.
 func (h Healthcheck) validateTiming(bad *fieldErrors) {
 	for _, d := range []struct {
 		name  string

@@ -8,26 +8,26 @@ import (
 	"strings"
 )
 
-// The labels with which orch deploy keeps track of pre_start. Each step of it is a batch job that is removed once all have succeeded.
+// Labels that orch deploy uses to track pre_start steps. Each step runs as a batch job, which is removed once all steps have succeeded.
 const (
-	// LabelPreStart is on a service, and has a hash of the steps that ran before this version of it.
+	// LabelPreStart is set on a service. Its value is a hash of the steps that ran before this version of the service.
 	LabelPreStart = "orch.pre-start"
-	// LabelPreStartOf is on the job of a step, and names the job of its service.
+	// LabelPreStartOf is set on a step's job. Its value is the job name of the step's service.
 	LabelPreStartOf = "orch.pre-start.of"
-	// LabelPreStartStops is on the job of a step for which the service is stopped, and has the generation of the stopped service.
+	// LabelPreStartStops is set on a step's job if the service is stopped for the step. Its value is the stopped service's generation.
 	LabelPreStartStops = "orch.pre-start.stops"
 )
 
-// maxHooks is how many hooks of one kind a job can have.
+// maxHooks is the maximum number of hooks of each kind in a job.
 const maxHooks = 32
 
-// A Hook is a command that the node runs in a task, after it has started the task or before it stops it.
+// A Hook is a command that the node runs in a task after starting it or before stopping it.
 type Hook struct {
 	Command    []string          `json:"command"`               // the program and its arguments
-	Env        map[string]string `json:"env,omitempty"`         // more variables, besides those of the task
-	User       string            `json:"user,omitempty"`        // a user of the container, or UID:GID; empty for that of the task
-	WorkingDir string            `json:"working_dir,omitempty"` // an absolute path; empty for the directory of the task
-	Privileged bool              `json:"privileged,omitempty"`  // all capabilities; only on nodes that allow privileged containers
+	Env        map[string]string `json:"env,omitempty"`         // environment variables to add to the task's environment
+	User       string            `json:"user,omitempty"`        // a user in the container, or UID:GID; defaults to the task's user
+	WorkingDir string            `json:"working_dir,omitempty"` // an absolute path; defaults to the task's working directory
+	Privileged bool              `json:"privileged,omitempty"`  // run with all capabilities; the node must allow privileged containers
 }
 
 // Exec returns the command that runs h.
@@ -35,14 +35,14 @@ func (h Hook) Exec() Exec {
 	return Exec{Command: h.Command, Env: h.Env, User: h.User, Workdir: h.WorkingDir, Privileged: h.Privileged}
 }
 
-// spec returns a copy of h that shares nothing with it, with nil for an empty map.
+// spec returns a deep copy of h in which an empty Env is nil.
 func (h Hook) spec() Hook {
 	h.Command = slices.Clone(h.Command)
 	h.Env = maps.Clone(mapOrNil(h.Env))
 	return h
 }
 
-// hidden returns h with [Hidden] for the values of its variables.
+// hidden returns h with the values of its environment variables replaced by [Hidden].
 func (h Hook) hidden() Hook {
 	h.Env = hideValues(h.Env)
 	return h
@@ -54,7 +54,7 @@ func (j Job) hasPrivilegedHook() bool {
 	return slices.ContainsFunc(j.PostStart, privileged) || slices.ContainsFunc(j.PreStop, privileged)
 }
 
-// validateHooks checks the hooks that j has in the field of that name.
+// validateHooks validates the hooks in the named field of j.
 func (j Job) validateHooks(bad *fieldErrors, field string, hooks []Hook) {
 	bad.atMost(field, len(hooks), maxHooks)
 	for i, h := range hooks {

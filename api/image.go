@@ -9,12 +9,12 @@ import (
 	"github.com/distribution/reference"
 )
 
-// LabelFiles is the label of images that hold only files for tasks to mount. No task runs them, so they suit every
+// LabelFiles is the label of images that contain only files for tasks to mount. These images are never run, so they work on every
 // architecture.
 const LabelFiles = "orch.files"
 
-// FilesImage is the prefix of the names of images that orch deploy makes of local files, so that tasks on other nodes can mount
-// them. No registry has them.
+// FilesImage is the name prefix of the images that orch deploy builds from local files, so that tasks on other nodes can mount the files.
+// These images are not in any registry.
 const FilesImage = "orch-files:"
 
 var (
@@ -22,28 +22,28 @@ var (
 	imageID    = regexp.MustCompile(`^sha256:[0-9a-f]{64}$`)
 )
 
-// IsFilesImage reports whether name is that of an image that orch deploy makes of files. Its tag is a hash of them.
+// IsFilesImage reports whether name refers to an image that orch deploy builds from local files. The tag is a hash of the files.
 func IsFilesImage(name string) bool { return filesImage.MatchString(name) }
 
-// An ImageLoader takes images from clients that have another engine, or none. The [Service] of a node and that of package rest
-// are ImageLoaders.
+// An ImageLoader accepts image uploads from clients that use a different container engine or have none. Both implementations of [Service]
+// implement it.
 type ImageLoader interface {
-	// LoadImage gives an image to the engine of the node that is asked, which removes it once no job needs it. The archive is
-	// what docker save writes for the ID or, if [IsFilesImage] holds for the name, a tar archive of the files. LoadImage fails with
-	// Invalid if the archive has something else. It does not close the archive.
+	// LoadImage loads an image into the responding node's engine. The node removes the image once no job needs it. The archive must be the
+	// output of docker save for the ID or, if [IsFilesImage] is true for the name, a tar archive of the files. LoadImage fails with Invalid
+	// if the archive contains anything else. It does not close the archive.
 	LoadImage(ctx context.Context, load ImageLoad, archive io.Reader) error
 }
 
-// An ImageLayerCounter tells a client which layers it need not send to an [ImageLoader]. The [Service] of a node and that of package rest
-// are ImageLayerCounters.
+// An ImageLayerCounter reports which layers a client can omit from an upload to an [ImageLoader]. Both implementations of [Service]
+// implement it.
 type ImageLayerCounter interface {
-	// CountImageLayers returns how many of the lowest layers of an image the engine of the node that is asked has.
+	// CountImageLayers returns how many of an image's layers the responding node's engine already has, counting from the base layer.
 	CountImageLayers(ctx context.Context, image ImageLayers) (PresentLayers, error)
 }
 
 // ImageLayers lists the layers of an image.
 type ImageLayers struct {
-	Layers []string `json:"layers"` // from the bottom up, as RootFS.Layers of docker image inspect has them
+	Layers []string `json:"layers"` // the layer digests, base layer first, as in RootFS.Layers of docker image inspect
 }
 
 // Validate returns an Invalid error unless each layer is a digest.
@@ -57,17 +57,17 @@ func (l ImageLayers) Validate() error {
 	return nil
 }
 
-// PresentLayers says how many layers of an image a node has.
+// PresentLayers reports how many layers of an image a node already has.
 type PresentLayers struct {
-	// Present counts from the bottom. An archive may lack the files of these layers, if it has a file omitted.json that maps their
-	// names to their sizes. If the engine needs them after all, loading fails with Invalid.
+	// Present is the number of layers, counting from the base layer. An uploaded archive may omit the files of these layers if it contains
+	// an omitted.json file that maps their names to their sizes. If the engine turns out to need them, the load fails with Invalid.
 	Present int `json:"present"`
 }
 
-// ImageLoad says which image a client sends.
+// ImageLoad identifies the image that a client uploads.
 type ImageLoad struct {
-	Image string `json:"image"`        // the name that it gets, such as "app:1"
-	ID    string `json:"id,omitempty"` // "sha256:…", as the engine of the client has it; empty for an image of files
+	Image string `json:"image"`        // the name to give the image, such as "app:1"
+	ID    string `json:"id,omitempty"` // the image ID ("sha256:…") in the client's engine; empty for an orch-files image
 }
 
 // Validate returns an Invalid error unless the image has a name, and an ID if it needs one.
@@ -82,16 +82,15 @@ func (l ImageLoad) Validate() error {
 	return nil
 }
 
-// ImagePush hands an image of the node that is asked to other nodes.
+// ImagePush is a request to copy an image from the responding node to other nodes.
 type ImagePush struct {
-	Image string   `json:"image"`           // its name there, such as "app:1"
-	Nodes []string `json:"nodes,omitempty"` // ids, short ids or names; empty for all nodes that run containers
-	// Temporary has the node that is asked remove the image too once no job needs it. The others always do that
-	// with images that they were handed.
+	Image string   `json:"image"`           // the image name on the responding node, such as "app:1"
+	Nodes []string `json:"nodes,omitempty"` // the target nodes, by ID, short ID or name; empty for all nodes that run containers
+	// Temporary makes the responding node remove the image once no job needs it. The target nodes always do so with images they receive.
 	Temporary bool `json:"temporary,omitempty"`
 }
 
-// Validate returns an Invalid error unless Image is a name that the image can have on other nodes too.
+// Validate returns an Invalid error unless Image is a name that the image can be tagged with on other nodes.
 func (p ImagePush) Validate() error {
 	if (Job{Image: p.Image}).CanPin() {
 		return nil
@@ -102,19 +101,18 @@ func (p ImagePush) Validate() error {
 	return e
 }
 
-// ImageCopy says how far a node is with getting an image. The last one of each node has Done or Error.
+// ImageCopy is a progress update for an image transfer to one node. The last update for each node has Done or Error set.
 type ImageCopy struct {
 	Node     NodeID `json:"node"`
 	NodeName string `json:"node_name"`
-	Progress string `json:"progress,omitempty"` // "40% of 104MiB from n1"
-	Done     bool   `json:"done,omitempty"`     // tasks can use the image there
-	Error    string `json:"error,omitempty"`    // why the node did not get it
+	Progress string `json:"progress,omitempty"` // such as "40% of 104MiB from n1"
+	Done     bool   `json:"done,omitempty"`     // the image is ready for use on the node
+	Error    string `json:"error,omitempty"`    // why the transfer failed
 }
 
 var wellFormedDigest = regexp.MustCompile(`^sha256:[0-9a-f]{64}$`)
 
-// PinnedImage returns the name of the image that the tasks of j run: Image and, if the job has one,
-// the digest.
+// PinnedImage returns the image reference that the tasks of j run: Image, followed by the digest if the job has one.
 func (j Job) PinnedImage() string {
 	if j.Digest == "" {
 		return j.Image
@@ -122,8 +120,7 @@ func (j Job) PinnedImage() string {
 	return j.Image + "@" + j.Digest
 }
 
-// CanPin reports whether Image is a name that a digest could be added to. That is not so for a job without an image, for the ID
-// of an image, and for a name that has a digest.
+// CanPin reports whether a digest can be appended to Image. It returns false if Image is empty, is an image ID, or already has a digest.
 func (j Job) CanPin() bool {
 	ref, err := reference.ParseAnyReference(j.Image)
 	if err != nil {
@@ -141,21 +138,21 @@ func (j Job) validateDigest(bad *fieldErrors) {
 	}
 }
 
-// keepDigest gives j the digest of old, if j has none and names the same image.
+// keepDigest copies the digest from old to j, if j has no digest and uses the same image.
 func keepDigest(j *Job, old Job) {
 	if j.Digest == "" && j.Image == old.Image {
 		j.Digest = old.Digest
 	}
 }
 
-// Login is a user and password for a registry. It is the value of a secret, as JSON.
+// Login holds the credentials for a registry. It is stored as JSON in a secret.
 type Login struct {
 	Username string `json:"username"`
 	Password string `json:"password"`
 }
 
-// LoginPrefix begins the names of the secrets that are logins. The name of the registry follows, as in
-// "login@ghcr.io". No job can mount them.
+// LoginPrefix is the name prefix of secrets that hold registry logins. It is followed by the registry name, as in "login@ghcr.io". Jobs
+// cannot mount these secrets.
 const LoginPrefix = "login@"
 
 // RegistryName returns the host name of a registry that may be written as a URL. For all names of Docker Hub, and for "", it
@@ -170,18 +167,17 @@ func RegistryName(s string) string {
 	return s
 }
 
-// An ImageChecker finds out whether the images of jobs can still be had. The [Service] of a node and that of package rest are
-// ImageCheckers.
+// An ImageChecker checks whether the images of jobs are still available. Both implementations of [Service] implement it.
 type ImageChecker interface {
-	// MissingImages lists the images that jobs need, that no live node has, and that no registry gives, sorted by job. Jobs
-	// that are stopped and batch jobs without a schedule do not count. It leaves out an image if a node does not say
-	// whether it has it. It fails with NotSupported on a node that runs no containers.
+	// MissingImages lists the images that jobs need but that are not available from any live node or registry, sorted by job. It ignores
+	// stopped jobs and batch jobs without a schedule. An image is omitted if any node fails to report whether it has the image.
+	// MissingImages fails with NotSupported on a node that does not run containers.
 	MissingImages(ctx context.Context) ([]MissingImage, error)
 }
 
-// MissingImage is an image that a job needs, that no live node has, and that no registry gives.
+// MissingImage is an image that a job needs but that is not available from any live node or registry.
 type MissingImage struct {
 	Job   string `json:"job"`
-	Image string `json:"image"` // with the digest, if the job has one
-	Hint  string `json:"hint"`  // how to get it back
+	Image string `json:"image"` // the image name, including the digest if the job has one
+	Hint  string `json:"hint"`  // how to restore the image
 }

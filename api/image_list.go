@@ -5,72 +5,72 @@ import (
 	"time"
 )
 
-// An ImageLister knows the images of the nodes, and whether those of jobs are current. The [Service] of a node and that of
-// package rest are ImageListers. A node that does not answer is no error for either method: it is in Missing.
+// An ImageLister lists the images on the nodes, and checks whether the images of jobs are up to date. Both implementations of [Service]
+// implement it. If a node does not respond, its methods list the node in Missing instead of failing.
 type ImageLister interface {
-	// ListImages asks the nodes which images their engines have.
+	// ListImages queries the nodes for the images in their container engines.
 	ListImages(ctx context.Context) (ImageList, error)
-	// OutdatedImages says for each job whether its tag still means the image that it runs. It changes nothing. Left out are stopped
-	// jobs, batch jobs without a schedule, and jobs that name their image by a digest or an ID.
+	// OutdatedImages reports for each job whether its tag still points to the image that it runs. It changes nothing. It skips stopped
+	// jobs, batch jobs without a schedule, and jobs that specify their image by digest or ID.
 	//
-	// With refresh, it asks the nodes and the registries, and waits for them. Without, it answers at once with what the node
-	// remembers, and can be called at any rate: the node then asks in the background, the other nodes at most once a minute and a
-	// registry at most once an hour for each image, or sooner when a job has changed.
+	// If refresh is true, OutdatedImages queries the nodes and registries and waits for the results. Otherwise it returns cached results
+	// immediately, and can be called at any rate. The node then updates its cache in the background. It queries other nodes at most once a
+	// minute and a registry at most once an hour per image, or sooner if a job has changed.
 	OutdatedImages(ctx context.Context, refresh bool) (ImageReport, error)
 }
 
-// ImageList is the images of the nodes.
+// ImageList lists the images on the nodes.
 type ImageList struct {
-	Images  []NodeImage  `json:"images"`  // the newest first
-	Missing []SilentNode `json:"missing"` // by the name of the node
+	Images  []NodeImage  `json:"images"`  // newest first
+	Missing []SilentNode `json:"missing"` // the nodes that did not report their images, sorted by name
 }
 
-// NodeImage is an image under one of its names, with the nodes that have it so.
+// NodeImage describes an image under one of its names, and lists the nodes that have the image under that name.
 type NodeImage struct {
-	Repository string    `json:"repository,omitempty"` // "nginx" or "ghcr.io/me/app"; missing if the image has no name
-	Tag        string    `json:"tag,omitempty"`        // missing if the image has none, as one that was pulled by its digest
-	Digest     string    `json:"digest,omitempty"`     // what the registry calls it; missing if it came from none
-	ID         string    `json:"id"`                   // "sha256:…"
-	Created    time.Time `json:"created"`              // when it was built
-	Size       Bytes     `json:"size"`                 // unpacked
-	Nodes      []string  `json:"nodes"`                // their names, sorted
-	Jobs       []string  `json:"jobs"`                 // those that run, name or mount it, sorted
+	Repository string    `json:"repository,omitempty"` // such as "nginx" or "ghcr.io/me/app"; omitted if the image has no name
+	Tag        string    `json:"tag,omitempty"`        // omitted if the image is untagged, for example if it was pulled by digest
+	Digest     string    `json:"digest,omitempty"`     // the registry digest; omitted if the image did not come from a registry
+	ID         string    `json:"id"`                   // the image ID ("sha256:…")
+	Created    time.Time `json:"created"`              // when the image was built
+	Size       Bytes     `json:"size"`                 // the unpacked size
+	Nodes      []string  `json:"nodes"`                // the names of the nodes that have the image, sorted
+	Jobs       []string  `json:"jobs"`                 // the jobs that run, reference or mount the image, sorted
 }
 
-// SilentNode is a node that has not said which images it has.
+// SilentNode is a node that did not report its images.
 type SilentNode struct {
 	Node     NodeID `json:"node"`
 	NodeName string `json:"node_name"`
-	Reason   string `json:"reason"` // a sentence that names the node
+	Reason   string `json:"reason"` // a one-sentence explanation that includes the node name
 }
 
-// ImageReport says which jobs are outdated.
+// ImageReport shows which jobs run outdated images.
 type ImageReport struct {
-	Jobs    []JobImage   `json:"jobs"`    // by name, also those that are current
-	Missing []SilentNode `json:"missing"` // by the name of the node
+	Jobs    []JobImage   `json:"jobs"`    // sorted by name; includes jobs that are up to date
+	Missing []SilentNode `json:"missing"` // the nodes that did not report their images, sorted by name
 }
 
-// ImageState says whether the tag of a job still means the image that the job runs.
+// ImageState indicates whether a job's tag still points to the image that the job runs.
 type ImageState string
 
-// The states of the image of a job.
+// Values of [ImageState].
 const (
-	ImageCurrent  ImageState = "current"  // the tag means the image that the job runs
-	ImageOutdated ImageState = "outdated" // the tag means another image
-	ImageUnknown  ImageState = "unknown"  // the registry or a node could not be asked
-	ImagePending  ImageState = "pending"  // the answer is not there yet; never with refresh
+	ImageCurrent  ImageState = "current"  // the tag points to the image that the job runs
+	ImageOutdated ImageState = "outdated" // the tag points to a different image
+	ImageUnknown  ImageState = "unknown"  // the registry or a node could not be queried
+	ImagePending  ImageState = "pending"  // the result is not available yet; never returned with refresh
 )
 
-// JobImage compares the image that a job runs with the one that its tag means now.
+// JobImage compares the image that a job runs with the image that its tag currently points to.
 type JobImage struct {
 	Job     string     `json:"job"`
 	Project string     `json:"project,omitempty"`
-	Image   string     `json:"image"` // "nginx:1.27"
+	Image   string     `json:"image"` // the image name, such as "nginx:1.27"
 	State   ImageState `json:"state"`
-	Running string     `json:"running,omitempty"` // the digest of what the job runs or, without a registry, its ID
-	Latest  string     `json:"latest,omitempty"`  // the same of what the tag means now
-	Source  string     `json:"source,omitempty"`  // who says so: a registry ("docker.io") or a node ("node n2")
-	Checked time.Time  `json:"checked,omitzero"`  // when that was asked
+	Running string     `json:"running,omitempty"` // the digest of the running image, or its ID if it is not from a registry
+	Latest  string     `json:"latest,omitempty"`  // the digest or ID of the image that the tag currently points to
+	Source  string     `json:"source,omitempty"`  // where the tag was resolved: a registry ("docker.io") or a node ("node n2")
+	Checked time.Time  `json:"checked,omitzero"`  // when the source was queried
 	Reason  string     `json:"reason,omitempty"`  // why the state is unknown
 	Hint    string     `json:"hint,omitempty"`    // how to update an outdated job
 }

@@ -6,10 +6,11 @@ import (
 	"time"
 )
 
-// LabelInternalNetworks is the label that has those networks of a job that have no egress. It is written like [LabelNetworks].
+// LabelInternalNetworks is the label that lists a job's internal networks, which allow no outbound traffic. It has the same format as
+// [LabelNetworks].
 const LabelInternalNetworks = "orch.internal-networks"
 
-// InternalNetworks returns those of [Job.Networks] that j marks as internal.
+// InternalNetworks returns the networks in [Job.Networks] that j marks as internal.
 func (j Job) InternalNetworks() []string {
 	return slices.DeleteFunc(j.listLabel(LabelInternalNetworks), func(name string) bool { return !slices.Contains(j.Networks(), name) })
 }
@@ -17,15 +18,16 @@ func (j Job) InternalNetworks() []string {
 // SetInternalNetworks stores names in the labels of j, where [Job.InternalNetworks] reads them.
 func (j *Job) SetInternalNetworks(names []string) { j.setListLabel(LabelInternalNetworks, names) }
 
-// Attachment says on which networks the tasks of a job are.
+// Attachment describes the networks that a job's tasks are attached to.
 type Attachment struct {
-	// Networks are sorted. A sidecar has those of its network owner, and a job with canaries those of both versions.
+	// Networks lists the network names, sorted. A sidecar has the networks of the job whose network namespace it joins. A job with canaries
+	// has the networks of both versions.
 	Networks []string `json:"networks,omitempty"`
-	Host     bool     `json:"host,omitempty"`     // the tasks use the network of their machine
-	Internal bool     `json:"internal,omitempty"` // all its networks are internal, so an isolated cluster gives it no egress
+	Host     bool     `json:"host,omitempty"`     // the tasks use the host network
+	Internal bool     `json:"internal,omitempty"` // all of the job's networks are internal, so isolation blocks its outbound traffic
 }
 
-// Shared returns the networks on which both a and b are.
+// Shared returns the networks that a and b have in common.
 func (a Attachment) Shared(b Attachment) []string {
 	return slices.DeleteFunc(slices.Clone(a.Networks), func(name string) bool { return !slices.Contains(b.Networks, name) })
 }
@@ -33,45 +35,46 @@ func (a Attachment) Shared(b Attachment) []string {
 // Reaches reports whether an isolated cluster lets tasks with the attachment a connect to a service with the attachment to.
 func (a Attachment) Reaches(to Attachment) bool { return a.Host || len(a.Shared(to)) > 0 }
 
-// Network is a name that jobs share in order to reach each other. It exists while a job names it.
+// Network is a named group of jobs that can reach each other. It exists as long as a job refers to it.
 type Network struct {
 	Name       string   `json:"name"`
-	Jobs       []string `json:"jobs"`                  // sorted
-	InternalBy string   `json:"internal_by,omitempty"` // a job that marks it as internal; missing if it is not
+	Jobs       []string `json:"jobs"`                  // the jobs on the network, sorted
+	InternalBy string   `json:"internal_by,omitempty"` // a job that marks the network as internal; omitted if it is not internal
 }
 
-// NetworkList has the networks of a cluster.
+// NetworkList lists the networks of a cluster.
 type NetworkList struct {
-	Isolated bool                  `json:"isolated"` // the networks are enforced; otherwise each task reaches all services
+	Isolated bool                  `json:"isolated"` // network isolation is enabled; otherwise every task can reach every service
 	Networks []Network             `json:"networks"` // sorted by name
-	Jobs     map[string]Attachment `json:"jobs"`     // by the name of the job
+	Jobs     map[string]Attachment `json:"jobs"`     // each job's networks, keyed by job name
 }
 
-// Denial counts the tries of one job to reach another with which it shares no network. An isolated cluster has refused them, and an
-// open one has let them pass.
+// Denial counts the connection attempts from one job to another job that shares no network with it. The attempts are blocked if network
+// isolation is enabled, and allowed otherwise.
 type Denial struct {
-	From  string    `json:"from"`  // the job of the client
-	To    string    `json:"to"`    // the job of the service
-	Count int64     `json:"count"` // connections, UDP sessions and DNS queries
+	From  string    `json:"from"`  // the client job
+	To    string    `json:"to"`    // the destination job
+	Count int64     `json:"count"` // the number of connections, UDP sessions and DNS queries
 	Last  time.Time `json:"last"`
 }
 
-// IsolationReport says what isolation cuts, or would cut.
+// IsolationReport describes the traffic that network isolation blocks, or would block if it were enabled.
 type IsolationReport struct {
 	Isolated bool     `json:"isolated"`
-	Denials  []Denial `json:"denials"`  // of all nodes that answer, sorted by client and service
+	Denials  []Denial `json:"denials"`  // collected from all responding nodes, sorted by client and destination
 	Internal []string `json:"internal"` // the jobs that have only internal networks, sorted
-	Watched  Duration `json:"watched"`  // for how long all of these nodes have counted
-	// Obstacles has a sentence for each member that cannot enforce networks or does not answer. With any, an open cluster stays open.
+	Watched  Duration `json:"watched"`  // how long all responding nodes have been counting denials
+	// Obstacles contains a message for each node that cannot enforce isolation or does not respond. Isolation can be enabled only if the
+	// list is empty.
 	Obstacles []string `json:"obstacles"`
 }
 
-// Isolation says whether a cluster enforces its networks.
+// Isolation is the cluster's network isolation setting.
 type Isolation struct {
-	Isolated *bool `json:"isolated"` // required, so that an empty request opens no cluster
+	Isolated *bool `json:"isolated"` // whether isolation is enabled; required, so that an empty request cannot disable it
 }
 
-// Validate returns an error with the code Invalid if i does not say what it asks for.
+// Validate returns an Invalid error if Isolated is not set.
 func (i Isolation) Validate() error {
 	if i.Isolated == nil {
 		return Errorf(Invalid, "the field isolated is required").WithHint(`send {"isolated":true} or {"isolated":false}`)
@@ -79,12 +82,13 @@ func (i Isolation) Validate() error {
 	return nil
 }
 
-// NetworkServer is a Service that can keep the networks of jobs apart.
+// NetworkServer is a Service that supports network isolation between jobs.
 type NetworkServer interface {
 	// Networks lists the networks, and which jobs are on them.
 	Networks(ctx context.Context) (NetworkList, error)
-	// IsolationReport asks all members what isolation cuts, and whether they can enforce it.
+	// IsolationReport queries all nodes for the traffic that isolation blocks, and for whether they can enforce it.
 	IsolationReport(ctx context.Context) (IsolationReport, error)
-	// SetIsolation isolates or opens the cluster, and restarts no task. It fails with NotSupported if there are obstacles to isolation.
+	// SetIsolation enables or disables network isolation without restarting tasks. Enabling it fails with NotSupported if there are
+	// obstacles (see [IsolationReport.Obstacles]).
 	SetIsolation(ctx context.Context, i Isolation) (Isolation, error)
 }

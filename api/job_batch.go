@@ -6,16 +6,16 @@ import (
 	"time"
 )
 
-// This file has the methods about the progress of a batch job, and about the change that keeps its run.
+// This file covers batch jobs: their progress, schedule and time limit, and which changes keep the current run.
 
-// InProgress reports whether the job is a batch job that is degraded only because some of its tasks wait for their turn, or are starting.
+// InProgress reports whether j is a batch job that is degraded only because some of its tasks are queued or starting.
 func (j Job) InProgress() bool {
 	s := j.Status
 	return j.Type == BatchJob && s != nil && s.State == JobDegraded && s.Failed == 0 && s.Running+s.Pending > s.Waiting
 }
 
-// Progress returns how far a batch job is, such as "40 complete, 58 waiting". It returns "" for other jobs, and for one that has not
-// begun or has finished.
+// Progress summarizes the progress of a batch job, such as "40 complete, 58 waiting". It returns "" for other job types, and for a batch
+// job that has not started or has finished.
 func (s Status) Progress() string {
 	if s.Complete == s.Wanted || s.Complete == 0 && (s.Waiting == 0 || s.Waiting == s.Wanted) {
 		return ""
@@ -23,14 +23,14 @@ func (s Status) Progress() string {
 	return fmt.Sprintf("%d complete, %d waiting", s.Complete, s.Waiting)
 }
 
-// ChangesOnlyPriority reports whether the specification of next differs from that of j in nothing but its priority. Unlike other changes,
-// that does not start a batch job over.
+// ChangesOnlyPriority reports whether j and next have the same specification apart from Priority. Unlike other changes, a priority change
+// does not restart a batch job.
 func (j Job) ChangesOnlyPriority(next Job) bool {
 	next.Priority = j.Priority
 	return len(j.Differs(next)) == 0
 }
 
-// validateSchedule checks whether the job can have a schedule. The node that takes the job reads the schedule itself.
+// validateSchedule checks whether the job can have a schedule. The cron expression is parsed by the node that receives the job.
 func (j Job) validateSchedule(bad *fieldErrors) {
 	switch {
 	case j.Schedule == "" && j.TimeZone != "":
@@ -53,14 +53,14 @@ func (j Job) validateTimeLimit(bad *fieldErrors) {
 	}
 }
 
-// keepTimeLimit gives j the time limit of old, if j has none and is a batch job.
+// keepTimeLimit copies the time limit from old to j, if j is a batch job without one.
 func keepTimeLimit(j *Job, old Job) {
 	if j.Type == BatchJob {
 		j.TimeLimit = cmp.Or(j.TimeLimit, old.TimeLimit)
 	}
 }
 
-// keepSchedule gives j the schedule and the time zone of old, if j has no schedule and is of the same type.
+// keepSchedule copies the schedule and time zone from old to j, if j has no schedule and is of the same type.
 func keepSchedule(j *Job, old Job) {
 	if old.Schedule != "" && j.Schedule == "" && j.Type == old.Type {
 		j.Schedule, j.TimeZone = old.Schedule, old.TimeZone

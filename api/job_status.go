@@ -5,20 +5,20 @@ import (
 	"time"
 )
 
-// JobState sums up the states of the tasks of a job.
+// JobState summarizes the states of a job's tasks.
 type JobState string
 
 // The states of a job.
 const (
-	JobPending   JobState = "pending"   // no task runs yet
-	JobRunning   JobState = "running"   // all tasks run
-	JobDegraded  JobState = "degraded"  // some tasks do not run
+	JobPending   JobState = "pending"   // no task is running yet
+	JobRunning   JobState = "running"   // all tasks are running
+	JobDegraded  JobState = "degraded"  // some tasks are not running
 	JobUpdating  JobState = "updating"  // some tasks still run an earlier version
 	JobComplete  JobState = "complete"  // all tasks have succeeded
-	JobFailed    JobState = "failed"    // no task runs, and some have failed
-	JobStopped   JobState = "stopped"   // the job is kept, and its tasks are stopped
-	JobRemoving  JobState = "removing"  // the job is removed; only in the answer to a DELETE
-	JobScheduled JobState = "scheduled" // the first run has yet to come
+	JobFailed    JobState = "failed"    // no task is running, and some have failed
+	JobStopped   JobState = "stopped"   // the job still exists, but its tasks are stopped
+	JobRemoving  JobState = "removing"  // the job is being removed; appears only in the response to a DELETE
+	JobScheduled JobState = "scheduled" // the job is waiting for its first scheduled run
 )
 
 // JobStates returns all states of a job.
@@ -26,27 +26,27 @@ func JobStates() []JobState {
 	return []JobState{JobPending, JobRunning, JobDegraded, JobUpdating, JobComplete, JobFailed, JobStopped, JobRemoving, JobScheduled}
 }
 
-// Status says how many tasks of a job run, are pending or have failed, as far as the node that
-// answers knows.
+// Status reports how many of a job's tasks are running, pending or failed, according to the responding node.
 type Status struct {
 	State   JobState `json:"state"`
-	Wanted  int      `json:"wanted"`  // how many tasks the job should have
-	Running int      `json:"running"` // includes tasks whose old container still runs, and those whose agent restarts
-	Pending int      `json:"pending"` // tasks that wait for a node, are starting, or were lost with their node
+	Wanted  int      `json:"wanted"`  // the desired number of tasks
+	Running int      `json:"running"` // includes tasks whose old container is still running or whose agent is restarting
+	Pending int      `json:"pending"` // tasks that are waiting for a node, are starting, or were lost with their node
 	Failed  int      `json:"failed"`
-	Reason  string   `json:"reason,omitempty"` // why some tasks do not run
-	Over    bool     `json:"over,omitempty"`   // a service has ended, or a batch job has passed its time limit: no task starts by itself
+	Reason  string   `json:"reason,omitempty"` // why some tasks are not running
+	Over    bool     `json:"over,omitempty"`   // no task will restart automatically: a service exited, or a batch job hit its time limit
 
-	Complete int `json:"complete,omitempty"` // tasks of a batch job that have ended well
-	Waiting  int `json:"waiting,omitempty"`  // those pending tasks of a batch job that wait for a node
-	// OnlyNode is the name of the node that runs all of a service's several tasks, although another node may run them too.
+	Complete int `json:"complete,omitempty"` // the number of batch tasks that have succeeded
+	Waiting  int `json:"waiting,omitempty"`  // the number of pending batch tasks that are waiting for a node
+	// OnlyNode is set if a service has several tasks and they all run on one node, although another node is eligible. It is the name of the
+	// node that runs them.
 	OnlyNode string `json:"only_node,omitempty"`
 
-	NextRun    *time.Time `json:"next_run,omitempty"`    // of a job with a schedule that is not stopped
-	SkippedRun *time.Time `json:"skipped_run,omitempty"` // the last run that was left out, since the present one still went on
+	NextRun    *time.Time `json:"next_run,omitempty"`    // the time of the next scheduled run; omitted if the job is stopped
+	SkippedRun *time.Time `json:"skipped_run,omitempty"` // the last run that was skipped because the current run was still in progress
 }
 
-// Over reports whether the job has failed for good: no task runs, and none will be started again.
+// Over reports whether the job has failed permanently: no task is running, and none will be restarted.
 func (j Job) Over() bool {
 	return j.Status != nil && j.Status.State == JobFailed && (j.Once() || j.Status.Over)
 }
@@ -55,15 +55,13 @@ func (j Job) Over() bool {
 // left or was removed.
 func (j Job) Frozen() bool { return j.OnPartition == "freeze" }
 
-// Runs reports whether an instance of the task runs: that of the latest attempt, or an earlier one that keeps running until the
-// latest does.
+// Runs reports whether an instance of the task is running: either the latest attempt, or an earlier one that has not been replaced yet.
 func (t Task) Runs() bool { return t.State == Running || t.Serving != nil }
 
-// Tried reports whether t runs, and has not passed a health check yet.
+// Tried reports whether t is running but has not passed its first health check yet.
 func (t Task) Tried() bool { return t.State == Running && t.Serving == nil && t.Health == "starting" }
 
-// MayRun reports whether the task may have a container or process that can be stopped. Those of
-// a dead node cannot.
+// MayRun reports whether the task may have a container or process that can be stopped. It returns false for a task on a dead node.
 func (t Task) MayRun() bool { return !t.State.Final() && t.State != Pending && t.State != Lost }
 
 // Fails reports whether t, a task of j, has failed. If the tasks of j run at most once, a task
@@ -72,12 +70,11 @@ func (j Job) Fails(t Task) bool {
 	return t.State == Failed || j.Once() && (t.State == Lost || t.State == Stopped)
 }
 
-// endedForGood reports whether t has ended, and does not start again by itself.
+// endedForGood reports whether t has exited and will not be restarted automatically.
 func (t Task) endedForGood() bool { return !t.Runs() && (t.Over || t.State == Complete) }
 
-// StatusOf returns the status of j, without a reason, if these are its tasks. Each task counts
-// once: as complete, running or failed, and otherwise as pending. A task with health checks runs once
-// one has passed. A task of which nobody knows whether it still runs counts as pending.
+// StatusOf computes the status of j from the given tasks, leaving Reason empty. Each task is counted once: as complete, running, failed or
+// otherwise pending. A task with a health check counts as running once a check has passed. A task whose state is unknown counts as pending.
 func (j Job) StatusOf(tasks iter.Seq[Task]) Status {
 	c := j.countTasks(tasks)
 	c.State = j.stateOf(c)
@@ -88,12 +85,12 @@ func (j Job) StatusOf(tasks iter.Seq[Task]) Status {
 	return c.Status
 }
 
-// taskCounts is the numbers of a Status, and the others that decide the state of a job.
+// taskCounts extends Status with the additional counts that determine a job's state.
 type taskCounts struct {
 	Status
 	done    int // complete tasks
-	old     int // running tasks that are of another version, or have yet to prove this one
-	unknown int // pending tasks that may still run
+	old     int // running tasks that have a different version, or are still being monitored after an update
+	unknown int // pending tasks that may still be running
 	waiting int // pending tasks that have no node
 }
 
@@ -128,7 +125,7 @@ func (j Job) countTasks(tasks iter.Seq[Task]) taskCounts {
 	return c
 }
 
-// stateOf returns the state of j if c counts its tasks.
+// stateOf derives the state of j from its task counts.
 func (j Job) stateOf(c taskCounts) JobState {
 	switch {
 	case (j.Type == BatchJob || c.Over) && c.done == c.Wanted:

@@ -5,26 +5,25 @@ import (
 	"time"
 )
 
-// UpdateConfig says how tasks are replaced when their job changes. Names and values are those of
-// Compose. What is empty has the usual value.
+// UpdateConfig configures how tasks are replaced when their job changes. Names and values follow Compose. Empty fields use the defaults.
 type UpdateConfig struct {
-	// Monitor is how long a task of a new version has to run, and to be healthy, before it counts as good; 10s by default.
+	// Monitor is how long an updated task must be running and healthy before its update is considered successful; 10s by default.
 	Monitor *Duration `json:"monitor,omitempty"`
-	// Order is "start-first" (the default), which stops the old task when the new one is good, or "stop-first", which
-	// stops it before the new one starts.
+	// Order is "start-first" (the default), which stops the old task after the new one has passed the Monitor period, or "stop-first",
+	// which stops the old task before the new one starts.
 	Order string `json:"order,omitempty"`
-	// FailureAction says what happens when a new task fails before it is good: "rollback" (the default) gives the job its earlier
-	// version again, "pause" replaces no more tasks, and "continue" goes on.
+	// FailureAction is the action to take if a new task fails before it has passed the Monitor period: "rollback" (the default) restores
+	// the job's earlier version, "pause" stops replacing tasks, and "continue" proceeds with the update.
 	FailureAction string `json:"failure_action,omitempty"`
-	// MaxFailureRatio is the share of the tasks that may fail before the failure action applies; 0 by default.
+	// MaxFailureRatio is the fraction of tasks that may fail before FailureAction applies; 0 by default.
 	MaxFailureRatio float64 `json:"max_failure_ratio,omitempty"`
-	Paused          bool    `json:"paused,omitempty"` // replace no tasks until further notice
-	// Canary is how many tasks get this version. The others keep the version before it until a write sets the field to 0, which
-	// promotes this one. The cluster stores 0 if no task would be left with an earlier version, as for a new job.
+	Paused          bool    `json:"paused,omitempty"` // pause the update, so that no tasks are replaced
+	// Canary is the number of tasks to update to this version. The other tasks keep the previous version until a request sets the field to
+	// 0, which promotes this version. The cluster stores 0 if no task would remain on an earlier version, for example in a new job.
 	Canary int `json:"canary,omitempty"`
 }
 
-// DefaultMonitor is the usual UpdateConfig.Monitor.
+// DefaultMonitor is the default for UpdateConfig.Monitor.
 const DefaultMonitor = 10 * time.Second
 
 // The values of UpdateConfig.FailureAction and Order.
@@ -37,7 +36,7 @@ const (
 	StopFirst  = "stop-first"
 )
 
-// Monitor returns how long a task of a new version of the job has to run before it counts as good.
+// Monitor returns how long an updated task must run before its update is considered successful.
 func (j Job) Monitor() time.Duration {
 	if j.Update.Monitor == nil {
 		return DefaultMonitor
@@ -45,8 +44,7 @@ func (j Job) Monitor() time.Duration {
 	return time.Duration(*j.Update.Monitor)
 }
 
-// MayFail returns how many tasks, of that many in all, may fail with a new version of the job before Update.FailureAction
-// applies.
+// MayFail returns how many of the given number of tasks may fail during an update before Update.FailureAction applies.
 func (j Job) MayFail(tasks int) int {
 	if j.Update.FailureAction == FailureContinue {
 		return tasks
@@ -54,7 +52,7 @@ func (j Job) MayFail(tasks int) int {
 	return int(j.Update.MaxFailureRatio * float64(tasks))
 }
 
-// or returns u with the values of o where u is empty.
+// or returns u with its empty fields filled in from o.
 func (u UpdateConfig) or(o UpdateConfig) UpdateConfig {
 	return UpdateConfig{
 		cmp.Or(u.Monitor, o.Monitor), cmp.Or(u.Order, o.Order), cmp.Or(u.FailureAction, o.FailureAction),

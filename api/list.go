@@ -10,7 +10,7 @@ import (
 // A StringList is a list of strings that can be compared with ==. In JSON it is an array. Its zero value is the empty list.
 type StringList string
 
-// NewStringList returns the list of the items, which must not be empty or have a line break.
+// NewStringList returns a list of the given items. An item must not be empty or contain a newline.
 func NewStringList(items ...string) StringList { return StringList(strings.Join(items, "\n")) }
 
 // Items returns the strings of l.

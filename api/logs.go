@@ -11,23 +11,22 @@ import (
 
 // LogOptions selects log lines.
 type LogOptions struct {
-	Follow  bool      // go on with new lines
-	Tail    int       // only this many of the last lines of each task, not counting new ones; all if negative
+	Follow  bool      // keep streaming new lines
+	Tail    int       // the number of existing lines to return from the end of each task's log; all if negative
 	Since   time.Time // only lines written at this time or later, unless zero
-	Until   time.Time // only lines written until this time, unless zero; Follow ends then
+	Until   time.Time // only lines written up to this time, unless zero; Follow stops at this time
 	Streams []string  // "stdout", "stderr"; both if empty
-	// Grep selects the lines that have this text, and Tail counts only those. If the text has no
-	// capitals, they do not matter in the lines either. It is no regular expression.
+	// Grep selects the lines that contain this literal text, which is not a regular expression. The match is case-insensitive unless the
+	// text contains an uppercase letter. Tail counts only matching lines.
 	Grep string `json:",omitempty"`
-	// Project stands for the names of all jobs of this project. With Follow, it includes those that
-	// are added meanwhile.
+	// Project selects all jobs of this project. With Follow, it includes jobs that are added while the stream is open.
 	Project string `json:",omitempty"`
 }
 
-// MaxGrep is the longest text, in bytes, that can be searched for in logs.
+// MaxGrep is the maximum length of [LogOptions.Grep], in bytes.
 const MaxGrep = 512
 
-// ValidateGrep returns why no line can have the text, or nil.
+// ValidateGrep returns a BadQuery error if text is too long, contains a newline, or is not valid UTF-8.
 func ValidateGrep(text string) error {
 	switch {
 	case len(text) > MaxGrep:
@@ -41,8 +40,7 @@ func ValidateGrep(text string) error {
 	return nil
 }
 
-// LogLine is one line that a task has written. If it has a Fault, it says instead why lines of
-// the task are missing.
+// LogLine is one line of a task's output. If Fault is set, it instead reports why some of the task's lines are missing.
 type LogLine struct {
 	Time    time.Time
 	Task    string
@@ -51,27 +49,26 @@ type LogLine struct {
 	Stream  string
 	Line    string // the bytes that the task has written, without the newline
 	Partial bool   // the next LogLine of this task and stream continues the line
-	Fault   *Error // why no lines of Task, or no further ones, can be read from Node
-	// Request is what Line describes, in the request log.
+	Fault   *Error // why the logs of Task, or the rest of them, cannot be read from Node
+	// Request is the request that Line describes. It is set only in the request log.
 	Request *LoggedRequest
 }
 
-// LogEntry is a line of the logs as JSON. It has what the task has written as line or line_b64, or
-// else an error.
+// LogEntry is the JSON form of a log line. It contains either the task's output, in line or line_b64, or an error.
 type LogEntry struct {
 	Time    *time.Time `json:"time,omitempty"`
 	Task    string     `json:"task,omitempty"`
 	Epoch   uint64     `json:"epoch,omitempty"`
 	Node    string     `json:"node,omitempty"` // the name of the node
 	Stream  string     `json:"stream,omitempty"`
-	Line    *string    `json:"line,omitempty"`     // without the newline
+	Line    *string    `json:"line,omitempty"`     // the line, without the trailing newline
 	LineB64 string     `json:"line_b64,omitempty"` // the line in Base64, if it is not valid UTF-8
 	Partial bool       `json:"partial,omitempty"`  // the next entry of this task and stream continues the line
-	// Error says why lines of the task are missing or, without task and node, why the whole stream ends here.
+	// Error explains why some of the task's lines are missing. If task and node are not set, it explains why the whole stream ended.
 	Error string `json:"error,omitempty"`
-	Code  Code   `json:"code,omitempty"` // the code of the error
-	Hint  string `json:"hint,omitempty"` // what to do about it
-	// Request is what the line describes, in the request log.
+	Code  Code   `json:"code,omitempty"` // the error code
+	Hint  string `json:"hint,omitempty"` // a suggested fix for the error
+	// Request is the request that the line describes. It is set only in the request log.
 	Request *LoggedRequest `json:"request,omitempty"`
 }
 

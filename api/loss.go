@@ -2,62 +2,62 @@ package api
 
 import "context"
 
-// A NodeLoss says what would happen if one node died now, and nothing else changed.
+// A NodeLoss predicts what would happen if one node failed now and nothing else changed.
 type NodeLoss struct {
 	Node       NodeID     `json:"node"`
 	NodeName   string     `json:"node_name"`
-	Tasks      []TaskFate `json:"tasks"`      // the tasks of the node, and those of other nodes that would be affected
-	Overfilled []Overfill `json:"overfilled"` // the nodes whose tasks would then use more memory than they have
+	Tasks      []TaskFate `json:"tasks"`      // the node's tasks, and the tasks on other nodes that would be affected
+	Overfilled []Overfill `json:"overfilled"` // the nodes whose tasks would use more memory than the node has
 }
 
-// Fate says what would become of a task after the loss of a node. Later releases may add fates.
+// Fate is the predicted outcome for a task after a node failure. Later releases may add values.
 type Fate string
 
-// The fates of a task.
+// Values of [Fate].
 const (
-	FateMoves     Fate = "moves"     // another node takes it, in whichever order the tasks are placed
-	FateCompetes  Fate = "competes"  // there is room for it, unless other tasks take that first
-	FateDown      Fate = "down"      // no other node takes it
-	FatePreempted Fate = "preempted" // it runs on another node, and is likely to be stopped for a task of a higher priority
-	FateEnds      Fate = "ends"      // it is not meant to be replaced, as a task of a global job
-	FateUnknown   Fate = "unknown"   // it depends on something that only an auction finds out
+	FateMoves     Fate = "moves"     // the task moves to another node, regardless of the order in which tasks are placed
+	FateCompetes  Fate = "competes"  // there is capacity for the task, unless other tasks claim it first
+	FateDown      Fate = "down"      // no other node can run the task
+	FatePreempted Fate = "preempted" // the task runs on another node, and is likely to be stopped for a higher-priority task
+	FateEnds      Fate = "ends"      // the task is not meant to be replaced, for example because its job is global
+	FateUnknown   Fate = "unknown"   // the outcome cannot be determined without an auction
 )
 
-// Lack says for want of what a task would not run. Later releases may add values.
+// Lack identifies the unmet requirement that would keep a task from running. Later releases may add values.
 type Lack string
 
-// What a task can lack.
+// Values of [Lack].
 const (
-	LackRoom   Lack = "room"   // CPUs or memory that are not reserved
-	LackCopy   Lack = "copy"   // its data on another node
-	LackQuorum Lack = "quorum" // enough nodes to agree on who may write to its volumes
-	LackImage  Lack = "image"  // its image on another node
-	LackNode   Lack = "node"   // another node that may run it
+	LackRoom   Lack = "room"   // unreserved CPU or memory
+	LackCopy   Lack = "copy"   // a copy of the task's data on another node
+	LackQuorum Lack = "quorum" // enough nodes to agree on which node may write to the task's volumes
+	LackImage  Lack = "image"  // the task's image on another node
+	LackNode   Lack = "node"   // another node that is eligible to run the task
 )
 
-// A TaskFate is what would become of one task after the loss of a node.
+// A TaskFate is the predicted outcome for one task after a node failure.
 type TaskFate struct {
 	Task   string  `json:"task"` // such as "web.3"
 	Job    string  `json:"job"`
-	Type   JobType `json:"type"` // of the job
+	Type   JobType `json:"type"` // the job type
 	Fate   Fate    `json:"fate"`
 	Lacks  Lack    `json:"lacks,omitempty"` // set if the task would stay down, or is likely to
-	Reason string  `json:"reason"`          // for people
+	Reason string  `json:"reason"`          // a human-readable explanation
 }
 
-// An Overfill is a node that would get more tasks than its memory holds, going by what they really use.
+// An Overfill is a node that would receive more tasks than fit in its memory, based on their actual usage.
 type Overfill struct {
 	Node     NodeID `json:"node"`
 	NodeName string `json:"node_name"`
 	Use      Bytes  `json:"use"`      // the memory that would be in use
-	Capacity Bytes  `json:"capacity"` // the memory that it has
+	Capacity Bytes  `json:"capacity"` // the node's memory capacity
 }
 
-// A LossForecaster says what the death of a node would do, and changes nothing. The [Service] of a node and that of package rest are
-// LossForecasters.
+// A LossForecaster predicts the effects of a node failure without changing anything. Both implementations of [Service] implement it.
 type LossForecaster interface {
-	// NodeLoss says what would happen if the node with that name or id died now.
+	// NodeLoss predicts what would happen if the node with the given name or ID failed now.
 	NodeLoss(ctx context.Context, node string) (NodeLoss, error)
-	// RiskyLosses lists the losses of one node that would leave a service without room or overfill a node, by the node's name.
+	// RiskyLosses lists the single-node failures that would leave a service without capacity or exceed another node's memory, sorted by
+	// node name.
 	RiskyLosses(ctx context.Context) ([]NodeLoss, error)
 }
