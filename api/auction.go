@@ -95,7 +95,7 @@ type SheetRow struct {
 	Outcome       string  `json:"outcome"` // "accepted", "refused", or "silent" if the node did not respond
 	Reason        string  `json:"reason"`
 	TookMS        float64 `json:"took_ms"`
-	// Outranked is the reason why the runner-up lost regardless of its score, such as "which is short of memory". It is empty if the winner
+	// Outranked is the reason why the runner-up lost regardless of its score, such as "which is low on memory". It is empty if the winner
 	// was chosen by score or zone.
 	Outranked string `json:"outranked,omitempty"`
 	// Preempts is set if no node had capacity for the task, so the winner was chosen from the offers to stop other tasks.
