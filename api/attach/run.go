@@ -14,8 +14,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 )
 
-// ErrBroken is wrapped by the error of Run if the connection ended before the command did, as far
-// as the client knows.
+// ErrBroken is wrapped by the error that [Run] returns if the connection is lost before the command's result arrives.
 var ErrBroken = errors.New("lost the connection to the command")
 
 // client is the client's end of a connection.
@@ -25,14 +24,14 @@ type client struct {
 	room    *semaphore.Weighted // how many more bytes of stdin the client may send
 }
 
-// Run connects c with the command that a node runs at the other end of conn, and returns how the
-// command ended. It does not close conn. A call of c.Stdin.Read may be in progress when it returns.
+// Run attaches c to the command at the other end of conn and returns the command's result. It does not close conn. A call to c.Stdin.Read
+// may still be in progress when Run returns.
 func Run(ctx context.Context, conn Conn, e api.Exec, c api.ExecClient) (api.ExecEnd, error) {
-	// The loop below checks ctx, and not sending. When ctx ends, the caller may close conn before sending has ended.
+	// The loop below checks ctx instead of sending, because the caller may close conn before the cancellation reaches sending.
 	sending, cancel := context.WithCancel(ctx)
 	defer cancel()
 	l := &client{conn: conn, room: semaphore.NewWeighted(math.MaxInt64)}
-	l.room.TryAcquire(math.MaxInt64) // none until the node says so
+	l.room.TryAcquire(math.MaxInt64) // the window is empty until the node opens it
 	if e.Stdin && c.Stdin != nil {
 		go l.sendInput(sending, c.Stdin)
 	}
@@ -65,7 +64,7 @@ func Run(ctx context.Context, conn Conn, e api.Exec, c api.ExecClient) (api.Exec
 	}
 }
 
-// readNote decodes a Note from the node. If the note has an error, it returns that.
+// readNote decodes a Note from the node and returns the note's error, if any.
 func readNote(message []byte) (n Note, err error) {
 	if err := json.Unmarshal(message, &n); err != nil || n.Stdin < 0 || n.Stdin > Window {
 		return n, fmt.Errorf("%w: the node sent an invalid message: %.80q", ErrBroken, message)
@@ -76,22 +75,22 @@ func readNote(message []byte) (n Note, err error) {
 	return n, nil
 }
 
-// sendInput sends what can be read from r, as far as the node takes it.
+// sendInput copies r to the node, blocking while the window is full.
 func (l *client) sendInput(ctx context.Context, r io.Reader) {
 	message := make([]byte, 1+maxData) // its first byte is stdin
 	for {
 		n, err := r.Read(message[1:])
 		if n > 0 && (l.room.Acquire(ctx, int64(n)) != nil || l.send(ctx, message[:1+n]) != nil) {
-			return // Run sees that the connection has ended
+			return // Run detects the closed connection
 		}
-		if err != nil { // the command can only be told that nothing more comes
+		if err != nil { // the protocol can only report a read error as EOF
 			_ = l.send(ctx, message[:1])
 			return
 		}
 	}
 }
 
-// sendControl passes on changes of the terminal's size, and signals.
+// sendControl forwards terminal resizes and signals.
 func (l *client) sendControl(ctx context.Context, control <-chan api.ExecControl) {
 	for {
 		select {

@@ -13,16 +13,16 @@ import (
 	"github.com/exitae337/orchestergo/api"
 )
 
-// Window is how many bytes of stdin a node keeps for a command that does not read them.
+// Window is the maximum number of unread stdin bytes that a node buffers for a command.
 const Window = 256 << 10
 
 const (
-	// MaxMessage is how many bytes a message has at most.
+	// MaxMessage is the maximum size of a message in bytes.
 	MaxMessage = 64 << 10
 
-	maxData  = 32 << 10         // bytes of a stream in one message
+	maxData  = 32 << 10         // maximum data bytes per message
 	pulse    = 15 * time.Second // the time between keep-alive messages
-	controls = 16               // how many control messages can wait for the command
+	controls = 16               // capacity of the control message queue
 
 	closeWait = 5 * time.Second // how long the client has to close the connection after the last message
 )
@@ -34,18 +34,18 @@ const (
 	stderr
 )
 
-// A Conn carries messages. One goroutine reads and another one writes. Both calls fail when ctx
-// ends. The caller of Read owns the message.
+// A Conn is a message-based connection. One goroutine reads while another writes. Both methods fail when ctx is done. The caller of Read
+// owns the returned message.
 type Conn interface {
 	Read(ctx context.Context) ([]byte, error)
 	Write(ctx context.Context, message []byte) error
 }
 
-// A Note is what a node tells the client about a command.
+// A Note is a status message that a node sends to the client of a command.
 type Note struct {
 	Stdin int          `json:"stdin,omitempty"` // how many more bytes of stdin the client may send
-	End   *api.ExecEnd `json:"end,omitempty"`   // how the command ended
-	Error *api.Error   `json:"error,omitempty"` // why it did not run, or why nobody knows how it ended
+	End   *api.ExecEnd `json:"end,omitempty"`   // the command's result
+	Error *api.Error   `json:"error,omitempty"` // why the command did not run, or why its result is unknown
 }
 
 // errFlood ends the connection of a client that sends more input than Window allows.
@@ -53,16 +53,15 @@ var errFlood = errors.New("the client sent more input than the node can buffer")
 
 // server is a node's end of a connection.
 type server struct {
-	ctx     context.Context // ends with the connection
+	ctx     context.Context // cancelled when the connection closes
 	conn    Conn
 	writing sync.Mutex // held while a message is written
 	input   input
 	control chan api.ExecControl
 }
 
-// Serve calls run with a client that is at the other end of conn, and tells it how the command
-// ended. The context of run ends when the connection does. Serve returns when the client has closed
-// the connection.
+// Serve calls run with the client at the other end of conn, and sends the result to that client. The context passed to run is cancelled
+// when the connection closes. After sending the result, Serve waits up to five seconds for the client to close the connection.
 func Serve(ctx context.Context, conn Conn, run func(context.Context, api.ExecClient) (api.ExecEnd, error)) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
@@ -71,7 +70,7 @@ func Serve(ctx context.Context, conn Conn, run func(context.Context, api.ExecCli
 	if err := s.note(Note{Stdin: Window}); err != nil {
 		return err
 	}
-	go func() { cancel(s.receive()) }() // it ends with ctx
+	go func() { cancel(s.receive()) }() // exits when ctx is done
 	go s.pulse()
 	end, err := run(ctx, api.ExecClient{Stdin: &s.input, Stdout: output{s, stdout}, Stderr: output{s, stderr}, Control: s.control})
 	if ctx.Err() != nil {
@@ -84,14 +83,14 @@ func Serve(ctx context.Context, conn Conn, run func(context.Context, api.ExecCli
 	if err := s.note(last); err != nil {
 		return err
 	}
-	select { // if the node closed the connection while the client still sends, the last message could be lost
+	select { // closing while the client is still sending could lose the last message
 	case <-ctx.Done():
 	case <-time.After(closeWait):
 	}
 	return nil
 }
 
-// asError returns the *api.Error that err is or wraps, or else one with its text.
+// asError returns the *api.Error in err's chain, or an Internal error with err's message.
 func asError(err error) *api.Error {
 	if known, ok := errors.AsType[*api.Error](err); ok {
 		return known
@@ -99,7 +98,7 @@ func asError(err error) *api.Error {
 	return api.Errorf(api.Internal, "%v", err)
 }
 
-// receive takes messages of the client until the connection ends.
+// receive handles the client's messages until the connection closes.
 func (s *server) receive() error {
 	for {
 		m, err := s.conn.Read(s.ctx)
@@ -118,13 +117,13 @@ func (s *server) receive() error {
 			}
 			select {
 			case s.control <- c:
-			default: // the queue is full, which no user causes by hand
+			default: // drop the message; interactive use never fills the queue
 			}
 		}
 	}
 }
 
-// pulse sends keep-alive messages, which show both ends whether the connection works.
+// pulse sends keep-alive messages so that both ends can detect a broken connection.
 func (s *server) pulse() {
 	tick := time.NewTicker(pulse)
 	defer tick.Stop()
@@ -158,7 +157,7 @@ type output struct {
 	stream byte
 }
 
-// Write returns when the connection has taken b.
+// Write blocks until b is written to the connection.
 func (o output) Write(b []byte) (n int, err error) {
 	for n < len(b) {
 		data := b[n:min(len(b), n+maxData)]
@@ -172,17 +171,17 @@ func (o output) Write(b []byte) (n int, err error) {
 
 // input buffers the stdin that the client has sent and the command has not read yet.
 type input struct {
-	done  <-chan struct{} // closed when nothing more will come
-	news  chan struct{}   // of capacity 1; full if there may be something new
+	done  <-chan struct{} // closed when the connection closes
+	news  chan struct{}   // signals new input; has capacity 1
 	taken func(int) error // tells the client how much more it may send
 
-	mu       sync.Mutex // guards what follows
+	mu       sync.Mutex // guards the following fields
 	buffered bytes.Buffer
 	ended    bool
 	owed     int // bytes that were read since the last call of taken
 }
 
-// add appends b, or ends the input if b is empty. It returns false if that is more than Window.
+// add buffers b, or marks EOF if b is empty. It returns false if b would exceed the window.
 func (in *input) add(b []byte) bool {
 	in.mu.Lock()
 	defer in.mu.Unlock()
@@ -198,11 +197,11 @@ func (in *input) add(b []byte) bool {
 	return true
 }
 
-// Read waits for input. It returns io.EOF at its end.
+// Read blocks until input is available. It returns io.EOF at the end of the input.
 func (in *input) Read(b []byte) (int, error) {
 	for {
 		in.mu.Lock()
-		n, _ := in.buffered.Read(b) // it is io.EOF if there is nothing now
+		n, _ := in.buffered.Read(b) // io.EOF only means that the buffer is empty
 		ended, owed := in.ended, 0
 		in.owed += n
 		if in.owed >= Window/2 {

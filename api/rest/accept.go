@@ -9,8 +9,8 @@ import (
 	"github.com/exitae337/orchestergo/api"
 )
 
-// checkAccept refuses a request whose header Accept allows none of the media types that the response
-// can have. Errors are always sent as problems, even if Accept does not allow that.
+// checkAccept rejects a request whose Accept header allows none of the given media types. Errors are always sent as problem details,
+// regardless of Accept.
 func checkAccept(r *http.Request, types []string) error {
 	accept := strings.Join(r.Header.Values("Accept"), ",")
 	if strings.TrimSpace(accept) == "" {
@@ -25,8 +25,7 @@ func checkAccept(r *http.Request, types []string) error {
 		WithHint("omit the header, or send Accept: */*")
 }
 
-// accepts reports whether a list of media ranges allows a media type. The most specific range that
-// matches decides. Ranges that cannot be read are ignored.
+// accepts reports whether a list of media ranges allows a media type. The most specific match wins. Malformed ranges are ignored.
 func accepts(list, media string) bool {
 	media, _, _ = strings.Cut(media, ";")
 	kind, _, _ := strings.Cut(media, "/")
@@ -43,7 +42,7 @@ func accepts(list, media string) bool {
 	return ok
 }
 
-// acceptsByName reports whether the header Accept names a media type, and not only a range that it is in.
+// acceptsByName reports whether the Accept header lists media explicitly. Wildcards do not count.
 func acceptsByName(r *http.Request, media string) bool {
 	for one := range strings.SplitSeq(strings.Join(r.Header.Values("Accept"), ","), ",") {
 		if says, _, err := mime.ParseMediaType(one); err == nil && says == media {

@@ -9,7 +9,7 @@ import (
 
 var addressKeeper = optional.Interface[api.AddressKeeper]{Missing: "this server does not support floating addresses"}
 
-// Routes about floating addresses.
+// Routes for floating addresses.
 var (
 	listAddresses = readRoute(optional.Read(addressKeeper, api.AddressKeeper.FloatingAddresses), route{
 		id: "listAddresses", method: "GET", path: "/v1/addresses",

@@ -12,47 +12,47 @@ import (
 	"github.com/exitae337/orchestergo/api"
 )
 
-// Routes about the node that answers.
+// Routes for the local agent.
 var (
 	getIndex = route{
 		id: "getIndex", method: "GET", path: "/{$}",
 		rights: allRoles,
 		media:  textOnly, handle: (*Server).index,
-		about: "this page; browsers, which accept text/html, get the dashboard",
+		about: "list all routes; browsers that accept text/html get the dashboard",
 	}
 	getOpenAPI = route{
 		id: "getOpenAPI", method: "GET", path: "/openapi.json",
 		rights: allRoles,
 		out:    map[string]any{}, handle: (*Server).openAPI,
-		about: "the description of this API as OpenAPI 3.0",
+		about: "get the OpenAPI 3.0 description of this API",
 	}
 	getHealth = route{
 		id: "getHealth", method: "GET", path: pathHealth,
 		rights: allRoles,
 		media:  textOnly, handle: (*Server).health,
-		about: "200 as long as the agent runs",
+		about: "check liveness; returns 200 while the agent is running",
 	}
 	getReady = route{
 		id: "getReady", method: "GET", path: "/readyz",
 		rights: allRoles,
 		media:  textOnly, handle: (*Server).ready,
 		fails: []api.Code{api.NotReady},
-		about: "200 if the node accepts requests; otherwise 503 with the reason",
+		about: "check readiness; returns 200 if the node accepts requests, or 503 with the reason",
 	}
 	getMetrics = route{
 		id: "getMetrics", method: "GET", path: "/metrics",
 		rights: allRoles,
 		media:  textOnly, handle: (*Server).metrics,
-		about: "the metrics of this node, for Prometheus",
+		about: "get the Prometheus metrics of this node",
 	}
 	getVersion = readRoute(api.Service.Version, route{
 		id: "getVersion", method: "GET", path: "/v1/version",
 		rights: allRoles,
-		about:  "the version of orch on this node",
+		about:  "get the version of orch on this node",
 	})
 )
 
-// index answers with a list of all routes for people.
+// index serves a human-readable list of all routes.
 func (s *Server) index(w http.ResponseWriter, _ *http.Request) error {
 	var b strings.Builder
 	b.WriteString("This is the HTTP API of orch, a container scheduler without a master. Every node can answer every request.\n\n")
@@ -98,7 +98,7 @@ func (s *Server) metrics(w http.ResponseWriter, r *http.Request) error {
 	if s.cfg.Metrics == nil {
 		return writeText(w, "")
 	}
-	_ = http.NewResponseController(w).SetWriteDeadline(time.Now().Add(writeTimeout)) // a recorder in tests has none
+	_ = http.NewResponseController(w).SetWriteDeadline(time.Now().Add(writeTimeout)) // test recorders do not support deadlines
 	s.cfg.Metrics.ServeHTTP(w, r)
 	return nil
 }

@@ -18,7 +18,7 @@ type alertLister interface {
 	Alerts(ctx context.Context) ([]api.Alert, error)
 }
 
-// Routes about alerts.
+// Routes for alerts.
 var (
 	listAlerts = readRoute(optional.Read(alertList, alertLister.Alerts), route{
 		id: "listAlerts", method: "GET", path: "/v1/alerts",

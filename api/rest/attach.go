@@ -23,12 +23,11 @@ var attachTask = route{
 		"/v1/session/code as subprotocols",
 }
 
-// execProtocol is the subprotocol that the server chooses for a browser, which offers it beside a sign-in code.
+// execProtocol is the WebSocket subprotocol that the server selects. Browsers offer it together with a sign-in code.
 const execProtocol = "orch-exec"
 
-// attach runs a command over a WebSocket. The first message has the command, and package attach
-// describes the others. Errors are messages too, since the status is sent before the command is
-// known.
+// attach runs a command over a WebSocket. The first message contains the command; see package attach for the rest of the protocol. Errors
+// are sent as messages, because the HTTP status is sent before the command is known.
 func (s *Server) attach(w http.ResponseWriter, r *http.Request) error {
 	if r.Method == http.MethodHead {
 		return s.logsHead(r, []string{pathName(r)}, &lineWriter{w: w})
@@ -41,10 +40,10 @@ func (s *Server) attach(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	defer done()
-	_, coded := socketCode(r) // then callerOf has checked the origin, which differs from the Host behind a proxy
+	_, coded := socketCode(r) // with a code, callerOf has checked the origin, which differs from Host behind a proxy
 	conn, err := websocket.Accept(w, r, &websocket.AcceptOptions{Subprotocols: []string{execProtocol}, InsecureSkipVerify: coded})
 	if err != nil {
-		return nil // it has answered
+		return nil // Accept has written the error response
 	}
 	defer func() { _ = conn.CloseNow() }()
 	conn.SetReadLimit(maxBody)
@@ -52,7 +51,7 @@ func (s *Server) attach(w http.ResponseWriter, r *http.Request) error {
 	defer cancel()
 	_, command, err := conn.Read(first)
 	if err != nil {
-		return nil // the client is gone
+		return nil // the client disconnected
 	}
 	conn.SetReadLimit(attach.MaxMessage)
 	err = attach.Serve(ctx, webSocket{conn}, func(ctx context.Context, c api.ExecClient) (api.ExecEnd, error) {
@@ -67,8 +66,7 @@ func (s *Server) attach(w http.ResponseWriter, r *http.Request) error {
 	return nil
 }
 
-// webSocket is a WebSocket that carries the messages of package attach. JSON is sent as text, so that
-// programs can tell it from output.
+// webSocket adapts a WebSocket to attach.Conn. It sends JSON in text messages so that clients can distinguish JSON from output.
 type webSocket struct{ *websocket.Conn }
 
 // Read implements attach.Conn.
@@ -86,15 +84,15 @@ func (s webSocket) Write(ctx context.Context, message []byte) error {
 	return s.Conn.Write(ctx, kind, message)
 }
 
-// roundTrip makes an http.RoundTripper of a function.
+// roundTrip adapts a function to http.RoundTripper.
 type roundTrip func(*http.Request) (*http.Response, error)
 
 // RoundTrip implements http.RoundTripper.
 func (f roundTrip) RoundTrip(r *http.Request) (*http.Response, error) { return f(r) }
 
-// openWebSocket sends a request for a route that answers with a WebSocket. The caller must close it.
+// openWebSocket opens a WebSocket on rt. The caller must close the connection.
 func (c *Client) openWebSocket(ctx context.Context, rt route, q request) (*websocket.Conn, error) {
-	var refused error // says more than the error of Dial
+	var refused error // more specific than the error from Dial
 	handshake := func(r *http.Request) (res *http.Response, _ error) {
 		q.upgrade = r.Header
 		res, refused = rt.send(r.Context(), c, q)

@@ -10,10 +10,13 @@ import (
 	"github.com/exitae337/orchestergo/api"
 )
 
-// authenticate returns who sent a request. It refuses those without a token that works, if the server needs one, and those that may
-// come from a web page of another site. Such requests have the site as Origin. If the owner of the site lets its name point to this
-// machine, they come from the same origin, but then that name is the Host.  A request with a token cannot come from such a page. It can
-// have any Host and Origin, since a proxy in front of the node has a name of its own.
+// authenticate identifies the caller of a request. If the server requires a token, it rejects requests without a valid one.
+//
+// It also rejects requests that may come from another site's web page. The Origin header reveals a cross-origin request. With DNS rebinding
+// the origin matches, but the Host header contains the attacker's domain.
+//
+// Such a page has no token, so a request with a valid token may have any Host and Origin. This allows a reverse proxy with its own host
+// name.
 func (s *Server) authenticate(w http.ResponseWriter, r *http.Request) (who caller, err error) {
 	who = s.callerOf(r)
 	if who.Role == "" && r.URL.Path != pathHealth {
@@ -33,16 +36,14 @@ func (s *Server) authenticate(w http.ResponseWriter, r *http.Request) (who calle
 	return who, nil
 }
 
-// overUnix reports whether r came through a Unix socket. Web pages cannot reach it, and clients
-// have to make up a Host.
+// overUnix reports whether r arrived on a Unix socket. Web pages cannot reach such a socket, and its clients send an arbitrary Host.
 func overUnix(r *http.Request) bool {
 	addr, ok := r.Context().Value(http.LocalAddrContextKey).(net.Addr)
 	return ok && addr.Network() == "unix"
 }
 
-// servedHost reports whether a Host header has a loopback address, "localhost" or a host of the
-// configuration. Other names are refused even if they resolve to loopback, since anybody can set up
-// such a name.
+// servedHost reports whether host is a loopback address, "localhost" or one of Config.Hosts. Other names are rejected even if they resolve
+// to loopback, because anyone can register such a name.
 func (s *Server) servedHost(host string) bool {
 	name := hostName(host)
 	if name == "localhost" || s.hosts[name] {
@@ -63,14 +64,14 @@ func hostName(s string) string {
 	return strings.ToLower(strings.TrimSuffix(s, "."))
 }
 
-// sameOrigin reports whether r comes from a page of this API or from no web page at all. A page on
-// another port of this machine is another origin, since it may belong to somebody else.
+// sameOrigin reports whether r comes from a page that this API serves, or from a client that is not a web page. Another port on this host
+// is a different origin, because it may belong to another user.
 func sameOrigin(r *http.Request) bool {
 	if origin := r.Header.Get("Origin"); origin != "" {
 		u, err := url.Parse(origin)
 		return err == nil && u.Host != "" && strings.EqualFold(u.Host, r.Host)
 	}
-	if isRead(r.Method) && r.Header.Get("Upgrade") == "" { // a WebSocket begins with a GET, and can change things
+	if isRead(r.Method) && r.Header.Get("Upgrade") == "" { // a WebSocket handshake is a GET, but can have side effects
 		return true
 	}
 	site := r.Header.Get("Sec-Fetch-Site")

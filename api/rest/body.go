@@ -14,17 +14,17 @@ import (
 )
 
 const (
-	maxBody  = 1 << 20  // bytes of a request body
-	maxDrain = 32 << 20 // bytes of a body that are read and ignored before an error is sent
+	maxBody  = 1 << 20  // maximum size of a request body in bytes
+	maxDrain = 32 << 20 // maximum number of body bytes to discard before sending an error
 )
 
-// readBody reads the whole body of a request. It fails if that is too large or too slow.
+// readBody reads the entire request body. It fails if the body is too large or arrives too slowly.
 func readBody(w http.ResponseWriter, r *http.Request) ([]byte, error) {
 	if r.ContentLength > maxBody && r.Header.Get("Expect") != "" {
 		return nil, tooLarge()
 	}
 	rc := http.NewResponseController(w)
-	_ = rc.SetReadDeadline(time.Now().Add(bodyTimeout)) // a recorder in tests has none
+	_ = rc.SetReadDeadline(time.Now().Add(bodyTimeout)) // test recorders do not support deadlines
 	defer func() { _ = rc.SetReadDeadline(time.Time{}) }()
 	body, err := io.ReadAll(io.LimitReader(r.Body, maxBody+1))
 	if err != nil {
@@ -36,15 +36,14 @@ func readBody(w http.ResponseWriter, r *http.Request) ([]byte, error) {
 	return body, nil
 }
 
-// drain reads the rest of the body of a refused request, up to a limit. If the server closed the
-// connection while the client still sends, the client would not see the response. A client that sends
-// Expect waits for the response before it sends the body.
+// drain discards the remaining body of a rejected request, up to a limit. If the server closed the connection during the upload, the client
+// would miss the response. Requests with an Expect header are skipped, because their client waits before sending the body.
 func drain(w http.ResponseWriter, r *http.Request) {
 	if r.Header.Get("Expect") != "" {
 		return
 	}
 	rc := http.NewResponseController(w)
-	_ = rc.SetReadDeadline(time.Now().Add(bodyTimeout)) // a recorder in tests has none
+	_ = rc.SetReadDeadline(time.Now().Add(bodyTimeout)) // test recorders do not support deadlines
 	_, _ = io.CopyN(io.Discard, r.Body, maxDrain)       // an error makes no difference to the response
 	_ = rc.SetReadDeadline(time.Time{})
 }
@@ -66,7 +65,7 @@ func readJSON(w http.ResponseWriter, r *http.Request, v any) error {
 	return decodeBody(w, r, body, v)
 }
 
-// readOptional is like readJSON, but if there is no body, it leaves v as it is.
+// readOptional is like readJSON, but leaves v unchanged if there is no body.
 func readOptional(w http.ResponseWriter, r *http.Request, v any) error {
 	body, err := readBody(w, r)
 	if err != nil || len(bytes.TrimSpace(body)) == 0 {
@@ -83,8 +82,7 @@ func decodeBody(w http.ResponseWriter, r *http.Request, body []byte, v any) erro
 	return decode(body, v)
 }
 
-// checkMedia accepts only bodies with the media type application/json that are not compressed. A
-// browser does not let a web page send that type to another origin without asking the server first.
+// checkMedia requires an uncompressed application/json body. Browsers do not send that type cross-origin without a CORS preflight.
 func checkMedia(r *http.Request) error {
 	media, params, err := mime.ParseMediaType(r.Header.Get("Content-Type"))
 	if charset := params["charset"]; err != nil || media != mediaJSON || charset != "" && !strings.EqualFold(charset, "utf-8") {
@@ -98,7 +96,7 @@ func checkMedia(r *http.Request) error {
 	return nil
 }
 
-// readNoBody refuses a body, unless it is empty or {}, since it would be ignored.
+// readNoBody rejects a body that would otherwise be silently ignored. It allows an empty body and {}.
 func readNoBody(w http.ResponseWriter, r *http.Request) error {
 	body, err := readBody(w, r)
 	if err != nil {
@@ -118,8 +116,7 @@ func readValid[T validator](s *Server, w http.ResponseWriter, r *http.Request) (
 	return body, body.Validate()
 }
 
-// hintVersion adds the version of this node to an error about an unknown field, since other nodes
-// may be newer and know the field.
+// hintVersion adds this node's version to an UnknownField error, because newer nodes may support the field.
 func (s *Server) hintVersion(r *http.Request, err error) error {
 	var e *api.Error
 	if !errors.As(err, &e) || e.Code != api.UnknownField {
@@ -132,9 +129,8 @@ func (s *Server) hintVersion(r *http.Request, err error) error {
 	return e.WithHint("this node runs orch %s", v.Version)
 }
 
-// mergeFaults adds the faults in more, which Job.Validate has found, to err, which says what could
-// not be decoded, so that the client learns of all faults at once. It leaves out those that are
-// about the same field as a fault in err, or about a part of it.
+// mergeFaults adds the validation errors in more to the decoding errors in err, so that the client gets all field errors at once. It skips
+// errors for fields that overlap a field already reported in err.
 func mergeFaults(err, more error) error {
 	var first, second *api.Error
 	if !errors.As(err, &first) || len(first.Fields) == 0 || !errors.As(more, &second) {

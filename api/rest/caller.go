@@ -11,20 +11,19 @@ import (
 	"github.com/exitae337/orchestergo/api"
 )
 
-// checkEvery is how often the server checks whether the token of an open stream still works.
+// checkEvery is how often the server revalidates the token of an open stream.
 const checkEvery = time.Second
 
-// A caller is who sent a request. Its role is "" if the request has no token that works, and the server needs one.
+// A caller is the sender of a request. Its role is empty if authentication failed.
 type caller struct {
 	api.Token
-	known bool   // the request has a token, a session or a sign-in code that works
+	known bool   // the request has a valid token, session or sign-in code
 	value string // the token's value, if it is one of Config.Tokens
-	// until is when the caller's session ends: the one that came with the request, or the one that made its sign-in code. It is zero
-	// without a session.
+	// until is the expiry time of the request's session, or of the session that created its sign-in code. It is zero without a session.
 	until time.Time
 }
 
-// limit returns t, or the end of the caller's session if that is earlier.
+// limit returns the earlier of t and the expiry time of the caller's session.
 func (c caller) limit(t time.Time) time.Time {
 	if !c.until.IsZero() && c.until.Before(t) {
 		return c.until
@@ -34,8 +33,8 @@ func (c caller) limit(t time.Time) time.Time {
 
 var admin = api.Token{Role: api.AdminRole}
 
-// callerOf returns who sent r. A server without a token takes every client for an admin, but one that has a token with a
-// role gets no more than that, and nothing once the token is removed.
+// callerOf identifies the sender of r. A server without Config.Token treats clients as admins by default. A client that sends a token with
+// a role is still limited to that role, and is rejected once the token is removed.
 func (s *Server) callerOf(r *http.Request) caller {
 	if who, ok := r.Context().Value(insideKey{}).(caller); ok {
 		return s.ifValid(who)
@@ -71,7 +70,7 @@ func (s *Server) callerOf(r *http.Request) caller {
 	return caller{}
 }
 
-// ifValid returns who, an earlier caller, or the zero caller if the token or the session of who does not work any more.
+// ifValid revalidates a stored caller. It returns the zero caller if the token or session has become invalid.
 func (s *Server) ifValid(who caller) caller {
 	if s.stillValid(who, time.Now()) != nil {
 		return caller{}
@@ -79,7 +78,7 @@ func (s *Server) ifValid(who caller) caller {
 	return who
 }
 
-// sameToken compares hashes in constant time, so that the time tells nothing about the token.
+// sameToken compares the hashes of two tokens in constant time to prevent timing attacks.
 func sameToken(a, b string) bool {
 	got := sha256.Sum256([]byte(a))
 	want := sha256.Sum256([]byte(b))
@@ -88,14 +87,14 @@ func sameToken(a, b string) bool {
 
 type callerKey struct{}
 
-// callerIn returns who sent r, a request that has got past [Server.authenticate].
+// callerIn returns the caller of a request that has passed [Server.authenticate].
 func callerIn(r *http.Request) caller {
 	who, _ := r.Context().Value(callerKey{}).(caller)
 	return who
 }
 
-// whileValid returns a context for the service calls of a request from who. It is cancelled soon after the token of who is removed or
-// expires, or the session ends. The caller must call end.
+// whileValid returns the context for a request's service calls. The context is cancelled shortly after the request's token is removed, or
+// its token or session expires. Call end to release it.
 func (s *Server) whileValid(r *http.Request, who caller) (valid context.Context, end context.CancelFunc) {
 	ctx, cancel := context.WithCancelCause(context.WithValue(api.WithCaller(r.Context(), who.Token), callerKey{}, who))
 	end = func() { cancel(nil) }
@@ -119,7 +118,7 @@ func (s *Server) whileValid(r *http.Request, who caller) (valid context.Context,
 	return ctx, end
 }
 
-// stillValid returns an Unauthorized error if the session or the token of who does not work any more.
+// stillValid returns an Unauthorized error if the caller's session or token has become invalid.
 func (s *Server) stillValid(who caller, now time.Time) error {
 	if !who.until.IsZero() && !now.Before(who.until) {
 		return api.Errorf(api.Unauthorized, "the session has expired").WithHint("to sign in again, run: orch ui")

@@ -24,16 +24,16 @@ import (
 
 var _ api.Service = (*Client)(nil)
 
-// ErrUnreachable is wrapped by the error of a Client if no address answered. A write has then not
-// been sent at all. For a read it also means that the connection broke.
+// ErrUnreachable is wrapped by the error that a [Client] returns if no address responded. For a write, it guarantees that the request was
+// not sent. For a read, it can also mean that the connection was lost.
 var ErrUnreachable = errors.New("cannot connect to the orch API")
 
-// An UnreachableError is an [ErrUnreachable] that says why each address has failed.
+// An UnreachableError wraps [ErrUnreachable] and lists the failure for each address.
 type UnreachableError struct {
 	Attempts []FailedRequest // in the order in which they were made
 }
 
-// A FailedRequest says why one address of a Client has not answered.
+// A FailedRequest records why a request to one address failed.
 type FailedRequest struct {
 	Address string
 	Err     error
@@ -47,23 +47,23 @@ func (e *UnreachableError) Error() string {
 	return ErrUnreachable.Error() + ": " + strings.Join(parts, "; ")
 }
 
-// Unwrap returns ErrUnreachable, and not the errors of the attempts: a timeout at one address is not one of the request.
+// Unwrap returns [ErrUnreachable]. It omits the errors of the attempts, so that a timeout at one address is not mistaken for a timeout of
+// the whole request.
 func (e *UnreachableError) Unwrap() error { return ErrUnreachable }
 
-// ErrOutcomeUnknown is wrapped by the error of a write if the connection broke after the request
-// was sent. The write may or may not have happened.
+// ErrOutcomeUnknown is wrapped by the error that a write returns if the connection was lost after the request was sent. The write may or
+// may not have been applied.
 var ErrOutcomeUnknown = errors.New("the connection was lost after the request was sent, so its outcome is unknown")
 
-// maxResponse is how many bytes the client reads of a response that is not a stream.
+// maxResponse is the maximum size in bytes of a non-streaming response.
 const maxResponse = 256 << 20
 
-// Client is an api.Service that sends each call to a node over HTTP. Its errors are the *api.Error
-// that the node returned.
+// Client implements [api.Service] by sending each call to a node over HTTP. Errors returned by the node have the type [*api.Error].
 //
-// A Client uses the address that answered last. If it cannot connect to it, it tries the next one.
-// If the connection breaks, it also sends reads, and writes to jobs, to the next one. That is safe
-// because these writes have an idempotency key. Calls have no timeout except their context. A
-// Client is safe for concurrent use.
+// A Client uses the address that responded most recently, and tries the next address if it cannot connect. If the connection is lost during
+// a read or a job write, the Client retries on the next address. Job writes are safe to retry because they carry an idempotency key.
+//
+// Calls have no built-in timeout; use the context to set a deadline. A Client is safe for concurrent use.
 type Client struct {
 	token     string
 	trusted   trusted
@@ -72,25 +72,26 @@ type Client struct {
 	admit     func(ctx context.Context, address string) error // may be nil
 
 	mu   sync.Mutex // guards the following fields
-	at   int        // index of the endpoint that answered last
+	at   int        // index of the endpoint that responded most recently
 	view api.View
 	seen bool // view is set
-	// plain is the warning about plain HTTP from the endpoint that answered last, or "".
+	// plain is the plain HTTP warning in the most recent response, or "".
 	plain string
 }
 
-// NewClient returns a Client for the API at some addresses: "host:port", "http://host:port",
-// "https://host:port" or "unix:///path". The Client tries them in this order. NewClient does not connect yet.
+// NewClient returns a Client that tries the given endpoints in order. Each has the form "host:port", "http://host:port",
+// "https://host:port" or "unix:///path". NewClient does not open a connection.
 //
-// The token is the one for the API, or empty. If it is a join token, the Client does not send it,
-// since the API never needs one. If the server runs on this machine, it gets the token only if it
-// runs as root or as this user, or if it proves that it has the token already. Other servers on
-// this machine get the requests without it.
+// The token is an API token, and may be empty. A join token is ignored, because the API never accepts one for authentication.
+//
+// Without TLS, a server on the local host receives the token only if it runs as root or as the current user, or proves that it already
+// knows the token. Other local servers receive requests without the token. With TLS, requests fail with [ErrWithheld] if the server's
+// identity cannot be verified.
 func NewClient(endpoints []string, token string) (*Client, error) {
 	return NewClientWithDialers(endpoints, token, nil)
 }
 
-// NewClientWithDialers is like [NewClient], but connects to an address that is a key of dialers with that function. Such an address
+// NewClientWithDialers is like [NewClient], but uses a custom dial function for each endpoint that is a key in dialers. Such an endpoint
 // can have any form, and its server is trusted with the token and with secrets.
 func NewClientWithDialers(endpoints []string, token string, dialers map[string]DialFunc) (*Client, error) {
 	if len(endpoints) == 0 {
@@ -125,15 +126,15 @@ func (c *Client) Close() {
 	}
 }
 
-// OnWrite makes the client call f before it sends a request that is to change the cluster. Dry runs, sign-ins, checks of volumes and
-// commands in tasks do not count. Call OnWrite before the first request.
+// OnWrite registers f to be called before each request that changes the cluster. This excludes dry runs, sign-ins, volume verification and
+// commands in tasks. Call OnWrite before the first request.
 func (c *Client) OnWrite(f func()) { c.onWrite = f }
 
-// Screen makes the client call admit each time before it uses one of its addresses. If that fails, the address counts as one that cannot
-// be reached. Call Screen before the first request.
+// Screen registers admit to be called before each use of an address. If admit returns an error, the client treats the address as
+// unreachable. Call Screen before the first request.
 func (c *Client) Screen(admit func(ctx context.Context, address string) error) { c.admit = admit }
 
-// screen returns why e must not be used now, or nil.
+// screen returns an error if the [Client.Screen] callback rejects e.
 func (c *Client) screen(ctx context.Context, e *endpoint) error {
 	if c.admit == nil {
 		return nil
@@ -141,23 +142,22 @@ func (c *Client) screen(ctx context.Context, e *endpoint) error {
 	return c.admit(ctx, e.name)
 }
 
-// View returns how much of the cluster the node that answered last sees. Its Node is a short id.
-// The result is false if no node has answered yet.
+// View returns the cluster view of the node that responded most recently. The Node field is a short ID. The boolean is false if no node has
+// responded yet.
 func (c *Client) View() (api.View, bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.view, c.seen
 }
 
-// Address returns the address that answered last, as it was given to NewClient. Before the first response, it
-// is the first one.
+// Address returns the address that responded most recently, as passed to [NewClient]. Before any response, it returns the first address.
 func (c *Client) Address() string {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.endpoints[c.at].name
 }
 
-// Dial opens a connection to [Client.Address], for a caller that speaks HTTP itself, such as a proxy. It fails with ErrWithheld
+// Dial opens a connection to [Client.Address] for callers that send their own HTTP requests, such as proxies. It fails with [ErrWithheld]
 // if the server is not trusted with secrets.
 func (c *Client) Dial(ctx context.Context) (net.Conn, error) {
 	c.mu.Lock()
@@ -169,8 +169,7 @@ func (c *Client) Dial(ctx context.Context) (net.Conn, error) {
 	return e.dial(ctx)
 }
 
-// Raw sends a GET request and returns the body of the response as it is. The path begins with "/" and
-// includes the query.
+// Raw sends a GET request and returns the undecoded response body. The path must begin with "/" and may include a query.
 func (c *Client) Raw(ctx context.Context, path string) ([]byte, error) {
 	if !strings.HasPrefix(path, "/") {
 		return nil, fmt.Errorf("invalid path %.200q: must begin with /", path)
@@ -190,14 +189,14 @@ type request struct {
 	name    string // replaces the wildcard in the path of the route
 	query   url.Values
 	body    any       // sent as JSON, unless nil
-	archive io.Reader // sent as it is in place of body, unless nil; it can be read only once
+	archive io.Reader // if not nil, sent instead of body; can be read only once
 	accept  string
-	opts    api.WriteOptions // for a write to a job; if it has a key, the request can be sent again
-	upgrade http.Header      // asks for a WebSocket; nil for none
-	secret  bool             // the body has a secret, which only a trusted server can get
+	opts    api.WriteOptions // for job writes; an idempotency key allows retries
+	upgrade http.Header      // WebSocket handshake headers, or nil
+	secret  bool             // the body contains a secret, so the server must be trusted
 }
 
-// changesCluster reports whether q is a write in the sense of [Client.OnWrite].
+// changesCluster reports whether q triggers the [Client.OnWrite] callback.
 func (q request) changesCluster() bool {
 	if isRead(q.method) || q.query.Has(dryRunParam.name) {
 		return false
@@ -206,9 +205,8 @@ func (q request) changesCluster() bool {
 	return !slices.ContainsFunc(harmless, func(path string) bool { return route{path: path}.url(q.name, q.query) == q.path })
 }
 
-// do sends q to one endpoint after the other until one answers. It does not send a write without
-// a key again once it may have arrived. The caller must close the body of the response, which is
-// always a success.
+// do tries each endpoint in turn until one responds. A write that may have arrived is retried only if it has an idempotency key. Error
+// responses are returned as errors. The caller must close the response body.
 func (c *Client) do(ctx context.Context, q request) (*http.Response, error) {
 	announce := sync.OnceFunc(func() { c.announce(q) })
 	var tried []FailedRequest
@@ -254,15 +252,14 @@ func (c *Client) do(ctx context.Context, q request) (*http.Response, error) {
 	return nil, &UnreachableError{Attempts: tried}
 }
 
-// announce calls the function of [Client.OnWrite] if q is a write.
+// announce calls the [Client.OnWrite] callback if q changes the cluster.
 func (c *Client) announce(q request) {
 	if c.onWrite != nil && q.changesCluster() {
 		c.onWrite()
 	}
 }
 
-// answered remembers that endpoint n has answered, and turns the response into an error unless it is
-// a success.
+// answered records that endpoint n responded, and converts an unsuccessful response to an error.
 func (c *Client) answered(n int, res *http.Response) (*http.Response, error) {
 	view, ok := getView(res.Header)
 	c.mu.Lock()
@@ -316,9 +313,8 @@ func (e *endpoint) newRequest(ctx context.Context, q request, token string) (*ht
 	return req, nil
 }
 
-// send sends req. If e is not trusted, it leaves out the token, which many nodes do not need, and
-// fails with ErrWithheld if the request has a secret body or the server wants a token. If sent is
-// false, there was no connection and the request cannot have arrived.
+// send sends req. If e is not trusted, send omits the token, which many nodes do not require. It then fails with ErrWithheld if the body
+// contains a secret or the server requires a token. If sent is false, no connection was made and the request cannot have arrived.
 func (e *endpoint) send(req *http.Request, secret bool) (res *http.Response, sent bool, err error) {
 	if req.Header.Get("Authorization") == "" && !secret {
 		return e.open.do(req)
@@ -334,7 +330,7 @@ func (e *endpoint) send(req *http.Request, secret bool) (res *http.Response, sen
 	}
 	res, sent, err = e.open.do(bare)
 	if err == nil && res.StatusCode == http.StatusUnauthorized {
-		_ = res.Body.Close() // the error about the token says more
+		_ = res.Body.Close() // the ErrWithheld error is more specific
 		return nil, sent, withheld
 	}
 	return res, sent, err

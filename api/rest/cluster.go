@@ -8,14 +8,14 @@ import (
 	"github.com/exitae337/orchestergo/api"
 )
 
-// Routes about the cluster.
+// Routes for the cluster.
 var (
 	getCluster = readRoute(api.Service.Cluster, route{
 		id: "getCluster", method: "GET", path: "/v1/cluster",
 		rights: allRoles,
-		about:  "the cluster as this node sees it",
+		about:  "inspect the cluster as this node sees it",
 	})
-	// The token is in the body and not in the query, which proxies write to their logs.
+	// The token is sent in the body because proxies log query strings.
 	joinCluster = validRoute(api.Service.JoinCluster, route{
 		id: "joinCluster", method: "POST", path: "/v1/cluster/join",
 		rights:  adminsOnly,
@@ -59,9 +59,8 @@ func (c *Client) Cluster(ctx context.Context) (api.Cluster, error) {
 	return getCluster.call(ctx, c, request{})
 }
 
-// JoinCluster implements api.Service. If the server runs on this machine and must not get the token
-// of the Client (see NewClient), it must not get the join token either: JoinCluster then fails with
-// ErrWithheld.
+// JoinCluster implements api.Service. It fails with [ErrWithheld] instead of sending the join token to an untrusted server. See [NewClient]
+// for which servers are trusted.
 func (c *Client) JoinCluster(ctx context.Context, j api.Joining) (api.Joined, error) {
 	return joinCluster.call(ctx, c, request{body: j, secret: true})
 }

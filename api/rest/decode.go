@@ -17,16 +17,17 @@ import (
 	"github.com/exitae337/orchestergo/api"
 )
 
-// maxFaults is how many field errors the error about a request body lists at most.
+// maxFaults is the maximum number of field errors reported for a request body.
 const maxFaults = 50
 
-// decode decodes the JSON object in body into v, a pointer to a struct. Fields that the body does
-// not have keep their value. decode is stricter than encoding/json: the names of fields must match
-// exactly, and unknown ones are faults. It finds all faults, each with its JSON pointer. A null
-// empties a list or map, and otherwise means the same as leaving out the field.
+// decode decodes the JSON object in body into v, a pointer to a struct. Omitted fields keep their values. A null clears a list or map, and
+// is treated as omitted for other types.
+//
+// Unlike encoding/json, decode matches field names exactly and rejects unknown fields. It reports all field errors at once, each with its
+// JSON pointer.
 func decode(body []byte, v any) error { return decodeAs("the body", body, v) }
 
-// decodeAs is [decode] with the subject by which its errors refer to the JSON.
+// decodeAs is like [decode], but error messages refer to the input as subject.
 func decodeAs(subject string, body []byte, v any) error {
 	if !utf8.Valid(body) {
 		return api.Errorf(api.BadRequest, "%s is not UTF-8", subject)
@@ -40,8 +41,7 @@ func decodeAs(subject string, body []byte, v any) error {
 	return d.err(subject)
 }
 
-// DecodeJob decodes the JSON of a job as a Server decodes the body of a request. Its errors call the
-// JSON "it".
+// DecodeJob decodes a job from JSON with the strict rules that a [Server] applies to requests. Error messages refer to the input as "it".
 func DecodeJob(saved []byte, job *api.Job) error {
 	err := decodeAs("it", saved, job)
 	*job = job.Spec()
@@ -60,14 +60,14 @@ func position(body []byte, err error) string {
 	return fmt.Sprintf("line %d, column %d: %s", line, column, syntax)
 }
 
-// A decoder decodes a body and collects its faults.
+// A decoder decodes a request body and collects field errors.
 type decoder struct {
-	wrong   []api.FieldError // values that cannot be read
+	wrong   []api.FieldError // malformed values
 	unknown []api.FieldError // unknown fields
 	planned []api.FieldError // fields that this version does not support yet
 }
 
-// add appends a fault to one of the lists of a decoder, and cuts it if it is very long.
+// add appends a field error to a list, truncating long messages.
 func add(to *[]api.FieldError, at, format string, args ...any) {
 	detail := fmt.Sprintf(format, args...)
 	if cut := []rune(detail); len(cut) > 300 {
@@ -76,7 +76,7 @@ func add(to *[]api.FieldError, at, format string, args ...any) {
 	*to = append(*to, api.FieldError{Pointer: at, Detail: detail})
 }
 
-// err returns an error with all faults, or nil. Its code is that of the worst kind of fault.
+// err combines the field errors into one error with the code of the most severe kind. It returns nil if there are none.
 func (d *decoder) err(subject string) error {
 	all := slices.Concat(d.wrong, d.unknown, d.planned)
 	if len(all) == 0 {
@@ -94,7 +94,7 @@ func (d *decoder) err(subject string) error {
 	return e
 }
 
-// value decodes raw, which is valid JSON, into v. The JSON pointer of v is at.
+// value decodes raw, which must be valid JSON, into v. The at argument is the JSON pointer of v.
 func (d *decoder) value(raw json.RawMessage, v reflect.Value, at string) {
 	raw = bytes.TrimSpace(raw)
 	_, isJSON := v.Addr().Interface().(json.Unmarshaler)
@@ -140,8 +140,7 @@ func (d *decoder) value(raw json.RawMessage, v reflect.Value, at string) {
 	}
 }
 
-// members returns the members of a JSON object. If one is there twice, that is a fault, since it is
-// unclear which of them is meant. If raw is not an object, ok is false.
+// members returns the members of a JSON object. Duplicate keys are errors because they are ambiguous. If raw is not an object, ok is false.
 func (d *decoder) members(raw json.RawMessage, at string) (items map[string]json.RawMessage, ok bool) {
 	if raw[0] != '{' {
 		return nil, false
@@ -170,7 +169,7 @@ func (d *decoder) object(raw json.RawMessage, v reflect.Value, at string) {
 		return
 	}
 	fields, names := map[string][]int{}, []string{}
-	for _, f := range reflect.VisibleFields(v.Type()) { // also those of embedded structs
+	for _, f := range reflect.VisibleFields(v.Type()) { // includes the fields of embedded structs
 		if name, _, _ := strings.Cut(f.Tag.Get("json"), ","); !f.Anonymous {
 			fields[name] = f.Index
 			names = append(names, name)
@@ -194,7 +193,7 @@ func (d *decoder) object(raw json.RawMessage, v reflect.Value, at string) {
 	}
 }
 
-// nestedField returns a question like that of didYouMean if a struct within t has a field named key, and otherwise "".
+// nestedField returns a "did you mean" suggestion if a struct nested in t has a field named key, and "" otherwise.
 func nestedField(t reflect.Type, key string) string {
 	name := func(f reflect.StructField) string {
 		name, _, _ := strings.Cut(f.Tag.Get("json"), ",")
@@ -212,8 +211,7 @@ func nestedField(t reflect.Type, key string) string {
 	return ""
 }
 
-// empty sets a field that is null in the body: a list or map becomes empty, and other fields keep
-// their value.
+// empty applies a JSON null to v. It clears a list or map, and leaves other types unchanged.
 func empty(v reflect.Value) {
 	switch v.Kind() {
 	case reflect.Slice:
@@ -223,7 +221,7 @@ func empty(v reflect.Value) {
 	}
 }
 
-// leaf decodes a value without parts of its own.
+// leaf decodes a scalar, or a value with its own unmarshaler.
 func (d *decoder) leaf(raw json.RawMessage, v reflect.Value, at string) {
 	err := json.Unmarshal(raw, v.Addr().Interface())
 	var kind *json.UnmarshalTypeError
@@ -231,12 +229,12 @@ func (d *decoder) leaf(raw json.RawMessage, v reflect.Value, at string) {
 	case err == nil:
 	case errors.As(err, &kind):
 		d.mismatch(raw, v, at)
-	default: // an error of package api, which says what the value must be
+	default: // errors from package api already describe the expected value
 		add(&d.wrong, at, "%s", err)
 	}
 }
 
-// mismatch adds the fault that raw has the wrong type for v.
+// mismatch records that raw has the wrong type for v.
 func (d *decoder) mismatch(raw json.RawMessage, v reflect.Value, at string) {
 	got := "a boolean"
 	switch raw[0] {
@@ -254,7 +252,7 @@ func (d *decoder) mismatch(raw json.RawMessage, v reflect.Value, at string) {
 	add(&d.wrong, at, "must be %s, not %.60s", jsonType(v.Type()), got)
 }
 
-// jsonType describes the JSON that a type needs.
+// jsonType describes the JSON value expected for t.
 func jsonType(t reflect.Type) string {
 	if t == reflect.TypeFor[api.Duration]() {
 		return `a duration such as "10s"`

@@ -12,37 +12,37 @@ import (
 	"time"
 )
 
-// dialTimeout is how long the client tries to connect to one address before it tries the next.
+// dialTimeout is the connection timeout for each address.
 const dialTimeout = 3 * time.Second
 
 // An endpoint is one address of the API.
 type endpoint struct {
 	name string // the address as the user gave it, for messages
 	base string // the URL without the path
-	// secure says that the connection has TLS.
+	// secure is true if connections use TLS.
 	secure bool
 	// open connects to any server, and verified only to a server that is trusted with secrets.
 	open, verified connector
-	// dial makes a connection as verified does.
+	// dial opens a connection with the same checks as verified.
 	dial DialFunc
 }
 
-// A DialFunc opens a connection to the API of one node, on which plain HTTP is spoken.
+// A DialFunc opens a connection to a node's API. The client sends plain HTTP over the connection.
 type DialFunc func(ctx context.Context) (net.Conn, error)
 
-// A connector has the connections to an endpoint.
+// A connector holds the HTTP clients for an endpoint.
 type connector struct {
 	reads *http.Client
-	// writes opens a new connection for each request. The server may close an idle connection just
-	// when a write is sent over it, and then it would be unknown whether the write arrived.
+	// writes opens a new connection for each request. The server could close an idle connection just as it is reused, which would leave the
+	// outcome of the write unknown.
 	writes *http.Client
 }
 
 // transportDial is the type of DialContext in an http.Transport.
 type transportDial = func(ctx context.Context, network, address string) (net.Conn, error)
 
-// newEndpoint returns the endpoint at "host:port", "http://host:port", "https://host:port" or "unix:///path". A new connection of its
-// verified connector, and any with TLS, is used only if t trusts the server. If not, the request fails.
+// newEndpoint returns the endpoint for "host:port", "http://host:port", "https://host:port" or "unix:///path". Requests over TLS or through
+// the verified connector fail unless t trusts the server.
 func newEndpoint(s string, t *trusted) (*endpoint, error) {
 	dialer := &net.Dialer{Timeout: dialTimeout}
 	dial := dialer.DialContext
@@ -59,14 +59,14 @@ func newEndpoint(s string, t *trusted) (*endpoint, error) {
 		rest, secure := strings.CutPrefix(s, "https://")
 		host := strings.TrimSuffix(strings.TrimPrefix(rest, "http://"), "/")
 		if _, _, err := net.SplitHostPort(host); err != nil && secure && host != "" {
-			host += ":443" // that of a proxy in front of the node
+			host += ":443" // the default port of a reverse proxy
 		}
 		if err := checkHostPort(host); err != nil {
 			return nil, fmt.Errorf("api address %.200q: %w (expected host:port, https://host:port or unix:///path)", s, err)
 		}
 		e.base = "http://" + host
 		if secure {
-			overTLS := t.overTLS(dial) // the URL stays one of HTTP, for which the connection is all the same
+			overTLS := t.overTLS(dial) // the URL keeps the http scheme because the dialer handles TLS
 			e = trustedEndpoint(s, e.base, func(ctx context.Context) (net.Conn, error) { return overTLS(ctx, "tcp", host) })
 			e.secure = true
 			return e, nil
@@ -89,7 +89,7 @@ func newEndpoint(s string, t *trusted) (*endpoint, error) {
 	return e, nil
 }
 
-// trustedEndpoint returns an endpoint all of whose connections can carry secrets.
+// trustedEndpoint returns an endpoint that may send secrets over any connection from dial.
 func trustedEndpoint(name, base string, dial DialFunc) *endpoint {
 	c := newConnector(dial)
 	return &endpoint{name: name, base: base, open: c, verified: c, dial: dial}
@@ -100,7 +100,7 @@ func newConnector(dial DialFunc) connector {
 		DialContext:         func(ctx context.Context, _, _ string) (net.Conn, error) { return dial(ctx) },
 		DisableCompression:  true,
 		MaxIdleConnsPerHost: 8,
-		IdleConnTimeout:     idleTimeout / 2, // closes them before the server does
+		IdleConnTimeout:     idleTimeout / 2, // close idle connections before the server does
 	}
 	fresh := transport.Clone()
 	fresh.DisableKeepAlives = true

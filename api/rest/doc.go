@@ -1,19 +1,17 @@
-// Package rest carries an [api.Service] over HTTP. [Server] answers requests with a Service, and
-// [Client] is a Service that sends its calls to a Server. Both use the same routes (route.go), each
-// declared with its rights in the file of its feature, and one table of error codes and statuses (problem.go).
+// Package rest implements the HTTP server and Go client of the orch API. [Server] exposes an [api.Service] over HTTP, and [Client]
+// implements the same interface by calling a Server. Both share the route definitions (route.go) and the mapping from error codes to HTTP
+// statuses (problem.go). Each feature's file declares its routes and their permissions.
 //
-// The JSON is that of package api. An error is an RFC 9457 problem with a code, and its status is
-// never 2xx. Every response names the node that gave it, unless the client has not sent the token
-// that the node wants.
+// Bodies are the JSON encoding of the types in package api. Errors are RFC 9457 problem details with an error code, and never have a 2xx
+// status. Responses identify the responding node, unless authentication failed.
 //
-// The server decodes bodies strictly and reports all faults at once: if it ignored a misspelt
-// field, it would store a job that nobody asked for. A web page must not be able to use the API of
-// the machine on which somebody reads it. That is why the server checks the headers Host and
-// Origin, and wants bodies to be application/json.
+// The server decodes bodies strictly and reports all field errors at once. Ignoring a misspelt field would store a job that the user did
+// not intend. To keep web pages from using the API on the browser's host, the server checks the Host and Origin headers and requires the
+// content type application/json.
 //
-// A command in a task has two routes: a POST answers with its output (exec.go), and a WebSocket also
-// has input, a terminal and signals (attach.go).
+// Two routes run a command in a task. A POST request streams the output (exec.go). A WebSocket also supports input, a terminal and signals
+// (attach.go).
 //
-// The client sends a write a second time only if the write has an idempotency key. Before it sends
-// a token to a server on its own machine, it checks whose program that is (trust.go).
+// The client resends a write only if the write has an idempotency key. Before sending a token to a local server, the client checks which
+// user owns the server process (trust.go).
 package rest

@@ -9,7 +9,7 @@ import (
 
 var domainServer = optional.Interface[api.DomainServer]{Missing: "this server does not support domains"}
 
-// Routes about domains.
+// Routes for domains.
 var (
 	listDomains = readRoute(optional.Read(domainServer, api.DomainServer.Domains), route{
 		id: "listDomains", method: "GET", path: "/v1/domains",
@@ -27,7 +27,7 @@ var (
 		id: "getDomainSettings", method: "GET", path: "/v1/domain-settings",
 		rights: allRoles,
 		fails:  []api.Code{api.NotReady, api.NotSupported},
-		about:  "the certificate authority, the trusted proxies, and the root certificate of private names",
+		about:  "get the domain settings: certificate authority, trusted proxies and the root certificate for private names",
 	})
 	setDomainSettings = validRoute(optional.Call(domainServer, api.DomainServer.SetDomainSettings), route{
 		id: "setDomainSettings", method: "PUT", path: "/v1/domain-settings",

@@ -19,7 +19,7 @@ import (
 )
 
 var taskParam = parameter{name: "task", schema: schema{Type: "string"},
-	about: "a task (web.3) or one attempt at it (web.3@2)"}
+	about: "a task (web.3) or a specific attempt (web.3@2)"}
 
 var getEvents = route{
 	id: "getEvents", method: "GET", path: "/v1/events",
@@ -33,11 +33,11 @@ var getEvents = route{
 
 const mediaEvents = "text/event-stream"
 
-// eventTimeout is how long a write to a reader of events can take before the stream ends.
+// eventTimeout is the write timeout of an event stream.
 const eventTimeout = 30 * time.Second
 
-// events streams events as server-sent events or, if Accept asks for them, as JSON lines. When the
-// node shuts down, it ends the stream, and the client can go on at another node.
+// events streams server-sent events, or JSON lines if the Accept header requests them. The stream closes when the node shuts down, and the
+// client can resume on another node.
 func (s *Server) events(w http.ResponseWriter, r *http.Request) error {
 	f, err := eventFilter(r, time.Now())
 	if err != nil {
@@ -61,11 +61,10 @@ func (s *Server) events(w http.ResponseWriter, r *http.Request) error {
 	if err != nil && !out.begun && ctx.Err() == nil {
 		return err
 	}
-	return out.begin() // if it has begun, the client has gone, or sees that the stream has ended
+	return out.begin() // once the stream has started, closing it is the only way to report an error
 }
 
-// eventFilter reads which events a request asks for. Browsers send Last-Event-ID when they connect
-// again.
+// eventFilter parses the event filter of a request. Browsers send Last-Event-ID when they reconnect.
 func eventFilter(r *http.Request, now time.Time) (api.EventFilter, error) {
 	q := r.URL.Query()
 	f := api.EventFilter{After: q.Get("after"), Job: q.Get("job"), Task: q.Get("task"), Node: q.Get("node"), Follow: !q.Has("limit")}
@@ -109,7 +108,7 @@ func eventFilter(r *http.Request, now time.Time) (api.EventFilter, error) {
 	return f, nil
 }
 
-// unknownType returns the error for a type of event that does not exist.
+// unknownType returns the error for an unknown event type.
 func unknownType(t string) error {
 	var names []string
 	for _, known := range api.EventTypes() {
@@ -140,7 +139,7 @@ func eventParameters(f api.EventFilter) url.Values {
 	return q
 }
 
-// An eventWriter writes events as they come.
+// An eventWriter streams events to the client.
 type eventWriter struct {
 	w     http.ResponseWriter
 	rc    *http.ResponseController
@@ -149,8 +148,7 @@ type eventWriter struct {
 	buf   bytes.Buffer
 }
 
-// begin sends the header, unless it is sent already, and tells browsers to connect again after 2 s
-// if the stream breaks.
+// begin sends the response header on the first call. It also sets the browser's reconnection delay to two seconds.
 func (o *eventWriter) begin() error {
 	if o.begun {
 		return nil
@@ -165,7 +163,7 @@ func (o *eventWriter) begin() error {
 	return o.flush()
 }
 
-// event writes e. It fails if the client is gone, or does not read.
+// event writes e. It fails if the client has disconnected or stopped reading.
 func (o *eventWriter) event(e api.Event) error {
 	if err := o.begin(); err != nil {
 		return err
@@ -190,7 +188,7 @@ func (o *eventWriter) event(e api.Event) error {
 }
 
 func (o *eventWriter) flush() error {
-	_ = o.rc.SetWriteDeadline(time.Now().Add(eventTimeout)) // a recorder in tests has none
+	_ = o.rc.SetWriteDeadline(time.Now().Add(eventTimeout)) // test recorders do not support deadlines
 	_, err := o.w.Write(o.buf.Bytes())
 	o.buf.Reset()
 	if err != nil {
@@ -204,24 +202,24 @@ func (o *eventWriter) flush() error {
 
 // Limits of a client that follows events or waits for a job.
 const (
-	streamTimeout  = 3 * keepAliveEvery     // a stream of events that sends nothing for this long is dead
-	responseMargin = 200 * time.Millisecond // how long before its deadline a client wants the response to a wait
-	maxUIDs        = 200                    // how many of the latest events a client recognizes when it gets them again
-	retryPause     = 250 * time.Millisecond // between two tries
-	retryGiveUp    = 30 * time.Second       // how long to try while no node answers
+	streamTimeout  = 3 * keepAliveEvery     // idle timeout of an event stream
+	responseMargin = 200 * time.Millisecond // time reserved before the deadline for the response to a wait
+	maxUIDs        = 200                    // number of recent events remembered for deduplication
+	retryPause     = 250 * time.Millisecond // delay between retries
+	retryGiveUp    = 30 * time.Second       // how long to retry while no node responds
 )
 
 // Events implements api.Service.
 //
-// If a stream that it follows breaks, it connects to the same node again or, if that is gone, to
-// the next one. There it passes on an EventReset, followed by the events since then that the new
-// node has kept. It leaves out events that it has passed on already, with one exception: nodes may
-// learn of events in different orders, so after a new event about a task it repeats known ones
-// about the same task, and the last event that the reader gets is the latest. Events fails if it
-// reaches no node for a while.
+// If a followed stream is interrupted, Events reconnects to the same node, or to the next node if that fails. After switching nodes, it
+// delivers an [api.EventReset], followed by the missed events that the new node has stored. Events fails if no node is reachable for 30
+// seconds.
+//
+// Duplicates are skipped, with one exception. Nodes may see events in different orders, so after a new event for a task, job or node,
+// duplicates for the same object are delivered again. This ensures that the last event delivered is the most recent.
 func (c *Client) Events(ctx context.Context, f api.EventFilter, each func(api.Event) error) error {
-	var lost time.Time  // when the last stream broke off, until there is a new one
-	var passed []string // the UIDs of the last events that were passed on
+	var lost time.Time  // when reconnecting first failed; reset after a successful connection
+	var passed []string // UIDs of recently delivered events
 	for {
 		begun, changed := false, map[string]bool{} // the tasks, jobs and nodes with new events in this stream
 		err := c.readEvents(ctx, f, func(e api.Event) error {
@@ -267,7 +265,7 @@ func (c *Client) Events(ctx context.Context, f api.EventFilter, each func(api.Ev
 	}
 }
 
-// stopped wraps an error of the caller's function, to tell it from errors of the stream.
+// stopped wraps an error from the caller's callback to distinguish it from stream errors.
 type stopped struct{ err error }
 
 func (s *stopped) Error() string { return s.err.Error() }
@@ -282,7 +280,7 @@ func (c *Client) readEvents(ctx context.Context, f api.EventFilter, each func(ap
 	if err != nil {
 		return err
 	}
-	defer res.Body.Close() // ends the stream if it goes on
+	defer res.Body.Close() // cancels the stream if it is still open
 	lines := bufio.NewScanner(res.Body)
 	lines.Buffer(nil, maxLogEntry)
 	for lines.Scan() {

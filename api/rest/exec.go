@@ -16,19 +16,18 @@ var execInTask = route{
 	in:     api.Exec{}, example: `{"command":["ls","-l","/data"]}`,
 	out: api.ExecEntry{}, media: textOrLines, handle: (*Server).exec,
 	fails: execErrors,
-	about: `run a command in a running task, or in the only one of a job: {"command":["ls","-l"]}; the response is its output, and ` +
-		`the trailer Orch-Exit-Code its exit code`,
+	about: `run a command in a task, or in a job's only running task: {"command":["ls","-l"]}; streams the output, with ` +
+		`the exit code in the Orch-Exit-Code trailer`,
 }
 
 // headerExitCode is the trailer with the exit code of a command whose output is sent as text.
 const headerExitCode = "Orch-Exit-Code"
 
-// A command can be run in two ways. A POST is for curl and simple programs: the response is the
-// output, and the command has no input. A WebSocket has everything: input, a terminal and signals.
-// Unlike a protocol of our own, it works in browsers and through proxies.
+// There are two ways to run a command. A POST request suits curl and simple clients: the response is the output, and there is no input. A
+// WebSocket adds input, a terminal and signals. Unlike a custom protocol, it works in browsers and through proxies.
 
-// exec runs the command in the body and answers with its output, as text or as JSON lines. It sends
-// the status with the first output, so an error before that is answered like any other.
+// exec runs the command in the request body and streams its output as text or JSON lines. The status is sent with the first output, so
+// earlier failures get a normal error response.
 func (s *Server) exec(w http.ResponseWriter, r *http.Request) error {
 	var e api.Exec
 	if err := readJSON(w, r, &e); err != nil {
@@ -55,7 +54,7 @@ func (s *Server) exec(w http.ResponseWriter, r *http.Request) error {
 	return out.end(end, err)
 }
 
-// clientName says who sent r, as far as the server can tell.
+// clientName describes the sender of r by address and token name.
 func clientName(r *http.Request) string {
 	name := r.RemoteAddr
 	if overUnix(r) {
@@ -100,7 +99,7 @@ func (o execStream) Write(b []byte) (int, error) {
 	return len(b), nil
 }
 
-// write sends b at once.
+// write writes b and flushes the response.
 func (o *execWriter) write(b []byte) error {
 	if !o.begun {
 		o.begun = true
@@ -118,7 +117,7 @@ func (o *execWriter) write(b []byte) error {
 	return o.rc.Flush()
 }
 
-// end sends how the command ended: as a trailer after text, or as the last JSON line.
+// end sends the command's result, as a trailer after text or as the last JSON line.
 func (o *execWriter) end(end api.ExecEnd, failed error) error {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -126,7 +125,7 @@ func (o *execWriter) end(end api.ExecEnd, failed error) error {
 		if end.Reason != "" {
 			end.Reason += "\n"
 		}
-		_ = o.write([]byte(end.Reason)) // if it fails, nobody can be told
+		_ = o.write([]byte(end.Reason)) // a write error cannot be reported to the client
 		o.w.Header().Set(headerExitCode, strconv.Itoa(end.ExitCode))
 		return nil
 	}

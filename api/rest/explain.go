@@ -13,14 +13,14 @@ import (
 var backParam = parameter{name: "n", schema: schema{Type: "integer", Minimum: new(0)},
 	about: "0 for the latest auction, 1 for the one before it, and so on"}
 
-// Routes that say why tasks are where they are.
+// Routes that explain task placement.
 var (
 	getTaskAuction = jsonRoute((*Server).auction, route{
 		id: "getTaskAuction", method: "GET", path: "/v1/tasks/{id}/auction",
 		rights: allRoles,
 		query:  []parameter{backParam},
 		fails:  append(slices.Clone(taskErrors), api.AuctionExpired, api.NodeUnreachable),
-		about:  "the latest auction for a task: which nodes bid, and which won; n=1 is the auction before that one",
+		about:  "get the bids and the winner of a task's latest auction; n=1 selects the previous auction",
 	})
 	explainTask = jsonRoute((*Server).explain, route{
 		id: "explainTask", method: "GET", path: "/v1/tasks/{id}/explain",
@@ -36,7 +36,7 @@ var (
 	})
 )
 
-// maxBack is the largest n in a request for an earlier auction. No node keeps more.
+// maxBack is the maximum value of the n parameter. No node keeps more auctions than this.
 const maxBack = 10_000
 
 func (s *Server) auction(_ http.ResponseWriter, r *http.Request) (api.Sheet, error) {
@@ -80,10 +80,10 @@ func (c *Client) Auction(ctx context.Context, id string, back int) (api.Sheet, e
 	return getTaskAuction.call(ctx, c, request{name: id, query: auctionQuery(back)})
 }
 
-// AuctionPath returns the path of the latest auction for a task, or of the back-th one before it.
+// AuctionPath returns the URL path of a task's auction. A back of 0 selects the latest auction, 1 the previous auction, and so on.
 func AuctionPath(id string, back int) string { return getTaskAuction.url(id, auctionQuery(back)) }
 
-// auctionQuery returns the query for the back-th auction before the latest.
+// auctionQuery returns the query for [AuctionPath].
 func auctionQuery(back int) url.Values {
 	if back <= 0 {
 		return nil

@@ -14,10 +14,10 @@ type jobFilter struct {
 	status api.JobState
 	labels []label
 	after  string // only jobs whose names sort after this one
-	limit  int    // how many jobs at most
+	limit  int    // maximum number of jobs
 }
 
-// readJobFilter reads which jobs a request asks for.
+// readJobFilter parses the job filter in a query.
 func readJobFilter(q url.Values) (f jobFilter, err error) {
 	f.kind, err = oneOf(q, "type", api.ServiceJob, api.BatchJob, api.GlobalJob)
 	if err != nil {
@@ -39,7 +39,7 @@ func readJobFilter(q url.Values) (f jobFilter, err error) {
 	return f, err
 }
 
-// selects reports whether j passes the filter, whatever its limit.
+// selects reports whether j matches the filter, ignoring the limit.
 func (f jobFilter) selects(j api.Job) bool {
 	hasType := f.kind == "" || j.Type == f.kind
 	hasStatus := f.status == "" || j.Status != nil && j.Status.State == f.status
@@ -61,7 +61,7 @@ func (f jobFilter) apply(jobs []api.Job) (page []api.Job, more bool) {
 	return page, false
 }
 
-// nextPage returns the header Link to the page that follows the job named last.
+// nextPage returns the Link header for the page after the job named last.
 func nextPage(q url.Values, last string) string {
 	q.Set("after", last)
 	return "<" + pathJobs + "?" + q.Encode() + `>; rel="next"`
@@ -73,7 +73,7 @@ type label struct {
 	exact      bool // the value must match too
 }
 
-// readLabels reads the parameter label, which can occur several times.
+// readLabels parses the label parameter, which may be repeated.
 func readLabels(q url.Values) ([]label, error) {
 	var all []label
 	for _, text := range q["label"] {

@@ -11,8 +11,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 )
 
-// Front passes requests on to a Server that can be replaced while the program runs. It is an
-// http.Handler.
+// Front is an http.Handler that forwards requests to a [Server]. The Server can be replaced at run time.
 type Front struct {
 	now atomic.Pointer[Server] // nil if there is none
 	log logrus.FieldLogger
@@ -21,8 +20,8 @@ type Front struct {
 // NewFront returns a Front without a Server.
 func NewFront(log logrus.FieldLogger) *Front { return &Front{log: log} }
 
-// Set makes s answer all new requests. If s is nil, they fail with NotReady. Set ends the streams
-// of the previous Server. Its other requests are still answered.
+// Set directs new requests to s. If s is nil, they fail with NotReady. Set closes the previous Server's streams, but lets its other
+// requests finish.
 func (f *Front) Set(s *Server) {
 	if old := f.now.Swap(s); old != nil && old != s {
 		old.endStreams()
@@ -41,9 +40,8 @@ func (f *Front) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	s.ServeHTTP(w, r)
 }
 
-// HTTP returns an http.Server for f. It closes connections on which a client is too slow to send a
-// request. Its Shutdown ends streams and waits for all other requests. To end those too, set
-// BaseContext.
+// HTTP returns an http.Server for f, with timeouts for slow clients. Its Shutdown method closes streams and waits for all other requests.
+// To cancel those requests too, set BaseContext.
 func (f *Front) HTTP() *http.Server {
 	h := &http.Server{
 		Handler:           f,

@@ -28,11 +28,11 @@ var (
 	imageChecker = optional.Interface[api.ImageChecker]{Missing: "this server does not check for missing images"}
 )
 
-// Routes about images.
+// Routes for images.
 var (
 	pushImage = route{
 		id: "pushImage", method: "POST", path: "/v1/images/push",
-		rights: rights{read: no, deploy: yes}, // only of files, see [mayHandOut]
+		rights: rights{read: no, deploy: yes}, // for uploaded files only; see [mayHandOut]
 		in:     api.ImagePush{}, example: `{"image":"app:1","nodes":["n2"]}`,
 		out: api.ImageCopy{}, media: linesOnly, handle: (*Server).pushImage,
 		fails: append(slices.Clone(nodeErrors), api.ImageNotFound, api.NotReady, api.TooMany),
@@ -41,7 +41,7 @@ var (
 	}
 	loadImage = jsonRoute((*Server).loadImage, route{
 		id: "loadImage", method: "POST", path: "/v1/images/load",
-		rights:  rights{read: no, deploy: yes}, // only of files, see [mayHandOut]
+		rights:  rights{read: no, deploy: yes}, // for uploaded files only; see [mayHandOut]
 		query:   []parameter{imageParam, imageIDParam},
 		archive: true,
 		fails:   []api.Code{api.NotReady, api.TooMany},
@@ -85,8 +85,8 @@ func (c *Client) PushImage(ctx context.Context, p api.ImagePush, each func(api.I
 	return readProgress(ctx, c, pushImage, request{body: p}, each)
 }
 
-// mayHandOut returns a Forbidden error unless who may give nodes an image of that name. Jobs of other projects may use the name,
-// so that is for admins, unless the name is a hash of the content.
+// mayHandOut returns a Forbidden error unless the token may distribute the named image. Image names are shared by all projects, so the
+// admin role is required unless the name is a content hash.
 func mayHandOut(who api.Token, image string) error {
 	if who.Role == api.AdminRole || api.IsFilesImage(image) {
 		return nil
@@ -94,7 +94,7 @@ func mayHandOut(who api.Token, image string) error {
 	return who.Refuse("distributing images, which all projects share")
 }
 
-// loadImage takes an image from the body, and answers with its name.
+// loadImage loads the image in the request body and returns its name.
 func (s *Server) loadImage(w http.ResponseWriter, r *http.Request) (api.ImageLoad, error) {
 	load := api.ImageLoad{Image: r.URL.Query().Get("image"), ID: r.URL.Query().Get("image_id")}
 	if err := mayHandOut(api.CallerOf(r.Context()), load.Image); err != nil {
@@ -120,7 +120,7 @@ func (s *Server) loadImage(w http.ResponseWriter, r *http.Request) (api.ImageLoa
 	return load, loader.LoadImage(ctx, load, longBody{ctx, r.Body, rc})
 }
 
-// A longBody is a body that may take any time, as long as data keep coming and ctx has not ended.
+// A longBody is a request body with an idle timeout instead of an overall deadline. Reads fail once ctx is done.
 type longBody struct {
 	ctx  context.Context
 	body io.Reader
@@ -130,7 +130,7 @@ type longBody struct {
 func (b longBody) Read(p []byte) (n int, err error) {
 	err = b.ctx.Err()
 	if err == nil {
-		_ = b.rc.SetReadDeadline(time.Now().Add(bodyTimeout)) // a recorder in tests has none
+		_ = b.rc.SetReadDeadline(time.Now().Add(bodyTimeout)) // test recorders do not support deadlines
 		n, err = b.body.Read(p)
 		_ = b.rc.SetReadDeadline(time.Time{})
 	}
@@ -146,7 +146,7 @@ func (c *Client) LoadImage(ctx context.Context, load api.ImageLoad, archive io.R
 	return err
 }
 
-// countImageLayers answers how many of the layers in the body the node has.
+// countImageLayers counts the requested layers that the node already has.
 func (s *Server) countImageLayers(w http.ResponseWriter, r *http.Request) (api.PresentLayers, error) {
 	image, err := readValid[api.ImageLayers](s, w, r)
 	if err != nil {

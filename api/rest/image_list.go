@@ -38,12 +38,12 @@ func (s *Server) outdatedImages(_ http.ResponseWriter, r *http.Request) (api.Ima
 	return optional.Call(imageLister, api.ImageLister.OutdatedImages)(s.cfg.Service, r.Context(), refresh)
 }
 
-// ListImages implements api.ImageLister. A node of an older release answers with NotFound.
+// ListImages implements api.ImageLister. Nodes that are too old to support it return NotFound.
 func (c *Client) ListImages(ctx context.Context) (api.ImageList, error) {
 	return listImages.call(ctx, c, request{})
 }
 
-// OutdatedImages implements api.ImageLister. A node of an older release answers with NotFound.
+// OutdatedImages implements api.ImageLister. Nodes that are too old to support it return NotFound.
 func (c *Client) OutdatedImages(ctx context.Context, refresh bool) (api.ImageReport, error) {
 	var req request
 	if refresh {

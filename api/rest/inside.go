@@ -6,18 +6,18 @@ import (
 	"net/http"
 )
 
-// An insideAPI serves the API to a client in this process that acts for a caller. It opens no socket, and needs no token.
+// An insideAPI serves the API to an in-process client that acts on behalf of a caller. It opens no socket and requires no token.
 type insideAPI struct {
 	server *http.Server
 	conns  chan net.Conn
-	open   context.Context // ends when the listener is closed
+	open   context.Context // cancelled when the listener is closed
 	end    context.CancelFunc
 }
 
-// insideKey is the key of the caller in the contexts of requests to an insideAPI.
+// insideKey is the context key for the caller of an insideAPI request.
 type insideKey struct{}
 
-// serveInside returns an insideAPI whose requests have the rights of who, as long as who has them. The caller must close it.
+// serveInside returns an insideAPI that uses the given caller's permissions while they remain valid. It must be closed after use.
 func (s *Server) serveInside(who caller) *insideAPI {
 	who.known = true
 	in := &insideAPI{conns: make(chan net.Conn)}
@@ -44,7 +44,7 @@ func (in *insideAPI) dial(ctx context.Context) (net.Conn, error) {
 	}
 }
 
-// close ends all connections.
+// close closes the listener and all connections.
 func (in *insideAPI) close() {
 	in.end()
 	_ = in.server.Close() // pipes close without errors

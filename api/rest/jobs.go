@@ -27,16 +27,16 @@ var (
 		about: "how long to wait: 60s, 2m or a number of seconds; at most 5m"}
 )
 
-// jobExample is the example of the routes that store a job.
+// jobExample is the example body for the routes that store a job.
 const jobExample = `{"image":"nginx:1.27","name":"web","ports":[{"published":8080,"target":80}],"replicas":3,"resources":{"cpus":0.25}}`
 
-// Routes about jobs.
+// Routes for jobs.
 var (
 	listJobs = jsonRoute((*Server).jobs, route{
 		id: "listJobs", method: "GET", path: pathJobs,
 		rights: allRoles,
 		query:  []parameter{typeParam, statusParam, labelParam, projectParam, limitParam, afterParam, waitParam},
-		about:  "list jobs; filter with label=KEY or label=KEY=VALUE; with limit=N, the header Link has the next page",
+		about:  "list jobs; filter with label=KEY or label=KEY=VALUE; with limit=N, the Link header points to the next page",
 	})
 	createJob = storeRoute(api.Service.Submit, route{
 		id: "createJob", method: "POST", path: pathJobs,
@@ -52,13 +52,13 @@ var (
 		rights: allRoles,
 		query:  []parameter{generationParam, waitParam},
 		fails:  []api.Code{api.JobNotFound, api.NewerRelease},
-		about:  "one job; with generation=N, an earlier version of it",
+		about:  "inspect a job; generation=N selects an earlier version",
 	})
 	getJobHistory = jsonRoute((*Server).history, route{
 		id: "getJobHistory", method: "GET", path: "/v1/jobs/{name}/history",
 		rights: allRoles,
 		fails:  jobErrors,
-		about:  "the versions of a job that this node knows",
+		about:  "list the versions of a job known to this node",
 	})
 	putJob = storeRoute(api.Service.Put, route{
 		id: "putJob", method: "PUT", path: pathJob,
@@ -90,7 +90,7 @@ var (
 		rights: rights{read: no, deploy: ownJobs},
 		query:  []parameter{stopTimeoutParam},
 		fails:  jobWriteErrors,
-		about:  "stop the tasks of a job, and keep the job",
+		about:  "stop a job without removing it",
 	})
 	restartJob = nameWriteRoute(api.Service.Restart, route{
 		id: "restartJob", method: "POST", path: "/v1/jobs/{name}/restart",
@@ -104,7 +104,7 @@ var (
 		rights: allRoles,
 		query:  []parameter{nodeParam, stateParam, allParam, waitParam},
 		fails:  []api.Code{api.JobNotFound, api.NewerRelease},
-		about:  "the tasks of one job",
+		about:  "list the tasks of a job",
 	})
 	waitJob = jsonRoute((*Server).waitJob, route{
 		id: "waitJob", method: "GET", path: "/v1/jobs/{name}/wait",
@@ -145,8 +145,7 @@ func (s *Server) job(w http.ResponseWriter, r *http.Request) (job api.Job, err e
 	return job, err
 }
 
-// store reads a job from the body and stores it with do. With ?dry_run=true, it answers with a plan
-// instead.
+// store reads a job from the body and calls do to store it. With ?dry_run=true, it responds with a plan instead.
 func (s *Server) store(w http.ResponseWriter, r *http.Request, do func(api.Service,
 	context.Context, api.Job, api.WriteOptions) (api.Written, error)) error {
 	job, o, err := s.readJob(w, r)
@@ -172,8 +171,7 @@ func (s *Server) store(w http.ResponseWriter, r *http.Request, do func(api.Servi
 	return writeWritten(w, wr)
 }
 
-// readJob reads a valid job and the conditions of the write. If there is a name in the path, the
-// job gets that name, and the body can have no other.
+// readJob reads and validates a job and its write options. A name in the path sets the job's name, and any name in the body must match.
 func (s *Server) readJob(w http.ResponseWriter, r *http.Request) (api.Job, api.WriteOptions, error) {
 	job, name := api.NewJob(), r.PathValue("name")
 	job.Name = name
@@ -287,7 +285,7 @@ func (c *Client) Restart(ctx context.Context, name string, o api.WriteOptions) (
 	return c.write(ctx, restartJob, request{name: name, query: query, opts: o})
 }
 
-// stopTimeoutQuery returns the query that has o.StopTimeout, if that is set.
+// stopTimeoutQuery encodes o.StopTimeout, if set, as a query.
 func stopTimeoutQuery(o api.WriteOptions) url.Values {
 	if o.StopTimeout == nil {
 		return url.Values{}
@@ -295,7 +293,7 @@ func stopTimeoutQuery(o api.WriteOptions) url.Values {
 	return parameters(stopTimeoutParam.name, o.StopTimeout.String())
 }
 
-// readStopTimeout sets o.StopTimeout from a query, if that has one.
+// readStopTimeout sets o.StopTimeout from the stop_timeout parameter, if present.
 func readStopTimeout(q url.Values, o *api.WriteOptions) error {
 	if !q.Has(stopTimeoutParam.name) {
 		return nil
@@ -309,13 +307,12 @@ func readStopTimeout(q url.Values, o *api.WriteOptions) error {
 	return o.Validate()
 }
 
-// WaitJob implements api.Service. If the node that it waits at dies or restarts, it goes on at
-// another one, or at the same one when that is back. If it reaches no node at first, it fails at
-// once.
+// WaitJob implements api.Service. If the connected node fails or restarts, WaitJob continues on another node, or on the same node once it
+// recovers. It fails immediately if no node is reachable for the first request.
 func (c *Client) WaitJob(ctx context.Context, name string, goal api.Goal) (job api.Job, reached bool, err error) {
 	job.Name = name
-	answered := false  // a node has answered; the first request asks for a response at once
-	var lost time.Time // since when no node answers
+	answered := false  // a node has responded; until then, requests use a zero timeout
+	var lost time.Time // start of the current outage
 	for ctx.Err() == nil {
 		timeout := defaultWait
 		if end, ok := ctx.Deadline(); ok { // leave some time for the response

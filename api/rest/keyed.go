@@ -11,22 +11,22 @@ import (
 	"github.com/exitae337/orchestergo/api"
 )
 
-// The hash of a template and the ETag of a job are made of the values of its variables, and of little else that a reader
-// does not know. With them, a weak password could be guessed offline. So responses have keyed hashes in their place, which are
-// as good to compare, and are the same on all nodes.
+// A job's template hash and ETag are derived from its environment variables, and a reader can see most of the other inputs. A reader could
+// therefore use them to guess a weak password offline. Responses contain keyed hashes instead, which can still be compared and are the same
+// on all nodes.
 
-// A keyer replaces the hashes of jobs, in responses to the holder of a token, by keyed ones that cannot be used to guess the values of
-// variables. Admins get them as they are stored.
+// A keyer replaces the job hashes in a response with keyed hashes, which cannot be used to guess environment variables. Admins get the
+// stored hashes.
 type keyer struct {
 	who api.Token
 	key string
 }
 
-// keyerOf returns the keyer for whoever sent r.
+// keyerOf returns the keyer for the caller of r.
 func (s *Server) keyerOf(r *http.Request) keyer { return keyer{api.CallerOf(r.Context()), s.hashKey} }
 
-// hash returns the keyed form of a hash of a job, with as many digits. The name of the job is part of it, so that nobody can
-// try passwords in a job of their own.
+// hash returns the keyed form of a stored hash, with the same length. The job name is an input, so that attackers cannot test passwords in
+// a job of their own.
 func (k keyer) hash(job, stored string) string {
 	if k.who.Role == api.AdminRole {
 		return stored
@@ -37,7 +37,7 @@ func (k keyer) hash(job, stored string) string {
 	return sum[:min(len(stored), len(sum))]
 }
 
-// etag returns the ETag of j. Whoever may change j gets the stored one, since writes have it as their condition.
+// etag returns the ETag of j. Callers that may change j get the stored ETag, which they need for conditional writes.
 func (k keyer) etag(j api.Job) string {
 	if k.who.Has(j) {
 		return j.ETag
@@ -111,7 +111,7 @@ func (k keyer) apply(v any) any {
 	return v
 }
 
-// history answers with the versions of a job, whose ETags are keyed as that of the job is.
+// history returns the versions of a job. Their ETags are keyed like the job's ETag.
 func (s *Server) history(_ http.ResponseWriter, r *http.Request) ([]api.Generation, error) {
 	all, err := s.cfg.Service.History(r.Context(), pathName(r))
 	k := s.keyerOf(r)
@@ -129,7 +129,7 @@ func (s *Server) history(_ http.ResponseWriter, r *http.Request) ([]api.Generati
 	}), nil
 }
 
-// generation returns the version of the job in the path that has that number, or that ETag as the caller sees it.
+// generation returns a version of the job in the path, selected by number or by the ETag shown to the caller.
 func (s *Server) generation(r *http.Request, which string) (api.Job, error) {
 	ctx := r.Context()
 	name := pathName(r)

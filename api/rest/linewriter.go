@@ -17,7 +17,7 @@ type lineWriter struct {
 	rc    *http.ResponseController
 	json  bool
 	times bool // write the time before each line of text
-	flush bool // send each line at once, and not only when a buffer is full
+	flush bool // flush after each line
 
 	mu     sync.Mutex // guards writes to w and the following fields
 	begun  bool       // the header is sent
@@ -26,7 +26,7 @@ type lineWriter struct {
 	faults []string   // for the trailer after the text
 }
 
-// begin sends the header, unless it is sent already.
+// begin sends the response header on the first call.
 func (o *lineWriter) begin() {
 	if o.begun {
 		return
@@ -42,9 +42,8 @@ func (o *lineWriter) begin() {
 	o.w.WriteHeader(http.StatusOK)
 }
 
-// keepAlive shows the client, until stop is called, that the stream still works although there are
-// no lines. JSON lines get an empty line, which readers skip. Text gets nothing but the header,
-// since every byte of it has to come from a task.
+// keepAlive keeps an idle stream alive until stop is called. For JSON lines it writes an empty line, which readers skip. For text it sends
+// only the header, because the body must contain only task output.
 func (o *lineWriter) keepAlive() (stop func()) {
 	if !o.flush {
 		return func() {}
@@ -78,7 +77,7 @@ func (o *lineWriter) keepAlive() (stop func()) {
 	}
 }
 
-// end flushes what the response still has in its buffers.
+// end flushes the response.
 func (o *lineWriter) end() error {
 	if !o.begun {
 		return nil
@@ -86,7 +85,7 @@ func (o *lineWriter) end() error {
 	return o.rc.Flush()
 }
 
-// line writes l. It fails if the client is gone.
+// line writes l. It fails if the client has disconnected.
 func (o *lineWriter) line(l api.LogLine) error {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -107,8 +106,7 @@ func (o *lineWriter) line(l api.LogLine) error {
 	return o.write(o.text(l))
 }
 
-// text returns the text for l. It joins the parts of a line, unless a line of another task or
-// stream comes in between.
+// text formats l as text. It joins partial lines unless output from another task or stream interrupts them.
 func (o *lineWriter) text(l api.LogLine) []byte {
 	from := l.Task + " " + l.Stream
 	var b []byte
@@ -148,7 +146,7 @@ func (o *lineWriter) write(b []byte) error {
 	return err
 }
 
-// trailer lists, after text logs, the tasks whose logs could not be read.
+// trailer sets the trailer that lists the tasks whose logs could not be read.
 func (o *lineWriter) trailer() {
 	if len(o.faults) > 0 {
 		o.w.Header().Set(headerLogFaults, strings.Join(o.faults, "; "))

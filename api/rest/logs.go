@@ -26,14 +26,13 @@ var (
 	tailParam = parameter{name: "tail", schema: schema{Type: "string"},
 		about: "the number of most recent lines per task, or all; 100 by default"}
 	timestampsParam = parameter{name: "timestamps", schema: schema{Type: "boolean"},
-		about: "write the time in RFC 3339 before each line of text"}
+		about: "prefix each line of text with an RFC 3339 timestamp"}
 )
 
-// logQuery is the parameters that all routes for logs have.
+// logQuery lists the parameters common to all log routes.
 var logQuery = []parameter{followParam, tailParam, sinceParam, untilParam, streamParam, timestampsParam, grepParam}
 
-// Routes about logs. Programs can write secrets to their logs, so a token for one project does not show those of
-// the others.
+// Routes for logs. Logs can contain secrets, so a deploy token can read only the logs of its own projects.
 var (
 	getTaskLogs = route{
 		id: "getTaskLogs", method: "GET", path: "/v1/tasks/{id}/logs",
@@ -41,7 +40,7 @@ var (
 		query:  logQuery,
 		out:    api.LogEntry{}, media: textOrLines, handle: (*Server).logsOfOne,
 		fails: logErrors,
-		about: "the logs of a task; tail=100|all, since and until=10m|RFC 3339|Unix time, stream=stdout,stderr, follow, timestamps, grep=TEXT",
+		about: "get task logs; tail=100|all, since and until=10m|RFC 3339|Unix time, stream=stdout,stderr, follow, timestamps, grep=TEXT",
 	}
 	getJobLogs = route{
 		id: "getJobLogs", method: "GET", path: "/v1/jobs/{name}/logs",
@@ -49,7 +48,7 @@ var (
 		query:  logQuery,
 		out:    api.LogEntry{}, media: textOrLines, handle: (*Server).logsOfOne,
 		fails: logErrors,
-		about: "the logs of all tasks of a job, ordered by time",
+		about: "get the logs of all tasks of a job, ordered by time",
 	}
 	getLogs = route{
 		id: "getLogs", method: "GET", path: "/v1/logs",
@@ -57,28 +56,27 @@ var (
 		query:  append([]parameter{nameParam, projectParam}, logQuery...),
 		out:    api.LogEntry{}, media: textOrLines, handle: (*Server).logsOfSeveral,
 		fails: logErrors,
-		about: "the logs of several jobs and tasks, ordered by time; name=web,db.0, or project=shop for all its jobs",
+		about: "get the logs of several jobs and tasks, ordered by time; name=web,db.0, or project=shop for all its jobs",
 	}
 )
 
 const (
-	mediaLines = "application/x-ndjson" // one JSON object a line
+	mediaLines = "application/x-ndjson" // one JSON object per line
 	mediaText  = "text/plain; charset=utf-8"
 	mediaJSON  = "application/json"
 )
 
 const (
-	// keepAliveEvery is how often a stream sends something while there is nothing new.
+	// keepAliveEvery is the keep-alive interval of an idle stream.
 	keepAliveEvery = 15 * time.Second
-	// maxNames is how many jobs and tasks a request for logs can name.
+	// maxNames is the maximum number of jobs and tasks in a log request.
 	maxNames = 100
 )
 
-// headerBuffering has the value "no" if nginx must pass on each part of a response at once.
+// headerBuffering is set to "no" to disable response buffering in nginx.
 const headerBuffering = "X-Accel-Buffering"
 
-// headerLogFaults is the trailer of text logs that says which tasks could not be read. A line in
-// the text would look as if a task had written it.
+// headerLogFaults is the trailer that lists the tasks whose logs could not be read. In a text body, the list would look like task output.
 const headerLogFaults = "Orch-Log-Faults"
 
 func (s *Server) logsOfOne(w http.ResponseWriter, r *http.Request) error {
@@ -96,7 +94,7 @@ func (s *Server) logsOfSeveral(w http.ResponseWriter, r *http.Request) error {
 // A logSource streams the output of jobs and tasks, or their requests.
 type logSource func(ctx context.Context, names []string, o api.LogOptions, each func(api.LogLine) error) error
 
-// logsOfNamed streams the logs of what the parameter name or project says.
+// logsOfNamed streams the logs selected by the name or project parameter.
 func (s *Server) logsOfNamed(w http.ResponseWriter, r *http.Request, read logSource) error {
 	q := r.URL.Query()
 	if q.Get("project") != "" {
@@ -114,9 +112,8 @@ func (s *Server) logsOfNamed(w http.ResponseWriter, r *http.Request, read logSou
 	return s.logs(w, r, names, read)
 }
 
-// logs streams the logs of jobs and tasks. It sends the status with the first line, so an error
-// before that is answered like any other. After that, a stream of JSON lines ends with the error.
-// Text has no place for it, so the connection is closed before the end of the response.
+// logs streams the logs of jobs and tasks. The status is sent with the first line, so earlier failures get a normal error response. A later
+// error is sent as the last JSON line. A text response cannot carry an error, so its connection is aborted instead.
 func (s *Server) logs(w http.ResponseWriter, r *http.Request, names []string, read logSource) error {
 	q := r.URL.Query()
 	opts, err := logOptions(q, time.Now())
@@ -141,10 +138,10 @@ func (s *Server) logs(w http.ResponseWriter, r *http.Request, names []string, re
 		defer out.keepAlive()()
 		return read(ctx, names, opts, out.line)
 	}()
-	if ctx.Err() != nil { // the node shuts down, or the client has gone and does not see this
+	if ctx.Err() != nil { // the node is shutting down, or the client has disconnected
 		err = api.Errorf(api.NotReady, "the node is shutting down")
 		if e := (*api.Error)(nil); errors.As(context.Cause(ctx), &e) {
-			err = e // the token does not work any more
+			err = e // the token or session has become invalid
 		}
 	}
 	if err != nil && (!out.begun || !out.json) {
@@ -159,7 +156,7 @@ func (s *Server) logs(w http.ResponseWriter, r *http.Request, names []string, re
 	return nil
 }
 
-// logsHead answers a HEAD request: it checks that the jobs and tasks exist.
+// logsHead handles a HEAD request: it checks that the jobs and tasks exist.
 func (s *Server) logsHead(r *http.Request, names []string, out *lineWriter) error {
 	if project := r.URL.Query().Get("project"); project != "" {
 		jobs, err := s.cfg.Service.Jobs(r.Context())
@@ -185,11 +182,10 @@ func (s *Server) logsHead(r *http.Request, names []string, out *lineWriter) erro
 	return nil
 }
 
-// acceptsLines reports whether the header Accept names JSON lines.
+// acceptsLines reports whether the Accept header explicitly lists JSON lines.
 func acceptsLines(r *http.Request) bool { return acceptsByName(r, mediaLines) }
 
-// Logs implements api.Service. If the connection to the node breaks, it fails, after it has passed
-// on the lines that it got.
+// Logs implements api.Service. If the connection is lost, Logs delivers the lines received so far and returns an error.
 func (c *Client) Logs(ctx context.Context, names []string, o api.LogOptions, each func(api.LogLine) error) error {
 	q := request{query: logParameters(o), accept: mediaLines}
 	rt := getLogs
@@ -206,18 +202,18 @@ func (c *Client) Logs(ctx context.Context, names []string, o api.LogOptions, eac
 	return c.readLogs(ctx, rt, q, each)
 }
 
-// readLogs calls each with the lines that a route answers with.
+// readLogs calls each for every log line in the route's response.
 func (c *Client) readLogs(ctx context.Context, rt route, q request, each func(api.LogLine) error) error {
 	res, err := rt.send(ctx, c, q)
 	if err != nil {
 		return err
 	}
-	defer res.Body.Close() // ends the stream if it goes on
+	defer res.Body.Close() // cancels the stream if it is still open
 	lines := bufio.NewScanner(res.Body)
 	lines.Buffer(nil, maxLogEntry)
 	for lines.Scan() {
 		if len(lines.Bytes()) == 0 {
-			continue // only shows that the connection works
+			continue // keep-alive
 		}
 		var l api.LogLine
 		if err := json.Unmarshal(lines.Bytes(), &l); err != nil {

@@ -11,8 +11,8 @@ import (
 
 var metricsSource = optional.Interface[metricsReader]{Missing: "this server has no metrics of other nodes"}
 
-// Routes by which Prometheus reaches all nodes through one. Each node is a target of its own, so that one which is dead or slow shows
-// as down, and takes no series of the others with it.
+// Routes that let Prometheus scrape all nodes through one node. Each node is a separate target, so a dead or slow node shows as down
+// without affecting the series of other nodes.
 var (
 	listMetricsTargets = jsonRoute((*Server).metricsTargets, route{
 		id: "listMetricsTargets", method: "GET", path: "/v1/metrics/targets",
@@ -24,26 +24,26 @@ var (
 		rights: allRoles,
 		media:  textOnly, handle: (*Server).metricsOfCluster,
 		fails: []api.Code{api.NotReady, api.NotSupported},
-		about: "the metrics of the whole cluster, for Prometheus: alerts, nodes and jobs",
+		about: "get the Prometheus metrics of the cluster: alerts, nodes and jobs",
 	}
 	getMetricsOfNode = route{
 		id: "getMetricsOfNode", method: "GET", path: "/v1/metrics/nodes/{id}",
 		rights: allRoles,
 		media:  textOnly, handle: (*Server).metricsOfNode,
 		fails: append(slices.Clone(nodeCallErrors), api.NotSupported, api.TooMany),
-		about: "the metrics of any node, for Prometheus: its /metrics, task resource usage, volume copies and disks",
+		about: "get the Prometheus metrics of any node: its /metrics, task resource usage, volume copies and disks",
 	}
 )
 
-// A metricsReader is a Service that has metrics in the text format of Prometheus, as that of a node does.
+// A metricsReader is a Service that provides metrics in the Prometheus text format. A node's Service implements it.
 type metricsReader interface {
 	ClusterMetrics(ctx context.Context) ([]byte, error)
 	NodeMetrics(ctx context.Context, node string) ([]byte, error)
 }
 
-// metricsTarget is what Prometheus scrapes for one node or for the cluster, in the form of its HTTP service discovery.
+// metricsTarget is a scrape target for a node or the cluster, in the format of Prometheus HTTP service discovery.
 type metricsTarget struct {
-	Targets []string          `json:"targets"` // one address: the header Host of the request
+	Targets []string          `json:"targets"` // a single address, taken from the request's Host header
 	Labels  map[string]string `json:"labels"`  // __metrics_path__, instance, orch_cluster, via and, for a node, node
 }
 
@@ -59,8 +59,8 @@ func (s *Server) metricsTargets(_ http.ResponseWriter, r *http.Request) ([]metri
 	return targetsAt(r.Host, cluster.ID, nodes), nil
 }
 
-// targetsAt returns the targets of a cluster at the address by which Prometheus has reached this node. They name no scheme, so the
-// token goes only where the configuration of Prometheus sends it. The label via keeps apart what it scrapes through several nodes.
+// targetsAt returns a cluster's scrape targets, all at the address that Prometheus used to reach this node. The targets set no scheme, so
+// the Prometheus configuration alone controls where the token is sent. The via label distinguishes series scraped through different nodes.
 func targetsAt(address, cluster string, nodes []api.Node) []metricsTarget {
 	target := func(path, instance string) metricsTarget {
 		return metricsTarget{
@@ -75,7 +75,7 @@ func targetsAt(address, cluster string, nodes []api.Node) []metricsTarget {
 	out := []metricsTarget{target(getMetricsOfCluster.path, "cluster")}
 	for _, n := range nodes {
 		instance := n.Name
-		if named[n.Name] > 1 { // as after a machine was installed anew
+		if named[n.Name] > 1 { // for example, after a host was reinstalled
 			instance += "/" + n.ID.Short()
 		}
 		t := target(getMetricsOfNode.url(string(n.ID), nil), instance)

@@ -9,19 +9,19 @@ import (
 
 var networkServer = optional.Interface[api.NetworkServer]{Missing: "this server does not support networks"}
 
-// Routes about networks.
+// Routes for networks.
 var (
 	listNetworks = readRoute(optional.Read(networkServer, api.NetworkServer.Networks), route{
 		id: "listNetworks", method: "GET", path: "/v1/networks",
 		rights: allRoles,
 		fails:  []api.Code{api.NotReady, api.NotSupported},
-		about:  "the networks, the jobs on them, and whether they are enforced",
+		about:  "list networks and their jobs, and report whether isolation is enforced",
 	})
 	getIsolation = readRoute(optional.Read(networkServer, api.NetworkServer.IsolationReport), route{
 		id: "getIsolation", method: "GET", path: "/v1/isolation",
 		rights: adminsOnly,
 		fails:  []api.Code{api.NotReady, api.NotSupported},
-		about:  "the connections that network isolation blocks or would block, and the nodes that cannot enforce it",
+		about:  "list the connections that network isolation blocks or would block, and the nodes that cannot enforce it",
 	})
 	setIsolation = validRoute(optional.Call(networkServer, api.NetworkServer.SetIsolation), route{
 		id: "setIsolation", method: "PUT", path: "/v1/isolation",

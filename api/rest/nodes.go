@@ -8,7 +8,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 )
 
-// Routes about nodes.
+// Routes for nodes.
 var (
 	listNodes = jsonRoute((*Server).nodes, route{
 		id: "listNodes", method: "GET", path: "/v1/nodes",
@@ -21,7 +21,7 @@ var (
 		rights: allRoles,
 		query:  []parameter{waitParam},
 		fails:  nodeErrors,
-		about:  "one node, by id, prefix of an id, short id or name",
+		about:  "inspect a node by ID, ID prefix, short ID or name",
 	})
 	forgetNode = nameRoute(api.Service.RemoveNode, route{
 		id: "forgetNode", method: "DELETE", path: "/v1/nodes/{id}",
@@ -47,7 +47,7 @@ var (
 		id: "resumeNode", method: "POST", path: "/v1/nodes/{id}/resume",
 		rights: adminsOnly,
 		fails:  nodeWriteErrors,
-		about:  "let a drained or cordoned node take tasks again",
+		about:  "resume scheduling on a drained or cordoned node",
 	})
 	labelNode = bodyRoute(api.Service.LabelNode, route{
 		id: "labelNode", method: "PATCH", path: "/v1/nodes/{id}/labels",
@@ -59,25 +59,25 @@ var (
 	listUsage = readRoute(api.Service.Usage, route{
 		id: "listUsage", method: "GET", path: "/v1/usage",
 		rights: allRoles,
-		about:  "the current CPU and memory usage of each node's host",
+		about:  "get the current CPU and memory usage of each node's host",
 	})
 	listContainersOfNode = nameRoute(api.Service.NodeContainers, route{
 		id: "listContainersOfNode", method: "GET", path: "/v1/nodes/{id}/containers",
 		rights: allRoles,
 		fails:  nodeCallErrors,
-		about:  "the containers and processes of a node, as its drivers report them",
+		about:  "list the containers and processes of a node, as its drivers report them",
 	})
 	listComposeOfNode = nameRoute(api.Service.NodeCompose, route{
 		id: "listComposeOfNode", method: "GET", path: "/v1/nodes/{id}/compose",
 		rights: allRoles,
 		fails:  append(slices.Clone(nodeCallErrors), api.NotSupported),
-		about:  "the Docker Compose containers on a node that are running or would restart with Docker",
+		about:  "list the Docker Compose containers on a node that are running or would restart with Docker",
 	})
 	getDigestOfNode = nameRoute(api.Service.NodeDigest, route{
 		id: "getDigestOfNode", method: "GET", path: "/v1/nodes/{id}/digest",
 		rights: allRoles,
 		fails:  nodeCallErrors,
-		about:  "the digest of a node's cluster state; nodes with the same digest are in sync",
+		about:  "get the digest of a node's cluster state; nodes with the same digest are in sync",
 	})
 	listNodesSeenByNode = nameRoute(api.Service.NodeView, route{
 		id: "listNodesSeenByNode", method: "GET", path: "/v1/nodes/{id}/view",
@@ -89,7 +89,7 @@ var (
 		id: "listAsideOfNode", method: "GET", path: "/v1/nodes/{id}/aside",
 		rights: allRoles,
 		fails:  nodeCallErrors,
-		about:  "the jobs that a node set aside after a long downtime because the other nodes did not have them",
+		about:  "list the jobs that a node set aside after a long downtime because the other nodes did not have them",
 	})
 	restoreJob = bodyWriteRoute(api.Service.Restore, route{
 		id: "restoreJob", method: "POST", path: "/v1/nodes/{id}/aside/restore",
@@ -102,7 +102,7 @@ var (
 	})
 )
 
-// nodes lists the nodes that have the status and the labels in the query.
+// nodes lists the nodes that match the status and label parameters.
 func (s *Server) nodes(_ http.ResponseWriter, r *http.Request) ([]api.Node, error) {
 	q := r.URL.Query()
 	status, err := oneOf(q, "status", api.NodeStarting, api.NodeReady, api.NodeRestarting, api.NodeDraining,

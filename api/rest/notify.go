@@ -14,7 +14,7 @@ var (
 	receiverWriteErrors = append([]api.Code{api.Stale, api.TableFull}, receiverErrors...)
 )
 
-// Routes about the receivers of notifications. No response has the URL of one.
+// Routes for notification receivers. Responses never include a receiver's URL.
 var (
 	listReceivers = readRoute(optional.Read(notifier, api.Notifier.Receivers), route{
 		id: "listReceivers", method: "GET", path: "/v1/receivers",
@@ -67,7 +67,7 @@ func (c *Client) Receivers(ctx context.Context) ([]api.Receiver, error) {
 	return listReceivers.call(ctx, c, request{})
 }
 
-// AddReceiver implements api.Notifier. It withholds the URL as [Client.SetSecret] does a value.
+// AddReceiver implements api.Notifier. It fails with [ErrWithheld] instead of sending the URL to an untrusted server.
 func (c *Client) AddReceiver(ctx context.Context, r api.ReceiverRequest) (api.Receiver, error) {
 	return addReceiver.call(ctx, c, request{body: r, secret: true})
 }

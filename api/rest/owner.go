@@ -9,11 +9,11 @@ import (
 	"strings"
 )
 
-// errElsewhere is the error if the server is on another machine.
+// errElsewhere indicates that the server is on another host.
 var errElsewhere = errors.New("the server is on another host")
 
 // ownerOf returns the uid of the user who runs the server at the other end of conn. It fails with
-// errElsewhere if the server is on another machine.
+// errElsewhere if the server is on another host.
 func ownerOf(ctx context.Context, conn net.Conn) (int, error) {
 	if c, ok := conn.(*net.UnixConn); ok {
 		return unixOwner(c)
@@ -26,17 +26,16 @@ func ownerOf(ctx context.Context, conn net.Conn) (int, error) {
 	return tcpOwner(ctx, server, client)
 }
 
-// addrPort parses an address. The result is the same for all forms of one address, so that it can
-// be compared.
+// addrPort parses an address and normalizes it for comparison.
 func addrPort(s string) netip.AddrPort {
 	a, _ := netip.ParseAddrPort(s) // if that fails, the zero value matches no address
 	return netip.AddrPortFrom(a.Addr().Unmap().WithZone(""), a.Port())
 }
 
-// A socket is a TCP socket on this machine.
+// A socket is a TCP socket on this host.
 type socket struct {
 	local, remote netip.AddrPort // the remote port of a listener is 0
-	uid           int            // of the user who opened it
+	uid           int            // the socket's owner
 	open          bool           // a program has it open; false if the connection is not accepted yet or already closed
 }
 

@@ -37,13 +37,13 @@ type diagResponse struct {
 	UID, Inode uint32
 }
 
-// errNoSocket is the error if the kernel has no such socket, or does not tell.
+// errNoSocket indicates that the socket does not exist, or that the kernel did not report it.
 var errNoSocket = errors.New("socket not found")
 
 // serverSockets returns the listener at server and the server's end of a connection. It fails unless it finds both.
 func serverSockets(server, client netip.AddrPort) ([]socket, error) {
-	// The listener comes first. If it came last, a program could accept the connection in between, and leave the port
-	// to one that is trusted.
+	// Look up the listener first. Otherwise, a process could accept the connection between the two lookups and then hand the port to a
+	// trusted process.
 	listener, err := findSocket(server, netip.AddrPortFrom(client.Addr(), 0))
 	if err != nil {
 		return nil, err
@@ -58,7 +58,7 @@ func serverSockets(server, client netip.AddrPort) ([]socket, error) {
 	return []socket{listener, end}, nil
 }
 
-// findSocket returns the TCP socket that gets packets from remote to local: their connection, or else a listener.
+// findSocket returns the TCP socket that receives packets from remote to local. This is a listener if there is no such connection.
 func findSocket(local, remote netip.AddrPort) (socket, error) {
 	req := diagRequest{Family: unix.AF_INET6, Protocol: unix.IPPROTO_TCP, ID: diagID{Cookie: anyCookie}}
 	if local.Addr().Is4() {
@@ -90,8 +90,8 @@ func findSocket(local, remote netip.AddrPort) (socket, error) {
 // diagTimeout is only a safeguard: the kernel answers during the write.
 const diagTimeout = time.Second
 
-// askKernel sends req and returns the response. Other users cannot forge that, since sending to a sock_diag socket of a process requires
-// CAP_NET_ADMIN.
+// askKernel sends req and returns the response. Other users cannot forge the response, because sending to a process's sock_diag socket
+// requires CAP_NET_ADMIN.
 func askKernel(req diagRequest) (resp diagResponse, err error) {
 	body, err := binary.Append(nil, binary.NativeEndian, req)
 	if err != nil {

@@ -29,9 +29,8 @@ func unixOwner(conn *net.UnixConn) (int, error) {
 	return int(cred.Uid), nil
 }
 
-// tcpOwner returns the uid of the user who runs the server. It asks the kernel for the server's sockets, and
-// reads the tables of all sockets only if that fails. They can have many thousand rows, and orch port-forward asks for
-// each connection.
+// tcpOwner returns the uid of the server process. It queries the kernel for the server's sockets, and falls back to the socket tables in
+// /proc. The tables can have thousands of rows, and orch port-forward calls tcpOwner for every connection.
 func tcpOwner(_ context.Context, server, client netip.AddrPort) (int, error) {
 	if sockets, err := serverSockets(server, client); err == nil {
 		return ownerAmong(sockets, server, client)
@@ -39,7 +38,7 @@ func tcpOwner(_ context.Context, server, client netip.AddrPort) (int, error) {
 	return ownerIn("/proc", server, client)
 }
 
-// ownerIn is tcpOwner for the tables below a directory.
+// ownerIn is like tcpOwner, but reads the socket tables of the procfs mounted at proc.
 func ownerIn(proc string, server, client netip.AddrPort) (int, error) {
 	kernel, err := procfs.NewFS(proc)
 	if err != nil {
@@ -65,8 +64,8 @@ func ownerIn(proc string, server, client netip.AddrPort) (int, error) {
 	return ownerAmong(sockets, server, client)
 }
 
-// ownerAmong returns the uid of the user who has the server's end of a connection. It prefers a
-// program that has accepted the connection, since another one may be listening by now.
+// ownerAmong returns the uid that owns the server's end of a connection. It prefers the accepted socket to the listener, because another
+// process may have taken over the port.
 func ownerAmong(sockets []socket, server, client netip.AddrPort) (int, error) {
 	known := false
 	for _, s := range sockets {

@@ -19,7 +19,7 @@ var preparePath = validRoute(optional.Call(pathPreparer, api.PathPreparer.Prepar
 	about:   "inspect a host path that a job will mount; with create, create a missing directory",
 })
 
-// withHostMounts allows a request if the token lets jobs mount paths of nodes.
+// withHostMounts allows a request if the token permits host mounts.
 func withHostMounts(s *Server, r *http.Request, who api.Token) error {
 	if slices.Contains(who.Allow, api.AllowHostMounts) {
 		return nil
@@ -27,7 +27,7 @@ func withHostMounts(s *Server, r *http.Request, who api.Token) error {
 	return no(s, r, who)
 }
 
-// PreparePath implements api.PathPreparer. A node of an older release answers with NotFound.
+// PreparePath implements api.PathPreparer. Nodes that are too old to support it return NotFound.
 func (c *Client) PreparePath(ctx context.Context, r api.PathRequest) (api.NodePath, error) {
 	return preparePath.call(ctx, c, request{body: r})
 }

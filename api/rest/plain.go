@@ -8,17 +8,17 @@ import (
 	"time"
 )
 
-// headerPlain is in the response to a request whose token came over plain HTTP from another machine, if the server also
-// answers TLS. Its value says what to do.
+// headerPlain is the response header that warns a remote client that sent its token over plain HTTP. It is set only if the server also
+// supports TLS.
 const headerPlain = "Orch-Warning"
 
 const plainWarning = "the token was sent over plain HTTP and can be intercepted: use https:// with the same address"
 
-// warnEvery is how often the log of a node says that tokens come over plain HTTP.
+// warnEvery is the minimum interval between log warnings about plain HTTP.
 const warnEvery = time.Hour
 
-// warnPlain warns the client, and now and then the log, if others can read the token in r. A proxy in front of the node
-// says in X-Forwarded-Proto that it has got the request over TLS.
+// warnPlain warns the client if the token in r could have been intercepted, and logs a rate-limited warning. It relies on X-Forwarded-Proto
+// to detect a proxy that terminates TLS.
 func (s *Server) warnPlain(w http.ResponseWriter, r *http.Request, who caller) {
 	from, err := netip.ParseAddrPort(r.RemoteAddr)
 	remote := err == nil && !from.Addr().Unmap().IsLoopback()
@@ -34,8 +34,8 @@ func (s *Server) warnPlain(w http.ResponseWriter, r *http.Request, who caller) {
 	}
 }
 
-// PlainWarning returns the warning of the node that answered last that the token came over plain HTTP, or "" if there is none. It
-// begins with the host that the client has used.
+// PlainWarning returns the node's warning if the most recent request sent the token over plain HTTP, or "" if there is no warning. The text
+// is prefixed with the host that the client connected to.
 func (c *Client) PlainWarning() string {
 	c.mu.Lock()
 	defer c.mu.Unlock()

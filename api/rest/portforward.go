@@ -26,19 +26,19 @@ var forwardPort = route{
 	query:  []parameter{portParam, dryRunParam},
 	media:  textOnly, status: http.StatusSwitchingProtocols, handle: (*Server).forward,
 	fails: append(slices.Clone(execErrors), api.BadRequest, api.NotSupported),
-	about: "a WebSocket that carries one TCP connection to a port of a task, or of any task of a job",
+	about: "forward one TCP connection over a WebSocket to a port of a task, or of any task of a job",
 }
 
-// A taskDialer is a Service that connects to ports of tasks, as that of a node does.
+// A taskDialer is a Service that can connect to task ports. A node's Service implements it.
 type taskDialer interface {
-	// DialTask connects to a TCP port of a task, or of a task of a job. The result has the method CloseWrite.
+	// DialTask connects to a TCP port of the named task, or of any task of the named job. The connection implements CloseWrite.
 	DialTask(ctx context.Context, name string, port uint16, client string) (io.ReadWriteCloser, error)
-	// MayDialTask returns the errors of DialTask that do not depend on the port, and connects to nothing.
+	// MayDialTask runs the checks of DialTask that do not depend on the port, without connecting.
 	MayDialTask(ctx context.Context, name string) error
 }
 
-// forward connects to a port of a task, and then makes a WebSocket of the request. So a failure to connect is answered like any other.
-// A dry run connects to nothing, and closes the WebSocket at once.
+// forward connects to a task's port before upgrading the request to a WebSocket, so a failure to connect gets a normal error response. A
+// dry run closes the WebSocket immediately, without connecting.
 func (s *Server) forward(w http.ResponseWriter, r *http.Request) error {
 	if r.Method == http.MethodHead {
 		return s.logsHead(r, []string{pathName(r)}, &lineWriter{w: w})
@@ -74,7 +74,7 @@ func (s *Server) forward(w http.ResponseWriter, r *http.Request) error {
 	}
 	socket, err := websocket.Accept(w, r, nil) // authenticate has checked the origin, and this checks it again
 	switch {
-	case err != nil && task != nil: // it has answered
+	case err != nil && task != nil: // Accept has written the error response
 		resetConn(task)
 	case err != nil:
 	case dry:
@@ -86,11 +86,12 @@ func (s *Server) forward(w http.ResponseWriter, r *http.Request) error {
 	return nil
 }
 
-// ForwardPort connects conn to a TCP port of a task ("db.0"), of an attempt ("db.0@2"), or of a task of a job ("db"), on whichever node
-// that runs. It needs the rights of Exec. While tasks are replaced, it waits for up to ten seconds.
+// ForwardPort connects conn to a TCP port of a task on any node. The name is a task ("db.0"), an attempt ("db.0@2"), or a job ("db") to
+// select any of its tasks. ForwardPort requires the same permissions as [Client.Exec]. It waits up to ten seconds for tasks that are being
+// replaced.
 //
-// ForwardPort returns nil when both directions have ended, or conn has broken. One direction can end before the other. If there is
-// no connection to the task, if that breaks, or if ctx ends, conn is reset. It is closed in any case.
+// Half-closed connections are supported. ForwardPort returns nil when both directions reach EOF, or when conn fails. It always closes conn,
+// and resets it if ctx is done or the connection to the task cannot be opened or is lost.
 func (c *Client) ForwardPort(ctx context.Context, name string, port uint16, conn *net.TCPConn) error {
 	socket, err := c.openForward(ctx, name, port, false)
 	if err != nil {
@@ -100,12 +101,12 @@ func (c *Client) ForwardPort(ctx context.Context, name string, port uint16, conn
 	return relayConn(ctx, socket, conn)
 }
 
-// CheckForward returns the error that [Client.ForwardPort] would return whatever the tasks listen on. It connects to no task, since
-// some programs, such as debuggers, take only one connection. It fails with NotSupported if the node runs an older orch.
+// CheckForward runs the checks of [Client.ForwardPort] that do not depend on an open port. It does not connect to a task, because some
+// programs, such as debuggers, accept only one connection. It fails with NotSupported if the node is too old to forward ports.
 func (c *Client) CheckForward(ctx context.Context, name string, port uint16) error {
 	socket, err := c.openForward(ctx, name, port, true)
 	if err == nil {
-		_ = socket.Close(websocket.StatusNormalClosure, "") // the node has answered
+		_ = socket.Close(websocket.StatusNormalClosure, "") // the check has already succeeded
 	}
 	return err
 }

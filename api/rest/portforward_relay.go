@@ -16,56 +16,56 @@ const (
 	relayKeepAlive  = 15 * time.Second // the time between keep-alive messages
 )
 
-// errRelayBroken is wrapped by the error of relayConn if the WebSocket has ended before both directions did.
+// errRelayBroken is wrapped by the error that relayConn returns if the WebSocket closes before both directions reach EOF.
 var errRelayBroken = errors.New("the connection was lost or reset by the remote end")
 
-// errLocalBroken is the cause of a relay whose own connection has broken.
+// errLocalBroken is the cancellation cause of a relay whose local connection failed.
 var errLocalBroken = errors.New("the local connection was lost")
 
-// A halfCloser is a connection whose directions end one by one. A *net.TCPConn is one.
+// A halfCloser is a connection that supports half-close, such as a *net.TCPConn.
 type halfCloser interface {
 	io.ReadWriteCloser
 	CloseWrite() error
 }
 
-// A relay carries one TCP connection over a WebSocket. Both ends do the same:
+// A relay carries one TCP connection over a WebSocket. The protocol is symmetric:
 //
-//   - A binary message has bytes of the connection.
-//   - An empty binary message says that its sender has no more. The other direction goes on.
-//   - A text message means nothing. It keeps proxies from closing a connection that is idle.
+//   - A binary message carries data.
+//   - An empty binary message means EOF. The other direction stays open.
+//   - A text message is a keep-alive, which stops proxies from closing an idle connection.
 //
-// The WebSocket is closed when both directions have ended. If it ends earlier, the connection is reset, so that nobody takes a part of
-// the bytes for all.
+// The WebSocket is closed when both directions reach EOF. If it closes earlier, the TCP connection is reset so that a truncated stream does
+// not look complete.
 type relay struct {
-	ctx    context.Context // ends if either breaks
+	ctx    context.Context // cancelled if socket or conn fails
 	abort  context.CancelCauseFunc
 	socket *websocket.Conn
 	conn   halfCloser
 
 	mu    sync.Mutex // guards ended, and is held while a keep-alive message is sent
-	ended bool       // conn has no more to send; nothing may follow the message that says so
+	ended bool       // conn has reached EOF; no message may follow the EOF message
 }
 
-// relayConn copies between socket and conn until both directions have ended, and closes both. If one of them breaks or ctx ends, it resets
-// both. It returns nil if conn is the one that broke, which its other end knows.
+// relayConn copies between socket and conn until both directions reach EOF, and then closes both. If either fails or ctx is done, it resets
+// both. It returns nil if conn failed, because conn's peer already knows of the failure.
 func relayConn(ctx context.Context, socket *websocket.Conn, conn halfCloser) error {
 	r := &relay{socket: socket, conn: conn}
 	r.ctx, r.abort = context.WithCancelCause(ctx)
 	defer r.abort(nil)
-	socket.SetReadLimit(-1) // messages are not kept
+	socket.SetReadLimit(-1) // messages are streamed, not buffered
 	wasReset := make(chan struct{})
 	stop := context.AfterFunc(r.ctx, func() {
 		resetConn(conn)
 		_ = socket.CloseNow()
 		close(wasReset)
 	})
-	go r.pulse() // it ends with r.ctx
+	go r.pulse() // exits when r.ctx is done
 	var sending sync.WaitGroup
 	sending.Go(r.send)
 	r.receive()
 	sending.Wait()
 	if stop() {
-		_, _ = conn.Close(), socket.Close(websocket.StatusNormalClosure, "") // all bytes are on their way
+		_, _ = conn.Close(), socket.Close(websocket.StatusNormalClosure, "") // all data has been written
 		return nil
 	}
 	<-wasReset
@@ -75,7 +75,7 @@ func relayConn(ctx context.Context, socket *websocket.Conn, conn halfCloser) err
 	return nil
 }
 
-// send copies from the connection to the WebSocket, and then says that nothing more comes.
+// send copies from the connection to the WebSocket, and then sends EOF.
 func (r *relay) send() {
 	buf := make([]byte, relayBufferSize)
 	for {
@@ -97,7 +97,7 @@ func (r *relay) send() {
 	}
 }
 
-// write sends a message, and reports whether that has worked.
+// write sends a message and reports whether it succeeded.
 func (r *relay) write(kind websocket.MessageType, message []byte) bool {
 	err := r.socket.Write(r.ctx, kind, message)
 	if err != nil {
@@ -106,7 +106,7 @@ func (r *relay) write(kind websocket.MessageType, message []byte) bool {
 	return err == nil
 }
 
-// receive copies from the WebSocket to the connection, until the other end says that nothing more comes.
+// receive copies from the WebSocket to the connection until the peer sends EOF.
 func (r *relay) receive() {
 	buf := make([]byte, relayBufferSize)
 	for {
@@ -127,7 +127,7 @@ func (r *relay) receive() {
 			if r.conn.CloseWrite() != nil {
 				r.abort(errLocalBroken)
 			}
-			go r.watch() // it ends with the WebSocket
+			go r.watch() // exits when the WebSocket closes
 			return
 		}
 	}
@@ -144,7 +144,7 @@ func (w localWriter) Write(b []byte) (int, error) {
 	return n, err
 }
 
-// watch notices if the other end goes away after its last byte, while this end has more to send and is silent.
+// watch detects a peer that disconnects after sending EOF, while the local direction is still open but idle.
 func (r *relay) watch() {
 	for {
 		_, message, err := r.socket.Reader(r.ctx)
@@ -163,8 +163,8 @@ func (r *relay) watch() {
 	}
 }
 
-// pulse sends keep-alive messages for as long as bytes may follow. One that arrived at a closed socket would cause a reset, in which
-// the last bytes of the other direction could be lost.
+// pulse sends keep-alive messages until this end sends EOF. A later keep-alive could reach a closed socket and cause a reset, which could
+// discard the last bytes in the other direction.
 func (r *relay) pulse() {
 	tick := time.NewTicker(relayKeepAlive)
 	defer tick.Stop()
@@ -180,7 +180,7 @@ func (r *relay) pulse() {
 	}
 }
 
-// resetConn closes conn so that its other end sees a reset, and not an orderly end. It does not block.
+// resetConn closes conn so that the peer sees a reset instead of EOF. It does not block.
 func resetConn(conn io.Closer) {
 	switch c := conn.(type) {
 	case interface {
@@ -188,7 +188,7 @@ func resetConn(conn io.Closer) {
 		Reset() error
 	}: // a stream to another node
 		_ = c.SetDeadline(time.Unix(1, 0))
-		go func() { _ = c.Reset() }() // waits for that node, which may be cut off
+		go func() { _ = c.Reset() }() // Reset waits for the remote node, which may be unreachable
 		return
 	case interface{ SetLinger(sec int) error }:
 		_ = c.SetLinger(0)

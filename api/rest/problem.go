@@ -14,13 +14,13 @@ import (
 	"github.com/exitae337/orchestergo/api"
 )
 
-// problemType and the code make up the type of a problem, which is a link to its explanation.
+// problemType is the prefix of a problem's type URL. Appending the error code gives a link to its documentation.
 const problemType = "https://github.com/exitae337/orchestergo/blob/main/api/rest/PROBLEMS.md#"
 
-// maxProblem is how many bytes the client reads of a response that is an error.
+// maxProblem is the maximum number of bytes that the client reads from an error response.
 const maxProblem = 2 << 20
 
-// kinds has the HTTP status and the title of each error code.
+// kinds maps each error code to its HTTP status and title.
 var kinds = map[api.Code]struct {
 	status int
 	title  string
@@ -85,7 +85,7 @@ func Status(code api.Code) int {
 	return http.StatusInternalServerError
 }
 
-// problem is an error in the form of RFC 9457.
+// problem is an error response in the RFC 9457 problem details format.
 type problem struct {
 	Type     string           `json:"type"`
 	Title    string           `json:"title"`
@@ -98,8 +98,7 @@ type problem struct {
 	Current  *api.Job         `json:"current,omitempty"`
 }
 
-// asError returns the *api.Error that err is or wraps. If there is none, it returns one with the
-// code Internal and the text of err.
+// asError returns the *api.Error in err's chain, or an Internal error with err's message.
 func asError(err error) *api.Error {
 	if e, ok := errors.AsType[*api.Error](err); ok {
 		return e
@@ -107,7 +106,7 @@ func asError(err error) *api.Error {
 	return &api.Error{Code: api.Internal, Detail: err.Error()}
 }
 
-// problemOf returns e as a problem of a request to the path instance.
+// problemOf converts e to a problem. The instance is the request path.
 func problemOf(e *api.Error, instance string) problem {
 	return problem{
 		Type: problemType + string(e.Code), Title: kinds[e.Code].title, Status: Status(e.Code),
@@ -116,11 +115,10 @@ func problemOf(e *api.Error, instance string) problem {
 	}
 }
 
-// ProblemJSON returns e as the JSON that the API sends for it, in one line without a newline. The
-// instance is empty.
+// ProblemJSON encodes e as an API error response, on one line without a trailing newline. The instance field is empty.
 func ProblemJSON(e *api.Error) ([]byte, error) { return json.Marshal(problemOf(e, "")) }
 
-// writeProblem answers with err.
+// writeProblem writes err as an error response.
 func writeProblem(w http.ResponseWriter, r *http.Request, err error) {
 	e := asError(err)
 	p := problemOf(e, r.URL.EscapedPath())
@@ -131,8 +129,8 @@ func writeProblem(w http.ResponseWriter, r *http.Request, err error) {
 	_ = writeBody(w, "application/problem+json", p.Status, p) // cannot fail: all fields can be encoded
 }
 
-// readProblem returns the error in a response. It is an *api.Error if the response is a problem of
-// this API. readProblem does not close the body.
+// readProblem decodes an error response. It returns an *api.Error if the body contains this API's problem details. It does not close the
+// body.
 func readProblem(res *http.Response) error {
 	body, err := io.ReadAll(io.LimitReader(res.Body, maxProblem))
 	if err != nil {

@@ -8,7 +8,7 @@ import (
 	"net/http"
 )
 
-// maxLogEntry is how many bytes one line of a stream of JSON lines can have.
+// maxLogEntry is the maximum size in bytes of a line in a JSON lines stream.
 const maxLogEntry = 1 << 20
 
 // writeProgress streams the progress of a long request: it writes a line of JSON each time that do calls each.
@@ -31,17 +31,17 @@ func writeProgress[T any](s *Server, w http.ResponseWriter, r *http.Request, do 
 	if err != nil && !out.begun {
 		return err
 	}
-	return out.begin() // after the header, an error means that the client has gone
+	return out.begin() // after the header is sent, an error means that the client disconnected
 }
 
-// readProgress sends a request that the server answers with writeProgress, and calls each with the lines.
+// readProgress sends a request to a route that uses writeProgress, and calls each for every line of the response.
 func readProgress[T any](ctx context.Context, c *Client, rt route, q request, each func(T) error) error {
 	q.accept = mediaLines
 	res, err := rt.send(ctx, c, q)
 	if err != nil {
 		return err
 	}
-	defer res.Body.Close() // if the nodes are not done, they stop
+	defer res.Body.Close() // cancels any unfinished work on the nodes
 	lines := bufio.NewScanner(res.Body)
 	lines.Buffer(nil, maxLogEntry)
 	for lines.Scan() {

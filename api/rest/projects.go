@@ -15,14 +15,14 @@ var deployer = optional.Interface[api.Deployer]{Missing: "this server does not s
 
 var (
 	numberParam = parameter{name: "number", schema: schema{Type: "integer", Minimum: new(1)},
-		about: "only the release of this number, with the specifications of its jobs"}
+		about: "return only the release with this number, with the specifications of its jobs"}
 	checkParam = parameter{name: "check", schema: schema{Type: "boolean"},
-		about: "ask nodes and registries whether they still have the images"}
+		about: "check whether the images are still available from nodes or registries"}
 
 	deployErrors = []api.Code{api.NotReady, api.NotSupported, api.Stale, api.TableFull}
 )
 
-// Routes about the deploys of projects.
+// Routes for project releases and deploy locks.
 var (
 	listReleases = jsonRoute((*Server).listReleases, route{
 		id: "listReleases", method: "GET", path: "/v1/projects/{name}/releases",
@@ -54,7 +54,7 @@ var (
 	})
 )
 
-// ownProject allows a request about a project of the token.
+// ownProject allows a request for one of the token's projects.
 func ownProject(_ *Server, r *http.Request, who api.Token) error {
 	if slices.Contains(who.Projects, pathName(r)) {
 		return nil
@@ -63,7 +63,7 @@ func ownProject(_ *Server, r *http.Request, who api.Token) error {
 		who.Name, strings.Join(who.Projects, ", "), pathName(r))
 }
 
-// deploying turns a method of api.Deployer into a function of any service.
+// deploying adapts an api.Deployer method to a function that takes an api.Service.
 func deploying[In, Out any](
 	method func(api.Deployer, context.Context, string, In) (Out, error),
 ) func(api.Service, context.Context, string, In) (Out, error) {
@@ -76,7 +76,7 @@ func deploying[In, Out any](
 	}
 }
 
-// listReleases answers with the releases of a project, whose ETags are keyed as those of its jobs are.
+// listReleases returns the releases of a project. Their ETags are keyed like job ETags.
 func (s *Server) listReleases(_ http.ResponseWriter, r *http.Request) (_ []api.ProjectRelease, err error) {
 	var q api.ReleaseQuery
 	q.Check, err = boolParameter(r.URL.Query(), "check")
@@ -99,7 +99,7 @@ func (s *Server) listReleases(_ http.ResponseWriter, r *http.Request) (_ []api.P
 	return all, err
 }
 
-// showRelease returns r as the holder of a token may see it.
+// showRelease returns r redacted for the token.
 func showRelease(who api.Token, r api.ProjectRelease) api.ProjectRelease {
 	r.Services = each(r.Services, func(s api.ReleasedService) api.ReleasedService {
 		s.Spec = showOrNil(who, s.Spec)

@@ -18,28 +18,28 @@ import (
 	"time"
 )
 
-// Before a client sends a secret, it can make the server prove that it has a key. The client sends
-// GET /healthz with a challenge, and the server answers with a proof for each key that it has.
+// Before sending a secret, a client can require the server to prove that it knows a key. The client sends a challenge in GET /healthz, and
+// the server responds with a proof for each of its keys.
 const (
-	headerChallenge = "Orch-Challenge" // a random text, another one for each request
+	headerChallenge = "Orch-Challenge" // a random string, unique to each request
 	headerProof     = "Orch-Proof"     // one or more proofs in hexadecimal, separated by ", "
 )
 
-// maxChallenge is how many bytes a challenge can have.
+// maxChallenge is the maximum size of a challenge in bytes.
 const maxChallenge = 128
 
-// errUnproven is the error if a server does not prove that it has the key.
+// errUnproven indicates that the server did not prove that it knows the key.
 var errUnproven = errors.New("the server did not prove that it has the token's key")
 
-// proofOf returns the proof that one has key, for a challenge on the connection that between describes. Since it is bound to the
-// connection, a man in the middle cannot pass on the proof of a node as its own.
+// proofOf returns the proof of key for a challenge. The between argument binds the proof to one connection, so a man in the middle cannot
+// relay a node's proof.
 func proofOf(key []byte, challenge, between string) string {
 	mac := hmac.New(sha256.New, key)
 	fmt.Fprintf(mac, "orch proof\n%s\n%s", challenge, between)
 	return hex.EncodeToString(mac.Sum(nil))
 }
 
-// between describes a connection by its two addresses or, if it is encrypted, by a secret that only its two ends have.
+// between identifies a connection by its two addresses or, with TLS, by keying material that only its two ends know.
 func between(server, client string, secure *tls.ConnectionState) (string, error) {
 	if secure == nil {
 		return fmt.Sprintf("%s\n%s", addrPort(server), addrPort(client)), nil
@@ -48,7 +48,7 @@ func between(server, client string, secure *tls.ConnectionState) (string, error)
 	return hex.EncodeToString(secret), err
 }
 
-// prove adds to the response header h, if r has a challenge, the proofs that this server has its key and its token.
+// prove responds to the challenge in r, if any, by adding proofs of the server's key and token to h.
 func (s *Server) prove(h http.Header, r *http.Request) {
 	challenge := r.Header.Get(headerChallenge)
 	server, ok := r.Context().Value(http.LocalAddrContextKey).(*net.TCPAddr) // the ends of a Unix socket have no addresses
@@ -68,15 +68,14 @@ func (s *Server) prove(h http.Header, r *http.Request) {
 	h.Set(headerProof, strings.Join(proofs, ", "))
 }
 
-// checkProof makes the server at the other end of conn prove that it has key. Nothing must have
-// been sent over conn before. Afterwards it can be used like a new connection.
+// checkProof challenges the server to prove that it knows key. The connection must be unused, and can carry normal requests afterwards.
 func checkProof(ctx context.Context, conn net.Conn, key []byte) error {
 	ctx, cancel := context.WithTimeout(ctx, dialTimeout)
 	defer cancel()
 	return checkProofUntil(ctx, conn, key)
 }
 
-// checkProofUntil is checkProof with the deadline of ctx, which must have one.
+// checkProofUntil is like checkProof, but uses the deadline of ctx, which must be set.
 func checkProofUntil(ctx context.Context, conn net.Conn, key []byte) error {
 	if len(key) == 0 {
 		return errUnproven

@@ -14,11 +14,10 @@ import (
 	"github.com/exitae337/orchestergo/api"
 )
 
-// defaultTail is how many log lines of each task a response has by default.
+// defaultTail is the default number of log lines per task.
 const defaultTail = 100
 
-// checkQuery refuses a query that is malformed, has a parameter twice or has an unknown one. If the
-// server ignored these, the response would not be what the client has asked for.
+// checkQuery rejects malformed queries and duplicate or unknown parameters. Ignoring them would give the client a misleading response.
 func checkQuery(raw string, known []string) error {
 	q, err := url.ParseQuery(raw)
 	if err != nil {
@@ -39,7 +38,7 @@ func checkQuery(raw string, known []string) error {
 	return nil
 }
 
-// logOptions reads which log lines a request asks for.
+// logOptions parses the log options in a query.
 func logOptions(q url.Values, now time.Time) (api.LogOptions, error) {
 	o := api.LogOptions{Tail: defaultTail, Project: q.Get("project")}
 	var err error
@@ -82,7 +81,7 @@ func logOptions(q url.Values, now time.Time) (api.LogOptions, error) {
 	return o, nil
 }
 
-// boolParameter reads a parameter that is true or false. Without a value it is true.
+// boolParameter parses a boolean parameter. A parameter that is present without a value is true.
 func boolParameter(q url.Values, key string) (bool, error) {
 	if !q.Has(key) {
 		return false, nil
@@ -98,7 +97,7 @@ func boolParameter(q url.Values, key string) (bool, error) {
 	}
 }
 
-// limitParameter reads how many items a page has at most. If the parameter is missing, it returns 0.
+// limitParameter parses the page size. It returns 0 if the parameter is missing.
 func limitParameter(q url.Values) (int, error) {
 	n, err := strconv.Atoi(q.Get("limit"))
 	if q.Has("limit") && (err != nil || n < 1) {
@@ -107,9 +106,8 @@ func limitParameter(q url.Values) (int, error) {
 	return n, nil
 }
 
-// timeParameter reads a time: a duration before now, seconds since 1970, or RFC 3339. A number
-// without a unit is a time, as in docker logs, and not a duration. If the parameter is missing,
-// timeParameter returns the zero time.
+// timeParameter parses a duration before now, a Unix timestamp or an RFC 3339 time. As in docker logs, a number without a unit is a
+// timestamp. It returns the zero time if the parameter is missing.
 func timeParameter(q url.Values, key string, now time.Time) (time.Time, error) {
 	s := q.Get(key)
 	if s == "" {
@@ -130,8 +128,7 @@ func timeParameter(q url.Values, key string, now time.Time) (time.Time, error) {
 		WithHint("use 10m for ten minutes ago, 2026-01-02T15:04:05Z, or 1767366245 (seconds since 1970)")
 }
 
-// parameters returns a query with the given pairs of a name and a value. It leaves out empty
-// values.
+// parameters builds a query from name-value pairs, omitting empty values.
 func parameters(pairs ...string) url.Values {
 	q := url.Values{}
 	for i := 0; i < len(pairs); i += 2 {
@@ -158,7 +155,7 @@ func timeOrEmpty(t time.Time) string {
 	return t.UTC().Format(time.RFC3339Nano)
 }
 
-// didYouMean returns a question to append to a message, or "" if word resembles none of the names.
+// didYouMean returns a suggestion to append to an error message, or "" if word resembles none of the names.
 func didYouMean(word string, names []string) string {
 	best, at := "", 3
 	for _, name := range names {
@@ -176,8 +173,8 @@ func didYouMean(word string, names []string) string {
 	return "; did you mean " + best + "?"
 }
 
-// distance returns the Levenshtein distance of a and b. If their lengths differ by more than 3, it returns a larger number without
-// comparing them, so that a huge word in a request costs no time.
+// distance returns the Levenshtein distance between a and b. If their lengths differ by more than 3, it returns an upper bound instead, so
+// that a very long word in a request cannot waste CPU time.
 func distance(a, b string) int {
 	if len(a) > len(b)+3 || len(b) > len(a)+3 {
 		return len(a) + len(b)

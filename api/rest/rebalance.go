@@ -33,11 +33,11 @@ var (
 	}
 )
 
-// rebalanceProgress is one line of the answer to a rebalance. If no line has done or error, the node has stopped before the end.
+// rebalanceProgress is one line of a rebalance response. If no line contains done or error, the node stopped before finishing.
 type rebalanceProgress struct {
-	Move  *api.TaskMove `json:"move,omitempty"`  // a move that has begun or ended
+	Move  *api.TaskMove `json:"move,omitempty"`  // a move that started or finished
 	Done  bool          `json:"done,omitempty"`  // no more moves follow
-	Error string        `json:"error,omitempty"` // why the rebalance was broken off
+	Error string        `json:"error,omitempty"` // why the rebalance was aborted
 }
 
 // readRebalance returns the service of s as an api.Rebalancer, and the options in the query of r.
@@ -88,7 +88,7 @@ func (s *Server) rebalance(w http.ResponseWriter, r *http.Request) error {
 	})
 }
 
-// rebalanceRequest returns the request that has these options.
+// rebalanceRequest builds the request for o.
 func rebalanceRequest(o api.RebalanceOptions) request {
 	if o.Max == 0 {
 		return request{}

@@ -11,7 +11,7 @@ import (
 
 var requestLogger = optional.Interface[api.RequestLogger]{Missing: "this server has no request log"}
 
-// Routes about the request log.
+// Routes for the request log.
 var (
 	getRequestLog = route{
 		id: "getRequestLog", method: "GET", path: "/v1/request-log",
@@ -19,13 +19,13 @@ var (
 		query:  []parameter{nameParam, projectParam, followParam, tailParam, sinceParam, untilParam, grepParam},
 		out:    api.LogEntry{}, media: textOrLines, handle: (*Server).requestLog,
 		fails: append([]api.Code{api.NotSupported, api.TooLarge}, logErrors...),
-		about: "the request log of domains, ordered by time; name=web,api.0 or project=shop, by default all; tail applies per node",
+		about: "get the request log of domains, ordered by time; name=web,api.0 or project=shop, by default all; tail applies per node",
 	}
 	getRequestLogSettings = readRoute(optional.Read(requestLogger, api.RequestLogger.RequestLogSettings), route{
 		id: "getRequestLogSettings", method: "GET", path: "/v1/request-log-settings",
 		rights: allRoles,
 		fails:  []api.Code{api.NotReady, api.NotSupported},
-		about:  "whether requests to domains are logged, and whether query strings are included",
+		about:  "get the request log settings: whether requests and their query strings are logged",
 	})
 	setRequestLogSettings = validRoute(optional.Call(requestLogger, api.RequestLogger.SetRequestLogSettings), route{
 		id: "setRequestLogSettings", method: "PUT", path: "/v1/request-log-settings",
@@ -42,7 +42,7 @@ func namesNoJobs(r *http.Request) bool {
 	return q.Get("name") == "" && q.Get("project") == ""
 }
 
-// ownRequests is like ownLogs for the request log, which can also be that of the whole cluster.
+// ownRequests is like ownLogs, but also rejects attempts to read the request log of the whole cluster.
 func ownRequests(s *Server, r *http.Request, who api.Token) error {
 	if namesNoJobs(r) {
 		return api.Errorf(api.Forbidden, "token %s is limited to %s and cannot read the whole request log: specify a job or project",
@@ -62,7 +62,7 @@ func (s *Server) requestLog(w http.ResponseWriter, r *http.Request) error {
 	return s.logsOfNamed(w, r, logger.RequestLog)
 }
 
-// RequestLog implements api.RequestLogger. It fails as [Client.Logs] does.
+// RequestLog implements api.RequestLogger. It handles a lost connection like [Client.Logs].
 func (c *Client) RequestLog(ctx context.Context, names []string, o api.LogOptions, each func(api.LogLine) error) error {
 	o.Streams = nil
 	q := request{query: logParameters(o), accept: mediaLines}

@@ -13,7 +13,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 )
 
-// writeJSON answers with v as JSON. A nil slice becomes an empty list.
+// writeJSON writes v as a JSON response. A nil slice becomes an empty list.
 func writeJSON(w http.ResponseWriter, status int, v any) error {
 	if list := reflect.ValueOf(v); list.Kind() == reflect.Slice && list.IsNil() {
 		v = []any{}
@@ -21,8 +21,8 @@ func writeJSON(w http.ResponseWriter, status int, v any) error {
 	return writeBody(w, mediaJSON, status, v)
 }
 
-// writeBody answers with v as JSON. It encodes v before it sends anything, so that an error can
-// still be sent. It hides the values of variables, and hashes of them, from those who may not see them.
+// writeBody writes v as a JSON response. It encodes v first, so that an encoding failure can still get an error response. It redacts the
+// environment variables and hashes that the caller may not see.
 func writeBody(w http.ResponseWriter, media string, status int, v any) error {
 	if a, ok := w.(*response); ok && a.who.Role != api.AdminRole {
 		v = hidden(a.who, a.keyer.apply(v))
@@ -40,10 +40,9 @@ func writeText(w http.ResponseWriter, text string) error {
 	return send(w, mediaText, http.StatusOK, []byte(text))
 }
 
-// send writes a whole response. It always returns nil: if the client does not read the response, nobody
-// can be told.
+// send writes a complete response. It always returns nil, because a write error cannot be reported to the client.
 func send(w http.ResponseWriter, media string, status int, body []byte) error {
-	_ = http.NewResponseController(w).SetWriteDeadline(time.Now().Add(writeTimeout)) // a recorder in tests has none
+	_ = http.NewResponseController(w).SetWriteDeadline(time.Now().Add(writeTimeout)) // test recorders do not support deadlines
 	w.Header().Set("Content-Type", media)
 	w.WriteHeader(status)
 	_, _ = w.Write(body)
@@ -77,7 +76,7 @@ func (a *response) Write(b []byte) (int, error) {
 // Unwrap is for http.ResponseController.
 func (a *response) Unwrap() http.ResponseWriter { return a.ResponseWriter }
 
-// httpLog writes the messages of an http.Server about bad connections to a log, at debug level.
+// httpLog logs an http.Server's connection errors at debug level.
 type httpLog struct{ to logrus.FieldLogger }
 
 func (l httpLog) Write(b []byte) (int, error) {

@@ -9,15 +9,15 @@ import (
 	"github.com/exitae337/orchestergo/api"
 )
 
-// A rule returns an error if the holder of a token may not send a request.
+// A rule returns an error if the token does not permit the request.
 type rule func(s *Server, r *http.Request, who api.Token) error
 
-// rights says whether the roles read and deploy may use a route. An admin may do everything. A route that states
-// no rights is only for admins, and fails a test.
+// rights holds a route's rules for the read and deploy roles. Admins can use every route. A route without rights is admin-only, and fails a
+// test.
 //
-// Whoever may read a job does not see the values of its variables, unless the token has the job: see [hidden]. The rules
-// here need only the request and the job that it names. All that depends on the rest of the cluster, or on the form in which a
-// task really runs, the node asks of package peer/core/rights.
+// A job's environment variables are redacted unless the token may change the job; see [hidden]. These rules depend only on the request and
+// the job that it names. Checks that depend on other cluster state, or on a task's effective configuration, are in package
+// peer/core/rights.
 type rights struct{ read, deploy rule }
 
 // The rights that most routes have.
@@ -26,7 +26,7 @@ var (
 	adminsOnly = rights{read: no, deploy: no}
 )
 
-// permit returns a Forbidden error if the caller may not send r, which is for the route rt.
+// permit returns a Forbidden error unless the rights of rt allow the request.
 func (s *Server) permit(rt route, r *http.Request) error {
 	who := api.CallerOf(r.Context())
 	may := rt.rights
@@ -51,13 +51,13 @@ func no(_ *Server, r *http.Request, who api.Token) error {
 // stored is a rule that allows the request here, since the node checks the token's rights when it stores the job.
 func stored(*Server, *http.Request, api.Token) error { return nil }
 
-// ownJobs allows a request about jobs and tasks that belong to the projects of the token.
+// ownJobs allows a request for jobs and tasks in the token's projects.
 func ownJobs(s *Server, r *http.Request, who api.Token) error {
 	_, err := s.ownedJobs(r, who)
 	return err
 }
 
-// ownLogs is like ownJobs for logs, which can also be those of a whole project.
+// ownLogs is like ownJobs, but also allows a request for all logs of one of the token's projects.
 func ownLogs(s *Server, r *http.Request, who api.Token) error {
 	q := r.URL.Query()
 	project := q.Get("project")
@@ -71,8 +71,8 @@ func ownLogs(s *Server, r *http.Request, who api.Token) error {
 	return nil
 }
 
-// insideJob is the rule for running a command in a task and for moving a task. The job must belong to the token's projects, and the
-// token must be allowed all that the job uses, since a command can do all that its task can.
+// insideJob is the rule for running a command in a task, forwarding a port and moving a task. The job must be in one of the token's
+// projects. The token must also allow every privilege that the job uses, because a command inherits its task's privileges.
 func insideJob(s *Server, r *http.Request, who api.Token) error {
 	jobs, err := s.ownedJobs(r, who)
 	for _, job := range jobs {
@@ -81,8 +81,7 @@ func insideJob(s *Server, r *http.Request, who api.Token) error {
 	return err
 }
 
-// ownedJobs returns the jobs that a request names, directly or by their tasks. It fails if one does not belong to the projects of the
-// token.
+// ownedJobs returns the jobs that a request names, directly or through a task. It fails if any job is outside the token's projects.
 func (s *Server) ownedJobs(r *http.Request, who api.Token) (jobs []api.Job, err error) {
 	for name := range strings.SplitSeq(cmp.Or(pathName(r), r.URL.Query().Get("name")), ",") {
 		if !api.ValidJobName(name) {
@@ -104,7 +103,7 @@ func (s *Server) ownedJobs(r *http.Request, who api.Token) (jobs []api.Job, err 
 	return jobs, nil
 }
 
-// ownVolume allows a request about a named volume of the projects of the token.
+// ownVolume allows a request for a named volume in the token's projects.
 func ownVolume(s *Server, r *http.Request, who api.Token) error {
 	copies, err := s.cfg.Service.Volume(r.Context(), pathName(r))
 	if err != nil {
@@ -116,12 +115,12 @@ func ownVolume(s *Server, r *http.Request, who api.Token) error {
 	}
 	if len(jobs) == 0 && len(copies) > 0 && copies[0].Path == "" &&
 		slices.ContainsFunc(who.Projects, func(p string) bool { return strings.HasPrefix(pathName(r), p+"-") }) {
-		return nil // it may be an unnamed volume of a Compose file: the node knows which project has used it
+		return nil // possibly an anonymous Compose volume; the node knows which project used it
 	}
 	return s.own(r, who, "volume "+pathName(r), pathName(r), jobs)
 }
 
-// ownSecret allows a request about a secret of the projects of the token.
+// ownSecret allows a request for a secret in the token's projects.
 func ownSecret(s *Server, r *http.Request, who api.Token) error {
 	if strings.HasPrefix(pathName(r), api.LoginPrefix) {
 		return who.Refuse("changes to registry logins, which all projects share")
@@ -133,14 +132,14 @@ func ownSecret(s *Server, r *http.Request, who api.Token) error {
 	return s.own(r, who, "secret "+pathName(r), pathName(r), secret.Jobs)
 }
 
-// own returns a Forbidden error if one of users, the jobs that use the named volume or secret, belongs to a project that the token is
-// not for. If no job uses it, the name itself has to belong to a project of the token.
+// own checks access to a volume or secret, given the jobs that use it. It returns a Forbidden error if any of these jobs is outside the
+// token's projects. If no job uses the volume or secret, its name must belong to one of the token's projects.
 func (s *Server) own(r *http.Request, who api.Token, what, name string, users []string) error {
 	used := false
 	for _, user := range users {
 		job, err := s.cfg.Service.Job(r.Context(), user)
 		switch {
-		case api.CodeOf(err) == api.JobNotFound: // it was removed meanwhile
+		case api.CodeOf(err) == api.JobNotFound: // the job was removed concurrently
 			continue
 		case err != nil:
 			return err
@@ -156,7 +155,7 @@ func (s *Server) own(r *http.Request, who api.Token, what, name string, users []
 	return nil
 }
 
-// hidden returns a response body without what the holder of a token may not see, such as the values of variables.
+// hidden returns a response body redacted for the token, for example without the values of environment variables.
 func hidden(who api.Token, answer any) any {
 	switch v := answer.(type) {
 	case api.Job:

@@ -10,8 +10,8 @@ import (
 	"github.com/exitae337/orchestergo/api"
 )
 
-// Routes that go back to an earlier version. The rules of a rollback are in a library that orch rollback uses too, and that is a client
-// of the API. The server calls it through Config.RollBack, with the rights of the caller, and passes on its output.
+// Routes for rollbacks. The rollback logic is shared with orch rollback and is itself an API client. The server runs it through
+// Config.RollBack with the caller's permissions, and streams its output.
 var (
 	rollBackJob = route{
 		id: "rollBackJob", method: "POST", path: "/v1/jobs/{name}/rollback",
@@ -20,7 +20,7 @@ var (
 		in:     jobRollback{}, example: `{"version":"3"}`, optional: true,
 		out: api.ExecEntry{}, media: textOrLines, handle: (*Server).rollBackJob,
 		fails: []api.Code{api.JobNotFound, api.NotSupported, api.TooMany},
-		about: "run orch rollback for a job; the response is its output, and the trailer Orch-Exit-Code its exit code",
+		about: "roll back a job; streams the output of orch rollback, with the exit code in the Orch-Exit-Code trailer",
 	}
 	rollBackProject = route{
 		id: "rollBackProject", method: "POST", path: "/v1/projects/{name}/rollback",
@@ -29,35 +29,35 @@ var (
 		in:     projectRollback{}, example: `{"release":12,"with_image":["db"]}`, optional: true,
 		out: api.ExecEntry{}, media: textOrLines, handle: (*Server).rollBackProject,
 		fails: []api.Code{api.NotSupported, api.TooMany},
-		about: "run orch rollback -p for a project; the response is its output, and the trailer Orch-Exit-Code its exit code",
+		about: "roll back a project; streams the output of orch rollback -p, with the exit code in the Orch-Exit-Code trailer",
 	}
 )
 
 // jobRollback is the body of a request to roll back a job.
 type jobRollback struct {
-	Version string `json:"version,omitempty"` // a number or an ETag; without it, the last good version before the current one
+	Version string `json:"version,omitempty"` // a version number or ETag; defaults to the last good version before the current one
 }
 
 // projectRollback is the body of a request to roll back a project.
 type projectRollback struct {
-	Release   int      `json:"release,omitempty"`    // without it, the last good release before the newest
-	WithImage []string `json:"with_image,omitempty"` // the services whose images go back although they have data
+	Release   int      `json:"release,omitempty"`    // defaults to the last good release before the newest
+	WithImage []string `json:"with_image,omitempty"` // services whose images are rolled back even though they have stored data
 }
 
-// A Rollback is a request that a Server passes to Config.RollBack. It has either a Job or a Project.
+// A Rollback is the request that a [Server] passes to Config.RollBack. Either Job or Project is set.
 type Rollback struct {
 	Job       string
-	Version   string // of the job; "" is the last good one before the current
+	Version   string // target job version; "" selects the last good version before the current one
 	Project   string
-	Release   int      // of the project; 0 is the last good one before the newest
-	WithImage []string // services of the project
+	Release   int      // target project release; 0 selects the last good release before the newest
+	WithImage []string // services whose images are rolled back even though they have stored data
 	DryRun    bool
 
-	Dial           DialFunc // connects to the Server, which answers as it would the client that asks for the rollback
+	Dial           DialFunc // connects to the Server with the permissions of the client that requested the rollback
 	Stdout, Stderr io.Writer
 }
 
-// rollbackPulse is how often the JSON lines of a rollback get one without data. Proxies end a response that is silent for a minute.
+// rollbackPulse is the keep-alive interval of a rollback's JSON lines stream. Proxies close a response that is idle for a minute.
 const rollbackPulse = 15 * time.Second
 
 func (s *Server) rollBackJob(w http.ResponseWriter, r *http.Request) error {
@@ -86,8 +86,8 @@ func (s *Server) rollBackProject(w http.ResponseWriter, r *http.Request) error {
 	return s.rollBack(w, r, Rollback{Project: pathName(r), Release: body.Release, WithImage: body.WithImage})
 }
 
-// rollBack runs call, and answers as [Server.exec] does. The rollback outlasts the connection, since a closed laptop is no reason to
-// leave a project between two releases.
+// rollBack runs call and responds like [Server.exec]. The rollback continues if the client disconnects, so that the project is not left
+// between two releases.
 func (s *Server) rollBack(w http.ResponseWriter, r *http.Request, call Rollback) (err error) {
 	if s.cfg.RollBack == nil {
 		return api.Errorf(api.NotSupported,
@@ -118,7 +118,7 @@ func (s *Server) rollBack(w http.ResponseWriter, r *http.Request, call Rollback)
 	return out.end(api.ExecEnd{ExitCode: code}, nil)
 }
 
-// pulse makes an empty write to w at each rollbackPulse, until ctx ends.
+// pulse makes an empty write to w every rollbackPulse until ctx is done.
 func pulse(ctx context.Context, w io.Writer) {
 	tick := time.NewTicker(rollbackPulse)
 	defer tick.Stop()
@@ -127,16 +127,16 @@ func pulse(ctx context.Context, w io.Writer) {
 		case <-ctx.Done():
 			return
 		case <-tick.C:
-			_, _ = w.Write(nil) // the next one tries again
+			_, _ = w.Write(nil) // retried on the next tick
 		}
 	}
 }
 
-// unfailing is output that is dropped once its client has gone, or does not read.
+// unfailing is a writer that discards output if the client has disconnected or stopped reading.
 type unfailing struct{ execStream }
 
 func (u unfailing) Write(b []byte) (int, error) {
-	_ = u.rc.SetWriteDeadline(time.Now().Add(writeTimeout)) // a recorder in tests has none
+	_ = u.rc.SetWriteDeadline(time.Now().Add(writeTimeout)) // test recorders do not support deadlines
 	_, _ = u.execStream.Write(b)
 	return len(b), nil
 }

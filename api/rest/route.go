@@ -10,34 +10,33 @@ import (
 	"github.com/exitae337/orchestergo/api"
 )
 
-// A route is one method of one path. The server, the client, openapi.json and the page at / are
-// all made from it. The file of a feature declares its routes beside their methods of [Client], and [routeTable]
-// lists them. After a change, generate openapi.json:
+// A route is an HTTP method and path. Routes define the server, the client, openapi.json and the index page. Each feature's file declares
+// its routes next to the matching [Client] methods, and [routeTable] lists them all. After a change, regenerate openapi.json:
 //
 //	UPDATE_GOLDEN=1 go test ./api/rest -run OpenAPI
 type route struct {
 	id       string      // the operationId in openapi.json
 	method   string      // GET includes HEAD
 	path     string      // a pattern of http.ServeMux, with at most one wildcard
-	rights   rights      // who may use it besides admins
-	query    []parameter // the parameters that the query can have; others are refused
+	rights   rights      // permissions of non-admin roles
+	query    []parameter // allowed query parameters; others are rejected
 	in       any         // a value of the type of the JSON body; nil if there is no body
-	example  string      // of the JSON body, for openapi.json
+	example  string      // example JSON body for openapi.json
 	optional bool        // the body can be left out
 	archive  bool        // the body is a tar archive of any size
 	out      any         // a value of the type of the JSON response; nil if the response is text
-	media    []string    // the media types that the response can have; the first is the default, and nil means JSON
-	status   int         // of a successful response; 0 means 200. A write to a job answers 201 only if it has created the job
-	write    bool        // the route changes a job, and its response says how many nodes have the change on disk
-	fails    []api.Code  // the errors of this route, besides those that every request can get
-	about    string      // one line for people
+	media    []string    // response media types; the first is the default, and nil means JSON
+	status   int         // success status; 0 means 200. A job write returns 201 only if it created the job
+	write    bool        // the route changes a job and reports the durability of the write
+	fails    []api.Code  // error codes in addition to those common to all routes
+	about    string      // one-line summary for openapi.json and the index page; starts with a verb
 	handle   func(*Server, http.ResponseWriter, *http.Request) error
 }
 
-// A routeTo is a route whose response is an Out as JSON.
+// A routeTo is a route with a JSON response of type Out.
 type routeTo[Out any] struct{ route }
 
-// jsonRoute returns rt with a handler that answers with the result of do.
+// jsonRoute returns rt with a handler that responds with the result of do.
 func jsonRoute[Out any](do func(*Server, http.ResponseWriter, *http.Request) (Out, error), rt route) routeTo[Out] {
 	rt.out = *new(Out)
 	rt.handle = func(s *Server, w http.ResponseWriter, r *http.Request) error {
@@ -50,7 +49,7 @@ func jsonRoute[Out any](do func(*Server, http.ResponseWriter, *http.Request) (Ou
 	return routeTo[Out]{rt}
 }
 
-// readRoute returns rt with a handler that calls a method of api.Service which takes nothing.
+// readRoute returns rt with a handler that calls an api.Service method whose only argument is the context.
 func readRoute[Out any](do func(api.Service, context.Context) (Out, error), rt route) routeTo[Out] {
 	return jsonRoute(func(s *Server, _ http.ResponseWriter, r *http.Request) (Out, error) {
 		return do(s.cfg.Service, r.Context())
@@ -69,7 +68,7 @@ func nameRoute[Out any](do func(api.Service, context.Context, string) (Out, erro
 	}, rt)
 }
 
-// bodyRoute is like nameRoute, for a method that takes the body of the request too.
+// bodyRoute is like nameRoute, but also passes the request body to the method.
 func bodyRoute[In, Out any](do func(api.Service, context.Context, string, In) (Out, error), rt route) routeTo[Out] {
 	rt.in = *new(In)
 	read := readJSON
@@ -85,10 +84,10 @@ func bodyRoute[In, Out any](do func(api.Service, context.Context, string, In) (O
 	}, rt)
 }
 
-// A validator is a body that can say what is wrong with it.
+// A validator is a request body that can validate itself.
 type validator interface{ Validate() error }
 
-// validRoute returns rt with a handler that calls a method of api.Service with the body, if that is valid.
+// validRoute returns rt with a handler that validates the body and passes it to an api.Service method.
 func validRoute[In validator, Out any](do func(api.Service, context.Context, In) (Out, error), rt route) routeTo[Out] {
 	rt.in = *new(In)
 	return jsonRoute(func(s *Server, w http.ResponseWriter, r *http.Request) (out Out, err error) {
@@ -100,7 +99,7 @@ func validRoute[In validator, Out any](do func(api.Service, context.Context, In)
 	}, rt)
 }
 
-// writeRoute returns rt with a handler that changes a job with do.
+// writeRoute returns rt with a handler that calls do to change a job.
 func writeRoute(do func(*Server, http.ResponseWriter, *http.Request) (api.Written, error), rt route) routeTo[api.Job] {
 	rt.write, rt.out = true, api.Job{}
 	rt.handle = func(s *Server, w http.ResponseWriter, r *http.Request) error {
@@ -138,7 +137,7 @@ func nameWriteRoute(do func(api.Service, context.Context, string, api.WriteOptio
 	}, rt)
 }
 
-// bodyWriteRoute is like nameWriteRoute, for a method that takes a valid body too.
+// bodyWriteRoute is like nameWriteRoute, but also validates the body and passes it to the method.
 func bodyWriteRoute[In validator](do func(api.Service, context.Context, string,
 	In, api.WriteOptions) (api.Written, error), rt route) routeTo[api.Job] {
 	rt.in = *new(In)
@@ -155,8 +154,7 @@ func bodyWriteRoute[In validator](do func(api.Service, context.Context, string,
 	}, rt)
 }
 
-// storeRoute returns rt with a handler that stores the job in the body with a method of
-// api.Service.
+// storeRoute returns rt with a handler that reads a job from the body and calls do to store it.
 func storeRoute(do func(api.Service, context.Context, api.Job, api.WriteOptions) (api.Written, error), rt route) routeTo[api.Job] {
 	rt.write = true
 	rt.in = api.Job{}
@@ -169,7 +167,7 @@ func storeRoute(do func(api.Service, context.Context, api.Job, api.WriteOptions)
 // pathName returns the name or id in the path of r, or "".
 func pathName(r *http.Request) string { return cmp.Or(r.PathValue("name"), r.PathValue("id")) }
 
-// queryNames returns the names of the parameters that the query can have.
+// queryNames returns the names of the allowed query parameters.
 func (rt route) queryNames() []string {
 	var names []string
 	for _, p := range rt.query {
@@ -178,7 +176,7 @@ func (rt route) queryNames() []string {
 	return names
 }
 
-// mediaTypes returns the media types that the response can have.
+// mediaTypes returns the supported response media types.
 func (rt route) mediaTypes() []string {
 	if rt.media == nil {
 		return []string{mediaJSON}
@@ -201,7 +199,7 @@ func (rt route) url(name string, q url.Values) string {
 
 // escapeSegment escapes name for use as one segment of a path.
 func escapeSegment(name string) string {
-	if name == "." || name == ".." { // as they are, they would lead to another path
+	if name == "." || name == ".." { // unescaped, these would resolve to another path
 		return strings.ReplaceAll(name, ".", "%2E")
 	}
 	return url.PathEscape(name)
@@ -225,8 +223,8 @@ func (rt routeTo[Out]) call(ctx context.Context, c *Client, q request) (Out, err
 	return out, err
 }
 
-// jobOrTask returns the job or the task in the path of r. It checks which of them it is, since the
-// methods of api.Service that get it accept both.
+// jobOrTask returns the job name or task ID in the path of r. It checks that the value is of the kind that the route expects, because the
+// api.Service methods accept both.
 func jobOrTask(r *http.Request) (string, error) {
 	if id := r.PathValue("id"); id != "" {
 		_, err := api.ParseTaskID(id)

@@ -6,7 +6,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 )
 
-// routeTable lists all routes, in the order of the page at /. Each is declared in the file of its feature.
+// routeTable lists all routes in the order of the index page. Each route is declared in its feature's file.
 var routeTable = []declaration{
 	// The agent and its sessions.
 	getIndex, getOpenAPI, getHealth, getReady, getMetrics, getVersion,

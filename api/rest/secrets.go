@@ -14,7 +14,7 @@ type newSecret struct {
 	Value secretValue `json:"value"` // in base64
 }
 
-// sentValue is the body of a request that sends a value for a deploy.
+// sentValue is the body of a request to upload a secret value for a deploy.
 type sentValue struct {
 	Project string      `json:"project"`
 	Value   secretValue `json:"value"`             // in base64
@@ -23,7 +23,7 @@ type sentValue struct {
 
 var valueSender = optional.Interface[api.ValueSender]{Missing: "this server does not store files with job versions"}
 
-// secretValue is written as []byte. Its errors do not repeat what was sent.
+// secretValue is encoded like []byte, but its decoding errors never include the input.
 type secretValue []byte
 
 // UnmarshalJSON implements json.Unmarshaler.
@@ -36,7 +36,7 @@ func (v *secretValue) UnmarshalJSON(b []byte) error {
 
 var secretErrors = []api.Code{api.SecretNotFound, api.NotReady}
 
-// Routes about secrets. None returns a value.
+// Routes for secrets. Responses never include a secret's value.
 var (
 	listSecrets = readRoute(api.Service.Secrets, route{
 		id: "listSecrets", method: "GET", path: "/v1/secrets",
@@ -48,7 +48,7 @@ var (
 		id: "getSecret", method: "GET", path: "/v1/secrets/{name}",
 		rights: allRoles,
 		fails:  secretErrors,
-		about:  "one secret, without its value",
+		about:  "inspect a secret, without its value",
 	})
 	setSecret = bodyRoute(func(s api.Service, ctx context.Context, name string, in newSecret) (api.Secret, error) {
 		if err := s.SetSecret(ctx, name, in.Value); err != nil {
@@ -94,17 +94,17 @@ func (c *Client) Secret(ctx context.Context, name string) (api.Secret, error) {
 	return getSecret.call(ctx, c, request{name: name})
 }
 
-// SetSecret implements api.Service. If the server runs on this machine and must not get the token of
-// the Client (see NewClient), it must not get the value either: SetSecret then fails with ErrWithheld.
+// SetSecret implements api.Service. It fails with [ErrWithheld] instead of sending the value to an untrusted server. See [NewClient] for
+// which servers are trusted.
 func (c *Client) SetSecret(ctx context.Context, name string, value []byte) error {
 	if err := api.CheckSecret(name, value); err != nil {
-		return err // the body would be too large for a better response
+		return err // the server would only report that the body is too large
 	}
 	_, err := setSecret.call(ctx, c, request{name: name, body: newSecret{value}, secret: true})
 	return err
 }
 
-// SendValue implements api.ValueSender. It withholds the value as [Client.SetSecret] does.
+// SendValue implements api.ValueSender. It fails with [ErrWithheld] instead of sending the value to an untrusted server.
 func (c *Client) SendValue(ctx context.Context, name string, value []byte, o api.ValueOptions) (api.DeployedValue, error) {
 	if err := api.CheckSecret(name, value); err != nil {
 		return api.DeployedValue{}, err

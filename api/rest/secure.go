@@ -13,10 +13,10 @@ import (
 	"github.com/exitae337/orchestergo/api/certs"
 )
 
-// secureTimeout is how long a server can take to show who it is, which is much work for one that is busy.
+// secureTimeout limits the TLS handshake and server verification, which can be slow on a busy server.
 const secureTimeout = 10 * time.Second
 
-// fingerprintOf returns the fingerprint of the cluster's TLS key that a token ends with, or "" if it has none.
+// fingerprintOf extracts the fingerprint of the cluster's TLS key from the end of a token. It returns "" if there is none.
 func fingerprintOf(token string) string {
 	rest, ok := strings.CutPrefix(token, api.TokenPrefix)
 	_, fingerprint, _ := strings.Cut(rest, "-")
@@ -26,8 +26,7 @@ func fingerprintOf(token string) string {
 	return fingerprint
 }
 
-// overTLS returns a function that connects with dial, and speaks TLS. It fails with ErrWithheld unless the server has
-// shown who it is.
+// overTLS wraps dial with TLS. The returned function fails with ErrWithheld if it cannot verify the server.
 func (t *trusted) overTLS(dial transportDial) transportDial {
 	return func(ctx context.Context, network, address string) (net.Conn, error) {
 		conn, err := dial(ctx, network, address)
@@ -51,8 +50,8 @@ func (t *trusted) overTLS(dial transportDial) transportDial {
 	}
 }
 
-// checkServer returns an error that wraps ErrWithheld unless one of these holds: the server has the key whose fingerprint
-// is in the token, a certificate for host that this machine trusts, or the token itself.
+// checkServer verifies the server's identity. The server must have the key that matches the token's fingerprint, present a trusted
+// certificate for host, or prove that it knows the token. Otherwise the error wraps ErrWithheld.
 func (t *trusted) checkServer(ctx context.Context, conn *tls.Conn, host string) error {
 	chain := conn.ConnectionState().PeerCertificates
 	if t.fingerprint != "" && certs.Fingerprint(chain[0]) == t.fingerprint {

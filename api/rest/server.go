@@ -19,8 +19,7 @@ import (
 	"github.com/exitae337/orchestergo/api/dashboard"
 )
 
-// These limit how long a client can take, so that none holds a connection for ever. Logs have no limit: a client can read them as
-// slowly as it likes.
+// Timeouts that stop a client from holding a connection indefinitely. Log streams have no write timeout.
 const (
 	headerTimeout = 10 * time.Second // to send the header of a request
 	bodyTimeout   = 30 * time.Second // to send the body
@@ -32,42 +31,38 @@ const (
 type Config struct {
 	Service api.Service
 	View    func() api.View // called for each request, so it must not block
-	// Revision returns the revision of a job and its tasks, which changes whenever they do. For "",
-	// it returns that of all jobs, tasks and nodes. If the revision is still the known one, it
-	// waits for the next one, or until ctx ends. The server calls it before it reads what the
-	// revision is about. If it is nil, responses have no revision, and clients cannot wait for
-	// changes.
+	// Revision returns a value that changes whenever the job or its tasks change. If job is "", the revision covers all jobs, tasks and
+	// nodes. While the revision equals known, the call blocks until it changes or ctx is done. The server calls Revision before reading the
+	// corresponding state. If Revision is nil, responses have no revision and clients cannot wait for changes.
 	Revision func(ctx context.Context, job, known string) string
-	Token    string // the token of admins. Unless it is empty, all paths except /healthz need it or one of Tokens
-	// TrustSockets says that requests over a Unix socket need no token, since the mode of the socket decides who can send them.
+	Token    string // the admin token; if set, all paths except /healthz require this token or one from Tokens
+	// TrustSockets allows requests on a Unix socket without a token. The socket's file mode controls access instead.
 	TrustSockets bool
-	// Tokens returns the token that has this value and works now. The server calls it for each request with such a token,
-	// and once a second while one is answered, so it must not block. If it is nil, there are none.
+	// Tokens looks up a valid API token by its value. It must not block: the server calls it for each request with such a token, and once a
+	// second while the request is in progress. If Tokens is nil, there are no tokens with roles.
 	Tokens func(value string) (api.Token, bool)
-	// TLS says that clients can use https:// with the same address. Those that send a token without it get a warning.
+	// TLS indicates that the same address also serves HTTPS. Remote clients that send a token over plain HTTP then get a warning.
 	TLS bool
-	// SessionKey seals the sessions of browsers, and keys the hashes of jobs for those who are not admins. All nodes of a
-	// cluster have the same, which nobody else knows. If it is empty, there are no sessions, and each Server has a key of its
-	// own for the hashes.
+	// SessionKey encrypts browser sessions, and is the key for the job hashes shown to non-admins. It must be secret and the same on all
+	// nodes of a cluster. If it is empty, sessions are disabled and each Server uses a random key for the hashes.
 	SessionKey string
-	Key        []byte   // a secret of this node; clients can make the node prove that it has it. May be nil
-	Hosts      []string // names and addresses in the header Host that the server answers to, besides loopback; ports are ignored
-	// Metrics answers /metrics in the text format of Prometheus. If it is nil, the page is empty.
+	Key        []byte   // optional node secret that clients can use to verify the server; see [Client.Trust]
+	Hosts      []string // allowed Host header values in addition to loopback; ports are ignored
+	// Metrics serves /metrics in the Prometheus text format. If it is nil, the response is empty.
 	Metrics http.Handler
 	// Observe is called after each request, with the path of its route, or "none" if there is no
 	// such path. It may be nil.
 	Observe func(route, method string, status int, took time.Duration)
-	// Debug answers paths below /debug/pprof/. If it is nil, they do not exist.
+	// Debug serves the paths under /debug/pprof/ to admins. If it is nil, these paths do not exist.
 	Debug http.Handler
-	// RollBack runs the command orch rollback, and returns its exit code. If it is nil, the routes for rollbacks are not supported.
+	// RollBack runs orch rollback and returns its exit code. If it is nil, rollback requests fail with NotSupported.
 	RollBack func(context.Context, Rollback) int
-	// MaxStreams is how many streams of logs and events can be open at once. 0 means 4096.
+	// MaxStreams is the maximum number of concurrent streams, such as logs, events and commands. Zero means 4096.
 	MaxStreams int64
-	Log        logrus.FieldLogger // gets errors and, at debug level, all requests
+	Log        logrus.FieldLogger // logs errors and, at debug level, all requests
 }
 
-// Server answers HTTP requests with an api.Service. It is an http.Handler, safe
-// for concurrent use.
+// Server is an http.Handler that exposes an [api.Service]. It is safe for concurrent use.
 type Server struct {
 	cfg        Config
 	hosts      map[string]bool
@@ -77,12 +72,12 @@ type Server struct {
 	codes      codes
 	hashKey    string          // keys the hashes of jobs in responses; see keyer
 	open       atomic.Int64    // how many streams are open
-	warned     atomic.Int64    // when the log last had a warning about plain HTTP, in Unix seconds
-	streams    context.Context // ends when the server shuts down, and with it all streams and waits
+	warned     atomic.Int64    // time of the last logged plain HTTP warning, in Unix seconds
+	streams    context.Context // cancelled on shutdown, which stops all streams and waits
 	endStreams context.CancelFunc
 }
 
-// NewServer returns a Server. It does not listen by itself.
+// NewServer returns a Server. It does not open a listener.
 func NewServer(cfg Config) *Server {
 	s := &Server{cfg: cfg, hosts: map[string]bool{}, routes: routes(), mux: http.NewServeMux()}
 	s.cfg.MaxStreams = cmp.Or(cfg.MaxStreams, maxStreams)
@@ -103,7 +98,7 @@ func NewServer(cfg Config) *Server {
 	return s
 }
 
-// revision returns a function that returns the revision of everything, or nil if the server has none.
+// revision returns a function that reports the cluster-wide revision, or nil if Config.Revision is nil.
 func (s *Server) revision() func(context.Context) string {
 	if s.cfg.Revision == nil {
 		return nil
@@ -111,14 +106,14 @@ func (s *Server) revision() func(context.Context) string {
 	return func(ctx context.Context) string { return s.cfg.Revision(ctx, "", "") }
 }
 
-// HTTP returns an http.Server that answers with s. See [Front.HTTP].
+// HTTP returns an http.Server that serves s. See [Front.HTTP].
 func (s *Server) HTTP() *http.Server {
 	f := NewFront(s.cfg.Log)
 	f.Set(s)
 	return f.HTTP()
 }
 
-// ServeHTTP answers one request. If a handler panics, the status is 500.
+// ServeHTTP implements http.Handler. If a handler panics, ServeHTTP responds with status 500.
 func (s *Server) ServeHTTP(rw http.ResponseWriter, r *http.Request) {
 	w, start := &response{ResponseWriter: rw}, time.Now()
 	entry := s.cfg.Log.WithFields(logrus.Fields{"method": r.Method, "path": r.URL.Path, "from": r.RemoteAddr})
@@ -134,19 +129,19 @@ func (s *Server) ServeHTTP(rw http.ResponseWriter, r *http.Request) {
 		s.observe(w, r, time.Since(start))
 		level := logrus.DebugLevel
 		if w.who.Name != "" && !isRead(r.Method) {
-			level = logrus.InfoLevel // the log says who has changed what
+			level = logrus.InfoLevel // keep an audit trail of changes
 		}
 		entry.WithFields(logrus.Fields{"status": w.status, "took": time.Since(start)}).Log(level, "request answered")
 	}()
 	w.Header().Set("Cache-Control", "no-store")
 	w.Header().Set("X-Content-Type-Options", "nosniff")
-	// if a browser shows a response as a page, it runs nothing
+	// Prevent scripts from running if a browser renders the response as a page.
 	w.Header().Set("Content-Security-Policy", "default-src 'none'; frame-ancestors 'none'")
 	who, err := s.authenticate(w, r)
-	if err != nil { // a refused client may be anybody, so it does not learn the name of the node
+	if err != nil { // do not reveal the node's name to an unauthenticated client
 		if api.CodeOf(err) == api.Unauthorized && isPage(r) && r.Header.Get(dashboard.HeaderPart) == "" {
 			w.Header().Del("WWW-Authenticate")
-			dashboard.SignIn(w, r) // has nothing of the cluster in it
+			dashboard.SignIn(w, r) // contains no cluster data
 			return
 		}
 		s.refuse(w, r, err)
@@ -176,7 +171,7 @@ func (s *Server) ServeHTTP(rw http.ResponseWriter, r *http.Request) {
 		s.page.Serve(w, r)
 		return
 	}
-	if p := r.URL.EscapedPath(); p != path.Clean(p) || p == "*" { // the mux would answer with a redirect, or without a problem
+	if p := r.URL.EscapedPath(); p != path.Clean(p) || p == "*" { // the mux would send a redirect, or an error without problem details
 		s.refuse(w, r, noSuchPath(r))
 		return
 	}
@@ -192,7 +187,7 @@ func (s *Server) dispatch(methods []route) http.HandlerFunc {
 	}
 }
 
-// serve answers a request with the route of its method.
+// serve handles a request with the route that matches its method.
 func (s *Server) serve(methods []route, w http.ResponseWriter, r *http.Request) error {
 	if len(methods) == 0 {
 		return noSuchPath(r)
@@ -226,7 +221,7 @@ func (s *Server) serve(methods []route, w http.ResponseWriter, r *http.Request) 
 	return api.Errorf(api.WrongMethod, "%.200s does not support the method %.20q, only %s", r.URL.Path, r.Method, list)
 }
 
-// checkRequest refuses conditions and parameters that the route would ignore.
+// checkRequest rejects preconditions and parameters that the route would ignore.
 func checkRequest(r *http.Request, known []string) error {
 	if !isRead(r.Method) && !strings.HasPrefix(r.URL.Path, pathJobs) && r.Header.Get("If-Match") != "" {
 		return api.Errorf(api.NotSupported, "If-Match is only supported for requests that change jobs")
@@ -234,8 +229,8 @@ func checkRequest(r *http.Request, known []string) error {
 	return checkQuery(r.URL.RawQuery, known)
 }
 
-// refuse answers with err. If the response has begun already, it closes the connection, so that the
-// client sees that the response is not complete.
+// refuse writes an error response. If the response has already started, refuse aborts the connection so that the client can detect the
+// truncation.
 func (s *Server) refuse(w *response, r *http.Request, err error) {
 	if w.status != 0 {
 		s.cfg.Log.WithFields(logrus.Fields{"path": r.URL.Path, logrus.ErrorKey: err}).Debug(
@@ -250,7 +245,7 @@ func (s *Server) refuse(w *response, r *http.Request, err error) {
 	writeProblem(w, r, err)
 }
 
-// isPage reports whether a browser asks for the dashboard.
+// isPage reports whether r is a browser's request for the dashboard.
 func isPage(r *http.Request) bool {
 	return r.URL.Path == "/" && isRead(r.Method) && acceptsByName(r, "text/html")
 }
@@ -260,14 +255,13 @@ func noSuchPath(r *http.Request) *api.Error {
 	return api.Errorf(api.NotFound, "path %.200q not found", r.URL.Path).WithHint("to list the paths, use GET /")
 }
 
-// pathDebug is where Config.Debug answers.
+// pathDebug is the path prefix of Config.Debug.
 const pathDebug = "/debug/pprof/"
 
-// methods are the methods that Config.Observe gets. All others become "other", since clients can
-// make them up.
+// methods lists the HTTP methods reported to Config.Observe. Clients can send arbitrary methods, so the rest are reported as "other".
 var methods = []string{http.MethodGet, http.MethodHead, http.MethodPost, http.MethodPut, http.MethodPatch, http.MethodDelete}
 
-// observe calls Config.Observe. It passes on no text that comes from the client.
+// observe calls Config.Observe. The arguments never contain client-controlled text.
 func (s *Server) observe(w *response, r *http.Request, took time.Duration) {
 	if s.cfg.Observe == nil {
 		return

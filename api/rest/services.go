@@ -9,7 +9,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 )
 
-// Routes about services.
+// Routes for services.
 var (
 	listServices = jsonRoute((*Server).services, route{
 		id: "listServices", method: "GET", path: "/v1/services",
@@ -21,7 +21,7 @@ var (
 		id: "getService", method: "GET", path: "/v1/services/{name}",
 		rights: allRoles,
 		fails:  []api.Code{api.JobNotFound, api.AmbiguousName},
-		about:  "one service: db, db.shop in the project shop, or the name of its job",
+		about:  "inspect a service by name (db), by name and project (db.shop), or by job name",
 	})
 )
 

@@ -17,25 +17,25 @@ import (
 	"github.com/exitae337/orchestergo/api"
 )
 
-// Routes by which browsers sign in.
+// Routes for browser sign-in.
 var (
 	createCode = jsonRoute((*Server).signInCode, route{
 		id: "createSessionCode", method: "POST", path: "/v1/session/code",
-		rights: allRoles, // a browser that gets one may do what the caller may
+		rights: allRoles, // the browser inherits the caller's permissions
 		about:  "create a one-time sign-in code for a browser: open /#CODE",
 	})
 	createSession = jsonRoute((*Server).signIn, route{
 		id: "createSession", method: "POST", path: "/v1/session",
-		rights: allRoles, // a browser that gets one may do what the caller may
+		rights: allRoles, // the browser inherits the caller's permissions
 		fails:  []api.Code{api.NotSupported},
 		about: "create a session that is valid on every node for a day, or until the calling session expires; accepts a " +
 			"code instead of a token",
 	})
 )
 
-// This file signs browsers in to the dashboard. A browser keeps no token of the cluster. Instead, somebody who can use the API gets a
-// sign-in code for it. The browser exchanges the code for a session, and sends that in the header Authorization. There is no cookie,
-// since browsers send those to every port of a machine, so also to containers.
+// This file implements dashboard sign-in. A browser never stores a cluster token. Instead, an API client requests a sign-in code, and the
+// browser exchanges the code for a session, which it sends in the Authorization header. Cookies are not used because browsers send them to
+// every port of a host, including ports published by containers.
 const (
 	codePrefix    = "orch-code-"
 	sessionPrefix = "orch-session-1-"
@@ -45,21 +45,21 @@ const (
 	maxCodes   = 1000
 )
 
-// codes are the sign-in codes that nobody has used yet. Each works once.
+// codes holds the unused sign-in codes. Each code can be used once.
 type codes struct {
 	mu  sync.Mutex
 	all map[[sha256.Size]byte]code // by the hash of the code
 }
 
-// A code is a sign-in code. It gives a browser the rights of the client that asked for it: for a session, or for one WebSocket, whose
-// request cannot have the header Authorization.
+// A code is a sign-in code, which gives a browser the permissions of the client that requested it. The browser uses it to create a session
+// or to open one WebSocket, for which it cannot set the Authorization header.
 type code struct {
 	caller
-	origin  string // of the web page that asked for it; "" if a program did
+	origin  string // origin of the requesting web page; "" for other clients
 	expires time.Time
 }
 
-// add makes a sign-in code with the rights of a caller. If there are too many, it forgets all earlier ones.
+// add creates a sign-in code with a caller's permissions. When maxCodes is reached, it discards all earlier codes.
 func (c *codes) add(of caller, origin string, now time.Time) api.Session {
 	made := api.Session{Token: codePrefix + rand.Text(), ExpiresAt: of.limit(now.Add(codeAge)).UTC().Truncate(time.Second)}
 	of.known = true
@@ -72,7 +72,7 @@ func (c *codes) add(of caller, origin string, now time.Time) api.Session {
 	return made
 }
 
-// take uses up a sign-in code, and returns it. If the code is unknown or has expired, ok is false.
+// take consumes and returns a sign-in code. If the code is unknown or has expired, ok is false.
 func (c *codes) take(text string, now time.Time) (found code, ok bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -82,7 +82,8 @@ func (c *codes) take(text string, now time.Time) (found code, ok bool) {
 	return found, ok && now.Before(found.expires)
 }
 
-// takeFor uses up a sign-in code, and returns the caller who asked for it. That is the zero caller unless a web page of this origin did.
+// takeFor consumes a sign-in code and returns the caller that requested it. It returns the zero caller unless the code was requested by a
+// web page with the given origin.
 func (c *codes) takeFor(text, origin string, now time.Time) caller {
 	found, ok := c.take(text, now)
 	if !ok || origin == "" || origin != found.origin {
@@ -91,7 +92,7 @@ func (c *codes) takeFor(text, origin string, now time.Time) caller {
 	return found.caller
 }
 
-// socketCode returns the sign-in code among the subprotocols of a request for the WebSocket of a command.
+// socketCode extracts the sign-in code from the subprotocols of an exec WebSocket request.
 func socketCode(r *http.Request) (text string, ok bool) {
 	forCommand, _ := path.Match(strings.Replace(pathExec, "{id}", "*", 1), r.URL.EscapedPath()) // the pattern is valid
 	if !forCommand || r.Method != http.MethodGet {
@@ -105,8 +106,8 @@ func socketCode(r *http.Request) (text string, ok bool) {
 	return "", false
 }
 
-// newSession returns a session token that ends at until. It has the API token value encrypted with key, and so can do what that token
-// can, for as long as that works. If value is "", the session is an admin's.
+// newSession returns a session that expires at until. The session contains the API token in value, encrypted with key, and has the token's
+// permissions while the token is valid. An empty value creates an admin session.
 func newSession(key, value string, until time.Time) api.Session {
 	seconds := strconv.FormatInt(until.Unix(), 36)
 	sealed := sessionBox(key).Seal(nil, nil, []byte(value), []byte(seconds))
@@ -114,7 +115,7 @@ func newSession(key, value string, until time.Time) api.Session {
 		ExpiresAt: time.Unix(until.Unix(), 0).UTC()}
 }
 
-// openSession returns the value that newSession has sealed with key, and when the session ends, if it has not ended.
+// openSession decrypts a session and returns its API token and expiry time. If the session is invalid or has expired, ok is false.
 func openSession(key, token string, now time.Time) (value string, end time.Time, ok bool) {
 	text, ok := strings.CutPrefix(token, sessionPrefix)
 	if !ok || key == "" {
@@ -146,10 +147,10 @@ func sessionBox(key string) cipher.AEAD {
 			return box
 		}
 	}
-	panic(err) // only for a key of another length
+	panic(err) // unreachable: the key length is always valid
 }
 
-// bearer returns the token in the header Authorization, or "".
+// bearer returns the token in the Authorization header, or "".
 func bearer(r *http.Request) string {
 	scheme, token, _ := strings.Cut(r.Header.Get("Authorization"), " ")
 	if !strings.EqualFold(scheme, "Bearer") {
@@ -158,8 +159,8 @@ func bearer(r *http.Request) string {
 	return strings.TrimSpace(token)
 }
 
-// signIn makes a session, which can do what the caller can, and ends no later than the caller's own. It is the only request that
-// accepts a sign-in code in the header Authorization.
+// signIn creates a session with the caller's permissions. The session cannot outlive the caller's current session. This is the only route
+// that accepts a sign-in code in the Authorization header.
 func (s *Server) signIn(w http.ResponseWriter, r *http.Request) (api.Session, error) {
 	if err := readNoBody(w, r); err != nil {
 		return api.Session{}, err
@@ -171,7 +172,7 @@ func (s *Server) signIn(w http.ResponseWriter, r *http.Request) (api.Session, er
 	return newSession(s.cfg.SessionKey, who.value, who.limit(time.Now().Add(sessionAge))), nil
 }
 
-// signInCode makes a code for a browser.
+// signInCode creates a sign-in code for a browser.
 func (s *Server) signInCode(w http.ResponseWriter, r *http.Request) (api.Session, error) {
 	if err := readNoBody(w, r); err != nil {
 		return api.Session{}, err
@@ -179,13 +180,12 @@ func (s *Server) signInCode(w http.ResponseWriter, r *http.Request) (api.Session
 	return s.codes.add(callerIn(r), r.Header.Get("Origin"), time.Now()), nil
 }
 
-// SignInCode returns a code that works once. A browser that opens the dashboard of this node with the code behind "#" gets a session
-// for it.
+// SignInCode returns a one-time sign-in code. To sign in, a browser opens this node's dashboard with the code as the URL fragment.
 func (c *Client) SignInCode(ctx context.Context) (api.Session, error) {
 	return createCode.call(ctx, c, request{})
 }
 
-// SignIn returns a session, which is good on every node, for a day or until the session of this client ends.
+// SignIn creates a session that is valid on every node. It expires after a day, or with the client's own session if that is sooner.
 func (c *Client) SignIn(ctx context.Context) (api.Session, error) {
 	return createSession.call(ctx, c, request{})
 }

@@ -21,7 +21,7 @@ var getStats = jsonRoute((*Server).stats, route{
 	rights: allRoles,
 	query:  []parameter{nameParam, projectParam, nodeParam, versionsParam},
 	fails:  slices.Concat(taskErrors, nodeErrors, []api.Code{api.NewerRelease, api.NotSupported}),
-	about:  "the current CPU, memory, network and disk usage of tasks, and the nodes that did not report; name=web,db.0",
+	about:  "get the current CPU, memory, network and disk usage of tasks, and the nodes that did not report; name=web,db.0",
 })
 
 func (s *Server) stats(_ http.ResponseWriter, r *http.Request) (api.Stats, error) {
@@ -41,7 +41,7 @@ func (s *Server) stats(_ http.ResponseWriter, r *http.Request) (api.Stats, error
 	return reader.Stats(r.Context(), f)
 }
 
-// Stats implements api.StatsReader. A node of an older release answers with NotFound.
+// Stats implements api.StatsReader. Nodes that are too old to support it return NotFound.
 func (c *Client) Stats(ctx context.Context, f api.StatsFilter) (api.Stats, error) {
 	q := url.Values{}
 	for key, value := range map[string]string{"name": strings.Join(f.Names, ","), "project": f.Project, "node": f.Node} {

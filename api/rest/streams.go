@@ -8,15 +8,14 @@ import (
 	"github.com/exitae337/orchestergo/api"
 )
 
-// maxStreams is how many streams of logs, events and commands a node has at most. Each costs it a connection
-// and a few goroutines.
+// maxStreams is the default for Config.MaxStreams. Each stream uses a connection and a few goroutines.
 const maxStreams = 4096
 
-// endGrace is how long a stream that has to end can take to write its last line.
+// endGrace is the time that a cancelled stream has to write its last line.
 const endGrace = time.Second
 
-// beginStream counts a new stream, which has to end when ctx does. The caller must call end when it
-// has ended. beginStream fails with TooMany if there are too many streams.
+// beginStream registers a stream, or fails with TooMany at the limit. The stream must stop when ctx is done. The caller must call end when
+// the stream finishes.
 func (s *Server) beginStream(r *http.Request, rc *http.ResponseController) (ctx context.Context, end func(), err error) {
 	if s.open.Add(1) > s.cfg.MaxStreams {
 		s.open.Add(-1)
@@ -27,8 +26,7 @@ func (s *Server) beginStream(r *http.Request, rc *http.ResponseController) (ctx 
 	}
 	ctx, cancel := context.WithCancel(r.Context())
 	stopShutdown := context.AfterFunc(s.streams, cancel)
-	// A write that waits for a slow reader does not notice that ctx has ended, so it needs a
-	// deadline.
+	// Cancelling ctx does not interrupt a write that is blocked on a slow reader, so set a deadline.
 	stopDeadline := context.AfterFunc(ctx, func() { _ = rc.SetWriteDeadline(time.Now().Add(endGrace)) })
 	return ctx, func() {
 		stopDeadline()

@@ -12,7 +12,7 @@ import (
 var taskRestarter = optional.Interface[api.TaskRestarter]{Missing: "this server cannot override the job's stop timeout " +
 	"when restarting a task"}
 
-// Routes about tasks.
+// Routes for tasks.
 var (
 	listTasks = jsonRoute((*Server).tasks, route{
 		id: "listTasks", method: "GET", path: "/v1/tasks",
@@ -26,7 +26,7 @@ var (
 		rights: allRoles,
 		query:  []parameter{waitParam},
 		fails:  taskErrors,
-		about:  "one task (web.3), or one attempt at it (web.3@2)",
+		about:  "inspect a task (web.3) or a specific attempt (web.3@2)",
 	})
 	restartTask = jsonRoute((*Server).restartTask, route{
 		id: "restartTask", method: "POST", path: "/v1/tasks/{id}/restart",
@@ -72,11 +72,11 @@ func (s *Server) restartTask(w http.ResponseWriter, r *http.Request) (api.Task, 
 	return restarter.RestartTaskWith(r.Context(), pathName(r), api.TaskRestart{StopTimeout: o.StopTimeout})
 }
 
-// taskStates are the values of the parameter state.
+// taskStates lists the valid values of the state parameter.
 var taskStates = []api.TaskState{api.Pending, api.Accepted, api.Pulling, api.Starting, api.Running,
 	api.Stopping, api.Stopped, api.Failed, api.Complete, api.Lost}
 
-// taskFilter reads which tasks a request asks for.
+// taskFilter parses the task filter of a request.
 func taskFilter(r *http.Request) (api.TaskFilter, error) {
 	q := r.URL.Query()
 	all, err := boolParameter(q, "all")

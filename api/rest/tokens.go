@@ -8,7 +8,7 @@ import (
 
 var tokenErrors = []api.Code{api.NotReady, api.Stale}
 
-// Routes about tokens for the API. Only the response to createToken has the token itself.
+// Routes for API tokens. Only createToken returns a token's value.
 var (
 	listTokens = readRoute(api.Service.Tokens, route{
 		id: "listTokens", method: "GET", path: "/v1/tokens",

@@ -12,23 +12,22 @@ import (
 	"github.com/exitae337/orchestergo/api"
 )
 
-// ErrWithheld is wrapped by the error of a Client that did not send a token, because the server is
-// a program on this machine that may belong to anybody. The error also wraps an *api.Error with the
-// code Unauthorized, which says whose program it is and what to do.
+// ErrWithheld is wrapped by the error that a [Client] returns if it refuses to send a token or secret. The server is then either an
+// untrusted local process or an HTTPS server whose identity cannot be verified. The error also wraps an [*api.Error] with the code
+// Unauthorized, which contains the reason and a hint.
 var ErrWithheld = errors.New("the token was not sent")
 
-// trusted says which servers on this machine can get secrets. Servers on other machines always can:
-// the user gave their address, and the client cannot find out more about them.
+// trusted defines which servers may receive secrets. Remote plain HTTP servers are always trusted, because the user chose the address and
+// the client cannot verify them. For TLS, see checkServer.
 type trusted struct {
 	users []int  // the uids of users whose programs are trusted
 	key   []byte // a program that proves that it has this key is trusted; nil if there is no key
-	// fingerprint is that of the key with which the nodes of the cluster make their certificates, or "".
+	// fingerprint identifies the key that the cluster's nodes use for their certificates. It may be empty.
 	fingerprint string
 }
 
-// Trust makes the client send secrets also to programs of the user with the uid owner, and to
-// programs that prove that they have key, which is the Key in the [Config] of a node. This replaces
-// the proof that they have the token. Call Trust before the first request.
+// Trust lets the client also send secrets to processes whose uid is owner, and to servers that prove that they know key. The key is the Key
+// field of a node's [Config], and replaces the token in such proofs. Call Trust before the first request.
 func (c *Client) Trust(owner int, key []byte) {
 	c.trusted.users, c.trusted.key = append(c.trusted.users, owner), key
 }

@@ -9,16 +9,16 @@ import (
 	"github.com/exitae337/orchestergo/api"
 )
 
-// Headers of responses. They say what is not part of the body, such as which node answers.
+// Response headers for metadata that is not in the body.
 const (
-	headerNode    = "Orch-Node"    // the node that answers: "vps1;id=8Qm3vT4k"
-	headerView    = "Orch-View"    // how much of the cluster it sees: "alive=2, known=3, synced, isolated"
+	headerNode    = "Orch-Node"    // the responding node: "vps1;id=8Qm3vT4k"
+	headerView    = "Orch-View"    // the node's view of the cluster: "alive=2, known=3, synced, isolated"
 	headerDurable = "Orch-Durable" // how many nodes have the write on disk, and how many must have it: "3/3"
-	headerRefused = "Orch-Refused" // what the registry says if it wants another login for the image
-	headerExisted = "Orch-Existed" // "true" if nothing was written, because the job was like this already
+	headerRefused = "Orch-Refused" // the registry's error message if the image requires different credentials
+	headerExisted = "Orch-Existed" // "true" if nothing was written because the job was already up to date
 )
 
-// setView sets the headers Orch-Node and Orch-View.
+// setView sets the Orch-Node and Orch-View headers.
 func setView(h http.Header, v api.View) {
 	h.Set(headerNode, v.Name+";id="+v.Node.Short())
 	text := fmt.Sprintf("alive=%d, known=%d", v.Alive, v.Known)
@@ -31,8 +31,8 @@ func setView(h http.Header, v api.View) {
 	h.Set(headerView, text)
 }
 
-// getView reads the headers that setView has set, and ignores words that it does not know. The Node
-// of the result is a short id. The second result is false if the response does not come from orch.
+// getView parses the headers set by setView, ignoring unknown items. The Node field is a short ID. The boolean is false if the response
+// does not come from orch.
 func getView(h http.Header) (api.View, bool) {
 	name, id, ok := strings.Cut(h.Get(headerNode), ";id=")
 	if !ok {

@@ -12,7 +12,7 @@ import (
 
 var volumeVerifier = optional.Interface[api.VolumeVerifier]{Missing: "this server does not verify volumes"}
 
-// Routes about named volumes.
+// Routes for named volumes.
 var (
 	listVolumes = readRoute(api.Service.Volumes, route{
 		id: "listVolumes", method: "GET", path: "/v1/volumes",
@@ -24,7 +24,7 @@ var (
 		id: "getVolume", method: "GET", path: "/v1/volumes/{name}",
 		rights: allRoles,
 		fails:  volumeErrors,
-		about:  "the copies of a named volume, starting with the primary",
+		about:  "list the copies of a named volume, starting with the primary",
 	})
 	createVolume = bodyRoute(func(s api.Service, ctx context.Context, _ string, v api.VolumeCreation) ([]api.VolumeCopy, error) {
 		return s.CreateVolume(ctx, v)
@@ -51,7 +51,7 @@ var (
 	})
 	verifyVolume = route{
 		id: "verifyVolume", method: "POST", path: "/v1/volumes/{name}/verify",
-		rights: rights{read: no, deploy: ownVolume}, // it keeps disks busy, and names files
+		rights: rights{read: no, deploy: ownVolume}, // verification is I/O-intensive and reveals file names
 		query:  []parameter{nodeParam},
 		out:    api.Verification{}, media: linesOnly, handle: (*Server).verifyVolume,
 		fails: slices.Concat(volumeErrors, nodeErrors, []api.Code{api.NotSupported, api.TooMany}),
@@ -60,7 +60,7 @@ var (
 	}
 )
 
-// verifyVolume has the replicas of a volume verified, and streams the progress of the nodes as JSON lines.
+// verifyVolume verifies the copies of a volume and streams each node's progress as JSON lines.
 func (s *Server) verifyVolume(w http.ResponseWriter, r *http.Request) error {
 	if err := readNoBody(w, r); err != nil {
 		return err

@@ -18,15 +18,12 @@ const (
 	maxWait     = 5 * time.Minute
 )
 
-// headerRevision is the header with the revision, which changes whenever something that the response
-// shows changes. It is also the ETag of the response, unless that is a job, which has an ETag of its
-// own.
+// headerRevision carries the revision, which changes whenever the state in the response changes. The revision is also the response's ETag,
+// except for a single job, which has its own ETag.
 const headerRevision = "Orch-Revision"
 
-// watch answers a read that can wait for a change. With If-None-Match and ?wait, it answers when
-// there is something new, or with status 304 if nothing has changed until then. With the ETag of a
-// job, it waits for another version of the job, and with the Orch-Revision also for changes of its
-// status.
+// watch handles a read that supports long polling. With If-None-Match and ?wait, it responds when the state changes, or with 304 on
+// timeout. A job's ETag waits for a new version of the job. An Orch-Revision value also waits for status changes.
 func (s *Server) watch(rt route, w http.ResponseWriter, r *http.Request) error {
 	wait, err := durationParameter(r.URL.Query(), "wait", 0)
 	if err != nil {
@@ -67,7 +64,7 @@ func (s *Server) watch(rt route, w http.ResponseWriter, r *http.Request) error {
 	}
 }
 
-// sameAs returns the ETag that the response to r has at a revision, and whether it is among known, the ETags that the client has sent.
+// sameAs returns the response's ETag at a revision, and reports whether the client's ETags in known are still current.
 func (s *Server) sameAs(r *http.Request, known []string, revision string) (tag string, same bool, err error) {
 	tag = quoted(revision)
 	same = slices.Contains(known, tag) || slices.Contains(known, "*")
@@ -82,7 +79,7 @@ func (s *Server) sameAs(r *http.Request, known []string, revision string) (tag s
 	return tag, same || slices.Contains(known, tag), nil
 }
 
-// jobOf returns the job that a request is about, or "" if it is about several.
+// jobOf returns the job that a request refers to, or "" if the request is not limited to one job.
 func jobOf(r *http.Request) string {
 	if r.Pattern == getTask.path {
 		id, _ := api.ParseTaskID(r.PathValue("id"))
@@ -103,8 +100,7 @@ func etags(r *http.Request) []string {
 	return list
 }
 
-// durationParameter reads a time to wait, such as "30s" or a number of seconds. It returns at most
-// maxWait.
+// durationParameter parses a duration such as "30s", or a number of seconds. The result is capped at maxWait.
 func durationParameter(q url.Values, key string, missing time.Duration) (time.Duration, error) {
 	text := q.Get(key)
 	if !q.Has(key) {
@@ -117,10 +113,10 @@ func durationParameter(q url.Values, key string, missing time.Duration) (time.Du
 	return min(time.Duration(d), maxWait), nil
 }
 
-// A waited is the result of a wait for a job.
+// A waited is the result of waiting for a job.
 type waited struct {
 	*api.Job
-	Reached bool `json:"reached"` // the job is as requested; false if the time ran out first
+	Reached bool `json:"reached"` // whether the job reached the requested state
 }
 
 // waitJob waits until a job has reached a goal.

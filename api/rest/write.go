@@ -12,17 +12,16 @@ import (
 	"github.com/exitae337/orchestergo/api"
 )
 
-// headerKey identifies a request, so that it can be sent again.
+// headerKey identifies a write so that it can be retried safely.
 const headerKey = "Idempotency-Key"
 
-// headerFormat is the newest data format that the client knows. If it is missing, that is the
-// first.
+// headerFormat carries the newest job format that the client supports. The default is api.FormatOne.
 const headerFormat = "Orch-Format"
 
-// headerDigest has the value "keep" if an empty digest in the body is to stay empty.
+// headerDigest is set to "keep" to preserve an empty digest in the body.
 const headerDigest = "Orch-Digest"
 
-// writeOptions reads the conditions and the key of a write.
+// writeOptions parses the headers of a write, such as its preconditions and idempotency key.
 func writeOptions(r *http.Request) (api.WriteOptions, error) {
 	o := api.WriteOptions{
 		IfMatch:     strings.Join(r.Header.Values("If-Match"), ","),
@@ -58,7 +57,7 @@ func quoted(list string) string {
 	return `"` + list + `"`
 }
 
-// setETag sets the header ETag to that of job, as the client sees it.
+// setETag sets the ETag header to the job's ETag, keyed for the caller.
 func setETag(w http.ResponseWriter, job api.Job) {
 	if a, ok := w.(*response); ok {
 		job.ETag = a.keyer.etag(job)
@@ -68,8 +67,8 @@ func setETag(w http.ResponseWriter, job api.Job) {
 	}
 }
 
-// writeWritten answers a write with 201 if it has created a job, with 202 if not enough nodes have
-// it on disk yet, and otherwise with 200.
+// writeWritten writes the response to a job write. The status is 202 if the write is not durable yet. Otherwise it is 201 for a new job and
+// 200 for an existing job.
 func writeWritten(w http.ResponseWriter, wr api.Written) error {
 	h, status := w.Header(), http.StatusOK
 	h.Set(headerDurable, fmt.Sprintf("%d/%d", wr.Disks, wr.Wanted))
@@ -94,8 +93,7 @@ func writeWritten(w http.ResponseWriter, wr api.Written) error {
 	return writeJSON(w, status, wr.Job)
 }
 
-// getWritten reads the headers that writeWritten has set. If they do not say how many nodes have
-// the write on disk, it counts as not durable.
+// getWritten parses the headers set by writeWritten. Without a valid Orch-Durable header, the write is reported as not durable.
 func getWritten(h http.Header) api.Written {
 	wr := api.Written{Existed: h.Get(headerExisted) == "true", Created: h.Get("Location") != "", Wanted: 1}
 	wr.Refused, _ = url.PathUnescape(h.Get(headerRefused))
@@ -108,8 +106,8 @@ func getWritten(h http.Header) api.Written {
 	return wr
 }
 
-// write calls a route that changes a job. It gives the request an idempotency key if it has none,
-// so that it can be sent to another endpoint when it is unknown whether it arrived.
+// write calls a route that changes a job. It adds an idempotency key if there is none, so that a request with an unknown outcome can be
+// retried on another endpoint.
 func (c *Client) write(ctx context.Context, rt routeTo[api.Job], q request) (api.Written, error) {
 	if q.opts.Key == "" {
 		q.opts.Key = rand.Text()
