@@ -119,7 +119,7 @@ func (x *exchange) isHopeless(to *route, err error) bool {
 
 // try sends the request to the best of backends: on a connection from its pool, or else to the first that a dial reaches.
 func (x *exchange) try(r *http.Request, to *route, backends []*backend) (*http.Response, error) {
-	choice := balancer.Choose(backends, balancer.FewestOpen)
+	choice := balancer.Choose(backends, to.policy())
 	resp, err := x.send(r, to, choice.First(), choice.First().Begin(), nil)
 	if !errors.Is(err, errNoConnection) || !x.isBodyWhole() {
 		return resp, err

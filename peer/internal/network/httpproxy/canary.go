@@ -6,6 +6,7 @@ import (
 	"sync"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/internal/network/balancer"
 )
 
 // A trial counts the requests of one job while it has canaries of one version.
@@ -26,6 +27,15 @@ func (c *counter) trialFor(r Route) *trial {
 		c.trial = &trial{version: r.Trial, stats: api.CanaryStats{Job: r.Job}}
 	}
 	return c.trial
+}
+
+// policy returns how to choose among the route's tasks. By open requests, a new canary would get all clients while the other tasks
+// hold WebSockets or event streams.
+func (r *route) policy() balancer.Policy {
+	if len(r.canaries) > 0 {
+		return balancer.EqualShares
+	}
+	return balancer.FewestOpen
 }
 
 // countTry counts a request that was sent to b. One that is repeated counts for each task, or the repeat would hide a canary's failure.

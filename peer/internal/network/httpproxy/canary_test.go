@@ -3,9 +3,38 @@ package httpproxy
 import (
 	"net/http"
 	"testing"
+	"testing/synctest"
 
 	"github.com/exitae337/orchestergo/api"
 )
+
+func TestCanaryGetsItsShareBesideStreams(t *testing.T) {
+	virtual(t, 100, func(t *testing.T, r *rig) {
+		r.task("new", nil)
+		r.task("old", func(w http.ResponseWriter, req *http.Request) {
+			if req.Method == http.MethodPost { // a stream that stays open
+				_ = http.NewResponseController(w).Flush()
+				hang(w, req)
+			}
+		})
+		r.ready("old")
+		r.later("POST", "")
+
+		route := to("", "new", "old")
+		route.Trial = "2"
+		route.Canaries = route.Tasks[:1]
+		r.set(Site{"shop.test", true, []Route{route}})
+		for range 200 {
+			r.get("http://shop.test/")
+			synctest.Wait()
+		}
+
+		// The bounds are seven standard deviations from the mean.
+		if got := r.CanaryStats()[0].Canary.Total; got < 50 || got > 150 {
+			t.Errorf("the canary got %d of 200 requests, want about half", got)
+		}
+	})
+}
 
 func TestRequestsOfCanaries(t *testing.T) {
 	virtual(t, 100, func(t *testing.T, r *rig) {

@@ -46,7 +46,7 @@ func (g Guards) fingerprint() (text string) {
 func (p *Proxy) admit(r *http.Request, x *exchange) bool {
 	g := x.route.Guards
 	if g.Missing {
-		x.refuse(r, http.StatusForbidden, "the service that guards this path is not deployed")
+		x.refuse(r, http.StatusForbidden, "the service that protects this path is not deployed")
 		return false
 	}
 	if g.Allow != nil && (x.client.hidden || !isIn(g.Allow, x.client.address)) {
