@@ -91,9 +91,7 @@ func (d *Driver) openNetwork(ctx context.Context) (runtime.Gateway, error) {
 	if why != "" {
 		return nil, fmt.Errorf("%w: %s", runtime.ErrNoNetwork, why)
 	}
-	if err := d.removeEarlier(ctx); err != nil {
-		d.cfg.Log.WithError(err).Warn("failed to remove a network from this node's previous cluster")
-	}
+	d.dropEarlierNetworks(ctx)
 	n, err := d.makeNetwork(ctx, d.followIPv6(ctx))
 	if err != nil {
 		return nil, err
@@ -245,6 +243,8 @@ func (d *Driver) RemoveNetwork(ctx context.Context) error {
 	case <-ctx.Done():
 		return ctx.Err()
 	}
+
+	d.dropEarlierNetworks(ctx) // the node may never have opened a network in this cluster
 	err := d.removeNetwork(ctx, d.cfg.Node)
 	if err == nil && d.cfg.Gateway != "" {
 		err = os.RemoveAll(d.cfg.Gateway)
@@ -290,10 +290,10 @@ func (d *Driver) removeNetwork(ctx context.Context, node api.NodeID) error {
 	return err
 }
 
-// removeEarlier removes the networks that this node had in other clusters, with their gateways. A node that joins
-// another cluster forgets its own without asking the engine.
-func (d *Driver) removeEarlier(ctx context.Context) error {
-	return d.engine.Do(ctx, engine.RemoveTime, func(ctx context.Context, conn *engine.Conn) error {
+// dropEarlierNetworks removes the networks that this node had in other clusters, with their gateways. Joining another cluster leaves
+// them behind. A failure is only logged, because these networks do not affect the current cluster.
+func (d *Driver) dropEarlierNetworks(ctx context.Context) {
+	err := d.engine.Do(ctx, engine.RemoveTime, func(ctx context.Context, conn *engine.Conn) error {
 		ours := filters.NewArgs(filters.Arg("label", labelNetworkNode+"="+string(d.cfg.Node)),
 			filters.Arg("label", labelNetworkFolder+"="+d.cfg.Gateway))
 		all, err := conn.NetworkList(ctx, network.ListOptions{Filters: ours})
@@ -313,6 +313,9 @@ func (d *Driver) removeEarlier(ctx context.Context) error {
 		}
 		return err
 	})
+	if err != nil {
+		d.cfg.Log.WithError(err).Warn("failed to remove a network from this node's previous cluster")
+	}
 }
 
 // addressIn returns the address that a container with these labels has in the network of its node, if it is there.

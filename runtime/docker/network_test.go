@@ -125,6 +125,7 @@ func TestNetwork(t *testing.T) {
 	t.Run("removal", r.testRemoval)
 	t.Run("death of the node", r.testDeath)
 	t.Run("another cluster", r.testOtherCluster)
+	t.Run("removal in another cluster", r.testRemovalInOtherCluster)
 }
 
 func (r *netRig) testNames(t *testing.T) {
@@ -309,6 +310,20 @@ func (r *netRig) testOtherCluster(t *testing.T) {
 	}
 	if _, err := r.cli.ContainerInspect(t.Context(), first+"-gateway"); !cerrdefs.IsNotFound(err) {
 		t.Errorf("the first gateway: %v, want that it is gone", err)
+	}
+}
+
+// testRemovalInOtherCluster covers a node that joins another cluster, and leaves it before opening a network there.
+func (r *netRig) testRemovalInOtherCluster(t *testing.T) {
+	r.cfg.Cluster = dockertest.Cluster(t, r.cli)
+	r.restart(t)
+	first := docker.NetworkName(r.cfg.Cluster, node)
+
+	r.cfg.Cluster = dockertest.Cluster(t, r.cli)
+	testkit.Must(t, newDriver(t, r.cfg).RemoveNetwork(t.Context()))
+
+	if _, err := r.cli.NetworkInspect(t.Context(), first, network.InspectOptions{}); !cerrdefs.IsNotFound(err) {
+		t.Errorf("inspecting the first network: got the error %v, want not found", err)
 	}
 }
 
