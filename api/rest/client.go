@@ -229,6 +229,8 @@ func (c *Client) do(ctx context.Context, q request) (*http.Response, error) {
 			res, sent, err = e.send(req, q.secret)
 		}
 		switch {
+		case errors.Is(err, ErrWithheld) && unknown != nil:
+			return nil, fmt.Errorf("%w; %w", unknown, err) // an earlier endpoint may have applied the write
 		case errors.Is(err, ErrWithheld):
 			return nil, err
 		case err == nil:

@@ -52,3 +52,13 @@ func TestClientChecksTheServer(t *testing.T) {
 		api.Exec{Command: []string{"true"}}, api.ExecClient{Stdout: io.Discard, Stderr: io.Discard})
 	equal(t, "a command over a WebSocket with TLS", err, nil)
 }
+
+func TestUntrustedServerDoesNotHideAnUnknownOutcome(t *testing.T) {
+	hangsUp := answering(t, "")
+	untrusted, _ := secure(t, 'b', rest.Config{Service: newFake(), View: testView, Log: silent(), Token: "another"})
+
+	_, err := dial(t, "secret", hangsUp, untrusted).Stop(t.Context(), "web", api.WriteOptions{})
+	if !errors.Is(err, rest.ErrOutcomeUnknown) || !errors.Is(err, rest.ErrWithheld) {
+		t.Errorf("got %v, want both ErrOutcomeUnknown and ErrWithheld", err)
+	}
+}
