@@ -141,7 +141,7 @@ func (a *applier) restartIfNeeded(ctx context.Context, c console.Client, s *roll
 
 // recreateTasks restarts a job to replace its tasks, unless its update is paused at the canaries.
 func (a *applier) recreateTasks(ctx context.Context, c console.Client, s *rollout, written api.Written) (api.Written, error) {
-	if written.Job.Update.Canary > 0 {
+	if isPausedAtCanary(written.Job) {
 		a.observer.Observe(RecreateSkipped{Job: written.Job.Name})
 		return written, nil
 	}
@@ -190,7 +190,7 @@ func (a *applier) checkSecretVersions(requested, stored api.Job) error {
 		if uploaded && !slices.Contains(stored.Secrets, file) {
 			return api.Errorf(api.Stale,
 				"%s differs from the uploaded version, because secret %s changed during the deploy", file.Path, file.Secret).
-				WithHint("to upload it again, run: orch deploy")
+				WithHint("to upload it again, repeat the deploy")
 		}
 	}
 	return nil

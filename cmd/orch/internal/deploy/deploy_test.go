@@ -232,6 +232,28 @@ func TestDeployOnAnotherMachine(t *testing.T) {
 	}
 }
 
+func TestPermissionHintLiftsOnlyTheProhibitionThatBlocks(t *testing.T) {
+	const privileged = "services:\n  web: {image: x, privileged: true}\n"
+	const withNFS = `services:
+  web: {image: x, privileged: true, volumes: ["data:/data"]}
+volumes:
+  data: {driver_opts: {type: nfs, o: addr=192.0.2.9, device: ":/data"}}
+`
+	for _, c := range []struct{ file, allow, want string }{
+		{withNFS, "devices no-network-volumes", "ORCH_ALLOW=devices,privileged >>"},
+		{withNFS, "devices", "ORCH_ALLOW=devices,privileged >>"},
+		{privileged, "no-network-volumes", "ORCH_ALLOW=no-network-volumes,privileged >>"},
+	} {
+		clitest.Shop(t, c.file)
+		f := clitest.ObedientCluster("")
+		f.NodeList = []api.Node{{ID: "12D3KooWhome", Name: "self", Status: api.NodeReady, Allow: strings.Fields(c.allow)}}
+
+		if got := runDeploy(t, f); !strings.Contains(got.Err, c.want) {
+			t.Errorf("with %s: got %s, want %q", c.allow, got.Text(), c.want)
+		}
+	}
+}
+
 // TestDeployAsksForPermissions has root on the terminal of a machine that allows less than the services need.
 func TestDeployAsksForPermissions(t *testing.T) {
 	if os.Geteuid() != 0 {
@@ -275,7 +297,7 @@ func TestDeployHandsOutDirectories(t *testing.T) {
 	if want := "images\nimport\nsrv/html/\nsrv/html/index.html\n"; err != nil || got.Code != 0 || string(done) != want {
 		t.Fatalf("docker was asked for %q (%v), want %q; %s", done, err, want, got.Text())
 	}
-	got.Want(t, exit.Done, "Tasks use a copy of html. To apply later edits, run: orch deploy")
+	got.Want(t, exit.Done, "Tasks use a copy of html. To apply later edits, deploy again")
 	if v := f.JobList[0].Volumes; len(v) != 1 || !v[0].OfImage() || len(f.JobList[0].Constraints) > 0 {
 		t.Errorf("the job mounts %+v and runs only where %q", v, f.JobList[0].Constraints)
 	}

@@ -88,6 +88,30 @@ func TestRecreateAtCanaries(t *testing.T) {
 	})
 }
 
+func TestSkippedRecreateRunsNoPreStart(t *testing.T) {
+	const file = `services:
+  web:
+    image: app:%d
+    x-orch-canary: 1
+    deploy: {replicas: 2, update_config: {monitor: 1s}}
+    pre_start: [{command: work 1s 0}]
+`
+	withHookCluster(t, 1, func(_ *testing.T, h *hookCluster) {
+		h.file(file, 1)
+		h.want("deploy", exit.Done)
+		h.want("deploy --force-recreate", exit.Done)
+		h.wantWorks("shop-web-pre-start app:1", "shop-web-pre-start app:1")
+
+		h.file(file, 2)
+		h.want("deploy", exit.Done, "is paused at the canary")
+		h.wantWorks("shop-web-pre-start app:2")
+
+		h.want("deploy --force-recreate", exit.Done, "shop-web was not recreated")
+		h.wantWorks()
+		h.want("deploy --force-recreate --dry-run", exit.Done, "unchanged shop-web")
+	})
+}
+
 func TestPullPolicies(t *testing.T) {
 	withHookCluster(t, 1, func(t *testing.T, h *hookCluster) {
 		const file = `services:

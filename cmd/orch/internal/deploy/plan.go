@@ -241,6 +241,9 @@ func (p *plan) recreates(s compose.Service) bool {
 	return p.changesSharedVolumes(s.Job)
 }
 
+// isPausedAtCanary reports whether a job's update waits to be promoted. The tasks of such a job are never recreated.
+func isPausedAtCanary(job api.Job) bool { return job.Update.Canary > 0 }
+
 // changesSharedVolumes reports whether the plan may change the anonymous volumes that the job inherits through volumes_from. A running
 // container would not see the new volumes.
 func (p *plan) changesSharedVolumes(job api.Job) bool {

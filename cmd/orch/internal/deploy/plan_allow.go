@@ -44,20 +44,29 @@ func (pc *placer) checkPermissions(ctx context.Context, c console.Client) error 
 		return nil
 	}
 
-	// NoNetworkVolumes is a prohibition, so it must not be added to the node's setting.
-	toGrant := without(needs, api.NoNetworkVolumes)
-	setting := "ORCH_ALLOW=" + strings.Join(sortedUnique(node.Allow, toGrant), ",")
-	accepted := pc.offerToAllow(ctx, node, toGrant)
+	setting := allowSetting(node, needs)
+	accepted := pc.offerToAllow(ctx, node, needs)
 	if accepted {
 		if err := pc.reconfigureAgent(ctx, node, setting); err != nil {
 			return err
 		}
-		return awaitPermissions(ctx, c, toGrant)
+		return awaitPermissions(ctx, c, needs)
 	}
 
 	return api.Errorf(api.Invalid, "%s cannot be deployed: %s %s", pc.plan.Project, node.Name, refusal).
 		WithHint("on %s, if systemd manages the agent, run as root (tasks keep running): echo %s >> %s && %s",
 			node.Name, setting, pc.env.AgentEnvFile(), console.ReloadCommand(node.Version))
+}
+
+// allowSetting returns the ORCH_ALLOW line that gives the node the needed permissions, and keeps its others.
+func allowSetting(node api.Node, needs []string) string {
+	values := sortedUnique(node.Allow, needs)
+
+	// NoNetworkVolumes is a prohibition: a service that "needs" it can run only on a node without it.
+	if slices.Contains(needs, api.NoNetworkVolumes) {
+		values = without(values, api.NoNetworkVolumes)
+	}
+	return "ORCH_ALLOW=" + strings.Join(values, ",")
 }
 
 // missingPermissions finds the services that no live node is allowed to run, and returns the permissions that they need.
@@ -115,14 +124,15 @@ func (pc *placer) offerToAllow(ctx context.Context, node api.Node, needs []strin
 		return false
 	}
 
-	missing := without(needs, node.Allow...)
-	if len(missing) == 0 {
-		return false // the node forbids something explicitly
+	if slices.Contains(needs, api.NoNetworkVolumes) && slices.Contains(node.Allow, api.NoNetworkVolumes) {
+		return false // the prompt only adds permissions, and never lifts a prohibition
 	}
 	if err := exec.CommandContext(ctx, "systemctl", "is-active", "--quiet", "orch").Run(); err != nil {
 		return false // systemd does not run the agent
 	}
-	return pc.confirmPermissions(node, missing)
+
+	toGrant := without(needs, api.NoNetworkVolumes)
+	return pc.confirmPermissions(node, without(toGrant, node.Allow...))
 }
 
 // confirmPermissions prompts the user to grant the missing permissions, and reports whether the answer is yes.

@@ -97,5 +97,5 @@ func (pl *planner) adminRequiredError(service string) error {
 	return api.Errorf(api.Forbidden,
 		"%s cannot be deployed (nothing was changed): the image of %s is built locally, and uploading it to %s requires an admin token",
 		pl.plan.Project, service, pl.site.connected.Name).
-		WithHint("use an admin token, or push the image to a registry, set image in the Compose file, and run: orch deploy --no-build")
+		WithHint("use an admin token, or push the image to a registry, set image in the Compose file, and deploy again with --no-build")
 }

@@ -121,7 +121,10 @@ func (p *plan) getsNewTasks(s compose.Service, newJob api.Job) bool {
 	if !exists {
 		return true
 	}
-	return newJob.TemplateHash(0) != old.TemplateHash(0) || p.recreates(s)
+	if newJob.TemplateHash(0) != old.TemplateHash(0) {
+		return true
+	}
+	return p.recreates(s) && !isPausedAtCanary(newJob)
 }
 
 // A stepsFingerprint identifies one version of a service's pre_start steps.

@@ -64,7 +64,7 @@ func (pl *planner) previewService(ctx context.Context, c console.Client, s compo
 	}
 
 	// The cluster does not know that the deploy would restart a job to recreate its tasks.
-	if pl.plan.recreates(s) && planned.Template == stored.Template {
+	if pl.plan.recreates(s) && planned.Template == stored.Template && !isPausedAtCanary(planned) {
 		result.Changes = append(result.Changes, "restart "+s.Job.Name)
 		result.Slots = append(result.Slots, pl.markRecreated(planned.Plan.Slots)...)
 		return nil

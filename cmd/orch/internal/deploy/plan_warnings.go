@@ -40,7 +40,7 @@ func (pl *planner) reportCopiedFiles() {
 	}
 
 	if len(names) > 0 {
-		pl.report.Notef("Tasks use a copy of %s. To apply later edits, run: orch deploy",
+		pl.report.Notef("Tasks use a copy of %s. To apply later edits, deploy again",
 			strings.Join(sortedUnique(names), ", "))
 	}
 

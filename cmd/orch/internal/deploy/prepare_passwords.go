@@ -43,7 +43,7 @@ func (vs *valueSender) setPasswords(ctx context.Context, c console.Client) error
 func (vs *valueSender) warnOfNewPasswords() {
 	for _, name := range vs.activeSecrets {
 		vs.report.Warnf("the new passwords in %s remain active, so that removed users stay locked out; to undo, "+
-			"restore the previous file and run: orch deploy", name)
+			"restore the previous file and deploy again", name)
 	}
 }
 

@@ -62,7 +62,7 @@ func (pl *planner) findCanaries(ctx context.Context, c console.Client, services 
 	templates := map[string]string{}
 	for _, name := range names {
 		job := pl.plan.stored[name]
-		if job.Update.Canary > 0 {
+		if isPausedAtCanary(job) {
 			templates[name] = job.Template
 			continue
 		}
@@ -171,7 +171,7 @@ func (a *applier) showCanaries(ctx context.Context, c console.Client) error {
 			return fmt.Errorf("cannot show the canaries of %s: %w", planned.Name, err)
 		}
 
-		if job.Update.Canary > 0 {
+		if isPausedAtCanary(job) {
 			paused = append(paused, job)
 		} else {
 			a.warnOfSkippedCanaries(planned, job)

@@ -190,7 +190,7 @@ func explainOldNode(c console.Client, err error) error {
 	}
 	view, _ := c.View()
 	return api.Errorf(api.NotSupported, "%s runs an older version of orch that does not record releases", cmp.Or(view.Name, "the node")).
-		WithHint("connect to another node with --api, or run: orch upgrade")
+		WithHint("connect to another node with --api, or run: orch upgrade USER@HOST...")
 }
 
 // whoAmI returns the user and the machine that run the command, such as "ann@laptop".

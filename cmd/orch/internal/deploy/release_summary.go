@@ -140,7 +140,7 @@ func caveatOf(name string, jobs []api.Job) Caveat {
 		return CaveatStopped
 	case job.Status != nil && job.Status.State == api.JobPending:
 		return CaveatPending
-	case job.Update.Canary > 0:
+	case isPausedAtCanary(job):
 		return CaveatCanaries
 	default:
 		return ""

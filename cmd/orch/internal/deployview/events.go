@@ -94,7 +94,7 @@ func (v *view) reportStep(event deploy.Event) {
 	case deploy.ServiceStopped:
 		report.Notef("Stopping job %s first, because step %s can write to %s", e.Job, e.Step, e.Data)
 	case deploy.ServiceLeftStopped:
-		report.Notef("Job %s stays stopped, because step %s may still be writing to the job's data. To wait for the step and continue: orch deploy",
+		report.Notef("Job %s stays stopped, because step %s may still be writing to the job's data. To wait for the step and continue, deploy again",
 			e.Job, e.Step)
 	case deploy.ServiceRestarted:
 		if e.Err != nil {

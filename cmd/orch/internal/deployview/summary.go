@@ -81,7 +81,7 @@ func reportWayBack(report output.Reporter, s deploy.Summary) {
 		report.Warnf("not rolled back, because an older image may be unable to read newer data: %s. If the older image can read the data, run: %s",
 			strings.Join(s.KeptImages.Services, ", "), s.KeptImages.Command)
 	case s.FilesOverwritten:
-		report.Notef("To undo, restore the previous files and run: orch deploy")
+		report.Notef("To undo, restore the previous files and deploy again")
 	case isFailedRollback && s.Current != 0 && s.Current != s.RollbackTarget:
 		report.Notef("To retry: orch rollback -p %s %d · To undo: orch rollback -p %[1]s %[3]d", s.Project, s.RollbackTarget, s.Current)
 	case isFailedRollback:
