@@ -78,6 +78,9 @@ type Node struct {
 	// Alarms lists problems that need an operator's decision, with the steps to resolve them. The kinds are "clone", "table_lost",
 	// "disk_full" and "docker_snap".
 	Alarms []Alarm `json:"alarms,omitempty"`
+	// Engine is the ID that orch gave the node's Docker engine. Nodes that share an engine share its volumes. It is omitted if the node
+	// has no engine or has left, and by releases up to 0.5.0.
+	Engine string `json:"engine,omitempty"`
 }
 
 // Disk is the last reported state of the file system that holds a node's data directory.

@@ -137,6 +137,9 @@ type Task struct {
 	OlderData string `json:"older_data,omitempty"`
 	// Storage lists the mounts whose files outlive the container, sorted by path. Nodes up to version 0.5.0 omit it.
 	Storage []Storage `json:"storage,omitempty"`
+	// LostAt is the time since which the responding node has been unable to reach the node of a lost task. It is omitted in other states,
+	// and by releases up to 0.5.0.
+	LostAt time.Time `json:"lost_at,omitzero"`
 }
 
 // Copy is an earlier attempt of a task that is still running.

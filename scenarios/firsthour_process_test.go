@@ -64,7 +64,7 @@ func TestFirstHourOfAnOperator(t *testing.T) {
 	types(0, append([]string{"run", "--name", "web", "--replicas", "3", "--stable", "100ms"}, sleep...)...)
 	says(t, "a check", types(0, "check").Stderr, "5 of 5 nodes answered, 1 job, 3 containers: no problems found")
 	out = types(5, append([]string{"run", "--name", "big", "-m", "64g"}, sleep...)...)
-	says(t, "a job that fits nowhere", out.Stderr, "64GiB", "1GiB", "The job will start when a suitable node is available")
+	says(t, "a job that fits nowhere", out.Stderr, "64GiB", "1GiB", "Pending tasks will start")
 	if out.Took > 10*time.Second {
 		t.Errorf("it took %s to see that nothing fits", out.Took)
 	}

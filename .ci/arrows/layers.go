@@ -13,7 +13,7 @@ var (
 	// No I/O.
 	pauses    = newLayer("pauses", "runtime/util/timing")
 	paths     = newLayer("paths", "api/urlpath")
-	types     = newLayer("types", "api", "runtime").on(pauses, paths)
+	types     = newLayer("types", "api", "api/wording", "runtime").on(pauses, paths)
 	protocols = newLayer("protocols", "gossip", "gossip/members", "gossip/wire").on(pauses)
 	auction   = newLayer("auction", "bidding").on(types, protocols)
 	core      = newLayer("core", "peer/core/...").on(auction)

@@ -12,6 +12,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/api/wording"
 )
 
 // functions are what templates can call.
@@ -19,7 +20,8 @@ var functions = template.FuncMap{
 	"at": at, "ago": ago, "count": count, "bar": bar, "program": program,
 	"size": size[api.Bytes], "total": size[int64], "period": period, "short": short, "sentence": sentence, "chip": chip, "since": since,
 	"join": strings.Join, "fields": fieldList, "hundred": func(f float64) float64 { return 100 * f }, "span": span, "trouble": trouble,
-	"ms": func(f float64) string { return fmt.Sprintf("%.1f ms", f) },
+	"reword": wording.Current,
+	"ms":     func(f float64) string { return fmt.Sprintf("%.1f ms", f) },
 }
 
 // timeLayout is how times look until the script shows them in the time zone of the reader.
@@ -46,6 +48,8 @@ func since(t api.Task) time.Time {
 	switch {
 	case t.State.Final() && t.FinishedAt != nil:
 		return *t.FinishedAt
+	case !t.LostAt.IsZero():
+		return t.LostAt
 	case t.StartedAt != nil:
 		return *t.StartedAt
 	}

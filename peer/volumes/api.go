@@ -381,11 +381,20 @@ func (m *Manager) nodeToRemoveFrom(nameOrID string, entries []api.VolumeCopy) (a
 		return "", err
 	}
 
-	// A volume can stay listed after its node has left the cluster, so also look for the id among the volume's entries.
+	// A volume can stay listed after its node has left the cluster, so also look among the volume's entries.
+	var matches []api.NodeID
 	for _, entry := range entries {
-		if nameOrID == string(entry.Node) || nameOrID == entry.Node.Short() {
-			return entry.Node, nil
+		if status.MatchesNodeExactly(nameOrID, entry.Node, entry.NodeName) && !slices.Contains(matches, entry.Node) {
+			matches = append(matches, entry.Node)
 		}
 	}
-	return "", err
+
+	switch len(matches) {
+	case 0:
+		return "", err
+	case 1:
+		return matches[0], nil
+	}
+	return "", api.Errorf(api.AmbiguousName, "%q matches %d removed nodes", nameOrID, len(matches)).
+		WithHint("use the node's ID; to find it, run: orch volume ls -o json")
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/status"
 	"github.com/exitae337/orchestergo/peer/internal/rpc"
 	"github.com/exitae337/orchestergo/peer/internal/state"
@@ -128,7 +129,7 @@ func noSnapshotError(creation api.VolumeCreation, copies []api.VolumeCopy, oldes
 	err := api.Errorf(api.VolumeNotFound, "volume %s has no copy to restore from", creation.From)
 	for _, entry := range copies {
 		if len(entry.Jobs) > 0 && !entry.Copy {
-			return err.WithHint("to keep a copy with snapshots from now on, run: orch update %s --copies 1", entry.Jobs[0])
+			return err.WithHint("to keep a copy with snapshots from now on, run: orch update %s --copies 1", reason.JobToUpdate(entry.Jobs))
 		}
 	}
 	return err

@@ -8,6 +8,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/status"
 	"github.com/exitae337/orchestergo/peer/core/volumes"
 	"github.com/exitae337/orchestergo/peer/internal/rpc"
@@ -77,7 +78,7 @@ func noCopiesError(name string, jobs []string) error {
 	if len(jobs) == 0 {
 		return err
 	}
-	return err.WithHint("to keep a copy on another node, run: orch update %s --copies 1", jobs[0])
+	return err.WithHint("to keep a copy on another node, run: orch update %s --copies 1", reason.JobToUpdate(jobs))
 }
 
 // replicasOnNode selects the copies of a volume that are stored on the given node. It fails if there are none.

@@ -99,6 +99,12 @@ func TestDryRunsSayWhatBecomesOfData(t *testing.T) {
 		y.do("orch node rm m1 --dry-run").want(0, "volume vc on m1 has no copy")
 		y.wantHome("m1", "va", "vc")
 		y.do("orch node rm m1").want(0, "volume vc on m1 has no copy", "newer data than its copy on m2")
+
+		// The listing still names the removed node, so that name has to work.
+		y.do("orch rm b").want(0)
+		y.do("wait 10m")
+		y.do("orch volume rm vb --node m1 --dry-run").want(0, "volume vb on m1 would be deleted")
+		y.do("orch volume rm vb --node m1").want(0)
 	})
 }
 

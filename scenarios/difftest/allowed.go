@@ -16,7 +16,7 @@ type allowance struct {
 // allowances is the complete list. Any other difference is a bug.
 var allowances = []allowance{
 	{"Moves, drains and `stop` may lose files outside volumes.", lostOutsideVolumes},
-	{"A file that has text when it is first deployed may be shipped as a copy. A write to it lasts until the task next starts.", lostInCopy},
+	{"A mounted text file may be copied into the container. Writes to that copy are lost when the task restarts.", lostInCopy},
 	{"orch may keep data that Docker drops, such as an anonymous volume after `down` and `up`. `down -v` deletes it.", keptLonger},
 	{"Old data that a move has set aside stays, even after `down -v`.", setAside},
 	{"`cp` may fail on a tmpfs, where Docker silently copies nothing.", refusedTmpfs},

@@ -3,6 +3,7 @@ package commands_test
 import (
 	"fmt"
 	"os/exec"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -129,6 +130,35 @@ func TestHintsKeepTheCluster(t *testing.T) {
 		r.do(home+"status --context prod", exit.Done, `Using context "prod"`)
 		r.do("ps --api first:7070 shop", exit.NotFound, "orch --api first:7070 ps -p shop\n")
 		r.do("--api first:7070 ps -p shop", exit.Done)
+	})
+}
+
+func TestHintsKeepTheProject(t *testing.T) {
+	withReleases(t, 1, loneWeb, func(t *testing.T, r *releaseRig) {
+		staging := "--api first:7070 compose -p staging -f " + clitest.Save(t, loneWeb)
+
+		r.do(staging+" start", exit.NotFound, "run: orch "+staging+" up -d\n")
+		r.do(staging+" up -d", exit.Done)
+		r.wantWords("jobs -q", "staging-web")
+
+		r.do("compose -p staging pause", exit.Usage, "orch compose pause is not supported", "run: orch compose -p staging stop")
+	})
+}
+
+func TestLostTaskShowsWhenItsNodeFailed(t *testing.T) {
+	withReleases(t, 2, "", func(t *testing.T, r *releaseRig) {
+		r.do("run --name web --constraint node.name==n1 app:1", exit.Done)
+		r.Pass(5 * time.Minute)
+		r.Crash(r.Nodes[1])
+		r.Pass(90 * time.Second)
+
+		for _, command := range []string{"ps web", "explain web", "explain web.0"} {
+			got := r.do(command, exit.Done).Out
+			line := regexp.MustCompile(`(?m)^web\.0.* lost .*`).FindString(got)
+			if !strings.Contains(line, "1m") || strings.Count(line, "n1 failed") != 1 {
+				t.Errorf("%s: got\n%swant a task that has been lost for 1m, and the failure of n1 once", command, got)
+			}
+		}
 	})
 }
 

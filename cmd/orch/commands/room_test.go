@@ -48,7 +48,7 @@ func TestCommandsEndBehindLongBatchTasks(t *testing.T) {
 		o.Submit(o.node, work)
 		o.Pass(5 * time.Second)
 		const kept = "waiting for capacity on n0, which is reserving capacity as other tasks finish"
-		o.orch("run --name a --timeout 0 v1", exit.Waiting, kept, "The job will start")
+		o.orch("run --name a --timeout 0 v1", exit.Waiting, kept, "Pending tasks will start")
 		o.Says("a.0", func(task api.Task) bool { return task.ReasonCode == api.ReasonAwaitsRoom })
 		o.orch("run --name b --timeout 5s v1", exit.Waiting, kept)
 		o.orch("deploy -p shop "+clitest.Save(t, "services: {app: {image: v1}}"), exit.Waiting, kept)
@@ -108,7 +108,7 @@ func TestCommandsAwaitPreemptedRoom(t *testing.T) {
 		o.Says("work.3", func(task api.Task) bool { return task.State == api.Pending && task.CreatedAt.After(began) })
 
 		o.Script(fake.Behaviour{PullErr: errors.New("no such image")})
-		o.orch("run --name typo --priority 10 --reserve-cpu 2 --pull always v3", exit.Waiting, "no such image", "The job will start")
+		o.orch("run --name typo --priority 10 --reserve-cpu 2 --pull always v3", exit.Waiting, "no such image", "Pending tasks will start")
 	})
 }
 

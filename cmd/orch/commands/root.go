@@ -49,6 +49,7 @@ func newRoot(env *console.Env) *cobra.Command {
 			return err
 		}
 		cli.KeepTargetInHints(env, cmd)
+		cli.KeepProjectInHints(env, cmd)
 		when, _ := cmd.Flags().GetString("color")
 		return cli.CheckChoice("--color", when, "auto", "always", "never")
 	}

@@ -332,7 +332,7 @@ var keys = []key{
 	honoured("services.deploy.restart_policy.max_attempts", "after that, the task starts on another node").
 		becomes("restart/attempts"),
 	ignored("services.deploy.restart_policy.delay", "the restart delay grows automatically after each failure"),
-	ignored("services.deploy.restart_policy.window", "a start counts as successful after ten seconds"),
+	ignored("services.deploy.restart_policy.window", "earlier failures stop counting once a task has run for ten minutes"),
 	honoured("services.deploy.update_config", "").becomes("update").sets(part.updates),
 	honoured("services.deploy.update_config.parallelism", ""),
 	honoured("services.deploy.update_config.monitor", ""),

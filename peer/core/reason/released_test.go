@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/exitae337/orchestergo/api/wording"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 )
 
@@ -54,6 +55,18 @@ func TestPhrasesThatReleasesRead(t *testing.T) {
 
 	if got, want := reason.Join("a", "b"), "a; b"; got != want { // clients split the reason of a service there
 		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
+// Users see the fixed phrases in current wording.
+func TestFixedPhrasesAreReworded(t *testing.T) {
+	for _, code := range []reason.Code{
+		reason.AwaitsNetworkOwner, reason.DiskMissing, reason.LateWrites, reason.NoIntactReplica, reason.NoQuorum,
+		reason.PresumedRunning, reason.UnknownOperation,
+	} {
+		if got := wording.Current(string(code)); got == string(code) {
+			t.Errorf("got %q, want it reworded", got)
+		}
 	}
 }
 

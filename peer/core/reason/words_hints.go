@@ -5,7 +5,7 @@ package reason
 // Hints that tell a user what to do about an error of the API. They are plain format strings, not codes.
 const (
 	TryRecover    = "to list the jobs that are set aside, run: orch recover"
-	TryConstraint = "to change which nodes may run the job, use: orch update %s --constraint"
+	TryConstraint = "to replace all of the job's constraints, use: orch update %s --constraint"
 	TryJobs       = "to list jobs, run: orch jobs"
 	TryUpdate     = "choose another name with --name; to change the existing job: orch update %[1]s; " +
 		"to remove it: orch rm %[1]s"
@@ -31,3 +31,12 @@ const (
 
 // MoveCommand is how advice to move a task begins. Package record looks for it in sentences that come without a [Kind].
 const MoveCommand = "orch move "
+
+// JobToUpdate returns the job to name in a hint that enables copies, given the jobs that mount the volume. With several jobs it returns
+// a placeholder, because updating the wrong one may fail, or run a batch job again.
+func JobToUpdate(jobs []string) string {
+	if len(jobs) == 1 {
+		return jobs[0]
+	}
+	return "JOB"
+}

@@ -57,7 +57,7 @@ const (
 		"or first add %s without a path to one of your jobs"
 	TryFreePort       = "give job %s a domain instead of the port, or stop the job first: orch stop %[1]s"
 	TryDomainInstead  = "use a domain for this job too, or choose another port"
-	TryUpgrade        = "to upgrade all nodes, run: orch upgrade; if the node is permanently gone, run: orch node rm %s"
+	TryUpgrade        = "to upgrade all nodes, run: orch upgrade USER@HOST...; if the node is permanently gone, run: orch node rm %s"
 	TryDomains        = "to list domains, run: orch domain ls"
 	TryForceAuthority = "test this certificate authority in a cluster without live sites; " +
 		"to replace the certificates anyway, add --force"
@@ -78,7 +78,7 @@ const (
 	GuardBypassed Code = "%s exposes path %s of job %s without the access rules of %s: set the same options on %s, " +
 		"or allow=all if this is intended"
 	GuardUnsupported Code = "node %s runs an older version of orch that cannot enforce the access rules of %s; " +
-		"to upgrade, run: orch upgrade"
+		"to upgrade, run: orch upgrade USER@HOST..."
 )
 
 // AuthServiceNotListening says why forward-auth lets nobody in.

@@ -8,7 +8,8 @@ const (
 		"once the data is on a node, run: orch move %s %s"
 	AwaitsAnonymous Code = "waiting for its data (%s), which was in anonymous volumes on %s before the restore; " +
 		"list the volumes on that host: docker volume ls --filter label=orch.job=%s; " +
-		"adopt a volume: orch volume create NAME --node NODE; then mount it: orch update %[3]s -v NAME:%s"
+		"adopt a volume: orch volume create NAME --node NODE; " +
+		"then mount it, repeating -v for each of the job's other mounts: orch update %[3]s -v NAME:%s"
 	HintStartWithAnyData Code = "to start with whatever data the node has, if any, run: orch move %s %s --without-data"
 	NotAdoptedYet        Code = "not adopted since the restore; to adopt the volume on a node, run: orch volume create %s --node NODE"
 	AdoptedEmpty         Code = "created empty because node %s had no data under this name: " +

@@ -86,7 +86,7 @@ func declare[K comparable, V Pointer](kind Kind[K, V]) *Kind[K, V] {
 	onlySeal := kind.Seal != nil && kind.SealedPartName == ""
 	onlySealed := kind.Seal == nil && kind.SealedPartName != ""
 	if onlySeal || onlySealed {
-		panic("the kind of record " + kind.Prefix + " has only one of Seal and Sealed")
+		panic("the kind of record " + kind.Prefix + " has only one of Seal and SealedPartName")
 	}
 
 	kinds[kind.Prefix] = &kind

@@ -43,6 +43,9 @@ func Node(w *world.World, node *world.Node) api.Node {
 	if node.Alive {
 		out.OldAgents = node.OldAgents
 	}
+	if !node.Left {
+		out.Engine = node.Engine()
+	}
 	if node.Relay != "" {
 		out.Via = w.NameOf(node.Relay)
 	}

@@ -97,6 +97,7 @@ func fillCurrentRun(w *world.World, task *api.Task, job *record.Job, key record.
 
 	fillFromAssignment(w, task, job, assignment)
 	if task.State == api.Lost {
+		task.LostAt = w.Node(assignment.Owner()).AbsentSince.UTC()
 		setLostReason(w, task, job, key, whyWaiting)
 	}
 	mentionSkippedRun(task, job)

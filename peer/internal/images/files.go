@@ -29,7 +29,7 @@ func packFiles(to io.WriterAt, name, arch string, files io.Reader) (id string, e
 	}
 	if got != name {
 		return "", api.Errorf(api.Invalid, "the files hash to %s, expected %s", got, name).
-			WithHint("if the files changed during the deploy, run again: orch deploy")
+			WithHint("if the files changed during the deploy, deploy again")
 	}
 	size, err := out.Seek(0, io.SeekCurrent)
 	if err != nil {

@@ -49,7 +49,7 @@ func (c collector) Collect(out chan<- prometheus.Metric) {
 	gauge(float64(len(jobs)), "orch_jobs", "Jobs in the cluster that are not removed.")
 	for _, s := range taskStates {
 		send(prometheus.GaugeValue, float64(states[s]), "orch_tasks",
-			"Desired slots in the cluster by task state, as this node sees it. Slots served by an old task count as running.",
+			"Desired tasks in the cluster by state, as this node sees it. Tasks whose old instance still serves count as running.",
 			prometheus.Labels{"state": string(s)})
 	}
 	for _, h := range []runtime.Health{runtime.HealthStarting, runtime.Healthy, runtime.Unhealthy} {

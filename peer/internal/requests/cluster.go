@@ -159,8 +159,13 @@ func (rq *Requests) Unbound() error {
 	} else if jobs == 0 && removed > 0 {
 		had += ", but it had jobs before"
 	}
+
+	hint := "clusters cannot be merged; first run: orch leave"
+	if nodes <= 1 && jobs > 0 {
+		hint += "; leaving deletes this cluster's jobs and secrets, so save them beforehand: orch cluster backup FILE"
+	}
 	return api.Errorf(api.OtherCluster, "this node belongs to cluster %s (%s, %s)", rq.cfg.Secret.ClusterID(), plural(nodes, "node"), had).
-		WithHint("clusters cannot be merged; first run: orch leave")
+		WithHint("%s", hint)
 }
 
 func plural(n int, noun string) string {

@@ -103,7 +103,7 @@ func (l *requestLogs) read(ctx context.Context, t logTask, o api.LogOptions, eac
 	})
 	if rpc.IsUnknown(err) {
 		return api.Errorf(api.NotSupported, "the node runs an older version of orch, which has no request log").
-			WithHint("to upgrade all nodes, run: orch upgrade")
+			WithHint("to upgrade all nodes, run: orch upgrade USER@HOST...")
 	}
 	return err
 }

@@ -54,15 +54,15 @@ func newMetrics(drivers []string) *Metrics {
 	}
 	return &Metrics{
 		Auctions: histogram("orch_auction_duration_seconds", "Auctions held by this node, and how long each took.", quickBuckets),
-		Slots: counter("orch_auction_slots_total", "Slots auctioned by this node, by result.",
+		Slots: counter("orch_auction_slots_total", "Tasks auctioned by this node, by result.",
 			"result", "placed", "left"),
 		Bids: prometheus.NewCounter(prometheus.CounterOpts{Name: "orch_bids_total", Help: "Calls for bids answered by this node."}),
-		Awards: counter("orch_awards_total", "Slots awarded to this node: accepted, or the reason of the refusal.", "result",
+		Awards: counter("orch_awards_total", "Tasks awarded to this node: accepted, or the reason of the refusal.", "result",
 			"accepted", "no_room", "cordoned", "draining", "excluded", "not_wanted", "not_synced", "stale_epoch", "malformed"),
 		Detect: histogram("orch_repair_detect_seconds", "Time from losing the connection to a node until this node declared it failed.",
 			slowBuckets),
 		Repair: histogram("orch_repair_duration_seconds",
-			"Time from a node failure until its slot ran elsewhere, for slots auctioned by this node.", slowBuckets),
+			"Time from a node failure until its task ran elsewhere, for tasks auctioned by this node.", slowBuckets),
 		Starts:   counter("orch_task_starts_total", "Tasks started by this node.", "driver", drivers...),
 		Stops:    counter("orch_task_stops_total", "Tasks stopped by this node.", "driver", drivers...),
 		Failures: counter("orch_task_failures_total", "Task attempts that failed on this node.", "driver", drivers...),

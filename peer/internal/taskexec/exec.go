@@ -111,7 +111,7 @@ func (x *Executor) checkRelease(node api.NodeID, e api.Exec) error {
 		return api.Errorf(api.Invalid, earlier, x.state.NameOf(node), "detach a command").WithHint("omit -d, or upgrade the node")
 	}
 	return api.Errorf(api.Invalid, earlier, x.state.NameOf(node), "copy files").
-		WithHint("copy files with cat or tar through orch exec, or upgrade the node: orch upgrade")
+		WithHint("copy files with cat or tar through orch exec, or upgrade the node: orch upgrade USER@HOST...")
 }
 
 // execHere runs a command in a task of this node.

@@ -20,13 +20,13 @@ type Reason struct{ why string }
 // The reasons that need no evidence: the caller knows from its situation that they apply.
 var (
 	// UserRequested is for data that a user has explicitly asked to remove.
-	UserRequested = Reason{"a person named these data"}
+	UserRequested = Reason{"requested by a user"}
 	// Replicated is for data of a replica that an update from its primary replaces, after the history has saved them.
-	Replicated = Reason{"the copy follows its home"}
+	Replicated = Reason{"replaced by an update from the primary"}
 	// Superseded is for data that a move has left behind, once package ancestry has proved that the data which replaces it is a later state.
 	Superseded = Reason{"a later state of the same data replaces it"}
 	// Pruned is for old snapshots that the retention policy gives up.
-	Pruned = Reason{"the history thins"}
+	Pruned = Reason{"expired under the retention policy"}
 	// Unfinished is for the partial data of a transfer that never completed.
 	Unfinished = Reason{"the transfer was never finished"}
 	// Scratch is for files that hold no data of their own: metadata, temporary files, and extra hard links to files that stay.
@@ -40,7 +40,7 @@ func Identical(differing int) Reason {
 	if differing != 0 {
 		return Reason{}
 	}
-	return Reason{"another machine has the same"}
+	return Reason{"another node has an identical copy"}
 }
 
 // Valid reports whether the reason allows data to be destroyed.

@@ -49,7 +49,7 @@ If ORCH_API has several addresses, only the first is used.`,
 				}
 				if !force && node.Tasks > 0 && isLastNode(limited, c, node) {
 					env.Report().Notef("no other node is ready to run the tasks of %s; remove their jobs, or run: orch leave --force; "+
-						"to cancel, run: orch node resume %[1]s", node.Name)
+						"the last node to leave deletes the cluster's jobs and secrets; to cancel, run: orch node resume %[1]s", node.Name)
 				}
 				if err := console.NewWaiter(env, c, timeout).UntilLeft(ctx, node, force); err != nil {
 					return err

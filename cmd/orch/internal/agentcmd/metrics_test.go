@@ -162,9 +162,9 @@ func tableOfMetrics(text string) string {
 		rows = append(rows, fmt.Sprintf("| `%s` | %s | %s | %s |\n", name, m.kind, m.labels, m.help))
 	}
 	slices.Sort(rows)
-	return "# The metrics of a node\n\n" +
-		"`GET /metrics` returns the metrics of a node in the text format of Prometheus. On loopback it needs no token. Besides those below\n" +
-		"there are the usual ones of a Go program (`go_*`, `process_*`). Counters start at 0 when the agent starts.\n\n" +
+	return "# Metrics\n\n" +
+		"`GET /metrics` returns a node's metrics in the Prometheus text format. At the default API address, it needs no token. It also\n" +
+		"includes the standard Go metrics (`go_*`, `process_*`). Counters start at 0 when the agent starts.\n\n" +
 		"| name | type | labels | meaning |\n|---|---|---|---|\n" + strings.Join(rows, "")
 }
 

@@ -76,6 +76,46 @@ func KeepTargetInHints(env *console.Env, cmd *cobra.Command) {
 	env.AddFlagToHints(flag, names)
 }
 
+// projectFlags are the flags of orch compose that select the project and its definition.
+var projectFlags = []struct{ name, spelling string }{
+	{"project-name", "-p"},
+	{"file", "-f"},
+	{"project-directory", "--project-directory"},
+	{"node-directory", "--node-directory"},
+	{"env-file", "--env-file"},
+}
+
+// KeepProjectInHints makes each orch compose command that is named on stderr repeat the project flags of cmd. Without them, a pasted
+// hint would act on the default project of the directory.
+func KeepProjectInHints(env *console.Env, cmd *cobra.Command) {
+	compose := cmd.Parent()
+	if compose == nil || compose.Name() != "compose" {
+		return
+	}
+
+	var flags []string
+	for _, flag := range projectFlags {
+		given := compose.PersistentFlags().Lookup(flag.name)
+		if !given.Changed {
+			continue
+		}
+		for _, value := range valuesOf(given) {
+			flags = append(flags, flag.spelling, ShellWord(value))
+		}
+	}
+	if len(flags) == 0 {
+		return
+	}
+
+	words := []string{"--profile"}
+	for _, c := range compose.Commands() {
+		if !c.Hidden { // hidden commands are unsupported, and are only named in their own error
+			words = append(words, c.Name())
+		}
+	}
+	env.AddComposeFlagsToHints(strings.Join(flags, " "), words)
+}
+
 // adviseOnContext replaces the hint of an error that is about the address or the token, if those come from a context.
 func adviseOnContext(env *console.Env, cmd *cobra.Command, err error) error {
 	if list, ok := errors.AsType[console.ErrorList](err); ok { // each is printed with its own hint

@@ -108,7 +108,7 @@ func newKillCommand(s *session) *cobra.Command {
 		Example: "  orch compose kill web",
 	}
 	cmd.Flags().StringVarP(&signal, "signal", "s", "SIGKILL", "`SIGNAL` to send; only SIGKILL is supported")
-	ignore(cmd.Flags(), "remove-orphans", "to remove orphans, run: orch compose down --remove-orphans")
+	ignore(cmd.Flags(), "remove-orphans", "to remove an orphan, run: orch rm JOB")
 	return s.command(cmd, func(cmd *cobra.Command, services []string) error {
 		if name := strings.TrimPrefix(strings.ToUpper(signal), "SIG"); name != "KILL" && name != "9" {
 			return notSupported("--signal "+signal, fmt.Sprintf("to signal a task, run: orch compose exec SERVICE sh -c 'kill -%s 1'",

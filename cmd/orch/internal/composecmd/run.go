@@ -45,8 +45,7 @@ service need not be deployed. Its image is built if necessary, and its dependenc
 task runs on the node that has its volumes, without ports or domains. Returns the command's exit
 code.
 
-The task is removed when it exits, as with --rm. With -d, it is kept until you run orch rm or orch
-compose down --remove-orphans.`,
+The task is removed when it exits, as with --rm. With -d, it is kept until you run orch rm.`,
 		Example: "  orch compose run --rm web python manage.py migrate\n  orch compose run --rm --no-deps --entrypoint sh web",
 	}
 	f := cmd.Flags()
@@ -133,7 +132,7 @@ func (r *run) prepare(s *session, cmd *cobra.Command, service string) (job api.J
 func (r *run) translate(job api.Job, service string, command []string, terminal bool) (sc script, _ error) {
 	switch {
 	case r.detach && r.remove:
-		sc.report().Warnf("--rm is ignored with -d; to remove the job, run: orch compose down --remove-orphans")
+		sc.report().Warnf("--rm is ignored with -d; to remove the job, run: orch rm JOB")
 	case !r.detach && !r.remove && r.name != "":
 		sc.report().Warnf("job %s will be removed when its command exits, even without --rm", r.name)
 	}

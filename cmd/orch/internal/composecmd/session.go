@@ -139,7 +139,7 @@ func (s *session) readOwn(cmd *cobra.Command, services []string) (*project, erro
 	}
 	if err := deploy.CheckOrigin(p.file, p.jobs); err != nil {
 		return nil, api.Errorf(api.JobExists, "%s", err).
-			WithHint("choose another name with -p NAME; to use the existing project, run: orch compose -p %s %s", p.name, cmd.Name())
+			WithHint("choose another name with -p NAME; to use the existing project, repeat the command with: orch compose -p %s ...", p.name)
 	}
 	return p, nil
 }

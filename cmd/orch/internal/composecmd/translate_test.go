@@ -230,7 +230,7 @@ func TestTranslation(t *testing.T) {
 		{call{running, "down -v", "y"}, rmAll + "; " + deleteAll, "[y/N]"},
 		{call{running, "down -vy", "n"}, rmAll + "; " + deleteAll, ""},
 		{call{running, "--dry-run down -v", "n"}, "", "dry run: orch volume rm fixed"},
-		{call{elsewhere, "down -v", ""}, "", "to use the existing project, run: orch compose -p shop down"},
+		{call{elsewhere, "down -v", ""}, "", "to use the existing project, repeat the command with: orch compose -p shop ..."},
 		{call{elsewhere, "-p shop stop db", ""}, "stop shop-db", ""},
 
 		{call{running, "stop -t 5", ""}, "stop --stop-timeout=5s shop-web; stop --stop-timeout=5s shop-db shop-report", ""},

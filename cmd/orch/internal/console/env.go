@@ -32,7 +32,7 @@ type Env struct {
 	// NoCompletion leaves out shell completion. Cobra never frees a flag that has one, nor the Env of its command.
 	NoCompletion bool
 
-	hints  *hintWriter // nil unless a flag has chosen the cluster
+	hints  *hintWriter // nil unless a flag has chosen the cluster or the project
 	parent *Env        // set by WithStderr
 	state  sharedState // unused if there is a parent
 }

@@ -32,7 +32,7 @@ func AskNetworks[T any](ctx context.Context, c Client, method func(api.NetworkSe
 	answer, err = method(server, ctx)
 	if api.CodeOf(err) == api.NotFound {
 		err = api.Errorf(api.NotSupported, "the node runs an older version of orch, which does not support network isolation").
-			WithHint("to upgrade all nodes to this version, use: orch upgrade")
+			WithHint("to upgrade all nodes to this version, use: orch upgrade USER@HOST...")
 	}
 	return answer, err
 }
@@ -48,7 +48,7 @@ func RequestLog(ctx context.Context, c Client) (api.RequestLogger, api.RequestLo
 	settings, err := logger.RequestLogSettings(ctx)
 	if api.CodeOf(err) == api.NotFound {
 		err = api.Errorf(api.NotSupported, "the node runs an older version of orch, which has no request log").
-			WithHint("to upgrade all nodes to this version, use: orch upgrade")
+			WithHint("to upgrade all nodes to this version, use: orch upgrade USER@HOST...")
 	}
 	return logger, settings, err
 }

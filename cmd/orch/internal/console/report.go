@@ -3,9 +3,7 @@ package console
 import (
 	"bufio"
 	"context"
-	"io"
 	"os"
-	"regexp"
 	"strings"
 
 	"golang.org/x/term"
@@ -56,68 +54,4 @@ func ReadHidden(env *Env, terminal *os.File, prompt string) ([]byte, error) {
 // CanRedraw reports whether stream is a terminal that can move the cursor.
 func CanRedraw(env *Env, stream any) bool {
 	return env.IsTerminal(stream) && env.Getenv("TERM") != "dumb"
-}
-
-// AddFlagToHints inserts flag wherever a message on stderr has one of the named orch commands.
-func (env *Env) AddFlagToHints(flag string, names []string) {
-	if env.hints != nil {
-		return
-	}
-
-	commands := regexp.MustCompile(`(^|[\s(])orch (` + strings.Join(names, "|") + `)\b`)
-	env.hints = &hintWriter{to: env.Stderr, commands: commands, flag: flag}
-	env.Stderr = env.hints
-
-	isTerminal := env.IsTerminal
-	env.IsTerminal = func(stream any) bool {
-		if w, ok := stream.(*hintWriter); ok {
-			stream = w.to
-		}
-		return isTerminal(stream)
-	}
-}
-
-// A hintWriter adds a flag to the orch commands in the messages that are written to it.
-type hintWriter struct {
-	to       io.Writer
-	commands *regexp.Regexp
-	flag     string
-}
-
-func (w *hintWriter) Write(p []byte) (int, error) {
-	if _, err := io.WriteString(w.to, w.rewrite(string(p))); err != nil {
-		return 0, err
-	}
-	return len(p), nil
-}
-
-func (w *hintWriter) rewrite(text string) string {
-	var out strings.Builder
-	for line := range strings.Lines(text) {
-		isJSON := strings.HasPrefix(line, "{")
-		isTaskOutput := strings.Contains(line, "  | ")
-		if !isJSON && !isTaskOutput {
-			line = w.commands.ReplaceAllStringFunc(line, func(command string) string {
-				return strings.Replace(command, "orch ", "orch "+w.flag+" ", 1)
-			})
-		}
-		out.WriteString(line)
-	}
-	return out.String()
-}
-
-// WithTarget returns text, which is meant for stdout, with the changes that [Env.AddFlagToHints] makes on stderr.
-func (env *Env) WithTarget(text string) string {
-	if env.hints == nil {
-		return text
-	}
-	return env.hints.rewrite(text)
-}
-
-// RawStderr returns stderr for the output of other programs, which has to pass unchanged.
-func (env *Env) RawStderr() io.Writer {
-	if w, ok := env.Stderr.(*hintWriter); ok {
-		return w.to
-	}
-	return env.Stderr
 }

@@ -43,7 +43,7 @@ func TestChanges(t *testing.T) {
 			list(running, unwanted(other)), list(running)}, 0, "web\n", "web 1/1 running: 1 to stop",
 			"scale to 1 web", [2]time.Duration{300 * time.Millisecond, time.Second}},
 		"scale, no room": {"scale web=2", [][]api.Task{list(running, clitest.Because(clitest.Task(1, api.Pending, ""), "no room"))},
-			exit.Waiting, "", "web.1 no room\nThe job will start",
+			exit.Waiting, "", "web.1 no room\nPending tasks will start",
 			"scale to 2 web", [2]time.Duration{0, time.Second}},
 		"stop": {"stop web", [][]api.Task{list(running), list(unwanted(running)), list(stopping), list(stopped)},
 			0, "web\n", "web.0 stopping on n1",

@@ -197,7 +197,7 @@ func (e *explainCommand) explainTask(ctx context.Context, c console.Client, id s
 
 func (e *explainCommand) printLines(lines []string) error {
 	for _, line := range lines {
-		if _, err := fmt.Fprintln(e.env.Stdout, output.Clean(line)); err != nil {
+		if _, err := fmt.Fprintln(e.env.Stdout, output.CleanMessage(line)); err != nil {
 			return err
 		}
 	}
@@ -223,7 +223,9 @@ func taskLine(t api.Task, because string, now time.Time) string {
 		}
 		return line
 	}
-	more := t.Reason != "" && !strings.HasSuffix(because, t.Reason)
+
+	reason := reasonBesides(t, because)
+	more := reason != "" && !strings.HasSuffix(because, reason)
 	if t.Epoch == 1 && (t.Stays != "" || t.State != api.Lost && !more) {
 		line += ", " + because // "first placement"
 	} else {
@@ -233,9 +235,24 @@ func taskLine(t api.Task, because string, now time.Time) string {
 	case t.Stays != "":
 		line += "; it " + t.Stays
 	case more:
-		line += " (" + t.Reason + ")"
+		line += " (" + reason + ")"
 	}
 	return line
+}
+
+// reasonBesides returns the task's reason, for printing next to the cause of its auction. For a lost task, both report that the node
+// has failed, so that part is left out of the reason.
+func reasonBesides(t api.Task, because string) string {
+	failed := t.NodeName + " failed"
+	if t.State != api.Lost || !strings.HasPrefix(because, failed) {
+		return t.Reason
+	}
+
+	first, rest, _ := strings.Cut(t.Reason, "; ")
+	if first != "node "+failed {
+		return t.Reason
+	}
+	return rest
 }
 
 // why words because, the reason for the last auction of t, as a clause: "placed because ..." if t is live on a node, "because ..."
@@ -308,7 +325,7 @@ func (e *explainCommand) printTasks(s api.Explanation) error {
 			head += ": " + st.Reason
 		}
 	}
-	fmt.Fprintln(e.env.Stdout, output.Clean(head))
+	fmt.Fprintln(e.env.Stdout, output.CleanMessage(head))
 	t := &output.Table{Header: []string{"TASK", "NODE", "STATE", "SINCE", "WHY"}}
 	for _, one := range s.Tasks {
 		task := one.Task
@@ -322,7 +339,7 @@ func (e *explainCommand) printTasks(s api.Explanation) error {
 		fmt.Fprintf(e.env.Stdout, "… and %s\n", output.Count(s.Omitted, "further task"))
 	}
 	if one := s.Service; one != nil && one.Reason != "" && s.Job.Status != nil && s.Job.Status.Running > 0 {
-		fmt.Fprintf(e.env.Stdout, "\nservice %s: %s\n", one.FullName(), output.Clean(one.Reason))
+		fmt.Fprintf(e.env.Stdout, "\nservice %s: %s\n", one.FullName(), output.CleanMessage(one.Reason))
 	}
 	return e.printLines(e.isolationLines(s))
 }
@@ -340,7 +357,10 @@ func whyText(s api.TaskStory) string {
 		won := strings.TrimSpace(a.Win() + " " + a.Reason) // an accepted award has a reason if it has preempted
 		parts = append(parts, "won "+won+" (auction "+s.Task.Auction+")")
 	}
-	if s.Because != "" && s.Task.Node != "" && s.Because != s.Task.Reason {
+
+	// The reason of a lost task already reports that its node has failed.
+	repeatsReason := s.Because == s.Task.Reason || s.Task.State == api.Lost
+	if s.Because != "" && s.Task.Node != "" && !repeatsReason {
 		parts = append(parts, why(s.Task, s.Because))
 	}
 	return strings.Join(parts, "; ")

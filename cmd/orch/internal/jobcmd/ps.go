@@ -159,6 +159,8 @@ func changedAt(t api.Task) time.Time {
 		return *t.FinishedAt
 	case t.State == api.Running && t.StartedAt != nil:
 		return *t.StartedAt
+	case !t.LostAt.IsZero():
+		return t.LostAt
 	}
 	return t.CreatedAt
 }

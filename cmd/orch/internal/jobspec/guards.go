@@ -52,4 +52,5 @@ func RestoreGuards(job *api.Job, later []api.Job) (changed bool) {
 }
 
 // KeptGuards is the note for a job that [KeepGuards] has changed. It takes the name of the job.
-const KeptGuards = "Job %s keeps the current access rules of its domains. To change them, deploy again or use: orch update %[1]s --domain"
+const KeptGuards = "Job %s keeps the current access rules of its domains. " +
+	"To change them, deploy again, or list all of its domains with: orch update %[1]s --domain"

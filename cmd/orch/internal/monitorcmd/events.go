@@ -150,7 +150,7 @@ func (e *eventsCommand) print(event api.Event) error {
 		return output.PrintJSON(e.env.Stdout, event)
 	}
 	_, err := fmt.Fprintf(e.env.Stdout, "%s  %-15s  %s\n",
-		e.timeText(event.Time), output.Clean(string(event.Type)), output.Clean(event.Message))
+		e.timeText(event.Time), output.Clean(string(event.Type)), output.CleanMessage(event.Message))
 	return err
 }
 

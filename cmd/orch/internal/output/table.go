@@ -44,7 +44,7 @@ func (t *Table) Lines() []string {
 	var width []int
 	for n, row := range rows {
 		for i, c := range row {
-			c = Clean(c)
+			c = CleanMessage(c)
 			if !t.whole[i] {
 				c = Shorten(c, t.MaxCell)
 			}

@@ -9,6 +9,8 @@ import (
 	"strconv"
 	"strings"
 	"unicode"
+
+	"github.com/exitae337/orchestergo/api/wording"
 )
 
 // Clean makes s safe to print. Characters that could move a terminal's cursor,
@@ -31,6 +33,9 @@ func Clean(s string) string {
 	}
 	return b.String()
 }
+
+// CleanMessage is [Clean] for text that may include a message from a node. It also replaces outdated phrases.
+func CleanMessage(s string) string { return Clean(wording.Current(s)) }
 
 // colours matches the ANSI escape sequences that set the colour or style of text.
 var colours = regexp.MustCompile("\x1b\\[[0-9;:]*m")

@@ -54,7 +54,15 @@ func VolumesOn(ctx context.Context, c console.Client, node string) ([]api.Volume
 	if err != nil && api.CodeOf(err) != api.NodeNotFound { // volumes outlast the membership of their node
 		return nil, err
 	}
-	return slices.DeleteFunc(slices.Clone(all), func(v api.VolumeCopy) bool { return v.Node != n.ID && v.NodeName != node }), nil
+
+	var onNode []api.VolumeCopy
+	for _, v := range all {
+		sharesEngine := n.Engine != "" && v.Engine == n.Engine // a volume is listed under only one node of its engine
+		if sharesEngine || v.Node == n.ID || v.NodeName == node {
+			onNode = append(onNode, v)
+		}
+	}
+	return onNode, nil
 }
 
 // Named returns the entries of one volume.

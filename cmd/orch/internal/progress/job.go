@@ -99,7 +99,7 @@ func (j *Job) UntilReached(ctx context.Context, old map[string]bool) error {
 		if slices.ContainsFunc(s.Tasks, func(t api.Task) bool { return t.Stays != "" }) {
 			j.end(s, "Existing tasks keep running until a suitable node is available. See: orch explain %s · To change: orch update %s", name, name)
 		} else {
-			j.end(s, "The job will start when a suitable node is available. See: orch explain %s · To remove: orch rm %s", name, name)
+			j.end(s, "Pending tasks will start as soon as they can run. See: orch explain %s · To remove: orch rm %s", name, name)
 		}
 		return exit.Status(exit.Waiting)
 	case Failed:

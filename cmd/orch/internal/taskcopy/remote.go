@@ -30,7 +30,7 @@ func (r remote) do(ctx context.Context, a api.Archive, in io.Reader, out io.Writ
 	if api.CodeOf(err) == api.UnknownField {
 		view, _ := r.client.View()
 		return api.Errorf(api.NotSupported, "%s runs an older version of orch, which cannot copy files", cmp.Or(view.Name, "the node")).
-			WithHint("use orch exec with cat or tar, or upgrade the node with: orch upgrade")
+			WithHint("use orch exec with cat or tar, or upgrade the node with: orch upgrade USER@HOST...")
 	}
 	return err
 }

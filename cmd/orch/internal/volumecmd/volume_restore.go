@@ -15,6 +15,7 @@ import (
 	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
+	"github.com/exitae337/orchestergo/peer/core/reason"
 )
 
 // A snapshotTime is a row of orch volume history: an instant to which a volume can be restored.
@@ -34,8 +35,8 @@ first.
 
 Each copy keeps all snapshots from the last one to two hours, hourly snapshots for a day, and
 daily snapshots for a week. Snapshots are deleted earlier if they use more space than the
-volume's largest size that week, or more than half of the free disk space. A snapshot taken
-before a large loss of data is deleted last.`,
+volume's largest size that week (at least 1 GiB), or more than half of the free disk space. A
+large loss of data raises that quota, and the snapshot taken before the loss is deleted last.`,
 		Example: `  orch volume history pgdata`,
 	}
 	cmd.RunE = func(cmd *cobra.Command, names []string) error {
@@ -76,7 +77,7 @@ func whyNoSnapshots(name string, all []output.Item[api.VolumeCopy]) string {
 	case slices.ContainsFunc(all, func(c output.Item[api.VolumeCopy]) bool { return c.Value.Copy || c.Value.Reason != "" }):
 		return name + " has no copy that can be restored now; to check its copies, run: orch volume ls"
 	case len(all) > 0 && len(all[0].Value.Jobs) > 0:
-		return why + "; to keep a copy on another node, run: orch update " + all[0].Value.Jobs[0] + " --copies 1"
+		return why + "; to keep a copy on another node, run: orch update " + reason.JobToUpdate(all[0].Value.Jobs) + " --copies 1"
 	}
 	return why
 }

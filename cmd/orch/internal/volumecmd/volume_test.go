@@ -10,6 +10,16 @@ import (
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
 )
 
+func TestDryRunFindsVolumesOfASharedEngine(t *testing.T) {
+	f := &clitest.Fake{
+		NodeList:   []api.Node{{ID: "n2", Name: "n2", Engine: "shared"}, {ID: "n3", Name: "n3", Engine: "other"}},
+		VolumeList: []api.VolumeCopy{{Name: "data", Node: "n1", NodeName: "n1", Engine: "shared"}},
+	}
+
+	clitest.Orch(f, "volume", "rm", "data", "--node", "n2", "--dry-run").Want(t, exit.Done, "volume data on n1 would be deleted")
+	clitest.Orch(f, "volume", "rm", "data", "--node", "n3", "--dry-run").Want(t, exit.NotFound)
+}
+
 // A terminal cuts long cells, but the end of a reason says what to do.
 func TestVolumeListShowsWholeReasons(t *testing.T) {
 	const (

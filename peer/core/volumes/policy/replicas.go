@@ -177,7 +177,7 @@ func (r ReplicaRules) whyNotCopied(name string) *reason.Reason {
 
 	// No job requests copies.
 	if len(jobs) > 0 {
-		return reason.New(reason.NoReplicas, name, jobs[0])
+		return reason.New(reason.NoReplicas, name, reason.JobToUpdate(jobs))
 	}
 	if len(r.volumeRecords(name)) > 0 {
 		return reason.New(reason.ReplicasUnwanted, name)

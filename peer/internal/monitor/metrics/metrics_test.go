@@ -131,11 +131,11 @@ func TestFamiliesAreDocumented(t *testing.T) {
 	node, cluster := metrics.Families()
 	before, _, _ := strings.Cut(testkit.Read(t, metricsPage), ownPart)
 	got := before + ownPart + "\n" +
-		"`GET /v1/metrics/nodes/ID` returns those above for any node, and these. A job is in the label `job_name`, since Prometheus sets\n" +
+		"`GET /v1/metrics/nodes/ID` returns the metrics above and below for any node. The job label is `job_name`, because Prometheus sets\n" +
 		"`job` itself. The [list of targets](../../.github/docs/monitoring.md#prometheus) adds the labels `orch_cluster`, `via` and `node`.\n\n" +
 		table(node) + "\n## The cluster\n\n" +
-		"`GET /v1/metrics/cluster` returns what all nodes know alike, so that it is scraped once. Each node also has its own view of the\n" +
-		"cluster in `orch_jobs`, `orch_nodes_*`, `orch_tasks` and `orch_tasks_health`: take the maximum of these, and not the sum.\n\n" +
+		"`GET /v1/metrics/cluster` returns cluster-wide metrics, so scrape it only once. Each node also reports its own view of the\n" +
+		"cluster in `orch_jobs`, `orch_nodes_*`, `orch_tasks` and `orch_tasks_health`. Aggregate these with `max`, not `sum`.\n\n" +
 		table(cluster)
 	if got != testkit.Golden(t, metricsPage, got) {
 		t.Errorf("%s is not what a node exports: make docs\n%s", metricsPage, got)
