@@ -187,7 +187,7 @@ func (b *Bid) splitScores() (regular, stopFirst []float64) {
 	return b.Scores[:boundary], b.Scores[boundary:]
 }
 
-// useOffer marks the offer behind the placement as used.
+// useOffer deducts the placement from the node's bid.
 func (b *bidder) useOffer(p Placement) {
 	switch {
 	case p.StopFirst:
@@ -239,12 +239,14 @@ func (a *Auction) award(placements []Placement, now time.Time) []Effect {
 	return effects
 }
 
-// useOffers marks the winning offers as used and adds them to the auction record. It returns the winning nodes in order,
-// and the slots of each.
+// useOffers deducts each placement (a slot and the node that won it) from that node's bid, so that the same capacity is not awarded twice.
+// It also adds a row for each to the auction's log. It returns the winning nodes in order, and the slots to award to each.
 func (a *Auction) useOffers(placements []Placement) ([]api.NodeID, map[api.NodeID][]sentSlot) {
-	awardCount := 0
+	// Winners are told how many slots were awarded before theirs, so that only one of them treats its slot as the service's first task. See
+	// [AwardSlot.PrecedingAwards].
+	awardedSoFar := 0
 	for _, node := range a.bidderList {
-		awardCount += node.awardCount()
+		awardedSoFar += node.awardCount()
 	}
 
 	var winners []api.NodeID
@@ -257,13 +259,13 @@ func (a *Auction) useOffers(placements []Placement) ([]api.NodeID, map[api.NodeI
 		slotsByNode[node] = append(slotsByNode[node], sentSlot{
 			Placement:       placement,
 			row:             len(a.rows),
-			precedingAwards: awardCount,
+			precedingAwards: awardedSoFar,
 			minHeadroom:     a.requiredHeadroom(placement),
 		})
 
 		a.bidders[node].useOffer(placement)
 		a.rows = append(a.rows, a.rowForRecord(placement))
-		awardCount++
+		awardedSoFar++
 	}
 	return winners, slotsByNode
 }

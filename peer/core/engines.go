@@ -76,7 +76,7 @@ type Comparison struct {
 
 	// The caller fills these in.
 	LocalVolumes map[string]int64          // the subset of Volumes that this engine has, with the incarnation that it stores
-	Answers      map[api.NodeID]EngineView // what the Nodes have responded
+	Answers      map[api.NodeID]EngineView // the response of each node that answered
 
 	boots      []string // the boot of each node in Nodes
 	olderCount int      // how many of the Nodes have joined before this node
@@ -216,8 +216,9 @@ func (e *EngineCheck) EvaluateComparison(comparison *Comparison) (newID string, 
 	return deriveEngineID(comparison.Engine, e.cfg.ID), otherEngine[0]
 }
 
-// classifyOlderNodes splits the nodes that had the Docker engine ID first into two groups: those on this node's engine,
-// and those on a different one. Nodes without a usable response are left out.
+// classifyOlderNodes classifies the nodes that reported this node's Docker engine ID before it did. An equal ID does not imply the same
+// engine, because cloning a host copies the ID. sameEngine lists the nodes that really share this node's engine, and otherEngine those that
+// only share its ID. Nodes without a usable response are left out.
 func (c *Comparison) classifyOlderNodes() (sameEngine, otherEngine []api.NodeID) {
 	for _, id := range c.Nodes[:c.olderCount] {
 		answer, answered := c.Answers[id]

@@ -34,6 +34,8 @@ func (au *Auctioneer) EndAuction(auction action.Auction, auctionID string, resul
 		return nil
 	}
 	if auction.Spare {
+		// A spare is needed only for the few seconds until gossip decides whether the task's node is dead. So a spare that found no node is
+		// not queued, and does not count as a failed move.
 		au.pauseSpares(auction, now)
 		return nil
 	}
@@ -113,9 +115,8 @@ func (au *Auctioneer) retryUnplaced(auction action.Auction, auctionID string, re
 // sparePause is the least time between two auctions of a spare for one slot.
 const sparePause = 2 * time.Second
 
-// pauseSpares delays the next auction of spare instances for the given auction's slots. A spare that found no node is
-// neither counted as a failed move nor queued, because gossip decides within seconds whether the unresponsive node is
-// dead.
+// pauseSpares delays the next auction of a spare for each of the auction's slots. A spare is a second instance of a task whose node has
+// stopped responding.
 func (au *Auctioneer) pauseSpares(auction action.Auction, now time.Time) {
 	for _, slot := range auction.Slots {
 		memory := au.writableMemory(auctionSlotKey(auction, slot))

@@ -238,6 +238,7 @@ func (m *Manager) serveListReplicas(ctx context.Context, req rpc.VolumesRequest)
 
 // listGroup lists this node's copies of volumes that are snapshotted together, sorted by name.
 func (m *Manager) listGroup(ctx context.Context, names []string) []api.VolumeCopy {
+	// An entry's Shows field is the time of the snapshot that all of its volumes have, or nil if there is none.
 	groupEntry := m.describeReplicas(ctx, names)
 	lacksCommonSnapshot := len(names) > 1 && groupEntry.Shows == nil
 
@@ -245,7 +246,7 @@ func (m *Manager) listGroup(ctx context.Context, names []string) []api.VolumeCop
 	for _, name := range slices.Sorted(slices.Values(names)) {
 		entry := groupEntry
 		if lacksCommonSnapshot {
-			// This copy may still be complete, and then must not look like an unfinished transfer.
+			// The group's entry would list every copy as incomplete, even one that has a complete snapshot of its own.
 			entry = m.describeSeparately(ctx, name)
 		}
 		entry.Name = name

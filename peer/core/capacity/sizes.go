@@ -47,7 +47,8 @@ func (r SizeRules) CountsCPU() bool {
 	return true
 }
 
-// KnowsUse reports whether some live node uses more than its reservations.
+// KnowsUse reports whether any live node has published a measurement of memory or CPU use. Only use beyond reservations counts, because
+// bids already account for the rest.
 func (r SizeRules) KnowsUse() bool {
 	for _, n := range r.nodes {
 		if n.Alive && n.UnreservedUse() != (bidding.Use{}) {

@@ -76,7 +76,9 @@ func (e *Edit) isLockFree(lock *record.ProjectLock) bool {
 
 // acquireLock grants the lock to the requesting deploy. The new record supersedes the old one, which may be nil.
 func (e *Edit) acquireLock(request api.LockRequest, old *record.ProjectLock) api.ProjectLock {
-	e.Maintain(mayLackJobs) // clears the history of a project that was just removed
+	// If the project was just removed, this deploy must not inherit its releases. Maintain deletes them. With mayLackJobs it requires proof
+	// of the removal, because a project also looks empty while its jobs have not reached this node.
+	e.Maintain(mayLackJobs)
 
 	incarnation := record.NextIncarnation(e.w.Now.UnixMilli(), old)
 	return e.writeLock(record.ProjectLock{

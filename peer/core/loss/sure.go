@@ -115,28 +115,31 @@ func (s *displacedTask) mayFit(isRemoved func(*task) bool) bool {
 // reservations of tasks for which canPreempt is true. The test is conservative: it may return false for a task that always
 // fits.
 func (s *displacedTask) surelyFits(displaced []*displacedTask, canPreempt func(*task) bool) bool {
-	others := filter(displaced, func(other *displacedTask) bool { return other != s })
-	rivals := filter(others, func(other *displacedTask) bool { return !canPreempt(other.task) })
-	rivalsToFill := s.rivalsToFillNodes(rivals, canPreempt) // one count per candidate node, smallest first
+	// Rivals are the tasks that can take capacity away from this one. A node's fill cost is the smallest number of rivals that leave too
+	// little capacity on it.
+	otherTasks := filter(displaced, func(other *displacedTask) bool { return other != s })
+	rivals := filter(otherTasks, func(other *displacedTask) bool { return !canPreempt(other.task) })
+	fillCosts := s.rivalsToFillNodes(rivals, canPreempt) // one per candidate node, cheapest first
 
-	// A task with a conflicting port or per-node limit can block a node alone.
-	blockedNodes := len(filter(others, s.isExcludedBy))
-	openNodes := len(rivalsToFill) - blockedNodes
+	// A single task with a conflicting port or per-node limit blocks a whole node, even if it is not a rival.
+	blockedNodes := len(filter(otherTasks, s.isExcludedBy))
+	openNodes := len(fillCosts) - blockedNodes
 	if openNodes <= 0 {
 		return false
 	}
 
 	// Another task of the group may choose the node, so every candidate must be safe.
 	if s.group != "" {
-		return blockedNodes == 0 && slices.Min(rivalsToFill) > len(rivals)
+		return blockedNodes == 0 && slices.Min(fillCosts) > len(rivals)
 	}
 
-	// At worst, the open nodes are the easiest to fill. The task is safe if there are too few rivals to fill them all.
-	rivalsNeeded := 0
-	for _, count := range rivalsToFill[:openNodes] {
-		rivalsNeeded += count
+	// In the worst case, conflicts block the most expensive nodes and leave only the cheapest open. The task still fits if there are too
+	// few rivals to fill all of those.
+	costToFillAll := 0
+	for _, cost := range fillCosts[:openNodes] {
+		costToFillAll += cost
 	}
-	return rivalsNeeded > len(rivals)
+	return costToFillAll > len(rivals)
 }
 
 // rivalsToFillNodes returns, for each candidate node, how many of the largest rivals it takes to leave too little

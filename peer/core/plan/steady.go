@@ -25,7 +25,7 @@ type Steady struct {
 
 type steadyJob struct {
 	job    *record.Job
-	owners []api.NodeID
+	owners []api.NodeID // the nodes that run the job's tasks
 	until  time.Time
 }
 
@@ -46,30 +46,30 @@ func ownerStateOf(node *world.Node) ownerState {
 // job's slots changes.
 func (s *Steady) Forget(job string) { delete(s.jobs, job) }
 
-// JobsToPlan returns the jobs that may need scheduling, in their original order, and caches the others as steady.
-// [VacancyUpdates] and [Plan] give the same results for the returned jobs as for all jobs.
+// JobsToPlan returns the jobs that may need scheduling, in their original order. It leaves out steady jobs, for which [VacancyUpdates] and
+// [Plan] have nothing to do. Steady jobs are cached, so that later ticks need not examine their tasks.
 func (s *Steady) JobsToPlan(w *world.World) []*record.Job {
 	s.forgetChangedOwners(w)
 
-	var unsteady []*record.Job
+	var toPlan []*record.Job
 	for _, job := range w.Jobs {
 		// A job with sidecars is never steady.
 		if len(w.Sidecars(job.Spec.Name)) > 0 {
-			unsteady = append(unsteady, job)
+			toPlan = append(toPlan, job)
 			continue
 		}
 		if s.isCached(w, job) {
 			continue
 		}
 
-		owners, steady := isSteady(w, job)
+		taskNodes, steady := isSteady(w, job)
 		if steady {
-			s.jobs[job.Spec.Name] = steadyJob{job: job, owners: owners, until: w.Now.Add(steadyFor)}
+			s.jobs[job.Spec.Name] = steadyJob{job: job, owners: taskNodes, until: w.Now.Add(steadyFor)}
 		} else {
-			unsteady = append(unsteady, job)
+			toPlan = append(toPlan, job)
 		}
 	}
-	return unsteady
+	return toPlan
 }
 
 // isCached reports whether the cache has an unexpired entry for this version of the job.

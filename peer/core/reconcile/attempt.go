@@ -118,9 +118,11 @@ func (s *State) startIfReady(
 }
 
 // abandonAttempt returns a report that ends an attempt that cannot start on this node.
+//
+// The state is Stopped only if all of the slot's containers have exited. It is Failed if an old instance is still running. As after a
+// failed update, that instance keeps serving until the next attempt runs.
 func abandonAttempt(key record.SlotKey, attempt *record.Assignment, containers []action.Container, why string) action.Report {
 	for _, container := range containers {
-		// Reporting a failure keeps an old instance alive until the next attempt runs.
 		if container.State != runtime.Exited {
 			return action.Report{Key: key, Epoch: attempt.Epoch(), State: api.Failed, Reason: why}
 		}

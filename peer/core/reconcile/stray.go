@@ -222,12 +222,14 @@ func (s *State) WinsOverReplacement(original, replacement *record.Assignment) bo
 		return false
 	}
 
-	// The job may have changed on the other side of the partition.
+	// The job may have changed on the other side of the partition. If no known spec has the replacement's hash, the replacement may run a
+	// newer version that has not reached this node yet.
 	job := s.Jobs[key.Job]
 	if !original.IsUpToDate(job) || job.SpecWithHash(replacement.Hash) == nil {
 		return false
 	}
 
+	// If the driver failed to list its containers, s.Containers cannot prove that the original is still running.
 	if s.isListOutdated(key) {
 		return false
 	}

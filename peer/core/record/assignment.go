@@ -77,6 +77,8 @@ type Assignment struct {
 	// The next four fields say what the sentences in Reason, AuctionReason, MigrationError and ReplicationError mean. Nodes decide by
 	// them, and not by the sentences. Only the setters below change a sentence, so that its kind always fits.
 
+	// The next four fields are machine-readable codes for the messages in Reason, AuctionReason, MigrationError and ReplicationError.
+	// Decisions depend on the codes, never on the text. Use the setters below, which change a message and its code together.
 	ReasonKind      reason.Kind `json:"reason_code,omitempty"`
 	AuctionKind     reason.Kind `json:"because_code,omitempty"`
 	MigrationKind   reason.Kind `json:"not_carried_code,omitempty"`
@@ -293,20 +295,24 @@ func (a *Assignment) AwaitsPreemption() bool {
 // Preempted reports whether the attempt is stopping, or was stopped, for a task of a higher priority.
 func (a *Assignment) Preempted() bool { return a.ReasonKind == reason.KindPreempted }
 
-// Stuck reports whether a task has made no progress in starting for so long that it may be placed again. unchangedFor
-// is the time since its record last changed. Tasks of a job with on_partition "freeze" are never stuck.
+// Stuck reports whether a task may be placed again because its node has stopped reporting progress. That applies to a task that is
+// starting, or is in the monitoring period of an update. unchangedFor is the time since its record last changed.
+//
+// Tasks of a job with on_partition "freeze" are never stuck, because they may be running without other nodes knowing.
 func (a *Assignment) Stuck(spec api.Job, unchangedFor time.Duration) bool {
 	if spec.Frozen() || a.awaitsResource() {
 		return false
 	}
 
+	// A working node fails the task itself after one StartTimeout. Waiting twice as long lets that report arrive first.
 	timeout := 2 * time.Duration(spec.StartTimeout)
 	if a.RestartPending() {
-		const unknownExitCode = -1
-		timeout += runtime.AfterExit(spec, unknownExitCode, a.Restarts).Delay
+		// The restart delay is not a lack of progress. Its length is the same for every exit code that leads to a restart.
+		const anyFailure = -1
+		timeout += runtime.AfterExit(spec, anyFailure, a.Restarts).Delay
 	}
 
-	// The owner of a healthy task should update the record when the monitoring period is over.
+	// Even a healthy task blocks the update until its node reports the end of the monitoring period.
 	if a.InMonitorPeriod() && a.passesChecks() {
 		return unchangedFor > timeout+spec.Monitor()
 	}

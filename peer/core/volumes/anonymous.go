@@ -151,34 +151,36 @@ func (m *Manager) baseAnonymousRecord(
 	return &next
 }
 
-// addPreStartVolumes lets a service inherit the anonymous volumes that its pre_start step has created. It adds them to
-// next, the service's new record, and returns that record. It returns nil if nothing should be written.
+// addPreStartVolumes adds the anonymous volumes of a pre_start step to serviceSet, so that the service starts with the data that the step
+// wrote. It returns serviceSet, or nil if nothing should be written.
+//
+// previousSet is the service's existing record, or nil. It is used only to find out which node stores the service's volumes.
 func (m *Manager) addPreStartVolumes(
-	w *world.World, next *record.AnonymousSet, service record.SlotKey,
-	mounted []record.AnonymousVolume, inherited *record.AnonymousSet,
+	w *world.World, serviceSet *record.AnonymousSet, service record.SlotKey,
+	stepVolumes []record.AnonymousVolume, previousSet *record.AnonymousSet,
 ) *record.AnonymousSet {
 	// Never overwrite the record of another project, or of volumes that are stored on another node.
-	if m.belongsToOtherProject(w, service, next.Project) || m.mayHaveVolumesElsewhere(w, service, inherited) {
+	if m.belongsToOtherProject(w, service, serviceSet.Project) || m.mayHaveVolumesElsewhere(w, service, previousSet) {
 		return nil
 	}
 
-	var created []record.AnonymousVolume
-	for _, volume := range mounted {
-		recorded, _ := next.VolumeAt(volume.Path)
-		if recorded.Name != volume.Name {
-			created = append(created, volume)
+	var added []record.AnonymousVolume
+	for _, volume := range stepVolumes {
+		serviceVolume, _ := serviceSet.VolumeAt(volume.Path)
+		if serviceVolume.Name != volume.Name {
+			added = append(added, volume)
 		}
 	}
-	if len(created) == 0 {
+	if len(added) == 0 {
 		return nil
 	}
 
-	next.Volumes = mergeByPath(next.Volumes, created)
-	next.Incarnation = service.Incarnation
+	serviceSet.Volumes = mergeByPath(serviceSet.Volumes, added)
+	serviceSet.Incarnation = service.Incarnation
 	if task := w.AssignmentOf(service); task != nil {
-		next.Epoch = task.RunEpoch()
+		serviceSet.Epoch = task.RunEpoch()
 	}
-	return next
+	return serviceSet
 }
 
 // belongsToOtherProject reports whether the slot's job, or its record of anonymous volumes, is in another project.
@@ -192,8 +194,8 @@ func (m *Manager) belongsToOtherProject(w *world.World, key record.SlotKey, proj
 	return set.Exists() && set.Project != project
 }
 
-// mayHaveVolumesElsewhere reports whether another node may have anonymous volumes of the task. If they are recorded, it
-// checks that record. Otherwise recorded is nil, and it looks at where the task last ran.
+// mayHaveVolumesElsewhere reports whether another node may have anonymous volumes of the task. If the record of those volumes is nil, the
+// result depends on where the task last ran.
 func (m *Manager) mayHaveVolumesElsewhere(w *world.World, key record.SlotKey, recorded *record.AnonymousSet) bool {
 	if recorded != nil {
 		return recorded.Node != m.self && w.Node(recorded.Node).Up()

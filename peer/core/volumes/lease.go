@@ -18,7 +18,7 @@ import (
 
 const (
 	minDeadlineChange = 10 * time.Second // a lease is renewed when its end would move by this much
-	leaseRetry        = time.Second      // after a lease could not be given
+	leaseRetry        = time.Second      // the delay before a failed renewal is retried
 	quorumWait        = 5 * time.Second  // the longest that the first copy waits for the quorum to allow failover
 )
 
@@ -40,10 +40,13 @@ func (m *Manager) fenceDeadline(w *world.World, key record.SlotKey) time.Time {
 	return earliest
 }
 
-// FirstLease returns the initial lease deadline for a container that is about to start, or the zero time if it needs no lease. It returns
-// [runtime.ErrNoLease] if the container must not start, because the volume's lease expired while the image was being pulled.
+// FirstLease returns when the lease of a container that is about to start expires. Unless the lease is renewed, a separate process (the
+// fence) stops the container at that time. The zero time means that the container needs no lease.
+//
+// It returns [runtime.ErrNoLease] if the container must not start, because this node's lease on the volume expired during the image pull.
 func (m *Manager) FirstLease(labels runtime.Labels, now time.Time) (time.Time, error) {
-	if m.bug == planted.StartsWithoutLease { // simulated fault: start the container unfenced
+	// Never true in production. The simulator turns this bug on to prove that its checks catch a container without a lease.
+	if m.bug == planted.StartsWithoutLease {
 		return time.Time{}, nil
 	}
 

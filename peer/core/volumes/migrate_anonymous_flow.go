@@ -18,7 +18,7 @@ import (
 
 // An anonymousTransfer holds the state for sending anonymous volumes in one migration attempt. The zero value sends nothing.
 type anonymousTransfer struct {
-	sets    map[record.SlotKey]*record.AnonymousSet     // the volumes here, as they were when the try began
+	sets    map[record.SlotKey]*record.AnonymousSet     // this node's volumes at the start of the attempt
 	lost    []string                                    // the volumes that are missing from the engine
 	moved   map[record.SlotKey][]record.AnonymousVolume // the volumes as the target has them
 	request *effect.MigrateVolumes                      // nil if there is nothing to send
@@ -161,25 +161,26 @@ func (m *Manager) isUsedBySibling(key record.SlotKey, name string) bool {
 // sendAnonymous sends the transfer's volumes to the target. After a failure, it updates the migration so that the next
 // attempt prefers another node or avoids the conflicting name.
 func (f *volumeFlow) sendAnonymous(transfer *anonymousTransfer, state *migration) error {
-	send := transfer.request
-	if send == nil {
+	call := transfer.request
+	if call == nil {
 		return nil
 	}
 
-	err := f.Do(send)
-	target := f.m.host.World(f.Now).NameOf(send.To)
+	err := f.Do(call) // stores its results in call.Unprepared and call.Existing
+	targetName := f.m.host.World(f.Now).NameOf(call.To)
 	if err != nil {
-		state.lastFailedTarget = send.To
-		if send.Unprepared {
-			// The transfer is not at fault: the task could not start there, with or without its data.
-			return fmt.Errorf("%s: %w", target, err)
+		state.lastFailedTarget = call.To
+		if call.Unprepared {
+			// The target could not fetch what the task needs, such as its image. This is not a transferError, because repeated
+			// transferErrors let the task move without its volumes, which would not help here.
+			return fmt.Errorf("%s: %w", targetName, err)
 		}
-		return transferError{fmt.Errorf("%s: %w", target, err)}
+		return transferError{fmt.Errorf("%s: %w", targetName, err)}
 	}
 
-	if len(send.Existing) > 0 {
+	if len(call.Existing) > 0 {
 		state.nameTaken = true
-		return transferError{fmt.Errorf("%s already has a different volume named %s", target, send.Existing[0])}
+		return transferError{fmt.Errorf("%s already has a different volume named %s", targetName, call.Existing[0])}
 	}
 	return nil
 }

@@ -32,7 +32,7 @@ type Promoted struct {
 	// Group moves all tasks of the slot's group, because the node has all of the group's volumes, for example after a manual copy.
 	Group bool
 
-	// Keep has the volumes whose records stay as they are, since they migrate or are on the node already.
+	// Keep lists the volumes whose records must not change, because they migrate with their data or are already on the node.
 	Keep []string
 
 	// Present lists the primaries that the node is known to have. They are not marked as possibly empty, so they are still copied.
@@ -251,8 +251,9 @@ func volumesToMove(w *world.World, job *record.Job, key record.SlotKey, target a
 	return names, nil
 }
 
-// recordsForUserMove returns the records that reassign one volume to the node that a user chose. No data is sent. The
-// task uses the target's copy if that was promoted to a regular volume, and otherwise whatever the target has.
+// recordsForUserMove returns the records that make the target, which a user chose, the primary of one volume. If the target has promoted
+// its copy of the volume, the task starts with that copy's data. Otherwise it starts with the target's own volume of that name, which may
+// be empty. Neither case sends data to the target.
 func (m *Manager) recordsForUserMove(
 	w *world.World, name string, primary *record.Volume, target api.Node, promoted Promoted,
 ) []*record.Volume {
@@ -264,6 +265,7 @@ func (m *Manager) recordsForUserMove(
 
 	replica := m.index.Volume(record.VolumeKey{Name: name, Engine: engine})
 	records := m.recordsForPromotion(w, primary, replica, target, snapshotTime)
+	// The target may be only an intermediate stop. If NextTarget is set, a separate migration then sends the volume on to that node.
 	newPrimaryIn(records).MigrateTo = promoted.NextTarget
 	return records
 }

@@ -40,7 +40,7 @@ type slotPreview struct {
 	w    *world.World
 	old  *record.Job // may be removed, or nil
 	next *record.Job
-	slot record.SlotKey
+	slot record.SlotKey // its Slot field is the task's number, such as 0 for web.0
 }
 
 // bindingMounts lists the volumes and host directories that tie a slot to a node, with one mount per source. The job may be nil.
@@ -323,13 +323,13 @@ func (p slotPreview) formerMountEntries() (entries []api.PlanData) {
 // stillMounts reports whether the slot mounts the same volume or directory in the job's next version.
 func (p slotPreview) stillMounts(former api.Volume) bool {
 	if p.slot.Slot >= p.next.Spec.Replicas {
-		return false // the job is scaled down
+		return false // the job is scaled down, and has no slot with this number
 	}
 
 	for _, template := range p.next.Spec.Volumes {
 		mount := template.For(p.slot.Slot)
 		if mount.OfCopy() {
-			continue
+			continue // a mount of type "copy" has the volume's name, but gives the task only a snapshot
 		}
 		if mount.Source == former.Source || locationOf(mount) == locationOf(former) {
 			return true

@@ -64,13 +64,16 @@ func whyAllHoldersExcluded(w *World, job *record.Job, key record.SlotKey, holder
 	return lastReason
 }
 
-// wasPointedAtData reports whether a user may have specified where the slot's data is, for example after a restore. The
-// constraints of such a job may name nodes that no longer exist.
+// wasPointedAtData reports whether a user may have chosen the node with the slot's data, for example after restoring the cluster from a
+// backup. That choice overrides the job's constraints, which may still name nodes of the old cluster.
 func (w *World) wasPointedAtData(job *record.Job, key record.SlotKey) bool {
-	if w.ActivePin(job, key) != nil { // a pin does not record whether a user or an earlier task created it
+	// A pin ties the slot to a node. It does not record whether a user or an earlier task created it, so assume a user.
+	if w.ActivePin(job, key) != nil {
 		return true
 	}
 	return slices.ContainsFunc(job.Spec.BindingVolumes(key.Slot), func(name string) bool {
+		// A restore lists volumes under the placeholder FormerEngine until a user supplies their data. The tombstone of such a record
+		// counts too.
 		return w.Index.VolumeRecords[record.VolumeKey{Name: name, Engine: record.FormerEngine}] != nil
 	})
 }

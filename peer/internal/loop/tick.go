@@ -23,8 +23,10 @@ const (
 	tickCredit     = 40 * time.Millisecond  // pause time that may be skipped after idling, since a new job needs several ticks
 )
 
-// runTicks calls tick once a second, and soon after each change, until ctx is done. It limits the rate with a pause between ticks, which
-// grows with the duration of the last tick.
+// runTicks calls tick until ctx is done. Two waits precede each tick.
+//
+// The first wait is for a reason to tick: the one-second ticker, or a change. A change that needs no action from this node ends the wait
+// only after nudgeDelay. The second wait, until pauseEnds, is a rate limit that applies whatever the reason.
 func (l *Loop) runTicks(ctx context.Context) error {
 	ticker := timing.NewTicker(tickEvery)
 	defer ticker.Stop()
@@ -40,6 +42,7 @@ func (l *Loop) runTicks(ctx context.Context) error {
 		began := time.Now()
 		l.tick(ctx, began)
 		l.ticks.Add(1)
+		// CrowdPause lengthens the pause while tasks are waiting to start, so that ticks do not take CPU time from them.
 		pacer.scheduleNext(began, time.Since(began), l.state.CrowdPause())
 	}
 	return nil

@@ -21,8 +21,8 @@ import (
 	"github.com/exitae337/orchestergo/peer/volumes/snapshot"
 )
 
-// This file decides whether a replica may follow a primary. It may if the primary's data descend from the replica's snapshot, see package
-// timeline. Otherwise the replica has diverged, and may have files that exist nowhere else. If a failover or a user has chosen that
+// This file decides whether a replica may follow a primary. It may if the primary's data descends from the replica's snapshot, see package
+// ancestry. Otherwise the replica has diverged, and may have files that exist nowhere else. If a failover or a user has chosen that
 // primary since the replica last followed one, these files are set aside and the replica follows. If not, the primary has lost data, and
 // the replica stays as it is.
 
@@ -43,7 +43,7 @@ type replicaState struct {
 	TakenAt  time.Time         // when the replica was promoted, by this node's wall clock
 
 	SentIn    ancestry.Move    // the replica has exactly the data that this node sent in that move; zero once it has followed a primary
-	Lineage   ancestry.Lineage // of the primary's data
+	Lineage   ancestry.Lineage // the moves that the primary's data has been through
 	LineageAt time.Time        // the first snapshot for which Lineage holds
 }
 
@@ -153,22 +153,29 @@ func (rep *Replicator) protectReplica(ctx context.Context, replica admission) er
 	return replica.parent.SaveMeta(paths.ReplicaStateFile, state)
 }
 
-// isSafeToOverwrite reports whether the saved state proves that an update from the primary destroys no data in the
-// replica. Without such proof, their files have to be compared.
+// isSafeToOverwrite reports whether the primary may update the replica without first comparing their files. That requires evidence that the
+// update destroys no data, except from a primary that is too old to provide any.
 func (a admission) isSafeToOverwrite(state replicaState) bool {
+	// SentIn identifies the move in which this node sent exactly the replica's data. The lineage lists the moves that the primary's data
+	// has been through.
 	if a.lineage.Has(state.SentIn) {
-		return true // the primary's data descends from this data through a move
+		return true
 	}
+
+	// Cleared is the snapshot whose diverged files were already saved in another volume.
 	if state.Cleared.Equal(a.snapshotTime) {
-		return true // the files that differ are already saved in another volume
+		return true
 	}
 	if state.Unproven {
 		return false // this node was the primary, and may have writes that no snapshot included
 	}
+
+	// The timeline covers the snapshots that the primary's data descends from. An old primary sends none and cannot compare files either,
+	// so it has to be trusted.
 	if !a.hasTimeline {
-		return true // the primary's release is too old for this check
+		return true
 	}
-	return a.timeline.Has(a.snapshotTime) // the primary's history includes the replica's snapshot
+	return a.timeline.Has(a.snapshotTime)
 }
 
 // describe returns a description of the replica's data for users.

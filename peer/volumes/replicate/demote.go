@@ -127,7 +127,7 @@ func (rep *Replicator) MayHaveUnsentWrites(ctx context.Context, volume string) (
 	return state.Unproven, err
 }
 
-// An conversion is what a node knows of the data that becomes a replica.
+// A conversion describes the data that is being turned into a replica.
 type conversion struct {
 	takenAt        time.Time     // the snapshot time of the new replica
 	sentAsSnapshot bool          // the data is exactly what this node has sent as that snapshot
@@ -252,10 +252,10 @@ func (rep *Replicator) setLeftoverAside(ctx context.Context, name string, parent
 // emptyConvertedVolume empties a volume whose files were just linked into a replica. It atomically swaps the data
 // directory with an empty one. It fails if files were created meanwhile, since the replica lacks them.
 func emptyConvertedVolume(ctx context.Context, parent *paths.Parent) error {
-	spare := parent.Sibling(paths.SpareDir)
+	emptyDir := parent.Sibling(paths.SpareDir)
 	err := errors.Join(
-		erase.Tree(erase.Scratch, parent.Root, spare),
-		parent.Mkdir(spare, 0o755),
+		erase.Tree(erase.Scratch, parent.Root, emptyDir),
+		parent.Mkdir(emptyDir, 0o755),
 		dirsync.SyncFS(parent.Root),
 	)
 	if err != nil {
@@ -270,7 +270,9 @@ func emptyConvertedVolume(ctx context.Context, parent *paths.Parent) error {
 		dataDir := filepath.Join(parent.Name(), parent.Data)
 		return fmt.Errorf("a process is still writing to %s in directory %s", quoteFew(newFiles), dataDir)
 	}
-	return parent.Swap(parent, spare)
+	// Swap exchanges parent.Data with a directory of any volume, here the same one. The old files stay under the other name until
+	// finishConversion cleans up.
+	return parent.Swap(parent, emptyDir)
 }
 
 // filesCreatedSinceConversion lists the files that a program has created in dir since the replica was made from that directory.

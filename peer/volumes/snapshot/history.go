@@ -28,7 +28,7 @@ const (
 // undoRecord describes one file of the history, which leads from a snapshot back to an earlier one.
 type undoRecord struct {
 	name     string
-	at, next int64 // it leads from the snapshot time next back to at; in ns since 1970
+	at, next int64 // the times of the earlier and the later snapshot, in ns since 1970
 	size     int64 // the size of its file, in bytes
 	legacy   bool  // it has the format of release 585abb0
 	damaged  bool
@@ -185,8 +185,7 @@ func (r *undoRecord) readMeta(root *os.Root) (recordMeta, error) {
 	return meta, nil
 }
 
-// chain returns the unbroken sequence of undo records that ends at the snapshot time newest, the oldest first. It includes
-// damaged records.
+// chain returns the unbroken sequence of undo records that ends at the given snapshot time, the oldest first. It includes damaged records.
 func chain(records []undoRecord, newest int64) []undoRecord {
 	var linked []undoRecord
 	reached := newest
@@ -255,7 +254,7 @@ func stateKey(root *os.Root) (string, error) {
 	return fmt.Sprint(version, names.String()), nil
 }
 
-// listOnce returns the times of the snapshots that can be restored, the oldest first. The result is only valid if the
+// listOnce is one attempt of [List]: it returns the times of the restorable snapshots, the oldest first. The result is only valid if the
 // replica does not change meanwhile.
 func listOnce(root *os.Root) ([]time.Time, error) {
 	current, err := readTime(root, indexFile)
@@ -270,24 +269,25 @@ func listOnce(root *os.Root) ([]time.Time, error) {
 		return nil, err
 	}
 
-	// Walk back from the current snapshot, and track the blocks that cannot be restored.
+	// Each undo record leads one snapshot further back. A snapshot with lost blocks does not end the search, because an older record may
+	// overwrite those blocks with intact data.
 	usable := usableChain(records, current.UnixNano())
-	times := []time.Time{current}
-	gaps := damage{}
+	restorable := []time.Time{current}
+	lostBlocks := damage{}
 	for _, record := range slices.Backward(usable) {
-		gaps, err = record.unrestorableBlocks(root, gaps)
+		lostBlocks, err = record.unrestorableBlocks(root, lostBlocks)
 		if errors.Is(err, ErrDamaged) {
-			break
+			break // the record itself is corrupt, and all older snapshots depend on it
 		}
 		if err != nil {
 			return nil, err
 		}
-		if len(gaps) == 0 {
-			times = append(times, time.Unix(0, record.at).UTC())
+		if len(lostBlocks) == 0 {
+			restorable = append(restorable, time.Unix(0, record.at).UTC())
 		}
 	}
-	slices.Reverse(times)
-	return times, nil
+	slices.Reverse(restorable)
+	return restorable, nil
 }
 
 // unrestorableBlocks returns the blocks that a rollback to the snapshot of r cannot restore. laterGaps is the result for

@@ -12,11 +12,11 @@ import (
 	"github.com/exitae337/orchestergo/peer/volumes/snapshot/sstable"
 )
 
-// Rollback takes a [Clone] back to the snapshot with the time to, see [List], and drops its history. Afterwards the clone shares no file
-// with the original. After an error or a crash, the clone is unusable.
+// Rollback restores a [Clone] to the snapshot taken at snapshotTime, and drops its history. [List] returns the valid times. Afterwards the
+// clone shares no file with the original. After an error or a crash, the clone is unusable.
 //
 // Rollback verifies all files against their checksums. If the snapshot needs damaged data, the error is an ErrDamaged that names the files.
-func (s *Store) Rollback(to time.Time) error {
+func (s *Store) Rollback(snapshotTime time.Time) error {
 	if !s.isClone {
 		return errors.New("only a clone can be rolled back to an earlier snapshot")
 	}
@@ -30,9 +30,9 @@ func (s *Store) Rollback(to time.Time) error {
 	if err != nil {
 		return err
 	}
-	records, found := recordsBackTo(all, current.At, to.UnixNano())
+	records, found := recordsBackTo(all, current.At, snapshotTime.UnixNano())
 	if !s.hasSnapshot || !found {
-		return fmt.Errorf("the copy no longer has snapshot %s", to.Format(time.RFC3339))
+		return fmt.Errorf("the copy no longer has snapshot %s", snapshotTime.Format(time.RFC3339))
 	}
 
 	var recordTables tables
@@ -40,14 +40,14 @@ func (s *Store) Rollback(to time.Time) error {
 	if err := s.openRecords(&recordTables, records); err != nil {
 		return s.markIfDamaged(records, err)
 	}
-	if err := s.rollback(current, records, recordTables.Stack, to); err != nil {
+	if err := s.rollback(current, records, recordTables.Stack, snapshotTime); err != nil {
 		return s.markIfDamaged(records, err)
 	}
 	return s.runSteps(s.remove(erase.Scratch, historyDir), s.remove(erase.Scratch, damageDir), s.dropUnusedBases)
 }
 
-// recordsBackTo returns the undo records that lead from the snapshot time current back to target, the oldest first. It
-// returns false if target cannot be reached.
+// recordsBackTo returns the undo records that lead from the current snapshot back to the target snapshot, the oldest first. It returns
+// false if the target cannot be reached.
 func recordsBackTo(all []undoRecord, current, target int64) ([]undoRecord, bool) {
 	linked := chain(all, current)
 	for i, record := range linked {
@@ -86,7 +86,7 @@ func (s *Store) rollback(current *index, records []undoRecord, stack sstable.Sta
 	return s.replaceIndex(restored, to)
 }
 
-// addFile writes a file of the index source to w, with its checksums, and adds it to the totals of x.
+// addFile copies a file's entry and checksums from the source index to w, and adds the file to the totals of x.
 func (x *index) addFile(w *sstable.Writer, source *index, id uint64, f file) error {
 	if f.noChecksums {
 		x.Unsummed = true

@@ -250,7 +250,8 @@ func pullOnlyJob(job api.Job) api.Job {
 	placeholder.Constraints = job.Constraints
 	copyImage(&placeholder, job)
 
-	// Drop the image label: the placeholder also runs other images, and has no mounts for their VOLUME paths.
+	// With LabelPreStartImage, the service would inherit volumes for the VOLUME paths of the placeholder's image. They would be the wrong
+	// volumes: the placeholder lacks the job's mounts, and fetchImages reuses it for other images.
 	placeholder.Labels = maps.Clone(job.Labels)
 	delete(placeholder.Labels, api.LabelPreStartImage)
 

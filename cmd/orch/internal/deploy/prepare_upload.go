@@ -134,7 +134,8 @@ func (u *uploader) distribute(ctx context.Context, c console.Client, image, desc
 	return nil
 }
 
-// needsUpload reports whether the result of pushing an image suggests that the connected node lacks the image.
+// needsUpload reports whether this machine has to upload an image to the connected node. pushErr is the result of asking that node to send
+// the image to the other nodes, which it can do only if it has the image.
 func (u *uploader) needsUpload(pushErr error) bool {
 	if pushErr == nil {
 		return false
@@ -142,6 +143,8 @@ func (u *uploader) needsUpload(pushErr error) bool {
 	if api.CodeOf(pushErr) == api.ImageNotFound {
 		return true
 	}
+	// An exit status means that the push ran and some nodes did not receive the image, so an upload would not help. After any other error
+	// the image may be missing, unless this machine is the node itself.
 	return u.site.remote && !isExitStatus(pushErr)
 }
 

@@ -44,8 +44,8 @@ func Anonymous(w *world.World) AnonymousRules {
 	return AnonymousRules{facts: w, index: w.Index, engine: w.Engine, nodes: w.Nodes}
 }
 
-// VolumesToSendAhead returns the anonymous volumes that must be sent ahead before a task can start on another node. It returns
-// nil if there are none, or if the task may start without them.
+// VolumesToSendAhead returns the anonymous volumes that must be copied to another node before their task may start there. A nil result
+// means that the task need not wait: it has no such volumes, or they are unavailable or cannot migrate.
 func (r AnonymousRules) VolumesToSendAhead(job *record.Job, key record.SlotKey) *record.AnonymousSet {
 	set := r.facts.MountedAnonymous(job, key)
 	if set == nil || !r.facts.IsAnonymousAvailable(job, set) {
@@ -55,7 +55,8 @@ func (r AnonymousRules) VolumesToSendAhead(job *record.Job, key record.SlotKey) 
 		return nil
 	}
 
-	// A task that fails over with its other data does not wait for its anonymous volumes.
+	// A task with holders has to run where its other data is, or next to another task. If that place changes in a failover, anonymous
+	// volumes on the unreachable node must not delay the task.
 	nodeDown := !r.facts.Node(set.Node).Up()
 	if nodeDown && r.facts.Holders(job, key) != nil {
 		return nil

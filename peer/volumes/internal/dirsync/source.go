@@ -27,7 +27,8 @@ type Source struct {
 	Progress func(Round) error
 }
 
-// NewSource returns a Source for the tree at root, whose target is a plain directory tree in the state has. It takes ownership of has.
+// NewSource returns a Source that syncs the tree at root to a plain directory tree. The given State describes what the target already has,
+// and the Source takes ownership of it.
 func NewSource(root *os.Root, has State) *Source {
 	return &Source{index: newIndex(), root: root, target: has}
 }
@@ -214,7 +215,7 @@ func (s *Source) importFile(file *inode, target Entry) {
 // Len returns the number of paths that the tree had in the last round.
 func (s *Source) Len() int { return s.count }
 
-// Each calls do for each path that the tree had in the last round.
+// Each calls the function for each path that the tree had in the last round.
 func (s *Source) Each(do func(name string, e Entry)) {
 	if s.top != nil {
 		s.top.each(".", func(name string, f *inode) { do(name, f.entry()) })
@@ -244,7 +245,7 @@ func (s *Source) Changes() map[string]Entry {
 	return entries
 }
 
-// resize sends the step that gives the target's file name the size of the source file, if they differ. Added bytes read as zeros.
+// resize sends a step that resizes the named file on the target, if its size differs from the source's. Added bytes read as zeros.
 func (f *inode) resize(name string, send func(Step) error) error {
 	if f.targetSize == f.size {
 		return nil
@@ -261,7 +262,8 @@ func (f *inode) setTargetSize(size int64) {
 	if size < f.targetSize {
 		f.sums.truncate(size)
 		if size%blockSize != 0 {
-			// The old hash would match again if the source got its old content back before the next read.
+			// The target has lost the end of its last block. If the block kept its hash and the source got its old content back, the next
+			// round would see no change and never resend the lost bytes.
 			f.sums.invalidate(size/blockSize, size)
 		}
 	}

@@ -17,8 +17,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// statAt returns the fileStat of the name base in the directory f, or of f itself if base is empty. It does not set the field id. With
-// cached, the server of a network file system is not contacted.
+// statAt returns the fileStat of the named entry in directory f, or of f itself if the name is empty. It leaves the id field unset. If
+// cached is true, the server of a network file system is not contacted.
 func statAt(f *os.File, base string, cached bool) (fileStat, error) {
 	const flags = unix.AT_SYMLINK_NOFOLLOW | unix.AT_NO_AUTOMOUNT | unix.AT_EMPTY_PATH
 	syncFlag := unix.AT_STATX_SYNC_AS_STAT
@@ -156,31 +156,31 @@ func nextData(f *os.File, offset int64) int64 {
 	return max(next, offset)
 }
 
-// CopySparse copies the file from to the empty file to, and preserves holes.
-func CopySparse(to, from *os.File) error {
-	info, err := from.Stat()
+// CopySparse copies src to dst, preserving holes. dst must be empty.
+func CopySparse(dst, src *os.File) error {
+	info, err := src.Stat()
 	if err != nil {
 		return err
 	}
-	if err := to.Truncate(info.Size()); err != nil {
+	if err := dst.Truncate(info.Size()); err != nil {
 		return err
 	}
 
 	var offset int64
 	for offset < info.Size() {
-		dataStart, err := from.Seek(offset, unix.SEEK_DATA)
+		dataStart, err := src.Seek(offset, unix.SEEK_DATA)
 		if errors.Is(err, unix.ENXIO) {
 			return nil // there are only holes left
 		}
 		if err != nil {
 			return err
 		}
-		dataEnd, err := from.Seek(dataStart, unix.SEEK_HOLE)
+		dataEnd, err := src.Seek(dataStart, unix.SEEK_HOLE)
 		if err != nil {
 			return err
 		}
 
-		if err := copyRange(to, from, dataStart, dataEnd); err != nil {
+		if err := copyRange(dst, src, dataStart, dataEnd); err != nil {
 			return err
 		}
 		offset = dataEnd
@@ -263,7 +263,7 @@ func listXattrs(fd int) ([]string, error) {
 	return strings.Split(list, "\x00"), nil
 }
 
-// setXattrs gives the file or directory base in dir exactly the extended attributes of e. It leaves localXattrs alone.
+// setXattrs replaces the extended attributes of the named entry in dir with those of e. It leaves localXattrs alone.
 func setXattrs(dir *os.File, base string, e Entry) error {
 	if e.isSpecial() {
 		return nil
@@ -324,7 +324,7 @@ func makeSpecial(dir *os.File, base string, e Entry) error {
 	return unix.Mknodat(int(dir.Fd()), base, kind|0o600, int(e.Device))
 }
 
-// link creates as in the directory to, as a hard link to the file base in the directory from.
+// link creates a hard link, like linkat(2). The first directory and name identify the existing file, and the second pair the new link.
 func link(from *os.File, base string, to *os.File, as string) error {
 	err := unix.Linkat(int(from.Fd()), base, int(to.Fd()), as, 0)
 	if err != nil {
