@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"maps"
+	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -48,6 +49,61 @@ func TestDockerHostsFail(t *testing.T) {
 	}
 	bringBack(ctx, t, l, l.Nodes()...)
 	settle(ctx, t, l, "web", 4, engineTime)
+}
+
+// TestDockerSharedVolumeHasOneWriter covers two nodes on one engine, where a task's container and volume outlive its agent.
+func TestDockerSharedVolumeHasOneWriter(t *testing.T) {
+	parallel(t)
+	t.Run("named", func(t *testing.T) {
+		checkOneWriter(t, func(db *api.Job) {
+			db.Volumes = []api.Volume{{Type: "volume", Source: db.Name, Target: "/data"}}
+		})
+	})
+	t.Run("anonymous", func(t *testing.T) {
+		checkOneWriter(t, func(db *api.Job) {
+			db.Volumes = []api.Volume{api.AnonymousVolume(db.Name, "/data")}
+			db.Scratch = []string{"/data"}
+		})
+	})
+}
+
+// checkOneWriter pauses and then kills the agent of a task with a volume. The task must have one container after each step.
+func checkOneWriter(t *testing.T, addVolume func(*api.Job)) {
+	ctx, l := startDocker(t, 2, lab.Config{})
+	db := boxes(t, strings.ToLower(filepath.Base(l.Dir()))+"-db", 1) // volumes with this prefix are cleaned up
+	addVolume(&db)
+	place(ctx, t, l, l.Nodes()[0], db, engineTime)
+
+	owner, heir := l.Nodes()[0], l.Nodes()[1]
+	if fullest(ctx, t, l, db.Name) == heir {
+		owner, heir = heir, owner
+	}
+	wantContainers := func(onOwner, onHeir int) {
+		t.Helper()
+		got := [2]int{heldBy(ctx, t, l, owner), heldBy(ctx, t, l, heir)}
+		if want := [2]int{onOwner, onHeir}; got != want {
+			t.Fatalf("got %v running containers on the old and the new node, want %v", got, want)
+		}
+	}
+
+	must(t, l.Pause(owner))
+	eventually(ctx, t, "the other node tries to start the task", engineTime, func(ctx context.Context) error {
+		task := taskAt(ctx, t, heir, db.Name+".0")
+		if !strings.Contains(task.Reason, "shares this Docker engine") && heldBy(ctx, t, l, heir) == 0 {
+			return fmt.Errorf("it is %s: %s", task.State, task.Reason)
+		}
+		return nil
+	})
+	wantContainers(1, 0)
+
+	must(t, l.Kill(ctx, owner))
+	eventually(ctx, t, "the task runs on the other node", 2*engineTime, func(ctx context.Context) error {
+		if held := on(ctx, t, heir, db.Name); held[heir.ID()] != 1 {
+			return fmt.Errorf("it runs on %v", held)
+		}
+		return nil
+	})
+	wantContainers(0, 1)
 }
 
 // TestDockerDeadSiblingIsReaped kills an agent for good and leaves its containers. Its tasks

@@ -1,8 +1,10 @@
 package core
 
 import (
+	"slices"
 	"time"
 
+	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/reconcile"
 	"github.com/exitae337/orchestergo/peer/core/record"
@@ -67,4 +69,38 @@ func (c *Core) AnyLeftovers(now time.Time) bool {
 		}
 	}
 	return false
+}
+
+// possibleWriters returns the other nodes on this node's engine whose instance of a starting task would write to the same data. Such an
+// instance cannot wait to be collected as a leftover: it must be gone before the task starts.
+func (t *Tasks) possibleWriters(job *api.Job, spec *runtime.Spec, now time.Time) []api.NodeID {
+	if job.Writes() {
+		return t.nodesOnSameEngine()
+	}
+
+	hasAnonymousData := len(spec.Anonymous) > 0 || len(spec.Inherited) > 0
+	if !hasAnonymousData {
+		return nil
+	}
+
+	// A live node hands such a task over by itself. If its instance serves until the replacement runs, waiting for it would never end.
+	return slices.DeleteFunc(t.nodesOnSameEngine(), func(id api.NodeID) bool { return t.view(now).Node(id).Alive })
+}
+
+// nodesOnSameEngine returns, sorted, the other nodes that may have containers on this node's engine.
+func (t *Tasks) nodesOnSameEngine() []api.NodeID {
+	self := t.index.Members[t.cfg.ID]
+	if self == nil || self.Engine == "" {
+		return nil
+	}
+
+	var nodes []api.NodeID
+	for id, member := range t.index.Members {
+		engineUnknown := member.Removed && member.Engine == ""
+		if id != t.cfg.ID && (member.Engine == self.Engine || engineUnknown) {
+			nodes = append(nodes, id)
+		}
+	}
+	slices.Sort(nodes)
+	return nodes
 }

@@ -118,6 +118,7 @@ func (f *taskFlow) runContainer(spec *runtime.Spec) (*runtime.Container, error) 
 	}
 
 	run := &effect.Run{Driver: job.Driver, Job: job.Name, Spec: *spec}
+	run.OtherWriters = f.tasks.possibleWriters(job, spec, f.Now)
 	if err := f.Do(run); err != nil {
 		return nil, err
 	}

@@ -38,6 +38,8 @@ type Unseal struct {
 type Run struct {
 	Driver, Job string
 	Spec        runtime.Spec
+	// OtherWriters are nodes on the same engine that must not be running the task when it starts here, because they share its data.
+	OtherWriters []api.NodeID
 
 	Container runtime.Container
 }

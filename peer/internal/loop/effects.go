@@ -216,6 +216,10 @@ func (w *worker) run(ctx context.Context, e *effect.Run) error {
 		return err
 	}
 
+	if err := w.stopOtherWriters(ctx, driver, e.Spec.Labels, e.OtherWriters); err != nil {
+		return err
+	}
+
 	// Attach the volumes only now, because the fetch can take minutes.
 	startDone, err := w.volumes.Attach(ctx, &e.Spec)
 	if err != nil {

@@ -2,9 +2,12 @@ package loop
 
 import (
 	"context"
+	"fmt"
 	"math/rand/v2"
+	"slices"
 	"time"
 
+	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/identity"
@@ -97,4 +100,45 @@ func (l *Loop) stopIfLeftover(ctx context.Context, reaper runtime.Reaper, contai
 		return
 	}
 	log.Warn("stopped a container left by a dead node")
+}
+
+// stopOtherWriters makes sure that none of the nodes still runs a task that is about to start here with its data. Nodes that
+// share an engine share its volumes, and a container outlives its agent, so the data would have two writers.
+//
+// The container of a dead agent is removed. If its agent is alive but unreachable, the start fails instead.
+func (l *Loop) stopOtherWriters(ctx context.Context, driver runtime.Driver, task runtime.Labels, nodes []api.NodeID) error {
+	reaper, ok := driver.(runtime.Reaper)
+	if !ok || len(nodes) == 0 {
+		return nil
+	}
+
+	containers, err := reaper.Siblings(ctx)
+	if err != nil {
+		return err
+	}
+
+	for _, container := range containers {
+		if !isOtherInstance(container, task) || !slices.Contains(nodes, container.Labels.Node) {
+			continue
+		}
+
+		other := container.Labels
+		node := l.state.NameOf(other.Node)
+		if !identity.LockFree(other.LockFile) {
+			return fmt.Errorf("node %s shares this Docker engine, and is still running %s with the same data", node, other.Task())
+		}
+		if err := reaper.Reap(ctx, container); err != nil {
+			return err
+		}
+		l.log.WithField("task", other.Task().String()).WithField("of", node).Warn("stopped a container left by a dead node")
+	}
+	return nil
+}
+
+// isOtherInstance reports whether the container is another agent's running instance of the task. A container with this agent's own
+// lock file is from an earlier identity of this node, such as the original of a clone.
+func isOtherInstance(container runtime.Container, task runtime.Labels) bool {
+	other := container.Labels
+	isSameSlot := other.Job == task.Job && other.Incarnation == task.Incarnation && other.Slot == task.Slot
+	return isSameSlot && container.State == runtime.Running && other.LockFile != task.LockFile
 }
