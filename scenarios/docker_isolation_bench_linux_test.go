@@ -18,8 +18,8 @@ func BenchmarkIsolation(b *testing.B) {
 	m := newNetwork(b).machine("a", "203.0.113.1/24")
 	haveImage(b, m.Host(), "tiny:1")
 	m.agent(ctx, "orch start")
-	m.must("orch run --name db --network back -l orch.internal-networks=back tiny:1 listen 5432")
-	m.must("orch run --name web --replicas 10 --network front,back tiny:1 sleep")
+	m.must("orch run --pull never --name db --network back -l orch.internal-networks=back tiny:1 listen 5432")
+	m.must("orch run --pull never --name web --replicas 10 --network front,back tiny:1 sleep")
 	took := map[string][]float64{} // in microseconds
 	for round := range 16 {
 		state, command := "open", "orch network open"
@@ -50,7 +50,7 @@ func BenchmarkIsolation(b *testing.B) {
 // timeToReport returns the microseconds from orch run until a new container has done the steps and written a line.
 func timeToReport(ctx context.Context, m *machine, steps string) float64 {
 	began := time.Now()
-	m.must("orch run --name new --network front,back tiny:1 " + steps + " out done sleep")
+	m.must("orch run --pull never --name new --network front,back tiny:1 " + steps + " out done sleep")
 	logs := "docker logs -t " + m.tenant(ctx, "new").id + " | grep done"
 	m.shows(ctx, logs, "done")
 	var stamp string
