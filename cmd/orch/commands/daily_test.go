@@ -141,6 +141,10 @@ func TestHintsKeepTheProject(t *testing.T) {
 		r.do(staging+" up -d", exit.Done)
 		r.wantWords("jobs -q", "staging-web")
 
+		renamed := "compose -p staging -f " + clitest.Save(t, strings.Replace(loneWeb, "web:", "www:", 1))
+		r.do(renamed+" restart www", exit.Done, "run: orch "+renamed+" up -d www\n")
+		r.do(renamed+" up -d", exit.Done, "staging-web. To remove, use --remove-orphans")
+
 		r.do("compose -p staging pause", exit.Usage, "orch compose pause is not supported", "run: orch compose -p staging stop")
 	})
 }

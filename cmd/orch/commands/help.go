@@ -17,7 +17,7 @@ const tagline = `orch: containers on your machines, with no master.`
 
 // gettingStarted follows the lists of commands in the help of orch itself.
 const gettingStarted = `  sudo orch start                            # create a single-node cluster on this host
-  sudo orch join FIRST                       # add another host; get the token with orch token on FIRST
+  sudo orch join NODE                        # add another host; get the token with orch token on NODE
   orch install root@HOST...                  # or create a cluster over SSH, and save it as a context
   orch run --name web --replicas 3 nginx     # run three containers across the nodes
   orch deploy                                # deploy the compose.yaml in this directory

@@ -32,7 +32,7 @@ func NewAttendCommand() *cobra.Command {
 		DisableFlagParsing: true, // the words are for the program
 		RunE: func(cmd *cobra.Command, words []string) error {
 			if len(words) < 2 {
-				return exit.Usagef("attend needs a name and a program")
+				return exit.Usagef("expected a name and a program")
 			}
 			self, err := os.Executable()
 			if err != nil {

@@ -65,6 +65,6 @@ func warnOfStartInProject(env *console.Env, cmd *cobra.Command) {
 		return
 	}
 	if project := cli.LocalProject(cmd.Context(), env); project != "" {
-		env.Report().Warnf("this command starts the agent. To start the services of project %s: orch compose start", project)
+		env.Report().Warnf("starting the agent, not a Compose project. To start the services of project %s: orch compose start", project)
 	}
 }

@@ -48,7 +48,7 @@ func DryRunFlag(cmd *cobra.Command, set *bool) {
 
 // WithoutDataFlag adds --without-data to cmd.
 func WithoutDataFlag(cmd *cobra.Command, set *bool) {
-	cmd.Flags().BoolVar(set, "without-data", false, "let tasks start with the data on their node, even if another has newer data")
+	cmd.Flags().BoolVar(set, "without-data", false, "let tasks start without their newest data, using whatever their node has")
 }
 
 // WithImageFlag adds the flag --with-image to cmd, which applies together with the flag other.

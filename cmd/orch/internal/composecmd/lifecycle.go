@@ -157,7 +157,8 @@ func (r *restart) translate(p *project, named []string) (sc script, _ error) {
 
 	jobs := p.selected(services)
 	if len(jobs) == 0 {
-		sc.report().Warnf("no services to restart; to deploy them, run: orch compose up -d")
+		up := append([]string{"orch compose up -d"}, named...) // a service of another profile has to be named
+		sc.report().Warnf("no services to restart; to deploy them, run: %s", strings.Join(up, " "))
 	}
 
 	p.restart(&sc, restartStep{options: jobops.RestartOptions{InPlace: true}, stopTimeout: r.stopTimeout}, jobs, named)

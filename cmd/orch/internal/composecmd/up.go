@@ -202,6 +202,7 @@ func (u *up) translate(p *project, named []string) (sc script, _ error) {
 
 	next.source.Services, next.scale = named, u.scale
 	next.options.Recreate, next.options.NoDeps = u.forceRecreate, u.noDeps
+	next.options.PruneFlag = "--remove-orphans"
 	sc.steps = append(sc.steps, next)
 	return sc, nil
 }

@@ -44,7 +44,7 @@ func (g *settings) read(env *console.Env, cmd *cobra.Command, args []string) (er
 	if g.docker != "" {
 		host, ok := strings.CutPrefix(g.docker, "host=")
 		if !ok || !strings.HasPrefix(host, ssh.Scheme) || strings.Contains(host, ",") {
-			return exit.Usagef("--docker: only host=ssh://USER@HOST is supported; specify other addresses after the context name")
+			return exit.Usagef("--docker: only host=ssh://USER@HOST is supported; for any other address, pass NAME ADDRESS without --docker")
 		}
 		lists = append(lists, host)
 	}

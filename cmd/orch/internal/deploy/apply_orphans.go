@@ -23,7 +23,7 @@ func (a *applier) cleanUpOrphans(ctx context.Context, c console.Client, orphans 
 
 	// Removal must be explicit, because forgetting to pass one of the Compose files also produces orphans.
 	if len(orphans) > 0 && !a.opts.Prune {
-		a.observer.Observe(OrphansKept{Jobs: orphans})
+		a.observer.Observe(OrphansKept{Jobs: orphans, Flag: a.opts.pruneFlag()})
 		return nil
 	}
 	return a.remove(ctx, c, orphans)

@@ -83,7 +83,7 @@ func TestDeployOfADomain(t *testing.T) {
 	f := clitest.ObedientCluster("")
 	for i, args := range [][]string{{"-p", "io"}, {"-p", "io"}, {"-p", "my-shop"}} {
 		if got := runDeploy(t, f, args...); got.Code != 0 ||
-			strings.Contains(got.Err, "this project name hides internet hosts such as db.io") != (i == 0) {
+			strings.Contains(got.Err, "containers cannot resolve internet hosts such as db.io") != (i == 0) {
 			t.Errorf("deploy %d with %q: got %s", i+1, args, got.Text())
 		}
 	}

@@ -127,7 +127,10 @@ type (
 	OldWriterKept struct{ Orphan, Service, Job string }
 
 	// OrphansKept means that there are orphans, and the user has not asked to remove them.
-	OrphansKept struct{ Jobs []string }
+	OrphansKept struct {
+		Jobs []string
+		Flag string // the flag that would remove them
+	}
 
 	// OrphanRemoved means that an orphan and its tasks are gone.
 	OrphanRemoved struct{ Job string }

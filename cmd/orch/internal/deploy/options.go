@@ -1,6 +1,7 @@
 package deploy
 
 import (
+	"cmp"
 	"fmt"
 	"os"
 	"strconv"
@@ -31,6 +32,9 @@ type Options struct {
 	Pull      PullPolicy
 	Build     BuildOptions
 
+	// PruneFlag is the command's flag that sets Prune, for hints. The default is --prune.
+	PruneFlag string
+
 	// Overrides for safety checks.
 	TakeOver    bool     // allow deploying a project that was deployed from another location
 	WithoutData bool     // allow a service to start without its newest data
@@ -42,6 +46,8 @@ type Options struct {
 	Atomic      bool // roll back if a service fails
 	Timeout     progress.Timeout
 }
+
+func (o Options) pruneFlag() string { return cmp.Or(o.PruneFlag, "--prune") }
 
 // BuildOptions configure how images are built.
 type BuildOptions struct {

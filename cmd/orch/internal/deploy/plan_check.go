@@ -92,7 +92,7 @@ func (pl *planner) reconcileWithDeployed(ctx context.Context, c console.Client) 
 	isFirstDeploy := len(pl.plan.stored) == 0
 	shadowedHost := pl.plan.Hidden()
 	if isFirstDeploy && shadowedHost != "" {
-		pl.report.Warnf("this project name hides internet hosts such as %s from all containers; choose another name with -p",
+		pl.report.Warnf("with this project name, containers cannot resolve internet hosts such as %s; choose another name with -p",
 			shadowedHost)
 	}
 

@@ -97,7 +97,7 @@ func (pl *planner) checkHandover(newOwner string, port int, oldOwner string) err
 	}
 	if !pl.opts.Prune {
 		return api.PortHeld(newOwner, port, oldOwner).
-			WithHint("%s is no longer in the Compose file; to remove it and reuse its port, use --prune", oldOwner)
+			WithHint("%s is no longer in the Compose file; to remove it and reuse its port, use %s", oldOwner, pl.opts.pruneFlag())
 	}
 	return nil
 }

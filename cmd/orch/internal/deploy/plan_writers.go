@@ -66,7 +66,7 @@ func (dc *dataChecker) checkOrphanWriters(s compose.Service) error {
 			return api.Errorf(api.Invalid,
 				"%s cannot be deployed: %s would write to %s at the same time as %s, which is no longer in the Compose file",
 				dc.plan.Project, s.Name, data, name).
-				WithHint("to stop %s first and then remove it, use --prune; its data is kept", name)
+				WithHint("to stop %s first and then remove it, use %s; its data is kept", name, dc.opts.pruneFlag())
 		}
 		dc.plan.stopBefore[s.Job.Name] = append(dc.plan.stopBefore[s.Job.Name], name)
 	}

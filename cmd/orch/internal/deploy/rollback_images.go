@@ -188,7 +188,7 @@ func (rp *rollbackPlanner) reportKeptImage(s *rollbackService) {
 
 	image := s.current.Image
 	if s.sharesImageWith != "" {
-		rp.report.Warnf("%s is not rolled back and keeps %s, because it shares that image with %s",
+		rp.report.Warnf("%s is not rolled back and keeps %s, because %s uses the same image",
 			s.name, image, s.sharesImageWith)
 		return
 	}

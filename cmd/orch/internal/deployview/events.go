@@ -63,7 +63,7 @@ func (v *view) reportRollout(event deploy.Event) {
 		report.Notef("Job %s was stopped so that service %s could use its data, and was not removed. To switch back: orch rm %s && orch restart %[1]s",
 			e.Orphan, e.Service, e.Job)
 	case deploy.OrphansKept:
-		report.Notef("No longer in the Compose file: %s. To remove, use --prune", strings.Join(e.Jobs, ", "))
+		report.Notef("No longer in the Compose file: %s. To remove, use %s", strings.Join(e.Jobs, ", "), e.Flag)
 	case deploy.OrphanRemoved:
 		report.Notef("Removed job %s", e.Job)
 	case deploy.OrphanStopped:

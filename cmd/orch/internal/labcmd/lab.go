@@ -158,7 +158,7 @@ the process driver.`,
 	cmd.Flags().StringVar(&driver, "driver", driver, "run tasks as `KIND`: process or docker")
 	cmd.Flags().BoolVar(&nat, "nat", false,
 		"place some nodes in two networks behind NAT, and the rest on public addresses; 5 nodes by default")
-	cmd.Flags().StringVar(&profile, "profile", profile, "`TIMING` of gossip: fast, or lan as on real nodes")
+	cmd.Flags().StringVar(&profile, "profile", profile, "gossip `TIMING`: \"fast\", or \"lan\" for the timeouts of real nodes")
 	cli.CompleteFlag(cmd, "profile", "fast", "lan")
 	cli.CompleteFlag(cmd, "driver", "process", "docker")
 	return cmd

@@ -98,7 +98,7 @@ With --weights or --repeat, each run shuffles the rows, and the table shows medi
 	flags.IntVar(&cfg.Rate, "rate", 100, "number of `TASKS` that arrive per second")
 	flags.DurationVar(&cfg.Gossip, "gossip", time.Second, "`AGE` of each node's information about other nodes")
 	flags.Uint64Var(&cfg.Seed, "seed", 1, "random seed; the same `NUMBER` gives the same result")
-	flags.StringArrayVar(&compare.texts, "weights", nil, "also score the bids with these `TERM=WEIGHT,...`; can be repeated")
+	flags.StringArrayVar(&compare.texts, "weights", nil, "scoring weights to compare, as `TERM=WEIGHT,...`; can be repeated")
 	flags.IntVar(&compare.runs, "repeat", 0, fmt.Sprintf("run each rule `N` times (default %d with --weights)", defaultSimulations))
 	return cli.WithFormat[trace.Result](env, cmd, f, "table")
 }

@@ -133,7 +133,7 @@ func addReceivers(ctx context.Context, env *console.Env, n api.Notifier, all []a
 		}
 		if req.ClusterName != "" && r.ClusterName != req.ClusterName {
 			return api.Errorf(api.NotSupported,
-				"receiver %s was added without the cluster name: the node runs an older version of orch", r.Name).
+				"receiver %s was added, but its messages will not name the cluster: the node runs an older version of orch", r.Name).
 				WithHint("upgrade the node, then add the URL again")
 		}
 		gets := "gets messages in the format " + string(r.Format)

@@ -42,7 +42,7 @@ func Check(ctx context.Context, report output.Reporter, c console.Client, f Flag
 			return err
 		}
 		if all == nil && specified && (f.DryRun || w.Old.Name != "") {
-			output.Collect(&messages).Warnf("the connected node cannot predict the effect on data; upgrade orch on that node")
+			output.Collect(&messages).Warnf("the connected node cannot check how this change affects volumes; upgrade orch on that node")
 		}
 		for _, d := range all {
 			if err := w.refusal(d, f); err != nil {

@@ -178,7 +178,8 @@ aside have their own names and are kept. A host directory that backs a volume is
 
 With --node, only the data on that node is removed. This also works while jobs use the volume,
 if the node has a copy or other data that their tasks do not use. Writes that exist only on a
-former primary are set aside as a separate volume.`,
+former primary are set aside as a separate volume. Nodes that share a Docker engine share its
+volumes, so naming any of them removes the same data.`,
 		Example: `  orch volume rm pgdata
   orch volume rm pgdata --node vps2`,
 	}
