@@ -96,7 +96,8 @@ func addSidecarAndMove(y *year) {
 }
 
 // removeOldPrimaryOfAGrownGroup fails a volume over to a node whose job also has another volume, which has its replica on the old
-// primary. It then removes what that node has, while it is still down.
+// primary. It then removes what that node has, while it is still down. A round of replication passes before the node
+// returns, and must not overwrite the removal.
 func removeOldPrimaryOfAGrownGroup(y *year) {
 	y.do("orch node cordon m3")
 	y.do("orch volume create vc --node m2")
@@ -110,6 +111,7 @@ func removeOldPrimaryOfAGrownGroup(y *year) {
 		crash m1
 		wait 90s
 		orch volume rm va --node m1
+		wait 20s
 		boot m1
 		wait 30s`)
 }

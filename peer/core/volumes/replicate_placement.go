@@ -92,7 +92,7 @@ func (f *volumeFlow) assignReplicas(state *replication, nodes ...*world.Node) *r
 	var records []*record.Volume
 	for _, node := range nodes {
 		for _, name := range state.Volumes {
-			if f.m.mustDemoteItself(name, node) {
+			if f.m.isUnsettledFormerPrimary(name, node) {
 				continue
 			}
 			if replica, isNew := f.m.replicaRecord(name, node, f.Now); isNew {
@@ -107,13 +107,22 @@ func (f *volumeFlow) assignReplicas(state *replication, nodes ...*world.Node) *r
 	return nil
 }
 
-// mustDemoteItself reports whether the node is a former primary of the volume that has yet to demote itself. If it were
-// recorded as an ordinary copy, it could be deleted with its unreplicated writes.
-func (m *Manager) mustDemoteItself(name string, node *world.Node) bool {
+// isUnsettledFormerPrimary reports whether the node is a former primary of the volume that has yet to demote itself, or to carry out a
+// removal. Its record is all that points to its unreplicated writes. If an ordinary copy's record replaced it, they could be deleted or
+// forgotten.
+func (m *Manager) isUnsettledFormerPrimary(name string, node *world.Node) bool {
 	if m.bug == planted.SkipsDemotion { // simulated fault: treat it as an ordinary copy
 		return false
 	}
+
 	volume := m.index.Volume(record.VolumeKey{Name: name, Engine: node.Engine()})
+	if volume == nil || volume.Replica {
+		return false
+	}
+	if volume.Removed {
+		deletionPending := volume.Incarnation != 0
+		return deletionPending && volume.TasksMovedAway()
+	}
 	return volume.Role() == record.RoleDemoting
 }
 
