@@ -108,6 +108,12 @@ func (d *Detector) Dead(id string) (dead bool, why string, since time.Time) {
 	return false, "", time.Time{}
 }
 
+// Watches reports whether the detector knows id as alive and connected. The death of any other peer is left to Serf.
+func (d *Detector) Watches(id string) bool {
+	p := d.peers[id]
+	return p != nil && p.alive && p.state == stateConnected
+}
+
 // Members sets the peers that are alive according to Serf, without this node, with the newest boot
 // of each. detection is how long Serf needs to detect a death. Verdicts about peers that are not
 // listed end, because Serf itself says now that they are gone.

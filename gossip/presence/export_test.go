@@ -31,6 +31,13 @@ var (
 	TestUnknownAddresses = unknownAddresses
 )
 
+// DetectorWatches reports whether the fast detector has learned of the node and its connection, which it does asynchronously.
+func (m *Membership) DetectorWatches(id string) bool {
+	m.detector.coreMu.Lock()
+	defer m.detector.coreMu.Unlock()
+	return m.detector.core.Watches(id)
+}
+
 // Speak sets the protocol versions of a node that is not open yet.
 func (m *Membership) Speak(oldest, newest int) { m.wire = wire.Versions{Min: oldest, Max: newest} }
 

@@ -87,7 +87,7 @@ func TestFastDeathOfAProcess(t *testing.T) {
 		testkit.Must(t, err)
 		for _, s := range survivors {
 			within(t, 15*time.Second, "connected to the process", func() bool {
-				return s.statusOf(id) == "alive" && s.connected(pid)
+				return s.statusOf(id) == "alive" && s.connected(pid) && s.DetectorWatches(id)
 			})
 		}
 		start := time.Now()
