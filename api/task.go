@@ -67,7 +67,7 @@ const (
 	ReasonAwaitsNetwork  ReasonCode = "awaits_network"   // see AwaitsNetwork
 	ReasonAwaitsAnswer   ReasonCode = "awaits_answer"    // the task was assigned to a node that has not confirmed yet
 	ReasonAwaitsRoom     ReasonCode = "awaits_room"      // a node is freeing capacity for the task
-	ReasonAwaitsNode     ReasonCode = "awaits_node"      // no ready node accepts the task, but another node is starting
+	ReasonAwaitsNode     ReasonCode = "awaits_node"      // no node has accepted the task, but one is starting or has not responded
 	ReasonLacksPort      ReasonCode = "lacks_port"       // the task is not listening on a port that its predecessor served
 	ReasonTimeLimit      ReasonCode = "time_limit"       // the task was stopped at the time limit of its job
 )
@@ -123,8 +123,8 @@ type Task struct {
 	// permanently, and to a batch task that exceeded its time limit.
 	Over bool `json:"over,omitempty"`
 	// ReasonCode is the machine-readable code for the first part of Reason, if any: not_restarted, not_yet_replaced, copies_data,
-	// awaits_network, awaits_answer, awaits_room, lacks_port or time_limit. It is awaits_node if no ready node accepts the task while
-	// another node is starting.
+	// awaits_network, awaits_answer, awaits_room, lacks_port or time_limit. It is awaits_node if no node has accepted the task, but
+	// one is starting or has not responded.
 	ReasonCode ReasonCode `json:"reason_code,omitempty"`
 	// UnknownCode is the machine-readable code for Unknown: node_silent or engine_silent.
 	UnknownCode ReasonCode `json:"unknown_code,omitempty"`

@@ -13,6 +13,9 @@ import (
 const (
 	// MaxDeadline is how long an auction waits for missing bids if the received bids do not cover all slots.
 	MaxDeadline = time.Second
+	// SlowBidDeadline replaces MaxDeadline if the auction cannot do without the missing bids. A bid for a job with volumes
+	// queries the engine and the disk, which can take seconds on a busy host.
+	SlowBidDeadline = 4 * time.Second
 	// OverloadDeadline replaces MaxDeadline while most of a full shortlist has not answered.
 	OverloadDeadline = 10 * time.Second
 	// BidDeadline is how long an auction waits for missing bids if the received bids cover all slots. [Lot.Deadline] overrides it.
@@ -43,9 +46,9 @@ type Auction struct {
 
 	started       time.Time
 	roundStarted  time.Time // when the latest round of calls for bids began
+	biddingDue    time.Time // when to decide again whether to wait for missing bids
 	biddingClosed time.Time // when bidding closed; zero while it is open
 	ended         time.Time // when the auction ended; zero while it runs
-	extended      bool      // the lot's deadline has passed, but the bids do not cover all slots yet
 
 	nearTie float64 // as in [Rules]; 0 until a node has answered with CodeOutbid
 }
@@ -100,7 +103,7 @@ func NewAuction(lot Lot, seq *Sequence) *Auction {
 	if lot.Deadline <= 0 {
 		lot.Deadline = BidDeadline
 	}
-	lot.Deadline = min(lot.Deadline, MaxDeadline)
+	lot.Deadline = min(lot.Deadline, SlowBidDeadline)
 
 	a := &Auction{
 		lot:           lot,
@@ -157,11 +160,7 @@ func (a *Auction) askMore(now time.Time) []Effect {
 	// Each round at most doubles the number of bidders.
 	newBidders := firstN(fallbacks, len(a.bidderList))
 	a.lot.Fallbacks = fallbacks[len(newBidders):]
-
-	// Reopen the bidding.
-	a.roundStarted = now
-	a.biddingClosed = time.Time{}
-	a.extended = false
+	a.openBidding(now)
 
 	var effects []Effect
 	for _, candidate := range newBidders {
@@ -171,10 +170,17 @@ func (a *Auction) askMore(now time.Time) []Effect {
 	return effects
 }
 
+// openBidding starts a round of bidding.
+func (a *Auction) openBidding(now time.Time) {
+	a.roundStarted = now
+	a.biddingDue = now.Add(a.lot.Deadline)
+	a.biddingClosed = time.Time{}
+}
+
 // Start begins the auction and returns the calls for bids to send.
 func (a *Auction) Start(now time.Time) []Effect {
 	a.started = now
-	a.roundStarted = now
+	a.openBidding(now)
 	a.dropOversized()
 
 	var effects []Effect
@@ -356,10 +362,7 @@ func (a *Auction) Next() time.Time {
 	}
 
 	if a.isBiddingOpen() {
-		if a.extended {
-			return a.roundStarted.Add(a.maxBidWait())
-		}
-		return a.roundStarted.Add(a.lot.Deadline)
+		return a.biddingDue
 	}
 
 	var earliest time.Time

@@ -442,3 +442,22 @@ func TestAuctionWaitsInAnOverloadedCluster(t *testing.T) {
 		only(t, a.Bid(last, bidOf(.5), nil, almost), last, 5)
 	}
 }
+
+func TestAuctionWaitsForTheOnlyNodeWithCapacity(t *testing.T) {
+	pastDeadline := func() *bidding.Auction {
+		auction := bidding.NewAuction(lot(false, 1, "full", "slow"), &bidding.Sequence{})
+		call := auction.Start(start)[0].Call
+		auction.Bid("full", bidding.MakeBid(*call, node("full", api.Resources{})), nil, start)
+		auction.Tick(after(bidding.MaxDeadline))
+		return auction
+	}
+
+	justInTime := after(bidding.SlowBidDeadline - time.Millisecond)
+	only(t, pastDeadline().Bid("slow", bidOf(.5), nil, justInTime), "slow", 5)
+
+	auction := pastDeadline()
+	auction.Tick(after(bidding.SlowBidDeadline))
+	if !auction.Done() {
+		t.Errorf("got an auction that is open until %v, want it to end without the bid", auction.Next())
+	}
+}

@@ -50,20 +50,17 @@ func (a *Auction) closeBiddingIfDue(now time.Time) {
 		return
 	}
 
-	elapsed := now.Sub(a.roundStarted)
 	nothingToWaitFor := len(a.openSlots) == 0 || a.missingBids() == 0
-	if nothingToWaitFor || elapsed >= a.maxBidWait() {
+	if nothingToWaitFor {
 		a.biddingClosed = now
 		return
 	}
-	if elapsed < a.lot.Deadline {
+	if now.Sub(a.roundStarted) < a.lot.Deadline {
 		return
 	}
 
-	// The regular deadline has passed. Extend it only if the bids so far do not cover all slots well.
-	placements := a.allocate()
-	a.extended = len(placements) < len(a.openSlots) || a.awaitsBetterFit(placements)
-	if !a.extended {
+	a.biddingDue = a.roundStarted.Add(a.bidWait())
+	if !now.Before(a.biddingDue) {
 		a.biddingClosed = now
 	}
 }
@@ -79,13 +76,24 @@ func (a *Auction) missingBids() int {
 	return missing
 }
 
-// maxBidWait returns the longest time that the auction waits for missing bids.
-func (a *Auction) maxBidWait() time.Duration {
+// bidWait returns how long after the start of a round the missing bids are worth waiting for, given the bids so far.
+func (a *Auction) bidWait() time.Duration {
+	placements := a.allocate()
+	if len(placements) == len(a.openSlots) && !a.awaitsBetterFit(placements) {
+		return a.lot.Deadline
+	}
+
 	// If most nodes of a full shortlist are late, the cluster is overloaded. Asking more nodes or repeating the auction
 	// would waste the bids in flight and add to the load.
 	asked := len(a.bidderList)
 	if asked >= ShortlistBest && a.missingBids() > asked/2 {
 		return OverloadDeadline
+	}
+
+	// If only a late node can take a task, giving up gains nothing: that node would miss the next auction too.
+	hasAlternative := len(placements) > 0 || len(a.lot.Fallbacks) > 0 || len(a.allocatePreempting()) > 0
+	if !hasAlternative {
+		return SlowBidDeadline
 	}
 	return MaxDeadline
 }

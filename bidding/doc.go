@@ -77,9 +77,14 @@
 //
 // # A slow node is not a lost node
 //
-// Bidding closes when all have answered, or at a deadline of at most [MaxDeadline], so that
-// one silent node does not delay the others. If most bidders of a large cluster are late, it stays open until
-// the bids cover all slots, for up to [OverloadDeadline]. An award is different: the node has bid a moment
+// Bidding closes when all nodes have answered, or after [MaxDeadline], so that one silent node does not delay the others.
+// It stays open longer in three cases:
+//
+//   - Only a late node can take a task: up to [SlowBidDeadline].
+//   - A late node may have the task's volume from a previous cluster ([FoundVolume]): up to [SlowBidDeadline].
+//   - Most bidders of a large cluster are late, and the bids do not cover all slots: up to [OverloadDeadline].
+//
+// An award is different: the node has bid a moment
 // ago, so it is probably busy. Placing its slots elsewhere would start them twice when the
 // cluster has the least capacity for it. So the auctioneer waits up to [AwardTimeout] while the
 // node is alive.

@@ -24,7 +24,7 @@ type Lot struct {
 	Boot           string        // the auctioneer's boot ID
 	StopFirst      bool          // two instances of a slot must not run at once; see [api.Job.StopFirst]
 	Frozen         bool          // after an award without a response nobody else gets the slot
-	Deadline       time.Duration // how long to wait for bids; defaults to [BidDeadline], capped at [MaxDeadline]
+	Deadline       time.Duration // how long to wait for bids; defaults to [BidDeadline], capped at [SlowBidDeadline]
 	Seed           uint64        // breaks ties between equal scores
 	Dry            bool          // award nothing, and report as placed what would have been awarded
 }

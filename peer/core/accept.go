@@ -239,11 +239,14 @@ type recentAuctioneer struct {
 	from        api.NodeID
 }
 
+// callMemory is how long a node remembers a call for bids. It outlasts any auction that began while the call was recent.
+const callMemory = propagationTime + bidding.OverloadDeadline
+
 // noteCall briefly remembers which node asked for bids on a job, in order to detect two nodes that schedule the job at
 // once. Only jobs whose tasks must never have two instances are tracked.
 func (bd *Bidder) noteCall(auctioneer api.NodeID, call bidding.Call, now time.Time) {
 	for caller, calledAt := range bd.callers {
-		if now.Sub(calledAt) >= propagationTime {
+		if now.Sub(calledAt) >= callMemory {
 			delete(bd.callers, caller)
 		}
 	}
@@ -258,12 +261,19 @@ func (bd *Bidder) noteCall(auctioneer api.NodeID, call bidding.Call, now time.Ti
 // asked for bids on the job, or "" if none outranks the given auctioneer. A rival that seems dead still counts, because
 // it may already have placed tasks.
 func (bd *Bidder) rivalAuctioneer(auctioneer api.NodeID, key record.SlotKey, now time.Time) api.NodeID {
+	// The auctioneer acts on the bids that it collected, however long it then waited for others. So a rival counts if it was
+	// recent at the time of this node's bid.
+	bidAt := bd.callers[recentAuctioneer{job: key.Job, incarnation: key.Incarnation, from: auctioneer}]
+	if now.Sub(bidAt) >= callMemory {
+		bidAt = now // no bid is remembered
+	}
+
 	highest := auctioneer
 	for call, calledAt := range bd.callers {
 		if call.job != key.Job || call.incarnation != key.Incarnation {
 			continue
 		}
-		if now.Sub(calledAt) >= propagationTime {
+		if bidAt.Sub(calledAt) >= propagationTime {
 			continue
 		}
 		if world.Rendezvous(key.Job, call.from) > world.Rendezvous(key.Job, highest) {

@@ -114,14 +114,25 @@ func (au *Auctioneer) emptyLot(w *world.World, job *record.Job, auction action.A
 		lot.Deadline = bidding.MaxDeadline // wait for all bids: any node may be the one that knows who has a slot
 	}
 
+	// Any node may have a volume that this cluster does not know yet, and only its bid shows that. Without that bid, the
+	// task would start elsewhere on an empty volume.
+	searchesVolumes := len(au.volumes.NewVolumes(call)) > 0 && w.Bug != planted.SkipsSlowBidders
+	if searchesVolumes {
+		lot.Deadline = bidding.SlowBidDeadline
+	}
+
 	preferredNodes := w.PreferredNodesOf(job, auction.Slots)
 	eligible, ineligible := w.RestrictToHolders(job, auction.Slots, preferredNodes, all)
-	if len(preferredNodes) > 0 {
-		// The slots are tied to specific nodes, and none of these can stand in for another.
-		lot.Candidates, lot.NotAsked = au.shortlistAll(call, eligible)
-	} else {
+	tiedToNodes := len(preferredNodes) > 0
+	if !tiedToNodes {
 		w.AnnotateCandidates(job, auction.Slots, eligible)
 		restrictToTarget(w, auction, eligible)
+	}
+
+	if tiedToNodes || searchesVolumes {
+		// No node can stand in for another, so a shortlist is not enough.
+		lot.Candidates, lot.NotAsked = au.shortlistAll(call, eligible)
+	} else {
 		lot.Candidates, lot.NotAsked, lot.Fallbacks = bidding.Shortlist(call, eligible, au.cfg.Random)
 	}
 	lot.NotAsked = append(lot.NotAsked, ineligible...)

@@ -393,6 +393,12 @@ func TestBidsTellWhatIsTaken(t *testing.T) {
 // If two nodes auction the same batch task, a bidder that hears from both accepts an award only
 // from the one that ranks higher. A dry run does not count as an auction, so it blocks nobody.
 func TestRivals(t *testing.T) {
+	for _, bidWait := range []time.Duration{0, bidding.OverloadDeadline} {
+		t.Run(fmt.Sprint("award after ", bidWait), func(t *testing.T) { testRivals(t, bidWait) })
+	}
+}
+
+func testRivals(t *testing.T, bidWait time.Duration) {
 	now := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
 	for _, dry := range []bool{false, true} {
 		refused := 0
@@ -407,7 +413,7 @@ func TestRivals(t *testing.T) {
 				}, core.LocalFacts{}, now)
 			}
 			_, refusals := c.Bidder.Accept(from,
-				bidding.Award{Wire: wire.MaxVersion, Boot: "b3", Seq: 1, Slots: []bidding.AwardSlot{{Epoch: 1}}}, r, nil, now)
+				bidding.Award{Wire: wire.MaxVersion, Boot: "b3", Seq: 1, Slots: []bidding.AwardSlot{{Epoch: 1}}}, r, nil, now.Add(bidWait))
 			if refusals[0] != nil && refusals[0].Code == bidding.CodeRival {
 				refused++
 			}

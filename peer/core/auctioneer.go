@@ -7,6 +7,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/index"
 	"github.com/exitae337/orchestergo/peer/core/plan"
 	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/volumes"
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
@@ -14,11 +15,12 @@ import (
 // results: which slots are waiting, why, and when to retry them.
 type Auctioneer struct {
 	*basis
-	table *Table
-	phase *Phase
-	flows *flowSet
-	peers *Peers
-	view  viewFunc
+	table   *Table
+	phase   *Phase
+	flows   *flowSet
+	peers   *Peers
+	volumes *volumes.Manager
+	view    viewFunc
 
 	memory    map[record.SlotKey]*world.SlotMemory // what auctions have shown about each slot; shared with Worlds until it is written
 	auctions  map[string]bool                      // jobs with an auction of this node in progress; shared like memory

@@ -245,6 +245,7 @@ func (c *Core) makeSchedulingParts() {
 		phase:    c.Phase,
 		flows:    c.flows,
 		peers:    c.Peers,
+		volumes:  c.Volumes,
 		view:     c.view,
 		memory:   map[record.SlotKey]*world.SlotMemory{},
 		auctions: map[string]bool{},

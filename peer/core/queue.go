@@ -246,7 +246,7 @@ func (au *Auctioneer) postponeAuction(w *world.World, queue *capacity.Queue, auc
 		vacancy.WaitsForCapacity = true
 		vacancy.RetryAt = retryAt
 		vacancy.Why = why
-		vacancy.NodeStarting = false
+		vacancy.AwaitsNode = false
 	}
 }
 

@@ -128,7 +128,7 @@ func (au *Auctioneer) pauseSpares(auction action.Auction, now time.Time) {
 // random number in [0,1).
 func scheduleRetry(vacancy *world.Vacancy, unplaced bidding.UnplacedSlot, auctionID string, jitter float64, now time.Time) {
 	vacancy.Why = unplaced.Why
-	vacancy.NodeStarting = unplaced.NodeStarting || unplaced.Refused(codeNotSynced)
+	vacancy.AwaitsNode = missedNode(unplaced)
 	vacancy.AuctionID = auctionID
 	vacancy.WaitsForCapacity = waitsForCapacity(unplaced)
 
@@ -148,6 +148,12 @@ func scheduleRetry(vacancy *world.Vacancy, unplaced bidding.UnplacedSlot, auctio
 	if lacksCapacity(unplaced) || unplaced.Refused(bidding.CodeRoomKept) {
 		vacancy.CapacityRetryAt = now.Add(capacityRetry)
 	}
+}
+
+// missedNode reports whether an auction ended without the decision of a node that was starting or did not respond. The
+// next auction may succeed, so commands must not report the task as refused yet.
+func missedNode(unplaced bidding.UnplacedSlot) bool {
+	return unplaced.NodeStarting || unplaced.Refused(codeNotSynced) || unplaced.Refused(bidding.CodeNoAnswer)
 }
 
 // auctionBackoff returns the delay before an unplaced slot is auctioned again. The usual backoff is shortened if a refusal
@@ -265,13 +271,13 @@ func (au *Auctioneer) noteFailedMove(key record.SlotKey, unplaced bidding.Unplac
 	}
 
 	if assignment.State.Live() && !awaitsStop {
-		au.backOffMove(memory, job, assignment, unplaced.Why, now)
+		au.backOffMove(memory, job, assignment, unplaced, now)
 	}
 }
 
 // backOffMove records why a task has to stay on its node, and delays the next move by a growing backoff.
 func (au *Auctioneer) backOffMove(
-	memory *world.SlotMemory, job *record.Job, assignment *record.Assignment, why string, now time.Time,
+	memory *world.SlotMemory, job *record.Job, assignment *record.Assignment, unplaced bidding.UnplacedSlot, now time.Time,
 ) {
 	// Earlier tries count only if they were for the same attempt and the same version of the job.
 	earlierTries := 0
@@ -279,12 +285,12 @@ func (au *Auctioneer) backOffMove(
 		earlierTries = memory.BlockedMove.Tries
 	}
 
-	hint := whyNotPreempting(au.view(now), job, assignment)
-	memory.BlockedMove = world.BlockedMove{
-		Epoch: assignment.Epoch(),
-		Hash:  job.Hash,
-		Why:   reason.Join(why, hint.String()),
-		Tries: earlierTries + 1,
+	memory.BlockedMove = world.BlockedMove{Epoch: assignment.Epoch(), Hash: job.Hash, Tries: earlierTries + 1}
+
+	// Commands give up when they see a reason, so a node that missed the auction gets a second chance first.
+	if earlierTries > 0 || !missedNode(unplaced) {
+		hint := whyNotPreempting(au.view(now), job, assignment)
+		memory.BlockedMove.Why = reason.Join(unplaced.Why, hint.String())
 	}
 
 	backoff := bidding.Backoff(firstMoveBackoffStep+earlierTries, au.cfg.Random())

@@ -113,7 +113,15 @@ func (a *agent) callForBid(au *auction, to api.NodeID, call bidding.Call) {
 	a.ask(to, func(dst *agent, answer func(func())) {
 		bid := dst.core.Bidder.Bid(a.id, call, core.LocalFacts{Volumes: dst.hasVolumes(call), FoundVolumes: dst.foundVolumes(call)}, dst.now())
 		bid.Wire = wire.MaxVersion
-		answer(func() { a.apply(au, au.Bid(to, bid, nil, a.now())) })
+
+		respond := func() {
+			answer(func() { a.apply(au, au.Bid(to, bid, nil, a.now())) })
+		}
+		if delay := dst.host.bidDelay; delay > 0 {
+			dst.after(delay, respond)
+		} else {
+			respond()
+		}
 	}, func(err error) { a.apply(au, au.Bid(to, bidding.Bid{}, err, a.now())) })
 }
 

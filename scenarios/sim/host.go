@@ -29,6 +29,7 @@ type host struct {
 	boots    int
 	agent    *agent        // nil while none runs
 	stopped  time.Duration // until then, the agent is paused, and messages to it wait
+	bidDelay time.Duration // how long the agent takes to compute a bid
 	load     load
 	outside  bool   // the host was not healed, so what it does is not counted
 	draining bool   // its node drains

@@ -21,10 +21,7 @@ var _ = register(Script{
 		p.add(at+20*time.Second, order[0], "deletedata", 0)
 	},
 	steps: map[string]func(*Sim, *host, Step){
-		"leavedata": func(s *Sim, h *host, _ Step) {
-			s.madeVolumes++
-			h.engine.volumes["vault"], s.contents["vault"] = volume{incarnation: 1, data: s.madeVolumes}, s.madeVolumes
-		},
+		"leavedata":  leaveData,
 		"deletedata": func(_ *Sim, h *host, _ Step) { delete(h.engine.volumes, "vault") },
 	},
 	bugs: []Bug{
@@ -34,3 +31,10 @@ var _ = register(Script{
 			core.Faults{Bug: planted.SkipsSilentBidders}).from(1),
 	},
 })
+
+// leaveData gives a host the volume "vault" from an earlier cluster, with newer data than any other host has.
+func leaveData(s *Sim, h *host, _ Step) {
+	s.madeVolumes++
+	h.engine.volumes["vault"] = volume{incarnation: 1, data: s.madeVolumes}
+	s.contents["vault"] = s.madeVolumes
+}

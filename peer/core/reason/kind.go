@@ -22,7 +22,7 @@ const (
 	KindNotRestarted       = Kind(api.ReasonNotRestarted)
 )
 
-// KindAwaitsNode marks the refusals of an auction that a starting node has missed. It has no sentence of its own.
+// KindAwaitsNode marks the refusals of an auction that a starting or slow node has missed. It has no sentence of its own.
 const KindAwaitsNode = Kind(api.ReasonAwaitsNode)
 
 // KindFirstPlacement marks the auction of a slot that has never been assigned.

@@ -76,7 +76,7 @@ func explainPending(w *world.World, job *record.Job, key record.SlotKey) (Pendin
 		}
 	}
 
-	// A Stay describes a running task that is waiting to be replaced.
+	// A BlockedMove describes a running task that is waiting to be replaced.
 	if memory.BlockedMove == (world.BlockedMove{}) {
 		return Pending{}, false
 	}

@@ -43,7 +43,7 @@ func whyVacant(vacancy *world.Vacancy, assignment *record.Assignment) *reason.Re
 	}
 
 	why := reason.Join(whyPreempted(assignment), vacancy.Why)
-	if vacancy.NodeStarting {
+	if vacancy.AwaitsNode {
 		return reason.Stored(why, reason.KindAwaitsNode)
 	}
 	return reason.FromText(why)

@@ -38,7 +38,7 @@ type Vacancy struct {
 	Tries            int       // how many auctions failed since the slot last got a seat
 	Why              string    // why the last auction failed
 	FreeingCapacity  bool      // Why says which node is freeing capacity for the slot
-	NodeStarting     bool      // the last auction came too early for a node that was starting
+	AwaitsNode       bool      // a node missed the last auction, because it was starting or did not respond
 	AuctionID        string    // the id of the last auction
 	RetryAt          time.Time // no auction before this time, unless the job changes, or a node changes so that it may take the slot
 	WaitsForCapacity bool      // a node that gains free resources may be able to take the slot

@@ -180,7 +180,7 @@ func (rq *Requests) makeMoves(ctx context.Context, w *world.World, moves []rebal
 // makeMove asks the coordinator of a job for the move m, and waits until that is done, or has failed for the reason that it returns.
 func (rq *Requests) makeMove(ctx context.Context, coordinator api.NodeID, m rebalance.Move, why string) (api.MoveState, string, error) {
 	req := rpc.RebalanceRequest{Job: m.Key.Job, Incarnation: m.Key.Incarnation, Slot: m.Key.Slot, Epoch: m.Epoch, To: m.To, Why: why}
-	resp, err := rpc.Rebalance.Allow(core.RebalanceWait+bidding.MaxDeadline+bidding.AwardTimeout).Call(ctx, rq.state.RPC, coordinator, req)
+	resp, err := rpc.Rebalance.Allow(core.RebalanceWait+bidding.SlowBidDeadline+bidding.AwardTimeout).Call(ctx, rq.state.RPC, coordinator, req)
 	if err != nil { // the moves of other jobs can go on
 		resp.Refusal = err.Error()
 	}

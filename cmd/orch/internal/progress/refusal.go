@@ -27,7 +27,7 @@ func (r *refusal) isFinal(ctx context.Context, j *Job, s Status, outcome Outcome
 		return false, err
 	}
 	now := j.Now()
-	if slices.ContainsFunc(s.Tasks, awaitsStartingNode) || anyTemporarilyUnavailable(nodes, s.Job.Driver) {
+	if slices.ContainsFunc(s.Tasks, awaitsNode) || anyTemporarilyUnavailable(nodes, s.Job.Driver) {
 		r.unavailable = now
 	}
 
@@ -44,9 +44,9 @@ func (r *refusal) isFinal(ctx context.Context, j *Job, s Status, outcome Outcome
 	return now.Sub(r.unavailable) >= askWait, nil
 }
 
-// awaitsStartingNode reports whether the task's last auction left out a starting node. The node list may already show that node as ready,
+// awaitsNode reports whether a starting or slow node missed the task's last auction. The node list may show that node as ready,
 // because the auction may have been held by another node.
-func awaitsStartingNode(task api.Task) bool { return task.ReasonCode == api.ReasonAwaitsNode }
+func awaitsNode(task api.Task) bool { return task.ReasonCode == api.ReasonAwaitsNode }
 
 // anyTemporarilyUnavailable reports whether a node is still starting, or cannot use the driver at present.
 func anyTemporarilyUnavailable(nodes []api.Node, driver string) bool {

@@ -10,7 +10,7 @@ import (
 	"github.com/exitae337/orchestergo/cmd/orch/internal/legacy"
 )
 
-// How long a command waits for a Docker engine that is not responding. engineWait also limits the wait for a starting node.
+// How long a command waits for a Docker engine that is not responding. engineWait also limits the wait for a starting or slow node.
 const (
 	engineWait    = 20 * time.Second // if only that engine can help: the task is pinned there, or has to stop
 	elsewhereWait = 90 * time.Second // if the task can be replaced on another node meanwhile
