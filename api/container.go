@@ -168,8 +168,7 @@ func (j Job) validateUser(bad *fieldErrors) {
 
 func (j Job) validateHostname(bad *fieldErrors) {
 	if j.Hostname != "" && !ValidNodeName(j.Hostname) {
-		bad.add("hostname", "%.80q is not a host name (1 to 63 of A-Z a-z 0-9 . _ -, beginning and ending with a letter or digit)",
-			j.Hostname)
+		bad.add("hostname", "%.80q is not a host name: %s", j.Hostname, hostnameRules)
 	}
 }
 

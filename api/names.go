@@ -18,7 +18,13 @@ var (
 	maxLabel  = 256
 	maxImage  = 512
 	maxWord   = 32 << 10 // one argument, or the name of an environment variable
-	nameRules = "use 1 to 63 lowercase letters, digits, underscores or hyphens, and begin and end with a letter or digit"
+)
+
+// The rules for names, as error messages state them.
+const (
+	nameRules     = "use 1 to 63 lowercase letters, digits, underscores or hyphens, and begin and end with a letter or digit"
+	hostnameRules = "use 1 to 63 letters, digits, dots, underscores or hyphens, and begin and end with a letter or digit"
+	labelKeyRules = "use 1 to 63 letters, digits, dots, underscores, slashes or hyphens, and begin and end with a letter or digit"
 )
 
 // maxVariable is the maximum combined size of a variable's name and value. Linux allows 128 KiB, including = and a NUL byte.
@@ -36,7 +42,7 @@ func ValidNodeName(s string) bool { return nodeName.MatchString(s) }
 func checkLabel(key, value string) string {
 	switch {
 	case !labelKey.MatchString(key):
-		return fmt.Sprintf("invalid label key %.80q (1 to 63 of A-Z a-z 0-9 . _ / -, beginning and ending with a letter or digit)", key)
+		return fmt.Sprintf("invalid label key %.80q: %s", key, labelKeyRules)
 	case len(value) > maxLabel:
 		return fmt.Sprintf("the value of label %s is longer than %d bytes", key, maxLabel)
 	case strings.ContainsFunc(value, unicode.IsControl):
