@@ -106,6 +106,33 @@ func checkOneWriter(t *testing.T, addVolume func(*api.Job)) {
 	wantContainers(0, 1)
 }
 
+// TestDockerMoveWithinAnEngine checks that orch move fails if it cannot move the task, and that its hint works.
+func TestDockerMoveWithinAnEngine(t *testing.T) {
+	parallel(t)
+	ctx, l := startDocker(t, 2, lab.Config{})
+	db := boxes(t, strings.ToLower(filepath.Base(l.Dir()))+"-db", 1) // volumes with this prefix are cleaned up
+	db.Volumes = []api.Volume{{Type: "volume", Source: db.Name, Target: "/data"}}
+	place(ctx, t, l, l.Nodes()[0], db, engineTime)
+
+	source, target := l.Nodes()[0], l.Nodes()[1]
+	if fullest(ctx, t, l, db.Name) == target {
+		source, target = target, source
+	}
+
+	_, err := source.Service().MoveTask(ctx, db.Name+".0", api.Moving{Node: target.Name})
+	if got := api.CodeOf(err); got != api.NotMovable {
+		t.Fatalf("got the error %v, want the code %s", err, api.NotMovable)
+	}
+
+	typist(ctx, t, l, source)(0, "node", "drain", source.Name)
+	eventually(ctx, t, "the task runs on the other node", engineTime, func(ctx context.Context) error {
+		if held := on(ctx, t, target, db.Name); held[target.ID()] != 1 {
+			return fmt.Errorf("it runs on %v", held)
+		}
+		return nil
+	})
+}
+
 // TestDockerDeadSiblingIsReaped kills an agent for good and leaves its containers. Its tasks
 // soon run elsewhere. After 20 s, which the profile fast has in place of a minute, another agent on the same
 // engine removes what the dead one left, including exited containers of a job that was removed since, and nothing else.

@@ -269,6 +269,9 @@ func CheckMove(w *world.World, key record.SlotKey, target api.NodeID, withoutDat
 	if unreadable != nil && !hasAllData(w, key, target) {
 		return api.Errorf(api.NotMovable, "%s", unreadable)
 	}
+	if err := checkNotWithinEngine(w, key, target); err != nil {
+		return err
+	}
 	if withoutData {
 		return nil
 	}
@@ -283,6 +286,22 @@ func CheckMove(w *world.World, key record.SlotKey, target api.NodeID, withoutDat
 		return nil
 	}
 	return checkBindMountConstraints(w, key, target)
+}
+
+// checkNotWithinEngine rejects a move of a running task between two nodes that share its volumes. A move relocates
+// volumes, and the task only follows them, so it would stay where it is.
+func checkNotWithinEngine(w *world.World, key record.SlotKey, target api.NodeID) error {
+	task := w.AssignmentOf(key)
+	if !runsOnOtherNode(w, task, target) || !sameEngine(w, task.Owner(), target) {
+		return nil
+	}
+	if w.Node(task.Owner()).IsEvacuating() || !hasAllData(w, key, target) {
+		return nil // the task leaves its node anyway, or has other data to follow
+	}
+
+	source := w.NameOf(task.Owner())
+	return api.Errorf(api.NotMovable, "nodes %s and %s share a Docker engine and its volumes", source, w.NameOf(target)).
+		WithHint("to move all tasks off %s, run: orch node drain %[1]s", source)
 }
 
 // checkBindMountConstraints rejects a move that would separate a running task's host directories from its volumes. That
