@@ -2,7 +2,9 @@ package volumes
 
 import (
 	"context"
-	"slices"
+	"sync"
+
+	"golang.org/x/sync/errgroup"
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/bidding"
@@ -16,13 +18,39 @@ import (
 // BidFacts gathers the facts about local volumes that the core needs to compute a bid. It may query the container engine, so the core must
 // not be locked.
 func (m *Manager) BidFacts(ctx context.Context, call bidding.Call) core.LocalFacts {
-	facts := core.LocalFacts{Volumes: m.countUnrecordedVolumes(ctx, m.state.Drivers[call.Job.Driver], call)}
+	// Search concurrently: a node with data has the most to query, and the auction must not close without its bid.
+	var facts core.LocalFacts
+	var search sync.WaitGroup
+	search.Go(func() { facts.FoundVolumes, facts.Findings.Writers = m.findLeftoverVolumes(ctx, call) })
+
+	facts.Volumes = m.countUnrecordedVolumes(ctx, m.state.Drivers[call.Job.Driver], call)
 	if name := m.missingReplica(ctx, call); name != "" {
 		facts.Findings.Incomplete = []string{name}
 	}
 	facts.Findings.Empty = m.unfilledVolumes(ctx, call)
-	facts.FoundVolumes, facts.Findings.Writers = m.findLeftoverVolumes(ctx, call)
+
+	search.Wait()
 	return facts
+}
+
+// maxVolumeQueries limits how many volumes [queryEach] inspects at a time.
+const maxVolumeQueries = 8
+
+// queryEach runs a query for each volume concurrently, and returns the results in the order of the names.
+func queryEach[Result any](names []string, query func(name string) Result) []Result {
+	results := make([]Result, len(names))
+
+	var queries errgroup.Group
+	queries.SetLimit(maxVolumeQueries)
+	for i, name := range names {
+		queries.Go(func() error {
+			results[i] = query(name)
+			return nil
+		})
+	}
+
+	_ = queries.Wait() // no query returns an error
+	return results
 }
 
 // countUnrecordedVolumes counts the volumes that already exist on this node although the cluster has no record of them. It
@@ -43,21 +71,20 @@ func (m *Manager) countUnrecordedVolumes(ctx context.Context, driver runtime.Dri
 		return 0
 	}
 
-	missing, err := volumeDriver.LostVolumes(ctx, unrecorded)
-	if err != nil {
-		return 0
-	}
-
-	count := 0
-	for _, name := range unrecorded {
-		if slices.Contains(missing, name) {
-			continue
+	isPresent := queryEach(unrecorded, func(name string) bool {
+		missing, err := volumeDriver.LostVolumes(ctx, []string{name})
+		if err != nil || len(missing) > 0 {
+			return false
 		}
 		// If the cluster state was lost, a local copy does not count, because its primary is on another node.
-		if clusterStateLost && m.isReplica(ctx, name) {
-			continue
+		return !clusterStateLost || !m.isReplica(ctx, name)
+	})
+
+	count := 0
+	for _, present := range isPresent {
+		if present {
+			count++
 		}
-		count++
 	}
 	return count
 }
@@ -154,10 +181,15 @@ func (m *Manager) findLeftoverVolumes(ctx context.Context, call bidding.Call) (f
 		clusterStateLost = c.Table.Loss() != nil
 	})
 
-	writers = map[string]string{}
-	for _, name := range names {
+	leftovers := queryEach(names, func(name string) foundVolume {
 		// An error can be ignored, because the inspector repeats the search in the background.
 		leftover, _ := m.findEarlierData(ctx, name, bidScanLimit)
+		return leftover
+	})
+
+	writers = map[string]string{}
+	for i, name := range names {
+		leftover := leftovers[i]
 
 		// If the cluster state was lost, a copy belongs to this cluster. Skip it, because it is no newer than its primary.
 		isOwnCopy := clusterStateLost && leftover.Replica
