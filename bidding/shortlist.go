@@ -24,6 +24,7 @@ type Candidate struct {
 	State           string // as in [api.NodeStatus]; only a node that is "ready" is asked
 	Cordoned        bool   // it takes no new tasks
 	Drivers         []string
+	LostDrivers     []string // drivers that are configured, but not working at present
 	Allow           []string // the privileges that the node's owner grants to tasks
 	Capacity        api.Resources
 	Free            api.Resources // may be seconds old
@@ -205,6 +206,8 @@ func (c *Candidate) whyIneligible(job *api.Job, privileges []string) string {
 		return "is cordoned"
 	case c.VersionTooOld != "":
 		return c.VersionTooOld
+	case slices.Contains(c.LostDrivers, job.Driver):
+		return "driver " + job.Driver + " is unavailable (see orch status)"
 	case !slices.Contains(c.Drivers, job.Driver):
 		return "no driver " + job.Driver
 	case lacks != "":

@@ -31,6 +31,7 @@ func TestShortlistLeavesOutUnfitNodes(t *testing.T) {
 		{"is cordoned", func(c *bidding.Candidate) { c.Cordoned = true }},
 		{"starting", func(c *bidding.Candidate) { c.State = "starting" }},
 		{"not ready", func(c *bidding.Candidate) { c.State = "" }},
+		{"driver process is unavailable (see orch status)", func(c *bidding.Candidate) { c.LostDrivers = []string{"process"} }},
 		{"no driver process", func(c *bidding.Candidate) { c.Drivers = []string{"docker"} }},
 		{"does not allow privileged (missing from its --allow or ORCH_ALLOW)", func(c *bidding.Candidate) { c.Allow = []string{"devices"} }},
 		{"too small: 32MiB of memory, 64MiB needed", func(c *bidding.Candidate) { c.Capacity.Memory = 32 << 20 }},

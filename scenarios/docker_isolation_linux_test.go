@@ -245,7 +245,7 @@ func (r *isolationRig) secondAgent(ctx context.Context) {
 	c.begin(ctx, withoutNetAdmin+"orch join 203.0.113.1 --token-file -", r.a.types(ctx, "orch token").stdout)
 	r.a.shows(ctx, "orch status", `cannot run containers \(networks cannot be isolated: the agent must run as root`)
 	r.run("c", "blog-next", "tiny:1 echo 7")
-	r.a.shows(ctx, "orch explain blog-next", "c: no driver docker")
+	r.a.shows(ctx, "orch explain blog-next", "c: driver docker is unavailable")
 	r.b.prints(ctx, "docker ps -a", 0, "blog-next")
 
 	c.off()

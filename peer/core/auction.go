@@ -2,6 +2,7 @@ package core
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -353,6 +354,7 @@ func candidates(nodes map[api.NodeID]*world.Node, format int) []bidding.Candidat
 			State:         node.State,
 			Cordoned:      node.Cordoned(),
 			Drivers:       node.Drivers,
+			LostDrivers:   slices.Collect(maps.Keys(node.LostDrivers)),
 			Allow:         node.Allow,
 			Capacity:      node.Capacity,
 			Free:          node.Free,

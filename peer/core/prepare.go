@@ -238,6 +238,9 @@ func (pf *Prefetcher) pullRefusal(job *record.Job, now time.Time) *api.Refusal {
 	}
 
 	message := "is pulling " + job.Spec.Image + " first"
+	if job.Spec.Pull == "never" {
+		message = "is checking that it has " + job.Spec.Image
+	}
 	if pull.progress != "" {
 		message += " (" + pull.progress + ")"
 	}

@@ -178,7 +178,7 @@ func RetryText(r api.Refusal) string {
 	case r.Retry == "capacity":
 		return " (until capacity is available)"
 	case r.Retry == "after" && r.After > 0:
-		return " (for " + r.After.String() + ")"
+		return " (can be retried after " + r.After.String() + ")"
 	}
 	return ""
 }
