@@ -58,6 +58,16 @@ func (s *Sim) lowerMaxPerNode(at *host) {
 	s.write(at, "thin "+jobLimitedLater, change.Replace(j, api.WriteOptions{Older: true})) // the image stays as it is
 }
 
+// hasLowerMaxPerNode reports whether any node has stored the write of lowerMaxPerNode. A node that is still starting rejects it.
+func (s *Sim) hasLowerMaxPerNode() bool {
+	for _, a := range s.healed() {
+		if job := a.core.Table.Job(jobLimitedLater); job != nil && job.Spec.MaxPerNode == 1 {
+			return true
+		}
+	}
+	return false
+}
+
 // on counts the running tasks of a job, grouped by what of returns for their hosts.
 func (s *Sim) on(job string, of func(*host) string) map[string]int {
 	count := map[string]int{}
@@ -104,7 +114,7 @@ func (s *Sim) brokenConstraint() string {
 	if n := s.on(jobOneZone, func(h *host) string { return h.zone }); n["us"] > 0 {
 		return fmt.Sprintf("astray: %d tasks of %s run in zone us", n["us"], jobOneZone)
 	}
-	if why := s.crowded(jobLimitedLater); why != "" {
+	if why := s.crowded(jobLimitedLater); why != "" && s.hasLowerMaxPerNode() {
 		return "crowded: " + why
 	}
 	return ""
