@@ -301,7 +301,7 @@ func checkNotWithinEngine(w *world.World, key record.SlotKey, target api.NodeID)
 
 	source := w.NameOf(task.Owner())
 	return api.Errorf(api.NotMovable, "nodes %s and %s share a Docker engine and its volumes", source, w.NameOf(target)).
-		WithHint("to move all tasks off %s, run: orch node drain %[1]s", source)
+		WithHint(reason.TryDrain, source)
 }
 
 // checkBindMountConstraints rejects a move that would separate a running task's host directories from its volumes. That

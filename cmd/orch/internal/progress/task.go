@@ -106,7 +106,8 @@ func (w *Waiter) UntilMoved(ctx context.Context, moved api.Task) error {
 			"The task will move when Docker responds, or when the old node is powered off", moved.ID, quiet.why)
 		return exit.Status(exit.Waiting)
 	case errors.Is(err, ErrTimeout):
-		w.Report().Notef("%s is not running on the new node after %s: %s", moved.ID, w.Timeout, cmp.Or(last.Stays, last.Reason))
+		why := cmp.Or(last.Stays, last.Reason, "the move continues in the background")
+		w.Report().Notef("%s is not running on the new node after %s: %s", moved.ID, w.Timeout, why)
 		output.Verbatim(w.Stderr, w.output(ctx, failed))
 		return exit.Status(exit.Waiting)
 	case err != nil:
