@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/bidding"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
 )
@@ -73,6 +72,10 @@ func (j *Job) Stored(w api.Written, took time.Duration) {
 // an error. Old has the template hashes of the tasks that have to be replaced first.
 func (j *Job) UntilReached(ctx context.Context, old map[string]bool) error {
 	s, outcome, err := j.follow(ctx, old)
+	if err == nil {
+		j.warnOfUnsearchedNodes(ctx, s)
+	}
+
 	name := j.Name
 	switch {
 	case outcome == RolledBack:
@@ -243,30 +246,10 @@ func (j *Job) notePlacement(ctx context.Context, s Status) {
 		parts = append(parts, fmt.Sprintf("%s %d", node, by[node]))
 	}
 	j.placement = "placed: " + strings.Join(parts, ", ")
-	record, err := j.Service.Auction(ctx, s.Tasks[0].ID, 0)
-	if err == nil && len(record.Slots) == len(s.Tasks) {
+	if record, err := j.Service.Auction(ctx, s.Tasks[0].ID, 0); err == nil && len(record.Slots) == len(s.Tasks) {
 		j.placement = fmt.Sprintf("placed in %s ms: %s", output.Number(record.TotalMS), strings.Join(parts, ", "))
 	}
 	if len(parts) <= maxShown {
 		j.print("%s %s", j.Name, j.placement)
 	}
-
-	for _, node := range unsearchedNodes(s.Job, s.Tasks[0], record) {
-		j.Report().Warnf("node %s did not respond in time, so %s was placed without checking that node for existing volumes", node, j.Name)
-	}
-}
-
-// unsearchedNodes lists the nodes that missed the first auction of a task with named volumes. They may have data from an earlier cluster.
-func unsearchedNodes(job api.Job, task api.Task, auction api.Sheet) []string {
-	if task.Epoch > 1 || len(job.BindingVolumes(task.Index)) == 0 {
-		return nil
-	}
-
-	var names []string
-	for _, bid := range auction.Bids {
-		if bid.Node != task.Node && bid.Refusal != nil && bid.Refusal.Code == bidding.CodeNoAnswer {
-			names = append(names, bid.NodeName)
-		}
-	}
-	return names
 }
