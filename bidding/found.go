@@ -49,6 +49,32 @@ const (
 		"to start on a node without that data, run: orch volume create %[1]s --node NODE"
 )
 
+// foundEarlier is the refusal of [Auction.postponeIncompleteSearches].
+const foundEarlier = "a node that did not respond may have data from a previous cluster; " +
+	"to choose a node, run: orch volume create NAME --node NODE"
+
+// postponeIncompleteSearches leaves a slot to the next auction if data for it was found before, and a bid is missing now.
+// Otherwise a slow node's data would seem to be gone, and the task would start on other data without the user's choice.
+func (a *Auction) postponeIncompleteSearches() {
+	if !slices.ContainsFunc(a.bidderList, (*bidder).isBidMissing) {
+		return
+	}
+
+	for _, index := range a.openSlots {
+		if slot := a.slots[index]; slot.DataFound {
+			slot.addRefusal(byAuctioneer, refuseTemporarily(foundRetry, CodeDataFound, foundEarlier))
+			slot.done = true
+		}
+	}
+	a.removeDoneSlots()
+}
+
+// isBidMissing reports whether the node is late or could not be reached.
+func (b *bidder) isBidMissing() bool {
+	refusal := b.refusal()
+	return refusal != nil && refusal.Code == CodeNoAnswer
+}
+
 // excludeByFoundVolumes keeps tasks from starting on the wrong data when bidders report volumes left by a previous cluster.
 func (a *Auction) excludeByFoundVolumes() {
 	var withVolumes []*bidder

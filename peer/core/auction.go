@@ -275,6 +275,9 @@ func (au *Auctioneer) lotSlot(
 		entry.Failures = failuresToCarryOver(assignment, w.Now)
 		entry.Record = au.table.encodedRecord(key.TableKey())
 	}
+	if vacancy := w.VacancyOf(key); vacancy != nil && w.Bug != planted.ForgetsFoundData {
+		entry.DataFound = vacancy.DataFound
+	}
 	return entry
 }
 

@@ -22,7 +22,7 @@ var _ = register(Script{
 	},
 	steps: map[string]func(*Sim, *host, Step){
 		"leavedata":  leaveData,
-		"deletedata": func(_ *Sim, h *host, _ Step) { delete(h.engine.volumes, "vault") },
+		"deletedata": deleteData,
 	},
 	bugs: []Bug{
 		plant("any-found-volume", "a task waits if several engines have its volume from an earlier cluster",
@@ -31,6 +31,9 @@ var _ = register(Script{
 			core.Faults{Bug: planted.SkipsSilentBidders}).from(1),
 	},
 })
+
+// deleteData removes the volume that leaveData has created.
+func deleteData(_ *Sim, h *host, _ Step) { delete(h.engine.volumes, "vault") }
 
 // leaveData gives a host the volume "vault" from an earlier cluster, with newer data than any other host has.
 func leaveData(s *Sim, h *host, _ Step) {

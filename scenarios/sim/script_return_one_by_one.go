@@ -25,5 +25,7 @@ var _ = register(Script{
 	},
 	bugs: []Bug{
 		plant("any-witness", "nodes that were away together do not reassure each other", core.Faults{Bug: planted.TrustsAnyWitness}),
+		plant("overdue-on-return", "a node that returns gets time to report on the tasks that it was starting",
+			core.Faults{Bug: planted.HurriesReturnedNode}).from(10),
 	},
 })

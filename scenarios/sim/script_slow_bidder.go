@@ -8,23 +8,32 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/planted"
 )
 
-// In this script, the only host with a volume from an earlier cluster takes two seconds for each bid. The task must still start there.
+// In this script, the host with the newest data from an earlier cluster takes two seconds for each bid. While the task waits for a user
+// to delete older data on another host, the slow host misses some auctions altogether. The task must still start on the newest data.
 var _ = register(Script{
 	Name: "slow-bidder",
 	write: func(p *Plan, rng *rand.Rand, at time.Duration) {
 		p.noise = noise{}
 		p.promises = promises{noCrashes: true, dataStay: true}
 
-		slow := rng.IntN(p.Nodes)
-		p.add(at, slow, "leavedata", 0)
-		p.add(at, slow, "slowbids", 0)
+		order := rng.Perm(p.Nodes)
+		outdated, slow := order[0], order[1]
+		p.add(at, outdated, "leavedata", 0)
+		p.add(at+time.Second, slow, "leavedata", 0)
+
+		p.add(at+time.Second, slow, "delaybids", 2*time.Second)
 		p.addWrite(at+5*time.Second, rng.IntN(p.Nodes), "submit", "vault", 1)
+		p.add(at+10*time.Second, slow, "delaybids", time.Minute)
+		p.add(at+25*time.Second, slow, "delaybids", 2*time.Second)
+		p.add(at+30*time.Second, outdated, "deletedata", 0)
 	},
 	steps: map[string]func(*Sim, *host, Step){
-		"leavedata": leaveData,
-		"slowbids":  func(_ *Sim, h *host, _ Step) { h.bidDelay = 2 * time.Second },
+		"leavedata":  leaveData,
+		"deletedata": deleteData,
+		"delaybids":  func(_ *Sim, h *host, step Step) { h.bidDelay = step.For },
 	},
 	bugs: []Bug{
 		plant("slow-not-awaited", "the first auction for a volume waits for slow nodes", core.Faults{Bug: planted.SkipsSlowBidders}),
+		plant("late-means-no-data", "a missing bid does not end the wait for a choice of data", core.Faults{Bug: planted.ForgetsFoundData}),
 	},
 })

@@ -21,16 +21,17 @@ const (
 
 	// Tasks.
 
-	ForgetsStarts      // does not remember which tasks it is starting
-	StaysSteady        // a job stays steady whatever happens to the nodes with its tasks
-	SpreadsCanaries    // starts a version that is not promoted in any slot that it is awarded
-	IgnoresTimeLimit   // lets a task run beyond the time limit of its job
-	ReclaimsAnySlot    // reclaims a slot that a user or a failover has moved away
-	SparesAnyTask      // a task on a silent node gets a spare even if it has data, or must not run twice
-	SkipsSilentBidders // all auctions leave out silent nodes, and not only those for spares
-	YieldsToSpares     // a node that was silent stops its tasks in favor of their spares
-	RebalancesUnproven // calls the new instance of a rebalanced task good as soon as it runs
-	RebalancesAtOnce   // rebalances a task while another one of its job is moving
+	ForgetsStarts       // does not remember which tasks it is starting
+	HurriesReturnedNode // replaces a task as overdue before its restarted node can report on it
+	StaysSteady         // a job stays steady whatever happens to the nodes with its tasks
+	SpreadsCanaries     // starts a version that is not promoted in any slot that it is awarded
+	IgnoresTimeLimit    // lets a task run beyond the time limit of its job
+	ReclaimsAnySlot     // reclaims a slot that a user or a failover has moved away
+	SparesAnyTask       // a task on a silent node gets a spare even if it has data, or must not run twice
+	SkipsSilentBidders  // all auctions leave out silent nodes, and not only those for spares
+	YieldsToSpares      // a node that was silent stops its tasks in favor of their spares
+	RebalancesUnproven  // calls the new instance of a rebalanced task good as soon as it runs
+	RebalancesAtOnce    // rebalances a task while another one of its job is moving
 
 	// Capacity.
 
@@ -54,6 +55,7 @@ const (
 	StartsOnOldData    // starts a task on data that was left behind or given up
 	HidesFoundVolumes  // the node's bids leave out the volumes that an earlier cluster has left on it
 	SkipsSlowBidders   // places a task with a new volume without the bids of all nodes that may have its data
+	ForgetsFoundData   // starts a task that waits for a choice of data as soon as one of the candidates misses an auction
 	ForgetsAnonymous   // places and moves tasks without regard to the records of their anonymous volumes
 	MigratesRunning    // migrates volumes while their tasks keep writing
 	MigratesHalf       // hands volumes over although not all of their data has arrived

@@ -39,6 +39,7 @@ type Vacancy struct {
 	Why              string    // why the last auction failed
 	FreeingCapacity  bool      // Why says which node is freeing capacity for the slot
 	AwaitsNode       bool      // a node missed the last auction, because it was starting or did not respond
+	DataFound        bool      // the last auction found data of an earlier cluster
 	AuctionID        string    // the id of the last auction
 	RetryAt          time.Time // no auction before this time, unless the job changes, or a node changes so that it may take the slot
 	WaitsForCapacity bool      // a node that gains free resources may be able to take the slot

@@ -78,6 +78,12 @@ func conditionOfActive(w *World, job *record.Job, key record.SlotKey, task *reco
 		return Undecided // no second instance may start before the owner reports the first one gone
 	}
 
+	// An owner that has just returned could not report on its task while it was down. The task may already be running.
+	justReturned := w.Now.Sub(owner.AliveChangedAt) < healWait
+	if justReturned && w.Bug != planted.HurriesReturnedNode {
+		return Served
+	}
+
 	// A task is stuck if it is not running after twice the start timeout plus the restart delay.
 	// Stuck exempts frozen slots, because their task may be running without other nodes knowing.
 	unchangedFor := w.Now.Sub(w.SlotChangedAt(key))
