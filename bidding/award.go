@@ -24,7 +24,6 @@ func (a *Auction) advance(now time.Time) []Effect {
 	}
 
 	// Award the open slots to nodes with free capacity, and wait for the responses.
-	a.postponeIncompleteSearches()
 	a.excludeByFoundVolumes()
 	awards := a.award(a.allocate(), now)
 	if len(a.pendingAwards) > 0 {

@@ -1,6 +1,7 @@
 package bidding
 
 import (
+	"maps"
 	"slices"
 	"time"
 
@@ -18,6 +19,9 @@ type FoundVolume struct {
 	// Changed is when the data last changed, or zero if that is not known.
 	Changed time.Time `json:"changed,omitzero"`
 }
+
+// FoundVolumes lists found volumes by node. The map is shared, so it is replaced instead of changed.
+type FoundVolumes map[api.NodeID][]FoundVolume
 
 // Age returns a clause that says when the data last changed, or "".
 func (f FoundVolume) Age() string {
@@ -49,32 +53,6 @@ const (
 		"to start on a node without that data, run: orch volume create %[1]s --node NODE"
 )
 
-// foundEarlier is the refusal of [Auction.postponeIncompleteSearches].
-const foundEarlier = "a node that did not respond may have data from a previous cluster; " +
-	"to choose a node, run: orch volume create NAME --node NODE"
-
-// postponeIncompleteSearches leaves a slot to the next auction if data for it was found before, and a bid is missing now.
-// Otherwise a slow node's data would seem to be gone, and the task would start on other data without the user's choice.
-func (a *Auction) postponeIncompleteSearches() {
-	if !slices.ContainsFunc(a.bidderList, (*bidder).isBidMissing) {
-		return
-	}
-
-	for _, index := range a.openSlots {
-		if slot := a.slots[index]; slot.DataFound {
-			slot.addRefusal(byAuctioneer, refuseTemporarily(foundRetry, CodeDataFound, foundEarlier))
-			slot.done = true
-		}
-	}
-	a.removeDoneSlots()
-}
-
-// isBidMissing reports whether the node is late or could not be reached.
-func (b *bidder) isBidMissing() bool {
-	refusal := b.refusal()
-	return refusal != nil && refusal.Code == CodeNoAnswer
-}
-
 // excludeByFoundVolumes keeps tasks from starting on the wrong data when bidders report volumes left by a previous cluster.
 func (a *Auction) excludeByFoundVolumes() {
 	var withVolumes []*bidder
@@ -83,23 +61,53 @@ func (a *Auction) excludeByFoundVolumes() {
 			withVolumes = append(withVolumes, node)
 		}
 	}
-	if len(withVolumes) == 0 {
-		return
-	}
 
 	slices.SortStableFunc(withVolumes, func(x, y *bidder) int { return NewestFirst(x.bid.Found[0], y.bid.Found[0]) })
-	for _, slot := range a.openSlots {
-		a.barNodesWithWrongData(a.slots[slot], withVolumes)
+	for _, index := range a.openSlots {
+		slot := a.slots[index]
+		if len(withVolumes) > 0 || len(slot.Found) > 0 {
+			slot.Found = a.foundVolumesFor(slot)
+			a.barNodesWithWrongData(slot, withVolumes)
+		}
 	}
+}
+
+// foundVolumesFor returns the leftover volumes that a slot needs. If a node could not search for them this time, its earlier
+// report still counts. Otherwise a slow or rebooting node would let the task start on other data without the user's choice.
+func (a *Auction) foundVolumesFor(slot *slotState) FoundVolumes {
+	reports := FoundVolumes{}
+	maps.Copy(reports, slot.Found)
+	for _, node := range a.bidderList {
+		if node.hasSearched() {
+			reports[node.ID] = node.bid.Found
+		}
+	}
+
+	names := a.lot.Call.Job.BindingVolumes(slot.Slot)
+	needed := FoundVolumes{}
+	for id, volumes := range reports {
+		if matches := volumesNamed(volumes, names); len(matches) > 0 {
+			needed[id] = matches
+		}
+	}
+	return needed
+}
+
+// hasSearched reports whether the node's bid shows which leftover volumes it has.
+func (b *bidder) hasSearched() bool {
+	if len(b.bid.Found) > 0 {
+		return true
+	}
+	refusal := b.refusal()
+	return refusal == nil || refusal.Code != CodeNoAnswer && refusal.Code != CodeNoDriver
 }
 
 // barNodesWithWrongData keeps a task with the volumes that a previous cluster left behind, by barring the nodes that lack
 // them. If several Docker daemons have such volumes, or one has a copy, all nodes are barred until a user chooses.
 func (a *Auction) barNodesWithWrongData(slot *slotState, withVolumes []*bidder) {
-	names := a.lot.Call.Job.BindingVolumes(slot.Slot)
 	var found []FoundVolume
-	for _, node := range withVolumes {
-		found = append(found, node.foundVolumesNamed(names)...)
+	for _, id := range slices.Sorted(maps.Keys(slot.Found)) {
+		found = append(found, slot.Found[id]...)
 	}
 	if len(found) == 0 {
 		return
@@ -112,17 +120,17 @@ func (a *Auction) barNodesWithWrongData(slot *slotState, withVolumes []*bidder) 
 		if slices.Contains(slot.Barred, node.ID) {
 			continue
 		}
-		if refusal := node.checkFoundVolumes(names, found[0].Volume, engine); refusal != nil {
+		if refusal := checkFoundVolumes(slot.Found[node.ID], found[0].Volume, engine); refusal != nil {
 			slot.Barred = append(slot.Barred, node.ID)
 			slot.addRefusal(node.ID, refusal)
 		}
 	}
 }
 
-// foundVolumesNamed returns the bidder's leftover volumes that have one of the given names.
-func (b *bidder) foundVolumesNamed(names []string) []FoundVolume {
+// volumesNamed returns the volumes that have one of the given names.
+func volumesNamed(volumes []FoundVolume, names []string) []FoundVolume {
 	var matches []FoundVolume
-	for _, found := range b.bid.Found {
+	for _, found := range volumes {
 		if slices.Contains(names, found.Volume) {
 			matches = append(matches, found)
 		}
@@ -142,10 +150,9 @@ func onlyEngine(found []FoundVolume) string {
 	return engine
 }
 
-// checkFoundVolumes keeps a task off this node unless the node has the right data from a previous cluster. That data is in
-// the named volumes on chosenEngine, a Docker daemon. If chosenEngine is "", a user has yet to choose the data.
-func (b *bidder) checkFoundVolumes(names []string, exampleVolume, chosenEngine string) *api.Refusal {
-	local := b.foundVolumesNamed(names)
+// checkFoundVolumes keeps a task off a node unless its local volumes are the right data from a previous cluster. That data is
+// on chosenEngine, a Docker daemon. If chosenEngine is "", a user has yet to choose the data.
+func checkFoundVolumes(local []FoundVolume, exampleVolume, chosenEngine string) *api.Refusal {
 	if len(local) == 0 {
 		return refuseTemporarily(foundRetry, CodeDataFound, foundElsewhere, exampleVolume)
 	}

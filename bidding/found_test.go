@@ -56,3 +56,41 @@ func TestFoundVolumes(t *testing.T) {
 		})
 	}
 }
+
+// Node x reported data in an earlier auction, and y reports other data now. Only a new search by x can settle the choice.
+func TestFoundVolumesOfAnUnavailableNode(t *testing.T) {
+	engineDown := bidOf()
+	engineDown.Refusal = &api.Refusal{Code: bidding.CodeNoDriver, Reason: "not responding"}
+	dataDeleted := bidOf(.9)
+
+	for name, test := range map[string]struct {
+		bidOfX     *bidding.Bid
+		wantPlaced bool
+	}{
+		"not asked":    {nil, false},
+		"engine down":  {&engineDown, false},
+		"data deleted": {&dataDeleted, true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			bidOfY := bidOf(.5)
+			bidOfY.Found = []bidding.FoundVolume{{Volume: "db", Engine: "ey"}}
+			bids := map[api.NodeID]bidding.Bid{"y": bidOfY}
+			asked := []api.NodeID{"y"}
+			if test.bidOfX != nil {
+				bids["x"] = *test.bidOfX
+				asked = append(asked, "x")
+			}
+
+			l := lot(false, 1, asked...)
+			l.Call.Job.Volumes = []api.Volume{api.NamedVolume("db", "")}
+			l.Slots[0].Found = bidding.FoundVolumes{"x": {{Volume: "db", Engine: "ex"}}}
+			auction, effects := begin(t, l, bids)
+
+			if test.wantPlaced {
+				only(t, effects, "y", 5)
+			} else if found := auction.Result().Unplaced[0].Found; len(effects) > 0 || len(found) != 2 {
+				t.Errorf("got the messages %+v and the data %v, want no award and the data of both nodes", effects, found)
+			}
+		})
+	}
+}

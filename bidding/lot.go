@@ -40,7 +40,7 @@ type LotSlot struct {
 	ReasonCode string       // as in [AwardSlot]
 	Barred     []api.NodeID // nodes that must not get the slot now
 	MayPreempt bool         // tasks of a lower priority may be stopped for it
-	DataFound  bool         // the previous auction found data of an earlier cluster, and did not place the slot
+	Found      FoundVolumes // as in [UnplacedSlot], from the previous auction
 }
 
 // Outcome is the result of awarding one slot, as shown by the records in the response.

@@ -37,7 +37,8 @@ type UnplacedSlot struct {
 	Retry    string        // as in [api.Refusal]; the value that allows the earliest retry among the refusals
 	After    time.Duration // for [RetryAfter]: the shortest
 
-	NodeStarting bool // as in [Lot]
+	NodeStarting bool         // as in [Lot]
+	Found        FoundVolumes // the data that a previous cluster left for the slot
 }
 
 // Refused reports whether some node has refused the slot with this code.
@@ -84,6 +85,7 @@ func (a *Auction) Result() Result {
 			unplaced = a.summarizeRefusals(overrideRefusals(general, slot.refusals))
 		}
 		unplaced.Slot = index
+		unplaced.Found = slot.Found
 		result.Unplaced = append(result.Unplaced, unplaced)
 	}
 	return result

@@ -275,10 +275,28 @@ func (au *Auctioneer) lotSlot(
 		entry.Failures = failuresToCarryOver(assignment, w.Now)
 		entry.Record = au.table.encodedRecord(key.TableKey())
 	}
-	if vacancy := w.VacancyOf(key); vacancy != nil && w.Bug != planted.ForgetsFoundData {
-		entry.DataFound = vacancy.DataFound
+	if len(preferredNodes) == 0 { // otherwise the node has been chosen
+		entry.Found = foundEarlier(w, job, key)
 	}
 	return entry
+}
+
+// foundEarlier returns the data of a previous cluster that earlier auctions found for a slot. It omits the nodes that a user
+// has ruled out since, but not those that are merely unavailable.
+func foundEarlier(w *world.World, job *record.Job, key record.SlotKey) bidding.FoundVolumes {
+	vacancy := w.VacancyOf(key)
+	if vacancy == nil || w.Bug == planted.ForgetsFoundData {
+		return nil
+	}
+
+	found := maps.Clone(vacancy.Found)
+	for id := range found {
+		node := w.Node(id)
+		if !node.IsMember() || node.Cordoned() || node.IsEvacuating() || w.WhyConstraintUnmet(job, node) != nil {
+			delete(found, id)
+		}
+	}
+	return found
 }
 
 // failuresToCarryOver returns the assignment's failure count, or 0 if its task has since run stably.

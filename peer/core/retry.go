@@ -129,7 +129,7 @@ func (au *Auctioneer) pauseSpares(auction action.Auction, now time.Time) {
 func scheduleRetry(vacancy *world.Vacancy, unplaced bidding.UnplacedSlot, auctionID string, jitter float64, now time.Time) {
 	vacancy.Why = unplaced.Why
 	vacancy.AwaitsNode = missedNode(unplaced)
-	vacancy.DataFound = unplaced.Refused(bidding.CodeDataFound)
+	vacancy.Found = unplaced.Found
 	vacancy.AuctionID = auctionID
 	vacancy.WaitsForCapacity = waitsForCapacity(unplaced)
 

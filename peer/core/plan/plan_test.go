@@ -533,7 +533,7 @@ func TestObserve(t *testing.T) {
 	first := *w.Memory[k].Vacancy
 	w.Now = w.Now.Add(time.Minute)
 	nodetest.Observe(&w.World)
-	if got := *w.Memory[k].Vacancy; got != first {
+	if got := *w.Memory[k].Vacancy; !reflect.DeepEqual(got, first) {
 		t.Errorf("a second look changed what is remembered: got %+v, want %+v", got, first)
 	}
 	w.node(0, func(n *world.Node) { n.UnknownUntil = w.Now.Add(1) })
