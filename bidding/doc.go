@@ -84,10 +84,8 @@
 //   - A late node may have the task's volume from a previous cluster ([FoundVolume]): up to [SlowBidDeadline].
 //   - Most bidders of a large cluster are late, and the bids do not cover all slots: up to [OverloadDeadline].
 //
-// An award is different: the node has bid a moment
-// ago, so it is probably busy. Placing its slots elsewhere would start them twice when the
-// cluster has the least capacity for it. So the auctioneer waits up to [AwardTimeout] while the
-// node is alive.
+// An award is different: the node has bid a moment ago, so it is probably busy. Placing its slots elsewhere would start
+// them twice when the cluster has the least capacity for it. So the auctioneer waits up to [AwardTimeout] while the node is alive.
 //
 // # Some tasks must not run twice at once
 //

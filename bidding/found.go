@@ -93,13 +93,18 @@ func (a *Auction) foundVolumesFor(slot *slotState) FoundVolumes {
 	return needed
 }
 
-// hasSearched reports whether the node's bid shows which leftover volumes it has.
+// hasSearched reports whether the node's bid shows which leftover volumes it has. A bid does not mention a failed search, so
+// a failure is recognized only once the node reports its driver as unavailable.
 func (b *bidder) hasSearched() bool {
 	if len(b.bid.Found) > 0 {
 		return true
 	}
+
 	refusal := b.refusal()
-	return refusal == nil || refusal.Code != CodeNoAnswer && refusal.Code != CodeNoDriver
+	if refusal == nil {
+		return true
+	}
+	return refusal.Code != CodeNoAnswer && refusal.Code != CodeNoDriver
 }
 
 // barNodesWithWrongData keeps a task with the volumes that a previous cluster left behind, by barring the nodes that lack

@@ -239,7 +239,8 @@ type recentAuctioneer struct {
 	from        api.NodeID
 }
 
-// callMemory is how long a node remembers a call for bids. It outlasts any auction that began while the call was recent.
+// callMemory is how long a node remembers a call for bids. It covers the longest round of bidding, so that a rival is
+// still known when the award arrives.
 const callMemory = propagationTime + bidding.OverloadDeadline
 
 // noteCall briefly remembers which node asked for bids on a job, in order to detect two nodes that schedule the job at
@@ -261,8 +262,8 @@ func (bd *Bidder) noteCall(auctioneer api.NodeID, call bidding.Call, now time.Ti
 // asked for bids on the job, or "" if none outranks the given auctioneer. A rival that seems dead still counts, because
 // it may already have placed tasks.
 func (bd *Bidder) rivalAuctioneer(auctioneer api.NodeID, key record.SlotKey, now time.Time) api.NodeID {
-	// The auctioneer acts on the bids that it collected, however long it then waited for others. So a rival counts if it was
-	// recent at the time of this node's bid.
+	// Measure the age of a rival's call from this node's bid, not from now. Otherwise the rival would expire while the
+	// auctioneer waits for slow nodes, and both could place the task.
 	bidAt := bd.callers[recentAuctioneer{job: key.Job, incarnation: key.Incarnation, from: auctioneer}]
 	if now.Sub(bidAt) >= callMemory {
 		bidAt = now // no bid is remembered

@@ -131,7 +131,7 @@ func (au *Auctioneer) emptyLot(w *world.World, job *record.Job, auction action.A
 	}
 
 	if tiedToNodes || searchesVolumes {
-		// No node can stand in for another, so a shortlist is not enough.
+		// Ask every eligible node, because a shortlist could omit the one with the data.
 		lot.Candidates, lot.NotAsked = au.shortlistAll(call, eligible)
 	} else {
 		lot.Candidates, lot.NotAsked, lot.Fallbacks = bidding.Shortlist(call, eligible, au.cfg.Random)

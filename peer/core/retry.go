@@ -151,7 +151,7 @@ func scheduleRetry(vacancy *world.Vacancy, unplaced bidding.UnplacedSlot, auctio
 	}
 }
 
-// missedNode reports whether an auction ended without the decision of a node that was starting or did not respond. The
+// missedNode reports whether a node missed the auction because it was starting or did not respond. The
 // next auction may succeed, so commands must not report the task as refused yet.
 func missedNode(unplaced bidding.UnplacedSlot) bool {
 	return unplaced.NodeStarting || unplaced.Refused(codeNotSynced) || unplaced.Refused(bidding.CodeNoAnswer)
@@ -288,7 +288,7 @@ func (au *Auctioneer) backOffMove(
 
 	memory.BlockedMove = world.BlockedMove{Epoch: assignment.Epoch(), Hash: job.Hash, Tries: earlierTries + 1}
 
-	// Commands give up when they see a reason, so a node that missed the auction gets a second chance first.
+	// Setting Why makes waiting commands exit. If a node missed the first auction, retry once before setting it.
 	if earlierTries > 0 || !missedNode(unplaced) {
 		hint := whyNotPreempting(au.view(now), job, assignment)
 		memory.BlockedMove.Why = reason.Join(unplaced.Why, hint.String())

@@ -182,7 +182,7 @@ func (m *Manager) findLeftoverVolumes(ctx context.Context, call bidding.Call) (f
 	})
 
 	leftovers := queryEach(names, func(name string) foundVolume {
-		// An error can be ignored, because the inspector repeats the search in the background.
+		// A failed search counts as no data, so the task may start elsewhere. The inspector repeats the search and raises an alert.
 		leftover, _ := m.findEarlierData(ctx, name, bidScanLimit)
 		return leftover
 	})

@@ -25,6 +25,7 @@ const (
 // When a partition heals, records of owners on the other side arrive before the owners are seen
 // to be alive. A record that changes more than healGap after its owner was last seen is a sign
 // of life, and gossip then gets healWait to confirm it. A reclaim needs no such gap: see isSignOfLife.
+// A node that returns also gets healWait to report on the tasks that it was starting.
 const (
 	healGap  = 5 * time.Second
 	healWait = 10 * time.Second
