@@ -93,11 +93,13 @@ func (a *Auction) foundVolumesFor(slot *slotState) FoundVolumes {
 	return needed
 }
 
-// hasSearched reports whether the node's bid shows which leftover volumes it has. A bid does not mention a failed search, so
-// a failure is recognized only once the node reports its driver as unavailable.
+// hasSearched reports whether the node's bid shows which leftover volumes it has.
 func (b *bidder) hasSearched() bool {
 	if len(b.bid.Found) > 0 {
 		return true
+	}
+	if b.bid.SearchFailed {
+		return false
 	}
 
 	refusal := b.refusal()

@@ -61,15 +61,18 @@ func TestFoundVolumes(t *testing.T) {
 func TestFoundVolumesOfAnUnavailableNode(t *testing.T) {
 	engineDown := bidOf()
 	engineDown.Refusal = &api.Refusal{Code: bidding.CodeNoDriver, Reason: "not responding"}
+	searchFailed := bidOf(.9)
+	searchFailed.SearchFailed = true
 	dataDeleted := bidOf(.9)
 
 	for name, test := range map[string]struct {
 		bidOfX     *bidding.Bid
 		wantPlaced bool
 	}{
-		"not asked":    {nil, false},
-		"engine down":  {&engineDown, false},
-		"data deleted": {&dataDeleted, true},
+		"not asked":     {nil, false},
+		"engine down":   {&engineDown, false},
+		"search failed": {&searchFailed, false},
+		"data deleted":  {&dataDeleted, true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			bidOfY := bidOf(.5)

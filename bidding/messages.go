@@ -44,6 +44,8 @@ type Bid struct {
 	Taken map[int]uint64 `json:"taken,omitempty"`
 	// Found lists the volumes of the slots that an earlier cluster has left on the node. A node that refuses lists them too.
 	Found []FoundVolume `json:"found,omitempty"`
+	// SearchFailed reports that Found may be incomplete, because a volume could not be inspected.
+	SearchFailed bool `json:"search_failed,omitempty"`
 	// Preemptions are offers to run more instances than fit, by stopping other tasks.
 	Preemptions []Preemption `json:"preemptions,omitempty"`
 	// Spare is the memory of the node that is neither reserved nor in use. It is set only if the call has a size.

@@ -55,6 +55,7 @@ type LocalFacts struct {
 	Volumes  int  // how many of [volumes.Manager.NewVolumes] exist on the engine
 
 	FoundVolumes []bidding.FoundVolume // the [volumes.Manager.Unrecorded] volumes left by a previous cluster; Engine is not set
+	SearchFailed bool                  // as in [bidding.Bid]
 	Findings     policy.EngineFindings // input for [policy.Gate]
 }
 
@@ -81,6 +82,7 @@ func (bd *Bidder) Bid(auctioneer api.NodeID, call bidding.Call, facts LocalFacts
 	state.Withheld = bd.withheldFromCall(w, &call)
 
 	bid := bidding.MakeBid(call, state)
+	bid.SearchFailed = facts.SearchFailed
 	if hasMeasurements && call.TaskSize > 0 {
 		bid.Headroom = state.Headroom()
 	}

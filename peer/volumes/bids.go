@@ -3,6 +3,7 @@ package volumes
 import (
 	"context"
 	"sync"
+	"sync/atomic"
 
 	"golang.org/x/sync/errgroup"
 
@@ -21,7 +22,9 @@ func (m *Manager) BidFacts(ctx context.Context, call bidding.Call) core.LocalFac
 	// Search concurrently: a node with data has the most to query, and the auction must not close without its bid.
 	var facts core.LocalFacts
 	var search sync.WaitGroup
-	search.Go(func() { facts.FoundVolumes, facts.Findings.Writers = m.findLeftoverVolumes(ctx, call) })
+	search.Go(func() {
+		facts.FoundVolumes, facts.Findings.Writers, facts.SearchFailed = m.findLeftoverVolumes(ctx, call)
+	})
 
 	facts.Volumes = m.countUnrecordedVolumes(ctx, m.state.Drivers[call.Job.Driver], call)
 	if name := m.missingReplica(ctx, call); name != "" {
@@ -169,9 +172,11 @@ func (m *Manager) lacksData(ctx context.Context, name string) bool {
 // findLeftoverVolumes looks for data that an earlier cluster left on this node, in the volumes of a job that is being
 // scheduled. The caller must fill in the engine of each result. If a running container may still write to a volume,
 // writers maps the volume's name to that container.
-func (m *Manager) findLeftoverVolumes(ctx context.Context, call bidding.Call) (found []bidding.FoundVolume, writers map[string]string) {
+func (m *Manager) findLeftoverVolumes(
+	ctx context.Context, call bidding.Call,
+) (found []bidding.FoundVolume, writers map[string]string, failed bool) {
 	if len(call.Job.Volumes) == 0 {
-		return nil, nil
+		return nil, nil, false
 	}
 
 	var names []string
@@ -181,9 +186,12 @@ func (m *Manager) findLeftoverVolumes(ctx context.Context, call bidding.Call) (f
 		clusterStateLost = c.Table.Loss() != nil
 	})
 
+	var anyFailed atomic.Bool
 	leftovers := queryEach(names, func(name string) foundVolume {
-		// A failed search counts as no data, so the task may start elsewhere. The inspector repeats the search and raises an alert.
-		leftover, _ := m.findEarlierData(ctx, name, bidScanLimit)
+		leftover, err := m.findEarlierData(ctx, name, bidScanLimit)
+		if err != nil {
+			anyFailed.Store(true) // the auctioneer must not conclude that the data is gone
+		}
 		return leftover
 	})
 
@@ -202,7 +210,7 @@ func (m *Manager) findLeftoverVolumes(ctx context.Context, call bidding.Call) (f
 			writers[name] = leftover.Writer
 		}
 	}
-	return found, writers
+	return found, writers, anyFailed.Load()
 }
 
 // RefuseAward checks the tasks that the scheduler has just given to this node. It returns a refusal if they would mount
