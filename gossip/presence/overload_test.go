@@ -35,6 +35,5 @@ func TestSimOverloadedNodeAsksOnceMore(t *testing.T) {
 		if took > 6*time.Second {
 			t.Errorf("this took %v more, want little more than the 4s of a ping", took)
 		}
-		net.Heal() // a node stops only when its handshakes have ended, and one with the third would wait for ever
 	})
 }

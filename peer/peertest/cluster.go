@@ -112,16 +112,13 @@ func Test(t *testing.T, o Options, f func(t *testing.T, c *Cluster)) {
 
 // end stops all agents, and lets their timers run out. synctest fails the test if one of their goroutines is left.
 func (c *Cluster) end() {
-	if c.options.Tunnels {
-		c.Heal() // see Node.Wait
-	}
 	for _, n := range c.Live() {
 		n.Agent.cancel()
 		n.Agent = nil
 	}
 	c.links()
 	for _, n := range c.Nodes {
-		n.awaitEnd()
+		n.Wait()
 	}
 	time.Sleep(5 * time.Minute)
 	if !c.options.OwnOracle {

@@ -7,7 +7,6 @@ import (
 	"os"
 	"path/filepath"
 	"runtime/debug"
-	"slices"
 	"testing/synctest"
 	"time"
 
@@ -162,7 +161,7 @@ func (n *Node) Stop() {
 	a := n.Agent
 	n.Agent = nil
 	a.cancel()
-	n.awaitEnd()
+	n.Wait()
 	n.Cluster.links()
 }
 
@@ -206,47 +205,17 @@ func (c *Cluster) Crash(victims ...*Node) {
 	}
 }
 
-// Wait waits until an agent that was killed has let go of the disk of n. With tunnels, that may never happen while
-// [Cluster.Split] keeps n apart: use [Cluster.Cut] there.
+// Wait waits until the last agent on n, if there was one, has exited and released the disk.
 func (n *Node) Wait() {
-	c := n.Cluster
-	if !c.options.Tunnels {
-		n.awaitEnd()
-		return
-	}
-	if n.endsWithin(10 * time.Second) {
-		return
-	}
-	// Without encryption, a handshake of libp2p has no time limit, and a host waits for it when it closes. So the ends of
-	// connections have to arrive. A killed node sends nothing else.
-	cut := slices.DeleteFunc(c.Rest(n), func(o *Node) bool { return c.Net.Reach(n.Name, o.Name) })
-	for _, o := range cut {
-		c.Net.Mend(n.Name, o.Name)
-	}
-	n.awaitEnd()
-	for _, o := range cut {
-		c.Net.Cut(n.Name, o.Name)
-	}
-}
-
-// awaitEnd waits until the last agent on n has ended.
-func (n *Node) awaitEnd() {
-	if !n.endsWithin(10 * time.Minute) {
-		debug.SetTraceback("all") // so that the panic shows what the agent waits for
-		panic("the agent of " + n.Name + " does not end")
-	}
-}
-
-// endsWithin reports whether the last agent on n, if there was one, ends before the limit.
-func (n *Node) endsWithin(limit time.Duration) bool {
 	if n.ended == nil {
-		return true
+		return
 	}
+
 	select {
 	case <-n.ended:
-		return true
-	case <-time.After(limit):
-		return false
+	case <-time.After(10 * time.Minute):
+		debug.SetTraceback("all") // so that the panic shows what the agent waits for
+		panic("the agent of " + n.Name + " does not exit")
 	}
 }
 

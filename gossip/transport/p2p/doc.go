@@ -33,6 +33,7 @@
 //   - data.go: distinguishing a member from its data host, which carries task traffic
 //   - bulk_linux.go, sockets.go: giving other packets priority over task traffic
 //   - handshake.go, batch.go: avoiding double encryption, and batching system calls
+//   - plaintext.go: the unencrypted handshake of tests
 //   - stream.go, client.go: streams that carry frames
 //   - serve.go, streamlimit.go: handlers of streams, and how many are open at once
 package p2p

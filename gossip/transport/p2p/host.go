@@ -143,7 +143,7 @@ func (cfg *Config) addTransport(s *swarm.Swarm) error {
 	muxer := newMuxer(func() int { return len(s.Peers()) })
 	muxers := []upgrader.StreamMuxer{{ID: yamux.ID, Muxer: muxer}}
 	if cfg.Transport != nil {
-		plain := insecure.NewWithIdentity(insecure.ID, s.LocalPeer(), cfg.Key)
+		plain := plaintext{insecure.NewWithIdentity(insecure.ID, s.LocalPeer(), cfg.Key)}
 		up, err := upgrader.New([]sec.SecureTransport{plain}, muxers, cfg.Network, cfg.Limits, nil)
 		if err != nil {
 			return err
