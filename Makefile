@@ -99,7 +99,7 @@ SOAK     = $(if $(filter-out 0,$(NAT)),-run '^$$' -bench '^BenchmarkNATSoak$$',-
 
 soak: build ## inject FAULTS=300 faults over MINUTES=30 and check the cluster (NODES=7 JOBS=40 ROUNDS=6 SEED= RACE=1 NAT=1 LOGS=dir)
 	$(if $(filter-out 0,$(RACE)),CGO_ENABLED=1 go build -race -o '$(SOAKED)' ./cmd/orch)
-	ORCH_BIN='$(SOAKED)' go test ./scenarios -count=1 -v $(SOAK) -timeout 6h -args -soak.over $(MINUTES)m \
+	ORCH_TEST_INTEGRATION=1 ORCH_BIN='$(SOAKED)' go test ./scenarios -count=1 -v $(SOAK) -timeout 6h -args -soak.over $(MINUTES)m \
 		-soak.faults $(FAULTS) -soak.nodes $(NODES) -soak.jobs $(JOBS) -soak.rounds $(ROUNDS) -soak.seed $(SEED) -soak.quiet 1m \
 		$(if $(filter-out 0,$(RACE)),-soak.raced) $(if $(LOGS),-soak.logs $(abspath $(LOGS)))
 

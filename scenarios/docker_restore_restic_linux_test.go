@@ -15,6 +15,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/exitae337/orchestergo/api/testkit"
 	"github.com/exitae337/orchestergo/peer/volumes/volumetest"
 	"github.com/exitae337/orchestergo/runtime/docker/dockertest"
 )
@@ -23,7 +24,7 @@ import (
 // a restic backup of its copy. All commands for that are those of the manual.
 func TestDockerRestoreFromRestic(t *testing.T) {
 	parallel(t)
-	notShort(t)
+	testkit.Integration(t)
 	volumetest.Postgres.Need(t)
 	if _, err := exec.LookPath("restic"); err != nil {
 		t.Skip("this machine has no restic")

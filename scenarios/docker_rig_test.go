@@ -40,7 +40,7 @@ const engineTime = time.Minute
 // skipped; in CI it fails.
 func startDocker(t testing.TB, nodes int, cfg lab.Config) (context.Context, *lab.Lab) {
 	t.Helper()
-	notShort(t)
+	testkit.Integration(t)
 	dockertest.Client(t)
 	cfg.Driver = "docker"
 	if cfg.Flags == nil { // boxes uses the network of the host
@@ -258,7 +258,7 @@ func pollCommand(ctx context.Context, t testing.TB, what string, within time.Dur
 // to remove it again, since they do not see the processes of this engine.
 func bareEngine(t testing.TB, cfg dockertest.SecondConfig) *dockertest.Second {
 	t.Helper()
-	notShort(t)
+	testkit.Integration(t)
 	dockertest.Client(t) // the other nodes use the machine's engine
 	cfg.DaemonJSON = `{"default-address-pools": [{"base": "192.0.2.0/24", "size": 24}]}`
 	s := dockertest.NewSecond(t, cfg)

@@ -6,12 +6,14 @@ import (
 	"os/exec"
 	"strings"
 	"testing"
+
+	"github.com/exitae337/orchestergo/api/testkit"
 )
 
 // TestLabCommandNAT makes a cluster with orch lab up --nat, breaks it in each way, and heals it.
 func TestLabCommandNAT(t *testing.T) {
 	parallel(t)
-	notShort(t)
+	testkit.Integration(t)
 	needNetwork(t)
 	ctx := deadline(t, 2*patience)
 	binary, err := orchBinary()

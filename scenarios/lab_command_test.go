@@ -20,7 +20,7 @@ import (
 // of the lab may outlive that.
 func TestLabCommand(t *testing.T) {
 	parallel(t)
-	if testing.Short() || os.Geteuid() != 0 {
+	if os.Geteuid() != 0 {
 		t.Skip("starts real nodes in networks of their own, which needs root")
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)

@@ -14,7 +14,7 @@ import (
 // The scenario files and result folders of 0.5.0 still run and compare, and its traces are placed as before.
 func TestLabFilesOfRelease(t *testing.T) {
 	parallel(t)
-	notShort(t)
+	testkit.Integration(t)
 	released := releasetest.V05.Binary(t)
 	current, err := orchBinary()
 	must(t, err)

@@ -15,6 +15,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/exitae337/orchestergo/api/testkit"
 	"github.com/exitae337/orchestergo/runtime/docker/dockertest"
 	"github.com/exitae337/orchestergo/scenarios/lab"
 )
@@ -92,7 +93,7 @@ func (n *network) machineWith(docker dockertest.Flavor, name string, addrs ...st
 // unpluggedMachine makes a machine without a network, and returns it with a process in its network namespace.
 func unpluggedMachine(t testing.TB, docker dockertest.Flavor, name string) (m *machine, pid int) {
 	t.Helper()
-	notShort(t)
+	testkit.Integration(t)
 	binary, err := orchBinary()
 	must(t, err)
 

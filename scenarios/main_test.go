@@ -122,19 +122,11 @@ var regions = func() *atomic.Uint32 {
 	return n
 }()
 
-// notShort skips a test with -short.
-func notShort(t testing.TB) {
-	t.Helper()
-	if testing.Short() {
-		t.Skip("builds or starts real nodes")
-	}
-}
-
 // newLab makes an empty lab and a context with the test's time limit. The lab is closed after
 // the test. If the test fails, the last lines of the nodes' logs are shown.
 func newLab(t testing.TB, cfg lab.Config) (context.Context, *lab.Lab) {
 	t.Helper()
-	notShort(t)
+	testkit.Integration(t)
 	binary, err := orchBinary()
 	must(t, err)
 	cfg.Binary = binary

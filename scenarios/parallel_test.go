@@ -7,6 +7,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"github.com/exitae337/orchestergo/api/testkit"
 )
 
 // A queue lets a limited number of tests run at a time. Package testing does that too, but in no
@@ -69,6 +71,8 @@ func parallelQuiet(t *testing.T) {
 // await returns when it is the turn of t. The turn ends with the test, or when end is called.
 func (q *queue) await(t *testing.T, rank int) (end func()) {
 	t.Helper()
+	testkit.Integration(t)
+
 	own := turn{rank, make(chan struct{})}
 	q.mu.Lock()
 	q.waiting = append(q.waiting, own)

@@ -29,7 +29,7 @@ var raceBinary = sync.OnceValues(func() (string, error) {
 // if a process with both has a data race.
 func detectRaces(t *testing.T) (binary, env string) {
 	t.Helper()
-	notShort(t)
+	testkit.Integration(t)
 	if _, err := exec.LookPath("gcc"); err != nil {
 		t.Skipf("the race detector needs a C compiler: %v", err)
 	}

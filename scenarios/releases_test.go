@@ -40,7 +40,7 @@ func versions() (oldest, newest int) {
 // newest version each.
 func releases(t *testing.T, wires ...[2]int) []string {
 	t.Helper()
-	notShort(t)
+	testkit.Integration(t)
 	file, err := filepath.Abs("../gossip/wire/version.go")
 	must(t, err)
 	_, err = os.Stat(file) // if it were missing, the build would add a file instead of replacing it

@@ -11,7 +11,7 @@ import (
 // A slow link delays each round trip by what was asked for, and works afterwards.
 func TestSlow(t *testing.T) {
 	parallel(t)
-	if testing.Short() || os.Geteuid() != 0 {
+	if os.Geteuid() != 0 {
 		t.Skip("starts real nodes in networks of their own, which needs root")
 	}
 	ctx, l := startLab(t, 2, lab.Config{Network: true})

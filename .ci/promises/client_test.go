@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/exitae337/orchestergo/api/testkit"
 	"github.com/exitae337/orchestergo/scenarios/releasetest"
 )
 
@@ -20,9 +21,7 @@ const volumeNotComparable = "Volume: old is comparable, new is not"
 
 // TestGoClientStays compares the exported names of the packages that programs use as a Go client.
 func TestGoClientStays(t *testing.T) {
-	if testing.Short() {
-		t.Skip("compiles the releases")
-	}
+	testkit.Integration(t)
 	tools, err := filepath.Abs(filepath.Join(root, ".ci/tools/go.mod"))
 	if err != nil {
 		t.Fatal(err)

@@ -10,6 +10,7 @@ import (
 
 	"github.com/docker/docker/api/types/container"
 
+	"github.com/exitae337/orchestergo/api/testkit"
 	"github.com/exitae337/orchestergo/runtime/docker/dockertest"
 	"github.com/exitae337/orchestergo/scenarios/releasetest"
 )
@@ -58,10 +59,11 @@ func (s sandbox) flags() []string {
 
 // environment returns the environment of the tests.
 func (s sandbox) environment() []string {
+	env := append(os.Environ(), testkit.IntegrationVariable+"=1")
 	if s.daemon == nil {
-		return os.Environ()
+		return env
 	}
-	return append(os.Environ(), "DOCKER_HOST="+s.daemon.Host(), "PATH="+s.daemon.Path(), dockertest.FlavorVariable+"="+string(s.flavor))
+	return append(env, "DOCKER_HOST="+s.daemon.Host(), "PATH="+s.daemon.Path(), dockertest.FlavorVariable+"="+string(s.flavor))
 }
 
 // path returns the path at which the host sees a file of the sandbox.

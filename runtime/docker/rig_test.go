@@ -63,9 +63,6 @@ func newRig(t testing.TB) rig {
 // secondRig returns a rig on an engine of its own.
 func secondRig(t *testing.T, cfg dockertest.SecondConfig) (rig, *dockertest.Second) {
 	t.Helper()
-	if testing.Short() {
-		t.Skip("starts an engine")
-	}
 	engine := dockertest.NewSecond(t, cfg)
 	r := rig{cli: engine.Client(), image: dockertest.Image(t, engine.Client()), cluster: "c"}
 	r.Driver = newDriver(t, docker.Config{Host: engine.Host(), Cluster: r.cluster, Node: node, Key: key})

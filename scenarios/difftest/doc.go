@@ -14,8 +14,8 @@
 //
 // TestSameAsDockerCompose in package scenarios provides the machines. It needs root, .ci/get-docker and a static busybox:
 //
-//	go test ./scenarios -run SameAsDockerCompose -diff.seeds 60 -timeout 2h
-//	go test ./scenarios -run SameAsDockerCompose -diff.seed 17
+//	ORCH_TEST_INTEGRATION=1 go test ./scenarios -run SameAsDockerCompose -diff.seeds 60 -timeout 2h
+//	ORCH_TEST_INTEGRATION=1 go test ./scenarios -run SameAsDockerCompose -diff.seed 17
 //
 // A seed fixes the project and the steps, but not the node that wins an auction, so a replay can take another path.
 package difftest

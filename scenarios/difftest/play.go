@@ -57,7 +57,8 @@ func (g *game) test(t *testing.T, seed uint64) {
 
 	err := g.play(ctx, steps)
 	if first := g.report.firstProblem; first != "" {
-		t.Errorf("%s\nTo replay: go test ./scenarios -run SameAsDockerCompose -diff.seed %d\n\n%s", first, seed, g.report.text.String())
+		t.Errorf("%s\nTo replay: ORCH_TEST_INTEGRATION=1 go test ./scenarios -run SameAsDockerCompose -diff.seed %d\n\n%s",
+			first, seed, g.report.text.String())
 	}
 	if err != nil {
 		t.Errorf("%v\n\n%s", err, g.report.text.String())

@@ -22,6 +22,7 @@ import (
 // need returns the path of a program. Without it the test is skipped, except in CI.
 func need(t *testing.T, program string) string {
 	t.Helper()
+	testkit.Integration(t)
 	path, err := exec.LookPath(program)
 	if err != nil {
 		path, err = exec.LookPath("/usr/sbin/" + program)
@@ -137,6 +138,7 @@ func (b tab) press(selector, command string) {
 // orchBinary returns the program in ORCH_BIN, or else builds it.
 func orchBinary(ctx context.Context, t *testing.T) string {
 	t.Helper()
+	testkit.Integration(t)
 	binary := os.Getenv("ORCH_BIN")
 	if binary == "" {
 		binary = filepath.Join(t.TempDir(), "orch")

@@ -11,6 +11,8 @@ import (
 	"strings"
 	"sync"
 	"testing"
+
+	"github.com/exitae337/orchestergo/api/testkit"
 )
 
 // A Release is a version of orch that users have.
@@ -51,9 +53,7 @@ var ErrNoHistory = errors.New("the history of this checkout does not reach back 
 // Binary returns the path of the release's binary. It skips the test if the checkout does not have the release's commit.
 func (r Release) Binary(t testing.TB) string {
 	t.Helper()
-	if testing.Short() {
-		t.Skip("builds a release")
-	}
+	testkit.Integration(t)
 	path, err := r.Build()
 	skipOrFail(t, err)
 	return path

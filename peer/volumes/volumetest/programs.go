@@ -3,6 +3,8 @@ package volumetest
 import (
 	"os/exec"
 	"testing"
+
+	"github.com/exitae337/orchestergo/api/testkit"
 )
 
 // A Program is a container that keeps numbered rows in /data, as a database does. When it starts, it checks the existing rows. It prints
@@ -22,6 +24,7 @@ type Program struct {
 // Need skips the test unless the engine of this machine has the image of p.
 func (p Program) Need(t testing.TB) {
 	t.Helper()
+	testkit.Integration(t)
 	if out, err := exec.Command("docker", "image", "inspect", p.Image).CombinedOutput(); err != nil {
 		t.Skipf("this machine has no image %s, and tests do not pull: %.100s", p.Image, out)
 	}

@@ -24,6 +24,7 @@ import (
 	"github.com/docker/docker/api/types/volume"
 	"github.com/docker/docker/client"
 
+	"github.com/exitae337/orchestergo/api/testkit"
 	"github.com/exitae337/orchestergo/runtime/docker/tinyimage"
 )
 
@@ -37,6 +38,7 @@ const tiny = "github.com/exitae337/orchestergo/runtime/docker/tinyimage/tiny"
 // engine the test is skipped, or fails if the variable CI is true.
 func Client(t testing.TB) *client.Client {
 	t.Helper()
+	testkit.Integration(t)
 	cli, err := connect()
 	if err != nil {
 		t.Fatalf("docker client: %v", err)

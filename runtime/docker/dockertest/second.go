@@ -7,6 +7,8 @@ import (
 	"os"
 	"testing"
 	"time"
+
+	"github.com/exitae337/orchestergo/api/testkit"
 )
 
 // Second is an engine beside the host's own, which a test can stop, freeze or kill.
@@ -21,6 +23,7 @@ type Second struct {
 // variable CI is true.
 func NewSecond(t testing.TB, cfg SecondConfig) *Second {
 	t.Helper()
+	testkit.Integration(t)
 	daemon, err := StartDaemon(cfg)
 	if errors.Is(err, ErrUnavailable) && os.Getenv("CI") != "true" {
 		t.Skip(err)

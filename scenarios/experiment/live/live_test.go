@@ -19,8 +19,9 @@ import (
 // try runs the steps of an experiment once, with three nodes.
 func try(ctx context.Context, t *testing.T, steps string) ([]results.Event, error) {
 	t.Helper()
+	testkit.Integration(t)
 	binary := os.Getenv("ORCH_BIN")
-	if binary == "" || testing.Short() {
+	if binary == "" {
 		t.Skip("starts real nodes of the program that ORCH_BIN names; make test-all sets it")
 	}
 	f, err := experiment.Parse("test", "question: x\nsteps:\n"+steps)

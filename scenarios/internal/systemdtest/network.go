@@ -59,9 +59,7 @@ tar -c -C / root/.ssh etc/ssh`
 // fish and tcsh. Without them the test is skipped, or fails if the variable CI is true.
 func New(t testing.TB) *Network {
 	t.Helper()
-	if testing.Short() {
-		t.Skip("boots machines")
-	}
+	testkit.Integration(t)
 	docker, err := dockertest.Find(dockertest.DefaultFlavor())
 	if err := errors.Join(checkHost(), err); err != nil {
 		if os.Getenv("CI") == "true" {
