@@ -55,6 +55,9 @@ func ContentOf(inspect []byte) (Content, error) {
 	return Content{Hash: hashOf(normalized), Layers: image.RootFS.Layers}, nil
 }
 
+// Same reports whether both contents are known and equal.
+func (c Content) Same(other Content) bool { return c.Hash != "" && c.Hash == other.Hash }
+
 // SharedLayers returns how many of the lowest layers c has in common with an image that has these layers. An engine can reuse a layer
 // only on top of the same lower ones.
 func (c Content) SharedLayers(layers []string) int {

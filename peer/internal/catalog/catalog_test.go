@@ -32,6 +32,13 @@ func held(node, id string, built int64, words string) catalog.Held {
 	return h
 }
 
+// incomplete is like held, for an image of which Docker reports neither content nor time.
+func incomplete(node, id, words string) catalog.Held {
+	h := held(node, id, 0, words)
+	h.Created = time.Time{}
+	return h
+}
+
 // web returns a job on n1 and n2 with the image app, and the digest of that letter unless it is "".
 func web(digest string) catalog.Job {
 	j := catalog.Job{Job: api.Job{Name: "web", Image: "docker.io/library/app"}, Owners: []api.NodeID{"n1", "n2"}}
@@ -47,6 +54,7 @@ func TestVerdicts(t *testing.T) {
 		update  = "orch update web --image docker.io/library/app"
 		push    = "outdated orch image push docker.io/library/app on node "
 		notHere = "unknown image not found on any reachable node"
+		unsure  = "unknown cannot compare the images on n1 and n2: the content of one is unknown"
 	)
 	type images = []catalog.Held
 	never, inProject := web(""), web("a")
@@ -85,6 +93,12 @@ func TestVerdicts(t *testing.T) {
 			push + "n1, then orch restart web"},
 		"the job's image is gone": {web("1"), images{held("n1", "2", 2, tag)}, false, "", push + "n1, then " + update},
 		"the tag is gone":         {web("1"), images{held("n1", "1", 1, "web")}, false, "", notHere},
+
+		"two incomplete images":   {web("1"), images{incomplete("n1", "1", tag), incomplete("n2", "2", tag)}, false, "", unsure},
+		"one incomplete image":    {web("1"), images{held("n1", "1", 1, tag), incomplete("n2", "2", tag)}, false, "", unsure},
+		"incomplete, with one ID": {web("1"), images{incomplete("n1", "1", tag), incomplete("n2", "1", tag)}, false, "", "current"},
+		"incomplete, on one node": {web("1"), images{incomplete("n1", "1", ""), incomplete("n1", "2", tag)}, false, "",
+			push + "n1, then " + update},
 	} {
 		stock := catalog.Stock{Images: c.images}
 		if c.isAway {

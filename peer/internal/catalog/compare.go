@@ -122,6 +122,15 @@ func (c comparison) byNodes(at time.Time) api.JobImage {
 	}
 	out.Source, out.Latest = "node "+latest.Node, latest.ID
 	if !isOutdated {
+		for _, r := range c.running {
+			for _, t := range c.tagged {
+				if _, known := c.isSame(t, r); !known {
+					why := fmt.Sprintf("cannot compare the images on %s and %s: the content of one is unknown", r.Node, t.Node)
+					return unknown(out, why)
+				}
+			}
+		}
+
 		out.Latest = out.Running
 		return c.unlessSilent(out)
 	}
@@ -134,21 +143,36 @@ func (c comparison) byNodes(at time.Time) api.JobImage {
 }
 
 // successorOf returns the newest image that has taken the tag from r. An older image does so only if the tag means r nowhere, since a
-// node may have missed a push. Engines may give one image different IDs, so images are told apart by their content. Nodes of 0.5.0 do
-// not report that, so for them the time of the build has to do.
+// node may have missed a push.
 func (c comparison) successorOf(r Held) (Held, bool) {
-	isSame := func(t Held) bool {
-		if t.Content != "" && r.Content != "" {
-			return t.Content == r.Content
-		}
-		return t.ID == r.ID || t.Node != r.Node && t.Created.Equal(r.Created) && !c.isBeside(t, r)
+	mayBeSame := func(t Held) bool {
+		same, known := c.isSame(t, r)
+		return same || !known
 	}
-	others := slices.DeleteFunc(slices.Clone(c.tagged), isSame)
+	others := slices.DeleteFunc(slices.Clone(c.tagged), mayBeSame)
 	if len(others) == 0 {
 		return Held{}, false
 	}
 	newest := slices.MaxFunc(others, func(a, b Held) int { return a.Created.Compare(b.Created) })
 	return newest, len(others) == len(c.tagged) || !newest.Created.Before(r.Created)
+}
+
+// isSame reports whether the tagged image t is the running image r, and whether that is known.
+// Engines may give one image different IDs, so images are told apart by their content. Nodes of
+// 0.5.0 do not report the content, so the time of the build has to do. An incomplete image has
+// neither.
+func (c comparison) isSame(t, r Held) (same, known bool) {
+	switch {
+	case t.Content != "" && r.Content != "":
+		return t.Content == r.Content, true
+	case t.ID == r.ID:
+		return true, true
+	case t.Node == r.Node || c.isBeside(t, r):
+		return false, true
+	case t.Created.IsZero() || r.Created.IsZero():
+		return false, false
+	}
+	return t.Created.Equal(r.Created), true
 }
 
 // isBeside reports whether the node of t runs r too.

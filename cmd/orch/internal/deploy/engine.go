@@ -98,7 +98,8 @@ func (e engine) imageContent(ctx context.Context, name string) (oci.Content, err
 	return oci.ContentOf([]byte(inspected))
 }
 
-// hasSameContent reports whether the named image exists in the local engine and has the same content as the image with the given ID.
+// hasSameContent reports whether the named image exists in the local engine and is known to have
+// the same content as the image with the given ID.
 func (e engine) hasSameContent(ctx context.Context, name, id string) bool {
 	if !e.hasName(ctx, name) {
 		return false
@@ -109,7 +110,7 @@ func (e engine) hasSameContent(ctx context.Context, name, id string) bool {
 	}
 
 	built, err := e.imageContent(ctx, id)
-	return err == nil && built.Hash == named.Hash
+	return err == nil && built.Same(named)
 }
 
 // saveTo writes the image with the given ID to the file using docker save, and opens the result as an archive.

@@ -26,6 +26,8 @@ func newBuildRig(t *testing.T, file string) *buildRig {
 	r.dir = program(t, "docker", `#!/bin/sh
 log="${0%/*}/builds"
 [ "$1" = build ] && echo "$* V=$V" >>"$log"
+inspected="${0%/*}/inspected"
+[ "$4" = "{{json .}}" ] && [ -e "$inspected" ] && exec cat "$inspected"
 printf 'sha256:%012d\n' "$(wc -l <"$log")"
 `)
 	testkit.Write(t, filepath.Join(r.dir, "builds"), "")
@@ -72,6 +74,24 @@ func TestBuildFlags(t *testing.T) {
 	r.want("deploy", 3).WantCalls(t, "")
 	r.wantImage("shop-worker", "shop:000000000003")
 	runDeploy(t, r.Fake, "--no-build", "--no-cache").Want(t, exit.Usage, "--no-build cannot be used with")
+}
+
+func TestRebuildKeepsTheDeployedImageOnlyIfKnownToBeTheSame(t *testing.T) {
+	const deployed, rebuilt = "shop:000000000001", "shop:000000000002"
+	for name, c := range map[string]struct{ inspected, want string }{
+		"same content":    {`{"Os": "linux", "RootFS": {"Layers": ["sha256:a"]}}`, deployed},
+		"unknown content": {`{"Os": "", "RootFS": {}}`, rebuilt}, // an incomplete image on Docker 28
+	} {
+		t.Run(name, func(t *testing.T) {
+			r := newBuildRig(t, builtShop)
+			testkit.Write(t, filepath.Join(r.dir, "inspected"), c.inspected)
+			r.want("deploy", 1)
+
+			testkit.Write(t, "main.py", "")
+			r.want("deploy", 2)
+			r.wantImage("shop-web", c.want)
+		})
+	}
 }
 
 func TestNoDepsBuildsTheImageOfAnotherService(t *testing.T) {
