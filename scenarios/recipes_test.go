@@ -3,6 +3,7 @@ package scenarios_test
 import (
 	"fmt"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -58,6 +59,22 @@ func blocksOf(page string) []block {
 		}
 	}
 	return blocks
+}
+
+// TestNoRecipePrunes fails for an example that prunes with Docker. No filter spares all of orch's
+// data, because adopted volumes lack its labels.
+func TestNoRecipePrunes(t *testing.T) {
+	pages, err := filepath.Glob("../.github/docs/*.md")
+	must(t, err)
+
+	prune := regexp.MustCompile(`docker \w+ prune.*`)
+	for _, page := range append(pages, "../README.md") {
+		for _, b := range blocksOf(testkit.Read(t, page)) {
+			if got := prune.FindString(b.text); got != "" {
+				t.Errorf("%s, %q: got %q, want no prune", page, b.heading, got)
+			}
+		}
+	}
 }
 
 // TestEachRecipeIsRun fails for a block of commands that no test takes from its page.

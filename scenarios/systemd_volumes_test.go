@@ -20,7 +20,6 @@ func TestVolumeRecipesAndBackups(t *testing.T) {
 		steps.run("the database starts", f.startOrders)
 		steps.run("it moves", f.moveOrders)
 		steps.run("it gets copies", f.copyOrders)
-		steps.run("a prune spares them", f.pruneVolumes)
 		steps.run("a damaged copy is repaired", f.repairCopy)
 		steps.run("a dropped table comes back", f.restoreOrders)
 		steps.run("a directory is moved by hand", f.moveByHand)
@@ -111,16 +110,6 @@ func (f *fleet) moveOrders(t *testing.T) {
 func (f *fleet) copyOrders(t *testing.T) {
 	f.first.Must(t, "set -e\n"+recipe(t, "volumes.md", "Replicate a volume", 1))
 	f.first.Await(t, "orch volume ls", `(?s)copy, \w+ old.*copy, \w+ old`)
-}
-
-func (f *fleet) pruneVolumes(t *testing.T) {
-	prune := "echo y | " + recipe(t, "volumes.md", "Pruning with Docker", 1)
-	unused := f.third.Must(t, "docker volume create")
-	f.stays(t, "docker volume ls -qf name=pgdata", func() {
-		// A Docker that lacks --all prunes named volumes without it.
-		says(t, "the prune", f.onAll(t, "docker volume prune --help | grep -q -e --all && all=--all\n"+
-			strings.Replace(prune, " #", " $all #", 1)), unused)
-	})
 }
 
 func (f *fleet) repairCopy(t *testing.T) {

@@ -179,7 +179,7 @@ func freeSubnet(ctx context.Context, conn *engine.Conn, probe string, labels map
 	if _, err := conn.NetworkCreate(ctx, probe, network.CreateOptions{Labels: labels}); err != nil {
 		if strings.Contains(err.Error(), "non-overlapping") || strings.Contains(err.Error(), "fully subnetted") {
 			err = fmt.Errorf("%w: the docker engine has no free address ranges; "+
-				"remove unused networks (docker network prune) or add ranges (default-address-pools), then restart the agent",
+				"remove networks that you no longer need (docker network rm) or add ranges (default-address-pools), then restart the agent",
 				runtime.ErrNoNetwork)
 		}
 		return netip.Prefix{}, err

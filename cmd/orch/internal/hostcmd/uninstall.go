@@ -213,7 +213,7 @@ func (c *uninstallCommand) remove(ctx context.Context, m *machine.Machine, ends 
 	}
 	_, err = fmt.Fprint(c.env.Stdout, text)
 	if slices.ContainsFunc(left, func(l leftover) bool { return l.Kind == "copy" }) {
-		m.Notef("Docker treats copies as unused volumes, so they would be deleted by docker volume prune --all")
+		m.Notef("Docker treats copies as unused volumes, so docker volume prune can delete them")
 	}
 	return err
 }
