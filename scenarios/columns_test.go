@@ -13,10 +13,14 @@ import (
 	"github.com/exitae337/orchestergo/scenarios/releasetest"
 )
 
-// TestNewColumnsGoToTheEnd compares the headers of lists with those of the latest release, since scripts take columns by their numbers.
+// TestNewColumnsGoToTheEnd compares the headers of lists with those of releases, since scripts take
+// columns by their numbers.
 func TestNewColumnsGoToTheEnd(t *testing.T) {
 	parallel(t)
-	released := releasetest.Latest.Binary(t)
+	released := map[string]string{}
+	for _, release := range releasetest.Since(releasetest.V05) {
+		released[release.Version] = release.Binary(t)
+	}
 	current, err := orchBinary()
 	must(t, err)
 	ctx, l := startLab(t, 1, lab.Config{})
@@ -39,9 +43,12 @@ func TestNewColumnsGoToTheEnd(t *testing.T) {
 	} {
 		for _, format := range []string{"table", "wide", "csv"} {
 			line := list + " -o " + format
-			want := columns(released, line)
-			if got := columns(current, line); len(got) < len(want) || !slices.Equal(got[:len(want)], want) {
-				t.Errorf("orch %s: got the columns %q, want %q first", line, got, want)
+			got := columns(current, line)
+			for version, binary := range released {
+				want := columns(binary, line)
+				if len(got) < len(want) || !slices.Equal(got[:len(want)], want) {
+					t.Errorf("orch %s: got the columns %q, want %q first, as in %s", line, got, want, version)
+				}
 			}
 		}
 	}

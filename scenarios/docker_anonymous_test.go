@@ -58,11 +58,19 @@ var anonymousPaths = map[string]string{
 	"shop-web.0": "/w/cache", "shop-web.1": "/w/cache", "shop-web.2": "/w/cache", "shop-web.3": "/w/cache",
 }
 
-// TestAnonymousVolumesAfterUpgrade deploys a project with release 0.5.0, upgrades its three machines, and checks on real engines that its
-// anonymous volumes keep their names and follow their tasks.
+// TestAnonymousVolumesAfterUpgrade deploys a project with an earlier release, upgrades its three
+// machines, and checks on real engines that its anonymous volumes keep their names and follow their
+// tasks.
 func TestAnonymousVolumesAfterUpgrade(t *testing.T) {
+	t.Parallel() // its subtests take turns
+	for _, release := range releasetest.Since(releasetest.V05) {
+		t.Run(release.Version, func(t *testing.T) { upgradeWithAnonymousVolumes(t, release) })
+	}
+}
+
+func upgradeWithAnonymousVolumes(t *testing.T, release releasetest.Release) {
 	parallelLong(t)
-	old := releasetest.V05.Binary(t)
+	old := release.Binary(t)
 	ctx := deadline(t, 6*patience)
 	net := newNetwork(t)
 	busybox, _ := needBusyboxAndCompose(t)
@@ -95,11 +103,18 @@ func TestAnonymousVolumesAfterUpgrade(t *testing.T) {
 		m.agent(ctx, "orch start --allow host-mounts")
 	}
 
-	// A node of 0.5.0 would start the task without its volume.
-	upgrade(first)
-	if move := first.types(ctx, "orch move shop-cache.0 "+nextNode(ctx, machines, "shop-cache.0")); move.code != 4 {
-		t.Errorf("a move in a mixed cluster exits with %d and prints\n%swant a refusal", move.code, move.stderr)
+	wantCode := 0
+	if release == releasetest.V05 {
+		wantCode = 4 // refused, because an old node would start the task without its volume
 	}
+	upgrade(first)
+	if move := first.types(ctx, "orch move shop-cache.0 "+nextNode(ctx, machines, "shop-cache.0")); move.code != wantCode {
+		t.Errorf("a move in a mixed cluster exits with %d and prints\n%swant %d", move.code, move.stderr, wantCode)
+	}
+	if wantCode == 0 {
+		containers = first.types(ctx, listContainers).stdout // the move has replaced one
+	}
+
 	upgrade(machines[1])
 	upgrade(machines[2])
 

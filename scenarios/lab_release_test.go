@@ -11,11 +11,19 @@ import (
 	"github.com/exitae337/orchestergo/scenarios/releasetest"
 )
 
-// The scenario files and result folders of 0.5.0 still run and compare, and its traces are placed as before.
+// The scenario files and result folders of a release still run and compare, and its traces are
+// placed as before.
 func TestLabFilesOfRelease(t *testing.T) {
+	t.Parallel() // its subtests take turns
+	for _, release := range releasetest.Since(releasetest.V05) {
+		t.Run(release.Version, func(t *testing.T) { checkLabFilesOf(t, release) })
+	}
+}
+
+func checkLabFilesOf(t *testing.T, release releasetest.Release) {
 	parallel(t)
 	testkit.Integration(t)
-	released := releasetest.V05.Binary(t)
+	released := release.Binary(t)
 	current, err := orchBinary()
 	must(t, err)
 
@@ -36,7 +44,11 @@ func TestLabFilesOfRelease(t *testing.T) {
 		must(t, err)
 	}
 
-	run(released, "scenario run one-dies --nodes 3 --repeat 1 --dir old")
+	// Since 0.6.0, the scenario cuts the power, which needs root and takes longer.
+	quick := strings.NewReplacer("unplug:", "kill:", "profile: lan", "profile: fast")
+	testkit.Write(t, filepath.Join(dir, "mine.yaml"), quick.Replace(run(released, "scenario show one-dies")))
+
+	run(released, "scenario run mine.yaml --nodes 3 --repeat 1 --dir old")
 	figures := run(current, "scenario run old/scenario.yaml --nodes 3 --repeat 1 --dir new -o csv")
 	says(t, "the columns", figures, "case,measure,runs,median,low,high,p90,max,fault,profile\n")
 	says(t, "the conditions", figures, ",kill,fast\n")

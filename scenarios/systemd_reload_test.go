@@ -32,6 +32,19 @@ func newReloadRig(t *testing.T, f *fleet) *reloadRig {
 	return &reloadRig{f, []liveSession{openWebSocket(t, f.laptop, "web.lan"), openPostgresSession(t, f.second, f.third)}}
 }
 
+// newReleasedRig returns a rig whose servers run a release, and whose laptop has this build.
+func newReleasedRig(t *testing.T, release releasetest.Release) *reloadRig {
+	released := release.Binary(t)
+	current, err := orchBinary()
+	must(t, err)
+
+	f := bootFleet(t, systemdtest.New(t))
+	f.laptop.Copy(t, released, "/usr/local/bin/orch")
+	r := newReloadRig(t, f)
+	f.laptop.Copy(t, current, "/usr/local/bin/orch")
+	return r
+}
+
 // unnoticed fails the test if a request fails during do, a session ends, or a task restarts.
 func (r *reloadRig) unnoticed(t *testing.T, do func()) {
 	t.Helper()
@@ -63,14 +76,8 @@ func (r *reloadRig) upgradeAll(t *testing.T) {
 // those of the latest release.
 func TestReload(t *testing.T) {
 	parallelLong(t)
-	released := releasetest.Latest.Binary(t)
-	current, err := orchBinary()
-	must(t, err)
-
-	f := bootFleet(t, systemdtest.New(t))
-	f.laptop.Copy(t, released, "/usr/local/bin/orch")
-	r, steps := newReloadRig(t, f), inTurn{t}
-	f.laptop.Copy(t, current, "/usr/local/bin/orch")
+	r := newReleasedRig(t, releasetest.Latest)
+	steps := inTurn{t}
 
 	steps.run("an upgrade of all machines", r.upgradeAll)
 	steps.run("reloads in a row read the settings afresh", func(t *testing.T) {
@@ -105,6 +112,12 @@ func TestReload(t *testing.T) {
 		r.laptop.Must(t, "orch uninstall root@first")
 		r.first.Await(t, tracesOfOrch, `^$`)
 	})
+}
+
+// TestReloadFromOldestRelease is the upgrade of TestReload, from the first release that can reload.
+func TestReloadFromOldestRelease(t *testing.T) {
+	parallel(t)
+	newReleasedRig(t, releasetest.V05).upgradeAll(t)
 }
 
 // leaveOldAgent reloads m while a WebSocket passes through it.
