@@ -126,7 +126,10 @@ func shareImage(b *testing.B, machines []*machine) {
 }
 
 // orchService is orch as an orchestrator.
-type orchService struct{ client *rest.Client }
+type orchService struct {
+	client      *rest.Client
+	updateOrder string // of the services that it creates; "" is the default
+}
 
 // startOrch makes the machines a cluster of orch, and returns a client of the first one.
 func startOrch(ctx context.Context, b *testing.B, machines []*machine) orchService {
@@ -141,12 +144,13 @@ func startOrch(ctx context.Context, b *testing.B, machines []*machine) orchServi
 	client, err := rest.NewClient([]string{socket}, "")
 	must(b, err)
 	b.Cleanup(client.Close)
-	return orchService{client}
+	return orchService{client: client}
 }
 
 func (o orchService) create(ctx context.Context, name, image string, replicas int) error {
 	job := api.NewJob()
 	job.Name, job.Image, job.Replicas, job.Command = name, image, replicas, []string{"sleep"}
+	job.Update.Order = o.updateOrder
 	_, err := o.client.Submit(ctx, job, api.WriteOptions{})
 	return err
 }

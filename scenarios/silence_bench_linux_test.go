@@ -23,6 +23,10 @@ import (
 
 const plugRounds = 5
 
+// noSpareOrder is an update order that turns spares off. A task then waits until its node is
+// declared failed, as a single worker does, and the service can still have a task on each node.
+const noSpareOrder = api.StopFirst
+
 // besideRelease runs a benchmark with this build, and with the last release.
 func besideRelease(b *testing.B, name string, run func(*testing.B, lab.Config)) {
 	b.Run(name+"/this", func(b *testing.B) { run(b, lab.Config{}) })
@@ -50,21 +54,28 @@ func reportRepairs(b *testing.B, took []time.Duration) {
 // BenchmarkUnplug measures the time from the power cut of one machine until its process task runs elsewhere.
 func BenchmarkUnplug(b *testing.B) {
 	for _, nodes := range []int{3, 20} {
-		besideRelease(b, fmt.Sprint("nodes=", nodes), func(b *testing.B, cfg lab.Config) {
+		measure := func(b *testing.B, cfg lab.Config, job api.Job) {
 			var took []time.Duration
 			for len(took) < plugRounds {
-				took = append(took, unplugInTurn(b, nodes, cfg)...)
+				took = append(took, unplugInTurn(b, nodes, cfg, job)...)
 			}
 			reportRepairs(b, took)
-		})
+		}
+
+		name := fmt.Sprint("nodes=", nodes)
+		web := sleeper("web", nodes)
+		besideRelease(b, name, func(b *testing.B, cfg lab.Config) { measure(b, cfg, web) })
+
+		web.Update.Order = noSpareOrder
+		b.Run(name+"/no-spare", func(b *testing.B) { measure(b, lab.Config{}, web) })
 	}
 }
 
 // unplugInTurn unplugs up to a quarter of a new cluster, one machine at a time, and returns the times of the repairs.
-func unplugInTurn(b *testing.B, nodes int, cfg lab.Config) (took []time.Duration) {
+func unplugInTurn(b *testing.B, nodes int, cfg lab.Config, job api.Job) (took []time.Duration) {
 	ctx, l := startUnpluggable(b, nodes, cfg)
 	witness := l.Nodes()[0]
-	place(ctx, b, l, witness, sleeper("web", nodes), patience)
+	place(ctx, b, l, witness, job, patience)
 
 	for round, victim := range l.Nodes()[1 : 1+max(1, nodes/4)] {
 		timeUntil(ctx, b, time.Now(), func() bool { return countEvents(ctx, b, witness, api.EventNodeFailed) == round })
@@ -81,7 +92,7 @@ func unplugInTurn(b *testing.B, nodes int, cfg lab.Config) (took []time.Duration
 // BenchmarkUnplugContainers is BenchmarkUnplug for containers on three machines with their own engines, also with Docker Swarm. The
 // engines are asked, and not the orchestrator.
 func BenchmarkUnplugContainers(b *testing.B) {
-	for _, name := range []string{"this", "release", "swarm"} {
+	for _, name := range []string{"this", "no-spare", "release", "swarm"} {
 		b.Run(name, func(b *testing.B) {
 			ctx := deadline(b, 10*patience)
 			net := newNetwork(b)
@@ -101,7 +112,8 @@ func BenchmarkUnplugContainers(b *testing.B) {
 	}
 }
 
-// startNamed starts "this" build, the last "release" or "swarm" on the machines.
+// startNamed starts "this" build, the last "release" or "swarm" on the machines. With "no-spare",
+// it starts this build for services that get no spares.
 func startNamed(ctx context.Context, b *testing.B, name string, machines []*machine) orchestrator {
 	if name == "swarm" {
 		return swarmService{machines[0], startSwarm(ctx, b, machines)}
@@ -114,7 +126,12 @@ func startNamed(ctx context.Context, b *testing.B, name string, machines []*mach
 	for _, m := range machines {
 		m.env = append(m.env, "ORCH_PROFILE=lan", "PATH="+dir+":"+m.types(ctx, "printf %s $PATH").stdout)
 	}
-	return startOrch(ctx, b, machines)
+
+	o := startOrch(ctx, b, machines)
+	if name == "no-spare" {
+		o.updateOrder = noSpareOrder
+	}
+	return o
 }
 
 // unplugMachine runs one container on each machine, cuts the link of one, and returns the time until the others run them all.
