@@ -36,12 +36,20 @@ func TestReadme(t *testing.T) {
 	says(t, "curl", host.types(ctx, submit).stdout, `"name":"web"`)
 	says(t, "orch ps", host.types(ctx, show).stdout, " n1    running ", " n2    running ")
 
+	// A process with the command line of another cluster's agent has to survive the kill.
+	const bystander = "orch join 127.0.0.1 --name n2 --data-dir /srv/orch-n2 --ports 7090"
+	const listAgents = "pgrep -af '^orch join'"
+	must(t, host.shell(ctx, `exec bash -c 'exec -a "`+bystander+`" sleep infinity'`).Start())
+	host.prints(ctx, listAgents, 1, bystander)
+
 	host.must(kill)
 	host.prints(ctx, showAgain, 2, " n1    running ")
+	says(t, "the surviving agents", host.types(ctx, listAgents).stdout, bystander)
 
 	must(t, host.shell(ctx, join).Start())
 	host.prints(ctx, "orch nodes", 2, " ready ")
 	host.prints(ctx, "docker ps --filter label=orch.job=web", 2, "nginx:1.27")
+	host.prints(ctx, "docker ps --all --filter label=orch.job=web --filter status=exited", 1, "nginx:1.27")
 
 	host.must(cleanUp)
 	if code := host.ends(engineTime); code != 0 {

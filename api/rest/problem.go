@@ -14,7 +14,8 @@ import (
 	"github.com/exitae337/orchestergo/api"
 )
 
-// problemType is the prefix of a problem's type URL. Appending the error code gives a link to its documentation.
+// problemType is the prefix of a problem's type, which ends in the error code. The URL does not
+// lead to the documentation, but it must not change, because clients may compare it.
 const problemType = "https://github.com/exitae337/orchestergo/blob/main/api/rest/PROBLEMS.md#"
 
 // maxProblem is the maximum number of bytes that the client reads from an error response.
