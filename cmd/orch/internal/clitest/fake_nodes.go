@@ -37,6 +37,7 @@ func (f *Fake) DrainNode(ctx context.Context, id string, _ api.Draining) (api.No
 func (f *Fake) CordonNode(ctx context.Context, id string) (api.Node, error) {
 	n, err := f.Node(ctx, id)
 	n.Cordoned = true
+	f.storeNode(n)
 	return n, err
 }
 
@@ -49,10 +50,25 @@ func (f *Fake) LabelNode(ctx context.Context, id string, change api.LabelChange)
 			n.Labels[key] = *value
 		}
 	}
+	f.storeNode(n)
 	return n, err
 }
 
-func (f *Fake) ResumeNode(ctx context.Context, id string) (api.Node, error) { return f.Node(ctx, id) }
+func (f *Fake) ResumeNode(ctx context.Context, id string) (api.Node, error) {
+	n, err := f.Node(ctx, id)
+	n.Status = api.NodeReady
+	n.Cordoned = false
+	f.storeNode(n)
+	return n, err
+}
+
+func (f *Fake) storeNode(n api.Node) {
+	for i := range f.NodeList {
+		if f.NodeList[i].ID == n.ID {
+			f.NodeList[i] = n
+		}
+	}
+}
 
 func (f *Fake) Node(ctx context.Context, id string) (api.Node, error) {
 	if f.Silent {

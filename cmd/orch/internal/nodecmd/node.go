@@ -32,7 +32,7 @@ type nodeChange struct {
 	format cli.FormatFlags
 	verb   string // for errors: "cannot drain vps2"
 	write  func(c console.Client, ctx context.Context, name string) (api.Node, error)
-	wait   func(ctx context.Context, c console.Client, node api.Node) error // nil if there is nothing to wait for
+	wait   nodeWait // nil if there is nothing to wait for
 
 	// reread has the node printed as it is after the wait, and not as write returned it.
 	reread bool
@@ -72,7 +72,7 @@ func (n *nodeChange) run(cmd *cobra.Command, names []string) error {
 }
 
 func newCordonCommand(env *console.Env) *cobra.Command {
-	n := &nodeChange{env: env, verb: "cordon", write: console.Client.CordonNode}
+	n := &nodeChange{env: env, verb: "cordon", write: console.Client.CordonNode, wait: untilVisible(showsCordon)}
 	return n.register(&cobra.Command{
 		Use:   "cordon NODE...|self",
 		Short: "Stop scheduling new tasks on nodes",
@@ -86,7 +86,7 @@ restarts. Existing tasks keep running; to move them, use orch node drain.`,
 }
 
 func newResumeCommand(env *console.Env) *cobra.Command {
-	n := &nodeChange{env: env, verb: "resume", reread: true, write: console.Client.ResumeNode}
+	n := &nodeChange{env: env, verb: "resume", reread: true, write: console.Client.ResumeNode, wait: untilVisible(showsResume)}
 	return n.register(&cobra.Command{
 		Use:        "resume NODE...",
 		SuggestFor: []string{"undrain", "uncordon"},
