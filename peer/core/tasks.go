@@ -33,6 +33,7 @@ type Tasks struct {
 
 	slots        map[record.SlotKey]*slotState
 	stopRequests map[string]time.Time // by container: when this boot first told it to end
+	seenHealthy  map[string]time.Time // by container: the start of the run that was seen healthy
 	hookRuns     []*hookRun           // the flows that wait for hooks
 }
 
@@ -52,9 +53,10 @@ func (t *Tasks) stateOf(key record.SlotKey) *slotState {
 }
 
 // localState returns the input of the reconciler: this node's slots and containers. It also forgets stop requests for
-// containers that are gone.
+// containers that are gone, and notes which containers are healthy.
 func (t *Tasks) localState(w *world.World) *reconcile.State {
 	t.pruneStopRequests()
+	t.noteHealthy()
 
 	ledger, _ := t.ledger.Committed()
 	local := &reconcile.State{
@@ -71,6 +73,7 @@ func (t *Tasks) localState(w *world.World) *reconcile.State {
 		Busy:                t.ledger.busySlots(),
 		OldInstanceRestarts: t.oldInstanceRestarts(),
 		StopRequested:       t.stopRequests,
+		SeenHealthy:         t.seenHealthy,
 		AllJobsKnown:        t.table.isComplete(w),
 		Unwanted:            t.unwantedGlobalJobs(w),
 		DrainExpired:        t.phase.drainExpired(w.Now),
@@ -122,6 +125,21 @@ func (t *Tasks) pruneStopRequests() {
 		}
 	}
 	t.stopRequests = remaining
+}
+
+// noteHealthy remembers which containers have been healthy since they last started.
+func (t *Tasks) noteHealthy() {
+	seen := map[string]time.Time{}
+	for i := range t.machine.listing.Containers {
+		container := &t.machine.listing.Containers[i]
+		startedAt, wasHealthy := t.seenHealthy[container.ID]
+		if container.Health == runtime.Healthy {
+			seen[container.ID] = container.StartedAt
+		} else if wasHealthy && !container.StartedAt.After(startedAt) {
+			seen[container.ID] = startedAt
+		}
+	}
+	t.seenHealthy = seen
 }
 
 // localSlots returns the records of this node's slots, and of all other slots for which it has a container.

@@ -46,6 +46,7 @@ type State struct {
 	Busy                map[record.SlotKey]bool     // the slots for whose containers an action is in progress
 	OldInstanceRestarts map[record.SlotKey]Restarts // how often the old instance of a slot was restarted
 	StopRequested       map[string]time.Time        // when this run of the agent first told a container to stop, by its ID
+	SeenHealthy         map[string]time.Time        // the start of each container that has been healthy since, by its ID
 
 	// MissingDisk returns the mount point of a slot's data if nothing is mounted there, or "". It may be nil.
 	MissingDisk func(record.SlotKey) string

@@ -172,12 +172,15 @@ func (s *State) reconcileRunningOldInstance(
 	if replacement.State.Final() && isOldInstanceRecordOutdated(replacement, container) {
 		return []action.Action{action.Serve{Key: key, Epoch: replacement.Epoch(), Container: container}}
 	}
-	if !isRecordedAsOldInstance(replacement, container) || container.Reason == runtime.Paused {
+	if container.Health != runtime.Unhealthy || container.Reason == runtime.Paused {
 		return nil
 	}
 
-	wasHealthy := !replacement.OldInstance.HealthyAt.IsZero()
-	if wasHealthy && container.Health == runtime.Unhealthy {
+	// The record describes the old instance as it was when the replacement was accepted. Only this
+	// node knows whether the instance has become healthy since.
+	recordedHealthy := isRecordedAsOldInstance(replacement, container) && !replacement.OldInstance.HealthyAt.IsZero()
+	_, seenHealthy := s.SeenHealthy[container.ID]
+	if recordedHealthy || seenHealthy {
 		why := reason.New(reason.Unhealthy, container.HealthReport)
 		return []action.Action{s.stopAction(container, why)}
 	}
