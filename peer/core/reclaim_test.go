@@ -110,6 +110,17 @@ func TestOlderAttemptStays(t *testing.T) {
 			nodetest.Create(h.T, h.Core, h.Replica, h.spec, h.Now)
 			h.other.Hash, h.spec.Command = h.Table.Job("app").Hash, []string{"new"}
 		}, true},
+		{"the successor of a spare", func(h *healing) {
+			h.other.AuctionKind = reason.KindOwnerFailed("n3")
+			h.other.OldInstance = &record.OldInstance{Epoch: 2, Node: h.mine.Owner(), ContainerID: "c2"}
+		}, true},
+		{"the node wins the slot back before it decides", func(h *healing) {
+			h.before = func() {
+				nodetest.Learn(h.T, h.Core, h.Replica, &h.other, h.Now)
+				h.other = record.Assignment{Key: h.mine.Key, Hash: h.mine.Hash, State: api.Accepted, Stamp: h.mine.Stamp}
+				h.other.Stamp.Major = 4
+			}
+		}, true},
 		{"a cordoned node", func(h *healing) { amend(h, core.Cordon()) }, true},
 		{"a directory on the network", func(h *healing) {
 			h.spec.Volumes = []api.Volume{{Type: "bind", Source: "/srv", Target: "/data"}}

@@ -7,7 +7,6 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip"
-	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
@@ -117,6 +116,12 @@ func (x *Index) updateLocalSlots(old, next *record.Assignment) {
 // noteDisplaced records in Displaced that a working task on this node has lost its slot to another node, so that the core can decide
 // whether to reclaim the slot.
 func (x *Index) noteDisplaced(old, next *record.Assignment) {
+	// This node can win the slot back in an auction before it has decided. It must still reclaim the
+	// slot, because the new attempt would count as younger than the replacement, and lose to it.
+	if next.Owner() == x.self && next.State == api.Accepted {
+		return
+	}
+
 	if !x.displacesLocalTask(next) {
 		delete(x.Displaced, next.Key)
 		return
@@ -133,8 +138,8 @@ func (x *Index) displacesLocalTask(next *record.Assignment) bool {
 	if next.Owner() == x.self {
 		return false
 	}
-	if next.AuctionKind == reason.KindSpare {
-		return true // a spare is started because this node seemed unresponsive
+	if next.AuctionKind.PresumesOwnerLost() {
+		return true // nobody planned this move, even if it names an old instance
 	}
 
 	// A planned move names this node's task as the old instance.

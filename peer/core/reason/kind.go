@@ -3,6 +3,7 @@ package reason
 import (
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/exitae337/orchestergo/api"
 )
@@ -35,7 +36,15 @@ const KindSpare Kind = "spare"
 const KindReclaimed Kind = "reclaimed"
 
 // KindOwnerFailed returns the kind that marks an auction held because the slot's owner, the named node, has failed.
-func KindOwnerFailed(node string) Kind { return Kind("owner_failed:" + node) }
+func KindOwnerFailed(node string) Kind { return Kind(ownerFailedPrefix + node) }
+
+const ownerFailedPrefix = "owner_failed:"
+
+// PresumesOwnerLost reports whether the kind marks an auction that was held because the slot's
+// owner seemed silent or dead. That owner may have been running its task all along.
+func (k Kind) PresumesOwnerLost() bool {
+	return k == KindSpare || strings.HasPrefix(string(k), ownerFailedPrefix)
+}
 
 // The kinds of the reason why a migration has failed. Both tell the user how to continue with orch move.
 const (
