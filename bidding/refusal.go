@@ -28,7 +28,7 @@ const (
 	CodeStaleJob      = "stale_job"    // the bidder has another version of the job
 	CodeNotWanted     = "not_wanted"   // the job does not want the slot, as the bidder knows it
 	CodeStaleEpoch    = "stale_epoch"  // the bidder knows this epoch of the slot, or a later one
-	CodeComplete      = "complete"     // the batch task of the slot is done
+	CodeComplete      = "complete"     // the task of the slot is done
 	CodeAfterStop     = "after_stop"   // another live node runs an instance that must stop first
 	CodeNotPrepared   = "unprepared"   // an old instance must stop first, and the image for the new one cannot be fetched
 	CodePreparing     = "preparing"    // an old instance must stop first, and the image for the new one is being fetched

@@ -46,7 +46,10 @@ func (bd *Bidder) addAssignmentToView(
 	view.HasRecord = true
 	view.Epoch = assignment.Epoch()
 	view.Owner = assignment.Owner()
-	view.Complete = assignment.State == api.Complete
+
+	// A service's task may have finished while the auction for its replacement was under way.
+	finished := job != nil && assignment.WillNotRestart(job)
+	view.Complete = finished || assignment.State == api.Complete
 
 	// A task that must not run twice serves the slot until it is gone.
 	view.Served = assignment.State.Live() || assignment.State == api.Stopping

@@ -39,24 +39,18 @@ type reclaims struct {
 
 // yieldToStarted gives up on reclaiming this node's tasks whose replacements have already started elsewhere. It is called
 // after a boot, when the original tasks have been unsupervised and the replacements have been serving. Recent spare
-// instances are an exception.
+// instances are an exception, because a node whose address changes is unresponsive for a few
+// seconds and then boots again with its tasks intact.
 func (t *Tasks) yieldToStarted(now time.Time) {
 	for key := range t.index.Displaced {
 		replacement := t.index.Slot(key)
-		if isNewSpare(replacement, now) {
+		if replacement.IsNewSpare(now) {
 			continue
 		}
 		if replacement == nil || !replacement.StartedAt.IsZero() {
 			delete(t.index.Displaced, key)
 		}
 	}
-}
-
-// isNewSpare reports whether the assignment, which may be nil, is a spare instance that was accepted in the last minute
-// for an unresponsive node. Such a spare yields to the original task even after a boot, because a node whose address
-// changes is unresponsive for a few seconds and then boots again with its tasks intact.
-func isNewSpare(assignment *record.Assignment, now time.Time) bool {
-	return assignment != nil && assignment.AuctionKind == reason.KindSpare && now.Sub(assignment.AcceptedAt) < time.Minute
 }
 
 // recoverDisplaced runs at startup. It finds healthy local tasks that got a spare on another node while the previous
@@ -75,7 +69,7 @@ func (t *Tasks) recoverDisplaced(now time.Time) {
 		}
 
 		replacement := t.index.Slot(key)
-		hasSpareElsewhere := isNewSpare(replacement, now) && replacement.Owner() != t.cfg.ID
+		hasSpareElsewhere := replacement.IsNewSpare(now) && replacement.Owner() != t.cfg.ID
 		if !hasSpareElsewhere {
 			continue
 		}
@@ -161,8 +155,10 @@ func (t *Tasks) reclaimedAssignment(
 
 	otherNode := w.NameOf(replacement.Owner())
 	next.SetAuctionReason(reason.New(reason.RanAllAlong, otherNode))
-	next.SetReason(nil)
 	next.WinReason = ""
+	if !original.NoRestart { // the reason of a finished task describes its exit
+		next.SetReason(nil)
+	}
 	return &next
 }
 

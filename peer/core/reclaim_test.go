@@ -44,6 +44,13 @@ func newHealing(t *testing.T) *healing {
 // heal lets the node hear of the replacement, and reports whether it takes the slot again.
 func (h *healing) heal() bool {
 	h.T.Helper()
+	h.prepare()
+	return h.displace()
+}
+
+// prepare gives the node the job, its container and its own record.
+func (h *healing) prepare() {
+	h.T.Helper()
 	nodetest.Put(h.T, h.Core, h.Replica, change.Replace(h.spec, api.WriteOptions{}), h.Now)
 	j := h.Table.Job("app")
 	for _, a := range []*record.Assignment{&h.mine, &h.other} {
@@ -56,11 +63,10 @@ func (h *healing) heal() bool {
 	h.Machine.SetContainers([]action.Container{h.held}, nil, h.Now)
 	nodetest.Learn(h.T, h.Core, h.Replica, &h.mine, h.Now)
 	h.before()
-	return h.displace()
 }
 
-// displace tells the node of h.other, and reports whether it takes the slot again. Then it must leave its task alone.
-func (h *healing) displace() bool {
+// hearOther tells the node of h.other, and returns the actions of its next ticks.
+func (h *healing) hearOther() []action.Action {
 	h.T.Helper()
 	nodetest.Learn(h.T, h.Core, h.Replica, &h.other, h.Now)
 	var actions []action.Action
@@ -69,6 +75,13 @@ func (h *healing) displace() bool {
 		actions = append(actions, nodetest.Tick(h.Core, h.Now)...)
 		h.Table.Apply(h.Now, h.Replica.Load(h.Now, h.Table.Outbox()...).Changed, nil)
 	}
+	return actions
+}
+
+// displace tells the node of h.other, and reports whether it takes the slot again. Then it must leave its task alone.
+func (h *healing) displace() bool {
+	h.T.Helper()
+	actions := h.hearOther()
 	a := h.Table.Slot(h.mine.Key)
 	if a.Owner() != h.mine.Owner() {
 		return false

@@ -1,7 +1,11 @@
 package sim
 
 import (
+	"slices"
+
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/bidding"
+	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/reconcile"
 	"github.com/exitae337/orchestergo/peer/core/record"
@@ -26,7 +30,7 @@ func (s *Sim) checkNoRerun(h *host, c *runtime.Container) {
 	slot := slotOf(c.Labels)
 	switch c.Labels.Job {
 	case jobFinishing:
-		if s.worked[slot] && s.destroyed == 0 {
+		if s.worked[slot] && s.destroyed == 0 && !s.unaware[attempt(c.Labels)] {
 			s.violate("again", "%s starts %s, which has ended by itself", h.name, c.Labels.Task())
 		}
 	case jobCorrupting:
@@ -34,6 +38,44 @@ func (s *Sim) checkNoRerun(h *host, c *runtime.Container) {
 		if s.corruptingStarts > maxCorruptingStarts {
 			s.violate("again", "%s starts %s, which has failed in both forms of its job", h.name, c.Labels.Task())
 		}
+	}
+}
+
+// noteFinishing follows a record of jobFinishing that a has learned or written. A node that replaces
+// a silent or dead owner before it hears that the task has finished cannot know better, so its
+// attempt may start.
+func (s *Sim) noteFinishing(a *agent, r gossip.Record) {
+	if keyOf(r).Job != jobFinishing {
+		return
+	}
+	task, err := record.DecodeAssignment(r)
+	if err != nil {
+		return
+	}
+
+	hostAndSlot := a.host.name + " " + r.Key
+	if task.NoRestart {
+		s.heardFinished[hostAndSlot] = true
+	}
+
+	accepts := task.Owner() == a.id && task.State == api.Accepted
+	if accepts && task.AuctionKind.PresumesOwnerLost() && !s.heardFinished[hostAndSlot] {
+		s.unaware[attemptIn(r)] = true
+	}
+}
+
+// checkFinishesOnce checks, when a task of jobFinishing has done its work, that no other instance
+// has done it before. Unless an agent has died, a spare is stopped long before it can finish.
+func (s *Sim) checkFinishesOnce(h *host, c *runtime.Container) {
+	if c.Labels.Job != jobFinishing || !s.worked[slotOf(c.Labels)] {
+		return
+	}
+
+	agentDied := slices.ContainsFunc(s.plan.Steps, func(st Step) bool {
+		return st.At <= s.now && (st.Do == "crash" || st.Do == "wipe")
+	})
+	if !agentDied {
+		s.violate("again", "%s finishes %s, whose work was already done", h.name, c.Labels.Task())
 	}
 }
 
@@ -55,6 +97,19 @@ func (s *Sim) undone(view *core.Core) string {
 // forgetFinished is a planted bug that makes a coordinator forget that tasks have ended by themselves.
 func forgetFinished(w *world.World) {
 	slotsAs(w, func(a *record.Assignment) { a.NoRestart = false })
+}
+
+// acceptFinished is a planted bug that makes a node accept a slot whose task has finished.
+func acceptFinished(view *bidding.SlotView) { view.Complete = false }
+
+// yieldFinished is a planted bug that makes a node leave the slot of a finished task to its spare.
+func yieldFinished(l *reconcile.State) {
+	for _, c := range l.Containers {
+		original := l.Displaced[c.Key()]
+		if original != nil && original.ContainerID == c.ID && c.State == runtime.Exited {
+			delete(l.Displaced, c.Key())
+		}
+	}
 }
 
 // alwaysAgain is a planted bug that makes a node restart tasks that have ended well.

@@ -59,6 +59,9 @@ type oracle struct {
 
 	diverged map[int]*host // the hosts with diverged data, by the number of those data
 
+	heardFinished map[string]bool // by host and slot: the host has heard that the task has finished
+	unaware       map[string]bool // the attempts that replaced a lost owner before their host heard that
+
 	corrupted        bool // the data of jobCorrupting are lost
 	corruptingStarts int  // how often the task of jobCorrupting has started
 }
@@ -93,6 +96,9 @@ func newOracle() oracle {
 		commands:    map[string][]string{},
 		wrote:       map[string]gossip.Stamp{},
 		ackedBy:     map[string]string{},
+
+		heardFinished: map[string]bool{},
+		unaware:       map[string]bool{},
 	}
 }
 

@@ -131,6 +131,7 @@ func (s *Sim) heard(a *agent, news []gossip.Record) {
 		if !strings.HasPrefix(r.Key, "a/") {
 			continue
 		}
+		s.noteFinishing(a, r)
 		of := attemptIn(r)
 		if s.knows[of] == nil {
 			s.knows[of] = map[*host]bool{}

@@ -15,6 +15,7 @@ func (s *Sim) ended(h *host, c *runtime.Container) {
 	s.note("ended", h.name, c.Labels.Task().String(), fmt.Sprint(c.ExitCode))
 	slot := slotOf(c.Labels)
 	if (batch(c.Labels.Job) || c.Labels.Job == jobFinishing) && c.ExitCode == 0 && !c.Interrupted {
+		s.checkFinishesOnce(h, c)
 		s.worked[slot] = true
 		if !h.engine.ending[c.ID] { // a task that was told to exit is not complete
 			s.completed[slot] = s.now

@@ -21,7 +21,10 @@ var _ = register(Script{
 		}
 	},
 	bugs: []Bug{
-		plant("ended-again", "a service whose program has ended well does not start again", core.Faults{World: forgetFinished}),
+		plant("ended-again", "a service whose program has ended well does not start again",
+			core.Faults{World: forgetFinished, Standing: acceptFinished}),
+		plant("spare-repeats-work", "a task that finishes while its node is silent ends its spare",
+			core.Faults{Local: yieldFinished}).from(40007),
 		plant("always-again", "nor does its node start it again", core.Faults{Local: alwaysAgain}),
 	},
 })

@@ -113,8 +113,8 @@ func (x *Index) updateLocalSlots(old, next *record.Assignment) {
 	}
 }
 
-// noteDisplaced records in Displaced that a working task on this node has lost its slot to another node, so that the core can decide
-// whether to reclaim the slot.
+// noteDisplaced records in Displaced that a working or finished task on this node has lost its slot
+// to another node, so that the core can decide whether to reclaim the slot.
 func (x *Index) noteDisplaced(old, next *record.Assignment) {
 	// This node can win the slot back in an auction before it has decided. It must still reclaim the
 	// slot, because the new attempt would count as younger than the replacement, and lose to it.
@@ -127,8 +127,8 @@ func (x *Index) noteDisplaced(old, next *record.Assignment) {
 		return
 	}
 
-	ranWellHere := old != nil && old.Owner() == x.self && old.Good()
-	if ranWellHere {
+	ranHere := old != nil && old.Owner() == x.self
+	if ranHere && (old.Good() || old.NoRestart) {
 		x.Displaced[next.Key] = old
 	}
 }

@@ -28,8 +28,8 @@ type State struct {
 	Pins    func(record.PinKey) *record.Pin       // the pin of a slot, or nil; the function may be nil
 	Volumes func(string) []*record.Volume         // the records of a named volume, the primary first; may be nil
 
-	// Displaced holds this node's assignments of running tasks that other nodes' records have just overwritten, for example when a
-	// partition heals. The node may reclaim these slots.
+	// Displaced holds this node's assignments of running or finished tasks that other nodes' records
+	// have just overwritten, for example when a partition heals. The node may reclaim these slots.
 	Displaced map[record.SlotKey]*record.Assignment
 	// Unreadable reports whether this release cannot read a job's latest record, and returns that record's incarnation. It may be nil.
 	Unreadable func(job string) (incarnation int64, ok bool)

@@ -104,6 +104,11 @@ func (s *State) whySuperseded(job *record.Job, attempt *record.Assignment, conta
 		return reason.New(reason.TaskComplete)
 	}
 
+	// The original has taken the slot back and finished, so its replacement must not repeat the work.
+	if attempt.AuctionKind == reason.KindReclaimed && attempt.WillNotRestart(job) {
+		return reason.New(reason.Superseded)
+	}
+
 	// The job never allows two instances of a slot at once.
 	if job.Spec.StopFirst() {
 		return reason.New(reason.Superseded)
@@ -212,7 +217,7 @@ func (s *State) logsExpired(container *action.Container) bool {
 
 // WinsOverReplacement decides which of two duplicate tasks survives when a network partition heals. It returns true to
 // keep this node's original, and false to keep the replacement that another node started. The original wins only if it
-// is older, up to date and still serving.
+// is older, up to date and still serving, or has finished while a new spare stood in for it.
 func (s *State) WinsOverReplacement(original, replacement *record.Assignment) bool {
 	key := original.Key
 	if !s.Wanted(key) || mustKeepReplacement(replacement) {
@@ -236,8 +241,34 @@ func (s *State) WinsOverReplacement(original, replacement *record.Assignment) bo
 	if _, stopRequested := s.StopRequested[original.ContainerID]; stopRequested {
 		return false
 	}
-	return slices.ContainsFunc(s.Containers, func(container action.Container) bool {
-		return container.ID == original.ContainerID && isServing(&container)
+
+	i := slices.IndexFunc(s.Containers, func(container action.Container) bool { return container.ID == original.ContainerID })
+	if i < 0 {
+		return false
+	}
+
+	// A short silence must not make a finished task run again. Any other replacement stays: clients
+	// rely on it by now, and the original may have exited only because it was cut off.
+	container := &s.Containers[i]
+	if s.hasFinished(original, container) {
+		return replacement.IsNewSpare(s.Now)
+	}
+	return original.Good() && isServing(container)
+}
+
+// hasFinished reports whether the attempt's container has exited on its own, and the restart policy
+// forbids starting the task again. The exit need not be recorded yet.
+func (s *State) hasFinished(attempt *record.Assignment, container *action.Container) bool {
+	if container.State != runtime.Exited || !s.exitedOnItsOwn(container) {
+		return false
+	}
+	if attempt.NoRestart {
+		return true
+	}
+
+	return slices.ContainsFunc(s.reconcileExited(attempt.Key, attempt, container), func(act action.Action) bool {
+		report, ok := act.(action.Report)
+		return ok && report.Over
 	})
 }
 

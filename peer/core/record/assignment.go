@@ -258,6 +258,12 @@ func (a *Assignment) OnRebalanceTrial() bool {
 	return a.AuctionKind == reason.KindRebalanced && a.ReplacedHash != ""
 }
 
+// IsNewSpare reports whether the assignment, which may be nil, is a spare instance that was accepted
+// in the last minute for an unresponsive node.
+func (a *Assignment) IsNewSpare(now time.Time) bool {
+	return a != nil && a.AuctionKind == reason.KindSpare && now.Sub(a.AcceptedAt) < time.Minute
+}
+
 // IsStable reports whether the task is good and has been running for at least the spec's monitoring period.
 func (a *Assignment) IsStable(spec *api.Job, now time.Time) bool {
 	return a.Good() && now.Sub(a.StartedAt) >= spec.Monitor()
