@@ -127,9 +127,10 @@ services:
 `)
 	peertest.Test(t, peertest.Options{Nodes: 2, Driver: "docker", Silent: true}, func(t *testing.T, c *peertest.Cluster) {
 		dial := c.Nodes[0].Agent.ServeAPI()
-		runOn(t, dial, compose+"--node-directory n0:/srv/shop up -d").Want(t, exit.Done)
+		dir := t.TempDir() // the nodes create ./data in the real file system
+		runOn(t, dial, compose+"--node-directory n0:"+dir+" up -d").Want(t, exit.Done)
 		runOn(t, dial, compose+"down").Want(t, exit.Done)
-		runOn(t, dial, compose+"--node-directory n1:/srv/shop up -d").Want(t, exit.Done)
+		runOn(t, dial, compose+"--node-directory n1:"+dir+" up -d").Want(t, exit.Done)
 		runOn(t, dial, compose+"ps --format {{.Node}}").WantOut(t, "n0\n")
 	})
 }
