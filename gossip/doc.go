@@ -60,9 +60,10 @@
 // A node knows what a peer has from their last complete sync. This counts only for the peer's
 // current boot, since a restarted peer may run on an old copy of its disk.
 //
-// Nodes drop a tombstone at different times. Therefore tombstones past the retention are left out of the hashes, and offered by key to
-// peers that were not yet seen to have them. A node also remembers which ones it has dropped, and does not take them again. Otherwise the
-// nodes would exchange the same tombstones forever.
+// Nodes drop a tombstone at different times. Therefore tombstones past the retention and their
+// children are left out of the hashes, and offered by key to peers that were not yet seen to have
+// them. A node also remembers which tombstones it has dropped, and does not take them again.
+// Otherwise the nodes would exchange the same tombstones forever.
 //
 // # Absences
 //

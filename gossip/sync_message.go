@@ -14,7 +14,7 @@ type SyncMessage struct {
 	Sums    []byte   `json:"sums,omitempty"`    // the hashes of all buckets, 8 bytes each
 	Picked  []byte   `json:"picked,omitempty"`  // one bit for each bucket, set if it differs
 	Heads   []Head   `json:"heads,omitempty"`   // the sender's records in these buckets
-	Offers  []Head   `json:"offers,omitempty"`  // expired tombstones that the receiver was not yet seen to hold
+	Offers  []Head   `json:"offers,omitempty"`  // expired tombstones and their children that the receiver was not yet seen to hold
 	Wants   []Want   `json:"wants,omitempty"`   // records that the sender requests
 	Records []Record `json:"records,omitempty"` // parents before children
 	Done    bool     `json:"done,omitempty"`    // everything received so far is merged and on the sender's disk
@@ -29,7 +29,7 @@ type Hello struct {
 	Max    int    `json:"max"`
 	Boot   string `json:"boot"`
 	Digest string `json:"digest"`
-	Offers bool   `json:"offers,omitempty"` // there are tombstones to offer, so the sync goes on even if the digests are equal
+	Offers bool   `json:"offers,omitempty"` // there are records to offer, so the sync goes on even if the digests are equal
 	Now    int64  `json:"now,omitempty"`
 	Floor  int64  `json:"floor,omitempty"`  // time of the newest dropped tombstone, see Meta
 	Synced int64  `json:"synced,omitempty"` // up to when the sender knows all removals, see Table.Synced

@@ -159,15 +159,28 @@ func (t *Table) notePeerBoot(peer, boot string) {
 	}
 }
 
-// unconfirmed returns the expired or otherwise hidden tombstones that peer was not yet seen to hold. No digest
-// covers them, so they have to be offered by key.
+// unconfirmed returns the expired tombstones and their children that peer was not yet seen to hold.
+// No digest covers them, so they have to be offered by key. The children matter because one absent
+// member can keep them in the table for days, and nodes keep acting on them.
 func (t *Table) unconfirmed(peer string) []Head {
 	var out []Head
-	for _, e := range t.tombstones {
-		if e.hidden && e.rev > t.confirmed[peer].rev {
-			out = append(out, Head{e.rec.Key, e.rec.Stamp})
+	confirmedRev := t.confirmed[peer].rev
+	for key, tombstone := range t.tombstones {
+		if !tombstone.expired {
+			continue
+		}
+		if tombstone.rev > confirmedRev {
+			out = append(out, Head{key, tombstone.rec.Stamp})
+		}
+
+		for _, child := range t.children[key] {
+			// The outer loop lists a child that is an expired tombstone itself.
+			if !child.expired && child.rev > confirmedRev {
+				out = append(out, Head{child.rec.Key, child.rec.Stamp})
+			}
 		}
 	}
+
 	slices.SortFunc(out, func(a, b Head) int { return strings.Compare(a.Key, b.Key) })
 	return out
 }

@@ -333,3 +333,26 @@ func TestExpiredTombstoneReachesAllMembers(t *testing.T) {
 	}
 	expectRecord(t, "nothing", "j/web", n...)
 }
+
+// Node 1 returns with an old record of a task after the job's tombstone has expired. Node 2 stays
+// down, so the tombstone and its children remain in the table.
+func TestChildrenOfExpiredTombstoneConverge(t *testing.T) {
+	for initiator := range 2 {
+		n := newSides(3)
+		job := jobRecord("web", 7, 1, "0")
+		n[0].table.Merge(testStart, job, slotRecord("web", 7, 1, 1, "0"))
+		mustSync(t, testStart, n[0], n[1])
+
+		want := slotRecord("web", 7, 1, 2, "0")
+		n[0].table.Merge(testStart, tombstoneOf(job, testStart, "0"), want)
+
+		// A push brings the tombstone first, so that neither digest covers the task.
+		later := testStart.Add(30 * time.Hour)
+		n[1].table.Merge(later, tombstoneOf(job, testStart, "0"))
+		mustSync(t, later, n[initiator], n[1-initiator])
+
+		if got, _ := n[1].table.Get(want.Key); got.Stamp != want.Stamp {
+			t.Errorf("after a sync that node %d began: got %v, want %v", initiator, got, want)
+		}
+	}
+}
