@@ -114,14 +114,30 @@ func (a *Auction) allocate() []Placement {
 		NearTie:   a.nearTie,
 	}
 
-	// First try without the nodes whose capacity another service also needs.
-	if slices.ContainsFunc(curves, a.isLastResort) {
-		preferred := slices.DeleteFunc(slices.Clone(curves), a.isLastResort)
-		if placed := Allocate(a.openSlots, preferred, rules); len(placed) > 0 {
-			return placed
-		}
+	if !slices.ContainsFunc(curves, a.isLastResort) {
+		return Allocate(a.openSlots, curves, rules)
 	}
-	return Allocate(a.openSlots, curves, rules)
+
+	// First try without the nodes whose capacity another service also needs.
+	preferred := slices.DeleteFunc(slices.Clone(curves), a.isLastResort)
+	placed := Allocate(a.openSlots, preferred, rules)
+	if len(placed) > 0 || a.awardCount() > 0 {
+		return placed
+	}
+
+	// Only the service's first task may use such capacity. The winners cannot enforce that alone:
+	// each may expect the other service to get the capacity that this auction takes elsewhere.
+	placed = Allocate(a.openSlots, curves, rules)
+	return placed[:min(1, len(placed))]
+}
+
+// awardCount returns the number of slots that were awarded and not refused.
+func (a *Auction) awardCount() int {
+	count := 0
+	for _, node := range a.bidderList {
+		count += node.awardCount()
+	}
+	return count
 }
 
 // usableCurves returns the remaining offers of each node that may compete for the unplaced tasks.
@@ -252,10 +268,7 @@ func (a *Auction) award(placements []Placement, now time.Time) []Effect {
 func (a *Auction) useOffers(placements []Placement) ([]api.NodeID, map[api.NodeID][]sentSlot) {
 	// Winners are told how many slots were awarded before theirs, so that only one of them treats its slot as the service's first task. See
 	// [AwardSlot.PrecedingAwards].
-	awardedSoFar := 0
-	for _, node := range a.bidderList {
-		awardedSoFar += node.awardCount()
-	}
+	awardedSoFar := a.awardCount()
 
 	var winners []api.NodeID
 	slotsByNode := map[api.NodeID][]sentSlot{}

@@ -66,6 +66,22 @@ func TestContestedRoomIsTheLastResort(t *testing.T) {
 	only(t, a.HandleOutcomes("x", aw.Seq, refused(0, bidding.CodeNoRoom), start), "y", 5)
 }
 
+func TestContestedCapacityIsOnlyForTheFirstTask(t *testing.T) {
+	for _, bothContested := range []bool{true, false} {
+		x, y := bidOf(.9), bidOf(.5)
+		x.Contested = bothContested
+		y.Contested = true
+
+		a, effects := begin(t, lot(false, 2, "x", "y"), map[api.NodeID]bidding.Bid{"x": x, "y": y})
+		award := only(t, effects, "x", 5)
+
+		more := a.HandleOutcomes("x", award.Seq, accepted(0), start)
+		if len(more) > 0 || !a.Done() {
+			t.Errorf("both contested %t: got %+v and done %t, want the auction to end after one award", bothContested, more, a.Done())
+		}
+	}
+}
+
 // Gossip shows room on two of forty nodes, so that not all are asked at first. Each can stop a task, and only one differs from the others.
 func TestPreemptionRanksOffers(t *testing.T) {
 	size := api.Resources{CPUs: 1000, Memory: 1000}
