@@ -33,6 +33,8 @@ type Result struct {
 	Acked     int
 	Settled   time.Duration // how long after the chaos the cluster settled
 	Trace     uint64        // a hash of all events
+
+	foundByStep bool // a scripted step has found the violation
 }
 
 // Run executes a plan with a planted bug, or with the zero Bug. If tell is not nil, it is called with a line for everything that
@@ -40,10 +42,15 @@ type Result struct {
 func Run(p Plan, bug Bug, tell func(line string)) Result {
 	s := newSim(p, bug)
 	s.tell = tell
-	for _, st := range p.Steps {
-		s.after(st.At, func() { s.do(st) })
-	}
 	r := Result{Plan: p}
+	for _, st := range p.Steps {
+		s.after(st.At, func() {
+			s.do(st)
+			if !s.fine() && p.isScripted(st) {
+				r.foundByStep = true
+			}
+		})
+	}
 	if s.runUntil(chaosEnds, s.fine) {
 		s.heal()
 		s.stayBroken(s.plan.Rest)
@@ -417,12 +424,28 @@ func (s *Sim) away(agents []*agent, id api.NodeID) bool {
 
 // Shrink removes steps from a plan as long as it still breaks the same promise. It makes at most as
 // many runs as tries says.
+//
+// Shrink keeps the steps that a check depends on, because a correct cluster would fail without them
+// too. A check that is a step expects the outcome of all steps before it, so its plan stays
+// whole. Other checks may rely on any scripted step, such as one that repairs a job.
 func Shrink(r Result, bug Bug, tries int) Result {
+	if r.foundByStep {
+		return r
+	}
+
 	for size := len(r.Plan.Steps) / 2; size > 0; size /= 2 {
-		for at := 0; at+size <= len(r.Plan.Steps) && tries > 0; tries-- {
+		for at := 0; at+size <= len(r.Plan.Steps) && tries > 0; {
 			p := r.Plan
+			if slices.ContainsFunc(p.Steps[at:at+size], p.isScripted) {
+				at += size
+				continue
+			}
+
+			tries--
 			p.Steps = slices.Delete(slices.Clone(p.Steps), at, at+size)
-			if smaller := Run(p, bug, nil); smaller.Violation != nil && smaller.Violation.Rule == r.Violation.Rule {
+			smaller := Run(p, bug, nil)
+			sameRule := smaller.Violation != nil && smaller.Violation.Rule == r.Violation.Rule
+			if sameRule && !smaller.foundByStep {
 				r = smaller
 			} else {
 				at += size
@@ -430,6 +453,11 @@ func Shrink(r Result, bug Bug, tries int) Result {
 		}
 	}
 	return r
+}
+
+// isScripted reports whether a step is a check, or of a kind that only the plan's script has.
+func (p Plan) isScripted(st Step) bool {
+	return st.Do == "inventory" || p.Script.steps[st.Do] != nil
 }
 
 func stateOf(a *record.Assignment) string {
