@@ -14,7 +14,10 @@ import (
 
 // withheldFrom returns the capacity on this node that an auctioned job must leave free for queued tasks of other jobs.
 // The result holds for all tasks in the same auction. The job does not have to be stored yet.
-func (bd *Bidder) withheldFrom(w *world.World, spec *api.Job, key record.SlotKey) bidding.WithheldCapacity {
+// siblings is [bidding.Call.Siblings], or nil for an award.
+func (bd *Bidder) withheldFrom(
+	w *world.World, spec *api.Job, key record.SlotKey, siblings map[api.NodeID]int,
+) bidding.WithheldCapacity {
 	if w.Bug == planted.KeepsNoRoom {
 		return nil // simulated fault: ignore the queue
 	}
@@ -28,14 +31,44 @@ func (bd *Bidder) withheldFrom(w *world.World, spec *api.Job, key record.SlotKey
 		return nil
 	}
 
+	unseen := unseenReservations(w, spec, siblings)
 	auctioned := auctionedJob{name: key.Job, priority: spec.Priority, class: capacity.ClassOf(spec)}
-	if auctioned.class == capacity.ClassService {
+	if auctioned.class == capacity.ClassService && len(unseen) == 0 {
 		auctioned.isDown = !inTable || w.IsDown(job)
 	}
 
-	queue := capacity.Queueing(w).QueueForBid(bd.waitingJobs(), key.Job)
+	queue := capacity.Queueing(w).WithUnseen(unseen).QueueForBid(bd.waitingJobs(), key.Job)
 	auctioned.locate(queue, bd.cfg.ID)
 	return bd.withheldForQueue(queue, &auctioned, w.Now)
+}
+
+// unseenReservations returns, by node, the resources of the job's tasks that the auctioneer counts
+// in siblings but this node's table lacks. A call can overtake the records of the previous auction,
+// and this node must not expect a waiting task to get the capacity which that auction has taken.
+func unseenReservations(w *world.World, spec *api.Job, siblings map[api.NodeID]int) map[api.NodeID]api.Resources {
+	if len(siblings) == 0 {
+		return nil
+	}
+
+	known := map[api.NodeID]int{}
+	for _, task := range w.Index.Slots[spec.Name] {
+		if task.State.Live() {
+			known[task.Owner()]++
+		}
+	}
+
+	unseen := map[api.NodeID]api.Resources{}
+	for node, count := range siblings {
+		missing := count - known[node]
+		if missing <= 0 || node == w.Self {
+			continue
+		}
+		unseen[node] = api.Resources{
+			CPUs:   spec.Resources.CPUs * api.CPUs(missing),
+			Memory: spec.Resources.Memory * api.Bytes(missing),
+		}
+	}
+	return unseen
 }
 
 // isOtherJobWaiting reports whether any job but the named one had unserved slots at the last tick.

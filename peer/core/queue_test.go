@@ -106,3 +106,28 @@ func TestRecordedAwardKeepsItsCapacity(t *testing.T) {
 		}
 	}
 }
+
+// Two services are down, and each of two nodes has capacity for one task. The queue seats the rival
+// on the other node, until a call shows that the previous auction has filled that node.
+func TestBidCountsTasksThatOnlyTheCallShows(t *testing.T) {
+	const rival = "b" // the name decides the seat
+
+	f := nodetest.NewFleet(t, 2, 0, 0)
+	spec := api.NewJob()
+	spec.Driver = "fake"
+	spec.Replicas = 2
+	spec.Resources.CPUs = 7000
+	for _, name := range []string{rival, "shop"} {
+		spec.Name = name
+		nodetest.Create(t, f.Core, f.Replica, spec, f.Now)
+	}
+	nodetest.Tick(f.Core, f.Now)
+
+	call := bidding.Call{Wire: wire.MaxVersion, Job: spec, Incarnation: f.Table.Job("shop").Incarnation(), Slots: []int{1}}
+	for placed, want := range []int{1, 0} {
+		call.Siblings = map[api.NodeID]int{api.NodeID(f.Nodes[1].ID): placed}
+		if got := len(f.Bidder.Bid("other", call, core.LocalFacts{}, f.Now).Scores); got != want {
+			t.Errorf("with %d tasks on the other node: got %d offers, want %d", placed, got, want)
+		}
+	}
+}

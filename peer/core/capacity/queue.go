@@ -29,6 +29,7 @@ type QueueRules struct {
 	changedAt    func(record.SlotKey) time.Time
 	bug          planted.Bug
 	preemption   PreemptionRules
+	unseen       map[api.NodeID]api.Resources // see WithUnseen
 }
 
 // queueFacts is the part of [world.World] that [QueueRules] use.
@@ -55,6 +56,13 @@ func Queueing(w *world.World) QueueRules {
 		bug:          w.Bug,
 		preemption:   Preemption(w),
 	}
+}
+
+// WithUnseen returns rules that also count the given reservations, by node, which the table does
+// not show yet.
+func (r QueueRules) WithUnseen(reserved map[api.NodeID]api.Resources) QueueRules {
+	r.unseen = reserved
+	return r
 }
 
 // maxWaiters limits both the queued tasks per job and the total number of seats, which bounds the work for one tick or bid.

@@ -82,7 +82,7 @@ func (r QueueRules) newSeating() *seating {
 	}
 	for id, node := range r.nodes {
 		if node.Alive {
-			s.free[id] = node.Capacity.Sub(r.index.Reserved[id].Resources)
+			s.free[id] = node.Capacity.Sub(r.index.Reserved[id].Resources).Sub(r.unseen[id])
 		}
 	}
 
