@@ -151,12 +151,16 @@ func (s *Sim) settle() time.Duration {
 	if len(s.plan.Rest) > 0 {
 		s.runUntil(s.now+lastingTime, s.fine)
 	}
+	var busyUntil time.Duration
 	for s.now < began+settleTime {
 		if !s.runUntil(s.now+2*time.Second, s.fine) {
 			return 0
 		}
+		if slices.ContainsFunc(s.healed(), (*agent).awaitsTimer) {
+			busyUntil = s.now + timerSlack
+		}
 		why = s.unsettled()
-		if why == "" {
+		if why == "" && s.now >= busyUntil {
 			break
 		}
 	}
