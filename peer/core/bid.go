@@ -83,6 +83,9 @@ func (bd *Bidder) Bid(auctioneer api.NodeID, call bidding.Call, facts LocalFacts
 
 	bid := bidding.MakeBid(call, state)
 	bid.SearchFailed = facts.SearchFailed
+	if w.Bug == planted.HidesContestedRoom {
+		bid.Contested = false // simulated fault: offer the capacity to any task
+	}
 	if hasMeasurements && call.TaskSize > 0 {
 		bid.Headroom = state.Headroom()
 	}

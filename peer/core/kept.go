@@ -46,7 +46,7 @@ func (bd *Bidder) withheldFrom(
 // in siblings but this node's table lacks. A call can overtake the records of the previous auction,
 // and this node must not expect a waiting task to get the capacity which that auction has taken.
 func unseenReservations(w *world.World, spec *api.Job, siblings map[api.NodeID]int) map[api.NodeID]api.Resources {
-	if len(siblings) == 0 {
+	if len(siblings) == 0 || w.Bug == planted.IgnoresUnseenTasks {
 		return nil
 	}
 

@@ -130,4 +130,9 @@ func TestBidCountsTasksThatOnlyTheCallShows(t *testing.T) {
 			t.Errorf("with %d tasks on the other node: got %d offers, want %d", placed, got, want)
 		}
 	}
+
+	f.Plant(core.Faults{Bug: planted.IgnoresUnseenTasks})
+	if got := len(f.Bidder.Bid("other", call, core.LocalFacts{}, f.Now).Scores); got != 1 {
+		t.Errorf("with the planted bug: got %d offers, want 1", got)
+	}
 }

@@ -35,6 +35,8 @@ var _ = register(Script{
 	},
 	bugs: []Bug{
 		plant("keep-no-room", "room that frees goes first to services without a running task", core.Faults{Bug: planted.KeepsNoRoom}),
+		plant("take-contested-room", "only a service's first task takes capacity that another service needs as urgently",
+			core.Faults{Bug: planted.HidesContestedRoom}).from(50),
 	},
 })
 

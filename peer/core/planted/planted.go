@@ -15,6 +15,7 @@ const (
 	ActsAfterSleep       // treats its view as current after a stall
 	TrustsAnyWitness     // treats its view as current after a sync with a node whose view is stale
 	IgnoresRelayRestart  // treats members as dead while the relay through which it reaches them restarts
+	AwaitsGossipOnlyNode // a slot waits for its old instance on a node that only gossip reaches
 	KeepsFiguresToItself // reports its free capacity only through the table
 	TrustsLostTable      // stops the containers of unknown jobs although its table was lost
 	TrustsAnyTable       // takes the table of any node as a replacement for its lost one
@@ -42,6 +43,8 @@ const (
 	ForgetsSizes          // a rescheduled task is sized by its reservation alone
 	TrustsOldBids         // a winner accepts without another look at the memory in use
 	KeepsNoRoom           // freed capacity goes to the first job that asks
+	HidesContestedRoom    // bids do not report that another service needs the offered capacity
+	IgnoresUnseenTasks    // bids ignore tasks that the call counts but the table does not show yet
 	ForeseesNoRivals      // a forecast judges each task as if it alone needed a node
 	AuctionsByName        // freed capacity wakes all waiting jobs, and their auctions are held in the order of their names
 	SharesNoBatchCapacity // batch work is ordered by age alone, whatever its project

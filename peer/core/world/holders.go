@@ -280,7 +280,7 @@ func oldInstanceHolder(w *World, job *record.Job, task *record.Assignment) *Hold
 	if !w.Node(id).CanRead(job.Format) {
 		return nil
 	}
-	if w.Node(id).GossipOnly {
+	if w.Node(id).GossipOnly && w.Bug != planted.AwaitsGossipOnlyNode {
 		return nil // the node cannot bid, and a container without data is not worth waiting for
 	}
 	return &Holders{Nodes: []api.NodeID{id}, Why: reason.New(reason.StillRuns, w.NameOf(id))}
