@@ -85,7 +85,7 @@ func TestForgedVariables(t *testing.T) {
 		want int // siblings beside the victim
 	}{
 		{"all marks", os.Geteuid(), whole, 1},
-		{"another user's", nobody, whole, 0},
+		{"another user's", os.Geteuid() + 1, whole, 0},
 		{"a directory of another task", os.Geteuid(), marks(dir), 0},
 		{"a mark is missing", os.Geteuid(), whole[:len(whole)-1], 0},
 	} {
