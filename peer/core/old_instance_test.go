@@ -16,16 +16,19 @@ import (
 func TestOldInstanceBecomesHealthyDuringUpdate(t *testing.T) {
 	for _, tt := range []struct {
 		name      string
+		policy    string
 		before    runtime.Health
 		restarted bool
 		want      bool
 	}{
-		{"was healthy", runtime.Healthy, false, true},
-		{"was never healthy", runtime.HealthStarting, false, false},
-		{"was healthy before its restart", runtime.Healthy, true, false},
+		{"was healthy", "always", runtime.Healthy, false, true},
+		{"was never healthy", "always", runtime.HealthStarting, false, false},
+		{"was healthy before its restart", "always", runtime.Healthy, true, false},
+		{"would not be restarted", "no", runtime.Healthy, false, false},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			h := newHealing(t)
+			h.spec.Restart.Policy = tt.policy
 			h.held.Health = tt.before
 			h.other.State = api.Starting
 			h.other.OldInstance = &record.OldInstance{Epoch: 2, Node: h.mine.Owner(), ContainerID: "c2", StartedAt: h.Now}

@@ -279,7 +279,7 @@ func (s *State) mustStopUnhealthy(key record.SlotKey, attempt *record.Assignment
 	if container.Health != runtime.Unhealthy || container.Reason == runtime.Paused {
 		return false
 	}
-	return attempt.TurnedUnhealthy() && !s.neverRestarts(key)
+	return attempt.TurnedUnhealthy() && !neverRestarts(&s.Jobs[key.Job].Spec)
 }
 
 // isRecordOutdated reports whether the assignment no longer matches the running container's process, pause state,
@@ -305,11 +305,10 @@ func (s *State) isRecordOutdated(key record.SlotKey, attempt *record.Assignment,
 	return attempt.AnonymousVolumes != attempt.AnonymousVolumesOf(&container.Container)
 }
 
-// neverRestarts reports whether the slot belongs to a service with the restart policy "no". Such a task is not stopped for
-// being unhealthy.
-func (s *State) neverRestarts(key record.SlotKey) bool {
-	spec := s.Jobs[key.Job].Spec
-	return !record.LifecycleOf(&spec).Batch && spec.Restart.Policy == "no"
+// neverRestarts reports whether the spec is of a service with the restart policy "no". Its tasks are
+// not stopped for being unhealthy.
+func neverRestarts(spec *api.Job) bool {
+	return !record.LifecycleOf(spec).Batch && spec.Restart.Policy == "no"
 }
 
 // reconcileNoContainer returns the actions for an attempt that has no container. It starts the task, fails the attempt if

@@ -176,6 +176,11 @@ func (s *State) reconcileRunningOldInstance(
 		return nil
 	}
 
+	spec := s.Jobs[key.Job].SpecWithHash(container.Labels.TemplateHash)
+	if spec != nil && neverRestarts(spec) {
+		return nil
+	}
+
 	// The record describes the old instance as it was when the replacement was accepted. Only this
 	// node knows whether the instance has become healthy since.
 	recordedHealthy := isRecordedAsOldInstance(replacement, container) && !replacement.OldInstance.HealthyAt.IsZero()
