@@ -419,9 +419,7 @@ func TestOldHomeFollowsALaterDecision(t *testing.T) {
 	inCluster(t, setup{machines: 2, copies: 1}, func(c *cluster) {
 		before, old, next := c.writeAndReplicate(), c.primary(), c.holders()[0]
 		c.must(c.orch("move db.0 %s", next))
-		for !slices.Contains(c.holders(), old) {
-			c.pass(10 * time.Millisecond)
-		}
+		c.catch("the old primary is a copy", 10*time.Millisecond, func() bool { return slices.Contains(c.holders(), old) })
 		next.crash()
 		c.check()
 		next.prune()

@@ -224,6 +224,16 @@ func (c *cluster) await(what string, limit time.Duration, ok func() bool) {
 	}
 }
 
+// catch is like await, but polls at a short interval, so that the next step can hit a brief state.
+func (c *cluster) catch(what string, interval time.Duration, ok func() bool) {
+	c.t.Helper()
+	for end := time.Now().Add(time.Minute); !ok(); c.pass(interval) {
+		if time.Now().After(end) {
+			c.fail("not within a minute: %s", what)
+		}
+	}
+}
+
 // reachable reports whether a user and the other nodes can talk to the agent of m.
 func (m *machine) reachable() bool { return m.Agent != nil && !m.isolated }
 

@@ -75,6 +75,9 @@
 //		y.wantOn("a", to)
 //	})
 //
+// A script reads a query such as orch ps with wantEventually, which repeats it for a bounded virtual
+// time, or with wantNow, if a finished command has promised the result.
+//
 // Each year has a notification receiver, which isolated machines do not reach, and a client that sends requests to each service. Since a
 // year is over in minutes, one in 15 ends with 26 minutes of faults and quiet periods without operator action:
 //
@@ -93,6 +96,7 @@
 //   - check: the invariants
 //   - seeds, cases: the tests
 //   - year, year_draw, year_steps: TestYear, what it draws, and how steps are played
+//   - year_expect: what a script can expect, at once or eventually
 //   - year_programs: the images and commands of containers, and what they write
 //   - year_layouts, year_paths: the mounts that the user has asked for, and what a service has to find at each path
 //   - year_ledger, year_consent: what each volume and directory has, and what a person has asked for or accepted

@@ -90,9 +90,9 @@ func TestAlertAboutFewCopiesOutlastsAChangeOfTheJob(t *testing.T) {
 		y.do("orch run --name a -v va:/va --copies 2 --copy-every 10s app:1")
 		y.wantAlert(api.AlertCopyMissing, "va")
 		y.do("orch stop a")
-		y.do("orch status").want(6, "volume va")
+		y.wantNow("orch status", 6, "volume va")
 		y.do("orch update a --copies 1")
-		y.do("orch status").want(0)
+		y.wantEventually("orch status", 0)
 		if listed := y.do("orch volume ls"); listed.says("1 of 2") {
 			y.report(checkScript, "got %q, want no fault of the task that has ended", &listed.out)
 		}
@@ -163,24 +163,15 @@ func TestJobThatComesAndGoesDuringAHandoverLosesNoWrite(t *testing.T) {
 			orch run --name a -v va:/va -v vb:/vb -v vc:/vc -v vd:/vd app:1`)
 		y.nodes.Net.SetDelay(150*time.Millisecond, 150*time.Millisecond) // makes the handover long enough
 		y.do("orch move a.0 m2 &")
-		y.catch("a stops", func() bool { return len(home.running("a")) == 0 })
+		y.catch("a stops", time.Millisecond, func() bool { return len(home.running("a")) == 0 })
 		y.launch(y.newCall(home, "orch run --name b -v va:/va -d other:1"))
-		y.catch("b starts", func() bool { return len(home.running("b")) > 0 })
+		y.catch("b starts", time.Millisecond, func() bool { return len(home.running("b")) > 0 })
 		y.pass(10 * time.Millisecond) // b writes
 
 		_, err := home.Agent.Remove(y.t.Context(), "b", api.WriteOptions{}) // the command would first ask other nodes
 		y.must(err)
 		y.wantOn("a", y.named("m2"))
 	})
-}
-
-// catch returns within a millisecond after ok has become true.
-func (y *year) catch(what string, ok func() bool) {
-	for end := time.Now().Add(time.Minute); !ok(); y.pass(time.Millisecond) {
-		if time.Now().After(end) {
-			y.report(checkScript, "it does not come true that %s", what)
-		}
-	}
 }
 
 func TestMoveToItsOwnNodeSaysThatTheDrainGoesOn(t *testing.T) {

@@ -4,7 +4,6 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"slices"
 	"sync/atomic"
 	"testing"
 
@@ -53,19 +52,11 @@ func (y *year) takeEmpty() {
 // wantHeld ends the year unless db waits for that reason, with an alert.
 func (y *year) wantHeld(why string) {
 	y.do("wait 20s")
-	y.do("orch ps --no-trunc db").want(0, why)
+	y.wantEventually("orch ps --no-trunc db", 0, why)
 	y.wantAlert(api.AlertTaskUnserved, "db.0")
 	if got := y.named("m1").running("db"); len(got) > 0 {
 		y.report(checkScript, "got %d containers of db, want none", len(got))
 	}
-}
-
-// wantNoAlert waits until there is no alert of that kind.
-func (y *year) wantNoAlert(kind api.AlertKind) {
-	y.expect("the alert "+string(kind)+" ends", func() bool {
-		all, ok := y.alerts()
-		return ok && !slices.ContainsFunc(all, func(a api.Alert) bool { return a.Kind == kind })
-	})
 }
 
 func TestGateHoldsATaskUntilItsVolumeIsFilled(t *testing.T) {
@@ -136,7 +127,7 @@ func TestContainerOnACopyIsNamed(t *testing.T) {
 		y.wantAlert(api.AlertCopyBlocked, "container shell on node "+to.Name)
 		y.do("crash m1")
 		y.wantAlert(api.AlertTaskUnserved, "failover is blocked until that node can run the task: container shell")
-		y.do("orch ps --no-trunc").want(0, "cannot run the task (container shell")
+		y.wantEventually("orch ps --no-trunc", 0, "cannot run the task (container shell")
 		to.Volumes.Outsiders.Clear()
 		y.wantOn("a", to)
 		y.wantNoAlert(api.AlertCopyBlocked)
@@ -151,9 +142,9 @@ func TestNoMoveIsAdvisedToANodeThatWouldRefuse(t *testing.T) {
 		y.wantCopies("va", 1)
 		y.do("crash m2")
 		y.do("wait 90s")
-		y.do("orch ps --no-trunc a").want(0, "cannot run the task (b.0 is using port 5003 on that node)")
+		y.wantEventually("orch ps --no-trunc a", 0, "cannot run the task (b.0 is using port 5003 on that node)")
 		y.do("orch rm b")
-		y.do("orch ps --no-trunc a").want(0, "orch move a.0 m1")
+		y.wantEventually("orch ps --no-trunc a", 0, "orch move a.0 m1")
 	})
 }
 
@@ -181,7 +172,7 @@ func TestDataOfAReplacementAreNamed(t *testing.T) {
 		y.do("boot m3")
 		y.wantAlert(api.AlertDataLeft, "data on node m3. The other instance's writes to /data on node m2 are in volume orch-redis-")
 		y.do("orch status --dismiss")
-		y.do("orch status").want(6, "ran twice")
+		y.wantNow("orch status", 6, "ran twice")
 		y.do("orch status --dismiss redis")
 		y.wantNoAlert(api.AlertDataLeft)
 	})
@@ -228,7 +219,7 @@ func TestImmutableFileOnAFormerHomeHasAnAlert(t *testing.T) {
 		defer func() { y.must(chattr(0)) }()
 		y.do("orch move a.0 m2").want(0)
 		y.wantAlert(api.AlertCopyBlocked, "va on node m1 is no longer the primary but cannot be converted to a copy")
-		y.do("orch volume ls --no-trunc -f job=a").want(0, "fixed")
+		y.wantEventually("orch volume ls --no-trunc -f job=a", 0, "fixed")
 		y.must(chattr(0))
 		y.wantCopies("va", 1)
 		y.wantNoAlert(api.AlertCopyBlocked)

@@ -18,16 +18,6 @@ func (c *cluster) wantMessage(words string) {
 	c.await("a message says "+words, 2*failoverAfter, func() bool { return strings.Contains(strings.Join(c.messages(), "\n"), words) })
 }
 
-// awaitStartOn returns within some milliseconds after the task has started on m.
-func (c *cluster) awaitStartOn(m *machine) {
-	c.t.Helper()
-	for end := time.Now().Add(time.Minute); c.writer() != m; c.pass(5 * time.Millisecond) {
-		if time.Now().After(end) {
-			c.fail("the task does not start on %s", m)
-		}
-	}
-}
-
 // setBackBehindReplicas sets the primary back to a time before the last writes that its replicas have, and returns the files of
 // the replicas.
 func (c *cluster) setBackBehindReplicas() files {
@@ -45,7 +35,7 @@ func TestNewHomeIsFencedFromItsFirstWrite(t *testing.T) {
 	inCluster(t, setup{machines: 3, copies: 2}, func(c *cluster) {
 		to := c.holders()[0]
 		c.must(c.orch("move db.0 %s", to))
-		c.awaitStartOn(to)
+		c.catch("the task starts on "+to.Name, 5*time.Millisecond, func() bool { return c.writer() == to })
 		to.isolate()
 		c.await("another machine has taken over", 4*time.Minute, func() bool { return c.runs() && c.writer() != to })
 	})

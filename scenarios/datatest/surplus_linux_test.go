@@ -58,12 +58,12 @@ func TestOldHomeWithAVolumeInTheWayKeepsItsLateWrites(t *testing.T) {
 		y.do("m1: orch volume create vb").want(0)
 		y.do("boot m1")
 		y.wantAlert(api.AlertCopyMissing, "orch volume rm vb --node m1")
-		y.do("orch volume ls").want(0, "may have writes that the new primary lacks")
-		y.do("orch volume ls -o json").want(0, "may have writes that the new home lacks") // released clients search for this
+		y.wantEventually("orch volume ls", 0, "may have writes that the new primary lacks")
+		y.wantNow("orch volume ls -o json", 0, "may have writes that the new home lacks") // released clients search for this
 		y.do("orch volume rm vb --node m1").want(0)
 		y.wantAlert(api.AlertDataSetAside, "on node m1")
 		y.wantCopies("vb", 2)
-		y.do("orch volume ls").want(0, "to remove it, run: orch volume rm va --node m2")
+		y.wantEventually("orch volume ls", 0, "to remove it, run: orch volume rm va --node m2")
 	})
 }
 

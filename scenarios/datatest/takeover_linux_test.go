@@ -23,9 +23,7 @@ func TestFailoverWaitsUntilTheOnlyCopyFits(t *testing.T) {
 		y.do("orch update a --constraint node.hostname==m1").want(0)
 		y.do("crash m1")
 		y.do("wait 2m")
-		if c := y.do("orch status"); !c.says("failover is blocked until") {
-			y.report(checkScript, "got the status %q, want why no node takes over", &c.out)
-		}
+		y.wantEventually("orch status", 6, "failover is blocked until")
 		y.do("orch update a --constraint node.hostname!=m1 -d")
 		y.wantOn("a", to)
 	})

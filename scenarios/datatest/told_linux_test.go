@@ -32,7 +32,7 @@ func TestMovedDirectoryIsNamedWhereItIs(t *testing.T) {
 		y.do("orch move shop-db.0 m2").want(0)
 		y.deployDB("shop", "", "").want(0, "db has its data on m2")
 		y.wantOn("shop-db", y.named("m2"))
-		y.do("orch volume ls --no-trunc").want(0, "mounted by shop-db")
+		y.wantNow("orch volume ls --no-trunc", 0, "mounted by shop-db")
 		y.do("orch volume rm $SRV/shop/data --dry-run").want(0, "its files would stay in", "shop/data, mounted by shop-db")
 		y.do("orch volume rm $SRV/shop/data").want(0, "On node m2, the files of", "shop/data, mounted by shop-db")
 	})
@@ -59,7 +59,7 @@ func TestLeftoverOfAMoveIsCalledUnchanged(t *testing.T) {
 		y.must(os.Remove(filepath.Join(y.named("m2").Volumes.OwnDir("va"), string(paths.LineageFile)))) // as an earlier release has none
 		y.do("orch update a --copies 1 --copy-every 10s")
 		y.wantCopies("va", 1)
-		y.do("orch volume ls --no-trunc").want(0, "unchanged since it was fully copied during a move")
+		y.wantEventually("orch volume ls --no-trunc", 0, "unchanged since it was fully copied during a move")
 	})
 }
 
@@ -71,7 +71,7 @@ func TestOneOffDoesNotFailOver(t *testing.T) {
 			wait 5s
 			isolate m1
 			wait 50s`)
-		y.do("orch status").want(6, "1 will fail over")
+		y.wantEventually("orch status", 6, "1 will fail over")
 		y.wantOn("a", to)
 		y.do("boot m1")
 		y.wantAlert(api.AlertTaskUnserved, "orch rm once")

@@ -34,24 +34,21 @@ func (c *call) contested() bool {
 	})
 }
 
-// demand reports what wrong says about a command, unless that ends soon: a task may be in the middle of an earlier move.
+// demand reports what wrong says about a command that has just exited. It does not wait, because
+// the user's next command does not either.
 func (y *year) demand(name check, c *call, wrong func(*call, view) string) {
-	var why string
-	right := y.within(news, func() bool {
-		y.noteLeft()
-		asked := c.on
-		if asked.gone && name != checkDone {
-			asked = y.asked()
-		}
-		if asked == nil || asked.Agent == nil {
-			return true
-		}
-		v := y.viewOf(asked)
-		y.noteHomes(v)
-		why = wrong(c, v)
-		return why == ""
-	})
-	if !right {
+	y.noteLeft()
+	asked := c.on
+	if asked.gone && name != checkDone {
+		asked = y.asked()
+	}
+	if asked == nil || asked.Agent == nil {
+		return
+	}
+
+	v := y.viewOf(asked)
+	y.noteHomes(v)
+	if why := wrong(c, v); why != "" {
 		y.report(name, "%s has ended with %d, but %s", c.line, c.code, why)
 	}
 }

@@ -39,7 +39,7 @@ func (y *year) forecast(m *machine) {
 		return
 	}
 	asked := y.command(y.asked(), "orch explain -o json --without "+m.Name)
-	asked.want(0)
+	asked.check(0, nil)
 	var loss api.NodeLoss
 	_, body, _ := strings.Cut(asked.out.String(), "{") // warnings may come first
 	y.must(json.NewDecoder(strings.NewReader("{" + body)).Decode(&loss))
@@ -86,12 +86,12 @@ func TestForecastOfTasksWithData(t *testing.T) {
 			orch run --name a -v va:/va --copies 1 --copy-every 10s --failover-after 1m app:1
 			orch run --name b -v vb:/vb app:1
 			wait 20s`)
-		y.do("orch explain --without m1").want(0, "1 task would stay down", "1 would move", "latest copy", "no reachable node has a copy")
+		y.wantEventually("orch explain --without m1", 0, "1 task would stay down", "1 would move", "latest copy", "no reachable node has a copy")
 		voter := first(y.those(func(m *machine) bool { return m.Name != "m1" && m != y.copiesOf("va")[0] }))
 		y.do("crash %s", voter)
 		y.do("wait 20s")
-		y.do("orch explain --without m1").want(0, "2 tasks would stay down", "would remain for an automatic failover")
-		y.do("orch explain --without %s", y.copiesOf("va")[0]).want(0, "m1 would stop the task")
+		y.wantEventually("orch explain --without m1", 0, "2 tasks would stay down", "would remain for an automatic failover")
+		y.wantNow("orch explain --without "+y.copiesOf("va")[0].Name, 0, "m1 would stop the task")
 		y.do("forecast m1")
 	})
 }

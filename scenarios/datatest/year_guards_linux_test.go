@@ -129,6 +129,6 @@ func TestScriptWithAGuardAndAnAbsentMachine(t *testing.T) {
 		y.do("m1: orch update a --image a:2 %s,allow=private", site).want(0)
 		y.play("boot m3\nwait 30s")
 		y.do("m3: orch rollback a").want(0, "keeps the current access rules")
-		y.do("m2: orch domain ls").want(0, "http://192.0.2.1 (allow)")
+		y.wantEventually("m2: orch domain ls", 0, "http://192.0.2.1 (allow)")
 	})
 }

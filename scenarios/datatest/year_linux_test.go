@@ -94,9 +94,10 @@ type year struct {
 	*cluster
 	ledger
 	played    []string
-	calls     []*call // commands that run, or whose end has not been judged
-	history   []*call // all commands of the operator, in the order in which they began
-	last      *call   // the command that has ended last
+	calls     []*call       // commands that run, or whose end has not been judged
+	history   []*call       // all commands of the operator, in the order in which they began
+	last      *call         // the command that has ended last
+	exits     chan struct{} // signals that a command has exited
 	dialers   map[*peertest.Agent]rest.DialFunc
 	releases  map[int]release // the good ones, by their numbers
 	story     transcript
@@ -141,6 +142,7 @@ func try(t *testing.T, s setup, script func(*year)) (played []string, found *fin
 
 func newYear(c *cluster) *year {
 	y := &year{cluster: c, dialers: map[*peertest.Agent]rest.DialFunc{}}
+	y.exits = make(chan struct{}, 1)
 	y.releases = map[int]release{}
 	y.asks = newAsks()
 	y.trails = map[servicePath]*trail{}

@@ -74,7 +74,7 @@ func TestReachOfAJobWithTheNameOfAService(t *testing.T) {
 			orch run --name web web:1
 			orch network isolate --yes
 			reach`)
-		y.do("orch explain shop-db --to web").want(0, "shop-web")
+		y.wantNow("orch explain shop-db --to web", 0, "shop-web")
 	})
 }
 
@@ -86,11 +86,11 @@ func TestNetworksChangeWhileAMachineIsAway(t *testing.T) {
 			orch run --name b --network back b:1
 			orch network isolate --yes
 			reach`)
-		y.do("orch explain side --to b").want(4, "side (front) shares no network with b (back)")
+		y.wantNow("orch explain side --to b", 4, "side (front) shares no network with b (back)")
 		y.play(`
 			kill m3
 			orch update -d a --network back
 			reach`)
-		y.do("orch explain side --to b").want(0, "both are on back")
+		y.wantEventually("orch explain side --to b", 0, "both are on back")
 	})
 }

@@ -84,9 +84,7 @@ func addSidecarAndMove(y *year) {
 	to := y.runCopied(home)
 
 	y.do("orch run -d --name side --network container:a -v vb:/vb side:1")
-	for len(y.copiesOf("vb")) == 0 {
-		time.Sleep(100 * time.Millisecond)
-	}
+	y.catch("vb has a copy", 100*time.Millisecond, func() bool { return len(y.copiesOf("vb")) > 0 })
 	time.Sleep(500 * time.Millisecond)
 
 	y.do("isolate %s", home)

@@ -201,7 +201,12 @@ func (y *year) finish() {
 // wait lets time pass, and watches the cluster meanwhile.
 func (y *year) wait(d time.Duration) {
 	for end := time.Now().Add(d); time.Now().Before(end); {
-		y.pass(min(time.Second, time.Until(end)))
+		select {
+		case <-time.After(min(time.Second, time.Until(end))):
+		case <-y.exits: // a command is checked at the instant of its exit
+		}
+		y.pass(0)
+
 		y.noteLeft()
 		y.reap()
 		y.observe()
@@ -391,6 +396,11 @@ func (y *year) launch(c *call) {
 		defer cancel()
 		c.code = commands.Run(ctx, run)
 		y.tell("exit %d: %s\n%s", c.code, c.line, &c.out)
+
+		select {
+		case y.exits <- struct{}{}:
+		default: // a signal is already pending
+		}
 	}()
 }
 
@@ -499,33 +509,6 @@ func (y *year) callsBetween(from, to time.Time) []*call {
 	return where(y.history, func(c *call) bool {
 		later := !c.began.Before(from) || len(c.beside) > 0 && !c.ended.Before(from)
 		return later && !c.began.After(to) && !c.refused
-	})
-}
-
-// want ends the year unless the command has ended with that code, and has printed all these texts.
-func (c *call) want(code int, texts ...string) {
-	if c.code != code || len(where(texts, c.says)) < len(texts) {
-		c.y.report(checkScript, "%s: got exit code %d and %q, want %d and %q", c.line, c.code, &c.out, code, texts)
-	}
-}
-
-// expect ends the year unless ok becomes true within the time of a failover.
-func (y *year) expect(what string, ok func() bool) {
-	if !y.until(4*time.Minute, ok) {
-		y.report(checkScript, "it does not come true that %s", what)
-	}
-}
-
-// wantOn waits until a job runs on m.
-func (y *year) wantOn(job string, m *machine) {
-	y.expect(job+" runs on "+m.Name, func() bool { return len(m.running(job)) > 0 })
-}
-
-// wantAlert waits for an alert of that kind with these words.
-func (y *year) wantAlert(kind api.AlertKind, words string) {
-	y.expect(fmt.Sprintf("an alert %s says %q", kind, words), func() bool {
-		all, _ := y.alerts()
-		return slices.ContainsFunc(all, func(a api.Alert) bool { return a.Kind == kind && strings.Contains(a.Message, words) })
 	})
 }
 
