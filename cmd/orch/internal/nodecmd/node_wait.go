@@ -40,6 +40,8 @@ func showsCordon(seen, _ api.Node) bool { return seen.Cordoned }
 
 func showsLabels(seen, written api.Node) bool { return maps.Equal(seen.Labels, written.Labels) }
 
-func showsResume(seen, _ api.Node) bool {
-	return !seen.Cordoned && seen.Status != api.NodeDraining && seen.Status != api.NodeDrained
+func showsDrain(seen, _ api.Node) bool {
+	return seen.Status == api.NodeDraining || seen.Status == api.NodeDrained
 }
+
+func showsResume(seen, written api.Node) bool { return !seen.Cordoned && !showsDrain(seen, written) }
