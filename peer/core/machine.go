@@ -8,6 +8,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core/action"
+	"github.com/exitae337/orchestergo/peer/core/planted"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/world"
@@ -39,7 +40,7 @@ func (m *Machine) Listing() action.Listing { return m.listing }
 // RunningContainer returns this node's running container for a task, or nil.
 func (m *Machine) RunningContainer(id api.TaskID) *action.Container {
 	job := m.index.Jobs[id.Job]
-	recordedID := m.recordedContainerID(job, id)
+	knownID := m.containerIDOfAttempt(job, id)
 
 	for i := range m.listing.Containers {
 		container := &m.listing.Containers[i]
@@ -52,15 +53,16 @@ func (m *Machine) RunningContainer(id api.TaskID) *action.Container {
 
 		// The labels may name an older attempt, because a node reuses its container when it reclaims a slot or wins it
 		// again, for example after a failed update.
-		if container.Labels.Task() == id || container.ID == recordedID {
+		if container.Labels.Task() == id || container.ID == knownID {
 			return container
 		}
 	}
 	return nil
 }
 
-// recordedContainerID returns the ID of a task's container on this node according to the slot's record, or "".
-func (m *Machine) recordedContainerID(job *record.Job, task api.TaskID) string {
+// containerIDOfAttempt returns the ID of a task's container on this node, whose labels may name an
+// earlier attempt, or "".
+func (m *Machine) containerIDOfAttempt(job *record.Job, task api.TaskID) string {
 	if job == nil {
 		return ""
 	}
@@ -75,19 +77,32 @@ func (m *Machine) recordedContainerID(job *record.Job, task api.TaskID) string {
 	}
 
 	// During an update, the task may be the old instance.
-	if old := assignment.OldInstance; old != nil {
-		if old.Node == m.cfg.ID && old.Epoch == task.Epoch {
-			return old.ContainerID
-		}
-		return ""
+	if old := assignment.OldInstance; old != nil && old.Node == m.cfg.ID && old.Epoch == task.Epoch {
+		return old.ContainerID
 	}
 
-	// The caller may not know yet that this node has reclaimed the slot under a later epoch.
-	isPreviousEpoch := assignment.OwnedSince() <= task.Epoch && task.Epoch < assignment.RunEpoch()
-	if ownsSlot && isPreviousEpoch {
-		return assignment.ReusedContainer
+	// The caller may not know yet that the record has moved on. If its attempt has no container of
+	// its own, it has reused the latest earlier one.
+	isPast := task.Epoch < assignment.RunEpoch()
+	if !isPast || m.containerIDFor(assignment.Key, task.Epoch) != "" {
+		return ""
 	}
-	return ""
+	if m.faults.Bug == planted.ForgetsPastAttempts {
+		return "" // simulated fault: know only the attempts that the record names
+	}
+
+	var reusedID string
+	var reusedEpoch uint64
+	for i := range m.listing.Containers {
+		container := &m.listing.Containers[i]
+		epoch := container.Labels.Epoch
+		runsSlot := container.Key() == assignment.Key && container.State == runtime.Running
+		if runsSlot && reusedEpoch < epoch && epoch < task.Epoch {
+			reusedID = container.ID
+			reusedEpoch = epoch
+		}
+	}
+	return reusedID
 }
 
 // containerIDFor returns the ID of this node's container for the given slot and epoch, or "".

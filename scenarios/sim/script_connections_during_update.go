@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/planted"
 )
 
 // This script lets all hosts connect to a job while one of its nodes drains, the job changes, or it gets fewer
@@ -40,6 +41,8 @@ var _ = register(Script{
 		plant("deaf-successor", "an old copy goes on until the next one listens too", core.Faults{Local: forgetPorts}).from(6),
 		plant("wrong-port", "an old copy goes on until the next one listens on the ports that their job publishes",
 			core.Faults{Local: forgetPublished}).from(3),
+		plant("forget-past-attempts", "a reclaimed task takes connections until other nodes have heard of its successor",
+			core.Faults{Bug: planted.ForgetsPastAttempts}).from(1000027),
 		{Name: "only-healthy", Rule: "if no task is healthy, connections go to those that never were", MeshWorld: onlyHealthy, Seed: 4},
 	},
 })

@@ -16,6 +16,7 @@ const (
 	TrustsAnyWitness     // treats its view as current after a sync with a node whose view is stale
 	IgnoresRelayRestart  // treats members as dead while the relay through which it reaches them restarts
 	AwaitsGossipOnlyNode // a slot waits for its old instance on a node that only gossip reaches
+	ForgetsPastAttempts  // refuses connections to a reused container once the record no longer names its attempt
 	KeepsFiguresToItself // reports its free capacity only through the table
 	TrustsLostTable      // stops the containers of unknown jobs although its table was lost
 	TrustsAnyTable       // takes the table of any node as a replacement for its lost one
