@@ -40,6 +40,8 @@ type host struct {
 	loss    *world.TableLoss // the note that its table is lost; nil if it is not
 	amnesic bool             // all tables are lost, and no user has given up this one
 
+	stoppingAtLoss map[string]bool // the containers that were told to stop before the table was lost
+
 	unmounted bool                    // the disk with the data of tasks is not mounted
 	mounts    map[string]core.Mounted // the mounts that its agent has saved on disk
 }

@@ -354,7 +354,7 @@ func (s *Sim) misplacedService(agents []*agent, j *record.Job, i int, have []*ru
 	k := j.Slot(i)
 	rec := agents[0].core.Table.Slot(k)
 	switch {
-	case len(have) > 1:
+	case len(have) > 1 && !s.isUpdateFrozen(agents, j, rec, have):
 		return "doubled:" + places(have)
 	case j.Spec.Frozen() && s.inProgress(agents, rec):
 		return "unserved: " + k.String() + " " + stateOf(rec)
@@ -419,6 +419,23 @@ func (s *Sim) full(agents []*agent, need api.Resources) bool {
 		}
 	}
 	return true
+}
+
+// isUpdateFrozen reports whether the instances are different old versions that wait for their
+// replacement, which stays on an unreachable node because the job asks for that.
+func (s *Sim) isUpdateFrozen(agents []*agent, j *record.Job, rec *record.Assignment, have []*runtime.Container) bool {
+	if !j.Spec.Frozen() || rec == nil || rec.Good() {
+		return false
+	}
+	if !s.away(agents, rec.Owner()) || s.removed[rec.Owner()] {
+		return false
+	}
+
+	versions := map[string]bool{}
+	for _, c := range have {
+		versions[c.Labels.TemplateHash] = true
+	}
+	return len(versions) == len(have)
 }
 
 // away reports whether a node is not among the healed ones.

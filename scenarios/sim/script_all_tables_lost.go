@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"maps"
 	"math/rand/v2"
 	"time"
 
@@ -44,6 +45,7 @@ func (h *host) loseTable() {
 	h.sim.lostDisk(h, disk{})
 	h.disk, h.old = disk{records: map[string]gossip.Record{}}, nil
 	h.loss, h.amnesic = &world.TableLoss{At: h.clock()}, true
+	h.stoppingAtLoss = maps.Clone(h.engine.ending)
 }
 
 // endLoss removes the note that the table is lost.
@@ -56,7 +58,7 @@ func (h *host) endLoss() {
 
 // checkSurvivesTableLoss checks that no container ends on a host whose table is lost, when no other host has one to give back.
 func (s *Sim) checkSurvivesTableLoss(h *host, c *runtime.Container) {
-	if h.amnesic {
+	if h.amnesic && !h.stoppingAtLoss[c.ID] {
 		s.violate("unspared", "%s has ended %s, although no table knows whether its job was removed", h.name, c.Labels.Task())
 	}
 }

@@ -17,7 +17,7 @@ var _ = register(Script{
 	write: func(p *Plan, rng *rand.Rand, at time.Duration) {
 		p.noise, p.promises = noise{}, promises{noCrashes: true}
 		p.addWrite(at, rng.IntN(p.Nodes), "submit", jobPublished, 3)
-		p.add(at+5*time.Second, 0, "visit", 0)
+		p.add(at, 0, "visit", 0)
 		p.addOf(at+10*time.Second, "owner", jobPublished, "stop-slowly", time.Duration(1+rng.IntN(5))*time.Second)
 	},
 	steps: map[string]func(*Sim, *host, Step){

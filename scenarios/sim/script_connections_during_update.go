@@ -17,8 +17,8 @@ var _ = register(Script{
 		p.noise, p.promises = noise{}, promises{noCrashes: true}
 		n := 2 + rng.IntN(2)
 		p.addWrite(at, rng.IntN(p.Nodes), "submit", jobPublished, n)
-		startClients := at + 5*time.Second
-		at += 8 * time.Second
+		startClients := at // before any task starts, since a running container cannot gain a health check
+		at += clientsDelay
 		switch rng.IntN(4) {
 		case 0:
 			p.addOf(at, "owner", jobPublished, "drain", 0)

@@ -20,16 +20,19 @@ const (
 	opens      = 3 * time.Second
 )
 
+// clientsDelay is how long a new service has until the first connection.
+const clientsDelay = 5*time.Second + opens
+
 // jobPublished is a job that publishes port 80.
 const jobPublished = "site"
 
 // misdirected is the command of tasks that listen on another port.
 var misdirected = []string{"listen", "81"}
 
-// startClients lets tasks listen from now on, and all hosts connect to them until the chaos ends. If checked is not
-// 0, a task is healthy when it has run for that long.
+// startClients lets tasks listen from now on. After clientsDelay, all hosts connect to them until the
+// chaos ends. If checked is not 0, a task is healthy when it has run for that long.
 func (s *Sim) startClients(checked time.Duration) {
-	first := s.now + opens
+	first := s.now + clientsDelay
 	s.repeat(visitEvery, func() {
 		s.openPorts(checked)
 		if s.chaosOver {

@@ -24,6 +24,29 @@ func keeps(t *testing.T, p sim.Plan) sim.Result {
 	return r
 }
 
+// These seeds reach states that the first seeds of their scripts do not.
+func TestRareSeeds(t *testing.T) {
+	t.Parallel()
+	for name, seeds := range map[string][]uint64{
+		"all-tables-lost":               {1000005},
+		"connections-during-update":     {1000017, 1000027, 1000069},
+		"late-gossip":                   {2005},
+		"random-faults":                 {200980},
+		"random-lasting-faults":         {301, 29130, 203357, 203503, 1000817},
+		"room-that-frees":               {50, 200861},
+		"tasks-that-finish":             {13007, 17006},
+		"unhealthy-after-failed-update": {29003},
+	} {
+		script, ok := sim.Lookup(name)
+		if !ok {
+			t.Fatalf("there is no script %s", name)
+		}
+		for _, seed := range seeds {
+			keeps(t, script.Plan(seed))
+		}
+	}
+}
+
 // TestPromises checks the promises in a few random mixes. "make sim" does more of them.
 func TestPromises(t *testing.T) {
 	t.Parallel()
