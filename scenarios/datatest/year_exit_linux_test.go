@@ -79,6 +79,7 @@ func (y *year) leftBehind(c *call, v view) string {
 		return ""
 	}
 	for _, j := range v.jobs {
+		j.Volumes = where(j.Volumes, api.Volume.Named) // a plain directory stays, even if it once was a volume
 		for _, d := range y.dataOfJobs(j) {
 			listed := c.before.home(d.volume) == m.Name && cmp.Or(v.home(d.volume), m.Name) == m.Name
 			if d.judged() && !d.harmed && d.home == m && listed {

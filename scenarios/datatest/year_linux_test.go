@@ -41,6 +41,7 @@ var rules = map[string]planted.Bug{
 	"directory-lease":   planted.DirectoryNeedsNoLease,
 	"group-lease":       planted.JoinsWithoutLease,
 	"demotion":          planted.SkipsDemotion,
+	"lost-primary":      planted.RecreatesLostData,
 	"relapse":           planted.HidesRelapses,
 	"all-clear":         planted.NeverEndsAlerts,
 	"current-view":      planted.ActsAfterBoot,

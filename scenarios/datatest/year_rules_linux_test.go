@@ -53,6 +53,12 @@ func TestYearFailsWithoutEachDataRule(t *testing.T) {
 			compose shop {services: {db: {image: "db:1", volumes: ["./data:/data"]}}}
 			m1: orch deploy $SRV/shop/compose.yaml -p shop
 			wait 90s`)},
+		"lost-primary": {checkNewest, plays(`
+			orch run --name a -v va:/va --constraint node.hostname==m1 a:1
+			orch stop a
+			prune m1 va
+			orch run --name ship --type global -v va:/in:ro --timeout 10s ship:1
+			orch restart a --timeout 10s`)},
 		"group-lease": {checkTwice, addSidecarAndMove},
 		"demotion":    {checkKept, removeOldPrimaryOfAGrownGroup},
 	} {

@@ -97,6 +97,7 @@ const (
 	PromotesUnfit      // promotes its copies although it would not bid for their tasks
 	OpensFailoverEarly // allows failover before all running containers have a lease
 	YieldsToOldPrimary // the node's records of a failover can lose to what the old primary writes meanwhile
+	RecreatesLostData  // a global task or scratch mount creates an empty volume in place of a lost primary
 	SkipsDemotion      // records an old primary as a plain copy, if it has a copy of another volume of the group
 
 	// Deploys.

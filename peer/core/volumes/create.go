@@ -83,8 +83,9 @@ func (m *Manager) volumesFor(spec *api.Job, slot int, now time.Time) ([]ToMake, 
 		request := m.creationRequest(spec, mount, now)
 		request.Unbound = !slices.Contains(binding, name)
 
-		// Creating a volume that should already exist would start the task without its data.
-		request.MustExist = hasData || m.mustExistOnNetwork(spec, mount)
+		// Creating a volume that should already exist would start this task or another without its data.
+		guardsOthers := request.Unbound && m.isNeededPrimary(name)
+		request.MustExist = hasData || guardsOthers || m.mustExistOnNetwork(spec, mount)
 
 		// A copy can be neither updated nor promoted while a task writes to its volume.
 		isUnboundWriter := request.Unbound && !request.ReadOnlyUse
@@ -105,6 +106,20 @@ func (m *Manager) bindingPrimary(name string, binding []string) *record.Volume {
 		return nil
 	}
 	return m.primaryOf(name)
+}
+
+// isNeededPrimary reports whether this node is the volume's primary, and tasks or copies depend on
+// its data. If the volume has vanished, an empty one in its place would hide the loss from them.
+func (m *Manager) isNeededPrimary(name string) bool {
+	if m.bug == planted.RecreatesLostData { // simulated fault: consider only the starting task
+		return false
+	}
+
+	primary := m.primaryOf(name)
+	if !m.isLocal(primary) || primary.MayBeEmpty {
+		return false
+	}
+	return len(m.index.SlotsMounting(name)) > 0 || slices.Contains(m.index.ReplicatedVolumes(), name)
 }
 
 // mustExistOnNetwork reports whether the volume is recorded as network storage, and the mount itself
@@ -373,7 +388,8 @@ func (f *volumeFlow) makeVolume(driver string, request ToMake) (runtime.Volume, 
 			return runtime.Volume{}, err
 		}
 		if len(find.Lost) > 0 {
-			return runtime.Volume{}, errors.New("not found on this node; if it is on network storage, add it here with docker volume create")
+			return runtime.Volume{}, errors.New("not found on this node, and an empty volume must not replace its data; " +
+				"if it is on network storage, add it here with docker volume create")
 		}
 	}
 
