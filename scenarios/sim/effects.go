@@ -224,6 +224,9 @@ func (w *worker) run(e *effect.Run, done func(error)) {
 			}
 			e.Container = *engine.run(before, e.Spec, w.now())
 			w.leaseUntil(e.Container.ID, lease)
+			if !w.running() {
+				w.host.changed() // the next agent gets the engine's event
+			}
 			finish(nil)
 		}
 	})

@@ -33,10 +33,12 @@ var _ = register(Script{
 	},
 })
 
-// keepTasks tells the oracle that no node may stop the tasks that run on h now.
+// keepTasks tells the oracle that no node may stop the tasks that run on h now. A spare is left out,
+// since it has to yield to its original.
 func keepTasks(s *Sim, h *host, _ Step) {
 	for _, c := range h.engine.containers {
-		if c.State == runtime.Running {
+		isSpare := s.spared[slotOf(c.Labels)] && c.Labels.Epoch > 1
+		if c.State == runtime.Running && !isSpare {
 			s.keeps[c.ID] = true
 		}
 	}
