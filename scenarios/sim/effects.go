@@ -224,12 +224,18 @@ func (w *worker) run(e *effect.Run, done func(error)) {
 			}
 			e.Container = *engine.run(before, e.Spec, w.now())
 			w.leaseUntil(e.Container.ID, lease)
-			if !w.running() {
-				w.host.changed() // the next agent gets the engine's event
-			}
+			w.notifySuccessor()
 			finish(nil)
 		}
 	})
+}
+
+// notifySuccessor gives the host's next agent the engine's event for an effect that has outlasted
+// the agent which began it.
+func (w *worker) notifySuccessor() {
+	if !w.running() {
+		w.host.changed()
+	}
 }
 
 // storeAll writes records, and calls done when each is on enough disks or has timed out.
