@@ -72,7 +72,7 @@ func (n *nodeChange) run(cmd *cobra.Command, names []string) error {
 }
 
 func newCordonCommand(env *console.Env) *cobra.Command {
-	n := &nodeChange{env: env, verb: "cordon", write: console.Client.CordonNode, wait: untilVisible(showsCordon)}
+	n := &nodeChange{env: env, verb: "cordon", write: console.Client.CordonNode, wait: untilVisible(env, showsCordon)}
 	return n.register(&cobra.Command{
 		Use:   "cordon NODE...|self",
 		Short: "Stop scheduling new tasks on nodes",
@@ -86,7 +86,7 @@ restarts. Existing tasks keep running; to move them, use orch node drain.`,
 }
 
 func newResumeCommand(env *console.Env) *cobra.Command {
-	n := &nodeChange{env: env, verb: "resume", reread: true, write: console.Client.ResumeNode, wait: untilVisible(showsResume)}
+	n := &nodeChange{env: env, verb: "resume", reread: true, write: console.Client.ResumeNode, wait: untilVisible(env, showsResume)}
 	return n.register(&cobra.Command{
 		Use:        "resume NODE...",
 		SuggestFor: []string{"undrain", "uncordon"},

@@ -63,7 +63,7 @@ Specify nodes by name, short ID or unique ID prefix. Use self for the connected 
 		w := console.NewWaiter(env, c, timeout)
 		if detach {
 			w.WarnOfLeftData(node, map[string]bool{})
-			return untilVisible(showsDrain)(ctx, c, node)
+			return untilVisible(env, showsDrain)(ctx, c, node)
 		}
 		if force { // the node ends the drain in time
 			w.Timeout = 0

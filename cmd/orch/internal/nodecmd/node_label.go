@@ -16,7 +16,7 @@ import (
 
 func newLabelCommand(env *console.Env) *cobra.Command {
 	var change api.LabelChange
-	n := &nodeChange{env: env, verb: "label", wait: untilVisible(showsLabels), write: func(c console.Client, ctx context.Context, name string) (api.Node, error) {
+	n := &nodeChange{env: env, verb: "label", wait: untilVisible(env, showsLabels), write: func(c console.Client, ctx context.Context, name string) (api.Node, error) {
 		node, err := c.LabelNode(ctx, name, change)
 		if err == nil {
 			sayKept(env, node, change)

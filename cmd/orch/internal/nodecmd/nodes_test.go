@@ -62,3 +62,10 @@ func TestDrainWarnsOfTheOnlyRelay(t *testing.T) {
 	f.NodeList[0].OnlyRelayFor = []string{"home", "old"}
 	clitest.Orch(f, "node", "drain", "-d", f.NodeList[0].Name).Want(t, exit.Done, "is the only relay between home, old")
 }
+
+func TestChangeThatStaysInvisibleWarns(t *testing.T) {
+	f := clitest.ExampleCluster()
+	f.Drains = api.NodeReady
+	got := clitest.InTime(t, f, clitest.Setup{Args: []string{"node", "drain", "-d", "home"}})
+	got.Want(t, exit.Done, "does not show it yet")
+}
