@@ -32,15 +32,19 @@ func TestSameAsDockerCompose(t *testing.T) {
 
 	// The agents keep the default profile. With the fast one, they take each other for dead when the cores are busy.
 	first := net.machine(difftest.FirstNode, "203.0.113.1/24")
-	first.agent(ctx, "orch start --allow host-mounts")
+	first.agent(ctx, "orch start --allow host-mounts --api 203.0.113.1:7070")
 	nodes := []difftest.Machine{first.forDiff(busybox)}
-	for i := 2; i <= 3; i++ {
-		m := net.machine(fmt.Sprint("m", i), fmt.Sprintf("203.0.113.%d/24", i))
-		m.agent(ctx, "orch join 203.0.113.1 --allow host-mounts --token-file -", first.types(ctx, "orch token").stdout)
+	for i, allowance := range []string{"host-mounts", "privileged"} {
+		m := net.machine(fmt.Sprint("m", i+2), fmt.Sprintf("203.0.113.%d/24", i+2))
+		m.agent(ctx, "orch join 203.0.113.1 --token-file - --allow "+allowance, first.types(ctx, "orch token").stdout)
 		nodes = append(nodes, m.forDiff(busybox))
 	}
 
-	difftest.Run(t, reference.forDiff(busybox), nodes, seeds)
+	laptop := net.machine("laptop", "203.0.113.9/24")
+	token := strings.TrimSpace(first.types(ctx, "orch token --api").stdout)
+	laptop.env = append(laptop.env, "ORCH_API=https://203.0.113.1:7070", "ORCH_TOKEN="+token)
+
+	difftest.Run(t, reference.forDiff(busybox), laptop.forDiff(busybox), nodes, seeds)
 }
 
 func chosenDiffSeeds(t *testing.T) []uint64 {

@@ -5,6 +5,9 @@
 // containers and the success of the command must be the same on both sides, except for the list in allowed.go. On the cluster, tasks
 // are also moved and nodes are drained, while Docker Compose does nothing.
 //
+// Most machines have a past: volumes of Docker Compose on one or two nodes, or a container that
+// still writes to them. The nodes allow different things, and the user may be on another computer.
+//
 // The package has no model of what a command does to data: the expected result is whatever Docker Compose did. It reads the state of
 // both sides from their Docker engines, and asks orch only whether a command has finished.
 //

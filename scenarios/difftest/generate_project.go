@@ -72,9 +72,11 @@ func generateService(d dice, name string) service {
 	return s
 }
 
+const helperName = "backup"
+
 // generateHelper returns a service that works on the data of owner, as a backup does.
 func generateHelper(d dice, owner service) service {
-	s := service{name: "backup", image: plainImage, inProfile: d.chance(70), replicas: 1, release: 1}
+	s := service{name: helperName, image: plainImage, inProfile: d.chance(70), replicas: 1, release: 1}
 
 	_, hasData := owner.mountAt(dataPath)
 	if hasData && d.chance(30) {

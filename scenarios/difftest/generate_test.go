@@ -20,6 +20,12 @@ func features(seed uint64) map[string]bool {
 	has := map[string]bool{}
 	note := func(feature string, present bool) { has[feature] = has[feature] || present }
 
+	before := generatePast(seed, generate(seed)[0].project)
+	note("volumes on another node than the first", before.node > 0)
+	note("stale volumes", before.hasStale)
+	note("old container", before.stillRuns != "")
+	note("remote user", before.remote)
+
 	for _, st := range generate(seed) {
 		note(string(st.kind), true)
 		note("run -v", strings.Contains(st.args, "/w/backups"))

@@ -15,7 +15,7 @@ import (
 	"github.com/docker/docker/pkg/stdcopy"
 )
 
-// FirstNode is the name of the node on which the user works.
+// FirstNode is the name of the node that has the host paths of all projects.
 const FirstNode = "m1"
 
 // A Machine has its own Docker engine and its own /var/lib.
@@ -53,6 +53,20 @@ func (m Machine) run(ctx context.Context, dir, command string) (result, error) {
 		return result{}, fmt.Errorf("run %q on %s: %w", command, m.Name, err)
 	}
 	return result{code: cmd.ProcessState.ExitCode(), output: string(output), took: time.Since(began)}, nil
+}
+
+// runAll runs commands that have to succeed.
+func (m Machine) runAll(ctx context.Context, dir string, commands ...string) error {
+	for _, command := range commands {
+		r, err := m.run(ctx, dir, command)
+		if err != nil {
+			return err
+		}
+		if !r.succeeded() {
+			return fmt.Errorf("%q on %s: got exit code %d, want 0:\n%s", command, m.Name, r.code, r.output)
+		}
+	}
+	return nil
 }
 
 // exec runs a program in a container of the machine's engine, and returns its output.

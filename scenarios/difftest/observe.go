@@ -161,7 +161,7 @@ func (s side) readHostFiles(st step, o observation) error {
 	if st.kind != copyOut {
 		return nil
 	}
-	output, err := s.machines[0].readFiles(path.Join(p.dir(), st.localName()), st.path)
+	output, err := s.client.readFiles(path.Join(p.dir(), st.localName()), st.path)
 	o.copied.add(st.task, output)
 	return err
 }

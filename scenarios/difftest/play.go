@@ -14,11 +14,13 @@ import (
 // many more, the first node's engine answers too slowly.
 const maxWorkers = 8
 
-// Run plays each seed as a subtest. The reference machine needs docker compose. The nodes must form a cluster that allows host mounts,
-// with FirstNode first. All machines need the images of [Machine.ImportImages].
-func Run(t *testing.T, reference Machine, nodes []Machine, seeds []uint64) {
+// Run plays each seed as a subtest. The reference machine needs docker compose. The nodes must form
+// a cluster, with FirstNode first, in which the first two allow host mounts. On the laptop, orch
+// must connect to that cluster. All machines need the images of [Machine.ImportImages].
+func Run(t *testing.T, reference, laptop Machine, nodes []Machine, seeds []uint64) {
 	t.Helper()
-	docker, orch := side{"docker", []Machine{reference}}, side{"orch", nodes}
+	docker := side{program: "docker", machines: []Machine{reference}, client: reference}
+	orch := side{program: "orch", machines: nodes, client: nodes[0]}
 
 	queue := make(chan uint64, len(seeds))
 	for _, seed := range seeds {
@@ -33,7 +35,7 @@ func Run(t *testing.T, reference Machine, nodes []Machine, seeds []uint64) {
 		wg.Go(func() {
 			defer drains.leave(t.Context())
 			for seed := range queue {
-				g := &game{docker: docker, orch: orch, drains: drains}
+				g := &game{docker: docker, orch: orch, laptop: laptop, drains: drains}
 				t.Run(fmt.Sprint("seed", seed), func(t *testing.T) { g.test(t, seed) })
 			}
 		})
@@ -44,8 +46,10 @@ func Run(t *testing.T, reference Machine, nodes []Machine, seeds []uint64) {
 // A game is the run of one seed on both sides.
 type game struct {
 	docker, orch side
+	laptop       Machine
 	drains       *drainer
 
+	past    past
 	history *history
 	last    observation // of orch's side
 	report  report
@@ -54,6 +58,10 @@ type game struct {
 func (g *game) test(t *testing.T, seed uint64) {
 	ctx := t.Context()
 	steps := generate(seed)
+	g.past = generatePast(seed, steps[0].project)
+	if g.past.remote {
+		g.orch.client = g.laptop
+	}
 
 	err := g.play(ctx, steps)
 	if first := g.report.firstProblem; first != "" {
@@ -81,7 +89,15 @@ func (g *game) play(ctx context.Context, steps []step) error {
 		return err
 	}
 
-	for _, st := range steps {
+	// The external volumes are created first, because the past may already deploy a service.
+	firstCommand := len(p.sources(external))
+	for i, st := range steps {
+		if i == firstCommand {
+			if err := g.playPast(ctx, p); err != nil {
+				return fmt.Errorf("the past: %w", err)
+			}
+		}
+
 		inStep, err := g.playStep(ctx, st)
 		if err != nil {
 			return fmt.Errorf("step %d (%s): %w", st.number, st.kind, err)
@@ -104,6 +120,12 @@ func (g *game) playStep(ctx context.Context, st step) (bool, error) {
 	wg.Wait()
 	if err := errors.Join(err, dockerErr); err != nil {
 		return false, err
+	}
+
+	if st.deletesVolumes() {
+		if err := g.removePast(ctx, st.project, c.docker); err != nil {
+			return false, err
+		}
 	}
 
 	c.orch, err = g.orch.observe(ctx, st, r, c.hasCaughtUp)

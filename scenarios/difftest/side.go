@@ -11,7 +11,8 @@ import (
 // A side is one of the two systems that are compared: Docker Compose on one machine, or orch on several.
 type side struct {
 	program  string    // "docker" or "orch"
-	machines []Machine // the user works on the first
+	machines []Machine // the first has the host paths
+	client   Machine   // where the user works
 }
 
 func (s side) isOrch() bool { return s.program == "orch" }
@@ -26,12 +27,12 @@ func (s side) mountedDir(p project) string {
 
 // writeFiles writes files to the project's directory, and to its node directory.
 func (s side) writeFiles(p project, files map[string]string) error {
-	return errors.Join(s.machines[0].writeFiles(p.dir(), files), s.machines[0].writeFiles(s.mountedDir(p), files))
+	return errors.Join(s.client.writeFiles(p.dir(), files), s.machines[0].writeFiles(s.mountedDir(p), files))
 }
 
 // command runs docker or orch with these arguments.
 func (s side) command(ctx context.Context, dir, args string) (result, error) {
-	return s.machines[0].run(ctx, dir, s.program+" "+args)
+	return s.client.run(ctx, dir, s.program+" "+args)
 }
 
 // perform makes the edits of a step and runs its command. It returns when a detached one-off command has exited too.
