@@ -151,6 +151,7 @@ func (c *Cluster) AddNamed(name string, capacity api.Resources, key crypto.PrivK
 	c.T.Helper()
 	root := filepath.Join(c.Dir, name)
 	n := &Node{Cluster: c, Name: name, Root: root, DataDir: filepath.Join(root, dataDirName), Capacity: capacity}
+	n.Allow = api.Allowances()
 	testkit.Must(c.T, os.MkdirAll(n.DataDir, 0o700))
 	if key != nil {
 		b, err := crypto.MarshalPrivateKey(key)

@@ -19,6 +19,7 @@
 //
 //   - cluster, node: [Test], and how agents start and stop
 //   - engine, volumes, taskvolumes: container engines, without and with directories for volumes
+//   - past: volumes and containers that orch did not create
 //   - host, outside, serve: the connections of an agent to nodes, to other services and to clients
 //   - lan: an in-memory LAN for floating addresses
 //

@@ -3,6 +3,8 @@ package peertest
 import (
 	"context"
 	"errors"
+	"math/rand/v2"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -10,12 +12,14 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/runtime"
 	"github.com/exitae337/orchestergo/runtime/fake"
+	"github.com/exitae337/orchestergo/runtime/util/timing"
 )
 
 // installEngine gives n an engine without containers.
 func (n *Node) installEngine() {
 	n.Engine = fake.New(n.ID, n.Cluster.Secret.ClusterID())
 	n.Engine.Script = n.faults.script
+	n.faults.rand = rand.New(rand.NewPCG(uint64(n.Cluster.options.Seed), uint64(len(n.Cluster.Nodes))))
 	if n.Cluster.options.Volumes {
 		n.Volumes = newVolumeEngine(n.Root, n.newHandle())
 	}
@@ -26,6 +30,18 @@ type EngineFaults struct {
 	Hangs    bool          // calls about containers wait until the faults change
 	Takes    time.Duration // how long each start and each stop takes
 	StartErr error         // the error of every start
+
+	Delay  time.Duration // how long every call waits before it has an effect
+	Jitter time.Duration // the limit of a random time that is added to Delay
+}
+
+// FailNextCall makes the next call of a driver method, such as "VolumeFiles", fail without an
+// effect. With "", the next call of any method fails.
+func (n *Node) FailNextCall(method string) {
+	s := &n.faults
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.failing = append(s.failing, method)
 }
 
 // SetEngineFaults replaces the faults of the engine of n.
@@ -48,6 +64,31 @@ type engineState struct {
 	mu      sync.Mutex // guards the other fields
 	current EngineFaults
 	hangs   chan struct{} // nil while the engine answers; closed when it answers again
+	failing []string      // the arguments of FailNextCall that no call has matched yet
+	rand    *rand.Rand    // for EngineFaults.Jitter
+}
+
+var errInternal = errors.New("the engine reports an internal error")
+
+// disturb delays a call of a driver method, and returns an error if the call is to fail.
+func (s *engineState) disturb(ctx context.Context, method string) error {
+	s.mu.Lock()
+	delay := s.current.Delay
+	if s.current.Jitter > 0 {
+		delay += time.Duration(s.rand.Int64N(int64(s.current.Jitter)))
+	}
+
+	var err error
+	if i := slices.IndexFunc(s.failing, func(m string) bool { return m == "" || m == method }); i >= 0 {
+		s.failing = slices.Delete(s.failing, i, i+1)
+		err = errInternal
+	}
+	s.mu.Unlock()
+
+	if delay > 0 && !timing.Sleep(ctx, delay) {
+		return ctx.Err()
+	}
+	return err
 }
 
 func (s *engineState) get() EngineFaults {
@@ -102,8 +143,16 @@ const BatchRuns = 20 * time.Second
 // Name returns the name by which jobs choose this driver.
 func (h *handle) Name() string { return h.name }
 
-// do calls f unless the agent is dead. It first waits while the engine hangs.
-func (h *handle) do(ctx context.Context, f func() error) error {
+// do calls f unless the agent is dead. It first applies the faults of the engine.
+func (h *handle) do(ctx context.Context, method string, f func() error) error {
+	if err := h.faults.disturb(ctx, method); err != nil {
+		return err
+	}
+	return h.whenResponsive(ctx, f)
+}
+
+// whenResponsive calls f unless the agent is dead. It first waits while the engine hangs.
+func (h *handle) whenResponsive(ctx context.Context, f func() error) error {
 	if err := h.faults.wait(ctx); err != nil {
 		return err
 	}
@@ -114,11 +163,11 @@ func (h *handle) do(ctx context.Context, f func() error) error {
 }
 
 func (h *handle) Check(ctx context.Context) error {
-	return h.do(ctx, func() error { return h.Driver.Check(ctx) })
+	return h.do(ctx, "Check", func() error { return h.Driver.Check(ctx) })
 }
 
 func (h *handle) List(ctx context.Context) (list []runtime.Container, err error) {
-	err = h.do(ctx, func() error {
+	err = h.do(ctx, "List", func() error {
 		list, err = h.Driver.List(ctx)
 		return err
 	})
@@ -126,7 +175,7 @@ func (h *handle) List(ctx context.Context) (list []runtime.Container, err error)
 }
 
 func (h *handle) Start(ctx context.Context, s runtime.Spec, progress func(api.TaskState, string)) (c runtime.Container, err error) {
-	err = h.do(ctx, func() error {
+	err = h.do(ctx, "Start", func() error {
 		c, err = h.Driver.Start(ctx, s, progress)
 		return err
 	})
@@ -134,11 +183,11 @@ func (h *handle) Start(ctx context.Context, s runtime.Spec, progress func(api.Ta
 }
 
 func (h *handle) Stop(ctx context.Context, id string, grace time.Duration) error {
-	return h.do(ctx, func() error { return h.Driver.Stop(ctx, id, grace) })
+	return h.do(ctx, "Stop", func() error { return h.Driver.Stop(ctx, id, grace) })
 }
 
 func (h *handle) Remove(ctx context.Context, id string) error {
-	return h.do(ctx, func() error { return h.Driver.Remove(ctx, id) })
+	return h.do(ctx, "Remove", func() error { return h.Driver.Remove(ctx, id) })
 }
 
 // Logs takes as long as a start if it has to search.

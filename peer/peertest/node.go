@@ -37,6 +37,7 @@ type Node struct {
 	// With what its next agent starts.
 	Capacity  api.Resources
 	Labels    map[string]string
+	Allow     []string           // its --allow, which a VolumeEngine enforces too; initially everything
 	Configure func(*peer.Config) // has the last word, if it is not nil
 
 	faults engineState
@@ -115,7 +116,7 @@ func (n *Node) open(fresh bool) (*Agent, error) {
 		Dir: dir, Secret: c.Secret, Name: n.Name, Version: api.Version{Version: "test"},
 		Advertise: nd.Addr(), GossipPort: memnet.GossipPort, PeerPort: memnet.PeerPort, Profile: presence.ProfileLAN,
 		Host: a.Host, Transport: tr, Dial: nd.Dial, Pulse: nd.Pulse, Seeds: n.seeds(), Fresh: fresh,
-		Drivers: []runtime.Driver{a.driver}, Capacity: n.Capacity, Labels: n.Labels, Allow: api.Allowances(),
+		Drivers: []runtime.Driver{a.driver}, Capacity: n.Capacity, Labels: n.Labels, Allow: n.Allow,
 		Retention: c.Retention, MaxRecords: c.MaxRecords, Log: c.logger().WithField("on", n.Name),
 		Stuck: func() { c.T.Errorf("at %s the loop of %s is stuck", TimeOfDay(time.Now()), n.Name) },
 	}
@@ -124,7 +125,6 @@ func (n *Node) open(fresh bool) (*Agent, error) {
 		keepInside(&cfg)
 	}
 	if n.Volumes != nil {
-		n.Volumes.lost.Store(false)
 		cfg.Drivers = []runtime.Driver{n.Volumes}
 	}
 	if c.options.LAN {
@@ -132,6 +132,9 @@ func (n *Node) open(fresh bool) (*Agent, error) {
 	}
 	if n.Configure != nil {
 		n.Configure(&cfg)
+	}
+	if n.Volumes != nil {
+		n.Volumes.connect(cfg.Allow)
 	}
 	a.Peer, err = peer.Open(context.Background(), cfg)
 	if err != nil {

@@ -14,7 +14,8 @@ import (
 )
 
 // ServeAPI serves the HTTP API of the agent until it ends, and returns how [rest.NewClientWithDialers] connects to
-// it. Like the socket of a node, it needs no token, and no fault of the network touches it.
+// it. Like the socket of a node, it needs no token, and no fault of the network touches it. To a deploy, the node is
+// another computer.
 func (a *Agent) ServeAPI() rest.DialFunc { return a.serve(a.Peer) }
 
 // ServeLocalAPI is ServeAPI for commands that are to believe that they run on the node, as a deploy of directories must.

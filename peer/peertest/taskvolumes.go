@@ -43,7 +43,7 @@ func (e *VolumeEngine) mountTaskVolumes(spec runtime.Spec, c runtime.Container) 
 
 // MakeTaskVolume creates v unless the engine has a volume of that name.
 func (e *VolumeEngine) MakeTaskVolume(ctx context.Context, v runtime.TaskVolume) error {
-	if err := e.answers(ctx); err != nil {
+	if err := e.answers(ctx, "MakeTaskVolume"); err != nil {
 		return err
 	}
 
@@ -67,6 +67,10 @@ func (e *VolumeEngine) ensureTaskVolume(v runtime.TaskVolume) (dir string, _ err
 
 // TaskVolumes lists the task volumes, sorted by name.
 func (e *VolumeEngine) TaskVolumes(ctx context.Context) (out []runtime.TaskVolume, _ error) {
+	if err := e.faults.disturb(ctx, "TaskVolumes"); err != nil {
+		return nil, err
+	}
+
 	e.mu.Lock()
 	for _, name := range slices.Sorted(maps.Keys(e.taskVolumes)) {
 		if _, exists := e.volumes[name]; exists {
@@ -83,7 +87,7 @@ func (e *VolumeEngine) TaskVolumes(ctx context.Context) (out []runtime.TaskVolum
 
 // RemoveTaskVolume deletes a task volume, with the exited containers that mount it.
 func (e *VolumeEngine) RemoveTaskVolume(ctx context.Context, name string) error {
-	if err := e.answers(ctx); err != nil {
+	if err := e.answers(ctx, "RemoveTaskVolume"); err != nil {
 		return err
 	}
 

@@ -39,6 +39,8 @@ type VolumeEngine struct {
 	leases  map[string]*time.Timer  // by container
 
 	taskVolumes map[string]runtime.TaskVolume // by name; entries outlast their volumes, which SetKnown can bring back
+	foreign     map[string]ForeignContainer   // by name
+	allow       []string                      // the --allow of the last agent
 }
 
 var (
@@ -48,13 +50,17 @@ var (
 	_ runtime.Leaser      = (*VolumeEngine)(nil)
 )
 
-var errDeaf = errors.New("the engine does not answer")
+var (
+	errDeaf      = errors.New("the engine does not answer")
+	errForbidden = errors.New("a volume with this name exists on this node but was not created by orch: " +
+		"to let tasks use it, add " + api.AllowHostMounts + " to the node's --allow or ORCH_ALLOW")
+)
 
 func newVolumeEngine(root string, h *handle) *VolumeEngine {
 	return &VolumeEngine{
 		handle: h, root: root,
 		volumes: map[string]runtime.Volume{}, mounts: map[string][]api.Volume{}, leases: map[string]*time.Timer{},
-		taskVolumes: map[string]runtime.TaskVolume{},
+		taskVolumes: map[string]runtime.TaskVolume{}, foreign: map[string]ForeignContainer{}, allow: api.Allowances(),
 	}
 }
 
@@ -86,9 +92,14 @@ func (e *VolumeEngine) volume(name string) (runtime.Volume, bool) {
 
 // VolumeFiles says where the files of a volume are, and who writes to them.
 func (e *VolumeEngine) VolumeFiles(ctx context.Context, name string) (runtime.VolumeFiles, error) {
-	if err := e.answers(ctx); err != nil {
+	if err := e.answers(ctx, "VolumeFiles"); err != nil {
 		return runtime.VolumeFiles{}, err
 	}
+	return e.filesOfVolume(name)
+}
+
+// filesOfVolume is VolumeFiles without the faults of the engine.
+func (e *VolumeEngine) filesOfVolume(name string) (runtime.VolumeFiles, error) {
 	v, ok := e.volume(name)
 	dir := e.dataOf(name, v)
 	if !ok {
@@ -100,28 +111,74 @@ func (e *VolumeEngine) VolumeFiles(ctx context.Context, name string) (runtime.Vo
 	return runtime.VolumeFiles{Volume: v, Dir: dir, Writers: e.Writers(name)}, nil
 }
 
-// MakeVolume creates a volume and its directory, unless they exist.
-func (e *VolumeEngine) MakeVolume(ctx context.Context, v api.Volume, made int64) (runtime.Volume, error) {
-	if err := e.answers(ctx); err != nil {
-		return runtime.Volume{}, err
-	}
+// connect prepares the engine for a new agent with that --allow.
+func (e *VolumeEngine) connect(allow []string) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
+	e.allow = allow
+	e.lost.Store(false)
+}
+
+// permit fails if the node does not allow the access.
+func (e *VolumeEngine) permit(a api.Access) error {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	if lacks := api.Lacks(a.Needs(), e.allow); lacks != "" {
+		return errors.New("this node " + lacks)
+	}
+	return nil
+}
+
+// mayUse reports whether tasks may mount a volume. One without orch's labels needs host-mounts.
+func (e *VolumeEngine) mayUse(name string) bool {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	_, ofTask := e.taskVolumes[name]
+	return e.volumes[name].Made != 0 || ofTask || slices.Contains(e.allow, api.AllowHostMounts)
+}
+
+// isLost reports whether a volume or its directory is missing, or tasks must not use it.
+func (e *VolumeEngine) isLost(name string) bool {
+	_, err := e.filesOfVolume(name)
+	return err != nil || !e.mayUse(name)
+}
+
+// MakeVolume creates a volume and its directory, unless they exist. It fails if tasks must not use
+// the volume.
+func (e *VolumeEngine) MakeVolume(ctx context.Context, v api.Volume, made int64) (runtime.Volume, error) {
+	if err := e.answers(ctx, "MakeVolume"); err != nil {
+		return runtime.Volume{}, err
+	}
+	if err := e.permit(api.Access{Volumes: []api.Volume{v}}); err != nil {
+		return runtime.Volume{}, err
+	}
+
+	e.mu.Lock()
 	has, ok := e.volumes[v.Source]
 	if !ok {
 		has = runtime.Volume{Made: made, Driver: v.Driver, Options: v.Options}
 		e.volumes[v.Source] = has
 	}
+	e.mu.Unlock()
+
+	if !e.mayUse(v.Source) {
+		return has, errForbidden
+	}
 	return has, os.MkdirAll(e.dataOf(v.Source, has), 0o755)
 }
 
-// LostVolumes returns those of names that are no volumes.
+// LostVolumes returns those of names that are no volumes, or that tasks must not use.
 func (e *VolumeEngine) LostVolumes(ctx context.Context, names []string) (lost []string, err error) {
+	if len(names) == 0 {
+		return nil, nil
+	}
+	if err := e.answers(ctx, "LostVolumes"); err != nil {
+		return nil, err
+	}
+
 	for _, name := range names {
-		if _, err := e.VolumeFiles(ctx, name); errors.Is(err, runtime.ErrNoVolume) {
+		if e.isLost(name) {
 			lost = append(lost, name)
-		} else if err != nil {
-			return nil, err
 		}
 	}
 	return lost, nil
@@ -129,7 +186,7 @@ func (e *VolumeEngine) LostVolumes(ctx context.Context, names []string) (lost []
 
 // RemoveVolume deletes a volume if it is the one that was made at that time.
 func (e *VolumeEngine) RemoveVolume(ctx context.Context, name string, made int64) error {
-	if err := e.answers(ctx); err != nil {
+	if err := e.answers(ctx, "RemoveVolume"); err != nil {
 		return err
 	}
 	if v, ok := e.volume(name); !ok || v.Made != made || made == 0 {
@@ -140,6 +197,10 @@ func (e *VolumeEngine) RemoveVolume(ctx context.Context, name string, made int64
 
 // Prune deletes a volume with the containers that have ended and still have it. A directory of the node keeps its data.
 func (e *VolumeEngine) Prune(name string) error {
+	if foreign := e.foreignWith(func(v api.Volume) bool { return v.Source == name }); len(foreign) > 0 {
+		return fmt.Errorf("container %s has volume %s", foreign[0], name)
+	}
+
 	users := e.Users(name, false)
 	for _, c := range users {
 		if c.State != runtime.Exited {
@@ -170,6 +231,7 @@ func (e *VolumeEngine) Writers(name string) (ids []string) {
 	if outsider, ok := e.Outsiders.Load(name); ok {
 		ids = append(ids, fmt.Sprint(outsider))
 	}
+	ids = append(ids, e.foreignWith(func(v api.Volume) bool { return v.Source == name && !v.ReadOnly })...)
 	for _, c := range e.Users(name, true) {
 		if c.State == runtime.Running {
 			ids = append(ids, c.ID)
@@ -183,6 +245,7 @@ func (e *VolumeEngine) bindWriters(name string) (ids []string) {
 	v, _ := e.volume(name)
 	dir := runtime.VolumeFiles{Volume: v}.BoundDir()
 	writes := func(m api.Volume) bool { return m.OfNode() && !m.ReadOnly && m.Source == dir }
+	ids = e.foreignWith(writes)
 	all, _ := e.Driver.List(context.Background()) // it fails only with its context
 
 	e.mu.Lock()
@@ -195,15 +258,18 @@ func (e *VolumeEngine) bindWriters(name string) (ids []string) {
 	return ids
 }
 
-// Start starts a container if all its named volumes exist.
+// Start starts a container if the node allows its access, and none of its volumes is lost.
 func (e *VolumeEngine) Start(ctx context.Context, spec runtime.Spec,
 	progress func(api.TaskState, string)) (c runtime.Container, err error) {
-	if err := e.answers(ctx); err != nil {
+	if err := e.answers(ctx, "Start"); err != nil {
+		return c, err
+	}
+	if err := e.permit(spec.Access); err != nil {
 		return c, err
 	}
 	named := slices.DeleteFunc(slices.Clone(spec.Access.Volumes), func(v api.Volume) bool { return !v.Named() })
 	for _, v := range named {
-		if _, err := e.VolumeFiles(ctx, v.Source); err != nil {
+		if e.isLost(v.Source) {
 			return c, fmt.Errorf("volume %s no longer exists on this node", v.Source)
 		}
 	}
@@ -219,7 +285,10 @@ func (e *VolumeEngine) Start(ctx context.Context, spec runtime.Spec,
 		}
 	}
 
-	c, err = e.handle.Start(ctx, withoutSources(spec), progress)
+	err = e.whenResponsive(ctx, func() error {
+		c, err = e.Driver.Start(ctx, withoutSources(spec), progress)
+		return err
+	})
 	if err != nil {
 		return c, err
 	}
@@ -283,15 +352,15 @@ func (e *VolumeEngine) resolve(ctx context.Context, spec runtime.Spec) (mounts [
 
 // Stop stops a container.
 func (e *VolumeEngine) Stop(ctx context.Context, id string, grace time.Duration) error {
-	if err := e.answers(ctx); err != nil {
+	if err := e.answers(ctx, "Stop"); err != nil {
 		return err
 	}
-	return e.handle.Stop(ctx, id, grace)
+	return e.whenResponsive(ctx, func() error { return e.Driver.Stop(ctx, id, grace) })
 }
 
 // Freeze counts in Frozen until it is resumed. A test that writes for a task has to wait meanwhile.
 func (e *VolumeEngine) Freeze(ctx context.Context, _ []string, _ time.Duration) (func() (time.Duration, error), error) {
-	if err := e.answers(ctx); err != nil {
+	if err := e.answers(ctx, "Freeze"); err != nil {
 		return nil, err
 	}
 	if lag := time.Duration(e.Lags.Load()); lag > 0 && !timing.Sleep(ctx, lag) {
@@ -305,9 +374,10 @@ func (e *VolumeEngine) Freeze(ctx context.Context, _ []string, _ time.Duration) 
 	}, nil
 }
 
-// Lease has containers killed at a time, or never if that is zero.
+// Lease has containers killed at a time, or never if that is zero. The fence does that on a real
+// node, so a slow engine does not delay it.
 func (e *VolumeEngine) Lease(ctx context.Context, containers []string, until time.Time) error {
-	if err := e.answers(ctx); err != nil {
+	if err := e.reachable(ctx); err != nil {
 		return err
 	}
 	e.mu.Lock()
@@ -323,8 +393,17 @@ func (e *VolumeEngine) Lease(ctx context.Context, containers []string, until tim
 	return nil
 }
 
-// answers returns why a call has no effect, or nil.
-func (e *VolumeEngine) answers(ctx context.Context) error {
+// answers applies the faults of the engine to a call of a method. It returns why the call has no
+// effect, or nil.
+func (e *VolumeEngine) answers(ctx context.Context, method string) error {
+	if err := e.faults.disturb(ctx, method); err != nil {
+		return err
+	}
+	return e.reachable(ctx)
+}
+
+// reachable fails if calls time out, or the agent is dead.
+func (e *VolumeEngine) reachable(ctx context.Context) error {
 	if e.TimesOut.Load() {
 		select {
 		case <-ctx.Done():

@@ -42,6 +42,8 @@ type setup struct {
 	onDisk   bool // the volume stands for a directory on a disk of its own, which all machines have
 	seed     uint64
 	bug      planted.Bug // all nodes have it
+
+	allow map[string][]string // by machine, its --allow; a machine without an entry allows everything
 }
 
 // cluster is several machines with whole nodes, and the model of what their volumes must have.
@@ -143,6 +145,9 @@ func (c *cluster) add() *machine {
 	c.must(err)
 	m := &machine{Node: c.nodes.AddNamed(name, c.capacity(len(c.machines)), key), c: c}
 	m.Configure = m.configure
+	if allowed, limited := c.setup.allow[name]; limited {
+		m.Allow = allowed
+	}
 	m.Volumes.Started = func(_ string, _ runtime.Spec, mounts []peertest.Mount) {
 		for _, v := range mounts {
 			if v.Source == volume {

@@ -45,6 +45,7 @@
 //	orch stop a            a command, on the first machine in reach; it waits 40s unless it has a --timeout
 //	m2: orch stop a        on that machine, also if it is cut off
 //	m2: orch stop a &      the next step does not wait for it
+//	m2: remote orch ps     on another computer, which connects to m2
 //	interrupt              presses Ctrl-C in the last command that still runs
 //	wait 90s
 //	crash m1               also: kill (only the agent), isolate, and boot, which ends all three
@@ -53,6 +54,11 @@
 //	powercut 20m           all machines are off for that duration
 //	save m1                takes a snapshot, for: setback m1
 //	prune m1 va            deletes a volume or a copy without orch's knowledge
+//	write m1 va            writes to a volume outside orch, and creates it without a label if it is missing
+//	container m1 x a:1 va  runs the container x outside orch, until: remove m1 x; a further word is its Compose project
+//	allow m1 devices       restarts the agent with these words, or none, as its --allow
+//	slow m1 5s             each call of the engine takes up to that long, until: slow m1 0s
+//	fail m1 VolumeFiles    the next call of that driver method fails, or of any if none is named
 //	compose shop YAML      writes $SRV/shop/compose.yaml, for: m1: orch deploy $SRV/shop/compose.yaml
 //	config shop TEXT       writes $SRV/shop/conf, which a service can have as /conf
 //	rename shop prod       moves that directory on m1

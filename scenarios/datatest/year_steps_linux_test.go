@@ -33,7 +33,7 @@ func (y *year) do(format string, args ...any) (c *call) {
 	y.tell("> %s", step)
 	verb, tail, _ := strings.Cut(step, " ")
 	switch {
-	case verb == "orch":
+	case verb == "orch", verb == "remote":
 		c = y.command(y.asked(), step)
 	case strings.HasSuffix(verb, ":"):
 		c = y.command(y.named(strings.TrimSuffix(verb, ":")), tail)
@@ -122,7 +122,7 @@ func (y *year) befall(m *machine, verb, object string) {
 		}
 		y.noteHarm(y.dataNamed(object))
 	default:
-		y.t.Fatalf("there is no step %q", verb)
+		y.alter(m, verb, object)
 	}
 }
 
@@ -291,6 +291,7 @@ func where[T any](all []T, ok func(T) bool) []T {
 type call struct {
 	y       *year
 	on      *machine
+	remote  bool // the command runs on another computer, and connects to the machine
 	line    string
 	args    []string
 	name    string // such as "run", "node drain" or "compose up"
@@ -328,11 +329,13 @@ func verbOf(args []string) string {
 }
 
 func (y *year) newCall(m *machine, line string) *call {
+	line, remote := strings.CutPrefix(line, "remote ")
 	r := csv.NewReader(strings.NewReader(strings.ReplaceAll(line, "$SRV", y.mountPoint())))
 	r.Comma = ' '
 	words, err := r.Read()
 	y.must(err)
 	c := &call{y: y, on: m, line: line, args: words[1:], name: verbOf(words[1:]), began: time.Now(), ended: never}
+	c.remote = remote
 	c.done = make(chan struct{})
 	c.verb = cmp.Or(meanings[c.name], c.name)
 	for i, word := range c.args {
@@ -381,6 +384,9 @@ func (y *year) launch(c *call) {
 	run := commands.Call{
 		Args: slices.Clone(c.args), Stdin: strings.NewReader(c.input()), Stdout: &c.out, Stderr: &c.out, Dial: y.dialers[agent],
 		Environ: []string{"DOCKER_HOST=unix://" + filepath.Join(y.nodes.Dir, "no-docker")},
+	}
+	if c.remote {
+		run.Dial = agent.ServeAPI()
 	}
 	switch {
 	case slices.Contains(waiting, c.name) && !c.has("--timeout"):
