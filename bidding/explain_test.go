@@ -14,7 +14,7 @@ func TestWhyThereIsNoRoom(t *testing.T) {
 	node := func(id string, cpus api.CPUs, memory api.Bytes) bidding.Candidate {
 		r := api.Resources{CPUs: cpus, Memory: memory}
 		return bidding.Candidate{
-			ID: api.NodeID(id), Name: id, Alive: true, State: "ready", Drivers: []string{"process"}, Capacity: r, Free: r,
+			ID: api.NodeID(id), Name: id, Alive: true, State: "ready", Capacity: r, Free: r,
 		}
 	}
 	home, vps := node("home", 8000, 32*gib), node("vps", 2000, 4*gib)

@@ -113,7 +113,7 @@ func TestShortlistPassesOverFullNodes(t *testing.T) {
 	var all []bidding.Candidate
 	for i := range 40 {
 		n := bidding.Candidate{
-			ID: api.NodeID(fmt.Sprint("n", i)), Alive: true, State: "ready", Drivers: []string{"process"}, Capacity: roomy,
+			ID: api.NodeID(fmt.Sprint("n", i)), Alive: true, State: "ready", Capacity: roomy,
 			Free: roomy,
 		}
 		if i < 30 {

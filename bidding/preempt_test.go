@@ -103,7 +103,7 @@ func TestPreemptionRanksOffers(t *testing.T) {
 		var all []bidding.Candidate
 		for i := range 40 {
 			all = append(all, bidding.Candidate{
-				ID: api.NodeID(fmt.Sprint(i)), Alive: true, State: "ready", Drivers: []string{"process"}, Capacity: size, Preemptible: size,
+				ID: api.NodeID(fmt.Sprint(i)), Alive: true, State: "ready", Capacity: size, Preemptible: size,
 			})
 		}
 		all[0].Free = size

@@ -18,22 +18,18 @@ const (
 
 // Candidate is a node as gossip describes it.
 type Candidate struct {
-	ID              api.NodeID
-	Name            string
-	Alive           bool
-	State           string // as in [api.NodeStatus]; only a node that is "ready" is asked
-	Cordoned        bool   // it takes no new tasks
-	Drivers         []string
-	LostDrivers     []string // drivers that are configured, but not working at present
-	Allow           []string // the privileges that the node's owner grants to tasks
-	Capacity        api.Resources
-	Free            api.Resources // may be seconds old
-	Preemptible     api.Resources // the resources of the tasks that the job may preempt
-	Use             Use           // as recorded in the table
-	Tasks           int
-	VersionTooOld   string // why its version of orch cannot run the job; "" if it can
-	UnmetConstraint string // which constraint of the job it does not meet; "" if it meets all
-	Zone            string // as in [Bidder]
+	ID          api.NodeID
+	Name        string
+	Alive       bool
+	State       string // as in [api.NodeStatus]; only a node that is "ready" is asked
+	Cordoned    bool   // it takes no new tasks
+	Capacity    api.Resources
+	Free        api.Resources // may be seconds old
+	Preemptible api.Resources // the resources of the tasks that the job may preempt
+	Use         Use           // as recorded in the table
+	Tasks       int
+	Unsuitable  string // why it cannot run the job, whatever its state and capacity; "" if it can
+	Zone        string // as in [Bidder]
 }
 
 // Shortlist chooses the nodes to ask for bids, and gives a reason for each node that is not asked. The function rnd
@@ -70,13 +66,12 @@ func Shortlist(call Call, all []Candidate, rnd func() float64) (ask []Candidate,
 
 // filterEligible returns the nodes that can run a task of the job, and a reason for each of the others.
 func filterEligible(job *api.Job, all []Candidate) ([]Candidate, []api.NotAsked) {
-	privileges := job.Access().Needs()
 	eligible := make([]Candidate, 0, len(all))
 	notAsked := make([]api.NotAsked, 0, len(all))
 
 	for i := range all {
 		node := &all[i]
-		if why := node.whyIneligible(job, privileges); why != "" {
+		if why := node.whyIneligible(); why != "" {
 			notAsked = append(notAsked, node.notAsked(why))
 			continue
 		}
@@ -191,10 +186,8 @@ func needsAddress(job api.Job) bool {
 	})
 }
 
-// whyIneligible returns why the candidate cannot take a task of the job, or "" if it can. The privileges are the ones that the job
-// requires.
-func (c *Candidate) whyIneligible(job *api.Job, privileges []string) string {
-	lacks := api.Lacks(privileges, c.Allow)
+// whyIneligible returns why the candidate cannot take a task of the job, or "" if it can.
+func (c *Candidate) whyIneligible() string {
 	switch {
 	case !c.Alive:
 		return string(api.NodeFailed)
@@ -204,18 +197,8 @@ func (c *Candidate) whyIneligible(job *api.Job, privileges []string) string {
 		return c.State
 	case c.Cordoned:
 		return "is cordoned"
-	case c.VersionTooOld != "":
-		return c.VersionTooOld
-	case slices.Contains(c.LostDrivers, job.Driver):
-		return "driver " + job.Driver + " is unavailable (see orch status)"
-	case !slices.Contains(c.Drivers, job.Driver):
-		return "no driver " + job.Driver
-	case lacks != "":
-		return lacks
-	case c.UnmetConstraint != "":
-		return c.UnmetConstraint
 	}
-	return ""
+	return c.Unsuitable
 }
 
 // whyTooSmall returns a reason if one task of the job exceeds the candidate's total capacity, and "" otherwise.

@@ -16,7 +16,6 @@ import (
 func candidate(i int, free api.Bytes) bidding.Candidate {
 	return bidding.Candidate{
 		ID: api.NodeID(fmt.Sprintf("n%03d", i)), Name: fmt.Sprintf("node%d", i), Alive: true, State: "ready",
-		Drivers: []string{"process"}, Allow: []string{"privileged"},
 		Capacity: api.Resources{CPUs: 1000, Memory: 1 << 30}, Free: api.Resources{CPUs: 1000, Memory: free},
 	}
 }
@@ -31,9 +30,7 @@ func TestShortlistLeavesOutUnfitNodes(t *testing.T) {
 		{"is cordoned", func(c *bidding.Candidate) { c.Cordoned = true }},
 		{"starting", func(c *bidding.Candidate) { c.State = "starting" }},
 		{"not ready", func(c *bidding.Candidate) { c.State = "" }},
-		{"driver process is unavailable (see orch status)", func(c *bidding.Candidate) { c.LostDrivers = []string{"process"} }},
-		{"no driver process", func(c *bidding.Candidate) { c.Drivers = []string{"docker"} }},
-		{"does not allow privileged (missing from its --allow or ORCH_ALLOW)", func(c *bidding.Candidate) { c.Allow = []string{"devices"} }},
+		{"no driver process", func(c *bidding.Candidate) { c.Unsuitable = "no driver process" }},
 		{"too small: 32MiB of memory, 64MiB needed", func(c *bidding.Candidate) { c.Capacity.Memory = 32 << 20 }},
 		{"too small: 0.1 cpus, 0.25 needed", func(c *bidding.Candidate) { c.Capacity.CPUs = 100 }},
 	}
@@ -41,7 +38,6 @@ func TestShortlistLeavesOutUnfitNodes(t *testing.T) {
 		full, bad := candidate(1, 0), candidate(2, 1<<30)
 		test.change(&bad)
 		job := process("web", api.Resources{CPUs: 250, Memory: 64 << 20})
-		job.Privileged = true
 		ask, notAsked, _ := bidding.Shortlist(call(job, 0), []bidding.Candidate{full, bad}, rand.Float64)
 		if len(ask) != 1 || ask[0].ID != full.ID || len(notAsked) != 1 {
 			t.Errorf("%s: asked %v and not %v; want the full one asked, since gossip does not decide", test.why, ask, notAsked)
@@ -181,7 +177,7 @@ func BenchmarkShortlist(b *testing.B) {
 	for i := range all {
 		free := api.Resources{CPUs: api.CPUs(rng.IntN(100)), Memory: api.Bytes(rng.IntN(100))}
 		all[i] = bidding.Candidate{
-			ID: api.NodeID(fmt.Sprint("n", i)), Alive: true, State: "ready", Drivers: []string{"process"}, Capacity: roomy,
+			ID: api.NodeID(fmt.Sprint("n", i)), Alive: true, State: "ready", Capacity: roomy,
 			Free: free,
 		}
 	}

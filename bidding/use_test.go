@@ -64,7 +64,7 @@ func TestShortlistReadsUse(t *testing.T) {
 	var all []bidding.Candidate
 	for i := range 100 {
 		all = append(all, bidding.Candidate{
-			ID: api.NodeID(fmt.Sprint(i)), Alive: true, State: "ready", Drivers: []string{"process"},
+			ID: api.NodeID(fmt.Sprint(i)), Alive: true, State: "ready",
 			Capacity: oneGiB, Free: oneGiB, Use: bidding.Use{Excess: 900 << 20},
 		})
 	}

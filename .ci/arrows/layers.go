@@ -14,7 +14,7 @@ var (
 	pauses    = newLayer("pauses", "runtime/util/timing")
 	paths     = newLayer("paths", "api/urlpath")
 	types     = newLayer("types", "api", "api/wording", "runtime").on(pauses, paths)
-	protocols = newLayer("protocols", "gossip", "gossip/members", "gossip/wire").on(pauses)
+	protocols = newLayer("protocols", "gossip", "gossip/ipscope", "gossip/members", "gossip/wire").on(pauses)
 	auction   = newLayer("auction", "bidding").on(types, protocols)
 	core      = newLayer("core", "peer/core/...").on(auction)
 

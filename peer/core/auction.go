@@ -1,7 +1,6 @@
 package core
 
 import (
-	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -226,7 +225,7 @@ func auctionMayPreempt(w *world.World, job *record.Job, auction action.Auction) 
 // auctionCandidates returns the nodes to consider for an auction. Unresponsive nodes are normally included, because one
 // of them may have the task's data. They are left out when placing a spare: a second instance for a task on such a node.
 func auctionCandidates(w *world.World, job *record.Job, auction action.Auction) []bidding.Candidate {
-	all := candidates(w.Nodes, job.Format)
+	all := candidates(w.Nodes)
 	isSilent := func(candidate bidding.Candidate) bool { return w.Node(candidate.ID).IsSilent() }
 
 	if w.Bug == planted.SkipsSilentBidders {
@@ -355,33 +354,24 @@ func (au *Auctioneer) unconstrainedView(now time.Time, filter func(*world.Node) 
 	return w
 }
 
-// candidates returns the nodes that have not left the cluster as auction candidates, sorted by ID. Nodes that cannot read
-// the given job format are marked as too old.
-func candidates(nodes map[api.NodeID]*world.Node, format int) []bidding.Candidate {
+// candidates returns the nodes that have not left the cluster as auction candidates, sorted by ID.
+func candidates(nodes map[api.NodeID]*world.Node) []bidding.Candidate {
 	out := make([]bidding.Candidate, 0, len(nodes))
 	for id, node := range nodes {
 		if node.Left {
 			continue
 		}
 
-		tooOld := ""
-		if !node.CanRead(format) {
-			tooOld = fmt.Sprintf("runs orch %s, which does not support this job's options: upgrade the node", node.Version)
-		}
 		out = append(out, bidding.Candidate{
-			ID:            id,
-			Name:          node.Name,
-			Alive:         node.Alive,
-			State:         node.State,
-			Cordoned:      node.Cordoned(),
-			Drivers:       node.Drivers,
-			LostDrivers:   slices.Collect(maps.Keys(node.LostDrivers)),
-			Allow:         node.Allow,
-			Capacity:      node.Capacity,
-			Free:          node.Free,
-			Use:           node.UnreservedUse(),
-			Tasks:         node.Tasks,
-			VersionTooOld: tooOld,
+			ID:       id,
+			Name:     node.Name,
+			Alive:    node.Alive,
+			State:    node.State,
+			Cordoned: node.Cordoned(),
+			Capacity: node.Capacity,
+			Free:     node.Free,
+			Use:      node.UnreservedUse(),
+			Tasks:    node.Tasks,
 		})
 	}
 

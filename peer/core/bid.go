@@ -185,7 +185,7 @@ func (bd *Bidder) addRefusals(w *world.World, state *bidding.Bidder, spec api.Jo
 		state.Unsuitable = refuseMisplacedData(w, job, slots)
 	} else {
 		state.NotAccepting = bd.refuseIfNotAccepting()
-		state.Unsuitable = bd.constraintRefusal(spec)
+		state.Unsuitable = bd.requirementRefusal(w, spec)
 		state.MaxPerNode = spec.MaxPerNode
 		state.Excluded = backoffRefusal
 	}
@@ -321,24 +321,24 @@ func (bd *Bidder) refuseIfNotAccepting() *api.Refusal {
 	return nil
 }
 
-// constraintRefusal returns a refusal if this node fails the job's placement constraints, and nil otherwise.
-func (bd *Bidder) constraintRefusal(spec api.Job) *api.Refusal {
-	if spec.Anywhere() {
-		return nil
-	}
-
-	traits := api.Traits{
-		ID:     bd.cfg.ID,
+// requirementRefusal returns a refusal if this node does not meet a requirement of the job, or nil.
+func (bd *Bidder) requirementRefusal(w *world.World, spec api.Job) *api.Refusal {
+	// The node's own settings count, because its member record may be missing or out of date.
+	self := *w.Node(bd.cfg.ID)
+	self.Record = &record.Member{
 		Name:   bd.cfg.Name,
 		OS:     bd.cfg.OS,
 		Arch:   bd.cfg.Arch,
 		Labels: bd.machine.ownLabels(),
 		GPUs:   bd.cfg.GPUs,
 	}
-	if why := spec.Misfit(traits); why != "" {
-		return permanentRefusal(bidding.CodeConstraint, why)
+
+	// Package bidding checks the driver and the permissions, whose refusals have their own codes.
+	why := w.WhyCannotRun(&self, &record.Job{Spec: spec}, world.NeedsDriver, world.NeedsPermissions)
+	if why == nil {
+		return nil
 	}
-	return nil
+	return permanentRefusal(bidding.CodeConstraint, why.String())
 }
 
 // refuseIfPortTaken returns a refusal if the job needs a host port that is occupied on every node, either for serving

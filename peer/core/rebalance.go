@@ -73,7 +73,7 @@ func (au *Auctioneer) MoveLot(move rebalance.Move, now time.Time) (bidding.Lot, 
 func restrictToTarget(w *world.World, auction action.Auction, all []bidding.Candidate) {
 	for i := range all {
 		if auction.To != "" && all[i].ID != auction.To {
-			all[i].UnmetConstraint = reason.New(reason.NotChosen, w.NameOf(auction.To)).String()
+			all[i].Unsuitable = reason.New(reason.NotChosen, w.NameOf(auction.To)).String()
 		}
 	}
 }

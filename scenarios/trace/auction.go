@@ -37,7 +37,7 @@ func newOrch(nodes []Node, cfg Config) *orch {
 		o.ledgers = append(o.ledgers, bidding.NewLedger(n.Has, nil))
 		o.heard = append(o.heard, bidding.Candidate{
 			ID: api.NodeID(strconv.Itoa(i)), Name: n.Name, Alive: true,
-			State: string(api.NodeReady), Drivers: []string{driver}, Capacity: n.Has, Free: n.Has,
+			State: string(api.NodeReady), Capacity: n.Has, Free: n.Has,
 		})
 	}
 	return o

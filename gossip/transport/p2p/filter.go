@@ -9,29 +9,15 @@ import (
 	"github.com/libp2p/go-libp2p/p2p/transport/tcp"
 	ma "github.com/multiformats/go-multiaddr"
 	manet "github.com/multiformats/go-multiaddr/net"
+
+	"github.com/exitae337/orchestergo/gossip/ipscope"
 )
 
-// privateBlocks are the networks that the internet does not route: those of RFC 1918, of carrier-grade NAT, and their counterpart in IPv6.
-var privateBlocks = []netip.Prefix{
-	netip.MustParsePrefix("10.0.0.0/8"), netip.MustParsePrefix("172.16.0.0/12"), netip.MustParsePrefix("192.168.0.0/16"),
-	netip.MustParsePrefix("100.64.0.0/10"), netip.MustParsePrefix("fc00::/7"),
-}
+// IsPrivate is [ipscope.IsPrivate].
+func IsPrivate(addr netip.Addr) bool { return ipscope.IsPrivate(addr) }
 
-// privateBlock returns the private network of which addr is a part. It is invalid if there is none.
-func privateBlock(addr netip.Addr) netip.Prefix {
-	for _, block := range privateBlocks {
-		if block.Contains(addr.Unmap().WithZone("")) {
-			return block
-		}
-	}
-	return netip.Prefix{}
-}
-
-// IsPrivate reports whether addr is in a private network. Loopback is not.
-func IsPrivate(addr netip.Addr) bool { return privateBlock(addr).IsValid() }
-
-// IsPublic reports whether addr can be reached from the internet, firewalls aside.
-func IsPublic(addr netip.Addr) bool { return addr.IsGlobalUnicast() && !IsPrivate(addr) }
+// IsPublic is [ipscope.IsPublic].
+func IsPublic(addr netip.Addr) bool { return ipscope.IsPublic(addr) }
 
 // routesFor is how long a Filter keeps what the kernel has said of its routes.
 const routesFor = 10 * time.Second
@@ -104,7 +90,7 @@ func (f *Filter) leaves(to netip.Addr) bool {
 	}
 	// In a cloud a server has a private address, and the provider translates its public one. The provider's network is taken to be the
 	// private block of that address.
-	return IsPublic(f.advertised) && privateBlock(source) != privateBlock(to) && source == f.sourceFor(f.advertised)
+	return IsPublic(f.advertised) && ipscope.PrivateBlock(source) != ipscope.PrivateBlock(to) && source == f.sourceFor(f.advertised)
 }
 
 // AddrOf returns the IP address in a. It is invalid if a has none.

@@ -1,7 +1,6 @@
 package alerts
 
 import (
-	"net/netip"
 	"slices"
 
 	"github.com/exitae337/orchestergo/api"
@@ -51,16 +50,11 @@ func unreachableBehind(w *world.World, relay *world.Node) (names []string) {
 // isLastPublic reports whether the given node has a public address while no live node has one.
 func isLastPublic(w *world.World, n *world.Node) bool {
 	for _, other := range w.Nodes {
-		if other.Alive && isPublic(other) {
+		if other.Alive && other.HasPublicAddress() {
 			return false
 		}
 	}
-	return isPublic(n)
-}
-
-func isPublic(n *world.Node) bool {
-	address, err := netip.ParseAddrPort(n.GossipAddress())
-	return err == nil && address.Addr().IsGlobalUnicast() && !address.Addr().IsPrivate()
+	return n.HasPublicAddress()
 }
 
 // hasIngress reports whether a job that should run has a domain or an ingress port.
@@ -108,5 +102,5 @@ func couldRun(w *world.World, node *world.Node, job *record.Job, slot record.Slo
 	if isDrained(node) || node.Cordoned() {
 		return false
 	}
-	return w.WhyConstraintUnmet(job, node) == nil && w.WhyCopiesExcludeNode(job, slot, node.ID) == nil
+	return w.CanRun(node, job) && w.WhyCopiesExcludeNode(job, slot, node.ID) == nil
 }

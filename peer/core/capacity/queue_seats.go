@@ -33,7 +33,6 @@ type seating struct {
 	free              map[api.NodeID]api.Resources // capacity not yet assigned; negative if a seat relies on tasks exiting
 	maxFree           api.Resources                // an upper bound on any node's free capacity
 	seated            map[jobOnNode]int
-	rights            map[*record.Job][]string  // what the tasks of a job need of --allow
 	expected          map[int]*expectedCapacity // by the priority of the waiter
 	nonUrgentReserved bool                      // a waiter that is not urgent has reserved a node
 }
@@ -77,7 +76,6 @@ func (r QueueRules) newSeating() *seating {
 		rules:    r,
 		free:     make(map[api.NodeID]api.Resources, len(r.nodes)),
 		seated:   map[jobOnNode]int{},
-		rights:   map[*record.Job][]string{},
 		expected: map[int]*expectedCapacity{},
 	}
 	for id, node := range r.nodes {
@@ -259,9 +257,6 @@ func (s *seating) canRun(node *world.Node, waiter *Waiter) bool {
 	if !s.rules.facts.IsSuitable(node, job, waiter.Key) {
 		return false
 	}
-	if missingRight := api.Lacks(s.rightsOf(job), node.Allow); missingRight != "" {
-		return false
-	}
 	if s.rules.facts.WhyPortTaken(node, job) != nil {
 		return false
 	}
@@ -272,17 +267,6 @@ func (s *seating) canRun(node *world.Node, waiter *Waiter) bool {
 	}
 	isUnlimited := job.Spec.MaxPerNode == 0
 	return isUnlimited || s.countTasks(job, node.ID) < job.Spec.MaxPerNode
-}
-
-// rightsOf returns the permissions that a node must allow for the job's tasks. The result is cached, because computing it copies the whole
-// job.
-func (s *seating) rightsOf(j *record.Job) []string {
-	rights, known := s.rights[j]
-	if !known {
-		rights = j.Spec.Access().Needs()
-		s.rights[j] = rights
-	}
-	return rights
 }
 
 // countTasks counts the job's live tasks on a node, plus its waiting tasks that have a seat there.
@@ -358,12 +342,7 @@ func (r QueueRules) LacksOnlyCapacity(j *record.Job, k record.SlotKey) bool {
 func (r QueueRules) FitsWithReserved(job *record.Job, key record.SlotKey, reserved map[api.NodeID]api.Resources) bool {
 	for id, node := range r.nodes {
 		free := node.Capacity.Sub(reserved[id])
-		if !job.Spec.Resources.Fits(free) || !r.facts.IsSuitable(node, job, key) {
-			continue
-		}
-
-		missingRight := api.Lacks(job.Spec.Access().Needs(), node.Allow)
-		if missingRight == "" {
+		if job.Spec.Resources.Fits(free) && r.facts.IsSuitable(node, job, key) {
 			return true
 		}
 	}

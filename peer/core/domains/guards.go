@@ -77,12 +77,10 @@ type Exposure struct {
 
 // ExposureOf gathers the cluster-wide facts for [Exposure.Warnings].
 func ExposureOf(w *world.World) Exposure {
-	private := api.Domain{Allow: api.AllowPrivate}.AllowedNetworks()
-	isPublic := func(node *world.Node) bool { return hasPublicAddress(node, private) }
 	return Exposure{
 		w:            w,
 		guarded:      guardedRoutes(w),
-		publicNode:   firstMemberName(w, isPublic),
+		publicNode:   firstMemberName(w, (*world.Node).HasPublicAddress),
 		outdatedNode: firstMemberName(w, IgnoresGuards),
 	}
 }
@@ -101,22 +99,6 @@ func firstMemberName(w *world.World, matches func(*world.Node) bool) string {
 		}
 	}
 	return first
-}
-
-// hasPublicAddress reports whether the node's gossip address is a global address outside the private networks.
-func hasPublicAddress(node *world.Node, private []netip.Prefix) bool {
-	address, err := netip.ParseAddrPort(node.GossipAddress())
-	if err != nil {
-		return false
-	}
-
-	ip := address.Addr().Unmap()
-	for _, network := range private {
-		if network.Contains(ip) {
-			return false
-		}
-	}
-	return ip.IsGlobalUnicast()
 }
 
 // IgnoresGuards reports whether the node is known to run a release that does not support access rules.

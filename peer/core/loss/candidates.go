@@ -77,12 +77,12 @@ func (f *forecast) suitableNodes(t *displacedTask, group []record.SlotKey) []*no
 	// A task with data can run only where the data is.
 	if holders := f.BoundNodes(t.job, t.Key); holders != nil {
 		ids := f.nodesWithData(t, holders, group)
-		return f.nodesWhere(func(n *node) bool { return slices.Contains(ids, n.ID) && n.canRun(t.job) })
+		return f.nodesWhere(func(n *node) bool { return slices.Contains(ids, n.ID) && f.canRunTied(n, t.job) })
 	}
 
 	// A sidecar follows its network owner, regardless of its own constraints.
 	if t.job.Spec.NetworkOf() != "" {
-		return f.nodesWhere(func(n *node) bool { return n != f.lost && n.canRun(t.job) })
+		return f.nodesWhere(func(n *node) bool { return n != f.lost && f.canRunTied(n, t.job) })
 	}
 
 	return filter(f.eligibleFor(t.job), func(n *node) bool { return n != f.lost && f.passesDataChecks(t.task, n) })
@@ -105,7 +105,7 @@ func (f *forecast) nodesWithData(t *displacedTask, holders *world.Holders, group
 
 	// A node can take over if it may run any one task of the group. The other tasks follow their data.
 	targets := f.planFailover(t, holders)
-	return filter(targets, func(id api.NodeID) bool { return f.meetsConstraintsOfAny(id, group) })
+	return filter(targets, func(id api.NodeID) bool { return f.canRunAny(id, group) })
 }
 
 // planFailover predicts whether the task can fail over, and returns the nodes with copies of all its volumes. It marks the
@@ -156,10 +156,10 @@ func (f *forecast) hasFailoverVotes(volumeNames []string) bool {
 	return true
 }
 
-// meetsConstraintsOfAny reports whether the node meets the placement constraints of at least one of the slots.
-func (f *forecast) meetsConstraintsOfAny(id api.NodeID, slots []record.SlotKey) bool {
+// canRunAny reports whether the node can run at least one of the slots.
+func (f *forecast) canRunAny(id api.NodeID, slots []record.SlotKey) bool {
 	for _, key := range slots {
-		if f.WhyConstraintUnmet(f.Job(key.Job), f.Node(id)) == nil {
+		if f.CanRun(f.Node(id), f.Job(key.Job)) {
 			return true
 		}
 	}

@@ -132,14 +132,15 @@ func (c *cluster) nodesWhere(ok func(*node) bool) []*node { return filter(c.node
 // eligibleFor returns the nodes that may run a task of the job, assuming that the task is not tied to a node. The result is cached.
 func (c *cluster) eligibleFor(j *record.Job) []*node {
 	if _, known := c.eligible[j]; !known {
-		c.eligible[j] = c.nodesWhere(func(n *node) bool { return c.IsEligible(n.Node, j) && n.canRun(j) })
+		c.eligible[j] = c.nodesWhere(func(n *node) bool { return c.IsEligible(n.Node, j) })
 	}
 	return c.eligible[j]
 }
 
-// canRun reports whether the node is up, is able to run the job's tasks, and grants the privileges that they need.
-func (n *node) canRun(j *record.Job) bool {
-	return n.Up() && n.CanRun(j) && api.Lacks(j.Spec.Access().Needs(), n.Allow) == ""
+// canRunTied reports whether the node could run a task that data or a network owner ties to it. Such
+// a tie overrides the job's constraints.
+func (c *cluster) canRunTied(n *node, j *record.Job) bool {
+	return n.Up() && c.CanRun(n.Node, j, world.NeedsPlacement)
 }
 
 // addTask adds the task to the node and accounts for its resources.

@@ -100,6 +100,12 @@ const (
 	RecreatesLostData  // a global task or scratch mount creates an empty volume in place of a lost primary
 	SkipsDemotion      // records an old primary as a plain copy, if it has a copy of another volume of the group
 
+	// Hosts that differ. The simulator's hosts do not, so scenarios/datatest has to catch these.
+
+	IgnoresPermissions    // assumes that the other nodes allow whatever a job needs
+	IgnoresForeignWriters // starts a service although a container that orch did not start runs it on the same data
+	AssumesNoWriters      // takes a failed search for such containers to mean that there are none
+
 	// Deploys.
 
 	SharesLock           // grants the lock of a project although another deploy holds it

@@ -126,6 +126,8 @@ func whyNodeRefuses(w *world.World, node *world.Node, key record.SlotKey, replic
 	if node.IsEvacuating() {
 		return reason.New(reason.ReplicaDrains, w.NameOf(node.ID))
 	}
+
+	// The node records its refusal of the whole volume group, unless it cannot even read the job.
 	if why := w.WhyNodeTooOld(node, key); why != nil {
 		return why
 	}

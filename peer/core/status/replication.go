@@ -141,9 +141,22 @@ func adviseRemovingCopy(w *world.World, volume *record.Volume, entry api.VolumeC
 		return reason.New(reason.ReplicaUnwanted, name, entry.NodeName)
 	}
 
-	// The copy is surplus if enough other copies are current and have a longer history.
+	// A copy that does not report its snapshot may be ahead of the failover too.
+	if snapshotTime == nil && primary.Failover != nil {
+		return nil
+	}
+
+	// Rank without snapshot times, so that the advice does not change while an update has reached
+	// only some copies. The cutoff below rules out the copies that are behind this one.
+	ranked, usableCount := policy.RankCopies(w, group, nil)
+	better := ranked[:usableCount]
+	if rank := slices.Index(better, volume.Key.Engine); rank >= 0 {
+		better = better[:rank]
+	}
+
+	// The copy is surplus if enough better copies are current.
 	cutoff := oldestAcceptableSnapshot(w, primary, snapshotTime)
-	if countBetterCopies(w, volume, cutoff, list) >= wanted {
+	if countCurrentCopies(w, name, better, cutoff, list) >= wanted {
 		return reason.New(reason.ReplicaSurplus, wanted, name, entry.NodeName)
 	}
 	return nil
@@ -235,12 +248,12 @@ func oldestAcceptableSnapshot(w *world.World, primary *record.Volume, snapshot *
 	return slices.MaxFunc(limits, time.Time.Compare)
 }
 
-// countBetterCopies counts the copies in a volume listing that could replace the given copy. Such a copy is undamaged, is
-// reachable, was created earlier, and has a snapshot no older than the cutoff.
-func countBetterCopies(w *world.World, replica *record.Volume, cutoff time.Time, list []api.VolumeCopy) int {
+// countCurrentCopies counts the copies of the named volume on the given engines that are undamaged
+// and reachable, and for which the volume listing shows a snapshot no older than the cutoff.
+func countCurrentCopies(w *world.World, name string, engines []string, cutoff time.Time, list []api.VolumeCopy) int {
 	count := 0
 	for _, entry := range list {
-		if entry.Name != replica.Key.Name {
+		if entry.Name != name || !slices.Contains(engines, entry.Engine) {
 			continue
 		}
 
@@ -250,12 +263,7 @@ func countBetterCopies(w *world.World, replica *record.Volume, cutoff time.Time,
 		}
 
 		other := w.Index.Volume(record.VolumeKey{Name: entry.Name, Engine: entry.Engine})
-		if !isUsableReplica(w, other) {
-			continue
-		}
-
-		createdEarlier := record.PrimaryFirst(other, replica) < 0
-		if createdEarlier {
+		if isUsableReplica(w, other) {
 			count++
 		}
 	}

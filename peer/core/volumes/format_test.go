@@ -29,7 +29,7 @@ func TestNodeThatCannotReadAJobIsNoTarget(t *testing.T) {
 			"may take it":       w.MayTake(w.Node(n2), j, k),
 			"is advised":        policy.Recovery(w).NodeWithoutData(j, k, nil) == n2,
 			"may be named":      volumes.CheckMove(w, k, n2, true) == nil,
-			"gets its group":    w.Node(n2).CanRun(both),
+			"gets its group":    w.CanRun(w.Node(n2), both),
 			"has the best copy": picked == n2,
 		} {
 			if got != want {

@@ -1,9 +1,7 @@
 package volumes
 
 import (
-	"cmp"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
@@ -18,7 +16,6 @@ import (
 
 const (
 	replicaCheckPause  = 5 * time.Second  // between two checks of which copies are wanted or due
-	replaceAfter       = 10 * time.Minute // a node that is unreachable for longer has its copy replaced, and gets no new one
 	refusalBackoff     = 2 * time.Minute  // how long a node that has refused a copy is not asked again
 	firstSnapshotPause = 10 * time.Second // between two tries to send a copy its first snapshot
 	divergedPause      = time.Minute      // the longest that an old primary waits for its first update, whatever the interval
@@ -202,39 +199,9 @@ func (m *Manager) cancelReplication(volumes []string) bool {
 	return len(running) > 0
 }
 
-// replicaEngines lists the engines that have copies of a volume group, best first, and counts the usable ones. A copy is
-// usable if its node could run the group's tasks. Usable copies come first.
+// replicaEngines returns [policy.RankCopies] for the snapshots that this node has sent.
 func (m *Manager) replicaEngines(w *world.World, state *replication) (engines []string, usableCount int) {
-	var usable, unusable []string
-	for _, engine := range m.enginesByFreshness(state) {
-		node := w.NodeOfEngine(engine)
-		if node != nil && m.canHoldReplica(w, state.VolumeGroup, node) {
-			usable = append(usable, engine)
-		} else {
-			unusable = append(unusable, engine)
-		}
-	}
-	return slices.Concat(usable, unusable), len(usable)
-}
-
-// enginesByFreshness lists the engines that have copies of a volume group, starting with the newest snapshot. Ties go to
-// the oldest copy, which has the longest history.
-func (m *Manager) enginesByFreshness(state *replication) (engines []string) {
-	for _, name := range state.Volumes {
-		for _, volume := range m.index.Volumes[name] {
-			if volume.IsReplica() {
-				engines = appendUnique(engines, volume.Key.Engine)
-			}
-		}
-	}
-
-	slices.SortFunc(engines, func(a, b string) int {
-		name := state.Volumes[0]
-		newestSnapshotFirst := state.snapshotTimes[b].Compare(state.snapshotTimes[a])
-		oldestCopyFirst := cmp.Compare(m.index.VolumeCreatedAt(name, a), m.index.VolumeCreatedAt(name, b))
-		return cmp.Or(newestSnapshotFirst, oldestCopyFirst, strings.Compare(a, b))
-	})
-	return engines
+	return policy.RankCopies(w, state.VolumeGroup, state.snapshotTimes)
 }
 
 // AcceptsReplica reports whether this node should accept a snapshot of the volume from the sender. It also returns the
@@ -262,28 +229,6 @@ func (m *Manager) AcceptsReplica(volume string, sender api.NodeID, now time.Time
 		return 0, false
 	}
 	return m.OwnRecord(volume).Incarnation, true
-}
-
-// canHoldReplica reports whether the node is suitable for a copy of the volume group.
-func (m *Manager) canHoldReplica(w *world.World, group record.VolumeGroup, node *world.Node) bool {
-	if !node.IsMember() || node.State == world.StateLeaving {
-		return false
-	}
-	if !node.Up() && w.Now.Sub(node.AbsentSince) >= replaceAfter {
-		return false // unreachable for too long
-	}
-
-	// The node must be able to run the group's writers after a failover.
-	for _, key := range policy.Replicas(w).WriterSlots(group) {
-		job := m.index.Jobs[key.Job]
-		if node.Up() && !slices.Contains(node.Drivers, job.Spec.Driver) {
-			return false
-		}
-		if w.WhyConstraintUnmet(job, node) != nil || w.WhyNodeTooOld(node, key) != nil {
-			return false
-		}
-	}
-	return true
 }
 
 // replicaRecord returns the record that says that the node keeps a copy of the named volume. If isNew is set, the

@@ -83,7 +83,7 @@ func (f *volumeFlow) replicate(state *replication) *reason.Reason {
 func (f *volumeFlow) checkPrimary(state *replication) *reason.Reason {
 	found, err := f.inspectPrimary(state.VolumeGroup)
 	if err != nil {
-		if engines := f.m.enginesByFreshness(state); len(engines) == 0 {
+		if engines, _ := f.m.replicaEngines(f.m.host.World(f.Now), state); len(engines) == 0 {
 			return reason.New(reason.FewReplicas, 0, state.count, err)
 		}
 		return reason.New(reason.NotUpdated, err)

@@ -253,9 +253,8 @@ func (m *Manager) canTakeNewReplica(w *world.World, state *replication, node *wo
 	if !node.CanMigrate() {
 		return false, reason.New(reason.TooOldToMigrate, w.NameOf(node.ID))
 	}
-	if !m.canHoldReplica(w, state.VolumeGroup, node) {
-		writers := policy.Replicas(w).WriterSlots(state.VolumeGroup)
-		return false, w.WhyNodeTooOld(node, writers...)
+	if !policy.CanHoldCopy(w, state.VolumeGroup, node) {
+		return false, policy.WhyCannotRunWriters(w, state.VolumeGroup, node)
 	}
 
 	refusedRecently := w.Now.Before(state.refusedUntil[node.Engine()])

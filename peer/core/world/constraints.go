@@ -129,19 +129,19 @@ func (n *Node) ZoneOf(job *record.Job) string {
 	return traits.Labels[job.Spec.SpreadOver]
 }
 
-// AnnotateCandidates fills in Zone and UnmetConstraint for each node that is considered for the given tasks.
-// UnmetConstraint stays empty unless the node can run none of them.
+// AnnotateCandidates fills in Zone and Unsuitable for each node that is considered for the given tasks.
+// Unsuitable stays empty unless the node can run none of them.
 func (w *World) AnnotateCandidates(job *record.Job, slots []int, candidates []bidding.Candidate) {
 	for i := range candidates {
 		candidate := &candidates[i]
 		node := w.Node(candidate.ID)
 		candidate.Zone = node.ZoneOf(job)
 
-		unmet := w.WhyConstraintUnmet(job, node)
+		unmet := w.WhyCannotRun(node, job)
 		if unmet == nil {
 			unmet = w.whyCopiesExcludeAllSlots(job, slots, node.ID)
 		}
-		candidate.UnmetConstraint = unmet.String()
+		candidate.Unsuitable = unmet.String()
 	}
 }
 

@@ -13,7 +13,7 @@ import (
 // IsEligible reports whether the node may receive a new task of the job. It assumes that the node has enough capacity,
 // and that nothing ties the task to a particular node.
 func (w *World) IsEligible(node *Node, job *record.Job) bool {
-	return node.TakesTasks() && node.CanRun(job) && w.MeetsConstraints(node, job)
+	return node.TakesTasks() && w.CanRun(node, job)
 }
 
 // TakesTasks reports whether the node takes new tasks now, so that auctions ask it for bids.
@@ -21,9 +21,6 @@ func (n *Node) TakesTasks() bool { return n.InService() && n.State == StateReady
 
 // InService reports whether the node takes new tasks, or will once it has finished starting.
 func (n *Node) InService() bool { return n.Up() && !n.IsEvacuating() && !n.Cordoned() }
-
-// CanRun reports whether the node has the job's driver, and runs a version of orch that can read the job's record.
-func (n *Node) CanRun(j *record.Job) bool { return n.HasDriver(j.Spec.Driver) && n.CanRead(j.Format) }
 
 // HasDriver reports whether the named driver works on the node.
 func (n *Node) HasDriver(driver string) bool { return slices.Contains(n.Drivers, driver) }
@@ -41,15 +38,15 @@ func (w *World) MayTake(node *Node, job *record.Job, key record.SlotKey) bool {
 
 // IsSuitable reports whether the node could run the slot, ignoring free capacity.
 func (w *World) IsSuitable(node *Node, job *record.Job, key record.SlotKey) bool {
-	if !node.Alive || !node.CanRun(job) {
+	if !node.Alive {
 		return false
 	}
 
 	// A slot that is tied to certain nodes runs there regardless of constraints.
 	if preferred := w.PreferredNodes(job, key); preferred != nil {
-		return slices.Contains(w.EligibleHolders(preferred), node.ID)
+		return slices.Contains(w.EligibleHolders(preferred), node.ID) && w.CanRun(node, job, NeedsPlacement)
 	}
-	return node.TakesTasks() && w.MeetsConstraints(node, job) && w.WhyCopiesExcludeNode(job, key, node.ID) == nil
+	return w.IsEligible(node, job) && w.WhyCopiesExcludeNode(job, key, node.ID) == nil
 }
 
 // hasCapacity reports whether the node has enough CPU and memory for the slot.
@@ -107,7 +104,8 @@ func commonOwner(w *World, job *record.Job) (api.NodeID, bool) {
 }
 
 // WhyNodeTooOld returns a reason if the node's version of orch is too old to run one of the given tasks, or nil. A node
-// that is down is not checked.
+// that is down is not checked. Use it where a node only has to handle the tasks' data, and
+// [World.WhyCannotRun] where it has to run them.
 func (w *World) WhyNodeTooOld(node *Node, slots ...record.SlotKey) *reason.Reason {
 	for _, key := range slots {
 		job := w.Index.Jobs[key.Job]

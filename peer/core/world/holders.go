@@ -323,7 +323,8 @@ func (w *World) RestrictToHolders(
 	skipReason := whyNodesSkipped(w, job, job.Slot(slots[0]))
 	for _, candidate := range candidates {
 		if slices.Contains(holders, candidate.ID) {
-			// A holder is asked even if it is draining or cordoned.
+			// A holder is asked even if it is draining or cordoned, or if constraints exclude it.
+			candidate.Unsuitable = w.WhyCannotRun(w.Node(candidate.ID), job, NeedsPlacement).String()
 			ask = append(ask, asAvailable(candidate))
 			continue
 		}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/gossip/ipscope"
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
@@ -180,6 +181,12 @@ func (n *Node) GossipAddress() string {
 		return n.Address.String()
 	}
 	return n.Record.Address
+}
+
+// HasPublicAddress reports whether the node gossips at an address on the internet.
+func (n *Node) HasPublicAddress() bool {
+	address, err := netip.ParseAddrPort(n.GossipAddress())
+	return err == nil && ipscope.IsPublic(address.Addr())
 }
 
 // Engine returns the id of the node's container engine, or "" if it has none or has not said so.

@@ -97,7 +97,9 @@ func wantsNewTaskOn(w *World, job *record.Job, node *Node, last *record.Assignme
 			return false
 		}
 	}
-	return !node.Cordoned() && node.CanRun(job)
+
+	// A node that lacks a permission keeps its slot, so that the waiting task tells users what to allow.
+	return !node.Cordoned() && w.CanRun(node, job, NeedsPermissions)
 }
 
 // MissingImageRetryDelay is how long a node takes no tasks whose image does not exist for its platform. Then it tries again, since the

@@ -41,7 +41,7 @@ type recoveryFacts interface {
 	PrimaryFor(j *record.Job, k record.SlotKey, name string) *record.Volume
 	PrimaryOf(name string) *record.Volume
 	ReplicasOf(k record.SlotKey) *world.Replicas
-	WhyNodeTooOld(n *world.Node, slots ...record.SlotKey) *reason.Reason
+	WhyCannotRun(n *world.Node, j *record.Job, skip ...world.Requirement) *reason.Reason
 	WhyPortTaken(n *world.Node, j *record.Job) *reason.Reason
 }
 
@@ -215,7 +215,7 @@ func (r RecoveryRules) NodeWithoutData(job *record.Job, key record.SlotKey, old 
 
 	var first api.NodeID
 	for id, node := range r.nodes {
-		eligible := node.InService() && node.CanRun(job) && r.facts.MeetsConstraints(node, job)
+		eligible := node.InService() && r.facts.WhyCannotRun(node, job) == nil
 		if !eligible {
 			continue
 		}
@@ -414,7 +414,8 @@ func (r RecoveryRules) whyCannotRunOnCopy(replica *record.Volume, key record.Slo
 		return nil
 	}
 
-	if why := r.facts.WhyNodeTooOld(node, key); why != nil {
+	// After a move, the data overrides the job's constraints.
+	if why := r.facts.WhyCannotRun(node, job, world.NeedsPlacement); why != nil {
 		return why
 	}
 	if why := r.facts.WhyPortTaken(node, job); why != nil {

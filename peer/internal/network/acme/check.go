@@ -14,6 +14,8 @@ import (
 	"sync"
 	"syscall"
 	"time"
+
+	"github.com/exitae337/orchestergo/gossip/ipscope"
 )
 
 const (
@@ -47,7 +49,7 @@ func (c Checker) Check(ctx context.Context, name string, public bool) string {
 	slices.SortFunc(all, netip.Addr.Compare)
 	all = slices.Compact(all)
 	all = all[:min(len(all), maxAddresses)]
-	if public && !slices.ContainsFunc(all, isPublic) {
+	if public && !slices.ContainsFunc(all, ipscope.IsPublic) {
 		return fmt.Sprintf("%s has only private addresses, such as %s, which the certificate authority cannot reach: "+
 			"use a name that ends in .lan or .internal, or cert=SECRET", name, all[0])
 	}
@@ -59,13 +61,6 @@ func (c Checker) Check(ctx context.Context, name string, public bool) string {
 	asking.Wait()
 	faults = slices.DeleteFunc(faults, func(fault string) bool { return fault == "" })
 	return strings.Join(faults[:min(len(faults), 3)], "; ")
-}
-
-// shared has the addresses of carriers' NAT, which Tailscale uses too.
-var shared = netip.MustParsePrefix("100.64.0.0/10")
-
-func isPublic(ip netip.Addr) bool {
-	return ip.IsGlobalUnicast() && !ip.IsPrivate() && !shared.Contains(ip)
 }
 
 // fetch says what is wrong with the answer of one address to a challenge, or returns "".

@@ -1,0 +1,102 @@
+package world
+
+import (
+	"slices"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/core/planted"
+	"github.com/exitae337/orchestergo/peer/core/reason"
+	"github.com/exitae337/orchestergo/peer/core/record"
+)
+
+// This file decides whether a node can run a job. Auctions, the queue, volume copies, forecasts,
+// alerts and advice all ask here, so a new requirement applies to each of them.
+
+// A Requirement is one kind of condition that a node must meet to run a job.
+type Requirement int
+
+// The requirements, in the order in which they are checked.
+const (
+	NeedsVersion     Requirement = iota // the node's version of orch can read the job's record
+	NeedsDriver                         // the job's driver works on the node
+	NeedsPermissions                    // the node's --allow grants what the job uses
+	// NeedsPlacement stands for the user's choice of nodes, see [World.WhyConstraintUnmet]. Unlike
+	// the other requirements, it moves running tasks, and a task's data overrides it.
+	NeedsPlacement
+
+	requirementCount
+)
+
+// WhyCannotRun returns the first requirement of the job that the node does not meet, or nil. What is
+// unknown about a node does not count against it. A caller that skips a requirement must say why.
+//
+// The result does not depend on the node's availability or capacity, or on where a task's data is.
+// [World.IsEligible], [World.IsSuitable] and [World.MayTake] add those.
+func (w *World) WhyCannotRun(node *Node, job *record.Job, skip ...Requirement) *reason.Reason {
+	for requirement := range requirementCount {
+		if slices.Contains(skip, requirement) {
+			continue
+		}
+
+		var why *reason.Reason
+		switch requirement {
+		case NeedsVersion:
+			why = whyVersionTooOld(node, job)
+		case NeedsDriver:
+			why = whyNoDriver(node, job)
+		case NeedsPermissions:
+			why = w.whyNotAllowed(node, job)
+		case NeedsPlacement:
+			why = w.WhyConstraintUnmet(job, node)
+		}
+		if why != nil {
+			return why
+		}
+	}
+	return nil
+}
+
+// CanRun reports whether [World.WhyCannotRun] has no objection.
+func (w *World) CanRun(node *Node, job *record.Job, skip ...Requirement) bool {
+	return w.WhyCannotRun(node, job, skip...) == nil
+}
+
+// whyVersionTooOld checks [NeedsVersion]. A node that is down may be in the middle of an upgrade.
+func whyVersionTooOld(node *Node, job *record.Job) *reason.Reason {
+	if !node.Alive || node.CanRead(job.Format) {
+		return nil
+	}
+	return reason.New(reason.VersionTooOld, node.Version)
+}
+
+// whyNoDriver checks [NeedsDriver]. The last report of a node that is down proves nothing, because
+// Docker may stop before the agent when a host shuts down.
+func whyNoDriver(node *Node, job *record.Job) *reason.Reason {
+	driver := job.Spec.Driver
+	if !node.Alive || node.HasDriver(driver) {
+		return nil
+	}
+	if _, lost := node.LostDrivers[driver]; lost {
+		return reason.New(reason.DriverUnavailable, driver)
+	}
+	return reason.New(reason.DriverMissing, driver)
+}
+
+// whyNotAllowed checks [NeedsPermissions]. A node that is down is judged by its last report.
+func (w *World) whyNotAllowed(node *Node, job *record.Job) *reason.Reason {
+	hasReported := node.Alive || node.Version != ""
+	if !hasReported || w.Bug == planted.IgnoresPermissions {
+		return nil
+	}
+
+	// Computing the permissions copies the whole job, and most callers ask about every node.
+	needs, cached := w.permissions[job]
+	if !cached {
+		if w.permissions == nil {
+			w.permissions = map[*record.Job][]string{}
+		}
+		needs = job.Spec.Access().Needs()
+		w.permissions[job] = needs
+	}
+	return reason.FromText(api.Lacks(needs, node.Allow))
+}
