@@ -73,6 +73,7 @@ const (
 	AlertFailedOver   AlertKind = "failed_over"    // a lost volume failed over to a copy, which lacks the most recent writes
 
 	AlertDataNotCopied AlertKind = "data_not_copied" // a task with volume copies has files in an anonymous volume, which is not copied
+	AlertSecondWriter  AlertKind = "second_writer"   // a container that orch did not start runs the image of a service on its data
 )
 
 // Kinds of alerts about domains.

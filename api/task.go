@@ -68,6 +68,7 @@ const (
 	ReasonAwaitsAnswer   ReasonCode = "awaits_answer"    // the task was assigned to a node that has not confirmed yet
 	ReasonAwaitsRoom     ReasonCode = "awaits_room"      // a node is freeing capacity for the task
 	ReasonAwaitsNode     ReasonCode = "awaits_node"      // no node has accepted the task, but one is starting or has not responded
+	ReasonAwaitsWriter   ReasonCode = "awaits_writer"    // a container that orch did not start runs the same image on the task's data
 	ReasonLacksPort      ReasonCode = "lacks_port"       // the task is not listening on a port that its predecessor served
 	ReasonTimeLimit      ReasonCode = "time_limit"       // the task was stopped at the time limit of its job
 )
@@ -123,8 +124,8 @@ type Task struct {
 	// permanently, and to a batch task that exceeded its time limit.
 	Over bool `json:"over,omitempty"`
 	// ReasonCode is the machine-readable code for the first part of Reason, if any: not_restarted, not_yet_replaced, copies_data,
-	// awaits_network, awaits_answer, awaits_room, lacks_port or time_limit. It is awaits_node if no node has accepted the task, but
-	// one is starting or has not responded.
+	// awaits_network, awaits_answer, awaits_room, awaits_writer, lacks_port or time_limit. It is awaits_node if no node has
+	// accepted the task, but one is starting or has not responded.
 	ReasonCode ReasonCode `json:"reason_code,omitempty"`
 	// UnknownCode is the machine-readable code for Unknown: node_silent or engine_silent.
 	UnknownCode ReasonCode `json:"unknown_code,omitempty"`
@@ -135,6 +136,9 @@ type Task struct {
 	// OlderData is set if the task runs on a copy of its volume after a failover. It gives the snapshot time and the location of later
 	// writes.
 	OlderData string `json:"older_data,omitempty"`
+	// OtherWriter is a warning that the task was started although a container that orch did not start
+	// can write to its data, or although its node could not check for one. Nodes up to version 0.6.0 omit it.
+	OtherWriter string `json:"other_writer,omitempty"`
 	// Storage lists the mounts whose files outlive the container, sorted by path. Nodes up to version 0.5.0 omit it.
 	Storage []Storage `json:"storage,omitempty"`
 	// LostAt is the time since which the responding node has been unable to reach the node of a lost task. It is omitted in other states,

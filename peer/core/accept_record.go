@@ -11,6 +11,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/planted"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/volumes/policy"
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
@@ -23,6 +24,8 @@ func (bd *Bidder) acceptedRecord(w *world.World, offer *slotOffer, verdict biddi
 	if previous != nil {
 		bd.inheritHistory(assignment, previous, w.Now)
 	}
+
+	assignment.Writers.ColdStart = bd.cfg.FindsWriters && policy.IsColdStart(job, previous)
 
 	if !job.Spec.StopFirst() {
 		assignment.OwnsNetwork = len(bd.index.Sidecars[offer.key.Job]) > 0

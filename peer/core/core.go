@@ -77,6 +77,8 @@ type Config struct {
 
 	// ChecksMounts indicates that the caller can tell where file systems are mounted, and calls [Mounts.SetUnmounted].
 	ChecksMounts bool
+	// FindsWriters indicates that the caller executes [effect.FindWriters].
+	FindsWriters bool
 
 	// These functions are called when something happens. Each may be nil.
 	Changed   func(Changed)            // a key of the table has a new record, or has left it

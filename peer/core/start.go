@@ -48,6 +48,10 @@ func (f *taskFlow) launch(spec *runtime.Spec) {
 		return
 	}
 
+	if err := f.recheckAwaitedWriter(); err != nil {
+		return
+	}
+
 	// Wait until fewer than Config.MaxStarts other tasks are starting.
 	if err := f.Do(effect.Queue{}); err != nil {
 		return
@@ -153,7 +157,8 @@ func (f *taskFlow) reportStartError(err error) {
 
 // isTransientStartError reports whether the error only means that the start has to wait.
 func isTransientStartError(err error) bool {
-	return errors.Is(err, runtime.ErrBusy) || errors.Is(err, runtime.ErrNoNetworkOwner) || errors.Is(err, runtime.ErrNoLease)
+	return errors.Is(err, runtime.ErrBusy) || errors.Is(err, runtime.ErrNoNetworkOwner) || errors.Is(err, runtime.ErrNoLease) ||
+		errors.Is(err, errAwaitsWriter)
 }
 
 // provision prepares everything that a task needs before its container can run. It records the location of the data,
@@ -168,6 +173,11 @@ func (f *taskFlow) provision(job *api.Job, spec *runtime.Spec) error {
 		return err
 	}
 	if err := f.ensureDataRecorded(job, spec); err != nil {
+		return err
+	}
+
+	// A task that has to wait is tied to this node by now, so it cannot start elsewhere without its data.
+	if err := f.checkWriters(); err != nil {
 		return err
 	}
 

@@ -39,9 +39,10 @@ type Tasks struct {
 
 // slotState is a node's private state for a slot. Unlike [world.SlotMemory], it is not part of snapshots.
 type slotState struct {
-	recordDataAt time.Time          // no action.RecordPin is executed before this time; the last may have failed
-	restarts     reconcile.Restarts // starts of an earlier instance on this node
-	reclaims     reclaims           // how often this node has reclaimed the slot
+	recordDataAt   time.Time          // no action.RecordPin is executed before this time; the last may have failed
+	checkWritersAt time.Time          // no action.CheckWriters is executed before this time
+	restarts       reconcile.Restarts // starts of an earlier instance on this node
+	reclaims       reclaims           // how often this node has reclaimed the slot
 }
 
 // stateOf returns this node's writable private state for a slot, creating it if necessary.
@@ -233,7 +234,7 @@ func failedOwnerOf(w *world.World, assignment *record.Assignment) *world.Node {
 }
 
 // recordActions executes the actions that only update task records, and returns those that the caller must execute. Along
-// the way, it remembers stop requests and restarts of old containers, and drops RecordPin actions that repeat too soon.
+// the way, it remembers stop requests and restarts of old containers, and drops actions that repeat too soon.
 func (t *Tasks) recordActions(actions []action.Action, now time.Time) (remaining []action.Action) {
 	for _, a := range actions {
 		switch a := a.(type) {
@@ -258,6 +259,11 @@ func (t *Tasks) recordActions(actions []action.Action, now time.Time) (remaining
 			}
 			state.recordDataAt = now.Add(recordDataPause)
 			remaining = append(remaining, a)
+		case action.CheckWriters:
+			if state := t.stateOf(a.Key); !now.Before(state.checkWritersAt) {
+				state.checkWritersAt = now.Add(writerWarningPause)
+				remaining = append(remaining, a)
+			}
 		default:
 			remaining = append(remaining, a)
 		}
@@ -310,6 +316,8 @@ func (t *Tasks) flowFor(a action.Action) *flow.Flow {
 		return t.flowOn(a.Container.Key(), func(f *taskFlow) { f.remove(a) }).Flow
 	case action.RecordPin:
 		return t.flowOn(a.Key, func(f *taskFlow) { f.recordDataOfRunningTask(a) }).Flow
+	case action.CheckWriters:
+		return t.flows.add(func(f *flow.Flow) { t.refreshWriterWarning(f, a) })
 	}
 	return nil
 }

@@ -67,15 +67,25 @@ func startsAgain(ctx context.Context, conn *engine.Conn, id string) bool {
 	if err != nil || in.ContainerJSONBase == nil || in.HostConfig == nil || in.State == nil {
 		return !cerrdefs.IsNotFound(err)
 	}
+	return restartsWithEngine(in)
+}
+
+// restartsWithEngine is [startsAgain] for a container that has been inspected.
+func restartsWithEngine(in container.InspectResponse) bool {
 	policy := in.HostConfig.RestartPolicy
 	return policy.IsAlways() || policy.IsOnFailure() && in.State.ExitCode != 0
 }
 
 func composeContainer(s container.Summary, running bool) api.ComposeContainer {
-	c := api.ComposeContainer{
+	return api.ComposeContainer{
 		Name: strings.TrimPrefix(ownName(s.Names), "/"), Project: s.Labels[composeProject], Service: s.Labels[composeService],
-		Dir: s.Labels[composeDir], Image: s.Image, Running: running, Volumes: []api.Volume{},
+		Dir: s.Labels[composeDir], Image: s.Image, Running: running, Volumes: listedMounts(s),
 	}
+}
+
+// listedMounts returns the volumes and bind mounts of a container. The result is never nil.
+func listedMounts(s container.Summary) []api.Volume {
+	mounts := []api.Volume{}
 	for _, m := range s.Mounts {
 		v := api.Volume{Type: string(m.Type), Source: m.Source, Target: m.Destination, ReadOnly: !m.RW}
 		switch m.Type {
@@ -86,9 +96,9 @@ func composeContainer(s container.Summary, running bool) api.ComposeContainer {
 		default:
 			continue
 		}
-		c.Volumes = append(c.Volumes, v)
+		mounts = append(mounts, v)
 	}
-	return c
+	return mounts
 }
 
 // composeLabels returns the labels of docker compose for a task of a project, so that other tools that ask the engine show the project's

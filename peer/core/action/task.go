@@ -50,6 +50,14 @@ type RecordPin struct {
 
 func (a RecordPin) String() string { return "keep the data of " + a.Key.String() }
 
+// CheckWriters finds out whether a running task's warning about another writer still applies.
+type CheckWriters struct {
+	Key   record.SlotKey
+	Epoch uint64
+}
+
+func (a CheckWriters) String() string { return "check the other writers of " + a.Key.String() }
+
 // Report writes the observed state of a local task to its assignment. The fields after Kind are ignored if they are zero.
 type Report struct {
 	Key       record.SlotKey

@@ -38,6 +38,7 @@ func jobAndDataAlerts(in Input, events []Event) []api.Alert {
 
 		taskAlerts := jobTaskAlerts(in, job, queue)
 		out = append(out, taskAlerts...)
+		out = append(out, secondWriterAlerts(w, job)...)
 
 		// Report a stalled update or a slow run only if no task alert already explains it.
 		if len(taskAlerts) == 0 {

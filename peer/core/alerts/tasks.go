@@ -323,7 +323,7 @@ func notRunningSince(w *world.World, job *record.Job, slot record.SlotKey) (sinc
 		return node.AbsentSince, isGone(w, task)
 	}
 
-	blocked := task.AwaitsDisk() || task.AwaitsQuorum() || task.AwaitsNetwork()
+	blocked := task.AwaitsDisk() || task.AwaitsQuorum() || task.AwaitsNetwork() || task.AwaitsWriter()
 	if blocked || w.Condition(job, slot) == world.Unserved {
 		return w.SlotChangedAt(slot), true
 	}

@@ -184,6 +184,9 @@ func whyNotRunning(in Input, job *record.Job, slot record.SlotKey) *reason.Reaso
 		if task.AwaitsDisk() {
 			return reason.New(reason.AwaitsMount, w.NameOf(task.Owner()))
 		}
+		if task.AwaitsWriter() {
+			return reason.FromText(task.Reason)
+		}
 		if task.AwaitsQuorum() {
 			return reason.New(reason.AwaitsLease, w.NameOf(task.Owner()))
 		}

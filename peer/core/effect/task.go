@@ -33,6 +33,14 @@ type Unseal struct {
 	Opened []runtime.SecretFile
 }
 
+// FindWriters lists the containers that orch did not start, and that can write to one of the mounts.
+type FindWriters struct {
+	Driver string
+	Mounts []api.Volume
+
+	Writers []runtime.ForeignWriter
+}
+
 // Run starts a container, with the lease that [volumes.Manager.FirstLease] returns at that instant. Missing images are pulled
 // first.
 type Run struct {

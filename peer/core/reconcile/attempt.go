@@ -43,6 +43,9 @@ func (s *State) reconcileOwnAttempt(key record.SlotKey, attempt *record.Assignme
 	}
 
 	actions := s.reconcileRunning(key, attempt, container)
+	if attempt.Writers.Warning != "" {
+		actions = append(actions, action.CheckWriters{Key: key, Epoch: attempt.Epoch()})
+	}
 	return append(actions, s.recordDataLocation(key, attempt)...)
 }
 
@@ -340,9 +343,9 @@ func (s *State) reconcileNoContainer(key record.SlotKey, attempt *record.Assignm
 
 // startOverdue reports whether the attempt has exceeded its start timeout without running. The timeout counts from the
 // last change to the record, so pull progress extends it. It does not apply while the attempt waits for a shared
-// network or for capacity.
+// network, for capacity or for another writer.
 func (s *State) startOverdue(key record.SlotKey, attempt *record.Assignment) bool {
-	if attempt.State == api.Running || attempt.AwaitsNetwork() || attempt.AwaitsPreemption() {
+	if attempt.State == api.Running || attempt.AwaitsNetwork() || attempt.AwaitsPreemption() || attempt.AwaitsWriter() {
 		return false
 	}
 	timeout := time.Duration(s.Jobs[key.Job].Spec.StartTimeout)

@@ -65,6 +65,9 @@ type Assignment struct {
 	// ReplicationError says why the task's volumes have fewer copies than its job wants, or stale ones.
 	ReplicationError string `json:"not_copied,omitempty"`
 
+	// Writers is what the node knows about containers outside orch that share the task's data.
+	Writers Writers `json:"writers,omitzero"`
+
 	// WorkingSet is the task's approximate memory use, or 0 if it is small or unknown. A new attempt inherits the previous attempt's
 	// value.
 	WorkingSet api.Bytes `json:"working_set,omitempty"`
@@ -327,9 +330,9 @@ func (a *Assignment) Stuck(spec api.Job, unchangedFor time.Duration) bool {
 	return notRunningYet && unchangedFor > timeout
 }
 
-// awaitsResource reports whether the attempt's start is waiting for a disk, a quorum, a network or capacity.
+// awaitsResource reports whether the attempt's start is waiting for a disk, a quorum, a network, capacity or its data.
 func (a *Assignment) awaitsResource() bool {
-	return a.AwaitsDisk() || a.AwaitsQuorum() || a.AwaitsNetwork() || a.AwaitsPreemption()
+	return a.AwaitsDisk() || a.AwaitsQuorum() || a.AwaitsNetwork() || a.AwaitsPreemption() || a.AwaitsWriter()
 }
 
 // CurrentReason returns the attempt's reason if it describes an ongoing condition, such as being paused. It returns nil if the reason

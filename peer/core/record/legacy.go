@@ -23,6 +23,8 @@ func kindOfReason(text string) reason.Kind {
 	switch {
 	case text == "paused":
 		return reason.KindPaused
+	case text == "not wanted", text == "no longer needed": // releases up to 0.6.0 write these without a kind
+		return reason.KindNotWanted
 	case strings.HasPrefix(text, "waits for the disk of its data: "):
 		return reason.KindAwaitsDisk
 	case strings.HasPrefix(text, "waits until it reaches enough other machines: "):

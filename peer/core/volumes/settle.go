@@ -3,6 +3,7 @@ package volumes
 import (
 	"time"
 
+	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
@@ -16,6 +17,8 @@ func (m *Manager) SettleData(task *record.Assignment, now time.Time) {
 	if m.hasStarted(task) {
 		m.noteFilled(task, now)
 		m.markDataUsed(task, now)
+	} else if task.ReasonKind == reason.KindAwaitsWriter {
+		m.markDataUsed(task, now) // by the container that the task waits for
 	} else if task.State.Final() {
 		m.releaseUnusedData(task, now)
 	}

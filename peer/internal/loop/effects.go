@@ -85,6 +85,8 @@ func (w *worker) execute(ctx context.Context, e effect.Effect) error {
 		return w.network.Join(ctx, e.Job, e.Spec)
 	case *effect.Unseal:
 		return w.unseal(e)
+	case *effect.FindWriters:
+		return w.findWriters(ctx, e)
 	case *effect.Run:
 		return w.run(ctx, e)
 	case effect.RunHooks:
@@ -200,6 +202,14 @@ func (w *worker) progressCallback() func(api.TaskState, string) {
 		lastReport = now
 		w.observe(func() { w.flow.Progress(state, detail, now) })
 	}
+}
+
+// findWriters stores the foreign writers in the effect. Only a [runtime.WriterDriver] can have any.
+func (w *worker) findWriters(ctx context.Context, e *effect.FindWriters) (err error) {
+	if driver, ok := w.state.Drivers[e.Driver].(runtime.WriterDriver); ok {
+		e.Writers, err = driver.ForeignWriters(ctx, e.Mounts)
+	}
+	return err
 }
 
 // run starts a task: it fetches the images, attaches the volumes, and starts the container. The new container is stored in the effect.

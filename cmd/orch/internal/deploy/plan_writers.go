@@ -17,6 +17,7 @@ import (
 	"github.com/exitae337/orchestergo/cmd/orch/internal/check"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/deploy/placement"
+	"github.com/exitae337/orchestergo/runtime"
 )
 
 // nodeQueryTimeout is how long all nodes together may take to list their docker compose containers, or to inspect a path.
@@ -30,7 +31,7 @@ const maxParallelQueries = 8
 // (orphans).
 func (dc *dataChecker) checkWriters(ctx context.Context, c console.Client) error {
 	starting := dc.startingWriters()
-	if len(starting) == 0 {
+	if len(starting) == 0 && len(dc.newServices()) == 0 {
 		return nil
 	}
 	for i := range starting {
@@ -117,7 +118,7 @@ func (dc *dataChecker) checkDuplicate(s compose.Service, other api.Job) error {
 
 	// Different programs may share data on purpose, as a backup does with a database.
 	sameServiceName := other.Name == compose.JobName(other.Project(), s.Name)
-	if !sameServiceName && !sameRepository(other.Image, s.Job.Image) {
+	if !sameServiceName && !runtime.SameRepository(other.Image, s.Job.Image) {
 		return nil
 	}
 
@@ -134,9 +135,6 @@ func (dc *dataChecker) checkDuplicate(s compose.Service, other api.Job) error {
 	dc.report.Warnf("%s (project %s)", text, other.Project())
 	return nil
 }
-
-// sameRepository reports whether two image names differ at most in their tag or digest.
-func sameRepository(a, b string) bool { return compose.Repository(a) == compose.Repository(b) }
 
 // startingWriters returns the services that write data, and are new or stopped.
 func (dc *dataChecker) startingWriters() []compose.Service {
@@ -171,7 +169,8 @@ func onOtherNode(a, b api.Job) bool {
 }
 
 // checkComposeWriters fails if a docker compose container writes to the same data as a service that is about to start. It
-// checks every node that could run the service, and warns about nodes that do not respond.
+// checks every node that could run the service, and warns about nodes that do not respond. It also
+// warns about anonymous volumes that new services leave behind.
 func (dc *dataChecker) checkComposeWriters(ctx context.Context, c console.Client, starting []compose.Service) error {
 	ctx, cancel := context.WithTimeout(ctx, nodeQueryTimeout)
 	defer cancel()
@@ -180,19 +179,22 @@ func (dc *dataChecker) checkComposeWriters(ctx context.Context, c console.Client
 		return fmt.Errorf("cannot deploy %s: %w", dc.plan.Project, err)
 	}
 
-	candidates := filter(nodes, func(node api.Node) bool { return len(eligibleOn(node, starting)) > 0 })
+	candidates := filter(nodes, func(node api.Node) bool {
+		return len(eligibleOn(node, starting)) > 0 || len(dc.newServices()) > 0
+	})
 	var unreachable []string
 	for _, listing := range listComposeContainers(ctx, c, candidates) {
-		if listing.err != nil {
+		eligible := eligibleOn(listing.node, starting)
+		if listing.err != nil && len(eligible) > 0 {
 			unreachable = append(unreachable, listing.node.Name)
 		}
 
-		eligible := eligibleOn(listing.node, starting)
 		for _, container := range listing.containers {
-			if err := dc.checkComposeContainer(eligible, container, listing.node); err != nil {
+			if err := dc.checkComposeContainer(eligible, container, listing); err != nil {
 				return err
 			}
 		}
+		dc.warnOfAnonymousVolumes(listing)
 	}
 
 	if len(unreachable) > 0 {
@@ -242,10 +244,9 @@ func listComposeContainers(ctx context.Context, c console.Client, nodes []api.No
 
 // checkComposeContainer returns an error if a docker compose container writes to the same data as a starting service, and
 // belongs to the same project or runs the same image. Unrelated programs are allowed to share the data.
-func (dc *dataChecker) checkComposeContainer(starting []compose.Service, other api.ComposeContainer, node api.Node) error {
-	sameProject := other.Project == dc.plan.Project || other.Dir == dc.plan.dir
+func (dc *dataChecker) checkComposeContainer(starting []compose.Service, other api.ComposeContainer, listing composeListing) error {
 	for _, s := range starting {
-		related := sameProject || sameRepository(other.Image, s.Job.Image)
+		related := dc.isSameProject(other) || runtime.SameRepository(other.Image, s.Job.Image)
 		if !related {
 			continue
 		}
@@ -260,10 +261,15 @@ func (dc *dataChecker) checkComposeContainer(starting []compose.Service, other a
 		}
 		return api.Errorf(api.Invalid,
 			"%s cannot be deployed: %s would write to %s at the same time as the docker compose container %s, which %s on %s",
-			dc.plan.Project, s.Name, data, other.Name, state, node.Name).
-			WithHint("to remove the container and keep its data, run on %s: %s", node.Name, dc.downCommand(other))
+			dc.plan.Project, s.Name, data, other.Name, state, listing.node.Name).
+			WithHint("%s", dc.downHint(other, listing))
 	}
 	return nil
+}
+
+// isSameProject reports whether docker compose has started the container for the project being deployed.
+func (dc *dataChecker) isSameProject(container api.ComposeContainer) bool {
+	return container.Project == dc.plan.Project || container.Dir == dc.plan.dir
 }
 
 // downCommand returns the shell command that the user can run to remove a docker compose container.

@@ -10,6 +10,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/cmd/orch/compose"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
+	"github.com/exitae337/orchestergo/runtime"
 )
 
 // A builder builds the images of services on this machine, and names them after their content.
@@ -158,7 +159,7 @@ func (b *builder) tag(ctx context.Context, s *compose.Service, id string) (strin
 	// With the containerd image store, every build gets a new ID because of its attestation.
 	// Keep the deployed name if the content is identical.
 	deployed := b.plan.stored[s.Job.Name].Image
-	isEarlierBuild := deployed != name && sameRepository(deployed, s.Job.Image) && buildTag.MatchString(deployed)
+	isEarlierBuild := deployed != name && runtime.SameRepository(deployed, s.Job.Image) && buildTag.MatchString(deployed)
 	if isEarlierBuild && b.engine.hasSameContent(ctx, deployed, id) {
 		return deployed, nil
 	}

@@ -219,7 +219,7 @@ func looksLikeSuccessor(candidate, oldJob api.Job) bool {
 	}
 
 	writesSameData := oldJob.BothWrite(candidate) != ""
-	return writesSameData || sameRepository(candidate.Image, oldJob.Image)
+	return writesSameData || runtime.SameRepository(candidate.Image, oldJob.Image)
 }
 
 // imageAsWritten returns the job's image name as it appeared in the Compose file. For a built image, that differs from the generated name

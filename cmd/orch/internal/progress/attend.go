@@ -58,5 +58,7 @@ func (j *Job) UntilAttended(ctx context.Context) error {
 		j.end(s, "Removing the job")
 		return exit.Status(exit.NoExec)
 	}
+
+	j.warnOfOtherWriters(s)
 	return nil
 }

@@ -40,6 +40,11 @@ func (r *refusal) isFinal(ctx context.Context, j *Job, s Status, outcome Outcome
 		return true, nil
 	}
 
+	// The node may not have noticed yet that a user has just stopped the other writer.
+	if slices.ContainsFunc(s.Tasks, awaitsWriter) && now.Sub(r.began) < writerWait {
+		return false, nil
+	}
+
 	// A task keeps showing a node's old refusal until the next auction.
 	return now.Sub(r.unavailable) >= askWait, nil
 }

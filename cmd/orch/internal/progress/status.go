@@ -135,8 +135,11 @@ func (s Status) hasFailed(t api.Task) bool {
 	return s.Job.Fails(t) || t.State == api.Pending && t.Failures > 0
 }
 
-// isRefused reports whether no node takes t.
+// isRefused reports whether no node takes t, or its node refuses to start it.
 func (s Status) isRefused(t api.Task) bool {
+	if awaitsWriter(t) {
+		return !s.isOld(t) // an old task is about to be replaced
+	}
 	if awaitsRoom(t) {
 		return s.roomIsLate
 	}

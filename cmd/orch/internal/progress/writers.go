@@ -1,0 +1,26 @@
+package progress
+
+// This file reports containers that orch did not start, and that can write to the data of a job.
+
+import (
+	"time"
+
+	"github.com/exitae337/orchestergo/api"
+)
+
+// writerWait is how long a task may still wait for such a container after it has stopped.
+const writerWait = 5 * time.Second
+
+// awaitsWriter reports whether the task cannot start until a user stops such a container.
+func awaitsWriter(task api.Task) bool { return task.ReasonCode == api.ReasonAwaitsWriter }
+
+// warnOfOtherWriters prints each distinct warning about such a container once.
+func (j *Job) warnOfOtherWriters(s Status) {
+	printed := map[string]bool{}
+	for _, task := range s.Tasks {
+		if task.OtherWriter != "" && !printed[task.OtherWriter] {
+			printed[task.OtherWriter] = true
+			j.Report().Warnf("%s: %s", task.ID, task.OtherWriter)
+		}
+	}
+}

@@ -1,0 +1,29 @@
+package record
+
+import "github.com/exitae337/orchestergo/peer/core/reason"
+
+// Writers is the part of an [Assignment] about containers that orch did not start, and that can
+// write to the task's data.
+type Writers struct {
+	// ColdStart is set if the service was not running on this data before the attempt. Such an attempt
+	// can wait for another writer without causing an outage.
+	ColdStart bool `json:"cold,omitempty"`
+	// Warning describes the container beside which the task was started, for as long as both run.
+	Warning string      `json:"warning,omitempty"`
+	Kind    reason.Kind `json:"code,omitempty"` // of Warning
+}
+
+// SetWarning records a warning with its kind. Nil clears the warning.
+func (w *Writers) SetWarning(warning *reason.Reason) {
+	w.Warning = warning.String()
+	w.Kind = warning.Kind()
+}
+
+// YieldsToWriters reports whether the attempt's next start would wait for another writer.
+func (a *Assignment) YieldsToWriters() bool { return a.Writers.ColdStart && a.StartedAt.IsZero() }
+
+// AwaitsWriter reports whether the attempt's start waits until its node is sure that no other
+// container runs the same image on its data.
+func (a *Assignment) AwaitsWriter() bool {
+	return a.isAboutToStart() && (a.ReasonKind == reason.KindAwaitsWriter || a.ReasonKind == reason.KindWritersUnknown)
+}

@@ -1,0 +1,128 @@
+package policy
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/core/reason"
+	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/runtime"
+)
+
+// This file decides what a task does about containers that orch did not start, and that can write
+// to its data. Two instances of a database destroy their files, so a service that is not running
+// yet waits for a container of the same image. All other cases get a warning: backup tools are
+// legitimate, and must not keep a service from restarting.
+
+// WrittenMounts returns the volumes and directories to which a task writes persistent data.
+func WrittenMounts(spec *api.Job, slot int) (mounts []api.Volume) {
+	for _, mount := range spec.Volumes {
+		alone := api.Job{Volumes: []api.Volume{mount}, Scratch: spec.Scratch}
+		if alone.Writes() {
+			mounts = append(mounts, mount.For(slot))
+		}
+	}
+	return mounts
+}
+
+// isService reports whether the job is neither a batch job nor a one-off command.
+func isService(spec *api.Job) bool {
+	isOneOff := spec.Labels[api.LabelOneOff] != "" || spec.Labels[api.LabelLike] != ""
+	return !isOneOff && !record.LifecycleOf(spec).Batch
+}
+
+// IsColdStart reports whether a slot's next attempt starts a service on data that it was not running
+// on: the service is new, was stopped, or has a new mount. The previous attempt may be nil.
+func IsColdStart(job *record.Job, previous *record.Assignment) bool {
+	if !isService(&job.Spec) || !job.Spec.Writes() {
+		return false
+	}
+	if previous == nil || previous.YieldsToWriters() {
+		return true
+	}
+	if previous.ReasonKind == reason.KindNotWanted || previous.NoRestart {
+		return true
+	}
+	if job.Rollback != nil {
+		return false // an automatic rollback resumes what was running
+	}
+
+	// Stopping a job leaves no trace in an attempt that had already failed.
+	if previous.State == api.Failed && job.UpdatedAt.After(previous.FinishedAt) {
+		return true
+	}
+
+	before := job.SpecOfTask(previous)
+	return slices.ContainsFunc(WrittenMounts(&job.Spec, previous.Key.Slot), func(mount api.Volume) bool {
+		return before.BothWrite(api.Job{Volumes: []api.Volume{mount}}) == ""
+	})
+}
+
+// A WriterSearch is the result of asking a node's engine for the foreign writers of a task's data.
+type WriterSearch struct {
+	Node    string // the name of the node
+	Writers []runtime.ForeignWriter
+	Err     error // why the writers are unknown
+}
+
+// WhyWait returns why a cold start (see [IsColdStart]) has to wait, or nil.
+func (s WriterSearch) WhyWait(spec *api.Job) *reason.Reason {
+	if s.Err != nil {
+		return s.Warning(spec)
+	}
+	if duplicate := s.describeDuplicate(spec); duplicate != nil {
+		return reason.New(reason.AwaitsWriter, duplicate)
+	}
+	return nil
+}
+
+// Warning returns the warning for a task that runs regardless of the result, or nil.
+func (s WriterSearch) Warning(spec *api.Job) *reason.Reason {
+	const maxErrorBytes = 200
+	if s.Err != nil {
+		return reason.New(reason.WritersUnknown, s.Node, reason.Cut(s.Err.Error(), maxErrorBytes))
+	}
+	if duplicate := s.describeDuplicate(spec); duplicate != nil && isService(spec) {
+		return reason.New(reason.SecondWriter, duplicate)
+	}
+
+	for _, writer := range s.Writers {
+		if !writer.Stopped {
+			return reason.New(reason.OtherWriter, writer.Name, s.Node, writer.Data)
+		}
+	}
+	return nil
+}
+
+// describeDuplicate names the first writer that runs the job's image, says what stopping it would
+// leave behind or delete, and gives the command. It returns nil if there is no such writer.
+func (s WriterSearch) describeDuplicate(spec *api.Job) *reason.Reason {
+	i := slices.IndexFunc(s.Writers, func(writer runtime.ForeignWriter) bool { return writer.Runs(spec.Image) })
+	if i < 0 {
+		return nil
+	}
+	writer := s.Writers[i]
+
+	facts := reason.New(reason.WriterRuns, writer.Name, writer.Data)
+	if writer.Stopped {
+		facts = reason.New(reason.WriterRestarts, writer.Name, writer.Data)
+	}
+	for _, mount := range writer.Mounts {
+		if runtime.IsAnonymousMount(mount) && !spec.Mounts(mount.Source) {
+			facts = reason.Combine(facts, reason.New(reason.WriterKeepsVolume, mount.Target, mount.Source))
+		}
+	}
+	if writer.AutoRemove && slices.ContainsFunc(writer.Mounts, runtime.IsAnonymousMount) {
+		facts = reason.Combine(facts, reason.New(reason.WriterDropsVolumes, writer.Name, writer.Images[0]))
+	}
+
+	switch {
+	case writer.SwarmService != "":
+		return reason.New(reason.WriterAdvice, facts, "a Swarm manager", fmt.Sprintf(reason.RunStopSwarmService, writer.SwarmService))
+	case writer.Restarts:
+		return reason.New(reason.WriterAdvice, facts, s.Node, fmt.Sprintf(reason.RunDisableContainer, writer.Name))
+	default:
+		return reason.New(reason.WriterAdvice, facts, s.Node, fmt.Sprintf(reason.RunStopContainer, writer.Name))
+	}
+}
