@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"github.com/docker/docker/api/types/container"
-	"github.com/docker/docker/api/types/volume"
+	volumetypes "github.com/docker/docker/api/types/volume"
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/api/testkit"
@@ -50,7 +50,8 @@ func TestForeignWriters(t *testing.T) {
 	dir, link := t.TempDir(), filepath.Join(t.TempDir(), "link")
 	testkit.Must(t, os.Symlink(dir, link))
 	data := r.cluster + "-data"
-	_, err := r.cli.VolumeCreate(ctx, volume.CreateOptions{Name: data, DriverOpts: map[string]string{"type": "none", "o": "bind", "device": dir}})
+	bound := map[string]string{"type": "none", "o": "bind", "device": dir}
+	_, err := r.cli.VolumeCreate(ctx, volumetypes.CreateOptions{Name: data, DriverOpts: bound})
 	testkit.Must(t, err)
 	t.Cleanup(func() { testkit.Must(t, r.cli.VolumeRemove(context.Background(), data, true)) })
 
@@ -70,10 +71,10 @@ func TestForeignWriters(t *testing.T) {
 	testkit.Must(t, r.cli.ContainerStop(ctx, r.runForeign(t, "always", plain, always), atOnce))
 
 	spec := r.spec("own", "sleep")
-	spec.Access.Volumes = []api.Volume{api.NamedVolume(data, "/d")}
+	spec.Access.Volumes = []api.Volume{{Type: "volume", Source: data, Target: "/d"}}
 	defer r.discard(t, r.start(t, spec).ID)
 
-	for _, mount := range []api.Volume{api.NamedVolume(data, "/d"), {Type: "bind", Source: link, Target: "/d"}} {
+	for _, mount := range []api.Volume{{Type: "volume", Source: data, Target: "/d"}, {Type: "bind", Source: link, Target: "/d"}} {
 		writers, err := r.ForeignWriters(ctx, []api.Volume{mount})
 		testkit.Must(t, err)
 
@@ -97,14 +98,23 @@ func TestForeignAnonymousVolumeMountedByName(t *testing.T) {
 	t.Parallel()
 	r := permissiveRig(t)
 	r.image = r.derive(t, "VOLUME /data")
-	foreign := r.runForeign(t, "redis", container.Config{Image: r.image}, container.HostConfig{})
-	mounts := []api.Volume{api.NamedVolume(r.inspect(t, foreign).Mounts[0].Name, "/data")}
+	unlabeled := map[string]string{"orch.cluster": ""} // the image was made from a task
+	foreign := r.runForeign(t, "redis", container.Config{Image: r.image, Labels: unlabeled}, container.HostConfig{})
+	mounts := []api.Volume{{Type: "volume", Source: r.inspect(t, foreign).Mounts[0].Name, Target: "/data"}}
 
 	writers, err := r.ForeignWriters(t.Context(), mounts)
 	if err != nil || len(writers) != 1 || !runtime.IsAnonymousMount(writers[0].Mounts[0]) {
 		t.Fatalf("got %+v and %v, want one writer with an anonymous volume", writers, err)
 	}
-	testkit.Must(t, r.cli.ContainerRemove(t.Context(), foreign, container.RemoveOptions{Force: true}))
+
+	// The advised docker create --volumes-from protects the volume when its container is removed.
+	keeper, err := r.cli.ContainerCreate(t.Context(), &container.Config{Image: r.image},
+		&container.HostConfig{VolumesFrom: []string{foreign}}, nil, nil, "")
+	testkit.Must(t, err)
+	testkit.Must(t, r.cli.ContainerRemove(t.Context(), foreign, container.RemoveOptions{Force: true, RemoveVolumes: true}))
+	testkit.Must(t, r.cli.ContainerRemove(t.Context(), keeper.ID, container.RemoveOptions{}))
+	_, err = r.cli.VolumeInspect(t.Context(), mounts[0].Source)
+	testkit.Must(t, err)
 
 	spec := r.spec("redis", "sleep")
 	spec.Access.Volumes = mounts
@@ -136,7 +146,7 @@ func TestForeignWritersAreUnknownIfACallFails(t *testing.T) {
 			}
 		}
 
-		_, err := f.driver(t).ForeignWriters(t.Context(), []api.Volume{api.NamedVolume("pg", "/d")})
+		_, err := f.driver(t).ForeignWriters(t.Context(), []api.Volume{{Type: "volume", Source: "pg", Target: "/d"}})
 		if want := failing != "GET /unused"; (err != nil) != want {
 			t.Errorf("%s fails: got %v, want an error: %t", failing, err, want)
 		}

@@ -182,8 +182,8 @@ func (s *State) endAttempt(key record.SlotKey, attempt *record.Assignment, conta
 	if attempt.State == api.Stopping {
 		return stops // already reported
 	}
-	report := action.Report{Key: key, Epoch: attempt.Epoch(), State: api.Stopping, Reason: why.String()}
-	return append(stops, report)
+	report := action.Report{Key: key, Epoch: attempt.Epoch(), State: api.Stopping}
+	return append(stops, report.Because(why))
 }
 
 // stopReason returns the explanation that users see for a task that this node is stopping.
@@ -195,7 +195,7 @@ func (s *State) stopReason(key record.SlotKey, attempt *record.Assignment) *reas
 		return reason.New(reason.NotWanted)
 	}
 	if attempt.State == api.Stopping {
-		return reason.FromText(attempt.Reason) // keep the original reason for the stop
+		return reason.Stored(attempt.Reason, attempt.ReasonKind) // keep the original reason for the stop
 	}
 	return reason.New(reason.DrainTimedOut)
 }

@@ -40,7 +40,7 @@ func TestHomeOfTheFourthReleaseIsNamedIfItCanUndoAFailover(t *testing.T) {
 	}{{"1", []string{"data", "logs"}, true}, {"1", []string{"data"}, false}, {"2", []string{"data", "logs"}, false}} {
 		c := nodetest.NewPrimary(t, 1, "3", func(j *api.Job) {
 			for _, name := range tt.volumes[1:] {
-				j.Volumes = append(j.Volumes, api.NamedVolume(name, "/"+name))
+				j.Volumes = append(j.Volumes, api.Volume{Type: "volume", Source: name, Target: "/" + name})
 			}
 		})
 		c.Others[3].Tags["k"] = tt.keeps

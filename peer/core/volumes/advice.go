@@ -305,7 +305,7 @@ func checkNotWithinEngine(w *world.World, key record.SlotKey, target api.NodeID)
 }
 
 // checkBindMountConstraints rejects a move that would separate a running task's host directories from its volumes. That
-// happens if the task's constraints rule out the target. orch deploy adds such constraints for bind mounts.
+// happens if the target cannot run the task, often because of the constraint that orch deploy adds for bind mounts.
 func checkBindMountConstraints(w *world.World, key record.SlotKey, target api.NodeID) error {
 	group := w.VolumeGroupOf(key)
 	if len(group.Volumes) == 0 {
@@ -323,7 +323,7 @@ func checkBindMountConstraints(w *world.World, key record.SlotKey, target api.No
 		}
 
 		// The directories would immediately count as moved, but the named volumes would never follow.
-		if unmet := w.WhyConstraintUnmet(job, w.Node(target)); unmet != nil {
+		if unmet := w.WhyCannotRun(w.Node(target), job); unmet != nil {
 			from := w.NameOf(task.Owner())
 			to := w.NameOf(target)
 			return api.Errorf(api.NotMovable, "task %s mounts host directories on %s, and target node %s %s", slot, from, to, unmet).

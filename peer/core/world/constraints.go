@@ -15,6 +15,10 @@ import (
 
 // WhyConstraintUnmet names a constraint of the job that the node does not meet, or returns nil. It also returns nil if
 // the node's member record is missing, in which case that node checks the constraints itself.
+//
+// This is only [NeedsPlacement]. Call it to learn where a user wants the job, as when deciding
+// whether a task must leave its node or which data counts: a node that merely lacks a driver or a
+// permission can be repaired. To choose a node, call [World.WhyCannotRun].
 func (w *World) WhyConstraintUnmet(job *record.Job, node *Node) *reason.Reason {
 	traits, known := node.traits()
 	if !known || job.Spec.Anywhere() {

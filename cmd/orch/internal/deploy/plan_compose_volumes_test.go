@@ -33,8 +33,10 @@ func TestDeployNamesAnonymousVolumesOfCompose(t *testing.T) {
 				f.NodeList[i].Drivers = []string{"docker"}
 			}
 			f.Compose = map[string][]api.ComposeContainer{"vps1": {
-				{Name: "shop-cache-1", Project: "shop", Service: "cache", Running: true, Volumes: []api.Volume{api.NamedVolume(anonymous, "/data")}},
-				{Name: "shop-db-1", Project: "shop", Service: "db", Running: true, Volumes: []api.Volume{api.NamedVolume("shop_pg", "/pg")}},
+				{Name: "shop-cache-1", Project: "shop", Service: "cache", Running: true,
+					Volumes: []api.Volume{{Type: "volume", Source: anonymous, Target: "/data"}}},
+				{Name: "shop-db-1", Project: "shop", Service: "db", Running: true,
+					Volumes: []api.Volume{{Type: "volume", Source: "shop_pg", Target: "/pg"}}},
 			}}
 
 			got := runDeploy(t, f)

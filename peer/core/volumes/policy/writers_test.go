@@ -13,7 +13,7 @@ import (
 
 func TestAdviceForAnotherWriter(t *testing.T) {
 	spec := api.Job{Image: "postgres:17"}
-	anonymous := []api.Volume{api.NamedVolume(strings.Repeat("0", 64), "/pg/data")}
+	anonymous := []api.Volume{{Type: "volume", Source: strings.Repeat("0", 64), Target: "/pg/data"}}
 	for want, writer := range map[string]runtime.ForeignWriter{
 		"run on m1: docker stop pg":               {},
 		"docker update --restart no pg":           {Stopped: true, Restarts: true},
@@ -32,7 +32,7 @@ func TestAdviceForAnotherWriter(t *testing.T) {
 
 func TestFailedServiceStartsColdOnlyAfterAChange(t *testing.T) {
 	job := &record.Job{Spec: api.NewJob(), UpdatedAt: time.Unix(1000, 0)}
-	job.Spec.Volumes = []api.Volume{api.NamedVolume("pg", "/pg")}
+	job.Spec.Volumes = []api.Volume{{Type: "volume", Source: "pg", Target: "/pg"}}
 	for failedAt, want := range map[int64]bool{900: true, 1100: false} {
 		previous := &record.Assignment{State: api.Failed, FinishedAt: time.Unix(failedAt, 0)}
 		if got := policy.IsColdStart(job, previous); got != want {
