@@ -17,6 +17,7 @@ const (
 	KindAwaitsDisk    Kind = "awaits_disk"
 	KindAwaitsQuorum  Kind = "awaits_quorum"
 	KindPaused        Kind = "paused"
+	KindNotWanted     Kind = "not_wanted"
 	KindRestarted     Kind = "restarted"
 	KindAwaitsNetwork      = Kind(api.ReasonAwaitsNetwork)
 	KindTimeLimit          = Kind(api.ReasonTimeLimit)
@@ -59,6 +60,7 @@ const KindLacksReplica Kind = "lacks_replica"
 var publicCodes = map[Code]api.ReasonCode{
 	AwaitsNetworkOwner:   api.ReasonAwaitsNetwork,
 	AwaitsPreemption:     api.ReasonAwaitsRoom,
+	AwaitsWriter:         api.ReasonAwaitsWriter,
 	AwardUnanswered:      api.ReasonAwaitsAnswer,
 	LacksPort:            api.ReasonLacksPort,
 	NotRestarted:         api.ReasonNotRestarted,
@@ -87,6 +89,12 @@ func (r *Reason) Kind() Kind {
 		return KindPaused
 	case Restarted:
 		return KindRestarted
+	case NotWanted:
+		return KindNotWanted
+	case SecondWriter:
+		return KindSecondWriter
+	case WritersUnknown:
+		return KindWritersUnknown
 	case FirstPlacement:
 		return KindFirstPlacement
 	case RanAllAlong:

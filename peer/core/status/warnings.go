@@ -18,7 +18,10 @@ func addVolumeWarnings(w *world.World, task *api.Task, job *record.Job, assignme
 		task.Reason = reason.Join(task.Reason, task.OlderData)
 	}
 
+	task.OtherWriter = assignment.Writers.Warning
 	if task.State.Live() {
+		task.Reason = reason.Join(task.Reason, task.OtherWriter)
+
 		isReplicated := job.Spec.Copies > 0 || hasReplicas(w, job, key)
 		if isReplicated {
 			task.NotCopied = reason.Join(assignment.ReplicationError, whyFaulty(w, job, key).String())

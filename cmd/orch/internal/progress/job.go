@@ -76,6 +76,9 @@ func (j *Job) UntilReached(ctx context.Context, old map[string]bool) error {
 		j.warnOfUnsearchedNodes(ctx, s)
 	}
 
+	// Warn whatever the outcome, because another writer may be the cause of a failure.
+	defer j.warnOfOtherWriters(s)
+
 	name := j.Name
 	switch {
 	case outcome == RolledBack:
