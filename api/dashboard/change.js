@@ -81,7 +81,7 @@ const changes = {
     command: () => `orch restart ${of.task}`, act: () => send('POST', `v1/tasks/${of.task}/restart`),
   }),
   drain: (of) => ({
-    title: `Drain ${of.name}`, button: 'Drain', about: 'Tasks start on other nodes before they stop on this node. The node accepts no new tasks until you resume it.',
+    title: `Drain ${of.name}`, button: 'Drain', about: 'Tasks start on other nodes before they stop on this node. The node accepts no new tasks until you resume it. If a volume moves to a node with a copy, the snapshots of that copy are deleted.',
     command: () => `orch node drain ${of.name}`, act: () => send('POST', `v1/nodes/${of.node}/drain`),
   }),
   resume: (of) => ({

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/peer/core/alerts"
+	"github.com/exitae337/orchestergo/peer/core/volumes/policy"
 	"github.com/exitae337/orchestergo/peer/core/world"
 	"github.com/exitae337/orchestergo/peer/internal/state"
 	"github.com/exitae337/orchestergo/runtime"
@@ -43,13 +44,32 @@ func (m *Manager) anonymousConditions(ctx context.Context, w *world.World) ([]al
 	}
 
 	driver := state.DriverWith[runtime.VolumeDriver](m.state)
-	anonymous, err := driver.TaskVolumes(ctx) // an error is returned with the conditions found so far
+	anonymous, err := driver.TaskVolumes(ctx)
+	if err != nil {
+		return nil, err
+	}
+
+	reported := map[string]bool{}
 	for _, volume := range anonymous {
 		fact, leftBehind := alerts.LeftDataIn(w, volume)
 		if !leftBehind || m.hasNoFile(ctx, volume.Name) {
 			continue
 		}
+		reported[volume.Name] = true
 		conditions = append(conditions, alerts.Condition{Fact: fact})
 	}
-	return conditions, err
+
+	for _, volume := range policy.StrandedOn(w, w.Self) {
+		deleted, err := driver.LostVolumes(ctx, []string{volume.Name})
+		if err != nil {
+			return nil, err
+		}
+		if reported[volume.Name] || len(deleted) > 0 || m.hasNoFile(ctx, volume.Name) {
+			continue
+		}
+
+		fact := alerts.LeftData{Volume: volume.Name, Slot: volume.Slot, Path: volume.Path, CreatedAt: volume.At}
+		conditions = append(conditions, alerts.Condition{Fact: fact})
+	}
+	return conditions, nil
 }

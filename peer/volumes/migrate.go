@@ -106,7 +106,17 @@ func (m *Manager) serveCheckVolumes(ctx context.Context, req rpc.CheckVolumesReq
 	if req.Send {
 		return m.checkAsSender(ctx, req.Volumes)
 	}
-	return m.checkAsReceiver(ctx, req.Volumes)
+	if !req.Replace {
+		return m.checkAsReceiver(ctx, req.Volumes)
+	}
+
+	for _, name := range req.Volumes {
+		if err := m.migrator.CheckSetAside(ctx, name); err != nil {
+			return rpc.CheckVolumesResponse{}, api.Errorf(api.NotMovable,
+				"node %s has different data in volume %s, and cannot set it aside: %v", m.cfg.Name, name, err)
+		}
+	}
+	return rpc.CheckVolumesResponse{KnowsConflictRules: true}, nil
 }
 
 // checkAsSender checks what this node could not send if the named volumes were moved. The response lists the volumes that
@@ -123,7 +133,7 @@ func (m *Manager) checkAsSender(ctx context.Context, names []string) (rpc.CheckV
 	// Add the lost volumes that only the inspection found.
 	alsoLost := volumes.Without(inspection.Lost, lost)
 	lost = append(lost, alsoLost...)
-	return rpc.CheckVolumesResponse{Volumes: m.localEntries(lost), Mounts: inspection.AllMounts()}, err
+	return rpc.CheckVolumesResponse{Volumes: m.localEntries(lost), Mounts: inspection.AllMounts(), KnowsConflictRules: true}, err
 }
 
 // checkAsReceiver lists the named volumes that already exist on this node with other data.

@@ -37,6 +37,7 @@ func (m *Manager) MoveTask(ctx context.Context, id string, opts api.Moving) (api
 		target:      target,
 		withoutData: opts.WithoutData,
 		dryRun:      opts.DryRun,
+		onConflict:  map[string]record.ConflictRule{},
 	}
 	if err := mv.run(ctx); err != nil {
 		return api.Task{}, err
@@ -48,7 +49,7 @@ func (m *Manager) MoveTask(ctx context.Context, id string, opts api.Moving) (api
 	}
 
 	moved := mv.taskAfterMove(ctx, id, task, target.ID)
-	moved.Moves = mv.note
+	moved.Moves = reason.Join(mv.note, mv.sideEffects)
 	return moved, nil
 }
 
@@ -82,8 +83,11 @@ type move struct {
 	dryRun      bool     // compute the note, and change nothing
 	keptVolumes []string // the volumes whose records [move.writePlacement] leaves as they are
 
+	onConflict map[string]record.ConflictRule // by volume, see [move.resolveConflicts]
+
 	waitsForData bool   // the task moves once its data has arrived
 	note         string // tells the user what happens to the data
+	sideEffects  string // follows the note: what the move deletes, sets aside or leaves behind
 }
 
 // run validates and carries out the move. Depending on the state of its volumes, the task takes its data along, fails over to a copy, or
@@ -102,11 +106,15 @@ func (mv *move) run(ctx context.Context) error {
 
 	err := mv.moveBoundTask(ctx, w)
 	mv.addNote(volumes.DescribeAnonymousMove(w, mv.slot, mv.target.ID))
+	mv.addSideEffect(volumes.DescribeJobsLeftBehind(w, mv.slot, mv.target.ID))
 	return err
 }
 
 // addNote appends text, which may be empty, to the note for the user.
 func (mv *move) addNote(text string) { mv.note = reason.Join(mv.note, text) }
+
+// addSideEffect appends text, which may be empty, to the side effects that the user is told of.
+func (mv *move) addSideEffect(text string) { mv.sideEffects = reason.Join(mv.sideEffects, text) }
 
 // taskAfterMove returns the task to show to the user. Its Home field is the node that has its data after the move.
 func (mv *move) taskAfterMove(ctx context.Context, id string, task api.Task, target api.NodeID) api.Task {

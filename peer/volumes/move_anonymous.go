@@ -24,6 +24,11 @@ func (mv *move) moveWithAnonymousVolumes(ctx context.Context, w *world.World, se
 		mv.note = "stays on " + sourceName
 	case mv.withoutData:
 		mv.note = reason.New(reason.MovesWithoutData, paths, sourceName).String()
+		for _, path := range set.Paths() {
+			if set.LastStranded(mv.target.ID, path) != "" {
+				mv.addNote(reason.New(reason.ResumesStranded, path, mv.target.Name).String())
+			}
+		}
 	default:
 		mv.note = reason.New(reason.AnonymousCopied, paths, mv.target.Name).String()
 		if err := mv.checkCanCopy(ctx, w, set); err != nil {

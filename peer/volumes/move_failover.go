@@ -23,21 +23,28 @@ func (mv *move) failOverToCopy(ctx context.Context, copies *world.Replicas) erro
 		return err
 	}
 
+	// If the user named another node, the volumes migrate there next. Check that before a copy is
+	// promoted.
+	promoted := volumes.Promoted{SnapshotTimes: map[string]time.Time{}}
+	migrationNote := ""
+	mv.waitsForData = mv.target.ID != "" && mv.target.ID != best
+	if mv.waitsForData {
+		migrationNote, err = mv.planLaterMigration(ctx, w, volumes.Source{From: best, Volumes: copies.Volumes})
+		if err != nil {
+			return err
+		}
+		promoted.NextTarget = mv.target.ID
+		promoted.OnConflict = mv.onConflict
+	}
+
 	newPrimary := api.Node{ID: best, Name: w.NameOf(best)}
 	damaged := states[best].Damaged
-	promoted := volumes.Promoted{SnapshotTimes: map[string]time.Time{}}
 	req := rpc.PromoteRequest{Volumes: copies.Volumes, Damaged: damaged}
 	if err := mv.promote(ctx, newPrimary, req, promoted.SnapshotTimes); err != nil {
 		return err
 	}
 
-	// If the user named another node, the volumes migrate there next.
-	mv.waitsForData = mv.target.ID != "" && mv.target.ID != best
-	if mv.waitsForData {
-		promoted.NextTarget = mv.target.ID
-		mv.addNote(mv.describeLaterMigration(ctx, copies.Volumes))
-	}
-
+	mv.addNote(migrationNote)
 	if damaged {
 		mv.addNote(replicaIsDamaged)
 	}
@@ -45,14 +52,19 @@ func (mv *move) failOverToCopy(ctx context.Context, copies *world.Replicas) erro
 	return mv.writePlacement(ctx, newPrimary, promoted)
 }
 
-// describeLaterMigration returns the note on the migration of the named volumes that follows a failover.
-func (mv *move) describeLaterMigration(ctx context.Context, names []string) string {
-	// An error is ignored here: the new primary reports it if the migration fails.
-	existing, _ := mv.checkReceiver(ctx, mv.target.ID, names)
-	if len(existing) > 0 {
-		return describeExisting(mv.target.Name, existing, nil)
+// planLaterMigration prepares the migration that follows a failover, and returns the note on it.
+func (mv *move) planLaterMigration(ctx context.Context, w *world.World, source volumes.Source) (string, error) {
+	// An error must not delay the failover. The new primary reports it if the migration fails.
+	conflicts, _ := mv.checkReceiver(ctx, mv.target.ID, source.Volumes)
+	inventory, err := mv.resolveConflicts(ctx, w, source, conflicts)
+	if err != nil {
+		return "", err
 	}
-	return "then copies the data to " + mv.target.Name
+
+	if len(inventory.existing) > 0 {
+		return describeExisting(mv.target.Name, inventory.existing, nil), nil
+	}
+	return "then copies the data to " + mv.target.Name, nil
 }
 
 // startWithoutData moves a task with replicated volumes without transferring any data. The task uses the complete copies that its new node
@@ -120,6 +132,8 @@ func (mv *move) promote(ctx context.Context, node api.Node, req rpc.PromoteReque
 		}
 		mv.note = "starts from the snapshot of " + snapshotTime.Format(time.RFC3339) + " in the copy on " + node.Name
 	}
+
+	mv.addSideEffect(volumes.DescribeLostSnapshots(mv.state.View(), req.Volumes, node.ID))
 
 	if mv.dryRun {
 		replica, ok := mv.replicaState(ctx, node.ID, req.Volumes)

@@ -188,6 +188,7 @@ func (mv *move) migrate(ctx context.Context, w *world.World, migration *volumes.
 		mv.addNote(replicaIsDamaged)
 	}
 
+	migration.OnConflict = mv.onConflict
 	mv.waitsForData = true
 	return mv.write(ctx, "the volumes of "+mv.slot.String(), func(c *core.Core, now time.Time) ([]gossip.Record, error) {
 		return c.Volumes.Migrate(migration, now)
@@ -202,7 +203,7 @@ func (mv *move) planTransfer(ctx context.Context, w *world.World, migration *vol
 	}
 
 	inventory, err := mv.inspectTransfer(ctx, w, source)
-	if api.CodeOf(err) == api.NotMovable {
+	if api.CodeOf(err) == api.NotMovable && rpc.AsError(err).Hint == "" {
 		return nil, rpc.AsError(err).WithHint(
 			"stop the job, copy the data manually into a volume with the same name on %s, then move the task; the task will use that volume",
 			mv.target.Name)
@@ -210,6 +211,9 @@ func (mv *move) planTransfer(ctx context.Context, w *world.World, migration *vol
 	if err != nil {
 		return nil, err
 	}
+
+	mv.addSideEffect(volumes.DescribeLostSnapshots(w, inventory.missing, mv.target.ID))
+	mv.addSideEffect(volumes.DescribeLeftovers(w, volumes.Without(inventory.missing, inventory.lost), mv.target.ID))
 
 	if len(inventory.lost) > 0 {
 		return mv.planForLostVolumes(ctx, w, migration, inventory)
@@ -240,8 +244,8 @@ func checkDockerResponds(w *world.World, source api.NodeID) error {
 // A transfer describes the volumes of one source of a migration, as the source and the target report them.
 type transfer struct {
 	source   volumes.Source
-	existing []string // the volumes that the target already has
-	missing  []string // the volumes that the target lacks
+	existing []string // the volumes for which the task uses the target's data
+	missing  []string // the volumes to send
 	lost     []string // the volumes that the source has lost
 	mounts   []string // the mount points inside the source's volumes
 }
@@ -249,15 +253,14 @@ type transfer struct {
 // inspectTransfer asks the target which of the source's volumes it already has. If any are missing there, it also asks
 // the source which volumes it has lost.
 func (mv *move) inspectTransfer(ctx context.Context, w *world.World, source volumes.Source) (transfer, error) {
-	existing, err := mv.volumesOnTarget(ctx, w, source)
+	conflicts, err := mv.checkReceiver(ctx, mv.target.ID, source.Volumes)
 	if err != nil {
 		return transfer{}, err
 	}
 
-	inventory := transfer{
-		source:   source,
-		existing: existing,
-		missing:  volumes.Without(source.Volumes, existing),
+	inventory, err := mv.resolveConflicts(ctx, w, source, conflicts)
+	if err != nil {
+		return transfer{}, err
 	}
 	if len(inventory.missing) == 0 {
 		return inventory, nil
@@ -304,7 +307,8 @@ func (mv *move) describeTransfer(ctx context.Context, w *world.World, inventory 
 		return "fails over to a copy of its data, because the data disk is not mounted on " + w.NameOf(source.From)
 	}
 	if len(inventory.existing) > 0 {
-		return describeExisting(mv.target.Name, inventory.existing, inventory.missing)
+		left := reason.New(reason.StaysBehind, reason.List(inventory.existing), w.NameOf(source.From))
+		return reason.Join(describeExisting(mv.target.Name, inventory.existing, inventory.missing), left.String())
 	}
 
 	return reason.Join(
@@ -343,16 +347,6 @@ func namesOf(entries []api.VolumeCopy) []string {
 		names = append(names, entry.Name)
 	}
 	return names
-}
-
-// volumesOnTarget reports which of the source's volumes already exist on the target. Outdated volumes are omitted if the migration can set
-// their data aside and replace them.
-func (mv *move) volumesOnTarget(ctx context.Context, w *world.World, src volumes.Source) ([]string, error) {
-	existing, err := mv.checkReceiver(ctx, mv.target.ID, src.Volumes)
-	if w.Node(src.From).KeepsDivergedData {
-		existing = volumes.Without(existing, volumes.OutdatedOn(w, mv.slot, mv.target.ID))
-	}
-	return existing, err
 }
 
 // describeExisting returns the note that a task will use the existing volumes on a node, and that the missing volumes will be copied.

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/status"
 	"github.com/exitae337/orchestergo/peer/internal/rpc"
@@ -95,7 +96,7 @@ func (m *Manager) serveRemoveTaskVolume(ctx context.Context, req rpc.RemoveVolum
 	entry := local.Volumes[i]
 	if entry.Used {
 		return rpc.Empty{}, api.Errorf(api.VolumeInUse, "volume %s is used by %s", req.Name, entry.Jobs[0]).
-			WithHint("to remove a job with its volumes, run: orch rm --volumes JOB")
+			WithHint(reason.TryRemoveJob)
 	}
 	return rpc.Empty{}, m.deleteTaskVolume(ctx, req.Name)
 }

@@ -63,7 +63,7 @@ func TestOldHomeWithAVolumeInTheWayKeepsItsLateWrites(t *testing.T) {
 		y.do("orch volume rm vb --node m1").want(0)
 		y.wantAlert(api.AlertDataSetAside, "on node m1")
 		y.wantCopies("vb", 2)
-		y.wantEventually("orch volume ls", 0, "to remove it, run: orch volume rm va --node m2")
+		y.wantEventually("orch volume ls", 0, "to delete it with its snapshots, run: orch volume rm va --node m2")
 	})
 }
 

@@ -147,6 +147,13 @@ func leftByMoveAlert(w *world.World, job *record.Job, set *record.AnonymousSet) 
 	message := reason.New(reason.AnonymousLeft, slot, newNode, reason.List(leftover.Paths), oldNode, leftover.Why)
 
 	alert := newJobAlert(api.AlertDataLeft, job, leftover.At, message, reason.RunVolumes)
+	for _, volume := range policy.StrandedOn(w, leftover.Node) {
+		if volume.Slot == slot && volume.At.Equal(leftover.At) {
+			alert.Message = reason.Join(alert.Message, volume.WayBack(w).String())
+			break
+		}
+	}
+
 	alert.Node = oldNode
 	alert.Task = slot.String()
 	return alert

@@ -136,7 +136,7 @@ type (
 	// BlockedReplica says that the node cannot promote its copy because a running container uses the target volume.
 	BlockedReplica struct{ Volume, Container string }
 
-	// LeftData says that the node has an anonymous volume written by a replacement task, while the original task keeps running elsewhere.
+	// LeftData says that the node has an anonymous volume with files, whose task has continued without it.
 	LeftData struct {
 		Volume    string
 		Slot      record.SlotKey

@@ -7,30 +7,41 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/volumes/policy"
 	"github.com/exitae337/orchestergo/peer/core/world"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
-// A task whose only data is in its image's anonymous volumes is replaced while its node is cut off. When the partition heals, the original
-// task keeps running, without the data that its replacement wrote. The replacement's node reports those volumes as [LeftData].
+// A task whose only data is in anonymous volumes is replaced while its node is unreachable. Either
+// the replacement continues without the original's data, or the original is reclaimed without the
+// replacement's. The node with the unused volumes reports them as [LeftData] if they have files.
 
-// MayHaveLeftData reports whether this node should look for orphaned anonymous volumes. During a network partition, it may
-// have run a replacement for another node's task. If that node has taken the task back, the replacement's volumes are
-// still here.
+// MayHaveLeftData reports whether this node should look for anonymous volumes that tasks have left.
 func MayHaveLeftData(w *world.World) bool {
+	if len(policy.StrandedOn(w, w.Self)) > 0 {
+		return true
+	}
+
+	// Versions up to 0.6.0 record no stranded volumes when they reclaim a task.
 	for _, tasks := range w.Index.Slots {
 		for _, task := range tasks {
-			if task.AnonymousVolumes == "" || task.Owner() == w.Self {
-				continue
-			}
-
-			// The epoch rises each time the task is assigned, so losing the task and taking it back adds at least two.
-			if task.Epoch() > task.OwnedSince()+1 {
+			if mayBeReclaimed(task, w.Self) {
 				return true
 			}
 		}
 	}
 	return false
+}
+
+// mayBeReclaimed reports whether a task with anonymous volumes may have had a temporary replacement
+// on the given node.
+func mayBeReclaimed(task *record.Assignment, node api.NodeID) bool {
+	if task.AnonymousVolumes == "" || task.Owner() == node {
+		return false
+	}
+
+	// The epoch rises each time the task is assigned, so losing the task and taking it back adds at least two.
+	return task.Epoch() > task.OwnedSince()+1
 }
 
 // LeftDataIn checks whether one of this node's anonymous volumes was left behind because its task continues on another node with an older
@@ -44,27 +55,29 @@ func LeftDataIn(w *world.World, volume runtime.TaskVolume) (fact LeftData, ok bo
 	return LeftData{Volume: volume.Name, Slot: slot, Path: volume.Path, CreatedAt: volume.Made}, true
 }
 
-// leftDataEvents returns an event for each job that left data behind in anonymous volumes, after a partition or in a move.
-// Each event describes the job's latest such case. Dismissed events are included.
+// leftDataEvents returns an event for each job that runs without some of its data. Each event
+// describes the job's latest such case. Dismissed events are included.
 func leftDataEvents(in Input) []Event {
 	byJob := map[string]Event{}
-	addDataLeftByPartitions(in, byJob)
 	addDataLeftByMoves(in.World, byJob)
+	addDataLeftByRepairs(in, byJob)
+	addOldDirectories(in.World, byJob)
 	return slices.Collect(maps.Values(byJob))
 }
 
-// addDataLeftByPartitions finds anonymous volumes that were written by a temporary replacement task during a network
-// partition. It stores the latest such event of each job in byJob.
-func addDataLeftByPartitions(in Input, byJob map[string]Event) {
+// addDataLeftByRepairs stores in byJob the latest event about the volumes that nodes report as
+// [LeftData].
+func addDataLeftByRepairs(in Input, byJob map[string]Event) {
 	w := in.World
+	counts := map[string]int{}
 	for _, id := range slices.Sorted(maps.Keys(in.Reports)) {
 		for data, since := range factsOfType[LeftData](in.Reports[id]) {
 			slot := data.Slot
-			job := jobOfIncarnation(w, slot.Job, slot.Incarnation)
-			task := w.AssignmentOf(slot)
-			if job == nil || task == nil {
+			message := describeLeftData(w, id, data)
+			if message == "" {
 				continue
 			}
+			counts[slot.Job]++
 
 			// Keep only the latest event of each job.
 			createdAt := data.CreatedAt.UnixMilli()
@@ -72,12 +85,58 @@ func addDataLeftByPartitions(in Input, byJob map[string]Event) {
 				continue
 			}
 
-			reporter := w.NameOf(id)
-			message := reason.New(reason.PartitionLeftData, slot, w.NameOf(task.Owner()), data.Path, reporter, data.Volume)
-			alert := newJobAlert(api.AlertDataLeft, job, since, message, reason.RunVolumes)
-			alert.Node = reporter
+			alert := newJobAlert(api.AlertDataLeft, w.Job(slot.Job), since, reason.FromText(message), reason.RunVolumes)
+			alert.Node = w.NameOf(id)
 			alert.Task = slot.String()
 			byJob[slot.Job] = newEvent(alert, slot.Job, createdAt)
+		}
+	}
+
+	for name, event := range byJob {
+		if counts[name] > 1 {
+			event.Alert.Message = reason.Join(reason.New(reason.MoreStranded, counts[name]).String(), event.Alert.Message)
+			byJob[name] = event
+		}
+	}
+}
+
+// describeLeftData returns the message about a volume that a node reports, with the way back to
+// its data. It returns "" if the report is out of date.
+func describeLeftData(w *world.World, reporter api.NodeID, data LeftData) string {
+	node := w.NameOf(reporter)
+	stranded, recorded := policy.FindStranded(w, reporter, data.Volume)
+	if recorded && !stranded.OfReplacement {
+		loss := reason.New(reason.StrandedData, data.Slot, data.Path, data.Volume, node)
+		return reason.Join(loss.String(), stranded.WayBack(w).String())
+	}
+
+	task := w.AssignmentOf(data.Slot)
+	if task == nil || jobOfIncarnation(w, data.Slot.Job, data.Slot.Incarnation) == nil {
+		return ""
+	}
+	if !recorded && !mayBeReclaimed(task, reporter) {
+		return ""
+	}
+
+	loss := reason.New(reason.PartitionLeftData, data.Slot, w.NameOf(task.Owner()), data.Path, node, data.Volume)
+	return reason.Join(loss.String(), reason.New(reason.HintFindFiles, node, data.Volume).String())
+}
+
+// addOldDirectories stores in byJob an event for each job that has stayed with a host directory
+// whose data has moved to another node.
+func addOldDirectories(w *world.World, byJob map[string]Event) {
+	for _, dir := range policy.OldDirectories(w) {
+		for name, job := range w.Index.Jobs {
+			if !job.ShouldRun() || !dir.Misleads(job) || !policy.StaysOn(w, job, dir.Node) {
+				continue
+			}
+			if dir.Since.UnixMilli() <= byJob[name].At {
+				continue
+			}
+
+			alert := newJobAlert(api.AlertDataLeft, job, dir.Since, dir.Explain(w, job), reason.RunTasks)
+			alert.Node = w.NameOf(dir.Node)
+			byJob[name] = newEvent(alert, name, dir.Since.UnixMilli())
 		}
 	}
 }

@@ -66,6 +66,9 @@ const (
 	MigratesToLeaver   // hands volumes over to a node that leaves the cluster
 	LeavesEarly        // leaves the cluster without waiting for volumes that are on their way to it
 	MovesAllOrNothing  // a move sends no volume if its target has one of them
+	PrefersTargetData  // a move switches a running task to the volume of the same name on its target
+	HidesLeftVolumes   // does not record the anonymous volumes that a repair leaves behind
+	ReadsOldDirectory  // lets a task read a host directory after its writer has moved away
 	ForgetsIdleVolumes // a node counts as empty although it has volumes of jobs that do not run
 
 	// Copies of volumes.

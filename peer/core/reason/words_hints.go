@@ -9,7 +9,7 @@ const (
 	TryJobs       = "to list jobs, run: orch jobs"
 	TryUpdate     = "choose another name with --name; to change the existing job: orch update %[1]s; " +
 		"to remove it: orch rm %[1]s"
-	TryRemoveJob = "to remove a job and its volumes, run: orch rm --volumes JOB"
+	TryRemoveJob = "to remove a job and delete all its volumes with their data, run: orch rm --volumes JOB"
 	TryNewVolume = "keep the existing settings, or use another volume name. " +
 		"To recreate the volume, remove the jobs that use it (orch rm), then delete the volume and its data: orch volume rm %s"
 	TryVolumes      = "to list volumes, run: orch volume ls"

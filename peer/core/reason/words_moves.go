@@ -54,6 +54,13 @@ const (
 	AnonymousUnknown Code = "the task last ran under an older version of orch"
 	AnonymousStay    Code = "the anonymous volumes of task %s (%s) stay on node %s: %s"
 	AnonymousLeft    Code = "%s started on node %s without its anonymous volumes (%s), which stay on node %s: %s"
+
+	StrandedData    Code = "%s was restarted without its data at %s, which is in volume %s on node %s"
+	StrandedNote    Code = "%s of %s, with data that the task lost when it changed nodes; %s"
+	MoreStranded    Code = "%d volumes of this job were left behind in all"
+	HintResume      Code = "to switch back to that data and leave the current data behind, run: orch move %s %s --without-data"
+	HintFindFiles   Code = "to locate the files, run on node %s: docker volume inspect %s"
+	ResumesStranded Code = "uses the data that it left at %s on node %s, unless that volume was removed"
 )
 
 // What a dry run and the alerts say about anonymous volumes.
@@ -88,9 +95,39 @@ const (
 	PlanCopiesKept    Code = "volume %s keeps its copies on %s"
 	PlanCopiesDeleted Code = "volume %s will lose %d of its copies on %s, including their snapshots"
 	PlanDeleteCopy    Code = "orch volume rm %s --node %s"
-	PlanDeleteCopies  Code = "to delete the copies, run: %s"
+	PlanDeleteCopies  Code = "to delete the copies and their snapshots, run: %s"
 	PlanSurplusCopies Code = "there are more copies than jobs require; to see the age of each, run: orch volume ls"
 )
 
 // MovesWithoutData says that a move takes a task away from data that nobody sends.
 const MovesWithoutData Code = "starts without the data of %s on node %s"
+
+// What a move deletes, sets aside or leaves behind.
+const (
+	SetsAsideVolume     Code = "sets aside the different data that node %s has in volume %s"
+	SetsAsideDirectory  Code = "sets aside any files in %s on node %s"
+	LeavesOldVolume     Code = "the old volume %s stays on node %s"
+	LeavesOldDirectory  Code = "%s on node %s will be outdated or empty, so move any backup script that reads it"
+	LeavesReader        Code = "job %s also mounts %s on node %s and does not move, so it will not see new data"
+	DeletesSnapshots    Code = "deletes the snapshots of volume %s on node %s (other copies keep theirs)"
+	DeletesAllSnapshots Code = "deletes all snapshots of volume %s, because its only copy, on node %s, becomes the primary"
+)
+
+// Why a move does not replace a volume on its target.
+const (
+	TargetGainedVolume Code = "the node has different data in volume %s; to set that data aside, repeat the move"
+
+	TryOtherTarget = "fix the cause, or choose another node. To use the data on %s instead of the current data, " +
+		"stop the jobs that write to the volume, then move the task"
+)
+
+// WriterMoved says why a task must not read a host directory on a node.
+const WriterMoved Code = "%s on node %s is outdated, because its data has moved to node %s: deploy or move job %s there"
+
+// Why a node does not create a volume that should already exist.
+const (
+	NetworkVolumeMissing Code = "not found on this node, and an empty volume must not replace its data; " +
+		"it is on network storage, so add it here with docker volume create and the same driver options"
+	PrimaryMissing Code = "not found on this node, and an empty volume must not replace its data; " +
+		"do not create it with Docker. If its disk is not mounted, mount it; for other ways to recover, run: orch status"
+)

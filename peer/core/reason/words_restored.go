@@ -25,7 +25,7 @@ const (
 	HalfFilled  Code = "waiting for volume %s: job %s was removed before it finished filling the volume; " +
 		"run the job again with --name %[2]s, or start with the partial data: orch move %s %s --without-data"
 	OtherVolumeElsewhere Code = "%s also needs volume %s, which is on node %s; run: orch volume create %s --node %[3]s"
-	AdoptedOlderData     Code = "node %s has newer data in a volume of this name; to use that data, run: orch move TASK %[1]s"
+	AdoptedOlderData     Code = "node %s has newer data in a volume of this name; to use that data, stop the jobs, then run: orch move TASK %[1]s"
 	WouldBeEmpty         Code = "the node has no data in a volume of this name, so %s would start empty. " +
 		"Specify the node that has the data; or, to create an empty volume to fill, first run: orch stop %s"
 )

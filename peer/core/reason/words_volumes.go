@@ -61,8 +61,8 @@ const (
 	StaysBehind         Code = "leaves the data of volume %s behind on node %s"
 	MountsLeftOut       Code = "excludes the file system mounted at %s, which stays on node %s"
 
-	ReplicaUnwanted       Code = "not updated because no job requests copies; to remove it, run: orch volume rm %s --node %s"
-	ReplicaSurplus        Code = "extra copy beyond --copies %d; to remove it, run: orch volume rm %s --node %s"
+	ReplicaUnwanted       Code = "not updated because no job requests copies; to delete it with its snapshots, run: orch volume rm %s --node %s"
+	ReplicaSurplus        Code = "extra copy beyond --copies %d; to delete it with its snapshots, run: orch volume rm %s --node %s"
 	UpgradeNode           Code = "node %s runs an older version of orch that may delete copies and their snapshots: upgrade the node"
 	UpgradeToKeepFailover Code = "node %s runs an older version of orch that can undo a failover if you remove a copy while the node " +
 		"is disconnected: upgrade the node"

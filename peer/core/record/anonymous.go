@@ -32,6 +32,9 @@ type AnonymousSet struct {
 	GivenUp     bool       `json:"given_up,omitempty"`     // Node has stopped trying, and the task may start elsewhere without them
 
 	LeftBehind *LeftVolumes `json:"left,omitempty"` // what the task had to leave behind when it came to Node
+	// Stranded lists the volumes that the task has lost in changes of node, oldest first. Only their
+	// nodes know whether they still exist. Versions up to 0.6.0 drop the list.
+	Stranded []StrandedVolume `json:"stranded,omitempty"`
 
 	Key     PinKey       `json:"-"`
 	Stamp   gossip.Stamp `json:"-"` // Major rises whenever Node changes
@@ -56,6 +59,18 @@ type LeftVolumes struct {
 	Paths []string   `json:"paths"`
 	Why   string     `json:"why"`
 	At    time.Time  `json:"at"`
+}
+
+// A StrandedVolume is an anonymous volume whose task continued on another node without its data,
+// although no user asked for that.
+type StrandedVolume struct {
+	Node api.NodeID `json:"node"`
+	Path string     `json:"path"` // in the container
+	Name string     `json:"name"` // on the node's engine
+	At   time.Time  `json:"at"`
+	// OfReplacement says that a temporary replacement wrote the volume, while the original task
+	// kept running.
+	OfReplacement bool `json:"replacement,omitempty"`
 }
 
 // AnonymousKind declares the records av/JOB/SLOT. A restored cluster has other nodes, so a restore drops them.
@@ -125,6 +140,17 @@ func (s *AnonymousSet) VolumeAt(path string) (AnonymousVolume, bool) {
 		}
 	}
 	return AnonymousVolume{}, false
+}
+
+// LastStranded returns the name of the volume that the task most recently lost at that path on the
+// node, or "".
+func (s *AnonymousSet) LastStranded(node api.NodeID, path string) string {
+	for _, volume := range slices.Backward(s.Stranded) {
+		if volume.Node == node && volume.Path == path {
+			return volume.Name
+		}
+	}
+	return ""
 }
 
 // Filter returns a copy of the set with only the volumes that pass the filter, or nil if none do. The set may be nil.

@@ -86,6 +86,8 @@ type Volume struct {
 
 	// MigrateTo is the node to which a user moves the volume's tasks. This volume stays the primary until its data is there too.
 	MigrateTo api.NodeID `json:"to,omitempty"`
+	// OnConflict says what that move does if MigrateTo has other data under the volume's name.
+	OnConflict ConflictRule `json:"to_conflict,omitempty"`
 	// AcceptDamaged says that the user was told that the copy on MigrateTo is damaged, and wants it if there is no other
 	// source.
 	AcceptDamaged bool `json:"to_damaged,omitempty"`
@@ -131,6 +133,17 @@ type Volume struct {
 	Removed bool         `json:"-"`
 	By      string       `json:"-"` // the name of the token with which a user wrote this version, see [Sign]
 }
+
+// A ConflictRule says what a user's move does if its target has other data under a volume's name.
+// The rule is fixed with the request, so the move does only what the user was told.
+type ConflictRule string
+
+// The conflict rules. Versions up to 0.6.0 know only the first.
+const (
+	ConflictUseTarget ConflictRule = ""          // the task uses that data, as after a manual copy
+	ConflictFail      ConflictRule = "fail"      // the task stays on its node
+	ConflictSetAside  ConflictRule = "set_aside" // the task's data replaces that data
+)
 
 // VolumeKind declares the records v/NAME/ENGINE.
 var VolumeKind = declare(Kind[VolumeKey, *Volume]{

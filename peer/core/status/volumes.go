@@ -101,6 +101,9 @@ func describePurpose(w *world.World, volume *record.Volume, node *world.Node, jo
 		return nil
 	}
 
+	if note := describeStranded(w, node.ID, volume.Key.Name); note != nil {
+		return note
+	}
 	if volume.Aside != nil && len(jobs) == 0 {
 		return volume.DescribeSetAside(volume.Aside.Filled) // holds data that was saved from being overwritten
 	}
@@ -108,6 +111,16 @@ func describePurpose(w *world.World, volume *record.Volume, node *world.Node, jo
 		return describeScratch(w, volume.Key, jobs)
 	}
 	return nil
+}
+
+// describeStranded describes an anonymous volume that a repair has left on the node. It returns nil
+// for any other volume.
+func describeStranded(w *world.World, node api.NodeID, name string) *reason.Reason {
+	volume, ok := policy.FindStranded(w, node, name)
+	if !ok {
+		return nil
+	}
+	return reason.New(reason.StrandedNote, volume.Path, volume.Slot, volume.WayBack(w))
 }
 
 // describeScratch describes a volume that the jobs mount only as an anonymous volume or as scratch space.
@@ -213,6 +226,10 @@ func completeUnrecordedEntry(w *world.World, entry api.VolumeCopy, volume runtim
 	entry.Jobs = append(entry.Jobs, volume.Job)
 	if volume.Running {
 		entry.Used = true
+		return entry
+	}
+	if note := describeStranded(w, w.Self, volume.Name); note != nil {
+		entry.Reason = note.String()
 		return entry
 	}
 	if w.InheritableAnonymous(&job.Spec, key) != nil {

@@ -7,9 +7,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core/action"
-	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
-	"github.com/exitae337/orchestergo/peer/core/volumes/policy"
 	"github.com/exitae337/orchestergo/peer/core/world"
 	"github.com/exitae337/orchestergo/runtime"
 )
@@ -123,6 +121,7 @@ func (m *Manager) nextAnonymousRecord(
 	if old.Exists() && old.Node != m.self {
 		next.LeftBehind = describeLeftBehind(w, old, next)
 	}
+	next.Stranded = strandedAfterStart(w, old, next, task)
 	return next
 }
 
@@ -223,43 +222,6 @@ func mergeByPath(older, newer []record.AnonymousVolume) []record.AnonymousVolume
 	all := slices.Concat(newer, older)
 	slices.SortStableFunc(all, func(a, b record.AnonymousVolume) int { return cmp.Compare(a.Path, b.Path) })
 	return slices.CompactFunc(all, func(a, b record.AnonymousVolume) bool { return a.Path == b.Path })
-}
-
-// describeLeftBehind tells users which anonymous volumes a task lost when it changed nodes, and why. It compares the
-// records from before and after the move, and returns nil if there is nothing to report.
-func describeLeftBehind(w *world.World, old, next *record.AnonymousSet) *record.LeftVolumes {
-	replaced := old.Filter(func(volume record.AnonymousVolume) bool { return wasReplaced(volume, old, next) })
-	why := policy.Anonymous(w).WhyCannotMigrate(old)
-	if replaced == nil || why == nil {
-		return nil
-	}
-	if !w.Node(old.Node).Up() && !old.GivenUp {
-		return nil // a failed node raises a separate alert
-	}
-
-	return &record.LeftVolumes{
-		Node:  old.Node,
-		Paths: replaced.Paths(),
-		Why:   reason.Cut(why.String(), maxStatusText),
-		At:    w.Now.UTC(),
-	}
-}
-
-// wasReplaced reports whether a task got a different volume instead of keeping the given anonymous volume. The records
-// old and next list the task's volumes before and after it changed nodes.
-func wasReplaced(volume record.AnonymousVolume, old, next *record.AnonymousSet) bool {
-	if volume.Unmounted || volume.Name == "" {
-		return false // the volume was not in use
-	}
-	if old.Incarnation != next.Incarnation && !volume.Named {
-		return false // a recreated job inherits only volumes with a name
-	}
-
-	current, ok := next.VolumeAt(volume.Path)
-	if !ok {
-		return false
-	}
-	return old.Engine != next.Engine || current.Name != volume.Name
 }
 
 // claimListedVolumes updates the volume list after a task was rescheduled to this node. Some anonymous volumes also

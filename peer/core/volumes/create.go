@@ -387,9 +387,13 @@ func (f *volumeFlow) makeVolume(driver string, request ToMake) (runtime.Volume, 
 		if err := f.Do(find); err != nil {
 			return runtime.Volume{}, err
 		}
+
 		if len(find.Lost) > 0 {
-			return runtime.Volume{}, errors.New("not found on this node, and an empty volume must not replace its data; " +
-				"if it is on network storage, add it here with docker volume create")
+			// Creating a lost primary by hand would hide the loss from its tasks and copies.
+			if f.m.isLocal(f.m.primaryOf(request.Source)) {
+				return runtime.Volume{}, reason.New(reason.PrimaryMissing).Err()
+			}
+			return runtime.Volume{}, reason.New(reason.NetworkVolumeMissing).Err()
 		}
 	}
 

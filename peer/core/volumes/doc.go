@@ -33,6 +33,9 @@
 // the target in [record.Volume.MigrateTo]. For a node that drains or leaves, a dry auction, which awards nothing, finds one. See
 // migrate.go, migrate_flow.go and migrate_handover.go.
 //
+// A drain avoids a target that has other data under a volume's name. A user's move carries a
+// [record.ConflictRule] for that case: see [MustCarry].
+//
 // A primary that has lost data sends nothing: a volume is gone, its disk is not mounted, or it is behind a copy. If a user moves
 // its tasks, it stops them and hands over to a copy, see fallback.go. A user can also move a task without the primary's help, to a
 // copy or to empty volumes: move.go has the records for that, and advice.go the choice of the copy and the texts for users.
@@ -42,6 +45,7 @@
 // The node that starts a task records its anonymous volumes in one [record.AnonymousSet], see anonymous.go. They have no copies, and do not
 // bind the task. While their node can send them, the task starts only there. If it has to leave, they migrate first, together with its
 // group if it has one: see migrate_anonymous.go. After three failures the task moves without them, which is noted in the record.
+// The record also lists the volumes that repairs have left on other nodes: see anonymous_left.go.
 //
 // # Replication
 //

@@ -217,6 +217,7 @@ func (m *Manager) recordsForFallback(
 	records := m.recordsForPromotion(w, primary, replica, node, snapshotTime)
 	if node.ID != requested {
 		newPrimaryIn(records).MigrateTo = requested
+		newPrimaryIn(records).OnConflict = primary.OnConflict
 	}
 	return records
 }

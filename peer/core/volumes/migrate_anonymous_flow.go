@@ -88,6 +88,9 @@ func (tr *anonymousTransfer) plan(m *Manager, move action.Migrate, state *migrat
 				// Without a name, the task gets a new volume.
 				onTarget.Name = ""
 				onTarget.Named = false
+				if set.WithoutData {
+					onTarget.Name = set.LastStranded(target, volume.Path)
+				}
 			} else if !sharesEngine {
 				onTarget = m.addToTransfer(w, send, key, set, volume, mayKeepNames)
 			}
@@ -273,5 +276,6 @@ func (m *Manager) anonymousHandoverRecord(
 	if task := w.AssignmentOf(key); task != nil {
 		next.Epoch = task.RunEpoch()
 	}
+	next.Stranded = stillStranded(old, next)
 	return next
 }

@@ -207,7 +207,18 @@ func (f *volumeFlow) sendNamed(send *effect.MigrateVolumes) error {
 	if len(send.Volumes) == 0 {
 		return nil
 	}
-	return f.Do(send)
+	if err := f.Do(send); err != nil {
+		return err
+	}
+
+	// Data can appear on the target after the user's request was checked.
+	for _, name := range send.Existing {
+		primary := f.m.primaryOf(name)
+		if primary != nil && primary.OnConflict != record.ConflictUseTarget {
+			return reason.New(reason.TargetGainedVolume, name).Err()
+		}
+	}
+	return nil
 }
 
 // finishMigration sends the last changes after the tasks have stopped, and records the target as the primary.
@@ -251,6 +262,12 @@ func (m *Manager) newSendRequest(group record.VolumeGroup, volumes []string, tar
 		send.Volumes[name] = m.index.NextVolumeIncarnation(record.VolumeKey{Name: name, Engine: engine}, now)
 		if !m.index.HasReplica(name, engine) {
 			send.HasReplicas = false
+		}
+
+		primary := w.PrimaryOf(name)
+		if primary != nil && primary.MigrateTo == target && primary.OnConflict == record.ConflictSetAside {
+			send.Outdated = appendUnique(send.Outdated, name)
+			send.HasReplicas = false // a copy cannot be promoted into a volume that has files
 		}
 	}
 

@@ -22,6 +22,8 @@ type Migration struct {
 	LeftBehind         []string // the slot's volumes that no node can send: the task starts with what the target has
 	CancelsPendingMove bool     // a volume in OnTarget is about to migrate elsewhere, and is to stay
 	Damaged            bool     // the user accepts a damaged copy if there is no other source
+
+	OnConflict map[string]record.ConflictRule // by volume
 }
 
 // A Source is a node and the volumes that it sends, including the volumes of other tasks that must move too.
@@ -228,6 +230,7 @@ func (m *Manager) migrationRequest(w *world.World, plan *Migration, primary *rec
 	}
 
 	next.MigrationError = ""
+	next.OnConflict = plan.OnConflict[primary.Key.Name]
 	next.AcceptDamaged = plan.Damaged
 	next.Stamp = m.writer.NextStamp(primary.Stamp)
 	return &next

@@ -29,6 +29,9 @@ type Promoted struct {
 	SnapshotTimes map[string]time.Time // by volume: the snapshot time of its data
 	NextTarget    api.NodeID           // the node to which the volumes then migrate, or ""
 
+	// OnConflict has the rule of each volume for the migration to NextTarget.
+	OnConflict map[string]record.ConflictRule
+
 	// Group moves all tasks of the slot's group, because the node has all of the group's volumes, for example after a manual copy.
 	Group bool
 
@@ -267,6 +270,7 @@ func (m *Manager) recordsForUserMove(
 	records := m.recordsForPromotion(w, primary, replica, target, snapshotTime)
 	// The target may be only an intermediate stop. If NextTarget is set, a separate migration then sends the volume on to that node.
 	newPrimaryIn(records).MigrateTo = promoted.NextTarget
+	newPrimaryIn(records).OnConflict = promoted.OnConflict[name]
 	return records
 }
 

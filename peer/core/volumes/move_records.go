@@ -81,6 +81,7 @@ func (m *Manager) supersededRecord(volume, oldPrimary *record.Volume, target api
 	next := *volume
 	next.Stamp = m.writer.NextStamp(volume.Stamp)
 	next.MigrateTo = ""
+	next.OnConflict = ""
 	next.MigrationError = ""
 	next.AcceptDamaged = false
 	next.Failover = nil

@@ -146,7 +146,8 @@ type VerifyResponse struct {
 
 // CheckVolumesRequest names the volumes of a migration that [CheckVolumes] asks about.
 type CheckVolumesRequest struct {
-	Send    bool     `json:"on,omitempty"` // the node is to send the volumes, not to receive them
+	Send    bool     `json:"on,omitempty"`      // the node is to send the volumes, not to receive them
+	Replace bool     `json:"replace,omitempty"` // a receiver fails unless it may set aside its data in the volumes
 	Volumes []string `json:"names,omitempty"`
 }
 
@@ -154,6 +155,10 @@ type CheckVolumesRequest struct {
 type CheckVolumesResponse struct {
 	Volumes []api.VolumeCopy `json:"volumes,omitempty"` // those that a sender has lost, or that a receiver has with other data
 	Mounts  []string         `json:"names,omitempty"`   // the mount points below the volumes of a sender
+
+	// KnowsConflictRules says that the node honors Replace, and the conflict rule of a move. Versions
+	// up to 0.6.0 do not.
+	KnowsConflictRules bool `json:"conflict_rules,omitempty"`
 }
 
 // CreateVolumeRequest describes the volume that [CreateVolume] makes.

@@ -8,8 +8,8 @@
 // the new data. The data of an interrupted migration is kept for an hour, and a retry in that time sends only what is missing.
 //
 // A node accepts a volume only if it has none of that name, an empty one, or one that moved away from it and that nobody has changed since.
-// The old data is set aside, unless the incoming data includes all of it or provably descends from it; see package ancestry. Unrelated data
-// is never touched.
+// The old data is set aside, unless the incoming data includes all of it or provably descends from it; see package ancestry. Any other data
+// is set aside only if the sender asks for that; see [Volume.Outdated].
 //
 // # Files
 //

@@ -6,11 +6,13 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+	"strings"
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/protocol"
 	"github.com/sirupsen/logrus"
 
+	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip/transport/p2p"
 	"github.com/exitae337/orchestergo/gossip/transport/tunnel"
 	"github.com/exitae337/orchestergo/peer/volumes/aside"
@@ -109,6 +111,39 @@ func (mig *Migrator) isForeign(ctx context.Context, name string) (bool, error) {
 		return false, nil
 	}
 	return false, mig.cfg.MayReplace(ctx, name)
+}
+
+// CheckSetAside returns an error unless a migration may set aside the data in the named volume,
+// and tasks could then use the volume.
+func (mig *Migrator) CheckSetAside(ctx context.Context, name string) error {
+	files, err := mig.cfg.Engine.VolumeFiles(ctx, name)
+	if err != nil {
+		return err
+	}
+	if len(files.Writers) > 0 {
+		return fmt.Errorf("container %s is using volume %s", strings.Join(files.Writers, ", "), name)
+	}
+	if err := mig.checkPermitted(ctx, name); err != nil {
+		return err
+	}
+
+	if mig.cfg.MayReplace == nil {
+		return nil
+	}
+	return mig.cfg.MayReplace(ctx, name)
+}
+
+// checkPermitted returns an error if tasks may not mount the named volume, which must exist. The
+// engine reports such a volume as lost.
+func (mig *Migrator) checkPermitted(ctx context.Context, name string) error {
+	forbidden, err := mig.cfg.Engine.LostVolumes(ctx, []string{name})
+	if err != nil {
+		return err
+	}
+	if len(forbidden) > 0 {
+		return fmt.Errorf("volume %s was not created by orch, and the node's --allow lacks %s", name, api.AllowHostMounts)
+	}
+	return nil
 }
 
 // volumeExists reports whether the engine has the named volume. It returns false if the query fails.

@@ -120,6 +120,16 @@ func (mig *Migrator) openReceiver(ctx context.Context, header message) (*receive
 		return nil, filesErr
 	}
 
+	// Refuse now, before the sender stops its tasks. Even an empty volume can be forbidden to them.
+	if foreign && header.Outdated {
+		err = mig.CheckSetAside(ctx, header.Volume)
+	} else {
+		err = mig.checkPermitted(ctx, header.Volume)
+	}
+	if err != nil {
+		return nil, err
+	}
+
 	return mig.newReceiver(header, files, outdated)
 }
 

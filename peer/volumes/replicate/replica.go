@@ -150,7 +150,7 @@ func (rep *Replicator) ensureVolume(ctx context.Context, spec api.Volume, incarn
 		hadReplica := rep.markedIncarnation(name) == fmt.Sprint(info.Incarnation)
 		if hadReplica {
 			// A new directory would be on the wrong disk, and hidden once the right disk is mounted.
-			return files, fmt.Errorf("%w: mount the disk; to discard the copy instead, run: orch volume rm %s --node %s",
+			return files, fmt.Errorf("%w: mount the disk; to discard the copy and its snapshots instead, run: orch volume rm %s --node %s",
 				err, name, info.Node)
 		}
 	}

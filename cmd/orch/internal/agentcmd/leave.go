@@ -12,6 +12,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/preview"
 )
 
 // NewLeaveCommand returns the command orch leave.
@@ -39,6 +40,10 @@ If ORCH_API has several addresses, only the first is used.`,
 			return cli.WithClient(env, cmd, func(ctx context.Context, c console.Client) error {
 				limited, cancel := context.WithTimeout(ctx, console.RequestTimeout)
 				defer cancel()
+				if !force {
+					preview.Drain(limited, env.Report(), c, "self")
+				}
+
 				node, err := c.Node(limited, "self")
 				stay := volumesOn(limited, c, node)
 				if err == nil {
@@ -64,7 +69,7 @@ If ORCH_API has several addresses, only the first is used.`,
 		},
 	}
 	cmd.Flags().DurationVar(&timeout, "timeout", 5*time.Minute, "maximum time to wait; 0 waits forever")
-	cmd.Flags().BoolVar(&force, "force", false, "stop the node's tasks without waiting for their replacements")
+	cmd.Flags().BoolVar(&force, "force", false, "stop the node's tasks without waiting for their replacements; their data stays on the host")
 	return cmd
 }
 

@@ -20,6 +20,8 @@ type Summary struct {
 	Groups           []ServiceGroup // the services of the newest release, by the release that they run
 	KeptImages       KeptImages
 	FilesOverwritten bool // a rollback would not restore the earlier files, because a node runs an older version of orch
+
+	ReplacedMounts []ReplacedMount // the data that this deploy has unmounted, and a rollback would not mount again
 }
 
 // A ServiceGroup lists the services that run the same release.
@@ -76,6 +78,11 @@ func (rl *releaseLog) summarize(ctx context.Context, c console.Client) {
 	}
 	if current := currentRelease(rl.history); current != nil {
 		summary.Current = current.Number
+	}
+
+	// A rollback does restore the mounts that a failed release has changed.
+	if rl.plan.purpose == toDeploy && summary.Newest.State != api.ReleaseFailed {
+		summary.ReplacedMounts = rl.findReplacedMounts(ctx, c)
 	}
 	rl.observer.Observe(summary)
 }

@@ -142,7 +142,7 @@ func (rp *rollbackPlanner) planService(s *rollbackService, history releaseHistor
 func (rp *rollbackPlanner) keepCopies(s *rollbackService, job *api.Job, stored api.Job) {
 	kept := jobspec.KeepCopies(job, stored)
 	if kept || job.Copies > s.target.Copies {
-		rp.report.Notef("%s keeps the copies of its data. To delete the extra copies: orch update %s --copies %d",
+		rp.report.Notef("%s keeps the copies of its data. To delete the extra copies and their snapshots: orch update %s --copies %d",
 			s.name, job.Name, s.target.Copies)
 	}
 }

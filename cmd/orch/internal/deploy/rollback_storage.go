@@ -353,6 +353,11 @@ func (rp *rollbackPlanner) reportMountNotRolledBack(s *rollbackService, planned 
 	if !matchesTarget {
 		rp.report.Notef("%s keeps %s mounted at %s, because a rollback does not change its data", s.name, pathOf(planned), path)
 	}
+
+	if isDataMount(s.target, target) && pathOf(target) != pathOf(planned) {
+		rp.report.Notef("Release %d kept that data in %s. To use it again, mount it at %s in the Compose file and deploy",
+			rp.plan.target.Number, pathOf(target), path)
+	}
 }
 
 // warnOfLeftVolumes warns that a service that was removed and is now restored will not reuse its previous anonymous volumes.

@@ -80,6 +80,11 @@ func reportWayBack(report output.Reporter, s deploy.Summary) {
 	case len(s.KeptImages.Services) > 0:
 		report.Warnf("not rolled back, because an older image may be unable to read newer data: %s. If the older image can read the data, run: %s",
 			strings.Join(s.KeptImages.Services, ", "), s.KeptImages.Command)
+	case len(s.ReplacedMounts) > 0:
+		report.Notef("To undo, restore the previous mounts in the Compose file and deploy again. A rollback would not bring back this data:")
+		for _, mount := range s.ReplacedMounts {
+			report.Notef("  %s: %s at %s", mount.Service, mount.Source, mount.Path)
+		}
 	case s.FilesOverwritten:
 		report.Notef("To undo, restore the previous files and deploy again")
 	case isFailedRollback && s.Current != 0 && s.Current != s.RollbackTarget:

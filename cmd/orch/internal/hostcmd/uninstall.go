@@ -18,6 +18,7 @@ import (
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/machine"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/preview"
 )
 
 //go:embed remove.sh
@@ -96,6 +97,8 @@ func (c *uninstallCommand) check(ctx context.Context, machines []*machine.Machin
 	if err := named.CheckMembers(ctx, machines); err != nil {
 		return nil, err
 	}
+
+	end := endingOf(machine.FactsOf(machines))
 	c.listed = map[*machine.Machine][]api.VolumeCopy{}
 	for _, m := range machines {
 		if m.Cluster == "" {
@@ -103,13 +106,15 @@ func (c *uninstallCommand) check(ctx context.Context, machines []*machine.Machin
 		}
 		var volumes []api.VolumeCopy
 		_ = m.Ask(ctx, machine.Question{Command: "volume ls", Answer: &volumes}) // early releases have none, and all volumes stay anyway
+		if end == nil {
+			preview.Evacuation(c.env.Report(), volumes, m.Agent.Self.ID)
+		}
 		for _, v := range volumes {
 			if v.Node == m.Agent.Self.ID && api.ValidVolumeName(v.Name) {
 				c.listed[m] = append(c.listed[m], v)
 			}
 		}
 	}
-	end := endingOf(machine.FactsOf(machines))
 	if end == nil {
 		return nil, nil
 	}
@@ -180,7 +185,7 @@ func (c *uninstallCommand) leave(ctx context.Context, m *machine.Machine, flag s
 	if err != nil {
 		return m.Fail(fmt.Errorf("failed to leave the cluster, so orch was not removed: %w%s", err, machine.Indent(string(out))),
 			"run orch uninstall again when the node's tasks and volumes can move. "+
-				"To stop the tasks instead, run on the host: orch leave --force; to cancel, run on the host: orch node resume self")
+				"To stop the tasks and leave their data behind, run on the host: orch leave --force; to cancel, run on the host: orch node resume self")
 	}
 	return nil
 }

@@ -138,7 +138,7 @@ func TestDrainThatTakesTooLong(t *testing.T) {
 		return []api.Task{left}, nil
 	}
 	got := clitest.Waited(t, f, "node drain home --timeout 2s")
-	if want := "\nhome still has web.0; draining continues. Use --force to stop the tasks. To see why a task has not moved: orch explain TASK\n  web.0 cannot move: no room\n"; got.Code != exit.Waiting ||
+	if want := "\nhome still has web.0; draining continues. Use --force to stop the tasks and leave their data on the node. To see why a task has not moved: orch explain TASK\n  web.0 cannot move: no room\n"; got.Code != exit.Waiting ||
 		!strings.HasSuffix(got.Err, want) {
 		t.Errorf("got %s, want exit %d and %q", got.Text(), exit.Waiting, want)
 	}
@@ -177,9 +177,9 @@ func TestDrainLeavesData(t *testing.T) {
 		says string
 	}{
 		"node drain home": {exit.Waiting,
-			"Node home accepts no new tasks, but tasks with local data cannot move: web.0. Use --force to stop the remaining tasks\n"},
+			"Node home accepts no new tasks, but tasks with local data cannot move: web.0. Use --force to stop the remaining tasks and leave their data on the node\n"},
 		"node drain home --force --timeout 2s": {exit.Done, ""},
-		"leave":                                {exit.Waiting, "home still has web.0; the node is still leaving. Use --force to leave now. To cancel: orch node resume self\n  web.0 stays, since home has its data\n"},
+		"leave":                                {exit.Waiting, "home still has web.0; the node is still leaving. Use --force to leave now, without moving tasks or data. To cancel: orch node resume self\n  web.0 stays, since home has its data\n"},
 	} {
 		f := clitest.ExampleCluster()
 		f.Drains, f.Keeps = api.NodeDraining, true

@@ -42,12 +42,15 @@ Volumes that are missing on NODE are sent from whichever node has them. If the t
 the command waits until the volumes have arrived.
 
 An existing copy on NODE (orch run --copies) is verified and repaired first, and only differences are
-sent. File systems mounted inside a volume are not moved; the command lists them when it starts.
+sent. That copy loses its snapshots. File systems mounted inside a volume are not moved. To see
+what a move would delete or leave behind, use --dry-run.
 
-If NODE already has a volume with the same name, the task uses it unchanged, unless it is left over
-from an earlier move of the task. Data that a move would overwrite is set aside as a separate
-volume (see orch volume ls). Host directories are not copied: the task uses the same path on
-the new node. To move them, stop the job, copy the data, move the task, and restart the job.
+If NODE has different data in a volume with the same name, that data is set aside as a separate
+volume (see orch volume ls). To use that data instead, stop the jobs that write to the volume
+before the move. Host directories are not copied: the task uses the same path on the new node. To
+move them, stop the job, copy the data, move the task, and restart the job.
+
+To return to anonymous volumes that a task left on NODE during an outage, use --without-data.
 
 If the task's node is down or has lost the data, the task starts from a complete copy if one
 exists, even if NODE is a different node or is omitted. Use orch ps to see the time of the

@@ -2,6 +2,7 @@ package jobops
 
 import (
 	"context"
+	"slices"
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
@@ -38,7 +39,7 @@ func (ch Changer) PreviewRemoval(ctx context.Context, names []string, o RemoveOp
 func RemoveVolumes(ctx context.Context, session console.Session, names []string, node string, out *output.Collector[api.VolumeCopy]) error {
 	return session.Connect(ctx, func(ctx context.Context, c console.Client) error {
 		write := func(ctx context.Context, name string) ([]api.VolumeCopy, error) {
-			return removeVolume(ctx, c, name, node)
+			return removeVolume(ctx, session.Env.Report(), c, name, node)
 		}
 		return console.ChangeAll(ctx, "remove", names, out, write, func(records []api.VolumeCopy) (output.List[api.VolumeCopy], error) {
 			preview.RemovedVolume(session.Env.Report(), records, node)
@@ -48,15 +49,23 @@ func RemoveVolumes(ctx context.Context, session console.Session, names []string,
 }
 
 // removeVolume removes a volume from a node, or from all if that is "". It refuses to lose the late writes of a former primary.
-func removeVolume(ctx context.Context, c console.Client, name, node string) ([]api.VolumeCopy, error) {
+func removeVolume(ctx context.Context, report output.Reporter, c console.Client, name, node string) ([]api.VolumeCopy, error) {
+	all, err := preview.VolumesOn(ctx, c, node)
+	if err != nil {
+		return nil, err
+	}
+
+	entries := preview.Named(all, name)
 	if node != "" {
-		all, err := preview.VolumesOn(ctx, c, node)
-		if err != nil {
+		if err := preview.CheckLateWrites(entries); err != nil {
 			return nil, err
 		}
-		if err := preview.CheckLateWrites(preview.Named(all, name)); err != nil {
-			return nil, err
-		}
+	}
+
+	// The node refuses to remove a volume that is in use, and sets aside the late writes of one copy.
+	isKept := func(v api.VolumeCopy) bool { return v.Used && len(v.Jobs) > 0 || node != "" && v.LateWrites }
+	if !slices.ContainsFunc(entries, isKept) {
+		preview.DeletesCopies(report, entries)
 	}
 	return c.RemoveVolume(ctx, name, node)
 }

@@ -92,6 +92,8 @@ func (r *volumeRemoval) removeJob(ctx context.Context, c console.Client, name st
 			r.env.Report().Notef("%s", v.WhyKept())
 			continue
 		}
+
+		preview.DeletesCopies(r.env.Report(), v.Entries)
 		if _, err := c.RemoveVolume(ctx, v.Name, ""); err != nil && api.CodeOf(err) != api.VolumeNotFound {
 			return w, fmt.Errorf("removed the job, but failed to remove its volume %s: %w", v.Name, err)
 		}
@@ -186,7 +188,7 @@ func tellWhatStays(env *console.Env, job api.Job, name string, all []api.VolumeC
 	}
 	for _, v := range all {
 		if strings.HasPrefix(v.Name, name+".") && len(v.Jobs) == 0 {
-			env.Report().Notef("Kept volume %s on %s. To remove it: orch volume rm %[1]s",
+			env.Report().Notef("Kept volume %s on %s. To delete it with its data: orch volume rm %[1]s",
 				v.Name, v.NodeName)
 		}
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/preview"
 )
 
 func newDrainCommand(env *console.Env) *cobra.Command {
@@ -32,6 +33,9 @@ the last changes are copied. The volumes of stopped, scheduled or completed jobs
 Tasks that write to host directories do not move: the command lists them and exits with code 5.
 With --force, data that has not moved stays on the node.
 
+If a volume moves to a node with a copy, that copy's snapshots are deleted. To keep them, first
+use orch move to send the task to a node without a copy.
+
 Anonymous volumes, including each VOLUME of an image, are copied in the same way. If that is not
 possible, the task moves without them and a warning is printed.
 
@@ -51,6 +55,12 @@ Specify nodes by name, short ID or unique ID prefix. Use self for the connected 
 				*d.Timeout = api.Duration(timeout)
 			}
 		}
+
+		movesData := d.Timeout == nil || *d.Timeout > 0
+		if movesData {
+			preview.Drain(ctx, env.Report(), c, name)
+		}
+
 		node, err := c.DrainNode(ctx, name, d)
 		if len(node.OnlyRelayFor) > 0 {
 			env.Report().Warnf("node %s is the only relay between %s. It keeps relaying, but if you shut it down, these nodes will be "+

@@ -94,7 +94,7 @@ func (w Write) refusal(d api.PlanData, f Flags) error {
 	case d.Effect == api.DataBarred, d.Effect == api.CopiesKept && w.EndsCopies:
 		return refuse(d.Detail, d.Hint)
 	case d.Effect == api.CopiesEnded && !w.NamesCopies:
-		return refuse(d.Detail, fmt.Sprintf("to delete the copies, first run: orch update %s --copies %d", w.Job.Name, w.Job.Copies))
+		return refuse(d.Detail, fmt.Sprintf("to delete the copies and their snapshots, first run: orch update %s --copies %d", w.Job.Name, w.Job.Copies))
 	}
 	return nil
 }

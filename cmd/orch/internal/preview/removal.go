@@ -205,5 +205,10 @@ func (v Verdict) WhyKept() string {
 	case KeptDropped:
 		why = "it is no longer in the Compose file"
 	}
-	return fmt.Sprintf("volume %s is kept: %s. To remove it: orch volume rm %[1]s", v.Name, why)
+
+	action := "delete it with its data and snapshots"
+	if v.Fate == KeptDirectory || v.Fate == KeptAdopted {
+		action = "remove it, and delete any copies and snapshots"
+	}
+	return fmt.Sprintf("volume %s is kept: %s. To %s: orch volume rm %[1]s", v.Name, why, action)
 }

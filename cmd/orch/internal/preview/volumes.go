@@ -102,6 +102,16 @@ func RemoveVolumes(ctx context.Context, report output.Reporter, c console.Client
 	return nil
 }
 
+// DeletesCopies prints which copies and snapshots are about to be deleted with the given entries of
+// a volume.
+func DeletesCopies(report output.Reporter, entries []api.VolumeCopy) {
+	for _, v := range entries {
+		if v.Copy {
+			report.Notef("Deleting %s, with its snapshots", describe(v))
+		}
+	}
+}
+
 // RemovedVolume prints which data outlasts the entries that orch volume rm has removed from a node, or from all if that is "".
 func RemovedVolume(report output.Reporter, removed []api.VolumeCopy, node string) {
 	for _, v := range legacy.CompleteVolume(removed) {

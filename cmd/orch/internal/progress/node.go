@@ -64,7 +64,8 @@ func (w *Waiter) UntilDrained(ctx context.Context, node api.Node, force bool) er
 		w.sayLeft(ctx, node, left, "draining continues. Use --force to leave the data on the node")
 		return exit.Status(exit.Waiting)
 	case err == nil:
-		w.Report().Notef("Node %s accepts no new tasks, but tasks with local data cannot move: %s. Use --force to stop the remaining tasks",
+		w.Report().Notef("Node %s accepts no new tasks, but tasks with local data cannot move: %s. Use --force to stop the remaining tasks "+
+			"and leave their data on the node",
 			node.Name, taskIDs(left))
 		for _, line := range node.Stays {
 			w.Report().Notef("  %s", line)
@@ -73,7 +74,8 @@ func (w *Waiter) UntilDrained(ctx context.Context, node api.Node, force bool) er
 	case !errors.Is(err, ErrTimeout):
 		return err
 	}
-	w.sayLeft(ctx, node, left, "draining continues. Use --force to stop the tasks. To see why a task has not moved: orch explain TASK")
+	w.sayLeft(ctx, node, left, "draining continues. Use --force to stop the tasks and leave their data on the node. "+
+		"To see why a task has not moved: orch explain TASK")
 	return exit.Status(exit.Waiting)
 }
 
@@ -142,7 +144,7 @@ func (w *Waiter) UntilLeft(ctx context.Context, node api.Node, force bool) error
 	if gone || err != nil && !errors.Is(err, ErrTimeout) {
 		return err
 	}
-	next := "the node is still leaving. Use --force to leave now. To cancel: orch node resume self"
+	next := "the node is still leaving. Use --force to leave now, without moving tasks or data. To cancel: orch node resume self"
 	if quiet.why != "" {
 		next = quiet.why + ", and " + next
 	}

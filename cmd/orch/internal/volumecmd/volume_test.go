@@ -48,7 +48,7 @@ func TestRemoveWithVolumesSaysWhatStays(t *testing.T) {
 		{Name: "srv_data.n1-20260102-1800", NodeName: "n1", Used: true},
 	}
 	clitest.Waited(t, f, "rm db --volumes").Want(t, exit.Done, "Kept directory /srv/data ",
-		"To remove it: orch volume rm srv_data.n1-20260102-1800")
+		"To delete it with its data: orch volume rm srv_data.n1-20260102-1800")
 	if len(f.VolumeList) != 1 || f.VolumeList[0].Name != "srv_data.n1-20260102-1800" {
 		t.Errorf("got the volumes %+v, want only the one that was set aside", f.VolumeList)
 	}

@@ -101,7 +101,7 @@ func Gate(w *world.World, job *record.Job, key record.SlotKey, node api.NodeID, 
 		findings:      findings,
 		oldData:       oldDataToAvoid(w, job, key),
 	}
-	verdicts := g.mountVerdicts()
+	verdicts := append(g.mountVerdicts(), readerVerdicts(w, job, node)...)
 
 	// The task must not start without anonymous volumes that another node can still send.
 	anonymous := Anonymous(w).VolumesToSendAhead(job, key)

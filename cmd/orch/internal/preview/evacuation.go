@@ -1,0 +1,56 @@
+package preview
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
+)
+
+// This file names what is deleted or left behind when the volumes of a node move away.
+
+// drainCheckTimeout limits how long an unresponsive engine can delay the start of a drain.
+const drainCheckTimeout = 10 * time.Second
+
+// Drain prints the warnings of [Evacuation] for the named node. A failed query does not prevent the
+// drain.
+func Drain(ctx context.Context, report output.Reporter, c console.Client, name string) {
+	ctx, cancel := context.WithTimeout(ctx, drainCheckTimeout)
+	defer cancel()
+
+	node, err := c.Node(ctx, name)
+	if err != nil || node.Engine == "" {
+		return // the drain itself reports an error, and a node without an engine has no volumes
+	}
+	all, err := c.Volumes(ctx)
+	if err != nil {
+		report.Warnf("cannot check which snapshots are deleted when the volumes of %s move: %v", node.Name, err)
+		return
+	}
+	Evacuation(report, all, node.ID)
+}
+
+// Evacuation warns of the snapshots that may be deleted, and of the host directories that become
+// outdated, when a node drains or leaves. All is the list of volumes.
+func Evacuation(report output.Reporter, all []api.VolumeCopy, node api.NodeID) {
+	for _, v := range all {
+		if v.Node != node || !v.Used || v.Shared || len(v.Jobs) == 0 {
+			continue
+		}
+
+		copies := slices.DeleteFunc(Named(all, v.Name), func(other api.VolumeCopy) bool { return !other.Copy })
+		if len(copies) == 1 {
+			report.Warnf("all snapshots of volume %s are deleted if it moves to %s, which has its only copy", v.Name, copies[0].NodeName)
+		} else if len(copies) > 1 {
+			report.Notef("If volume %s moves to a node with a copy, that copy's snapshots are deleted; other copies keep theirs", v.Name)
+		}
+
+		if v.Directory != "" {
+			report.Warnf("%s on %s will be outdated or empty once volume %s has moved, so move any backup script that reads it",
+				v.Directory, v.NodeName, v.Name)
+		}
+	}
+}

@@ -1,0 +1,96 @@
+package volumes
+
+import (
+	"slices"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/core/planted"
+	"github.com/exitae337/orchestergo/peer/core/reason"
+	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/volumes/policy"
+	"github.com/exitae337/orchestergo/peer/core/world"
+)
+
+// This file determines what a user's move does to data that the task does not take along: the
+// target's volumes and snapshots, and what stays on the old node.
+
+// MustCarry reports whether a move of the slot has to transfer the named volume, whatever the
+// target has under that name. The target's data can be a complete manual copy only if the slot's
+// job is stopped, and no other task writes to the volume.
+func MustCarry(w *world.World, key record.SlotKey, volume string) bool {
+	if w.Bug == planted.PrefersTargetData { // simulated fault: take any data for a manual copy
+		return false
+	}
+	if job := w.Job(key.Job); job != nil && job.ShouldRun() {
+		return true
+	}
+
+	return slices.ContainsFunc(w.Index.SlotsMounting(volume), func(other record.SlotKey) bool {
+		job := w.Job(other.Job)
+		return job.Spec.WritesVolume(volume) && w.IsRunningOrDue(job, other)
+	})
+}
+
+// DescribeLostSnapshots tells users which snapshots are deleted if the node's copies of the named
+// volumes become their primaries. It returns "" if the node has no such copy.
+func DescribeLostSnapshots(w *world.World, names []string, node api.NodeID) string {
+	var messages []string
+	for _, name := range names {
+		if !w.Index.HasReplica(name, w.Node(node).Engine()) {
+			continue
+		}
+
+		code := reason.DeletesSnapshots
+		if copies := ReplicaNodes(w, []string{name}); len(copies) == 1 {
+			code = reason.DeletesAllSnapshots
+		}
+		messages = append(messages, reason.New(code, name, w.NameOf(node)).String())
+	}
+	return reason.Join(messages...)
+}
+
+// DescribeLeftovers tells users what remains on the old node after the named volumes have moved to
+// the target. It names host directories, because other programs may keep reading them.
+func DescribeLeftovers(w *world.World, names []string, target api.NodeID) string {
+	var messages []string
+	for _, name := range names {
+		primary := w.PrimaryOf(name)
+		if primary == nil {
+			continue
+		}
+		source := w.NameOf(w.NodeOfVolume(primary))
+		onTarget := w.Index.Volume(record.VolumeKey{Name: name, Engine: w.Node(target).Engine()})
+
+		dir := api.Volume{Type: "volume", Options: primary.Options}.Directory()
+		if dir != "" && !onTarget.Exists() {
+			messages = append(messages, reason.New(reason.SetsAsideDirectory, dir, w.NameOf(target)).String())
+		}
+
+		if dir != "" {
+			messages = append(messages, reason.New(reason.LeavesOldDirectory, dir, source).String())
+		} else if !onTarget.IsReplica() { // otherwise the old volume becomes a copy
+			messages = append(messages, reason.New(reason.LeavesOldVolume, name, source).String())
+		}
+	}
+	return reason.Join(messages...)
+}
+
+// DescribeJobsLeftBehind tells users which other jobs mount the slot's host directories, and do
+// not follow it to the target. It returns "" if there are none.
+func DescribeJobsLeftBehind(w *world.World, key record.SlotKey, target api.NodeID) string {
+	mover := w.Job(key.Job)
+	pin := w.ActivePin(mover, key)
+	if pin == nil || target == "" || sameEngine(w, pin.Node, target) {
+		return ""
+	}
+
+	var messages []string
+	for _, dir := range pin.PinnedPaths(&mover.Spec) {
+		for _, job := range w.Index.SortedJobs() {
+			if policy.DependsOnDirectory(job, mover, dir) && policy.StaysOn(w, job, pin.Node) {
+				messages = append(messages, reason.New(reason.LeavesReader, job.Spec.Name, dir, w.NameOf(pin.Node)).String())
+			}
+		}
+	}
+	return reason.Join(messages...)
+}

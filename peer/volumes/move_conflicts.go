@@ -1,0 +1,97 @@
+package volumes
+
+import (
+	"context"
+	"slices"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/core/reason"
+	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/volumes"
+	"github.com/exitae337/orchestergo/peer/core/world"
+	"github.com/exitae337/orchestergo/peer/internal/rpc"
+	"github.com/exitae337/orchestergo/peer/internal/state"
+)
+
+// This file handles a move whose target has other data under the name of one of the volumes.
+
+// resolveConflicts decides for each volume of a source whether it is sent, or the task uses the
+// target's data. Conflicts lists the volumes in which the target has other data. It stores the
+// rules for the sender in mv.onConflict, and fails if such data cannot be set aside.
+func (mv *move) resolveConflicts(ctx context.Context, w *world.World, source volumes.Source, conflicts []string) (transfer, error) {
+	for _, name := range source.Volumes {
+		if volumes.MustCarry(w, mv.slot, name) {
+			mv.onConflict[name] = record.ConflictFail
+		}
+	}
+
+	var replaced []string
+	inventory := transfer{source: source}
+	outdated := volumes.OutdatedOn(w, mv.slot, mv.target.ID)
+	for _, name := range conflicts {
+		// Any migration replaces the leftover of a replicated volume, even between older nodes.
+		if slices.Contains(outdated, name) && w.Node(source.From).KeepsDivergedData {
+			replaced = append(replaced, name)
+			continue
+		}
+
+		rule, err := mv.ruleForConflict(ctx, w, source.From, name)
+		if api.CodeOf(err) == api.NotMovable {
+			return transfer{}, rpc.AsError(err).WithHint(reason.TryOtherTarget, mv.target.Name)
+		}
+		if err != nil {
+			return transfer{}, err
+		}
+
+		mv.onConflict[name] = rule
+		if rule == record.ConflictSetAside {
+			replaced = append(replaced, name)
+		} else {
+			inventory.existing = append(inventory.existing, name)
+		}
+	}
+
+	if len(replaced) > 0 {
+		mv.addSideEffect(reason.New(reason.SetsAsideVolume, mv.target.Name, reason.List(replaced)).String())
+	}
+	inventory.missing = volumes.Without(source.Volumes, inventory.existing)
+	return inventory, nil
+}
+
+// ruleForConflict returns the rule for a volume in which the target has other data.
+func (mv *move) ruleForConflict(ctx context.Context, w *world.World, source api.NodeID, name string) (record.ConflictRule, error) {
+	if !volumes.MustCarry(w, mv.slot, name) {
+		return record.ConflictUseTarget, nil
+	}
+
+	names := []string{name}
+	check := rpc.CheckVolumes.Allow(state.EngineWait)
+	sender, err := check.Call(ctx, mv.state.RPC, source, rpc.CheckVolumesRequest{Volumes: names, Send: true})
+	if err != nil {
+		return "", err
+	}
+
+	// If the task's data is gone, the user may have restored a backup on the target.
+	isLost := len(sender.Volumes) > 0 || w.AwaitsDisk(mv.slot, source)
+	if isLost && !anyReplicated(w, names) {
+		return record.ConflictUseTarget, nil
+	}
+
+	// A volume that the cluster does not list could belong to anyone.
+	conflict := reason.New(reason.TargetHasVolume, mv.target.Name, name)
+	onTarget := w.Index.Volume(record.VolumeKey{Name: name, Engine: w.Node(mv.target.ID).Engine()})
+	if !onTarget.Exists() && api.CallerOf(ctx).Role != api.AdminRole {
+		return "", api.Errorf(api.NotMovable, "%s, and only an admin may set it aside", conflict)
+	}
+
+	receiver, err := check.Call(ctx, mv.state.RPC, mv.target.ID, rpc.CheckVolumesRequest{Volumes: names, Replace: true})
+	switch {
+	case err != nil:
+		return "", err
+	case !sender.KnowsConflictRules:
+		return "", api.Errorf(api.NotMovable, "%s, and %s", conflict, reason.New(reason.UpgradeToMove, w.NameOf(source)))
+	case !receiver.KnowsConflictRules:
+		return "", api.Errorf(api.NotMovable, "%s, and %s", conflict, reason.New(reason.UpgradeToMove, mv.target.Name))
+	}
+	return record.ConflictSetAside, nil
+}
