@@ -297,7 +297,7 @@ func (m *Membership) tellLeft() {
 // RouteTo returns how this node reaches a member. It can be called with any lock held.
 func (m *Membership) RouteTo(id string) members.Route {
 	route := m.router.RouteTo(id)
-	route.SilentSince = m.silences.Since(id)
+	route.SilentSince = m.silentSince(id)
 	return route
 }
 
