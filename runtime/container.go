@@ -55,6 +55,8 @@ type Spec struct {
 	Options api.ContainerOptions
 	Check   api.Healthcheck // the health check; if it is zero, that of the image applies
 	Project string          // the Compose project to which the job belongs, or ""
+	// NodePorts are the TCP ports that a process is expected to open on the node's own network.
+	NodePorts []uint16
 	// Priority is that of the job. It biases whom the kernel kills for memory, see [OOMScoreAdj].
 	Priority int
 	// DNS is the address of the gateway that answers the task's DNS queries. The task is in the
@@ -150,6 +152,8 @@ type Container struct {
 
 	Address netip.Addr // its address in the network of OpenNetwork; zero if it is not in that network
 	Listens []uint16   // the TCP ports on which it listens at Address, sorted; nil if they are not known
+	// Unopened are those of [Spec.NodePorts] on which the task is known not to have listened yet.
+	Unopened []uint16
 	// OnDefaultBridge reports that the container runs in the engine's default network, since that of OpenNetwork was missing when it
 	// started. No filter applies to it.
 	OnDefaultBridge bool

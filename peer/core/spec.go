@@ -40,6 +40,7 @@ func (t *Tasks) specToRun(job *record.Job, start action.Start) runtime.Spec {
 		Access:    spec.Access().For(slot),
 		Options:   spec.ContainerOptions,
 		Check:     spec.Healthcheck,
+		NodePorts: record.ProcessPorts(&spec),
 		Project:   spec.Labels[api.LabelProject],
 		Keep:      keepsImageVolumes(&spec),
 		Scratch:   spec.UserScratch(),

@@ -25,6 +25,7 @@ const (
 	labelsFile = "labels.json"
 	leaderFile = "leader.json"
 	healthFile = "health.json"
+	portsFile  = "ports.json"
 	exitFile   = "exit"
 	signalFile = "signal"
 	endFile    = "end.json"
@@ -37,8 +38,9 @@ type attempt struct {
 	dir     string
 	labels  runtime.Labels
 	wrapper wrapperProcess
-	check   *check  // nil if nobody checks its health
-	end     *ending // nil while processes of it may run
+	check   *check   // nil if nobody checks its health
+	ports   []uint16 // see runtime.Spec.NodePorts
+	end     *ending  // nil while processes of it may run
 }
 
 // wrapperProcess identifies the shell process that runs a task's command and stores its exit code (wrapperScript). It leads the task's
@@ -103,6 +105,7 @@ func (d *Driver) load(id string) (attempt, error) {
 	if readJSON(filepath.Join(a.dir, healthFile), &how) == nil {
 		a.check = &how
 	}
+	_ = readJSON(filepath.Join(a.dir, portsFile), &a.ports) // most attempts have no such file
 	end, known := d.unstoredEnding(id)
 	if known || readJSON(filepath.Join(a.dir, endFile), &end) == nil {
 		end.Interrupted = end.Interrupted && !d.hasSeenRunning(id)

@@ -13,6 +13,7 @@
 //
 //	labels.json   runtime.Labels, written once
 //	health.json   the health check, if the job has one
+//	ports.json    the TCP ports that the task should open, if there are any
 //	leader.json   the wrapper's process ID, start stamp and start time
 //	stdout.log    the task's output
 //	stderr.log

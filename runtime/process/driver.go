@@ -41,6 +41,7 @@ type Driver struct {
 	cfg    Config
 	table  table
 	census census
+	ports  portWatch
 
 	mu         sync.Mutex               // guards the fields below, and those of liveAttempt
 	locked     map[string]bool          // attempts that are being started or removed
@@ -95,6 +96,7 @@ func New(cfg Config) (*Driver, error) {
 	d := &Driver{
 		cfg: cfg, table: table{scan: processes}, locked: map[string]bool{}, live: map[string]*liveAttempt{},
 		sawRunning: map[string]bool{}, unstored: map[string]ending{}, checks: health.New(),
+		ports: portWatch{added: make(chan struct{}, 1)},
 	}
 	for _, e := range entries {
 		path := filepath.Join(dir, e.Name())
@@ -160,6 +162,7 @@ func (d *Driver) List(ctx context.Context) ([]runtime.Container, error) {
 		return nil, ctx.Err()
 	}
 	d.addHealth(attempts, list)
+	d.addUnopened(ctx, attempts, list)
 	return list, nil
 }
 
@@ -270,7 +273,8 @@ func (d *Driver) discard(a attempt) error {
 }
 
 // Watch calls changed once at the beginning, and then when a task starts, ends or is
-// removed, or its health changes. Meanwhile it limits the size of the logs, and checks the
+// removed, opens a port, or its health changes.
+// Meanwhile it limits the size of the logs, and checks the
 // health of the tasks. The goroutines that it starts end with ctx.
 func (d *Driver) Watch(ctx context.Context, changed func()) error {
 	defer d.watchers.Add(changed)()
@@ -280,6 +284,7 @@ func (d *Driver) Watch(ctx context.Context, changed func()) error {
 	}
 	var waiters sync.WaitGroup
 	waiters.Go(func() { d.limitLogs(ctx) })
+	waiters.Go(func() { d.watchPorts(ctx) })
 	waiters.Go(func() { d.checks.Run(ctx, d.watchers.Notify) })
 	for _, a := range attempts {
 		if d.inspect(ctx, a).State != runtime.Running || d.isChild(a.id) {

@@ -102,7 +102,7 @@ func (d *Driver) start(ctx context.Context, spec runtime.Spec) (runtime.Containe
 		kept, write = keptWork(old), writeJSON // what it has worked on must outlive a power cut
 		cmd.Dir = cmp.Or(cmd.Dir, kept)
 	}
-	a := attempt{id: id, dir: filepath.Join(d.cfg.Dir, id), labels: spec.Labels, check: checkOf(spec, cmd.Env)}
+	a := attempt{id: id, dir: filepath.Join(d.cfg.Dir, id), labels: spec.Labels, check: checkOf(spec, cmd.Env), ports: spec.NodePorts}
 	ready, child, err := os.Pipe()
 	if err != nil {
 		return runtime.Container{}, err
@@ -134,7 +134,9 @@ func (d *Driver) start(ctx context.Context, spec runtime.Spec) (runtime.Containe
 	awaitSubshell(ready)
 	d.watchers.Notify()
 	if d.isChild(id) {
-		return a.container(nil), nil
+		started := a.container(nil)
+		started.Unopened = d.unopenedPorts(ctx, a, a.ports, listeners)
+		return started, nil
 	}
 	a, err = d.load(id)
 	if err != nil { // it has ended
@@ -192,11 +194,14 @@ func launch(cmd *exec.Cmd, nice int, tempDir string, a *attempt, write func(path
 	return stdin, nil
 }
 
-// describe writes the attempt's labels, wrapper and health check to files in dir, from which later agents know the attempt.
+// describe writes the attempt's labels, wrapper, health check and ports to files in dir, from which later agents know the attempt.
 func (a *attempt) describe(dir string, write func(path string, v any) error) error {
 	err := errors.Join(write(filepath.Join(dir, labelsFile), a.labels), write(filepath.Join(dir, leaderFile), a.wrapper))
 	if err == nil && a.check != nil {
 		err = write(filepath.Join(dir, healthFile), a.check)
+	}
+	if err == nil && len(a.ports) > 0 {
+		err = write(filepath.Join(dir, portsFile), a.ports)
 	}
 	return err
 }

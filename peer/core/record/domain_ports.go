@@ -143,7 +143,11 @@ func (j *Job) DomainPortsOnNode(container *runtime.Container) []uint16 {
 	if !usesHostNetwork {
 		return nil
 	}
+	return explicitDomainPorts(spec)
+}
 
+// explicitDomainPorts returns the ports that the spec's domains name, except the proxy's own.
+func explicitDomainPorts(spec *api.Job) []uint16 {
 	var ports []uint16
 	for _, domain := range spec.Domains {
 		if domain.Port == api.HTTPPort || domain.Port == api.HTTPSPort {

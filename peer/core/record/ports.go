@@ -37,15 +37,36 @@ func (a *Assignment) OpenPortsOf(job *Job, container *runtime.Container) string 
 }
 
 // assumedPorts returns the ports on which a container should listen: those behind its published TCP ports, and those
-// of its domains.
+// of its domains. It omits the ports that the driver knows to be unopened.
 func assumedPorts(job *Job, container *runtime.Container) []uint16 {
 	var ports []uint16
 	for _, port := range container.Labels.Ports {
-		if IsTCP(port) {
+		if IsTCP(port) && !slices.Contains(container.Unopened, uint16(port.Published)) {
 			ports = append(ports, uint16(ContainerPortOf(port)))
 		}
 	}
-	return append(ports, job.DomainPortsOnNode(container)...)
+	for _, port := range job.DomainPortsOnNode(container) {
+		if !slices.Contains(container.Unopened, port) {
+			ports = append(ports, port)
+		}
+	}
+	return ports
+}
+
+// ProcessPorts returns the TCP ports of the node at which clients are connected to a process with
+// that spec. It returns nil for a container.
+func ProcessPorts(spec *api.Job) []uint16 {
+	if spec.Driver != "process" {
+		return nil
+	}
+
+	ports := explicitDomainPorts(spec)
+	for _, port := range spec.HostPorts() {
+		if IsTCP(port) {
+			ports = append(ports, uint16(port.Published))
+		}
+	}
+	return ports
 }
 
 // formatPorts formats ports as a sorted list such as "80 443", keeping only the lowest maxOpenPorts. It modifies the slice.

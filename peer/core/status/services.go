@@ -317,7 +317,7 @@ func (i instance) whyNotReady(job *record.Job, node *world.Node, udpPorts []int)
 	if networkOwner := job.Spec.NetworkOf(); networkOwner != "" {
 		return reason.New(reason.NetworkOwnerPorts, networkOwner)
 	}
-	if job.Spec.Driver == "process" {
+	if job.Spec.Driver == "process" && len(record.ProcessPorts(&job.Spec)) == 0 {
 		return reason.New(reason.NoPorts)
 	}
 	return reason.New(reason.NotListening)
