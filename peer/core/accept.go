@@ -33,7 +33,7 @@ func (bd *Bidder) Accept(
 			continue
 		}
 
-		offer := &slotOffer{auctioneer: auctioneer, award: award, slot: slot, key: key, job: bd.table.jobFor(key)}
+		offer := &slotOffer{auctioneer: auctioneer, award: award, slot: slot, key: key, job: bd.table.awardedVersion(key, slot)}
 		view := bd.inspectOffer(w, offer, jobRecord, lostVolumes)
 		if i == 0 {
 			// The capacity withheld for other jobs is the same for all slots of the award.
@@ -64,6 +64,14 @@ func (bd *Bidder) Accept(
 	return records, refusals
 }
 
+// awardedVersion returns the version of the job that the winner of a slot should run, or nil.
+func (t *Table) awardedVersion(key record.SlotKey, slot bidding.AwardSlot) *record.Job {
+	if reason.Kind(slot.ReasonCode) == reason.KindLastGood {
+		return t.index.Jobs[key.Job].PreviousVersion()
+	}
+	return t.jobFor(key)
+}
+
 // slotOffer is one slot of an award that this node is deciding on.
 type slotOffer struct {
 	auctioneer api.NodeID
@@ -79,7 +87,7 @@ func (bd *Bidder) inspectOffer(
 	w *world.World, offer *slotOffer, jobRecord gossip.Record, lostVolumes []string,
 ) *bidding.SlotView {
 	key := offer.key
-	view := bd.slotView(w, key, jobRecord)
+	view := bd.slotView(w, offer.job, key, jobRecord)
 	view.DataElsewhere = bd.dataRefusalForAward(w, key, lostVolumes)
 
 	sequenceKey := bidding.SeqKey{

@@ -36,9 +36,15 @@ func (bd *Bidder) acceptedRecord(w *world.World, offer *slotOffer, verdict biddi
 	}
 
 	inheritPorts(w, job, assignment, previous)
-	if monitorsRebalance(w, assignment) {
+	switch {
+	case assignment.AuctionKind == reason.KindLastGood:
+		// Without the lost instance in its record, a spare that fails does not cause another one.
+		// The hash stays, so that the update can still be rolled back.
+		assignment.OldInstance = nil
 		assignment.ReplacedHash = job.Hash
-	} else {
+	case monitorsRebalance(w, assignment):
+		assignment.ReplacedHash = job.Hash
+	default:
 		assignment.ReplacedHash = fallbackHash(job, assignment, previous)
 	}
 	return assignment.Record(w.Now)

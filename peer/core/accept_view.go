@@ -12,11 +12,10 @@ import (
 // This file collects the facts from which a node decides whether to accept an awarded task.
 
 // slotView collects what this node knows about a task that it has won: the job, the current assignment, and any local
-// containers. jobRecord is the version of the job that the auctioneer sent.
-func (bd *Bidder) slotView(w *world.World, key record.SlotKey, jobRecord gossip.Record) bidding.SlotView {
+// containers. jobRecord is the version of the job that the auctioneer sent. The job may be nil.
+func (bd *Bidder) slotView(w *world.World, job *record.Job, key record.SlotKey, jobRecord gossip.Record) bidding.SlotView {
 	view := bidding.SlotView{Incarnation: key.Incarnation}
 
-	job := bd.table.jobFor(key)
 	if job != nil {
 		view.Job = bd.machine.withAddresses(job.Spec)
 
@@ -31,7 +30,7 @@ func (bd *Bidder) slotView(w *world.World, key record.SlotKey, jobRecord gossip.
 		bd.addAssignmentToView(w, &view, job, assignment)
 	}
 
-	bd.addContainersToView(&view, key)
+	bd.addContainersToView(&view, key, hashOf(job))
 	if job.Lifecycle().AtMostOnce { // false for a nil job
 		bd.addPastRunsToView(&view, assignment)
 	}
@@ -66,12 +65,12 @@ func (bd *Bidder) addAssignmentToView(
 	// A task that is stuck on a node that only gossip reaches would never report its outcome, so it is placed elsewhere.
 	unchangedFor := w.Now.Sub(bd.index.ChangedAt(assignment.Key))
 	stuck := owner.GossipOnly && job != nil && assignment.Stuck(job.Spec, unchangedFor)
-	view.OwnerAlive = !stuck
+	fencedOut := job != nil && w.IsFencedOut(job, assignment)
+	view.OwnerAlive = !stuck && !fencedOut
 }
 
 // addContainersToView adds the state of this node's containers for the slot to the view.
-func (bd *Bidder) addContainersToView(view *bidding.SlotView, key record.SlotKey) {
-	wantedHash := hashOf(bd.table.jobFor(key))
+func (bd *Bidder) addContainersToView(view *bidding.SlotView, key record.SlotKey, wantedHash string) {
 	assignment := bd.index.Slot(key)
 	ownsSlot := assignment != nil && assignment.Owner() == bd.cfg.ID
 

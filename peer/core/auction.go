@@ -37,7 +37,9 @@ func (au *Auctioneer) BeginAuction(auction action.Auction, now time.Time) (biddi
 	if job.Stamp.Compare(jobRecord.Stamp) != 0 {
 		return bidding.Lot{}, false // the job is being changed
 	}
-	if job.HasCanaries() {
+	if auction.LastGood {
+		job = job.PreviousVersion()
+	} else if job.HasCanaries() {
 		job = job.VersionForSlot(auction.Slots[0]) // all slots of an auction want the same version
 	}
 
@@ -80,6 +82,9 @@ func (au *Auctioneer) auctionReason(w *world.World, job *record.Job, auction act
 	}
 	if auction.To != "" {
 		return reason.Stored(auction.Reason, reason.KindRebalanced)
+	}
+	if auction.LastGood {
+		return reason.Stored(auction.Reason, reason.KindLastGood)
 	}
 	if auction.Spare {
 		return reason.Stored(auction.Reason, reason.KindSpare)
@@ -267,7 +272,7 @@ func (au *Auctioneer) lotSlot(
 		Barred:     w.BarredNodes(job, key, preferredNodes),
 		Reason:     why.String(),
 		ReasonCode: string(why.Kind()),
-		MayPreempt: why.Kind() != reason.KindSpare && capacity.Preemption(w).MayPreempt(job, key),
+		MayPreempt: !why.Kind().IsSpare() && capacity.Preemption(w).MayPreempt(job, key),
 		Pin:        au.table.encodedRecord(pinRecordKey),
 	}
 	if assignment != nil {

@@ -201,7 +201,7 @@ func (a *auctionedJob) yieldsByOrder(waiter *capacity.Waiter, position int) bool
 // without its task.
 func replacesExistingTask(w *world.World, job *record.Job, key record.SlotKey) bool {
 	assignment := w.AssignmentOf(key)
-	if w.NeedsSpare(job, assignment) {
+	if w.NeedsSpare(job, assignment) || w.NeedsLastGood(job, assignment) {
 		return false // a spare runs in addition to the original, and frees nothing
 	}
 	return wasStoppedForSuccessor(assignment) || w.Condition(job, key) == world.Served || w.RunningOldInstance(job, key) != nil

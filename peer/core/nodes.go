@@ -177,6 +177,7 @@ func (p *Peers) fillFromGossip(node *world.Node, member *members.Member, now tim
 	node.DropsLargePackets = route.Narrow
 
 	p.setLiveness(node, member)
+	noteHostDown(node, route.SilentSince, now)
 	if node.Alive {
 		node.SilentSince = route.SilentSince
 		p.fillAlive(node, member.Started, now)
@@ -218,6 +219,26 @@ func (p *Peers) setLiveness(node *world.Node, member *members.Member) {
 		node.DownReason = why
 		node.AbsentSince = since
 		node.AliveChangedAt = since
+	}
+}
+
+// noteHostDown records in the view of a restarting node that its host is down too, because the
+// agent has said so or the host is silent. Gossip may not have missed the node yet.
+func noteHostDown(node *world.Node, silentSince, now time.Time) {
+	contact := &node.Contact
+	if contact.RestartingBoot != node.Boot || !now.Before(contact.RestartDeadline) {
+		return
+	}
+
+	node.HostDownSince = silentSince
+	if contact.HostStops {
+		node.HostDownSince = contact.RestartAnnouncedAt
+	}
+
+	if node.Alive && node.IsHostDown() {
+		node.Alive = false
+		node.AbsentSince = node.HostDownSince
+		node.AliveChangedAt = node.HostDownSince
 	}
 }
 
@@ -320,6 +341,7 @@ func (p *Peers) NoteRestartAnnouncement(sender api.NodeID, boot string, downtime
 	contact := p.contact(sender)
 	contact.RestartingBoot = boot
 	contact.KeepsConnections = false
+	contact.HostStops = false
 	contact.RestartAnnouncedAt = now
 	contact.RestartDeadline = now.Add(min(downtime, maxRestartWait))
 	contact.ReturnedAt = time.Time{}
@@ -329,6 +351,13 @@ func (p *Peers) NoteRestartAnnouncement(sender api.NodeID, boot string, downtime
 func (p *Peers) NoteLingering(sender api.NodeID) {
 	if known := p.contacts[sender]; known != nil {
 		known.KeepsConnections = true
+	}
+}
+
+// NoteHostShutdown records that a restarting node's host is shutting down, which stops its tasks.
+func (p *Peers) NoteHostShutdown(sender api.NodeID) {
+	if known := p.contacts[sender]; known != nil {
+		known.HostStops = true
 	}
 }
 

@@ -73,7 +73,7 @@ func (pf *Prefetcher) Prepare(award bidding.Award, jobRecord gossip.Record, now 
 		if !valid {
 			continue
 		}
-		job := pf.table.jobFor(key)
+		job := pf.table.awardedVersion(key, slot)
 		if !matchesIncarnation(job, key) {
 			continue
 		}

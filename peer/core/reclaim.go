@@ -99,6 +99,12 @@ func (t *Tasks) reclaim(w *world.World, local *reconcile.State) {
 		if !t.isSafeToReclaim(w, local.Jobs[key.Job], original) {
 			continue
 		}
+
+		flapping := t.outages.noteReplacement(w, replacement)
+		if flapping && mayYield(w, local.Jobs[key.Job], original, replacement) {
+			t.log.WithField("task", key.String()).Warn("this node keeps losing its connections, so the task stays on its new node")
+			continue
+		}
 		if allowed := t.tryCountReclaim(w, replacement); !allowed {
 			continue
 		}

@@ -34,7 +34,7 @@ func (au *Auctioneer) EndAuction(auction action.Auction, auctionID string, resul
 		return nil
 	}
 	if auction.Spare {
-		// A spare is needed only for the few seconds until gossip decides whether the task's node is dead. So a spare that found no node is
+		// A spare is needed only until the task's node returns or counts as dead, or an update ends. So a spare that found no node is
 		// not queued, and does not count as a failed move.
 		au.pauseSpares(auction, now)
 		return nil

@@ -28,6 +28,9 @@ const (
 // operation ends, the task is marked as busy and its resources are reserved.
 func (t *Tasks) startFlow(start action.Start, body func(*taskFlow, *runtime.Spec)) *taskFlow {
 	job := t.table.jobFor(start.Key)
+	if attempt := t.index.Slot(start.Key); attempt.IsLastGoodSpare(job) && job.PreviousVersion().Hash == attempt.Hash {
+		job = job.PreviousVersion() // its networks may differ
+	}
 	spec := t.specToRun(job, start)
 
 	f := t.flowOn(start.Key, func(f *taskFlow) { body(f, &spec) })

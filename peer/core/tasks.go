@@ -35,6 +35,7 @@ type Tasks struct {
 	stopRequests map[string]time.Time // by container: when this boot first told it to end
 	seenHealthy  map[string]time.Time // by container: the start of the run that was seen healthy
 	hookRuns     []*hookRun           // the flows that wait for hooks
+	outages      outageHistory
 }
 
 // slotState is a node's private state for a slot. Unlike [world.SlotMemory], it is not part of snapshots.

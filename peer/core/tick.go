@@ -100,6 +100,7 @@ func (c *Core) decide(w *world.World, now time.Time) []action.Action {
 func (c *Core) BeforeTick(now time.Time) (begin bool) {
 	if wasStalled := c.Freshness.noteStall(now); wasStalled {
 		c.Volumes.NoteStall(now) // the grants of volume leases may have expired
+		c.Tasks.outages.stalledAt = now
 	}
 	c.Freshness.noteSyncs(now)
 

@@ -98,6 +98,23 @@ func commandLine(ctx context.Context, unit, pid string) ([]string, error) {
 // IsSupervised reports whether systemd runs this process, and listens to it.
 func IsSupervised() bool { return os.Getenv("NOTIFY_SOCKET") != "" }
 
+// IsHostStopping reports whether systemd runs this process, and is shutting down or rebooting the
+// host. It returns false if systemd does not answer within a second.
+func IsHostStopping() bool {
+	if !IsSupervised() {
+		return false
+	}
+
+	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
+	defer cancel()
+
+	// Newer versions of systemctl would report their own exit status to the agent's socket.
+	query := exec.CommandContext(ctx, "systemctl", "is-system-running")
+	query.Env = []string{}
+	state, _ := query.Output() // the exit code is nonzero in every state but "running"
+	return strings.TrimSpace(string(state)) == "stopping"
+}
+
 // Notify tells systemd of a state, such as "READY=1". See sd_notify(3).
 func Notify(state string) error {
 	c, err := net.Dial("unixgram", os.Getenv("NOTIFY_SOCKET")) // a leading @ means an abstract socket, as it does to systemd

@@ -7,7 +7,6 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/gossip/members"
-	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/world"
 	"github.com/exitae337/orchestergo/runtime"
@@ -48,7 +47,7 @@ func (a *agent) routeTo(id api.NodeID) members.Route {
 // noteSpare checks the record with which a has accepted a slot, if that is for a spare.
 func (s *Sim) noteSpare(a *agent, r gossip.Record) {
 	attempt, err := record.DecodeAssignment(r)
-	if err != nil || attempt.AuctionKind != reason.KindSpare {
+	if err != nil || !attempt.AuctionKind.IsSpare() {
 		return
 	}
 

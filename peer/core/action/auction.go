@@ -16,6 +16,7 @@ type Auction struct {
 	Reason      string // why the slots are auctioned, for users
 	Move        bool   // the slots are served, and should be served on another node or with another template
 	Spare       bool   // a Move away from silent nodes, which keep their tasks if they return
+	LastGood    bool   // a Spare in the previous version of the job
 
 	To api.NodeID // the node that a rebalance has chosen for the slot; "" in any other auction
 }

@@ -72,9 +72,12 @@ func planJob(w *world.World, job *record.Job, ownRank *rank) []action.Action {
 	return actions
 }
 
-// mostUrgentAuction chooses which of the job's tasks to place next, and returns the auction for them, or nil. Tasks
-// without a node come first. Then come spares for tasks on unresponsive nodes, moves, updates and rebalancing.
+// mostUrgentAuction chooses which of the job's tasks to place next, and returns the auction for them, or nil. Spares
+// in the last good version come first. Then come tasks without a node, other spares, moves, updates and rebalancing.
 func mostUrgentAuction(w *world.World, job *record.Job, slots *tally) *action.Auction {
+	if len(slots.lastGood) > 0 {
+		return lastGoodAuction(job, slots.lastGood)
+	}
 	if unserved := slotsForNextAuction(w, job, slots.unserved); len(unserved) > 0 {
 		return newAuction(job, unserved, whyUnserved(w, job, unserved))
 	}
@@ -151,9 +154,21 @@ func spareAuction(w *world.World, job *record.Job, slots []int) *action.Auction 
 	}
 
 	why := reason.New(reason.SpareForSilent, w.NameOf(owner))
+	if w.Node(owner).IsHostDown() {
+		why = reason.New(reason.SpareForShutdown, w.NameOf(owner))
+	}
 	auction := newAuction(job, ownerSlots, why.String())
 	auction.Move = true
 	auction.Spare = true
+	return auction
+}
+
+// lastGoodAuction returns an auction for spares in the job's previous version.
+func lastGoodAuction(job *record.Job, slots []int) *action.Auction {
+	auction := newAuction(job, slots, reason.New(reason.SpareForUpdate).String())
+	auction.Move = true
+	auction.Spare = true
+	auction.LastGood = true
 	return auction
 }
 

@@ -18,7 +18,8 @@ type tally struct {
 	toQuery   []int // unserved slots to ask the higher ranks about
 	move      []int // served slots that have to leave their nodes
 	update    []int // served slots that run an older version of the job
-	spare     []int // served slots on silent nodes, whose spares this node should start
+	spare     []int // slots on silent or stopped hosts, whose spares this node should start
+	lastGood  []int // slots whose spares this node should start in the job's previous version
 	rebalance []int // served slots that a user has asked to rebalance
 
 	desired            int                  // how many slots the job wants
@@ -39,7 +40,14 @@ func tallyOf(w *world.World, job *record.Job, ownRank *rank) tally {
 		key := job.Slot(slot)
 		task := w.AssignmentOf(key)
 
-		switch w.Condition(job, key) {
+		condition := w.Condition(job, key)
+		if w.NeedsLastGood(job, task) && isSpareDue(w, key, ownRank) {
+			slots.lastGood = append(slots.lastGood, slot)
+		} else if condition != world.Unserved && w.NeedsSpare(job, task) && isSpareDue(w, key, ownRank) {
+			slots.spare = append(slots.spare, slot)
+		}
+
+		switch condition {
 		case world.Unserved:
 			currentVersionFailed := task != nil && task.State == api.Failed && task.Hash == job.Hash
 			if currentVersionFailed {
@@ -131,20 +139,16 @@ func shouldAuction(w *world.World, task *record.Assignment, vacancy *world.Vacan
 }
 
 // tallyServed adds a starting or running task to the tally. It counts the task if it holds back a rolling update, and
-// lists it if it needs a second instance or a replacement.
+// lists it if it needs a replacement.
 func tallyServed(w *world.World, slots *tally, job *record.Job, task *record.Assignment, ownRank *rank) {
 	key := task.Key
-	if isSpareDue(w, job, task, ownRank) {
-		slots.spare = append(slots.spare, key.Slot)
-	}
-
 	if task.RestartPending() && task.Hash == job.Hash {
 		slots.failing++
 	}
 	if task.IsUpToDate(job) && task.BlocksUpdate(job) {
 		slots.onTrial++
 	}
-	if isStartingOrMoving(w, job, task) {
+	if isStartingOrMoving(w, job, task) || w.AwaitsLastGood(job, task) {
 		slots.startingOrStopping++
 		return
 	}
@@ -197,9 +201,9 @@ func isStartingOrMoving(w *world.World, job *record.Job, task *record.Assignment
 	return starting || releasing
 }
 
-// isSpareDue reports whether this node should now auction a spare instance because the task's node is unresponsive.
-func isSpareDue(w *world.World, job *record.Job, task *record.Assignment, r *rank) bool {
-	return w.NeedsSpare(job, task) && startsSpares(w, r.higherNodes()) && !w.Now.Before(w.SlotMemoryOf(task.Key).SpareRetryAt)
+// isSpareDue reports whether this node should now auction the spare that a slot needs.
+func isSpareDue(w *world.World, key record.SlotKey, r *rank) bool {
+	return startsSpares(w, r.higherNodes()) && !w.Now.Before(w.SlotMemoryOf(key).SpareRetryAt)
 }
 
 // withoutLoneNode filters the failed attempts of a global job. If exactly one attempt never started, it is dropped. Its

@@ -32,6 +32,9 @@ const (
 	SparesAnyTask       // a task on a silent node gets a spare even if it has data, or must not run twice
 	SkipsSilentBidders  // all auctions leave out silent nodes, and not only those for spares
 	YieldsToSpares      // a node that was silent stops its tasks in favor of their spares
+	AwaitsStoppedHost   // stateless tasks wait for a restarting node although its host is down
+	SparesNoOldVersion  // a slot that loses its last good instance waits for the unproven version
+	ReclaimsAfterFlaps  // a node takes its stateless tasks back however often it was unreachable
 	RebalancesUnproven  // calls the new instance of a rebalanced task good as soon as it runs
 	RebalancesAtOnce    // rebalances a task while another one of its job is moving
 
@@ -97,6 +100,7 @@ const (
 
 	PromotesWithHalf   // promotes its copy with the votes of only half of the voters
 	PromotesAnyReplica // promotes its copy without asking whether another one is newer
+	TrustsGossip       // never fails over a primary that still answers gossip
 	PromotesUnfit      // promotes its copies although it would not bid for their tasks
 	OpensFailoverEarly // allows failover before all running containers have a lease
 	YieldsToOldPrimary // the node's records of a failover can lose to what the old primary writes meanwhile

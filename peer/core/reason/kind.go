@@ -33,6 +33,13 @@ const KindFirstPlacement Kind = "first_placement"
 // KindSpare marks an auction that starts a second instance because the slot's owner has stopped responding.
 const KindSpare Kind = "spare"
 
+// KindLastGood marks an auction that starts a spare in the job's previous version, because the
+// slot has lost its last good instance during an update.
+const KindLastGood Kind = "last_good"
+
+// IsSpare reports whether the kind marks the auction of a spare, in whichever version.
+func (k Kind) IsSpare() bool { return k == KindSpare || k == KindLastGood }
+
 // KindReclaimed marks an attempt with which a node has taken its task back from a replacement.
 const KindReclaimed Kind = "reclaimed"
 
@@ -44,7 +51,7 @@ const ownerFailedPrefix = "owner_failed:"
 // PresumesOwnerLost reports whether the kind marks an auction that was held because the slot's
 // owner seemed silent or dead. That owner may have been running its task all along.
 func (k Kind) PresumesOwnerLost() bool {
-	return k == KindSpare || strings.HasPrefix(string(k), ownerFailedPrefix)
+	return k.IsSpare() || strings.HasPrefix(string(k), ownerFailedPrefix)
 }
 
 // The kinds of the reason why a migration has failed. Both tell the user how to continue with orch move.

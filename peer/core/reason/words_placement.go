@@ -96,11 +96,13 @@ const (
 	ReplacedSoon     Code = api.NotYetReplaced + "%s"
 )
 
-// The sentences about a silent node.
+// The sentences about silent nodes and spares.
 const (
-	SpareForSilent Code = "started as a spare because node %s stopped responding"
-	OnSilentNode   Code = "its node is silent"
-	MachineSilent  Code = "silent: not responding, but not yet declared failed"
+	SpareForSilent   Code = "started as a spare because node %s stopped responding"
+	SpareForShutdown Code = "started as a spare because node %s was shut down"
+	SpareForUpdate   Code = "started as a spare in the previous version because a node went down during the update"
+	OnSilentNode     Code = "its node is silent"
+	MachineSilent    Code = "silent: not responding, but not yet declared failed"
 )
 
 // What becomes of the two sides of a preemption.

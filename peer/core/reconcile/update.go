@@ -24,7 +24,11 @@ func (s *State) passedMonitoring(attempt *record.Assignment, container *action.C
 		return false
 	}
 
-	spec := &s.Jobs[attempt.Key.Job].VersionForSlot(attempt.Key.Slot).Spec
+	job := s.Jobs[attempt.Key.Job]
+	spec := &job.VersionForSlot(attempt.Key.Slot).Spec
+	if attempt.IsLastGoodSpare(job) {
+		spec = job.SpecOfTask(attempt)
+	}
 	if isUpdate && lacksRequiredPort(attempt, spec) {
 		return false
 	}

@@ -37,6 +37,15 @@ func (j *Job) VersionForSlot(slot int) *Job {
 	if !j.KeepsStableVersion(slot) {
 		return j
 	}
+	return j.PreviousVersion()
+}
+
+// PreviousVersion returns a copy of the job that runs its previous spec, and must not be stored. It
+// returns the job itself, which may be nil, if there is no such spec.
+func (j *Job) PreviousVersion() *Job {
+	if j == nil || j.Previous == nil {
+		return j
+	}
 
 	// Swap the current and the previous spec.
 	stable := *j

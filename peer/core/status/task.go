@@ -284,11 +284,8 @@ func TaskState(w *world.World, job *record.Job, key record.SlotKey) api.TaskStat
 	}
 
 	// A task on an unreachable node keeps its recorded state until the node is considered dead.
-	if !assignment.State.Final() {
-		owner := w.Node(assignment.Owner())
-		if owner.PresenceAt(w.Now, job.FailoverAfter()) == world.Gone {
-			return api.Lost
-		}
+	if !assignment.State.Final() && w.OwnerPresence(job, assignment) == world.Gone {
+		return api.Lost
 	}
 
 	switch assignment.State {

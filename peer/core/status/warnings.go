@@ -101,7 +101,8 @@ func whyStateUnknown(w *world.World, job *record.Job, assignment *record.Assignm
 // may have lost power. It returns nil if no warning is needed.
 func whyNodeCannotConfirm(w *world.World, job *record.Job, assignment *record.Assignment) *reason.Reason {
 	owner := w.Node(assignment.Owner())
-	if owner.Alive && owner.State != world.StateStarting {
+	cutOff := w.MayHaveLostLease(job, assignment)
+	if owner.Alive && owner.State != world.StateStarting && !cutOff {
 		return nil
 	}
 	if !w.WantsSlot(job, assignment.Key.Slot) {
@@ -112,6 +113,9 @@ func whyNodeCannotConfirm(w *world.World, job *record.Job, assignment *record.As
 	}
 
 	name := w.NameOf(owner.ID)
+	if cutOff {
+		return reason.New(reason.OwnerSilent, name, "unreachable, responding only to gossip")
+	}
 	if owner.Alive {
 		// A starting node has not listed its containers yet.
 		return reason.New(reason.OwnerSilent, name, "starting")

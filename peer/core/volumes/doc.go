@@ -88,7 +88,8 @@
 // When the primary has been unreachable for its lease time, the node with the newest copies promotes them. It asks the other copies for
 // their snapshot times, asks the voters for grants, turns its copies into plain volumes, and records itself as the primary. Once
 // more than half of the voters have granted it the lease under that record, an ordinary auction starts the tasks there. See
-// failover.go and failover_votes.go.
+// failover.go and failover_votes.go. A primary that only gossip reaches counts as unreachable,
+// because it cannot renew its lease: see [world.World.IsVolumeCutOff].
 //
 // A node that would bid for none of the tasks promotes nothing, and neither does one on which a container uses the volume. A node
 // that cannot read their jobs gets no votes. See failover_fit.go.

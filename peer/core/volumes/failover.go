@@ -80,6 +80,10 @@ func primaryIsGone(w *world.World, primary *record.Volume) bool {
 	}
 
 	leaseTime := time.Duration(primary.Quorum.LeaseTime)
+	if w.IsVolumeCutOff(primary, leaseTime) {
+		return true
+	}
+
 	for _, id := range w.NodesWithVolume(primary) {
 		if w.Node(id).PresenceAt(w.Now, leaseTime) != world.Gone {
 			return false
@@ -297,9 +301,10 @@ func (m *Manager) recordsForFailover(group record.VolumeGroup, snapshotTime time
 
 	// A volume without data follows the others, unless its primary is alive: a task may be starting with it there.
 	var withoutData []string
+	margin := m.primaryOf(group.Volumes[0]).Quorum.Margin()
 	for _, name := range group.VolumesWithoutData {
 		primary := w.PrimaryOf(name)
-		if primary == nil || !w.IsReachable(primary) {
+		if primary == nil || !w.IsReachable(primary) || w.IsVolumeCutOff(primary, margin) {
 			withoutData = append(withoutData, name)
 		}
 	}

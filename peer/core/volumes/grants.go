@@ -85,7 +85,12 @@ func (m *Manager) mayGrantRequest(w *world.World, requester *world.Node, primary
 
 // mayGrantFailover reports whether this voter may agree to promote the candidate's copy of a volume.
 func (m *Manager) mayGrantFailover(w *world.World, candidate *world.Node, primary *record.Volume) bool {
-	if primary.Key.Engine == candidate.Engine() || w.IsReachable(primary) {
+	if primary.Key.Engine == candidate.Engine() {
+		return false
+	}
+
+	// A connected primary keeps its volume even if it requests no lease, as when its Docker hangs.
+	if w.IsReachable(primary) && !w.IsVolumeCutOff(primary, primary.Quorum.Margin()) {
 		return false
 	}
 	if m.otherEngineMayHoldGrant(primary, candidate.Engine(), w.Now) {

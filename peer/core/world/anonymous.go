@@ -173,6 +173,14 @@ func (w *World) IsAnonymousAvailable(job *record.Job, set *record.AnonymousSet) 
 	if lost && w.Now.Sub(lostAt) >= DriverGrace {
 		return false
 	}
+
+	// The volumes must not hold back a failover, which their node will not hear of.
+	if node.IsCutOffFor(w.Now, healWait) {
+		primary := w.PromotedVolume(job, job.Slot(set.Key.Slot))
+		if primary != nil && primary.Key.Engine != set.Engine {
+			return false
+		}
+	}
 	return node.PresenceAt(w.Now, time.Duration(job.Spec.FailoverAfter)) != Gone
 }
 

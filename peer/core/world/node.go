@@ -39,6 +39,9 @@ type Node struct {
 	SilentSince    time.Time
 	SupportsSpares bool // the node keeps a task for which a spare was started
 
+	// HostDownSince is set while the node is restarting, and not only its agent but its host is down.
+	HostDownSince time.Time
+
 	JustStarted  bool // the node's agent has just started, and still leaves the jobs that it coordinates to others
 	JustReturned bool // this run of the node's agent was first seen to act moments ago, or has yet to act
 	Unsynced     bool // the node is alive, but this node has not compared tables with it yet
@@ -214,6 +217,7 @@ type Contact struct {
 	AbsentSince        time.Time // when the other node was first seen to be unreachable; zero while it is alive
 	RestartingBoot     string    // the run of the other node's agent that said it would be back
 	KeepsConnections   bool      // that run carries connections until its successor does
+	HostStops          bool      // that run ends because its host is shutting down
 	RestartAnnouncedAt time.Time // when it said so
 	RestartDeadline    time.Time // until when this node waits for that return
 	ReturnedAt         time.Time // when another run was first seen alive, if that was before RestartDeadline

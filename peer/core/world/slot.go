@@ -65,7 +65,7 @@ func (w *World) Condition(job *record.Job, key record.SlotKey) Condition {
 // record may be out of date, so the result depends on the state of the task's node.
 func conditionOfActive(w *World, job *record.Job, key record.SlotKey, task *record.Assignment) Condition {
 	owner := w.Node(task.Owner())
-	switch owner.PresenceAt(w.Now, job.FailoverAfter()) {
+	switch w.OwnerPresence(job, task) {
 	case Gone:
 		return conditionWithOwnerGone(w, job, task, owner)
 	case Unknown:
@@ -203,17 +203,18 @@ func (w *World) WhyUnserved(job *record.Job, task *record.Assignment) *reason.Re
 	}
 
 	// The assignment is still live, so the problem is with its node.
-	return describeOwnerProblem(w, job, w.Node(task.Owner()))
+	return describeOwnerProblem(w, job, task)
 }
 
 // describeOwnerProblem tells users why a task needs a new node: its current node (the owner) has left, is late, or has
 // failed.
-func describeOwnerProblem(w *World, job *record.Job, owner *Node) *reason.Reason {
+func describeOwnerProblem(w *World, job *record.Job, task *record.Assignment) *reason.Reason {
+	owner := w.Node(task.Owner())
 	name := owner.NameOr("node " + owner.ID.Short())
 	if owner.Left {
 		return reason.New(reason.OwnerLeft, name)
 	}
-	if owner.PresenceAt(w.Now, job.FailoverAfter()) != Gone {
+	if w.OwnerPresence(job, task) != Gone {
 		return reason.New(reason.OwnerLate, name)
 	}
 	if owner.DownReason == "" {

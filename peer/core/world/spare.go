@@ -6,15 +6,22 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core/planted"
+	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
 // A silent node may have lost power, or may only be stalled. Its slots stay served, so that leases, failover, alerts and the queue never
 // see the difference. But a task that can safely run twice gets a spare: its slot is moved to another node. If the silent node returns, it
 // reclaims the slot, and the spare stops.
+//
+// The same tasks get a spare while the other nodes wait for a host that was shut down. For spares
+// during an update, see spare_update.go.
 
 // IsSilent reports whether the node's host has stopped responding, although gossip still considers the node alive.
 func (n *Node) IsSilent() bool { return !n.SilentSince.IsZero() }
+
+// IsHostDown reports whether the node has announced a restart, and its host has gone down too.
+func (n *Node) IsHostDown() bool { return !n.HostDownSince.IsZero() }
 
 // ShouldRouteAround reports whether new connections should bypass the slot's task on the given node. They should if the node has
 // stopped responding and the task is stateless.
@@ -30,14 +37,14 @@ func (w *World) NeedsSpare(job *record.Job, task *record.Assignment) bool {
 	}
 
 	owner := w.Node(task.Owner())
-	if !owner.IsSilent() {
-		return false
-	}
 	if !owner.SupportsSpares {
 		return false // the owner's version is too old to take its slot back
 	}
-	if owner.Contact.RestartingBoot == owner.Boot {
-		return false // the owner has announced a restart
+	if owner.IsHostDown() {
+		return needsSpareAfterShutdown(w, job, task)
+	}
+	if !owner.IsSilent() {
+		return false
 	}
 
 	// A record that changed after the silence began is a sign of life. Without this rule, a slot that its owner has just
@@ -46,6 +53,27 @@ func (w *World) NeedsSpare(job *record.Job, task *record.Assignment) bool {
 		return false
 	}
 	return mayHaveSpare(w, job, task)
+}
+
+// needsSpareAfterShutdown is [World.NeedsSpare] for a task whose host was shut down. The task is
+// not expected to survive, so it need not be in a state in which its node could take it back.
+func needsSpareAfterShutdown(w *World, job *record.Job, task *record.Assignment) bool {
+	if w.Bug == planted.AwaitsStoppedHost {
+		return false // simulator fault: wait for the node
+	}
+	if !task.State.Live() || task.Unreadable {
+		return false
+	}
+	if old := w.RunningOldInstance(job, task.Key); old != nil && w.Node(old.Node).Up() {
+		return false // the old instance serves the slot
+	}
+
+	// The next agent's reclaim can arrive before gossip reports that agent.
+	changedSince := w.SlotChangedAt(task.Key).After(w.Node(task.Owner()).HostDownSince)
+	if changedSince && task.AuctionKind == reason.KindReclaimed {
+		return false
+	}
+	return w.AllowsSpare(job.VersionForSlot(task.Key.Slot), task.Key)
 }
 
 // mayHaveSpare reports whether it is safe to start a second instance of the task (a spare) while its node does not
@@ -62,15 +90,18 @@ func mayHaveSpare(w *World, job *record.Job, task *record.Assignment) bool {
 	if !isSettled {
 		return false
 	}
+	return w.AllowsSpare(job.VersionForSlot(task.Key.Slot), task.Key)
+}
 
-	version := job.VersionForSlot(task.Key.Slot)
+// AllowsSpare reports whether the slot may have a spare in the given version of its job.
+func (w *World) AllowsSpare(version *record.Job, key record.SlotKey) bool {
 	if !w.mayRunTwice(version) {
 		return false
 	}
 	if w.Bug == planted.SparesAnyTask {
 		return true // simulator fault: start a spare even for a task with state
 	}
-	return w.isStateless(version, task.Key)
+	return w.isStateless(version, key)
 }
 
 // mayRunTwice reports whether the job is a service that tolerates an extra instance.
@@ -80,7 +111,7 @@ func (w *World) mayRunTwice(job *record.Job) bool {
 		return false
 	}
 
-	sharesNetwork := spec.NetworkOf() != "" || len(w.Index.Sidecars[spec.Name]) > 0
+	sharesNetwork := spec.NetworkOf() != "" || w.Sidecars != nil && len(w.Sidecars(spec.Name)) > 0
 	if sharesNetwork {
 		return false
 	}

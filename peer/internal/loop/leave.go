@@ -93,6 +93,10 @@ func (w *worker) cleanUpHost(ctx context.Context) error {
 // keepsProxying if the agent continues to proxy connections in the meantime.
 func (l *Loop) SayGoodbye(keepsProxying bool) {
 	req := rpc.GoodbyeRequest{For: restartGrace, Boot: l.state.Boot, Lingers: keepsProxying}
+	if !keepsProxying && l.cfg.HostStops != nil {
+		req.HostStops = l.cfg.HostStops()
+	}
+
 	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 	defer cancel()
 
@@ -110,10 +114,14 @@ func (l *Loop) SayGoodbye(keepsProxying bool) {
 
 // serveGoodbye tells the core that the calling agent is stopping and expects to return.
 func (l *Loop) serveGoodbye(ctx context.Context, req rpc.GoodbyeRequest) (rpc.Empty, error) {
+	l.state.Membership.WatchRestart(string(rpc.From(ctx)), req.Boot, req.For)
 	l.state.Update(func(c *core.Core) {
 		c.Peers.NoteRestartAnnouncement(rpc.From(ctx), req.Boot, req.For, time.Now())
 		if req.Lingers {
 			c.Peers.NoteLingering(rpc.From(ctx))
+		}
+		if req.HostStops {
+			c.Peers.NoteHostShutdown(rpc.From(ctx))
 		}
 	})
 

@@ -46,6 +46,8 @@ type GoodbyeRequest struct {
 	Boot string        `json:"boot,omitempty"` // the caller's boot, which ends
 	// Lingers says that the caller carries connections until its successor does.
 	Lingers bool `json:"lingers,omitempty"`
+	// HostStops says that the caller's host is shutting down or rebooting.
+	HostStops bool `json:"host_stops,omitempty"`
 }
 
 // ReleaseRequest names the attempt that its owner is asked to stop by [Release].

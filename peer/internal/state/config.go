@@ -50,6 +50,7 @@ type Config struct {
 	Ended         []string          // earlier boots of this node that this process or its predecessor has run and ended
 	Probation     bool              // the node is not ready, and no member, until a member has dialled it back
 	Stuck         func()            // called when the node hangs, to end the process; may be nil
+	HostStops     func() bool       // reports whether the host is shutting down; may be nil
 	Log           logrus.FieldLogger
 
 	// Proc is the directory /proc. If it is nil, the node ignores how much memory its machine has left.

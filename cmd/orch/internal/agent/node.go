@@ -15,6 +15,7 @@ import (
 	"github.com/exitae337/orchestergo/api/rest"
 	"github.com/exitae337/orchestergo/peer"
 	"github.com/exitae337/orchestergo/peer/identity"
+	"github.com/exitae337/orchestergo/peer/reload"
 	"github.com/exitae337/orchestergo/runtime"
 	"github.com/exitae337/orchestergo/runtime/docker"
 	"github.com/exitae337/orchestergo/runtime/process"
@@ -147,7 +148,8 @@ func (a *agent) openPeer(ctx context.Context, to membership, probation bool) (*p
 		GossipPort: a.GossipPort, PeerPort: a.PeerPort, Profile: a.Profile, Drivers: drivers, Allow: a.Allow, PublishOn: a.PublishOn,
 		Capacity: a.Capacity, Labels: a.Labels, OS: goruntime.GOOS, Arch: goruntime.GOARCH, GPUs: a.gpus(limited), Version: a.Version,
 		Seeds: to.seeds, Fresh: to.fresh, Ended: a.ended, Probation: probation, Stuck: a.stuck, Rekey: a.rekey, Log: a.Log,
-		Hardware: identity.ThisHardware(), Restart: a.restartSoon, APIPorts: apiPorts(a.API), NoDomains: a.NoDomains,
+		HostStops: reload.IsHostStopping,
+		Hardware:  identity.ThisHardware(), Restart: a.restartSoon, APIPorts: apiPorts(a.API), NoDomains: a.NoDomains,
 		Predecessor: a.lingeringPredecessor(), Proc: a.Proc, LAN: a.LAN,
 		Move: func(asked context.Context, secret identity.Secret, j api.Joining) (api.Joined, error) {
 			return a.switchCluster(ctx, asked, membership{secret: secret, seeds: j.Peers, timeout: j.Within()})
