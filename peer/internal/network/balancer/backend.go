@@ -3,7 +3,7 @@
 //	choice := balancer.Choose(backends, policy)
 //	link, errs := balancer.Dial(ctx, choice, dial) // or choice.First().Begin(), if a connection is at hand
 //	link.Use.Ask()                                 // the client waits for the task
-//	link.Use.Answer()                              // or Fail
+//	link.Use.Answer()                              // or AnswerWithError, or Fail
 //	link.Use.End()
 //
 // It sends no probes, and learns from the traffic of this node alone. It only orders the tasks and never excludes one, so a single
@@ -11,6 +11,9 @@
 //
 // No timeout says that a task hangs, since a long poll and a log sink look the same. A task hangs if it leaves several clients in a row
 // without an answer, while another task answers a later one.
+//
+// A task that answers with errors is idle most of the time, and would attract clients. It comes last
+// while its error rate is far above that of another task, except for an occasional trial.
 //
 // # Terms
 //
@@ -48,12 +51,22 @@ type history struct {
 	answeredUpTo time.Time     // when the latest use that has an answer asked for it
 	dialTime     time.Duration // of the last dial that succeeded
 	speaksFirst  bool          // the last answer came unasked, as the greeting of MySQL or SMTP does
+
+	errorRate  float64 // a moving average of the answers, from 0 to 1
+	erredLast  bool    // the last answer was an error
+	passedOver int     // choices that have ranked the task as erring since its last use
 }
 
 func (b *Backend) snapshot() history {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return b.history
+}
+
+func (b *Backend) passOver() {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.passedOver++
 }
 
 // Open returns how many uses of b have not ended.
@@ -80,6 +93,7 @@ func (b *Backend) Begin() *Use {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.open++
+	b.passedOver = 0
 	b.usedAt = time.Now()
 	return &Use{of: b}
 }
@@ -102,7 +116,12 @@ func (u *Use) Ask() {
 }
 
 // Answer notes that the task has begun to answer.
-func (u *Use) Answer() {
+func (u *Use) Answer() { u.answer(false) }
+
+// AnswerWithError notes that the task has answered, and reports a failure of its own.
+func (u *Use) AnswerWithError() { u.answer(true) }
+
+func (u *Use) answer(isError bool) {
 	b := u.of
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -117,6 +136,13 @@ func (u *Use) Answer() {
 	u.phase = answered
 	b.unanswered = 0
 	b.quietSince = time.Time{}
+
+	b.erredLast = isError
+	b.errorRate *= 1 - answerWeight
+	if isError {
+		b.errorRate += answerWeight
+		return // errors are quick, so they do not show that a slower task hangs
+	}
 	if u.askedAt.After(b.answeredUpTo) {
 		b.answeredUpTo = u.askedAt
 	}

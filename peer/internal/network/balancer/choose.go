@@ -19,6 +19,13 @@ const (
 	// connections that a browser opens at once.
 	maxWaiting = 8
 	burstTime  = 50 * time.Millisecond
+
+	// A task is erring if its error rate exceeds that of another by errorMargin, which takes three
+	// errors in a row. Its next trial is due after both trialEvery clients and trialPause.
+	answerWeight = 0.2
+	errorMargin  = 0.4
+	trialEvery   = 30
+	trialPause   = 2 * time.Second
 )
 
 // A Policy says how to choose among tasks that work equally well.
@@ -30,6 +37,7 @@ const (
 	// LocalFirst is FewestOpen, but tasks of this node come first while they keep up.
 	LocalFirst
 	// EqualShares leaves it to chance. With FewestOpen, a new task gets all clients while the others hold idle connections.
+	// A task also keeps its share if it answers with errors, so that a bad version shows.
 	EqualShares
 )
 
@@ -41,6 +49,7 @@ const (
 	working
 	quiet  // its last clients have no answer yet
 	failed // within shunFor; to try it costs a client only time
+	erring // it answers with far more errors than another task
 	hung   // it is quiet, and another task has answered a later client
 )
 
@@ -57,16 +66,26 @@ type option[T Candidate] struct {
 func Choose[T Candidate](tasks []T, policy Policy) Choice[T] {
 	now := time.Now()
 	var answeredUpTo time.Time
+	leastErrors := 1.0
 	for _, t := range tasks {
-		if h := t.backend().snapshot(); !h.quietFor(minPause, now) && h.answeredUpTo.After(answeredUpTo) {
+		h := t.backend().snapshot()
+		if h.quietFor(minPause, now) {
+			continue
+		}
+		if h.answeredUpTo.After(answeredUpTo) {
 			answeredUpTo = h.answeredUpTo
 		}
+		leastErrors = min(leastErrors, h.errorRate)
 	}
+
 	options := make([]option[T], len(tasks))
 	for i, t := range tasks {
 		h := t.backend().snapshot()
 		o := option[T]{t, h.rank(answeredUpTo, now), h.open}
 		switch {
+		case policy != EqualShares && o.rank < erring && h.isErring(leastErrors, now):
+			o.rank = erring
+			t.backend().passOver()
 		case policy == LocalFirst && t.backend().Local && o.rank <= quiet && h.keepsUp(now):
 			o.rank = preferred
 		case policy == EqualShares && h.quietSince.IsZero():
@@ -94,6 +113,12 @@ func (h *history) rank(answeredUpTo, now time.Time) rank {
 		return quiet
 	}
 	return working
+}
+
+// isErring reports whether the task has far more errors than the best one, and no trial is due.
+func (h *history) isErring(leastErrors float64, now time.Time) bool {
+	isTrialDue := h.passedOver >= trialEvery && now.Sub(h.usedAt) >= trialPause
+	return h.erredLast && h.errorRate >= leastErrors+errorMargin && !isTrialDue
 }
 
 // isPaused reports whether the task is quiet, and its next client is not due yet.

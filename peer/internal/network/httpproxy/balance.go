@@ -160,7 +160,11 @@ func (x *exchange) send(r *http.Request, to *route, b *backend, use *balancer.Us
 	}
 	resp, err := roundTrip(r, &trip{body: x.bodyFor(b), fresh: fresh, unpooled: x.repeated, use: use})
 	if err == nil {
-		use.Answer()
+		if resp.StatusCode >= http.StatusInternalServerError {
+			use.AnswerWithError()
+		} else {
+			use.Answer()
+		}
 		to.countTry(b, resp.StatusCode)
 		return resp, nil
 	}

@@ -35,6 +35,11 @@ func (r *route) policy() balancer.Policy {
 	if len(r.canaries) > 0 {
 		return balancer.EqualShares
 	}
+	for _, log := range r.versions {
+		if log.needsSample() {
+			return balancer.EqualShares
+		}
+	}
 	return balancer.FewestOpen
 }
 

@@ -12,6 +12,7 @@ import (
 const (
 	requestsKept = 100 // for each version
 	versionsKept = 4   // for each job; a deploy compares the new one with one whose tasks are gone
+	sampleSize   = 10  // the requests that a deploy needs to judge a version
 	recentTime   = 10 * time.Second
 )
 
@@ -55,6 +56,16 @@ func (v *versionLog) add(status int) {
 	defer v.mu.Unlock()
 	v.results[v.next] = result{at: time.Now(), failed: status >= http.StatusInternalServerError}
 	v.next = (v.next + 1) % requestsKept
+}
+
+// needsSample reports whether the version has only failed so far, but too seldom for a deploy to
+// reject it. The balancer must not take its requests away yet.
+func (v *versionLog) needsSample() bool {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+
+	isSmall := v.next > 0 && v.results[sampleSize-1].at.IsZero()
+	return isSmall && !slices.ContainsFunc(v.results[:v.next], func(r result) bool { return !r.failed })
 }
 
 func (v *versionLog) stats(job string) api.VersionStats {
