@@ -62,6 +62,7 @@ const maxResponse = 256 << 20
 //
 // A Client uses the address that responded most recently, and tries the next address if it cannot connect. If the connection is lost during
 // a read or a job write, the Client retries on the next address. Job writes are safe to retry because they carry an idempotency key.
+// An address also yields to the others if it accepts connections but ignores a health check.
 //
 // Calls have no built-in timeout; use the context to set a deadline. A Client is safe for concurrent use.
 type Client struct {
@@ -106,7 +107,9 @@ func NewClientWithDialers(endpoints []string, token string, dialers map[string]D
 	c := &Client{token: token, trusted: trusted{users: []int{0, os.Geteuid()}, key: []byte(token), fingerprint: fingerprintOf(token)}}
 	for _, s := range endpoints {
 		if dial := dialers[s]; dial != nil {
-			c.endpoints = append(c.endpoints, trustedEndpoint(s, "http://localhost", dial))
+			e := trustedEndpoint(s, "http://localhost", dial)
+			e.mayPrompt.Store(true)
+			c.endpoints = append(c.endpoints, e)
 			continue
 		}
 		e, err := newEndpoint(s, &c.trusted)
@@ -214,20 +217,29 @@ func (c *Client) do(ctx context.Context, q request) (*http.Response, error) {
 	c.mu.Lock()
 	first := c.at
 	c.mu.Unlock()
+	var queue []int
 	for i := range c.endpoints {
-		n := (first + i) % len(c.endpoints)
+		queue = append(queue, (first+i)%len(c.endpoints))
+	}
+
+	for turn := 0; turn < len(queue); turn++ {
+		n := queue[turn]
 		e := c.endpoints[n]
 		req, err := e.newRequest(ctx, q, c.token)
 		if err != nil {
 			return nil, err
 		}
-		var res *http.Response
-		sent := false
-		err = c.screen(ctx, e)
-		if err == nil {
-			announce()
-			res, sent, err = e.send(req, q.secret)
+
+		// An endpoint that seems to hang may only be slow. It gets a second, patient turn at the end.
+		attempt := c.attempt
+		if turn < min(len(c.endpoints), len(queue)-1) {
+			attempt = c.attemptUnlessHung
 		}
+		res, sent, err := attempt(e, q, req, announce)
+		if errors.Is(err, errHangs) {
+			queue = append(queue, n)
+		}
+
 		switch {
 		case errors.Is(err, ErrWithheld) && unknown != nil:
 			return nil, fmt.Errorf("%w; %w", unknown, err) // an earlier endpoint may have applied the write
@@ -263,6 +275,7 @@ func (c *Client) announce(q request) {
 
 // answered records that endpoint n responded, and converts an unsuccessful response to an error.
 func (c *Client) answered(n int, res *http.Response) (*http.Response, error) {
+	c.endpoints[n].mayPrompt.Store(false)
 	view, ok := getView(res.Header)
 	c.mu.Lock()
 	c.at, c.plain = n, res.Header.Get(headerPlain)

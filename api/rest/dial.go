@@ -9,6 +9,7 @@ import (
 	"net/url"
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"time"
 )
 
@@ -25,6 +26,9 @@ type endpoint struct {
 	open, verified connector
 	// dial opens a connection with the same checks as verified.
 	dial DialFunc
+	// mayPrompt is true until the first response through a custom dialer, which may wait for the
+	// user to type a password.
+	mayPrompt atomic.Bool
 }
 
 // A DialFunc opens a connection to a node's API. The client sends plain HTTP over the connection.
@@ -32,6 +36,7 @@ type DialFunc func(ctx context.Context) (net.Conn, error)
 
 // A connector holds the HTTP clients for an endpoint.
 type connector struct {
+	dial  DialFunc
 	reads *http.Client
 	// writes opens a new connection for each request. The server could close an idle connection just as it is reused, which would leave the
 	// outcome of the write unknown.
@@ -105,7 +110,7 @@ func newConnector(dial DialFunc) connector {
 	fresh := transport.Clone()
 	fresh.DisableKeepAlives = true
 	noRedirect := func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
-	return connector{reads: &http.Client{Transport: transport, CheckRedirect: noRedirect},
+	return connector{dial: dial, reads: &http.Client{Transport: transport, CheckRedirect: noRedirect},
 		writes: &http.Client{Transport: fresh, CheckRedirect: noRedirect}}
 }
 
