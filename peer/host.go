@@ -68,7 +68,7 @@ func openHost(cfg Config, links state.Links) (host.Host, error) {
 	h, err := p2p.Open(p2p.Config{
 		Listen: listen, Port: cfg.PeerPort, Key: cfg.Dir.Key, Network: cfg.Secret.NetworkKey(),
 		Limits: limits, Conns: conns, Circuits: links.Circuits, Filter: links.Filter, Dialer: links.Paths,
-		Pulses: links.Pulses, UserAgent: "orch/" + cfg.Version.Version,
+		Pulses: links.Pulses, OnlyGivenAddrs: true, UserAgent: "orch/" + cfg.Version.Version,
 	})
 	if err != nil && strings.Contains(err.Error(), "address already in use") {
 		return nil, fmt.Errorf("port %d/tcp is in use by another program: choose --peer-port", cfg.PeerPort)
@@ -144,7 +144,7 @@ type virtualHost interface {
 // tunnelHost returns the configuration of the node's second libp2p host, which carries the connections between tasks,
 // images and volumes. It returns nil for a node in virtual time, unless its host is a virtualHost.
 func tunnelHost(cfg Config, links state.Links) (*p2p.Config, error) {
-	data := &p2p.Config{Circuits: links.Circuits, UserAgent: "orch/" + cfg.Version.Version}
+	data := &p2p.Config{Circuits: links.Circuits, Pulses: links.Pulses, UserAgent: "orch/" + cfg.Version.Version}
 	switch h := cfg.Host.(type) {
 	case nil:
 		limits, err := openLimits()

@@ -102,6 +102,8 @@ type connector struct {
 	wake        chan struct{}
 	router      *routes.Router // may be nil; set before run
 
+	closeDeadData func(peer.ID) // for a member that has died or changed its address; set before run
+
 	mu        sync.Mutex // guards plan and addresses
 	plan      connectPlan
 	addresses map[string]peerAddress // as this connector put them into the peerstore
@@ -136,9 +138,12 @@ func (c *connector) run(ctx context.Context) {
 		case <-c.wake:
 		case <-timer.C:
 		}
-		dial, dead, wait := c.step(time.Now())
+		dial, dead, moved, wait := c.step(time.Now())
 		for _, id := range dead {
 			wg.Go(func() { _ = c.host.Network().ClosePeer(id) }) // the error is that it is closed already
+		}
+		for _, id := range append(dead, moved...) {
+			wg.Go(func() { c.closeDeadData(id) })
 		}
 		for _, id := range dial {
 			wg.Go(func() {
@@ -151,17 +156,17 @@ func (c *connector) run(ctx context.Context) {
 	}
 }
 
-func (c *connector) step(now time.Time) (dial []string, dead []peer.ID, wait time.Duration) {
+func (c *connector) step(now time.Time) (dial []string, dead, moved []peer.ID, wait time.Duration) {
 	alive := c.livingPeers()
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	dead = c.updateAddresses(alive)
+	dead, moved = c.updateAddresses(alive)
 	dial, next := c.plan.step(now, alive, c.connected, rand.Float64())
 	wait = connectCheckInterval
 	if !next.IsZero() {
 		wait = min(wait, max(next.Sub(now), time.Millisecond))
 	}
-	return dial, dead, wait
+	return dial, dead, moved, wait
 }
 
 // connected reports whether there is a connection to a living member. The caller holds mu.
@@ -171,8 +176,8 @@ func (c *connector) connected(id string) bool {
 }
 
 // updateAddresses stores the current addresses of the living members in libp2p's peerstore, and
-// returns the members that are not alive any more.
-func (c *connector) updateAddresses(alive map[string]members.Member) (dead []peer.ID) {
+// returns the members that are not alive any more, and those whose address has changed.
+func (c *connector) updateAddresses(alive map[string]members.Member) (dead, moved []peer.ID) {
 	for id, stored := range c.addresses {
 		if _, ok := alive[id]; !ok {
 			delete(c.addresses, id)
@@ -190,12 +195,15 @@ func (c *connector) updateAddresses(alive map[string]members.Member) (dead []pee
 			c.log.WithError(err).WithField("node", id).Warn("a node has an unusable address")
 			continue
 		}
+		if _, known := c.addresses[id]; known {
+			moved = append(moved, pid)
+		}
 		c.addresses[id] = peerAddress{pid, m.PeerAddr()}
 		c.host.Peerstore().ClearAddrs(pid)
 		c.host.Peerstore().AddAddr(pid, addr, peerstore.PermanentAddrTTL)
 		c.host.ConnManager().Protect(pid, connectTag)
 	}
-	return dead
+	return dead, moved
 }
 
 // peerMultiaddr returns the address of a member in libp2p's form.

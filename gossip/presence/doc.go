@@ -86,6 +86,7 @@
 //   - forget.go: nodes that are not dialled any more
 //   - detector.go, overload.go, profile.go: which nodes are dead, and how soon that is known
 //   - pulse.go, silence.go: which nodes have stopped answering, before Serf declares them dead
+//   - links.go: closing connections that cannot work any more
 //   - restart.go: whether the machine of a restarting agent still answers
 //   - connect.go: libp2p connections to all living members
 //   - sockets.go, transport.go, nat.go: Serf's sockets, and members behind NAT

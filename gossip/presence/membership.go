@@ -15,6 +15,7 @@ import (
 
 	"github.com/hashicorp/serf/serf"
 	"github.com/libp2p/go-libp2p/core/network"
+	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/sirupsen/logrus"
 
 	"github.com/exitae337/orchestergo/gossip/discover"
@@ -85,6 +86,8 @@ type Membership struct {
 	detector  *failureDetector
 	connector *connector
 	server    *p2p.Server
+
+	data atomic.Pointer[func() map[network.Conn]peer.ID] // see WatchData
 
 	refreshMu sync.Mutex // held while the members are read from Serf and stored
 
@@ -188,6 +191,7 @@ func (m *Membership) Open(ctx context.Context) error {
 	m.refresh()
 	if m.cfg.Host != nil {
 		m.connector.router = m.router
+		m.connector.closeDeadData = m.closeDeadData
 		m.server = p2p.NewServer(m.cfg.Host, m.log)
 		limit := p2p.NewStreamLimit(maxRequests, maxRequestsPerPeer)
 		m.server.Handle(probeProtocol, p2p.Handler{Streams: limit, Limits: frameLimits, Timeout: requestTimeout, Serve: m.detector.serve})
@@ -197,6 +201,9 @@ func (m *Membership) Open(ctx context.Context) error {
 		m.server.Handle(dialbackProtocol, p2p.Handler{
 			Streams: limit, Limits: frameLimits, Timeout: requestTimeout, Serve: m.serveDialback,
 		})
+		if m.cfg.Pulse != nil && m.cfg.Circuits != nil { // a broken path needs a relay
+			m.server.Handle(relinkProtocol, p2p.Handler{Streams: limit, Limits: frameLimits, Timeout: requestTimeout, Serve: m.serveRelink})
+		}
 	}
 	return nil
 }

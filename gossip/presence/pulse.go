@@ -2,8 +2,9 @@ package presence
 
 import (
 	"context"
+	"maps"
 	"slices"
-	"sync/atomic"
+	"sync"
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/network"
@@ -13,23 +14,51 @@ import (
 	"github.com/exitae337/orchestergo/gossip/transport/p2p"
 )
 
-// Each node watches the pulses of its two neighbours in the ring of IDs. If one misses a beat, silence.go finds out whether it is silent.
+// Each node reads the pulses of all its connections, and has the kernel send frequent keepalives to
+// its two neighbours in the ring of IDs. Other connections miss a beat only when they carry data.
+// After a missed beat, silence.go examines the machine, and links.go the connection.
 
 const (
 	nearRoundTrip = 50 * time.Millisecond  // on longer paths, a second without packets is too common
 	missedAfter   = 200 * time.Millisecond // without a packet, before an unanswered keepalive counts
+	nudgeTime     = 700 * time.Millisecond // in which TCP sends a segment three times
 )
 
 // PulseFunc returns the pulse of a connection, or nil if it has none.
 type PulseFunc func(network.Conn) p2p.Pulse
 
-// A neighbour is a member whose pulse this node watches.
+// A neighbour is a member to which this node sends frequent keepalives.
 type neighbour struct {
-	member   members.Member
-	conn     network.Conn
-	pulse    p2p.Pulse
-	restore  func()
-	checking atomic.Bool
+	member  members.Member
+	conn    network.Conn
+	restore func()
+}
+
+// A missedBeat is a main or data connection on which a near member has stopped answering.
+type missedBeat struct {
+	member    members.Member
+	node      peer.ID // of the member
+	conn      network.Conn
+	pulse     p2p.Pulse // of conn
+	mainPulse p2p.Pulse // of the main connection, which may be conn
+	noticed   time.Time
+}
+
+// lasts reports whether the connection is open, and has received nothing since the missed beat.
+func (b missedBeat) lasts() bool { return isQuietSince(b.pulse, b.noticed) }
+
+func isQuietSince(pulse p2p.Pulse, since time.Time) bool {
+	reading, ok := pulse.Read()
+	return ok && reading.Quiet >= time.Since(since)
+}
+
+// hasMissed reports whether a near machine owes an answer on a connection. The pulse may be nil.
+func hasMissed(pulse p2p.Pulse) bool {
+	if pulse == nil {
+		return false
+	}
+	reading, _ := pulse.Read()
+	return reading.Unanswered > 0 && reading.Quiet >= missedAfter && reading.RoundTrip < nearRoundTrip
 }
 
 // detectsSilence reports whether this node looks for silent members. With the fast profile, Serf's verdict would come first.
@@ -65,15 +94,18 @@ func (m *Membership) takesPart(mem members.Member) bool {
 	return mem.ID != m.cfg.ID && mem.Status == members.Alive && m.cfg.KnowsSilence(mem.Tags)
 }
 
-// A pulseWatch has the neighbours of this node. Only one goroutine uses it.
+// A pulseWatch has the pulses and the neighbours of this node. Only one goroutine calls its methods.
 type pulseWatch struct {
 	m          *Membership
 	neighbours []*neighbour
 	roster     *roster // from which they were chosen
 	chosenAt   time.Time
+
+	pulses   map[network.Conn]p2p.Pulse // a cache; nil for a connection without a pulse
+	checking sync.Map                   // has the peer.ID of each member that is being checked
 }
 
-// look begins a check of each neighbour that has missed a beat.
+// look begins a check of each member that has missed a beat.
 func (w *pulseWatch) look(ctx context.Context) {
 	m := w.m
 	if !m.detectsSilence() {
@@ -81,18 +113,59 @@ func (w *pulseWatch) look(ctx context.Context) {
 	}
 	if w.isOutdated() {
 		w.choose()
+		maps.DeleteFunc(w.pulses, func(c network.Conn, _ p2p.Pulse) bool { return c.IsClosed() })
 	}
 
-	for _, n := range w.neighbours {
-		reading, _ := n.pulse.Read()
-		hasMissed := reading.Unanswered && reading.Quiet >= missedAfter
-		if hasMissed && n.checking.CompareAndSwap(false, true) {
-			m.tasks.Go(func() {
-				defer n.checking.Store(false)
-				m.checkSilence(ctx, n.member, n.pulse)
-			})
-		}
+	for _, conn := range m.cfg.Host.Network().Conns() {
+		w.lookAt(ctx, conn, conn.RemotePeer())
 	}
+	for conn, node := range m.dataConns() {
+		w.lookAt(ctx, conn, node)
+	}
+}
+
+// lookAt begins a check of a node if its connection has missed a beat, unless one is under way.
+func (w *pulseWatch) lookAt(ctx context.Context, conn network.Conn, node peer.ID) {
+	m := w.m
+	pulse, known := w.pulses[conn]
+	if !known {
+		pulse = m.cfg.Pulse(conn)
+		w.pulses[conn] = pulse
+	}
+	if !hasMissed(pulse) || conn.IsClosed() {
+		return
+	}
+
+	mem, _ := m.newestBoot(node.String())
+	_, mainPulse := m.near(mem)
+	if mainPulse == nil || !m.takesPart(mem) {
+		return
+	}
+
+	// Across NAT, a full uplink often delays data, and heartbeats watch the connection.
+	isNeighbour := slices.ContainsFunc(w.neighbours, func(n *neighbour) bool { return n.conn == conn })
+	if !isNeighbour && m.CrossesNAT(mem.ID) {
+		return
+	}
+
+	if _, busy := w.checking.LoadOrStore(node, true); busy {
+		return
+	}
+	beat := missedBeat{member: mem, node: node, conn: conn, pulse: pulse, mainPulse: mainPulse, noticed: time.Now()}
+	m.tasks.Go(func() {
+		defer w.checking.Delete(node)
+		m.checkSilence(ctx, beat)
+	})
+}
+
+// nudge sends a few bytes on a connection, so that its pulse soon shows whether it works.
+func (m *Membership) nudge(conn network.Conn) {
+	// Close does not wait for the ping, which can block on a connection with a full send buffer.
+	go func() {
+		ctx, cancel := context.WithTimeout(m.closeCtx, nudgeTime)
+		defer cancel()
+		_ = p2p.Ping(ctx, conn)
+	}()
 }
 
 // chooseEvery is how often neighbours are chosen without a change of members, since a nearer one may have connected or answered again.
@@ -149,7 +222,7 @@ func (w *pulseWatch) watch(mem members.Member) *neighbour {
 		w.neighbours[at].restore() // a new agent has connected before Serf knew of it
 		w.neighbours = slices.Delete(w.neighbours, at, at+1)
 	}
-	n := &neighbour{member: mem, conn: conn, pulse: pulse, restore: pulse.Quicken()}
+	n := &neighbour{member: mem, conn: conn, restore: pulse.Quicken()}
 	w.neighbours = append(w.neighbours, n)
 	return n
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -17,7 +18,7 @@ import (
 	"github.com/exitae337/orchestergo/runtime/util/timing"
 )
 
-// A node whose neighbour has missed a beat knocks at its peer port with TCP connection attempts, and soon asks two helpers to knock too.
+// A node that notices a missed beat knocks at the peer port with TCP connection attempts, and soon asks two helpers to knock too.
 // If nothing answers and one helper agrees, it tells all members. Each of them then knocks by itself, until the machine answers or Serf
 // declares it failed.
 
@@ -29,6 +30,10 @@ const (
 	silenceHelpers = 2
 	helperGrace    = 300 * time.Millisecond // how much longer than the watcher a helper may take
 	recheckEvery   = 200 * time.Millisecond // between two knocks at a member that is silent
+
+	// resetDataAfter is how long a silent member keeps its data connections. That is about when a
+	// small cluster declares it failed; clients should not wait longer because theirs is large.
+	resetDataAfter = 4500 * time.Millisecond
 )
 
 type silenceRequest struct {
@@ -45,29 +50,45 @@ type silenceResponse struct {
 
 func (m *Membership) isSilent(id string) bool { return !m.silences.Since(id).IsZero() }
 
-// checkSilence finds out whether a neighbour is silent, and if so tells all members.
-func (m *Membership) checkSilence(ctx context.Context, mem members.Member, pulse p2p.Pulse) {
-	began := time.Now()
-	knocks := m.silences.Knocks(mem.ID, began) - knocksAlone
+// checkSilence finds out whether a member is silent, and if so tells all members. If its machine
+// answers this node or a helper, the connection or the path is examined instead.
+func (m *Membership) checkSilence(ctx context.Context, beat missedBeat) {
+	mem := beat.member
+	m.nudge(beat.conn) // after a lost keepalive, the next one may be many seconds away
 	if m.knock(ctx, mem, knocksAlone, knockEvery) {
+		m.checkConnection(ctx, beat)
 		return
 	}
 
+	// Go on knocking together with the helpers, until anybody gets an answer.
 	asking, cancel := context.WithCancel(ctx)
 	defer cancel()
+	knocks := m.silences.Knocks(mem.ID, beat.noticed) - knocksAlone
 	helpers, alone := m.helpersFor(mem)
 	opinions := make(chan silenceResponse, len(helpers))
+	var answersHelper atomic.Bool
 	for _, helper := range helpers {
 		m.tasks.Go(func() {
-			opinions <- m.askSilence(asking, helper, silenceRequest{ID: mem.ID, Boot: mem.Boot, Knocks: knocks})
+			opinion := m.askSilence(asking, helper, silenceRequest{ID: mem.ID, Boot: mem.Boot, Knocks: knocks})
+			if opinion.Answered {
+				answersHelper.Store(true)
+				cancel()
+			}
+			opinions <- opinion
 		})
 	}
-	if m.knock(ctx, mem, knocks, knockEvery) || !alone && !isConfirmed(opinions) {
+	if m.knock(asking, mem, knocks, knockEvery) {
+		if answersHelper.Load() {
+			m.checkPath(ctx, beat)
+		}
+		return
+	}
+	if !alone && !isConfirmed(opinions) {
 		return
 	}
 
 	// A starved process can miss answers, so the kernel has the last word.
-	if reading, ok := pulse.Read(); !ok || reading.Quiet < time.Since(began) {
+	if !beat.lasts() || !isQuietSince(beat.mainPulse, beat.noticed) {
 		return
 	}
 	if !m.beginSilence(mem) {
@@ -90,7 +111,7 @@ func (m *Membership) helpersFor(mem members.Member) (helpers []string, alone boo
 		}
 
 		alone = false
-		if conn, _ := m.near(other); conn != nil && m.takesPart(other) {
+		if conn, pulse := m.near(other); conn != nil && m.takesPart(other) && !hasMissed(pulse) {
 			helpers = append(helpers, id)
 		}
 	}
@@ -191,6 +212,9 @@ func (m *Membership) beginSilence(mem members.Member) bool {
 	m.cfg.OnChange()
 
 	m.tasks.Go(func() {
+		resetData := time.AfterFunc(resetDataAfter, func() { m.closeUnanswered(m.dataConnsTo(mem.ID)) })
+		defer resetData.Stop()
+
 		answered := m.awaitAnswer(mem, m.cfg.Profile.DetectionTime(alive))
 		m.silences.End(mem.ID, answered, time.Now())
 		if answered {

@@ -22,6 +22,13 @@ import (
 // derived from the name.
 func startSim(t *testing.T, net *memnet.Net, name string, profile presence.Profile, seeds ...string) *memberNode {
 	t.Helper()
+	n := startMember(t, simConfig(t, net, name, profile, seeds...))
+	n.name = name
+	return n
+}
+
+func simConfig(t *testing.T, net *memnet.Net, name string, profile presence.Profile, seeds ...string) presence.Config {
+	t.Helper()
 	nd := net.Node(name)
 	key, _, err := crypto.GenerateEd25519Key(simSeed(name))
 	testkit.Must(t, err)
@@ -33,9 +40,7 @@ func startSim(t *testing.T, net *memnet.Net, name string, profile presence.Profi
 	cfg.Bind, cfg.Advertise, cfg.Port, cfg.PeerPort = "", nd.Addr(), memnet.GossipPort, memnet.PeerPort
 	cfg.Host, cfg.Transport, cfg.Dial = h, tr, nd.Dial
 	cfg.Profile, cfg.Seeds = profile, seeds
-	n := startMember(t, cfg)
-	n.name = name
-	return n
+	return cfg
 }
 
 // simSeed is an endless reader whose bytes are derived from a name.

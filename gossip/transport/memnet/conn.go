@@ -6,6 +6,7 @@ import (
 	"os"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"time"
 )
@@ -101,6 +102,11 @@ type link struct {
 	net  *Net
 	ends [2]string
 	dirs [2]*half // dirs[i] has what ends[i] writes
+
+	// Guarded by net.mu.
+	stuck     bool         // see Net.Strand
+	cutAt     time.Time    // zero while both directions work
+	unackedAt [2]time.Time // when each end first wrote after cutAt
 }
 
 // reset resets the connection because the process at one end has died.
@@ -151,12 +157,17 @@ type conn struct {
 	once          sync.Once
 	closed        chan struct{}
 	rd, wd        *deadline
+	quickened     atomic.Bool // it sends a keepalive each second
 }
 
 func newConn(l *link, side int, local, remote net.Addr) *conn {
-	return &conn{link: l, side: side, in: l.dirs[1-side], out: l.dirs[side], local: local, remote: remote,
+	c := &conn{link: l, side: side, in: l.dirs[1-side], out: l.dirs[side], local: local, remote: remote,
 		closed: make(chan struct{}), rd: newDeadline(), wd: newDeadline()}
+	l.net.conns.Store(addresses(local, remote), c)
+	return c
 }
+
+func addresses(local, remote net.Addr) [2]string { return [2]string{local.String(), remote.String()} }
 
 func (c *conn) Read(p []byte) (int, error) {
 	for {
@@ -182,6 +193,7 @@ func (c *conn) Read(p []byte) (int, error) {
 }
 
 func (c *conn) Write(p []byte) (done int, err error) {
+	c.link.noteWrite(c.side)
 	for {
 		if c.isClosed() {
 			return done, net.ErrClosed
@@ -220,6 +232,7 @@ func (c *conn) isClosed() bool {
 func (c *conn) Close() error {
 	c.once.Do(func() {
 		close(c.closed)
+		c.link.net.conns.CompareAndDelete(addresses(c.local, c.remote), c)
 		c.rd.set(time.Time{})
 		c.wd.set(time.Time{})
 		c.link.close(c.side)

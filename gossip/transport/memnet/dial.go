@@ -118,15 +118,19 @@ func (nd *Node) connect(remote *net.TCPAddr) (net.Conn, error) {
 	if l == nil {
 		return nil, syscall.ECONNREFUSED
 	}
-	local := nd.tcpAddr(40000 + n.rng.IntN(20000))
-	link := &link{net: n, ends: [2]string{nd.name, host.name}, dirs: [2]*half{newHalf(), newHalf()}}
-	select {
-	case l.conns <- newConn(link, 1, remote, local):
-		n.links[link] = struct{}{}
-		return newConn(link, 0, local, remote), nil
-	default:
+	if len(l.conns) == backlog {
 		return nil, syscall.ETIMEDOUT
 	}
+
+	var local *net.TCPAddr
+	for inUse := true; inUse; {
+		local = nd.tcpAddr(40000 + n.rng.IntN(20000))
+		_, inUse = n.conns.Load(addresses(local, remote))
+	}
+	link := &link{net: n, ends: [2]string{nd.name, host.name}, dirs: [2]*half{newHalf(), newHalf()}}
+	l.conns <- newConn(link, 1, remote, local)
+	n.links[link] = struct{}{}
+	return newConn(link, 0, local, remote), nil
 }
 
 func opError(op string, addr net.Addr, errno error) error {

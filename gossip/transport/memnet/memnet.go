@@ -25,6 +25,8 @@ const (
 
 // Net is one network. All methods are safe for concurrent use.
 type Net struct {
+	conns sync.Map // of open *conn, by local and remote address
+
 	mu    sync.Mutex // guards all fields below
 	rng   *rand.Rand
 	loss  float64
@@ -136,6 +138,16 @@ func (n *Net) CutOneWay(from, to string) {
 	n.rewire(func() { n.cuts[[2]string{from, to}] = true })
 }
 
+// Strand stops the open connections between two nodes until Heal, while new ones work. A firewall
+// that has lost its state does that, and TCP's backoff looks the same.
+func (n *Net) Strand(a, b string) {
+	n.rewire(func() {
+		for l := range n.links {
+			l.stuck = l.stuck || l.ends == [2]string{a, b} || l.ends == [2]string{b, a}
+		}
+	})
+}
+
 // Mend undoes Cut and CutOneWay between two nodes.
 func (n *Net) Mend(a, b string) {
 	n.rewire(func() {
@@ -151,11 +163,14 @@ func (n *Net) Reach(from, to string) bool {
 	return !n.cut(from, to)
 }
 
-// Heal undoes Partition, Cut and CutOneWay. What was in flight arrives.
+// Heal undoes Partition, Cut, CutOneWay and Strand. What was in flight arrives.
 func (n *Net) Heal() {
 	n.rewire(func() {
 		n.group = nil
 		clear(n.cuts)
+		for l := range n.links {
+			l.stuck = false
+		}
 	})
 }
 
@@ -181,9 +196,19 @@ func (n *Net) rewire(change func()) {
 	defer n.mu.Unlock()
 	change()
 	for l := range n.links {
+		isCut := false
 		for i, h := range l.dirs {
-			frozen := n.cut(l.ends[i], l.ends[1-i])
+			frozen := l.stuck || n.cut(l.ends[i], l.ends[1-i])
 			h.change(func(h *half) { h.frozen = frozen })
+			isCut = isCut || frozen
+		}
+
+		switch {
+		case !isCut:
+			l.cutAt = time.Time{}
+			clear(l.unackedAt[:])
+		case l.cutAt.IsZero():
+			l.cutAt = time.Now()
 		}
 	}
 }

@@ -1,8 +1,7 @@
 package memnet
 
 import (
-	"cmp"
-	"net/netip"
+	"math/bits"
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/network"
@@ -11,45 +10,66 @@ import (
 	"github.com/exitae337/orchestergo/gossip/transport/p2p"
 )
 
-// keepaliveWait is how long a cut goes unnoticed on average, with one keepalive a second.
-const keepaliveWait = 500 * time.Millisecond
+const (
+	keepaliveWait   = 500 * time.Millisecond // until the next keepalive on average, with one a second
+	firstRetransmit = 200 * time.Millisecond // each further one takes twice as long
+)
 
-// A pulse imitates the keepalives between two hosts. It learns of a cut when it is read.
-type pulse struct {
-	node  *Node
-	to    netip.Addr
-	cutAt time.Time // zero while the link works; guarded by the mutex of the network
-}
+// A pulse imitates the keepalives and retransmissions at one end of a connection.
+type pulse struct{ *conn }
 
-// Pulse returns the pulse of one of the node's libp2p connections.
+// Pulse returns the pulse of one of the node's libp2p connections, or nil if that is closed.
 func (nd *Node) Pulse(c network.Conn) p2p.Pulse {
-	ip, err := manet.ToIP(c.RemoteMultiaddr())
+	local, err := manet.ToNetAddr(c.LocalMultiaddr())
 	if err != nil {
 		return nil
 	}
-	to, _ := netip.AddrFromSlice(ip)
-	return &pulse{node: nd, to: to.Unmap()}
+	remote, err := manet.ToNetAddr(c.RemoteMultiaddr())
+	if err != nil {
+		return nil
+	}
+
+	end, ok := nd.net.conns.Load(addresses(local, remote))
+	if !ok {
+		return nil
+	}
+	return pulse{end.(*conn)}
 }
 
-func (*pulse) Quicken() (restore func()) { return func() {} }
+func (p pulse) Quicken() (restore func()) {
+	p.quickened.Store(true)
+	return func() { p.quickened.Store(false) }
+}
 
-func (p *pulse) Read() (p2p.PulseReading, bool) {
-	n := p.node.net
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	other := n.hosts[p.to]
-	if other == nil {
+func (p pulse) Read() (p2p.PulseReading, bool) {
+	if p.isClosed() {
 		return p2p.PulseReading{}, false
 	}
 
-	reading := p2p.PulseReading{RoundTrip: 2 * n.least}
-	if !n.cut(p.node.name, other.name) && !n.cut(other.name, p.node.name) {
-		p.cutAt = time.Time{}
+	l := p.link
+	l.net.mu.Lock()
+	defer l.net.mu.Unlock()
+	reading := p2p.PulseReading{RoundTrip: 2 * l.net.least}
+	if l.cutAt.IsZero() {
 		return reading, true
 	}
 
-	p.cutAt = cmp.Or(p.cutAt, time.Now())
-	reading.Quiet = time.Since(p.cutAt)
-	reading.Unanswered = reading.Quiet >= keepaliveWait
+	reading.Quiet = time.Since(l.cutAt)
+	if p.quickened.Load() {
+		reading.Unanswered = int((reading.Quiet + keepaliveWait) / time.Second)
+	}
+	if sent := l.unackedAt[p.side]; !sent.IsZero() {
+		retransmits := bits.Len(uint(time.Since(sent)/firstRetransmit)+1) - 1
+		reading.Unanswered = max(reading.Unanswered, retransmits)
+	}
 	return reading, true
+}
+
+// noteWrite starts the retransmissions of one end, if the link is cut.
+func (l *link) noteWrite(side int) {
+	l.net.mu.Lock()
+	defer l.net.mu.Unlock()
+	if !l.cutAt.IsZero() && l.unackedAt[side].IsZero() {
+		l.unackedAt[side] = time.Now()
+	}
 }

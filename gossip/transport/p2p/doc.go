@@ -25,6 +25,7 @@
 // # Files
 //
 //   - host.go, listen.go, log.go: the libp2p host of a node
+//   - addresses.go: dialling a peer only at its advertised address
 //   - circuit.go: connections through a relay
 //   - retire.go: connections that stay only for their open streams
 //   - filter.go: private addresses, to which a machine on the internet sends nothing

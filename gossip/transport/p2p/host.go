@@ -44,6 +44,9 @@ type Config struct {
 	Pulses    *Pulses                 // gets the connections of this host; nil for none
 	Dialer    tcp.ContextDialer       // opens the sockets of TCP; nil for a net.Dialer
 
+	// OnlyGivenAddrs keeps the host from dialling the other addresses that its peers report.
+	OnlyGivenAddrs bool
+
 	// DialTimeout is how long a dial may take, with its handshake. Default: libp2p's 5 s for private addresses, and 15 s for others.
 	DialTimeout time.Duration
 
@@ -135,6 +138,9 @@ func (cfg *Config) identity() (peer.ID, peerstore.Peerstore, error) {
 	if err := errors.Join(book.AddPrivKey(id, cfg.Key), book.AddPubKey(id, cfg.Key.GetPublic())); err != nil {
 		return "", nil, errors.Join(err, book.Close())
 	}
+	if cfg.OnlyGivenAddrs {
+		return id, givenAddrs{book}, nil
+	}
 	return id, book, nil
 }
 
@@ -160,7 +166,7 @@ func (cfg *Config) addTransport(s *swarm.Swarm) error {
 	}
 	sockets := &sockets{open: map[string]*socket{}}
 	if cfg.Pulses != nil {
-		cfg.Pulses.sockets = sockets
+		cfg.Pulses.add(sockets)
 	}
 	handshake := handshaker{security, sockets, cfg.Network}
 	sockets.Upgrader, err = upgrader.New([]sec.SecureTransport{handshake}, muxers, cfg.Network, cfg.Limits, nil)

@@ -8,7 +8,7 @@ import (
 
 // Both ends of a connection of yamux ping each other every 30 s, and close it if an idle one does not answer. With hundreds of peers, that
 // would be most of the work of an idle node. So further connections wait keepAlivePerPeer for each peer, up to maxKeepAlive. Deaths are
-// found by gossip, so this only delays the repair of a link that breaks between two living nodes.
+// found by gossip, so this only delays the repair of a link that breaks between two distant nodes.
 const (
 	keepAlivePerPeer = 1500 * time.Millisecond
 	maxKeepAlive     = 2 * time.Minute

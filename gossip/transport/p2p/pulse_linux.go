@@ -21,7 +21,7 @@ func (p tcpPulse) Read() (PulseReading, bool) {
 
 	return PulseReading{
 		Quiet:      time.Duration(min(info.Last_ack_recv, info.Last_data_recv)) * time.Millisecond,
-		Unanswered: info.Probes > 0 || info.Retransmits > 0,
+		Unanswered: int(info.Probes) + int(info.Retransmits),
 		RoundTrip:  time.Duration(info.Min_rtt) * time.Microsecond, // the average would include delayed ACKs
 	}, true
 }

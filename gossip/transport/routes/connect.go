@@ -23,9 +23,24 @@ const (
 	offerTimeout = 3 * time.Second
 	// circuitTimeout is for a ticket, two sockets and a handshake: about a dozen round trips.
 	circuitTimeout = 15 * time.Second
+	// brokenFor is how long the news of a broken path is valid.
+	brokenFor = 5 * time.Second
 )
 
 var errNoRelay = errors.New("no relay is available for the node")
+
+// NoteBrokenPath says that a node cannot be dialled at present, so that Connect asks a relay first.
+func (r *Router) NoteBrokenPath(id peer.ID) {
+	if r == nil {
+		return
+	}
+
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if n := r.nodes[id]; n != nil {
+		n.brokenAt = time.Now()
+	}
+}
 
 // Connect makes one attempt at a connection with a member, with which this node has had none since that time. The function direct dials
 // the member at its address, and returns when its context ends at the latest.
@@ -37,8 +52,9 @@ func (r *Router) Connect(ctx context.Context, m members.Member, since time.Time,
 	r.mu.Lock()
 	n := r.node(id)
 	wasDialable, wasRelayed := n.reach == dialable, n.via != ""
+	isBroken := time.Since(n.brokenAt) < brokenFor
 	r.mu.Unlock()
-	if wasRelayed && !wasDialable {
+	if isBroken || wasRelayed && !wasDialable {
 		if r.connectRelayed(ctx, id) == nil {
 			return nil
 		}

@@ -60,6 +60,7 @@ type node struct {
 	callsUs    bool               // it has opened a gossip stream to this node, so it has found this node undialable
 	narrow     bool               // the path to its address drops large packets
 	via        peer.ID            // the relay of its connection, or of the last one
+	brokenAt   time.Time          // when its direct path was found broken; zero after the next connection
 	stopProbes context.CancelFunc // nil if none run
 }
 
@@ -205,6 +206,7 @@ func (r *Router) connected(_ network.Network, c network.Conn) {
 	}
 	r.mu.Lock()
 	n := r.node(id)
+	n.brokenAt = time.Time{}
 	if p2p.RelayOf(c) != "" && !p2p.HasDirect(r.cfg.Host, id) {
 		n.reach = undialable // whatever it was, the direct way has just failed
 	}

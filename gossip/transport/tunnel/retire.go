@@ -38,9 +38,9 @@ func (t *Tunnel) Linger(ctx context.Context, nodes []peer.ID) {
 // Retire has all other nodes open their next streams to the successor of this agent. It returns when they have connected to that, or
 // when ctx ends.
 func (t *Tunnel) Retire(ctx context.Context) {
-	conns := t.dataConns()
+	conns := t.Conns()
 	told := make(chan struct{}, len(conns))
-	for _, c := range conns {
+	for c := range conns {
 		go func() {
 			if t.askToRetire(c, aliveTimeout) != nil {
 				last, cancel := context.WithTimeout(t.ctx, lastStreamsTime)

@@ -156,7 +156,7 @@ func (t *Tunnel) Close() error {
 	t.mu.Unlock()
 	t.cancel()
 	var closing sync.WaitGroup
-	for _, c := range t.dataConns() { // otherwise the host waits for nodes that do not answer any more
+	for c := range t.Conns() { // otherwise the host waits for nodes that do not answer any more
 		closing.Go(func() { _ = c.Close() })
 	}
 	closing.Wait()
@@ -169,13 +169,19 @@ func (t *Tunnel) Close() error {
 	return t.data.Close()
 }
 
-// dataConns returns all data connections, also those that are retired.
-func (t *Tunnel) dataConns() []network.Conn {
+// Conns returns all data connections, also those that are retired, each with the node at its other end.
+func (t *Tunnel) Conns() map[network.Conn]peer.ID {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	conns := t.data.Network().Conns()
-	for id := range t.owners {
-		conns = append(conns, t.main.Network().ConnsToPeer(id)...)
+
+	conns := map[network.Conn]peer.ID{}
+	for _, c := range t.data.Network().Conns() {
+		conns[c] = c.RemotePeer()
+	}
+	for data, node := range t.owners {
+		for _, c := range t.main.Network().ConnsToPeer(data) {
+			conns[c] = node
+		}
 	}
 	return conns
 }

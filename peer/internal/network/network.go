@@ -78,6 +78,7 @@ func New(s *state.State, host *p2p.Config) (*Network, error) {
 	if err != nil {
 		return nil, err
 	}
+	s.Membership.WatchData(n.tunnel.Conns)
 	s.RPC.UseTunnel(n.tunnel, s.Membership.CrossesNAT)
 	return n, nil
 }
