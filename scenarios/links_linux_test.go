@@ -18,7 +18,7 @@ import (
 func echoThrough(ctx context.Context, t *testing.T, l *lab.Lab, client, server *lab.Node) string {
 	t.Helper()
 	job := sleeper("echo", 1)
-	job.Command = []string{tinyProgram(t), "repeat", "127.0.0.1:5432"}
+	job.Command = []string{tinyProgram(t), "echo", "5432"}
 	job.Ports = []api.Port{{Published: 5432}}
 	job.Constraints = []string{"node.hostname==" + server.Name}
 	place(ctx, t, l, client, job, patience)
@@ -70,6 +70,7 @@ func TestDeadConnectionsAreReplaced(t *testing.T) {
 	must(t, falseDeaths(ctx, l, began))
 
 	pooled := awaitEcho(ctx, t, address, patience)
+	must(t, echoOn(pooled, limit)) // the task keeps it open
 	must(t, l.UnplugHosts(ctx, func() { began = time.Now() }, server))
 	if err := echoOn(pooled, limit); err == nil || errors.Is(err, os.ErrDeadlineExceeded) {
 		t.Errorf("a request to the dead node: got %v, want a reset", err)
