@@ -32,12 +32,12 @@ func (s *Silences) Since(id string) time.Time {
 	return s.since[id]
 }
 
-// Begin notes that a member is silent, and reports whether that is news. It refuses if more than a third of the live members would be
-// silent, since the network is then the likelier cause.
-func (s *Silences) Begin(id string, alive int, now time.Time) bool {
+// Begin notes that a member is silent, and reports whether that is news. It refuses if more than
+// limit members would be silent.
+func (s *Silences) Begin(id string, limit int, now time.Time) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if _, known := s.since[id]; known || len(s.since) >= max(1, alive/3) {
+	if _, known := s.since[id]; known || len(s.since) >= limit {
 		return false
 	}
 
@@ -48,6 +48,17 @@ func (s *Silences) Begin(id string, alive int, now time.Time) bool {
 	s.since[id] = now
 	return true
 }
+
+// Len returns how many members are silent.
+func (s *Silences) Len() int {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return len(s.since)
+}
+
+// PromptSilences returns how many of the live members may be silent after only a second. If more
+// stop answering, a brief fault of the network is the likelier cause.
+func PromptSilences(alive int) int { return max(1, alive/3) }
 
 // End ends a silence that has begun, because the member has answered, or else because it has failed.
 func (s *Silences) End(id string, answered bool, now time.Time) {

@@ -28,7 +28,7 @@ func TestAtMostAThirdIsSilent(t *testing.T) {
 	var s members.Silences
 	var got []bool
 	for _, id := range []string{"a", "a", "b", "c"} {
-		got = append(got, s.Begin(id, 8, time.Now()))
+		got = append(got, s.Begin(id, members.PromptSilences(8), time.Now()))
 	}
 	if want := []bool{true, false, true, false}; !slices.Equal(got, want) {
 		t.Errorf("got %v, want %v", got, want)

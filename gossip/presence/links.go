@@ -114,9 +114,8 @@ func (m *Membership) relink(ctx context.Context, beat missedBeat, pathBroken boo
 	}
 
 	req := relinkRequest{From: m.cfg.Host.ID(), To: beat.node, PathBroken: pathBroken}
-	helpers, _ := m.helpersFor(beat.member)
 	told := false
-	for _, helper := range helpers {
+	for _, helper := range m.helpersFor(beat.member) {
 		if via, err := peer.Decode(helper); err == nil && m.askRelink(ctx, via, req) == nil {
 			told = true
 			break

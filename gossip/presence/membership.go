@@ -72,8 +72,9 @@ type Membership struct {
 	tasks          sync.WaitGroup
 	overload       members.OverloadMonitor
 	silences       members.Silences
-	restarts       sync.Map        // of *restartWatch, by node ID
-	closeCtx       context.Context // ends with Close
+	nudgedAll      atomic.Pointer[time.Time] // see nudgeAll
+	restarts       sync.Map                  // of *restartWatch, by node ID
+	closeCtx       context.Context           // ends with Close
 	closeCancel    context.CancelFunc
 	sawOtherSecret atomic.Bool // the latest redial met a node with another cluster secret
 

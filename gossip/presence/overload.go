@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/network"
+	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/exitae337/orchestergo/gossip/members"
 	"github.com/exitae337/orchestergo/gossip/transport/p2p"
@@ -20,7 +21,7 @@ const minPingTimeout = 400 * time.Millisecond
 // measureLateness regularly records how late a timer fires, until ctx ends. The pulses are read on the same timer, so that they cost no
 // wakeup.
 func (m *Membership) measureLateness(ctx context.Context, every time.Duration) {
-	pulses := pulseWatch{m: m, pulses: map[network.Conn]p2p.Pulse{}}
+	pulses := pulseWatch{m: m, pulses: map[network.Conn]p2p.Pulse{}, lastMiss: map[peer.ID]missedBeat{}}
 	timer := time.NewTimer(every)
 	defer timer.Stop()
 	for {

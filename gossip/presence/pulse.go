@@ -36,12 +36,13 @@ type neighbour struct {
 
 // A missedBeat is a main or data connection on which a near member has stopped answering.
 type missedBeat struct {
-	member    members.Member
-	node      peer.ID // of the member
-	conn      network.Conn
-	pulse     p2p.Pulse // of conn
-	mainPulse p2p.Pulse // of the main connection, which may be conn
-	noticed   time.Time
+	member       members.Member
+	node         peer.ID // of the member
+	conn         network.Conn
+	pulse        p2p.Pulse // of conn
+	mainPulse    p2p.Pulse // of the main connection, which may be conn
+	noticed      time.Time // when this check began
+	firstNoticed time.Time // when the first check began, of those that no packet has followed
 }
 
 // lasts reports whether the connection is open, and has received nothing since the missed beat.
@@ -102,6 +103,7 @@ type pulseWatch struct {
 	chosenAt   time.Time
 
 	pulses   map[network.Conn]p2p.Pulse // a cache; nil for a connection without a pulse
+	lastMiss map[peer.ID]missedBeat     // the latest one of each member, while it lasts
 	checking sync.Map                   // has the peer.ID of each member that is being checked
 }
 
@@ -114,6 +116,7 @@ func (w *pulseWatch) look(ctx context.Context) {
 	if w.isOutdated() {
 		w.choose()
 		maps.DeleteFunc(w.pulses, func(c network.Conn, _ p2p.Pulse) bool { return c.IsClosed() })
+		maps.DeleteFunc(w.lastMiss, func(_ peer.ID, b missedBeat) bool { return !b.lasts() })
 	}
 
 	for _, conn := range m.cfg.Host.Network().Conns() {
@@ -152,6 +155,12 @@ func (w *pulseWatch) lookAt(ctx context.Context, conn network.Conn, node peer.ID
 		return
 	}
 	beat := missedBeat{member: mem, node: node, conn: conn, pulse: pulse, mainPulse: mainPulse, noticed: time.Now()}
+	beat.firstNoticed = beat.noticed
+	if last, ok := w.lastMiss[node]; ok && last.lasts() {
+		beat.firstNoticed = last.firstNoticed
+	}
+	w.lastMiss[node] = beat
+
 	m.tasks.Go(func() {
 		defer w.checking.Delete(node)
 		m.checkSilence(ctx, beat)
@@ -166,6 +175,21 @@ func (m *Membership) nudge(conn network.Conn) {
 		defer cancel()
 		_ = p2p.Ping(ctx, conn)
 	}()
+}
+
+// nudgeAll nudges the main connections with all near members, unless it has just done so.
+func (m *Membership) nudgeAll() {
+	last := m.nudgedAll.Load()
+	isRecent := last != nil && time.Since(*last) < overdueAfter
+	if isRecent || !m.nudgedAll.CompareAndSwap(last, new(time.Now())) {
+		return
+	}
+
+	for _, mem := range m.livingOthers() {
+		if conn, _ := m.near(mem); conn != nil {
+			m.nudge(conn)
+		}
+	}
 }
 
 // chooseEvery is how often neighbours are chosen without a change of members, since a nearer one may have connected or answered again.

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"syscall"
@@ -21,6 +22,9 @@ import (
 // A node that notices a missed beat knocks at the peer port with TCP connection attempts, and soon asks two helpers to knock too.
 // If nothing answers and one helper agrees, it tells all members. Each of them then knocks by itself, until the machine answers or Serf
 // declares it failed.
+//
+// When many machines stop at once, no helper may be left, and the fault may be this node's own.
+// Such members become silent only once they are overdue.
 
 const (
 	silenceProtocol = "/orch/silence/1"
@@ -30,6 +34,11 @@ const (
 	silenceHelpers = 2
 	helperGrace    = 300 * time.Millisecond // how much longer than the watcher a helper may take
 	recheckEvery   = 200 * time.Millisecond // between two knocks at a member that is silent
+
+	// A member is overdue when its connection has been quiet for as long as a small cluster needs
+	// for a verdict. An idle connection is quiet anyway, so it must also have been checked for a while.
+	overdueAfter  = 6 * time.Second
+	overdueChecks = 4 * time.Second
 
 	// resetDataAfter is how long a silent member keeps its data connections. That is about when a
 	// small cluster declares it failed; clients should not wait longer because theirs is large.
@@ -64,7 +73,7 @@ func (m *Membership) checkSilence(ctx context.Context, beat missedBeat) {
 	asking, cancel := context.WithCancel(ctx)
 	defer cancel()
 	knocks := m.silences.Knocks(mem.ID, beat.noticed) - knocksAlone
-	helpers, alone := m.helpersFor(mem)
+	helpers := m.helpersFor(mem)
 	opinions := make(chan silenceResponse, len(helpers))
 	var answersHelper atomic.Bool
 	for _, helper := range helpers {
@@ -83,15 +92,28 @@ func (m *Membership) checkSilence(ctx context.Context, beat missedBeat) {
 		}
 		return
 	}
-	if !alone && !isConfirmed(opinions) {
-		return
+	m.judgeSilence(ctx, beat, isConfirmed(opinions))
+}
+
+// judgeSilence decides about a member that has answered no knock, and tells all if it is silent.
+func (m *Membership) judgeSilence(ctx context.Context, beat missedBeat, confirmed bool) {
+	mem := beat.member
+	reading, _ := beat.pulse.Read()
+	overdue := reading.Quiet >= overdueAfter && time.Since(beat.firstNoticed) >= overdueChecks
+
+	witnesses := m.witnessesOf(mem)
+	if !confirmed && len(witnesses) > 0 {
+		m.nudgeAll()
+		if !overdue || slices.ContainsFunc(witnesses, m.mayAnswer) || m.serfPing(serfName(mem.ID, mem.Boot), mem.GossipAddr()) {
+			return
+		}
 	}
 
 	// A starved process can miss answers, so the kernel has the last word.
 	if !beat.lasts() || !isQuietSince(beat.mainPulse, beat.noticed) {
 		return
 	}
-	if !m.beginSilence(mem) {
+	if !m.beginSilence(mem, overdue) {
 		return
 	}
 	for _, other := range m.Newest() {
@@ -101,23 +123,32 @@ func (m *Membership) checkSilence(ctx context.Context, beat missedBeat) {
 	}
 }
 
-// helpersFor returns some near members that can check mem. Alone reports that no third member is alive.
-func (m *Membership) helpersFor(mem members.Member) (helpers []string, alone bool) {
-	alone = true
-	for id, other := range m.Newest() {
-		dead, _, _ := m.Dead(id)
-		if id == mem.ID || id == m.cfg.ID || other.Status != members.Alive || dead {
-			continue
+// witnessesOf returns the live members other than this node and mem.
+func (m *Membership) witnessesOf(mem members.Member) (witnesses []members.Member) {
+	for id, other := range m.livingOthers() {
+		if dead, _, _ := m.Dead(id); id != mem.ID && !dead {
+			witnesses = append(witnesses, other)
 		}
+	}
+	return witnesses
+}
 
-		alone = false
+// mayAnswer reports whether a member is neither silent nor missing a beat.
+func (m *Membership) mayAnswer(mem members.Member) bool {
+	_, pulse := m.near(mem)
+	return !m.isSilent(mem.ID) && !hasMissed(pulse)
+}
+
+// helpersFor returns some near members that can check mem.
+func (m *Membership) helpersFor(mem members.Member) (helpers []string) {
+	for _, other := range m.witnessesOf(mem) {
 		if conn, pulse := m.near(other); conn != nil && m.takesPart(other) && !hasMissed(pulse) {
-			helpers = append(helpers, id)
+			helpers = append(helpers, other.ID)
 		}
 	}
 
 	rand.Shuffle(len(helpers), func(i, j int) { helpers[i], helpers[j] = helpers[j], helpers[i] })
-	return helpers[:min(len(helpers), silenceHelpers)], alone
+	return helpers[:min(len(helpers), silenceHelpers)]
 }
 
 // isConfirmed reports whether the first helper that can judge agrees. One that gets an answer responds at once, and so comes first.
@@ -193,7 +224,7 @@ func (m *Membership) serveSilence(ctx context.Context, st *p2p.Stream) error {
 		resp.Silent = true
 	case conn == nil: // this node could not tell when the silence ends
 	case req.Knocks <= 0:
-		m.beginSilence(mem)
+		m.beginSilence(mem, false)
 	default:
 		resp.Answered = m.knock(ctx, mem, min(req.Knocks, members.MaxSilenceKnocks), knockEvery)
 		resp.Silent = !resp.Answered
@@ -202,21 +233,39 @@ func (m *Membership) serveSilence(ctx context.Context, st *p2p.Stream) error {
 }
 
 // beginSilence has mem count as silent until it answers or fails, and reports whether that is news.
-func (m *Membership) beginSilence(mem members.Member) bool {
-	alive := 1 + len(m.livingOthers())
-	if m.closeCtx.Err() != nil || !m.isLiveBoot(mem) || !m.silences.Begin(mem.ID, alive, time.Now()) {
+func (m *Membership) beginSilence(mem members.Member, overdue bool) bool {
+	if m.closeCtx.Err() != nil || !m.isLiveBoot(mem) {
 		return false
 	}
+
+	alive := 1 + len(m.livingOthers())
+	limit := members.PromptSilences(alive)
+	resetAfter := resetDataAfter
+	if overdue {
+		limit = alive
+		resetAfter = overdueAfter - overdueChecks
+	}
+	isNews := m.silences.Begin(mem.ID, limit, time.Now())
+
+	// Further machines may have stopped, whose neighbours are dead or not allowed to report them.
+	if m.silences.Len() >= min(2, limit) {
+		m.nudgeAll()
+	}
+	if !isNews {
+		return false
+	}
+
 	log := m.log.WithField("node", m.NameOf(mem.ID))
 	log.Warn("a node is not responding")
 	m.cfg.OnChange()
 
 	m.tasks.Go(func() {
-		resetData := time.AfterFunc(resetDataAfter, func() { m.closeUnanswered(m.dataConnsTo(mem.ID)) })
+		resetData := time.AfterFunc(resetAfter, func() { m.closeUnanswered(m.dataConnsTo(mem.ID)) })
 		defer resetData.Stop()
 
 		answered := m.awaitAnswer(mem, m.cfg.Profile.DetectionTime(alive))
-		m.silences.End(mem.ID, answered, time.Now())
+		hasStalled := answered && !overdue // otherwise this node may have been cut off
+		m.silences.End(mem.ID, hasStalled, time.Now())
 		if answered {
 			log.Info("a node is responding again")
 		}

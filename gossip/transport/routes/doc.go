@@ -23,7 +23,7 @@
 // # Relays
 //
 // If two nodes have had no connection for two seconds, one of them asks a few others to relay it ([Router.Connect]). When a relayed member
-// turns out to be dialable, the connection is closed and made directly.
+// turns out to be dialable, the connection is closed and made directly. After [Router.NoteBrokenPath], a relay is asked at once.
 //
 // # Files
 //

@@ -129,6 +129,27 @@ func startsSpares(w *world.World, higher []api.NodeID) bool {
 	return true
 }
 
+// skipSilentAfter is how long a higher rank must have been silent before it is passed over.
+const skipSilentAfter = 2 * time.Second
+
+// skipsSilentRanks reports whether this node replaces a failed node's stateless service task without
+// asking the higher ranks. When machines die together, gossip declares them failed one by one, and
+// the coordinator may be the last. The task may be nil.
+func skipsSilentRanks(w *world.World, job *record.Job, task *record.Assignment, higher []api.NodeID) bool {
+	ownerLost := task != nil && task.State.Live() && !w.Node(task.Owner()).Alive
+	if !ownerLost || job.Spec.Type != api.ServiceJob {
+		return false
+	}
+
+	for _, id := range higher {
+		silentFor := w.Now.Sub(w.Node(id).SilentSince)
+		if !w.ShouldRouteAround(job, task.Key, id) || silentFor < skipSilentAfter {
+			return false
+		}
+	}
+	return true
+}
+
 // shouldBecomeAwarder is for a job whose tasks must never start twice. Only one node, the awarder, may assign such
 // tasks. It reports whether this node should take over that role. The oldest member does so if the role is vacant and
 // there is work to do.
