@@ -33,36 +33,23 @@ func (c *Client) attempt(e *endpoint, q request, req *http.Request, announce fun
 
 // attemptUnlessHung is like attempt, but fails with errHangs if e ignores a health check.
 func (c *Client) attemptUnlessHung(e *endpoint, q request, req *http.Request, announce func()) (res *http.Response, sent bool, err error) {
-	// A write is checked for in advance, since a frozen node could still apply it much later.
-	if !isRead(q.method) {
-		if err := e.checkHealth(req.Context()); err != nil {
-			return nil, false, err
-		}
+	ctx, abandon := context.WithCancelCause(req.Context())
+	stopChecks := e.abandonIfHung(ctx, abandon)
+	err = c.screen(ctx, e)
+
+	// A check precedes each write, since a frozen node could still apply the write much later.
+	if err == nil && !isRead(q.method) {
+		err = e.checkHealth(ctx)
 		if q.opts.Key == "" {
-			return c.attempt(e, q, req, announce) // it cannot be repeated, so it gets all the time
+			stopChecks() // the write cannot be repeated, so it gets all the time
 		}
 	}
 
-	ctx, abandon := context.WithCancelCause(req.Context())
-	waiting, stopChecks := context.WithCancel(ctx)
-	var checks sync.WaitGroup
-	checks.Go(func() {
-		for pause := firstCheckAfter; ; pause = recheckAfter {
-			select {
-			case <-waiting.Done():
-				return
-			case <-time.After(pause):
-			}
-
-			// A refusal is no reason to give up: an agent that is stopping finishes its requests.
-			if errors.Is(e.checkHealth(waiting), errHangs) {
-				abandon(errHangs)
-			}
-		}
-	})
-	res, sent, err = c.attempt(e, q, req.WithContext(ctx), announce)
+	if err == nil {
+		announce()
+		res, sent, err = e.send(req.WithContext(ctx), q.secret)
+	}
 	stopChecks()
-	checks.Wait()
 
 	switch {
 	case errors.Is(context.Cause(ctx), errHangs):
@@ -76,6 +63,31 @@ func (c *Client) attemptUnlessHung(e *endpoint, q request, req *http.Request, an
 		res.Body = releasingBody{res.Body, abandon}
 	}
 	return res, sent, err
+}
+
+// abandonIfHung sends health checks until stop is called, and calls abandon if e ignores one.
+func (e *endpoint) abandonIfHung(ctx context.Context, abandon context.CancelCauseFunc) (stop func()) {
+	ctx, cancel := context.WithCancel(ctx)
+	var checks sync.WaitGroup
+	checks.Go(func() {
+		for pause := firstCheckAfter; ; pause = recheckAfter {
+			select {
+			case <-ctx.Done():
+				return
+			case <-time.After(pause):
+			}
+
+			// A refusal is no reason to give up: an agent that is stopping finishes its requests.
+			if errors.Is(e.checkHealth(ctx), errHangs) {
+				abandon(errHangs)
+			}
+		}
+	})
+
+	return func() {
+		cancel()
+		checks.Wait()
+	}
 }
 
 // A releasingBody releases the context of its request when it is closed.

@@ -97,12 +97,12 @@ func TestAddressThatHangs(t *testing.T) {
 		seconds       float64
 		err           error
 	}{
-		"a read moves on":                {first: frozen, call: read, requests: [2]int32{1, 1}, seconds: 2.5},
-		"the screen hangs too":           {first: frozen, call: screenedRead, requests: [2]int32{0, 1}, seconds: 2.5},
-		"a frozen node gets no write":    {first: frozen, call: plainWrite, requests: [2]int32{0, 1}, seconds: 2},
-		"a write with a key is repeated": {first: freezing, call: keyedWrite, requests: [2]int32{1, 1}, seconds: 2.5},
-		"another write is not":           {first: freezing, call: plainWrite, requests: [2]int32{1, 0}, seconds: 30, err: rest.ErrOutcomeUnknown},
-		"a slow request stays":           {first: slowNode{work: 20 * time.Second}, call: read, requests: [2]int32{1, 0}, seconds: 20},
+		"a read moves on":           {first: frozen, call: read, requests: [2]int32{1, 1}, seconds: 2.5},
+		"the screen hangs too":      {first: frozen, call: screenedRead, requests: [2]int32{0, 1}, seconds: 2.5},
+		"no write to a frozen node": {first: frozen, call: plainWrite, requests: [2]int32{0, 1}, seconds: 2},
+		"a keyed write is repeated": {first: freezing, call: keyedWrite, requests: [2]int32{1, 1}, seconds: 2.5},
+		"another write is not":      {first: freezing, call: plainWrite, requests: [2]int32{1, 0}, seconds: 30, err: rest.ErrOutcomeUnknown},
+		"a slow request stays":      {first: slowNode{work: 20 * time.Second}, call: read, requests: [2]int32{1, 0}, seconds: 20},
 		"a slow node is better than none": {
 			first: slowNode{health: 5 * time.Second, work: 5 * time.Second}, second: slowNode{refuses: true},
 			call: read, requests: [2]int32{2, 0}, seconds: 7.5,

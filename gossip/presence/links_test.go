@@ -145,7 +145,7 @@ func TestWhichFaultsCloseConnections(t *testing.T) {
 
 					got := []bool{isReset(), here.IsClosed(), there.IsClosed()}
 					if slices.Contains(got, !tt.closes) {
-						t.Errorf("%s to %s: the data connection and the two main ends are closed: %v, want %t", a.name, b.name, got, tt.closes)
+						t.Errorf("%s to %s: data and both main ends closed: %v, want %t", a.name, b.name, got, tt.closes)
 					}
 
 					sim.Heal()
