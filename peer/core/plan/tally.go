@@ -93,7 +93,7 @@ func tallyUnserved(w *world.World, slots *tally, job *record.Job, key record.Slo
 	}
 
 	higher := ownRank.higherNodes()
-	if shouldAuction(w, task, vacancy, higher) {
+	if shouldAuction(w, task, vacancy, higher) || skipsSilentRanks(w, job, task, higher) {
 		slots.unserved = append(slots.unserved, key.Slot)
 		return
 	}
