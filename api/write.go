@@ -80,6 +80,9 @@ type Plan struct {
 	Slots  []PlanSlot `json:"slots"`  // sorted by index; for "replace", the old job's tasks come first
 	// Data lists the effects on volumes, directories and copies. Versions up to 0.4.0 omit it.
 	Data []PlanData `json:"data,omitzero"`
+	// Searched is true if the nodes were searched for the job's volumes that the cluster has no
+	// record of. Data has the results. Versions up to 0.6.0 omit it.
+	Searched bool `json:"searched,omitempty"`
 }
 
 // PlanData describes the effect that a write would have on one volume or directory.
@@ -89,6 +92,10 @@ type PlanData struct {
 	Task   string     `json:"task,omitempty"` // empty if the effect is on copies
 	Detail string     `json:"detail"`         // a human-readable description
 	Hint   string     `json:"hint,omitempty"` // how to get a different result
+
+	Node     NodeID `json:"node,omitempty"` // the node that a search result is about
+	NodeName string `json:"node_name,omitempty"`
+	Foreign  bool   `json:"foreign,omitempty"` // the volume on that node was not created by orch
 }
 
 // DataEffect is the kind of effect in a [PlanData]. The cluster applies a write regardless of its effects, so the client must decide
@@ -106,6 +113,13 @@ const (
 	CopiesAsked DataEffect = "copied"   // the volume has or will get the copies that a job requests
 	CopiesKept  DataEffect = "retained" // the volume keeps more copies than any job requests
 	CopiesEnded DataEffect = "deleted"  // copies are deleted with their history
+
+	DataFound      DataEffect = "found"      // the task uses a volume that the search found on a node
+	DataUndecided  DataEffect = "undecided"  // the task waits for a user to choose; each candidate has an entry
+	DataForbidden  DataEffect = "forbidden"  // the task waits for a permission to use the volume that was found
+	DataExcluded   DataEffect = "excluded"   // a node has data in the volume, but the task cannot run there
+	DataUnsearched DataEffect = "unsearched" // a node could not be searched, and may have the volume
+	DataMissing    DataEffect = "missing"    // an external volume was not found, and is created empty
 )
 
 // PlanSlot describes what would happen to one task.

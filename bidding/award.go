@@ -18,13 +18,13 @@ func (a *Auction) advance(now time.Time) []Effect {
 		return nil
 	}
 
+	a.barNodesWithoutData()
 	a.closeBiddingIfDue(now)
 	if a.isBiddingOpen() {
 		return nil
 	}
 
 	// Award the open slots to nodes with free capacity, and wait for the responses.
-	a.excludeByFoundVolumes()
 	awards := a.award(a.allocate(), now)
 	if len(a.pendingAwards) > 0 {
 		return awards

@@ -81,7 +81,7 @@
 // It stays open longer in three cases:
 //
 //   - Only a late node can take a task: up to [SlowBidDeadline].
-//   - A late node may have the task's volume from a previous cluster ([FoundVolume]): up to [SlowBidDeadline].
+//   - A late node may have one of the task's volumes that has no record: up to [SlowBidDeadline].
 //   - Most bidders of a large cluster are late, and the bids do not cover all slots: up to [OverloadDeadline].
 //
 // An award is different: the node has bid a moment ago, so it is probably busy. Placing its slots elsewhere would start

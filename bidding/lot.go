@@ -40,7 +40,8 @@ type LotSlot struct {
 	ReasonCode string       // as in [AwardSlot]
 	Barred     []api.NodeID // nodes that must not get the slot now
 	MayPreempt bool         // tasks of a lower priority may be stopped for it
-	Found      FoundVolumes // as in [UnplacedSlot], from the previous auction
+
+	Data *DataRestriction // nil unless a search has found data for the slot
 }
 
 // Outcome is the result of awarding one slot, as shown by the records in the response.

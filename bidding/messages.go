@@ -22,6 +22,11 @@ type Call struct {
 	MayPreempt bool `json:"may_preempt,omitempty"`
 	// TaskSize is the expected memory use of one task, and is at least its reservation. If it is 0, bids are scored by reservations alone.
 	TaskSize api.Bytes `json:"size,omitempty"`
+	// Searched is set if the auctioneer has searched the nodes for the volumes without a record.
+	// Versions up to 0.6.0 never do, and rely on [Bid.Found].
+	Searched bool `json:"searched,omitempty"`
+	// ExistingVolumes counts, by node, the usable volumes that the search has found.
+	ExistingVolumes map[api.NodeID]int `json:"existing_volumes,omitempty"`
 	// Weights is nil except in simulations. It is neither sent nor received.
 	Weights Weights `json:"-"`
 }
@@ -42,7 +47,8 @@ type Bid struct {
 	// Taken lists slots that another node has, with their epochs. The auctioneer may not
 	// know of them yet. It is filled only for jobs whose tasks must not run twice.
 	Taken map[int]uint64 `json:"taken,omitempty"`
-	// Found lists the volumes of the slots that an earlier cluster has left on the node. A node that refuses lists them too.
+	// Found lists the volumes of the slots that have data on the node but no record, unless
+	// [Call.Searched] is set. Only versions up to 0.6.0 read it.
 	Found []FoundVolume `json:"found,omitempty"`
 	// SearchFailed reports that Found may be incomplete, because a volume could not be inspected.
 	SearchFailed bool `json:"search_failed,omitempty"`

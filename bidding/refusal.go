@@ -34,7 +34,7 @@ const (
 	CodePreparing     = "preparing"    // an old instance must stop first, and the image for the new one is being fetched
 	CodeDataElsewhere = "elsewhere"    // another node has the data of the slot
 	CodeDataLost      = "data_lost"    // the node should have the data of the slot, and does not
-	CodeDataFound     = "data_found"   // a previous cluster left data for the slot, and a user must decide about it
+	CodeDataFound     = "data_found"   // data without a record was found for the slot, and the node lacks it or may not use it
 	CodeFrozen        = "frozen"       // a node that is unreachable may run it, and the job forbids a replacement
 	CodeMayHaveRun    = "spent"        // the task runs at most once, and may have run
 	CodeTooFewDisks   = "disks"        // by the auctioneer: too few nodes can store a note of an award that must not be repeated

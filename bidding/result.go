@@ -37,8 +37,7 @@ type UnplacedSlot struct {
 	Retry    string        // as in [api.Refusal]; the value that allows the earliest retry among the refusals
 	After    time.Duration // for [RetryAfter]: the shortest
 
-	NodeStarting bool         // as in [Lot]
-	Found        FoundVolumes // the data that a previous cluster left for the slot
+	NodeStarting bool // as in [Lot]
 }
 
 // Refused reports whether some node has refused the slot with this code.
@@ -85,7 +84,9 @@ func (a *Auction) Result() Result {
 			unplaced = a.summarizeRefusals(overrideRefusals(general, slot.refusals))
 		}
 		unplaced.Slot = index
-		unplaced.Found = slot.Found
+		if slot.Data != nil && len(slot.Data.Nodes) == 0 {
+			unplaced.Why = slot.Data.Why // no bid would have made a difference
+		}
 		result.Unplaced = append(result.Unplaced, unplaced)
 	}
 	return result

@@ -101,6 +101,7 @@ func build(s *state.State, links state.Links) (*Peer, error) {
 	p.ImageLister = requests.NewImageLister(s)
 	p.Requests = requests.New(s, requests.Parts{
 		Auctioneer: p.loop.Auctioneer, Images: transfers, Monitor: p.Monitor, Network: p.Network, Quarantine: p.quarantine,
+		Search: p.Search,
 	})
 	return p, nil
 }

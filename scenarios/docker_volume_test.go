@@ -105,8 +105,7 @@ func TestDockerForeignVolumes(t *testing.T) {
 	job.Volumes = []api.Volume{{Type: "volume", Source: "private", Target: "/data"}}
 	submit(ctx, t, lab.Nodes()[0], job)
 	waitsFor(ctx, t, lab.Nodes()[0],
-		"a volume with this name exists on this node but was not created by orch: "+
-			"to let tasks use it, add host-mounts to the node's --allow")
+		"was not created by orch: to let tasks use it, add host-mounts to the node's --allow")
 }
 
 // counter returns the job db, which counts its starts in a volume, and the name of that volume.

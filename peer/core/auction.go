@@ -1,7 +1,6 @@
 package core
 
 import (
-	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -52,6 +51,7 @@ func (au *Auctioneer) BeginAuction(auction action.Auction, now time.Time) (biddi
 		why := au.auctionReason(w, job, auction, slot)
 		lot.Slots = append(lot.Slots, au.lotSlot(w, job, slot, preferredNodes, why))
 	}
+	restrictLot(w, job, &lot, au.takeSearch(auction))
 
 	au.markAuctionRunning(auction.Job)
 	return lot, true
@@ -119,9 +119,8 @@ func (au *Auctioneer) emptyLot(w *world.World, job *record.Job, auction action.A
 		lot.Deadline = bidding.MaxDeadline // wait for all bids: any node may be the one that knows who has a slot
 	}
 
-	// Any node may have a volume that this cluster does not know yet, and only its bid shows that. Without that bid, the
-	// task would start elsewhere on an empty volume.
-	searchesVolumes := len(au.volumes.NewVolumes(call)) > 0 && w.Bug != planted.SkipsSlowBidders
+	// Any node may have a volume that this cluster does not know yet, so no bid must be missed.
+	searchesVolumes := len(au.volumes.NewVolumes(call)) > 0
 	if searchesVolumes {
 		lot.Deadline = bidding.SlowBidDeadline
 	}
@@ -279,28 +278,7 @@ func (au *Auctioneer) lotSlot(
 		entry.Failures = failuresToCarryOver(assignment, w.Now)
 		entry.Record = au.table.encodedRecord(key.TableKey())
 	}
-	if len(preferredNodes) == 0 { // otherwise the node has been chosen
-		entry.Found = foundEarlier(w, job, key)
-	}
 	return entry
-}
-
-// foundEarlier returns the data of a previous cluster that earlier auctions found for a slot. It omits the nodes that a user
-// has ruled out since, but not those that are merely unavailable.
-func foundEarlier(w *world.World, job *record.Job, key record.SlotKey) bidding.FoundVolumes {
-	vacancy := w.VacancyOf(key)
-	if vacancy == nil || w.Bug == planted.ForgetsFoundData {
-		return nil
-	}
-
-	found := maps.Clone(vacancy.Found)
-	for id := range found {
-		node := w.Node(id)
-		if !node.IsMember() || node.Cordoned() || node.IsEvacuating() || w.WhyConstraintUnmet(job, node) != nil {
-			delete(found, id)
-		}
-	}
-	return found
 }
 
 // failuresToCarryOver returns the assignment's failure count, or 0 if its task has since run stably.

@@ -28,6 +28,8 @@ type Auctioneer struct {
 	empty     emptyNodes                           // the nodes that have no tasks
 	steady    plan.Steady                          // the jobs that a tick need not examine
 	rankCache world.RankCache                      // the order in which nodes coordinate each job
+
+	searches map[record.SlotKey]*slotSearch // by the first slot of the auction that they precede
 }
 
 // plan updates the vacant slots and the queue of waiting tasks, runs the scheduler, and returns its actions in queue
@@ -118,6 +120,7 @@ func (au *Auctioneer) noteJobChange(old, next *record.Job) {
 
 // forgetMemory drops the scheduler's state for the slots that match the predicate.
 func (au *Auctioneer) forgetMemory(gone func(record.SlotKey) bool) {
+	deleteSlots(au.searches, gone)
 	for key := range au.memory {
 		if gone(key) {
 			delete(index.Writable(au.index.Owned, &au.memory), key)

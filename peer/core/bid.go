@@ -54,7 +54,7 @@ type LocalFacts struct {
 	HasImage bool // the engine has the job's image
 	Volumes  int  // how many of [volumes.Manager.NewVolumes] exist on the engine
 
-	FoundVolumes []bidding.FoundVolume // the [volumes.Manager.Unrecorded] volumes left by a previous cluster; Engine is not set
+	FoundVolumes []bidding.FoundVolume // as in [bidding.Bid], but Engine is not set
 	SearchFailed bool                  // as in [bidding.Bid]
 	Findings     policy.EngineFindings // input for [policy.Gate]
 }
@@ -106,9 +106,6 @@ func (bd *Bidder) addLocalFacts(w *world.World, state *bidding.Bidder, call bidd
 	for _, volume := range facts.FoundVolumes {
 		volume.Engine = engineID
 		state.Found = append(state.Found, volume)
-	}
-	if bd.faults.Bug == planted.HidesFoundVolumes {
-		state.Found = nil // simulated fault: do not report the volumes of a previous cluster
 	}
 
 	state.HasImage = facts.HasImage

@@ -14,6 +14,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/status"
 	"github.com/exitae337/orchestergo/peer/core/volumes"
+	"github.com/exitae337/orchestergo/peer/core/volumes/policy"
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
@@ -38,8 +39,8 @@ func (c *Core) ShowJob(j *record.Job, now time.Time) api.Job { return status.Job
 
 // DryRun previews a change without applying it. It returns the resulting job, with a plan of what would happen to its
 // tasks and data. It also returns a trial auction for the caller to run. [status.FillPlan] adds the winning nodes to the
-// plan.
-func (c *Core) DryRun(ch change.Change, now time.Time) (api.Job, bidding.Lot, error) {
+// plan. The search is the result of [Auctioneer.SearchFor], or nil.
+func (c *Core) DryRun(ch change.Change, search *policy.Search, now time.Time) (api.Job, bidding.Lot, error) {
 	ch.DryRun = true
 	next, err := c.Editor().Next(ch, now)
 	if err != nil {
@@ -70,7 +71,12 @@ func (c *Core) DryRun(ch change.Change, now time.Time) (api.Job, bidding.Lot, er
 	if old != nil && !old.Removed {
 		job.ETag = old.ETag
 	}
-	return job, c.Auctioneer.lotForPlan(w, ch.Name, preview, plan), nil
+
+	lot := c.Auctioneer.lotForPlan(w, ch.Name, preview, plan)
+	if search != nil {
+		addSearchToPlan(w, preview, plan, &lot, search)
+	}
+	return job, lot, nil
 }
 
 // planAction names what a change does to a job. The next version is nil if nothing changes.

@@ -129,7 +129,6 @@ func (au *Auctioneer) pauseSpares(auction action.Auction, now time.Time) {
 func scheduleRetry(vacancy *world.Vacancy, unplaced bidding.UnplacedSlot, auctionID string, jitter float64, now time.Time) {
 	vacancy.Why = unplaced.Why
 	vacancy.AwaitsNode = missedNode(unplaced)
-	vacancy.Found = unplaced.Found
 	vacancy.AuctionID = auctionID
 	vacancy.WaitsForCapacity = waitsForCapacity(unplaced)
 
@@ -179,9 +178,9 @@ func auctionBackoff(unplaced bidding.UnplacedSlot, tries int, jitter float64) ti
 }
 
 // isShortLivedRefusal reports whether a refusal code means that the node is backing off after a failure, is pulling the
-// image, or has just joined.
+// image, or has just joined. Found data can also change at any time, without a new record.
 func isShortLivedRefusal(code string) bool {
-	return code == bidding.CodeExcluded || code == bidding.CodePreparing || code == codeNotSynced
+	return code == bidding.CodeExcluded || code == bidding.CodePreparing || code == codeNotSynced || code == bidding.CodeDataFound
 }
 
 // awaitsFill reports whether a node refused the slot because its volume is still waiting to be filled, as during a

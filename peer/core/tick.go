@@ -193,6 +193,10 @@ func (c *Core) recordApplied(key string, before, after Entry) {
 		c.Auctioneer.noteJobChange(before.Job, after.Job)
 	}
 
+	if volume, ok := c.index.Get(key).(*record.Volume); ok && volume.Exists() {
+		c.Auctioneer.noteVolumeChosen(volume.Key.Name)
+	}
+
 	// If a slot's anonymous volumes have changed, other nodes may be able to take it now.
 	if anonymous, ok := c.index.Get(key).(*record.AnonymousSet); ok {
 		if job := c.index.Jobs[anonymous.Key.Job]; job != nil {

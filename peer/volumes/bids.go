@@ -2,8 +2,6 @@ package volumes
 
 import (
 	"context"
-	"sync"
-	"sync/atomic"
 
 	"golang.org/x/sync/errgroup"
 
@@ -12,6 +10,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/volumes"
+	"github.com/exitae337/orchestergo/peer/internal/rpc"
 	"github.com/exitae337/orchestergo/peer/internal/state"
 	"github.com/exitae337/orchestergo/runtime"
 )
@@ -19,20 +18,11 @@ import (
 // BidFacts gathers the facts about local volumes that the core needs to compute a bid. It may query the container engine, so the core must
 // not be locked.
 func (m *Manager) BidFacts(ctx context.Context, call bidding.Call) core.LocalFacts {
-	// Search concurrently: a node with data has the most to query, and the auction must not close without its bid.
-	var facts core.LocalFacts
-	var search sync.WaitGroup
-	search.Go(func() {
-		facts.FoundVolumes, facts.Findings.Writers, facts.SearchFailed = m.findLeftoverVolumes(ctx, call)
-	})
-
-	facts.Volumes = m.countUnrecordedVolumes(ctx, m.state.Drivers[call.Job.Driver], call)
+	facts := m.unrecordedVolumes(ctx, call)
 	if name := m.missingReplica(ctx, call); name != "" {
 		facts.Findings.Incomplete = []string{name}
 	}
 	facts.Findings.Empty = m.unfilledVolumes(ctx, call)
-
-	search.Wait()
 	return facts
 }
 
@@ -56,40 +46,31 @@ func queryEach[Result any](names []string, query func(name string) Result) []Res
 	return results
 }
 
-// countUnrecordedVolumes counts the volumes that already exist on this node although the cluster has no record of them. It
-// considers only the named volumes of the job that is being scheduled.
-func (m *Manager) countUnrecordedVolumes(ctx context.Context, driver runtime.Driver, call bidding.Call) int {
-	volumeDriver, ok := driver.(runtime.VolumeDriver)
-	if !ok || len(call.Job.Volumes) == 0 {
-		return 0
+// unrecordedVolumes returns the facts about the call's volumes that have no record.
+func (m *Manager) unrecordedVolumes(ctx context.Context, call bidding.Call) (facts core.LocalFacts) {
+	if len(call.Job.Volumes) == 0 {
+		return facts
+	}
+	names := state.Get(m.state, func(c *core.Core) []string { return c.Volumes.NewVolumes(call) })
+	if call.Searched || len(names) == 0 {
+		facts.Volumes = min(call.ExistingVolumes[m.state.ID], len(names))
+		return facts
 	}
 
-	var unrecorded []string
-	var clusterStateLost bool
-	m.state.Read(func(c *core.Core) {
-		unrecorded = c.Volumes.NewVolumes(call)
-		clusterStateLost = c.Table.Loss() != nil
-	})
-	if len(unrecorded) == 0 {
-		return 0
-	}
-
-	isPresent := queryEach(unrecorded, func(name string) bool {
-		missing, err := volumeDriver.LostVolumes(ctx, []string{name})
-		if err != nil || len(missing) > 0 {
-			return false
+	// An auctioneer of version 0.6.0 or older expects the results of the search in the bid.
+	answer := m.searchEngine(ctx, rpc.SearchRequest{Volumes: names})
+	facts.SearchFailed = answer.Fault != ""
+	facts.Findings.Writers = map[string]string{}
+	for _, find := range answer.Finds {
+		if find.IsAllowedBy(m.cfg.Allow) {
+			facts.Volumes++
 		}
-		// If the cluster state was lost, a local copy does not count, because its primary is on another node.
-		return !clusterStateLost || !m.isReplica(ctx, name)
-	})
-
-	count := 0
-	for _, present := range isPresent {
-		if present {
-			count++
+		if find.HasData() && !find.Anonymous {
+			facts.FoundVolumes = append(facts.FoundVolumes, find.FoundVolume)
+			facts.Findings.Writers[find.Volume] = find.Writer
 		}
 	}
-	return count
+	return facts
 }
 
 // missingReplica checks whether this node can run tasks that read the local copy of a volume, such as backups. It returns
@@ -126,7 +107,8 @@ func (m *Manager) lastUnusableReplica(ctx context.Context, names []string) strin
 	return unusable
 }
 
-// isReplica reports whether the named volume on this node is a complete copy of a volume on another node.
+// isReplica reports whether the named volume on this node is known to be a complete copy of a
+// volume on another node. If that is unknown, the task that reads the copy waits.
 func (m *Manager) isReplica(ctx context.Context, name string) bool {
 	if !m.canCopy {
 		return false
@@ -167,50 +149,6 @@ func (m *Manager) lacksData(ctx context.Context, name string) bool {
 		return m.hasNoFile(ctx, name)
 	}
 	return contents == volumes.NoData
-}
-
-// findLeftoverVolumes looks for data that an earlier cluster left on this node, in the volumes of a job that is being
-// scheduled. The caller must fill in the engine of each result. If a running container may still write to a volume,
-// writers maps the volume's name to that container.
-func (m *Manager) findLeftoverVolumes(
-	ctx context.Context, call bidding.Call,
-) (found []bidding.FoundVolume, writers map[string]string, failed bool) {
-	if len(call.Job.Volumes) == 0 {
-		return nil, nil, false
-	}
-
-	var names []string
-	var clusterStateLost bool
-	m.state.Read(func(c *core.Core) {
-		names = c.Volumes.Unrecorded(call)
-		clusterStateLost = c.Table.Loss() != nil
-	})
-
-	var anyFailed atomic.Bool
-	leftovers := queryEach(names, func(name string) foundVolume {
-		leftover, err := m.findEarlierData(ctx, name, bidScanLimit)
-		if err != nil {
-			anyFailed.Store(true) // the auctioneer must not conclude that the data is gone
-		}
-		return leftover
-	})
-
-	writers = map[string]string{}
-	for i, name := range names {
-		leftover := leftovers[i]
-
-		// If the cluster state was lost, a copy belongs to this cluster. Skip it, because it is no newer than its primary.
-		isOwnCopy := clusterStateLost && leftover.Replica
-		if leftover.hasData() && !isOwnCopy {
-			found = append(found, bidding.FoundVolume{Volume: name, Replica: leftover.Replica, Changed: leftover.Changed})
-		}
-
-		// If the cluster state was lost, the writer is a task of this cluster, which stops when its job is created again.
-		if leftover.Writer != "" && !clusterStateLost {
-			writers[name] = leftover.Writer
-		}
-	}
-	return found, writers, anyFailed.Load()
 }
 
 // RefuseAward checks the tasks that the scheduler has just given to this node. It returns a refusal if they would mount

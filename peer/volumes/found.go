@@ -3,83 +3,124 @@ package volumes
 import (
 	"context"
 	"errors"
+	"io"
 	"io/fs"
+	"os"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/peer/core/volumes"
+	"github.com/exitae337/orchestergo/bidding"
+	"github.com/exitae337/orchestergo/peer/core/volumes/policy"
 	"github.com/exitae337/orchestergo/peer/internal/state"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
-// findEarlierData describes the data that an earlier cluster left on this node in the named volume. It returns the zero
-// value if there is no such data. At most scanLimit files are scanned for the time of the last change.
-func (m *Manager) findEarlierData(ctx context.Context, name string, scanLimit int) (foundVolume, error) {
-	driver := state.DriverWith[runtime.FilesDriver](m.state)
-	if driver == nil {
-		return foundVolume{}, nil
-	}
+// This file looks at what this node's engine has under the name of a volume. Searches, alerts and
+// the bids for older nodes all use it.
 
-	files, err := driver.VolumeFiles(ctx, name)
-	if errors.Is(err, runtime.ErrNoVolume) || isHidden(err) {
-		return foundVolume{}, nil
+// findVolume describes the named volume on this node, whoever created it. It returns nil if the
+// volume is absent, and an error if that is unknown. At most scanLimit files are scanned for the
+// time of the last change.
+func (m *Manager) findVolume(ctx context.Context, name string, scanLimit int) (*policy.Find, error) {
+	existing, err := m.lookUpVolume(ctx, name)
+	if errors.Is(err, runtime.ErrNoVolume) {
+		return nil, nil
 	}
 	if err != nil {
-		return foundVolume{}, err
+		return nil, err
 	}
 
-	createdByOrch := files.Made != 0
-	if !createdByOrch || files.Shared {
-		return foundVolume{}, nil
+	access := api.Access{Volumes: []api.Volume{{Type: "volume", Driver: existing.Driver, Options: existing.Options}}}
+	find := &policy.Find{
+		FoundVolume: bidding.FoundVolume{Volume: name},
+		Incarnation: existing.Made,
+		Foreign:     existing.Made == 0 && !existing.OfTask,
+		Restricted:  existing.Made == 0 || slices.Contains(access.Needs(), api.AllowHostMounts),
+		Anonymous:   existing.OfTask,
+		Network:     existing.Shared,
+	}
+	if find.Network {
+		return find, nil
 	}
 
 	// After a restore from a backup, the backed-up cluster may still run here. Its volumes are not leftovers then.
 	if err := m.checkFormerCluster(ctx); err != nil {
-		return foundVolume{}, err
+		return nil, err
 	}
 
-	contents, err := m.contentsOf(ctx, driver, api.NamedVolume(name, ""))
-	if err != nil {
-		return foundVolume{}, err
+	// A volume whose contents are unknown counts as having data.
+	if err := m.describeContents(ctx, find, scanLimit); err != nil && !isHidden(err) {
+		find.Fault = err.Error()
 	}
-	if contents == volumes.NoData {
-		return foundVolume{}, nil
-	}
-	return m.describeEarlierData(ctx, name, files, contents, scanLimit)
+	return find, nil
 }
 
-// describeEarlierData describes the data that an earlier cluster left in a volume. The time of the last change comes from
-// the files, or from the snapshot time if only a copy is left.
-func (m *Manager) describeEarlierData(
-	ctx context.Context, name string, files runtime.VolumeFiles, contents volumes.Contents, scanLimit int,
-) (foundVolume, error) {
-	found := foundVolume{Incarnation: files.Made}
-	if len(files.Writers) > 0 {
-		found.Writer = files.Writers[0]
+// lookUpVolume asks the engine for a volume. It fails with [runtime.ErrNoVolume] if there is none.
+func (m *Manager) lookUpVolume(ctx context.Context, name string) (runtime.ExistingVolume, error) {
+	finder := state.DriverWith[runtime.VolumeFinder](m.state)
+	if finder == nil {
+		return runtime.ExistingVolume{}, runtime.ErrNoVolume
 	}
+	return finder.FindVolume(ctx, name)
+}
 
-	if contents != volumes.OnlyReplica {
-		found.Changed = lastChange(files.Dir, scanLimit)
-		return found, nil
+// describeContents fills in whether a found volume has files or a copy, and how old they are.
+func (m *Manager) describeContents(ctx context.Context, find *policy.Find, scanLimit int) error {
+	driver := state.DriverWith[runtime.FilesDriver](m.state)
+	if driver == nil {
+		return nil
 	}
-
-	snapshotTime, err := m.replicator.SnapshotTime(ctx, []string{name})
+	files, err := driver.VolumeFiles(ctx, find.Volume)
+	if errors.Is(err, runtime.ErrNoVolume) {
+		find.Empty = true // the volume's directory is gone
+		return nil
+	}
 	if err != nil {
-		return foundVolume{}, err
+		return err
 	}
-	found.Replica = true
-	found.Changed = snapshotTime
-	return found, nil
+
+	// The writers of other volumes are checked when a task starts.
+	if find.Incarnation != 0 && len(files.Writers) > 0 {
+		find.Writer = files.Writers[0]
+	}
+	if !isEmptyDir(files.Dir) {
+		find.Changed = lastChange(files.Dir, scanLimit)
+		return nil
+	}
+
+	// The volume is empty, but a complete copy may be stored beside it.
+	if m.canCopy {
+		find.Changed, err = m.replicator.SnapshotTime(ctx, []string{find.Volume})
+		if err != nil {
+			return err
+		}
+	}
+	find.Replica = !find.Changed.IsZero()
+	find.Empty = !find.Replica
+	return nil
+}
+
+// isEmptyDir reports whether the directory is known to have no entries.
+func isEmptyDir(path string) bool {
+	dir, err := os.Open(path)
+	if err != nil {
+		return false
+	}
+	defer dir.Close()
+
+	_, err = dir.Readdirnames(1)
+	return errors.Is(err, io.EOF)
 }
 
 // isHidden reports whether err says that the agent cannot see the files of a volume.
 func isHidden(err error) bool { return errors.As(err, new(runtime.HiddenError)) }
 
-// Limits on the number of files that are scanned in a found volume. A bid must be fast.
+// Limits on the number of files that are scanned in a found volume. A search must be fast.
 const (
-	bidScanLimit   = 20_000
-	alertScanLimit = 1_000_000
+	searchScanLimit = 20_000
+	alertScanLimit  = 1_000_000
 )
 
 // lastChange returns the latest modification time of any file under the directory. It returns the zero time if the number of entries

@@ -9,6 +9,7 @@ import (
 
 	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/alerts"
+	"github.com/exitae337/orchestergo/peer/core/volumes/policy"
 	"github.com/exitae337/orchestergo/peer/core/world"
 	"github.com/exitae337/orchestergo/peer/internal/state"
 	"github.com/exitae337/orchestergo/peer/volumes/snapshot"
@@ -16,7 +17,7 @@ import (
 )
 
 // An inspector checks in the background for volume problems that the table does not show: local copies that are stale or damaged, volumes
-// that are missing from the engine, and data left by an earlier cluster. Package alerts decides what to check and what a finding means. The
+// that are missing from the engine, and data that has no record. Package alerts decides what to check and what a finding means. The
 // inspector schedules the checks so that they stay cheap.
 type inspector struct {
 	// snapshotTime returns the snapshot time of the local copy of a volume, or the zero time if the copy is incomplete. It is nil if the
@@ -33,13 +34,13 @@ type inspector struct {
 
 	// lostVolumes reports which of the volumes are missing from this node's engine. It is nil if the node does not support volumes.
 	lostVolumes func(ctx context.Context, volumes []string) ([]string, error)
-	// findEarlierData describes the data that an earlier cluster left in a volume. It is nil if the node does not support volumes.
-	findEarlierData func(ctx context.Context, volume string) (foundVolume, error)
+	// findVolume is [Manager.findVolume]. It is nil if the node does not support volumes.
+	findVolume func(ctx context.Context, volume string) (*policy.Find, error)
 	// anonymousConditions returns the problems of this node's anonymous volumes (see [alerts.LeftData]). It is nil if the
 	// node does not support volumes.
 	anonymousConditions func(ctx context.Context, w *world.World) ([]alerts.Condition, error)
 
-	replicas, volumes, earlierData, anonymous state.Poller
+	replicas, volumes, foundData, anonymous state.Poller
 
 	mu       sync.Mutex // guards suspects
 	suspects []string   // the volumes whose copies the next round checks for damage
@@ -64,11 +65,11 @@ func (in *inspector) run(ctx context.Context, view func() *world.World) {
 		work.Go(func() { in.volumes.Run(ctx, view, check) })
 	}
 
-	// Check for data left by an earlier cluster.
-	if in.findEarlierData != nil {
+	// Check for data that has no record.
+	if in.findVolume != nil {
 		cache := map[string]cachedScan{}
-		check := func(w *world.World) []alerts.Condition { return in.checkEarlierClusterData(ctx, w, cache) }
-		work.Go(func() { in.earlierData.Run(ctx, view, check) })
+		check := func(w *world.World) []alerts.Condition { return in.checkFoundData(ctx, w, cache) }
+		work.Go(func() { in.foundData.Run(ctx, view, check) })
 	}
 
 	// Check for data in anonymous volumes that was left behind or is not copied.
@@ -84,7 +85,7 @@ func (in *inspector) run(ctx context.Context, view func() *world.World) {
 // Conditions returns the problems that the background checks have found with this node's volumes and copies.
 func (m *Manager) Conditions() []alerts.Condition {
 	in := m.inspector
-	return slices.Concat(in.replicas.Conditions(), in.volumes.Conditions(), in.earlierData.Conditions(), in.anonymous.Conditions())
+	return slices.Concat(in.replicas.Conditions(), in.volumes.Conditions(), in.foundData.Conditions(), in.anonymous.Conditions())
 }
 
 // newInspector returns an inspector with the checks that this node's drivers support.
@@ -104,8 +105,8 @@ func (m *Manager) newInspector() *inspector {
 	if driver := state.DriverWith[runtime.VolumeDriver](m.state); driver != nil {
 		in.lostVolumes = driver.LostVolumes
 		in.anonymousConditions = m.anonymousConditions
-		in.findEarlierData = func(ctx context.Context, volume string) (foundVolume, error) {
-			return m.findEarlierData(ctx, volume, alertScanLimit)
+		in.findVolume = func(ctx context.Context, volume string) (*policy.Find, error) {
+			return m.findVolume(ctx, volume, alertScanLimit)
 		}
 	}
 	return in

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/peer/core/alerts"
+	"github.com/exitae337/orchestergo/peer/core/volumes/policy"
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
@@ -15,22 +16,14 @@ const findsPerRound = 100
 // scanPauseFactor is the pause after scanning a large volume, as a multiple of the scan's duration.
 const scanPauseFactor = 100
 
-// A foundVolume describes the data that an earlier cluster left in a volume. The zero value means that no data was found.
-type foundVolume struct {
-	Incarnation int64     // nonzero if data was found, because only volumes created by orch count
-	Replica     bool      // the volume is empty, and has a complete copy beside it
-	Changed     time.Time // when the data last changed; zero if that is not known
-	Writer      string    // the name of a running container that may write to the volume, or ""
-}
-
 // A cachedScan is the result of searching one volume for leftover data, with the time of the next search.
 type cachedScan struct {
-	foundVolume
-	nextScan time.Time
+	*policy.Find // nil if the volume is absent
+	nextScan     time.Time
 }
 
-// hasData reports whether leftover data was found.
-func (f foundVolume) hasData() bool { return f.Incarnation != 0 }
+// hasData reports whether leftover data was found. Anonymous volumes have an alert of their own.
+func (s cachedScan) hasData() bool { return s.Find != nil && s.HasData() && !s.Anonymous }
 
 // isDue reports whether the search should be repeated now. Only volumes with leftovers are searched again, because no
 // new leftovers appear while the agent runs.
@@ -38,9 +31,9 @@ func (s cachedScan) isDue() bool {
 	return s.hasData() && !time.Now().Before(s.nextScan)
 }
 
-// checkEarlierClusterData looks for data that an earlier cluster left on this node, while this cluster keeps a volume of
+// checkFoundData looks for data that has no record on this node, while this cluster keeps a volume of
 // the same name elsewhere. It returns one alert condition per volume.
-func (in *inspector) checkEarlierClusterData(ctx context.Context, w *world.World, cache map[string]cachedScan) []alerts.Condition {
+func (in *inspector) checkFoundData(ctx context.Context, w *world.World, cache map[string]cachedScan) []alerts.Condition {
 	names := alerts.VolumesElsewhere(w)
 	in.refreshScans(ctx, names, cache)
 
@@ -90,12 +83,15 @@ func (in *inspector) refreshScans(ctx context.Context, sortedNames []string, cac
 // scan searches one volume for leftover data, and caches the result. A failure leaves the cache unchanged.
 func (in *inspector) scan(ctx context.Context, name string, cache map[string]cachedScan) {
 	began := time.Now()
-	found, err := in.findEarlierData(ctx, name)
+	found, err := in.findVolume(ctx, name)
 	if err != nil {
 		return
+	}
+	if found != nil && found.Fault != "" && !found.Foreign {
+		return // it may be one of this cluster's copies
 	}
 
 	// The longer the scan took, the later it is repeated.
 	pause := max(queryInterval, scanPauseFactor*time.Since(began))
-	cache[name] = cachedScan{foundVolume: found, nextScan: time.Now().Add(pause)}
+	cache[name] = cachedScan{Find: found, nextScan: time.Now().Add(pause)}
 }

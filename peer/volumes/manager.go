@@ -54,6 +54,7 @@ type Manager struct {
 	mounted   atomic.Pointer[map[string]core.Mounted] // the core's Mounted, for readers outside its lock
 	inspector *inspector
 	sizes     volumeSizes
+	searches  searchState
 
 	mountsMu     sync.Mutex // held while Mounted is written to disk; taken before the core
 	engineMu     sync.Mutex // held while the id of the container engine is read or written; taken before the core
@@ -148,6 +149,8 @@ func (m *Manager) registerHandlers() {
 	rpc.CreateVolume.Handle(e, m.serveCreateVolume)
 	rpc.RestoreVolume.Handle(e, m.serveRestoreVolume)
 	rpc.CheckDiverged.Handle(e, m.serveCheckDiverged)
+	rpc.SearchVolumes.Handle(e, m.serveSearch)
+	rpc.ShareFinds.Handle(e, m.serveShareFinds)
 	rpc.FindVolumes.Handle(e, m.serveFindVolumes)
 	rpc.TaskVolumes.Handle(e, m.serveTaskVolumes)
 	rpc.RemoveTaskVolume.Handle(e, m.serveRemoveTaskVolume)

@@ -77,7 +77,10 @@ func (m *Manager) earlierWriter(ctx context.Context, local volumes.LocalVolume) 
 
 	// An error is ignored: if the engine does not respond, adopting the volume fails too.
 	const scanLimit = 0 // only the writer matters
-	found, _ := m.findEarlierData(ctx, local.Name, scanLimit)
+	found, _ := m.findVolume(ctx, local.Name, scanLimit)
+	if found == nil || found.Empty {
+		return ""
+	}
 	return found.Writer
 }
 

@@ -26,6 +26,14 @@ type auction struct {
 
 // beginAuction begins the auction that the core has asked for, unless the core no longer wants it.
 func (a *agent) beginAuction(of action.Auction) {
+	request, ready := a.core.Auctioneer.BeginSearch(of, a.now())
+	if request != nil {
+		a.search(of, *request)
+	}
+	if !ready {
+		return
+	}
+
 	lot, ok := a.core.Auctioneer.BeginAuction(of, a.now())
 	if !ok {
 		return
@@ -111,7 +119,7 @@ func (a *agent) sendRelease(r action.Release, heard func(), fail func(error)) {
 
 func (a *agent) callForBid(au *auction, to api.NodeID, call bidding.Call) {
 	a.ask(to, func(dst *agent, answer func(func())) {
-		bid := dst.core.Bidder.Bid(a.id, call, core.LocalFacts{Volumes: dst.hasVolumes(call), FoundVolumes: dst.foundVolumes(call)}, dst.now())
+		bid := dst.core.Bidder.Bid(a.id, call, core.LocalFacts{Volumes: dst.hasVolumes(call)}, dst.now())
 		bid.Wire = wire.MaxVersion
 
 		respond := func() {

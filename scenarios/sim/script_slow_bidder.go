@@ -8,8 +8,8 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/planted"
 )
 
-// In this script, the host with the newest data from an earlier cluster takes two seconds for each bid. While the task waits for a user
-// to delete older data on another host, the slow host misses some auctions altogether. The task must still start on the newest data.
+// In this script, the host with the newest data from an earlier cluster takes two seconds for each search. While the task waits for a user
+// to delete older data on another host, the slow host misses a search altogether. The task must still start on the newest data.
 var _ = register(Script{
 	Name: "slow-bidder",
 	write: func(p *Plan, rng *rand.Rand, at time.Duration) {
@@ -24,8 +24,8 @@ var _ = register(Script{
 		p.add(at+time.Second, slow, "delaybids", 2*time.Second)
 		p.addWrite(at+5*time.Second, rng.IntN(p.Nodes), "submit", "vault", 1)
 		p.add(at+10*time.Second, slow, "delaybids", time.Minute)
-		p.add(at+25*time.Second, slow, "delaybids", 2*time.Second)
-		p.add(at+30*time.Second, outdated, "deletedata", 0)
+		p.add(at+35*time.Second, slow, "delaybids", 2*time.Second)
+		p.add(at+45*time.Second, outdated, "deletedata", 0)
 	},
 	steps: map[string]func(*Sim, *host, Step){
 		"leavedata":  leaveData,
@@ -33,7 +33,7 @@ var _ = register(Script{
 		"delaybids":  func(_ *Sim, h *host, step Step) { h.bidDelay = step.For },
 	},
 	bugs: []Bug{
-		plant("slow-not-awaited", "the first auction for a volume waits for slow nodes", core.Faults{Bug: planted.SkipsSlowBidders}),
-		plant("late-means-no-data", "a missing bid does not end the wait for a choice of data", core.Faults{Bug: planted.ForgetsFoundData}),
+		plant("slow-not-awaited", "the search for a volume waits for slow nodes", core.Faults{Bug: planted.SkipsSlowBidders}),
+		plant("late-means-no-data", "a timeout does not end the wait for a choice of data", core.Faults{Bug: planted.ForgetsFoundData}),
 	},
 })

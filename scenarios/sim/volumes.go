@@ -66,16 +66,6 @@ func (a *agent) hasVolumes(call bidding.Call) int {
 	return len(names) - len(a.host.engine.lostVolumes(slices.Clone(names)))
 }
 
-// foundVolumes returns those volumes of a call for bids that the engine has from an earlier cluster, or from before the table knew.
-func (a *agent) foundVolumes(call bidding.Call) (found []bidding.FoundVolume) {
-	for _, name := range a.core.Volumes.Unrecorded(call) {
-		if v, ok := a.host.engine.volumes[name]; ok {
-			found = append(found, bidding.FoundVolume{Volume: name, Replica: v.replica})
-		}
-	}
-	return found
-}
-
 // volumesOf returns the names of the volumes that a task mounts.
 func volumesOf(spec runtime.Spec) (names []string) {
 	for _, v := range spec.Access.Volumes {

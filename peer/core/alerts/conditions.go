@@ -155,7 +155,7 @@ type (
 	// LostVolume says that a primary volume is missing from the node's engine.
 	LostVolume struct{ Volume string }
 
-	// FoundData says that the engine has data of an earlier cluster under the name of a volume.
+	// FoundData says that the engine has unrecorded data under the name of a volume.
 	FoundData struct {
 		Volume      string
 		Incarnation int64

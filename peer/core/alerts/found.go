@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
@@ -14,7 +15,8 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
-// A host that belonged to another cluster may have the newest data of a volume, while tasks use a different volume with the same name. That
+// Docker Compose, Swarm or another cluster may have left the newest data of a volume on a host,
+// while tasks use a different volume with the same name. The host may have been down at the first deploy. That
 // data does not appear in any volume listing, so nodes search for it and report it as [FoundData].
 
 // VolumesElsewhere returns the sorted names of the volumes whose primary is on another engine and that are not expected to contain data on
@@ -36,7 +38,15 @@ func shouldBeEmptyOn(w *world.World, name, engine string) bool {
 	}
 
 	local := w.Index.Volume(record.VolumeKey{Name: name, Engine: engine})
-	return local == nil || isOrdinaryCopy(local)
+	return local == nil || isOrdinaryCopy(local) || wasForgottenBefore(local, primary)
+}
+
+// wasForgottenBefore reports whether a volume was removed while it had the current data, and its
+// name was then used for a new primary. If orch did not create the volume, the data is still there.
+func wasForgottenBefore(volume, primary *record.Volume) bool {
+	forgotten := volume.Removed && volume.Incarnation == 0
+	wasCurrent := !volume.TasksMovedAway() && !volume.IsGivenUp()
+	return forgotten && wasCurrent && volume.Stamp.Major < primary.Stamp.Major
 }
 
 // isOrdinaryCopy reports whether the record is an existing copy that has not diverged and was not left behind by a move.
@@ -47,7 +57,7 @@ func isOrdinaryCopy(volume *record.Volume) bool {
 	return !volume.Diverged && volume.LeftAt.IsZero()
 }
 
-// A finding is data left by a previous cluster (see [FoundData]), together with the node that reported it.
+// A finding is data without a record (see [FoundData]), together with the node that reported it.
 type finding struct {
 	bidding.FoundVolume
 	node        *world.Node
@@ -55,7 +65,7 @@ type finding struct {
 	since       time.Time
 }
 
-// findings collects the nodes' reports of volumes that still contain data from a previous cluster, by volume name. Each
+// findings collects the nodes' reports of volumes that contain unrecorded data, by volume name. Each
 // volume is listed at most once per Docker daemon.
 func findings(in Input) map[string][]finding {
 	byVolume := map[string][]finding{}
@@ -100,7 +110,7 @@ func findingOn(all []finding, engine string) *finding {
 	return nil
 }
 
-// foundDataEvents returns an event for each volume that still contains data from a previous cluster. If several hosts have
+// foundDataEvents returns an event for each volume that contains unrecorded data. If several hosts have
 // such a volume, the one with the newest data comes first. It includes events that a user has dismissed.
 func foundDataEvents(in Input) (out []Event) {
 	w := in.World
@@ -110,7 +120,7 @@ func foundDataEvents(in Input) (out []Event) {
 		slices.SortStableFunc(all, newestFindingFirst)
 
 		for i, found := range all {
-			alert := foundDataAlert(w, found.node, found.FoundVolume)
+			alert := foundDataAlert(w, found)
 			alert.Since = found.since
 
 			// Compare ages only while a restored cluster is still waiting for the data. Later, the volume in use may be the newest.
@@ -123,7 +133,8 @@ func foundDataEvents(in Input) (out []Event) {
 			}
 
 			key := record.DismissalKey{Kind: alert.Kind, Name: name, Engine: found.Engine}
-			out = append(out, Event{Alert: alert, Key: key, At: found.incarnation})
+			at := max(found.incarnation, 1) // a volume that orch did not create has no incarnation
+			out = append(out, Event{Alert: alert, Key: key, At: at})
 		}
 	}
 	return out
@@ -209,9 +220,10 @@ func mayBeNewer(found, first finding) bool {
 	return !found.Changed.Before(first.Changed) && found.Replica != first.Replica
 }
 
-// foundDataAlert tells the user that a volume on the node contains data from a previous cluster, and how to start using
+// foundDataAlert tells the user that a volume on the node contains unrecorded data, and how to start using
 // that data.
-func foundDataAlert(w *world.World, node *world.Node, found bidding.FoundVolume) api.Alert {
+func foundDataAlert(w *world.World, found finding) api.Alert {
+	node := found.node
 	name := found.Volume
 	alert := api.Alert{
 		ID:     ID(api.AlertDataFound, name, node.ID.Short()),
@@ -224,6 +236,8 @@ func foundDataAlert(w *world.World, node *world.Node, found bidding.FoundVolume)
 	code := reason.FoundData
 	if found.Replica {
 		code = reason.FoundReplica
+	} else if found.incarnation == 0 {
+		code = reason.FoundForeign
 	}
 	summary := reason.New(code, alert.Node, name, found.Age())
 
@@ -236,23 +250,38 @@ func foundDataAlert(w *world.World, node *world.Node, found bidding.FoundVolume)
 
 	// The volume is in use on another node, so its task would have to move.
 	primaryNode := w.NameOf(w.NodeOfVolume(primary))
-	task, target := moveArguments(w, node, found)
-	alert.Message = reason.New(reason.FoundUnused, summary, primaryNode, task, target).String()
+	advice := adviseSwitch(w, node, found.FoundVolume)
+	if found.incarnation == 0 && !slices.Contains(node.Allow, api.AllowHostMounts) {
+		advice = reason.New(reason.FoundAllow, alert.Node, advice)
+	}
+	alert.Message = reason.New(reason.FoundUnused, summary, primaryNode, advice).String()
 	alert.Command = fmt.Sprintf(reason.RunDismiss, name)
 	return alert
 }
 
-// moveArguments returns the arguments for an "orch move" command that makes a task use the data that a previous cluster
-// left on the node.
-func moveArguments(w *world.World, node *world.Node, found bidding.FoundVolume) (task, target string) {
-	target = nodeArgument(w, node)
+// adviseSwitch returns the commands that make a task use the data that was found on the node.
+func adviseSwitch(w *world.World, node *world.Node, found bidding.FoundVolume) *reason.Reason {
+	target := nodeArgument(w, node)
 	if found.Replica || w.Index.HasReplica(found.Volume, node.Engine()) {
 		target += " --without-data" // a plain move would bring the task's current data along
 	}
 
-	slots := w.Index.SlotsMounting(found.Volume)
-	if len(slots) == 0 {
-		return "TASK", target
+	task := "TASK"
+	if slots := w.Index.SlotsMounting(found.Volume); len(slots) > 0 {
+		task = slots[0].String()
 	}
-	return slots[0].String(), target
+
+	// A running task would take its current data along. Restarting a one-time job would run it again.
+	var writers []string
+	for _, name := range w.Index.JobsMounting(found.Volume) {
+		job := w.Index.Jobs[name]
+		keepsRunning := !job.Lifecycle().Batch || job.Lifecycle().Scheduled
+		if keepsRunning && !job.Stopped && job.Spec.WritesVolume(found.Volume) {
+			writers = append(writers, name)
+		}
+	}
+	if len(writers) == 0 {
+		return reason.New(reason.FoundMove, task, target)
+	}
+	return reason.New(reason.FoundSwitch, strings.Join(writers, " "), task, target)
 }

@@ -49,7 +49,7 @@ func TestNoWriteTakesAnIngressPort(t *testing.T) {
 		}), o), false},
 	} {
 		_, err := s.Editor().Next(tt.ch, s.Now)
-		_, _, dry := s.DryRun(tt.ch, s.Now)
+		_, _, dry := s.DryRun(tt.ch, nil, s.Now)
 		for _, err := range []error{err, dry} {
 			if (err != nil) != tt.refused || err != nil && (api.CodeOf(err) != api.PortTaken ||
 				!strings.Contains(err.Error(), "ingress port 443: already in use by proxy")) {

@@ -60,9 +60,9 @@ const (
 
 	SkipsGate          // starts a task whatever its mounts have, and wherever its volumes are
 	StartsOnOldData    // starts a task on data that was left behind or given up
-	HidesFoundVolumes  // the node's bids leave out the volumes that an earlier cluster has left on it
-	SkipsSlowBidders   // places a task with a new volume without the bids of all nodes that may have its data
-	ForgetsFoundData   // starts a task that waits for a choice of data as soon as one of the candidates misses an auction
+	HidesFoundVolumes  // places a task without regard to the data that the search has found
+	SkipsSlowBidders   // places a task with a new volume without waiting for slow nodes to search for it
+	ForgetsFoundData   // starts a task that waits for a choice of data as soon as one of the candidates misses a search
 	ForgetsAnonymous   // places and moves tasks without regard to the records of their anonymous volumes
 	MigratesRunning    // migrates volumes while their tasks keep writing
 	MigratesHalf       // hands volumes over although not all of their data has arrived

@@ -75,7 +75,11 @@ const (
 	FoundUnranked Code = "one of %d (cannot tell which is newest): %s"
 	FoundSoFar    Code = "%s; wait a moment: a node that just joined may have newer data"
 	FoundLater    Code = "%s; the copy on node %s has a later snapshot, so prefer that copy if the task had moved off this node"
-	FoundUnused   Code = "%s, but tasks use the volume on node %s; to use the previous cluster's data instead, run: orch move %s %s"
+	FoundUnused   Code = "%s, but tasks use the volume on node %s; to use the found data instead, %s"
+	FoundForeign  Code = "node %s has data in a volume %s that was not created by orch%s"
+	FoundSwitch   Code = "run: orch stop %s && orch move %s %s && orch restart %[1]s"
+	FoundMove     Code = "run: orch move %s %s"
+	FoundAllow    Code = "add host-mounts to the --allow or ORCH_ALLOW of %s, and %s"
 	FoundInUse    Code = "container %s is still using a previous cluster's data in volume %s: " +
 		"if that cluster is no longer needed, run on %[3]s: docker stop %[1]s"
 	DataAwaited Code = "waiting for its data from before the restore"

@@ -296,13 +296,6 @@ func (m *Manager) NewVolumes(call bidding.Call) (names []string) {
 	return names
 }
 
-// Unrecorded is like [Manager.NewVolumes], but leaves out the volumes that this cluster has removed from this node's engine.
-func (m *Manager) Unrecorded(call bidding.Call) []string {
-	return slices.DeleteFunc(m.NewVolumes(call), func(name string) bool {
-		return m.OwnRecord(name) != nil
-	})
-}
-
 // makeVolumes creates the volumes that listNeeded returns, and stores their records. If another node created one of
 // the volumes first, it withdraws the new local volumes and fails.
 func (f *volumeFlow) makeVolumes(driver string, job *record.Job, key record.SlotKey, listNeeded func() ([]ToMake, error)) error {

@@ -57,6 +57,14 @@ func (l *Loop) protocolsOf(id api.NodeID) wire.Versions {
 // beginAuction prepares an auction, in which nodes bid for the slots of a job. It returns a function that holds the auction and reports the
 // result to the core, or nil if the auction cannot start now. The caller must run that function outside the core's lock.
 func (l *Loop) beginAuction(c *core.Core, w *world.World, auction action.Auction) func(context.Context) {
+	request, ready := c.Auctioneer.BeginSearch(auction, w.Now)
+	if request != nil {
+		return func(ctx context.Context) { l.search(ctx, auction, *request) }
+	}
+	if !ready {
+		return nil
+	}
+
 	lot, ok := c.Auctioneer.BeginAuction(auction, w.Now)
 	if !ok {
 		return nil // the next tick asks again
@@ -64,6 +72,20 @@ func (l *Loop) beginAuction(c *core.Core, w *world.World, auction action.Auction
 
 	l.state.Tracker(c).TimeRepairs(w, auction)
 	return func(ctx context.Context) { l.holdAuction(ctx, auction, lot) }
+}
+
+// search looks for the existing volumes of an auction's tasks. The next tick begins the auction.
+func (l *Loop) search(ctx context.Context, auction action.Auction, request core.SearchRequest) {
+	const dry = false
+	result := l.volumes.Search(ctx, request, dry)
+
+	adoptions := state.Get(l.state, func(c *core.Core) []core.Adoption { return c.Auctioneer.Adoptions(auction, result, time.Now()) })
+	for _, adoption := range adoptions {
+		l.volumes.AdoptFound(ctx, adoption)
+	}
+
+	l.state.Update(func(c *core.Core) { c.Auctioneer.EndSearch(auction, result, time.Now()) })
+	l.state.Wake()
 }
 
 // holdAuction holds an auction, reports the result to the core, and runs any follow-up work that the core returns.

@@ -7,6 +7,7 @@ import (
 	"github.com/exitae337/orchestergo/bidding"
 	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/effect"
+	"github.com/exitae337/orchestergo/peer/core/volumes/policy"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
@@ -18,6 +19,11 @@ type Volumes interface {
 	NoteEngine(ctx context.Context, d runtime.VolumeDriver) error
 	// Unmounted returns the mount points of task data at which nothing is mounted, for [core.Mounts.SetUnmounted].
 	Unmounted() []string
+
+	// Search asks the nodes for volumes that have no record.
+	Search(ctx context.Context, request core.SearchRequest, dry bool) policy.Search
+	// AdoptFound has a node record a volume that a search has found there.
+	AdoptFound(ctx context.Context, adoption core.Adoption)
 
 	// BidFacts returns the facts about local volumes that the core needs to compute a bid.
 	BidFacts(ctx context.Context, call bidding.Call) core.LocalFacts

@@ -14,6 +14,8 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/bidding/auctions"
+	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/volumes/policy"
 	"github.com/exitae337/orchestergo/peer/internal/images"
 	"github.com/exitae337/orchestergo/peer/internal/monitor"
 	"github.com/exitae337/orchestergo/peer/internal/network"
@@ -29,6 +31,9 @@ type Parts struct {
 	Monitor    *monitor.Monitor
 	Network    *network.Network
 	Quarantine *quarantine.Store
+
+	// Search asks the nodes for volumes that have no record.
+	Search func(ctx context.Context, request core.SearchRequest, dry bool) policy.Search
 }
 
 // Requests serves users, and other nodes that call on behalf of their users.

@@ -15,6 +15,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/change"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/status"
+	"github.com/exitae337/orchestergo/peer/core/volumes/policy"
 	"github.com/exitae337/orchestergo/peer/internal/rpc"
 	"github.com/exitae337/orchestergo/peer/internal/state"
 )
@@ -100,14 +101,29 @@ func (rq *Requests) Plan(ctx context.Context, spec api.Job, create bool, o api.W
 	ch = rq.withFound(ctx, ch, spec)
 	who := api.CallerOf(ctx)
 	ch.By, ch.CanQueryRegistry = &who, true
+
+	var search *policy.Search
 	dryRun := func() (job api.Job, lot bidding.Lot, err error) {
-		rq.state.Read(func(c *core.Core) { job, lot, err = c.DryRun(ch, time.Now()) })
+		rq.state.Read(func(c *core.Core) { job, lot, err = c.DryRun(ch, search, time.Now()) })
 		return job, lot, err
 	}
 	job, lot, err := dryRun()
 	if rq.state.AskRegistry(ctx, &ch, err, new(string)) {
 		job, lot, err = dryRun()
 	}
+	if err != nil {
+		return job, err
+	}
+
+	// Search only now that the caller is known to have the right to write the job.
+	request := state.Get(rq.state, func(c *core.Core) *core.SearchRequest { return c.Auctioneer.SearchFor(job, time.Now()) })
+	if request != nil {
+		const dry = true
+		result := rq.parts.Search(ctx, *request, dry)
+		search = &result
+		job, lot, err = dryRun()
+	}
+
 	if err != nil || len(lot.Slots) == 0 {
 		return job, err
 	}

@@ -18,6 +18,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/effect"
 	"github.com/exitae337/orchestergo/peer/core/notifications"
 	"github.com/exitae337/orchestergo/peer/core/status"
+	"github.com/exitae337/orchestergo/peer/core/volumes/policy"
 	"github.com/exitae337/orchestergo/peer/internal/rpc"
 	"github.com/exitae337/orchestergo/runtime"
 )
@@ -80,6 +81,10 @@ func samples() []sample {
 		of(rpc.RestoreVolume, rpc.RestoreVolumeRequest{From: names, Volume: &api.Volume{Source: "old"}, At: at}, none),
 		of(rpc.CheckDiverged, none, volumes),
 		of(rpc.TaskVolumes, none, volumes),
+		of(rpc.SearchVolumes, rpc.SearchRequest{Volumes: names, Dry: true}, rpc.SearchResponse{Fault: "slow", Finds: []policy.Find{{
+			Incarnation: 7, Foreign: true, Restricted: true, Anonymous: true, Empty: true, Network: true, Writer: "c1", Fault: "f",
+		}}}),
+		of(rpc.ShareFinds, rpc.FindsRequest{Volume: "db", Finds: map[api.NodeID][]policy.Find{"n": {{Foreign: true}}}}, none),
 		of(rpc.FindVolumes, named, volumes),
 		of(rpc.RemoveTaskVolume, rpc.RemoveVolumeRequest{Name: "db"}, none),
 		of(rpc.Drain, rpc.DrainRequest{Drain: true, Draining: api.Draining{Timeout: &minute}, By: "ci"}, member),

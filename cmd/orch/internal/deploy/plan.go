@@ -37,6 +37,7 @@ type plan struct {
 	// What the cluster has.
 	stored    map[string]api.Job // the project's jobs, by name
 	otherJobs []api.Job          // the jobs outside the project
+	found     []foundVolume      // the volumes that exist on nodes, but have no record
 
 	// Work for the preparer.
 	prebuilt   []prebuiltImage        // local images to use with --no-build

@@ -13,12 +13,12 @@ import (
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
 )
 
-// findVolumesToAdopt finds the named volumes that exist on this machine but are unknown to the cluster, such as those of
-// docker compose. It lists them in each service's Adopts field, so that the cluster takes them over with their data.
-func (pc *placer) findVolumesToAdopt(ctx context.Context, c console.Client) error {
+// dropRecordedAdoptions removes the volumes that the cluster already knows from each service's
+// Adopts, and returns the names of all such volumes.
+func (pc *placer) dropRecordedAdoptions(ctx context.Context, c console.Client) (map[string]bool, error) {
 	records, err := readVolumes(ctx, c)
 	if err != nil {
-		return fmt.Errorf("cannot list volumes: %w", err)
+		return nil, fmt.Errorf("cannot list volumes: %w", err)
 	}
 
 	inCluster := map[string]bool{}
@@ -28,11 +28,24 @@ func (pc *placer) findVolumesToAdopt(ctx context.Context, c console.Client) erro
 		}
 	}
 
-	local := pc.listLocalVolumes(ctx)
 	for i := range pc.plan.Services {
-		chooseAdoptions(&pc.plan.Services[i], inCluster, local)
+		s := &pc.plan.Services[i]
+		s.Adopts = slices.DeleteFunc(s.Adopts, func(volume api.Volume) bool { return inCluster[volume.Source] })
 	}
-	return nil
+	return inCluster, nil
+}
+
+// adoptLocalVolumes stands in for the cluster's search if the connected node has version 0.6.0 or
+// older. It finds only the volumes on this machine.
+func (pc *placer) adoptLocalVolumes(ctx context.Context, services []*compose.Service, inCluster map[string]bool) {
+	if len(services) == 0 {
+		return
+	}
+
+	local := pc.listLocalVolumes(ctx)
+	for _, s := range services {
+		chooseAdoptions(s, inCluster, local)
+	}
 }
 
 // listLocalVolumes lists the Docker volumes on this machine, so that services can keep using their data. The result is empty
@@ -40,9 +53,6 @@ func (pc *placer) findVolumesToAdopt(ctx context.Context, c console.Client) erro
 func (pc *placer) listLocalVolumes(ctx context.Context) localVolumes {
 	usesLocalEngine := !pc.site.remote && slices.Contains(pc.site.connected.Drivers, "docker")
 	if !usesLocalEngine || !pc.isHost(pc.site.connected) {
-		return localVolumes{}
-	}
-	if !slices.ContainsFunc(pc.plan.Services, hasNamedVolume) {
 		return localVolumes{}
 	}
 
@@ -59,11 +69,11 @@ func hasNamedVolume(s compose.Service) bool {
 
 // chooseAdoptions decides which existing local volumes the cluster takes over ("adopts") for the service, so that the
 // service keeps its data. Initially, s.Adopts lists the volumes that are backed by a local directory. Volumes that orch
-// already knows are dropped from the list, and volumes created by another program, such as docker compose, are added.
+// created are dropped from the list, and volumes created by another program, such as docker compose, are added.
 func chooseAdoptions(s *compose.Service, inCluster map[string]bool, local localVolumes) {
 	// Do not adopt a volume left by an earlier orch cluster. Another node may have newer data, so the scheduler decides.
 	s.Adopts = slices.DeleteFunc(s.Adopts, func(volume api.Volume) bool {
-		return inCluster[volume.Source] || local.createdByOrch[volume.Source]
+		return local.createdByOrch[volume.Source]
 	})
 	if s.Job.Type == api.GlobalJob {
 		return

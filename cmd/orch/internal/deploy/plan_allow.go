@@ -25,6 +25,10 @@ const restartTimeout = 30 * time.Second
 // checkPermissions fails if services need permissions, such as host mounts, that the nodes do not grant (see orch start
 // --allow). If root is deploying interactively on the node itself, it first offers to grant them.
 func (pc *placer) checkPermissions(ctx context.Context, c console.Client) error {
+	if err := pc.checkFoundPermissions(ctx, c); err != nil {
+		return err
+	}
+
 	unmet, err := pc.missingPermissions(ctx, c)
 	if err != nil {
 		return err
@@ -39,20 +43,24 @@ func (pc *placer) checkPermissions(ctx context.Context, c console.Client) error 
 	}
 
 	needs := sortedUnique(pc.hostPermissions, unmet)
-	refusal := api.Lacks(needs, node.Allow)
-	if refusal == "" {
+	if allows(node, needs) {
 		return nil
 	}
 
-	setting := allowSetting(node, needs)
 	accepted := pc.offerToAllow(ctx, node, needs)
 	if accepted {
-		if err := pc.reconfigureAgent(ctx, node, setting); err != nil {
+		if err := pc.reconfigureAgent(ctx, node, allowSetting(node, needs)); err != nil {
 			return err
 		}
 		return awaitPermissions(ctx, c, needs)
 	}
+	return pc.permissionError(node, needs)
+}
 
+// permissionError refuses the deploy because the node lacks permissions, and says how to grant them.
+func (pc *placer) permissionError(node api.Node, needs []string) error {
+	refusal := api.Lacks(needs, node.Allow)
+	setting := allowSetting(node, needs)
 	return api.Errorf(api.Invalid, "%s cannot be deployed: %s %s", pc.plan.Project, node.Name, refusal).
 		WithHint("on %s, if systemd manages the agent, run as root (tasks keep running): echo %s >> %s && %s",
 			node.Name, setting, pc.env.AgentEnvFile(), console.ReloadCommand(node.Version))

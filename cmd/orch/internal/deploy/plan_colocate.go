@@ -53,7 +53,7 @@ func (pc *placer) placeMonitoring(ctx context.Context, c console.Client) error {
 	if err != nil {
 		return fmt.Errorf("cannot list nodes: %w", err)
 	}
-	volumes, err := readVolumes(ctx, c)
+	volumes, err := pc.plan.volumesWithFinds(ctx, c)
 	if err != nil {
 		return fmt.Errorf("cannot list volumes: %w", err)
 	}
@@ -80,9 +80,15 @@ func (pc *placer) colocate(ctx context.Context, c console.Client) error {
 	if err != nil {
 		return fmt.Errorf("cannot determine where services that share a volume can run: %w", err)
 	}
-	volumes, err := readVolumes(readCtx, c)
+	volumes, err := pc.plan.volumesWithFinds(readCtx, c)
 	if err != nil {
 		return fmt.Errorf("cannot list volumes: %w", err)
+	}
+
+	// Services that wait for a choice of data need no node yet.
+	groups, err = pc.withoutUndecided(groups)
+	if err != nil {
+		return err
 	}
 
 	cluster := placement.Cluster{Nodes: nodes, Volumes: volumes}

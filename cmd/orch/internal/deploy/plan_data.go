@@ -2,6 +2,7 @@ package deploy
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"path"
@@ -37,7 +38,7 @@ func (dc *dataChecker) checkData(ctx context.Context, c console.Client) error {
 		if len(s.Adopts) > 0 { // the cluster does not know yet that these volumes are on the project's host
 			job.Constraints = append(slices.Clip(job.Constraints), placement.OnNode(dc.site.host.ID))
 		}
-		writes = append(writes, preview.Write{Job: job, Old: dc.plan.stored[job.Name], NamesCopies: s.NamesCopies})
+		writes = append(writes, preview.Write{Job: job, Old: dc.plan.stored[job.Name], NamesCopies: s.NamesCopies, NamedFinds: true})
 	}
 
 	flags := preview.Flags{DryRun: dc.opts.DryRun, WithoutData: dc.opts.WithoutData}
@@ -131,7 +132,7 @@ func (dc *dataChecker) checkDataElsewhere(ctx context.Context, c console.Client,
 	}
 
 	subdir, _ := filepath.Rel(dc.plan.NodeDir.Dir, mount.path) // both are absolute
-	other, found := firstWithFiles(ctx, c, dc.otherLocations(nodes), subdir)
+	other, found := dc.firstWithFiles(ctx, c, dc.otherLocations(nodes), subdir)
 	if !found {
 		return nil
 	}
@@ -143,15 +144,22 @@ func (dc *dataChecker) checkDataElsewhere(ctx context.Context, c console.Client,
 }
 
 // firstWithFiles inspects the subdirectory in all locations concurrently, and returns the first location where it has
-// files. Errors are ignored, so that one failing node does not block every new service.
-func firstWithFiles(ctx context.Context, c console.Client, locations []projectLocation, subdir string) (projectLocation, bool) {
+// files. A failure is only a warning, so that one node does not block every new service.
+func (dc *dataChecker) firstWithFiles(
+	ctx context.Context, c console.Client, locations []projectLocation, subdir string,
+) (projectLocation, bool) {
 	contents := make([]api.PathContent, len(locations))
+	failures := make([]error, len(locations))
 	var group errgroup.Group
 	group.SetLimit(maxParallelQueries)
 	for i, location := range locations {
+		if !check.IsAlive(location.node) {
+			failures[i] = errors.New("it is down")
+			continue
+		}
 		group.Go(func() error {
 			request := api.PathRequest{Node: string(location.node.ID), Path: path.Join(location.dir, subdir)}
-			contents[i], _ = inspectPath(ctx, c, request)
+			contents[i], failures[i] = inspectPath(ctx, c, request)
 			return nil
 		})
 	}
@@ -160,6 +168,13 @@ func firstWithFiles(ctx context.Context, c console.Client, locations []projectLo
 	for i, content := range contents {
 		if content == api.PathDirectory { // a directory that is not empty
 			return locations[i], true
+		}
+	}
+
+	for i, location := range locations {
+		if failures[i] != nil {
+			dc.report.Warnf("node %s was not searched for earlier data in %s (%v)",
+				location.node.Name, path.Join(location.dir, subdir), failures[i])
 		}
 	}
 	return projectLocation{}, false
@@ -172,8 +187,8 @@ type projectLocation struct {
 }
 
 // otherLocations returns the directories in which the project may have left data, in case --node-directory has changed. The
-// directory of the last deploy comes first, followed by the newly given directory on every other node. Only live nodes that
-// allow host mounts are considered.
+// directory of the last deploy comes first, followed by the newly given directory on every other node. Nodes that are known
+// to forbid host mounts are left out.
 func (dc *dataChecker) otherLocations(nodes []api.Node) []projectLocation {
 	var lastDeploy locationNote // matches no node if there is no note
 	dc.notes.read(dc.plan.Project, &lastDeploy)
@@ -181,7 +196,8 @@ func (dc *dataChecker) otherLocations(nodes []api.Node) []projectLocation {
 
 	var locations []projectLocation
 	for _, node := range nodes {
-		if !check.IsAlive(node) || !slices.Contains(node.Allow, api.AllowHostMounts) {
+		forbidsMounts := check.IsAlive(node) && !slices.Contains(node.Allow, api.AllowHostMounts)
+		if forbidsMounts || node.Status == api.NodeLeft {
 			continue
 		}
 

@@ -2,9 +2,9 @@ package deploy
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/cmd/orch/compose"
@@ -110,8 +110,12 @@ func (pf *projectFiles) filesWrittenEarlier(ctx context.Context, c console.Clien
 
 	isNewJob := !exists
 	planned, err := c.Plan(ctx, probe, isNewJob, api.WriteOptions{KeepDigest: true})
-	if _, rejected := errors.AsType[*api.Error](err); rejected {
+	if isRejection(err) {
 		// This is not an error. For example, a token that may not mount host paths must still be able to deploy copies.
+		if isNewJob {
+			pf.report.Warnf("cannot check whether an earlier deploy of %s has written to %s, so the service gets a copy: %v",
+				s.Name, strings.Join(probe.Data(), ", "), err)
+		}
 		return nil, nil
 	}
 	if err != nil {

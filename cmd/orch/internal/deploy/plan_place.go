@@ -32,16 +32,21 @@ func (pc *placer) placeLocal(ctx context.Context, c console.Client) error {
 		return nil
 	}
 
-	ctx, cancel := context.WithTimeout(ctx, console.RequestTimeout)
+	lookupCtx, cancel := context.WithTimeout(ctx, console.RequestTimeout)
 	defer cancel()
-	if err := pc.site.findConnectedNode(ctx, c); err != nil {
+	if err := pc.site.findConnectedNode(lookupCtx, c); err != nil {
 		return err
 	}
 	pc.plan.inheritNodeDir()
-	if err := pc.findVolumesToAdopt(ctx, c); err != nil {
+	recorded, err := pc.dropRecordedAdoptions(lookupCtx, c)
+	if err != nil {
 		return err
 	}
-	if err := pc.findHost(ctx, c); err != nil {
+	if err := pc.findHost(lookupCtx, c); err != nil {
+		return err
+	}
+
+	if err := pc.searchVolumes(ctx, c, recorded); err != nil {
 		return err
 	}
 
@@ -73,6 +78,9 @@ func (pc *placer) needsHostLookup() bool {
 // if it shares a network namespace with such a service. It fails if the paths are on this machine, but the connected node is
 // not.
 func (pc *placer) placeService(ctx context.Context, c console.Client, s *compose.Service) error {
+	ctx, cancel := context.WithTimeout(ctx, console.RequestTimeout)
+	defer cancel()
+
 	hostIsThisMachine := !pc.plan.hasNodeDir()
 	if needsHost(*s) && hostIsThisMachine && pc.site.remote {
 		return pc.wrongHostError(ctx, c, s)

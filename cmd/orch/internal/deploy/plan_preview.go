@@ -20,9 +20,6 @@ type Preview struct {
 
 // preview sends the result of a dry run to the observer. It returns exit code 5 if a task could not be placed on any node.
 func (pl *planner) preview(ctx context.Context, c console.Client) error {
-	ctx, cancel := context.WithTimeout(ctx, console.RequestTimeout)
-	defer cancel()
-
 	var result Preview
 	for _, s := range pl.plan.Services {
 		if err := pl.previewService(ctx, c, s, &result); err != nil {
@@ -50,6 +47,9 @@ func (pl *planner) preview(ctx context.Context, c console.Client) error {
 
 // previewService does a dry run for one service, and appends its changes and task placements to the result.
 func (pl *planner) previewService(ctx context.Context, c console.Client, s compose.Service, result *Preview) error {
+	ctx, cancel := context.WithTimeout(ctx, console.RequestTimeout)
+	defer cancel()
+
 	stored := pl.plan.stored[s.Job.Name]
 	s.KeepReservation(stored)
 	steps, err := pl.describeSteps(ctx, c, &s)

@@ -88,7 +88,7 @@ func (pc *placer) commonNode(ctx context.Context, c console.Client, group []*com
 
 	ctx, cancel := context.WithTimeout(ctx, console.RequestTimeout)
 	defer cancel()
-	volumes, err := readVolumes(ctx, c)
+	volumes, err := pc.plan.volumesWithFinds(ctx, c)
 	if err != nil {
 		return api.Node{}, err
 	}

@@ -102,8 +102,9 @@ func (pr *preparer) rememberLocation() {
 	_ = pr.notes.store(pr.plan.Project, locationNote{pr.plan.NodeDir})
 }
 
-// adopt registers the services' existing volumes on the project's host with the cluster.
+// adopt registers the services' existing volumes with the cluster.
 func (pr *preparer) adopt(ctx context.Context, c console.Client) error {
+	pr.registerFinds(ctx, c)
 	for i := range pr.plan.Services {
 		if err := pr.adoptVolumesOf(ctx, c, &pr.plan.Services[i]); err != nil {
 			return err

@@ -25,6 +25,7 @@ type Write struct {
 	Old         api.Job // the job that it replaces; zero if it is new
 	NamesCopies bool    // the user has given the number of copies
 	EndsCopies  bool    // the user has asked that the volumes have no copies, so the write is in vain if they keep them
+	NamedFinds  bool    // the command has already said which existing volumes the job uses
 }
 
 // Check prints what the writes would do to data: in a dry run all of it, and otherwise what may surprise. It refuses if a task would
@@ -34,9 +35,14 @@ func Check(ctx context.Context, report output.Reporter, c console.Client, f Flag
 	for _, w := range writes {
 		specified := hasData(w.Job) || hasData(w.Old)
 		mayHaveAnonymous := w.Old.Name != "" && w.Old.Image != ""
-		if !specified && !mayHaveAnonymous || !f.DryRun && w.leavesDataAlone() {
+		if !specified && !mayHaveAnonymous {
 			continue
 		}
+		if !f.DryRun && w.leavesDataAlone() {
+			w.describeSearch(ctx, output.Collect(&messages), c)
+			continue
+		}
+
 		all, err := w.effects(ctx, c)
 		if err != nil {
 			return err
@@ -60,6 +66,25 @@ func Check(ctx context.Context, report output.Reporter, c console.Client, f Flag
 	return nil
 }
 
+// describeSearch reports the results of the search for a write that keeps its mounts. Other
+// constraints or more tasks can still make it use a volume for the first time.
+func (w Write) describeSearch(ctx context.Context, report output.Reporter, c console.Client) {
+	sameTasks := slices.Equal(w.Job.Constraints, w.Old.Constraints) && w.Job.Replicas <= w.Old.Replicas
+	if sameTasks || len(w.Job.BindingVolumes(0)) == 0 {
+		return
+	}
+
+	effects, err := w.effects(ctx, c)
+	if err != nil {
+		report.Warnf("cannot check for existing volumes of %s: %v", w.Job.Name, err)
+	}
+	for _, d := range effects {
+		if d.Node != "" || d.Effect == api.DataMissing {
+			w.describe(report, d, Flags{})
+		}
+	}
+}
+
 func hasData(j api.Job) bool { return len(j.Data())+len(j.BindingVolumes(0)) > 0 }
 
 // leavesDataAlone reports whether w changes nothing that bears on data. Such a write is not held up by what was wrong before.
@@ -74,6 +99,12 @@ func (w Write) asksForNoCopies() bool { return w.NamesCopies && w.Job.Copies == 
 
 // effects asks the node what w would do to data. The result is nil if the node's release does not say.
 func (w Write) effects(ctx context.Context, c console.Client) ([]api.PlanData, error) {
+	plan, err := w.Plan(ctx, c)
+	return plan.Data, err
+}
+
+// Plan does a dry run of the parts of w that bear on data.
+func (w Write) Plan(ctx context.Context, c console.Client) (api.Plan, error) {
 	ctx, cancel := context.WithTimeout(ctx, console.RequestTimeout)
 	defer cancel()
 	// These have no bearing on data, and the command may have yet to make them, or to take them from another job.
@@ -81,9 +112,9 @@ func (w Write) effects(ctx context.Context, c console.Client) ([]api.PlanData, e
 	job.Secrets, job.Ports, job.Domains = nil, nil, nil
 	planned, err := c.Plan(ctx, job, w.Old.Name == "", api.WriteOptions{KeepDigest: true})
 	if err != nil {
-		return nil, err
+		return api.Plan{}, err
 	}
-	return planned.Plan.Data, nil
+	return *planned.Plan, nil
 }
 
 // refusal returns an error if the user has not accepted the effect d of w.
@@ -115,12 +146,13 @@ func (w Write) describe(report output.Reporter, d api.PlanData, f Flags) {
 		text += ": " + d.Hint
 	}
 	switch {
+	case d.Effect == api.DataFound && w.NamedFinds:
 	case f.DryRun:
 		report.DryRunf("%s", text)
 	case d.Effect == api.DataKept, d.Effect == api.DataNew, w.Job.Attended && d.Effect == api.CopiesKept:
 	case d.Effect == api.DataAwaited: // the command says so while it waits
 	case d.Effect == api.CopiesAsked && !w.asksForNoCopies() && w.Job.Copies >= w.Old.Copies:
-	case d.Effect == api.CopiesAsked, d.Effect == api.CopiesKept, d.Effect == api.CopiesEnded:
+	case d.Effect == api.DataFound, d.Effect == api.CopiesAsked, d.Effect == api.CopiesKept, d.Effect == api.CopiesEnded:
 		report.Notef("%s", text)
 	default:
 		report.Warnf("%s", text)

@@ -72,9 +72,6 @@ func (j *Job) Stored(w api.Written, took time.Duration) {
 // an error. Old has the template hashes of the tasks that have to be replaced first.
 func (j *Job) UntilReached(ctx context.Context, old map[string]bool) error {
 	s, outcome, err := j.follow(ctx, old)
-	if err == nil {
-		j.warnOfUnsearchedNodes(ctx, s)
-	}
 
 	// Warn whatever the outcome, because another writer may be the cause of a failure.
 	defer j.warnOfOtherWriters(s)

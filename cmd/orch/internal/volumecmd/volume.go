@@ -129,6 +129,9 @@ func newVolumeCreateCommand(env *console.Env) *cobra.Command {
 		Long: `Create a named volume on a node, or adopt an existing Docker volume. Tasks that mount the volume
 run on that node. Without this command, a volume is created where its first task runs.
 
+If several nodes have data in a volume that orch has not used yet, its tasks wait until you choose
+one with this command. To start with an empty volume, choose a node that does not have it.
+
 After orch cluster restore, tasks wait until you run this command to adopt the volume on NODE.
 If NODE has no data, an empty volume is created, but only if the jobs that mount it are stopped.
 

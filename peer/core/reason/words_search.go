@@ -1,0 +1,26 @@
+package reason
+
+// The results of the search for volumes that have no record.
+const (
+	SearchFound     Code = "%s starts on %s, which has its data in the volume %s"
+	SearchEmpty     Code = "%s starts on %s, which has its volume %s (empty)"
+	SearchElsewhere Code = "lacks volume %s, which was found on %s; " +
+		"to start without that data, run: orch volume create %[1]s --node NODE"
+	SearchCandidate Code = "volume %s on %s%s"
+	SearchCopy      Code = "a copy of volume %s on %s%s"
+	SearchSeveral   Code = "found data on several nodes: %s; " +
+		"to choose a node (one without the volume starts empty), run: orch volume create %s --node NODE"
+	SearchOnlyCopy Code = "found only %s; " +
+		"to start from the copy and discard its snapshots, run: orch volume create %s --node %s"
+	SearchTied Code = "found %s, but the task's other data is on %s; " +
+		"copy the volume there, or to start with an empty one, run: orch volume create %s --node %[2]s"
+	SearchNodeForbids Code = "volume %s on %s was not created by orch: to let tasks use it, add host-mounts to the node's " +
+		"--allow or ORCH_ALLOW; to start empty on another node, run: orch volume create %[1]s --node NODE"
+	SearchTokenForbids Code = "volume %s on %s exposes host files or was created outside orch, but token %s does not allow host-mounts; " +
+		"choose another volume name, or ask an admin to run the job"
+	SearchUnreadable Code = "volume %s exists on %s, but cannot be inspected: %s"
+	SearchWaits      Code = "%s cannot start yet: %s"
+	SearchExcluded   Code = "%s will not use the data in %s, because its constraints or other data exclude that node"
+	SearchSkipped    Code = "node %s was not searched for volume %s (%s). If it has data there, orch status will report it later"
+	SearchMissing    Code = "the external volume %s was not found, so it is created empty. If it should exist, check its name"
+)
