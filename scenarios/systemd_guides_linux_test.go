@@ -89,28 +89,6 @@ func runWorkflow(t *testing.T, m *systemdtest.Machine, repository string) {
 	m.Must(t, "sudo -iu guest env -u SUDO_USER USER=ci bash /tmp/workflow")
 }
 
-// TestGuideFromCompose follows from-compose.md, on a server where Compose has run the project.
-func TestGuideFromCompose(t *testing.T) {
-	parallelLong(t)
-	volumetest.Postgres.Need(t)
-	f := bootFleet(t, systemdtest.New(t))
-	havePostgres(t, f.servers...)
-	f.onAll(t, imageOfTiny("nginx:1.27", "site 80"))
-	f.laptop.Must(t, "scp /usr/local/bin/orch first:/usr/local/bin/")
-	const psql = "cd /srv/notes && docker-compose exec -T db psql -h 127.0.0.1 -U postgres -Atc "
-
-	g := openGuide(t, "from-compose.md", f.first, "/srv/notes", "$ docker compose", "$ docker-compose")
-	g.followNext()
-	f.first.Must(t, "cd /srv/notes && docker-compose up -d")
-	f.first.Await(t, psql+"'select 1'", "1")
-	f.first.Must(t, psql+"'create table notes as select generate_series(1, 3)'")
-	g.follow("Move a project from Compose")
-
-	f.first.Await(t, "orch ps notes-db --format '{{.NodeName}}'; orch exec notes-db psql -U postgres -Atc 'select count(*) from notes'",
-		`^second\n3\n$`)
-	f.laptop.Await(t, "curl -sm 5 http://third:8080/", "notes-web")
-}
-
 // TestGuideToAClusterAtHome follows home.md. The laptop has the repository of restic, and stands in for ntfy.
 func TestGuideToAClusterAtHome(t *testing.T) {
 	idle := parallelLong(t)

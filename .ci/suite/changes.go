@@ -89,7 +89,7 @@ var areas = []area{
 	newArea("runtime/fence/", "TestDockerTakeOverAgentHangs"),
 	newArea("cmd/orch/compose/ cmd/orch/internal/deploy/ peer/core/deploys/", "TestYear TestDockerDeploy TestDockerHooks"),
 	newArea("cmd/orch/internal/deploycmd/ cmd/orch/internal/deployview/", "TestYear TestDockerDeploy TestDockerHooks"),
-	newArea("cmd/orch/internal/composecmd/ .github/docs/from-compose.md", "TestGuideFromCompose"),
+	newArea("cmd/orch/internal/composecmd/ .github/docs/from-compose.md", "TestGuideFromCompose TestGuideFromSwarm"),
 	newArea("cmd/orch/internal/jobcmd/ cmd/orch/internal/jobspec/ cmd/orch/internal/cli/", "TestFirstHourOfAnOperator"),
 	newArea("cmd/orch/internal/jobops/ cmd/orch/internal/console/", "TestFirstHourOfAnOperator"),
 	newArea("cmd/orch/internal/imagecmd/ cmd/orch/internal/secretcmd/", "TestFirstHourOfAnOperator"),
