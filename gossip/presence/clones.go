@@ -11,8 +11,8 @@ import (
 
 	"github.com/libp2p/go-libp2p/core/network"
 
+	"github.com/exitae337/orchestergo/gossip/ipscope"
 	"github.com/exitae337/orchestergo/gossip/members"
-	"github.com/exitae337/orchestergo/gossip/transport/p2p"
 	"github.com/exitae337/orchestergo/gossip/transport/routes"
 )
 
@@ -112,7 +112,7 @@ func (m *Membership) Twins() []members.Twin {
 		}
 		pings.Go(func() { note(m.serfPing(name, mem.GossipAddr())) })
 		for _, proxy := range proxies {
-			if p2p.IsPrivate(mem.Addr) {
+			if ipscope.IsPrivate(mem.Addr) {
 				pings.Go(func() { note(m.transport.ask(ctx, udpProxy, proxy, name)) })
 			}
 		}
@@ -136,7 +136,7 @@ func (m *Membership) proxies() (addrs []netip.AddrPort) {
 		return nil
 	}
 	for _, mem := range m.livingOthers() {
-		if p2p.IsPublic(mem.Addr) && mem.Versions.Max >= routes.MinVersion && len(addrs) < 3 {
+		if ipscope.IsPublic(mem.Addr) && mem.Versions.Max >= routes.MinVersion && len(addrs) < 3 {
 			addrs = append(addrs, mem.GossipAddr())
 		}
 	}

@@ -15,6 +15,7 @@ import (
 	ma "github.com/multiformats/go-multiaddr"
 	"github.com/sirupsen/logrus"
 
+	"github.com/exitae337/orchestergo/gossip/ipscope"
 	"github.com/exitae337/orchestergo/gossip/members"
 	"github.com/exitae337/orchestergo/gossip/transport/p2p"
 	"github.com/exitae337/orchestergo/gossip/transport/routes"
@@ -255,7 +256,7 @@ func connectMember(ctx context.Context, h host.Host, m members.Member) error {
 		return err
 	}
 	timeout := connectTimeout
-	if p2p.IsPublic(m.Addr) {
+	if ipscope.IsPublic(m.Addr) {
 		timeout *= 2 // a handshake is five round trips, and one can take a second on a full uplink
 	}
 	ctx, cancel := context.WithTimeout(ctx, timeout)

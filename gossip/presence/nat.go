@@ -14,6 +14,7 @@ import (
 
 	"github.com/libp2p/go-libp2p/core/peer"
 
+	"github.com/exitae337/orchestergo/gossip/ipscope"
 	"github.com/exitae337/orchestergo/gossip/members"
 	"github.com/exitae337/orchestergo/gossip/transport/p2p"
 	"github.com/exitae337/orchestergo/gossip/transport/relay"
@@ -188,8 +189,8 @@ func (m *Membership) CheckBehindNAT(err error) (note string, _ error) {
 			"older versions of orch cannot reach nodes behind NAT",
 			err, m.describe(old))
 	}
-	isPublic := func(mem members.Member) bool { return p2p.IsPublic(mem.Addr) }
-	if p2p.IsPrivate(m.cfg.Advertise) && slices.ContainsFunc(slices.Collect(maps.Values(others)), isPublic) {
+	isPublic := func(mem members.Member) bool { return ipscope.IsPublic(mem.Addr) }
+	if ipscope.IsPrivate(m.cfg.Advertise) && slices.ContainsFunc(slices.Collect(maps.Values(others)), isPublic) {
 		return fmt.Sprintf("this node is behind NAT (%s): other nodes reach it through its outbound connections", m.cfg.Advertise), nil
 	}
 	return fmt.Sprintf("%v. Until this is fixed, this node is reachable only through its outbound connections and cannot act as a relay",
@@ -199,11 +200,11 @@ func (m *Membership) CheckBehindNAT(err error) (note string, _ error) {
 // CheckOldMembers returns an error if this node is on the internet, and does not reach living members with private addresses that are
 // too old to call it instead.
 func (m *Membership) CheckOldMembers(ctx context.Context) error {
-	if m.router == nil || !p2p.IsPublic(m.cfg.Advertise) {
+	if m.router == nil || !ipscope.IsPublic(m.cfg.Advertise) {
 		return nil
 	}
 	old := tooOldForNAT(m.othersNotLeft())
-	old = slices.DeleteFunc(old, func(mem members.Member) bool { return !p2p.IsPrivate(mem.Addr) })
+	old = slices.DeleteFunc(old, func(mem members.Member) bool { return !ipscope.IsPrivate(mem.Addr) })
 	ctx, cancel := context.WithTimeout(ctx, pingTimeout)
 	defer cancel()
 	var probes sync.WaitGroup
@@ -237,12 +238,12 @@ func (m *Membership) describe(all []members.Member) string {
 func (m *Membership) explainAnnounced() error {
 	others := m.othersNotLeft()
 	reached := m.joinedAt.Load()
-	if reached == nil || len(others) == 0 || !p2p.IsPublic(reached.Addr()) {
+	if reached == nil || len(others) == 0 || !ipscope.IsPublic(reached.Addr()) {
 		return nil
 	}
 	var announced []string
 	for _, mem := range others {
-		if p2p.IsPublic(mem.Addr) {
+		if ipscope.IsPublic(mem.Addr) {
 			return nil
 		}
 		announced = append(announced, mem.Addr.String())
@@ -260,9 +261,9 @@ func (m *Membership) AwaitCall(ctx context.Context, addrs []string, err error) e
 	isPrivate := func(addr string) bool {
 		target, _ := gossipTarget(addr)
 		ap, err := netip.ParseAddrPort(target)
-		return err == nil && p2p.IsPrivate(ap.Addr())
+		return err == nil && ipscope.IsPrivate(ap.Addr())
 	}
-	if m.router == nil || !errors.Is(err, ErrUnreachable) || !p2p.IsPublic(m.cfg.Advertise) || !slices.ContainsFunc(addrs, isPrivate) {
+	if m.router == nil || !errors.Is(err, ErrUnreachable) || !ipscope.IsPublic(m.cfg.Advertise) || !slices.ContainsFunc(addrs, isPrivate) {
 		return err
 	}
 	self := m.Self().GossipAddr().String()

@@ -13,12 +13,6 @@ import (
 	"github.com/exitae337/orchestergo/gossip/ipscope"
 )
 
-// IsPrivate is [ipscope.IsPrivate].
-func IsPrivate(addr netip.Addr) bool { return ipscope.IsPrivate(addr) }
-
-// IsPublic is [ipscope.IsPublic].
-func IsPublic(addr netip.Addr) bool { return ipscope.IsPublic(addr) }
-
 // routesFor is how long a Filter keeps what the kernel has said of its routes.
 const routesFor = 10 * time.Second
 
@@ -51,7 +45,7 @@ func kernelSource(to netip.Addr) netip.Addr {
 
 // Allow exempts an address for good. It is for one that is known to be routed from this machine.
 func (f *Filter) Allow(addr netip.Addr) {
-	if f == nil || !IsPrivate(addr) {
+	if f == nil || !ipscope.IsPrivate(addr) {
 		return
 	}
 	f.mu.Lock()
@@ -62,7 +56,7 @@ func (f *Filter) Allow(addr netip.Addr) {
 // Blocks reports whether nothing must be sent to addr: it is private and not allowed, and the packet would leave for the internet.
 func (f *Filter) Blocks(addr netip.Addr) bool {
 	addr = addr.Unmap()
-	if f == nil || !IsPrivate(addr) {
+	if f == nil || !ipscope.IsPrivate(addr) {
 		return false
 	}
 	f.mu.Lock()
@@ -85,12 +79,12 @@ func (f *Filter) Blocks(addr netip.Addr) bool {
 // leaves reports whether a packet to a private address would go out to the internet.
 func (f *Filter) leaves(to netip.Addr) bool {
 	source := f.sourceFor(to)
-	if !IsPrivate(source) {
-		return IsPublic(source)
+	if !ipscope.IsPrivate(source) {
+		return ipscope.IsPublic(source)
 	}
 	// In a cloud a server has a private address, and the provider translates its public one. The provider's network is taken to be the
 	// private block of that address.
-	return IsPublic(f.advertised) && ipscope.PrivateBlock(source) != ipscope.PrivateBlock(to) && source == f.sourceFor(f.advertised)
+	return ipscope.IsPublic(f.advertised) && ipscope.PrivateBlock(source) != ipscope.PrivateBlock(to) && source == f.sourceFor(f.advertised)
 }
 
 // AddrOf returns the IP address in a. It is invalid if a has none.

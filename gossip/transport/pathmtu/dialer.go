@@ -8,7 +8,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/exitae337/orchestergo/gossip/transport/p2p"
+	"github.com/exitae337/orchestergo/gossip/ipscope"
 )
 
 // An mss is a maximum segment size, in bytes.
@@ -40,7 +40,7 @@ type path struct {
 
 // NewDialer returns the Dialer of a node that advertises that address.
 func NewDialer(advertised netip.Addr) *Dialer {
-	return &Dialer{isPrivate: p2p.IsPrivate(advertised), wake: make(chan struct{}, 1), paths: map[netip.Addr]*path{}}
+	return &Dialer{isPrivate: ipscope.IsPrivate(advertised), wake: make(chan struct{}, 1), paths: map[netip.Addr]*path{}}
 }
 
 // DialContext is like that of a net.Dialer, for TCP. Host names and loopback get no special treatment.
@@ -77,7 +77,7 @@ func (d *Dialer) fits(to netip.Addr) mss {
 
 // sizeFor returns the size of segments for a new connection to an address.
 func (d *Dialer) sizeFor(to netip.Addr) mss {
-	if d.isPrivate && p2p.IsPublic(to) {
+	if d.isPrivate && ipscope.IsPublic(to) {
 		return min(d.fits(to), safeSize)
 	}
 	return d.fits(to)

@@ -11,6 +11,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/libp2p/go-libp2p/core/peerstore"
 
+	"github.com/exitae337/orchestergo/gossip/ipscope"
 	"github.com/exitae337/orchestergo/gossip/members"
 	"github.com/exitae337/orchestergo/gossip/transport/p2p"
 	"github.com/exitae337/orchestergo/runtime/util/timing"
@@ -155,7 +156,7 @@ func (r *Router) candidates(to peer.ID) []peer.ID {
 	}
 	rand.Shuffle(len(ids), func(i, j int) { ids[i], ids[j] = ids[j], ids[i] })
 	rank := func(id peer.ID) int {
-		if p2p.IsPublic(r.nodes[id].member.Addr) {
+		if ipscope.IsPublic(r.nodes[id].member.Addr) {
 			return 0
 		}
 		return 1

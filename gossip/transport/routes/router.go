@@ -12,6 +12,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/sirupsen/logrus"
 
+	"github.com/exitae337/orchestergo/gossip/ipscope"
 	"github.com/exitae337/orchestergo/gossip/members"
 	"github.com/exitae337/orchestergo/gossip/transport/p2p"
 	"github.com/exitae337/orchestergo/gossip/transport/relay"
@@ -309,7 +310,7 @@ func (r *Router) CannotDialUs(m members.Member) bool {
 	case n.callsUs:
 		return true
 	}
-	return p2p.IsPrivate(r.cfg.Addr) && p2p.IsPublic(m.Addr)
+	return ipscope.IsPrivate(r.cfg.Addr) && ipscope.IsPublic(m.Addr)
 }
 
 // NeedsMinVersion reports whether a living member has never been dialable, in several probes. A node below [MinVersion] in this node's

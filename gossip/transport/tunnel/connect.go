@@ -12,6 +12,7 @@ import (
 	ma "github.com/multiformats/go-multiaddr"
 	"golang.org/x/sync/singleflight"
 
+	"github.com/exitae337/orchestergo/gossip/ipscope"
 	"github.com/exitae337/orchestergo/gossip/transport/p2p"
 	"github.com/exitae337/orchestergo/gossip/wire"
 )
@@ -179,7 +180,7 @@ func (t *Tunnel) forget(n network.Network, c network.Conn) {
 
 // crossesNAT reports whether a connection is relayed, or has one end in a private network and one on the internet.
 func crossesNAT(c network.Conn) bool {
-	return p2p.RelayOf(c) != "" || p2p.IsPrivate(p2p.AddrOf(c.LocalMultiaddr())) && p2p.IsPublic(p2p.AddrOf(c.RemoteMultiaddr()))
+	return p2p.RelayOf(c) != "" || ipscope.IsPrivate(p2p.AddrOf(c.LocalMultiaddr())) && ipscope.IsPublic(p2p.AddrOf(c.RemoteMultiaddr()))
 }
 
 // hasMoved reports whether a new main connection calls for a new data connection: it takes another route, or crosses NAT, where the router

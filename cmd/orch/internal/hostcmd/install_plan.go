@@ -12,7 +12,7 @@ import (
 	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/machine"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
-	"github.com/exitae337/orchestergo/gossip/transport/p2p"
+	"github.com/exitae337/orchestergo/gossip/ipscope"
 )
 
 // maxSkew is how far the clock of a machine may be from that of the seed. At twice as much, a node refuses to create jobs.
@@ -193,7 +193,7 @@ func addressesOf(f, from machine.Facts, given machine.Settings) (found []netip.A
 // isPublic reports whether f announces an address on the internet.
 func isPublic(f machine.Facts, given machine.Settings) bool {
 	addresses := addressesOf(f, machine.Facts{}, given)
-	return len(addresses) > 0 && p2p.IsPublic(addresses[0])
+	return len(addresses) > 0 && ipscope.IsPublic(addresses[0])
 }
 
 // chooseEntry returns the index of the machine through which the others join, or -1 for the seed. That is the seed unless only other
