@@ -32,6 +32,16 @@ var ErrNoNetwork = errors.New("tasks on this docker engine cannot reach services
 // succeed.
 var ErrNoGateway = errors.New("the docker engine cannot run orch's gateway container")
 
+// ProbePort is a TCP port that tasks are not expected to use. A refused connection to it proves that
+// the network works, and the task does not notice.
+const ProbePort = 1
+
+// A BridgeGateway is a Gateway that knows the host's address in the network of the tasks.
+type BridgeGateway interface {
+	Gateway
+	BridgeAddress() netip.Addr
+}
+
 // Gateway opens sockets in the network of the tasks. Its methods are safe for concurrent use.
 type Gateway interface {
 	// Addresses returns the addresses of the gateway. It listens on all but the last one, which is for

@@ -36,9 +36,9 @@ func diskLab(t *testing.T, nodes int) (context.Context, *lab.Lab) {
 	return startLab(t, nodes, lab.Config{Disk: ownDisk})
 }
 
-// TestDiskFails has the kernel make the disk of a node read-only. The agent ends and says why, and
-// so does one that is started on such a disk. The other nodes run everything. On a sound disk the
-// node takes part again.
+// TestDiskFails has the kernel make the disk of a node read-only. The agent reports that and stops
+// its tasks, which the other nodes run. No agent starts on such a disk. On a sound disk the node
+// takes part again.
 func TestDiskFails(t *testing.T) {
 	parallel(t)
 	const words = "read-only file system"
@@ -47,14 +47,20 @@ func TestDiskFails(t *testing.T) {
 	victim := fullest(ctx, t, lab, "web")
 	must(t, lab.FailDisk(victim))
 
-	jobs := writeUntilEnd(ctx, t, "large", victim, others(lab, victim)[0])
-	says(t, "the agent that has ended", victim.LastWords(), "error: ", victim.DataDir, words)
+	other := others(lab, victim)[0]
+	during := large("large", 1)
+	_, err := other.Service().Submit(ctx, during, api.WriteOptions{})
+	must(t, err)
 	serves(ctx, t, lab, "web", 6, others(lab, victim))
+	settle(ctx, t, lab, "web", 6, 30*time.Second)
+	says(t, "the node", onlookerAt(t, other).follows(ctx, api.AlertEngineDown, 0, "disk of node "+victim.Name), "rejects writes")
+
+	must(t, lab.KillHost(ctx, victim))
 	wants(ctx, t, lab, []string{victim.DataDir, words}, "start", "--data-dir", victim.DataDir, "--ports", strconv.Itoa(victim.Base))
 
-	must(t, errors.Join(lab.KillHost(ctx, victim), lab.MendDisk(ctx, victim)))
+	must(t, lab.MendDisk(ctx, victim))
 	bringBack(ctx, t, lab, victim)
-	for _, job := range append(jobs, submit(ctx, t, victim, sleeper("later", 1)).Name) {
+	for _, job := range []string{during.Name, submit(ctx, t, victim, sleeper("later", 1)).Name} {
 		settle(ctx, t, lab, job, 1, 30*time.Second)
 	}
 	settle(ctx, t, lab, "web", 6, 30*time.Second)
@@ -266,22 +272,4 @@ func hasNone(ctx context.Context, t *testing.T, n *lab.Node, job string) {
 		}
 		return err
 	})
-}
-
-// writeUntilEnd submits large jobs to another node until the victim's agent has ended, and
-// returns the names of those that were acknowledged.
-func writeUntilEnd(ctx context.Context, t *testing.T, name string, victim, other *lab.Node) (jobs []string) {
-	t.Helper()
-	eventually(ctx, t, "the agent of "+victim.Name+" ends", 30*time.Second, func(ctx context.Context) error {
-		if !victim.Running() {
-			return nil
-		}
-		job := large(fmt.Sprintf("%s-%d", name, len(jobs)), 1)
-		if _, err := other.Service().Submit(ctx, job, api.WriteOptions{}); err != nil {
-			return err
-		}
-		jobs = append(jobs, job.Name)
-		return errors.New("it runs")
-	})
-	return jobs
 }

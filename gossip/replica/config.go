@@ -45,6 +45,8 @@ type Config struct {
 	// Reserve is how many bytes the data file keeps allocated beyond those that it uses, so that it can
 	// grow when the disk is full. Default: none.
 	Reserve int64
+	// BeforeWrite lets a test delay or fail each write to the data file. It may be nil.
+	BeforeWrite func() error
 	// OnChange is called with every change, in order, and without a lock held. The dropped keys
 	// were deleted before the changed records were merged. It must not block, and may call the
 	// Replica.

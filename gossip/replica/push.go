@@ -65,7 +65,7 @@ type Ack struct {
 // Replicate writes records like Put, and waits until they are on the given number of disks, this
 // node's included. It returns earlier if ctx ends, if no live peer is left to try, or if a peer has
 // newer versions. Then Ack says how far it got, and the records go on spreading. The errors are
-// those of Put. With ErrDiskFull the Ack is valid too, and counts the disks of the other nodes.
+// those of Put. With ErrUnsaved the Ack is valid too, and counts the disks of the other nodes.
 func (r *Replica) Replicate(ctx context.Context, disks int, recs ...gossip.Record) (Ack, error) {
 	wait, err := r.write(recs)
 	if err != nil {
@@ -117,7 +117,7 @@ func (r *Replica) awaitDisks(ctx context.Context, disks int, recs []gossip.Recor
 	}
 	slow, more := time.After(hedgeDelay), 2
 	ack, own := Ack{Disks: 1}, wait(ctx)
-	if errors.Is(own, ErrDiskFull) {
+	if errors.Is(own, ErrUnsaved) {
 		ack.Disks = 0
 		ask(1)
 	} else if own != nil {

@@ -87,6 +87,7 @@ func New(cfg Config) (*Replica, error) {
 		return nil, err
 	}
 	store.reserve = cfg.Reserve
+	store.beforeWrite = cfg.BeforeWrite
 	r := &Replica{
 		cfg: cfg, self: cfg.Host.ID(), store: store, log: cfg.Log, pushes: p2p.NewClient(cfg.Host, PushProtocol, frameLimits),
 		table:          gossip.NewTable(cfg.Rules),
@@ -109,8 +110,8 @@ func New(cfg Config) (*Replica, error) {
 func (r *Replica) Close() error { return r.store.Close() }
 
 // Run serves the protocols and keeps the table equal to those of the other nodes until ctx ends.
-// Then it writes everything to disk and closes the file. It returns early if the disk fails, but
-// not if it is full.
+// Then it writes everything to disk and closes the file. It returns early if the file is damaged,
+// but not if the disk is full or fails.
 func (r *Replica) Run(ctx context.Context) error {
 	defer r.store.Close()
 	g, ctx := errgroup.WithContext(ctx)

@@ -11,6 +11,7 @@ import (
 	"runtime/debug"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -66,12 +67,15 @@ type Store struct {
 	reserve    int64         // bytes to keep allocated beyond those in use; set before Run
 	allocated  int64         // bytes of the file that are known to be allocated; only for Run
 
+	beforeWrite func() error  // see Config.BeforeWrite; set before Run
+	progress    atomic.Uint64 // increases before and after each access to the disk
+
 	mu      sync.Mutex  // guards the fields below
 	pending *storeBatch // changes that are not being written yet
 	writing *storeBatch // changes that are being written
 	values  map[string][]byte
 	failed  error // error of the disk that ended Run, or ErrClosed
-	full    error // wraps ErrDiskFull if the last write has found no room
+	unsaved error // wraps ErrUnsaved while changes wait for the disk
 }
 
 // Batch is a set of changes. Delete is applied before Put.
@@ -273,7 +277,7 @@ func (s *Store) wait(ctx context.Context, b *storeBatch) error {
 		return b.err
 	default:
 	}
-	if err := s.Full(); err != nil {
+	if err := s.Unsaved(); err != nil {
 		return err
 	}
 	signal(s.commitNow)
@@ -293,9 +297,9 @@ func signal(c chan struct{}) {
 }
 
 // Run writes what is queued until ctx ends, and then writes the rest. Soon after records have changed,
-// it also overwrites what the file does not need any more. It ends early if the disk fails; then all
-// waiting and later calls get that error, since a node that cannot write must not promise anything.
-// A full disk does not end it: calls get ErrDiskFull until there is room.
+// it also overwrites what the file does not need any more. It ends early if the file is damaged;
+// then all waiting and later calls get that error. A full or failing disk does not end it: calls get
+// ErrUnsaved until a write succeeds.
 func (s *Store) Run(ctx context.Context) error {
 	s.fillReserve()
 	scrub := time.After(scrubDelay) // an agent that was killed may not have done it
@@ -308,7 +312,7 @@ func (s *Store) Run(ctx context.Context) error {
 			continue
 		case <-ctx.Done():
 			err := s.commitPending()
-			if errors.Is(err, ErrDiskFull) {
+			if errors.Is(err, ErrUnsaved) {
 				s.log.WithError(err).Error("failed to save the latest changes to the cluster state; " +
 					"they are lost unless other nodes have them")
 				return nil
@@ -319,7 +323,7 @@ func (s *Store) Run(ctx context.Context) error {
 			return err
 		}
 		s.collect(ctx)
-		if err := s.commitPending(); errors.Is(err, ErrDiskFull) {
+		if err := s.commitPending(); errors.Is(err, ErrUnsaved) {
 			scrub = nil // it has to write too
 			timing.Sleep(ctx, retryFull)
 			continue
@@ -363,10 +367,8 @@ func (s *Store) commitPending() error {
 		return nil
 	}
 	if err == nil {
-		if err = s.recoverDamage(func() error { return s.write(b) }); isDiskFull(err) {
-			err = fmt.Errorf("cannot write cluster state %s: %w", s.path, ErrDiskFull)
-		} else if err != nil {
-			err = fmt.Errorf("cannot write cluster state %s: %w", s.path, err)
+		if err = s.access(func() error { return s.write(b) }); err != nil {
+			err = fmt.Errorf("cannot write cluster state %s: %w", s.path, classify(err))
 		}
 	}
 	s.mu.Lock()
@@ -375,12 +377,12 @@ func (s *Store) commitPending() error {
 	b.finish(err)
 	switch {
 	case s.failed != nil:
-	case errors.Is(err, ErrDiskFull):
+	case errors.Is(err, ErrUnsaved):
 		s.requeue(b, err)
 	case err != nil:
 		s.fail(err)
-	case s.full != nil:
-		s.full, s.needsScrub = nil, true
+	case s.unsaved != nil:
+		s.unsaved, s.needsScrub = nil, true
 		s.log.Info("all pending changes to the cluster state are now saved to disk")
 	}
 	return err
@@ -388,7 +390,7 @@ func (s *Store) commitPending() error {
 
 // fail makes err the result of all waiting and later calls. The caller holds s.mu.
 func (s *Store) fail(err error) {
-	s.failed, s.full = err, nil
+	s.failed, s.unsaved = err, nil
 	if s.pending != nil {
 		s.pending.finish(err)
 		s.pending = nil

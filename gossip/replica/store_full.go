@@ -19,9 +19,9 @@ import (
 
 // ErrDiskFull says that changes are in the table but not on this node's disk, which has no room for them. They are written as
 // soon as it has.
-var ErrDiskFull = errors.New("the disk is full")
+var ErrDiskFull error = unsavedError{errors.New("the disk is full")}
 
-// retryFull is the pause before the next try to write to a full disk.
+// retryFull is the pause before the next try to write to a full or failing disk.
 const retryFull = time.Second
 
 // isDiskFull reports whether a write has failed because the file cannot grow.
@@ -29,9 +29,9 @@ func isDiskFull(err error) bool {
 	return disk.IsFull(err) || errors.Is(err, bolterrors.ErrMaxSizeReached)
 }
 
-// unlessFull returns err, or nil if it is ErrDiskFull.
-func unlessFull(err error) error {
-	if errors.Is(err, ErrDiskFull) {
+// unlessUnsaved returns err, or nil if it is ErrUnsaved.
+func unlessUnsaved(err error) error {
+	if errors.Is(err, ErrUnsaved) {
 		return nil
 	}
 	return err
@@ -43,16 +43,18 @@ func (s *Store) fillReserve() {
 	if s.reserve == 0 || s.db.View(func(tx *bolt.Tx) error { used = tx.Size(); return nil }) != nil {
 		return
 	}
-	if s.allocated < used+s.reserve*3/4 && disk.Reserve(s.file, used+s.reserve) == nil {
+
+	allocate := func() error { return disk.Reserve(s.file, used+s.reserve) }
+	if s.allocated < used+s.reserve*3/4 && s.access(allocate) == nil {
 		s.allocated = used + s.reserve
 	}
 }
 
-// requeue queues b again after the disk had no room for it, merged with what was queued since. Callers that wait
+// requeue queues b again after the disk has refused it, merged with what was queued since. Callers that wait
 // for the later changes get err. The caller holds s.mu.
 func (s *Store) requeue(b *storeBatch, err error) {
-	if s.full == nil {
-		s.log.WithError(err).Error("changes to the cluster state are kept only in memory until disk space is available")
+	if s.unsaved == nil {
+		s.log.WithError(err).Error("changes to the cluster state are kept only in memory until they can be written")
 	}
 	again := &storeBatch{records: b.records, size: b.size, meta: b.meta, values: b.values, done: make(chan struct{})}
 	if later := s.pending; later != nil {
@@ -62,16 +64,16 @@ func (s *Store) requeue(b *storeBatch, err error) {
 		again.meta = cmp.Or(later.meta, again.meta)
 		later.finish(err)
 	}
-	s.pending, s.full = again, err
+	s.pending, s.unsaved = again, err
 	signal(s.hasPending)
 	signal(s.commitSoon)
 }
 
-// Full returns an error that wraps ErrDiskFull while changes wait for room on the disk, and otherwise nil.
-func (s *Store) Full() error {
+// Unsaved returns an error that wraps ErrUnsaved while the disk takes no changes, and otherwise nil.
+func (s *Store) Unsaved() error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.full
+	return s.unsaved
 }
 
 // Unwritten reports whether a record whose key has the prefix has a change that is not on disk yet.
@@ -91,8 +93,8 @@ func (s *Store) Unwritten(prefix string) bool {
 	return false
 }
 
-// DiskFull returns an error that wraps ErrDiskFull while changes wait for room on this node's disk, and otherwise nil.
-func (r *Replica) DiskFull() error { return r.store.Full() }
+// Unsaved returns an error that wraps ErrUnsaved while this node's disk takes no changes, or nil.
+func (r *Replica) Unsaved() error { return r.store.Unsaved() }
 
 // Unwritten reports whether a record whose key has the prefix has a change that is not on this node's disk yet.
 func (r *Replica) Unwritten(prefix string) bool {

@@ -66,7 +66,7 @@ func TestFullDiskDoesNotCount(t *testing.T) {
 	}
 
 	full.LimitDisk(0)
-	testkit.Await(t, "room", func() bool { return full.DiskFull() == nil })
+	testkit.Await(t, "room", func() bool { return full.Unsaved() == nil })
 	if ack, err := other.CountDisks(t.Context(), 3, job.Key); err != nil || ack.Disks != 3 {
 		t.Errorf("with room: %+v, %v; want 3 disks", ack, err)
 	}

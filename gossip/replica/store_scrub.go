@@ -67,7 +67,7 @@ func eachFreePage(tx *bolt.Tx, f func(id int) error) error {
 // tryScrub zeroes the free pages of the data file, and only logs a failure: the next write will show whether the
 // disk works.
 func (s *Store) tryScrub() {
-	if err := s.recoverDamage(s.scrub); err != nil {
+	if err := s.access(s.scrub); err != nil {
 		s.log.WithError(err).WithField("file", s.path).Warn("failed to erase deleted records; " +
 			"they can still be read from the cluster state file")
 	}

@@ -36,7 +36,7 @@ func (r *Replica) handleFrame(ctx context.Context, frame []byte, v any, merge fu
 		return err
 	}
 	if r.store.Backlog() > maxBacklog {
-		if err := unlessFull(r.store.Flush(ctx)); err != nil { // changes that wait for disk space are bounded by the table's size
+		if err := unlessUnsaved(r.store.Flush(ctx)); err != nil { // changes that wait for disk space are bounded by the table's size
 			return err
 		}
 	}

@@ -115,7 +115,7 @@ func (r *Replica) syncWith(ctx context.Context, id peer.ID) (err error) {
 		return errNotMember
 	}
 	c := r.newSyncRun(s)
-	if err := unlessFull(r.store.Flush(ctx)); err != nil {
+	if err := unlessUnsaved(r.store.Flush(ctx)); err != nil {
 		return err
 	}
 	args := r.syncArgs(id)
@@ -185,7 +185,7 @@ func (c *syncRun) run(ctx context.Context, session *gossip.Session) error {
 			c.merged = append(c.merged, out.Merged.Changed...)
 		}
 		if out.Durable {
-			if err := unlessFull(c.r.store.Flush(ctx)); err != nil {
+			if err := unlessUnsaved(c.r.store.Flush(ctx)); err != nil {
 				return err
 			}
 		}

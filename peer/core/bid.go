@@ -151,7 +151,7 @@ func (bd *Bidder) stateFor(
 		Victims:      func() []bidding.Victim { return bd.victims(w, &spec) },
 	}
 	for _, name := range bd.cfg.Drivers {
-		state.Drivers[name] = bd.machine.driverFaults[name]
+		state.Drivers[name] = bd.machine.DriverFault(name)
 	}
 
 	bd.addRefusals(w, &state, spec, templateHash, slots)
@@ -289,7 +289,8 @@ func refuseMisplacedData(w *world.World, job *record.Job, slots []int) *api.Refu
 	return nil
 }
 
-// refuseIfUnavailable returns a temporary refusal if this node is not ready or its disk is full, and nil otherwise.
+// refuseIfUnavailable returns a temporary refusal if this node is not ready, its disk is full,
+// or it suspects a fault. Otherwise it returns nil.
 func (bd *Bidder) refuseIfUnavailable() *api.Refusal {
 	if !bd.phase.isOperating() {
 		return temporaryRefusal(codeNotReady, time.Second, bd.phase.notReady.String())
@@ -297,7 +298,7 @@ func (bd *Bidder) refuseIfUnavailable() *api.Refusal {
 	if bd.machine.DiskFull() {
 		return temporaryRefusal(codeDiskFull, 2*time.Second, reason.New(reason.DiskFullRefuse).String())
 	}
-	return nil
+	return bd.machine.tests.refusal()
 }
 
 // refuseIfNotAccepting returns a refusal if this node is unavailable, draining, leaving or cordoned, and nil otherwise.

@@ -1,6 +1,7 @@
 package core
 
 import (
+	"cmp"
 	"maps"
 	"net/netip"
 	"slices"
@@ -25,6 +26,7 @@ type Machine struct {
 	addresses    []netip.Addr      // nil if they are not known
 	engine       string            // the ID of the container engine; "" while it is not known
 	disk         diskState
+	tests        selfTests
 }
 
 // SetContainers records this node's containers and the time at which they were listed. The map names the drivers that
@@ -168,8 +170,14 @@ func (m *Machine) listedContainer(id string) *runtime.Container {
 // SetDriverFault records why a driver is unusable. An empty reason marks the driver as working.
 func (m *Machine) SetDriverFault(driver, why string) { m.driverFaults[driver] = why }
 
-// DriverFault returns why a driver cannot be used, or "".
-func (m *Machine) DriverFault(driver string) string { return m.driverFaults[driver] }
+// CheckFault returns what [Machine.SetDriverFault] has last recorded.
+func (m *Machine) CheckFault(driver string) string { return m.driverFaults[driver] }
+
+// DriverFault returns why a driver cannot be used, or "". A failed self-test comes first, because
+// it may be what makes the driver's own check fail.
+func (m *Machine) DriverFault(driver string) string {
+	return cmp.Or(m.tests.whyUnusable(driver), m.driverFaults[driver])
+}
 
 func (m *Machine) hasDriver(name string) bool { return slices.Contains(m.cfg.Drivers, name) }
 

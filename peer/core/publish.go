@@ -152,6 +152,7 @@ const (
 	maxZone     = 128
 
 	oldAgentsTagBytes = 8 // for that tag with its name, which maxTagBytes does not allow for
+	selfTestTagBytes  = 4 // likewise
 )
 
 // Tags returns the tags that this node gossips about itself: its name, state, drivers, free resources and the like.
@@ -194,7 +195,7 @@ func (p *Publisher) Tags() map[string]string {
 // driverStatus returns the names of the working drivers, and a description of each broken one.
 func (p *Publisher) driverStatus() (working, faults []string) {
 	for _, name := range p.cfg.Drivers {
-		if why := p.machine.driverFaults[name]; why != "" {
+		if why := p.machine.DriverFault(name); why != "" {
 			faults = append(faults, name+": "+why)
 		} else {
 			working = append(working, name)
@@ -203,13 +204,17 @@ func (p *Publisher) driverStatus() (working, faults []string) {
 	return working, faults
 }
 
-// addOptionalTags adds the number of old agents and the driver faults to the tags, as far as gossip's size limit allows.
+// addOptionalTags adds the number of old agents and the faults to the tags, as far as gossip's size limit allows.
 func (p *Publisher) addOptionalTags(tags map[string]string, faults []string) {
 	bytesLeft := maxTagBytes
 	for _, value := range tags {
 		bytesLeft -= len(value)
 	}
 
+	if fault := p.machine.tests.fault(); fault != "" && bytesLeft >= selfTestTagBytes {
+		tags[world.TagSelfTest] = string(fault)
+		bytesLeft -= selfTestTagBytes
+	}
 	if p.oldAgents > 0 && bytesLeft >= oldAgentsTagBytes {
 		tags[world.TagOldAgents] = strconv.Itoa(p.oldAgents)
 		bytesLeft -= oldAgentsTagBytes

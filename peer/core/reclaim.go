@@ -138,12 +138,12 @@ func displacedSlots(local *reconcile.State) []record.SlotKey {
 }
 
 // isSafeToReclaim reports whether the slot can be reclaimed without undoing a failover or a move, which would make the task
-// continue on outdated data.
+// continue on outdated data. A node that fails a self-test reclaims nothing.
 func (t *Tasks) isSafeToReclaim(w *world.World, job *record.Job, original *record.Assignment) bool {
 	if t.faults.Bug == planted.ReclaimsAnySlot {
 		return true // simulated fault: skip the check
 	}
-	return w.MayReclaim(job, original)
+	return t.machine.tests.whyUnusable(job.Spec.Driver) == "" && w.MayReclaim(job, original)
 }
 
 // reclaimedAssignment builds the record with which this node takes a task back from the node that replaced it. The task

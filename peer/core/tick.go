@@ -35,6 +35,7 @@ func (c *Core) Tick(now time.Time) (*world.World, []action.Action) {
 	c.Clock.noteClock(w)
 	c.Freshness.noteDownMembers(w)
 	c.Peers.lastNodes = w.Nodes
+	c.Machine.tests.notePeers(w)
 
 	// Maintain the table.
 	c.Volumes.RestoreRemoved(w)
@@ -73,6 +74,7 @@ func (c *Core) decide(w *world.World, now time.Time) []action.Action {
 	}
 
 	c.Tasks.reclaim(w, local)
+	c.Tasks.stopForFault(w, local)
 	planned := c.Auctioneer.plan(w)
 	actions := slices.Concat(
 		plan.FollowSecrets(w),

@@ -64,12 +64,12 @@ func (m *Manager) serveLeaseRequests(ctx context.Context, req rpc.LeasesRequest)
 	m.state.Update(func(c *core.Core) { granted = c.Volumes.Grant(rpc.From(ctx), req.Requests, time.Now()) })
 
 	err := m.state.Table.Flush(ctx)
-	diskFull := err != nil && m.state.Table.DiskFull() != nil
-	if !diskFull {
+	unsaved := err != nil && m.state.Table.Unsaved() != nil
+	if !unsaved {
 		return rpc.LeasesResponse{Granted: granted}, err
 	}
 
-	// With a full disk, still grant the leases of the volumes whose records are already stored.
+	// With a full or failing disk, still grant the leases of the volumes whose records are already stored.
 	isUnwritten := func(name string) bool { return m.state.Table.Unwritten(record.VolumePrefix + name + "/") }
 	return rpc.LeasesResponse{Granted: slices.DeleteFunc(granted, isUnwritten)}, nil
 }

@@ -19,13 +19,13 @@ func (m *Manager) MayStart(ctx context.Context, spec runtime.Spec) error {
 	}
 
 	// The records that locate the data must be on disk first, or a restart could lose track of what the task writes.
-	diskFullErr := m.state.Table.DiskFull()
-	if diskFullErr == nil {
+	diskErr := m.state.Table.Unsaved()
+	if diskErr == nil {
 		return nil
 	}
 	recordKeys := volumes.DataRecords(spec.Labels, mounts)
 	if slices.ContainsFunc(recordKeys, m.state.Table.Unwritten) {
-		return diskFullErr
+		return diskErr
 	}
 	return nil
 }

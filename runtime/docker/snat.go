@@ -18,6 +18,7 @@ import (
 // networkGateway is a runtime.Gateway that connects to tasks with SNAT where it can, so that they see the addresses of their clients.
 type networkGateway struct {
 	runtime.Gateway
+	bridge     netip.Addr       // the host's address in the network
 	listens    *listens.Tracker // knows the tasks' ports, and is told of refused connections
 	snat       *snat.Dialer     // nil if SNAT does not work on this machine
 	warnNoSNAT func(error)      // logs once that tasks see the gateway's address in place of their clients'
@@ -32,6 +33,7 @@ func (d *Driver) newNetworkGateway(ctx context.Context, g runtime.Gateway, subne
 			d.cfg.Log.WithError(why).Warn("containers on this node will see the gateway's address instead of client addresses")
 		})
 	}}
+	n.bridge = subnet.Addr().Next()
 	if err := n.probeSNAT(ctx); err != nil {
 		n.warnNoSNAT(err)
 		n.snat = nil
@@ -39,11 +41,14 @@ func (d *Driver) newNetworkGateway(ctx context.Context, g runtime.Gateway, subne
 	return n
 }
 
+// BridgeAddress implements [runtime.BridgeGateway].
+func (n *networkGateway) BridgeAddress() netip.Addr { return n.bridge }
+
 // Dial connects to a TCP port of a task, with client as the source address if that is possible. If the task refuses the connection, its
 // ports are polled again at once.
 func (n *networkGateway) Dial(ctx context.Context, client, to netip.AddrPort) (net.Conn, error) {
 	c, err := n.dial(ctx, client, to)
-	if errors.Is(err, syscall.ECONNREFUSED) {
+	if errors.Is(err, syscall.ECONNREFUSED) && to.Port() != runtime.ProbePort {
 		n.listens.NoteRefused(to.Addr())
 	}
 	return c, err

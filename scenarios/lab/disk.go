@@ -122,14 +122,6 @@ func (l *Lab) FillInodes(n *Node) error {
 	return nil
 }
 
-// mayEnd records that the node's agent may end from now on because of a fault that the lab injects, so that [Lab.Fallen] does not
-// list it.
-func (n *Node) mayEnd() {
-	if a := n.last(); a != nil {
-		a.endExpected.Store(true)
-	}
-}
-
 var errOwnDisk = errors.New("the node has no separate disk")
 
 // FreeDisk undoes FillDisk or FillInodes.
@@ -142,7 +134,6 @@ func (l *Lab) FreeDisk(n *Node) error {
 // open for writing cannot be written to either.
 func (l *Lab) FailDisk(n *Node) error {
 	l.logf("%s: the disk becomes read-only", n.Name)
-	n.mayEnd()
 	disks, err := mountsBelow(n.dir)
 	if err == nil && len(disks) != 1 {
 		err = errOwnDisk

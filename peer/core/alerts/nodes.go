@@ -96,7 +96,7 @@ func gossipAlerts(w *world.World, node *world.Node, alarms []Alarm) (out []api.A
 		return out
 	}
 
-	if node.DriverErrors != "" || len(node.LostDrivers) > 0 {
+	if node.DriverErrors != "" || len(node.LostDrivers) > 0 || node.Fault != "" {
 		out = append(out, engineDownAlert(w, node))
 	}
 
@@ -117,7 +117,14 @@ func newGossipAlert(w *world.World, node *world.Node, kind api.AlertKind, messag
 	return alert
 }
 
-// engineDownAlert builds the alert for a node that reports a driver fault or has lost drivers.
+// selfTestAlerts has the message for each fault that a node can find in itself.
+var selfTestAlerts = map[world.Fault]reason.Code{
+	world.DiskHangs:   reason.DiskHangsAlert,
+	world.DiskRejects: reason.DiskRejectsAlert,
+	world.NetworkLost: reason.NetworkLostAlert,
+}
+
+// engineDownAlert builds the alert for a node that has lost drivers or fails a self-test.
 func engineDownAlert(w *world.World, node *world.Node) api.Alert {
 	lostDrivers := slices.Sorted(maps.Keys(node.LostDrivers))
 	fault := node.DriverErrors
@@ -126,6 +133,10 @@ func engineDownAlert(w *world.World, node *world.Node) api.Alert {
 	}
 
 	message := reason.New(driverFaultCode(fault), w.NameOf(node.ID), strings.TrimPrefix(fault, "docker: "))
+	if code, ok := selfTestAlerts[node.Fault]; ok {
+		message = reason.New(code, w.NameOf(node.ID))
+	}
+
 	alert := newGossipAlert(w, node, api.AlertEngineDown, message)
 	if len(lostDrivers) > 0 {
 		alert.Since = node.LostDrivers[lostDrivers[0]]

@@ -156,6 +156,8 @@ func spareAuction(w *world.World, job *record.Job, slots []int) *action.Auction 
 	why := reason.New(reason.SpareForSilent, w.NameOf(owner))
 	if w.Node(owner).IsHostDown() {
 		why = reason.New(reason.SpareForShutdown, w.NameOf(owner))
+	} else if node := w.Node(owner); node.HasFaultFor(job) {
+		why = reason.New(reason.SpareForFault, node.Fault.Subject(), w.NameOf(owner))
 	}
 	auction := newAuction(job, ownerSlots, why.String())
 	auction.Move = true

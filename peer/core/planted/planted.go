@@ -33,6 +33,9 @@ const (
 	SkipsSilentBidders  // all auctions leave out silent nodes, and not only those for spares
 	YieldsToSpares      // a node that was silent stops its tasks in favor of their spares
 	AwaitsStoppedHost   // stateless tasks wait for a restarting node although its host is down
+	SparesNoFaultyNode  // stateless tasks wait for a node that has failed its self-test
+	OverlapsLoneWorker  // a lone worker on a disk that rejects writes is replaced while it runs
+	RenewsWithoutDisk   // a node whose disk rejects writes keeps its leases
 	SparesNoOldVersion  // a slot that loses its last good instance waits for the unproven version
 	ReclaimsAfterFlaps  // a node takes its stateless tasks back however often it was unreachable
 	RebalancesUnproven  // calls the new instance of a rebalanced task good as soon as it runs

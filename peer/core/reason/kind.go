@@ -77,6 +77,7 @@ var publicCodes = map[Code]api.ReasonCode{
 	OwnerSilent:          api.ReasonNodeSilent,
 	EngineSilent:         api.ReasonEngineSilent,
 	EngineSilentWithData: api.ReasonEngineSilent,
+	OnFaultyNode:         api.ReasonEngineSilent,
 }
 
 // Kind returns the reason's stable identifier, or "" if the reason is nil or has none.

@@ -141,6 +141,9 @@ func whyEngineUnresponsive(w *world.World, job *record.Job, assignment *record.A
 	if !lost {
 		return nil
 	}
+	if owner.Fault != "" {
+		return reason.New(reason.OnFaultyNode, owner.Fault.Subject(), w.NameOf(owner.ID))
+	}
 	silence := reason.Silence(w.Now.Sub(since))
 
 	// After [world.DriverGrace], tasks are started elsewhere. Tasks with data are not, because a second writer would be

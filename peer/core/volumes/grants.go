@@ -240,7 +240,7 @@ func (m *Manager) dueRenewal(w *world.World) []action.Action {
 		return nil
 	}
 
-	primaries := m.primariesWithQuorum()
+	primaries := slices.DeleteFunc(m.primariesWithQuorum(), w.GivesUpLease)
 	anyDue := slices.ContainsFunc(primaries, func(primary *record.Volume) bool {
 		return w.Now.Sub(m.renewedAt) >= m.renewalInterval(w, primary)
 	})
@@ -278,8 +278,9 @@ func (m *Manager) renewalInterval(w *world.World, primary *record.Volume) time.D
 func (m *Manager) renewalFlow() *flow.Flow {
 	m.renewing = true
 	return m.flow(func(f *volumeFlow) {
-		primaries := m.primariesWithQuorum()
-		request := m.leaseRequest(m.host.World(f.Now), primaries)
+		w := m.host.World(f.Now)
+		primaries := slices.DeleteFunc(m.primariesWithQuorum(), w.GivesUpLease)
+		request := m.leaseRequest(w, primaries)
 
 		requestedAt := f.Now
 		m.renewedAt = requestedAt

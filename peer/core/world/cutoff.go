@@ -10,6 +10,8 @@ import (
 // This file has the rules for a node that is cut off: gossip reaches it, but no connection does.
 // Such a node cannot renew its leases, so its replicated volumes fail over like those of a dead
 // node. These rules only decide when to try. The voters' grants alone prevent a second writer.
+//
+// A node whose disk rejects writes gives up its leases, so its volumes count as cut off too.
 
 // IsCutOffFor reports whether the node has been alive without a connection for at least that long.
 func (n *Node) IsCutOffFor(now time.Time, duration time.Duration) bool {
@@ -22,6 +24,11 @@ func (n *Node) IsCutOffFor(now time.Time, duration time.Duration) bool {
 	return !n.AliveChangedAt.After(cutoff) && !contact.ActingSince.After(cutoff) && !contact.SyncedAt.After(cutoff)
 }
 
+// lacksLeasesFor reports whether the node has probably renewed no lease for at least that long.
+func (n *Node) lacksLeasesFor(now time.Time, duration time.Duration) bool {
+	return n.IsCutOffFor(now, duration) || n.rejectsWritesFor(now, duration)
+}
+
 // IsVolumeCutOff reports whether all live nodes with the volume, of which there is at least one,
 // have been cut off from the cluster for that long.
 func (w *World) IsVolumeCutOff(volume *record.Volume, duration time.Duration) bool {
@@ -32,7 +39,7 @@ func (w *World) IsVolumeCutOff(volume *record.Volume, duration time.Duration) bo
 	cutOff := false
 	for _, id := range w.NodesWithVolume(volume) {
 		node := w.Node(id)
-		if node.IsCutOffFor(w.Now, duration) {
+		if node.lacksLeasesFor(w.Now, duration) {
 			cutOff = true
 		} else if node.PresenceAt(w.Now, duration) != Gone {
 			return false
@@ -81,12 +88,12 @@ func (w *World) IsFencedOut(job *record.Job, task *record.Assignment) bool {
 
 // MayHaveLostLease reports whether the task needs a lease, and its node is cut off.
 func (w *World) MayHaveLostLease(job *record.Job, task *record.Assignment) bool {
-	return len(w.leasedVolumesIfCutOff(job, task)) > 0
+	return len(w.leasedVolumesIfCutOff(job, task)) > 0 && w.Node(task.Owner()).Unsynced
 }
 
 // leasedVolumesIfCutOff returns the primaries whose leases the task needs, if its node is cut off.
 func (w *World) leasedVolumesIfCutOff(job *record.Job, task *record.Assignment) (primaries []*record.Volume) {
-	if task == nil || w.Volumes == nil || !w.Node(task.Owner()).IsCutOffFor(w.Now, healWait) {
+	if task == nil || w.Volumes == nil || !w.Node(task.Owner()).lacksLeasesFor(w.Now, healWait) {
 		return nil
 	}
 

@@ -277,7 +277,7 @@ func oldInstanceHolder(w *World, job *record.Job, task *record.Assignment) *Hold
 	}
 
 	id := onOldNode.Owner()
-	if !w.Node(id).CanRead(job.Format) {
+	if !w.Node(id).CanRead(job.Format) || w.Node(id).HasFaultFor(job) {
 		return nil
 	}
 	if w.Node(id).GossipOnly && w.Bug != planted.AwaitsGossipOnlyNode {

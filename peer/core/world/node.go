@@ -65,6 +65,7 @@ type Node struct {
 	Zone                     string
 	Drivers                  []string // the drivers that work on the node
 	DriverErrors             string   // the drivers that do not work and why, as "driver: why; driver: why"
+	Fault                    Fault    // the self-test that the node fails, if any
 	Allow                    []string // what the node's operator allows tasks beyond the default
 	Capacity                 api.Resources
 	Free                     api.Resources
@@ -233,7 +234,7 @@ type Contact struct {
 // NoteDrivers detects drivers that have stopped working on a live node. It lists them in LostDrivers, and saves the
 // state of all drivers in Contact for the next tick.
 func (n *Node) NoteDrivers(now time.Time) {
-	if n.State != StateStarting && n.hasSameDrivers() {
+	if n.State != StateStarting && n.Fault == "" && n.hasSameDrivers() {
 		return // the common case
 	}
 
@@ -269,7 +270,12 @@ func (n *Node) expectedDrivers() []string {
 	if n.State == StateStarting {
 		return n.brokenDrivers()
 	}
-	return slices.Collect(maps.Keys(n.Contact.DriverBrokenSince))
+
+	known := slices.Collect(maps.Keys(n.Contact.DriverBrokenSince))
+	if n.Fault != "" {
+		return append(known, n.brokenDrivers()...) // this node may have started after the fault began
+	}
+	return known
 }
 
 // hasSameDrivers reports whether the node has the same working drivers as at the last tick, and has lost none.

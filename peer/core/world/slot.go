@@ -55,7 +55,7 @@ func (w *World) Condition(job *record.Job, key record.SlotKey) Condition {
 		return Undecided
 	}
 
-	if task.State.Live() || mustExitFirst(job, task) {
+	if task.State.Live() || mustExitFirst(job, task) || w.awaitsStopForFault(job, task) {
 		return conditionOfActive(w, job, key, task)
 	}
 	return Unserved
@@ -267,13 +267,22 @@ func whyOwnerUnusable(w *World, job *record.Job, task *record.Assignment) *reaso
 	if owner.IsEvacuating() {
 		return reason.New(reason.NodeMoving, owner.NameOr("node"), owner.State)
 	}
+	if w.stopsBeforeLeaving(job, task) {
+		return nil // the owner begins this move, see MustStopForFault
+	}
 	return w.WhyDriverLost(job, task)
 }
 
 // WhyDriverLost returns a reason if the job's driver has been broken on the task's node for at least
 // [DriverGrace], or nil. A task that is running there has to move, and a task that is starting there will never run.
 func (w *World) WhyDriverLost(job *record.Job, task *record.Assignment) *reason.Reason {
-	since, lost := w.Node(task.Owner()).LostDrivers[job.Spec.Driver]
+	// After a failed self-test, a task that has not started waits only for anonymous volumes.
+	owner := w.Node(task.Owner())
+	if owner.HasFaultFor(job) && task.StartedAt.IsZero() && task.AnonymousVolumes == "" {
+		return reason.New(reason.DriverLost, job.Spec.Driver)
+	}
+
+	since, lost := owner.LostDrivers[job.Spec.Driver]
 	if !lost || w.Now.Sub(since) < DriverGrace {
 		return nil
 	}

@@ -15,7 +15,7 @@ import (
 // reclaims the slot, and the spare stops.
 //
 // The same tasks get a spare while the other nodes wait for a host that was shut down. For spares
-// during an update, see spare_update.go.
+// during an update, see spare_update.go, and after a failed self-test, fault.go.
 
 // IsSilent reports whether the node's host has stopped responding, although gossip still considers the node alive.
 func (n *Node) IsSilent() bool { return !n.SilentSince.IsZero() }
@@ -42,6 +42,9 @@ func (w *World) NeedsSpare(job *record.Job, task *record.Assignment) bool {
 	}
 	if owner.IsHostDown() {
 		return needsSpareAfterShutdown(w, job, task)
+	}
+	if owner.HasFaultFor(job) {
+		return needsSpareAfterFault(w, job, task)
 	}
 	if !owner.IsSilent() {
 		return false

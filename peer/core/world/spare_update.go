@@ -35,7 +35,7 @@ func (w *World) NeedsLastGood(job *record.Job, task *record.Assignment) bool {
 	if hash == "" || hash != job.Previous.Template || hash == job.HashFor(task.Key.Slot) {
 		return false
 	}
-	if !w.wasJustLost(w.Node(id), task) {
+	if !w.wasJustLost(w.Node(id), job, task) {
 		return false
 	}
 
@@ -52,8 +52,12 @@ func (w *World) NeedsLastGood(job *record.Job, task *record.Assignment) bool {
 	return w.canRunPrevious(job, task.Key)
 }
 
-// wasJustLost reports whether a node with an instance of the task has recently failed or shut down.
-func (w *World) wasJustLost(node *Node, task *record.Assignment) bool {
+// wasJustLost reports whether a node with an instance of the task has recently failed, shut down,
+// or found a fault in itself.
+func (w *World) wasJustLost(node *Node, job *record.Job, task *record.Assignment) bool {
+	if node.HasFaultFor(job) {
+		return w.Now.Sub(node.LostDrivers[job.Spec.Driver]) < lastGoodWindow
+	}
 	if node.IsHostDown() {
 		return true
 	}

@@ -28,6 +28,7 @@ const (
 	TagStale        = "o"  // "1" while the node's view is not current
 	TagDisk         = "df" // the disk with the data directory, see EncodeDisk
 	TagSnap         = "sn" // "1" if the node's container engine was installed from snap
+	TagSelfTest     = "x"  // the Fault of a node that fails a self-test; otherwise missing
 	TagOldAgents    = "g"  // how many old agents stay for their connections; missing if none does, or the tags are full
 )
 
@@ -37,6 +38,7 @@ func (n *Node) ReadTags(tags map[string]string) {
 	n.State = tags[TagState]
 	n.Zone = tags[TagZone]
 	n.DriverErrors = tags[TagFault]
+	n.Fault = Fault(tags[TagSelfTest])
 	n.Version, n.Commit, _ = strings.Cut(tags[TagVersion], "+")
 
 	n.Capacity = DecodeResources(tags[TagCapacity])

@@ -123,7 +123,7 @@ func (l *Loop) reportListings(listings []driverListing, began time.Time) {
 
 // recheckIfUnexpected triggers a health check if a healthy driver failed to list its containers, or a faulty one succeeded.
 func (l *Loop) recheckIfUnexpected(listing driverListing) {
-	healthy := state.Get(l.state, func(c *core.Core) bool { return c.Machine.DriverFault(listing.driver) == "" })
+	healthy := state.Get(l.state, func(c *core.Core) bool { return c.Machine.CheckFault(listing.driver) == "" })
 
 	if healthy && listing.err != nil {
 		l.log.WithError(listing.err).WithField("driver", listing.driver).Warn("failed to list containers")
@@ -218,7 +218,7 @@ func (l *Loop) checkDrivers(ctx context.Context) {
 
 		fault := l.driverFault(driver, err)
 		l.state.Update(func(c *core.Core) {
-			if c.Machine.DriverFault(name) != fault {
+			if c.Machine.CheckFault(name) != fault {
 				l.log.WithField("driver", name).WithField("fault", fault).Info("driver health changed")
 			}
 			c.Machine.SetDriverFault(name, fault)

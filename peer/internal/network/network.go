@@ -124,6 +124,7 @@ func (n *Network) Tunnel() *tunnel.Tunnel { return n.tunnel }
 func (n *Network) Run(ctx context.Context) error {
 	work, ctx := errgroup.WithContext(ctx)
 	work.Go(func() error { return n.certifier.Run(ctx) })
+	work.Go(func() error { return n.testTaskNetwork(ctx) })
 	if n.tunnel != nil {
 		work.Go(func() error { return n.runMesh(ctx) })
 	}

@@ -85,6 +85,10 @@ type Config struct {
 	Pulse       presence.PulseFunc
 	Webhooks    http.RoundTripper // carries notifications
 	Authority   http.RoundTripper // carries the requests to the certificate authority
+	// BeforeWrite can delay or fail each write of the table.
+	BeforeWrite func() error
+	// Gateway replaces the gateway through which the node tests its task network.
+	Gateway func() runtime.Gateway
 	// LookupIP resolves the names of domains.
 	LookupIP func(ctx context.Context, network, host string) ([]netip.Addr, error)
 	// DialContainer connects to any TCP port of the container with that id. Its result has the method CloseWrite.

@@ -2,8 +2,11 @@ package state
 
 import (
 	"context"
+	"errors"
+	"sync"
 	"time"
 
+	"github.com/exitae337/orchestergo/gossip/replica"
 	"github.com/exitae337/orchestergo/peer/core/world"
 	"github.com/exitae337/orchestergo/runtime/util/disk"
 	"github.com/exitae337/orchestergo/runtime/util/timing"
@@ -25,7 +28,7 @@ func (s *State) room() disk.Room {
 	if s.Config.Host != nil {
 		return disk.Room{}
 	}
-	r, _ := disk.RoomAt(s.Config.Dir.Path) // a disk that has failed ends the node at its next write
+	r, _ := disk.RoomAt(s.Config.Dir.Path) // testDisk notices a disk that has failed
 	return r
 }
 
@@ -35,8 +38,13 @@ func (s *State) reserve() int64 { return min(tableReserve, s.room().Size/reserve
 // diskCounts reports whether other nodes may count this node's disk for their writes.
 func (s *State) diskCounts() bool { return s.isMember.Load() && !s.diskFull.Load() }
 
-// WatchDisk keeps telling the core how much room the disk has, until ctx ends.
+// WatchDisk keeps telling the core how much room the disk has and whether it works, until ctx ends.
 func (s *State) WatchDisk(ctx context.Context) error {
+	// The test has its own goroutine, because asking a hung file system for its size can block.
+	var tester sync.WaitGroup
+	defer tester.Wait()
+	tester.Go(func() { s.testDisk(ctx) })
+
 	tick := timing.NewTicker(diskEvery)
 	defer tick.Stop()
 	for {
@@ -52,7 +60,8 @@ func (s *State) WatchDisk(ctx context.Context) error {
 // updateDisk tells the core how much room the disk has, and logs when it becomes full or has room again.
 func (s *State) updateDisk() {
 	r := s.room()
-	d := world.Disk{Free: r.Free, Size: r.Size, FreeInodes: r.FreeInodes, Inodes: r.Inodes, TableWriteFailed: s.Table.DiskFull() != nil}
+	d := world.Disk{Free: r.Free, Size: r.Size, FreeInodes: r.FreeInodes, Inodes: r.Inodes}
+	d.TableWriteFailed = errors.Is(s.Table.Unsaved(), replica.ErrDiskFull)
 	if d == (world.Disk{}) && !s.diskFull.Load() {
 		return
 	}

@@ -49,7 +49,7 @@ func (s *State) WriteJob(ctx context.Context, ch change.Change) (w api.Written, 
 		wanted := s.Disks()
 		ack, stale, err := s.store(ctx, wanted, recs)
 		// A job that fills all disks has to be removable. The user is told on how many disks the write is.
-		if err != nil && !errors.Is(err, replica.ErrDiskFull) {
+		if err != nil && !errors.Is(err, replica.ErrUnsaved) {
 			return api.Written{}, fmt.Errorf("cannot store job %s: %w", ch.Name, err)
 		}
 		if len(ack.Greater) == 0 {
@@ -88,7 +88,7 @@ func (s *State) confirm(ctx context.Context, name string) (api.Written, error) {
 	ctx, cancel := context.WithTimeout(ctx, WriteWait)
 	defer cancel()
 	ack, err := s.Table.CountDisks(ctx, wanted, record.JobKey(name))
-	if err != nil && !errors.Is(err, replica.ErrDiskFull) {
+	if err != nil && !errors.Is(err, replica.ErrUnsaved) {
 		return api.Written{}, fmt.Errorf("cannot store job %s: %w", name, err)
 	}
 	r, _ := s.Table.Get(record.JobKey(name))

@@ -15,7 +15,7 @@ import (
 )
 
 // store writes records to wanted disks, or to as many as can be reached. If ack.Greater is not empty, those records win over recs:
-// the table had them before if stale is set, and otherwise another node has written them since. With replica.ErrDiskFull the records
+// the table had them before if stale is set, and otherwise another node has written them since. With replica.ErrUnsaved the records
 // are in the table, and ack is valid.
 func (s *State) store(ctx context.Context, wanted int, recs []gossip.Record) (ack replica.Ack, stale bool, err error) {
 	ctx, cancel := context.WithTimeout(ctx, WriteWait)
@@ -29,7 +29,7 @@ func (s *State) store(ctx context.Context, wanted int, recs []gossip.Record) (ac
 		err = api.Errorf(api.TableFull, "the cluster state on node %s is full: %v", s.Config.Name, err).
 			WithHint("remove unneeded jobs with orch rm; their space is freed after a day; to list jobs, run: orch jobs")
 	}
-	if err == nil || errors.Is(err, replica.ErrDiskFull) {
+	if err == nil || errors.Is(err, replica.ErrUnsaved) {
 		s.CatchUp(slices.Concat(recs, ack.Greater))
 	}
 	return ack, stale, err
@@ -47,7 +47,7 @@ func (s *State) StoreRecords(ctx context.Context, recs ...gossip.Record) (greate
 
 // WriteRecords stores the records that next returns, and returns them. If another node's write gets in first, it calls next again.
 // Next runs inside [State.Update], and what names the records in errors. The records get the name of the API token in ctx, see
-// api.CallerOf. If the disk of this node is full, that of another node will do.
+// api.CallerOf. If the disk of this node is full or failing, that of another node will do.
 func (s *State) WriteRecords(
 	ctx context.Context, what string, next func(c *core.Core, now time.Time) ([]gossip.Record, error),
 ) (recs []gossip.Record, err error) {
@@ -63,11 +63,13 @@ func (s *State) WriteRecords(
 			return nil, nil
 		}
 		ack, _, err := s.store(ctx, s.Disks(), recs)
-		full := errors.Is(err, replica.ErrDiskFull)
+		unsaved := errors.Is(err, replica.ErrUnsaved)
 		switch {
-		case err != nil && !full:
+		case err != nil && !unsaved:
 			return nil, fmt.Errorf("cannot store %s: %w", what, err)
 		case len(ack.Greater) > 0:
+		case ack.Disks == 0 && !errors.Is(err, replica.ErrDiskFull):
+			return nil, fmt.Errorf("the change to %s is only in memory: %w", what, err)
 		case ack.Disks == 0:
 			return nil, api.Errorf(api.Internal,
 				"the change to %s is only in memory: the disk of node %s is full, and no other node has stored the change", what, s.Config.Name).

@@ -109,6 +109,14 @@ func (m *Mesh) detachGateway(g *gateway) {
 	m.gatewayErr = errors.New("this node's task gateway exited")
 }
 
+// Gateway returns the running gateway, or nil. The caller must not close it.
+func (m *Mesh) Gateway() runtime.Gateway {
+	if g := m.gateway.Load(); g.runs() {
+		return g.Gateway
+	}
+	return nil
+}
+
 // openedGateway returns the gateway, or why there is none.
 func (m *Mesh) openedGateway() (*gateway, error) {
 	if g := m.gateway.Load(); g != nil {

@@ -97,7 +97,8 @@ type Mesh struct {
 
 	mu           sync.Mutex // guards the fields below
 	book         *addressBook
-	gatewayErr   error // why there is no gateway
+	saving       chan error // gets the result of a write of the book that save has stopped waiting for
+	gatewayErr   error      // why there is no gateway
 	phase        phase
 	handed       reload.Listeners // from TakeOver, until the first plan
 	unassigned   int              // owners without an address
@@ -347,14 +348,28 @@ func (m *Mesh) flush() {
 	m.save()
 }
 
+// saveTimeout limits the wait for the disk, so that a node whose disk hangs keeps its routes current.
+const saveTimeout = 5 * time.Second
+
 // save writes the addresses to disk if they have changed. The caller holds mu.
 func (m *Mesh) save() {
 	if !m.unsaved.Load() || m.phase == retired {
 		return
 	}
+	if m.saving != nil && len(m.saving) == 0 {
+		return // the previous write still hangs
+	}
+
 	b, err := json.MarshalIndent(m.book, "", "  ")
 	if err == nil {
-		err = atomicfile.Save(m.cfg.File, append(b, '\n'))
+		result := make(chan error, 1)
+		go func() { result <- atomicfile.Save(m.cfg.File, append(b, '\n')) }()
+		select {
+		case err = <-result:
+		case <-time.After(saveTimeout):
+			m.saving = result
+			err = errors.New("the disk is not responding")
+		}
 	}
 	if err != nil {
 		m.cfg.Log.WithError(err).Error("failed to store the service addresses; tasks may not reach services after the agent restarts")

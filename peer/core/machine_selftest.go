@@ -1,0 +1,101 @@
+package core
+
+import (
+	"cmp"
+	"time"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/core/reason"
+	"github.com/exitae337/orchestergo/peer/core/reconcile"
+	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/world"
+)
+
+// This file turns the results of a node's self-tests into faults of its drivers.
+
+// networkDriver is the driver whose tasks depend on the task network.
+const networkDriver = "docker"
+
+// A TestResult is what a node knows about its disk or its task network. The zero value is a pass.
+type TestResult struct {
+	Suspect bool // there are symptoms, which have not lasted long enough to be a fault
+	Fault   world.Fault
+	Why     string // describes the fault
+}
+
+// selfTests holds the latest results.
+type selfTests struct {
+	disk, network TestResult
+	hasSoundPeer  bool // another node without a fault takes containers; current unless network passes
+}
+
+// fault returns the more serious fault, or "".
+func (s *selfTests) fault() world.Fault { return cmp.Or(s.disk.Fault, s.network.Fault) }
+
+// whyUnusable returns the fault that rules out a driver, or "". A node without a task network stays
+// in use if no other node is better, since tasks still start there.
+func (s *selfTests) whyUnusable(driver string) string {
+	if s.disk.Fault == "" && driver == networkDriver && s.hasSoundPeer {
+		return s.network.Why
+	}
+	return s.disk.Why
+}
+
+// refusal returns why the node postpones new tasks until a test has a clear result, or nil.
+func (s *selfTests) refusal() *api.Refusal {
+	switch {
+	case s.disk.Suspect:
+		return temporaryRefusal(codeNotReady, time.Second, reason.New(reason.SuspectDisk).String())
+	case s.network.Suspect:
+		return temporaryRefusal(codeNotReady, time.Second, reason.New(reason.SuspectNetwork).String())
+	}
+	return nil
+}
+
+// notePeers records whether this node's containers would be better off on another node.
+func (s *selfTests) notePeers(w *world.World) {
+	s.hasSoundPeer = false
+	if s.network == (TestResult{}) {
+		return
+	}
+
+	for id, node := range w.Nodes {
+		if id != w.Self && node.Fault == "" && node.TakesTasks() && node.HasDriver(networkDriver) {
+			s.hasSoundPeer = true
+		}
+	}
+}
+
+// SetDiskResult records whether the disk with the data directory works.
+func (m *Machine) SetDiskResult(result TestResult) { m.setResult(&m.tests.disk, result) }
+
+// SetNetworkResult records whether the gateway reaches this node's containers.
+func (m *Machine) SetNetworkResult(result TestResult) { m.setResult(&m.tests.network, result) }
+
+func (m *Machine) setResult(current *TestResult, next TestResult) {
+	if next.Fault != "" {
+		m.log.WithField("fault", next.Why).Error("this node has failed a self-test")
+	} else if current.Fault != "" {
+		m.log.WithField("fault", current.Why).Info("this node has recovered")
+	}
+	*current = next
+}
+
+// stopForFault marks the tasks as stopping that must exit here before another node runs them.
+func (t *Tasks) stopForFault(w *world.World, local *reconcile.State) {
+	if t.machine.tests.disk.Fault != world.DiskRejects {
+		return
+	}
+
+	for key, task := range local.Slots {
+		if task.Owner() != t.cfg.ID || !local.Wanted(key) || !w.MustStopForFault(local.Jobs[key.Job], task) {
+			continue
+		}
+
+		t.table.updateSlot(key, task.Epoch(), w.Now, func(next *record.Assignment) {
+			next.State = api.Stopping
+			next.SetReason(reason.New(reason.StoppedForFault))
+		})
+		local.Slots[key] = t.index.Slot(key)
+	}
+}

@@ -1,0 +1,122 @@
+package world
+
+import (
+	"time"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/core/planted"
+	"github.com/exitae337/orchestergo/peer/core/record"
+)
+
+// A node that fails a self-test reports the affected drivers as lost, so all rules for a hung engine
+// apply, even on older nodes. This file has what a known fault adds to those rules.
+
+// A Fault is the self-test that a node fails, or "". It is a single letter because it is gossiped.
+type Fault string
+
+// The faults.
+const (
+	DiskHangs   Fault = "h"
+	DiskRejects Fault = "r" // writes fail although the disk is not full
+	NetworkLost Fault = "n" // the gateway reaches none of the node's containers
+)
+
+// Subject names the part of a node that has failed, for messages.
+func (f Fault) Subject() string {
+	if f == NetworkLost {
+		return "task network"
+	}
+	return "disk"
+}
+
+// sharedFaultWait is how long a node whose disk rejects writes waits before it stops a task. By
+// then, each other node has tested its own disk, and has said so if it has the same fault.
+const sharedFaultWait = 20 * time.Second
+
+// HasFaultFor reports whether a failed self-test keeps the node from running the job.
+func (n *Node) HasFaultFor(job *record.Job) bool {
+	_, lost := n.LostDrivers[job.Spec.Driver]
+	return lost && n.Fault != ""
+}
+
+// rejectsWritesFor reports whether the node's disk has rejected writes for at least that long.
+func (n *Node) rejectsWritesFor(now time.Time, duration time.Duration) bool {
+	if n.Fault != DiskRejects {
+		return false
+	}
+
+	for _, since := range n.LostDrivers {
+		if now.Sub(since) >= duration {
+			return true
+		}
+	}
+	return false
+}
+
+// soundNodeMayTake reports whether a node without a fault could run the slot now.
+func (w *World) soundNodeMayTake(job *record.Job, key record.SlotKey) bool {
+	version := job.VersionForSlot(key.Slot)
+	for _, node := range w.Nodes {
+		if node.Fault == "" && node.DiskShortage == "" && w.MayTake(node, version, key) {
+			return true
+		}
+	}
+	return false
+}
+
+// needsSpareAfterFault is [World.NeedsSpare] for a task whose node has failed a self-test. That
+// node does not take the task back.
+func needsSpareAfterFault(w *World, job *record.Job, task *record.Assignment) bool {
+	if w.Bug == planted.SparesNoFaultyNode {
+		return false // simulator fault: wait as for a hung engine
+	}
+	if !task.State.Live() || task.Unreadable {
+		return false
+	}
+	return w.AllowsSpare(job.VersionForSlot(task.Key.Slot), task.Key) && w.soundNodeMayTake(job, task.Key)
+}
+
+// stopsBeforeLeaving reports whether the task's node stops the task before it is replaced. A node
+// whose disk rejects writes can still do that, unlike one that hangs.
+func (w *World) stopsBeforeLeaving(job *record.Job, task *record.Assignment) bool {
+	owner := w.Node(task.Owner())
+	if owner.Fault != DiskRejects || !owner.Alive || w.Bug == planted.OverlapsLoneWorker {
+		return false
+	}
+
+	hasStarted := !task.StartedAt.IsZero()
+	return hasStarted && job.Spec.Type == api.ServiceJob && !w.AllowsSpare(job.VersionForSlot(task.Key.Slot), task.Key)
+}
+
+// MustStopForFault reports whether the task's node should stop it now, so that another can run it.
+func (w *World) MustStopForFault(job *record.Job, task *record.Assignment) bool {
+	if !task.State.Live() || !w.Node(task.Owner()).rejectsWritesFor(w.Now, sharedFaultWait) {
+		return false
+	}
+	return w.stopsBeforeLeaving(job, task) && w.soundNodeMayTake(job, task.Key)
+}
+
+// awaitsStopForFault reports whether a replacement waits for a stop that [World.MustStopForFault]
+// has begun. If the engine does not confirm the stop, the wait ends as for any hung engine.
+func (w *World) awaitsStopForFault(job *record.Job, task *record.Assignment) bool {
+	if task.State != api.Stopping || !w.stopsBeforeLeaving(job, task) {
+		return false
+	}
+	return w.Now.Sub(w.SlotChangedAt(task.Key)) < time.Duration(job.Spec.StopTimeout)+DriverGrace
+}
+
+// GivesUpLease reports whether this node lets the lease of its primary expire, because its disk
+// rejects writes and a node without a fault has a copy.
+func (w *World) GivesUpLease(primary *record.Volume) bool {
+	if w.Node(w.Self).Fault != DiskRejects || !primary.Quorum.AllowsFailover() || w.Bug == planted.RenewsWithoutDisk {
+		return false
+	}
+
+	for _, volume := range w.Volumes(primary.Key.Name) {
+		node := w.Node(w.NodeOfVolume(volume))
+		if volume.IsReplica() && node.Up() && node.Fault == "" {
+			return true
+		}
+	}
+	return false
+}

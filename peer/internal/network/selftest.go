@@ -1,0 +1,254 @@
+package network
+
+import (
+	"context"
+	"errors"
+	"net/netip"
+	"slices"
+	"strings"
+	"sync"
+	"syscall"
+	"time"
+
+	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/reason"
+	"github.com/exitae337/orchestergo/peer/core/world"
+	"github.com/exitae337/orchestergo/peer/internal/state"
+	"github.com/exitae337/orchestergo/runtime"
+	"github.com/exitae337/orchestergo/runtime/util/timing"
+)
+
+// This file tests the path from the gateway to the node's containers. It dials a closed port, which
+// the kernel answers however busy or broken a task is. The network has failed if it used to work,
+// and no container answers for several rounds.
+
+const (
+	probeEvery   = 5 * time.Second
+	probeAgain   = time.Second // the pause between rounds while the network is suspect
+	probeTimeout = 2 * time.Second
+	maxProbed    = 16 // containers in one round
+
+	suspectRounds = 2 // without an answer, until the node stops bidding
+	lostRounds    = 5 // without an answer, until the network has failed
+
+	// maxListAge is the age from which a list of containers may name some that are long gone.
+	maxListAge = 10 * time.Second
+	// retryLostAfter is when a node that has no container left to test may try again.
+	retryLostAfter = 10 * time.Minute
+)
+
+// An outcome is the result of a probe. Of several outcomes, the greatest counts.
+type outcome int
+
+const (
+	unanswered outcome = iota
+	unknown            // the gateway could not send the probe
+	answered
+)
+
+// A networkTest judges the task network by a series of rounds.
+type networkTest struct {
+	result  core.TestResult
+	gateway runtime.Gateway // of the last round
+
+	tasksWorked  bool           // a container has answered this agent
+	bridgeWorked bool           // the host has answered, which its firewall may prevent
+	misses       map[string]int // consecutive unanswered rounds, by container and start time
+	missedAt     time.Time      // the last such round
+	bridgeMissed bool           // the host did not answer in that round either
+}
+
+// testTaskNetwork keeps telling the core whether the task network works, until ctx ends.
+func (n *Network) testTaskNetwork(ctx context.Context) error {
+	currentGateway := n.mesh.Gateway
+	if n.cfg.Gateway != nil {
+		currentGateway = n.cfg.Gateway
+	} else if state.DriverWith[runtime.NetworkDriver](n.state) == nil {
+		return nil
+	}
+
+	var test networkTest
+	for timing.Sleep(ctx, test.pause()) {
+		var targets []runtime.Container
+		var listed bool
+		n.state.Read(func(c *core.Core) { targets, listed = probeTargets(c) })
+
+		before := test.result
+		if gateway := currentGateway(); gateway != nil && listed {
+			test.round(ctx, gateway, targets)
+		} else {
+			test.dropSuspicion()
+		}
+
+		if test.result != before {
+			n.state.Update(func(c *core.Core) { c.Machine.SetNetworkResult(test.result) })
+			n.state.Wake()
+		}
+	}
+	return nil
+}
+
+// probeTargets returns containers that must answer a probe, or false if their list is out of date.
+func probeTargets(c *core.Core) (targets []runtime.Container, listed bool) {
+	listing := c.Machine.Listing()
+	if len(listing.Unlisted) > 0 || time.Since(listing.At) > maxListAge {
+		return nil, false
+	}
+
+	// A task such as a VPN client may put a firewall into its network namespace.
+	firewalled := map[string]bool{}
+	for _, container := range listing.Containers {
+		if container.State != runtime.Running {
+			continue
+		}
+		if mayChangeNetwork(c, container.Labels) {
+			firewalled[container.Network] = true
+		} else if container.Address.IsValid() && container.Reason != runtime.Paused {
+			targets = append(targets, container.Container)
+		}
+	}
+
+	targets = slices.DeleteFunc(targets, func(target runtime.Container) bool { return firewalled[target.Network] })
+	return targets[:min(len(targets), maxProbed)], true
+}
+
+// mayChangeNetwork reports whether a container may have the right to configure its own network.
+func mayChangeNetwork(c *core.Core, labels runtime.Labels) bool {
+	job := c.Table.Job(labels.Job)
+	if job == nil {
+		return true
+	}
+
+	spec := job.SpecWithHash(labels.TemplateHash)
+	return spec == nil || spec.Privileged || slices.ContainsFunc(spec.CapAdd, func(capability string) bool {
+		name := strings.TrimPrefix(strings.ToUpper(capability), "CAP_")
+		return name == "NET_ADMIN" || name == "ALL"
+	})
+}
+
+// pause returns the time until the next round.
+func (t *networkTest) pause() time.Duration {
+	if len(t.misses) > 0 && t.result.Fault == "" {
+		return probeAgain
+	}
+	return timing.OnGrid(probeEvery)
+}
+
+// dropSuspicion ends a series of unanswered rounds. A fault stays, since nothing has disproved it.
+func (t *networkTest) dropSuspicion() {
+	t.misses = nil
+	t.result.Suspect = false
+}
+
+// round probes the containers once, and updates the result.
+func (t *networkTest) round(ctx context.Context, gateway runtime.Gateway, targets []runtime.Container) {
+	// What is known about a gateway says nothing against its successor.
+	if gateway != t.gateway {
+		*t = networkTest{gateway: gateway, tasksWorked: t.tasksWorked}
+		t.bridgeWorked = t.probeBridge(ctx) == answered
+	}
+
+	// Once the tasks have left, only the host can show that the network is back. If the host has
+	// answered all along, nothing can, so the node eventually gets another chance.
+	if len(targets) == 0 {
+		t.dropSuspicion()
+		mayBeOver := t.bridgeMissed || time.Since(t.missedAt) > retryLostAfter
+		if t.result.Fault != "" && mayBeOver && t.probeBridge(ctx) == answered {
+			t.result = core.TestResult{}
+		}
+		return
+	}
+
+	switch t.probeTasks(ctx, targets) {
+	case answered:
+		t.tasksWorked = true
+		t.misses = nil
+		t.result = core.TestResult{}
+	case unknown:
+		t.dropSuspicion()
+	case unanswered:
+		t.countMiss(targets)
+	}
+}
+
+// countMiss records a round in which no container has answered.
+func (t *networkTest) countMiss(targets []runtime.Container) {
+	usedToWork := t.tasksWorked || t.bridgeWorked && t.bridgeMissed
+	if !usedToWork {
+		t.dropSuspicion()
+		return
+	}
+
+	// Misses count per container, because a short task may exit between the list and the probe.
+	longest := 0
+	misses := map[string]int{}
+	for _, target := range targets {
+		run := target.ID + target.StartedAt.String()
+		misses[run] = t.misses[run] + 1
+		longest = max(longest, misses[run])
+	}
+	t.misses = misses
+	t.missedAt = time.Now()
+
+	if longest >= lostRounds {
+		t.result = core.TestResult{Fault: world.NetworkLost, Why: reason.New(reason.NetworkLost).String()}
+	} else if t.result.Fault == "" {
+		t.result.Suspect = longest >= suspectRounds
+	}
+}
+
+// probeTasks returns the best outcome of the containers. On a sound network it costs one probe.
+func (t *networkTest) probeTasks(ctx context.Context, targets []runtime.Container) outcome {
+	if len(t.misses) == 0 && t.probe(ctx, targets[0].Address, runtime.ProbePort) == answered {
+		return answered
+	}
+
+	// A firewall may pass only the ports that are in use, so try one of those too.
+	var probes sync.WaitGroup
+	outcomes := make([]outcome, 2*len(targets))
+	for i, target := range targets {
+		probes.Go(func() { outcomes[2*i] = t.probe(ctx, target.Address, runtime.ProbePort) })
+		if len(target.Listens) > 0 && len(t.misses) > 0 {
+			probes.Go(func() { outcomes[2*i+1] = t.probe(ctx, target.Address, target.Listens[0]) })
+		}
+	}
+	probes.Go(func() { t.bridgeMissed = t.probeBridge(ctx) != answered })
+
+	// The gateway's loopback needs no network. If it is late too, the gateway or the agent is slow.
+	control := t.probe(ctx, netip.AddrFrom4([4]byte{127, 0, 0, 1}), runtime.ProbePort)
+	probes.Wait()
+	if control != answered {
+		outcomes = append(outcomes, unknown)
+	}
+	return slices.Max(outcomes)
+}
+
+// probeBridge probes the host's own address in the task network.
+func (t *networkTest) probeBridge(ctx context.Context) outcome {
+	gateway, ok := t.gateway.(runtime.BridgeGateway)
+	if !ok {
+		return unknown
+	}
+	return t.probe(ctx, gateway.BridgeAddress(), runtime.ProbePort)
+}
+
+// probe dials a port from the gateway.
+func (t *networkTest) probe(ctx context.Context, address netip.Addr, port uint16) outcome {
+	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
+	defer cancel()
+
+	conn, err := t.gateway.Dial(ctx, netip.AddrPort{}, netip.AddrPortFrom(address, port))
+	switch {
+	case err == nil:
+		conn.Close()
+		return answered
+	case errors.Is(err, syscall.ECONNREFUSED):
+		return answered
+	case errors.Is(err, syscall.EHOSTUNREACH), errors.Is(err, syscall.ENETUNREACH):
+		<-ctx.Done() // a quick error must not shorten the time that a fault has to last
+		return unanswered
+	case errors.Is(err, context.DeadlineExceeded):
+		return unanswered
+	}
+	return unknown
+}

@@ -1,0 +1,352 @@
+package peer_test
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"net/netip"
+	"strings"
+	"sync/atomic"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/api/testkit"
+	"github.com/exitae337/orchestergo/peer"
+	"github.com/exitae337/orchestergo/peer/core/planted"
+	"github.com/exitae337/orchestergo/peer/peertest"
+	"github.com/exitae337/orchestergo/runtime"
+	"github.com/exitae337/orchestergo/runtime/fake"
+)
+
+// These tests break the disks and task networks of nodes whose agents keep running.
+
+// A defect is what is wrong with a host.
+type defect int32
+
+const (
+	noDefect defect = iota
+	hungDisk
+	slowDisk
+	readOnlyDisk
+	fullDisk
+	detachedContainers // nothing answers on the bridge
+	droppedForwarding  // only the host answers
+	filteredPorts      // only port 80 answers
+	slowGateway
+	exitedGateway
+)
+
+// hardware is the disk and the gateway of a host.
+type hardware struct {
+	runtime.Gateway
+	defect atomic.Int32
+}
+
+func (h *hardware) set(d defect)      { h.defect.Store(int32(d)) }
+func (h *hardware) has(d defect) bool { return h.defect.Load() == int32(d) }
+
+func (h *hardware) write() error {
+	for h.has(hungDisk) {
+		time.Sleep(time.Second)
+	}
+
+	switch {
+	case h.has(slowDisk):
+		time.Sleep(12 * time.Second)
+	case h.has(readOnlyDisk):
+		return syscall.EROFS
+	case h.has(fullDisk):
+		return syscall.ENOSPC
+	}
+	return nil
+}
+
+func (h *hardware) BridgeAddress() netip.Addr { return netip.MustParseAddr("192.0.2.1") }
+
+func (h *hardware) Dial(ctx context.Context, _, to netip.AddrPort) (net.Conn, error) {
+	switch {
+	case h.has(exitedGateway):
+		return nil, net.ErrClosed
+	case to.Addr().IsLoopback() && !h.has(slowGateway):
+	case h.has(detachedContainers):
+		return nil, syscall.EHOSTUNREACH
+	case h.has(slowGateway), h.has(filteredPorts) && to.Port() != 80, h.has(droppedForwarding) && to.Addr() != h.BridgeAddress():
+		<-ctx.Done()
+		return nil, ctx.Err()
+	}
+	return nil, syscall.ECONNREFUSED
+}
+
+// addressedDriver puts the containers of a driver into the task network.
+type addressedDriver struct{ runtime.Driver }
+
+func (d addressedDriver) List(ctx context.Context) ([]runtime.Container, error) {
+	list, err := d.Driver.List(ctx)
+	for i := range list {
+		list[i].Address = netip.MustParseAddr("192.0.2.2")
+	}
+	return list, err
+}
+
+// A breakable is a cluster whose hosts can be given defects.
+type breakable struct {
+	*peertest.Cluster
+	hosts  map[*peertest.Node]*hardware
+	victim *peertest.Node // runs the job's first task
+}
+
+// withBreakable runs a job on three nodes, and then the test.
+func withBreakable(t *testing.T, job api.Job, bug planted.Bug, test func(*testing.T, breakable)) {
+	options := peertest.Options{Nodes: 3, Driver: "docker", Volumes: len(job.Volumes) > 0, OwnOracle: true}
+	peertest.Test(t, options, func(t *testing.T, c *peertest.Cluster) {
+		b := breakable{Cluster: c, hosts: map[*peertest.Node]*hardware{}}
+		for _, n := range c.Nodes {
+			b.hosts[n] = new(hardware)
+		}
+		defer b.set(noDefect, c.Nodes...)
+
+		c.Script(fake.Behaviour{Listens: []uint16{80}, StopTakes: 3 * time.Second})
+		c.Reconfigure(func(n *peertest.Node, cfg *peer.Config) {
+			cfg.Bug = bug
+			cfg.BeforeWrite = b.hosts[n].write
+			cfg.Gateway = func() runtime.Gateway { return b.hosts[n] }
+			if !options.Volumes {
+				cfg.Drivers[0] = addressedDriver{cfg.Drivers[0]}
+			}
+		})
+		c.Run(time.Minute, job)
+		c.Pass(time.Minute)
+
+		b.victim = c.OwnerOf(job.Name + ".0")
+		test(t, b)
+	})
+}
+
+func (b breakable) set(d defect, nodes ...*peertest.Node) {
+	for _, n := range nodes {
+		b.hosts[n].set(d)
+	}
+}
+
+// blames is the condition that a node lists that many engine_down alerts with the cause.
+func (b breakable) blames(want int, cause string) func() string {
+	return peertest.Is(func() (count int) {
+		alerts, err := b.Rest(b.victim)[0].Agent.Alerts(b.T.Context())
+		testkit.Must(b.T, err)
+		for _, alert := range alerts {
+			if alert.Kind == api.AlertEngineDown && strings.Contains(alert.Message, cause) {
+				count++
+			}
+		}
+		return count
+	}, want)
+}
+
+func TestSelfTestMovesSite(t *testing.T) {
+	for name, tt := range map[string]struct {
+		defect           defect
+		cause            string
+		served, recovery time.Duration
+	}{
+		"hung disk":           {hungDisk, "is not responding", 40 * time.Second, 20 * time.Second},
+		"read-only disk":      {readOnlyDisk, "rejects writes", 25 * time.Second, 20 * time.Second},
+		"detached containers": {detachedContainers, "lost their network", 25 * time.Second, 20 * time.Second},
+		"dropped forwarding":  {droppedForwarding, "lost their network", 25 * time.Second, 10 * time.Minute},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withBreakable(t, website(), 0, func(t *testing.T, b breakable) {
+				b.set(tt.defect, b.victim)
+				t.Log("served after", b.Within(tt.served, "the site is served", servedWithout(b.Cluster, b.victim, 1)))
+				b.Within(15*time.Second, "the cause is named", b.blames(1, tt.cause))
+				b.NoStarts(2*time.Minute, "once the spare runs")
+				b.Holds("the original has stopped", peertest.Running(0, "web", b.victim))
+				b.Holds("the cause is still named", b.blames(1, tt.cause))
+
+				b.set(noDefect, b.victim)
+				b.NoStarts(tt.recovery, "when the node recovers")
+				b.Scale(b.victim, "web", 3)
+				b.Within(10*time.Second, "the node takes tasks again", peertest.Running(1, "web", b.victim))
+				b.Within(2*time.Minute, "the alert ends", b.blames(0, ""))
+			})
+		})
+	}
+
+	t.Run("planted bug", func(t *testing.T) {
+		withBreakable(t, website(), planted.SparesNoFaultyNode, func(_ *testing.T, b breakable) {
+			b.set(detachedContainers, b.victim)
+			b.NoStarts(time.Minute, "without spares")
+		})
+	})
+}
+
+func TestSelfTestPowerCutWhileDiskHangs(t *testing.T) {
+	withBreakable(t, website(), 0, func(t *testing.T, b breakable) {
+		other := peertest.Container("other", "other", 1)
+		b.Run(time.Minute, other)
+		sound := b.OwnerOf("other.0")
+		b.set(hungDisk, b.Rest(b.victim, sound)...)
+		other.MaxParallel = 2
+		b.Put(sound, other, api.WriteOptions{})
+		b.Pass(7 * time.Second)
+
+		b.Split([]*peertest.Node{b.victim})
+		b.Crash(b.victim)
+		t.Log("runs after", b.Within(5*time.Second, "the sound node runs the site", peertest.Running(1, "web", sound)))
+	})
+}
+
+func TestSelfTestTaskLeavesBeforeItStarts(t *testing.T) {
+	withBreakable(t, website(), 0, func(_ *testing.T, b breakable) {
+		b.Scale(b.victim, "web", 2)
+		b.Pass(time.Minute)
+		empty := b.Rest(b.victim, b.OwnerOf("web.1"))[0]
+		empty.SetEngineFaults(peertest.EngineFaults{Hangs: true})
+		defer empty.SetEngineFaults(peertest.EngineFaults{})
+		b.set(hungDisk, empty)
+
+		b.Did(b.victim.Agent.Submit(b.T.Context(), peertest.Container("worker", "worker", 1), api.WriteOptions{}))
+		b.Within(30*time.Second, "another node runs the task", peertest.Running(1, "worker", b.Rest(empty)...))
+	})
+}
+
+func TestSelfTestNetworkLostDuringBadUpdate(t *testing.T) {
+	withBreakable(t, website(), 0, func(_ *testing.T, b breakable) {
+		b.Play(func(s runtime.Spec) fake.Behaviour {
+			if s.Image == "deaf" {
+				return fake.Behaviour{Listens: []uint16{}}
+			}
+			return fake.Behaviour{Listens: []uint16{80}}
+		})
+		job := website()
+		job.Image = "deaf"
+		b.Put(b.victim, job, api.WriteOptions{})
+		b.Pass(10 * time.Second)
+
+		b.set(detachedContainers, b.victim)
+		b.Within(30*time.Second, "the old version serves", servedWithout(b.Cluster, b.victim, 1))
+	})
+}
+
+func TestSelfTestStopsLoneWorkerFirst(t *testing.T) {
+	for bug, want := range map[planted.Bug]int{0: 1, planted.OverlapsLoneWorker: 2} {
+		t.Run(fmt.Sprint("bug ", bug), func(t *testing.T) {
+			withBreakable(t, peertest.Container("worker", "worker", 1), bug, func(t *testing.T, b breakable) {
+				began := b.Now()
+				b.set(readOnlyDisk, b.victim)
+				t.Log("moved after", b.Within(90*time.Second, "the worker moves", peertest.Running(1, "worker", b.Rest(b.victim)...)))
+				if _, got, _ := b.Extremes("worker", began); got != want {
+					t.Errorf("got up to %d instances, want %d", got, want)
+				}
+			})
+		})
+	}
+}
+
+func TestSelfTestFailover(t *testing.T) {
+	job := withVolume()
+	job.Copies = 1
+	job.FailoverAfter = api.Duration(time.Minute)
+
+	t.Run("read-only disk", func(t *testing.T) {
+		withBreakable(t, job, 0, func(t *testing.T, b breakable) {
+			began := b.Now()
+			b.set(readOnlyDisk, b.victim)
+			t.Log("moved after", b.Within(2*time.Minute, "the task fails over", peertest.Running(1, "db", b.Rest(b.victim)...)))
+			b.set(noDefect, b.victim)
+			b.NoStarts(2*time.Minute, "when the old primary recovers")
+			if _, got, _ := b.Extremes("db", began); got != 1 {
+				t.Errorf("got up to %d writers, want 1", got)
+			}
+		})
+	})
+
+	for name, tt := range map[string]struct {
+		defect defect
+		shared bool
+		bug    planted.Bug
+	}{
+		"hung disk":    {defect: hungDisk},
+		"full disk":    {defect: fullDisk},
+		"shared fault": {defect: readOnlyDisk, shared: true},
+		"planted bug":  {defect: readOnlyDisk, bug: planted.RenewsWithoutDisk},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withBreakable(t, job, tt.bug, func(_ *testing.T, b breakable) {
+				b.set(tt.defect, b.victim)
+				if tt.shared {
+					b.set(tt.defect, b.Nodes...)
+				}
+				b.NoStarts(3*time.Minute, "without a failover")
+
+				// Voters that cannot store a volume's records grant no lease, so the task has to pause.
+				if tt.shared {
+					b.set(noDefect, b.Nodes...)
+					b.Pass(time.Minute)
+				}
+				b.Holds("the task runs", peertest.Running(1, "db", b.victim))
+			})
+		})
+	}
+}
+
+func TestSelfTestSharedFaultStopsNothing(t *testing.T) {
+	job := website()
+	job.Replicas = 3
+	for name, d := range map[string]defect{"hung": hungDisk, "read-only": readOnlyDisk, "network": detachedContainers} {
+		t.Run(name, func(t *testing.T) {
+			withBreakable(t, job, 0, func(_ *testing.T, b breakable) {
+				b.Run(time.Minute, peertest.Container("worker", "worker", 1))
+				b.Pass(time.Minute)
+
+				b.set(d, b.Nodes...)
+				b.NoStarts(3*time.Minute, "while no node is better")
+				b.Holds("all tasks run", peertest.AllOf(peertest.Running(3, "web", b.Nodes...), peertest.Running(1, "worker", b.Nodes...)))
+				b.Holds("all nodes are named", b.blames(3, ""))
+				if d == detachedContainers {
+					b.Run(time.Minute, peertest.Container("later", "later", 1))
+				}
+			})
+		})
+	}
+}
+
+func TestSelfTestRaisesNoFalseAlarm(t *testing.T) {
+	lasting := func(d defect) func(breakable) { return func(b breakable) { b.set(d, b.victim) } }
+	for name, tt := range map[string]struct {
+		disturb func(breakable)
+		capAdd  []string
+	}{
+		"slow disk":             {disturb: lasting(slowDisk)},
+		"full disk":             {disturb: lasting(fullDisk)},
+		"slow gateway":          {disturb: lasting(slowGateway)},
+		"exited gateway":        {disturb: lasting(exitedGateway)},
+		"filtered ports":        {disturb: lasting(filteredPorts)},
+		"a task's own firewall": {disturb: lasting(droppedForwarding), capAdd: []string{"NET_ADMIN"}},
+		"the network never worked": {disturb: func(b breakable) {
+			b.set(detachedContainers, b.victim)
+			b.Restart(b.victim)
+		}},
+		"short outages": {disturb: func(b breakable) {
+			for range 5 {
+				b.set(detachedContainers, b.victim)
+				b.Pass(10 * time.Second)
+				b.set(noDefect, b.victim)
+				b.Pass(6 * time.Second)
+			}
+		}},
+	} {
+		job := website()
+		job.CapAdd = tt.capAdd
+		t.Run(name, func(t *testing.T) {
+			withBreakable(t, job, 0, func(_ *testing.T, b breakable) {
+				began := b.Now()
+				tt.disturb(b)
+				b.Pass(2 * time.Minute)
+				b.WantStarts(began, 0, "without a fault")
+				b.Holds("there is no alert", b.blames(0, ""))
+			})
+		})
+	}
+}
