@@ -7,6 +7,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core/action"
+	"github.com/exitae337/orchestergo/peer/core/planted"
 )
 
 func TestSilentCoordinatorIsPassedOver(t *testing.T) {
@@ -26,12 +27,17 @@ func TestSilentCoordinatorIsPassedOver(t *testing.T) {
 		w.Self = w.owner[0]
 		w.die(2)
 
-		got := slices.ContainsFunc(w.plan(), func(a action.Action) bool {
-			_, isAuction := a.(action.Auction)
-			return isAuction
-		})
-		if got != tt.want {
+		isAuction := func(a action.Action) bool {
+			_, ok := a.(action.Auction)
+			return ok
+		}
+		if got := slices.ContainsFunc(w.plan(), isAuction); got != tt.want {
 			t.Errorf("%s: the second rank holds an auction: %t, want %t", name, got, tt.want)
+		}
+
+		w.Bug = planted.AwaitsSilentRanks
+		if slices.ContainsFunc(w.plan(), isAuction) {
+			t.Errorf("%s: got an auction with the planted bug, want none", name)
 		}
 	}
 }

@@ -32,6 +32,7 @@ const (
 	SparesAnyTask       // a task on a silent node gets a spare even if it has data, or must not run twice
 	SkipsSilentBidders  // all auctions leave out silent nodes, and not only those for spares
 	YieldsToSpares      // a node that was silent stops its tasks in favor of their spares
+	AwaitsSilentRanks   // a failed node's stateless tasks wait for a coordinator that is silent
 	AwaitsStoppedHost   // stateless tasks wait for a restarting node although its host is down
 	SparesNoFaultyNode  // stateless tasks wait for a node that has failed its self-test
 	OverlapsLoneWorker  // a lone worker on a disk that rejects writes is replaced while it runs
