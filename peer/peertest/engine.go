@@ -44,6 +44,26 @@ func (n *Node) FailNextCall(method string) {
 	s.failing = append(s.failing, method)
 }
 
+// RepairEngine ends all faults of the engine of n, including those of FailNextCall.
+func (n *Node) RepairEngine() {
+	n.SetEngineFaults(EngineFaults{})
+
+	s := &n.faults
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.failing = nil
+}
+
+// Undisturbed calls f while no new call of an engine is delayed or fails. A test can so look at the
+// cluster without waiting, and without using up a failure that is meant for an agent.
+func (c *Cluster) Undisturbed(f func()) {
+	for _, n := range c.Nodes {
+		n.faults.suspended.Store(true)
+		defer n.faults.suspended.Store(false)
+	}
+	f()
+}
+
 // SetEngineFaults replaces the faults of the engine of n.
 func (n *Node) SetEngineFaults(f EngineFaults) {
 	s := &n.faults
@@ -61,7 +81,9 @@ func (n *Node) SetEngineFaults(f EngineFaults) {
 
 // engineState is how the engine of a node reacts to requests.
 type engineState struct {
-	mu      sync.Mutex // guards the other fields
+	suspended atomic.Bool // see Cluster.Undisturbed
+
+	mu      sync.Mutex // guards the fields below
 	current EngineFaults
 	hangs   chan struct{} // nil while the engine answers; closed when it answers again
 	failing []string      // the arguments of FailNextCall that no call has matched yet
@@ -72,6 +94,10 @@ var errInternal = errors.New("the engine reports an internal error")
 
 // disturb delays a call of a driver method, and returns an error if the call is to fail.
 func (s *engineState) disturb(ctx context.Context, method string) error {
+	if s.suspended.Load() {
+		return nil
+	}
+
 	s.mu.Lock()
 	delay := s.current.Delay
 	if s.current.Jitter > 0 {

@@ -70,6 +70,8 @@ type machine struct {
 	skew      atomic.Int64 // by how many ns its clock is ahead
 	behind    []span       // when its clock was behind
 	cuts      []span       // when one of its links was cut
+	slow      []span       // when its engine was slow
+	failing   []span       // when its engine could fail a call
 	isolated  bool
 	gone      bool // it has left the cluster, or was removed from it
 	diskless  bool // it has booted without the disk for the volume

@@ -17,6 +17,7 @@ const (
 	checkTwice    check = "twice"    // data are written on one machine, and no one-off command doubles their service
 	checkKept     check = "kept"     // each write is in a listed volume or copy, unless a person or a fault has removed it
 	checkCopies   check = "copies"   // while the home is up, each copy that was asked for is current, or an alert says so
+	checkUsable   check = "usable"   // some copy is on a machine that can run the service, or an alert says otherwise
 	checkStalled  check = "stalled"  // without a fault, no copy that was asked for gets old, even with an alert
 	checkHistory  check = "history"  // only a lower number or orch volume rm ends a copy and its history
 	checkMoment   check = "moment"   // a listed moment can be restored, and has what the volume had
@@ -145,6 +146,7 @@ func (y *year) watch() {
 	}
 	y.noteWishes(v)
 	y.checkUncopied(v)
+	y.checkOwedAlerts(v)
 	for _, d := range where(y.allData(), (*data).judged) {
 		inTouch := len(v.volumes) > 0 && !asked.troubledSince(time.Now()) && !d.home.troubledSince(time.Now())
 		if d.wanted == 0 || !inTouch || v.home(d.volume) != d.home.Name {
@@ -153,6 +155,7 @@ func (y *year) watch() {
 		}
 		y.checkHistories(d, v)
 		y.checkCurrent(d, v)
+		y.checkUsable(d, v)
 	}
 }
 
@@ -187,7 +190,8 @@ func (y *year) checkTakeover(d *data, v view) {
 		return // the volumes of both fail over together, to a machine that can run either
 	}
 	if excludes(j, to) {
-		y.report(checkFailover, "%s has taken over %s, although %s has the constraints %q", to, d.key, j.Name, j.Constraints)
+		y.report(checkFailover, "%s has taken over %s, but cannot run %s (constraints %q, --allow %q)",
+			to, d.key, j.Name, j.Constraints, to.Allow)
 	}
 	for _, c := range to.running("") {
 		collides := slices.ContainsFunc(j.Ports, func(p api.Port) bool { return slices.ContainsFunc(c.Labels.Ports, p.Collides) })
@@ -202,8 +206,15 @@ func serves(j api.Job) bool {
 	return j.Type == api.ServiceJob && j.Replicas > 0 && j.Status.State != api.JobStopped && !endsByItself(j.Command)
 }
 
-// excludes reports whether a constraint on the host name keeps j from m.
+// excludes reports whether a constraint or a missing permission keeps j from m.
 func excludes(j api.Job, m *machine) bool {
+	mountsHost := slices.ContainsFunc(j.Volumes, func(v api.Volume) bool { return v.Type == "bind" || v.Directory() != "" })
+	forbidden := j.Privileged && !m.allows(api.AllowPrivileged) || mountsHost && !m.allows(api.AllowHostMounts)
+	return forbidden || constrains(j, m)
+}
+
+// constrains reports whether a constraint on the host name keeps j from m.
+func constrains(j api.Job, m *machine) bool {
 	return slices.ContainsFunc(j.Constraints, func(c string) bool {
 		only, pinned := strings.CutPrefix(c, "node.hostname==")
 		return pinned && only != m.Name || c == "node.hostname!="+m.Name

@@ -103,13 +103,18 @@ func (y *year) noteMove(c *call, d *data, home *machine, byHand bool) {
 	}
 }
 
-// isThereByHand reports whether the target of the move c has a volume of the same name as d, which is neither a copy of d nor a former
-// home. The task uses such a volume as it is, since that is how users move data by hand.
+// isThereByHand reports whether the target of the move c has a volume of the same name as d, which is neither a copy of d nor an
+// untouched former home. A stopped job uses such a volume as it is, since that is how users move data by hand.
 func (y *year) isThereByHand(c *call, d *data) bool {
 	to := y.named(c.operand(1))
-	if to == nil || d.wanted > 0 || slices.Contains(d.homes, to) {
+	stopped := slices.ContainsFunc(c.jobsIn(c.before), func(j api.Job) bool { return j.Status.State == api.JobStopped })
+	if to == nil || !stopped || d.wanted > 0 {
 		return false
 	}
+	if slices.Contains(d.homes, to) && !y.outside.hasWritten(to, d.volume) {
+		return false
+	}
+
 	isCopy := slices.ContainsFunc(c.before.entries(d.volume), func(e api.VolumeCopy) bool { return e.Copy && e.NodeName == to.Name })
 	return !isCopy && to.Volumes.DirOf(d.volume) != ""
 }
@@ -134,6 +139,7 @@ func (y *year) intendRemoval(c *call, name string, from *machine) {
 		for _, d := range y.data { // a volume that was set aside has the logs of another
 			maps.DeleteFunc(d.owed, func(log string, _ bool) bool { return covers(logs, log) })
 		}
+		y.outside.release(func(w *outsideWrite) bool { return covers(logs, w.log) })
 		d := y.dataNamed(name)
 		d.lower(d.wanted)
 		if from != nil { // only a job that asks brings a removed copy back, see noteWishes

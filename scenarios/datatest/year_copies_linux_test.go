@@ -23,6 +23,7 @@ type observed struct {
 	silent  time.Time            // since when too few are current, without an alert
 	short   time.Time            // since when too few are current
 	stalled time.Time            // since when one is old, without a fault
+	useless time.Time            // since when none is on a machine that can run the service, without an alert
 	plain   time.Time            // since when a former one is listed as a plain volume, which has no history
 	held    map[string]time.Time // since when each machine has had one
 }
@@ -44,7 +45,8 @@ func (w *wish) patience() time.Duration { return 2*w.lag() + time.Minute }
 func (y *year) inSuspense(d *data) bool {
 	silent := !d.silent.IsZero() && !y.ignores(checkCopies)
 	stalled := !d.stalled.IsZero() && !y.ignores(checkStalled)
-	return d.judged() && (silent || stalled)
+	useless := !d.useless.IsZero() && !y.ignores(checkUsable)
+	return d.judged() && (silent || stalled || useless)
 }
 
 // noteWishes notes the copies for which jobs ask, once all nodes know of them.
@@ -102,7 +104,7 @@ func (y *year) checkCurrent(d *data, v view) {
 	if lasts(&d.silent, few && !y.alerted(d, v)) > d.patience() {
 		y.report(checkCopies, "%s has %d current copies, want %d or an alert", d.key, len(current), d.wanted)
 	}
-	faultless := y.calmSince(time.Now()) && !slices.ContainsFunc(y.allData(), func(o *data) bool { return o.harmed || o.forked })
+	faultless := y.wellSince(time.Now()) && !slices.ContainsFunc(y.allData(), func(o *data) bool { return o.harmed || o.forked })
 	if lasts(&d.stalled, few && faultless && y.hasOldCopy(d, v, current)) > d.patience()+news {
 		y.report(checkStalled, "a copy of %s is not updated, although all machines are well", d.key)
 	}
@@ -110,6 +112,23 @@ func (y *year) checkCurrent(d *data, v view) {
 		if strings.Contains(e.Reason, "extra copy beyond") && len(y.upToDate(d, v, d.patience())) == 1 {
 			y.report(checkAdvised, "the only current copy of %s is listed with %q", d.key, e.Reason)
 		}
+	}
+}
+
+// checkUsable checks that the only service of d could fail over to one of the copies.
+func (y *year) checkUsable(d *data, v view) {
+	users := where(v.jobs, func(j api.Job) bool { return j.Mounts(d.volume) })
+	j := first(users)
+	due := len(users) == 1 && serves(j) && j.Copies > 0 && j.Status.State == api.JobRunning && y.wellSince(time.Now())
+
+	// A user who has constrained the service to its home expects no failover.
+	pinned := !slices.ContainsFunc(y.machines, func(m *machine) bool { return m != d.home && !m.gone && !constrains(j, m) })
+	usable := slices.ContainsFunc(v.entries(d.volume), func(e api.VolumeCopy) bool {
+		m := y.named(e.NodeName)
+		return e.Copy && m != nil && !excludes(j, m)
+	})
+	if lasts(&d.useless, due && !pinned && !usable && !y.alerted(d, v)) > d.patience() {
+		y.report(checkUsable, "no machine with a copy of %s can run %s, and no alert says so", d.key, j.Name)
 	}
 }
 

@@ -125,6 +125,7 @@ func (y *year) drawAll() {
 	if y.seed%3 == 1 {
 		y.storePasswords()
 	}
+	has := y.drawBeginning()
 	for i := range uint64(*yearSteps) {
 		y.drawAddress(i)
 		d := y.dice(rand.New(rand.NewPCG(y.seed, 1+i))) // a step that goes another way changes no later draw
@@ -135,7 +136,7 @@ func (y *year) drawAll() {
 		if priorities != nil {
 			steps = dice{Rand: priorities}.withPriority(steps)
 		}
-		y.play(steps)
+		y.play(y.circumstanceDice(1+i).under(has, steps))
 		if y.seed%4 == 2 && i%5 == 4 {
 			y.do("stall %s 3s", y.machines[int(i/5)%len(y.machines)])
 		}
@@ -464,12 +465,13 @@ var drawnFields = map[string]string{
 	"MaxPerNode": "--max-per-node", "Secrets": "--secret", "Schedule": "--schedule", "TimeZone": "--time-zone",
 	"Copies": "--copies", "CopyEvery": "--copy-every", "MaxPause": "--max-pause", "Attended": "--like", "NetworkMode": "--network",
 	"TimeLimit": "--time-limit", "PostStart": "post_start:", "PreStop": "pre_stop:", "Priority": "--priority", "Domains": "--domain",
+	"Privileged": "--privileged",
 }
 
 // fieldsLeftOut are the fields of a job that no year draws, by the reason.
 var fieldsLeftOut = map[string]string{
 	"nodes set it": "ID, Generation, ETag, Template, CreatedAt, UpdatedAt, Coordinator, Status, RolledBack, Durability, Plan, Digest",
-	"only a real engine acts on it": "Privileged, HostNamespaces, Devices, CapAdd, User, WorkingDir, Entrypoint, Hostname, " +
+	"only a real engine acts on it": "HostNamespaces, Devices, CapAdd, User, WorkingDir, Entrypoint, Hostname, " +
 		"ExtraHosts, Init, ReadOnly, Tmpfs, Ulimits, CapDrop, StopSignal, ShmSize, Sysctls, GroupAdd, StdinOpen, TTY, Logging, " +
 		"PidsLimit, NewPrivileges, GPUs, ContainerLabels, Healthcheck",
 	"needs a real network":      "Aliases",
@@ -489,6 +491,7 @@ func TestEachFeatureIsDrawn(t *testing.T) {
 	verbs, words := map[string]bool{}, map[string]bool{}
 	for range 20000 {
 		steps := d.withPriority(d.steps(^uint64(0))) + "\n" + d.networkStep() + "\n" + d.address()
+		steps = d.under(circumstances{permissions: true}, steps)
 		for _, line := range strings.Split(steps, "orch ")[1:] {
 			verbs[verbOf(strings.Fields(line))] = true
 		}

@@ -191,9 +191,11 @@ func (y *year) noteStart(c *container) {
 			y.noteReader(c, y.dataNamed(v.Source), has[logFile])
 		case y.holdsData(c, v):
 			y.noteMount(c, v, has[logFile])
+			y.noteOutsideData(c, v.Source, has[logFile])
 		}
 	}
 	y.notePaths(c)
+	y.noteOutsideWriters(c)
 	if overwrites(c.spec.Command) {
 		y.noteOverwriter(c)
 	}
@@ -205,7 +207,7 @@ func (y *year) noteStart(c *container) {
 // noteReader judges the log that a container finds in a copy.
 func (y *year) noteReader(c *container, d *data, found string) {
 	due := time.Now().Add(-d.patience())
-	steady := d.judged() && !d.harmed && d.since.Before(due) && y.calmSince(due)
+	steady := d.judged() && !d.harmed && d.since.Before(due) && y.wellSince(due)
 	if steady && !strings.HasPrefix(found, y.asOf(d.newest, due)) {
 		y.fault(checkReader, "%v reads %s in a copy of %s, which has %s", c, lastWrite(found), d.key, lastWrite(d.newest))
 	}

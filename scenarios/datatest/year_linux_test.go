@@ -13,6 +13,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/api/rest"
+	"github.com/exitae337/orchestergo/peer"
 	"github.com/exitae337/orchestergo/peer/core/planted"
 	"github.com/exitae337/orchestergo/peer/peertest"
 	"github.com/exitae337/orchestergo/runtime"
@@ -94,20 +95,22 @@ func (y *year) drawOrReplay() {
 type year struct {
 	*cluster
 	ledger
-	played    []string
-	calls     []*call       // commands that run, or whose end has not been judged
-	history   []*call       // all commands of the operator, in the order in which they began
-	last      *call         // the command that has ended last
-	exits     chan struct{} // signals that a command has exited
-	dialers   map[*peertest.Agent]rest.DialFunc
-	releases  map[int]release // the good ones, by their numbers
-	story     transcript
-	watched   time.Time // when the copies were last looked at
-	receiver  receiver
-	client    client
-	census    census
-	protected map[string]time.Time // by URL: since when all machines have asked for a password
-	failed    []check              // with -keep-going, the checks that have failed
+	played     []string
+	calls      []*call       // commands that run, or whose end has not been judged
+	history    []*call       // all commands of the operator, in the order in which they began
+	last       *call         // the command that has ended last
+	exits      chan struct{} // signals that a command has exited
+	dialers    map[*peertest.Agent]rest.DialFunc
+	releases   map[int]release // the good ones, by their numbers
+	story      transcript
+	watched    time.Time // when the copies were last looked at
+	receiver   receiver
+	client     client
+	census     census
+	outside    outside
+	owedAlerts []*owedAlert
+	protected  map[string]time.Time // by URL: since when all machines have asked for a password
+	failed     []check              // with -keep-going, the checks that have failed
 }
 
 // A finding is a check that has failed. It ends a year by a panic, so that a shorter year can be tried without failing the test.
@@ -151,17 +154,30 @@ func newYear(c *cluster) *year {
 	y.data = map[string]*data{}
 	y.states = map[string]state{"": {}}
 	y.census = census{slots: map[slot][]*instance{}, scheduled: map[string]bool{}}
-	c.nodes.Play(behaviour)
+	y.outside.mounted = map[string]bool{}
 	for _, m := range c.machines {
-		_, err := m.Volumes.MakeVolume(c.t.Context(), api.NamedVolume(runtime.EngineVolume, ""), 0) // has the views of copies
-		c.must(err)
-		m.Volumes.Started = func(id string, spec runtime.Spec, mounts []peertest.Mount) {
-			own := peertest.Mount{Volume: api.Volume{Type: "container", Source: id, Target: "/"}, Dir: m.Volumes.FilesOf(id)}
-			y.noteStart(&container{m, id, spec, append(slices.Clip(mounts), own), time.Now()})
-		}
+		y.equip(m)
 	}
 	y.startWithReceiver()
 	return y
+}
+
+// equip connects a new machine to the programs, the ledger and the receiver of the year.
+func (y *year) equip(m *machine) {
+	_, err := m.Volumes.MakeVolume(y.t.Context(), api.NamedVolume(runtime.EngineVolume, ""), 0) // has the views of copies
+	y.must(err)
+
+	m.Engine.Script = behaviour
+	m.Volumes.Started = func(id string, spec runtime.Spec, mounts []peertest.Mount) {
+		own := peertest.Mount{Volume: api.Volume{Type: "container", Source: id, Target: "/"}, Dir: m.Volumes.FilesOf(id)}
+		y.noteStart(&container{m, id, spec, append(slices.Clip(mounts), own), time.Now()})
+	}
+
+	m.Configure = func(cfg *peer.Config) {
+		m.configure(cfg)
+		cfg.Webhooks = uplink{y, m}
+		cfg.DialContainer = m.dialContainer
+	}
 }
 
 // live plays a script to its end, or to the first finding.

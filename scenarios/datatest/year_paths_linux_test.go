@@ -181,6 +181,7 @@ func (y *year) precedesMove(g gap) bool {
 func (y *year) judgeUnnamed(name check, g gap) {
 	away := g.was.by.on.troubled(g.was.at, g.began) || g.on.troubled(g.began, g.began)
 	if away || y.census.apart.Add(news).After(g.was.at) {
+		y.oweDataLeft(g)
 		return
 	}
 

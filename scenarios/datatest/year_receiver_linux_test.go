@@ -13,7 +13,6 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/peer"
 )
 
 const (
@@ -72,13 +71,6 @@ func (u uplink) RoundTrip(req *http.Request) (*http.Response, error) {
 func (y *year) startWithReceiver() {
 	y.receiver.open = map[string]api.Alert{}
 	y.receiver.offline = map[*machine]bool{}
-	for _, m := range y.machines {
-		m.Configure = func(cfg *peer.Config) {
-			m.configure(cfg)
-			cfg.Webhooks = uplink{y, m}
-			cfg.DialContainer = m.dialContainer
-		}
-	}
 	y.startAll()
 	_, err := y.machines[0].Agent.AddReceiver(y.t.Context(), api.ReceiverRequest{URL: "https://hook.example/year"})
 	y.must(err)
@@ -190,11 +182,12 @@ func (y *year) hasFault() bool {
 			return true
 		}
 	}
-	return !y.calmSince(time.Time{}) || slices.ContainsFunc(y.allData(), func(d *data) bool { return d.harmed })
+	return !y.wellSince(time.Time{}) || slices.ContainsFunc(y.allData(), func(d *data) bool { return d.harmed })
 }
 
 // needsAttention reports whether the operator's commands have left data in a state that deserves a message: copies lack some storage
-// of a job, a volume has had too few copies for a minute, constraints leave too few machines for them, or a volume was set aside.
+// of a job, a volume has had too few copies for a minute, constraints leave too few machines for them, a volume was set aside,
+// or tasks use a volume without the data that another program wrote under its name.
 func (y *year) needsAttention(jobs []api.Job) bool {
 	for _, j := range jobs {
 		allowed := where(y.machines, func(m *machine) bool { return !excludes(j, m) })
@@ -212,7 +205,8 @@ func (y *year) needsAttention(jobs []api.Job) bool {
 			return true
 		}
 	}
-	return len(y.events(api.EventVolumeSetAside)) > 0
+	passedOver := slices.ContainsFunc(y.outside.writes, func(w *outsideWrite) bool { return !w.released && y.sources[w.volume] })
+	return passedOver || len(y.events(api.EventVolumeSetAside)) > 0
 }
 
 // checkFailoverTold checks that the receiver has heard of the failover of a volume, with the time of the data that are left.

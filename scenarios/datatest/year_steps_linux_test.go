@@ -37,6 +37,10 @@ func (y *year) do(format string, args ...any) (c *call) {
 		c = y.command(y.asked(), step)
 	case strings.HasSuffix(verb, ":"):
 		c = y.command(y.named(strings.TrimSuffix(verb, ":")), tail)
+	case verb == "join": // the next step follows at once
+		name, volume, _ := strings.Cut(tail, " ")
+		y.join(name, volume)
+		return nil
 	default:
 		y.happen(verb, tail)
 	}
@@ -46,6 +50,7 @@ func (y *year) do(format string, args ...any) (c *call) {
 	}
 	y.wait(2 * time.Second)
 	y.checkKept()
+	y.checkOutsideKept()
 	y.checkGuarded()
 	return c
 }
@@ -58,6 +63,8 @@ func (y *year) happen(verb, args string) {
 		y.wait(y.duration(subject))
 	case "powercut":
 		y.powerCut(y.duration(subject))
+	case "await":
+		y.expect(subject+" runs", func() bool { return y.runs(subject + ".0") })
 	case "reach":
 		y.compareReach()
 	case "mend":
@@ -78,7 +85,7 @@ func (y *year) happen(verb, args string) {
 	case "rename":
 		y.rename(filepath.Join(y.mountPoint(), subject), filepath.Join(y.mountPoint(), object))
 	default:
-		if m := y.named(subject); !m.gone {
+		if m := y.named(subject); m != nil && !m.gone {
 			y.befall(m, verb, object)
 		}
 	}
@@ -110,6 +117,7 @@ func (y *year) befall(m *machine, verb, object string) {
 		if m.saved != nil {
 			m.setBack(false)
 			y.noteSetBack(m)
+			y.outside.release(func(w *outsideWrite) bool { return w.on == m })
 			y.revive(m)
 		}
 	case "prune":
@@ -121,6 +129,7 @@ func (y *year) befall(m *machine, verb, object string) {
 			y.must(os.RemoveAll(dir))
 		}
 		y.noteHarm(y.dataNamed(object))
+		y.outside.release(func(w *outsideWrite) bool { return w.on == m && w.volume == object })
 	default:
 		y.alter(m, verb, object)
 	}
@@ -149,11 +158,7 @@ func (y *year) mendLinks() {
 	}
 	y.until(time.Minute, y.allReady)
 	for _, m := range y.machines {
-		for i, cut := range m.cuts {
-			if cut.to.Equal(never) {
-				m.cuts[i].to = time.Now()
-			}
-		}
+		endSpans(m.cuts)
 	}
 }
 
@@ -188,13 +193,15 @@ func (y *year) rename(from, to string) {
 func (y *year) finish() {
 	y.tell("all faults end")
 	for _, m := range y.machines {
+		m.repairEngine()
 		y.revive(m)
 	}
 	y.mendLinks()
 	y.until(commandLimit, func() bool { return len(y.calls) == 0 })
 	y.wait(news + copyEvery)
-	y.until(5*time.Minute, func() bool { return !slices.ContainsFunc(y.allData(), y.inSuspense) })
+	y.until(5*time.Minute, func() bool { return len(y.owedAlerts) == 0 && !slices.ContainsFunc(y.allData(), y.inSuspense) })
 	y.checkKept()
+	y.checkOutsideKept()
 	y.checkMoments()
 }
 
@@ -254,7 +261,9 @@ func (y *year) viewOf(m *machine) view {
 	}
 	agent := m.Agent
 	jobs, jobsErr := agent.Jobs(y.t.Context())
-	volumes, err := agent.Volumes(y.t.Context())
+	var volumes []api.VolumeCopy
+	var err error
+	y.nodes.Undisturbed(func() { volumes, err = agent.Volumes(y.t.Context()) })
 	y.pass(0)
 	if jobsErr != nil || err != nil {
 		return view{}
