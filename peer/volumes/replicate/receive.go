@@ -47,11 +47,12 @@ func (rep *Replicator) serve(ctx context.Context, conn *p2p.Stream) error {
 
 	stopKeepalive := startKeepalive(out)
 	stores, response, err := rep.handleFirstMessage(ctx, first, primary)
+	refused := errors.Is(err, errForeign) && rep.lacksReplicas(ctx, first.Volumes)
 	stopKeepalive()
 	if err != nil {
 		return out.Encode(reply{
 			Error:   err.Error(),
-			Refused: errors.Is(err, errForeign),
+			Refused: refused,
 			Newer:   errors.Is(err, ErrNewer),
 		})
 	}
@@ -71,6 +72,24 @@ func (rep *Replicator) serve(ctx context.Context, conn *p2p.Stream) error {
 	return rep.receiveDeltas(stores, in, out, func(msg message) error {
 		return replicas.acceptSnapshot(ctx, primary, stores, msg)
 	})
+}
+
+// lacksReplicas reports whether this node is known to have no complete replica of any of the
+// volumes. Only then may it refuse them, because a refusal removes its copies of the whole group.
+func (rep *Replicator) lacksReplicas(ctx context.Context, volumes []string) bool {
+	for _, name := range volumes {
+		var replica replicaInfo
+		err := rep.withParent(ctx, name, func(parent *paths.Parent) (err error) {
+			replica, err = loadReplicaInfo(parent)
+			return err
+		})
+
+		unknown := err != nil && !errors.Is(err, runtime.ErrNoVolume)
+		if unknown || replica.status == complete && !replica.state.Adopting {
+			return false
+		}
+	}
+	return true
 }
 
 // keepaliveInterval is how often a node that is still working on a request says so.
