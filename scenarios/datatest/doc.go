@@ -55,10 +55,13 @@
 //	save m1                takes a snapshot, for: setback m1
 //	prune m1 va            deletes a volume or a copy without orch's knowledge
 //	write m1 va            writes to a volume outside orch, and creates it without a label if it is missing
+//	stray m1 va            the same, but only if m1 has at most a leftover of that volume
 //	container m1 x a:1 va  runs the container x outside orch, until: remove m1 x; a further word is its Compose project
 //	allow m1 devices       restarts the agent with these words, or none, as its --allow
-//	slow m1 5s             each call of the engine takes up to that long, until: slow m1 0s
+//	slow m1 5s             each call of the engine takes up to that long, until: repair m1
 //	fail m1 VolumeFiles    the next call of that driver method fails, or of any if none is named
+//	join m4 va             adds a machine, with outside data in the volume if one is named; the next step follows at once
+//	await a                waits until a.0 runs
 //	compose shop YAML      writes $SRV/shop/compose.yaml, for: m1: orch deploy $SRV/shop/compose.yaml
 //	config shop TEXT       writes $SRV/shop/conf, which a service can have as /conf
 //	rename shop prod       moves that directory on m1
@@ -108,6 +111,8 @@
 //   - year_ledger, year_consent: what each volume and directory has, and what a person has asked for or accepted
 //   - year_once: that one-time services and migrations run only when they may
 //   - year_storage_draw: the draws of anonymous volumes, VOLUMEs, profiles, one-time services and rollbacks
+//   - year_past, year_past_draw: the steps and draws of outside data and containers, permissions, engine faults and joins
+//   - year_outside, year_alerts: checks of what orch did not create, and of the alerts about data that a task lacks
 //   - year_rules: that a year fails without each rule about data
 //   - year_check, year_copies, year_exit: checks of data, copies and command results
 //   - year_exit_settings, year_release: the same for commands about nodes and secrets, and for deploys
@@ -116,5 +121,5 @@
 //   - year_address, year_guards, year_networks: floating addresses, access rules and network isolation
 //   - year_compose: the commands of orch compose, and the flags that orch deploy has for them
 //   - year_requests: the requests of the client, and how containers answer
-//   - found: years that have failed, as scripts
+//   - found, past: years that have failed, as scripts
 package datatest

@@ -133,13 +133,17 @@ func (y *year) checkUsable(d *data, v view) {
 }
 
 // hasOldCopy reports whether d has a whole copy beside the current ones. That of a machine which leaves does not count: it gets
-// no further volumes, and so no updates once its group has grown.
+// no further volumes, and so no updates once its group has grown. Neither does that of a machine on
+// which the data of another program is in the way of such a volume.
 func (y *year) hasOldCopy(d *data, v view, current []api.VolumeCopy) bool {
 	nodes, _ := d.home.Agent.Nodes(y.t.Context()) // without an answer, all copies count
 	return slices.ContainsFunc(v.copies(d.volume), func(e api.VolumeCopy) bool {
 		drains := slices.ContainsFunc(nodes, func(n api.Node) bool { return n.Name == e.NodeName && n.Status == api.NodeDraining })
 		leaves := drains && slices.Contains(y.played, e.NodeName+": orch leave")
-		return !leaves && !slices.ContainsFunc(current, func(c api.VolumeCopy) bool { return c.NodeName == e.NodeName })
+		blocked := slices.ContainsFunc(y.outside.writes, func(w *outsideWrite) bool {
+			return w.on.Name == e.NodeName && y.sources[w.volume] && y.filesOn(w.on, w.volume)[logFile] == w.log
+		})
+		return !leaves && !blocked && !slices.ContainsFunc(current, func(c api.VolumeCopy) bool { return c.NodeName == e.NodeName })
 	})
 }
 

@@ -152,7 +152,9 @@ func (y *year) settleLayouts(c *call, after view) {
 // hasSucceeded reports whether c has seen the tasks of a job run with its change.
 func (y *year) hasSucceeded(c *call, after view, job string) bool {
 	waited := c.code == 0 && !c.isDetached() && !c.isOneOff() && c.verb != "scale"
-	paused := slices.ContainsFunc(c.jobsIn(after), hasCanaries)
+	paused := slices.ContainsFunc(after.jobs, func(j api.Job) bool { // any canary pauses the release of its project
+		return hasCanaries(j) && (j.Name == job || j.Project() != "" && j.Project() == after.job(job).Project())
+	})
 	return waited && !paused && !c.contested() && y.calmSince(c.began) && serves(after.job(job))
 }
 

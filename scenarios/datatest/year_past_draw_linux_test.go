@@ -4,6 +4,7 @@ package datatest
 // from outside orch, permissions, engine faults, joins and remote clients.
 
 import (
+	"flag"
 	"fmt"
 	"math/rand/v2"
 	"regexp"
@@ -12,6 +13,9 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 )
+
+var forcedCircumstances = flag.String("with", "",
+	"the circumstances of all years, in place of drawn ones: past, permissions, engines or remote, with commas")
 
 // Circumstances are drawn once for a year, independently of each other.
 type circumstances struct {
@@ -30,7 +34,17 @@ func (y *year) circumstanceDice(step uint64) dice {
 // drawBeginning draws the circumstances of a year, and does the steps with which they begin.
 func (y *year) drawBeginning() circumstances {
 	d := y.circumstanceDice(0)
-	has := circumstances{past: d.IntN(2) == 0, permissions: d.IntN(3) == 0, engines: d.IntN(3) == 0, remote: d.IntN(3) == 0}
+	oneIn := func(years int, name string) bool {
+		drawn := d.IntN(years) == 0
+		if *forcedCircumstances == "" {
+			return drawn
+		}
+		return slices.Contains(strings.Split(*forcedCircumstances, ","), name)
+	}
+
+	has := circumstances{
+		past: oneIn(2, "past"), permissions: oneIn(3, "permissions"), engines: oneIn(3, "engines"), remote: oneIn(3, "remote"),
+	}
 	if has.permissions {
 		y.play(d.permissions())
 	}
