@@ -136,7 +136,9 @@ func (y *year) drawAll() {
 		if priorities != nil {
 			steps = dice{Rand: priorities}.withPriority(steps)
 		}
-		y.play(y.circumstanceDice(1+i).under(has, steps))
+		d.Rand = y.circumstanceRand(1 + i)
+		y.play(d.under(has, steps))
+		y.drawChoice(d)
 		if y.seed%4 == 2 && i%5 == 4 {
 			y.do("stall %s 3s", y.machines[int(i/5)%len(y.machines)])
 		}

@@ -25,15 +25,15 @@ type circumstances struct {
 	remote      bool // some deploys come from another computer
 }
 
-// circumstanceDice returns the dice for the circumstances of a step. They change no other draw.
-func (y *year) circumstanceDice(step uint64) dice {
+// circumstanceRand returns the source of the circumstances of a step. No other draw depends on it.
+func (y *year) circumstanceRand(step uint64) *rand.Rand {
 	const stream = 9 << 32
-	return y.dice(rand.New(rand.NewPCG(y.seed, stream+step)))
+	return rand.New(rand.NewPCG(y.seed, stream+step))
 }
 
 // drawBeginning draws the circumstances of a year, and does the steps with which they begin.
 func (y *year) drawBeginning() circumstances {
-	d := y.circumstanceDice(0)
+	d := y.dice(y.circumstanceRand(0))
 	oneIn := func(years int, name string) bool {
 		drawn := d.IntN(years) == 0
 		if *forcedCircumstances == "" {
@@ -117,6 +117,18 @@ func (y *year) drawArrival(d dice) {
 		y.do("%s: %s", asked, command)
 	}
 	y.do("await %s", job)
+}
+
+var choiceOfData = regexp.MustCompile(`orch volume create \w+ --node `)
+
+// drawChoice mostly has the operator choose a machine, if the last command has asked for that.
+func (y *year) drawChoice(d dice) {
+	if y.last == nil || len(d.up) == 0 || d.IntN(4) == 0 {
+		return
+	}
+	if command := choiceOfData.FindString(y.last.out.String()); command != "" {
+		y.play(command + d.of(d.up...))
+	}
 }
 
 // holders draws one of the numbers, and that many machines.
