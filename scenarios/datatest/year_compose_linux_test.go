@@ -204,13 +204,21 @@ func (y *year) volumesLeftDiffer(c *call, v view) string {
 	}
 	for _, e := range c.before.volumes {
 		switch goes := slices.Contains(doomed, e.Name); {
-		case goes && !e.Adopted && len(v.entries(e.Name)) > 0:
+		case goes && !y.isUsersOwn(e.Name, c.before) && len(v.entries(e.Name)) > 0:
 			return e.Name + " is still listed"
 		case !goes && e.Used && y.dataNamed(e.Name).judged() && v.home(e.Name) == "":
 			return e.Name + " is deleted"
 		}
 	}
 	return ""
+}
+
+// isUsersOwn reports whether a volume may predate its project, or come from orch volume create. Such
+// a volume outlasts the project, also after it has moved.
+func (y *year) isUsersOwn(volume string, v view) bool {
+	created := slices.ContainsFunc(y.history, func(c *call) bool { return c.verb == "volume create" && c.operand(0) == volume })
+	adopted := slices.ContainsFunc(v.entries(volume), func(e api.VolumeCopy) bool { return e.Adopted })
+	return created || adopted || y.outside.unlabelled[volume]
 }
 
 // renews reports whether c asks to replace all tasks of j.

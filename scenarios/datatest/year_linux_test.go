@@ -154,6 +154,7 @@ func newYear(c *cluster) *year {
 	y.data = map[string]*data{}
 	y.states = map[string]state{"": {}}
 	y.census = census{slots: map[slot][]*instance{}, scheduled: map[string]bool{}}
+	y.outside.unlabelled = map[string]bool{}
 	y.outside.mounted = map[string]bool{}
 	for _, m := range c.machines {
 		y.equip(m)

@@ -20,9 +20,10 @@ const (
 
 // outside is what programs other than orch have done on the machines.
 type outside struct {
-	writes  []*outsideWrite
-	running []*outsideContainer
-	mounted map[string]bool // the volumes that some task has had
+	writes     []*outsideWrite
+	running    []*outsideContainer
+	mounted    map[string]bool // the volumes that some task has had
+	unlabelled map[string]bool // the volumes that another program has created on some machine
 }
 
 // An outsideWrite is what another program has left in a volume.

@@ -80,10 +80,17 @@ func (y *year) isSpareName(m *machine, volume string) bool {
 	return settled && d.home != m && !inUse && !becomesCopy
 }
 
-// writeOutside has a program outside orch append to the log of a volume on m. A missing volume is
-// created without orch's label.
-func (y *year) writeOutside(m *machine, volume string) {
+// ensureVolume creates a volume without orch's label, unless m has one of that name.
+func (y *year) ensureVolume(m *machine, volume string) {
+	if m.Volumes.DirOf(volume) == "" {
+		y.outside.unlabelled[volume] = true
+	}
 	y.must(m.Volumes.WriteVolume(volume, nil))
+}
+
+// writeOutside has a program outside orch append to the log of a volume on m.
+func (y *year) writeOutside(m *machine, volume string) {
+	y.ensureVolume(m, volume)
 
 	y.mu.Lock()
 	defer y.mu.Unlock()
@@ -95,6 +102,7 @@ func (y *year) writeOutside(m *machine, volume string) {
 // runOutside starts a container outside orch. With a project, it has the labels of Docker Compose.
 func (y *year) runOutside(m *machine, name, image, volume, project string) {
 	volume, readOnly := strings.CutSuffix(volume, ":ro")
+	y.ensureVolume(m, volume)
 	mount := api.NamedVolume(volume, "/data")
 	mount.ReadOnly = readOnly
 
