@@ -46,7 +46,7 @@ var (
 		id: "removeVolume", method: "DELETE", path: "/v1/volumes/{name}",
 		rights: rights{read: no, deploy: ownVolume},
 		query:  []parameter{nodeParam},
-		fails:  append(slices.Concat(volumeErrors, nodeErrors), api.VolumeInUse, api.NewerRelease, api.Stale, api.TableFull),
+		fails:  append(slices.Concat(volumeErrors, nodeCallErrors), api.VolumeInUse, api.NewerRelease, api.Stale, api.TableFull),
 		about:  "remove an unused named volume and its data; with node=n2, only on that node",
 	})
 	verifyVolume = route{

@@ -40,7 +40,7 @@ func (m *Manager) volumes(ctx context.Context, name string) ([]api.VolumeCopy, e
 		return nil, err
 	}
 
-	anonymous := m.taskVolumes(ctx, name)
+	anonymous, _ := m.taskVolumes(ctx, name, 0) // a listing does not wait for slow nodes
 	named, err := status.Volumes(m.state.View(), name)
 	m.addDetails(ctx, name, named)
 
@@ -104,10 +104,11 @@ func (m *Manager) CreateVolume(ctx context.Context, creation api.VolumeCreation)
 // RemoveVolume removes a volume from the given node, or from all nodes if node is empty, and returns the removed entries. It implements
 // [api.Service].
 func (m *Manager) RemoveVolume(ctx context.Context, name, node string) ([]api.VolumeCopy, error) {
-	entries, err := m.Volume(ctx, name)
+	named, anonymous, err := m.findForRemoval(ctx, name)
 	if err != nil {
 		return nil, err
 	}
+	entries := slices.Concat(named, anonymous)
 	if err := m.state.May(ctx, checkVolumeOwner, name); err != nil {
 		return nil, err
 	}
@@ -118,7 +119,7 @@ func (m *Manager) RemoveVolume(ctx context.Context, name, node string) ([]api.Vo
 	}
 
 	// An anonymous volume has no volume record, so its node deletes it directly.
-	removed, err := m.removeTaskVolume(ctx, name, nodeID)
+	removed, err := m.removeTaskVolume(ctx, anonymous, nodeID)
 	if err != nil {
 		return nil, err
 	}
@@ -131,6 +132,34 @@ func (m *Manager) RemoveVolume(ctx context.Context, name, node string) ([]api.Vo
 		return nil, err
 	}
 	return entriesWithRecord(name, entries, written), nil
+}
+
+// findForRemoval lists the recorded and the anonymous volumes with the name. Unlike a listing, it
+// fails with VolumeNotFound only if all live nodes have looked, since clients take that to mean
+// that the volume is gone.
+func (m *Manager) findForRemoval(ctx context.Context, name string) (named, anonymous []api.VolumeCopy, err error) {
+	if !api.ValidVolumeName(name) {
+		return nil, nil, api.Errorf(api.VolumeNotFound, "invalid volume name %.80q", name)
+	}
+	if err := m.state.Ready(); err != nil {
+		return nil, nil, err
+	}
+
+	named, err = status.Volumes(m.state.View(), name)
+	if api.CodeOf(err) != api.VolumeNotFound {
+		anonymous, _ = m.taskVolumes(ctx, name, 0) // a slow node must not hold up a recorded volume
+		m.addDetails(ctx, name, named)
+		return named, anonymous, err
+	}
+
+	anonymous, failure := m.taskVolumes(ctx, name, state.EngineWait)
+	switch {
+	case len(anonymous) > 0:
+		return nil, anonymous, nil
+	case failure != nil:
+		return nil, nil, api.Errorf(api.NodeUnreachable, "cannot search all nodes for volume %s: %v", name, failure)
+	}
+	return nil, nil, err
 }
 
 // A recordBuilder builds the records for one attempt of a write to the table.

@@ -23,8 +23,9 @@ import (
 const taskExitTimeout = time.Minute
 
 // taskVolumes lists the anonymous volumes on all nodes, sorted by name and node. A nonempty name limits the list to that volume. Nodes that
-// do not respond or run an older release are skipped.
-func (m *Manager) taskVolumes(ctx context.Context, name string) []api.VolumeCopy {
+// run an older release are skipped. Each node gets extraTime beyond the usual timeout. If one fails,
+// its error is returned with the volumes of the others.
+func (m *Manager) taskVolumes(ctx context.Context, name string, extraTime time.Duration) ([]api.VolumeCopy, error) {
 	selectVolumes := func(resp rpc.VolumesResponse) []api.VolumeCopy {
 		if name == "" {
 			return resp.Volumes
@@ -32,12 +33,12 @@ func (m *Manager) taskVolumes(ctx context.Context, name string) []api.VolumeCopy
 		hasOtherName := func(entry api.VolumeCopy) bool { return entry.Name != name }
 		return slices.DeleteFunc(resp.Volumes, hasOtherName)
 	}
-	entries := state.ListFromAll(ctx, m.state, rpc.TaskVolumes, rpc.Empty{}, selectVolumes)
+	entries, err := state.CollectFromAll(ctx, m.state, rpc.TaskVolumes.Allow(extraTime), rpc.Empty{}, selectVolumes)
 
 	slices.SortFunc(entries, func(a, b api.VolumeCopy) int {
 		return cmp.Or(cmp.Compare(a.Name, b.Name), cmp.Compare(a.Node, b.Node))
 	})
-	return entries
+	return entries, err
 }
 
 // serveTaskVolumes lists the anonymous volumes of this node's own tasks.
@@ -64,15 +65,16 @@ func (m *Manager) serveTaskVolumes(ctx context.Context, _ rpc.Empty) (rpc.Volume
 	return rpc.VolumesResponse{Volumes: entries}, nil
 }
 
-// removeTaskVolume deletes an anonymous volume from the given node, or from all nodes if node is empty. It returns the deleted entries.
-func (m *Manager) removeTaskVolume(ctx context.Context, name string, node api.NodeID) ([]api.VolumeCopy, error) {
-	req := rpc.RemoveVolumeRequest{Name: name}
-
+// removeTaskVolume deletes the listed anonymous volume from the given node, or from all nodes if node
+// is empty. It returns the deleted entries.
+func (m *Manager) removeTaskVolume(ctx context.Context, entries []api.VolumeCopy, node api.NodeID) ([]api.VolumeCopy, error) {
 	var removed []api.VolumeCopy
-	for _, entry := range m.taskVolumes(ctx, name) {
+	for _, entry := range entries {
 		if node != "" && entry.Node != node {
 			continue
 		}
+
+		req := rpc.RemoveVolumeRequest{Name: entry.Name}
 		if _, err := rpc.RemoveTaskVolume.Allow(taskExitTimeout).Call(ctx, m.state.RPC, entry.Node, req); err != nil {
 			return nil, err
 		}

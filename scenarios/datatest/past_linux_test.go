@@ -4,8 +4,10 @@ package datatest
 
 import (
 	"testing"
+	"time"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/peertest"
 )
 
 func TestCopyOutlastsOtherDataUnderTheNameOfANewVolume(t *testing.T) {
@@ -23,5 +25,23 @@ func TestCopyOutlastsOtherDataUnderTheNameOfANewVolume(t *testing.T) {
 
 		y.do("prune m2 vb")
 		y.wantCopies("vb", 1)
+	})
+}
+
+func TestAnonymousVolumeOfAFaultyEngineIsNotTakenForGone(t *testing.T) {
+	inYear(t, setup{machines: 2}, func(y *year) {
+		y.play("orch run --name store --constraint node.hostname==m2 redis:1\norch rm store")
+		holder, volume := y.named("m2"), y.trails[servicePath{"store", 0, "/data"}].mount.Source
+
+		holder.FailNextCall("TaskVolumes")
+		if _, err := y.named("m1").Agent.RemoveVolume(y.t.Context(), volume, ""); api.CodeOf(err) != api.NodeUnreachable {
+			y.report(checkScript, "with a failing engine: got %v, want %s", err, api.NodeUnreachable)
+		}
+
+		holder.SetEngineFaults(peertest.EngineFaults{Delay: 4 * time.Second})
+		_, err := y.named("m1").Agent.RemoveVolume(y.t.Context(), volume, "")
+		if dir := holder.Volumes.DirOf(volume); err != nil || dir != "" {
+			y.report(checkScript, "with a slow engine: got %v and the directory %q, want neither", err, dir)
+		}
 	})
 }

@@ -25,8 +25,17 @@ func ListFrom[Resp, T any](ctx context.Context, s *State, name string, op rpc.Op
 
 // ListFromAll calls all live nodes at the same time, this one included, and joins the lists in their responses in any order. The lists
 // of nodes that do not respond are missing.
-func ListFromAll[Req, Resp, T any](ctx context.Context, s *State, op rpc.Op[Req, Resp], req Req, list func(Resp) []T) (out []T) {
-	var mu sync.Mutex // guards out
+func ListFromAll[Req, Resp, T any](ctx context.Context, s *State, op rpc.Op[Req, Resp], req Req, list func(Resp) []T) []T {
+	out, _ := CollectFromAll(ctx, s, op, req, list) // the failure is logged
+	return out
+}
+
+// CollectFromAll is [ListFromAll] for callers that must know whether the list is complete. It also
+// returns the error of a node that has failed. A node that is too old for op does not count.
+func CollectFromAll[Req, Resp, T any](
+	ctx context.Context, s *State, op rpc.Op[Req, Resp], req Req, list func(Resp) []T,
+) (out []T, failure error) {
+	var mu sync.Mutex // guards the results
 	var calls sync.WaitGroup
 	for _, id := range append(s.Alive(), string(s.ID)) {
 		calls.Go(func() {
@@ -39,8 +48,14 @@ func ListFromAll[Req, Resp, T any](ctx context.Context, s *State, op rpc.Op[Req,
 			if err != nil {
 				s.Log.WithError(err).WithField("node", id).Debugf("request %q to a node failed", op)
 			}
+
+			if err != nil && !rpc.IsUnknown(err) {
+				mu.Lock()
+				defer mu.Unlock()
+				failure = err
+			}
 		})
 	}
 	calls.Wait()
-	return out
+	return out, failure
 }
