@@ -59,6 +59,28 @@ func TestYearFailsWithoutEachDataRule(t *testing.T) {
 			prune m1 va
 			orch run --name ship --type global -v va:/in:ro --timeout 10s ship:1
 			orch restart a --timeout 10s`)},
+		"search": {checkFound, plays(`
+			write m1 va
+			write m2 va
+			orch run --name a -v va:/va a:1`)},
+		"own-data": {checkNewest, plays(`
+			orch volume create va --node m1
+			orch run --name a -v va:/va a:1
+			orch move a.0 m2
+			stray m1 va
+			orch move a.0 m1`)},
+		"data-left": {checkLeft, plays(`
+			orch run --name store redis:1
+			orch move store.0 m2
+			crash m2
+			wait 45s`)},
+		"other-writers": {checkWriter, plays(`
+			container m2 old a:0 va
+			orch run --name a -v va:/va --constraint node.hostname==m2 a:1`)},
+		"permissions": {checkUsable, func(y *year) {
+			y.do("allow %s", y.runCopied(y.named("m1")))
+			y.do("orch update a --privileged")
+		}},
 		"group-lease": {checkTwice, addSidecarAndMove},
 		"demotion":    {checkKept, removeOldPrimaryOfAGrownGroup},
 	} {
