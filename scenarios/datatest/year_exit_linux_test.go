@@ -185,7 +185,8 @@ func (y *year) notRunning(c *call, j api.Job) string {
 	if c.leavesAlone(j) {
 		return ""
 	}
-	anyVersion := c.verb == "scale" || hasCanaries(j)
+	alreadyStarted := c.name == "compose start" && c.before.job(j.Name).ETag == j.ETag
+	anyVersion := c.verb == "scale" || alreadyStarted || hasCanaries(j)
 	counts := func(o *container) bool { return o.isOf(j) || anyVersion && o.spec.Labels.Job == j.Name }
 	got := 0
 	for _, m := range y.machines {

@@ -236,7 +236,7 @@ func (y *year) noteMount(c *container, v peertest.Mount, found string) {
 	case d.home == nil:
 		d.born = time.Now()
 	case d.forked, found == d.newest && beside == nil:
-	case d.unknownTo(c.on, found):
+	case d.unknownTo(c.on, found == "" || y.outside.isUntouched(found)):
 		y.tell("%s is not judged any more: %s cannot know of the data on %s", d.key, c.on, d.home)
 		d.forked = true
 	default:
@@ -245,15 +245,16 @@ func (y *year) noteMount(c *container, v peertest.Mount, found string) {
 	d.settle(c.on, found)
 }
 
-// unknownTo reports whether m, where a task finds a log, may have been out of touch ever since the data came to their home.
-func (d *data) unknownTo(m *machine, found string) bool {
+// unknownTo reports whether m may have been out of touch ever since the data came to their home.
+// With fresh, a task on m finds nothing that any task has written.
+func (d *data) unknownTo(m *machine, fresh bool) bool {
 	apartSince := func(m *machine, at time.Time) bool {
 		return m.troubled(at, at.Add(news/4)) && m.troubledSince(time.Now())
 	}
 	switch {
 	case m == d.home:
 		return false
-	case found == "":
+	case fresh:
 		return apartSince(m, d.born) || apartSince(d.home, d.born)
 	}
 	return slices.Contains(d.homes, m) && m.isolated && apartSince(m, d.since)

@@ -58,6 +58,11 @@ func (o *outside) hasWritten(m *machine, volume string) bool {
 	return slices.ContainsFunc(o.writes, func(w *outsideWrite) bool { return w.on == m && w.volume == volume })
 }
 
+// isUntouched reports whether a log is as another program has left it.
+func (o *outside) isUntouched(log string) bool {
+	return slices.ContainsFunc(o.writes, func(w *outsideWrite) bool { return w.log == log })
+}
+
 // noteOutsideData has a start judged against the data that other programs have left in the volume.
 func (y *year) noteOutsideData(c *container, volume, found string) {
 	y.outside.release(func(w *outsideWrite) bool { return strings.HasPrefix(found, w.log) })
