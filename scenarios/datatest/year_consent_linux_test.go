@@ -107,11 +107,13 @@ func (y *year) noteMove(c *call, d *data, home *machine, byHand bool) {
 // untouched former home. A stopped job uses such a volume as it is, since that is how users move data by hand.
 func (y *year) isThereByHand(c *call, d *data) bool {
 	to := y.named(c.operand(1))
-	stopped := slices.ContainsFunc(c.jobsIn(c.before), func(j api.Job) bool { return j.Status.State == api.JobStopped })
-	if to == nil || !stopped || d.wanted > 0 {
+	stopped := slices.ContainsFunc(c.jobsIn(c.before), func(j api.Job) bool { return j.Status.State == api.JobStopped || j.Replicas == 0 })
+	if to == nil || !stopped && !c.contested() { // the other command may stop the job
 		return false
 	}
-	if slices.Contains(d.homes, to) && !y.outside.hasWritten(to, d.volume) {
+
+	leftByOrch := d.wanted > 0 || slices.Contains(d.homes, to)
+	if leftByOrch && !y.outside.hasWritten(to, d.volume) {
 		return false
 	}
 
