@@ -99,8 +99,11 @@ func (y *year) keptLogs() (logs []string) {
 	for _, m := range y.machines {
 		logs = append(logs, y.logsIn(m.disk())...)
 		unsure := m.gone || !m.setBackTo.IsZero() || !y.calmSince(time.Now())
-		for name := range m.Volumes.Known() {
-			if unsure || slices.ContainsFunc(v.entries(name), func(e api.VolumeCopy) bool { return e.NodeName == m.Name }) {
+		for name, known := range m.Volumes.Known() {
+			// orch volume rm only forgets a volume that orch did not create.
+			removes := func(c *call) bool { return c.verb == "volume rm" && c.operand(0) == name }
+			forgotten := known.Made == 0 && slices.ContainsFunc(y.history, removes)
+			if unsure || forgotten || slices.ContainsFunc(v.entries(name), func(e api.VolumeCopy) bool { return e.NodeName == m.Name }) {
 				logs = append(logs, y.logsIn(m.Volumes.OwnDir(name))...)
 			}
 		}
