@@ -60,7 +60,7 @@ func (m *Manager) addDetails(ctx context.Context, name string, entries []api.Vol
 	status.AdviseOnVolumes(m.state.View(), entries)
 	status.AddHostDirectories(m.state.View(), entries)
 	if name != "" {
-		m.addSnapshots(ctx, name, entries)
+		m.addSnapshots(ctx, name, entries, 0)
 	}
 }
 

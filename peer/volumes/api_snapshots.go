@@ -20,13 +20,14 @@ const (
 )
 
 // addSnapshots fills in the restorable snapshots of each copy among the entries of a volume, by querying all nodes.
-func (m *Manager) addSnapshots(ctx context.Context, name string, entries []api.VolumeCopy) {
+// Each node gets extraTime beyond the usual timeout.
+func (m *Manager) addSnapshots(ctx context.Context, name string, entries []api.VolumeCopy, extraTime time.Duration) {
 	if !slices.ContainsFunc(entries, isCopy) {
 		return
 	}
 
 	req := rpc.VolumesRequest{Volumes: []string{name}}
-	reports := state.ListFromAll(ctx, m.state, rpc.ListSnapshots, req, volumesIn)
+	reports := state.ListFromAll(ctx, m.state, rpc.ListSnapshots.Allow(extraTime), req, volumesIn)
 	for i, entry := range entries {
 		for _, report := range reports {
 			if entry.Copy && entry.Node == report.Node {
@@ -47,6 +48,12 @@ func (m *Manager) restoreVolume(ctx context.Context, creation api.VolumeCreation
 	// A restore must never overwrite an existing volume.
 	if err := m.checkNameUnused(ctx, creation.Name); err != nil {
 		return nil, err
+	}
+
+	// A listing does not wait for slow nodes, but one of them may have the best snapshot.
+	unreported := func(entry api.VolumeCopy) bool { return entry.Copy && len(entry.Past) == 0 }
+	if slices.ContainsFunc(copies, unreported) {
+		m.addSnapshots(ctx, creation.From, copies, state.EngineWait)
 	}
 
 	node, snapshotTime, err := m.chooseSnapshot(creation, copies)

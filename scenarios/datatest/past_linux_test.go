@@ -45,3 +45,24 @@ func TestAnonymousVolumeOfAFaultyEngineIsNotTakenForGone(t *testing.T) {
 		}
 	})
 }
+
+func TestDataIsReportedOnANodeThatRefusesItsCopy(t *testing.T) {
+	inYear(t, setup{machines: 3}, func(y *year) {
+		y.play(`
+			write m2 va
+			crash m2
+			wait 30s
+			orch run --name a -v va:/va --copies 2 --copy-every 10s a:1
+			boot m2
+			wait 1m`)
+		y.wantAlert(api.AlertDataFound, "m2")
+	})
+}
+
+func TestRestoreWaitsForASlowCopy(t *testing.T) {
+	inYear(t, setup{machines: 3}, func(y *year) {
+		holder := y.runCopied(y.named("m1"))
+		holder.SetEngineFaults(peertest.EngineFaults{Delay: 3 * time.Second})
+		y.do("m1: orch volume restore va --as old").want(0)
+	})
+}
