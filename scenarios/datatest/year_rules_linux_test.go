@@ -82,7 +82,7 @@ func TestYearFailsWithoutEachDataRule(t *testing.T) {
 			y.do("orch update a --privileged")
 		}},
 		"group-lease": {checkTwice, addSidecarAndMove},
-		"demotion":    {checkKept, removeOldPrimaryOfAGrownGroup},
+		"demotion":    {checkStalled, removeOldPrimaryOfAGrownGroup},
 	} {
 		t.Run(rule, func(t *testing.T) {
 			t.Parallel()
