@@ -89,6 +89,12 @@ func (m *Manager) CreateVolume(ctx context.Context, creation api.VolumeCreation)
 	targetEngine := m.state.View().Node(target.ID).Engine()
 	nodeWithNewerData := alerts.NodeWithNewerData(alertInput, creation.Name, targetEngine)
 
+	// Without a node, the user has not chosen against the data of other nodes.
+	var passedOver string
+	if creation.Node == "" && !hadPrimary {
+		passedOver = m.describeDataElsewhere(ctx, creation.Name)
+	}
+
 	req := rpc.CreateVolumeRequest{Volume: &volume, Project: creation.Project}
 	if _, err := rpc.CreateVolume.Allow(state.EngineWait).Call(ctx, m.state.RPC, target.ID, req); err != nil {
 		return nil, err
@@ -98,7 +104,12 @@ func (m *Manager) CreateVolume(ctx context.Context, creation api.VolumeCreation)
 	if hadPrimary {
 		return m.listAdoptedVolume(ctx, creation.Name, target, nodeWithNewerData)
 	}
-	return m.Volume(ctx, creation.Name)
+
+	entries, err := m.Volume(ctx, creation.Name)
+	if len(entries) > 0 {
+		entries[0].Reason = reason.Join(entries[0].Reason, passedOver)
+	}
+	return entries, err
 }
 
 // RemoveVolume removes a volume from the given node, or from all nodes if node is empty, and returns the removed entries. It implements
@@ -129,7 +140,7 @@ func (m *Manager) RemoveVolume(ctx context.Context, name, node string) ([]api.Vo
 
 	written, err := m.writeRemoval(ctx, name, m.removalBuilder(name, nodeID, entries))
 	if err != nil {
-		return nil, err
+		return nil, m.adviseOnFoundData(err, name, nodeID)
 	}
 	return entriesWithRecord(name, entries, written), nil
 }

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core/alerts"
 	"github.com/exitae337/orchestergo/peer/core/volumes/policy"
 	"github.com/exitae337/orchestergo/peer/core/world"
@@ -94,4 +95,14 @@ func (in *inspector) scan(ctx context.Context, name string, cache map[string]cac
 	// The longer the scan took, the later it is repeated.
 	pause := max(queryInterval, scanPauseFactor*time.Since(began))
 	cache[name] = cachedScan{Find: found, nextScan: time.Now().Add(pause)}
+}
+
+// adviseOnFoundData rewords the error of a removal if the node has the volume, but no record of it.
+func (m *Manager) adviseOnFoundData(err error, name string, node api.NodeID) error {
+	w := m.state.View()
+	if api.CodeOf(err) != api.VolumeNotFound || !alerts.HasFoundData(m.alerter.Input(), name, w.Node(node).Engine()) {
+		return err
+	}
+	return api.Errorf(api.VolumeNotFound, "volume %s on node %s does not belong to this cluster", name, w.NameOf(node)).
+		WithHint("to delete its data, run on %s: docker volume rm %s", w.NameOf(node), name)
 }

@@ -104,7 +104,14 @@ func (mv *move) run(ctx context.Context) error {
 		return mv.moveWithAnonymousVolumes(ctx, w, anonymous)
 	}
 
+	if job := w.Job(mv.slot.Job); job != nil && mv.withoutData {
+		if err := mv.checkTokensAllow(ctx, w, job.Spec.BindingVolumes(mv.slot.Slot)); err != nil {
+			return err
+		}
+	}
+
 	err := mv.moveBoundTask(ctx, w)
+	mv.addSideEffect(volumes.DescribeUnmetRequirement(w, mv.slot, mv.target.ID))
 	mv.addNote(volumes.DescribeAnonymousMove(w, mv.slot, mv.target.ID))
 	mv.addSideEffect(volumes.DescribeJobsLeftBehind(w, mv.slot, mv.target.ID))
 	return err

@@ -30,7 +30,7 @@ func (mv *move) moveWithAnonymousVolumes(ctx context.Context, w *world.World, se
 			}
 		}
 	default:
-		mv.note = reason.New(reason.AnonymousCopied, paths, mv.target.Name).String()
+		mv.note = volumes.DescribeAnonymousTransfer(w, set, mv.target.ID)
 		if err := mv.checkCanCopy(ctx, w, set); err != nil {
 			return err
 		}

@@ -5,9 +5,11 @@ import (
 	"slices"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/volumes"
+	"github.com/exitae337/orchestergo/peer/core/volumes/policy"
 	"github.com/exitae337/orchestergo/peer/core/world"
 	"github.com/exitae337/orchestergo/peer/internal/rpc"
 	"github.com/exitae337/orchestergo/peer/internal/state"
@@ -54,8 +56,38 @@ func (mv *move) resolveConflicts(ctx context.Context, w *world.World, source vol
 	if len(replaced) > 0 {
 		mv.addSideEffect(reason.New(reason.SetsAsideVolume, mv.target.Name, reason.List(replaced)).String())
 	}
+	mv.addSideEffect(volumes.DescribeReplacedLeftovers(w, volumes.Without(source.Volumes, conflicts), mv.target.ID))
+
 	inventory.missing = volumes.Without(source.Volumes, inventory.existing)
-	return inventory, nil
+	return inventory, mv.checkTokensAllow(ctx, w, inventory.existing)
+}
+
+// checkTokensAllow fails if a job could not start with what the target has in the named volumes,
+// because of the token that deployed it. If the target cannot tell, it still checks at the start.
+func (mv *move) checkTokensAllow(ctx context.Context, w *world.World, names []string) error {
+	if mv.target.ID == "" {
+		return nil
+	}
+
+	for _, name := range names {
+		jobs := w.Index.JobsMounting(name)
+		limited := slices.IndexFunc(jobs, func(job string) bool { return policy.TokenForbidsHostData(w.Index.Jobs[job]) })
+		onTarget := w.Index.Volume(record.VolumeKey{Name: name, Engine: w.Node(mv.target.ID).Engine()})
+		if limited < 0 || onTarget.Exists() {
+			continue
+		}
+
+		request := core.SearchRequest{Volumes: []string{name}, Nodes: []api.NodeID{mv.target.ID}, Timeout: core.SearchTimeout}
+		search := mv.Search(ctx, request, true)
+		if len(search.Older) > 0 || len(search.Finds) == 0 || !search.Finds[0].Restricted {
+			continue
+		}
+
+		token := w.Index.Jobs[jobs[limited]].LimitingToken()
+		return api.Errorf(api.NotMovable, "%s", reason.New(reason.SearchTokenForbids, name, mv.target.Name, token.Name)).
+			WithHint("if you have stopped the job for this move, run: orch restart %s", jobs[limited])
+	}
+	return nil
 }
 
 // ruleForConflict returns the rule for a volume in which the target has other data.

@@ -10,6 +10,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/bidding"
 	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/volumes/policy"
 	"github.com/exitae337/orchestergo/peer/internal/rpc"
@@ -59,6 +60,28 @@ func (m *Manager) Search(ctx context.Context, request core.SearchRequest, dry bo
 		m.shareFinds(ctx, request.Nodes, result)
 	}
 	return result
+}
+
+// describeDataElsewhere tells users which other nodes have unrecorded data in the named volume. It
+// does not wait for slow nodes, whose data raises an alert later.
+func (m *Manager) describeDataElsewhere(ctx context.Context, name string) string {
+	ctx, cancel := context.WithTimeout(ctx, shortSearchTimeout)
+	defer cancel()
+
+	request := core.SearchRequest{Volumes: []string{name}, Timeout: core.SearchTimeout}
+	for _, id := range m.state.Alive() {
+		request.Nodes = append(request.Nodes, api.NodeID(id))
+	}
+	search := m.Search(ctx, request, true)
+
+	var messages []string
+	w := m.state.View()
+	for _, find := range policy.OnePerEngine(search.Unrecorded(w, request.Volumes)) {
+		if find.HasData() && find.Engine != w.Engine {
+			messages = append(messages, reason.New(reason.SearchPassedOver, find.Describe(w), name, w.NameOf(find.Node)).String())
+		}
+	}
+	return reason.Join(messages...)
 }
 
 // searchNode asks another node until it answers, is known to be down, or ctx is done.

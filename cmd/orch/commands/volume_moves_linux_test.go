@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -235,6 +236,7 @@ func TestUndoHintBringsUnmountedDataBack(t *testing.T) {
 				want := mounted
 
 				got := r.must(deploy(tt.after), "To undo, restore the previous mounts", "db: "+tt.source).Err
+				got += r.must(deploy(tt.after)).Err
 				if strings.Contains(got, "orch rollback") {
 					t.Errorf("got %q, want no advice to roll back", got)
 				}
@@ -268,6 +270,35 @@ func TestLostPrimaryIsNotToBeCreatedByHand(t *testing.T) {
 		got := r.must("ps --all --no-trunc look").Out
 		if !strings.Contains(got, "do not create it") || strings.Contains(got, "docker volume create") {
 			t.Errorf("got %s, want advice against creating the volume", got)
+		}
+	})
+}
+
+func TestMoveNamesTheOldDataThatItReplaces(t *testing.T) {
+	withVolumes(t, func(_ *testing.T, r *volumeRig) {
+		r.must("volume create app --node n1")
+		r.must("run --name db -v app:/data db:1")
+		r.writeStray(1)
+		r.Pass(time.Minute)
+		r.must("move db.0 n0 --without-data")
+		r.write(0, "app", "current")
+
+		r.must("move db.0 n1 --dry-run", "old data in volume app on node n1, which is set aside")
+		r.must("node cordon n2")
+		r.must("node drain n0", "If volume app moves to n1")
+		r.wantRunsWith(1, "current")
+		r.wantStraySetAside(1)
+	})
+
+	withEachAnonymous(t, func(t *testing.T, r anonymousRig) {
+		r.writeAt("shop-db.0", "/pg/data")
+		r.cutPower(0)
+		r.Pass(time.Minute)
+
+		got := strings.Contains(r.must("move shop-db.0 n0 --dry-run").Err, "sets aside")
+		r.must("move shop-db.0 n0")
+		if want := slices.ContainsFunc(r.volumes(), func(v api.VolumeCopy) bool { return v.SetAside }); got != want {
+			t.Errorf("got a dry run that sets data aside: %t, want %t", got, want)
 		}
 	})
 }

@@ -279,15 +279,7 @@ func TestSearchIsRepeatedOnAnUnavailableNode(t *testing.T) {
 			}
 
 			test.repair(r)
-			_, advice, _ := strings.Cut(r.awaitFound("n1"), "run: orch ")
-			for command := range strings.SplitSeq(advice, " && orch ") {
-				r.must(command)
-			}
-			r.awaitTask("shop-db", 1)
-			r.awaitFound()
-			if got := r.read(1, "shop_data"); got != "old" {
-				t.Errorf("got the data %q after %q, want the data that was found", got, advice)
-			}
+			r.switchToFound()
 		})
 	}
 }

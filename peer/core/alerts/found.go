@@ -12,6 +12,7 @@ import (
 	"github.com/exitae337/orchestergo/bidding"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/volumes/policy"
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
@@ -49,12 +50,10 @@ func wasForgottenBefore(volume, primary *record.Volume) bool {
 	return forgotten && wasCurrent && volume.Stamp.Major < primary.Stamp.Major
 }
 
-// isOrdinaryCopy reports whether the record is an existing copy that has not diverged and was not left behind by a move.
+// isOrdinaryCopy reports whether the record is a copy that has not diverged and was not left behind
+// by a move. Removed copies count, because a node refuses a copy if its volume has other data.
 func isOrdinaryCopy(volume *record.Volume) bool {
-	if !volume.Replica || volume.Removed {
-		return false
-	}
-	return !volume.Diverged && volume.LeftAt.IsZero()
+	return volume.Replica && !volume.Diverged && volume.LeftAt.IsZero()
 }
 
 // A finding is data without a record (see [FoundData]), together with the node that reported it.
@@ -96,7 +95,10 @@ func isUnexpectedData(w *world.World, data FoundData, engine string) bool {
 	if !shouldBeEmptyOn(w, data.Volume, engine) || w.Index.IsMountedByGlobalJob(data.Volume) {
 		return false
 	}
-	isKnownCopy := data.Replica && w.Index.HasReplica(data.Volume, engine)
+
+	// The node may not have deleted a removed copy yet.
+	local := w.Index.Volume(record.VolumeKey{Name: data.Volume, Engine: engine})
+	isKnownCopy := data.Replica && local != nil && local.Replica
 	return !isKnownCopy
 }
 
@@ -144,6 +146,11 @@ func foundDataEvents(in Input) (out []Event) {
 // later, which is the target of the move.
 func newestFindingFirst(a, b finding) int {
 	return cmp.Or(bidding.NewestFirst(a.FoundVolume, b.FoundVolume), cmp.Compare(b.incarnation, a.incarnation))
+}
+
+// HasFoundData reports whether the Docker daemon is known to have unrecorded data in the named volume.
+func HasFoundData(in Input, name, engine string) bool {
+	return findingOn(findings(in)[name], engine) != nil
 }
 
 // NodeWithNewerData compares the data that a previous cluster left in the named volume on different hosts. It returns the
@@ -251,12 +258,32 @@ func foundDataAlert(w *world.World, found finding) api.Alert {
 	// The volume is in use on another node, so its task would have to move.
 	primaryNode := w.NameOf(w.NodeOfVolume(primary))
 	advice := adviseSwitch(w, node, found.FoundVolume)
-	if found.incarnation == 0 && !slices.Contains(node.Allow, api.AllowHostMounts) {
-		advice = reason.New(reason.FoundAllow, alert.Node, advice)
-	}
+	advice = withPreconditions(w, found, advice)
 	alert.Message = reason.New(reason.FoundUnused, summary, primaryNode, advice).String()
 	alert.Command = fmt.Sprintf(reason.RunDismiss, name)
 	return alert
+}
+
+// withPreconditions extends the advice with what must change before tasks can use the found data.
+// The advice begins by stopping jobs, so a refusal of the move would come too late.
+func withPreconditions(w *world.World, found finding, advice *reason.Reason) *reason.Reason {
+	nodeName := w.NameOf(found.node.ID)
+	isForeign := found.incarnation == 0
+
+	for _, name := range w.Index.JobsMounting(found.Volume) {
+		job := w.Index.Jobs[name]
+		if unmet := w.WhyCannotRun(found.node, job); unmet != nil {
+			advice = reason.New(reason.FoundUnsuitable, name, nodeName, unmet, advice)
+		}
+		if isForeign && policy.TokenForbidsHostData(job) {
+			advice = reason.New(reason.FoundToken, name, job.LimitingToken().Name, advice)
+		}
+	}
+
+	if isForeign && !slices.Contains(found.node.Allow, api.AllowHostMounts) {
+		advice = reason.New(reason.FoundAllow, nodeName, advice)
+	}
+	return advice
 }
 
 // adviseSwitch returns the commands that make a task use the data that was found on the node.
@@ -266,10 +293,11 @@ func adviseSwitch(w *world.World, node *world.Node, found bidding.FoundVolume) *
 		target += " --without-data" // a plain move would bring the task's current data along
 	}
 
-	task := "TASK"
-	if slots := w.Index.SlotsMounting(found.Volume); len(slots) > 0 {
-		task = slots[0].String()
+	slots := w.Index.SlotsMounting(found.Volume)
+	if len(slots) == 0 {
+		return reason.New(reason.FoundNoTask)
 	}
+	task := slots[0].String()
 
 	// A running task would take its current data along. Restarting a one-time job would run it again.
 	var writers []string

@@ -14,6 +14,7 @@ const (
 		"To recreate the volume, remove the jobs that use it (orch rm), then delete the volume and its data: orch volume rm %s"
 	TryVolumes      = "to list volumes, run: orch volume ls"
 	TryDrain        = "to move all tasks off %s, run: orch node drain %[1]s"
+	TryChooseNode   = "to choose the node for its volume, run: orch volume create %s --node NODE"
 	TryCordon       = "to keep new tasks off a node, use orch node cordon; to move its tasks, use orch node drain"
 	TryMoveTogether = "to move both tasks and their volumes, run: orch move %s %s; " +
 		"to move them separately, first run: orch stop %s"

@@ -6,8 +6,9 @@ package reason
 const (
 	DataMisplaced Code = "%s, but %s %s: change the constraint, or move the task and its volumes to a matching node: " +
 		"orch move %s NODE"
-	UpgradeToMove Code = "node %s runs an older version of orch that cannot move these volumes: upgrade the node"
-	WillMoveAgain Code = "node %s is draining or leaving, so the task will move again when possible; " +
+	UpgradeToMove    Code = "node %s runs an older version of orch that cannot move these volumes: upgrade the node"
+	TargetUnsuitable Code = "job %s is not meant to run there (%s: %s)"
+	WillMoveAgain    Code = "node %s is draining or leaving, so the task will move again when possible; " +
 		"to keep it there, run: orch node resume %[1]s"
 )
 
@@ -105,6 +106,7 @@ const MovesWithoutData Code = "starts without the data of %s on node %s"
 // What a move deletes, sets aside or leaves behind.
 const (
 	SetsAsideVolume     Code = "sets aside the different data that node %s has in volume %s"
+	ReplacesOldVolume   Code = "replaces the old data in volume %s on node %s, which is set aside unless it is an earlier state of the moved data"
 	SetsAsideDirectory  Code = "sets aside any files in %s on node %s"
 	LeavesOldVolume     Code = "the old volume %s stays on node %s"
 	LeavesOldDirectory  Code = "%s on node %s will be outdated or empty, so move any backup script that reads it"

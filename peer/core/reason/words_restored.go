@@ -83,4 +83,8 @@ const (
 	FoundInUse    Code = "container %s is still using a previous cluster's data in volume %s: " +
 		"if that cluster is no longer needed, run on %[3]s: docker stop %[1]s"
 	DataAwaited Code = "waiting for its data from before the restore"
+
+	FoundUnsuitable Code = "change job %s or its new node (%s: %s), and %s"
+	FoundToken      Code = "have an admin deploy a change to job %s (its token %s does not allow host-mounts), and %s"
+	FoundNoTask     Code = "deploy a job that mounts the volume, and check this alert again"
 )

@@ -17,10 +17,12 @@ const (
 	SearchNodeForbids Code = "volume %s on %s was not created by orch: to let tasks use it, add host-mounts to the node's " +
 		"--allow or ORCH_ALLOW; to start empty on another node, run: orch volume create %[1]s --node NODE"
 	SearchTokenForbids Code = "volume %s on %s exposes host files or was created outside orch, but token %s does not allow host-mounts; " +
-		"choose another volume name, or ask an admin to run the job"
+		"choose another volume name, or ask an admin to deploy a change to the job"
 	SearchUnreadable Code = "volume %s exists on %s, but cannot be inspected: %s"
 	SearchWaits      Code = "%s cannot start yet: %s"
 	SearchExcluded   Code = "%s will not use the data in %s, because its constraints or other data exclude that node"
 	SearchSkipped    Code = "node %s was not searched for volume %s (%s). If it has data there, orch status will report it later"
-	SearchMissing    Code = "the external volume %s was not found, so it is created empty. If it should exist, check its name"
+	SearchPassedOver Code = "tasks will not use the data in %s; " +
+		"to delete this volume and choose that data, run: orch volume rm %s && orch volume create %[2]s --node %s"
+	SearchMissing Code = "the external volume %s was not found, so it is created empty. If it should exist, check its name"
 )

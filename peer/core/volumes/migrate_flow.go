@@ -97,6 +97,13 @@ func (m *Manager) checkMigration(move action.Migrate, now time.Time) error {
 		return why.Err()
 	}
 
+	// This node cannot stop a container that orch did not start.
+	for _, key := range move.Slots {
+		if task := w.AssignmentOf(key); task != nil && task.AwaitsWriter() {
+			return reason.FromText(task.Reason).Err()
+		}
+	}
+
 	// This node cannot stop the tasks of another node that shares its engine.
 	for _, key := range move.Slots {
 		if w.IsActiveOn(key, m.engine) && w.AssignmentOf(key).Owner() != m.self {

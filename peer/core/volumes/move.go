@@ -88,6 +88,10 @@ func checkMovable(w *world.World, job *record.Job, key record.SlotKey, target ap
 			WithHint(reason.TryConstraint, key.Job)
 	}
 	if dataNodes == nil && len(oldData) == 0 {
+		if names := job.Spec.BindingVolumes(key.Slot); len(names) > 0 && len(w.Volumes(names[0])) == 0 {
+			return api.Errorf(api.NotMovable, "task %s has not used volume %s yet", key, names[0]).
+				WithHint(reason.TryChooseNode, names[0])
+		}
 		return api.Errorf(api.NotMovable, "task %s has no data on a node, and only tasks with data can be moved", key).
 			WithHint(reason.TryCordon)
 	}

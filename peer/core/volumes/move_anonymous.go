@@ -105,5 +105,5 @@ func DescribeAnonymousMove(w *world.World, key record.SlotKey, target api.NodeID
 	if why := policy.Anonymous(w).WhyCannotMigrate(set); why != nil {
 		return reason.New(reason.AnonymousStay, key, paths, sourceName, why).String()
 	}
-	return reason.New(reason.AnonymousCopied, paths, w.NameOf(target)).String()
+	return DescribeAnonymousTransfer(w, set, target)
 }

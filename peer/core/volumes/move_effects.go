@@ -49,6 +49,46 @@ func DescribeLostSnapshots(w *world.World, names []string, node api.NodeID) stri
 	return reason.Join(messages...)
 }
 
+// DescribeReplacedLeftovers tells users which of the named volumes have old data on the target. Only
+// the transfer shows whether the moved data descends from it.
+func DescribeReplacedLeftovers(w *world.World, names []string, target api.NodeID) string {
+	var messages []string
+	for _, name := range names {
+		onTarget := w.Index.Volume(record.VolumeKey{Name: name, Engine: w.Node(target).Engine()})
+		if onTarget.IsOutdated() {
+			messages = append(messages, reason.New(reason.ReplacesOldVolume, name, w.NameOf(target)).String())
+		}
+	}
+	return reason.Join(messages...)
+}
+
+// DescribeAnonymousTransfer tells users that anonymous volumes are sent to the target, and which
+// stranded data they displace there.
+func DescribeAnonymousTransfer(w *world.World, set *record.AnonymousSet, target api.NodeID) string {
+	messages := []string{reason.New(reason.AnonymousCopied, reason.List(set.Paths()), w.NameOf(target)).String()}
+	for _, volume := range set.Volumes {
+		if volume.Name != "" && set.LastStranded(target, volume.Path) == volume.Name {
+			messages = append(messages, reason.New(reason.SetsAsideVolume, w.NameOf(target), volume.Name).String())
+		}
+	}
+	return reason.Join(messages...)
+}
+
+// DescribeUnmetRequirement tells users why the slot's job should not run on the target, or returns
+// "". A move without a transfer has no auction that would report it.
+func DescribeUnmetRequirement(w *world.World, key record.SlotKey, target api.NodeID) string {
+	job := w.Job(key.Job)
+	if job == nil || target == "" {
+		return ""
+	}
+
+	unmet := w.WhyCannotRun(w.Node(target), job)
+	if unmet == nil {
+		return ""
+	}
+	return reason.New(reason.TargetUnsuitable, key.Job, w.NameOf(target), unmet).String()
+}
+
 // DescribeLeftovers tells users what remains on the old node after the named volumes have moved to
 // the target. It names host directories, because other programs may keep reading them.
 func DescribeLeftovers(w *world.World, names []string, target api.NodeID) string {

@@ -272,7 +272,7 @@ func volumeInUseError(name string, files runtime.VolumeFiles) error {
 }
 
 func foreignDataError(refusal error, p *paths.Parent) error {
-	return fmt.Errorf("%w: %s contains other data, which must be moved away first", refusal, filepath.Join(p.Name(), p.Data))
+	return fmt.Errorf("%w: %s contains other data, which may exist nowhere else (see: orch status)", refusal, filepath.Join(p.Name(), p.Data))
 }
 
 // The errors of a node whose volume cannot have a replica next to it, because of foreign data or a mount. With errReplicaUnusable the

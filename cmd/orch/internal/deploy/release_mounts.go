@@ -2,6 +2,7 @@ package deploy
 
 import (
 	"context"
+	"maps"
 	"reflect"
 	"slices"
 
@@ -24,8 +25,9 @@ type ReplacedMount struct {
 // findReplacedMounts lists the data that the applied plan has unmounted, and that a rollback would
 // not mount again.
 func (rl *releaseLog) findReplacedMounts(ctx context.Context, c console.Client) (replaced []ReplacedMount) {
+	earlier := rl.jobsBeforeRelease(ctx, c)
 	changed := filter(rl.plan.Services, func(s compose.Service) bool {
-		old, existed := rl.plan.stored[s.Job.Name]
+		old, existed := earlier[s.Job.Name]
 		return existed && !reflect.DeepEqual(old.Spec().Volumes, s.Job.Spec().Volumes)
 	})
 	if len(changed) == 0 {
@@ -38,7 +40,7 @@ func (rl *releaseLog) findReplacedMounts(ctx context.Context, c console.Client) 
 	}
 
 	for _, s := range changed {
-		old := rl.plan.stored[s.Job.Name]
+		old := earlier[s.Job.Name]
 		rolledBack := withStorageOf(s.Job, old, s.Job.ImageData(nil, volumes), nil)
 
 		for _, mount := range old.Volumes {
@@ -60,6 +62,35 @@ func (rl *releaseLog) findReplacedMounts(ctx context.Context, c console.Client) 
 		}
 	}
 	return replaced
+}
+
+// jobsBeforeRelease returns the jobs whose mounts an undo should restore, by name. The stored jobs
+// do not suffice, because an earlier run of the deploy may have changed them already.
+func (rl *releaseLog) jobsBeforeRelease(ctx context.Context, c console.Client) map[string]api.Job {
+	target := defaultRollbackTarget(rl.history)
+	changesMounts := func(s api.ReleasedService) bool { return slices.Contains(s.Changed, "volumes") }
+	changedSince := slices.ContainsFunc(rl.history, func(release api.ProjectRelease) bool {
+		return release.Number > target && slices.ContainsFunc(release.Services, changesMounts)
+	})
+	if target == 0 || !changedSince {
+		return rl.plan.stored
+	}
+
+	releases, err := Releases(ctx, c, rl.plan.Project, api.ReleaseQuery{Number: target})
+	if err != nil {
+		rl.report.Warnf("cannot determine the mounts of release %d: %v", target, err)
+	}
+
+	jobs := map[string]api.Job{}
+	maps.Copy(jobs, rl.plan.stored)
+	for _, release := range releases {
+		for _, s := range release.Services {
+			if s.Spec != nil {
+				jobs[s.Service.Job] = *s.Spec
+			}
+		}
+	}
+	return jobs
 }
 
 // newestVolumeAt returns the name of a job's newest anonymous volume at a container path, or "".

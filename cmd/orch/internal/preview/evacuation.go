@@ -33,8 +33,8 @@ func Drain(ctx context.Context, report output.Reporter, c console.Client, name s
 	Evacuation(report, all, node.ID)
 }
 
-// Evacuation warns of the snapshots that may be deleted, and of the host directories that become
-// outdated, when a node drains or leaves. All is the list of volumes.
+// Evacuation warns of the snapshots and old data that may be replaced, and of the host directories
+// that become outdated, when a node drains or leaves. All is the list of volumes.
 func Evacuation(report output.Reporter, all []api.VolumeCopy, node api.NodeID) {
 	for _, v := range all {
 		if v.Node != node || !v.Used || v.Shared || len(v.Jobs) == 0 {
@@ -46,6 +46,13 @@ func Evacuation(report output.Reporter, all []api.VolumeCopy, node api.NodeID) {
 			report.Warnf("all snapshots of volume %s are deleted if it moves to %s, which has its only copy", v.Name, copies[0].NodeName)
 		} else if len(copies) > 1 {
 			report.Notef("If volume %s moves to a node with a copy, that copy's snapshots are deleted; other copies keep theirs", v.Name)
+		}
+
+		for _, old := range Named(all, v.Name) {
+			if !old.Used && !old.Copy {
+				report.Notef("If volume %s moves to %s, the old data there is replaced, and set aside unless it is an earlier state of the volume",
+					v.Name, old.NodeName)
+			}
 		}
 
 		if v.Directory != "" {

@@ -257,17 +257,23 @@ func whyUndecided(w *world.World, candidates []Find, tiedTo []api.NodeID) *reaso
 	return nil
 }
 
+// TokenForbidsHostData reports whether the token that deployed the job keeps it from using a volume
+// that is [Find.Restricted].
+func TokenForbidsHostData(job *record.Job) bool {
+	token := job.LimitingToken()
+	return token != nil && !slices.Contains(token.Allow, api.AllowHostMounts)
+}
+
 // whyUnusable returns a reason and its effect if the job must not mount the found volume now.
 func whyUnusable(w *world.World, job *record.Job, find Find) (api.DataEffect, *reason.Reason) {
 	node := w.Node(find.Node)
 	name := w.NameOf(find.Node)
-	token := job.LimitingToken()
 
 	switch {
 	case node.Alive && !find.IsAllowedBy(node.Allow): // only a live node gossips its permissions
 		return api.DataForbidden, reason.New(reason.SearchNodeForbids, find.Volume, name)
-	case find.Restricted && token != nil && !slices.Contains(token.Allow, api.AllowHostMounts):
-		return api.DataForbidden, reason.New(reason.SearchTokenForbids, find.Volume, name, token.Name)
+	case find.Restricted && TokenForbidsHostData(job):
+		return api.DataForbidden, reason.New(reason.SearchTokenForbids, find.Volume, name, job.LimitingToken().Name)
 	case find.Writer != "":
 		return api.DataAwaited, reason.New(reason.FoundInUse, find.Writer, find.Volume, name)
 	case find.Fault != "":
