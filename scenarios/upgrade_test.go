@@ -176,7 +176,9 @@ func TestUpgrade(t *testing.T) {
 
 // upgradeFrom is TestUpgrade for one release.
 func upgradeFrom(t *testing.T, release releasetest.Release) {
-	ctx, lab, upgrade := startOld(t, release.Binary(t))
+	// Binary waits while other releases are built, so it is called before the lab's deadline begins.
+	binary := release.Binary(t)
+	ctx, lab, upgrade := startOld(t, binary)
 	first, old := lab.Nodes()[0], lab.Nodes()[2]
 
 	web, each, once, eu := sleeper("web", 6), sleeper("each", 1), sleeper("once", 2), sleeper("eu", 2)
@@ -231,8 +233,8 @@ func upgradeFrom(t *testing.T, release releasetest.Release) {
 		}
 	}
 	if release == releasetest.V04 {
-		olderClientKeepsGuards(ctx, t, lab, old, release.Binary(t))
-		keepsOlderOut(ctx, t, lab, release.Binary(t))
+		olderClientKeepsGuards(ctx, t, lab, old, binary)
+		keepsOlderOut(ctx, t, lab, binary)
 	}
 }
 
