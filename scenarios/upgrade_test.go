@@ -176,7 +176,6 @@ func TestUpgrade(t *testing.T) {
 
 // upgradeFrom is TestUpgrade for one release.
 func upgradeFrom(t *testing.T, release releasetest.Release) {
-	// Binary waits while other releases are built, so it is called before the lab's deadline begins.
 	binary := release.Binary(t)
 	ctx, lab, upgrade := startOld(t, binary)
 	first, old := lab.Nodes()[0], lab.Nodes()[2]

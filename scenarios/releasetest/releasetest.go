@@ -92,14 +92,18 @@ var building sync.Mutex
 // Build returns the path of the release's binary, and builds it if necessary. A release never changes, so its binary is kept in the
 // checkout's .cache directory.
 func (r Release) Build() (string, error) {
-	building.Lock()
-	defer building.Unlock()
-
 	top, err := r.checkout()
 	if err != nil {
 		return "", err
 	}
 	binary := filepath.Join(top, ".cache", "releases", "orch-"+r.Commit)
+	if _, err := os.Stat(binary); err == nil {
+		return binary, nil
+	}
+
+	// Only a missing binary waits for the lock, since the caller's deadline may be running.
+	building.Lock()
+	defer building.Unlock()
 	if _, err := os.Stat(binary); err == nil {
 		return binary, nil
 	}
