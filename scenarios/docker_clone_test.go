@@ -146,10 +146,12 @@ func TestDockerAllTablesDamaged(t *testing.T) {
 	m2.agent(ctx, "orch start")
 	m1.warns(ctx, "orch ps", "the cluster state of node m2 was damaged or lost")
 	m1.prints(ctx, "orch nodes", 2, "ready")
+
+	// The task does not start on the copy, and finds its data although that node is cordoned.
 	m1.must("orch node cordon m2")
-	m1.must(fmt.Sprintf(dbLine, "-d"))
+	m1.must(fmt.Sprintf(dbLine, "-d --constraint node.hostname==m1"))
 	m1.warns(ctx, "orch explain db.0", "which may be on another node")
-	m1.must("orch node resume m2")
+	m1.must("orch update db -d --constraint node.hostname==m2")
 	m1.hasStarted(ctx, 2)
 	m2.prints(ctx, runningDB, 1, "running")
 }
