@@ -98,3 +98,21 @@ func TestNewJobWaitsForItsData(t *testing.T) {
 		y.do("orch move a.0 m2").want(0)
 	})
 }
+
+func TestMoveOfRemovedJobKeepsTheDataOfOthers(t *testing.T) {
+	inYear(t, setup{machines: 3}, func(y *year) {
+		y.play(`
+			orch volume create va --node m3
+			orch run --name a -v va:/va a:1
+			orch run --name b -v va:/va:ro b:1
+			orch rm b
+			crash m3
+			wait 1m`)
+		for _, args := range []string{"b.0", "b.0 m1", "b.0 m1 --without-data"} {
+			y.do("m1: orch move %s", args).want(4, "orch ps a")
+		}
+
+		y.do("boot m3")
+		y.wantOn("a", y.named("m3"))
+	})
+}

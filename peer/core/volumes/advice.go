@@ -264,6 +264,16 @@ func volumesGroupedWith(w *world.World, name string) []string {
 // CheckMove validates a user's request to move a task, and returns an error if the move is unsafe. The target is "" if
 // the user named none.
 func CheckMove(w *world.World, key record.SlotKey, target api.NodeID, withoutData bool) error {
+	// The task of a removed job never starts, so its move could only take data away from other jobs.
+	if job := w.Job(key.Job); job != nil && job.Removed {
+		for _, name := range job.Spec.BindingVolumes(key.Slot) {
+			if users := w.Index.JobsMounting(name); len(users) > 0 {
+				return api.Errorf(api.NotMovable, "job %s was removed, and job %s uses its volume %s", key.Job, users[0], name).
+					WithHint("move a task of %s instead; to list its tasks, run: orch ps %[1]s", users[0])
+			}
+		}
+	}
+
 	// Data must not move to a node that cannot read the group's jobs.
 	unreadable := w.WhyNodeTooOld(w.Node(target), w.VolumeGroupOf(key).Slots...)
 	if unreadable != nil && !hasAllData(w, key, target) {
