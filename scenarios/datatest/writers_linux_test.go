@@ -122,3 +122,28 @@ func TestLegitimateWritersDoNotBlock(t *testing.T) {
 		y.do("orch run --name once --type batch -v va:/va restic:1 sleep 1").want(0, "warning:", "container backup")
 	})
 }
+
+func TestPreStartStopsAnOutdatedTaskThatSharesItsData(t *testing.T) {
+	const file = `compose shop {services: {db: {image: "db:1", %s}}, volumes: {store: {}, logs: {}, uploads: {}}}`
+	const deploy = "m1: orch deploy $SRV/shop/compose.yaml -p shop"
+
+	for volume, want := range map[string]bool{"store": true, "uploads": false} {
+		t.Run(volume, func(t *testing.T) {
+			inYear(t, setup{machines: 3}, func(y *year) {
+				y.do(file, `volumes: ["store:/data"]`)
+				y.do(deploy).want(0)
+
+				// No node can run this version, so the task keeps writing to the first volume.
+				y.do(file, `volumes: ["logs:/data"], deploy: {resources: {reservations: {cpus: "500"}}}`)
+				y.do(deploy + " -d").want(0)
+
+				y.do(file, `volumes: ["`+volume+`:/data"], deploy: {resources: {reservations: {cpus: "0.1"}}}, pre_start: [{command: sleep 2}]`)
+				last := y.do(deploy)
+				last.want(0)
+				if got := last.says("Stopping job shop-db"); got != want {
+					y.report(checkScript, "the service is stopped for its step: got %v, want %v", got, want)
+				}
+			})
+		})
+	}
+}

@@ -257,9 +257,17 @@ func sharedWritableData(ctx context.Context, c api.Service, step, service api.Jo
 		return "", nil
 	}
 
-	// Volumes declared by the image are not part of the job's specification, so look them up in the service's first task.
 	ctx, cancel := context.WithTimeout(ctx, console.RequestTimeout)
 	defer cancel()
+	data, err := sharedWithOutdatedTasks(ctx, c, step, service)
+	if err != nil {
+		return "", fmt.Errorf("cannot determine which volumes %s has: %w", service.Name, err)
+	}
+	if data != "" {
+		return data, nil
+	}
+
+	// Volumes declared by the image are not part of the job's specification, so look them up in the service's first task.
 	task, err := firstTask(ctx, c, service.Name)
 	if err != nil {
 		return "", fmt.Errorf("cannot determine which volumes %s has: %w", service.Name, err)
@@ -272,4 +280,55 @@ func sharedWritableData(ctx context.Context, c api.Service, step, service api.Jo
 		}
 	}
 	return "", nil
+}
+
+// sharedWithOutdatedTasks is [sharedWritableData] for the tasks that an unfinished update has left
+// on earlier versions of the service, whose mounts may differ.
+func sharedWithOutdatedTasks(ctx context.Context, c api.Service, step, service api.Job) (string, error) {
+	if !step.Writes() || service.Template == "" {
+		return "", nil
+	}
+
+	tasks, err := c.Tasks(ctx, api.TaskFilter{Job: service.Name, All: true})
+	if err != nil {
+		return "", err
+	}
+	outdated := map[string]bool{} // template hashes
+	for _, task := range tasks {
+		if task.MayRun() || task.State == api.Lost {
+			outdated[task.TemplateHash] = true
+		}
+		if task.Serving != nil {
+			outdated[task.Serving.TemplateHash] = true
+		}
+	}
+	delete(outdated, service.Template)
+	if len(outdated) == 0 {
+		return "", nil
+	}
+
+	history, err := c.History(ctx, service.Name)
+	if err != nil {
+		return "", err
+	}
+	for _, entry := range history {
+		version, err := c.Generation(ctx, service.Name, entry.ETag)
+		if api.CodeOf(err) == api.JobNotFound {
+			continue
+		}
+		if err != nil {
+			return "", err
+		}
+		if data := step.BothWrite(version); data != "" && outdated[version.Template] {
+			return data, nil
+		}
+
+		delete(outdated, version.Template)
+		if len(outdated) == 0 {
+			return "", nil
+		}
+	}
+
+	// A version that is no longer known may write to any of the step's data.
+	return step.BothWrite(step), nil
 }
