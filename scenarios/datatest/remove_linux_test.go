@@ -24,3 +24,22 @@ func TestRemovalNamesAllThatItHasRemoved(t *testing.T) {
 		})
 	}
 }
+
+func TestRemovalCancelsAPendingMove(t *testing.T) {
+	for name, flags := range map[string]string{"plain": "", "replicated": "--copies 1 --copy-every 10s --failover-after 1m "} {
+		t.Run(name, func(t *testing.T) {
+			inYear(t, setup{machines: 3}, func(y *year) {
+				y.do("orch volume create va --node m1").want(0)
+				y.do("orch run --name a -v va:/va %sa:1", flags).want(0)
+				y.do("orch node drain m3").want(0)
+				y.do("orch move a.0 m3").want(5)
+				y.play(`
+					orch rm a
+					orch node resume m3
+					orch run --name b -v va:/va b:1
+					wait 1m`)
+				y.wantOn("b", y.named("m1"))
+			})
+		})
+	}
+}

@@ -110,8 +110,24 @@ func (m *Manager) pruneMigrations(w *world.World, wanted map[string]bool) {
 			continue
 		}
 		m.noteMigration(state.VolumeGroup, "", nil, w.Now) // clear the progress and the error
+		m.cancelOrphanedRequest(key, w.Now)
 		delete(m.migrations, key)
 	}
+}
+
+// cancelOrphanedRequest cancels a user's move of a volume that no job mounts any more. The request
+// would otherwise stop and move the next job that mounts the volume.
+func (m *Manager) cancelOrphanedRequest(name string, now time.Time) {
+	primary := m.primaryOf(name)
+	if primary == nil || primary.MigrateTo == "" || len(m.index.JobsMounting(name)) > 0 {
+		return
+	}
+
+	m.updatePrimaries(record.VolumeGroup{Volumes: []string{name}}, now, func(next *record.Volume) {
+		next.MigrateTo = ""
+		next.OnConflict = ""
+		next.AcceptDamaged = false
+	})
 }
 
 // isDue reports whether the migration's next attempt may start.
