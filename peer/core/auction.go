@@ -96,7 +96,7 @@ func (au *Auctioneer) auctionReason(w *world.World, job *record.Job, auction act
 // place. The job does not have to be stored yet.
 func (au *Auctioneer) emptyLot(w *world.World, job *record.Job, auction action.Auction) bidding.Lot {
 	call := au.newCall(w, job, auction)
-	all := auctionCandidates(w, job, auction)
+	all := auctionCandidates(w, auction)
 	if call.MayPreempt {
 		victims := capacity.Preemption(w).Victims(&job.Spec)
 		notePreemptible(all, victims)
@@ -228,7 +228,7 @@ func auctionMayPreempt(w *world.World, job *record.Job, auction action.Auction) 
 
 // auctionCandidates returns the nodes to consider for an auction. Unresponsive nodes are normally included, because one
 // of them may have the task's data. They are left out when placing a spare: a second instance for a task on such a node.
-func auctionCandidates(w *world.World, job *record.Job, auction action.Auction) []bidding.Candidate {
+func auctionCandidates(w *world.World, auction action.Auction) []bidding.Candidate {
 	all := candidates(w.Nodes)
 	isSilent := func(candidate bidding.Candidate) bool { return w.Node(candidate.ID).IsSilent() }
 

@@ -130,7 +130,7 @@ func TestSearchForAnUpdate(t *testing.T) {
 	for _, image := range []string{"db", "pg"} { // pg has an anonymous volume
 		t.Run(image, func(t *testing.T) {
 			withAnonymous(t, func(_ *testing.T, rig anonymousRig) {
-				r := searchRig{rig.volumeRig}
+				r := searchRig(rig)
 				r.leave(1)
 				r.must("node cordon n1")
 				r.must("run --name shop-db " + image)
