@@ -41,7 +41,7 @@ func lostDriverAlarms(node *world.Node) (out []Alarm) {
 			Node:    node.ID,
 			Subject: driver,
 			Since:   since,
-			Event:   "driver " + driver + " is unavailable; tasks that use it will move after " + world.DriverGrace.String(),
+			Event:   "driver " + driver + " is unavailable; tasks that use it will move within " + world.DriverGrace.String(),
 		})
 	}
 	return out
