@@ -38,7 +38,8 @@ type relinkRequest struct {
 	PathBroken bool    `json:"path_broken,omitempty"` // From cannot dial To
 }
 
-// WatchData has the data connections watched too. The function returns each with its node.
+// WatchData adds the data connections to those that are monitored. The function conns returns each
+// connection with its node.
 func (m *Membership) WatchData(conns func() map[network.Conn]peer.ID) { m.data.Store(&conns) }
 
 func (m *Membership) dataConns() map[network.Conn]peer.ID {
@@ -106,7 +107,7 @@ func (m *Membership) checkConnection(ctx context.Context, beat missedBeat) {
 	}
 }
 
-// relink has both ends close their dead connections. If the path is broken and no third node
+// relink makes both ends close their dead connections. If the path is broken and no third node
 // reaches the member, the connections stay, since nothing could replace them.
 func (m *Membership) relink(ctx context.Context, beat missedBeat, pathBroken bool) {
 	if !beat.lasts() {

@@ -8,7 +8,7 @@ import (
 	"slices"
 )
 
-// A past is what the machines hold before a project's first command, and where the user sits.
+// A past is what the machines hold before a project's first command, and where commands run.
 type past struct {
 	volumes   []string // the keys of the named volumes that Docker Compose has already filled
 	node      int      // the index of the node that has them: 0 or 1, which allow host mounts

@@ -31,7 +31,7 @@ type Volume struct {
 	Name        string
 	Incarnation int64    // the incarnation with which the receiver's engine creates the volume if it is missing
 	Jobs        []string // the jobs whose tasks move with the volume
-	// Outdated has the receiver set aside and replace its data under that name, whoever wrote it.
+	// Outdated tells the receiver to set aside and replace any data in its volume of that name.
 	Outdated bool
 	// TargetChosenByUser says that a user has named the receiver. If that has no such volume, but files in the directory for which the volume stands,
 	// these are set aside too: the user was told that the data are copied.
