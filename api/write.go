@@ -116,7 +116,7 @@ const (
 
 	DataFound      DataEffect = "found"      // the task uses a volume that the search found on a node
 	DataUndecided  DataEffect = "undecided"  // the task waits for a user to choose; each candidate has an entry
-	DataForbidden  DataEffect = "forbidden"  // the task waits for a permission to use the volume that was found
+	DataDenied     DataEffect = "denied"     // the task waits for a permission to use the volume that was found
 	DataExcluded   DataEffect = "excluded"   // a node has data in the volume, but the task cannot run there
 	DataUnsearched DataEffect = "unsearched" // a node could not be searched, and may have the volume
 	DataMissing    DataEffect = "missing"    // an external volume was not found, and is created empty

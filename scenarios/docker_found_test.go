@@ -78,7 +78,7 @@ func TestDockerSearchFindsHiddenVolumes(t *testing.T) {
 		m.must("docker volume create -o type=ext4 -o device=/dev/unplugged disk")
 	}
 
-	for volume, want := range map[string]api.DataEffect{"compose": api.DataForbidden, "disk": api.DataUndecided} {
+	for volume, want := range map[string]api.DataEffect{"compose": api.DataDenied, "disk": api.DataUndecided} {
 		said := a.types(ctx, "orch run --dry-run -o json --pull never -v "+volume+":/data tiny:1 sleep")
 		var job api.Job
 		must(t, json.Unmarshal([]byte(said.stdout), &job))

@@ -110,7 +110,7 @@ func (pc *placer) noteFinds(s *compose.Service, results []api.PlanData) {
 		}
 		pc.plan.found = append(pc.plan.found, foundVolume{PlanData: found, mount: mount})
 
-		if found.Effect == api.DataFound || found.Effect == api.DataForbidden {
+		if found.Effect == api.DataFound || found.Effect == api.DataDenied {
 			pc.report.Notef("%s starts on %s, which has its data in the volume %s", s.Name, found.NodeName, found.Source)
 		}
 	}
@@ -119,7 +119,7 @@ func (pc *placer) noteFinds(s *compose.Service, results []api.PlanData) {
 // checkFoundPermissions fails if a node does not let tasks use the volume that was found on it.
 func (pc *placer) checkFoundPermissions(ctx context.Context, c console.Client) error {
 	for _, found := range pc.plan.found {
-		if found.Effect != api.DataForbidden || !found.Foreign {
+		if found.Effect != api.DataDenied || !found.Foreign {
 			continue
 		}
 		if found.Node == pc.site.host.ID { // checked with the host's other permissions

@@ -271,9 +271,9 @@ func whyUnusable(w *world.World, job *record.Job, find Find) (api.DataEffect, *r
 
 	switch {
 	case node.Alive && !find.IsAllowedBy(node.Allow): // only a live node gossips its permissions
-		return api.DataForbidden, reason.New(reason.SearchNodeForbids, find.Volume, name)
+		return api.DataDenied, reason.New(reason.SearchNodeForbids, find.Volume, name)
 	case find.Restricted && TokenForbidsHostData(job):
-		return api.DataForbidden, reason.New(reason.SearchTokenForbids, find.Volume, name, job.LimitingToken().Name)
+		return api.DataDenied, reason.New(reason.SearchTokenForbids, find.Volume, name, job.LimitingToken().Name)
 	case find.Writer != "":
 		return api.DataAwaited, reason.New(reason.FoundInUse, find.Writer, find.Volume, name)
 	case find.Fault != "":
