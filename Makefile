@@ -58,7 +58,7 @@ test-vm: ## test the package on a real kernel: Debian 13 in QEMU (needs root, de
 UPSTREAM    = $(shell git merge-base HEAD '@{upstream}' 2>/dev/null || git rev-parse HEAD)
 CHANGE_BASE = $(or $(BASE),$(if $(shell git diff --name-only $(UPSTREAM) -- | head -n 1),$(UPSTREAM),HEAD~1))
 
-preflight: build lint ## before you push: lint, vet for macOS, make test, and the real-node tests of what changed since BASE
+preflight: build lint client ## before you push: lint, make client, vet for macOS, make test, and the real-node tests of what changed since BASE
 	GOOS=darwin GOARCH=arm64 go vet ./...
 	@$(SUITE) test
 	@$(SUITE) -after test -since '$(CHANGE_BASE)' test-all

@@ -157,7 +157,7 @@ func TestSearchGrantsNoAccess(t *testing.T) {
 	withSearch(t, "node", func(t *testing.T, r searchRig) {
 		r.leave(1)
 		r.allow(1)
-		r.wantEffects(searchJob(), "forbidden n1")
+		r.wantEffects(searchJob(), "denied n1")
 
 		r.run(r.up("")).Want(t, exit.Usage, "n1", api.AllowHostMounts)
 		r.run(composeIn(t, fmt.Sprintf(searchFile, ""))+"run -d db").Want(t, exit.Usage, "n1", api.AllowHostMounts)
