@@ -54,7 +54,7 @@ type history struct {
 
 	errorRate  float64 // a moving average of the answers, from 0 to 1
 	erredLast  bool    // the last answer was an error
-	passedOver int     // choices that have ranked the task as erring since its last use
+	passedOver int     // choices that have ranked the task as an outlier since its last use
 }
 
 func (b *Backend) snapshot() history {

@@ -20,7 +20,7 @@ const (
 	maxWaiting = 8
 	burstTime  = 50 * time.Millisecond
 
-	// A task is erring if its error rate exceeds that of another by errorMargin, which takes three
+	// A task is an outlier if its error rate exceeds that of another by errorMargin, which takes three
 	// errors in a row. Its next trial is due after both trialEvery clients and trialPause.
 	answerWeight = 0.2
 	errorMargin  = 0.4
@@ -47,10 +47,10 @@ type rank int
 const (
 	preferred rank = iota // it is local, and keeps up
 	working
-	quiet  // its last clients have no answer yet
-	failed // within shunFor; to try it costs a client only time
-	erring // it answers with far more errors than another task
-	hung   // it is quiet, and another task has answered a later client
+	quiet   // its last clients have no answer yet
+	failed  // within shunFor; to try it costs a client only time
+	outlier // it answers with far more errors than another task
+	hung    // it is quiet, and another task has answered a later client
 )
 
 // A Choice has the tasks for one client, the best first.
@@ -83,8 +83,8 @@ func Choose[T Candidate](tasks []T, policy Policy) Choice[T] {
 		h := t.backend().snapshot()
 		o := option[T]{t, h.rank(answeredUpTo, now), h.open}
 		switch {
-		case policy != EqualShares && o.rank < erring && h.isErring(leastErrors, now):
-			o.rank = erring
+		case policy != EqualShares && o.rank < outlier && h.isOutlier(leastErrors, now):
+			o.rank = outlier
 			t.backend().passOver()
 		case policy == LocalFirst && t.backend().Local && o.rank <= quiet && h.keepsUp(now):
 			o.rank = preferred
@@ -115,8 +115,8 @@ func (h *history) rank(answeredUpTo, now time.Time) rank {
 	return working
 }
 
-// isErring reports whether the task has far more errors than the best one, and no trial is due.
-func (h *history) isErring(leastErrors float64, now time.Time) bool {
+// isOutlier reports whether the task has far more errors than the best one, and no trial is due.
+func (h *history) isOutlier(leastErrors float64, now time.Time) bool {
 	isTrialDue := h.passedOver >= trialEvery && now.Sub(h.usedAt) >= trialPause
 	return h.erredLast && h.errorRate >= leastErrors+errorMargin && !isTrialDue
 }
