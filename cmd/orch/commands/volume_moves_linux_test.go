@@ -250,6 +250,22 @@ func TestUndoHintBringsUnmountedDataBack(t *testing.T) {
 	}
 }
 
+func TestPromoteOffersNoRollbackAfterAChangedMount(t *testing.T) {
+	const file = `
+services:
+  db: {image: db, volumes: ['%s:/d']}
+  web: {image: web, environment: {V: %[1]s}, deploy: {replicas: 2}}
+volumes: {data: , typo: }`
+	withVolumes(t, func(t *testing.T, r *volumeRig) {
+		deploy := func(volume string) string {
+			return strings.Replace(composeIn(t, fmt.Sprintf(file, volume)), "compose", "deploy", 1)
+		}
+		r.must(deploy("data"))
+		r.must(deploy("typo") + "--canary 1")
+		r.must("promote -p shop", "To undo, restore the previous mounts", "db: shop_data")
+	})
+}
+
 func TestRollbackNamesTheVolumeThatItDoesNotMount(t *testing.T) {
 	const file = "\nservices: {db: {image: db, volumes: ['%s:/d'], environment: {V: %[1]s}}}\nvolumes: {data: , typo: }"
 	withVolumes(t, func(t *testing.T, r *volumeRig) {

@@ -26,7 +26,7 @@ type ReplacedMount struct {
 // not mount again.
 func (rl *releaseLog) findReplacedMounts(ctx context.Context, c console.Client) (replaced []ReplacedMount) {
 	earlier := rl.jobsBeforeRelease(ctx, c)
-	changed := filter(rl.plan.Services, func(s compose.Service) bool {
+	changed := filter(rl.releasedServices(), func(s compose.Service) bool {
 		old, existed := earlier[s.Job.Name]
 		return existed && !reflect.DeepEqual(old.Spec().Volumes, s.Job.Spec().Volumes)
 	})
@@ -62,6 +62,21 @@ func (rl *releaseLog) findReplacedMounts(ctx context.Context, c console.Client) 
 		}
 	}
 	return replaced
+}
+
+// releasedServices returns the services that the operation leaves in their new versions. A promotion
+// plans only those with canaries, although its release may have changed others.
+func (rl *releaseLog) releasedServices() (services []compose.Service) {
+	if rl.plan.purpose != toPromote {
+		return rl.plan.Services
+	}
+
+	for _, s := range rl.history[0].Services {
+		if job, exists := rl.plan.stored[s.Service.Job]; exists {
+			services = append(services, compose.Service{Name: s.Service.Name, Job: job})
+		}
+	}
+	return services
 }
 
 // jobsBeforeRelease returns the jobs whose mounts an undo should restore, by name. The stored jobs

@@ -81,7 +81,7 @@ func (rl *releaseLog) summarize(ctx context.Context, c console.Client) {
 	}
 
 	// A rollback does restore the mounts that a failed release has changed.
-	if rl.plan.purpose == toDeploy && summary.Newest.State != api.ReleaseFailed {
+	if rl.plan.purpose != toRollBack && summary.Newest.State != api.ReleaseFailed {
 		summary.ReplacedMounts = rl.findReplacedMounts(ctx, c)
 	}
 	rl.observer.Observe(summary)
