@@ -205,6 +205,37 @@ func TestCommandsNameTheSnapshotsThatTheyDelete(t *testing.T) {
 	})
 }
 
+func TestVolumeThatFollowsATaskKeepsItsData(t *testing.T) {
+	const file = `
+services:
+  db: {image: pg}
+  backup: {image: backup, volumes_from: [db], volumes: ['app:/backups']}
+volumes: {app: {external: true}}`
+	withAnonymous(t, func(t *testing.T, r anonymousRig) {
+		r.must("volume create app --node n0")
+		r.must("volume create other --node n1")
+		r.must("node cordon n1 n2")
+		r.must(composeIn(t, file) + "up -d")
+		r.must("node resume n1 n2")
+		r.write(0, "app", "current")
+		r.writeStray(1)
+
+		// The new mount draws db to n1, and backup would have to follow.
+		r.must("update -d shop-db -v other:/other")
+		r.Pass(2 * time.Minute)
+		r.awaitTask("shop-backup", 0)
+		if got, want := r.must("ps --no-trunc").Out, "already has a different volume named app"; !strings.Contains(got, want) {
+			t.Errorf("got %q, want %q", got, want)
+		}
+
+		r.must("move shop-backup.0 n1")
+		r.awaitTask("shop-db", 1)
+		if got, want := r.read(1, "app"), "current"; got != want {
+			t.Errorf("got %q in the volume after a requested move, want %q", got, want)
+		}
+	})
+}
+
 func TestMoveNamesTheDirectoryThatItLeaves(t *testing.T) {
 	withAnonymous(t, func(_ *testing.T, r anonymousRig) {
 		r.must("volume create app --node n0 -o type=none -o o=bind -o device=/srv/uploads")

@@ -177,11 +177,15 @@ func (f *volumeFlow) migrateTo(move action.Migrate, state *migration, target api
 		return fmt.Errorf("%s: %w", targetName, err)
 	}
 
-	// Only a user may choose a node that already has other data under the same name.
-	isAutomatic := move.To == ""
-	if len(send.Existing) > 0 && isAutomatic {
-		state.excluded[target] = true
-		return reason.New(reason.TargetHasVolume, targetName, send.Existing[0]).Err()
+	// Only a user's move of the volume itself may choose a node that has other data under its name.
+	// A volume can also get its target from a task that it follows.
+	for _, name := range send.Existing {
+		if primary := m.primaryOf(name); primary != nil && primary.MigrateTo == target {
+			continue
+		}
+
+		state.excluded[target] = move.To == "" // a fixed target is tried again
+		return reason.New(reason.TargetHasVolume, targetName, name).Err()
 	}
 
 	anonymous.plan(m, move, state, target, f.Now)
