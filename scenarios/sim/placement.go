@@ -83,7 +83,17 @@ func (s *Sim) on(job string, of func(*host) string) map[string]int {
 
 // checkSpread checks that the tasks of the job "even" are spread evenly. It must run before any fault has moved one.
 func (s *Sim) checkSpread() {
-	if n := s.on(jobSpread, func(h *host) string { return h.zone }); max(n["eu"]-n["us"], n["us"]-n["eu"]) > 1 {
+	// Only first attempts count, because a spare may run beside its original at any time.
+	n := map[string]int{}
+	for _, h := range s.hosts {
+		for _, c := range h.engine.containers {
+			if c.Labels.Job == jobSpread && c.State == runtime.Running && c.Labels.Epoch == 1 {
+				n[h.zone]++
+			}
+		}
+	}
+
+	if max(n["eu"]-n["us"], n["us"]-n["eu"]) > 1 {
 		s.violate("uneven", "zone eu has %d tasks, zone us %d", n["eu"], n["us"])
 	}
 }

@@ -47,9 +47,24 @@ func keepTasks(s *Sim, h *host, _ Step) {
 // checkNotStopped checks that a container which has ended was not stopped although keepTasks had marked it. A batch task is not needed any
 // more once another instance has done its work.
 func (s *Sim) checkNotStopped(h *host, c *runtime.Container) {
-	if _, done := s.completed[slotOf(c.Labels)]; s.keeps[c.ID] && h.engine.ending[c.ID] && !done {
+	if _, done := s.completed[slotOf(c.Labels)]; s.keeps[c.ID] && h.engine.ending[c.ID] && !done && !mayYieldToSpare(h, c.Labels) {
 		s.violate("displaced", "%s has stopped %s, which was to stay", h.name, c.Labels.Task())
 	}
+}
+
+// mayYieldToSpare reports whether the rule for flapping nodes lets h stop a task: the task has been
+// replaced for at least the third time, and its spare is three seconds old.
+func mayYieldToSpare(h *host, task runtime.Labels) bool {
+	if h.agent == nil {
+		return false
+	}
+	spare := h.agent.core.Table.Slot(record.SlotKey{Job: task.Job, Incarnation: task.Incarnation, Slot: task.Slot})
+	if spare == nil || !spare.AuctionKind.IsSpare() {
+		return false
+	}
+
+	replacements := (spare.Epoch() - task.Epoch + 1) / 2 // each reclaim takes an epoch too
+	return replacements >= 3 && h.agent.now().Sub(spare.AcceptedAt) >= 3*time.Second
 }
 
 // reclaimAsNew is a planted bug: a reclaimed slot, which runs in its earlier container, looks as new as its epoch.

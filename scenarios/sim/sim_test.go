@@ -32,9 +32,11 @@ func TestRareSeeds(t *testing.T) {
 		"connections-during-update":     {1000017, 1000027, 1000069},
 		"late-gossip":                   {2005},
 		"partition-heals":               {2200013},
+		"placement-constraints":         {4000021},
 		"random-faults":                 {200980, 2100656},
 		"random-lasting-faults":         {301, 29130, 203357, 203503, 1000817},
 		"room-that-frees":               {50, 200861},
+		"short-stalls":                  {4000019, 4000039},
 		"tasks-that-finish":             {13007, 17006},
 		"unhealthy-after-failed-update": {29003},
 	} {
