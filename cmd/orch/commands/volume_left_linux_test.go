@@ -2,6 +2,7 @@ package commands_test
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -9,6 +10,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/api/testkit"
+	"github.com/exitae337/orchestergo/gossip/transport/memnet"
 	"github.com/exitae337/orchestergo/peer/core/planted"
 	"github.com/exitae337/orchestergo/peer/peertest"
 	"github.com/exitae337/orchestergo/runtime"
@@ -139,6 +141,56 @@ func TestWritesOfTheInstanceThatStopsAreNamed(t *testing.T) {
 				}
 				if got.Node != want {
 					t.Errorf("got %+v, want an alert about %s", got, want)
+				}
+			})
+		})
+	}
+}
+
+func TestCutOffPrimaryKeepsItsAnonymousVolume(t *testing.T) {
+	const replicated = "x-orch-copies: 1, x-orch-copy-every: 10s, x-orch-failover-after: 1m"
+	for name, mounts := range map[string]string{
+		"image": "image: pg, volumes: ['app:/data']",
+		"file":  "image: db, volumes: ['app:/data', /pg/data]",
+	} {
+		t.Run(name, func(t *testing.T) {
+			withAnonymous(t, func(t *testing.T, r anonymousRig) {
+				r.must("node cordon n1 n2")
+				r.must(composeIn(t, fmt.Sprintf("\nservices: {db: {%s, %s}}\nvolumes: {app: {name: app}}", mounts, replicated)) + "up -d")
+				r.write(0, "app", "copied")
+				_, volume := r.mounted("shop-db.0", "/pg/data")
+				r.write(0, volume, "kept")
+				r.must("node resume n1")
+				r.wantCopies("app", "n1")
+				r.Pass(time.Minute)
+
+				began := r.Now()
+				for _, other := range []string{"n1", "n2"} {
+					r.Net.BlockPort("n0", other, memnet.PeerPort)
+					r.Net.BlockPort(other, "n0", memnet.PeerPort)
+				}
+				r.awaitTask("shop-db", 1)
+				r.NoStarts(30*time.Second, "after the failover")
+				r.wantAlert(api.AlertNodeCutOff, "n0")
+				r.wantAt("shop-db.0", "/pg/data", "")
+				if got := r.read(1, "app"); got != "copied" {
+					t.Errorf("got %q in the new primary, want the copied data", got)
+				}
+
+				r.Heal()
+				r.NoStarts(90*time.Second, "when the old primary returns")
+				r.wantAlert(api.AlertDataLeft, volume)
+				if _, got, _ := r.Extremes("shop-db", began); got != 1 {
+					t.Errorf("got up to %d writers, want 1", got)
+				}
+
+				// A move back brings the new anonymous volume along, which must not overwrite the old one.
+				r.writeAt("shop-db.0", "/pg/data")
+				r.must("move shop-db.0 n0")
+				r.wantAt("shop-db.0", "/pg/data", "shop-db.0")
+				hasOldData := func(v api.VolumeCopy) bool { return v.NodeName == "n0" && r.read(0, v.Name) == "kept" }
+				if got := r.volumes(); !slices.ContainsFunc(got, hasOldData) {
+					t.Errorf("got %+v, want a volume with the old data on n0", got)
 				}
 			})
 		})

@@ -101,6 +101,7 @@ func (h *half) land() {
 type link struct {
 	net  *Net
 	ends [2]string
+	port int      // that ends[0] has dialed
 	dirs [2]*half // dirs[i] has what ends[i] writes
 
 	// Guarded by net.mu.

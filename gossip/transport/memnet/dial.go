@@ -111,7 +111,7 @@ func (nd *Node) connect(remote *net.TCPAddr) (net.Conn, error) {
 		return nil, syscall.ENETDOWN
 	}
 	host := n.hosts[remote.AddrPort().Addr().Unmap()]
-	if host == nil || n.cut(nd.name, host.name) || n.cut(host.name, nd.name) {
+	if host == nil || n.cut(nd.name, host.name) || n.cut(host.name, nd.name) || n.drops[portRule{nd.name, host.name, remote.Port}] {
 		return nil, syscall.ETIMEDOUT
 	}
 	l := host.listeners[remote.Port]
@@ -127,7 +127,7 @@ func (nd *Node) connect(remote *net.TCPAddr) (net.Conn, error) {
 		local = nd.tcpAddr(40000 + n.rng.IntN(20000))
 		_, inUse = n.conns.Load(addresses(local, remote))
 	}
-	link := &link{net: n, ends: [2]string{nd.name, host.name}, dirs: [2]*half{newHalf(), newHalf()}}
+	link := &link{net: n, ends: [2]string{nd.name, host.name}, port: remote.Port, dirs: [2]*half{newHalf(), newHalf()}}
 	l.conns <- newConn(link, 1, remote, local)
 	n.links[link] = struct{}{}
 	return newConn(link, 0, local, remote), nil

@@ -37,6 +37,13 @@ type Net struct {
 	group map[string]int       // side of the partition by name; nil without a partition
 	cuts  map[[2]string]bool   // links cut by Cut and CutOneWay: from, to
 	links map[*link]struct{}   // open connections
+	drops map[portRule]bool    // see BlockPort
+}
+
+// A portRule matches the traffic from one node to a port of another.
+type portRule struct {
+	from, to string
+	port     int
 }
 
 // New returns an empty network. The seed decides which packets are lost, and the length of
@@ -48,6 +55,7 @@ func New(seed int64) *Net {
 		hosts: map[netip.Addr]*Node{},
 		cuts:  map[[2]string]bool{},
 		links: map[*link]struct{}{},
+		drops: map[portRule]bool{},
 	}
 }
 
@@ -138,6 +146,11 @@ func (n *Net) CutOneWay(from, to string) {
 	n.rewire(func() { n.cuts[[2]string{from, to}] = true })
 }
 
+// BlockPort stops the packets and connections from one node to a port of another, as a firewall does.
+func (n *Net) BlockPort(from, to string, port int) {
+	n.rewire(func() { n.drops[portRule{from, to, port}] = true })
+}
+
 // Strand stops the open connections between two nodes until Heal, while new ones work. A firewall
 // that has lost its state does that, and TCP's backoff looks the same.
 func (n *Net) Strand(a, b string) {
@@ -163,11 +176,12 @@ func (n *Net) Reach(from, to string) bool {
 	return !n.cut(from, to)
 }
 
-// Heal undoes Partition, Cut, CutOneWay and Strand. What was in flight arrives.
+// Heal undoes Partition, Cut, CutOneWay, BlockPort and Strand. What was in flight arrives.
 func (n *Net) Heal() {
 	n.rewire(func() {
 		n.group = nil
 		clear(n.cuts)
+		clear(n.drops)
 		for l := range n.links {
 			l.stuck = false
 		}
@@ -197,8 +211,9 @@ func (n *Net) rewire(change func()) {
 	change()
 	for l := range n.links {
 		isCut := false
+		blocked := n.drops[portRule{l.ends[0], l.ends[1], l.port}]
 		for i, h := range l.dirs {
-			frozen := l.stuck || n.cut(l.ends[i], l.ends[1-i])
+			frozen := l.stuck || blocked || n.cut(l.ends[i], l.ends[1-i])
 			h.change(func(h *half) { h.frozen = frozen })
 			isCut = isCut || frozen
 		}

@@ -54,7 +54,7 @@ func (t *Transport) WriteTo(b []byte, addr string) (time.Time, error) {
 	defer n.mu.Unlock()
 	host := n.hosts[to.Addr()]
 	unreachable := t.node.dead || host == nil || host.dead || n.cut(t.node.name, host.name)
-	if unreachable || n.drop() {
+	if unreachable || n.drops[portRule{t.node.name, host.name, int(to.Port())}] || n.drop() {
 		return now, nil
 	}
 	target := host.packets[int(to.Port())]
