@@ -38,6 +38,7 @@ const (
 	OverlapsLoneWorker  // a lone worker on a disk that rejects writes is replaced while it runs
 	RenewsWithoutDisk   // a node whose disk rejects writes keeps its leases
 	SparesNoOldVersion  // a slot that loses its last good instance waits for the unproven version
+	RoutesByGossipOnly  // a reclaimed task gets no connections until gossip reports its node alive
 	ReclaimsAfterFlaps  // a node takes its stateless tasks back however often it was unreachable
 	RebalancesUnproven  // calls the new instance of a rebalanced task good as soon as it runs
 	RebalancesAtOnce    // rebalances a task while another one of its job is moving

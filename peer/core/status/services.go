@@ -195,7 +195,7 @@ func serviceTasks(w *world.World, job *record.Job) ([]api.ServiceTask, *reason.R
 	}
 
 	// If no task is ready, use the tasks that have never been healthy, because a health check may connect to its own
-	// service's name.
+	// service's name. Also use those whose node is probably back.
 	if !anyReady(list.tasks) {
 		for _, i := range list.fallbacks {
 			list.tasks[i].Ready = true
@@ -227,7 +227,7 @@ func (l *serviceTaskList) addSlot(w *world.World, key record.SlotKey) {
 		return
 	}
 
-	if servesBeforeHealthy(w, l.job, assignment) {
+	if servesBeforeHealthy(w, l.job, assignment) || servesAfterReclaim(w, l.job, assignment) {
 		nextIndex := len(l.tasks)
 		l.fallbacks = append(l.fallbacks, nextIndex)
 	}
@@ -369,6 +369,12 @@ func servesBeforeHealthy(w *world.World, job *record.Job, assignment *record.Ass
 
 	// A check that the node performs itself uses no service names, so it needs no exception.
 	return !job.SpecOfTask(assignment).Healthcheck.ByNode()
+}
+
+// servesAfterReclaim reports whether a task on a node that counts as failed may receive connections while its service has no
+// ready task. The reclaim has removed the replacement from the slot's record, so nothing else would serve the slot.
+func servesAfterReclaim(w *world.World, job *record.Job, assignment *record.Assignment) bool {
+	return w.IsReclaimAheadOfGossip(assignment) && assignment.OpenPorts != "" && whyNotServing(job, assignment) == nil
 }
 
 // whyNotServing returns a reason if the task's state or its health rules out connections, or nil.

@@ -130,6 +130,17 @@ func isSignOfLife(w *World, task *record.Assignment, owner *Node) bool {
 	return changedAt.Sub(owner.AbsentSince) > healGap
 }
 
+// IsReclaimAheadOfGossip reports whether a node that gossip reports dead has just taken the task back. Such a node probably has a
+// connection, since its record has arrived.
+func (w *World) IsReclaimAheadOfGossip(task *record.Assignment) bool {
+	if task.AuctionKind != reason.KindReclaimed || w.Bug == planted.RoutesByGossipOnly {
+		return false
+	}
+
+	owner := w.Node(task.Owner())
+	return !owner.Alive && !owner.Left && isSignOfLife(w, task, owner)
+}
+
 // mustExitFirst reports whether the task is stopping and must exit before its slot is placed again. That
 // includes a preempted task, which would otherwise keep running until its replacement is healthy.
 func mustExitFirst(job *record.Job, task *record.Assignment) bool {
