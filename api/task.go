@@ -133,6 +133,9 @@ type Task struct {
 	Canary bool `json:"canary,omitempty"`
 	// Held is true if the task stays on the previous version of its job until the canaries are promoted.
 	Held bool `json:"held,omitempty"`
+	// Misplaced is true if a service's running task has yet to leave a node that its job's constraints or per-node limit rule out.
+	// It is false for a task that stays with its data. Nodes up to version 0.6.0 omit it.
+	Misplaced bool `json:"misplaced,omitempty"`
 	// OlderData is set if the task runs on a copy of its volume after a failover. It gives the snapshot time and the location of later
 	// writes.
 	OlderData string `json:"older_data,omitempty"`

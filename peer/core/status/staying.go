@@ -26,6 +26,17 @@ func shouldReplace(w *world.World, job *record.Job, assignment *record.Assignmen
 	return !assignment.IsUpToDate(job) || w.WhyMove(job, assignment) != nil
 }
 
+// isMisplaced reports whether the scheduler will move a service's task because of the job's placement rules.
+func isMisplaced(w *world.World, job *record.Job, assignment *record.Assignment) bool {
+	key := assignment.Key
+	if job.Spec.Type != api.ServiceJob || !w.WantsSlot(job, key.Slot) {
+		return false
+	}
+
+	version := job.VersionForSlot(key.Slot)
+	return w.WhyMisplaced(version, assignment) != nil && w.Holders(version, key) == nil
+}
+
 // whyNotReplaced explains why a task that should be moved or updated is still running unchanged. It returns nil if the
 // task needs no replacement or this node knows no reason.
 func whyNotReplaced(w *world.World, job *record.Job, key record.SlotKey) *reason.Reason {

@@ -96,6 +96,7 @@ func fillCurrentRun(w *world.World, task *api.Task, job *record.Job, key record.
 	}
 
 	fillFromAssignment(w, task, job, assignment)
+	task.Misplaced = task.State == api.Running && isMisplaced(w, job, assignment)
 	if task.State == api.Lost {
 		task.LostAt = w.Node(assignment.Owner()).AbsentSince.UTC()
 		setLostReason(w, task, job, key, whyWaiting)

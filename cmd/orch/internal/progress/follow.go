@@ -32,6 +32,8 @@ type follower struct {
 	tried    retries
 	quiet    silence
 	refusal  refusal
+
+	staleMove bool // a move of anonymous volumes had already failed at the first poll
 }
 
 // poll reads and shows the status of the job, and reports whether its outcome is final.
@@ -51,6 +53,10 @@ func (f *follower) poll(ctx context.Context) (bool, error) {
 	}
 	f.noteRunning(s.Outcome() == Reached) // before s requires health
 	s.Healthy, s.Ended = j.Healthy, j.Ended
+
+	if isFirst := f.status.Name == ""; isFirst {
+		f.staleMove = slices.ContainsFunc(s.Tasks, failedToMoveVolumes)
+	}
 
 	last := f.outcome
 	f.status, f.outcome = s, s.Outcome()
@@ -105,7 +111,8 @@ func (f *follower) decide(ctx context.Context, twice bool) (bool, error) {
 			return false, err
 		}
 		justRetried := j.Retried && !f.hasPassed(askWait, f.begun)
-		if refused && !justRetried {
+		awaitsNextTry := f.staleMove && !f.hasPassed(staleWait, f.begun)
+		if refused && !justRetried && !awaitsNextTry {
 			return true, nil
 		}
 	}

@@ -126,7 +126,8 @@ func (j *Job) UntilReached(ctx context.Context, old map[string]bool) error {
 	return nil
 }
 
-// warnOfTasks prints what is amiss with tasks that run: their health cannot be checked, or their data lack the latest writes.
+// warnOfTasks prints what is amiss with tasks that run: their health cannot be checked, their data lack the latest writes, or they
+// stay on a node that they should leave.
 func (j *Job) warnOfTasks(s Status) {
 	if i := slices.IndexFunc(s.Tasks, unchecked); i >= 0 {
 		j.Report().Warnf("%s: %s", s.Tasks[i].ID, s.Tasks[i].HealthReport)
@@ -134,6 +135,9 @@ func (j *Job) warnOfTasks(s Status) {
 	for _, t := range s.Tasks {
 		if t.OlderData != "" {
 			j.Report().Warnf("%s: %s", t.ID, t.OlderData)
+		}
+		if t.Stays != "" && s.Old != nil {
+			j.Report().Warnf("%s: %s", t.ID, t.Stays)
 		}
 	}
 }

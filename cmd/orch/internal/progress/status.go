@@ -17,7 +17,7 @@ type Status struct {
 	Job     api.Job
 	Tasks   []api.Task      // the tasks that the job wants
 	Leaving []api.Task      // tasks that are no longer wanted, but may still run
-	Old     map[string]bool // template hashes of tasks that are to be replaced
+	Old     map[string]bool // template hashes of tasks that are to be replaced; nil unless the change can replace tasks
 	Healthy bool            // a task counts as done only when its health checks pass
 	Ended   bool            // a task counts as done only when it has completed successfully
 
@@ -163,8 +163,11 @@ func (s Status) wanted() int {
 // nowhere reports whether the job is a global job that no node may run.
 func (s Status) nowhere() bool { return s.Job.Type == api.GlobalJob && len(s.Tasks) == 0 }
 
-// isOld reports whether t was made from a template that the update or restart replaces.
+// isOld reports whether t was made from a template that the update or restart replaces, or has to leave its node.
 func (s Status) isOld(t api.Task) bool {
+	if t.Misplaced && s.Old != nil {
+		return true // placement rules are not part of the template
+	}
 	if s.Job.Update.Canary > 0 {
 		return !t.Canary && !t.Held
 	}

@@ -46,6 +46,9 @@ func (s *stuckMove) lasts(now time.Time, t api.Task) bool {
 	return s.why != ""
 }
 
+// failedToMoveVolumes reports whether t has to leave its node, which has failed to send its anonymous volumes ahead.
+func failedToMoveVolumes(t api.Task) bool { return t.Misplaced && t.Stays != "" && len(t.Storage) > 0 }
+
 // since returns the time from *first to now. If *first is zero, it sets it to now.
 func since(first *time.Time, now time.Time) time.Duration {
 	if first.IsZero() {
