@@ -28,7 +28,9 @@
 //	repeat PORT  answer each TCP connection with the first line that it sends, until it is ended
 //	echo PORT    send back all that comes by TCP or UDP, until it is ended
 //	serve PORT   answer HTTP requests with the status in their path, such as /503, until it is ended
-//	site PORT    serve a web application, which names its task and client; /page opens a WebSocket, /bytes/N has N bytes
+//	site PORT    serve a web application, which names its task and client; /page opens a WebSocket, /bytes/N has N bytes,
+//	             and after a request for /fail it answers 500
+//	forward ADDRESS  pass each TCP connection to the same port of a random address of the host, until it is ended
 //	lookup NAME  write the addresses that the name has to standard output
 //	ping HOST    send an echo request as programs without capabilities do, and write whether it is answered
 //	rawping HOST  the same with a raw socket, as busybox does
@@ -218,6 +220,8 @@ func doServer(step, word string) error {
 		}))
 	case "site":
 		return site(word)
+	case "forward":
+		return forward(word)
 	case "who":
 		return listen(word, func(net.Conn) string { return os.Getenv("ORCH_TASK") })
 	case "echo":

@@ -7,6 +7,7 @@ import (
 	"os"
 	"os/signal"
 	"strconv"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -34,8 +35,15 @@ func serveBytes(w http.ResponseWriter, r *http.Request) {
 
 // site serves HTTP on a port as a web application does: on SIGTERM it answers the requests that it has, and ends.
 func site(port string) error {
+	var failing atomic.Bool
 	mux := http.NewServeMux()
+	mux.HandleFunc("/fail", func(http.ResponseWriter, *http.Request) { failing.Store(true) })
 	mux.HandleFunc("/", func(w http.ResponseWriter, r *http.Request) {
+		if failing.Load() {
+			w.WriteHeader(http.StatusInternalServerError)
+			return
+		}
+
 		pause, _ := time.ParseDuration(r.FormValue("wait")) // without one, it answers at once
 		<-time.After(pause)
 		w.Header().Set("Content-Type", "text/plain")
