@@ -41,7 +41,7 @@ const (
 // Kinds of alerts about jobs.
 const (
 	AlertTaskUnserved  AlertKind = "task_unserved"  // a task should be running but is not
-	AlertTaskUnhealthy AlertKind = "task_unhealthy" // a task fails its health check
+	AlertTaskUnhealthy AlertKind = "task_unhealthy" // a task fails its health check, or unlike other replicas responds only with 5xx
 	AlertTaskCrashing  AlertKind = "task_crashing"  // a task keeps crashing
 	AlertUpdateStuck   AlertKind = "update_stuck"   // an update is neither progressing nor rolling back
 	AlertCanaryWaiting AlertKind = "canary_waiting" // canaries were neither promoted nor rolled back

@@ -54,6 +54,7 @@ func currentAlerts(in Input, unreachable blockedWorkByNode, events []Event) []ap
 
 	// Job alerts are dropped if they only repeat the alert about an unreachable node.
 	jobAlerts := withFailingRequests(in, jobAndDataAlerts(in, events))
+	jobAlerts = withFailingTasks(in, jobAlerts)
 	jobAlerts = slices.DeleteFunc(jobAlerts, func(alert api.Alert) bool { return unreachable.covers(in.World, alert) })
 	return append(all, mergeWaitingJobs(in.World, jobAlerts)...)
 }

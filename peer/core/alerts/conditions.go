@@ -112,6 +112,9 @@ type (
 	// FailingRequests says that most of the requests that the node proxies to a job's domains fail.
 	FailingRequests struct{ Job string }
 
+	// FailingTask says that a task, such as "web.0@2", responds to the node's requests with errors while another replica works.
+	FailingTask struct{ Attempt string }
+
 	// HasClients says that the node has recently received requests for domains, so its absence matters even if it has no tasks.
 	HasClients struct{}
 

@@ -1,7 +1,9 @@
 package alerts
 
 import (
+	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
@@ -176,6 +178,43 @@ func failingJobs(in Input) reportedFaults {
 		}
 	}
 	return faults
+}
+
+// withFailingTasks appends an alert for each job with a task that responds only with errors, unless
+// the job already has an unhealthy task.
+func withFailingTasks(in Input, all []api.Alert) []api.Alert {
+	w := in.World
+	faults := reportedFaults{}
+	for id, report := range in.Reports {
+		for failing, since := range factsOfType[FailingTask](report) {
+			if isLiveMember(w, id) {
+				faults.add(failing.Attempt, w.NameOf(id), since)
+			}
+		}
+	}
+
+	for _, attempt := range slices.Sorted(maps.Keys(faults)) {
+		id, err := api.ParseTaskID(attempt)
+		job := w.Index.Jobs[id.Job]
+		if err != nil || job == nil {
+			continue
+		}
+		task := w.AssignmentOf(job.Slot(id.Index))
+		if task == nil || task.Epoch() != id.Epoch {
+			continue // the attempt has been replaced
+		}
+
+		name, _, _ := strings.Cut(attempt, "@")
+		node := w.NameOf(task.Owner())
+		message := reason.New(reason.TaskRespondsWithErrors, name, node)
+		alert := newJobAlert(api.AlertTaskUnhealthy, job, faults[attempt].since, message, reason.RunLogs)
+		alert.Task = name
+		alert.Node = node
+		if !slices.ContainsFunc(all, func(other api.Alert) bool { return other.ID == alert.ID }) {
+			all = append(all, alert)
+		}
+	}
+	return all
 }
 
 // hasOutageCause reports whether an alert in the list explains why the named job's tasks are not ready.

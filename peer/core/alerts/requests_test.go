@@ -75,6 +75,24 @@ func TestFailingRequestsWithACauseAreOneAlert(t *testing.T) {
 	c.Wants("when it does not", "task_unhealthy/app")
 }
 
+func TestAlertOfATaskThatRespondsWithErrors(t *testing.T) {
+	c := newShop(t)
+	report := func(attempt string) {
+		c.Reports = map[api.NodeID][]alerts.Condition{nodetest.ID("n2"): {{Fact: alerts.FailingTask{Attempt: attempt}}}}
+	}
+
+	for _, unknown := range []string{"app.0@7", "app.5@1", "other.0@1", ""} {
+		report(unknown)
+		c.Wants("a report about " + unknown)
+	}
+
+	report("app.0@1")
+	c.Says(c.Wants("the running attempt", "task_unhealthy/app"), "app.0 on node n1 is responding with status 5xx", "orch logs app")
+
+	c.Runs(runtime.Unhealthy)
+	c.Says(c.Wants("its health check fails too", "task_unhealthy/app"), "failing its health check", "orch inspect app.0")
+}
+
 func TestAlertOfAFailingOutsideServer(t *testing.T) {
 	c := nodetest.NewWatched(t, 0)
 	for _, m := range c.Others {

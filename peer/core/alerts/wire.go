@@ -152,6 +152,10 @@ func (f FailingRequests) encode() Encoded {
 	return Encoded{Kind: api.AlertDomainFailing, Subject: f.Job}
 }
 
+func (f FailingTask) encode() Encoded {
+	return Encoded{Kind: api.AlertTaskUnhealthy, Subject: f.Attempt}
+}
+
 func (f HeldAddress) encode() Encoded {
 	return Encoded{Kind: api.AlertAddressUnheld, Subject: f.Address}
 }
@@ -203,6 +207,7 @@ var decoders = map[api.AlertKind]func(Encoded) Fact{
 	api.AlertOtherSecret:        func(Encoded) Fact { return OtherSecret{} },
 	api.AlertConnectionsRefused: func(e Encoded) Fact { return RefusedConnections{e.Subject} },
 	api.AlertDomainFailing:      func(e Encoded) Fact { return FailingRequests{e.Subject} },
+	api.AlertTaskUnhealthy:      func(e Encoded) Fact { return FailingTask{e.Subject} },
 	api.AlertNodeAway:           func(Encoded) Fact { return HasClients{} },
 	api.AlertTaskTwice: func(e Encoded) Fact {
 		job, number, _ := strings.Cut(e.Subject, "/")

@@ -47,6 +47,7 @@ const pinned = `{"kind":"address_conflict","subject":"192.0.2.50","detail":"02:0
 {"kind":"reload_failed"}
 {"kind":"table_full"}
 {"kind":"task_twice","subject":"web/2"}
+{"kind":"task_unhealthy","subject":"web.0@2"}
 {"kind":"version_conflict","subject":"id","detail":"too old"}
 {"kind":"versions_vary","age":172800}
 `
@@ -69,6 +70,7 @@ func TestConditionsOnTheWire(t *testing.T) {
 			{Fact: alerts.BlockedReplica{Volume: "a", Container: "shell"}},
 			{Fact: alerts.LeftData{Volume: "a", Slot: record.SlotKey{Job: "db", Incarnation: 7, Slot: 1}, Path: "/my data", CreatedAt: noon}},
 			{Fact: alerts.FailingRequests{Job: "web"}},
+			{Fact: alerts.FailingTask{Attempt: "web.0@2"}},
 			{Fact: alerts.FailedReload{}},
 			{Fact: alerts.HasClients{}},
 			{Fact: alerts.HeldAddress{Address: "192.0.2.50"}},

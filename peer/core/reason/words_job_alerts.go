@@ -105,6 +105,9 @@ const (
 	TaskRelapses   Code = "%s keeps crashing, at intervals of up to %s"
 )
 
+// TaskRespondsWithErrors is the alert about one bad replica. The facts are the task and its node.
+const TaskRespondsWithErrors Code = "%s on node %s is responding with status 5xx, while another replica works"
+
 // Why a task is not ready, if no alert says it. The first fact is the task.
 const (
 	UnreadyUnplaced    Code = "%s is not assigned to a node"

@@ -15,6 +15,9 @@ func (n *Network) Conditions() []alerts.Condition {
 			out = append(out, alerts.Condition{Fact: alerts.ClosedPort{Job: job, Port: port, Why: why}})
 		}
 	}
+	for _, attempt := range n.proxy.FailingTasks() {
+		out = append(out, alerts.Condition{Fact: alerts.FailingTask{Attempt: attempt}})
+	}
 	if jobs := n.UnfilteredJobs(); len(jobs) > 0 && n.IsIsolated() {
 		out = append(out, alerts.Condition{Fact: alerts.UnfilteredJobs{Jobs: reason.List(jobs).String()}})
 	}

@@ -45,9 +45,10 @@ type backend struct {
 	unpooled *http.Transport // takes a new connection for each request; not for h2c
 	reuse    reuse
 
-	mu    sync.Mutex
-	conns map[*taskConn]bool
-	reads map[*trip]context.CancelFunc // the requests without an answer that can still be repeated
+	mu     sync.Mutex
+	conns  map[*taskConn]bool
+	reads  map[*trip]context.CancelFunc // the requests without an answer that can still be repeated
+	streak errorStreak
 }
 
 func newBackend(key backendKey, dial func(context.Context, backendKey) (io.ReadWriteCloser, error)) *backend {

@@ -165,6 +165,7 @@ func (x *exchange) send(r *http.Request, to *route, b *backend, use *balancer.Us
 		} else {
 			use.Answer()
 		}
+		b.noteStatus(resp.StatusCode)
 		to.countTry(b, resp.StatusCode)
 		return resp, nil
 	}
