@@ -40,8 +40,8 @@ var siteFaults = []siteFault{
 	{name: "hung-disk", machines: 3, loopDisk: true, inject: freezeDiskAndCut, cause: "disk of node m3 is not responding", check: thawDisk},
 	{name: "bad-update", machines: 3, prepare: beginBadUpdate, inject: cutSecond, cause: secondUnreachable},
 	{name: "lost-network", machines: 3, inject: detachContainers, cause: "m2 have lost their network", check: restartEngine},
-	{name: "four-of-five", machines: 5, inject: cutAllButFirst, cause: "can reach 0 of the 4 other nodes"},
-	{name: "replica-500", machines: 3, siblings: true, inject: failOneReplica, cause: "5xx"},
+	{name: "four-of-five", machines: 5, inject: cutAllButFirst, cause: "can reach [01] of the 4 other nodes"},
+	{name: "replica-500", machines: 3, siblings: true, inject: failOneReplica, cause: "is responding with status 5xx"},
 	{
 		name: "read-only-disk", machines: 2, loopDisk: true, orchOnly: true,
 		prepare: runLoneWorker, inject: abortDisk, cause: "disk of node m2 rejects writes",

@@ -202,7 +202,12 @@ func (r *faultRig) pause(d time.Duration) { must(r.b, lab.Pause(r.b.Context(), d
 
 // logState adds to the transcript what is needed to explain a result.
 func (r *faultRig) logState() {
-	r.manage("orch status; orch ps --all --no-trunc; orch events -o ndjson", "timeout 2 docker service ps site || true") // it may lack a quorum
+	if r.swarm {
+		r.run(r.hosts[0], "timeout 2 docker service ps site || true") // the swarm may lack a quorum
+		return
+	}
+
+	r.run(r.hosts[0], "orch status; orch ps --all --no-trunc; orch events -o ndjson")
 	for _, m := range r.machines {
 		fmt.Fprintf(r.b.Output(), "the agent's log on %s:\n%s", m.name, m.log.String())
 	}
