@@ -101,7 +101,12 @@ func (y *year) checkCurrent(d *data, v view) {
 	current := y.upToDate(d, v, d.lag())
 	few := len(current) < d.wanted
 	lasts(&d.short, few)
-	if lasts(&d.silent, few && !y.alerted(d, v)) > d.patience() {
+
+	// The alert allows a minute for the first copy after each update of the job.
+	justUpdated := slices.ContainsFunc(v.jobs, func(j api.Job) bool {
+		return j.Mounts(d.volume) && j.Schedule == "" && time.Since(j.UpdatedAt) < time.Minute+news
+	})
+	if lasts(&d.silent, few && !y.alerted(d, v)) > d.patience() && !justUpdated {
 		y.report(checkCopies, "%s has %d current copies, want %d or an alert", d.key, len(current), d.wanted)
 	}
 	faultless := y.wellSince(time.Now()) && !slices.ContainsFunc(y.allData(), func(o *data) bool { return o.harmed || o.forked })
