@@ -296,6 +296,7 @@ func (c *Core) makeSchedulingParts() {
 		view:         c.view,
 		slots:        map[record.SlotKey]*slotState{},
 		stopRequests: map[string]time.Time{},
+		failedCalls:  map[string]time.Time{},
 	}
 
 	c.runTimer = &runTimer{basis: c.basis, table: c.Table, phase: c.Phase, clock: c.Clock, due: map[record.SlotKey]dueRun{}}

@@ -2,6 +2,7 @@ package core
 
 import (
 	"errors"
+	"maps"
 	"slices"
 	"time"
 
@@ -13,6 +14,26 @@ import (
 	"github.com/exitae337/orchestergo/runtime"
 )
 
+// The pauses after a failed stop or removal. The end of a flow triggers a tick, which would otherwise repeat the call at once.
+const (
+	failedCallPause = time.Second
+	engineDownPause = 10 * time.Second // while the engine does not list its containers either
+)
+
+// mayRetry reports whether the pause after the container's last failed stop or removal is over.
+func (t *Tasks) mayRetry(container action.Container, now time.Time) bool {
+	pause := failedCallPause
+	if t.machine.listing.Unlisted[container.Driver] {
+		pause = engineDownPause
+	}
+	return now.Sub(t.failedCalls[container.ID]) >= pause
+}
+
+// pruneFailedCalls forgets the failures that no longer delay a retry.
+func (t *Tasks) pruneFailedCalls(now time.Time) {
+	maps.DeleteFunc(t.failedCalls, func(_ string, at time.Time) bool { return now.Sub(at) >= engineDownPause })
+}
+
 // recordStopRequest notes when a container was first told to stop, so that its exit does not count as a failure.
 func (t *Tasks) recordStopRequest(id string, now time.Time) {
 	if _, ok := t.stopRequests[id]; !ok {
@@ -20,21 +41,23 @@ func (t *Tasks) recordStopRequest(id string, now time.Time) {
 	}
 }
 
-// stop stops a container. A failure is only logged, because the next tick retries.
+// stop stops a container. After a failure, a later tick retries.
 func (f *taskFlow) stop(s action.Stop) {
 	log := f.tasks.log.WithField("task", s.Container.Labels.Task())
 	log.WithField("why", s.Why.String()).Info("stopping")
 	err := f.tasks.stopWithHooks(f.Flow, s.Container, s.Grace)
 	if err != nil && !errors.Is(err, runtime.ErrNotFound) {
 		log.WithError(err).Warn("failed to stop the container, retrying")
+		f.tasks.failedCalls[s.Container.ID] = f.Now
 	}
 }
 
-// remove deletes an exited container. A failure is only logged, because the next tick retries.
+// remove deletes an exited container. After a failure, a later tick retries.
 func (f *taskFlow) remove(r action.Remove) {
 	err := f.Do(effect.Delete{Container: r.Container})
 	if err != nil && !errors.Is(err, runtime.ErrNotFound) {
 		f.tasks.log.WithField("task", r.Container.Labels.Task()).WithError(err).Warn("failed to remove the container, retrying")
+		f.tasks.failedCalls[r.Container.ID] = f.Now
 	}
 }
 

@@ -33,6 +33,7 @@ type Tasks struct {
 
 	slots        map[record.SlotKey]*slotState
 	stopRequests map[string]time.Time // by container: when this boot first told it to end
+	failedCalls  map[string]time.Time // by container: when a stop or removal has recently failed
 	seenHealthy  map[string]time.Time // by container: the start of the run that was seen healthy
 	hookRuns     []*hookRun           // the flows that wait for hooks
 	outages      outageHistory
@@ -58,6 +59,7 @@ func (t *Tasks) stateOf(key record.SlotKey) *slotState {
 // containers that are gone, and notes which containers are healthy.
 func (t *Tasks) localState(w *world.World) *reconcile.State {
 	t.pruneStopRequests()
+	t.pruneFailedCalls(w.Now)
 	t.noteHealthy()
 
 	ledger, _ := t.ledger.Committed()
@@ -247,7 +249,13 @@ func (t *Tasks) recordActions(actions []action.Action, now time.Time) (remaining
 			t.recordOldInstance(a, now)
 		case action.Stop:
 			t.recordStopRequest(a.Container.ID, now)
-			remaining = append(remaining, a)
+			if t.mayRetry(a.Container, now) {
+				remaining = append(remaining, a)
+			}
+		case action.Remove:
+			if t.mayRetry(a.Container, now) {
+				remaining = append(remaining, a)
+			}
 		case action.Start:
 			if a.Earlier {
 				t.stateOf(a.Key).restarts = reconcile.Restarts{Epoch: a.Epoch, Count: a.Restarts, At: now}
