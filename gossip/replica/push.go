@@ -121,7 +121,7 @@ func (r *Replica) awaitDisks(ctx context.Context, disks int, recs []gossip.Recor
 		ack.Disks = 0
 		ask(1)
 	} else if own != nil {
-		return Ack{}, own
+		return ackWithoutOwnDisk(results, own)
 	}
 	for ack.Disks < disks && pending > 0 && len(ack.Greater) == 0 {
 		select {
@@ -141,6 +141,28 @@ func (r *Replica) awaitDisks(ctx context.Context, disks int, recs []gossip.Recor
 		}
 	}
 	return ack, own
+}
+
+// ackWithoutOwnDisk returns the result of a write after the wait for this node's disk has failed. If
+// the disk is merely late, the peers that have answered meanwhile count, as with a full disk.
+func ackWithoutOwnDisk(results <-chan pushResult, own error) (Ack, error) {
+	if !errors.Is(own, context.DeadlineExceeded) {
+		return Ack{}, own
+	}
+
+	var ack Ack
+	for range len(results) {
+		res := <-results
+		ack.Greater = append(ack.Greater, res.greater...)
+		if res.err == nil && len(res.greater) == 0 {
+			ack.Disks++
+		}
+	}
+
+	if ack.Disks == 0 {
+		return Ack{}, own
+	}
+	return ack, unsavedError{own}
 }
 
 // pushResult is the answer of one peer to a push that waits for its disk.

@@ -28,6 +28,8 @@ func (s *State) store(ctx context.Context, wanted int, recs []gossip.Record) (ac
 	} else if errors.Is(err, gossip.ErrFull) {
 		err = api.Errorf(api.TableFull, "the cluster state on node %s is full: %v", s.Config.Name, err).
 			WithHint("remove unneeded jobs with orch rm; their space is freed after a day; to list jobs, run: orch jobs")
+	} else if errors.Is(err, context.DeadlineExceeded) {
+		err = fmt.Errorf("the disk of node %s did not respond in time, but the change may still take effect: %w", s.Config.Name, err)
 	}
 	if err == nil || errors.Is(err, replica.ErrUnsaved) {
 		s.CatchUp(slices.Concat(recs, ack.Greater))
