@@ -29,7 +29,7 @@ const (
 	AgentCrashed Code = "the agent of node %s crashed at %s and was restarted: the stack trace is in %s on that node"
 	AgentStuck   Code = "the agent of node %s was stuck, exited at %s, and was restarted: the stack trace is in %s on that node"
 	AgentKilled  Code = "the agent of node %s was killed and was restarted at %s: there is no stack trace; " +
-		"check that node's kernel log for out-of-memory kills"
+		"check that node's kernel log for out-of-memory kills, and for disk errors, which can make a normal stop look like a kill"
 )
 
 // ReloadFailed is the alert about an agent whose successor did not start. The fact is the node.

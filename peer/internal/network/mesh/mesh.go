@@ -98,6 +98,7 @@ type Mesh struct {
 	mu           sync.Mutex // guards the fields below
 	book         *addressBook
 	saving       chan error // gets the result of a write of the book that save has stopped waiting for
+	saveFailed   bool       // the last write of the book has failed
 	gatewayErr   error      // why there is no gateway
 	phase        phase
 	handed       reload.Listeners // from TakeOver, until the first plan
@@ -371,9 +372,9 @@ func (m *Mesh) save() {
 			err = errors.New("the disk is not responding")
 		}
 	}
-	if err != nil {
+	if err != nil && !m.saveFailed {
 		m.cfg.Log.WithError(err).Error("failed to store the service addresses; tasks may not reach services after the agent restarts")
-		return
 	}
-	m.unsaved.Store(false)
+	m.saveFailed = err != nil
+	m.unsaved.Store(m.saveFailed)
 }
