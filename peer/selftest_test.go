@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"net"
 	"net/netip"
+	"os"
+	"path/filepath"
 	"strings"
 	"sync/atomic"
 	"syscall"
@@ -15,6 +17,7 @@ import (
 	"github.com/exitae337/orchestergo/api/testkit"
 	"github.com/exitae337/orchestergo/peer"
 	"github.com/exitae337/orchestergo/peer/core/planted"
+	"github.com/exitae337/orchestergo/peer/identity"
 	"github.com/exitae337/orchestergo/peer/peertest"
 	"github.com/exitae337/orchestergo/runtime"
 	"github.com/exitae337/orchestergo/runtime/fake"
@@ -36,12 +39,18 @@ const (
 	filteredPorts      // only port 80 answers
 	slowGateway
 	exitedGateway
+	missingGateway
+	stoppedEngine // the gateway has exited too
+	liveRestore   // the engine is down, and the gateway runs
+	failingStops
+	failingRemovals
 )
 
 // hardware is the disk and the gateway of a host.
 type hardware struct {
 	runtime.Gateway
-	defect atomic.Int32
+	defect      atomic.Int32
+	failedCalls atomic.Int32 // stops and removals
 }
 
 func (h *hardware) set(d defect)      { h.defect.Store(int32(d)) }
@@ -63,6 +72,15 @@ func (h *hardware) write() error {
 	return nil
 }
 
+func (h *hardware) gateway() runtime.Gateway {
+	if h.has(missingGateway) || h.has(stoppedEngine) {
+		return nil
+	}
+	return h
+}
+
+func (h *hardware) engineIsDown() bool { return h.has(stoppedEngine) || h.has(liveRestore) }
+
 func (h *hardware) BridgeAddress() netip.Addr { return netip.MustParseAddr("192.0.2.1") }
 
 func (h *hardware) Dial(ctx context.Context, _, to netip.AddrPort) (net.Conn, error) {
@@ -79,10 +97,40 @@ func (h *hardware) Dial(ctx context.Context, _, to netip.AddrPort) (net.Conn, er
 	return nil, syscall.ECONNREFUSED
 }
 
-// addressedDriver puts the containers of a driver into the task network.
-type addressedDriver struct{ runtime.Driver }
+// addressedDriver puts the containers of a driver into the task network, and has the defects of its host.
+type addressedDriver struct {
+	runtime.Driver
+	host *hardware
+}
+
+func (d addressedDriver) Check(ctx context.Context) error {
+	if d.host.engineIsDown() {
+		return syscall.ECONNREFUSED
+	}
+	return d.Driver.Check(ctx)
+}
+
+func (d addressedDriver) Stop(ctx context.Context, id string, grace time.Duration) error {
+	if d.host.engineIsDown() || d.host.has(failingStops) {
+		d.host.failedCalls.Add(1)
+		return syscall.EIO
+	}
+	return d.Driver.Stop(ctx, id, grace)
+}
+
+func (d addressedDriver) Remove(ctx context.Context, id string) error {
+	if d.host.has(failingRemovals) {
+		d.host.failedCalls.Add(1)
+		return syscall.EBUSY
+	}
+	return d.Driver.Remove(ctx, id)
+}
 
 func (d addressedDriver) List(ctx context.Context) ([]runtime.Container, error) {
+	if d.host.engineIsDown() {
+		return nil, syscall.ECONNREFUSED
+	}
+
 	list, err := d.Driver.List(ctx)
 	for i := range list {
 		list[i].Address = netip.MustParseAddr("192.0.2.2")
@@ -99,7 +147,7 @@ type breakable struct {
 
 // withBreakable runs a job on three nodes, and then the test.
 func withBreakable(t *testing.T, job api.Job, bug planted.Bug, test func(*testing.T, breakable)) {
-	options := peertest.Options{Nodes: 3, Driver: "docker", Volumes: len(job.Volumes) > 0, OwnOracle: true}
+	options := peertest.Options{Nodes: 3, Driver: "docker", Volumes: job.Copies > 0, OwnOracle: true}
 	peertest.Test(t, options, func(t *testing.T, c *peertest.Cluster) {
 		b := breakable{Cluster: c, hosts: map[*peertest.Node]*hardware{}}
 		for _, n := range c.Nodes {
@@ -111,9 +159,9 @@ func withBreakable(t *testing.T, job api.Job, bug planted.Bug, test func(*testin
 		c.Reconfigure(func(n *peertest.Node, cfg *peer.Config) {
 			cfg.Bug = bug
 			cfg.BeforeWrite = b.hosts[n].write
-			cfg.Gateway = func() runtime.Gateway { return b.hosts[n] }
+			cfg.Gateway = b.hosts[n].gateway
 			if !options.Volumes {
-				cfg.Drivers[0] = addressedDriver{cfg.Drivers[0]}
+				cfg.Drivers[0] = addressedDriver{cfg.Drivers[0], b.hosts[n]}
 			}
 		})
 		c.Run(time.Minute, job)
@@ -230,11 +278,16 @@ func TestSelfTestNetworkLostDuringBadUpdate(t *testing.T) {
 }
 
 func TestSelfTestStopsLoneWorkerFirst(t *testing.T) {
+	t.Run("disk", func(t *testing.T) { testStopsLoneWorkerFirst(t, readOnlyDisk) })
+	t.Run("network", func(t *testing.T) { testStopsLoneWorkerFirst(t, detachedContainers) })
+}
+
+func testStopsLoneWorkerFirst(t *testing.T, d defect) {
 	for bug, want := range map[planted.Bug]int{0: 1, planted.OverlapsLoneWorker: 2} {
 		t.Run(fmt.Sprint("bug ", bug), func(t *testing.T) {
 			withBreakable(t, peertest.Container("worker", "worker", 1), bug, func(t *testing.T, b breakable) {
 				began := b.Now()
-				b.set(readOnlyDisk, b.victim)
+				b.set(d, b.victim)
 				t.Log("moved after", b.Within(90*time.Second, "the worker moves", peertest.Running(1, "worker", b.Rest(b.victim)...)))
 				if _, got, _ := b.Extremes("worker", began); got != want {
 					t.Errorf("got up to %d instances, want %d", got, want)
@@ -324,10 +377,7 @@ func TestSelfTestRaisesNoFalseAlarm(t *testing.T) {
 		"exited gateway":        {disturb: lasting(exitedGateway)},
 		"filtered ports":        {disturb: lasting(filteredPorts)},
 		"a task's own firewall": {disturb: lasting(droppedForwarding), capAdd: []string{"NET_ADMIN"}},
-		"the network never worked": {disturb: func(b breakable) {
-			b.set(detachedContainers, b.victim)
-			b.Restart(b.victim)
-		}},
+		"missing gateway":       {disturb: lasting(missingGateway)},
 		"short outages": {disturb: func(b breakable) {
 			for range 5 {
 				b.set(detachedContainers, b.victim)
@@ -349,4 +399,117 @@ func TestSelfTestRaisesNoFalseAlarm(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestSelfTestOnlyReportsNetworkThatNeverWorked(t *testing.T) {
+	withBreakable(t, website(), 0, func(t *testing.T, b breakable) {
+		b.set(detachedContainers, b.victim)
+		testkit.Must(t, os.Remove(filepath.Join(b.victim.DataDir, identity.NetworkTest)))
+		b.Restart(b.victim)
+		b.NoStarts(2*time.Minute, "if the network has never worked")
+		b.Holds("the cause is named", b.blames(1, "has never reached"))
+
+		b.Scale(b.victim, "web", 6)
+		b.Within(10*time.Second, "the node takes tasks", peertest.Running(2, "web", b.victim))
+		b.set(noDefect, b.victim)
+		b.Within(2*time.Minute, "the alert ends", b.blames(0, ""))
+	})
+}
+
+func TestSelfTestRemembersThatNetworkWorked(t *testing.T) {
+	withBreakable(t, website(), 0, func(_ *testing.T, b breakable) {
+		b.set(droppedForwarding, b.victim)
+		b.Restart(b.victim)
+		b.Within(30*time.Second, "the site is served", servedWithout(b.Cluster, b.victim, 1))
+	})
+}
+
+func TestSelfTestRemembersLostNetwork(t *testing.T) {
+	job := peertest.Container("db", "db", 1)
+	job.Volumes = []api.Volume{{Type: "bind", Source: t.TempDir(), Target: "/data"}}
+	withBreakable(t, job, 0, func(t *testing.T, b breakable) {
+		b.set(droppedForwarding, b.victim)
+		b.NoStarts(3*time.Minute, "for a task with data")
+		b.Holds("the task runs", peertest.Running(1, "db", b.victim))
+
+		alerts, err := b.victim.Agent.Alerts(t.Context())
+		testkit.Must(t, err)
+		if got, want := fmt.Sprint(alerts), "db.0 may be down: the task network"; !strings.Contains(got, want) {
+			t.Errorf("got alerts %s, want %q", got, want)
+		}
+
+		b.Restart(b.victim)
+		b.Pass(3 * time.Second)
+		b.Run(time.Minute, peertest.Container("later", "later", 6))
+		b.Holds("the node takes no tasks", peertest.Running(0, "later", b.victim))
+
+		b.set(noDefect, b.victim)
+		b.Within(2*time.Minute, "the alert ends", b.blames(0, ""))
+	})
+}
+
+func TestSelfTestStoppedEngine(t *testing.T) {
+	t.Run("with its containers", func(t *testing.T) {
+		withBreakable(t, website(), 0, func(_ *testing.T, b breakable) {
+			b.set(stoppedEngine, b.victim)
+			b.Within(12*time.Second, "the site is served", servedWithout(b.Cluster, b.victim, 1))
+			b.Within(time.Minute, "the cause is named", b.blames(1, "Docker"))
+
+			b.set(noDefect, b.victim)
+			b.NoStarts(time.Minute, "when the engine is back")
+			b.Holds("one instance is left", peertest.Running(1, "web", b.Nodes...))
+		})
+	})
+
+	for name, tt := range map[string]struct {
+		job    api.Job
+		defect defect
+		bug    planted.Bug
+	}{
+		"live-restore": {job: website(), defect: liveRestore},
+		"lone worker":  {job: peertest.Container("worker", "worker", 1), defect: stoppedEngine},
+		"planted bug":  {job: website(), defect: stoppedEngine, bug: planted.SparesNoFaultyNode},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withBreakable(t, tt.job, tt.bug, func(_ *testing.T, b breakable) {
+				b.set(tt.defect, b.victim)
+				b.NoStarts(55*time.Second, "in the first minute")
+				b.Within(20*time.Second, "the task moves", peertest.Running(1, tt.job.Name, b.Rest(b.victim)...))
+			})
+		})
+	}
+}
+
+func TestFailedEngineCallsArePaced(t *testing.T) {
+	for d, limit := range map[defect]int32{stoppedEngine: 7, failingStops: 61, failingRemovals: 61} {
+		t.Run(fmt.Sprint("defect ", d), func(t *testing.T) {
+			withBreakable(t, website(), 0, func(t *testing.T, b breakable) {
+				b.set(d, b.victim)
+				b.RemoveJob(b.victim, "web")
+				b.Pass(time.Minute)
+				if got := b.hosts[b.victim].failedCalls.Load(); got < 2 || got > limit {
+					t.Errorf("got %d failed calls in a minute, want 2 to %d", got, limit)
+				}
+
+				b.set(noDefect, b.victim)
+				b.Within(10*time.Second, "the task stops", peertest.Running(0, "web", b.victim))
+			})
+		})
+	}
+}
+
+func TestWriteWhileDiskBeginsToHang(t *testing.T) {
+	withBreakable(t, website(), 0, func(t *testing.T, b breakable) {
+		b.set(hungDisk, b.victim)
+		written, err := b.victim.Agent.Submit(t.Context(), peertest.Container("first", "first", 1), api.WriteOptions{})
+		if err != nil || written.Disks < 1 || written.Disks > 2 {
+			t.Errorf("got %d disks and error %v, want only the disks of other nodes", written.Disks, err)
+		}
+
+		b.set(hungDisk, b.Nodes...)
+		_, err = b.victim.Agent.Submit(t.Context(), peertest.Container("second", "second", 1), api.WriteOptions{})
+		if want := "may still take effect"; !strings.Contains(fmt.Sprint(err), want) {
+			t.Errorf("got error %v, want %q", err, want)
+		}
+	})
 }

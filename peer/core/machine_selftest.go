@@ -1,7 +1,6 @@
 package core
 
 import (
-	"cmp"
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
@@ -27,15 +26,27 @@ type TestResult struct {
 type selfTests struct {
 	disk, network TestResult
 	hasSoundPeer  bool // another node without a fault takes containers; current unless network passes
+	gatewayExited bool // the node had a gateway, and has none now
 }
 
-// fault returns the more serious fault, or "".
-func (s *selfTests) fault() world.Fault { return cmp.Or(s.disk.Fault, s.network.Fault) }
+// fault returns the node's most serious fault, or "".
+func (m *Machine) fault() world.Fault {
+	engineWorks := m.driverFaults[networkDriver] == ""
+	switch {
+	case m.tests.disk.Fault != "":
+		return m.tests.disk.Fault
+	case engineWorks || m.tests.network.Fault == world.NetworkLost:
+		return m.tests.network.Fault
+	case m.tests.gatewayExited:
+		return world.EngineStopped
+	}
+	return "" // the containers may still serve, as with a hung engine or live-restore
+}
 
 // whyUnusable returns the fault that rules out a driver, or "". A node without a task network stays
 // in use if no other node is better, since tasks still start there.
 func (s *selfTests) whyUnusable(driver string) string {
-	if s.disk.Fault == "" && driver == networkDriver && s.hasSoundPeer {
+	if s.disk.Fault == "" && s.network.Fault == world.NetworkLost && driver == networkDriver && s.hasSoundPeer {
 		return s.network.Why
 	}
 	return s.disk.Why
@@ -72,7 +83,14 @@ func (m *Machine) SetDiskResult(result TestResult) { m.setResult(&m.tests.disk, 
 // SetNetworkResult records whether the gateway reaches this node's containers.
 func (m *Machine) SetNetworkResult(result TestResult) { m.setResult(&m.tests.network, result) }
 
+// SetGatewayExited records whether this node's gateway has exited and has not been replaced.
+func (m *Machine) SetGatewayExited(exited bool) { m.tests.gatewayExited = exited }
+
 func (m *Machine) setResult(current *TestResult, next TestResult) {
+	if next == *current {
+		return
+	}
+
 	if next.Fault != "" {
 		m.log.WithField("fault", next.Why).Error("this node has failed a self-test")
 	} else if current.Fault != "" {
@@ -83,7 +101,8 @@ func (m *Machine) setResult(current *TestResult, next TestResult) {
 
 // stopForFault marks the tasks as stopping that must exit here before another node runs them.
 func (t *Tasks) stopForFault(w *world.World, local *reconcile.State) {
-	if t.machine.tests.disk.Fault != world.DiskRejects {
+	fault := t.machine.fault()
+	if !fault.AllowsStop() {
 		return
 	}
 
@@ -94,7 +113,7 @@ func (t *Tasks) stopForFault(w *world.World, local *reconcile.State) {
 
 		t.table.updateSlot(key, task.Epoch(), w.Now, func(next *record.Assignment) {
 			next.State = api.Stopping
-			next.SetReason(reason.New(reason.StoppedForFault))
+			next.SetReason(reason.New(reason.StoppedForFault, fault.Subject()))
 		})
 		local.Slots[key] = t.index.Slot(key)
 	}

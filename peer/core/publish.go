@@ -211,7 +211,7 @@ func (p *Publisher) addOptionalTags(tags map[string]string, faults []string) {
 		bytesLeft -= len(value)
 	}
 
-	if fault := p.machine.tests.fault(); fault != "" && bytesLeft >= selfTestTagBytes {
+	if fault := p.machine.fault(); fault != "" && bytesLeft >= selfTestTagBytes {
 		tags[world.TagSelfTest] = string(fault)
 		bytesLeft -= selfTestTagBytes
 	}

@@ -39,6 +39,7 @@ const (
 	Requests      = "requests"        // the requests at domains, see package requestlog
 	Services      = "services.json"   // the addresses of services
 	Networks      = "networks.json"   // the networks of jobs, in an isolated cluster
+	NetworkTest   = "network-test"    // whether the task network works, once it has ever worked
 	Table         = "table.db"
 	Peers         = "peers.json" // the peer book of package presence
 )

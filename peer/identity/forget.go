@@ -32,7 +32,7 @@ func (d *Dir) forget(points []string) error {
 		return err
 	}
 	names := []string{
-		"secret", earlierSecretsFile, nextSecretFile, Table, formerTable, QuarantineDir,
+		"secret", earlierSecretsFile, nextSecretFile, Table, formerTable, QuarantineDir, NetworkTest,
 		Peers, settingsFile, Containers, Events, Mounts, Networks, Replaced, Requests, Services, TableLost, cloneFile, hardwareFile,
 	}
 	for _, name := range append(names, d.DamagedTables()...) {

@@ -119,9 +119,10 @@ func newGossipAlert(w *world.World, node *world.Node, kind api.AlertKind, messag
 
 // selfTestAlerts has the message for each fault that a node can find in itself.
 var selfTestAlerts = map[world.Fault]reason.Code{
-	world.DiskHangs:   reason.DiskHangsAlert,
-	world.DiskRejects: reason.DiskRejectsAlert,
-	world.NetworkLost: reason.NetworkLostAlert,
+	world.DiskHangs:       reason.DiskHangsAlert,
+	world.DiskRejects:     reason.DiskRejectsAlert,
+	world.NetworkLost:     reason.NetworkLostAlert,
+	world.NetworkUnproven: reason.NetworkUnprovenAlert,
 }
 
 // engineDownAlert builds the alert for a node that has lost drivers or fails a self-test.

@@ -59,6 +59,9 @@ func describeUnavailableTask(in Input, job *record.Job, task *record.Assignment)
 	listTasks := fmt.Sprintf(reason.RunTasks, slot.Job)
 
 	if isOnUnresponsiveEngine(w, job, task) {
+		if fault := w.Node(task.Owner()).Fault; fault.IsOutsideEngine() {
+			return reason.New(reason.TaskOnFaultyNode, slot, fault.Subject(), node), listTasks
+		}
 		return reason.New(reason.TaskEngineUnresponsive, slot, node), listTasks
 	}
 

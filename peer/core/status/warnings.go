@@ -141,7 +141,7 @@ func whyEngineUnresponsive(w *world.World, job *record.Job, assignment *record.A
 	if !lost {
 		return nil
 	}
-	if owner.Fault != "" {
+	if owner.Fault.IsOutsideEngine() {
 		return reason.New(reason.OnFaultyNode, owner.Fault.Subject(), w.NameOf(owner.ID))
 	}
 	silence := reason.Silence(w.Now.Sub(since))

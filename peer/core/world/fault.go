@@ -19,18 +19,31 @@ const (
 	DiskHangs   Fault = "h"
 	DiskRejects Fault = "r" // writes fail although the disk is not full
 	NetworkLost Fault = "n" // the gateway reaches none of the node's containers
+
+	NetworkUnproven Fault = "u" // like NetworkLost, but it has never worked, so the node keeps its drivers
+	EngineStopped   Fault = "e" // the engine is down, and the gateway has exited with it
 )
 
 // Subject names the part of a node that has failed, for messages.
 func (f Fault) Subject() string {
-	if f == NetworkLost {
+	switch f {
+	case NetworkLost, NetworkUnproven:
 		return "task network"
+	case EngineStopped:
+		return "Docker engine"
+	default:
+		return "disk"
 	}
-	return "disk"
 }
 
-// sharedFaultWait is how long a node whose disk rejects writes waits before it stops a task. By
-// then, each other node has tested its own disk, and has said so if it has the same fault.
+// IsOutsideEngine reports whether there is a fault for which messages must not blame the engine.
+func (f Fault) IsOutsideEngine() bool { return f != "" && f != EngineStopped }
+
+// AllowsStop reports whether a node with the fault can be expected to stop its containers.
+func (f Fault) AllowsStop() bool { return f == DiskRejects || f == NetworkLost }
+
+// sharedFaultWait is how long a node with a fault waits before it stops a task. By
+// then, each other node has tested itself, and has said so if it has the same fault.
 const sharedFaultWait = 20 * time.Second
 
 // HasFaultFor reports whether a failed self-test keeps the node from running the job.
@@ -76,11 +89,10 @@ func needsSpareAfterFault(w *World, job *record.Job, task *record.Assignment) bo
 	return w.AllowsSpare(job.VersionForSlot(task.Key.Slot), task.Key) && w.soundNodeMayTake(job, task.Key)
 }
 
-// stopsBeforeLeaving reports whether the task's node stops the task before it is replaced. A node
-// whose disk rejects writes can still do that, unlike one that hangs.
+// stopsBeforeLeaving reports whether the task's node stops the task before it is replaced.
 func (w *World) stopsBeforeLeaving(job *record.Job, task *record.Assignment) bool {
 	owner := w.Node(task.Owner())
-	if owner.Fault != DiskRejects || !owner.Alive || w.Bug == planted.OverlapsLoneWorker {
+	if !owner.HasFaultFor(job) || !owner.Fault.AllowsStop() || !owner.Alive || w.Bug == planted.OverlapsLoneWorker {
 		return false
 	}
 
@@ -90,10 +102,12 @@ func (w *World) stopsBeforeLeaving(job *record.Job, task *record.Assignment) boo
 
 // MustStopForFault reports whether the task's node should stop it now, so that another can run it.
 func (w *World) MustStopForFault(job *record.Job, task *record.Assignment) bool {
-	if !task.State.Live() || !w.Node(task.Owner()).rejectsWritesFor(w.Now, sharedFaultWait) {
+	if !task.State.Live() || !w.stopsBeforeLeaving(job, task) {
 		return false
 	}
-	return w.stopsBeforeLeaving(job, task) && w.soundNodeMayTake(job, task.Key)
+
+	lostAt := w.Node(task.Owner()).LostDrivers[job.Spec.Driver]
+	return w.Now.Sub(lostAt) >= sharedFaultWait && w.soundNodeMayTake(job, task.Key)
 }
 
 // awaitsStopForFault reports whether a replacement waits for a stop that [World.MustStopForFault]

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"net/netip"
+	"os"
 	"slices"
 	"strings"
 	"sync"
@@ -13,14 +14,16 @@ import (
 	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/world"
+	"github.com/exitae337/orchestergo/peer/identity"
 	"github.com/exitae337/orchestergo/peer/internal/state"
 	"github.com/exitae337/orchestergo/runtime"
+	"github.com/exitae337/orchestergo/runtime/util/atomicfile"
 	"github.com/exitae337/orchestergo/runtime/util/timing"
 )
 
 // This file tests the path from the gateway to the node's containers. It dials a closed port, which
 // the kernel answers however busy or broken a task is. The network has failed if it used to work,
-// and no container answers for several rounds.
+// and no container answers for several rounds. If it has never worked, there is only an alert.
 
 const (
 	probeEvery   = 5 * time.Second
@@ -30,11 +33,18 @@ const (
 
 	suspectRounds = 2 // without an answer, until the node stops bidding
 	lostRounds    = 5 // without an answer, until the network has failed
+	exitedRounds  = 2 // without the gateway, until its exit is more than a quick restart
 
 	// maxListAge is the age from which a list of containers may name some that are long gone.
 	maxListAge = 10 * time.Second
 	// retryLostAfter is when a node that has no container left to test may try again.
 	retryLostAfter = 10 * time.Minute
+)
+
+// The verdicts that an agent stores for its successor.
+const (
+	verdictWorks = "works\n"
+	verdictLost  = "lost\n"
 )
 
 // An outcome is the result of a probe. Of several outcomes, the greatest counts.
@@ -48,10 +58,11 @@ const (
 
 // A networkTest judges the task network by a series of rounds.
 type networkTest struct {
-	result  core.TestResult
-	gateway runtime.Gateway // of the last round
+	result   core.TestResult
+	gateway  runtime.Gateway // of the last round
+	absences int             // consecutive rounds skipped because that gateway has exited
 
-	tasksWorked  bool           // a container has answered this agent
+	tasksWorked  bool           // a container has answered this agent or an earlier one
 	bridgeWorked bool           // the host has answered, which its firewall may prevent
 	misses       map[string]int // consecutive unanswered rounds, by container and start time
 	missedAt     time.Time      // the last such round
@@ -67,26 +78,79 @@ func (n *Network) testTaskNetwork(ctx context.Context) error {
 		return nil
 	}
 
-	var test networkTest
+	file := n.cfg.Dir.File(identity.NetworkTest)
+	stored, _ := os.ReadFile(file) // without the file, the network is not known to have worked
+	test := resumeTest(string(stored))
+	n.reportTest(&test)
+
 	for timing.Sleep(ctx, test.pause()) {
 		var targets []runtime.Container
 		var listed bool
 		n.state.Read(func(c *core.Core) { targets, listed = probeTargets(c) })
 
-		before := test.result
-		if gateway := currentGateway(); gateway != nil && listed {
+		before := test
+		gateway := currentGateway()
+		test.countAbsence(gateway)
+		if gateway != nil && listed {
 			test.round(ctx, gateway, targets)
 		} else {
 			test.dropSuspicion()
 		}
 
-		if test.result != before {
-			n.state.Update(func(c *core.Core) { c.Machine.SetNetworkResult(test.result) })
-			n.state.Wake()
+		if test.result != before.result || test.gatewayExited() != before.gatewayExited() {
+			n.reportTest(&test)
+		}
+		if test.verdict() != before.verdict() {
+			if err := atomicfile.Replace(file, []byte(test.verdict())); err != nil {
+				n.log.WithError(err).Warn("failed to store the result of the task network's test")
+			}
 		}
 	}
 	return nil
 }
+
+// reportTest passes the findings of the test to the core.
+func (n *Network) reportTest(test *networkTest) {
+	n.state.Update(func(c *core.Core) {
+		c.Machine.SetNetworkResult(test.result)
+		c.Machine.SetGatewayExited(test.gatewayExited())
+	})
+	n.state.Wake()
+}
+
+// resumeTest returns a test that continues from the previous agent's verdict.
+func resumeTest(verdict string) networkTest {
+	if verdict == verdictLost {
+		return networkTest{tasksWorked: true, result: lostResult()}
+	}
+	return networkTest{tasksWorked: verdict == verdictWorks}
+}
+
+func lostResult() core.TestResult {
+	return core.TestResult{Fault: world.NetworkLost, Why: reason.New(reason.NetworkLost).String()}
+}
+
+// verdict returns what the next agent has to know, or "".
+func (t *networkTest) verdict() string {
+	switch {
+	case t.result.Fault == world.NetworkLost:
+		return verdictLost
+	case t.tasksWorked:
+		return verdictWorks
+	}
+	return ""
+}
+
+// countAbsence records whether the gateway is missing. A node that has never had one misses nothing.
+func (t *networkTest) countAbsence(current runtime.Gateway) {
+	if current != nil {
+		t.absences = 0
+	} else if t.gateway != nil {
+		t.absences++
+	}
+}
+
+func (t *networkTest) gatewayExited() bool { return t.absences >= exitedRounds }
 
 // probeTargets returns containers that must answer a probe, or false if their list is out of date.
 func probeTargets(c *core.Core) (targets []runtime.Container, listed bool) {
@@ -142,9 +206,12 @@ func (t *networkTest) dropSuspicion() {
 
 // round probes the containers once, and updates the result.
 func (t *networkTest) round(ctx context.Context, gateway runtime.Gateway, targets []runtime.Container) {
-	// What is known about a gateway says nothing against its successor.
+	// A restart of the gateway or the agent ends a fault only if no container is left to test.
 	if gateway != t.gateway {
-		*t = networkTest{gateway: gateway, tasksWorked: t.tasksWorked}
+		*t = networkTest{gateway: gateway, tasksWorked: t.tasksWorked, result: t.result}
+		if len(targets) == 0 {
+			t.result = core.TestResult{}
+		}
 		t.bridgeWorked = t.probeBridge(ctx) == answered
 	}
 
@@ -153,7 +220,8 @@ func (t *networkTest) round(ctx context.Context, gateway runtime.Gateway, target
 	if len(targets) == 0 {
 		t.dropSuspicion()
 		mayBeOver := t.bridgeMissed || time.Since(t.missedAt) > retryLostAfter
-		if t.result.Fault != "" && mayBeOver && t.probeBridge(ctx) == answered {
+		isBack := t.result.Fault == world.NetworkLost && mayBeOver && t.probeBridge(ctx) == answered
+		if isBack || t.result.Fault == world.NetworkUnproven {
 			t.result = core.TestResult{}
 		}
 		return
@@ -173,12 +241,6 @@ func (t *networkTest) round(ctx context.Context, gateway runtime.Gateway, target
 
 // countMiss records a round in which no container has answered.
 func (t *networkTest) countMiss(targets []runtime.Container) {
-	usedToWork := t.tasksWorked || t.bridgeWorked && t.bridgeMissed
-	if !usedToWork {
-		t.dropSuspicion()
-		return
-	}
-
 	// Misses count per container, because a short task may exit between the list and the probe.
 	longest := 0
 	misses := map[string]int{}
@@ -190,10 +252,14 @@ func (t *networkTest) countMiss(targets []runtime.Container) {
 	t.misses = misses
 	t.missedAt = time.Now()
 
-	if longest >= lostRounds {
-		t.result = core.TestResult{Fault: world.NetworkLost, Why: reason.New(reason.NetworkLost).String()}
-	} else if t.result.Fault == "" {
-		t.result.Suspect = longest >= suspectRounds
+	usedToWork := t.tasksWorked || t.bridgeWorked && t.bridgeMissed
+	switch {
+	case longest >= lostRounds && usedToWork:
+		t.result = lostResult()
+	case longest >= lostRounds:
+		t.result = core.TestResult{Fault: world.NetworkUnproven, Why: reason.New(reason.NetworkUnproven).String()}
+	case t.result.Fault == "":
+		t.result.Suspect = usedToWork && longest >= suspectRounds
 	}
 }
 
