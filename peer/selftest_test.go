@@ -513,3 +513,28 @@ func TestWriteWhileDiskBeginsToHang(t *testing.T) {
 		}
 	})
 }
+
+func TestSelfTestEndsHandoverToHungNode(t *testing.T) {
+	job := withVolume()
+	job.Copies = 2
+	withBreakable(t, job, 0, func(t *testing.T, b breakable) {
+		began := b.Now()
+		target := b.Rest(b.victim)[0]
+		b.Did(b.victim.Agent.MoveTask(t.Context(), "db.0", api.Moving{Node: target.Name}))
+		b.Pass(2500 * time.Millisecond)
+
+		b.set(hungDisk, target)
+		target.SetEngineFaults(peertest.EngineFaults{Delay: 5 * time.Minute})
+		b.Pass(10 * time.Second)
+		b.Holds("the task waits for the handover", peertest.Running(0, "db", b.Nodes...))
+		t.Log("runs after", b.Within(35*time.Second, "the task runs on its old node", peertest.Running(1, "db", b.victim)))
+		b.NoStarts(time.Minute, "while the target hangs")
+
+		b.set(noDefect, target)
+		target.RepairEngine()
+		b.Within(10*time.Minute, "the move finishes", peertest.Running(1, "db", target))
+		if _, got, _ := b.Extremes("db", began); got != 1 {
+			t.Errorf("got up to %d writers, want 1", got)
+		}
+	})
+}

@@ -100,7 +100,7 @@ const (
 const (
 	SpareForSilent   Code = "started as a spare because node %s stopped responding"
 	SpareForShutdown Code = "started as a spare because node %s was shut down"
-	SpareForUpdate   Code = "started as a spare in the previous version because a node went down during the update"
+	SpareForUpdate   Code = "started as a spare in the previous version because a node failed during the update"
 	OnSilentNode     Code = "its node is silent"
 	MachineSilent    Code = "silent: not responding, but not yet declared failed"
 )

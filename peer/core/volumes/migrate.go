@@ -33,6 +33,9 @@ type migration struct {
 	excluded      map[api.NodeID]bool       // nodes ruled out as targets, because they have different volumes with the same names
 	quorums       map[string]*record.Quorum // by volume: its quorum before the handover, for the new primary
 
+	awaitedTarget api.NodeID // the node for which the stopped tasks wait; "" once the handover is being recorded
+	targetErr     error      // why that wait was canceled; may be nil
+
 	failedTransfers  int        // how many tries have failed to send the anonymous volumes
 	lastFailedTarget api.NodeID // the target of the last failed transfer; other nodes are tried first
 	nameTaken        bool       // a target had somebody else's volume under the name of one of them
@@ -101,6 +104,7 @@ func (m *Manager) pruneMigrations(w *world.World, wanted map[string]bool) {
 	for _, key := range slices.Sorted(maps.Keys(m.migrations)) {
 		state := m.migrations[key]
 		state.detectOutsideUse(w, key)
+		state.cancelIfTargetFailed(w)
 		if wanted[key] {
 			continue
 		}
@@ -138,6 +142,19 @@ func (t *migration) isDue(now time.Time) bool {
 // cancelUnlessCommitted cancels the running attempt. An attempt that is already stopping its tasks has to finish.
 func (t *migration) cancelUnlessCommitted() {
 	if !t.committed {
+		t.flow.Cancel()
+	}
+}
+
+// cancelIfTargetFailed ends a handover whose target has failed a self-test, so that the tasks start here again. A target with a hung disk
+// keeps its connections open, so the last transfer would not fail by itself.
+func (t *migration) cancelIfTargetFailed(w *world.World) {
+	if t.awaitedTarget == "" {
+		return
+	}
+
+	if target := w.Node(t.awaitedTarget); target.Fault != "" && len(target.LostDrivers) > 0 {
+		t.targetErr = reason.New(reason.OnFaultyNode, target.Fault.Subject(), w.NameOf(target.ID)).Err()
 		t.flow.Cancel()
 	}
 }

@@ -1,6 +1,7 @@
 package volumes
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -34,9 +35,14 @@ func (f *volumeFlow) handOver(move action.Migrate, state *migration, target api.
 	if err := f.lockSlots(move.Slots); err != nil {
 		return err
 	}
+
+	state.awaitedTarget = target
+	state.targetErr = nil
 	err := f.stopAndSwitch(move, switchPrimary)
+	state.awaitedTarget = ""
+
 	f.unlockSlots(move.Slots)
-	return err
+	return cmp.Or(state.targetErr, err)
 }
 
 // dissolveQuorums switches off automatic failover for the volumes, so that it cannot race with the end of their
@@ -124,6 +130,13 @@ func (f *volumeFlow) recordHandover(move action.Migrate, targetID api.NodeID, an
 	m := f.m
 	w := m.host.World(f.Now)
 	target := api.Node{ID: targetID, Name: w.NameOf(targetID)}
+
+	// A canceled write has an unknown outcome, so the flow must not be canceled before or during it.
+	state := m.migrations[move.Keys()[0]]
+	state.awaitedTarget = ""
+	if state.targetErr != nil {
+		return state.targetErr
+	}
 
 	// A target that leaves may be gone before it hears of the volumes.
 	if m.targetIsLeaving(w.Node(targetID)) {
