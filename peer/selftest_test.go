@@ -7,6 +7,7 @@ import (
 	"net/netip"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"syscall"
@@ -536,5 +537,21 @@ func TestSelfTestEndsHandoverToHungNode(t *testing.T) {
 		if _, got, _ := b.Extremes("db", began); got != 1 {
 			t.Errorf("got up to %d writers, want 1", got)
 		}
+	})
+}
+
+func TestBlockedPortIsNamedWithinAMinute(t *testing.T) {
+	withBreakable(t, website(), 0, func(t *testing.T, b breakable) {
+		others := b.Rest(b.victim)
+		for _, n := range others {
+			b.Net.BlockPort(n.Name, b.victim.Name, 7072)
+			b.Net.BlockPort(b.victim.Name, n.Name, 7072)
+		}
+
+		t.Log("named after", b.Within(50*time.Second, "the cause is named", peertest.Is(func() bool {
+			alerts, err := others[0].Agent.Alerts(t.Context())
+			testkit.Must(t, err)
+			return slices.ContainsFunc(alerts, func(a api.Alert) bool { return a.Kind == api.AlertNodeCutOff })
+		}, true)))
 	})
 }

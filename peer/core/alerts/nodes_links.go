@@ -12,7 +12,7 @@ import (
 // cutOffAfter is how long a node may be alive in gossip without a connection to this one.
 const cutOffAfter = 30 * time.Second
 
-// Links tracks this node's broken links. A link is broken if gossip considers the other node alive but there is no connection to it, or if
+// Links tracks this node's broken links. A link is broken if gossip considers the other node alive but no connection to it responds, or if
 // a relay has replaced a failed direct connection. The zero value is ready to use.
 type Links struct {
 	lastCheck time.Time // of the last call of Observe
@@ -36,7 +36,7 @@ func (l *Links) Observe(w *world.World, connected func(api.NodeID) bool) (out []
 		if !node.Alive && !l.wasBroken(node) {
 			continue // the node is simply down
 		}
-		if connected(id) && !node.LinkBroken {
+		if connected(id) && !node.LinkBroken && !node.IsSilent() {
 			continue // the link works
 		}
 
