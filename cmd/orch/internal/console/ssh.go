@@ -38,7 +38,7 @@ type loginKey struct {
 	hasToken bool
 }
 
-func (env *Env) sharedDialer(target ssh.Target, hasToken bool) *ssh.Dialer {
+func (env *Env) sharedDialer(target ssh.Target, hasToken, hasFallback bool) *ssh.Dialer {
 	logins := &env.shared().logins
 	logins.mu.Lock()
 	defer logins.mu.Unlock()
@@ -48,6 +48,7 @@ func (env *Env) sharedDialer(target ssh.Target, hasToken bool) *ssh.Dialer {
 	key := loginKey{target, hasToken}
 	if logins.dialers[key] == nil {
 		logins.dialers[key] = ssh.NewDialer(target, dialScript(hasToken))
+		logins.dialers[key].SetHasFallback(hasFallback)
 	}
 	return logins.dialers[key]
 }
@@ -66,7 +67,7 @@ func (env *Env) Logout() {
 // newHTTPClient returns a client for the addresses of t, of which some may begin with ssh://.
 func (env *Env) newHTTPClient(t Target, token string) (Client, error) {
 	dial := map[string]rest.DialFunc{}
-	for _, address := range t.Addresses {
+	for i, address := range t.Addresses {
 		if !strings.HasPrefix(address, ssh.Scheme) {
 			continue
 		}
@@ -74,7 +75,8 @@ func (env *Env) newHTTPClient(t Target, token string) (Client, error) {
 		if err != nil {
 			return nil, err
 		}
-		d := env.sharedDialer(target, token != "")
+		hasFallback := i < len(t.Addresses)-1
+		d := env.sharedDialer(target, token != "", hasFallback)
 		dial[address] = func(ctx context.Context) (net.Conn, error) {
 			conn, err := d.Dial(ctx)
 			return conn, explainDial(target, err)

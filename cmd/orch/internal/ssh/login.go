@@ -27,8 +27,9 @@ const (
 // A login runs one program on a machine, by one ssh at a time. It needs no file or socket, and ssh ends when its standard input does,
 // so a command that is killed leaves nothing behind. It is not safe for concurrent use.
 type login struct {
-	target Target
-	script string // see [Target.args]; it has to print the greeting
+	target      Target
+	script      string // see [Target.args]; it has to print the greeting
+	hasFallback bool   // another host is tried if this one does not answer
 
 	failure  error // of the last login that has failed
 	failedAt time.Time
@@ -40,7 +41,7 @@ func (l *login) start(ctx context.Context) (*process, error) {
 	if l.failure != nil && time.Since(l.failedAt) < loginPause {
 		return nil, l.failure
 	}
-	p, err := startProcess(l.target.args(l.script))
+	p, err := startProcess(l.target.args(l.script, l.hasFallback))
 	if err != nil {
 		return nil, explain(err, "")
 	}

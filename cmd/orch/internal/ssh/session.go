@@ -39,6 +39,9 @@ func NewDialer(t Target, script string) *Dialer {
 	return &Dialer{login: login{target: t, script: script}, life: life, cancel: cancel, turn: make(chan struct{}, 1)}
 }
 
+// SetHasFallback makes d give up sooner on a host that does not answer, if another can be tried. Call it before Dial.
+func (d *Dialer) SetHasFallback(hasFallback bool) { d.login.hasFallback = hasFallback }
+
 // Dial returns a connection to what the program on the other machine dials. The connection outlives ctx. If the program cannot be
 // started, the error wraps [ErrConnection], or else the *exec.ExitError of the script.
 func (d *Dialer) Dial(ctx context.Context) (net.Conn, error) {

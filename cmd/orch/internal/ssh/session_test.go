@@ -89,6 +89,18 @@ func TestDialSaysWhyNot(t *testing.T) {
 	}
 }
 
+func TestDialGivesUpSoonerWithFallback(t *testing.T) {
+	fakeSSH(t, `echo "$@" >&2; exit 255`)
+	for hasFallback, want := range map[bool]string{false: "ConnectTimeout=15", true: "ConnectTimeout=4"} {
+		d := NewDialer(Target{Host: "first"}, "true")
+		t.Cleanup(d.Close)
+		d.SetHasFallback(hasFallback)
+		if _, err := d.Dial(t.Context()); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("got the arguments %v, want %s", err, want)
+		}
+	}
+}
+
 func FuzzServe(f *testing.F) {
 	f.Add([]byte{0, 1, 0, 1, 0, 0, 0, 1, 0, 0, 0, 0})
 	f.Fuzz(func(t *testing.T, in []byte) {

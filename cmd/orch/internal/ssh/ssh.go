@@ -93,8 +93,14 @@ func AsRoot(script string) string {
 // about half a minute.
 //
 // The script passes through the login shell. Fish and csh leave it as it is only if it is one line without ', \ and !.
-func (t Target) args(script string) []string {
-	args := []string{"-T", "-o", "ConnectTimeout=15", "-o", "ServerAliveInterval=10", "-o", "ServerAliveCountMax=3",
+func (t Target) args(script string, hasFallback bool) []string {
+	// The shorter timeout lets one request get past several hosts that are down.
+	timeout := "ConnectTimeout=15"
+	if hasFallback {
+		timeout = "ConnectTimeout=4"
+	}
+
+	args := []string{"-T", "-o", timeout, "-o", "ServerAliveInterval=10", "-o", "ServerAliveCountMax=3",
 		"-o", "RemoteCommand=none", "-o", "ClearAllForwardings=yes"}
 	if t.User != "" {
 		args = append(args, "-l", t.User)
