@@ -497,6 +497,17 @@ func TestFailedEngineCallsArePaced(t *testing.T) {
 			})
 		})
 	}
+
+	t.Run("planted bug", func(t *testing.T) {
+		withBreakable(t, website(), planted.RetriesAtOnce, func(t *testing.T, b breakable) {
+			b.set(failingStops, b.victim)
+			b.RemoveJob(b.victim, "web")
+			b.Pass(5 * time.Second)
+			if got := b.hosts[b.victim].failedCalls.Load(); got <= 61 {
+				t.Errorf("got %d failed calls, want more than 61", got)
+			}
+		})
+	})
 }
 
 func TestWriteWhileDiskBeginsToHang(t *testing.T) {

@@ -9,6 +9,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/effect"
+	"github.com/exitae337/orchestergo/peer/core/planted"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/runtime"
@@ -22,6 +23,10 @@ const (
 
 // mayRetry reports whether the pause after the container's last failed stop or removal is over.
 func (t *Tasks) mayRetry(container action.Container, now time.Time) bool {
+	if t.faults.Bug == planted.RetriesAtOnce {
+		return true
+	}
+
 	pause := failedCallPause
 	if t.machine.listing.Unlisted[container.Driver] {
 		pause = engineDownPause

@@ -23,6 +23,7 @@ const (
 
 	// Tasks.
 
+	RetriesAtOnce       // repeats a failed stop or removal without a pause
 	ForgetsStarts       // does not remember which tasks it is starting
 	HurriesReturnedNode // replaces a task as overdue before its restarted node can report on it
 	StaysSteady         // a job stays steady whatever happens to the nodes with its tasks
@@ -35,7 +36,7 @@ const (
 	AwaitsSilentRanks   // a failed node's stateless tasks wait for a coordinator that is silent
 	AwaitsStoppedHost   // stateless tasks wait for a restarting node although its host is down
 	SparesNoFaultyNode  // stateless tasks wait for a node that has failed its self-test
-	OverlapsLoneWorker  // a lone worker on a disk that rejects writes is replaced while it runs
+	OverlapsLoneWorker  // a lone worker is replaced while it runs, although its faulty node could stop it
 	RenewsWithoutDisk   // a node whose disk rejects writes keeps its leases
 	SparesNoOldVersion  // a slot that loses its last good instance waits for the unproven version
 	RoutesByGossipOnly  // a reclaimed task gets no connections until gossip reports its node alive
