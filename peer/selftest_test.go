@@ -449,6 +449,19 @@ func TestSelfTestRemembersLostNetwork(t *testing.T) {
 	})
 }
 
+func TestSelfTestRestartGivesIdleNodeAnotherChance(t *testing.T) {
+	withBreakable(t, website(), 0, func(_ *testing.T, b breakable) {
+		b.set(droppedForwarding, b.victim)
+		b.Pass(time.Minute)
+		b.set(noDefect, b.victim)
+
+		b.Restart(b.victim)
+		b.Pass(12 * time.Second)
+		b.Holds("the fault stays while containers may return", b.blames(1, "lost their network"))
+		b.Within(20*time.Second, "the alert ends", b.blames(0, ""))
+	})
+}
+
 func TestSelfTestStoppedEngine(t *testing.T) {
 	t.Run("with its containers", func(t *testing.T) {
 		withBreakable(t, website(), 0, func(_ *testing.T, b breakable) {

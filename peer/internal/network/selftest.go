@@ -39,6 +39,8 @@ const (
 	maxListAge = 10 * time.Second
 	// retryLostAfter is when a node that has no container left to test may try again.
 	retryLostAfter = 10 * time.Minute
+	// restartWait replaces it after a restart. By then, Docker's containers are running again.
+	restartWait = 15 * time.Second
 )
 
 // The verdicts that an agent stores for its successor.
@@ -58,9 +60,10 @@ const (
 
 // A networkTest judges the task network by a series of rounds.
 type networkTest struct {
-	result   core.TestResult
-	gateway  runtime.Gateway // of the last round
-	absences int             // consecutive rounds skipped because that gateway has exited
+	result       core.TestResult
+	gateway      runtime.Gateway // of the last round
+	gatewaySince time.Time       // its first round
+	absences     int             // consecutive rounds skipped because that gateway has exited
 
 	tasksWorked  bool           // a container has answered this agent or an earlier one
 	bridgeWorked bool           // the host has answered, which its firewall may prevent
@@ -206,22 +209,15 @@ func (t *networkTest) dropSuspicion() {
 
 // round probes the containers once, and updates the result.
 func (t *networkTest) round(ctx context.Context, gateway runtime.Gateway, targets []runtime.Container) {
-	// A restart of the gateway or the agent ends a fault only if no container is left to test.
+	// A restart of the gateway or the agent does not disprove a fault.
 	if gateway != t.gateway {
-		*t = networkTest{gateway: gateway, tasksWorked: t.tasksWorked, result: t.result}
-		if len(targets) == 0 {
-			t.result = core.TestResult{}
-		}
+		*t = networkTest{gateway: gateway, gatewaySince: time.Now(), tasksWorked: t.tasksWorked, result: t.result}
 		t.bridgeWorked = t.probeBridge(ctx) == answered
 	}
 
-	// Once the tasks have left, only the host can show that the network is back. If the host has
-	// answered all along, nothing can, so the node eventually gets another chance.
 	if len(targets) == 0 {
 		t.dropSuspicion()
-		mayBeOver := t.bridgeMissed || time.Since(t.missedAt) > retryLostAfter
-		isBack := t.result.Fault == world.NetworkLost && mayBeOver && t.probeBridge(ctx) == answered
-		if isBack || t.result.Fault == world.NetworkUnproven {
+		if t.result.Fault != world.NetworkLost || t.mayBeBack(ctx) {
 			t.result = core.TestResult{}
 		}
 		return
@@ -237,6 +233,17 @@ func (t *networkTest) round(ctx context.Context, gateway runtime.Gateway, target
 	case unanswered:
 		t.countMiss(targets)
 	}
+}
+
+// mayBeBack reports whether a lost network gets another chance although no container can prove it.
+func (t *networkTest) mayBeBack(ctx context.Context) bool {
+	if t.missedAt.IsZero() { // the fault was found before a restart
+		return time.Since(t.gatewaySince) >= restartWait
+	}
+
+	// Only the host can show that the network is back. If it has answered all along, nothing can.
+	mayBeOver := t.bridgeMissed || time.Since(t.missedAt) > retryLostAfter
+	return mayBeOver && t.probeBridge(ctx) == answered
 }
 
 // countMiss records a round in which no container has answered.
