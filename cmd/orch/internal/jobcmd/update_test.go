@@ -84,6 +84,30 @@ func TestUpdate(t *testing.T) {
 	}
 }
 
+func TestUpdateEndsAfterRollbackByAnotherClient(t *testing.T) {
+	for _, rollsBack := range []bool{true, false} {
+		f, old := rollingWeb()
+		old.Template = old.TemplateHash(0)
+		replaced := f.TasksAt
+		f.TasksAt = func(poll int) ([]api.Task, error) {
+			if poll == 3 {
+				if rollsBack {
+					f.JobList[0] = old
+				}
+				f.JobList[0].Generation = 3
+			}
+			return replaced(poll)
+		}
+
+		got := clitest.Waited(t, f, "update web --image nginx:2")
+		if rollsBack {
+			got.Want(t, exit.Refused, "web was rolled back by another client")
+		} else {
+			got.Want(t, exit.Done)
+		}
+	}
+}
+
 // TestUpdateWatchesNewTasks wants it said why tasks that run do not count yet.
 func TestUpdateWatchesNewTasks(t *testing.T) {
 	f, _ := rollingWeb()

@@ -5,6 +5,8 @@ import (
 	"context"
 	"slices"
 	"time"
+
+	"github.com/exitae337/orchestergo/api"
 )
 
 // follow polls the job until its outcome is final, and returns the last status with that outcome.
@@ -63,6 +65,8 @@ func (f *follower) poll(ctx context.Context) (bool, error) {
 	watched := cmp.Or(j.written, j.Before) // a change that has written nothing may find an update under way
 	if back := s.Job.RolledBack; back != nil && watched != 0 && back.From >= watched {
 		f.outcome = RolledBack
+	} else if f.isReverted(watched) {
+		f.outcome = Reverted
 	}
 	j.update(ctx, s)
 	j.failures.note(s)
@@ -71,6 +75,15 @@ func (f *follower) poll(ctx context.Context) (bool, error) {
 		f.since = j.Now()
 	}
 	return f.decide(ctx, f.outcome == last)
+}
+
+// isReverted reports whether a generation after the watched one has restored an old template, whose tasks will then never be replaced.
+func (f *follower) isReverted(watched uint64) bool {
+	job := f.status.Job
+	if job.Type == api.BatchJob || job.Generation <= watched || job.Template == f.job.template {
+		return false
+	}
+	return f.old[job.Template]
 }
 
 // roomWait is how long a wait goes on while a node makes room for a job without a priority above 0. The batch tasks before it may run for
@@ -118,7 +131,7 @@ func (f *follower) decide(ctx context.Context, twice bool) (bool, error) {
 	}
 
 	switch f.outcome {
-	case Stopped, RolledBack:
+	case Stopped, RolledBack, Reverted:
 		return true, nil
 	case Failed:
 		if err := f.tried.countNodes(ctx, j.Service, s.Job); err != nil {

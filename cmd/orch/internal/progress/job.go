@@ -34,6 +34,7 @@ type Job struct {
 	Removal       bool          // the change removes the job
 
 	written      uint64            // the generation that the change has written
+	template     string            // the template hash of that generation
 	stored       string            // text that says on how many nodes the change is stored
 	placement    string            // text that says which nodes got the tasks
 	states       map[string]string // by task ID: its state as last printed
@@ -50,6 +51,7 @@ type Job struct {
 // disk for it to be durable.
 func (j *Job) Stored(w api.Written, took time.Duration) {
 	j.written = w.Job.Generation
+	j.template = w.Job.Template
 	j.stored = "stored on " + output.Count(w.Disks, "node")
 	subject := j.Name
 	if j.Removal {
@@ -112,6 +114,9 @@ func (j *Job) UntilReached(ctx context.Context, old map[string]bool) error {
 	case RolledBack:
 		j.end(s, "Rolled back to the previous version: %s. See: orch logs %s · orch history %s", s.Job.RolledBack.Reason, name, name)
 		return exit.Status(exit.Failed)
+	case Reverted:
+		j.clear()
+		return api.Errorf(api.Stale, "%s was rolled back by another client", name).WithHint("to list its versions, run: orch history %s", name)
 	case Silent:
 		j.end(s, "The change will continue when Docker responds. See: orch nodes · orch explain %s", name)
 		return exit.Status(exit.Waiting)

@@ -71,6 +71,7 @@ const (
 	Failed                    // nothing is under way, and a task failed
 	Stopped                   // somebody has stopped the job
 	RolledBack                // the update failed, and the job has its previous version again
+	Reverted                  // somebody has restored a version that the change was replacing
 	Silent                    // nothing happens, since a container engine does not answer
 )
 
