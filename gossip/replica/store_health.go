@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"context"
 	"errors"
 	"strings"
 	"syscall"
@@ -77,6 +78,12 @@ func (r *Replica) DiskState() DiskState {
 
 // ProbeDisk queues an empty transaction, whose outcome shows in DiskState.
 func (r *Replica) ProbeDisk() { r.store.Commit(Batch{}) }
+
+// TestDisk is like ProbeDisk, but waits for the outcome.
+func (r *Replica) TestDisk(ctx context.Context) error {
+	wait := r.store.Commit(Batch{})
+	return wait(ctx)
+}
 
 // NoteDiskHangs makes later calls return ErrUnsaved instead of waiting, until a write succeeds.
 func (r *Replica) NoteDiskHangs() {

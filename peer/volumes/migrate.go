@@ -5,6 +5,7 @@ import (
 	"errors"
 	"maps"
 	"slices"
+	"time"
 
 	"github.com/libp2p/go-libp2p/core/peer"
 
@@ -17,6 +18,9 @@ import (
 	"github.com/exitae337/orchestergo/peer/internal/state"
 	"github.com/exitae337/orchestergo/peer/volumes/migrate"
 )
+
+// diskTestWait is how long the target of a move may take for a test write. A slow disk may first have to finish another write.
+const diskTestWait = 25 * time.Second
 
 // isRemoved reports whether this node is about to delete a volume.
 func (m *Manager) isRemoved(name string) bool {
@@ -41,10 +45,23 @@ func (w *worker) migrateVolumes(ctx context.Context, e *effect.MigrateVolumes) e
 	if err != nil {
 		return err
 	}
+
 	if e.HasReplicas {
-		return w.migrateReplicated(ctx, e, target)
+		err = w.migrateReplicated(ctx, e, target)
+	} else {
+		err = w.migrateUnreplicated(ctx, e, target)
+	}
+	if err != nil || e.Last {
+		return err
 	}
 
+	// The tasks stop next, and could not start on a target whose disk has failed too recently for its self-test.
+	_, err = rpc.CheckVolumes.Allow(diskTestWait).Call(ctx, w.state.RPC, e.To, rpc.CheckVolumesRequest{TestDisk: true})
+	return err
+}
+
+// migrateUnreplicated runs one round of a move that cannot use copies on the target node.
+func (w *worker) migrateUnreplicated(ctx context.Context, e *effect.MigrateVolumes, target peer.ID) error {
 	report := w.progress()
 	e.Incarnations = map[string]int64{}
 	e.Existing = nil
@@ -103,6 +120,9 @@ func (m *Manager) serveCheckVolumes(ctx context.Context, req rpc.CheckVolumesReq
 	if !m.canCopy {
 		return rpc.CheckVolumesResponse{}, api.Errorf(api.NotMovable, "no driver on node %s supports named volumes", m.cfg.Name)
 	}
+	if req.TestDisk {
+		return rpc.CheckVolumesResponse{}, m.testDisk(ctx)
+	}
 	if req.Send {
 		return m.checkAsSender(ctx, req.Volumes)
 	}
@@ -117,6 +137,17 @@ func (m *Manager) serveCheckVolumes(ctx context.Context, req rpc.CheckVolumesReq
 		}
 	}
 	return rpc.CheckVolumesResponse{KnowsConflictRules: true}, nil
+}
+
+// testDisk returns an error unless a write to this node's data directory succeeds in time.
+func (m *Manager) testDisk(ctx context.Context) error {
+	ctx, cancel := context.WithTimeoutCause(ctx, diskTestWait, errors.New("the disk is not responding"))
+	defer cancel()
+
+	if err := m.state.Table.TestDisk(ctx); err != nil {
+		return api.Errorf(api.NotMovable, "a test write failed: %v", err)
+	}
+	return nil
 }
 
 // checkAsSender checks what this node could not send if the named volumes were moved. The response lists the volumes that

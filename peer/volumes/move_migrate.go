@@ -172,6 +172,11 @@ func (mv *move) migrate(ctx context.Context, w *world.World, migration *volumes.
 		return err
 	}
 
+	if len(migration.Sources) == 0 && w.IsInHandover(mv.slot) {
+		return api.Errorf(api.NotMovable, "it is too late to cancel the move of task %s, which is already being stopped", mv.slot).
+			WithHint("if the move fails, the task restarts on %s; repeat this command once the task is running", mv.target.Name)
+	}
+
 	// Some data cannot be sent by any node. For that data, bind the task to whatever the target has.
 	if migration.LeavesData(w) {
 		boundVolumes := w.Job(mv.slot.Job).Spec.BindingVolumes(mv.slot.Slot)

@@ -60,6 +60,9 @@ type Assignment struct {
 
 	// MigrationProgress is the progress of moving the task's named volumes to another node, such as "to n2: 40% of 1.1GiB".
 	MigrationProgress string `json:"carried,omitempty"`
+	// HandoverBoot is the owner's boot ID while the owner stops the task to finish a move. State does not change meanwhile,
+	// because the same attempt continues if the move fails. A restart of the agent ends the handover.
+	HandoverBoot string `json:"handover_boot,omitempty"`
 	// MigrationError explains why the task's volumes cannot be moved, although the task should leave its node.
 	MigrationError string `json:"not_carried,omitempty"`
 	// ReplicationError says why the task's volumes have fewer copies than its job wants, or stale ones.

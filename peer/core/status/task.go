@@ -288,6 +288,9 @@ func TaskState(w *world.World, job *record.Job, key record.SlotKey) api.TaskStat
 	if !assignment.State.Final() && w.OwnerPresence(job, assignment) == world.Gone {
 		return api.Lost
 	}
+	if w.IsInHandover(key) {
+		return api.Stopping
+	}
 
 	switch assignment.State {
 	case record.Awarded:

@@ -2,6 +2,7 @@ package volumes
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -59,6 +60,7 @@ func (m *Manager) noteMigration(group record.VolumeGroup, progress string, failu
 	m.updateTasks(group.Slots, now, func(task *record.Assignment) {
 		task.MigrationProgress = reason.Cut(progress, maxStatusText)
 		task.SetMigrationError(failure, maxStatusText)
+		task.HandoverBoot = m.handoverBoot(task.Key, now)
 	})
 
 	// The volume records need the failure only if some slot has no active task to show it.
@@ -68,6 +70,16 @@ func (m *Manager) noteMigration(group record.VolumeGroup, progress string, failu
 	m.updatePrimaries(group, now, func(primary *record.Volume) {
 		primary.MigrationError = reason.Cut(failure.String(), maxStatusText)
 	})
+}
+
+// handoverBoot returns this node's boot ID if a migration is stopping the slot's task, and otherwise "".
+func (m *Manager) handoverBoot(key record.SlotKey, now time.Time) string {
+	for _, state := range m.migrations {
+		if state.committed && slices.Contains(state.Slots, key) {
+			return m.host.World(now).Node(m.self).Boot
+		}
+	}
+	return ""
 }
 
 // updateTasks applies a change to this node's current assignment for each of the slots.

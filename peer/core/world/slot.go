@@ -300,6 +300,15 @@ func (w *World) WhyDriverLost(job *record.Job, task *record.Assignment) *reason.
 	return reason.New(reason.DriverLost, job.Spec.Driver)
 }
 
+// IsInHandover reports whether the slot's task is recorded as running, but its node is stopping it or has stopped it to finish a move.
+func (w *World) IsInHandover(key record.SlotKey) bool {
+	task := w.AssignmentOf(key)
+	if task == nil || task.State != api.Running || task.HandoverBoot == "" {
+		return false
+	}
+	return task.HandoverBoot == w.Node(task.Owner()).Boot
+}
+
 // OldInstanceToKeep is called when a task is about to be replaced. It describes the container that keeps serving until the
 // replacement is ready, or returns nil if there is none. The task may be nil.
 func (w *World) OldInstanceToKeep(task *record.Assignment) *record.OldInstance {

@@ -151,6 +151,9 @@ type CheckVolumesRequest struct {
 	Send    bool     `json:"on,omitempty"`      // the node is to send the volumes, not to receive them
 	Replace bool     `json:"replace,omitempty"` // a receiver fails unless it may set aside its data in the volumes
 	Volumes []string `json:"names,omitempty"`
+
+	// TestDisk makes the node fail unless it can write to its data directory. Versions up to 0.6.0 ignore it.
+	TestDisk bool `json:"test_disk,omitempty"`
 }
 
 // CheckVolumesResponse says what [CheckVolumes] has found out about the volumes of a migration.
