@@ -554,10 +554,14 @@ func TestSelfTestEndsHandoverToHungNode(t *testing.T) {
 		b.Holds("the task waits for the handover", peertest.Running(0, "db", b.Nodes...))
 		t.Log("runs after", b.Within(35*time.Second, "the task runs on its old node", peertest.Running(1, "db", b.victim)))
 		b.NoStarts(time.Minute, "while the target hangs")
+		testkit.Must(t, b.victim.Volumes.WriteVolume("data", map[string]string{"rows": "latest"}))
 
 		b.set(noDefect, target)
 		target.RepairEngine()
 		b.Within(10*time.Minute, "the move finishes", peertest.Running(1, "db", target))
+		if got, err := os.ReadFile(filepath.Join(target.Volumes.DirOf("data"), "rows")); string(got) != "latest" {
+			t.Errorf("got %q, %v on the target, want what was written after the failed handover", got, err)
+		}
 		if _, got, _ := b.Extremes("db", began); got != 1 {
 			t.Errorf("got up to %d writers, want 1", got)
 		}

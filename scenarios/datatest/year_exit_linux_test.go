@@ -190,6 +190,13 @@ func (y *year) notRunning(c *call, j api.Job) string {
 	counts := func(o *container) bool { return o.isOf(j) || anyVersion && o.spec.Labels.Job == j.Name }
 	got := 0
 	for _, m := range y.machines {
+		// An earlier drain can stop a task with data right after the command has seen it run.
+		mayHaveLeft := len(j.Volumes) > 0 && c.nodeBefore(m.Name).Status == api.NodeDraining
+		ranHere := slices.ContainsFunc(y.containers, func(o *container) bool { return o.on == m && counts(o) })
+		if mayHaveLeft && ranHere {
+			return ""
+		}
+
 		here := where(y.containers, func(o *container) bool { return o.on == m && counts(o) && o.runs() })
 		if c.verb == "run" && len(here) > 0 && excludes(j, m) {
 			return fmt.Sprintf("%s runs on %s, against its constraints", j.Name, m)
