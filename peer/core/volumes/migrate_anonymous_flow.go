@@ -195,20 +195,15 @@ func (tr *anonymousTransfer) markLastPass() {
 	}
 }
 
-// handoverRecords returns the records that hand the anonymous volumes over to the target. It fails if the set of
-// volumes has changed since the attempt began.
+// handoverRecords returns the records that hand the anonymous volumes over to the target.
 func (tr *anonymousTransfer) handoverRecords(m *Manager, move action.Migrate, target api.Node, now time.Time) ([]gossip.Record, error) {
 	w := m.host.World(now)
 	var volumes []*record.Volume
 	var encodedSets []gossip.Record
 
 	for _, key := range move.Anonymous {
-		sent := tr.sets[key]
-		if sent == nil {
+		if tr.sets[key] == nil {
 			continue
-		}
-		if err := checkUnchanged(w, move, m.jobOf(key), key, sent); err != nil {
-			return nil, err
 		}
 
 		volumes = append(volumes, tr.primaryRecords(m, w, key, target)...)

@@ -254,6 +254,11 @@ func (f *volumeFlow) finishMigration(
 		return err
 	}
 
+	// A copy that is promoted in vain loses its snapshots, and accepts no updates for ten minutes.
+	if err := f.m.checkHandover(f.m.host.World(f.Now), move, send.To, anonymous); err != nil {
+		return err
+	}
+
 	send.Last = true
 	err := f.sendNamed(send)
 	if f.m.bug == planted.MigratesHalf { // simulated fault: ignore a failed transfer

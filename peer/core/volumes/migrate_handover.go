@@ -138,15 +138,11 @@ func (f *volumeFlow) recordHandover(move action.Migrate, targetID api.NodeID, an
 		return state.targetErr
 	}
 
-	// A target that leaves may be gone before it hears of the volumes.
-	if m.targetIsLeaving(w.Node(targetID)) {
-		return fmt.Errorf("target node %s is leaving the cluster", target.Name)
-	}
-
-	named, err := m.namedHandoverRecords(w, move.VolumeGroup, target, recordsFor)
-	if err != nil {
+	if err := m.checkHandover(w, move, targetID, anonymous); err != nil {
 		return err
 	}
+
+	named := m.namedHandoverRecords(w, move.VolumeGroup, target, recordsFor)
 	encodedAnonymous, err := anonymous.handoverRecords(m, move, target, f.Now)
 	if err != nil {
 		return err
@@ -168,6 +164,38 @@ func (f *volumeFlow) recordHandover(move action.Migrate, targetID api.NodeID, an
 	return nil
 }
 
+// checkHandover returns an error if the target, the volumes or their users have changed in a way that
+// rules out the handover.
+func (m *Manager) checkHandover(w *world.World, move action.Migrate, target api.NodeID, anonymous *anonymousTransfer) error {
+	// A target that leaves may be gone before it hears of the volumes.
+	if m.targetIsLeaving(w.Node(target)) {
+		return fmt.Errorf("target node %s is leaving the cluster", w.NameOf(target))
+	}
+
+	for _, name := range move.Volumes {
+		if !m.isLocal(w.PrimaryOf(name)) {
+			return errors.New("the volume was moved by another operation")
+		}
+
+		state := m.migrations[name]
+		state.detectOutsideUse(w, name)
+		if state.outsideUseErr != nil {
+			return state.outsideUseErr
+		}
+	}
+
+	for _, key := range move.Anonymous {
+		sent := anonymous.sets[key]
+		if sent == nil {
+			continue
+		}
+		if err := checkUnchanged(w, move, m.jobOf(key), key, sent); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 // targetIsLeaving reports whether a migration's target is leaving the cluster or has left it.
 func (m *Manager) targetIsLeaving(target *world.Node) bool {
 	if m.bug == planted.MigratesToLeaver { // simulated fault: skip this check
@@ -176,29 +204,15 @@ func (m *Manager) targetIsLeaving(target *world.Node) bool {
 	return !target.IsMember() || target.State == world.StateLeaving
 }
 
-// namedHandoverRecords returns the records that hand a group's named volumes over to the target. It fails if a volume
-// has moved in the meantime, or if a task outside the group has used it.
-func (m *Manager) namedHandoverRecords(
-	w *world.World, group record.VolumeGroup, target api.Node, recordsFor recordsFunc,
-) ([]*record.Volume, error) {
+// namedHandoverRecords returns the records that hand a group's named volumes over to the target.
+func (m *Manager) namedHandoverRecords(w *world.World, group record.VolumeGroup, target api.Node, recordsFor recordsFunc) []*record.Volume {
 	all := m.recordsForUnmade(w, group.VolumesWithoutData, target)
 	for _, name := range group.Volumes {
-		primary := w.PrimaryOf(name)
-		if !m.isLocal(primary) {
-			return nil, errors.New("the volume was moved by another operation")
-		}
-
-		state := m.migrations[name]
-		state.detectOutsideUse(w, name)
-		if state.outsideUseErr != nil {
-			return nil, state.outsideUseErr
-		}
-
-		records := recordsFor(w, primary, target)
+		records := recordsFor(w, w.PrimaryOf(name), target)
 		m.inheritQuorum(newPrimaryIn(records), target.ID)
 		all = append(all, records...)
 	}
-	return all, nil
+	return all
 }
 
 // stillOwnsAny reports whether the table still lists this node as the owner of any volume that the migration has sent.
