@@ -188,15 +188,12 @@ func (y *year) notRunning(c *call, j api.Job) string {
 	alreadyStarted := c.name == "compose start" && c.before.job(j.Name).ETag == j.ETag
 	anyVersion := c.verb == "scale" || alreadyStarted || hasCanaries(j)
 	counts := func(o *container) bool { return o.isOf(j) || anyVersion && o.spec.Labels.Job == j.Name }
+	if y.mayBeDrained(c, j, counts) {
+		return ""
+	}
+
 	got := 0
 	for _, m := range y.machines {
-		// An earlier drain can stop a task with data right after the command has seen it run.
-		mayHaveLeft := len(j.Volumes) > 0 && c.nodeBefore(m.Name).Status == api.NodeDraining
-		ranHere := slices.ContainsFunc(y.containers, func(o *container) bool { return o.on == m && counts(o) })
-		if mayHaveLeft && ranHere {
-			return ""
-		}
-
 		here := where(y.containers, func(o *container) bool { return o.on == m && counts(o) && o.runs() })
 		if c.verb == "run" && len(here) > 0 && excludes(j, m) {
 			return fmt.Sprintf("%s runs on %s, against its constraints", j.Name, m)
@@ -207,6 +204,14 @@ func (y *year) notRunning(c *call, j api.Job) string {
 		return fmt.Sprintf("%d of %d tasks of %s run that version", got, j.Replicas, j.Name)
 	}
 	return ""
+}
+
+// mayBeDrained reports whether a wanted container of a job with data has run on a draining machine.
+// The drain can stop it right after the command has seen it run.
+func (y *year) mayBeDrained(c *call, j api.Job, wanted func(*container) bool) bool {
+	return len(j.Volumes) > 0 && slices.ContainsFunc(y.containers, func(o *container) bool {
+		return wanted(o) && c.nodeBefore(o.on.Name).Status == api.NodeDraining
+	})
 }
 
 // leavesAlone reports whether c is about a whole project, and need not wait for its job j.

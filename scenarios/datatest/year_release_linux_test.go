@@ -176,7 +176,8 @@ func (y *year) notReleased(c *call, v view) string {
 		if hasCanaries(j) {
 			due = j.Update.Canary
 		}
-		if len(released) < due {
+		betweenNodes := len(all) == 0 && y.mayBeDrained(c, j, func(o *container) bool { return o.isOf(j) })
+		if len(released) < due && !betweenNodes {
 			return fmt.Sprintf("%d of %d tasks of %s have %s and the config %q", len(released), due, j.Name, want.Image, c.ships.config)
 		}
 	}
