@@ -51,10 +51,10 @@ func forwardConn(client net.Conn, name, port string) {
 	}
 	defer backend.Close()
 
-	ended := make(chan error, 2)
+	ended := make(chan struct{}, 2)
 	pipe := func(to, from net.Conn) {
-		_, err := io.Copy(to, from)
-		ended <- err
+		_, _ = io.Copy(to, from) // the connection ends with or without an error
+		ended <- struct{}{}
 	}
 	go pipe(client, backend)
 	go pipe(backend, client)
