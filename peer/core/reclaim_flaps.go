@@ -34,7 +34,7 @@ type outageHistory struct {
 // noteReplacement counts the outage in which a task of this node was replaced. It reports whether
 // this node is flapping, so that it should not take a stateless task back.
 func (h *outageHistory) noteReplacement(w *world.World, replacement *record.Assignment) (flapping bool) {
-	if !replacement.AuctionKind.PresumesOwnerLost() || wasInMinority(w, w.Node(replacement.Owner())) {
+	if !replacement.AuctionKind.PresumesOwnerLost() || isFromMinority(w, replacement) {
 		return false
 	}
 
@@ -52,12 +52,21 @@ func (h *outageHistory) noteReplacement(w *world.World, replacement *record.Assi
 	return len(h.ends) >= flapLimit && !wasStall
 }
 
-// wasInMinority reports whether the other node has just been unreachable, while at least half of
-// the members stayed with this node. A flapping node replaces the tasks of all others, and they
-// must not count that against themselves.
-func wasInMinority(w *world.World, other *world.Node) bool {
+// isFromMinority reports whether the replacement's node has just been unreachable, while at least
+// half of the members stayed with this node. A flapping node replaces the tasks of all others, and
+// they must not count that against themselves.
+func isFromMinority(w *world.World, replacement *record.Assignment) bool {
+	other := w.Node(replacement.Owner())
+
+	// A member that joined or returned before the other node's outage has stayed, however recently it came.
+	since := w.Now.Add(-outageEcho)
+	replacedDuringOutage := !other.Alive || other.AliveChangedAt.After(replacement.AcceptedAt)
+	if replacedDuringOutage && replacement.AcceptedAt.After(since) {
+		since = replacement.AcceptedAt
+	}
+
 	stayed := func(node *world.Node) bool {
-		return node.ID == w.Self || node.Alive && w.Now.Sub(node.AliveChangedAt) >= outageEcho
+		return node.ID == w.Self || node.Alive && !node.AliveChangedAt.After(since)
 	}
 	if stayed(other) {
 		return false
