@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"testing/synctest"
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
@@ -161,10 +162,13 @@ func (c *Cluster) StartsReach(since time.Time, least int) func() string {
 	}
 }
 
-// Pass lets time pass, and checks once a second that no table has lost a record or gone back.
+// Pass lets time pass, and checks once a second that no table has lost a record or gone back. It returns when the agents
+// have done all that is due, so that the test's next step does not race with timers that fire at the same instant.
 func (c *Cluster) Pass(d time.Duration) {
 	for left := d; left > 0; left -= min(left, time.Second) {
 		time.Sleep(min(left, time.Second))
+		synctest.Wait()
+
 		if now := time.Now(); now.Sub(c.watchedAt) >= time.Second {
 			c.watchedAt = now
 			c.watch()
