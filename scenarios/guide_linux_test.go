@@ -3,6 +3,7 @@ package scenarios_test
 import (
 	"fmt"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -45,6 +46,18 @@ func (g *guide) follow(headings ...string) {
 		for len(g.blocks) > 0 && g.blocks[0].heading == heading {
 			g.followNext()
 		}
+	}
+}
+
+// followUntil follows the blocks before the next one that has the command.
+func (g *guide) followUntil(command string) {
+	g.t.Helper()
+	before := slices.IndexFunc(g.blocks, func(b block) bool { return strings.Contains(b.text, "$ "+command) })
+	if before < 0 {
+		g.t.Fatalf("got the blocks %.80q, want one with %q", g.blocks, command)
+	}
+	for range before {
+		g.followNext()
 	}
 }
 

@@ -82,6 +82,12 @@ volumes: {data: {}}
 	runOn(f.first, "1")
 	runOn(f.second, "3")
 
+	// The test waits where the guide tells the reader to.
+	g.followUntil("orch deploy --dry-run")
+	f.first.Await(t, "docker ps -qf volume=notes_data", `^$`)
+	f.second.Await(t, "docker ps -qf volume=notes_data", `^$`)
+	g.followUntil("orch status --dismiss")
+	f.laptop.Await(t, "orch status || true", "--dismiss notes_data")
 	g.follow(fromSwarm)
 
 	f.laptop.Await(t, nodeAndRows, `^second\n3\n$`)
