@@ -113,6 +113,9 @@ func (m *Manager) serveCreateVolume(ctx context.Context, req rpc.CreateVolumeReq
 		return rpc.Empty{}, api.Errorf(api.VolumeInUse, "%v", err)
 	}
 
+	// No search follows while the volume has a record, so a remembered answer would outlast the volume.
+	m.searches.answers.forget(name)
+
 	lost, _ := driver.LostVolumes(ctx, []string{name}) // if the engine does not answer, nothing counts as lost
 	missing := len(lost) > 0
 	if missing {

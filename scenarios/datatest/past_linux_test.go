@@ -66,3 +66,20 @@ func TestRestoreWaitsForASlowCopy(t *testing.T) {
 		y.do("m1: orch volume restore va --as old").want(0)
 	})
 }
+
+func TestDryRunForgetsASlowFindOnceItIsAdopted(t *testing.T) {
+	inYear(t, setup{machines: 2}, func(y *year) {
+		const dryRun = "orch run --dry-run --name a -v va:/va a:1"
+		holder := y.named("m2")
+		y.do("write m2 va")
+		holder.SetEngineFaults(peertest.EngineFaults{Delay: time.Second})
+		y.do(dryRun).want(0, "starts on m2, which has its data")
+		holder.RepairEngine()
+
+		y.play(`
+			orch volume create va --node m2
+			orch volume rm va
+			prune m2 va`)
+		y.do(dryRun).want(0, "created if missing")
+	})
+}
