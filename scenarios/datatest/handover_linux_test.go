@@ -8,6 +8,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core/world"
+	"github.com/exitae337/orchestergo/peer/peertest"
 )
 
 // The tests in this file have something go wrong while a volume changes its primary, or its tasks get another volume.
@@ -281,5 +282,29 @@ func TestFewerCopiesKeepTheLaterWritesOfAnEarlierHome(t *testing.T) {
 		next.findDisk()
 		c.bringBack(next)
 		c.wantKept(old, later)
+	})
+}
+
+// A job that mounts the volume while the task stops makes the first handover fail. A promotion before that would delete the
+// snapshots of the copy.
+func TestFailedHandoverPromotesNoCopy(t *testing.T) {
+	inCluster(t, setup{machines: 3, copies: 1}, func(c *cluster) {
+		want, primary, holder := c.writeAndReplicate(), c.primary(), c.holders()[0]
+		primary.SetEngineFaults(peertest.EngineFaults{Delay: 500 * time.Millisecond})
+		c.must(c.orch("move db.0 %s", holder))
+		c.catch("the task stops", 50*time.Millisecond, func() bool { return c.task().State == api.Stopping })
+
+		c.must(c.runBeside("backup", ""))
+		c.catch("the task has stopped", 50*time.Millisecond, func() bool { return c.writer() == nil })
+		c.catch("the task runs again", 50*time.Millisecond, func() bool {
+			if got := c.filesOn(holder, volume); len(got) > 0 {
+				c.fail("got %v in the volume on %s, want it empty while it is a copy", got, holder)
+			}
+			return c.writer() == primary
+		})
+
+		primary.RepairEngine()
+		c.awaitTaskOn(holder)
+		c.wantFiles(want)
 	})
 }
