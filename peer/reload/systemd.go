@@ -99,13 +99,13 @@ func commandLine(ctx context.Context, unit, pid string) ([]string, error) {
 func IsSupervised() bool { return os.Getenv("NOTIFY_SOCKET") != "" }
 
 // IsHostStopping reports whether systemd runs this process, and is shutting down or rebooting the
-// host. It returns false if systemd does not answer within a second.
+// host. It returns false if systemd does not answer in time; it is busy during a shutdown.
 func IsHostStopping() bool {
 	if !IsSupervised() {
 		return false
 	}
 
-	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
+	ctx, cancel := context.WithTimeout(context.Background(), 3*time.Second)
 	defer cancel()
 
 	// Newer versions of systemctl would report their own exit status to the agent's socket.
