@@ -350,12 +350,23 @@ func TestSelfTestSharedFaultStopsNothing(t *testing.T) {
 	job.Replicas = 3
 	for name, d := range map[string]defect{"hung": hungDisk, "read-only": readOnlyDisk, "network": detachedContainers} {
 		t.Run(name, func(t *testing.T) {
-			withBreakable(t, job, 0, func(_ *testing.T, b breakable) {
+			withBreakable(t, job, 0, func(t *testing.T, b breakable) {
 				b.Run(time.Minute, peertest.Container("worker", "worker", 1))
 				b.Pass(time.Minute)
 
+				// Nodes test themselves at different times, so one that has not noticed the fault yet may start a spare.
+				began := b.Now()
 				b.set(d, b.Nodes...)
-				b.NoStarts(3*time.Minute, "while no node is better")
+				b.Within(time.Minute, "all nodes have noticed", b.blames(3, ""))
+				b.NoStarts(2*time.Minute, "while no node is better")
+
+				const unchanged = -1
+				if got, _, _ := b.Extremes("web", began); got != unchanged && got < 3 {
+					t.Errorf("got as few as %d tasks of web, want 3", got)
+				}
+				if low, high, _ := b.Extremes("worker", began); low != unchanged {
+					t.Errorf("got %d to %d workers, want no start and no stop", low, high)
+				}
 				b.Holds("all tasks run", peertest.AllOf(peertest.Running(3, "web", b.Nodes...), peertest.Running(1, "worker", b.Nodes...)))
 				b.Holds("all nodes are named", b.blames(3, ""))
 				if d == detachedContainers {

@@ -83,7 +83,7 @@ func (c *Cluster) NoStarts(wait time.Duration, what string) {
 }
 
 // Extremes returns the lowest and the highest number of instances of job that ran at once since a
-// time, and how many were being started at once at most.
+// time, and how many were being started at once at most. If no instance has changed, low is -1.
 func (c *Cluster) Extremes(job string, since time.Time) (low, high, starting int) {
 	running, begun := map[string]bool{}, map[string]bool{}
 	low = -1
