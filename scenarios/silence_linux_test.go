@@ -63,6 +63,17 @@ func runningPIDs(ctx context.Context, t testing.TB, witness *lab.Node, except ..
 	return pids
 }
 
+// placeWeb runs three tasks of the job web. It returns a victim that has one of them, and another node.
+func placeWeb(ctx context.Context, t testing.TB, l *lab.Lab) (witness, victim *lab.Node) {
+	t.Helper()
+	nodes := l.Nodes()
+	place(ctx, t, l, nodes[0], sleeper("web", 3), patience)
+
+	owner := tasksOf(ctx, t, nodes[0], "web")[0].Node
+	victim = nodes[slices.IndexFunc(nodes, func(n *lab.Node) bool { return n.ID() == owner })]
+	return others(l, victim)[0], victim
+}
+
 // countEvents counts the events of a type that the witness has.
 func countEvents(ctx context.Context, t testing.TB, witness *lab.Node, kind api.EventType) (count int) {
 	t.Helper()
@@ -78,8 +89,7 @@ func countEvents(ctx context.Context, t testing.TB, witness *lab.Node, kind api.
 func TestStalledMachineKeepsItsTasks(t *testing.T) {
 	t.Parallel()
 	ctx, l := startUnpluggable(t, 3, lab.Config{})
-	witness, victim := l.Nodes()[0], l.Nodes()[1]
-	place(ctx, t, l, witness, sleeper("web", 3), patience)
+	witness, victim := placeWeb(ctx, t, l)
 	originals := runningPIDs(ctx, t, witness)
 
 	resume := stall(ctx, t, l, victim)

@@ -17,8 +17,7 @@ import (
 func TestSwitchedOffMachineGetsSpares(t *testing.T) {
 	t.Parallel()
 	ctx, l := startUnpluggable(t, 3, lab.Config{})
-	witness, victim := l.Nodes()[0], l.Nodes()[1]
-	place(ctx, t, l, witness, sleeper("web", 3), patience)
+	witness, victim := placeWeb(ctx, t, l)
 
 	began := time.Now()
 	must(t, l.Terminate(ctx, victim))
@@ -69,7 +68,10 @@ func TestRebootIsAnnounced(t *testing.T) {
 	const statuses = "orch nodes --format '{{.Status}}'"
 	const places = "orch ps --filter state=running --format '{{.NodeName}} {{.Attempt}}' | sort"
 	first.Await(t, statuses, `^ready\nready\n$`)
-	first.Must(t, "orch run --name web --replicas 2 --driver process -- sleep 1d")
+
+	// Without the limit, a node whose bid is late would get no task.
+	first.Must(t, "orch run --name web --replicas 2 --max-per-node 1 --driver process -- sleep 1d")
+	first.Must(t, "orch update web --max-per-node 2")
 
 	second.Must(t, "systemctl restart orch")
 	second.Await(t, statuses, `^ready\nready\n$`)

@@ -187,6 +187,20 @@ func (s side) instances(ctx context.Context, p project) ([]instance, error) {
 	return instances, nil
 }
 
+// awaitUnused waits until no container mounts the volume. orch removes the exited containers shortly after down has returned.
+func (m Machine) awaitUnused(ctx context.Context, name string) error {
+	deadline := time.Now().Add(settleTime)
+	for {
+		users, err := m.Engine.ContainerList(ctx, container.ListOptions{All: true, Filters: filters.NewArgs(filters.Arg("volume", name))})
+		if err != nil || len(users) == 0 {
+			return err
+		}
+		if time.Now().After(deadline) || !timing.Sleep(ctx, 100*time.Millisecond) {
+			return fmt.Errorf("got %d containers with the volume %s on %s, want none", len(users), name, m.Name)
+		}
+	}
+}
+
 // taskOf returns the task of a container. Docker marks a one-off command with a label, and orch with a suffix after the service.
 func taskOf(labels map[string]string) taskID {
 	service, _, hasSuffix := strings.Cut(labels["com.docker.compose.service"], "-run-")

@@ -148,6 +148,9 @@ func (g *game) removePast(ctx context.Context, p project, docker observation) er
 
 		// orch leaves the deletion of a volume that it did not create to Docker.
 		for _, m := range g.orch.machines[:2] {
+			if err := m.awaitUnused(ctx, name); err != nil {
+				return err
+			}
 			if err := m.runAll(ctx, "/", "docker volume rm --force "+name); err != nil {
 				return err
 			}
