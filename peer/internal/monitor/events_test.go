@@ -141,6 +141,7 @@ func TestClusterIsolatedEvents(t *testing.T) {
 		r := c.ReplayOf(alone)
 		c.Split([]*peertest.Node{alone})
 		c.Settle(time.Minute, alone)
+		c.Pass(time.Second) // a node lists a failure at once, but creates its events at the next tick
 		if got := r.Has(api.EventNodeIsolated); len(got) != 1 {
 			t.Errorf("the node that was cut off reports %q, want one event", got)
 		}
