@@ -38,7 +38,7 @@ func TestClusterOldDisk(t *testing.T) {
 				c.Scale(c.Nodes[3], "more", 7)
 				anew := peertest.Service("anew", 2)
 				anew.Env["V"] = "2"
-				c.Submit(c.Nodes[2], anew)
+				c.Submit(c.Nodes[1], anew) // another node may not have the removal yet
 				c.Settle(time.Minute, c.Rest(away)...)
 				if how.alone {
 					c.Split([]*peertest.Node{away})
