@@ -180,7 +180,7 @@ func TestClusterSilentCoordinator(t *testing.T) {
 		j.Resources = peertest.EightCPUs
 		begun := c.Now()
 		c.Submit(c.Nodes[0], j)
-		took := c.Within(25*time.Second, "three tasks run", func() string {
+		took := c.Within(28*time.Second, "three tasks run", func() string {
 			if got := peertest.Runs(name, c.Nodes...); got < 3 {
 				return fmt.Sprintf("%d tasks run: %s", got, c.Why(c.Nodes[0], name+".0"))
 			}

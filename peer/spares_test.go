@@ -89,8 +89,12 @@ func TestPowerCutDuringBadUpdate(t *testing.T) {
 
 				c.Split([]*peertest.Node{victim})
 				c.Crash(victim)
+
+				// Serf probes its members in random order, so the time to detect a failure varies.
+				hasFailed := func(n api.Node) bool { return n.Status == api.NodeFailed }
+				c.Within(time.Minute, "all nodes know of the failure", peertest.NodeIs(c.Live(), victim.Name, hasFailed))
 				served := servedWithout(c, victim, tt.replicas)
-				t.Log("served after", c.Within(8*time.Second, "the old version serves", served))
+				c.Within(time.Second, "the old version serves", served)
 
 				for range 120 {
 					c.Pass(time.Second)
