@@ -108,6 +108,14 @@ func (d *Detector) Dead(id string) (dead bool, why string, since time.Time) {
 	return false, "", time.Time{}
 }
 
+// Boot returns the boot of id that the result of Dead applies to, or "".
+func (d *Detector) Boot(id string) string {
+	if p := d.peers[id]; p != nil {
+		return p.boot
+	}
+	return ""
+}
+
 // Watches reports whether the detector knows id as alive and connected. The death of any other peer is left to Serf.
 func (d *Detector) Watches(id string) bool {
 	p := d.peers[id]

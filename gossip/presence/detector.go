@@ -62,8 +62,18 @@ func newFailureDetector(m *Membership) *failureDetector {
 
 func (d *failureDetector) dead(id string) (bool, string, time.Time) {
 	d.coreMu.Lock()
-	defer d.coreMu.Unlock()
-	return d.core.Dead(id)
+	dead, why, since := d.core.Dead(id)
+	boot := d.core.Boot(id)
+	d.coreMu.Unlock()
+	if !dead {
+		return false, "", time.Time{}
+	}
+
+	// A new boot is listed as a member before the detector hears of it, and must not inherit the death of its predecessor.
+	if newest, known := d.newestBoot(id); known && newest.Boot != boot {
+		return false, "", time.Time{}
+	}
+	return true, why, since
 }
 
 // enqueue queues an input for the detector. It never blocks, because libp2p calls it from its own
