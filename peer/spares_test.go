@@ -9,6 +9,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/api/testkit"
 	"github.com/exitae337/orchestergo/peer"
+	"github.com/exitae337/orchestergo/peer/core/planted"
 	"github.com/exitae337/orchestergo/peer/peertest"
 	"github.com/exitae337/orchestergo/runtime"
 	"github.com/exitae337/orchestergo/runtime/fake"
@@ -132,6 +133,39 @@ func TestFlappingNodeLosesItsStatelessTasks(t *testing.T) {
 				if !slices.Equal(kept, tt.wantKept) {
 					t.Errorf("the node has tasks after each outage: got %v, want %v", kept, tt.wantKept)
 				}
+			})
+		})
+	}
+}
+
+func TestSpareLeavesRoomForADownService(t *testing.T) {
+	for _, tt := range []struct {
+		name                string
+		bug                 planted.Bug
+		workerCPUs          api.CPUs
+		wantWeb, wantWorker int
+	}{
+		{"room for one", planted.None, 2000, 1, 1},
+		{"room for both", planted.None, 1000, 2, 1},
+		{"planted bug", planted.SparesJumpQueue, 2000, 2, 0},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			options := peertest.Options{Nodes: 2, Capacity: api.Resources{CPUs: 4000, Memory: 8 << 30}, OwnOracle: true}
+			peertest.Test(t, options, func(_ *testing.T, c *peertest.Cluster) {
+				c.Reconfigure(func(_ *peertest.Node, cfg *peer.Config) { cfg.Bug = tt.bug })
+				web, worker := peertest.Service("web", 2), peertest.Service("worker", 1)
+				web.Resources.CPUs = 1500
+				worker.Resources.CPUs = tt.workerCPUs
+				c.Pass(time.Minute)
+				c.Run(time.Minute, web)
+				c.Run(time.Minute, worker)
+				c.Pass(time.Minute)
+
+				victim := c.OwnerOf("worker.0")
+				c.Split([]*peertest.Node{victim})
+				c.Pass(time.Minute)
+				c.Holds("web runs", peertest.Running(tt.wantWeb, "web", c.Rest(victim)...))
+				c.Holds("the worker runs", peertest.Running(tt.wantWorker, "worker", c.Rest(victim)...))
 			})
 		})
 	}

@@ -37,7 +37,8 @@ func (bd *Bidder) Accept(
 		view := bd.inspectOffer(w, offer, jobRecord, lostVolumes)
 		if i == 0 {
 			// The capacity withheld for other jobs is the same for all slots of the award.
-			withheld = bd.withheldFrom(w, &view.Job, key, nil)
+			forSpare := reason.Kind(slot.ReasonCode) == reason.KindSpare
+			withheld = bd.withheldFrom(w, &view.Job, key, nil, forSpare)
 		}
 
 		verdict := bd.decideOffer(w, offer, view, withheld)

@@ -127,7 +127,8 @@ func (bd *Bidder) withheldFromCall(w *world.World, call *bidding.Call) bidding.W
 	}
 
 	firstSlot := record.SlotKey{Job: call.Job.Name, Incarnation: call.Incarnation, Slot: call.Slots[0]}
-	return bd.withheldFrom(w, &call.Job, firstSlot, call.Siblings)
+	const forSpare = false // only the award says so
+	return bd.withheldFrom(w, &call.Job, firstSlot, call.Siblings, forSpare)
 }
 
 // stateFor collects what this node needs to bid on the given tasks of a job: its resources, its containers for those

@@ -1,6 +1,7 @@
 package core
 
 import (
+	"slices"
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
@@ -14,19 +15,33 @@ import (
 
 // withheldFrom returns the capacity on this node that an auctioned job must leave free for queued tasks of other jobs.
 // The result holds for all tasks in the same auction. The job does not have to be stored yet.
-// siblings is [bidding.Call.Siblings], or nil for an award.
+// siblings is [bidding.Call.Siblings], or nil for an award. forSpare says that the task is known to be a spare.
 func (bd *Bidder) withheldFrom(
-	w *world.World, spec *api.Job, key record.SlotKey, siblings map[api.NodeID]int,
+	w *world.World, spec *api.Job, key record.SlotKey, siblings map[api.NodeID]int, forSpare bool,
 ) bidding.WithheldCapacity {
 	if w.Bug == planted.KeepsNoRoom {
 		return nil // simulated fault: ignore the queue
 	}
-	if !bd.isOtherJobWaiting(key.Job) {
-		return nil
-	}
 
 	job := bd.index.Jobs[key.Job]
 	inTable := matchesIncarnation(job, key)
+	waiting := bd.waitingJobs()
+
+	// A spare also competes with the services that its node is about to take down.
+	original := w.AssignmentOf(key)
+	isSpare := inTable && original != nil && (forSpare || w.NeedsSpare(job, original))
+	if isSpare && w.Bug != planted.SparesJumpQueue {
+		var down []string
+		w, down = w.AssumingLoss(original.Owner())
+		waiting = slices.Concat(waiting, down)
+		slices.Sort(waiting)
+		waiting = slices.Compact(waiting)
+	}
+
+	isOtherJob := func(name string) bool { return name != key.Job }
+	if !slices.ContainsFunc(waiting, isOtherJob) {
+		return nil
+	}
 	if inTable && replacesExistingTask(w, job, key) {
 		return nil
 	}
@@ -37,7 +52,7 @@ func (bd *Bidder) withheldFrom(
 		auctioned.isDown = !inTable || w.IsDown(job)
 	}
 
-	queue := capacity.Queueing(w).WithUnseen(unseen).QueueForBid(bd.waitingJobs(), key.Job)
+	queue := capacity.Queueing(w).WithUnseen(unseen).QueueForBid(waiting, key.Job)
 	auctioned.locate(queue, bd.cfg.ID)
 	return bd.withheldForQueue(queue, &auctioned, w.Now)
 }
@@ -69,16 +84,6 @@ func unseenReservations(w *world.World, spec *api.Job, siblings map[api.NodeID]i
 		}
 	}
 	return unseen
-}
-
-// isOtherJobWaiting reports whether any job but the named one had unserved slots at the last tick.
-func (bd *Bidder) isOtherJobWaiting(job string) bool {
-	for _, name := range bd.waitingJobs() {
-		if name != job {
-			return true
-		}
-	}
-	return false
 }
 
 // withheldForQueue returns the capacity that the auctioned job must leave for other jobs' tasks that are queued for this
@@ -201,7 +206,7 @@ func (a *auctionedJob) yieldsByOrder(waiter *capacity.Waiter, position int) bool
 // without its task.
 func replacesExistingTask(w *world.World, job *record.Job, key record.SlotKey) bool {
 	assignment := w.AssignmentOf(key)
-	if w.NeedsSpare(job, assignment) || w.NeedsLastGood(job, assignment) {
+	if w.NeedsLastGood(job, assignment) {
 		return false // a spare runs in addition to the original, and frees nothing
 	}
 	return wasStoppedForSuccessor(assignment) || w.Condition(job, key) == world.Served || w.RunningOldInstance(job, key) != nil

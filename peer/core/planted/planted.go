@@ -49,6 +49,8 @@ const (
 	PreemptsEquals        // a task is stopped for one of the same priority
 	PreemptsLastTasks     // the last task of a service is as good a victim as any other
 	StartsBesideVictims   // a task starts while the tasks that it preempts are still running
+	SparesJumpQueue       // a spare takes the capacity that the only task of another service is about to need
+	KeepsNoStandIn        // scaling down stops healthy tasks although the remaining ones are not ready
 	IgnoresUse            // a node bids as if only reserved memory were in use
 	ForgetsSizes          // a rescheduled task is sized by its reservation alone
 	TrustsOldBids         // a winner accepts without another look at the memory in use
