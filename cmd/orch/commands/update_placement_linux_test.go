@@ -2,6 +2,7 @@ package commands_test
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 	"time"
 
@@ -46,10 +47,13 @@ func TestUpdateWaitsForACorrectedConstraint(t *testing.T) {
 		r.deployOnFirst("{image: db, scale: 4}")
 		r.run("update shop-db --constraint node.hostname==typo").Want(t, exit.Waiting, "cannot move")
 		r.Pass(time.Minute)
+		isReported := func() bool { return strings.Contains(r.run("status -o json").Out, `"task_misplaced"`) }
+		r.Holds("an alert is raised", peertest.Is(isReported, true))
 
 		r.Slow(3 * time.Second)
 		r.run("update shop-db --constraint node.hostname==n1").Want(t, exit.Done)
 		r.Holds("the tasks have moved", peertest.Running(4, "shop-db", r.Nodes[1]))
+		r.Holds("the alert has ended", peertest.Is(isReported, false))
 	})
 }
 

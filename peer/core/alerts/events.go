@@ -46,12 +46,18 @@ func newEvent(alert api.Alert, name string, at int64) Event {
 	return Event{Alert: alert, Key: record.DismissalKey{Kind: alert.Kind, Name: name}, At: at}
 }
 
-// jobEvents returns the events of one job: a rollback, a failed run and a missed run.
+// jobEvents returns the events of one job: a rollback, a lost change, a failed run and a missed run.
 func jobEvents(w *world.World, job *record.Job) (out []Event) {
 	name := job.Spec.Name
 	if job.Rollback != nil && !deploys.Of(w, job.Spec.Project()).HasConfirmed(job) {
 		message := reason.New(reason.UpdateRolledBack, name, job.Rollback.From)
 		alert := newJobAlert(api.AlertRolledBack, job, job.UpdatedAt, message, reason.RunHistory)
+		out = append(out, newEvent(alert, name, job.UpdatedAt.UnixMilli()))
+	}
+
+	if lost := lostChange(w, job); lost != nil {
+		message := reason.New(reason.ChangeLost, lost.Version(), name, w.Index.WriterName(lost.Stamp))
+		alert := newJobAlert(api.AlertChangeLost, job, lost.UpdatedAt, message, reason.RunHistory)
 		out = append(out, newEvent(alert, name, job.UpdatedAt.UnixMilli()))
 	}
 
@@ -65,6 +71,24 @@ func jobEvents(w *world.World, job *record.Job) (out []Event) {
 		out = append(out, newEvent(alert, name, due.UnixMilli()))
 	}
 	return out
+}
+
+// lostChange returns the user's version that the job's current version has overwritten, or nil.
+// Only the nodes that had that version know of it.
+func lostChange(w *world.World, job *record.Job) *record.Job {
+	history := w.Index.Versions.ByJob[job.Spec.Name]
+	if len(history) == 0 {
+		return nil
+	}
+
+	last := history[len(history)-1]
+	if !last.LostConflict || last.Rollback != nil || job.MissedUserWrite(last.Job) {
+		return nil // a write that a scheduled run has missed is applied again
+	}
+	if last.Stopped == job.Stopped && len(last.Spec.Differs(job.Spec)) == 0 {
+		return nil
+	}
+	return last.Job
 }
 
 // failedRunEvent returns an event if a run of the job has failed, or if its runs never finish.

@@ -40,9 +40,10 @@ func jobAndDataAlerts(in Input, events []Event) []api.Alert {
 		out = append(out, taskAlerts...)
 		out = append(out, secondWriterAlerts(w, job)...)
 
-		// Report a stalled update or a slow run only if no task alert already explains it.
+		// Report a stalled update, a misplaced task or a slow run only if no task alert already explains it.
 		if len(taskAlerts) == 0 {
 			out = append(out, stalledUpdateAlerts(w, job)...)
+			out = append(out, misplacedAlerts(w, job)...)
 			out = append(out, slowRunAlerts(w, job)...)
 		}
 		out = append(out, preemptionAlerts(w, job)...)

@@ -43,17 +43,35 @@ func (v *versions) add(old, successor *record.Job) {
 		return // the job's schedule made the change, not a user
 	}
 
-	// The history needs neither the previous spec nor the idempotency keys.
+	// The history needs neither the previous spec nor the older idempotency keys.
 	trimmed := *old
 	trimmed.Previous = nil
-	trimmed.Keys = record.Signatures(old.Keys) // keep only the entries that name the author
+	trimmed.Keys = record.KeysForHistory(old.Keys)
 	lostConflict := record.Conflicting(old, successor)
+	if lostConflict {
+		v.markConflicts(successor)
+	}
 	v.Append(Version{Job: &trimmed, LostConflict: lostConflict})
 
 	recreated := successor.Incarnation() != old.Incarnation() && !successor.DerivesFrom(old)
 	if successor.Removed || recreated {
 		v.markGone(old.Spec.Name)
 	}
+}
+
+// markConflicts marks the earlier versions that the winner of a conflict has overwritten too. The
+// losing side of a partition may have written several.
+func (v *versions) markConflicts(winner *record.Job) {
+	name := winner.Spec.Name
+	history := slices.Clone(v.ByJob[name])
+	for i, version := range history {
+		if version.Incarnation() == winner.Incarnation() && record.Conflicting(version.Job, winner) {
+			history[i].LostConflict = true
+		}
+	}
+
+	byJob := Writable(v.owned, &v.ByJob)
+	byJob[name] = history
 }
 
 // markGone marks all versions in a job's history as belonging to a job that no longer exists.

@@ -41,6 +41,8 @@ const (
 
 // Past events. The first fact is the job.
 const (
+	NoNodeMatches    Code = "no node meets the constraints of job %s, so task %s cannot be replaced if it or its node fails"
+	ChangeLost       Code = "version %d of job %s, written through %s, was overwritten by a concurrent change"
 	UpdateRolledBack Code = "the update of job %s to version %d failed and was rolled back"
 	RunFailed        Code = "the run of job %s started at %s failed"
 	RunOverdue       Code = "the run of job %s scheduled for %s has not started"

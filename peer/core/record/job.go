@@ -294,13 +294,30 @@ func Conflicting(loser, winner *Job) bool {
 		return false
 	}
 
-	// Unless the job was recreated, concurrent writes get the same version number. A removal is not a conflict.
+	// A removal is not a conflict.
 	if loser.Incarnation() == winner.Incarnation() {
-		return loser.Version() == winner.Version() && !winner.Removed
+		return !winner.Removed && winner.forkedBefore(loser)
 	}
 
 	// A recreated job conflicts unless it was derived from the loser.
 	return loser.Incarnation() < winner.Incarnation() && !winner.DerivesFrom(loser)
+}
+
+// forkedBefore reports whether this version is known not to descend from an earlier version of the
+// same incarnation, whose latest idempotency key it lacks.
+func (j *Job) forkedBefore(earlier *Job) bool {
+	if j.Version() == earlier.Version() {
+		return true
+	}
+
+	previous := j.Previous
+	if previous != nil && previous.Generation == earlier.Version() && previous.CreatedAt.UnixMilli() == j.Incarnation() {
+		return previous.ETag != earlier.ETag
+	}
+
+	// A descendant has the key until later writes, one key each, have displaced it.
+	laterWrites := j.Version() - earlier.Version()
+	return earlier.hasRequestKey() && j.hasRequestKey() && laterWrites < MaxUsedKeys-maxTokenEntries
 }
 
 // hasLatestKeyOf reports whether this job version has the latest idempotency key of the other version.

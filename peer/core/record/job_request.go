@@ -15,6 +15,9 @@ import (
 // They outlive the removal of the job.
 const MaxUsedKeys = 16
 
+// maxTokenEntries is how many entries of Job.Keys may name a token instead of a request.
+const maxTokenEntries = 2
+
 // UsedKey is an idempotency key stored in the job that its request changed, so that every node with the change also knows the key. The
 // same type is used to record tokens. See [SignatureOf] and [ConfinementPrefix].
 type UsedKey struct {
@@ -51,6 +54,15 @@ func latestKeys(keys []UsedKey) []UsedKey {
 // HasKey reports whether the request with this idempotency key has already been applied to the job. The job may be nil.
 func (j *Job) HasKey(k UsedKey) bool { return j != nil && slices.Contains(j.Keys, k) }
 
+// hasRequestKey reports whether Job.Keys ends with an idempotency key.
+func (j *Job) hasRequestKey() bool {
+	if len(j.Keys) == 0 {
+		return false
+	}
+	last := j.Keys[len(j.Keys)-1].Key
+	return !strings.HasPrefix(last, SignaturePrefix) && !strings.HasPrefix(last, ConfinementPrefix)
+}
+
 // SignaturePrefix begins the Key of the entry in Job.Keys that names the token with which the version was written. It cannot be
 // mistaken for the digest of an idempotency key, which is hexadecimal.
 const SignaturePrefix = "by "
@@ -75,10 +87,11 @@ func (j *Job) TokenName() string {
 	return ""
 }
 
-// Signatures returns the entries of Job.Keys that were created by [SignatureOf].
-func Signatures(keys []UsedKey) (out []UsedKey) {
-	for _, k := range keys {
-		if strings.HasPrefix(k.Key, SignaturePrefix) {
+// KeysForHistory returns the entries of Job.Keys that a replaced version keeps: those created by
+// [SignatureOf], and the latest, which [Conflicting] compares.
+func KeysForHistory(keys []UsedKey) (out []UsedKey) {
+	for i, k := range keys {
+		if strings.HasPrefix(k.Key, SignaturePrefix) || i == len(keys)-1 {
 			out = append(out, k)
 		}
 	}
