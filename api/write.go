@@ -133,6 +133,8 @@ type PlanSlot struct {
 	Score     float64 `json:"score"`      // the node's placement score, if the task would be created or moved
 	StopFirst bool    `json:"stop_first"` // the old task would have to stop before the new one starts
 	Reason    string  `json:"reason"`     // why the task would be moved, or why no node would accept it
+	// StillNeeded is true if scaling down would stop this healthy task before the remaining tasks are ready. Reason says why.
+	StillNeeded bool `json:"still_needed,omitempty"`
 }
 
 // Generation is one version in a job's history, as known to the responding node.

@@ -110,6 +110,7 @@ func (t *Tasks) attachLookups(w *world.World, local *reconcile.State) {
 	local.PredecessorMayRun = func(assignment *record.Assignment) bool {
 		return t.replacedMayStillRun(w, assignment)
 	}
+	local.StandsIn = w.StandsIn
 	local.EarlierRun = func(job string, incarnation int64) bool {
 		return t.index.InRunHistory(job, incarnation, w.Now)
 	}

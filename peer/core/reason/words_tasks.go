@@ -7,6 +7,9 @@ import "github.com/exitae337/orchestergo/api"
 // Why a node stops a container.
 const (
 	NotWanted              Code = "no longer needed"
+	StandsIn               Code = "keeps running until %s is ready, for up to a minute"
+	StandInBlocks          Code = "stops before %s is ready, because no node can take that task otherwise"
+	StandInTied            Code = "stops before %s is ready, because it has a volume, a host directory or another task's network"
 	JobRemoved             Code = "its job was removed"
 	ReplacementRunning     Code = "its replacement is running"
 	UnknownJob             Code = "its job is unknown"

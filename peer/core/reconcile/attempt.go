@@ -1,6 +1,7 @@
 package reconcile
 
 import (
+	"slices"
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
@@ -156,7 +157,20 @@ func (s *State) mustStop(key record.SlotKey, attempt *record.Assignment) bool {
 	if !s.isOwnAttempt(key, attempt) || attempt.State.Final() {
 		return false
 	}
-	return attempt.State == api.Stopping || s.DrainExpired || !s.Wanted(key)
+	if attempt.State == api.Stopping || s.DrainExpired {
+		return true
+	}
+	return !s.Wanted(key) && !s.runsAsStandIn(attempt)
+}
+
+// runsAsStandIn reports whether a surplus task is still needed and running. It is never restarted.
+func (s *State) runsAsStandIn(attempt *record.Assignment) bool {
+	if s.StandsIn == nil || !s.StandsIn(s.Jobs[attempt.Key.Job], attempt.Key) {
+		return false
+	}
+	return slices.ContainsFunc(s.Containers, func(container action.Container) bool {
+		return container.ID == attempt.ContainerID && isServing(&container)
+	})
 }
 
 // endAttempt returns the actions that stop all containers of a slot and end its attempt. The attempt is reported as

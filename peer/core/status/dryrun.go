@@ -61,7 +61,13 @@ func SlotsToStop(w *world.World, job *record.Job) []api.PlanSlot {
 		if key.Incarnation == job.Incarnation() && w.WantsSlot(job, key.Slot) {
 			continue
 		}
-		plans = append(plans, api.PlanSlot{Task: key.String(), Action: "stop", From: owner, FromName: w.NameOf(owner)})
+
+		plan := api.PlanSlot{Task: key.String(), Action: "stop", From: owner, FromName: w.NameOf(owner)}
+		if standIn, found := w.StandInOf(job, key); found {
+			plan.StillNeeded = standIn.WhyStop != nil
+			plan.Reason = cmp.Or(standIn.WhyStop, reason.New(reason.StandsIn, standIn.For)).String()
+		}
+		plans = append(plans, plan)
 	}
 
 	// Compare lengths first, so that web.2 sorts before web.10.

@@ -232,7 +232,7 @@ func (l *serviceTaskList) addSlot(w *world.World, key record.SlotKey) {
 		l.fallbacks = append(l.fallbacks, nextIndex)
 	}
 
-	problem := whyNotServing(l.job, assignment)
+	problem := whyNotServing(w, l.job, assignment)
 	if problem == nil && oldIsReady {
 		// The old instance gets all connections until its replacement has proved healthy.
 		problem = reason.New(reason.NotProved)
@@ -353,7 +353,7 @@ func avoidSilentNodes(w *world.World, job *record.Job, tasks []api.ServiceTask) 
 // servesBeforeHealthy reports whether a task that has never been healthy may receive connections while its service has
 // no ready task. This lets a health check connect to its own service's name.
 func servesBeforeHealthy(w *world.World, job *record.Job, assignment *record.Assignment) bool {
-	if whyNoConnections(job, assignment) != nil {
+	if whyNoConnections(w, job, assignment) != nil {
 		return false
 	}
 
@@ -374,12 +374,12 @@ func servesBeforeHealthy(w *world.World, job *record.Job, assignment *record.Ass
 // servesAfterReclaim reports whether a task on a node that counts as failed may receive connections while its service has no
 // ready task. The reclaim has removed the replacement from the slot's record, so nothing else would serve the slot.
 func servesAfterReclaim(w *world.World, job *record.Job, assignment *record.Assignment) bool {
-	return w.IsReclaimAheadOfGossip(assignment) && assignment.OpenPorts != "" && whyNotServing(job, assignment) == nil
+	return w.IsReclaimAheadOfGossip(assignment) && assignment.OpenPorts != "" && whyNotServing(w, job, assignment) == nil
 }
 
 // whyNotServing returns a reason if the task's state or its health rules out connections, or nil.
-func whyNotServing(job *record.Job, assignment *record.Assignment) *reason.Reason {
-	if why := whyNoConnections(job, assignment); why != nil {
+func whyNotServing(w *world.World, job *record.Job, assignment *record.Assignment) *reason.Reason {
+	if why := whyNoConnections(w, job, assignment); why != nil {
 		return why
 	}
 	return assignment.WhyUnhealthy()
@@ -387,9 +387,10 @@ func whyNotServing(job *record.Job, assignment *record.Assignment) *reason.Reaso
 
 // whyNoConnections explains why a task's state prevents it from accepting connections: it is stopping, not running, or
 // paused. Otherwise it returns nil.
-func whyNoConnections(job *record.Job, assignment *record.Assignment) *reason.Reason {
+func whyNoConnections(w *world.World, job *record.Job, assignment *record.Assignment) *reason.Reason {
+	isNeeded := job.WantsSlot(assignment.Key.Slot) || w.StandsIn(job, assignment.Key)
 	switch {
-	case !job.WantsSlot(assignment.Key.Slot), assignment.State == api.Stopping:
+	case !isNeeded, assignment.State == api.Stopping:
 		return reason.New(reason.BeingStopped)
 	case assignment.RestartPending():
 		return reason.New(reason.HasExited, assignment.Reason)

@@ -97,6 +97,9 @@ func fillCurrentRun(w *world.World, task *api.Task, job *record.Job, key record.
 
 	fillFromAssignment(w, task, job, assignment)
 	task.Misplaced = task.State == api.Running && isMisplaced(w, job, assignment)
+	if standIn, found := w.StandInOf(job, key); found && standIn.WhyStop == nil {
+		setReason(task, reason.New(reason.StandsIn, standIn.For))
+	}
 	if task.State == api.Lost {
 		task.LostAt = w.Node(assignment.Owner()).AbsentSince.UTC()
 		setLostReason(w, task, job, key, whyWaiting)

@@ -54,6 +54,7 @@ type World struct {
 	OverNodeLimit map[*record.Job]map[int]bool // the slots beyond MaxPerNode, by job; set it to nil when AssignmentOf changes
 	workingSets   map[*record.Job]api.Bytes    // the results of WorkingSetOf; nil until first needed
 	permissions   map[*record.Job][]string     // what each job needs of --allow; nil until first needed
+	standIns      map[*record.Job][]StandIn    // by scaled-down job; nil until first needed
 	globalNodes   map[int]api.NodeID           // the node of each slot number of global jobs; nil until first needed
 	globalOrder   []int                        // the keys of globalNodes, sorted
 

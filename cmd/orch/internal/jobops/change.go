@@ -63,6 +63,8 @@ type Change struct {
 
 	// prepare runs before the first write, unless it is nil.
 	prepare func(ctx context.Context, c console.Client) error
+	// warn runs before the write to each job, unless it is nil.
+	warn func(ctx context.Context, c console.Client, name string, old api.Job)
 	// inPlace may begin to restart the job's tasks in their containers, which takes the place of Write and Wait. It may be nil.
 	inPlace func(ctx context.Context, c console.Client, j *progress.Job, before progress.Status) (*progress.RollingRestart, error)
 }
@@ -116,6 +118,9 @@ func (ch Changer) begin(ctx context.Context, c console.Client, change Change, na
 		return w, err
 	}
 	w.job.After(w.before)
+	if change.warn != nil {
+		change.warn(ctx, c, name, w.before.Job)
+	}
 
 	w.Job = w.before.Job
 	if change.inPlace != nil {

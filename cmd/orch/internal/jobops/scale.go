@@ -11,6 +11,7 @@ import (
 	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/preview"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/progress"
 )
 
@@ -42,6 +43,14 @@ func jobsOf(sizes []Size) []string { return output.Texts(sizes, func(s Size) str
 // Scale sets how many tasks jobs have.
 func (ch Changer) Scale(ctx context.Context, sizes []Size) error {
 	names := jobsOf(sizes)
+	warn := func(ctx context.Context, c console.Client, name string, old api.Job) {
+		size := sizes[slices.Index(names, name)]
+		if size.Relative {
+			size.Tasks += old.Replicas
+		}
+		preview.WarnOfScaleDown(ctx, ch.report(), c, old, size.Tasks)
+	}
+
 	write := func(ctx context.Context, c console.Client, name string) (api.Written, error) {
 		size := sizes[slices.Index(names, name)]
 		if size.Relative {
@@ -53,7 +62,7 @@ func (ch Changer) Scale(ctx context.Context, sizes []Size) error {
 	wait := func(ctx context.Context, j *progress.Job, before progress.Status) error {
 		return UntilReached(ctx, j, before, nil)
 	}
-	return ch.Apply(ctx, Change{Verb: verbScale, Write: write, Wait: wait}, names)
+	return ch.Apply(ctx, Change{Verb: verbScale, Write: write, Wait: wait, warn: warn}, names)
 }
 
 // scaleBy adds more, which may be negative, to the number of tasks of a job. If somebody else changes the job at the same time, it

@@ -1,0 +1,34 @@
+package preview
+
+import (
+	"context"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
+)
+
+// WarnOfScaleDown names the healthy tasks that a lower number of replicas would stop before the
+// remaining tasks are ready.
+func WarnOfScaleDown(ctx context.Context, report output.Reporter, c console.Client, old api.Job, replicas int) {
+	if old.Type != api.ServiceJob || replicas < 1 || replicas >= old.Replicas {
+		return
+	}
+
+	ctx, cancel := context.WithTimeout(ctx, console.RequestTimeout)
+	defer cancel()
+	scaled := old.Spec()
+	scaled.Replicas = replicas
+	const createOnly = false
+	planned, err := c.Plan(ctx, scaled, createOnly, api.WriteOptions{KeepDigest: true})
+	if err != nil {
+		report.Warnf("cannot check whether the remaining tasks of %s are ready: %v", old.Name, err)
+		return
+	}
+
+	for _, slot := range planned.Plan.Slots {
+		if slot.StillNeeded {
+			report.Warnf("the healthy task %s %s", slot.Task, slot.Reason)
+		}
+	}
+}
