@@ -8,7 +8,6 @@ import (
 	"io"
 	"math/rand/v2"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
@@ -105,13 +104,7 @@ func Run(ctx context.Context, cfg Config, c experiment.Case, r *rand.Rand) (even
 	}
 	listen(l.Nodes())
 	listeners.Go(func() { x.watchInstances(listening) })
-	for _, s := range c.Steps {
-		before := len(l.Nodes())
-		if err = x.step(ctx, s); err != nil {
-			break
-		}
-		listen(l.Nodes()[before:])
-	}
+	err = x.steps(ctx, c, listen)
 	for job := range x.visits {
 		x.stopVisit(job)
 	}
@@ -125,21 +118,6 @@ func Run(ctx context.Context, cfg Config, c experiment.Case, r *rand.Rand) (even
 	results.Sort(x.events)
 	last := slices.IndexFunc(x.events, func(e results.Event) bool { return e.What == results.LabEnd })
 	return x.events[:last+1], err
-}
-
-// labConfig returns the configuration of the lab for one run of a case.
-func labConfig(cfg Config, c experiment.Case) lab.Config {
-	setup := lab.Config{
-		Binary: cfg.Binary, Driver: cfg.Driver, Network: cfg.Network, Uplinks: true, Profile: c.Profile, Log: cfg.Log,
-		VolumePrefix: fmt.Sprintf("lab-%08x-", rand.Uint32()), // not from the seed, which experiments share
-	}
-	if c.NAT {
-		setup.Places = lab.Places(c.Nodes)
-	}
-	if allow := c.Allow(); len(allow) > 0 {
-		setup.Env = []string{"ORCH_ALLOW=" + strings.Join(allow, ",")}
-	}
-	return setup
 }
 
 // awaitNoticed gives the cluster time to report the nodes that are still unplugged. Jobs can be complete before that, and the measure

@@ -15,6 +15,18 @@ import (
 	"github.com/exitae337/orchestergo/scenarios/lab"
 )
 
+// steps does the steps of a case, and calls listen with the nodes that they add.
+func (x *run) steps(ctx context.Context, c experiment.Case, listen func([]*lab.Node)) error {
+	for _, s := range c.Steps {
+		before := len(x.lab.Nodes())
+		if err := x.step(ctx, s); err != nil {
+			return err
+		}
+		listen(x.lab.Nodes()[before:])
+	}
+	return nil
+}
+
 // step does one step. Its error is an [Unfinished], a [StepError] or that of ctx.
 func (x *run) step(ctx context.Context, s experiment.Step) error {
 	err := x.do(ctx, s)

@@ -1,0 +1,25 @@
+package live
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"strings"
+
+	"github.com/exitae337/orchestergo/scenarios/experiment"
+	"github.com/exitae337/orchestergo/scenarios/lab"
+)
+
+// labConfig returns the configuration of the lab for one run of a case.
+func labConfig(cfg Config, c experiment.Case) lab.Config {
+	setup := lab.Config{
+		Binary: cfg.Binary, Driver: cfg.Driver, Network: cfg.Network, Uplinks: true, Profile: c.Profile, Log: cfg.Log,
+		VolumePrefix: fmt.Sprintf("lab-%08x-", rand.Uint32()), // not from the seed, which experiments share
+	}
+	if c.NAT {
+		setup.Places = lab.Places(c.Nodes)
+	}
+	if allow := c.Allow(); len(allow) > 0 {
+		setup.Env = []string{"ORCH_ALLOW=" + strings.Join(allow, ",")}
+	}
+	return setup
+}
