@@ -1,6 +1,7 @@
 package experiment
 
 import (
+	"slices"
 	"strings"
 	"time"
 )
@@ -21,21 +22,53 @@ const (
 	SlowestRequest = "slowest request"
 )
 
+// The measures of scheduling.
+const (
+	Makespan          = "makespan"
+	WaitingTime       = "waiting time"
+	ResponseTime      = "response time"
+	BidsPerTask       = "bids per task"
+	IdealWaitingTime  = Ideal + WaitingTime
+	IdealResponseTime = Ideal + ResponseTime
+	ResponseRatio     = "response ratio"
+)
+
+// Ideal is the prefix of the measures that are computed for an ideal central queue.
+const Ideal = "ideal "
+
 // RequestTimeout is how long a visitor waits for an answer.
 const RequestTimeout = 15 * time.Second
 
 // Measures are all that an experiment can measure in a run, besides [TasksOf] each job.
 var Measures = []Measure{
 	{"noticed", "time from a fault until another node first reports it", "s"},
-	{"repaired", "time from a fault until all tasks run on reachable nodes; 0 if no task was missing", "s"},
-	{"started", "time from run, scale or update until all tasks run that version", "s"},
+	{"repaired", "time from a fault until each running task that it removed has run again on a reachable node; 0 if it removed none", "s"},
+	{"started", "time from run, scale or update until each task has run that version", "s"},
 	{"merged", "time from the end of a cut until no task runs twice", "s"},
-	{"incomplete", "time with at least one task missing, after the job was first fully running", "s"},
-	{"task-seconds lost", "downtime summed over all tasks, after the job was first fully running", "s"},
+	{"incomplete", "time in which at least one task that had already run was missing", "s"},
+	{"task-seconds lost", "downtime summed over all tasks, from the first start of each", "s"},
 	{"task-seconds twice", "time in which a task ran twice, added up for all tasks", "s"},
 	{"moves", "how many times a task moved to another node", ""},
+	{Makespan, "time from the submission of the first batch task until the last one completes", "s"},
+	{WaitingTime, "time in which a submitted task did not run, before its start or after a fault; the mean of all tasks", "s"},
+	{ResponseTime, "time from the submission of a batch task until it completes; the mean of all batch tasks", "s"},
+	{IdealWaitingTime, "waiting time of the same batch tasks in an ideal central queue", "s"},
+	{IdealResponseTime, "response time of the same batch tasks in an ideal central queue", "s"},
+	{ResponseRatio, "response time divided by ideal response time", ""},
+	{BidsPerTask, "bids and refusals of all nodes, divided by the number of tasks; one bid can cover several tasks of a job", ""},
 	{FailedRequests, "visit requests that got an error, a status of 400 or above, or no response within " + RequestTimeout.String(), ""},
 	{SlowestRequest, "duration of the slowest visit request, including failed requests", "s"},
+}
+
+// Measured returns the names of the measures that the file lists or has expectations about.
+func (f File) Measured() []string {
+	names := slices.Clone(f.Measure)
+	for _, e := range f.Expect {
+		if !slices.Contains(names, e.Measure) {
+			names = append(names, e.Measure)
+		}
+	}
+	return names
 }
 
 // MeasureNamed returns the measure with that name. It panics if there is none.

@@ -39,6 +39,9 @@ type Config struct {
 	// VolumePrefix, if set, makes Close remove the Docker volumes whose names start with it, and the anonymous volumes of the lab's tasks.
 	VolumePrefix string
 
+	// Delays slows the links of nodes before their agents first start, by the name of the node; see [Lab.Slow].
+	Delays map[string]time.Duration
+
 	// Places puts the nodes on an [Internet], n1 at the first place and so on; further nodes are at the last one. It implies
 	// Network. The agents then find their addresses themselves, as those of users do.
 	Places []Place
@@ -271,6 +274,12 @@ func (l *Lab) launch(ctx context.Context, offers api.Resources) (*Node, error) {
 	if err != nil {
 		return nil, err
 	}
+	if by := l.cfg.Delays[n.Name]; by > 0 {
+		if err := l.Slow(ctx, n, by); err != nil {
+			return nil, err
+		}
+	}
+
 	verb := []string{"start"}
 	if peer != nil {
 		verb = []string{"join", peer.GossipAddr(), "--token-file", token}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"sync/atomic"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -27,17 +28,28 @@ const maxQueued = 10000
 
 // A delay holds back what passes a port of a switch. The port's link leads through two TAP devices, between
 // which this program copies frames. That works without the kernel's netem.
-type delay struct{ taps [2]*os.File }
+type delay struct {
+	taps      [2]*os.File
+	roundTrip atomic.Int64 // a time.Duration
+}
 
 // slow adds the duration by to every round trip through a port, in place of any earlier delay; 0 removes the delay.
 func (s *Switch) slow(ctx context.Context, port string, by time.Duration) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if err := s.unslow(ctx, port); err != nil || by <= 0 {
-		return err
+	if by <= 0 {
+		return s.unslow(ctx, port)
 	}
+
+	// Rebuilding a delay would make the link fast for a moment, and TCP remembers its shortest round trip.
+	if d := s.delays[port]; d != nil {
+		d.roundTrip.Store(int64(by))
+		return nil
+	}
+
 	outer, inner := port+"-out", port+"-in"
 	d := &delay{}
+	d.roundTrip.Store(int64(by))
 	for i, name := range []string{outer, inner} {
 		tap, err := openTap(s.ns.pid(), name)
 		if err != nil {
@@ -51,8 +63,8 @@ func (s *Switch) slow(ctx context.Context, port string, by time.Duration) error 
 	if err := s.ns.shell(ctx, script); err != nil {
 		return errors.Join(err, d.close())
 	}
-	go delayFrames(d.taps[0], d.taps[1], by/2)
-	go delayFrames(d.taps[1], d.taps[0], by-by/2)
+	go d.copyFrames(d.taps[0], d.taps[1])
+	go d.copyFrames(d.taps[1], d.taps[0])
 	s.delays[port] = d
 	return nil
 }
@@ -78,8 +90,8 @@ func (d *delay) close() error {
 	return errors.Join(errs...)
 }
 
-// delayFrames copies Ethernet frames from one TAP device to another, each delayed by hold, until one of the devices is closed.
-func delayFrames(from io.Reader, to io.Writer, hold time.Duration) {
+// copyFrames copies Ethernet frames from one TAP device to another, each delayed by half the round trip, until one of the devices is closed.
+func (d *delay) copyFrames(from io.Reader, to io.Writer) {
 	type frame struct {
 		data []byte
 		due  time.Time
@@ -99,6 +111,7 @@ func delayFrames(from io.Reader, to io.Writer, hold time.Duration) {
 		if err != nil {
 			return
 		}
+		hold := time.Duration(d.roundTrip.Load()) / 2
 		select {
 		case queue <- frame{append([]byte(nil), buf[:n]...), time.Now().Add(hold)}:
 		default:

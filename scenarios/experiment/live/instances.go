@@ -34,6 +34,9 @@ func (x *run) watchInstances(ctx context.Context) {
 
 // duplicates counts the instances that run beside another one of the same task. It records an event if that number has changed.
 func (x *run) duplicates(ctx context.Context) (int, error) {
+	x.counting.Lock()
+	defer x.counting.Unlock()
+
 	instances, err := x.instances(ctx)
 	if err != nil {
 		return 0, err
@@ -59,14 +62,14 @@ func (x *run) gone(ctx context.Context, job string) error {
 	return err
 }
 
-// instances counts the instances of each task that run on nodes that are not frozen.
+// instances counts the instances of each task that run on nodes that are neither down nor frozen.
 func (x *run) instances(ctx context.Context) (map[string]int, error) {
 	all, err := x.lab.Instances(ctx)
 	nodes := x.cluster().Nodes
 	instances := map[string]int{}
 	for _, c := range all {
 		n := x.lab.NodeByID(c.Node)
-		if n == nil || !slices.ContainsFunc(nodes, func(o *results.Node) bool { return o.Name == n.Name && o.Frozen }) {
+		if n == nil || !slices.ContainsFunc(nodes, func(o *results.Node) bool { return o.Name == n.Name && (o.Down || o.Frozen) }) {
 			instances[c.Task]++
 		}
 	}

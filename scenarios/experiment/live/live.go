@@ -6,13 +6,13 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"math/rand/v2"
 	"slices"
 	"sync"
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/runtime/util/timing"
 	"github.com/exitae337/orchestergo/scenarios/experiment"
 	"github.com/exitae337/orchestergo/scenarios/experiment/results"
 	"github.com/exitae337/orchestergo/scenarios/lab"
@@ -30,6 +30,9 @@ type Config struct {
 	Driver  string    // for the jobs: "process" or "docker"
 	Network bool      // the nodes have networks of their own, which needs Linux and root
 	Log     io.Writer // gets what is done to the nodes; nil discards it
+
+	// Measures are the measures of the experiment. Bids are counted only if it names them, and duplicates from the first step on.
+	Measures []string
 }
 
 // An Unfinished error says that a wait of the experiment took too long. The run still counts, as one in which something was not
@@ -57,10 +60,13 @@ type run struct {
 	mu     sync.Mutex // guards what follows
 	began  time.Time
 	events []results.Event
-	known  map[string]bool // UIDs of events
+	heard  map[string]int // indexes of events, by UID
+	bids   map[int]int    // the bids recorded so far, by the agent's PID; nil if bids are not measured
 	jobs   map[string]api.Job
 
 	replayed *results.Cluster // the cluster after all events; nil if there are new ones
+
+	counting sync.Mutex // keeps counts of duplicates in order
 
 	doubt chan struct{} // closed when tasks may have second instances from now on
 	once  sync.Once     // closes doubt
@@ -71,12 +77,13 @@ type run struct {
 // steps such as "any two".
 func Run(ctx context.Context, cfg Config, c experiment.Case, r *rand.Rand) (events []results.Event, err error) {
 	setup := labConfig(cfg, c)
+	setup.Delays, c.Steps = initialDelays(c, r)
 	l, err := lab.NewLab(setup)
 	if err != nil {
 		return nil, err
 	}
 	x := &run{
-		lab: l, rand: r, known: map[string]bool{}, jobs: map[string]api.Job{}, visits: map[string]*visit{}, doubt: make(chan struct{}),
+		lab: l, rand: r, heard: map[string]int{}, jobs: map[string]api.Job{}, visits: map[string]*visit{}, doubt: make(chan struct{}),
 		sandbox: experiment.Sandbox{
 			Server: []string{cfg.Binary, "lab", ServeCommand}, ServerPort: firstServerPort, VolumePrefix: setup.VolumePrefix,
 		},
@@ -90,11 +97,18 @@ func Run(ctx context.Context, cfg Config, c experiment.Case, r *rand.Rand) (even
 		}
 		return nil, fmt.Errorf("start %d nodes: %w", c.Nodes, err)
 	}
-	if c.NAT { // the loss of any node may cut others off
+	if err := lab.Pause(ctx, warmUp); err != nil {
+		return nil, err
+	}
+
+	if c.NAT || slices.Contains(cfg.Measures, "task-seconds twice") { // behind NAT, the loss of any node may cut others off
 		x.expectDuplicates()
 	}
+	if slices.Contains(cfg.Measures, experiment.BidsPerTask) {
+		x.bids = map[int]int{}
+	}
 	x.began = time.Now()
-	x.note(results.Event{What: results.LabReady, Nodes: lab.Names(l.Nodes())})
+	x.note(results.Event{What: results.LabReady, Nodes: lab.Names(l.Nodes()), Slow: slices.Sorted(maps.Keys(setup.Delays))})
 	listening, stop := context.WithCancel(ctx)
 	var listeners sync.WaitGroup
 	listen := func(nodes []*lab.Node) {
@@ -112,7 +126,7 @@ func Run(ctx context.Context, cfg Config, c experiment.Case, r *rand.Rand) (even
 		x.awaitNoticed(ctx)
 		err = x.check(ctx)
 	}
-	x.note(results.Event{What: results.LabEnd})
+	x.conclude(ctx)
 	stop()
 	listeners.Wait()
 	results.Sort(x.events)
@@ -120,15 +134,41 @@ func Run(ctx context.Context, cfg Config, c experiment.Case, r *rand.Rand) (even
 	return x.events[:last+1], err
 }
 
-// awaitNoticed gives the cluster time to report the nodes that are still unplugged. Jobs can be complete before that, and the measure
+// conclude takes the last readings, and records the end of the run.
+func (x *run) conclude(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, checkLimit)
+	defer cancel()
+
+	x.countBids(ctx, x.lab.Nodes())
+	if x.cluster().Counted {
+		_, _ = x.duplicates(ctx) // after an error, the previous count stands
+	}
+	x.note(results.Event{What: results.LabEnd})
+
+	// The listeners may lag behind the nodes.
+	for _, n := range x.answering(x.lab.Nodes()) {
+		_ = n.Service().Events(ctx, api.EventFilter{Since: x.began}, x.hear) // the other nodes have the same events
+	}
+}
+
+// answering returns those of the nodes whose agents run and are not frozen.
+func (x *run) answering(nodes []*lab.Node) []*lab.Node {
+	c := x.cluster()
+	return slices.DeleteFunc(slices.Clone(nodes), func(n *lab.Node) bool {
+		state := c.Node(n.Name)
+		return state == nil || !state.Up()
+	})
+}
+
+// awaitNoticed gives the cluster time to report the nodes that are still down. Jobs can be complete before that, and the measure
 // "noticed" would then read "never".
 func (x *run) awaitNoticed(ctx context.Context) {
 	// A timeout is no error: the measure shows it.
-	_ = lab.Within(ctx, checkLimit, "unplugged nodes are reported", func(context.Context) error {
+	_ = lab.Within(ctx, checkLimit, "dead nodes are reported", func(context.Context) error {
 		nodes := x.cluster().Nodes
 		unnoticed := slices.ContainsFunc(nodes, func(n *results.Node) bool { return n.Unnoticed })
 		if unnoticed && slices.ContainsFunc(nodes, (*results.Node).Up) {
-			return errors.New("an unplugged node has not been reported yet")
+			return errors.New("a dead node has not been reported yet")
 		}
 		return nil
 	})
@@ -186,39 +226,6 @@ func (x *run) cluster() *results.Cluster {
 		x.replayed = results.Replay(events)
 	}
 	return x.replayed
-}
-
-// listenAgain is the pause before a node that did not answer is asked for events again.
-const listenAgain = 50 * time.Millisecond
-
-// listen records what a node reports until ctx ends. A node that starts again is listened to again.
-func (x *run) listen(ctx context.Context, n *lab.Node) {
-	for ctx.Err() == nil {
-		if n.Running() {
-			_ = n.Service().Events(ctx, api.EventFilter{Follow: true, Since: x.began}, func(e api.Event) error {
-				// the node may have been killed
-				x.hear(e)
-				return nil
-			})
-		}
-		timing.Sleep(ctx, listenAgain) // the loop ends with ctx
-	}
-}
-
-// hear records an event of a node, unless another node has reported it.
-func (x *run) hear(e api.Event) {
-	x.mu.Lock()
-	defer x.mu.Unlock()
-	if e.UID == "" || x.known[e.UID] || e.Type == api.EventMark || e.Type == api.EventReset {
-		return
-	}
-	x.known[e.UID] = true
-	own := results.Event{At: seconds(e.Time.Sub(x.began)), What: string(e.Type), Job: e.Job, Task: e.Task, Epoch: e.Epoch, Text: e.Message}
-	if e.NodeName != "" {
-		own.Nodes = []string{e.NodeName}
-	}
-	x.events = append(x.events, own)
-	x.replayed = nil
 }
 
 // seconds returns d in seconds, cut to whole microseconds, since the times of the nodes' events are no finer.

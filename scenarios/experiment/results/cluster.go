@@ -1,6 +1,7 @@
 package results
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 
@@ -14,6 +15,9 @@ type Cluster struct {
 	tasks map[string]map[int][]instance // by job and index
 	cuts  []Event
 
+	placedAs map[attempt]int  // the version of the job when the attempt was placed
+	exited   map[attempt]bool // attempts that have completed or failed
+
 	Second  int  // how many instances run beside another one of the same task
 	Counted bool // whether Second has been counted in this run
 }
@@ -26,7 +30,7 @@ type Node struct {
 	Paused   bool // its agent restarts, and its tasks go on
 	Draining bool
 
-	Unnoticed bool // it is unplugged, and no other node has reported that yet
+	Unnoticed bool // it is down, and no other node has reported that yet
 }
 
 // Up reports whether the node decides about tasks.
@@ -34,11 +38,33 @@ func (n *Node) Up() bool { return !n.Down && !n.Frozen && !n.Paused }
 
 type job struct {
 	wanted  int
-	whole   bool // all tasks have run since the job was started or scaled
-	version int  // rises with each update
+	version int // rises with each update
 
 	kind     api.JobType  // "" is a service
 	complete map[int]bool // the indexes of the tasks of a batch job that have succeeded
+}
+
+// A slot is a task that a job wants.
+type slot struct {
+	job   string
+	index int
+	node  string // in place of index, for a global job
+}
+
+func (s slot) String() string { return s.job + "." + cmp.Or(s.node, api.IndexName(s.index)) }
+
+// An attempt identifies an instance. The sides of a cut can choose the same epoch.
+type attempt struct {
+	task, node string
+	epoch      uint64
+}
+
+func attemptOf(e Event) attempt {
+	a := attempt{task: e.Task, epoch: e.Epoch}
+	if len(e.Nodes) > 0 {
+		a.node = e.Nodes[0]
+	}
+	return a
 }
 
 // An instance is one attempt at a task. It runs, unless its node is down.
@@ -51,7 +77,7 @@ type instance struct {
 
 // NewCluster is a cluster before the first event.
 func NewCluster() *Cluster {
-	return &Cluster{jobs: map[string]*job{}, tasks: map[string]map[int][]instance{}}
+	return &Cluster{jobs: map[string]*job{}, tasks: map[string]map[int][]instance{}, placedAs: map[attempt]int{}, exited: map[attempt]bool{}}
 }
 
 // Replay returns the cluster after all events, which are sorted.
@@ -76,11 +102,6 @@ func (c *Cluster) Apply(e Event) {
 			}
 		}
 	}
-	for name, j := range c.jobs {
-		if !j.whole && (e.Job == "" || e.Job == name) {
-			j.whole = c.Missing(name) == 0
-		}
-	}
 }
 
 // note applies an event to the nodes, job or task that it names.
@@ -95,8 +116,8 @@ func (c *Cluster) note(e Event) {
 		if j == nil {
 			j = &job{kind: e.JobType, complete: map[int]bool{}}
 			c.jobs[e.Job] = j
+			delete(c.tasks, e.Job) // those of a removed job with the same name
 		}
-		j.whole = j.whole && e.Tasks <= j.wanted
 		j.wanted = e.Tasks
 	case LabUpdated:
 		if j := c.jobs[e.Job]; j != nil {
@@ -108,17 +129,15 @@ func (c *Cluster) note(e Event) {
 	case LabKill, LabUnplug:
 		c.each(e.Nodes, func(n *Node) {
 			n.Down, n.Frozen = true, false
-			n.Unnoticed = e.What == LabUnplug
+			n.Unnoticed = true
 		})
-		for job := range c.tasks {
-			c.drop(job, func(_ int, o instance) bool { return slices.Contains(e.Nodes, o.node) })
-		}
+		c.dropOn(e.Nodes)
 	case LabFreeze:
 		c.each(e.Nodes, func(n *Node) { n.Frozen = true })
 	case LabThaw:
 		c.each(e.Nodes, func(n *Node) { n.Frozen = false })
-	case LabRestart:
-		c.each(e.Nodes, func(n *Node) { n.Paused = true })
+	case LabRestart, LabBoot:
+		c.each(e.Nodes, func(n *Node) { n.Down, n.Paused = false, true })
 	case LabStarted:
 		c.each(e.Nodes, func(n *Node) { n.Down, n.Paused = false, false })
 	case LabDrain:
@@ -144,27 +163,33 @@ func (c *Cluster) report(e Event, job string, index int) {
 		instances = map[int][]instance{}
 		c.tasks[job] = instances
 	}
-	this := func(i int, o instance) bool { return i == index && o.epoch == e.Epoch }
+	a := attemptOf(e)
+	isThis := func(o instance) bool { return o.epoch == a.epoch && o.node == a.node }
+
 	switch e.What {
+	case "task.placed":
+		c.placedAs[a] = c.version(job)
+		delete(c.exited, a) // a new job of the same name counts its epochs from 1 again
 	case "task.running":
-		if n := c.Node(e.Nodes[0]); n == nil || n.Down {
+		if n := c.Node(a.node); n == nil || n.Down || c.exited[a] { // a short task can exit before its node sees it run
 			return
 		}
-		c.drop(job, this)
-		version := 0
-		if j := c.jobs[job]; j != nil {
-			version = j.version
+		version, placed := c.placedAs[a]
+		if !placed {
+			version = c.version(job)
 		}
-		instances[index] = append(instances[index], instance{node: e.Nodes[0], epoch: e.Epoch, version: version})
+		others := slices.DeleteFunc(instances[index], isThis)
+		instances[index] = append(others, instance{node: a.node, epoch: a.epoch, version: version})
 	case "task.superseded":
 		for i, o := range instances[index] {
-			instances[index][i].superseded = o.superseded || o.epoch == e.Epoch
+			instances[index][i].superseded = o.superseded || isThis(o)
 		}
-	case "task.exited", "task.failed", "task.stopped":
-		c.drop(job, this)
-	case "task.complete":
-		c.drop(job, this)
-		if j := c.jobs[job]; j != nil && j.kind == api.BatchJob {
+	case "task.exited", "task.stopped":
+		instances[index] = slices.DeleteFunc(instances[index], isThis)
+	case "task.failed", "task.complete":
+		instances[index] = slices.DeleteFunc(instances[index], isThis)
+		c.exited[a] = true
+		if j := c.jobs[job]; j != nil && j.kind == api.BatchJob && e.What == "task.complete" {
 			j.complete[index] = true
 		}
 	}
@@ -176,7 +201,8 @@ func (c *Cluster) prune(job string, index int) {
 	instances := c.tasks[job][index]
 	ended := func(o instance) bool {
 		return o.superseded && slices.ContainsFunc(instances, func(newer instance) bool {
-			return newer.epoch > o.epoch && c.reaches(o.node, newer.node)
+			hasWon := newer.epoch > o.epoch || newer.epoch == o.epoch && !newer.superseded
+			return hasWon && c.reaches(o.node, newer.node)
 		})
 	}
 	if slices.ContainsFunc(instances, ended) {
@@ -184,10 +210,12 @@ func (c *Cluster) prune(job string, index int) {
 	}
 }
 
-// drop forgets those instances of a job for which gone returns true.
-func (c *Cluster) drop(job string, gone func(index int, o instance) bool) {
-	for i, instances := range c.tasks[job] {
-		c.tasks[job][i] = slices.DeleteFunc(instances, func(o instance) bool { return gone(i, o) })
+// dropOn forgets all instances on the nodes.
+func (c *Cluster) dropOn(nodes []string) {
+	for _, tasks := range c.tasks {
+		for i := range tasks {
+			tasks[i] = slices.DeleteFunc(tasks[i], func(o instance) bool { return slices.Contains(nodes, o.node) })
+		}
 	}
 }
 
@@ -216,78 +244,103 @@ func (c *Cluster) Cut() bool { return len(c.cuts) > 0 }
 func (c *Cluster) Jobs() []string { return slices.Sorted(maps.Keys(c.jobs)) }
 
 // Wanted is how many tasks a job should have.
-func (c *Cluster) Wanted(name string) int {
+func (c *Cluster) Wanted(name string) int { return len(c.slots(name)) }
+
+// slots returns the tasks that a job should have.
+func (c *Cluster) slots(name string) (all []slot) {
 	j := c.jobs[name]
 	switch {
 	case j == nil:
-		return 0
 	case j.kind == api.GlobalJob:
-		return len(c.schedulable())
-	}
-	return j.wanted
-}
-
-// schedulable returns the names of the nodes that should have a task of a global job.
-func (c *Cluster) schedulable() map[string]bool {
-	names := map[string]bool{}
-	for _, n := range c.Nodes {
-		if !n.Down && !n.Frozen && !n.Draining {
-			names[n.Name] = true
-		}
-	}
-	return names
-}
-
-// missingGlobal returns how many nodes lack their task of a global job.
-func (c *Cluster) missingGlobal(name string, counts func(instance) bool) int {
-	lacking := c.schedulable()
-	for _, instances := range c.tasks[name] {
-		for _, o := range instances {
-			if counts(o) {
-				delete(lacking, o.node)
+		for _, n := range c.Nodes {
+			if !n.Down && !n.Frozen && !n.Draining {
+				all = append(all, slot{job: name, node: n.Name})
 			}
 		}
+	default:
+		all = make([]slot, max(j.wanted, 0))
+		for i := range all {
+			all[i] = slot{job: name, index: i}
+		}
 	}
-	return len(lacking)
+	return all
+}
+
+// version returns how often a job has been updated.
+func (c *Cluster) version(name string) int {
+	if j := c.jobs[name]; j != nil {
+		return j.version
+	}
+	return 0
 }
 
 // Missing is how many tasks of a job do not run where the nodes can reach them. If the network is cut, it is
 // the number for the node that misses most.
-func (c *Cluster) Missing(name string) int {
-	return c.missing(name, func(instance) bool { return true })
-}
+func (c *Cluster) Missing(name string) int { return c.missing(c.slots(name), anyInstance) }
 
 // Settled reports whether all tasks of a job run in its latest version, and none on a node that drains.
 func (c *Cluster) Settled(name string) bool {
 	j := c.jobs[name]
-	return j != nil && c.missing(name, func(o instance) bool { return o.version == j.version && !c.Node(o.node).Draining }) == 0
+	return j != nil && c.missing(c.slots(name), func(o instance) bool { return o.version == j.version && !c.Node(o.node).Draining }) == 0
 }
 
-func (c *Cluster) missing(name string, counts func(instance) bool) int {
+// Complete reports whether a job is a batch job whose tasks have all succeeded.
+func (c *Cluster) Complete(name string) bool {
 	j := c.jobs[name]
-	if j == nil {
-		return 0
+	return j != nil && j.kind == api.BatchJob && !slices.ContainsFunc(c.slots(name), func(s slot) bool { return !c.isComplete(s) })
+}
+
+func (c *Cluster) isComplete(s slot) bool { return c.jobs[s.job].complete[s.index] }
+
+// anywhere stands for a node that no cut affects.
+const anywhere = ""
+
+func anyInstance(instance) bool { return true }
+
+// observers returns the nodes from which tasks should be reachable. Without cuts, all nodes reach the same tasks.
+func (c *Cluster) observers() (names []string) {
+	for _, n := range c.Nodes {
+		if c.Cut() && !n.Down && !n.Frozen {
+			names = append(names, n.Name)
+		}
 	}
-	if j.kind == api.GlobalJob {
-		return c.missingGlobal(name, counts)
+	if len(names) == 0 {
+		return []string{anywhere}
+	}
+	return names
+}
+
+// serves reports whether a task is complete, or has an instance that counts and that the observer reaches. A task of a global job
+// serves only its own node, so cuts do not matter to it.
+func (c *Cluster) serves(s slot, observer string, counts func(instance) bool) bool {
+	if s.node == "" {
+		reached := func(o instance) bool { return counts(o) && c.reaches(observer, o.node) }
+		return c.isComplete(s) || slices.ContainsFunc(c.tasks[s.job][s.index], reached)
 	}
 
-	most, seen := 0, false
-	for _, n := range c.Nodes {
-		if !n.Up() || seen && len(c.cuts) == 0 { // without cuts all of them see the same
-			continue
+	for _, instances := range c.tasks[s.job] {
+		if slices.ContainsFunc(instances, func(o instance) bool { return o.node == s.node && counts(o) }) {
+			return true
 		}
-		seen = true
-		running := 0
-		for i := range c.Wanted(name) {
-			if j.complete[i] || slices.ContainsFunc(c.tasks[name][i], func(o instance) bool { return counts(o) && c.reaches(n.Name, o.node) }) {
-				running++
+	}
+	return false
+}
+
+// lacking returns the observers that a task does not serve.
+func (c *Cluster) lacking(s slot) []string {
+	return slices.DeleteFunc(c.observers(), func(observer string) bool { return c.serves(s, observer, anyInstance) })
+}
+
+// missing returns how many of the tasks are missing for the observer that misses most.
+func (c *Cluster) missing(slots []slot, counts func(instance) bool) (most int) {
+	for _, observer := range c.observers() {
+		count := 0
+		for _, s := range slots {
+			if !c.serves(s, observer, counts) {
+				count++
 			}
 		}
-		most = max(most, c.Wanted(name)-running)
-	}
-	if !seen {
-		return c.Wanted(name)
+		most = max(most, count)
 	}
 	return most
 }

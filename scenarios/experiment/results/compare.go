@@ -3,8 +3,6 @@ package results
 import (
 	"cmp"
 	"slices"
-
-	"golang.org/x/perf/benchmath"
 )
 
 // A Difference compares a measure in two results.
@@ -35,10 +33,8 @@ func Compare(a, b *Result) []Difference {
 			if !ok || !also || !slices.Contains(b.File.Measure, m) {
 				continue
 			}
-			test := benchmath.AssumeNothing.Compare(benchmath.NewSample(fa.values, &benchmath.DefaultThresholds),
-				benchmath.NewSample(fb.values, &benchmath.DefaultThresholds))
 			all = append(all, Difference{Case: name, Measure: m, Unit: fa.Unit, A: fa.Median, B: fb.Median, RunsA: fa.Runs, RunsB: fb.Runs,
-				P: test.P, TooFew: min(fa.Runs, fb.Runs) < fewRuns})
+				P: pValue(fa.values, fb.values), TooFew: min(fa.Runs, fb.Runs) < fewRuns})
 		}
 	}
 	order := make([]*Difference, len(all))

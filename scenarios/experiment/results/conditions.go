@@ -67,7 +67,7 @@ func explain(names []string) string {
 // Conditions returns a line that says which faults and profiles the result has measured.
 func (r *Result) Conditions() string { return conditionsOf(r.Runs...).String() }
 
-// Mismatches returns a warning if two results have measured different faults, and one if they have used different profiles.
+// Mismatches returns the warnings for a comparison of two results: if their faults, profiles or rules differ, and if runs lack values.
 func Mismatches(a, b *Result) []string {
 	first, second := conditionsOf(a.Runs...), conditionsOf(b.Runs...)
 
@@ -77,6 +77,22 @@ func Mismatches(a, b *Result) []string {
 	}
 	if !slices.Equal(first.profiles, second.profiles) {
 		warnings = append(warnings, fmt.Sprintf("The profiles differ: A has %s, B has %s.", explain(first.profiles), explain(second.profiles)))
+	}
+	switch {
+	case a.Rules == b.Rules:
+	case a.Rules == 0:
+		warnings = append(warnings, "The measuring rules differ: A was "+oldRules+". To compare times, run it again.")
+	case b.Rules == 0:
+		warnings = append(warnings, "The measuring rules differ: B was "+oldRules+". To compare times, run it again.")
+	default:
+		warnings = append(warnings, fmt.Sprintf("The measuring rules differ: A is from orch %s, B from orch %s.", a.Version, b.Version))
+	}
+
+	for _, sentence := range a.gaps() {
+		warnings = append(warnings, "A: "+sentence)
+	}
+	for _, sentence := range b.gaps() {
+		warnings = append(warnings, "B: "+sentence)
 	}
 	return warnings
 }

@@ -24,6 +24,7 @@ const (
 
 // Create makes the folder of a result that has no runs yet. It must not exist.
 func (r *Result) Create(dir string) error {
+	r.Rules = currentRules
 	if err := os.Mkdir(dir, 0o755); err != nil {
 		return err
 	}
@@ -47,7 +48,7 @@ func (r *Result) writeAbout(dir string) error {
 
 // Add adds a run to the result and to its folder.
 func (r *Result) Add(dir string, run Run) error {
-	run.Values = r.valuesOf(run)
+	r.measure(&run)
 	r.Runs = append(r.Runs, run)
 	f, err := os.OpenFile(filepath.Join(dir, eventsFile), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o644)
 	if err != nil {
@@ -128,7 +129,7 @@ func (r *Result) readEvents(name string) error {
 			return fmt.Errorf("read %s: the events of run %d are missing", name, run.Number)
 		}
 		Sort(run.Events)
-		run.Values = r.valuesOf(*run)
+		r.measure(run)
 	}
 	return nil
 }
@@ -143,7 +144,8 @@ func (r *Result) WriteReports(dir string) error {
 		}
 	}
 	for name, write := range map[string]func(io.Writer) error{
-		"runs.csv": r.WriteCSV, "table.tex": text(r.TeX()), "README.md": text(r.Readme()),
+		"runs.csv": r.WriteCSV, "samples.csv": r.writeSamples, "tasks.csv": r.writeTasks,
+		"table.tex": text(r.TeX()), "README.md": text(r.Readme()),
 		"figure.svg": text(r.Figure()), "report.html": r.WritePage,
 	} {
 		f, err := os.Create(filepath.Join(dir, name))

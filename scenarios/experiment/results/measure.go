@@ -4,137 +4,131 @@ import (
 	"math"
 	"slices"
 
-	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/scenarios/experiment"
 )
 
 // Never is the value of a time whose end was not seen before the run ended.
 var Never = math.Inf(1)
 
-// Measure computes all measures of a run from its events, which are sorted. If something happened several
-// times in the run, such as a fault, the value is the median. A measure of which the run has none, such as the
-// time until a fault was noticed in a run without faults, is left out.
-func Measure(events []Event) map[string]float64 {
-	m := meter{cluster: NewCluster()}
-	for _, e := range events {
-		m.pass(e.At)
-		m.take(e)
-	}
-	values := map[string]float64{
-		"incomplete": m.incomplete, "task-seconds lost": m.lost, "moves": float64(len(movesOf(events))),
-	}
+// A Sample is one value of a measure in a run, such as the repair time of one fault.
+type Sample struct {
+	Measure string
+	Subject string  // the fault, job or task; "" if the value is about the whole run
+	At      float64 // when the measured time began
+	Value   float64 // NaN if it could not be measured
+	Note    string  // why the value is NaN, Never or only a lower bound
+}
+
+// Measure computes one value for each measure of a run from its events, which are sorted. A measure without samples, such as the repair
+// time in a run without faults, is left out.
+func Measure(events []Event) map[string]float64 { return valuesOf(Samples(events)) }
+
+// Samples computes all samples of a run from its events, which are sorted.
+func Samples(events []Event) []Sample {
+	m := meterOf(events)
+	tasks := m.ledger.list()
+
+	samples := slices.Concat(m.samples(), taskSamples(tasks), idealSamples(events), bidSamples(events, len(tasks)))
+	samples = append(samples, Sample{Measure: "moves", Value: float64(len(movesOf(events)))})
 	if total := sumRequests(events); total.Requests > 0 {
-		values[experiment.FailedRequests] = float64(total.Failed)
-		values[experiment.SlowestRequest] = total.Slowest
+		samples = append(samples,
+			Sample{Measure: experiment.FailedRequests, Value: float64(total.Failed)},
+			Sample{Measure: experiment.SlowestRequest, Value: total.Slowest})
 	}
-	if m.cluster.Counted {
-		values["task-seconds twice"] = m.twice
+
+	values := valuesOf(samples)
+	if ideal := values[experiment.IdealResponseTime]; ideal > 0 {
+		samples = append(samples, Sample{Measure: experiment.ResponseRatio, Value: values[experiment.ResponseTime] / ideal})
 	}
-	for name, times := range map[string][]*span{"noticed": m.noticed, "repaired": m.repaired, "started": m.started, "merged": m.merged} {
-		if len(times) > 0 {
-			values[name] = medianOf(times)
-		}
-	}
-	return values
+	return samples
 }
 
-// valuesOf returns the measures of a run. One that failed does not look good because it ended early: the times that
-// it did not get to are endless, and so is what was still missing.
-func (r *Result) valuesOf(run Run) map[string]float64 {
-	values := Measure(run.Events)
-	last := Replay(run.Events)
-	for _, job := range last.Jobs() {
-		values[experiment.TasksOf+job] = float64(last.Wanted(job) - last.Missing(job))
+// averaged are the measures with a sample for each task. A run's value is their mean, as in queueing theory.
+var averaged = []string{experiment.WaitingTime, experiment.ResponseTime, experiment.IdealWaitingTime, experiment.IdealResponseTime}
+
+// valuesOf reduces a run's samples to one value for each measure: Never if any sample is, and otherwise their median or mean.
+func valuesOf(samples []Sample) map[string]float64 {
+	byMeasure := map[string][]float64{}
+	for _, s := range samples {
+		if !math.IsNaN(s.Value) {
+			byMeasure[s.Measure] = append(byMeasure[s.Measure], s.Value)
+		}
 	}
-	if run.Failed == "" {
-		return values
-	}
-	if r.File.Has("visit") {
-		values[experiment.FailedRequests] = Never
-		values[experiment.SlowestRequest] = Never
-	}
-	for _, name := range r.File.Measure {
-		_, there := values[name]
-		if experiment.MeasureNamed(name).Unit == "s" && (!there || name == "incomplete" || name == "task-seconds lost") {
+
+	values := map[string]float64{}
+	for name, all := range byMeasure {
+		slices.Sort(all)
+		switch {
+		case slices.Contains(all, Never):
 			values[name] = Never
+		case slices.Contains(averaged, name):
+			for _, v := range all {
+				values[name] += v
+			}
+			values[name] /= float64(len(all))
+		default:
+			values[name] = (all[(len(all)-1)/2] + all[len(all)/2]) / 2
 		}
 	}
 	return values
 }
 
-// A span is the time from an event, such as a fault, until the cluster has reacted to it.
-type span struct {
-	from Event
-	took float64 // Never until it is over
-}
+// cutShort are the measures that would look better than they are if a run ends early.
+var cutShort = []string{"repaired", "incomplete", "task-seconds lost", experiment.FailedRequests, experiment.SlowestRequest}
 
-// A meter replays the events of a run, and adds up its measures.
-type meter struct {
-	cluster                            *Cluster
-	now                                float64
-	incomplete, lost, twice            float64
-	noticed, repaired, started, merged []*span
-}
+// measure sets the samples and values of a run. If the run did not finish, the times that it did not get to count as Never.
+func (r *Result) measure(run *Run) {
+	run.Samples = Samples(run.Events)
+	run.Values = valuesOf(run.Samples)
+	if run.Failed == "" {
+		return
+	}
 
-// pass advances the meter to now, and adds up for how long tasks were missing or ran twice meanwhile.
-func (m *meter) pass(now float64) {
-	gone, took := 0, now-m.now
-	for _, name := range m.cluster.Jobs() {
-		if m.cluster.jobs[name].whole {
-			gone += m.cluster.Missing(name)
-		}
-	}
-	if gone > 0 {
-		m.incomplete += took
-	}
-	m.lost += float64(gone) * took
-	m.twice += float64(m.cluster.Second) * took
-	m.now = now
-}
-
-func (m *meter) take(e Event) {
-	if e.IsFault() {
-		m.noticed = append(m.noticed, newSpan(e))
-		m.repaired = append(m.repaired, newSpan(e))
-	}
-	grows := e.What == LabAsked && (e.Tasks > m.cluster.Wanted(e.Job) || e.JobType == api.GlobalJob)
-	if grows || e.What == LabUpdated {
-		m.started = append(m.started, newSpan(e))
-	}
-	if e.What == LabMend {
-		m.merged = append(m.merged, newSpan(e))
-	}
-	m.cluster.Apply(e)
-	end(m.merged, e.At, func(*span) bool { return m.cluster.Second == 0 })
-	if e.reportsFault() {
-		end(m.noticed, e.At, func(s *span) bool { return s.from.touches(e.Nodes) })
-	}
-	whole := !slices.ContainsFunc(m.cluster.Jobs(), func(name string) bool { return m.cluster.Missing(name) > 0 })
-	end(m.repaired, e.At, func(*span) bool { return whole })
-	end(m.started, e.At, func(s *span) bool { return m.cluster.Settled(s.from.Job) })
-}
-
-// touches reports whether a fault is about one of the nodes.
-func (e Event) touches(nodes []string) bool {
-	return slices.ContainsFunc(nodes, func(n string) bool { return slices.Contains(e.Nodes, n) || slices.Contains(e.To, n) })
-}
-
-func newSpan(e Event) *span { return &span{e, Never} }
-
-// end ends the spans that are over.
-func end(spans []*span, at float64, over func(*span) bool) {
-	for _, s := range spans {
-		if s.took == Never && over(s) {
-			s.took = at - s.from.At
+	for _, name := range r.File.Measured() {
+		value := run.Values[name]
+		sampled := slices.ContainsFunc(run.Samples, func(s Sample) bool { return s.Measure == name })
+		notReached := !sampled && experiment.MeasureNamed(name).Unit == "s"
+		if value != Never && (notReached || slices.Contains(cutShort, name)) {
+			run.Samples = append(run.Samples, Sample{Measure: name, Value: Never, Note: "the run did not finish"})
+			run.Values[name] = Never
 		}
 	}
 }
 
-func medianOf(spans []*span) float64 {
-	values := make([]float64, len(spans))
-	for i, s := range spans {
-		values[i] = s.took
+// idealSamples returns the times that the run's tasks would have had in an ideal central queue.
+func idealSamples(events []Event) (samples []Sample) {
+	for _, e := range events {
+		switch {
+		case e.What != LabIdeal:
+		case e.Task == "":
+			for _, name := range []string{experiment.IdealWaitingTime, experiment.IdealResponseTime, experiment.ResponseRatio} {
+				samples = append(samples, Sample{Measure: name, Value: math.NaN(), Note: e.Text})
+			}
+		default:
+			samples = append(samples,
+				Sample{Measure: experiment.IdealWaitingTime, Subject: e.Task, Value: e.Waited},
+				Sample{Measure: experiment.IdealResponseTime, Subject: e.Task, Value: e.Responded})
+		}
 	}
-	slices.Sort(values)
-	return (values[(len(values)-1)/2] + values[len(values)/2]) / 2
+	return samples
+}
+
+// bidSamples returns the bids per task, if the run has tasks and its bids were counted.
+func bidSamples(events []Event, tasks int) []Sample {
+	bids, counted := 0, false
+	for _, e := range events {
+		if e.What != LabBids {
+			continue
+		}
+		if e.Text != "" {
+			return []Sample{{Measure: experiment.BidsPerTask, Value: math.NaN(), Note: e.Text}}
+		}
+		bids += e.Bids
+		counted = true
+	}
+
+	if !counted || tasks == 0 {
+		return nil
+	}
+	return []Sample{{Measure: experiment.BidsPerTask, Value: float64(bids) / float64(tasks)}}
 }

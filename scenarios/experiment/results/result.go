@@ -18,6 +18,7 @@ type About struct {
 	Command string    `json:"command"` // repeats the experiment in the folder of the result
 	Version string    `json:"version"` // of orch
 	Commit  string    `json:"commit"`
+	Rules   int       `json:"rules"` // see currentRules
 	Machine Machine   `json:"machine"`
 	Began   time.Time `json:"began"`
 	Took    float64   `json:"took"` // seconds
@@ -26,6 +27,13 @@ type About struct {
 	Planned int       `json:"planned"` // how many runs were planned
 	Runs    []Run     `json:"runs"`
 }
+
+// currentRules numbers the rules by which runs are recorded. Measures are computed again whenever a result is read, so the number rises
+// only with changes that the events cannot make up for. Releases up to 0.6.0 stored no number, which reads as 0.
+const currentRules = 1
+
+// oldRules describes the results with rules 0.
+const oldRules = "recorded by the rules of orch 0.6.0 and earlier, whose times include the cluster's warm-up and omit the start of containers"
 
 // A Machine is where the nodes ran.
 type Machine struct {
@@ -47,8 +55,9 @@ type Run struct {
 	Busy   float64 `json:"busy"`
 	Failed string  `json:"failed,omitempty"` // what took too long; "" if nothing did
 
-	Events []Event            `json:"-"` // by time
-	Values map[string]float64 `json:"-"` // of all measures, see [Measure]
+	Events  []Event            `json:"-"` // by time
+	Samples []Sample           `json:"-"` // of all measures
+	Values  map[string]float64 `json:"-"` // of all measures, see [Measure]
 }
 
 // Cases returns the names of the combinations that have runs, in the order of the file.

@@ -1,6 +1,7 @@
 package results
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"math"
@@ -33,7 +34,7 @@ func (n Number) MarshalJSON() ([]byte, error) {
 	return json.Marshal(float64(n))
 }
 
-// A Figure sums up a measure over the runs of a combination. Each run counts once.
+// A Figure sums up a measure over the runs of a combination. Each run counts once, except that Min and Max cover all samples.
 type Figure struct {
 	Case    string    `json:"case"`
 	Measure string    `json:"measure"`
@@ -69,9 +70,13 @@ func (r *Result) Figures() []Figure {
 // figure sums up a measure. It returns false if no run has it.
 func (r *Result) figure(name, measure string) (Figure, bool) {
 	f := Figure{Case: name, Measure: measure, Unit: experiment.MeasureNamed(measure).Unit}
+	var samples []float64
 	for _, run := range r.of(name) {
 		if v, ok := run.Values[measure]; ok {
-			f.values = append(f.values, min(v, endless))
+			f.values = append(f.values, min(rounded(v), endless))
+			for _, s := range run.samplesOf(measure) {
+				samples = append(samples, rounded(s.Value))
+			}
 		}
 	}
 	f.Runs = len(f.values)
@@ -82,7 +87,7 @@ func (r *Result) figure(name, measure string) (Figure, bool) {
 	f.Median = bound(sum.Center)
 	f.Low = bound(sum.Lo)
 	f.High = bound(sum.Hi)
-	f.Min, f.Max = bound(f.values[0]), bound(f.values[f.Runs-1])
+	f.Min, f.Max = Number(slices.Min(samples)), Number(slices.Max(samples))
 	f.P90 = bound(f.values[int(math.Ceil(0.9*float64(f.Runs)))-1])
 	return f, true
 }
@@ -140,7 +145,14 @@ func (r *Result) Warnings() []string {
 		warn("%d of %d runs did not finish. They are included, with unfinished measures counted as infinite. The first is run %d: %s.",
 			failed, len(r.Runs), first.Number, first.Failed)
 	}
-	return all
+	if slices.ContainsFunc(r.Runs, Run.slowedLate) {
+		warn("A link became slow after its nodes had connected, so they still detected failures as on a fast link. " +
+			"To measure a network that is always slow, make slow the first step.")
+	}
+	if r.Rules == 0 {
+		warn("This result was %s.", oldRules)
+	}
+	return append(all, r.gaps()...)
 }
 
 // A Verdict is an expectation and what came out.
@@ -150,21 +162,45 @@ type Verdict struct {
 	Got  Number `json:"got"`
 	Unit string `json:"unit"`
 	Held bool   `json:"held"`
+	Why  string `json:"why,omitempty"` // set if the expectation fails whatever Got is
 
 	Measure string `json:"-"`
 }
 
-// Verdicts compare the expectations with each combination. One about a measure that no run has does not hold.
+// Measured says what came out, as in "2 s".
+func (v Verdict) Measured() string {
+	switch {
+	case math.IsNaN(float64(v.Got)):
+		return "nothing, because " + v.Why
+	case v.Why != "" && v.Got != Number(Never):
+		return ShowMeasure(v.Got, v.Measure) + ", but " + v.Why
+	}
+	return ShowMeasure(v.Got, v.Measure)
+}
+
+// Verdicts compare the expectations with each combination. An expectation fails if a run lacks its measure, or has a sample that never
+// ended. Expectations about faults do not apply to a control group, which is a combination without the faults of the others.
 func (r *Result) Verdicts() []Verdict {
+	hasFault := func(run Run) bool { return slices.ContainsFunc(run.Events, Event.IsFault) }
+
 	var all []Verdict
 	for _, name := range r.Cases() {
+		runs := r.of(name)
+		isControl := !slices.ContainsFunc(runs, hasFault) && slices.ContainsFunc(r.Runs, hasFault)
 		for _, e := range r.File.Expect {
-			f, ok := r.figure(name, e.Measure)
-			got := f.Get(e.Figure)
-			if !ok {
-				got = Number(Never)
+			f, measured := r.figure(name, e.Measure)
+			needsFault := slices.Contains([]string{"noticed", "repaired", "merged"}, e.Measure)
+			if isControl && needsFault && !measured {
+				continue
 			}
-			all = append(all, Verdict{Case: name, Measure: e.Measure, Text: e.Text, Got: got, Unit: f.Unit, Held: ok && e.Holds(float64(got))})
+
+			v := Verdict{Case: name, Measure: e.Measure, Text: e.Text, Got: Number(math.NaN()), Unit: f.Unit}
+			if measured {
+				v.Got = f.Get(e.Figure)
+			}
+			v.Why = cmp.Or(unfinished.in(runs, e.Measure), unmeasured.in(runs, e.Measure))
+			v.Held = v.Why == "" && e.Holds(float64(v.Got))
+			all = append(all, v)
 		}
 	}
 	return all

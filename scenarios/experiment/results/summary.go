@@ -25,7 +25,10 @@ var subjects = map[string]string{
 func (r *Result) Summary() string {
 	var clauses []string
 	for _, measure := range r.headlineMeasures() {
-		subject := cmp.Or(subjects[measure], "number of "+measure)
+		subject := cmp.Or(subjects[measure], measure)
+		if experiment.MeasureNamed(measure).Unit == "" && measure != experiment.ResponseRatio {
+			subject = "number of " + measure
+		}
 		clauses = append(clauses, "median "+subject+" "+r.medians(measure))
 	}
 
@@ -50,6 +53,7 @@ func (r *Result) headlineMeasures() []string {
 
 	for _, matters := range []func(string) bool{
 		func(m string) bool { return m == experiment.FailedRequests || m == experiment.SlowestRequest },
+		func(m string) bool { return m == experiment.WaitingTime || m == experiment.IdealWaitingTime },
 		func(m string) bool { return m == "repaired" || m == "merged" },
 		func(m string) bool { return strings.HasPrefix(m, experiment.TasksOf) },
 	} {

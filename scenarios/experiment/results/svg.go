@@ -6,6 +6,8 @@ import (
 	"math"
 	"strconv"
 	"strings"
+
+	"github.com/exitae337/orchestergo/scenarios/experiment"
 )
 
 // The colours of charts. They differ also when printed in grey, and for people who do not see red or green.
@@ -81,6 +83,9 @@ func (s scale) ticks(n int) []float64 {
 	return all
 }
 
+// figureWidth is the width in pixels that a row of several panels does not exceed.
+const figureWidth = 1250
+
 // Figure draws a panel for each measure: a dot for each run, and the median with its interval.
 func (r *Result) Figure() string {
 	cases, measures := r.Cases(), r.File.Measure
@@ -92,35 +97,49 @@ func (r *Result) Figure() string {
 	}
 	measured := r.Conditions()
 	captionWidth := 32 + 5.5*float64(len(measured))
-	d := newDrawing(max(520, captionWidth, 20+float64(len(measures))*(wide+gap+14)), top+high+below+44)
+
+	// Panels wrap into rows, so that the figure stays readable on a page.
+	across, down := wide+gap+14, top+high+below
+	columns := max(1, min(len(measures), int(figureWidth/across)))
+	bottom := down * math.Ceil(float64(len(measures))/float64(columns))
+	d := newDrawing(max(520, captionWidth, 20+float64(columns)*across), bottom+44)
 	for i, m := range measures {
-		r.panel(d, m, cases, 72+float64(i)*(wide+gap+14), top, wide, high)
+		row, column := i/columns, i%columns
+		r.panel(d, m, cases, 72+float64(column)*across, top+float64(row)*down, wide, high)
 	}
-	d.text(16, top+high+below+16, "start",
-		"One dot is one run with a fresh cluster. Bars are medians with their 95% intervals.", footnote)
-	d.text(16, top+high+below+32, "start", measured, footnote)
+
+	d.text(16, bottom+16, "start", "One dot is one run with a fresh cluster. Bars are medians with their 95% intervals.", footnote)
+	d.text(16, bottom+32, "start", measured, footnote)
 	return d.String()
+}
+
+// largest returns the highest finite value of a measure and of its ideal or real counterpart, whose panels share a scale.
+func (r *Result) largest(measure string) (largest float64) {
+	actual := strings.TrimPrefix(measure, experiment.Ideal)
+	for _, run := range r.Runs {
+		for _, v := range []float64{run.Values[actual], run.Values[experiment.Ideal+actual]} {
+			if v != Never {
+				largest = max(largest, v)
+			}
+		}
+	}
+	return largest
 }
 
 func (r *Result) panel(d *drawing, measure string, cases []string, left, top, wide, high float64) {
 	var figures []Figure
-	largest := 0.0
 	for _, name := range cases {
 		f, _ := r.figure(name, measure)
 		figures = append(figures, f)
-		for _, v := range f.values {
-			if v < endless {
-				largest = math.Max(largest, v)
-			}
-		}
 	}
+	largest := r.largest(measure)
 	if largest == 0 {
 		largest = 1
 	}
 	y := scale{0, largest * 1.1, top + high, -high}
 	d.text(left, top-14, "start", measure, `font-weight="bold"`)
 	for _, v := range y.ticks(5) {
-		if figures[0].Unit == "" && v != math.Trunc(v) { // counts have no fractions
+		if figures[0].Unit == "" && !isRatio(measure) && v != math.Trunc(v) { // counts have no fractions
 			continue
 		}
 		d.line(left, y.at(v), left+wide, y.at(v), faint, 0.5)

@@ -1,9 +1,7 @@
 package results
 
 import (
-	"encoding/csv"
 	"fmt"
-	"io"
 	"math"
 	"strconv"
 	"strings"
@@ -12,35 +10,6 @@ import (
 
 	"github.com/exitae337/orchestergo/scenarios/experiment"
 )
-
-// WriteCSV writes a row for each run. Times are in seconds, and "inf" is one that did not end.
-func (r *Result) WriteCSV(w io.Writer) error {
-	head := []string{"run", "nodes", "profile", "case"}
-	for _, m := range r.File.Measure {
-		head = append(head, strings.NewReplacer(" ", "_", "-", "_").Replace(m))
-	}
-	rows := [][]string{append(head, "busy", "failed", "fault")}
-	for _, run := range r.Runs {
-		row := []string{strconv.Itoa(run.Number), strconv.Itoa(run.Nodes), run.Profile, run.Case}
-		for _, m := range r.File.Measure {
-			v, ok := run.Values[m]
-			cell := ""
-			switch {
-			case ok && math.IsInf(v, 0):
-				cell = "inf"
-			case ok:
-				cell = strconv.FormatFloat(math.Round(v*1e6)/1e6, 'f', -1, 64)
-			}
-			row = append(row, cell)
-		}
-		busy := ""
-		if run.Busy >= 0 {
-			busy = strconv.FormatFloat(run.Busy, 'f', 2, 64)
-		}
-		rows = append(rows, append(row, busy, run.Failed, conditionsOf(run).fault()))
-	}
-	return csv.NewWriter(w).WriteAll(rows)
-}
 
 // Show formats a value for people: a time in seconds (unit "s") with three digits and its unit, or as "never"; other values as they
 // are.
@@ -67,6 +36,9 @@ func Show[T ~float64](value T, unit string) string {
 
 // ShowMeasure formats a value of the measure with that name. Task-seconds are a sum over tasks, and must not look like a duration.
 func ShowMeasure[T ~float64](value T, measure string) string {
+	if isRatio(measure) {
+		return Show(math.Round(float64(value)*1000)/1000, "")
+	}
 	if !strings.HasPrefix(measure, "task-seconds") {
 		return Show(value, experiment.MeasureNamed(measure).Unit)
 	}
@@ -76,6 +48,11 @@ func ShowMeasure[T ~float64](value T, measure string) string {
 		v = digits(v)
 	}
 	return Show(v, "") + " task-s"
+}
+
+// isRatio reports whether a measure has no unit, and yet has fractions.
+func isRatio(measure string) bool {
+	return measure == experiment.BidsPerTask || measure == experiment.ResponseRatio
 }
 
 // digits rounds v to three digits, and to a whole number above that.

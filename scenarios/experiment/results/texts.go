@@ -24,9 +24,9 @@ func (r *Result) TeX() string {
 \centering
 \caption{%s Medians over runs with fresh clusters, with 95\%% confidence intervals.}
 \label{tab:%s}
-\begin{tabular}{llrrlr}
+\begin{tabular}{llrrlrr}
 \hline
- & & runs & median & 95\%% interval & 90th percentile \\
+ & & runs & median & 95\%% interval & 90th percentile & maximum \\
 \hline
 `, label(r.Name), question, label(r.Name))
 	last := ""
@@ -36,8 +36,9 @@ func (r *Result) TeX() string {
 			name = ""
 		}
 		last = f.Case
-		fmt.Fprintf(&b, "%s & %s & %d & %s & %s & %s \\\\\n", inTeX.Replace(name), inTeX.Replace(f.Measure), f.Runs,
-			inTeX.Replace(ShowMeasure(f.Median, f.Measure)), inTeX.Replace(f.Interval()), inTeX.Replace(ShowMeasure(f.P90, f.Measure)))
+		fmt.Fprintf(&b, "%s & %s & %d & %s & %s & %s & %s \\\\\n", inTeX.Replace(name), inTeX.Replace(f.Measure), f.Runs,
+			inTeX.Replace(ShowMeasure(f.Median, f.Measure)), inTeX.Replace(f.Interval()), inTeX.Replace(ShowMeasure(f.P90, f.Measure)),
+			inTeX.Replace(ShowMeasure(f.Max, f.Measure)))
 	}
 	b.WriteString("\\hline\n\\end{tabular}\n\\end{table}\n")
 	return b.String()
@@ -61,10 +62,10 @@ func (r *Result) Readme() string {
 	p := func(format string, args ...any) { fmt.Fprintf(&b, format+"\n", args...) }
 	p("# %s\n", inMarkdown.Replace(clean(r.File.Question)))
 	p("%s\n\n%s\n", inMarkdown.Replace(r.Summary()), inMarkdown.Replace(r.Conditions()))
-	p("|  | measure | runs | median | 95%% interval | 90th percentile |\n|---|---|--:|--:|---|--:|")
+	p("|  | measure | runs | median | 95%% interval | 90th percentile | maximum |\n|---|---|--:|--:|---|--:|--:|")
 	for _, f := range r.Figures() {
-		p("| %s | %s | %d | %s | %s | %s |", inMarkdown.Replace(strings.ReplaceAll(f.Case, " ", ", ")),
-			f.Measure, f.Runs, ShowMeasure(f.Median, f.Measure), f.Interval(), ShowMeasure(f.P90, f.Measure))
+		p("| %s | %s | %d | %s | %s | %s | %s |", inMarkdown.Replace(strings.ReplaceAll(f.Case, " ", ", ")),
+			f.Measure, f.Runs, ShowMeasure(f.Median, f.Measure), f.Interval(), ShowMeasure(f.P90, f.Measure), ShowMeasure(f.Max, f.Measure))
 	}
 	p("\n![The measures of all runs](figure.svg)\n")
 	for _, v := range r.Verdicts() {
@@ -90,6 +91,8 @@ func (r *Result) Readme() string {
 	p("\n## Files\n\n| | |\n|---|---|")
 	for _, row := range [][2]string{
 		{"runs.csv", "a row for each run; times in seconds, and inf for unfinished measures"},
+		{"samples.csv", "a row for each measured fault, start or task, with the reason if a value is missing or infinite"},
+		{"tasks.csv", "a row for each task: when it was submitted, started and completed, and how long it waited"},
 		{eventsFile, "everything that was done and reported in each run"},
 		{"table.tex", "the table above, for LaTeX"}, {"figure.svg", "the figure above"},
 		{"report.html", "all of this on one page, with charts of single runs"},
@@ -106,8 +109,9 @@ func (r *Result) method() []string {
 	return []string{
 		"Each run started a new cluster on one host, with real nodes as processes, ran the steps, and removed the cluster. Runs of " +
 			"different combinations were interleaved.",
-		"A run is one sample: if something happened several times in it, its median counts. The table has the median over the runs, " +
-			"with a 95% confidence interval from order statistics, which assumes nothing about the distribution. No run was left out.",
+		"Each run has one value for each measure: the median of its faults or starts, or the mean of its tasks. The value is infinite " +
+			"if one of these times never ended. The table has the median over the runs, with a 95% confidence interval from order " +
+			"statistics, which assumes nothing about the distribution. The maximum covers every fault, start and task. No run was left out.",
 	}
 }
 
@@ -139,5 +143,5 @@ func verdictText(v Verdict) string {
 	if v.Case != "" {
 		word += " with " + strings.ReplaceAll(v.Case, " ", ", ")
 	}
-	return fmt.Sprintf("%s: %s. Measured: %s.", word, clean(v.Text), ShowMeasure(v.Got, v.Measure))
+	return fmt.Sprintf("%s: %s. Measured: %s.", word, clean(v.Text), clean(v.Measured()))
 }

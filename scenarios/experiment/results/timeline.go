@@ -2,6 +2,7 @@ package results
 
 import (
 	"cmp"
+	"maps"
 	"math"
 	"slices"
 	"strings"
@@ -47,15 +48,28 @@ type move struct {
 
 // movesOf returns the moves of a run.
 func movesOf(events []Event) (all []move) {
-	lastNode := map[string]string{} // the node that had each task last
+	lastNode := map[string]string{} // the node that started each task last
+	started := map[attempt]bool{}
 	for _, e := range events {
-		if e.What != "task.running" {
+		if e.What == LabRemoved { // a later job of that name has other tasks
+			maps.DeleteFunc(lastNode, func(task, _ string) bool { return strings.HasPrefix(task, e.Job+".") })
+		}
+		if e.What == "task.placed" {
+			delete(started, attemptOf(e))
+		}
+
+		// A short task may complete before it is reported as running, and a task is reported again when its node returns.
+		a := attemptOf(e)
+		hasRun := e.What == "task.running" || e.What == "task.complete"
+		if !hasRun || started[a] {
 			continue
 		}
-		if was := lastNode[e.Task]; was != "" && was != e.Nodes[0] {
-			all = append(all, move{e.At, e.Task, was, e.Nodes[0]})
+		started[a] = true
+
+		if was := lastNode[e.Task]; was != "" && was != a.node && !e.Adopted {
+			all = append(all, move{e.At, e.Task, was, a.node})
 		}
-		lastNode[e.Task] = e.Nodes[0]
+		lastNode[e.Task] = a.node
 	}
 	return all
 }
@@ -74,6 +88,9 @@ func timelineOf(events []Event) timeline {
 	end, last := events[len(events)-1].At, 0.0
 	open := map[string]*stay{}
 	for i, e := range events {
+		if e.What == LabBids || e.What == LabIdeal {
+			continue
+		}
 		c.Apply(e)
 		t.count(c, e.At)
 		t.follow(c, e.At, end, open)
@@ -83,8 +100,8 @@ func timelineOf(events []Event) timeline {
 		if e.What == LabRequests {
 			t.requests = append(t.requests, e)
 		}
-		if over := endOf[e.What]; over != "" {
-			t.faults = append(t.faults, period{e.At, endAfter(events[i:], e, over, end), faultText(e)})
+		if endOf[e.What] != "" {
+			t.faults = append(t.faults, period{e.At, endAfter(events[i:], e, end), faultText(e)})
 		}
 	}
 	for _, n := range c.Nodes {
@@ -113,9 +130,9 @@ func faultText(e Event) string {
 }
 
 // endAfter returns when a fault was over.
-func endAfter(events []Event, fault Event, over string, end float64) float64 {
+func endAfter(events []Event, fault Event, end float64) float64 {
 	for _, e := range events {
-		if e.What == over && (len(e.Nodes) == 0 || e.touches(fault.Nodes)) {
+		if e.ends(fault) {
 			return e.At
 		}
 	}

@@ -44,7 +44,8 @@ func newScenarioDiffCommand(env *console.Env) *cobra.Command {
 		Short: "Show significant differences between two results",
 		Long: `Compare two result directories created by orch scenario run. If an argument is a scenario
 instead of a directory, it is run first. Small differences may go undetected with few runs. A
-warning is printed if the results have different faults or profiles.`,
+warning is printed if the results have different faults or profiles, or were measured by
+different rules. P is from a two-sided permutation test of the runs' ranks (Mann-Whitney U).`,
 		Example: "  orch scenario diff before after\n  orch scenario diff mine.yaml other.yaml",
 		Args: func(cmd *cobra.Command, args []string) error {
 			if len(args) != 2 {
@@ -146,7 +147,7 @@ func differenceText(d results.Difference) string {
 		return "too few runs to tell"
 	case !d.Differs:
 		return "no difference found"
-	case d.A == 0 || d.B == results.Number(results.Never) || d.A == results.Number(results.Never):
+	case d.A == 0 || d.A == d.B || d.B == results.Number(results.Never) || d.A == results.Number(results.Never):
 		return "differs"
 	}
 	if ratio := float64(d.B) / float64(d.A); ratio >= 2 {

@@ -1,0 +1,80 @@
+package results
+
+import (
+	"encoding/csv"
+	"io"
+	"math"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/exitae337/orchestergo/api"
+)
+
+// WriteCSV writes a row for each run.
+func (r *Result) WriteCSV(w io.Writer) error {
+	head := []string{"run", "nodes", "profile", "case"}
+	for _, m := range r.File.Measure {
+		head = append(head, strings.NewReplacer(" ", "_", "-", "_").Replace(m))
+	}
+	rows := [][]string{append(head, "busy", "failed", "fault")}
+	for _, run := range r.Runs {
+		row := []string{strconv.Itoa(run.Number), strconv.Itoa(run.Nodes), run.Profile, run.Case}
+		for _, m := range r.File.Measure {
+			v, ok := run.Values[m]
+			if !ok {
+				v = math.NaN()
+			}
+			row = append(row, cell(v))
+		}
+		busy := ""
+		if run.Busy >= 0 {
+			busy = strconv.FormatFloat(run.Busy, 'f', 2, 64)
+		}
+		rows = append(rows, append(row, busy, run.Failed, conditionsOf(run).fault()))
+	}
+	return csv.NewWriter(w).WriteAll(rows)
+}
+
+// writeSamples writes a row for each sample of the scenario's measures, and one for each of them that a run lacks.
+func (r *Result) writeSamples(w io.Writer) error {
+	rows := [][]string{{"run", "case", "measure", "subject", "at", "value", "note"}}
+	for _, run := range r.Runs {
+		for _, measure := range r.File.Measured() {
+			for _, s := range run.samplesOf(measure) {
+				rows = append(rows, []string{strconv.Itoa(run.Number), run.Case, measure, s.Subject, cell(s.At), cell(s.Value), s.Note})
+			}
+		}
+	}
+	return csv.NewWriter(w).WriteAll(rows)
+}
+
+// writeTasks writes a row for each task of each run.
+func (r *Result) writeTasks(w io.Writer) error {
+	rows := [][]string{{"run", "case", "job", "task", "type", "submitted", "started", "ended", "waited"}}
+	for _, run := range r.Runs {
+		for _, t := range Tasks(run.Events) {
+			if t.Type != api.BatchJob {
+				t.Ended = math.NaN() // a service is not meant to complete
+			}
+			names := []string{strconv.Itoa(run.Number), run.Case, t.Job, t.Name, string(t.Type)}
+			times := []string{cell(t.Submitted), cell(t.Started), cell(t.Ended), cell(t.Waited)}
+			rows = append(rows, slices.Concat(names, times))
+		}
+	}
+	return csv.NewWriter(w).WriteAll(rows)
+}
+
+// cell formats a value for a CSV file. Never is "inf", and NaN is empty.
+func cell(v float64) string {
+	switch {
+	case math.IsNaN(v):
+		return ""
+	case math.IsInf(v, 0):
+		return "inf"
+	}
+	return strconv.FormatFloat(rounded(v), 'f', -1, 64)
+}
+
+// rounded rounds v to the six decimals of the events' times, so that equal durations are equal numbers.
+func rounded(v float64) float64 { return math.Round(v*1e6) / 1e6 }
