@@ -174,7 +174,7 @@ func (b Builder) progress(before, after *record.Assignment, at time.Time) (out [
 		restarted = after.Restarts > before.Restarts
 	}
 	if restarted && !after.State.Final() {
-		out = append(out, b.event(api.EventTaskExited, after, at,
+		out = append(out, b.event(api.EventTaskExited, after, exitedAt(before, at),
 			fmt.Sprintf("%s; restarted in place (%d)", cmp.Or(after.WhyEnded(), "exited"), after.Restarts)))
 	}
 	changed := fresh || before.State != after.State
@@ -185,7 +185,7 @@ func (b Builder) progress(before, after *record.Assignment, at time.Time) (out [
 		}
 	case api.Running:
 		if changed || restarted || before.ContainerID != after.ContainerID {
-			out = append(out, b.running(after, at))
+			out = append(out, b.running(after, runsSince(before, after, at)))
 		}
 		if after.MigrationProgress != "" && !fresh && before.MigrationProgress != after.MigrationProgress {
 			e := b.event(api.EventTaskCopying, after, at, api.CopiesData+after.MigrationProgress)
@@ -238,10 +238,28 @@ func (b Builder) placed(a *record.Assignment, at time.Time) api.Event {
 	return e
 }
 
-func (b Builder) running(a *record.Assignment, at time.Time) api.Event {
-	if !a.StartedAt.IsZero() {
-		at = a.StartedAt
+// runsSince returns when the program of a running attempt began to run. The record after was written at the time written.
+//
+// Docker sets StartedAt when a start begins, which can be seconds earlier. The owner writes the record as soon as the start has
+// succeeded, so that time is better, unless this node has missed a version or the owner's agent has restarted in between.
+func runsSince(before, after *record.Assignment, written time.Time) time.Time {
+	isNextWrite := before != nil && before.Stamp.Writer == after.Stamp.Writer && before.Stamp.Minor+1 == after.Stamp.Minor
+	isAdopted := after.StartedAt.Before(after.AcceptedAt) && after.ReusedContainer != ""
+	if after.StartedAt.IsZero() || isNextWrite && !isAdopted && written.After(after.StartedAt) {
+		return written
 	}
+	return after.StartedAt
+}
+
+// exitedAt returns when a task exited that is restarted in place at the time restarted. Before is its previous record, or nil.
+func exitedAt(before *record.Assignment, restarted time.Time) time.Time {
+	if before != nil && before.RestartPending() && before.Crashes.Last.After(before.StartedAt) {
+		return before.Crashes.Last // the restart had a delay
+	}
+	return restarted
+}
+
+func (b Builder) running(a *record.Assignment, at time.Time) api.Event {
 	e := b.event(api.EventTaskRunning, a, at, "")
 	e.UID = UID(e.UID, a.ContainerID, a.PID)
 	if took := at.Sub(a.AcceptedAt); a.Restarts == 0 && !a.AcceptedAt.IsZero() && took >= 0 {

@@ -101,7 +101,7 @@ func TestSlotEvents(t *testing.T) {
 		{"the pull goes on", attemptOf(1, "a", 2, api.Pulling), attemptOf(1, "a", 3, api.Pulling), false, []string{}},
 		{"still starting", attemptOf(1, "a", 1, api.Accepted), attemptOf(1, "a", 2, api.Starting), false, []string{}},
 		{"running", attemptOf(1, "a", 1, api.Accepted), attemptOf(1, "a", 2, api.Running), false,
-			[]string{"task.running web.0@1 on a  after 1.5s"}},
+			[]string{"task.running web.0@1 on a  after 1m0s"}},
 		{"running, and first seen now", nil, attemptOf(1, "a", 7, api.Running), false,
 			[]string{"task.placed web.0@1 → a", "task.running web.0@1 on a  after 1.5s"}},
 		{"restarted in place", attemptOf(1, "a", 2, api.Running),
@@ -149,6 +149,30 @@ func TestSlotEvents(t *testing.T) {
 	long := teller.Slot(nil, attemptOf(1, "a", 1, api.Failed, because(strings.Repeat("ü", 100_000))), false, dawn)[1]
 	if len(long.Message) > 600 {
 		t.Errorf("a message has %d bytes, want at most 600", len(long.Message))
+	}
+}
+
+// Docker's StartedAt is when a start begins, and a restart may come long after the exit.
+func TestTimesOfStartsAndExits(t *testing.T) {
+	starting, running := attemptOf(1, "a", 2, api.Starting), attemptOf(1, "a", 3, api.Running)
+	crash, written := dawn.Add(3*time.Second), dawn.Add(5*time.Second)
+	rebooted := func(a *record.Assignment) { a.Stamp.Writer = "a.other" }
+	adopted := func(a *record.Assignment) { a.AcceptedAt, a.ReusedContainer = written, a.ContainerID }
+	crashed := func(a *record.Assignment) { a.FinishedAt, a.Crashes.Last = crash, crash }
+
+	for name, c := range map[string]struct {
+		before, after *record.Assignment
+		want          time.Time
+	}{
+		"a slow start":         {starting, running, written},
+		"a missed version":     {starting, attemptOf(1, "a", 9, api.Running), running.StartedAt},
+		"a restarted agent":    {starting, attemptOf(1, "a", 3, api.Running, rebooted), running.StartedAt},
+		"an adopted container": {starting, attemptOf(1, "a", 3, api.Running, adopted), running.StartedAt},
+		"a delayed restart":    {attemptOf(1, "a", 4, api.Starting, crashed), attemptOf(1, "a", 5, api.Starting, restarts(1)), crash},
+	} {
+		if got := teller.Slot(c.before, c.after, false, written); len(got) != 1 || !got[0].Time.Equal(c.want) {
+			t.Errorf("%s: got %+v, want one event at %s", name, got, c.want)
+		}
 	}
 }
 
