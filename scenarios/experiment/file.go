@@ -1,6 +1,7 @@
 package experiment
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -12,14 +13,16 @@ import (
 // File is an experiment.
 type File struct {
 	Question string
-	Nodes    []int    // the sizes of the cluster to try
-	NAT      bool     // the nodes are public servers and machines in two homes behind NAT
+	Nodes    []int    // the sizes of the cluster to try; empty if the file lists its nodes
+	NAT      bool     // in some case, the nodes are public servers and machines in two homes behind NAT
 	Profile  []string // the gossip profiles to try: "fast" or "lan"
 	Repeat   int      // runs of each combination
-	Steps    []Step
+	Steps    []Step   // those of the first case; the others differ only in values
 	Measure  []string // names of measures
 	Expect   []Expectation
 	Text     string // the file as it was written
+
+	variants []Case // the combinations of all settings except Nodes and Profile
 }
 
 // A Step is one line of an experiment. Each kind of step uses some of the fields.
@@ -27,10 +30,10 @@ type Step struct {
 	Line     int    // in the file, from 1
 	Do       string // "run", "kill" and so on: see Kinds
 	Job      string
-	Replicas []int
+	Replicas int
 	Image    string
 	Command  []string      // nil if none is given
-	Size     api.Resources // what each task reserves; 0 is very little
+	Size     api.Resources // what each task reserves, or each new node offers; 0 is the default
 	Priority int
 	Pull     string   // when to pull Image; "" is the API's default
 	Spec     *api.Job // the whole job of a run, if the file gives one
@@ -39,11 +42,23 @@ type Step struct {
 	Target   Target   // the nodes that the step is done to
 	To       Target   // in a cut, the nodes from which Target is cut off
 	OneWay   bool
-	Count    int // how many nodes join
+	Count    int // how many nodes join, how many jobs arrive, or how often a loop runs
 	Is       string
 	Within   time.Duration // how long a wait may take
-	For      time.Duration // a pause, how long a new task is watched, or how much longer a round trip takes
+	For      time.Duration // a pause, how long a new task is watched or jobs arrive, or how much longer a round trip takes
+
+	Type        api.JobType   // "" leaves the type to Spec or Duration
+	Duration    time.Duration // of each task of a batch job; 0 if it is unknown
+	Pack        bool
+	Constraints []string
+	Labels      map[string]string // of new nodes
+	PerSecond   float64           // how many jobs arrive, unless Load is set
+	Load        float64           // the share of the cluster's capacity that the arriving jobs need
+
+	body []Step // of a loop, which the parser unrolls
 }
+
+func (s Step) startsJobs() bool { return s.Do == "run" || s.Do == "arrive" }
 
 func (s Step) String() string {
 	switch {
@@ -88,32 +103,27 @@ type Case struct {
 	Nodes   int
 	NAT     bool
 	Profile string
-	Steps   []Step // each with one number of replicas or of nodes
+	Steps   []Step
+
+	listed []Machine // the nodes that the file describes; see [Case.Machines]
 }
 
 // Cases returns all combinations, in the order of the file. The last setting changes fastest.
 func (f File) Cases() []Case {
-	cases := []Case{{NAT: f.NAT, Steps: f.Steps}}
-	cases = split(cases, "nodes", f.Nodes, func(c *Case, n int) { c.Nodes = n })
-	cases = split(cases, "profile", f.Profile, func(c *Case, p string) { c.Profile = p })
-	for i, s := range f.Steps {
-		if s.Target.counts != nil {
-			// The setting is not named after the step, so that results of kill and unplug can be compared.
-			cases = split(cases, "dead", s.Target.counts, func(c *Case, n int) {
-				c.Steps = slices.Clone(c.Steps)
-				c.Steps[i].Target = anyNodes(n)
-			})
-		}
-		if s.Replicas == nil {
-			continue
-		}
-		cases = split(cases, s.Job, s.Replicas, func(c *Case, n int) {
-			c.Steps = slices.Clone(c.Steps)
-			c.Steps[i].Replicas = []int{n}
-		})
+	clusters := []Case{{}}
+	if len(f.Nodes) > 0 {
+		clusters = split(clusters, "nodes", f.Nodes, func(c *Case, n int) { c.Nodes = n })
 	}
-	for i := range cases {
-		cases[i].Name = strings.TrimSpace(cases[i].Name)
+	clusters = split(clusters, "profile", f.Profile, func(c *Case, p string) { c.Profile = p })
+
+	var cases []Case
+	for _, cluster := range clusters {
+		for _, c := range f.variants {
+			c.Name = strings.TrimSpace(cluster.Name + " " + c.Name)
+			c.Nodes = cmp.Or(cluster.Nodes, len(c.listed))
+			c.Profile = cluster.Profile
+			cases = append(cases, c)
+		}
 	}
 	return cases
 }

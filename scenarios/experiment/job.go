@@ -19,11 +19,15 @@ type Sandbox struct {
 	VolumePrefix string   // separates the run's volumes from all others on the machine's Docker engine
 }
 
-// NewJob returns the job of a run step, adapted to the lab.
+// NewJob returns the job of a run or arrive step, adapted to the lab.
 func (s Step) NewJob(box Sandbox) api.Job {
 	job := s.declaredJob()
 	job.Name = s.Job
-	job.Replicas = s.Replicas[0]
+	job.Replicas = s.Replicas
+	job.Type = cmp.Or(s.Type, job.Type)
+	if s.Duration > 0 && len(job.Command) == 0 {
+		job.Command = []string{"sleep", strconv.FormatFloat(s.Duration.Seconds(), 'f', -1, 64)}
+	}
 
 	job.Volumes = slices.Clone(job.Volumes)
 	for i, v := range job.Volumes {
@@ -60,6 +64,8 @@ func (s Step) declaredJob() api.Job {
 	job.Pull = cmp.Or(s.Pull, job.Pull)
 	job.Resources = api.Resources{CPUs: cmp.Or(s.Size.CPUs, api.Core/100), Memory: cmp.Or(s.Size.Memory, 16<<20)}
 	job.Priority = s.Priority
+	job.Pack = s.Pack
+	job.Constraints = s.Constraints
 	if s.Image == "" {
 		job.Driver = "process"
 	}

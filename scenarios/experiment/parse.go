@@ -22,6 +22,7 @@ const (
 	maxDuration = 24 * time.Hour
 	maxRate     = 200
 	maxCases    = 1000
+	maxUnrolled = 1000 // the steps that one loop stands for
 )
 
 // profiles are the gossip profiles that an experiment can name.
@@ -52,7 +53,6 @@ func (f Faults) Error() string {
 
 // Parse reads an experiment. The name is for errors, which are [Faults].
 func Parse(name, text string) (File, error) {
-	p := &parser{name: name}
 	f := File{Text: text, Nodes: []int{3}, Profile: []string{"fast"}, Repeat: 10,
 		Measure: []string{"noticed", "repaired", "task-seconds lost", "moves"}}
 	var doc yaml.Node
@@ -63,12 +63,47 @@ func Parse(name, text string) (File, error) {
 		return f, Faults{{name, 1,
 			"the file is empty: expected question:, nodes: and steps:; for an example, run: orch scenario show one-dies"}}
 	}
-	p.file(&f, follow(doc.Content[0]))
-	if len(p.faults) > 0 {
-		slices.SortStableFunc(p.faults, func(a, b Fault) int { return a.Line - b.Line })
-		return f, p.faults
+
+	f, faults := readCombinations(name, f, follow(doc.Content[0]))
+	if len(faults) > 0 {
+		slices.SortStableFunc(faults, func(a, b Fault) int { return a.Line - b.Line })
+		return f, faults
 	}
 	return f, nil
+}
+
+// readCombinations reads a file once to find its settings with several values, and then once for each combination of them.
+func readCombinations(name string, defaults File, root *yaml.Node) (File, Faults) {
+	f := defaults
+	first := &parser{name: name}
+	first.file(&f, root)
+	choices := combinations(first.settings)
+	if choices == nil {
+		first.fault(root, "the lists make more than %d combinations", maxCases)
+		return f, first.faults
+	}
+
+	var faults Faults
+	for _, choice := range choices {
+		one := defaults
+		p := &parser{name: name, choice: choice}
+		p.file(&one, root)
+		for _, fault := range p.faults {
+			if !slices.Contains(faults, fault) {
+				faults = append(faults, fault)
+			}
+		}
+		f.NAT = f.NAT || one.NAT
+		f.variants = append(f.variants, Case{Name: caseName(first.settings, choice), NAT: one.NAT, Steps: one.Steps, listed: p.listed})
+	}
+	if len(faults) > 0 {
+		return f, faults
+	}
+
+	if err := f.Check(); err != nil {
+		first.fault(root, "%v", err)
+	}
+	return f, first.faults
 }
 
 var yamlLine = regexp.MustCompile(`line (\d+)(?:, column \d+)?: *`)
@@ -96,7 +131,12 @@ func syntax(name, text string, err error) Fault {
 type parser struct {
 	name    string
 	faults  Faults
-	started []string // the jobs that the steps so far run
+	started []string  // the jobs that the steps so far run
+	listed  []Machine // the nodes that the file describes
+	inLoop  bool
+
+	settings []setting // those read so far
+	choice   []int     // the index of the value to read, for each setting; nil reads the first values
 }
 
 func (p *parser) fault(n *yaml.Node, format string, args ...any) {
@@ -139,9 +179,11 @@ func (p *parser) file(f *File, root *yaml.Node) {
 		case "question":
 			f.Question, _ = p.value(value, key, textType, nil).(string)
 		case "nodes":
-			f.Nodes = p.counts(value, key, maxNodes)
+			p.nodes(f, value)
 		case "nat":
-			f.NAT, _ = p.value(value, key, boolType, nil).(bool)
+			if one := p.choose(value, key, boolType, key); one != nil {
+				f.NAT, _ = p.value(one, key, boolType, nil).(bool)
+			}
 		case "profile":
 			f.Profile = p.list(value, key, profiles)
 		case "repeat":
@@ -154,6 +196,9 @@ func (p *parser) file(f *File, root *yaml.Node) {
 			expect = value
 		}
 	})
+	if f.Has("arrive") {
+		f.Measure = []string{WaitingTime, ResponseTime, Makespan}
+	}
 	if measure != nil {
 		f.Measure = p.list(measure, "measure", measureNames(p.started...))
 		p.requireVisit(f, measure, f.Measure...)
@@ -169,10 +214,6 @@ func (p *parser) file(f *File, root *yaml.Node) {
 		p.fault(root, "the question is missing; add a line such as \"question: What happens when one node dies?\"")
 	case len(f.Steps) == 0:
 		p.fault(root, "there are no steps: add a steps: list (valid steps: %s)", strings.Join(kindNames(), ", "))
-	default:
-		if err := f.Check(); err != nil {
-			p.fault(root, "%v", err)
-		}
 	}
 }
 
@@ -189,22 +230,46 @@ func (f File) Check() error {
 	if f.NAT && f.Driver() == "docker" {
 		return errors.New("nat: true cannot be combined with images: containers use this host's network")
 	}
-	if err := f.checkVictims(); err != nil {
-		return err
-	}
-	if n := len(f.Cases()); n < 1 || n > maxCases {
+
+	cases := f.Cases()
+	if n := len(cases); n < 1 || n > maxCases {
 		return fmt.Errorf("the number of combinations is %d, but must be from 1 to %d", n, maxCases)
+	}
+	for _, c := range cases {
+		if err := c.check(); err != nil {
+			return err
+		}
 	}
 	return nil
 }
 
-// checkVictims returns an error if a step takes down more nodes than the smallest cluster has.
-func (f File) checkVictims() error {
-	for _, nodes := range f.Nodes {
-		for _, s := range f.Steps {
+// check returns an error if a step asks for more than the nodes of the case can do.
+func (c Case) check() error {
+	if c.Nodes == 0 {
+		return errors.New("the number of nodes is missing")
+	}
+
+	nodes, machines := c.Nodes, c.Machines()
+	for _, s := range c.Steps {
+		if s.Do == "join" {
 			nodes += s.Count
-			if s.Target.counts != nil && slices.Max(s.Target.counts) > nodes {
-				return fmt.Errorf("line %d cannot %s %d nodes in a cluster of %d", s.Line, s.Do, slices.Max(s.Target.counts), nodes)
+		}
+		if s.Target.role == "any" && s.Target.count > nodes {
+			return fmt.Errorf("line %d cannot %s %d nodes in a cluster of %d", s.Line, s.Do, s.Target.count, nodes)
+		}
+
+		// A whole job may depend on more than the file says about nodes, such as GPUs.
+		if s.startsJobs() && s.Spec == nil {
+			job := s.NewJob(Sandbox{})
+			if !slices.ContainsFunc(machines, func(m Machine) bool { return m.Suits(job) }) {
+				needs := strings.Join(append([]string{job.Resources.String()}, job.Constraints...), ", ")
+				return fmt.Errorf("line %d: no node can run a task of %s, which needs %s; n1 has %s", s.Line, s.Job, needs, machines[0].Size)
+			}
+		}
+
+		if s.Do == "arrive" {
+			if err := c.checkArrivals(s); err != nil {
+				return fmt.Errorf("line %d: arrive: %w", s.Line, err)
 			}
 		}
 	}

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"encoding/json"
 	"errors"
-	"maps"
 	"slices"
 	"strings"
 
@@ -34,25 +33,25 @@ func (p *parser) spec(n *yaml.Node, what string) any {
 
 	job := api.NewJob()
 	if err := rest.DecodeJob(body, &job); err != nil {
-		p.specFaults(n, err)
+		p.jobFaults(n, what, err)
 		return nil
 	}
 	return &job
 }
 
-// specFaults reports err, with one fault for each field that it names.
-func (p *parser) specFaults(at *yaml.Node, err error) {
+// jobFaults reports err, with one fault for each field that it names.
+func (p *parser) jobFaults(at *yaml.Node, what string, err error) {
 	invalid, ok := errors.AsType[*api.Error](err)
 	if !ok || len(invalid.Fields) == 0 {
-		p.fault(at, "run: spec: %v", err)
+		p.fault(at, "%s: %v", what, err)
 		return
 	}
 	for _, field := range invalid.Fields {
-		p.fault(at, "run: spec: %s: %s", strings.TrimPrefix(field.Pointer, "#/"), field.Detail)
+		p.fault(at, "%s: %s: %s", what, strings.TrimPrefix(field.Pointer, "#/"), field.Detail)
 	}
 }
 
-// completeRun fills in the defaults of a run step, and validates its job.
+// completeRun fills in the defaults of a run or arrive step, and validates its job.
 func (p *parser) completeRun(s *Step, at *yaml.Node, given map[string]bool) {
 	replicas := 1
 	if s.Spec != nil {
@@ -61,31 +60,59 @@ func (p *parser) completeRun(s *Step, at *yaml.Node, given map[string]bool) {
 		replicas = s.Spec.Replicas
 	}
 	if !given["replicas"] {
-		s.Replicas = []int{replicas}
+		s.Replicas = replicas
+	}
+
+	if s.Duration > 0 || s.Do == "arrive" {
+		global := s.Spec != nil && s.Spec.Type == api.GlobalJob
+		if global || cmp.Or(s.Type, api.BatchJob) != api.BatchJob {
+			p.fault(at, "%s: only batch jobs can arrive or have a duration: remove type", s.Do)
+		}
+		s.Type = api.BatchJob
 	}
 
 	switch {
 	case s.Job == "":
-		p.fault(at, "run: name is missing (name of the job)")
-	case s.Spec != nil:
-		p.checkSpec(*s, at, given)
+		p.fault(at, "%s: name is missing (name of the job)", s.Do)
 	case s.Pull != "" && s.Image == "":
-		p.fault(at, "run: pull needs an image")
+		p.fault(at, "%s: pull needs an image", s.Do)
+	case s.Type == api.BatchJob && s.Duration == 0 && lacksCommand(s.declaredJob()):
+		p.fault(at, "%s: the tasks would never complete: add a duration, such as duration: 5s, or a command", s.Do)
+	default:
+		p.checkJob(*s, at, given)
 	}
 }
 
-// checkSpec reports what is wrong with a run step that has a whole job.
-func (p *parser) checkSpec(s Step, at *yaml.Node, given map[string]bool) {
-	for _, key := range slices.Sorted(maps.Keys(given)) {
-		if key != "spec" && key != "name" && key != "replicas" {
-			p.fault(at, "run: %s cannot be combined with spec: set it inside spec", key)
-			return
+// checkJob reports what is wrong with the job of a step.
+func (p *parser) checkJob(s Step, at *yaml.Node, given map[string]bool) {
+	what := s.Do
+	if s.Spec != nil {
+		what += ": spec"
+		for _, key := range jobKeys {
+			if given[key.Name] && !slices.Contains([]string{"spec", "name", "replicas", "duration"}, key.Name) {
+				p.fault(at, "%s: %s cannot be combined with spec: set it inside spec", s.Do, key.Name)
+				return
+			}
 		}
 	}
 
 	job := s.NewJob(Sandbox{})
 	if err := cmp.Or(job.Validate(), checkSupported(job)); err != nil {
-		p.specFaults(at, err)
+		p.jobFaults(at, what, err)
+	}
+}
+
+// checkArrive reports the keys of an arrive step that are missing, or that exclude each other.
+func (p *parser) checkArrive(s Step, at *yaml.Node, given map[string]bool) {
+	switch {
+	case given["rate"] == given["load"]:
+		p.fault(at, "arrive: exactly one of rate and load is required, as in rate: 2/s or load: 80%%")
+	case given["for"] == given["jobs"]:
+		p.fault(at, "arrive: exactly one of for and jobs is required, as in for: 1m or jobs: 100")
+	case given["load"] && s.Duration == 0:
+		p.fault(at, "arrive: load needs the duration of the tasks, as in duration: 5s")
+	case s.Job != "" && !api.ValidJobName(arrivalName(s.Job, maxReplicas)):
+		p.fault(at, "arrive: the name %s is too long to add a number to it", s.Job)
 	}
 }
 

@@ -3,7 +3,6 @@ package experiment
 import (
 	"cmp"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -18,49 +17,118 @@ const defaultWithin = time.Minute
 // defaultRate is how many requests a visit sends from each node in a second.
 const defaultRate = 10
 
+// steps reads the steps of the file, and checks each against those before it.
 func (p *parser) steps(f *File, n *yaml.Node) {
-	if n.Kind != yaml.SequenceNode {
-		p.fault(n, "steps: expected a list, with a dash before each step")
+	before := len(p.faults)
+	steps := p.stepList(n, "steps")
+	if len(p.faults) > before { // faults about jobs could be wrong
 		return
 	}
-	jobs := map[string]bool{} // the jobs that run at this step
-	for _, one := range n.Content {
-		before := len(p.faults)
-		s := p.step(follow(one))
-		if s.Do == "run" {
-			p.started = append(p.started, s.Job)
+
+	jobs := map[string]Step{} // the jobs that exist at this step, with the steps that started them
+	control := false          // an earlier step applies to no node
+	for _, s := range steps {
+		if s.Do == "wait" && s.Job != "" && s.Is == "" {
+			s.Is = "running"
+			if jobs[s.Job].Do == "arrive" {
+				s.Is = "complete"
+			}
 		}
-		if len(p.faults) > before {
-			jobs = nil // later faults about jobs could be wrong
-			continue
+		if s.Target.role == "down" {
+			s.Target.optional = control
 		}
-		if jobs != nil {
-			p.jobs(one, s, f, jobs)
+		control = control || s.Target.optional
+
+		at := &yaml.Node{Line: s.Line}
+		if s.startsJobs() {
+			p.addJob(at, s, f, jobs)
+		} else {
+			p.useJob(at, s, f, jobs)
 		}
 		f.Steps = append(f.Steps, s)
 	}
+
+	// A run that ended during the arrivals would count the last jobs as never completed.
+	for _, s := range steps {
+		if s.Do == "arrive" && !slices.ContainsFunc(steps, func(o Step) bool { return o.Do == "wait" && o.Job == s.Job }) {
+			f.Steps = append(f.Steps, Step{Line: s.Line, Do: "wait", Job: s.Job, Is: "complete", Within: defaultWithin + s.Duration})
+		}
+	}
 }
 
-// jobs checks that a step is about a job that exists then.
-func (p *parser) jobs(at *yaml.Node, s Step, f *File, jobs map[string]bool) {
-	switch {
-	case s.Do == "run" && jobs[s.Job]:
-		p.fault(at, "run: job %s is already running; to change it, use update", s.Job)
-	case s.Do == "run":
-		jobs[s.Job] = true
-		if slices.ContainsFunc(f.Steps, func(o Step) bool { return o.Do == "run" && (o.Image == "") != (s.Image == "") }) {
-			p.fault(at, "run: cannot mix jobs with and without images in one experiment")
+// stepList reads a list of steps, and unrolls its loops.
+func (p *parser) stepList(n *yaml.Node, what string) []Step {
+	if n.Kind != yaml.SequenceNode {
+		p.fault(n, "%s: expected a list, with a dash before each step", what)
+		return nil
+	}
+
+	var steps []Step
+	for _, one := range items(n) {
+		s := p.step(one)
+		if s.Do == "run" {
+			p.started = append(p.started, s.Job)
 		}
-	case s.Job != "" && !jobs[s.Job] && s.Is != "gone":
+
+		switch {
+		case s.Do != "loop":
+			steps = append(steps, s)
+		case s.Count*len(s.body) > maxUnrolled:
+			p.fault(one, "loop: it makes %d steps, but the limit is %d", s.Count*len(s.body), maxUnrolled)
+		default:
+			steps = append(steps, slices.Repeat(s.body, s.Count)...)
+		}
+	}
+	return steps
+}
+
+// loopBody reads the steps of a loop.
+func (p *parser) loopBody(n *yaml.Node, what string) []Step {
+	if p.inLoop {
+		p.fault(n, "%s: a loop cannot contain another loop", what)
+		return nil
+	}
+	p.inLoop = true
+	defer func() { p.inLoop = false }()
+	return p.stepList(n, what)
+}
+
+// addJob checks that the jobs of a run or arrive step go together with the earlier ones, and adds the step to jobs.
+func (p *parser) addJob(at *yaml.Node, s Step, f *File, jobs map[string]Step) {
+	takesNameOf := func(a, b Step) bool { return a.Do == "arrive" && (a.Job == b.Job || IsArrivalOf(b.Job, a.Job)) }
+	switch {
+	case slices.ContainsFunc(f.Steps, func(o Step) bool { return takesNameOf(o, s) || takesNameOf(s, o) }):
+		p.fault(at, "%s: the name %s conflicts with an earlier step: arrive uses NAME, NAME-1, NAME-2 and so on", s.Do, s.Job)
+	case jobs[s.Job].startsJobs():
+		p.fault(at, "run: job %s is already running; to change it, use update", s.Job)
+	case slices.ContainsFunc(f.Steps, func(o Step) bool { return o.startsJobs() && (o.Image == "") != (s.Image == "") }):
+		p.fault(at, "%s: cannot mix jobs with and without images in one experiment", s.Do)
+	}
+	jobs[s.Job] = s
+}
+
+// useJob checks that a step is about a job that exists then, and to which it applies.
+func (p *parser) useJob(at *yaml.Node, s Step, f *File, jobs map[string]Step) {
+	origin, exists := jobs[s.Job]
+	switch {
+	case s.Job != "" && !exists && s.Is != "gone":
 		p.fault(at, "%s: there is no job %s at this step: start it with run: {name: %s}", s.Do, s.Job, s.Job)
+	case origin.Do == "arrive" && s.Is != "complete":
+		p.fault(at, "%s: %s stands for many arriving jobs, and supports only wait: {job: %s, is: complete}", s.Do, s.Job, s.Job)
+	case s.Is == "complete" && origin.NewJob(Sandbox{}).Type != api.BatchJob:
+		p.fault(at, "wait: %s is not a batch job, so it never completes: give it a duration, or type: batch", s.Job)
 	case s.Do == "remove":
 		delete(jobs, s.Job)
 	case s.Do == "visit":
 		p.markVisited(at, f, s.Job)
 	}
+
 	for _, t := range []Target{s.Target, s.To} {
-		if t.job != "" && !jobs[t.job] {
+		switch {
+		case t.job != "" && !jobs[t.job].startsJobs():
 			p.fault(at, "%s: %q refers to a job that is not running at this step", s.Do, t.Text)
+		case t.role == "coordinator" && jobs[t.job].Do == "arrive":
+			p.fault(at, "%s: each arriving job of %s has its own coordinator: use another node selector", s.Do, t.job)
 		}
 	}
 }
@@ -84,7 +152,9 @@ func (p *parser) step(n *yaml.Node) Step {
 	}
 	kind := Kinds[i]
 	s.Do = kind.Name
+	earlier := len(p.settings)
 	p.keys(&s, kind, value)
+	nameSettings(p.settings[earlier:], s)
 	return s
 }
 
@@ -96,7 +166,16 @@ func (p *parser) keys(s *Step, kind Kind, value *yaml.Node) {
 	take := func(name string, value *yaml.Node) {
 		k := kind.Keys[slices.Index(names, name)]
 		given[name] = true
-		if v := p.value(value, kind.Name+": "+name, k.Type, k.Words); v != nil {
+
+		what := kind.Name + ": " + name
+		if name == kind.Short {
+			name = kind.Name
+		}
+		value = p.choose(value, what, k.Type, cmp.Or(k.caseName, name))
+		if value == nil {
+			return
+		}
+		if v := p.value(value, what, k.Type, k.Words); v != nil {
 			k.set(s, v)
 		}
 	}
@@ -129,6 +208,9 @@ func (p *parser) complete(s *Step, at *yaml.Node, given map[string]bool) {
 	switch s.Do {
 	case "run":
 		p.completeRun(s, at, given)
+	case "arrive":
+		p.completeRun(s, at, given)
+		p.checkArrive(*s, at, given)
 	case "visit":
 		s.Rate = cmp.Or(s.Rate, defaultRate)
 	case "cut":
@@ -145,178 +227,9 @@ func (p *parser) complete(s *Step, at *yaml.Node, given map[string]bool) {
 				"\"job\", \"is\" or \"within\"")
 		case !given["for"] && !given["job"]:
 			p.fault(at, "wait: \"job\" or \"for\" is required, as in wait: {job: web, is: running}")
-		case given["job"] && !given["is"]:
-			s.Is = "running"
 		}
 		if !given["within"] {
 			s.Within = defaultWithin
 		}
 	}
-}
-
-// value reads a value for [Key.set], or returns nil and notes what is wrong.
-func (p *parser) value(n *yaml.Node, what string, t valueType, words []string) any {
-	if t == wordsType {
-		return p.words(n, what)
-	}
-	if t == specType {
-		return p.spec(n, what)
-	}
-	if t == victimsType && n.Kind == yaml.SequenceNode && len(n.Content) > 0 && strings.HasPrefix(n.Content[0].Value, "n") {
-		p.fault(n, "%s: a list must contain node counts; write names without brackets, as in n1, n2", what)
-		return nil
-	}
-	if t == victimsType && (n.Kind == yaml.SequenceNode || n.Tag == "!!int") {
-		return Target{counts: p.counts(n, what, maxNodes)}
-	}
-	if t == countsType {
-		if c := p.counts(n, what, maxReplicas); c != nil {
-			return c
-		}
-		return nil
-	}
-	if n.Kind != yaml.ScalarNode || n.Tag == "!!null" || strings.TrimSpace(n.Value) == "" {
-		p.fault(n, "%s: expected a single value", what)
-		return nil
-	}
-	return p.scalar(n, what, t, words)
-}
-
-// scalar is [parser.value] for the types that are no lists.
-func (p *parser) scalar(n *yaml.Node, what string, t valueType, words []string) any {
-	switch t {
-	case cpusType:
-		return inRange(p, n, what, api.ParseCPUs, api.Core/100, 4*api.Core)
-	case memoryType:
-		return inRange(p, n, what, api.ParseBytes, 6<<20, 4<<30)
-	case priorityType:
-		return inRange(p, n, what, strconv.Atoi, -api.MaxPriority, api.MaxPriority)
-	case countType:
-		return p.count(n, what, maxNodes)
-	case rateType:
-		return p.count(n, what, maxRate)
-	case jobType:
-		if !api.ValidJobName(n.Value) {
-			p.fault(n, "%s: invalid job name %.60q: use lowercase letters, digits and dashes", what, n.Value)
-			return nil
-		}
-	case wordType:
-		if !slices.Contains(words, n.Value) {
-			p.fault(n, "%s: %.40q must be one of %s", what, n.Value, strings.Join(words, ", "))
-			return nil
-		}
-	case boolType:
-		b, err := strconv.ParseBool(n.Value)
-		if err != nil {
-			p.fault(n, "%s: %.40q is neither true nor false", what, n.Value)
-			return nil
-		}
-		return b
-	case durationType:
-		d, err := api.ParseDuration(n.Value)
-		if err != nil || d <= 0 || time.Duration(d) > maxDuration {
-			p.fault(n, "%s: %.40q must be a duration from 1ms to 24h, such as 500ms, 30s or 2m", what, n.Value)
-			return nil
-		}
-		return time.Duration(d)
-	case targetType, victimsType:
-		target, err := ParseTarget(n.Value)
-		if err != nil {
-			p.fault(n, "%s: %v", what, err)
-			return nil
-		}
-		return target
-	}
-	return n.Value
-}
-
-// inRange reads an amount from least to most, or returns nil and notes what is wrong.
-func inRange[T cmp.Ordered](p *parser, n *yaml.Node, what string, parse func(string) (T, error), least, most T) any {
-	v, err := parse(n.Value)
-	if err != nil || v < least || v > most {
-		p.fault(n, "%s: %.40q must be from %v to %v", what, n.Value, least, most)
-		return nil
-	}
-	return v
-}
-
-// words reads a command, given as text or as a list. Text with quotes or other shell syntax is run by sh -c.
-func (p *parser) words(n *yaml.Node, what string) any {
-	if n.Kind == yaml.ScalarNode && strings.ContainsAny(n.Value, `'"\$|&;<>`) {
-		return []string{"sh", "-c", n.Value}
-	}
-	if n.Kind == yaml.ScalarNode && n.Tag != "!!null" && n.Value != "" {
-		return strings.Fields(n.Value)
-	}
-	var words []string
-	for _, one := range n.Content {
-		if follow(one).Kind != yaml.ScalarNode || n.Kind != yaml.SequenceNode {
-			words = nil
-			break
-		}
-		words = append(words, follow(one).Value)
-	}
-	if len(words) == 0 {
-		p.fault(n, "%s: expected a program and its arguments, as a string or a list", what)
-		return nil
-	}
-	return words
-}
-
-// counts reads one number or several. It returns nil after a fault.
-func (p *parser) counts(n *yaml.Node, what string, most int) []int {
-	all := []*yaml.Node{n}
-	if n.Kind == yaml.SequenceNode {
-		all = n.Content
-	}
-	var counts []int
-	for _, one := range all {
-		c := p.count(follow(one), what, most)
-		switch {
-		case c == 0:
-			return nil
-		case slices.Contains(counts, c):
-			p.fault(one, "%s: %d is given twice", what, c)
-			return nil
-		}
-		counts = append(counts, c)
-	}
-	if counts == nil {
-		p.fault(n, "%s: the list is empty", what)
-	}
-	return counts
-}
-
-// count reads a number from 1. It returns 0 after a fault.
-func (p *parser) count(n *yaml.Node, what string, most int) int {
-	c, err := strconv.Atoi(n.Value)
-	if n.Kind != yaml.ScalarNode || err != nil || c < 1 || c > most {
-		p.fault(n, "%s: %.40q must be a number from 1 to %d", what, n.Value, most)
-		return 0
-	}
-	return c
-}
-
-// list reads one or several of the allowed words.
-func (p *parser) list(n *yaml.Node, what string, allowed []string) []string {
-	all := []*yaml.Node{n}
-	if n.Kind == yaml.SequenceNode {
-		all = n.Content
-	}
-	var words []string
-	for _, one := range all {
-		word := follow(one).Value
-		switch {
-		case !slices.Contains(allowed, word):
-			p.fault(one, "%s: unknown value %.40q (valid values: %s)", what, word, strings.Join(allowed, ", "))
-		case slices.Contains(words, word):
-			p.fault(one, "%s: %s is given twice", what, word)
-		default:
-			words = append(words, word)
-		}
-	}
-	if len(all) == 0 {
-		p.fault(n, "%s: the list is empty (valid values: %s)", what, strings.Join(allowed, ", "))
-	}
-	return words
 }

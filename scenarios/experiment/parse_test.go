@@ -13,6 +13,9 @@ import (
 
 const start = "question: x\nsteps:\n  - run: {name: web}\n"
 
+// arrive is a file that ends within an arrive step.
+const arrive = start + "  - arrive: {name: a, duration: 1s, "
+
 func TestFaults(t *testing.T) {
 	tests := map[string]struct{ text, want string }{
 		"empty":            {"", "f:1: the file is empty"},
@@ -23,12 +26,12 @@ func TestFaults(t *testing.T) {
 		"top key":          {"questoin: x\n", `f:1: an experiment has an unknown key "questoin" (valid keys: question, nodes`},
 		"twice":            {"nodes: 3\nnodes: 4\n", "f:2: an experiment has a duplicate key nodes"},
 		"nodes":            {"nodes: [3, none]\n", `f:1: nodes: "none" must be a number from 1 to 100`},
-		"step":             {start + "  - kil: n1\n", `f:4: unknown step "kil" (valid steps: run, update`},
+		"step":             {start + "  - kil: n1\n", `f:4: unknown step "kil" (valid steps: run, arrive, update`},
 		"two steps in one": {start + "    kill: n1\n", `f:4: a step must have exactly one action: add a dash before "kill"`},
 		"key of a step":    {start + "  - wait: {jobs: web}\n", `f:4: wait has an unknown key "jobs" (valid keys: job, is, within, for`},
 		"nothing given":    {start + "  - kill\n", "f:4: kill: node is missing"},
 		"value of heal":    {start + "  - heal: n1\n", "f:4: heal: this step takes no value"},
-		"word":             {start + "  - wait: {job: web, is: up}\n", `f:4: wait: is: "up" must be one of running, running once, gone`},
+		"word":             {start + "  - wait: {job: web, is: up}\n", `f:4: wait: is: "up" must be one of running, running once, complete`},
 		"time":             {start + "  - wait: {job: web, within: soon}\n", `f:4: wait: within: "soon" must be a duration`},
 		"target": {start + "  - kill: the best node\n",
 			`f:4: kill: node: invalid node selector "the best node": expected one of: n2; `},
@@ -54,6 +57,28 @@ func TestFaults(t *testing.T) {
 		"rate":             {start + "  - visit: {job: web, rate: 0}\n", `f:4: visit: rate: "0" must be a number from 1 to 200`},
 		"no port":          {start + "  - run: {name: db, command: own}\n  - visit: db\n", "f:5: visit: the port of db is unknown"},
 		"no visitors":      {start + "expect: {failed requests.max: = 0}\n", `f:4: the measure "failed requests" needs a step`},
+		"later value":      {start + "  - wait: [1s, soon]\n", `f:4: wait: for: "soon" must be a duration`},
+		"value twice":      {start + "  - wait: [1s, 1s]\n", "f:4: wait: for: 1s is given twice"},
+		"list of names":    {start + "  - freeze: [n1, n2]\n", "write names without brackets"},
+		"list of jobs":     {start + "  - remove: [web, db]\n", "f:4: remove: job: expected a single value"},
+		"too many cases":   {start + strings.Repeat("  - wait: [1s, 2s]\n", 70), "more than 1000 combinations"},
+		"endless loop":     {start + "  - &a {loop: {times: 2, steps: [*a]}}\n", "a loop cannot contain another loop"},
+		"run in a loop":    {start + "  - loop: {times: 2, steps: [run: {name: db}]}\n", "job db is already running"},
+		"sizes and groups": {start + "nodes: [3, {cpus: 2}]\n", "f:4: nodes: expected nodes: {count: ...}"},
+		"no nodes":         {start + "nodes: [{count: 0}]\n", "f:4: nodes: the counts add up to 0"},
+		"label":            {start + "nodes: [{labels: {zone=a}}]\n", "must be written with a colon"},
+		"too large":        {start + "  - run: {name: db, cpus: [4, 5]}\n", "line 4: no node can run a task of db, which needs 5 cpus"},
+		"no such zone":     {start + "  - run: {name: db, constraints: node.labels.zone==a}\n", "no node can run a task of db"},
+		"complete service": {start + "  - wait: {job: web, is: complete}\n", "f:4: wait: web is not a batch job"},
+		"endless tasks":    {start + "  - arrive: {name: a, rate: 1, jobs: 5}\n", "the tasks would never complete"},
+		"no rate":          {arrive + "jobs: 5}\n", "exactly one of rate and load"},
+		"no end":           {arrive + "rate: 5}\n", "exactly one of for and jobs"},
+		"rate is NaN":      {arrive + "rate: nan, jobs: 5}\n", "must be a rate above 0"},
+		"load without %":   {arrive + "load: 2, jobs: 5}\n", "must be a percentage"},
+		"flood":            {arrive + "rate: 100, for: 1h}\n", "about 360000 tasks would arrive"},
+		"trickle":          {arrive + "rate: 1/h, for: 1s}\n", "raise the rate or the time"},
+		"name of arrival":  {arrive + "rate: 1, jobs: 5}\n  - run: {name: a-2}\n", "f:5: run: the name a-2 conflicts"},
+		"remove arrivals":  {arrive + "rate: 1, jobs: 5}\n  - remove: a\n", "f:5: remove: a stands for many arriving jobs"},
 		"empty list":       {start + "nodes: []\n", "f:4: nodes: the list is empty"},
 	}
 	for name, tt := range tests {
@@ -85,6 +110,9 @@ func TestBuiltIn(t *testing.T) {
 		if !ok || err != nil || !strings.HasSuffix(f.Question, "?") {
 			t.Errorf("%s: known %v, question %q, error %v", name, ok, f.Question, err)
 		}
+		if f.Repeat < 10 {
+			t.Errorf("%s: got %d runs, want the 10 that reports recommend", name, f.Repeat)
+		}
 	}
 	if _, ok := experiment.Text("../parse"); ok {
 		t.Error("Text reads files that are no experiments")
@@ -98,7 +126,7 @@ func TestCases(t *testing.T) {
 	var got []string
 	for _, c := range f.Cases() {
 		got = append(got, c.Name)
-		if len(c.Steps[0].Replicas) != 1 || c.Steps[1].Replicas[0] != 9 {
+		if !strings.HasSuffix(c.Name, fmt.Sprint("web=", c.Steps[0].Replicas)) || c.Steps[1].Replicas != 9 {
 			t.Errorf("%s has the steps %v", c.Name, c.Steps)
 		}
 	}

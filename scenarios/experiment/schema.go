@@ -20,6 +20,7 @@ func Schema() []byte {
 				"description": m.About, "examples": []string{"< 5" + m.Unit}}
 		}
 	}
+	group, _ := nodeGroup.keysSchema()
 	ofJob := "^" + TasksOf + jobName
 	measure := object{"anyOf": []any{object{"enum": measureNames()}, object{"type": "string", "pattern": ofJob + "$"}}}
 	b, err := json.MarshalIndent(object{
@@ -27,8 +28,9 @@ func Schema() []byte {
 		"type": "object", "additionalProperties": false, "required": []string{"question", "steps"},
 		"properties": object{
 			"question": object{"type": "string", "description": "the question that the experiment answers"},
-			"nodes":    about(oneOrMore(upTo(maxNodes)), "size of the cluster, 3 by default; with several values, all of them are tried"),
-			"nat":      object{"type": "boolean", "description": "puts nodes behind NAT, as orch lab up --nat does; needs Linux and root"},
+			"nodes": about(object{"anyOf": []any{oneOrMore(upTo(maxNodes)), group, object{"type": "array", "items": group, "minItems": 1}}},
+				"size of the cluster, 3 by default, or several sizes to try; or groups of nodes with their sizes and labels"),
+			"nat": about(oneOrMore(object{"type": "boolean"}), "puts nodes behind NAT, as orch lab up --nat does; needs Linux and root"),
 			"profile": about(oneOrMore(object{"enum": profiles}),
 				"failure detection timing: fast (the default), or lan, the timing of real nodes"),
 			"repeat": about(upTo(maxRepeat), "runs of each combination, 10 by default"),
@@ -59,21 +61,30 @@ func oneOrMore(one object) object {
 	return object{"anyOf": []any{one, object{"type": "array", "items": one, "minItems": 1, "uniqueItems": true}}}
 }
 
-// schema returns the ways to write a step.
-func (k Kind) schema() []any {
+// keysSchema returns the schema of a mapping with the kind's keys, and that of each key.
+func (k Kind) keysSchema() (full, keys object) {
 	keys, needed := object{}, []string{}
 	for _, key := range k.Keys {
-		keys[key.Name] = about(key.schema(), key.About)
+		value := key.schema()
+		if key.Type.varies() {
+			value = oneOrMore(value)
+		}
+		keys[key.Name] = about(value, key.About)
 		if key.Needed {
 			needed = append(needed, key.Name)
 		}
 	}
+	return object{"type": "object", "additionalProperties": false, "properties": keys, "required": needed}, keys
+}
+
+// schema returns the ways to write a step.
+func (k Kind) schema() []any {
 	step := func(value object) object {
 		return object{"type": "object", "additionalProperties": false,
 			"required": []string{k.Name}, "properties": object{k.Name: about(value, k.About)}}
 	}
-	full := object{"type": "object", "additionalProperties": false, "properties": keys, "required": needed}
-	if k.Name == "run" {
+	full, keys := k.keysSchema()
+	if k.Name == "run" || k.Name == "arrive" {
 		full["anyOf"] = []any{object{"required": []string{"name"}}, object{"required": []string{"spec"}}}
 	}
 	switch {
@@ -91,20 +102,24 @@ func (k Key) schema() object {
 		return object{"type": "string", "pattern": "^" + jobName + "$"}
 	case wordType:
 		return object{"enum": k.Words}
-	case wordsType:
+	case wordsType, textsType:
 		return object{"anyOf": []any{object{"type": "string"},
 			object{"type": "array", "items": object{"type": []string{"string", "number", "boolean"}}, "minItems": 1}}}
+	case nodesType:
+		return object{"type": "integer", "minimum": 0, "maximum": maxNodes}
 	case countType:
-		return upTo(maxNodes)
-	case countsType:
-		return oneOrMore(upTo(maxReplicas))
-	case durationType:
+		return upTo(maxReplicas)
+	case stepsType:
+		return object{"$ref": "#/properties/steps"}
+	case frequencyType:
+		return object{"type": []string{"string", "number"}, "examples": []string{"2/s", "30/m"}}
+	case percentType:
+		return object{"type": "string", "pattern": "%$"}
+	case durationType, delayType:
 		return object{"type": []string{"string", "number"}, "examples": []string{"500ms", "30s", "2m"}}
 	case targetType:
-		return object{"type": "string", "examples": TargetExamples}
-	case victimsType:
-		return object{"anyOf": []any{nodeKey.schema(), oneOrMore(upTo(maxNodes))}}
-	case specType:
+		return object{"type": []string{"string", "integer"}, "minimum": 0, "examples": TargetExamples}
+	case specType, labelsType:
 		return object{"type": "object"}
 	case rateType:
 		return upTo(maxRate)

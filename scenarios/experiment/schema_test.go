@@ -22,14 +22,18 @@ func TestSchema(t *testing.T) {
 	testkit.Must(t, err)
 	files := map[string]bool{
 		start + "  - kill: {node: any two}\n  - wait: 5\n  - heal\n  - heal:\nexpect: {repaired.p90: < 5s}\n": true,
-		start + "  - kil: n1\n":                                               false,
-		start + "  - wait: {job: web, is: up}\n":                              false,
-		start + "measure: [speed]\n":                                          false,
-		start + "expect: {repaired.p99: < 5s}\n":                              false,
-		start + "  - scale: {job: web}\n":                                     false,
-		start + "  - run: {spec: {name: db, driver: process}}\n  - kill: 2\n": true,
-		start + "  - run: {replicas: 2}\n":                                    false,
-		"steps: [heal]\n":                                                     false,
+		start + "  - kil: n1\n":                                                false,
+		start + "  - wait: {job: web, is: up}\n":                               false,
+		start + "measure: [speed]\n":                                           false,
+		start + "expect: {repaired.p99: < 5s}\n":                               false,
+		start + "  - scale: {job: web}\n":                                      false,
+		start + "  - run: {spec: {name: db, driver: process}}\n  - kill: 2\n":  true,
+		start + "  - run: {replicas: 2}\n":                                     false,
+		start + "  - loop: {times: 2, steps: [kill: [0, 1], wait: [0, 1s]]}\n": true,
+		start + "  - loop: {times: 2, steps: [kil: 1]}\n":                      false,
+		start + "nodes: [{count: 2, cpus: [1, 8]}, {labels: {zone: a}}]\n":     true,
+		start + "nodes: [{cpu: 2}]\n":                                          false,
+		"steps: [heal]\n":                                                      false,
 	}
 	for _, name := range experiment.BuiltIn() {
 		text, _ := experiment.Text(name)

@@ -18,12 +18,13 @@ type Target struct {
 	job    string
 	count  int
 	names  []string
-	counts []int // numbers of random nodes, each of which is a case; nil in the steps of a [Case]
+
+	optional bool // it may match no node, as in a control without faults
 }
 
 // anyNodes returns the target that draws count nodes at random.
 func anyNodes(count int) Target {
-	return Target{Text: "any " + strconv.Itoa(count), role: "any", count: count}
+	return Target{Text: "any " + strconv.Itoa(count), role: "any", count: count, optional: count == 0}
 }
 
 // A View is what is known about a cluster when a step begins.
@@ -39,7 +40,7 @@ type View struct {
 // TargetExamples show each way to name nodes.
 var TargetExamples = []string{
 	"n2", "n2, n3", "the node that was asked", "the coordinator of web", "the node with most tasks of web",
-	"the node with fewest tasks of web", "a relay", "any", "any two", "half", "all",
+	"the node with fewest tasks of web", "a relay", "0", "2", "any", "any two", "half", "all",
 	"all but one", "the rest", "all that are down", "all but one, in turn",
 }
 
@@ -48,12 +49,14 @@ const (
 	numbers = `(one|two|three|four|five|six|seven|eight|nine|\d{1,3})`
 )
 
+var nodeNames = regexp.MustCompile(`^n\d+(?:, *n\d+)*$`)
+
 // roles are the ways to name nodes. The first group is a job or a number.
 var roles = []struct {
 	role string
 	text *regexp.Regexp
 }{
-	{"names", regexp.MustCompile(`^n\d+(?:, *n\d+)*$`)},
+	{"names", nodeNames},
 	{"asked", regexp.MustCompile(`^the node that was asked$`)},
 	{"coordinator", regexp.MustCompile(`^the coordinator of ` + jobName + `$`)},
 	{"most", regexp.MustCompile(`^the node with most tasks of ` + jobName + `$`)},
@@ -71,6 +74,10 @@ const inTurn = ", in turn"
 
 // ParseTarget reads a phrase that names nodes, such as "any two". See [TargetExamples].
 func ParseTarget(s string) (Target, error) {
+	if count, err := strconv.Atoi(s); err == nil && count >= 0 {
+		return anyNodes(count), nil
+	}
+
 	t := Target{Text: strings.Join(strings.Fields(s), " ")}
 	text, turn := strings.CutSuffix(t.Text, inTurn)
 	t.InTurn = turn
@@ -85,6 +92,7 @@ func ParseTarget(s string) (Target, error) {
 			t.names = strings.Split(strings.ReplaceAll(text, " ", ""), ",")
 		case len(m) > 1 && (r.role == "any" || r.role == "all but"):
 			t.count = number(m[1])
+			t.optional = r.role == "any" && t.count == 0
 		case len(m) > 1:
 			t.job = m[1]
 		}
@@ -143,7 +151,7 @@ func (t Target) Pick(v View, taken []string, r *rand.Rand) ([]string, error) {
 		}
 		up = draw(up, t.count, r)
 	}
-	if len(up) == 0 || up[0] == "" {
+	if len(up) == 0 && !t.optional || slices.Contains(up, "") {
 		return nil, fmt.Errorf("%q matches no node: %d are up, %d are down", t.Text, len(v.Up), len(v.Down))
 	}
 	return up, nil

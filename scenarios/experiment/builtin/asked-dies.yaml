@@ -6,4 +6,4 @@ steps:
   - run: {name: web, replicas: 9}
   - unplug: the node that was asked
   - wait: {job: web, is: running}
-measure: [noticed, repaired, started]
+measure: [started, noticed]

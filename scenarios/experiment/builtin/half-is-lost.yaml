@@ -1,7 +1,7 @@
 question: Which work survives the loss of half of a full cluster?
 nodes: 4                              # each has 4 CPUs and 4 GiB
 profile: lan                          # the timing of real nodes
-repeat: 6
+repeat: 10
 steps:
   - run: {name: shop, replicas: 3, cpus: 2, priority: 10}
   - wait: {job: shop, is: running}

@@ -1,6 +1,6 @@
 question: What does it cost to give tasks back to a node that has returned?
 nodes: [3, 5]
-repeat: 5
+repeat: 10
 steps:
   - kill: any
   - run: {name: web, replicas: 9}

@@ -1,7 +1,7 @@
 question: How many requests do visitors lose when a node dies?
 nodes: 4
 profile: lan                          # the timing of real nodes
-repeat: 6
+repeat: 10
 steps:
   - run: {name: web, replicas: 2}
   - wait: {job: web, is: running}

@@ -3,6 +3,7 @@ package live
 import (
 	"fmt"
 	"math/rand/v2"
+	"strconv"
 	"strings"
 
 	"github.com/exitae337/orchestergo/scenarios/experiment"
@@ -21,5 +22,15 @@ func labConfig(cfg Config, c experiment.Case) lab.Config {
 	if allow := c.Allow(); len(allow) > 0 {
 		setup.Env = []string{"ORCH_ALLOW=" + strings.Join(allow, ",")}
 	}
+
+	// These flags come after the lab's own, and so replace its one size for all nodes.
+	flags := map[string][]string{}
+	for _, m := range c.Machines() {
+		flags[m.Name] = []string{"--cpus", m.Size.CPUs.String(), "--memory", strconv.FormatInt(int64(m.Size.Memory), 10)}
+		for key, value := range m.Labels {
+			flags[m.Name] = append(flags[m.Name], "--label", key+"="+value)
+		}
+	}
+	setup.Flags = func(node string) []string { return flags[node] }
 	return setup
 }

@@ -22,13 +22,21 @@ import (
 func Experiment(ctx context.Context, cfg Config, r *results.Result, dir string, each func(results.Run)) error {
 	cfg.Driver = r.File.Driver()
 	cfg.Network = UsesNetwork(ctx, r.File)
+	cfg.Measures = r.File.Measured()
 	cases := r.File.Cases()
-	for range r.File.Repeat {
+	for round := range r.File.Repeat {
 		for _, c := range cases {
 			run := results.Run{Number: len(r.Runs) + 1, Case: c.Name, Nodes: c.Nodes, Profile: c.Profile}
+
+			// The cases of a round share their arrivals, so that chance does not hide what the settings change.
+			sequence := run.Number
+			if r.File.Has("arrive") {
+				sequence = round + 1
+			}
+
 			before := Now()
 			var err error
-			run.Events, err = Run(ctx, cfg, c, rand.New(rand.NewPCG(r.Seed, uint64(run.Number))))
+			run.Events, err = Run(ctx, cfg, c, rand.New(rand.NewPCG(r.Seed, uint64(sequence))))
 			if unfinished, ok := errors.AsType[*Unfinished](err); ok {
 				run.Failed, err = unfinished.Text, nil
 			}

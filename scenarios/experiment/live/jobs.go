@@ -28,12 +28,12 @@ func (x *run) change(ctx context.Context, s experiment.Step) error {
 			e.JobType = job.Type
 		}
 	case "scale":
-		job.Replicas = s.Replicas[0]
+		job.Replicas = s.Replicas
 		e.What, e.Tasks = results.LabAsked, job.Replicas
 	case "update":
 		env := map[string]string{} // a copy, since all runs share the map of a spec
 		maps.Copy(env, job.Env)
-		env["EXPERIMENT_STEP"] = strconv.Itoa(s.Line) // so that the job differs
+		env["EXPERIMENT_STEP"] += strconv.Itoa(s.Line) + " " // so that the job differs, also in a loop
 		job.Env = env
 		if s.For > 0 {
 			job.Update.Monitor = new(api.Duration(s.For))
@@ -65,6 +65,9 @@ func (x *run) change(ctx context.Context, s experiment.Step) error {
 // askLimit is how long a request is tried again while the nodes are not ready.
 const askLimit = 30 * time.Second
 
+// errRejected is wrapped by the error of a request that is not worth repeating.
+var errRejected = errors.New("rejected the request")
+
 // ask calls request with the API of the first node that is up, again and again until a node accepts or refuses it, or askLimit has
 // passed.
 func (x *run) ask(ctx context.Context, request func(api.Service) error) error {
@@ -76,7 +79,7 @@ func (x *run) ask(ctx context.Context, request func(api.Service) error) error {
 			}
 			err := request(x.nodes([]string{n.Name})[0].Service())
 			if e, ok := errors.AsType[*api.Error](err); ok && e.Code != api.NotReady && e.Code != api.Internal {
-				refused = fmt.Errorf("%s rejected the request: %w", n.Name, err)
+				refused = fmt.Errorf("%s %w: %w", n.Name, errRejected, err)
 				return nil
 			}
 			return err

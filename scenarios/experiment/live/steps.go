@@ -17,9 +17,25 @@ import (
 
 // steps does the steps of a case, and calls listen with the nodes that they add.
 func (x *run) steps(ctx context.Context, c experiment.Case, listen func([]*lab.Node)) error {
+	defer x.noteIdeal(c)
+
+	ctx, cancel := context.WithCancel(ctx)
+	streams := map[string]*stream{}
+	defer func() {
+		cancel()
+		for _, arriving := range streams {
+			_ = arriving.submissions.Wait() // each stream has a wait step, which reports its error
+		}
+	}()
+
 	for _, s := range c.Steps {
+		if s.Do == "arrive" {
+			streams[s.Job] = x.arrive(ctx, c, s)
+			continue
+		}
+
 		before := len(x.lab.Nodes())
-		if err := x.step(ctx, s); err != nil {
+		if err := x.step(ctx, s, streams[s.Job]); err != nil {
 			return err
 		}
 		listen(x.lab.Nodes()[before:])
@@ -27,24 +43,33 @@ func (x *run) steps(ctx context.Context, c experiment.Case, listen func([]*lab.N
 	return nil
 }
 
-// step does one step. Its error is an [Unfinished], a [StepError] or that of ctx.
-func (x *run) step(ctx context.Context, s experiment.Step) error {
-	err := x.do(ctx, s)
+// step does one step. Arriving is nil unless the step is about the jobs of an arrive step. The error is an [Unfinished], a [StepError] or
+// that of ctx.
+func (x *run) step(ctx context.Context, s experiment.Step, arriving *stream) error {
+	var err error
+	switch {
+	case s.Is == "complete":
+		err = x.waitComplete(ctx, s, arriving)
+	case s.Target.Text != "":
+		err = x.doToNodes(ctx, s)
+	default:
+		err = x.do(ctx, s)
+	}
+
 	if ctx.Err() != nil {
 		return ctx.Err()
 	}
-	if err == nil || errors.As(err, new(*Unfinished)) {
+	if err == nil || errors.As(err, new(*Unfinished)) || errors.As(err, new(*StepError)) {
 		return err
 	}
 	return &StepError{s, err}
 }
 
+// do does a step that has no node selector.
 func (x *run) do(ctx context.Context, s experiment.Step) error {
 	switch s.Do {
-	case "run", "update", "scale", "remove":
-		return x.change(ctx, s)
 	case "wait":
-		if s.For > 0 {
+		if s.Job == "" {
 			return lab.Pause(ctx, s.For)
 		}
 		return x.wait(ctx, s)
@@ -57,14 +82,19 @@ func (x *run) do(ctx context.Context, s experiment.Step) error {
 	case "join":
 		return x.join(ctx, s.Count)
 	}
+	return x.change(ctx, s)
+}
+
+// doToNodes does a step to the nodes that it selects. In a control, there are none.
+func (x *run) doToNodes(ctx context.Context, s experiment.Step) error {
 	view := x.view(ctx)
 	nodes, err := s.Target.Pick(view, nil, x.rand)
-	if err != nil {
+	if err != nil || len(nodes) == 0 {
 		return err
 	}
 	if s.Do == "cut" {
 		others, err := s.To.Pick(view, nodes, x.rand)
-		if err != nil {
+		if err != nil || len(others) == 0 {
 			return err
 		}
 		return x.cut(ctx, nodes, others, s.OneWay)
@@ -93,6 +123,8 @@ func (x *run) hurt(ctx context.Context, s experiment.Step, names []string) error
 			return fmt.Errorf("%s is already down or frozen: use restart to start a node, or heal to unfreeze it", n.Name)
 		}
 	}
+
+	x.countBids(ctx, nodes)
 	switch s.Do {
 	case "kill":
 		return x.lab.KillHosts(ctx, func() { x.note(results.Event{What: results.LabKill, Nodes: names}) }, nodes...)
@@ -135,6 +167,7 @@ func (x *run) restart(ctx context.Context, nodes []*lab.Node) error {
 	if len(alive) < len(nodes) {
 		x.expectDuplicates()
 	}
+	x.note(results.Event{What: results.LabBoot, Nodes: lab.Names(nodes)})
 	if err := x.lab.Restart(ctx, nodes...); err != nil {
 		return err
 	}
@@ -241,6 +274,29 @@ func (x *run) wait(ctx context.Context, s experiment.Step) error {
 	return nil
 }
 
+// waitComplete waits until all tasks of a batch job have succeeded, or those of all jobs of arriving if that is not nil.
+func (x *run) waitComplete(ctx context.Context, s experiment.Step, arriving *stream) error {
+	left := []string{s.Job}
+	if arriving != nil {
+		if err := arriving.submissions.Wait(); err != nil {
+			return err
+		}
+		left = slices.Clone(arriving.jobs)
+	}
+
+	err := lab.Within(ctx, s.Within, s.Job+" is complete", func(context.Context) error {
+		left = slices.DeleteFunc(left, x.cluster().Complete)
+		if len(left) > 0 {
+			return fmt.Errorf("%s has tasks that have not succeeded", left[0])
+		}
+		return nil
+	})
+	if err != nil {
+		return &Unfinished{err.Error() + x.why(ctx, left[0])}
+	}
+	return nil
+}
+
 // why returns what a node says about the tasks of a job that do not run, or "".
 func (x *run) why(ctx context.Context, name string) string {
 	var job api.Job
@@ -267,7 +323,17 @@ func (x *run) waitAll(ctx context.Context) error {
 // view returns what is known about the nodes now, from which a step picks its targets.
 func (x *run) view(ctx context.Context) experiment.View {
 	c := x.cluster()
-	v := experiment.View{Tasks: c.On}
+	v := experiment.View{Tasks: func(name, node string) (count int) {
+		if _, isJob := x.jobs[name]; isJob {
+			return c.On(name, node)
+		}
+		for job := range x.jobs {
+			if experiment.IsArrivalOf(job, name) {
+				count += c.On(job, node)
+			}
+		}
+		return count
+	}}
 	for _, n := range c.Nodes {
 		if n.Up() {
 			v.Up = append(v.Up, n.Name)

@@ -53,7 +53,7 @@ func scenarioReference() string {
 	steps := &output.Table{}
 	for _, k := range experiment.Kinds {
 		steps.Add(k.Name, k.About)
-		for _, key := range k.Keys {
+		for _, key := range k.OwnKeys() {
 			name := key.Name
 			if name == k.Short {
 				name += " *"
@@ -75,8 +75,20 @@ func scenarioReference() string {
 	measures.Add(ofJob.Name, ofJob.About)
 	list("Measures", measures)
 	b.WriteString(`An expectation tests a statistic over all runs, such as expect: {repaired.p90: < 5s}. The
-statistics are
-` + strings.Join(experiment.Figures, ", ") + ". A setting with several values, such as nodes: [3, 5], is tried with each of them.\n\n" +
+statistics are ` + strings.Join(experiment.Figures, ", ") + `.
+
+A setting with several values, such as nodes: [3, 5] or wait: [0s, 5s], is tried with each of
+them. This works for nodes, profile, nat and all options except names, spec and steps. For
+several commands or sets of constraints, write a list of lists.
+
+For nodes of different sizes or with labels, list them in groups. The list repeats if --nodes
+or join needs more nodes:
+
+  nodes:
+    - {count: 2, cpus: 8, memory: 16GiB, labels: {zone: a}}
+    - {cpus: 2, labels: {zone: b}}
+
+` +
 		"The default profile, fast, detects failures sooner than real nodes do. For real timing, set profile: lan.\n\n" +
 		"With nat: true, the nodes are public servers and hosts behind NAT, as with orch lab up --nat.\nThis requires Linux and root.")
 	return b.String()

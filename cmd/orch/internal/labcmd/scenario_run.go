@@ -52,6 +52,8 @@ func newScenarioRunCommand(env *console.Env, version api.Version) *cobra.Command
 		Long: `Run a scenario file or a built-in scenario. Each run starts new nodes on this host and stops
 them afterwards. Ctrl-C stops the experiment and keeps the completed runs.
 
+The raw data is in runs.csv, samples.csv (each fault or start), tasks.csv and events.jsonl.
+
 The exit code is 6 if an expectation is not met.`,
 		Example: `  orch scenario run one-dies --quick
   orch scenario run mine.yaml --repeat 20 --nodes 3,5,10`,
@@ -64,7 +66,7 @@ The exit code is 6 if an expectation is not met.`,
 	f.IntVar(&s.repeat, "repeat", 0, "run each combination `N` times, overriding the file")
 	f.IntSliceVar(&s.nodes, "nodes", nil, "start `N,...` nodes, overriding the file")
 	f.StringVar(&s.dir, "dir", "", "write the results to this new `FOLDER` (default: the scenario's name and a timestamp)")
-	f.Uint64Var(&s.seed, "seed", 1, "seed `NUMBER` for random node selectors such as \"any two\"")
+	f.Uint64Var(&s.seed, "seed", 1, "seed `NUMBER` for arrivals, and for random node selectors such as \"any two\"")
 	f.BoolVarP(&s.verbose, "verbose", "v", false, "print each action on a node")
 	f.BoolVar(&s.enclosed, "enclosed", false, "")
 	_ = f.MarkHidden("enclosed") // the flag exists
@@ -144,7 +146,7 @@ func (s *scenarioRun) prepare(cmd *cobra.Command, arg string) (*results.Result, 
 		return nil, err
 	}
 	if s.quick {
-		f.Repeat, f.Nodes = quickRuns, f.Nodes[:1]
+		f.Repeat, f.Nodes = quickRuns, f.Nodes[:min(1, len(f.Nodes))]
 	}
 	if cmd.Flags().Changed("repeat") {
 		f.Repeat = s.repeat
@@ -169,8 +171,11 @@ func (s *scenarioRun) prepare(cmd *cobra.Command, arg string) (*results.Result, 
 		Name: name, Version: s.version.Version, Commit: s.version.Commit, Machine: live.Machine(), Began: now.Round(0), Seed: s.seed,
 		Nodes: f.Nodes, Planned: f.Repeat * len(f.Cases()), Runs: []results.Run{},
 	}}
-	r.Command = fmt.Sprintf("orch scenario run %s --repeat %d --nodes %s --seed %d",
-		results.ScenarioFile, f.Repeat, strings.Trim(strings.ReplaceAll(fmt.Sprint(f.Nodes), " ", ","), "[]"), s.seed)
+	nodes := ""
+	if len(f.Nodes) > 0 {
+		nodes = " --nodes " + strings.Trim(strings.ReplaceAll(fmt.Sprint(f.Nodes), " ", ","), "[]")
+	}
+	r.Command = fmt.Sprintf("orch scenario run %s --repeat %d%s --seed %d", results.ScenarioFile, f.Repeat, nodes, s.seed)
 	if live.UsesNetwork(cmd.Context(), f) {
 		r.Command = "sudo " + r.Command
 	}
@@ -216,7 +221,7 @@ func (s *scenarioRun) conclude(r *results.Result) error {
 			word, failed = "NOT as expected", true
 		}
 		s.env.Report().Notef("%s: %s, measured %s",
-			strings.TrimSpace(word+" "+v.Case), v.Text, results.ShowMeasure(v.Got, v.Measure))
+			strings.TrimSpace(word+" "+v.Case), v.Text, v.Measured())
 	}
 	if abs, err := filepath.Abs(s.dir); err == nil {
 		s.env.Report().Notef("results: %s, after %s", abs, time.Duration(r.Took*float64(time.Second)).Round(time.Second))
