@@ -50,7 +50,7 @@ var Measures = []Measure{
 	{"task-seconds twice", "time in which a task ran twice, added up for all tasks", "s"},
 	{"moves", "how many times a task moved to another node", ""},
 	{Makespan, "time from the submission of the first batch task until the last one completes", "s"},
-	{WaitingTime, "time in which a submitted task did not run, before its start or after a fault; the mean of all tasks", "s"},
+	{WaitingTime, "time in which a submitted task did not run; the mean of the batch tasks, or of all tasks if there are none", "s"},
 	{ResponseTime, "time from the submission of a batch task until it completes; the mean of all batch tasks", "s"},
 	{IdealWaitingTime, "waiting time of the same batch tasks in an ideal central queue", "s"},
 	{IdealResponseTime, "response time of the same batch tasks in an ideal central queue", "s"},

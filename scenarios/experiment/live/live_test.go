@@ -16,14 +16,21 @@ import (
 	"github.com/exitae337/orchestergo/scenarios/experiment/results"
 )
 
-// try runs the steps of an experiment once, with three nodes.
-func try(ctx context.Context, t *testing.T, steps string) ([]results.Event, error) {
+// orchBinary returns the program of the nodes, or skips the test.
+func orchBinary(t *testing.T) string {
 	t.Helper()
 	testkit.Integration(t)
 	binary := os.Getenv("ORCH_BIN")
 	if binary == "" {
 		t.Skip("starts real nodes of the program that ORCH_BIN names; make test-all sets it")
 	}
+	return binary
+}
+
+// try runs the steps of an experiment once, with three nodes.
+func try(ctx context.Context, t *testing.T, steps string) ([]results.Event, error) {
+	t.Helper()
+	binary := orchBinary(t)
 	f, err := experiment.Parse("test", "question: x\nsteps:\n"+steps)
 	testkit.Must(t, err)
 	tmp := t.TempDir()
@@ -58,6 +65,10 @@ func TestRun(t *testing.T) {
 `)
 	testkit.Must(t, err)
 	got := results.Measure(events)
+
+	// An agent may restart before any node reports it.
+	restart := slices.IndexFunc(events, func(e results.Event) bool { return e.What == results.LabRestart })
+	got["noticed"] = results.Measure(events[:restart])["noticed"]
 	for _, name := range []string{"noticed", "repaired", "started", "task-seconds lost", "moves"} {
 		if v := got[name]; v < 0 || v > 60 || name != "repaired" && v == 0 {
 			t.Errorf("%s is %v, want more than 0 and less than a minute", name, v)
@@ -125,6 +136,23 @@ profile: lan
 	restart := slices.IndexFunc(events, func(e results.Event) bool { return e.What == results.LabRestart })
 	if got := results.Measure(events[:restart])["repaired"]; got < 0.5 || got == results.Never {
 		t.Errorf("the power cut was repaired after %v s, want half a second or more", got)
+	}
+}
+
+// On links that were always slow, only gossip finds a dead node.
+func TestSlowReachesTheFailureDetector(t *testing.T) {
+	s := newScript(t)
+	s.step("slow: {node: all, by: 40ms}")
+	s.step("unplug: n3")
+
+	var got []string
+	for _, e := range s.run(3) {
+		if slices.Equal(e.Nodes, []string{"n3"}) {
+			got = append(got, e.What)
+		}
+	}
+	if slices.Contains(got, "node.silent") || !slices.Contains(got, "node.failed") {
+		t.Errorf("got the events %v, want node.failed without node.silent", got)
 	}
 }
 

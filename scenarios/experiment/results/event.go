@@ -8,6 +8,7 @@ package results
 import (
 	"cmp"
 	"slices"
+	"time"
 
 	"github.com/exitae337/orchestergo/api"
 )
@@ -28,9 +29,10 @@ type Event struct {
 
 	JobType api.JobType `json:"job_type,omitempty"` // of a LabAsked that starts a job; "" is a service
 
-	Slow    []string `json:"slow,omitempty"`    // of LabReady: the nodes whose links were slow before they connected
-	Adopted bool     `json:"adopted,omitempty"` // of task.running: the attempt took over an instance that was already running
-	Bids    int      `json:"bids,omitempty"`    // of LabBids
+	Clock   time.Time `json:"clock,omitzero"`    // of LabReady: the time from which At counts, to match the logs of tasks
+	Slow    []string  `json:"slow,omitempty"`    // of LabReady: the nodes whose links were slow before they connected
+	Adopted bool      `json:"adopted,omitempty"` // of task.running: the attempt took over an instance that was already running
+	Bids    int       `json:"bids,omitempty"`    // of LabBids
 
 	// The following are set for LabIdeal, in seconds.
 	Waited    float64 `json:"waited,omitempty"`

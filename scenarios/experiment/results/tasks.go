@@ -25,7 +25,8 @@ type Task struct {
 // Tasks returns the tasks of a run in the order of their submission. The events are sorted.
 func Tasks(events []Event) []Task { return meterOf(events).ledger.list() }
 
-// taskSamples returns the waiting time of each task, and the response times and the makespan of the batch tasks.
+// taskSamples returns the waiting times, response times and makespan of the batch tasks. Other tasks have a waiting time only in a run
+// without batch tasks, so that a service in the background does not lower the mean of a queue.
 func taskSamples(tasks []Task) (samples []Sample) {
 	add := func(measure, subject string, at, value float64, whyNever string) {
 		s := Sample{Measure: measure, Subject: subject, At: at, Value: value}
@@ -35,8 +36,12 @@ func taskSamples(tasks []Task) (samples []Sample) {
 		samples = append(samples, s)
 	}
 
+	hasBatch := slices.ContainsFunc(tasks, func(t Task) bool { return t.Type == api.BatchJob })
 	first, last := Never, 0.0
 	for _, t := range tasks {
+		if hasBatch && t.Type != api.BatchJob {
+			continue
+		}
 		add(experiment.WaitingTime, t.Name, t.Submitted, t.Waited, "the task was still waiting at the end")
 		if t.Type == api.BatchJob {
 			add(experiment.ResponseTime, t.Name, t.Submitted, t.Ended-t.Submitted, "the task did not complete")
