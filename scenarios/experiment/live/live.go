@@ -108,7 +108,8 @@ func Run(ctx context.Context, cfg Config, c experiment.Case, r *rand.Rand) (even
 		x.bids = map[int]int{}
 	}
 	x.began = time.Now()
-	x.note(results.Event{What: results.LabReady, Nodes: lab.Names(l.Nodes()), Clock: x.began.UTC(), Slow: slices.Sorted(maps.Keys(setup.Delays))})
+	slow := slices.Sorted(maps.Keys(setup.Delays))
+	x.note(results.Event{What: results.LabReady, Nodes: lab.Names(l.Nodes()), Clock: x.began.UTC(), Slow: slow})
 	listening, stop := context.WithCancel(ctx)
 	var listeners sync.WaitGroup
 	listen := func(nodes []*lab.Node) {

@@ -32,9 +32,15 @@ type record struct {
 	lastWord              string
 }
 
+// readRecord reads the file of a witness. From is Never if the witness was killed before it wrote anything.
 func readRecord(t *testing.T, name string, began time.Time) (r record) {
 	t.Helper()
 	lines := strings.Split(strings.TrimSpace(testkit.Read(t, name)), "\n")
+	r.From = results.Never
+	if len(lines) < 2 {
+		return r
+	}
+
 	var updated bool
 	_, err := fmt.Sscan(lines[0], &r.Task, &r.epoch, &r.Node, &updated)
 	testkit.Must(t, err)
@@ -47,7 +53,7 @@ func readRecord(t *testing.T, name string, began time.Time) (r record) {
 		_, err := fmt.Sscan(line, &r.lastWord, &micros)
 		testkit.Must(t, err)
 		r.To = time.UnixMicro(micros).Sub(began).Seconds()
-		r.From = cmp.Or(r.From, r.To)
+		r.From = min(r.From, r.To)
 	}
 	r.Completed = r.lastWord == "completed"
 	return r
@@ -63,6 +69,10 @@ func readTestimony(t *testing.T, dir string, events []results.Event) *testimony 
 
 	for _, name := range names {
 		r := readRecord(t, name, events[ready].Clock)
+		if r.From > events[len(events)-1].At {
+			continue // the nodes replace each other's tasks while the lab shuts down
+		}
+
 		placed, found := w.firstReport(r, "task.placed")
 		started, also := w.firstReport(r, "task.running", "task.complete")
 		if !found || !also {
