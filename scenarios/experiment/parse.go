@@ -57,7 +57,7 @@ func Parse(name, text string) (File, error) {
 		Measure: []string{"noticed", "repaired", "task-seconds lost", "moves"}}
 	var doc yaml.Node
 	if err := yaml.Unmarshal([]byte(text), &doc); err != nil {
-		return f, Faults{syntax(name, text, err)}
+		return f, append(pastedSpaces(name, text), syntax(name, text, err))
 	}
 	if len(doc.Content) == 0 {
 		return f, Faults{{name, 1,
@@ -67,7 +67,7 @@ func Parse(name, text string) (File, error) {
 	f, faults := readCombinations(name, f, follow(doc.Content[0]))
 	if len(faults) > 0 {
 		slices.SortStableFunc(faults, func(a, b Fault) int { return a.Line - b.Line })
-		return f, faults
+		return f, append(pastedSpaces(name, text), faults...)
 	}
 	return f, nil
 }
@@ -106,6 +106,15 @@ func readCombinations(name string, defaults File, root *yaml.Node) (File, Faults
 	return f, first.faults
 }
 
+// pastedSpaces points out the first non-breaking space in a file that has faults. Text from web pages has them, and no editor shows them.
+func pastedSpaces(name, text string) Faults {
+	before, _, found := strings.Cut(text, "\u00a0")
+	if !found {
+		return nil
+	}
+	return Faults{{name, 1 + strings.Count(before, "\n"), "the line has a non-breaking space: YAML requires plain spaces"}}
+}
+
 var yamlLine = regexp.MustCompile(`line (\d+)(?:, column \d+)?: *`)
 
 // syntax explains an error of the YAML library.
@@ -120,6 +129,8 @@ func syntax(name, text string, err error) Fault {
 		switch {
 		case strings.Contains(indent, "\t"):
 			return Fault{name, i + 1, "the line begins with a tab: YAML requires spaces"}
+		case strings.HasPrefix(line, "```"):
+			return Fault{name, i + 1, "the line is a Markdown code fence: remove it"}
 		case strings.Contains(line, ": >") && i+1 >= f.Line-1:
 			return Fault{name, i + 1, `> is a special character in YAML and must be quoted, as in "> 5s"`}
 		}
@@ -263,7 +274,8 @@ func (c Case) check() error {
 			job := s.NewJob(Sandbox{})
 			if !slices.ContainsFunc(machines, func(m Machine) bool { return m.Suits(job) }) {
 				needs := strings.Join(append([]string{job.Resources.String()}, job.Constraints...), ", ")
-				return fmt.Errorf("line %d: no node can run a task of %s, which needs %s; n1 has %s", s.Line, s.Job, needs, machines[0].Size)
+				return fmt.Errorf("line %d: no node can run a task of %s, which needs %s; n1 has %s",
+					s.Line, s.Job, needs, machines[0].Size)
 			}
 		}
 

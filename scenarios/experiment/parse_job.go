@@ -111,6 +111,8 @@ func (p *parser) checkArrive(s Step, at *yaml.Node, given map[string]bool) {
 		p.fault(at, "arrive: exactly one of for and jobs is required, as in for: 1m or jobs: 100")
 	case given["load"] && s.Duration == 0:
 		p.fault(at, "arrive: load needs the duration of the tasks, as in duration: 5s")
+	case given["load"] && s.Spec == nil && s.Size == api.Resources{}: // hundreds of tasks of the default size fit on a node
+		p.fault(at, "arrive: load needs the size of the tasks, as in cpus: 1")
 	case s.Job != "" && !api.ValidJobName(arrivalName(s.Job, maxReplicas)):
 		p.fault(at, "arrive: the name %s is too long to add a number to it", s.Job)
 	}
