@@ -52,6 +52,8 @@ type Member struct {
 	OtherMemory api.Bytes `json:"other_memory,omitempty"`
 	// BusyCPUs is the approximate CPU use on the node that no reservation covers. It is 0 while bids ignore that use.
 	BusyCPUs api.CPUs `json:"busy_cpus,omitempty"`
+	// NoTaskNetwork says why the node's containers run without a task network, as with rootless Docker. It is "" if they have one.
+	NoTaskNetwork string `json:"no_task_network,omitempty"`
 
 	ID      api.NodeID   `json:"-"`
 	Stamp   gossip.Stamp `json:"-"`
@@ -83,6 +85,7 @@ func (m *Member) SameContent(other *Member) bool {
 		m.GPUs == other.GPUs &&
 		m.OtherMemory == other.OtherMemory &&
 		m.BusyCPUs == other.BusyCPUs &&
+		m.NoTaskNetwork == other.NoTaskNetwork &&
 		maps.Equal(m.Labels, other.Labels) &&
 		maps.Equal(m.UserLabels, other.UserLabels)
 }
