@@ -3,8 +3,6 @@ package bidding
 import (
 	"cmp"
 	"container/heap"
-	"encoding/binary"
-	"hash/fnv"
 	"slices"
 
 	"github.com/exitae337/orchestergo/api"
@@ -18,6 +16,13 @@ type Curve struct {
 	StopFirst []SlotScore // slots that the node can take only if it stops its own old instance first
 	Volumes   float64     // the share of the job's new volumes that the node has
 	Spare     api.Bytes   // as in [Bid]
+	NoNetwork bool        // as in [Candidate]
+}
+
+// standing returns the node's standing for its next task.
+func (c Curve) standing(rules Rules) Standing {
+	standing := Standing{Volumes: c.Volumes, NoNetwork: c.NoNetwork, Shortfall: Shortfall(rules.TaskSize, c.Spare)}
+	return rules.Spread.count(standing, c.Node, c.Zone)
 }
 
 // SlotScore is the score of one slot.
@@ -28,12 +33,11 @@ type SlotScore struct {
 
 // Rules restrict an allocation.
 type Rules struct {
-	Seed   uint64               // orders nodes with equal scores; each auction has its own
-	Barred map[int][]api.NodeID // by slot: nodes that must not get it
-	// Instances counts the job's instances by zone, and may be nil. If it is set, each slot goes to the zone with the fewest instances
-	// that can take it, before scores are compared.
-	Instances map[string]int
-	TaskSize  api.Bytes // as in [Call]
+	Seed      uint64               // orders nodes with equal scores; each auction has its own
+	Barred    map[int][]api.NodeID // by slot: nodes that must not get it
+	Spread    Spread               // where the job's other tasks are
+	StopFirst bool                 // as in [Lot]
+	TaskSize  api.Bytes            // as in [Call]
 	// NearTie is the largest random bonus added to a score. It keeps concurrent auctions from all falling back to the same runner-up.
 	NearTie float64
 }
@@ -49,13 +53,16 @@ type Placement struct {
 	RunnerUpScore float64
 	Preemption    *Preemption // the node's offer, if it stops other tasks
 	Outranked     string      // as in [api.SheetRow]
+
+	standing  Standing  // the winner's
+	decidedBy criterion // what ranked the winner before the runner-up
 }
 
 // Allocate assigns each slot to the node with the best offer, and omits the slots that no node can take. Slots are tried
 // in the given order, and placements are returned in the order in which they were decided.
 //
-// Offers are ranked by existing volumes, then by zone (see [Rules.Instances]), then by spare memory, and finally by score.
-// The running time is O((slots + nodes) log nodes), multiplied by the number of zones if [Rules.Instances] is set.
+// Offers are ranked by [Standing.Compare], and then by score. The running time is O((slots + nodes) log nodes), multiplied
+// by the number of zones.
 func Allocate(slots []int, curves []Curve, rules Rules) []Placement {
 	alloc := newAllocation(curves, rules)
 	placed := make([]Placement, 0, len(slots))
@@ -63,8 +70,7 @@ func Allocate(slots []int, curves []Curve, rules Rules) []Placement {
 	// First avoid the nodes that may have to stop their old instance of the slot.
 	var unplaced []int
 	for _, slot := range slots {
-		avoided := alloc.stopFirstOffers[slot]
-		if placement, ok := alloc.placeWithoutStopping(slot, avoided); ok {
+		if placement, ok := alloc.placeAvoidingOldNode(slot); ok {
 			placed = append(placed, placement)
 		} else {
 			unplaced = append(unplaced, slot)
@@ -97,74 +103,27 @@ type allocation struct {
 	stopFirstOffers map[int][]offer // by slot, from nodes that would stop their old instance first
 }
 
-// zoneOffers holds the offers of the nodes in one zone. If [Rules.Instances] is nil, all nodes form a single zone.
+// zoneOffers holds the offers of the nodes in one zone, or of all nodes that are in none. A task that one of them wins
+// does not change the order of the others.
 type zoneOffers struct {
-	instances int // instances of the job in the zone
-	nodes     curveHeap
-	setAside  []*nodeOffers // curves removed from the heap while one slot is placed; see restore
-}
-
-// offer is a node's score for the next instance.
-type offer struct {
-	node        api.NodeID
-	score       float64
-	tie         uint64    // orders nodes with equal scores
-	bonus       float64   // random bonus; see [Rules.NearTie]
-	volumeShare float64   // as in [Curve]
-	shortfall   api.Bytes // see [Shortfall]
-}
-
-// compare returns a negative number if this offer is better than the other, and a positive number if it is worse. More existing volumes
-// win, then a smaller memory shortfall, then a higher score.
-func (o offer) compare(other offer) int {
-	if o.volumeShare != other.volumeShare {
-		return cmp.Compare(other.volumeShare, o.volumeShare)
-	}
-	if o.shortfall != other.shortfall {
-		return cmp.Compare(o.shortfall, other.shortfall)
-	}
-
-	ownScore := o.score + o.bonus
-	otherScore := other.score + other.bonus
-	if ownScore != otherScore {
-		return cmp.Compare(otherScore, ownScore)
-	}
-
-	if o.tie != other.tie {
-		return cmp.Compare(o.tie, other.tie)
-	}
-	return cmp.Compare(o.node, other.node)
-}
-
-// Clauses for [api.SheetRow.Outranked].
-const (
-	lacksVolumes  = "which lacks the job's volumes"
-	shortOfMemory = "which is low on memory"
-)
-
-// explainWinOver tells users why this offer beat the loser, in a clause that follows the losing node's name. It returns ""
-// if the score decided.
-func (o offer) explainWinOver(loser offer) string {
-	if o.volumeShare > loser.volumeShare {
-		return lacksVolumes
-	}
-	if o.shortfall < loser.shortfall {
-		return shortOfMemory
-	}
-
-	wonByRandomBonus := o.score < loser.score && o.compare(loser) < 0
-	if wonByRandomBonus {
-		return "which scored about the same"
-	}
-	return ""
+	nodes    curveHeap
+	setAside []*nodeOffers // curves removed from the heap while one slot is placed; see restore
 }
 
 // newAllocation indexes the nodes' offers: regular offers by zone, and stop-first offers by slot.
 func newAllocation(curves []Curve, rules Rules) *allocation {
+	rules.Spread = rules.Spread.clone()
+
 	bySlot := map[int][]offer{}
 	for _, curve := range curves {
+		// The new instance gets the memory of the old one, so only a node without any spare memory is short of it.
+		standing := curve.standing(rules)
+		if curve.Spare > 0 {
+			standing.Shortfall = 0
+		}
+
 		for _, scored := range curve.StopFirst {
-			stopFirst := offer{node: curve.Node, score: scored.Score, tie: tieBreak(rules.Seed, curve.Node)}
+			stopFirst := offer{node: curve.Node, zone: curve.Zone, standing: standing, score: scored.Score, tie: tieBreak(rules.Seed, curve.Node)}
 			bySlot[scored.Slot] = append(bySlot[scored.Slot], stopFirst)
 		}
 	}
@@ -180,10 +139,13 @@ func groupByZone(curves []Curve, rules Rules) []*zoneOffers {
 			continue
 		}
 
-		name := rules.zoneOf(curve)
+		name := ""
+		if rules.Spread.isZone(curve.Zone) {
+			name = curve.Zone
+		}
 		zone := byName[name]
 		if zone == nil {
-			zone = &zoneOffers{instances: rules.Instances[name]}
+			zone = &zoneOffers{}
 			byName[name] = zone
 			zones = append(zones, zone)
 		}
@@ -196,27 +158,49 @@ func groupByZone(curves []Curve, rules Rules) []*zoneOffers {
 	return zones
 }
 
-// zoneOf returns the zone in which a node competes. If instances are not counted by zone, all nodes share the zone "".
-func (r Rules) zoneOf(curve Curve) string {
-	if r.Instances == nil {
-		return ""
-	}
-	return curve.Zone
+// current returns the offer with the counts of tasks after the placements so far.
+func (a *allocation) current(o offer) offer {
+	o.standing = a.rules.Spread.count(o.standing, o.node, o.zone)
+	return o
 }
 
-// before reports whether this zone should get the next slot in preference to the other zone. Existing volumes decide first, then the
-// lower instance count, then the better offer. Both zones must have an offer left.
-func (z *zoneOffers) before(other *zoneOffers) bool {
-	ownBest := z.nodes[0]
-	otherBest := other.nodes[0]
-	if ownBest.volumeShare == otherBest.volumeShare && z.instances != other.instances {
-		return z.instances < other.instances
-	}
-	return ownBest.compare(otherBest.offer) < 0
-}
+// bestOf returns the best offer of a zone, which must have one left.
+func (a *allocation) bestOf(zone *zoneOffers) offer { return a.current(zone.nodes[0].offer) }
 
 // popBest removes the zone's best offer from the heap and returns it.
 func (z *zoneOffers) popBest() *nodeOffers { return heap.Pop(&z.nodes).(*nodeOffers) }
+
+// placeAvoidingOldNode picks the best node that would not have to stop an old instance of the slot. Keeping the tasks apart
+// takes precedence, unless it adds downtime.
+func (a *allocation) placeAvoidingOldNode(slot int) (Placement, bool) {
+	avoided := a.stopFirstOffers[slot]
+	inPlace := a.rankStopFirst(slot)
+	if !a.rules.Spread.Apart || len(inPlace) == 0 {
+		return a.placeWithoutStopping(slot, avoided)
+	}
+
+	var elsewhere *offer
+	if zone := a.bestZone(slot, avoided); zone != nil {
+		best := a.bestOf(zone)
+		elsewhere = &best
+	}
+	a.restore()
+
+	// A task that stops first wherever it goes leaves its node only for one that ranks higher.
+	if a.rules.StopFirst && (elsewhere == nil || inPlace[0].standing.Compare(elsewhere.standing) <= 0) {
+		placement, ok := a.placeStopFirst(slot)
+		if elsewhere != nil {
+			placement.noteRunnerUp(*elsewhere)
+			placement.Outranked = cmp.Or(outrankedClauses[placement.decidedBy], "which does not run the old task")
+		}
+		return placement, ok
+	}
+
+	if elsewhere != nil && inPlace[0].standing.Compare(elsewhere.standing) < 0 {
+		avoided = nil // the task may fit beside its old instance
+	}
+	return a.placeWithoutStopping(slot, avoided)
+}
 
 // placeWithoutStopping picks the best node that can run the task without stopping anything. It skips the nodes in avoided,
 // and returns false if no node remains.
@@ -228,21 +212,18 @@ func (a *allocation) placeWithoutStopping(slot int, avoided []offer) (Placement,
 		return Placement{}, false
 	}
 	winner := zone.popBest()
-	placement := Placement{Slot: slot, Node: winner.node, Score: winner.score, Overfills: winner.shortfall > 0}
+	placement := a.current(winner.offer).placement(slot)
 
 	// With the winner removed, the best offer is the runner-up.
 	if nextZone := a.bestZone(slot, avoided); nextZone != nil {
-		runnerUp := nextZone.nodes[0].offer
-		placement.RunnerUp = runnerUp.node
-		placement.RunnerUpScore = runnerUp.score
-		placement.Outranked = winner.explainWinOver(runnerUp)
+		placement.noteRunnerUp(a.bestOf(nextZone))
 	}
 
-	zone.instances++
+	a.rules.Spread.add(winner.node, winner.zone)
 
 	// The winner competes for the next slot with its next score.
 	if len(winner.laterScores) > 0 {
-		winner.advance(a.rules.TaskSize)
+		winner.advance(a.rules)
 		zone.setAside = append(zone.setAside, winner)
 	}
 	return placement, true
@@ -262,7 +243,7 @@ func (a *allocation) bestZone(slot int, avoided []offer) *zoneOffers {
 			continue
 		}
 
-		if best == nil || zone.before(best) {
+		if best == nil || a.bestOf(zone).compare(a.bestOf(best)) < 0 {
 			best = zone
 		}
 	}
@@ -290,82 +271,37 @@ func (a *allocation) restore() {
 // placeStopFirst picks the best of the nodes that must stop the task's old instance before they can start the new one. It
 // returns false if there is no such node.
 func (a *allocation) placeStopFirst(slot int) (Placement, bool) {
-	var offers []offer
-	for _, candidate := range a.stopFirstOffers[slot] {
-		if !slices.Contains(a.rules.Barred[slot], candidate.node) {
-			offers = append(offers, candidate)
-		}
-	}
+	offers := a.rankStopFirst(slot)
 	if len(offers) == 0 {
 		return Placement{}, false
 	}
 
-	slices.SortFunc(offers, offer.compare)
-	placement := Placement{Slot: slot, Node: offers[0].node, Score: offers[0].score, StopFirst: true}
+	winner := offers[0]
+	placement := winner.placement(slot)
+	placement.StopFirst = true
 	if len(offers) > 1 {
-		placement.RunnerUp = offers[1].node
-		placement.RunnerUpScore = offers[1].score
+		placement.noteRunnerUp(offers[1])
+	}
+
+	// The task also counts against the node's regular offers.
+	a.rules.Spread.add(winner.node, winner.zone)
+	for _, zone := range a.zones {
+		if i := slices.IndexFunc(zone.nodes, func(n *nodeOffers) bool { return n.node == winner.node }); i >= 0 {
+			zone.nodes[i].recount(a.rules.Spread)
+			heap.Fix(&zone.nodes, i)
+		}
 	}
 	return placement, true
 }
 
-// nodeOffers is a node's next offer, together with its remaining scores.
-type nodeOffers struct {
-	offer
-	laterScores []float64 // scores of the instances after the next one
-	spare       api.Bytes // the node's spare memory before the next instance is placed
-}
-
-// newNodeOffers prepares a node's scores for allocation, starting at the offer for its first task. The curve must have at
-// least one score.
-func newNodeOffers(curve Curve, rules Rules) *nodeOffers {
-	tie := tieBreak(rules.Seed, curve.Node)
-	first := offer{
-		node:        curve.Node,
-		score:       curve.Scores[0],
-		tie:         tie,
-		bonus:       rules.tieBreakBonus(tie),
-		volumeShare: curve.Volumes,
-		shortfall:   Shortfall(rules.TaskSize, curve.Spare),
+// rankStopFirst returns the usable offers to stop the slot's old instance first, best first.
+func (a *allocation) rankStopFirst(slot int) []offer {
+	var offers []offer
+	for _, candidate := range a.stopFirstOffers[slot] {
+		if !slices.Contains(a.rules.Barred[slot], candidate.node) {
+			offers = append(offers, a.current(candidate))
+		}
 	}
-	return &nodeOffers{offer: first, laterScores: curve.Scores[1:], spare: curve.Spare}
-}
-
-// advance moves on to the node's next score after the node has won a task of the given size.
-func (h *nodeOffers) advance(taskSize api.Bytes) {
-	h.score = h.laterScores[0]
-	h.laterScores = h.laterScores[1:]
-	h.spare -= taskSize
-	h.shortfall = Shortfall(taskSize, h.spare)
-}
-
-// curveHeap has the best next score on top.
-type curveHeap []*nodeOffers
-
-func (h curveHeap) Len() int { return len(h) }
-
-func (h curveHeap) Less(i, j int) bool { return h[i].compare(h[j].offer) < 0 }
-
-func (h curveHeap) Swap(i, j int) { h[i], h[j] = h[j], h[i] }
-
-// Push implements [heap.Interface].
-func (h *curveHeap) Push(x any) { *h = append(*h, x.(*nodeOffers)) }
-
-// Pop implements [heap.Interface].
-func (h *curveHeap) Pop() any {
-	last := len(*h) - 1
-	x := (*h)[last]
-	*h = (*h)[:last]
-	return x
-}
-
-// tieBreak returns a pseudorandom number that orders nodes with equal scores. Each seed produces a different order.
-func tieBreak(seed uint64, node api.NodeID) uint64 {
-	h := fnv.New64a()
-	h.Write([]byte(node)) // never fails
-	h.Write(binary.LittleEndian.AppendUint64(nil, seed))
-	x := h.Sum64() // FNV mixes its last bytes badly, so finish as murmur3 does
-	x = (x ^ x>>33) * 0xff51afd7ed558ccd
-	x = (x ^ x>>33) * 0xc4ceb9fe1a85ec53
-	return x ^ x>>33
+	slices.SortFunc(offers, offer.compare)
+	return offers
 }

@@ -3,7 +3,6 @@ package bidding
 import (
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"time"
 
@@ -24,8 +23,14 @@ func (a *Auction) advance(now time.Time) []Effect {
 		return nil
 	}
 
+	// If the shortlist has not been enough to keep the tasks apart, ask more nodes first.
+	placements := a.allocate()
+	if len(a.pendingAwards) == 0 && a.maySpreadBetter(placements, a.lot.Fallbacks) {
+		return a.askMore(now)
+	}
+
 	// Award the open slots to nodes with free capacity, and wait for the responses.
-	awards := a.award(a.allocate(), now)
+	awards := a.award(placements, now)
 	if len(a.pendingAwards) > 0 {
 		return awards
 	}
@@ -80,6 +85,9 @@ func (a *Auction) missingBids() int {
 func (a *Auction) bidWait() time.Duration {
 	placements := a.allocate()
 	if len(placements) == len(a.openSlots) && !a.awaitsBetterFit(placements) {
+		if a.maySpreadBetter(placements, a.lateBidders()) {
+			return max(a.lot.Deadline, MaxDeadline)
+		}
 		return a.lot.Deadline
 	}
 
@@ -109,7 +117,8 @@ func (a *Auction) allocate() []Placement {
 	rules := Rules{
 		Seed:      a.lot.Seed,
 		Barred:    a.barredNodes(),
-		Instances: a.instancesByZone(),
+		Spread:    a.spread(),
+		StopFirst: a.lot.StopFirst,
 		TaskSize:  a.lot.Call.TaskSize,
 		NearTie:   a.nearTie,
 	}
@@ -167,27 +176,12 @@ func (a *Auction) barredNodes() map[int][]api.NodeID {
 	return barred
 }
 
-// instancesByZone counts the job's instances in each zone, including the ones awarded in this auction. It returns nil unless the job is
-// spread over a node label.
-func (a *Auction) instancesByZone() map[string]int {
-	if a.lot.Call.Job.SpreadOver == "" {
-		return nil
-	}
-
-	instances := map[string]int{}
-	maps.Copy(instances, a.lot.Call.Zones)
-	for _, node := range a.bidderList {
-		instances[node.Zone] += node.awardCount()
-	}
-	return instances
-}
-
 // awardCount returns the number of slots that the bidder was awarded and has not refused.
 func (b *bidder) awardCount() int { return b.usedRegular + len(b.usedStopFirst) + b.usedPreemptions }
 
 // unusedOffers returns what remains of a node's bid after the tasks that it has already won.
 func (b *bidder) unusedOffers(taskSize api.Bytes) Curve {
-	curve := Curve{Node: b.ID, Zone: b.Zone, Volumes: b.bid.volumeShare(), Spare: b.remainingSpare(taskSize)}
+	curve := Curve{Node: b.ID, Zone: b.Zone, Volumes: b.bid.volumeShare(), Spare: b.remainingSpare(taskSize), NoNetwork: b.NoNetwork}
 	if b.exclusion != nil || !b.answered {
 		return curve // the bidder offers nothing
 	}

@@ -50,9 +50,12 @@
 // # Placement constraints
 //
 // A node that fails one of the job's constraints is not asked, or refuses ([Bidder.Unsuitable]). The ledger enforces the per-node task
-// limit ([Claim.MaxPerNode]). It counts old instances too, so the limit holds no matter how many slots are awarded at once. Scores
-// cannot spread tasks over the values of a label, because a node does not know what the other nodes in its zone will win. The
-// auctioneer therefore gives each slot to the zone with the fewest instances ([Rules.Instances]).
+// limit ([Claim.MaxPerNode]). It counts old instances too, so the limit holds no matter how many slots are awarded at once.
+//
+// # Replicas stay apart
+//
+// Scores cannot keep tasks apart: other terms may outweigh a sibling, and a node does not know what the other nodes in its zone will win.
+// The auctioneer therefore counts the job's tasks by node and zone ([Spread]), and compares scores only between nodes of equal [Standing].
 //
 // # Epochs tell the awards of a slot apart
 //
@@ -77,9 +80,10 @@
 //
 // # A slow node is not a lost node
 //
-// Bidding closes when all nodes have answered, or after [MaxDeadline], so that one silent node does not delay the others.
-// It stays open longer in three cases:
+// Bidding closes when all nodes have answered, or after [BidDeadline], so that one silent node does not delay the others.
+// It stays open longer in four cases:
 //
+//   - A late node would keep the tasks apart: up to [MaxDeadline].
 //   - Only a late node can take a task: up to [SlowBidDeadline].
 //   - A late node may have one of the task's volumes that has no record: up to [SlowBidDeadline].
 //   - Most bidders of a large cluster are late, and the bids do not cover all slots: up to [OverloadDeadline].

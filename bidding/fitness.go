@@ -13,6 +13,9 @@ const volumesTerm = "volumes"
 // fitTerm names the term for how full a node is.
 const fitTerm = "fit"
 
+// siblingsTerm names the term for the job's other tasks on a node. With a weight of 0, the tasks do not stay apart either.
+const siblingsTerm = "siblings"
+
 // fitnessInput holds the inputs for scoring one more instance of a job on a node.
 type fitnessInput struct {
 	job          *api.Job
@@ -42,7 +45,7 @@ func (s *fitnessInput) terms() []api.Term {
 	terms := []api.Term{
 		{Name: fitTerm, Value: s.fit(), Weight: 2},
 		{Name: "balance", Value: s.balance(), Weight: 1},
-		{Name: "siblings", Value: s.siblingsValue(), Weight: 2 * spread, Note: s.siblingsNote()},
+		{Name: siblingsTerm, Value: s.siblingsValue(), Weight: 2 * spread, Note: s.siblingsNote()},
 		{Name: "zone", Value: s.zoneValue(), Weight: spread},
 		s.imageTerm(),
 		s.startTerm(),
@@ -148,8 +151,8 @@ func (s *fitnessInput) fit() float64 {
 	return s.headroom()
 }
 
-// busyWeight is the fraction of its headroom that a node loses when its CPUs are saturated. A higher value would push two tasks of a
-// service onto one node to avoid a busy one, and memory would no longer rank nodes that are all saturated.
+// busyWeight is the fraction of its headroom that a node loses when its CPUs are saturated. With a higher value, memory would no
+// longer rank nodes that are all saturated.
 const busyWeight = 0.5
 
 // headroom returns the free share of the scarcer resource, reduced for the CPUs that are busy without a reservation.

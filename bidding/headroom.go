@@ -52,6 +52,9 @@ func (a *Auction) requiredHeadroom(placement Placement) float64 {
 	if a.lot.Call.Job.Pack {
 		return 0 // the job prefers full nodes
 	}
+	if placement.decidedBy != byScore {
+		return 0 // the node would win with any score
+	}
 
 	// Only a node's first slot is checked, because that slot itself reduces the headroom.
 	winner := a.bidders[placement.Node]

@@ -70,8 +70,9 @@ func TestAllocateSpreadsEvenly(t *testing.T) {
 				curves = append(curves, c)
 			}
 		}
+		rules := bidding.Rules{Spread: bidding.Spread{Apart: true, OverLabel: true, Zones: instances}}
 		zoneOf := func(id api.NodeID) string { return string(id[:1]) }
-		for _, p := range bidding.Allocate(upTo(rapid.IntRange(0, 30).Draw(t, "slots")), curves, bidding.Rules{Instances: instances}) {
+		for _, p := range bidding.Allocate(upTo(rapid.IntRange(0, 30).Draw(t, "slots")), curves, rules) {
 			mine := zoneOf(p.Node)
 			for zone, n := range instances {
 				if n < instances[mine] && offered[zone] > 0 {

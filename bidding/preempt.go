@@ -84,7 +84,7 @@ func (p Preemption) compareLoss(other Preemption) (int, string) {
 		return order, "which would stop more tasks"
 	}
 	if order := cmp.Compare(p.Shortfall, other.Shortfall); order != 0 {
-		return order, shortOfMemory
+		return order, outrankedClauses[byMemory]
 	}
 	return 0, ""
 }
@@ -221,20 +221,20 @@ func (a *Auction) maxPreemptorVolumeShare() float64 {
 
 // preemptor is a bidder together with its next unused preemption offer.
 type preemptor struct {
-	node          *bidder
-	offer         *Preemption
-	zoneInstances int // instances of the job in the node's zone; 0 unless the job is spread over a label
+	node     *bidder
+	offer    *Preemption
+	standing Standing
 }
 
 // allocatePreempting places the remaining tasks on nodes that offer to stop lower-priority tasks for them. Each task gets
 // the best offer that is left, if any.
 func (a *Auction) allocatePreempting() []Placement {
-	zones := a.instancesByZone()
+	spread := a.spread()
 	wins := map[*bidder]int{}
 
 	var placed []Placement
 	for _, slot := range a.openSlots {
-		ranked := a.rankPreemptors(a.slots[slot], wins, zones)
+		ranked := a.rankPreemptors(a.slots[slot], wins, spread)
 		if len(ranked) == 0 {
 			continue
 		}
@@ -245,21 +245,19 @@ func (a *Auction) allocatePreempting() []Placement {
 			runnerUp := ranked[1]
 			placement.RunnerUp = runnerUp.node.ID
 			placement.RunnerUpScore = runnerUp.offer.Score
-			placement.Outranked = winner.explainWinOver(runnerUp)
+			_, placement.Outranked = winner.offer.Rank(winner.standing, *runnerUp.offer, runnerUp.standing)
 		}
 		placed = append(placed, placement)
 
 		wins[winner.node]++
-		if zones != nil {
-			zones[winner.node.Zone]++
-		}
+		spread.add(winner.node.ID, winner.node.Zone)
 	}
 	return placed
 }
 
 // rankPreemptors returns the nodes that offer to stop other tasks for this one, best first. pendingWins counts the offers
-// of each node that the caller has already picked. zones counts the job's tasks in each zone.
-func (a *Auction) rankPreemptors(slot *slotState, pendingWins map[*bidder]int, zones map[string]int) []preemptor {
+// of each node that the caller has already picked.
+func (a *Auction) rankPreemptors(slot *slotState, pendingWins map[*bidder]int, spread Spread) []preemptor {
 	var ranked []preemptor
 	for _, node := range a.bidderList {
 		if !node.mayPreemptFor(slot) {
@@ -269,7 +267,8 @@ func (a *Auction) rankPreemptors(slot *slotState, pendingWins map[*bidder]int, z
 		used := node.usedPreemptions + pendingWins[node]
 		unused := node.bid.Preemptions[used:]
 		if len(unused) > 0 {
-			ranked = append(ranked, preemptor{node: node, offer: &unused[0], zoneInstances: zones[node.Zone]})
+			standing := spread.count(Standing{Volumes: unused[0].Volumes, NoNetwork: node.NoNetwork}, node.ID, node.Zone)
+			ranked = append(ranked, preemptor{node: node, offer: &unused[0], standing: standing})
 		}
 	}
 
@@ -277,26 +276,26 @@ func (a *Auction) rankPreemptors(slot *slotState, pendingWins map[*bidder]int, z
 	return ranked
 }
 
-// comparePreemptors prefers the node with more of the job's volumes, then the zone with fewer instances, and then the
-// better offer.
+// comparePreemptors puts the better offer first, and orders equal ones at random.
 func (a *Auction) comparePreemptors(x, y preemptor) int {
-	return cmp.Or(
-		cmp.Compare(y.offer.Volumes, x.offer.Volumes),
-		cmp.Compare(x.zoneInstances, y.zoneInstances),
-		x.offer.Compare(*y.offer),
-		cmp.Compare(tieBreak(a.lot.Seed, x.node.ID), tieBreak(a.lot.Seed, y.node.ID)),
-	)
+	order, _ := x.offer.Rank(x.standing, *y.offer, y.standing)
+	return cmp.Or(order, cmp.Compare(tieBreak(a.lot.Seed, x.node.ID), tieBreak(a.lot.Seed, y.node.ID)))
 }
 
-// explainWinOver explains to users why this bidder beat the loser. The result is a clause to follow the losing node's name,
-// or "" if the score decided.
-func (p preemptor) explainWinOver(loser preemptor) string {
-	if p.offer.Volumes != loser.offer.Volumes {
-		return lacksVolumes
+// Rank returns a negative number if this offer, from a node with the standing own, is better than the other. It also
+// returns a clause for [api.SheetRow.Outranked]. The order is that of [Standing.Compare], with the harm to the victims in
+// place of the memory shortfall: no task is stopped merely to keep replicas apart.
+func (p Preemption) Rank(own Standing, other Preemption, others Standing) (int, string) {
+	beforeHarm := func(s Standing) Standing {
+		return Standing{Volumes: s.Volumes, NoNetwork: s.NoNetwork, LabelTasks: s.LabelTasks}
 	}
-	if p.zoneInstances != loser.zoneInstances {
-		return "whose zone has more tasks of the job"
+	if order, by := beforeHarm(own).decide(beforeHarm(others)); order != 0 {
+		return order, outrankedClauses[by]
 	}
-	_, why := p.offer.compareLoss(*loser.offer)
-	return why
+	if order, clause := p.compareLoss(other); order != 0 {
+		return order, clause
+	}
+
+	order, by := own.decide(others)
+	return cmp.Or(order, cmp.Compare(other.Score, p.Score)), outrankedClauses[by]
 }

@@ -61,19 +61,16 @@ func (a *Auction) bidsForRecord() []api.SheetBid {
 // firstOffer returns what a node offered for its first task, so that bids can be sorted. A node that offered nothing ranks
 // last.
 func (a *Auction) firstOffer(node api.NodeID) offer {
-	bid := &a.bidders[node].bid
+	bidder := a.bidders[node]
+	bid := &bidder.bid
 	tie := tieBreak(a.lot.Seed, node)
 	if len(bid.Scores) == 0 {
-		return offer{node: node, score: -1, volumeShare: -1, tie: tie}
+		return offer{node: node, score: -1, standing: Standing{Volumes: -1}, tie: tie}
 	}
 
-	return offer{
-		node:        node,
-		score:       bid.Scores[0],
-		volumeShare: bid.volumeShare(),
-		shortfall:   Shortfall(a.lot.Call.TaskSize, bid.Spare),
-		tie:         tie,
-	}
+	curve := Curve{Node: node, Zone: bidder.Zone, Volumes: bid.volumeShare(), Spare: bid.Spare, NoNetwork: bidder.NoNetwork}
+	standing := curve.standing(Rules{Spread: a.lot.Call.Spread(), TaskSize: a.lot.Call.TaskSize})
+	return offer{node: node, score: bid.Scores[0], standing: standing, tie: tie}
 }
 
 // notAsked returns the nodes that were not asked in any round.

@@ -30,6 +30,7 @@ type Candidate struct {
 	Tasks       int
 	Unsuitable  string // why it cannot run the job, whatever its state and capacity; "" if it can
 	Zone        string // as in [Bidder]
+	NoNetwork   bool   // the job needs a task network, and the node has none
 }
 
 // Shortlist chooses the nodes to ask for bids, and gives a reason for each node that is not asked. The function rnd
@@ -115,9 +116,10 @@ func moveRandomToFront(nodes []*Candidate, rnd func() float64) int {
 func randomIndex(n int, rnd func() float64) int { return min(n-1, int(rnd()*float64(n))) }
 
 // howManyToAsk returns how many of the best nodes to ask for bids. Together they should appear to have capacity for twice
-// the number of tasks.
+// the number of tasks. If the tasks stay apart, there should also be a node for each.
 func howManyToAsk(call *Call, ranked []*Candidate) int {
 	wanted := 2 * len(call.Slots)
+	apart := call.Spread().Apart
 
 	// These count the instances that fit on the nodes taken so far.
 	var fitByReservation, fitByMemoryUse int
@@ -125,8 +127,9 @@ func howManyToAsk(call *Call, ranked []*Candidate) int {
 		fitOnNext := next.countFittingByUse(call)
 
 		if count >= ShortlistBest && fitByReservation >= wanted {
-			// The reservations fit. Continue only while spare memory is short and the next node has some.
-			nextHelps := fitByMemoryUse < wanted && fitOnNext != 0
+			// The reservations fit. Continue only while nodes or spare memory are short, and the next node has some memory.
+			tooFewNodes := apart && count < len(call.Slots)
+			nextHelps := (tooFewNodes || fitByMemoryUse < wanted) && fitOnNext != 0
 			if !nextHelps {
 				return count
 			}
@@ -138,27 +141,37 @@ func howManyToAsk(call *Call, ranked []*Candidate) int {
 	return len(ranked)
 }
 
-// scoredCandidate is a candidate with its estimated score.
+// scoredCandidate is a candidate with its estimated standing and score.
 type scoredCandidate struct {
-	node  *Candidate
-	score float64
-	tie   int // random position that orders equal candidates
+	node     *Candidate
+	full     bool // the task does not appear to fit
+	standing Standing
+	score    float64
+	tie      int // random position that orders equal candidates
 }
 
-// compare puts the higher score first, and then the node with fewer tasks.
+// compare orders candidates as their bids would be. Of equal ones, the node with fewer tasks comes first.
 func (s scoredCandidate) compare(other scoredCandidate) int {
 	return cmp.Or(
+		FalseFirst(s.full, other.full),
+		s.standing.Compare(other.standing),
 		cmp.Compare(other.score, s.score),
 		cmp.Compare(s.node.Tasks, other.node.Tasks),
 		cmp.Compare(s.tie, other.tie),
 	)
 }
 
-// rankByGossip returns the candidates sorted by their estimated scores, best first.
+// rankByGossip returns the candidates sorted by their estimated bids, best first.
 func rankByGossip(call *Call, all []Candidate, rnd func() float64) []*Candidate {
+	spread := call.Spread()
 	scored := make([]scoredCandidate, len(all))
 	for i := range all {
-		scored[i] = scoredCandidate{node: &all[i], score: all[i].estimateScore(call)}
+		node := &all[i]
+		scored[i] = scoredCandidate{node: node, full: !call.Job.Resources.Fits(node.Free) || node.maxNewInstances(call) == 0}
+		if !scored[i].full {
+			scored[i].standing = node.estimateStanding(call, spread)
+			scored[i].score = node.estimateScore(call)
+		}
 	}
 
 	// Break ties by a shuffle, so that concurrent auctions do not all ask the same nodes.
@@ -170,6 +183,18 @@ func rankByGossip(call *Call, all []Candidate, rnd func() float64) []*Candidate 
 		scored[i].tie = i
 	}
 	slices.SortFunc(scored, scoredCandidate.compare)
+
+	// Let the zones take turns: rank each node as if the better nodes of its zone had won a task each.
+	betterInZone := map[string]int{}
+	for i, entry := range scored {
+		if zone := entry.node.Zone; spread.isZone(zone) {
+			scored[i].standing.ZoneTasks += betterInZone[zone]
+			betterInZone[zone]++
+		}
+	}
+	if len(betterInZone) > 0 {
+		slices.SortFunc(scored, scoredCandidate.compare)
+	}
 
 	ranked := make([]*Candidate, len(scored))
 	for i, entry := range scored {
@@ -216,21 +241,17 @@ func (c *Candidate) notAsked(why string) api.NotAsked {
 	return api.NotAsked{Node: c.ID, NodeName: c.Name, Reason: why, Free: c.Free, Capacity: c.Capacity}
 }
 
+// estimateStanding predicts a node's standing from gossip.
+func (c *Candidate) estimateStanding(call *Call, spread Spread) Standing {
+	standing := Standing{NoNetwork: c.NoNetwork, Shortfall: Shortfall(call.TaskSize, c.spareMemory())}
+	return spread.count(standing, c.ID, c.Zone)
+}
+
 // estimateScore predicts a node's bid from gossip, to decide whether the node is worth asking. It considers only how full
-// the node is, and how many of the job's tasks it runs. The result is negative if the task does not appear to fit.
+// the node is, and how many of the job's tasks it runs.
 func (c *Candidate) estimateScore(call *Call) float64 {
-	// A full node ranks last.
 	reserved := c.Capacity.Sub(c.Free)
 	withTask := reserved.Add(call.Job.Resources)
-	if !withTask.Fits(c.Capacity) || c.maxNewInstances(call) == 0 {
-		return -1
-	}
-
-	// If the reservation fits but spare memory is short, the node gets between -0.5 and 0.
-	if shortfall := Shortfall(call.TaskSize, c.spareMemory()); shortfall > 0 {
-		return -float64(shortfall) / float64(2*call.TaskSize)
-	}
-
 	input := fitnessInput{job: &call.Job, capacity: c.Capacity, used: withTask, siblings: call.Siblings[c.ID]}
 	if call.TaskSize > 0 {
 		input.unreserved = c.Use.total() + call.memoryOverReservation()
@@ -240,7 +261,7 @@ func (c *Candidate) estimateScore(call *Call) float64 {
 	// Take the weighted mean of the two terms, with the same weights as in a bid.
 	const defaultWeight = 2
 	fitWeight := call.Weights.of(fitTerm, defaultWeight)
-	siblingsWeight := call.Weights.of("siblings", defaultWeight*input.spread())
+	siblingsWeight := call.Weights.of(siblingsTerm, defaultWeight*input.spread())
 	totalWeight := fitWeight + siblingsWeight
 	if totalWeight == 0 {
 		return 0

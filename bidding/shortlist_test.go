@@ -71,7 +71,9 @@ func TestShortlistOfMany(t *testing.T) {
 		t.Errorf("reason %q, want %q", notAsked[0].Reason, want)
 	}
 	// 1,000 slots of 1 MiB: the best have 100, 99 … MiB; 23 of them have twice what is needed.
-	many, _, _ := bidding.Shortlist(call(process("web", api.Resources{Memory: 1 << 20}), upTo(1000)...), all, rand.Float64)
+	batch := process("work", api.Resources{Memory: 1 << 20})
+	batch.Type = api.BatchJob
+	many, _, _ := bidding.Shortlist(call(batch, upTo(1000)...), all, rand.Float64)
 	if len(many) != 23+bidding.ShortlistRandom {
 		t.Errorf("for 1,000 slots %d are asked, want 23 with twice the room and %d strangers", len(many), bidding.ShortlistRandom)
 	}

@@ -51,7 +51,8 @@ func TestOffersRankByUse(t *testing.T) {
 		tt.a.Node, tt.a.Zone, tt.a.Scores = "a", "a", []float64{.9, .9, .9}
 		tt.b.Node, tt.b.Zone, tt.b.Scores = "b", "b", []float64{.1, .1, .1}
 		got := ""
-		for _, p := range bidding.Allocate(upTo(3), []bidding.Curve{tt.a, tt.b}, bidding.Rules{TaskSize: 100, Instances: tt.instances}) {
+		rules := bidding.Rules{TaskSize: 100, Spread: bidding.Spread{OverLabel: tt.instances != nil}}
+		for _, p := range bidding.Allocate(upTo(3), []bidding.Curve{tt.a, tt.b}, rules) {
 			got += string(p.Node)
 		}
 		if got != tt.want {

@@ -133,13 +133,14 @@ func (n *Node) ZoneOf(job *record.Job) string {
 	return traits.Labels[job.Spec.SpreadOver]
 }
 
-// AnnotateCandidates fills in Zone and Unsuitable for each node that is considered for the given tasks.
+// AnnotateCandidates fills in Zone, NoNetwork and Unsuitable for each node that is considered for the given tasks.
 // Unsuitable stays empty unless the node can run none of them.
 func (w *World) AnnotateCandidates(job *record.Job, slots []int, candidates []bidding.Candidate) {
 	for i := range candidates {
 		candidate := &candidates[i]
 		node := w.Node(candidate.ID)
 		candidate.Zone = node.ZoneOf(job)
+		candidate.NoNetwork = node.LacksNetworkFor(&job.Spec)
 
 		unmet := w.WhyCannotRun(node, job)
 		if unmet == nil {
