@@ -160,6 +160,8 @@ func (a *Auction) usableCurves() []Curve {
 		if curve.Volumes < minVolumeShare {
 			continue
 		}
+
+		curve.StopFirst = slices.DeleteFunc(curve.StopFirst, func(offer SlotScore) bool { return a.slots[offer.Slot].KeepsOld })
 		curves = append(curves, curve)
 	}
 	return curves

@@ -40,6 +40,7 @@ type LotSlot struct {
 	ReasonCode string       // as in [AwardSlot]
 	Barred     []api.NodeID // nodes that must not get the slot now
 	MayPreempt bool         // tasks of a lower priority may be stopped for it
+	KeepsOld   bool         // offers that stop the slot's old instance first are ignored
 
 	Data *DataRestriction // nil unless a search has found data for the slot
 }
