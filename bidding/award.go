@@ -23,9 +23,11 @@ func (a *Auction) advance(now time.Time) []Effect {
 		return nil
 	}
 
-	// If the shortlist has not been enough to keep the tasks apart, ask more nodes first.
+	// If the shortlist has not been enough to keep the tasks apart, ask more nodes first. After a search for volumes
+	// there is no shortlist, and the fallbacks are nodes whose engine may be stuck.
 	placements := a.allocate()
-	if len(a.pendingAwards) == 0 && a.maySpreadBetter(placements, a.lot.Fallbacks) {
+	mayAskMore := len(a.pendingAwards) == 0 && !a.lot.Call.Searched
+	if mayAskMore && a.maySpreadBetter(placements, a.lot.Fallbacks) {
 		return a.askMore(now)
 	}
 
