@@ -10,11 +10,9 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/bidding"
 	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/change"
 	"github.com/exitae337/orchestergo/peer/core/record"
-	"github.com/exitae337/orchestergo/peer/core/status"
 	"github.com/exitae337/orchestergo/peer/core/volumes/policy"
 	"github.com/exitae337/orchestergo/peer/internal/rpc"
 	"github.com/exitae337/orchestergo/peer/internal/state"
@@ -85,13 +83,13 @@ func (rq *Requests) Restart(ctx context.Context, name string, o api.WriteOptions
 	return rq.state.WriteJob(ctx, change.Restart(name, o))
 }
 
-// Plan says what a write would do, see api.Service.
-func (rq *Requests) Plan(ctx context.Context, spec api.Job, create bool, o api.WriteOptions) (api.Job, error) {
+// beginPlan checks a write, and returns the job with a plan that lacks the results of the returned trial.
+func (rq *Requests) beginPlan(ctx context.Context, spec api.Job, create bool, o api.WriteOptions) (api.Job, *core.Trial, error) {
 	if err := spec.Validate(); err != nil {
-		return api.Job{}, err
+		return api.Job{}, nil, err
 	}
 	if err := o.Validate(); err != nil {
-		return api.Job{}, err
+		return api.Job{}, nil, err
 	}
 	o.Key = "" // a plan writes nothing, so it cannot have been executed before
 	ch := change.Replace(spec.Spec(), o)
@@ -103,16 +101,16 @@ func (rq *Requests) Plan(ctx context.Context, spec api.Job, create bool, o api.W
 	ch.By, ch.CanQueryRegistry = &who, true
 
 	var search *policy.Search
-	dryRun := func() (job api.Job, lot bidding.Lot, err error) {
-		rq.state.Read(func(c *core.Core) { job, lot, err = c.DryRun(ch, search, time.Now()) })
-		return job, lot, err
+	dryRun := func() (job api.Job, trial *core.Trial, err error) {
+		rq.state.Read(func(c *core.Core) { job, trial, err = c.DryRun(ch, search, time.Now()) })
+		return job, trial, err
 	}
-	job, lot, err := dryRun()
+	job, trial, err := dryRun()
 	if rq.state.AskRegistry(ctx, &ch, err, new(string)) {
-		job, lot, err = dryRun()
+		job, trial, err = dryRun()
 	}
 	if err != nil {
-		return job, err
+		return job, nil, err
 	}
 
 	// Search only now that the caller is known to have the right to write the job.
@@ -121,15 +119,9 @@ func (rq *Requests) Plan(ctx context.Context, spec api.Job, create bool, o api.W
 		const dry = true
 		result := rq.parts.Search(ctx, *request, dry)
 		search = &result
-		job, lot, err = dryRun()
+		job, trial, err = dryRun()
 	}
-
-	if err != nil || len(lot.Slots) == 0 {
-		return job, err
-	}
-	result, _ := rq.parts.Auctioneer.Hold(ctx, lot)
-	status.FillPlan(rq.state.View(), job, result)
-	return job, nil
+	return job, trial, err
 }
 
 // Ready returns nil once this node may act.
