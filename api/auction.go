@@ -24,6 +24,12 @@ type Sheet struct {
 	CallMS         float64    `json:"call_ms"`  // time until the last bid, or until the deadline for bids
 	AwardMS        float64    `json:"award_ms"` // time from the end of bidding until all winners had responded
 	TotalMS        float64    `json:"total_ms"`
+	// Apart is set if nodes with fewer tasks of the job, and then zones with fewer, won regardless of their scores.
+	Apart bool `json:"apart,omitempty"`
+	// SpreadOver is the node label whose values were the zones, if the job names one.
+	SpreadOver string `json:"spread_over,omitempty"`
+	// TaskSize is the expected memory usage of one task, to be compared with the spare memory in each bid.
+	TaskSize Bytes `json:"task_size,omitempty"`
 }
 
 // SheetBid is one node's response to a request for bids.
@@ -46,6 +52,12 @@ type SheetBid struct {
 	LaterTerms [][]float64 `json:"later_terms,omitempty"`
 	// Preemptions are the node's first offers to run additional tasks by stopping other tasks.
 	Preemptions []SheetPreemption `json:"preemptions,omitempty"`
+
+	Zone      string `json:"zone,omitempty"`       // the node's zone
+	NodeTasks int    `json:"node_tasks,omitempty"` // the job's tasks on the node before the auction, except those being replaced
+	ZoneTasks int    `json:"zone_tasks,omitempty"` // the same for the node's zone
+	Spare     Bytes  `json:"spare,omitempty"`      // the node's memory that was neither reserved nor in use
+	NoNetwork bool   `json:"no_network,omitempty"` // the job needs a task network, and the node has none
 }
 
 // SheetPreemption is a node's offer to run a task by stopping lower-priority tasks.
@@ -96,7 +108,7 @@ type SheetRow struct {
 	Reason        string  `json:"reason"`
 	TookMS        float64 `json:"took_ms"`
 	// Outranked is the reason why the runner-up lost regardless of its score, such as "which is low on memory". It is empty if the winner
-	// was chosen by score or zone.
+	// was chosen by score.
 	Outranked string `json:"outranked,omitempty"`
 	// Preempts is set if no node had capacity for the task, so the winner was chosen from the offers to stop other tasks.
 	Preempts bool `json:"preempts,omitempty"`
@@ -110,7 +122,7 @@ func (r SheetRow) Win() string {
 		return fmt.Sprintf("%.3f", r.Score)
 	case r.Outranked != "":
 		return fmt.Sprintf("%.3f vs %s %.3f, %s", r.Score, second, r.RunnerUpScore, r.Outranked)
-	case r.RunnerUpScore > r.Score: // the job spreads its tasks over a node label
+	case r.RunnerUpScore > r.Score: // versions up to 0.6.0 do not set Outranked for SpreadOver
 		return fmt.Sprintf("%.3f vs %s %.3f, whose zone has more tasks of the job", r.Score, second, r.RunnerUpScore)
 	}
 	return fmt.Sprintf("%.3f vs %s %.3f", r.Score, second, r.RunnerUpScore)

@@ -35,6 +35,9 @@ func (a *Auction) Record(now time.Time) api.Sheet {
 		Auctioneer:     a.lot.Auctioneer,
 		AuctioneerName: a.lot.AuctioneerName,
 		StartedAt:      a.started,
+		Apart:          a.lot.Call.Spread().Apart,
+		SpreadOver:     a.lot.Call.Job.SpreadOver,
+		TaskSize:       a.lot.Call.TaskSize,
 		Known:          a.lot.NodeCount,
 		Bids:           a.bidsForRecord(),
 		NotAsked:       a.notAsked(),
@@ -49,7 +52,7 @@ func (a *Auction) Record(now time.Time) api.Sheet {
 func (a *Auction) bidsForRecord() []api.SheetBid {
 	bids := make([]api.SheetBid, 0, len(a.bidderList))
 	for _, node := range a.bidderList {
-		bids = append(bids, node.bidForRecord(a.lot.Call.TaskSize))
+		bids = append(bids, node.bidForRecord(&a.lot.Call))
 	}
 
 	slices.SortFunc(bids, func(x, y api.SheetBid) int {
@@ -85,7 +88,7 @@ func (a *Auction) notAsked() []api.NotAsked {
 }
 
 // bidForRecord returns the bidder's entry in the auction record, with long lists truncated.
-func (b *bidder) bidForRecord(taskSize api.Bytes) api.SheetBid {
+func (b *bidder) bidForRecord(call *Call) api.SheetBid {
 	bid := &b.bid
 	regularScores, _ := bid.splitScores()
 	entry := api.SheetBid{
@@ -98,7 +101,12 @@ func (b *bidder) bidForRecord(taskSize api.Bytes) api.SheetBid {
 		StopFirst: len(bid.StopFirst) > 0,
 		Refusal:   b.refusalForRecord(),
 		TookMS:    milliseconds(b.latency),
-		Overfills: len(regularScores) > 0 && taskSize > bid.Spare,
+		Overfills: len(regularScores) > 0 && call.TaskSize > bid.Spare,
+		Zone:      b.Zone,
+		NodeTasks: call.Siblings[b.ID],
+		ZoneTasks: call.Zones[b.Zone],
+		Spare:     bid.Spare,
+		NoNetwork: b.NoNetwork,
 	}
 
 	// Terms explains the first score. LaterTerms explains the others, so it has one entry fewer than Scores.
@@ -169,3 +177,28 @@ func (a *Auction) rowForRecord(placement Placement) api.SheetRow {
 }
 
 func milliseconds(d time.Duration) float64 { return float64(d.Microseconds()) / 1000 }
+
+// RecordedStandings returns the standing of each node in an auction record, as it was after the given awards.
+func RecordedStandings(sheet api.Sheet, earlier []api.SheetRow) map[api.NodeID]Standing {
+	spread := Spread{Apart: sheet.Apart, OverLabel: sheet.SpreadOver != ""}.clone()
+	curves := map[api.NodeID]*Curve{}
+	for _, bid := range sheet.Bids {
+		spread.Nodes[bid.Node] = bid.NodeTasks
+		spread.Zones[bid.Zone] = bid.ZoneTasks
+		volumes := (&Bid{Terms: bid.Terms}).volumeShare()
+		curves[bid.Node] = &Curve{Node: bid.Node, Zone: bid.Zone, Volumes: volumes, Spare: bid.Spare, NoNetwork: bid.NoNetwork}
+	}
+
+	for _, award := range earlier {
+		if winner := curves[award.Node]; winner != nil {
+			spread.add(winner.Node, winner.Zone)
+			winner.Spare -= sheet.TaskSize
+		}
+	}
+
+	standings := map[api.NodeID]Standing{}
+	for node, curve := range curves {
+		standings[node] = curve.standing(Rules{Spread: spread, TaskSize: sheet.TaskSize})
+	}
+	return standings
+}

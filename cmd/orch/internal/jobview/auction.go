@@ -127,7 +127,7 @@ func ordinal(n int) string {
 
 // noteText returns the remarks on an offer: the notes of its terms, and why the node refused or limited its bid.
 func noteText(o offer) string {
-	notes := slices.Clone(o.notes)
+	notes := append(o.standingNotes(), o.notes...)
 	for _, t := range o.terms {
 		if t.Note != "" {
 			notes = append(notes, t.Note)
@@ -168,6 +168,19 @@ func AuctionLegend(s api.Sheet, task int) (lines []string) {
 			lines = append(lines, fmt.Sprintf("  %-9s %s", strings.ToUpper(t.Name), meaning))
 		}
 	}
+	if len(lines) == 0 || !s.Apart && s.SpreadOver == "" {
+		return lines
+	}
+
+	order := []string{"volumes", "task network"}
+	if s.SpreadOver != "" {
+		order = append(order, "fewest tasks per "+s.SpreadOver)
+	}
+	order = append(order, "enough memory")
+	if s.Apart {
+		order = append(order, "fewest tasks of this job on the node", "fewest in the zone")
+	}
+	lines = append(lines, fmt.Sprintf("  %-9s ranked by %s, and then by score", "RESULT", strings.Join(order, ", ")))
 	return lines
 }
 

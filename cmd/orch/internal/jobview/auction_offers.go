@@ -3,9 +3,11 @@ package jobview
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/bidding"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
 )
 
@@ -19,12 +21,14 @@ type offer struct {
 	score     float64
 	terms     []api.Term // empty if the record does not have them
 	notes     []string
+	standing  bidding.Standing
 }
 
-// offersFor returns the offer of each node for the task: the winner's first, and then by score. If task is -1 or had no award, these are
-// the first offers, in the order of the record.
+// offersFor returns the offer of each node for the task: the winner's first, and then in the order of the auction. If task is -1 or had no
+// award, these are the first offers, in the order of the record.
 func offersFor(s api.Sheet, task int) []offer {
 	at := decidingAward(s, task)
+	standings := bidding.RecordedStandings(s, awardsCountedAt(s, at))
 	offers := make([]offer, len(s.Bids))
 	for i, b := range s.Bids {
 		switch {
@@ -35,6 +39,7 @@ func offersFor(s api.Sheet, task int) []offer {
 		default:
 			offers[i] = plainOffer(b, 0)
 		}
+		offers[i].standing = standings[b.Node]
 	}
 	if at < 0 {
 		return offers
@@ -52,8 +57,42 @@ func offersFor(s api.Sheet, task int) []offer {
 		}
 		return 3
 	}
-	slices.SortStableFunc(offers, func(a, b offer) int { return cmp.Or(rank(a)-rank(b), cmp.Compare(b.score, a.score)) })
+	slices.SortStableFunc(offers, func(a, b offer) int {
+		return cmp.Or(rank(a)-rank(b), a.standing.Compare(b.standing), cmp.Compare(b.score, a.score))
+	})
 	return offers
+}
+
+// awardsCountedAt returns the awards of other tasks that counted when the award with that index was decided.
+func awardsCountedAt(s api.Sheet, at int) []api.SheetRow {
+	if at < 0 {
+		return nil
+	}
+
+	// A later award of a task replaces the earlier one.
+	latest := map[int]api.SheetRow{}
+	for _, a := range s.Awards[:at] {
+		latest[a.Slot] = a
+	}
+	delete(latest, s.Awards[at].Slot)
+	return slices.Collect(maps.Values(latest))
+}
+
+// standingNotes returns the remarks on what ranks an offer before its score, as far as its terms do not show that.
+func (o offer) standingNotes() (notes []string) {
+	if !o.hasScore {
+		return nil
+	}
+	if o.standing.NoNetwork {
+		notes = append(notes, "no task network")
+	}
+	if o.standing.Shortfall > 0 && !o.preempts && !o.bid.StopFirst {
+		notes = append(notes, fmt.Sprintf("%s short of memory", o.standing.Shortfall))
+	}
+	if tasks := max(o.standing.ZoneTasks, o.standing.LabelTasks); o.bid.Zone != "" && tasks > 0 || o.standing.LabelTasks > 0 {
+		notes = append(notes, fmt.Sprintf("%s in zone %q", output.Count(tasks, "task"), o.bid.Zone))
+	}
+	return notes
 }
 
 // decidingAward returns the index of the task's last award, or -1.
