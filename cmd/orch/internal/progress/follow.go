@@ -20,6 +20,8 @@ func (j *Job) follow(ctx context.Context, old map[string]bool) (Status, Outcome,
 
 // A follower decides, poll by poll, when the outcome of a change of a job is final.
 type follower struct {
+	roomDue time.Time // until when capacity that the command frees may still reach a pending task
+
 	job    *Job
 	old    map[string]bool // template hashes of the tasks that have to be replaced
 	begun  time.Time
@@ -114,11 +116,20 @@ func (f *follower) noteRunning(all bool) {
 	}
 }
 
+// waitsForRoom reports whether to keep waiting although no node takes a task.
+func (f *follower) waitsForRoom() bool {
+	const nextAuction = 10 * time.Second
+	if f.job.RoomMayFree != nil && f.job.RoomMayFree() {
+		f.roomDue = f.job.Now().Add(nextAuction)
+	}
+	return f.job.WaitForRoom || f.job.Now().Before(f.roomDue)
+}
+
 // decide reports whether the outcome is final. Failed must be seen twice in a row, since a task looks like that for a
 // moment between two attempts.
 func (f *follower) decide(ctx context.Context, twice bool) (bool, error) {
 	j, s := f.job, f.status
-	if !j.WaitForRoom {
+	if !f.waitsForRoom() {
 		refused, err := f.refusal.isFinal(ctx, j, s, f.outcome)
 		if err != nil {
 			return false, err

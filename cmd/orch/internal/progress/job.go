@@ -23,6 +23,7 @@ type Job struct {
 	AfterFailure  time.Duration // replaces Stable, if it is longer, once a task has failed recently
 	Monitor       time.Duration // replaces Stable, if it is longer, except for Runs
 	WaitForRoom   bool          // go on waiting when no node takes a task
+	RoomMayFree   func() bool   // reports whether the command is about to free capacity, which is worth waiting for; may be nil
 	ShowPlacement bool          // say which nodes got the tasks
 	Healthy       bool          // wait until the health checks of all tasks pass
 	Ended         bool          // wait until all tasks have completed successfully
