@@ -16,6 +16,14 @@ const fitTerm = "fit"
 // siblingsTerm names the term for the job's other tasks on a node. With a weight of 0, the tasks do not stay apart either.
 const siblingsTerm = "siblings"
 
+// Weights of the terms that can also be predicted from the table.
+const (
+	fitWeight      = 2
+	balanceWeight  = 1
+	siblingsWeight = 2
+	zoneWeight     = 1
+)
+
 // fitnessInput holds the inputs for scoring one more instance of a job on a node.
 type fitnessInput struct {
 	job          *api.Job
@@ -43,10 +51,10 @@ func (s *fitnessInput) terms() []api.Term {
 	// spread is 0 for a job that packs its tasks onto few nodes, which turns off the terms that spread them.
 	spread := s.spread()
 	terms := []api.Term{
-		{Name: fitTerm, Value: s.fit(), Weight: 2},
-		{Name: "balance", Value: s.balance(), Weight: 1},
-		{Name: siblingsTerm, Value: s.siblingsValue(), Weight: 2 * spread, Note: s.siblingsNote()},
-		{Name: "zone", Value: s.zoneValue(), Weight: spread},
+		{Name: fitTerm, Value: s.fit(), Weight: fitWeight},
+		{Name: "balance", Value: s.balance(), Weight: balanceWeight},
+		{Name: siblingsTerm, Value: s.siblingsValue(), Weight: siblingsWeight * spread, Note: s.siblingsNote()},
+		{Name: "zone", Value: s.zoneValue(), Weight: zoneWeight * spread},
 		s.imageTerm(),
 		s.startTerm(),
 		s.failuresTerm(),

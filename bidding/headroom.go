@@ -27,18 +27,18 @@ func (b *Bidder) Headroom() float64 {
 // fitShare returns the fraction of the bid's score that depends on how full the node is (the term "fit"). It returns 0 if
 // the bid has no such term.
 func (b *Bid) fitShare() float64 {
-	var fitWeight, totalWeight float64
+	var weight, totalWeight float64
 	for _, term := range b.Terms {
 		totalWeight += term.Weight
 		if term.Name == fitTerm {
-			fitWeight = term.Weight
+			weight = term.Weight
 		}
 	}
 
-	if fitWeight <= 0 {
+	if weight <= 0 {
 		return 0
 	}
-	return fraction(fitWeight, totalWeight)
+	return fraction(weight, totalWeight)
 }
 
 // requiredHeadroom returns the fraction of its capacity that the winning node must still have free when it accepts the

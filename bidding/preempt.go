@@ -58,13 +58,6 @@ func (p Preemption) String() string {
 	return "in place of " + cmp.Or(p.Names, "tasks that are stopping")
 }
 
-// Compare returns a negative number if this offer is better than the other. It compares the harm to the victims, then the memory
-// shortfall, then the score.
-func (p Preemption) Compare(other Preemption) int {
-	order, _ := p.compareLoss(other)
-	return cmp.Or(order, cmp.Compare(other.Score, p.Score))
-}
-
 // compareLoss returns a negative number if this offer does less harm than the other, and a positive number if it does
 // more. It also returns a clause that tells users why the worse offer lost, or "" for a tie.
 func (p Preemption) compareLoss(other Preemption) (int, string) {

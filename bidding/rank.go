@@ -98,6 +98,14 @@ func (c *Call) Spread() Spread {
 	}
 }
 
+// CountSibling changes the call's number of tasks on a node, and in its zone, by delta. The call's maps must not be nil.
+func (c *Call) CountSibling(node api.NodeID, zone string, delta int) {
+	c.Siblings[node] += delta
+	if zone != "" || c.Job.SpreadOver != "" {
+		c.Zones[zone] += delta
+	}
+}
+
 // Standing returns a node's standing with only the counts of tasks filled in.
 func (s Spread) Standing(node api.NodeID, zone string) Standing {
 	return s.count(Standing{}, node, zone)

@@ -250,23 +250,10 @@ func (c *Candidate) estimateStanding(call *Call, spread Spread) Standing {
 // estimateScore predicts a node's bid from gossip, to decide whether the node is worth asking. It considers only how full
 // the node is, and how many of the job's tasks it runs.
 func (c *Candidate) estimateScore(call *Call) float64 {
-	reserved := c.Capacity.Sub(c.Free)
-	withTask := reserved.Add(call.Job.Resources)
-	input := fitnessInput{job: &call.Job, capacity: c.Capacity, used: withTask, siblings: call.Siblings[c.ID]}
-	if call.TaskSize > 0 {
-		input.unreserved = c.Use.total() + call.memoryOverReservation()
-		input.busyCPUs = c.Use.CPUs
-	}
-
-	// Take the weighted mean of the two terms, with the same weights as in a bid.
-	const defaultWeight = 2
-	fitWeight := call.Weights.of(fitTerm, defaultWeight)
-	siblingsWeight := call.Weights.of(siblingsTerm, defaultWeight*input.spread())
-	totalWeight := fitWeight + siblingsWeight
-	if totalWeight == 0 {
-		return 0
-	}
-	return (fitWeight*input.fit() + siblingsWeight*input.siblingsValue()) / totalWeight
+	input := c.fitnessInput(call)
+	fit := call.Weights.of(fitTerm, fitWeight) * input.fit()
+	siblings := call.Weights.of(siblingsTerm, siblingsWeight*input.spread()) * input.siblingsValue()
+	return fit + siblings
 }
 
 // mayFitByPreempting reports whether a task appears to fit on the candidate if all preemptible tasks were stopped.

@@ -15,8 +15,11 @@ import (
 // A cluster is a model of the current task placement, before any node is lost.
 type cluster struct {
 	*world.World
-	nodes    []*node                 // sorted by name
-	eligible map[*record.Job][]*node // a cache of [cluster.eligibleFor]
+	nodes    []*node                   // sorted by name
+	eligible map[*record.Job][]*node   // a cache of [cluster.eligibleFor]
+	spreads  map[string]bidding.Spread // a cache of [cluster.spreadOf]
+
+	countsUse bool // see [capacity.SizeRules.CountsUse]
 }
 
 // A node is one node with its tasks.
@@ -82,7 +85,13 @@ func clusterOf(w *world.World) *cluster {
 	for i, n := range nodes {
 		n.index = i
 	}
-	return &cluster{World: w, nodes: nodes, eligible: map[*record.Job][]*node{}}
+	return &cluster{
+		World:     w,
+		nodes:     nodes,
+		eligible:  map[*record.Job][]*node{},
+		spreads:   map[string]bidding.Spread{},
+		countsUse: capacity.Sizes(w).CountsUse(),
+	}
 }
 
 // addLiveTasks adds each live task of the job to its node.
@@ -135,6 +144,23 @@ func (c *cluster) eligibleFor(j *record.Job) []*node {
 		c.eligible[j] = c.nodesWhere(func(n *node) bool { return c.IsEligible(n.Node, j) })
 	}
 	return c.eligible[j]
+}
+
+// spreadOf returns where the job's tasks are before any node is lost. The result is cached, and must not be changed.
+func (c *cluster) spreadOf(j *record.Job) bidding.Spread {
+	if spread, known := c.spreads[j.Spec.Name]; known {
+		return spread
+	}
+
+	call := bidding.Call{Job: j.Spec, Siblings: map[api.NodeID]int{}, Zones: map[string]int{}}
+	for slot := range c.DesiredSlots(j) {
+		t := c.AssignmentOf(j.Slot(slot))
+		if t != nil && t.State.Live() && c.Node(t.Owner()).Alive {
+			call.CountSibling(t.Owner(), c.Node(t.Owner()).ZoneOf(j), 1)
+		}
+	}
+	c.spreads[j.Spec.Name] = call.Spread()
+	return call.Spread()
 }
 
 // canRunTied reports whether the node could run a task that data or a network owner ties to it. Such

@@ -6,7 +6,7 @@
 //   - A task certainly stays down if no node could take it even if it were placed first. It certainly moves if it finds capacity even
 //     when placed last, after the worst possible placement of the other tasks. All remaining tasks compete.
 //   - One likely order is simulated. It shows which competing tasks have to wait, which tasks are preempted, and on which nodes the
-//     actual memory use would exceed the capacity.
+//     actual memory use would exceed the capacity. Each task goes to the node that package bidding ranks first.
 //
 // Capacity is measured in reservations, as in a bid. Tasks that are already waiting are ignored, since a failure frees no capacity.
 //

@@ -2,6 +2,7 @@ package loss
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 
 	"github.com/exitae337/orchestergo/api"
@@ -11,8 +12,9 @@ import (
 
 // A placement is the working state of the simulation in [forecast.simulate].
 type placement struct {
-	nodes  []node           // a copy of each of cluster.nodes
-	groups map[string]*node // the node chosen for each group of tasks that must stay together
+	nodes  []node                   // a copy of each of cluster.nodes
+	groups map[string]*node         // the node chosen for each group of tasks that must stay together
+	calls  map[string]*bidding.Call // by job; see [forecast.callFor]
 }
 
 // simulate reschedules the lost node's tasks in their likely order, skipping those whose outcome is already known. It
@@ -36,7 +38,7 @@ func (f *forecast) simulate() {
 
 // newPlacement returns a placement that works on copies of the nodes.
 func newPlacement(nodes []*node) placement {
-	p := placement{nodes: make([]node, len(nodes)), groups: map[string]*node{}}
+	p := placement{nodes: make([]node, len(nodes)), groups: map[string]*node{}, calls: map[string]*bidding.Call{}}
 	for i, n := range nodes {
 		p.nodes[i] = *n
 		p.nodes[i].tasks = slices.Clip(n.tasks) // keeps appends from modifying the original
@@ -55,7 +57,8 @@ func likelyOrder(a, b *displacedTask) int {
 
 // place puts a displaced task on a node, or records that it finds no capacity. It returns the tasks that were preempted.
 func (f *forecast) place(state placement, displaced *displacedTask) []*displacedTask {
-	target, victims := state.choose(displaced)
+	call := f.callFor(state, displaced.task)
+	target, victims := state.choose(call, displaced)
 	if target == nil {
 		displaced.lacks = api.LackRoom
 		return nil
@@ -64,6 +67,7 @@ func (f *forecast) place(state placement, displaced *displacedTask) []*displaced
 	var preempted []*displacedTask
 	for _, t := range victims {
 		target.removeTask(t)
+		f.callFor(state, t).CountSibling(target.ID, target.ZoneOf(t.job), -1)
 		why := reason.New(reason.LossPreempted, target.Name, displaced.Key)
 		victim := &displacedTask{task: t, fate: api.FatePreempted, why: why}
 		f.findCandidates(victim)
@@ -71,10 +75,28 @@ func (f *forecast) place(state placement, displaced *displacedTask) []*displaced
 	}
 
 	target.addTask(displaced.task)
+	call.CountSibling(target.ID, target.ZoneOf(displaced.job), 1)
 	if displaced.group != "" {
 		state.groups[displaced.group] = target
 	}
 	return preempted
+}
+
+// callFor returns the call for bids for a task. The tasks of a job share one call, in which the simulation counts them.
+func (f *forecast) callFor(state placement, t *task) *bidding.Call {
+	call := state.calls[t.Key.Job]
+	if call == nil {
+		before := f.spreadOf(t.job)
+		call = &bidding.Call{Job: t.job.Spec, Siblings: maps.Clone(before.Nodes), Zones: maps.Clone(before.Zones)}
+		call.CountSibling(f.lost.ID, f.lost.ZoneOf(t.job), -before.Nodes[f.lost.ID])
+		state.calls[t.Key.Job] = call
+	}
+
+	call.Job = t.job.Spec
+	if f.countsUse {
+		call.TaskSize = t.size
+	}
+	return call
 }
 
 // recordOverfilled records the nodes whose memory use has grown in the simulation, and exceeds their capacity.
@@ -94,46 +116,63 @@ func (f *forecast) recordOverfilled(state placement) {
 
 // choose picks a node for a displaced task, and returns any tasks that must be preempted there. The node is nil if the
 // task fits nowhere.
-func (p placement) choose(displaced *displacedTask) (*node, []*task) {
+func (p placement) choose(call *bidding.Call, displaced *displacedTask) (*node, []*task) {
 	// If another task of the same group is already placed, this task must follow it.
 	candidates := displaced.candidates
 	if groupNode := p.groups[displaced.group]; groupNode != nil {
 		candidates = filter(candidates, func(n *node) bool { return n.index == groupNode.index })
 	}
 
-	if best := p.emptiestNode(displaced.task, candidates); best != nil {
+	if best := p.winner(call, displaced.task, candidates); best != nil {
 		return best, nil
 	}
-	return p.preempt(displaced.task, candidates)
+	return p.preempt(call, displaced.task, candidates)
 }
 
-// emptiestNode returns the candidate with the most unused memory among those that can take the task, or nil.
-func (p placement) emptiestNode(t *task, candidates []*node) *node {
+// winner returns the candidate that would win the task's auction without preempting, or nil.
+func (p placement) winner(call *bidding.Call, t *task, candidates []*node) *node {
 	var best *node
+	var bestOffer bidding.Prediction
 	for _, candidate := range candidates {
 		n := &p.nodes[candidate.index] // the simulation's copy
-		if best != nil && n.unusedMemory() <= best.unusedMemory() {
+		if !t.need.Fits(n.free) {
 			continue
 		}
-		if t.need.Fits(n.free) && n.admits(t) {
+
+		offer := n.offerFor(call, t)
+		isBetter := best == nil || offer.Compare(bestOffer) < 0
+		if isBetter && n.admits(t) {
 			best = n
+			bestOffer = offer
 		}
 	}
 	return best
 }
 
-// unusedMemory returns how much of the node's memory is not in use.
-func (n *node) unusedMemory() api.Bytes { return n.Capacity.Memory - n.memoryUse }
+// offerFor predicts the node's offer for the task.
+func (n *node) offerFor(call *bidding.Call, t *task) bidding.Prediction {
+	reserved := n.Capacity.Sub(n.free)
+	candidate := bidding.Candidate{
+		ID:        n.ID,
+		Zone:      n.ZoneOf(t.job),
+		NoNetwork: n.LacksNetworkFor(&t.job.Spec),
+		Capacity:  n.Capacity,
+		Free:      n.free,
+		Use:       bidding.Use{Excess: n.memoryUse - reserved.Memory, CPUs: n.UnreservedUse().CPUs},
+	}
+	return candidate.Predict(call)
+}
 
 // preempt picks the candidate node on which freeing capacity for the task costs least, and returns that node with the tasks to preempt. The
 // node is nil if preemption helps on no candidate.
-func (p placement) preempt(t *task, candidates []*node) (*node, []*task) {
+func (p placement) preempt(call *bidding.Call, t *task, candidates []*node) (*node, []*task) {
 	// Compare only the first few feasible nodes. Comparing all nodes of a large cluster would take seconds.
 	const maxCompared = 8
 
 	var best *node
 	var bestVictims []*task
 	var bestCost bidding.Preemption
+	var bestStanding bidding.Standing
 	compared := 0
 	for _, candidate := range candidates {
 		n := &p.nodes[candidate.index] // the simulation's copy
@@ -143,10 +182,13 @@ func (p placement) preempt(t *task, candidates []*node) (*node, []*task) {
 		}
 
 		cost := bidding.PreemptionOf(victims)
-		if best == nil || cost.Compare(bestCost) < 0 {
+		standing := call.Spread().Standing(n.ID, n.ZoneOf(t.job))
+		standing.NoNetwork = n.LacksNetworkFor(&t.job.Spec)
+		if order, _ := cost.Rank(standing, bestCost, bestStanding); best == nil || order < 0 {
 			best = n
 			bestVictims = n.tasksOf(victims...)
 			bestCost = cost
+			bestStanding = standing
 		}
 
 		compared++

@@ -79,6 +79,12 @@ func TestLossOfTheFirstNode(t *testing.T) {
 		"a priority":   {[]job{{name: "a", cores: 2, priority: 1, on: first}, full}, "a.0 moves, work.1 preempted room", true},
 		"room for one": {
 			[]job{{name: "a", cores: 2, on: []int{0, 0, 1, 1, 2}}}, "a.0 competes, a.1 competes room", true},
+		"a replica avoids its sibling, and takes the place of another task": {
+			[]job{
+				{name: "a", cores: 1, priority: 1, on: []int{0, 1}},
+				{name: "b", cores: 1, on: first, change: func(j *api.Job) { j.Constraints = []string{"node.hostname!=n1"} }},
+				{name: "c", cores: 1, on: []int{2, 2, 2}},
+			}, "a.0 moves, b.0 competes room", true},
 		"batch tasks end": {
 			[]job{{name: "a", cores: 2, on: first}, {name: "b", cores: 4, on: []int{1, 2}, change: batch}}, "a.0 competes room", true},
 		"a batch task is no service": {[]job{{name: "a", cores: 2, on: first, change: batch}, full}, "a.0 down room", false},
