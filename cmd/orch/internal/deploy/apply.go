@@ -5,6 +5,7 @@ import (
 	"errors"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
@@ -24,7 +25,8 @@ type applier struct {
 	observer Observer
 	report   output.Reporter
 
-	rollouts map[string]*rollout // by service
+	rollouts  map[string]*rollout // by service
+	shrinking atomic.Int32        // how many of the rollouts in progress free capacity
 }
 
 // A rollout tracks one service while deploy writes its job and waits for its tasks.
@@ -145,6 +147,14 @@ func (a *applier) rollOut(ctx context.Context, c console.Client, s *rollout) err
 	}
 	watch := a.watch(c, s)
 
+	// A service that does not fit waits for those that shrink. These do not wait for each other, since both might be stuck.
+	if shrinks(a.plan.stored[s.Job.Name], s.Service) {
+		a.shrinking.Add(1)
+		defer a.shrinking.Add(-1)
+	} else {
+		watch.RoomMayFree = func() bool { return a.shrinking.Load() > 0 }
+	}
+
 	// The old writers of the service's data have to be gone before its first step or task starts.
 	for _, orphan := range a.plan.stopBefore[s.Job.Name] {
 		if err := a.stopOldWriter(ctx, watch.Waiter, orphan, s.Name); err != nil {
@@ -173,6 +183,12 @@ func (a *applier) rollOut(ctx context.Context, c console.Client, s *rollout) err
 		return err
 	}
 	return a.checkRequests(ctx, c, s)
+}
+
+// shrinks reports whether the service has fewer or smaller tasks than its stored job.
+func shrinks(stored api.Job, s compose.Service) bool {
+	s.KeepReservation(stored)
+	return hasRunningTasks(stored) && (s.Job.Replicas < stored.Replicas || !stored.Resources.Fits(s.Job.Resources))
 }
 
 // explainCleanExit tells the user if a service counts as failed although one of its tasks exited with code 0.
