@@ -165,7 +165,7 @@ func (a *Auction) askMore(now time.Time) []Effect {
 	var effects []Effect
 	for _, candidate := range newBidders {
 		a.addBidder(candidate)
-		effects = append(effects, Effect{To: candidate.ID, Call: &a.lot.Call})
+		effects = append(effects, a.callTo(candidate.ID))
 	}
 	return effects
 }
@@ -186,7 +186,7 @@ func (a *Auction) Start(now time.Time) []Effect {
 	var effects []Effect
 	if len(a.openSlots) > 0 {
 		for _, node := range a.bidderList {
-			effects = append(effects, Effect{To: node.ID, Call: &a.lot.Call})
+			effects = append(effects, a.callTo(node.ID))
 		}
 	}
 	return append(effects, a.advance(now)...)
@@ -211,6 +211,7 @@ func (a *Auction) Bid(node api.NodeID, bid Bid, callErr error, now time.Time) []
 		sender.exclusion = refusal
 	} else {
 		sender.bid = bid
+		a.limitToAssumption(sender)
 		a.dropAssignedSlots(node, bid.Taken)
 	}
 	return a.advance(now)

@@ -50,6 +50,11 @@ type Bidder struct {
 // MakeBid computes how many of the requested tasks a node can run, and scores each. Every score assumes that the node also
 // gets the tasks before it. A bid does not reserve any capacity.
 func MakeBid(call Call, b Bidder) Bid {
+	assumes := call.Dry && call.Assumed != nil
+	if assumes {
+		b = b.assuming(call.Assumed)
+	}
+
 	bid := Bid{
 		Wire:      wire.MaxVersion,
 		Scores:    []float64{},
@@ -59,6 +64,7 @@ func MakeBid(call Call, b Bidder) Bid {
 		StopFirst: []int{},
 		Taken:     b.Taken,
 		Found:     b.Found,
+		Assumed:   assumes,
 	}
 
 	bid.Refusal = CheckWire(call.Wire)

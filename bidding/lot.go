@@ -27,6 +27,8 @@ type Lot struct {
 	Deadline       time.Duration // how long to wait for bids; defaults to [BidDeadline], capped at [SlowBidDeadline]
 	Seed           uint64        // breaks ties between equal scores
 	Dry            bool          // award nothing, and report as placed what would have been awarded
+
+	Assumed map[api.NodeID]*Assumption // for a dry auction: the results of earlier ones
 }
 
 // LotSlot is one slot of a Lot.

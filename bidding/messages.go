@@ -27,6 +27,8 @@ type Call struct {
 	Searched bool `json:"searched,omitempty"`
 	// ExistingVolumes counts, by node, the usable volumes that the search has found.
 	ExistingVolumes map[api.NodeID]int `json:"existing_volumes,omitempty"`
+	// Assumed is what the receiver of a dry call is to assume. Versions up to 0.6.0 ignore it.
+	Assumed *Assumption `json:"assumed,omitempty"`
 	// Weights is nil except in simulations. It is neither sent nor received.
 	Weights Weights `json:"-"`
 }
@@ -59,6 +61,8 @@ type Bid struct {
 	// Contested reports that the first instance would use capacity that another service needs just as urgently. See
 	// [Withholding.ExceptFirst].
 	Contested bool `json:"contested,omitempty"`
+	// Assumed reports that the bid takes [Call.Assumed] into account.
+	Assumed bool `json:"assumed,omitempty"`
 	// Headroom is [Bidder.Headroom]. It is set only if the memory in use has a part in the scores of some node.
 	Headroom float64 `json:"headroom,omitempty"`
 }

@@ -31,7 +31,7 @@ var whoMay = map[access]string{
 	{read: true, own: true, privileged: true}: `getTaskLogs getJobLogs getLogs getRequestLog`,
 
 	// For these, the handler or the node decides by what is sent.
-	{own: true, privileged: true, other: true}: `createJob putJob dismissAlerts pushImage loadImage`,
+	{own: true, privileged: true, other: true}: `createJob putJob planJob dismissAlerts pushImage loadImage`,
 
 	{own: true, privileged: true}: `
 		lockProject beginRelease endRelease rollBackJob rollBackProject

@@ -204,7 +204,7 @@ func (q request) changesCluster() bool {
 	if isRead(q.method) || q.query.Has(dryRunParam.name) {
 		return false
 	}
-	harmless := []string{"/v1/session", "/v1/session/code", pathExec, "/v1/volumes/{name}/verify"}
+	harmless := []string{"/v1/session", "/v1/session/code", pathExec, pathPlan, "/v1/volumes/{name}/verify"}
 	return !slices.ContainsFunc(harmless, func(path string) bool { return route{path: path}.url(q.name, q.query) == q.path })
 }
 

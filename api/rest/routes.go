@@ -14,7 +14,7 @@ var routeTable = []declaration{
 
 	// Jobs and tasks.
 	listJobs, createJob, getJob, getJobHistory, putJob, removeJob, scaleJob, stopJob, restartJob,
-	listTasksOfJob, waitJob,
+	planJob, listTasksOfJob, waitJob,
 	listTasks, getTask,
 	getTaskLogs, getJobLogs, getLogs,
 	getTaskAuction,

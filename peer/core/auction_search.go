@@ -272,24 +272,22 @@ func askFailingNodesLast(lot *bidding.Lot, search *policy.Search) {
 	}
 }
 
-// addSearchToPlan applies the result of a search to a dry run and its trial auction.
-func addSearchToPlan(w *world.World, job *record.Job, plan *api.Plan, lot *bidding.Lot, search *policy.Search) {
+// addSearchToPlan applies the result of a search to a dry run. It returns those of the slots that still need an auction.
+func addSearchToPlan(w *world.World, job *record.Job, plan *api.Plan, slots []int, search *policy.Search) []int {
 	plan.Searched = true
 	plan.Data = volumes.PreviewSearch(w, job, plan.Data, search)
-	restrictLot(w, job, lot, search)
 
 	// A dry run adopts nothing, so its auction cannot place the tasks that depend on an adoption.
 	adopters := map[string]api.NodeID{}
-	var auctioned []bidding.LotSlot
-	for _, slot := range lot.Slots {
-		key := job.Slot(slot.Slot)
-		if node := nodeToAdoptOn(w, job, slot.Slot, policy.ChooseData(w, job, key, search)); node != "" {
+	var auctioned []int
+	for _, slot := range slots {
+		key := job.Slot(slot)
+		if node := nodeToAdoptOn(w, job, slot, policy.ChooseData(w, job, key, search)); node != "" {
 			adopters[key.String()] = node
 		} else {
 			auctioned = append(auctioned, slot)
 		}
 	}
-	lot.Slots = auctioned
 
 	for i := range plan.Slots {
 		planned := &plan.Slots[i]
@@ -298,4 +296,5 @@ func addSearchToPlan(w *world.World, job *record.Job, plan *api.Plan, lot *biddi
 			planned.NodeName = w.NameOf(node)
 		}
 	}
+	return auctioned
 }

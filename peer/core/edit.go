@@ -5,12 +5,9 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/bidding"
 	"github.com/exitae337/orchestergo/gossip"
-	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/change"
 	"github.com/exitae337/orchestergo/peer/core/deploys"
-	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/status"
 	"github.com/exitae337/orchestergo/peer/core/volumes"
@@ -38,13 +35,13 @@ func (c *Core) Editor() *change.Editor {
 func (c *Core) ShowJob(j *record.Job, now time.Time) api.Job { return status.Job(c.view(now), j) }
 
 // DryRun previews a change without applying it. It returns the resulting job, with a plan of what would happen to its
-// tasks and data. It also returns a trial auction for the caller to run. [status.FillPlan] adds the winning nodes to the
+// tasks and data. It also returns the trial for the caller to run. [status.FillPlan] adds the winning nodes to the
 // plan. The search is the result of [Auctioneer.SearchFor], or nil.
-func (c *Core) DryRun(ch change.Change, search *policy.Search, now time.Time) (api.Job, bidding.Lot, error) {
+func (c *Core) DryRun(ch change.Change, search *policy.Search, now time.Time) (api.Job, *Trial, error) {
 	ch.DryRun = true
 	next, err := c.Editor().Next(ch, now)
 	if err != nil {
-		return api.Job{}, bidding.Lot{}, err
+		return api.Job{}, nil, err
 	}
 
 	old := c.index.Jobs[ch.Name]
@@ -72,11 +69,11 @@ func (c *Core) DryRun(ch change.Change, search *policy.Search, now time.Time) (a
 		job.ETag = old.ETag
 	}
 
-	lot := c.Auctioneer.lotForPlan(w, ch.Name, preview, plan)
+	slots := slotsToPlace(w, preview, plan)
 	if search != nil {
-		addSearchToPlan(w, preview, plan, &lot, search)
+		slots = addSearchToPlan(w, preview, plan, slots, search)
 	}
-	return job, lot, nil
+	return job, newTrial(preview, plan.Slots, slots, search), nil
 }
 
 // planAction names what a change does to a job. The next version is nil if nothing changes.
@@ -104,10 +101,10 @@ func withoutScheduleWait(job *record.Job) *record.Job {
 	return &firstRun
 }
 
-// lotForPlan prepares a trial auction that shows where a dry run's new and moved tasks would go. A task that cannot be
+// slotsToPlace returns the slots of a dry run's new and moved tasks. A task that cannot be
 // placed because its data is split across nodes is left out, and the reason is written to the plan.
-func (au *Auctioneer) lotForPlan(w *world.World, name string, job *record.Job, plan *api.Plan) bidding.Lot {
-	auction := action.Auction{Job: name, Incarnation: job.Incarnation(), Reason: "dry run"}
+func slotsToPlace(w *world.World, job *record.Job, plan *api.Plan) []int {
+	var slots []int
 	for i, planned := range plan.Slots {
 		if planned.Action != "create" && planned.Action != "move" {
 			continue
@@ -118,18 +115,9 @@ func (au *Auctioneer) lotForPlan(w *world.World, name string, job *record.Job, p
 			plan.Slots[i].Reason = why.String()
 			continue
 		}
-		auction.Slots = append(auction.Slots, task.Index)
+		slots = append(slots, task.Index)
 	}
-
-	lot := au.emptyLot(w, job, auction)
-	lot.Dry = true
-
-	preferredNodes := w.PreferredNodesOf(job, auction.Slots)
-	why := reason.FromText(auction.Reason)
-	for _, slot := range auction.Slots {
-		lot.Slots = append(lot.Slots, au.lotSlot(w, job, slot, preferredNodes, why))
-	}
-	return lot
+	return slots
 }
 
 // NoteSecrets marks the secrets that a job uses as belonging to its Compose project, unless other projects use them too.

@@ -23,15 +23,20 @@ type portHandover struct {
 // dryRun asks the cluster for a dry run of writing the job. Ports that the job takes over from other jobs are omitted from the request,
 // because the cluster would reject them as taken, and are added back to the result.
 func (h *portHandover) dryRun(ctx context.Context, c console.Client, job api.Job, opts api.WriteOptions) (api.Job, error) {
+	return h.dryRunWith(job, func(job api.Job) (api.Job, error) { return c.Plan(ctx, job, createOrUpdate, opts) })
+}
+
+// dryRunWith is like dryRun, but calls ask to send the request.
+func (h *portHandover) dryRunWith(job api.Job, ask func(api.Job) (api.Job, error)) (api.Job, error) {
 	oldOwners := h.oldOwners[job.Name]
 	if len(oldOwners) == 0 {
-		return c.Plan(ctx, job, createOrUpdate, opts)
+		return ask(job)
 	}
 
 	allPorts := job.Spec().Ports
 	isTakenOver := func(port api.Port) bool { return port.Ingress() && oldOwners[port.Published] != "" }
 	job.Ports = slices.DeleteFunc(slices.Clone(allPorts), isTakenOver)
-	planned, err := c.Plan(ctx, job, createOrUpdate, opts)
+	planned, err := ask(job)
 	if err != nil {
 		return planned, err
 	}

@@ -20,9 +20,17 @@ type Preview struct {
 
 // preview sends the result of a dry run to the observer. It returns exit code 5 if a task could not be placed on any node.
 func (pl *planner) preview(ctx context.Context, c console.Client) error {
+	trial := projectTrial{plan: pl.plan, planned: map[string]api.Job{}}
+	if err := trial.run(ctx, c); err != nil {
+		return err
+	}
+	if trial.separate {
+		pl.report.Warnf("The node planned each service separately, so the services may not all fit together")
+	}
+
 	var result Preview
 	for _, s := range pl.plan.Services {
-		if err := pl.previewService(ctx, c, s, &result); err != nil {
+		if err := pl.previewService(ctx, c, s, trial.planned[s.Name], &result); err != nil {
 			return fmt.Errorf("cannot plan %s: %w", s.Job.Name, err)
 		}
 	}
@@ -45,8 +53,8 @@ func (pl *planner) preview(ctx context.Context, c console.Client) error {
 	return jobview.CheckPlaced(pl.report, result.Slots)
 }
 
-// previewService does a dry run for one service, and appends its changes and task placements to the result.
-func (pl *planner) previewService(ctx context.Context, c console.Client, s compose.Service, result *Preview) error {
+// previewService appends the changes and task placements of one service's dry run to the result.
+func (pl *planner) previewService(ctx context.Context, c console.Client, s compose.Service, planned api.Job, result *Preview) error {
 	ctx, cancel := context.WithTimeout(ctx, console.RequestTimeout)
 	defer cancel()
 
@@ -57,11 +65,6 @@ func (pl *planner) previewService(ctx context.Context, c console.Client, s compo
 		return err
 	}
 	result.Changes = append(result.Changes, steps...)
-
-	planned, err := pl.plan.ports.dryRun(ctx, c, s.Job, pl.plan.writeOptions(s.Job))
-	if err != nil {
-		return err
-	}
 
 	// The cluster does not know that the deploy would restart a job to recreate its tasks.
 	if pl.plan.recreates(s) && planned.Template == stored.Template && !isPausedAtCanary(planned) {

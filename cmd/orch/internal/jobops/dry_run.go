@@ -17,7 +17,7 @@ func (ch Changer) Store(ctx context.Context, c console.Client, w preview.Write, 
 		return api.Written{}, err
 	}
 	if ch.Preview.DryRun {
-		planned, err := c.Plan(ctx, w.Job, false, o)
+		planned, _, err := preview.Placement(ctx, c, w.Job, nil, o)
 		return api.Written{Job: planned}, err
 	}
 	return c.Put(ctx, w.Job, o)

@@ -1,0 +1,30 @@
+package api
+
+import "context"
+
+// An AssumedTask is the result of an earlier dry run for one task. A later dry run counts it instead of the task's current reservation.
+type AssumedTask struct {
+	Task      string    `json:"task"`               // "web.3"
+	Node      NodeID    `json:"node,omitempty"`     // where the task would run; empty if it would stop
+	Image     string    `json:"image,omitempty"`    // the image that the node would then have
+	Resources Resources `json:"resources,omitzero"` // what the task would reserve
+	Ports     []Port    `json:"ports,omitempty"`    // the host ports that it would occupy
+}
+
+// Validate returns an Invalid error if the task's ID or reservation is invalid.
+func (t AssumedTask) Validate() error {
+	if _, err := ParseTaskID(t.Task); err != nil {
+		return err
+	}
+	if t.Resources.CPUs < 0 || t.Resources.Memory < 0 || len(t.Ports) > MaxPorts {
+		return Errorf(Invalid, "task %s must have no negative resources, and at most %d ports", t.Task, MaxPorts)
+	}
+	return nil
+}
+
+// StepPlanner is an optional interface of a [Service] that plans one of several writes, such as those of a deploy.
+type StepPlanner interface {
+	// PlanAfter is a dry run of Put, like [Service.Plan], on the cluster as it would be with the assumed tasks. It follows a rolling
+	// update step by step, so it can take longer.
+	PlanAfter(ctx context.Context, job Job, assumed []AssumedTask, o WriteOptions) (Job, error)
+}

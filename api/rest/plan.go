@@ -1,0 +1,55 @@
+package rest
+
+import (
+	"context"
+	"net/http"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/api/internal/optional"
+)
+
+// planStep is the body of a request for a dry run that follows other dry runs.
+type planStep struct {
+	Job     api.Job           `json:"job"`
+	Assumed []api.AssumedTask `json:"assumed,omitempty"` // the tasks that the earlier dry runs have placed or stopped
+}
+
+var stepPlanner = optional.Interface[api.StepPlanner]{Missing: "this server plans only one job at a time"}
+
+const pathPlan = "/v1/jobs/{name}/plan"
+
+var planJob = jsonRoute((*Server).planJob, route{
+	id: "planJob", method: "POST", path: pathPlan,
+	rights:  rights{read: no, deploy: stored},
+	in:      planStep{},
+	example: `{"assumed":[{"task":"worker.0"}],"job":` + jobExample + `}`,
+	fails: []api.Code{api.Invalid, api.VolumeDiffers, api.PortTaken, api.DomainTaken, api.SecretNotFound,
+		api.Stale, api.NewerRelease, api.NotReady, api.NotSupported},
+	about: "show where a job's tasks would run if the assumed tasks were placed or stopped first; changes nothing",
+})
+
+func (s *Server) planJob(w http.ResponseWriter, r *http.Request) (api.Job, error) {
+	o, err := writeOptions(r)
+	if err != nil {
+		return api.Job{}, err
+	}
+	in := planStep{Job: api.NewJob()}
+	in.Job.Name = pathName(r)
+	if err := readJSON(w, r, &in); err != nil {
+		return api.Job{}, s.hintVersion(r, err)
+	}
+	if in.Job.Name != pathName(r) {
+		return api.Job{}, api.Errorf(api.Invalid, "the name in the body is %.80q, but the name in the path is %.80q", in.Job.Name, pathName(r))
+	}
+
+	planner, err := stepPlanner.Of(s.cfg.Service)
+	if err != nil {
+		return api.Job{}, err
+	}
+	return planner.PlanAfter(r.Context(), in.Job.Spec(), in.Assumed, o)
+}
+
+// PlanAfter implements api.StepPlanner. It fails with NotFound if the node runs version 0.6.0 or older.
+func (c *Client) PlanAfter(ctx context.Context, job api.Job, assumed []api.AssumedTask, o api.WriteOptions) (api.Job, error) {
+	return planJob.call(ctx, c, request{name: job.Name, body: planStep{Job: job.Spec(), Assumed: assumed}, opts: o})
+}
