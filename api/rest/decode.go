@@ -2,7 +2,6 @@ package rest
 
 import (
 	"bytes"
-	"cmp"
 	"encoding"
 	"encoding/json"
 	"errors"
@@ -184,7 +183,7 @@ func (d *decoder) object(raw json.RawMessage, v reflect.Value, at string) {
 		case isJob && key == "project":
 			add(&d.planned, at, "is not supported in this version; set the project with the label orch.project")
 		case !known:
-			add(&d.unknown, at, "is not a known field%s", cmp.Or(nestedField(v.Type(), key), didYouMean(key, names)))
+			add(&d.unknown, at, "is not a known field%s", suggestField(v.Type(), key, names))
 		case string(items[key]) == "null":
 			empty(v.FieldByIndex(index))
 		default:
@@ -193,22 +192,35 @@ func (d *decoder) object(raw json.RawMessage, v reflect.Value, at string) {
 	}
 }
 
-// nestedField returns a "did you mean" suggestion if a struct nested in t has a field named key, and "" otherwise.
-func nestedField(t reflect.Type, key string) string {
-	name := func(f reflect.StructField) string {
-		name, _, _ := strings.Cut(f.Tag.Get("json"), ",")
-		return name
-	}
-
+// suggestField returns a "did you mean" suggestion for an unknown key of the struct t, or "". It considers the names of t's fields, and
+// then those of nested structs.
+func suggestField(t reflect.Type, key string, names []string) string {
+	best, bestDistance := closestName(key, names)
 	for _, outer := range reflect.VisibleFields(t) {
 		if outer.Type.Kind() != reflect.Struct || outer.Anonymous {
 			continue
 		}
-		if slices.ContainsFunc(reflect.VisibleFields(outer.Type), func(f reflect.StructField) bool { return key != "" && name(f) == key }) {
-			return fmt.Sprintf(`; did you mean "%s": {"%s": ...}?`, name(outer), key)
+		if inner, distance := closestName(key, jsonNames(outer.Type)); distance < bestDistance {
+			outerName, _, _ := strings.Cut(outer.Tag.Get("json"), ",")
+			best = fmt.Sprintf(`"%s": {"%s": ...}`, outerName, inner)
+			bestDistance = distance
 		}
 	}
-	return ""
+
+	if best == "" {
+		return ""
+	}
+	return "; did you mean " + best + "?"
+}
+
+// jsonNames returns the names that the fields of a struct have in JSON.
+func jsonNames(t reflect.Type) (names []string) {
+	for _, field := range reflect.VisibleFields(t) {
+		if name, _, _ := strings.Cut(field.Tag.Get("json"), ","); name != "" && name != "-" {
+			names = append(names, name)
+		}
+	}
+	return names
 }
 
 // empty applies a JSON null to v. It clears a list or map, and leaves other types unchanged.
@@ -249,7 +261,31 @@ func (d *decoder) mismatch(raw json.RawMessage, v reflect.Value, at string) {
 	case '-', '0', '1', '2', '3', '4', '5', '6', '7', '8', '9':
 		got = string(raw)
 	}
-	add(&d.wrong, at, "must be %s, not %.60s", jsonType(v.Type()), got)
+
+	help := ""
+	if at != "#" { // a whole body has too many fields to list
+		help = describeObject(v.Type())
+	}
+	add(&d.wrong, at, "must be %s, not %.60s%s", jsonType(v.Type()), got, help)
+}
+
+// objectExamples shows the objects for which Docker has a short form.
+var objectExamples = map[reflect.Type]string{
+	reflect.TypeFor[api.Port]():          `{"published": 8080, "target": 80}`,
+	reflect.TypeFor[api.Restart]():       `{"policy": "no"}`,
+	reflect.TypeFor[api.Volume]():        `{"type": "volume", "source": "data", "target": "/data"}`,
+	reflect.TypeFor[map[string]string](): `{"NAME": "value"}`,
+}
+
+// describeObject returns an example or the fields of t, to append to an error message. It returns "" if t is no object.
+func describeObject(t reflect.Type) string {
+	if example, ok := objectExamples[t]; ok {
+		return "; for example: " + example
+	}
+	if t.Kind() == reflect.Struct && len(jsonNames(t)) > 0 {
+		return "; its fields are " + strings.Join(jsonNames(t), ", ")
+	}
+	return ""
 }
 
 // jsonType describes the JSON value expected for t.

@@ -157,20 +157,26 @@ func timeOrEmpty(t time.Time) string {
 
 // didYouMean returns a suggestion to append to an error message, or "" if word resembles none of the names.
 func didYouMean(word string, names []string) string {
-	best, at := "", 3
+	best, _ := closestName(word, names)
+	if best == "" {
+		return ""
+	}
+	return "; did you mean " + best + "?"
+}
+
+// closestName returns the name that word resembles most, and their distance. The name is "" if word resembles none.
+func closestName(word string, names []string) (best string, at int) {
+	at = 3
 	for _, name := range names {
 		d := distance(strings.ToLower(word), name)
 		if len(word) > 2 && strings.HasPrefix(name, word) { // an abbreviation, such as mem for memory
-			d = 1
+			d = min(d, 1)
 		}
 		if d < at && d < len(name) {
 			best, at = name, d
 		}
 	}
-	if best == "" {
-		return ""
-	}
-	return "; did you mean " + best + "?"
+	return best, at
 }
 
 // distance returns the Levenshtein distance between a and b. If their lengths differ by more than 3, it returns an upper bound instead, so

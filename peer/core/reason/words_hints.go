@@ -7,8 +7,8 @@ const (
 	TryRecover    = "to list the jobs that are set aside, run: orch recover"
 	TryConstraint = "to replace all of the job's constraints, use: orch update %s --constraint"
 	TryJobs       = "to list jobs, run: orch jobs"
-	TryUpdate     = "choose another name with --name; to change the existing job: orch update %[1]s; " +
-		"to remove it: orch rm %[1]s"
+	TryUpdate     = "choose another name; to replace the existing job, use PUT /v1/jobs/%[1]s; " +
+		"to change it from the command line: orch update %[1]s"
 	TryRemoveJob = "to remove a job and delete all its volumes with their data, run: orch rm --volumes JOB"
 	TryNewVolume = "keep the existing settings, or use another volume name. " +
 		"To recreate the volume, remove the jobs that use it (orch rm), then delete the volume and its data: orch volume rm %s"
