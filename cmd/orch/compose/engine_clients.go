@@ -1,6 +1,7 @@
 package compose
 
 import (
+	"maps"
 	"regexp"
 	"slices"
 	"strings"
@@ -38,6 +39,21 @@ func (p part) checkEngineClient() {
 		}
 		p.warn(p.at("image"), "this proxy only discovers containers on its own node; "+
 			"add services on other nodes to its configuration by name, such as http://web:80")
+	default:
+		p.warnOfNamedNetwork()
+	}
+}
+
+// warnOfNamedNetwork warns if a client of the engine seems to start containers on a network of the file, as JupyterHub does. The signs
+// are a network with a fixed name, or its name in the service's variables.
+func (p part) warnOfNamedNetwork() {
+	for _, key := range sorted(p.Networks) {
+		network := p.Project.Networks[key]
+		hasFixedName := !bool(network.External) && network.Name != p.Project.Name+"_"+key
+		if hasFixedName || slices.Contains(slices.Collect(maps.Values(p.job.Env)), network.Name) {
+			p.warn(p.at("networks"), "orch creates no Docker network named %s, so containers that this service starts through the "+
+				"Docker socket cannot share it with the service; connect them through published ports", network.Name)
+		}
 	}
 }
 

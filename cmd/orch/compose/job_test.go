@@ -134,6 +134,25 @@ networks: {lan: {driver: macvlan}}
 	}
 }
 
+func TestEngineClientWithNamedNetwork(t *testing.T) {
+	const socket = `volumes: ["/var/run/docker.sock:/var/run/docker.sock"]`
+	plan := planOf(t, `services:
+  hub: {image: hub, networks: [users], `+socket+`}
+  runner: {image: runner, networks: [shared], environment: {NETWORK: shared}, `+socket+`}
+  viewer: {image: viewer, networks: [default, shared], `+socket+`}
+  db: {image: db, networks: [users]}
+networks: {users: {name: hub-network}, shared: {external: true}}
+`)
+
+	var got []string
+	for _, finding := range plan.Findings {
+		got = append(got, finding.Key)
+	}
+	if want := []string{"services.hub.networks", "services.runner.networks"}; !slices.Equal(got, want) {
+		t.Errorf("got findings about %q, want %q", got, want)
+	}
+}
+
 func TestDomainPassesALogin(t *testing.T) {
 	const domain = "x-orch-domains: [a.lan], "
 	for keys, want := range map[string]bool{
