@@ -76,6 +76,14 @@ func (n Node) Changed(before *Node, now time.Time) ([]api.Event, Node) {
 	return out, n
 }
 
+// gossipLag is how long gossip may take to report a node that has joined.
+const gossipLag = 30 * time.Second
+
+// AwaitsGossip reports whether the node has just joined, and only looks failed because its member record has arrived before its gossip.
+func (n Node) AwaitsGossip(now time.Time) bool {
+	return n.Status == api.NodeFailed && n.Boot == "" && now.Sub(n.Born).Abs() < gossipLag
+}
+
 // noteSilence counts the silences of n, and returns the event for the beginning of one, or for its end without a failure.
 func (n *Node) noteSilence(before *Node, now time.Time) []api.Event {
 	if before == nil || before.Boot != n.Boot {

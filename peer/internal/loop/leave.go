@@ -16,8 +16,9 @@ import (
 	"github.com/exitae337/orchestergo/runtime"
 )
 
-// leaveTimeout limits how long this node spends announcing its departure in gossip.
-const leaveTimeout = 5 * time.Second
+// leaveTimeout limits how long this node spends announcing its departure in gossip. It must exceed Serf's own waits, which take up to
+// 7.5 s even if the other nodes have heard at once.
+const leaveTimeout = 10 * time.Second
 
 // Depart executes the last steps of leaving the cluster permanently. Call it after Run and Finish.
 func (l *Loop) Depart() {
