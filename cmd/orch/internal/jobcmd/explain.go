@@ -256,11 +256,13 @@ func reasonBesides(t api.Task, because string) string {
 }
 
 // why words because, the reason for the last auction of t, as a clause: "placed because ..." if t is live on a node, "because ..."
-// if it has to be placed again, and unchanged for a first placement.
+// if it has to be placed again, and unchanged for a first placement or a spare.
 func why(t api.Task, because string) string {
 	switch {
 	case t.Epoch <= 1 && t.State.Live():
 		return because // "first placement"
+	case strings.HasPrefix(because, "started as a spare"):
+		return because // it has its own "because"
 	case t.State.Live():
 		return "placed because " + because
 	}
