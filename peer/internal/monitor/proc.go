@@ -17,8 +17,14 @@ func MachineMemory(proc fs.FS) (total, available api.Bytes) {
 	if !told {
 		return 0, 0
 	}
-	arc := figures(proc, "spl/kstat/zfs/arcstats", 2)
 	total = kib["MemTotal:"] << 10
+
+	// A container sees the cache of its host, which is no part of the container's own memory.
+	arc := figures(proc, "spl/kstat/zfs/arcstats", 2)
+	ofLargerHost := max(arc["memory_all_bytes"], arc["size"]) > total
+	if ofLargerHost || isContainer(proc) {
+		arc = nil
+	}
 	return total, min(total, free<<10+max(0, arc["size"]-arc["c_min"]))
 }
 
@@ -28,11 +34,16 @@ const clockTick = 10 * time.Millisecond
 // hostPIDNamespace is the fixed name that Linux gives to its first PID namespace.
 const hostPIDNamespace = "pid:[4026531836]"
 
+// isContainer reports whether proc is the /proc of a container.
+func isContainer(proc fs.FS) bool {
+	namespace, err := fs.ReadLink(proc, "self/ns/pid")
+	return err == nil && namespace != hostPIDNamespace
+}
+
 // MachineCPU returns how many cores the machine whose /proc is proc has, and for how long they have been idle in total, which includes
 // waiting for disks. Both are 0 if the system does not tell. So they are in a container, which sees the load of all its neighbours.
 func MachineCPU(proc fs.FS) (cores int, idle time.Duration) {
-	namespace, err := fs.ReadLink(proc, "self/ns/pid")
-	if err == nil && namespace != hostPIDNamespace {
+	if isContainer(proc) {
 		return 0, 0
 	}
 

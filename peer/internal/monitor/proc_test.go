@@ -23,6 +23,23 @@ func TestMachineMemory(t *testing.T) {
 	}
 }
 
+func TestMachineMemoryIgnoresCacheOfHost(t *testing.T) {
+	for name, tt := range map[string]struct{ arcstats, namespace string }{
+		"in a container":      {"size 4 536870912", "pid:[4026532201]"},
+		"the host is larger":  {"size 4 536870912\nmemory_all_bytes 4 8589934592", "pid:[4026531836]"},
+		"the cache is larger": {"size 4 4294967296", "pid:[4026531836]"},
+	} {
+		proc := fstest.MapFS{
+			"meminfo":                {Data: []byte("MemTotal:  1048576 kB\nMemAvailable:  102400 kB\n")},
+			"spl/kstat/zfs/arcstats": {Data: []byte(tt.arcstats)},
+			"self/ns/pid":            {Data: []byte(tt.namespace), Mode: fs.ModeSymlink},
+		}
+		if got, want := fmt.Sprint(monitor.MachineMemory(proc)), "1GiB 100MiB"; got != want {
+			t.Errorf("%s: got %s, want %s", name, got, want)
+		}
+	}
+}
+
 func TestMachineCPU(t *testing.T) {
 	const text = "cpu  30 0 20 700 50 0 0\ncpu0 10 0 10 300 50 0 0\ncpu1 20 0 10 400 0 0 0\nintr 1 2 3 4 5 6\n"
 	for namespace, want := range map[string]string{"pid:[4026531836]": "2 7.5s", "pid:[4026532201]": "0 0s"} {

@@ -1,7 +1,6 @@
 package agent
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -119,14 +118,6 @@ func (a *agent) withdraw(ctx context.Context, n *node) {
 
 func (a *agent) openPeer(ctx context.Context, to membership, probation bool) (*peer.Peer, error) {
 	var err error
-	if a.Capacity.CPUs == 0 || a.Capacity.Memory == 0 {
-		machine, err := machineResources()
-		if err != nil {
-			return nil, fmt.Errorf("failed to detect the host's resources: %w (set --cpus and --memory)", err)
-		}
-		a.Capacity.CPUs = cmp.Or(a.Capacity.CPUs, machine.CPUs)
-		a.Capacity.Memory = cmp.Or(a.Capacity.Memory, machine.Memory)
-	}
 	if a.known.Cluster != to.secret.ClusterID() {
 		a.known.Settings = identity.Settings{} // from another cluster
 	}
@@ -137,6 +128,9 @@ func (a *agent) openPeer(ctx context.Context, to membership, probation bool) (*p
 	limited, cancel := to.limit(ctx)
 	defer cancel()
 	if err := a.openDrivers(limited, to.secret.ClusterID()); err != nil {
+		return nil, err
+	}
+	if err := a.detectCapacity(ctx); err != nil {
 		return nil, err
 	}
 	var drivers []runtime.Driver
