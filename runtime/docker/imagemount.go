@@ -19,7 +19,7 @@ import (
 )
 
 // A task can mount files and directories of other images. Older engines cannot do that, so each such image mount gets a temporary
-// container of that image, which is never started. A directory becomes a new volume of the temporary container, which the engine fills
+// container of that image, which never runs. A directory becomes a new volume of the temporary container, which the engine fills
 // from the image. The task mounts that volume too, so it outlives the temporary container and is removed with the task's. A file is
 // copied into the task's container. Engines refuse that if the container's root is read-only, and then the file is mounted from memory,
 // like a secret.
@@ -113,8 +113,17 @@ func (d *Driver) createImageMount(ctx context.Context, conn *engine.Conn, v api.
 	if err != nil || !stat.Mode.IsDir() {
 		return first, err
 	}
-	d.discard(ctx, first.id)
-	return create(mount.Mount{Type: mount.TypeVolume, Target: v.Target})
+	defer d.discard(ctx, first.id)
+
+	withVolume, err := create(mount.Mount{Type: mount.TypeVolume, Target: v.Target})
+	if err != nil {
+		return withVolume, err
+	}
+	podman, err := isPodman(ctx, conn)
+	if err != nil || !podman {
+		return withVolume, err
+	}
+	return withVolume, fillPodmanVolume(ctx, conn, first, withVolume)
 }
 
 // copyMountedFiles copies the files among mounts into the container with the ID to, which has not started yet.

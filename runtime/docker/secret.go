@@ -185,9 +185,10 @@ func (d *Driver) createHelper(ctx context.Context, conn *engine.Conn, image stri
 	return err
 }
 
-// createIdle creates a container that is never started, for a secret helper or an image mount, and returns its ID.
+// createIdle creates a container for a secret helper or an image mount, and returns its ID. The container can never run, because its
+// entrypoint is a directory.
 func (d *Driver) createIdle(ctx context.Context, conn *engine.Conn, name, image string, mounts ...mount.Mount) (string, error) {
-	config := &container.Config{Image: image, Cmd: []string{"none"}, Labels: map[string]string{labelHelper: d.cfg.Cluster}}
+	config := &container.Config{Image: image, Entrypoint: []string{"/"}, Labels: map[string]string{labelHelper: d.cfg.Cluster}}
 	host := &container.HostConfig{NetworkMode: "none", LogConfig: container.LogConfig{Type: "none"}, Mounts: mounts}
 	made, err := conn.ContainerCreate(ctx, config, host, nil, nil, name)
 	return made.ID, err

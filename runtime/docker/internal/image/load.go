@@ -124,6 +124,8 @@ func readLoad(body io.Reader) (id string, err error) {
 
 		if _, loaded, ok := strings.Cut(m.Stream, "Loaded image ID: "); ok {
 			id = strings.TrimSpace(loaded)
+		} else if _, hash, ok := strings.Cut(m.Stream, "Loaded image: sha256:"); ok { // Podman
+			id = "sha256:" + strings.TrimSpace(hash)
 		}
 	}
 }
