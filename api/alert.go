@@ -30,6 +30,8 @@ const (
 	AlertReloadFailed  AlertKind = "reload_failed"   // the new agent failed to start during a reload, so the next restart may fail too
 	AlertNotIsolated   AlertKind = "not_isolated"    // network isolation is on, but a node cannot filter its containers' traffic
 	AlertNoMemoryLimit AlertKind = "no_memory_limit" // a node's container engine does not enforce memory limits
+	AlertNoTaskNetwork AlertKind = "no_task_network" // a node's containers have no service names, domains or ingress ports
+	AlertOverCapacity  AlertKind = "over_capacity"   // a node's tasks reserve more CPUs or memory than it has
 
 	AlertNodeNotReady    AlertKind = "node_not_ready"   // a node's agent is running but does not become ready
 	AlertJobsUnreadable  AlertKind = "jobs_unreadable"  // a node cannot read jobs written by a newer release
@@ -101,7 +103,7 @@ type Alert struct {
 	Message string    `json:"message"`           // a one-sentence description of the problem; never includes task output
 	Command string    `json:"command"`           // a suggested command, which never deletes data
 	// Dismissible is set if the alert reports a past event. Such an alert clears after the next successful run or update, or when it is
-	// dismissed. The field is also set for "only_relay", because a single relay may be intentional.
+	// dismissed. The field is also set for "only_relay" and "no_task_network", because these setups may be intentional.
 	Dismissible bool `json:"dismissible,omitempty"`
 }
 

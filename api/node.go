@@ -81,6 +81,9 @@ type Node struct {
 	// Engine is the ID that orch gave the node's Docker engine. Nodes that share an engine share its volumes. It is omitted if the node
 	// has no engine or has left, and by releases up to 0.5.0.
 	Engine string `json:"engine,omitempty"`
+	// NoTaskNetwork explains why service names, domains and ingress ports do not work for the node's containers, as with rootless
+	// Docker. It is omitted if the node has a task network, and by releases up to 0.6.0.
+	NoTaskNetwork string `json:"no_task_network,omitempty"`
 }
 
 // Disk is the last reported state of the file system that holds a node's data directory.

@@ -27,6 +27,8 @@ type selfTests struct {
 	disk, network TestResult
 	hasSoundPeer  bool // another node without a fault takes containers; current unless network passes
 	gatewayExited bool // the node had a gateway, and has none now
+
+	whyNoNetwork *string // why the node has no task network, or "" if it has one; nil until this agent has found out
 }
 
 // fault returns the node's most serious fault, or "".
@@ -71,7 +73,8 @@ func (s *selfTests) notePeers(w *world.World) {
 	}
 
 	for id, node := range w.Nodes {
-		if id != w.Self && node.Fault == "" && node.TakesTasks() && node.HasDriver(networkDriver) {
+		isSound := node.Fault == "" && node.WhyNoTaskNetwork() == ""
+		if id != w.Self && isSound && node.TakesTasks() && node.HasDriver(networkDriver) {
 			s.hasSoundPeer = true
 		}
 	}
@@ -85,6 +88,24 @@ func (m *Machine) SetNetworkResult(result TestResult) { m.setResult(&m.tests.net
 
 // SetGatewayExited records whether this node's gateway has exited and has not been replaced.
 func (m *Machine) SetGatewayExited(exited bool) { m.tests.gatewayExited = exited }
+
+// SetNoTaskNetwork records why this node's containers start without a task network, or "" if they get one.
+func (m *Machine) SetNoTaskNetwork(why string) {
+	const maxLength = 300
+	why = reason.Shorten(why, maxLength)
+	m.tests.whyNoNetwork = &why
+}
+
+// noTaskNetworkToRecord returns [record.Member.NoTaskNetwork]. The previous agent's finding holds until this agent has its own.
+func (m *Machine) noTaskNetworkToRecord(old *record.Member) string {
+	if m.tests.whyNoNetwork != nil {
+		return *m.tests.whyNoNetwork
+	}
+	if old == nil || !m.hasDriver(networkDriver) {
+		return ""
+	}
+	return old.NoTaskNetwork
+}
 
 func (m *Machine) setResult(current *TestResult, next TestResult) {
 	if next == *current {

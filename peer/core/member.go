@@ -131,6 +131,7 @@ func (ms *Membership) buildMemberRecord(now time.Time) (gossip.Record, bool) {
 	}
 
 	old := ms.index.Members[ms.cfg.ID]
+	member.NoTaskNetwork = ms.machine.noTaskNetworkToRecord(old)
 	if isCurrentMember(old) {
 		ms.carryOver(member, old, now)
 		if member.SameContent(old) {

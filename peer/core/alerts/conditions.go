@@ -57,6 +57,12 @@ type (
 	// UnfilteredJobs lists the jobs whose containers are not isolated although isolation is enabled, formatted for display.
 	UnfilteredJobs struct{ Jobs string }
 
+	// OffNetworkJobs lists the jobs whose containers started before the node had a task network, formatted for display.
+	OffNetworkJobs struct{ Jobs string }
+
+	// OverCapacity says that the node's tasks reserve more than it has. The amounts are formatted for display.
+	OverCapacity struct{ Reserved, Capacity string }
+
 	// UnlimitedMemory lists the jobs whose memory limits the engine ignores, formatted for display.
 	UnlimitedMemory struct{ Jobs string }
 

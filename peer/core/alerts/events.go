@@ -16,8 +16,8 @@ import (
 // runGrace is how late a scheduled run may start. If the coordinator does not respond, another node takes over within this time.
 const runGrace = time.Minute
 
-// An Event is a past occurrence with an alert that a user can dismiss. A node becoming the only relay is also treated as an event, because
-// that setup may be intentional.
+// An Event is a past occurrence with an alert that a user can dismiss. A node that is the only relay or has no task network is also
+// treated as an event, because that setup may be intentional.
 type Event struct {
 	Alert api.Alert
 	Key   record.DismissalKey
@@ -34,6 +34,7 @@ func Events(in Input) []Event {
 		}
 	}
 	events = append(events, setAsideEvents(w)...)
+	events = append(events, noNetworkEvents(w)...)
 
 	for i := range events {
 		events[i].Alert.Dismissible = true

@@ -17,6 +17,7 @@ const (
 	startGrace      = 5 * time.Minute  // an agent starts
 	unreadableGrace = 10 * time.Minute // a job is changed during a rolling upgrade
 	secretGrace     = time.Minute      // the members take a new secret one after the other
+	capacityGrace   = 30 * time.Second // a task waits for the tasks that it has preempted
 )
 
 // nodeAlerts returns the alerts about nodes, in any order.
@@ -248,6 +249,14 @@ func describeCondition(w *world.World, node *world.Node, condition Condition) (m
 		return reason.New(reason.NotIsolated, fact.Jobs, name), reason.ShowTasksOn + nodeArgument(w, node)
 	case UnlimitedMemory:
 		return reason.New(reason.MemoryUnlimited, name, fact.Jobs), reason.ShowTasksOn + nodeArgument(w, node)
+	case OffNetworkJobs:
+		if node.WhyNoTaskNetwork() == "" { // otherwise the node has an alert with the same id
+			return reason.New(reason.StartedOffNetwork, fact.Jobs, name), reason.ShowTasksOn + nodeArgument(w, node)
+		}
+	case OverCapacity:
+		if hasLasted(w, condition.Since, capacityGrace) {
+			return reason.New(reason.OverCapacity, name, fact.Reserved, fact.Capacity), reason.ShowTasksOn + nodeArgument(w, node)
+		}
 	case LowMemory:
 		return reason.New(reason.MemoryLow, name, fact.Free, fact.Size, fact.Users), reason.ShowStatsOn + nodeArgument(w, node)
 	case FullTable:

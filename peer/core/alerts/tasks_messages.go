@@ -70,6 +70,9 @@ func describeUnavailableTask(in Input, job *record.Job, task *record.Assignment)
 			return reason.New(reason.TaskPaused, slot, node), fmt.Sprintf(reason.RunRestart, slot)
 		}
 		if message := describeClosedPort(job, task); message != nil {
+			if w.Node(task.Owner()).LacksNetworkFor(&job.Spec) {
+				message = reason.New(reason.TaskLacksNetwork, slot, node) // the task may well be listening
+			}
 			return message, reason.RunServices
 		}
 	}

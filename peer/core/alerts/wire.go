@@ -70,6 +70,14 @@ func (f UnfilteredJobs) encode() Encoded {
 	return Encoded{Kind: api.AlertNotIsolated, Detail: f.Jobs}
 }
 
+func (f OffNetworkJobs) encode() Encoded {
+	return Encoded{Kind: api.AlertNoTaskNetwork, Detail: f.Jobs}
+}
+
+func (f OverCapacity) encode() Encoded {
+	return Encoded{Kind: api.AlertOverCapacity, Detail: f.Reserved + "/" + f.Capacity}
+}
+
 func (f UnlimitedMemory) encode() Encoded {
 	return Encoded{Kind: api.AlertNoMemoryLimit, Detail: f.Jobs}
 }
@@ -195,6 +203,7 @@ var decoders = map[api.AlertKind]func(Encoded) Fact{
 	api.AlertJobsSetAside:       func(e Encoded) Fact { return QuarantinedJobs{e.Detail} },
 	api.AlertNotIsolated:        func(e Encoded) Fact { return UnfilteredJobs{e.Detail} },
 	api.AlertNoMemoryLimit:      func(e Encoded) Fact { return UnlimitedMemory{e.Detail} },
+	api.AlertNoTaskNetwork:      func(e Encoded) Fact { return OffNetworkJobs{e.Detail} },
 	api.AlertNodeCutOff:         func(e Encoded) Fact { return BrokenLink{api.NodeID(e.Subject), e.Detail} },
 	api.AlertPathMTU:            func(e Encoded) Fact { return NarrowPath{api.NodeID(e.Subject)} },
 	api.AlertVersionsVary:       func(Encoded) Fact { return MixedVersions{} },
@@ -213,6 +222,10 @@ var decoders = map[api.AlertKind]func(Encoded) Fact{
 		job, number, _ := strings.Cut(e.Subject, "/")
 		slot, _ := strconv.Atoi(number)
 		return SecondInstance{job, slot}
+	},
+	api.AlertOverCapacity: func(e Encoded) Fact {
+		reserved, capacity, _ := strings.Cut(e.Detail, "/")
+		return OverCapacity{reserved, capacity}
 	},
 	api.AlertClockOff: func(e Encoded) Fact {
 		off, _ := time.ParseDuration(e.Detail)

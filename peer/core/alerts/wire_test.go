@@ -35,6 +35,7 @@ const pinned = `{"kind":"address_conflict","subject":"192.0.2.50","detail":"02:0
 {"kind":"jobs_unreadable","detail":"a, b"}
 {"kind":"memory_low","detail":"1/20 a (9B), b (8B)"}
 {"kind":"no_memory_limit","detail":"a, b"}
+{"kind":"no_task_network","detail":"a, b"}
 {"kind":"node_away"}
 {"kind":"node_cut_off","subject":"id","detail":"boot"}
 {"kind":"not_isolated","detail":"a, b"}
@@ -42,6 +43,7 @@ const pinned = `{"kind":"address_conflict","subject":"192.0.2.50","detail":"02:0
 {"kind":"only_relay","subject":"relayed b1zzzzzz"}
 {"kind":"only_relay","subject":"relays v1zzzzzz"}
 {"kind":"other_secret"}
+{"kind":"over_capacity","detail":"3GiB/1GiB"}
 {"kind":"path_mtu","subject":"id"}
 {"kind":"port_closed","subject":"web/80","detail":"taken"}
 {"kind":"reload_failed"}
@@ -84,6 +86,8 @@ func TestConditionsOnTheWire(t *testing.T) {
 			{Fact: alerts.UnlimitedMemory{Jobs: "a, b"}},
 			{Fact: alerts.UnfilteredJobs{Jobs: "a, b"}},
 			{Fact: alerts.BrokenLink{To: "id", Boot: "boot"}},
+			{Fact: alerts.OffNetworkJobs{Jobs: "a, b"}},
+			{Fact: alerts.OverCapacity{Reserved: "3GiB", Capacity: "1GiB"}},
 			{Fact: alerts.FullTable{}},
 			{Fact: alerts.RefusedConnections{Service: "web"}},
 			{Fact: alerts.UnreadableJobs{Jobs: "a, b"}},

@@ -218,6 +218,9 @@ func WhyLoginFails(w *world.World, route Route) *reason.Reason {
 
 	for _, task := range tasks {
 		if task.Good() && w.Now.Sub(task.StartedAt) >= record.ListenWait {
+			if w.Node(task.Owner()).LacksNetworkFor(&login.Spec) {
+				return reason.New(reason.LoginLacksNetwork, route.Domain.Name+route.Domain.Path, route.AuthJob, w.NameOf(task.Owner()))
+			}
 			return reason.New(reason.LockedByAuthPort, route.Domain.Name+route.Domain.Path, route.AuthJob, port)
 		}
 	}

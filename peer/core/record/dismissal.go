@@ -29,7 +29,7 @@ func (k DismissalKey) IsAboutData() bool { return k.IsAboutVolume() || k.Kind ==
 
 // IsAboutNode reports whether the key's name is a node ID.
 func (k DismissalKey) IsAboutNode() bool {
-	return k.Kind == api.AlertOnlyRelay || k.Kind == api.AlertAgentCrashed
+	return k.Kind == api.AlertOnlyRelay || k.Kind == api.AlertAgentCrashed || k.Kind == api.AlertNoTaskNetwork
 }
 
 // TableKey returns the key of the dismissal in the table.
@@ -62,7 +62,7 @@ func (k DismissalKey) hasValidSubject() bool {
 		return api.ValidVolumeName(k.Name)
 	case api.AlertDataFound:
 		return api.ValidVolumeName(k.Name) && ValidEngine(k.Engine)
-	case api.AlertOnlyRelay, api.AlertAgentCrashed:
+	case api.AlertOnlyRelay, api.AlertAgentCrashed, api.AlertNoTaskNetwork:
 		node := api.NodeID(k.Name)
 		return memberKey.MatchString(MemberKey(node))
 	default:

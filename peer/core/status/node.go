@@ -54,6 +54,7 @@ func Node(w *world.World, node *world.Node) api.Node {
 		out.OS = member.OS
 		out.Arch = member.Arch
 		out.GPUs = member.GPUs
+		out.NoTaskNetwork = member.NoTaskNetwork
 	}
 
 	// The last reported task count and free capacity of an unreachable node are out of date.
@@ -69,13 +70,16 @@ func Node(w *world.World, node *world.Node) api.Node {
 	return out
 }
 
-// describeNodeProblem explains that the node is unresponsive, is down, or has a broken driver. Otherwise it returns "".
+// describeNodeProblem explains that the node is unresponsive, is down, or lacks a driver or a task network. Otherwise it returns "".
 func describeNodeProblem(node *world.Node) string {
 	if node.IsSilent() {
 		return reason.New(reason.MachineSilent).String()
 	}
 	if node.DownReason != "" {
 		return node.DownReason
+	}
+	if why := node.WhyNoTaskNetwork(); why != "" && node.DriverErrors == "" {
+		return reason.New(reason.NoTaskNetwork, why).String()
 	}
 	return driverFault(node)
 }

@@ -309,6 +309,9 @@ func (i instance) whyNotReady(job *record.Job, node *world.Node, udpPorts []int)
 	if i.problem != nil {
 		return i.problem
 	}
+	if i.tcpPorts == "" && node.LacksNetworkFor(&job.Spec) {
+		return reason.New(reason.NodeLacksNetwork, node.Name) // the task may well be listening
+	}
 	if i.tcpPorts != "" || len(udpPorts) > 0 {
 		return nil
 	}

@@ -70,7 +70,8 @@ func (n *Node) rejectsWritesFor(now time.Time, duration time.Duration) bool {
 func (w *World) soundNodeMayTake(job *record.Job, key record.SlotKey) bool {
 	version := job.VersionForSlot(key.Slot)
 	for _, node := range w.Nodes {
-		if node.Fault == "" && node.DiskShortage == "" && w.MayTake(node, version, key) {
+		isSound := node.Fault == "" && node.DiskShortage == "" && !node.LacksNetworkFor(&version.Spec)
+		if isSound && w.MayTake(node, version, key) {
 			return true
 		}
 	}

@@ -59,6 +59,7 @@ func (m *machine) look(w *world.World) []alerts.Condition {
 	m.noteVersions(w)
 	found := local.Conditions(w)
 	found = append(found, m.memory.Observe(sample, m.state.Config.Capacity.Memory, listing, w.Now)...)
+	found = append(found, alerts.ExceedsCapacity(w, m.state.Config.Capacity)...)
 	for _, source := range m.sources {
 		found = append(found, source()...)
 	}

@@ -112,6 +112,7 @@ func (n *Network) meshConfig() mesh.Config {
 			defer n.TasksChanged()
 			return d.OpenNetwork(ctx)
 		}
+		cfg.ReportNetwork = n.reportNetwork
 		cfg.Resolvers = d.Resolvers
 	}
 	return cfg

@@ -1,10 +1,14 @@
 package network
 
 import (
+	"strings"
+
+	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/alerts"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/internal/network/httpproxy"
 	"github.com/exitae337/orchestergo/peer/internal/network/mesh"
+	"github.com/exitae337/orchestergo/runtime"
 )
 
 // Conditions returns what is wrong with the network of this node.
@@ -20,8 +24,26 @@ func (n *Network) Conditions() []alerts.Condition {
 	}
 	if jobs := n.UnfilteredJobs(); len(jobs) > 0 && n.IsIsolated() {
 		out = append(out, alerts.Condition{Fact: alerts.UnfilteredJobs{Jobs: reason.List(jobs).String()}})
+	} else if len(jobs) > 0 && n.mesh.Gateway() != nil {
+		out = append(out, alerts.Condition{Fact: alerts.OffNetworkJobs{Jobs: reason.List(jobs).String()}})
 	}
 	return out
+}
+
+// reportNetwork is mesh.Config.ReportNetwork.
+func (n *Network) reportNetwork(missing error) {
+	why := ""
+	if missing != nil {
+		why = missing.Error()
+	}
+
+	// Messages describe the effect in their own words, so keep only the cause.
+	if _, cause, ok := strings.Cut(why, runtime.ErrNoNetwork.Error()+": "); ok {
+		why = cause
+	}
+
+	n.state.Update(func(c *core.Core) { c.Machine.SetNoTaskNetwork(why) })
+	n.state.Wake()
 }
 
 // ClosedPorts counts the ingress ports and ports of domains that this node has failed to open.

@@ -88,7 +88,7 @@ func urgency(a api.Alert) int {
 	switch a.Kind {
 	case api.AlertOtherSecret, api.AlertNodeCutOff, api.AlertTableLost:
 		return 0
-	case api.AlertNodeAway, api.AlertEngineDown:
+	case api.AlertNodeAway, api.AlertEngineDown, api.AlertNoTaskNetwork:
 		return 1
 	case api.AlertServiceDown, api.AlertDomainFailing, api.AlertTaskUnserved, api.AlertTaskCrashing, api.AlertTaskUnhealthy,
 		api.AlertTaskTwice, api.AlertCertificateMissing, api.AlertConnectionsRefused, api.AlertPortClosed:
@@ -143,6 +143,9 @@ func AlertsOverview(now time.Time, alerts []api.Alert, limit int) []string {
 	if i := slices.IndexFunc(alerts, func(a api.Alert) bool { return a.Dismissible && a.Kind == api.AlertOnlyRelay }); i >= 0 {
 		lines = append(lines, output.Clean("If a single relay is intended, dismiss the alert: orch status --dismiss "+alerts[i].Node))
 	}
+	if i := slices.IndexFunc(alerts, func(a api.Alert) bool { return a.Dismissible && a.Kind == api.AlertNoTaskNetwork }); i >= 0 {
+		lines = append(lines, output.Clean("If the node needs no task network, dismiss the alert: orch status --dismiss "+alerts[i].Node))
+	}
 	if i := slices.IndexFunc(alerts, func(a api.Alert) bool { return a.Kind == api.AlertAgentCrashed }); i >= 0 {
 		lines = append(lines, output.Clean("To dismiss the crash alert for "+alerts[i].Node+": orch status --dismiss "+alerts[i].ID))
 	}
@@ -151,7 +154,7 @@ func AlertsOverview(now time.Time, alerts []api.Alert, limit int) []string {
 
 // IsPastOfJob reports whether a is about a past update or run, so that it is dismissed without being named.
 func IsPastOfJob(a api.Alert) bool {
-	ofNode := a.Kind == api.AlertOnlyRelay || a.Kind == api.AlertAgentCrashed
+	ofNode := a.Kind == api.AlertOnlyRelay || a.Kind == api.AlertAgentCrashed || a.Kind == api.AlertNoTaskNetwork
 	ofData := a.Volume != "" || a.Kind == api.AlertDataLeft
 	return a.Dismissible && !ofData && !ofNode
 }

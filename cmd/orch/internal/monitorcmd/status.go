@@ -43,8 +43,8 @@ update, clears after the next successful update or run. You can also clear it wi
 for all jobs or the given jobs.
 
 To dismiss an alert about data, specify the volume's name. The volume is kept. To dismiss an
-alert about a single relay or an agent crash, specify the node's name. These alerts return when
-another node joins or the agent crashes again.
+alert about a single relay, an agent crash or a missing task network, specify the node's name.
+The first two return when another node joins or the agent crashes again.
 
 The exit code is 0 if there are no alerts and 6 if there are. Any other code means that the
 status could not be determined.`,

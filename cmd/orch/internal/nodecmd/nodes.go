@@ -187,6 +187,8 @@ func statusNote(node api.Node) string {
 		return "no " + strings.Join(node.Unusable, ", ")
 	case node.Status == api.NodeReady && node.Cordoned:
 		return "cordoned"
+	case node.Status == api.NodeReady && node.NoTaskNetwork != "":
+		return "no task network"
 	}
 	return ""
 }

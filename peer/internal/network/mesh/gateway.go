@@ -51,11 +51,16 @@ func (m *Mesh) superviseGateway(ctx context.Context) {
 			refused = time.Now()
 		}
 		if err != nil {
-			m.mu.Lock()
-			m.gatewayErr = err
+			whyNone := err
 			if !refused.IsZero() && time.Since(refused) > gatewayTimeout { // tasks do not wait for it any longer
-				m.gatewayErr = fmt.Errorf("%w: %w", runtime.ErrNoNetwork, err)
+				whyNone = fmt.Errorf("%w: %w", runtime.ErrNoNetwork, err)
 			}
+			if errors.Is(whyNone, runtime.ErrNoNetwork) {
+				m.reportNetwork(whyNone)
+			}
+
+			m.mu.Lock()
+			m.gatewayErr = whyNone
 			m.mu.Unlock()
 			if errors.Is(err, runtime.ErrNoNetwork) {
 				m.cfg.Log.WithError(err).Warn("tasks of this node cannot reach services by name")
@@ -69,6 +74,7 @@ func (m *Mesh) superviseGateway(ctx context.Context) {
 			failures++
 			continue
 		}
+		m.reportNetwork(nil)
 		said, failures = "", 0
 		select {
 		case <-ctx.Done():
@@ -77,6 +83,12 @@ func (m *Mesh) superviseGateway(ctx context.Context) {
 		}
 		m.detachGateway(g)
 		timing.Sleep(ctx, minBackoff)
+	}
+}
+
+func (m *Mesh) reportNetwork(missing error) {
+	if m.cfg.ReportNetwork != nil {
+		m.cfg.ReportNetwork(missing)
 	}
 }
 

@@ -48,6 +48,8 @@ type Config struct {
 	// OpenGateway is runtime.NetworkDriver.OpenNetwork. It is called again whenever the gateway has
 	// ended. If it is nil, containers of this node reach no services.
 	OpenGateway func(context.Context) (runtime.Gateway, error)
+	// ReportNetwork, if set, gets the error for which tasks start without a network, or nil when a gateway has opened.
+	ReportNetwork func(missing error)
 	// Resolvers is runtime.NetworkDriver.Resolvers. It is needed with OpenGateway.
 	Resolvers func() []string
 	// Dial connects a client to a TCP port of a task ("db.0@2") on this node or another. After an error
