@@ -58,6 +58,7 @@ var checklist = []struct {
 	{Succeeded, ByRun, Write.anonymousVolumesOfRun},
 	{Succeeded, ByRun, Write.domains},
 	{Previewed | Succeeded | Failed, byAny, Write.barePriority},
+	{Previewed | Succeeded | Failed, ByRun | ByUpdate | ByScale | ByDeploy, Write.missingNetwork},
 	{Succeeded, ByScale, Write.oneNode},
 	{Succeeded, byAny, Write.closedPorts},
 	{Succeeded, byAny, Write.openDomains},
