@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"slices"
 	"strings"
 	"time"
 
@@ -235,13 +234,12 @@ func (x *execution) neverRan(ctx context.Context, state container.ExecInspect) b
 		return false
 	}
 
-	isPodman := false
-	_ = x.d.engine.Do(ctx, engine.CallTime, func(ctx context.Context, conn *engine.Conn) error { // without an answer it counts as Docker
-		version, err := conn.ServerVersion(ctx)
-		isPodman = slices.ContainsFunc(version.Components, func(c types.ComponentVersion) bool { return c.Name == "Podman Engine" })
+	podman := false // without an answer, the engine counts as Docker
+	_ = x.d.engine.Do(ctx, engine.CallTime, func(ctx context.Context, conn *engine.Conn) (err error) {
+		podman, err = isPodman(ctx, conn)
 		return err
 	})
-	return !isPodman
+	return !podman
 }
 
 // rest reads the rest of the engine's message about a command that could not be run, up to about maxReason bytes.
