@@ -104,6 +104,9 @@ func (s *State) whyStartTimedOut(attempt *record.Assignment, container *action.C
 	if hasHealthCheck && attempt.HealthyAt.IsZero() {
 		return reason.New(reason.HealthTimeout, attempt.HealthReport)
 	}
+	if container.OnDefaultBridge && lacksRequiredPort(attempt, spec) {
+		return reason.New(reason.UpdateLacksNetwork) // the task may well be listening
+	}
 	return whyPortTimedOut(attempt, spec)
 }
 

@@ -241,7 +241,7 @@ func mostRelevantReason(w *world.World, task *api.Task, job *record.Job, assignm
 	if why := w.WhyNoNetwork(job, assignment); why != nil {
 		return why
 	}
-	if why := whyUpdateWaits(job, assignment); why != nil {
+	if why := whyUpdateWaits(w, job, assignment); why != nil {
 		return why
 	}
 	if assignment.MigrationProgress != "" {
@@ -391,7 +391,7 @@ func EarlierRuns(w *world.World, job *record.Job, taskIndex int) []record.SlotKe
 
 // whyUpdateWaits explains what a new task must still do before the update can continue: listen on a port, or keep running
 // for the monitoring period. It returns nil if the task is not holding up an update.
-func whyUpdateWaits(job *record.Job, assignment *record.Assignment) *reason.Reason {
+func whyUpdateWaits(w *world.World, job *record.Job, assignment *record.Assignment) *reason.Reason {
 	if !assignment.BlocksUpdate(job) {
 		return nil
 	}
@@ -399,6 +399,9 @@ func whyUpdateWaits(job *record.Job, assignment *record.Assignment) *reason.Reas
 	missingPort := assignment.MissingPort(&job.Spec)
 	if missingPort == 0 {
 		return reason.New(reason.AwaitsMonitorPeriod, api.Duration(job.Spec.Monitor()))
+	}
+	if w.Node(assignment.Owner()).LacksNetworkFor(&job.Spec) {
+		return reason.New(reason.UpdateLacksNetwork)
 	}
 	if assignment.PortsDeferred {
 		return reason.New(reason.LacksPort, missingPort, job.Spec.Name)
