@@ -5,6 +5,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/bidding"
+	"github.com/exitae337/orchestergo/peer/core/planted"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
@@ -140,7 +141,7 @@ func (w *World) AnnotateCandidates(job *record.Job, slots []int, candidates []bi
 		candidate := &candidates[i]
 		node := w.Node(candidate.ID)
 		candidate.Zone = node.ZoneOf(job)
-		candidate.NoNetwork = node.LacksNetworkFor(&job.Spec)
+		candidate.NoNetwork = node.LacksNetworkFor(&job.Spec) && w.Bug != planted.IgnoresMissingNetwork
 
 		unmet := w.WhyCannotRun(node, job)
 		if unmet == nil {

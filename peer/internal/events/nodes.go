@@ -79,8 +79,8 @@ func (n Node) Changed(before *Node, now time.Time) ([]api.Event, Node) {
 // gossipLag is how long gossip may take to report a node that has joined.
 const gossipLag = 30 * time.Second
 
-// AwaitsGossip reports whether the node has just joined, and only looks failed because its member record has arrived before its gossip.
-func (n Node) AwaitsGossip(now time.Time) bool {
+// awaitsGossip reports whether the node has just joined, and only looks failed because its member record has arrived before its gossip.
+func (n Node) awaitsGossip(now time.Time) bool {
 	return n.Status == api.NodeFailed && n.Boot == "" && now.Sub(n.Born).Abs() < gossipLag
 }
 

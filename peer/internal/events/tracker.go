@@ -108,7 +108,7 @@ func (t *Tracker) addNodeEvents(w *world.World, alarms map[string]Alarm) {
 			before = &last.Node
 		} else if first {
 			before = t.assumedBefore(next.Node)
-		} else if next.AwaitsGossip(w.Now) {
+		} else if next.awaitsGossip(w.Now) {
 			continue
 		}
 		if next.Status == api.NodeFailed && before != nil && before.Status != next.Status {
