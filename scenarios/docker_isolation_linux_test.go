@@ -47,11 +47,13 @@ func TestDockerIsolationNamesUnfilteredTasks(t *testing.T) {
 	m.begin(ctx, "orch start")
 	m.shows(ctx, "orch nodes", "ready")
 	m.must("orch run --name early --pull never --stop-timeout 1s --update-monitor 0s tiny:1 echo 7")
+	m.shows(ctx, "orch status", "no free address ranges")
 
 	m.must("docker network rm all-addresses")
 	m.stopAgent()
 	m.agent(ctx, "orch start")
 	m.refuses(ctx, t, "orch network isolate --yes", "default bridge", "orch restart early")
+	m.shows(ctx, "orch status", "tasks of early started while")
 
 	m.must("orch restart early")
 	m.shows(ctx, "orch network isolate --yes 2>&1", "the cluster is isolated") // once the old container has stopped

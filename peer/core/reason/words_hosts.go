@@ -4,7 +4,7 @@ package reason
 const (
 	NoTaskNetwork      Code = "no task network: %s"
 	NoTaskNetworkAlert Code = "node %s has no task network, so service names, domains and ingress ports do not work for its containers: %s"
-	NodeLacksNetwork   Code = "node %s has no task network"
+	NodeLacksNetwork   Code = "runs on node %s, which has no task network"
 	UpdateLacksNetwork Code = "cannot take over the ports of the old task, because its node has no task network"
 	TaskLacksNetwork   Code = "%s is running but cannot be reached, because node %s has no task network"
 	LoginLacksNetwork  Code = "%s rejects all requests: its login service %s runs on node %s, which has no task network"
