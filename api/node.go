@@ -73,6 +73,8 @@ type Node struct {
 	OnlyRelayFor []string `json:"only_relay_for,omitempty"`
 	// OldAgents is the number of agent processes that a reload has replaced but that are still serving open connections.
 	OldAgents int `json:"old_agents,omitempty"`
+	// SELinux is true if the node's Docker engine confines containers with SELinux. Versions up to 0.6.0 omit it.
+	SELinux bool `json:"selinux,omitempty"`
 	// Silent is true if the host has not responded for one second. Status does not change until the node is declared dead.
 	Silent bool `json:"silent,omitempty"`
 	// Alarms lists problems that need an operator's decision, with the steps to resolve them. The kinds are "clone", "table_lost",

@@ -58,6 +58,7 @@ type Config struct {
 	NoDomains bool       // this node leaves ports 80 and 443 to other programs
 	OwnPorts  []int      // ports that jobs cannot have: this agent listens there, or commands look for one
 	Snap      bool       // Docker was installed from snap, where tasks cannot start; users get an alarm
+	SELinux   bool       // Docker confines containers with SELinux
 	MaxStarts int        // how many attempts the node starts at a time
 
 	Started    time.Time

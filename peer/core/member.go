@@ -126,6 +126,7 @@ func (ms *Membership) buildMemberRecord(now time.Time) (gossip.Record, bool) {
 		Labels:  ms.machine.labels(nil),
 		OS:      ms.cfg.OS,
 		Arch:    ms.cfg.Arch,
+		SELinux: ms.cfg.SELinux,
 		Engine:  ms.machine.engine,
 		GPUs:    ms.cfg.GPUs,
 	}

@@ -48,6 +48,8 @@ type Member struct {
 	// Engine is the id of the node's container engine. Several nodes can share an engine, and then its named volumes too.
 	Engine string `json:"engine,omitempty"`
 	GPUs   int    `json:"gpus,omitempty"` // how many GPUs the node's containers can use
+	// SELinux says that the node's engine confines containers with SELinux.
+	SELinux bool `json:"selinux,omitempty"`
 	// OtherMemory is roughly how much of the node's capacity programs outside orch take.
 	OtherMemory api.Bytes `json:"other_memory,omitempty"`
 	// BusyCPUs is the approximate CPU use on the node that no reservation covers. It is 0 while bids ignore that use.
@@ -82,6 +84,7 @@ func (m *Member) SameContent(other *Member) bool {
 		m.DrainDeadline.Equal(other.DrainDeadline) &&
 		m.Cordoned == other.Cordoned &&
 		m.Engine == other.Engine &&
+		m.SELinux == other.SELinux &&
 		m.GPUs == other.GPUs &&
 		m.OtherMemory == other.OtherMemory &&
 		m.BusyCPUs == other.BusyCPUs &&

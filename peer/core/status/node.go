@@ -52,6 +52,7 @@ func Node(w *world.World, node *world.Node) api.Node {
 	if member := node.Record; member != nil {
 		out.Labels = maps.Clone(member.Labels)
 		out.OS = member.OS
+		out.SELinux = member.SELinux
 		out.Arch = member.Arch
 		out.GPUs = member.GPUs
 		out.NoTaskNetwork = member.NoTaskNetwork
