@@ -65,7 +65,9 @@ func (j *Job) Stored(w api.Written, took time.Duration) {
 	} else {
 		j.print("%s %s", j.Name, j.stored)
 	}
-	if !w.Durable() {
+	if !w.Durable() && w.Disks == 0 {
+		j.Report().Warnf("%s was accepted, but is on no disk yet: the change is lost if the agents stop before a disk has stored it", subject)
+	} else if !w.Durable() {
 		j.Report().Warnf("%s is stored on only %d of %s so far: the change is lost if those nodes are lost before they sync",
 			subject, w.Disks, output.Count(w.Wanted, "node"))
 	}
