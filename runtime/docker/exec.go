@@ -59,6 +59,9 @@ func (d *Driver) Exec(ctx context.Context, id string, e api.Exec, c api.ExecClie
 		start, e.TTY = d.startMain, in.Config.Tty
 	}
 	x, err := start(ctx, in, e)
+	if lacksUser(e, err) {
+		return notRun(err.Error()), nil
+	}
 	if err != nil {
 		return api.ExecEnd{}, fmt.Errorf("exec in task %s failed: %w", box.Labels.Task(), err)
 	}
@@ -129,6 +132,9 @@ func (d *Driver) execDetached(ctx context.Context, id string, e api.Exec) (api.E
 	if err == nil {
 		return api.ExecEnd{}, nil
 	}
+	if lacksUser(e, err) {
+		return notRun(err.Error()), nil
+	}
 	if refusal != nil {
 		if state, err := x.inspect(ctx); err == nil && state.Pid == 0 && state.ExitCode != 0 {
 			return notRun(refusal.Error()), nil
@@ -136,6 +142,10 @@ func (d *Driver) execDetached(ctx context.Context, id string, e api.Exec) (api.E
 	}
 	return api.ExecEnd{}, fmt.Errorf("cannot run the command: %w", err)
 }
+
+// lacksUser reports whether the engine has rejected a command because the container lacks its user or group.
+// Docker 28 checks that in advance, while older engines fail to start the command.
+func lacksUser(e api.Exec, err error) bool { return e.User != "" && cerrdefs.IsInvalidArgument(err) }
 
 func execOptions(e api.Exec, env []string) container.ExecOptions {
 	o := container.ExecOptions{

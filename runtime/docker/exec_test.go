@@ -45,6 +45,18 @@ func TestExecBeforeItsProcessIsKnown(t *testing.T) {
 	}
 }
 
+func TestExecAsUnknownUser(t *testing.T) {
+	f := newFake(t)
+	f.has("running")
+	f.handle("POST /containers/"+fakeID+"/exec", http.StatusBadRequest, `{"message":"unable to find user nobody9"}`)
+	for _, detach := range []bool{false, true} {
+		got, err := f.driver(t).Exec(t.Context(), fakeID, api.Exec{Command: []string{"true"}, User: "nobody9", Detach: detach}, api.ExecClient{})
+		if err != nil || got.ExitCode != api.ExitCannotInvoke {
+			t.Errorf("detached %t: got %+v, %v, want the exit code %d", detach, got, err, api.ExitCannotInvoke)
+		}
+	}
+}
+
 // TestExecWithoutAPID has a command end without a PID. On Docker it has never run, while Podman clears the PID of every command that ends.
 func TestExecWithoutAPID(t *testing.T) {
 	for engine, want := range map[string]api.ExecEnd{
