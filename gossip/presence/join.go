@@ -244,6 +244,9 @@ func dialError(addr string, err error) error {
 	switch {
 	case errors.Is(err, syscall.ECONNREFUSED):
 		return fmt.Errorf("%w %s: connection refused: is orch running there, and is %s its gossip port?", ErrUnreachable, addr, port)
+	case errors.Is(err, syscall.EHOSTUNREACH), errors.Is(err, syscall.EACCES): // how firewalld rejects IPv4 and IPv6
+		return fmt.Errorf("%w %s: %w: the host is down, or a firewall such as firewalld rejects the connection; "+
+			"open port %s (tcp and udp) and the peer port (7072/tcp by default) on both hosts", ErrUnreachable, addr, err, port)
 	case errors.As(err, &timeout) && timeout.Timeout(), errors.Is(err, context.DeadlineExceeded):
 		return fmt.Errorf("%w %s: no answer: is the host up, and is port %s (tcp and udp) open to this node?", ErrUnreachable, addr, port)
 	}

@@ -1,6 +1,8 @@
 package engine
 
 import (
+	"cmp"
+	"crypto/sha256"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -25,6 +27,8 @@ type CLIConfig struct {
 	CredsStore  string            `json:"credsStore"`
 	CredHelpers map[string]string `json:"credHelpers"`
 	Proxies     map[string]Proxy  `json:"proxies"` // by the address of an engine, or "default"
+
+	CurrentContext string `json:"currentContext"`
 }
 
 // ReadCLIConfig reads docker's configuration file. A missing file counts as empty.
@@ -49,6 +53,27 @@ func ReadCLIConfig() (c CLIConfig, err error) {
 		return c, fmt.Errorf("%s: %w", path, err)
 	}
 	return c, nil
+}
+
+// currentContext returns the name and the engine's address of the context that the docker command uses.
+// The address is "" for the default context, and if it cannot be read.
+func currentContext() (name, host string) {
+	path, err := configPath()
+	if err != nil {
+		return "", ""
+	}
+	config, _ := ReadCLIConfig() // the variable may still name a context
+	name = cmp.Or(os.Getenv("DOCKER_CONTEXT"), config.CurrentContext)
+
+	id := fmt.Sprintf("%x", sha256.Sum256([]byte(name)))
+	content, err := os.ReadFile(filepath.Join(filepath.Dir(path), "contexts", "meta", id, "meta.json"))
+	var stored struct {
+		Endpoints map[string]struct{ Host string }
+	}
+	if err != nil || json.Unmarshal(content, &stored) != nil {
+		return name, ""
+	}
+	return name, stored.Endpoints["docker"].Host
 }
 
 // configPath returns where docker's own client has its configuration.

@@ -26,9 +26,23 @@ func (e *Engine) Explain(ctx, inner context.Context, err error) error {
 	case errors.Is(err, ErrNoAnswer), errors.Is(context.Cause(inner), ErrNoAnswer):
 		return fmt.Errorf("the docker engine at %s is not responding", e.host)
 	case client.IsErrConnectionFailed(err):
-		return e.diagnose(ctx, err)
+		return e.suggestOtherEngine(e.diagnose(ctx, err))
 	}
 	return &Error{message: Readable(err), err: err}
+}
+
+// suggestOtherEngine adds to an error of the default socket how to select another engine, unless this one has worked before.
+// A node does not follow Docker's current context, because "docker context use" would then separate it from its containers and volumes.
+func (e *Engine) suggestOtherEngine(err error) error {
+	if e.host != client.DefaultDockerHost || e.Current() != nil {
+		return err
+	}
+
+	name, host := currentContext()
+	if strings.HasPrefix(host, "unix://") && host != e.host {
+		return fmt.Errorf("%w; to use the engine of the Docker context %q, set DOCKER_HOST=%s", err, name, host)
+	}
+	return fmt.Errorf("%w; if the engine has another socket, set DOCKER_HOST", err)
 }
 
 // diagnose finds out why the engine cannot be reached, since the client's error does not
