@@ -66,7 +66,7 @@ type TaskStats struct {
 	// CPUPercent is the average CPU usage since the previous sample, which is at most ten seconds old. 100 means one full core.
 	CPUPercent  float64   `json:"cpu_percent"`
 	CPUSeconds  float64   `json:"cpu_seconds"`       // the total CPU time used
-	Memory      Bytes     `json:"memory"`            // memory usage, excluding the reclaimable inactive page cache
+	Memory      Bytes     `json:"memory"`            // memory usage, excluding the reclaimable inactive page cache; 0 if unknown
 	MemoryLimit Bytes     `json:"memory_limit"`      // the task's limit, or the host's memory if unlimited; 0 if unknown
 	Reserved    Resources `json:"reserved"`          // the resources reserved for the task
 	Network     *NetIO    `json:"network,omitempty"` // omitted for tasks without their own network, such as processes and sidecars

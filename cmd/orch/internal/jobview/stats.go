@@ -162,10 +162,10 @@ func statsPrinter(wholeIDs bool) output.Printer[api.TaskStats] {
 			{Head: "CPU %", Key: "cpu_percent", Cell: func(s stats) string { return decimal(s.CPUPercent) + "%" },
 				Value: func(s stats) string { return decimal(s.CPUPercent) }},
 			{Head: "MEM USAGE / LIMIT", Key: "memory",
-				Cell:  func(s stats) string { return s.Memory.String() + " / " + s.MemoryLimit.String() },
+				Cell:  func(s stats) string { return ifMeasured(s, s.Memory.String()) + " / " + s.MemoryLimit.String() },
 				Value: func(s stats) string { return InBytes(s.Memory) }},
 			{Key: "memory_limit", Cell: func(s stats) string { return InBytes(s.MemoryLimit) }},
-			{Head: "MEM %", Cell: func(s stats) string { return decimal(s.MemoryPercent()) + "%" }},
+			{Head: "MEM %", Cell: func(s stats) string { return ifMeasured(s, decimal(s.MemoryPercent())+"%") }},
 		}, trafficColumns("NET I/O", "network_received", "network_sent", network),
 			trafficColumns("BLOCK I/O", "disk_read", "disk_written", disk), []output.Column[stats]{
 				{Head: "PIDS", Key: "pids", Cell: func(s stats) string { return strconv.Itoa(s.PIDs) }},
@@ -202,4 +202,12 @@ func trafficColumns(head, in, out string, bytes func(api.TaskStats) []int64) []o
 		{Key: in, Cell: cell(func(n []int64) string { return strconv.FormatInt(n[0], 10) })},
 		{Key: out, Cell: cell(func(n []int64) string { return strconv.FormatInt(n[1], 10) })},
 	}
+}
+
+// ifMeasured returns a cell about the memory of a task, or "-" if its node has no memory cgroup and so reports 0.
+func ifMeasured(s api.TaskStats, cell string) string {
+	if s.Memory == 0 {
+		return "-"
+	}
+	return cell
 }
