@@ -133,6 +133,7 @@ func Run(ctx context.Context, cfg Config) error {
 	if err := crash.Abort(); err != nil { // after raisePriority, which writes to /proc/self
 		a.Log.WithError(err).Warn("failed to disable core dumps; a crash may write the cluster's secrets to disk")
 	}
+	a.awaitClock(ctx)
 	a.predecessor, err = reload.Succeed(ctx, a.DataDir)
 	if err != nil {
 		return err

@@ -1,0 +1,6 @@
+package agent
+
+import "context"
+
+// awaitClock does nothing, because a Mac has a hardware clock.
+func (a *agent) awaitClock(context.Context) {}
