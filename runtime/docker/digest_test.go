@@ -3,6 +3,7 @@ package docker_test
 import (
 	"fmt"
 	"net/http"
+	"net/http/httptest"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -89,12 +90,12 @@ func TestDigest(t *testing.T) {
 func TestDigestOfAnImageMadeHere(t *testing.T) {
 	const digest = "sha256:0000000000000000000000000000000000000000000000000000000000000001"
 	for digests, want := range map[string]string{
-		`[]`: "", `["other/b@` + digest + `"]`: "", `["ghcr.io/a/b@` + digest + `"]`: two,
+		`[]`: "", `["other/b@` + digest + `"]`: "", `["127.0.0.1:1/a/b@` + digest + `"]`: two,
 	} {
 		f := newFake(t)
-		f.handle("GET /images/ghcr.io/a/b:v1/json", http.StatusOK, fmt.Sprintf(`{"Id":%q,"RepoDigests":%s}`, one, digests))
-		f.handle("GET /distribution/ghcr.io/a/b:v1/json", http.StatusOK, fmt.Sprintf(`{"Descriptor":{"digest":%q}}`, two))
-		if got, err := f.driver(t).Digest(t.Context(), "ghcr.io/a/b:v1"); err != nil || got != want {
+		f.handle("GET /images/127.0.0.1:1/a/b:v1/json", http.StatusOK, fmt.Sprintf(`{"Id":%q,"RepoDigests":%s}`, one, digests))
+		f.handle("GET /distribution/127.0.0.1:1/a/b:v1/json", http.StatusOK, fmt.Sprintf(`{"Descriptor":{"digest":%q}}`, two))
+		if got, err := f.driver(t).Digest(t.Context(), "127.0.0.1:1/a/b:v1"); err != nil || got != want {
 			t.Errorf("the image has the digests %s: Digest = %q, %v, want %q", digests, got, err, want)
 		}
 	}
@@ -102,7 +103,7 @@ func TestDigestOfAnImageMadeHere(t *testing.T) {
 
 // TestImageOfContainerd has engines that give each image a digest, whether or not it came from a registry.
 func TestImageOfContainerd(t *testing.T) {
-	const name = "registry.test:5000/a/b"
+	const name = "127.0.0.1:1/a/b"
 	const unknown = "an error"
 	for _, tt := range []struct {
 		what, version, identity string
@@ -110,9 +111,9 @@ func TestImageOfContainerd(t *testing.T) {
 		pushed                  bool   // with orch image push
 		want                    string // the digest
 	}{
-		{"pulled", "1.53", `{"Pull":[{"Repository":"registry.test:5000/a/b"}]}`, http.StatusNotFound, false, two},
-		{"pulled, recorded without the port", "1.53", `{"Pull":[{"Repository":"registry.test/a/b"}]}`, http.StatusNotFound, false, two},
-		{"pulled under another name", "1.53", `{"Pull":[{"Repository":"registry.test/a/c"}]}`, http.StatusOK, false, ""},
+		{"pulled", "1.53", `{"Pull":[{"Repository":"127.0.0.1:1/a/b"}]}`, http.StatusNotFound, false, two},
+		{"pulled, recorded without the port", "1.53", `{"Pull":[{"Repository":"127.0.0.1/a/b"}]}`, http.StatusNotFound, false, two},
+		{"pulled under another name", "1.53", `{"Pull":[{"Repository":"127.0.0.1/a/c"}]}`, http.StatusOK, false, ""},
 		{"built", "1.53", `{"Build":[{"Ref":"x"}]}`, http.StatusOK, false, ""},
 		{"imported", "1.54", `null`, http.StatusOK, false, ""},
 		{"pulled, with an older engine", "1.52", `null`, http.StatusOK, false, two},
@@ -148,5 +149,40 @@ func TestImageOfContainerd(t *testing.T) {
 		if found, err := d.FindImage(t.Context(), name+":v1"); err != nil || len(found.Digests) > 0 != (tt.want == two) {
 			t.Errorf("%s: FindImage = %+v, %v, want a digest: %v", tt.what, found, err, tt.want == two)
 		}
+	}
+}
+
+// TestDigestFallsBackToTheEngine has a registry that treats the agent and the engine differently.
+func TestDigestFallsBackToTheEngine(t *testing.T) {
+	const hangs = 0
+	for name, tt := range map[string]struct {
+		agent, engine int    // the status that each gets
+		want          string // "" for an error
+	}{
+		"downloads are limited":             {http.StatusOK, http.StatusTooManyRequests, one},
+		"only the engine has a proxy":       {hangs, http.StatusOK, two},
+		"only the engine has a certificate": {http.StatusForbidden, http.StatusOK, two},
+		"no such tag behind a proxy":        {hangs, http.StatusNotFound, ""},
+		"everything is limited":             {http.StatusTooManyRequests, http.StatusTooManyRequests, ""},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			registry := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+				if tt.agent == hangs {
+					<-r.Context().Done()
+					return
+				}
+				w.Header().Set("Docker-Content-Digest", one)
+				w.WriteHeader(tt.agent)
+			}))
+			defer registry.Close()
+
+			f := newFake(t)
+			f.handle("GET /distribution/{name...}", tt.engine, fmt.Sprintf(`{"Descriptor":{"digest":%q},"message":"no"}`, two))
+			got, err := f.driver(t).Digest(t.Context(), registry.Listener.Addr().String()+"/app:1")
+			if got != tt.want || (err != nil) != (tt.want == "") {
+				t.Errorf("got %q, %v, want %q", got, err, tt.want)
+			}
+		})
 	}
 }

@@ -11,7 +11,6 @@ import (
 
 	"github.com/exitae337/orchestergo/runtime"
 	"github.com/exitae337/orchestergo/runtime/docker/internal/engine"
-	"github.com/exitae337/orchestergo/runtime/docker/internal/registry"
 )
 
 // List lists the images of the engine. It asks no registry.
@@ -54,18 +53,4 @@ func (s *Store) listed(ctx context.Context, conn *engine.Conn, in imagetypes.Sum
 		}
 	}
 	return out
-}
-
-// TagDigest returns the digest that the registry has for the tag of an image. The engine fetches the manifest to find that out, which
-// Docker Hub counts as a pull. So it is asked only if the agent gets no answer itself: it may have a proxy, a mirror or a certificate
-// that the agent lacks.
-func (s *Store) TagDigest(ctx context.Context, image string) (digest string, err error) {
-	err = s.credentials.Try(ctx, image, func(auth string) (err error) {
-		digest, err = registry.Head(ctx, image, auth)
-		if errors.Is(err, registry.ErrNoAnswer) {
-			digest, err = s.askThroughEngine(ctx, image, auth)
-		}
-		return err
-	})
-	return digest, err
 }

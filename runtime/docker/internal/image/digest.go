@@ -26,10 +26,7 @@ func (s *Store) Digest(ctx context.Context, image string) (digest string, err er
 	}
 
 	if err == nil && !isLocal {
-		err = s.credentials.Try(ctx, image, func(auth string) (err error) {
-			digest, err = s.askThroughEngine(ctx, image, auth)
-			return err
-		})
+		digest, err = s.TagDigest(ctx, image)
 	}
 	if err != nil {
 		return "", fmt.Errorf("image %s: %w", image, err)
@@ -49,6 +46,15 @@ func (s *Store) localPin(ctx context.Context, conn *engine.Conn, tag string) (id
 	}
 
 	o := s.originOf(ctx, conn, in.ID, in.RepoDigests)
+
+	// If a user has pushed this very image, it is the right one also if the registry is down.
+	wasPushed := s.notes.namedID(tag) == in.ID
+	if wasPushed {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, originTime)
+		defer cancel()
+	}
+
 	isOfTag := func(name string) bool { return sameRepository(name, tag) }
 	inRegistry := slices.ContainsFunc(o.digests, isOfTag)
 	if at := slices.IndexFunc(o.unverified, isOfTag); at >= 0 {
@@ -58,18 +64,8 @@ func (s *Store) localPin(ctx context.Context, conn *engine.Conn, tag string) (id
 	switch {
 	case inRegistry:
 		return "", false, nil
-	case s.notes.namedID(tag) == in.ID: // a user has pushed this very image, so it is the right one also if the registry is down
+	case wasPushed:
 		return in.ID, true, nil
 	}
 	return "", err == nil, err
-}
-
-// askThroughEngine has the engine ask the registry of an image for its digest, with these credentials.
-func (s *Store) askThroughEngine(ctx context.Context, image, auth string) (digest string, err error) {
-	err = s.engine.Do(ctx, 0, func(ctx context.Context, conn *engine.Conn) error {
-		there, err := conn.DistributionInspect(ctx, image, auth)
-		digest = there.Descriptor.Digest.String()
-		return err
-	})
-	return digest, err
 }

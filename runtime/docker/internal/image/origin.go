@@ -21,7 +21,7 @@ import (
 // stranger's image under that name. So a digest counts only if the image was pulled from the registry or pushed to it. Docker 29.2 records
 // that. On earlier engines, only the registry can tell, and until it does the digest is unverified.
 
-// originTime is how long a registry may take to say whether it has an image.
+// originTime is how long a registry may take to say whether it has an image that a user has pushed to this node.
 const originTime = 2 * time.Second
 
 // An origin lists the names with digests of an image.
@@ -90,13 +90,7 @@ func pulledFrom(ctx context.Context, conn *engine.Conn, id string) (repositories
 // verify asks the registry whether it has the image id under name, which includes a digest. An error means that this stays unknown.
 // Only a positive answer is noted, since an image can still be pushed later.
 func (s *Store) verify(ctx context.Context, conn *engine.Conn, id, name string) (inRegistry bool, err error) {
-	ctx, cancel := context.WithTimeout(ctx, originTime)
-	defer cancel()
-	err = s.credentials.Try(ctx, name, func(auth string) error {
-		_, err := s.askThroughEngine(ctx, name, auth)
-		return err
-	})
-
+	_, err = s.TagDigest(ctx, name)
 	switch {
 	case err == nil:
 		s.noteDigests(conn, id, []string{name})

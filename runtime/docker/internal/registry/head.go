@@ -7,8 +7,7 @@ import (
 	"net/http"
 	"net/netip"
 	"net/url"
-	"strings"
-	"time"
+	"regexp"
 
 	"github.com/distribution/reference"
 	registrytypes "github.com/docker/docker/api/types/registry"
@@ -16,8 +15,11 @@ import (
 	"oras.land/oras-go/v2/registry/remote/errcode"
 )
 
-// headTime is how long a registry may take for [Head], with the login.
-const headTime = 5 * time.Second
+// dockerHub is the host that serves the images of docker.io.
+const dockerHub = "registry-1.docker.io"
+
+// validDigest matches the digests that a job can be pinned to.
+var validDigest = regexp.MustCompile(`^sha256:[0-9a-f]{64}$`)
 
 // manifestTypes are those that engines accept. A registry that is offered others may answer with another digest.
 const manifestTypes = "application/vnd.docker.distribution.manifest.list.v2+json, application/vnd.oci.image.index.v1+json, " +
@@ -26,14 +28,36 @@ const manifestTypes = "application/vnd.docker.distribution.manifest.list.v2+json
 // ErrNoAnswer is wrapped by the error of [Head] if the registry has neither named a digest nor said why not.
 var ErrNoAnswer = errors.New("the registry is not responding")
 
-// Head asks the registry of an image for the digest of its tag, with a HEAD request. The credentials are those of [Credentials.Try].
-func Head(ctx context.Context, image, credentials string) (digest string, err error) {
+// ErrNotFound is the error of [Head] if the registry lacks the tag or digest.
+var ErrNotFound = errors.New("tag not found")
+
+// Head asks the registry of an image for its digest with a HEAD request, for as long as ctx allows.
+// The credentials are those of [Credentials.Try]. If the engine has mirrors of Docker Hub, the first
+// one stands in for Docker Hub, as it does in a pull.
+func Head(ctx context.Context, image, credentials string, mirrors []string) (digest string, err error) {
 	at, err := manifestURL(image)
 	if err != nil {
 		return "", err
 	}
-	ctx, cancel := context.WithTimeout(ctx, headTime)
-	defer cancel()
+	if at.Host != dockerHub || len(mirrors) == 0 {
+		return head(ctx, at, credentials)
+	}
+
+	mirror, err := url.Parse(mirrors[0])
+	if err != nil {
+		return "", err
+	}
+
+	// A mirror does not get the login for Docker Hub, and its failure says nothing about the image.
+	digest, err = head(ctx, mirror.JoinPath(at.Path), "")
+	if err != nil {
+		return "", fmt.Errorf("%w: mirror %s named no digest", ErrNoAnswer, mirror.Host)
+	}
+	return digest, nil
+}
+
+// head returns the digest of the manifest at a URL.
+func head(ctx context.Context, at *url.URL, credentials string) (digest string, err error) {
 	req, err := http.NewRequestWithContext(ctx, http.MethodHead, at.String(), nil)
 	if err != nil {
 		return "", err
@@ -54,7 +78,7 @@ func Head(ctx context.Context, image, credentials string) (digest string, err er
 	}
 	defer res.Body.Close()
 	digest = res.Header.Get("Docker-Content-Digest")
-	if res.StatusCode != http.StatusOK || !strings.HasPrefix(digest, "sha256:") {
+	if res.StatusCode != http.StatusOK || !validDigest.MatchString(digest) {
 		return "", statusError(res.StatusCode)
 	}
 	return digest, nil
@@ -66,14 +90,14 @@ func statusError(status int) error {
 	case http.StatusUnauthorized, http.StatusForbidden:
 		return errors.New("access denied") // which [refusal] matches
 	case http.StatusNotFound:
-		return errors.New("tag not found")
+		return ErrNotFound
 	case http.StatusTooManyRequests:
 		return errors.New("rate limit exceeded")
 	}
 	return fmt.Errorf("%w: status %d", ErrNoAnswer, status)
 }
 
-// manifestURL returns where the manifest of an image's tag is. As for engines, a registry on loopback needs no TLS.
+// manifestURL returns where the manifest of an image is. As for engines, a registry on loopback needs no TLS.
 func manifestURL(image string) (*url.URL, error) {
 	ref, err := reference.ParseNormalizedNamed(image)
 	if err != nil {
@@ -83,11 +107,14 @@ func manifestURL(image string) (*url.URL, error) {
 	if tagged, ok := ref.(reference.Tagged); ok {
 		tag = tagged.Tag()
 	}
+	if digested, ok := ref.(reference.Digested); ok {
+		tag = digested.Digest().String()
+	}
 	at := &url.URL{Scheme: "https", Host: reference.Domain(ref), Path: "/v2/" + reference.Path(ref) + "/manifests/" + tag}
 	address, _ := netip.ParseAddr(at.Hostname()) // a name gives an address that is not loopback
 	switch {
 	case at.Host == "docker.io":
-		at.Host = "registry-1.docker.io"
+		at.Host = dockerHub
 	case at.Hostname() == "localhost" || address.IsLoopback():
 		at.Scheme = "http"
 	}

@@ -14,7 +14,7 @@ import (
 
 func TestHead(t *testing.T) {
 	t.Setenv("DOCKER_CONFIG", t.TempDir())
-	const digest = "sha256:1111"
+	digest := "sha256:" + strings.Repeat("1", 64)
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		user, password, _ := r.BasicAuth()
 		hasLogin := user == "me" && password == "right"
@@ -53,7 +53,7 @@ func TestHead(t *testing.T) {
 		})
 		var got string
 		err := credentials.Try(t.Context(), host+"/"+c.image, func(auth string) (err error) {
-			got, err = Head(t.Context(), host+"/"+c.image, auth)
+			got, err = Head(t.Context(), host+"/"+c.image, auth, nil)
 			return err
 		})
 		switch {
@@ -79,5 +79,24 @@ func TestManifestURL(t *testing.T) {
 		if got, err := manifestURL(image); err != nil || got.String() != want {
 			t.Errorf("%s: got %v, %v, want %s", image, got, err, want)
 		}
+	}
+}
+
+func TestHeadAsksTheMirror(t *testing.T) {
+	want := "sha256:" + strings.Repeat("2", 64)
+	mirror := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Path != "/v2/library/app/manifests/"+want {
+			w.WriteHeader(http.StatusNotFound)
+		}
+		w.Header().Set("Docker-Content-Digest", want)
+	}))
+	defer mirror.Close()
+	mirrors := []string{mirror.URL + "/"}
+
+	if got, err := Head(t.Context(), "app:1@"+want, "", mirrors); got != want {
+		t.Errorf("got %q, %v, want %q", got, err, want)
+	}
+	if _, err := Head(t.Context(), "app:2", "", mirrors); !errors.Is(err, ErrNoAnswer) {
+		t.Errorf("the mirror lacks the tag: got %v, want %v", err, ErrNoAnswer)
 	}
 }
