@@ -167,9 +167,11 @@ func TestDigestFallsBackToTheEngine(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
+			mute := httptest.NewUnstartedServer(nil) // never completes a TLS handshake
+			defer mute.Close()
 			registry := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 				if tt.agent == hangs {
-					<-r.Context().Done()
+					http.Redirect(w, r, "https://"+mute.Listener.Addr().String(), http.StatusTemporaryRedirect)
 					return
 				}
 				w.Header().Set("Docker-Content-Digest", one)

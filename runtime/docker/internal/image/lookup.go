@@ -3,6 +3,7 @@ package image
 import (
 	"context"
 	"errors"
+	"net/http/httptrace"
 	"time"
 
 	cerrdefs "github.com/containerd/errdefs"
@@ -15,10 +16,12 @@ import (
 // count as a pull. The engine downloads the manifest, which counts. But the engine may have a proxy,
 // a certificate or an insecure registry that the agent lacks, so it is the fallback.
 
-// headStart is how long the agent waits for its own request before it asks the engine too. A firewall
-// may drop that request. If the registry is merely slow, the agent needs fewer round trips, and cancels
-// the engine's lookup before the download.
-const headStart = time.Second
+// The engine is asked too if the agent's request stalls, as behind a firewall that drops it. A registry
+// that is merely slow gets more time, because the engine downloads the manifest even if it is canceled.
+const (
+	connectTime  = time.Second
+	responseTime = 10 * time.Second
+)
 
 // An answer is the result of one way to ask a registry.
 type answer struct {
@@ -45,23 +48,27 @@ func (s *Store) askBothWays(ctx context.Context, image, auth string, mirrors []s
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 
+	engineDue := time.NewTimer(connectTime)
+	defer engineDue.Stop()
+	traced := httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{
+		GetConn: func(string) { engineDue.Reset(connectTime) },
+		GotConn: func(httptrace.GotConnInfo) { engineDue.Reset(responseTime) },
+	})
+
 	fromAgent := make(chan answer, 1)
-	agentFailed := make(chan struct{})
 	go func() {
-		digest, err := registry.Head(ctx, image, auth, mirrors)
+		digest, err := registry.Head(traced, image, auth, mirrors)
 		fromAgent <- answer{digest, err}
 	}()
 
 	fromEngine := make(chan answer, 1)
 	go func() {
 		select {
-		case <-agentFailed:
-		case <-time.After(headStart):
+		case <-engineDue.C:
+			fromEngine <- s.askThroughEngine(ctx, image, auth)
 		case <-ctx.Done():
 			fromEngine <- answer{err: ctx.Err()}
-			return
 		}
-		fromEngine <- s.askThroughEngine(ctx, image, auth)
 	}()
 
 	var agentErr, engineErr error
@@ -72,7 +79,7 @@ func (s *Store) askBothWays(ctx context.Context, image, auth string, mirrors []s
 				return a.digest, nil
 			}
 			agentErr = a.err
-			close(agentFailed)
+			engineDue.Reset(0)
 		case a := <-fromEngine:
 			if a.err == nil || isDenial(a.err) {
 				return a.digest, a.err
