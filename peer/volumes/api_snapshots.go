@@ -20,21 +20,27 @@ const (
 )
 
 // addSnapshots fills in the restorable snapshots of each copy among the entries of a volume, by querying all nodes.
-// Each node gets extraTime beyond the usual timeout.
-func (m *Manager) addSnapshots(ctx context.Context, name string, entries []api.VolumeCopy, extraTime time.Duration) {
+// Each node gets extraTime beyond the usual timeout. It returns the name of a live node that has not reported its copy, or "".
+func (m *Manager) addSnapshots(ctx context.Context, name string, entries []api.VolumeCopy, extraTime time.Duration) (silent string) {
 	if !slices.ContainsFunc(entries, isCopy) {
-		return
+		return ""
 	}
 
 	req := rpc.VolumesRequest{Volumes: []string{name}}
 	reports := state.ListFromAll(ctx, m.state, rpc.ListSnapshots.Allow(extraTime), req, volumesIn)
+	w := m.state.View()
 	for i, entry := range entries {
-		for _, report := range reports {
-			if entry.Copy && entry.Node == report.Node {
-				entries[i].Past = report.Past
-			}
+		if !entry.Copy {
+			continue
+		}
+
+		if report := findEntry(reports, name, entry.Node); report != nil {
+			entries[i].Past = report.Past
+		} else if node := w.Node(entry.Node); node != nil && node.Alive {
+			silent = w.NameOf(entry.Node)
 		}
 	}
+	return silent
 }
 
 // restoreVolume creates a new volume from a snapshot of another volume. Only copies keep snapshots, so the new volume is created on a node
@@ -52,11 +58,16 @@ func (m *Manager) restoreVolume(ctx context.Context, creation api.VolumeCreation
 
 	// A listing does not wait for slow nodes, but one of them may have the best snapshot.
 	unreported := func(entry api.VolumeCopy) bool { return entry.Copy && len(entry.Past) == 0 }
+	var silent string
 	if slices.ContainsFunc(copies, unreported) {
-		m.addSnapshots(ctx, creation.From, copies, state.EngineWait)
+		silent = m.addSnapshots(ctx, creation.From, copies, state.EngineWait)
 	}
 
 	node, snapshotTime, err := m.chooseSnapshot(creation, copies)
+	if api.CodeOf(err) == api.VolumeNotFound && silent != "" {
+		return nil, api.Errorf(api.NodeUnreachable, "node %s has a copy of volume %s, but did not list its snapshots", silent, creation.From).
+			WithHint("try again; to check the node, run: orch status")
+	}
 	if err != nil {
 		return nil, err
 	}

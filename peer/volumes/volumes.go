@@ -116,7 +116,10 @@ func (m *Manager) serveCreateVolume(ctx context.Context, req rpc.CreateVolumeReq
 	// No search follows while the volume has a record, so a remembered answer would outlast the volume.
 	m.searches.answers.forget(name)
 
-	lost, _ := driver.LostVolumes(ctx, []string{name}) // if the engine does not answer, nothing counts as lost
+	lost, err := driver.LostVolumes(ctx, []string{name})
+	if err != nil {
+		return rpc.Empty{}, m.cannotCreateError(name, err)
+	}
 	missing := len(lost) > 0
 	if missing {
 		// A new, empty volume must not take the place of a lost volume whose copies still have the data.
@@ -126,7 +129,7 @@ func (m *Manager) serveCreateVolume(ctx context.Context, req rpc.CreateVolumeReq
 		}
 	}
 
-	err := m.state.AskLoop(ctx, func(loop state.Executor) error {
+	err = m.state.AskLoop(ctx, func(loop state.Executor) error {
 		return m.createOrAdopt(ctx, loop, driver, req, missing)
 	})
 	if ctx.Err() != nil {

@@ -14,8 +14,9 @@ import (
 	"github.com/exitae337/orchestergo/runtime"
 )
 
-// registryTimeout is how long Missing waits for a registry.
-const registryTimeout = 5 * time.Second
+// registryTimeout is how long Missing waits for a registry, before its images count as unavailable.
+// If the caller stops waiting earlier, the image is not reported as missing.
+const registryTimeout = 25 * time.Second
 
 // errMayHave ends the search for an image when a node has it, or does not respond.
 var errMayHave = errors.New("a node may have the image")

@@ -2,7 +2,9 @@ package requests
 
 import (
 	"context"
+	"errors"
 	"slices"
+	"time"
 
 	"golang.org/x/sync/errgroup"
 
@@ -16,6 +18,9 @@ import (
 // searchesAtOnce is how many images are looked for at the same time.
 const searchesAtOnce = 8
 
+// briefSearch is how long a request waits for the search if it can do without the result.
+const briefSearch = 6 * time.Second
+
 var _ api.ImageChecker = (*Requests)(nil) // the server of the API looks for it
 
 // MissingImages lists the images of jobs that cannot be had any more, see api.ImageChecker.
@@ -25,7 +30,7 @@ func (rq *Requests) MissingImages(ctx context.Context) ([]api.MissingImage, erro
 		return nil, err
 	}
 	specs := lastingJobs(w)
-	missingOf, err := rq.searchImages(ctx, specs, "")
+	missingOf, err := rq.searchUntilDone(ctx, specs, "")
 	if err != nil {
 		return nil, err
 	}
@@ -48,9 +53,20 @@ func lastingJobs(w *world.World) (specs []*api.Job) {
 	return specs
 }
 
-// searchImages looks for the images of specs. The function that it returns lists those of one of them that no live node has, and no
-// registry gives. What the node without has does not count; it may be "".
+// searchImages is searchUntilDone with a time limit. An image whose registry has not answered by then does not count as missing.
 func (rq *Requests) searchImages(ctx context.Context, specs []*api.Job, without api.NodeID) (func(*api.Job) []string, error) {
+	brief, cancel := context.WithTimeout(ctx, briefSearch)
+	defer cancel()
+	missingOf, err := rq.searchUntilDone(brief, specs, without)
+	if errors.Is(err, context.DeadlineExceeded) {
+		err = ctx.Err()
+	}
+	return missingOf, err
+}
+
+// searchUntilDone looks for the images of specs. The function that it returns lists those of one of them that no live node has, and no
+// registry gives. What the node without has does not count; it may be "".
+func (rq *Requests) searchUntilDone(ctx context.Context, specs []*api.Job, without api.NodeID) (func(*api.Job) []string, error) {
 	d := state.DriverWith[runtime.ImageDriver](rq.state)
 	if d == nil || rq.parts.Images == nil {
 		return nil, api.Errorf(api.NotSupported, "node %s does not run containers", rq.cfg.Name)

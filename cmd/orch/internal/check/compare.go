@@ -21,6 +21,8 @@ type Snapshot struct {
 
 	Services []api.NamedService
 	Missing  []api.MissingImage // images that no node and no registry has; empty if unknown
+
+	ImagesFault string // why the search for missing images has failed, or ""
 }
 
 // A Report is what a node says about itself.

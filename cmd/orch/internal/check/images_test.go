@@ -27,3 +27,9 @@ func TestJobBeforeItsFirstRun(t *testing.T) {
 		t.Errorf("got %+v, want no finding", found)
 	}
 }
+
+func TestFailedImageSearch(t *testing.T) {
+	if got := check.Compare(check.Snapshot{ImagesFault: "timed out"}); !check.Has(got, check.Silent) {
+		t.Errorf("got %+v, want a finding of kind %s", got, check.Silent)
+	}
+}

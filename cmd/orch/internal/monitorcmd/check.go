@@ -167,8 +167,13 @@ func takeSnapshot(ctx context.Context, c console.Client) (check.Snapshot, error)
 	}
 	if checker, err := console.As[api.ImageChecker](c); err == nil {
 		limited, cancel := context.WithTimeout(ctx, console.RequestTimeout/2)
-		s.Missing, _ = checker.MissingImages(limited) // an older node cannot say, nor can one without an engine
+		s.Missing, err = checker.MissingImages(limited)
 		cancel()
+
+		// An older node cannot say, nor can one without an engine.
+		if code := api.CodeOf(err); err != nil && code != api.NotFound && code != api.NotSupported {
+			s.ImagesFault = err.Error()
+		}
 	}
 	var mu sync.Mutex // guards s.Reports
 	var g errgroup.Group
