@@ -10,6 +10,9 @@ type Written struct {
 	Created bool   // the job did not exist before
 	Existed bool   // nothing was written: the job was up to date, or a request with the same key was already applied
 	Refused string // the registry's error, if it requires other credentials to resolve the image digest
+	// Unresolved says why the image's digest could not be looked up. The job then keeps the digest
+	// that it had for that image, if any. Versions up to 0.6.0 leave it empty.
+	Unresolved string `json:",omitempty"`
 }
 
 // Durable reports whether enough nodes have persisted the write. If not, replication is still in progress, and the write is lost if the

@@ -83,6 +83,10 @@ type Plan struct {
 	// Searched is true if the nodes were searched for the job's volumes that the cluster has no
 	// record of. Data has the results. Versions up to 0.6.0 omit it.
 	Searched bool `json:"searched,omitempty"`
+	// Resolved is true if the image's digest was looked up successfully. Versions up to 0.6.0 omit it.
+	Resolved bool `json:"resolved,omitempty"`
+	// Unresolved says why that lookup failed. The job would keep the digest that it has for that image, if any.
+	Unresolved string `json:"unresolved,omitempty"`
 }
 
 // PlanData describes the effect that a write would have on one volume or directory.

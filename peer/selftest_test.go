@@ -543,9 +543,9 @@ func TestWriteWhileDiskBeginsToHang(t *testing.T) {
 		}
 
 		b.set(hungDisk, b.Nodes...)
-		_, err = b.victim.Agent.Submit(t.Context(), peertest.Container("second", "second", 1), api.WriteOptions{})
-		if want := "may still take effect"; !strings.Contains(fmt.Sprint(err), want) {
-			t.Errorf("got error %v, want %q", err, want)
+		written, err = b.victim.Agent.Submit(t.Context(), peertest.Container("second", "second", 1), api.WriteOptions{})
+		if err != nil || written.Disks != 0 {
+			t.Errorf("got %d disks and error %v, want a write that is accepted and on no disk", written.Disks, err)
 		}
 	})
 }

@@ -23,6 +23,13 @@ type RemoteDriver interface {
 	IsRemote() bool
 }
 
+// SELinuxDriver is a Driver whose engine may confine containers with SELinux.
+type SELinuxDriver interface {
+	Driver
+	// UsesSELinux reports whether it does. It is false until Check has succeeded.
+	UsesSELinux() bool
+}
+
 // SnapDriver is a Driver whose engine may have been installed from snap. AppArmor lets such an engine run no program with
 // no-new-privileges, which tasks have, and the engine does not see the agent's data directory.
 type SnapDriver interface {

@@ -102,7 +102,8 @@ var groups = []group{
 		name: "stores", about: "clusters of several image stores, a registry, and an upgrade of Docker", // only in make test-stores
 		docker: dockertest.DefaultFlavor(),
 		owns: func(t test) bool {
-			return t.is("scenarios", "TestDockerImageStores", "TestDockerImageFromRegistry", "TestDockerEngineUpgrade")
+			return t.is("scenarios", "TestDockerImageStores", "TestDockerImageFromRegistry", "TestDockerNewestImage",
+				"TestDockerEngineUpgrade")
 		},
 	},
 	{

@@ -273,7 +273,7 @@ func answers(s schemas, rt rest.Route) object {
 		heads = append(heads, "ETag")
 	}
 	if rt.Write {
-		heads = append(heads, "Orch-Durable", "Orch-Existed", "Orch-Refused")
+		heads = append(heads, "Orch-Durable", "Orch-Existed", "Orch-Refused", "Orch-Unresolved")
 	}
 	if slices.Contains(rt.Query, "limit") {
 		heads = append(heads, "Link")
@@ -346,6 +346,7 @@ func headers() object {
 		"Orch-Node":        "the responding node: vps1;id=8Qm3vT4k",
 		"Orch-Refused":     "the registry's error message, percent-encoded, if the image requires a different login",
 		"Orch-Revision":    "changes whenever the content of the response changes; can be sent in If-None-Match",
+		"Orch-Unresolved":  "why the image's digest could not be looked up, percent-encoded; an unchanged image keeps its digest",
 		"Orch-View":        "how much of the cluster that node sees: alive=2, known=3, synced, isolated",
 		"Retry-After":      "how many seconds to wait before trying again",
 		"WWW-Authenticate": "Bearer",

@@ -21,6 +21,9 @@ const headerFormat = "Orch-Format"
 // headerDigest is set to "keep" to preserve an empty digest in the body.
 const headerDigest = "Orch-Digest"
 
+// headerUnresolved says why the image's digest could not be looked up.
+const headerUnresolved = "Orch-Unresolved"
+
 // writeOptions parses the headers of a write, such as its preconditions and idempotency key.
 func writeOptions(r *http.Request) (api.WriteOptions, error) {
 	o := api.WriteOptions{
@@ -79,6 +82,9 @@ func writeWritten(w http.ResponseWriter, wr api.Written) error {
 	if wr.Refused != "" {
 		h.Set(headerRefused, url.PathEscape(wr.Refused))
 	}
+	if wr.Unresolved != "" {
+		h.Set(headerUnresolved, url.PathEscape(wr.Unresolved))
+	}
 	if wr.Created {
 		h.Set("Location", getJob.url(wr.Job.Name, nil))
 		status = http.StatusCreated
@@ -97,6 +103,7 @@ func writeWritten(w http.ResponseWriter, wr api.Written) error {
 func getWritten(h http.Header) api.Written {
 	wr := api.Written{Existed: h.Get(headerExisted) == "true", Created: h.Get("Location") != "", Wanted: 1}
 	wr.Refused, _ = url.PathUnescape(h.Get(headerRefused))
+	wr.Unresolved, _ = url.PathUnescape(h.Get(headerUnresolved))
 	disks, wanted, _ := strings.Cut(h.Get(headerDurable), "/")
 	d, err1 := strconv.Atoi(disks)
 	w, err2 := strconv.Atoi(wanted)

@@ -60,6 +60,8 @@ type Ack struct {
 	// Greater are newer versions that a peer had. They are merged here, and the write has no
 	// effect.
 	Greater []gossip.Record
+	// AwaitOwnDisk continues to wait for this node's disk. It is nil unless that disk has missed the deadline of the write.
+	AwaitOwnDisk func(context.Context) error
 }
 
 // Replicate writes records like Put, and waits until they are on the given number of disks, this
@@ -120,8 +122,10 @@ func (r *Replica) awaitDisks(ctx context.Context, disks int, recs []gossip.Recor
 	if errors.Is(own, ErrUnsaved) {
 		ack.Disks = 0
 		ask(1)
+	} else if errors.Is(own, context.DeadlineExceeded) {
+		return ackWithLateDisk(results, wait), unsavedError{own}
 	} else if own != nil {
-		return ackWithoutOwnDisk(results, own)
+		return Ack{}, own
 	}
 	for ack.Disks < disks && pending > 0 && len(ack.Greater) == 0 {
 		select {
@@ -143,14 +147,10 @@ func (r *Replica) awaitDisks(ctx context.Context, disks int, recs []gossip.Recor
 	return ack, own
 }
 
-// ackWithoutOwnDisk returns the result of a write after the wait for this node's disk has failed. If
-// the disk is merely late, the peers that have answered meanwhile count, as with a full disk.
-func ackWithoutOwnDisk(results <-chan pushResult, own error) (Ack, error) {
-	if !errors.Is(own, context.DeadlineExceeded) {
-		return Ack{}, own
-	}
-
-	var ack Ack
+// ackWithLateDisk returns the result of a write whose deadline this node's disk has missed. The peers
+// that have answered meanwhile count, as with a full disk.
+func ackWithLateDisk(results <-chan pushResult, wait func(context.Context) error) Ack {
+	ack := Ack{AwaitOwnDisk: wait}
 	for range len(results) {
 		res := <-results
 		ack.Greater = append(ack.Greater, res.greater...)
@@ -158,11 +158,7 @@ func ackWithoutOwnDisk(results <-chan pushResult, own error) (Ack, error) {
 			ack.Disks++
 		}
 	}
-
-	if ack.Disks == 0 {
-		return Ack{}, own
-	}
-	return ack, unsavedError{own}
+	return ack
 }
 
 // pushResult is the answer of one peer to a push that waits for its disk.

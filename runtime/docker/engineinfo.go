@@ -1,6 +1,7 @@
 package docker
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/docker/docker/api/types/system"
@@ -40,6 +41,14 @@ func isSnap(info system.Info) bool {
 func (d *Driver) FromSnap() bool {
 	conn := d.engine.Current()
 	return conn != nil && isSnap(conn.System)
+}
+
+var _ runtime.SELinuxDriver = (*Driver)(nil)
+
+// UsesSELinux reports whether the engine confines containers with SELinux.
+func (d *Driver) UsesSELinux() bool {
+	conn := d.engine.Current()
+	return conn != nil && slices.Contains(conn.System.SecurityOptions, "name=selinux")
 }
 
 var _ runtime.RemoteDriver = (*Driver)(nil)

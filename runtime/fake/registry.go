@@ -16,17 +16,21 @@ var _ runtime.RegistryDriver = (*Driver)(nil)
 // Registry is a fake image registry. One registry can serve several engines. The zero value has no image.
 type Registry struct {
 	Takes   time.Duration         // how long it takes to answer
+	Err     error                 // the answer to every request, unless it is nil
 	Digests map[string]string     // by the name of the image
 	Pulled  []runtime.ListedImage // what each of its engines lists
 }
 
-// Digest returns the digest that d.Registry has for an image, after that registry's delay.
+// Digest returns the digest that d.Registry has for an image, after that registry's delay. Without a registry, all images are local.
 func (d *Driver) Digest(ctx context.Context, image string) (string, error) {
 	if d.Registry == nil {
-		return "", errors.New("there is no registry")
+		return "", nil
 	}
 	if !timing.Sleep(ctx, d.Registry.Takes) {
 		return "", ctx.Err()
+	}
+	if d.Registry.Err != nil {
+		return "", d.Registry.Err
 	}
 	digest, ok := d.Registry.Digests[image]
 	if !ok {
@@ -48,7 +52,10 @@ func (d *Driver) ListImages(context.Context) ([]runtime.ListedImage, error) {
 	return slices.Clone(d.Registry.Pulled), nil
 }
 
-// TagDigest is [Driver.Digest].
+// TagDigest is [Driver.Digest], but fails without a registry.
 func (d *Driver) TagDigest(ctx context.Context, image string) (string, error) {
+	if d.Registry == nil {
+		return "", errors.New("there is no registry")
+	}
 	return d.Digest(ctx, image)
 }

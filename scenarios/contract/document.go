@@ -140,7 +140,7 @@ func (o *Operation) mandatory(name string, status int) bool {
 	if o.Parameters.GetByInAndName("query", "dry_run") != nil && status == http.StatusOK {
 		return name == "Orch-Node" || name == "Orch-View"
 	}
-	return !slices.Contains([]string{"Link", "Orch-Existed", "Orch-Refused", "Warning"}, name)
+	return !slices.Contains([]string{"Link", "Orch-Existed", "Orch-Refused", "Orch-Unresolved", "Warning"}, name)
 }
 
 // checkProblem returns an error unless the response is a problem with one of the codes. Nil allows every code.

@@ -5,16 +5,19 @@ import (
 	"strings"
 )
 
-// Warnings returns the findings that are not refused, and that ask the reader to do something. Those about SELinux count only
-// if selinux is set, which means that this machine enforces it.
-func (p Plan) Warnings(selinux bool) []Finding {
+// Warnings returns the findings that are not refused, and that ask the reader to do something. It omits those of [Plan.SELinuxWarnings].
+func (p Plan) Warnings() []Finding {
 	fixed := slices.ContainsFunc(p.Findings,
 		func(f Finding) bool { return subject(f.Key) == "ipv4_address" || subject(f.Key) == "ipv6_address" })
 	return slices.DeleteFunc(slices.Clone(p.Findings), func(f Finding) bool {
-		irrelevant := f.selinux && !selinux
 		repeated := fixed && subject(f.Key) == "ipam" // the warning about the addresses says the same
-		return f.Refused || irrelevant || repeated
+		return f.Refused || f.selinux || repeated
 	})
+}
+
+// SELinuxWarnings returns the warnings that matter only if a node uses SELinux.
+func (p Plan) SELinuxWarnings() []Finding {
+	return slices.DeleteFunc(slices.Clone(p.Findings), func(f Finding) bool { return !f.selinux })
 }
 
 // Finding is a warning or a refusal about a key of the Compose files that orch does not apply as it is written.

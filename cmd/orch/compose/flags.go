@@ -15,7 +15,7 @@ import (
 // What orch says of values that it ignores.
 const (
 	IgnoredLogDriver   = "ignored: only json-file, local and none are supported; configure other drivers in each node's Docker engine"
-	IgnoredSecurityOpt = "ignored: the task keeps the default security settings, which may block some operations"
+	ignoredSecurityOpt = "ignored: the task keeps the default security settings, which may block some operations"
 )
 
 // Unsupported returns what orch says of a key of a service that it does not honour, such as "dns" or "volumes.bind.selinux",
@@ -82,4 +82,12 @@ func SplitDevices(all []api.Device) (paths []api.Device, gpus api.GPUs, err erro
 		}
 	}
 	return paths, gpus, nil
+}
+
+// SecurityOptWarning returns the warning for an ignored security option. Privileged is how the user would ask for a privileged task.
+func SecurityOptWarning(option, privileged string) string {
+	if strings.HasPrefix(option, "label") {
+		return ignoredSecurityOpt + ". If SELinux denies access to a bind mount, run on its node: chcon -R -t container_file_t DIR"
+	}
+	return ignoredSecurityOpt + ". To disable confinement, use " + privileged
 }

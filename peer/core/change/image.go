@@ -11,6 +11,7 @@ import (
 type AskRegistry struct {
 	Driver, Image string
 	Digest        string // the job's current digest for the image, or ""
+	Always        bool   // the job's pull policy asks for the newest image
 }
 
 // Error names the image that has to be looked up.
@@ -59,7 +60,7 @@ func fillDigest(ch Change, spec, old *api.Job) error {
 		oldDigest = old.Digest
 	}
 	if ch.CanQueryRegistry {
-		return &AskRegistry{Driver: spec.Driver, Image: spec.Image, Digest: oldDigest}
+		return &AskRegistry{Driver: spec.Driver, Image: spec.Image, Digest: oldDigest, Always: spec.Pull == "always"}
 	}
 
 	// The registry gave no digest. An unchanged image keeps its old one, and a new image is left for each node to resolve.

@@ -23,7 +23,7 @@ const (
 
 // Limits of one round of questions.
 const (
-	registriesTime   = 15 * time.Second
+	registriesTime   = 20 * time.Second
 	registriesAtOnce = 8
 )
 

@@ -81,8 +81,8 @@ func TestClusterSameTagNewImage(t *testing.T) {
 		spec.Name = "slow"
 		begun := time.Now()
 		slow := c.Submit(c.Nodes[0], spec)
-		if took := time.Since(begun); slow.Digest != "" || took > 4*time.Second {
-			t.Errorf("the registry hangs: got the digest %q after %s, want none after 3 s", slow.Digest, took)
+		if took := time.Since(begun); slow.Digest != "" || took > 5*time.Second {
+			t.Errorf("the registry hangs: got the digest %q after %s, want none after 4 s", slow.Digest, took)
 		}
 		c.Settle(30*time.Second, c.Nodes...)
 		runs("the registry hangs", "app:latest")

@@ -24,7 +24,7 @@ func (rq *Requests) Restore(ctx context.Context, id string, r api.Restoring, o a
 		return api.Written{}, err
 	}
 	req := rpc.RestoreJobRequest{Restoring: &r, Options: o, By: api.CallerOf(ctx).Name}
-	resp, err := rpc.RestoreJob.Allow(2*state.WriteWait).Call(ctx, rq.state.RPC, n.ID, req)
+	resp, err := rpc.RestoreJob.Call(ctx, rq.state.RPC, n.ID, req)
 	return orZero(resp.Written), err
 }
 

@@ -106,7 +106,8 @@ func (rq *Requests) beginPlan(ctx context.Context, spec api.Job, create bool, o 
 		return job, trial, err
 	}
 	job, trial, err := dryRun()
-	if rq.state.AskRegistry(ctx, &ch, err, new(string)) {
+	asked, lookupErr := rq.state.AskRegistry(ctx, &ch, err)
+	if asked {
 		job, trial, err = dryRun()
 	}
 	if err != nil {
@@ -121,7 +122,16 @@ func (rq *Requests) beginPlan(ctx context.Context, spec api.Job, create bool, o 
 		search = &result
 		job, trial, err = dryRun()
 	}
-	return job, trial, err
+
+	if err != nil {
+		return job, nil, err
+	}
+
+	job.Plan.Resolved = asked && lookupErr == nil
+	if lookupErr != nil {
+		job.Plan.Unresolved = lookupErr.Error()
+	}
+	return job, trial, nil
 }
 
 // Ready returns nil once this node may act.

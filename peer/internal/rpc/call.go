@@ -20,6 +20,9 @@ const (
 	followTimeout = 15 * time.Second // replaces Timeout while logs are followed or a replica is verified: a busy machine is not dead
 )
 
+// WriteTime is how long a node waits for a slow disk before it responds. Commands wait 30 s for the response.
+const WriteTime = 25 * time.Second
+
 var responseLimits = wire.Limits{Bytes: wire.MaxFrame, Elements: maxElements}
 
 // AsError converts err to an error that can be sent to other nodes. It returns nil for nil.

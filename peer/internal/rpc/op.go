@@ -16,6 +16,7 @@ type Op[Req, Resp any] struct {
 	name     string         // the value of "op" in a request
 	protocol protocol.ID    // on which requests are sent; a node serves each operation on every protocol
 	work     time.Duration  // see Allow
+	writes   bool           // the other node waits for its disk, so it may work for at least WriteTime
 	lasts    func(Req) bool // reports whether the responses go on for so long that their node will be busy at times; may be nil
 }
 
@@ -50,6 +51,9 @@ func (op Op[Req, Resp]) Stream(ctx context.Context, e *Endpoint, to api.NodeID, 
 		return each(last.(Resp))
 	}
 	c := call{to: to, protocol: op.protocol, request: request{op.name, req}, first: op.work + Timeout, next: Timeout}
+	if op.writes {
+		c.first = max(c.first, WriteTime+Timeout)
+	}
 	if op.lasts != nil && op.lasts(req) {
 		c.first, c.next = followTimeout, followTimeout
 	}

@@ -49,7 +49,7 @@ var (
 	// CheckVolumes asks a node whether it can receive, or send, volumes in a migration.
 	CheckVolumes = Op[CheckVolumesRequest, CheckVolumesResponse]{name: "own volumes", protocol: dataProtocol}
 	// CreateVolume has a node make a named volume, or adopt one that its engine has.
-	CreateVolume = Op[CreateVolumeRequest, Empty]{name: "create volume", protocol: dataProtocol}
+	CreateVolume = Op[CreateVolumeRequest, Empty]{name: "create volume", protocol: dataProtocol, writes: true}
 	// RestoreVolume has a node make a volume from a snapshot of its replica of another one.
 	RestoreVolume = Op[RestoreVolumeRequest, Empty]{name: "restore volume", protocol: dataProtocol}
 	// CheckDiverged lists those of a node's volumes with diverged data that are not as their records say.
@@ -67,19 +67,19 @@ var (
 	// RestartTask has the owner of a task stop it and start it again.
 	RestartTask = Op[AttemptRequest, TaskResponse]{name: "restart", protocol: dataProtocol}
 	// Drain has a node begin to drain, or take tasks again after a drain or a cordon.
-	Drain = Op[DrainRequest, MemberResponse]{name: "drain", protocol: dataProtocol}
+	Drain = Op[DrainRequest, MemberResponse]{name: "drain", protocol: dataProtocol, writes: true}
 	// Cordon has a node take no new tasks.
-	Cordon = Op[CordonRequest, MemberResponse]{name: "cordon", protocol: dataProtocol}
+	Cordon = Op[CordonRequest, MemberResponse]{name: "cordon", protocol: dataProtocol, writes: true}
 	// Label changes the labels of a node.
-	Label = Op[LabelRequest, MemberResponse]{name: "label", protocol: dataProtocol}
+	Label = Op[LabelRequest, MemberResponse]{name: "label", protocol: dataProtocol, writes: true}
 	// StoreSecret has a node store the secret that the cluster is about to get.
-	StoreSecret = Op[SecretRequest, Empty]{name: "secret", protocol: dataProtocol}
+	StoreSecret = Op[SecretRequest, Empty]{name: "secret", protocol: dataProtocol, writes: true}
 	// ForgetSecret undoes StoreSecret.
 	ForgetSecret = Op[SecretRequest, Empty]{name: "no secret", protocol: dataProtocol}
 	// UseSecret has a node start again with the secret of StoreSecret.
 	UseSecret = Op[SecretRequest, Empty]{name: "use secret", protocol: dataProtocol}
 	// RestoreJob has a node create a job again that it has quarantined.
-	RestoreJob = Op[RestoreJobRequest, WrittenResponse]{name: "restore", protocol: dataProtocol}
+	RestoreJob = Op[RestoreJobRequest, WrittenResponse]{name: "restore", protocol: dataProtocol, writes: true}
 )
 
 // Operations that read something for a user. Lists that may not fit into a frame come in several responses.

@@ -13,16 +13,17 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/change"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/rights"
+	"github.com/exitae337/orchestergo/runtime"
 )
 
 // maxTries is how often a write is tried at most, if other writes get in first.
 const maxTries = 100
 
 // WriteJob applies a change to a job and stores the result, unless the conditions of the change do not hold, nothing changes, or
-// the same request was executed before. It returns when the record is on enough disks, or WriteWait is over.
+// the same request was executed before. It returns when the record is on enough disks, or [State.store] stops waiting.
 func (s *State) WriteJob(ctx context.Context, ch change.Change) (w api.Written, err error) {
-	refused := ""
-	defer func() { w.Refused = refused }()
+	var lookupErr error
+	defer func() { noteLookupError(&w, lookupErr) }()
 	if err := ch.Options.Validate(); err != nil {
 		return api.Written{}, err
 	}
@@ -34,9 +35,11 @@ func (s *State) WriteJob(ctx context.Context, ch change.Change) (w api.Written, 
 		old := s.core.Table.Job(ch.Name)
 		next, err := s.core.Editor().Next(ch, now)
 		s.unlock()
-		switch {
-		case s.AskRegistry(ctx, &ch, err, &refused):
+		if asked, failure := s.AskRegistry(ctx, &ch, err); asked {
+			lookupErr = failure
 			continue
+		}
+		switch {
 		case err != nil:
 			return api.Written{}, err
 		case next == nil:
@@ -47,7 +50,7 @@ func (s *State) WriteJob(ctx context.Context, ch change.Change) (w api.Written, 
 			return api.Written{}, err
 		}
 		wanted := s.Disks()
-		ack, stale, err := s.store(ctx, wanted, recs)
+		ack, stale, err := s.store(ctx, wanted, anyDisk, recs)
 		// A job that fills all disks has to be removable. The user is told on how many disks the write is.
 		if err != nil && !errors.Is(err, replica.ErrUnsaved) {
 			return api.Written{}, fmt.Errorf("cannot store job %s: %w", ch.Name, err)
@@ -62,6 +65,16 @@ func (s *State) WriteJob(ctx context.Context, ch change.Change) (w api.Written, 
 		}
 	}
 	return api.Written{}, s.conflictError(ch.Name)
+}
+
+// noteLookupError adds to the result of a write why the image's digest is unknown. The error may be nil.
+func noteLookupError(w *api.Written, err error) {
+	if err != nil {
+		w.Unresolved = err.Error()
+	}
+	if errors.Is(err, runtime.ErrRefused) {
+		w.Refused = err.Error()
+	}
 }
 
 // wasDone reports whether the table shows that the request behind ch was executed already.
@@ -85,9 +98,9 @@ func (s *State) conflictError(name string) error {
 // disks it is.
 func (s *State) confirm(ctx context.Context, name string) (api.Written, error) {
 	wanted := s.Disks()
-	ctx, cancel := context.WithTimeout(ctx, WriteWait)
-	defer cancel()
-	ack, err := s.Table.CountDisks(ctx, wanted, record.JobKey(name))
+	ack, err := s.awaitDisks(ctx, anyDisk, func(ctx context.Context) (replica.Ack, error) {
+		return s.Table.CountDisks(ctx, wanted, record.JobKey(name))
+	})
 	if err != nil && !errors.Is(err, replica.ErrUnsaved) {
 		return api.Written{}, fmt.Errorf("cannot store job %s: %w", name, err)
 	}

@@ -42,11 +42,13 @@ func (s *State) newCore(now time.Time) *core.Core {
 	if snap {
 		s.Log.Warn(status.SnapWarning(cfg.Name))
 	}
+	confiner := DriverWith[runtime.SELinuxDriver](s)
 	c := core.New(core.Config{
 		ID: s.ID, Boot: s.Boot, ClusterID: cfg.Secret.ClusterID(), Lock: cfg.Dir.LockPath(), Name: cfg.Name, Version: cfg.Version.Version,
 		Commit: cfg.Version.Commit, OS: cfg.OS, Arch: cfg.Arch, GPUs: cfg.GPUs, Capacity: cfg.Capacity, Labels: cfg.Labels, Allow: cfg.Allow,
 		Drivers: slices.Collect(maps.Keys(s.Drivers)), Snap: snap, ChecksMounts: DriverWith[runtime.MountDriver](s) != nil,
 		FindsWriters: DriverWith[runtime.WriterDriver](s) != nil,
+		SELinux:      confiner != nil && confiner.UsesSELinux(),
 		OwnPorts:     append([]int{cfg.GossipPort, cfg.PeerPort}, cfg.APIPorts...), PublishOn: cfg.PublishOn, NoDomains: cfg.NoDomains,
 		MaxStarts: MaxStarts(), Started: now, Fresh: cfg.Fresh, Probation: cfg.Probation, EndedBoots: cfg.Ended, Settle: settle, Leftover: leftover,
 		Cluster: cluster{s}, Random: rand.Float64, NewID: newBoot, Log: s.Log, Zones: Zone,

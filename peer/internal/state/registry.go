@@ -3,6 +3,7 @@ package state
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"time"
 
@@ -10,37 +11,84 @@ import (
 	"github.com/exitae337/orchestergo/runtime"
 )
 
-// registryWait is how long the write of a job waits for a registry to name the digest of its image. The job can do without it.
-const registryWait = 3 * time.Second
+// These are the times for which the write of a job waits for a registry to name the digest of its image.
+const (
+	registryWait = 4 * time.Second  // the job can do without a digest
+	newestWait   = 25 * time.Second // the job asks for the newest image; commands wait 30 s for a response
+)
 
 // AskRegistry reports whether a change of a job has to be tried again: it has failed with err because the core does not know the
-// digest of its image. AskRegistry has then asked the registry, and put the digest into ch if it got one. If the registry refuses this
-// node, refused gets its message.
-func (s *State) AskRegistry(ctx context.Context, ch *change.Change, err error, refused *string) bool {
+// digest of its image. AskRegistry has then put the digest into ch, or returns why the lookup has failed.
+func (s *State) AskRegistry(ctx context.Context, ch *change.Change, err error) (asked bool, failure error) {
 	var ask *change.AskRegistry
 	if !errors.As(err, &ask) {
-		return false
-	}
-	ch.CanQueryRegistry = false
-	d, ok := s.Drivers[ask.Driver].(runtime.RegistryDriver)
-	if !ok {
-		return true
-	}
-	ctx, cancel := context.WithTimeout(ctx, registryWait)
-	defer cancel()
-	log := s.Log.WithField("job", ch.Name).WithField("image", ask.Image)
-	ch.Digest, err = d.Digest(ctx, ask.Image)
-	if err != nil {
-		log.WithError(err).Info("failed to resolve the image in a registry; using the job's existing digest, or else the tag on each node")
-		if errors.Is(err, runtime.ErrRefused) {
-			*refused = err.Error()
-		}
+		return false, nil
 	}
 
-	if engine, ok := d.(runtime.ImageDriver); ok && pinsSameContent(ctx, engine, ask, ch.Digest) {
-		ch.Digest = ask.Digest
+	wait := registryWait
+	if ask.Always {
+		wait = newestWait
 	}
-	return true
+	ctx, cancel := context.WithTimeout(ctx, wait)
+	defer cancel()
+
+	ch.CanQueryRegistry = false
+	ch.Digest, failure = s.lookUpDigest(ctx, ask)
+	if errors.Is(failure, context.DeadlineExceeded) {
+		failure = fmt.Errorf("image %s: the registry did not respond within %s", ask.Image, wait)
+	}
+	if failure != nil {
+		s.Log.WithField("job", ch.Name).WithField("image", ask.Image).WithError(failure).
+			Info("failed to resolve the image in a registry; using the job's existing digest, or else the tag on each node")
+	}
+	return true, failure
+}
+
+// lookUpDigest returns the digest that a job's image has now, or "" for a local image without one.
+func (s *State) lookUpDigest(ctx context.Context, ask *change.AskRegistry) (string, error) {
+	if s.Drivers[ask.Driver] == nil {
+		return "", fmt.Errorf("node %s does not run containers; connect to a node that does", s.Config.Name)
+	}
+	d, ok := s.Drivers[ask.Driver].(runtime.RegistryDriver)
+	if !ok {
+		return "", nil
+	}
+
+	digest, err := d.Digest(ctx, ask.Image)
+	engine, hasImages := d.(imageEngine)
+	switch {
+	case err != nil || !hasImages:
+		return digest, err
+	case digest == "" && ask.Digest != "":
+		return lookPastLocalImage(ctx, engine, ask)
+	case pinsSameContent(ctx, engine, ask, digest):
+		return ask.Digest, nil
+	}
+	return digest, nil
+}
+
+// An imageEngine is a driver that has local images and can ask registries.
+type imageEngine interface {
+	runtime.ImageDriver
+	runtime.CatalogDriver
+}
+
+// lookPastLocalImage returns the digest for a pinned job whose tag a local image has taken on this node.
+// If the job's image came from a registry, that registry still decides.
+func lookPastLocalImage(ctx context.Context, engine imageEngine, ask *change.AskRegistry) (string, error) {
+	pinned := ask.Image + "@" + ask.Digest
+	image, err := engine.FindImage(ctx, pinned)
+	if err == nil && len(image.Digests) == 0 {
+		return ask.Digest, nil
+	}
+
+	// The job's image may be a local one of other nodes, and the registry may have a stranger's under its name.
+	if err != nil {
+		if _, err := engine.TagDigest(ctx, pinned); err != nil {
+			return "", fmt.Errorf("image %s: %w (to use the node's local image, run: orch image push %s)", pinned, err, ask.Image)
+		}
+	}
+	return engine.TagDigest(ctx, ask.Image)
 }
 
 // pinsSameContent reports whether digest is the ID of a local image, and the job's present digest is only another ID of the same content.

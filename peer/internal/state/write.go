@@ -12,15 +12,45 @@ import (
 	"github.com/exitae337/orchestergo/gossip/replica"
 	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/internal/rpc"
 )
+
+// A diskNeed says which disk a write has to reach, even if that disk is slow.
+type diskNeed int
+
+const (
+	anyDisk diskNeed = iota
+	ownDisk
+)
+
+// awaitDisks gives a write WriteWait to reach all its disks. If it has not reached the needed one by
+// then, awaitDisks keeps waiting for this node's disk, for up to [rpc.WriteTime] in total.
+func (s *State) awaitDisks(ctx context.Context, need diskNeed, write func(context.Context) (replica.Ack, error)) (replica.Ack, error) {
+	patient, cancel := context.WithTimeout(ctx, rpc.WriteTime)
+	defer cancel()
+	brief, cancelBrief := context.WithTimeout(ctx, WriteWait)
+	defer cancelBrief()
+
+	ack, err := write(brief)
+	isEnough := need == anyDisk && ack.Disks > 0
+	if isEnough || ack.AwaitOwnDisk == nil {
+		return ack, err
+	}
+
+	err = ack.AwaitOwnDisk(patient)
+	if err == nil {
+		ack.Disks++
+	} else if errors.Is(err, context.DeadlineExceeded) {
+		err = fmt.Errorf("%w yet, because the disk of node %s is not responding", replica.ErrUnsaved, s.Config.Name)
+	}
+	return ack, err
+}
 
 // store writes records to wanted disks, or to as many as can be reached. If ack.Greater is not empty, those records win over recs:
 // the table had them before if stale is set, and otherwise another node has written them since. With replica.ErrUnsaved the records
 // are in the table, and ack is valid.
-func (s *State) store(ctx context.Context, wanted int, recs []gossip.Record) (ack replica.Ack, stale bool, err error) {
-	ctx, cancel := context.WithTimeout(ctx, WriteWait)
-	defer cancel()
-	ack, err = s.Table.Replicate(ctx, wanted, recs...)
+func (s *State) store(ctx context.Context, wanted int, need diskNeed, recs []gossip.Record) (ack replica.Ack, stale bool, err error) {
+	ack, err = s.awaitDisks(ctx, need, func(ctx context.Context) (replica.Ack, error) { return s.Table.Replicate(ctx, wanted, recs...) })
 	var before *gossip.StaleError
 	stale = errors.As(err, &before)
 	if stale {
@@ -28,8 +58,6 @@ func (s *State) store(ctx context.Context, wanted int, recs []gossip.Record) (ac
 	} else if errors.Is(err, gossip.ErrFull) {
 		err = api.Errorf(api.TableFull, "the cluster state on node %s is full: %v", s.Config.Name, err).
 			WithHint("remove unneeded jobs with orch rm; their space is freed after a day; to list jobs, run: orch jobs")
-	} else if errors.Is(err, context.DeadlineExceeded) {
-		err = fmt.Errorf("the disk of node %s did not respond in time, but the change may still take effect: %w", s.Config.Name, err)
 	}
 	if err == nil || errors.Is(err, replica.ErrUnsaved) {
 		s.CatchUp(slices.Concat(recs, ack.Greater))
@@ -43,7 +71,7 @@ func (s *State) StoreRecords(ctx context.Context, recs ...gossip.Record) (greate
 	if len(recs) == 0 {
 		return nil, nil
 	}
-	ack, _, err := s.store(ctx, s.Disks(), recs)
+	ack, _, err := s.store(ctx, s.Disks(), ownDisk, recs)
 	return ack.Greater, err
 }
 
@@ -64,14 +92,14 @@ func (s *State) WriteRecords(
 		if len(recs) == 0 {
 			return nil, nil
 		}
-		ack, _, err := s.store(ctx, s.Disks(), recs)
+		ack, _, err := s.store(ctx, s.Disks(), anyDisk, recs)
 		unsaved := errors.Is(err, replica.ErrUnsaved)
 		switch {
 		case err != nil && !unsaved:
 			return nil, fmt.Errorf("cannot store %s: %w", what, err)
 		case len(ack.Greater) > 0:
 		case ack.Disks == 0 && !errors.Is(err, replica.ErrDiskFull):
-			return nil, fmt.Errorf("the change to %s is only in memory: %w", what, err)
+			return nil, fmt.Errorf("the change to %s has taken effect, but is only in memory: %w", what, err)
 		case ack.Disks == 0:
 			return nil, api.Errorf(api.Internal,
 				"the change to %s is only in memory: the disk of node %s is full, and no other node has stored the change", what, s.Config.Name).

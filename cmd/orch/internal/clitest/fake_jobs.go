@@ -83,7 +83,7 @@ func (f *Fake) Plan(_ context.Context, job api.Job, create bool, o api.WriteOpti
 	job.Plan = &api.Plan{Action: "create", Data: []api.PlanData{}, Slots: []api.PlanSlot{
 		{Task: "web.0", Action: "create", Node: "12D3KooWhome", NodeName: "home", Score: 0.87125},
 		{Task: "web.1", Action: "create", Reason: "home: no room"},
-	}[:job.Replicas]}
+	}[:min(job.Replicas, 2)]}
 	return job, nil
 }
 

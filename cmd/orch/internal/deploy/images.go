@@ -13,6 +13,7 @@ import (
 	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/deploy/placement"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/preview"
 )
 
 // platformTimeout is how long a standalone build waits for a node to report its CPU architecture.
@@ -128,16 +129,17 @@ func (pu *puller) pullImage(ctx context.Context, c console.Client, s compose.Ser
 		return nil
 	}
 
-	// A dry run resolves the tag to a digest, so that all nodes pull the same image.
-	pullJob := pu.newPullJob(s)
-	requestCtx, cancel := context.WithTimeout(ctx, console.RequestTimeout)
-	defer cancel()
-	planned, err := c.Plan(requestCtx, pullJob, createOrUpdate, api.WriteOptions{})
-	if err != nil {
+	// With a digest, all nodes pull the same image. Without one, the next deploy would keep a deployed image.
+	digest, err := pu.plan.newestDigest(ctx, pu.report, c, s)
+	canUseTag := errors.Is(err, preview.ErrUnresolved) && !pu.plan.keepsImageName(s)
+	if err != nil && !canUseTag {
 		return err
 	}
-	pullJob.Digest = planned.Digest
+	pullJob := pu.plan.newPullJob(s)
+	pullJob.Digest = digest
 
+	requestCtx, cancel := context.WithTimeout(ctx, console.RequestTimeout)
+	defer cancel()
 	constraintSets, err := nodeConstraintsOf(requestCtx, c, s.Job)
 	if err != nil {
 		return err
@@ -152,10 +154,10 @@ func (pu *puller) pullImage(ctx context.Context, c console.Client, s compose.Ser
 }
 
 // newPullJob returns a temporary job that does nothing but make a node pull the service's image.
-func (pu *puller) newPullJob(s compose.Service) api.Job {
+func (p *plan) newPullJob(s compose.Service) api.Job {
 	job := pullOnlyJob(s.Job)
-	job.Name = pu.plan.temporaryJobName(s.Name, "pull")
-	job.Labels = map[string]string{api.LabelProject: pu.plan.Project}
+	job.Name = p.temporaryJobName(s.Name, "pull")
+	job.Labels = map[string]string{api.LabelProject: p.Project}
 	job.Digest = ""
 	job.Pull = "always"
 	job.Resources = compose.DefaultReservation
@@ -163,18 +165,18 @@ func (pu *puller) newPullJob(s compose.Service) api.Job {
 	return job
 }
 
-// recordNewerImage saves the pulled digest for the next deploy, if it is a new version of the deployed image.
+// recordNewerImage saves the pulled digest for the next deploy, unless the service has it already.
 func (pu *puller) recordNewerImage(s compose.Service, digest string) {
 	deployed := pu.plan.stored[s.Job.Name]
-	if deployed.Image != s.Job.Image {
-		return
-	}
 	if digest == "" || digest == deployed.Digest {
 		return
 	}
 
-	pu.notes.write(deployed.Name, pulledNote{JobID: deployed.ID, From: deployed.PinnedImage(), Digest: digest})
-	pu.report.Notef("Pulled a newer image for %s; the next deploy from this host will use it", s.Name)
+	note := pulledNote{JobID: deployed.ID, From: pullOrigin(deployed, s.Job.Image), Digest: digest, At: pu.notes.env.Now().Unix()}
+	pu.notes.write(s.Job.Name, note)
+	if deployed.Image == s.Job.Image {
+		pu.report.Notef("Pulled a newer image for %s; the next deploy from this host will use it", s.Name)
+	}
 }
 
 // nodeConstraintsOf returns the places to pull a job's image to, as one set of placement constraints per pull. There is one

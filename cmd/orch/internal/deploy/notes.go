@@ -5,6 +5,7 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"time"
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
@@ -31,8 +32,17 @@ func (builtNote) kind() string { return "built" }
 // A pulledNote records that a standalone pull found a newer image for a job. It is valid only until the job's image changes.
 type pulledNote struct {
 	JobID  string `json:"job_id"`
-	From   string `json:"from"` // the name and digest of the job's image at the time of the pull
+	From   string `json:"from"` // see [pullOrigin]
 	Digest string `json:"digest"`
+	At     int64  `json:"at"` // the Unix time of the pull
+}
+
+// pullOrigin describes a job's image at the time when the given image is pulled for it. The job may be the zero value.
+func pullOrigin(deployed api.Job, image string) string {
+	if deployed.Image == image {
+		return deployed.PinnedImage()
+	}
+	return deployed.PinnedImage() + " to " + image
 }
 
 func (pulledNote) kind() string { return "pulled" }
@@ -74,7 +84,7 @@ func (ns noteStore) write(job string, n note) {
 
 // store writes a note to the user's cache directory, replacing the job's previous note of the same kind.
 func (ns noteStore) store(job string, n note) error {
-	content, _ := json.Marshal(n) // cannot fail: notes contain only strings
+	content, _ := json.Marshal(n) // cannot fail: notes contain only strings and numbers
 	name, err := ns.path(job, n)
 	if err != nil {
 		return err
@@ -83,6 +93,23 @@ func (ns noteStore) store(job string, n note) error {
 		return err
 	}
 	return os.WriteFile(name, content, 0o600)
+}
+
+// pulledDigest returns the digest that "orch compose pull" on this machine has saved for a planned job, or "".
+func (ns noteStore) pulledDigest(planned, deployed api.Job) string {
+	var note pulledNote
+	if !ns.read(planned.Name, &note) {
+		return ""
+	}
+	if note.JobID != deployed.ID || note.From != pullOrigin(deployed, planned.Image) {
+		return "" // the job or its image has changed since the pull
+	}
+
+	// Nothing ties a pull before the first deploy to its cluster, so such a note expires.
+	if note.JobID == "" && ns.env.Now().Sub(time.Unix(note.At, 0)) > time.Hour {
+		return ""
+	}
+	return note.Digest
 }
 
 // forgetPull deletes the digest that "orch compose pull" saved on this machine, once the job uses that image. Otherwise a
@@ -94,7 +121,8 @@ func (ns noteStore) forgetPull(job api.Job) {
 		return
 	}
 
-	if note.JobID == job.ID && note.Digest == job.Digest {
+	isForJob := note.JobID == job.ID || note.JobID == ""
+	if isForJob && note.Digest == job.Digest {
 		name, _ := ns.path(job.Name, note) // cannot fail: the note was just read
 		_ = os.Remove(name)                // a leftover note only names an image that the user asked for
 	}

@@ -134,15 +134,15 @@ const (
 )
 
 // writeOptions returns the options for writing the job. The write succeeds only if nobody has created or changed the job since the deploy
-// read it. The image digest is kept unless the image name has changed or must be pulled again. A rollback always keeps the digest from its
-// release.
+// read it. The node looks up a missing digest only if the image name has changed or must be pulled again. A rollback always keeps the
+// digest from its release.
 func (p *plan) writeOptions(job api.Job) api.WriteOptions {
 	old, exists := p.stored[job.Name]
 	if !exists {
 		return api.WriteOptions{IfNoneMatch: "*", KeepDigest: p.purpose == toRollBack}
 	}
 	keepsImage := old.Image == job.Image && !p.needsRegistryLookup(job)
-	return api.WriteOptions{IfMatch: old.ETag, KeepDigest: keepsImage || p.purpose == toRollBack}
+	return api.WriteOptions{IfMatch: old.ETag, KeepDigest: keepsImage || job.Digest != "" || p.purpose == toRollBack}
 }
 
 // storedService returns the service's stored job, or the zero value if there is none. For a pre_start step, it returns the job of the
@@ -185,8 +185,8 @@ func (p *plan) needsRegistryLookup(job api.Job) bool {
 }
 
 // chooseImage sets the image digest and pull policy of the service's job. A job whose image name is unchanged keeps its
-// known digest, so that a moved tag does not replace its tasks. The exception is a pull policy that requires a registry
-// lookup.
+// known digest, so that a moved tag does not replace its tasks. The exceptions are a pull policy that requires a registry
+// lookup, and an earlier "orch compose pull" on this machine.
 func (p *plan) chooseImage(s *compose.Service) {
 	job := &s.Job
 	old, exists := p.stored[job.Name]
@@ -200,28 +200,15 @@ func (p *plan) chooseImage(s *compose.Service) {
 		}
 	}
 
-	if isNewImage || p.needsRegistryLookup(*job) {
+	if p.needsRegistryLookup(*job) {
 		return
 	}
-	job.Digest = p.knownDigest(old)
-}
-
-// knownDigest returns the image digest to use for a deployed job without querying the registry. That is the job's current
-// digest, unless an earlier "orch compose pull" on this machine has recorded a newer one.
-func (p *plan) knownDigest(stored api.Job) string {
-	if p.purpose != toDeploy && p.purpose != toPull {
-		return stored.Digest
+	if !isNewImage {
+		job.Digest = old.Digest
 	}
-
-	var note pulledNote
-	found := p.notes.read(stored.Name, &note)
-	if !found {
-		return stored.Digest
+	if p.purpose == toDeploy && s.Build == nil {
+		job.Digest = cmp.Or(p.notes.pulledDigest(*job, old), job.Digest)
 	}
-	if note.JobID != stored.ID || note.From != stored.PinnedImage() {
-		return stored.Digest // the job or its image has changed since the pull
-	}
-	return note.Digest
 }
 
 // recreates reports whether the service's tasks must be replaced even if its job is unchanged, because of

@@ -33,6 +33,7 @@ func (pl *planner) check(ctx context.Context, c console.Client) error {
 	return inOrder(ctx, c,
 		// Complete the jobs with what the cluster has.
 		pl.plan.readJobs,
+		pl.warnOfSELinux,
 		pl.files.preserveBindMounts,
 		pl.reconcileWithDeployed,
 		pl.checkExternalSecrets,
@@ -46,6 +47,7 @@ func (pl *planner) check(ctx context.Context, c console.Client) error {
 		pl.keepMountOrder,
 		pl.checkUpload,
 		pl.checkPrebuilt,
+		pl.pinNewestImages,
 		pl.placer.placeProxies,
 		pl.placer.placeMonitoring,
 		pl.placer.colocate,
@@ -74,8 +76,8 @@ func (pl *planner) checkOneOff(ctx context.Context, c console.Client) error {
 	if err := pl.files.checkOrigin(); err != nil {
 		return err
 	}
-	return inOrder(ctx, c, pl.files.nameAnonymous, pl.placer.findNetworkOwners, pl.placer.placeLocal, pl.checkUpload,
-		pl.placer.checkPermissions, pl.data.checkPaths)
+	return inOrder(ctx, c, pl.warnOfSELinux, pl.files.nameAnonymous, pl.placer.findNetworkOwners, pl.placer.placeLocal, pl.checkUpload,
+		pl.pinNewestImages, pl.placer.checkPermissions, pl.data.checkPaths)
 }
 
 // reconcileWithDeployed reconciles the plan with earlier deploys. It verifies that the stored jobs come from the same

@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"maps"
-	"os"
 	"slices"
 	"strings"
 
@@ -162,7 +161,7 @@ func (pf *projectFiles) reportFileProblems(action string) error {
 // reportFindings prints the warnings and errors found while building the plan, and fails if there are errors. The action, such as
 // "deployed", completes the message "PROJECT cannot be ...".
 func (pf *projectFiles) reportFindings(action string) error {
-	for _, f := range pf.plan.Warnings(enforcesSELinux()) {
+	for _, f := range pf.plan.Warnings() {
 		pf.report.Warnf("%s", f)
 	}
 	for _, f := range pf.plan.Refused() {
@@ -175,10 +174,4 @@ func (pf *projectFiles) reportFindings(action string) error {
 		}
 	}
 	return nil
-}
-
-// enforcesSELinux reports whether SELinux is enforcing on this machine, and so can deny containers access to their bind mounts.
-func enforcesSELinux() bool {
-	mode, err := os.ReadFile("/sys/fs/selinux/enforce")
-	return err == nil && strings.TrimSpace(string(mode)) == "1"
 }

@@ -170,6 +170,9 @@ func (p *plan) planSteps(ctx context.Context, c console.Client, steps []api.Job,
 		if p.opts.Pull == PullNever {
 			step.Pull = "never"
 		}
+		if !p.needsRegistryLookup(step) {
+			step.Digest = "" // it may be that of an earlier run
+		}
 
 		planned, err := planStep(ctx, c, step, oldService, newService)
 		if err != nil {
@@ -184,7 +187,6 @@ func (p *plan) planSteps(ctx context.Context, c console.Client, steps []api.Job,
 // the same digest, and a step that shares the service's data directories is placed on their node.
 func planStep(ctx context.Context, c console.Client, step, oldService, newService api.Job) (api.Job, error) {
 	sameImage := step.Image == newService.Image
-	step.Digest = ""
 	if sameImage {
 		step.Digest = newService.Digest
 	}

@@ -21,6 +21,25 @@ func (pl *planner) warn(ctx context.Context, c console.Client) {
 	pl.warnOfMissingImages(ctx, c)
 }
 
+// warnOfSELinux warns of ignored SELinux labels, if a node could deny containers access to their bind mounts.
+func (pl *planner) warnOfSELinux(ctx context.Context, c console.Client) error {
+	findings := pl.plan.SELinuxWarnings()
+	if len(findings) == 0 {
+		return nil
+	}
+
+	nodes, err := listNodes(ctx, c)
+	if err != nil {
+		return fmt.Errorf("cannot find out whether the nodes use SELinux: %w", err)
+	}
+	if slices.ContainsFunc(nodes, func(n api.Node) bool { return n.SELinux }) {
+		for _, f := range findings {
+			pl.report.Warnf("%s", f)
+		}
+	}
+	return nil
+}
+
 // reportCopiedFiles tells the user which files and directories are copied into tasks instead of being mounted, because later
 // local edits will not reach the tasks. It also warns that writes to such copies are lost. Each copy is reported when it is
 // first deployed, and in every dry run.

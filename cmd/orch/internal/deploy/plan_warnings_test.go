@@ -5,18 +5,25 @@ import (
 	"testing"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/cmd/orch/internal/clitest"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
 )
 
 func TestDeployOfASoundProjectWarnsOfNothing(t *testing.T) {
 	f := groupCluster(t, "services:\n  web: {image: x, volumes: [\"./logs:/logs:z\"]}\n")
-	enforced := strings.TrimSpace(clitest.ReadAll("/sys/fs/selinux/enforce")) == "1" // then :z deserves a warning
 	for _, project := range []string{"blog", "shop", "app", "cloud", "dev", "media", "wiki"} {
 		f.JobList = nil // two of them would write to the same directory
-		if got := runDeploy(t, f, "-p", project).Want(t, exit.Done); strings.Contains(got.Err, "warning") && !enforced {
+		if got := runDeploy(t, f, "-p", project).Want(t, exit.Done); strings.Contains(got.Err, "warning") {
 			t.Errorf("%s: got %s, want no warning", project, got.Text())
 		}
+	}
+}
+
+func TestDeployWarnsOfSELinuxOnANode(t *testing.T) {
+	f := groupCluster(t, "services:\n  web: {image: x, volumes: [\"./logs:/logs:z\"], security_opt: [label=disable]}\n")
+	f.NodeList[0].SELinux = true
+	got := runDeploy(t, f).Want(t, exit.Done, "bind.selinux", "container_file_t")
+	if strings.Contains(got.Err, "privileged") {
+		t.Errorf("got %s, want no advice to run privileged", got.Text())
 	}
 }
 

@@ -54,7 +54,11 @@ func (rl *releaseLog) begin(ctx context.Context) error {
 
 // end records the outcome of the release and updates rl.history, even after Ctrl-C. It only warns if that fails.
 func (rl *releaseLog) end(ctx context.Context, outcome api.DeployOutcome) {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), closeTimeout)
+	timeout := console.RequestTimeout // the node's disk may be slow
+	if ctx.Err() != nil {
+		timeout = closeTimeout
+	}
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), timeout)
 	defer cancel()
 
 	var err error

@@ -16,7 +16,7 @@ func TestUpdateOfTheSameImage(t *testing.T) {
 		keeps        bool // the digest stays as it is
 	}{
 		{"update -d web --image nginx:1", "sha256:a",
-			"web is unchanged: the registry has no newer image for nginx:1, or did not respond\n", false},
+			"web is unchanged: no newer image was found for nginx:1\n", false},
 		{"update -d web --image nginx:1", "",
 			"web is unchanged. The digest of nginx:1 is unknown, so each node runs its local image with that name\n", false},
 		{"update -d web -e A=1", "sha256:a", "web is up to date\n", true},

@@ -71,7 +71,8 @@ With --canary N, only N tasks are replaced. The others keep their version until 
 orch promote or orch rollback. Until then, further updates apply only to the canaries.
 
 To use a new image that was pushed under the same name, pass that name to --image. If the image
-has not changed, the command reports this and does nothing.
+has not changed, the command reports this and does nothing. If the registry cannot be queried,
+the command fails.
 
 Changing --replicas, --priority or labels does not restart a service's tasks. --constraint and
 --max-per-node move the tasks that violate them. A batch job starts over, unless only its
@@ -238,7 +239,28 @@ func warnOfStartingOver(env *console.Env, old, job api.Job) {
 func (u *updateCommand) replace(ctx context.Context, c console.Client, old, job api.Job) (api.Written, error) {
 	w := preview.Write{Job: job, Old: old, NamesCopies: u.changed("copies")}
 	w.EndsCopies = w.NamesCopies && max(old.Copies, job.Copies) == 0 // the API sees no lower number
-	return u.writer.Store(ctx, c, w, api.WriteOptions{IfMatch: old.ETag, KeepDigest: !u.changed("image")})
+	options := api.WriteOptions{IfMatch: old.ETag, KeepDigest: !u.changed("image")}
+	if options.KeepDigest || !job.CanPin() || job.Pull == "never" {
+		return u.writer.Store(ctx, c, w, options)
+	}
+
+	sameName := job.Image == old.Image
+	if sameName {
+		job.Digest = old.Digest
+	}
+	digest, err := preview.NewestDigest(ctx, u.env.Report(), c, job)
+
+	// If the job is not pinned to this image and gets new tasks anyway, their nodes resolve the tag.
+	keepsOldImage := job.Digest != "" || job.TemplateHash(0) == old.TemplateHash(0)
+	if errors.Is(err, preview.ErrUnresolved) && !keepsOldImage {
+		u.env.Report().Warnf("nodes that already have %s may use their copy: %v", job.Image, err)
+	} else if err != nil {
+		return api.Written{}, err
+	}
+
+	w.Job.Digest = digest
+	options.KeepDigest = digest != "" || err != nil // a second lookup would only take time
+	return u.writer.Store(ctx, c, w, options)
 }
 
 // checkCanaries fails if --canary would leave job no task with its earlier version.
@@ -279,7 +301,7 @@ func (u *updateCommand) unchanged(job api.Job) string {
 		return fmt.Sprintf("%s is unchanged. The digest of %s is unknown, so each node runs its local image with that name",
 			job.Name, job.Image)
 	}
-	return fmt.Sprintf("%s is unchanged: the registry has no newer image for %s, or did not respond", job.Name, job.Image)
+	return fmt.Sprintf("%s is unchanged: no newer image was found for %s", job.Name, job.Image)
 }
 
 func (u *updateCommand) untilReplaced(ctx context.Context, j *progress.Job, before progress.Status) error {

@@ -134,6 +134,7 @@ func (ch Changer) begin(ctx context.Context, c console.Client, change Change, na
 		return w, err
 	}
 	ch.check(ctx, c, change, w, jobview.Accepted)
+	warnOfKeptImage(ch.report(), w.Written)
 
 	w.job.Timeout = ch.Timeout.ForRollout(w.Job) + ch.timeToStop(w.before)
 	if w.restart == nil {
@@ -143,6 +144,13 @@ func (ch Changer) begin(ctx context.Context, c console.Client, change Change, na
 		ch.report().Notef("%s", change.Unchanged(w.Job))
 	}
 	return w, nil
+}
+
+// warnOfKeptImage warns if a write should have given a job the newest image, but the lookup has failed.
+func warnOfKeptImage(report output.Reporter, w api.Written) {
+	if w.Unresolved != "" && w.Job.Digest != "" {
+		report.Warnf("%s keeps its current image: %v: %s", w.Job.Name, preview.ErrUnresolved, w.Unresolved)
+	}
 }
 
 // finish waits for the tasks of a changed job, warns of what is amiss with it, and returns it for printing.

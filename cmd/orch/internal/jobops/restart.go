@@ -2,12 +2,14 @@ package jobops
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/preview"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/progress"
 )
 
@@ -101,7 +103,7 @@ func (ch Changer) restartInPlace(ctx context.Context, c console.Client, j *progr
 		return nil, nil
 	}
 
-	why, err := whyReplaced(ctx, c, before)
+	why, err := ch.whyReplaced(ctx, c, before)
 	if err != nil {
 		return nil, err
 	}
@@ -126,7 +128,7 @@ func (ch Changer) restartInPlace(ctx context.Context, c console.Client, j *progr
 }
 
 // whyReplaced returns why a restart of the running tasks would not do what the user asks of the service, or "".
-func whyReplaced(ctx context.Context, c console.Client, s progress.Status) (string, error) {
+func (ch Changer) whyReplaced(ctx context.Context, c console.Client, s progress.Status) (string, error) {
 	for _, t := range s.Tasks {
 		switch {
 		case t.State == api.Failed, t.State == api.Complete:
@@ -139,12 +141,19 @@ func whyReplaced(ctx context.Context, c console.Client, s progress.Status) (stri
 		return "", nil
 	}
 
-	// A dry run without the digest asks the registry for it.
-	job := s.Job.Spec()
-	job.Digest = ""
-	planned, err := c.Plan(ctx, job, false, api.WriteOptions{})
-	if err != nil || planned.Digest != "" && planned.Digest == s.Job.Digest {
+	// The nodes of a job without a digest pull its tag themselves.
+	const mayBeNewer = "the job always pulls its image, and there may be a newer one"
+	if s.Job.Digest == "" {
+		return mayBeNewer, nil
+	}
+
+	digest, err := preview.NewestDigest(ctx, ch.report(), c, s.Job)
+	if errors.Is(err, preview.ErrUnresolved) {
+		ch.report().Warnf("%s keeps its current image: %v", s.Job.Name, err)
+		return "", nil
+	}
+	if err != nil || digest == s.Job.Digest {
 		return "", err
 	}
-	return "the job always pulls its image, and there may be a newer one", nil
+	return mayBeNewer, nil
 }

@@ -172,8 +172,16 @@ func (r *Run) submit(ctx context.Context, c console.Client, job api.Job) (w api.
 		return w, nil, err
 	}
 
+	if job.Pull == "always" && job.Digest == "" && job.Image == before.Job.Image {
+		job.Digest, err = preview.NewestDigest(ctx, r.report(), c, job)
+		if err != nil {
+			return w, nil, err
+		}
+	}
+
 	w, err = c.Put(ctx, job, api.WriteOptions{IfMatch: r.IfMatch})
 	if err == nil {
+		warnOfKeptImage(r.report(), w)
 		r.write(job, before.Job).Check(ctx, c, jobview.Accepted)
 	}
 

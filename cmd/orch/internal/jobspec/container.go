@@ -19,7 +19,7 @@ func (f *Flags) setSecurityOpts(job *api.Job, words []string) error {
 		if gain, known := api.ParseSecurityOpt(word); known {
 			job.NewPrivileges = gain
 		} else {
-			f.warn("--security-opt "+word, compose.IgnoredSecurityOpt+". Use --privileged to run unconfined")
+			f.warn("--security-opt "+word, compose.SecurityOptWarning(word, "--privileged"))
 		}
 	}
 	return nil

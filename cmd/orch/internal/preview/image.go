@@ -1,0 +1,42 @@
+package preview
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
+)
+
+// This file finds the newest image before a command writes anything. The write itself would succeed
+// without the registry, and keep the old image.
+
+// ErrUnresolved is wrapped by the error of [NewestDigest] if the node could not look up the image.
+var ErrUnresolved = errors.New("cannot check for a newer image")
+
+// NewestDigest returns the digest that the job's image has now, or "" for a local image without one.
+// The job's own digest is the one that it runs so far, if any.
+func NewestDigest(ctx context.Context, report output.Reporter, c console.Client, job api.Job) (string, error) {
+	ctx, cancel := context.WithTimeout(ctx, console.RequestTimeout)
+	defer cancel()
+
+	// In a dry run with this policy, the node waits for a slow registry.
+	probe := job.Spec()
+	probe.Digest = ""
+	probe.Pull = "always"
+	planned, err := c.Plan(ctx, probe, false, api.WriteOptions{})
+	if err != nil {
+		return "", err
+	}
+
+	if why := planned.Plan.Unresolved; why != "" {
+		return "", fmt.Errorf("%w: %s", ErrUnresolved, why)
+	}
+	if !planned.Plan.Resolved && job.CanPin() && job.Digest != "" && planned.Digest == job.Digest {
+		report.Warnf("%s may be outdated: the node runs an older version of orch, which does not report registry errors. "+
+			"To check: orch image outdated", job.Image)
+	}
+	return planned.Digest, nil
+}
