@@ -64,6 +64,12 @@ const (
 	SkipsNoWaiter         // a waiting task keeps its turn forever, although it does not use it
 	IgnoresFreedRoom      // a slot waits out its backoff although capacity has become free
 
+	// Planned replacements.
+
+	ReplacesBeforeReady // stops the next task as soon as the previous replacement runs
+	QueuesNoReplacement // batch tasks take all capacity that frees, while a replacement waits for it
+	StopsGlobalsFirst   // a draining node stops its global tasks while other tasks still run
+
 	// Starting on data, and moving it.
 
 	SkipsGate          // starts a task whatever its mounts have, and wherever its volumes are
