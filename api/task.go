@@ -109,8 +109,8 @@ type Task struct {
 	CreatedAt    time.Time  `json:"created_at"`
 	StartedAt    *time.Time `json:"started_at"`
 	FinishedAt   *time.Time `json:"finished_at"`
-	// Unproven is true if the task runs a new version of its job and either has not run for the update.monitor period yet, or is not yet
-	// listening on the ports that its predecessor served.
+	// Unproven is true if the task replaces another one in an update or a move, and either has not run for the update.monitor period yet,
+	// or is not yet listening on the ports that its predecessor served.
 	Unproven     bool   `json:"unproven,omitempty"`
 	Serving      *Copy  `json:"serving,omitempty"`       // an earlier attempt that keeps running until this one runs
 	Health       string `json:"health,omitempty"`        // "starting", "healthy" or "unhealthy" for a running task with a health check
@@ -142,6 +142,9 @@ type Task struct {
 	// OtherWriter is a warning that the task was started although a container that orch did not start
 	// can write to its data, or although its node could not check for one. Nodes up to version 0.6.0 omit it.
 	OtherWriter string `json:"other_writer,omitempty"`
+	// LackedCapacity is true if an update stopped the task's predecessor first, because no node had capacity for both. It is
+	// omitted if a node up to version 0.6.0 responds or has scheduled the task.
+	LackedCapacity bool `json:"lacked_capacity,omitempty"`
 	// Storage lists the mounts whose files outlive the container, sorted by path. Nodes up to version 0.5.0 omit it.
 	Storage []Storage `json:"storage,omitempty"`
 	// LostAt is the time since which the responding node has been unable to reach the node of a lost task. It is omitted in other states,

@@ -10,6 +10,7 @@ import (
 	"github.com/docker/docker/api/types/events"
 	"github.com/docker/docker/api/types/filters"
 
+	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/scenarios/lab"
 )
 
@@ -24,6 +25,7 @@ func TestDockerDrainAndLeave(t *testing.T) {
 	asked := lab.Nodes()[0]
 	job := boxes(t, "web", replicas)
 	job.MaxParallel = 2
+	job.Update.Monitor = new(api.Duration(time.Second))
 	place(ctx, t, lab, asked, job, engineTime)
 
 	drained := lab.Nodes()[1]

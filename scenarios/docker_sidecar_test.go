@@ -27,7 +27,9 @@ func TestDockerGuest(t *testing.T) {
 		}
 		return nil
 	})
-	submit(ctx, t, n, ownNetwork(boxes(t, "vpn", 1, "listen", "9000")))
+	owner := ownNetwork(boxes(t, "vpn", 1, "listen", "9000"))
+	owner.Update.Monitor = new(api.Duration(0))
+	submit(ctx, t, n, owner)
 
 	// together waits until both run, web.0 in the network that vpn.0 has now.
 	together := func(when string) (vpn, web api.Task) {

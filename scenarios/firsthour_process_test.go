@@ -61,7 +61,7 @@ func TestFirstHourOfAnOperator(t *testing.T) {
 
 	// The exit code of a deployment says how it went. It comes at once if nothing fits.
 	sleep := []string{"--driver", "process", "--", "sleep", "100000"}
-	types(0, append([]string{"run", "--name", "web", "--replicas", "3", "--stable", "100ms"}, sleep...)...)
+	types(0, append([]string{"run", "--name", "web", "--replicas", "3", "--stable", "100ms", "--update-monitor", "1s"}, sleep...)...)
 	says(t, "a check", types(0, "check").Stderr, "5 of 5 nodes answered, 1 job, 3 containers: no problems found")
 	out = types(5, append([]string{"run", "--name", "big", "-m", "64g"}, sleep...)...)
 	says(t, "a job that fits nowhere", out.Stderr, "64GiB", "1GiB", "Pending tasks will start")

@@ -22,6 +22,7 @@ func (bd *Bidder) acceptedRecord(w *world.World, offer *slotOffer, verdict biddi
 	assignment := bd.newAssignment(w, offer, verdict)
 	previous := bd.index.Slot(offer.key)
 	if previous != nil {
+		notePredecessor(w, job, assignment, previous)
 		bd.inheritHistory(assignment, previous, w.Now)
 	}
 
@@ -29,10 +30,6 @@ func (bd *Bidder) acceptedRecord(w *world.World, offer *slotOffer, verdict biddi
 
 	if !job.Spec.StopFirst() {
 		assignment.OwnsNetwork = len(bd.index.Sidecars[offer.key.Job]) > 0
-		if !verdict.StopFirst {
-			// The old instance keeps serving until the new one is ready.
-			assignment.OldInstance = w.OldInstanceToKeep(previous)
-		}
 	}
 
 	inheritPorts(w, job, assignment, previous)
@@ -48,6 +45,35 @@ func (bd *Bidder) acceptedRecord(w *world.World, offer *slotOffer, verdict biddi
 		assignment.ReplacedHash = fallbackHash(job, assignment, previous)
 	}
 	return assignment.Record(w.Now)
+}
+
+// notePredecessor records in a new assignment which instance serves the slot meanwhile, and how ready the new task has
+// to become.
+func notePredecessor(w *world.World, job *record.Job, assignment, previous *record.Assignment) {
+	// A task that has never been healthy serves nobody, and the same version may not become healthy elsewhere either.
+	sameVersion := previous.Hash == assignment.Hash
+	neverHealthy := previous.WhyUnhealthy() != nil && previous.HealthyAt.IsZero() && previous.OldInstance == nil
+	isDispensable := sameVersion && neverHealthy
+
+	mayOverlap := !job.Spec.StopFirst() && !assignment.StopFirst
+	if mayOverlap && !isDispensable {
+		assignment.OldInstance = w.OldInstanceToKeep(previous)
+	}
+	if old := assignment.OldInstance; old != nil {
+		assignment.Evicted = w.ShouldLeaveNode(job, assignment.Key, w.Node(old.Node))
+	}
+
+	assignment.Restores = previous.Restores
+	isPlanned := w.Condition(job, previous.Key) == world.Served && !assignment.AuctionKind.IsSpare()
+	if isPlanned {
+		assignment.Restores = previous.ReadinessToRestore(job)
+	}
+
+	// Which ports a new version needs, or a task beside its old instance, is decided by inheritPorts and LacksOldPorts.
+	hasPortRules := !sameVersion || assignment.OldInstance != nil
+	if hasPortRules && assignment.Restores == record.ReadyWhenListening {
+		assignment.Restores = record.ReadyWhenGood
+	}
 }
 
 // maxWinReasonLength limits the text in a task's record that explains why its node won the auction.

@@ -51,6 +51,7 @@ func (au *Auctioneer) BeginAuction(auction action.Auction, now time.Time) (biddi
 		why := au.auctionReason(w, job, auction, slot)
 		lot.Slots = append(lot.Slots, au.lotSlot(w, job, slot, preferredNodes, why))
 	}
+	au.safeguardReplacements(w, auction, lot.Slots)
 	restrictLot(w, job, &lot, au.takeSearch(auction))
 
 	au.markAuctionRunning(auction.Job)

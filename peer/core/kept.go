@@ -7,6 +7,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/bidding"
 	"github.com/exitae337/orchestergo/peer/core/capacity"
+	"github.com/exitae337/orchestergo/peer/core/plan"
 	"github.com/exitae337/orchestergo/peer/core/planted"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
@@ -208,6 +209,9 @@ func replacesExistingTask(w *world.World, job *record.Job, key record.SlotKey) b
 	assignment := w.AssignmentOf(key)
 	if w.NeedsLastGood(job, assignment) {
 		return false // a spare runs in addition to the original, and frees nothing
+	}
+	if plan.MoveCanWait(w, job, assignment) {
+		return false // a move frees capacity only on the node that it leaves, so it waits for its turn
 	}
 	return wasStoppedForSuccessor(assignment) || w.Condition(job, key) == world.Served || w.RunningOldInstance(job, key) != nil
 }

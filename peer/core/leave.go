@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/effect"
 	"github.com/exitae337/orchestergo/peer/core/flow"
 	"github.com/exitae337/orchestergo/peer/core/planted"
@@ -146,9 +147,7 @@ func anyEvacuating(w *world.World, nodes []api.NodeID) bool {
 func (d *Departure) Depart() *flow.Flow {
 	return d.flows.add(func(f *flow.Flow) {
 		_ = f.Do(effect.List{}) // a container may have started since the last list
-		if err := f.Do(effect.EndAll{Containers: d.machine.listing.Containers}); err != nil {
-			d.log.WithError(err).Error("failed to stop containers, leaving them behind")
-		}
+		d.endContainers(f)
 		_ = f.Do(effect.List{})
 
 		if err := d.storeRemoval(f); err != nil {
@@ -164,6 +163,24 @@ func (d *Departure) Depart() *flow.Flow {
 			}
 		}
 	})
+}
+
+// endContainers stops and removes all containers, those of global jobs last.
+func (d *Departure) endContainers(f *flow.Flow) {
+	var global, others []action.Container
+	for _, container := range d.machine.listing.Containers {
+		if isGlobalTask(container) {
+			global = append(global, container)
+		} else {
+			others = append(others, container)
+		}
+	}
+
+	for _, containers := range [][]action.Container{others, global} {
+		if err := f.Do(effect.EndAll{Containers: containers}); err != nil {
+			d.log.WithError(err).Error("failed to stop containers, leaving them behind")
+		}
+	}
 }
 
 // storeRemoval stores the record that removes this node from the cluster. It retries if a concurrent write supersedes the

@@ -9,6 +9,7 @@ import (
 	"github.com/exitae337/orchestergo/bidding"
 	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/capacity"
+	"github.com/exitae337/orchestergo/peer/core/plan"
 	"github.com/exitae337/orchestergo/peer/core/planted"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
@@ -34,7 +35,7 @@ const (
 
 // waiting is the auctioneer's state about tasks that are waiting for a node.
 type waiting struct {
-	jobs       []string         // the jobs that had unserved slots at the last tick, sorted
+	jobs       []string         // the jobs that had unserved slots or queued replacements at the last tick, sorted
 	queue      *capacity.Queue  // of the last tick; nil before the first
 	seated     []record.SlotKey // the slots that had a seat at the last tick
 	debtPaidAt time.Time        // when the rate limiter for probes is fully replenished
@@ -60,9 +61,14 @@ func (q *waiting) tryProbe(now time.Time) bool {
 
 // updateQueue builds and returns this tick's queue of waiting tasks, and updates the vacant slots accordingly.
 func (au *Auctioneer) updateQueue(w *world.World) *capacity.Queue {
+	for key, turn := range plan.TurnUpdates(w) {
+		au.writableMemory(key).Turn = turn
+	}
+	w.Memory = au.memory
+
 	jobs := map[string]bool{}
 	for key, memory := range w.Memory {
-		if memory.Vacancy != nil {
+		if memory.Place() != nil {
 			jobs[key.Job] = true
 		}
 	}
@@ -79,22 +85,28 @@ func (au *Auctioneer) updateQueue(w *world.World) *capacity.Queue {
 func (au *Auctioneer) updateSeats(w *world.World, queue *capacity.Queue) {
 	var seated []record.SlotKey
 	hasSeat := map[record.SlotKey]bool{}
-	// Record the seat of each task that is still unplaced, which means that its slot has a vacancy.
+	// Record the seat of each task that is still waiting.
 	for _, waiter := range queue.Waiters {
-		if waiter.Seat.Node == "" || w.VacancyOf(waiter.Key) == nil {
+		if waiter.Seat.Node == "" || w.Memory[waiter.Key].Place() == nil {
 			continue
 		}
 		hasSeat[waiter.Key] = true
 		seated = append(seated, waiter.Key)
-		noteSeat(au.writableMemory(waiter.Key).Vacancy, waiter, w)
+
+		memory := au.writableMemory(waiter.Key)
+		newlyReady := waiter.Seat.Ready && memory.Place().ReadyOn == ""
+		if newlyReady && waiter.Replaces != 0 {
+			memory.MoveRetryAt = time.Time{}
+		}
+		noteSeat(memory.Place(), waiter, w)
 	}
 
 	// Reset the slots that have lost their seat since the last tick.
 	for _, key := range au.waiting.seated {
-		if hasSeat[key] || w.VacancyOf(key) == nil {
+		if hasSeat[key] || w.Memory[key].Place() == nil {
 			continue
 		}
-		vacancy := au.writableMemory(key).Vacancy
+		vacancy := au.writableMemory(key).Place()
 		vacancy.ReadyOn = ""
 		vacancy.UnusedSince = time.Time{}
 	}
@@ -131,7 +143,8 @@ func trackUnusedSeat(vacancy *world.Vacancy, waiter *capacity.Waiter, w *world.W
 	// The table does not show containers that are still being stopped, so check the gossiped capacity too.
 	needed := waiter.Job.Spec.Resources
 	isFree := waiter.Seat.Fits && needed.Fits(w.Node(waiter.Seat.Node).Free)
-	if !isFree {
+	sendsVolumes := waiter.Replaces == world.CauseMigration && w.AssignmentOf(waiter.Key).MigrationProgress != ""
+	if !isFree || sendsVolumes {
 		vacancy.UnusedSince = time.Time{}
 		return
 	}
@@ -198,6 +211,9 @@ func (au *Auctioneer) inQueueOrder(w *world.World, queue *capacity.Queue, action
 
 	au.sortAuctions(queue, auctions)
 	for _, auction := range auctions {
+		if mayJumpQueue(w, queue, auction) {
+			continue
+		}
 		if admitted := au.admitAuction(w, queue, auction); admitted {
 			result = append(result, auction)
 		} else {
@@ -214,6 +230,19 @@ func (au *Auctioneer) sortAuctions(queue *capacity.Queue, auctions []action.Auct
 		placeB := queue.First(au.index.Jobs[b.Job])
 		return placeA.Compare(placeB)
 	})
+}
+
+// mayJumpQueue reports whether an auction could stop a task for capacity that is meant for another job, because the
+// bidders have not seen the same drain yet. The task would then stay down, so the auction waits for a later tick.
+func mayJumpQueue(w *world.World, queue *capacity.Queue, auction action.Auction) bool {
+	turn := w.TurnOf(auctionSlotKey(auction, auction.Slots[0]))
+	if !auction.Move || turn == nil || !queue.Blocks(auction.Job) || !w.Job(auction.Job).Spec.StopFirst() {
+		return false
+	}
+
+	hasSeat := func(waiter *capacity.Waiter) bool { return waiter.Seat.Ready }
+	isNew := w.Now.Sub(turn.Place.Since).Abs() < propagationTime
+	return turn.Cause == world.CauseEviction && isNew && slices.ContainsFunc(queue.Waiters, hasSeat)
 }
 
 // admitAuction reports whether an auction may run now. Auctions for queued batch jobs count against a rate limit.

@@ -65,6 +65,9 @@ func (t *Tasks) report(report action.Report, now time.Time) {
 		ranStably := assignment.SteadyAt(now) // must be read before the state changes
 		t.applyReportedState(assignment, report, now)
 		applyReportedFlags(assignment, report)
+		if assignment.HasRestored() {
+			assignment.Restores = ""
+		}
 
 		if report.NoPlatform {
 			t.noteNoPlatform(assignment, now)

@@ -258,6 +258,7 @@ func (au *Auctioneer) noteFailedMove(key record.SlotKey, unplaced bidding.Unplac
 	// Do not count a failure if a node will accept the slot once the old instance has stopped.
 	awaitsStop := unplaced.Refused(bidding.CodeAfterStop)
 	if awaitsStop {
+		memory.BlockedMove = world.BlockedMove{}
 		memory.Release = world.ReleaseRequest{Epoch: assignment.Epoch(), Until: memory.MoveRetryAt}
 	}
 
@@ -270,7 +271,10 @@ func (au *Auctioneer) noteFailedMove(key record.SlotKey, unplaced bidding.Unplac
 		return
 	}
 
-	if assignment.State.Live() && !awaitsStop {
+	if !assignment.State.Live() || awaitsStop {
+		return
+	}
+	if retries := retryReplacement(au.view(now), memory, assignment, unplaced); !retries {
 		au.backOffMove(memory, job, assignment, unplaced, now)
 	}
 }

@@ -127,6 +127,7 @@ func (t *Tasks) Release(request action.Release, now time.Time) {
 		if !job.Lifecycle().Batch {
 			assignment.ReplacedHash = assignment.LastGood() // remember which version worked
 		}
+		assignment.Restores = assignment.ReadinessToRestore(job)
 		assignment.State = api.Stopping
 		assignment.SetReason(reason.FromText("stopped for rescheduling"))
 	})

@@ -8,6 +8,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/effect"
 	"github.com/exitae337/orchestergo/peer/core/flow"
+	"github.com/exitae337/orchestergo/peer/core/planted"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/reconcile"
 	"github.com/exitae337/orchestergo/peer/core/record"
@@ -175,10 +176,13 @@ func (t *Tasks) oldInstanceRestarts() map[record.SlotKey]reconcile.Restarts {
 func (t *Tasks) unwantedGlobalJobs(w *world.World) map[string]bool {
 	ownSlot := api.NodeIndex(t.cfg.ID) // this node's slot number in every global job
 	running := map[string]bool{}
+	othersRun := false
 	for _, container := range t.machine.listing.Containers {
 		if container.State == runtime.Exited {
 			continue
 		}
+		othersRun = othersRun || !isGlobalTask(container)
+
 		job := t.index.Jobs[container.Labels.Job]
 		if job != nil && container.Key() == job.Slot(ownSlot) {
 			running[container.Labels.Job] = true
@@ -188,12 +192,21 @@ func (t *Tasks) unwantedGlobalJobs(w *world.World) map[string]bool {
 	self := w.Node(t.cfg.ID)
 	unwanted := map[string]bool{}
 	for name, job := range t.index.Jobs {
-		if job.Lifecycle().Global && !w.WantsTaskOn(job, self, running[name]) {
+		if !job.Lifecycle().Global || w.WantsTaskOn(job, self, running[name]) {
+			continue
+		}
+
+		// The table does not show old instances that are being stopped, and a global task outlasts those too.
+		outlasts := self.IsEvacuating() && othersRun && w.MeetsConstraints(self, job.VersionForSlot(ownSlot))
+		if !outlasts || w.Bug == planted.StopsGlobalsFirst {
 			unwanted[name] = true
 		}
 	}
 	return unwanted
 }
+
+// isGlobalTask reports whether the container belongs to a global job. See [api.NodeIndex].
+func isGlobalTask(container action.Container) bool { return container.Labels.Slot >= api.MaxReplicas }
 
 // stopNoticeDelay is how long this node waits between announcing a stop and stopping the task, so that other nodes stop
 // sending it new connections.

@@ -32,6 +32,8 @@ type Behaviour struct {
 	RunFor   time.Duration // if Ends is set: how long it runs
 	ExitCode int           // if Ends is set: its exit code
 
+	HealthyAfter time.Duration // if not 0, it has a health check, which first passes so long after the start
+
 	StopTakes time.Duration // how long it takes to end when asked; after the grace it is killed
 	HangStop  bool          // it cannot be stopped, and Stop returns only when its context ends
 

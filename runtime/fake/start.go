@@ -166,6 +166,10 @@ func (d *Driver) run(c *container) {
 	for _, line := range c.behaviour.Output {
 		c.output = append(c.output, api.LogLine{Time: c.StartedAt, Stream: "stdout", Line: line})
 	}
+	if c.behaviour.HealthyAfter > 0 {
+		c.Health = runtime.HealthStarting
+		time.AfterFunc(c.behaviour.HealthyAfter, func() { d.SetHealth(c.ID, runtime.Healthy, "") })
+	}
 	d.note(Ran, c)
 	if !c.behaviour.Ends {
 		return

@@ -89,6 +89,9 @@ func (e *engine) run(c *runtime.Container, spec runtime.Spec, now time.Time) *ru
 	}
 	*c = runtime.Container{ID: c.ID, Labels: c.Labels, Kept: e.host.sim.anonymousVolumes(spec), State: runtime.Running, StartedAt: now}
 	c.Network = e.networkOf(c, spec)
+	if e.host.sim.plan.keepsReady {
+		c.Health = runtime.HealthStarting
+	}
 	delete(e.ending, c.ID)
 	delete(e.sick, c.ID)
 	e.host.sim.commands[c.ID], e.host.sim.mounts[c.ID] = spec.Command, volumesOf(spec)

@@ -2,6 +2,7 @@ package sim
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
@@ -24,6 +25,7 @@ func (s *Sim) ended(h *host, c *runtime.Container) {
 	s.checkSurvivesTableLoss(h, c)
 	s.checkNotStopped(h, c)
 	s.checkUnavailable(c)
+	s.checkKeepsReady(h, c)
 	s.checkCurrentStays(c)
 	if s.plan.fetchFirst && c.ExitCode == exitStopped && !s.unwanted[c.ID] {
 		s.checkFetched(c)
@@ -67,6 +69,39 @@ func (s *Sim) checkReplaced(c *runtime.Container) {
 	}
 	if wanted {
 		s.violate("gap", "%s was stopped, and no other copy serves its slot", c.Labels.Task())
+	}
+}
+
+// checkKeepsReady checks, when the instance c was stopped, that its service has as many healthy tasks as its update order
+// and MaxParallel promise. For a global task on a draining host, it checks that no other task is left there.
+func (s *Sim) checkKeepsReady(h *host, c *runtime.Container) {
+	if !s.plan.keepsReady || c.ExitCode != exitStopped || batch(c.Labels.Job) {
+		return
+	}
+	if c.Labels.Job == jobGlobal {
+		isRunning := func(other *runtime.Container) bool { return other.State == runtime.Running }
+		if h.draining && slices.ContainsFunc(h.engine.containers, isRunning) {
+			s.violate("order", "%s was stopped before the other tasks of %s", c.Labels.Task(), h.name)
+		}
+		return
+	}
+
+	job := s.latest(c.Labels.Job)
+	want := job.Spec.Replicas
+	if job.Spec.StopFirst() {
+		want -= job.Spec.MaxParallel
+	}
+
+	ready := 0
+	for slot := range job.Spec.Replicas {
+		labels := c.Labels
+		labels.Slot = slot
+		if s.works(s.instances(slotOf(labels))) {
+			ready++
+		}
+	}
+	if ready < want {
+		s.violate("unready", "%s was stopped, and now %d tasks are ready, want at least %d", c.Labels.Task(), ready, want)
 	}
 }
 

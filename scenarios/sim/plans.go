@@ -32,6 +32,7 @@ type promises struct {
 	serialized      bool          // among three nodes, only one of two rival writes is acknowledged; updates keep to MaxParallel
 	dataStay        bool          // a task with data stays on its first node, and runs once at a time
 	oneUnavailable  bool          // no slot lacks an instance while a task of another one is stopped
+	keepsReady      bool          // no stop leaves a service fewer healthy tasks than its settings allow; global tasks stop last
 	constraintsHold bool          // tasks run only where their job lets them
 	alwaysServed    bool          // once a slot runs, some instance of it always does
 	currentStays    bool          // no instance stops that runs the version that its job wants

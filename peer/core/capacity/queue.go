@@ -27,6 +27,7 @@ type QueueRules struct {
 	nodes        map[api.NodeID]*world.Node
 	assignmentOf func(record.SlotKey) *record.Assignment
 	changedAt    func(record.SlotKey) time.Time
+	memory       map[record.SlotKey]*world.SlotMemory
 	bug          planted.Bug
 	preemption   PreemptionRules
 	unseen       map[api.NodeID]api.Resources // see WithUnseen
@@ -37,6 +38,8 @@ type queueFacts interface {
 	AppendAwaitingNode(slots []int, j *record.Job, limit int) []int
 	AwaitsNode(j *record.Job, k record.SlotKey) bool
 	IsDown(j *record.Job) bool
+	IsEligible(n *world.Node, j *record.Job) bool
+	TurnOf(k record.SlotKey) *world.Turn
 	Node(id api.NodeID) *world.Node
 	IsSuitable(n *world.Node, j *record.Job, k record.SlotKey) bool
 	VacancyOf(k record.SlotKey) *world.Vacancy
@@ -53,6 +56,7 @@ func Queueing(w *world.World) QueueRules {
 		nodes:        w.Nodes,
 		assignmentOf: w.AssignmentOf,
 		changedAt:    w.SlotChangedAt,
+		memory:       w.Memory,
 		bug:          w.Bug,
 		preemption:   Preemption(w),
 	}
@@ -97,12 +101,14 @@ func ClassOf(spec *api.Job) Class {
 	return ClassBatch
 }
 
-// A Waiter is an unserved slot that would start if a node took it.
+// A Waiter is an unserved slot, or a planned replacement, that would start if a node took it.
 type Waiter struct {
 	Job   *record.Job // in the version for the slot
 	Key   record.SlotKey
 	Class Class
 	Seat  Seat
+
+	Replaces world.Cause // why the slot's running instance has to be replaced; zero if there is none
 
 	// For ClassBatch: the project's share of the cluster before this task starts, and when the project last started a task.
 	share     float64
@@ -165,6 +171,7 @@ func (r QueueRules) QueueForBid(jobs []string, bidJob string) *Queue {
 // the job that this node is bidding for, or ""; see [QueueRules.QueueForBid].
 func (r QueueRules) buildQueue(jobs []string, bidJob string) *Queue {
 	queue := r.unsortedQueue(jobs, bidJob)
+	r.addReplacements(queue, bidJob)
 	r.sortWaiters(queue.Waiters)
 	queue.Overflows = r.assignSeats(queue.Waiters)
 
@@ -255,7 +262,7 @@ func (q *Queue) IsUncontested(job string, node api.NodeID) bool {
 // Blocks reports whether the named job waits in the queue, and none of its tasks can have capacity now.
 func (q *Queue) Blocks(job string) bool { return q.first[job] != nil && !q.ready[job] }
 
-// First returns the job's first waiter in the queue. If the job is not queued, as during an update, it returns a placeholder that sorts
+// First returns the job's first waiter in the queue. If the job is not queued, it returns a placeholder that sorts
 // where the job would.
 func (q *Queue) First(j *record.Job) *Waiter {
 	if t := q.first[j.Spec.Name]; t != nil {
@@ -267,7 +274,7 @@ func (q *Queue) First(j *record.Job) *Waiter {
 // IsSkipped reports whether the queue is temporarily ignoring the slot and its job, because the slot did not use the free capacity that was
 // set aside for it.
 func (r QueueRules) IsSkipped(k record.SlotKey) bool {
-	v := r.facts.VacancyOf(k)
+	v := r.memory[k].Place()
 	return v != nil && r.now.Before(v.SkippedUntil)
 }
 

@@ -178,16 +178,21 @@ func (s *seating) reserveNode(waiter *Waiter) api.NodeID {
 	}
 
 	node := s.bestNode(waiter, ending)
-	if node != "" && !waiter.isUrgent() {
+	if node != "" && !waiter.alwaysReserves() {
 		s.nonUrgentReserved = true
 	}
 	return node
 }
 
-// mayReserve reports whether the waiter may reserve a node. Every urgent waiter may. Only one other waiter may, so
+// alwaysReserves reports whether the waiter is urgent, or replaces the task of a service.
+func (t *Waiter) alwaysReserves() bool {
+	return t.isUrgent() || t.Replaces != 0 && t.Class == ClassService
+}
+
+// mayReserve reports whether the waiter may reserve a node. Apart from those that always may, only one waiter does, so
 // that smaller tasks can use the remaining nodes.
 func (s *seating) mayReserve(waiter *Waiter) bool {
-	if waiter.isUrgent() {
+	if waiter.alwaysReserves() {
 		return true
 	}
 	if s.rules.bug == planted.ReservesNoNode {
@@ -200,7 +205,7 @@ func (s *seating) mayReserve(waiter *Waiter) bool {
 // pausesReserving reports whether the slot's reservation is suspended to let other tasks through. A waiting slot alternates between
 // reserving and pausing, for [ReserveFor] each.
 func (r QueueRules) pausesReserving(key record.SlotKey) bool {
-	vacancy := r.facts.VacancyOf(key)
+	vacancy := r.memory[key].Place()
 	if vacancy == nil || vacancy.ReservedSince.IsZero() {
 		return false
 	}
@@ -254,7 +259,7 @@ func (s seatScore) beats(other seatScore) bool {
 // canRun reports whether the node meets all requirements of a waiting task, apart from free capacity.
 func (s *seating) canRun(node *world.Node, waiter *Waiter) bool {
 	job := waiter.Job
-	if !s.rules.facts.IsSuitable(node, job, waiter.Key) {
+	if !s.rules.suits(node, waiter) {
 		return false
 	}
 	if s.rules.facts.WhyPortTaken(node, job) != nil {
@@ -283,6 +288,9 @@ func (s *seating) countTasks(j *record.Job, id api.NodeID) int {
 // expectedCapacityFor returns the capacity that the waiter can expect to become available. The result is cached by priority.
 func (s *seating) expectedCapacityFor(waiter *Waiter) *expectedCapacity {
 	priority := waiter.Job.Spec.Priority
+	if waiter.Replaces == world.CauseUpdate {
+		priority = -api.MaxPriority // an update preempts nothing
+	}
 	if s.expected[priority] == nil {
 		s.expected[priority] = s.rules.sumExpectedCapacity(priority)
 	}

@@ -32,8 +32,15 @@
 //     job tolerates.
 //   - One slot that a user has asked to rebalance, while all tasks of the job are good, see [world.Rebalancing].
 //
-// Moves and updates stay within the job's MaxParallel. A node where a task failed is excluded from the job's next auctions: a node where
-// every task fails at once always looks the emptiest, and would otherwise win every time.
+// A node where a task failed is excluded from the job's next auctions: a node where every task fails at once always looks the
+// emptiest, and would otherwise win every time.
+//
+// # Planned replacements
+//
+// Updates, drains and changed placement rules differ only in their [world.Cause]. A job replaces at most MaxParallel tasks at a time,
+// and a slot counts until its new task is as ready as the old one was, see [record.Readiness]. Nodes that send volumes keep the same
+// pace through [MayMigrate]. A replacement that may begin has a place in the queue of every node, see [TurnUpdates]. If the old
+// instance can keep serving, the new task is monitored first, see [IsMonitoredMove].
 //
 // # Changes to jobs
 //

@@ -84,11 +84,10 @@ func mostUrgentAuction(w *world.World, job *record.Job, slots *tally) *action.Au
 	if len(slots.spare) > 0 {
 		return spareAuction(w, job, slots.spare)
 	}
-	if auction := moveAuction(w, job, slots); auction != nil {
-		return auction
-	}
-	if auction := updateAuction(w, job, slots); auction != nil {
-		return auction
+	for _, cause := range []world.Cause{world.CauseRepair, world.CauseEviction, world.CauseUpdate} {
+		if auction := replacementAuction(w, job, slots, cause); auction != nil {
+			return auction
+		}
 	}
 	return rebalanceAuction(w, job, slots.rebalance)
 }
@@ -103,38 +102,51 @@ func newAuction(job *record.Job, slots []int, why string) *action.Auction {
 	}
 }
 
-// moveAuction returns an auction for the slots that have to leave their nodes, or nil if none may move now.
-func moveAuction(w *world.World, job *record.Job, slots *tally) *action.Auction {
-	limit := job.Spec.MaxParallel - slots.startingOrStopping
-	candidates := slotsForNextAuction(w, job, slots.move)
-	due := slotsReadyToMove(w, job, candidates, limit)
+// replacementAuction returns an auction for the next tasks that have to be replaced for the given cause, or nil if none
+// may be replaced now.
+func replacementAuction(w *world.World, job *record.Job, slots *tally, cause world.Cause) *action.Auction {
+	limit := job.Spec.MaxParallel
+	bySlot := map[int]replacement{}
+	var candidates []int
+	for _, r := range slots.replace {
+		if r.cause != cause {
+			continue
+		}
+
+		// A slot that no node has accepted lets the next one try, unless it expects capacity.
+		memory := w.SlotMemoryOf(r.task.Key)
+		if memory.BlockedMove.AwaitsCapacity && w.Now.Before(memory.MoveRetryAt) {
+			limit--
+		}
+		bySlot[r.task.Key.Slot] = r
+		candidates = append(candidates, r.task.Key.Slot)
+	}
+	if len(candidates) == 0 {
+		return nil
+	}
+
+	if cause == world.CauseUpdate {
+		if job.Spec.Update.Paused || w.WhyNoSecret(job) != nil {
+			return nil
+		}
+		limit -= max(0, slots.failing-job.Spec.MayFail(slots.desired)) // the failures beyond the job's tolerance
+	}
+
+	p := paceOf(w, job, cause)
+	allowance := func(slot int) int { return limit - len(p.ahead(w, job, bySlot[slot])) }
+	candidates = slices.DeleteFunc(candidates, func(slot int) bool { return allowance(slot) <= 0 })
+
+	var due []int
+	for _, slot := range slotsReadyToMove(w, job, slotsForNextAuction(w, job, candidates)) {
+		if len(due) < allowance(slot) {
+			due = append(due, slot)
+		}
+	}
 	if len(due) == 0 {
 		return nil
 	}
 
-	auction := newAuction(job, due, slots.whyMove.String())
-	auction.Move = true
-	return auction
-}
-
-// updateAuction returns the next step of a rolling update: an auction that finds nodes for the replacements of outdated
-// tasks. It returns nil if no task may be updated now.
-func updateAuction(w *world.World, job *record.Job, slots *tally) *action.Auction {
-	// Tasks that are starting, stopping or still being monitored count against MaxParallel. So do failures beyond the
-	// job's tolerance.
-	excessFailures := max(0, slots.failing-job.Spec.MayFail(slots.desired))
-	limit := job.Spec.MaxParallel - slots.startingOrStopping - slots.onTrial - excessFailures
-
-	candidates := slotsForNextAuction(w, job, slots.update)
-	due := slotsReadyToMove(w, job, candidates, limit)
-	if len(due) == 0 || job.Spec.Update.Paused {
-		return nil
-	}
-	if w.WhyNoSecret(job) != nil {
-		return nil // the new tasks could not start
-	}
-
-	auction := newAuction(job, due, "the job has changed")
+	auction := newAuction(job, due, bySlot[due[0]].why.String())
 	auction.Move = true
 	return auction
 }
@@ -192,14 +204,11 @@ func sameVersionSlots(job *record.Job, slots []int) []int {
 	return current
 }
 
-// slotsReadyToMove returns the slots whose tasks may move now, up to the limit. It skips those that are backing off
+// slotsReadyToMove returns the slots whose tasks may move now. It skips those that are backing off
 // because no node accepted them last time.
-func slotsReadyToMove(w *world.World, job *record.Job, slots []int, limit int) []int {
+func slotsReadyToMove(w *world.World, job *record.Job, slots []int) []int {
 	var due []int
 	for _, slot := range slots {
-		if len(due) >= limit {
-			break
-		}
 		backoffEnd := w.SlotMemoryOf(job.Slot(slot)).MoveRetryAt
 		if w.Now.Before(backoffEnd) {
 			continue
@@ -323,7 +332,7 @@ func isStartingCurrentVersion(w *world.World, job *record.Job, slot int) bool {
 // rebalanceAuction returns an auction for the first of the given slots that may be rebalanced now, or nil. The node
 // that received the user's request ran the same checks, but its table may have been out of date.
 func rebalanceAuction(w *world.World, job *record.Job, slots []int) *action.Auction {
-	due := slotsReadyToMove(w, job, slots, len(slots))
+	due := slotsReadyToMove(w, job, slots)
 	if len(due) == 0 || !mayRebalance(w, job) {
 		return nil
 	}

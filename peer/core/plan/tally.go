@@ -6,7 +6,6 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/bidding"
-	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/volumes/policy"
 	"github.com/exitae337/orchestergo/peer/core/world"
@@ -16,18 +15,15 @@ import (
 type tally struct {
 	unserved  []int // unserved slots that this node should place now
 	toQuery   []int // unserved slots to ask the higher ranks about
-	move      []int // served slots that have to leave their nodes
-	update    []int // served slots that run an older version of the job
 	spare     []int // slots on silent or stopped hosts, whose spares this node should start
 	lastGood  []int // slots whose spares this node should start in the job's previous version
 	rebalance []int // served slots that a user has asked to rebalance
 
-	desired            int                  // how many slots the job wants
-	whyMove            *reason.Reason       // why the last slot in move has to move
-	startingOrStopping int                  // how many slots are starting or stopping already
-	failing            int                  // how many tasks of the current version have failed or wait for a restart
-	onTrial            int                  // how many tasks of the current version run, and have yet to prove themselves
-	failedUpdates      []*record.Assignment // the failed attempts of the current version that were to replace a good task
+	replace []replacement // the running tasks that have to leave their nodes or be updated
+
+	desired       int                  // how many slots the job wants
+	failing       int                  // how many tasks of the current version have failed or wait for a restart
+	failedUpdates []*record.Assignment // the failed attempts of the current version that were to replace a good task
 }
 
 // tallyOf groups the job's tasks by the action that they need from this node. It also counts the tasks that hold back a
@@ -54,10 +50,6 @@ func tallyOf(w *world.World, job *record.Job, ownRank *rank) tally {
 				failed = append(failed, task)
 			}
 			tallyUnserved(w, &slots, job.VersionForSlot(slot), key, ownRank)
-		case world.Undecided:
-			if task.State == api.Stopping {
-				slots.startingOrStopping++ // the task is stopping so that the next attempt can start
-			}
 		case world.Served:
 			tallyServed(w, &slots, job, task, ownRank)
 		}
@@ -72,7 +64,7 @@ func tallyOf(w *world.World, job *record.Job, ownRank *rank) tally {
 	return slots
 }
 
-// onlyUpdates removes first attempts and rebalancing moves from the list, in place. Only failed updates cause a rollback.
+// onlyUpdates removes first attempts and moves from the list, in place. Only failed updates cause a rollback.
 func onlyUpdates(attempts []*record.Assignment) []*record.Assignment {
 	return slices.DeleteFunc(attempts, func(task *record.Assignment) bool {
 		return task.ReplacedHash == "" || task.OnRebalanceTrial()
@@ -141,45 +133,17 @@ func shouldAuction(w *world.World, task *record.Assignment, vacancy *world.Vacan
 // tallyServed adds a starting or running task to the tally. It counts the task if it holds back a rolling update, and
 // lists it if it needs a replacement.
 func tallyServed(w *world.World, slots *tally, job *record.Job, task *record.Assignment, ownRank *rank) {
-	key := task.Key
 	if task.RestartPending() && task.Hash == job.Hash {
 		slots.failing++
 	}
-	if task.IsUpToDate(job) && task.BlocksUpdate(job) {
-		slots.onTrial++
-	}
-	if isStartingOrMoving(w, job, task) || w.AwaitsLastGood(job, task) {
-		slots.startingOrStopping++
+	if isStartingOrMoving(w, job, task) {
 		return
 	}
-
-	if job.Lifecycle().AtMostOnce {
-		return // the task must never be replaced
-	}
-	if policy.Anonymous(w).AwaitsMove(job.VersionForSlot(key.Slot), key) {
-		return // the task's anonymous volumes have to move first
-	}
-	tallyReplacement(w, slots, job, task, ownRank)
-}
-
-// tallyReplacement checks whether a running task should be updated, moved or rebalanced, and adds it to the first list
-// that applies. It does so only if this node is responsible for moving the job's tasks.
-func tallyReplacement(w *world.World, slots *tally, job *record.Job, task *record.Assignment, ownRank *rank) {
-	slot := task.Key.Slot
 
 	// Each case calls mayMove last, because ranking the nodes is costly.
-	outdated := !task.IsUpToDate(job) && !task.Unreadable
-	if outdated {
+	if r := replacementOf(w, job, task); r.cause != 0 {
 		if mayMove(w, ownRank.higherNodes()) {
-			slots.update = append(slots.update, slot)
-		}
-		return
-	}
-
-	if why := w.WhyMove(job, task); why != nil {
-		if mayMove(w, ownRank.higherNodes()) {
-			slots.move = append(slots.move, slot)
-			slots.whyMove = why
+			slots.replace = append(slots.replace, r)
 		}
 		return
 	}
@@ -188,17 +152,8 @@ func tallyReplacement(w *world.World, slots *tally, job *record.Job, task *recor
 	request := w.SlotMemoryOf(task.Key).Rebalancing
 	rebalanceRequested := request.Epoch == task.Epoch() && w.Now.Before(request.Until)
 	if rebalanceRequested && mayMove(w, ownRank.higherNodes()) {
-		slots.rebalance = append(slots.rebalance, slot)
+		slots.rebalance = append(slots.rebalance, task.Key.Slot)
 	}
-}
-
-// isStartingOrMoving reports whether the task is starting, or its node has been asked to stop it for a
-// move. Such tasks count against the job's MaxParallel.
-func isStartingOrMoving(w *world.World, job *record.Job, task *record.Assignment) bool {
-	request := w.SlotMemoryOf(task.Key).Release
-	starting := task.State != api.Running && !task.RestartPending() && w.WhyDriverLost(job, task) == nil
-	releasing := request.Epoch == task.Epoch() && w.Now.Before(request.Until)
-	return starting || releasing
 }
 
 // isSpareDue reports whether this node should now auction the spare that a slot needs.

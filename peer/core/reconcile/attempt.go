@@ -157,7 +157,10 @@ func (s *State) mustStop(key record.SlotKey, attempt *record.Assignment) bool {
 	if !s.isOwnAttempt(key, attempt) || attempt.State.Final() {
 		return false
 	}
-	if attempt.State == api.Stopping || s.DrainExpired {
+
+	// A global task becomes unwanted once the other tasks have exited.
+	isOverdue := s.DrainExpired && !s.Jobs[key.Job].Lifecycle().Global
+	if attempt.State == api.Stopping || isOverdue {
 		return true
 	}
 	return !s.Wanted(key) && !s.runsAsStandIn(attempt)

@@ -93,7 +93,7 @@ func (s *State) handleExit(
 		}
 		report.Container = &container.Container
 
-		// Decide whether the task stays down for good. A crash right after a rebalancing move does not count.
+		// Decide whether the task stays down for good. A crash right after a move does not count.
 		if exit.spontaneous && !attempt.OnRebalanceTrial() {
 			s.markIfNeverRestarts(attempt, &report)
 			s.giveUpIfRollbackFailed(attempt, &report)

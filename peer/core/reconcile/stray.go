@@ -117,7 +117,7 @@ func (s *State) whySuperseded(job *record.Job, attempt *record.Assignment, conta
 		return reason.New(reason.StopsBeforeReplacement)
 	}
 
-	if s.isReplacementReady(job, attempt) {
+	if s.isReplacementReady(job, attempt) || s.isNoBetterThan(container, attempt) {
 		return reason.New(reason.ReplacementRunning)
 	}
 	if s.DrainExpired {
@@ -139,6 +139,18 @@ func (s *State) isReplacementReady(job *record.Job, attempt *record.Assignment) 
 
 	// A frozen task counts even while its node is unreachable.
 	return s.Trusted(attempt.Owner()) || job.Spec.Frozen()
+}
+
+// isNoBetterThan reports whether an old container has never been healthy, and a move has started the same version
+// elsewhere. Waiting for that task to become healthy could block a drain forever.
+func (s *State) isNoBetterThan(old *action.Container, attempt *record.Assignment) bool {
+	_, seenHealthy := s.SeenHealthy[old.ID]
+	if old.Health == "" || old.Health == runtime.Healthy || seenHealthy {
+		return false
+	}
+
+	isMove := attempt.Hash == old.Labels.TemplateHash && !attempt.AuctionKind.PresumesOwnerLost()
+	return isMove && attempt.OldInstance == nil && attempt.State == api.Running && s.Trusted(attempt.Owner())
 }
 
 // LabelStamp returns the record stamp that corresponds to the container's labels. It is the lowest stamp of the

@@ -87,7 +87,7 @@ func monitoringPeriod(attempt *record.Assignment, spec *api.Job) time.Duration {
 // whyStartTimedOut returns a failure reason if an updated task has not become healthy or opened a required port within
 // its start timeout. Otherwise it returns nil.
 func (s *State) whyStartTimedOut(attempt *record.Assignment, container *action.Container) *reason.Reason {
-	if !isUpdateOrRebalance(attempt) || container.Reason == runtime.Paused {
+	if !isUpdateOrMove(attempt) || container.Reason == runtime.Paused {
 		return nil
 	}
 
@@ -110,8 +110,8 @@ func (s *State) whyStartTimedOut(attempt *record.Assignment, container *action.C
 	return whyPortTimedOut(attempt, spec)
 }
 
-// isUpdateOrRebalance reports whether the attempt replaces a task because of a new template or a rebalance.
-func isUpdateOrRebalance(attempt *record.Assignment) bool {
+// isUpdateOrMove reports whether the attempt replaces a task because of a new template or a move.
+func isUpdateOrMove(attempt *record.Assignment) bool {
 	if attempt.ReplacedHash == "" {
 		return false
 	}

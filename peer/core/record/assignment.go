@@ -98,7 +98,7 @@ type Assignment struct {
 	// ReplacedHash is the template hash of the slot's last good task. It is set while an updated task is on trial, that is, until it has run
 	// for [api.Job.Monitor]. Meanwhile the old instance keeps running, and no other slot is updated.
 	//
-	// ReplacedHash is the task's own hash if the task was stopped so that the next attempt can start, and during a rebalance. See
+	// ReplacedHash is the task's own hash if the task was stopped so that the next attempt can start, and during a move. See
 	// [Assignment.OnRebalanceTrial].
 	ReplacedHash string `json:"replaces,omitempty"`
 	// RequiredPorts lists the published TCP ports on which the old instance accepts connections, such as "80 443". This attempt is not
@@ -119,6 +119,10 @@ type Assignment struct {
 	OwnsNetwork bool `json:"lends,omitempty"`
 	// OldInstance is the old instance that serves the slot until this attempt is good, or nil.
 	OldInstance *OldInstance `json:"earlier,omitempty"`
+	// Restores is set from the moment that a ready task is replaced on purpose, until a successor is as ready.
+	Restores Readiness `json:"restores,omitempty"`
+	// Evicted means that the old instance has to leave its node, so that the move is not optional.
+	Evicted bool `json:"evicted,omitempty"`
 
 	Key        SlotKey      `json:"-"`
 	Stamp      gossip.Stamp `json:"-"`
@@ -258,7 +262,7 @@ func (a *Assignment) LastGood() string {
 // InMonitorPeriod reports whether the task is running as the replacement of a good task, and is still in its monitoring period.
 func (a *Assignment) InMonitorPeriod() bool { return a.State == api.Running && a.ReplacedHash != "" }
 
-// OnRebalanceTrial reports whether the task was moved by a rebalance and is still in its monitoring period. A failure then does not count
+// OnRebalanceTrial reports whether the task was moved to another node and is still in its monitoring period. A failure then does not count
 // against the job's version, which runs well in the old instance.
 func (a *Assignment) OnRebalanceTrial() bool {
 	return a.AuctionKind == reason.KindRebalanced && a.ReplacedHash != ""

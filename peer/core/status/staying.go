@@ -41,8 +41,11 @@ func isMisplaced(w *world.World, job *record.Job, assignment *record.Assignment)
 // task needs no replacement or this node knows no reason.
 func whyNotReplaced(w *world.World, job *record.Job, key record.SlotKey) *reason.Reason {
 	assignment := w.AssignmentOf(key)
-	if assignment == nil || !assignment.State.Live() {
+	if assignment == nil {
 		return nil
+	}
+	if !assignment.State.Live() {
+		return whyOldInstanceStays(w, job, assignment)
 	}
 	if job.Lifecycle().AtMostOnce && ShouldReplace(w, job, key) {
 		return reason.New(reason.StaysAtMostOnce)
@@ -54,16 +57,45 @@ func whyNotReplaced(w *world.World, job *record.Job, key record.SlotKey) *reason
 	return whyNotUpdated(w, job, key, assignment)
 }
 
+// whyOldInstanceStays returns a reason if an instance cannot leave its node because its replacement has failed, or nil.
+func whyOldInstanceStays(w *world.World, job *record.Job, assignment *record.Assignment) *reason.Reason {
+	if assignment.State != api.Failed || !assignment.Evicted || w.RunningOldInstance(job, assignment.Key) == nil {
+		return nil
+	}
+	return reason.New(reason.CannotMove, reason.New(reason.ReplacementFailed, w.NameOf(assignment.Owner()), assignment.Reason))
+}
+
+// awaitedSibling returns the task of the same job that has to be ready before the slot moves, or nil.
+func awaitedSibling(w *world.World, key record.SlotKey) *record.Assignment {
+	turn := w.TurnOf(key)
+	if turn == nil || turn.IsQueued() || w.AssignmentOf(key).MigrationProgress != "" {
+		return nil
+	}
+	return w.AssignmentOf(turn.Behind)
+}
+
+// outlastsOtherTasks reports whether the task is global, and keeps running on a node that is being emptied.
+func outlastsOtherTasks(w *world.World, job *record.Job, assignment *record.Assignment) bool {
+	return job.Lifecycle().Global && assignment.State == api.Running && w.Node(assignment.Owner()).IsEvacuating()
+}
+
 // whyNotMoved returns a reason if an up-to-date task should leave its node but cannot, or nil.
 func whyNotMoved(w *world.World, job *record.Job, key record.SlotKey, assignment *record.Assignment) *reason.Reason {
 	// The task may be held on its node by data or by the task whose network it joins.
-	if w.WantsSlot(job, key.Slot) {
+	if w.WantsSlot(job, key.Slot) && !job.Lifecycle().Global {
 		if why := whyDataBlocksMove(w, job, assignment); why != nil {
 			return why
 		}
 		if why := whyStaysDespiteConstraints(w, job, assignment); why != nil {
 			return why
 		}
+	}
+
+	if sibling := awaitedSibling(w, key); sibling != nil {
+		if !w.IsOverdue(job, sibling) {
+			return nil // see whyReplacementWaits
+		}
+		return reason.New(reason.CannotMove, reason.New(reason.SiblingOverdue, sibling.Key))
 	}
 
 	lastTry := w.SlotMemoryOf(key).BlockedMove
@@ -112,6 +144,10 @@ func WhyDataSplit(w *world.World, job *record.Job, key record.SlotKey) *reason.R
 
 // whyReplacementWaits explains a temporary delay in moving or updating a task. It returns nil if there is none.
 func whyReplacementWaits(w *world.World, job *record.Job, key record.SlotKey) *reason.Reason {
+	if sibling := awaitedSibling(w, key); sibling != nil {
+		return reason.New(reason.ReplacedSoon, reason.New(reason.WaitsForSibling, sibling.Key))
+	}
+
 	// Another node may still be preparing, for example by pulling the image.
 	lastTry := w.SlotMemoryOf(key).BlockedMove
 	preparation := lastTry.Preparation

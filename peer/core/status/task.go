@@ -220,6 +220,7 @@ func copyAssignmentFields(w *world.World, task *api.Task, job *record.Job, assig
 	task.Failures = assignment.Failures
 	task.ExitCode = assignment.ExitCode
 	task.Unproven = assignment.BlocksUpdate(job)
+	task.LackedCapacity = assignment.LackedCapacity()
 	task.Over = assignment.WillNotRestart(job)
 
 	task.CreatedAt = assignment.AcceptedAt
@@ -243,6 +244,9 @@ func mostRelevantReason(w *world.World, task *api.Task, job *record.Job, assignm
 	}
 	if why := whyUpdateWaits(w, job, assignment); why != nil {
 		return why
+	}
+	if outlastsOtherTasks(w, job, assignment) {
+		return reason.New(reason.OutlastsOtherTasks, w.NameOf(assignment.Owner()))
 	}
 	if assignment.MigrationProgress != "" {
 		return reason.New(reason.Migrating, assignment.MigrationProgress)

@@ -1,6 +1,7 @@
 package volumes
 
 import (
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -10,6 +11,7 @@ import (
 	"github.com/exitae337/orchestergo/bidding"
 	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/flow"
+	"github.com/exitae337/orchestergo/peer/core/plan"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/volumes/policy"
@@ -59,7 +61,7 @@ func (m *Manager) dueMigrations(w *world.World) (actions []action.Action) {
 		if state == nil || !state.isDue(w.Now) {
 			continue
 		}
-		if !m.isWithinParallelLimit(w, move, actions) {
+		if !isItsTurn(w, move) {
 			continue
 		}
 
@@ -72,6 +74,14 @@ func (m *Manager) dueMigrations(w *world.World) (actions []action.Action) {
 
 	m.pruneMigrations(w, wanted)
 	return actions
+}
+
+// errNotItsTurn postpones a migration whose job has begun to replace another task during the transfer.
+var errNotItsTurn = errors.New("another task of the job is being replaced")
+
+// isItsTurn reports whether the migration may stop its tasks without exceeding the max_parallel of their jobs.
+func isItsTurn(w *world.World, move action.Migrate) bool {
+	return move.Forced || plan.MayMigrate(w, move)
 }
 
 // ensureMigration returns the state of a migration, and creates it if necessary. The keys identify the data that moves.

@@ -17,10 +17,8 @@ import (
 
 // This file decides when anonymous volumes migrate, and when this node gives that up. migrate_anonymous_flow.go sends them.
 
-const (
-	maxFailedTransfers = 3                // after so many failed transfers, a task that has to leave does so without its anonymous volumes
-	arrivalTimeout     = 30 * time.Second // how long a task that has stopped for a move counts as being on its way
-)
+// maxFailedTransfers is after how many failed transfers a task that has to leave does so without its anonymous volumes.
+const maxFailedTransfers = 3
 
 // anonymousIn returns the subset of the slots whose anonymous volumes this node must send when they move.
 func (m *Manager) anonymousIn(w *world.World, slots []record.SlotKey) (out []record.SlotKey) {
@@ -136,69 +134,6 @@ func isLastingRefusal(code string) bool {
 		return true
 	}
 	return false
-}
-
-// isWithinParallelLimit reports whether the migration may start without interrupting more than max_parallel tasks of a
-// job. The actions already begun in this tick count toward that limit.
-func (m *Manager) isWithinParallelLimit(w *world.World, move action.Migrate, begun []action.Action) bool {
-	// The limit applies only to migrations that replace a rolling move. These have no named volumes and no fixed target.
-	if len(move.Volumes) > 0 || move.To != "" {
-		return true
-	}
-
-	for _, key := range move.Anonymous {
-		limit := max(1, m.index.Jobs[key.Job].Spec.MaxParallel)
-		limitReached := m.countMovingSiblings(w, move, key, begun) >= limit
-		if limitReached && w.IsActiveOn(key, m.engine) {
-			return false
-		}
-	}
-	return true
-}
-
-// countMovingSiblings counts the tasks of the slot's job that are moving or starting, apart from those in the migration.
-func (m *Manager) countMovingSiblings(w *world.World, move action.Migrate, key record.SlotKey, begun []action.Action) int {
-	job := m.index.Jobs[key.Job]
-	count := 0
-	for i := range w.DesiredSlots(job) {
-		sibling := job.Slot(i)
-		if slices.Contains(move.Slots, sibling) {
-			continue
-		}
-		if m.isSending(sibling, begun) || isStartingOrMoving(w, sibling, key) {
-			count++
-		}
-	}
-	return count
-}
-
-// isSending reports whether this node is sending the slot's anonymous volumes, or is about to because of an action begun in this tick.
-func (m *Manager) isSending(key record.SlotKey, begun []action.Action) bool {
-	if state := m.migrations[action.AnonymousKey(key)]; state != nil && state.flow != nil {
-		return true
-	}
-	return slices.ContainsFunc(begun, func(a action.Action) bool { return slices.Contains(a.(action.Migrate).Anonymous, key) })
-}
-
-// isStartingOrMoving reports whether the task with the given key is starting or moving. Such a task delays the move of
-// waiting, another task of the same job, so that the job is not interrupted everywhere at once.
-func isStartingOrMoving(w *world.World, key, waiting record.SlotKey) bool {
-	task := w.AssignmentOf(key)
-	if task == nil || task.NoRestart || !w.Node(task.Owner()).Up() {
-		return false
-	}
-
-	switch task.State {
-	case api.Stopped:
-		// A task that stopped recently may be about to start on its new node.
-		return w.Now.Sub(w.SlotChangedAt(key)) < arrivalTimeout
-	case api.Running:
-		// If both slots migrate from different nodes, the lower slot goes first.
-		migratesFirst := task.MigrationProgress != "" && key.Slot < waiting.Slot
-		return task.Health == runtime.HealthStarting || migratesFirst
-	default:
-		return !task.State.Final() && !task.RestartPending()
-	}
 }
 
 // A transferError marks a failure to transfer anonymous volumes, as opposed to a failure to find a node for their task.

@@ -1,6 +1,7 @@
 package volumes
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -31,7 +32,9 @@ func (m *Manager) migrationFlow(move action.Migrate) *flow.Flow {
 		state.outsideUseErr = nil
 		state.handingOver = false
 
-		if err != nil {
+		if errors.Is(err, errNotItsTurn) {
+			m.noteMigration(move.VolumeGroup, "", nil, f.Now)
+		} else if err != nil {
 			m.handleMigrationFailure(move, state, err, f.Now)
 		}
 	})

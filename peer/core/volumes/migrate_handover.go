@@ -24,6 +24,9 @@ func (f *volumeFlow) handOver(move action.Migrate, state *migration, target api.
 	if current := m.migrations[move.Keys()[0]]; current != state {
 		return errors.New("the move was canceled")
 	}
+	if !isItsTurn(m.host.World(f.Now), move) {
+		return errNotItsTurn
+	}
 	if err := f.dissolveQuorums(move.VolumeGroup, state); err != nil {
 		return err
 	}
@@ -243,6 +246,7 @@ func (m *Manager) reportMoved(key record.SlotKey, targetName string, now time.Ti
 	isService := job != nil && !job.Lifecycle().Batch
 	m.host.UpdateSlot(key, task.Epoch(), now, func(next *record.Assignment) {
 		next.OldInstance = nil
+		next.Restores = next.ReadinessToRestore(job)
 		if isService && !next.IsUpToDate(job) {
 			next.ReplacedHash = next.LastGood() // the next attempt is an update, which can be rolled back
 		}

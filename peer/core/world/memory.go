@@ -10,6 +10,8 @@ import (
 // SlotMemory is a node's local scheduling state for one slot. It is neither replicated nor stored, and is lost when the agent exits.
 type SlotMemory struct {
 	Vacancy      *Vacancy       // nil unless the slot is wanted and nobody serves it
+	Turn         Turn           // zero unless the slot's task waits for a planned replacement
+	Overlap      Overlap        // whether an update still tries to start the new task before it stops the old one
 	MoveRetryAt  time.Time      // the slot is not moved before this time, since no node took it in the last auction
 	SpareRetryAt time.Time      // when to try again to place a spare
 	BlockedMove  BlockedMove    // why the slot has not moved
@@ -76,6 +78,8 @@ type BlockedMove struct {
 	Why         string // why no node took the slot
 	Tries       int    // how many auctions in a row failed
 	Preparation string // what a node that will take the slot has to do first; Why is empty then
+
+	AwaitsCapacity bool // Preparation says that capacity is expected, so no other slot is tried meanwhile
 }
 
 // A ReleaseRequest notes that the owner of a slot was asked to stop its task, so that the slot can be placed again. The slot

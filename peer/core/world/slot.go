@@ -351,8 +351,13 @@ func (w *World) RunningOldInstance(job *record.Job, key record.SlotKey) *record.
 	if !w.WantsSlot(job, key.Slot) {
 		return nil
 	}
-	if w.Node(oldInstance.Node).PresenceAt(w.Now, job.FailoverAfter()) == Gone {
+
+	node := w.Node(oldInstance.Node)
+	if node.PresenceAt(w.Now, job.FailoverAfter()) == Gone {
 		return nil
+	}
+	if node.IsEvacuating() && w.DrainTimedOut(node) {
+		return nil // the node has stopped the instance, but cannot write the slot's record
 	}
 	return oldInstance
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/bidding"
+	"github.com/exitae337/orchestergo/peer/core/planted"
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
@@ -58,7 +59,12 @@ func (w *World) WantsTaskOn(job *record.Job, node *Node, isRunning bool) bool {
 	if node.PresenceAt(w.Now, version.FailoverAfter()) == Gone {
 		return false
 	}
-	if node.IsEvacuating() || !w.MeetsConstraints(node, version) {
+	if !w.MeetsConstraints(node, version) {
+		return false
+	}
+
+	// Global tasks leave last, because the other tasks may depend on them, as on a log shipper or a proxy.
+	if node.IsEvacuating() && (!w.HasReplicatedTasks(node.ID) || w.Bug == planted.StopsGlobalsFirst) {
 		return false
 	}
 
@@ -68,6 +74,32 @@ func (w *World) WantsTaskOn(job *record.Job, node *Node, isRunning bool) bool {
 		return true
 	}
 	return wantsNewTaskOn(w, version, node, task)
+}
+
+// HasReplicatedTasks reports whether the table shows a task or an old instance on the node whose job is not global.
+func (w *World) HasReplicatedTasks(id api.NodeID) bool {
+	if w.occupied != nil || w.Index == nil {
+		return w.occupied[id]
+	}
+
+	w.occupied = map[api.NodeID]bool{}
+	for name, job := range w.Index.Jobs {
+		if job.Removed || job.Lifecycle().Global {
+			continue
+		}
+		for key, task := range w.Index.Slots[name] {
+			if key.Incarnation != job.Incarnation() {
+				continue
+			}
+			if isLiveOrStopping(task) {
+				w.occupied[task.Owner()] = true
+			}
+			if old := w.RunningOldInstance(job, key); old != nil {
+				w.occupied[old.Node] = true
+			}
+		}
+	}
+	return w.occupied[id]
 }
 
 // isLiveOrStopping reports whether the attempt's task is live or still stopping. The attempt may be nil.
@@ -99,7 +131,7 @@ func wantsNewTaskOn(w *World, job *record.Job, node *Node, last *record.Assignme
 	}
 
 	// A node that lacks a permission keeps its slot, so that the waiting task tells users what to allow.
-	return !node.Cordoned() && w.CanRun(node, job, NeedsPermissions)
+	return !node.Cordoned() && !node.IsEvacuating() && w.CanRun(node, job, NeedsPermissions)
 }
 
 // MissingImageRetryDelay is how long a node takes no tasks whose image does not exist for its platform. Then it tries again, since the
@@ -164,11 +196,11 @@ func (w *World) AwaitsNode(job *record.Job, key record.SlotKey) bool {
 	if w.Condition(job, key) != Unserved || w.RunningOldInstance(job, key) != nil {
 		return false
 	}
-	return !isInBackoff(w, job, key)
+	return !w.IsInBackoff(job, key)
 }
 
-// isInBackoff reports whether the job's current version has failed in the slot, and it is too early to retry.
-func isInBackoff(w *World, job *record.Job, key record.SlotKey) bool {
+// IsInBackoff reports whether the job's current version has failed in the slot, and it is too early to retry.
+func (w *World) IsInBackoff(job *record.Job, key record.SlotKey) bool {
 	task := w.AssignmentOf(key)
 	if task == nil || task.State != api.Failed {
 		return false

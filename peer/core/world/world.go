@@ -57,6 +57,7 @@ type World struct {
 	standIns      map[*record.Job][]StandIn    // by scaled-down job; nil until first needed
 	globalNodes   map[int]api.NodeID           // the node of each slot number of global jobs; nil until first needed
 	globalOrder   []int                        // the keys of globalNodes, sorted
+	occupied      map[api.NodeID]bool          // the results of HasReplicatedTasks; nil until first needed
 
 	Bug planted.Bug // the bug that the simulator has planted in this node, if any
 }

@@ -21,8 +21,8 @@ func newDrainCommand(env *console.Env) *cobra.Command {
 		Use:   "drain NODE...|self",
 		Short: "Move all tasks off nodes and stop scheduling on them",
 		Long: `Move all tasks to other nodes and wait until they have moved. A task without volumes starts on
-its new node before the old instance stops. Drained nodes accept no tasks until you run
-orch node resume, even after a restart.
+its new node and is monitored, as in an update, before the old instance stops. Tasks of global
+jobs stop last. Drained nodes accept no tasks until you run orch node resume, even after a restart.
 
 A task that no other node can run stays in place and is reported. With --force, it is stopped
 and waits for capacity. When --timeout expires, the command stops waiting but the drain

@@ -49,7 +49,7 @@ func (w *Waiter) UntilDrained(ctx context.Context, node api.Node, force bool) er
 			w.log("%s draining: %s left", node.Name, output.Count(len(now), "task"))
 		}
 		left = now
-		for _, line := range append(migrationLines(left, said), whyTheyStay(left, said)...) {
+		for _, line := range slices.Concat(migrationLines(left, said), waitingLines(left, said), whyTheyStay(left, said)) {
 			w.log("%s", line)
 		}
 		return !force && allStay(left, node) || quiet.lasts(w.Now(), remaining(n, left)), nil
@@ -58,10 +58,10 @@ func (w *Waiter) UntilDrained(ctx context.Context, node api.Node, force bool) er
 	case err == nil && ended:
 		return w.drainResult(node, status)
 	case err == nil && quiet.why != "":
-		w.sayLeft(ctx, node, left, quiet.why+". Draining will continue when Docker responds")
+		w.sayLeft(node, left, quiet.why+". Draining will continue when Docker responds")
 		return exit.Status(exit.Waiting)
 	case err == nil && len(left) == 0:
-		w.sayLeft(ctx, node, left, "draining continues. Use --force to leave the data on the node")
+		w.sayLeft(node, left, "draining continues. Use --force to leave the data on the node")
 		return exit.Status(exit.Waiting)
 	case err == nil:
 		w.Report().Notef("Node %s accepts no new tasks, but tasks with local data cannot move: %s. Use --force to stop the remaining tasks "+
@@ -74,7 +74,7 @@ func (w *Waiter) UntilDrained(ctx context.Context, node api.Node, force bool) er
 	case !errors.Is(err, ErrTimeout):
 		return err
 	}
-	w.sayLeft(ctx, node, left, "draining continues. Use --force to stop the tasks and leave their data on the node. "+
+	w.sayLeft(node, left, "draining continues. Use --force to stop the tasks and leave their data on the node. "+
 		"To see why a task has not moved: orch explain TASK")
 	return exit.Status(exit.Waiting)
 }
@@ -148,19 +148,12 @@ func (w *Waiter) UntilLeft(ctx context.Context, node api.Node, force bool) error
 	if quiet.why != "" {
 		next = quiet.why + ", and " + next
 	}
-	w.sayLeft(ctx, node, left, next)
+	w.sayLeft(node, left, next)
 	return exit.Status(exit.Waiting)
 }
 
-// sayLeft prints the tasks that are left on a node, next, and why the tasks stay. If all have been placed elsewhere by now, it names
-// those whose old instances still run on the node.
-func (w *Waiter) sayLeft(ctx context.Context, node api.Node, left []api.Task, next string) {
-	if len(left) == 0 {
-		limited, cancel := context.WithTimeout(ctx, pollTimeout)
-		defer cancel()
-		left, _ = w.Service.Tasks(limited, api.TaskFilter{}) // without an answer, only the names are missing
-		left = slices.DeleteFunc(left, func(t api.Task) bool { return t.Serving == nil || t.Serving.Node != node.ID })
-	}
+// sayLeft prints the tasks that are left on a node, next, and why the tasks stay.
+func (w *Waiter) sayLeft(node api.Node, left []api.Task, next string) {
 	still := "is not empty yet"
 	if len(left) > 0 {
 		still = "still has " + taskIDs(left)
@@ -171,10 +164,28 @@ func (w *Waiter) sayLeft(ctx context.Context, node api.Node, left []api.Task, ne
 	}
 }
 
-// tasksOn returns the tasks that may run on a node.
+// tasksOn returns the tasks that may run on a node, or whose old instances do. It leaves out global tasks while there are
+// others, since those only wait for the others to leave.
 func (w *Waiter) tasksOn(ctx context.Context, node api.Node) ([]api.Task, error) {
-	tasks, err := w.Service.Tasks(ctx, api.TaskFilter{Node: string(node.ID)})
-	return slices.DeleteFunc(tasks, func(t api.Task) bool { return !t.MayRun() }), err
+	tasks, err := w.Service.Tasks(ctx, api.TaskFilter{})
+
+	var global, others []api.Task
+	for _, t := range tasks {
+		runsHere := t.Node == node.ID && t.MayRun()
+		servesHere := t.Serving != nil && t.Serving.Node == node.ID
+		switch {
+		case !runsHere && !servesHere:
+		case t.Index >= api.MaxReplicas:
+			global = append(global, t)
+		default:
+			others = append(others, t)
+		}
+	}
+
+	if len(others) == 0 {
+		return global, err
+	}
+	return others, err
 }
 
 // allStay reports whether tasks or needed data are left on a node, and none of them can move.
@@ -190,6 +201,18 @@ func migrationLines(tasks []api.Task, said map[string]bool) (lines []string) {
 		if line := t.ID + " " + t.Reason; legacy.ReasonCode(t) == api.ReasonCopiesData && !said[line] {
 			said[line] = true
 			lines = append(lines, line)
+		}
+	}
+	return lines
+}
+
+// waitingLines returns a line for each thing that moves are waiting for, with the first task that does. It leaves out the
+// reasons in said, and adds the others to it.
+func waitingLines(tasks []api.Task, said map[string]bool) (lines []string) {
+	for _, t := range tasks {
+		if replacedLater(t) && !said[t.Reason] {
+			said[t.Reason] = true
+			lines = append(lines, t.ID+" "+t.Reason)
 		}
 	}
 	return lines

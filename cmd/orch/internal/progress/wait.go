@@ -88,7 +88,8 @@ type Timeout struct {
 }
 
 // ForRollout returns how long to wait for the tasks of a changed job. For a service, it adds to a default limit the time for which a
-// rolling update monitors each batch of new tasks, and their start timeout if it waits for their ports.
+// rolling update monitors each batch of new tasks, and their start timeout if it waits for their ports. Each batch after the first may
+// also wait for capacity.
 func (t Timeout) ForRollout(job api.Job) time.Duration {
 	if t.Explicit || t.Limit == 0 || job.Type == api.BatchJob {
 		return t.Limit
@@ -104,5 +105,10 @@ func (t Timeout) ForRollout(job api.Job) time.Duration {
 	if job.Generation > 1 && (len(job.Domains) > 0 || slices.ContainsFunc(job.Ports, api.Port.Ingress)) {
 		each += time.Duration(job.StartTimeout)
 	}
-	return t.Limit + time.Duration(steps)*each
+
+	limit := t.Limit + time.Duration(steps)*each
+	if job.Generation > 1 && !job.StopFirst() {
+		limit += time.Duration(max(0, steps-1)) * roomWait
+	}
+	return limit
 }
