@@ -125,6 +125,7 @@ func (bd *Bidder) inheritHistory(assignment, previous *record.Assignment, now ti
 	if previous.Preemptions.RecentCount(now) > 0 {
 		assignment.Preemptions = previous.Preemptions
 	}
+	assignment.FailedMoves = previous.FailedMovesFor(assignment)
 }
 
 // monitorsRebalance reports whether the assignment results from a rebalance. Such a task is monitored like an update,

@@ -79,7 +79,7 @@ func auctionSlotKey(auction action.Auction, slot int) record.SlotKey {
 func (au *Auctioneer) auctionReason(w *world.World, job *record.Job, auction action.Auction, slot int) *reason.Reason {
 	if !auction.Move {
 		assignment := au.index.Slot(job.Slot(slot))
-		return w.WhyUnserved(job, assignment)
+		return w.RoomFor(job.Slot(slot)).WithMoves(w.WhyUnserved(job, assignment))
 	}
 	if auction.To != "" {
 		return reason.Stored(auction.Reason, reason.KindRebalanced)

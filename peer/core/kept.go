@@ -14,10 +14,10 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
-// withheldFrom returns the capacity on this node that an auctioned job must leave free for queued tasks of other jobs.
+// withheldForSeats returns the capacity on this node that an auctioned job must leave free for queued tasks of other jobs.
 // The result holds for all tasks in the same auction. The job does not have to be stored yet.
 // siblings is [bidding.Call.Siblings], or nil for an award. forSpare says that the task is known to be a spare.
-func (bd *Bidder) withheldFrom(
+func (bd *Bidder) withheldForSeats(
 	w *world.World, spec *api.Job, key record.SlotKey, siblings map[api.NodeID]int, forSpare bool,
 ) bidding.WithheldCapacity {
 	if w.Bug == planted.KeepsNoRoom {

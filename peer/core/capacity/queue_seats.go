@@ -162,7 +162,10 @@ func (s *seating) chooseSeat(waiter *Waiter) Seat {
 		}
 	}
 
-	// Otherwise wait for other tasks to exit.
+	// Otherwise wait for other tasks to move away, or to exit.
+	if vacancy := s.rules.facts.VacancyOf(waiter.Key); vacancy != nil && vacancy.Room.Held {
+		return Seat{Node: vacancy.Room.Node}
+	}
 	return Seat{Node: s.reserveNode(waiter)}
 }
 

@@ -79,6 +79,8 @@ type Assignment struct {
 	Crashes Crashes `json:"crashes,omitzero"`
 	// Preemptions is the latest series of preemptions of the slot's task.
 	Preemptions Preemptions `json:"preemptions,omitzero"`
+	// FailedMoves is the latest series of optional moves of the slot that did not last.
+	FailedMoves FailedMoves `json:"failed_moves,omitzero"`
 
 	// The next four fields say what the sentences in Reason, AuctionReason, MigrationError and ReplicationError mean. Nodes decide by
 	// them, and not by the sentences. Only the setters below change a sentence, so that its kind always fits.

@@ -20,7 +20,7 @@ type SlotMemory struct {
 	// response referred to. The next award needs a higher epoch.
 	UnansweredEpoch uint64
 
-	Rebalancing Rebalancing // the last request of a user to move the slot
+	Rebalancing Rebalancing // the last request to move the slot
 }
 
 // SlotMemoryOf returns a shallow copy of this node's local state for the slot, or the zero SlotMemory.
@@ -53,6 +53,8 @@ type Vacancy struct {
 	UnusedSince   time.Time  // since when its seat has been free; zero if it is not
 	SkippedUntil  time.Time  // the queue skips the slot's job until then
 	Skips         int        // how often the job was skipped
+
+	Room Room // the capacity that moves of other tasks can free for the slot
 
 	// Before it steps in, this node asks the higher-ranked nodes whether one of them is placing the slot.
 	NextQueryAt     time.Time // no request before this time
