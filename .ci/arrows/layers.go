@@ -15,7 +15,7 @@ var (
 	paths     = newLayer("paths", "api/urlpath")
 	types     = newLayer("types", "api", "api/wording", "runtime").on(pauses, paths)
 	protocols = newLayer("protocols", "gossip", "gossip/ipscope", "gossip/members", "gossip/wire").on(pauses)
-	auction   = newLayer("auction", "bidding").on(types, protocols)
+	auction   = newLayer("auction", "bidding", "bidding/room").on(types, protocols)
 	core      = newLayer("core", "peer/core/...").on(auction)
 
 	// I/O that knows nothing of a node.
