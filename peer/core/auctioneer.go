@@ -6,6 +6,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/index"
 	"github.com/exitae337/orchestergo/peer/core/plan"
+	"github.com/exitae337/orchestergo/peer/core/rebalance"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/volumes"
 	"github.com/exitae337/orchestergo/peer/core/world"
@@ -26,6 +27,7 @@ type Auctioneer struct {
 	auctions  map[string]bool                      // jobs with an auction of this node in progress; shared like memory
 	waiting   waiting                              // the tasks that wait for a node
 	empty     emptyNodes                           // the nodes that have no tasks
+	mover     rebalance.Mover                      // decides the automatic moves
 	steady    plan.Steady                          // the jobs that a tick need not examine
 	rankCache world.RankCache                      // the order in which nodes coordinate each job
 
@@ -51,6 +53,9 @@ func (au *Auctioneer) plan(w *world.World) []action.Action {
 
 	queue := au.updateQueue(w)
 	au.retryOnFreedCapacity(w, queue)
+	w.Memory = au.memory
+
+	au.runMover(w, queue)
 	w.Memory = au.memory
 
 	actions := au.inQueueOrder(w, queue, plan.Plan(w))
@@ -134,5 +139,8 @@ func (au *Auctioneer) waitingJobs() []string { return au.waiting.jobs }
 // wasUncontested reports whether, at the last tick, no other waiting job competed with the named job for this node's
 // capacity.
 func (au *Auctioneer) wasUncontested(job string) bool {
+	if _, room := au.mover.Room(); room.IsHeldOn(au.cfg.ID) {
+		return false
+	}
 	return au.waiting.queue != nil && au.waiting.queue.IsUncontested(job, au.cfg.ID)
 }

@@ -16,7 +16,7 @@ import (
 // the request to arrive, and short enough that nothing moves long after the command has exited.
 const RebalanceWait = propagationTime
 
-// AskToMove records a user's request to move a slot's attempt to the target node. If this node coordinates the job, the
+// AskToMove records a request to move a slot's attempt to the target node. If this node coordinates the job, the
 // scheduler then auctions the slot with the given reason.
 func (au *Auctioneer) AskToMove(key record.SlotKey, epoch uint64, target api.NodeID, why string, now time.Time) {
 	job := au.index.Jobs[key.Job]
@@ -97,6 +97,8 @@ func (au *Auctioneer) endRebalancing(auction action.Auction, result bidding.Resu
 		if unplaced.Retry == bidding.RetryAfter && retryAt.Before(expiry) {
 			request.Until = expiry
 			memory.MoveRetryAt = retryAt
+		} else {
+			au.mover.NoteRefusal(rebalance.Refusal{Job: auction.Job, Node: auction.To}, now)
 		}
 	}
 }

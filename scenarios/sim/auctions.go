@@ -39,6 +39,9 @@ func (a *agent) beginAuction(of action.Auction) {
 		return
 	}
 	a.host.counts(&a.sim.auctions, 1)
+	if of.To != "" {
+		a.sim.moves.activeAt = a.sim.now
+	}
 	a.sim.note("auction", a.host.name, of.Job, fmt.Sprint(of.Slots), of.Reason)
 	lot.Boot, lot.StopFirst = a.boot, lot.StopFirst && !a.sim.bug.SilenceMoves
 	if a.sim.bug.SpreadByScore {
@@ -85,6 +88,7 @@ func (a *agent) apply(au *auction, effects []bidding.Effect) {
 		au.over(result)
 		return
 	}
+	a.sim.noteMove(au.of, result)
 	if a.sim.bug.ForgetUnanswered {
 		result.Unanswered = nil
 	}

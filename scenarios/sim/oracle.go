@@ -62,6 +62,8 @@ type oracle struct {
 	heardFinished map[string]bool // by host and slot: the host has heard that the task has finished
 	unaware       map[string]bool // the attempts that replaced a lost owner before their host heard that
 
+	moves moveHistory
+
 	corrupted        bool // the data of jobCorrupting are lost
 	corruptingStarts int  // how often the task of jobCorrupting has started
 }
@@ -96,6 +98,8 @@ func newOracle() oracle {
 		commands:    map[string][]string{},
 		wrote:       map[string]gossip.Stamp{},
 		ackedBy:     map[string]string{},
+
+		moves: moveHistory{afterChaos: map[string]int{}},
 
 		heardFinished: map[string]bool{},
 		unaware:       map[string]bool{},

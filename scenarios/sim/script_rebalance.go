@@ -59,7 +59,7 @@ func (s *Sim) rebalance(h *host) {
 		return
 	}
 	w := h.agent.core.World(h.agent.now())
-	moves, _ := rebalance.Plan(w, 0, nil)
+	moves, _ := rebalance.Plan(w, nil, 0, nil)
 	for _, m := range moves {
 		why := m.Why(w)
 		h.agent.ask(w.Coordinator(w.Job(m.Key.Job)), func(dst *agent, answer func(func())) {
@@ -102,7 +102,7 @@ func (s *Sim) checkHasTasks(h *host) {
 	if !h.awake() || slices.ContainsFunc(h.engine.containers, func(c *runtime.Container) bool { return c.State == runtime.Running }) {
 		return
 	}
-	moves, _ := rebalance.Plan(h.agent.core.World(h.agent.now()), 0, nil)
+	moves, _ := rebalance.Plan(h.agent.core.World(h.agent.now()), nil, 0, nil)
 	if slices.ContainsFunc(moves, func(m rebalance.Move) bool { return m.To == h.id }) {
 		s.violate("idle", "%s has no task, although users have asked to move one there", h.name)
 	}

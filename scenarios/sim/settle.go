@@ -18,15 +18,33 @@ import (
 
 // settle waits until everything is as it should be, and then checks that nothing more happens.
 func (s *Sim) settle() time.Duration {
-	began, why := s.now, ""
+	began := s.now
 	s.runUntil(s.now+operatorTime, s.fine)
 	if len(s.plan.Rest) > 0 {
 		s.runUntil(s.now+lastingTime, s.fine)
 	}
+	s.runUntil(max(s.now, s.plan.lastStepAt()), s.fine)
+
+	// Replicas spread a minute or more after a node has returned. The cluster then has to settle again.
+	for since := began; s.awaitSettled(since + settleTime); since = s.now {
+		took := s.now - began
+		if moved := s.checkQuiet(); !moved {
+			return took
+		}
+		if took > 2*settleTime {
+			s.violate("endless", "nodes still try to move tasks after %s", took)
+		}
+	}
+	return 0
+}
+
+// awaitSettled reports whether everything is as it should be by the deadline.
+func (s *Sim) awaitSettled(deadline time.Duration) bool {
+	var why string
 	var busyUntil time.Duration
-	for s.now < began+settleTime {
+	for s.now < deadline {
 		if !s.runUntil(s.now+2*time.Second, s.fine) {
-			return 0
+			return false
 		}
 		if slices.ContainsFunc(s.healed(), (*agent).awaitsTimer) {
 			busyUntil = s.now + timerSlack
@@ -39,14 +57,22 @@ func (s *Sim) settle() time.Duration {
 	if why != "" {
 		rule, _, _ := strings.Cut(why, ":")
 		s.violate(rule, "not within %s: %s", settleTime, why)
-		return 0
 	}
-	took := s.now - began
+	return s.fine()
+}
+
+// checkQuiet checks that nothing happens in a settled cluster, unless a node begins an automatic move, which it reports.
+func (s *Sim) checkQuiet() (moved bool) {
+	began := s.now
 	s.runUntil(s.now+5*time.Second, s.fine)
 	starts := s.starts
 	auctions := s.auctions
 	writes := s.writes
 	s.runUntil(s.now+quietTime, s.fine)
+	if s.moves.activeAt >= began {
+		return true
+	}
+
 	if s.full(s.healed(), specOf("web", 1, 0).Resources) || s.lostAny() || s.hasGlobalJob() {
 		if n := s.auctions - auctions; n > pendingMost {
 			s.violate("unquiet", "%d auctions within %s, although no node can take a task", n, quietTime)
@@ -61,7 +87,7 @@ func (s *Sim) settle() time.Duration {
 		s.violate("unquiet", "after it had settled: %s", why)
 	}
 	s.checkFigures()
-	return took
+	return false
 }
 
 // healed returns the agents of healed hosts.

@@ -44,6 +44,13 @@ const (
 	RebalancesUnproven  // calls the new instance of a rebalanced task good as soon as it runs
 	RebalancesAtOnce    // rebalances a task while another one of its job is moving
 
+	// Automatic moves.
+
+	MovesWithoutGain   // moves a replica although its job gains neither a node nor a zone
+	MovesInMinority    // moves tasks without seeing a majority
+	ForgetsFailedMoves // repeats a failed move without a growing pause
+	GivesRoomAway      // capacity that moves have freed for a waiting task goes to other tasks
+
 	// Capacity.
 
 	PreemptsEquals        // a task is stopped for one of the same priority

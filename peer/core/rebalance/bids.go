@@ -1,6 +1,8 @@
 package rebalance
 
 import (
+	"cmp"
+
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/bidding"
 	"github.com/exitae337/orchestergo/gossip/wire"
@@ -8,9 +10,9 @@ import (
 
 // A bid is the score of a node for one task, or 0 if it refuses.
 type bid struct {
-	score     float64
-	shortfall api.Bytes // only in job.currentBids
-	version   int       // the node's version when the bid was computed
+	score    float64
+	standing bidding.Standing // its Shortfall is set only in job.currentBids
+	version  int              // the node's version when the bid was computed
 }
 
 // A bidCacheKey is the cache key for bids on a moving task. Bids depend only on the zone that the task leaves and on its size.
@@ -19,8 +21,8 @@ type bidCacheKey struct {
 	size api.Bytes
 }
 
-// bestMoveOf returns the move of the task from its source node to the highest-scoring node that has enough memory for it.
-// If there is no such node, the move's To field is empty.
+// bestMoveOf returns the move of the task from its source node to the node with enough memory that an auction would choose.
+// If all such nodes rank below the source, the move's To field is empty.
 func (j *job) bestMoveOf(t task, source *node) Move {
 	current := j.currentBid(t, source)
 	move := Move{
@@ -28,20 +30,23 @@ func (j *job) bestMoveOf(t task, source *node) Move {
 		Epoch:     t.epoch,
 		From:      source.ID,
 		FromScore: current.score,
-		Relief:    current.shortfall,
+		Relief:    current.standing.Shortfall,
 	}
 
-	offers := j.offersFor(t, source)
-	for i, target := range j.targets {
-		if target == source {
+	best := bid{standing: current.standing}
+	for i, offer := range j.offersFor(t, source) {
+		target := j.targets[i]
+		if target == source || offer.score == 0 || target.shortfall(t.size) > 0 {
 			continue
 		}
-		score := offers[i].score
-		if score > move.ToScore && target.shortfall(t.size) == 0 {
+		if cmp.Or(offer.standing.Compare(best.standing), cmp.Compare(best.score, offer.score)) < 0 {
+			best = offer
 			move.To = target.ID
-			move.ToScore = score
+			move.ToScore = offer.score
 		}
 	}
+
+	move.Spreads = move.Relief == 0 && best.standing.Compare(current.standing) < 0
 	return move
 }
 
@@ -55,7 +60,7 @@ func (j *job) currentBid(t task, source *node) bid {
 	// Take the task off the node for a moment, to score the node as if the task were being placed again.
 	j.removeTask(source, t)
 	current := j.bidOf(source, t)
-	current.shortfall = source.shortfall(t.size)
+	current.standing.Shortfall = source.shortfall(t.size)
 	j.addTask(source, t)
 
 	j.currentBids[t.slot] = current
@@ -80,16 +85,11 @@ func (j *job) offersFor(t task, source *node) []bid {
 	return offers
 }
 
-// offerOf returns the target node's bid for a task that would leave the source node. If the job is spread over a label, the bid is zero
-// when the target's zone has more of the job's other tasks than the source's zone.
+// offerOf returns the target node's bid for a task that would leave the source node.
 func (j *job) offerOf(target, source *node, t task) bid {
 	// Leave the moving task out of the counts while scoring.
 	j.adjustCounts(source, -1)
 	defer j.adjustCounts(source, 1)
-
-	if j.Spec.SpreadOver != "" && j.zones[target.ZoneOf(j.Job)] > j.zones[source.ZoneOf(j.Job)] {
-		return bid{version: target.version}
-	}
 	return j.bidOf(target, t)
 }
 
@@ -122,9 +122,9 @@ func (j *job) bidOf(n *node, t task) bid {
 	}
 	call.Job.Ports = nil // ingress ports reserve nothing on a node, and tasks with other ports never move
 
-	scores := bidding.MakeBid(call, bidder).Scores
-	if len(scores) == 0 {
-		return bid{version: n.version}
+	result := bid{standing: call.Spread().Standing(n.ID, bidder.Zone), version: n.version}
+	if scores := bidding.MakeBid(call, bidder).Scores; len(scores) > 0 {
+		result.score = scores[0]
 	}
-	return bid{score: scores[0], version: n.version}
+	return result
 }

@@ -4,11 +4,19 @@
 // The coordinator auctions the slot as it does in a drain. As in an update, the old instance serves until the new one has proved healthy.
 // If the new instance fails, the next attempt keeps the old one. A move therefore does not depend on the node that requested it.
 //
+// # Automatic moves
+//
+// Each node's [Mover] requests moves in the same way, for the jobs that the node coordinates. It frees capacity for waiting tasks, and
+// takes stacked replicas apart. Freeing capacity stacks no replicas, and spreading leaves the capacity of waiting tasks alone, so neither
+// undoes the other. Only [Plan] moves tasks for their scores.
+//
 // # Scores
 //
 // The scores are the bids that the nodes would make if the task had to be placed now. They are computed from the table, so each move can
 // take the earlier moves into account, which a real auction could not. Transient factors are ignored: whether a node has the image, how
 // many tasks it is starting, and recent failures.
+//
+// As in an auction, [bidding.Standing] ranks the nodes before their scores do.
 //
 // Tasks are sized by the memory that they use. Moves that relieve a node that is short of memory come first, regardless of the scores, and
 // no move makes a node exceed its memory.

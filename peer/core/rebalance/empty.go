@@ -14,7 +14,7 @@ func EmptySince(w *world.World, previous map[api.NodeID]time.Time) map[api.NodeI
 	occupied := occupiedNodes(w)
 	since := map[api.NodeID]time.Time{}
 	for id, node := range w.Nodes {
-		if node.TakesTasks() && !occupied[id] {
+		if node.TakesTasks() && node.WhyNoTaskNetwork() == "" && !occupied[id] {
 			since[id] = cmp.Or(previous[id], w.Now)
 		}
 	}
@@ -30,11 +30,8 @@ func occupiedNodes(w *world.World) map[api.NodeID]bool {
 			continue
 		}
 
-		for slot := range w.DesiredSlots(job) {
-			assignment := w.AssignmentOf(job.Slot(slot))
-			if assignment != nil && assignment.State.Live() {
-				occupied[assignment.Owner()] = true
-			}
+		for task := range liveTasks(w, job) {
+			occupied[task.Owner()] = true
 		}
 	}
 	return occupied

@@ -16,8 +16,8 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
-// Margin is how much higher another node must score than a task's current node for the task to move. It is just reached if one node runs
-// three tasks of a job and another runs one, or if a node has about a tenth more of its capacity free.
+// Margin is how much higher another node must score than a task's current node for the task to move. It is reached if a node
+// has about a tenth more of its capacity free.
 const Margin = 0.03
 
 // A Move takes one task to another node.
@@ -27,10 +27,17 @@ type Move struct {
 	From, To           api.NodeID
 	FromScore, ToScore float64
 	Relief             api.Bytes // how much of the task's memory does not fit on the source node
+
+	Spreads bool           // the task gets fewer replicas on its node or in its zone
+	For     record.SlotKey // the waiting task that gets the capacity, if any
 }
 
 // Why returns the reason for the auction of the move.
 func (m Move) Why(w *world.World) string {
+	if purpose := m.Purpose(w); purpose != nil {
+		return purpose.String()
+	}
+
 	on := func(score float64, id api.NodeID) string { return fmt.Sprintf("%.3f on %s", score, w.NameOf(id)) }
 	from := on(m.FromScore, m.From)
 	if m.Relief > 0 {
@@ -39,13 +46,24 @@ func (m Move) Why(w *world.World) string {
 	return reason.New(reason.Rebalanced, on(m.ToScore, m.To), from).String()
 }
 
+// Purpose returns the reason for a move that the scores do not explain, or nil.
+func (m Move) Purpose(w *world.World) *reason.Reason {
+	if m.For.Job != "" {
+		return reason.New(reason.MovedForTask, m.For, w.NameOf(m.From))
+	}
+	if m.Spreads {
+		return reason.New(reason.MovedApart, w.NameOf(m.From))
+	}
+	return nil
+}
+
 // gain returns how much the move improves the score, rounded to the four decimals that scores have.
 func (m Move) gain() float64 { return math.Round((m.ToScore-m.FromScore)*1e4) / 1e4 }
 
-// beats reports whether this move is more useful than the other. As in an auction, relieving a memory shortage takes precedence over the
-// score.
+// beats reports whether this move is more useful than the other. As in an auction, relieving a memory shortage comes first, then
+// keeping replicas apart, and then the score.
 func (m Move) beats(other Move) bool {
-	return cmp.Or(cmp.Compare(m.Relief, other.Relief), cmp.Compare(m.gain(), other.gain())) > 0
+	return cmp.Or(cmp.Compare(m.Relief, other.Relief), bidding.FalseFirst(m.Spreads, other.Spreads), cmp.Compare(m.gain(), other.gain())) > 0
 }
 
 // A UnmovableTask is a task that may not move.
@@ -61,11 +79,14 @@ type Refusal struct {
 	Node api.NodeID
 }
 
-// Plan returns the moves that balance the cluster, most useful first. After these moves, no auction would clearly prefer another node for
-// any task. A nonzero limit caps the number of moves. Plan also returns the tasks that are not allowed to move, in order.
-func Plan(w *world.World, limit int, refused map[Refusal]bool) ([]Move, []UnmovableTask) {
-	c, stays := clusterOf(w, refused)
-	moves := c.planMoves()
+// Plan returns the moves that let tasks in the queue start, and then those that balance the cluster, most useful first. After
+// these moves, no auction would clearly prefer another node for any task. A nonzero limit caps the number of moves.
+// Plan also returns the tasks that are not allowed to move, in order.
+func Plan(w *world.World, waiters []*capacity.Waiter, limit int, refused map[Refusal]bool) ([]Move, []UnmovableTask) {
+	s := userScope(w, refused)
+	c, stays := clusterOf(w, s)
+	moves := c.makeRoom(w, waiters, s)
+	moves = append(moves, c.planMoves()...)
 	if limit != 0 && len(moves) > limit {
 		return moves[:limit], stays
 	}
@@ -78,8 +99,7 @@ func (c *cluster) planMoves() []Move {
 	movesToReach := map[uint64]int{c.placementHash: 0} // for each placement seen, the number of moves that led to it
 	for {
 		movedJob, move := c.nextMove()
-		if move.Relief == 0 && move.gain() < Margin {
-			// The best move neither relieves a memory shortage nor improves the score enough.
+		if move.Relief == 0 && !move.Spreads && move.gain() < Margin {
 			return moves
 		}
 
@@ -174,12 +194,12 @@ func (t task) roughSize() api.Bytes {
 
 // clusterOf builds the planning model from the live tasks on the nodes that are up. It also returns the tasks that are not allowed to move,
 // with the reason for each.
-func clusterOf(w *world.World, refused map[Refusal]bool) (*cluster, []UnmovableTask) {
+func clusterOf(w *world.World, s scope) (*cluster, []UnmovableTask) {
 	c := emptyCluster(w)
 
 	var allUnmovable []UnmovableTask
 	for _, stored := range w.CurrentJobs() {
-		j := c.newJob(w, stored, refused)
+		j := c.newJob(stored, s)
 		unmovable := c.addLiveTasks(w, j)
 		allUnmovable = append(allUnmovable, unmovable...)
 		if len(j.tasks) > 0 {
@@ -215,15 +235,9 @@ func (c *cluster) addLiveTasks(w *world.World, j *job) []UnmovableTask {
 	jobReason := whyJobStays(w, j.Job)
 
 	var unmovable []UnmovableTask
-	for slot := range w.DesiredSlots(j.Job) {
-		assignment := w.AssignmentOf(j.Slot(slot))
-		if assignment == nil || !assignment.State.Live() {
-			continue
-		}
+	for assignment := range liveTasks(w, j.Job) {
 		owner := assignment.Owner()
-		if c.byID[owner] == nil {
-			continue // the node is down
-		}
+		slot := assignment.Key.Slot
 
 		// Every task uses resources, but only movable tasks are added to the job's task lists.
 		size := capacity.Sizes(w).SizeInCall(j.Job, []int{slot})
@@ -249,7 +263,7 @@ func whyJobStays(w *world.World, stored *record.Job) *reason.Reason {
 }
 
 // newJob creates the planning model of a job and finds the nodes that may receive its tasks. The caller adds the tasks.
-func (c *cluster) newJob(w *world.World, stored *record.Job, refused map[Refusal]bool) *job {
+func (c *cluster) newJob(stored *record.Job, s scope) *job {
 	j := &job{
 		Job:         stored,
 		tasks:       map[api.NodeID][]task{},
@@ -259,12 +273,10 @@ func (c *cluster) newJob(w *world.World, stored *record.Job, refused map[Refusal
 		offers:      map[bidCacheKey][]bid{},
 	}
 
-	refusedByAll := refused[Refusal{Job: stored.Spec.Name}]
 	for _, n := range c.nodes {
 		j.adjustCounts(n, 0) // registers the node's zone even if it has no tasks
 
-		isRefused := refusedByAll || refused[Refusal{Job: stored.Spec.Name, Node: n.ID}]
-		if w.IsEligible(n.Node, stored) && !isRefused {
+		if s.mayReceive(stored, n.ID) {
 			j.targets = append(j.targets, n)
 		}
 	}

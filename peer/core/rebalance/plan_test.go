@@ -76,7 +76,7 @@ func (c cluster) plan(limit int, refused ...rebalance.Refusal) (moves, stays []s
 	for _, r := range refused {
 		set[r] = true
 	}
-	all, rest := rebalance.Plan(c.World, limit, set)
+	all, rest := rebalance.Plan(c.World, nil, limit, set)
 	for _, m := range all {
 		moves = append(moves, fmt.Sprintf("%s %s>%s", m.Key, m.From, m.To))
 	}
@@ -122,6 +122,16 @@ func TestPlan(t *testing.T) {
 			c.run("web", large, 0, 0)
 			c.Nodes["n1"].Capacity.CPUs, c.Nodes["n2"].Capacity.Memory = 900, 1<<20
 		}},
+		"a half-full node": {set: func(c cluster) {
+			c.run("web", nil, 0, 0)
+			c.run("db", func(j *api.Job) { j.Resources.CPUs, j.Constraints = 2000, []string{"node.hostname==n1"} }, 1)
+			delete(c.Nodes, "n2")
+		}, want: []string{"web.1 n0>n1"}},
+		"a busier zone": {set: func(c cluster) {
+			c.Nodes["n0"].Zone, c.Nodes["n1"].Zone, c.Nodes["n2"].Zone = "a", "a", "b"
+			c.run("web", nil, 0, 1)
+			c.run("db", func(j *api.Job) { j.Resources.CPUs, j.Constraints = 1000, []string{"node.hostname==n2"} }, 2)
+		}, want: []string{"web.0 n0>n2"}},
 		"racks stay even": {set: func(c cluster) {
 			zones(c, "a", "b", "b")
 			c.run("web", func(j *api.Job) { j.SpreadOver = "rack" }, 0, 0, 0, 1, 1, 1)
@@ -173,7 +183,7 @@ func TestTasksThatStay(t *testing.T) {
 	}
 }
 
-// Each move gains the margin and fits, a shorter plan is the beginning of the whole one, and the plan after it is empty.
+// Each move spreads its job or gains the margin, and fits, a shorter plan is the beginning of the whole one, and the plan after it is empty.
 func TestPlanEnds(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		nodes := rapid.IntRange(2, 6).Draw(t, "nodes")
@@ -189,12 +199,12 @@ func TestPlanEnds(t *testing.T) {
 			on := rapid.SliceOfN(rapid.IntRange(0, nodes-2), 1, 8).Draw(t, "on")
 			c.run(fmt.Sprint("job", i), func(j *api.Job) { j.Resources = need }, on...)
 		}
-		moves, _ := rebalance.Plan(c.World, 0, nil)
+		moves, _ := rebalance.Plan(c.World, nil, 0, nil)
 		for _, m := range moves {
-			if next, _ := rebalance.Plan(c.World, 1, nil); !slices.Equal(next, []rebalance.Move{m}) {
+			if next, _ := rebalance.Plan(c.World, nil, 1, nil); !slices.Equal(next, []rebalance.Move{m}) {
 				t.Fatalf("got %v as the next move, want %v", next, m)
 			}
-			if m.ToScore-m.FromScore < rebalance.Margin-1e-9 {
+			if !m.Spreads && m.ToScore-m.FromScore < rebalance.Margin-1e-9 {
 				t.Fatalf("got %v, want a gain of %v", m, rebalance.Margin)
 			}
 			c.assign(m.Key, m.Epoch+1, m.To)
@@ -225,7 +235,7 @@ func TestPlanLeavesOutACircle(t *testing.T) {
 	} {
 		c.run(fmt.Sprint("job", i), func(spec *api.Job) { spec.Resources = api.Resources{CPUs: j.cpus, Memory: j.mib << 20} }, j.on...)
 	}
-	moves, _ := rebalance.Plan(c.World, 0, nil)
+	moves, _ := rebalance.Plan(c.World, nil, 0, nil)
 	for _, m := range moves {
 		c.assign(m.Key, m.Epoch+1, m.To)
 	}
@@ -260,7 +270,7 @@ func BenchmarkPlan(b *testing.B) {
 		c.run(fmt.Sprint("job", i), func(j *api.Job) { j.Resources.CPUs = 200 }, i%90, (i+30)%90, (i+60)%90)
 	}
 	for b.Loop() {
-		moves, _ := rebalance.Plan(c.World, 0, nil)
+		moves, _ := rebalance.Plan(c.World, nil, 0, nil)
 		b.ReportMetric(float64(len(moves)), "moves")
 	}
 }

@@ -1,6 +1,7 @@
 package rebalance
 
 import (
+	"iter"
 	"slices"
 
 	"github.com/exitae337/orchestergo/api"
@@ -56,17 +57,46 @@ func progressOnTarget(w *world.World, assignment *record.Assignment) (api.MoveSt
 // interrupted rebalance.
 func AnyMoveInProgress(w *world.World) bool {
 	for _, job := range w.CurrentJobs() {
-		for slot := range w.DesiredSlots(job) {
-			assignment := w.AssignmentOf(job.Slot(slot))
-			if assignment == nil || !assignment.OnRebalanceTrial() {
-				continue
-			}
-			if w.Condition(job, assignment.Key) == world.Served {
-				return true // the new node is alive, and is starting or running the task
+		for task := range liveTasks(w, job) {
+			if isMoving(w, job, task) {
+				return true
 			}
 		}
 	}
 	return false
+}
+
+// isMoving reports whether the task has been moved, and its new node is starting or monitoring it.
+func isMoving(w *world.World, job *record.Job, task *record.Assignment) bool {
+	isOnTrial := task.AuctionKind == reason.KindRebalanced && task.ReplacedHash != ""
+	return isOnTrial && w.Condition(job, task.Key) == world.Served
+}
+
+// isSettledOrMoving reports whether nothing but a move keeps the job from being settled.
+func isSettledOrMoving(w *world.World, job *record.Job) bool {
+	for slot := range w.DesiredSlots(job) {
+		key := job.Slot(slot)
+		if w.IsSettled(job, key) || w.Condition(job, key) == world.WillNotRun {
+			continue
+		}
+		if task := w.AssignmentOf(key); task == nil || !isMoving(w, job, task) {
+			return false
+		}
+	}
+	return true
+}
+
+// liveTasks yields the job's wanted tasks that are starting or running on nodes that are up.
+func liveTasks(w *world.World, job *record.Job) iter.Seq[*record.Assignment] {
+	return func(yield func(*record.Assignment) bool) {
+		for slot := range w.DesiredSlots(job) {
+			task := w.AssignmentOf(job.Slot(slot))
+			isLive := task != nil && task.State.Live() && w.Node(task.Owner()).Up()
+			if isLive && !yield(task) {
+				return
+			}
+		}
+	}
 }
 
 // OutdatedNodes returns the sorted names of the live nodes that run release 0.3.0 or earlier. Rebalancing is unsafe with such a node: it

@@ -31,18 +31,28 @@ func WhyWaits(w *world.World, job *record.Job, key record.SlotKey) *reason.Reaso
 	if why := w.WhySlotStale(job, key); why != nil {
 		return why
 	}
-	return whyVacant(vacancy, w.AssignmentOf(key))
+	return whyVacant(w, vacancy, w.AssignmentOf(key))
 }
 
 // whyVacant explains why no node has taken an unplaced slot, and mentions if its last task was preempted. The last
 // assignment may be nil.
-func whyVacant(vacancy *world.Vacancy, assignment *record.Assignment) *reason.Reason {
-	// Capacity is being freed. Put that first, because a reason code describes the first part of the text.
-	if vacancy.FreeingCapacity {
-		return reason.Stored(reason.Join(vacancy.Why, whyPreempted(assignment)), reason.KindAwaitsRoom)
+func whyVacant(w *world.World, vacancy *world.Vacancy, assignment *record.Assignment) *reason.Reason {
+	room := vacancy.Room
+	var advice string
+	if room.Node != "" && vacancy.Why != "" {
+		advice = reason.New(reason.RebalanceWouldFit, room.Tasks, w.NameOf(room.Node)).String()
 	}
 
-	why := reason.Join(whyPreempted(assignment), vacancy.Why)
+	// Capacity is being freed. Put that first, because a reason code describes the first part of the text.
+	if room.Held {
+		moving := reason.New(reason.MakingRoom, room.Tasks, w.NameOf(room.Node))
+		return reason.Stored(reason.Join(moving.String(), whyPreempted(assignment)), reason.KindAwaitsRoom)
+	}
+	if vacancy.FreeingCapacity {
+		return reason.Stored(reason.Join(vacancy.Why, whyPreempted(assignment), advice), reason.KindAwaitsRoom)
+	}
+
+	why := reason.Join(whyPreempted(assignment), vacancy.Why, advice)
 	if vacancy.AwaitsNode {
 		return reason.Stored(why, reason.KindAwaitsNode)
 	}

@@ -9,7 +9,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
-// A Rebalancing is a user's request to move a task to a better node. Only the job's coordinator keeps it, and only until the auction. After
+// A Rebalancing is a request to move a task to a better node. Only the job's coordinator keeps it, and only until the auction. After
 // that, the slot's assignment tracks the move like any other.
 type Rebalancing struct {
 	Epoch   uint64     // the attempt that is to move

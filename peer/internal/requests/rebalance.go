@@ -11,6 +11,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/bidding"
 	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/capacity"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/rebalance"
 	"github.com/exitae337/orchestergo/peer/core/record"
@@ -86,6 +87,8 @@ func (rq *Requests) Rebalance(ctx context.Context, o api.RebalanceOptions, each 
 func (rq *Requests) planMoves(
 	ctx context.Context, limit int, refused map[rebalance.Refusal]bool,
 ) (w *world.World, moves []rebalance.Move, stays []rebalance.UnmovableTask, err error) {
+	var waiters []*capacity.Waiter
+	rq.state.Read(func(c *core.Core) { waiters = c.Auctioneer.Waiters() })
 	w = rq.state.View()
 	if err := w.CheckReady(); err != nil {
 		return nil, nil, nil, err
@@ -97,7 +100,7 @@ func (rq *Requests) planMoves(
 	asked := map[rebalance.Refusal]bool{}
 	for known := -1; known != len(refused) && ctx.Err() == nil; {
 		known = len(refused)
-		moves, stays = rebalance.Plan(w, limit, refused)
+		moves, stays = rebalance.Plan(w, waiters, limit, refused)
 		var mu sync.Mutex // guards refused
 		var asking sync.WaitGroup
 		turns := make(chan struct{}, maxMoves)
@@ -159,8 +162,9 @@ func (rq *Requests) makeMoves(ctx context.Context, w *world.World, moves []rebal
 			break
 		}
 		moving.Go(func() {
-			var err error
-			shown.State, shown.Reason, err = rq.makeMove(ctx, coordinator, m, why)
+			progress, failure, err := rq.makeMove(ctx, coordinator, m, why)
+			shown.State = progress
+			shown.Reason = cmp.Or(failure, shown.Reason)
 			if err == nil {
 				done[i] = shown.State == api.MoveDone
 				if done[i] {
@@ -244,7 +248,7 @@ func (rq *Requests) serveRebalance(ctx context.Context, req rpc.RebalanceRequest
 // showMove returns a move as users see it.
 func showMove(w *world.World, m rebalance.Move, state api.MoveState) api.TaskMove {
 	return api.TaskMove{
-		Task: m.Key.String(), Job: m.Key.Job, State: state,
+		Task: m.Key.String(), Job: m.Key.Job, State: state, Reason: m.Purpose(w).String(),
 		From: m.From, FromName: w.NameOf(m.From), FromScore: m.FromScore, To: m.To, ToName: w.NameOf(m.To), ToScore: m.ToScore,
 	}
 }

@@ -27,6 +27,13 @@ func runWithoutLast(c *peertest.Cluster, jobs ...api.Job) *peertest.Node {
 	return last
 }
 
+// manual returns a service whose tasks move only on a user's request.
+func manual(name string, replicas int) api.Job {
+	job := peertest.Service(name, replicas)
+	job.FailoverAfter = api.Duration(time.Second)
+	return job
+}
+
 // rebalance has n rebalance, and returns the moves that have ended.
 func rebalance(c *peertest.Cluster, n *peertest.Node, o api.RebalanceOptions) (ended []api.TaskMove) {
 	c.T.Helper()
@@ -45,9 +52,9 @@ func rebalance(c *peertest.Cluster, n *peertest.Node, o api.RebalanceOptions) (e
 func TestClusterRebalance(t *testing.T) {
 	peertest.Test(t, peertest.Options{Nodes: 3}, func(t *testing.T, c *peertest.Cluster) {
 		c.Script(fake.Behaviour{StartTakes: time.Second, StopTakes: 3 * time.Second})
-		each, calc := peertest.Service("each", 1), peertest.Batch("calc", 2)
+		each, calc := manual("each", 1), peertest.Batch("calc", 2)
 		each.Type, calc.Resources = api.GlobalJob, api.Resources{CPUs: 10, Memory: 8 << 20}
-		empty := runWithoutLast(c, peertest.Service("web", 6), peertest.Service("api", 4))
+		empty := runWithoutLast(c, manual("web", 6), manual("api", 4))
 		c.Submit(c.Nodes[0], each)
 		c.Submit(c.Nodes[0], calc)
 		c.Pass(5 * time.Minute)
@@ -100,7 +107,7 @@ func TestClusterRebalanceFails(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			peertest.Test(t, peertest.Options{Nodes: 3}, func(t *testing.T, c *peertest.Cluster) {
-				web := peertest.Service("web", 6)
+				web := manual("web", 6)
 				if tt.policy != "" {
 					web.Restart.Policy = tt.policy
 				}

@@ -31,10 +31,12 @@ func NewRebalanceCommand(env *console.Env) *cobra.Command {
 		SuggestFor: []string{"balance"},
 		Args:       cli.NoArguments,
 		Short:      "Rebalance tasks across nodes, for example after a node returns",
-		Long: `Move each task for which another node scores at least 0.03 higher than its current node, one
-task per job at a time. As in an update, the old instance keeps serving until the new instance
-has been running and healthy for --update-monitor. If the new instance fails, the old instance
-keeps running.
+		Long: `Move tasks to free capacity for pending tasks, to keep replicas apart, and to balance the load.
+For the load, a task moves if another node scores at least 0.03 higher than its current node.
+
+One task per job moves at a time. As in an update, the old instance keeps serving until the new
+instance has been running and healthy for --update-monitor. If the new instance fails, the old
+instance keeps running.
 
 Batch tasks, global jobs, tasks with data or host ports, and tasks that cannot run twice at once
 are never moved. Use --dry-run to see the reasons. After Ctrl-C, moves in progress still finish.
@@ -160,6 +162,7 @@ func (r *rebalanceCommand) print(moves []api.TaskMove) error {
 	if len(moves) == 0 && (r.format.Format == "table" || r.format.Format == "wide") {
 		return nil
 	}
+	hasReason := slices.ContainsFunc(moves, func(m api.TaskMove) bool { return m.Reason != "" && m.State != api.MoveFailed })
 	ifMoves := func(cell func(api.TaskMove) string) func(api.TaskMove) string {
 		return func(m api.TaskMove) string {
 			if m.State == api.MoveStays {
@@ -177,7 +180,7 @@ func (r *rebalanceCommand) print(moves []api.TaskMove) error {
 			{Head: "TO", Key: "to", Cell: ifMoves(func(m api.TaskMove) string { return m.ToName })},
 			{Head: "SCORE", Key: "to_score", Cell: ifMoves(func(m api.TaskMove) string { return fmt.Sprintf("%.3f", m.ToScore) })},
 			{Head: "STATE", Key: "state", State: true, Cell: func(m api.TaskMove) string { return string(m.State) }},
-			{Head: "REASON", Key: "reason", Wide: true, Whole: true, Cell: func(m api.TaskMove) string { return m.Reason }},
+			{Head: "REASON", Key: "reason", Wide: !hasReason, Whole: true, Cell: func(m api.TaskMove) string { return m.Reason }},
 		},
 	}.PrintAll(r.env.Stdout, r.format.Options, moves)
 }

@@ -1,0 +1,105 @@
+package rebalance_test
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/core/capacity"
+	"github.com/exitae337/orchestergo/peer/core/rebalance"
+	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/world"
+)
+
+// runMovers runs each node's mover for an hour, and returns the moves, which succeed at once. Each may be nil.
+func (c cluster) runMovers(each func(cluster, time.Duration)) (moves []string) {
+	const tick = 5 * time.Second
+	movers := make([]rebalance.Mover, len(c.Nodes))
+	for at := time.Duration(0); at < time.Hour; at += tick {
+		c.Now = c.Now.Add(tick)
+		if each != nil {
+			each(c, at)
+		}
+		for id, node := range c.Nodes {
+			node.Free = node.Capacity.Sub(c.Index.Reserved[id].Resources)
+		}
+
+		for i := range movers {
+			c.Self = nodeID(i)
+			queue := capacity.Queueing(c.World).Queue([]string{"big", "huge"})
+			for _, move := range movers[i].Step(c.World, queue.Waiters) {
+				moves = append(moves, fmt.Sprintf("%s %s>%s at %s", move.Key.Job, move.From, move.To, at))
+				c.assign(move.Key, move.Epoch+1, move.To)
+			}
+		}
+	}
+	return moves
+}
+
+// wait adds a job whose one task has no node.
+func (c cluster) wait(name string, cpus api.CPUs, priority int) {
+	job := c.run(name, func(j *api.Job) { j.Replicas, j.Resources.CPUs, j.Priority = 1, cpus, priority })
+	c.Memory[job.Slot(0)] = &world.SlotMemory{Vacancy: &world.Vacancy{}}
+}
+
+func TestMover(t *testing.T) {
+	stacked := func(c cluster) { c.run("web", nil, 0, 0, 1) }
+	blocked := func(priority int) func(cluster) {
+		return func(c cluster) {
+			c.run("web", nil, 0, 1)
+			c.run("db", nil, 2)
+			c.wait("big", 4000, priority)
+		}
+	}
+
+	for name, tt := range map[string]struct {
+		set  func(cluster)
+		each func(cluster, time.Duration)
+		want []string
+	}{
+		"a quiet hour":     {set: func(c cluster) { c.run("web", nil, 0, 0, 0, 1, 2); c.run("api", nil, 0, 1) }},
+		"an unused node":   {set: stacked, want: []string{"web n0>n2 at 1m0s"}},
+		"two unused nodes": {set: func(c cluster) { c.run("web", nil, 0, 0, 0) }, want: []string{"web n0>n1 at 1m0s", "web n0>n2 at 1m5s"}},
+		"an unused zone": {want: []string{"web n0>n2 at 1m0s"}, set: func(c cluster) {
+			c.run("web", nil, 0, 1)
+			c.Nodes["n0"].Zone, c.Nodes["n1"].Zone, c.Nodes["n2"].Zone = "a", "a", "b"
+		}},
+		"opted out": {set: func(c cluster) { c.run("web", func(j *api.Job) { j.FailoverAfter = api.Duration(time.Second) }, 0, 0) }},
+		"packed":    {set: func(c cluster) { c.run("web", func(j *api.Job) { j.Pack = true }, 0, 0) }},
+		"with data, as after orch move": {set: func(c cluster) {
+			c.run("web", func(j *api.Job) { j.Volumes = []api.Volume{{Type: "bind", Source: "/srv", Target: "/data"}} }, 0, 0)
+		}},
+		"the memory is in use": {set: func(c cluster) { stacked(c); c.Nodes["n2"].Record.OtherMemory = 4 << 30 }},
+		"a flapping node": {set: stacked, each: func(c cluster, at time.Duration) {
+			c.Nodes["n2"].Alive = at%time.Minute < 30*time.Second
+		}},
+		"a second outage": {set: stacked, want: []string{"web n0>n2 at 4m5s"}, each: func(c cluster, at time.Duration) {
+			c.Nodes["n2"].Alive = at%time.Minute < 30*time.Second || at > 2*time.Minute
+		}},
+		"three failed moves": {want: []string{"web n0>n2 at 8m5s"}, set: func(c cluster) {
+			stacked(c)
+			c.AssignmentOf(c.Job("web").Slot(0)).FailedMoves = record.FailedMoves{Count: 3, Last: c.Now.Add(10 * time.Second), Node: "n2"}
+		}},
+
+		"room":                     {set: blocked(0), want: []string{"web n0>n2 at 0s"}},
+		"room behind a large task": {set: func(c cluster) { blocked(0)(c); c.wait("huge", 9000, 1) }, want: []string{"web n0>n2 at 0s"}},
+		"a lower priority":         {set: blocked(-1)},
+		"another release":          {set: func(c cluster) { blocked(0)(c); c.Nodes["n1"].Version = "0.6.0" }},
+		"room would stack":         {set: func(c cluster) { c.run("web", nil, 0, 1, 2); c.wait("big", 4000, 0) }},
+		"only single tasks": {set: func(c cluster) {
+			for i := range 3 {
+				c.run(fmt.Sprint("job", i), nil, i)
+			}
+			c.wait("big", 4000, 0)
+		}},
+	} {
+		c := newCluster(t, 3)
+		c.Memory = map[record.SlotKey]*world.SlotMemory{}
+		tt.set(c)
+		if got := c.runMovers(tt.each); !slices.Equal(got, tt.want) {
+			t.Errorf("%s: got %q, want %q", name, got, tt.want)
+		}
+	}
+}

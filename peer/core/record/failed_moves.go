@@ -1,0 +1,45 @@
+package record
+
+import (
+	"time"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/core/reason"
+)
+
+const (
+	// moveProbation is how long after a move the loss of its target counts as a failure of the move.
+	moveProbation = time.Hour
+	// failedMoveMemory is how long after its last failure a series of failed moves ends.
+	failedMoveMemory = 24 * time.Hour
+)
+
+// FailedMoves counts the optional moves of a slot whose new instance failed, or whose target was lost
+// soon afterwards. The count is in the table, so that the backoff outlasts any one coordinator.
+type FailedMoves struct {
+	Count int        `json:"count"`
+	Last  time.Time  `json:"last"`
+	Node  api.NodeID `json:"node"` // the target of the last one
+}
+
+// Recent returns the series, or the zero value if it has ended.
+func (f FailedMoves) Recent(now time.Time) FailedMoves {
+	if f.Count <= 0 || now.Sub(f.Last).Abs() >= failedMoveMemory {
+		return FailedMoves{}
+	}
+	return f
+}
+
+// FailedMovesFor returns the series that the slot's next attempt inherits from this one.
+func (a *Assignment) FailedMovesFor(next *Assignment) FailedMoves {
+	now := next.AcceptedAt
+	series := a.FailedMoves.Recent(now)
+
+	wasMoved := a.AuctionKind == reason.KindRebalanced && now.Sub(a.AcceptedAt) < moveProbation
+	neverGood := !a.Good() && next.Hash == a.Hash && a.OldInstance != nil
+	failed := a.State == api.Failed || neverGood || next.AuctionKind.PresumesOwnerLost()
+	if !wasMoved || !failed {
+		return series
+	}
+	return FailedMoves{Count: series.Count + 1, Last: now, Node: a.Owner()}
+}
