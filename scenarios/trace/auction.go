@@ -17,6 +17,7 @@ type orch struct {
 	ledgers  []bidding.Ledger
 	heard    []bidding.Candidate // the nodes as gossip describes them, with a delay
 	past     []placement         // the latest ones, the oldest first; gossip has not told of them yet
+	moves    int
 	calls    int
 	refusals map[string]int
 	seq      bidding.Sequence
@@ -53,7 +54,7 @@ func (o *orch) place(at int, t Task) []int {
 		o.past = o.past[1:]
 	}
 
-	lot := o.lot("task"+strconv.Itoa(at), t)
+	lot := o.lot(jobName(at), t)
 	auction := bidding.NewAuction(lot, &o.seq)
 	var winners []int
 	for todo := auction.Start(start); len(todo) > 0; todo = todo[1:] {
@@ -76,6 +77,8 @@ func (o *orch) place(at int, t Task) []int {
 	}
 	return winners
 }
+
+func jobName(at int) string { return "task" + strconv.Itoa(at) }
 
 // lot returns the lot with all replicas of t, and the nodes to ask for it.
 func (o *orch) lot(name string, t Task) bidding.Lot {

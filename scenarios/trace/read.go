@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"unicode"
 
 	"github.com/exitae337/orchestergo/api"
 )
@@ -85,8 +86,9 @@ func openTable(r io.Reader) (*table, error) {
 		return nil, fmt.Errorf("the file is larger than the limit of %d MiB", maxFile>>20)
 	}
 	text = bytes.TrimPrefix(text, []byte("\ufeff")) // as spreadsheets write it
+	text = normalizeLines(text)
 	rows := csv.NewReader(bytes.NewReader(text))
-	first, _, _ := bytes.Cut(text, []byte("\n"))
+	first, _, _ := bytes.Cut(bytes.TrimLeft(text, "\n"), []byte("\n"))
 	for _, comma := range ";\t" {
 		if bytes.Count(first, []byte(string(comma))) > bytes.Count(first, []byte{','}) {
 			rows.Comma = comma
@@ -104,6 +106,23 @@ func openTable(r io.Reader) (*table, error) {
 		return nil, err
 	}
 	return &table{c, head, text, rows}, nil
+}
+
+// normalizeLines ends each line with LF, and empties the lines that have only spaces and separators, as spreadsheets
+// save cleared rows. Package csv skips empty lines, but counts them in its line numbers.
+func normalizeLines(text []byte) []byte {
+	text = bytes.ReplaceAll(text, []byte("\r\n"), []byte("\n"))
+	text = bytes.ReplaceAll(text, []byte("\r"), []byte("\n"))
+
+	normalized := make([]byte, 0, len(text))
+	for line := range bytes.Lines(text) {
+		hasValue := bytes.ContainsFunc(line, func(r rune) bool { return !unicode.IsSpace(r) && r != ',' && r != ';' })
+		if !hasValue {
+			line = []byte("\n")
+		}
+		normalized = append(normalized, line...)
+	}
+	return normalized
 }
 
 // ignored returns the names of all columns except the name, the resources and those with the given indexes.
@@ -131,7 +150,7 @@ func (t *table) each(add func([]string, api.Resources) error) error {
 		case err != nil:
 			return err
 		}
-		if n > 0 && strings.TrimSpace(strings.Join(row, "")) == "" { // spreadsheets save rows that were emptied
+		if n > 0 && strings.TrimSpace(strings.Join(row, "")) == "" { // a cleared row with quotes
 			continue
 		}
 		if n > 0 && isTotal(cmp.Or(t.name(row), row[0])) && len(bytes.Trim(t.text[t.rows.InputOffset():], " \r\n\t,;")) == 0 {

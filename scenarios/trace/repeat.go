@@ -31,6 +31,7 @@ type Summary struct {
 	Runs         int                      `json:"runs"`
 	Allocated    map[string]ShareEstimate `json:"allocated"`
 	ServicesLost Estimate                 `json:"services_lost"`
+	Results      []Result                 `json:"results"` // one for each run, in the same order for all rules
 }
 
 // Repeat calls [Place] several times, each time with another seed and another order of the tasks. Both follow from cfg.Seed alone, so
@@ -48,7 +49,7 @@ func Repeat(ctx context.Context, nodes []Node, tasks []Task, rule string, cfg Co
 		results[run] = Place(nodes, order, rule, cfg)
 	}
 
-	s := Summary{Rule: rule, Weights: cfg.Weights, Runs: runs, Allocated: map[string]ShareEstimate{}}
+	s := Summary{Rule: rule, Weights: cfg.Weights, Runs: runs, Allocated: map[string]ShareEstimate{}, Results: results}
 	s.ServicesLost = estimate(results, func(r Result) float64 { return float64(r.ServicesLost) })
 	for _, resource := range []string{"cpu", "memory"} {
 		s.Allocated[resource] = ShareEstimate{

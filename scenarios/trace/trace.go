@@ -48,6 +48,8 @@ const (
 	Orch    = "orch"     // an auction, as a cluster of orch holds it
 	BestFit = "best fit" // the node on which fewest CPUs stay free; it knows all at any moment
 	Random  = "random"   // any node that has room
+
+	OrchWithMoves = "orch with moves" // Orch, and any task may move to make room for one that fits nowhere
 )
 
 // Result says how a rule has placed the tasks. The tasks of the trace repeat until none finds a node.
@@ -60,6 +62,7 @@ type Result struct {
 	Refusals  map[string]int   `json:"refusals,omitempty"`            // how often nodes refused to bid, by the code of the refusal
 	// ServicesLost is how many services the worst failure of one node leaves without a replica, once each row has been placed once.
 	ServicesLost int `json:"services_lost"`
+	Moves        int `json:"moves,omitempty"` // how often a task was moved, until the cluster was full
 }
 
 // cluster is how full the nodes are.
@@ -86,14 +89,23 @@ func ratio(part, whole int64) float64 {
 	return math.Round(1e4*float64(part)/float64(whole)) / 1e4
 }
 
-// Place places the tasks on the nodes, again and again until none fits, by the rule with that name: Orch, BestFit or Random.
+// Place places the tasks on the nodes, again and again until none fits, by the rule with that name.
 func Place(nodes []Node, tasks []Task, name string, cfg Config) Result {
 	c := &cluster{nodes, make([]api.Resources, len(nodes))}
 	r := Result{Rule: name, Allocated: map[string]Share{}}
 
 	var place func(Task) []int // returns the index of the node of each replica that has found one
 	var auctions *orch
+	var moving *mover
 	switch name {
+	case OrchWithMoves:
+		auctions = newOrch(nodes, cfg)
+		moving = newMover(auctions)
+		place = func(t Task) []int {
+			winners := moving.place(r.Decisions, t)
+			c.reserve(t, winners...) // only the sum over all nodes is read, which moves do not change
+			return winners
+		}
 	case Orch:
 		auctions = newOrch(nodes, cfg)
 		place = func(t Task) []int {
@@ -135,11 +147,16 @@ func Place(nodes []Node, tasks []Task, name string, cfg Config) Result {
 				refused[t.Needs] = true
 			}
 		}
+
+		if pass == 0 && moving != nil {
+			r.ServicesLost = moving.servicesLost()
+		}
 	}
 
 	cpus, memory := c.shares()
 	r.Allocated["cpu"], r.Allocated["memory"] = Share{first[0], cpus}, Share{first[1], memory}
 	if auctions != nil {
+		r.Moves = auctions.moves
 		r.Refusals = auctions.refusals
 		r.Calls = math.Round(10*float64(auctions.calls)/float64(cmp.Or(r.Placed, 1))) / 10
 	}

@@ -35,6 +35,21 @@ func TestPackingWithOldNews(t *testing.T) {
 	}
 }
 
+// Spreading leaves no node free for the large task, unless small tasks move.
+func TestMovesMakeRoom(t *testing.T) {
+	node := trace.Node{Has: api.Resources{CPUs: 8 * api.Core, Memory: 8 << 30}}
+	nodes := []trace.Node{node, node, node}
+	small := trace.Task{Needs: api.Resources{CPUs: 2 * api.Core, Memory: 2 << 30}, Replicas: 2}
+	tasks := []trace.Task{small, small, small, {Needs: node.Has}}
+
+	if got := trace.Place(nodes, tasks, trace.Orch, trace.Config{}); got.Allocated["cpu"].FirstRefusal != 0.5 {
+		t.Errorf("without moves: got %+v, want a refusal when half of the CPUs are allocated", got)
+	}
+	if got := trace.Place(nodes, tasks, trace.OrchWithMoves, trace.Config{}); got.Allocated["cpu"].FirstRefusal != 1 || got.Moves != 2 {
+		t.Errorf("got %+v, want a full cluster after two moves", got)
+	}
+}
+
 // The files are read as people and spreadsheets save them.
 func TestRead(t *testing.T) {
 	want := []trace.Node{{Name: "a", Has: api.Resources{CPUs: 1500, Memory: 2 << 30}}}
@@ -45,6 +60,8 @@ func TestRead(t *testing.T) {
 		"name,cpu_milli,memory_mib\na,1500.0,2048.0\n",
 		"name,cpus,memory\na,1.5,2GiB\nTotal,1.5,2GiB\n\n",
 		"name,cpu_milli,memory_mib\na,1.5E+03,2048\n,,\nTotal,1500,2048\n,,\n",
+		"name;cpus;memory\ra;1.5;2GiB\r",
+		" \nname;cpus;memory\n \t\n;;\na;1.5;2GiB\n\u00a0 ",
 		"Memory\tCPUs\tName\n2GiB\t1.5\ta\n",
 	} {
 		got, _, err := trace.ReadNodes(strings.NewReader(text))
@@ -57,6 +74,7 @@ func TestRead(t *testing.T) {
 		"name,cpus,memory\n":         "no rows after the header",
 		"name,cores\na,1\n":          "required columns are missing (found name, cores)",
 		"cpus,memory\n1,1GiB\nx,1\n": "line 3: ",
+		"cpus,memory\r \rx,1\r":      "line 3: ",
 		"cpus,memory\n0,1GiB\n":      "line 2: a node needs cpus and memory",
 	} {
 		if _, _, err := trace.ReadNodes(strings.NewReader(text)); err == nil || !strings.Contains(err.Error(), want) {

@@ -45,6 +45,9 @@ and random placement. The tasks are repeated until no more fit. GPUs are ignored
 The files are CSV: ` + trace.Columns + `.
 Each row of tasks is a service, and can have a column replicas. Other columns are ignored with a warning.
 
+The row "orch with moves" also moves up to four tasks to free capacity for a task that fits nowhere.
+It assumes that every task may move, and is left out with --pack.
+
 SERVICES LOST is how many services the worst failure of one node would leave without a replica,
 once each row has been placed once.
 
@@ -52,7 +55,7 @@ once each row has been placed once.
 ` + trace.DefaultWeights() + `.
 Terms that you omit keep their weight. Only the first three differ between simulated nodes.
 With --weights or --repeat, each run shuffles the rows, and the table shows medians with their
-95% confidence intervals.`,
+95% confidence intervals. With -o json, comparison[].results has the values of each run.`,
 		Example: `  orch simulate --nodes nodes.csv --tasks tasks.csv --pack
   orch simulate --nodes nodes.csv --tasks tasks.csv --weights fit=2,balance=0 --weights siblings=0 --repeat 20
   orch simulate --nodes nodes.csv --tasks tasks.csv -o json | jq .allocated.cpu.first_refusal`,
@@ -80,7 +83,7 @@ With --weights or --repeat, each run shuffles the rows, and the table shows medi
 			began := time.Now()
 			s := simulation{Result: trace.Place(on, these, trace.Orch, cfg)}
 			s.Speed = float64(int(float64(s.Decisions) / time.Since(began).Seconds()))
-			for _, rule := range []string{trace.BestFit, trace.Random} {
+			for _, rule := range otherRules(cfg) {
 				s.Beside = append(s.Beside, trace.Place(on, these, rule, cfg))
 			}
 
@@ -101,6 +104,14 @@ With --weights or --repeat, each run shuffles the rows, and the table shows medi
 	flags.StringArrayVar(&compare.texts, "weights", nil, "scoring weights to compare, as `TERM=WEIGHT,...`; can be repeated")
 	flags.IntVar(&compare.runs, "repeat", 0, fmt.Sprintf("run each rule `N` times (default %d with --weights)", defaultSimulations))
 	return cli.WithFormat[trace.Result](env, cmd, f, "table")
+}
+
+// otherRules returns the rules that are compared with orch's auction. Packed tasks never move.
+func otherRules(cfg trace.Config) []string {
+	if cfg.Pack {
+		return []string{trace.BestFit, trace.Random}
+	}
+	return []string{trace.BestFit, trace.Random, trace.OrchWithMoves}
 }
 
 // readTrace opens a CSV file of nodes or tasks and parses it with read. Any failure is a usage error.
@@ -130,11 +141,11 @@ func (s simulation) print(w io.Writer, f *cli.FormatFlags) error {
 	}
 
 	t := &output.Table{}
-	t.Add("RULE", "CPUS AT FIRST REFUSAL", "CPUS WHEN FULL", "MEMORY AT FIRST REFUSAL", "MEMORY WHEN FULL", "TASKS", "SERVICES LOST")
+	t.Add("RULE", "CPUS AT FIRST REFUSAL", "CPUS WHEN FULL", "MEMORY AT FIRST REFUSAL", "MEMORY WHEN FULL", "TASKS", "SERVICES LOST", "MOVES")
 	for _, r := range append([]trace.Result{s.Result}, s.Beside...) {
 		cpus, memory := r.Allocated["cpu"], r.Allocated["memory"]
 		t.Add(r.Rule, percent(cpus.FirstRefusal), percent(cpus.Saturated), percent(memory.FirstRefusal),
-			percent(memory.Saturated), strconv.Itoa(r.Placed), strconv.Itoa(r.ServicesLost))
+			percent(memory.Saturated), strconv.Itoa(r.Placed), strconv.Itoa(r.ServicesLost), strconv.Itoa(r.Moves))
 	}
 	for _, line := range t.Lines() {
 		fmt.Fprintln(w, line)

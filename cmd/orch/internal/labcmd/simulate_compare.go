@@ -59,7 +59,7 @@ func (c *comparison) parse(cmd *cobra.Command, report output.Reporter) error {
 	return nil
 }
 
-// run simulates the default weights, the user's weights, and the two reference rules. It returns nil if neither flag is given.
+// run simulates the default weights, the user's weights, and the other rules. It returns nil if neither flag is given.
 func (c *comparison) run(ctx context.Context, nodes []trace.Node, tasks []trace.Task, cfg trace.Config) ([]trace.Summary, error) {
 	if c.runs == 0 {
 		return nil, nil
@@ -69,7 +69,9 @@ func (c *comparison) run(ctx context.Context, nodes []trace.Node, tasks []trace.
 	for _, weights := range c.weights {
 		rows = append(rows, trace.Summary{Rule: trace.Orch, Weights: weights})
 	}
-	rows = append(rows, trace.Summary{Rule: trace.BestFit}, trace.Summary{Rule: trace.Random})
+	for _, rule := range otherRules(cfg) {
+		rows = append(rows, trace.Summary{Rule: rule})
+	}
 
 	for i, row := range rows {
 		cfg.Weights = row.Weights

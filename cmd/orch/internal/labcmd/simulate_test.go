@@ -26,6 +26,7 @@ func TestSimulate(t *testing.T) {
 		{"--weights siblings=0 --weights fit=2,balance=0", "1 (1-1)\nfit=2,balance=0 ", 0},
 		{"--weights fit=1 -o json", `"weights":{"fit":1},"runs":10`, 0},
 		{"--repeat 2 -o json", `"services_lost":{"median":0,"low":null,"high":null}`, 0},
+		{"--repeat 2 -o json", `"results":[{"rule":"orch with moves","allocated":{"cpu":{"first_refusal":1,`, 0},
 		{"--weights zone=3", "changing zone has no effect", 0},
 		{"--weights fit", "expected TERM=WEIGHT", 2},
 		{"--weights fat=1", `unknown term "fat"`, 2},
