@@ -108,6 +108,9 @@ type ImageCopy struct {
 	Progress string `json:"progress,omitempty"` // such as "40% of 104MiB from n1"
 	Done     bool   `json:"done,omitempty"`     // the image is ready for use on the node
 	Error    string `json:"error,omitempty"`    // why the transfer failed
+	// WrongPlatform is true if Error is set because the image does not exist for the node's platform, so that another push cannot help.
+	// Nodes up to version 0.6.0 omit it.
+	WrongPlatform bool `json:"wrong_platform,omitempty"`
 }
 
 var wellFormedDigest = regexp.MustCompile(`^sha256:[0-9a-f]{64}$`)

@@ -23,6 +23,8 @@ type Image struct {
 	Layers     []string `json:"layers,omitempty"`     // the diff IDs, from the bottom up
 	Unverified []string `json:"unverified,omitempty"` // like Digests, but the engine does not know whether a registry has them
 	Incomplete bool     `json:"incomplete,omitempty"` // the engine can run the image, but cannot save it
+
+	OtherArchs Architectures `json:"other_archs,omitempty"` // the engine has the image for these too; Content and Layers describe Arch
 }
 
 // IDs returns all IDs that engines are known to have for the image.
@@ -33,8 +35,11 @@ func (i Image) Same(other Image) bool {
 	return i.ID == other.ID || i.Content != "" && i.Content == other.Content
 }
 
+// Architectures returns all architectures for which the engine has the image.
+func (i Image) Architectures() Architectures { return i.OtherArchs.With(i.Arch) }
+
 // For reports whether nodes with that processor can use the image.
-func (i Image) For(arch string) bool { return i.Arch == "" || i.Arch == arch }
+func (i Image) For(arch string) bool { return i.Architectures().RunOn(arch) }
 
 // ErrNoImage is wrapped by the error of FindImage if the engine lacks the image, and by that of Start and
 // Prepare if no registry gives it either.

@@ -62,16 +62,9 @@ func (a *Archive) Check(id string) error {
 // leadsTo reports whether the blob with the digest id is the manifest of the configuration with the digest config, or an index that
 // lists such a manifest.
 func (a *Archive) leadsTo(id, config string) bool {
-	read := func(digest string) (m manifest) {
-		if data := a.documents[blobFile(digest)]; hashOf(data) == digest {
-			_ = json.Unmarshal(data, &m) // a malformed manifest leads nowhere
-		}
-		return m
-	}
-
-	first := read(id)
+	first := readBlob[manifest](a, id)
 	for _, m := range first.Manifests {
-		if read(m.Digest).Config.Digest == config {
+		if readBlob[manifest](a, m.Digest).Config.Digest == config {
 			return true
 		}
 	}

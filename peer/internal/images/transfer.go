@@ -122,7 +122,13 @@ func (t *transfer) wait(ctx context.Context, tell func(string)) error {
 // fetch gets an image from the sources, which all have the same one, and returns its local ID. It downloads nothing if the engine has
 // the image, under whichever ID.
 func (i *Images) fetch(ctx context.Context, from []Source, tell func(string)) (localID string, err error) {
+	// The content and the layers of a multi-platform image describe only the sender's variant.
 	image := from[0].Image
+	if len(image.OtherArchs) > 0 {
+		image.Content = ""
+		image.Layers = nil
+	}
+
 	if local, ok := i.findSame(ctx, image); ok {
 		return local.ID, nil
 	}
@@ -142,7 +148,7 @@ func (i *Images) fetch(ctx context.Context, from []Source, tell func(string)) (l
 // findSame returns a complete image of the local engine that has the same content as image.
 func (i *Images) findSame(ctx context.Context, image runtime.Image) (runtime.Image, bool) {
 	local, err := i.cfg.Engine.FindImage(ctx, image.ID)
-	if err == nil && !local.Incomplete {
+	if err == nil && !local.Incomplete && local.For(i.cfg.Arch) {
 		return local, true
 	}
 	if image.Content == "" {

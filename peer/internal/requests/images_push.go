@@ -58,6 +58,11 @@ func (rq *Requests) PushImage(ctx context.Context, push api.ImagePush, each func
 			return each(c)
 		}
 		work.Go(func() error {
+			if !image.For(n.Arch) {
+				why := fmt.Sprintf("the image is for %s, but the node's platform is linux/%s", image.Architectures(), n.Arch)
+				return tell(api.ImageCopy{Error: why, WrongPlatform: true})
+			}
+
 			// Errors of reports of progress are ignored: the last report shows whether anybody listens.
 			err := rq.pushTo(ctx, n, push.Image, image, func(detail string) { _ = tell(api.ImageCopy{Progress: detail}) })
 			if err != nil {

@@ -18,6 +18,7 @@ const pushReports = 2 * time.Second
 func (w *Waiter) PushImage(ctx context.Context, push api.ImagePush, what string) error {
 	done := 0
 	failed := 0
+	unsuitable := 0
 	told := map[api.NodeID]time.Time{}
 	err := w.Service.PushImage(ctx, push, func(one api.ImageCopy) error {
 		text := one.Progress
@@ -25,6 +26,9 @@ func (w *Waiter) PushImage(ctx context.Context, push api.ImagePush, what string)
 		case one.Done:
 			done++
 			text = "has " + what
+		case one.WrongPlatform:
+			unsuitable++
+			text = "does not get " + what + ": " + one.Error
 		case one.Error != "":
 			failed++
 			text = "failed: " + one.Error
@@ -41,6 +45,10 @@ func (w *Waiter) PushImage(ctx context.Context, push api.ImagePush, what string)
 	case failed > 0:
 		w.Report().Notef("%d of %s did not receive image %s; push again to send only the missing data",
 			failed, output.Count(done+failed, "node"), push.Image)
+		return exit.Status(exit.Failed)
+	case unsuitable > 0 && !push.Temporary: // a deploy builds only for the nodes that its services need
+		w.Report().Notef("To run image %s on every node, build it for each platform: docker build --platform linux/amd64,linux/arm64",
+			push.Image)
 		return exit.Status(exit.Failed)
 	case done == 0 && !push.Temporary:
 		w.Report().Notef("no other node runs containers")

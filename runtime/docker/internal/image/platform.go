@@ -4,8 +4,10 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/runtime"
 	"github.com/exitae337/orchestergo/runtime/docker/internal/engine"
 )
 
@@ -43,4 +45,39 @@ func (s *Store) Replace(ctx context.Context, name string, why *PlatformError, pr
 	}
 	s.log.WithError(err).Warn(why.Error() + "; using the image anyway because no matching image can be pulled")
 	return nil
+}
+
+// otherArchs returns the further architectures for which the containerd store has all blobs of the image.
+func (in inspection) otherArchs() (archs runtime.Architectures) {
+	for _, m := range in.Manifests {
+		if !m.Available || m.ImageData == nil {
+			continue
+		}
+		if platform := m.ImageData.Platform; platform.OS == "linux" && platform.Architecture != in.Architecture {
+			archs = archs.With(platform.Architecture)
+		}
+	}
+	return archs
+}
+
+// Published has the engine query the registry of an image for its platforms.
+func (s *Store) Published(ctx context.Context, name string) (published runtime.Published, err error) {
+	err = s.credentials.Try(ctx, name, func(auth string) error {
+		return s.engine.Do(ctx, 0, func(ctx context.Context, conn *engine.Conn) error {
+			found, err := conn.DistributionInspect(ctx, name, auth)
+			if err != nil {
+				return err
+			}
+
+			mediaType := found.Descriptor.MediaType
+			published.Indexed = strings.Contains(mediaType, ".index.") || strings.Contains(mediaType, ".list.")
+			for _, platform := range found.Platforms {
+				if platform.OS == "linux" { // attestations are listed as unknown/unknown
+					published.Archs = published.Archs.With(platform.Architecture)
+				}
+			}
+			return nil
+		})
+	})
+	return published, err
 }

@@ -47,6 +47,8 @@ func (s *Store) describe(ctx context.Context, conn *engine.Conn, in inspection) 
 	}
 	if in.Config != nil && in.Config.Labels[api.LabelFiles] != "" {
 		image.Arch = ""
+	} else {
+		image.OtherArchs = in.otherArchs()
 	}
 	return image
 }
