@@ -170,7 +170,7 @@ var keys = []key{
 	honoured("services.build.ulimits.single", ""),
 	honoured("services.build.ulimits.soft", ""),
 	honoured("services.build.ulimits.hard", ""),
-	ignored("services.build.platforms", "the image is built for `platform`, or else for the connected node"),
+	ignored("services.build.platforms", "the image is built for `platform`, or else for a node on which the service can run"),
 	honoured("services.build.additional_contexts", "Requires Docker's buildx plugin"),
 	honoured("services.build.entitlements", "Requires Docker's buildx plugin"),
 	refused("services.build.isolation", "orch runs Linux containers"),

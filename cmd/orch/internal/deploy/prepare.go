@@ -170,7 +170,12 @@ func (pr *preparer) createVolumeGroup(ctx context.Context, c console.Client, gro
 
 // prepareImages builds the plan's images, distributes them to the nodes, and updates the jobs to use the resulting image names.
 func (pr *preparer) prepareImages(ctx context.Context, c console.Client) error {
-	inCluster := pr.clusterHasBuilds(ctx, c)
+	if err := pr.builder.readTargets(ctx, c); err != nil {
+		return err
+	}
+
+	elsewhere := pr.builder.imagesElsewhere(ctx, c)
+	inCluster := pr.clusterHasBuilds(ctx, c, elsewhere)
 	finalNames, err := pr.sendPrebuilt(ctx, c) // by image name in the Compose file
 	if err != nil {
 		return err
@@ -183,6 +188,9 @@ func (pr *preparer) prepareImages(ctx context.Context, c console.Client) error {
 		}
 		finalNames[s.Job.Image] = image
 		s.Job.Image = image
+		if inCluster && elsewhere[image] {
+			continue // the connected node has nothing to send
+		}
 
 		if err := pr.uploader.distributeImage(ctx, c, image, s.Name); err != nil {
 			return fmt.Errorf("cannot distribute the image of %s: %w", s.Name, err)
@@ -218,20 +226,22 @@ func (pr *preparer) sendPrebuilt(ctx context.Context, c console.Client) (map[str
 	return names, nil
 }
 
-// clusterHasBuilds reports whether a remote deploy can skip building, because the connected node has every image from
-// the same inputs. On a fresh CI runner, a rebuild could produce a different image and replace the tasks.
-func (pr *preparer) clusterHasBuilds(ctx context.Context, c console.Client) bool {
-	if !pr.site.remote || pr.opts.forcesRebuild() {
+// clusterHasBuilds reports whether a deploy can skip building, because the cluster has every image from the same inputs.
+// On a fresh CI runner, a rebuild could produce a different image and replace the tasks. Elsewhere has the images that only
+// nodes of another architecture have.
+func (pr *preparer) clusterHasBuilds(ctx context.Context, c console.Client, elsewhere map[string]bool) bool {
+	engineSuffices := !pr.site.remote && len(elsewhere) == 0
+	if engineSuffices || pr.opts.forcesRebuild() {
 		return false
 	}
 
 	// All images must qualify, because one image may be based on another.
 	for _, s := range pr.plan.Builds() {
 		old := pr.plan.stored[s.Job.Name]
-		if !isBuiltFrom(old, buildInputsHash(s)) {
+		if !isBuiltFrom(old, buildInputsHash(s)) || !pr.builder.suitsDeployed(ctx, s) {
 			return false
 		}
-		if !connectedNodeHasImage(ctx, c, old.Image) {
+		if !elsewhere[old.Image] && !connectedNodeHasImage(ctx, c, old.Image) {
 			return false
 		}
 	}

@@ -3,6 +3,7 @@ package deploy
 import (
 	"context"
 	"errors"
+	"fmt"
 	"regexp"
 	"slices"
 	"strings"
@@ -21,6 +22,8 @@ type builder struct {
 	engine engine
 	notes  noteStore
 	report output.Reporter
+
+	targets buildTargets
 }
 
 // image returns the image name for a service that has a build section, building the image only if necessary. It also labels the job with
@@ -42,7 +45,7 @@ func (b *builder) image(ctx context.Context, s *compose.Service, inCluster bool)
 	old := b.plan.stored[s.Job.Name]
 	if isBuiltFrom(old, hash) && !b.opts.forcesRebuild() {
 		available := inCluster || b.engine.hasName(ctx, old.Image)
-		if available {
+		if available && b.suitsDeployed(ctx, s) {
 			return old.Image, nil
 		}
 	}
@@ -63,7 +66,7 @@ func isBuiltFrom(job api.Job, hash string) bool {
 // so that a later deploy can reuse the image. The filesHash is the hash of the build inputs without the command line's build
 // arguments.
 func (b *builder) buildAhead(ctx context.Context, s *compose.Service, filesHash string, push bool) (builtNote, error) {
-	note := builtNote{HashWithoutArgs: filesHash, Hash: buildInputsHash(s), Platform: b.site.platformOf(s)}
+	note := builtNote{HashWithoutArgs: filesHash, Hash: buildInputsHash(s), Platform: b.platformOf(s)}
 	id, err := b.build(ctx, s)
 	if err != nil {
 		return note, err
@@ -96,7 +99,7 @@ func (b *builder) reusableBuild(ctx context.Context, s *compose.Service, hash st
 	}
 
 	sameInputs := hash == note.HashWithoutArgs || hash == note.Hash
-	samePlatform := note.Platform == b.site.platformOf(s)
+	samePlatform := note.Platform == b.platformOf(s)
 	if !sameInputs || !samePlatform {
 		return note, false
 	}
@@ -110,6 +113,9 @@ func (b *builder) build(ctx context.Context, s *compose.Service) (string, error)
 	b.report.Notef("building the image of %s", s.Name)
 	args, env := b.buildCommand(s)
 	printedHash, err := b.engine.outputWith(ctx, env, strings.NewReader(s.Build.DockerfileInline), args...)
+	if platform := b.platformOf(s); err != nil && platform != ownPlatform {
+		return "", fmt.Errorf("%w (the build is for %s: RUN steps need an emulator, or a host with that platform)", err, platform)
+	}
 	if err != nil {
 		return "", err
 	}
@@ -140,8 +146,8 @@ func (b *builder) buildCommand(s *compose.Service) (args, env []string) {
 	if b.opts.Build.NoCache && !s.Build.NoCache {
 		flags = append(flags, "--no-cache")
 	}
-	if b.site.remote {
-		flags = append(flags, "--platform", b.site.platformOf(s))
+	if platform := b.platformOf(s); b.site.remote || platform != ownPlatform {
+		flags = append(flags, "--platform", platform)
 	}
 
 	const flagsPosition = 2 // after "build --quiet"

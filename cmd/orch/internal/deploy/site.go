@@ -1,16 +1,13 @@
 package deploy
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"net"
 	"os"
-	"runtime"
 	"slices"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/cmd/orch/compose"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
 )
 
@@ -54,13 +51,4 @@ func isLocal(node api.Node) bool {
 		n, ok := a.(*net.IPNet)
 		return ok && n.IP.Equal(ip)
 	})
-}
-
-// platformOf returns the platform to build the service's image for. A remote deploy defaults to the connected node's architecture, because
-// a laptop often has a different one.
-func (st *site) platformOf(s *compose.Service) string {
-	if st.remote {
-		return cmp.Or(s.Platform, "linux/"+st.connected.Arch)
-	}
-	return "linux/" + runtime.GOARCH
 }
