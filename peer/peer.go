@@ -17,6 +17,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/internal/quarantine"
 	"github.com/exitae337/orchestergo/peer/internal/requests"
 	"github.com/exitae337/orchestergo/peer/internal/state"
+	"github.com/exitae337/orchestergo/peer/internal/survey"
 	"github.com/exitae337/orchestergo/peer/internal/taskexec"
 	"github.com/exitae337/orchestergo/peer/volumes"
 	"github.com/exitae337/orchestergo/runtime/util/disk"
@@ -90,11 +91,16 @@ func build(s *state.State, links state.Links) (*Peer, error) {
 		return nil, err
 	}
 	transfers := openImages(s, p.Network.Tunnel())
+	surveyor := survey.New(s, transfers)
+	s.Surveyor = surveyor
 	p.quarantine = quarantine.New(s)
 	p.Monitor = monitor.New(s, p.Network, p.quarantine, transfers)
 	p.Manager = volumes.New(s, p.Network.Tunnel(), p.Monitor)
 	p.loop = loop.New(s, p.Manager, p.Network, transfers)
-	p.loop.BeforeReady = p.Monitor.SampleBeforeBidding
+	p.loop.BeforeReady = func(ctx context.Context) {
+		surveyor.BeforeJoining(ctx)
+		p.Monitor.SampleBeforeBidding(ctx)
+	}
 	p.Executor = taskexec.New(s)
 	p.Keeper = addresses.New(s, p.Network.ClosedPorts)
 	p.LogServer = requests.NewLogServer(s, p.Network)

@@ -337,6 +337,9 @@ func (bd *Bidder) requirementRefusal(w *world.World, spec api.Job) *api.Refusal 
 	if why == nil {
 		return nil
 	}
+	if why.Is(reason.WrongPlatform) {
+		return permanentRefusal(bidding.CodeNoPlatform, why.String())
+	}
 	return permanentRefusal(bidding.CodeConstraint, why.String())
 }
 

@@ -86,6 +86,13 @@ func (c *Core) UrgentRecipients(records []gossip.Record) []api.NodeID {
 			ids = append(ids, c.lastCoordinator(entry.Job))
 		} else if entry.Slot != nil {
 			ids = appendSlotRecipients(ids, c, entry.Slot)
+		} else if known, ok := c.index.Get(rec.Key).(*record.Platforms); ok {
+			// The job follows at once, and the nodes that cannot run its image must know to refuse it.
+			for id, member := range c.index.Members {
+				if !member.Removed && known.Excludes(id, member.Arch) {
+					ids = append(ids, id)
+				}
+			}
 		}
 	}
 

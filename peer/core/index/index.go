@@ -67,6 +67,8 @@ type Index struct {
 	Isolation record.Isolation
 	// Runs has the earlier runs of batch jobs by job name, including tombstones.
 	Runs map[string]*record.Runs
+	// Platforms says which nodes can run each image, including tombstones.
+	Platforms map[record.PlatformsKey]*record.Platforms
 	// Dismissals has the records that end alerts about past events, including tombstones.
 	Dismissals map[record.DismissalKey]*record.Dismissal
 	// ProjectReleases has the releases of projects, including tombstones.
@@ -115,6 +117,7 @@ var stores = byPrefix(
 	inMap(record.CertificateKind, func(x *Index) *map[string]*record.Certificate { return &x.Certificates }),
 	inMap(record.OrderKind, func(x *Index) *map[string]*record.Order { return &x.Orders }),
 	inMap(record.RunsKind, func(x *Index) *map[string]*record.Runs { return &x.Runs }),
+	inMap(record.PlatformsKind, func(x *Index) *map[record.PlatformsKey]*record.Platforms { return &x.Platforms }),
 	inMap(record.DismissalKind, func(x *Index) *map[record.DismissalKey]*record.Dismissal { return &x.Dismissals }),
 	inMap(record.ProjectReleaseKind, func(x *Index) *map[record.ProjectKey]*record.ProjectRelease { return &x.ProjectReleases }),
 	inMap(record.ReleasedJobKind, func(x *Index) *map[record.ProjectKey]*record.ReleasedJob { return &x.ReleasedJobs }),

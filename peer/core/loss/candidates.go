@@ -66,10 +66,21 @@ func (f *forecast) findCandidates(t *displacedTask) {
 	}
 
 	if len(suitable) == 0 {
-		t.setOutcome(api.FateDown, api.LackNode, reason.New(reason.LossNoNode))
+		t.setOutcome(api.FateDown, api.LackNode, f.whyNoNode(t.job))
 	} else if len(t.candidates) == 0 {
 		t.setOutcome(api.FateDown, api.LackNode, reason.New(reason.LossPortOrLimit))
 	}
+}
+
+// whyNoNode explains that no other node can run the job. It names the image's platform if that alone
+// rules out a node, because nothing in the job shows this requirement.
+func (f *forecast) whyNoNode(job *record.Job) *reason.Reason {
+	for _, n := range f.nodes {
+		if why := f.WhyCannotRun(n.Node, job); n.ID != f.lost.ID && why.Is(reason.WrongPlatform) {
+			return reason.New(reason.NodeCannotRun, f.NameOf(n.ID), job.Spec.Name, why)
+		}
+	}
+	return reason.New(reason.LossNoNode)
 }
 
 // suitableNodes returns the surviving nodes that could run the task, ignoring capacity, host ports and per-node limits.

@@ -5,6 +5,7 @@ const (
 	VersionTooOld     Code = "runs orch %s, which does not support this job's options: upgrade the node"
 	DriverUnavailable Code = "driver %s is unavailable (see orch status)"
 	DriverMissing     Code = "no driver %s"
+	WrongPlatform     Code = "has platform linux/%s, but image %s exists only for %s"
 )
 
 // NodeCannotRun names a node, a job and the requirement that the node does not meet.

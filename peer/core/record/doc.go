@@ -19,6 +19,7 @@
 //	Pin         an incarnation plus later moves  incarnation and epoch last run  version              boot
 //	Delivery    incarnation of the receiver                                      version              boot
 //	Runs        incarnation that followed                                        version              boot
+//	Platforms   time of the first survey         removed                         version              boot
 //	Dismissal   time of the event                removed                         version              boot
 //
 // # Rules

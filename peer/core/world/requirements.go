@@ -23,6 +23,7 @@ const (
 	// NeedsPlacement stands for the user's choice of nodes, see [World.WhyConstraintUnmet]. Unlike
 	// the other requirements, it moves running tasks, and a task's data overrides it.
 	NeedsPlacement
+	NeedsPlatform // the job's image exists for the node's architecture, or the node may emulate it
 
 	requirementCount
 )
@@ -48,6 +49,8 @@ func (w *World) WhyCannotRun(node *Node, job *record.Job, skip ...Requirement) *
 			why = w.whyNotAllowed(node, job)
 		case NeedsPlacement:
 			why = w.WhyConstraintUnmet(job, node)
+		case NeedsPlatform:
+			why = WhyWrongPlatform(node, &job.Spec, w.PlatformsOf(&job.Spec))
 		}
 		if why != nil {
 			return why
@@ -99,4 +102,25 @@ func (w *World) whyNotAllowed(node *Node, job *record.Job) *reason.Reason {
 		w.permissions[job] = needs
 	}
 	return reason.FromText(api.Lacks(needs, node.Allow))
+}
+
+// PlatformsOf returns the record of the platforms of the job's image, or nil if there is none.
+func (w *World) PlatformsOf(spec *api.Job) *record.Platforms {
+	if w.Index == nil || len(w.Index.Platforms) == 0 || w.Bug == planted.IgnoresPlatforms {
+		return nil
+	}
+
+	known := w.Index.Platforms[record.PlatformsKeyOf(spec)]
+	if known == nil || known.Removed {
+		return nil
+	}
+	return known
+}
+
+// WhyWrongPlatform checks [NeedsPlatform] against the platforms of the job's image, which may be nil.
+func WhyWrongPlatform(node *Node, spec *api.Job, known *record.Platforms) *reason.Reason {
+	if node.Record == nil || !known.Excludes(node.ID, node.Record.Arch) {
+		return nil
+	}
+	return reason.New(reason.WrongPlatform, node.Record.Arch, spec.Image, known.Archs.String())
 }

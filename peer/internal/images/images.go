@@ -22,6 +22,8 @@ const (
 	fetchProtocol protocol.ID = "/orch/images/fetch/1" // on a data connection: an archive
 	idsProtocol   protocol.ID = "/orch/images/ids/1"   // on the main connection: the IDs that engines have for an image
 	takeProtocol  protocol.ID = "/orch/images/take/1"  // on a data connection: asks the receiver to fetch an image from the sender
+
+	describeProtocol protocol.ID = "/orch/images/describe/1" // on the main connection: the platforms of an image, and the node's emulators
 )
 
 const (
@@ -62,6 +64,9 @@ func Open(cfg Config) *Images {
 	i.removeStaleParts()
 	cfg.Tunnel.Handle(findProtocol, p2p.Handler{
 		Streams: p2p.NewStreamLimit(1024, 64), Limits: frameLimits, Timeout: 2 * findTimeout, Serve: i.serveFind,
+	})
+	cfg.Tunnel.Handle(describeProtocol, p2p.Handler{
+		Streams: p2p.NewStreamLimit(1024, 64), Limits: frameLimits, Timeout: 2 * findTimeout, Serve: i.serveDescribe,
 	})
 	cfg.Tunnel.Handle(idsProtocol, p2p.Handler{
 		Streams: p2p.NewStreamLimit(1024, 64), Limits: frameLimits, Timeout: 2 * findTimeout, Serve: i.serveIDs,

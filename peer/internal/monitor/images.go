@@ -28,6 +28,8 @@ type imageSearch struct {
 	driver string // the name of the driver that has images, or "" if the node searches for none
 	// missing reports whether no live node has an image and, with askRegistry, no registry gives it either.
 	missing func(ctx context.Context, image string, askRegistry bool) bool
+
+	surveyor state.Surveyor // shares the rounds of the search, so that an idle node does not wake up for it
 }
 
 // newImageSearch returns the search of a node. It finds nothing if transfers is nil.
@@ -43,7 +45,7 @@ func newImageSearch(s *state.State, transfers *images.Images) *imageSearch {
 		}
 		return transfers.Missing(ctx, image, pull, s.PeersWithDriver(s.View(), d.Name()))
 	}
-	return &imageSearch{driver: d.Name(), missing: missing}
+	return &imageSearch{driver: d.Name(), missing: missing, surveyor: s.Surveyor}
 }
 
 // run searches until ctx ends, if the node searches at all.
@@ -66,6 +68,10 @@ type image struct {
 // searchDue searches for those of the needed images that are due, the longest due first, and returns the conditions of all.
 func (s *imageSearch) searchDue(ctx context.Context, w *world.World, known map[string]*image) (out []alerts.Condition) {
 	mayPull := alerts.ImagesToCheck(w, s.driver)
+	if isResponsible := mayPull != nil; isResponsible && s.surveyor != nil {
+		s.surveyor.Refresh(ctx, w)
+	}
+
 	maps.DeleteFunc(known, func(name string, i *image) bool {
 		_, needed := mayPull[name]
 		i.missing = i.missing && needed

@@ -56,6 +56,9 @@ type State struct {
 	Ctx        context.Context     // ends when the node begins to stop
 	End        context.CancelFunc  // ends Ctx
 
+	// Surveyor is set before the node serves requests.
+	Surveyor Surveyor
+
 	// Quarantined counts the jobs that this node has quarantined and nobody has restored. Only an alarm reads it, so it need not
 	// change together with the core.
 	Quarantined atomic.Int64
