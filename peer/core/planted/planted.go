@@ -131,6 +131,7 @@ const (
 	// Hosts that differ. The simulator's hosts do not, so scenarios/datatest has to catch these.
 
 	IgnoresPermissions    // assumes that the other nodes allow whatever a job needs
+	IgnoresPlatforms      // assumes that every node can run every image
 	IgnoresForeignWriters // starts a service although a container that orch did not start runs it on the same data
 	AssumesNoWriters      // takes a failed search for such containers to mean that there are none
 	IgnoresMissingNetwork // ranks a node without a task network like any other; the tests of package peer catch this one

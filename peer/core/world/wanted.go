@@ -118,9 +118,10 @@ func wantsNewTaskOn(w *World, job *record.Job, node *Node, last *record.Assignme
 	}
 
 	if last != nil {
-		// A failed task is still wanted, so that its node retries and users are told if that fails.
+		// A failed task is still wanted, so that its node retries and users are told if that fails. The exception
+		// is a task that was placed before its image's platforms were known, and has never worked.
 		if last.State == api.Failed {
-			return true
+			return last.ReplacedHash != "" || WhyWrongPlatform(node, &job.Spec, w.PlatformsOf(&job.Spec)) == nil
 		}
 
 		// A node declines the task if the image does not exist for its platform.

@@ -42,6 +42,11 @@ func (rq *Requests) PlanAfter(ctx context.Context, spec api.Job, assumed []api.A
 
 // holdTrial holds the auctions of a dry run, and writes their results into job.Plan.
 func (rq *Requests) holdTrial(ctx context.Context, job api.Job, trial *core.Trial, limit time.Duration) error {
+	if trial.Done() {
+		return nil
+	}
+
+	narrow := rq.state.Surveyor.ForDryRun(ctx, &job)
 	for began := time.Now(); !trial.Done(); {
 		if err := ctx.Err(); err != nil {
 			return err
@@ -49,6 +54,7 @@ func (rq *Requests) holdTrial(ctx context.Context, job api.Job, trial *core.Tria
 
 		atOnce := time.Since(began) >= limit
 		lot := state.Get(rq.state, func(c *core.Core) bidding.Lot { return c.Auctioneer.NextTrialLot(trial, atOnce, time.Now()) })
+		narrow(&lot)
 		result, _ := rq.parts.Auctioneer.Hold(ctx, lot)
 		trial.Record(result)
 		status.FillPlan(rq.state.View(), job, result)

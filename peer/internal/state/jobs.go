@@ -29,6 +29,7 @@ func (s *State) WriteJob(ctx context.Context, ch change.Change) (w api.Written, 
 	}
 	who := api.CallerOf(ctx)
 	ch.By, ch.CanQueryRegistry = &who, true
+	maySurvey := s.Surveyor != nil
 	for range maxTries {
 		now := time.Now()
 		s.lock()
@@ -44,6 +45,9 @@ func (s *State) WriteJob(ctx context.Context, ch change.Change) (w api.Written, 
 			return api.Written{}, err
 		case next == nil:
 			return s.confirm(ctx, ch.Name)
+		case maySurvey && s.Surveyor.BeforeWrite(ctx, old, next):
+			maySurvey = false
+			continue
 		}
 		recs, err := next.Records(now)
 		if err != nil {

@@ -34,11 +34,11 @@ func (d Deployer) Build(ctx context.Context, source compose.Source, options Opti
 		return nil
 	}
 
-	// Find out the node's architecture. If no node is reachable, the images are built for this machine's architecture.
+	// Find out the nodes' architectures. If no node is reachable, the images are built for this machine's architecture.
 	_ = d.Session.Connect(ctx, func(ctx context.Context, c console.Client) error {
 		ctx, cancel := context.WithTimeout(ctx, platformTimeout)
 		defer cancel()
-		return op.plan.site.findConnectedNode(ctx, c)
+		return inOrder(ctx, c, op.plan.site.findConnectedNode, op.preparer.builder.readTargets)
 	})
 
 	return op.buildAll(ctx, args, push)

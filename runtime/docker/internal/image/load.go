@@ -50,12 +50,14 @@ func (s *Store) Load(ctx context.Context, id string, file *os.File) (localID str
 			return fmt.Errorf("the docker engine's disk has only %s free, and the image needs %s", api.Bytes(free), api.Bytes(info.Size()))
 		}
 
-		var body io.Reader = io.NewSectionReader(file, 0, info.Size())
+		var body io.Reader
 		if usesContainerd(conn) {
 			body, err = archive.WithIndex()
-			if err != nil {
-				return err
-			}
+		} else {
+			body, err = archive.ForArchitecture(id, native[conn.System.Architecture])
+		}
+		if err != nil {
+			return err
 		}
 		localID, err = s.load(ctx, conn, body)
 		return err
