@@ -41,10 +41,10 @@ func (au *Auctioneer) Waiters() []*capacity.Waiter {
 // withheldFrom returns the capacity on this node that an auctioned job must leave free: the seats of queued tasks, and
 // what moves are freeing. A seat alone would not do, because it yields to replacements and to jobs that also fit elsewhere.
 func (bd *Bidder) withheldFrom(
-	w *world.World, spec *api.Job, key record.SlotKey, siblings map[api.NodeID]int,
+	w *world.World, spec *api.Job, key record.SlotKey, siblings map[api.NodeID]int, forSpare bool,
 ) bidding.WithheldCapacity {
-	withheld := bd.withheldForSeats(w, spec, key, siblings)
-	if !bd.isOtherJobWaiting(key.Job) || w.Bug == planted.GivesRoomAway {
+	withheld := bd.withheldForSeats(w, spec, key, siblings, forSpare)
+	if len(bd.waitingJobs()) == 0 || w.Bug == planted.GivesRoomAway {
 		return withheld
 	}
 

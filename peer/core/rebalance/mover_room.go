@@ -8,7 +8,6 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/bidding/room"
 	"github.com/exitae337/orchestergo/peer/core/capacity"
-	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
@@ -75,7 +74,7 @@ func (m *Mover) followRoom(w *world.World) {
 		}
 
 		failed = failed || task.FailedMoves.Last.After(resident.FailedMoves.Last)
-		isNew := task.AuctionKind == reason.KindRebalanced && !slices.Contains(plan.moved, task.Key)
+		isNew := task.IsOptionalMove() && !slices.Contains(plan.moved, task.Key)
 		if isNew {
 			plan.moved = append(plan.moved, task.Key)
 			m.scannedAt = time.Time{}

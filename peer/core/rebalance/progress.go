@@ -68,7 +68,7 @@ func AnyMoveInProgress(w *world.World) bool {
 
 // isMoving reports whether the task has been moved, and its new node is starting or monitoring it.
 func isMoving(w *world.World, job *record.Job, task *record.Assignment) bool {
-	isOnTrial := task.AuctionKind == reason.KindRebalanced && task.ReplacedHash != ""
+	isOnTrial := task.IsOptionalMove() && task.ReplacedHash != ""
 	return isOnTrial && w.Condition(job, task.Key) == world.Served
 }
 

@@ -4,7 +4,6 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/peer/core/reason"
 )
 
 const (
@@ -35,7 +34,7 @@ func (a *Assignment) FailedMovesFor(next *Assignment) FailedMoves {
 	now := next.AcceptedAt
 	series := a.FailedMoves.Recent(now)
 
-	wasMoved := a.AuctionKind == reason.KindRebalanced && now.Sub(a.AcceptedAt) < moveProbation
+	wasMoved := a.IsOptionalMove() && now.Sub(a.AcceptedAt) < moveProbation
 	neverGood := !a.Good() && next.Hash == a.Hash && a.OldInstance != nil
 	failed := a.State == api.Failed || neverGood || next.AuctionKind.PresumesOwnerLost()
 	if !wasMoved || !failed {
