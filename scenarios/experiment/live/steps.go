@@ -19,7 +19,7 @@ import (
 func (x *run) steps(ctx context.Context, c experiment.Case, listen func([]*lab.Node)) error {
 	defer x.noteIdeal(c)
 
-	ctx, cancel := context.WithCancel(ctx)
+	submitting, cancel := context.WithCancel(ctx) // only for arrivals: the open requests of visitors must not fail
 	streams := map[string]*stream{}
 	defer func() {
 		cancel()
@@ -30,7 +30,7 @@ func (x *run) steps(ctx context.Context, c experiment.Case, listen func([]*lab.N
 
 	for _, s := range c.Steps {
 		if s.Do == "arrive" {
-			streams[s.Job] = x.arrive(ctx, c, s)
+			streams[s.Job] = x.arrive(submitting, c, s)
 			continue
 		}
 
