@@ -65,7 +65,7 @@ func (m *Manager) restoreVolume(ctx context.Context, creation api.VolumeCreation
 
 	node, snapshotTime, err := m.chooseSnapshot(creation, copies)
 	if api.CodeOf(err) == api.VolumeNotFound && silent != "" {
-		return nil, api.Errorf(api.NodeUnreachable, "node %s has a copy of volume %s, but did not list its snapshots", silent, creation.From).
+		return nil, api.Errorf(api.NodeUnreachable, "node %s did not list the snapshots in its copy of %s", silent, creation.From).
 			WithHint("try again; to check the node, run: orch status")
 	}
 	if err != nil {

@@ -50,7 +50,8 @@ func TestExecAsUnknownUser(t *testing.T) {
 	f.has("running")
 	f.handle("POST /containers/"+fakeID+"/exec", http.StatusBadRequest, `{"message":"unable to find user nobody9"}`)
 	for _, detach := range []bool{false, true} {
-		got, err := f.driver(t).Exec(t.Context(), fakeID, api.Exec{Command: []string{"true"}, User: "nobody9", Detach: detach}, api.ExecClient{})
+		command := api.Exec{Command: []string{"true"}, User: "nobody9", Detach: detach}
+		got, err := f.driver(t).Exec(t.Context(), fakeID, command, api.ExecClient{})
 		if err != nil || got.ExitCode != api.ExitCannotInvoke {
 			t.Errorf("detached %t: got %+v, %v, want the exit code %d", detach, got, err, api.ExitCannotInvoke)
 		}

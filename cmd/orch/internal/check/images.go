@@ -6,7 +6,7 @@ import "strings"
 // a violation, since nothing else would show it before the next run fails.
 func (c *comparison) checkImages() {
 	if c.ImagesFault != "" {
-		c.add("", Finding{Kind: Silent, Rule: "image", Found: "unknown: " + c.ImagesFault, Expected: "a response from the nodes and registries"})
+		c.add("", Finding{Kind: Silent, Rule: "image", Found: "unknown: " + c.ImagesFault, Expected: "a response from the registries"})
 	}
 
 	for _, m := range c.Missing {

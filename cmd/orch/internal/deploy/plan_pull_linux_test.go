@@ -53,7 +53,7 @@ func TestRequestsForTheNewestImage(t *testing.T) {
 		t.Run(tt.line, func(t *testing.T) {
 			withOutdatedImage(t, tt.policy, func(h *hookCluster, registry *fake.Registry) {
 				before := h.job("shop-web").ETag
-				for _, fault := range []fake.Registry{{Takes: time.Hour}, {Err: errors.New("rate limit exceeded")}, {Err: runtime.ErrRefused}} {
+				for _, fault := range []fake.Registry{{Takes: time.Hour}, {Err: errors.New("rate limit")}, {Err: runtime.ErrRefused}} {
 					registry.Takes, registry.Err = fault.Takes, fault.Err
 					h.want(tt.line, tt.failure, "cannot check for a newer image")
 					h.wantDigest("shop-web", "1")
