@@ -106,9 +106,8 @@ func nowhereError(job, image string, pullErr error) error {
 	switch {
 	case pullErr == nil, disk.IsFull(pullErr):
 		return pullErr // with pull "never", Start says what is wrong
-	case isPinned(image): // it was there when the job was written, so what the registry says of a pushed image would mislead
-		return fmt.Errorf(
-			"image %s is no longer available from any node or registry: if it was pushed, %s (%w)", name, Advice(job, image), pullErr)
+	case isPinned(image): // the image may have come from a push, or its registry may only be down or limited
+		return fmt.Errorf("no node has image %s, and the pull failed (%w); if it is not from a registry, %s", name, pullErr, Advice(job, image))
 	}
 	return fmt.Errorf("%w; image not found on any node either: %s", pullErr, Advice(job, image))
 }
