@@ -78,7 +78,7 @@
 //	Departure      leave.go
 //	Auctioneer     auctioneer.go, auction.go, outcome.go, queue.go, retry.go, stepin.go, release.go, once.go, rebalance.go, edit.go
 //	Prefetcher     prepare.go
-//	Bidder         bid.go, accept.go, accept_record.go, accept_view.go, gate.go, kept.go, preempt.go
+//	Bidder         bid.go, accept.go, accept_record.go, accept_view.go, gate.go, kept.go, mover.go, preempt.go
 //	Tasks          tasks.go, start.go, stop.go, spec.go, anonymous.go, hooks.go, report.go, reclaim.go, pins.go
 //	runTimer       schedule.go
 //	housekeeper    housekeeping.go, values.go

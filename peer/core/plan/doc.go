@@ -30,7 +30,7 @@
 //   - Slots that have to leave their node, see [world.World.WhyMove].
 //   - Slots that run an older version of the job. The update waits until each new task is good, and while more tasks have failed than the
 //     job tolerates.
-//   - One slot that a user has asked to rebalance, while all tasks of the job are good, see [world.Rebalancing].
+//   - One slot that a user or the mover has asked to move, while all tasks of the job are good, see [world.Rebalancing].
 //
 // A node where a task failed is excluded from the job's next auctions: a node where every task fails at once always looks the
 // emptiest, and would otherwise win every time.

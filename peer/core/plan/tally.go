@@ -17,7 +17,7 @@ type tally struct {
 	toQuery   []int // unserved slots to ask the higher ranks about
 	spare     []int // slots on silent or stopped hosts, whose spares this node should start
 	lastGood  []int // slots whose spares this node should start in the job's previous version
-	rebalance []int // served slots that a user has asked to rebalance
+	rebalance []int // served slots that a user or the mover has asked to move
 
 	replace []replacement // the running tasks that have to leave their nodes or be updated
 
