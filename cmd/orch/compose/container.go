@@ -65,7 +65,7 @@ func (p part) confinement() {
 		if gain, known := api.ParseSecurityOpt(option); known {
 			p.job.NewPrivileges = gain
 		} else {
-			p.warn(p.at("security_opt", fmt.Sprint(i)), SecurityOptWarning(option, "privileged: true"))
+			p.warn(p.at("security_opt", fmt.Sprint(i)), "%s", SecurityOptWarning(option, "privileged: true"))
 		}
 	}
 	for i, from := range p.VolumesFrom {
