@@ -21,8 +21,8 @@ import (
 // the measures may differ only by as much as the gaps explain, which is milliseconds on an idle host.
 type testimony struct {
 	witnesstest.History
-	gaps         []float64 // in seconds, for each start and exit
-	bestCoverage float64   // the highest share of a start's duration that the lab has counted
+	gaps     []float64 // in seconds, for each start and exit
+	coverage []float64 // for each start, the share of its duration that the lab has counted
 }
 
 // A record is the file of one witness.
@@ -81,7 +81,7 @@ func readTestimony(t *testing.T, dir string, events []results.Event) *testimony 
 		r.Node = started.Nodes[0]
 		w.gaps = append(w.gaps, math.Abs(started.At-r.From))
 		if started.What == "task.running" {
-			w.bestCoverage = max(w.bestCoverage, (started.At-placed.At)/(r.From-placed.At))
+			w.coverage = append(w.coverage, (started.At-placed.At)/(r.From-placed.At))
 		}
 		if exit, reported := w.firstReport(r, "task.complete", "task.stopped"); reported {
 			w.gaps = append(w.gaps, math.Abs(exit.At-r.To))

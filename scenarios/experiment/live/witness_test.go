@@ -8,6 +8,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -152,9 +153,10 @@ func TestWitnessInContainers(t *testing.T) {
 	w := readTestimony(t, s.dir, s.crashes("kill", "kill"))
 	w.check(t)
 
-	// Docker's own start time leaves out most of every start, however fast the host is.
-	if w.bestCoverage < 0.8 {
-		t.Errorf("the lab counted at most %.0f%% of the time from a placement to the program's first record, want 80%%", 100*w.bestCoverage)
+	// Docker's own start time leaves out about half of a start. Unlike a limit in seconds, a share shows that on a fast host too.
+	slices.Sort(w.coverage)
+	if median := w.coverage[len(w.coverage)/2]; median < 0.75 {
+		t.Errorf("the lab counted %.0f%% of the time from a placement to the program's first record, want 75%% or more", 100*median)
 	}
 }
 
