@@ -45,6 +45,11 @@ func (r *refusal) isFinal(ctx context.Context, j *Job, s Status, outcome Outcome
 		return false, nil
 	}
 
+	// A node may have held its capacity for another of the command's jobs, which has since gone elsewhere.
+	if j.Short && now.Sub(r.began) < askWait {
+		return false, nil
+	}
+
 	// A task keeps showing a node's old refusal until the next auction.
 	return now.Sub(r.unavailable) >= askWait, nil
 }
