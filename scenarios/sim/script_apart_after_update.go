@@ -24,6 +24,10 @@ var _ = register(Script{
 
 // checkOneSlotPerNode checks that no node has the latest attempts of two slots of one job.
 func (s *Sim) checkOneSlotPerNode() {
+	if len(s.spared) > 0 {
+		return // a spare has no unused node to go to
+	}
+
 	for _, a := range s.healed() {
 		w := a.core.World(a.now())
 		for _, job := range w.CurrentJobs() {
