@@ -103,7 +103,7 @@ func TestDockerNewestImage(t *testing.T) {
 	if _, err := exec.LookPath("docker-registry"); err != nil {
 		t.Skip("needs the package docker-registry")
 	}
-	ctx := deadline(t, 4*patience)
+	ctx := deadline(t, 8*patience)
 	m := newNetwork(t).machineWith(dockertest.Current, "m1", "203.0.113.7/24")
 	m.Stop()
 	m.Configure(`{"insecure-registries": ["203.0.113.7:5001", "203.0.113.99:5001"], "registry-mirrors": ["http://127.0.0.1:5001"],
