@@ -172,15 +172,20 @@ func (a *Agent) Dump() (out []string) {
 }
 
 // Quiet lets time pass without faults, and fails the test if a task is started, an auction is held
-// or the table changes.
-func (c *Cluster) Quiet(wait time.Duration, what string) {
+// or the table changes. If a node begins an automatic move meanwhile, Quiet only returns false.
+func (c *Cluster) Quiet(wait time.Duration, what string) bool {
 	c.T.Helper()
 	live := c.Live()
 	digest := live[0].Agent.State().Table.Digest()
 	auctions := c.Auctions()
 	before := c.Placement()
 	begun := c.Now()
+	moves := c.requestedMoves()
 	c.Pass(wait)
+	if !slices.Equal(c.requestedMoves(), moves) {
+		return false
+	}
+
 	c.WantStarts(begun, 0, what)
 	if got := c.Auctions(); !slices.Equal(got, auctions) {
 		c.T.Errorf("%s: auctions were held within %v: the last ones are %v, before they were %v", what, wait, got, auctions)
@@ -192,6 +197,20 @@ func (c *Cluster) Quiet(wait time.Duration, what string) {
 		c.T.Errorf("%s: the placement was\n%s\nand is\n%s", what, before, got)
 	}
 	c.Holds(what, c.leftBehind)
+	return true
+}
+
+// requestedMoves describes each live node's last request to move each slot.
+func (c *Cluster) requestedMoves() (moves []string) {
+	for _, n := range c.Live() {
+		for key, memory := range n.Agent.State().View().Memory {
+			if memory.Rebalancing.To != "" {
+				moves = append(moves, fmt.Sprint(n.Name, key, memory.Rebalancing))
+			}
+		}
+	}
+	slices.Sort(moves)
+	return moves
 }
 
 // Auctions returns the ids of the last auction that each live node held for each slot.

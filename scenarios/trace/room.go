@@ -9,10 +9,12 @@ import (
 )
 
 // mover is the rule OrchWithMoves. It holds auctions, and plans moves with the code of real nodes if a task fits nowhere.
+// The moves end at the first refusal: tasks never exit, so the refused task would stay at the head of the queue.
 type mover struct {
 	*orch
-	nodes room.Cluster
-	jobs  []*room.Job
+	nodes   room.Cluster
+	jobs    []*room.Job
+	refused bool
 }
 
 func newMover(auctions *orch) *mover {
@@ -39,9 +41,10 @@ func (m *mover) place(at int, t Task) []int {
 		m.nodes[winner].Add(job)
 	}
 
-	for len(winners) < t.replicas() {
+	for len(winners) < t.replicas() && !m.refused {
 		node, moves := m.nodes.Plan(job, m.nodes, room.MaxMoves)
 		if node == nil {
+			m.refused = true
 			break
 		}
 

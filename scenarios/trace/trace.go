@@ -62,7 +62,7 @@ type Result struct {
 	Refusals  map[string]int   `json:"refusals,omitempty"`            // how often nodes refused to bid, by the code of the refusal
 	// ServicesLost is how many services the worst failure of one node leaves without a replica, once each row has been placed once.
 	ServicesLost int `json:"services_lost"`
-	Moves        int `json:"moves,omitempty"` // how often a task was moved, until the cluster was full
+	Moves        int `json:"moves,omitempty"` // how often a task was moved; all moves precede the first refusal
 }
 
 // cluster is how full the nodes are.

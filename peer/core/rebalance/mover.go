@@ -89,7 +89,7 @@ func (m *Mover) Step(w *world.World, waiters []*capacity.Waiter) []Move {
 
 	alive, all := w.MembersAlive()
 	hasMajority := 2*alive > all || w.Bug == planted.MovesInMinority
-	m.observeNodes(w, hasMajority)
+	m.observeNodes(w, !hasMajority && hasLostNode(w))
 	m.followRoom(w)
 
 	blocked := firstOfEachJob(blockedWaiters(w, waiters))
@@ -144,8 +144,9 @@ func (m *Mover) beginScan(w *world.World, blocked []*capacity.Waiter) bool {
 	return true
 }
 
-// observeNodes updates since when each node has worked, and counts its outages.
-func (m *Mover) observeNodes(w *world.World, hasMajority bool) {
+// observeNodes updates since when each node has worked, and counts its outages. If this node is cut off from
+// the majority, the outage counts as its own.
+func (m *Mover) observeNodes(w *world.World, isCutOff bool) {
 	for id, node := range w.Nodes {
 		history := m.nodes[id]
 		if history == nil {
@@ -154,12 +155,11 @@ func (m *Mover) observeNodes(w *world.World, hasMajority bool) {
 			m.nodes[id] = history
 		}
 
-		// Without a majority, this node is probably the one that is cut off.
 		isDown := !node.Alive && !node.Restarting || node.Fault != ""
-		if id == w.Self && !hasMajority {
+		if id == w.Self && isCutOff {
 			isDown = true
 		}
-		if isDown && !history.isDown && (hasMajority || id == w.Self) {
+		if isDown && !history.isDown && (!isCutOff || id == w.Self) {
 			history.outages = history.outages.next(id, w.Now)
 		}
 		history.isDown = isDown
@@ -169,6 +169,16 @@ func (m *Mover) observeNodes(w *world.World, hasMajority bool) {
 			m.scannedAt = time.Time{}
 		}
 	}
+}
+
+// hasLostNode reports whether a member has disappeared without notice, as opposed to one that is joining or restarting.
+func hasLostNode(w *world.World) bool {
+	for _, node := range w.Nodes {
+		if node.IsMember() && node.Contact.Seen && !node.Alive && !node.Restarting {
+			return true
+		}
+	}
+	return false
 }
 
 // noteWorking records whether the node works, and reports whether it has just begun to.

@@ -45,8 +45,8 @@ and random placement. The tasks are repeated until no more fit. GPUs are ignored
 The files are CSV: ` + trace.Columns + `.
 Each row of tasks is a service, and can have a column replicas. Other columns are ignored with a warning.
 
-The row "orch with moves" also moves up to four tasks to free capacity for a task that fits nowhere.
-It assumes that every task may move, and is left out with --pack.
+The row "orch with moves" also moves up to four tasks to free capacity for a task that fits nowhere,
+until the first refusal. It assumes that every task may move, and is left out with --pack.
 
 SERVICES LOST is how many services the worst failure of one node would leave without a replica,
 once each row has been placed once.
