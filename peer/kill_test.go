@@ -48,7 +48,7 @@ func TestClusterKillOne(t *testing.T) {
 				back := c.Now()
 				victim.Start()
 				c.Settle(30*time.Second, c.Nodes...)
-				c.NoStarts(time.Minute, "after the node returned")
+				c.NoStarts(30*time.Second, "after the node returned") // replicas spread only after a minute
 				c.WantStarts(back, 0, "since the node returned")
 			})
 		})
@@ -112,7 +112,7 @@ func TestClusterKillFourOfFive(t *testing.T) {
 		}
 		c.RestartAll()
 		c.Settle(time.Minute, c.Nodes...)
-		c.NoStarts(time.Minute, "after four nodes returned")
+		c.NoStarts(30*time.Second, "after four nodes returned")
 	})
 }
 
@@ -158,7 +158,7 @@ func TestClusterAgentDiesTasksLive(t *testing.T) {
 		c.WantStarts(killed, lost, "after the agent died")
 		victim.Start()
 		c.Settle(30*time.Second, c.Nodes...)
-		c.NoStarts(time.Minute, "after the node returned")
+		c.NoStarts(30*time.Second, "after the node returned")
 	})
 }
 
@@ -188,7 +188,7 @@ func TestClusterGracefulRestart(t *testing.T) {
 		t.Logf("the tasks moved %v after the stop", took+55*time.Second)
 		victim.Start()
 		c.Settle(30*time.Second, c.Nodes...)
-		c.NoStarts(time.Minute, "after the node returned late")
+		c.NoStarts(30*time.Second, "after the node returned late")
 	})
 }
 
@@ -209,6 +209,6 @@ func TestClusterPowerCut(t *testing.T) {
 			n.Start()
 		}
 		c.Settle(time.Minute, c.Nodes...)
-		c.NoStarts(2*time.Minute, "after all nodes started")
+		c.NoStarts(30*time.Second, "after all nodes started")
 	})
 }

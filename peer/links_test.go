@@ -60,7 +60,7 @@ func TestClusterBadLinks(t *testing.T) {
 				t.Logf("the lost tasks run again after %v", took)
 				died.Start()
 				c.Settle(2*time.Minute, seen...)
-				c.Pass(30 * time.Second)
+				c.Pass(100 * time.Second) // until replicas have spread to the node
 				switch begun := c.Now(); {
 				case link.loud:
 					c.Pass(3 * time.Minute)
@@ -80,7 +80,7 @@ func TestClusterBadLinks(t *testing.T) {
 				c.Heal()
 				c.Settle(2*time.Minute, c.Nodes...)
 				c.Pass(20 * time.Second)
-				c.Settle(time.Second, c.Nodes...)
+				c.Settle(30*time.Second, c.Nodes...) // a replica may be spreading
 				c.Quiet(30*time.Second, "after the links were restored")
 			})
 		})

@@ -58,7 +58,7 @@ func TestClusterAllTablesLost(t *testing.T) {
 					c.RestartAll()
 					c.Within(time.Minute, "the nodes are ready", peertest.Ready(c.Nodes))
 					c.Submit(c.Nodes[0], peertest.Service("web", size))
-					c.Pass(time.Minute)
+					c.Pass(2 * time.Minute) // the replicas spread if they were placed before the nodes met
 					c.Holds("the new job has replaced its containers",
 						peertest.AllOf(peertest.Running(size, "web", c.Nodes...), peertest.Running(size, "old", c.Nodes...)))
 					for _, n := range c.Nodes {

@@ -172,8 +172,23 @@ func (a *Agent) Dump() (out []string) {
 }
 
 // Quiet lets time pass without faults, and fails the test if a task is started, an auction is held
-// or the table changes. If a node begins an automatic move meanwhile, Quiet only returns false.
-func (c *Cluster) Quiet(wait time.Duration, what string) bool {
+// or the table changes. If replicas spread meanwhile, the time begins again after their moves, which have to end.
+func (c *Cluster) Quiet(wait time.Duration, what string) {
+	c.T.Helper()
+	deadline := time.Now().Add(wait + 15*time.Minute)
+	for !c.checkQuiet(wait, what) {
+		for moves := []string(nil); !slices.Equal(moves, c.requestedMoves()); {
+			if time.Now().After(deadline) {
+				c.T.Fatalf("%s: the moves do not end: %q", what, c.requestedMoves())
+			}
+			moves = c.requestedMoves()
+			c.Pass(40 * time.Second)
+		}
+	}
+}
+
+// checkQuiet makes the checks of [Cluster.Quiet]. It returns false instead if a node requests a move meanwhile.
+func (c *Cluster) checkQuiet(wait time.Duration, what string) bool {
 	c.T.Helper()
 	live := c.Live()
 	digest := live[0].Agent.State().Table.Digest()

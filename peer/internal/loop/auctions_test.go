@@ -83,7 +83,7 @@ func TestClusterGrowsFromOne(t *testing.T) {
 			c.Add(peertest.EightCPUs).Start()
 			c.Settle(30*time.Second, c.Nodes...)
 		}
-		c.NoStarts(time.Minute, "after two nodes joined")
+		c.NoStarts(30*time.Second, "after two nodes joined") // replicas spread only after a minute
 		c.Submit(c.Nodes[2], peertest.Service("api", 3))
 		c.Settle(10*time.Second, c.Nodes...)
 		c.Crash(c.Nodes[0], c.Nodes[1])

@@ -133,7 +133,8 @@ func TestClusterCloneCutOff(t *testing.T) {
 				c.Within(2*time.Minute, "the original goes on",
 					peertest.AllOf(standsBack(clone, original), peertest.Ready(all), peertest.Running(3, "web", all...)))
 				c.Pass(time.Minute)
-				c.Holds("it stays so", peertest.AllOf(standsBack(clone, original), peertest.Ready(all), peertest.Running(3, "web", all...)))
+				c.Holds("it stays so", peertest.AllOf(standsBack(clone, original), peertest.Ready(all)))
+				c.Within(30*time.Second, "any replica that spreads has moved", peertest.Running(3, "web", all...))
 			})
 		})
 	}

@@ -40,7 +40,7 @@ func TestClusterDrain(t *testing.T) {
 		c.Holds("the drained node gets no new tasks", empty)
 		c.Did(victim.Agent.ResumeNode(t.Context(), "self"))
 		c.Settle(30*time.Second, c.Nodes...)
-		c.NoStarts(time.Minute, "after the resume")
+		c.NoStarts(30*time.Second, "after the resume") // replicas spread only after a minute
 	})
 }
 
@@ -151,6 +151,6 @@ func TestClusterLeave(t *testing.T) {
 		}
 		gone.Start()
 		c.Settle(time.Minute, c.Nodes...)
-		c.NoStarts(time.Minute, "after the node joined again")
+		c.NoStarts(30*time.Second, "after the node joined again") // replicas spread only after a minute
 	})
 }
