@@ -66,6 +66,7 @@ func TestClusterLeaveUnderFaults(t *testing.T) {
 		testkit.Must(t, c.Nodes[6].Agent.Leave(t.Context(), true))
 		c.AwaitLeft(time.Minute, c.Nodes[6])
 		c.Settle(time.Minute, c.Nodes[:6]...)
+		c.Within(time.Minute, "no moved task is monitored any more", c.Nodes[0].JobState("web", api.JobRunning))
 		c.Quiet(time.Minute, "after a forced leave")
 	})
 }
