@@ -98,7 +98,7 @@ func TestClusterAcknowledgedAndDead(t *testing.T) {
 	})
 }
 
-// When four of five nodes die, the last one runs all tasks. It keeps them when the others return.
+// When four of five nodes die, the last one runs all tasks. It keeps them at first when the others return.
 func TestClusterKillFourOfFive(t *testing.T) {
 	peertest.Test(t, peertest.Options{Nodes: 5}, func(t *testing.T, c *peertest.Cluster) {
 		c.Run(10*time.Second, peertest.Service("web", 6))
@@ -209,6 +209,7 @@ func TestClusterPowerCut(t *testing.T) {
 			n.Start()
 		}
 		c.Settle(time.Minute, c.Nodes...)
-		c.NoStarts(30*time.Second, "after all nodes started")
+		c.Pass(2 * time.Minute) // until replicas have spread to the last node
+		c.NoStarts(2*time.Minute, "after all nodes started")
 	})
 }
