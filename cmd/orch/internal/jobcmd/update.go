@@ -250,9 +250,8 @@ func (u *updateCommand) replace(ctx context.Context, c console.Client, old, job 
 	}
 	digest, err := preview.NewestDigest(ctx, u.env.Report(), c, job)
 
-	// If the job is not pinned to this image and gets new tasks anyway, their nodes resolve the tag.
-	keepsOldImage := job.Digest != "" || job.TemplateHash(0) == old.TemplateHash(0)
-	if errors.Is(err, preview.ErrUnresolved) && !keepsOldImage {
+	// Without a digest, the image may be a local one, and each node resolves the tag.
+	if errors.Is(err, preview.ErrUnresolved) && job.Digest == "" {
 		u.env.Report().Warnf("nodes that already have %s may use their copy: %v", job.Image, err)
 	} else if err != nil {
 		return api.Written{}, err
