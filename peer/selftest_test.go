@@ -421,8 +421,10 @@ func TestSelfTestOnlyReportsNetworkThatNeverWorked(t *testing.T) {
 		b.NoStarts(2*time.Minute, "if the network has never worked")
 		b.Holds("the cause is named", b.blames(1, "has never reached"))
 
-		b.Scale(b.victim, "web", 6)
-		b.Within(10*time.Second, "the node takes tasks", peertest.Running(2, "web", b.victim))
+		pinned := peertest.Container("pinned", "web", 1)
+		pinned.Constraints = []string{"node.name==" + b.victim.Name}
+		b.Submit(b.victim, pinned)
+		b.Within(10*time.Second, "the node takes tasks", peertest.Running(1, "pinned", b.victim))
 		b.set(noDefect, b.victim)
 		b.Within(2*time.Minute, "the alert ends", b.blames(0, ""))
 	})

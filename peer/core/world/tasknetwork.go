@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
 // Some engines, such as a rootless one, cannot give their containers a task network. Unlike a [Fault], that is a lasting property of the
@@ -25,5 +26,5 @@ func (n *Node) LacksNetworkFor(job *api.Job) bool {
 	}
 
 	joinsNetwork := job.Driver == "docker" && !slices.Contains(job.HostNamespaces, "network")
-	return joinsNetwork && (job.Type != api.BatchJob || job.Project() != "")
+	return joinsNetwork && (!record.LifecycleOf(job).Batch || job.Project() != "")
 }
