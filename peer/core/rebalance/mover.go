@@ -128,6 +128,13 @@ func (m *Mover) beginScan(w *world.World, blocked []*capacity.Waiter) bool {
 		interval = busyScan
 	}
 
+	// All nodes should make their next plan together, as soon as the pause after a failure ends.
+	for _, failed := range m.failedRooms {
+		if failed.isPausing(Delay, m.scannedAt) && !failed.isPausing(Delay, w.Now) {
+			interval = 0
+		}
+	}
+
 	var keys []record.SlotKey
 	for _, waiter := range blocked {
 		keys = append(keys, waiter.Key)

@@ -73,7 +73,7 @@ func (m *Mover) followRoom(w *world.World) {
 			continue
 		}
 
-		failed = failed || task.FailedMoves.Last.After(resident.FailedMoves.Last)
+		failed = failed || isFailedMove(task) || task.FailedMoves.Last.After(resident.FailedMoves.Last)
 		isNew := task.IsOptionalMove() && !slices.Contains(plan.moved, task.Key)
 		if isNew {
 			plan.moved = append(plan.moved, task.Key)
@@ -91,6 +91,36 @@ func (m *Mover) followRoom(w *world.World) {
 		m.failedRooms[plan.waiter.Job] = m.failedRooms[plan.waiter.Job].next(plan.node, w.Now)
 		m.room = nil
 		m.scannedAt = time.Time{}
+	}
+}
+
+// isFailedMove reports whether the attempt is a move that has failed while the old instance serves. Only the slot's
+// next attempt counts it in [record.FailedMoves].
+func isFailedMove(task *record.Assignment) bool {
+	return task.IsOptionalMove() && task.State == api.Failed && task.OldInstance != nil
+}
+
+// noteMissedFailure backs off for a waiting job if a move has just failed. That can happen before this node
+// has made its own plan, and it must not try the next plan while the other nodes pause.
+func (m *Mover) noteMissedFailure(w *world.World, waiting string) {
+	known := m.failedRooms[waiting]
+	note := func(source api.NodeID, at time.Time) {
+		if at.Sub(known.last) > Delay/2 { // otherwise it is the known failure, seen at another time
+			m.failedRooms[waiting] = known.next(source, at)
+		}
+	}
+
+	for _, job := range w.CurrentJobs() {
+		for slot := range w.DesiredSlots(job) {
+			task := w.AssignmentOf(job.Slot(slot))
+			switch {
+			case task == nil:
+			case isFailedMove(task):
+				note(task.OldInstance.Node, w.SlotChangedAt(task.Key))
+			case w.Now.Sub(task.FailedMoves.Last).Abs() < Delay && m.isSteady(w, task.FailedMoves.Node, 0):
+				note(task.Owner(), task.FailedMoves.Last)
+			}
+		}
 	}
 }
 
@@ -126,6 +156,7 @@ func (m *Mover) newRoomPlan(w *world.World, waiters, blocked []*capacity.Waiter,
 			suggestion = byUser.roomPlanOf(waiter, steps)
 		}
 
+		m.noteMissedFailure(w, waiter.Key.Job)
 		failed := m.failedRooms[waiter.Key.Job]
 		if !mayAct || failed.isPausing(Delay, w.Now) {
 			continue

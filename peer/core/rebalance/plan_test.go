@@ -183,7 +183,8 @@ func TestTasksThatStay(t *testing.T) {
 	}
 }
 
-// Each move spreads its job or gains the margin, and fits, a shorter plan is the beginning of the whole one, and the plan after it is empty.
+// Each move spreads its job or gains the margin, and fits.
+// A shorter plan is the beginning of the whole one, and the plan after it is empty.
 func TestPlanEnds(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		nodes := rapid.IntRange(2, 6).Draw(t, "nodes")
