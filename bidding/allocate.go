@@ -123,7 +123,8 @@ func newAllocation(curves []Curve, rules Rules) *allocation {
 		}
 
 		for _, scored := range curve.StopFirst {
-			stopFirst := offer{node: curve.Node, zone: curve.Zone, standing: standing, score: scored.Score, tie: tieBreak(rules.Seed, curve.Node)}
+			tie := tieBreak(rules.Seed, curve.Node)
+			stopFirst := offer{node: curve.Node, zone: curve.Zone, standing: standing, score: scored.Score, tie: tie}
 			bySlot[scored.Slot] = append(bySlot[scored.Slot], stopFirst)
 		}
 	}

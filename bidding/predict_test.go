@@ -23,7 +23,8 @@ func drawAuction(t *rapid.T, slots int) (bidding.Lot, api.Sheet) {
 	bidders := map[api.NodeID]bidding.Bidder{}
 	for i := range l.Candidates {
 		c := &l.Candidates[i]
-		used := api.Resources{CPUs: api.CPUs(rapid.IntRange(0, 900).Draw(t, "cpus")), Memory: api.Bytes(rapid.IntRange(0, 9).Draw(t, "mem")) << 26}
+		used := api.Resources{CPUs: api.CPUs(rapid.IntRange(0, 900).Draw(t, "cpus"))}
+		used.Memory = api.Bytes(rapid.IntRange(0, 9).Draw(t, "mem")) << 26
 		c.Free = c.Capacity.Sub(used)
 		c.Use.Other = api.Bytes(rapid.IntRange(0, 9).Draw(t, "use")) << 26
 		c.NoNetwork = rapid.IntRange(0, 5).Draw(t, "network") == 5

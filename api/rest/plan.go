@@ -39,7 +39,8 @@ func (s *Server) planJob(w http.ResponseWriter, r *http.Request) (api.Job, error
 		return api.Job{}, s.hintVersion(r, err)
 	}
 	if in.Job.Name != pathName(r) {
-		return api.Job{}, api.Errorf(api.Invalid, "the name in the body is %.80q, but the name in the path is %.80q", in.Job.Name, pathName(r))
+		return api.Job{}, api.Errorf(api.Invalid, "the name in the body is %.80q, but the name in the path is %.80q",
+			in.Job.Name, pathName(r))
 	}
 
 	planner, err := stepPlanner.Of(s.cfg.Service)

@@ -43,7 +43,8 @@ func (t *projectTrial) run(ctx context.Context, c console.Client) error {
 
 // isPlaced reports whether all tasks of the service have a node.
 func (t *projectTrial) isPlaced(s compose.Service) bool {
-	return !slices.ContainsFunc(t.planned[s.Name].Plan.Slots, func(slot api.PlanSlot) bool { return slot.Node == "" && slot.Action != "stop" })
+	isOpen := func(slot api.PlanSlot) bool { return slot.Node == "" && slot.Action != "stop" }
+	return !slices.ContainsFunc(t.planned[s.Name].Plan.Slots, isOpen)
 }
 
 // planService does the dry run of one service, and stores its result.
