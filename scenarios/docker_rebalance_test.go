@@ -20,6 +20,7 @@ func TestDockerRebalance(t *testing.T) {
 	first := l.Nodes()[0]
 	web := ownNetwork(boxes(t, "web", 4, "listen", "80"))
 	web.Update.Monitor = new(api.Duration(time.Second))
+	web.FailoverAfter = api.Duration(time.Second) // turns off automatic moves
 	place(ctx, t, l, first, web, engineTime)
 	before := births(ctx, t, l)
 	must(t, l.Start(ctx, 1))

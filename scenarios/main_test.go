@@ -206,6 +206,18 @@ func place(ctx context.Context, t testing.TB, lab *lab.Lab, n *lab.Node, j api.J
 	settle(ctx, t, lab, j.Name, j.Replicas, within)
 }
 
+// placeEvenly is like place, but gives each node the same number of tasks. Otherwise a node whose bid is
+// late would get none, and a task would move there a minute later.
+func placeEvenly(ctx context.Context, t testing.TB, lab *lab.Lab, n *lab.Node, j api.Job) {
+	t.Helper()
+	limited := j
+	limited.MaxPerNode = j.Replicas / len(lab.Nodes())
+	place(ctx, t, lab, n, limited, patience)
+
+	_, err := n.Service().Put(ctx, j, api.WriteOptions{})
+	must(t, err)
+}
+
 // remove removes a job through a node.
 func remove(ctx context.Context, t testing.TB, n *lab.Node, job string) {
 	t.Helper()

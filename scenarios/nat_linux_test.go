@@ -34,7 +34,7 @@ func TestNAT(t *testing.T) {
 		awaitTraffic(ctx, t, l, from, onFirst)
 		awaitTraffic(ctx, t, l, from, onOther)
 	}
-	place(ctx, t, l, other, sleeper("web", 10), patience)
+	placeEvenly(ctx, t, l, other, sleeper("web", 10))
 	web := copiesOf(t, l, "web")
 	idle()
 
@@ -94,7 +94,7 @@ func TestNATOneRelay(t *testing.T) {
 	must(t, l.Start(ctx, 3))
 	server, first, other := l.Nodes()[0], l.Nodes()[1], l.Nodes()[2]
 	onOther := greeter(ctx, t, l, other)
-	place(ctx, t, l, first, sleeper("web", 6), patience)
+	placeEvenly(ctx, t, l, first, sleeper("web", 6))
 	web := copiesOf(t, l, "web")
 	same := func() error { return unmoved(t, l, "web", web) }
 	idle()

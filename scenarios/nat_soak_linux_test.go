@@ -34,7 +34,7 @@ func BenchmarkNATSoak(b *testing.B) {
 	ctx := deadline(b, 3*over+10*time.Minute)
 	must(b, l.Start(ctx, 5))
 	server, first, other := l.Nodes()[0], l.Nodes()[2], l.Nodes()[4]
-	place(ctx, b, l, server, sleeper("web", 10), patience)
+	placeEvenly(ctx, b, l, server, sleeper("web", 10))
 	before := on(ctx, b, server, "web")
 	var arrived, ended atomic.Int64
 	var roundTrips []time.Duration

@@ -18,6 +18,7 @@ func TestRebalance(t *testing.T) {
 	must(t, l.KillHost(ctx, returning))
 	web := sleeper("web", 6)
 	web.Update.Monitor = new(api.Duration(time.Second))
+	web.FailoverAfter = api.Duration(time.Second) // turns off automatic moves
 	types := typist(ctx, t, l, asked)
 	_, err := asked.Service().Submit(ctx, web, api.WriteOptions{})
 	must(t, err)

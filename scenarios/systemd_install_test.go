@@ -158,6 +158,9 @@ func TestInstallAndUninstall(t *testing.T) {
 			`^running\nrunning\nrunning\nfirst\nsecond\n$`)
 	})
 	steps.run("a member adds a machine after a break", func(t *testing.T) {
+		// Without a failover delay, a replica would move to the new node during the next step.
+		f.first.Must(t, "orch update shop-web --failover-after 1s")
+
 		f.first.Must(t, "scp /usr/local/bin/orch third:/usr/local/bin/ && orch systemd | ssh third 'cat >/etc/systemd/system/orch.service'")
 		exitsWith(t, f.first, "orch install --env ORCH_LABEL==b root@third", 1, "the agent failed to start", `--label "=b"`)
 		exitsWith(t, f.first, "orch install --env ORCH_LABEL=zone=b root@third", 0, "the cluster has 3 nodes")

@@ -85,8 +85,8 @@ func (d *drainer) drainAndResume(ctx context.Context, node string) (result, erro
 	return drained, errors.Join(drainErr, err)
 }
 
-// inMotion matches the state or reason code of a task that is on its way to another node.
-var inMotion = regexp.MustCompile(`\b(copies_data|accepted|starting|stopping)\b`)
+// inMotion matches a task that is on its way to another node, or is still being monitored there.
+var inMotion = regexp.MustCompile(`\b(copies_data|accepted|starting|stopping|unproven)\b`)
 
 // drainUntilQuiet returns when all tasks that can leave the node have done so. The command waits until its timeout for a task that only
 // a constraint keeps there, so it gets a short one, and is repeated as long as tasks move.
@@ -98,7 +98,7 @@ func (d *drainer) drainUntilQuiet(ctx context.Context, node string) (result, err
 			return drained, err
 		}
 
-		tasks, err := d.orch.command(ctx, "/", "ps --format '{{.State}} {{.ReasonCode}}'")
+		tasks, err := d.orch.command(ctx, "/", "ps --format '{{.State}} {{.ReasonCode}} {{if .Unproven}}unproven{{end}}'")
 		if err != nil || !tasks.succeeded() {
 			return tasks, err
 		}

@@ -194,8 +194,9 @@ func (p project) yaml() string {
 	}
 
 	// Without a network and with a short monitor time, a step takes a fraction of the time.
+	// The failover delay keeps replicas from spreading again during an unrelated step after a drain.
 	b.WriteString("x-deploy: &deploy {update_config: {monitor: 1s}}\n")
-	b.WriteString("x-quick: &quick {pull_policy: never, network_mode: none, stop_grace_period: 1s, deploy: *deploy}\n")
+	b.WriteString("x-quick: &quick {pull_policy: never, network_mode: none, stop_grace_period: 1s, deploy: *deploy, x-orch-failover-after: 1m}\n")
 	b.WriteString("services:\n")
 	for _, s := range p.services {
 		fmt.Fprintf(&b, "  %s: {%s}\n", s.name, strings.Join(p.keys(s), ", "))

@@ -2,15 +2,66 @@ package soak
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
+	"time"
 
+	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/scenarios/lab"
 )
 
-// quiet returns an error if anything happens in the quiet time: if a task starts or ends, or
-// the metrics of a node count a start, a stop or an auction.
+// spreadWait is how long a move may take from its auction to the start of its task.
+const spreadWait = 10 * time.Second
+
+// quiet requires a quiet time in which nothing happens. Replicas may still spread long after the last fault,
+// and the time then begins again. That ends, because each such move has to add a node to a job.
 func (r *runner) quiet(ctx context.Context) error {
+	for {
+		before, err := r.spread(ctx)
+		if err != nil {
+			return err
+		}
+
+		// A move may be in progress.
+		if _, err := r.settle(ctx); err != nil {
+			return err
+		}
+		if err := r.check(ctx); err != nil {
+			return err
+		}
+
+		disturbance := r.checkQuiet(ctx)
+		if disturbance == nil {
+			return nil
+		}
+
+		err = lab.Within(ctx, spreadWait, "replicas have spread", func(ctx context.Context) error {
+			after, err := r.spread(ctx)
+			if err == nil && after <= before {
+				return errors.New("no job has gained a node")
+			}
+			return err
+		})
+		if err != nil {
+			return errors.Join(disturbance, err)
+		}
+	}
+}
+
+// spread returns the number of nodes to which each job's running tasks are assigned, summed over all jobs.
+func (r *runner) spread(ctx context.Context) (int, error) {
+	tasks, err := r.cfg.Lab.Nodes()[0].Service().Tasks(ctx, api.TaskFilter{State: api.Running})
+	used := map[[2]string]bool{}
+	for _, task := range tasks {
+		used[[2]string{task.Job, string(task.Node)}] = true
+	}
+	return len(used), err
+}
+
+// checkQuiet returns an error if anything happens in the quiet time: if a task starts or ends, or
+// the metrics of a node count a start, a stop or an auction.
+func (r *runner) checkQuiet(ctx context.Context) error {
 	r.say("quiet for %s", r.cfg.Quiet)
 	before, err := r.activity(ctx)
 	if err != nil {
