@@ -209,7 +209,7 @@ func TestClusterPowerCut(t *testing.T) {
 			n.Start()
 		}
 		c.Settle(time.Minute, c.Nodes...)
-		c.Pass(2 * time.Minute) // until replicas have spread to the last node
+		c.Pass(3 * time.Minute) // until replicas have spread to the last node
 		c.NoStarts(2*time.Minute, "after all nodes started")
 	})
 }

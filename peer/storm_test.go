@@ -111,7 +111,7 @@ func TestClusterStaggeredBoots(t *testing.T) {
 		}
 		c.Settle(2*time.Minute, c.Nodes...)
 		c.Pass(40 * time.Second)
-		c.Settle(time.Second, c.Nodes...)
 		c.Quiet(time.Minute, "after all nodes started")
+		c.Settle(time.Second, c.Nodes...)
 	})
 }

@@ -176,13 +176,18 @@ func (a *Agent) Dump() (out []string) {
 func (c *Cluster) Quiet(wait time.Duration, what string) {
 	c.T.Helper()
 	deadline := time.Now().Add(wait + 15*time.Minute)
-	for !c.checkQuiet(wait, what) {
+	for {
+		// A move may already be in progress before the first check.
 		for moves := []string(nil); !slices.Equal(moves, c.requestedMoves()); {
 			if time.Now().After(deadline) {
 				c.T.Fatalf("%s: the moves do not end: %q", what, c.requestedMoves())
 			}
 			moves = c.requestedMoves()
 			c.Pass(40 * time.Second)
+		}
+
+		if c.checkQuiet(wait, what) {
+			return
 		}
 	}
 }
@@ -191,19 +196,20 @@ func (c *Cluster) Quiet(wait time.Duration, what string) {
 func (c *Cluster) checkQuiet(wait time.Duration, what string) bool {
 	c.T.Helper()
 	live := c.Live()
+	moves := c.requestedMoves()
 	digest := live[0].Agent.State().Table.Digest()
 	auctions := c.Auctions()
 	before := c.Placement()
 	begun := c.Now()
-	moves := c.requestedMoves()
 	c.Pass(wait)
+	laterAuctions := c.Auctions()
 	if !slices.Equal(c.requestedMoves(), moves) {
 		return false
 	}
 
 	c.WantStarts(begun, 0, what)
-	if got := c.Auctions(); !slices.Equal(got, auctions) {
-		c.T.Errorf("%s: auctions were held within %v: the last ones are %v, before they were %v", what, wait, got, auctions)
+	if !slices.Equal(laterAuctions, auctions) {
+		c.T.Errorf("%s: auctions were held within %v: the last ones are %v, before they were %v", what, wait, laterAuctions, auctions)
 	}
 	if got := live[0].Agent.State().Table.Digest(); got != digest {
 		c.T.Errorf("%s: the table changed within %v", what, wait)

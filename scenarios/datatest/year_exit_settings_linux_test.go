@@ -71,5 +71,11 @@ func (y *year) notDismissed(c *call) string {
 		return ""
 	}
 	all, _ := y.alerts()
+
+	// Only the nodes that had a lost change know of it, so the command can dismiss only those of its own node.
+	all = where(all, func(a api.Alert) bool { return a.Kind != api.AlertChangeLost })
+	if own, err := c.on.Agent.Alerts(y.t.Context()); err == nil {
+		all = append(all, own...)
+	}
 	return first(where(all, func(a api.Alert) bool { return a.Dismissible && a.Since.Before(c.began) })).Message
 }

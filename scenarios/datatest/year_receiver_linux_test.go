@@ -231,9 +231,20 @@ func (y *year) checkFailoverTold(volume string) {
 func (y *year) noteMistake(c *call) {
 	failed := c.code != 0 && !c.refused
 	unchecked := c.has("-d") || c.has("--schedule")
-	if failed || unchecked || c.has("--without-data") {
+	mayBeLost := c.writesJobs() && slices.ContainsFunc(c.beside, func(o *call) bool { return o.writesJobs() && o.on != c.on })
+	if failed || unchecked || mayBeLost || c.has("--without-data") {
 		y.client.faulted = true
 	}
+}
+
+// lostChanges returns the alerts about lost changes from all nodes, because only those that had a change know of its loss.
+func (y *year) lostChanges() (lost []api.Alert) {
+	for _, m := range y.those((*machine).reachable) {
+		if all, err := m.Agent.Alerts(y.t.Context()); err == nil {
+			lost = append(lost, where(all, func(a api.Alert) bool { return a.Kind == api.AlertChangeLost })...)
+		}
+	}
+	return lost
 }
 
 // checkAllClear lets ten minutes pass after the last fault. Then the receiver may believe in no alert that is not true.
@@ -244,7 +255,7 @@ func (y *year) checkAllClear() {
 	listed := map[string]bool{}
 	for range lately / tryEvery {
 		all, _ := y.alerts()
-		for _, a := range all {
+		for _, a := range slices.Concat(all, y.lostChanges()) {
 			listed[a.ID] = true
 		}
 		y.idle(tryEvery)

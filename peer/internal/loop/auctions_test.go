@@ -102,7 +102,9 @@ func TestClusterQuietHour(t *testing.T) {
 		if got := c.Auctions(); len(got) < 13 {
 			t.Errorf("the last auctions are %v, want one for each of 13 tasks", got)
 		}
+		begun := c.Now()
 		c.Quiet(time.Hour, "in an hour without changes")
+		c.WantStarts(begun, 0, "although the replicas were apart") // Quiet allows moves
 		c.Settle(time.Second, c.Nodes...)
 	})
 }

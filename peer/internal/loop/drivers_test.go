@@ -77,8 +77,8 @@ func TestClusterKillWhileStarting(t *testing.T) {
 		}
 		c.Settle(2*time.Minute, c.Nodes...)
 		c.Pass(40 * time.Second)
-		c.Settle(time.Second, c.Nodes...)
 		c.Quiet(time.Minute, "after the kills")
+		c.Settle(time.Second, c.Nodes...)
 	})
 }
 
