@@ -30,6 +30,10 @@ func (s *Sim) noteMove(auction action.Auction, result bidding.Result) {
 	}
 }
 
+// allowsOneAttempt reports whether the promise of one attempt per slot holds. It ends when replicas
+// that late bids have stacked begin to spread.
+func (s *Sim) allowsOneAttempt() bool { return s.plan.oneAttempt && s.moves.activeAt == 0 }
+
 // lastStepAt returns when the plan's last step is due.
 func (p Plan) lastStepAt() (last time.Duration) {
 	for _, step := range p.Steps {

@@ -16,7 +16,7 @@ func (s *Sim) accepted(a, from *agent, recs []gossip.Record) {
 	for _, r := range recs {
 		k := keyOf(r)
 		s.noteSpare(a, r)
-		if had := s.takes[r.Key]; s.plan.oneAttempt && had != "" && len(s.spared) == 0 {
+		if had := s.takes[r.Key]; s.allowsOneAttempt() && had != "" && len(s.spared) == 0 {
 			s.violate("restless", "%s accepts %s, which %s has accepted before", a.host.name, r, had)
 		}
 		s.takes[r.Key] = a.host.name

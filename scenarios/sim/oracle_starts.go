@@ -63,7 +63,7 @@ func (s *Sim) checkAttempt(h *host, c *runtime.Container) {
 	if was := s.ran[slot]; c.Labels.Job == "once" && was != "" && s.destroyed < notes && !s.rewound {
 		s.violate("again", "%s starts %s, whose slot may run only once and ran as %s", h.name, c.Labels.Task(), was)
 	}
-	if was := s.ran[slot]; s.plan.oneAttempt && was != "" && !s.spared[slot] {
+	if was := s.ran[slot]; s.allowsOneAttempt() && was != "" && !s.spared[slot] {
 		s.violate("restless", "%s starts %s, whose slot has already run as %s", h.name, c.Labels.Task(), was)
 	}
 	s.ran[slot] = c.Labels.Task().String() + " on " + h.name

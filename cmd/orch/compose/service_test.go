@@ -135,7 +135,7 @@ func TestLines(t *testing.T) {
 	const content = `services:
   base:
     image: x
-    security_opt: [label=disable]
+    security_opt: [apparmor=unconfined]
     volumes:
       - ./a:/a:Z
   web:
