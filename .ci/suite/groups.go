@@ -57,7 +57,9 @@ var groups = []group{
 	},
 	{
 		name: "engines", target: "test-all", about: "real nodes with Docker engines, and whole machines", docker: dockertest.DefaultFlavor(),
-		owns: func(t test) bool { return t.in("scenarios", "scenarios/experiment/live") && needsEngine(t) && !smoke(t) },
+		owns: func(t test) bool {
+			return t.in("scenarios", "scenarios/experiment/live") && needsEngine(t) && !smoke(t)
+		},
 	},
 	{
 		name: "systemd", target: "test-all", about: "machines with systemd and sshd: packages, installing and upgrading",
