@@ -56,6 +56,10 @@ func (c Case) Machines() []Machine {
 // nodes reads the key nodes: sizes of the cluster, or groups of equal nodes.
 func (p *parser) nodes(f *File, n *yaml.Node) {
 	groups := items(n)
+	if slices.ContainsFunc(groups, func(g *yaml.Node) bool { return g.Kind == yaml.SequenceNode }) {
+		p.fault(n, "nodes: a list of lists is not supported; to compare two kinds of cluster, write two files and use orch scenario diff")
+		return
+	}
 	if !slices.ContainsFunc(groups, func(g *yaml.Node) bool { return g.Kind == yaml.MappingNode }) {
 		f.Nodes = p.counts(n, "nodes", maxNodes)
 		return

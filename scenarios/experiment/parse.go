@@ -40,6 +40,14 @@ type Fault struct {
 
 func (f Fault) Error() string { return fmt.Sprintf("%s:%d: %s", f.File, f.Line, f.Text) }
 
+// A stepError is an error of [File.Check] about the step at one line.
+type stepError struct {
+	line int
+	text string
+}
+
+func (e stepError) Error() string { return fmt.Sprintf("line %d: %s", e.line, e.text) }
+
 // Faults are all things that are wrong in a file, in its order. There is at least one.
 type Faults []Fault
 
@@ -100,7 +108,11 @@ func readCombinations(name string, defaults File, root *yaml.Node) (File, Faults
 		return f, faults
 	}
 
-	if err := f.Check(); err != nil {
+	err := f.Check()
+	if step, ok := errors.AsType[stepError](err); ok {
+		return f, Faults{{name, step.line, step.text}}
+	}
+	if err != nil {
 		first.fault(root, "%v", err)
 	}
 	return f, first.faults
@@ -266,7 +278,7 @@ func (c Case) check() error {
 			nodes += s.Count
 		}
 		if s.Target.role == "any" && s.Target.count > nodes {
-			return fmt.Errorf("line %d cannot %s %d nodes in a cluster of %d", s.Line, s.Do, s.Target.count, nodes)
+			return stepError{s.Line, fmt.Sprintf("cannot %s %d nodes in a cluster of %d", s.Do, s.Target.count, nodes)}
 		}
 
 		// A whole job may depend on more than the file says about nodes, such as GPUs.
@@ -274,14 +286,14 @@ func (c Case) check() error {
 			job := s.NewJob(Sandbox{})
 			if !slices.ContainsFunc(machines, func(m Machine) bool { return m.Suits(job) }) {
 				needs := strings.Join(append([]string{job.Resources.String()}, job.Constraints...), ", ")
-				return fmt.Errorf("line %d: no node can run a task of %s, which needs %s; n1 has %s",
-					s.Line, s.Job, needs, machines[0].Size)
+				return stepError{s.Line,
+					fmt.Sprintf("no node can run a task of %s, which needs %s; n1 has %s", s.Job, needs, machines[0].Size)}
 			}
 		}
 
 		if s.Do == "arrive" {
 			if err := c.checkArrivals(s); err != nil {
-				return fmt.Errorf("line %d: arrive: %w", s.Line, err)
+				return stepError{s.Line, "arrive: " + err.Error()}
 			}
 		}
 	}

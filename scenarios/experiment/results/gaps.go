@@ -76,8 +76,10 @@ func (g gap) in(runs []Run, measure string) string {
 // gaps returns a sentence for each measure and gap that some run has.
 func (r *Result) gaps() (sentences []string) {
 	for _, measure := range r.File.Measured() {
+		controls := slices.DeleteFunc(r.Cases(), func(name string) bool { return !r.isControlFor(name, measure) })
+		runs := slices.DeleteFunc(slices.Clone(r.Runs), func(run Run) bool { return slices.Contains(controls, run.Case) })
 		for _, g := range []gap{unmeasured, unfinished, lowerBound} {
-			if text := g.in(r.Runs, measure); text != "" {
+			if text := g.in(runs, measure); text != "" {
 				sentences = append(sentences, "The measure "+text+".")
 			}
 		}
@@ -87,7 +89,8 @@ func (r *Result) gaps() (sentences []string) {
 
 // slowedLate reports whether the run's failure detection depends on a link that became slow only after its nodes had connected.
 func (r Run) slowedLate() bool {
-	late := slices.IndexFunc(r.Events, func(e Event) bool { return e.What == LabSlow && !r.slowFromStart(e.Nodes) })
+	const noDelay = "0s" // as in a control group
+	late := slices.IndexFunc(r.Events, func(e Event) bool { return e.What == LabSlow && e.Text != noDelay && !r.slowFromStart(e.Nodes) })
 	if late < 0 || r.Profile != "lan" {
 		return false
 	}

@@ -87,6 +87,9 @@ func TestControlGroupNeedsNoRepair(t *testing.T) {
 	if got := r.Verdicts(); len(got) != 1 || !got[0].Held || got[0].Case != "nodes=4" {
 		t.Errorf("got %+v, want only the verdict on the case with faults", got)
 	}
+	if got := strings.Join(r.Warnings(), "\n"); strings.Contains(got, "has no value") {
+		t.Errorf("got %q, want no warning about the control group", got)
+	}
 }
 
 // The repair of a batch concerns the lost task, and not the queue behind it.
@@ -156,5 +159,35 @@ func TestResultOfAnEarlierRelease(t *testing.T) {
 				t.Errorf("rules %d and %d: got %q, want a warning only if they differ", a.Rules, b.Rules, got)
 			}
 		}
+	}
+}
+
+func TestSlowStepWithoutDelayIsNotLate(t *testing.T) {
+	slow := lab(2, results.LabSlow, "n1")
+	slow.Text = "0s"
+	r, _ := resultOf(t, "", results.Run{Profile: "lan", Events: whole(slow, lab(3, results.LabUnplug, "n1"))})
+	if got := strings.Join(r.Warnings(), "\n"); strings.Contains(got, "became slow") {
+		t.Errorf("got %q, want no warning about the link", got)
+	}
+}
+
+func TestTimeoutAffectsOnlyWhatTheStepsMeasure(t *testing.T) {
+	run := results.Run{Failed: "too slow", Events: whole(lab(2, results.LabKill, "n1"), lab(5, results.LabEnd))}
+	r, dir := resultOf(t, "measure: [incomplete, merged, makespan]", run)
+	wantFile(t, dir, "samples.csv", `run,case,measure,subject,at,value,note
+1,,incomplete,,0,inf,the run did not finish
+1,,merged,,0,,no cut was healed
+1,,makespan,,0,,the run had no batch job
+`)
+	if got := results.ShowMeasure(r.Figures()[0].Median, "incomplete"); got != "∞" {
+		t.Errorf("got incomplete %s, want ∞", got)
+	}
+}
+
+func TestGlobalTaskOutlastsAFreeze(t *testing.T) {
+	events := whole(lab(2, results.LabFreeze, "n2"), lab(3, results.LabThaw, "n2"), lab(4, results.LabEnd))
+	events[1].JobType = api.GlobalJob
+	if got := results.Tasks(events); len(got) != 3 || got[1].Waited != 1 {
+		t.Errorf("got %+v, want three tasks that waited for a second", got)
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"math"
 	"slices"
 
+	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/scenarios/experiment"
 )
 
@@ -28,7 +29,7 @@ func Samples(events []Event) []Sample {
 	m := meterOf(events)
 	tasks := m.ledger.list()
 
-	samples := slices.Concat(m.samples(), taskSamples(tasks), idealSamples(events), bidSamples(events, len(tasks)))
+	samples := slices.Concat(m.samples(), taskSamples(tasks), idealSamples(events, tasks), bidSamples(events, len(tasks)))
 	samples = append(samples, Sample{Measure: "moves", Value: float64(len(movesOf(events)))})
 	if total := sumRequests(events); total.Requests > 0 {
 		samples = append(samples,
@@ -87,16 +88,46 @@ func (r *Result) measure(run *Run) {
 	for _, name := range r.File.Measured() {
 		value := run.Values[name]
 		sampled := slices.ContainsFunc(run.Samples, func(s Sample) bool { return s.Measure == name })
+		if !sampled && !r.couldMeasure(run.Case, name) {
+			continue
+		}
+
 		notReached := !sampled && experiment.MeasureNamed(name).Unit == "s"
 		if value != Never && (notReached || slices.Contains(cutShort, name)) {
+			isPartialTotal := func(s Sample) bool { return s.Measure == name && s.Subject == "" }
+			run.Samples = slices.DeleteFunc(run.Samples, isPartialTotal)
 			run.Samples = append(run.Samples, Sample{Measure: name, Value: Never, Note: "the run did not finish"})
 			run.Values[name] = Never
 		}
 	}
 }
 
+// couldMeasure reports whether the named combination has the kind of step that a measure is about.
+func (r *Result) couldMeasure(caseName, measure string) bool {
+	isMeasured := func(s experiment.Step) bool {
+		switch measure {
+		case "noticed", "repaired":
+			return slices.Contains([]string{"kill", "unplug", "freeze", "restart", "cut"}, s.Do)
+		case "merged":
+			return s.Do == "cut"
+		case experiment.Makespan, experiment.ResponseTime, experiment.IdealWaitingTime, experiment.IdealResponseTime:
+			return s.Do == "arrive" || s.Do == "run" && s.NewJob(experiment.Sandbox{}).Type == api.BatchJob
+		}
+		return true
+	}
+
+	cases := r.File.Cases()
+	i := slices.IndexFunc(cases, func(c experiment.Case) bool { return c.Name == caseName })
+	return i < 0 || slices.ContainsFunc(cases[i].Steps, isMeasured)
+}
+
 // idealSamples returns the times that the run's tasks would have had in an ideal central queue.
-func idealSamples(events []Event) (samples []Sample) {
+func idealSamples(events []Event, tasks []Task) (samples []Sample) {
+	submitted := map[string]float64{}
+	for _, t := range tasks {
+		submitted[t.Name] = t.Submitted
+	}
+
 	for _, e := range events {
 		switch {
 		case e.What != LabIdeal:
@@ -106,8 +137,8 @@ func idealSamples(events []Event) (samples []Sample) {
 			}
 		default:
 			samples = append(samples,
-				Sample{Measure: experiment.IdealWaitingTime, Subject: e.Task, Value: e.Waited},
-				Sample{Measure: experiment.IdealResponseTime, Subject: e.Task, Value: e.Responded})
+				Sample{Measure: experiment.IdealWaitingTime, Subject: e.Task, At: submitted[e.Task], Value: e.Waited},
+				Sample{Measure: experiment.IdealResponseTime, Subject: e.Task, At: submitted[e.Task], Value: e.Responded})
 		}
 	}
 	return samples

@@ -179,18 +179,14 @@ func (v Verdict) Measured() string {
 }
 
 // Verdicts compare the expectations with each combination. An expectation fails if a run lacks its measure, or has a sample that never
-// ended. Expectations about faults do not apply to a control group, which is a combination without the faults of the others.
+// ended. Expectations about faults do not apply to a control group.
 func (r *Result) Verdicts() []Verdict {
-	hasFault := func(run Run) bool { return slices.ContainsFunc(run.Events, Event.IsFault) }
-
 	var all []Verdict
 	for _, name := range r.Cases() {
 		runs := r.of(name)
-		isControl := !slices.ContainsFunc(runs, hasFault) && slices.ContainsFunc(r.Runs, hasFault)
 		for _, e := range r.File.Expect {
 			f, measured := r.figure(name, e.Measure)
-			needsFault := slices.Contains([]string{"noticed", "repaired", "merged"}, e.Measure)
-			if isControl && needsFault && !measured {
+			if r.isControlFor(name, e.Measure) {
 				continue
 			}
 
@@ -204,4 +200,15 @@ func (r *Result) Verdicts() []Verdict {
 		}
 	}
 	return all
+}
+
+// isControlFor reports whether a combination lacks a measure only because it is a control group, without the faults of the others.
+func (r *Result) isControlFor(name, measure string) bool {
+	if !slices.Contains([]string{"noticed", "repaired", "merged"}, measure) {
+		return false
+	}
+
+	hasFault := func(run Run) bool { return slices.ContainsFunc(run.Events, Event.IsFault) }
+	_, measured := r.figure(name, measure)
+	return !measured && !slices.ContainsFunc(r.of(name), hasFault) && slices.ContainsFunc(r.Runs, hasFault)
 }

@@ -154,7 +154,7 @@ func (r *Result) panel(d *drawing, measure string, cases []string, left, top, wi
 		for j, v := range f.values {
 			about := ShowMeasure(bound(v), measure)
 			if v >= endless {
-				d.text(x, top+2, "middle", "never", `font-size="9" fill="`+orange+`"`)
+				d.text(x, top+2, "middle", ShowMeasure(Never, measure), `font-size="9" fill="`+orange+`"`)
 			}
 			dx := (float64(j*7%11)/10 - 0.5) * math.Min(26, step*0.5) // so that equal values are seen
 			fmt.Fprintf(&d.b, "<circle cx=\"%s\" cy=\"%s\" r=\"2.6\" fill=\"%s\" fill-opacity=\"0.45\"><title>%s</title></circle>\n",

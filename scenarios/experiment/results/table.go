@@ -3,6 +3,7 @@ package results
 import (
 	"fmt"
 	"math"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -36,6 +37,12 @@ func Show[T ~float64](value T, unit string) string {
 
 // ShowMeasure formats a value of the measure with that name. Task-seconds are a sum over tasks, and must not look like a duration.
 func ShowMeasure[T ~float64](value T, measure string) string {
+	// "Repaired never" is clear, but "incomplete never" would say the opposite of what happened.
+	namesEvent := slices.Contains([]string{"noticed", "repaired", "started", "merged"}, measure)
+	if float64(value) == Never && !namesEvent {
+		return "∞"
+	}
+
 	if isRatio(measure) {
 		return Show(math.Round(float64(value)*1000)/1000, "")
 	}

@@ -61,6 +61,7 @@ type ledger struct {
 	cluster *Cluster
 	all     []*entry            // in the order of their submission
 	wanted  map[string][]*entry // by job
+	latest  map[slot]*entry     // includes the tasks that are no longer wanted
 	lostOf  map[string]int      // by job: how many tasks have run before, and are missing now
 	lost    int                 // the sum of lostOf
 }
@@ -75,7 +76,7 @@ type entry struct {
 }
 
 func newLedger(c *Cluster) *ledger {
-	return &ledger{cluster: c, wanted: map[string][]*entry{}, lostOf: map[string]int{}}
+	return &ledger{cluster: c, wanted: map[string][]*entry{}, latest: map[slot]*entry{}, lostOf: map[string]int{}}
 }
 
 // jobs returns the names of all jobs, including removed ones, sorted.
@@ -109,11 +110,18 @@ func (l *ledger) enter(job string, now float64) {
 	l.wanted[job] = nil
 	for _, s := range l.cluster.slots(job) {
 		t := before[s]
+
+		// The task of a global job is not wanted while its node is frozen, but is still the same task afterwards.
+		if t == nil && s.node != "" && l.cluster.serves(s, anywhere, anyInstance) {
+			t = l.latest[s]
+		}
+
 		runsAgain := t != nil && t.Ended != Never && !l.cluster.isComplete(s) // after an update of a batch job
 		if t == nil || runsAgain {
 			kind := cmp.Or(l.cluster.jobs[job].kind, api.ServiceJob)
 			t = &entry{slot: s, Task: Task{Job: job, Name: s.String(), Type: kind, Submitted: now, Started: Never, Ended: Never}}
 			l.all = append(l.all, t)
+			l.latest[s] = t
 		}
 		t.dropped = false
 		l.wanted[job] = append(l.wanted[job], t)

@@ -2,6 +2,7 @@ package results
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/exitae337/orchestergo/scenarios/experiment"
@@ -22,7 +23,8 @@ func (r *Result) TeX() string {
 	fmt.Fprintf(&b, `%% \input{table} shows this table, and \ref{tab:%s} refers to it.
 \begin{table}
 \centering
-\caption{%s Medians over runs with fresh clusters, with 95\%% confidence intervals.}
+\caption{%s Medians over runs with fresh clusters, with 95\%% confidence intervals.
+The 90th percentile is over runs too; the maximum is over single faults, starts and tasks.}
 \label{tab:%s}
 \begin{tabular}{llrrlrr}
 \hline
@@ -106,13 +108,22 @@ func (r *Result) Readme() string {
 
 // method returns the paragraphs of the reports that say how the figures came about.
 func (r *Result) method() []string {
-	return []string{
+	paragraphs := []string{
 		"Each run started a new cluster on one host, with real nodes as processes, ran the steps, and removed the cluster. Runs of " +
 			"different combinations were interleaved.",
 		"Each run has one value for each measure: the median of its faults or starts, or the mean of its tasks. The value is infinite " +
 			"if one of these times never ended. The table has the median over the runs, with a 95% confidence interval from order " +
-			"statistics, which assumes nothing about the distribution. The maximum covers every fault, start and task. No run was left out.",
+			"statistics, which assumes nothing about the distribution. The 90th percentile is also over the runs' values, so it is " +
+			"not the tail of single tasks. The maximum covers every fault, start and task, as listed in samples.csv. No run was left out.",
 	}
+
+	usesIdeal := func(m string) bool { return strings.HasPrefix(m, experiment.Ideal) || m == experiment.ResponseRatio }
+	if slices.ContainsFunc(r.File.Measured(), usesIdeal) {
+		paragraphs = append(paragraphs, "The ideal central queue is computed from each run's arrivals and faults. Without any delay, it "+
+			"starts the oldest task that fits, on the node with most free CPUs. A task that loses its node keeps its place in the queue, "+
+			"and starts from the beginning.")
+	}
+	return paragraphs
 }
 
 // setting returns the rows of the reports that name the version, the machine, the system and the date.

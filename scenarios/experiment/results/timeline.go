@@ -94,7 +94,7 @@ func timelineOf(events []Event) timeline {
 		c.Apply(e)
 		t.count(c, e.At)
 		t.follow(c, e.At, end, open)
-		if e.What == "task.running" || strings.HasPrefix(e.What, "lab.") && e.What != LabEnd {
+		if e.What == "task.running" || e.What == "task.complete" || strings.HasPrefix(e.What, "lab.") && e.What != LabEnd {
 			last = e.At
 		}
 		if e.What == LabRequests {
@@ -142,8 +142,9 @@ func endAfter(events []Event, fault Event, end float64) float64 {
 func (t *timeline) count(c *Cluster, at float64) {
 	now := count{at: at}
 	for _, job := range c.Jobs() {
-		now.wanted += c.Wanted(job)
-		now.running += c.Wanted(job) - c.Missing(job)
+		unfinished := len(slices.DeleteFunc(c.slots(job), c.isComplete))
+		now.wanted += unfinished
+		now.running += unfinished - c.Missing(job)
 	}
 	if n := len(t.counts); n == 0 || t.counts[n-1].running != now.running || t.counts[n-1].wanted != now.wanted {
 		t.counts = append(t.counts, now)

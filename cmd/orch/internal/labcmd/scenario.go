@@ -75,7 +75,8 @@ func scenarioReference() string {
 	measures.Add(ofJob.Name, ofJob.About)
 	list("Measures", measures)
 	b.WriteString(`An expectation tests a statistic over all runs, such as expect: {repaired.p90: < 5s}. The
-statistics are ` + strings.Join(experiment.Figures, ", ") + `.
+statistics are ` + strings.Join(experiment.Figures, ", ") + `. The median and p90 use one value per run, such as the
+mean of its tasks; min and max cover every single fault, start and task.
 
 A setting with several values, such as nodes: [3, 5] or wait: [0s, 5s], is tried with each of
 them. This works for nodes, profile, nat and all options except names, spec and steps. For

@@ -188,13 +188,11 @@ func (s *scenarioRun) tell(r *results.Result, run results.Run) {
 	if run.Case != "" {
 		line += ", " + run.Case
 	}
-	for i, m := range r.File.Measure {
+	separator := ": "
+	for _, m := range r.File.Measure {
 		if v, ok := run.Values[m]; ok {
-			separator := ", "
-			if i == 0 {
-				separator = ": "
-			}
 			line += fmt.Sprintf("%s%s %s", separator, m, results.ShowMeasure(v, m))
+			separator = ", "
 		}
 	}
 	if run.Failed != "" {
