@@ -9,6 +9,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	cerrdefs "github.com/containerd/errdefs"
+
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/internal/catalog"
 	"github.com/exitae337/orchestergo/runtime"
@@ -208,5 +210,34 @@ site:1 sha256:4  [n2] [mounts]
 `
 	if got != want {
 		t.Errorf("got\n%swant\n%s", got, want)
+	}
+}
+
+// The job has no digest, the engine does not know where its image came from, and the registry has another image under the tag.
+func TestImageOfUnknownOrigin(t *testing.T) {
+	image := held("n1", "a", 1, "app:latest @a web")
+	image.Unverified = true
+	for name, tt := range map[string]struct {
+		err  error // the registry's response to the image's digest
+		want api.ImageState
+	}{
+		"pulled":                  {nil, api.ImageOutdated},
+		"a stranger has the name": {cerrdefs.ErrNotFound, api.ImageCurrent},
+		"no such repository":      {runtime.ErrRefused, api.ImageCurrent},
+		"the registry is down":    {errors.New("down"), api.ImageUnknown},
+	} {
+		checker := catalog.NewChecker(t.Context(), catalog.Sources{
+			Nodes: func(context.Context) catalog.Stock { return catalog.Stock{Images: []catalog.Held{image}} },
+			Registry: func(_ context.Context, asked string) (string, error) {
+				if asked == "app@"+hash("a") {
+					return hash("a"), tt.err
+				}
+				return hash("b"), nil
+			},
+		})
+		report, err := checker.Refresh(t.Context(), []catalog.Job{web("")})
+		if err != nil || report.Jobs[0].State != tt.want {
+			t.Errorf("%s: got %+v (%v), want %s", name, report.Jobs, err, tt.want)
+		}
 	}
 }

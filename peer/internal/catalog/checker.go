@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"slices"
 	"sync"
 	"time"
 
@@ -112,25 +111,27 @@ func (c *Checker) report(jobs []Job) (report api.ImageReport, isFresh bool) {
 // round replaces the verdicts, unless ctx ends. It asks the registries what they have not answered within keep.
 func (c *Checker) round(ctx context.Context, jobs []Job, keep time.Duration) {
 	stock, at := c.sources.Nodes(ctx), time.Now().UTC()
-	verdicts := map[version]api.JobImage{}
-	open := map[question][]comparison{}
+	var comparisons []comparison
+	var questions []question
 	for _, j := range jobs {
 		one := stock.compare(j)
-		if one.needsRegistry() {
-			open[one.question()] = append(open[one.question()], one)
-		} else {
-			verdicts[j.version()] = one.byNodes(at)
+		comparisons = append(comparisons, one)
+		if origins := one.originQuestions(); one.needsRegistry() || len(origins) > 0 {
+			questions = append(questions, one.question())
+			questions = append(questions, origins...)
 		}
 	}
-	answers := c.ask(ctx, slices.Collect(maps.Keys(open)), keep)
+
+	answers := c.ask(ctx, questions, keep)
 	if ctx.Err() != nil {
 		return
 	}
-	for q, all := range open {
-		for _, one := range all {
-			verdicts[one.job.version()] = one.byRegistry(answers[q])
-		}
+
+	verdicts := map[version]api.JobImage{}
+	for _, one := range comparisons {
+		verdicts[one.job.version()] = one.verdict(answers, at)
 	}
+
 	maps.DeleteFunc(answers, func(_ question, a answer) bool { return errors.Is(a.err, errNoTime) })
 	c.answers = answers
 	c.mu.Lock()

@@ -2,11 +2,15 @@ package catalog
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
 
+	cerrdefs "github.com/containerd/errdefs"
+
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/runtime"
 )
 
 // A Job is one whose image has a tag.
@@ -70,6 +74,47 @@ func (c comparison) needsRegistry() bool {
 		return !slices.ContainsFunc(c.running, func(h Held) bool { return !isPulled(h) })
 	}
 	return c.job.Digest != "" && (len(c.tagged) == 0 || slices.ContainsFunc(c.tagged, isPulled))
+}
+
+// originQuestions returns the digests that the registry has to confirm before the images of a job without a digest count as pulled.
+// Some engines cannot tell a pulled image from a local build.
+func (c comparison) originQuestions() (questions []question) {
+	if c.job.Pull == "never" || c.job.Digest != "" {
+		return nil
+	}
+	for _, h := range c.running {
+		digests := h.digestsIn(c.name.repository)
+		if len(digests) == 0 {
+			return nil // the image is known to be local
+		}
+		if h.Unverified {
+			questions = append(questions, question{image: c.name.repository + "@" + digests[0]})
+		}
+	}
+	return questions
+}
+
+// verdict decides by the registry if the job's images came from there, and otherwise by the nodes, which were asked at that time.
+func (c comparison) verdict(answers map[question]answer, at time.Time) api.JobImage {
+	origins := c.originQuestions()
+	for _, q := range origins {
+		err := answers[q].err
+		if err == nil {
+			continue
+		}
+
+		// Many registries refuse a request for a repository that does not exist.
+		isLocal := cerrdefs.IsNotFound(err) || errors.Is(err, runtime.ErrRefused)
+		if !isLocal {
+			c.silence = fmt.Sprintf("cannot query registry %s, from which the image may have been pulled: %v", c.name.registry, err)
+		}
+		return c.byNodes(at)
+	}
+
+	if c.needsRegistry() || len(origins) > 0 {
+		return c.byRegistry(answers[c.question()])
+	}
+	return c.byNodes(at)
 }
 
 // An answer is what a registry has said of a tag.
