@@ -179,7 +179,8 @@ func freeSubnet(ctx context.Context, conn *engine.Conn, probe string, labels map
 	if _, err := conn.NetworkCreate(ctx, probe, network.CreateOptions{Labels: labels}); err != nil {
 		if strings.Contains(err.Error(), "non-overlapping") || strings.Contains(err.Error(), "fully subnetted") {
 			err = fmt.Errorf("%w: the docker engine has no free address ranges; "+
-				"remove networks that you no longer need (docker network rm) or add ranges (default-address-pools), then restart the agent",
+				"remove networks that you no longer need (docker network rm) or add ranges (default-address-pools), "+
+				"then restart the agent, and the jobs that run on this node (orch restart JOB)",
 				runtime.ErrNoNetwork)
 		}
 		return netip.Prefix{}, err
