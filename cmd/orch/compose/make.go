@@ -60,6 +60,8 @@ type Service struct {
 	StepOf string // the service of whose pre_start this is a step, or ""; steps follow their service in the plan, in their order
 	IsJob  bool   // the files have it below jobs
 
+	PullsPeriodically bool // pull_policy is daily, weekly or every_*, for which the job has the policy "always"
+
 	NamesCopies bool     // the file gives a number of copies, be it 0, for the service or one of its volumes
 	Constraints []string // those of its job that the file has below deploy.placement
 	Watches     []string // the mounts that make it a monitoring service, such as /proc or the socket of the engine

@@ -199,6 +199,7 @@ func (p part) pullPolicy() {
 		p.job.Pull = "never"
 	case policy == types.PullPolicyAlways, policy == types.PullPolicyRefresh:
 		p.job.Pull = "always"
+		p.made.PullsPeriodically = policy == types.PullPolicyRefresh
 	case policy == types.PullPolicyBuild:
 		p.refuse(p.at("pull_policy"), "this policy requires a build section")
 	}

@@ -78,6 +78,7 @@ func (a *applier) reportApplied() {
 		Project:      a.plan.Project,
 		Services:     len(a.rollouts),
 		Changed:      changed,
+		Unchecked:    len(a.plan.unchecked),
 		NewPasswords: a.plan.newPasswords,
 		Rollback:     a.plan.target != nil,
 	})

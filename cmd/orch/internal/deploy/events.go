@@ -54,6 +54,7 @@ type (
 	PlanApplied struct {
 		Project           string
 		Changed, Services int
+		Unchecked         int  // how many images could not be checked for updates
 		NewPasswords      bool // a domain has got other passwords, which changes no job
 		Rollback          bool // the plan has restored an earlier release
 	}

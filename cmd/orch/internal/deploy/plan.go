@@ -38,6 +38,7 @@ type plan struct {
 	stored    map[string]api.Job // the project's jobs, by name
 	otherJobs []api.Job          // the jobs outside the project
 	found     []foundVolume      // the volumes that exist on nodes, but have no record
+	unchecked map[string]bool    // the images whose newest version was asked for, but is unknown
 
 	// Work for the preparer.
 	prebuilt   []prebuiltImage        // local images to use with --no-build
@@ -141,7 +142,8 @@ func (p *plan) writeOptions(job api.Job) api.WriteOptions {
 	if !exists {
 		return api.WriteOptions{IfNoneMatch: "*", KeepDigest: p.purpose == toRollBack}
 	}
-	keepsImage := old.Image == job.Image && !p.needsRegistryLookup(job)
+	staysUnpinned := p.unchecked[job.Image] && old.Digest == "" // the write must not wait for the registry again
+	keepsImage := old.Image == job.Image && (staysUnpinned || !p.needsRegistryLookup(job))
 	return api.WriteOptions{IfMatch: old.ETag, KeepDigest: keepsImage || job.Digest != "" || p.purpose == toRollBack}
 }
 

@@ -15,12 +15,16 @@ import (
 )
 
 // This file finds the newest images for --pull and pull_policy: always. As with docker compose, a
-// failed lookup ends the deploy before any service has changed.
+// failed lookup ends the deploy before any service has changed. For exceptions, see [plan.mayKeepImage].
 
 // pinNewestImages sets the digest of each service that asks for the newest image.
 func (pl *planner) pinNewestImages(ctx context.Context, c console.Client) error {
-	type question struct{ image, deployed, pull string }
+	type question struct {
+		image, deployed, pull string
+		periodic              bool
+	}
 	answers := map[question]string{}
+	pl.plan.unchecked = map[string]bool{}
 
 	for i := range pl.plan.Services {
 		s := &pl.plan.Services[i]
@@ -28,7 +32,7 @@ func (pl *planner) pinNewestImages(ctx context.Context, c console.Client) error 
 			continue
 		}
 
-		q := question{s.Job.Image, pl.plan.storedService(*s).PinnedImage(), s.Job.Pull}
+		q := question{s.Job.Image, pl.plan.storedService(*s).PinnedImage(), s.Job.Pull, s.PullsPeriodically}
 		if digest, known := answers[q]; known {
 			s.Job.Digest = digest
 			continue
@@ -36,18 +40,23 @@ func (pl *planner) pinNewestImages(ctx context.Context, c console.Client) error 
 
 		digest, err := pl.plan.newestDigest(ctx, pl.report, c, *s)
 		switch {
+		case errors.Is(err, preview.ErrUnresolved) && pl.plan.mayKeepImage(*s):
+			pl.report.Warnf("%s may run an outdated image: %v", s.Name, err)
+			pl.plan.unchecked[s.Job.Image] = true
+			digest = pl.plan.storedService(*s).Digest
 		case errors.Is(err, preview.ErrUnresolved) && pl.plan.nodesMustPull(ctx, c, *s):
 			pl.report.Warnf("each node pulls the image of %s on its own: %v", s.Name, err)
 		case errors.Is(err, preview.ErrUnresolved):
 			return &exit.Fault{
 				Err:  fmt.Errorf("cannot deploy %s (nothing was changed): %w", s.Job.Name, err),
 				Code: exit.Error,
-				Hint: "try again later, or keep the current images with: --pull missing",
+				Hint: "to deploy with the current images, use: --pull missing",
 			}
 		case err != nil:
 			return fmt.Errorf("cannot deploy %s (nothing was changed): %w", s.Job.Name, err)
 		case digest == "":
 			pl.report.Notef("%s is not checked for updates, because it has no digest from a registry", s.Job.Image)
+			pl.plan.unchecked[s.Job.Image] = true
 		}
 
 		s.Job.Digest = digest
@@ -65,6 +74,13 @@ func (p *plan) hasRegistryTag(job api.Job) bool {
 
 // keepsImageName reports whether the service is deployed with an image of the same name.
 func (p *plan) keepsImageName(s compose.Service) bool { return p.storedService(s).Image == s.Job.Image }
+
+// mayKeepImage reports whether a deployed service continues with its image after a failed lookup. An image without a digest may be
+// in no registry, and a periodic policy does not ask for the newest image in this very deploy.
+func (p *plan) mayKeepImage(s compose.Service) bool {
+	isOptional := s.PullsPeriodically && p.opts.Pull == PullAsWritten
+	return p.keepsImageName(s) && (isOptional || p.storedService(s).Digest == "")
+}
 
 // newestDigest is [preview.NewestDigest] for a service, whose own job the cluster may not accept until later in the deploy.
 func (p *plan) newestDigest(ctx context.Context, report output.Reporter, c console.Client, s compose.Service) (string, error) {

@@ -107,3 +107,39 @@ func TestPullOfANewTagWithoutALogin(t *testing.T) {
 		})
 	}
 }
+
+func TestPeriodicPullWithoutTheRegistry(t *testing.T) {
+	for _, policy := range []string{"daily", "weekly", "every_12h"} {
+		t.Run(policy, func(t *testing.T) {
+			withOutdatedImage(t, policy, func(h *hookCluster, registry *fake.Registry) {
+				registry.Err = errors.New("no route to host")
+				h.want("deploy --pull", exit.Error)
+				h.want("deploy", exit.Done, "cannot check for a newer image")
+				h.wantDigest("shop-web", "1")
+
+				registry.Takes = time.Hour
+				h.want("deploy --scale web=2", exit.Done)
+				h.wantDigest("shop-web", "1")
+
+				registry.Takes, registry.Err = 0, nil
+				h.want("deploy", exit.Done)
+				h.wantDigest("shop-web", "2")
+			})
+		})
+	}
+}
+
+// An image that is in no registry must not block the updates of the project's other services.
+func TestPullBesideALocalImage(t *testing.T) {
+	withHookCluster(t, 1, func(_ *testing.T, h *hookCluster) {
+		push := h.withRegistry()
+		push("app:1", "1")
+		h.file("services:\n  web: {image: 'app:1'}\n  own: {image: 'local:1'}\n")
+		h.want("deploy", exit.Done)
+		h.want("deploy --pull", exit.Done, "cannot check for a newer image", "1 image could not be checked")
+
+		push("app:1", "2")
+		h.want("deploy --pull", exit.Done)
+		h.wantDigest("shop-web", "2")
+	})
+}

@@ -1,6 +1,7 @@
 package deployview
 
 import (
+	"fmt"
 	"strings"
 
 	"github.com/exitae337/orchestergo/cmd/orch/internal/deploy"
@@ -17,11 +18,7 @@ func (v *view) reportRelease(event deploy.Event) {
 		report.Notef("Timed out after %s waiting for the other deploy; nothing was changed. For details: orch history -p %s",
 			e.After, e.Project)
 	case deploy.PlanApplied:
-		if e.Changed == 0 && !e.NewPasswords && !e.Rollback {
-			report.Notef("%s is up to date", e.Project)
-		} else {
-			report.Notef("%s: %d of %s changed", e.Project, e.Changed, output.Count(e.Services, "service"))
-		}
+		report.Notef("%s", appliedText(e))
 	case deploy.CanariesWaiting:
 		report.Notef("Canaries: %s. To compare versions: orch stats -p %s", strings.Join(e.Jobs, ", "), e.Project)
 	case deploy.AtomicDeployFailed:
@@ -105,4 +102,15 @@ func (v *view) reportStep(event deploy.Event) {
 	case deploy.ServiceUntouched:
 		report.Notef("%s was not changed", e.Job)
 	}
+}
+
+// appliedText sums up what a deploy has changed.
+func appliedText(e deploy.PlanApplied) string {
+	switch {
+	case e.Changed > 0 || e.NewPasswords || e.Rollback:
+		return fmt.Sprintf("%s: %d of %s changed", e.Project, e.Changed, output.Count(e.Services, "service"))
+	case e.Unchecked > 0:
+		return fmt.Sprintf("%s is unchanged, but %s could not be checked for updates", e.Project, output.Count(e.Unchecked, "image"))
+	}
+	return e.Project + " is up to date"
 }

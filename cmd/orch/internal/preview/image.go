@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
@@ -32,7 +33,7 @@ func NewestDigest(ctx context.Context, report output.Reporter, c console.Client,
 	}
 
 	if why := planned.Plan.Unresolved; why != "" {
-		return "", fmt.Errorf("%w: %s", ErrUnresolved, why)
+		return "", fmt.Errorf("%w: %s", ErrUnresolved, strings.Join(strings.Fields(why), " ")) // registries send several lines
 	}
 	if !planned.Plan.Resolved && job.CanPin() && job.Digest != "" && planned.Digest == job.Digest {
 		report.Warnf("%s may be outdated: the node runs an older version of orch, which does not report registry errors. "+
