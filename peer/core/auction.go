@@ -90,7 +90,7 @@ func (au *Auctioneer) auctionReason(w *world.World, job *record.Job, auction act
 	if auction.Spare {
 		return reason.Stored(auction.Reason, reason.KindSpare)
 	}
-	return reason.FromText(auction.Reason)
+	return w.RoomFor(job.Slot(slot)).WithMoves(reason.FromText(auction.Reason))
 }
 
 // emptyLot prepares an auction: it builds the request for bids and chooses the nodes to ask. The caller adds the tasks to

@@ -76,6 +76,13 @@ func retryReplacement(w *world.World, memory *world.SlotMemory, task *record.Ass
 		return false
 	}
 
+	// The mover has its own time limit, so capacityWait does not apply.
+	if room := w.RoomFor(task.Key); room.Held && !keptOld {
+		why := w.DescribeRoom(room)
+		memory.BlockedMove = world.BlockedMove{Epoch: task.Epoch(), Hash: job.Hash, Preparation: why.String(), AwaitsCapacity: true}
+		return true
+	}
+
 	rules := capacity.Queueing(w)
 	nodes := slices.DeleteFunc(rules.NodesForSecondInstance(job, task), func(id api.NodeID) bool {
 		return refusesAnyway(id, unplaced)

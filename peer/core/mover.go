@@ -22,11 +22,11 @@ func (au *Auctioneer) runMover(w *world.World, queue *capacity.Queue) {
 	}
 
 	waiter, room := au.mover.Room()
-	if previous != waiter && w.VacancyOf(previous) != nil {
-		au.writableMemory(previous).Vacancy.Room = world.Room{}
+	if previous != waiter && w.Memory[previous].Place() != nil {
+		au.writableMemory(previous).Place().Room = world.Room{}
 	}
-	if w.VacancyOf(waiter) != nil && w.RoomFor(waiter) != room {
-		au.writableMemory(waiter).Vacancy.Room = room
+	if w.Memory[waiter].Place() != nil && w.RoomFor(waiter) != room {
+		au.writableMemory(waiter).Place().Room = room
 	}
 }
 
@@ -50,7 +50,7 @@ func (bd *Bidder) withheldFrom(
 
 	waiter := w.RoomOwner()
 	waiting := w.Job(waiter.Job)
-	if waiting == nil || waiter.Job == key.Job || !w.AwaitsNode(waiting, waiter) || spec.Priority > waiting.Spec.Priority {
+	if waiting == nil || waiter.Job == key.Job || !w.MayGetRoom(waiting, waiter) || spec.Priority > waiting.Spec.Priority {
 		return withheld
 	}
 	if task := w.AssignmentOf(key); task != nil && task.Involves(w.Self) {

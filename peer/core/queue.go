@@ -61,7 +61,7 @@ func (q *waiting) tryProbe(now time.Time) bool {
 
 // updateQueue builds and returns this tick's queue of waiting tasks, and updates the vacant slots accordingly.
 func (au *Auctioneer) updateQueue(w *world.World) *capacity.Queue {
-	for key, turn := range plan.TurnUpdates(w) {
+	for key, turn := range plan.TurnUpdates(w, au.mover.Turns()) {
 		au.writableMemory(key).Turn = turn
 	}
 	w.Memory = au.memory

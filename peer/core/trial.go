@@ -26,11 +26,17 @@ type Trial struct {
 
 	assumed map[api.TaskID]api.AssumedTask
 	volumes map[string]api.NodeID // the nodes of the volumes that the placed tasks mount
+
+	gotRoom map[int]bool            // the slots that are auctioned a second time, after moves of other tasks
+	madeWay map[api.NodeID][]string // those other tasks, by the node that they leave
 }
 
 // newTrial returns the trial for the given slots of a plan.
 func newTrial(job *record.Job, planned []api.PlanSlot, slots []int, search *policy.Search) *Trial {
 	t := &Trial{job: job, search: search, assumed: map[api.TaskID]api.AssumedTask{}, volumes: map[string]api.NodeID{}}
+	t.gotRoom = map[int]bool{}
+	t.madeWay = map[api.NodeID][]string{}
+
 	isMoved := map[string]bool{}
 	for _, slot := range planned {
 		isMoved[slot.Task] = slot.Action == "move"
@@ -61,8 +67,8 @@ func (t *Trial) Assume(tasks ...api.AssumedTask) {
 // Done reports whether all slots have been auctioned.
 func (t *Trial) Done() bool { return len(t.created)+len(t.moved) == 0 }
 
-// Record notes the result of the auction that [Auctioneer.NextTrialLot] has prepared.
-func (t *Trial) Record(result bidding.Result) {
+// noteResult assumes the tasks that an auction has placed, and marks all its slots as done.
+func (t *Trial) noteResult(result bidding.Result) {
 	done := map[int]bool{}
 	for _, unplaced := range result.Unplaced {
 		done[unplaced.Slot] = true

@@ -42,7 +42,6 @@ type queueFacts interface {
 	TurnOf(k record.SlotKey) *world.Turn
 	Node(id api.NodeID) *world.Node
 	IsSuitable(n *world.Node, j *record.Job, k record.SlotKey) bool
-	VacancyOf(k record.SlotKey) *world.Vacancy
 	WhyNoSecret(j *record.Job) *reason.Reason
 	WhyPortTaken(n *world.Node, j *record.Job) *reason.Reason
 }
@@ -109,6 +108,7 @@ type Waiter struct {
 	Seat  Seat
 
 	Replaces world.Cause // why the slot's running instance has to be replaced; zero if there is none
+	target   api.NodeID  // the only node that suits the replacement, or ""
 
 	// For ClassBatch: the project's share of the cluster before this task starts, and when the project last started a task.
 	share     float64

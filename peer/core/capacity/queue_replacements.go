@@ -34,6 +34,7 @@ func (r QueueRules) addReplacements(queue *Queue, bidJob string) {
 		}
 
 		waiter := r.replacementWaiter(job, key, turn.Cause)
+		waiter.target = turn.To
 		queue.Waiters = append(queue.Waiters, waiter)
 		if first := queue.first[key.Job]; first == nil || waiter.Compare(first) < 0 {
 			queue.first[key.Job] = waiter
@@ -52,8 +53,11 @@ func (r QueueRules) replacementWaiter(job *record.Job, key record.SlotKey, cause
 	}
 }
 
-// suits reports whether more capacity on the node could help the waiter.
-func (r QueueRules) suits(node *world.Node, waiter *Waiter) bool {
+// Suits reports whether more capacity on the node could help the waiter.
+func (r QueueRules) Suits(node *world.Node, waiter *Waiter) bool {
+	if waiter.target != "" && waiter.target != node.ID {
+		return false
+	}
 	if waiter.Replaces == world.CauseMigration {
 		return r.facts.IsEligible(node, waiter.Job) // the data follows
 	}

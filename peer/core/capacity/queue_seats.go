@@ -163,8 +163,8 @@ func (s *seating) chooseSeat(waiter *Waiter) Seat {
 	}
 
 	// Otherwise wait for other tasks to move away, or to exit.
-	if vacancy := s.rules.facts.VacancyOf(waiter.Key); vacancy != nil && vacancy.Room.Held {
-		return Seat{Node: vacancy.Room.Node}
+	if place := s.rules.memory[waiter.Key].Place(); place != nil && place.Room.Held {
+		return Seat{Node: place.Room.Node}
 	}
 	return Seat{Node: s.reserveNode(waiter)}
 }
@@ -262,7 +262,7 @@ func (s seatScore) beats(other seatScore) bool {
 // canRun reports whether the node meets all requirements of a waiting task, apart from free capacity.
 func (s *seating) canRun(node *world.Node, waiter *Waiter) bool {
 	job := waiter.Job
-	if !s.rules.suits(node, waiter) {
+	if !s.rules.Suits(node, waiter) {
 		return false
 	}
 	if s.rules.facts.WhyPortTaken(node, job) != nil {
@@ -291,8 +291,8 @@ func (s *seating) countTasks(j *record.Job, id api.NodeID) int {
 // expectedCapacityFor returns the capacity that the waiter can expect to become available. The result is cached by priority.
 func (s *seating) expectedCapacityFor(waiter *Waiter) *expectedCapacity {
 	priority := waiter.Job.Spec.Priority
-	if waiter.Replaces == world.CauseUpdate {
-		priority = -api.MaxPriority // an update preempts nothing
+	if waiter.Replaces == world.CauseUpdate || waiter.Replaces == world.CauseSpread {
+		priority = -api.MaxPriority // these preempt nothing
 	}
 	if s.expected[priority] == nil {
 		s.expected[priority] = s.rules.sumExpectedCapacity(priority)

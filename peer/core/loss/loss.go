@@ -5,6 +5,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core/reason"
+	"github.com/exitae337/orchestergo/peer/core/rebalance"
 	"github.com/exitae337/orchestergo/peer/core/volumes"
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
@@ -14,6 +15,7 @@ import (
 func Of(w *world.World, id api.NodeID, missingImages map[string]string) api.NodeLoss {
 	c := clusterOf(w)
 	f := c.forecastWithout(c.nodeByID(id), missingImages)
+	f.plansMoves = true
 	result := f.result()
 	result.Tasks = append(result.Tasks, f.tasksLosingLeases()...)
 	return result
@@ -51,6 +53,7 @@ type forecast struct {
 	displaced     []*displacedTask  // the tasks of the lost node
 	victims       []*displacedTask  // the tasks that are preempted in the simulation
 	overfilled    []api.Overfill
+	plansMoves    bool // false in [Risky], where a plan for each node would cost too much
 }
 
 // A displacedTask is a task that needs another node.
@@ -104,6 +107,18 @@ func (c *cluster) forecastWithout(lost *node, missingImages map[string]string) *
 // result decides the remaining outcomes and returns the API representation of the forecast.
 func (f *forecast) result() api.NodeLoss {
 	f.decideByCapacity()
+
+	// A task that fits nowhere is not certain to stay down if the mover can make room for it.
+	findRoom := rebalance.RoomWithout(f.World, f.lost.ID)
+	for _, t := range f.displaced {
+		if !f.plansMoves || t.fate != api.FateDown || t.lacks != api.LackRoom || t.failsOver {
+			continue
+		}
+		if id := findRoom(t.job, t.Key); id != "" {
+			t.setOutcome(api.FateCompetes, api.LackRoom, reason.New(reason.LossNeedsMoves, f.NameOf(id)))
+		}
+	}
+
 	f.followOwners()
 	out := api.NodeLoss{Node: f.lost.ID, NodeName: f.NameOf(f.lost.ID), Tasks: []api.TaskFate{}, Overfilled: f.overfilled}
 	for _, s := range slices.Concat(f.displaced, f.victims) {

@@ -9,9 +9,15 @@ import (
 // This file gives planned replacements their places in the queue.
 
 // TurnUpdates returns the changes that the caller must apply to the turns in w.Memory before it builds the queue. A zero
-// value deletes a turn.
-func TurnUpdates(w *world.World) map[record.SlotKey]world.Turn {
+// value deletes a turn. The optional turns are those of the mover, and last while their tasks are settled.
+func TurnUpdates(w *world.World, optional map[record.SlotKey]world.Turn) map[record.SlotKey]world.Turn {
 	updates := map[record.SlotKey]world.Turn{}
+	for key, turn := range optional {
+		job := w.Job(key.Job)
+		if job != nil && job.WantsSlot(key.Slot) && w.IsSettled(job, key) && w.AssignmentOf(key).Epoch() == turn.Epoch {
+			updates[key] = turn
+		}
+	}
 	for _, job := range w.Jobs {
 		addTurns(w, job, updates)
 	}
@@ -25,7 +31,7 @@ func TurnUpdates(w *world.World) map[record.SlotKey]world.Turn {
 		// An unchanged turn keeps its age and its seat.
 		turn := updates[key]
 		sameReplacement := turn.Cause == stored.Cause && turn.Epoch == stored.Epoch && turn.Hash == stored.Hash
-		if sameReplacement && turn.Behind == stored.Behind {
+		if sameReplacement && turn.Behind == stored.Behind && turn.To == stored.To {
 			delete(updates, key)
 		} else {
 			updates[key] = turn

@@ -139,11 +139,12 @@ func allowsAnother(spec *api.Job, tasks int) bool {
 func (l *layout) planRoom(waiter *capacity.Waiter, limit int, filter func(api.NodeID) bool) (*room.Node, []room.Move) {
 	job := waiter.Job
 	siblings := l.job(job).Spread.Nodes
+	rules := capacity.Queueing(l.w)
 
 	var candidates []*room.Node
 	for _, candidate := range l.nodes {
 		node := l.w.Node(candidate.ID)
-		suits := filter(node.ID) && job.Spec.Resources.Fits(node.Capacity) && l.w.IsSuitable(node, job, waiter.Key)
+		suits := filter(node.ID) && job.Spec.Resources.Fits(node.Capacity) && rules.Suits(node, waiter)
 		if suits && allowsAnother(&job.Spec, siblings[node.ID]) && l.w.WhyPortTaken(node, job) == nil {
 			candidates = append(candidates, candidate)
 		}
@@ -174,21 +175,34 @@ func blockedWaiters(w *world.World, waiters []*capacity.Waiter) []*capacity.Wait
 	var blocked []*capacity.Waiter
 	jobs := map[string]bool{}
 	for _, waiter := range waiters {
-		vacancy := w.VacancyOf(waiter.Key)
-		if waiter.Seat.Ready || vacancy == nil || !rules.IsInQueue(waiter.Job, waiter.Key) {
+		place := w.Memory[waiter.Key].Place()
+		if waiter.Seat.Ready || place == nil || !w.MayGetRoom(waiter.Job, waiter.Key) {
+			continue
+		}
+		if waiter.Replaces == 0 && !rules.IsInQueue(waiter.Job, waiter.Key) {
 			continue
 		}
 
 		// While the queue advances by itself, moves would gain only seconds.
-		awaitsExits := waiter.Seat.Node != "" && !vacancy.Room.Held && w.Now.Sub(vacancy.ReservedSince) < reservationWait
+		awaitsExits := waiter.Seat.Node != "" && !place.Room.Held && w.Now.Sub(place.ReservedSince) < reservationWait
 		if awaitsExits || len(jobs) == maxBlockedJobs {
 			break
 		}
 
-		if jobs[waiter.Key.Job] || rules.LacksOnlyCapacity(waiter.Job, waiter.Key) {
+		if jobs[waiter.Key.Job] || fitsAnEmptyNode(w, rules, waiter) {
 			jobs[waiter.Key.Job] = true
 			blocked = append(blocked, waiter)
 		}
 	}
 	return blocked
+}
+
+// fitsAnEmptyNode reports whether some node could run the waiter if it had no other tasks.
+func fitsAnEmptyNode(w *world.World, rules capacity.QueueRules, waiter *capacity.Waiter) bool {
+	for _, node := range w.Nodes {
+		if waiter.Job.Spec.Resources.Fits(node.Capacity) && rules.Suits(node, waiter) {
+			return true
+		}
+	}
+	return false
 }

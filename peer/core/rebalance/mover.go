@@ -25,6 +25,8 @@ const (
 	// The time between two scans of the jobs, without and with moves in prospect.
 	idleScan = 10 * time.Second
 	busyScan = time.Second
+	// busyDrain is how long a blocked replacement counts as having moves in prospect.
+	busyDrain = 10 * time.Minute
 )
 
 // A Mover decides the moves that need no command. Every node has one. The zero value is ready to use.
@@ -32,9 +34,10 @@ type Mover struct {
 	nodes    map[api.NodeID]*nodeHistory
 	refusals map[Refusal]failures // by job and target
 
-	stackedSince map[string]time.Time // since when this node could have spread each of its jobs
-	room         *roomPlan            // nil unless moves can help a waiting task
-	failedRooms  map[string]failures  // by the waiting job
+	stackedSince map[string]time.Time          // since when each job could have been spread
+	turns        map[record.SlotKey]world.Turn // see [Mover.Turns]
+	room         *roomPlan                     // nil unless moves can help a waiting task
+	failedRooms  map[string]failures           // by the waiting job
 
 	scannedAt time.Time
 	blocked   []record.SlotKey // the waiting tasks of that scan
@@ -87,8 +90,7 @@ func (m *Mover) Step(w *world.World, waiters []*capacity.Waiter) []Move {
 		m.failedRooms = map[string]failures{}
 	}
 
-	alive, all := w.MembersAlive()
-	hasMajority := 2*alive > all || w.Bug == planted.MovesInMinority
+	hasMajority := seesMajority(w)
 	m.observeNodes(w, !hasMajority && hasLostNode(w))
 	m.followRoom(w)
 
@@ -96,6 +98,8 @@ func (m *Mover) Step(w *world.World, waiters []*capacity.Waiter) []Move {
 	if !m.beginScan(w, blocked) {
 		return nil
 	}
+
+	m.turns = nil
 	if len(OutdatedNodes(w)) > 0 {
 		m.room = nil
 		m.stackedSince = nil
@@ -120,6 +124,12 @@ func (m *Mover) Step(w *world.World, waiters []*capacity.Waiter) []Move {
 	})
 }
 
+// seesMajority reports whether more than half of the members are alive.
+func seesMajority(w *world.World) bool {
+	alive, all := w.MembersAlive()
+	return 2*alive > all || w.Bug == planted.MovesInMinority
+}
+
 // beginScan reports whether it is time to look for moves, and notes the scan if so. A newly blocked task
 // cannot wait for that time, because commands give up on a task for which nothing is being done.
 func (m *Mover) beginScan(w *world.World, blocked []*capacity.Waiter) bool {
@@ -138,6 +148,11 @@ func (m *Mover) beginScan(w *world.World, blocked []*capacity.Waiter) bool {
 	var keys []record.SlotKey
 	for _, waiter := range blocked {
 		keys = append(keys, waiter.Key)
+
+		// The jobs that have to make way may be part of the same drain, and can move as soon as they have settled.
+		if turn := w.TurnOf(waiter.Key); turn != nil && w.Now.Sub(turn.Place.Since).Abs() < busyDrain {
+			interval = busyScan
+		}
 	}
 	if w.Now.Sub(m.scannedAt).Abs() < interval && slices.Equal(keys, m.blocked) {
 		return false

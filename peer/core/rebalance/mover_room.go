@@ -1,6 +1,7 @@
 package rebalance
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 	"time"
@@ -29,6 +30,8 @@ type roomPlan struct {
 	moved     []record.SlotKey     // the residents whose moves have begun
 	remaining []Move
 	deadline  time.Time
+
+	pausedUntil time.Time // as in [world.Room]
 }
 
 // isHeld reports whether the plan, which may be nil, is being carried out.
@@ -49,7 +52,8 @@ func (m *Mover) Room() (record.SlotKey, world.Room) {
 		tasks = append(tasks, move.Key.String())
 	}
 	slices.Sort(tasks)
-	return plan.waiter, world.Room{Node: plan.node, Tasks: strings.Join(slices.Compact(tasks), ", "), Held: plan.isHeld()}
+	names := strings.Join(slices.Compact(tasks), ", ")
+	return plan.waiter, world.Room{Node: plan.node, Tasks: names, Held: plan.isHeld(), PausedUntil: plan.pausedUntil}
 }
 
 // followRoom notes which tasks have left the plan's node. It ends the plan once the task no longer waits,
@@ -59,10 +63,15 @@ func (m *Mover) followRoom(w *world.World) {
 	if plan == nil {
 		return
 	}
-	if w.VacancyOf(plan.waiter) == nil {
+	if w.Memory[plan.waiter].Place() == nil {
 		m.room = nil
 		m.scannedAt = time.Time{}
 		return
+	}
+
+	// A task with data takes its capacity only once the data has arrived.
+	if task := w.AssignmentOf(plan.waiter); task != nil && task.MigrationProgress != "" {
+		plan.deadline = w.Now.Add(roomTimeout)
 	}
 
 	failed := !w.Node(plan.node).Up()
@@ -139,7 +148,7 @@ func (m *Mover) makeRoom(w *world.World, waiters, blocked []*capacity.Waiter, ma
 }
 
 // newRoomPlan returns the plan for the first blocked task that automatic moves can help, or else for the
-// first that orch rebalance can help. It returns nil if there is neither.
+// first that orch rebalance can help or whose moves have just failed. It returns nil if there is none.
 func (m *Mover) newRoomPlan(w *world.World, waiters, blocked []*capacity.Waiter, mayAct bool) *roomPlan {
 	if len(blocked) == 0 {
 		return nil
@@ -149,21 +158,20 @@ func (m *Mover) newRoomPlan(w *world.World, waiters, blocked []*capacity.Waiter,
 	byUser := newLayout(w, waiters, w.CurrentJobs(), userScope(w, nil))
 	for _, waiter := range blocked {
 		_, steps := byUser.planRoom(waiter, room.MaxMoves, anyNode)
-		if len(steps) == 0 {
-			continue
-		}
-		if suggestion == nil {
-			suggestion = byUser.roomPlanOf(waiter, steps)
+		if len(steps) > 0 {
+			m.noteMissedFailure(w, waiter.Key.Job)
 		}
 
-		m.noteMissedFailure(w, waiter.Key.Job)
 		failed := m.failedRooms[waiter.Key.Job]
-		if !mayAct || failed.isPausing(Delay, w.Now) {
+		if suggestion == nil {
+			suggestion = byUser.suggest(waiter, steps, failed)
+		}
+		if len(steps) == 0 || !mayAct || failed.isPausing(Delay, w.Now) {
 			continue
 		}
 
 		// After a failure, another node is tried first.
-		l := newLayout(w, waiters, w.CurrentJobs(), m.roomScope(w, waiter))
+		l := newLayout(w, waiters, w.CurrentJobs(), m.roomScope(w, waiter.Job.Spec.Priority))
 		isSteady := func(id api.NodeID) bool { return m.isSteady(w, id, 0) }
 		_, steps = l.planRoom(waiter, room.MaxMoves, func(id api.NodeID) bool { return id != failed.node && isSteady(id) })
 		if len(steps) == 0 && failed.count > 0 {
@@ -176,6 +184,19 @@ func (m *Mover) newRoomPlan(w *world.World, waiters, blocked []*capacity.Waiter,
 		}
 	}
 	return suggestion
+}
+
+// suggest returns a plan that only tells users of the possible steps, or of a recent failure. It is nil if there is neither.
+func (l *layout) suggest(waiter *capacity.Waiter, steps []room.Move, failed failures) *roomPlan {
+	var plan *roomPlan
+	if len(steps) > 0 {
+		plan = l.roomPlanOf(waiter, steps)
+	}
+	if failed.isPausing(Delay, l.w.Now) {
+		plan = cmp.Or(plan, &roomPlan{waiter: waiter.Key, node: failed.node})
+		plan.pausedUntil = failed.last.Add(doubled(Delay, failed.count-1))
+	}
+	return plan
 }
 
 // roomPlanOf returns the plan that consists of the steps, of which there is at least one.
@@ -203,7 +224,7 @@ func (m *Mover) replan(w *world.World, waiters []*capacity.Waiter) {
 
 	i := slices.IndexFunc(waiters, func(waiter *capacity.Waiter) bool { return waiter.Key == plan.waiter })
 	if plan.automatic && i >= 0 && !waiters[i].Seat.Ready {
-		l := newLayout(w, waiters, w.CurrentJobs(), m.roomScope(w, waiters[i]))
+		l := newLayout(w, waiters, w.CurrentJobs(), m.roomScope(w, waiters[i].Job.Spec.Priority))
 		_, steps := l.planRoom(waiters[i], room.MaxMoves-len(plan.moved), func(id api.NodeID) bool { return id == plan.node })
 		for _, step := range steps {
 			plan.remaining = append(plan.remaining, l.moveOf(step, plan.waiter))
@@ -215,19 +236,25 @@ func (m *Mover) replan(w *world.World, waiters []*capacity.Waiter) {
 	}
 }
 
-// roomScope returns which tasks may move by themselves for a waiting task.
-func (m *Mover) roomScope(w *world.World, waiter *capacity.Waiter) scope {
+// priorityScope returns which tasks may move by themselves for a waiting task of the given priority.
+func priorityScope(w *world.World, priority int) scope {
 	// A node of another release may neither make its moves nor keep the capacity.
 	isMixed := false
 	for _, node := range w.Nodes {
 		isMixed = isMixed || node.Alive && node.Version != w.Node(w.Self).Version
 	}
 
-	s := m.withBackoff(w, automaticScope(w))
+	s := automaticScope(w)
 	mayMove := s.mayMove
 	s.mayMove = func(job *record.Job, task *record.Assignment) bool {
-		return !isMixed && job.Spec.Priority <= waiter.Job.Spec.Priority && mayMove(job, task)
+		return !isMixed && job.Spec.Priority <= priority && mayMove(job, task)
 	}
+	return s
+}
+
+// roomScope narrows priorityScope to the moves that may begin now.
+func (m *Mover) roomScope(w *world.World, priority int) scope {
+	s := m.withBackoff(w, priorityScope(w, priority))
 
 	// A coordinator that has just started trusts no target yet, and would not make its move.
 	mayReceive := s.mayReceive

@@ -2,6 +2,7 @@ package rebalance
 
 import (
 	"cmp"
+	"slices"
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
@@ -15,18 +16,21 @@ import (
 
 // This file chooses the moves that take stacked replicas apart. Each adds a node or a zone to its job, so the moves end.
 
-// spread returns one move for each of this node's jobs that could have been spread further for [Delay].
+// spread returns one move for each job that could have been spread further for [Delay].
 func (m *Mover) spread(w *world.World, waiters []*capacity.Waiter) []Move {
 	s := automaticScope(w)
 	previous := m.stackedSince
 	m.stackedSince = map[string]time.Time{}
+
+	// Queued batch tasks take any capacity as soon as it is free. A move then needs a place in the queue, which all nodes have to know.
+	hasBacklog := slices.ContainsFunc(waiters, isBatch)
 
 	var due []*record.Job
 	for _, job := range w.CurrentJobs() {
 		if job.Spec.Replicas < 2 || !bidding.KeepsApart(&job.Spec) || !isStacked(w, job) {
 			continue
 		}
-		if w.Coordinator(job) != w.Self || !hasUnusedNode(w, job, s) {
+		if w.Coordinator(job) != w.Self && !hasBacklog || !hasUnusedNode(w, job, s, hasBacklog) {
 			continue
 		}
 
@@ -40,9 +44,21 @@ func (m *Mover) spread(w *world.World, waiters []*capacity.Waiter) []Move {
 		return nil
 	}
 
+	s = m.withBackoff(w, s)
+	if hasBacklog {
+		m.turns = spreadTurns(w, waiters, due, s)
+	}
+
 	var moves []Move
-	l := newLayout(w, waiters, due, m.withBackoff(w, s))
+	l := newLayout(w, waiters, due, s)
 	for _, job := range due {
+		// The job's own seat is free for it.
+		for _, waiter := range waiters {
+			if waiter.Key.Job == job.Spec.Name && waiter.Replaces == world.CauseSpread && waiter.Seat.Fits {
+				l.reserve(waiter.Seat.Node, api.Resources{}.Sub(waiter.Seat.Held))
+			}
+		}
+
 		if step := l.bestSpread(l.job(job)); step.To != nil {
 			move := l.moveOf(step, record.SlotKey{})
 			move.Spreads = true
@@ -51,6 +67,36 @@ func (m *Mover) spread(w *world.World, waiters []*capacity.Waiter) []Move {
 		}
 	}
 	return moves
+}
+
+// Turns returns the places in the queue of the moves that compete with batch tasks. The caller must not modify the result.
+func (m *Mover) Turns() map[record.SlotKey]world.Turn { return m.turns }
+
+// isBatch reports whether the waiter is a batch task.
+func isBatch(waiter *capacity.Waiter) bool { return waiter.Job.Lifecycle().Batch }
+
+// spreadTurns returns a turn for the move that each of the jobs could make if there were no batch tasks.
+func spreadTurns(w *world.World, waiters []*capacity.Waiter, jobs []*record.Job, s scope) map[record.SlotKey]world.Turn {
+	ahead := slices.DeleteFunc(slices.Clone(waiters), func(t *capacity.Waiter) bool { return isBatch(t) || t.Replaces == world.CauseSpread })
+	l := newLayout(w, ahead, jobs, s)
+	for _, job := range w.CurrentJobs() {
+		if !job.Lifecycle().Batch {
+			continue
+		}
+		for task := range liveTasks(w, job) {
+			l.reserve(task.Owner(), api.Resources{}.Sub(job.SpecOfTask(task).Resources))
+		}
+	}
+
+	turns := map[record.SlotKey]world.Turn{}
+	for _, job := range jobs {
+		if step := l.bestSpread(l.job(job)); step.To != nil {
+			move := l.moveOf(step, record.SlotKey{})
+			turns[move.Key] = world.Turn{Cause: world.CauseSpread, Epoch: move.Epoch, Hash: job.Hash, To: move.To, Place: world.Vacancy{Since: w.Now}}
+			step.Apply()
+		}
+	}
+	return turns
 }
 
 // isSpreadNear reports whether some job's moves are about to begin, or have begun lately. A job that stays
@@ -81,7 +127,8 @@ func isStacked(w *world.World, job *record.Job) bool {
 
 // hasUnusedNode reports whether a node with capacity would add a node or a zone to the job, if one of
 // its movable tasks went there. It needs no layout, which costs a pass over all tasks of the cluster.
-func hasUnusedNode(w *world.World, job *record.Job, s scope) bool {
+// With afterBatch, the capacity of batch tasks counts too.
+func hasUnusedNode(w *world.World, job *record.Job, s scope, afterBatch bool) bool {
 	spread := emptySpread(&job.Spec)
 	for task := range liveTasks(w, job) {
 		spread.Nodes[task.Owner()]++
@@ -99,14 +146,19 @@ func hasUnusedNode(w *world.World, job *record.Job, s scope) bool {
 		return mayMove
 	}
 
+	var full []api.NodeID
 	for id, node := range w.Nodes {
 		standing := spread.Standing(id, node.ZoneOf(job))
 		isUnused := standing.ZoneTasks == 0 || standing.NodeTasks == 0 && sharesNode
-		if isUnused && job.Spec.Resources.Fits(node.Free) && s.mayReceive(job, id) {
+		if !isUnused || !s.mayReceive(job, id) {
+			continue
+		}
+		if job.Spec.Resources.Fits(node.Free) {
 			return true
 		}
+		full = append(full, id)
 	}
-	return false
+	return afterBatch && len(full) > 0 && capacity.Queueing(w).ExpectsCapacity(job.Spec.Resources, full)
 }
 
 // bestSpread returns the move from the job's most crowded node to the best unused one, or the zero Move.

@@ -17,7 +17,7 @@ import (
 // waiting tasks to the model, so that later moves do not take their capacity.
 func (c *cluster) makeRoom(w *world.World, waiters []*capacity.Waiter, s scope) []Move {
 	// The queue is that of the last tick.
-	waiters = slices.DeleteFunc(slices.Clone(waiters), func(t *capacity.Waiter) bool { return !w.AwaitsNode(t.Job, t.Key) })
+	waiters = slices.DeleteFunc(slices.Clone(waiters), func(t *capacity.Waiter) bool { return !w.MayGetRoom(t.Job, t.Key) })
 	if len(waiters) == 0 {
 		return nil
 	}

@@ -78,8 +78,8 @@ func SlotsToStop(w *world.World, job *record.Job) []api.PlanSlot {
 }
 
 // FillPlan writes the placements of a dry run into job.Plan. Each task to be created or moved gets the node that would run
-// it, or the reason why no node would.
-func FillPlan(w *world.World, job api.Job, result bidding.Result) {
+// it, or the reason why no node would. The notes, by slot, are added to the reasons of placed tasks.
+func FillPlan(w *world.World, job api.Job, result bidding.Result, notes map[int]*reason.Reason) {
 	plansByTask := map[string]*api.PlanSlot{}
 	for i := range job.Plan.Slots {
 		plan := &job.Plan.Slots[i]
@@ -95,6 +95,7 @@ func FillPlan(w *world.World, job api.Job, result bidding.Result) {
 		plan.NodeName = w.NameOf(placed.Node)
 		plan.Score = placed.Score
 		plan.StopFirst = placed.StopFirst
+		plan.Reason = reason.Join(plan.Reason, notes[placed.Slot].String())
 		if placed.Preemption != nil {
 			plan.Reason = reason.Join(plan.Reason, placed.Preemption.String())
 		}

@@ -81,6 +81,11 @@ func outlastsOtherTasks(w *world.World, job *record.Job, assignment *record.Assi
 
 // whyNotMoved returns a reason if an up-to-date task should leave its node but cannot, or nil.
 func whyNotMoved(w *world.World, job *record.Job, key record.SlotKey, assignment *record.Assignment) *reason.Reason {
+	room := w.RoomFor(key)
+	if room.Held {
+		return nil // see whyReplacementWaits
+	}
+
 	// The task may be held on its node by data or by the task whose network it joins.
 	if w.WantsSlot(job, key.Slot) && !job.Lifecycle().Global {
 		if why := whyDataBlocksMove(w, job, assignment); why != nil {
@@ -100,7 +105,7 @@ func whyNotMoved(w *world.World, job *record.Job, key record.SlotKey, assignment
 
 	lastTry := w.SlotMemoryOf(key).BlockedMove
 	if lastTry.Why != "" && stayStillApplies(w, job, assignment, lastTry) {
-		return reason.New(reason.CannotMove, lastTry.Why)
+		return reason.New(reason.CannotMove, reason.Join(lastTry.Why, w.DescribeRoom(room).String()))
 	}
 	return nil
 }
@@ -145,7 +150,13 @@ func WhyDataSplit(w *world.World, job *record.Job, key record.SlotKey) *reason.R
 // whyReplacementWaits explains a temporary delay in moving or updating a task. It returns nil if there is none.
 func whyReplacementWaits(w *world.World, job *record.Job, key record.SlotKey) *reason.Reason {
 	if sibling := awaitedSibling(w, key); sibling != nil {
+		if job.Lifecycle().Batch {
+			return reason.New(reason.ReplacedSoon, reason.New(reason.WaitsForBatchTask, sibling.Key))
+		}
 		return reason.New(reason.ReplacedSoon, reason.New(reason.WaitsForSibling, sibling.Key))
+	}
+	if w.TurnOf(key) != nil && w.AwaitsRoom(key) {
+		return reason.New(reason.ReplacedSoon, w.DescribeRoom(w.RoomFor(key)))
 	}
 
 	// Another node may still be preparing, for example by pulling the image.

@@ -39,13 +39,13 @@ func WhyWaits(w *world.World, job *record.Job, key record.SlotKey) *reason.Reaso
 func whyVacant(w *world.World, vacancy *world.Vacancy, assignment *record.Assignment) *reason.Reason {
 	room := vacancy.Room
 	var advice string
-	if room.Node != "" && vacancy.Why != "" {
-		advice = reason.New(reason.RebalanceWouldFit, room.Tasks, w.NameOf(room.Node)).String()
+	if vacancy.Why != "" {
+		advice = w.DescribeRoom(room).String()
 	}
 
 	// Capacity is being freed. Put that first, because a reason code describes the first part of the text.
 	if room.Held {
-		moving := reason.New(reason.MakingRoom, room.Tasks, w.NameOf(room.Node))
+		moving := w.DescribeRoom(room)
 		return reason.Stored(reason.Join(moving.String(), whyPreempted(assignment)), reason.KindAwaitsRoom)
 	}
 	if vacancy.FreeingCapacity {

@@ -61,7 +61,7 @@ func (m *Manager) dueMigrations(w *world.World) (actions []action.Action) {
 		if state == nil || !state.isDue(w.Now) {
 			continue
 		}
-		if !isItsTurn(w, move) {
+		if !isItsTurn(w, move) || move.To == "" && slices.ContainsFunc(move.Slots, w.AwaitsRoom) {
 			continue
 		}
 

@@ -94,9 +94,13 @@ func whyTiedToNode(w *World, job *record.Job, key record.SlotKey) *reason.Reason
 func (w *World) WhyUnsettled(job *record.Job) *reason.Reason {
 	for slot := range w.DesiredSlots(job) {
 		key := job.Slot(slot)
-		if !w.IsSettled(job, key) && w.Condition(job, key) != WillNotRun {
-			return reason.New(reason.StaysUnsettled, key)
+		if w.IsSettled(job, key) || w.Condition(job, key) == WillNotRun {
+			continue
 		}
+		if job.HasCanaries() {
+			return reason.New(reason.StaysCanaries, job.Spec.Name)
+		}
+		return reason.New(reason.StaysUnsettled, key)
 	}
 	return nil
 }

@@ -18,17 +18,19 @@ const (
 	CauseEviction                   // its node is draining or leaving, or the job's placement rules exclude that node
 	CauseMigration                  // as CauseEviction, but its node has to send its volumes ahead
 	CauseUpdate                     // it runs an older version of the job
+	CauseSpread                     // it shares its node or zone with a replica, and batch tasks compete for the unused one
 )
 
 // A Turn is the place of a planned replacement, first among those of its job, and then in the queue. Every node keeps
 // it, so that bidders withhold capacity, and a new coordinator does not start the wait again.
 type Turn struct {
 	Cause Cause
-	Epoch uint64 // the attempt to replace
-	Hash  string // the template hash of the replacement
+	Epoch uint64     // the attempt to replace
+	Hash  string     // the template hash of the replacement
+	To    api.NodeID // the target, for CauseSpread
 
 	Behind record.SlotKey // a task of the job that has to be ready first; zero once the replacement is in the queue
-	Place  Vacancy        // since when the replacement is in the queue, and its seat. The other fields are unused
+	Place  Vacancy        // since when the replacement is in the queue, its seat and its room. The other fields are unused
 }
 
 // IsQueued reports whether the replacement lacks only a node.

@@ -209,6 +209,8 @@ func (w *World) WhyUnserved(job *record.Job, task *record.Assignment) *reason.Re
 		return reason.New(reason.AttemptFailed, task.RunEpoch(), task.Reason)
 	case task.Preempted():
 		return reason.FromText(task.Reason)
+	case task.State == api.Stopped && w.Node(task.Owner()).IsEvacuating():
+		return whyOwnerUnusable(w, job, task)
 	case !task.State.Live():
 		return reason.New(reason.TaskWas, task.State)
 	}

@@ -7,6 +7,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/bidding"
 	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/status"
 	"github.com/exitae337/orchestergo/peer/internal/state"
 )
@@ -14,7 +15,7 @@ import (
 // maxTrialTime is how long a dry run holds one auction after another. It then places the remaining tasks in a single one.
 const maxTrialTime = 5 * time.Second
 
-// Plan says what a write would do, see api.Service. It holds only one auction, because clients also call it to check each real write.
+// Plan says what a write would do, see api.Service. It auctions all tasks at once, because clients also call it to check each real write.
 func (rq *Requests) Plan(ctx context.Context, spec api.Job, create bool, o api.WriteOptions) (api.Job, error) {
 	job, trial, err := rq.beginPlan(ctx, spec, create, o)
 	if err != nil {
@@ -36,7 +37,7 @@ func (rq *Requests) PlanAfter(ctx context.Context, spec api.Job, assumed []api.A
 	if err != nil {
 		return job, err
 	}
-	trial.Assume(assumed...)
+	rq.state.Read(func(c *core.Core) { c.Auctioneer.AssumeEarlierRuns(trial, assumed, time.Now()) })
 	return job, rq.holdTrial(ctx, job, trial, maxTrialTime)
 }
 
@@ -56,8 +57,10 @@ func (rq *Requests) holdTrial(ctx context.Context, job api.Job, trial *core.Tria
 		lot := state.Get(rq.state, func(c *core.Core) bidding.Lot { return c.Auctioneer.NextTrialLot(trial, atOnce, time.Now()) })
 		narrow(&lot)
 		result, _ := rq.parts.Auctioneer.Hold(ctx, lot)
-		trial.Record(result)
-		status.FillPlan(rq.state.View(), job, result)
+
+		var notes map[int]*reason.Reason
+		rq.state.Read(func(c *core.Core) { result, notes = c.Auctioneer.EndTrialLot(trial, result, time.Now()) })
+		status.FillPlan(rq.state.View(), job, result, notes)
 	}
 	return nil
 }

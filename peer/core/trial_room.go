@@ -1,0 +1,109 @@
+package core
+
+import (
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/bidding"
+	"github.com/exitae337/orchestergo/peer/core/capacity"
+	"github.com/exitae337/orchestergo/peer/core/reason"
+	"github.com/exitae337/orchestergo/peer/core/rebalance"
+	"github.com/exitae337/orchestergo/peer/core/world"
+)
+
+// This file predicts what a cluster does for a task that finds no free capacity: it moves other tasks, waits, or stops the old task first.
+
+// maxTrialRooms is for how many tasks a dry run plans moves. The core is locked meanwhile.
+const maxTrialRooms = 64
+
+// AssumeEarlierRuns makes a trial count the results of earlier dry runs, which must be valid. These do not list the moves that made
+// room for them, so the moves are planned again.
+func (au *Auctioneer) AssumeEarlierRuns(t *Trial, tasks []api.AssumedTask, now time.Time) {
+	if len(tasks) == 0 || t.Done() {
+		return
+	}
+
+	w := au.view(now)
+	t.Assume(tasks...)
+	t.assumeMoves(w, au.mover.Forecast(w, t.job, api.MaxPriority, t.assumed).ImpliedMoves())
+}
+
+// EndTrialLot notes the result of the auction that [Auctioneer.NextTrialLot] has prepared. It returns that result without the slots
+// that get another auction, and by slot what has to happen before a placed task starts.
+func (au *Auctioneer) EndTrialLot(t *Trial, result bidding.Result, now time.Time) (bidding.Result, map[int]*reason.Reason) {
+	w := au.view(now)
+	notes := map[int]*reason.Reason{}
+	for _, placed := range result.Placed {
+		notes[placed.Slot] = t.describeStart(w, placed)
+	}
+
+	// The moves must not count on the capacity that this auction has given away.
+	t.noteResult(bidding.Result{Placed: result.Placed})
+	result.Unplaced = t.makeRoom(w, &au.mover, result.Unplaced)
+	t.noteResult(bidding.Result{Unplaced: result.Unplaced})
+	return result, notes
+}
+
+// makeRoom assumes the moves that the mover would make for unplaced slots, and returns the slots that no moves help.
+func (t *Trial) makeRoom(w *world.World, mover *rebalance.Mover, unplaced []bidding.UnplacedSlot) (hopeless []bidding.UnplacedSlot) {
+	var forecast *rebalance.Forecast
+	for i, slot := range unplaced {
+		task := w.AssignmentOf(t.job.Slot(slot.Slot))
+		isUpdate := task != nil && !task.IsUpToDate(t.job) && slices.Contains(t.moved, slot.Slot)
+		if isUpdate || t.gotRoom[slot.Slot] || len(t.gotRoom) == maxTrialRooms {
+			hopeless = append(hopeless, slot)
+			continue
+		}
+
+		if forecast == nil {
+			forecast = mover.Forecast(w, t.job, t.job.Spec.Priority, t.assumed)
+		}
+		followed := t.followedNode(w, slot.Slot)
+		moves, fits := forecast.Place(slot.Slot, func(id api.NodeID) bool { return followed == "" || id == followed })
+
+		// If the task fits although nothing has moved, the nodes have refused it for another reason.
+		if !fits || len(moves)+len(t.madeWay) == 0 {
+			return append(hopeless, unplaced[i:]...)
+		}
+
+		t.gotRoom[slot.Slot] = true
+		t.assumeMoves(w, moves)
+		for _, move := range moves {
+			t.madeWay[move.From] = append(t.madeWay[move.From], move.Key.String())
+		}
+	}
+	return hopeless
+}
+
+// assumeMoves makes the following auctions count the moved tasks on their new nodes.
+func (t *Trial) assumeMoves(w *world.World, moves []rebalance.Move) {
+	for _, move := range moves {
+		spec := &w.Job(move.Key.Job).Spec
+		t.Assume(api.AssumedTask{Task: move.Key.String(), Node: move.To, Image: spec.Image, Resources: spec.Resources})
+	}
+}
+
+// describeStart returns what has to happen before a placed task starts, or nil.
+func (t *Trial) describeStart(w *world.World, placed bidding.Placed) *reason.Reason {
+	if tasks := t.madeWay[placed.Node]; len(tasks) > 0 && t.gotRoom[placed.Slot] {
+		slices.Sort(tasks)
+		return reason.New(reason.WouldMakeRoom, strings.Join(tasks, ", "), w.NameOf(placed.Node))
+	}
+
+	task := w.AssignmentOf(t.job.Slot(placed.Slot))
+	stopsFirst := placed.StopFirst || t.job.Spec.StopFirst()
+	if task == nil || !stopsFirst || !slices.Contains(t.moved, placed.Slot) {
+		return nil
+	}
+	if overlapOf(w, t.job, task) == (world.Overlap{}) {
+		return reason.New(reason.WouldStopFirst)
+	}
+
+	rules := capacity.Queueing(w)
+	if rules.ExpectsCapacity(t.job.Spec.Resources, rules.NodesForSecondInstance(t.job, task)) {
+		return reason.New(reason.WouldWait, capacityWait)
+	}
+	return reason.New(reason.WouldLackCapacity)
+}
