@@ -24,7 +24,7 @@ func NewLeaveCommand(env *console.Env) *cobra.Command {
 		Short: "Permanently remove this node from its cluster",
 		Long: `Remove the connected node from its cluster. Its tasks move to other nodes first. The agent then
 notifies the other nodes, deletes its cluster secret and cluster state, and exits. The node's
-key is kept.
+key is kept. The default timeout begins again whenever the move makes progress.
 
 Named volumes move to other nodes, including those of jobs that are not running. Tasks that
 write to host directories do not move. The command lists them, explains how to move them, and
@@ -56,7 +56,10 @@ If ORCH_API has several addresses, only the first is used.`,
 					env.Report().Notef("no other node is ready to run the tasks of %s; remove their jobs, or run: orch leave --force; "+
 						"the last node to leave deletes the cluster's jobs and secrets; to cancel, run: orch node resume %[1]s", node.Name)
 				}
-				if err := console.NewWaiter(env, c, timeout).UntilLeft(ctx, node, force); err != nil {
+
+				waiter := console.NewWaiter(env, c, timeout)
+				waiter.RenewsTimeout = !cmd.Flags().Changed("timeout")
+				if err := waiter.UntilLeft(ctx, node, force); err != nil {
 					return err
 				}
 				env.Report().Notef("%s has left the cluster and is deleting its containers, their logs, the cluster secret, and its copy of the jobs "+

@@ -30,6 +30,7 @@ type uninstallCommand struct {
 	log     *machine.Log
 	yes     bool
 	timeout time.Duration
+	limited bool                                  // the user has given the timeout
 	listed  map[*machine.Machine][]api.VolumeCopy // the volumes that the cluster has on each machine, also those that orch has not made
 }
 
@@ -60,6 +61,7 @@ command is safe to run again.`,
 			if err != nil {
 				return err
 			}
+			c.limited = cmd.Flags().Changed("timeout")
 			if c.timeout < 0 {
 				return exit.Usagef("--timeout %s: must not be negative", c.timeout)
 			}
@@ -181,7 +183,12 @@ func (c *uninstallCommand) leave(ctx context.Context, m *machine.Machine, flag s
 	} else {
 		m.Notef("leaving the cluster")
 	}
-	out, err := m.Run(ctx, m.Shell()+fmt.Sprintf(`"$orch" leave --timeout %s %s 2>&1`, c.timeout, flag), nil)
+
+	// orch leave has the same default timeout, which it extends while tasks are moving.
+	if c.limited {
+		flag += " --timeout " + c.timeout.String()
+	}
+	out, err := m.Run(ctx, m.Shell()+fmt.Sprintf(`"$orch" leave %s 2>&1`, flag), nil)
 	if err != nil {
 		return m.Fail(fmt.Errorf("failed to leave the cluster, so orch was not removed: %w%s", err, machine.Indent(string(out))),
 			"run orch uninstall again when the node's tasks and volumes can move. "+

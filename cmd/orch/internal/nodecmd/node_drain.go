@@ -26,7 +26,7 @@ jobs stop last. Drained nodes accept no tasks until you run orch node resume, ev
 
 A task that no other node can run stays in place and is reported. With --force, it is stopped
 and waits for capacity. When --timeout expires, the command stops waiting but the drain
-continues.
+continues. The default timeout begins again whenever the drain makes progress.
 
 Named volumes move with their tasks: the data is copied first, and the task is unavailable while
 the last changes are copied. The volumes of stopped, scheduled or completed jobs move too.
@@ -71,6 +71,7 @@ Specify nodes by name, short ID or unique ID prefix. Use self for the connected 
 	}
 	n.wait = func(ctx context.Context, c console.Client, node api.Node) error {
 		w := console.NewWaiter(env, c, timeout)
+		w.RenewsTimeout = !cmd.Flags().Changed("timeout")
 		if detach {
 			w.WarnOfLeftData(node, map[string]bool{})
 			return untilVisible(env, showsDrain)(ctx, c, node)

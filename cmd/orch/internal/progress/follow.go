@@ -36,6 +36,7 @@ type follower struct {
 	tried    retries
 	quiet    silence
 	refusal  refusal
+	room     roomWatch
 
 	staleMove bool // a move of anonymous volumes had already failed at the first poll
 }
@@ -49,6 +50,10 @@ func (f *follower) poll(ctx context.Context) (bool, error) {
 	}
 	s.Old, s.retried = f.old, j.Retried
 	s.roomIsLate = f.noteAwaiting(s)
+	s.makesRoom, err = f.room.isActive(ctx, j, s)
+	if err != nil {
+		return false, err
+	}
 	if !f.hasPassed(staleWait, f.begun) {
 		s.failedBefore = j.failedBefore
 	}

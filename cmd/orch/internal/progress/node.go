@@ -25,7 +25,8 @@ func (w *Waiter) UntilDrained(ctx context.Context, node api.Node, force bool) er
 	var quiet silence
 	w.WarnOfLeftData(node, said)
 
-	err := w.Poll(ctx, func(ctx context.Context) (bool, error) {
+	moves := newEvacuation()
+	err := w.pollEvacuation(ctx, moves, func(ctx context.Context) (bool, error) {
 		n, err := w.Service.Node(ctx, string(node.ID))
 		if err != nil {
 			return false, err
@@ -44,15 +45,16 @@ func (w *Waiter) UntilDrained(ctx context.Context, node api.Node, force bool) er
 		switch {
 		case len(now) == len(left):
 		case len(now) == 0 && n.Tasks > 0:
-			w.log("%s draining: all tasks have moved, and their old instances are stopping", node.Name)
+			w.log("%s draining: waiting for the last instances to stop", node.Name)
 		default:
 			w.log("%s draining: %s left", node.Name, output.Count(len(now), "task"))
 		}
 		left = now
+		moves.note(left, w.Now())
 		for _, line := range slices.Concat(migrationLines(left, said), waitingLines(left, said), whyTheyStay(left, said)) {
 			w.log("%s", line)
 		}
-		return !force && allStay(left, node) || quiet.lasts(w.Now(), remaining(n, left)), nil
+		return !force && moves.isStuck(left, node, w.Now()) || quiet.lasts(w.Now(), remaining(n, left)), nil
 	})
 	switch {
 	case err == nil && ended:
@@ -128,10 +130,12 @@ func (w *Waiter) UntilLeft(ctx context.Context, node api.Node, force bool) error
 	gone, said := false, map[string]bool{}
 	w.WarnOfLeftData(node, said)
 
-	err := w.Poll(ctx, func(ctx context.Context) (bool, error) {
+	moves := newEvacuation()
+	err := w.pollEvacuation(ctx, moves, func(ctx context.Context) (bool, error) {
 		now, err := w.tasksOn(ctx, node)
 		if err == nil {
 			left = now
+			moves.note(left, w.Now())
 			if n, err := w.Service.Node(ctx, string(node.ID)); err == nil { // else the agent may be ending
 				node = n
 				w.WarnOfLeftData(n, said)
@@ -139,7 +143,7 @@ func (w *Waiter) UntilLeft(ctx context.Context, node api.Node, force bool) error
 		}
 		gone = errors.Is(err, rest.ErrUnreachable)
 		mayGiveUp := err == nil && !force
-		return gone || mayGiveUp && (allStay(left, node) || quiet.lasts(w.Now(), remaining(node, left))), nil
+		return gone || mayGiveUp && (moves.isStuck(left, node, w.Now()) || quiet.lasts(w.Now(), remaining(node, left))), nil
 	})
 	if gone || err != nil && !errors.Is(err, ErrTimeout) {
 		return err

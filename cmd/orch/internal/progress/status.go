@@ -23,6 +23,7 @@ type Status struct {
 
 	failedBefore map[string]bool // attempts that failed before the job was changed, and so do not count
 	retried      bool            // the change only restarted a failed job
+	makesRoom    bool            // other tasks are moving to free capacity
 	roomIsLate   bool            // tasks have awaited room for too long, and count as refused
 }
 
@@ -140,6 +141,9 @@ func (s Status) hasFailed(t api.Task) bool {
 func (s Status) isRefused(t api.Task) bool {
 	if awaitsWriter(t) {
 		return !s.isOld(t) // an old task is about to be replaced
+	}
+	if s.makesRoom {
+		return false
 	}
 	if awaitsRoom(t) {
 		return s.roomIsLate

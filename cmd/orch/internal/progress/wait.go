@@ -33,6 +33,8 @@ type Waiter struct {
 	Redraw  bool // Stderr is a terminal, so progress can be redrawn in place
 	Now     func() time.Time
 	Timeout time.Duration // 0 waits for ever
+
+	RenewsTimeout bool // Timeout begins again whenever a node that drains or leaves makes progress
 }
 
 // Poll calls once immediately and then at short intervals until it returns true. It returns [ErrTimeout] after w.Timeout, the error
