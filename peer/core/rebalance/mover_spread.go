@@ -92,7 +92,8 @@ func spreadTurns(w *world.World, waiters []*capacity.Waiter, jobs []*record.Job,
 	for _, job := range jobs {
 		if step := l.bestSpread(l.job(job)); step.To != nil {
 			move := l.moveOf(step, record.SlotKey{})
-			turns[move.Key] = world.Turn{Cause: world.CauseSpread, Epoch: move.Epoch, Hash: job.Hash, To: move.To, Place: world.Vacancy{Since: w.Now}}
+			place := world.Vacancy{Since: w.Now}
+			turns[move.Key] = world.Turn{Cause: world.CauseSpread, Epoch: move.Epoch, Hash: job.Hash, To: move.To, Place: place}
 			step.Apply()
 		}
 	}
