@@ -148,6 +148,7 @@ func (t *Tasks) noteContainer(assignment *record.Assignment, container *runtime.
 	}
 
 	assignment.OpenPorts = assignment.OpenPortsOf(t.index.Jobs[assignment.Key.Job], container)
+	assignment.OffNetwork = container.OnDefaultBridge
 	assignment.AnonymousVolumes = assignment.AnonymousVolumesOf(container)
 	assignment.ContainerID = container.ID
 	assignment.PID = container.PID

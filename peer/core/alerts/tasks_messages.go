@@ -72,6 +72,8 @@ func describeUnavailableTask(in Input, job *record.Job, task *record.Assignment)
 		if message := describeClosedPort(job, task); message != nil {
 			if w.Node(task.Owner()).LacksNetworkFor(&job.Spec) {
 				message = reason.New(reason.TaskLacksNetwork, slot, node) // the task may well be listening
+			} else if task.OffNetwork {
+				message = reason.New(reason.TaskOffNetwork, slot, slot.Job)
 			}
 			return message, reason.RunServices
 		}

@@ -238,10 +238,11 @@ func (l *serviceTaskList) addSlot(w *world.World, key record.SlotKey) {
 		problem = reason.New(reason.NotProved)
 	}
 	l.add(w, instance{
-		id:       api.TaskID{Job: key.Job, Index: key.Slot, Epoch: assignment.RunEpoch()},
-		node:     assignment.Owner(),
-		tcpPorts: assignment.OpenPorts,
-		problem:  problem,
+		id:         api.TaskID{Job: key.Job, Index: key.Slot, Epoch: assignment.RunEpoch()},
+		node:       assignment.Owner(),
+		tcpPorts:   assignment.OpenPorts,
+		problem:    problem,
+		offNetwork: assignment.OffNetwork,
 	})
 }
 
@@ -299,6 +300,8 @@ type instance struct {
 	node     api.NodeID
 	tcpPorts string         // the ports that the task listens on, see record.ParsePorts
 	problem  *reason.Reason // why the task's own state rules out connections, or nil
+
+	offNetwork bool // see [record.Assignment.OffNetwork]
 }
 
 // whyNotReady explains why the container or process accepts no connections. It returns nil if it is ready.
@@ -317,6 +320,9 @@ func (i instance) whyNotReady(job *record.Job, node *world.Node, udpPorts []int)
 	}
 
 	// Explain why no port is open.
+	if i.offNetwork {
+		return reason.New(reason.TaskOffNetwork, job.Slot(i.id.Index), i.id.Job)
+	}
 	if networkOwner := job.Spec.NetworkOf(); networkOwner != "" {
 		return reason.New(reason.NetworkOwnerPorts, networkOwner)
 	}

@@ -32,6 +32,9 @@ func TestTasksThatTakeConnections(t *testing.T) {
 		"it is healthy":          {"b", func(a *record.Assignment) { a.Health = runtime.Healthy }, "web.0@2 [80]", ""},
 		"no check has passed":    {"b", func(a *record.Assignment) { a.Health = runtime.HealthStarting }, "web.0@2 [80]", ""},
 		"all checks have failed": {"b", func(a *record.Assignment) { a.Health = runtime.Unhealthy }, "web.0@2 [80]", ""},
+		"it started without a network": {"b", func(a *record.Assignment) {
+			a.OpenPorts, a.OffNetwork = "", true
+		}, "", "orch restart web"},
 		"it was healthy": {"b", func(a *record.Assignment) {
 			a.Health, a.HealthyAt = runtime.Unhealthy, time.Unix(1, 0)
 		}, "", "is unhealthy"},
