@@ -2,6 +2,8 @@ package alerts
 
 import (
 	"fmt"
+	"maps"
+	"slices"
 	"strings"
 	"time"
 
@@ -147,4 +149,23 @@ func missingImageAlert(job *record.Job, image string, since time.Time) api.Alert
 	}
 	message := reason.New(code, job.Spec.Name, name)
 	return jobAlertWithCommand(api.AlertImageMissing, job, since, message, fmt.Sprintf(reason.RunPush, name))
+}
+
+// whyPlatformBlocks returns a reason if no node suits the slot, but one would if the image existed
+// for its platform. Otherwise it returns nil.
+func whyPlatformBlocks(w *world.World, job *record.Job, slot record.SlotKey) (blocked *reason.Reason) {
+	version := job.VersionForSlot(slot.Slot)
+	tiedTo := w.PreferredNodes(version, slot)
+	for _, id := range slices.Sorted(maps.Keys(w.Nodes)) {
+		node := w.Node(id)
+		if w.IsSuitable(node, version, slot) {
+			return nil
+		}
+
+		isCandidate := node.Up() && (tiedTo == nil || slices.Contains(tiedTo.Nodes, id))
+		if why := w.WhyCannotRun(node, version); isCandidate && why.Is(reason.WrongPlatform) {
+			blocked = reason.New(reason.NodeCannotRun, w.NameOf(id), job.Spec.Name, why)
+		}
+	}
+	return blocked
 }

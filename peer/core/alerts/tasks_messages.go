@@ -247,7 +247,7 @@ func whyUnplaced(w *world.World, job *record.Job, slot record.SlotKey) *reason.R
 	if node := unreachableCandidate(w, job, slot); node != nil {
 		return reason.New(reason.AwaitsNode, w.NameOf(node.ID))
 	}
-	return reason.New(reason.NoNodeAccepts)
+	return cmp.Or(whyPlatformBlocks(w, job, slot), reason.New(reason.NoNodeAccepts))
 }
 
 // whyLost returns a reason if the primary of one of the slot's volumes is missing from its engine, or nil otherwise.

@@ -54,6 +54,7 @@ func stalledUpdateAlerts(w *world.World, job *record.Job) []api.Alert {
 
 	slot := progress.firstOutdated.Key
 	message := reason.New(reason.UpdateStuck, job.Spec.Name, slot)
+	message = reason.Combine(message, whyPlatformBlocks(w, job, slot))
 	alert := newJobAlert(api.AlertUpdateStuck, job, progress.advancedAt, message, reason.RunExplain)
 	alert.Task = slot.String()
 	return []api.Alert{alert}

@@ -105,6 +105,18 @@ func (r *rig) records() (count int) {
 	return count
 }
 
+// hasAlert reports whether an alert names the platform of the image.
+func (r *rig) hasAlert() bool {
+	alerts, err := r.pc.Agent.Alerts(r.T.Context())
+	testkit.Must(r.T, err)
+	return slices.ContainsFunc(alerts, func(a api.Alert) bool { return strings.Contains(a.Message, "linux/amd64") })
+}
+
+func (r *rig) awaitAlert() {
+	r.T.Helper()
+	r.Within(30*time.Minute, "an alert names the platform", peertest.Is(r.hasAlert, true))
+}
+
 func local(arch string) *runtime.Image { return &runtime.Image{ID: "sha256:" + arch, Arch: arch} }
 
 func pulled(arch string) *runtime.Image {
@@ -255,9 +267,19 @@ func TestTaskWaitsUntilItsNodeHasTheImage(t *testing.T) {
 
 		r.Submit(r.pc, job)
 		r.Says("web.0", func(t api.Task) bool { return t.State == api.Pending && strings.Contains(t.Reason, "linux/amd64") })
-		r.Pass(5 * time.Minute)
+		r.awaitAlert()
+
 		r.piEngine.image.Store(local("arm64"))
 		r.Within(3*time.Minute, "the task starts", peertest.Running(1, "web", r.pi))
+
+		// The next version again exists only for amd64.
+		r.Pass(time.Minute)
+		r.Holds("the alert has ended", peertest.Is(r.hasAlert, false))
+		r.piEngine.image.Store(nil)
+		job.Image = "app:2"
+		r.Put(r.pc, job, api.WriteOptions{})
+		r.awaitAlert()
+		r.Holds("the old task still runs", peertest.Running(1, "web", r.pi))
 	})
 }
 
