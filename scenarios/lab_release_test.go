@@ -54,8 +54,10 @@ func checkLabFilesOf(t *testing.T, release releasetest.Release) {
 	says(t, "the conditions", figures, ",kill,fast\n")
 
 	run(current, "scenario report old")
-	if got := run(current, "scenario diff old new"); !strings.Contains(got, "repaired") || strings.Contains(got, "warning") {
-		t.Errorf("got\n%s\nwant a comparison without warnings", got)
+	comparison := run(current, "scenario diff old new")
+	says(t, "the comparison", comparison, "repaired")
+	if strings.Count(comparison, "warning") != 1 || !strings.Contains(comparison, "measuring rules differ") {
+		t.Errorf("got\n%s\nwant only the warning about the measuring rules", comparison)
 	}
 
 	// So many nodes make auctions use a shortlist.
