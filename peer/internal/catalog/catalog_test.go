@@ -241,3 +241,21 @@ func TestImageOfUnknownOrigin(t *testing.T) {
 		}
 	}
 }
+
+func TestRefusedLoginLeavesOriginUnknown(t *testing.T) {
+	const name = "registry.example.org/app"
+	image := held("n1", "a", 1, name+":latest web")
+	image.Digests = []string{name + "@" + hash("a")}
+	image.Unverified = true
+	job := web("")
+	job.Image = name
+
+	checker := catalog.NewChecker(t.Context(), catalog.Sources{
+		Nodes:    func(context.Context) catalog.Stock { return catalog.Stock{Images: []catalog.Held{image}} },
+		Registry: func(context.Context, string) (string, error) { return "", runtime.ErrRefused },
+	})
+	report, err := checker.Refresh(t.Context(), []catalog.Job{job})
+	if err != nil || report.Jobs[0].State != api.ImageUnknown {
+		t.Errorf("got %+v (%v), want %s", report.Jobs, err, api.ImageUnknown)
+	}
+}

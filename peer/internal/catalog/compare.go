@@ -103,8 +103,9 @@ func (c comparison) verdict(answers map[question]answer, at time.Time) api.JobIm
 			continue
 		}
 
-		// Many registries refuse a request for a repository that does not exist.
-		isLocal := cerrdefs.IsNotFound(err) || errors.Is(err, runtime.ErrRefused)
+		// Most local builds have names on Docker Hub, which refuses a request for a repository that does not exist.
+		isUnknownToHub := errors.Is(err, runtime.ErrRefused) && c.name.registry == "docker.io"
+		isLocal := cerrdefs.IsNotFound(err) || isUnknownToHub
 		if !isLocal {
 			c.silence = fmt.Sprintf("cannot query registry %s, from which the image may have been pulled: %v", c.name.registry, err)
 		}
