@@ -311,7 +311,11 @@ func awaitUsable(ctx context.Context, t testing.TB, asked, n *lab.Node, usable b
 		if err != nil {
 			return err
 		}
-		if slices.Contains(seen.Drivers, "docker") != usable || usable != (seen.Reason == "") || !strings.Contains(seen.Reason, words) {
+
+		// Most second engines have no address range for a task network, and run containers all the same.
+		lacksOnlyNetwork := seen.NoTaskNetwork != "" && strings.HasSuffix(seen.Reason, seen.NoTaskNetwork)
+		works := seen.Reason == "" || lacksOnlyNetwork
+		if slices.Contains(seen.Drivers, "docker") != usable || usable != works || !strings.Contains(seen.Reason, words) {
 			return fmt.Errorf("it has the drivers %q, %q", seen.Drivers, seen.Reason)
 		}
 		return nil
