@@ -70,8 +70,8 @@ func TestImagesAreCopied(t *testing.T) {
 			t.Errorf("Prepare: %v", err)
 		}
 	}
-	if got, err := other.Digest(t.Context(), app); err == nil {
-		t.Errorf("the image came from a registry that cannot be reached: Digest = %q, want an error", got)
+	if got, err := other.Digest(t.Context(), app); err != nil || got != digest {
+		t.Errorf("the image came from a registry, which only the agent reaches: Digest = %q, %v, want %q", got, err, digest)
 	}
 	tidy(t, other, pulled, pinned)
 	awaitImage(t, other, pulled, true)
