@@ -46,7 +46,8 @@ func (r *refusal) isFinal(ctx context.Context, j *Job, s Status, outcome Outcome
 	}
 
 	// A node may have held its capacity for another of the command's jobs, which has since gone elsewhere.
-	if j.Short && now.Sub(r.began) < askWait {
+	isOneOfSeveral := j.Short && !s.Job.Attended
+	if isOneOfSeveral && now.Sub(r.began) < askWait {
 		return false, nil
 	}
 
