@@ -25,7 +25,7 @@ type TaskMove struct {
 	To        NodeID    `json:"to"`         // empty if the task stays
 	ToName    string    `json:"to_name"`
 	ToScore   float64   `json:"to_score"` // the target node's placement score, after the preceding moves
-	Reason    string    `json:"reason"`   // why the task stays, or why the move has failed
+	Reason    string    `json:"reason"`   // why the task stays, why the move has failed, or its purpose if that is not the score
 }
 
 // RebalanceOptions limit a rebalance.

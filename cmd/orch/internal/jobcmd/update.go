@@ -72,7 +72,7 @@ orch promote or orch rollback. Until then, further updates apply only to the can
 
 To use a new image that was pushed under the same name, pass that name to --image. If the image
 has not changed, the command reports this and does nothing. If the registry cannot be queried,
-the command fails.
+the command fails, or only warns if the job has no digest.
 
 Changing --replicas, --priority or labels does not restart a service's tasks. --constraint and
 --max-per-node move the tasks that violate them. A batch job starts over, unless only its
