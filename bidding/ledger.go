@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"fmt"
+	"math"
 	"slices"
 	"strconv"
 	"strings"
@@ -35,8 +36,23 @@ func (c Claim) key() []byte {
 	return strconv.AppendUint(slotPrefix(c.Job, c.Incarnation, c.Slot), c.Epoch, 10)
 }
 
+// NoNodeLimit is the [NodeLimit] of a job that may have any number of tasks on a node.
+const NoNodeLimit = math.MaxInt
+
+// NodeLimit returns how many tasks of a job fit on one node, whatever its capacity.
+func NodeLimit(maxPerNode int, hostPorts []api.Port) int {
+	if len(hostPorts) > 0 {
+		return 1 // only one task can bind a host port
+	}
+	if maxPerNode > 0 {
+		return maxPerNode
+	}
+	return NoNodeLimit
+}
+
 // isAtNodeLimit reports whether a node with that many tasks of the claim's job has reached the job's per-node limit.
-func (c Claim) isAtNodeLimit(tasks int) bool { return c.MaxPerNode > 0 && tasks >= c.MaxPerNode }
+// The ledger compares ports one by one, since an old instance may have other ports than the claim.
+func (c Claim) isAtNodeLimit(tasks int) bool { return tasks >= NodeLimit(c.MaxPerNode, nil) }
 
 // slotPrefix returns the key prefix of all claims of a slot. It is unambiguous because job names contain no slash.
 func slotPrefix(job string, incarnation int64, slot int) []byte {

@@ -276,20 +276,12 @@ func (c *Candidate) countFittingByReservation(call *Call) int {
 	if need.Memory > 0 {
 		n = min(n, int64(c.Free.Memory/need.Memory))
 	}
-	if len(call.Job.Ports) > 0 {
-		// Only one task per node can bind the host ports.
-		n = min(n, 1)
-	}
 	return int(max(0, n))
 }
 
 // maxNewInstances returns how many of the call's slots the candidate may get without exceeding the job's per-node limit.
 func (c *Candidate) maxNewInstances(call *Call) int {
-	limit := call.Job.MaxPerNode
-	if limit <= 0 {
-		return len(call.Slots)
-	}
-
+	limit := NodeLimit(call.Job.MaxPerNode, call.Job.Ports)
 	allowed := max(0, limit-call.Siblings[c.ID])
 	return min(len(call.Slots), allowed)
 }

@@ -105,7 +105,7 @@ func whyNoDecrease(w *world.World, job *record.Job, h *History, turn int) *reaso
 		return reason.New(reason.ScaleFits)
 	case job.Replicas() == job.Spec.Replicas:
 		return reason.New(reason.ScaleAtMinimum)
-	case !seesMajority(w):
+	case !mayScaleDown(w):
 		return reason.New(reason.ScaleInMinority)
 	case slotsHeldByUpdate(w, job) == job.Replicas():
 		return reason.New(reason.ScaleUpdating)

@@ -43,7 +43,7 @@ func (h *History) add(w *world.World, job *record.Job, load Load, turn int) {
 	}
 
 	h.tasks = job.StoredReplicas()
-	if load.isComplete() && seesMajority(w) {
+	if load.isComplete() && mayScaleDown(w) {
 		h.completeAt = w.Now
 	}
 }
@@ -62,20 +62,8 @@ func (h *History) peak() (highest api.CPUs) {
 	return highest
 }
 
-// seesMajority reports whether more than half of the members respond. Otherwise the job's clients
-// may be on the other side of a partition.
-func seesMajority(w *world.World) bool {
-	var responsive, members int
-	for _, node := range w.Nodes {
-		if !node.IsMember() {
-			continue
-		}
-		members++
-		if isResponsive(node) {
-			responsive++
-		}
-	}
-	return 2*responsive > members || w.Bug == planted.ScalesDownInMinority
+// mayScaleDown reports whether low use can be trusted. Without a majority, the job's clients may be on the other side
+// of a partition.
+func mayScaleDown(w *world.World) bool {
+	return w.SeesMajority() || w.Bug == planted.ScalesDownInMinority
 }
-
-func isResponsive(node *world.Node) bool { return node.Up() && !node.IsSilent() && !node.Unsynced }

@@ -23,7 +23,7 @@ const (
 func Deciders(w *world.World, job *record.Job) []api.NodeID {
 	var nodes []api.NodeID
 	for _, id := range w.Ranks(job) {
-		if len(nodes) < deciders && isResponsive(w.Node(id)) {
+		if len(nodes) < deciders && w.Node(id).IsResponsive() {
 			nodes = append(nodes, id)
 		}
 	}
@@ -106,7 +106,7 @@ func (s *Scaler) Step(w *world.World, readings Readings, writer record.Writer) [
 		// A number that new bounds have imposed is stored too. Otherwise the earlier number would
 		// return when the bounds change again, whatever the load is then.
 		stored := job.StoredReplicas()
-		if decision.Tasks > stored || decision.Tasks < stored && seesMajority(w) {
+		if decision.Tasks > stored || decision.Tasks < stored && mayScaleDown(w) {
 			counts = append(counts, writer.NextCount(job, decision.Tasks, decision.CPU, w.Now))
 		}
 	}

@@ -38,14 +38,14 @@ type queueFacts interface {
 	AppendAwaitingNode(slots []int, j *record.Job, limit int) []int
 	AwaitsNode(j *record.Job, k record.SlotKey) bool
 	IsDown(j *record.Job) bool
-	IsExemptFromApart(node api.NodeID, j *record.Job, k record.SlotKey) bool
-	JobsApartFrom(spec *api.Job) []*record.Job
+	ConflictOn(node api.NodeID, task world.NewTask, tasksOf func(*record.Job) int) world.Conflict
+	NewTaskOn(node api.NodeID, j *record.Job, k record.SlotKey) world.NewTask
+	LiveTasksOn(node api.NodeID, j *record.Job) int
 	IsEligible(n *world.Node, j *record.Job) bool
 	TurnOf(k record.SlotKey) *world.Turn
 	Node(id api.NodeID) *world.Node
 	IsSuitable(n *world.Node, j *record.Job, k record.SlotKey) bool
 	WhyNoSecret(j *record.Job) *reason.Reason
-	WhyPortTaken(n *world.Node, j *record.Job) *reason.Reason
 }
 
 // Queueing returns the QueueRules for the given view of the cluster.

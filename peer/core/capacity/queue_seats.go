@@ -293,38 +293,17 @@ func (s seatScore) beats(other seatScore) bool {
 
 // canRun reports whether the node meets all requirements of a waiting task, apart from free capacity.
 func (s *seating) canRun(node *world.Node, waiter *Waiter) bool {
-	job := waiter.Job
 	if !s.rules.Suits(node, waiter) {
 		return false
 	}
-	if s.rules.facts.WhyPortTaken(node, job) != nil {
-		return false
-	}
 
-	// The table does not show the tasks of the anti-affinity group that only have a seat yet.
-	for _, other := range s.rules.facts.JobsApartFrom(&job.Spec) {
-		if s.seated[jobOnNode{other.Spec.Name, node.ID}] > 0 && !s.rules.facts.IsExemptFromApart(node.ID, job, waiter.Key) {
-			return false
-		}
+	// The table does not show the tasks that only have a seat yet.
+	facts := s.rules.facts
+	tasksOf := func(job *record.Job) int {
+		return facts.LiveTasksOn(node.ID, job) + s.seated[jobOnNode{job.Spec.Name, node.ID}]
 	}
-
-	if len(job.Spec.HostPorts()) > 0 {
-		// Only one task per node can bind a host port.
-		return s.countTasks(job, node.ID) == 0
-	}
-	isUnlimited := job.Spec.MaxPerNode == 0
-	return isUnlimited || s.countTasks(job, node.ID) < job.Spec.MaxPerNode
-}
-
-// countTasks counts the job's live tasks on a node, plus its waiting tasks that have a seat there.
-func (s *seating) countTasks(j *record.Job, id api.NodeID) int {
-	count := s.seated[jobOnNode{j.Spec.Name, id}]
-	for _, a := range s.rules.index.Slots.Get(j.Spec.Name) {
-		if a.Owner() == id && a.State.Live() {
-			count++
-		}
-	}
-	return count
+	task := facts.NewTaskOn(node.ID, waiter.Job, waiter.Key)
+	return facts.ConflictOn(node.ID, task, tasksOf) == world.NoConflict
 }
 
 // expectedCapacityFor returns the capacity that the waiter can expect to become available. The result is cached by priority.

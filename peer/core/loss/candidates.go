@@ -60,18 +60,15 @@ func (f *forecast) findCandidates(t *displacedTask) {
 	}
 
 	suitable := f.suitableNodes(t, group)
-	apart := suitable
-	if t.staysApart {
-		apart = filter(suitable, func(n *node) bool { return !n.hasGroupOf(t.task) && len(f.ApartRule(n.ID, &t.job.Spec).DataOf) == 0 })
-	}
-	t.candidates = filter(apart, func(n *node) bool { return n.admits(t.task) })
+	t.candidates = filter(suitable, func(n *node) bool { return f.admits(n, t.task) })
 	if !t.isUndecided() {
 		return
 	}
 
+	isApart := func(n *node) bool { return f.conflictOn(n, t.task) != world.GroupConflict }
 	if len(suitable) == 0 {
 		t.setOutcome(api.FateDown, api.LackNode, f.whyNoNode(t.job))
-	} else if len(apart) == 0 {
+	} else if !slices.ContainsFunc(suitable, isApart) {
 		t.setOutcome(api.FateDown, api.LackNode, reason.New(reason.LossNotApart, t.job.Spec.Apart))
 	} else if len(t.candidates) == 0 {
 		t.setOutcome(api.FateDown, api.LackNode, reason.New(reason.LossPortOrLimit))

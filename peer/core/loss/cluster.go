@@ -38,7 +38,7 @@ type task struct {
 	need        api.Resources
 	size        api.Bytes // the greater of its memory reservation and its usage
 	preemptible preemptibleTasks
-	staysApart  bool // its job has an anti-affinity group, and no data overrides that
+	isExempt    bool // its data overrides the job's per-node limit or anti-affinity group
 }
 
 // A preemptibleTasks is the set of tasks that a job may preempt, indexed by node and by slot. See [capacity.PreemptionRules.Victims].
@@ -108,13 +108,14 @@ func addLiveTasks(w *world.World, job *record.Job, preemptible preemptibleTasks,
 		}
 
 		version := job.VersionForSlot(slot)
+		isRestricted := version.Spec.Apart != "" || version.Spec.MaxPerNode > 0
 		owner.addTask(&task{
 			Assignment:  assignment,
 			job:         version,
 			need:        version.Spec.Resources,
 			size:        capacity.Sizes(w).SizeOf(job, slot),
 			preemptible: preemptible,
-			staysApart:  job.Spec.Apart != "" && w.BoundNodes(version, assignment.Key) == nil,
+			isExempt:    isRestricted && w.BoundNodes(version, assignment.Key) != nil,
 		})
 	}
 }
@@ -169,7 +170,7 @@ func (c *cluster) spreadOf(j *record.Job) bidding.Spread {
 // canRunTied reports whether the node could run a task that data or a network owner ties to it. Such
 // a tie overrides the job's constraints.
 func (c *cluster) canRunTied(n *node, j *record.Job) bool {
-	return n.Up() && c.CanRun(n.Node, j, world.NeedsPlacement)
+	return n.CanStartTasks() && c.CanRun(n.Node, j, world.NeedsPlacement)
 }
 
 // addTask adds the task to the node and accounts for its resources.
@@ -197,52 +198,28 @@ func (n *node) freeWithout(isRemoved func(*task) bool) api.Resources {
 	return free
 }
 
-// admits reports whether the node can take the task as far as host ports, the per-node limit and the anti-affinity group go.
-// It does not check capacity.
-func (n *node) admits(t *task) bool {
-	if n.hasGroupOf(t) {
-		return false
-	}
-
-	isUnlimited := t.job.Spec.MaxPerNode == 0
-	if isUnlimited && len(t.job.Spec.Ports) == 0 {
-		return true
-	}
-
-	siblings := 0
-	for _, other := range n.tasks {
-		if other.isBatch() {
+// conflictOn returns what keeps the task off the node, apart from capacity.
+func (c *cluster) conflictOn(n *node, t *task) world.Conflict {
+	return c.ConflictOn(n.ID, t.successor(), func(job *record.Job) (count int) {
+		for _, other := range n.tasks {
 			// Batch tasks exit eventually, so they do not block the node.
-			continue
+			if other.Key.Job == job.Spec.Name && !other.isBatch() {
+				count++
+			}
 		}
-		if t.sharesPort(other) {
-			return false
-		}
-		if other.Key.Job == t.Key.Job {
-			siblings++
-		}
-	}
-	return isUnlimited || siblings < t.job.Spec.MaxPerNode
+		return count
+	})
 }
 
-// hasGroupOf reports whether a service on the node keeps the task away.
-func (n *node) hasGroupOf(t *task) bool {
-	return t.staysApart && slices.ContainsFunc(n.tasks, func(other *task) bool { return !other.isBatch() && t.avoids(other) })
-}
+// admits reports whether the task lacks at most capacity on the node.
+func (c *cluster) admits(n *node, t *task) bool { return c.conflictOn(n, t) == world.NoConflict }
 
-// avoids reports whether the task's anti-affinity group keeps it off the other task's node.
-func (t *task) avoids(other *task) bool {
-	return t.staysApart && api.MustStayApart(&t.job.Spec, &other.job.Spec)
+// successor returns the task that would replace this one on another node.
+func (t *task) successor() world.NewTask {
+	return world.NewTask{Job: t.job, IgnoresLimit: t.isExempt, IgnoresGroup: t.isExempt}
 }
 
 func (t *task) isBatch() bool { return t.job.Lifecycle().Batch }
-
-// sharesPort reports whether the two tasks have conflicting host ports.
-func (t *task) sharesPort(other *task) bool {
-	return slices.ContainsFunc(t.job.Spec.HostPorts(), func(p api.Port) bool {
-		return slices.ContainsFunc(other.job.Spec.HostPorts(), p.Collides)
-	})
-}
 
 // mayPreempt reports whether this task may preempt the other task.
 func (t *task) mayPreempt(other *task) bool { return t.preemptible.slots[other.Key] }

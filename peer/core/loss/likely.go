@@ -12,15 +12,16 @@ import (
 
 // A placement is the working state of the simulation in [forecast.simulate].
 type placement struct {
-	nodes  []node                   // a copy of each of cluster.nodes
-	groups map[string]*node         // the node chosen for each group of tasks that must stay together
-	calls  map[string]*bidding.Call // by job; see [forecast.callFor]
+	cluster *cluster
+	nodes   []node                   // a copy of each of cluster.nodes
+	groups  map[string]*node         // the node chosen for each group of tasks that must stay together
+	calls   map[string]*bidding.Call // by job; see [forecast.callFor]
 }
 
 // simulate reschedules the lost node's tasks in their likely order, skipping those whose outcome is already known. It
 // records which tasks find no capacity, which are preempted, and which nodes would run out of memory.
 func (f *forecast) simulate() {
-	state := newPlacement(f.nodes)
+	state := newPlacement(f.cluster)
 	queue := filter(f.displaced, (*displacedTask).isUndecided)
 	for len(queue) > 0 {
 		slices.SortStableFunc(queue, likelyOrder)
@@ -37,9 +38,9 @@ func (f *forecast) simulate() {
 }
 
 // newPlacement returns a placement that works on copies of the nodes.
-func newPlacement(nodes []*node) placement {
-	p := placement{nodes: make([]node, len(nodes)), groups: map[string]*node{}, calls: map[string]*bidding.Call{}}
-	for i, n := range nodes {
+func newPlacement(c *cluster) placement {
+	p := placement{cluster: c, nodes: make([]node, len(c.nodes)), groups: map[string]*node{}, calls: map[string]*bidding.Call{}}
+	for i, n := range c.nodes {
 		p.nodes[i] = *n
 		p.nodes[i].tasks = slices.Clip(n.tasks) // keeps appends from modifying the original
 	}
@@ -141,7 +142,7 @@ func (p placement) winner(call *bidding.Call, t *task, candidates []*node) *node
 
 		offer := n.offerFor(call, t)
 		isBetter := best == nil || offer.Compare(bestOffer) < 0
-		if isBetter && n.admits(t) {
+		if isBetter && p.cluster.admits(n, t) {
 			best = n
 			bestOffer = offer
 		}
@@ -177,7 +178,7 @@ func (p placement) preempt(call *bidding.Call, t *task, candidates []*node) (*no
 	for _, candidate := range candidates {
 		n := &p.nodes[candidate.index] // the simulation's copy
 		victims, ok := n.victimsFor(t)
-		if !ok || !n.admits(t) {
+		if !ok || !p.cluster.admits(n, t) {
 			continue
 		}
 

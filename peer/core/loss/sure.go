@@ -175,8 +175,7 @@ func (s *displacedTask) rivalsToFill(free api.Resources, reservations []api.Reso
 // isExcludedBy reports whether placing the other task on a node may keep this task off that node regardless of capacity, because of a host
 // port conflict, the job's per-node limit or its anti-affinity group.
 func (s *displacedTask) isExcludedBy(other *displacedTask) bool {
-	sharesLimit := s.job.Spec.MaxPerNode > 0 && s.Key.Job == other.Key.Job
-	return sharesLimit || s.sharesPort(other.task) || s.avoids(other.task)
+	return s.successor().MayConflictWith(&other.job.Spec)
 }
 
 // maxCombinedReservations returns how much the competing tasks can reserve in the worst case. Element i is the sum of the

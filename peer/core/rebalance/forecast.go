@@ -23,7 +23,7 @@ type Forecast struct {
 // Forecast begins a forecast for a job, which does not have to be stored. Tasks up to the given priority may move.
 func (m *Mover) Forecast(w *world.World, job *record.Job, priority int, assumed map[api.TaskID]api.AssumedTask) *Forecast {
 	var movable []*record.Job
-	if seesMajority(w) {
+	if w.SeesMajority() {
 		movable = slices.DeleteFunc(slices.Clone(w.CurrentJobs()), func(other *record.Job) bool { return other.Spec.Name == job.Spec.Name })
 	}
 
@@ -104,8 +104,7 @@ func (f *Forecast) apply(steps []room.Move) (moves []Move) {
 // It ignores the other tasks of that node, and the mover's pauses.
 func RoomWithout(w *world.World, lost api.NodeID) func(*record.Job, record.SlotKey) api.NodeID {
 	survives := func(id api.NodeID) bool { return id != lost }
-	alive, all := w.MembersAlive()
-	keepsMajority := 2*(alive-1) > all
+	keepsMajority := w.SeesMajority(lost)
 
 	byPriority := map[int]*layout{}
 	return func(job *record.Job, key record.SlotKey) api.NodeID {

@@ -110,7 +110,7 @@ func (l *layout) job(stored *record.Job) *room.Job {
 	job := &room.Job{Name: spec.Name, Needs: spec.Resources, Spread: emptySpread(spec)}
 	job.ZoneOf = func(node *room.Node) string { return l.w.Node(node.ID).ZoneOf(stored) }
 	job.Accepts = func(node *room.Node) bool {
-		return allowsAnother(spec, job.Spread.Nodes[node.ID]) && l.scope.mayReceive(stored, node.ID) && l.staysApart(spec, node.ID)
+		return l.admits(node.ID, world.NewTask{Job: stored}) && l.scope.mayReceive(stored, node.ID)
 	}
 	for task := range liveTasks(l.w, stored) {
 		job.Count(l.byID[task.Owner()], 1)
@@ -120,10 +120,10 @@ func (l *layout) job(stored *record.Job) *room.Job {
 	return job
 }
 
-// staysApart reports whether the layout has no other job of the anti-affinity group on the node. Unlike
-// the table, it includes the moves that are only planned.
-func (l *layout) staysApart(spec *api.Job, node api.NodeID) bool {
-	return !slices.ContainsFunc(l.w.JobsApartFrom(spec), func(other *record.Job) bool { return l.job(other).Spread.Nodes[node] > 0 })
+// admits reports whether the task fits beside the others on the node, including those whose moves are only planned.
+func (l *layout) admits(node api.NodeID, task world.NewTask) bool {
+	tasksOf := func(job *record.Job) int { return l.job(job).Spread.Nodes[node] }
+	return l.w.ConflictOn(node, task, tasksOf) == world.NoConflict
 }
 
 // emptySpread returns the auction's rules for spreading a job, without any tasks.
@@ -132,27 +132,17 @@ func emptySpread(spec *api.Job) bidding.Spread {
 	return call.Spread()
 }
 
-// allowsAnother reports whether a node with that many tasks of the job may have one more.
-func allowsAnother(spec *api.Job, tasks int) bool {
-	if tasks == 0 {
-		return true
-	}
-	return len(spec.HostPorts()) == 0 && (spec.MaxPerNode == 0 || tasks < spec.MaxPerNode)
-}
-
 // planRoom returns a node that can take the waiting task after at most limit moves, and those moves.
 // Only nodes that pass the filter are considered. The node is nil if there is none.
 func (l *layout) planRoom(waiter *capacity.Waiter, limit int, filter func(api.NodeID) bool) (*room.Node, []room.Move) {
 	job := waiter.Job
-	siblings := l.job(job).Spread.Nodes
 	rules := capacity.Queueing(l.w)
 
 	var candidates []*room.Node
 	for _, candidate := range l.nodes {
 		node := l.w.Node(candidate.ID)
 		suits := filter(node.ID) && job.Spec.Resources.Fits(node.Capacity) && rules.Suits(node, waiter)
-		isApart := l.staysApart(&job.Spec, node.ID) || l.w.IsExemptFromApart(node.ID, job, waiter.Key)
-		if suits && isApart && allowsAnother(&job.Spec, siblings[node.ID]) && l.w.WhyPortTaken(node, job) == nil {
+		if suits && l.admits(node.ID, l.w.NewTaskOn(node.ID, job, waiter.Key)) {
 			candidates = append(candidates, candidate)
 		}
 	}

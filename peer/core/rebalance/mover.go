@@ -90,7 +90,7 @@ func (m *Mover) Step(w *world.World, waiters []*capacity.Waiter) []Move {
 		m.failedRooms = map[string]failures{}
 	}
 
-	hasMajority := seesMajority(w)
+	hasMajority := w.SeesMajority() || w.Bug == planted.MovesInMinority
 	m.observeNodes(w, !hasMajority && hasLostNode(w))
 	m.followRoom(w)
 
@@ -122,12 +122,6 @@ func (m *Mover) Step(w *world.World, waiters []*capacity.Waiter) []Move {
 		job := w.Job(move.Key.Job)
 		return w.Coordinator(job) != w.Self || w.WhyUnsettled(job) != nil || isMoveRequested(w, job)
 	})
-}
-
-// seesMajority reports whether more than half of the members are alive.
-func seesMajority(w *world.World) bool {
-	alive, all := w.MembersAlive()
-	return 2*alive > all || w.Bug == planted.MovesInMinority
 }
 
 // beginScan reports whether it is time to look for moves, and notes the scan if so. A newly blocked task

@@ -17,8 +17,12 @@ func (w *World) IsEligible(node *Node, job *record.Job) bool {
 	return node.TakesTasks() && w.CanRun(node, job) && w.WhyNotApart(node.ID, &job.Spec) == nil
 }
 
-// TakesTasks reports whether the node takes new tasks now, so that auctions ask it for bids.
-func (n *Node) TakesTasks() bool { return n.InService() && n.State == StateReady }
+// TakesTasks reports whether the node takes new tasks now.
+func (n *Node) TakesTasks() bool { return n.CanStartTasks() && n.InService() && n.State == StateReady }
+
+// CanStartTasks reports whether the node can start any task at all. Unlike a cordon or a drain, a full disk also
+// rules out the tasks that are tied to the node.
+func (n *Node) CanStartTasks() bool { return n.Up() && n.DiskShortage == "" }
 
 // InService reports whether the node takes new tasks, or will once it has finished starting.
 func (n *Node) InService() bool { return n.Up() && !n.IsEvacuating() && !n.Cordoned() }
@@ -39,7 +43,7 @@ func (w *World) MayTake(node *Node, job *record.Job, key record.SlotKey) bool {
 
 // IsSuitable reports whether the node could run the slot, ignoring free capacity.
 func (w *World) IsSuitable(node *Node, job *record.Job, key record.SlotKey) bool {
-	if !node.Alive {
+	if !node.CanStartTasks() {
 		return false
 	}
 	if w.WhyNotApart(node.ID, &job.Spec) != nil && !w.IsExemptFromApart(node.ID, job, key) {

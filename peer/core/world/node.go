@@ -319,6 +319,25 @@ func (w *World) MembersAlive() (alive, all int) {
 	return alive, all
 }
 
+// IsResponsive reports whether the node is up, and answers this node.
+func (n *Node) IsResponsive() bool { return n.Up() && !n.IsSilent() && !n.Unsynced }
+
+// SeesMajority reports whether more than half of the members respond, assuming that the given nodes do not. Optional
+// changes need a majority, so that only one side of a partition makes them.
+func (w *World) SeesMajority(without ...api.NodeID) bool {
+	var responsive, members int
+	for id, node := range w.Nodes {
+		if !node.IsMember() {
+			continue
+		}
+		members++
+		if node.IsResponsive() && !slices.Contains(without, id) {
+			responsive++
+		}
+	}
+	return 2*responsive > members
+}
+
 // SeesHalfOfMembers reports whether at least half of the members are up. A node that sees fewer may be the one that is
 // cut off, and tasks may fail because of that.
 func (w *World) SeesHalfOfMembers() bool {

@@ -149,20 +149,9 @@ func isInTheWay(w *World, job *record.Job, standIn StandIn) bool {
 		return false
 	}
 
-	limit := job.Spec.MaxPerNode
-	if len(job.Spec.HostPorts()) > 0 {
-		limit = 1
-	}
-	tasksOn := map[api.NodeID]int{}
-	for _, task := range w.Index.Slots.Get(job.Spec.Name) {
-		if task.State.Live() {
-			tasksOn[task.Owner()]++
-		}
-	}
-
 	for id, node := range w.Nodes {
-		isBelowLimit := limit == 0 || tasksOn[id] < limit
-		if isBelowLimit && w.MayTake(node, job, standIn.For) && w.WhyPortTaken(node, job) == nil {
+		tasksOf := func(other *record.Job) int { return w.LiveTasksOn(id, other) }
+		if w.MayTake(node, job, standIn.For) && w.ConflictOn(id, w.NewTaskOn(id, job, standIn.For), tasksOf) == NoConflict {
 			return false
 		}
 	}
