@@ -346,6 +346,7 @@ func (a *Auction) awardSlot(sent sentSlot) AwardSlot {
 		Pin:             slot.Pin,
 		Reason:          slot.Reason,
 		ReasonCode:      slot.ReasonCode,
+		Move:            slot.Move,
 		WinReason:       explainWin(a.rows[sent.row]),
 		StopFirst:       sent.StopFirst,
 		MayPreempt:      sent.Preemption != nil,

@@ -115,6 +115,16 @@ type AwardSlot struct {
 	MinSpare api.Bytes `json:"if_spare,omitempty"`
 	// MinHeadroom is the minimum [Bidder.Headroom] that the node must still have, or 0. A node with less responds with [CodeOutbid].
 	MinHeadroom float64 `json:"if_headroom,omitempty"`
+	// Move is set for an automatic move. Versions up to 0.7.0 ignore it.
+	Move MovePurpose `json:"move,omitzero"`
+}
+
+// MovePurpose says why a task moves automatically. The winner stores it in the slot's record, so that no node has to
+// derive it.
+type MovePurpose struct {
+	From    api.NodeID `json:"from"`              // the node that the task leaves
+	For     string     `json:"for,omitempty"`     // the table key of the waiting slot that gets the capacity there
+	Spreads bool       `json:"spreads,omitempty"` // the move only takes replicas apart
 }
 
 // Answer is the response to an Award: the node's current records, whatever it has decided.

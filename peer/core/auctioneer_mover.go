@@ -19,6 +19,12 @@ func (au *Auctioneer) runMover(w *world.World, queue *capacity.Queue) {
 	previous, _ := au.mover.Room()
 	for _, move := range au.mover.Step(w, queue.Waiters) {
 		au.AskToMove(move.Key, move.Epoch, move.To, move.Why(w), w.Now)
+
+		purpose := bidding.MovePurpose{From: move.From, Spreads: move.Spreads}
+		if move.For.Job != "" {
+			purpose.For = move.For.TableKey()
+		}
+		au.writableMemory(move.Key).Rebalancing.Purpose = purpose
 	}
 
 	waiter, room := au.mover.Room()

@@ -41,6 +41,10 @@ func (au *Auctioneer) safeguardReplacements(w *world.World, auction action.Aucti
 			continue
 		}
 
+		if auction.To != "" {
+			slot.Move = w.SlotMemoryOf(task.Key).Rebalancing.Purpose
+		}
+
 		overlap := overlapOf(w, job, task)
 		au.writableMemory(task.Key).Overlap = overlap
 		slot.KeepsOld = overlap.State == world.OverlapRequired

@@ -90,6 +90,7 @@ func (bd *Bidder) newAssignment(w *world.World, offer *slotOffer, verdict biddin
 		AuctionID:       offer.award.Auction,
 		Auctioneer:      offer.auctioneer,
 		WinReason:       reason.Cut(slot.WinReason, maxWinReasonLength),
+		Move:            slot.Move,
 		AcceptedAt:      w.Now,
 		Key:             offer.key,
 		ImagePrefetched: bd.prefetcher.isPrepared(offer.job),

@@ -23,8 +23,8 @@ type Index struct {
 	byValue Map[string]
 	// slotCounts has the number of slots that involve a node, by node ID and job name.
 	slotCounts Map[Map[int]]
-	// unfinished and awarded have the number of slots in such states, by job name.
-	unfinished, awarded Map[int]
+	// unfinished, awarded and madeRoom have the number of such slots, by job name.
+	unfinished, awarded, madeRoom Map[int]
 	// changes tells each [Cursor] which jobs have changed.
 	changes changeLog
 	// Sidecars maps a job name to the sorted names of the jobs that join its network namespace.

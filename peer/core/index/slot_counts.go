@@ -17,6 +17,9 @@ func (x *Index) UnfinishedJobs() iter.Seq[string] { return x.unfinished.Keys() }
 // AwardedJobs is like UnfinishedJobs, for slots in the state [record.Awarded].
 func (x *Index) AwardedJobs() iter.Seq[string] { return x.awarded.Keys() }
 
+// JobsThatMadeRoom is like UnfinishedJobs, for slots that have moved for a waiting task, or have tried to.
+func (x *Index) JobsThatMadeRoom() iter.Seq[string] { return x.madeRoom.Keys() }
+
 // JobsOn returns the sorted names of the jobs that have a slot whose owner or old instance is on
 // the node. Finished tasks count too.
 func (x *Index) JobsOn(node api.NodeID) []string {
@@ -30,17 +33,18 @@ func (x *Index) updateSlotCounts(job string, old, next *record.Assignment) {
 		x.countSlot(job, after, 1)
 	}
 
-	recount := func(counts *Map[int], matches func(api.TaskState) bool) {
-		before := old != nil && matches(old.State)
-		after := next != nil && matches(next.State)
+	recount := func(counts *Map[int], matches func(*record.Assignment) bool) {
+		before := old != nil && matches(old)
+		after := next != nil && matches(next)
 		if after && !before {
 			addCount(counts, job, 1)
 		} else if before && !after {
 			addCount(counts, job, -1)
 		}
 	}
-	recount(&x.unfinished, func(state api.TaskState) bool { return !state.Final() })
-	recount(&x.awarded, func(state api.TaskState) bool { return state == record.Awarded })
+	recount(&x.unfinished, func(task *record.Assignment) bool { return !task.State.Final() })
+	recount(&x.awarded, func(task *record.Assignment) bool { return task.State == record.Awarded })
+	recount(&x.madeRoom, func(task *record.Assignment) bool { return task.Move.For != "" || task.FailedMoves.Move.For != "" })
 }
 
 // nodesOf returns the owner of a slot and the node of its old instance. Either may be empty.

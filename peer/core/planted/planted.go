@@ -58,6 +58,7 @@ const (
 	MovesWithoutGain   // moves a replica although its job gains neither a node nor a zone
 	MovesInMinority    // moves tasks without seeing a majority
 	ForgetsFailedMoves // repeats a failed move without a growing pause
+	DerivesRoomAlone   // ignores for which waiting task a move was made
 	GivesRoomAway      // capacity that moves have freed for a waiting task goes to other tasks
 
 	// Capacity.

@@ -93,6 +93,9 @@ func (m *Mover) Step(w *world.World, waiters []*capacity.Waiter) []Move {
 	hasMajority := w.SeesMajority() || w.Bug == planted.MovesInMinority
 	m.observeNodes(w, !hasMajority && hasLostNode(w))
 	m.followRoom(w)
+	if len(waiters) > 0 {
+		m.learnFromMoves(w)
+	}
 
 	blocked := firstOfEachJob(blockedWaiters(w, waiters))
 	if !m.beginScan(w, blocked) {

@@ -7,15 +7,18 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/bidding"
 	"github.com/exitae337/orchestergo/bidding/room"
 	"github.com/exitae337/orchestergo/peer/core/capacity"
+	"github.com/exitae337/orchestergo/peer/core/planted"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
 // This file chooses the moves that free capacity for a waiting task. As with the queue, each node derives the same
-// plan from the table. Only its first move begins, at that job's coordinator. The record of the move then makes all
-// nodes plan the rest again, so that two moves never count on the same capacity.
+// plan from the table. Only its first move begins, at that job's coordinator. The record of the move names the waiting
+// task, and overrides what a node has derived. All nodes then plan the rest again, so that two moves never count on
+// the same capacity.
 
 // roomTimeout is how long a node keeps capacity for a waiting task while no move is under way.
 const roomTimeout = 30 * time.Second
@@ -26,12 +29,19 @@ type roomPlan struct {
 	node      api.NodeID
 	automatic bool // otherwise the plan waits for orch rebalance
 
-	residents []*record.Assignment // the node's tasks when the plan was made
-	moved     []record.SlotKey     // the residents whose moves have begun
+	residents []resident       // the node's tasks when the plan was made
+	moved     []record.SlotKey // the residents whose moves have begun
 	remaining []Move
 	deadline  time.Time
 
 	pausedUntil time.Time // as in [world.Room]
+}
+
+// A resident is a task that was on the node of a [roomPlan].
+type resident struct {
+	key      record.SlotKey
+	epoch    uint64    // of its attempt on that node; 0 if it had left before this node knew of the plan
+	failedAt time.Time // its last failed move before the plan
 }
 
 // isHeld reports whether the plan, which may be nil, is being carried out.
@@ -76,13 +86,13 @@ func (m *Mover) followRoom(w *world.World) {
 
 	failed := !w.Node(plan.node).Up()
 	for _, resident := range plan.residents {
-		task := w.AssignmentOf(resident.Key)
-		job := w.Job(resident.Key.Job)
-		if task == nil || job == nil || task.Epoch() == resident.Epoch() {
+		task := w.AssignmentOf(resident.key)
+		job := w.Job(resident.key.Job)
+		if task == nil || job == nil || task.Epoch() == resident.epoch {
 			continue
 		}
 
-		failed = failed || isFailedMove(task) || task.FailedMoves.Last.After(resident.FailedMoves.Last)
+		failed = failed || isFailedMove(task) || task.FailedMoves.Last.After(resident.failedAt)
 		isNew := task.IsOptionalMove() && !slices.Contains(plan.moved, task.Key)
 		if isNew {
 			plan.moved = append(plan.moved, task.Key)
@@ -97,9 +107,7 @@ func (m *Mover) followRoom(w *world.World) {
 	}
 
 	if plan.isHeld() && (failed || w.Now.After(plan.deadline)) {
-		m.failedRooms[plan.waiter.Job] = m.failedRooms[plan.waiter.Job].next(plan.node, w.Now)
-		m.room = nil
-		m.scannedAt = time.Time{}
+		m.failRoom(plan.waiter, plan.node, w.Now)
 	}
 }
 
@@ -109,28 +117,80 @@ func isFailedMove(task *record.Assignment) bool {
 	return task.IsOptionalMove() && task.State == api.Failed && task.OldInstance != nil
 }
 
-// noteMissedFailure backs off for a waiting job if a move has just failed. That can happen before this node
-// has made its own plan, and it must not try the next plan while the other nodes pause.
-func (m *Mover) noteMissedFailure(w *world.World, waiting string) {
-	known := m.failedRooms[waiting]
-	note := func(source api.NodeID, at time.Time) {
-		if at.Sub(known.last) > Delay/2 { // otherwise it is the known failure, seen at another time
-			m.failedRooms[waiting] = known.next(source, at)
-		}
+// learnFromMoves follows the moves for waiting tasks that the table shows. Their records can arrive before this node
+// has made the same plan, which it then could no longer derive.
+func (m *Mover) learnFromMoves(w *world.World) {
+	if w.Bug == planted.DerivesRoomAlone {
+		return
 	}
 
-	for _, job := range w.CurrentJobs() {
+	for name := range w.Index.JobsThatMadeRoom() {
+		job := w.Job(name)
+		if job == nil {
+			continue
+		}
+
 		for slot := range w.DesiredSlots(job) {
 			task := w.AssignmentOf(job.Slot(slot))
 			switch {
 			case task == nil:
 			case isFailedMove(task):
-				note(task.OldInstance.Node, w.SlotChangedAt(task.Key))
-			case w.Now.Sub(task.FailedMoves.Last).Abs() < Delay && m.isSteady(w, task.FailedMoves.Node, 0):
-				note(task.Owner(), task.FailedMoves.Last)
+				m.learnFailure(w, task.Move, w.SlotChangedAt(task.Key))
+			case task.Move.For == "":
+				m.learnFailure(w, task.FailedMoves.Move, task.FailedMoves.Last)
+			default:
+				m.learnPlan(w, job, task)
 			}
 		}
 	}
+}
+
+// waiterOf returns the task for which a move frees capacity, or false if there is none or it no longer waits.
+func waiterOf(w *world.World, move bidding.MovePurpose) (record.SlotKey, bool) {
+	if move.For == "" {
+		return record.SlotKey{}, false
+	}
+	key, err := record.ParseSlotKey(move.For)
+	return key, err == nil && w.Memory[key].Place() != nil
+}
+
+// learnFailure starts the pause after a move for a waiting task has failed at the given time.
+func (m *Mover) learnFailure(w *world.World, move bidding.MovePurpose, at time.Time) {
+	waiter, waits := waiterOf(w, move)
+	known := m.failedRooms[waiter.Job]
+	isNew := at.Sub(known.last) > Delay/2 // otherwise it is the known failure, seen at another time
+	if waits && isNew && w.Now.Sub(at).Abs() < Delay {
+		m.failRoom(waiter, move.From, at)
+	}
+}
+
+// failRoom pauses the moves for a waiting task, because they have not freed the node.
+func (m *Mover) failRoom(waiter record.SlotKey, node api.NodeID, at time.Time) {
+	m.failedRooms[waiter.Job] = m.failedRooms[waiter.Job].next(node, at)
+	m.scannedAt = time.Time{}
+	if m.room != nil && m.room.waiter == waiter {
+		m.room = nil
+	}
+}
+
+// learnPlan adopts the plan to which a task's move belongs, unless moves for another plan have begun.
+func (m *Mover) learnPlan(w *world.World, job *record.Job, task *record.Assignment) {
+	waiter, waits := waiterOf(w, task.Move)
+	if !waits || m.room != nil && len(m.room.moved) > 0 {
+		return
+	}
+
+	// A plan that has ended must not begin again.
+	deadline := task.AcceptedAt.Add(job.Spec.Monitor() + time.Duration(job.Spec.StopTimeout) + roomTimeout)
+	isUnderWay := isMoving(w, job, task) || task.Good() && w.Now.Before(deadline)
+	if !isUnderWay || task.AcceptedAt.Before(m.failedRooms[waiter.Job].last) || !w.Node(task.Move.From).Up() {
+		return
+	}
+
+	m.room = emptyRoomPlan(w, waiter, task.Move.From)
+	m.room.automatic = true
+	m.room.residents = append(m.room.residents, resident{key: task.Key, failedAt: task.FailedMoves.Last})
+	m.followRoom(w)
 }
 
 // makeRoom makes or continues a plan for one of the blocked tasks, and returns its next move, if any.
@@ -158,10 +218,6 @@ func (m *Mover) newRoomPlan(w *world.World, waiters, blocked []*capacity.Waiter,
 	byUser := newLayout(w, waiters, w.CurrentJobs(), userScope(w, nil))
 	for _, waiter := range blocked {
 		_, steps := byUser.planRoom(waiter, room.MaxMoves, anyNode)
-		if len(steps) > 0 {
-			m.noteMissedFailure(w, waiter.Key.Job)
-		}
-
 		failed := m.failedRooms[waiter.Key.Job]
 		if suggestion == nil {
 			suggestion = byUser.suggest(waiter, steps, failed)
@@ -201,16 +257,20 @@ func (l *layout) suggest(waiter *capacity.Waiter, steps []room.Move, failed fail
 
 // roomPlanOf returns the plan that consists of the steps, of which there is at least one.
 func (l *layout) roomPlanOf(waiter *capacity.Waiter, steps []room.Move) *roomPlan {
-	node := steps[0].From.ID
-	plan := &roomPlan{waiter: waiter.Key, node: node, deadline: l.w.Now.Add(roomTimeout)}
+	plan := emptyRoomPlan(l.w, waiter.Key, steps[0].From.ID)
 	for _, step := range steps {
 		plan.remaining = append(plan.remaining, l.moveOf(step, waiter.Key))
 	}
+	return plan
+}
 
-	for _, job := range l.w.CurrentJobs() {
-		for task := range liveTasks(l.w, job) {
+// emptyRoomPlan returns a plan for the node that has no moves yet.
+func emptyRoomPlan(w *world.World, waiter record.SlotKey, node api.NodeID) *roomPlan {
+	plan := &roomPlan{waiter: waiter, node: node, deadline: w.Now.Add(roomTimeout)}
+	for _, job := range w.CurrentJobs() {
+		for task := range liveTasks(w, job) {
 			if task.Owner() == node {
-				plan.residents = append(plan.residents, task)
+				plan.residents = append(plan.residents, resident{key: task.Key, epoch: task.Epoch(), failedAt: task.FailedMoves.Last})
 			}
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/bidding"
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/runtime"
@@ -125,6 +126,8 @@ type Assignment struct {
 	Restores Readiness `json:"restores,omitempty"`
 	// Evicted means that the old instance has to leave its node, so that the move is not optional.
 	Evicted bool `json:"evicted,omitempty"`
+	// Move is set if the attempt results from an automatic move.
+	Move bidding.MovePurpose `json:"move,omitzero"`
 
 	Key        SlotKey      `json:"-"`
 	Stamp      gossip.Stamp `json:"-"`

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/bidding"
 )
 
 const (
@@ -19,6 +20,9 @@ type FailedMoves struct {
 	Count int        `json:"count"`
 	Last  time.Time  `json:"last"`
 	Node  api.NodeID `json:"node"` // the target of the last one
+
+	// Move is the purpose of the last one, if it failed before it had achieved that.
+	Move bidding.MovePurpose `json:"move,omitzero"`
 }
 
 // Recent returns the series, or the zero value if it has ended.
@@ -40,5 +44,10 @@ func (a *Assignment) FailedMovesFor(next *Assignment) FailedMoves {
 	if !wasMoved || !failed {
 		return series
 	}
-	return FailedMoves{Count: series.Count + 1, Last: now, Node: a.Owner()}
+
+	series = FailedMoves{Count: series.Count + 1, Last: now, Node: a.Owner()}
+	if neverGood {
+		series.Move = a.Move
+	}
+	return series
 }

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/bidding"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
@@ -17,6 +18,8 @@ type Rebalancing struct {
 	Why     string     // the reason for the auction, with both scores
 	Until   time.Time  // no auction begins after this time; zero once the last one was held
 	Refusal string     // why that node has not taken the slot in the auction, or ""
+
+	Purpose bidding.MovePurpose // zero if a user has asked for the move
 }
 
 // WhyCannotRebalance returns a reason if a rebalance must not move the task, or nil. Rebalancing is optional, so it
