@@ -59,7 +59,8 @@ type SheetBid struct {
 	Spare     Bytes  `json:"spare,omitempty"`      // the node's memory that was neither reserved nor in use
 	NoNetwork bool   `json:"no_network,omitempty"` // the job needs a task network, and the node has none
 
-	GroupCopy bool `json:"group_copy,omitempty"` // the node has a volume copy of a job from which this one must stay apart
+	GroupCopy  bool `json:"group_copy,omitempty"` // the node has a volume copy of a job from which this one must stay apart
+	Interrupts bool `json:"interrupts,omitempty"` // the node would have to stop an old instance that is finishing its requests
 }
 
 // SheetPreemption is a node's offer to run a task by stopping lower-priority tasks.

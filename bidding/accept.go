@@ -77,6 +77,8 @@ type Verdict struct {
 	StopFirst       bool         // the old instance on this node must be gone before the new one starts
 	Victims         []Victim     // the tasks to preempt before the new instance starts
 	Refusal         *api.Refusal // why the slot was not accepted
+
+	Interrupts bool // the task has to wait until the instances in [Bidder.Finishing] have stopped
 }
 
 // stopsHere reports whether this node must stop an old instance or preempt tasks before the new task can start.
@@ -225,10 +227,18 @@ func decideByCapacity(slot AwardSlot, view SlotView, b Bidder) Verdict {
 		return Verdict{Accept: refusal == nil, Refusal: refusal}
 	}
 
+	var verdict Verdict
 	if view.RunsOldInstance {
-		return decideReplacement(claim, slot, view, b)
+		verdict = decideReplacement(claim, slot, view, b)
+	} else {
+		verdict = decideNewInstance(claim, slot, b)
 	}
-	return decideNewInstance(claim, slot, b)
+
+	if verdict.StopFirst {
+		b.Ledger = b.Ledger.Without(claim.Job, claim.Incarnation, claim.Slot)
+	}
+	verdict.Interrupts = verdict.Accept && b.interrupts(claim)
+	return verdict
 }
 
 // decideReplacement accepts or refuses a task whose old instance runs on this node. If possible, the new instance starts

@@ -18,11 +18,14 @@ type Curve struct {
 	Spare     api.Bytes   // as in [Bid]
 	NoNetwork bool        // as in [Candidate]
 	GroupCopy bool        // likewise
+
+	Interrupts bool // as in [Bid]
 }
 
 // standing returns the node's standing for its next task.
 func (c Curve) standing(rules Rules) Standing {
 	standing := Standing{Volumes: c.Volumes, NoNetwork: c.NoNetwork, GroupCopy: c.GroupCopy, Shortfall: Shortfall(rules.TaskSize, c.Spare)}
+	standing.Interrupts = c.Interrupts
 	return rules.Spread.count(standing, c.Node, c.Zone)
 }
 

@@ -187,6 +187,7 @@ func (b *bidder) awardCount() int { return b.usedRegular + len(b.usedStopFirst) 
 func (b *bidder) unusedOffers(taskSize api.Bytes) Curve {
 	curve := Curve{Node: b.ID, Zone: b.Zone, Volumes: b.bid.volumeShare(), Spare: b.remainingSpare(taskSize), NoNetwork: b.NoNetwork}
 	curve.GroupCopy = b.GroupCopy
+	curve.Interrupts = b.bid.Interrupts
 	if b.exclusion != nil || !b.answered {
 		return curve // the bidder offers nothing
 	}

@@ -43,6 +43,7 @@ type Bidder struct {
 	Found        []FoundVolume  // as in [Bid]
 	Apart        Apart
 	Ledger       Ledger
+	Finishing    []Claim // old instances that stop as soon as a task needs their place; they are not in Ledger
 	Withheld     WithheldCapacity
 	Victims      func() []Victim // lists the preemptible tasks; called only when capacity is short; may be nil
 	Use          Use
@@ -87,11 +88,17 @@ func MakeBid(call Call, b Bidder) Bid {
 	builder := bidBuilder{call: call, bidder: b, bid: bid, used: b.Ledger.Used()}
 	builder.bid.Refusal = builder.addWithoutStopping()
 	builder.bid.Contested = builder.isContested()
+	builder.bid.Interrupts = builder.instances > 0 && b.interrupts(builder.claim(call.Slots[0]))
 
 	// Offer more instances in place of lower-priority tasks, or of the job's own old instances.
 	builder.bid.Preemptions = builder.preemptions()
 	builder.addStopFirst()
 	return builder.bid
+}
+
+// interrupts reports whether the claim does not fit until the node's finishing instances have stopped.
+func (b Bidder) interrupts(claim Claim) bool {
+	return len(b.Finishing) > 0 && b.Ledger.With(b.Finishing...).CheckFit(claim) != nil
 }
 
 // whyIneligible returns why the node refuses the job regardless of free capacity, or nil if the node is eligible.

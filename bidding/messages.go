@@ -61,6 +61,8 @@ type Bid struct {
 	// Contested reports that the first instance would use capacity that another service needs just as urgently. See
 	// [Withholding.ExceptFirst].
 	Contested bool `json:"contested,omitempty"`
+	// Interrupts reports that the first instance needs the place of one that is finishing its requests. See [Bidder.Finishing].
+	Interrupts bool `json:"interrupts,omitempty"`
 	// Assumed reports that the bid takes [Call.Assumed] into account.
 	Assumed bool `json:"assumed,omitempty"`
 	// Headroom is [Bidder.Headroom]. It is set only if the memory in use has a part in the scores of some node.

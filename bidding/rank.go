@@ -18,6 +18,7 @@ type Standing struct {
 	ZoneTasks  int       // the job's other tasks in the node's zone; 0 unless the job keeps its tasks apart
 	NodeTasks  int       // the job's other tasks on the node; likewise
 	GroupCopy  bool      // as in [Candidate]
+	Interrupts bool      // as in [Bid]
 }
 
 // A criterion is the part of a [Standing] that decides between two nodes.
@@ -31,17 +32,19 @@ const (
 	byZone
 	byNode
 	byCopy
+	byRequests
 )
 
 // outrankedClauses has the text of [api.SheetRow.Outranked] for each criterion.
 var outrankedClauses = [...]string{
-	byScore:   "",
-	byVolumes: "which lacks the job's volumes",
-	byNetwork: "which has no task network",
-	byMemory:  "which is low on memory",
-	byZone:    "whose zone has more tasks of the job",
-	byNode:    "which has more tasks of the job",
-	byCopy:    "which has a volume copy of a job with the same --apart group",
+	byScore:    "",
+	byVolumes:  "which lacks the job's volumes",
+	byNetwork:  "which has no task network",
+	byMemory:   "which is low on memory",
+	byZone:     "whose zone has more tasks of the job",
+	byNode:     "which has more tasks of the job",
+	byCopy:     "which has a volume copy of a job with the same --apart group",
+	byRequests: "which would have to cut open requests",
 }
 
 // Compare returns a negative number if this node ranks before the other, a positive number if it ranks after it, and 0
@@ -54,6 +57,7 @@ var outrankedClauses = [...]string{
 //  5. fewer tasks on the node
 //  6. fewer tasks in the node's zone
 //  7. no volume copy of another job of the anti-affinity group
+//  8. no need to stop an instance that is finishing its requests
 //
 // By rules 5 and 6, an unused zone comes first and an unused node next. Unlike with rule 3, the only node of a zone
 // does not get a second task while nodes elsewhere have none.
@@ -79,6 +83,8 @@ func (s Standing) decide(other Standing) (int, criterion) {
 		return cmp.Compare(s.ZoneTasks, other.ZoneTasks), byZone
 	case s.GroupCopy != other.GroupCopy:
 		return FalseFirst(s.GroupCopy, other.GroupCopy), byCopy
+	case s.Interrupts != other.Interrupts:
+		return FalseFirst(s.Interrupts, other.Interrupts), byRequests
 	}
 	return 0, byScore
 }

@@ -73,6 +73,7 @@ func (a *Auction) firstOffer(node api.NodeID) offer {
 
 	curve := Curve{Node: node, Zone: bidder.Zone, Volumes: bid.volumeShare(), Spare: bid.Spare, NoNetwork: bidder.NoNetwork}
 	curve.GroupCopy = bidder.GroupCopy
+	curve.Interrupts = bid.Interrupts
 	standing := curve.standing(Rules{Spread: a.lot.Call.Spread(), TaskSize: a.lot.Call.TaskSize})
 	return offer{node: node, score: bid.Scores[0], standing: standing, tie: tie}
 }
@@ -109,6 +110,8 @@ func (b *bidder) bidForRecord(call *Call) api.SheetBid {
 		Spare:     bid.Spare,
 		NoNetwork: b.NoNetwork,
 		GroupCopy: b.GroupCopy,
+
+		Interrupts: bid.Interrupts,
 	}
 
 	// Terms explains the first score. LaterTerms explains the others, so it has one entry fewer than Scores.
@@ -193,6 +196,7 @@ func RecordedStandings(sheet api.Sheet, earlier []api.SheetRow) map[api.NodeID]S
 		volumes := (&Bid{Terms: bid.Terms}).volumeShare()
 		curves[bid.Node] = &Curve{Node: bid.Node, Zone: bid.Zone, Volumes: volumes, Spare: bid.Spare, NoNetwork: bid.NoNetwork}
 		curves[bid.Node].GroupCopy = bid.GroupCopy
+		curves[bid.Node].Interrupts = bid.Interrupts
 	}
 
 	for _, award := range earlier {

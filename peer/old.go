@@ -65,6 +65,7 @@ func (p *Peer) countOldAgents(ctx context.Context) error {
 			timing.Sleep(ctx, time.Minute)
 			continue
 		}
+		p.state.Activity.Incomplete.Store(count > 0)
 		if count != told {
 			p.state.Update(func(c *core.Core) { c.Publisher.SetOldAgents(count) })
 			told = count

@@ -137,7 +137,7 @@ func (bd *Bidder) withheldFromCall(w *world.World, call *bidding.Call) bidding.W
 func (bd *Bidder) stateFor(
 	w *world.World, spec api.Job, incarnation int64, templateHash string, slots []int,
 ) bidding.Bidder {
-	ledger, _ := bd.ledger.Committed() // also refreshes bd.ledger.cache
+	ledger, finishing := bd.ledger.offered() // also refreshes bd.ledger.cache
 	state := bidding.Bidder{
 		ID:           bd.cfg.ID,
 		Name:         bd.cfg.Name,
@@ -148,6 +148,7 @@ func (bd *Bidder) stateFor(
 		MaxStarts:    bd.cfg.MaxStarts,
 		Starting:     bd.ledger.cache.starting,
 		Ledger:       ledger,
+		Finishing:    finishing,
 		OldInstances: bd.oldInstances(spec.Name, incarnation, slots),
 		Taken:        bd.takenSlots(&spec, incarnation, slots),
 		Victims:      func() []bidding.Victim { return bd.victims(w, &spec) },

@@ -305,7 +305,7 @@ func (bd *Bidder) rivalAuctioneer(auctioneer api.NodeID, key record.SlotKey, now
 // correctBid adds this node's current spare memory or headroom to the response for a slot that was refused because that
 // value has dropped since the bid. The auctioneer uses it to rank the bids again.
 func (bd *Bidder) correctBid(answer *bidding.AnswerSlot, now time.Time) {
-	ledger, _ := bd.ledger.Committed()
+	ledger, _ := bd.ledger.offered()
 	switch answer.Refusal.Code {
 	case bidding.CodeOverfills:
 		answer.Spare = bd.usage.memoryUse(now).Spare(ledger.Free())

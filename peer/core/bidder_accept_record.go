@@ -101,6 +101,9 @@ func (bd *Bidder) newAssignment(w *world.World, offer *slotOffer, verdict biddin
 	assignment.SetAuctionReason(reason.Stored(slot.Reason, reason.Kind(slot.ReasonCode)))
 	assignment.SetReason(reason.FromText(slot.Reason))
 
+	if verdict.Interrupts {
+		assignment.SetReason(reason.New(reason.AwaitsFinishing))
+	}
 	if len(verdict.Victims) > 0 {
 		preemption := bidding.PreemptionOf(verdict.Victims)
 		assignment.SetReason(reason.New(reason.AwaitsPreemption, preemption))

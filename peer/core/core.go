@@ -80,6 +80,8 @@ type Config struct {
 	ChecksMounts bool
 	// FindsWriters indicates that the caller executes [effect.FindWriters].
 	FindsWriters bool
+	// HasBusyConnections reports whether stopping the container with that ID may cut a request. It must not block, and may be nil.
+	HasBusyConnections func(id string) bool
 
 	// These functions are called when something happens. Each may be nil.
 	Changed   func(Changed)            // a key of the table has a new record, or has left it

@@ -8,6 +8,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/index"
 	"github.com/exitae337/orchestergo/peer/core/planted"
+	"github.com/exitae337/orchestergo/peer/core/reconcile"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/runtime"
 )
@@ -23,6 +24,8 @@ type Ledger struct {
 	cache     ledgerCache
 	changes   index.Cursor  // the jobs to count again
 	countedAt ledgerVersion // zero if the cache is outdated whatever the version
+
+	finishing map[string]reconcile.Finishing // as in [reconcile.State]
 }
 
 // ledgerVersion changes when a record of this node's tasks changes or the containers are listed.
@@ -76,6 +79,29 @@ func (l *Ledger) Committed() (bidding.Ledger, int) {
 		l.countedAt = current
 	}
 	return l.cache.ledger, l.cache.tasks
+}
+
+// offered returns the ledger by which this node bids, and the claims of finishing instances, which that ledger leaves
+// out. The table does not show those instances either, so the bids agree with the queue and the forecasts.
+func (l *Ledger) offered() (ledger bidding.Ledger, finishing []bidding.Claim) {
+	ledger, _ = l.Committed()
+	for _, instance := range l.finishing {
+		claim := claimOfContainer(&instance.Labels)
+		task := l.index.Slot(record.SlotKey{Job: claim.Job, Incarnation: claim.Incarnation, Slot: claim.Slot})
+		if task != nil && task.Involves(l.cfg.ID) {
+			continue // the slot has returned since the last tick
+		}
+
+		ledger = ledger.Without(claim.Job, claim.Incarnation, claim.Slot)
+		finishing = append(finishing, claim)
+	}
+	return ledger, finishing
+}
+
+// usage returns the capacity that this node offers to new tasks, and how many tasks it has.
+func (l *Ledger) usage() (free api.Resources, tasks int) {
+	ledger, _ := l.offered()
+	return ledger.Free(), l.cache.tasks
 }
 
 // countChanges brings the cache up to date.

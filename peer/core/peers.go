@@ -198,9 +198,7 @@ func (p *Peers) fillSelf(self *world.Node, now time.Time) {
 	self.KeepsDivergedData = true
 	self.SupportsPerVolumeMoves = true
 
-	ledger, tasks := p.ledger.Committed()
-	self.Free = ledger.Free()
-	self.Tasks = tasks
+	self.Free, self.Tasks = p.ledger.usage()
 	self.NoteDrivers(now)
 }
 

@@ -206,7 +206,7 @@ func (p *Publisher) Tags() map[string]string {
 	const featureLevel = "3" // see world.TagFeatureLevel
 
 	drivers, faults := p.driverStatus()
-	ledger, tasks := p.ledger.Committed()
+	free, tasks := p.ledger.usage()
 	tags := map[string]string{
 		world.TagName:         p.cfg.Name,
 		world.TagVersion:      world.EncodeVersion(p.cfg.Version, p.cfg.Commit),
@@ -214,7 +214,7 @@ func (p *Publisher) Tags() map[string]string {
 		world.TagDrivers:      strings.Join(drivers, ","),
 		world.TagAllow:        strings.Join(p.cfg.Allow, ","),
 		world.TagCapacity:     world.EncodeResources(p.cfg.Capacity),
-		world.TagFree:         world.EncodeResources(ledger.Free()),
+		world.TagFree:         world.EncodeResources(free),
 		world.TagTasks:        strconv.Itoa(tasks),
 		world.TagZone:         p.machine.zone(),
 		world.TagReadsFormat:  strconv.Itoa(record.Format),

@@ -86,6 +86,8 @@ func (t *Tasks) localState(w *world.World) *reconcile.State {
 		SeenHealthy:         t.seenHealthy,
 		AllJobsKnown:        t.table.isComplete(w),
 		Unwanted:            t.unwantedGlobalJobs(w),
+		Finishing:           t.ledger.finishing,
+		Evacuating:          w.Node(w.Self).IsEvacuating(),
 		DrainExpired:        t.phase.drainExpired(w.Now),
 		ClockInDoubt:        !t.clock.trustsDates(w),
 		Bug:                 w.Bug,
@@ -96,6 +98,7 @@ func (t *Tasks) localState(w *world.World) *reconcile.State {
 	t.attachLookups(w, local)
 
 	t.addJobs(local, t.jobsToReconcile(local))
+	t.noteFinishing(local)
 	t.keepUnsettled(local)
 	if t.cfg.Mismatch != nil {
 		t.compareWithAllJobs(local)
@@ -121,6 +124,9 @@ func (t *Tasks) attachLookups(w *world.World, local *reconcile.State) {
 	}
 	local.PredecessorMayRun = func(assignment *record.Assignment) bool {
 		return t.replacedMayStillRun(w, assignment)
+	}
+	local.HasBusyConnections = func(id string) bool {
+		return t.cfg.HasBusyConnections != nil && t.cfg.HasBusyConnections(id)
 	}
 	local.StandsIn = w.StandsIn
 	local.EarlierRun = func(job string, incarnation int64) bool {

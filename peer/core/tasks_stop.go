@@ -11,6 +11,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/effect"
 	"github.com/exitae337/orchestergo/peer/core/planted"
 	"github.com/exitae337/orchestergo/peer/core/reason"
+	"github.com/exitae337/orchestergo/peer/core/reconcile"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/runtime"
 )
@@ -44,6 +45,17 @@ func (t *Tasks) recordStopRequest(id string, now time.Time) {
 	if _, ok := t.stopRequests[id]; !ok {
 		t.stopRequests[id] = now
 	}
+}
+
+// noteFinishing updates which old instances are finishing their requests.
+func (t *Tasks) noteFinishing(local *reconcile.State) {
+	local.Finishing = local.NextFinishing()
+	for id, instance := range local.Finishing {
+		if _, known := t.ledger.finishing[id]; !known {
+			t.log.WithField("task", instance.Labels.Task()).Info("waiting for open requests before stopping the old instance")
+		}
+	}
+	t.ledger.finishing = local.Finishing
 }
 
 // stop stops a container. After a failure, a later tick retries.

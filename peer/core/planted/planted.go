@@ -59,6 +59,7 @@ const (
 	MovesInMinority    // moves tasks without seeing a majority
 	ForgetsFailedMoves // repeats a failed move without a growing pause
 	DerivesRoomAlone   // ignores for which waiting task a move was made
+	CutsOpenRequests   // a move that spreads replicas stops a busy old instance at once
 	GivesRoomAway      // capacity that moves have freed for a waiting task goes to other tasks
 
 	// Capacity.

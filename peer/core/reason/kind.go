@@ -67,6 +67,7 @@ const KindLacksReplica Kind = "lacks_replica"
 // publicCodes has the reasons whose kinds are also codes of the API.
 var publicCodes = map[Code]api.ReasonCode{
 	AwaitsNetworkOwner:   api.ReasonAwaitsNetwork,
+	AwaitsFinishing:      api.ReasonAwaitsRoom,
 	AwaitsPreemption:     api.ReasonAwaitsRoom,
 	AwaitsWriter:         api.ReasonAwaitsWriter,
 	AwardUnanswered:      api.ReasonAwaitsAnswer,

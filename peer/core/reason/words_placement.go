@@ -109,6 +109,7 @@ const (
 const (
 	Preempted              Code = "preempted on %s for %s, which has priority %d"
 	AwaitsPreemption       Code = "starts %s"
+	AwaitsFinishing        Code = "starts once the old instance of a moved task has stopped"
 	WonByPreempting        Code = "%s, because no node had free capacity"
 	PreemptionInsufficient Code = "preemption did not free enough capacity"
 )

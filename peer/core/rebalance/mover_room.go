@@ -176,7 +176,7 @@ func (m *Mover) failRoom(waiter record.SlotKey, node api.NodeID, at time.Time) {
 // learnPlan adopts the plan to which a task's move belongs, unless moves for another plan have begun.
 func (m *Mover) learnPlan(w *world.World, job *record.Job, task *record.Assignment) {
 	waiter, waits := waiterOf(w, task.Move)
-	if !waits || m.room != nil && len(m.room.moved) > 0 {
+	if !waits || !task.IsOptionalMove() || m.room != nil && len(m.room.moved) > 0 {
 		return
 	}
 

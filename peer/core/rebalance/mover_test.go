@@ -7,7 +7,11 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/bidding"
 	"github.com/exitae337/orchestergo/peer/core/capacity"
+	"github.com/exitae337/orchestergo/peer/core/internal/nodetest"
+	"github.com/exitae337/orchestergo/peer/core/planted"
+	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/rebalance"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/world"
@@ -88,6 +92,17 @@ func TestMover(t *testing.T) {
 		"a lower priority":         {set: blocked(-1)},
 		"another release":          {set: func(c cluster) { blocked(0)(c); c.Nodes["n1"].Version = "0.6.0" }},
 		"room would stack":         {set: func(c cluster) { c.run("web", nil, 0, 1, 2); c.wait("big", 4000, 0) }},
+		"a full disk":              {set: func(c cluster) { stacked(c); c.Nodes["n2"].DiskShortage = world.NoBytes }},
+		"a silent majority": {set: func(c cluster) {
+			stacked(c)
+			c.Nodes["n0"].SilentSince, c.Nodes["n1"].SilentSince = c.Now, c.Now
+		}},
+		"only single tasks with domains": {set: func(c cluster) {
+			for i := range 3 {
+				c.run(fmt.Sprint("site", i), func(j *api.Job) { j.Domains = []api.Domain{{Name: j.Name + ".lan", Port: 80}} }, i)
+			}
+			c.wait("big", 4000, 0)
+		}},
 		"only single tasks": {set: func(c cluster) {
 			for i := range 3 {
 				c.run(fmt.Sprint("job", i), nil, i)
@@ -100,6 +115,52 @@ func TestMover(t *testing.T) {
 		tt.set(c)
 		if got := c.runMovers(tt.each); !slices.Equal(got, tt.want) {
 			t.Errorf("%s: got %q, want %q", name, got, tt.want)
+		}
+	}
+}
+
+// A node can get the record of a move before it has made the plan, when the table shows the capacity as free already.
+func TestMoverLearnsFromTheRecordOfAMove(t *testing.T) {
+	held := world.Room{Node: "n0", Tasks: "web.0", Held: true}
+	paused := world.Room{Node: "n0", Tasks: "web.0", PausedUntil: nodetest.Now.Add(rebalance.Delay).UTC()}
+	for name, tt := range map[string]struct {
+		change func(cluster, *record.Assignment)
+		want   world.Room
+	}{
+		"under way":              {func(cluster, *record.Assignment) {}, held},
+		"the old instance stops": {func(_ cluster, a *record.Assignment) { a.ReplacedHash = "" }, held},
+		"for another task":       {change: func(c cluster, a *record.Assignment) { a.Move.For = c.Job("db").Slot(0).TableKey() }},
+		"with the planted bug":   {change: func(c cluster, _ *record.Assignment) { c.Bug = planted.DerivesRoomAlone }},
+		"long ago": {change: func(c cluster, a *record.Assignment) {
+			a.ReplacedHash = ""
+			a.AcceptedAt = c.Now.Add(-time.Hour)
+		}},
+		"failed and undone": {want: paused, change: func(c cluster, a *record.Assignment) {
+			a.FailedMoves = record.FailedMoves{Count: 1, Last: c.Now, Node: "n2", Move: a.Move}
+			a.Move = bidding.MovePurpose{}
+			a.ReplacedHash = ""
+			a.Stamp.Mid = "n0"
+		}},
+	} {
+		c := newCluster(t, 3)
+		c.Memory = map[record.SlotKey]*world.SlotMemory{}
+		web := c.run("web", nil, 0, 1)
+		c.run("db", nil, 2)
+		c.wait("big", 4000, 0)
+
+		moved := taskOf(web, 0, "n2")
+		moved.Stamp.Major++
+		moved.AuctionKind = reason.KindRebalanced
+		moved.ReplacedHash = web.Hash
+		moved.AcceptedAt = c.Now
+		moved.Move = bidding.MovePurpose{From: "n0", For: c.Job("big").Slot(0).TableKey()}
+		tt.change(c, moved)
+		c.Index.Apply(nodetest.Encode(t, (*record.Assignment).Record, moved), c.Now)
+
+		var mover rebalance.Mover
+		mover.Step(c.World, capacity.Queueing(c.World).Queue([]string{"big"}).Waiters)
+		if _, got := mover.Room(); got != tt.want {
+			t.Errorf("%s: got %+v, want %+v", name, got, tt.want)
 		}
 	}
 }

@@ -48,7 +48,10 @@ type State struct {
 	OldInstanceRestarts map[record.SlotKey]Restarts // how often the old instance of a slot was restarted
 	StopRequested       map[string]time.Time        // when this run of the agent first told a container to stop, by its ID
 	SeenHealthy         map[string]time.Time        // the start of each container that has been healthy since, by its ID
+	Finishing           map[string]Finishing        // the old instances that are finishing their requests, by container ID
 
+	// HasBusyConnections reports whether stopping the container with that ID may cut a request.
+	HasBusyConnections func(id string) bool
 	// MissingDisk returns the mount point of a slot's data if nothing is mounted there, or "". It may be nil.
 	MissingDisk func(record.SlotKey) string
 	// PredecessorMayRun reports whether an attempt has to wait, since the task that it replaces may still run. It may be nil.
@@ -63,6 +66,7 @@ type State struct {
 
 	Trusted       func(api.NodeID) bool // whether to believe a node that says it runs a task
 	Unwanted      map[string]bool       // the global jobs that want no task on this node
+	Evacuating    bool                  // this node is draining or leaving
 	DrainExpired  bool                  // the deadline of this node's drain has passed, so its remaining tasks are stopped
 	Overcommitted bool                  // this node's tasks have reserved more resources than it has
 	ClockInDoubt  bool                  // this node's clock may be wrong, so no logs are deleted for their age

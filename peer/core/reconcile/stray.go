@@ -117,7 +117,11 @@ func (s *State) whySuperseded(job *record.Job, attempt *record.Assignment, conta
 		return reason.New(reason.StopsBeforeReplacement)
 	}
 
-	if s.isReplacementReady(job, attempt) || s.isNoBetterThan(container, attempt) {
+	finishing, isFinishing := s.Finishing[container.ID]
+	if isFinishing && s.mayFinish(container, finishing) {
+		return nil
+	}
+	if isFinishing || s.isReplacementReady(job, attempt) || s.isNoBetterThan(container, attempt) {
 		return reason.New(reason.ReplacementRunning)
 	}
 	if s.DrainExpired {

@@ -311,7 +311,7 @@ func (a *Assignment) AwaitsNetwork() bool {
 // isAboutToStart reports whether the attempt is accepted or starting.
 func (a *Assignment) isAboutToStart() bool { return a.State == api.Starting || a.State == api.Accepted }
 
-// AwaitsPreemption reports whether the attempt's start waits until the tasks that it preempts are gone.
+// AwaitsPreemption reports whether the attempt's start waits until the tasks that it preempts, or finishing instances, are gone.
 func (a *Assignment) AwaitsPreemption() bool {
 	return a.State == api.Accepted && a.ReasonKind == reason.KindAwaitsRoom
 }

@@ -74,6 +74,19 @@ func (n *Network) dialOwn(ctx context.Context, client netip.AddrPort, network, t
 	if err != nil {
 		return nil, err
 	}
+
+	conn, err := n.dialContainer(ctx, client, network, h, port)
+	if err != nil {
+		return nil, err
+	}
+	n.state.Activity.Add(h.ID, conn)
+	return conn, nil
+}
+
+// dialContainer implements dialOwn for the task's container h.
+func (n *Network) dialContainer(
+	ctx context.Context, client netip.AddrPort, network string, h action.Container, port uint16,
+) (net.Conn, error) {
 	switch at := netip.AddrPortFrom(h.Address, port); {
 	case n.cfg.DialContainer != nil && network == "tcp":
 		return n.cfg.DialContainer(h.ID)

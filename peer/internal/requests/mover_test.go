@@ -9,6 +9,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/api/testkit"
+	"github.com/exitae337/orchestergo/peer/core/world"
 	"github.com/exitae337/orchestergo/peer/peertest"
 	"github.com/exitae337/orchestergo/runtime"
 	"github.com/exitae337/orchestergo/runtime/fake"
@@ -179,5 +180,14 @@ func TestMakingRoomBacksOff(t *testing.T) {
 
 		c.Settle(3*time.Minute, c.Nodes...)
 		wantApart(c, begun)
+	})
+}
+
+func TestRoomIsMadeBesideAFullDisk(t *testing.T) {
+	peertest.Test(t, peertest.Options{Nodes: 4}, func(_ *testing.T, c *peertest.Cluster) {
+		c.Nodes[3].Agent.SetDisk(world.Disk{Free: 1 << 20, Size: 10 << 30})
+		fragment(c, func(*api.Job) {})
+		c.Submit(c.Nodes[0], sized("big", 1, 8))
+		c.Within(time.Minute, "big runs", peertest.Running(1, "big", c.Nodes...))
 	})
 }

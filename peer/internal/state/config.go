@@ -93,6 +93,8 @@ type Config struct {
 	LookupIP func(ctx context.Context, network, host string) ([]netip.Addr, error)
 	// DialContainer connects to any TCP port of the container with that id. Its result has the method CloseWrite.
 	DialContainer func(id string) (net.Conn, error)
+	// HasBusyConnections replaces the measurement of the connections to the container with that id.
+	HasBusyConnections func(id string) bool
 }
 
 // Check returns an error if no node can be made of cfg.

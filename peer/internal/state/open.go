@@ -43,6 +43,11 @@ func (s *State) newCore(now time.Time) *core.Core {
 		s.Log.Warn(status.SnapWarning(cfg.Name))
 	}
 	confiner := DriverWith[runtime.SELinuxDriver](s)
+	hasBusyConnections := cfg.HasBusyConnections
+	if hasBusyConnections == nil {
+		hasBusyConnections = s.Activity.IsBusy
+	}
+
 	c := core.New(core.Config{
 		ID: s.ID, Boot: s.Boot, ClusterID: cfg.Secret.ClusterID(), Lock: cfg.Dir.LockPath(), Name: cfg.Name, Version: cfg.Version.Version,
 		Commit: cfg.Version.Commit, OS: cfg.OS, Arch: cfg.Arch, GPUs: cfg.GPUs, Capacity: cfg.Capacity, Labels: cfg.Labels, Allow: cfg.Allow,
@@ -55,6 +60,8 @@ func (s *State) newCore(now time.Time) *core.Core {
 		Changed: func(ch core.Changed) { s.tracker.RecordChanged(ch) },
 		Failed:  s.Metrics.failed, Restarted: s.Metrics.JobRestarts.add,
 		Retried: s.Revisions.Bump,
+
+		HasBusyConnections: hasBusyConnections,
 	})
 	c.Plant(core.Faults{Bug: cfg.Bug})
 	return c

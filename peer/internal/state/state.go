@@ -25,6 +25,7 @@ import (
 	"github.com/exitae337/orchestergo/gossip/transport/pathmtu"
 	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/identity"
+	"github.com/exitae337/orchestergo/peer/internal/activity"
 	"github.com/exitae337/orchestergo/peer/internal/events"
 	"github.com/exitae337/orchestergo/peer/internal/rpc"
 	"github.com/exitae337/orchestergo/runtime"
@@ -65,6 +66,9 @@ type State struct {
 
 	// WaitingStarts counts the tasks that wait for their turn to start.
 	WaitingStarts atomic.Int64
+
+	// Activity knows which of this node's containers have busy connections.
+	Activity activity.Tracker
 
 	earlierSecrets []identity.Secret // former secrets of the cluster, with which values in the table may still be sealed
 	isMember       atomic.Bool       // the cluster's secret is stored, so the next agent on this data directory is a member too

@@ -89,6 +89,9 @@ func (o offer) standingNotes() (notes []string) {
 	if o.standing.GroupCopy {
 		notes = append(notes, "has a volume copy of the --apart group")
 	}
+	if o.standing.Interrupts {
+		notes = append(notes, "would cut open requests")
+	}
 	if o.standing.Shortfall > 0 && !o.preempts && !o.bid.StopFirst {
 		notes = append(notes, fmt.Sprintf("%s short of memory", o.standing.Shortfall))
 	}
