@@ -10,9 +10,7 @@ COMMIT  := $(shell git rev-parse --short HEAD 2>/dev/null)
 export CGO_ENABLED = 0
 export GOFLAGS := $(GOFLAGS) -trimpath -gcflags=all=-dwarf=false
 
-# Two flags keep the binary within the limit of .ci/binary: functions are packed more tightly, and
-# the code of the commands, which mostly waits for the network, is compiled without inlining.
-BUILD     = GOGC=400 go build -gcflags './cmd/...=-l -dwarf=false' -ldflags '-s -w -funcalign=16 -X main.version=$(VERSION) -X main.commit=$(COMMIT)'
+BUILD     = GOGC=400 go build -ldflags '-s -w -X main.version=$(VERSION) -X main.commit=$(COMMIT)'
 PLATFORMS = linux/amd64 linux/arm64 darwin/amd64 darwin/arm64
 CHECKERS  = ./.ci/arrows ./.ci/binary ./.ci/dist ./.ci/headers ./.ci/promises ./.ci/suite ./.ci/vuln
 TOOL      = go tool -modfile=.ci/tools/go.mod

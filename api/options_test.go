@@ -18,6 +18,7 @@ var releasedFields = map[int]string{
 	FormatThree: `attended network_mode pids_limit gpus tty new_privileges schedule copies`,
 	FormatFour:  `domains`,
 	FormatFive:  `priority post_start pre_stop time_limit`,
+	FormatSix:   `autoscale apart max_attempts`,
 }
 
 func TestEveryFieldOfAJobHasOneRow(t *testing.T) {

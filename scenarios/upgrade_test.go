@@ -8,7 +8,9 @@ import (
 	"os"
 	"os/exec"
 	"regexp"
+	"slices"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -193,6 +195,9 @@ func upgradeFrom(t *testing.T, release releasetest.Release) {
 	if release.Format >= api.FormatFive {
 		place(ctx, t, lab, old, formatFiveJob("five"), 20*time.Second)
 	}
+	if release.Format >= api.FormatSix {
+		place(ctx, t, lab, old, formatSixJob("six"), 20*time.Second)
+	}
 	err = old.Service().SetSecret(ctx, "password", []byte("hunter2"))
 	must(t, err)
 	settle(ctx, t, lab, "web", 6, 20*time.Second)
@@ -262,14 +267,18 @@ func checkMixedCluster(ctx context.Context, t *testing.T, lab *lab.Lab, release 
 		return
 	}
 
-	// The old nodes would ignore a job of format 6.
-	for _, option := range []string{"--apart db", "--autoscale max=2,cpu=0.5", "--type batch --max-attempts 2"} {
-		args := strings.Fields("run --driver process --name six " + option + " -- true")
-		says(t, option, types(4, args...).Stderr, "runs an older version of orch")
+	urgent := formatSixJob("urgent")
+	if release.Format == api.FormatFive {
+		urgent = formatFiveJob("urgent")
+
+		// The old nodes would ignore a job of format 6.
+		for _, option := range []string{"--apart db", "--autoscale max=2,cpu=0.5", "--type batch --max-attempts 2"} {
+			args := strings.Fields("run --driver process --name six " + option + " -- true")
+			says(t, option, types(4, args...).Stderr, "runs an older version of orch")
+		}
 	}
 
-	// A job of format 5 that is submitted to the upgraded node also runs on the old nodes.
-	urgent := formatFiveJob("urgent")
+	// A job of the release's format that is submitted to the upgraded node also runs on the old nodes.
 	urgent.Constraints = []string{"node.hostname==" + old.Name}
 	place(ctx, t, lab, upgraded, urgent, 20*time.Second)
 	remove(ctx, t, old, "urgent")
@@ -282,6 +291,58 @@ func formatFiveJob(name string) api.Job {
 	j.Priority = 10
 	j.Update.Canary = 1
 	return j
+}
+
+// formatSixJob returns a job with fields that were released with format 6.
+func formatSixJob(name string) api.Job {
+	j := sleeper(name, 2)
+	j.Apart = name
+	j.Autoscale = &api.Autoscale{Max: 3, CPU: 500}
+	return j
+}
+
+// TestDowngrade returns a cluster to the latest release node by node, after an automatic move has left its record.
+func TestDowngrade(t *testing.T) {
+	parallel(t)
+	release := releasetest.Latest.Binary(t)
+	var downgraded sync.Map
+	ctx, l := startLab(t, 3, lab.Config{BinaryOf: func(node string) string {
+		if _, is := downgraded.Load(node); is {
+			return release
+		}
+		return ""
+	}})
+	first := l.Nodes()[0]
+
+	// The large task needs a whole node, so a replica has to make room there.
+	web := formatSixJob("web")
+	web.Update.Monitor = new(api.Duration(time.Second))
+	place(ctx, t, l, first, web, 20*time.Second)
+	occupied := slices.Collect(maps.Keys(on(ctx, t, first, "web")))[0]
+	node, err := first.Service().Node(ctx, string(occupied))
+	must(t, err)
+	large := sleeper("large", 1)
+	large.Resources.CPUs = node.Capacity.CPUs
+	large.Constraints = []string{"node.hostname==" + node.Name}
+	place(ctx, t, l, first, large, 90*time.Second)
+	settle(ctx, t, l, "web", 2, 20*time.Second)
+
+	specs := specifications(ctx, t, first)
+	tasks, procs := identities(ctx, t, l)
+	for _, n := range l.Nodes() {
+		must(t, l.Terminate(ctx, n))
+		downgraded.Store(n.Name, true)
+		bringBack(ctx, t, l, n)
+		if got := specifications(ctx, t, n); !maps.Equal(got, specs) {
+			t.Errorf("after its downgrade %s has the jobs %v, want %v", n.Name, got, specs)
+		}
+	}
+
+	settle(ctx, t, l, "web", 2, 20*time.Second)
+	tasksAfter, procsAfter := identities(ctx, t, l)
+	if !maps.Equal(tasksAfter, tasks) || !maps.Equal(procsAfter, procs) {
+		t.Errorf("after the downgrade there are the tasks %v and processes %v, want %v and %v", tasksAfter, procsAfter, tasks, procs)
+	}
 }
 
 // onlyUpgraded submits a job with something that nodes of the second release do not know. They leave it

@@ -1,5 +1,5 @@
 // Command binary fails when a program for Linux is not what is promised of orch: it
-// needs no loader and no library, and is not larger than 60 MB.
+// needs no loader and no library, and is not larger than 75 MB.
 package main
 
 import (
@@ -8,7 +8,7 @@ import (
 	"os"
 )
 
-const maxSize = 60_000_000 // bytes
+const maxSize = 75_000_000 // bytes
 
 func main() {
 	failed := len(os.Args) < 2

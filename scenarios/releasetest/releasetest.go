@@ -30,10 +30,11 @@ var (
 	V04 = Release{Version: "0.4.0", Commit: "27d839ad", Format: 4}
 	V05 = Release{Version: "0.5.0", Commit: "86117bd6", Format: 5}
 	V06 = Release{Version: "0.6.0", Commit: "60228d83", Format: 5}
+	V07 = Release{Version: "0.7.0", Commit: "4109cc81", Format: 6}
 )
 
 // All lists the releases, oldest first.
-var All = []Release{V01, V02, V03, V04, V05, V06}
+var All = []Release{V01, V02, V03, V04, V05, V06, V07}
 
 // Latest is the most recent release.
 var Latest = All[len(All)-1]
