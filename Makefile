@@ -58,9 +58,13 @@ test-vm: ## test the package on a real kernel: Debian 13 in QEMU (needs root, de
 UPSTREAM    = $(shell git merge-base HEAD '@{upstream}' 2>/dev/null || git rev-parse HEAD)
 CHANGE_BASE = $(or $(BASE),$(if $(shell git diff --name-only $(UPSTREAM) -- | head -n 1),$(UPSTREAM),HEAD~1))
 
+# Each new or changed virtual-time test runs 50 times, or as often as fits into this time.
+REPEAT_LIMIT ?= 10m
+
 preflight: build lint client ## before you push: lint, make client, vet for macOS, make test, and the real-node tests of what changed since BASE
 	GOOS=darwin GOARCH=arm64 go vet ./...
 	@$(SUITE) test
+	@$(SUITE) -virtual -edited '$(CHANGE_BASE)' -count 50 -limit $(REPEAT_LIMIT) -slowest 0 test-all
 	@$(SUITE) -after test -since '$(CHANGE_BASE)' test-all
 
 COUNT ?= 5

@@ -178,9 +178,7 @@ func raceable(t test) bool {
 		t.is("api/rest", "TestContractErrors"), t.is("cmd/orch/compose", "TestVariablesHaveALimit"):
 		return false // they take long, and do one thing at a time
 	}
-	virtual := t.uses["synctest.Test"] || t.uses["rapid.SyncTest"] || t.uses["peertest.Test"]
-	virtual = virtual || t.uses["clitest.InTime"] || t.uses["clitest.Waited"]
-	return !virtual && !t.in(unraced...) && !strings.HasPrefix(t.pkg, "peer/core/") && !strings.HasPrefix(t.pkg, ".ci/")
+	return !isVirtual(t) && !t.in(unraced...) && !strings.HasPrefix(t.pkg, "peer/core/") && !strings.HasPrefix(t.pkg, ".ci/")
 }
 
 // owner returns the name of the group to which t belongs.

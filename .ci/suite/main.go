@@ -27,6 +27,9 @@ var (
 	after   = flag.String("after", "", "leave out the groups of this `target`, which has just been run")
 	changed = flag.String("changed", "", "only run packages that differ from this `commit`, and repeat none in another way")
 	since   = flag.String("since", "", "only run the tests that a change since this `commit` is most likely to break")
+	edited  = flag.String("edited", "", "only run the tests whose functions differ from this `commit`")
+	virtual = flag.Bool("virtual", false, "only run the tests in virtual time")
+	limit   = flag.Duration("limit", 0, "run tests less often than -count if that would take longer than this")
 	count   = flag.Int("count", 1, "run each test so many times")
 	busy    = flag.Bool("busy", false, "keep all cores busy meanwhile")
 	list    = flag.Bool("list", false, "print the group of each test, and run none")
@@ -72,6 +75,11 @@ func run(ctx context.Context, name string) (ok bool, err error) {
 	}
 
 	r := newReport(os.Stdout, os.Getenv("CI") == "true")
+	if *limit > 0 && !*list {
+		repeatWithin(ctx, r, chosen, tests, *count, *limit)
+		return r.summarize(), ctx.Err()
+	}
+
 	repeat := *changed == "" && *since == ""
 	var times []string
 	for _, g := range chosen {
@@ -90,7 +98,7 @@ func run(ctx context.Context, name string) (ok bool, err error) {
 
 		began := time.Now()
 		fmt.Printf("== %s: %s\n", g.name, g.about)
-		runGroup(ctx, r, g, tests, wanted)
+		runGroup(ctx, r, g, tests, wanted, *count)
 		took := time.Since(began).Round(time.Second)
 		fmt.Printf("== %s took %s\n\n", g.name, took)
 		times = append(times, fmt.Sprint(g.name, " ", took))
@@ -130,6 +138,18 @@ func applyFilters(tests []test) error {
 		keepOnly(tests, func(t test) bool { return inChangedPackage(t, files) })
 	}
 
+	if *virtual {
+		keepOnly(tests, isVirtual)
+	}
+
+	if *edited != "" {
+		files, err := changedFiles(*edited)
+		if err != nil {
+			return err
+		}
+		keepOnly(tests, func(t test) bool { return slices.Contains(files, t.file) && isEdited(t, *edited) })
+	}
+
 	if *since != "" {
 		files, err := changedFiles(*since)
 		if err != nil {
@@ -141,8 +161,8 @@ func applyFilters(tests []test) error {
 	return nil
 }
 
-// runGroup runs the wanted tests, checks that they have cleaned up, and prints the slowest.
-func runGroup(ctx context.Context, r *report, g group, tests []test, wanted func(test) bool) {
+// runGroup runs the wanted tests count times, checks that they have cleaned up, and prints the slowest.
+func runGroup(ctx context.Context, r *report, g group, tests []test, wanted func(test) bool, count int) {
 	box, ok := sandboxFor(ctx, r, g)
 	if !ok {
 		return
@@ -157,7 +177,7 @@ func runGroup(ctx context.Context, r *report, g group, tests []test, wanted func
 	inMemory := filesOfOrch(box.path(memory))
 	for _, c := range plan(tests, wanted) {
 		if ctx.Err() == nil {
-			goTest(ctx, r, g, box, c)
+			goTest(ctx, r, g, box, c, count)
 		}
 	}
 
@@ -199,11 +219,11 @@ func sandboxFor(ctx context.Context, r *report, g group) (sandbox, bool) {
 
 // goTest runs go test once, and adds the results to r. When ctx ends, go test and all its
 // tests are interrupted, so that they can clean up.
-func goTest(ctx context.Context, r *report, g group, box sandbox, c call) {
-	args := []string{"test", "-json", "-vet=off", fmt.Sprintf("-timeout=%dm", 30**count)} // vet is a part of make check
+func goTest(ctx context.Context, r *report, g group, box sandbox, c call, count int) {
+	args := []string{"test", "-json", "-vet=off", fmt.Sprintf("-timeout=%dm", 30*count)} // vet is a part of make check
 	args = append(args, box.flags()...)
-	if !g.cached || *count != 1 {
-		args = append(args, fmt.Sprint("-count=", *count))
+	if !g.cached || count != 1 {
+		args = append(args, fmt.Sprint("-count=", count))
 	}
 	if g.wide {
 		args = append(args, fmt.Sprint("-p=", runtime.GOMAXPROCS(0)+2))

@@ -14,6 +14,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 )
 
 func TestTestsOf(t *testing.T) {
@@ -263,5 +264,23 @@ func TestFilesLeftInMemoryFail(t *testing.T) {
 	want := []string{filepath.Join(dir, "orch-test-1")}
 	if len(r.failures) != 1 || !slices.Equal(r.failures[0].lines[1:], want) {
 		t.Errorf("got %q, want one failure that names %q", r.failures, want)
+	}
+}
+
+func TestNextRound(t *testing.T) {
+	for _, c := range []struct {
+		done int
+		took time.Duration
+		want int
+	}{
+		{1, time.Second, 49},
+		{1, 10 * time.Second, 5},
+		{6, 55 * time.Second, 0},
+		{1, 3 * time.Minute, 0},
+		{50, time.Second, 0},
+	} {
+		if got := nextRound(50, c.done, c.took, time.Minute); got != c.want {
+			t.Errorf("after %d runs in %s: got %d more within a minute, want %d", c.done, c.took, got, c.want)
+		}
 	}
 }

@@ -21,11 +21,12 @@ const module = "github.com/exitae337/orchestergo/"
 
 // A test is a function that go test runs: a test, an example, or a fuzz target with its seeds.
 type test struct {
-	pkg   string // relative to the module
-	name  string
-	file  string          // relative to the module
-	uses  map[string]bool // the names that it can reach; see mentions
-	group string          // to which it belongs
+	pkg        string // relative to the module
+	name       string
+	file       string          // relative to the module
+	begin, end int             // the offsets of its function in the file
+	uses       map[string]bool // the names that it can reach; see mentions
+	group      string          // to which it belongs
 
 	traits        // of its package
 	excluded bool // a flag leaves it out. It stays in the list, since go test has to be told to skip it
@@ -155,7 +156,7 @@ var testName = regexp.MustCompile(`^(Test|Fuzz|Example)($|[^a-z])`)
 // use more than it does.
 func testsOf(pkg string, pkgTraits traits, files map[string]*ast.File) (tests []test) {
 	bodies := map[string][]ast.Node{}
-	found := map[string]string{} // the file of each test
+	found := map[string]test{}
 	for file, f := range files {
 		for _, decl := range f.Decls {
 			switch d := decl.(type) {
@@ -164,7 +165,7 @@ func testsOf(pkg string, pkgTraits traits, files map[string]*ast.File) (tests []
 				if d.Recv != nil {
 					name = "." + name
 				} else if testName.MatchString(name) && name != "TestMain" {
-					found[name] = file
+					found[name] = test{pkg: pkg, name: name, file: file, begin: int(d.Pos() - f.FileStart), end: int(d.End() - f.FileStart)}
 				}
 				bodies[name] = append(bodies[name], d.Body)
 			case *ast.GenDecl:
@@ -190,7 +191,9 @@ func testsOf(pkg string, pkgTraits traits, files map[string]*ast.File) (tests []
 			}
 		}
 		reach(name)
-		t := test{pkg: pkg, name: name, file: found[name], uses: uses, traits: pkgTraits}
+		t := found[name]
+		t.uses = uses
+		t.traits = pkgTraits
 		t.group = owner(t)
 		tests = append(tests, t)
 	}
