@@ -16,6 +16,9 @@ CHECKERS  = ./.ci/arrows ./.ci/binary ./.ci/dist ./.ci/headers ./.ci/promises ./
 TOOL      = go tool -modfile=.ci/tools/go.mod
 LINT      = $(TOOL) golangci-lint
 
+# No source file depends on the architecture, so this and make lint vet all code.
+VET_MACOS = GOGC=400 GOOS=darwin GOARCH=arm64 go vet ./...
+
 # .ci/suite/groups.go defines which tests each target runs. GOGC=400 trades memory for speed,
 # because the tests run thousands of nodes on as few as two cores.
 SUITE = go build -o .cache/suite ./.ci/suite && GOGC=400 ORCH_BIN='$(CURDIR)/bin/orch' exec .cache/suite
@@ -42,14 +45,14 @@ dist: ## build archives, .deb and .rpm packages, and checksums in DIST=dist (for
 quick: ## run the unit tests
 	@$(SUITE) quick
 
-test: build ## run make quick, the virtual cluster tests, and a smoke test with real nodes
+test: build ## run make quick, whole nodes in virtual time, and a smoke test with real nodes
 	@$(SUITE) test
 
 test-all: build ## run make test and the seeded, Docker, systemd, browser and race tests (AFTER=test skips make test)
 	@$(SUITE) -after '$(AFTER)' test-all
 
-test-stores: build ## test images across image stores, with a registry, and after a Docker upgrade (needs root and docker-registry)
-	@$(SUITE) stores
+test-stores: build ## repeat tests with other Docker versions, image stores and releases, and with a registry (needs root and docker-registry)
+	@$(SUITE) test-stores
 
 test-vm: ## test the package on a real kernel: Debian 13 in QEMU (needs root, debootstrap and qemu-system-x86)
 	@$(SUITE) vm
@@ -62,7 +65,7 @@ CHANGE_BASE = $(or $(BASE),$(if $(shell git diff --name-only $(UPSTREAM) -- | he
 REPEAT_LIMIT ?= 10m
 
 preflight: build lint client ## before you push: lint, make client, vet for macOS, make test, and the real-node tests of what changed since BASE
-	GOOS=darwin GOARCH=arm64 go vet ./...
+	$(VET_MACOS)
 	@$(SUITE) test
 	@$(SUITE) -virtual -edited '$(CHANGE_BASE)' -count 50 -limit $(REPEAT_LIMIT) -slowest 0 test-all
 	@$(SUITE) -after test -since '$(CHANGE_BASE)' test-all
@@ -115,10 +118,11 @@ client: build ## generate a Go client from the OpenAPI document and test it agai
 check: build lint ## check formatting, vet, lint, imports and modules, and build for all platforms
 	go run ./.ci/arrows
 	go mod tidy -diff
+	$(VET_MACOS)
 	@for p in $(PLATFORMS); do \
-		echo "vet and build for $$p"; \
+		echo "build for $$p"; \
 		export GOOS=$${p%/*} GOARCH=$${p#*/}; \
-		go vet ./... && go build ./... && $(BUILD) -o .cache/orch-$$GOOS-$$GOARCH ./cmd/orch || exit 1; \
+		$(BUILD) -o .cache/orch-$$GOOS-$$GOARCH ./cmd/orch || exit 1; \
 	done
 	go run ./.ci/binary .cache/orch-linux-amd64 .cache/orch-linux-arm64
 

@@ -8,7 +8,8 @@ import (
 	"github.com/exitae337/orchestergo/runtime/docker/dockertest"
 )
 
-// targets are those of the Makefile. Each runs its own groups and those of the targets before it.
+// targets are those of the Makefile. Each runs its own groups and those of the targets before it. The further target
+// test-stores runs only its own.
 var targets = []string{"quick", "test", "test-all"}
 
 // A group is a set of tests that may share the cores and the engine.
@@ -24,6 +25,8 @@ type group struct {
 	cached bool     // go test may answer from its cache, since the tests start no node
 	wide   bool     // more packages run at once than there are cores, since many of them mostly wait
 	flags  []string // for the tests
+
+	background bool // it runs beside the other groups at the lowest priority, so its tests must not depend on real time
 }
 
 // groups are in the order in which they run. The first one owns every test, so a new test is
@@ -47,7 +50,14 @@ var groups = []group{
 		owns: func(t test) bool { return t.in(".ci/promises") },
 	},
 	{
-		name: "long", target: "test-all", cached: true, wide: true,
+		name: "clusters", target: "test-all", cached: true, background: true,
+		about: "commands and data on virtual clusters, and the simulator's scripts",
+		owns: func(t test) bool {
+			return t.in("scenarios/sim", "scenarios/datatest") || t.in("cmd/orch/commands") && t.uses["peertest.Test"]
+		},
+	},
+	{
+		name: "long", target: "test-all", cached: true, background: true,
 		about: "seeded random runs, planted bugs, and large or long-lived virtual clusters",
 		owns:  runsLong,
 	},
@@ -69,8 +79,10 @@ var groups = []group{
 		},
 	},
 	{
-		name: "databases", target: "test-all", about: "copies of real databases",
-		owns: func(t test) bool { return t.is("peer/volumes/replicate", "TestPrograms") },
+		name: "databases", target: "test-all", about: "copies of real databases, and snapshots of a killed process",
+		owns: func(t test) bool {
+			return t.is("peer/volumes/replicate", "TestPrograms") || t.is("peer/volumes/snapshot", "TestKilled", "TestKilledAtEachStep")
+		},
 	},
 	{
 		name: "servers", target: "test-all", about: "the proxy of domains with uWSGI, gunicorn and nginx",
@@ -88,25 +100,29 @@ var groups = []group{
 		owns:   func(t test) bool { return t.in("runtime", "runtime/docker") && needsEngine(t) },
 	},
 	{
-		name: "classic", target: "test-all", about: "the tests of images again, on Docker's classic image store", docker: dockertest.Classic,
+		name: "classic", target: "test-stores", about: "the tests of images again, on Docker's classic image store", docker: dockertest.Classic,
 		repeats: onClassicStore,
 	},
 	{
-		name: "oldest", target: "test-all", about: "a short run on the oldest supported Docker", docker: dockertest.Oldest,
+		name: "oldest", target: "test-stores", about: "a short run on the oldest supported Docker", docker: dockertest.Oldest,
 		repeats: onOldestDocker,
 	},
 	{
 		name: "race", target: "test-all", race: true, cached: true, wide: true,
 		about:   "the tests of one process again, under the race detector",
-		repeats: func(t test) bool { return (t.group == "units" || t.group == "parts") && raceable(t) },
+		repeats: func(t test) bool { return slices.Contains([]string{"units", "parts", "clusters"}, t.group) && raceable(t) },
 	},
 	{
-		name: "stores", about: "clusters of several image stores, a registry, and an upgrade of Docker", // only in make test-stores
+		name: "stores", target: "test-stores", about: "clusters of several image stores, a registry, and an upgrade of Docker",
 		docker: dockertest.DefaultFlavor(),
 		owns: func(t test) bool {
 			return t.is("scenarios", "TestDockerImageStores", "TestDockerImageFromRegistry", "TestDockerNewestImage",
 				"TestDockerEngineUpgrade")
 		},
+	},
+	{
+		name: "releases", target: "test-stores", about: "the reload again, from the oldest release that has it",
+		owns: func(t test) bool { return t.is("scenarios", "TestReloadFromOldestRelease") },
 	},
 	{
 		name: "vm", about: "the package on a real kernel, in QEMU", // in no target: only make test-vm runs it
@@ -135,8 +151,7 @@ func runsLong(t test) bool {
 	return t.is("scenarios/sim", "TestBugsAreCaught", "TestShrink", "TestPromises") ||
 		t.is("scenarios/datatest", "TestYear", "TestSeeds", "TestReceiverIsToldOfHalfAnHourOfShortOutages") ||
 		t.is("peer", "TestClusterThirty", "TestClusterJoinWhilePlacing", "TestClusterRandom", "TestClusterBadLinks") ||
-		t.is("peer/internal/loop", "TestClusterQuietHour", "TestClusterSchedule") ||
-		t.is("peer/volumes/snapshot", "TestKilled", "TestKilledAtEachStep")
+		t.is("peer/internal/loop", "TestClusterQuietHour", "TestClusterSchedule")
 }
 
 // slowToLink reports whether make quick leaves t out because of the linker, which takes most of its time. Package commands stays, since
@@ -199,7 +214,8 @@ func choose(name, after string) (chosen []group, err error) {
 	var names []string
 	for _, g := range groups {
 		at := slices.Index(targets, g.target)
-		if g.name == name || slices.Index(targets, after) < at && at <= slices.Index(targets, name) {
+		isNamed := g.name == name || g.target == name && name == "test-stores"
+		if isNamed || slices.Index(targets, after) < at && at <= slices.Index(targets, name) {
 			chosen = append(chosen, g)
 		}
 		names = append(names, g.name)

@@ -1,5 +1,5 @@
 // Command suite runs the tests for make quick, make test, make test-all, make preflight and make stress. It
-// runs them in groups, one after another, and ends with a count of what passed, failed and was
+// runs them in groups, and ends with a count of what passed, failed and was
 // skipped. If the variable CI is true, a test that is skipped for an unexpected reason counts as
 // failed. Run it at the root of the module, with the name of a target or of a group.
 package main
@@ -11,7 +11,6 @@ import (
 	"flag"
 	"fmt"
 	"os"
-	"os/exec"
 	"os/signal"
 	"regexp"
 	"runtime"
@@ -80,8 +79,36 @@ func run(ctx context.Context, name string) (ok bool, err error) {
 		return r.summarize(), ctx.Err()
 	}
 
+	if *list {
+		runGroups(ctx, r, chosen, tests)
+		return true, nil
+	}
+
+	var foreground, background []group
+	for _, g := range chosen {
+		g.background = g.background && !*busy // it would starve
+		if g.background {
+			background = append(background, g)
+		} else {
+			foreground = append(foreground, g)
+		}
+	}
+
+	inMemory := filesOfOrch(memory)
+	wait := inBackground(r, func(own *report) { runGroups(ctx, own, background, tests) })
+	runGroups(ctx, r, foreground, tests)
+	wait()
+	if len(r.failures) == 0 {
+		r.expectNothingLeft(name, memory, inMemory)
+	}
+
+	fmt.Println("times:", cmp.Or(strings.Join(r.times, ", "), "no test was chosen"))
+	return r.summarize(), nil
+}
+
+// runGroups runs the groups one after another, or lists their tests.
+func runGroups(ctx context.Context, r *report, chosen []group, tests []test) {
 	repeat := *changed == "" && *since == ""
-	var times []string
 	for _, g := range chosen {
 		wanted := func(t test) bool {
 			return !t.excluded && (t.group == g.name || repeat && g.repeats != nil && g.repeats(t))
@@ -97,23 +124,17 @@ func run(ctx context.Context, name string) (ok bool, err error) {
 		}
 
 		began := time.Now()
-		fmt.Printf("== %s: %s\n", g.name, g.about)
+		fmt.Fprintf(r.out, "== %s: %s\n", g.name, g.about)
 		runGroup(ctx, r, g, tests, wanted, *count)
 		took := time.Since(began).Round(time.Second)
-		fmt.Printf("== %s took %s\n\n", g.name, took)
-		times = append(times, fmt.Sprint(g.name, " ", took))
+		fmt.Fprintf(r.out, "== %s took %s\n\n", g.name, took)
+		r.times = append(r.times, fmt.Sprint(g.name, " ", took))
 
 		if ctx.Err() != nil {
 			r.fail("the group "+g.name, []string{"interrupted"})
 			break
 		}
 	}
-	if *list {
-		return true, nil
-	}
-
-	fmt.Println("times:", cmp.Or(strings.Join(times, ", "), "no test was chosen"))
-	return r.summarize(), nil
 }
 
 // applyFilters excludes the tests that the flags leave out.
@@ -184,7 +205,9 @@ func runGroup(ctx context.Context, r *report, g group, tests []test, wanted func
 	// After a panic, it is no news that tests have not run or have not cleaned up.
 	if ctx.Err() == nil && len(r.failures) == failed {
 		r.expect(filter(tests, wanted))
-		r.expectNothingLeft(g.name, box.path(memory), inMemory)
+		if box.daemon != nil { // groups share the host's directory, which is checked at the end
+			r.expectNothingLeft(g.name, box.path(memory), inMemory)
+		}
 		if left, err := box.containers(ctx); err != nil || len(left) > 0 {
 			r.fail("the group "+g.name, []string{fmt.Sprintf("containers left on the engine: %q, error: %v", left, err)})
 		}
@@ -220,7 +243,12 @@ func sandboxFor(ctx context.Context, r *report, g group) (sandbox, bool) {
 // goTest runs go test once, and adds the results to r. When ctx ends, go test and all its
 // tests are interrupted, so that they can clean up.
 func goTest(ctx context.Context, r *report, g group, box sandbox, c call, count int) {
-	args := []string{"test", "-json", "-vet=off", fmt.Sprintf("-timeout=%dm", 30*count)} // vet is a part of make check
+	minutes := 30 * count
+	if g.background {
+		minutes *= 2
+	}
+
+	args := []string{"test", "-json", "-vet=off", fmt.Sprintf("-timeout=%dm", minutes)} // vet is a part of make check
 	args = append(args, box.flags()...)
 	if !g.cached || count != 1 {
 		args = append(args, fmt.Sprint("-count=", count))
@@ -239,8 +267,7 @@ func goTest(ctx context.Context, r *report, g group, box sandbox, c call, count 
 	for _, pkg := range inOrder(c.packages) {
 		args = append(args, "./"+pkg)
 	}
-	cmd := exec.CommandContext(ctx, "go", slices.Concat(args, g.flags)...)
-	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
+	cmd := goCommand(ctx, g.background, slices.Concat(args, g.flags))
 	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGINT) }
 	cmd.Env, cmd.Stderr = env, os.Stderr
 	before := len(r.failures)

@@ -48,6 +48,7 @@ func repeatWithin(ctx context.Context, r *report, chosen []group, tests []test, 
 	for i, b := range batches {
 		g := chosen[b.group]
 		g.cached = false
+		g.background = false
 		wanted := func(t test) bool { return !t.excluded && t.group == g.name && t.pkg == b.pkg }
 		share := time.Until(end) / time.Duration(len(batches)-i)
 

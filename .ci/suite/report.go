@@ -22,6 +22,7 @@ type report struct {
 	broken   map[string]bool // the packages that are running and have a failed test
 	ended    map[id]bool     // the tests of this group that have a result
 	timings  timings         // of this group
+	times    []string        // the name and duration of each group that has ended
 	passed   int
 	failures []failure
 	skips    map[string][]string // the names of the skipped tests, by reason

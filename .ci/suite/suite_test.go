@@ -69,8 +69,8 @@ func TestTargetsLeaveNoGroupOut(t *testing.T) {
 		return all
 	}
 	got, want := append(names("test", ""), names("test-all", "test")...), names("test-all", "")
-	if !slices.Equal(got, want) || len(want) != len(groups)-2 {
-		t.Errorf("make test and the rest run %q, and make test-all runs %q, want all groups but stores and vm in both", got, want)
+	if !slices.Equal(got, want) || len(want)+len(names("test-stores", "")) != len(groups)-1 {
+		t.Errorf("make test and the rest run %q, and make test-all runs %q, want all but test-stores and vm in both", got, want)
 	}
 	if _, err := choose("tset", ""); err == nil {
 		t.Error("a target that does not exist is no error")
@@ -282,5 +282,20 @@ func TestNextRound(t *testing.T) {
 		if got := nextRound(50, c.done, c.took, time.Minute); got != c.want {
 			t.Errorf("after %d runs in %s: got %d more within a minute, want %d", c.done, c.took, got, c.want)
 		}
+	}
+}
+
+func TestBackgroundResultsCount(t *testing.T) {
+	var out strings.Builder
+	r := newReport(&out, false)
+	wait := inBackground(r, func(own *report) {
+		own.add(event{Action: "pass", Package: module + "p", Test: "TestA"})
+		own.add(event{Action: "fail", Package: module + "p", Test: "TestB"})
+	})
+	wait()
+
+	const want = "--- FAIL: p TestB\nfailed: p TestB\n1 passed, 1 failed, 0 skipped\n"
+	if ok := r.summarize(); ok || out.String() != want {
+		t.Errorf("got success %t and\n%swant a failure and\n%s", ok, &out, want)
 	}
 }
