@@ -109,8 +109,10 @@ var groups = []group{
 	},
 	{
 		name: "race", target: "test-all", race: true, cached: true, wide: true,
-		about:   "the tests of one process again, under the race detector",
-		repeats: func(t test) bool { return slices.Contains([]string{"units", "parts", "clusters"}, t.group) && raceable(t) },
+		about: "the tests of one process again, under the race detector",
+		repeats: func(t test) bool {
+			return slices.Contains([]string{"units", "parts", "clusters"}, t.group) && raceable(t)
+		},
 	},
 	{
 		name: "stores", target: "test-stores", about: "clusters of several image stores, a registry, and an upgrade of Docker",
