@@ -37,6 +37,7 @@ const (
 	fullDisk
 	detachedContainers // nothing answers on the bridge
 	droppedForwarding  // only the host answers
+	droppedEverything  // a host firewall keeps the host from answering too
 	filteredPorts      // only port 80 answers
 	slowGateway
 	exitedGateway
@@ -84,6 +85,11 @@ func (h *hardware) engineIsDown() bool { return h.has(stoppedEngine) || h.has(li
 
 func (h *hardware) BridgeAddress() netip.Addr { return netip.MustParseAddr("192.0.2.1") }
 
+func (h *hardware) WithProbeContainer(_ context.Context, probe func(netip.Addr)) error {
+	probe(netip.MustParseAddr("192.0.2.3"))
+	return nil
+}
+
 func (h *hardware) Dial(ctx context.Context, _, to netip.AddrPort) (net.Conn, error) {
 	switch {
 	case h.has(exitedGateway):
@@ -91,7 +97,8 @@ func (h *hardware) Dial(ctx context.Context, _, to netip.AddrPort) (net.Conn, er
 	case to.Addr().IsLoopback() && !h.has(slowGateway):
 	case h.has(detachedContainers):
 		return nil, syscall.EHOSTUNREACH
-	case h.has(slowGateway), h.has(filteredPorts) && to.Port() != 80, h.has(droppedForwarding) && to.Addr() != h.BridgeAddress():
+	case h.has(slowGateway), h.has(droppedEverything), h.has(filteredPorts) && to.Port() != 80,
+		h.has(droppedForwarding) && to.Addr() != h.BridgeAddress():
 		<-ctx.Done()
 		return nil, ctx.Err()
 	}
@@ -132,7 +139,17 @@ func (d addressedDriver) List(ctx context.Context) ([]runtime.Container, error) 
 		return nil, syscall.ECONNREFUSED
 	}
 
-	list, err := d.Driver.List(ctx)
+	return withAddresses(d.Driver.List(ctx))
+}
+
+// addressedVolumeEngine puts the containers of an engine with volumes into the task network.
+type addressedVolumeEngine struct{ *peertest.VolumeEngine }
+
+func (e addressedVolumeEngine) List(ctx context.Context) ([]runtime.Container, error) {
+	return withAddresses(e.VolumeEngine.List(ctx))
+}
+
+func withAddresses(list []runtime.Container, err error) ([]runtime.Container, error) {
 	for i := range list {
 		list[i].Address = netip.MustParseAddr("192.0.2.2")
 	}
@@ -148,7 +165,12 @@ type breakable struct {
 
 // withBreakable runs a job on three nodes, and then the test.
 func withBreakable(t *testing.T, job api.Job, bug planted.Bug, test func(*testing.T, breakable)) {
-	options := peertest.Options{Nodes: 3, Driver: "docker", Volumes: job.Copies > 0, OwnOracle: true}
+	behaviour := fake.Behaviour{Listens: []uint16{80}, StopTakes: 3 * time.Second}
+	if job.Image == "with-volume" {
+		behaviour.Kept = []string{"/data"}
+	}
+
+	options := peertest.Options{Nodes: 3, Driver: "docker", Volumes: job.Copies > 0 || behaviour.Kept != nil, OwnOracle: true}
 	peertest.Test(t, options, func(t *testing.T, c *peertest.Cluster) {
 		b := breakable{Cluster: c, hosts: map[*peertest.Node]*hardware{}}
 		for _, n := range c.Nodes {
@@ -156,12 +178,14 @@ func withBreakable(t *testing.T, job api.Job, bug planted.Bug, test func(*testin
 		}
 		defer b.set(noDefect, c.Nodes...)
 
-		c.Script(fake.Behaviour{Listens: []uint16{80}, StopTakes: 3 * time.Second})
+		c.Script(behaviour)
 		c.Reconfigure(func(n *peertest.Node, cfg *peer.Config) {
 			cfg.Bug = bug
 			cfg.BeforeWrite = b.hosts[n].write
 			cfg.Gateway = b.hosts[n].gateway
-			if !options.Volumes {
+			if options.Volumes {
+				cfg.Drivers[0] = addressedVolumeEngine{n.Volumes}
+			} else {
 				cfg.Drivers[0] = addressedDriver{cfg.Drivers[0], b.hosts[n]}
 			}
 		})
@@ -201,8 +225,9 @@ func TestSelfTestMovesSite(t *testing.T) {
 	}{
 		"hung disk":           {hungDisk, "is not responding", 40 * time.Second, 20 * time.Second},
 		"read-only disk":      {readOnlyDisk, "rejects writes", 25 * time.Second, 20 * time.Second},
-		"detached containers": {detachedContainers, "lost their network", 25 * time.Second, 20 * time.Second},
-		"dropped forwarding":  {droppedForwarding, "lost their network", 25 * time.Second, 10 * time.Minute},
+		"detached containers": {detachedContainers, "lost their network", 25 * time.Second, 30 * time.Second},
+		"dropped forwarding":  {droppedForwarding, "lost their network", 25 * time.Second, 30 * time.Second},
+		"host firewall":       {droppedEverything, "lost their network", 25 * time.Second, 30 * time.Second},
 	} {
 		t.Run(name, func(t *testing.T) {
 			withBreakable(t, website(), 0, func(t *testing.T, b breakable) {
@@ -462,16 +487,82 @@ func TestSelfTestRemembersLostNetwork(t *testing.T) {
 	})
 }
 
-func TestSelfTestRestartGivesIdleNodeAnotherChance(t *testing.T) {
-	withBreakable(t, website(), 0, func(_ *testing.T, b breakable) {
-		b.set(droppedForwarding, b.victim)
-		b.Pass(time.Minute)
-		b.set(noDefect, b.victim)
+func TestSelfTestEmptyNodeNeedsAnAnswer(t *testing.T) {
+	for name, tt := range map[string]struct {
+		meanwhile func(breakable)
+		repaired  defect
+	}{
+		"restart":        {meanwhile: func(b breakable) { b.Restart(b.victim) }},
+		"filtered ports": {meanwhile: func(breakable) {}, repaired: filteredPorts},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withBreakable(t, website(), 0, func(_ *testing.T, b breakable) {
+				b.set(droppedEverything, b.victim)
+				b.Pass(time.Minute)
+				tt.meanwhile(b)
+				b.Pass(5 * time.Second)
 
-		b.Restart(b.victim)
-		b.Pass(12 * time.Second)
-		b.Holds("the fault stays while containers may return", b.blames(1, "lost their network"))
-		b.Within(20*time.Second, "the alert ends", b.blames(0, ""))
+				pinned := peertest.Container("pinned", "web", 1)
+				pinned.Constraints = []string{"node.name==" + b.victim.Name}
+				b.Submit(b.Rest(b.victim)[0], pinned)
+				for range 12 {
+					b.NoStarts(5*time.Second, "while the fault lasts")
+					b.Holds("the alert stays", b.blames(1, "lost their network"))
+				}
+
+				b.set(tt.repaired, b.victim)
+				b.Within(45*time.Second, "the node takes tasks again", peertest.Running(1, "pinned", b.victim))
+			})
+		})
+	}
+}
+
+// anonymousFile returns the path of a file in the anonymous volume of the node's only running task.
+func anonymousFile(t *testing.T, n *peertest.Node) string {
+	volumes, err := n.Volumes.TaskVolumes(t.Context())
+	testkit.Must(t, err)
+	for _, volume := range volumes {
+		if volume.Running {
+			return filepath.Join(n.Volumes.DirOf(volume.Name), "rows")
+		}
+	}
+
+	t.Fatalf("got volumes %v on %s, want one in use", volumes, n.Name)
+	return ""
+}
+
+func TestSelfTestKeepsAnonymousVolume(t *testing.T) {
+	job := peertest.Container("cache", "with-volume", 1)
+	for bug, want := range map[planted.Bug]string{0: "written", planted.StrandsAfterFault: ""} {
+		t.Run(fmt.Sprint("bug ", bug), func(t *testing.T) {
+			withBreakable(t, job, bug, func(t *testing.T, b breakable) {
+				testkit.Must(t, os.WriteFile(anonymousFile(t, b.victim), []byte("written"), 0o600))
+				b.set(detachedContainers, b.victim)
+				t.Log("moved after", b.Within(time.Minute, "the task moves", peertest.Running(1, "cache", b.Rest(b.victim)...)))
+
+				b.NoStarts(10*time.Second, "after the move")
+				if got, err := os.ReadFile(anonymousFile(t, b.OwnerOf("cache.0"))); string(got) != want {
+					t.Errorf("got %q, %v in the volume, want %q", got, err, want)
+				}
+			})
+		})
+	}
+
+	t.Run("failing transfer", func(t *testing.T) {
+		withBreakable(t, job, 0, func(t *testing.T, b breakable) {
+			for range 100 {
+				b.victim.FailNextCall("VolumeFiles")
+			}
+			b.set(detachedContainers, b.victim)
+			b.NoStarts(3*time.Minute, "while the volume cannot be sent")
+			b.Holds("the task stays", peertest.Running(1, "cache", b.victim))
+
+			alerts, err := b.victim.Agent.Alerts(t.Context())
+			testkit.Must(t, err)
+			if got, want := fmt.Sprint(alerts), "cache.0 may be down: the task network"; !strings.Contains(got, want) {
+				t.Errorf("got alerts %s, want %q", got, want)
+			}
+		})
 	})
 }
 

@@ -36,10 +36,13 @@ var ErrNoGateway = errors.New("the docker engine cannot run orch's gateway conta
 // the network works, and the task does not notice.
 const ProbePort = 1
 
-// A BridgeGateway is a Gateway that knows the host's address in the network of the tasks.
+// A BridgeGateway is a Gateway that can reach more than tasks, so that their network can be tested without them.
 type BridgeGateway interface {
 	Gateway
+	// BridgeAddress returns the host's address in the network.
 	BridgeAddress() netip.Addr
+	// WithProbeContainer starts an idle container in the network, calls probe with its address, and removes the container.
+	WithProbeContainer(ctx context.Context, probe func(netip.Addr)) error
 }
 
 // Gateway opens sockets in the network of the tasks. Its methods are safe for concurrent use.

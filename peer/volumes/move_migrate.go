@@ -237,7 +237,7 @@ func (mv *move) planTransfer(ctx context.Context, w *world.World, migration *vol
 // checkDockerResponds returns an error if Docker is down on the source of a migration. The node can then neither stop
 // the task nor read its volumes.
 func checkDockerResponds(w *world.World, source api.NodeID) error {
-	if _, down := w.Node(source).LostDrivers["docker"]; !down {
+	if _, down := w.Node(source).DriverDownSince("docker"); !down {
 		return nil
 	}
 

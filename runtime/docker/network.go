@@ -92,6 +92,9 @@ func (d *Driver) openNetwork(ctx context.Context) (runtime.Gateway, error) {
 		return nil, fmt.Errorf("%w: %s", runtime.ErrNoNetwork, why)
 	}
 	d.dropEarlierNetworks(ctx)
+	if err := d.removeProbeContainer(ctx, d.cfg.Node); err != nil {
+		d.cfg.Log.WithError(err).Warn("failed to remove the container that tested the task network")
+	}
 	n, err := d.makeNetwork(ctx, d.followIPv6(ctx))
 	if err != nil {
 		return nil, err
@@ -258,6 +261,10 @@ func (d *Driver) RemoveNetwork(ctx context.Context) error {
 
 // removeNetwork removes the gateway and the network of a node. It fails if tasks use the network.
 func (d *Driver) removeNetwork(ctx context.Context, node api.NodeID) error {
+	if err := d.removeProbeContainer(ctx, node); err != nil {
+		return err
+	}
+
 	name := networkName(d.cfg.Cluster, node)
 	var n network.Inspect
 	err := d.engine.Do(ctx, engine.CallTime, func(ctx context.Context, conn *engine.Conn) (err error) {
@@ -303,6 +310,9 @@ func (d *Driver) dropEarlierNetworks(ctx context.Context) {
 				continue
 			}
 			gone := conn.ContainerRemove(ctx, gatewayName(n.Name), container.RemoveOptions{Force: true})
+			if unlessGone(gone) == nil {
+				gone = conn.ContainerRemove(ctx, probeContainerName(n.Name), container.RemoveOptions{Force: true})
+			}
 			if gone == nil || cerrdefs.IsNotFound(gone) {
 				gone = conn.NetworkRemove(ctx, n.ID)
 			}

@@ -13,6 +13,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -122,6 +123,7 @@ func TestNetwork(t *testing.T) {
 	t.Run("end of the gateway", r.testEnd)
 	t.Run("ports", r.testListens)
 	t.Run("clients", r.testClients)
+	t.Run("probe container", r.testProbeContainer)
 	t.Run("removal", r.testRemoval)
 	t.Run("death of the node", r.testDeath)
 	t.Run("another cluster", r.testOtherCluster)
@@ -258,6 +260,30 @@ func (r *netRig) testClients(t *testing.T) {
 		}
 	}
 	r.stop(t, server.ID)
+}
+
+// testProbeContainer checks that the container answers, and is removed after the probe, or else by the next agent.
+func (r *netRig) testProbeContainer(t *testing.T) {
+	wantGone := func(when string) {
+		if _, err := r.cli.ContainerInspect(t.Context(), docker.NetworkName(r.cluster, node)+"-selftest"); !cerrdefs.IsNotFound(err) {
+			t.Errorf("%s: got %v, want that the container is gone", when, err)
+		}
+	}
+
+	r.restart(t)
+	gateway := r.gateway.(runtime.BridgeGateway)
+	testkit.Must(t, gateway.WithProbeContainer(t.Context(), func(address netip.Addr) {
+		_, err := gateway.Dial(t.Context(), netip.AddrPort{}, netip.AddrPortFrom(address, runtime.ProbePort))
+		if !errors.Is(err, syscall.ECONNREFUSED) {
+			t.Errorf("got %v, want a refused connection", err)
+		}
+	}))
+	wantGone("after the probe")
+
+	testkit.Must(t, gateway.WithProbeContainer(t.Context(), func(netip.Addr) {
+		r.restart(t)
+		wantGone("after a restart of the agent")
+	}))
 }
 
 // testRemoval checks that nothing is left but tasks that have ended.

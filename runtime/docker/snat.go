@@ -18,6 +18,7 @@ import (
 // networkGateway is a runtime.Gateway that connects to tasks with SNAT where it can, so that they see the addresses of their clients.
 type networkGateway struct {
 	runtime.Gateway
+	driver     *Driver
 	bridge     netip.Addr       // the host's address in the network
 	listens    *listens.Tracker // knows the tasks' ports, and is told of refused connections
 	snat       *snat.Dialer     // nil if SNAT does not work on this machine
@@ -33,6 +34,7 @@ func (d *Driver) newNetworkGateway(ctx context.Context, g runtime.Gateway, subne
 			d.cfg.Log.WithError(why).Warn("containers on this node will see the gateway's address instead of client addresses")
 		})
 	}}
+	n.driver = d
 	n.bridge = subnet.Addr().Next()
 	if err := n.probeSNAT(ctx); err != nil {
 		n.warnNoSNAT(err)

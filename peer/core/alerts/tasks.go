@@ -177,7 +177,10 @@ func earlierVersionServes(w *world.World, job *record.Job, slot record.SlotKey) 
 // only to tasks that their data ties to the node, since other tasks have been started elsewhere by then.
 func isOnUnresponsiveEngine(w *world.World, job *record.Job, task *record.Assignment) bool {
 	engineLost := !task.State.Final() && w.Node(task.Owner()).Up() && w.WhyDriverLost(job, task) != nil
-	return engineLost && !job.Lifecycle().Global && w.BoundNodes(job, task.Key) != nil
+	if !engineLost || job.Lifecycle().Global {
+		return false
+	}
+	return w.BoundNodes(job, task.Key) != nil || policy.Anonymous(w).VolumesToSendAhead(job, task.Key) != nil
 }
 
 // problemOfRunning returns a problem if a running task is unhealthy, stays paused, or does not listen on a required port.

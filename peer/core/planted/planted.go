@@ -39,6 +39,8 @@ const (
 	YieldsToSpares      // a node that was silent stops its tasks in favor of their spares
 	AwaitsSilentRanks   // a failed node's stateless tasks wait for a coordinator that is silent
 	AwaitsStoppedHost   // stateless tasks wait for a restarting node although its host is down
+	StacksAfterShutdown // the spare for a host that was shut down may start beside another task of its job
+	StrandsAfterFault   // a task leaves its anonymous volumes on a node that has lost only its task network
 	SparesNoFaultyNode  // stateless tasks wait for a node that has failed its self-test
 	OverlapsLoneWorker  // a lone worker is replaced while it runs, although its faulty node could stop it
 	RenewsWithoutDisk   // a node whose disk rejects writes keeps its leases

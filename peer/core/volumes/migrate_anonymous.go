@@ -85,7 +85,7 @@ func (m *Manager) anonymousMigrationFor(w *world.World, job *record.Job, key rec
 		return action.Migrate{To: set.MoveTo}, true // a user requested the move
 	}
 
-	shouldLeave := mustLeave || m.needsOtherNode(w, job, key, set)
+	shouldLeave := mustLeave || w.ShouldSendForFault(job, key) || m.needsOtherNode(w, job, key, set)
 	return action.Migrate{}, shouldLeave
 }
 
@@ -197,8 +197,9 @@ func (m *Manager) mayAbandon(w *world.World, move action.Migrate, key record.Slo
 		return true
 	}
 
-	// A task that merely lacks capacity here waits, rather than abandon a volume that its image declares with VOLUME.
-	return !set.HasImageVolume()
+	// A task that merely lacks capacity here waits, rather than abandon a volume that its image declares with VOLUME. A lost task
+	// network is never worth a volume.
+	return !set.HasImageVolume() && !w.ShouldSendForFault(m.jobOf(key), key)
 }
 
 // userChoseTarget reports whether the migration's target was named by a user.

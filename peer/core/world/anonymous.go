@@ -169,9 +169,12 @@ func (w *World) LegacyAnonymousPaths(job *record.Job, task *record.Assignment) [
 // node is considered dead, or if the job's driver has been broken on that node for [DriverGrace].
 func (w *World) IsAnonymousAvailable(job *record.Job, set *record.AnonymousSet) bool {
 	node := w.Node(set.Node)
-	lostAt, lost := node.LostDrivers[job.Spec.Driver]
-	if lost && w.Now.Sub(lostAt) >= DriverGrace {
+	downSince, down := node.DriverDownSince(job.Spec.Driver)
+	if down && w.Now.Sub(downSince) >= DriverGrace {
 		return false
+	}
+	if w.Bug == planted.StrandsAfterFault && node.HasFaultFor(job) {
+		return false // simulator fault: treat any fault as a broken driver
 	}
 
 	// The volumes must not hold back a failover, which their node will not hear of.

@@ -52,6 +52,22 @@ func (n *Node) HasFaultFor(job *record.Job) bool {
 	return lost && n.Fault != ""
 }
 
+// DriverDownSince returns since when the node cannot stop the driver's tasks or read their volumes. A lost task network prevents neither,
+// although the node reports the driver as lost.
+func (n *Node) DriverDownSince(driver string) (since time.Time, down bool) {
+	since, lost := n.LostDrivers[driver]
+	return since, lost && n.Fault != NetworkLost
+}
+
+// ShouldSendForFault reports whether this node should move the slot away with its anonymous volumes, because its task network is lost.
+func (w *World) ShouldSendForFault(job *record.Job, key record.SlotKey) bool {
+	self := w.Node(w.Self)
+	if self.Fault != NetworkLost || !self.HasFaultFor(job) || !w.IsRunningOrDue(job, key) {
+		return false
+	}
+	return w.Now.Sub(self.LostDrivers[job.Spec.Driver]) >= sharedFaultWait
+}
+
 // rejectsWritesFor reports whether the node's disk has rejected writes for at least that long.
 func (n *Node) rejectsWritesFor(now time.Time, duration time.Duration) bool {
 	if n.Fault != DiskRejects {

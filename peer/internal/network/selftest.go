@@ -24,6 +24,7 @@ import (
 // This file tests the path from the gateway to the node's containers. It dials a closed port, which
 // the kernel answers however busy or broken a task is. The network has failed if it used to work,
 // and no container answers for several rounds. If it has never worked, there is only an alert.
+// A lost network is back when a container answers. If all tasks have left, the test starts its own.
 
 const (
 	probeEvery   = 5 * time.Second
@@ -37,10 +38,9 @@ const (
 
 	// maxListAge is the age from which a list of containers may name some that are long gone.
 	maxListAge = 10 * time.Second
-	// retryLostAfter is when a node that has no container left to test may try again.
-	retryLostAfter = 10 * time.Minute
-	// restartWait replaces it after a restart. By then, Docker's containers are running again.
-	restartWait = 15 * time.Second
+	// probeContainerAge is how long a probe container runs before it is probed. A network manager may
+	// take some seconds to detach a new interface.
+	probeContainerAge = 15 * time.Second
 )
 
 // The verdicts that an agent stores for its successor.
@@ -60,16 +60,15 @@ const (
 
 // A networkTest judges the task network by a series of rounds.
 type networkTest struct {
-	result       core.TestResult
-	gateway      runtime.Gateway // of the last round
-	gatewaySince time.Time       // its first round
-	absences     int             // consecutive rounds skipped because that gateway has exited
+	result   core.TestResult
+	gateway  runtime.Gateway // of the last round
+	absences int             // consecutive rounds skipped because that gateway has exited
 
 	tasksWorked  bool           // a container has answered this agent or an earlier one
 	bridgeWorked bool           // the host has answered, which its firewall may prevent
 	misses       map[string]int // consecutive unanswered rounds, by container and start time
-	missedAt     time.Time      // the last such round
-	bridgeMissed bool           // the host did not answer in that round either
+	missedPort   uint16         // a task's port in such a round, or 0; a firewall may pass only the ports in use
+	bridgeMissed bool           // the host did not answer in the last such round either
 }
 
 // testTaskNetwork keeps telling the core whether the task network works, until ctx ends.
@@ -94,10 +93,11 @@ func (n *Network) testTaskNetwork(ctx context.Context) error {
 		before := test
 		gateway := currentGateway()
 		test.countAbsence(gateway)
-		if gateway != nil && listed {
-			test.round(ctx, gateway, targets)
-		} else {
+		if gateway == nil || !listed {
 			test.dropSuspicion()
+		} else if err := test.round(ctx, gateway, targets); err != nil && ctx.Err() == nil {
+			n.log.WithError(err).Warn("failed to run a container to test the task network")
+			timing.Sleep(ctx, probeContainerAge)
 		}
 
 		if test.result != before.result || test.gatewayExited() != before.gatewayExited() {
@@ -207,20 +207,27 @@ func (t *networkTest) dropSuspicion() {
 	t.result.Suspect = false
 }
 
-// round probes the containers once, and updates the result.
-func (t *networkTest) round(ctx context.Context, gateway runtime.Gateway, targets []runtime.Container) {
+// round probes the containers once, and updates the result. It fails if the engine cannot run a probe container.
+func (t *networkTest) round(ctx context.Context, gateway runtime.Gateway, targets []runtime.Container) error {
 	// A restart of the gateway or the agent does not disprove a fault.
 	if gateway != t.gateway {
-		*t = networkTest{gateway: gateway, gatewaySince: time.Now(), tasksWorked: t.tasksWorked, result: t.result}
+		*t = networkTest{gateway: gateway, missedPort: t.missedPort, tasksWorked: t.tasksWorked, result: t.result}
 		t.bridgeWorked = t.probeBridge(ctx) == answered
 	}
 
 	if len(targets) == 0 {
 		t.dropSuspicion()
-		if t.result.Fault != world.NetworkLost || t.mayBeBack(ctx) {
+		if t.result.Fault != world.NetworkLost {
+			t.result = core.TestResult{}
+			return nil
+		}
+
+		result, err := t.probeNewContainer(ctx)
+		if result == answered {
+			t.tasksWorked = true
 			t.result = core.TestResult{}
 		}
-		return
+		return err
 	}
 
 	switch t.probeTasks(ctx, targets) {
@@ -233,17 +240,28 @@ func (t *networkTest) round(ctx context.Context, gateway runtime.Gateway, target
 	case unanswered:
 		t.countMiss(targets)
 	}
+	return nil
 }
 
-// mayBeBack reports whether a lost network gets another chance although no container can prove it.
-func (t *networkTest) mayBeBack(ctx context.Context) bool {
-	if t.missedAt.IsZero() { // the fault was found before a restart
-		return time.Since(t.gatewaySince) >= restartWait
+// probeNewContainer tests the network with a container that runs only for that purpose, so that no task has to take the risk.
+func (t *networkTest) probeNewContainer(ctx context.Context) (outcome, error) {
+	gateway, ok := t.gateway.(runtime.BridgeGateway)
+	if !ok {
+		return unknown, nil
 	}
 
-	// Only the host can show that the network is back. If it has answered all along, nothing can.
-	mayBeOver := t.bridgeMissed || time.Since(t.missedAt) > retryLostAfter
-	return mayBeOver && t.probeBridge(ctx) == answered
+	result := unknown
+	err := gateway.WithProbeContainer(ctx, func(address netip.Addr) {
+		if !timing.Sleep(ctx, probeContainerAge) {
+			return
+		}
+
+		result = t.probe(ctx, address, runtime.ProbePort)
+		if result != answered && t.missedPort != 0 {
+			result = t.probe(ctx, address, t.missedPort)
+		}
+	})
+	return result, err
 }
 
 // countMiss records a round in which no container has answered.
@@ -255,9 +273,11 @@ func (t *networkTest) countMiss(targets []runtime.Container) {
 		run := target.ID + target.StartedAt.String()
 		misses[run] = t.misses[run] + 1
 		longest = max(longest, misses[run])
+		if len(target.Listens) > 0 {
+			t.missedPort = target.Listens[0]
+		}
 	}
 	t.misses = misses
-	t.missedAt = time.Now()
 
 	usedToWork := t.tasksWorked || t.bridgeWorked && t.bridgeMissed
 	switch {
