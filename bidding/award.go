@@ -347,6 +347,7 @@ func (a *Auction) awardSlot(sent sentSlot) AwardSlot {
 		Pin:             slot.Pin,
 		Reason:          slot.Reason,
 		ReasonCode:      slot.ReasonCode,
+		HostDown:        slot.HostDown,
 		Move:            slot.Move,
 		WinReason:       explainWin(a.rows[sent.row]),
 		StopFirst:       sent.StopFirst,

@@ -60,7 +60,7 @@ func (a *Auction) jobFrameSize() int {
 func (s *slotState) frameSize() int {
 	const escaped = 6 // bytes that JSON needs for a control character
 	recordBytes := max(typicalRecord, len(s.Record)+len(s.Pin))
-	reasonBytes := escaped*len(s.Reason) + len(s.ReasonCode) + len(s.Move.From) + len(s.Move.For)
+	reasonBytes := escaped*len(s.Reason) + len(s.ReasonCode) + len(s.Move.From) + len(s.Move.For) + len(s.HostDown)
 	return slotOverhead + sizeInJSON(recordBytes) + reasonBytes
 }
 

@@ -42,6 +42,7 @@ type LotSlot struct {
 	Pin        []byte // the slot's encoded pin, as in [AwardSlot]
 	Reason     string
 	ReasonCode string       // as in [AwardSlot]
+	HostDown   api.NodeID   // as in [AwardSlot]
 	Move       MovePurpose  // likewise
 	Barred     []api.NodeID // nodes that must not get the slot now
 	MayPreempt bool         // tasks of a lower priority may be stopped for it

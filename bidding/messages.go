@@ -117,6 +117,8 @@ type AwardSlot struct {
 	MinSpare api.Bytes `json:"if_spare,omitempty"`
 	// MinHeadroom is the minimum [Bidder.Headroom] that the node must still have, or 0. A node with less responds with [CodeOutbid].
 	MinHeadroom float64 `json:"if_headroom,omitempty"`
+	// HostDown is the slot's owner, if its host was shut down. Releases up to 0.7.0 neither send nor read it.
+	HostDown api.NodeID `json:"host_down,omitempty"`
 	// Move is set for an automatic move. Versions up to 0.7.0 ignore it.
 	Move MovePurpose `json:"move,omitzero"`
 }

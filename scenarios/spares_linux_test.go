@@ -16,7 +16,7 @@ import (
 
 func TestSwitchedOffMachineGetsSpares(t *testing.T) {
 	t.Parallel()
-	ctx, l := startUnpluggable(t, 3, lab.Config{})
+	ctx, l := startUnpluggable(t, 4, lab.Config{}) // one more than tasks, for the spare
 	witness, victim := placeWeb(ctx, t, l)
 
 	began := time.Now()
@@ -69,16 +69,17 @@ func TestRebootIsAnnounced(t *testing.T) {
 	const places = "orch ps --filter state=running --format '{{.NodeName}} {{.Attempt}}' | sort"
 	first.Await(t, statuses, `^ready\nready\n$`)
 
-	// Without the limit, a node whose bid is late would get no task.
-	first.Must(t, "orch run --name web --replicas 2 --max-per-node 1 --driver process -- sleep 1d")
-	first.Must(t, "orch update web --max-per-node 2")
+	// A spare needs a node without a task of its job, so both tasks start on second.
+	first.Must(t, "orch node cordon first")
+	first.Must(t, "orch run --name web --replicas 2 --driver process -- sleep 1d")
 
 	second.Must(t, "systemctl restart orch")
 	second.Await(t, statuses, `^ready\nready\n$`)
-	first.Await(t, statuses+"; "+places, `^ready\nready\nfirst web..@1\nsecond web..@1\n$`)
+	first.Await(t, statuses+"; "+places, `^ready\nready\nsecond web..@1\nsecond web..@1\n$`)
 
+	first.Must(t, "orch node resume first")
 	began := time.Now()
 	second.Must(t, "systemctl --no-block --no-wall reboot")
-	first.Await(t, statuses+"; "+places, `^ready\nrestarting\nfirst .*\nfirst .*\n$`)
+	first.Await(t, statuses+"; "+places, `^ready\nrestarting\nfirst .*\n(second .*\n)?$`)
 	t.Logf("the task runs elsewhere %s after the command", time.Since(began))
 }

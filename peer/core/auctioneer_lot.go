@@ -247,6 +247,10 @@ func auctionCandidates(w *world.World, auction action.Auction) []bidding.Candida
 	if w.Bug == planted.SkipsSilentBidders {
 		return slices.DeleteFunc(all, isSilent) // simulated fault: skip them in every auction
 	}
+	if auction.Spare && !auction.LastGood {
+		barred := w.NodesBarredFromSpare(w.Job(auction.Job), auctionSlotKey(auction, auction.Slots[0])) // the slots have one owner
+		all = slices.DeleteFunc(all, func(candidate bidding.Candidate) bool { return barred[candidate.ID] })
+	}
 	if auction.Spare {
 		return slices.DeleteFunc(all, isSilent)
 	}
@@ -289,6 +293,9 @@ func (au *Auctioneer) lotSlot(
 	if assignment != nil {
 		entry.Failures = failuresToCarryOver(assignment, w.Now)
 		entry.Record = au.table.encodedRecord(key.TableKey())
+		if w.Node(assignment.Owner()).IsHostDown() {
+			entry.HostDown = assignment.Owner()
+		}
 	}
 	return entry
 }

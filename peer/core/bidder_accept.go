@@ -33,6 +33,8 @@ func (bd *Bidder) Accept(
 			continue
 		}
 
+		w.AssumeHostDown(slot.HostDown) // the award can overtake that node's own announcement
+
 		offer := &slotOffer{auctioneer: auctioneer, award: award, slot: slot, key: key, job: bd.table.awardedVersion(key, slot)}
 		view := bd.inspectOffer(w, offer, jobRecord, lostVolumes)
 		if i == 0 {
@@ -116,6 +118,12 @@ func (bd *Bidder) decideOffer(
 	state.Withheld = withheld
 	if w.Bug == planted.ChecksApartInBidsOnly {
 		state.Apart = bidding.Apart{} // simulated fault: rely on the bid
+	}
+
+	// The auctioneer may not know of a sibling yet, and one award can have several spares.
+	isSpare := reason.Kind(offer.slot.ReasonCode) == reason.KindSpare
+	if isSpare && w.NodesBarredFromSpare(offer.job, offer.key)[bd.cfg.ID] {
+		state.Unsuitable = temporaryRefusal(bidding.CodeMaxPerNode, sparePause, reason.New(reason.SpareAddsNoNode).String())
 	}
 
 	checkUsage := offer.slot.MinSpare > 0 // the award depends on spare memory

@@ -100,6 +100,7 @@ const (
 const (
 	SpareForSilent   Code = "started as a spare because node %s stopped responding"
 	SpareForShutdown Code = "started as a spare because node %s was shut down"
+	SpareAddsNoNode  Code = "already runs a task of the job, or has no task network"
 	SpareForUpdate   Code = "started as a spare in the previous version because a node failed during the update"
 	OnSilentNode     Code = "its node is silent"
 	MachineSilent    Code = "silent: not responding, but not yet declared failed"

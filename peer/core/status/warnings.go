@@ -102,7 +102,8 @@ func whyStateUnknown(w *world.World, job *record.Job, assignment *record.Assignm
 func whyNodeCannotConfirm(w *world.World, job *record.Job, assignment *record.Assignment) *reason.Reason {
 	owner := w.Node(assignment.Owner())
 	cutOff := w.MayHaveLostLease(job, assignment)
-	if owner.Alive && owner.State != world.StateStarting && !cutOff {
+	isStarting := owner.State == world.StateStarting || w.PredatesReboot(assignment)
+	if owner.Alive && !isStarting && !cutOff {
 		return nil
 	}
 	if !w.WantsSlot(job, assignment.Key.Slot) {
@@ -117,7 +118,7 @@ func whyNodeCannotConfirm(w *world.World, job *record.Job, assignment *record.As
 		return reason.New(reason.OwnerSilent, name, "unreachable, responding only to gossip")
 	}
 	if owner.Alive {
-		// A starting node has not listed its containers yet.
+		// A starting node has not reported on its containers yet.
 		return reason.New(reason.OwnerSilent, name, "starting")
 	}
 	return describeUnreachableOwner(name, owner)

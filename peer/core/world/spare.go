@@ -1,6 +1,7 @@
 package world
 
 import (
+	"maps"
 	"slices"
 	"time"
 
@@ -8,6 +9,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/planted"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/runtime"
 )
 
 // A silent node may have lost power, or may only be stalled. Its slots stay served, so that leases, failover, alerts and the queue never
@@ -22,6 +24,31 @@ func (n *Node) IsSilent() bool { return !n.SilentSince.IsZero() }
 
 // IsHostDown reports whether the node has announced a restart, and its host has gone down too.
 func (n *Node) IsHostDown() bool { return !n.HostDownSince.IsZero() }
+
+// AssumeHostDown changes this view so that another node's host counts as shut down. It ignores an unknown or empty id.
+func (w *World) AssumeHostDown(id api.NodeID) {
+	node := w.Nodes[id]
+	if node == nil || id == w.Self || node.IsHostDown() {
+		return
+	}
+
+	down := *node
+	down.Alive = false
+	down.HostDownSince = w.Now
+	w.Nodes = maps.Clone(w.Nodes)
+	w.Nodes[id] = &down
+}
+
+// rebootReportWait limits the wait for a rebooted node's reports. A task that has survived the shutdown causes none.
+const rebootReportWait = 15 * time.Second
+
+// PredatesReboot reports whether the task's node has just returned from a shutdown of its host, and has not reported on the task since.
+// Gossip can show the node as ready before its records arrive.
+func (w *World) PredatesReboot(task *record.Assignment) bool {
+	contact := &w.Node(task.Owner()).Contact
+	justRebooted := contact.HostStops && w.Now.Sub(contact.ActingSince) < rebootReportWait
+	return justRebooted && !w.SlotChangedAt(task.Key).After(contact.RestartAnnouncedAt)
+}
 
 // ShouldRouteAround reports whether new connections should bypass the slot's task on the given node. They should if the node has
 // stopped responding and the task is stateless.
@@ -47,6 +74,11 @@ func (w *World) NeedsSpare(job *record.Job, task *record.Assignment) bool {
 		return needsSpareAfterFault(w, job, task)
 	}
 	if !owner.IsSilent() {
+		return false
+	}
+
+	// Gossip can report a rebooted node before the silence of its downtime has ended.
+	if owner.Contact.ReturnedAt.After(owner.SilentSince) {
 		return false
 	}
 
@@ -76,7 +108,48 @@ func needsSpareAfterShutdown(w *World, job *record.Job, task *record.Assignment)
 	if changedSince && task.AuctionKind == reason.KindReclaimed {
 		return false
 	}
-	return w.AllowsSpare(job.VersionForSlot(task.Key.Slot), task.Key)
+	if !w.AllowsSpare(job.VersionForSlot(task.Key.Slot), task.Key) {
+		return false
+	}
+
+	barred := w.NodesBarredFromSpare(job, task.Key)
+	for id, node := range w.Nodes {
+		if node.Up() && !barred[id] {
+			return true
+		}
+	}
+	return false
+}
+
+// NodesBarredFromSpare returns the nodes that must not take the slot's spare.
+//
+// A host that was shut down is expected back, but cannot reclaim its task. The spare therefore has to add a serving node to the job.
+// Otherwise the host would return empty, and the next reboot could stop all replicas at once.
+func (w *World) NodesBarredFromSpare(job *record.Job, key record.SlotKey) map[api.NodeID]bool {
+	task := w.AssignmentOf(key)
+	if job == nil || task == nil || !w.Node(task.Owner()).IsHostDown() {
+		return nil
+	}
+	if w.Bug == planted.StacksAfterShutdown {
+		return nil // simulator fault: any node will do
+	}
+
+	barred := map[api.NodeID]bool{}
+	for slot := range w.DesiredSlots(job) {
+		// A sibling that is still starting counts, because the spare would not be ready sooner.
+		sibling := w.AssignmentOf(job.Slot(slot))
+		if sibling != nil && sibling.State.Live() && sibling.Health != runtime.Unhealthy {
+			barred[sibling.Owner()] = true
+		}
+	}
+
+	hadNetwork := !w.Node(task.Owner()).LacksNetworkFor(&job.Spec)
+	for id, node := range w.Nodes {
+		if hadNetwork && node.LacksNetworkFor(&job.Spec) {
+			barred[id] = true
+		}
+	}
+	return barred
 }
 
 // mayHaveSpare reports whether it is safe to start a second instance of the task (a spare) while its node does not
