@@ -297,7 +297,7 @@ func formatFiveJob(name string) api.Job {
 func formatSixJob(name string) api.Job {
 	j := sleeper(name, 2)
 	j.Apart = name
-	j.Autoscale = &api.Autoscale{Max: 3, CPU: 500}
+	j.Autoscale = api.Autoscale{Max: 3, CPU: 500}
 	return j
 }
 
