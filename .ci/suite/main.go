@@ -86,7 +86,7 @@ func run(ctx context.Context, name string) (ok bool, err error) {
 
 	var foreground, background []group
 	for _, g := range chosen {
-		g.background = g.background && !*busy // it would starve
+		g.background = g.background && len(chosen) > 1 && !*busy // it would starve beside the CPU load
 		if g.background {
 			background = append(background, g)
 		} else {
