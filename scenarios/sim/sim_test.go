@@ -36,6 +36,7 @@ func TestRareSeeds(t *testing.T) {
 		"random-faults":                 {200980, 2100656},
 		"random-lasting-faults":         {301, 29130, 203357, 203503, 1000817},
 		"room-that-frees":               {50, 200861},
+		"shared-network":                {9000000},
 		"short-stalls":                  {4000019, 4000039},
 		"tasks-that-finish":             {13007, 17006},
 		"unhealthy-after-failed-update": {29003},

@@ -51,11 +51,16 @@ func changesBetween(older, newer changeLog) ([]string, bool) {
 // Touch tells every [Cursor] that a job has changed. The index calls it for records, and the core
 // for state outside the table, such as containers. It must not be called on a snapshot.
 func (x *Index) Touch(name string) {
-	// Jobs that share a network namespace depend on each other, so they change together.
+	for _, member := range x.networkGroup(name) {
+		x.changes.add(member)
+	}
+}
+
+// networkGroup returns the named job and all jobs that share its network namespace. These depend
+// on each other's records and nodes, so readers examine them together.
+func (x *Index) networkGroup(name string) []string {
 	group := []string{name}
 	for i := 0; i < len(group); i++ {
-		x.changes.add(group[i])
-
 		related := x.Sidecars[group[i]]
 		if job := x.Job(group[i]); job != nil && job.Spec.NetworkOf() != "" {
 			related = append(slices.Clip(related), job.Spec.NetworkOf())
@@ -66,6 +71,7 @@ func (x *Index) Touch(name string) {
 			}
 		}
 	}
+	return group
 }
 
 // touchDependents marks the jobs that depend on a record as changed. The key is parsed.
@@ -130,7 +136,7 @@ func (c *Cursor) Next(x *Index, now time.Time) (names []string, all bool) {
 	}
 
 	for name := range c.kept {
-		names = append(names, name)
+		names = append(names, x.networkGroup(name)...)
 	}
 	c.kept = nil
 
@@ -138,7 +144,8 @@ func (c *Cursor) Next(x *Index, now time.Time) (names []string, all bool) {
 	return slices.Compact(names), !known
 }
 
-// Keep makes the next call of [Cursor.Next] return the named jobs, even if they do not change.
+// Keep makes the next call of [Cursor.Next] return the named jobs and those that share their
+// network namespace, even if they do not change.
 func (c *Cursor) Keep(names ...string) {
 	if c.kept == nil {
 		c.kept = map[string]bool{}

@@ -78,6 +78,23 @@ func TestRecordsChangeTheirJobs(t *testing.T) {
 	}
 }
 
+func TestSidecarIsKeptWithItsNetworkOwner(t *testing.T) {
+	x := indexWithJobs("other", "vpn")
+	web := nodetest.Job("web", 1)
+	web.Spec.NetworkMode = "job:vpn"
+	x.SetJob("web", web)
+
+	var cursor index.Cursor
+	cursor.Next(x, nodetest.Now)
+	want := []string{"vpn", "web"}
+	for _, kept := range want {
+		cursor.Keep(kept)
+		if got, _ := cursor.Next(x, nodetest.Now); !slices.Equal(got, want) {
+			t.Errorf("after keeping %s: got %q, want %q", kept, got, want)
+		}
+	}
+}
+
 // The names are prefixes of each other, which is the hard case for a radix tree.
 func TestAuditVisitsEachJobOncePerRound(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
