@@ -178,6 +178,28 @@ func TestDataOfAReplacementAreNamed(t *testing.T) {
 	})
 }
 
+// Both instances have the same epoch, so neither is a replacement. The alert must outlast a move of the task.
+func TestFirstStartOnBothSidesOfAPartition(t *testing.T) {
+	scripted(t, 2, func(y *year, _ *atomic.Bool) {
+		y.play(`
+			orch node cordon m1 m2
+			orch run -d --name redis redis
+			cut m1 m2
+			wait 30s
+			m1: orch node resume m1
+			m2: orch node resume m2`)
+		y.wantOn("redis", y.named("m1"))
+		y.wantOn("redis", y.named("m2"))
+		y.do("mend")
+		y.wantAlert(api.AlertDataLeft, "redis.0 ran twice")
+
+		loser := y.those(func(m *machine) bool { return len(m.running("redis")) == 0 })[0]
+		y.do("orch move redis.0 %s", loser).want(0)
+		y.do("wait 70s")
+		y.wantNow("orch status", 6, "writes to /data on node "+loser.Name+" are in volume orch-redis-")
+	})
+}
+
 func TestOddFilesArriveAsTheyAre(t *testing.T) {
 	scripted(t, 2, func(y *year, _ *atomic.Bool) {
 		y.do("orch volume create va --node m1")

@@ -68,8 +68,8 @@ type StrandedVolume struct {
 	Path string     `json:"path"` // in the container
 	Name string     `json:"name"` // on the node's engine
 	At   time.Time  `json:"at"`
-	// OfReplacement says that a temporary replacement wrote the volume, while the original task
-	// kept running.
+	// OfReplacement says that a second instance, such as a temporary replacement, wrote the volume
+	// while the task kept running.
 	OfReplacement bool `json:"replacement,omitempty"`
 }
 

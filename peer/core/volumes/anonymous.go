@@ -267,6 +267,7 @@ func (m *Manager) recordMissedAnonymous(now time.Time) {
 		}
 		task := m.taskToRecord(container)
 		if task == nil {
+			m.recordLosingInstance(container, now)
 			continue
 		}
 
