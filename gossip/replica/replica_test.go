@@ -70,6 +70,13 @@ func startCluster(t testing.TB, n int, set func(*replica.Config)) []*testNode {
 	for range n {
 		nodes = append(nodes, newNode(t, set))
 	}
+	connectAll(t, nodes...)
+	return nodes
+}
+
+// connectAll connects each pair of nodes, and waits for their first syncs.
+func connectAll(t testing.TB, nodes ...*testNode) {
+	t.Helper()
 	for i, a := range nodes {
 		for _, b := range nodes[i+1:] {
 			p2ptest.Connect(t, a.host, b.host)
@@ -80,7 +87,6 @@ func startCluster(t testing.TB, n int, set func(*replica.Config)) []*testNode {
 			testkit.Await(t, "first sync of all", func() bool { return a.Synced(b.host.ID()) && b.Synced(a.host.ID()) })
 		}
 	}
-	return nodes
 }
 
 func hasRecord(n *testNode, want gossip.Record) bool {

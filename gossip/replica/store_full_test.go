@@ -8,6 +8,7 @@ import (
 	"github.com/exitae337/orchestergo/api/testkit"
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/gossip/replica"
+	"github.com/exitae337/orchestergo/gossip/transport/memnet"
 )
 
 // smallFile is a size of the data file at which it has no room for bigRecord.
@@ -49,10 +50,16 @@ func TestStoreOutlastsFullDisk(t *testing.T) {
 	}
 }
 
-// A node with a full disk sends and takes records, and its disk counts for neither.
-func TestFullDiskDoesNotCount(t *testing.T) {
-	nodes := startCluster(t, 3, nil)
-	full, other := nodes[0], nodes[1]
+// A node with a full disk sends and takes records, and its disk counts for neither. The test needs
+// virtual time, because a disk that misses the timeout of a push does not count either.
+func TestFullDiskDoesNotCount(t *testing.T) { inVirtualTime(t, testFullDiskDoesNotCount) }
+
+func testFullDiskDoesNotCount(t *testing.T) {
+	net := memnet.New(1)
+	full := virtualNode(t, net.Node("full"), nil)
+	other := virtualNode(t, net.Node("other"), nil)
+	connectAll(t, full, other, virtualNode(t, net.Node("third"), nil))
+
 	full.LimitDisk(smallFile)
 	if ack, err := full.Replicate(t.Context(), 3, bigRecord()); !errors.Is(err, replica.ErrDiskFull) || ack.Disks != 2 {
 		t.Errorf("its own write: %+v, %v; want 2 disks and ErrDiskFull", ack, err)

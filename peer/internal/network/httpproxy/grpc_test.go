@@ -5,8 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -14,9 +16,9 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/credentials"
 	"google.golang.org/grpc/credentials/insecure"
-	"google.golang.org/grpc/keepalive"
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
+	"google.golang.org/grpc/test/bufconn"
 
 	"github.com/exitae337/orchestergo/api/testkit"
 )
@@ -53,32 +55,44 @@ type grpcRig struct {
 }
 
 // overGRPC runs a test with and without TLS.
-func overGRPC(t *testing.T, test func(*testing.T, *grpcRig), options ...grpc.ServerOption) {
+func overGRPC(t *testing.T, test func(*testing.T, *grpcRig)) {
 	for name, secure := range map[string]bool{"TLS": true, "h2c": false} {
 		t.Run(name, func(t *testing.T) {
 			ctx, cancel := context.WithTimeout(t.Context(), testkit.Soon)
 			defer cancel()
 			g := &grpcRig{rig: newRig(t, 100), ctx: ctx, ended: make(chan error, 1)}
-			g.server = grpc.NewServer(append(options, grpc.ForceServerCodec(textCodec{}), grpc.UnknownServiceHandler(g.serve))...)
+			g.server = newGRPCServer(g.serve)
 			l := testkit.Listen(t)
 			go g.server.Serve(l)
 			defer g.server.Stop()
-			route := to("", l.Addr().String())
-			route.H2C = true
-			g.set(Site{"shop.test", !secure, []Route{route}})
 
-			security := insecure.NewCredentials()
-			if secure {
-				security = credentials.NewClientTLSFromCert(g.roots, "")
-			}
-			conn, err := grpc.NewClient("passthrough:///"+g.listen(secure), grpc.WithTransportCredentials(security), grpc.WithNoProxy(),
-				grpc.WithAuthority("shop.test"), grpc.WithDefaultCallOptions(grpc.ForceCodec(textCodec{})))
-			testkit.Must(t, err)
-			defer conn.Close()
-			g.conn = conn
+			g.connect(g.listen(secure), l.Addr().String(), secure)
+			defer g.conn.Close()
 			test(t, g)
 		})
 	}
+}
+
+func newGRPCServer(handler grpc.StreamHandler) *grpc.Server {
+	return grpc.NewServer(grpc.ForceServerCodec(textCodec{}), grpc.UnknownServiceHandler(handler))
+}
+
+// connect routes the site to the task, and creates a client for the proxy at that address.
+func (g *grpcRig) connect(address, task string, secure bool, options ...grpc.DialOption) {
+	route := to("", task)
+	route.H2C = true
+	g.set(Site{"shop.test", !secure, []Route{route}})
+
+	security := insecure.NewCredentials()
+	if secure {
+		security = credentials.NewClientTLSFromCert(g.roots, "")
+	}
+	options = append(options, grpc.WithTransportCredentials(security), grpc.WithNoProxy(),
+		grpc.WithAuthority("shop.test"), grpc.WithDefaultCallOptions(grpc.ForceCodec(textCodec{})))
+
+	conn, err := grpc.NewClient("passthrough:///"+address, options...)
+	testkit.Must(g.t, err)
+	g.conn = conn
 }
 
 // serve is the server. Echo answers each message, Split each word, and Join all messages at the end. The message "fail" ends any call.
@@ -191,19 +205,61 @@ func TestGRPCCallEndsWithEitherSide(t *testing.T) {
 	})
 }
 
-func TestGRPCServerRenewsItsConnections(t *testing.T) {
-	overGRPC(t, func(t *testing.T, g *grpcRig) {
-		var all sync.WaitGroup
-		for range 8 {
-			all.Go(func() {
-				for i := range 100 {
-					var got string
-					if err := g.conn.Invoke(g.ctx, "/test/Echo", fmt.Sprint(i), &got); err != nil || got != fmt.Sprint(i) {
-						t.Errorf("got %q and %v, want %d", got, err, i)
-					}
-				}
-			})
+// serveTenCalls serves gRPC on a connection, and ends it gracefully while further calls arrive.
+func (g *grpcRig) serveTenCalls(proxy net.Conn) {
+	var calls atomic.Int32
+	var server *grpc.Server
+	server = newGRPCServer(func(service any, s grpc.ServerStream) error {
+		if calls.Add(1) == 10 {
+			go server.GracefulStop()
+
+			// This call outlasts the final GOAWAY. Without an open call, the gRPC server may close the
+			// connection on a call that it has just accepted, which no proxy may repeat.
+			time.Sleep(time.Millisecond)
 		}
-		all.Wait()
-	}, grpc.KeepaliveParams(keepalive.ServerParameters{MaxConnectionAge: 20 * time.Millisecond}))
+		return g.serve(service, s)
+	})
+	defer server.Stop()
+
+	// Both sides write first, which needs a buffer.
+	l := bufconn.Listen(1 << 16)
+	go server.Serve(l)
+	conn, err := l.Dial()
+	if err != nil {
+		g.t.Error(err)
+		return
+	}
+
+	go func() {
+		defer conn.Close()
+		_, _ = io.Copy(conn, proxy)
+	}()
+	_, _ = io.Copy(proxy, conn)
+}
+
+// The server counts calls and the time is virtual, so a slow host causes neither more renewals nor timeouts.
+func TestGRPCServerRenewsItsConnections(t *testing.T) {
+	for _, secure := range []bool{true, false} {
+		virtual(t, 100, func(t *testing.T, r *rig) {
+			g := &grpcRig{rig: r}
+			g.rawTask("web", g.serveTenCalls)
+
+			dial := func(context.Context, string) (net.Conn, error) { return g.dial(stranger, secure), nil }
+			g.connect("proxy", "web", secure, grpc.WithContextDialer(dial))
+			defer g.conn.Close()
+
+			var all sync.WaitGroup
+			for range 8 {
+				all.Go(func() {
+					for i := range 100 {
+						var got string
+						if err := g.conn.Invoke(t.Context(), "/test/Echo", fmt.Sprint(i), &got); err != nil || got != fmt.Sprint(i) {
+							t.Errorf("TLS %t: got %q and %v, want %d", secure, got, err, i)
+						}
+					}
+				})
+			}
+			all.Wait()
+		})
+	}
 }
