@@ -2,20 +2,33 @@ package scenarios_test
 
 import (
 	"context"
+	"errors"
+	"flag"
 	"fmt"
 	"net"
 	"net/http"
+	"os"
+	"strings"
 	"testing"
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/runtime/docker/dockertest"
 	"github.com/exitae337/orchestergo/scenarios/lab"
+	"github.com/exitae337/orchestergo/scenarios/releasetest"
 )
 
 // BenchmarkManyDomains measures the CPU time that the agent of a Docker node spends on a new job with
 // a domain, an ingress port and a health check. The table has 200, and then 2,000 other services with
 // domains. These run as processes on a second node, since one host cannot run as many containers.
 func BenchmarkManyDomains(b *testing.B) {
+	// Docker 20.10 can miscount a network's endpoints when many containers join or leave at once. It
+	// then refuses to remove the empty network, so the host's engine must not be used.
+	if os.Getenv(onPrivateEngine) == "" {
+		rerunOnPrivateEngine(b)
+		return
+	}
+
 	cfg := roomy()
 	cfg.Network = true // each node opens ports 80 and 443
 	cfg.Profile = "lan"
@@ -38,6 +51,35 @@ func BenchmarkManyDomains(b *testing.B) {
 			report(b, millis(large)/millis(small), "ratio")
 		}
 	})
+}
+
+// onPrivateEngine is the environment variable that marks the process of [rerunOnPrivateEngine].
+const onPrivateEngine = "ORCH_TEST_PRIVATE_ENGINE"
+
+// rerunOnPrivateEngine runs a benchmark in the namespaces of a new engine, and prints its results.
+// Setting DOCKER_HOST would not be enough, because an agent has to see its gateway's process.
+func rerunOnPrivateEngine(b *testing.B) {
+	// No module proxy is reachable inside, so both builds are made here.
+	binary, err := orchBinary()
+	must(b, err)
+	if _, err := releasetest.Latest.Build(); !errors.Is(err, releasetest.ErrNoHistory) {
+		must(b, err)
+	}
+
+	engine := dockertest.NewSecond(b, dockertest.SecondConfig{Machine: "bench"})
+	must(b, engine.Inside(b.Context(), "ip", "link", "set", "lo", "up").Run())
+	dir, err := os.Getwd()
+	must(b, err)
+
+	_, variants, _ := strings.Cut(flag.Lookup("test.bench").Value.String(), "/")
+	child := engine.Inside(b.Context(), "env", "--chdir="+dir)
+	child.Args = append(child.Args, os.Args...)
+	child.Args = append(child.Args, "-test.run=^$", "-test.count=1", "-test.bench=^"+b.Name()+"$/"+variants)
+	child.Env = append(child.Env, onPrivateEngine+"=1", "DOCKER_HOST="+engine.Host(), "ORCH_BIN="+binary)
+	child.Stdout = os.Stdout
+	child.Stderr = os.Stderr
+	must(b, child.Run())
+	b.ReportMetric(0, "ns/op")
 }
 
 // costBesideDomains grows the table from one number of services to another. It returns the first
