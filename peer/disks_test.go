@@ -50,7 +50,7 @@ func TestClusterOldDisk(t *testing.T) {
 				}
 				c.Settle(2*time.Minute, c.Nodes...)
 				c.Pass(40 * time.Second)
-				c.Quiet(time.Minute, "after the node returned")
+				c.QuietAfterMoves(time.Minute, "after the node returned")
 				c.Settle(time.Second, c.Nodes...)
 				c.Holds("the batch job is complete",
 					peertest.JobIs(c.Nodes, "calc", func(j api.Job) bool { return j.Status.State == api.JobComplete }))

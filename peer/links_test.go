@@ -68,7 +68,7 @@ func TestClusterBadLinks(t *testing.T) {
 						t.Errorf("tasks started in three minutes: %v, want at most 12", got)
 					}
 				case link.lost == 0:
-					c.Quiet(time.Minute, "with the broken link")
+					c.QuietAfterMoves(time.Minute, "with the broken link")
 				default: // the isolated node takes a while to notice that it cannot reach the others
 					c.Pass(time.Minute)
 					for _, start := range c.Starts(begun) {
@@ -81,7 +81,7 @@ func TestClusterBadLinks(t *testing.T) {
 				c.Settle(2*time.Minute, c.Nodes...)
 				c.Pass(20 * time.Second)
 				c.Settle(30*time.Second, c.Nodes...) // a replica may be spreading
-				c.Quiet(30*time.Second, "after the links were restored")
+				c.QuietAfterMoves(30*time.Second, "after the links were restored")
 			})
 		})
 	}
@@ -112,7 +112,7 @@ func TestClusterFlappingLinks(t *testing.T) {
 		c.Settle(2*time.Minute, c.Nodes...)
 		t.Logf("%d starts for 15 outages of one node", len(c.Starts(begun)))
 		c.Pass(time.Minute)
-		c.Quiet(time.Minute, "after the links are stable")
+		c.QuietAfterMoves(time.Minute, "after the links are stable")
 		c.Settle(time.Second, c.Nodes...)
 	})
 }
@@ -146,7 +146,7 @@ func TestClusterSlowNetwork(t *testing.T) {
 		c.Did(c.Nodes[1].Agent.Restart(t.Context(), "web", api.WriteOptions{}))
 		took = c.Settle(2*time.Minute, c.Nodes...)
 		t.Logf("the job was restarted after %v", took)
-		c.Quiet(time.Minute, "in a slow network")
+		c.QuietAfterMoves(time.Minute, "in a slow network")
 		c.Net.SetLoss(0)
 		c.Net.SetDelay(0, 0)
 		c.Settle(30*time.Second, c.Nodes...)

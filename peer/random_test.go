@@ -239,7 +239,7 @@ func (r *run) finish() {
 	r.Pass(40 * time.Second)
 	again := r.await(time.Minute)
 	r.T.Logf("settled after %v, and once more after %v", took, again)
-	r.Quiet(time.Minute, "after the cluster is settled")
+	r.QuietAfterMoves(time.Minute, "after the cluster is settled")
 	jobs, err := r.Nodes[0].Agent.Jobs(r.T.Context())
 	testkit.Must(r.T, err)
 	for _, fault := range r.check(jobs, r.lost) {

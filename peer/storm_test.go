@@ -25,7 +25,7 @@ func TestClusterThirty(t *testing.T) {
 		c.WantStarts(killed, lost, "after five nodes died")
 		c.RestartAll()
 		c.Settle(time.Minute, c.Nodes...)
-		c.Quiet(10*time.Second, "after five nodes returned")
+		c.QuietAfterMoves(10*time.Second, "after five nodes returned")
 	})
 }
 
@@ -111,7 +111,7 @@ func TestClusterStaggeredBoots(t *testing.T) {
 		}
 		c.Settle(2*time.Minute, c.Nodes...)
 		c.Pass(40 * time.Second)
-		c.Quiet(time.Minute, "after all nodes started")
+		c.QuietAfterMoves(time.Minute, "after all nodes started")
 		c.Settle(time.Second, c.Nodes...)
 	})
 }

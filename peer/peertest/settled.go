@@ -171,9 +171,19 @@ func (a *Agent) Dump() (out []string) {
 	return out
 }
 
-// Quiet lets time pass without faults, and fails the test if a task is started, an auction is held
-// or the table changes. If replicas spread meanwhile, the time begins again after their moves, which have to end.
+// Quiet lets time pass without faults, and fails the test if a task is started or moved, an auction
+// is held or the table changes.
 func (c *Cluster) Quiet(wait time.Duration, what string) {
+	c.T.Helper()
+	before := c.requestedMoves()
+	if !c.checkQuiet(wait, what) {
+		c.T.Errorf("%s: got the moves %q within %v, want only the earlier %q", what, c.requestedMoves(), wait, before)
+	}
+}
+
+// QuietAfterMoves is [Cluster.Quiet] for a test that may have left replicas unevenly spread. The time
+// begins again after their moves, which have to end.
+func (c *Cluster) QuietAfterMoves(wait time.Duration, what string) {
 	c.T.Helper()
 	deadline := time.Now().Add(wait + 15*time.Minute)
 	for {

@@ -169,8 +169,11 @@
 //   - the accuracy of alerts about data, crashes, runs or updates, as long as orch status lists
 //     them
 //
-// Unnecessary notifications are tolerated after any of these events:
+// An unnecessary notification is tolerated for ten minutes after any of these events, if its alert
+// began at most a minute after the event:
 //
+//   - A node or link was down.
+//   - A fault destroyed a volume or a copy. This event lasts for the rest of the year.
 //   - A command failed, or used -d, --schedule or --without-data.
 //   - A service was down, or a volume had too few copies, for a minute.
 //   - Constraints or permissions left too few nodes for a volume's copies.

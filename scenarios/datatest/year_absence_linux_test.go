@@ -124,6 +124,9 @@ func TestChecksOfMessagesAndDoublesNoticeTheirBugs(t *testing.T) {
 		}},
 		checkNoise: {planted.SaysAlertsAtOnce, func(y *year) {
 			y.play(`
+				crash m3
+				boot m3
+				wait 90s
 				orch node label m1 zone=a
 				orch run --name each --type global --constraint node.labels.zone==a each:1
 				wait 2m

@@ -18,17 +18,20 @@ import (
 const (
 	checkTold  check = "told"  // the receiver knows of a service that is unreachable for ten minutes, or for half of an hour
 	checkOver  check = "over"  // ten minutes after all is well, its last word is that it is over
-	checkNoise check = "noise" // without a fault it gets nothing
+	checkNoise check = "noise" // it gets no alert that begins while all is well
 )
 
 // toldWithin is how long the last word of the receiver may be wrong.
 const toldWithin = 10 * time.Minute
 
+// aftermath is how long after a fault an alert may still begin. Nodes inspect their volumes once a minute.
+const aftermath = time.Minute
+
 // A receiver is the webhook of a year.
 type receiver struct {
 	mu      sync.Mutex
 	open    map[string]api.Alert // by id: the alerts of which its last word is that they last
-	first   string               // the first message
+	fresh   []api.Alert          // the alerts that have fired since the last check
 	lines   []string             // of all messages
 	offline map[*machine]bool    // these do not reach it
 }
@@ -54,14 +57,15 @@ func (u uplink) RoundTrip(req *http.Request) (*http.Response, error) {
 		return nil, syscall.ENETUNREACH
 	}
 	u.y.tell("the receiver gets\n%s", body.Message)
-	if r.first == "" {
-		r.first = body.Message
-	}
+	r.fresh = append(r.fresh, body.Firing...)
 	r.lines = append(r.lines, strings.Split(body.Message, "\n")...)
 	for _, a := range body.Firing {
 		r.open[a.ID] = a
 	}
 	for _, a := range body.Resolved {
+		if _, known := r.open[a.ID]; !known {
+			r.fresh = append(r.fresh, a) // it was over before its first message
+		}
 		delete(r.open, a.ID)
 	}
 	return &http.Response{StatusCode: http.StatusOK, Body: http.NoBody}, nil
@@ -85,18 +89,27 @@ func (r *receiver) noteUplinks(machines []*machine) {
 	}
 }
 
-// heard returns the alerts that last as far as r knows, and its first message.
-func (r *receiver) heard() (open []api.Alert, first string) {
+// heard returns the alerts that last as far as r knows.
+func (r *receiver) heard() []api.Alert {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return slices.Collect(maps.Values(r.open)), r.first
+	return slices.Collect(maps.Values(r.open))
+}
+
+// takeFresh returns the alerts that have fired since its last call.
+func (r *receiver) takeFresh() []api.Alert {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	fresh := r.fresh
+	r.fresh = nil
+	return fresh
 }
 
 // A client sends requests to each wanted service, through the nodes that are in reach.
 type client struct {
 	services map[string]*service
 	tried    time.Time
-	faulted  bool // something has happened that may deserve a message
+	faultAt  time.Time // when something last happened that may deserve a message
 }
 
 // A service is what the client has seen of a job.
@@ -114,8 +127,7 @@ const tryEvery = 5 * time.Second
 
 // checkMessages has the client try the services among jobs, and compares that with what the receiver has heard.
 func (y *year) checkMessages(jobs []api.Job) {
-	y.client.tried = time.Now()
-	open, message := y.receiver.heard()
+	open := y.receiver.heard()
 	services := map[string]*service{}
 	for _, j := range where(jobs, serves) {
 		s := y.tryService(j)
@@ -128,9 +140,21 @@ func (y *year) checkMessages(jobs []api.Job) {
 		}
 	}
 	y.client.services = services
-	y.client.faulted = y.client.faulted || y.hasFault() || y.needsAttention(jobs)
-	if message != "" && !y.client.faulted {
-		y.report(checkNoise, "nothing has gone wrong, and the receiver gets: %s", message)
+	y.checkNeedlessAlerts(jobs)
+	y.client.tried = time.Now()
+}
+
+// checkNeedlessAlerts checks that a fault explains each alert that has fired since the client's last try.
+func (y *year) checkNeedlessAlerts(jobs []api.Job) {
+	if y.hasFault() || y.needsAttention(jobs) {
+		y.client.faultAt = time.Now()
+	}
+
+	for _, a := range y.receiver.takeFresh() {
+		if a.Since.Sub(y.client.faultAt) > aftermath || time.Since(y.client.faultAt) > toldWithin {
+			y.report(checkNoise, "nothing has gone wrong since %s, and the receiver gets %s, which began at %s: %s",
+				clock(y.client.faultAt), a.Kind, clock(a.Since), a.Message)
+		}
 	}
 }
 
@@ -175,18 +199,18 @@ func isOfTasks(a api.Alert) bool {
 	return slices.Contains([]api.AlertKind{api.AlertTaskUnserved, api.AlertTaskCrashing, api.AlertServiceDown}, a.Kind)
 }
 
-// hasFault reports whether a machine, link or volume has been harmed, or the operator has asked for what does not come true.
+// hasFault reports whether a service is down, a volume is damaged, or a machine or link has failed since the client's last try.
 func (y *year) hasFault() bool {
 	for _, s := range y.client.services {
 		if s.down >= time.Minute {
 			return true
 		}
 	}
-	return !y.wellSince(time.Time{}) || slices.ContainsFunc(y.allData(), func(d *data) bool { return d.harmed })
+	return !y.wellSince(y.client.tried) || slices.ContainsFunc(y.allData(), func(d *data) bool { return d.harmed })
 }
 
 // needsAttention reports whether the operator's commands have left data in a state that deserves a message: copies lack some storage
-// of a job, a volume has had too few copies for a minute, constraints leave too few machines for them, a volume was set aside,
+// of a job, a volume has had too few copies for a minute, constraints leave too few machines for them, a volume was just set aside,
 // or tasks use a volume without the data that another program wrote under its name.
 func (y *year) needsAttention(jobs []api.Job) bool {
 	for _, j := range jobs {
@@ -206,7 +230,8 @@ func (y *year) needsAttention(jobs []api.Job) bool {
 		}
 	}
 	passedOver := slices.ContainsFunc(y.outside.writes, func(w *outsideWrite) bool { return !w.released && y.sources[w.volume] })
-	return passedOver || len(y.events(api.EventVolumeSetAside)) > 0
+	isRecent := func(e api.Event) bool { return !e.Time.Before(y.client.tried) }
+	return passedOver || slices.ContainsFunc(y.events(api.EventVolumeSetAside), isRecent)
 }
 
 // checkFailoverTold checks that the receiver has heard of the failover of a volume, with the time of the data that are left.
@@ -233,7 +258,7 @@ func (y *year) noteMistake(c *call) {
 	unchecked := c.has("-d") || c.has("--schedule")
 	mayBeLost := c.writesJobs() && slices.ContainsFunc(c.beside, func(o *call) bool { return o.writesJobs() && o.on != c.on })
 	if failed || unchecked || mayBeLost || c.has("--without-data") {
-		y.client.faulted = true
+		y.client.faultAt = time.Now()
 	}
 }
 
@@ -260,7 +285,7 @@ func (y *year) checkAllClear() {
 		}
 		y.idle(tryEvery)
 	}
-	open, _ := y.receiver.heard()
+	open := y.receiver.heard()
 	for _, a := range open {
 		s := y.client.services[a.Job]
 		j := y.viewOf(y.asked()).job(a.Job)

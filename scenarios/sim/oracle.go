@@ -40,6 +40,7 @@ type oracle struct {
 	removed     map[api.NodeID]bool                // nodes that were removed from the cluster
 	given       map[string]api.NodeID              // who accepted each award
 	spared      map[string]bool                    // the slots that have had a spare
+	sparedJobs  map[string]bool                    // the jobs of those slots
 	takes       map[string]string                  // who last accepted each slot
 	accepts     map[*host][]gossip.Record          // the awards that a node has said it accepts
 	failures    map[record.SlotKey][]time.Duration // when starts of a slot failed
@@ -97,6 +98,7 @@ func newOracle() oracle {
 		abandoned:   map[string]abandoned{},
 		pinned:      map[string][]string{},
 		spared:      map[string]bool{},
+		sparedJobs:  map[string]bool{},
 		takes:       map[string]string{},
 		commands:    map[string][]string{},
 		wrote:       map[string]gossip.Stamp{},

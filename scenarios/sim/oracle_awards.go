@@ -16,7 +16,7 @@ func (s *Sim) accepted(a, from *agent, recs []gossip.Record) {
 	for _, r := range recs {
 		k := keyOf(r)
 		s.noteSpare(a, r)
-		if had := s.takes[r.Key]; s.allowsOneAttempt() && had != "" && len(s.spared) == 0 {
+		if had := s.takes[r.Key]; s.allowsOneAttempt() && had != "" && !s.sparedJobs[k.Job] {
 			s.violate("restless", "%s accepts %s, which %s has accepted before", a.host.name, r, had)
 		}
 		s.takes[r.Key] = a.host.name
@@ -34,7 +34,8 @@ func (s *Sim) accepted(a, from *agent, recs []gossip.Record) {
 	if len(recs) == 0 {
 		return
 	}
-	if j := a.core.Table.Job(keyOf(recs[0]).Job); s.plan.serialized && len(s.spared) == 0 && s.inMotion(j) > j.Spec.MaxParallel {
+	name := keyOf(recs[0]).Job
+	if j := a.core.Table.Job(name); s.plan.serialized && !s.sparedJobs[name] && s.inMotion(j) > j.Spec.MaxParallel {
 		s.violate("pace", "%d slots of %s move at once", s.inMotion(j), j.Spec.Name)
 	}
 	if ledger, _ := a.core.Ledger.Committed(); ledger.Free().CPUs < 0 || ledger.Free().Memory < 0 {

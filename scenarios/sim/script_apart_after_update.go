@@ -24,13 +24,13 @@ var _ = register(Script{
 
 // checkOneSlotPerNode checks that no node has the latest attempts of two slots of one job.
 func (s *Sim) checkOneSlotPerNode() {
-	if len(s.spared) > 0 {
-		return // a spare has no unused node to go to
-	}
-
 	for _, a := range s.healed() {
 		w := a.core.World(a.now())
 		for _, job := range w.CurrentJobs() {
+			if s.sparedJobs[job.Spec.Name] {
+				continue // a spare has no unused node to go to
+			}
+
 			own := 0
 			for slot := range w.DesiredSlots(job) {
 				if task := w.AssignmentOf(job.Slot(slot)); task != nil && task.Owner() == w.Self {

@@ -53,6 +53,8 @@ func (s *Sim) noteSpare(a *agent, r gossip.Record) {
 
 	k := attempt.Key
 	s.spared[slotOf(runtime.Labels{Job: k.Job, Incarnation: k.Incarnation, Slot: k.Slot})] = true
+	s.sparedJobs[k.Job] = true
+
 	spec := a.core.Table.Job(k.Job).Spec
 	hasData := len(spec.Volumes) > 0 || k.Job == jobAnonymous
 	if hasData || spec.Type != api.ServiceJob || spec.StopFirst() || spec.Frozen() || spec.FailoverAfter > 0 {

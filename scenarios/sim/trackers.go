@@ -11,8 +11,9 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/status"
 )
 
-// trackedSeeds says that one seed in this many checks the trackers, which slows a run by half.
-const trackedSeeds = 8
+// trackedSeeds says that one seed in this many checks the trackers, which slows a run by half. It is
+// odd because only odd seeds have silent nodes.
+const trackedSeeds = 7
 
 // trackers are the readers that follow the changed jobs outside the core of a real node.
 type trackers struct {

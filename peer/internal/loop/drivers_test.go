@@ -29,7 +29,7 @@ func TestClusterEngineHangs(t *testing.T) {
 		bad.SetEngineFaults(peertest.EngineFaults{})
 		c.Settle(time.Minute, c.Nodes...)
 		c.Pass(30 * time.Second)
-		c.Quiet(time.Minute, "after the engine answers again")
+		c.QuietAfterMoves(time.Minute, "after the engine answers again")
 	})
 }
 
@@ -56,7 +56,7 @@ func TestClusterEnginesFail(t *testing.T) {
 		c.Slow(0)
 		took = c.Settle(10*time.Minute, c.Nodes...)
 		t.Logf("the slow job runs %v after the engines work again", took)
-		c.Quiet(time.Minute, "after the engines work again")
+		c.QuietAfterMoves(time.Minute, "after the engines work again")
 	})
 }
 
@@ -77,7 +77,7 @@ func TestClusterKillWhileStarting(t *testing.T) {
 		}
 		c.Settle(2*time.Minute, c.Nodes...)
 		c.Pass(40 * time.Second)
-		c.Quiet(time.Minute, "after the kills")
+		c.QuietAfterMoves(time.Minute, "after the kills")
 		c.Settle(time.Second, c.Nodes...)
 	})
 }

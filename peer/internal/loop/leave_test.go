@@ -34,7 +34,7 @@ func TestClusterDrainUnderFaults(t *testing.T) {
 		boss.Start()
 		c.Within(time.Minute, "the node is resumed", func() string { return peertest.Failure(gone.Agent.ResumeNode(t.Context(), "self")) })
 		c.Settle(2*time.Minute, c.Nodes...)
-		c.Quiet(time.Minute, "after the drain")
+		c.QuietAfterMoves(time.Minute, "after the drain")
 	})
 }
 
@@ -67,7 +67,7 @@ func TestClusterLeaveUnderFaults(t *testing.T) {
 		c.AwaitLeft(time.Minute, c.Nodes[6])
 		c.Settle(time.Minute, c.Nodes[:6]...)
 		c.Within(time.Minute, "no moved task is monitored any more", c.Nodes[0].JobState("web", api.JobRunning))
-		c.Quiet(time.Minute, "after a forced leave")
+		c.QuietAfterMoves(time.Minute, "after a forced leave")
 	})
 }
 
