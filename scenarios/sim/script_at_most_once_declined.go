@@ -20,6 +20,6 @@ var _ = register(Script{
 	},
 	bugs: []Bug{
 		plant("note-accepted", "a node starts a task that runs at most once only after it has accepted the award",
-			core.Faults{Local: notesAreAccepted}),
+			core.Faults{Local: notesAreAccepted}).from(107),
 	},
 })

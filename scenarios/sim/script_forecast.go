@@ -25,7 +25,8 @@ var _ = register(Script{
 	},
 	steps: map[string]func(*Sim, *host, Step){"foretell": (*Sim).foretell},
 	bugs: []Bug{
-		plant("foresee-no-rivals", "a forecast promises room only if other tasks cannot take it", core.Faults{Bug: planted.ForeseesNoRivals}),
+		plant("foresee-no-rivals", "a forecast promises room only if other tasks cannot take it",
+			core.Faults{Bug: planted.ForeseesNoRivals}).from(30),
 	},
 })
 

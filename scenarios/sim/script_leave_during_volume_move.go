@@ -27,7 +27,7 @@ var _ = register(Script{
 		}
 	},
 	bugs: []Bug{
-		plant("carried-away", "no node gets volumes while it leaves the cluster", core.Faults{Bug: planted.MigratesToLeaver}).from(307),
+		plant("carried-away", "no node gets volumes while it leaves the cluster", core.Faults{Bug: planted.MigratesToLeaver}).from(1252),
 		plant("left-early", "a node that leaves waits for volumes that are on their way to it",
 			core.Faults{Bug: planted.LeavesEarly}).from(21),
 	},

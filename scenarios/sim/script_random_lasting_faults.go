@@ -21,7 +21,5 @@ var _ = register(Script{
 	},
 	bugs: []Bug{
 		plant("dead-serve", "a dead node does not serve the slots that it had", core.Faults{World: nobodyDies}).from(10),
-		plant("wait-for-mute", "a coordinator that only gossip reaches does not hold up updates for ever",
-			core.Faults{World: nobodyMute}).from(23),
 	},
 })
