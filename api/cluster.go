@@ -137,6 +137,8 @@ type Container struct {
 	FinishedAt  *time.Time `json:"finished_at"`
 	ExitCode    *int       `json:"exit_code"`
 	Reason      string     `json:"reason"`
+
+	Finishing bool `json:"finishing,omitempty"` // the task has moved, and this old instance is finishing its open requests
 }
 
 // Digest is a hash of one node's copy of the cluster state, which holds the jobs and tasks.

@@ -78,7 +78,7 @@ type Verdict struct {
 	Victims         []Victim     // the tasks to preempt before the new instance starts
 	Refusal         *api.Refusal // why the slot was not accepted
 
-	Interrupts bool // the task has to wait until the instances in [Bidder.Finishing] have stopped
+	Interrupted []Claim // those of [Bidder.Finishing] that have to stop for the task
 }
 
 // stopsHere reports whether this node must stop an old instance or preempt tasks before the new task can start.
@@ -237,7 +237,9 @@ func decideByCapacity(slot AwardSlot, view SlotView, b Bidder) Verdict {
 	if verdict.StopFirst {
 		b.Ledger = b.Ledger.Without(claim.Job, claim.Incarnation, claim.Slot)
 	}
-	verdict.Interrupts = verdict.Accept && b.interrupts(claim)
+	if verdict.Accept {
+		verdict.Interrupted = b.interruptedBy(claim)
+	}
 	return verdict
 }
 

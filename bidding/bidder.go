@@ -88,7 +88,7 @@ func MakeBid(call Call, b Bidder) Bid {
 	builder := bidBuilder{call: call, bidder: b, bid: bid, used: b.Ledger.Used()}
 	builder.bid.Refusal = builder.addWithoutStopping()
 	builder.bid.Contested = builder.isContested()
-	builder.bid.Interrupts = builder.instances > 0 && b.interrupts(builder.claim(call.Slots[0]))
+	builder.bid.Interrupts = builder.instances > 0 && len(b.interruptedBy(builder.claim(call.Slots[0]))) > 0
 
 	// Offer more instances in place of lower-priority tasks, or of the job's own old instances.
 	builder.bid.Preemptions = builder.preemptions()
@@ -96,9 +96,17 @@ func MakeBid(call Call, b Bidder) Bid {
 	return builder.bid
 }
 
-// interrupts reports whether the claim does not fit until the node's finishing instances have stopped.
-func (b Bidder) interrupts(claim Claim) bool {
-	return len(b.Finishing) > 0 && b.Ledger.With(b.Finishing...).CheckFit(claim) != nil
+// interruptedBy returns the finishing instances that have to stop for the claim. It keeps the earlier ones if it can.
+func (b Bidder) interruptedBy(claim Claim) (interrupted []Claim) {
+	ledger := b.Ledger
+	for _, instance := range b.Finishing {
+		if with := ledger.With(instance); with.CheckFit(claim) == nil {
+			ledger = with
+		} else {
+			interrupted = append(interrupted, instance)
+		}
+	}
+	return interrupted
 }
 
 // whyIneligible returns why the node refuses the job regardless of free capacity, or nil if the node is eligible.

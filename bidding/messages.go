@@ -119,12 +119,11 @@ type AwardSlot struct {
 	MinHeadroom float64 `json:"if_headroom,omitempty"`
 	// HostDown is the slot's owner, if its host was shut down. Releases up to 0.7.0 neither send nor read it.
 	HostDown api.NodeID `json:"host_down,omitempty"`
-	// Move is set for an automatic move. Versions up to 0.7.0 ignore it.
+	// Move is set for a move that spreads replicas, or frees capacity automatically. Versions up to 0.7.0 ignore it.
 	Move MovePurpose `json:"move,omitzero"`
 }
 
-// MovePurpose says why a task moves automatically. The winner stores it in the slot's record, so that no node has to
-// derive it.
+// MovePurpose says why a task moves. The winner stores it in the slot's record, so that no node has to derive it.
 type MovePurpose struct {
 	From    api.NodeID `json:"from"`              // the node that the task leaves
 	For     string     `json:"for,omitempty"`     // the table key of the waiting slot that gets the capacity there

@@ -18,13 +18,11 @@ import (
 func (au *Auctioneer) runMover(w *world.World, queue *capacity.Queue) {
 	previous, _ := au.mover.Room()
 	for _, move := range au.mover.Step(w, queue.Waiters) {
-		au.AskToMove(move.Key, move.Epoch, move.To, move.Why(w), w.Now)
-
 		purpose := bidding.MovePurpose{From: move.From, Spreads: move.Spreads}
 		if move.For.Job != "" {
 			purpose.For = move.For.TableKey()
 		}
-		au.writableMemory(move.Key).Rebalancing.Purpose = purpose
+		au.AskToMove(move.Key, world.Rebalancing{Epoch: move.Epoch, To: move.To, Why: move.Why(w), Purpose: purpose}, w.Now)
 	}
 
 	waiter, room := au.mover.Room()

@@ -18,10 +18,11 @@ const RebalanceWait = propagationTime
 
 // AskToMove records a request to move a slot's attempt to the target node. If this node coordinates the job, the
 // scheduler then auctions the slot with the given reason.
-func (au *Auctioneer) AskToMove(key record.SlotKey, epoch uint64, target api.NodeID, why string, now time.Time) {
+func (au *Auctioneer) AskToMove(key record.SlotKey, request world.Rebalancing, now time.Time) {
 	job := au.index.Job(key.Job)
 	if matchesIncarnation(job, key) && job.WantsSlot(key.Slot) {
-		au.writableMemory(key).Rebalancing = world.Rebalancing{Epoch: epoch, To: target, Why: why, Until: now.Add(RebalanceWait)}
+		request.Until = now.Add(RebalanceWait)
+		au.writableMemory(key).Rebalancing = request
 	}
 }
 

@@ -146,6 +146,7 @@ func (bd *Bidder) commitOffer(
 		return gossip.Record{}, err
 	}
 
+	bd.ledger.interrupt(verdict.Interrupted)
 	bd.preempt(verdict.Victims, offer.job, offer.key, w.Now)
 	bd.table.applyRecord(accepted, w.Now)
 

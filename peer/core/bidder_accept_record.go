@@ -101,7 +101,8 @@ func (bd *Bidder) newAssignment(w *world.World, offer *slotOffer, verdict biddin
 	assignment.SetAuctionReason(reason.Stored(slot.Reason, reason.Kind(slot.ReasonCode)))
 	assignment.SetReason(reason.FromText(slot.Reason))
 
-	if verdict.Interrupts {
+	// A repair does not wait for another job's stop timeout. Exceeding the reservations for that long does less harm than an outage.
+	if len(verdict.Interrupted) > 0 && !assignment.AuctionKind.PresumesOwnerLost() {
 		assignment.SetReason(reason.New(reason.AwaitsFinishing))
 	}
 	if len(verdict.Victims) > 0 {

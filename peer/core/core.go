@@ -363,6 +363,7 @@ func (c *Core) view(now time.Time) *world.World {
 		TableLoss:   c.Table.loss,
 		Clones:      c.CloneCheck.clones,
 		EmptySince:  c.Auctioneer.empty.since,
+		Finishing:   c.Ledger.finishingIDs(),
 	}
 	w.Clock = c.Clock.state(w.Nodes, now)
 	c.attachIndex(w, c.index)

@@ -81,29 +81,6 @@ func (l *Ledger) Committed() (bidding.Ledger, int) {
 	return l.cache.ledger, l.cache.tasks
 }
 
-// offered returns the ledger by which this node bids, and the claims of finishing instances, which that ledger leaves
-// out. The table does not show those instances either, so the bids agree with the queue and the forecasts.
-func (l *Ledger) offered() (ledger bidding.Ledger, finishing []bidding.Claim) {
-	ledger, _ = l.Committed()
-	for _, instance := range l.finishing {
-		claim := claimOfContainer(&instance.Labels)
-		task := l.index.Slot(record.SlotKey{Job: claim.Job, Incarnation: claim.Incarnation, Slot: claim.Slot})
-		if task != nil && task.Involves(l.cfg.ID) {
-			continue // the slot has returned since the last tick
-		}
-
-		ledger = ledger.Without(claim.Job, claim.Incarnation, claim.Slot)
-		finishing = append(finishing, claim)
-	}
-	return ledger, finishing
-}
-
-// usage returns the capacity that this node offers to new tasks, and how many tasks it has.
-func (l *Ledger) usage() (free api.Resources, tasks int) {
-	ledger, _ := l.offered()
-	return ledger.Free(), l.cache.tasks
-}
-
 // countChanges brings the cache up to date.
 func (l *Ledger) countChanges() {
 	names, all := l.changes.Next(l.index, l.machine.listing.At)

@@ -8,6 +8,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/planted"
 	"github.com/exitae337/orchestergo/peer/core/rebalance"
+	"github.com/exitae337/orchestergo/peer/core/world"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
@@ -63,7 +64,7 @@ func (s *Sim) rebalance(h *host) {
 	for _, m := range moves {
 		why := m.Why(w)
 		h.agent.ask(w.Coordinator(w.Job(m.Key.Job)), func(dst *agent, answer func(func())) {
-			dst.core.Auctioneer.AskToMove(m.Key, m.Epoch, m.To, why, dst.now())
+			dst.core.Auctioneer.AskToMove(m.Key, world.Rebalancing{Epoch: m.Epoch, To: m.To, Why: why}, dst.now())
 			dst.tickSoon()
 			answer(func() {})
 		}, func(error) {})

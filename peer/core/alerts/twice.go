@@ -31,6 +31,10 @@ func (o *Overlaps) Observe(w *world.World, listing action.Listing) (out []Condit
 			continue // not running, or its driver did not respond
 		}
 
+		if slices.Contains(w.Finishing, container.ID) {
+			continue
+		}
+
 		labels := container.Labels
 		task := readyTask(w, labels.Job, labels.Slot)
 		if task == nil {

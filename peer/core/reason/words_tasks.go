@@ -11,6 +11,7 @@ const (
 	StandInBlocks          Code = "stops before %s is ready, because no node can take that task otherwise"
 	StandInTied            Code = "stops before %s is ready, because it has a volume, a host directory or another task's network"
 	JobRemoved             Code = "its job was removed"
+	CapacityNeeded         Code = "another task needs its capacity"
 	ReplacementRunning     Code = "its replacement is running"
 	UnknownJob             Code = "its job is unknown"
 	TaskComplete           Code = "the task is complete"

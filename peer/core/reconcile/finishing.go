@@ -20,7 +20,13 @@ type Finishing struct {
 	Labels     runtime.Labels
 	Since      time.Time
 	JobVersion uint64 // of the job at that time
+
+	Interrupted bool // a task needs its capacity
+	Stopping    bool // it has been told to stop, for any reason
 }
+
+// IsOver reports whether the instance no longer waits for its requests.
+func (f Finishing) IsOver() bool { return f.Interrupted || f.Stopping }
 
 // NextFinishing returns the new value of [State.Finishing]. An instance stays in it until it has exited, or serves its
 // slot again.
@@ -32,13 +38,16 @@ func (s *State) NextFinishing() map[string]Finishing {
 		if container.State == runtime.Exited || attempt != nil && attempt.Involves(s.Self) {
 			continue
 		}
+
+		_, isStopping := s.StopRequested[container.ID]
 		if finishing, ok := s.Finishing[container.ID]; ok {
+			finishing.Stopping = isStopping
 			next[container.ID] = finishing
 			continue
 		}
 
 		wasSpread := attempt != nil && attempt.Move.Spreads && attempt.Move.From == s.Self && s.Wanted(attempt.Key)
-		if !wasSpread || s.Bug == planted.CutsOpenRequests {
+		if !wasSpread || isStopping || s.Overcommitted || s.Bug == planted.CutsOpenRequests {
 			continue
 		}
 		job := s.Jobs.Get(attempt.Key.Job)
@@ -54,16 +63,19 @@ func (s *State) NextFinishing() map[string]Finishing {
 func (s *State) mayFinish(container *action.Container, finishing Finishing) bool {
 	job := s.Jobs.Get(container.Labels.Job)
 	jobChanged := job.Version() != finishing.JobVersion || job.Hash != container.Labels.TemplateHash
-	_, isStopping := s.StopRequested[container.ID]
-	if jobChanged || isStopping || s.Evacuating || s.Now.Sub(finishing.Since).Abs() >= FinishTime {
+	timedOut := s.Now.Sub(finishing.Since).Abs() >= FinishTime
+	if finishing.IsOver() || jobChanged || timedOut || s.Evacuating {
 		return false
 	}
+	return s.HasBusyConnections(container.ID)
+}
 
-	// Bids offer the instance's capacity, so the node may have accepted a task that needs it.
-	for _, attempt := range s.Slots {
-		if attempt.Owner() == s.Self && attempt.AwaitsPreemption() {
-			return false
+// hasInterrupted reports whether an instance whose capacity a task needs has yet to exit.
+func (s *State) hasInterrupted() bool {
+	for _, finishing := range s.Finishing {
+		if finishing.Interrupted {
+			return true
 		}
 	}
-	return s.HasBusyConnections(container.ID)
+	return false
 }

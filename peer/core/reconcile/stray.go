@@ -118,6 +118,9 @@ func (s *State) whySuperseded(job *record.Job, attempt *record.Assignment, conta
 	}
 
 	finishing, isFinishing := s.Finishing[container.ID]
+	if finishing.Interrupted {
+		return reason.New(reason.CapacityNeeded)
+	}
 	if isFinishing && s.mayFinish(container, finishing) {
 		return nil
 	}

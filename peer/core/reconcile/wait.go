@@ -36,13 +36,13 @@ func (s *State) lacksCapacity(attempt *record.Assignment) bool {
 	if s.Bug == planted.StartsBesideVictims {
 		return false // injected fault: start while the preempted tasks still run
 	}
-	return attempt.AwaitsPreemption() && (s.Overcommitted || len(s.Finishing) > 0)
+	return attempt.AwaitsPreemption() && (s.Overcommitted || s.hasInterrupted())
 }
 
 // awaitPreemption handles an attempt that is waiting for preempted tasks to free capacity. It does nothing while any
 // task on this node is stopping. If none is, the capacity will never become free, so it ends the attempt.
 func (s *State) awaitPreemption(key record.SlotKey, attempt *record.Assignment, containers []action.Container) []action.Action {
-	if len(s.Finishing) > 0 {
+	if s.hasInterrupted() {
 		return nil
 	}
 	for otherKey, other := range s.Slots {

@@ -126,7 +126,7 @@ type Assignment struct {
 	Restores Readiness `json:"restores,omitempty"`
 	// Evicted means that the old instance has to leave its node, so that the move is not optional.
 	Evicted bool `json:"evicted,omitempty"`
-	// Move is set if the attempt results from an automatic move.
+	// Move is the purpose of the move that led to the attempt, as in [bidding.AwardSlot].
 	Move bidding.MovePurpose `json:"move,omitzero"`
 
 	Key        SlotKey      `json:"-"`

@@ -19,7 +19,7 @@ type Rebalancing struct {
 	Until   time.Time  // no auction begins after this time; zero once the last one was held
 	Refusal string     // why that node has not taken the slot in the auction, or ""
 
-	Purpose bidding.MovePurpose // zero if a user has asked for the move
+	Purpose bidding.MovePurpose // for the record of the new attempt
 }
 
 // WhyCannotRebalance returns a reason if a rebalance must not move the task, or nil. Rebalancing is optional, so it

@@ -52,6 +52,9 @@ func TestSpreadWaitsForBusyConnections(t *testing.T) {
 		"ten minutes": func(s *spreading) {
 			s.Pass(9*time.Minute + 30*time.Second)
 			s.wantFinishing()
+			if alerts, err := s.source.Agent.Alerts(s.T.Context()); err != nil || len(alerts) > 0 {
+				s.T.Errorf("got the alerts %+v and the error %v during the wait, want none", alerts, err)
+			}
 			s.Pass(10 * time.Second)
 		},
 		"a change to the job": func(s *spreading) {
@@ -99,5 +102,21 @@ func TestFinishingInstanceDoesNotBlockItsSlot(t *testing.T) {
 		s.Pass(10 * time.Second)
 		s.Holds("both replicas run", peertest.Running(2, "web", s.source))
 		s.WantStarts(crashed, 0, "the old instance serves again")
+	})
+}
+
+func TestRepairDoesNotWaitForAFinishingInstance(t *testing.T) {
+	withSpreading(t, 0, func(s *spreading) {
+		third := s.Add(peertest.EightCPUs)
+		third.Start()
+		s.Within(time.Minute, "all nodes see the new one ready", s.Seen(third, func(n api.Node) bool { return n.Status == api.NodeReady }))
+		s.Did(s.target.Agent.CordonNode(s.T.Context(), "self"))
+		s.Submit(s.source, sized("site", 1, 4))
+		s.Within(10*time.Second, "the site runs", peertest.Running(1, "site", third))
+
+		s.Crash(third)
+		s.Within(time.Minute, "the site is repaired", peertest.Running(1, "site", s.source))
+		s.wantFinishing()
+		s.wantStop()
 	})
 }

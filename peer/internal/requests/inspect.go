@@ -77,7 +77,7 @@ func (rq *Requests) serveContainers(
 		}
 		slices.SortFunc(list, func(a, b runtime.Container) int { return cmp.Compare(a.ID, b.ID) })
 		for some := range slices.Chunk(list, containersPerFrame) {
-			if err := send(rpc.ContainersResponse{Containers: containers(name, some)}); err != nil {
+			if err := send(rpc.ContainersResponse{Containers: containers(name, some, w.Finishing)}); err != nil {
 				return last, err
 			}
 		}
@@ -86,7 +86,7 @@ func (rq *Requests) serveContainers(
 }
 
 // containers returns the containers of one driver as users see them.
-func containers(driver string, list []runtime.Container) []api.Container {
+func containers(driver string, list []runtime.Container, finishing []string) []api.Container {
 	out := make([]api.Container, len(list))
 	for i, c := range list {
 		l := c.Labels
@@ -95,7 +95,7 @@ func containers(driver string, list []runtime.Container) []api.Container {
 			Job: l.Job, Life: l.Incarnation, Index: l.Slot, Epoch: l.Epoch,
 			Hash: l.TemplateHash, Boot: l.Boot, State: string(c.State), PID: c.PID, Resources: l.Resources, Ports: l.Ports,
 			StopTimeout: l.StopTimeout, StartedAt: record.TimeOrNil(c.StartedAt),
-			FinishedAt: record.TimeOrNil(c.FinishedAt), Reason: c.Reason,
+			FinishedAt: record.TimeOrNil(c.FinishedAt), Reason: c.Reason, Finishing: slices.Contains(finishing, c.ID),
 		}
 		if out[i].Ports == nil {
 			out[i].Ports = []api.Port{}

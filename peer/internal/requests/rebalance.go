@@ -184,6 +184,9 @@ func (rq *Requests) makeMoves(ctx context.Context, w *world.World, moves []rebal
 // makeMove asks the coordinator of a job for the move m, and waits until that is done, or has failed for the reason that it returns.
 func (rq *Requests) makeMove(ctx context.Context, coordinator api.NodeID, m rebalance.Move, why string) (api.MoveState, string, error) {
 	req := rpc.RebalanceRequest{Job: m.Key.Job, Incarnation: m.Key.Incarnation, Slot: m.Key.Slot, Epoch: m.Epoch, To: m.To, Why: why}
+	if m.Spreads {
+		req.Purpose = bidding.MovePurpose{From: m.From, Spreads: true}
+	}
 	resp, err := rpc.Rebalance.Allow(core.RebalanceWait+bidding.SlowBidDeadline+bidding.AwardTimeout).Call(ctx, rq.state.RPC, coordinator, req)
 	if err != nil { // the moves of other jobs can go on
 		resp.Refusal = err.Error()
@@ -207,14 +210,14 @@ func (rq *Requests) makeMove(ctx context.Context, coordinator api.NodeID, m reba
 }
 
 // awaitOldInstance waits until the instance that the move m has replaced has ended, since the next move may need its room. It gives up
-// if the node does not answer, or takes much longer than the stop timeout.
+// if the node does not answer, or takes much longer than the stop timeout. An instance that is finishing its requests holds no room.
 func (rq *Requests) awaitOldInstance(ctx context.Context, m rebalance.Move, stopTimeout time.Duration) {
 	ctx, cancel := context.WithTimeout(ctx, stopTimeout+state.EngineWait)
 	defer cancel()
 	_ = rq.await(ctx, func() bool {
 		list, err := rq.NodeContainers(ctx, string(m.From))
 		return err != nil || !slices.ContainsFunc(list, func(c api.Container) bool {
-			return c.Job == m.Key.Job && c.Index == m.Key.Slot && c.Epoch <= m.Epoch && c.State != string(runtime.Exited)
+			return c.Job == m.Key.Job && c.Index == m.Key.Slot && c.Epoch <= m.Epoch && c.State != string(runtime.Exited) && !c.Finishing
 		})
 	})
 }
@@ -236,7 +239,8 @@ func (rq *Requests) await(ctx context.Context, done func() bool) error {
 // serveRebalance has the plan of this node move a task, and waits for the end of its auction.
 func (rq *Requests) serveRebalance(ctx context.Context, req rpc.RebalanceRequest) (resp rpc.RebalanceResponse, _ error) {
 	k := record.SlotKey{Job: req.Job, Incarnation: req.Incarnation, Slot: req.Slot}
-	rq.state.Update(func(c *core.Core) { c.Auctioneer.AskToMove(k, req.Epoch, req.To, reason.Cut(req.Why, 200), time.Now()) })
+	request := world.Rebalancing{Epoch: req.Epoch, To: req.To, Why: reason.Cut(req.Why, 200), Purpose: req.Purpose}
+	rq.state.Update(func(c *core.Core) { c.Auctioneer.AskToMove(k, request, time.Now()) })
 	rq.state.Wake()
 	err := rq.await(ctx, func() (over bool) {
 		rq.state.Read(func(c *core.Core) { over, resp.Refusal = c.Auctioneer.MoveResult(k, req.Epoch, time.Now()) })

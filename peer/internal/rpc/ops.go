@@ -2,6 +2,7 @@ package rpc
 
 import (
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/bidding"
 	"github.com/exitae337/orchestergo/peer/core/alerts"
 	"github.com/exitae337/orchestergo/runtime"
 )
@@ -145,6 +146,8 @@ type RebalanceRequest struct {
 	Epoch       uint64     `json:"epoch"` // the attempt that is to move
 	To          api.NodeID `json:"to"`
 	Why         string     `json:"why"` // the reason for the auction, for users
+
+	Purpose bidding.MovePurpose `json:"purpose,omitzero"` // releases up to 0.7.0 ignore it
 }
 
 // RebalanceResponse is the response to Rebalance.
