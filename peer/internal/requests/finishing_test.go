@@ -19,8 +19,9 @@ type spreading struct {
 	idle           atomic.Bool
 }
 
-func withSpreading(t *testing.T, bug planted.Bug, test func(*spreading)) {
-	peertest.Test(t, peertest.Options{Nodes: 2}, func(_ *testing.T, c *peertest.Cluster) {
+func withSpreading(t *testing.T, options peertest.Options, bug planted.Bug, test func(*spreading)) {
+	options.Nodes = 2
+	peertest.Test(t, options, func(_ *testing.T, c *peertest.Cluster) {
 		s := &spreading{Cluster: c, source: c.Nodes[0], target: c.Nodes[1]}
 		c.Reconfigure(func(_ *peertest.Node, cfg *peer.Config) {
 			cfg.Bug = bug
@@ -64,7 +65,7 @@ func TestSpreadWaitsForBusyConnections(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			withSpreading(t, 0, func(s *spreading) {
+			withSpreading(t, peertest.Options{}, 0, func(s *spreading) {
 				s.wantFinishing()
 				endWait(s)
 				s.wantStop()
@@ -73,12 +74,12 @@ func TestSpreadWaitsForBusyConnections(t *testing.T) {
 	}
 
 	t.Run("with the planted bug", func(t *testing.T) {
-		withSpreading(t, planted.CutsOpenRequests, (*spreading).wantStop)
+		withSpreading(t, peertest.Options{}, planted.CutsOpenRequests, (*spreading).wantStop)
 	})
 }
 
 func TestFinishingInstanceYieldsItsCapacity(t *testing.T) {
-	withSpreading(t, 0, func(s *spreading) {
+	withSpreading(t, peertest.Options{}, 0, func(s *spreading) {
 		s.Submit(s.source, sized("first", 1, 4))
 		s.Within(5*time.Second, "a task that fits elsewhere runs there", peertest.Running(1, "first", s.target))
 		s.Pass(10 * time.Second)
@@ -92,7 +93,7 @@ func TestFinishingInstanceYieldsItsCapacity(t *testing.T) {
 }
 
 func TestFinishingInstanceDoesNotBlockItsSlot(t *testing.T) {
-	withSpreading(t, 0, func(s *spreading) {
+	withSpreading(t, peertest.Options{}, 0, func(s *spreading) {
 		crashed := s.Now()
 		s.Crash(s.target)
 		s.Pass(20 * time.Second)
@@ -106,7 +107,8 @@ func TestFinishingInstanceDoesNotBlockItsSlot(t *testing.T) {
 }
 
 func TestRepairDoesNotWaitForAFinishingInstance(t *testing.T) {
-	withSpreading(t, 0, func(s *spreading) {
+	// The usual check would fail, since the node exceeds its capacity until the old instance has exited.
+	withSpreading(t, peertest.Options{OwnOracle: true}, 0, func(s *spreading) {
 		third := s.Add(peertest.EightCPUs)
 		third.Start()
 		s.Within(time.Minute, "all nodes see the new one ready", s.Seen(third, func(n api.Node) bool { return n.Status == api.NodeReady }))
