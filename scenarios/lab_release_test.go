@@ -56,8 +56,13 @@ func checkLabFilesOf(t *testing.T, release releasetest.Release) {
 	run(current, "scenario report old")
 	comparison := run(current, "scenario diff old new")
 	says(t, "the comparison", comparison, "repaired")
-	if strings.Count(comparison, "warning") != 1 || !strings.Contains(comparison, "measuring rules differ") {
-		t.Errorf("got\n%s\nwant only the warning about the measuring rules", comparison)
+	warnings := 0
+	if release == releasetest.V05 || release == releasetest.V06 {
+		says(t, "the comparison", comparison, "measuring rules differ")
+		warnings = 1
+	}
+	if strings.Count(comparison, "warning") != warnings {
+		t.Errorf("got\n%s\nwant %d warnings", comparison, warnings)
 	}
 
 	// So many nodes make auctions use a shortlist.

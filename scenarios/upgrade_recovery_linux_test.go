@@ -26,8 +26,11 @@ func TestRecoveryBesideAnOlderNode(t *testing.T) {
 	}})
 	newer, older := l.Nodes()[0], l.Nodes()[1]
 
-	// The worker runs on the older node, and is free to leave it.
-	place(ctx, t, l, newer, sleeper("web", 2), patience)
+	// All tasks run on the older node, and are free to leave it. A spare needs a node without a replica.
+	web := sleeper("web", 2)
+	web.Pack = true // keeps the replicas from spreading
+	place(ctx, t, l, newer, onlyOn(older, web), patience)
+	typist(ctx, t, l, newer)(0, "update", "web", "--constraint", "")
 	place(ctx, t, l, newer, onlyOn(older, sleeper("worker", 1)), patience)
 	typist(ctx, t, l, newer)(0, "update", "worker", "--constraint", "")
 	originals := runningInstances(ctx, t, l)
@@ -47,8 +50,8 @@ func TestRecoveryBesideAnOlderNode(t *testing.T) {
 	must(t, l.Terminate(ctx, older))
 	mend := dropping(ctx, t, older, "")
 	eventually(ctx, t, "the spare runs", patience, func(ctx context.Context) error {
-		if got := runningPIDs(ctx, t, newer, older.ID()); len(got) != 2 {
-			return fmt.Errorf("got the processes %v on the newer node, want two", got)
+		if got := runningPIDs(ctx, t, newer, older.ID()); len(got) != 1 {
+			return fmt.Errorf("got the processes %v on the newer node, want one", got)
 		}
 		return nil
 	})
