@@ -47,6 +47,11 @@ type resident struct {
 // isHeld reports whether the plan, which may be nil, is being carried out.
 func (p *roomPlan) isHeld() bool { return p != nil && (p.automatic || len(p.moved) > 0) }
 
+// isForAnotherTask reports whether the move frees capacity for a task other than the plan's.
+func (p *roomPlan) isForAnotherTask(move bidding.MovePurpose) bool {
+	return move.For != "" && move.For != p.waiter.TableKey()
+}
+
 // Room returns the waiting task that moves can help, and how. Both are zero if there is none.
 func (m *Mover) Room() (record.SlotKey, world.Room) {
 	plan := m.room
@@ -89,6 +94,11 @@ func (m *Mover) followRoom(w *world.World) {
 		task := w.AssignmentOf(resident.key)
 		job := w.Job(resident.key.Job)
 		if task == nil || job == nil || task.Epoch() == resident.epoch {
+			continue
+		}
+
+		// The coordinator may have seen the waiting tasks in another order. The capacity belongs to the one that it chose.
+		if plan.isForAnotherTask(task.Move) {
 			continue
 		}
 

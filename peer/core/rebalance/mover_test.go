@@ -144,16 +144,11 @@ func TestMoverLearnsFromTheRecordOfAMove(t *testing.T) {
 	} {
 		c := newCluster(t, 3)
 		c.Memory = map[record.SlotKey]*world.SlotMemory{}
-		web := c.run("web", nil, 0, 1)
+		c.run("web", nil, 0, 1)
 		c.run("db", nil, 2)
 		c.wait("big", 4000, 0)
 
-		moved := taskOf(web, 0, "n2")
-		moved.Stamp.Major++
-		moved.AuctionKind = reason.KindRebalanced
-		moved.ReplacedHash = web.Hash
-		moved.AcceptedAt = c.Now
-		moved.Move = bidding.MovePurpose{From: "n0", For: c.Job("big").Slot(0).TableKey()}
+		moved := c.moveFor("big")
 		tt.change(c, moved)
 		c.Index.Apply(nodetest.Encode(t, (*record.Assignment).Record, moved), c.Now)
 
@@ -163,4 +158,37 @@ func TestMoverLearnsFromTheRecordOfAMove(t *testing.T) {
 			t.Errorf("%s: got %+v, want %+v", name, got, tt.want)
 		}
 	}
+}
+
+// moveFor returns the record with which web.0 begins to move from n0 to n2 for a waiting job.
+func (c cluster) moveFor(waiting string) *record.Assignment {
+	moved := taskOf(c.Job("web"), 0, "n2")
+	moved.Stamp.Major++
+	moved.AuctionKind = reason.KindRebalanced
+	moved.ReplacedHash = moved.Hash
+	moved.AcceptedAt = c.Now
+	moved.Move = bidding.MovePurpose{From: "n0", For: c.Job(waiting).Slot(0).TableKey()}
+	return moved
+}
+
+func TestRecordOfAMoveOverridesTheOwnPlan(t *testing.T) {
+	c := newCluster(t, 3)
+	c.Memory = map[record.SlotKey]*world.SlotMemory{}
+	c.run("web", nil, 0, 1)
+	c.run("db", nil, 2)
+
+	var mover rebalance.Mover
+	wantRoomFor := func(want string) {
+		t.Helper()
+		mover.Step(c.World, capacity.Queueing(c.World).Queue([]string{"x", "y"}).Waiters)
+		if got, room := mover.Room(); got.Job != want || !room.IsHeldOn("n0") {
+			t.Errorf("got the room %+v for %s, want n0 to be held for %s", room, got, want)
+		}
+	}
+	c.wait("x", 4000, 0)
+	wantRoomFor("x")
+
+	c.wait("y", 4000, 0)
+	c.Index.Apply(nodetest.Encode(t, (*record.Assignment).Record, c.moveFor("y")), c.Now)
+	wantRoomFor("y")
 }
