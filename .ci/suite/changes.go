@@ -38,7 +38,7 @@ func inChangedPackage(t test, files []string) bool {
 // All real-node tests run the whole binary, so imports cannot tell which ones a change affects. They are chosen by their own file,
 // and by [areas]. In other packages, a test is chosen if its package has changed.
 func affected(t test, files []string) bool {
-	if t.group == "clusters" {
+	if t.group == "cli" || t.group == "clusters" {
 		return true // any change to a node or a command can break them
 	}
 	if t.pkg != "scenarios" && inChangedPackage(t, files) {

@@ -46,6 +46,11 @@ var groups = []group{
 		owns: smoke,
 	},
 	{
+		name: "cli", target: "test-all", cached: true, wide: true,
+		about: "the packages of the command line that link libp2p",
+		owns:  func(t test) bool { return strings.HasPrefix(t.pkg, "cmd/orch/internal/") && slowToLink(t) },
+	},
+	{
 		name: "promises", target: "test-all", about: "what earlier releases offered",
 		owns: func(t test) bool { return t.in(".ci/promises") },
 	},
@@ -111,7 +116,7 @@ var groups = []group{
 		name: "race", target: "test-all", race: true, cached: true, wide: true,
 		about: "the tests of one process again, under the race detector",
 		repeats: func(t test) bool {
-			return slices.Contains([]string{"units", "parts", "clusters"}, t.group) && raceable(t)
+			return slices.Contains([]string{"units", "parts", "cli", "clusters"}, t.group) && raceable(t)
 		},
 	},
 	{
