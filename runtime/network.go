@@ -45,6 +45,13 @@ type BridgeGateway interface {
 	WithProbeContainer(ctx context.Context, probe func(netip.Addr)) error
 }
 
+// A TranslatingGateway is a Gateway that can show tasks the addresses of some clients.
+type TranslatingGateway interface {
+	Gateway
+	// PreservesAddress reports whether Dial uses the address of this client as the source.
+	PreservesAddress(client netip.Addr) bool
+}
+
 // Gateway opens sockets in the network of the tasks. Its methods are safe for concurrent use.
 type Gateway interface {
 	// Addresses returns the addresses of the gateway. It listens on all but the last one, which is for

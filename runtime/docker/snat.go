@@ -65,8 +65,13 @@ func (n *networkGateway) DialPacket(to netip.AddrPort) (net.Conn, error) {
 	return n.Gateway.DialPacket(to)
 }
 
+// PreservesAddress implements [runtime.TranslatingGateway].
+func (n *networkGateway) PreservesAddress(client netip.Addr) bool {
+	return n.snat != nil && n.snat.CanTranslate(client)
+}
+
 func (n *networkGateway) dial(ctx context.Context, client, to netip.AddrPort) (net.Conn, error) {
-	if n.snat == nil || !n.snat.CanTranslate(client.Addr()) {
+	if !n.PreservesAddress(client.Addr()) {
 		return n.Gateway.Dial(ctx, client, to)
 	}
 	c, err := n.snat.Dial(ctx, client, to)

@@ -22,7 +22,6 @@ var (
 	Ports     = newFeature(func(j *record.Job) bool { return len(j.Spec.Ports) > 0 })
 	Domains   = newFeature(func(j *record.Job) bool { return len(j.Spec.Domains) > 0 })
 	Apart     = newFeature(func(j *record.Job) bool { return j.Spec.Apart != "" })
-	Canaries  = newFeature((*record.Job).HasCanaries)
 	PreStart  = newFeature(func(j *record.Job) bool { return j.Spec.Labels[api.LabelPreStartOf] != "" })
 
 	Autoscaled = newFeature(func(j *record.Job) bool { return j.IsAutoscaled() && !j.Stopped })

@@ -13,6 +13,7 @@ import (
 	"github.com/exitae337/orchestergo/gossip/transport/tunnel"
 	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/index"
+	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/world"
 	"github.com/exitae337/orchestergo/peer/internal/network/enforcer"
 	"github.com/exitae337/orchestergo/peer/internal/network/mesh"
@@ -50,12 +51,27 @@ func (n *Network) followServices(ctx context.Context) {
 		changed := n.services.Update(w)
 		n.setRequestLog(w)
 		n.mesh.SetDomainPorts(n.setDomains(w, changed))
-		n.mesh.SetCanaries(slices.Collect(w.Index.With(index.Canaries).Keys()))
+		n.mesh.SetTraits(traitsOf(w.Index.With(index.Current)))
 		n.mesh.Update(changed, projects)
 		if timing.Sleep(ctx, serviceWait+serviceShare*time.Since(began)+n.state.CrowdPause()) {
 			untilAudit, cancel := context.WithTimeout(ctx, timing.OnGrid(auditEvery))
 			n.state.Revisions.Next(untilAudit, "", seen)
 			cancel()
+		}
+	}
+}
+
+// traitsOf returns the argument of mesh.Mesh.SetTraits for a snapshot of the jobs.
+func traitsOf(jobs index.Map[*record.Job]) func(string) mesh.Traits {
+	return func(name string) mesh.Traits {
+		job := jobs.Get(name)
+		if job == nil {
+			return mesh.Traits{}
+		}
+		return mesh.Traits{
+			HasCanaries: job.HasCanaries(),
+			IsGlobal:    job.Lifecycle().Global,
+			OnNode:      job.Spec.Driver == "process" || slices.Contains(job.Spec.HostNamespaces, "network"),
 		}
 	}
 }

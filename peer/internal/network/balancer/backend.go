@@ -18,7 +18,7 @@
 // # Terms
 //
 // A backend is one port of a task, and a use is one connection or request to it. A backend is quiet if its last three uses got no
-// response.
+// response. Its backlog is the number of clients that wait for it. Open uses say less about its load, because they may be idle.
 package balancer
 
 import (
@@ -42,15 +42,24 @@ func (b *Backend) backend() *Backend { return b }
 
 type history struct {
 	open       int // uses that have not ended
-	waiting    int // those of them that wait for their first answer
+	streams    int // those of them that are known to be streams
+	dialing    int // those that wait for their connection
+	waiting    int // those that wait for their first answer
 	unanswered int // uses that have asked since the last answer, ended or not
+
+	// A generation ends when the service gains a task.
+	generation     int
+	earlierWaiting int  // the waiting uses of earlier generations
+	isKnown        bool // the task has been in a choice
 
 	usedAt       time.Time // when the last use began
 	failedAt     time.Time
+	owedSince    time.Time     // when the first of the unanswered uses asked
 	quietSince   time.Time     // when unanswered reached quietAfter; zero while it is less
 	answeredUpTo time.Time     // when the latest use that has an answer asked for it
 	dialTime     time.Duration // of the last dial that succeeded
-	speaksFirst  bool          // the last answer came unasked, as the greeting of MySQL or SMTP does
+	distance     distance
+	speaksFirst  bool // the last answer came unasked, as the greeting of MySQL or SMTP does
 
 	errorRate  float64 // a moving average of the answers, from 0 to 1
 	erredLast  bool    // the last answer was an error
@@ -69,14 +78,35 @@ func (b *Backend) passOver() {
 	b.passedOver++
 }
 
+// introduce reports whether b is in a choice for the first time.
+func (b *Backend) introduce() bool {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	isNew := !b.isKnown
+	b.isKnown = true
+	return isNew
+}
+
+// beginGeneration takes the clients that are waiting now out of the backlog.
+func (b *Backend) beginGeneration() {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.generation++
+	b.earlierWaiting = b.waiting
+}
+
+func (h *history) backlog() int { return h.dialing + h.waiting - h.earlierWaiting }
+
 // Open returns how many uses of b have not ended.
 func (b *Backend) Open() int { return b.snapshot().open }
 
 // A Use is one connection to a task, or one request. Its methods may be called repeatedly, and from any goroutine.
 type Use struct {
-	of      *Backend // whose lock guards the other fields
-	phase   phase
-	askedAt time.Time
+	of         *Backend // whose lock guards the other fields
+	phase      phase
+	askedAt    time.Time
+	generation int // of the backend at askedAt
+	isStream   bool
 }
 
 type phase int
@@ -108,8 +138,13 @@ func (u *Use) Ask() {
 	}
 	u.phase = asked
 	u.askedAt = time.Now()
+	u.generation = b.generation
+
 	b.waiting++
 	b.unanswered++
+	if b.unanswered == 1 {
+		b.owedSince = u.askedAt
+	}
 	if b.unanswered == quietAfter {
 		b.quietSince = u.askedAt
 	}
@@ -129,7 +164,7 @@ func (u *Use) answer(isError bool) {
 	case idle:
 		u.askedAt = time.Now()
 	case asked:
-		b.waiting--
+		u.stopWaiting()
 	case answered, ended:
 		return
 	}
@@ -148,6 +183,24 @@ func (u *Use) answer(isError bool) {
 	}
 }
 
+// stopWaiting takes u out of the waiting uses. The caller holds the backend's lock.
+func (u *Use) stopWaiting() {
+	u.of.waiting--
+	if u.generation != u.of.generation {
+		u.of.earlierWaiting--
+	}
+}
+
+// MarkStream notes that u stays open without keeping its task busy, as a WebSocket does.
+func (u *Use) MarkStream() {
+	u.of.mu.Lock()
+	defer u.of.mu.Unlock()
+	if u.phase != ended && !u.isStream {
+		u.isStream = true
+		u.of.streams++
+	}
+}
+
 // Fail notes that the task could not be reached, or has dropped the connection without an answer. It does not end u.
 func (u *Use) Fail() {
 	u.of.mu.Lock()
@@ -161,10 +214,13 @@ func (u *Use) End() {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if u.phase == asked {
-		b.waiting--
+		u.stopWaiting()
 	}
 	if u.phase != ended {
 		b.open--
+	}
+	if u.phase != ended && u.isStream {
+		b.streams--
 	}
 	u.phase = ended
 }

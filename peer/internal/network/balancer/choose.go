@@ -20,6 +20,15 @@ const (
 	maxWaiting = 8
 	burstTime  = 50 * time.Millisecond
 
+	// A task is overdue if another task has answered a client that asked this much later than the one that it owes an answer.
+	overdueAfter = 250 * time.Millisecond
+
+	// For a use that may stay open, backlogs count in steps of this size. The connections of a pool then spread evenly,
+	// but idle ones cannot drive all clients to one task.
+	backlogStep = 4
+	// localLead is how many open uses a preferred local task may have more than another task, and still come first.
+	localLead = 1
+
 	// A task is an outlier if its error rate exceeds that of another by errorMargin, which takes three
 	// errors in a row. Its next trial is due after both trialEvery clients and trialPause.
 	answerWeight = 0.2
@@ -32,11 +41,15 @@ const (
 type Policy int
 
 const (
-	// FewestOpen takes the task with the fewest open uses.
+	// FewestOpen takes the task with the fewest open uses, unless its backlog is much longer. It is for uses that may stay open.
 	FewestOpen Policy = iota
+	// FewestWaiting takes the task with the shortest backlog, and ignores streams. It is for ordinary requests.
+	FewestWaiting
 	// LocalFirst is FewestOpen, but tasks of this node come first while they keep up.
 	LocalFirst
-	// EqualShares leaves it to chance. With FewestOpen, a new task gets all clients while the others hold idle connections.
+	// NearFirst is LocalFirst only against tasks behind a slow link. Otherwise locality decides between nearly equal tasks.
+	NearFirst
+	// EqualShares leaves it to chance, so that a task's share does not depend on its speed or its open uses.
 	// A task also keeps its share if it answers with errors, so that a bad version shows.
 	EqualShares
 )
@@ -45,7 +58,7 @@ const (
 type rank int
 
 const (
-	preferred rank = iota // it is local, and keeps up
+	preferred rank = iota // it is local and keeps up, or is near such a task
 	working
 	quiet   // its last clients have no answer yet
 	failed  // within shunFor; to try it costs a client only time
@@ -54,58 +67,128 @@ const (
 )
 
 // A Choice has the tasks for one client, the best first.
-type Choice[T Candidate] struct{ options []option[T] }
+type Choice[T Candidate] struct {
+	options      []option[T]
+	answeredUpTo time.Time // as in its baseline
+}
 
 type option[T Candidate] struct {
 	task T
 	rank rank
-	load int
+	load
+}
+
+// A load orders the tasks of one rank, by each field in turn. The lowest is chosen.
+type load struct {
+	backlog int
+	open    int
+	hops    int // 0 for a preferred local task, and otherwise 1
+}
+
+// A baseline has the best values among the tasks of a choice, with which each is compared.
+type baseline struct {
+	answeredUpTo time.Time
+	leastErrors  float64
+	hasLocal     bool          // a local task keeps up
+	localLatency time.Duration // of that task
 }
 
 // Choose puts tasks in order for one client. Chance decides among equals.
 func Choose[T Candidate](tasks []T, policy Policy) Choice[T] {
+	// A new task begins level with the others. Their long polls would otherwise send it all clients.
+	hasNew := false
+	for _, t := range tasks {
+		hasNew = t.backend().introduce() || hasNew
+	}
+	if hasNew {
+		for _, t := range tasks {
+			t.backend().beginGeneration()
+		}
+	}
+
 	now := time.Now()
-	var answeredUpTo time.Time
-	leastErrors := 1.0
+	best := baselineOf(tasks, now)
+	options := make([]option[T], len(tasks))
+	for i, t := range tasks {
+		b := t.backend()
+		h := b.snapshot()
+		o := option[T]{t, h.rank(best.answeredUpTo, now), h.load(policy)}
+		keepsUp := o.rank <= quiet && h.keepsUp(now)
+		switch {
+		case policy != EqualShares && o.rank < outlier && h.isOutlier(best.leastErrors, now):
+			o.rank = outlier
+			b.passOver()
+		case (policy == LocalFirst || policy == NearFirst) && b.Local && keepsUp:
+			o.rank = preferred
+			o.open -= localLead
+			o.hops = 0
+		case policy == NearFirst && (keepsUp || o.rank == working) && h.isNear(best, now):
+			o.rank = preferred
+		}
+		options[i] = o
+	}
+
+	rand.Shuffle(len(options), func(i, j int) { options[i], options[j] = options[j], options[i] })
+	slices.SortFunc(options, func(a, b option[T]) int {
+		return cmp.Or(cmp.Compare(a.rank, b.rank), cmp.Compare(a.backlog, b.backlog), cmp.Compare(a.open, b.open), cmp.Compare(a.hops, b.hops))
+	})
+	return Choice[T]{options, best.answeredUpTo}
+}
+
+func baselineOf[T Candidate](tasks []T, now time.Time) baseline {
+	best := baseline{leastErrors: 1}
 	for _, t := range tasks {
 		h := t.backend().snapshot()
 		if h.quietFor(minPause, now) {
 			continue
 		}
-		if h.answeredUpTo.After(answeredUpTo) {
-			answeredUpTo = h.answeredUpTo
-		}
-		leastErrors = min(leastErrors, h.errorRate)
-	}
 
-	options := make([]option[T], len(tasks))
-	for i, t := range tasks {
-		h := t.backend().snapshot()
-		o := option[T]{t, h.rank(answeredUpTo, now), h.open}
-		switch {
-		case policy != EqualShares && o.rank < outlier && h.isOutlier(leastErrors, now):
-			o.rank = outlier
-			t.backend().passOver()
-		case policy == LocalFirst && t.backend().Local && o.rank <= quiet && h.keepsUp(now):
-			o.rank = preferred
-		case policy == EqualShares && h.quietSince.IsZero():
-			o.load = 0
+		if h.answeredUpTo.After(best.answeredUpTo) {
+			best.answeredUpTo = h.answeredUpTo
 		}
-		options[i] = o
+		best.leastErrors = min(best.leastErrors, h.errorRate)
+		if t.backend().Local && h.keepsUp(now) {
+			best.hasLocal = true
+			best.localLatency = h.distance.latency(now)
+		}
 	}
-	rand.Shuffle(len(options), func(i, j int) { options[i], options[j] = options[j], options[i] })
-	slices.SortFunc(options, func(a, b option[T]) int { return cmp.Or(cmp.Compare(a.rank, b.rank), cmp.Compare(a.load, b.load)) })
-	return Choice[T]{options}
+	return best
+}
+
+func (h *history) load(policy Policy) load {
+	switch {
+	case policy == FewestWaiting:
+		return load{backlog: h.backlog(), open: h.open - h.streams, hops: 1}
+	case policy == EqualShares && h.quietSince.IsZero():
+		return load{hops: 1}
+	}
+	return load{backlog: h.backlog() / backlogStep, open: h.open, hops: 1}
+}
+
+// isNear reports whether a local task keeps up, and this task is not known to be much further away.
+func (h *history) isNear(best baseline, now time.Time) bool {
+	return best.hasLocal && h.distance.latency(now) < best.localLatency+slowLink
 }
 
 // First returns the best task. There has to be one.
 func (c Choice[T]) First() T { return c.options[0].task }
 
+// hangs reports whether the task of an option hangs, or has begun to since the choice was made.
+func (c Choice[T]) hangs(o option[T]) bool {
+	h := o.task.backend().snapshot()
+	return o.rank == hung || h.rank(c.answeredUpTo, time.Now()) == hung
+}
+
 // rank returns the rank of a task, if some task of its service has answered a client that asked at answeredUpTo.
 func (h *history) rank(answeredUpTo, now time.Time) rank {
 	paused := h.isPaused(now)
+
+	// An overdue task hangs as soon as it is about to be quiet. To wait for more proof would give it half of a burst,
+	// or half of the clients while the other task stalls.
+	isOverdue := h.unanswered > 0 && answeredUpTo.Sub(h.owedSince) >= overdueAfter
+	isAlmostQuiet := h.dialing > 0 && h.unanswered+h.dialing >= quietAfter
 	switch {
-	case paused && answeredUpTo.After(h.quietSince):
+	case paused && answeredUpTo.After(h.quietSince), isOverdue && (paused || isAlmostQuiet):
 		return hung
 	case now.Before(h.failedAt.Add(shunFor)):
 		return failed

@@ -33,9 +33,10 @@ func Dial[T Candidate, C io.Closer](ctx context.Context, c Choice[T], dial func(
 		var latest *Use
 		var slow <-chan time.Time
 		// The kernel accepts for a task that hangs, so that task would win against any slow one.
-		if len(rest) > 0 && ctx.Err() == nil && (running == 0 || rest[0].rank != hung) {
+		if len(rest) > 0 && ctx.Err() == nil && (running == 0 || !c.hangs(rest[0])) {
 			b := rest[0].task.backend()
 			latest = b.Begin()
+			b.beginDial()
 			slow = time.After(min(max(2*b.snapshot().dialTime, minSlowDial), maxSlowDial))
 			go r.run(dials, rest[0].task, latest)
 			rest = rest[1:]
@@ -73,9 +74,9 @@ type outcome[T Candidate, C io.Closer] struct {
 func (r race[T, C]) run(ctx context.Context, task T, use *Use) {
 	began := time.Now()
 	conn, err := r.dial(ctx, task)
+	task.backend().endDial(began, err)
 	switch {
 	case err == nil:
-		task.backend().setDialTime(time.Since(began))
 	case ctx.Err() == nil:
 		use.Fail()
 		use.End()
@@ -92,8 +93,18 @@ func (r race[T, C]) run(ctx context.Context, task T, use *Use) {
 	}
 }
 
-func (b *Backend) setDialTime(d time.Duration) {
+func (b *Backend) beginDial() {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.dialTime = d
+	b.dialing++
+}
+
+func (b *Backend) endDial(began time.Time, err error) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.dialing--
+	if err == nil {
+		b.dialTime = time.Since(began)
+		b.distance.add(began, b.dialTime)
+	}
 }

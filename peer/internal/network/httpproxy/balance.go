@@ -7,6 +7,7 @@ import (
 	"io"
 	"net/http"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/exitae337/orchestergo/peer/internal/network/balancer"
@@ -78,6 +79,12 @@ func (x *exchange) mayRepeat(r *http.Request) bool {
 	return !x.repeated && x.body == nil && (r.Method == http.MethodGet || r.Method == http.MethodHead)
 }
 
+// opensStream reports whether r asks for a WebSocket or for server-sent events. Other long responses, such as downloads,
+// cannot be told from the request, and decide only between tasks with the same backlog.
+func opensStream(r *http.Request) bool {
+	return strings.EqualFold(r.Header.Get("Upgrade"), "websocket") || strings.EqualFold(r.Header.Get("Accept"), "text/event-stream")
+}
+
 // A dispatcher is the http.RoundTripper that chooses a task for each request. It alone decides whether a request is sent again.
 type dispatcher struct{ *Proxy }
 
@@ -119,7 +126,7 @@ func (x *exchange) isHopeless(to *route, err error) bool {
 
 // try sends the request to the best of backends: on a connection from its pool, or else to the first that a dial reaches.
 func (x *exchange) try(r *http.Request, to *route, backends []*backend) (*http.Response, error) {
-	choice := balancer.Choose(backends, to.policy())
+	choice := balancer.Choose(backends, to.policy(r))
 	resp, err := x.send(r, to, choice.First(), choice.First().Begin(), nil)
 	if !errors.Is(err, errNoConnection) || !x.isBodyWhole() {
 		return resp, err
@@ -164,6 +171,9 @@ func (x *exchange) send(r *http.Request, to *route, b *backend, use *balancer.Us
 			use.AnswerWithError()
 		} else {
 			use.Answer()
+		}
+		if opensStream(r) {
+			use.MarkStream()
 		}
 		b.noteStatus(resp.StatusCode)
 		to.countTry(b, resp.StatusCode)

@@ -29,9 +29,8 @@ func (c *counter) trialFor(r Route) *trial {
 	return c.trial
 }
 
-// policy returns how to choose among the route's tasks. By open requests, a new canary would get all clients while the other tasks
-// hold WebSockets or event streams.
-func (r *route) policy() balancer.Policy {
+// policy returns how to choose among the route's tasks for a request. A new version gets an equal share, so that its errors show.
+func (r *route) policy(req *http.Request) balancer.Policy {
 	if len(r.canaries) > 0 {
 		return balancer.EqualShares
 	}
@@ -40,7 +39,10 @@ func (r *route) policy() balancer.Policy {
 			return balancer.EqualShares
 		}
 	}
-	return balancer.FewestOpen
+	if opensStream(req) {
+		return balancer.FewestOpen
+	}
+	return balancer.FewestWaiting
 }
 
 // countTry counts a request that was sent to b. One that is repeated counts for each task, or the repeat would hide a canary's failure.

@@ -2,12 +2,14 @@ package mesh
 
 import (
 	"maps"
+	"net/netip"
 	"slices"
 	"sync"
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core/index"
 	"github.com/exitae337/orchestergo/peer/internal/network/balancer"
+	"github.com/exitae337/orchestergo/runtime"
 )
 
 // A backend is one port of an attempt at a task, with what this node has seen of it.
@@ -59,13 +61,36 @@ func (b *backends) forget(jobs index.Map[*api.NamedService]) {
 	})
 }
 
-// SetCanaries says which jobs have canaries. The caller must not change jobs afterwards.
-func (m *Mesh) SetCanaries(jobs []string) { m.canaries.Store(&jobs) }
+// Traits are the properties of a job that affect the choice among its tasks.
+type Traits struct {
+	HasCanaries bool
+	IsGlobal    bool
+	OnNode      bool // its tasks use the network of their node
+}
 
-// policyFor returns how to choose among the tasks of a job. A canary is to get its share of the clients, wherever it runs.
-func (m *Mesh) policyFor(job string) balancer.Policy {
-	if slices.Contains(*m.canaries.Load(), job) {
+// SetTraits sets the function that returns a job's traits. It must be safe for concurrent use.
+func (m *Mesh) SetTraits(of func(job string) Traits) { m.traits.Store(&of) }
+
+// policyFor returns how to choose among the tasks of a job. The address is the one that the task should see, or not valid.
+func (m *Mesh) policyFor(job string, client netip.Addr) balancer.Policy {
+	traits := (*m.traits.Load())(job)
+	switch {
+	case traits.HasCanaries: // a canary gets its share of the clients, wherever it runs
 		return balancer.EqualShares
+	case traits.IsGlobal: // each task is meant for the clients of its node
+		return balancer.LocalFirst
+	case !traits.OnNode && m.preservesAddress(client): // only a local task sees the address
+		return balancer.LocalFirst
 	}
-	return balancer.LocalFirst
+	return balancer.NearFirst
+}
+
+// preservesAddress reports whether the containers of this node would see the client's address.
+func (m *Mesh) preservesAddress(client netip.Addr) bool {
+	g := m.gateway.Load()
+	if g == nil {
+		return false
+	}
+	translator, ok := g.Gateway.(runtime.TranslatingGateway)
+	return ok && translator.PreservesAddress(client)
 }

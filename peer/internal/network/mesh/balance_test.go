@@ -15,6 +15,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/api/testkit"
 	"github.com/exitae337/orchestergo/gossip/transport/tunnel"
+	"github.com/exitae337/orchestergo/runtime"
 )
 
 // A pipeEnd is one end of a TCP connection in memory. Writes do not wait for the reader.
@@ -226,6 +227,21 @@ func TestReplicaHangsBesideAnIdlePool(t *testing.T) {
 	})
 }
 
+func TestReplicaHangsOnABusyHost(t *testing.T) {
+	for name, delay := range map[string]func(*replica){
+		"answers stall": func(r *replica) { r.answerTime.Store(int64(400 * time.Millisecond)) },
+		"dials stall":   func(r *replica) { r.dialTime.Store(int64(300 * time.Millisecond)) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			balance(t, elsewhere, func(s *balanced) {
+				s.a.hangs.Store(true)
+				time.AfterFunc(2*time.Second, func() { delay(&s.b) })
+				s.want("failures", s.load(200, request).failed, 1, 3)
+			})
+		})
+	}
+}
+
 func TestReplicaDropsItsClients(t *testing.T) {
 	balance(t, anywhere, func(s *balanced) {
 		s.a.drops.Store(true)
@@ -280,8 +296,58 @@ func TestConnectionsWithoutAnswersAreSpread(t *testing.T) {
 	}
 }
 
-func TestLocalReplicaComesFirstWhileItKeepsUp(t *testing.T) {
+// A translator is a gateway that preserves all addresses.
+type translator struct{ runtime.Gateway }
+
+func (translator) PreservesAddress(netip.Addr) bool { return true }
+
+func TestPoolIsDivided(t *testing.T) {
+	preserveAddresses := func(s *balanced) { s.gateway.Store(&gateway{Gateway: translator{}}) }
+	for name, tt := range map[string]struct {
+		prepare func(*balanced)
+		local   int64
+	}{
+		"a fast link": {func(*balanced) {}, 7},
+		"a slow link": {func(s *balanced) { s.b.dialTime.Store(int64(15 * time.Millisecond)) }, 10},
+		"a slow host": {func(s *balanced) {
+			s.a.dialTime.Store(int64(12 * time.Millisecond))
+			s.b.dialTime.Store(int64(13 * time.Millisecond))
+		}, 7},
+		"the client's address": {preserveAddresses, 12},
+		"a process never sees the address": {func(s *balanced) {
+			preserveAddresses(s)
+			s.SetTraits(func(string) Traits { return Traits{OnNode: true} })
+		}, 7},
+	} {
+		t.Run(name, func(t *testing.T) {
+			balance(t, besideA, func(s *balanced) {
+				tt.prepare(s)
+				s.hold(12, request)
+				s.want("connections of the local replica", s.a.dials.Load(), tt.local, tt.local)
+			})
+		})
+	}
+}
+
+func TestShortConnectionsStayLocal(t *testing.T) {
 	balance(t, besideA, func(s *balanced) {
+		s.want("requests of the other replica", s.load(100, request).b, 0, 0)
+	})
+}
+
+func TestIdlePoolOverloadsNoNewReplica(t *testing.T) {
+	balance(t, anywhere, func(s *balanced) {
+		s.runOn("a")
+		s.hold(100, request)
+		s.runOn("a", "b")
+		s.b.answerTime.Store(int64(time.Second))
+		s.want("requests of the new and slow replica", s.load(500, request).b, 10, 50)
+	})
+}
+
+func TestLocalTaskOfAGlobalJobComesFirstWhileItKeepsUp(t *testing.T) {
+	balance(t, besideA, func(s *balanced) {
+		s.SetTraits(func(string) Traits { return Traits{IsGlobal: true} })
 		s.hold(50, nothing)
 		s.hold(50, request)
 		for range 6 {
@@ -300,7 +366,7 @@ func TestCanaryGetsItsShare(t *testing.T) {
 		s.runOn("a")
 		s.hold(20, nothing)
 		s.runOn("a", "b")
-		s.SetCanaries([]string{"web"})
+		s.SetTraits(func(string) Traits { return Traits{HasCanaries: true} })
 		s.want("its clients", s.load(1000, request).b, 400, 600)
 		s.b.hangs.Store(true)
 		s.want("failures when it hangs", s.load(1000, request).failed, 1, 10)

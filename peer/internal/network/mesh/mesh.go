@@ -92,11 +92,11 @@ type Mesh struct {
 	unsaved     atomic.Bool                        // the address book has changed since it was stored; see flush
 	unopened    atomic.Pointer[listenErrorsByName] // what the last call of listen could not open; never nil
 
-	domainPorts    atomic.Pointer[map[int]string] // the last ones from SetDomainPorts; never nil
-	canaries       atomic.Pointer[[]string]       // the last ones from SetCanaries; never nil
-	inheritedAt    atomic.Pointer[time.Time]      // when a socket was last inherited from the gateway, or nil
-	openedAt       time.Time                      // when Open was called
-	forwardTimeout time.Duration                  // for how long a query waits for servers outside the cluster
+	domainPorts    atomic.Pointer[map[int]string]      // the last ones from SetDomainPorts; never nil
+	traits         atomic.Pointer[func(string) Traits] // the last one from SetTraits; never nil
+	inheritedAt    atomic.Pointer[time.Time]           // when a socket was last inherited from the gateway, or nil
+	openedAt       time.Time                           // when Open was called
+	forwardTimeout time.Duration                       // for how long a query waits for servers outside the cluster
 
 	mu           sync.Mutex // guards the fields below
 	book         *addressBook
@@ -126,7 +126,7 @@ func Open(cfg Config) *Mesh {
 	m.forwardTimeout = forwardTimeout
 	m.ctx, m.stop = context.WithCancel(context.Background())
 	m.backends.all = map[backendKey]*backend{}
-	m.SetCanaries(nil)
+	m.SetTraits(func(string) Traits { return Traits{} })
 	m.SetTasks(nil)
 	m.SetDomainPorts(nil)
 	m.openedAt = time.Now()

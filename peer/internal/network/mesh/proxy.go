@@ -147,7 +147,8 @@ func (m *Mesh) tryTasks(ctx context.Context, p *plan, client Client, t target) (
 	}
 	tasks := m.backends.ready(s.Tasks, servicePort{job: s.Job, port: port}, m.cfg.Node)
 	again = len(tasks) == 0 && (slices.Contains(s.Ports, port) || m.isLearning()) // one was ready a moment ago, or may be
-	c, faults := balancer.Dial(ctx, balancer.Choose(tasks, m.policyFor(s.Job)), func(ctx context.Context, b *backend) (Conn, error) {
+	choice := balancer.Choose(tasks, m.policyFor(s.Job, client.Address.Addr()))
+	c, faults := balancer.Dial(ctx, choice, func(ctx context.Context, b *backend) (Conn, error) {
 		conn, err := m.dial(ctx, client, b.task, port)
 		if err != nil {
 			return nil, fmt.Errorf("task %s on node %s is not responding on port %d: %w", b.task.Task, b.task.NodeName, port, err)

@@ -233,7 +233,8 @@ func (s *udpProxy) try(ctx context.Context, one *sender, p *plan, t target) (Ses
 	}
 	m := s.mesh
 	tasks := m.backends.ready(to.Tasks, servicePort{job: to.Job, port: port, udp: true}, m.cfg.Node)
-	opened, faults := balancer.Dial(ctx, balancer.Choose(tasks, m.policyFor(to.Job)), func(ctx context.Context, b *backend) (Session, error) {
+	choice := balancer.Choose(tasks, m.policyFor(to.Job, netip.Addr{}))
+	opened, faults := balancer.Dial(ctx, choice, func(ctx context.Context, b *backend) (Session, error) {
 		return s.dial(ctx, b, port)
 	})
 	switch {
