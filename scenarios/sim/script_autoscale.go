@@ -22,6 +22,7 @@ const (
 // This script gives an autoscaled job more work than its maximum can do. Meanwhile nodes crash, the
 // job is updated, and for longer than the window of a decrease, either its first decider is isolated
 // and idle, or no engine can measure. The count must stay within its bounds, and must never fall.
+// It must not rise while all tasks are warming up.
 var _ = register(Script{
 	Name: "autoscale",
 	write: func(p *Plan, rng *rand.Rand, at time.Duration) {
@@ -65,6 +66,7 @@ var _ = register(Script{
 		plant("scale-past-bounds", "autoscaling keeps to the job's bounds", core.Faults{Bug: planted.ScalesPastBounds}),
 		plant("scale-down-in-minority", "only a node that sees most members removes tasks", core.Faults{Bug: planted.ScalesDownInMinority}),
 		plant("missing-is-idle", "the use of a task without a reading is unknown", core.Faults{Bug: planted.TakesMissingAsIdle}),
+		plant("start-is-load", "the use of a task that is warming up adds no tasks", core.Faults{Bug: planted.TakesStartAsLoad}),
 	},
 })
 
@@ -134,10 +136,17 @@ func (a *agent) fetchReadings() {
 		a.flush()
 		a.tickSoon()
 
+		var oldest time.Duration
+		for _, reading := range readings {
+			oldest = max(oldest, reading.Age)
+		}
+
 		if count.Tasks < scaledMin || count.Tasks > scaledMax {
 			s.violate("bounds", "%s chose %d tasks, want %d to %d", a.host.name, count.Tasks, scaledMin, scaledMax)
 		} else if count.Tasks < count.From {
 			s.violate("shrunk", "%s scaled a busy job down from %d to %d", a.host.name, count.From, count.Tasks)
+		} else if count.Tasks > count.From && oldest < 30*time.Second {
+			s.violate("warm-up", "%s added tasks, although the oldest has run for only %s", a.host.name, oldest)
 		}
 	})
 }

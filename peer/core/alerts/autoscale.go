@@ -38,6 +38,8 @@ func autoscaleAlerts(in Input) (out []api.Alert) {
 				message = reason.New(reason.StuckUnmeasured, fact.Job)
 			case fact.Obstacle == autoscale.Uncounted:
 				message = reason.New(reason.StuckUncounted, fact.Job)
+			case fact.Obstacle == autoscale.Uneven:
+				message = reason.New(reason.StuckUneven, fact.Job)
 			default:
 				continue
 			}

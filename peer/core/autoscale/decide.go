@@ -15,6 +15,12 @@ const (
 	tolerance    = 0.1 // the share by which the use may differ from the target without a change
 	highReadings = 2   // how many high readings in a row add tasks
 	smallStep    = 4   // an increase adds at most this many tasks, or doubles their number
+
+	// The load is uneven if, for unevenReadings in a row, one task uses overloadFactor times its target or is
+	// saturated, while the others use less than idleShare of theirs.
+	unevenReadings = 3
+	overloadFactor = 1.5
+	idleShare      = 0.25
 )
 
 // A Decision is the number of tasks that a job should have now.
@@ -34,10 +40,24 @@ const (
 	Pending    Obstacle = "pending"
 	Unmeasured Obstacle = "unmeasured"
 	Uncounted  Obstacle = "uncounted" // the use is high only with the new and unhealthy tasks
+	Uneven     Obstacle = "uneven"    // one task is overloaded while the others are idle
 )
 
 // Decide returns the decision of the node with the given turn. The history must not be empty.
 func Decide(w *world.World, job *record.Job, h *History, turn int) Decision {
+	decision := decideByTotal(w, job, h, turn)
+
+	// A higher maximum would not help a job that does not use the tasks that it has.
+	mayBeUneven := decision.Obstacle == AtMaximum || decision.Obstacle == "" && !isHigh(job, h.latest().AtLeast)
+	if mayBeUneven && decision.Tasks == job.Replicas() && isUneven(job, h) {
+		decision.Why = reason.New(reason.ScaleUneven, job.Slot(h.latest().Busiest), h.latest().BusiestUse)
+		decision.Obstacle = Uneven
+	}
+	return decision
+}
+
+// decideByTotal decides as if the tasks shared the load evenly.
+func decideByTotal(w *world.World, job *record.Job, h *History, turn int) Decision {
 	load := h.latest()
 	if isHigh(job, load.AtLeast) {
 		return decideIncrease(w, job, h, turn)
@@ -132,6 +152,11 @@ func withinBounds(w *world.World, job *record.Job, tasks int) int {
 
 // isHigh reports whether the use is too much for the job's current number of tasks.
 func isHigh(job *record.Job, use api.CPUs) bool {
+	return float64(use) > highUse(job)*float64(job.Replicas())
+}
+
+// highUse returns the use above which one task has too much work.
+func highUse(job *record.Job) float64 {
 	target := float64(job.Spec.Autoscale.CPU)
 	threshold := target * (1 + tolerance)
 
@@ -139,7 +164,31 @@ func isHigh(job *record.Job, use api.CPUs) bool {
 	if limit := float64(job.Spec.Limits.CPUs); limit > target {
 		threshold = min(threshold, (target+limit)/2)
 	}
-	return float64(use) > threshold*float64(job.Replicas())
+	return threshold
+}
+
+// isUneven reports whether the same task has been overloaded in the last rounds, while the others were idle.
+func isUneven(job *record.Job, h *History) bool {
+	if len(h.Loads) < unevenReadings {
+		return false
+	}
+
+	// A task is saturated near its CPU limit or, if it has one thread, near one core.
+	target := job.Spec.Autoscale.CPU
+	overload := overloadFactor * float64(target)
+	for _, ceiling := range []api.CPUs{job.Spec.Limits.CPUs, api.Core} {
+		if ceiling > target {
+			overload = min(overload, max((1-tolerance)*float64(ceiling), highUse(job)))
+		}
+	}
+
+	for _, load := range h.Loads[len(h.Loads)-unevenReadings:] {
+		othersAreIdle := float64(load.AtLeast-load.BusiestUse) < idleShare*float64(target)*float64(load.Measured-1)
+		if !othersAreIdle || load.Busiest != h.latest().Busiest || float64(load.BusiestUse) < overload {
+			return false
+		}
+	}
+	return true
 }
 
 // isLow reports whether fewer tasks than the job has now are enough for the use.

@@ -53,11 +53,21 @@ func TestDecide(t *testing.T) {
 	maxSix := func(s *service) { s.job.Spec.Autoscale.Max = 6 }
 	mostlyNewTasks := func(s *service) { s.history.Loads[0].AtLeast = 100 }
 	unhealthy := func(s *service) { s.firstTask().Health = runtime.Unhealthy }
+	busiest := func(use api.CPUs, slots ...int) func(*service) {
+		return func(s *service) {
+			s.job.Spec.Replicas = 6
+			for i, slot := range slots {
+				s.history.Loads[i].Busiest = slot
+				s.history.Loads[i].BusiestUse = use
+			}
+		}
+	}
 	obstacles := map[reason.Code]autoscale.Obstacle{
 		reason.ScaleAtMaximum:  autoscale.AtMaximum,
 		reason.ScaleAwaitsNode: autoscale.Pending,
 		reason.ScaleUnmeasured: autoscale.Unmeasured,
 		reason.ScaleWarmsUp:    autoscale.Uncounted,
+		reason.ScaleUneven:     autoscale.Uneven,
 	}
 
 	for _, tt := range []struct {
@@ -79,6 +89,11 @@ func TestDecide(t *testing.T) {
 		{"at the maximum", uses{900, 900}, maxSix, 6, reason.ScaleAtMaximum},
 		{"a task has no node", uses{900, 900}, func(s *service) { s.job.Scaling.Initial = 7 }, 7, reason.ScaleAwaitsNode},
 		{"high only with new tasks", uses{900}, mostlyNewTasks, 6, reason.ScaleWarmsUp},
+
+		{"one task has all the load", uses{200, 200, 200}, busiest(190, 1, 1, 1), 6, reason.ScaleUneven},
+		{"the only busy task keeps up", uses{130, 130, 130}, busiest(120, 1, 1, 1), 6, reason.ScaleAtMinimum},
+		{"the tasks take turns", uses{200, 200, 200}, busiest(190, 1, 2, 1), 6, reason.ScaleAtMinimum},
+		{"the other tasks work too", uses{600, 600, 600}, busiest(190, 1, 1, 1), 6, reason.ScaleFits},
 
 		{"a decrease follows the peak", uses{100, 350, 100}, nil, 4, reason.ScalingDown},
 		{"a decrease stops at the minimum", uses{0}, nil, 2, reason.ScalingDown},

@@ -9,6 +9,6 @@
 // for both to write: the larger of two concurrent counts wins.
 //
 // A [Load] has a lower and an upper bound. Increases use the lower one, which leaves out the tasks
-// that are new, unhealthy or unknown. Decreases use the upper one, which exists only if every task
+// that are unknown or not at work. Decreases use the upper one, which exists only if every task
 // has a reading. An isolated node may therefore add tasks, but never removes any.
 package autoscale

@@ -69,7 +69,7 @@ func watchKeyOf(job *record.Job) watchKey { return watchKey{job.CountKey(), job.
 
 // A watch is what a node remembers of one job.
 type watch struct {
-	meter    meter
+	meter    *meter
 	history  History
 	decision Decision
 
@@ -99,7 +99,7 @@ func (s *Scaler) Step(w *world.World, readings Readings, writer record.Writer) [
 		key := watchKeyOf(job)
 		s.watches[key] = previous[key]
 		if previous[key] == nil {
-			s.watches[key] = &watch{meter: meter{}}
+			s.watches[key] = &watch{meter: newMeter()}
 		}
 		decision := s.watches[key].step(w, job, readings, turn)
 

@@ -155,6 +155,7 @@ const (
 	ScalesDownInMinority // lowers the number of tasks although it sees at most half of the members
 	ScalesPastBounds     // ignores the minimum and the maximum when it chooses a number of tasks
 	TakesMissingAsIdle   // assumes that a task without a reading uses no CPU
+	TakesStartAsLoad     // counts the use of tasks that are warming up
 
 	// Deploys.
 

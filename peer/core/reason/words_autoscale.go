@@ -11,6 +11,7 @@ const (
 	ScaleAwaitsReading Code = "scaling up if the use is still high at the next reading"
 	ScaleWarmsUp       Code = "not scaling up for the use of tasks that are new or unhealthy"
 	ScaleMayBeNeeded   Code = "not scaling down: the use is not low if new and unhealthy tasks are included"
+	ScaleUneven        Code = "more tasks would not help: %s uses %s CPUs while the others are idle. " + tryDomain
 	ScaleUnmeasured    Code = "no change while the use of some tasks is unknown"
 	ScaleNoTasks       Code = "no change while no task is running"
 	ScaleInMinority    Code = "not scaling down while half of the nodes or more are unreachable"
@@ -33,7 +34,10 @@ const (
 	StuckPending    Code = "%s needs more tasks, but cannot scale up while some are waiting for a node"
 	StuckUncounted  Code = "%s may be overloaded, but is not scaling up: its busy tasks are unhealthy or keep restarting"
 	StuckUnmeasured Code = "%s cannot be autoscaled reliably: the CPU use of some tasks is unknown"
+	StuckUneven     Code = "one task of %s is overloaded while the others are idle, so more tasks would not help. " + tryDomain
 )
+
+const tryDomain = "A connection stays with one task. To balance each HTTP request, use a domain without sticky sessions"
 
 // TryRaiseBounds is the hint for a minimum above the maximum.
 const TryRaiseBounds = "to raise both, run: orch update %s --replicas %d --autoscale max=%[2]d"

@@ -22,6 +22,8 @@ type Tracker struct {
 	mu      sync.Mutex
 	sockets []socket
 	pruneAt int // the length of sockets at which the closed ones are dropped
+
+	dialedAt map[string]time.Time // when each container last got a connection, if that was recent
 }
 
 // A socket is the agent's end of one connection to a container.
@@ -33,6 +35,8 @@ type socket struct {
 
 // Add tracks a TCP connection to a container until the connection is closed.
 func (t *Tracker) Add(container string, conn net.Conn) {
+	t.noteDial(container)
+
 	tcp, ok := conn.(*net.TCPConn)
 	if !ok {
 		return

@@ -4,6 +4,7 @@ import (
 	"io"
 	"net"
 	"testing"
+	"time"
 
 	"github.com/exitae337/orchestergo/api/testkit"
 )
@@ -37,9 +38,19 @@ func TestTrackerReadsRealSockets(t *testing.T) {
 		}
 	}
 
+	wantDemand := func(when string, startedAt time.Time, wantClients, wantBacklog bool) {
+		t.Helper()
+		if clients, backlog := tracker.Demand("web", startedAt); clients != wantClients || backlog != wantBacklog {
+			t.Errorf("%s: got clients %t and a backlog %t, want %t and %t", when, clients, backlog, wantClients, wantBacklog)
+		}
+	}
+
 	wantCounters("unused", counters{})
 	transfer(agent, task, 10, 10)
 	wantCounters("after a request", counters{sent: 10, unanswered: true})
+	wantDemand("one request", time.Now(), true, false)
+	tracker.Add("web", agent)
+	wantDemand("two requests", time.Now(), true, true)
 	transfer(task, agent, 100, 1)
 	wantCounters("during the response", counters{sent: 10, received: 100, unread: true})
 
@@ -50,4 +61,6 @@ func TestTrackerReadsRealSockets(t *testing.T) {
 	if tracker.IsBusy("web") {
 		t.Error("got busy after the connection was closed, want idle")
 	}
+	wantDemand("just closed", time.Time{}, true, false)
+	wantDemand("after a restart", time.Now(), false, false)
 }

@@ -86,6 +86,7 @@ func (m *Monitor) serveCPUTimes(ctx context.Context, req rpc.CPUTimesRequest) (r
 	}
 	for _, t := range tasks {
 		reading := autoscale.Reading{Container: t.Container.ID, Age: t.At.Sub(t.Container.StartedAt), CPU: t.CPU}
+		reading.HasClients, reading.HasBacklog = m.state.Activity.Demand(t.Container.ID, t.Container.StartedAt)
 		resp.Readings = append(resp.Readings, reading)
 	}
 	return resp, nil

@@ -217,6 +217,7 @@ func TestAutoscaleAlertsWhenStuck(t *testing.T) {
 			s.deploy("run")
 			s.demand = 9
 		}, "waiting for a node"},
+		"uneven": {2, func(s *site) { s.served = s.Nodes[:1] }, "use a domain"},
 		"no reading": {4, func(s *site) {
 			s.growTo(4)
 			s.set(&s.unmeasured, true)
@@ -236,6 +237,7 @@ func TestAutoscaleAlertsWhenStuck(t *testing.T) {
 				}
 
 				s.demand = 1
+				s.served = s.Nodes
 				s.set(&s.unmeasured, false)
 				s.await(2*time.Minute, "no alert", func() bool { return !s.isStuck(s.Nodes[0], "") })
 			})

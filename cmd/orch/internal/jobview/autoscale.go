@@ -77,7 +77,7 @@ func AutoscalingLines(e api.Explanation, now time.Time) []string {
 		add("Needed", "%s / %s = %s, rounded up", scaling.CPU, target, output.Count(scaling.Needed, "task"))
 	}
 	if scaling.Ignored > 0 {
-		add("Not counted", "%s (unhealthy, or started less than 30s ago)", output.Count(scaling.Ignored, "task"))
+		add("Not counted", "%s (unhealthy, or still warming up)", output.Count(scaling.Ignored, "task"))
 	}
 	if scaling.Missing > 0 {
 		add("No reading", "%s. See: orch stats --no-stream %s", output.Count(scaling.Missing, "task"), e.Job.Name)

@@ -1,0 +1,117 @@
+package autoscale
+
+// This file tells the CPU use of a start from that of work.
+
+import (
+	"slices"
+	"time"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/world"
+)
+
+const (
+	// warmUp is how long a new task's CPU use may come from starting, and not from its work.
+	warmUp = 30 * time.Second
+	// maxPortWait is the age at which a task that does not listen is taken for a worker with an unused port.
+	maxPortWait = 5 * time.Minute
+	// overloadLasts is how long the last use of an overloaded task counts after the task has failed.
+	overloadLasts = 30 * time.Second
+)
+
+// isAtWork reports whether a task's CPU use comes from its work.
+func isAtWork(task instance, current sample, past *slotHistory) bool {
+	// Another warm-up after each failure would hide the overload that causes the failures.
+	if (task.hasFailed || task.recovers) && past.wasHealthy && current.HasClients {
+		return true
+	}
+
+	served := current.Age - current.listenedAt
+	switch {
+	case !task.healthy:
+		return false
+	case current.awaitsPort:
+		return current.Age >= maxPortWait+task.startPeriod
+	case current.HasBacklog: // a generous start period must not keep clients waiting
+		return served >= warmUp
+	}
+	return served >= warmUp+task.startPeriod
+}
+
+// listensAsDeclared reports whether one of the TCP ports that the spec declares is open, or it declares none.
+func listensAsDeclared(spec *api.Job, openPorts string) bool {
+	open := record.ParsePorts(openPorts)
+	var isOpen []bool
+	for _, port := range spec.Ports {
+		if record.IsTCP(port) {
+			isOpen = append(isOpen, slices.Contains(open, record.ContainerPortOf(port)))
+		}
+	}
+	for _, domain := range spec.Domains {
+		if domain.ReachesTasks() {
+			isOpen = append(isOpen, record.DomainTarget(domain, 0, open) != 0)
+		}
+	}
+	return len(isOpen) == 0 || slices.Contains(isOpen, true)
+}
+
+// hasFailed reports whether the slot's task has turned unhealthy, or is or was restarted after a failure.
+func hasFailed(task *record.Assignment) bool {
+	return task.TurnedUnhealthy() || task.RestartPending() || task.Restarts > 0 || task.Failures > 0
+}
+
+// A slotHistory is what a node has seen of the tasks of one slot and version. It outlasts their restarts.
+type slotHistory struct {
+	hash       string
+	wasHealthy bool
+
+	overload   api.CPUs // the last use that showed the demand, if it was high and came from clients
+	overloadAt time.Time
+}
+
+// followSlots updates the history of each wanted slot from its record, and forgets the other slots.
+func (m *meter) followSlots(w *world.World, job *record.Job) {
+	previous := m.slots
+	m.slots = map[int]*slotHistory{}
+	for slot := range w.DesiredSlots(job) {
+		task := w.AssignmentOf(job.Slot(slot))
+		if task == nil {
+			continue
+		}
+
+		past := previous[slot]
+		if past == nil || past.hash != task.Hash {
+			past = &slotHistory{hash: task.Hash}
+		}
+		past.wasHealthy = past.wasHealthy || task.CanServe(job) || task.TurnedUnhealthy()
+		m.slots[slot] = past
+	}
+}
+
+// showsDemand reports whether clients could reach the task for the whole period of its sample.
+func showsDemand(task instance, current sample) bool {
+	return task.healthy && !current.awaitsPort && current.Age-current.listenedAt >= Interval
+}
+
+// noteDemand remembers whether clients are overloading the slot's task.
+func (h *slotHistory) noteDemand(job *record.Job, current sample) {
+	h.overload = 0
+	if current.HasClients && float64(current.use) > highUse(job) {
+		h.overload = current.use
+		h.overloadAt = current.receivedAt
+	}
+}
+
+// overloadsOfFailedTasks returns the last use of the slots whose tasks have just failed under overload. Such tasks
+// restart in turn and use no CPU meanwhile, so the total might never be high in two rounds in a row.
+func (m *meter) overloadsOfFailedTasks(w *world.World, job *record.Job) map[int]api.CPUs {
+	overloads := map[int]api.CPUs{}
+	for slot, past := range m.slots {
+		isRecent := w.Now.Sub(past.overloadAt).Abs() <= overloadLasts
+		if past.overload > 0 && isRecent && hasFailed(w.AssignmentOf(job.Slot(slot))) {
+			overloads[slot] = past.overload
+		}
+	}
+	return overloads
+}

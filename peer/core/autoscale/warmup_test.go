@@ -1,0 +1,110 @@
+package autoscale_test
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/core/autoscale"
+	"github.com/exitae337/orchestergo/peer/core/reason"
+	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/runtime"
+)
+
+// A moment is the state of one task in one round, for a test to change.
+type moment struct {
+	*record.Assignment
+	*autoscale.Reading
+	second int
+}
+
+// secondsUntilIncrease runs rounds in which each running task uses 1.5 times its target. It returns 0 if the job
+// has not scaled up after six minutes.
+func (s *service) secondsUntilIncrease(change func(moment)) int {
+	step := autoscale.NewWatch()
+	for second := 5; second <= 360; second += 5 {
+		s.world.Now = s.world.Now.Add(autoscale.Interval)
+		readings := autoscale.Readings{}
+		for slot := range s.job.Replicas() {
+			task := s.world.AssignmentOf(s.job.Slot(slot))
+			task.ContainerID = fmt.Sprint(slot)
+			reading := autoscale.Reading{Container: task.ContainerID, Age: time.Duration(second) * time.Second}
+			change(moment{task, &reading, second})
+			reading.CPU = reading.Age * 15 / 100
+			readings.Add(task.Owner(), []autoscale.Reading{reading})
+		}
+		if step(s.world, s.job, readings, 0).Tasks > s.job.Replicas() {
+			return second
+		}
+	}
+	return 0
+}
+
+func TestStartIsToldFromLoad(t *testing.T) {
+	worker := func(*api.Job) {}
+	port := func(spec *api.Job) { spec.Ports = []api.Port{{Published: 8080, Target: 80}} }
+	domain := func(spec *api.Job) { spec.Domains = []api.Domain{{Name: "shop.test"}} }
+	udp := func(spec *api.Job) { spec.Ports = []api.Port{{Published: 53, Protocol: "udp"}} }
+	startPeriod := func(spec *api.Job) { spec.Healthcheck.StartPeriod = api.Duration(2 * time.Minute) }
+
+	closed := func(m moment) { m.OpenPorts = "" }
+	listensLate := func(before string) func(moment) {
+		return func(m moment) {
+			m.OpenPorts = before
+			if m.second >= 60 {
+				m.OpenPorts = "80"
+			}
+		}
+	}
+
+	// Half of the tasks run at a time, for ten seconds.
+	restartInTurn := func(hasClients bool, health runtime.Health) func(moment) {
+		return func(m moment) {
+			phase := (m.second - 5 + m.Key.Slot%2*10) % 20
+			m.Age = time.Duration(phase+5) * time.Second
+			m.HasClients = hasClients
+			m.Health = health
+			m.Restarts = 1
+			m.State = api.Running
+			if phase >= 10 {
+				m.State = api.Starting
+			}
+		}
+	}
+
+	for _, tt := range []struct {
+		name   string
+		spec   func(*api.Job)
+		change func(moment)
+		want   int
+	}{
+		{"a worker", worker, closed, 35},
+		{"a UDP server", udp, closed, 35},
+		{"a new task with clients", port, func(m moment) { m.HasClients = true }, 35},
+		{"a port opens late", port, listensLate(""), 95},
+		{"another port opens first", port, listensLate("9090"), 95},
+		{"the port of a domain opens late", domain, listensLate(""), 95},
+		{"a port never opens", port, closed, 305},
+		{"a start period", startPeriod, func(m moment) { m.HasClients = true }, 155},
+		{"clients wait during the start period", startPeriod, func(m moment) { m.HasBacklog = true }, 35},
+		{"restarts under load", startPeriod, restartInTurn(true, runtime.Healthy), 20},
+		{"restarts without clients", port, restartInTurn(false, runtime.Healthy), 0},
+		{"restarts of tasks that were never healthy", port, restartInTurn(true, runtime.HealthStarting), 0},
+		{"unhealthy under load", port, func(m moment) {
+			m.HasClients = true
+			m.Health = runtime.Unhealthy
+			m.HealthyAt = m.StartedAt
+		}, 10},
+		{"the successor of a lost task has clients", port, func(m moment) {
+			m.HasClients = true
+			m.AuctionKind = reason.KindSpare
+		}, 10},
+	} {
+		s := newService(t, nil)
+		tt.spec(&s.job.Spec)
+		if got := s.secondsUntilIncrease(tt.change); got != tt.want {
+			t.Errorf("%s: got an increase after %d s, want %d s", tt.name, got, tt.want)
+		}
+	}
+}
