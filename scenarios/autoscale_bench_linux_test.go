@@ -17,7 +17,7 @@ import (
 const (
 	workPath      = "/work/10ms"
 	workRate      = 10 // requests a second
-	scaledFlags   = " --autoscale max=8,cpu=0.06 --ingress 8080:80 --pull never tiny:1 site 80"
+	scaledFlags   = " --autoscale max=8,cpu=0.06 --ingress 8080:80 --pull never "
 	scaledMinimum = 2
 )
 
@@ -29,6 +29,8 @@ const (
 //   - s-down: from the end of the load until the minimum, while requests without a cost continue
 //   - failed: how many requests failed while scaling up and down
 //   - s-up-decider-dies: like s-up, if the deciding node loses power at the same time
+//   - tasks: the highest number of tasks after a start that uses twice the target for a minute, without requests
+//   - s-up-overloaded: like s-up, if new tasks get twice the requests that they can handle, and fail their health checks
 func BenchmarkAutoscale(b *testing.B) {
 	b.Run("up-and-down", func(b *testing.B) {
 		s := newScaledSite(b)
@@ -64,40 +66,74 @@ func BenchmarkAutoscale(b *testing.B) {
 		b.ReportMetric(0, "ns/op")
 		s.logState()
 	})
+
+	b.Run("slow-start", func(b *testing.B) {
+		s := newScaledCluster(b)
+		s.runSite("tiny:1 boot 1m site 80")
+		s.pause(100 * time.Second) // added tasks would stay for five minutes
+		s.client.awaitSite(b, s.client.entry)
+
+		b.ReportMetric(float64(s.stored().Status.Wanted), "tasks")
+		b.ReportMetric(0, "ns/op")
+	})
+
+	b.Run("overloaded", func(b *testing.B) {
+		s := newScaledCluster(b)
+		s.runSite("--health-http :80/serial/ --health-interval 3s --health-timeout 2s tiny:1 site 80")
+		s.client.awaitSite(b, s.client.entry)
+
+		s.path = "/serial" + workPath
+		s.sendWork(4 * workRate)
+		b.ReportMetric(s.secondsUntil(time.Now(), isScaledUp), "s-up-overloaded")
+		b.ReportMetric(0, "ns/op")
+		s.logState()
+	})
 }
 
 func isScaledUp(status *api.Status) bool { return status.Wanted > scaledMinimum }
 
-// A scaledSite is a cluster with an autoscaled service. Its tasks begin on m2 and m3, one of which
-// is also its first decider. The client enters at m1.
+// A scaledSite is a cluster with an autoscaled service. The client enters at m1.
 type scaledSite struct {
 	*faultRig
 	job     string
+	path    string // of the costly requests
 	decider *machine
 }
 
-func newScaledSite(b *testing.B) *scaledSite {
-	s := &scaledSite{faultRig: &faultRig{b: b}}
-	names := []string{"m1", "m2", "m3"}
+// newScaledCluster returns a site whose service does not run yet.
+func newScaledCluster(b *testing.B) *scaledSite {
+	s := &scaledSite{faultRig: &faultRig{b: b}, job: "site", path: workPath}
 	const loopDisk = false
-	outside := s.boot(names, loopDisk)
+	outside := s.boot([]string{"m1", "m2", "m3"}, loopDisk)
 	first := s.hosts[0]
 	s.client = newSiteClient(b, siteFault{}, outside, first.addr)
 	haveImage(b, first.engine, "tiny:1")
 	s.copyImage("tiny:1")
+	return s
+}
+
+// runSite runs the service with further arguments, which include the image.
+func (s *scaledSite) runSite(args string) {
+	s.run(s.hosts[0], fmt.Sprintf("orch run --name %s --replicas %d%s%s", s.job, scaledMinimum, scaledFlags, args))
+}
+
+// newScaledSite returns a site whose tasks begin on m2 and m3, one of which is also its first decider.
+func newScaledSite(b *testing.B) *scaledSite {
+	s := newScaledCluster(b)
+	first := s.hosts[0]
 
 	// The job's name determines its decider.
 	s.run(first, "orch node cordon m1")
 	for i := 0; s.decider == nil; i++ {
 		s.job = fmt.Sprint("site", i)
-		s.run(first, fmt.Sprintf("orch run --name %s --replicas %d%s", s.job, scaledMinimum, scaledFlags))
+		s.runSite("tiny:1 site 80")
 		node, err := s.orch.client.Node(b.Context(), string(s.stored().Coordinator))
 		must(b, err)
 		if node.Name == first.name {
 			s.run(first, "orch rm "+s.job)
 			continue
 		}
-		s.decider = s.machines[slices.Index(names, node.Name)]
+		s.decider = s.machines[slices.IndexFunc(s.hosts, func(h faultHost) bool { return h.name == node.Name })]
 	}
 	s.run(first, "orch node resume m1")
 
@@ -131,7 +167,7 @@ func (s *scaledSite) sendWork(perSecond int) (stop func() loadgen.Result) {
 	var result loadgen.Result
 	var sender sync.WaitGroup
 	sender.Go(func() {
-		result = loadgen.Run(sending, perSecond, func(int) error { return s.client.get(ctx, s.client.entry, workPath) })
+		result = loadgen.Run(sending, perSecond, func(int) error { return s.client.get(ctx, s.client.entry, s.path) })
 	})
 	s.b.Cleanup(sender.Wait)
 

@@ -75,6 +75,12 @@ func (f *fleet) runWeb(t testing.TB) {
 	f.first.Await(t, "orch nodes --format '{{.Status}}'", `^ready\nready\nready\n$`)
 	f.first.Must(t, "orch run --name web --replicas 2 --constraint node.name!=first --domain web.lan:8080 tiny site 8080")
 	f.first.Await(t, "orch ps web --format '{{.NodeName}}' | sort", `^second\nthird\n$`)
+	f.awaitBothReplicas(t)
+}
+
+// awaitBothReplicas waits until two tasks answer at the domain of web.
+func (f *fleet) awaitBothReplicas(t testing.TB) {
+	t.Helper()
 	f.laptop.Await(t, "curl -fsm 5 --cacert root.pem 'https://web.lan/?[1-10]' | sort -u | wc -l", `^2\n$`)
 }
 
@@ -136,6 +142,9 @@ func BenchmarkTraffic(b *testing.B) {
 			b.ReportMetric(0, "ns/op")
 		})
 	}
+	b.Run("pool", f.measurePool)
+	b.Run("websockets", f.measureWebSockets)
+	b.Run("downloads", f.measureDownloads)
 	b.Run("sessions", f.measureSessions)
 }
 

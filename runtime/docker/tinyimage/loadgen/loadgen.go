@@ -20,6 +20,7 @@ type Result struct {
 	Failed  []string // for each failed request, when it began, how long it took, and its error
 	Slow    int      // requests that took over a second, whether they failed or not
 	Longest time.Duration
+	Answers map[string]int // by task, if the sender counts them
 }
 
 func (r Result) String() string {

@@ -18,6 +18,7 @@
 //	eat          take memory until there is none left, or it has 1 GiB
 //	hold N       take that many MiB of memory, and keep them
 //	burn         keep one core busy from now on
+//	boot TIME    use an eighth of a core for that long, as a slow start does
 //	child STEP   do a step that has no word in a process of its own, however that ends
 //	count FILE   add a line to the file, and write how many it has to standard output
 //	rows FILE    write which rows the file has to standard output, and add numbered ones with their times until it is ended
@@ -29,7 +30,8 @@
 //	echo PORT    send back all that comes by TCP or UDP, until it is ended
 //	serve PORT   answer HTTP requests with the status in their path, such as /503, until it is ended
 //	site PORT    serve a web application, which names its task and client; /page opens a WebSocket, /bytes/N has N bytes,
-//	             /work/10ms uses that much CPU time, and after a request for /fail it answers 500
+//	             /work/10ms uses that much CPU time, /download/1m takes that long, and after a request for /fail it answers 500.
+//	             Below /serial, it handles one request at a time. "ignore site 80 wait 5s" finishes its requests and stops slowly
 //	forward ADDRESS  pass each TCP connection to the same port of a random address of the host, until it is ended
 //	lookup NAME  write the addresses that the name has to standard output
 //	ping HOST    send an echo request as programs without capabilities do, and write whether it is answered
@@ -43,6 +45,9 @@
 //	pour PORT    write to each TCP connection without end, until it is ended
 //	take ADDRESS read that for some seconds, and write how fast it came
 //	load URL     send 50 requests a second until standard input ends, and write how many have failed or were slow
+//	visit URL    the same with 14 requests a second, and count the answers of each task
+//	pool URL     like visit, but on twelve connections that stay open
+//	idle URL     open 160 WebSockets, and leave them open
 //
 // As "tiny gateway SOCKET ADDRESSES" it is the gateway of a network of tasks, as orch gateway is.
 //
@@ -168,6 +173,8 @@ func doProcess(step, word string) error {
 		return hold(word)
 	case "burn":
 		go burn()
+	case "boot":
+		return boot(word)
 	case "child":
 		_ = exec.Command("/proc/self/exe", word).Run() // it may be killed, which is no error here
 	case "long", "exit", "obey":
@@ -273,6 +280,12 @@ func doClient(step, word string) error {
 		return measure(word)
 	case "load":
 		return sendLoad(word)
+	case "visit":
+		return visit(word, []*http.Transport{{DisableKeepAlives: true}})
+	case "pool":
+		return visit(word, newPool())
+	case "idle":
+		return openIdleSockets(word)
 	case "take":
 		return take(word)
 	default:

@@ -33,6 +33,29 @@ func serveBytes(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
+// serveDownload sends ten kilobytes a second for as long as the path says.
+func serveDownload(w http.ResponseWriter, r *http.Request) {
+	const pause = 100 * time.Millisecond
+	left, err := time.ParseDuration(r.PathValue("time"))
+	for ; left > 0 && err == nil; left -= pause {
+		_, _ = w.Write(zeros[:1000]) // Flush reports the error too
+		err = http.NewResponseController(w).Flush()
+		<-time.After(pause)
+	}
+}
+
+// oneAtATime makes the requests for a handler wait in line, and serves at most ten a second.
+func oneAtATime(next http.Handler) http.HandlerFunc {
+	turn := make(chan struct{}, 1)
+	return func(w http.ResponseWriter, r *http.Request) {
+		turn <- struct{}{}
+		done := time.After(100 * time.Millisecond)
+		next.ServeHTTP(w, r)
+		<-done
+		<-turn
+	}
+}
+
 // site serves HTTP on a port as a web application does: on SIGTERM it answers the requests that it has, and ends.
 func site(port string) error {
 	var failing atomic.Bool
@@ -51,6 +74,8 @@ func site(port string) error {
 	})
 	mux.HandleFunc("/bytes/{size}", serveBytes)
 	mux.HandleFunc("/work/{cost}", serveWork)
+	mux.HandleFunc("/download/{time}", serveDownload)
+	mux.Handle("/serial/", oneAtATime(http.StripPrefix("/serial", mux)))
 	mux.HandleFunc("/page", func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, page) })
 	mux.HandleFunc("/socket", func(w http.ResponseWriter, r *http.Request) {
 		c, err := websocket.Accept(w, r, nil)
