@@ -61,6 +61,7 @@ const (
 const (
 	EventVolumeMoved    EventType = "volume.moved" // a volume is moving, tasks switch to another node's copy, or they stop waiting for it
 	EventVolumeRemoved  EventType = "volume.removed"
+	EventVolumePurged   EventType = "volume.purged"    // deleted data could not be kept, or was purged ahead of schedule
 	EventVolumeSetAside EventType = "volume.set_aside" // data that would have been overwritten was saved under another name
 	EventVolumeHistory  EventType = "volume.history"   // older snapshots are deleted ahead of schedule
 	EventVolumeDamaged  EventType = "volume.damaged"   // a copy is missing or does not match its checksums
@@ -93,7 +94,7 @@ func EventTypes() []EventType {
 		EventTaskExited, EventTaskFailed, EventTaskStopped, EventTaskSuperseded, EventTaskLost, EventTaskComplete,
 		EventNodeJoined, EventNodeReady, EventNodeDraining, EventNodeDrained, EventNodeRestarting, EventNodeFailed, EventNodeLeft,
 		EventNodeIsolated, EventNodeChanged, EventNodeSilent,
-		EventVolumeMoved, EventVolumeRemoved, EventVolumeSetAside, EventVolumeHistory, EventVolumeDamaged, EventSecretSet,
+		EventVolumeMoved, EventVolumeRemoved, EventVolumePurged, EventVolumeSetAside, EventVolumeHistory, EventVolumeDamaged, EventSecretSet,
 		EventSecretRemoved, EventTokenCreated, EventTokenRemoved, EventReceiverSet, EventReceiverRemoved,
 		EventAddressAdded, EventAddressRemoved,
 		EventAlarmDriver, EventAlarmClock, EventAlarmSetAside, EventAlarmTable, EventAlarmService, EventAlarmClone, EventAlarmTableLost,

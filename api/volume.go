@@ -32,6 +32,8 @@ type VolumeCopy struct {
 	// "unknown". It is the same in all entries of a named volume. It is empty if Path is set, and in responses from older versions.
 	Origin  string `json:"origin,omitempty"`
 	Project string `json:"project,omitempty"` // the project that used the volume first; it owns the volume if Origin is "project"
+	// DeployedFrom is where the project that last wrote to the volume was deployed from, as in the label orch.origin.
+	DeployedFrom string `json:"deployed_from,omitempty"`
 	// LateWrites is true for a former primary with writes that the current primary may lack. If the volume is removed from this node only,
 	// those writes are preserved in a separate volume.
 	LateWrites    bool     `json:"late_writes,omitempty"`
@@ -59,7 +61,8 @@ type VolumeCreation struct {
 	Project string            `json:"project,omitempty"` // the project whose tokens can use the volume; if empty, the name decides
 
 	// From names a replicated volume (see Job.Copies) to restore from. The new volume is created on the node that has the copy. It gets the
-	// latest snapshot taken no later than At, or the newest snapshot if At is omitted. See VolumeCopy.Past.
+	// latest snapshot taken no later than At, or the newest snapshot if At is omitted. See VolumeCopy.Past. From can also be the name
+	// of a DeletedVolume.
 	From string     `json:"from,omitempty"`
 	At   *time.Time `json:"at,omitempty"`
 }
@@ -86,7 +89,7 @@ func (c VolumeCreation) Validate() error {
 		bad.add("project", "cannot be set for a volume that is created from a copy")
 	case c.From == "" && c.At != nil:
 		bad.add("at", "requires \"from\", the volume whose snapshot to use")
-	case c.From != "" && !ValidVolumeName(c.From):
+	case c.From != "" && !ValidVolumeName(c.From) && !IsDeletedVolumeName(c.From):
 		bad.add("from", "%.80q is not a valid volume name", c.From)
 	case c.From != "" && (c.Driver != "" || len(c.Options) > 0):
 		bad.add("from", "cannot be combined with a driver or options: the new volume is stored next to the copy")

@@ -214,6 +214,14 @@ func (j Job) WritesVolume(name string) bool {
 	return slices.ContainsFunc(j.Volumes, func(v Volume) bool { return v.Named() && !v.ReadOnly && v.matchesName(name) })
 }
 
+// IsScratchVolume reports whether j mounts the named volume, and only at paths that the user has marked as scratch.
+func (j Job) IsScratchVolume(name string) bool {
+	persists := func(v Volume) bool {
+		return v.Named() && v.matchesName(name) && !slices.ContainsFunc(j.UserScratch(), v.isIn)
+	}
+	return j.Mounts(name) && !slices.ContainsFunc(j.Volumes, persists)
+}
+
 // DeclaresVolume reports whether j mounts the named volume as its own or its project's. An external volume belongs to neither, and a
 // one-off command may mount any volume.
 func (j Job) DeclaresVolume(name string) bool {

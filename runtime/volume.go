@@ -63,6 +63,10 @@ const EngineVolume = "orch-engine"
 // ErrNoVolume is returned for a named volume that the engine does not have.
 var ErrNoVolume = errors.New("no such volume")
 
+// ErrVolumeInUse says that the engine has refused to remove a volume because a container has it. Unlike other errors of a removal, it
+// proves that the data stays.
+var ErrVolumeInUse = errors.New("a container has the volume")
+
 // ErrNoDirectory wraps ErrNoVolume. It is the error for a volume that the engine knows, but whose directory does not exist.
 var ErrNoDirectory = fmt.Errorf("%w: the volume's directory does not exist", ErrNoVolume)
 

@@ -25,7 +25,7 @@ var whoMay = map[access]string{
 		getStats listMetricsTargets getMetricsOfCluster getMetricsOfNode listServices getService listNetworks
 		listAddresses listDomains getDomainSettings getRequestLogSettings listVolumes getVolume listSecrets getSecret listMissingImages
 		listNodes getNode listUsage listContainersOfNode listComposeOfNode getDigestOfNode listNodesSeenByNode
-		listImages listOutdatedImages
+		listImages listOutdatedImages listCompleteVolumes planVolumeDeletion listDeletedVolumes
 		listAsideOfNode planRebalance getLossOfNode listRiskyLosses listAlerts getCluster getEvents listReleases`,
 
 	{read: true, own: true, privileged: true}: `getTaskLogs getJobLogs getLogs getRequestLog`,
@@ -43,7 +43,7 @@ var whoMay = map[access]string{
 		setDomainSettings setRequestLogSettings renewDomain createVolume countImageLayers listTokens createToken removeToken
 		listReceivers addReceiver removeReceiver turnReceiverOn turnReceiverOff testReceiver addAddress removeAddress
 		restoreJob forgetNode drainNode cordonNode resumeNode labelNode rebalance joinCluster rotateSecret leaveCluster
-		getIsolation setIsolation preparePath`,
+		getIsolation setIsolation preparePath purgeVolume`,
 }
 
 func TestWhoMayUseEachRoute(t *testing.T) {

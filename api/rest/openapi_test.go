@@ -69,6 +69,8 @@ var examples = map[string]any{
 	"RebalanceProgress": object{"move": oneMove(api.MoveDone)},
 	"Verification":      verified()[1],
 	"VolumeCopy":        oneVolume(),
+	"DeletedVolumes":    api.DeletedVolumes{Volumes: []api.DeletedVolume{}, Unreachable: []string{"n2"}},
+	"VolumeDeletion":    api.VolumeDeletion{Name: "pgdata@3f9a2c1b", Engine: oneVolume().Engine, Outcome: api.DeletionRestorable},
 	"DeployedValue":     api.DeployedValue{Project: "shop", Version: "9f31c2e04be0a117"},
 	"Secret":            oneSecret(),
 	"Token":             oneToken(),

@@ -31,6 +31,7 @@ var routeTable = []declaration{
 	// Services, storage and credentials.
 	listServices, getService,
 	listVolumes, getVolume, createVolume, removeVolume, verifyVolume,
+	listCompleteVolumes, planVolumeDeletion, listDeletedVolumes, purgeVolume,
 	preparePath,
 	listSecrets, getSecret, setSecret, sendValue, removeSecret,
 	listTokens, createToken, removeToken,

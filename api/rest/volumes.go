@@ -47,7 +47,7 @@ var (
 		rights: rights{read: no, deploy: ownVolume},
 		query:  []parameter{nodeParam},
 		fails:  append(slices.Concat(volumeErrors, nodeCallErrors), api.VolumeInUse, api.NewerRelease, api.Stale, api.TableFull),
-		about:  "remove an unused named volume and its data; with node=n2, only on that node",
+		about:  "remove an unused named volume and its data; with node=n2, only on that node. Nodes keep the data for 24 hours if they can",
 	})
 	verifyVolume = route{
 		id: "verifyVolume", method: "POST", path: "/v1/volumes/{name}/verify",

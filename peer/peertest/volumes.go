@@ -198,13 +198,13 @@ func (e *VolumeEngine) RemoveVolume(ctx context.Context, name string, made int64
 // Prune deletes a volume with the containers that have ended and still have it. A directory of the node keeps its data.
 func (e *VolumeEngine) Prune(name string) error {
 	if foreign := e.foreignWith(func(v api.Volume) bool { return v.Source == name }); len(foreign) > 0 {
-		return fmt.Errorf("container %s has volume %s", foreign[0], name)
+		return fmt.Errorf("%w: %s mounts %s", runtime.ErrVolumeInUse, foreign[0], name)
 	}
 
 	users := e.Users(name, false)
 	for _, c := range users {
 		if c.State != runtime.Exited {
-			return fmt.Errorf("container %s has volume %s", c.ID, name)
+			return fmt.Errorf("%w: %s mounts %s", runtime.ErrVolumeInUse, c.ID, name)
 		}
 	}
 	for _, c := range users {

@@ -73,6 +73,9 @@ func (m *Manager) CreateVolume(ctx context.Context, creation api.VolumeCreation)
 	if err := m.state.Ready(); err != nil {
 		return nil, err
 	}
+	if api.IsDeletedVolumeName(creation.From) {
+		return m.restoreDeleted(ctx, creation)
+	}
 	if creation.From != "" {
 		return m.restoreVolume(ctx, creation)
 	}
@@ -115,6 +118,16 @@ func (m *Manager) CreateVolume(ctx context.Context, creation api.VolumeCreation)
 // RemoveVolume removes a volume from the given node, or from all nodes if node is empty, and returns the removed entries. It implements
 // [api.Service].
 func (m *Manager) RemoveVolume(ctx context.Context, name, node string) ([]api.VolumeCopy, error) {
+	if api.IsDeletedVolumeName(name) {
+		return nil, api.Errorf(api.VolumeNotFound, "volume %s is already deleted", name).
+			WithHint("to delete its data permanently, run: orch volume rm --purge %s", name)
+	}
+	const purge = false
+	return m.removeVolume(ctx, name, node, purge)
+}
+
+// removeVolume removes a live volume. With purge, the nodes do not keep its data for a restore.
+func (m *Manager) removeVolume(ctx context.Context, name, node string, purge bool) ([]api.VolumeCopy, error) {
 	named, anonymous, err := m.findForRemoval(ctx, name)
 	if err != nil {
 		return nil, err
@@ -130,7 +143,7 @@ func (m *Manager) RemoveVolume(ctx context.Context, name, node string) ([]api.Vo
 	}
 
 	// An anonymous volume has no volume record, so its node deletes it directly.
-	removed, err := m.removeTaskVolume(ctx, anonymous, nodeID)
+	removed, err := m.removeTaskVolume(ctx, anonymous, nodeID, purge)
 	if err != nil {
 		return nil, err
 	}
@@ -138,7 +151,7 @@ func (m *Manager) RemoveVolume(ctx context.Context, name, node string) ([]api.Vo
 		return removed, nil
 	}
 
-	written, err := m.writeRemoval(ctx, name, m.removalBuilder(name, nodeID, entries))
+	written, err := m.writeRemoval(ctx, name, m.removalBuilder(name, nodeID, entries, purge))
 	if err != nil {
 		return nil, m.adviseOnFoundData(err, name, nodeID)
 	}
@@ -215,7 +228,7 @@ func entriesWithRecord(name string, entries []api.VolumeCopy, records []gossip.R
 
 // removalBuilder returns a function that builds the records to remove a volume from the given node, or from all nodes if
 // node is empty.
-func (m *Manager) removalBuilder(name string, node api.NodeID, entries []api.VolumeCopy) recordBuilder {
+func (m *Manager) removalBuilder(name string, node api.NodeID, entries []api.VolumeCopy, purge bool) recordBuilder {
 	// A user who removes one copy has not agreed to lose data. If the copy has writes that exist nowhere else, withdraw
 	// it instead, which preserves the data in a new volume.
 	if diverged := m.divergedReplicaOn(name, node, entries); diverged != nil {
@@ -225,6 +238,9 @@ func (m *Manager) removalBuilder(name string, node api.NodeID, entries []api.Vol
 	}
 
 	return func(c *core.Core, now time.Time) ([]gossip.Record, error) {
+		if purge {
+			return c.Volumes.PurgeVolume(name, node, now)
+		}
 		return c.Volumes.RemoveVolume(name, node, now)
 	}
 }

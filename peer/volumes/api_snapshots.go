@@ -141,7 +141,8 @@ func (m *Manager) undoRestore(ctx context.Context, name string) {
 func noSnapshotError(creation api.VolumeCreation, copies []api.VolumeCopy, oldest time.Time) error {
 	if !oldest.IsZero() {
 		return api.Errorf(api.VolumeNotFound, "volume %s has no snapshots before %s", creation.From, oldest.UTC().Format(time.RFC3339)).
-			WithHint("to list snapshots, run: orch volume history %s", creation.From)
+			WithHint("snapshots from before a move are listed by orch volume ls --deleted; to list snapshots, run: orch volume history %s",
+				creation.From)
 	}
 
 	err := api.Errorf(api.VolumeNotFound, "volume %s has no copy to restore from", creation.From)

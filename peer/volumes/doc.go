@@ -26,6 +26,7 @@
 //	snapshot/retain    the retention policy for earlier snapshots
 //	snapshot/sstable   the file format of indexes and undo records
 //	aside              moves data to a new volume instead of overwriting it
+//	trash              keeps deleted data for a day
 //	erase              the only package that deletes data, and only for a stated reason
 //	paths              the directories and metadata files next to a volume, and its lock
 //	volumetest         fake engines and connected nodes, for tests

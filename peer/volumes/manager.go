@@ -23,7 +23,9 @@ import (
 	"github.com/exitae337/orchestergo/peer/volumes/paths"
 	"github.com/exitae337/orchestergo/peer/volumes/replicate"
 	"github.com/exitae337/orchestergo/peer/volumes/scrub"
+	"github.com/exitae337/orchestergo/peer/volumes/trash"
 	"github.com/exitae337/orchestergo/runtime"
+	"github.com/exitae337/orchestergo/runtime/util/disk"
 )
 
 var errNoVolumes = errors.New("no driver on this node supports named volumes")
@@ -50,6 +52,7 @@ type Manager struct {
 	replicator *replicate.Replicator // sends and receives copies of named volumes
 	scrubber   *scrub.Scrubber       // verifies the copies on this node
 
+	trash     *trash.Bin
 	views     views
 	mounted   atomic.Pointer[map[string]core.Mounted] // the core's Mounted, for readers outside its lock
 	inspector *inspector
@@ -76,6 +79,13 @@ func New(s *state.State, tunnels *tunnel.Tunnel, alerter Alerter) *Manager {
 		s.Update(func(c *core.Core) { c.EngineCheck.EnableComparisons() })
 	}
 
+	m.trash = trash.Open(trash.Config{
+		Dir:    filepath.Join(m.cfg.Dir.Path, "deleted"),
+		Node:   s.ID.Short(),
+		Room:   disk.RoomAt,
+		Notify: m.announce,
+		Log:    m.log,
+	})
 	m.inspector = m.newInspector()
 	m.loadMounts()
 	if m.canCopy {
@@ -101,6 +111,8 @@ func (m *Manager) setUpTransfers(driver runtime.FilesDriver, tunnels *tunnel.Tun
 		Locks:       locks,
 		Log:         m.log,
 		Aside:       saver,
+		Trash:       m.trash,
+		TrashEntry:  m.trashEntry,
 		VolumeInfo:  m.volumeInfo,
 		Notify:      m.announce,
 		ReportFault: m.noteFault,
@@ -118,6 +130,7 @@ func (m *Manager) setUpTransfers(driver runtime.FilesDriver, tunnels *tunnel.Tun
 		MayReplace:      m.checkReplaceable,
 		Aside:           saver,
 		Log:             m.log,
+		Trash:           m.trash,
 		SetAsideReplica: m.replicator.SetAsideReplica,
 		MovedAwayAt:     func(name string) time.Time { return m.volumeInfo(name).TasksLeftAt },
 	})
@@ -154,13 +167,19 @@ func (m *Manager) registerHandlers() {
 	rpc.FindVolumes.Handle(e, m.serveFindVolumes)
 	rpc.TaskVolumes.Handle(e, m.serveTaskVolumes)
 	rpc.RemoveTaskVolume.Handle(e, m.serveRemoveTaskVolume)
+	rpc.PlanDeletion.Handle(e, m.servePlanDeletion)
+	rpc.ListDeleted.HandleStream(e, m.serveListDeleted)
+	rpc.RestoreDeleted.Handle(e, m.serveRestoreDeleted)
+	rpc.PurgeDeleted.Handle(e, m.servePurgeDeleted)
+	rpc.SaveSnapshots.Handle(e, m.serveSaveSnapshots)
 }
 
 // Run does the manager's background work until ctx is done. It detects cloned engines, inspects volumes, verifies copies, and removes the
-// snapshots that tasks no longer read. It always returns nil.
+// snapshots that tasks no longer read and the deleted data that has expired. It always returns nil.
 func (m *Manager) Run(ctx context.Context) error {
 	var work sync.WaitGroup
 	work.Go(func() { m.watchEngine(ctx) })
+	work.Go(func() { m.trash.Run(ctx) })
 	work.Go(func() { m.inspector.run(ctx, m.state.View) })
 	if m.canCopy {
 		work.Go(func() { m.watchViews(ctx) })

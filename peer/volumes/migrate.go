@@ -46,11 +46,7 @@ func (w *worker) migrateVolumes(ctx context.Context, e *effect.MigrateVolumes) e
 		return err
 	}
 
-	if e.HasReplicas {
-		err = w.migrateReplicated(ctx, e, target)
-	} else {
-		err = w.migrateUnreplicated(ctx, e, target)
-	}
+	err = w.transferKeepingSnapshots(ctx, e, target)
 	if err != nil || e.Last {
 		return err
 	}

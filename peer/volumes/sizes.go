@@ -2,18 +2,15 @@ package volumes
 
 import (
 	"context"
-	"errors"
-	"io/fs"
-	"path/filepath"
 	"slices"
 	"sync"
-	"syscall"
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core/status"
 	"github.com/exitae337/orchestergo/peer/internal/rpc"
 	"github.com/exitae337/orchestergo/peer/internal/state"
+	"github.com/exitae337/orchestergo/peer/volumes/paths"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
@@ -114,40 +111,9 @@ func (m *Manager) measureVolumes(ctx context.Context, names []string) map[string
 		if err != nil {
 			continue
 		}
-		if size, err := diskUsage(ctx, files.Dir); err == nil {
+		if size, err := paths.DiskUsage(ctx, files.Dir); err == nil {
 			sizes[name] = size
 		}
 	}
 	return sizes
-}
-
-// diskUsage returns the disk space allocated to the regular files under a directory.
-func diskUsage(ctx context.Context, dir string) (api.Bytes, error) {
-	var total api.Bytes
-	err := filepath.Walk(dir, func(_ string, info fs.FileInfo, err error) error {
-		if errors.Is(err, fs.ErrNotExist) { // a running task may delete files during the walk
-			return nil
-		}
-		if err != nil {
-			return err
-		}
-
-		if info.Mode().IsRegular() {
-			total += allocatedSize(info)
-		}
-		return ctx.Err()
-	})
-	return total, err
-}
-
-// allocatedSize returns the disk space allocated to a file, divided among its hard links.
-func allocatedSize(info fs.FileInfo) api.Bytes {
-	stat, ok := info.Sys().(*syscall.Stat_t)
-	if !ok {
-		return 0
-	}
-
-	const blockSize = 512
-	links := max(1, int64(stat.Nlink))
-	return api.Bytes(stat.Blocks * blockSize / links)
 }

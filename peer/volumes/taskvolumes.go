@@ -12,6 +12,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/status"
 	"github.com/exitae337/orchestergo/peer/internal/rpc"
 	"github.com/exitae337/orchestergo/peer/internal/state"
+	"github.com/exitae337/orchestergo/peer/volumes/trash"
 	"github.com/exitae337/orchestergo/runtime"
 	"github.com/exitae337/orchestergo/runtime/util/timing"
 )
@@ -67,14 +68,14 @@ func (m *Manager) serveTaskVolumes(ctx context.Context, _ rpc.Empty) (rpc.Volume
 
 // removeTaskVolume deletes the listed anonymous volume from the given node, or from all nodes if node
 // is empty. It returns the deleted entries.
-func (m *Manager) removeTaskVolume(ctx context.Context, entries []api.VolumeCopy, node api.NodeID) ([]api.VolumeCopy, error) {
+func (m *Manager) removeTaskVolume(ctx context.Context, entries []api.VolumeCopy, node api.NodeID, purge bool) ([]api.VolumeCopy, error) {
 	var removed []api.VolumeCopy
 	for _, entry := range entries {
 		if node != "" && entry.Node != node {
 			continue
 		}
 
-		req := rpc.RemoveVolumeRequest{Name: entry.Name}
+		req := rpc.RemoveVolumeRequest{Name: entry.Name, Purge: purge}
 		if _, err := rpc.RemoveTaskVolume.Allow(taskExitTimeout).Call(ctx, m.state.RPC, entry.Node, req); err != nil {
 			return nil, err
 		}
@@ -100,18 +101,28 @@ func (m *Manager) serveRemoveTaskVolume(ctx context.Context, req rpc.RemoveVolum
 		return rpc.Empty{}, api.Errorf(api.VolumeInUse, "volume %s is used by %s", req.Name, entry.Jobs[0]).
 			WithHint(reason.TryRemoveJob)
 	}
-	return rpc.Empty{}, m.deleteTaskVolume(ctx, req.Name)
+	return rpc.Empty{}, m.deleteTaskVolume(ctx, entry, req.Purge)
 }
 
 // deleteTaskVolume deletes an anonymous volume from the local engine. A stopping task may still have the volume mounted,
 // so the deletion is retried for up to taskExitTimeout.
-func (m *Manager) deleteTaskVolume(ctx context.Context, name string) error {
+func (m *Manager) deleteTaskVolume(ctx context.Context, volume api.VolumeCopy, purge bool) error {
 	ctx, cancel := context.WithTimeout(ctx, taskExitTimeout)
 	defer cancel()
 
+	remove := func() error {
+		if purge || !m.canCopy {
+			return state.DriverWith[runtime.VolumeDriver](m.state).RemoveTaskVolume(ctx, volume.Name)
+		}
+		if err := m.prepareTrash(ctx); err != nil {
+			return err
+		}
+		name := trash.Name(volume.Name, volume.Engine, volume.CreatedAt)
+		return m.replicator.DeleteAnonymous(ctx, trash.Entry{Name: name, Volume: volume.Name, Kind: api.DeletedKindVolume})
+	}
+
 	for {
-		driver := state.DriverWith[runtime.VolumeDriver](m.state)
-		err := driver.RemoveTaskVolume(ctx, name)
+		err := remove()
 		if err == nil {
 			return nil
 		}

@@ -97,6 +97,9 @@ func (m *Manager) deleteVolume(ctx context.Context, driver runtime.VolumeDriver,
 	if !m.canCopy {
 		return erase.Do(why, e.Name, func() error { return driver.RemoveVolume(ctx, e.Name, e.Incarnation) })
 	}
+	if err := m.prepareTrash(ctx); err != nil {
+		return err
+	}
 	return m.replicator.Delete(ctx, e.Name, e.Incarnation, why)
 }
 

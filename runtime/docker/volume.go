@@ -151,6 +151,8 @@ func removeVolume(ctx context.Context, conn *engine.Conn, cluster, name string) 
 		if !cerrdefs.IsConflict(err) {
 			return err
 		}
+		err = fmt.Errorf("%w: %w", runtime.ErrVolumeInUse, err)
+
 		users, fault := conn.ContainerList(ctx, container.ListOptions{All: true, Filters: filters.NewArgs(filters.Arg("volume", name))})
 		if fault != nil {
 			return fault

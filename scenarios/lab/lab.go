@@ -179,7 +179,7 @@ func Demolish(ctx context.Context, dir string) (int, error) {
 		}
 	}
 	killed, err := sweep(ctx, dir, engines)
-	if err := errors.Join(err, closeEngines(engines), unmountBelow(ctx, dir)); err != nil {
+	if err := errors.Join(err, removeDeletedVolumes(dir), closeEngines(engines), unmountBelow(ctx, dir)); err != nil {
 		return killed, fmt.Errorf("demolish: %w", err)
 	}
 	if err := os.RemoveAll(dir); err != nil {
@@ -403,7 +403,7 @@ func (l *Lab) Close() error {
 		errs = append(errs, n.end(ctx))
 	}
 	_, err := sweep(ctx, l.dir, l.engines)
-	errs = append(errs, err, l.removeVolumes(ctx), closeEngines(l.engines), unmountBelow(ctx, l.dir))
+	errs = append(errs, err, l.removeVolumes(ctx), removeDeletedVolumes(l.dir), closeEngines(l.engines), unmountBelow(ctx, l.dir))
 	for _, n := range l.Nodes() {
 		errs = append(errs, n.closeNetwork())
 	}

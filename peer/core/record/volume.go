@@ -116,11 +116,17 @@ type Volume struct {
 	// RemovalUnrequested marks a removed volume whose data no user asked to delete, such as one that orch created but did not need. If the data
 	// is complete, the node preserves it in a separate volume.
 	RemovalUnrequested bool `json:"unfinished,omitempty"`
+	// Purge marks a removed volume whose data is not kept for a restore.
+	Purge bool `json:"purge,omitempty"`
+	// Scratch is set while jobs have mounted the volume only as scratch space. Its data is not kept for a restore either.
+	Scratch bool `json:"scratch,omitempty"`
 
 	Project string `json:"project,omitempty"` // the project of the job that used the volume first, see package rights
 	// Origin is one of the origins of [api.VolumeCopy], or "" if it is unknown. Earlier releases drop it when they write a record, so
 	// read it with [OriginOf].
 	Origin string `json:"origin,omitempty"`
+	// DeployedFrom is the [api.LabelOrigin] of the jobs that last wrote to the volume. It outlives them.
+	DeployedFrom string `json:"deployed_from,omitempty"`
 	// ForReaders is set if the volume was created empty for read-only tasks that are not tied to it. See [Volume.IsPlaceholder].
 	ForReaders bool `json:"for_readers,omitempty"`
 
@@ -264,8 +270,16 @@ func (v *Volume) DescribeSetAsideLost(node string, engineHasVolume bool) *reason
 func (w Writer) Remove(v *Volume) *Volume {
 	next := *v
 	next.Removed = true
+	next.Purge = false
 	next.Stamp = w.RemovalStamp(v.Stamp)
 	return &next
+}
+
+// Purge is like [Writer.Remove], for a volume whose data is not to be kept.
+func (w Writer) Purge(v *Volume) *Volume {
+	next := w.Remove(v)
+	next.Purge = true
+	return next
 }
 
 // RemoveUnrequested is like [Writer.Remove], for a volume whose data no user asked to delete. See [Volume.RemovalUnrequested].

@@ -57,6 +57,9 @@ func (v *Volume) InheritProjectAndOrigin(records []*Volume) {
 		if v.Project == "" {
 			v.Project = other.Project
 		}
+		if v.DeployedFrom == "" {
+			v.DeployedFrom = other.DeployedFrom
+		}
 	}
 	if origin := OriginOf(records); origin != "" {
 		v.Origin = origin

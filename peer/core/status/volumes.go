@@ -55,6 +55,8 @@ func toAPIVolume(w *world.World, volume *record.Volume, jobs []string) api.Volum
 		Project:   w.Index.ProjectOfVolume(name),
 	}
 
+	entry.DeployedFrom = w.Index.Volumes[name][0].DeployedFrom // only the primary keeps it current
+
 	if purpose := describePurpose(w, volume, node, jobs); purpose != nil {
 		entry.SetAside = purpose.Is(reason.SetAside)
 		entry.Reason = purpose.String()

@@ -27,6 +27,7 @@ type ToMake struct {
 	Project     string         // the Compose project of the job, or ""
 	Origin      string         // for whom the volume is created if it is new, see [record.Volume.Origin]
 	Unbound     bool           // the volume does not bind the task to a node, as for a global job or scratch space
+	Scratch     bool           // the task mounts the volume only as scratch space
 	ReadOnlyUse bool           // the task mounts the volume only read-only
 	Incarnation int64          // in Unix ms; the engine stores it with the volume if that is new
 	MustExist   bool           // the volume must exist already: the engine had it before, or its data is on the network
@@ -140,6 +141,7 @@ func (m *Manager) creationRequest(spec *api.Job, mount api.Volume, now time.Time
 		Project:     spec.Project(),
 		Origin:      originFor(spec, mount),
 		Incarnation: m.index.NextVolumeIncarnation(key, now),
+		Scratch:     spec.IsScratchVolume(mount.Source),
 		ReadOnlyUse: !spec.WritesVolume(mount.Source),
 	}
 
@@ -184,6 +186,7 @@ func (m *Manager) RecordVolumes(volumes []CreatedVolume) (records []*record.Volu
 			next.Stamp = m.writer.NextStamp(old.Stamp)
 		} else if created.isNew() {
 			next.MarkUnused()
+			next.Scratch = created.Scratch
 			next.ForReaders = created.Unbound && created.ReadOnlyUse
 		}
 		records = append(records, next)

@@ -142,6 +142,7 @@ func (m *Manager) NoteStall(now time.Time) {
 func (m *Manager) Reconcile(w *world.World) []action.Action {
 	m.recordMissedAnonymous(w.Now)
 	m.fillInMissingOrigins(w)
+	m.recordUses(w)
 
 	return slices.Concat(
 		m.dueDiscards(w.Now),

@@ -69,6 +69,56 @@ func (m *Manager) fillInMissingOrigins(w *world.World) {
 	}
 }
 
+// recordUses copies into the records of this node's volumes what a deletion has to know about their jobs, which are gone by then.
+func (m *Manager) recordUses(w *world.World) {
+	var changed []*record.Volume
+	for key, volume := range m.index.VolumeRecords {
+		if key.Engine != m.engine || !volume.Exists() {
+			continue
+		}
+		if !volume.Scratch && (volume.Project == "" || volume != m.primaryOf(key.Name)) {
+			continue
+		}
+
+		scratch, deployedFrom := m.currentUse(volume)
+		if scratch != volume.Scratch || deployedFrom != volume.DeployedFrom {
+			next := *volume
+			next.Scratch = scratch
+			next.DeployedFrom = deployedFrom
+			changed = append(changed, &next)
+		}
+	}
+
+	slices.SortFunc(changed, func(a, b *record.Volume) int { return cmp.Compare(a.Key.Name, b.Key.Name) })
+	for _, next := range changed {
+		mayWrite := next.Quorum == nil || m.holdsLeases(w, []string{next.Key.Name})
+		if mayWrite && m.manages(w, next) && w.IsCaughtUp() {
+			next.Stamp = m.writer.NextStamp(next.Stamp)
+			m.host.Put(next.Record, w.Now)
+		}
+	}
+}
+
+// currentUse returns the values that the jobs of a volume give its fields Scratch and DeployedFrom.
+func (m *Manager) currentUse(volume *record.Volume) (scratch bool, deployedFrom string) {
+	name := volume.Key.Name
+	scratch = volume.Scratch
+
+	var origins []string
+	for _, job := range m.index.JobsMounting(name) {
+		spec := &m.index.Job(job).Spec
+		scratch = scratch && spec.IsScratchVolume(name)
+		if origin := spec.Labels[api.LabelOrigin]; origin != "" && spec.WritesVolume(name) && spec.DeclaresVolume(name) {
+			origins = append(origins, origin)
+		}
+	}
+
+	if len(origins) == 0 || slices.Contains(origins, volume.DeployedFrom) {
+		return scratch, volume.DeployedFrom
+	}
+	return scratch, origins[0]
+}
+
 // isDeclaredByProject reports whether the volume is a primary that this node manages, and a job in the volume's
 // recorded project declares it. It returns false while this node's view is stale.
 func (m *Manager) isDeclaredByProject(w *world.World, volume *record.Volume) bool {

@@ -181,6 +181,17 @@ func (m *Manager) WithdrawReplica(key record.VolumeKey, now time.Time) ([]gossip
 // RemoveVolume returns the records that remove a named volume from one node, or from all nodes if node is "". It refuses
 // to remove data that a job uses.
 func (m *Manager) RemoveVolume(name string, node api.NodeID, now time.Time) ([]gossip.Record, error) {
+	return m.removeWith(m.writer.Remove, name, node, now)
+}
+
+// PurgeVolume is like [Manager.RemoveVolume], but the nodes do not keep the data for a restore.
+func (m *Manager) PurgeVolume(name string, node api.NodeID, now time.Time) ([]gossip.Record, error) {
+	return m.removeWith(m.writer.Purge, name, node, now)
+}
+
+func (m *Manager) removeWith(
+	tombstoneOf func(*record.Volume) *record.Volume, name string, node api.NodeID, now time.Time,
+) ([]gossip.Record, error) {
 	if len(m.index.UnreadableJobs) > 0 {
 		return nil, api.Errorf(api.NewerRelease, "node %s cannot read some jobs, so volume %s may still be in use", m.name, name).
 			WithHint("upgrade this node, or connect to a node with the latest version of orch")
@@ -196,7 +207,7 @@ func (m *Manager) RemoveVolume(name string, node api.NodeID, now time.Time) ([]g
 			continue
 		}
 
-		removal := m.writer.Remove(volume)
+		removal := tombstoneOf(volume)
 		if len(jobs) > 0 {
 			if err := m.checkNotInUse(w, volume, jobs); err != nil {
 				return nil, err

@@ -76,7 +76,7 @@ func (m *Manager) releaseUnusedData(task *record.Assignment, now time.Time) {
 			m.host.Put(m.writer.RemoveUnrequested(volume).Record, now)
 		} else {
 			// The volume contains at most what the engine copied from the image.
-			m.host.Put(m.writer.Remove(volume).Record, now)
+			m.host.Put(m.writer.Purge(volume).Record, now)
 		}
 	}
 }

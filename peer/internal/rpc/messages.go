@@ -181,7 +181,8 @@ type RestoreVolumeRequest struct {
 
 // RemoveVolumeRequest names the anonymous volume that [RemoveTaskVolume] deletes.
 type RemoveVolumeRequest struct {
-	Name string `json:"id,omitempty"`
+	Name  string `json:"id,omitempty"`
+	Purge bool   `json:"purge,omitempty"` // keep no data, as versions up to 0.7.0 never do
 }
 
 // TaskResponse is the response to [RestartTask]: the task as its owner shows it.

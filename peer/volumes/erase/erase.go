@@ -19,8 +19,10 @@ type Reason struct{ why string }
 
 // The reasons that need no evidence: the caller knows from its situation that they apply.
 var (
-	// UserRequested is for data that a user has explicitly asked to remove.
+	// UserRequested is for data that a user has explicitly asked to remove. Package trash keeps it for a day first, if it can.
 	UserRequested = Reason{"requested by a user"}
+	// Expired is for deleted data that package trash has kept long enough, or whose disk space is needed.
+	Expired = Reason{"deleted by a user, and no longer kept"}
 	// Replicated is for data of a replica that an update from its primary replaces, after the history has saved them.
 	Replicated = Reason{"replaced by an update from the primary"}
 	// Superseded is for data that a move has left behind, once package ancestry has proved that the data which replaces it is a later state.

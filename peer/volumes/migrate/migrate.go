@@ -19,6 +19,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/volumes/internal/ancestry"
 	"github.com/exitae337/orchestergo/peer/volumes/internal/dirsync"
 	"github.com/exitae337/orchestergo/peer/volumes/paths"
+	"github.com/exitae337/orchestergo/peer/volumes/trash"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
@@ -29,7 +30,7 @@ const (
 	progressInterval = 500 * time.Millisecond
 )
 
-// Config configures a [Migrator]. All fields but MayReplace, MovedAwayAt and SetAsideReplica are required.
+// Config configures a [Migrator]. All fields but MayReplace, MovedAwayAt, SetAsideReplica and Trash are required.
 type Config struct {
 	// MayReplace returns an error if what orch has left on this node under the name of a volume must stay as it is. It may be nil.
 	MayReplace func(ctx context.Context, volume string) error
@@ -47,6 +48,7 @@ type Config struct {
 	SetAsideReplica func(ctx context.Context, name string) error
 	Locks           *paths.Locks // the per-volume locks, shared with package replicate
 	Aside           *aside.Saver // preserves the data that a migration would overwrite
+	Trash           *trash.Bin   // gives up deleted data for incoming volumes; may be nil
 	Log             logrus.FieldLogger
 }
 

@@ -214,7 +214,8 @@ func (r *receiver) firstReply(header message) (reply, error) {
 		state = state.Dense()
 	}
 
-	return reply{Made: r.files.Made, Free: dirsync.FreeBytes(r.parent.Root), Has: state}, nil
+	free := dirsync.FreeBytes(r.parent.Root) + r.cfg.Trash.ReserveAt(r.parent.Name()).Bytes()
+	return reply{Made: r.files.Made, Free: free, Has: state}, nil
 }
 
 // receiveSteps applies the sender's steps, and replies at the end of each round. It returns after the last round, after
@@ -264,6 +265,7 @@ func (r *receiver) receiveRound(in *gob.Decoder, extendDeadline func()) (roundRe
 
 		// After a failure, discard the remaining steps. The sender reads no reply before the end of the round.
 		if failure == nil {
+			r.cfg.Trash.ReserveAt(r.parent.Name()).Relieve()
 			r.overwrites.observe(msg.Step)
 			failure = r.target.Apply(msg.Step)
 		}

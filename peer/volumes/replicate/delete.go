@@ -4,21 +4,23 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/volumes/erase"
 	"github.com/exitae337/orchestergo/peer/volumes/paths"
+	"github.com/exitae337/orchestergo/peer/volumes/trash"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
 // Delete deletes a volume with its replica and snapshots, but keeps a bound host directory. The incarnation distinguishes
 // the volume from a later one of the same name.
 //
-// Unless why is [erase.UserRequested], complete data is first saved in a new volume. Delete can be called again after an
-// error.
+// If why is [erase.UserRequested], the data moves to the trash. Otherwise complete data is first saved in a new volume. Delete can be
+// called again after an error.
 func (rep *Replicator) Delete(ctx context.Context, volume string, incarnation int64, why erase.Reason) error {
 	files, err := rep.cfg.Engine.VolumeFiles(ctx, volume)
-	if errors.Is(err, runtime.ErrNoDirectory) && canRecreateDir(files, incarnation) {
+	if errors.Is(err, runtime.ErrNoDirectory) && canRecreateDir(files, incarnation) && !rep.isInTrash(volume, why) {
 		// Recreate the missing data directory, since a replica may be stored next to it.
 		if _, err := rep.cfg.Engine.MakeVolume(ctx, api.NamedVolume(volume, ""), incarnation); err != nil {
 			return err
@@ -37,6 +39,20 @@ func (rep *Replicator) Delete(ctx context.Context, volume string, incarnation in
 		return nil
 	}
 	return rep.deleteFiles(ctx, volume, incarnation, files, why)
+}
+
+// trashEntry returns the entry that keeps the data of a deletion, or nil if none does.
+func (rep *Replicator) trashEntry(volume string, why erase.Reason) *trash.Entry {
+	if rep.cfg.Trash == nil || why != erase.UserRequested {
+		return nil
+	}
+	return rep.cfg.TrashEntry(volume)
+}
+
+// isInTrash reports whether an interrupted deletion has already moved the data of a volume.
+func (rep *Replicator) isInTrash(volume string, why erase.Reason) bool {
+	entry := rep.trashEntry(volume, why)
+	return entry != nil && slices.ContainsFunc(rep.cfg.Trash.List(), func(kept trash.Entry) bool { return kept.Name == entry.Name })
 }
 
 // canRecreateDir reports whether orch created the volume with this incarnation, and without a host directory.
@@ -111,17 +127,19 @@ func (rep *Replicator) deleteFiles(
 		}
 	}
 
-	// Remove the replica first, since an exited container can block the removal of the volume for a day.
 	rep.markGone(volume)
-	if err := parent.RemoveSiblings(why); err != nil {
-		return err
-	}
+	err = rep.removeKeeping(rep.trashEntry(volume, why), doomedVolume{files: files, parent: parent}, func() error {
+		// Remove the replica first, since an exited container can block the removal of the volume for a day.
+		if err := parent.RemoveSiblings(why); err != nil {
+			return err
+		}
 
-	removeFromEngine := func() error { return rep.cfg.Engine.RemoveVolume(ctx, volume, incarnation) }
-	if dataSurvivesRemoval(files) {
-		return erase.Do(why, volume, removeFromEngine)
-	}
-	err = erase.Dir(why, files.Dir, removeFromEngine)
+		removeFromEngine := func() error { return rep.cfg.Engine.RemoveVolume(ctx, volume, incarnation) }
+		if dataSurvivesRemoval(files) {
+			return erase.Do(why, volume, removeFromEngine)
+		}
+		return erase.Dir(why, files.Dir, removeFromEngine)
+	})
 	if errors.Is(err, erase.ErrMounted) {
 		rep.reportMounted(volume, incarnation, err)
 	}

@@ -200,7 +200,8 @@ func (rep *Replicator) openStores(ctx context.Context, first message, primary pe
 			return nil, reply{}, err
 		}
 		response.Made = append(response.Made, incarnation)
-		response.Free = dirsync.FreeBytes(parent.Root)
+		reserve := rep.cfg.Trash.ReserveAt(parent.Name())
+		response.Free = dirsync.FreeBytes(parent.Root) + reserve.Bytes()
 
 		store, err := openStore(parent, ctx.Err)
 		_ = parent.Close()
@@ -209,6 +210,7 @@ func (rep *Replicator) openStores(ctx context.Context, first message, primary pe
 			return nil, reply{}, err
 		}
 		store.Notify = rep.historyNotifier(name)
+		store.UseReserve(reserve)
 		stores = append(stores, store)
 	}
 	return stores, response, nil

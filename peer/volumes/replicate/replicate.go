@@ -19,12 +19,13 @@ import (
 	"github.com/exitae337/orchestergo/peer/volumes/internal/ancestry"
 	"github.com/exitae337/orchestergo/peer/volumes/internal/dirsync"
 	"github.com/exitae337/orchestergo/peer/volumes/paths"
+	"github.com/exitae337/orchestergo/peer/volumes/trash"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
 const replicateProtocol protocol.ID = "/orch/copies/1" // one stream per volume group, on a data connection
 
-// Config configures a [Replicator]. Freezer, VolumeInfo, ReportFault, Notify, Now and Dir are optional.
+// Config configures a [Replicator]. Freezer, Trash with TrashEntry, VolumeInfo, ReportFault, Notify, Now and Dir are optional.
 type Config struct {
 	Engine runtime.FilesDriver
 	// Freezer freezes containers while the last changes for a snapshot are read. Without it, programs that write meanwhile can cause a
@@ -38,6 +39,9 @@ type Config struct {
 	Accepts func(volume string, primary peer.ID) (incarnation int64, ok bool)
 	Locks   *paths.Locks // the per-volume locks, shared with package migrate
 	Aside   *aside.Saver // preserves the data that replication would overwrite
+	Trash   *trash.Bin   // keeps the data that users delete
+	// TrashEntry describes a user's deletion of a volume. It returns nil if the data is not to be kept.
+	TrashEntry func(volume string) *trash.Entry
 	// VolumeInfo returns what the cluster's table says about a volume on this node.
 	VolumeInfo func(volume string) VolumeInfo
 	// ReportFault reports to the cluster what this node keeps failing to do with a volume. An empty text clears the report.

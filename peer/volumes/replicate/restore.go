@@ -57,19 +57,24 @@ func (rep *Replicator) OnSameDisk(ctx context.Context, volume, as string) (api.V
 // Restore fills the empty volume newVolume with a snapshot from this node's replica of volume. The replica can be
 // updated meanwhile. The caller must have created newVolume as [Replicator.OnSameDisk] defines it.
 func (rep *Replicator) Restore(ctx context.Context, volume, newVolume string, at time.Time) error {
-	ctx, unlock := rep.cfg.Locks.Acquire(ctx, newVolume)
-	defer unlock()
-
 	sourceFiles, err := rep.cfg.Engine.VolumeFiles(ctx, volume)
 	if err != nil {
 		return err
 	}
+	return rep.restoreFrom(ctx, sourceFiles.Dir, newVolume, at)
+}
+
+// restoreFrom is like Restore, for the replica next to a data directory.
+func (rep *Replicator) restoreFrom(ctx context.Context, sourceDir, newVolume string, at time.Time) error {
+	ctx, unlock := rep.cfg.Locks.Acquire(ctx, newVolume)
+	defer unlock()
+
 	targetFiles, err := rep.cfg.Engine.VolumeFiles(ctx, newVolume)
 	if err != nil {
 		return err
 	}
 
-	source, err := paths.Open(sourceFiles.Dir)
+	source, err := paths.Open(sourceDir)
 	if err != nil {
 		return err
 	}

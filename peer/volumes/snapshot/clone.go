@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/peer/volumes/erase"
+	"github.com/exitae337/orchestergo/peer/volumes/internal/dirsync"
 	"github.com/exitae337/orchestergo/runtime/util/timing"
 )
 
@@ -48,6 +49,30 @@ func Clone(ctx context.Context, parent *os.Root, from, to string) error {
 		}
 		timing.Sleep(ctx, clonePause)
 	}
+}
+
+// Duplicate is like [Clone], but the result is durable, and shares none of the current snapshot's files with the original.
+func Duplicate(ctx context.Context, parent *os.Root, from, to string) error {
+	if err := Clone(ctx, parent, from, to); err != nil {
+		return err
+	}
+	root, err := parent.OpenRoot(to)
+	if err != nil {
+		return err
+	}
+	defer root.Close()
+
+	names, err := listDir(root, filesDir)
+	if err != nil {
+		return err
+	}
+	cloned := files{root: root, disposable: true}
+	for _, name := range names {
+		if err := errors.Join(ctx.Err(), cloned.unshare(path.Join(filesDir, name))); err != nil {
+			return err
+		}
+	}
+	return dirsync.SyncFS(root)
 }
 
 type cloner struct {

@@ -6,6 +6,27 @@ import (
 	"syscall"
 )
 
+// A Reserve is disk space whose data is given up before any snapshot is.
+type Reserve interface {
+	// Bytes returns the size of the reserve.
+	Bytes() int64
+	// Release frees a part of the reserve. It returns false if nothing is left.
+	Release() bool
+	// Relieve frees parts of the reserve while the disk is low on space.
+	Relieve()
+}
+
+// UseReserve makes the Store count a reserve as free space, and draw on it as it writes.
+func (s *Store) UseReserve(reserve Reserve) {
+	freeBytes, checkAborted := s.freeBytes, s.checkAborted
+	s.reserve = reserve
+	s.freeBytes = func() int64 { return freeBytes() + reserve.Bytes() }
+	s.checkAborted = func() error {
+		reserve.Relieve()
+		return checkAborted()
+	}
+}
+
 // evict frees disk space by deleting old snapshots early, until enough returns true or none is left. If it deletes any, it
 // notifies users and gives why as the reason.
 func (s *Store) evict(why string, enough func(*history) bool) error {
@@ -93,6 +114,9 @@ func (s *Store) retryIfFull(do func() error) error {
 		return err
 	}
 	lastErr := do()
+	for isDiskFull(lastErr) && s.reserve != nil && s.reserve.Release() {
+		lastErr = do()
+	}
 	if !isDiskFull(lastErr) {
 		return lastErr
 	}

@@ -35,6 +35,7 @@ type Store struct {
 	root         *os.Root
 	checkAborted func() error // returns an error if the Store must stop changing the disk
 	freeBytes    func() int64 // returns the free bytes on the disk
+	reserve      Reserve      // may be nil
 
 	isClone     bool // the replica was made by Clone
 	hasSnapshot bool // the replica has an index, and so a snapshot

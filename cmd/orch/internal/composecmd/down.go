@@ -13,6 +13,7 @@ import (
 	"github.com/exitae337/orchestergo/cmd/orch/compose"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/deploy"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/jobops"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/preview"
@@ -36,7 +37,7 @@ Removing the last job deletes the project's releases, so down cannot be rolled b
 With -v, also delete the services' named and anonymous volumes, with their copies and history on all
 nodes, and the secrets and configs that the project uploaded. This also works after an earlier down.
 With -p and no -f, every volume created for the project is deleted. On a terminal, you are asked to
-confirm.
+confirm. Deleted volumes can be restored for 24 hours: see orch volume restore.
 
 These are never deleted: external and adopted volumes, volumes of other projects or from orch volume
 create, mounted directories, and anything that other jobs use.`,
@@ -53,7 +54,7 @@ create, mounted directories, and anything that other jobs use.`,
 	return s.command(cmd, func(cmd *cobra.Command, services []string) error {
 		p, err := s.readOwn(cmd, services)
 		if err == nil && d.volumes {
-			err = cli.WithTimeout(s.env, cmd, p.readData)
+			err = cli.WithTimeout(s.env, cmd, func(ctx context.Context, c console.Client) error { return p.readData(ctx, s.env.Report(), c) })
 		}
 		if err != nil {
 			return err
@@ -62,13 +63,32 @@ create, mounted directories, and anything that other jobs use.`,
 		if err != nil {
 			return err
 		}
+
+		// Whoever can still decide against the deletion learns now whether it is final.
+		asks := sc.question != "" && s.env.IsTerminal(s.env.Stdin)
+		if len(sc.deletes) > 0 && (s.dryRun || asks) {
+			err := cli.WithClient(s.env, cmd, func(ctx context.Context, c console.Client) error {
+				for _, name := range sc.deletes {
+					deletion := preview.PlanDeletion(ctx, c, name)
+					if s.dryRun {
+						deletion.Preview(sc.report(), preview.Named(p.volumes, name))
+					} else {
+						deletion.Warn(sc.report(), preview.Named(p.volumes, name))
+					}
+				}
+				return nil
+			})
+			if err != nil {
+				return err
+			}
+		}
 		return s.play(cmd.Context(), cmd, sc)
 	})
 }
 
 // readData reads the volumes, secrets and nodes of the cluster.
-func (p *project) readData(ctx context.Context, c console.Client) (err error) {
-	p.volumes, err = c.Volumes(ctx)
+func (p *project) readData(ctx context.Context, report output.Reporter, c console.Client) (err error) {
+	p.volumes, err = preview.VolumesForRemoval(ctx, report, c)
 	if err == nil {
 		p.secrets, err = c.Secrets(ctx)
 	}
@@ -138,10 +158,17 @@ func (d *down) deleteData(sc *script, p *project, services []string, jobs []api.
 			"To delete them, run this command with the Compose file", p.name)
 	}
 
+	subject := p.name
+	if origins := p.otherOrigins(volumes); origins != "" {
+		sc.report().Warnf("the volumes of %s hold the data of a project that was deployed from %s, not from this directory", p.name, origins)
+		subject += " (deployed from " + origins + ")"
+	}
+
+	sc.deletes = volumes
 	sc.add(removeVolumesStep{}, volumes)
 	if len(volumes) > 0 && !d.yes {
 		sc.question = fmt.Sprintf("Delete %s of %s from the cluster, with all data and copies: %s?",
-			output.Count(len(volumes), "volume"), p.name, strings.Join(volumes, ", "))
+			output.Count(len(volumes), "volume"), subject, strings.Join(volumes, ", "))
 	}
 
 	if len(services) == 0 {
@@ -150,6 +177,23 @@ func (d *down) deleteData(sc *script, p *project, services []string, jobs []api.
 		})
 		sc.add(removeSecretsStep{}, output.Texts(secrets, func(s api.Secret) string { return s.Name }))
 	}
+}
+
+// otherOrigins lists where the named volumes and the jobs of p were deployed from, if that is not the command's own directory.
+func (p *project) otherOrigins(volumes []string) string {
+	var known []string
+	for _, v := range p.volumes {
+		if slices.Contains(volumes, v.Name) {
+			known = append(known, v.DeployedFrom)
+		}
+	}
+	if len(known) == 0 {
+		return ""
+	}
+	for _, job := range p.jobs {
+		known = append(known, job.Labels[api.LabelOrigin])
+	}
+	return strings.Join(deploy.OtherOrigins(p.file, known), ", ")
 }
 
 // describeRemoval says that the named volume is removed, and which nodes still have its data since they are away.

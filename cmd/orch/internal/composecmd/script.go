@@ -18,6 +18,7 @@ import (
 type script struct {
 	notes    []output.Message // printed first
 	question string           // asked next, on a terminal; "" asks nothing
+	deletes  []string         // the volumes that the steps remove
 	steps    []step
 	results  []string // printed once all steps have succeeded
 }

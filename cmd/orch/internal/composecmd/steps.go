@@ -160,7 +160,7 @@ type removeVolumesStep struct{ volumes []string }
 func (removeVolumesStep) on(volumes []string) step { return removeVolumesStep{volumes} }
 
 func (s removeVolumesStep) run(ctx context.Context, in invocation) error {
-	return jobops.RemoveVolumes(ctx, in.session, s.volumes, "", &output.Collector[api.VolumeCopy]{Out: io.Discard})
+	return jobops.RemoveVolumes(ctx, in.session, s.volumes, jobops.VolumeScope{}, &output.Collector[api.VolumeCopy]{Out: io.Discard})
 }
 
 func (s removeVolumesStep) commandLine() line { return line{"volume", "rm"}.with(s.volumes...) }

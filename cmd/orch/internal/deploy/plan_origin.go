@@ -29,10 +29,29 @@ func (pf *projectFiles) checkOrigin() error {
 		return err
 	}
 
+	if len(OtherOrigins(pf.project, []string{origin})) > 0 {
+		pf.report.Notef("Project %s was first deployed from %s, not from this directory", pf.project.Name, origin)
+	}
+
 	for i := range pf.plan.Services {
 		pf.plan.setLabel(&pf.plan.Services[i].Job, api.LabelOrigin, origin)
 	}
 	return nil
+}
+
+// OtherOrigins returns the distinct origins among known that are not that of the project's files. Without a project, it compares them with
+// the working directory.
+func OtherOrigins(p *compose.Project, known []string) []string {
+	own := []string{""}
+	if p != nil {
+		nodeDir, _ := p.NodeDir() // an invalid value matches no origin
+		own = append(own, originOf(p.WorkingDir), nodeDir.String())
+	} else if dir, err := os.Getwd(); err == nil {
+		own = append(own, originOf(dir))
+	}
+
+	distinct := slices.Compact(slices.Sorted(slices.Values(known)))
+	return slices.DeleteFunc(distinct, func(origin string) bool { return slices.Contains(own, origin) })
 }
 
 // CheckOrigin fails if the jobs stored under the project's name may belong to an unrelated project whose directory has the same name.

@@ -25,6 +25,12 @@ if [ -e "$dir/lock" ] && command -v flock >/dev/null; then
 	flock --nonblock "$dir/lock" true || fail "$dir is in use by an agent outside systemd; stop that agent"
 fi
 
+for record in "$dir"/deleted/*@*; do
+	[ -f "$record" ] || continue
+	data=$(sed -n 's/.*"dir":"\([^"]*\)".*/\1/p' "$record")
+	[ ! -d "$data" ] || keep deleted "${record##*/}" "$data"
+done
+
 volumes=
 if [ -n "$docker" ]; then
 	export DOCKER_HOST="$docker"
@@ -59,8 +65,10 @@ if [ -n "$docker" ]; then
 		for image in $(docker image ls --format '{{.Repository}}:{{.Tag}}' $own); do
 			docker image rm "$image" >/dev/null 2>&1 || keep image "$image" "(in use by containers)"
 		done
-		if docker volume inspect orch-engine >/dev/null 2>&1; then
-			if [ -n "$volumes" ] || ! docker volume rm orch-engine >/dev/null 2>&1; then
+		if data=$(docker volume inspect --format '{{.Mountpoint}}' orch-engine 2>/dev/null); then
+			if [ -n "$(ls -A "${data%/*}/orch-deleted" 2>/dev/null)" ]; then
+				keep marker orch-engine "(a volume whose directory holds the deleted volumes)"
+			elif [ -n "$volumes" ] || ! docker volume rm orch-engine >/dev/null 2>&1; then
 				keep marker orch-engine "(a volume that lets the cluster recognize the kept volumes if this host rejoins)"
 			fi
 		fi
@@ -69,7 +77,7 @@ fi
 
 if [ -d "$dir" ]; then
 	(cd "$dir" &&
-		rm -rf --one-file-system key engine images.json gateway warden crash reload copies carried versions.vary orch-api.sock lock)
+		rm -rf --one-file-system key engine images.json gateway warden crash reload copies carried deleted versions.vary orch-api.sock lock)
 	prune "$dir"
 fi
 rmdir /var/lib/orch 2>/dev/null || true # systemd makes it also for an agent that has another directory

@@ -94,7 +94,7 @@ func (e *ending) advice() string {
 
 // A leftover is something that stays on a machine.
 type leftover struct {
-	Kind  string // "volume", "copy", "file", "link", or the kind of an object of Docker
+	Kind  string // "volume", "copy", "deleted", "file", "link", or the kind of an object of Docker
 	Name  string
 	Where string // the directory with the data of a volume or a copy; for others, a remark
 }
@@ -113,6 +113,8 @@ func (l leftover) String() string {
 	switch l.Kind {
 	case "volume":
 		return fmt.Sprintf("volume %s, in %s", l.Name, l.Where)
+	case "deleted":
+		return fmt.Sprintf("deleted volume %s, in %s (it no longer expires: remove the directory yourself)", l.Name, l.Where)
 	case "copy":
 		return fmt.Sprintf("copy of volume %s with its history, in %s", l.Name, l.Where)
 	}

@@ -35,21 +35,30 @@ func (ch Changer) PreviewRemoval(ctx context.Context, names []string, o RemoveOp
 	return ch.Session.Query(ctx, func(ctx context.Context, c console.Client) error { return removal.dryRun(ctx, c, o.Volumes) })
 }
 
-// RemoveVolumes removes the named volumes from a node, or from all if that is "", and reports which data outlasts them.
-func RemoveVolumes(ctx context.Context, session console.Session, names []string, node string, out *output.Collector[api.VolumeCopy]) error {
+// VolumeScope says which data of a volume is removed.
+type VolumeScope struct {
+	Node  string // "" stands for all nodes
+	Purge bool   // keep nothing for a restore
+}
+
+// RemoveVolumes removes the named volumes, and reports which data outlasts them and how to restore the rest.
+func RemoveVolumes(
+	ctx context.Context, session console.Session, names []string, scope VolumeScope, out *output.Collector[api.VolumeCopy],
+) error {
 	return session.Connect(ctx, func(ctx context.Context, c console.Client) error {
 		write := func(ctx context.Context, name string) ([]api.VolumeCopy, error) {
-			return removeVolume(ctx, session.Env.Report(), c, name, node)
+			return removeVolume(ctx, session.Env.Report(), c, name, scope)
 		}
 		return console.ChangeAll(ctx, "remove", names, out, write, func(records []api.VolumeCopy) (output.List[api.VolumeCopy], error) {
-			preview.RemovedVolume(session.Env.Report(), records, node)
+			preview.RemovedVolume(session.Env.Report(), records, scope.Node)
 			return output.All(records)
 		})
 	})
 }
 
-// removeVolume removes a volume from a node, or from all if that is "". It refuses to lose the late writes of a former primary.
-func removeVolume(ctx context.Context, report output.Reporter, c console.Client, name, node string) ([]api.VolumeCopy, error) {
+// removeVolume removes one volume. It refuses to lose the late writes of a former primary.
+func removeVolume(ctx context.Context, report output.Reporter, c console.Client, name string, scope VolumeScope) ([]api.VolumeCopy, error) {
+	node := scope.Node
 	all, err := preview.VolumesOn(ctx, c, node)
 	if err != nil {
 		return nil, err
@@ -67,5 +76,22 @@ func removeVolume(ctx context.Context, report output.Reporter, c console.Client,
 	if !slices.ContainsFunc(entries, isKept) {
 		preview.DeletesCopies(report, entries)
 	}
-	return c.RemoveVolume(ctx, name, node)
+	if !scope.Purge {
+		return removeRestorably(ctx, report, c, name, node)
+	}
+
+	keeper, err := console.As[api.DeletedVolumeKeeper](c)
+	if err != nil {
+		return nil, err
+	}
+	purged, err := keeper.PurgeVolume(ctx, name, node)
+	return purged, preview.ExplainOlderNode(err)
+}
+
+// removeRestorably removes a volume from a node, or from all if that is "", and prints how to restore its data.
+func removeRestorably(ctx context.Context, report output.Reporter, c console.Client, name, node string) ([]api.VolumeCopy, error) {
+	deletion := preview.PlanDeletion(ctx, c, name)
+	removed, err := c.RemoveVolume(ctx, name, node)
+	deletion.Report(report, preview.NotSetAside(removed, node))
+	return removed, err
 }

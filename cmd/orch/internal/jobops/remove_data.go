@@ -64,7 +64,7 @@ func (r *volumeRemoval) decide(ctx context.Context, c console.Client) error {
 	if err != nil {
 		return err
 	}
-	r.before, err = c.Volumes(ctx)
+	r.before, err = preview.VolumesForRemoval(ctx, r.env.Report(), c)
 	if err != nil {
 		return err
 	}
@@ -94,7 +94,7 @@ func (r *volumeRemoval) removeJob(ctx context.Context, c console.Client, name st
 		}
 
 		preview.DeletesCopies(r.env.Report(), v.Entries)
-		if _, err := c.RemoveVolume(ctx, v.Name, ""); err != nil && api.CodeOf(err) != api.VolumeNotFound {
+		if _, err := removeRestorably(ctx, r.env.Report(), c, v.Name, ""); err != nil && api.CodeOf(err) != api.VolumeNotFound {
 			return w, fmt.Errorf("removed the job, but failed to remove its volume %s: %w", v.Name, err)
 		}
 		tellRemoved(r.env, v.Name, r.before)

@@ -30,21 +30,27 @@ func Drain(ctx context.Context, report output.Reporter, c console.Client, name s
 		report.Warnf("cannot check which snapshots are deleted when the volumes of %s move: %v", node.Name, err)
 		return
 	}
-	Evacuation(report, all, node.ID)
+	Evacuation(report, all, node.ID, func(volume string) Deletion { return PlanDeletion(ctx, c, volume) })
 }
 
 // Evacuation warns of the snapshots and old data that may be replaced, and of the host directories
-// that become outdated, when a node drains or leaves. All is the list of volumes.
-func Evacuation(report output.Reporter, all []api.VolumeCopy, node api.NodeID) {
+// that become outdated, when a node drains or leaves. All is the list of volumes. The
+// function plan asks the nodes about a volume, and is nil if they cannot be asked.
+func Evacuation(report output.Reporter, all []api.VolumeCopy, node api.NodeID, plan func(volume string) Deletion) {
 	for _, v := range all {
 		if v.Node != node || !v.Used || v.Shared || len(v.Jobs) == 0 {
 			continue
 		}
 
 		copies := slices.DeleteFunc(Named(all, v.Name), func(other api.VolumeCopy) bool { return !other.Copy })
-		if len(copies) == 1 {
-			report.Warnf("all snapshots of volume %s are deleted if it moves to %s, which has its only copy", v.Name, copies[0].NodeName)
-		} else if len(copies) > 1 {
+		switch {
+		case len(copies) == 0:
+		case plan != nil && plan(v.Name).keepsSnapshots(copies):
+			report.Notef("If volume %s moves to a node with a copy, its earlier snapshots are kept. To find them: orch volume ls --deleted", v.Name)
+		case len(copies) == 1:
+			report.Warnf("all snapshots of volume %s are deleted if it moves to %s, which has its only copy, unless that node can duplicate the copy",
+				v.Name, copies[0].NodeName)
+		default:
 			report.Notef("If volume %s moves to a node with a copy, that copy's snapshots are deleted; other copies keep theirs", v.Name)
 		}
 

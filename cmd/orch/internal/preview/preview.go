@@ -57,6 +57,9 @@ func Check(ctx context.Context, report output.Reporter, c console.Client, f Flag
 				return err
 			}
 			w.describe(output.Collect(&messages), d, f)
+			if d.Effect == api.CopiesEnded {
+				describeEndedCopies(ctx, output.Collect(&messages), c, d.Source, f)
+			}
 		}
 	}
 

@@ -16,7 +16,7 @@ import (
 
 // RemoveJobs prints what orch rm would do to the volumes of the jobs of r, with or without --volumes.
 func RemoveJobs(ctx context.Context, report output.Reporter, c console.Client, r Removal, withVolumes bool) error {
-	all, err := c.Volumes(ctx)
+	all, err := VolumesForRemoval(ctx, report, c)
 	if err != nil {
 		return fmt.Errorf("cannot list the volumes: %w", err)
 	}
@@ -35,6 +35,9 @@ func RemoveJobs(ctx context.Context, report output.Reporter, c console.Client, r
 			} else {
 				report.DryRunf("%s would be kept", describe(entry))
 			}
+		}
+		if withVolumes {
+			PlanDeletion(ctx, c, v.Name).Preview(report, v.Entries)
 		}
 	}
 	return nil
@@ -71,13 +74,22 @@ func Named(all []api.VolumeCopy, name string) []api.VolumeCopy {
 }
 
 // RemoveVolumes prints what orch volume rm would remove from a node, or from all if that is "".
-func RemoveVolumes(ctx context.Context, report output.Reporter, c console.Client, names []string, node string) error {
+func RemoveVolumes(ctx context.Context, report output.Reporter, c console.Client, names []string, node string, purge bool) error {
 	all, err := VolumesOn(ctx, c, node)
 	if err != nil {
 		return err
 	}
 
 	for _, name := range names {
+		if purge && api.IsDeletedVolumeName(name) {
+			deleted, err := FindDeleted(ctx, report, c, name)
+			if err != nil {
+				return err
+			}
+			report.DryRunf("%s on %s would be deleted permanently", name, deleted.NodeName)
+			continue
+		}
+
 		own := Named(all, name)
 		if len(own) == 0 {
 			return api.Errorf(api.VolumeNotFound, "volume %.80q not found", name).WithHint("to list volumes, run: orch " +
@@ -98,8 +110,18 @@ func RemoveVolumes(ctx context.Context, report output.Reporter, c console.Client
 				sayRemoved(report, v)
 			}
 		}
+		if purge {
+			report.DryRunf("the deletion of %s would be final", name)
+		} else {
+			PlanDeletion(ctx, c, name).Preview(report, NotSetAside(own, node))
+		}
 	}
 	return nil
+}
+
+// NotSetAside returns the entries of a volume whose data is deleted if they are removed from a node, or from all if that is "".
+func NotSetAside(entries []api.VolumeCopy, node string) []api.VolumeCopy {
+	return slices.DeleteFunc(slices.Clone(legacy.CompleteVolume(entries)), func(v api.VolumeCopy) bool { return node != "" && setsAside(v) })
 }
 
 // DeletesCopies prints which copies and snapshots are about to be deleted with the given entries of

@@ -30,17 +30,20 @@ func NewVolumeCommand(env *console.Env) *cobra.Command {
 all tasks that mount it run on that node. With --copies, other nodes keep copies and snapshots
 of the volume.
 
-Data is deleted when you run orch volume rm or orch rm --volumes, or lower --copies. Data that a
-move or a failover would overwrite is set aside as a separate volume, and kept until you remove
-it.`,
+Data is deleted when you run orch volume rm or orch rm --volumes, or lower --copies, and can be
+restored for 24 hours. Data that a move or a failover would overwrite is set aside as a separate
+volume, and kept until you remove it.`,
 	}
 	return cli.Parent(cmd, newVolumeListCommand(env), newVolumeInspectCommand(env), newVolumeCreateCommand(env),
 		newVolumeRemoveCommand(env), newVolumeHistoryCommand(env), newVolumeRestoreCommand(env), newVolumeVerifyCommand(env))
 }
 
 func newVolumeListCommand(env *console.Env) *cobra.Command {
-	return cli.ListCommand(env, &cobra.Command{
+	var l cli.ListFlags
+	var deleted bool
+	cmd := &cobra.Command{
 		Use:     "ls",
+		Args:    cli.NoArguments,
 		Aliases: []string{"list"},
 		Short:   "List volumes, and the nodes that have them",
 		Long: `List named volumes, their copies on other nodes (orch run --copies), and anonymous volumes. For
@@ -49,10 +52,32 @@ even after its job is removed or its task starts on another node.
 
 The REASON column also shows each copy's age and problems, and why data was set aside. To
 inspect data that was set aside, mount its volume in a job. Copies beyond the number in --copies
-are kept until you remove them with orch volume rm --node, or lower --copies.`,
+are kept until you remove them with orch volume rm --node, or lower --copies.
+
+With --deleted, list the deleted volumes and copies that orch volume restore can bring back, and
+the snapshots that were saved before a move.`,
 		Example: `  orch volume ls
-  orch volume ls -f node=vps2`,
-	}, "/v1/volumes", volumePrinter(env), keepVolume, cli.FilterKey{Name: "node"}, cli.FilterKey{Name: "job"})
+  orch volume ls -f node=vps2
+  orch volume ls --deleted`,
+	}
+	cmd.Flags().BoolVar(&deleted, "deleted", false, "list the deleted volumes that can be restored")
+	l.RegisterList(cmd, cli.FilterKey{Name: "node"}, cli.FilterKey{Name: "job"})
+	cmd.PreRunE = func(cmd *cobra.Command, _ []string) error {
+		if deleted {
+			return cli.CheckList[api.DeletedVolume](&l, env, cmd)
+		}
+		return cli.CheckList[api.VolumeCopy](&l, env, cmd)
+	}
+	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+		if deleted {
+			return listDeleted(env, cmd, &l)
+		}
+		return cli.ShowList(env, cmd, &l, volumePrinter(env), "list volumes",
+			func(ctx context.Context, c console.Client) (output.List[api.VolumeCopy], error) {
+				return console.ReadList(ctx, c, "/v1/volumes", func(v api.VolumeCopy) bool { return keepVolume(v, l.Filters) })
+			})
+	}
+	return cmd
 }
 
 func keepVolume(v api.VolumeCopy, filters map[string][]string) bool {
@@ -169,7 +194,7 @@ a backup into the new volume before you start its jobs, as in the second example
 }
 
 func newVolumeRemoveCommand(env *console.Env) *cobra.Command {
-	f, node := &cli.FormatFlags{}, ""
+	f, scope := &cli.FormatFlags{}, jobops.VolumeScope{}
 	cmd := &cobra.Command{
 		Use:     "rm VOLUME...",
 		Args:    cli.SomeNames,
@@ -179,24 +204,30 @@ func newVolumeRemoveCommand(env *console.Env) *cobra.Command {
 removed first. An unreachable node deletes its data when it reconnects. Volumes that were set
 aside have their own names and are kept. A host directory that backs a volume is also kept.
 
+The data can be restored for 24 hours, unless its disk runs low: see orch volume restore. With
+--purge, it is deleted permanently. That needs the admin role, and also works for the names in
+orch volume ls --deleted.
+
 With --node, only the data on that node is removed. This also works while jobs use the volume,
 if the node has a copy or other data that their tasks do not use. Writes that exist only on a
 former primary are set aside as a separate volume. Nodes that share a Docker engine share its
 volumes, so naming any of them removes the same data.`,
 		Example: `  orch volume rm pgdata
-  orch volume rm pgdata --node vps2`,
+  orch volume rm pgdata --node vps2
+  orch volume rm --purge pgdata@3f9a2c1b`,
 	}
-	cmd.Flags().StringVar(&node, "node", "", "remove only the data on this `NODE`")
+	cmd.Flags().StringVar(&scope.Node, "node", "", "remove only the data on this `NODE`")
+	cmd.Flags().BoolVar(&scope.Purge, "purge", false, "delete the data permanently, instead of keeping it for 24 hours")
 	var dryRun bool
 	cli.DryRunFlag(cmd, &dryRun)
 	cmd.RunE = func(cmd *cobra.Command, names []string) error {
 		if dryRun {
 			return cli.WithTimeout(env, cmd, func(ctx context.Context, c console.Client) error {
-				return preview.RemoveVolumes(ctx, env.Report(), c, names, node)
+				return preview.RemoveVolumes(ctx, env.Report(), c, names, scope.Node, scope.Purge)
 			})
 		}
 		out := &output.Collector[api.VolumeCopy]{Out: env.Stdout, Printer: volumePrinter(env), Options: f.Options}
-		return jobops.RemoveVolumes(cmd.Context(), cli.NewSession(env, cmd), names, node, out)
+		return jobops.RemoveVolumes(cmd.Context(), cli.NewSession(env, cmd), names, scope, out)
 	}
 	return cli.WithFormat[api.VolumeCopy](env, cmd, f, "name")
 }

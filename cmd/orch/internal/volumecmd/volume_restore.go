@@ -42,6 +42,9 @@ large loss of data raises that quota, and the snapshot taken before the loss is 
 	cmd.RunE = func(cmd *cobra.Command, names []string) error {
 		return cli.ShowList(env, cmd, &l, snapshotPrinter(env), "show the history of "+names[0],
 			func(ctx context.Context, c console.Client) (output.List[snapshotTime], error) {
+				if api.IsDeletedVolumeName(names[0]) {
+					return deletedHistory(ctx, env, c, names[0])
+				}
 				records, err := console.ReadList[api.VolumeCopy](ctx, c, "/v1/volumes/"+url.PathEscape(names[0]), nil)
 				if err != nil {
 					return output.List[snapshotTime]{}, err
@@ -99,12 +102,16 @@ func newVolumeRestoreCommand(env *console.Env) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "restore VOLUME --as NAME",
 		Args:  cli.OneName,
-		Short: "Restore a snapshot into a new volume",
+		Short: "Restore a snapshot or a deleted volume into a new volume",
 		Long: `Create a new volume from a snapshot of a volume with copies (orch run --copies). The original
 volume and its copies are not changed. Tasks that mount the new volume run on the node that has
-the snapshot, until you move them with orch move.`,
+the snapshot, until you move them with orch move.
+
+To bring back deleted data, give its name from orch volume ls --deleted. An existing volume is
+never overwritten.`,
 		Example: `  orch volume restore pgdata --at 03:00 --as pgdata-old
-  orch run --name pg-old -v pgdata-old:/var/lib/postgresql/data postgres:17`,
+  orch run --name pg-old -v pgdata-old:/var/lib/postgresql/data postgres:17
+  orch volume restore pgdata@3f9a2c1b --as pgdata`,
 	}
 	cmd.Flags().StringVar(&v.Name, "as", "", "`NAME` of the new volume")
 	cmd.Flags().StringVar(&at, "at", "", "`TIME` to restore: 03:00, 2026-01-02T15:04, or 10m (ago) (default the newest snapshot)")
@@ -112,7 +119,8 @@ the snapshot, until you move them with orch move.`,
 	cmd.RunE = func(cmd *cobra.Command, names []string) error {
 		v.From = names[0]
 		if v.Name == "" {
-			return exit.Usagef("--as is required to name the new volume, for example --as %s-old", v.From)
+			volume, _, _ := strings.Cut(v.From, "@")
+			return exit.Usagef("--as is required to name the new volume, for example --as %s-old", volume)
 		}
 		if at != "" {
 			when, err := console.ParseTime("--at", at, env.Now())
@@ -132,6 +140,8 @@ the snapshot, until you move them with orch move.`,
 			if m := made[0]; m.Shows != nil {
 				env.Report().Notef("Created volume %s from the snapshot taken at %s, on node %s",
 					v.Name, m.Shows.In(env.Now().Location()).Format(time.RFC3339), m.NodeName)
+			} else if api.IsDeletedVolumeName(v.From) {
+				env.Report().Notef("Restored %s as volume %s on node %s", v.From, v.Name, m.NodeName)
 			}
 			_, err = fmt.Fprintln(env.Stdout, v.Name)
 			return err

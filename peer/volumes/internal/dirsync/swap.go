@@ -75,9 +75,9 @@ func swapSteps(a, b string) []func() error {
 	return []func() error{
 		func() error { return writeSwapMarker(a, b) },
 		func() error { return writeSwapMarker(b, a) },
-		func() error { return renameDir(b, spare) },
-		func() error { return renameDir(a, b) },
-		func() error { return renameDir(spare, a) },
+		func() error { return RenameDir(b, spare) },
+		func() error { return RenameDir(a, b) },
+		func() error { return RenameDir(spare, a) },
 	}
 }
 
@@ -91,18 +91,19 @@ func writeSwapMarker(dir, other string) error {
 	if err := os.Symlink(target, hiddenSibling(dir, swapMarker)); err != nil {
 		return err
 	}
-	return syncParent(dir)
+	return SyncParent(dir)
 }
 
-// renameDir renames a directory durably. Unlike os.Rename, it replaces an empty directory. It fails if to is not empty.
-func renameDir(from, to string) error {
+// RenameDir renames a directory durably. Unlike os.Rename, it replaces an empty directory. It fails if to is not empty.
+func RenameDir(from, to string) error {
 	if err := syscall.Rename(from, to); err != nil {
 		return &os.LinkError{Op: "rename", Old: from, New: to, Err: err}
 	}
-	return errors.Join(syncParent(from), syncParent(to))
+	return errors.Join(SyncParent(from), SyncParent(to))
 }
 
-func syncParent(name string) error {
+// SyncParent makes the creation, renaming or removal of name durable.
+func SyncParent(name string) error {
 	dir, err := os.Open(filepath.Dir(name))
 	if err != nil {
 		return err
@@ -190,8 +191,8 @@ func restoreFromTempName(a, b string) error {
 
 // renameWithFallback renames a directory to the preferred name, or to the fallback if that fails.
 func renameWithFallback(dir, preferred, fallback string) error {
-	if err := renameDir(dir, preferred); err != nil {
-		return renameDir(dir, fallback)
+	if err := RenameDir(dir, preferred); err != nil {
+		return RenameDir(dir, fallback)
 	}
 	return nil
 }

@@ -1,0 +1,81 @@
+package api
+
+import (
+	"context"
+	"regexp"
+	"time"
+)
+
+// The data of a removed volume stays on its node for a day, under a name that no live volume can have. To restore it, pass that name as
+// VolumeCreation.From.
+
+// DeletedVolumeKeeper is a Service whose nodes keep the data of removed volumes.
+type DeletedVolumeKeeper interface {
+	// DeletedVolumes lists the deleted data that the nodes keep, newest first.
+	DeletedVolumes(ctx context.Context) (DeletedVolumes, error)
+	// PlanVolumeDeletion predicts, for each node that has the volume, whether its data could be restored after a removal.
+	PlanVolumeDeletion(ctx context.Context, name string) ([]VolumeDeletion, error)
+	// PurgeVolume is like RemoveVolume, but keeps no data. It also accepts the name of a deleted volume.
+	PurgeVolume(ctx context.Context, name, node string) ([]VolumeCopy, error)
+	// CompleteVolumes is like Volumes, but waits for slow nodes. It fails with NodeUnreachable if a live node does not list its
+	// anonymous volumes.
+	CompleteVolumes(ctx context.Context) ([]VolumeCopy, error)
+}
+
+// DeletedVolumes is the deleted data that the nodes of a cluster keep.
+type DeletedVolumes struct {
+	Volumes     []DeletedVolume `json:"volumes"`
+	Unreachable []string        `json:"unreachable,omitempty"` // the names of the nodes that did not answer, and may keep more
+}
+
+// DeletedVolume is the data that one node keeps of a removed volume or copy.
+type DeletedVolume struct {
+	Name      string    `json:"name"`              // identifies this deletion, such as pgdata@3f9a2c1b
+	Volume    string    `json:"volume"`            // the name that the volume had
+	Project   string    `json:"project,omitempty"` // the project that used the volume first
+	Node      NodeID    `json:"node"`
+	NodeName  string    `json:"node_name"`
+	Kind      string    `json:"kind"` // "volume", "outdated" (left behind by a move), "copy", or "snapshots" (saved before a move)
+	DeletedAt time.Time `json:"deleted_at"`
+	// ExpiresAt is when the data is purged, if the node's agent keeps running and its disk does not run low.
+	ExpiresAt time.Time   `json:"expires_at"`
+	Size      Bytes       `json:"size,omitempty"`      // the disk space in use; omitted until it has been measured
+	Snapshots []time.Time `json:"snapshots,omitempty"` // the snapshots that VolumeCreation.At can select, oldest first
+}
+
+// The kinds of a [DeletedVolume].
+const (
+	DeletedKindVolume    = "volume"
+	DeletedKindOutdated  = "outdated"
+	DeletedKindCopy      = "copy"
+	DeletedKindSnapshots = "snapshots"
+)
+
+// VolumeDeletion predicts what removing a volume does to its data on one node.
+type VolumeDeletion struct {
+	Name    string          `json:"name"`   // the name that the deleted data gets
+	Engine  string          `json:"engine"` // identifies the entry in the volume's listing
+	Outcome DeletionOutcome `json:"outcome"`
+	Reason  string          `json:"reason,omitempty"` // why the outcome is "final" or "unknown"
+	// KeepsSnapshots is true for a copy whose snapshots can be saved before a move turns it into the primary.
+	KeepsSnapshots bool `json:"keeps_snapshots,omitempty"`
+}
+
+// DeletionOutcome says whether data can be restored after its deletion.
+type DeletionOutcome string
+
+// The outcomes of a deletion.
+const (
+	DeletionRestorable DeletionOutcome = "restorable"
+	DeletionFinal      DeletionOutcome = "final"   // the node cannot keep the data
+	DeletionUnknown    DeletionOutcome = "unknown" // the node did not answer
+	DeletionNoData     DeletionOutcome = "no_data" // the volume is empty, or its files stay in place
+)
+
+var deletedVolumeName = regexp.MustCompile(`^(.+)@[0-9a-f]{8}$`)
+
+// IsDeletedVolumeName reports whether s has the form of DeletedVolume.Name.
+func IsDeletedVolumeName(s string) bool {
+	match := deletedVolumeName.FindStringSubmatch(s)
+	return match != nil && ValidVolumeName(match[1])
+}

@@ -1,0 +1,160 @@
+package preview
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
+)
+
+// This file tells users whether deleted data can be restored, and how.
+
+// planTimeout leaves a command the time for its removal if a node is slow to predict the outcome.
+const planTimeout = 8 * time.Second
+
+// VolumesForRemoval lists the volumes from which a command selects those to delete. It waits for slow nodes, and warns if one may have
+// been missed.
+func VolumesForRemoval(ctx context.Context, report output.Reporter, c console.Client) ([]api.VolumeCopy, error) {
+	if keeper, ok := c.(api.DeletedVolumeKeeper); ok {
+		all, err := keeper.CompleteVolumes(ctx)
+		if err == nil {
+			return all, nil
+		}
+		if api.CodeOf(err) == api.NodeUnreachable {
+			report.Warnf("%v. To check later for volumes that were not removed: orch volume ls", err)
+		}
+	}
+	return c.Volumes(ctx)
+}
+
+// A Deletion is what the nodes predict for the data of one volume. The zero Deletion prints nothing.
+type Deletion struct {
+	volume string
+	plans  []api.VolumeDeletion
+	err    error
+}
+
+// PlanDeletion asks whether the data of a volume could be restored after its removal.
+func PlanDeletion(ctx context.Context, c console.Client, volume string) Deletion {
+	keeper, ok := c.(api.DeletedVolumeKeeper)
+	if !ok {
+		return Deletion{}
+	}
+
+	ctx, cancel := context.WithTimeout(ctx, planTimeout)
+	defer cancel()
+	plans, err := keeper.PlanVolumeDeletion(ctx, volume)
+	return Deletion{volume: volume, plans: plans, err: err}
+}
+
+// Warn prints which of the volume's entries cannot be restored, or may not be. It returns the others that have data.
+func (d Deletion) Warn(report output.Reporter, entries []api.VolumeCopy) (restorable []api.VolumeCopy) {
+	switch code := api.CodeOf(d.err); {
+	case d.err == nil, len(entries) == 0, code == api.NotSupported, code == api.VolumeNotFound:
+	case code == api.NotFound:
+		report.Warnf("deleting the data of volume %s is final on nodes with an older version of orch, such as the connected node", d.volume)
+	default:
+		report.Warnf("it is unknown whether volume %s can be restored: %v. To check: orch volume ls --deleted", d.volume, d.err)
+	}
+
+	for _, entry := range entries {
+		switch plan := d.planFor(entry); plan.Outcome {
+		case api.DeletionRestorable:
+			restorable = append(restorable, entry)
+		case api.DeletionFinal:
+			report.Warnf("deleting %s is final: %s", describe(entry), plan.Reason)
+		case api.DeletionUnknown:
+			report.Warnf("it is unknown whether %s can be restored: %s. To check later: orch volume ls --deleted", describe(entry), plan.Reason)
+		}
+	}
+	return restorable
+}
+
+// Preview prints for a dry run whether the given entries of the volume could be restored.
+func (d Deletion) Preview(report output.Reporter, entries []api.VolumeCopy) {
+	for _, entry := range d.Warn(report, entries) {
+		report.DryRunf("%s could be restored for 24 hours", describe(entry))
+	}
+}
+
+// Report prints how to restore each of the removed entries, or why that is not possible.
+func (d Deletion) Report(report output.Reporter, removed []api.VolumeCopy) {
+	for _, entry := range d.Warn(report, removed) {
+		deleted := d.planFor(entry).Name
+
+		// Only the primary gets the volume's name back, and only if that is free. So all printed commands work, in any order.
+		as := d.volume
+		isPrimary := entry.Engine == d.plans[0].Engine && !entry.Copy && entry.Path == ""
+		if !isPrimary || len(removed) < len(d.plans) {
+			_, id, _ := strings.Cut(deleted, "@")
+			as = fmt.Sprintf("%.100s-%s", d.volume, id)
+		}
+		report.Notef("To restore %s within 24 hours: orch volume restore %s --as %s", describe(entry), deleted, as)
+	}
+}
+
+func (d Deletion) planFor(entry api.VolumeCopy) api.VolumeDeletion {
+	i := slices.IndexFunc(d.plans, func(plan api.VolumeDeletion) bool { return plan.Engine == entry.Engine })
+	if i < 0 {
+		return api.VolumeDeletion{}
+	}
+	return d.plans[i]
+}
+
+// keepsSnapshots reports whether each of the copies can be duplicated before a move makes it the primary.
+func (d Deletion) keepsSnapshots(copies []api.VolumeCopy) bool {
+	return !slices.ContainsFunc(copies, func(entry api.VolumeCopy) bool { return !d.planFor(entry).KeepsSnapshots })
+}
+
+// describeEndedCopies prints whether the copies of a volume can be restored after their number is lowered.
+func describeEndedCopies(ctx context.Context, report output.Reporter, c console.Client, volume string, f Flags) {
+	deletion := PlanDeletion(ctx, c, volume)
+	entries, _ := c.Volume(ctx, volume) // the write that follows reports a broken connection
+	copies := slices.DeleteFunc(entries, func(entry api.VolumeCopy) bool { return !entry.Copy })
+	if f.DryRun {
+		deletion.Preview(report, copies)
+	} else {
+		deletion.Report(report, copies)
+	}
+}
+
+// DeletedVolumes lists the deleted data of the cluster, and warns of the nodes that may have more.
+func DeletedVolumes(ctx context.Context, report output.Reporter, c console.Client) ([]api.DeletedVolume, error) {
+	keeper, err := console.As[api.DeletedVolumeKeeper](c)
+	if err != nil {
+		return nil, err
+	}
+	all, err := keeper.DeletedVolumes(ctx)
+	if len(all.Unreachable) > 0 {
+		report.Warnf("the deleted volumes of unreachable nodes are unknown: %s", strings.Join(all.Unreachable, ", "))
+	}
+	return all.Volumes, ExplainOlderNode(err)
+}
+
+// FindDeleted looks up one deleted volume.
+func FindDeleted(ctx context.Context, report output.Reporter, c console.Client, name string) (api.DeletedVolume, error) {
+	all, err := DeletedVolumes(ctx, report, c)
+	if err != nil {
+		return api.DeletedVolume{}, err
+	}
+	i := slices.IndexFunc(all, func(deleted api.DeletedVolume) bool { return deleted.Name == name })
+	if i < 0 {
+		return api.DeletedVolume{}, api.Errorf(api.VolumeNotFound, "deleted volume %s not found", name).
+			WithHint("to list deleted volumes, run: orch volume ls --deleted")
+	}
+	return all[i], nil
+}
+
+// ExplainOlderNode replaces the error of a node that lacks the routes for deleted volumes.
+func ExplainOlderNode(err error) error {
+	if api.CodeOf(err) != api.NotFound {
+		return err
+	}
+	return api.Errorf(api.NotSupported, "the connected node runs an older version of orch, which does not know of deleted volumes").
+		WithHint("upgrade the node, or connect to an upgraded one")
+}

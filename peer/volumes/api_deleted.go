@@ -1,0 +1,275 @@
+package volumes
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/status"
+	"github.com/exitae337/orchestergo/peer/core/volumes/policy"
+	"github.com/exitae337/orchestergo/peer/core/world"
+	"github.com/exitae337/orchestergo/peer/internal/rpc"
+	"github.com/exitae337/orchestergo/peer/internal/state"
+	"github.com/exitae337/orchestergo/peer/volumes/trash"
+	"github.com/exitae337/orchestergo/runtime/util/timing"
+)
+
+// This file implements [api.DeletedVolumeKeeper], and restores deleted volumes.
+
+var _ api.DeletedVolumeKeeper = (*Manager)(nil)
+
+// A removal returns before the nodes have deleted the data. These are the times for which later requests wait for that.
+const (
+	listDeletionWait = 2 * time.Second
+	findDeletionWait = 20 * time.Second // a task may have to stop first
+)
+
+// CompleteVolumes implements [api.DeletedVolumeKeeper].
+func (m *Manager) CompleteVolumes(ctx context.Context) ([]api.VolumeCopy, error) {
+	if err := m.state.Ready(); err != nil {
+		return nil, err
+	}
+	anonymous, err := m.taskVolumes(ctx, "", state.EngineWait)
+	if err != nil {
+		return nil, api.Errorf(api.NodeUnreachable, "cannot list the anonymous volumes of all nodes: %v", err)
+	}
+
+	named, err := status.Volumes(m.state.View(), "")
+	m.addDetails(ctx, "", named)
+	return append(named, anonymous...), err
+}
+
+// PlanVolumeDeletion implements [api.DeletedVolumeKeeper].
+func (m *Manager) PlanVolumeDeletion(ctx context.Context, name string) ([]api.VolumeDeletion, error) {
+	w := m.state.View()
+	entries, err := status.Volumes(w, name)
+	if err != nil {
+		_, entries, err = m.findForRemoval(ctx, name)
+	}
+	if err != nil {
+		return nil, err
+	}
+	status.AddHostDirectories(w, entries)
+
+	plans := make([]api.VolumeDeletion, len(entries))
+	errs := make([]error, len(entries))
+	var calls sync.WaitGroup
+	for i, entry := range entries {
+		if !w.Node(entry.Node).Alive {
+			errs[i] = api.Errorf(api.NodeUnreachable, "the node is unreachable")
+			continue
+		}
+		calls.Go(func() {
+			plans[i], errs[i] = rpc.PlanDeletion.Allow(planWait).Call(ctx, m.state.RPC, entry.Node, rpc.DeletionRequest{Name: name})
+		})
+	}
+	calls.Wait()
+
+	for i, entry := range entries {
+		plans[i] = completePlan(plans[i], errs[i], entry)
+
+		// The primary, which is listed first, has to ask for the snapshots to be saved.
+		plans[i].KeepsSnapshots = plans[i].KeepsSnapshots && errs[0] == nil
+	}
+	return plans, nil
+}
+
+// planWait is how long a node may work on the prediction of a deletion.
+const planWait = 5 * time.Second
+
+// completePlan turns a node's answer about an entry into the prediction for users.
+func completePlan(plan api.VolumeDeletion, err error, entry api.VolumeCopy) api.VolumeDeletion {
+	filesStay := !entry.Copy && (entry.Adopted || entry.Directory != "")
+	switch {
+	case filesStay && plan.Outcome != api.DeletionRestorable:
+		plan = api.VolumeDeletion{Outcome: api.DeletionNoData}
+	case err == nil:
+	case rpc.IsUnknown(err):
+		plan = api.VolumeDeletion{Outcome: api.DeletionFinal, Reason: "the node runs an older version of orch"}
+	default:
+		plan = api.VolumeDeletion{Outcome: api.DeletionUnknown, Reason: err.Error()}
+	}
+
+	plan.Name = trash.Name(entry.Name, entry.Engine, entry.CreatedAt)
+	plan.Engine = entry.Engine
+	return plan
+}
+
+// DeletedVolumes implements [api.DeletedVolumeKeeper].
+func (m *Manager) DeletedVolumes(ctx context.Context) (api.DeletedVolumes, error) {
+	if err := m.state.Ready(); err != nil {
+		return api.DeletedVolumes{}, err
+	}
+	m.awaitDeletions(ctx, listDeletionWait, func(*record.Volume) bool { return true })
+	return m.collectDeleted(ctx), nil
+}
+
+// collectDeleted asks all members for their deleted volumes.
+func (m *Manager) collectDeleted(ctx context.Context) api.DeletedVolumes {
+	all := api.DeletedVolumes{Volumes: []api.DeletedVolume{}}
+	var mu sync.Mutex // guards all
+	var calls sync.WaitGroup
+	w := m.state.View()
+	for id, node := range w.Nodes {
+		calls.Go(func() {
+			var found []api.DeletedVolume
+			answered := !node.Member // a removed node is not missed
+			if node.Alive {
+				err := rpc.ListDeleted.Allow(planWait).Stream(ctx, m.state.RPC, id, rpc.Empty{}, func(resp rpc.DeletedResponse) error {
+					found = append(found, resp.Volumes...)
+					return nil
+				})
+				answered = err == nil || rpc.IsUnknown(err)
+			}
+
+			mu.Lock()
+			defer mu.Unlock()
+			all.Volumes = append(all.Volumes, found...)
+			if !answered {
+				all.Unreachable = append(all.Unreachable, w.NameOf(id))
+			}
+		})
+	}
+	calls.Wait()
+
+	slices.Sort(all.Unreachable)
+	slices.SortFunc(all.Volumes, func(a, b api.DeletedVolume) int {
+		return cmp.Or(b.DeletedAt.Compare(a.DeletedAt), cmp.Compare(a.Name, b.Name))
+	})
+	return all
+}
+
+// awaitDeletions waits, up to a limit, until no reachable node is about to delete a matching volume.
+func (m *Manager) awaitDeletions(ctx context.Context, limit time.Duration, matches func(*record.Volume) bool) {
+	ctx, cancel := context.WithTimeout(ctx, limit)
+	defer cancel()
+
+	for {
+		w := m.state.View()
+		pending := findUndeleted(w, func(volume *record.Volume) bool {
+			if !matches(volume) || !w.IsReachable(volume) {
+				return false
+			}
+			if !volume.IsReplica() {
+				return volume.Removed
+			}
+			_, lowered := policy.Replicas(w).DemandOf(volume.Key.Name)
+			return lowered
+		})
+		if pending == nil || !timing.Sleep(ctx, 50*time.Millisecond) {
+			return
+		}
+	}
+}
+
+// findUndeleted returns a matching record or tombstone of a volume that orch has created and not deleted yet, or nil.
+func findUndeleted(w *world.World, matches func(*record.Volume) bool) *record.Volume {
+	for _, volume := range w.Index.VolumeRecords {
+		if volume.Incarnation != 0 && matches(volume) {
+			return volume
+		}
+	}
+	return nil
+}
+
+// deletedAs returns a function that matches the volume whose deleted data gets the given name.
+func deletedAs(name string) func(*record.Volume) bool {
+	return func(volume *record.Volume) bool { return deletedName(volume) == name }
+}
+
+// findDeleted looks up a deleted volume on the given node, or on all nodes if node is empty.
+func (m *Manager) findDeleted(ctx context.Context, name, node string) (api.DeletedVolume, error) {
+	nodeID, err := m.nodeToRemoveFrom(node, nil)
+	if err != nil {
+		return api.DeletedVolume{}, err
+	}
+
+	m.awaitDeletions(ctx, findDeletionWait, deletedAs(name))
+	all := m.collectDeleted(ctx)
+	for _, deleted := range all.Volumes {
+		if deleted.Name == name && (nodeID == "" || deleted.Node == nodeID) {
+			return deleted, nil
+		}
+	}
+
+	w := m.state.View()
+	if volume := findUndeleted(w, deletedAs(name)); volume != nil && volume.Removed && w.IsReachable(volume) {
+		return api.DeletedVolume{}, api.Errorf(api.VolumeInUse, "node %s has not deleted volume %s yet", volume.NodeName, volume.Key.Name).
+			WithHint("try again when no container uses it; to check, run on that node: docker ps -a --filter volume=%s", volume.Key.Name)
+	}
+	if len(all.Unreachable) > 0 {
+		return api.DeletedVolume{}, api.Errorf(api.NodeUnreachable, "no reachable node has the deleted volume %s", name).
+			WithHint("try again when these nodes are back: %s", strings.Join(all.Unreachable, ", "))
+	}
+	return api.DeletedVolume{}, api.Errorf(api.VolumeNotFound, "deleted volume %s not found: it may have been restored or purged", name).
+		WithHint("to list deleted volumes, run: orch volume ls --deleted")
+}
+
+// PurgeVolume implements [api.DeletedVolumeKeeper].
+func (m *Manager) PurgeVolume(ctx context.Context, name, node string) ([]api.VolumeCopy, error) {
+	if !api.IsDeletedVolumeName(name) {
+		const purge = true
+		return m.removeVolume(ctx, name, node, purge)
+	}
+
+	if err := m.state.Ready(); err != nil {
+		return nil, err
+	}
+	deleted, err := m.findDeleted(ctx, name, node)
+	if err != nil {
+		return nil, err
+	}
+	if _, err := rpc.PurgeDeleted.Allow(restoreWait).Call(ctx, m.state.RPC, deleted.Node, rpc.DeletionRequest{Name: name}); err != nil {
+		return nil, err
+	}
+	return []api.VolumeCopy{{Name: name, Node: deleted.Node, NodeName: deleted.NodeName, Jobs: []string{}}}, nil
+}
+
+// restoreDeleted creates a new volume from a deleted one, on the node that keeps it.
+func (m *Manager) restoreDeleted(ctx context.Context, creation api.VolumeCreation) ([]api.VolumeCopy, error) {
+	deleted, err := m.findDeleted(ctx, creation.From, creation.Node)
+	if err != nil {
+		// A command that lowers the number of copies prints a name for each, since the primary chooses later which ones stay.
+		w := m.state.View()
+		if spared := findUndeleted(w, deletedAs(creation.From)); spared.IsReplica() {
+			creation.From = spared.Key.Name
+			creation.Node = string(w.NodeOfVolume(spared))
+			return m.restoreVolume(ctx, creation)
+		}
+		return nil, err
+	}
+
+	if err := m.checkNameUnused(ctx, creation.Name); api.CodeOf(err) == api.VolumeDiffers {
+		return nil, rpc.AsError(err).
+			WithHint("to reuse the name, first remove the jobs that mount that volume, and run: orch volume rm %s", creation.Name)
+	} else if err != nil {
+		return nil, err
+	}
+	m.awaitDeletions(ctx, findDeletionWait, func(volume *record.Volume) bool { return volume.Key.Name == creation.Name })
+
+	req := rpc.RestoreDeletedRequest{Name: deleted.Name, As: creation.Name}
+	for _, at := range deleted.Snapshots {
+		if creation.At == nil || !at.After(*creation.At) {
+			req.At = at
+		}
+	}
+	if creation.At != nil && req.At.IsZero() {
+		return nil, api.Errorf(api.VolumeNotFound, "%s has no snapshot from that time or earlier", deleted.Name).
+			WithHint("to list its snapshots, run: orch volume history %s", deleted.Name)
+	}
+	if _, err := rpc.RestoreDeleted.Allow(restoreWait).Call(ctx, m.state.RPC, deleted.Node, req); err != nil {
+		return nil, err
+	}
+
+	m.waitForRecord(ctx, record.VolumeKey{Name: creation.Name, Engine: m.state.View().Node(deleted.Node).Engine()})
+	created, err := m.Volume(ctx, creation.Name)
+	if len(created) > 0 && !req.At.IsZero() {
+		created[0].Shows = &req.At
+	}
+	return created, err
+}

@@ -1,0 +1,119 @@
+package volumes
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/libp2p/go-libp2p/core/peer"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/core/effect"
+	"github.com/exitae337/orchestergo/peer/core/reason"
+	"github.com/exitae337/orchestergo/peer/core/volumes"
+	"github.com/exitae337/orchestergo/peer/core/world"
+	"github.com/exitae337/orchestergo/peer/internal/rpc"
+	"github.com/exitae337/orchestergo/peer/internal/state"
+	"github.com/exitae337/orchestergo/peer/volumes/snapshot"
+	"github.com/exitae337/orchestergo/peer/volumes/trash"
+)
+
+// A copy loses its snapshots when it becomes the primary. This file saves them first, while the tasks of a move or drain still run.
+
+// describeSnapshots tells the user what a transfer does to the snapshots on its target.
+func (mv *move) describeSnapshots(ctx context.Context, w *world.World, inventory transfer) {
+	engine := w.Node(mv.target.ID).Engine()
+	for _, name := range inventory.missing {
+		if !w.Index.HasReplica(name, engine) {
+			continue
+		}
+
+		plans, _ := mv.PlanVolumeDeletion(ctx, name) // without an answer, the user gets the warning
+		canSave := slices.ContainsFunc(plans, func(p api.VolumeDeletion) bool { return p.Engine == engine && p.KeepsSnapshots })
+		isFailover := len(inventory.lost) > 0
+		if canSave && !isFailover {
+			mv.addSideEffect(reason.New(reason.SavesSnapshots, name, mv.target.Name).String())
+		} else {
+			mv.addSideEffect(volumes.DescribeLostSnapshots(w, []string{name}, mv.target.ID))
+		}
+	}
+}
+
+// transferKeepingSnapshots runs one round of a move. Before the last round, it has the target save its snapshots.
+func (w *worker) transferKeepingSnapshots(ctx context.Context, e *effect.MigrateVolumes, target peer.ID) error {
+	send := w.migrateUnreplicated
+	if e.HasReplicas {
+		send = w.migrateReplicated
+	}
+	if err := send(ctx, e, target); err != nil || e.Last {
+		return err
+	}
+
+	began := time.Now()
+	saved, err := w.saveSnapshots(ctx, e)
+	if err != nil || !saved || time.Since(began) < time.Second {
+		return err
+	}
+
+	// Send what the tasks have written meanwhile, so that their downtime does not grow.
+	return send(ctx, e, target)
+}
+
+// saveSnapshots asks the target of a move to save the snapshots of its copies, and reports whether it has saved any.
+func (w *worker) saveSnapshots(ctx context.Context, e *effect.MigrateVolumes) (saved bool, _ error) {
+	view := w.state.View()
+	for _, name := range slices.Sorted(maps.Keys(e.Volumes)) {
+		if !view.Index.HasReplica(name, view.Node(e.To).Engine()) {
+			continue
+		}
+
+		resp, err := rpc.SaveSnapshots.Allow(restoreWait).Call(ctx, w.state.RPC, e.To, rpc.DeletionRequest{Name: name})
+		if err != nil && !rpc.IsUnknown(err) {
+			return false, fmt.Errorf("cannot save the snapshots of volume %s: %w", name, err)
+		}
+		saved = saved || resp.Saved
+	}
+	return saved, nil
+}
+
+// serveSaveSnapshots duplicates this node's copy of a volume, unless another copy reaches as far back. If the duplicate cannot be written,
+// the move proceeds without it.
+func (m *Manager) serveSaveSnapshots(ctx context.Context, req rpc.DeletionRequest) (resp rpc.SaveSnapshotsResponse, _ error) {
+	if !m.canCopy {
+		return resp, nil
+	}
+	own, err := m.replicator.Snapshots(ctx, req.Name)
+	if errors.Is(err, snapshot.ErrDamaged) {
+		return resp, nil
+	}
+	if err != nil || len(own) <= 1 { // the newest snapshot becomes the volume
+		return resp, err
+	}
+
+	w := m.state.View()
+	for _, other := range state.ListFromAll(ctx, m.state, rpc.ListSnapshots, rpc.VolumesRequest{Volumes: []string{req.Name}}, volumesIn) {
+		engine := w.Node(other.Node).Engine()
+		isOtherCopy := engine != w.Engine && w.Index.HasReplica(req.Name, engine)
+		if isOtherCopy && len(other.Past) > 1 && !other.Past[0].After(own[0]) {
+			return resp, nil
+		}
+	}
+
+	if err := m.prepareTrash(ctx); err != nil {
+		return resp, err
+	}
+	entry := trash.Entry{
+		Name:    trash.Name(req.Name, string(m.state.ID), time.Now()),
+		Volume:  req.Name,
+		Project: w.Index.ProjectOfVolume(req.Name),
+		Kind:    api.DeletedKindSnapshots,
+	}
+	err = m.replicator.SaveSnapshots(ctx, entry)
+	if err != nil && ctx.Err() == nil {
+		m.announce(req.Name, api.EventVolumeHistory, fmt.Sprintf("cannot save the snapshots before the move: %v", err))
+	}
+	return rpc.SaveSnapshotsResponse{Saved: err == nil}, ctx.Err()
+}

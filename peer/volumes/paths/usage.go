@@ -1,0 +1,42 @@
+package paths
+
+import (
+	"context"
+	"errors"
+	"io/fs"
+	"path/filepath"
+	"syscall"
+
+	"github.com/exitae337/orchestergo/api"
+)
+
+// DiskUsage returns the disk space allocated to the regular files under a directory.
+func DiskUsage(ctx context.Context, dir string) (api.Bytes, error) {
+	var total api.Bytes
+	err := filepath.Walk(dir, func(_ string, info fs.FileInfo, err error) error {
+		if errors.Is(err, fs.ErrNotExist) { // a running task may delete files during the walk
+			return nil
+		}
+		if err != nil {
+			return err
+		}
+
+		if info.Mode().IsRegular() {
+			total += allocatedSize(info)
+		}
+		return ctx.Err()
+	})
+	return total, err
+}
+
+// allocatedSize returns the disk space allocated to a file, divided among its hard links.
+func allocatedSize(info fs.FileInfo) api.Bytes {
+	stat, ok := info.Sys().(*syscall.Stat_t)
+	if !ok {
+		return 0
+	}
+
+	const blockSize = 512
+	links := max(1, int64(stat.Nlink))
+	return api.Bytes(stat.Blocks * blockSize / links)
+}

@@ -1,0 +1,132 @@
+package trash
+
+import (
+	"context"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/sirupsen/logrus"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/api/testkit"
+	"github.com/exitae337/orchestergo/runtime"
+	"github.com/exitae337/orchestergo/runtime/util/disk"
+)
+
+func TestIsLow(t *testing.T) {
+	const gib = 1 << 30
+	for room, want := range map[disk.Room]bool{
+		{Free: 9 * gib, Size: 50 * gib}:                               true,
+		{Free: 10 * gib, Size: 50 * gib}:                              false,
+		{Free: 19 * gib, Size: 1000 * gib}:                            true,
+		{Free: 20 * gib, Size: 1000 * gib}:                            false,
+		{Free: 40 * gib, Size: 50 * gib, FreeInodes: 9, Inodes: 1000}: true,
+		{}: false,
+	} {
+		if got := isLow(room); got != want {
+			t.Errorf("%+v: got %t, want %t", room, got, want)
+		}
+	}
+}
+
+// A node has a disk that is low while it has more than limit entries.
+type node struct {
+	t      *testing.T
+	dir    string
+	limit  int
+	events []string
+}
+
+func withNode(t *testing.T, test func(*node)) {
+	synctest.Test(t, func(t *testing.T) { test(&node{t: t, dir: t.TempDir(), limit: 9}) })
+}
+
+func (n *node) onDisk() (volumes []string) {
+	dirs, _ := os.ReadDir(filepath.Join(n.dir, runtime.EngineVolume, "orch-deleted"))
+	for _, dir := range dirs {
+		volume, _, _ := strings.Cut(dir.Name(), "@")
+		volumes = append(volumes, volume)
+	}
+	return volumes
+}
+
+func (n *node) open() *Bin {
+	return Open(Config{
+		Dir: filepath.Join(n.dir, "deleted"), Node: "n1", Log: logrus.New(),
+		Room: func(string) (disk.Room, error) {
+			return disk.Room{Size: 100, Free: int64(20 + n.limit - len(n.onDisk()))}, nil
+		},
+		Notify: func(volume string, _ api.EventType, _ string) { n.events = append(n.events, volume) },
+	})
+}
+
+func (n *node) add(volume string) (dir string) {
+	entry := Entry{Name: Name(volume, "engine", time.Now()), Volume: volume}
+	testkit.Must(n.t, n.open().Add(entry, runtime.VolumeFiles{Dir: filepath.Join(n.dir, volume, Data)}, func(entry *Entry) error {
+		dir = entry.Dir
+		return os.Mkdir(entry.Path(Data), 0o700)
+	}))
+	return dir
+}
+
+// wantAfter runs an agent for a time, and checks which volumes are left.
+func (n *node) wantAfter(uptime time.Duration, want string) {
+	n.t.Helper()
+	ctx, cancel := context.WithTimeout(n.t.Context(), uptime)
+	defer cancel()
+	n.open().Run(ctx)
+	if got := strings.Join(n.onDisk(), " "); got != want {
+		n.t.Fatalf("got %q on the disk, want %q", got, want)
+	}
+}
+
+func TestOnlyUptimeExpiresAnEntry(t *testing.T) {
+	withNode(t, func(n *node) {
+		n.add("db")
+		n.wantAfter(90*time.Minute, "db")
+		time.Sleep(365 * day) // to the next agent, this is a clock that has jumped
+		n.wantAfter(day-91*time.Minute, "db")
+		n.wantAfter(2*time.Minute, "")
+		if len(n.events) > 0 || !n.open().isEmpty() {
+			n.t.Errorf("got the events %q and the records %v, want none", n.events, n.open().all())
+		}
+	})
+}
+
+func TestLowDiskPurgesTheOldestFirst(t *testing.T) {
+	withNode(t, func(n *node) {
+		n.add("older")
+		n.wantAfter(time.Minute, "older")
+		n.add("newer")
+		n.limit = 1
+		n.wantAfter(time.Minute, "newer")
+		if got := strings.Join(n.events, " "); got != "older" {
+			n.t.Errorf("got events for %q, want one for older", got)
+		}
+	})
+}
+
+func TestInterruptedPurgeIsFinished(t *testing.T) {
+	withNode(t, func(n *node) {
+		dir := n.add("db")
+		testkit.Must(n.t, os.Rename(dir, dir+erasingSuffix))
+		if got := n.open().List(); len(got) > 0 {
+			n.t.Errorf("got %v, want nothing to restore", got)
+		}
+		n.wantAfter(time.Minute, "")
+	})
+}
+
+func TestRecordWaitsForItsDisk(t *testing.T) {
+	withNode(t, func(n *node) {
+		dir, away := n.add("db"), filepath.Join(n.dir, "unmounted")
+		testkit.Must(n.t, os.Rename(dir, away))
+		n.wantAfter(day+time.Hour, "")
+		testkit.Must(n.t, os.Rename(away, dir))
+		n.wantAfter(time.Minute, "")
+	})
+}
