@@ -130,7 +130,8 @@ func Choose[T Candidate](tasks []T, policy Policy) Choice[T] {
 
 	rand.Shuffle(len(options), func(i, j int) { options[i], options[j] = options[j], options[i] })
 	slices.SortFunc(options, func(a, b option[T]) int {
-		return cmp.Or(cmp.Compare(a.rank, b.rank), cmp.Compare(a.backlog, b.backlog), cmp.Compare(a.open, b.open), cmp.Compare(a.hops, b.hops))
+		return cmp.Or(cmp.Compare(a.rank, b.rank), cmp.Compare(a.backlog, b.backlog),
+			cmp.Compare(a.open, b.open), cmp.Compare(a.hops, b.hops))
 	})
 	return Choice[T]{options, best.answeredUpTo}
 }

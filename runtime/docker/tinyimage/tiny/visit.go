@@ -39,6 +39,7 @@ func visit(url string, transports []*http.Transport) error {
 		if err != nil {
 			return err
 		}
+		defer resp.Body.Close()
 
 		var task string
 		_, _ = fmt.Fscan(resp.Body, &task) // checkAnswer reports a broken body
@@ -63,7 +64,7 @@ func visit(url string, transports []*http.Transport) error {
 // openIdleSockets opens WebSockets that stay open until the program exits.
 func openIdleSockets(url string) error {
 	for range idleSockets {
-		socket, _, err := websocket.Dial(context.Background(), url, nil)
+		socket, _, err := websocket.Dial(context.Background(), url, nil) //nolint:bodyclose // the socket owns the body
 		if err != nil {
 			return err
 		}
