@@ -29,7 +29,8 @@ and waits for capacity. When --timeout expires, the command stops waiting but th
 continues. The default timeout begins again whenever the drain makes progress.
 
 Named volumes move with their tasks: the data is copied first, and the task is unavailable while
-the last changes are copied. The volumes of stopped, scheduled or completed jobs move too.
+the last changes are copied. The command waits until the task is ready again, and exits with
+code 5 if it fails. The volumes of stopped, scheduled or completed jobs move too.
 Tasks that write to host directories do not move: the command lists them and exits with code 5.
 With --force, data that has not moved stays on the node.
 
@@ -47,7 +48,17 @@ Specify nodes by name, short ID or unique ID prefix. Use self for the connected 
 		RunE: n.run,
 	}
 
+	// A task with little data may have left its node before the first poll, so the tasks are listed in advance.
+	var tasksBefore []api.Task
 	n.write = func(c console.Client, ctx context.Context, name string) (api.Node, error) {
+		if !detach && !force {
+			tasks, err := c.Tasks(ctx, api.TaskFilter{})
+			if err != nil {
+				return api.Node{}, err
+			}
+			tasksBefore = append(tasksBefore, tasks...)
+		}
+
 		var d api.Draining
 		if force {
 			d.Timeout = new(api.Duration)
@@ -79,7 +90,15 @@ Specify nodes by name, short ID or unique ID prefix. Use self for the connected 
 		if force { // the node ends the drain in time
 			w.Timeout = 0
 		}
-		return w.UntilDrained(ctx, node, force)
+
+		began := w.Now()
+		if err := w.UntilDrained(ctx, node, force); err != nil {
+			return err
+		}
+		if !w.RenewsTimeout && w.Timeout > 0 {
+			w.Timeout = max(time.Second, w.Timeout-w.Now().Sub(began))
+		}
+		return w.UntilBack(ctx, node, tasksBefore)
 	}
 	cmd.Flags().DurationVar(&timeout, "timeout", time.Hour, "maximum time to wait for each node; 0 waits forever")
 	cmd.Flags().BoolVar(&force, "force", false, "stop tasks that cannot move, immediately or after --timeout if set")

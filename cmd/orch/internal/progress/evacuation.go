@@ -57,8 +57,12 @@ func (e *evacuation) note(left []api.Task, now time.Time) {
 
 // isMonitored reports whether a task's replacement works, and only has to keep doing so.
 func isMonitored(task api.Task) bool {
-	works := task.State == api.Running && task.Unknown == "" && (task.Health == "" || task.Health == "healthy")
-	return works && task.Unproven && task.Serving != nil
+	return isWorking(task) && task.Unproven && task.Serving != nil
+}
+
+// isWorking reports whether a task runs, and has passed its health check if it has one.
+func isWorking(task api.Task) bool {
+	return task.State == api.Running && task.Unknown == "" && (task.Health == "" || task.Health == "healthy")
 }
 
 // isStuck reports whether only tasks and data remain that cannot move.
