@@ -73,9 +73,9 @@ const (
 	AlertCopyMissing  AlertKind = "copy_missing"   // a volume has fewer copies than its job specifies
 	AlertDataSetAside AlertKind = "data_set_aside" // data that may exist nowhere else was set aside and needs a user's decision
 	AlertDataFound    AlertKind = "data_found"     // a node has a volume of the same name with data from an earlier cluster
-	AlertDataLeft     AlertKind = "data_left"      // a task is running without the data it left in an anonymous volume on another node
+	AlertDataLeft     AlertKind = "data_left"      // a task is running without some of the data that it wrote
 	AlertCopyBlocked  AlertKind = "copy_blocked"   // a copy cannot become the primary, or a former primary cannot become a copy
-	AlertMoveStuck    AlertKind = "move_stuck"     // a volume that no task is using cannot be moved off its node
+	AlertMoveStuck    AlertKind = "move_stuck"     // a volume cannot be moved off its node
 	AlertFailedOver   AlertKind = "failed_over"    // a lost volume failed over to a copy, which lacks the most recent writes
 
 	AlertDataNotCopied AlertKind = "data_not_copied" // a task with volume copies has files in an anonymous volume, which is not copied

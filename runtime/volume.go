@@ -84,6 +84,8 @@ type VolumeFiles struct {
 	// Writers are the names of the running containers that may write to the volume, sorted. Those of other clusters count even if
 	// they only read it, so that nothing fills, replaces or removes it under them.
 	Writers []string
+	// WriterIDs has the container ID of each of the Writers, by name.
+	WriterIDs map[string]string
 }
 
 // BoundDir returns the host directory to which the volume's options bind it, or "" if the engine has chosen where its data are.

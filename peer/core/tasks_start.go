@@ -179,6 +179,7 @@ func (f *taskFlow) provision(job *api.Job, spec *runtime.Spec) error {
 	if err := f.tasks.checkDataUsable(f.start, f.Now); err != nil {
 		return err
 	}
+	missing := f.tasks.volumes.FindMissingAnonymous(f.Flow, f.job, f.start.Key)
 	if err := f.ensureDataRecorded(job, spec); err != nil {
 		return err
 	}
@@ -188,6 +189,7 @@ func (f *taskFlow) provision(job *api.Job, spec *runtime.Spec) error {
 		return err
 	}
 
+	f.tasks.volumes.NoteMissingAnonymous(f.start.Key, missing, f.Now)
 	f.tasks.mountAnonymous(f.start, spec, f.Now)
 	f.noteMounts(job.Driver, f.start.Key)
 	if err := f.Do(effect.Join{Job: *job, Spec: spec}); err != nil {

@@ -108,7 +108,12 @@ func (e *VolumeEngine) filesOfVolume(name string) (runtime.VolumeFiles, error) {
 	if _, err := os.Stat(dir); errors.Is(err, fs.ErrNotExist) {
 		return runtime.VolumeFiles{}, runtime.ErrNoDirectory
 	}
-	return runtime.VolumeFiles{Volume: v, Dir: dir, Writers: e.Writers(name)}, nil
+
+	files := runtime.VolumeFiles{Volume: v, Dir: dir, Writers: e.Writers(name), WriterIDs: map[string]string{}}
+	for _, writer := range files.Writers {
+		files.WriterIDs[writer] = writer // these containers are named by their IDs
+	}
+	return files, nil
 }
 
 // connect prepares the engine for a new agent with that --allow.

@@ -36,9 +36,8 @@ type inspector struct {
 	lostVolumes func(ctx context.Context, volumes []string) ([]string, error)
 	// findVolume is [Manager.findVolume]. It is nil if the node does not support volumes.
 	findVolume func(ctx context.Context, volume string) (*policy.Find, error)
-	// anonymousConditions returns the problems of this node's anonymous volumes (see [alerts.LeftData]). It is nil if the
-	// node does not support volumes.
-	anonymousConditions func(ctx context.Context, w *world.World) ([]alerts.Condition, error)
+	// checkAnonymous is [Manager.checkAnonymousVolumes]. It is nil if the node does not support volumes.
+	checkAnonymous func(ctx context.Context, w *world.World, last *anonymousCheck) []alerts.Condition
 
 	replicas, volumes, foundData, anonymous state.Poller
 
@@ -73,9 +72,9 @@ func (in *inspector) run(ctx context.Context, view func() *world.World) {
 	}
 
 	// Check for data in anonymous volumes that was left behind or is not copied.
-	if in.anonymousConditions != nil {
-		var nextQuery time.Time
-		check := func(w *world.World) []alerts.Condition { return in.checkAnonymousVolumes(ctx, w, &nextQuery) }
+	if in.checkAnonymous != nil {
+		last := &anonymousCheck{}
+		check := func(w *world.World) []alerts.Condition { return in.checkAnonymous(ctx, w, last) }
 		work.Go(func() { in.anonymous.Run(ctx, view, check) })
 	}
 
@@ -104,7 +103,7 @@ func (m *Manager) newInspector() *inspector {
 
 	if driver := state.DriverWith[runtime.VolumeDriver](m.state); driver != nil {
 		in.lostVolumes = driver.LostVolumes
-		in.anonymousConditions = m.anonymousConditions
+		in.checkAnonymous = m.checkAnonymousVolumes
 		in.findVolume = func(ctx context.Context, volume string) (*policy.Find, error) {
 			return m.findVolume(ctx, volume, alertScanLimit)
 		}

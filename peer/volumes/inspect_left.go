@@ -2,39 +2,79 @@ package volumes
 
 import (
 	"context"
+	"slices"
 	"time"
 
+	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/alerts"
+	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/volumes/policy"
 	"github.com/exitae337/orchestergo/peer/core/world"
 	"github.com/exitae337/orchestergo/peer/internal/state"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
+// anonymousCheck is the state of [Manager.checkAnonymousVolumes] between two rounds.
+type anonymousCheck struct {
+	nextQuery  time.Time
+	stranded   []policy.Stranded // as of the last query
+	found      []policy.Stranded // the stranded volumes that the engine had
+	conditions []alerts.Condition
+}
+
 // checkAnonymousVolumes is a rate-limited call of anonymousConditions, which finds the anonymous volumes that need an
-// alert. Before *nextQuery, or if the call fails, it returns the previous result. A successful call advances *nextQuery.
-func (in *inspector) checkAnonymousVolumes(ctx context.Context, w *world.World, nextQuery *time.Time) []alerts.Condition {
+// alert. If no call is due, or if the call fails, it returns the previous result.
+func (m *Manager) checkAnonymousVolumes(ctx context.Context, w *world.World, last *anonymousCheck) []alerts.Condition {
 	if !alerts.MayHaveLeftData(w) && len(alerts.UncopiedAnonymousVolumes(w)) == 0 {
+		*last = anonymousCheck{}
 		return nil
 	}
-	if time.Now().Before(*nextQuery) {
-		return in.anonymous.Conditions()
+
+	// Confirm a volume one round after it was reported, so that its alert has no gap.
+	for _, volume := range last.found {
+		if volume.Presence == record.PresenceUnknown && w.Stale == nil {
+			m.state.Update(func(c *core.Core) { c.Volumes.ConfirmStranded(volume, w.Now) })
+		}
+	}
+
+	stranded := policy.StrandedOn(w, w.Self)
+	if time.Now().Before(last.nextQuery) && slices.Equal(stranded, last.stranded) {
+		return last.conditions
 	}
 
 	ctx, cancel := context.WithTimeout(ctx, engineWait)
 	defer cancel()
-	found, err := in.anonymousConditions(ctx, w)
-	if err != nil {
-		return in.anonymous.Conditions()
+
+	next := anonymousCheck{nextQuery: time.Now().Add(queryInterval), stranded: stranded}
+	for _, volume := range stranded {
+		deleted, err := state.DriverWith[runtime.VolumeDriver](m.state).LostVolumes(ctx, []string{volume.Name})
+		if err != nil {
+			return last.conditions
+		}
+		if len(deleted) == 0 {
+			next.found = append(next.found, volume)
+		}
 	}
 
-	*nextQuery = time.Now().Add(queryInterval)
-	return found
+	var err error
+	next.conditions, err = m.anonymousConditions(ctx, w, next.found)
+	if err == nil {
+		*last = next
+	}
+	return last.conditions
+}
+
+// confirmIfStranded records that this node has an anonymous volume, so that a user's removal is not taken for a loss.
+func (m *Manager) confirmIfStranded(name string) {
+	w := m.state.View()
+	if volume, ok := policy.FindStranded(w, w.Self, name); ok {
+		m.state.Update(func(c *core.Core) { c.Volumes.ConfirmStranded(volume, w.Now) })
+	}
 }
 
 // anonymousConditions finds the anonymous volumes on this node that need an alert. There are two kinds: volumes that are
 // not copied to other nodes, and volumes that their task has left behind. Volumes without files are skipped.
-func (m *Manager) anonymousConditions(ctx context.Context, w *world.World) ([]alerts.Condition, error) {
+func (m *Manager) anonymousConditions(ctx context.Context, w *world.World, stranded []policy.Stranded) ([]alerts.Condition, error) {
 	var conditions []alerts.Condition
 	for _, fact := range alerts.UncopiedAnonymousVolumes(w) {
 		if m.hasNoFile(ctx, fact.Volume) {
@@ -59,12 +99,8 @@ func (m *Manager) anonymousConditions(ctx context.Context, w *world.World) ([]al
 		conditions = append(conditions, alerts.Condition{Fact: fact})
 	}
 
-	for _, volume := range policy.StrandedOn(w, w.Self) {
-		deleted, err := driver.LostVolumes(ctx, []string{volume.Name})
-		if err != nil {
-			return nil, err
-		}
-		if reported[volume.Name] || len(deleted) > 0 || m.hasNoFile(ctx, volume.Name) {
+	for _, volume := range stranded {
+		if reported[volume.Name] || m.hasNoFile(ctx, volume.Name) {
 			continue
 		}
 

@@ -17,6 +17,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/internal/rpc"
 	"github.com/exitae337/orchestergo/peer/internal/state"
 	"github.com/exitae337/orchestergo/peer/volumes/migrate"
+	"github.com/exitae337/orchestergo/runtime"
 )
 
 // diskTestWait is how long the target of a move may take for a test write. A slow disk may first have to finish another write.
@@ -53,7 +54,31 @@ func (w *worker) migrateVolumes(ctx context.Context, e *effect.MigrateVolumes) e
 
 	// The tasks stop next, and could not start on a target whose disk has failed too recently for its self-test.
 	_, err = rpc.CheckVolumes.Allow(diskTestWait).Call(ctx, w.state.RPC, e.To, rpc.CheckVolumesRequest{TestDisk: true})
+	if err != nil {
+		return err
+	}
+
+	e.Writers, err = w.writersToStop(ctx, e)
 	return err
+}
+
+// writersToStop lists the containers that would make the last round of a move fail if they still ran.
+func (m *Manager) writersToStop(ctx context.Context, e *effect.MigrateVolumes) (writers []effect.VolumeWriter, _ error) {
+	driver := state.DriverWith[runtime.FilesDriver](m.state)
+	for _, volume := range slices.Sorted(maps.Keys(e.Volumes)) {
+		if slices.Contains(e.InUse, volume) || slices.Contains(e.Existing, volume) {
+			continue
+		}
+
+		files, err := driver.VolumeFiles(ctx, volume)
+		if err != nil {
+			return nil, err
+		}
+		for _, name := range files.Writers {
+			writers = append(writers, effect.VolumeWriter{Volume: volume, Name: name, ID: files.WriterIDs[name]})
+		}
+	}
+	return writers, nil
 }
 
 // migrateUnreplicated runs one round of a move that cannot use copies on the target node.

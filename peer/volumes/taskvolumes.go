@@ -96,6 +96,8 @@ func (m *Manager) serveRemoveTaskVolume(ctx context.Context, req rpc.RemoveVolum
 		return rpc.Empty{}, api.Errorf(api.VolumeNotFound, "node %s has no volume %.80q", m.cfg.Name, req.Name)
 	}
 
+	m.confirmIfStranded(req.Name)
+
 	entry := local.Volumes[i]
 	if entry.Used {
 		return rpc.Empty{}, api.Errorf(api.VolumeInUse, "volume %s is used by %s", req.Name, entry.Jobs[0]).

@@ -51,7 +51,9 @@ func (d *Driver) VolumeFiles(ctx context.Context, name string) (out runtime.Volu
 			return runtime.HiddenError("volume " + name + " was created with a custom driver or options")
 		}
 		writers, err := runningUsers(ctx, conn, name, out.BoundDir(), d.isOfOther)
+		out.WriterIDs = map[string]string{}
 		for _, c := range writers {
+			out.WriterIDs[shownName(c)] = c.ID
 			out.Writers = append(out.Writers, shownName(c))
 		}
 		slices.Sort(out.Writers)

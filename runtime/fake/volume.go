@@ -33,7 +33,10 @@ func (d *Driver) MakeVolume(ctx context.Context, v api.Volume, made int64) (runt
 func (d *Driver) LostVolumes(ctx context.Context, names []string) ([]string, error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	return slices.DeleteFunc(slices.Clone(names), func(name string) bool { _, ok := d.volumes[name]; return ok }), ctx.Err()
+	return slices.DeleteFunc(slices.Clone(names), func(name string) bool {
+		_, ok := d.volumes[name]
+		return ok || strings.HasPrefix(name, "orch-") // task volumes exist only as names, and never vanish
+	}), ctx.Err()
 }
 
 // RemoveVolume deletes a volume, unless a container has it.

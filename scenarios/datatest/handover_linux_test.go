@@ -288,13 +288,25 @@ func TestFewerCopiesKeepTheLaterWritesOfAnEarlierHome(t *testing.T) {
 // A job that mounts the volume while the task stops makes the first handover fail. A promotion before that would delete the
 // snapshots of the copy.
 func TestFailedHandoverPromotesNoCopy(t *testing.T) {
+	t.Run("move", func(t *testing.T) { failHandover(t, (*cluster).writeAndReplicate) })
+	t.Run("fallback", func(t *testing.T) { failHandover(t, (*cluster).setBackBehindReplicas) })
+}
+
+// failHandover moves the task to its copy, whose files prepare returns.
+func failHandover(t *testing.T, prepare func(*cluster) files) {
 	inCluster(t, setup{machines: 3, copies: 1}, func(c *cluster) {
-		want, primary, holder := c.writeAndReplicate(), c.primary(), c.holders()[0]
+		primary, holder := c.primary(), c.holders()[0]
+		want := prepare(c)
 		primary.SetEngineFaults(peertest.EngineFaults{Delay: 500 * time.Millisecond})
 		c.must(c.orch("move db.0 %s", holder))
 		c.catch("the task stops", 50*time.Millisecond, func() bool { return c.task().State == api.Stopping })
 
-		c.must(c.runBeside("backup", ""))
+		reader := api.NewJob()
+		reader.Name, reader.Image, reader.Volumes = "backup", "backup", []api.Volume{c.mount()}
+		reader.Volumes[0].ReadOnly = true
+		_, err := c.service().Submit(c.t.Context(), reader, api.WriteOptions{})
+		c.must(err)
+
 		c.catch("the task has stopped", 50*time.Millisecond, func() bool { return c.writer() == nil })
 		c.catch("the task runs again", 50*time.Millisecond, func() bool {
 			if got := c.filesOn(holder, volume); len(got) > 0 {

@@ -228,6 +228,8 @@ volumes: {app: {external: true}}`
 			t.Errorf("got %q, want %q", got, want)
 		}
 
+		r.wantAlert(api.AlertMoveStuck, "already has a different volume named app")
+
 		r.must("move shop-backup.0 n1")
 		r.awaitTask("shop-db", 1)
 		if got, want := r.read(1, "app"), "current"; got != want {

@@ -15,6 +15,7 @@ import (
 // A task whose only data is in anonymous volumes is replaced while its node is unreachable. Either
 // the replacement continues without the original's data, or the original is reclaimed without the
 // replacement's. The node with the unused volumes reports them as [LeftData] if they have files.
+// Until that node has found them, the alert follows from the task's record alone.
 
 // MayHaveLeftData reports whether this node should look for anonymous volumes that tasks have left.
 func MayHaveLeftData(w *world.World) bool {
@@ -61,6 +62,8 @@ func leftDataEvents(in Input) []Event {
 	byJob := map[string]Event{}
 	addDataLeftByMoves(in.World, byJob)
 	addDataLeftByRepairs(in, byJob)
+	addUnconfirmedLosses(in.World, byJob)
+	addStaleWrites(in.World, byJob)
 	addOldDirectories(in.World, byJob)
 	return slices.Collect(maps.Values(byJob))
 }
@@ -96,6 +99,58 @@ func addDataLeftByRepairs(in Input, byJob map[string]Event) {
 		if counts[name] > 1 {
 			event.Alert.Message = reason.Join(reason.New(reason.MoreStranded, counts[name]).String(), event.Alert.Message)
 			byJob[name] = event
+		}
+	}
+}
+
+// addUnconfirmedLosses stores in byJob the latest event about lost volumes that no node reports, because
+// their node is down or no longer has them. A later report of such a volume is the same event.
+func addUnconfirmedLosses(w *world.World, byJob map[string]Event) {
+	for _, volume := range policy.UnconfirmedStranded(w) {
+		name := volume.Slot.Job
+		if volume.At.UnixMilli() <= byJob[name].At {
+			continue
+		}
+
+		code := reason.StrandedNotFound
+		if volume.Presence == record.PresenceUnknown && !w.Node(volume.Node).Up() {
+			code = reason.StrandedUnreachable
+		}
+
+		message := reason.New(code, volume.Slot, volume.Path, volume.Name, w.NameOf(volume.Node))
+		alert := newJobAlert(api.AlertDataLeft, w.Job(name), volume.At, message, reason.RunVolumes)
+		alert.Node = w.NameOf(volume.Node)
+		alert.Task = volume.Slot.String()
+		byJob[name] = newEvent(alert, name, volume.At.UnixMilli())
+	}
+}
+
+// addStaleWrites stores in byJob the latest event about volumes and directories that a task used on a stale node.
+func addStaleWrites(w *world.World, byJob map[string]Event) {
+	for _, node := range slices.Sorted(maps.Keys(w.Index.StaleWrites)) {
+		writes := policy.StaleWritesOn(w, node)
+		for _, write := range writes {
+			job := w.Job(write.Job)
+			if job == nil || job.Removed || !w.Node(node).IsMember() || write.At.UnixMilli() <= byJob[write.Job].At {
+				continue
+			}
+
+			var sources reason.List
+			for _, other := range writes {
+				if other.Job == write.Job {
+					sources = append(sources, other.Source)
+				}
+			}
+
+			slot := job.Slot(write.Slot)
+			message := reason.New(reason.StaleWrites, slot, sources, w.NameOf(node), timestamp(write.At))
+			alert := newJobAlert(api.AlertDataLeft, job, write.At, message, reason.RunDismiss)
+			if !record.IsPath(write.Source) {
+				alert.Message = reason.Join(alert.Message, reason.New(reason.HintFindFiles, w.NameOf(node), write.Source).String())
+			}
+			alert.Node = w.NameOf(node)
+			alert.Task = slot.String()
+			byJob[write.Job] = newEvent(alert, write.Job, write.At.UnixMilli())
 		}
 	}
 }

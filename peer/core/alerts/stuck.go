@@ -1,6 +1,7 @@
 package alerts
 
 import (
+	"slices"
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
@@ -19,7 +20,43 @@ func stuckDataAlerts(in Input) (out []api.Alert) {
 				out = append(out, blockedCopyAlert(w, volume, why))
 			}
 		}
-		out = append(out, stuckMoveAlerts(w, name)...)
+		out = append(out, stuckMoveAlerts(in, name)...)
+	}
+	return append(out, stuckAnonymousAlerts(w)...)
+}
+
+// stuckAnonymousAlerts returns an alert for each job with a task that keeps running on its node, because the move
+// of its anonymous volumes fails. A drain reports its own obstacles.
+func stuckAnonymousAlerts(w *world.World) (out []api.Alert) {
+	firstByJob := map[string]*record.AnonymousSet{}
+	for key, set := range w.Index.Anonymous {
+		if set.Error == "" || set.GivenUp {
+			continue
+		}
+
+		job := activeJob(w, key.Job)
+		node := w.Node(set.Node)
+		if job == nil || !node.IsSound() || node.IsEvacuating() || !w.IsActiveOn(job.Slot(key.Slot), set.Engine) {
+			continue
+		}
+		if first := firstByJob[key.Job]; first == nil || key.Slot < first.Key.Slot {
+			firstByJob[key.Job] = set
+		}
+	}
+
+	for name, set := range firstByJob {
+		job := w.Job(name)
+		if !hasLasted(w, job.UpdatedAt, placeGrace) || len(misplacedAlerts(w, job)) > 0 {
+			continue
+		}
+
+		slot := job.Slot(set.Key.Slot)
+		message := reason.New(reason.AnonymousMoveStuck, slot, w.NameOf(set.Node), status.WhyAnonymousStuck(w, job, slot, set))
+		alert := newJobAlert(api.AlertMoveStuck, job, time.Time{}, message, reason.RunTasks)
+		alert.ID = ID(alert.Kind, "job", name) // a volume may have the name of the job
+		alert.Node = w.NameOf(set.Node)
+		alert.Task = slot.String()
+		out = append(out, alert)
 	}
 	return out
 }
@@ -39,13 +76,19 @@ func blockedCopyAlert(w *world.World, volume *record.Volume, why *reason.Reason)
 }
 
 // stuckMoveAlerts returns an alert if the named volume's primary should move to another node but cannot.
-func stuckMoveAlerts(w *world.World, name string) []api.Alert {
+func stuckMoveAlerts(in Input, name string) []api.Alert {
+	w := in.World
 	primary := w.PrimaryOf(name)
 	if primary == nil {
 		return nil
 	}
 	slot, why := status.WhyVolumeMoveStuck(w, primary)
 	if why == nil {
+		// Each retry clears the error while it runs.
+		i := slices.IndexFunc(in.Previous, func(alert api.Alert) bool { return alert.Kind == api.AlertMoveStuck && alert.Volume == name })
+		if task := w.AssignmentOf(slot); i >= 0 && task != nil && task.MigrationProgress != "" {
+			return in.Previous[i : i+1]
+		}
 		return nil
 	}
 

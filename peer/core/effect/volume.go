@@ -102,4 +102,9 @@ type MigrateVolumes struct {
 	// Newer says that the target's copies have data that this node never sent, and were left alone. It is valid after an error
 	// too.
 	Newer bool
+	// Writers lists the containers that have to stop before the last pass. It is not set by that pass.
+	Writers []VolumeWriter
 }
+
+// A VolumeWriter is a running container that may write to a volume.
+type VolumeWriter struct{ Volume, Name, ID string }

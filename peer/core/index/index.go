@@ -45,6 +45,8 @@ type Index struct {
 	Reserved map[api.NodeID]Reserved
 	// Pins has the records that tie slots to the nodes with their data, including tombstones.
 	Pins map[record.PinKey]*record.Pin
+	// StaleWrites has each node's record of writes to its leftovers, including tombstones.
+	StaleWrites map[api.NodeID]*record.StaleWrites
 	// Anonymous has the records of the anonymous volumes of slots, including tombstones.
 	Anonymous map[record.PinKey]*record.AnonymousSet
 	// VolumeRecords has the record of each named volume on each engine, including tombstones.
@@ -122,6 +124,7 @@ var stores = byPrefix(
 	newStore(record.RequestLogKind, (*Index).requestLog, (*Index).setRequestLog),
 	newStore(record.IsolationKind, (*Index).isolation, (*Index).setIsolation),
 	inMap(record.PinKind, func(x *Index) *map[record.PinKey]*record.Pin { return &x.Pins }),
+	inMap(record.StaleWritesKind, func(x *Index) *map[api.NodeID]*record.StaleWrites { return &x.StaleWrites }),
 	inMap(record.AnonymousKind, func(x *Index) *map[record.PinKey]*record.AnonymousSet { return &x.Anonymous }),
 	inMap(record.SecretKind, func(x *Index) *map[string]*record.Secret { return &x.Secrets }),
 	inMap(record.DeployedKind, func(x *Index) *map[record.DeployedKey]*record.Deployed { return &x.Deployed }),

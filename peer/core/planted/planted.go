@@ -148,6 +148,7 @@ const (
 	IgnoresPools          // places any job on a dedicated node
 	IgnoresForeignWriters // starts a service although a container that orch did not start runs it on the same data
 	AssumesNoWriters      // takes a failed search for such containers to mean that there are none
+	StopsForBlockedMove   // stops a task for a move although its volume has another writer or cannot be sent
 	IgnoresMissingNetwork // ranks a node without a task network like any other; the tests of package peer catch this one
 
 	// Autoscaling.

@@ -8,6 +8,7 @@ const (
 		"orch move %s NODE"
 	UpgradeToMove    Code = "node %s runs an older version of orch that cannot move these volumes: upgrade the node"
 	TargetUnsuitable Code = "job %s is not meant to run there (%s: %s)"
+	WriterBlocksMove Code = "container %s is still writing to volume %s"
 	WillMoveAgain    Code = "node %s is draining or leaving, so the task will move again when possible; " +
 		"to keep it there, run: orch node resume %[1]s"
 )
@@ -32,9 +33,13 @@ const (
 const (
 	CopyInUse Code = "container %s on node %s is using volume %s, which blocks failover to the copy on that node: " +
 		"stop the container"
-	DemotionFails     Code = "volume %s on node %s is no longer the primary but cannot be converted to a copy"
-	MoveStuck         Code = "volume %s, used by job %s, cannot move off node %s: %s"
-	PartitionLeftData Code = "%s ran twice during a network partition and now uses the data on node %s. " +
+	DemotionFails Code = "volume %s on node %s is no longer the primary but cannot be converted to a copy"
+	MoveStuck     Code = "volume %s, used by job %s, cannot move off node %s: %s"
+	StaleWrites   Code = "%s also ran with %s on node %s (at %s), which had lost contact with the cluster; " +
+		"the current data lacks what it wrote there"
+	HasStaleWrites     Code = "may have writes that the current data lacks: job %s still used it at %s"
+	AnonymousMoveStuck Code = "%s cannot move off node %s with its anonymous volumes: %s"
+	PartitionLeftData  Code = "%s ran twice during a network partition and now uses the data on node %s. " +
 		"The other instance's writes to %s on node %s are in volume %s on that node"
 )
 
@@ -57,11 +62,16 @@ const (
 	AnonymousLeft    Code = "%s started on node %s without its anonymous volumes (%s), which stay on node %s: %s"
 
 	StrandedData    Code = "%s was restarted without its data at %s, which is in volume %s on node %s"
-	StrandedNote    Code = "%s of %s, with data that the task lost when it changed nodes; %s"
+	StrandedNote    Code = "%s of %s, with data that the task has lost; %s"
 	MoreStranded    Code = "%d volumes of this job were left behind in all"
 	HintResume      Code = "to switch back to that data and leave the current data behind, run: orch move %s %s --without-data"
 	HintFindFiles   Code = "to locate the files, run on node %s: docker volume inspect %s"
 	ResumesStranded Code = "uses the data that it left at %s on node %s, unless that volume was removed"
+
+	StrandedUnreachable Code = "%s was restarted without its data at %s, which was in volume %s on node %s; that node is unreachable"
+	StrandedNotFound    Code = "%s was restarted without its data at %s: volume %s has not been found on node %s"
+	HintLeaveAnonymous  Code = "to start the task with empty anonymous volumes, run: orch move %s NODE --without-data"
+	HintImageChanged    Code = "the image no longer declares that path as a VOLUME: deploy the previous image, or mount the volume by name"
 )
 
 // What a dry run and the alerts say about anonymous volumes.

@@ -30,9 +30,13 @@ type AnonymousSet struct {
 	WithoutData bool       `json:"without_data,omitempty"` // that move sends nothing
 	Error       string     `json:"error,omitempty"`        // why the volumes keep failing to migrate
 	GivenUp     bool       `json:"given_up,omitempty"`     // Node has stopped trying, and the task may start elsewhere without them
+	// TransferFails says that Error concerns the data, so that the task could move without it.
+	TransferFails bool `json:"transfer_fails,omitempty"`
+	// MoveFor is the incarnation of the service for which MoveTo was requested, or 0 if that is unknown.
+	MoveFor int64 `json:"move_for,omitempty"`
 
 	LeftBehind *LeftVolumes `json:"left,omitempty"` // what the task had to leave behind when it came to Node
-	// Stranded lists the volumes that the task has lost in changes of node, oldest first. Only their
+	// Stranded lists the volumes that the task has lost, oldest first. Only their
 	// nodes know whether they still exist. Versions up to 0.6.0 drop the list.
 	Stranded []StrandedVolume `json:"stranded,omitempty"`
 
@@ -61,7 +65,7 @@ type LeftVolumes struct {
 	At    time.Time  `json:"at"`
 }
 
-// A StrandedVolume is an anonymous volume whose task continued on another node without its data,
+// A StrandedVolume is an anonymous volume whose task continued without its data,
 // although no user asked for that.
 type StrandedVolume struct {
 	Node api.NodeID `json:"node"`
@@ -71,7 +75,19 @@ type StrandedVolume struct {
 	// OfReplacement says that a second instance, such as a temporary replacement, wrote the volume
 	// while the task kept running.
 	OfReplacement bool `json:"replacement,omitempty"`
+	// Presence is dropped by versions up to 0.7.0.
+	Presence Presence `json:"presence,omitempty"`
 }
+
+// Presence says whether the node of a [StrandedVolume] has seen that volume since its task lost it.
+type Presence string
+
+// The values of [Presence].
+const (
+	PresenceConfirmed Presence = ""        // the node reports the volume for as long as it has files
+	PresenceUnknown   Presence = "unknown" // the node has been down, or has not found the volume
+	PresenceMissing   Presence = "missing" // the volume had vanished; its name may now belong to a new one
+)
 
 // AnonymousKind declares the records av/JOB/SLOT. A restored cluster has other nodes, so a restore drops them.
 var AnonymousKind = declare(Kind[PinKey, *AnonymousSet]{
@@ -146,7 +162,7 @@ func (s *AnonymousSet) VolumeAt(path string) (AnonymousVolume, bool) {
 // node, or "".
 func (s *AnonymousSet) LastStranded(node api.NodeID, path string) string {
 	for _, volume := range slices.Backward(s.Stranded) {
-		if volume.Node == node && volume.Path == path {
+		if volume.Node == node && volume.Path == path && volume.Presence != PresenceMissing {
 			return volume.Name
 		}
 	}

@@ -86,6 +86,8 @@ type Volume struct {
 
 	// MigrateTo is the node to which a user moves the volume's tasks. This volume stays the primary until its data is there too.
 	MigrateTo api.NodeID `json:"to,omitempty"`
+	// MigrateFor is the incarnation of the newest service that mounted the volume when that move was requested, or 0.
+	MigrateFor int64 `json:"to_for,omitempty"`
 	// OnConflict says what that move does if MigrateTo has other data under the volume's name.
 	OnConflict ConflictRule `json:"to_conflict,omitempty"`
 	// AcceptDamaged says that the user was told that the copy on MigrateTo is damaged, and wants it if there is no other

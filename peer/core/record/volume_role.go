@@ -111,6 +111,7 @@ func (v *Volume) Promote(priority int) {
 	v.Lost = false
 	v.LeftAt = time.Time{}
 	v.MigrateTo = ""
+	v.MigrateFor = 0
 	v.OnConflict = ""
 	v.AcceptDamaged = false
 	v.AwaitsDemotion = false

@@ -29,7 +29,7 @@ func fillAnonymousVolumes(w *world.World, task *api.Task, job *record.Job, key r
 		if set.MoveTo != "" {
 			task.Stays = reason.New(reason.NotMigratedYet, w.NameOf(set.MoveTo), set.Error, key, source).String()
 		} else if awaitsMove {
-			task.Stays = reason.New(reason.CannotMove, set.Error).String()
+			task.Stays = reason.New(reason.CannotMove, WhyAnonymousStuck(w, job, key, set)).String()
 		}
 	}
 
@@ -37,8 +37,17 @@ func fillAnonymousVolumes(w *world.World, task *api.Task, job *record.Job, key r
 	awaitsStart := shouldRun && task.State == api.Pending
 	if awaitsStart && awaitsMove {
 		why := reason.New(reason.AwaitsAnonymousCopy, reason.List(set.Paths()), source)
-		task.Reason = reason.Join(why.String(), set.Error)
+		task.Reason = reason.Join(why.String(), WhyAnonymousStuck(w, job, key, set))
 	}
+}
+
+// WhyAnonymousStuck returns the error that keeps a slot's anonymous volumes from moving, or "". If only the transfer
+// is in the way, it adds how to move the task without them.
+func WhyAnonymousStuck(w *world.World, job *record.Job, key record.SlotKey, set *record.AnonymousSet) string {
+	if set.Error == "" || !set.TransferFails || w.Holders(job, key) != nil {
+		return set.Error
+	}
+	return reason.Join(set.Error, reason.New(reason.HintLeaveAnonymous, key).String())
 }
 
 // describeVolumesLeftOn returns a message for each task that leaves anonymous volumes behind on a draining or leaving

@@ -115,7 +115,7 @@ func whyVolumeStays(w *world.World, node *world.Node, volume *record.Volume, key
 }
 
 // WhyVolumeMoveStuck explains why a primary volume is not leaving its node despite a drain or a user's move. It also returns a task
-// that needs the volume. The reason is nil if nothing is stuck, or if an active task on the node uses the volume and so
+// that needs the volume. The reason is nil if nothing is stuck, or if a drain waits for an active task, which
 // reports its own reason.
 func WhyVolumeMoveStuck(w *world.World, volume *record.Volume) (record.SlotKey, *reason.Reason) {
 	node := w.Node(w.NodeOfVolume(volume))
@@ -129,6 +129,11 @@ func WhyVolumeMoveStuck(w *world.World, volume *record.Volume) (record.SlotKey, 
 	}
 
 	slots := policy.Moves(w).SlotsNeeding(volume)
+	for _, key := range slots {
+		if movedByUser && w.IsActiveOn(key, volume.Key.Engine) {
+			return key, reason.FromText(w.AssignmentOf(key).MigrationError)
+		}
+	}
 	if len(slots) == 0 || anyActiveOn(w, slots, node) {
 		return record.SlotKey{}, nil
 	}

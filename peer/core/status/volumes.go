@@ -64,6 +64,12 @@ func toAPIVolume(w *world.World, volume *record.Volume, jobs []string) api.Volum
 		entry.Reason = describeVolumeProblem(w, volume, node, entry)
 	}
 	entry.Reason = reason.Join(entry.Reason, replicationFaultOf(w, volume))
+
+	for _, write := range policy.StaleWritesOn(w, node.ID) {
+		if write.Source == name {
+			entry.Reason = reason.Join(entry.Reason, reason.New(reason.HasStaleWrites, write.Job, write.At.Format(time.RFC3339)).String())
+		}
+	}
 	return entry
 }
 

@@ -2,6 +2,7 @@ package volumes
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 	"time"
 
@@ -122,7 +123,7 @@ func (m *Manager) nextAnonymousRecord(
 	if old.Exists() && old.Node != m.self {
 		next.LeftBehind = describeLeftBehind(w, old, next)
 	}
-	next.Stranded = strandedAfterStart(w, old, next, task)
+	next.Stranded = strandedAfterStart(w, old, next, task, spec)
 	return next
 }
 
@@ -283,6 +284,11 @@ func (m *Manager) recordMissedAnonymous(now time.Time) {
 			container.State = runtime.Exited // the listing may be older than the handover
 		}
 		m.RecordAnonymous(task, &container.Container, now)
+
+		set := m.index.Anonymous[task.Key.PinKey()]
+		if container.State == runtime.Running && set.Exists() && set.Node == m.self && !m.host.Busy(task.Key) {
+			m.unsentContainers[set.Key] = container.ID
+		}
 	}
 }
 
@@ -304,6 +310,8 @@ func (m *Manager) taskToRecord(container action.Container) *record.Assignment {
 // ForgetAnonymous deletes the records of anonymous volumes whose jobs are gone. It must be called only once this node
 // knows all jobs, because an unknown job counts as removed.
 func (m *Manager) ForgetAnonymous(w *world.World) {
+	maps.DeleteFunc(m.unsentContainers, func(key record.PinKey, _ string) bool { return !m.index.Anonymous[key].Exists() })
+
 	var orphans []*record.AnonymousSet
 	for key, set := range m.index.Anonymous {
 		if set.Removed || !m.isOrphan(set) {

@@ -4,22 +4,30 @@ import (
 	"slices"
 	"time"
 
+	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core/action"
+	"github.com/exitae337/orchestergo/peer/core/effect"
+	"github.com/exitae337/orchestergo/peer/core/flow"
 	"github.com/exitae337/orchestergo/peer/core/planted"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/volumes/policy"
 	"github.com/exitae337/orchestergo/peer/core/world"
+	"github.com/exitae337/orchestergo/runtime"
 )
 
-// This file records the anonymous volumes that a task leaves behind when it changes nodes.
+// This file records the anonymous volumes that a task loses: on another node, to a new image, or because
+// they have vanished.
 
 // maxStranded is how many stranded volumes a slot's record remembers.
 const maxStranded = 16
 
+// sameLossWithin is for how long a volume that is found missing again counts as the same loss.
+const sameLossWithin = 10 * time.Minute
+
 // strandedAfterStart lists a slot's stranded volumes once its task runs with the volumes in next.
 // The slot's previous record, old, may be nil.
-func strandedAfterStart(w *world.World, old, next *record.AnonymousSet, task *record.Assignment) []record.StrandedVolume {
+func strandedAfterStart(w *world.World, old, next *record.AnonymousSet, task *record.Assignment, spec *api.Job) []record.StrandedVolume {
 	if !old.Exists() || old.Project != next.Project {
 		return nil
 	}
@@ -31,19 +39,125 @@ func strandedAfterStart(w *world.World, old, next *record.AnonymousSet, task *re
 	// that has recorded the attempt itself has run it too, on the other side of a partition.
 	stranded := stillStranded(old, next)
 	hadRival := old.Epoch >= task.OwnedSince() && record.WriterID(old.Stamp) == old.Node
-	if old.Node == next.Node || (!old.Predates(task) && !hadRival) {
-		return stranded
+	changedNode := old.Node != next.Node && (old.Predates(task) || hadRival)
+	ranTwice := changedNode && old.Incarnation == next.Incarnation && (hadRival || task.OwnedSince() < old.Epoch)
+
+	for _, volume := range old.Volumes {
+		replaced := changedNode && wasReplaced(volume, old, next)
+		if !replaced && !isDroppedByImage(volume, old, next, spec) {
+			continue
+		}
+
+		// Only the volume's node can tell whether it has files, and that node may never return.
+		entry := strand(old, volume, w.Now)
+		entry.OfReplacement = ranTwice
+		if changedNode && !ranTwice {
+			entry.Presence = record.PresenceUnknown
+		}
+		stranded = appendStranded(stranded, entry)
+	}
+	return stranded
+}
+
+// isDroppedByImage reports whether a task no longer mounts a volume only because its new image lacks that VOLUME.
+// Unlike a change of the job's mounts, this is unknown before the start, so no command has warned of it.
+func isDroppedByImage(volume record.AnonymousVolume, old, next *record.AnonymousSet, spec *api.Job) bool {
+	if volume.Unmounted || volume.Name == "" || !volume.DeclaredByImage || old.Incarnation != next.Incarnation {
+		return false
 	}
 
-	ranTwice := old.Incarnation == next.Incarnation && (hadRival || task.OwnedSince() < old.Epoch)
-	for _, volume := range old.Volumes {
-		if wasReplaced(volume, old, next) {
-			stranded = append(stranded, record.StrandedVolume{
-				Node: old.Node, Path: volume.Path, Name: volume.Name, At: w.Now.UTC(), OfReplacement: ranTwice,
-			})
+	current, recorded := next.VolumeAt(volume.Path)
+	return (!recorded || current.Unmounted) && spec.Keeps(volume.Storage()) && !spec.Mounts(volume.Name)
+}
+
+// strand describes one of the set's volumes as lost at that time.
+func strand(set *record.AnonymousSet, volume record.AnonymousVolume, now time.Time) record.StrandedVolume {
+	return record.StrandedVolume{Node: set.Node, Path: volume.Path, Name: volume.Name, At: now.UTC()}
+}
+
+// appendStranded returns a new list that ends with the entry, and forgets the oldest one if necessary.
+func appendStranded(list []record.StrandedVolume, entry record.StrandedVolume) []record.StrandedVolume {
+	list = append(slices.Clone(list), entry)
+	return list[max(0, len(list)-maxStranded):]
+}
+
+// FindMissingAnonymous lists the recorded anonymous volumes of a starting task that have vanished from this node, as a
+// step of the caller's flow. The engine would silently create them again.
+func (m *Manager) FindMissingAnonymous(f *flow.Flow, job *record.Job, key record.SlotKey) []string {
+	if recorded := m.index.Anonymous[key.PinKey()]; !recorded.Exists() || recorded.Engine != m.engine {
+		return nil
+	}
+	set := m.host.World(f.Now).MountedAnonymous(job, key)
+	if set == nil {
+		return nil
+	}
+
+	named := m.ExpectedVolumes(key.Job, []int{key.Slot})
+	find := &effect.FindVolumes{Driver: job.Spec.Driver, Names: named}
+	for _, volume := range set.Volumes {
+		// The driver also reports a volume as lost if Docker has named it, and the node does not allow host mounts.
+		if volume.Named || runtime.IsTaskVolumeName(volume.Name, key.Job, key.Slot) {
+			find.Names = append(find.Names, volume.Name)
 		}
 	}
-	return stranded[max(0, len(stranded)-maxStranded):]
+	if len(find.Names) == 0 || f.Do(find) != nil {
+		return nil // an error is no evidence of a loss
+	}
+	if len(intersection(named, find.Lost)) > 0 {
+		return nil // the task will not start, and its disk may return
+	}
+	return find.Lost
+}
+
+// NoteMissingAnonymous records that a task is about to start without the named anonymous volumes.
+func (m *Manager) NoteMissingAnonymous(key record.SlotKey, names []string, now time.Time) {
+	set := m.index.Anonymous[key.PinKey()]
+	if len(names) == 0 || !set.Exists() || set.Engine != m.engine || m.bug == planted.HidesLeftVolumes {
+		return
+	}
+	m.putStranded(set, withMissing(set.Stranded, set, names, now), now)
+}
+
+// withMissing adds the named volumes of the set to a list of stranded volumes, as vanished.
+func withMissing(list []record.StrandedVolume, set *record.AnonymousSet, names []string, now time.Time) []record.StrandedVolume {
+	for _, volume := range set.Volumes {
+		// A start that keeps failing finds the same volume missing each time.
+		isListed := slices.ContainsFunc(list, func(left record.StrandedVolume) bool {
+			return left.Presence == record.PresenceMissing && left.Name == volume.Name && now.Sub(left.At) < sameLossWithin
+		})
+		if !isListed && slices.Contains(names, volume.Name) {
+			entry := strand(set, volume, now)
+			entry.Presence = record.PresenceMissing
+			list = appendStranded(list, entry)
+		}
+	}
+	return list
+}
+
+// ConfirmStranded records that this node has found a stranded volume. From then on, its alert depends on the node's reports.
+func (m *Manager) ConfirmStranded(found policy.Stranded, now time.Time) {
+	set := m.index.Anonymous[found.Slot.PinKey()]
+	if !set.Exists() {
+		return
+	}
+
+	list := slices.Clone(set.Stranded)
+	if i := slices.Index(list, found.StrandedVolume); i >= 0 {
+		list[i].Presence = record.PresenceConfirmed
+	}
+	m.putStranded(set, list, now)
+}
+
+// putStranded replaces the stranded volumes of a slot's record, if they differ.
+func (m *Manager) putStranded(set *record.AnonymousSet, list []record.StrandedVolume, now time.Time) {
+	if slices.Equal(list, set.Stranded) {
+		return
+	}
+
+	next := *set
+	next.Stranded = list
+	next.Stamp = m.writer.NextStamp(set.Stamp)
+	m.host.Put(next.Record, now)
 }
 
 // recordLosingInstance records the volumes of a local container as stranded if it ran while another
@@ -52,7 +166,12 @@ func strandedAfterStart(w *world.World, old, next *record.AnonymousSet, task *re
 func (m *Manager) recordLosingInstance(container action.Container, now time.Time) {
 	key := container.Key()
 	task := m.index.Slot(key)
-	if task == nil || task.Owner() == m.self || container.Labels.Epoch < task.OwnedSince() {
+	if task == nil || task.Owner() == m.self {
+		return
+	}
+
+	// Epochs show no overlap if the other side has also moved the task.
+	if container.Labels.Epoch < task.OwnedSince() && m.unsentContainers[key.PinKey()] != container.ID {
 		return
 	}
 	if container.StartedAt.IsZero() || m.bug == planted.HidesLeftVolumes {
@@ -74,10 +193,7 @@ func (m *Manager) recordLosingInstance(container action.Container, now time.Time
 		return
 	}
 
-	next := *set
-	next.Stranded = slices.Concat(set.Stranded, added)
-	next.Stamp = m.writer.NextStamp(set.Stamp)
-	m.host.Put(next.Record, now)
+	m.putStranded(set, slices.Concat(set.Stranded, added), now)
 }
 
 // newlyStranded lists the volumes of a losing instance that the winner's record neither uses nor lists.
@@ -87,9 +203,9 @@ func newlyStranded(lost, winner *record.AnonymousSet, now time.Time) (added []re
 			return left.Node == lost.Node && left.Name == volume.Name
 		})
 		if !isListed && wasReplaced(volume, lost, winner) {
-			added = append(added, record.StrandedVolume{
-				Node: lost.Node, Path: volume.Path, Name: volume.Name, At: now.UTC(), OfReplacement: true,
-			})
+			entry := strand(lost, volume, now)
+			entry.OfReplacement = true
+			added = append(added, entry)
 		}
 	}
 	return added
@@ -99,7 +215,7 @@ func newlyStranded(lost, winner *record.AnonymousSet, now time.Time) (added []re
 func stillStranded(old, next *record.AnonymousSet) []record.StrandedVolume {
 	return slices.DeleteFunc(slices.Clone(old.Stranded), func(left record.StrandedVolume) bool {
 		current, _ := next.VolumeAt(left.Path)
-		return left.Node == next.Node && left.Name == current.Name
+		return left.Node == next.Node && left.Name == current.Name && !current.Unmounted && left.Presence != record.PresenceMissing
 	})
 }
 
@@ -112,7 +228,7 @@ func describeLeftBehind(w *world.World, old, next *record.AnonymousSet) *record.
 		return nil
 	}
 	if !w.Node(old.Node).Up() && !old.GivenUp {
-		return nil // the node reports its stranded volumes when it returns
+		return nil // the stranded volumes have an alert of their own
 	}
 
 	return &record.LeftVolumes{

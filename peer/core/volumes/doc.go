@@ -44,8 +44,9 @@
 //
 // The node that starts a task records its anonymous volumes in one [record.AnonymousSet], see anonymous.go. They have no copies, and do not
 // bind the task. While their node can send them, the task starts only there. If it has to leave, they migrate first, together with its
-// group if it has one: see migrate_anonymous.go. After three failures the task moves without them, which is noted in the record.
-// The record also lists the volumes that repairs have left on other nodes: see anonymous_left.go.
+// group if it has one: see migrate_anonymous.go. After three failures a drain moves the task without them, which is noted in the record.
+// The record also lists the volumes that repairs have left on other nodes: see anonymous_left.go. For named volumes and
+// directories that a task has used on a stale node, see stalewrites.go.
 //
 // # Replication
 //

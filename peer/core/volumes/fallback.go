@@ -176,6 +176,9 @@ func (f *volumeFlow) moveUsingCopy(move action.Migrate, state *migration, cause 
 	if err := f.sendNamed(send); err != nil {
 		return fmt.Errorf("%s: %w", f.m.host.World(f.Now).NameOf(fallback.node), err)
 	}
+	if err := f.checkWriters(move, send); err != nil {
+		return err
+	}
 
 	return f.handOver(move, state, fallback.node, func() error {
 		return f.finishFallback(move, fallback, send)
@@ -187,6 +190,11 @@ func (f *volumeFlow) moveUsingCopy(move action.Migrate, state *migration, cause 
 func (f *volumeFlow) finishFallback(move action.Migrate, fallback fallbackReplica, send *effect.MigrateVolumes) error {
 	send.Last = true
 	if err := f.sendNamed(send); err != nil {
+		return err
+	}
+
+	// A copy that is promoted in vain loses its snapshots.
+	if err := f.m.checkHandover(f.m.host.World(f.Now), move, fallback.node, &anonymousTransfer{}); err != nil {
 		return err
 	}
 

@@ -83,6 +83,8 @@ type Manager struct {
 	deletions  map[record.VolumeKey]*deletion // removed volumes that the engine has to delete, or has deleted
 	migrations map[string]*migration          // by each of its [action.Migrate.Keys]: the migration that is wanted or in progress
 
+	unsentContainers map[record.PinKey]string // the slot's last container here, unless its anonymous volumes were handed over
+
 	replications          map[string]*replication // by the first volume of a group: the state of its replication
 	replicaCheckAt        time.Time               // when to check the copies again
 	snapshotTimePublished map[string]bool         // the first volumes of groups whose copies here have their snapshot time in the table
@@ -114,6 +116,7 @@ func New(cfg Config, host Host) *Manager {
 		log:                   cfg.Log,
 		deletions:             map[record.VolumeKey]*deletion{},
 		migrations:            map[string]*migration{},
+		unsentContainers:      map[record.PinKey]string{},
 		replications:          map[string]*replication{},
 		snapshotTimePublished: map[string]bool{},
 		grantsIssued:          map[string]issuedGrant{},
@@ -141,6 +144,7 @@ func (m *Manager) NoteStall(now time.Time) {
 // with the flow that [Manager.Flow] returns for it.
 func (m *Manager) Reconcile(w *world.World) []action.Action {
 	m.recordMissedAnonymous(w.Now)
+	m.recordStaleWrites(w)
 	m.fillInMissingOrigins(w)
 	m.recordUses(w)
 

@@ -125,23 +125,39 @@ func (m *Manager) pruneMigrations(w *world.World, wanted map[string]bool) {
 			continue
 		}
 		m.noteMigration(state.VolumeGroup, "", nil, w.Now) // clear the progress and the error
-		m.cancelOrphanedRequest(key, w.Now)
 		delete(m.migrations, key)
 	}
 }
 
-// cancelOrphanedRequest cancels a user's move of a volume that no job mounts any more. The request
-// would otherwise stop and move the next job that mounts the volume.
-func (m *Manager) cancelOrphanedRequest(name string, now time.Time) {
-	primary := m.primaryOf(name)
-	if primary == nil || primary.MigrateTo == "" || len(m.index.JobsMounting(name)) > 0 {
+// isRequestOrphaned reports whether the jobs for which a user moved a volume are gone. The request would otherwise
+// stop and move the next job that mounts the volume.
+func (m *Manager) isRequestOrphaned(primary *record.Volume) bool {
+	return !slices.ContainsFunc(m.index.JobsMounting(primary.Key.Name), func(name string) bool {
+		incarnation := serviceIncarnation(m.index.Job(name))
+		return primary.MigrateFor == 0 || incarnation != 0 && incarnation <= primary.MigrateFor
+	})
+}
+
+// serviceIncarnation returns the job's incarnation, or 0 for a batch job, which gets a new one with each run.
+func serviceIncarnation(job *record.Job) int64 {
+	if job.Lifecycle().Batch {
+		return 0
+	}
+	return job.Incarnation()
+}
+
+// cancelRequest cancels a user's move of a local volume, unless an attempt is still ending, or this node may not know
+// all of the volume's jobs.
+func (m *Manager) cancelRequest(w *world.World, name string) {
+	if w.Stale != nil || len(m.index.UnreadableJobs) > 0 || m.migrations[name] != nil {
 		return
 	}
 
-	m.updatePrimaries(record.VolumeGroup{Volumes: []string{name}}, now, func(next *record.Volume) {
+	m.updatePrimaries(record.VolumeGroup{Volumes: []string{name}}, w.Now, func(next *record.Volume) {
 		next.MigrateTo = ""
 		next.OnConflict = ""
 		next.AcceptDamaged = false
+		next.MigrationError = ""
 	})
 }
 
@@ -230,7 +246,7 @@ func (m *Manager) namedMigrations(w *world.World) []action.Migrate {
 	return moves
 }
 
-// requestedMigrations lists the local volume groups that users have asked to move.
+// requestedMigrations lists the local volume groups that users have asked to move, and cancels orphaned requests.
 func (m *Manager) requestedMigrations(w *world.World) (moves []action.Migrate) {
 	var requested []string
 	for key, volume := range m.index.VolumeRecords {
@@ -243,6 +259,10 @@ func (m *Manager) requestedMigrations(w *world.World) (moves []action.Migrate) {
 	for _, name := range slices.Compact(requested) {
 		primary := m.primaryOf(name)
 		if !m.manages(w, primary) || primary.MigrateTo == "" {
+			continue
+		}
+		if m.isRequestOrphaned(primary) {
+			m.cancelRequest(w, name)
 			continue
 		}
 

@@ -8,6 +8,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/bidding"
 	"github.com/exitae337/orchestergo/peer/core/action"
+	"github.com/exitae337/orchestergo/peer/core/planted"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/volumes/policy"
@@ -81,7 +82,7 @@ func (m *Manager) anonymousMigrationFor(w *world.World, job *record.Job, key rec
 	if w.Holders(job, key) != nil {
 		return action.Migrate{}, false // the volumes move only together with the slot's other data
 	}
-	if set.MoveTo != "" {
+	if set.MoveTo != "" && (set.MoveFor == 0 || set.MoveFor == key.Incarnation) {
 		return action.Migrate{To: set.MoveTo}, true // a user requested the move
 	}
 
@@ -157,8 +158,8 @@ func (m *Manager) classifyStartError(move action.Migrate, err error, now time.Ti
 	return transferError{err}
 }
 
-// noteTransferError stores a migration's error in the records of its anonymous volumes. If the transfer itself keeps failing, it lets the
-// tasks move without those volumes, unless a user chose the target.
+// noteTransferError stores a migration's error in the records of its anonymous volumes. If the transfer itself keeps failing,
+// [Manager.mayAbandon] decides whether the tasks move without those volumes.
 func (m *Manager) noteTransferError(move action.Migrate, state *migration, err error, now time.Time) {
 	transferFailed := errors.As(err, new(transferError))
 	if transferFailed {
@@ -179,27 +180,37 @@ func (m *Manager) noteTransferError(move action.Migrate, state *migration, err e
 		}
 
 		status := transferStatus{
-			message:   reason.Cut(reason.FromError(err).String(), maxStatusText),
-			abandoned: keepsFailing && m.mayAbandon(w, move, key, set),
+			message:    reason.Cut(reason.FromError(err).String(), maxStatusText),
+			inTransfer: transferFailed,
+			abandoned:  keepsFailing && m.mayAbandon(w, move, key, set, isPermanent),
 		}
 		m.setTransferStatus(key, status, now)
 	}
 }
 
 // mayAbandon reports whether the slot's task may move without its anonymous volumes if they cannot be transferred.
-func (m *Manager) mayAbandon(w *world.World, move action.Migrate, key record.SlotKey, set *record.AnonymousSet) bool {
+// The failure is permanent if this agent has no access to the files of volumes.
+func (m *Manager) mayAbandon(w *world.World, move action.Migrate, key record.SlotKey, set *record.AnonymousSet, permanent bool) bool {
 	if userChoseTarget(move) {
 		return false
 	}
-
-	_, mustLeave := policy.Anonymous(w).MustLeave(m.jobOf(key), key, set)
-	if mustLeave || len(move.Volumes) > 0 {
+	if w.Node(m.self).IsEvacuating() || m.bug == planted.StopsForBlockedMove {
 		return true
 	}
 
-	// A task that merely lacks capacity here waits, rather than abandon a volume that its image declares with VOLUME. A lost task
-	// network is never worth a volume.
-	return !set.HasImageVolume() && !w.ShouldSendForFault(m.jobOf(key), key)
+	// A task has to follow its other data, unless its previous version can keep running here.
+	job := m.jobOf(key)
+	if move.Forced {
+		return !awaitsUpdate(job, w.AssignmentOf(key))
+	}
+
+	// A volume that the image declares with VOLUME may hold a database. A lost task network is never worth a volume.
+	if set.HasImageVolume() || w.ShouldSendForFault(job, key) {
+		return false
+	}
+
+	isDown := w.WantsSlot(job, key.Slot) && w.Condition(job, key) == world.Unserved
+	return isDown || permanent
 }
 
 // userChoseTarget reports whether the migration's target was named by a user.
@@ -207,8 +218,9 @@ func userChoseTarget(move action.Migrate) bool { return move.To != "" && !move.F
 
 // A transferStatus describes a failed transfer of anonymous volumes. The zero value means that nothing has failed.
 type transferStatus struct {
-	message   string
-	abandoned bool // the task may move without the volumes
+	message    string
+	inTransfer bool // the error is a [transferError]
+	abandoned  bool // the task may move without the volumes
 }
 
 // setTransferStatus writes the status to the record of a slot's anonymous volumes, if this node stores them.
@@ -223,6 +235,7 @@ func (m *Manager) setTransferStatus(key record.SlotKey, status transferStatus, n
 
 	next := *old
 	next.Error = status.message
+	next.TransferFails = status.inTransfer
 	next.GivenUp = status.abandoned
 	next.Stamp = m.writer.NextStamp(old.Stamp)
 	m.host.Put(next.Record, now)

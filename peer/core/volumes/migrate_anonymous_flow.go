@@ -209,6 +209,7 @@ func (tr *anonymousTransfer) handoverRecords(m *Manager, move action.Migrate, ta
 		volumes = append(volumes, tr.primaryRecords(m, w, key, target)...)
 
 		set := m.anonymousHandoverRecord(w, key, tr.moved[key], target.ID)
+		set.Stranded = withMissing(set.Stranded, tr.sets[key], tr.lost, now)
 		encoded, err := set.Record(now)
 		if err != nil {
 			return nil, err

@@ -26,7 +26,8 @@ func (m *Manager) migrationFlow(move action.Migrate) *flow.Flow {
 	state.flow = m.flow(func(f *volumeFlow) {
 		err := f.migrate(move, state)
 
-		// The attempt is over.
+		// The attempt is over. A progress report that is still queued must not replace its error.
+		f.OnProgress = nil
 		state.flow = nil
 		state.committed = false
 		state.outsideUseErr = nil
@@ -213,6 +214,13 @@ func (f *volumeFlow) migrateTo(move action.Migrate, state *migration, target api
 	recheck.To = target
 	if _, err := f.findTarget(recheck); err != nil {
 		return err
+	}
+
+	if err := f.checkWriters(move, send); err != nil {
+		return err
+	}
+	if err := f.checkWriters(move, anonymous.request); err != nil {
+		return transferError{err}
 	}
 
 	return f.handOver(move, state, target, func() error {

@@ -27,6 +27,9 @@ func (f *volumeFlow) handOver(move action.Migrate, state *migration, target api.
 	if !isItsTurn(m.host.World(f.Now), move) {
 		return errNotItsTurn
 	}
+	if err := m.checkHandover(m.host.World(f.Now), move, target, &anonymousTransfer{}); err != nil {
+		return err
+	}
 	if err := f.dissolveQuorums(move.VolumeGroup, state); err != nil {
 		return err
 	}
@@ -46,6 +49,24 @@ func (f *volumeFlow) handOver(move action.Migrate, state *migration, target api.
 
 	f.unlockSlots(move.Slots)
 	return cmp.Or(state.targetErr, err)
+}
+
+// checkWriters returns an error if a container would still write to the sent volumes after the migration's tasks
+// have stopped. The last pass would then fail, and the tasks would have stopped in vain. The transfer may be nil.
+func (f *volumeFlow) checkWriters(move action.Migrate, sent *effect.MigrateVolumes) error {
+	if sent == nil || f.m.bug == planted.StopsForBlockedMove {
+		return nil
+	}
+
+	for _, writer := range sent.Writers {
+		willStop := slices.ContainsFunc(f.m.host.Listing().Containers, func(container action.Container) bool {
+			return container.ID == writer.ID && slices.Contains(move.Slots, container.Key())
+		})
+		if !willStop {
+			return reason.New(reason.WriterBlocksMove, writer.Name, writer.Volume).Err()
+		}
+	}
+	return nil
 }
 
 // dissolveQuorums switches off automatic failover for the volumes, so that it cannot race with the end of their
@@ -153,6 +174,10 @@ func (f *volumeFlow) recordHandover(move action.Migrate, targetID api.NodeID, an
 	encodedNamed, err := record.EncodeVolumes(named, f.Now)
 	if err != nil {
 		return err
+	}
+
+	for key := range anonymous.sets {
+		delete(m.unsentContainers, key.PinKey())
 	}
 
 	// The local table decides the outcome. Once it names the new node, the handover stands even if Store failed.

@@ -229,6 +229,11 @@ func (m *Manager) migrationRequest(w *world.World, plan *Migration, primary *rec
 		next.Options = optionsOf(w, primary)
 	}
 
+	next.MigrateFor = 0
+	for _, name := range m.index.JobsMounting(primary.Key.Name) {
+		next.MigrateFor = max(next.MigrateFor, serviceIncarnation(m.index.Job(name)))
+	}
+
 	next.MigrationError = ""
 	next.OnConflict = plan.OnConflict[primary.Key.Name]
 	next.AcceptDamaged = plan.Damaged

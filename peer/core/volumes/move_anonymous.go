@@ -49,6 +49,7 @@ func (m *Manager) MoveAnonymous(key record.SlotKey, target api.NodeID, withoutDa
 		next.MoveTo = target
 		next.WithoutData = withoutData
 	}
+	next.MoveFor = serviceIncarnation(w.Job(key.Job))
 	next.Error = ""
 	next.GivenUp = false
 	next.Stamp = m.writer.NextStamp(next.Stamp)

@@ -130,6 +130,9 @@ func (mig *Migrator) openReceiver(ctx context.Context, header message) (*receive
 		return nil, err
 	}
 
+	if err := checkNoWriters(header.Volume, files); err != nil {
+		return nil, err
+	}
 	return mig.newReceiver(header, files, outdated)
 }
 
@@ -308,9 +311,13 @@ func (r *receiver) checkUnused(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	return checkNoWriters(r.name, files)
+}
 
+// checkNoWriters returns an error if a container uses the volume that is to receive the data.
+func checkNoWriters(name string, files runtime.VolumeFiles) error {
 	if len(files.Writers) > 0 {
-		return fmt.Errorf("container %s is using volume %s on the target node", strings.Join(files.Writers, ", "), r.name)
+		return fmt.Errorf("container %s is using volume %s on the target node", strings.Join(files.Writers, ", "), name)
 	}
 	return nil
 }

@@ -60,6 +60,7 @@ func (pl *planner) check(ctx context.Context, c console.Client) error {
 		pl.checkWrites,
 		pl.data.checkPaths,
 		pl.data.checkData,
+		pl.data.warnOfPrunedVolumes,
 		pl.warnOfUnplaceable,
 	)
 }

@@ -363,7 +363,8 @@ func (rp *rollbackPlanner) reportMountNotRolledBack(s *rollbackService, planned 
 // warnOfLeftVolumes warns that a service that was removed and is now restored will not reuse its previous anonymous volumes.
 func (rp *rollbackPlanner) warnOfLeftVolumes(s *rollbackService) {
 	for _, v := range s.leftoverVolumes {
-		rp.report.Warnf("%s starts with a new volume at %s. Its previous data is in volume %s on %s",
-			s.name, v.Path, v.Name, v.NodeName)
+		rp.report.Warnf("%s starts with a new volume at %s. Its previous data is in volume %s on %s. "+hintMountByName+
+			". Then run orch deploy with --without-data, which leaves the new volume behind",
+			s.name, v.Path, v.Name, v.NodeName, v.Path, v.Name)
 	}
 }

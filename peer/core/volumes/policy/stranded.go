@@ -26,11 +26,36 @@ func StrandedOn(w *world.World, node api.NodeID) (all []Stranded) {
 			if volume.Node != node || job == nil || job.Removed || job.Spec.Project() != set.Project {
 				continue
 			}
+			if volume.Presence == record.PresenceMissing {
+				continue
+			}
 
 			primary := w.PrimaryOf(volume.Name)
 			isPrimary := primary != nil && primary.Key.Engine == w.Node(node).Engine()
 			if isPrimary && len(w.Index.SlotsMounting(volume.Name)) > 0 {
 				continue // a user has mounted the volume by name
+			}
+			all = append(all, Stranded{StrandedVolume: volume, Slot: job.Slot(key.Slot)})
+		}
+	}
+
+	slices.SortStableFunc(all, func(a, b Stranded) int { return a.Slot.Compare(b.Slot) })
+	return all
+}
+
+// UnconfirmedStranded lists the volumes that tasks have lost, and that their nodes have not found since, sorted by slot.
+func UnconfirmedStranded(w *world.World) (all []Stranded) {
+	for key, set := range w.Index.Anonymous {
+		for _, volume := range set.Stranded {
+			job := w.Job(key.Job)
+			if volume.Presence == record.PresenceConfirmed || job == nil || job.Removed || volume.At.UnixMilli() < job.Incarnation() {
+				continue
+			}
+
+			// A user who has removed the volume, or mounts it by name, knows of it.
+			listed := w.Index.Volume(record.VolumeKey{Name: volume.Name, Engine: w.Node(volume.Node).Engine()})
+			if listed != nil && (listed.Removed || len(w.Index.SlotsMounting(volume.Name)) > 0) {
+				continue
 			}
 			all = append(all, Stranded{StrandedVolume: volume, Slot: job.Slot(key.Slot)})
 		}
@@ -54,6 +79,10 @@ func FindStranded(w *world.World, node api.NodeID, name string) (Stranded, bool)
 // then use this volume, and has no named volumes or directories to lose.
 func (s Stranded) WayBack(w *world.World) *reason.Reason {
 	job := w.Job(s.Slot.Job)
+	if idle, _ := w.InheritableAnonymous(&job.Spec, s.Slot).VolumeAt(s.Path); idle.Unmounted && idle.Name == s.Name && !idle.Named {
+		return reason.New(reason.HintImageChanged)
+	}
+
 	set := w.MountedAnonymous(job, s.Slot)
 	_, stillMounts := set.VolumeAt(s.Path)
 
