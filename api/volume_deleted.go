@@ -57,6 +57,8 @@ type VolumeDeletion struct {
 	Engine  string          `json:"engine"` // identifies the entry in the volume's listing
 	Outcome DeletionOutcome `json:"outcome"`
 	Reason  string          `json:"reason,omitempty"` // why the outcome is "final" or "unknown"
+	// Leftover is true for the data that a move has left behind. It does not keep a deleted primary from being restored under its name.
+	Leftover bool `json:"leftover,omitempty"`
 	// KeepsSnapshots is true for a copy whose snapshots can be saved before a move turns it into the primary.
 	KeepsSnapshots bool `json:"keeps_snapshots,omitempty"`
 }

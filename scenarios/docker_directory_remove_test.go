@@ -22,7 +22,7 @@ services:
     stop_grace_period: 1s
     volumes: ["./data:/data:ro"]
 `
-	const copies = "find /var/lib/shop -name '*orch-copy' -prune"
+	const copies = "find /var/lib/shop -name '.*.orch-copy' -prune"
 	ctx := deadline(t, 3*patience)
 	a, b := twoMachines(ctx, t, "--allow", "host-mounts")
 	a.must("mkdir -p /var/lib/shop/data && cd /var/lib/shop && cat >compose.yaml <<'END'" + file + "END")
@@ -43,4 +43,9 @@ services:
 		m.prints(ctx, "docker volume ls -q", 0, "shop")
 	}
 	a.prints(ctx, "cat /var/lib/shop/data/runs", 1, "was here")
+
+	// The deleted copy is restored next to the directory.
+	a.must("orch volume restore $(orch volume ls --deleted -q) --as restored && orch volume rm --purge $(orch volume ls --deleted -q)")
+	b.must("test -d /var/lib/shop/restored")
+	b.prints(ctx, "ls -A /var/lib/shop", 0, "orch-deleted")
 }

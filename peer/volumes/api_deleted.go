@@ -11,6 +11,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/status"
+	"github.com/exitae337/orchestergo/peer/core/volumes"
 	"github.com/exitae337/orchestergo/peer/core/volumes/policy"
 	"github.com/exitae337/orchestergo/peer/core/world"
 	"github.com/exitae337/orchestergo/peer/internal/rpc"
@@ -72,6 +73,7 @@ func (m *Manager) PlanVolumeDeletion(ctx context.Context, name string) ([]api.Vo
 
 	for i, entry := range entries {
 		plans[i] = completePlan(plans[i], errs[i], entry)
+		plans[i].Leftover = volumes.IsLeftover(w.Index.Volume(record.VolumeKey{Name: name, Engine: entry.Engine}))
 
 		// The primary, which is listed first, has to ask for the snapshots to be saved.
 		plans[i].KeepsSnapshots = plans[i].KeepsSnapshots && errs[0] == nil
@@ -244,10 +246,15 @@ func (m *Manager) restoreDeleted(ctx context.Context, creation api.VolumeCreatio
 		return nil, err
 	}
 
-	if err := m.checkNameUnused(ctx, creation.Name); api.CodeOf(err) == api.VolumeDiffers {
-		return nil, rpc.AsError(err).
+	key := record.VolumeKey{Name: creation.Name, Engine: m.state.View().Node(deleted.Node).Engine()}
+	if creation.Name != deleted.Volume || !volumes.HasOnlyLeftovers(m.state.View().Index, key) {
+		err = m.checkNameUnused(ctx, creation.Name)
+	}
+	if api.CodeOf(err) == api.VolumeDiffers {
+		err = rpc.AsError(err).
 			WithHint("to reuse the name, first remove the jobs that mount that volume, and run: orch volume rm %s", creation.Name)
-	} else if err != nil {
+	}
+	if err != nil {
 		return nil, err
 	}
 	m.awaitDeletions(ctx, findDeletionWait, func(volume *record.Volume) bool { return volume.Key.Name == creation.Name })
@@ -266,7 +273,7 @@ func (m *Manager) restoreDeleted(ctx context.Context, creation api.VolumeCreatio
 		return nil, err
 	}
 
-	m.waitForRecord(ctx, record.VolumeKey{Name: creation.Name, Engine: m.state.View().Node(deleted.Node).Engine()})
+	m.waitForRecord(ctx, key)
 	created, err := m.Volume(ctx, creation.Name)
 	if len(created) > 0 && !req.At.IsZero() {
 		created[0].Shows = &req.At

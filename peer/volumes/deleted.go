@@ -7,7 +7,10 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/gossip"
+	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/volumes"
 	"github.com/exitae337/orchestergo/peer/internal/rpc"
 	"github.com/exitae337/orchestergo/peer/internal/state"
 	"github.com/exitae337/orchestergo/peer/volumes/aside"
@@ -52,6 +55,9 @@ func (m *Manager) trashEntry(name string) *trash.Entry {
 
 // prepareTrash recreates [runtime.EngineVolume], which holds deleted data, in case it was pruned.
 func (m *Manager) prepareTrash(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, state.EngineWait)
+	defer cancel()
+
 	err := m.NoteEngine(ctx, state.DriverWith[runtime.VolumeDriver](m.state))
 	if disk.IsFull(err) {
 		return nil // the deletion is final anyway, and must free the space
@@ -117,11 +123,7 @@ func (m *Manager) serveRestoreDeleted(ctx context.Context, req rpc.RestoreDelete
 		}
 
 		// The record comes last, so that no task starts on the volume while it is empty.
-		creation := rpc.CreateVolumeRequest{Volume: &volume}
-		if req.As == entry.Volume {
-			creation.Project = entry.Project
-		}
-		if _, err := m.serveCreateVolume(ctx, creation); err != nil {
+		if err := m.recordRestored(ctx, *entry, volume); err != nil {
 			return err
 		}
 
@@ -132,6 +134,25 @@ func (m *Manager) serveRestoreDeleted(ctx context.Context, req rpc.RestoreDelete
 		err = m.cannotRestoreError(req.Name, err)
 	}
 	return rpc.Empty{}, err
+}
+
+// recordRestored tells the cluster of the volume that has received the data of an entry. Under its former name, the volume returns to its
+// project.
+func (m *Manager) recordRestored(ctx context.Context, entry trash.Entry, volume api.Volume) error {
+	w := m.state.View()
+	if volumes.HasOnlyLeftovers(w.Index, record.VolumeKey{Name: volume.Source, Engine: w.Engine}) {
+		_, err := m.state.WriteRecords(ctx, "volume "+volume.Source, func(c *core.Core, now time.Time) ([]gossip.Record, error) {
+			return c.Volumes.RecordUndeleted(volume, entry.Incarnation, now)
+		})
+		return err
+	}
+
+	creation := rpc.CreateVolumeRequest{Volume: &volume}
+	if volume.Source == entry.Volume {
+		creation.Project = entry.Project
+	}
+	_, err := m.serveCreateVolume(ctx, creation)
+	return err
 }
 
 // fillFromTrash creates a volume on the engine, and gives it the data of an entry. It refuses a volume that it has not created itself.

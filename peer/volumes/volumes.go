@@ -83,6 +83,9 @@ func (m *Manager) deleteVolume(ctx context.Context, driver runtime.VolumeDriver,
 	if err := m.checkSafeToWrite(ctx, api.NamedVolume(e.Name, "")); err != nil {
 		return err
 	}
+	if err := m.prepareTrash(ctx); err != nil {
+		return err
+	}
 
 	// The engine keeps deleting a large volume after the timeout.
 	ctx, cancel := context.WithTimeout(ctx, state.EngineWait)
@@ -96,9 +99,6 @@ func (m *Manager) deleteVolume(ctx context.Context, driver runtime.VolumeDriver,
 	// Without access to the volume's files, leave the deletion to the driver.
 	if !m.canCopy {
 		return erase.Do(why, e.Name, func() error { return driver.RemoveVolume(ctx, e.Name, e.Incarnation) })
-	}
-	if err := m.prepareTrash(ctx); err != nil {
-		return err
 	}
 	return m.replicator.Delete(ctx, e.Name, e.Incarnation, why)
 }

@@ -86,7 +86,7 @@ func TestDeletedDataIsRestoredByThePrintedCommands(t *testing.T) {
 func TestDeletedFromAnotherCheckout(t *testing.T) {
 	production, checkout := composeIn(t, shopWithData), composeIn(t, shopWithData)
 	origin := filepath.Dir(strings.Fields(production)[2])
-	withAnonymous(t, func(t *testing.T, r anonymousRig) {
+	withVolumes(t, func(t *testing.T, r *volumeRig) {
 		r.must("node cordon n1")
 		r.must("node cordon n2")
 		r.must(production + "up -d")
@@ -120,6 +120,23 @@ func TestDeletedOnTheWrongNode(t *testing.T) {
 		r.write(1, "app", "new")
 		r.must("rm db")
 		r.wantRestored(r.run("volume rm app --node n1"), "new")
+		r.must("run --name db -v app:/data db:1")
+		r.wantRunsWith(1, "new")
+	})
+}
+
+func TestDeletedVolumeStaysWhileAContainerHasIt(t *testing.T) {
+	withVolumes(t, func(t *testing.T, r *volumeRig) {
+		r.createWith(0, "app", "rows")
+		mounts := []api.Volume{{Type: "volume", Source: "app", Target: "/data", ReadOnly: true}}
+		testkit.Must(t, r.Nodes[0].Volumes.RunForeign(peertest.ForeignContainer{Name: "reader", Mounts: mounts}))
+
+		deletion := r.must("volume rm app")
+		if got := r.read(0, "app"); got != "rows" {
+			t.Errorf("got %q, want the data in place", got)
+		}
+		r.Nodes[0].Volumes.RemoveForeign("reader")
+		r.wantRestored(deletion, "rows")
 	})
 }
 
@@ -268,7 +285,10 @@ func TestMoveWarnsIfTheSnapshotsDoNotFit(t *testing.T) {
 		r.shrinkDisk(1)(14)
 		r.runWithCopy()
 		r.write(0, "app", "second")
-		r.must("move db.0 n1", "deletes all snapshots of volume app")
+		r.must("move db.0 n1 --dry-run", "deletes all snapshots of volume app")
+		r.must("node cordon n2")
+		r.must("node drain n0", "warning: all snapshots of volume app are deleted if it moves to n1")
+		r.wantRunsWith(1, "second")
 		r.wantDeleted(0)
 	})
 }

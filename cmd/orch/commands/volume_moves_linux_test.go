@@ -193,12 +193,12 @@ func TestPendingMoveDoesNotSwitchToDataThatAppearsLater(t *testing.T) {
 func TestCommandsNameTheSnapshotsThatTheyDelete(t *testing.T) {
 	withVolumes(t, func(t *testing.T, r *volumeRig) {
 		r.runWithCopy()
-		r.must("move db.0 n1 --dry-run", "deletes all snapshots of volume app")
+		r.must("move db.0 n1 --dry-run", "keeps the earlier snapshots of volume app")
 		if got := r.must("move db.0 n2 --dry-run").Err; strings.Contains(got, "snapshots") {
 			t.Errorf("got %q for a node without a copy, want no snapshots in it", got)
 		}
 
-		r.must("node drain n0", "warning: all snapshots of volume app are deleted if it moves to n1")
+		r.must("node drain n0", "its earlier snapshots are kept")
 		r.Pass(time.Minute)
 		r.must("rm db")
 		r.must("volume rm app", "with its snapshots")

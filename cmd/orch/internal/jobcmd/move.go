@@ -42,7 +42,8 @@ Volumes that are missing on NODE are sent from whichever node has them. If the t
 the command waits until the volumes have arrived.
 
 An existing copy on NODE (orch run --copies) is verified and repaired first, and only differences are
-sent. That copy loses its snapshots. File systems mounted inside a volume are not moved. To see
+sent. Snapshots that only this copy has are saved if its disk has the space: see orch volume ls
+--deleted. File systems mounted inside a volume are not moved. To see
 what a move would delete or leave behind, use --dry-run.
 
 If NODE has different data in a volume with the same name, that data is set aside as a separate

@@ -34,8 +34,8 @@ code 5 if it fails. The volumes of stopped, scheduled or completed jobs move too
 Tasks that write to host directories do not move: the command lists them and exits with code 5.
 With --force, data that has not moved stays on the node.
 
-If a volume moves to a node with a copy, that copy's snapshots are deleted. To keep them, first
-use orch move to send the task to a node without a copy.
+If a volume moves to a node with a copy, the snapshots that only this copy has are saved if its
+disk has the space: see orch volume ls --deleted.
 
 Anonymous volumes, including each VOLUME of an image, are copied in the same way. If that is not
 possible, the task moves without them and a warning is printed.

@@ -84,13 +84,17 @@ func (d Deletion) Preview(report output.Reporter, entries []api.VolumeCopy) {
 
 // Report prints how to restore each of the removed entries, or why that is not possible.
 func (d Deletion) Report(report output.Reporter, removed []api.VolumeCopy) {
+	isNameTaken := slices.ContainsFunc(d.plans, func(plan api.VolumeDeletion) bool {
+		return !plan.Leftover && !slices.ContainsFunc(removed, func(entry api.VolumeCopy) bool { return entry.Engine == plan.Engine })
+	})
+
 	for _, entry := range d.Warn(report, removed) {
 		deleted := d.planFor(entry).Name
 
 		// Only the primary gets the volume's name back, and only if that is free. So all printed commands work, in any order.
 		as := d.volume
 		isPrimary := entry.Engine == d.plans[0].Engine && !entry.Copy && entry.Path == ""
-		if !isPrimary || len(removed) < len(d.plans) {
+		if !isPrimary || isNameTaken {
 			_, id, _ := strings.Cut(deleted, "@")
 			as = fmt.Sprintf("%.100s-%s", d.volume, id)
 		}

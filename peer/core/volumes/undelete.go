@@ -1,0 +1,42 @@
+package volumes
+
+import (
+	"slices"
+	"time"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/gossip"
+	"github.com/exitae337/orchestergo/peer/core/index"
+	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/runtime"
+)
+
+// This file lets a deleted primary return under its own name while other nodes have the leftovers of its moves.
+
+// IsLeftover reports whether a volume is what a move has left behind, and is not about to become a copy.
+func IsLeftover(volume *record.Volume) bool {
+	return volume.IsOriginal() && volume.TasksMovedAway() && !volume.AwaitsDemotion
+}
+
+// HasOnlyLeftovers reports whether the name of a key is taken only by leftovers on other engines, which no task mounts.
+func HasOnlyLeftovers(idx *index.Index, key record.VolumeKey) bool {
+	records := idx.Volumes[key.Name]
+	return len(records) > 0 && !slices.ContainsFunc(records, func(volume *record.Volume) bool {
+		return volume.Key == key || !IsLeftover(volume) || idx.IsMountedByOthers(record.SlotKey{}, volume.Key)
+	})
+}
+
+// RecordUndeleted returns the record that makes a restored volume of this node the primary again, ahead of its leftovers.
+func (m *Manager) RecordUndeleted(volume api.Volume, incarnation int64, now time.Time) ([]gossip.Record, error) {
+	key := record.VolumeKey{Name: volume.Source, Engine: m.engine}
+	if !HasOnlyLeftovers(m.index, key) {
+		return nil, api.Errorf(api.VolumeDiffers, "volume %s has changed on another node during the restore", key.Name)
+	}
+
+	next := m.newVolumeRecord(CreatedVolume{
+		ToMake: ToMake{Volume: volume, Incarnation: m.index.NextVolumeIncarnation(key, now)},
+		Volume: runtime.Volume{Made: incarnation, Options: volume.Options},
+	})
+	next.Outrank(m.index.Volumes[key.Name][0])
+	return record.EncodeVolumes([]*record.Volume{next}, now)
+}
