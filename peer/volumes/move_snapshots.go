@@ -85,7 +85,7 @@ func (m *Manager) serveSaveSnapshots(ctx context.Context, req rpc.DeletionReques
 	if !m.canCopy {
 		return resp, nil
 	}
-	own, err := m.replicator.Snapshots(ctx, req.Name)
+	own, err := m.replicator.SettledSnapshots(ctx, req.Name)
 	if errors.Is(err, snapshot.ErrDamaged) {
 		return resp, nil
 	}

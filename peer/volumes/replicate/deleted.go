@@ -18,6 +18,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/volumes/trash"
 	"github.com/exitae337/orchestergo/runtime"
 	"github.com/exitae337/orchestergo/runtime/util/disk"
+	"github.com/exitae337/orchestergo/runtime/util/timing"
 )
 
 // This file moves volumes and replicas into the trash, and out of it again.
@@ -206,6 +207,22 @@ func (rep *Replicator) RestoreDeleted(ctx context.Context, entry trash.Entry, at
 		return fmt.Errorf("%s has no readable data", entry.Dir)
 	}
 	return err
+}
+
+// SettledSnapshots is like [Replicator.Snapshots], but first waits for an update that the replica has acknowledged and not applied yet.
+func (rep *Replicator) SettledSnapshots(ctx context.Context, volume string) ([]time.Time, error) {
+	limited, cancel := context.WithTimeout(ctx, time.Minute)
+	defer cancel()
+
+	_ = rep.withParent(limited, volume, func(parent *paths.Parent) error { // Snapshots reports any error
+		return withRoot(parent.Root, parent.Sibling(replicaDir), func(root *os.Root) error {
+			for snapshot.IsUpdating(root) && limited.Err() == nil {
+				timing.Sleep(limited, 20*time.Millisecond)
+			}
+			return nil
+		})
+	})
+	return rep.Snapshots(ctx, volume)
 }
 
 // SaveSnapshots duplicates the replica of entry.Volume into the trash. The duplicate shares none of the current files, so a promotion

@@ -46,6 +46,11 @@ func newestCommon(replicas []*os.Root) (time.Time, error) {
 	return newest, nil
 }
 
+// IsUpdating reports whether a replica has a prepared or committed snapshot that [List] does not show yet.
+func IsUpdating(root *os.Root) bool {
+	return !isMissing(root, preparedFile) || !isMissing(root, committedFile)
+}
+
 // indexTimes returns the set of snapshot times that a replica has prepared, committed or applied.
 func indexTimes(root *os.Root) (map[time.Time]bool, error) {
 	times := map[time.Time]bool{}
