@@ -389,6 +389,15 @@ func TestRemovedDirectoryLeavesNoHiddenCopies(t *testing.T) {
 	inCluster(t, setup{machines: 3, copies: 2, onDisk: true}, func(c *cluster) {
 		holders := c.holders()
 		c.must(c.orch("rm db --volumes"))
+
+		keeper := c.service().(api.DeletedVolumeKeeper)
+		deleted, err := keeper.DeletedVolumes(c.t.Context())
+		c.must(err)
+		for _, v := range deleted.Volumes {
+			_, err := keeper.PurgeVolume(c.t.Context(), v.Name, "")
+			c.must(err)
+		}
+
 		for _, m := range holders {
 			c.await("the disk of "+m.Name+" has no file that is not listed", time.Minute, func() bool {
 				left, err := read(m.disk())
